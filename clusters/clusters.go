@@ -7,6 +7,7 @@ package clusters
 import (
 	"context"
 	"io"
+	"net"
 	"os"
 )
 
@@ -22,7 +23,7 @@ type Cluster interface {
 	// ("client", "peer" …, as declared when the cluster was created).
 	Listen(node, port string) string
 	// Dial returns the host:port at which from, a node or [Client], connects to that port of node
-	// to. It differs from Listen(to, port) if a link proxy is in between.
+	// to. It differs from Listen(to, port) if a link proxy or a tunnel is in between.
 	Dial(from, to, port string) string
 	// Links returns the link proxies that the agent of node to must run; none if partitions are
 	// made in the kernel.
@@ -46,10 +47,16 @@ type Remote interface {
 	Platform(ctx context.Context) (Platform, error)
 }
 
-// Platform is an operating system and a processor architecture, with Go's names.
-type Platform struct {
-	OS   string // linux
-	Arch string // amd64, arm64
+// Tunneler is implemented by clusters whose nodes this machine may be unable to reach. For such a
+// node Dial(Client, …) returns the near end of a tunnel, and the node sees clients at its own
+// address.
+type Tunneler interface {
+	// Tunneled reports whether clients reach a node through a tunnel.
+	Tunneled(node string) bool
+	// DialClient connects to an address that Dial(Client, …) returned. The near end of a tunnel
+	// accepts a connection before the node does; DialClient waits for the node. If the node refuses
+	// the connection, errors.Is(err, syscall.ECONNREFUSED) is true.
+	DialClient(ctx context.Context, address string) (net.Conn, error)
 }
 
 // Link is a directed user-space link: From, a node or [Client], connects to it to reach node To.
