@@ -25,6 +25,10 @@ const (
 	leaveLimit = handlerLimit + healLimit + farewellLimit
 )
 
+// StartLimit is how long an agent may take to start. Guardian and child each load and initialize a large program, which
+// takes many seconds on a busy host, or from a slow disk.
+const StartLimit = time.Minute
+
 // Serve answers requests until a Bye, the end of its input, the end of its lease, or the end of ctx. In each case it
 // first undoes everything that it did, and returns an error if that failed.
 //

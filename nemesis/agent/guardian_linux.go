@@ -30,6 +30,7 @@ const (
 	revertLimit  = 8 * time.Second          // for a process to resume, or to end after a kill
 	orphanLimit  = 100 * time.Millisecond   // for a guardian to end completely after its first thread
 	silentTicks  = int(3 * time.Second / beatPeriod)
+	startTicks   = int(StartLimit / beatPeriod)
 )
 
 // Guard runs an agent as a child process, and undoes what it leaves behind if it is killed. The child has its journal,
@@ -97,6 +98,8 @@ func Notes() *os.File {
 
 // listen reads a journal until the child ends, and calls silent once if there are no notes for too long. It counts
 // ticks instead of time, because the guardian does not run either while the whole machine is suspended.
+//
+// The first note may take longer: the child's program must be loaded and initialized, and there is nothing to undo yet.
 func listen(notes io.Reader, silent func()) ([]Undo, error) {
 	heard := &pulse{in: notes}
 	ended := make(chan struct{})
@@ -105,14 +108,15 @@ func listen(notes io.Reader, silent func()) ([]Undo, error) {
 		ticker := time.NewTicker(beatPeriod)
 		defer ticker.Stop()
 		var before int64
-		for quiet := 0; quiet < silentTicks; quiet++ {
+		for left := startTicks; left > 0; {
 			select {
 			case <-ticker.C:
 			case <-ended:
 				return
 			}
+			left--
 			if now := heard.reads.Load(); now != before {
-				before, quiet = now, -1
+				before, left = now, silentTicks
 			}
 		}
 		silent()

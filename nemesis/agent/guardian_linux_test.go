@@ -10,6 +10,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/capsize-raft/capsize/clusters"
@@ -134,6 +135,58 @@ func TestAnAgentWithoutAGuardianLeaves(t *testing.T) {
 		}
 	case <-time.After(patience):
 		t.Fatal("the agent does not leave")
+	}
+}
+
+func TestOnlyTheFirstHeartbeatMayBeLate(t *testing.T) {
+	for name, c := range map[string]struct {
+		gaps   []time.Duration // before each heartbeat
+		killed bool
+	}{
+		"a slow start":          {[]time.Duration{20 * time.Second, time.Second}, false},
+		"a start that hangs":    {[]time.Duration{StartLimit + time.Second}, true},
+		"silence after a start": {[]time.Duration{time.Second, 4 * time.Second}, true},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			notes, child := io.Pipe()
+			go func() {
+				for _, gap := range c.gaps {
+					time.Sleep(gap)
+					_, _ = io.WriteString(child, "{}\n")
+				}
+				_ = child.Close()
+			}()
+			killed := false
+			if _, err := listen(notes, func() { killed = true }); err != nil || killed != c.killed {
+				t.Errorf("%s: killed %v, %v", name, killed, err)
+			}
+		})
+	}
+}
+
+// latePipe is the pipe of a process that does not run between its first deadline and the write.
+type latePipe struct {
+	*os.File
+	woke bool
+}
+
+func (p *latePipe) SetWriteDeadline(at time.Time) error {
+	if !p.woke {
+		p.woke, at = true, time.Unix(1, 0)
+	}
+	return p.File.SetWriteDeadline(at)
+}
+
+func TestADeadlineThatPassedBeforeTheWriteDoesNotLoseTheGuardian(t *testing.T) {
+	notes, theirs, err := os.Pipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = notes.Close() }()
+	err = newJournal(&latePipe{File: theirs}).begin("db", Undo{Resume: &Life{Pid: 7}})
+	_ = theirs.Close()
+	if undos, problem := readJournal(notes); err != nil || problem != nil || len(undos) != 1 {
+		t.Errorf("%v, %v, %v", undos, err, problem)
 	}
 }
 

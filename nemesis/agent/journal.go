@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"os"
 	"slices"
 	"sync"
 	"time"
@@ -47,6 +48,7 @@ const (
 	maxNoteLine  = 1 << 20
 	noteProblems = 16                     // that are reported
 	noteLimit    = time.Second            // for the guardian to read a note
+	noteTries    = 4                      // that share noteLimit
 	beatPeriod   = 250 * time.Millisecond // between two heartbeats
 )
 
@@ -122,14 +124,25 @@ func (j *journal) write(n note) error {
 	if j.failed != nil {
 		return j.failed
 	}
-	if timed, ok := j.out.(interface{ SetWriteDeadline(time.Time) error }); ok {
-		_ = timed.SetWriteDeadline(time.Now().Add(noteLimit)) // a file that cannot have one does not block
-	}
-	if _, err := j.out.Write(append(line, '\n')); err != nil {
+	if err := j.send(append(line, '\n')); err != nil {
 		j.failed = fmt.Errorf("the agent's guardian takes no more notes: %w", err)
 		close(j.lost)
 	}
 	return j.failed
+}
+
+// send retries after a timeout: on a busy host the deadline can pass before the write begins.
+func (j *journal) send(line []byte) error {
+	for try := 1; ; try++ {
+		if timed, ok := j.out.(interface{ SetWriteDeadline(time.Time) error }); ok {
+			_ = timed.SetWriteDeadline(time.Now().Add(noteLimit / noteTries)) // a file that cannot have one does not block
+		}
+		n, err := j.out.Write(line)
+		if try == noteTries || !errors.Is(err, os.ErrDeadlineExceeded) {
+			return err
+		}
+		line = line[n:]
+	}
 }
 
 // readJournal reads a journal to its end and returns what must be undone, the latest first. It skips notes that are not

@@ -63,7 +63,7 @@ type Options struct {
 }
 
 const (
-	helloLimit   = 10 * time.Second
+	abandonLimit = 10 * time.Second
 	answerTime   = 50 * time.Millisecond // for an answer to arrive before its deadline
 	resolveLimit = 5 * time.Second
 )
@@ -123,7 +123,7 @@ func Connect(ctx context.Context, cluster clusters.Cluster, options Options) (*C
 
 // attach starts one agent and sends the first request. ctx bounds only that, not the session.
 func (c *Controller) attach(ctx, lifetime context.Context, node string) (*session, error) {
-	ctx, cancel := context.WithTimeout(ctx, helloLimit)
+	ctx, cancel := context.WithTimeout(ctx, agent.StartLimit)
 	defer cancel()
 	hello, err := c.hello(ctx, node)
 	if err != nil {
@@ -131,7 +131,7 @@ func (c *Controller) attach(ctx, lifetime context.Context, node string) (*sessio
 	}
 	// The context of Attach can end the session later, so it is not ctx. A timer bounds Attach instead.
 	attaching, giveUp := context.WithCancel(lifetime)
-	late := time.AfterFunc(helloLimit, giveUp)
+	late := time.AfterFunc(agent.StartLimit, giveUp)
 	stream, err := c.cluster.Host(node).Attach(attaching, c.options.Argv(node))
 	if !late.Stop() && err == nil {
 		err = errors.Join(context.DeadlineExceeded, stream.Close())
@@ -167,7 +167,7 @@ func (c *Controller) attach(ctx, lifetime context.Context, node string) (*sessio
 
 // giveUp ends a session that could not be established.
 func (c *Controller) giveUp(s *session) error {
-	ctx, cancel := context.WithTimeout(context.Background(), helloLimit)
+	ctx, cancel := context.WithTimeout(context.Background(), abandonLimit)
 	defer cancel()
 	return s.abandon(ctx)
 }
