@@ -39,12 +39,13 @@ const (
 	ReadStart
 	ReadIndex
 	ReadServe
+	PreVoteSend // for reports; no invariant needs it
 )
 
 var kindNames = [...]string{
 	"other", "boot", "term", "votePersist", "campaign", "voteSend", "leader", "stepDown", "append", "confAppend",
 	"truncate", "persist", "ackSend", "commit", "apply", "confApply", "snapTake", "snapInstall", "compact",
-	"progress", "readConfirm", "readStart", "readIndex", "readServe",
+	"progress", "readConfirm", "readStart", "readIndex", "readServe", "preVoteSend",
 }
 
 var kindByName = func() map[string]Kind {

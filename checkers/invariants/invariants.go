@@ -170,7 +170,7 @@ func (c *Checker) Add(e Event) {
 		c.readConfirm(n, &e)
 	case ReadStart, ReadIndex, ReadServe:
 		c.read(n, &e)
-	case Other:
+	case Other, PreVoteSend:
 	}
 }
 

@@ -218,6 +218,8 @@ func (t *tracer) sending(m raft.Message) {
 			Kind: trace.VoteSend, T: m.Term, Node: m.To, Granted: !m.Reject,
 			Last: candidacy.last, LastTerm: candidacy.lastTerm,
 		})
+	case m.Type == raft.MsgPreVoteResp && !m.Reject:
+		t.emit(trace.Event{Kind: trace.PreVoteSend, Node: m.To, T: m.Term})
 	case m.Type == raft.MsgAppResp && !m.Reject && m.Index > 0:
 		t.emit(trace.Event{Kind: trace.AckSend, Node: m.To, T: m.Term, I: m.Index})
 	case m.Type == raft.MsgHeartbeatResp && len(m.Context) > 0:

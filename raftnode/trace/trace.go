@@ -41,8 +41,8 @@ const (
 	// VotePersist: t, cand. The vote is durable.
 	VotePersist
 	// VoteSend: t, to, granted, candLast {t, i}. The node responded to the vote request of the
-	// candidate to. A candidate's vote for itself is traced when it is durable. Pre-votes are not
-	// traced. candLast is zero if it is no longer known.
+	// candidate to. A candidate's vote for itself is traced when it is durable. candLast
+	// is zero if it is no longer known.
 	VoteSend
 	// Leader: t, last, lastTerm, h (of last), conf, voters. The node became leader. voters are the
 	// nodes that voted for it; last is before the leader's own first entry.
@@ -84,12 +84,15 @@ const (
 	ReadIndex
 	// ReadServe: id, applied. The reads of the round were answered.
 	ReadServe
+	// PreVoteSend: t (the requested one), to. The node granted a pre-vote. No invariant needs the event; reports show
+	// it with an election.
+	PreVoteSend
 )
 
 var kindNames = [...]string{
 	"boot", "term", "campaign", "votePersist", "voteSend", "leader", "stepDown", "append", "confAppend", "truncate",
 	"persist", "ackSend", "commit", "apply", "confApply", "snapTake", "snapInstall", "compact", "progress",
-	"readConfirm", "readStart", "readIndex", "readServe",
+	"readConfirm", "readStart", "readIndex", "readServe", "preVoteSend",
 }
 
 // Bootstrap is the role in a [Commit] of entries that no leader committed.
@@ -191,7 +194,7 @@ func (e Event) AppendJSON(b []byte, names Names) []byte {
 		l.node("peer", e.Node)
 		l.number("match", e.Last)
 		l.number("next", e.Next)
-	case ReadConfirm:
+	case ReadConfirm, PreVoteSend:
 		l.node("to", e.Node)
 		l.number("t", e.T)
 	case ReadStart:

@@ -39,6 +39,7 @@ var all = []Event{
 	{Kind: ReadStart, ID: 1},
 	{Kind: ReadIndex, ID: 1, I: 6},
 	{Kind: ReadServe, ID: 1, Applied: 6},
+	{Kind: PreVoteSend, Node: 2, T: 4},
 }
 
 const wanted = `{"seq":1,"time":5,"inc":9,"node":"n1","ev":"boot","t":2,"vote":"n3","commit":4,"applied":1,"last":5,"lastTerm":2,"h":"0000000000000abc","snapIdx":1,"snapTerm":1,"conf":{"voters":["n1","n2","n3"]}}
@@ -65,6 +66,7 @@ const wanted = `{"seq":1,"time":5,"inc":9,"node":"n1","ev":"boot","t":2,"vote":"
 {"seq":22,"time":5,"inc":9,"node":"n1","ev":"readStart","id":1}
 {"seq":23,"time":5,"inc":9,"node":"n1","ev":"readIndex","id":1,"i":6}
 {"seq":24,"time":5,"inc":9,"node":"n1","ev":"readServe","id":1,"applied":6}
+{"seq":25,"time":5,"inc":9,"node":"n1","ev":"preVoteSend","to":"n2","t":4}
 `
 
 func TestEachEventIsOneLineOfJSON(t *testing.T) {

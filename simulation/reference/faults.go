@@ -124,7 +124,7 @@ func newObserver(s schedule.Schedule) observer {
 				continue
 			}
 			o.states = o.states || trigger.State != ""
-			for kind := trace.Boot; kind <= trace.ReadServe; kind++ {
+			for kind := trace.Boot; kind <= trace.PreVoteSend; kind++ {
 				if strings.EqualFold(trigger.Trace, kind.String()) {
 					o.traced[kind] = true
 				}

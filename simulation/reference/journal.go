@@ -84,7 +84,7 @@ var kinds = [...]invariants.Kind{
 	trace.SnapTake: invariants.SnapTake, trace.SnapInstall: invariants.SnapInstall, trace.Compact: invariants.Compact,
 	trace.Progress: invariants.Progress, trace.ReadConfirm: invariants.ReadConfirm,
 	trace.ReadStart: invariants.ReadStart, trace.ReadIndex: invariants.ReadIndex,
-	trace.ReadServe: invariants.ReadServe,
+	trace.ReadServe: invariants.ReadServe, trace.PreVoteSend: invariants.PreVoteSend,
 }
 
 // converted returns what [invariants.Decode] reads from the event's line in a trace, without the time for JSON.
@@ -116,7 +116,7 @@ func converted(e *trace.Event) invariants.Event {
 		out.UpTo, out.UpToTerm, out.Term, out.Vote, out.Commit = e.Last, e.LastTerm, e.T, called(e.Node), e.Commit
 	case trace.AckSend:
 		out.To, out.Term, out.Index = called(e.Node), e.T, e.I
-	case trace.ReadConfirm:
+	case trace.ReadConfirm, trace.PreVoteSend:
 		out.To, out.Term = called(e.Node), e.T
 	case trace.ConfApply:
 		out.Index, out.Conf = e.I, conf(&e.Conf)
