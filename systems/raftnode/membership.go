@@ -106,7 +106,11 @@ func (s *System) call(ctx context.Context, c clusters.Cluster, node, method, pat
 		}
 		reader = bytes.NewReader(data)
 	}
-	request, err := http.NewRequestWithContext(ctx, method, "http://"+c.Listen(node, clientPort)+path, reader)
+	address := c.Dial(clusters.Client, node, clientPort)
+	if len(c.Links(node)) > 0 { // an operator's request bypasses the proxy of the clients
+		address = c.Listen(node, clientPort)
+	}
+	request, err := http.NewRequestWithContext(ctx, method, "http://"+address+path, reader)
 	if err != nil {
 		return histories.Definite(err)
 	}

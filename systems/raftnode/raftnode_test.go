@@ -38,6 +38,8 @@ type loopback struct {
 	listen           map[string]string
 }
 
+func (loopback) Links(string) []clusters.Link { return nil }
+
 func (l *loopback) Nodes() []string                 { return l.nodes }
 func (l *loopback) Listen(node, port string) string { return l.listen[node+port] }
 func (l *loopback) Dial(_, to, port string) string  { return l.listen[to+port] }

@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/clusters/scratch"
 )
 
@@ -68,6 +69,7 @@ func Build(ctx context.Context, s Source) (string, error) {
 	if s.Failpoints {
 		path += "-failpoints"
 	}
+	path += targetSuffix(ctx)
 	if info, err := os.Stat(path); err == nil && info.Mode().IsRegular() {
 		return path, nil
 	}
@@ -193,7 +195,16 @@ func BuildNode(ctx context.Context, n Node) (path string, err error) {
 	if err := goSteps(ctx, work, n.Dir, append(steps, append(build, "."))); err != nil {
 		return "", fmt.Errorf("build %s: %w", strings.TrimSpace(n.Name+" "+n.Version), err)
 	}
+	path += targetSuffix(ctx)
 	return path, os.Rename(filepath.Join(work.Path, "program"), path)
+}
+
+// targetSuffix distinguishes the programs for hosts of another platform in the cache.
+func targetSuffix(ctx context.Context) string {
+	if p, foreign := clusters.Target(ctx); foreign {
+		return "-" + p.OS + "-" + p.Arch
+	}
+	return ""
 }
 
 // minorOf returns v3.6 for v3.6.0.
@@ -234,6 +245,9 @@ func goCommand(ctx context.Context, dir string, args []string, env ...string) *e
 	cmd := exec.CommandContext(ctx, "go", args...)
 	cmd.Dir = dir
 	cmd.Env = append(append(os.Environ(), "CGO_ENABLED=0", "GOFLAGS=-mod=mod", "GOWORK=off"), env...)
+	if p, foreign := clusters.Target(ctx); foreign && args[0] == "build" { // tools such as gofail run on this machine
+		cmd.Env = append(cmd.Env, "GOOS="+p.OS, "GOARCH="+p.Arch)
+	}
 	return cmd
 }
 

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/capsize-raft/capsize/clusters"
 )
 
 func TestReplacedModulesOfAReleaseAreReplacedInItsBuild(t *testing.T) {
@@ -23,6 +25,18 @@ func TestReplacedModulesOfAReleaseAreReplacedInItsBuild(t *testing.T) {
 	write("modul example.org/m\n")
 	if _, err := replacements(t.Context(), path); err == nil || !strings.Contains(err.Error(), "modul") {
 		t.Errorf("an invalid go.mod: %v", err)
+	}
+}
+
+func TestOnlyTheProgramIsBuiltForAnotherPlatform(t *testing.T) {
+	ctx := clusters.WithTarget(t.Context(), clusters.Platform{OS: "linux", Arch: "riscv64"})
+	for verb, want := range map[string]bool{"build": true, "run": false} {
+		if got := slices.Contains(goCommand(ctx, ".", []string{verb}).Env, "GOARCH=riscv64"); got != want {
+			t.Errorf("go %s for the target: %t", verb, got)
+		}
+	}
+	if targetSuffix(ctx) == targetSuffix(t.Context()) {
+		t.Error("the programs of both platforms have one path")
 	}
 }
 
