@@ -86,7 +86,7 @@ func (r *run) injectFaults(
 		r.pauseForInspection(ctx, injector)
 	}
 	stopNemesis()
-	healing, stopWaiting := r.phase(ctx, healDeadline, r.healLimit())
+	healing, stopWaiting := r.phase(ctx, healDeadline, max(takeDownLimit, injector.HealLimit()))
 	defer stopWaiting()
 	nemesisErr, ended := await(healing, injecting)
 	if !ended {
@@ -148,18 +148,20 @@ func (r *run) pauseForInspection(ctx context.Context, injector *nemesis.Nemesis)
 
 // recover heals all faults and performs the final reads on every node, also after an interruption.
 func (r *run) recover(ctx context.Context, d *deployment, clients *clientPool, injector *nemesis.Nemesis) error {
-	limit := r.healLimit()
+	limit := max(takeDownLimit, injector.HealLimit())
 	if r.isLost("") {
 		limit = lostHealLimit
 	}
 	healCtx, cancel := r.phase(ctx, healDeadline, limit)
 	defer cancel()
+	healed := "all faults healed; "
 	if err := injector.HealAll(healCtx); err != nil {
-		if !d.crashed() && !r.isLost("") {
+		if _, stalled := control.Stalled(err); !stalled && !d.crashed() && !r.isLost("") {
 			return err
 		}
-		// A killed node that does not start again is a failure of the system, which the history has. The other nodes
-		// can still answer, also if a host is lost.
+		// A node that does not start or serve again is no failure of the harness: the final reads are the evidence. The
+		// other nodes can still answer, also if a host is lost.
+		healed = ""
 		r.note("some faults could not be healed: %v", err)
 	}
 	if err := r.recorder.Err(); err != nil {
@@ -172,7 +174,7 @@ func (r *run) recover(ctx context.Context, d *deployment, clients *clientPool, i
 	} else if err == nil && !linked {
 		r.update(func(f *Facts) { f.LinksUnused = true })
 	}
-	r.progress.Say("all faults healed; final reads on every node")
+	r.progress.Say("%sfinal reads on every node", healed)
 	limit = r.plan.RecoveryLimit
 	if r.facts.Alarm != nil && r.facts.Alarm.Checker == new(checkers.Exits).Name() {
 		limit = min(limit, diedReadLimit)
@@ -194,12 +196,6 @@ func (r *run) recover(ctx context.Context, d *deployment, clients *clientPool, i
 
 // diedReadLimit is how long the final reads may take after a node died: it does not answer them.
 const diedReadLimit = time.Second
-
-// healLimit is how long all faults may take to be healed: a fault that changes the members, and the restart of a node
-// after it, may each take the plan's limit for a node to be ready, and 10 s for the agents' work.
-func (r *run) healLimit() time.Duration {
-	return max(takeDownLimit, 2*(r.plan.ReadyLimit+10*time.Second))
-}
 
 // nemesisConfig returns what the nemesis needs to run the schedule.
 func (r *run) nemesisConfig(d *deployment, observer *observer) nemesis.Config {

@@ -113,6 +113,10 @@ func (f *Fault) appendJSON(b []byte) []byte {
 	if f.Late {
 		b = append(b, `,"late":true`...)
 	}
+	if f.Stalled {
+		b = append(b, `,"stalled":true`...)
+	}
+	b = appendTexts(b, `,"pending":`, f.Pending)
 	return append(b, '}')
 }
 

@@ -146,6 +146,12 @@ type Fault struct {
 	// Late, on Missed, reports that the run was too short: until the clients ended, earlier faults were
 	// active, no node matched the target, or the fault had no effect yet.
 	Late bool `json:"late,omitempty"`
+	// Stalled, on Stuck, reports that only the system's part of healing is missing: a restarted node does
+	// not serve, or the cluster does not change its members.
+	Stalled bool `json:"stalled,omitempty"`
+	// Pending, with Stalled, lists the nodes on which a part of the fault may be left. The fault is undone
+	// on all other nodes.
+	Pending []string `json:"pending,omitempty"`
 }
 
 // Status is the response of one node to a poll. An observer event is recorded if any field other than

@@ -52,6 +52,7 @@ func drawEvent(t *rapid.T) Event {
 			Took: time.Duration(rapid.Int64Min(0).Draw(t, "took")), Target: text.Draw(t, "target"),
 			Nodes: rapid.SliceOf(text).Draw(t, "nodes"), Detail: text.Draw(t, "detail"), Cut: rapid.SliceOf(text).Draw(t, "cut"), Proof: rapid.SliceOf(text).Draw(t, "proof"),
 			Params: rapid.MapOf(text, text).Draw(t, "params"), Leader: text.Draw(t, "leader"), Side: text.Draw(t, "side"), Beyond: text.Draw(t, "beyond"),
+			Stalled: rapid.Bool().Draw(t, "stalled"), Pending: rapid.SliceOf(text).Draw(t, "pending"),
 			MayEnd: rapid.Bool().Draw(t, "may end"), Drawn: text.Draw(t, "drawn"), Beside: rapid.SliceOf(text).Draw(t, "beside"), Late: rapid.Bool().Draw(t, "late"),
 		}
 	}

@@ -171,7 +171,8 @@ func (i *Injector) unset(ctx context.Context, node string, p Planned) (string, e
 		case i.processes.DownBy(node) != 0, i.processes.AdoptExit(ctx, node, p.ID):
 			return fmt.Sprintf("%s: the process has ended, and %s with it", node, name), nil
 		case !control.Sleep(ctx, countPoll):
-			return "", fmt.Errorf("%s: unset %s: %w", node, name, err)
+			// A node that sleeps at the failpoint may lead, and keep all nodes from serving.
+			return "", &control.StallError{Pending: i.controller.Nodes(), Err: fmt.Errorf("%s: unset %s: %w", node, name, err)}
 		}
 	}
 }

@@ -127,7 +127,7 @@ func (crashLoop) Sustain(ctx context.Context, i *Injector, p Planned) ([]string,
 				return result, nil
 			}
 			// A command that has begun is completed, so that it is known whether the process runs.
-			uncut, cancel := context.WithTimeout(context.WithoutCancel(ctx), commandLimit)
+			uncut, cancel := context.WithTimeout(context.WithoutCancel(ctx), commandLimit+p.Params.Duration("up"))
 			err := i.processes.Restart(uncut, node, p.ID)
 			if err == nil && control.Sleep(ctx, p.Params.Duration("up")) {
 				_, err = i.processes.EndTogether(uncut, node, p.ID, "kill")
@@ -187,7 +187,7 @@ func (rollingRestart) Sustain(ctx context.Context, i *Injector, p Planned) ([]st
 	result := func() []string { return []string{fmt.Sprintf("%d restarts, one after the other", restarts)} }
 	for next := 0; ; next = (next + 1) % len(p.Nodes) {
 		node := p.Nodes[next]
-		uncut, cancel := context.WithTimeout(context.WithoutCancel(ctx), commandLimit+i.readyLimit)
+		uncut, cancel := context.WithTimeout(context.WithoutCancel(ctx), commandLimit+p.Params.Duration("down")+i.readyLimit)
 		var err error
 		if restarts > 0 {
 			_, err = i.processes.EndTogether(uncut, node, p.ID, p.Params["signal"])

@@ -311,7 +311,7 @@ func (churn) Sustain(ctx context.Context, i *Injector, p Planned) ([]string, err
 			continue
 		}
 		// A change that has begun is completed, so that the members are known.
-		uncut, cancel := context.WithTimeout(context.WithoutCancel(ctx), commandLimit+i.readyLimit)
+		uncut, cancel := context.WithTimeout(context.WithoutCancel(ctx), commandLimit+p.Params.Duration("out")+i.readyLimit)
 		var err error
 		if next != out {
 			_, err = i.removeMember(uncut, node, p)

@@ -234,15 +234,6 @@ func (n *Nemesis) injectLimit(planned Planned) time.Duration {
 	return commandLimit
 }
 
-// healLimit returns how long a fault may take to be healed. Upgraded nodes return one after the other.
-func (n *Nemesis) healLimit(planned Planned) time.Duration {
-	limit := commandLimit + n.config.ReadyLimit
-	if planned.About().Upgrades() {
-		limit += limit / 2
-	}
-	return limit
-}
-
 // sustain waits until a step's time is over, or longer after KeepActive. It returns what a [Sustained] fault did
 // meanwhile.
 func (n *Nemesis) sustain(ctx context.Context, fault Fault, planned Planned, until time.Time) []string {
@@ -331,38 +322,6 @@ func (n *Nemesis) failed(planned Planned, err error) {
 	n.config.Say("%s (%s): did not take effect: %v", planned, planned.Target, err)
 }
 
-// undo undoes the parts of a fault that took effect although its injection failed. Only a failure of that is recorded.
-func (n *Nemesis) undo(ctx context.Context, fault Fault, planned Planned) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), n.healLimit(planned))
-	defer cancel()
-	if _, err := fault.Heal(ctx, n.injector, planned); err != nil {
-		n.notHealed(planned, err)
-		return
-	}
-	n.deactivate(planned)
-}
-
-// heal heals an active fault. lines are what it did while it was active.
-func (n *Nemesis) heal(ctx context.Context, planned Planned, lines []string) error {
-	n.record(planned, histories.Heal, Proof{}, nil)
-	ctx, cancel := context.WithTimeout(ctx, n.healLimit(planned))
-	defer cancel()
-	proof, err := faultOf(planned).Heal(ctx, n.injector, planned)
-	if err != nil {
-		n.notHealed(planned, err)
-		return fmt.Errorf("step %d, %s, is not healed: %w", planned.ID, planned, err)
-	}
-	n.deactivate(planned)
-	proof.Lines = append(lines, proof.Lines...)
-	n.record(planned, histories.Healed, proof, nil)
-	return nil
-}
-
-func (n *Nemesis) notHealed(planned Planned, err error) {
-	n.record(planned, histories.Stuck, Proof{}, err)
-	n.config.Say("%s (%s): not healed: %v", planned, planned.Target, err)
-}
-
 // activate makes a step active. end ends it early.
 func (n *Nemesis) activate(planned Planned, end context.CancelCauseFunc) {
 	n.mu.Lock()
@@ -389,6 +348,9 @@ func (n *Nemesis) record(planned Planned, phase histories.Phase, proof Proof, er
 	event.Fault.Took, event.Fault.Proof = proof.Took, proof.Lines
 	if err != nil {
 		event.Error = err.Error()
+	}
+	if phase == histories.Stuck {
+		event.Fault.Pending, event.Fault.Stalled = n.pending(planned, err)
 	}
 	if phase == histories.Missed {
 		event.Fault.Late = errors.Is(err, errClientsEnded)
@@ -423,55 +385,4 @@ func (n *Nemesis) activeStepsLocked() []Planned {
 		active = append(active, n.active[id].planned)
 	}
 	return active
-}
-
-// HealAll heals what is still active, and verifies that nothing is left: every pair of nodes reaches each other, every
-// node is a voter, and no process is paused. It is called after Run has returned. The error names what could not be
-// healed.
-func (n *Nemesis) HealAll(ctx context.Context) error {
-	active := n.activeSteps()
-	slices.SortStableFunc(active, func(a, b Planned) int { return healOrder(a) - healOrder(b) })
-	var problems []error
-	for _, planned := range active {
-		problems = append(problems, n.heal(ctx, planned, nil))
-	}
-	return errors.Join(append(problems, n.verifyHealed(ctx))...)
-}
-
-// healOrder sorts faults that are healed together: links first, and restarted processes after those that only continue,
-// since a restarted node may not serve before it reaches the others. Members change only while a majority serves: they
-// are last.
-func healOrder(p Planned) int {
-	about := p.About()
-	switch {
-	case about.Effect.Links:
-		return 0
-	case about.ChangesMembers():
-		return 3
-	case about.Effect.Process == histories.ProcessEnded, p.MayEnd():
-		return 2
-	default:
-		return 1
-	}
-}
-
-func (n *Nemesis) verifyHealed(ctx context.Context) error {
-	var problems []error
-	shaped := n.config.Schedule.Uses("packet")
-	if shaped || n.config.Schedule.Uses("partition") {
-		if err := n.injector.network.ProveWhole(ctx, shaped); err != nil {
-			problems = append(problems, fmt.Errorf("the network may not be healed: %w", err))
-		}
-	}
-	if err := n.injector.members.ProveVoters(ctx); err != nil {
-		problems = append(problems, fmt.Errorf("not every node may be a voter: %w", err))
-	}
-	if n.config.Schedule.Uses("pause") {
-		if err := control.Parallel(n.config.Nodes, func(node string) error {
-			return n.injector.processes.ProveRunning(ctx, node)
-		}); err != nil {
-			problems = append(problems, fmt.Errorf("not every process may run: %w", err))
-		}
-	}
-	return errors.Join(problems...)
 }

@@ -180,7 +180,9 @@ func (i *Injector) moveTo(ctx context.Context, node string, step int, release st
 		in = "in its first release"
 	}
 	if i.processes.DownBy(node) != step {
-		_, err := i.processes.EndTogether(ctx, node, step, "term")
+		ending, cancel := context.WithTimeout(ctx, max(commandLimit, i.readyLimit)) // time must be left for the restart
+		_, err := i.processes.EndTogether(ending, node, step, "term")
+		cancel()
 		if err != nil && i.processes.DownBy(node) != step { // otherwise it is killed before its restart
 			return "", err
 		}

@@ -209,6 +209,9 @@ func call[A any](ctx context.Context, s *session, r agent.Request[A]) (answer A,
 			err = fmt.Errorf("agent on %s: invalid answer to %T: %w", s.node, r, err)
 		}
 	}
+	if err != nil && !reply.Gone {
+		err = AgentError{err}
+	}
 	return answer, err
 }
 

@@ -62,9 +62,17 @@ func (m *Members) Release(ctx context.Context, name string, r Request) (string, 
 		// The members may have changed since the process was started with them: etcd exits then.
 		if !errors.Is(err, control.ErrEnded) || try == joinTries || m.stateOf(name).forgotten == 0 ||
 			!m.processes.AdoptExit(ctx, name, r.Step) {
-			return line, err
+			return line, stalled(err, name)
 		}
 	}
+}
+
+// stalled attributes an error to the system, unless an agent has failed.
+func stalled(err error, pending ...string) error {
+	if err == nil || errors.As(err, new(control.AgentError)) {
+		return err
+	}
+	return &control.StallError{Pending: pending, Err: err}
 }
 
 // Add adds a node that another step has removed, as a voter or a learner.
@@ -199,12 +207,12 @@ func (m *Members) Refresh(ctx context.Context) (string, error) {
 		return "", nil
 	}
 	if err := m.turn.take(ctx); err != nil {
-		return "", err
+		return "", stalled(err, m.names...)
 	}
 	defer m.turn.pass()
 	list, err := m.present(ctx)
 	if err != nil {
-		return "", err
+		return "", stalled(err, m.names...)
 	}
 	for _, name := range m.names {
 		m.note(name, list)
@@ -228,6 +236,9 @@ func (m *Members) ProveVoters(ctx context.Context) error {
 	}
 	return control.Parallel(m.names, func(name string) error {
 		_, err := m.Release(ctx, name, Request{Step: afterAll})
+		if !m.NeedsRelease(name, afterAll) {
+			return stalled(err) // the node was a voter when its last step was healed
+		}
 		return err
 	})
 }

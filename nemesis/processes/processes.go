@@ -50,6 +50,7 @@ type process struct {
 	alsoDown map[int]bool // further steps that keep it down
 	unsure   bool         // the kill failed: the process may still run
 	silent   bool         // restarted, and has not answered since
+	readyBy  time.Time    // when the limit for serving ends, after the last restart
 }
 
 // New returns the processes, all of which run.
@@ -262,7 +263,7 @@ func (p *Processes) Restart(ctx context.Context, node string, step int) error {
 	if err := p.config.Controller.Start(ctx, node, p.config.Command(ctx, node)); err != nil {
 		return err
 	}
-	l.downBy, l.silent = 0, true
+	l.downBy, l.silent, l.readyBy = 0, true, time.Now().Add(p.config.ReadyLimit)
 	p.config.Started(node)
 	return nil
 }

@@ -25,16 +25,23 @@ func (p *Processes) AwaitServing(ctx context.Context, node string) error {
 	readyCtx, cancel := context.WithTimeout(ctx, p.config.ReadyLimit)
 	defer cancel()
 	err := p.serveOrEnd(readyCtx, node, readyPoll, func() error { return p.ended(ctx, node) })
-	switch {
-	case errors.Is(err, control.ErrEnded):
-		return fmt.Errorf("%s does not serve: it was restarted, and has ended: %w", node, err)
-	case err != nil:
-		return fmt.Errorf("%s does not serve, %s after its restart: %w", node, p.config.ReadyLimit, err)
-	}
 	l := p.Lock(node)
 	defer l.Unlock()
-	l.silent = false
-	return nil
+	// A node that has ended, or may still be starting, excuses all nodes: the others may need its data.
+	stall := &control.StallError{Pending: p.config.Nodes}
+	switch {
+	case err == nil:
+		l.silent = false
+		return nil
+	case errors.Is(err, control.ErrEnded):
+		stall.Err = fmt.Errorf("%s does not serve: it was restarted, and has ended: %w", node, err)
+	case time.Now().Before(l.readyBy):
+		stall.Err = fmt.Errorf("%s does not serve yet after its restart: %w", node, err)
+	default:
+		stall.Pending = nil
+		stall.Err = fmt.Errorf("%s does not serve, %s after its restart (--ready-limit): %w", node, p.config.ReadyLimit, err)
+	}
+	return stall
 }
 
 // serveOrEnd waits until a node serves, and no longer than ctx. It calls ended at each poll, and returns its first
@@ -96,9 +103,10 @@ func (p *Processes) AwaitRecovery(ctx context.Context, node string, step int) (s
 	if p.DownBy(node) != 0 {
 		return "; its process has exited", nil // because of this step, or another
 	}
-	failed := p.servesSoon(ctx, node, step)
+	limit := p.timeToServe(node)
+	failed := p.servesSoon(ctx, node, step, limit)
 	if failed != nil && p.awaitResumed(ctx, node) {
-		failed = p.servesSoon(ctx, node, step)
+		failed = p.servesSoon(ctx, node, step, recoveryTime)
 	}
 	switch {
 	case p.AdoptExit(ctx, node, step), p.DownBy(node) != 0: // another step may have ended it meanwhile
@@ -109,12 +117,22 @@ func (p *Processes) AwaitRecovery(ctx context.Context, node string, step int) (s
 	if _, err := p.EndTogether(ctx, node, step, "kill"); err != nil {
 		return "", fmt.Errorf("%s does not serve (%w), and cannot be restarted: %w", node, failed, err)
 	}
-	return fmt.Sprintf("; its process did not serve for another %s, and was killed", recoveryTime), nil
+	return fmt.Sprintf("; its process did not serve for another %s, and was killed", limit.Round(time.Second)), nil
 }
 
-// servesSoon waits until a node serves, for recoveryTime at most, and no longer than its process runs.
-func (p *Processes) servesSoon(ctx context.Context, node string, step int) error {
-	ctx, cancel := context.WithTimeout(ctx, recoveryTime)
+// timeToServe returns recoveryTime, or more for a restarted process that may still be starting.
+func (p *Processes) timeToServe(node string) time.Duration {
+	l := p.Lock(node)
+	defer l.Unlock()
+	if l.silent {
+		return max(recoveryTime, time.Until(l.readyBy))
+	}
+	return recoveryTime
+}
+
+// servesSoon waits until a node serves, for limit at most, and no longer than its process runs.
+func (p *Processes) servesSoon(ctx context.Context, node string, step int, limit time.Duration) error {
+	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	return p.serveOrEnd(ctx, node, exitPoll, func() error {
 		if p.AdoptExit(ctx, node, step) || p.DownBy(node) != 0 {

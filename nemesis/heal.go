@@ -1,0 +1,177 @@
+package nemesis
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/nemesis/control"
+)
+
+// healLimit returns how long a fault may take to be healed. Each restart has the whole limit for a node to serve.
+func (n *Nemesis) healLimit(planned Planned) time.Duration {
+	restart := commandLimit + n.config.ReadyLimit
+	switch {
+	case planned.About().Upgrades(): // the nodes return one after the other
+		return restart * time.Duration(len(planned.Nodes)+1)
+	case planned.MayEnd(): // a process that does not recover is restarted
+		return 2*restart + commandLimit
+	}
+	return restart
+}
+
+// HealLimit returns how long Run may take after its context has ended, and how long HealAll may take, with the faults
+// that are active now. Only a system that does not serve takes that long.
+func (n *Nemesis) HealLimit() time.Duration {
+	limit := 3*commandLimit + n.config.ReadyLimit // to complete an injection, or to verify that nothing is left
+	for _, steps := range n.healRounds() {
+		var longest time.Duration
+		for _, planned := range steps {
+			longest = max(longest, n.healLimit(planned))
+		}
+		limit += longest
+	}
+	return limit
+}
+
+// undo undoes the parts of a fault that took effect although its injection failed. Only a failure of that is recorded.
+func (n *Nemesis) undo(ctx context.Context, fault Fault, planned Planned) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), n.healLimit(planned))
+	defer cancel()
+	if _, err := fault.Heal(ctx, n.injector, planned); err != nil {
+		n.notHealed(planned, err)
+		return
+	}
+	n.deactivate(planned)
+}
+
+// heal heals an active fault. lines are what it did while it was active.
+func (n *Nemesis) heal(ctx context.Context, planned Planned, lines []string) error {
+	n.record(planned, histories.Heal, Proof{}, nil)
+	ctx, cancel := context.WithTimeout(ctx, n.healLimit(planned))
+	defer cancel()
+	proof, err := faultOf(planned).Heal(ctx, n.injector, planned)
+	if err != nil {
+		n.notHealed(planned, err)
+		return fmt.Errorf("step %d, %s, is not healed: %w", planned.ID, planned, err)
+	}
+	n.deactivate(planned)
+	proof.Lines = append(lines, proof.Lines...)
+	n.record(planned, histories.Healed, proof, nil)
+	return nil
+}
+
+func (n *Nemesis) notHealed(planned Planned, err error) {
+	n.record(planned, histories.Stuck, Proof{}, err)
+	n.config.Say("%s (%s): not healed: %v", planned, planned.Target, err)
+}
+
+// pending reports whether only the system keeps a step from being healed, and returns the nodes on which a part of the
+// fault may be left.
+func (n *Nemesis) pending(planned Planned, err error) (nodes []string, stalled bool) {
+	left, stalled := control.Stalled(err)
+	if !stalled {
+		return nil, false
+	}
+	for _, node := range n.config.Nodes {
+		if slices.Contains(left, node) || n.injector.processes.DownBy(node) == planned.ID {
+			nodes = append(nodes, node)
+		}
+	}
+	return nodes, true
+}
+
+// HealAll heals what is still active, and verifies that nothing is left: every pair of nodes reaches each other, every
+// node is a voter, and no process is paused. It is called after Run has returned. The error names what could not be
+// healed; [control.Stalled] reports whether the system is the only cause.
+func (n *Nemesis) HealAll(ctx context.Context) error {
+	var problems []error
+	for _, steps := range n.healRounds() {
+		round := make([]error, len(steps))
+		var healing sync.WaitGroup
+		for i, planned := range steps {
+			healing.Go(func() { round[i] = n.heal(ctx, planned, nil) })
+		}
+		healing.Wait()
+		problems = append(problems, round...)
+	}
+	return errors.Join(append(problems, n.verifyHealed(ctx))...)
+}
+
+// healRounds returns the active steps by their healOrder. The steps of a round are healed at the same time: the node of
+// one step may need the node of another for a majority.
+func (n *Nemesis) healRounds() (rounds [4][]Planned) {
+	for _, planned := range n.activeSteps() {
+		rounds[healOrder(planned)] = append(rounds[healOrder(planned)], planned)
+	}
+	return rounds
+}
+
+// healOrder sorts faults that are healed together: links first, and restarted processes after those that only continue,
+// since a restarted node may not serve before it reaches the others. Members change only while a majority serves: they
+// are last.
+func healOrder(p Planned) int {
+	about := p.About()
+	switch {
+	case about.Effect.Links:
+		return 0
+	case about.ChangesMembers():
+		return 3
+	case about.Effect.Process == histories.ProcessEnded, p.MayEnd():
+		return 2
+	default:
+		return 1
+	}
+}
+
+func (n *Nemesis) verifyHealed(ctx context.Context) error {
+	var problems []error
+	shaped := n.config.Schedule.Uses("packet")
+	if shaped || n.config.Schedule.Uses("partition") {
+		if err := n.injector.network.ProveWhole(ctx, shaped); err != nil {
+			problems = append(problems, fmt.Errorf("the network may not be healed: %w", err))
+		}
+	}
+	if err := n.proveVoters(ctx); err != nil {
+		problems = append(problems, fmt.Errorf("not every node may be a voter: %w", err))
+	}
+	if n.config.Schedule.Uses("pause") {
+		if err := control.Parallel(n.config.Nodes, func(node string) error {
+			return n.injector.processes.ProveRunning(ctx, node)
+		}); err != nil {
+			problems = append(problems, fmt.Errorf("not every process may run: %w", err))
+		}
+	}
+	return errors.Join(problems...)
+}
+
+// proveVoters verifies that every node is a voter, unless a step is known not to be healed. A failure is recorded for
+// the last step that changed the members.
+func (n *Nemesis) proveVoters(ctx context.Context) error {
+	changesMembers := func(p Planned) bool { return p.About().ChangesMembers() }
+	if slices.ContainsFunc(n.activeSteps(), changesMembers) {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, commandLimit+n.config.ReadyLimit)
+	defer cancel()
+	err := n.injector.members.ProveVoters(ctx)
+	if err == nil {
+		return nil
+	}
+	var last Planned
+	n.mu.Lock()
+	for _, planned := range n.began {
+		if changesMembers(planned) && planned.ID > last.ID {
+			last = planned
+		}
+	}
+	n.mu.Unlock()
+	if last.ID != 0 {
+		n.notHealed(last, err)
+	}
+	return err
+}
