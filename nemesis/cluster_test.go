@@ -183,17 +183,18 @@ func serveNode(address string) {
 
 // testCluster is nodes on loopback with link proxies.
 type testCluster struct {
-	dir    string
-	nodes  []string
-	ports  map[string]string // node to address
-	links  map[string][]clusters.Link
-	roles  map[string]string // node to its agent's role, where it is not "agent"
-	clocks bool              // of the nodes are made ready to be changed
-	flags  []string          // of the nodes: how they misbehave
-	disks  bool              // of the nodes are made ready to fail
-	idle   map[string]bool   // nodes that keep no data though the others do
-	bare   bool              // their data, though they keep some
-	lease  time.Duration     // of the agents; 0: the usual
+	dir     string
+	nodes   []string
+	ports   map[string]string // node to address
+	links   map[string][]clusters.Link
+	roles   map[string]string // node to its agent's role, where it is not "agent"
+	clocks  bool              // of the nodes are made ready to be changed
+	flags   []string          // of the nodes: how they misbehave
+	disks   bool              // of the nodes are made ready to fail
+	idle    map[string]bool   // nodes that keep no data though the others do
+	bare    bool              // their data, though they keep some
+	lease   time.Duration     // of the agents; 0: the usual
+	scripts map[string]string // prepare the network namespaces of nodes
 
 	mu     sync.Mutex
 	agents map[string]*exec.Cmd

@@ -134,8 +134,17 @@ func (h *kernelHost) Attach(ctx context.Context, argv []string) (io.ReadWriteClo
 		ip("link", "add", cable, "type", "veth", "peer", "name", "eth0", "netns", strconv.Itoa(command.Process.Pid)),
 		ip("link", "set", cable, "master", "bridge0"), ip("link", "set", cable, "up"),
 		within(command.Process.Pid, "link", "set", "lo", "up"), within(command.Process.Pid, "link", "set", "eth0", "up"),
-		addAddress(nsenter(command.Process.Pid), address+bits, "eth0"),
+		addAddress(nsenter(command.Process.Pid), address+bits, "eth0"), h.prepare(command.Process.Pid),
 	)
+}
+
+// prepare runs the cluster's script for the host.
+func (h *kernelHost) prepare(pid int) error {
+	if h.cluster.scripts[h.node] == "" {
+		return nil
+	}
+	_, err := shellWithin(pid, h.cluster.scripts[h.node])
+	return err
 }
 
 func nsenter(pid int) []string { return []string{"nsenter", "-t", strconv.Itoa(pid), "-n"} }
@@ -167,6 +176,7 @@ func newKernelFixture(t *testing.T, family string, n int, change ...func(*testCl
 	var err error
 	f.controller, err = control.Connect(ctx, cluster, control.Options{
 		Run: "test", Argv: func(string) []string { return []string{os.Args[0]} }, StopOnExpiry: true, ClientPorts: []string{"client"},
+		Lease: cluster.lease, Ping: cluster.lease / 5,
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -301,5 +311,3 @@ func TestACutOfClientsThatTheKernelDoesNotMakeIsMissed(t *testing.T) {
 		t.Errorf("missed: %s", why)
 	}
 }
-
-// A client port that another program blocks does not count as cut by the nemesis.

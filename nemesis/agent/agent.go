@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"log"
+	"net/netip"
 	"os"
 	"sync"
 	"time"
@@ -106,6 +107,7 @@ type agent struct {
 	mu        sync.Mutex // guards what is below: there is one Block at a time
 	barrier   barrier
 	lastBlock uint64
+	aliases   map[netip.Addr]string
 }
 
 // read turns the input into lines, until it ends or a line is too long.
@@ -176,6 +178,9 @@ func (a *agent) loop(ctx context.Context, lines <-chan []byte) (bye *request, wh
 				if a.journal != nil && isStopped(a.parent) {
 					return nil, "its guardian was stopped" // and could undo nothing
 				}
+				if err := a.renewCut(); err != nil {
+					return nil, fmt.Sprintf("it cannot keep its partition: %v", err)
+				}
 			}
 			a.take(r)
 			if a.hello != nil {
@@ -184,6 +189,17 @@ func (a *agent) loop(ctx context.Context, lines <-chan []byte) (bye *request, wh
 		}
 		lease.Reset(period)
 	}
+}
+
+// renewCut keeps a partition from expiring.
+func (a *agent) renewCut() error {
+	f, ok := a.barrier.(kernelBarrier)
+	if !ok {
+		return nil
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return f.renew()
 }
 
 // take answers short requests at once, and the others in a goroutine.
@@ -290,6 +306,9 @@ func (a *agent) heal(end bool, limit time.Duration) error {
 	problems := []error{a.barrier.close()}
 	for _, tool := range a.tools {
 		problems = append(problems, tool.heal(ctx)) // before processes resume, so that they find a healed machine
+	}
+	if errors.Join(problems...) == nil {
+		a.journal.end(tablesKey)
 	}
 	problems = append(problems, a.supervisor.heal(ctx, end), a.disks.leave(ctx, end))
 	if a.listener != nil {

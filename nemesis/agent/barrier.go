@@ -3,6 +3,7 @@ package agent
 import (
 	"errors"
 	"fmt"
+	"net/netip"
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/nemesis/agent/links"
@@ -23,6 +24,18 @@ type barrier interface {
 	used() []string
 	// close restores all pairs and releases the resources.
 	close() error
+}
+
+// kernelBarrier is a barrier that identifies nodes by their addresses.
+type kernelBarrier interface {
+	// alias replaces the aliases of all nodes: see [Addresses].
+	alias(aliases map[netip.Addr]string) error
+	// knocked returns how many probes over TCP have ever arrived from each peer.
+	knocked() (map[string]uint64, error)
+	// renew keeps the cut from expiring. It must be called once in each lease.
+	renew() error
+	// leftover returns the table that would outlive a killed agent; "" for none.
+	leftover() string
 }
 
 // newBarrier returns the barrier that works on this node, and its name: "proxy", "nftables", or "none: why".

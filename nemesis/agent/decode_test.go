@@ -98,7 +98,7 @@ func FuzzDecodeRequest(f *testing.F) {
 }
 
 // messages is the fingerprint of all messages in a version of the protocol.
-const messages = "version 8: b8566bf1"
+const messages = "version 9: 78638b53"
 
 func TestTheVersionRisesWhenMessagesChange(t *testing.T) {
 	var shape strings.Builder

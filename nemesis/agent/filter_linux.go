@@ -1,7 +1,6 @@
 package agent
 
 import (
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"maps"
@@ -14,15 +13,14 @@ import (
 
 	"github.com/google/nftables"
 	"github.com/mdlayher/netlink"
-	"golang.org/x/sys/unix"
 
 	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/nemesis/agent/tables"
 )
 
 const (
 	netlinkLimit   = 2 * time.Second
 	filterPriority = -300 // before connection tracking (-200), so that established connections are cut too
-	tableOwner     = 2    // NFT_TABLE_F_OWNER of linux/netfilter/nf_tables.h
 )
 
 // filter is a barrier in the kernel: an nftables table that drops, on input, all packets from the addresses of cut
@@ -33,14 +31,24 @@ const (
 // dropped, on input, and packets from them, on output, which does not affect the session. Answers are dropped on
 // output, since the agent cannot filter on the checker's machine.
 //
-// The filter's netlink socket owns the table (NFT_TABLE_F_OWNER), so the kernel deletes it when the agent ends, in
-// whatever way.
+// A peer cannot attribute an address that is new, or that several hosts have. So the sender drops what it sends from
+// such an address to a cut peer.
+//
+// If the filter's socket cannot own the table (see package tables), the addresses in the sets expire unless the agent
+// renews them. So a partition ends even if the guardian is killed together with the agent.
 type filter struct {
-	node    string
-	table   *nftables.Table
-	peers   map[string]netip.Addr
-	ports   []int
-	session sshOrigin // the controller's
+	node      string
+	table     *nftables.Table
+	peers     map[string]netip.Addr
+	ports     []int
+	session   sshOrigin     // the controller's
+	client    netip.Addr    // where clients come from
+	probePort uint16        // 0: none
+	expiry    time.Duration // of the addresses in a table without an owner
+
+	aliases map[netip.Addr]string
+	cut     []Pair
+	carried map[Pair]uint64 // what the cut has dropped before the sets were filled again
 
 	conn   *nftables.Conn
 	socket *netlink.Conn // conn's
@@ -64,6 +72,13 @@ func newFilter(run string, h *Hello) (barrier, error) {
 		}
 		f.peers[name] = address.Unmap().WithZone("") // packets have none
 	}
+	f.client, f.expiry = f.session.from, 2*h.Lease
+	if h.LocalClients {
+		f.client = f.peers[h.Node]
+	}
+	if probe, err := netip.ParseAddrPort(h.Peers[h.Node].Probe); err == nil {
+		f.probePort = probe.Port()
+	}
 	// The table exists as long as the agent. A cut is one short transaction that fills its sets. With empty sets it
 	// drops nothing.
 	if err := f.put(drops{}); err != nil {
@@ -78,47 +93,88 @@ func newFilter(run string, h *Hello) (barrier, error) {
 func (f *filter) block(pairs []Pair) ([]Dropped, error) {
 	wanted := make(drops)
 	for _, pair := range pairs {
-		var sort string
-		var address netip.Addr
-		var err error
-		switch f.node {
-		case pair.To:
-			sort, address, err = f.incoming(pair)
-		case pair.From:
-			if pair.To != clusters.Client {
-				continue // the peer's to cut
-			}
-			sort, address, err = answers, f.session.from, f.clients()
-		default:
-			continue
-		}
-		if err != nil {
+		if err := f.add(wanted, pair); err != nil {
 			return nil, fmt.Errorf("block %s to %s: %w", pair.From, pair.To, err)
-		}
-		if !slices.Contains(wanted[sort], address) {
-			wanted[sort] = append(wanted[sort], address)
 		}
 	}
 	before, err := f.dropped()
-	if err != nil {
-		return nil, err
+	if err == nil {
+		err = f.put(wanted)
 	}
-	return before, f.put(wanted)
+	if err == nil {
+		f.cut, f.carried = pairs, make(map[Pair]uint64)
+	}
+	return before, err
 }
 
-// incoming returns what is to be dropped so that nothing of a pair comes in.
-func (f *filter) incoming(pair Pair) (sort string, address netip.Addr, err error) {
-	if pair.From == clusters.Client {
-		return requests, f.session.from, f.clients()
-	}
-	address, known := f.peers[pair.From]
+// add adds this node's part of cutting a pair.
+func (f *filter) add(wanted drops, pair Pair) error {
 	switch {
-	case !known:
-		err = fmt.Errorf("the address of %s is not known here", pair.From)
-	case address == f.session.from:
-		err = fmt.Errorf("the controller's session comes from %s too and would be cut", address)
+	case pair == Pair{clusters.Client, f.node}:
+		wanted.add(requests, f.client)
+		return f.clients()
+	case pair == Pair{f.node, clusters.Client}:
+		wanted.add(answers, f.client)
+		return f.clients()
+	case pair.To == f.node:
+		address, known := f.peers[pair.From]
+		if !known {
+			return fmt.Errorf("the address of %s is not known here", pair.From)
+		}
+		if address == f.session.from {
+			return fmt.Errorf("the controller's session comes from %s too and would be cut", address)
+		}
+		wanted.add(fromPeers, f.addressesOf(pair.From)...)
+	case pair.From == f.node:
+		isSession := func(address netip.Addr) bool { return address == f.session.from }
+		wanted.add(strays, slices.DeleteFunc(f.addressesOf(pair.To), isSession)...)
+		wanted.add(announced, append(f.addressesOf(f.node), f.session.from)...)
 	}
-	return fromPeers, address, err
+	return nil
+}
+
+// addressesOf returns the address of a node, and its aliases.
+func (f *filter) addressesOf(node string) []netip.Addr {
+	addresses := []netip.Addr{f.peers[node]}
+	for alias, owner := range f.aliases {
+		if owner == node {
+			addresses = append(addresses, alias)
+		}
+	}
+	return addresses
+}
+
+func (f *filter) alias(aliases map[netip.Addr]string) error {
+	if len(f.cut) == 0 {
+		f.aliases = aliases
+		return nil
+	}
+	before, err := f.dropped() // by the aliases that the sets have
+	if err != nil {
+		return err
+	}
+	f.aliases = aliases
+	if _, err := f.block(f.cut); err != nil {
+		return err
+	}
+	for _, one := range before {
+		f.carried[one.Pair] = one.Amount
+	}
+	return nil
+}
+
+func (f *filter) renew() error {
+	if f.owned && f.made {
+		return nil
+	}
+	return f.alias(f.aliases)
+}
+
+func (f *filter) leftover() string {
+	if f.owned {
+		return ""
+	}
+	return f.table.Name
 }
 
 // clients returns why clients cannot be cut, or nil.
@@ -126,7 +182,7 @@ func (f *filter) clients() error {
 	switch {
 	case len(f.ports) == 0:
 		return errors.New("the system has no port for clients")
-	case !f.session.from.IsValid():
+	case !f.client.IsValid():
 		return errors.New("the address of clients is not known: SSH_CONNECTION, which sshd sets, does not tell it")
 	case slices.Contains(f.ports, f.session.port):
 		return fmt.Errorf("clients use port %d, which is also that of the controller's session", f.session.port)
@@ -168,14 +224,9 @@ func (f *filter) put(wanted drops) error {
 		return err
 	}
 	for _, s := range dropSets {
-		set := s.set(f.table)
+		set := f.set(s)
 		f.conn.FlushSet(set)
-		var elements []nftables.SetElement
-		for _, address := range wanted[s.sort] {
-			if address.Is4() == s.family.ipv4 {
-				elements = append(elements, nftables.SetElement{Key: address.AsSlice()})
-			}
-		}
+		elements := s.family.elements(wanted[s.sort])
 		if len(elements) == 0 {
 			continue
 		}
@@ -191,16 +242,8 @@ func (f *filter) prepare() error {
 	if err := f.open(); err != nil || f.made {
 		return err
 	}
-	err := f.create(tableOwner)
-	f.owned = err == nil
-	if errors.Is(err, unix.EOPNOTSUPP) || errors.Is(err, unix.EINVAL) { // before Linux 5.12
-		f.conn.AddTable(f.table) // so that there is one to delete: an agent that died may have left it
-		f.conn.DelTable(f.table)
-		if err = f.conn.Flush(); err == nil {
-			err = f.create(0)
-		}
-	}
-	if err != nil {
+	var err error
+	if f.owned, err = tables.Create(f.socket, f.table); err != nil {
 		return f.abandon(err)
 	}
 	f.made = true
@@ -223,32 +266,6 @@ func (f *filter) open() error {
 		f.conn = conn
 	}
 	return f.socket.SetDeadline(time.Now().Add(netlinkLimit))
-}
-
-// create creates the empty table. The library cannot set a table's flags.
-func (f *filter) create(flags uint32) error {
-	attributes, err := netlink.MarshalAttributes([]netlink.Attribute{
-		{Type: unix.NFTA_TABLE_NAME, Data: []byte(f.table.Name + "\x00")},
-		{Type: unix.NFTA_TABLE_FLAGS, Data: binary.BigEndian.AppendUint32(nil, flags)},
-	})
-	if err != nil {
-		return err
-	}
-	batch := []byte{unix.AF_UNSPEC, unix.NFNETLINK_V0, 0, unix.NFNL_SUBSYS_NFTABLES}
-	header := []byte{byte(f.table.Family), unix.NFNETLINK_V0, 0, 0}
-	const newTable = netlink.HeaderType(unix.NFNL_SUBSYS_NFTABLES<<8 | unix.NFT_MSG_NEWTABLE)
-	if _, err := f.socket.SendMessages([]netlink.Message{
-		{Header: netlink.Header{Type: unix.NFNL_MSG_BATCH_BEGIN, Flags: netlink.Request}, Data: batch},
-		{
-			Header: netlink.Header{Type: newTable, Flags: netlink.Request | netlink.Acknowledge | netlink.Create},
-			Data:   append(header, attributes...),
-		},
-		{Header: netlink.Header{Type: unix.NFNL_MSG_BATCH_END, Flags: netlink.Request}, Data: batch},
-	}); err != nil {
-		return err
-	}
-	_, err = f.socket.Receive() // the acknowledgement
-	return err
 }
 
 // flush sends all changes since the last flush, in one transaction.
@@ -286,19 +303,40 @@ func (f *filter) remove() error {
 	return nil
 }
 
-// dropped reads the counters, in packets.
 func (f *filter) dropped() ([]Dropped, error) {
+	counts, err := f.count(fromPeers, strays, requests, answers)
+	for pair, amount := range f.carried {
+		counts[pair] += amount
+	}
+	var dropped []Dropped
+	for pair, amount := range counts {
+		dropped = append(dropped, Dropped{pair, amount})
+	}
+	return dropped, err
+}
+
+func (f *filter) knocked() (map[string]uint64, error) {
+	counts, err := f.count(knocks)
+	byPeer := make(map[string]uint64)
+	for pair, amount := range counts {
+		byPeer[pair.From] = amount
+	}
+	return byPeer, err
+}
+
+// count reads the counters of some kinds of packets.
+func (f *filter) count(sorts ...string) (map[Pair]uint64, error) {
+	counts := make(map[Pair]uint64)
 	if !f.made {
-		return nil, nil
+		return counts, nil
 	}
 	if err := f.open(); err != nil {
-		return nil, f.abandon(err)
+		return counts, f.abandon(err)
 	}
-	var counts []Dropped
-	for _, s := range dropSets {
-		elements, err := f.conn.GetSetElements(s.set(f.table))
+	for _, s := range setsOf(sorts...) {
+		elements, err := f.conn.GetSetElements(f.set(s))
 		if err != nil {
-			return nil, f.abandon(fmt.Errorf("read counters: %w", err))
+			return counts, f.abandon(fmt.Errorf("read counters: %w", err))
 		}
 		for _, element := range elements {
 			address, ok := netip.AddrFromSlice(element.Key)
@@ -306,7 +344,7 @@ func (f *filter) dropped() ([]Dropped, error) {
 				continue
 			}
 			for _, pair := range f.pairs(s.sort, address) {
-				counts = append(counts, Dropped{pair, element.Counter.Packets})
+				counts[pair] += element.Counter.Packets
 			}
 		}
 	}
@@ -323,7 +361,11 @@ func (f *filter) pairs(sort string, address netip.Addr) []Pair {
 	}
 	var pairs []Pair
 	for _, name := range slices.Sorted(maps.Keys(f.peers)) {
-		if f.peers[name] == address {
+		switch {
+		case f.peers[name] != address && f.aliases[address] != name:
+		case sort == strays:
+			pairs = append(pairs, Pair{f.node, name})
+		default:
 			pairs = append(pairs, Pair{name, f.node})
 		}
 	}

@@ -86,7 +86,7 @@ func datagrams(t *testing.T, from, to string, n int) (arrived int) {
 	}
 }
 
-func tables(t *testing.T) []string {
+func tableNames(t *testing.T) []string {
 	t.Helper()
 	conn, err := nftables.New()
 	if err != nil {
@@ -144,7 +144,7 @@ func TestTheFilterDropsWhatComesFromACutPeerAndNothingElse(t *testing.T) {
 			if err := f.close(); err != nil {
 				t.Error(err)
 			}
-			if got := tables(t); len(got) != 0 {
+			if got := tableNames(t); len(got) != 0 {
 				t.Errorf("the filter left tables %v", got)
 			}
 		})
@@ -195,13 +195,13 @@ func TestTheKernelForgetsTheFilterOfAnAgentThatDied(t *testing.T) {
 	if !f.owned {
 		t.Skip("this kernel has no owned tables")
 	}
-	if got := tables(t); len(got) != 1 || got[0] != f.table.Name {
+	if got := tableNames(t); len(got) != 1 || got[0] != f.table.Name {
 		t.Fatalf("tables %v", got)
 	}
 	if err := f.conn.CloseLasting(); err != nil { // as the end of the process does
 		t.Fatal(err)
 	}
-	eventually(t, "the table is gone", func() bool { return len(tables(t)) == 0 })
+	eventually(t, "the table is gone", func() bool { return len(tableNames(t)) == 0 })
 	f.conn, f.made = nil, false
 	if _, err := f.block([]Pair{{"n2", "n1"}}); err != nil {
 		t.Errorf("a block after a lost socket: %v", err)
@@ -266,5 +266,30 @@ func TestProbesOfACutPeerDoNotArriveThroughTheKernel(t *testing.T) {
 				t.Errorf("healed: %v %v", at1, at2)
 			}
 		})
+	}
+}
+
+func TestClientsInATunnelAreCutAtTheAddressOfTheNode(t *testing.T) {
+	if !proctest.InNamespace(t, roleVariable) {
+		return
+	}
+	t.Setenv("SSH_CONNECTION", "127.0.0.3 55555 127.0.0.1 22")
+	for _, tunneled := range []bool{true, false} {
+		hello := helloWith("127.0.0.1", "127.0.0.2")
+		hello.ClientPorts, hello.LocalClients = []int{7080}, tunneled
+		f, err := newFilter("r", hello)
+		if err == nil {
+			_, err = f.block([]Pair{{"client", "n1"}})
+		}
+		if err == nil {
+			err = Probe{}.sendFrom(hello.Peers["n1"].address(), "127.0.0.1:7080", []byte("x"))
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		if dropped, err := f.dropped(); err != nil || (amount(dropped, "client", "n1") > 0) != tunneled {
+			t.Errorf("tunneled %v: dropped %v, %v", tunneled, dropped, err)
+		}
+		_ = f.close()
 	}
 }

@@ -2,7 +2,10 @@ package agent
 
 import (
 	"encoding/binary"
+	"maps"
+	"math"
 	"net/netip"
+	"slices"
 
 	"github.com/google/nftables"
 	"github.com/google/nftables/expr"
@@ -14,10 +17,26 @@ const (
 	fromPeers = "peers"    // everything from a peer
 	requests  = "requests" // what clients send to the client ports
 	answers   = "answers"  // what the client ports send to clients
+	strays    = "strays"   // what this host sends to a peer from an address that is not announced
+)
+
+// The kinds of packets that pass.
+const (
+	announced = "announced" // from an address that the peers attribute to this host
+	knocks    = "knocks"    // probes over TCP, which are counted
 )
 
 // drops has the addresses for each kind of packets.
 type drops map[string][]netip.Addr
+
+// add skips duplicates, and the zero address.
+func (d drops) add(sort string, addresses ...netip.Addr) {
+	for _, address := range addresses {
+		if address.IsValid() && !slices.Contains(d[sort], address) {
+			d[sort] = append(d[sort], address)
+		}
+	}
+}
 
 // addressFamily has the differences between IPv4 (RFC 791) and IPv6 (RFC 8200).
 type addressFamily struct {
@@ -34,25 +53,45 @@ var addressFamilies = []addressFamily{
 	{false, "6", unix.NFPROTO_IPV6, 8, 24, nftables.TypeIP6Addr},
 }
 
-// dropSet is a set of addresses of one family, each with a counter, and the rule that drops one kind of packets from or
+// elements returns the addresses of the family.
+func (f addressFamily) elements(addresses []netip.Addr) (elements []nftables.SetElement) {
+	for _, address := range addresses {
+		if address.Is4() == f.ipv4 {
+			elements = append(elements, nftables.SetElement{Key: address.AsSlice()})
+		}
+	}
+	return elements
+}
+
+// dropSet is a set of addresses of one family, each with a counter, and the rule for one kind of packets from or
 // to them.
 type dropSet struct {
 	sort   string
 	family addressFamily
 }
 
-var dropSets = func() (all []dropSet) {
-	for _, sort := range []string{fromPeers, requests, answers} {
+// dropSets are the sets that a cut fills, in the order of their rules.
+var dropSets = setsOf(fromPeers, requests, answers, announced, strays)
+
+func setsOf(sorts ...string) (all []dropSet) {
+	for _, sort := range sorts {
 		for _, family := range addressFamilies {
 			all = append(all, dropSet{sort, family})
 		}
 	}
 	return all
-}()
-
-func (s dropSet) set(table *nftables.Table) *nftables.Set {
-	return &nftables.Set{Table: table, Name: s.sort + s.family.suffix, KeyType: s.family.key, Counter: true}
 }
+
+func (f *filter) set(s dropSet) *nftables.Set {
+	set := &nftables.Set{Table: f.table, Name: s.sort + s.family.suffix, KeyType: s.family.key, Counter: true}
+	if !f.owned && s.sort != knocks {
+		set.HasTimeout, set.Timeout = true, f.expiry
+	}
+	return set
+}
+
+// loopbackIndex is the number of the interface lo in every network namespace.
+const loopbackIndex = 1
 
 const (
 	sourcePort      = 0 // offsets in the headers of TCP and UDP (RFC 9293, RFC 768)
@@ -64,11 +103,20 @@ const (
 // be reassembled.
 func (s dropSet) expressions(set, ports, transports *nftables.Set) []expr.Any {
 	address, port := s.family.source, uint32(destinationPort)
-	if s.sort == answers {
+	if s.sort == answers || s.sort == strays {
 		address, port = s.family.destination, sourcePort
 	}
 	all := ofFamily(s.family.protocol)
-	if s.sort != fromPeers {
+	verdict := expr.VerdictDrop
+	switch s.sort {
+	case announced, knocks:
+		verdict = expr.VerdictAccept
+	case strays: // a floating address of the peer may have moved to this host
+		all = append(all,
+			&expr.Meta{Key: expr.MetaKeyOIF, Register: 1},
+			&expr.Cmp{Op: expr.CmpOpNeq, Register: 1, Data: binary.NativeEndian.AppendUint32(nil, loopbackIndex)},
+		)
+	case requests, answers:
 		all = append(all,
 			&expr.Meta{Key: expr.MetaKeyL4PROTO, Register: 1},
 			&expr.Lookup{SourceRegister: 1, SetName: transports.Name, SetID: transports.ID},
@@ -79,7 +127,7 @@ func (s dropSet) expressions(set, ports, transports *nftables.Set) []expr.Any {
 	return append(all,
 		&expr.Payload{DestRegister: 1, Base: expr.PayloadBaseNetworkHeader, Offset: address, Len: s.family.key.Bytes},
 		&expr.Lookup{SourceRegister: 1, SetName: set.Name, SetID: set.ID},
-		&expr.Verdict{Kind: expr.VerdictDrop},
+		&expr.Verdict{Kind: verdict},
 	)
 }
 
@@ -104,17 +152,13 @@ func neighbours() []expr.Any {
 	)
 }
 
-// addRules adds two chains, the sets, and their rules to the table.
+// addRules adds the chains, the sets, and their rules to the table.
 func (f *filter) addRules() error {
-	policy := nftables.ChainPolicyAccept
-	chain := func(name string, hook *nftables.ChainHook) *nftables.Chain {
-		return f.conn.AddChain(&nftables.Chain{
-			Name: name, Table: f.table, Type: nftables.ChainTypeFilter, Policy: &policy,
-			Hooknum: hook, Priority: nftables.ChainPriorityRef(filterPriority),
-		})
+	input := f.addChain("input", nftables.ChainHookInput, filterPriority)
+	output := f.addChain("output", nftables.ChainHookOutput, filterPriority)
+	for _, chain := range []*nftables.Chain{input, output} {
+		f.conn.AddRule(&nftables.Rule{Table: f.table, Chain: chain, Exprs: neighbours()})
 	}
-	input, output := chain("input", nftables.ChainHookInput), chain("output", nftables.ChainHookOutput)
-	f.conn.AddRule(&nftables.Rule{Table: f.table, Chain: input, Exprs: neighbours()})
 
 	transports := &nftables.Set{Table: f.table, Name: "transports", KeyType: nftables.TypeInetProto}
 	ports := &nftables.Set{Table: f.table, Name: "ports", KeyType: nftables.TypeInetService}
@@ -131,15 +175,43 @@ func (f *filter) addRules() error {
 		return err
 	}
 	for _, s := range dropSets {
-		set := s.set(f.table)
+		set := f.set(s)
 		if err := f.conn.AddSet(set, nil); err != nil {
 			return err
 		}
-		chain := input
-		if s.sort == answers {
-			chain = output
+		chain := output
+		if s.sort == fromPeers || s.sort == requests {
+			chain = input
 		}
 		f.conn.AddRule(&nftables.Rule{Table: f.table, Chain: chain, Exprs: s.expressions(set, ports, transports)})
 	}
+	return f.countKnocks()
+}
+
+// countKnocks counts the TCP segments from each peer to the port of probes. The chain is the last one, so a counted
+// segment has passed partitions, packet faults and the host's own firewall.
+func (f *filter) countKnocks() error {
+	chain := f.addChain("probes", nftables.ChainHookInput, math.MaxInt32-1)
+	peers := make(drops)
+	peers.add(knocks, slices.Collect(maps.Values(f.peers))...)
+	for _, s := range setsOf(knocks) {
+		set := f.set(s)
+		if err := f.conn.AddSet(set, s.family.elements(peers[knocks])); err != nil {
+			return err
+		}
+		f.conn.AddRule(&nftables.Rule{Table: f.table, Chain: chain, Exprs: append([]expr.Any{
+			&expr.Meta{Key: expr.MetaKeyL4PROTO, Register: 1},
+			&expr.Cmp{Op: expr.CmpOpEq, Register: 1, Data: []byte{unix.IPPROTO_TCP}},
+			&expr.Payload{DestRegister: 1, Base: expr.PayloadBaseTransportHeader, Offset: destinationPort, Len: 2},
+			&expr.Cmp{Op: expr.CmpOpEq, Register: 1, Data: binary.BigEndian.AppendUint16(nil, f.probePort)},
+		}, s.expressions(set, nil, nil)...)})
+	}
 	return nil
+}
+
+func (f *filter) addChain(name string, hook *nftables.ChainHook, priority nftables.ChainPriority) *nftables.Chain {
+	return f.conn.AddChain(&nftables.Chain{
+		Name: name, Table: f.table, Type: nftables.ChainTypeFilter, Policy: new(nftables.ChainPolicyAccept),
+		Hooknum: hook, Priority: &priority,
+	})
 }

@@ -23,6 +23,7 @@ import (
 	"github.com/capsize-raft/capsize/nemesis/agent/clock"
 	"github.com/capsize-raft/capsize/nemesis/agent/disk"
 	"github.com/capsize-raft/capsize/nemesis/agent/limits"
+	"github.com/capsize-raft/capsize/nemesis/agent/tables"
 )
 
 const (
@@ -156,6 +157,12 @@ func (u Undo) revert() error {
 		return u.HostClock.restore(kernelClock{})
 	case u.Disk != nil:
 		return recoverDisk(*u.Disk)
+	case u.Tables != nil:
+		var problems []error
+		for _, name := range *u.Tables {
+			problems = append(problems, tables.Remove(name))
+		}
+		return errors.Join(problems...)
 	}
 	return nil
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/capsize-raft/capsize/clusters"
@@ -18,7 +19,7 @@ var kinds = byName(
 	kind[Disk, DiskReply]{}, kind[PowerFail, PowerFailReply]{}, kind[KillAt, KillAtReply]{},
 	kind[Damage, DamageReply]{}, kind[Aside, AsideReply]{},
 	kind[Block, BlockReply]{}, kind[Shape, ShapeReply]{}, kind[Linked, LinkedReply]{},
-	kind[Probe, struct{}]{}, kind[Arrived, ArrivedReply]{},
+	kind[Probe, struct{}]{}, kind[Arrived, ArrivedReply]{}, kind[Addresses, AddressesReply]{},
 )
 
 func byName(kinds ...decoder) map[string]decoder {
@@ -87,7 +88,24 @@ func (h Hello) handle(a *agent, _ uint64) (HelloReply, error) {
 	}
 	a.tools = a.newTools()
 	a.supervisor = newSupervisor(h.StopOnExpiry, func(e Exited) { a.notice(e) }, a.journal)
-	return HelloReply{Version: Version, Pid: os.Getpid(), Links: mechanism}, nil
+	return HelloReply{Version: Version, Pid: os.Getpid(), Links: mechanism}, a.noteTables()
+}
+
+const tablesKey = "tables"
+
+// noteTables leaves the tables to the guardian that the kernel would not remove. They affect no packet yet.
+func (a *agent) noteTables() error {
+	var names []string
+	if f, ok := a.barrier.(kernelBarrier); ok {
+		names = append(names, f.leftover())
+	}
+	if a.packets.shaper != nil {
+		names = append(names, a.packets.shaper.Leftover())
+	}
+	if names = slices.DeleteFunc(names, func(name string) bool { return name == "" }); len(names) == 0 {
+		return nil
+	}
+	return a.journal.begin(tablesKey, Undo{Tables: &names})
 }
 
 func (Survey) handle(a *agent, _ uint64) (SurveyReply, error) {
@@ -176,7 +194,7 @@ func (b Block) handle(a *agent, id uint64) (BlockReply, error) {
 }
 
 func (p Probe) handle(a *agent, _ uint64) (struct{}, error) {
-	err := sendProbes(a.hello.Node, a.hello.Peers, p.Nonce)
+	err := p.send(a.hello.Node, a.hello.Peers)
 	if p.Client != "" {
 		a.mu.Lock()
 		defer a.mu.Unlock()
@@ -191,5 +209,9 @@ func (r Arrived) handle(a *agent, _ uint64) (ArrivedReply, error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	dropped, err := a.barrier.dropped()
-	return ArrivedReply{From: a.arrived.from(r.Nonce), Dropped: dropped}, err
+	reply := ArrivedReply{From: a.arrived.from(r.Nonce), Dropped: dropped}
+	if f, ok := a.barrier.(kernelBarrier); ok && r.TCP && err == nil {
+		reply.Knocks, err = f.knocked()
+	}
+	return reply, err
 }

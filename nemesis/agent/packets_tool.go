@@ -17,8 +17,7 @@ import (
 const maxTableName = 120
 
 // packetTool degrades the network between nodes. In the kernel it acts on what this node receives from its peers, by
-// their addresses; on a cluster with links, on what passes the links to this node. Nothing outlives the agent: the
-// kernel deletes the table with the agent's sockets.
+// their addresses; on a cluster with links, on what passes the links to this node.
 type packetTool struct {
 	node   string
 	peers  map[string]netip.Addr
@@ -71,7 +70,7 @@ func seedOf(h *Hello) uint64 {
 func controllerAddress() netip.Addr {
 	first, _, _ := strings.Cut(os.Getenv("SSH_CONNECTION"), " ")
 	address, _ := netip.ParseAddr(first)
-	return address.Unmap()
+	return address.Unmap().WithZone("")
 }
 
 // tableName returns a valid identifier for the run and the node.
@@ -104,6 +103,8 @@ func (p *packetTool) survey(context.Context) []Ability {
 		switch {
 		case p.proxy != nil:
 			ability = onStreams[name]
+		case p.shaper != nil && name == PacketDuplicate && p.shaper.CheckDuplicates() != nil:
+			ability.Why = p.shaper.CheckDuplicates().Error()
 		case p.shaper != nil:
 			ability.How = p.shaper.How()
 		default:
@@ -162,7 +163,23 @@ func (p *packetTool) shapePackets(pairs []ShapedPair) (ShapeReply, error) {
 			reply.Counts = append(reply.Counts, ShapedCount{Pair{name, p.node}, count})
 		}
 	}
-	return reply, nil
+	unread, err := p.shaper.Unread()
+	if unread > 0 {
+		reply.Counts = append(reply.Counts, ShapedCount{Pair{To: p.node}, packets.Count{Unread: unread}})
+	}
+	return reply, err
+}
+
+// alias replaces the aliases of all nodes: see [Addresses].
+func (p *packetTool) alias(aliases map[netip.Addr]string) error {
+	if p.shaper == nil {
+		return nil
+	}
+	sources := make(map[netip.Addr]netip.Addr)
+	for alias, node := range aliases {
+		sources[alias] = p.peers[node]
+	}
+	return p.shaper.Alias(sources)
 }
 
 func (p *packetTool) shapeStreams(pairs []ShapedPair) (ShapeReply, error) {

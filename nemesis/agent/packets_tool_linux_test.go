@@ -52,7 +52,7 @@ func TestAnAgentShapesWhatItsPeersSendAndHealsIt(t *testing.T) {
 			}
 			must(s, lossy)
 			must(s, Bye{})
-			if got := tables(t); len(got) != 0 {
+			if got := tableNames(t); len(got) != 0 {
 				t.Errorf("the agent left tables %v", got)
 			}
 		})

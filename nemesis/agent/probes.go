@@ -10,7 +10,6 @@ import (
 	"slices"
 	"sync"
 	"syscall"
-	"time"
 
 	"github.com/capsize-raft/capsize/clusters"
 )
@@ -18,10 +17,7 @@ import (
 // ProbeCopies is the number of datagrams of a probe, since a full buffer may drop one.
 const ProbeCopies = 3
 
-const (
-	probeSendLimit = time.Second
-	maxNonces      = 64 // rounds whose arrivals are kept
-)
+const maxNonces = 64 // rounds whose arrivals are kept
 
 // probeMagic begins each probe; then come the nonce, big-endian, and the sender's name.
 var probeMagic = []byte("capsize-probe-1 ")
@@ -79,46 +75,6 @@ func (a *arrivals) from(nonce uint64) []string {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return slices.Sorted(maps.Keys(a.rounds[nonce]))
-}
-
-// sendProbes sends a round of probes to all peers. It returns an error for each peer to which sending failed.
-func sendProbes(self string, peers map[string]Peer, nonce uint64) error {
-	// Peers identify a sender by its address, so a host with several addresses must use the one that they know.
-	socket, err := net.ListenUDP("udp", &net.UDPAddr{IP: net.ParseIP(peers[self].Address)})
-	if errors.Is(err, syscall.EADDRNOTAVAIL) { // the address is translated
-		socket, err = net.ListenUDP("udp", nil)
-	}
-	if err != nil {
-		return fmt.Errorf("probe: %w", err)
-	}
-	defer func() { _ = socket.Close() }() // datagrams that were sent still arrive
-	if err := socket.SetWriteDeadline(time.Now().Add(probeSendLimit)); err != nil {
-		return fmt.Errorf("probe: %w", err)
-	}
-	datagram := EncodeProbe(nonce, self)
-	var problems []error
-	for _, name := range slices.Sorted(maps.Keys(peers)) {
-		if name == self {
-			continue
-		}
-		if err := sendProbe(socket, peers[name].Probe, datagram); err != nil {
-			problems = append(problems, fmt.Errorf("probe from %s to %s: %w", self, name, err))
-		}
-	}
-	return errors.Join(problems...)
-}
-
-func sendProbe(socket *net.UDPConn, address string, datagram []byte) error {
-	to, err := net.ResolveUDPAddr("udp", address)
-	if err != nil {
-		return err
-	}
-	for range ProbeCopies {
-		if _, err := socket.WriteToUDP(datagram, to); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 // listener receives probes at the node's own address, on clusters without links.

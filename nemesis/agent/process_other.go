@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/netip"
 	"os"
 	"os/exec"
 	"runtime"
@@ -34,6 +35,8 @@ func resumeGroup(int) error                     { return errNotSupported }
 func signalName(signal syscall.Signal) string   { return signal.String() }
 func threads(int) (stopped, all int, err error) { return 0, 0, errNotSupported }
 func newFilter(string, *Hello) (barrier, error) { return nil, errNotSupported }
+
+func knock(netip.Addr, netip.AddrPort) error { return errNotSupported }
 
 func lifeOf(int) (Life, error) { return Life{}, errNotSupported }
 func prepare(clusters.Process) (*exec.Cmd, *os.File, error) {

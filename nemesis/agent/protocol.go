@@ -16,7 +16,7 @@ import (
 )
 
 // Version is the version of this protocol. Controller and agent must have the same.
-const Version = 8
+const Version = 9
 
 // Request is a message to which an agent replies with an A. On the agent's standard input it is a line with an ID:
 // {"id":7,"do":"running","with":{"process":"db"}}. Requests may overlap.
@@ -45,6 +45,8 @@ type Hello struct {
 	// ClientPorts are the ports at which the checker's clients reach the system here, where partitions are made in the
 	// kernel. Cutting clients affects only these ports, never the session of the controller.
 	ClientPorts []int `json:"clientPorts,omitempty"`
+	// LocalClients: clients come through a tunnel, so they have the node's own address.
+	LocalClients bool `json:"localClients,omitempty"`
 	// HostClock: the node is a machine of its own, whose clock may be set.
 	HostClock bool          `json:"hostClock,omitempty"`
 	Lease     time.Duration `json:"lease"` // silence after which the agent heals and exits
@@ -193,7 +195,7 @@ type ShapedPair struct {
 // ShapeReply answers Shape.
 type ShapeReply struct {
 	// Counts is what was done to the packets of each pair on this node since the agent began. The agents at both ends
-	// of a link may each count their own part.
+	// of a link may each count their own part. Unread packets have no known sender: their pair has only To.
 	Counts []ShapedCount `json:"counts,omitempty"`
 }
 
@@ -209,16 +211,23 @@ type Probe struct {
 	// Client is the UDP host:port at which the controller receives, in the place of clients, what this node sends to
 	// them. Only a node with links can send there; empty if it need not.
 	Client string `json:"client,omitempty"`
+	// Cut are the peers that should receive nothing. They are probed from every address of the host.
+	Cut []string `json:"cut,omitempty"`
+	// TCP also sends the first segment of a connection to the same port: see [ArrivedReply].
+	TCP bool `json:"tcp,omitempty"`
 }
 
 // Arrived asks from which nodes probes with the nonce have arrived here.
 type Arrived struct {
 	Nonce uint64 `json:"nonce"`
+	TCP   bool   `json:"tcp,omitempty"` // also asks for Knocks
 }
 
 // ArrivedReply answers Arrived.
 type ArrivedReply struct {
 	From []string `json:"from"`
+	// Knocks counts the probes over TCP that have ever arrived from each peer. Such a probe has no nonce.
+	Knocks map[string]uint64 `json:"knocks,omitempty"`
 	// Dropped is what the present Block has dropped on this node so far.
 	Dropped []Dropped `json:"dropped,omitempty"`
 }

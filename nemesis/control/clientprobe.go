@@ -136,6 +136,7 @@ func (d *datagrams) close() {
 type connections struct {
 	nodes     []string
 	addresses map[string][]string
+	connect   func(ctx context.Context, address string) (net.Conn, error)
 	ctx       context.Context // ends the dials
 	cancel    context.CancelFunc
 	work      sync.WaitGroup // the dials: one a round for each address
@@ -147,6 +148,12 @@ type connections struct {
 func newConnections(ctx context.Context, c *Controller) *connections {
 	p := &connections{nodes: c.Nodes(), addresses: make(map[string][]string), reached: make(map[string]bool)}
 	p.ctx, p.cancel = context.WithCancel(ctx)
+	p.connect = func(ctx context.Context, address string) (net.Conn, error) {
+		return new(net.Dialer).DialContext(ctx, "tcp", address)
+	}
+	if tunneler, ok := c.cluster.(clusters.Tunneler); ok {
+		p.connect = tunneler.DialClient
+	}
 	for _, node := range p.nodes {
 		for _, port := range c.options.ClientPorts {
 			p.addresses[node] = append(p.addresses[node], c.cluster.Dial(clusters.Client, node, port))
@@ -173,8 +180,9 @@ func (p *connections) send(uint64) error {
 }
 
 func (p *connections) dial(address string) {
-	dialer := net.Dialer{Timeout: probeTime}
-	c, err := dialer.DialContext(p.ctx, "tcp", address)
+	ctx, cancel := context.WithTimeout(p.ctx, probeTime)
+	defer cancel()
+	c, err := p.connect(ctx, address)
 	if err == nil {
 		_ = c.Close() // nothing was sent
 	}

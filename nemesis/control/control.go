@@ -25,15 +25,18 @@ import (
 //
 // Its methods may be called concurrently.
 type Controller struct {
-	cluster  clusters.Cluster
-	options  Options
-	sessions map[string]*session
-	cancel   context.CancelFunc // ends the attached sessions
-	blocking sync.Mutex         // Blocks and Shapes follow one another on all nodes
-	probes   atomic.Uint64      // see Probes
+	cluster   clusters.Cluster
+	options   Options
+	sessions  map[string]*session
+	cancel    context.CancelFunc // ends the attached sessions
+	blocking  sync.Mutex         // Blocks and Shapes follow one another on all nodes
+	cut       []agent.Pair       // of the last Block; guarded by blocking
+	probes    atomic.Uint64      // see Probes
+	tcp       bool               // probes also use TCP
+	following sync.WaitGroup     // see followAddresses
 }
 
-// ProbePort is the default UDP port of the agents.
+// ProbePort is the default port of probes, for UDP and TCP.
 const ProbePort = 47983
 
 // Options say how to start the agents, and what to call when they report something.
@@ -56,7 +59,7 @@ type Options struct {
 	// ClientPorts are the names of the ports at which the checker's clients reach the system. Where partitions are made
 	// in the kernel, clients cannot be cut without them. Clusters with links have links for clients instead.
 	ClientPorts []string
-	// ProbePort is the agents' UDP port for probes, on clusters without links; 0 means [ProbePort].
+	// ProbePort is the agents' port for probes, on clusters without links; 0 means [ProbePort].
 	ProbePort int
 	Lease     time.Duration // silence after which agents heal; 0 means 5 s
 	Ping      time.Duration // how often leases are renewed; 0 means 1 s
@@ -108,6 +111,10 @@ func Connect(ctx context.Context, cluster clusters.Cluster, options Options) (*C
 		c.sessions[node] = s
 		return nil
 	})
+	if err == nil && !slices.ContainsFunc(c.Nodes(), func(node string) bool { return c.Mechanism(node) != "nftables" }) {
+		err = c.followAddresses(ctx, lifetime)
+		c.tcp = err == nil && !c.udpArrives(ctx)
+	}
 	if !release() && err == nil {
 		err = fmt.Errorf("start the agents: %w", context.Cause(ctx))
 	}
@@ -116,6 +123,7 @@ func Connect(ctx context.Context, cluster clusters.Cluster, options Options) (*C
 			err = errors.Join(err, c.giveUp(s))
 		}
 		c.cancel()
+		c.following.Wait()
 		return nil, err
 	}
 	return c, nil
@@ -178,6 +186,9 @@ func (c *Controller) hello(ctx context.Context, node string) (agent.Hello, error
 		Version: agent.Version, Run: c.options.Run, Node: node, Dir: c.cluster.Host(node).Dir(),
 		Peers: make(map[string]agent.Peer), Links: c.cluster.Links(node), Lease: c.options.Lease,
 		StopOnExpiry: c.options.StopOnExpiry, HostClock: c.cluster.Kind() == "ssh",
+	}
+	if tunneler, ok := c.cluster.(clusters.Tunneler); ok {
+		h.LocalClients = tunneler.Tunneled(node)
 	}
 	linked := false
 	for _, to := range c.cluster.Nodes() {
@@ -301,6 +312,7 @@ func (c *Controller) Run(ctx context.Context, node, process string, argv []strin
 func (c *Controller) Block(ctx context.Context, pairs []agent.Pair) (map[agent.Pair]uint64, error) {
 	c.blocking.Lock()
 	defer c.blocking.Unlock()
+	c.cut = pairs
 	var mu sync.Mutex
 	dropped := make(map[agent.Pair]uint64)
 	err := c.everywhere(func(node string) error {
@@ -373,6 +385,7 @@ func (c *Controller) Close(ctx context.Context) error {
 		return errors.Join(s.bye(ctx, func(err *LostError) { c.options.OnLost(node, err) }), s.abandon(ctx))
 	})
 	c.cancel()
+	c.following.Wait()
 	return err
 }
 

@@ -20,6 +20,8 @@ type Probed struct {
 	Unexplained []agent.Pair
 	// Dropped is what the present Block has dropped so far, as [Controller.Block] returns it.
 	Dropped map[agent.Pair]uint64
+	// TCPPort is the port of probes if they used TCP besides UDP; otherwise 0.
+	TCPPort int
 }
 
 const (
@@ -39,8 +41,35 @@ type probing struct {
 	expected func(agent.Pair) bool
 	clients  clientProber // nil where no pair concerns clients
 	found    Probed
-	nonce    uint64        // the same in all rounds, so that a late probe counts in the next
-	every    time.Duration // round
+	nonce    uint64                       // the same in all rounds, so that a late probe counts in the next
+	every    time.Duration                // round
+	knocks   map[string]map[string]uint64 // of each node, when it was first asked
+}
+
+func (c *Controller) newProbing(pairs []agent.Pair, expected func(agent.Pair) bool) *probing {
+	return &probing{
+		Controller: c, pairs: pairs, expected: expected, nonce: rand.Uint64(), every: probeRound,
+		found:  Probed{Arrived: make(map[agent.Pair]bool), Unprobed: make(map[agent.Pair]bool)},
+		knocks: make(map[string]map[string]uint64),
+	}
+}
+
+// udpArrives reports whether datagrams arrive between all nodes. It is called before any fault: later the silence of a
+// blocked pair would look like a partition.
+func (c *Controller) udpArrives(ctx context.Context) bool {
+	var pairs []agent.Pair
+	for _, from := range c.Nodes() {
+		for _, to := range c.Nodes() {
+			pairs = append(pairs, agent.Pair{From: from, To: to})
+		}
+	}
+	p := c.newProbing(pairs, func(pair agent.Pair) bool { return pair.From != pair.To })
+	for range probeTime / probeRound {
+		if over, err := p.round(ctx); over || err != nil {
+			return err == nil // the first network fault reports the error
+		}
+	}
+	return false
 }
 
 // Probes returns the number of calls of Probe so far.
@@ -53,9 +82,13 @@ func (c *Controller) Probe(
 	ctx context.Context, pairs []agent.Pair, expected func(agent.Pair) bool, slack time.Duration,
 ) (Probed, error) {
 	c.probes.Add(1)
-	p := &probing{Controller: c, pairs: pairs, expected: expected, found: Probed{
-		Arrived: make(map[agent.Pair]bool), Unprobed: make(map[agent.Pair]bool),
-	}, nonce: rand.Uint64(), every: probeRound}
+	p := c.newProbing(pairs, expected)
+	if c.tcp {
+		p.found.TCPPort = c.options.ProbePort
+		if err := p.collect(ctx); err != nil { // the counts before the first probe
+			return p.found, err
+		}
+	}
 	if slack > 0 {
 		p.every = LossyRound
 	}
@@ -82,7 +115,7 @@ func OfClients(pair agent.Pair) bool {
 // round sends probes once and waits for them. It reports whether all expected probes have arrived.
 func (p *probing) round(ctx context.Context) (over bool, err error) {
 	err = p.everywhere(func(node string) error {
-		request := agent.Probe{Nonce: p.nonce}
+		request := agent.Probe{Nonce: p.nonce, TCP: p.tcp, Cut: p.cutFrom(node)}
 		if p.clients != nil {
 			request.Client = p.clients.address(node)
 		}
@@ -110,11 +143,23 @@ func (p *probing) round(ctx context.Context) (over bool, err error) {
 	return false, nil
 }
 
+// cutFrom returns the receivers from which a node is cut.
+func (c *Controller) cutFrom(node string) (receivers []string) {
+	c.blocking.Lock()
+	defer c.blocking.Unlock()
+	for _, pair := range c.cut {
+		if pair.From == node {
+			receivers = append(receivers, pair.To)
+		}
+	}
+	return receivers
+}
+
 func (p *probing) collect(ctx context.Context) error {
 	var mu sync.Mutex
 	dropped := make(map[agent.Pair]uint64)
 	err := p.everywhere(func(to string) error {
-		reply, err := Call(ctx, p.Controller, to, agent.Arrived{Nonce: p.nonce})
+		reply, err := Call(ctx, p.Controller, to, agent.Arrived{Nonce: p.nonce, TCP: p.tcp})
 		if err != nil {
 			return err
 		}
@@ -122,6 +167,14 @@ func (p *probing) collect(ctx context.Context) error {
 		defer mu.Unlock()
 		for _, from := range reply.From {
 			p.found.Arrived[agent.Pair{From: from, To: to}] = true
+		}
+		if _, asked := p.knocks[to]; !asked {
+			p.knocks[to] = reply.Knocks
+		}
+		for from, count := range reply.Knocks {
+			if count > p.knocks[to][from] {
+				p.found.Arrived[agent.Pair{From: from, To: to}] = true
+			}
 		}
 		add(dropped, reply.Dropped)
 		return nil

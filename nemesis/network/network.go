@@ -189,6 +189,10 @@ func (n *Network) verify(ctx context.Context) ([]string, error) {
 			problems = append(problems, errors.New(one.what+listPairs(one.pairs)))
 		}
 	}
+	if len(missing) > 0 && found.TCPPort != 0 {
+		problems = append(problems, fmt.Errorf("probes need port %d between the hosts, for UDP or TCP: open the port, or "+
+			"select another one with --probe-port", found.TCPPort))
+	}
 	if len(problems) > 0 {
 		return nil, errors.Join(problems...)
 	}
@@ -206,6 +210,9 @@ func (n *Network) verify(ctx context.Context) ([]string, error) {
 		if len(one.pairs) > 0 {
 			lines = append(lines, one.what+schedule.DescribePairs(one.pairs))
 		}
+	}
+	if found.TCPPort != 0 {
+		lines = append(lines, fmt.Sprintf("probes also used TCP port %d, since UDP did not reach every node", found.TCPPort))
 	}
 	return lines, nil
 }

@@ -187,7 +187,27 @@ func (n *Network) Repair(ctx context.Context, step int, d Degradation) (time.Dur
 		}
 	}
 	line := fmt.Sprintf("%s: of %d packets %d were hit while the fault was active", d.Kind, seen, hits)
-	return took, append([]string{line}, lines...), nil
+	return took, slices.Concat([]string{line}, own.sideEffects(counts), lines), nil
+}
+
+// sideEffects returns what happened to packets although the step did not ask for it.
+func (s shaping) sideEffects(counts map[agent.Pair]packets.Count) (lines []string) {
+	var early, unread uint64
+	for pair, count := range counts {
+		if slices.Contains(s.Pairs, pair) {
+			early += count.Early - s.since[pair].Early
+		}
+		if slices.ContainsFunc(s.Pairs, func(own agent.Pair) bool { return own.To == pair.To }) {
+			unread += count.Unread - s.since[pair].Unread
+		}
+	}
+	if early > 0 {
+		lines = append(lines, fmt.Sprintf("packets released early, since the queue was full: %d", early))
+	}
+	if unread > 0 {
+		lines = append(lines, fmt.Sprintf("packets lost, since they arrived faster than an agent read them: %d", unread))
+	}
+	return lines
 }
 
 // slack is how much longer than usual probes may take to arrive over degraded links.

@@ -92,8 +92,8 @@ func (s Shape) And(t Shape) Shape {
 func (c Count) Add(d Count) Count {
 	return Count{
 		Seen: c.Seen + d.Seen, Delayed: c.Delayed + d.Delayed, Limited: c.Limited + d.Limited, Lost: c.Lost + d.Lost,
-		Duplicated: c.Duplicated + d.Duplicated,
-		Reordered:  c.Reordered + d.Reordered, Corrupted: c.Corrupted + d.Corrupted, Overflowed: c.Overflowed + d.Overflowed,
+		Duplicated: c.Duplicated + d.Duplicated, Early: c.Early + d.Early, Unread: c.Unread + d.Unread,
+		Reordered: c.Reordered + d.Reordered, Corrupted: c.Corrupted + d.Corrupted, Overflowed: c.Overflowed + d.Overflowed,
 	}
 }
 
@@ -107,6 +107,8 @@ type Count struct {
 	Reordered  uint64 `json:"reordered,omitempty"` // sent ahead of one that was held
 	Corrupted  uint64 `json:"corrupted,omitempty"`
 	Overflowed uint64 `json:"overflowed,omitempty"` // lost since the rate's queue was full
+	Early      uint64 `json:"early,omitempty"`      // released before their time, since too much was held
+	Unread     uint64 `json:"unread,omitempty"`     // see [Shaper.Unread]
 }
 
 // fate is the decision about a packet.

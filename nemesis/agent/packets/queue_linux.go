@@ -7,12 +7,13 @@ import (
 	"math/rand/v2"
 	"os"
 	"time"
+	"unsafe"
 
 	"golang.org/x/sys/unix"
 )
 
 const (
-	maxHeld      = 16384    // packets in the queue; the kernel drops the rest
+	maxQueued    = 1 << 20  // packets in the kernel; more than the shaper holds and the socket buffers
 	receiveBytes = 16 << 20 // of the socket's buffer; what does not fit is dropped
 	maxMessage   = 1 << 17  // bytes of a message: a packet of 64 KiB and its attributes
 	maxVerdicts  = 8 << 10  // bytes of verdicts that are sent together, and one verdict more
@@ -35,7 +36,11 @@ func openQueue() (*queue, error) {
 		return nil, fmt.Errorf("open netlink: %w", err)
 	}
 	q := &queue{file: os.NewFile(uintptr(socket), "netlink")}
-	if err := unix.SetsockoptInt(socket, unix.SOL_SOCKET, unix.SO_RCVBUFFORCE, receiveBytes); err != nil {
+	err = unix.SetsockoptInt(socket, unix.SOL_SOCKET, unix.SO_RCVBUFFORCE, receiveBytes)
+	if errors.Is(err, unix.EPERM) { // in a user namespace net.core.rmem_max is the limit
+		err = unix.SetsockoptInt(socket, unix.SOL_SOCKET, unix.SO_RCVBUF, receiveBytes)
+	}
+	if err != nil {
 		return nil, errors.Join(fmt.Errorf("set the receive buffer: %w", err), q.file.Close())
 	}
 	if err := q.bind(); err != nil {
@@ -44,7 +49,7 @@ func openQueue() (*queue, error) {
 	params := append(binary.BigEndian.AppendUint32(nil, 0xffff), 2) // copy complete packets
 	err = q.configure(configParams, params)
 	if err == nil {
-		err = q.configure(configMax, binary.BigEndian.AppendUint32(nil, maxHeld))
+		err = q.configure(configMax, binary.BigEndian.AppendUint32(nil, maxQueued))
 	}
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("set up queue %d: %w", q.number, err), q.file.Close())
@@ -91,4 +96,23 @@ func (q *queue) configure(kind uint16, value []byte) error {
 func (q *queue) send(verdicts []byte) error {
 	_, err := q.file.Write(verdicts)
 	return err
+}
+
+// unread returns how many packets the kernel has dropped because the socket's buffer was full.
+func (q *queue) unread() (uint64, error) {
+	raw, err := q.file.SyscallConn()
+	if err != nil {
+		return 0, err
+	}
+	var info [unix.SK_MEMINFO_VARS]uint32
+	size := uint32(unsafe.Sizeof(info))
+	var errno unix.Errno
+	err = raw.Control(func(socket uintptr) {
+		_, _, errno = unix.Syscall6(unix.SYS_GETSOCKOPT, socket, unix.SOL_SOCKET, unix.SO_MEMINFO,
+			uintptr(unsafe.Pointer(&info)), uintptr(unsafe.Pointer(&size)), 0)
+	})
+	if errno != 0 {
+		err = fmt.Errorf("count the unread packets: %w", errno)
+	}
+	return uint64(info[unix.SK_MEMINFO_DROPS]), err
 }

@@ -12,15 +12,15 @@ import (
 	"github.com/google/nftables/xt"
 	"github.com/mdlayher/netlink"
 	"golang.org/x/sys/unix"
+
+	"github.com/capsize-raft/capsize/nemesis/agent/tables"
 )
 
 const (
 	// priority puts the queue before the filter of partitions (-300): a packet that was held
 	// when a cut began must not pass it.
-	priority = -310
-	// tableOwner makes the kernel delete the table with the socket (NFT_TABLE_F_OWNER, 5.12).
-	tableOwner = 2
-	queueMark  = 0x43617073 // of duplicates, which are not queued again
+	priority  = -310
+	queueMark = 0x43617073 // of duplicates, which are not queued again
 )
 
 // rules lead what comes from chosen sources into a queue.
@@ -29,6 +29,8 @@ type rules struct {
 	table  *nftables.Table
 	conn   *nftables.Conn
 	socket *netlink.Conn
+	// leftover is the name of the table if the socket does not own it. Without a reader the queue is bypassed.
+	leftover string
 }
 
 // family is what differs between IPv4 and IPv6.
@@ -84,8 +86,15 @@ func (r *rules) make(to expr.Any) error {
 		return fmt.Errorf("open netlink: %w", err)
 	}
 	r.conn = conn
-	if err := r.create(); err != nil {
-		return fmt.Errorf("make table %s, owned by this process (Linux 5.12 and later): %w", r.table.Name, err)
+	if err := r.socket.SetDeadline(time.Now().Add(netlinkLimit)); err != nil {
+		return err
+	}
+	owned, err := tables.Create(r.socket, r.table)
+	if err != nil {
+		return fmt.Errorf("make table %s: %w", r.table.Name, err)
+	}
+	if !owned {
+		r.leftover = r.table.Name
 	}
 	policy := nftables.ChainPolicyAccept
 	chain := r.conn.AddChain(&nftables.Chain{
@@ -108,33 +117,6 @@ func (r *rules) make(to expr.Any) error {
 		}})
 	}
 	return r.conn.Flush()
-}
-
-// create makes the empty table. The library has no way to set a table's flags.
-func (r *rules) create() error {
-	if err := r.socket.SetDeadline(time.Now().Add(netlinkLimit)); err != nil {
-		return err
-	}
-	attributes, err := netlink.MarshalAttributes([]netlink.Attribute{
-		{Type: unix.NFTA_TABLE_NAME, Data: []byte(r.table.Name + "\x00")},
-		{Type: unix.NFTA_TABLE_FLAGS, Data: binary.BigEndian.AppendUint32(nil, tableOwner)},
-	})
-	if err != nil {
-		return err
-	}
-	batch := []byte{unix.AF_UNSPEC, unix.NFNETLINK_V0, 0, unix.NFNL_SUBSYS_NFTABLES}
-	header := []byte{byte(r.table.Family), unix.NFNETLINK_V0, 0, 0}
-	const newTable = netlink.HeaderType(unix.NFNL_SUBSYS_NFTABLES<<8 | unix.NFT_MSG_NEWTABLE)
-	const flags = netlink.Request | netlink.Acknowledge | netlink.Create
-	if _, err := r.socket.SendMessages([]netlink.Message{
-		{Header: netlink.Header{Type: unix.NFNL_MSG_BATCH_BEGIN, Flags: netlink.Request}, Data: batch},
-		{Header: netlink.Header{Type: newTable, Flags: flags}, Data: append(header, attributes...)},
-		{Header: netlink.Header{Type: unix.NFNL_MSG_BATCH_END, Flags: netlink.Request}, Data: batch},
-	}); err != nil {
-		return err
-	}
-	_, err = r.socket.Receive() // the acknowledgement
-	return err
 }
 
 // put leads what comes from sources into the queue and nothing else, in one transaction.
@@ -161,10 +143,13 @@ func (r *rules) put(sources []netip.Addr) error {
 	return r.conn.Flush()
 }
 
-// close takes the table away with its socket.
+// close removes the table.
 func (r *rules) close() error {
 	if r.conn == nil {
 		return nil
+	}
+	if r.leftover != "" {
+		return errors.Join(r.conn.CloseLasting(), tables.Remove(r.leftover))
 	}
 	return r.conn.CloseLasting()
 }

@@ -7,13 +7,20 @@ import (
 	"errors"
 	"fmt"
 	"log"
+	"maps"
 	"math/rand/v2"
 	"net/netip"
 	"os"
+	"slices"
 	"sync"
 	"time"
 
 	"golang.org/x/sys/unix"
+)
+
+const (
+	maxHeld        = 256 << 20 // bytes of the kernel's memory for delayed packets
+	packetOverhead = 1 << 10   // bytes that the kernel needs for a packet besides its data, roughly
 )
 
 // Shaper shapes what this host, or this network namespace, receives. Its methods may be
@@ -25,6 +32,7 @@ type Shaper struct {
 	rules     *rules
 	raw4      int // where copies are sent
 	raw6      int
+	noRaw     error // why copies cannot be sent
 	began     time.Time
 	work      sync.WaitGroup // the receiver and the releaser
 	wake      chan struct{}  // of one: the releaser should look again
@@ -32,11 +40,13 @@ type Shaper struct {
 	once      sync.Once
 	setting   sync.Mutex // Sets are carried out one at a time
 
-	mu    sync.Mutex // guards what is below
-	lanes map[netip.Addr]*lane
-	past  map[netip.Addr]Count // of sources that are not shaped any more
-	held  holds                // at most maxHeld, the size of the queue
-	order uint64
+	mu      sync.Mutex // guards what is below
+	lanes   map[netip.Addr]*lane
+	past    map[netip.Addr]Count      // of sources that are not shaped any more
+	aliases map[netip.Addr]netip.Addr // to the source that they belong to
+	held    holds
+	room    int // bytes that may still be held; below 0 the next packets are released early
+	order   uint64
 }
 
 // Open returns a shaper that affects no packet yet. The name is that of an nftables table, and must be unique in the
@@ -44,13 +54,13 @@ type Shaper struct {
 // if the kernel cannot queue packets, or this process lacks the permission.
 func Open(name string, protected netip.Addr, seed uint64) (*Shaper, error) {
 	s := &Shaper{
-		protected: protected.Unmap(), seed: seed, began: time.Now(), raw4: -1, raw6: -1,
+		protected: protected.Unmap(), seed: seed, began: time.Now(), raw4: -1, raw6: -1, room: maxHeld,
 		wake: make(chan struct{}, 1), done: make(chan struct{}),
 		lanes: make(map[netip.Addr]*lane), past: make(map[netip.Addr]Count),
 	}
 	if err := s.open(name); err != nil {
 		if errors.Is(err, os.ErrPermission) {
-			err = fmt.Errorf("%w (it takes root or CAP_NET_ADMIN and CAP_NET_RAW)", err)
+			err = fmt.Errorf("%w (it takes root or CAP_NET_ADMIN)", err)
 		}
 		return nil, errors.Join(fmt.Errorf("shape packets: %w", err), s.release())
 	}
@@ -63,12 +73,10 @@ func (s *Shaper) open(name string) (err error) {
 	if s.queue, err = openQueue(); err != nil {
 		return err
 	}
-	if s.raw4, err = openRaw(unix.AF_INET); err != nil {
-		return err
-	}
-	s.raw6, err = openRaw(unix.AF_INET6)
-	if err != nil && !errors.Is(err, unix.EAFNOSUPPORT) { // a kernel without IPv6 has nothing to copy
-		return err
+	if s.raw4, s.noRaw = openRaw(unix.AF_INET); s.noRaw == nil {
+		if s.raw6, err = openRaw(unix.AF_INET6); !errors.Is(err, unix.EAFNOSUPPORT) { // a kernel without IPv6 needs none
+			s.noRaw = err
+		}
 	}
 	s.rules, err = newRules(name, s.queue.number)
 	return err
@@ -89,6 +97,42 @@ func openRaw(domain int) (int, error) {
 // How returns the mechanism, for people.
 func (s *Shaper) How() string { return s.rules.how + ", verdicts by the agent" }
 
+// CheckDuplicates returns why packets cannot be duplicated here, or nil.
+func (s *Shaper) CheckDuplicates() error {
+	if s.noRaw != nil {
+		return fmt.Errorf("duplicates need CAP_NET_RAW: %w", s.noRaw)
+	}
+	return nil
+}
+
+// Leftover returns the table that stays, without an effect, if this process is killed; "" for none.
+func (s *Shaper) Leftover() string { return s.rules.leftover }
+
+// Unread returns how many packets were lost because they arrived faster than the shaper read them.
+func (s *Shaper) Unread() (uint64, error) { return s.queue.unread() }
+
+// Alias replaces the further addresses of sources. A packet from an alias is shaped and counted as one of its source.
+func (s *Shaper) Alias(aliases map[netip.Addr]netip.Addr) error {
+	s.setting.Lock()
+	defer s.setting.Unlock()
+	s.mu.Lock()
+	s.aliases = aliases
+	sources := slices.Collect(maps.Keys(s.lanes))
+	s.mu.Unlock()
+	return s.queueFrom(sources)
+}
+
+// queueFrom queues the packets of exactly these sources. The caller holds setting.
+func (s *Shaper) queueFrom(sources []netip.Addr) error {
+	all := slices.Clone(sources)
+	for alias, source := range s.aliases {
+		if alias != s.protected && slices.Contains(sources, source) {
+			all = append(all, alias)
+		}
+	}
+	return s.rules.put(all)
+}
+
 // Set replaces the shapes of all sources. If the shape of a source ends or changes, its delayed packets are released at
 // once.
 func (s *Shaper) Set(shapes map[netip.Addr]Shape) error {
@@ -103,6 +147,9 @@ func (s *Shaper) Set(shapes map[netip.Addr]Shape) error {
 		}
 		if err := shape.Validate(); err != nil {
 			return fmt.Errorf("shape what comes from %s: %w", source, err)
+		}
+		if err := s.CheckDuplicates(); err != nil && shape.Duplicate > 0 {
+			return err
 		}
 		wanted[source] = shape
 		sources = append(sources, source)
@@ -123,7 +170,7 @@ func (s *Shaper) Set(shapes map[netip.Addr]Shape) error {
 		s.lanes[source] = &lane{shape: shape, count: s.past[source], random: rand.New(rand.NewPCG(s.seed^first, second))}
 	}
 	s.mu.Unlock()
-	if err := s.rules.put(sources); err != nil {
+	if err := s.queueFrom(sources); err != nil {
 		return fmt.Errorf("shape what comes from %d sources: %w", len(sources), err)
 	}
 	s.mu.Lock()
@@ -198,7 +245,7 @@ func (s *Shaper) receive() {
 	for {
 		n, err := s.queue.file.Read(buffer)
 		if errors.Is(err, unix.ENOBUFS) {
-			continue // the kernel dropped what did not fit, as a full queue does
+			continue // the kernel dropped what did not fit: see Unread
 		}
 		if err != nil {
 			if !errors.Is(err, os.ErrDeadlineExceeded) { // the releaser's way to end this
@@ -221,6 +268,9 @@ func (s *Shaper) receive() {
 func (s *Shaper) take(p packet) {
 	source := sourceOf(p.payload)
 	s.mu.Lock()
+	if owner, is := s.aliases[source]; is {
+		source = owner
+	}
 	l := s.lanes[source]
 	if l == nil { // healed while it was on its way here
 		s.mu.Unlock()
@@ -242,8 +292,10 @@ func (s *Shaper) take(p packet) {
 	}
 	if f.wait > 0 {
 		s.order++
-		heap.Push(&s.held, hold{at: now + f.wait, order: s.order, source: source, id: p.id, payload: changed})
-		if s.held[0].id == p.id {
+		size := packetOverhead + len(p.payload)
+		s.room -= size
+		heap.Push(&s.held, hold{at: now + f.wait, order: s.order, source: source, id: p.id, size: size, payload: changed})
+		if s.held[0].id == p.id || s.room < 0 {
 			s.nudge()
 		}
 		s.mu.Unlock()
@@ -334,10 +386,14 @@ func (s *Shaper) due(everything bool) (verdicts []byte, wait time.Duration) {
 		if len(s.held) == 0 {
 			return verdicts, time.Hour
 		}
-		if wait = s.held[0].at - now; wait > 0 && !everything {
+		if wait = s.held[0].at - now; wait > 0 && !everything && s.room >= 0 {
 			return verdicts, wait
 		}
 		first := heap.Pop(&s.held).(hold)
+		s.room += first.size
+		if l := s.lanes[first.source]; l != nil && wait > 0 {
+			l.count.Early++
+		}
 		verdicts = append(verdicts, encodeVerdict(s.queue.number, first.id, verdictAccept, first.payload)...)
 	}
 	return verdicts, 0
@@ -349,6 +405,7 @@ type hold struct {
 	order   uint64
 	source  netip.Addr
 	id      uint32
+	size    int    // in the kernel
 	payload []byte // where it was changed
 }
 

@@ -8,10 +8,15 @@ import (
 	"net/netip"
 	"os"
 	"os/exec"
+	"runtime"
 	"slices"
+	"strconv"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
+
+	"golang.org/x/sys/unix"
 
 	"github.com/capsize-raft/capsize/ci/proctest"
 )
@@ -259,5 +264,109 @@ func TestADelayIsOverWhenAnotherShapeOfItsSourceStays(t *testing.T) {
 	defer s.mu.Unlock()
 	if len(s.held) > 0 {
 		t.Errorf("%d are held, and there is no delay any more", len(s.held))
+	}
+}
+
+// kernelNumber returns a field of the last line with a prefix in a file of /proc/net.
+func kernelNumber(t *testing.T, file, prefix string, field int) (n uint64) {
+	t.Helper()
+	text, err := os.ReadFile("/proc/net/" + file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for line := range strings.Lines(string(text)) {
+		if strings.HasPrefix(line, prefix) {
+			n, _ = strconv.ParseUint(strings.Fields(line)[field], 10, 64) // a heading is followed by its numbers
+		}
+	}
+	return n
+}
+
+// The kernel is the witness: it counts queued packets, and datagrams that reach a closed port.
+func TestEveryPacketOfALongDelayArrivesOrIsCounted(t *testing.T) {
+	if !proctest.InNamespace(t, roleVariable) {
+		return
+	}
+	s, source := newShaper(t), netip.MustParseAddr("127.0.0.2")
+	const size, fit = 128, 20000
+	s.mu.Lock()
+	s.room = fit * (packetOverhead + size)
+	s.mu.Unlock()
+	set(t, s, source.String(), Shape{Delay: MaxDelay})
+	sender, err := net.ListenUDP("udp", &net.UDPAddr{IP: source.AsSlice()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = sender.Close() }()
+	var sent uint64
+	flood := func(n, size int) {
+		for range n {
+			if _, err := sender.WriteToUDPAddrPort(make([]byte, size-28), netip.MustParseAddrPort("127.0.0.1:9")); err != nil {
+				t.Error(err)
+			}
+			sent++
+		}
+	}
+	arrived := func() uint64 { return kernelNumber(t, "snmp", "Udp:", 2) }
+	for sent < fit+1000 {
+		flood(1000, size)
+		proctest.Eventually(t, "the packets are read", func() bool { return s.Counts()[source].Seen == sent })
+	}
+	proctest.Eventually(t, "the surplus arrives", func() bool { return arrived() == 1000 })
+	held := kernelNumber(t, "netfilter/nfnetlink_queue", "", 2)
+	if unread, err := s.Unread(); held != fit || s.Counts()[source].Early != 1000 || unread != 0 || err != nil {
+		t.Errorf("%d are held, %d unread (%v): %+v", held, unread, err, s.Counts())
+	}
+	s.mu.Lock() // the shaper does not read
+	flood(1000, 60000)
+	s.mu.Unlock()
+	unread, err := s.Unread()
+	if err != nil || unread == 0 {
+		t.Errorf("%d unread: %v", unread, err)
+	}
+	if err := s.Set(nil); err != nil {
+		t.Fatal(err)
+	}
+	proctest.Eventually(t, "all others arrive", func() bool { return arrived() == sent-unread })
+}
+
+// Rootless Podman has a user namespace, and no CAP_NET_RAW.
+func TestPacketsAreShapedInAUserNamespace(t *testing.T) {
+	if os.Getenv(roleVariable) == "" {
+		inside := exec.Command(os.Args[0], "-test.run=^"+t.Name()+"$")
+		inside.Env = append(os.Environ(), roleVariable+"=network")
+		inside.SysProcAttr = &syscall.SysProcAttr{
+			Cloneflags:  syscall.CLONE_NEWUSER | syscall.CLONE_NEWNET,
+			UidMappings: []syscall.SysProcIDMap{{HostID: os.Getuid(), Size: 1}},
+		}
+		if out, err := inside.CombinedOutput(); inside.Process == nil || strings.HasPrefix(string(out), "prepare") {
+			t.Skipf("no user namespace: %v %s", err, out)
+		} else if err != nil {
+			t.Fatalf("%v\n%s", err, out)
+		}
+		return
+	}
+	expect := func(s *Shaper, shape Shape, want int) {
+		t.Helper()
+		set(t, s, "127.0.0.2", shape)
+		if got := len(send(t, "127.0.0.2", "127.0.0.1", 10, 500*time.Millisecond)); got != want {
+			t.Errorf("%+v: %d arrived, want %d", shape, got, want)
+		}
+	}
+	s := newShaper(t)
+	expect(s, Shape{Duplicate: 1}, 20)
+	expect(s, Shape{Corrupt: 1}, 0)
+	_ = s.Close()
+	runtime.LockOSThread() // capabilities belong to the thread, which ends with the test
+	only := [2]unix.CapUserData{{Effective: 1 << unix.CAP_NET_ADMIN, Permitted: 1 << unix.CAP_NET_ADMIN}}
+	if err := unix.Capset(&unix.CapUserHeader{Version: unix.LINUX_CAPABILITY_VERSION_3}, &only[0]); err != nil {
+		t.Fatal(err)
+	}
+	s = newShaper(t)
+	expect(s, Shape{Loss: 1}, 0)
+	expect(s, Shape{Delay: time.Millisecond}, 10)
+	err := s.Set(map[netip.Addr]Shape{netip.MustParseAddr("127.0.0.2"): {Duplicate: 1}})
+	if err == nil || !strings.Contains(err.Error(), "CAP_NET_RAW") {
+		t.Errorf("duplicates without raw sockets: %v", err)
 	}
 }

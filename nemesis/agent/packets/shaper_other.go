@@ -26,3 +26,15 @@ func (*Shaper) Counts() map[netip.Addr]Count { return nil }
 
 // Close does nothing.
 func (*Shaper) Close() error { return nil }
+
+// CheckDuplicates returns nothing.
+func (*Shaper) CheckDuplicates() error { return nil }
+
+// Leftover returns nothing.
+func (*Shaper) Leftover() string { return "" }
+
+// Unread returns nothing.
+func (*Shaper) Unread() (uint64, error) { return 0, nil }
+
+// Alias does nothing.
+func (*Shaper) Alias(map[netip.Addr]netip.Addr) error { return nil }
