@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"hash/fnv"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -58,27 +57,6 @@ func newNetwork(run string, nodes []string) (*network, error) {
 	// The name includes the process ID, by which Clean recognizes namespaces without an owner.
 	s := &network{prefix: fmt.Sprintf("%s%d-%s-", namespacePrefix, os.Getpid(), run), subnet: subnet, nodes: nodes}
 	return s, s.create(fmt.Sprintf("cz%08x", hash.Sum32()))
-}
-
-// freeSubnet chooses a subnet in which this machine has no address.
-func freeSubnet(seed uint32) (string, error) {
-	addresses, err := net.InterfaceAddrs()
-	if err != nil {
-		return "", fmt.Errorf("choose a subnet: %w", err)
-	}
-	const tries = 1000
-	for i := range uint32(tries) {
-		n := seed + i*7919
-		subnet := fmt.Sprintf("10.%d.%d", 128+n%120, n/120%256)
-		taken := slices.ContainsFunc(addresses, func(a net.Addr) bool {
-			known, ok := a.(*net.IPNet)
-			return ok && known.Contains(net.ParseIP(subnet+".1"))
-		})
-		if !taken {
-			return subnet, nil
-		}
-	}
-	return "", fmt.Errorf("choose a subnet: this machine has an address in all %d candidates", tries)
 }
 
 func (s *network) create(outside string) error {
