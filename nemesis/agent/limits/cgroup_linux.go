@@ -35,8 +35,9 @@ type mount struct {
 
 // hierarchies finds the hierarchy of each controller.
 type hierarchies struct {
-	one map[string]mount // version 1, by controller
-	two *mount
+	one     map[string]mount // version 1, by controller
+	two     *mount
+	systemd bool // owns them: see [scope]
 }
 
 func readHierarchies() (hierarchies, error) {
@@ -44,7 +45,9 @@ func readHierarchies() (hierarchies, error) {
 	if err != nil {
 		return hierarchies{}, err
 	}
-	return parseHierarchies(string(text)), nil
+	h := parseHierarchies(string(text))
+	h.systemd = systemdRuns()
+	return h, nil
 }
 
 // parseHierarchies reads proc_pid_mountinfo(5).
@@ -112,12 +115,17 @@ func (h hierarchies) place(controller string, cgroups string) (Cgroup, error) {
 			return Cgroup{}, err
 		}
 	}
-	for _, needed := range []string{at.Dir, filepath.Join(at.Dir, "cgroup.procs")} {
+	return at, checkWritable(at.Dir)
+}
+
+// checkWritable returns why this process cannot make a cgroup in a directory, or move a process there.
+func checkWritable(dir string) error {
+	for _, needed := range []string{dir, filepath.Join(dir, "cgroup.procs")} {
 		if err := unix.Access(needed, unix.W_OK); err != nil {
-			return Cgroup{}, fmt.Errorf("%s cannot be written: %w", needed, err)
+			return fmt.Errorf("%s cannot be written: %w", needed, err)
 		}
 	}
-	return at, nil
+	return nil
 }
 
 // distributor finds the nearest cgroup, from dir up to top, that gives its children the most

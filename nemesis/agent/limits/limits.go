@@ -3,8 +3,8 @@
 //
 // [New] takes the process, [Limiter.Apply] replaces its limits, [Limiter.Seen] reads their effect from the kernel, and
 // [Limiter.Clear] restores the original state. If possible, the limits are those of a new cgroup, of version 1 or 2,
-// below the present one. Otherwise CPU time is limited by stopping and resuming the process, and memory and file
-// descriptors by resource limits. [Survey] returns which of these work.
+// below the present one or, where systemd runs, in a transient scope. Otherwise CPU time is limited by stopping and
+// resuming the process, and memory and file descriptors by resource limits. [Survey] returns which of these work.
 //
 // Another process can undo all changes with an [Undo], which is passed on before each change. A process that only has
 // the same pid is never affected.

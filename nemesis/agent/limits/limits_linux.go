@@ -23,6 +23,7 @@ type Limiter struct {
 	limit   Limit      // that is active
 	how     map[Resource]string
 	cgroups map[Resource]Cgroup // that limit something
+	scope   scope               // has the cgroups where systemd runs
 	duty    *duty
 	meter   *meter
 	held    bool
@@ -44,8 +45,9 @@ func New(pid int, name, data string, note func(Undo) error) (*Limiter, error) {
 	if note == nil {
 		note = func(Undo) error { return nil }
 	}
+	name = prefix + filepath.Base(name)
 	return &Limiter{
-		leader: leader, name: prefix + filepath.Base(name), data: data, note: note, hierarchies: h,
+		leader: leader, name: name, scope: scope{name: name}, data: data, note: note, hierarchies: h,
 		how: make(map[Resource]string), cgroups: make(map[Resource]Cgroup), meter: newMeter(leader, false),
 		undo: Undo{Leader: leader},
 	}, nil
@@ -59,6 +61,7 @@ func (l *Limiter) Apply(limit Limit) error {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	defer l.closeUnusedScope()
 	if limit == l.limit {
 		return nil
 	}
@@ -77,6 +80,12 @@ func (l *Limiter) Apply(limit Limit) error {
 	}
 	l.limit = limit
 	return nil
+}
+
+func (l *Limiter) closeUnusedScope() {
+	if len(l.undo.Cgroups) == 0 {
+		l.scope.close()
+	}
 }
 
 func (l *Limiter) change(resource Resource, limit Limit) error {
@@ -134,7 +143,7 @@ func (l *Limiter) impose(resource Resource, limit Limit) (string, error) {
 		if err != nil {
 			return "", err
 		}
-		at, err := l.hierarchies.place(controller, string(text))
+		at, err := l.scope.place(l.hierarchies, controller, string(text))
 		if err == nil {
 			return l.enter(at, resource, limit)
 		}
@@ -249,6 +258,7 @@ func (l *Limiter) lift(resource Resource) error {
 func (l *Limiter) Clear() error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	defer l.closeUnusedScope()
 	var problems []error
 	for i := range Resources {
 		problems = append(problems, l.lift(Resources[len(Resources)-1-i])) // thawed first
@@ -326,21 +336,23 @@ func Revert(u Undo) error {
 	return errors.Join(problems...)
 }
 
-// Survey returns how each resource of a child process can be limited. It has no side effects.
+// Survey returns how each resource of a child process can be limited. It leaves nothing behind.
 func Survey(data string) []Ability {
 	h, err := readHierarchies()
 	cgroups, problem := os.ReadFile("/proc/self/cgroup")
+	trial := &scope{name: prefix + "survey"}
+	defer trial.close()
 	abilities := make([]Ability, 0, len(Resources))
 	for _, resource := range Resources {
-		abilities = append(abilities, h.ability(resource, string(cgroups), data, errors.Join(err, problem)))
+		abilities = append(abilities, h.ability(trial, resource, string(cgroups), data, errors.Join(err, problem)))
 	}
 	return abilities
 }
 
-func (h hierarchies) ability(resource Resource, cgroups, data string, problem error) Ability {
+func (h hierarchies) ability(trial *scope, resource Resource, cgroups, data string, problem error) Ability {
 	a := Ability{Resource: resource}
 	if controller, limited := controllers[resource]; limited {
-		at, err := h.place(controller, cgroups)
+		at, err := trial.place(h, controller, cgroups)
 		if resource == IO && data != "" && err == nil && problem == nil {
 			_, err = deviceOf(data)
 		}
