@@ -2,7 +2,9 @@ package disk
 
 import (
 	"context"
+	"fmt"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"syscall"
 
@@ -17,7 +19,7 @@ type openFile struct {
 	baseFile
 	n    *node
 	fd   int
-	sync bool // opened with O_SYNC or O_DSYNC
+	sync bool // opened with O_SYNC or O_DSYNC, and the kernel may send no fsync
 	// synced: the last write was synchronous. Some kernels demand an fsync after such a write, which is not another one.
 	synced atomic.Bool
 }
@@ -53,8 +55,20 @@ func backingFlags(flags uint32) int {
 	return f | unix.O_CLOEXEC | unix.O_NOFOLLOW
 }
 
+// kernelSyncsWrites reports whether the kernel certainly sends an fsync after each synchronous write
+// (fuse_cache_write_iter). Only the kernel knows where a write ends that it has split.
+var kernelSyncsWrites = sync.OnceValue(func() bool {
+	var name unix.Utsname
+	major := 0
+	if unix.Uname(&name) == nil {
+		_, _ = fmt.Sscanf(unix.ByteSliceToString(name.Release[:]), "%d", &major)
+	}
+	return major >= 5
+})
+
 func (n *node) opened(fd int, flags uint32) *openFile {
-	return &openFile{baseFile: fs.NewLoopbackFile(fd).(baseFile), n: n, fd: fd, sync: flags&unix.O_DSYNC != 0}
+	own := flags&unix.O_DSYNC != 0 && !kernelSyncsWrites()
+	return &openFile{baseFile: fs.NewLoopbackFile(fd).(baseFile), n: n, fd: fd, sync: own}
 }
 
 func (n *node) Open(ctx context.Context, flags uint32) (fs.FileHandle, uint32, syscall.Errno) {

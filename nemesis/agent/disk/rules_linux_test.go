@@ -276,6 +276,31 @@ func TestASynchronousWriteIsOneFsync(t *testing.T) {
 	}
 }
 
+// The kernel splits writes that are large, or that cross a page.
+func TestASynchronousWriteInPiecesIsOneFsyncAndDurable(t *testing.T) {
+	if !kernelSyncsWrites() {
+		t.Skip("this kernel may not mark the end of a write")
+	}
+	for _, c := range []struct{ flag, size int }{{unix.O_DSYNC, 5000}, {unix.O_SYNC, 2 << 20}, {unix.O_DSYNC | unix.O_DIRECT, 2 << 20}} {
+		d, dir := covered(t)
+		write(t, filepath.Join(dir, "f"), "", true)
+		set(t, d, Setting{Rules: []Rule{{ID: "r", On: OnFsync, Effect: EffectDelay, Delay: time.Millisecond}}})
+		f, err := os.OpenFile(filepath.Join(dir, "f"), os.O_WRONLY|c.flag, 0)
+		for i := 0; i < 3 && err == nil; i++ {
+			_, err = f.Write(make([]byte, c.size))
+		}
+		if err := errors.Join(err, f.Close()); err != nil {
+			t.Fatal(err)
+		}
+		if got := met(t, d, "r").Fired; got != 3 {
+			t.Errorf("%+v: %d fsyncs in 3 writes", c, got)
+		}
+		if loss, err := d.PowerFail(t.Context(), PowerAll, 1); err != nil || loss.Bytes != 0 {
+			t.Errorf("%+v: lost %+v, %v", c, loss, err)
+		}
+	}
+}
+
 func TestAKillIsSeenInTheStatusOfAThread(t *testing.T) {
 	for status, want := range map[string]bool{
 		"Name:\tx\nSigPnd:\t0000000000000100\nShdPnd:\t0000000000000000\n": true,
