@@ -180,13 +180,16 @@ func (p Planned) Beyond() Beyond { return optional(p.About().Beyond, p.Params) }
 // registry has the faults in the order in which people read them, and random schedules choose from them.
 var registry []Fault
 
+// byName has the same faults. About is too slow for a search: it builds all cards.
+var byName = make(map[string]Fault)
+
 // Register adds a fault. It panics if the name is taken or empty, and must not be called while a schedule is in use.
 func Register(fault Fault) {
 	name := fault.About().Name
 	if _, taken := Named(name); taken || name == "" {
 		panic(fmt.Sprintf("register the fault %q: the name is taken or empty", name))
 	}
-	registry = append(registry, fault)
+	registry, byName[name] = append(registry, fault), fault
 }
 
 // Faults returns all registered faults.
@@ -213,12 +216,8 @@ func FaultEffects() histories.FaultEffects {
 
 // Named returns the fault with that name.
 func Named(name string) (Fault, bool) {
-	for _, f := range registry {
-		if f.About().Name == name {
-			return f, true
-		}
-	}
-	return nil, false
+	fault, known := byName[name]
+	return fault, known
 }
 
 // AllGroups is the group of all faults.
