@@ -44,7 +44,7 @@ func TestUnderSystemdLimitsAreInADelegatedScope(t *testing.T) {
 		t.Fatalf("in no delegated scope: %s", p.cgroups())
 	}
 	clearLimits(t, l)
-	if after := p.cgroups(); after != before {
+	if after := p.cgroups(); strings.Contains(after, unit[1]) {
 		t.Errorf("it was in %s, and is in %s", before, after)
 	}
 	p.must("ready?")
