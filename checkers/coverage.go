@@ -67,7 +67,8 @@ func (e *CoverageEvidence) String() string {
 	}
 	parts := make([]string, len(e.Faults))
 	for i, f := range e.Faults {
-		parts[i] = fmt.Sprintf("%s %d× (%d on the leader, active for %s, %d concurrent operations)", f.Name, f.Landed,
+		parts[i] = fmt.Sprintf("%s %d× (%d on the leader, active for %s, %d concurrent operations)",
+			histories.FaultTitle(f.Name), f.Landed,
 			f.OnLeader, seconds(f.InForce), f.During)
 		if f.LeaderInMinority > 0 {
 			parts[i] = strings.TrimSuffix(parts[i], ")") + fmt.Sprintf(", %d with the leader in a minority)", f.LeaderInMinority)

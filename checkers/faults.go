@@ -182,7 +182,7 @@ func (l *life) note(e *histories.Event, leaders lastStatus) {
 
 func (e *FaultsEvidence) add(l *life) {
 	problem := func(format string, args ...any) {
-		name := fmt.Sprintf("fault %d (%s of %s): ", l.fault.ID, l.fault.Name, target(l.fault))
+		name := fmt.Sprintf("fault %d (%s of %s): ", l.fault.ID, histories.FaultTitle(l.fault.Name), target(l.fault))
 		e.Problems = append(e.Problems, name+fmt.Sprintf(format, args...))
 	}
 	switch {

@@ -149,7 +149,7 @@ func stuckFaults(events []histories.Event) []string {
 	names := make(map[int]string)
 	for i := range events {
 		if f := events[i].Fault; f != nil && f.Phase == histories.Stuck {
-			names[f.ID] = fmt.Sprintf("%s of %s", f.Name, strings.Join(f.Nodes, " "))
+			names[f.ID] = fmt.Sprintf("%s of %s", histories.FaultTitle(f.Name), strings.Join(f.Nodes, " "))
 		} else if f != nil && f.Phase == histories.Healed {
 			delete(names, f.ID)
 		}

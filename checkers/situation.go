@@ -78,9 +78,9 @@ func SituationOf(run *Run, from, to time.Duration) *Situation {
 // described returns a fault as the run's progress line does.
 func described(f *histories.Fault) string {
 	if f.Detail == "" {
-		return f.Name + " " + strings.Join(f.Nodes, " ")
+		return histories.FaultTitle(f.Name) + " " + strings.Join(f.Nodes, " ")
 	}
-	return f.Name + " " + f.Detail
+	return histories.FaultTitle(f.Name) + " " + f.Detail
 }
 
 func leading(leads map[string]string) []string {

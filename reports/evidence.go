@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/histories"
 )
 
 // Section is what the evidence of a checker adds to the page of a report. The tables of an invalid result explain it at
@@ -166,7 +167,7 @@ func availabilitySection(e *checkers.AvailabilityEvidence) Section {
 		return duration(d)
 	}
 	for _, r := range e.Recoveries {
-		row := []string{fmt.Sprint(r.ID), r.Fault, clock(r.Landed), after(r.AfterHit), "–", "–"}
+		row := []string{fmt.Sprint(r.ID), histories.FaultTitle(r.Fault), clock(r.Landed), after(r.AfterHit), "–", "–"}
 		if r.Healed > 0 {
 			row[4], row[5] = clock(r.Healed), after(r.AfterAll)
 		}
@@ -198,7 +199,7 @@ func faultsSection(e *checkers.FaultsEvidence) Section {
 		e.Landed, e.Healed, e.OnLeader)
 	var byName []string
 	for _, name := range slices.Sorted(maps.Keys(e.ByName)) {
-		byName = append(byName, fmt.Sprintf("%s %d", name, e.ByName[name]))
+		byName = append(byName, fmt.Sprintf("%s %d", histories.FaultTitle(name), e.ByName[name]))
 	}
 	if len(byName) > 0 {
 		text += " By kind: " + strings.Join(byName, ", ") + "."
@@ -219,7 +220,8 @@ func coverageSection(e *checkers.CoverageEvidence) Section {
 	}}
 	for _, f := range e.Faults {
 		t.Rows = append(t.Rows, []string{
-			f.Name, grouped(f.Landed), grouped(f.OnLeader), grouped(f.LeaderInMinority), grouped(f.LeaderInMajority),
+			histories.FaultTitle(f.Name), grouped(f.Landed), grouped(f.OnLeader),
+			grouped(f.LeaderInMinority), grouped(f.LeaderInMajority),
 			duration(f.InForce), grouped(f.InFlight), grouped(f.During),
 		})
 	}

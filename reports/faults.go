@@ -11,6 +11,7 @@ import (
 // faultView is the life of one fault.
 type faultView struct {
 	ID                           int
+	Kind                         string // its name in schedules
 	Name, Target, Detail         string
 	Nodes                        []string
 	Inject, Landed, Heal, Healed time.Duration
@@ -33,7 +34,10 @@ func faultViews(events []histories.Event) []faultView {
 		if !known {
 			index = len(views)
 			at[fault.ID] = index
-			views = append(views, faultView{ID: fault.ID, Name: fault.Name, Target: fault.Target, Inject: events[i].Time})
+			views = append(views, faultView{
+				ID: fault.ID, Kind: fault.Name, Name: histories.FaultTitle(fault.Name), Target: fault.Target,
+				Inject: events[i].Time,
+			})
 		}
 		views[index].note(&events[i])
 	}

@@ -77,7 +77,7 @@ func (s *stay) silencedBy(faults []faultView, effects histories.FaultEffects) {
 			continue
 		}
 		names = append(names, f.Name)
-		switch process := effects.Of(f.Name).Process; {
+		switch process := effects.Of(f.Kind).Process; {
 		case process == histories.ProcessEnded:
 			s.state = pictures.Down
 		case process == histories.ProcessPaused && s.state != pictures.Down:

@@ -161,7 +161,7 @@ func (s *State) Leaders() (nodes []string, term uint64) {
 }
 
 func (s *State) fault(e *histories.Event) {
-	what := e.Fault.Name
+	what := histories.FaultTitle(e.Fault.Name)
 	if e.Fault.Detail != "" {
 		what += " of " + e.Fault.Detail
 	}
