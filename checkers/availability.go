@@ -179,7 +179,7 @@ func (e *AvailabilityEvidence) summary() string {
 		slowest := slices.MaxFunc(e.Recoveries, func(a, b Recovery) int { return cmp.Compare(a.AfterHit, b.AfterHit) })
 		if slowest.AfterHit >= 0 {
 			parts = append(parts, fmt.Sprintf("longest recovery after a fault %s (fault %d, %s)", rounded(slowest.AfterHit),
-				slowest.ID, slowest.Fault))
+				slowest.ID, histories.FaultTitle(slowest.Fault)))
 		}
 	}
 	return strings.Join(parts, "; ")

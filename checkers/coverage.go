@@ -53,7 +53,7 @@ func (c *Coverage) Check(_ context.Context, run *Run) Result {
 		result.Verdict = Unknown
 		result.Summary = "demands of the schedule not met: " + strings.Join(evidence.Missed, "; ")
 	case len(c.Demands) > 0:
-		result.Summary = fmt.Sprintf("all %d demands met: %s", len(c.Demands), evidence)
+		result.Summary = fmt.Sprintf("%d of %s met: %s", len(c.Demands), plural(len(c.Demands), "demand"), evidence)
 	default:
 		result.Summary = evidence.String()
 	}
@@ -67,9 +67,9 @@ func (e *CoverageEvidence) String() string {
 	}
 	parts := make([]string, len(e.Faults))
 	for i, f := range e.Faults {
-		parts[i] = fmt.Sprintf("%s %d× (%d on the leader, active for %s, %d concurrent operations)",
+		parts[i] = fmt.Sprintf("%s %d× (%d on the leader, active for %s, %s)",
 			histories.FaultTitle(f.Name), f.Landed,
-			f.OnLeader, seconds(f.InForce), f.During)
+			f.OnLeader, seconds(f.InForce), plural(f.During, "concurrent operation"))
 		if f.LeaderInMinority > 0 {
 			parts[i] = strings.TrimSuffix(parts[i], ")") + fmt.Sprintf(", %d with the leader in a minority)", f.LeaderInMinority)
 		}
@@ -154,13 +154,13 @@ func (d Demand) missed(spans []faultSpan) string {
 	}
 	var short []string
 	if want := max(1, d.Times); times < want {
-		short = append(short, fmt.Sprintf("%d times of %d", times, want))
+		short = append(short, fmt.Sprintf("%s of %d", plural(times, "time"), want))
 	}
 	if inForce < d.InForce {
 		short = append(short, fmt.Sprintf("active for %s of %s", seconds(inForce), seconds(d.InForce)))
 	}
 	if operations < d.Operations {
-		short = append(short, fmt.Sprintf("%d operations in flight of %d", operations, d.Operations))
+		short = append(short, fmt.Sprintf("%s in flight of %d", plural(operations, "operation"), d.Operations))
 	}
 	if len(short) == 0 {
 		return ""

@@ -60,7 +60,7 @@ func TestADemandThatIsNotMetMakesTheRunUnknown(t *testing.T) {
 		"a partition":              {Demand{Faults: []string{"partition"}}, ""},
 		"a clock":                  {Demand{Faults: []string{"clock"}}, "0 times of 1"},
 		"leader in the minority":   {Demand{Faults: []string{"partition"}, Leader: "minority"}, ""},
-		"twice in the minority":    {Demand{Faults: []string{"partition"}, Leader: "minority", Times: 2}, "1 times of 2"},
+		"twice in the minority":    {Demand{Faults: []string{"partition"}, Leader: "minority", Times: 2}, "1 time of 2"},
 		"the leader hit":           {Demand{Leader: "hit", Times: 2}, ""},
 		"the leader hit more":      {Demand{Leader: "hit", Times: 3}, "2 times of 3"},
 		"another kind":             {Demand{Params: map[string]string{"kind": "ring"}}, "0 times of 1"},

@@ -52,7 +52,8 @@ func (f *Faults) Check(_ context.Context, run *Run) Result {
 	evidence.Problems = append(evidence.Problems, withoutEffect(lives)...)
 	began := len(lives) - evidence.Late
 	if began+evidence.Late < f.Planned && (!f.Stopped || began == 0) {
-		evidence.Problems = append(evidence.Problems, fmt.Sprintf("only %d of %d planned faults began", began, f.Planned))
+		evidence.Problems = append(evidence.Problems,
+			fmt.Sprintf("only %d of %s began", began, plural(f.Planned, "planned fault")))
 	}
 	on := 0
 	for fault, landed := range evidence.ByName {
@@ -62,8 +63,8 @@ func (f *Faults) Check(_ context.Context, run *Run) Result {
 	}
 	if f.Unlinked && on > 0 {
 		evidence.Problems = append(evidence.Problems,
-			fmt.Sprintf("%d network faults had no effect: no node connected to another over the link between them; configure "+
-				"the addresses of peers by .Dial (in Go, Cluster.Dial), not by .Listen", on))
+			fmt.Sprintf("%s had no effect: no node connected to another over the link between them; configure "+
+				"the addresses of peers by .Dial (in Go, Cluster.Dial), not by .Listen", plural(on, "network fault")))
 	}
 	return f.judge(evidence, began)
 }
@@ -74,18 +75,18 @@ func (f *Faults) judge(e *FaultsEvidence, began int) Result {
 	switch {
 	case early && began == 0:
 		result.Verdict = Unknown
-		result.Summary = fmt.Sprintf("the run was stopped before the first of %d planned faults", f.Planned)
+		result.Summary = "the run was stopped before the first of " + plural(f.Planned, "planned fault")
 	case early && len(e.Problems) > 0:
 		result.Verdict = Unknown
-		result.Summary = fmt.Sprintf("the run was stopped after %d of %d planned faults; %d took effect, %d were healed: %s",
+		result.Summary = fmt.Sprintf("the run was stopped after %d of %d planned faults; %d took effect, %d healed: %s",
 			began, f.Planned, e.Landed, e.Healed, strings.Join(e.Problems, "; "))
 	case early:
-		result.Summary = fmt.Sprintf("the run was stopped after %d of %d planned faults; all of these took effect and "+
-			"were healed, %d on the leader", began, f.Planned, e.OnLeader)
+		result.Summary = fmt.Sprintf("the run was stopped after %d of %d planned faults; each took effect and "+
+			"was healed, %d on the leader", began, f.Planned, e.OnLeader)
 	case len(e.Problems) > 0:
 		result.Verdict = Unknown
-		result.Summary = fmt.Sprintf("of %d planned faults %d took effect and %d were healed: %s", f.Planned, e.Landed,
-			e.Healed, strings.Join(e.Problems, "; "))
+		result.Summary = fmt.Sprintf("of %s %d took effect and %d healed: %s", plural(f.Planned, "planned fault"),
+			e.Landed, e.Healed, strings.Join(e.Problems, "; "))
 	case f.Planned == 0 && e.Landed == 0:
 		result.Summary = "no fault was planned"
 	case e.Skipped+e.Late > 0:

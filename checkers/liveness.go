@@ -32,7 +32,7 @@ func (l *Liveness) Check(_ context.Context, run *Run) Result {
 	if why != "" {
 		return Result{Verdict: Unknown, Summary: why, Evidence: evidence}
 	}
-	var slow, undecided []string
+	var slow, undecided, relapsed, mute []string
 	final := max(firstFinal(run.History), healed)
 	for _, node := range run.Nodes {
 		r, reads := recoveryOf(node, run.History, healed, l.Bound), recoveryOf(node, run.History, final, l.Bound)
@@ -44,7 +44,7 @@ func (l *Liveness) Check(_ context.Context, run *Run) Result {
 		case r.answered && !reads.answered && reads.openUntil-reads.askedAt >= l.patience() &&
 			!endedFromOutside(node, run.History):
 			evidence.Silent = append(evidence.Silent, node)
-			slow = append(slow, fmt.Sprintf("%s answered after the last heal, but then no final read within %s", node, l.Bound))
+			relapsed = append(relapsed, node)
 		case r.answered && (!r.asked || r.answeredAt-r.askedAt <= l.Bound):
 		case !r.answered && endedFromOutside(node, run.History):
 			undecided = append(undecided, fmt.Sprintf("the machine may have killed %s", node))
@@ -63,8 +63,15 @@ func (l *Liveness) Check(_ context.Context, run *Run) Result {
 				seconds(r.answeredAt-healed), l.Bound))
 		default:
 			evidence.Silent = append(evidence.Silent, node)
-			slow = append(slow, fmt.Sprintf("%s did not answer within %s of the last heal", node, l.Bound))
+			mute = append(mute, node)
 		}
+	}
+	if len(mute) > 0 {
+		slow = append(slow, fmt.Sprintf("%s did not answer within %s of the last heal", strings.Join(mute, ", "), l.Bound))
+	}
+	if len(relapsed) > 0 {
+		slow = append(slow, fmt.Sprintf("%s answered after the last heal, but then no final read within %s",
+			strings.Join(relapsed, ", "), l.Bound))
 	}
 	return l.judge(run, evidence, slow, undecided)
 }

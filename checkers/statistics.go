@@ -46,8 +46,8 @@ func (s *Stats) result(statistics *Statistics) Result {
 		all.OK+all.Fail+all.Info, all.OK, all.Fail, all.Info, rounded(all.P50), rounded(all.P99))
 	if all.OK < s.MinimumOK {
 		result.Verdict = Unknown
-		result.Summary = fmt.Sprintf("only %d ok operations, the minimum is %d: the run tested too little", all.OK,
-			s.MinimumOK)
+		result.Summary = fmt.Sprintf("only %s, the minimum is %d: the run tested too little",
+			plural(all.OK, "ok operation"), s.MinimumOK)
 	}
 	return result
 }

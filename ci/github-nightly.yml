@@ -72,6 +72,8 @@ jobs:
     - uses: actions/download-artifact@v6
       with: {pattern: part-*, path: parts}
     - name: Join the parts
+      env:
+        CAPSIZE_NOTIFY: ${{ secrets.CAPSIZE_NOTIFY }} # optional: the webhook of a chat
       run: |
         go build -o bin/ ./cmd/checker
         bin/checker nightly merge --runs "$RUNS" "$PARTS"/*

@@ -13,10 +13,10 @@ nightly:
   - apt-get update -qq
   - apt-get install -y -qq --no-install-recommends etcd-server redis-server openvswitch-common iproute2
   - go build -o bin/ ./cmd/...
-  - bin/checker nightly --keep-days 0 --shard "$CI_NODE_INDEX/$CI_NODE_TOTAL" $ARGUMENTS
+  - mkdir -p runs && mv runs "part-$CI_NODE_INDEX" # later jobs download the files of all parts to one directory
+  - bin/checker nightly --runs "part-$CI_NODE_INDEX" --keep-days 0 --shard "$CI_NODE_INDEX/$CI_NODE_TOTAL" $ARGUMENTS
   after_script:
-  - rm -f runs/latest
-  - mv runs "part-$CI_NODE_INDEX" # later jobs download the files of all parts to one directory
+  - rm -f part-*/latest
   artifacts: {when: always, paths: [part-*], expire_in: 1 day}
 
 report:

@@ -213,7 +213,7 @@ func listTests(out io.Writer, matrix *nightly.Matrix, flags nightFlags) error {
 		return err
 	}
 	_, err = fmt.Fprintf(out,
-		"%d tests with a total time limit of %s; %d combinations skipped, not supported by the system\n",
-		len(tests), total, leftOut)
+		"%s with a total time limit of %s; %s skipped, not supported by the system\n",
+		reports.Plural(len(tests), "test"), total, reports.Plural(leftOut, "combination"))
 	return err
 }

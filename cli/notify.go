@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"net/url"
 	"os"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -38,7 +39,7 @@ func webhook(cmd *cobra.Command) (*url.URL, error) {
 	if text == "" {
 		return nil, nil
 	}
-	to, err := url.Parse(text)
+	to, err := url.Parse(strings.TrimSpace(text))
 	if err != nil || to.Host == "" || to.Scheme != "https" && to.Scheme != "http" {
 		return nil, harness.InvalidValue("--notify", "…", "an address that begins with https://") // it may be a secret
 	}
@@ -88,4 +89,8 @@ func post(ctx context.Context, to *url.URL, write func(io.Writer) error) error {
 
 func notifyNight(cmd *cobra.Command, to *url.URL, night *reports.Night) {
 	notify(cmd.Context(), to, cmd.ErrOrStderr(), func(w io.Writer) error { return reports.WriteNightMessage(w, night) })
+}
+
+func notifyRun(cmd *cobra.Command, to *url.URL, run *reports.Run) {
+	notify(cmd.Context(), to, cmd.ErrOrStderr(), func(w io.Writer) error { return reports.WriteMessage(w, run) })
 }

@@ -42,12 +42,12 @@ func TestAWebhookReceivesTheResultWithoutMentions(t *testing.T) {
 	}))
 	defer server.Close()
 	night := &reports.Night{Status: 1, Tests: []reports.NightTest{
-		{Name: "etcd-register-kill", System: "etcd", Outcome: reports.Invalid, Run: &reports.NightRun{Digest: reports.Digest{Headline: "<!channel> a stale read"}}},
+		{Name: "etcd-register-kill", System: "etcd", Outcome: reports.Invalid, Run: &reports.NightRun{Digest: reports.Digest{Headline: "<!channel> @room a stale read"}}},
 	}}
 	if trouble := notified(t, server.URL+"/secret", night); trouble != "" {
 		t.Error(trouble)
 	}
-	if !strings.Contains(got.Text, "a stale read") || !strings.Contains(got.Text, "etcd-register-kill") || strings.Contains(got.Text, "<") {
+	if !strings.Contains(got.Text, "a stale read") || !strings.Contains(got.Text, "etcd-register-kill") || strings.Contains(got.Text, "<") || strings.Contains(got.Text, "@room") {
 		t.Errorf("received %q", got.Text)
 	}
 	if trouble := notified(t, server.URL+"/full", night); !strings.Contains(trouble, "429") || strings.Contains(trouble, "/full") {

@@ -46,6 +46,10 @@ Exit status: 0 valid, 1 invalid, 2 unknown, 3 harness failed, 64 wrong usage.`,
 			if err != nil {
 				return err
 			}
+			to, err := webhook(cmd)
+			if err != nil {
+				return err
+			}
 			if inNamespace(cmd, &plan, status) {
 				return nil
 			}
@@ -59,11 +63,13 @@ Exit status: 0 valid, 1 invalid, 2 unknown, 3 harness failed, 64 wrong usage.`,
 				return err
 			}
 			*status = judgement.Status
+			notifyRun(cmd, to, report)
 			defer reportToGitHub(report, asJSON)
 			return show(cmd.OutOrStdout(), judgement, report, asJSON)
 		},
 	}
 	cmd.Flags().BoolVar(&asJSON, "json", false, "print the verdict as JSON")
+	addNotifyFlag(cmd)
 	addPlanFlags(cmd)
 	return cmd
 }
@@ -137,7 +143,7 @@ a chat.`,
 			}
 			judgement, run, err := harness.Redraw(harness.Directory(dir))
 			if err == nil {
-				notify(cmd.Context(), to, cmd.ErrOrStderr(), func(w io.Writer) error { return reports.WriteMessage(w, run) })
+				notifyRun(cmd, to, run)
 			}
 			return judgement, run, err
 		}, false)

@@ -19,19 +19,21 @@ func LoadDigest(d Directory) (reports.Digest, error) {
 	if err == nil && json.Unmarshal(data, &digest) == nil {
 		return digest, nil
 	}
+	damaged := err == nil
 	plan, err := planOf(d)
-	if err != nil {
+	if err != nil && (!damaged || errors.Is(err, fs.ErrNotExist)) {
 		return digest, err
+	}
+	if err != nil {
+		plan = Plan{Name: filepath.Base(filepath.Dir(string(d)))}
 	}
 	facts, err := LoadFacts(d)
-	if errors.Is(err, fs.ErrNotExist) {
-		return digest, err
-	}
 	if err != nil {
-		started, _ := DirectoryTime(filepath.Base(string(d))) // zero: the list shows the run last
-		facts = Facts{Started: started}
+		facts = Facts{ID: filepath.Base(string(d))}
+		facts.Started, _ = DirectoryTime(facts.ID) // zero: the list shows the run last
 	}
 	digest = digestOf(&plan, &facts)
+	digest.Damaged = damaged
 	judgement, err := loadJudgement(d)
 	if err != nil {
 		return digest, nil
@@ -44,7 +46,7 @@ func digestOf(plan *Plan, facts *Facts) reports.Digest {
 	return reports.Digest{
 		ID: facts.ID, Name: plan.Name, Started: facts.Started, Ended: facts.Ended, Capsize: facts.Version,
 		System: plan.systemTitle(), Release: plan.SystemVersion, Cluster: plan.Cluster, Nodes: len(facts.Nodes),
-		Workload: plan.Workload, Nemesis: plan.Nemesis, Seed: plan.Seed,
+		Workload: plan.Workload, Nemesis: plan.Nemesis, Seed: plan.Seed, Job: facts.Job,
 	}
 }
 

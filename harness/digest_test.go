@@ -10,7 +10,7 @@ func TestARunAfterAFullDiskIsListedWithoutItsVerdict(t *testing.T) {
 	started := time.Date(2026, 12, 17, 1, 0, 0, 0, time.UTC)
 	plan := DefaultPlan()
 	plan.Name = "etcd-register"
-	for _, empty := range []string{"digest.json", "run.json", "verdict.json"} {
+	for _, empty := range []string{"digest.json", "run.json", "verdict.json", "plan.yaml"} {
 		path, err := NewTimeDirectory(t.TempDir(), plan.Name, started)
 		if err != nil {
 			t.Fatal(err)
@@ -28,7 +28,7 @@ func TestARunAfterAFullDiskIsListedWithoutItsVerdict(t *testing.T) {
 			}
 		}
 		digest, err := LoadDigest(d)
-		if err != nil || digest.Name != plan.Name || !digest.Started.Equal(started) || digest.Verdict != "" {
+		if err != nil || digest.Name != plan.Name || !digest.Started.Equal(started) || digest.Verdict != "" || !digest.Damaged {
 			t.Errorf("without %s: %+v, %v", empty, digest, err)
 		}
 	}

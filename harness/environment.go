@@ -6,6 +6,7 @@ import (
 	"debug/buildinfo"
 	"fmt"
 	"os"
+	"os/exec"
 	"runtime"
 	"runtime/debug"
 	"strconv"
@@ -80,6 +81,19 @@ func (e Environment) fields() []reports.Field {
 }
 
 const releaseLimit = 2 * time.Second
+
+// systemCommit returns the commit of the Git repository with the files of a system file; "" if there is none.
+func (p *Plan) systemCommit() string {
+	spec, err := p.systemSpec()
+	if err != nil {
+		return ""
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), releaseLimit)
+	defer cancel()
+	out, _ := exec.CommandContext(ctx, "git", "-C", spec.Directory, "describe", "--always", "--abbrev=12", "--exclude=*",
+		"--dirty= with changes").Output() // empty without Git or a repository
+	return strings.TrimSpace(string(out))
+}
 
 // releaseOf returns the version of the system's program: its own answer if the system can be asked,
 // otherwise the version in the Go build information, of the module under test. Empty: unknown.

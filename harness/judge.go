@@ -251,7 +251,10 @@ func (r *recorded) judge(ctx context.Context) *Judgement {
 	case j.Status == StatusFailed && len(losses) > 0:
 		j.Headline = "The harness lost " + joinLosses(losses) + ", so there is no verdict on the system"
 	case j.Status == StatusFailed:
-		j.Headline = "The harness failed, so there is no verdict on the system: " + j.Problems[0]
+		j.Headline = failedHeadline(j.Problems[0])
+	case j.Status == StatusInvalid && len(losses) == 0:
+		own, notes := withoutConsequences(j.Problems, r.history.Events)
+		j.Problems, j.Notes = own, append(j.Notes, notes...)
 	}
 	return j
 }
@@ -381,18 +384,14 @@ func expression(text string) *regexp.Regexp {
 }
 
 func (r *recorded) report(j *Judgement) *reports.Run {
-	command, elsewhere := "run", "checker run --config plan.yaml --schedule schedule.yaml"
+	command := "run"
 	if r.facts.Virtual {
-		command, elsewhere = "simulate", "checker simulate --config plan.yaml"
+		command = "simulate"
 	}
-	inputs := inputsOf(r.dir)
-	if r.facts.Command != "" { // no plan repeats it
-		inputs = nil
-	}
-	return &reports.Run{
+	report := &reports.Run{
 		ID: r.facts.ID, Name: r.plan.Name, Started: r.history.Header.Started, Ended: r.facts.Ended, Dir: string(r.dir),
 		Command: cmp.Or(r.facts.Command, repetition(command, r.dir.Plan())),
-		Plan:    r.plan.fields(), Inputs: inputs, Elsewhere: elsewhere,
+		Plan:    r.plan.fields(), Virtual: r.facts.Virtual,
 		System: r.plan.systemName(), Release: r.facts.Release, Version: r.facts.Version,
 		Job:         r.facts.Job,
 		Environment: r.facts.Environment.fields(),
@@ -401,21 +400,12 @@ func (r *recorded) report(j *Judgement) *reports.Run {
 		Results: j.Results, Limits: limitsOf(&r.plan, r.dir), History: r.history.Events, Faults: schedule.FaultEffects(),
 		Traces: r.traces, Logs: r.logs, Messages: r.messages,
 	}
-}
-
-// inputsOf returns the files that repeat a run.
-func inputsOf(dir Directory) []reports.Field {
-	var files []reports.Field
-	for _, path := range []string{dir.Plan(), dir.Schedule(), dir.System()} {
-		if text, err := os.ReadFile(path); err == nil && len(text) <= maxInput {
-			files = append(files, reports.Field{Key: filepath.Base(path), Value: string(text)})
-		}
+	r.addInputs(report)
+	if j.Status == StatusInvalid {
+		report.Past = pastOf(r.dir, r.plan.Name, r.facts.Started)
 	}
-	return files
+	return report
 }
-
-// maxInput is the size of the largest file that the report's page contains.
-const maxInput = 256 << 10
 
 // shellWord returns the absolute path of a file, quoted for a shell, so that the command works in
 // every directory.

@@ -105,6 +105,9 @@ func (r *run) open() error {
 		saved.Schedule = filepath.Base(dir.Schedule()) // the copy in the run directory
 	}
 	if saved.SystemFile != "" {
+		if r.facts.Job.Commit == "" {
+			r.facts.Job.Commit = r.plan.systemCommit()
+		}
 		if err := saved.copySystemFile(dir); err != nil {
 			return err
 		}

@@ -3,91 +3,68 @@ package reports
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
-	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/reports/causes"
 )
 
-// cause is the likely cause of a violation: a finding about the nodes, which explains what the clients saw.
-type cause struct {
-	Text    string
-	Certain string // how sure it is that this is the cause
-	Section string // anchor of its section; empty: none
-	at      time.Duration
-	known   bool // the headline has it
+// cause returns the likely cause of an invalid run; none for another verdict.
+func (r *Run) cause() causes.Cause {
+	if r.Verdict != string(checkers.Invalid) {
+		return causes.Cause{}
+	}
+	return (&causes.Run{
+		Results: r.Results, Violations: violationsOf(r.Results), History: r.History, Faults: r.Faults,
+		TimeOf: newWallClock(r).ofViolation,
+	}).Likely()
 }
 
-// causeOf returns the earliest finding about a node. The time between it and what the clients saw is not limited: a
-// lost entry can be read much later. It returns nil if there is none, or if the headline has it.
-func (d *pageData) causeOf() *cause {
+// announces reports whether the headline already has a cause.
+func (r *Run) announces(c causes.Cause) bool {
+	text := c.Text
+	if _, explanation, is := strings.Cut(text, " is violated: "); is {
+		text = explanation
+	}
+	return r.inHeadline(text)
+}
+
+// furtherCause returns the likely cause on one line, if it adds to the headline.
+func (r *Run) furtherCause() string {
+	c := r.cause()
+	if c.Text == "" || r.announces(c) {
+		return ""
+	}
+	return short(oneLine(c.Text), 500) + " (" + c.Certainty + ")"
+}
+
+// causeView is the likely cause on the page.
+type causeView struct {
+	causes.Cause
+	InHeadline bool
+	Section    string // anchor of its evidence; empty: none
+}
+
+// explain adds the likely cause. A cause without a proof, such as an exit, gets the faults and logs of its time.
+func (d *pageData) explain(files *nodeFiles) {
 	if d.Verdict != string(checkers.Invalid) {
-		return nil
+		return
 	}
-	var found []cause
-	for i := range d.Invariants {
-		v := &d.Invariants[i]
-		at := time.Duration(0)
-		for _, h := range v.Events {
-			if h.Guilty && h.Timed() {
-				at = max(at, h.At)
-			}
+	c := d.cause()
+	d.Cause = &causeView{Cause: c, InHeadline: d.announces(c)}
+	broken := slices.IndexFunc(d.Broken, func(s sectionView) bool { return s.Heading == c.Checker })
+	switch {
+	case broken >= 0:
+		d.Cause.Section = fmt.Sprintf("broken-%d", broken)
+		s := &d.Broken[broken]
+		s.First = true
+		if c.At != causes.Untimed {
+			const earlier = 2 * time.Second // a fault that was just healed matters too
+			s.Situation = checkers.SituationOf(&checkers.Run{History: d.History}, max(0, c.At-earlier), c.At)
+			s.Excerpt = files.around(c.At-maxExcerpt, c.At, nil, d.Faults)
 		}
-		found = append(found, cause{
-			fmt.Sprintf("Raft's invariant %s, %s, is violated: %s", v.Invariant, v.Name, v.Explanation),
-			"proven by the nodes' traces", fmt.Sprintf("invariant-%d", v.Number), at, v.InHeadline,
-		})
-	}
-	for _, r := range d.Results {
-		if r.Verdict != checkers.Invalid {
-			continue
-		}
-		switch e := r.Evidence.(type) {
-		case *checkers.LeadersEvidence:
-			if len(e.Conflicts) > 0 && len(d.Invariants) == 0 {
-				found = append(found, cause{
-					Text: oneLine(r.Summary), Certain: "reported by the nodes", known: d.inHeadline(r.Summary),
-				})
-			}
-		case *checkers.ExitsEvidence:
-			if i := slices.IndexFunc(e.Ends, func(end checkers.ProcessEnd) bool { return end.Excused == "" }); i >= 0 {
-				end := e.Ends[i]
-				found = append(found, cause{
-					Text:    fmt.Sprintf("at %s %s", clock(end.Time), oneLine(end.Text)),
-					Certain: "the first process that exited", at: end.Time, known: d.inHeadline(end.Text),
-				})
-			}
-		}
-	}
-	if len(found) == 0 {
-		return d.behind()
-	}
-	first := slices.MinFunc(found, func(a, b cause) int { return int(min(1, max(-1, a.at-b.at))) })
-	if first.known {
-		return nil
-	}
-	return &first
-}
-
-// behind returns a cause if all violations end with a read on the same node.
-func (d *pageData) behind() *cause {
-	all, node := violationsOf(d.Results), ""
-	for _, v := range all {
-		at := slices.IndexFunc(v.Core, func(op histories.Operation) bool {
-			return op.Return == v.At && op.F == "read"
-		})
-		if at < 0 || node != "" && v.Core[at].Node != node {
-			return nil
-		}
-		node = v.Core[at].Node
-	}
-	const fewest = 3 // with five nodes, chance agrees in one case of 25
-	if len(all) < fewest || node == "" {
-		return nil
-	}
-	return &cause{
-		Text: fmt.Sprintf("%s answers reads with old values: all %d violations end with a read on this node",
-			node, len(all)),
-		Certain: "likely",
+	case c.Checker != "" && len(d.Invariants) > 0:
+		d.Cause.Section, d.Invariants[0].First = "invariant-1", true
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/checkers/invariants"
 	"github.com/capsize-raft/capsize/histories"
 )
 
@@ -22,7 +23,7 @@ func causeIn(t *testing.T, r *Run) string {
 
 func TestTheCauseOfAStaleReadIsTheFirstFindingAboutANode(t *testing.T) {
 	stale := invalidRun(100)
-	if got := causeIn(t, stale); got != "" {
+	if got := causeIn(t, stale); strings.Contains(got, "proven") {
 		t.Errorf("a violation without a finding about a node has the cause %q", got)
 	}
 
@@ -36,7 +37,7 @@ func TestTheCauseOfAStaleReadIsTheFirstFindingAboutANode(t *testing.T) {
 	}
 
 	traced := promiseBroken(t, "n2#2") // at 5 s
-	if got := causeIn(t, traced); got != "" {
+	if got := causeIn(t, traced); !strings.HasPrefix(got, "the finding above") || traced.furtherCause() != "" {
 		t.Errorf("the headline already has the cause %q", got)
 	}
 	traced.Results = append(invalidRun(100).Results, traced.Results...)
@@ -50,20 +51,53 @@ func TestTheCauseOfAStaleReadIsTheFirstFindingAboutANode(t *testing.T) {
 	}
 }
 
-func TestANodeWhoseAnswersAreAllOldIsNamed(t *testing.T) {
-	for nodes, want := range map[string]bool{"n1 n1 n1": true, "n1 n1 n2": false, "n1 n1": false} {
-		evidence := &checkers.LinearizabilityEvidence{}
-		for i, node := range strings.Fields(nodes) {
-			at := time.Duration(i+1) * time.Second
-			evidence.Violations = append(evidence.Violations, checkers.Violation{
-				Key: node, At: at, Explanation: "a stale read", Core: []histories.Operation{{F: "read", Node: node, Return: at}},
-			})
+func TestTheEvidenceOfTheCauseComesBeforeTheTimeAxis(t *testing.T) {
+	r := promiseBroken(t, "n2#2")
+	report := &checkers.Find[*checkers.InvariantsEvidence](r.Results...).Report
+	report.Violations = append(report.Violations, invariants.Violation{
+		Invariant: invariants.Membership, Name: "membership", Explanation: "a learner campaigned",
+		Events: []invariants.Event{{Node: "n1", Kind: invariants.Campaign, Time: fixtureStart.Add(-time.Second).UnixNano()}},
+	})
+	r.Results = append(invalidRun(100).Results, r.Results...)
+	r.Headline = Headline(r.Verdict, r.Results)
+	above, below, _ := strings.Cut(written(t, WriteHTML, r), "<h2>Timeline")
+	wants(t, above, "Why: Raft's invariant I15", "-1.0000 s")
+	wants(t, below, `<details class="further"><summary>I3,`)
+	for _, text := range []string{causeIn(t, r), written(t, WriteSummary, r), written(t, plainText, r), written(t, WriteMessage, r)} {
+		wants(t, text, "a learner campaigned", "proven")
+	}
+	lacks(t, written(t, WriteHTML, validRun(100)), "Likely cause")
+}
+
+func TestPreVotesAreDrawnForVotesThatALeaderLacked(t *testing.T) {
+	r := promiseBroken(t, "n2#2")
+	for term, drawn := range map[string]bool{"2": true, "1": false} {
+		r.Traces["n3"] = withFiles(t, &Run{}, nil, map[string]string{
+			"n3": traced(4*time.Second, 1, "n3#3", `"ev":"preVoteSend","to":"n2#2","t":`+term),
+		}).Traces["n3"]
+		if got := strings.Contains(written(t, WriteHTML, r), `<path fill="none" class="against"`); got != drawn {
+			t.Errorf("a pre-vote for term %s is drawn: %t", term, got)
 		}
-		r := &Run{Verdict: "invalid", Headline: "a stale read", Results: []checkers.Result{
-			{Checker: "linearizability", Verdict: checkers.Invalid, Summary: "a stale read", Evidence: evidence},
-		}}
-		if got := causeIn(t, r); (got != "") != want {
-			t.Errorf("%s: %q", nodes, got)
+	}
+}
+
+func TestTheWriteThatAFailureHidesIsDrawn(t *testing.T) {
+	for outcome, drawn := range map[histories.Type]bool{histories.Fail: true, histories.Info: false} {
+		history := []histories.Event{
+			{Type: histories.Invoke, F: "write", Value: histories.Int(7)}, {Type: outcome, F: "write", Value: histories.Int(7), Error: "no leader"},
+			{Process: 1, Type: histories.Invoke, F: "read"}, {Process: 1, Type: histories.OK, F: "read", Value: histories.Int(7)},
+		}
+		for i := range history {
+			history[i].Index, history[i].Time, history[i].Node = i, time.Duration(i)*time.Second, "n1"
+		}
+		r := &Run{Verdict: "invalid", History: history, Results: []checkers.Result{{Verdict: checkers.Invalid, Evidence: &checkers.LinearizabilityEvidence{
+			Violations: []checkers.Violation{{At: 3 * time.Second, Core: histories.Operations(history)[1:]}},
+		}}}}
+		page := written(t, WriteHTML, r)
+		for _, text := range []string{"1  write 7, failed", "definite failure (no leader)", "n1 reported a definite failure"} {
+			if strings.Contains(page, text) != drawn {
+				t.Errorf("%s: the page has %q: %t", outcome, text, !drawn)
+			}
 		}
 	}
 }

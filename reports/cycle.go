@@ -140,7 +140,7 @@ func microText(m histories.Micro, known bool) string {
 	switch {
 	case m.F == "append":
 		return fmt.Sprintf("append %s to %s", m.Value, m.Key)
-	case slices.Contains([]string{"send", "poll", "commit", "assign"}, m.F):
+	case slices.Contains([]string{"send", "poll", "commit", "assign", "put", "delete"}, m.F):
 		return strings.TrimSuffix(fmt.Sprintf("%s %s %s", m.F, m.Key, m.Value), " null")
 	case m.F == "w":
 		return fmt.Sprintf("%s := %s", m.Key, m.Value)

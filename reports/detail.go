@@ -16,6 +16,7 @@ type detail struct {
 	*pictures.Timeline
 	operations []histories.Operation // those of the timeline, in the same order
 	incidents  []incident
+	logs       []logScene
 
 	chosen []bool
 	left   int // how many may still be chosen

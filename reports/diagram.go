@@ -56,6 +56,9 @@ func drawDiagram(core []histories.Operation, order []precedence, impossible time
 		if op.Return == histories.Forever {
 			names[i] += ", indeterminate"
 		}
+		if op.Type == histories.Fail && !op.Refused {
+			names[i] += ", failed"
+		}
 	}
 	x, width := spread(core, moments, names)
 	d := &diagram{Width: width, Height: diagramHead + px(len(lanes))*barLane + timesRows*14 + 6}
@@ -176,7 +179,7 @@ func momentsOf(core []histories.Operation) []instant {
 	return moments
 }
 
-// spread returns the places of each operation's call and return, and the width of the diagram: that of the page, or
+// spread returns the places of each operation's call and return, and the width of the diagram: half a window, or
 // more where the names need it.
 func spread(core []histories.Operation, moments []instant, names []string) (x [][2]px, width px) {
 	x = make([][2]px, len(core))
@@ -199,7 +202,7 @@ func spread(core []histories.Operation, moments []instant, names []string) (x []
 		edge = max(edge, at+textWidth(names[m.op]))
 	}
 	edge = max(edge, at+40)
-	room := px(pictureWidth - diagramLeft - 14)
+	room := px(halfWindow - diagramLeft - 14)
 	stretch := max(1, room/edge)
 	for i := range x {
 		x[i][0] = diagramLeft + x[i][0]*stretch

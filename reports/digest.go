@@ -26,7 +26,17 @@ type Digest struct {
 	Headline string         `json:"headline,omitempty"`
 	By       []string       `json:"by,omitempty"` // the checkers that returned the verdict, where it is not valid
 	OK       int            `json:"ok"`           // operations that succeeded
+	Job      Job            `json:"job,omitzero"`
+	// Damaged: digest.json is incomplete, as after a full disk. The fields are from the run's other files.
+	Damaged bool `json:"-"`
 	Measures
+}
+
+// Decided reports whether the verdict is valid or invalid.
+func (d Digest) Decided() bool { return decided(d.Verdict) }
+
+func decided(verdict string) bool {
+	return verdict == string(checkers.Valid) || verdict == string(checkers.Invalid)
 }
 
 // Judged returns the digest with the verdict and the results.

@@ -9,13 +9,30 @@ import (
 
 // The diagrams of proofs are laid out as data. The template draws them, and escapes every text in them.
 
-const pictureWidth = 1150
+const (
+	pictureWidth = 1150
+	halfWindow   = 840 // of a laptop
+)
 
 // px is a length or a place in a diagram, in pixels.
 type px float64
 
 // String writes one decimal at most.
 func (p px) String() string { return strconv.FormatFloat(math.Round(float64(p)*10)/10, 'f', -1, 64) }
+
+// Fits returns the class by which the style replaces a diagram of this width by its [ladder], in windows that are too
+// narrow. A diagram shrinks by a fifth at most.
+func (p px) Fits() string {
+	switch {
+	case p <= halfWindow+1:
+		return "from-720"
+	case p <= 1040:
+		return "from-880"
+	case p <= 1440:
+		return "from-1200"
+	}
+	return "too-wide"
+}
 
 // box is a rectangle. Its title is shown below the pointer.
 type box struct {

@@ -53,7 +53,9 @@ type excerptRow struct {
 // excerptCell has the lines of one node within a row. The first cell of a row has the operations and faults.
 type excerptCell struct {
 	Entries []entry
-	More    int // lines left out
+	More    int    // lines left out
+	Next    entry  // the first of them
+	Of      string // the heading of the column
 }
 
 // entry is a line of a file, or an event of an operation or a fault.
@@ -133,7 +135,7 @@ func (f *nodeFiles) around(from, to time.Duration, core []histories.Operation, f
 		v.From, v.Cut = to-maxExcerpt, from
 	}
 	margin := min(max((v.To-v.From)/4, 10*time.Millisecond), 250*time.Millisecond)
-	v.From, v.To = max(0, v.From-margin), v.To+margin
+	v.From, v.To = v.From-margin, v.To+margin
 	now, past := clientsAndFaults(core, faults, v.From, v.To)
 	columns, earlier := [][]entry{now}, [][]entry{past}
 	for _, node := range f.run.Nodes {
@@ -206,7 +208,10 @@ func (v *excerptView) summarized(lines []excerpt.Line) []excerpt.Line {
 func (v *excerptView) step() time.Duration { return pictures.RoundStep(v.To-v.From, excerptRows) }
 
 // row returns the beginning of the row of a time.
-func (v *excerptView) row(at time.Duration) time.Duration { return max(at, 0).Truncate(v.step()) }
+func (v *excerptView) row(at time.Duration) time.Duration {
+	step := v.step()
+	return at - (at%step+step)%step
+}
 
 // lay divides the columns into rows of equal duration, and omits empty rows.
 func (v *excerptView) lay(columns, earlier [][]entry) {
@@ -231,7 +236,9 @@ func (v *excerptView) lay(columns, earlier [][]entry) {
 			}
 			cell := &rows[at].Cells[i]
 			if len(cell.Entries) == maxCell && i > 0 {
-				cell.More++
+				if cell.More++; cell.More == 1 {
+					cell.Next = e.brief()
+				}
 				continue
 			}
 			cell.Entries = append(cell.Entries, e.brief())
@@ -240,6 +247,15 @@ func (v *excerptView) lay(columns, earlier [][]entry) {
 	for at := v.row(v.From); at <= v.To; at += v.step() {
 		if row := rows[at]; row != nil {
 			v.Rows = append(v.Rows, *row)
+		}
+	}
+	for _, row := range v.Rows {
+		for i, node := range v.Nodes {
+			cell := &row.Cells[i+1]
+			cell.Of = node.Name
+			if cell.More == 1 { // the line takes no more room than its mention
+				cell.Entries, cell.More = append(cell.Entries, cell.Next), 0
+			}
 		}
 	}
 }

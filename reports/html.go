@@ -32,7 +32,7 @@ var (
 	pageStyle = pageFile("report.css") + pageFile("timeline.css") + pageFile("proof.css") + pageFile("night.css") +
 		pageFile("comparison.css")
 	pageScript = pageFile("operations.js") + pageFile("pixels.js") + pageFile("picture.js") + pageFile("list.js") +
-		pageFile("timeline.js") + pageFile("report.js") + pageFile("copy.js")
+		pageFile("logs.js") + pageFile("timeline.js") + pageFile("report.js") + pageFile("copy.js")
 	page = template.Must(template.New("report").Funcs(template.FuncMap{
 		"clock":      clock,
 		"count":      grouped,
@@ -51,6 +51,8 @@ var (
 		"returned":   returned,
 		"sign":       sign,
 		"took":       took,
+		"download":   download,
+		"wall":       new(Run).wall, // replaced for each page
 		"upper":      strings.ToUpper,
 	}).Parse(pageFile("report.html.tmpl") + pageFile("pictures.html.tmpl") + pageFile("timeline.html.tmpl") +
 		pageFile("proof.html.tmpl")))
@@ -65,8 +67,8 @@ type pageData struct {
 
 	Sentence   string // the first of the headline
 	Rest       string
-	Cause      *cause
-	Facts      []Field
+	Cause      *causeView
+	Facts      []fact
 	Contents   []Field // headings and their anchors
 	Timeline   *timeline
 	Violations []violationView
@@ -86,6 +88,9 @@ type pageData struct {
 type sectionView struct {
 	Heading, Summary string
 	Tables           []tableView
+	First            bool // the page shows the section unfolded
+	Situation        *checkers.Situation
+	Excerpt          *excerptView
 }
 
 const (
@@ -110,24 +115,33 @@ func WriteHTML(w io.Writer, r *Run) error {
 		Run: r, Style: template.CSS(pageStyle), Script: template.JS(pageScript), Policy: policy(pageScript), // both are ours
 		Faults: faultViews(r.History),
 	}
+	files := newNodeFiles(r)
+	defer files.close()
 	var err error
-	if data.Timeline, err = timelineOf(r, operations, data.Faults); err != nil {
+	if data.Timeline, err = timelineOf(r, operations, data.Faults, files); err != nil {
 		return err
 	}
 	data.gather()
-	files := newNodeFiles(r)
-	defer files.close()
 	data.prove(files)
 	data.Sentence, data.Rest = headline(r.Headline)
-	data.Cause = data.causeOf()
+	data.explain(files)
 	data.Facts, data.Contents = factsOf(r, len(operations), data), data.contents()
 	data.Faults, data.FaultsCut = limited(data.Faults, faultsListed)
 	var b bytes.Buffer
-	if err := page.Execute(&b, data); err != nil {
+	own, err := page.Clone()
+	if err != nil {
+		return err
+	}
+	if err := own.Funcs(template.FuncMap{"wall": r.wall}).Execute(&b, data); err != nil {
 		return err
 	}
 	_, err = w.Write(bytes.Map(upright, b.Bytes()))
 	return err
+}
+
+// download returns an address that contains a file, so that a link works without scripts and other files.
+func download(text string) template.URL {
+	return template.URL("data:application/octet-stream;base64," + base64.StdEncoding.EncodeToString([]byte(text)))
 }
 
 // upright replaces the characters that turn the direction of the text around them, by which a
@@ -169,13 +183,15 @@ func (d *pageData) gather() {
 		tables := viewTables(section.Tables)
 		switch {
 		case result.Verdict == checkers.Invalid && !hasProof(result):
-			d.Broken = append(d.Broken, sectionView{result.Checker, result.Summary, tables})
+			d.Broken = append(d.Broken, sectionView{
+				Heading: result.Checker, Summary: result.Summary, Tables: tables,
+			})
 		case section.Heading == faultsHeading:
 			d.Coverage = append(d.Coverage, tables...)
 		case section.Heading == "":
 			d.Folded = append(d.Folded, tables...)
 		case len(tables) > 0:
-			d.Others = append(d.Others, sectionView{section.Heading, "", tables})
+			d.Others = append(d.Others, sectionView{Heading: section.Heading, Tables: tables})
 		}
 	}
 	var more int

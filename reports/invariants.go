@@ -3,6 +3,7 @@ package reports
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -35,8 +36,9 @@ type happening struct {
 	First  bool   // the one that revealed the conflict
 }
 
-// Timed reports whether the time is known. An unknown one is far outside of the run.
-func (h happening) Timed() bool { return h.At > 0 && h.At < 365*24*time.Hour }
+// Timed reports whether the time is known. An unknown one is far outside of the run. Times before the clients
+// began are negative.
+func (h happening) Timed() bool { return h.At.Abs() < 365*24*time.Hour }
 
 // When returns the time.
 func (h happening) When() string {
@@ -46,10 +48,13 @@ func (h happening) When() string {
 	return fmt.Sprintf("%.4f s", h.At.Seconds())
 }
 
-// invariantsOf returns the first violation of each invariant, with the others of the same invariant.
+// invariantsOf returns the first violation of each invariant, with the others of the same invariant, in order of time.
 func (f *nodeFiles) invariantsOf(report invariants.Report) []invariantView {
 	var views []invariantView
-	for _, v := range report.Violations {
+	wall := newWallClock(f.run)
+	for _, v := range slices.SortedStableFunc(slices.Values(report.Violations), func(a, b invariants.Violation) int {
+		return cmp.Compare(wall.ofViolation(a), wall.ofViolation(b))
+	}) {
 		at := slices.IndexFunc(views, func(p invariantView) bool { return p.Invariant == v.Invariant })
 		if at >= 0 {
 			views[at].Others = append(views[at].Others, v)
@@ -77,9 +82,7 @@ func (f *nodeFiles) causesOf(v invariants.Violation) []happening {
 		for i, step := range steps {
 			itself := i == len(steps)-1
 			h := happening{step, owner, f.link(path), itself, itself && which == 0}
-			known := slices.IndexFunc(list, func(other happening) bool {
-				return other.Node == h.Node && other.Event.Seq == h.Event.Seq && other.Event.Incarnation == h.Event.Incarnation
-			})
+			known := slices.IndexFunc(list, h.same)
 			if known >= 0 {
 				list[known].Guilty, list[known].First = list[known].Guilty || h.Guilty, list[known].First || h.First
 				continue
@@ -87,22 +90,56 @@ func (f *nodeFiles) causesOf(v invariants.Violation) []happening {
 			list = append(list, h)
 		}
 	}
+	for _, h := range f.elsewhere(v, list) {
+		if !slices.ContainsFunc(list, h.same) {
+			list = append(list, h)
+		}
+	}
 	slices.SortStableFunc(list, func(a, b happening) int { return cmp.Compare(a.At, b.At) })
 	return list
 }
 
-// situationOf returns the faults and leaders at the time of a violation.
-func (f *nodeFiles) situationOf(events []happening) (from, to time.Duration, s *checkers.Situation) {
-	from, to = -1, 0
-	for _, h := range events {
-		if h.Guilty && h.Timed() {
-			to = max(to, h.At)
-			if from < 0 || h.At < from {
-				from = h.At
+func (h happening) same(other happening) bool {
+	return h.Node == other.Node && excerpt.Same(h.Event, other.Event)
+}
+
+// elsewhere returns what other nodes contributed to the event that revealed a violation.
+func (f *nodeFiles) elsewhere(v invariants.Violation, known []happening) (list []happening) {
+	at := slices.IndexFunc(known, func(h happening) bool { return h.First && h.Timed() })
+	if at < 0 {
+		return nil
+	}
+	since, _ := spanOf(known)
+	for _, node := range f.run.Nodes {
+		path := f.run.Traces[node]
+		if file, _ := f.file(path); file != nil && node != known[at].Node {
+			for _, step := range file.Contributed(v.Invariant, known[at].Step, since) {
+				list = append(list, happening{Step: step, Node: node, File: f.link(path)})
 			}
 		}
 	}
-	if from < 0 || len(f.run.History) == 0 {
+	return list
+}
+
+// spanOf returns the times of the first and the last conflicting event; from is after to if no time is known.
+func spanOf(events []happening) (from, to time.Duration) {
+	from, to = math.MaxInt64, math.MinInt64
+	for _, h := range events {
+		if h.Guilty && h.Timed() {
+			from, to = min(from, h.At), max(to, h.At)
+		}
+	}
+	return from, to
+}
+
+// PreVotes reports whether the diagram has pre-votes.
+func (v invariantView) PreVotes() bool {
+	return slices.ContainsFunc(v.Events, func(h happening) bool { return h.Event.Kind == invariants.PreVoteSend })
+}
+
+// situationOf returns the faults and leaders at the time of a violation.
+func (f *nodeFiles) situationOf(events []happening) (from, to time.Duration, s *checkers.Situation) {
+	if from, to = spanOf(events); from > to || len(f.run.History) == 0 {
 		return 0, 0, nil
 	}
 	if f.changes == nil {

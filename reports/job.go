@@ -55,23 +55,39 @@ func (j Job) File(name string) string {
 	return j.Files + "/" + name
 }
 
-// fields returns what pages and texts show.
-func (j Job) fields() []Field {
-	var list []Field
-	for _, f := range []Field{{"CI job", j.Link}, {"commit", j.Commit}} {
-		if f.Value != "" {
-			list = append(list, f)
-		}
+// Beside returns the job with the address of another directory, which is relative to that of Files.
+func (j Job) Beside(dir string) Job {
+	if j.Files != "" {
+		j.Files, _ = url.JoinPath(j.Files, (&url.URL{Path: dir}).EscapedPath()) // empty: the job's page remains
 	}
-	return list
+	return j
 }
 
-// sentence returns the Markdown of the addresses.
-func (j Job) sentence(page string) string {
-	var text string
-	if to := j.File(page); to != "" {
-		text = " Report:" + markdownLink(to) + "."
+// where names a file with a local path: by its address, or by the path and the job that archives the file.
+func (j Job) where(path string) string {
+	switch {
+	case j.Files != "":
+		return j.File(filepath.Base(path))
+	case j.Link != "":
+		return path + " in the artifacts of " + j.Link
 	}
+	return path
+}
+
+// markdown is where for Markdown.
+func (j Job) markdown(path string) string {
+	switch {
+	case j.Files != "":
+		return strings.TrimSpace(markdownLink(j.where(path)))
+	case j.Link != "":
+		return codeSpan(path) + " in the artifacts of" + markdownLink(j.Link)
+	}
+	return codeSpan(path)
+}
+
+// sentence returns the Markdown that names a report and the commit.
+func (j Job) sentence(path string) string {
+	text := " Report: " + j.markdown(path) + "."
 	if j.Commit != "" {
 		text += " Commit: " + codeSpan(j.Commit) + "."
 	}

@@ -20,6 +20,7 @@ func TestAJobIsFoundByItsVariables(t *testing.T) {
 		{"GitLab", gitlab, "/builds/a/runs/x/1", "https://git.example/a/-/jobs/3/artifacts/file/runs/x/1/report.html"},
 		{"GitLab, outside the workspace", gitlab, "/tmp/1", "https://git.example/a/-/jobs/3"},
 		{"Jenkins", jenkins, "/ws/my runs/1", "https://ci.example/job/a/7/artifact/my%20runs/1/report.html"},
+		{"Jenkins with a port", map[string]string{"BUILD_URL": "http://ci:8080/job/a/7/", "WORKSPACE": "/ws@2", "GIT_COMMIT": "f00d"}, "/ws@2/kill+clock", "http://ci:8080/job/a/7/artifact/kill+clock/report.html"},
 		{"no CI", nil, "/work", ""},
 		{"no address", map[string]string{"BUILD_URL": "javascript:alert(1)"}, "/work", ""},
 	} {
@@ -59,7 +60,32 @@ func TestThePageHasTheFilesThatRepeatTheRun(t *testing.T) {
 	if !strings.Contains(page, "name: &lt;b&gt;") || !strings.Contains(page, r.Elsewhere+"</code> there") {
 		t.Error("the page lacks the plan or its command")
 	}
+	wants(t, page, `download="plan.yaml" href="data:application/octet-stream;base64,bmFtZTogPGI`)
 	if r.Inputs = nil; strings.Contains(written(t, WriteHTML, r), "On another machine") {
 		t.Error("the page offers files that it does not have")
 	}
+}
+
+func TestANightNamesTheReportOfEachFailure(t *testing.T) {
+	const report = "runs/etcd-set-kill/20261217T010203Z/report.html"
+	n := &Night{Runs: "runs", Tests: []NightTest{ran("etcd", "set", "kill", Invalid, "lost")}}
+	for job, want := range map[Job][]string{
+		{}: {report}, {Link: "https://ci/7"}: {report, "in the artifacts of", "https://ci/7"},
+		{Link: "https://ci/7", Files: "https://ci/7/a%2Fb/runs/nightly/1"}: {"https://ci/7/a%2Fb/" + report},
+	} {
+		n.Job = job
+		var summary, junit strings.Builder
+		if WriteNightSummary(&summary, n) != nil || WriteNightJUnit(&junit, n) != nil {
+			t.Fatal("not written")
+		}
+		wants(t, summary.String(), want...)
+		wants(t, junit.String(), want...)
+	}
+}
+
+func TestThePageSaysSinceWhenATestFails(t *testing.T) {
+	r := invalidRun(20)
+	lacks(t, written(t, WriteHTML, r), "invalid since", "last valid run")
+	r.Past = Past{Invalid: 3, Since: fixtureStart, LastValid: &EarlierRun{Report: "../1/report.html", Job: Job{Commit: "f00d"}}}
+	wants(t, written(t, WriteHTML, r), "invalid since 17 Dec 2026 18:34 UTC, 3 runs in a row", `href="../1/report.html"`, "commit f00d")
 }

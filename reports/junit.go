@@ -117,8 +117,8 @@ func (s *testsuite) add(r *Run, result checkers.Result) {
 		text = append(text, proof)
 	}
 	text = append(text, "rerun: "+r.Command)
-	if to := r.Job.File("report.html"); to != "" {
-		text = append(text, "report: "+to)
+	if r.Dir != "" {
+		text = append(text, "report: "+r.Job.where(r.reportFile()))
 	}
 	what := &trouble{
 		xmlText(oneLine(result.Summary)), xmlText(string(result.Verdict)), xmlText(strings.Join(text, "\n\n")),

@@ -194,7 +194,7 @@ func drawMessages(nodes []string, names map[string]string, list []*passed) *sequ
 	wide := px(pictureWidth-sequenceLeft) / px(len(lanes))
 	x := func(lane string) px { return sequenceLeft + (px(slices.Index(lanes, lane))+0.5)*wide }
 	rows := make(map[time.Duration]px)
-	s := &sequence{Width: pictureWidth}
+	s := &sequence{Width: pictureWidth, Ladder: messagesLadder(nodes, list)}
 	last := ""
 	for i, at := range moments {
 		rows[at] = messageHead + px(i+1)*messageRow

@@ -102,6 +102,10 @@ func TestANightSaysFirstWhatIsNewAndHowOftenItComes(t *testing.T) {
 	}
 	for name, report := range map[string]string{"page": page, "summary": summary, "text": text} {
 		report = strings.ReplaceAll(strings.ReplaceAll(report, `\`, ""), "<wbr>", "")
+		if before, verdict, _ := strings.Cut(report, "\nINVALID"); name == "text" { // a terminal has the verdict last
+			report = verdict + before
+			lacks(t, verdict, "raftnode-register-pause")
+		}
 		at := -1
 		for _, want := range []string{"4 of 73 tests failed", "raftnode-register-pause", "3 of 4", "etcd-lock-clock", "etcd-v3.5.2-register-pause", "quarantine of etcd-lock-clock expired on 2026-12-16", "nats-queue-disk is quarantined", "by a factor of 0.5", "4 tests not run"} {
 			next := strings.Index(report[at+1:], want)

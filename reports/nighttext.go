@@ -61,6 +61,18 @@ func (t *NightTest) command(runs string) string {
 	return Program() + " run --config " + ShellWord(path.Join(runs, t.Run.Path, "plan.yaml"))
 }
 
+// reportOf returns the path of a test's report, and the job that archives the report; no path without a run.
+func (n *Night) reportOf(t *NightTest) (Job, string) {
+	run := t.Run
+	if run == nil && len(t.Failed) > 0 {
+		run = &t.Failed[len(t.Failed)-1]
+	}
+	if run == nil || run.Path == "" {
+		return Job{}, ""
+	}
+	return n.Job.Beside("../../" + run.Path), path.Join(n.Runs, run.Path, "report.html")
+}
+
 // detail describes the earlier outcomes of a failed test, its repetitions and its checkers.
 func (t *NightTest) detail() string {
 	parts := []string{t.since()}
@@ -88,11 +100,10 @@ func WriteNightLine(w io.Writer, n *Night, t *NightTest) error {
 	return err
 }
 
-// WriteNightText writes the result of a nightly run for a terminal: first the headline, then the failures, the most
-// important first.
+// WriteNightText writes the result of a nightly run for a terminal: the failures, the most important first, and the
+// verdict at the end, where a reader looks.
 func WriteNightText(w io.Writer, n *Night, page string, colour bool) error {
 	t := &terminal{colour: colour}
-	t.line("\n%s  %s", t.paint(colourOf(n.Verdict()), strings.ToUpper(n.Verdict())), n.Headline())
 	for _, g := range n.failures() {
 		t.line("\n  %s  %s", t.paint(red, printable(g.First.Title())), printable(oneLine(g.First.what())))
 		t.item("", g.First.detail())
@@ -111,6 +122,7 @@ func WriteNightText(w io.Writer, n *Night, page string, colour bool) error {
 		t.item("skipped", left)
 	}
 	t.item("note", n.Compared)
+	t.line("\n%s  %s\n", t.paint(colourOf(n.Verdict()), strings.ToUpper(n.Verdict())), n.Headline())
 	t.item("seed", fmt.Sprint(n.Seed))
 	t.item("report", page)
 	_, err := io.WriteString(w, t.String())
@@ -129,7 +141,7 @@ func titles(tests []*NightTest, most int) string {
 }
 
 // plainLink is an address without markup.
-var plainLink = regexp.MustCompile(`^https?://[A-Za-z0-9./#?=&%~_-]+$`)
+var plainLink = regexp.MustCompile(`^https?://[A-Za-z0-9./#?=&%~_:+,@()\[\]-]+$`)
 
 // markdownLink links to an issue. It is from the matrix, and so trusted.
 func markdownLink(to string) string {
@@ -152,18 +164,24 @@ func WriteNightSummary(w io.Writer, n *Night) error {
 	fmt.Fprintf(&b, "## %s %s\n\n", sign(n.Verdict()), markdown(n.Headline(), 300))
 	failures := n.failures()
 	if len(failures) > 0 {
-		b.WriteString("| test | finding | before | reproduced |\n|---|---|---|---|\n")
+		b.WriteString("| test | finding | before | reproduced | report |\n|---|---|---|---|---|\n")
 	}
 	for _, g := range failures[:min(maxSummary, len(failures))] {
 		name := markdown(g.First.Title(), 120)
 		if len(g.More) > 0 {
 			name += fmt.Sprintf(" and %d similar", len(g.More))
 		}
-		fmt.Fprintf(&b, "| %s | %s | %s | %s |\n", name, markdown(g.First.what(), 500), markdown(g.First.since(), 100),
-			g.First.Rate())
+		report := ""
+		if job, file := n.reportOf(g.First); job.Files != "" {
+			report = strings.TrimSpace(markdownLink(job.where(file)))
+		} else if file != "" {
+			report = markdown(file, 300) + markdownLink(job.Link) // a code span cannot have every text within a table
+		}
+		fmt.Fprintf(&b, "| %s | %s | %s | %s | %s |\n", name, markdown(g.First.what(), 500),
+			markdown(g.First.since(), 100), g.First.Rate(), report)
 	}
 	if more := len(failures) - maxSummary; more > 0 {
-		fmt.Fprintf(&b, "\n%d more groups of failures: see index.html.\n", more)
+		fmt.Fprintf(&b, "\n%s of failures: see index.html.\n", plural(more, "more group"))
 	}
 	if len(failures) > 0 {
 		b.WriteString("\n")
@@ -214,6 +232,9 @@ func (s *testsuite) addTest(n *Night, t *NightTest) {
 	what := &trouble{
 		xmlText(seen), xmlText(string(t.Outcome)),
 		xmlText(strings.Join([]string{seen, t.detail(), "rerun: " + t.command(n.Runs)}, "\n\n")),
+	}
+	if job, file := n.reportOf(t); file != "" {
+		what.Text += xmlText("\n\nreport: " + job.where(file))
 	}
 	switch {
 	case t.Outcome == NotRun:

@@ -49,6 +49,7 @@ type scene struct {
 	Rate  rateScene  `json:"rate"`
 	Texts textsScene `json:"texts"` // of the operations
 	Cells cellsScene `json:"cells"`
+	Logs  []logScene `json:"logs"`
 	Sizes []int      `json:"sizes"` // of the columns that follow
 }
 
@@ -63,7 +64,7 @@ const finestRates = 4096 // parts
 // pack writes the scene with as many of the operations as fit.
 func pack(d *detail) (string, error) {
 	parts := d.Parts(finestRates)
-	s := &scene{Timeline: d.Timeline, Rate: rateScene{pictures.Micros(parts.Length()), d.Ended(parts)}}
+	s := &scene{Timeline: d.Timeline, Logs: d.logs, Rate: rateScene{pictures.Micros(parts.Length()), d.Ended(parts)}}
 	most := min(len(d.operations), maxChosen)
 	for {
 		d.choose(most)

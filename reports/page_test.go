@@ -98,11 +98,11 @@ func withoutScripts(t *testing.T, ctx context.Context) {
 func copied(t *testing.T, ctx context.Context) {
 	r := explained(t)
 	show(t, ctx, r, 1280, 800)
-	if err := chromedp.Do(ctx, chromedp.KeyEvent("\t")); err != nil {
+	if err := chromedp.Do(ctx, chromedp.KeyEvent("\t\t")); err != nil {
 		t.Fatal(err)
 	}
 	if first := answerOf[string](t, ctx, `document.activeElement.id`); first != "copy" {
-		t.Errorf("the first thing that the keyboard reaches is %q", first)
+		t.Errorf("after the link to the time axis the keyboard reaches %q", first)
 	}
 	if err := chromedp.Do(ctx, chromedp.KeyEvent("\r")); err != nil {
 		t.Fatal(err)

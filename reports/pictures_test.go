@@ -27,7 +27,7 @@ func someOperations(n int, seed uint64) []histories.Operation {
 
 func gathered(t *testing.T, r *Run) *timeline {
 	t.Helper()
-	drawn, err := timelineOf(r, histories.Operations(r.History), faultViews(r.History))
+	drawn, err := timelineOf(r, histories.Operations(r.History), faultViews(r.History), newNodeFiles(r))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -174,7 +174,7 @@ func TestATimelineIsDrawnOfTheOddestHistories(t *testing.T) {
 		"a stuck fault":             {{Process: histories.Nemesis, Fault: &histories.Fault{ID: 1, Phase: histories.Landed}}, {Process: histories.Nemesis, Time: time.Hour, Fault: &histories.Fault{ID: 1, Phase: histories.Stuck}}},
 	} {
 		page := written(t, WriteHTML, &Run{History: events, Results: []checkers.Result{{Evidence: &checkers.LinearizabilityEvidence{Violations: []checkers.Violation{{}}}}}})
-		_, picture, _ := strings.Cut(page, `<div class="scroll still"`)
+		_, picture, _ := strings.Cut(page, `<div class="still"`)
 		picture, _, _ = strings.Cut(picture, "</svg>")
 		if picture == "" || strings.Contains(picture, "NaN") || strings.Contains(picture, "Inf") {
 			t.Errorf("%s: a place in the picture is not a number", name)

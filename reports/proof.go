@@ -8,6 +8,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/reports/causes"
 )
 
 // violationView is a violation with its diagrams.
@@ -18,6 +19,7 @@ type violationView struct {
 	First      bool // the page explains it first
 	Diagram    *diagram
 	Cycle      *cycle
+	Ladder     *ladder
 	Order      []precedence
 	Picture    string // a file name that is safe to link to, or empty
 	Rows       []rowView
@@ -49,8 +51,10 @@ func viewViolation(v checkers.Violation) violationView {
 	view := violationView{Violation: v, Picture: safePicture(v.Picture), Order: orderOf(v, core)}
 	if isCycle(v) {
 		view.Cycle = drawCycle(v.Core, v.Order)
+		view.Ladder = cycleLadder(v.Core, v.Order)
 	} else {
 		view.Diagram = drawDiagram(core, view.Order, v.At)
+		view.Ladder = operationsLadder(core, view.Order, v.At)
 	}
 	number := make(map[int]int)
 	for i, op := range core {
@@ -67,6 +71,22 @@ func viewViolation(v checkers.Violation) violationView {
 		view.Rows = append(view.Rows, rowView{op, number[op.Invoked]})
 	}
 	return view
+}
+
+// withHiddenWrite adds to a proof the write that definitely failed, although an operation observed its value.
+func withHiddenWrite(v checkers.Violation, history []histories.Event) checkers.Violation {
+	if len(v.Order) > 0 {
+		return v
+	}
+	if write, reader := causes.HiddenWrite(v, history); reader >= 0 {
+		v.Order = []checkers.Precedence{{
+			From: len(v.Core), To: reader, Kind: checkers.WriteRead, Contradicts: true,
+			Why: "only this write has the observed value, but its answer was a definite failure (" +
+				cmp.Or(short(oneLine(write.Error), 200), "refused") + ")",
+		}}
+		v.Core = append(slices.Clone(v.Core), write)
+	}
+	return v
 }
 
 // orderOf assigns the letters of the steps, and the indices of their operations in order of call.

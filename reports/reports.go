@@ -18,10 +18,14 @@ type Run struct {
 	Started   time.Time
 	Ended     time.Time // zero: the checker was killed
 	Dir       string
-	Command   string  // the command line that repeats the run
-	Plan      []Field // the resolved plan, in order
-	Inputs    []Field // files that repeat the run on another machine: name and content
-	Elsewhere string  // the command for that, in their directory
+	Command   string   // the command line that repeats the run
+	Plan      []Field  // the resolved plan, in order
+	Inputs    []Field  // files that repeat the run on another machine: name and content
+	Elsewhere string   // the command for that, in their directory
+	Needs     []string // what that machine needs besides
+	Install   string   // the command that installs the release of Capsize that made the run; empty: unknown
+	Virtual   bool     // the run was simulated, and has no wall clock
+	Past      Past
 	System    string
 	Release   string // of the system, as its program reports it; empty: unknown
 	Version   string // of Capsize

@@ -119,7 +119,9 @@ func TestWhatASystemGivesNoCheckerToJudgeIsNotSaidToHold(t *testing.T) {
 func TestALongNoteLeavesTheFirstScreenToTheVerdict(t *testing.T) {
 	r := validRun(100)
 	r.Notes = []string{"n5 ended; its last log lines:\n  one\n  two"}
-	wants(t, written(t, WriteHTML, r), `its last log lines:<details><summary>2 more lines</summary>`)
+	wants(t, written(t, WriteHTML, r), r.Notes[0]) // a few lines need no click
+	r.Notes[0] += strings.Repeat("\n  more", 6)
+	wants(t, written(t, WriteHTML, r), `its last log lines:<details><summary>8 more lines</summary>`)
 }
 
 func TestAPageOfAFailedHarnessSaysWhatFailed(t *testing.T) {

@@ -15,6 +15,9 @@ import (
 func (d *pageData) prove(files *nodeFiles) {
 	all := violationsOf(d.Results)
 	for i, v := range all[:min(len(all), violationsDrawn)] {
+		if i == 0 {
+			v = withHiddenWrite(v, d.History)
+		}
 		view := viewViolation(v)
 		view.Number, view.First, view.InHeadline = i+1, i == 0, d.inHeadline(v.Explanation)
 		if i < excerptsDrawn && len(v.Core) > 0 {
@@ -37,7 +40,8 @@ func (d *pageData) prove(files *nodeFiles) {
 		for _, view := range files.invariantsOf(e.Report) {
 			var from, to time.Duration
 			from, to, view.Situation = files.situationOf(view.Events)
-			if len(d.Invariants)+len(d.Violations) < excerptsDrawn && view.Situation != nil {
+			first := len(d.Invariants) == 0
+			if (first || len(d.Invariants)+len(d.Violations) < excerptsDrawn) && view.Situation != nil {
 				view.Excerpt = files.around(from, to, nil, d.Faults)
 			}
 			view.Number, view.InHeadline = len(d.Invariants)+1, d.inHeadline(view.Explanation)
@@ -45,24 +49,25 @@ func (d *pageData) prove(files *nodeFiles) {
 			d.Invariants = append(d.Invariants, view)
 		}
 	}
+	if len(d.Broken) > 0 && len(d.Violations)+len(d.Invariants) == 0 {
+		d.Broken[0].First = true
+	}
 }
 
 // When returns when the run began, and its ID.
 func (d *pageData) When() string {
-	if d.Started.IsZero() {
+	if d.zero().IsZero() {
 		return d.ID
 	}
 	return strings.TrimSpace(d.Started.UTC().Format("2006-01-02 15:04:05 UTC") + "  " + d.ID)
 }
 
 // Decided reports whether the verdict is valid or invalid. For the others the page explains first what was not checked.
-func (d *pageData) Decided() bool {
-	return d.Verdict == string(checkers.Valid) || d.Verdict == string(checkers.Invalid)
-}
+func (d *pageData) Decided() bool { return decided(d.Verdict) }
 
 // inHeadline reports whether the headline contains a text, so that the page need not repeat it.
-func (d *pageData) inHeadline(text string) bool {
-	return strings.Contains(oneLine(d.Headline), oneLine(text))
+func (r *Run) inHeadline(text string) bool {
+	return strings.Contains(oneLine(r.Headline), oneLine(text))
 }
 
 // planned summarizes a plan on one line.
@@ -74,14 +79,35 @@ func planned(plan []Field) string {
 	} {
 		at := slices.IndexFunc(plan, func(f Field) bool { return f.Key == part.key })
 		if at >= 0 && plan[at].Value != "" {
+			if plan[at].Value == "1" {
+				part.after = strings.TrimSuffix(part.after, "s")
+			}
 			parts = append(parts, part.before+short(plan[at].Value, 80)+part.after)
 		}
 	}
 	return strings.Join(parts, ", ")
 }
 
+// fact is a value below the headline, with a link or without.
+type fact struct{ Key, Value, Link string }
+
 // factsOf returns the facts below the headline.
-func factsOf(r *Run, operations int, d *pageData) []Field {
+func factsOf(r *Run, operations int, d *pageData) []fact {
+	var facts []fact
+	for _, f := range fieldsOf(r, operations, d) {
+		facts = append(facts, fact{Key: f.Key, Value: f.Value})
+	}
+	if r.Job.Commit != "" {
+		facts = append(facts, fact{Key: "commit", Value: r.Job.Commit})
+	}
+	if r.Job.Link != "" {
+		facts = append(facts, fact{"CI job", r.Job.Link, r.Job.Link})
+	}
+	return append(facts, r.Past.facts()...)
+}
+
+// fieldsOf returns the facts of the run itself.
+func fieldsOf(r *Run, operations int, d *pageData) []Field {
 	system := strings.TrimSpace(r.System + "  " + r.Release)
 	if len(r.Nodes) > 0 {
 		system += " on " + strings.Join(r.Nodes, " ")
@@ -92,12 +118,14 @@ func factsOf(r *Run, operations int, d *pageData) []Field {
 	}
 	if s := d.situation(); s != nil {
 		facts = append(facts,
+			Field{"time", r.moment(s.To)},
 			Field{"active faults", cmp.Or(short(strings.Join(s.Faults, "; "), 300), "none")},
 			Field{"leaders", cmp.Or(short(strings.Join(s.Leaders, "; "), 300), "not reported")})
 	}
 	if operations > 0 {
 		facts = append(facts, Field{
-			"recorded", plural(operations, "operation") + " in " + duration(time.Duration(d.Timeline.End-d.Timeline.Begin)),
+			"recorded",
+			plural(operations, "operation") + " in " + duration(time.Duration(d.Timeline.End-max(0, d.Timeline.Begin))),
 		})
 	}
 	if e := checkers.Find[*checkers.FaultsEvidence](r.Results...); e != nil {
@@ -106,7 +134,7 @@ func factsOf(r *Run, operations int, d *pageData) []Field {
 				e.Landed, e.Healed, e.OnLeader),
 		})
 	}
-	return append(append(facts, r.Job.fields()...), Field{"Capsize", r.Version})
+	return append(facts, Field{"Capsize", r.Version})
 }
 
 // situation returns the faults and leaders at the time of the first violation.
@@ -128,35 +156,25 @@ func (d *pageData) contents() []Field {
 			list = append(list, Field{name, place})
 		}
 	}
-	var others []Field
-	why := func(first bool, name, place string) {
-		if first {
-			add(true, "Why", place)
-			return
-		}
-		others = append(others, Field{short("Why: "+oneLine(name), 48), place})
-	}
-	for _, v := range d.Violations {
-		why(v.First, cmp.Or(v.Kind, "key "+v.Key), fmt.Sprintf("why-%d", v.Number))
-	}
-	for _, p := range d.Invariants {
-		why(p.First, p.Invariant.String()+", "+p.Name, fmt.Sprintf("invariant-%d", p.Number))
-	}
-	for i, b := range d.Broken {
-		why(len(list) == 0, b.Heading, fmt.Sprintf("broken-%d", i))
-	}
+	add(len(d.Violations) > 0, "Why", "why-1")
+	add(len(d.Invariants) > 0, "Why", "invariant-1")
+	add(len(d.Broken) > 0, "Why", "broken-0")
 	unchecked := len(d.Unchecked) > 0
 	add(unchecked && !d.Decided(), "Not checked", "unchecked")
 	add(d.Timeline != nil, "Timeline", "timeline")
-	for _, other := range others {
-		add(true, other.Key, other.Value)
-	}
+	add(d.HasFurther(), "Further violations", "further")
 	add(true, "Checkers", "checkers")
 	add(unchecked && d.Decided(), "Not checked", "unchecked")
 	add(true, "Faults", "faults")
 	add(len(d.Environment) > 0, "Environment", "environment")
 	add(len(d.Plan) > 0, "Plan", "plan")
 	return list
+}
+
+// HasFurther reports whether the page has violations that take a line each.
+func (d *pageData) HasFurther() bool {
+	return len(d.Violations) > 1 || slices.ContainsFunc(d.Invariants, func(v invariantView) bool { return !v.First }) ||
+		slices.ContainsFunc(d.Broken, func(s sectionView) bool { return !s.First })
 }
 
 // Budgets describes the limits of the checkers.

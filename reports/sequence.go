@@ -15,12 +15,13 @@ type sequence struct {
 	Labels        []label
 	Boxes         []box
 	Arrows        []outline
+	Ladder        *ladder
 }
 
 const (
 	sequenceLeft = 82
 	maxLane      = 330
-	minLane      = 200
+	minLane      = 190
 	sequenceHead = 30
 )
 
@@ -39,7 +40,7 @@ func drawSequence(nodes []string, events []happening) *sequence {
 			lanes = append(lanes, h.Node)
 		}
 	}
-	wide := min(maxLane, max(minLane, px(pictureWidth-sequenceLeft)/px(len(lanes))))
+	wide := min(maxLane, max(minLane, px(halfWindow-sequenceLeft)/px(len(lanes))))
 	s := &sequence{Width: sequenceLeft + wide*px(len(lanes))}
 	y := px(sequenceHead)
 	last := time.Duration(-1)
@@ -51,7 +52,7 @@ func drawSequence(nodes []string, events []happening) *sequence {
 		if h.First {
 			text = "✗ " + text
 		}
-		lines := wrapped(text, wide-38, 3)
+		lines := wrapped(text, wide-38, 5)
 		places[i] = box{"event", h.When() + ", " + h.Node + ": " + h.Text, x + 6, y, wide - 24, px(len(lines))*textLine + 10}
 		if h.Guilty {
 			places[i].Class = "event guilty-event"
@@ -73,31 +74,45 @@ func drawSequence(nodes []string, events []happening) *sequence {
 	}
 	for i, from := range events {
 		for j, to := range events {
-			if i < j && from.Node != to.Node && causes(from.Event, to.Event) {
-				s.message(places[i], places[j])
+			if class := arrowBetween(from, to); i < j && class != "" {
+				s.message(class, places[i], places[j])
 			}
 		}
 	}
+	s.Ladder = eventsLadder(events)
 	return s
 }
 
 // message draws an arrow between two events.
-func (s *sequence) message(from, to box) {
+func (s *sequence) message(class string, from, to box) {
 	x1, x2 := from.X+from.W, to.X-2
 	if from.X > to.X {
 		x1, x2 = from.X, to.X+to.W+2
 	}
 	y1, y2 := from.Y+from.H/2, to.Y+to.H/2
-	s.Arrows = append(s.Arrows, arrowTo("before", "", x1, y1, (x1+x2)/2, (y1+y2)/2, x2, y2))
+	s.Arrows = append(s.Arrows, arrowTo(class, "", x1, y1, (x1+x2)/2, (y1+y2)/2, x2, y2))
 }
 
-// causes reports whether a message about one event must have led to the other.
-func causes(a, b invariants.Event) bool {
+// arrowBetween returns the class of the arrow from an event to a later one; "" for none.
+func arrowBetween(from, to happening) string {
+	a, b := from.Event, to.Event
+	switch {
+	case from.Node == to.Node:
+	case a.Kind == invariants.PreVoteSend && b.Kind == invariants.Leader && a.Term == b.Term && a.To == b.Node:
+		return "against"
+	case informs(a, b):
+		return "before"
+	}
+	return ""
+}
+
+// informs reports whether a message about one event must have led to the other.
+func informs(a, b invariants.Event) bool {
 	switch {
 	case a.Kind == invariants.Campaign && b.Kind == invariants.VoteSend:
 		return a.Term == b.Term && b.To == a.Node
 	case a.Kind == invariants.VoteSend && b.Kind == invariants.Leader:
-		return a.Granted && a.Term == b.Term && a.To == b.Node
+		return a.Granted && a.Term == b.Term && a.To == b.Node && slices.Contains(b.Voters, a.Node)
 	case a.Kind == invariants.Append && b.Kind == invariants.Append:
 		return a.Index == b.Index && a.Hash == b.Hash && a.Hash != 0
 	case a.Kind == invariants.AckSend && b.Kind == invariants.Commit:

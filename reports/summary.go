@@ -17,6 +17,12 @@ func WriteSummary(w io.Writer, r *Run) error {
 	var b strings.Builder
 	fmt.Fprintf(&b, "## %s %s: %s\n\n**%s**\n", sign(r.Verdict), markdown(strings.ToUpper(r.Verdict), 40),
 		markdown(r.Name, 100), markdown(cmp.Or(safeLine(r.Headline, 1000), "No reason is recorded."), 1000))
+	if cause := r.furtherCause(); cause != "" {
+		fmt.Fprintf(&b, "\nLikely cause: %s\n", markdown(cause, 1000))
+	}
+	if since := r.Past.since(); since != "" {
+		fmt.Fprintf(&b, "\nThe test is %s.\n", since)
+	}
 	if len(r.Harness)+len(r.Notes) > 0 {
 		b.WriteString("\n")
 	}
@@ -29,14 +35,15 @@ func WriteSummary(w io.Writer, r *Run) error {
 	if proof := proofOf(r.Results); proof != "" {
 		b.WriteString("\n" + codeBlock("text", proof))
 	}
+	if r.wall(0) != "" {
+		fmt.Fprintf(&b, "\nTimes begin at %s.\n", codeSpan(r.zero().Format("2006-01-02 ")+r.wall(0)))
+	}
 	fmt.Fprintf(&b, "\n%s\n\nReproduce:\n\n%s", faultsInWords(r), codeBlock("sh", printable(oneLine(r.Command))))
 	summaryTable(&b, r.Results)
 	fmt.Fprintf(&b, "\nSystem: %s, %s, seed %d.", markdown(cmp.Or(r.System, "unknown"), 60), plural(len(r.Nodes), "node"),
 		r.Seed)
-	if to := r.Job.sentence("report.html"); to != "" {
-		b.WriteString(to)
-	} else if r.Dir != "" {
-		fmt.Fprintf(&b, " Report: %s", codeSpan(r.reportFile()))
+	if r.Dir != "" {
+		b.WriteString(r.Job.sentence(r.reportFile()))
 	}
 	b.WriteString("\n")
 	_, err := io.WriteString(w, b.String())

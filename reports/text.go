@@ -46,6 +46,9 @@ func WriteText(w io.Writer, r *Run, colour bool) error {
 	}
 	t.line("%s  %s", t.paint(colourOf(r.Verdict), strings.ToUpper(printable(r.Verdict))), printable(oneLine(r.Headline)))
 	t.line("")
+	if cause := r.furtherCause(); cause != "" {
+		t.item("cause", cause)
+	}
 	for _, problem := range r.Harness {
 		if !strings.Contains(r.Headline, problem) {
 			t.item("harness", problem)
@@ -53,6 +56,9 @@ func WriteText(w io.Writer, r *Run, colour bool) error {
 	}
 	for _, note := range r.Notes {
 		t.item("note", note)
+	}
+	if all := violationsOf(r.Results); len(all) > 0 && r.wall(0) != "" {
+		t.item("time", r.moment(all[0].At))
 	}
 	if r.Seed != 0 {
 		t.item("seed", fmt.Sprint(r.Seed))

@@ -42,7 +42,7 @@ type packedScene struct {
 }
 
 // timelineOf returns nil for a run without a history.
-func timelineOf(r *Run, operations []histories.Operation, faults []faultView) (*timeline, error) {
+func timelineOf(r *Run, operations []histories.Operation, faults []faultView, files *nodeFiles) (*timeline, error) {
 	if len(r.History) == 0 {
 		return nil, nil
 	}
@@ -52,8 +52,12 @@ func timelineOf(r *Run, operations []histories.Operation, faults []faultView) (*
 		return nil, err
 	}
 	t.Picture = template.HTML(svg) // the picture's writer escapes its texts
+	focus := r.end()
+	if len(t.Violations) > 0 {
+		focus = t.Violations[0].At
+	}
 	if t.Script.Packed, err = pack(&detail{
-		Timeline: t.Timeline, operations: operations, incidents: t.Violations,
+		Timeline: t.Timeline, operations: operations, incidents: t.Violations, logs: files.logsOf(focus),
 	}); err != nil {
 		return nil, err
 	}
@@ -84,7 +88,7 @@ func gather(r *Run, operations []histories.Operation, faults []faultView) *timel
 	t.Timeline = &pictures.Timeline{
 		Title:    safeLine(fmt.Sprintf("%s: %s, seed %d", strings.ToUpper(r.Verdict), cmp.Or(r.System, r.Name), r.Seed), 200),
 		Headline: safeLine(r.Headline, 400), Invalid: r.Verdict == string(checkers.Invalid),
-		Begin: pictures.Micros(begin), End: pictures.Micros(end),
+		Begin: pictures.Micros(begin), End: pictures.Micros(end), Zero: r.zero(),
 		Clocks: movedClocks(checkers.Find[*checkers.ClocksEvidence](r.Results...)),
 	}
 	t.Operations, t.Unmatched = drawnOperations(r, operations)
@@ -123,7 +127,7 @@ func axisOf(
 		begin = operations[0].Call
 	}
 	if len(incidents) > 0 {
-		begin = min(begin, max(0, incidents[0].At))
+		begin = min(begin, incidents[0].At)
 	}
 	return begin, max(end, begin+time.Millisecond)
 }

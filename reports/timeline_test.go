@@ -90,6 +90,9 @@ func TestTheTimeAxisInABrowser(t *testing.T) {
 		do   func(*viewer)
 	}{
 		{"moves by keyboard and mouse", (*viewer).moves},
+		{"zooms around the violation, and has an address for it", (*viewer).keepsTheViolation},
+		{"lists the logs of the visible time", (*viewer).listsLogs},
+		{"is a few tab stops away", (*viewer).isNear},
 		{"lists the operations that are asked for", (*viewer).lists},
 		{"shows two leaders of a term", (*viewer).showsTwoLeaders},
 		{"says what is counted only", (*viewer).saysWhatIsCounted},
@@ -164,7 +167,7 @@ func (v *viewer) showsTwoLeaders() {
 	lacks(v, written(v, WriteHTML, validRun(900)), ">one of two leaders of a term</text>", "leaders in term")
 	v.open(r)
 	x, y := v.place()
-	below, err := chromedp.Run(v.ctx, chromedp.Evaluate[float64](`document.querySelector(".axis").getBoundingClientRect().bottom - 33`))
+	below, err := chromedp.Run(v.ctx, chromedp.Evaluate[float64](`document.querySelector(".axis").getBoundingClientRect().bottom - 47`))
 	if err != nil {
 		v.Fatal(err)
 	}
@@ -207,5 +210,41 @@ func TestErrorsInLogsStandWhereTheirLinesSay(t *testing.T) {
 	wants(t, page, "panic in the log, line 7", "12.500 s", "1 error in the nodes' logs not shown")
 	if !strings.Contains(page, ">error in the node&#39;s log</text>") {
 		t.Error("the legend does not explain the sign")
+	}
+}
+
+func (v *viewer) keepsTheViolation() {
+	v.open(explained(v.T))
+	v.do(chromedp.Focus(chromedp.CSS("[data-does=violation]")))
+	v.key("\r++++++")
+	const around = `^13\.3[012]\d+ s to 13\.3[34]`
+	v.becomes(".shown", around)
+	v.becomes(".address", `18:35:05\.3\d\d to .* from=17975325053\d\d&`)
+	address := answerOf[string](v.T, v.ctx, "location.href")
+	v.do(chromedp.Navigate("about:blank"), chromedp.Navigate(address))
+	v.becomes(".shown", around)
+}
+
+func (v *viewer) listsLogs() {
+	v.open(withFiles(v.T, invalidRun(300), map[string]string{
+		"n1": logged(time.Second, "early") + logged(20*time.Second, "<b>late"), "n2": logged(10*time.Second, "between"),
+	}, nil))
+	v.becomes(".logs tbody", `early.*n2:1between.*18:35:12.000 UTCn1:2<b>late$`)
+	answerOf[string](v.T, v.ctx, `location.hash = "t=5,25"`)
+	v.becomes(".logs tbody", `^10.000 s.*late$`)
+	answerOf[string](v.T, v.ctx, `location.hash = "t=5,25&s=9,11"`)
+	v.becomes(".logged", `^9.000 s to 11.000 s: 1 line\.$`)
+}
+
+func (v *viewer) isNear() {
+	for first, most := range map[string]int{"\t": 18, "\t\r": 3} { // without the first link of the page, and with it
+		v.open(explained(v.T))
+		v.key(first)
+		for stops := 0; !answerOf[bool](v.T, v.ctx, `document.activeElement.matches(".axis")`); stops++ {
+			if stops == most {
+				v.Fatalf("after %q the axis is more than %d tab stops away", first, most)
+			}
+			v.key("\t")
+		}
 	}
 }

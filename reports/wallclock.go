@@ -1,10 +1,12 @@
 package reports
 
 import (
+	"strings"
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/checkers/invariants"
+	"github.com/capsize-raft/capsize/reports/causes"
 	"github.com/capsize-raft/capsize/reports/excerpt"
 )
 
@@ -49,6 +51,17 @@ func (w *wallClock) ofEvents(events []invariants.Event) (time.Duration, bool) {
 	return 0, false
 }
 
+// ofViolation returns the time of the last of the conflicting events, or [causes.Untimed].
+func (w *wallClock) ofViolation(v invariants.Violation) time.Duration {
+	last := causes.Untimed
+	for i := range v.Events {
+		if at, known := w.ofEvents(v.Events[i : i+1]); known && (last == causes.Untimed || at > last) {
+			last = at
+		}
+	}
+	return last
+}
+
 // ofLine returns the time of a line of a node's log, if the line has a timestamp. One without a zone is in UTC, or else
 // in the only zone in which it is within the run.
 func (w *wallClock) ofLine(node, line string) (time.Duration, bool) {
@@ -66,4 +79,25 @@ func (w *wallClock) ofLine(node, line string) (time.Duration, bool) {
 		}
 	}
 	return 0, false
+}
+
+// zero returns the wall clock at the time 0; the zero time for a run without a wall clock.
+func (r *Run) zero() time.Time {
+	if r.Virtual {
+		return time.Time{}
+	}
+	return r.Started.UTC()
+}
+
+// wall writes the wall clock at a time of the run; "" for a run without one.
+func (r *Run) wall(at time.Duration) string {
+	if r.zero().IsZero() {
+		return ""
+	}
+	return r.zero().Add(at).Round(time.Millisecond).Format("15:04:05.000 UTC")
+}
+
+// moment writes a time of the run with the wall clock beside.
+func (r *Run) moment(at time.Duration) string {
+	return strings.TrimSuffix(clock(at)+" = "+r.wall(at), " = ")
 }

@@ -89,3 +89,22 @@ func TestLeadersOfATermThatSaidSoLooselyAccuseNobody(t *testing.T) {
 		}
 	}
 }
+
+func TestTimesHaveTheWallClockBesideUnlessTheyAreVirtual(t *testing.T) {
+	r := explained(t)
+	wants(t, written(t, WriteHTML, r), "0 s is 18:34:52.000 UTC", `13.320 s <small class="wall">18:35:05.320 UTC`, "18:35:02.000 UTC</text>")
+	wants(t, written(t, plainText, r), " s = 18:35:05.")
+	r.Virtual = true
+	lacks(t, written(t, WriteHTML, r)+written(t, plainText, r), "18:34:", "18:35:")
+}
+
+func TestTheFaultTermIsNotTakenForRaftsTerm(t *testing.T) {
+	r := invalidRun(100)
+	for _, e := range r.History {
+		if e.Fault != nil {
+			e.Fault.Name = "term"
+		}
+	}
+	wants(t, written(t, WriteHTML, r), `<th scope="row">SIGTERM</th>`)
+	lacks(t, written(t, WriteHTML, r)+written(t, WriteSummary, r), " term leader", " term n")
+}

@@ -62,6 +62,9 @@ func plural(n int, noun string) string {
 // describe returns a short form of an operation: "write 5", "read → 5", "cas 5 → 6".
 func describe(op histories.Operation) string {
 	if text := steps(op); text != "" {
+		if _, asked := op.Input.Micros(); !asked && !op.Input.IsNil() { // such as a range, whose result is steps
+			text = op.F + " " + op.Input.String() + " → " + text
+		}
 		return short(text, 160)
 	}
 	text := op.F

@@ -30,7 +30,13 @@ func Merge(runs string, from []string) (*reports.Night, string, error) {
 		if err != nil {
 			return nil, "", err
 		}
-		parts = append(parts, p)
+		// A job that failed before its tests has only the records of earlier nightly runs, from a cache.
+		if p.Shard != "" || exists(filepath.Join(p.store, nightsDir, p.name, pageFile)) {
+			parts = append(parts, p)
+		}
+	}
+	if len(parts) == 0 {
+		return nil, "", &harness.UsageError{Reason: "no part has run: the directories have only records of earlier nights"}
 	}
 	slices.SortStableFunc(parts, func(a, b part) int { return cmp.Compare(shardOf(a).Nth, shardOf(b).Nth) })
 	missing, err := missingShards(parts)
@@ -51,12 +57,39 @@ func Merge(runs string, from []string) (*reports.Night, string, error) {
 		return p.Ended.IsZero() || slices.Contains(p.Notes, interruptedNote)
 	})
 	night.Status = int(statusOf(night, interrupted || len(missing) > 0))
+	earlier, err := load(runs)
+	if err != nil {
+		return nil, "", err
+	}
+	addPast(night, earlier)
 	dir, err := harness.NewTimeDirectory(runs, nightsDir, night.Started)
 	if err != nil {
 		return nil, "", err
 	}
 	night.Job = reports.JobOf(os.Getenv, dir)
+	for i := range night.Tests {
+		for _, run := range runsOf(&night.Tests[i]) {
+			if night.Job.Files != "" && run.Path != "" { // the artifacts of a part expire earlier
+				run.Job = night.Job.Beside("../../" + run.Path)
+			}
+		}
+	}
 	return night, dir, write(dir, night)
+}
+
+// addPast compares a merged nightly run with the earlier ones of its store, which the parts may not have had.
+func addPast(night *reports.Night, stored []storedNight) {
+	earlier := slices.DeleteFunc(stored, func(n storedNight) bool {
+		return n.Shard != "" || !n.Started.Before(night.Started)
+	})
+	for i := range night.Tests {
+		if t := &night.Tests[i]; len(t.Before) == 0 {
+			t.Before = before(earlier, t.Name)
+		}
+	}
+	if len(night.Worse) == 0 {
+		compare(night, earlier)
+	}
 }
 
 func findPart(dir string) (part, error) {
@@ -172,6 +205,7 @@ func runsOf(t *reports.NightTest) []*reports.NightRun {
 // join returns one record with the tests of all parts.
 func join(parts []part) *reports.Night {
 	night := *parts[0].Night
+	night.Command = strings.Replace(night.Command, " --shard="+night.Shard, "", 1)
 	night.Shard, night.Tests, night.Made, night.Removed = "", nil, nil, nil
 	night.Worse, night.Notes, night.Assertions, night.LeftOut = nil, nil, nil, parts[0].LeftOut
 	night.Compared = "Throughput and recovery were compared for each part alone."
@@ -207,6 +241,6 @@ func join(parts []part) *reports.Night {
 		night.Ended = time.Now()
 	}
 	slices.Sort(machines)
-	night.Machine = fmt.Sprintf("%d machines: %s", len(parts), strings.Join(slices.Compact(machines), "; "))
+	night.Machine = reports.Plural(len(parts), "machine") + ": " + strings.Join(slices.Compact(machines), "; ")
 	return &night
 }

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/capsize-raft/capsize/harness"
 )
@@ -101,4 +102,22 @@ func TestAPartIsNamedByTwoNumbers(t *testing.T) {
 	if _, err := (Shard{1, 3}).part(make([]Test, 2)); err == nil {
 		t.Error("three parts of two tests: no error")
 	}
+}
+
+func TestAMergeKnowsEarlierNightsButTakesNoneForAPart(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cache := t.TempDir()
+		_, dir, err := Merge(cache, shards(t, 2))
+		if err != nil || os.Remove(filepath.Join(dir, pageFile)) != nil { // a cache of CI has only the record
+			t.Fatal(err)
+		}
+		if _, _, err := Merge(t.TempDir(), []string{cache, cache}); err == nil {
+			t.Error("the night before was taken for the result of parts that did not run")
+		}
+		time.Sleep(24 * time.Hour)
+		n, _, err := Merge(cache, []string{shards(t, 2)[0], cache})
+		if err != nil || !strings.Contains(strings.Join(n.Notes, ""), "2/2") || len(n.Tests[0].Before) != 1 {
+			t.Errorf("%+v: %v", n, err)
+		}
+	})
 }

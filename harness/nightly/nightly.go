@@ -90,11 +90,11 @@ func Run(ctx context.Context, o Options) (*reports.Night, string, error) {
 
 func (j *job) announce() {
 	r := j.record
-	fmt.Fprintf(j.Out, "%d tests, seed %d, budget %s, results in %s\n", len(r.Tests), r.Seed,
+	fmt.Fprintf(j.Out, "%s, seed %d, budget %s, results in %s\n", reports.Plural(len(r.Tests), "test"), r.Seed,
 		j.deadline.Sub(j.started).Round(time.Second), j.dir)
 	fmt.Fprintf(j.Out, "concurrent runs: %d (%s)\n", r.Parallel, j.why)
 	if r.LeftOut > 0 {
-		fmt.Fprintf(j.Out, "%d combinations skipped, not supported by the system\n", r.LeftOut)
+		fmt.Fprintf(j.Out, "%s skipped, not supported by the system\n", reports.Plural(r.LeftOut, "combination"))
 	}
 }
 

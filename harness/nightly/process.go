@@ -65,10 +65,10 @@ func Process(checker string) Runner {
 	}
 }
 
-// endLimit is how long a run may take after its clients have ended: to heal all faults, which may restart nodes twice,
-// to read everything, and to judge.
+// endLimit is how long a run may take after its clients have ended: to heal all faults, with the ready limit for each
+// restart of a stalled system, to read everything, and to judge.
 func endLimit(plan harness.Plan) time.Duration {
-	return 2*(plan.ReadyLimit+plan.RecoveryLimit) + plan.CheckTimeout + slack
+	return time.Duration(2*plan.Nodes+10)*plan.ReadyLimit + 2*plan.RecoveryLimit + plan.CheckTimeout + slack
 }
 
 // unnamedFile returns a file that is deleted when it is closed. With a pipe instead, a run would be killed by SIGPIPE

@@ -9,6 +9,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/capsize-raft/capsize/harness"
@@ -161,21 +162,26 @@ var measured = []struct {
 	},
 }
 
-// compare finds measurements that were worse in this nightly run and the one before than in those
-// before them. Only nightly runs on the same machine with the same parallelism count.
+// compare compares this nightly run with the others of its store.
 func (j *job) compare() error {
 	nights, err := load(j.Runs)
 	if err != nil {
 		return err
 	}
+	compare(j.record, slices.DeleteFunc(nights, func(n storedNight) bool { return n.name == filepath.Base(j.dir) }))
+	return nil
+}
+
+// compare finds measurements that were worse in a nightly run and the one before than in those
+// before them. Only nightly runs on the same machine with the same parallelism count.
+func compare(r *reports.Night, nights []storedNight) {
 	var alike []storedNight
 	for _, night := range nights {
-		if night.name != filepath.Base(j.dir) && night.Machine == j.record.Machine && night.Parallel == j.record.Parallel {
+		if night.Machine == r.Machine && night.Parallel == r.Parallel {
 			alike = append(alike, night)
 		}
 	}
 	alike = alike[max(0, len(alike)-maxEarlier):]
-	r := j.record
 	r.Worse = nil
 	judged := 0
 	for _, m := range measured {
@@ -193,14 +199,13 @@ func (j *job) compare() error {
 		}
 		judged = max(judged, of)
 	}
-	r.Compared = fmt.Sprintf("Throughput and recovery of %d pairs of system and workload were compared with %d earlier "+
-		"nightly runs on the same machine.", judged, len(alike))
+	r.Compared = fmt.Sprintf("Throughput and recovery of %s of system and workload were compared with %d earlier "+
+		"nightly runs on the same machine.", reports.Plural(judged, "pair"), len(alike))
 	if judged == 0 {
 		r.Compared = fmt.Sprintf("Throughput and recovery were not compared. That requires %d earlier nightly runs on the "+
-			"same machine with the same parallelism (exists are %d), each with %d valid runs of a system and a workload.",
+			"same machine with the same parallelism (found: %d), each with %d valid runs of a system and a workload.",
 			trends.FewestNights+1, len(alike), trends.FewestRuns)
 	}
-	return nil
 }
 
 // samples returns the measurements of valid runs. Others may have ended early.

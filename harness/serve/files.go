@@ -110,7 +110,8 @@ func (s *Server) file(w http.ResponseWriter, r *http.Request) {
 	end := strings.ToLower(path.Ext(name))
 	query := r.URL.Query()
 	// Programs get the text itself.
-	if isText(name) && !query.Has("raw") && strings.Contains(r.Header.Get("Accept"), "text/html") {
+	browser := !query.Has("raw") && strings.Contains(r.Header.Get("Accept"), "text/html")
+	if isText(name) && browser {
 		w.Header().Set("Vary", "Accept")
 		s.text(w, dir, name, query.Get("line"))
 		return
@@ -128,6 +129,13 @@ func (s *Server) file(w http.ResponseWriter, r *http.Request) {
 	default:
 		header.Set("Content-Type", "application/octet-stream")
 		header.Set("Content-Disposition", fmt.Sprintf("attachment; filename=%q", safeName(path.Base(name))))
+	}
+	if name == "report.html" {
+		header.Set("Vary", "Accept")
+		if browser {
+			s.report(w, dir, file)
+			return
+		}
 	}
 	http.ServeContent(w, r, "", info.ModTime(), file)
 }

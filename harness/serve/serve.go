@@ -154,6 +154,9 @@ func (s *Server) runs(w http.ResponseWriter) ([]site.Run, bool) {
 	runs := make([]site.Run, len(all))
 	for i, run := range all {
 		runs[i] = site.Run{Digest: run.Digest, Path: run.Path, GoesOn: run.InProgress}
+		if !run.InProgress && (run.Verdict == "" || run.Damaged) {
+			runs[i].Judge = reports.Program() + " check " + reports.ShellWord(string(s.store.Directory(run.Path)))
+		}
 	}
 	return runs, true
 }
@@ -244,6 +247,29 @@ func (s *Server) run(w http.ResponseWriter, dir string) {
 	if !ok {
 		return
 	}
+	page := pageOf(runs, dir)
+	var err error
+	if page.Files, page.More, err = s.files(dir); err != nil {
+		notFound(w)
+		return
+	}
+	for _, file := range page.Files {
+		if file.Path == "report.html" || file.Path == "index.html" || file.Path == "comparison.html" {
+			page.Main = file.Path
+		}
+	}
+	page.Command = reports.Program() + " run --config " + reports.ShellWord(s.store.Directory(dir).Plan())
+	if page.GoesOn {
+		if page.Progress, err = s.progress(page.Run); err != nil {
+			writeError(w, http.StatusInternalServerError, "Cannot render the run", err.Error())
+			return
+		}
+	}
+	show(w, http.StatusOK, page.Write)
+}
+
+// pageOf returns the page of a run, with the other runs of its test.
+func pageOf(runs []site.Run, dir string) *site.RunPage {
 	page := &site.RunPage{Run: site.Run{Path: dir}}
 	for _, run := range runs {
 		if run.Path == dir {
@@ -255,24 +281,5 @@ func (s *Server) run(w http.ResponseWriter, dir string) {
 			page.Same = append(page.Same, run)
 		}
 	}
-	var err error
-	if page.Files, page.More, err = s.files(dir); err != nil {
-		notFound(w)
-		return
-	}
-	for _, file := range page.Files {
-		if file.Path == "report.html" || file.Path == "index.html" || file.Path == "comparison.html" {
-			page.Main = file.Path
-		}
-	}
-	plan := s.store.Directory(dir)
-	page.Command, page.Judge = reports.Program()+" run --config "+reports.ShellWord(plan.Plan()), reports.Program()+
-		" check "+reports.ShellWord(string(plan))
-	if page.GoesOn {
-		if page.Progress, err = s.progress(page.Run); err != nil {
-			writeError(w, http.StatusInternalServerError, "Cannot render the run", err.Error())
-			return
-		}
-	}
-	show(w, http.StatusOK, page.Write)
+	return page
 }

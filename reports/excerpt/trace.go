@@ -35,8 +35,14 @@ func stepOf(line Line) (Step, bool) {
 func Describe(e invariants.Event) string {
 	switch e.Kind {
 	case invariants.Boot:
-		return fmt.Sprintf("starts (start %d): term %d, vote for %s, log up to %d", e.Incarnation, e.Term,
+		text := fmt.Sprintf("starts (start %d): term %d, vote for %s, log up to %d", e.Incarnation, e.Term,
 			cmp.Or(e.Vote, "nobody"), e.Last)
+		if e.SnapIndex > 0 {
+			text += fmt.Sprintf(", snapshot at %d", e.SnapIndex)
+		}
+		return text
+	case invariants.PreVoteSend:
+		return fmt.Sprintf("grants %s a pre-vote for term %d", e.To, e.Term)
 	case invariants.Term:
 		return fmt.Sprintf("enters term %d", e.Term)
 	case invariants.VotePersist:
@@ -184,34 +190,83 @@ func (w *work) String() string {
 // Bounds of a search for causes.
 const (
 	causesRoom = 512 << 10 // bytes of a trace that are looked through
-	maxCauses  = 5
+	maxCauses  = 6
 )
 
 // Led returns an event of the trace after the events of its node that led to it: those of the same election or the same
 // entry, and the latest change of leadership. If the trace does not have the event, Led returns it alone.
 func (f *File) Led(e invariants.Event) []Step {
 	known := Step{Line: Line{At: time.Unix(0, e.Time).Sub(f.clock.began), Timed: true}, Event: e, Text: Describe(e)}
-	var steps []Step
-	for _, line := range f.Until(known.At, causesRoom) {
-		if step, ok := stepOf(line); ok {
-			steps = append(steps, step)
-		}
-	}
-	at := slices.IndexFunc(steps, func(s Step) bool {
-		return s.Event.Seq == e.Seq && s.Event.Incarnation == e.Incarnation
-	})
+	steps := f.stepsUntil(known.At)
+	at := slices.IndexFunc(steps, func(s Step) bool { return Same(s.Event, e) })
 	if at < 0 {
 		return []Step{known}
 	}
 	led := []Step{steps[at]}
 	for _, step := range slices.Backward(steps[:at]) {
 		first := step.Event.Kind == invariants.Boot && step.Event.Incarnation == 1 // every node has it
-		if !first && leadsTo(step.Event, steps[at].Event) && len(led) <= maxCauses {
+		replaced := slices.ContainsFunc(led[1:], func(later Step) bool {
+			return later.Event.Kind == step.Event.Kind && later.Event.Peer == step.Event.Peer &&
+				slices.Contains(superseded, step.Event.Kind)
+		})
+		if !first && !replaced && leadsTo(step.Event, steps[at].Event) && len(led) <= maxCauses {
 			led = append(led, step)
 		}
 	}
 	slices.Reverse(led)
 	return led
+}
+
+// superseded are the kinds of which only the last event explains a later one.
+var superseded = []invariants.Kind{
+	invariants.ConfApply, invariants.Progress, invariants.Boot, invariants.Leader, invariants.StepDown,
+}
+
+// Same reports whether two events of a trace are one. A node that joins again counts its starts and events anew.
+func Same(a, b invariants.Event) bool {
+	return a.Seq == b.Seq && a.Incarnation == b.Incarnation && a.Time == b.Time
+}
+
+func (f *File) stepsUntil(at time.Duration) (steps []Step) {
+	for _, line := range f.Until(at, causesRoom) {
+		if step, ok := stepOf(line); ok {
+			steps = append(steps, step)
+		}
+	}
+	return steps
+}
+
+// Contributed returns the events of this trace that bear on the event of another node which violated an invariant: the
+// last answers to a leader without a quorum, and the last election since the conflict began.
+func (f *File) Contributed(broken invariants.Invariant, to Step, since time.Duration) (list []Step) {
+	for _, step := range slices.Backward(f.stepsUntil(to.At)) {
+		e, bears := step.Event, false
+		uncounted := broken == invariants.VoteQuorum && e.To == to.Event.Node && !slices.Contains(to.Event.Voters, e.Node)
+		switch e.Kind {
+		case invariants.PreVoteSend:
+			bears = uncounted && e.Term == to.Event.Term
+		case invariants.VoteSend:
+			bears = uncounted && e.Term+1 >= to.Event.Term // a late vote of the term before
+			if e.Granted && e.Term == to.Event.Term {
+				step.Text += " (not received before the election)"
+			}
+		case invariants.AckSend:
+			bears = e.To == to.Event.Node && e.Term == to.Event.Term &&
+				(broken == invariants.CommitRule && e.Index < to.Event.Index ||
+					broken == invariants.ReplicationView && e.Node == to.Event.Peer)
+			if !bears && e.To == to.Event.Node && broken == invariants.CommitRule {
+				return list // the leader's match index shows whether this acknowledgement had arrived
+			}
+		case invariants.ReadConfirm:
+			bears = broken == invariants.LinearizableReads && e.To == to.Event.Node
+		case invariants.Leader:
+			bears = step.At >= since
+		}
+		if bears && !slices.ContainsFunc(list, func(s Step) bool { return s.Event.Kind == e.Kind }) {
+			list = append(list, step)
+		}
+	}
+	return list
 }
 
 // elections are the kinds of events that change the role of a node.
@@ -222,6 +277,12 @@ var elections = []invariants.Kind{
 
 // leadsTo reports whether an event explains a later one of the same node.
 func leadsTo(cause, e invariants.Event) bool {
+	if cause.Kind == invariants.ConfApply && (e.Kind == invariants.Campaign || e.Kind == invariants.ConfAppend) {
+		return true
+	}
+	if cause.Kind == invariants.Progress && e.Kind == invariants.Commit {
+		return cause.Term == e.Term && cause.Match >= e.Index
+	}
 	elected := slices.Contains(elections, cause.Kind)
 	if slices.Contains(elections, e.Kind) {
 		written := cause.Kind == invariants.Persist && cause.Vote == "" // a missing vote is often the cause
@@ -229,6 +290,6 @@ func leadsTo(cause, e invariants.Event) bool {
 			(cause.Term == e.Term || cause.Kind == invariants.Boot)
 	}
 	return cause.Kind == invariants.Leader || cause.Kind == invariants.StepDown || cause.Kind == invariants.Boot ||
-		cause.Kind == invariants.Truncate ||
+		cause.Kind == invariants.Truncate || cause.Kind == invariants.SnapInstall ||
 		cause.Kind != invariants.Progress && cause.Kind != invariants.AckSend && about(cause) == about(e) && about(e) > 0
 }

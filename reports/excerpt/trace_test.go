@@ -60,7 +60,7 @@ func TestWhatLedToAnEventIsFoundInTheTrace(t *testing.T) {
 }
 
 func TestEveryKindOfEventHasItsWords(t *testing.T) {
-	for kind := invariants.Boot; kind <= invariants.ReadServe; kind++ {
+	for kind := invariants.Boot; kind <= invariants.PreVoteSend; kind++ {
 		if text := Describe(invariants.Event{Kind: kind, Conf: new(invariants.Conf)}); !strings.Contains(text, " ") {
 			t.Errorf("%s is told as %q", kind, text)
 		}

@@ -1,10 +1,9 @@
-// A button that copies the command which repeats the run.
-(function () {
+// Buttons that copy the commands and the files which repeat the run.
+document.querySelectorAll("#command, .copied").forEach((command) => {
   "use strict";
-  const command = document.getElementById("command");
-  if (!command || !command.textContent) return;
+  if (!command.textContent) return;
   const button = document.createElement("button");
-  button.id = "copy";
+  if (command.id) button.id = "copy";
   button.type = "button";
   button.textContent = "Copy";
   button.setAttribute("aria-live", "polite");
@@ -20,4 +19,4 @@
       .then(() => done("Copied"), () => done("Selected: press Ctrl-C"));
   });
   command.after(" ", button);
-})();
+});

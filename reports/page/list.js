@@ -69,7 +69,7 @@ class OperationList {
     const counted = this.operations.cells.between(...range);
     this.status.textContent = (this.selected ? "Selected: " : "Visible: ") + clock(range[0], apart) + " to " + clock(range[1], apart) + ". " +
       (found.length ? count(first + 1) + " to " + count(last) + " of " : "") + count(found.length) + (found.length === 1 ? " matching operation." : " matching operations.") +
-      (counted ? " About " + count(counted) + " more are not in this page: see history.jsonl." : "");
+      (counted ? " About " + count(counted) + " more " + (counted === 1 ? "is" : "are") + " not in this page: see history.jsonl." : "");
     this.body.replaceChildren(...found.slice(first, last).map((i) => this.row(i)));
     for (const button of this.more) button.disabled = Number(button.dataset.page) < 0 ? first === 0 : last === found.length;
   }
@@ -87,7 +87,7 @@ class OperationList {
     show.textContent = clock(operations.calls[i], 1);
     show.title = "Show the operation on the time axis";
     show.addEventListener("click", () => this.timeline.mark(i));
-    cell("", "n").append(show);
+    cell("", "n").append(show, wallBeside(this.timeline.scene, operations.calls[i]));
     cell(operations.took(i), "n");
     cell(operations.processes[i], "n");
     cell(operations.node(i));
@@ -97,4 +97,9 @@ class OperationList {
     if (operations.kinds[i] === 3) row.className = "core";
     return row;
   }
+}
+
+// wallBeside returns the wall clock for a cell with a time.
+function wallBeside(scene, time) {
+  return scene.zero ? Object.assign(document.createElement("small"), { className: "wall", textContent: " " + wall(scene, time) + " UTC" }) : "";
 }

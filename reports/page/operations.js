@@ -34,7 +34,7 @@ function layout(scene) {
   const furthest = (of) => lines.reduce((reach, { points }) => points.reduce((reach, p) => of(reach, p[1]), reach), 0);
   const clocks = lines.length > 0 && panel({ lines, low: furthest(Math.min), high: furthest(Math.max) }, 56);
   panel(lanes, lanes.nodes.length * lanes.height);
-  return { ...scene, faults, incidents, clocks, lanes, top, bottom: end, height: end + 22 };
+  return { ...scene, faults, incidents, clocks, lanes, top, bottom: end, height: end + (scene.zero ? 36 : 22) };
 }
 
 // columnsOf reads zigzag varints. Those beyond 28 bits are beyond the reach of bit operations.
@@ -183,6 +183,12 @@ function clock(time, apart = 1000) {
   return (time / 1e6).toFixed(digits) + " s";
 }
 
+// epoch returns a time of the run in milliseconds since 1970, as Grafana's addresses have it.
+const epoch = (scene, time) => Math.round(Date.parse(scene.zero.slice(0, 19) + "Z") + 1000 * Number(scene.zero.slice(19, -1)) + time / 1000);
+
+// wall writes the wall clock, in UTC, at a time of the run; nothing for a run without one.
+const wall = (scene, time) => (scene.zero ? new Date(epoch(scene, time)).toISOString().slice(11, 23) : "");
+
 function span(micros) {
   if (micros >= 999500) return (micros / 1e6).toFixed(2) + " s";
   if (micros >= 99950) return (micros / 1e3).toFixed(0) + " ms";
@@ -191,3 +197,4 @@ function span(micros) {
 }
 
 const count = (n) => n.toLocaleString("en-US");
+const plural = (n, noun) => count(n) + " " + noun + (n === 1 ? "" : "s");

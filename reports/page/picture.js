@@ -167,12 +167,14 @@ class Picture {
   }
 
   ticks() {
-    const { top, bottom, latency, rate } = this.scene, most = Math.max(3, (this.right - this.left) / 78);
+    const { top, bottom, latency, rate } = this.scene, most = Math.max(2.5, (this.right - this.left) / (this.scene.zero ? 100 : 78));
     const step = niceStep((this.to - this.from) / most);
-    for (let i = Math.max(0, Math.ceil(this.from / step - 1e-9)); i * step <= this.to; i++) {
+    for (let i = Math.ceil(this.from / step - 1e-9); i * step <= this.to; i++) {
       const x = this.x(i * step), text = clock(i * step, step), half = this.width(text) / 2;
       this.line(this.colours.grid, x, top, x, bottom);
       this.write(text, Math.min(Math.max(x - half, this.left), this.right - 2 * half), bottom + 15, this.colours.soft, "", false);
+      const beside = wall(this.scene, i * step), wide = this.width(beside);
+      if (x - wide / 2 >= this.left && x + wide / 2 <= this.right) this.write(beside, x - wide / 2, bottom + 29, this.colours.soft, "", false);
     }
     for (let decade = latency.low; decade <= latency.high; decade++) {
       const y = latency.bottom - (decade - latency.low) / (latency.high - latency.low) * (latency.bottom - latency.scaleTop);
@@ -370,6 +372,7 @@ class Picture {
     const { faults, latency, rate, clocks, lanes } = this.scene;
     const title = (text, panel) => this.write(text, this.left, panel.top - 5, this.colours.soft, "600 ");
     const scale = (text, y) => this.write(text, Math.max(0, this.left - 8 - this.width(text)), y + 4, this.colours.soft);
+    if (this.scene.zero) scale("UTC", this.scene.bottom + 25);
     if (faults.length > 0) scale("faults", 28);
     title("Latency by start time", latency);
     for (let decade = latency.low; decade <= latency.high; decade++) {

@@ -20,12 +20,42 @@ class Timeline {
     this.marked = -1;
     this.picture = new Picture(this.canvas, scene, operations);
     this.list = new OperationList(figure.querySelector(".operations"), this);
+    this.logs = new LogList(figure.querySelector(".logs"), scene);
+    this.address = figure.querySelector(".address");
     this.buttons(figure.querySelector(".toolbar"));
     this.box.addEventListener("keydown", (event) => this.key(event));
     new Pointers(this);
     new ResizeObserver(() => { if (this.box.clientWidth !== this.width) this.fit(); }).observe(this.box);
     matchMedia("(prefers-color-scheme: dark)").addEventListener("change", () => this.fit());
+    window.addEventListener("hashchange", () => this.follow());
+    const addressed = this.follow();
     this.fit();
+    if (addressed) this.box.scrollIntoView({ block: "center" });
+  }
+
+  // follow shows the part of the run that the page's address names in seconds, #t=12.5,13, with &s=… for a selection.
+  follow() {
+    const range = (name) => {
+      const ends = (new URLSearchParams(location.hash.slice(1)).get(name) || "").split(",").map((s) => parseFloat(s) * 1e6);
+      return ends.length === 2 && ends.every(Number.isFinite) && ends[0] < ends[1] ? ends : null;
+    };
+    if (!range("t")) return false;
+    this.selected = range("s");
+    this.show(...range("t"));
+    this.box.scrollIntoView({ block: "center" });
+    return true;
+  }
+
+  // publish writes the visible part to the page's address, and its wall clock below the axis.
+  publish(whole, [from, to]) {
+    const seconds = (range) => range.map((time) => Math.round(time) / 1e6).join(","), { scene } = this;
+    const hash = whole && !this.selected ? "#timeline" : "#t=" + seconds(this.view) + (this.selected ? "&s=" + seconds(this.selected) : "");
+    const link = this.address.querySelector("a");
+    if (hash !== link.getAttribute("href")) {
+      link.setAttribute("href", hash);
+      try { history.replaceState(null, "", hash); } catch { /* some sandboxes forbid it: the link remains */ }
+    }
+    if (scene.zero) this.address.querySelector("span").textContent = wall(scene, from) + " to " + wall(scene, to) + " UTC; for Grafana: from=" + epoch(scene, from) + "&to=" + epoch(scene, to);
   }
 
   fit() {
@@ -54,11 +84,14 @@ class Timeline {
   settle() {
     const [from, to] = this.shown(), apart = (to - from) / 1000, { cells } = this.operations;
     const counted = cells.between(from, to), alone = this.picture.drawn;
-    this.status.textContent = clock(from, apart) + " to " + clock(to, apart) + ": " + (alone + counted === 0 ? "no operations." : count(alone + counted) + " operations, " +
+    this.status.textContent = clock(from, apart) + " to " + clock(to, apart) + ": " + (alone + counted === 0 ? "no operations." : plural(alone + counted, "operation") + ", " +
       (counted === 0 ? "each drawn individually." : count(alone) + " drawn individually. The others are shown as density. Operations of proofs, near violations and faults, failures and outliers are drawn first."));
-    for (const b of this.needZoom) b.disabled = this.view[0] <= this.whole[0] && this.view[1] >= this.whole[1];
+    const whole = this.view[0] <= this.whole[0] && this.view[1] >= this.whole[1];
+    for (const b of this.needZoom) b.disabled = whole;
     this.toSelection.disabled = !this.selected;
     this.list.show(this.selected || [from, to], Boolean(this.selected));
+    this.logs.show(this.selected || [from, to]);
+    this.publish(whole, this.selected || [from, to]);
   }
 
   // shown returns the visible part of the run.
@@ -72,8 +105,14 @@ class Timeline {
     this.change();
   }
 
+  // pivot returns the time that keys and buttons zoom around: the violation that was asked for, while it is visible.
+  pivot() {
+    const [from, to] = this.view, at = this.marked >= 0 ? this.operations.calls[this.marked] : this.picture.first?.at;
+    return at >= from && at <= to ? at : (from + to) / 2;
+  }
+
   // zoom multiplies the length of the visible time, and keeps one time in its place.
-  zoom(times, at = (this.view[0] + this.view[1]) / 2) {
+  zoom(times, at = this.pivot()) {
     const [from, to] = this.view, length = Math.min(Math.max((to - from) * times, 20), this.whole[1] - this.whole[0]);
     const start = at - (at - from) * length / (to - from);
     this.show(start, start + length);
@@ -126,6 +165,8 @@ class Timeline {
     const incidents = this.scene.incidents.filter((m) => m.violates);
     if (incidents.length === 0) return;
     this.next = ((this.next ?? -1) + 1) % incidents.length;
+    this.marked = -1;
+    this.selected = null;
     this.picture.first = incidents[this.next];
     const { at } = incidents[this.next], { calls, kinds } = this.operations;
     let from = at, to = at;
@@ -144,6 +185,7 @@ class Timeline {
       selection: () => this.zoomToSelection(), violation: () => this.violation(),
     };
     for (const [name, act] of Object.entries(acts)) by(name)?.addEventListener("click", act);
+    toolbar.addEventListener("keydown", (event) => { if (event.key !== "Enter") this.key(event); });
     this.needZoom = ["whole", "further", "earlier", "later"].map(by);
     this.toSelection = by("selection");
   }

@@ -72,6 +72,7 @@ const (
 
 	captionRow pt = 14
 	ticksRow   pt = 17
+	wallRow    pt = 11
 	legendRow  pt = 14
 )
 
@@ -94,7 +95,7 @@ func (s *scene) draw(titled bool, panels ...panel) *sheet {
 	panels[last].legend = append(panels[last].legend, s.commonLegend()...)
 	bottom := top
 	for _, p := range panels {
-		bottom += captionRow + p.height + ticksRow + pt(len(layLegend(p.legend)))*legendRow + 8
+		bottom += captionRow + p.height + s.ticksHeight() + pt(len(layLegend(p.legend)))*legendRow + 8
 	}
 	sheet := newSheet(bottom, titled)
 	if titled {
@@ -131,7 +132,7 @@ func (s *scene) drawPanel(sheet *sheet, p panel, y pt) pt {
 	p.draw(sheet, top)
 	s.drawIncidents(sheet, top, bottom)
 	sheet.frame(pen{ink: grey, width: 0.75}, left, top, right-left, p.height)
-	y = bottom + ticksRow + 6
+	y = bottom + s.ticksHeight() + 6
 	for _, row := range layLegend(p.legend) {
 		x := left
 		for _, k := range row {
@@ -152,7 +153,18 @@ func (s *scene) timeAxis(sheet *sheet, top, bottom pt) {
 		sheet.line(pen{ink: pale, width: 0.5}, x, top, x, bottom)
 		sheet.line(pen{ink: grey, width: 0.75}, x, bottom, x, bottom+3)
 		sheet.text(plain, black, x, bottom+13, 0.5, fmt.Sprintf("%g s", float64(t.Milliseconds())/1000))
+		if !s.Zero.IsZero() && t/step%2 == 0 { // each second tick has room
+			text := s.Zero.Add(t).Format("15:04:05.000 UTC")
+			sheet.text(plain, grey, min(x, sheetWidth-2-plain.Width(text)/2), bottom+13+wallRow, 0.5, text)
+		}
 	}
+}
+
+func (s *scene) ticksHeight() pt {
+	if s.Zero.IsZero() {
+		return ticksRow
+	}
+	return ticksRow + wallRow
 }
 
 func (k *key) width() pt { return sample + 4 + plain.Width(k.text) + 16 }

@@ -15,7 +15,8 @@ type Timeline struct {
 	Invalid    bool        `json:"-"`
 	Operations []Operation `json:"-"` // in order of their calls
 
-	Begin     Micros     `json:"begin"` // of the axis, later than that of the run
+	Zero      time.Time  `json:"zero,omitzero"` // the wall clock at the time 0; zero: the run has none
+	Begin     Micros     `json:"begin"`         // of the axis, later than that of the run
 	End       Micros     `json:"end"`
 	Latency   Scale      `json:"latency"`
 	Faults    []Fault    `json:"faults"` // in order of injection

@@ -20,7 +20,6 @@ type RunPage struct {
 	Page
 	Run
 	Command  string // that repeats the run
-	Judge    string // that runs the checkers
 	Files    []File
 	More     int   // further files
 	Same     []Run // runs of the same test, the newest first
@@ -137,3 +136,6 @@ func (l *Lines) Write(w io.Writer) error {
 	l.Title = l.File + " of " + l.Directory
 	return write(w, "lines", l)
 }
+
+// WriteLinks writes the links that lead from the run's report to the other pages.
+func (p *RunPage) WriteLinks(w io.Writer) error { return write(w, "links", p) }

@@ -25,6 +25,7 @@ type Run struct {
 	reports.Digest
 	Path   string // below the runs, with slashes: <name>/<time>
 	GoesOn bool   // its checker is at work
+	Judge  string // the command that judges the run; empty: the run needs none
 }
 
 // State returns the run's verdict, or why it has none.
@@ -37,7 +38,7 @@ func (r Run) State() string {
 
 const (
 	inProgress = "in progress"
-	notJudged  = "not judged" // its checker was killed
+	notJudged  = "not judged" // its checker was killed, or the disk was full
 )
 
 // Took returns the duration of the run with setup and checks; 0 where it is unknown.

@@ -77,7 +77,7 @@ func TestAQueryChoosesAndOrdersRuns(t *testing.T) {
 
 func TestATestIsFlakyWhereItsVerdictChangesBack(t *testing.T) {
 	series := func(verdicts string) (runs []Run) {
-		words := map[rune]string{'v': "valid", 'i': "invalid", 'h': "harness failed", '.': ""}
+		words := map[rune]string{'v': "valid", 'i': "invalid", 'h': "harness failed", '.': "", 'u': "unknown"}
 		for night, letter := range verdicts {
 			runs = append([]Run{run("test", night, words[letter])}, runs...)
 		}
@@ -89,6 +89,7 @@ func TestATestIsFlakyWhereItsVerdictChangesBack(t *testing.T) {
 	}{
 		"vvvvv": {0, "valid for 5 nights"}, "viviv": {0.75, "valid since 5 Dec"}, "i": {0, "invalid for 1 night"},
 		"vvvii": {0, "valid for 3 nights, invalid since 4 Dec"}, "vhvhv": {0, "valid for 3 nights"}, "h": {0, "no verdict"},
+		"vuvui": {0, "valid for 2 nights, invalid since 5 Dec"}, "vvu": {0, "valid for 2 nights, unknown since 3 Dec"},
 		"vviv": {1. / 3, "valid since 4 Dec"}, "v.v": {0, "valid for 2 nights"},
 	} {
 		one := (&Trends{Runs: series(verdicts)}).tests()[0]
@@ -184,7 +185,7 @@ func hostilePages(text string) map[string]func(io.Writer) error {
 	return map[string]func(io.Writer) error{
 		"list":     (&List{Runs: []Run{one, two}, Nights: directory, Comparisons: directory, Power: directory, Query: Query{Page: 1, Sort: "name"}}).Write,
 		"searched": (&List{Runs: []Run{one, two}, Query: Query{Page: 1, Search: text, Name: text}}).Write,
-		"run":      (&RunPage{Run: two, Command: text, Judge: text, Files: []File{{Path: text}}, Same: []Run{two, one}, Main: text}).Write,
+		"run":      (&RunPage{Run: Run{Digest: two.Digest, Path: two.Path, Judge: text}, Command: text, Files: []File{{Path: text}}, Same: []Run{two, one}, Main: text}).Write,
 		"pair":     (&Pair{Runs: [2]Run{one, two}, Plans: [2][]reports.Field{field, {{Key: text, Value: "other"}}}, Scheduled: true}).Write,
 		"trends":   (&Trends{Runs: []Run{two, one}}).Write,
 		"progress": (&Progress{Run: one, State: state, Trouble: text}).Write,

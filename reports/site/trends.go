@@ -31,7 +31,7 @@ type test struct {
 	Last    Run
 	Runs    int
 	Nights  []night
-	Turns   int // changes of the verdict from one run to the next
+	Returns int // changes to a verdict that the test had before
 	Judged  int // pairs of runs with verdicts
 	Phases  []phase
 	Repeats int // repetitions of its last failure
@@ -50,7 +50,7 @@ type phase struct {
 
 // Flaky returns the share of runs in which the verdict changed back. It is 0 for a test that has had one verdict ever
 // since a change.
-func (t *test) Flaky() float64 { return float64(max(t.Turns-1, 0)) / float64(max(t.Judged, 1)) }
+func (t *test) Flaky() float64 { return float64(t.Returns) / float64(max(t.Judged, 1)) }
 
 // Course describes the verdicts: "valid for 9 nights, invalid since 17 Dec".
 func (t *test) Course() string {
@@ -62,18 +62,13 @@ func (t *test) Course() string {
 		return last.String()
 	}
 	text := last.Verdict + " since " + last.Since.UTC().Format("2 Jan")
-	if before := t.Phases[len(t.Phases)-2]; t.Turns == 1 {
+	if before := t.Phases[len(t.Phases)-2]; t.Returns == 0 {
 		return before.String() + ", " + text
 	}
 	return text
 }
 
-func (p phase) String() string {
-	if p.Nights == 1 {
-		return p.Verdict + " for 1 night"
-	}
-	return fmt.Sprintf("%s for %d nights", p.Verdict, p.Nights)
-}
+func (p phase) String() string { return p.Verdict + " for " + reports.Plural(p.Nights, "night") }
 
 // add adds the next run with a verdict.
 func (t *test) add(run Run) {
@@ -81,7 +76,9 @@ func (t *test) add(run Run) {
 		t.Judged++
 	}
 	if len(t.Phases) == 0 || t.Phases[len(t.Phases)-1].Verdict != run.Verdict {
-		t.Turns += min(len(t.Phases), 1)
+		if slices.ContainsFunc(t.Phases, func(p phase) bool { return p.Verdict == run.Verdict }) {
+			t.Returns++
+		}
 		t.Phases = append(t.Phases, phase{Verdict: run.Verdict, Since: run.Started})
 		t.latest = ""
 	}
@@ -131,8 +128,10 @@ func (t *Trends) tests() []*test {
 	list := make([]*test, 0, len(byName))
 	for name, runs := range byName {
 		one := &test{Name: name, Last: runs[0], Runs: len(runs), Nights: nights(runs, maxStrip)}
-		for _, run := range slices.Backward(runs[:min(len(runs), maxStrip)]) {
-			if run.Verdict != "" && run.Verdict != "harness failed" { // else there is no evidence about the test
+		decided := slices.IndexFunc(runs, func(r Run) bool { return r.Decided() })
+		for i, run := range slices.Backward(runs[:min(len(runs), maxStrip)]) {
+			// An undecided run between decided ones is no change of the system.
+			if run.Decided() || run.Verdict == "unknown" && (decided < 0 || i < decided) {
 				one.add(run)
 			}
 		}
@@ -279,7 +278,8 @@ func (c *course) draw(
 		{Class: "run", D: dots.String()},
 	}
 	c.Chart.Labels = []label{{X: 0, Y: 0, Down: 11, Anchor: "start", Text: format(top)}}
-	c.Chart.Alt = fmt.Sprintf("%s: %s in the last run, at most %s on %d dates.", c.Name, c.Last, format(top), len(nights))
+	c.Chart.Alt = fmt.Sprintf("%s: %s in the last run, at most %s on %s.", c.Name, c.Last, format(top),
+		reports.Plural(len(nights), "date"))
 }
 
 // usual returns the interquartile range of all values but the last.

@@ -1,0 +1,91 @@
+package harness
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/capsize-raft/capsize/reports"
+)
+
+// maxInput is the size of the largest file that the report's page contains.
+const maxInput = 256 << 10
+
+// addInputs adds to a report what repeats the run on another machine: its files without the paths of this machine,
+// the command, and what the files do not contain.
+func (r *recorded) addInputs(report *reports.Run) {
+	if r.facts.Command != "" { // no plan repeats the run
+		return
+	}
+	report.Install, report.Elsewhere = installCommand(r.facts.Version), "checker run --config plan.yaml"
+	if r.facts.Virtual {
+		report.Elsewhere = "checker simulate --config plan.yaml"
+	}
+	for _, path := range []string{r.dir.Plan(), r.dir.Schedule(), r.dir.System()} {
+		text, err := os.ReadFile(path)
+		if err != nil {
+			continue
+		}
+		if path != r.dir.Schedule() {
+			var needs []string
+			text, needs = portable(text)
+			report.Needs = append(report.Needs, needs...)
+		} else if !r.facts.Virtual && !r.plan.Faultless() { // the random faults of a seed depend on the machine
+			report.Elsewhere += " --schedule schedule.yaml"
+		}
+		if name := filepath.Base(path); len(text) > maxInput {
+			report.Needs = append(report.Needs, name+" from the run directory: the file is too large for this page")
+		} else {
+			report.Inputs = append(report.Inputs, reports.Field{Key: name, Value: string(text)})
+		}
+	}
+	if r.facts.Release != "" && r.plan.SystemVersion == "" {
+		report.Needs = append(report.Needs, "the same release of the system: "+r.facts.Release)
+	}
+}
+
+// portable replaces the paths of this machine in a plan or a system file, and lists what they named. It adds no key:
+// the release that wrote the file rejects the keys of later ones.
+func portable(text []byte) (_ []byte, needs []string) {
+	var document yaml.Node
+	if yaml.Unmarshal(text, &document) != nil || len(document.Content) != 1 {
+		return text, nil
+	}
+	root := document.Content[0]
+	for pairs := root.Content; len(pairs) >= 2; pairs = pairs[2:] {
+		key, value := pairs[0], pairs[1]
+		key.HeadComment = "" // the command for this machine
+		switch was := value.Value; key.Value {
+		case "runs":
+			value.SetString(DefaultPlan().Runs)
+		case "directory":
+			value.SetString("")
+			needs = append(needs, "the system's own files in the same directory (they were in "+was+")")
+		case "node-binary", "agent-binary", "upgrade-to", "ssh-key", "ssh-known-hosts":
+			if strings.Contains(was, "/") {
+				value.SetString("./" + key.Value + "/" + filepath.Base(was)) // two programs may have one name
+				needs = append(needs, "the file "+value.Value+" (it was "+was+")")
+			}
+		}
+	}
+	changed, err := yaml.Marshal(root)
+	if err != nil {
+		return text, nil
+	}
+	return changed, needs
+}
+
+// published matches a [Version] that Go can fetch: a tag or a commit, without changes.
+var published = regexp.MustCompile(`^(v\d[\w.-]*|[0-9a-f]{12})( \([0-9a-f]+\))?$`)
+
+// installCommand returns the command that installs a version of Capsize; "" if none does.
+func installCommand(version string) string {
+	match := published.FindStringSubmatch(version)
+	if match == nil {
+		return ""
+	}
+	return "go install " + ownModule + "/cmd/checker@" + match[1]
+}

@@ -1,0 +1,47 @@
+package harness
+
+import (
+	"errors"
+	"strings"
+	"testing"
+
+	"github.com/capsize-raft/capsize/reports"
+)
+
+func TestTheFilesInAReportHaveNoPathOfThisMachine(t *testing.T) {
+	r := &recorded{dir: Directory(t.TempDir()), plan: DefaultPlan()}
+	r.plan.Runs, r.plan.NodeBinary, r.plan.UpgradeTo, r.plan.Seed = "/ci/runs", "/ci/bin/node", "v2", 7
+	if err := errors.Join(r.plan.Save(r.dir.Plan()), WriteFile(r.dir.System(), []byte("name: mine\ndirectory: /ci\n"))); err != nil {
+		t.Fatal(err)
+	}
+	var report reports.Run
+	r.addInputs(&report)
+	if len(report.Inputs) != 2 || len(report.Needs) != 2 || strings.Contains(report.Elsewhere, "schedule") {
+		t.Fatalf("%+v", report)
+	}
+	for _, file := range report.Inputs {
+		if strings.Contains(file.Value, "/ci") || strings.Contains(file.Value, string(r.dir)) {
+			t.Errorf("%s:\n%s", file.Key, file.Value)
+		}
+	}
+	if err := errors.Join(WriteFile(r.dir.Plan(), []byte(report.Inputs[0].Value)), WriteFile(r.dir.Schedule(), nil)); err != nil {
+		t.Fatal(err)
+	}
+	if plan, err := LoadPlan(r.dir.Plan()); err != nil || plan.Seed != 7 || plan.UpgradeTo != "v2" || plan.NodeBinary != "./node-binary/node" {
+		t.Errorf("%+v: %v", plan, err)
+	}
+	if r.addInputs(&report); !strings.HasSuffix(report.Elsewhere, " --schedule schedule.yaml") {
+		t.Errorf("with a schedule: %s", report.Elsewhere)
+	}
+}
+
+func TestOnlyAVersionWithoutChangesCanBeInstalled(t *testing.T) {
+	for version, want := range map[string]string{
+		"v1.2.0": "v1.2.0", "v1.2.0 (78f329ab89c2)": "v1.2.0", "78f329ab89c2": "78f329ab89c2",
+		"78f329ab89c2 with changes": "", "v1.2.0 (78f329ab89c2 with changes)": "", "(devel)": "", "v1; ls": "",
+	} {
+		if _, got, _ := strings.Cut(installCommand(version), "@"); got != want {
+			t.Errorf("%s: %q, want %q", version, got, want)
+		}
+	}
+}

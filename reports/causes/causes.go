@@ -1,0 +1,166 @@
+// Package causes names the likely cause of an invalid run. A checker reports a symptom, such as a stale read. The cause
+// is the earliest finding about a node or, without one, a pattern in the answers of the nodes. A cause never changes a
+// verdict, and says how sure it is.
+package causes
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/checkers/invariants"
+	"github.com/capsize-raft/capsize/histories"
+)
+
+// Cause is the likely cause of a run's violations.
+type Cause struct {
+	Text      string // empty: no cause was found
+	Certainty string // "proven", "likely" or "possible", with the reason
+	LookAt    string // the part of an implementation; empty: unknown
+	Checker   string // whose evidence shows the cause; empty: the first violation does
+	At        time.Duration
+}
+
+// Untimed is the time of a finding without one.
+const Untimed = time.Duration(math.MaxInt64)
+
+// Run is what a cause is concluded from.
+type Run struct {
+	Results    []checkers.Result
+	Violations []checkers.Violation // of all results, that of the headline first
+	History    []histories.Event
+	Faults     histories.FaultEffects
+	// TimeOf returns when an invariant was violated, or Untimed.
+	TimeOf func(invariants.Violation) time.Duration
+}
+
+// Likely returns the likely cause.
+func (r *Run) Likely() Cause {
+	first := r.firstFinding()
+	late := len(r.Violations) > 0 && first.At != Untimed && first.At > r.Violations[0].At
+	if first.Text != "" && !late {
+		return first
+	}
+	for _, pattern := range []func() Cause{r.failedWrite, r.writtenTwice, r.deposedLeader, r.oneNode} {
+		if c := pattern(); c.Text != "" {
+			return c
+		}
+	}
+	if first.Text != "" {
+		first.Certainty = "possible: this happened after the first wrong answer, and may be another symptom"
+		return first
+	}
+	for _, pattern := range []func() Cause{r.differentStates, r.oldValue, r.stall, r.aboveConsensus} {
+		if c := pattern(); c.Text != "" {
+			return c
+		}
+	}
+	return Cause{}
+}
+
+// firstFinding returns the earliest finding about a node. The time until a client sees its effect has no limit: a lost
+// entry can be read much later.
+func (r *Run) firstFinding() Cause {
+	var found []Cause
+	for _, result := range r.Results {
+		if result.Verdict != checkers.Invalid {
+			continue
+		}
+		for _, c := range r.findings(result) {
+			c.Checker = result.Checker
+			found = append(found, c)
+		}
+	}
+	if len(found) == 0 {
+		return Cause{}
+	}
+	return slices.MinFunc(found, func(a, b Cause) int { return cmp.Compare(a.At, b.At) })
+}
+
+func (r *Run) findings(result checkers.Result) (found []Cause) {
+	switch e := result.Evidence.(type) {
+	case *checkers.InvariantsEvidence:
+		source := "traces"
+		if len(e.Untraced) > 0 && len(e.Nodes) == 0 {
+			source = "status"
+		}
+		for _, v := range e.Report.Violations {
+			found = append(found, Cause{
+				Text:      fmt.Sprintf("Raft's invariant %s, %s, is violated: %s", v.Invariant, v.Name, v.Explanation),
+				Certainty: "proven by the nodes' " + source + ", and the earliest finding about a node",
+				LookAt:    placeOf(v), At: r.TimeOf(v),
+			})
+		}
+	case *checkers.LeadersEvidence:
+		for _, conflict := range e.Conflicts {
+			found = append(found, r.twoLeaders(conflict))
+		}
+	case *checkers.ExitsEvidence:
+		for _, end := range e.Ends {
+			if end.Excused == "" {
+				found = append(found, exit(end))
+			}
+		}
+	case *checkers.LogsEvidence:
+		for _, line := range e.Found {
+			if line.Excused == "" {
+				found = append(found, Cause{
+					Text: line.Node + " logged: " + line.Text, Certainty: "likely: a correct node logs no such line", At: Untimed,
+				})
+			}
+		}
+	}
+	return found
+}
+
+// twoLeaders has the time at which a second node reported that it leads the term.
+func (r *Run) twoLeaders(conflict checkers.LeaderConflict) Cause {
+	var nodes []string
+	for _, claim := range conflict.Claims {
+		nodes = append(nodes, claim.Node)
+	}
+	c := Cause{
+		Text:      fmt.Sprintf("%s were leaders of the same term %d.", strings.Join(nodes, " and "), conflict.Term),
+		Certainty: "proven by the nodes' own reports", LookAt: places[invariants.ElectionSafety], At: Untimed,
+	}
+	first := ""
+	for i := range r.History {
+		if e := &r.History[i]; e.Status != nil && e.Status.Role == "leader" && e.Status.Term == conflict.Term {
+			if first = cmp.Or(first, e.Node); first != e.Node {
+				c.At = e.Time
+				break
+			}
+		}
+	}
+	return c
+}
+
+// exit names a process with the line of its log that explains the exit: the very last line is often a stack frame.
+func exit(end checkers.ProcessEnd) Cause {
+	text, tail, _ := strings.Cut(end.Text, "\n")
+	text = strings.TrimSuffix(text, "; its last log lines:")
+	if line, _ := checkers.CauseOf(strings.Split(tail, "\n")); !strings.Contains(text, line) {
+		text += "; its log ends with: " + line
+	}
+	if !strings.HasPrefix(text, end.Node) {
+		text = end.Node + ": " + text
+	}
+	return Cause{
+		Text: "at " + checkers.Clock(end.Time) + " " + text, At: end.Time,
+		Certainty: "likely: the first exit that no fault explains",
+	}
+}
+
+// violated returns the evidence of a type, and its checker, if the checker's verdict is invalid.
+func violated[E checkers.Evidence](r *Run) (evidence E, checker string) {
+	for _, result := range r.Results {
+		if e, is := result.Evidence.(E); is && result.Verdict == checkers.Invalid {
+			return e, result.Checker
+		}
+	}
+	return evidence, ""
+}

@@ -1,0 +1,93 @@
+package causes
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/checkers/invariants"
+	"github.com/capsize-raft/capsize/histories"
+)
+
+// stale returns a violation for each node, whose read returned an old value at 10 s.
+func stale(nodes ...string) (list []checkers.Violation) {
+	for i, node := range nodes {
+		list = append(list, checkers.Violation{
+			Key: strings.Repeat("k", i), At: 10 * time.Second, Core: []histories.Operation{{F: "write"}, {F: "read", Node: node, Call: 9 * time.Second, Return: 10 * time.Second}},
+			Order: []checkers.Precedence{{From: 1, Kind: checkers.ReadWrite}},
+		})
+	}
+	return list
+}
+
+func status(second time.Duration, node, role string, term uint64) histories.Event {
+	return histories.Event{Time: second * time.Second, Process: histories.Observer, Node: node, Status: &histories.Status{Up: true, Role: role, Term: term}}
+}
+
+func invalid(e checkers.Evidence) []checkers.Result {
+	return []checkers.Result{{Checker: "checker", Verdict: checkers.Invalid, Evidence: e}}
+}
+
+func TestTheLikelyCause(t *testing.T) {
+	type events = []histories.Event
+	exit := func(second time.Duration, excuse string) []checkers.Result {
+		return invalid(&checkers.ExitsEvidence{Ends: []checkers.ProcessEnd{{
+			Node: "n2", Time: second * time.Second, Text: "exit status 2; its last log lines:\n  panic: no entry\n  main.go:7", Excused: excuse,
+		}}})
+	}
+	others := events{{Type: histories.OK, Node: "n2"}}
+	silent := invalid(&checkers.LivenessEvidence{HealedAt: time.Second, Bound: 10 * time.Second, Silent: []string{"n1"}})
+	killed := histories.Event{Time: time.Second, Fault: &histories.Fault{Name: "kill", Phase: histories.Landed, Nodes: []string{"n1"}}}
+	for name, c := range map[string]struct {
+		run        Run
+		text, sure string
+	}{
+		"nothing":                   {},
+		"an exit":                   {Run{Results: exit(3, ""), Violations: stale("n1")}, "n2: exit status 2; its log ends with: panic: no entry", "likely"},
+		"an exit after the symptom": {Run{Results: exit(11, ""), Violations: stale("n1")}, "exit status 2", "possible"},
+		"an exit under a fault":     {Run{Results: exit(3, "a fault")}, "", ""},
+		"a data race":               {Run{Results: invalid(&checkers.LogsEvidence{Found: []checkers.LogLine{{Node: "n1", Text: "DATA RACE"}}})}, "n1 logged: DATA RACE", "likely"},
+		"two leaders of a term before an exit": {Run{
+			Results: append(exit(3, ""), invalid(&checkers.LeadersEvidence{Conflicts: []checkers.LeaderConflict{{Term: 2, Claims: []checkers.Leadership{{Node: "n1"}, {Node: "n2"}}}}})...),
+			History: events{status(1, "n1", "leader", 2), status(2, "n2", "leader", 2)},
+		}, "n1 and n2 were leaders of the same term 2", "proven"},
+		"an old leader":  {Run{Violations: stale("n1"), History: events{status(1, "n1", "leader", 2), status(2, "n2", "leader", 3)}}, "two leaders at once", "likely"},
+		"the new leader": {Run{Violations: stale("n2"), History: events{status(1, "n1", "leader", 2), status(2, "n2", "leader", 3)}}, "n2, as leader, answered", "possible"},
+		"an old leader that was killed": {Run{
+			Violations: stale("n1"), History: events{status(1, "n1", "leader", 2), killed, status(2, "n2", "leader", 3)},
+			Faults: histories.FaultEffects{"kill": {Process: histories.ProcessEnded}},
+		}, "lacked an earlier write", "possible"},
+		"one node behind":            {Run{Violations: stale("n1", "n1", "n1"), History: others}, "n1 is behind", "likely"},
+		"one key on one node":        {Run{Violations: slices.Repeat(stale("n1"), 3), History: others}, "lacked an earlier write", "possible"},
+		"a write took effect twice":  {Run{Violations: []checkers.Violation{{Explanation: "the write of 3 took effect twice: 3 has revision 8"}}}, "executed twice", "proven"},
+		"a write may have":           {Run{Violations: []checkers.Violation{{Explanation: "4 was lost, unless the write of 3 took effect twice"}}}, "", ""},
+		"several nodes behind":       {Run{Violations: stale("n1", "n1", "n2"), History: others}, "lacked an earlier write", "possible"},
+		"the only node that answers": {Run{Violations: stale("n1", "n1", "n1")}, "lacked an earlier write", "possible"},
+		"different states": {Run{Results: invalid(&checkers.AgreementEvidence{Differences: []checkers.Difference{
+			{Part: "content", Held: map[string][]string{"a": {"n1", "n3"}, "b": {"n2"}}},
+		}})}, "content: n1 n3 | n2", "proven"},
+		"endless elections": {Run{Results: silent, History: events{status(1, "n1", "candidate", 2), status(9, "n1", "candidate", 30)}}, "from 2 to 30", "possible"},
+		"no election":       {Run{Results: silent, History: events{status(1, "n1", "follower", 2)}}, "without a leader", "possible"},
+		"a leader that does not serve": {Run{Results: silent, History: events{status(1, "n1", "leader", 2), {Time: 5 * time.Second, Node: "n1", F: "read", Error: "timeout"}}},
+			"(n1 leader in term 2). The most frequent error: read: timeout", "possible"},
+		"correct traces": {Run{Violations: []checkers.Violation{{}}, Results: []checkers.Result{
+			{Verdict: checkers.Valid, Evidence: &checkers.InvariantsEvidence{Nodes: []string{"n1"}}},
+		}}, "outside of elections", "possible"},
+		"no traces": {Run{Violations: []checkers.Violation{{}}, Results: []checkers.Result{{Verdict: checkers.Valid, Evidence: &checkers.InvariantsEvidence{}}}}, "", ""},
+	} {
+		got := c.run.Likely()
+		if !strings.Contains(got.Text, c.text) || !strings.HasPrefix(got.Certainty, c.sure) || c.text == "" && got.Text != "" {
+			t.Errorf("%s: %+v", name, got)
+		}
+	}
+}
+
+func TestEachInvariantHasAPlaceToLookAt(t *testing.T) {
+	for _, i := range invariants.All() {
+		if places[i] == "" {
+			t.Errorf("%s has none", i)
+		}
+	}
+}

@@ -1,0 +1,134 @@
+package causes
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/histories"
+)
+
+// node is the last status that a node reported; Up is that of the last poll.
+type node struct {
+	histories.Status
+	restarted bool // a fault has ended its process since
+}
+
+func (r *Run) nodesAt(at time.Duration) map[string]node {
+	nodes := make(map[string]node)
+	for i := 0; i < len(r.History) && r.History[i].Time <= at; i++ {
+		switch e := &r.History[i]; {
+		case e.Status != nil && e.Status.Up:
+			nodes[e.Node] = node{Status: *e.Status}
+		case e.Status != nil:
+			n := nodes[e.Node]
+			n.Up = false
+			nodes[e.Node] = n
+		case e.Fault != nil && e.Fault.Phase == histories.Landed &&
+			r.Faults.Of(e.Fault.Name).Process == histories.ProcessEnded:
+			for _, name := range e.Fault.Nodes {
+				if n, known := nodes[name]; known {
+					nodes[name] = node{n.Status, true}
+				}
+			}
+		}
+	}
+	return nodes
+}
+
+// differentStates: nodes that have applied the same changes differ.
+func (r *Run) differentStates() Cause {
+	e, checker := violated[*checkers.AgreementEvidence](r)
+	if e == nil || len(e.Differences) == 0 {
+		return Cause{}
+	}
+	var groups []string
+	for _, nodes := range e.Differences[0].Held {
+		groups = append(groups, strings.Join(nodes, " "))
+	}
+	slices.Sort(groups)
+	return Cause{
+		Text:      fmt.Sprintf("the nodes have diverged in %s: %s.", e.Differences[0].Part, strings.Join(groups, " | ")),
+		Certainty: "proven by the nodes' final states; the time is unknown", Checker: checker, At: Untimed,
+		LookAt: "what snapshots and starts restore, and whether applying an entry is deterministic",
+	}
+}
+
+// stall describes a cluster that did not serve: its leaders, and the clients' errors.
+func (r *Run) stall() Cause {
+	c := Cause{Certainty: "possible: concluded from polls of the nodes' status"}
+	var from time.Duration
+	var silent []string
+	if e, checker := violated[*checkers.LivenessEvidence](r); e != nil && len(r.History) > 0 {
+		c.Checker, c.At, silent = checker, r.History[len(r.History)-1].Time, e.Silent
+		from = max(e.HealedAt, c.At-e.Bound)
+		if slices.ContainsFunc(silent, func(node string) bool { return e.Answered[node] > e.Bound }) {
+			from, c.At = e.HealedAt, e.HealedAt+e.Bound // a node has recovered, too late
+		}
+	} else if e, checker := violated[*checkers.ServingEvidence](r); e != nil && len(e.Silent) > 0 {
+		s := e.Silent[0]
+		c.Checker, from, c.At, silent = checker, s.From, s.To-(s.To-s.From)/4, s.Quorum // To may be after the recovery
+	} else {
+		return Cause{}
+	}
+	before, after := r.nodesAt(from), r.nodesAt(c.At)
+	if len(after) == 0 {
+		return Cause{}
+	}
+	c.Text, c.LookAt = leadership(before, after, silent)
+	c.Text = fmt.Sprintf("from %s to %s %s.", checkers.Clock(from), checkers.Clock(c.At), c.Text)
+	if text := r.commonError(silent, from, c.At); text != "" {
+		c.Text += " The most frequent error: " + text
+	}
+	return c
+}
+
+// leadership compares the nodes at the beginning and the end of a stall.
+func leadership(before, after map[string]node, silent []string) (text, lookAt string) {
+	var first, last uint64
+	var leader string
+	var roles []string
+	for _, name := range slices.Sorted(maps.Keys(after)) {
+		n := after[name]
+		first, last = max(first, before[name].Term), max(last, n.Term)
+		if n.Up && n.Role == "leader" && n.Term >= after[leader].Term {
+			leader = name
+		}
+		switch {
+		case !slices.Contains(silent, name):
+		case n.Up:
+			roles = append(roles, name+" "+n.Role+histories.InTerm(" in term %d", n.Term))
+		default:
+			roles = append(roles, name+" without a status")
+		}
+	}
+	who := " (" + strings.Join(roles, ", ") + ")"
+	const usualElections = 3
+	switch {
+	case last > first+usualElections:
+		return fmt.Sprintf("no leader lasted: the term rose from %d to %d", first, last) + who,
+			"why votes are rejected, and what makes a leader step down or a follower campaign"
+	case leader == "":
+		return "the nodes ended without a leader" + who, "why nodes do not campaign, or reject votes"
+	}
+	return leader + " was the leader, but nodes did not serve" + who,
+		"what a request waits for: replication to a follower that is behind, a commit, or the confirmation of a read"
+}
+
+// commonError returns the most frequent error of operations on some nodes within a time.
+func (r *Run) commonError(nodes []string, from, to time.Duration) (most string) {
+	count := make(map[string]int)
+	for i := range r.History {
+		e := &r.History[i]
+		if e.Process >= 0 && e.Error != "" && e.Time >= from && e.Time <= to && slices.Contains(nodes, e.Node) {
+			text := e.F + ": " + e.Error
+			if count[text]++; count[text] > count[most] {
+				most = text
+			}
+		}
+	}
+	return most
+}
