@@ -17,6 +17,9 @@ import (
 // The time of a node begins when everything is healed, but not before its first operation. The result is invalid only
 // for operations that were sent after the heal and pending for nearly all of Bound. It is unknown if the run ended
 // earlier, if a fault was not healed, or if the harness lost a host, which the other nodes may have needed.
+//
+// A fault whose healing only the system has stalled counts as healed. The nodes on which a part of such a fault is left
+// are not judged, and must be a minority.
 type Liveness struct {
 	Bound time.Duration
 }
@@ -34,6 +37,7 @@ func (l *Liveness) Check(_ context.Context, run *Run) Result {
 	}
 	var slow, undecided, relapsed, mute []string
 	final := max(firstFinal(run.History), healed)
+	stuck, pending := stuckFaults(run)
 	for _, node := range run.Nodes {
 		r, reads := recoveryOf(node, run.History, healed, l.Bound), recoveryOf(node, run.History, final, l.Bound)
 		if r.answered {
@@ -41,6 +45,8 @@ func (l *Liveness) Check(_ context.Context, run *Run) Result {
 		}
 		given := r.openUntil - r.askedAt
 		switch {
+		case len(stuck) == 0 && pending[node]:
+			undecided = append(undecided, fmt.Sprintf("the cluster did not take %s back as a voter that serves", node))
 		case r.answered && !reads.answered && reads.openUntil-reads.askedAt >= l.patience() &&
 			!endedFromOutside(node, run.History):
 			evidence.Silent = append(evidence.Silent, node)
@@ -73,12 +79,11 @@ func (l *Liveness) Check(_ context.Context, run *Run) Result {
 		slow = append(slow, fmt.Sprintf("%s answered after the last heal, but then no final read within %s",
 			strings.Join(relapsed, ", "), l.Bound))
 	}
-	return l.judge(run, evidence, slow, undecided)
+	return l.judge(run, evidence, stuck, slow, undecided)
 }
 
-func (l *Liveness) judge(run *Run, evidence *LivenessEvidence, slow, undecided []string) Result {
+func (l *Liveness) judge(run *Run, evidence *LivenessEvidence, stuck, slow, undecided []string) Result {
 	result := Result{Evidence: evidence}
-	stuck := stuckFaults(run.History)
 	for _, loss := range Losses(run.History) {
 		if loss.Since <= evidence.HealedAt+l.Bound {
 			stuck = append(stuck, "the harness has lost "+loss.String())
@@ -151,22 +156,28 @@ func firstFinal(events []histories.Event) time.Duration {
 	return 1<<63 - 1
 }
 
-// stuckFaults returns the faults whose healing failed.
-func stuckFaults(events []histories.Event) []string {
-	names := make(map[int]string)
-	for i := range events {
-		if f := events[i].Fault; f != nil && f.Phase == histories.Stuck {
-			names[f.ID] = fmt.Sprintf("%s of %s", histories.FaultTitle(f.Name), strings.Join(f.Nodes, " "))
+// stuckFaults returns the faults whose failed healing excuses every node, and the nodes on which a part of a stalled
+// fault is left.
+func stuckFaults(run *Run) (stuck []string, pending map[string]bool) {
+	faults := make(map[int]*histories.Fault)
+	for i := range run.History {
+		if f := run.History[i].Fault; f != nil && f.Phase == histories.Stuck {
+			faults[f.ID] = f
 		} else if f != nil && f.Phase == histories.Healed {
-			delete(names, f.ID)
+			delete(faults, f.ID)
 		}
 	}
-	var stuck []string
-	for _, name := range names {
-		stuck = append(stuck, name)
+	pending = make(map[string]bool)
+	for _, f := range faults {
+		mark(pending, f.Pending)
+	}
+	for _, f := range faults {
+		if !f.Stalled || 2*len(pending) >= len(run.Nodes) {
+			stuck = append(stuck, fmt.Sprintf("%s of %s", histories.FaultTitle(f.Name), strings.Join(f.Nodes, " ")))
+		}
 	}
 	slices.Sort(stuck)
-	return stuck
+	return stuck, pending
 }
 
 // recovery has the operations of a node after everything was healed.
