@@ -98,6 +98,8 @@ type InvariantsEvidence struct {
 	Events    uint64                 `json:"events"`
 	NotTested []invariants.Invariant `json:"notTested,omitempty"` // the traces have no event that could violate them
 	Report    invariants.Report      `json:"report"`
+	// Unsupported are not checked, since the format of the traces has too little for them.
+	Unsupported []invariants.Invariant `json:"unsupported,omitempty"`
 }
 
 // LivenessEvidence has the first answers of the nodes after the last heal.

@@ -48,6 +48,15 @@ func (c *Invariants) Check(ctx context.Context, run *Run) Result {
 		checker.DataLost(breach.Node, breach.dataLoss())
 	}
 	cut := run.cutTraces()
+	if invariants.IsTLA(ctx, run.Traces) {
+		for node, why := range cut {
+			checker.Incomplete(node, why)
+		}
+		found := checker.CheckTLA(ctx, run.Traces)
+		evidence.Report, evidence.Events, evidence.Unsupported = found.Report, found.Events, found.Unsupported
+		evidence.name(found.Owners)
+		return evidence.judge(ctx)
+	}
 	owners := make(map[string]string) // of identities
 	add := checker.Add
 	var ordered []invariants.Event // if the order between the nodes is known
@@ -128,7 +137,7 @@ func (e *InvariantsEvidence) judge(ctx context.Context) Result {
 	r := &e.Report
 	known := e.NotTested != nil // from the nodes' status
 	for _, i := range invariants.All() {
-		if !known && r.Checks[i] == 0 {
+		if !known && r.Checks[i] == 0 && !slices.Contains(e.Unsupported, i) {
 			e.NotTested = append(e.NotTested, i)
 		}
 	}
@@ -151,6 +160,9 @@ func (e *InvariantsEvidence) judge(ctx context.Context) Result {
 			plural(len(e.Nodes), "node"), len(r.Checks))
 		if len(e.NotTested) > 0 {
 			result.Summary += fmt.Sprintf("; not exercised: %s", listed(e.NotTested))
+		}
+		if len(e.Unsupported) > 0 {
+			result.Summary += "; not checked with this format of traces: " + listed(e.Unsupported)
 		}
 	}
 	return result

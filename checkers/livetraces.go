@@ -3,6 +3,7 @@ package checkers
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -80,6 +81,9 @@ func (l *LiveTraces) Evidence(ctx context.Context, run *Run) (*InvariantsEvidenc
 			l.owners[e.Node] = node
 			l.checker.Add(e)
 		})
+		if err != nil && invariants.IsTLA(ctx, run.Traces) {
+			err = errors.New("the format of etcd-raft needs the complete traces")
+		}
 		if err != nil {
 			return nil, err
 		}

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 
+	"github.com/capsize-raft/capsize/checkers/invariants"
 	"github.com/capsize-raft/capsize/checkers/tracefile"
 )
 
@@ -26,6 +27,8 @@ var (
 	leaderWord = []byte(`"leader"`)
 	nameField  = []byte(`"ev"`)
 	colon      = []byte(":")
+
+	tlaLeaderWord = []byte(`"BecomeLeader"`) // in the format of etcd-raft
 )
 
 const (
@@ -62,6 +65,11 @@ func scanLeaderEvents(ctx context.Context, path string, r io.Reader, yield func(
 			return bad
 		case number%askEvery == 0 && ctx.Err() != nil:
 			return fmt.Errorf("read trace %s: %w", path, context.Cause(ctx))
+		case !long && bytes.Contains(line, tlaLeaderWord):
+			if e, ok := invariants.DecodeTLA(line); ok && e.Kind == invariants.Leader {
+				yield(number, leaderEvent{Term: e.Term})
+			}
+			continue
 		case long || !namesLeader(line):
 			continue
 		}

@@ -83,6 +83,9 @@ func invariantsSection(e *checkers.InvariantsEvidence) (s Section) {
 	if len(names) > 0 {
 		s.Undecided = append(s.Undecided, "not exercised by this run: "+strings.Join(names, ", "))
 	}
+	for _, i := range e.Unsupported {
+		s.Undecided = append(s.Undecided, fmt.Sprintf("%s (%s) not checked with this format of traces", i, i.Name()))
+	}
 	for _, u := range e.Report.Undecided {
 		s.Undecided = append(s.Undecided, fmt.Sprintf("%s (%s) undecided %s: %s", u.Invariant, u.Invariant.Name(),
 			plural(u.Times, "time"), u.Reason))

@@ -44,6 +44,13 @@ func TestThirdPartySystemsAreValidUnderFaults(t *testing.T) {
 // The trace of the nodes on etcd-raft shows a bug of the node that clients do not notice: the vote is not durable.
 func TestALostVoteOfEtcdRaftBreaksAnInvariant(t *testing.T) {
 	t.Parallel()
+	for name, tags := range map[string]string{"the node's trace": "", "the library's trace": "with_tla"} {
+		t.Run(name, func(t *testing.T) { detectsALostVote(t, tags) })
+	}
+}
+
+func detectsALostVote(t *testing.T, tags string) {
+	t.Parallel()
 	const source = repository + "/systems/etcdraft/node"
 	correct, err := os.ReadFile(source + "/node.go")
 	if err != nil {
@@ -57,7 +64,7 @@ func TestALostVoteOfEtcdRaftBreaksAnInvariant(t *testing.T) {
 	dir := t.TempDir()
 	write(t, dir+"/node.go", wrong)
 	write(t, dir+"/overlay.json", fmt.Sprintf(`{"Replace": {%q: %q}}`, absolute(t, source+"/node.go"), dir+"/node.go"))
-	command(t, source, nil, "go", "build", "-trimpath", "-overlay="+dir+"/overlay.json", "-o", dir+"/node", ".")
+	command(t, source, nil, "go", "build", "-trimpath", "-tags="+tags, "-overlay="+dir+"/overlay.json", "-o", dir+"/node", ".")
 	for seed := range 5 {
 		c := newChecker(t, "run", "--system=etcd-raft", "--node-binary="+dir+"/node", "--nemesis=kill", "--nemesis-interval=2s",
 			"--time-limit=8s", "--rate=100", fmt.Sprintf("--seed=%d", seed+1))
@@ -67,6 +74,20 @@ func TestALostVoteOfEtcdRaftBreaksAnInvariant(t *testing.T) {
 		t.Logf("%s", c.out.String())
 	}
 	t.Error("no run detected the lost votes")
+}
+
+func TestTheLibrarysTraceOfEtcdRaftIsValidUnderKills(t *testing.T) {
+	t.Parallel()
+	node := t.TempDir() + "/node"
+	command(t, repository+"/systems/etcdraft/node", nil, "go", "build", "-trimpath", "-tags=with_tla", "-o", node, ".")
+	c := newChecker(t, "run", "--system=etcd-raft", "--node-binary="+node, "--nodes=3", "--nemesis=kill",
+		"--nemesis-interval=3s", "--time-limit=8s", "--rate=50", "--seed=1")
+	if status := c.run(t); status != 0 {
+		t.Fatalf("exit status %d\n%s", status, c.out.String())
+	}
+	if results := fmt.Sprint(readVerdict(t, c.runDir(t))); !strings.Contains(results, "not checked with this format of traces: I6") {
+		t.Errorf("the verdict does not name the unchecked invariants: %s", results)
+	}
 }
 
 // JetStream needs up to nine seconds for an election, so there are few faults, and only the last one ends a

@@ -22,12 +22,18 @@ type Step struct {
 func stepOf(line Line) (Step, bool) {
 	e, err := invariants.Decode([]byte(line.Text))
 	if err != nil {
-		return Step{}, false
+		var ok bool
+		if e, ok = invariants.DecodeTLA([]byte(line.Text)); !ok {
+			return Step{}, false
+		}
 	}
 	e = e.Named(func(member string) string {
 		name, id, _ := strings.Cut(member, "#")
 		return cmp.Or(name, id)
 	})
+	if err != nil && e.Kind == invariants.Leader { // a line of etcd-raft does not name the voters
+		return Step{line, e, fmt.Sprintf("becomes leader of term %d", e.Term)}, true
+	}
 	return Step{line, e, Describe(e)}, true
 }
 

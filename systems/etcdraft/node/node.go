@@ -88,7 +88,7 @@ func newNode(c config, size int) (*node, error) {
 	n.raft, err = newDriver(&raft.Config{
 		ID: c.id, ElectionTick: electionTicks, HeartbeatTick: 1, Storage: n.storage, Applied: n.applied,
 		MaxSizePerMsg: 1 << 20, MaxInflightMsgs: 256, MaxUncommittedEntriesSize: 1 << 30,
-		PreVote: true, CheckQuorum: true, StepDownOnRemoval: true,
+		PreVote: true, CheckQuorum: true, StepDownOnRemoval: true, TraceLogger: libraryTrace(file),
 		Logger: &raft.DefaultLogger{Logger: log.New(os.Stderr, "", log.LstdFlags|log.Lmicroseconds)},
 	})
 	if err != nil || !isNew {

@@ -12,8 +12,8 @@ import (
 	"go.etcd.io/raft/v3/tracker"
 )
 
-// tracer derives the events of the protocol from what the library reports. The library's own trace (build tag
-// with_tla) has neither the content of entries nor what is durable, and delays each received message by 1 ms.
+// tracer derives the events of the protocol from what the library reports. The library's own trace (tla.go)
+// has neither the content of entries nor what is durable, and delays each received message by 1 ms.
 type tracer struct {
 	file *traceFile
 	id   uint64
