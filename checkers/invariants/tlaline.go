@@ -109,7 +109,7 @@ func unixNano(stamp any) int64 {
 	return 0
 }
 
-// DecodeTLA returns what a single line of a trace of etcd-raft tells, and whether the line is an event of that
+// DecodeTLA returns what a single line of a trace of etcd-raft reports, and whether the line is an event of that
 // format. The event has no sequence number: it is for display, not for a [Checker].
 func DecodeTLA(line []byte) (Event, bool) {
 	l, _ := decodeTLA(line) // an invalid line is no event

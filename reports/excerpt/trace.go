@@ -224,9 +224,7 @@ func (f *File) Led(e invariants.Event) []Step {
 }
 
 // superseded are the kinds of which only the last event explains a later one.
-var superseded = []invariants.Kind{
-	invariants.ConfApply, invariants.Progress, invariants.Boot, invariants.Leader, invariants.StepDown,
-}
+var superseded = []invariants.Kind{invariants.ConfApply, invariants.Progress, invariants.Boot}
 
 // Same reports whether two events of a trace are one. A node that joins again counts its starts and events anew.
 func Same(a, b invariants.Event) bool {
