@@ -102,6 +102,11 @@ func (s *server) start(c config) error {
 	settings := raft.DefaultConfig()
 	settings.LocalID = idOf(c.id)
 	settings.ShutdownOnRemove = false // it also ends a leader that was only demoted
+	if text := os.Getenv("RAFT_TRAILING_LOGS"); text != "" {
+		if settings.TrailingLogs, err = strconv.ParseUint(text, 10, 64); err != nil {
+			return fmt.Errorf("RAFT_TRAILING_LOGS=%q: want the number of entries that a snapshot leaves in the log", text)
+		}
+	}
 	transport, err := raft.NewTCPTransportWithConfig(c.listen, advertised, &raft.NetworkTransportConfig{
 		ServerAddressProvider: addresses{c.others}, MaxPool: 3, Timeout: time.Second,
 	})
