@@ -19,7 +19,7 @@ import (
 
 // cleanFlags are the keys of a plan that clean uses. It accepts the others too, so that the flags
 // of a run can be repeated.
-var cleanFlags = []string{"config", "runs", "hosts", "ssh-key", "ssh-known-hosts"}
+var cleanFlags = []string{"config", "runs", "hosts", "ssh-key", "ssh-known-hosts", "ssh-config"}
 
 func newClean() *cobra.Command {
 	var force bool
@@ -84,7 +84,8 @@ func clean(cmd *cobra.Command, plan harness.Plan, force bool) error {
 	note(harness.CleanTemporary())
 
 	containers, err := docker.Clean(ctx, docker.CleanOptions{Force: force})
-	if errors.Is(err, docker.ErrNoEngine) && plan.Cluster != "docker" && os.Getenv("DOCKER_HOST") == "" {
+	asked := plan.Cluster == "docker" || os.Getenv("DOCKER_HOST") != "" || os.Getenv("DOCKER_CONTEXT") != ""
+	if errors.Is(err, docker.ErrNoEngine) && !asked {
 		why := "no Docker engine is running"
 		if errors.Is(err, fs.ErrPermission) {
 			why = "this user has no access to the Docker engine"
@@ -96,7 +97,7 @@ func clean(cmd *cobra.Command, plan harness.Plan, force bool) error {
 
 	if plan.Cluster == "ssh" {
 		hosts, err := ssh.Clean(ctx, ssh.CleanOptions{
-			Hosts: plan.Hosts, Key: plan.SSHKey, KnownHosts: plan.SSHKnownHosts, Force: force,
+			Hosts: plan.Hosts, Key: plan.SSHKey, KnownHosts: plan.SSHKnownHosts, Config: plan.SSHConfig, Force: force,
 		})
 		note(hosts.Removed, err)
 		for _, dir := range hosts.Left {

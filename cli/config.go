@@ -38,10 +38,11 @@ var usageOf = map[string]string{
 	"nodes":           "number of nodes; with ssh the number of hosts",
 	"base-port":       "local: first port of the nodes; 0 chooses free ports",
 	"image":           "docker: image of the nodes, built by ci/base-image",
-	"hosts":           "ssh: [user@]host[:port] of each node, separated by commas",
-	"ssh-key":         "ssh: private key file",
-	"ssh-known-hosts": "ssh: known_hosts file with the keys of the hosts",
-	"probe-port":      "docker, ssh: UDP port by which the nodes' agents test the network between them",
+	"hosts":           "ssh: [user@]host[:port][=address to bind] of each node, separated by commas",
+	"ssh-key":         "ssh: private key file; default: the keys of the configuration and of ssh-agent",
+	"ssh-known-hosts": "ssh: known_hosts file with the keys of the hosts; default: ~/.ssh/known_hosts",
+	"ssh-config":      "ssh: configuration file of OpenSSH, or none; default: ~/.ssh/config",
+	"probe-port":      "netns, docker, ssh: port of the probes between the nodes: UDP, or TCP where UDP is blocked",
 	"keep-data":       "keep the data directories of the nodes",
 	"system":          "system to test",
 	"system-version":  "release of the system, such as v3.5.2, to download or build (default: the installed one)",
@@ -257,7 +258,7 @@ func checkEnvironment(keys map[string]bool) error {
 	for _, entry := range os.Environ() {
 		name, _, _ := strings.Cut(entry, "=")
 		rest, found := strings.CutPrefix(name, envPrefix+"_")
-		if !found || rest == "CONFIG" || slices.Contains(testVariables, name) {
+		if !found || rest == "CONFIG" || name == notifyVariable || slices.Contains(testVariables, name) {
 			continue
 		}
 		key := strings.ReplaceAll(strings.ToLower(rest), "_", "-")

@@ -21,7 +21,8 @@ func newDoctor(status *harness.Status) *cobra.Command {
 		Short: "Test whether a run works here, and list the supported faults",
 		Long: `Start a cluster and the system, list the faults that the cluster supports, with
 the mechanism behind each, and remove the cluster. With --cluster docker it has
-at most three containers. The flags are those of "checker run".
+at most three containers. With --cluster ssh a preflight first reports what each
+host lacks. The flags are those of "checker run".
 
 Exit status: 0 a run with these flags works, 2 it works, but with none of its
 faults, 3 it does not work; the last line has the reason.`,

@@ -28,7 +28,7 @@ var flagGroups = []struct {
 	{"System under test", []string{"system", "system-version", "system-file", "node-binary", "node-args", "node-env"}},
 	{
 		"Cluster", []string{
-			"cluster", "nodes", "base-port", "image", "hosts", "ssh-key", "ssh-known-hosts", "probe-port",
+			"cluster", "nodes", "base-port", "image", "hosts", "ssh-key", "ssh-known-hosts", "ssh-config", "probe-port",
 			"agent-binary", "ready-limit",
 		},
 	},

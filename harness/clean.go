@@ -3,17 +3,12 @@ package harness
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
-	"strings"
 
-	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/clusters/remains"
 	"github.com/capsize-raft/capsize/clusters/scratch"
-	"github.com/capsize-raft/capsize/clusters/ssh"
-	"github.com/capsize-raft/capsize/systems"
 )
 
 // CleanRuns removes what local runs in a directory left when their checker was killed: the hosts'
@@ -86,23 +81,4 @@ func CleanTemporary() (removed []string, err error) {
 		removed, problems = append(removed, gone...), append(problems, err)
 	}
 	return removed, errors.Join(problems...)
-}
-
-// connectHosts connects to existing hosts, and removes what killed runs left there.
-func (r *run) connectHosts(ctx context.Context, system systems.System) (clusters.Cluster, error) {
-	cluster, err := ssh.New(ctx, ssh.Options{
-		Run: r.facts.ID, Hosts: r.plan.Hosts, Key: r.plan.SSHKey, KnownHosts: r.plan.SSHKnownHosts,
-		Ports: system.Ports(), Keep: r.plan.KeepData,
-	})
-	if err != nil {
-		return nil, err
-	}
-	cleaned, err := cluster.Clean(ctx)
-	if len(cleaned.Removed) > 0 {
-		r.progress.Say("removed the remains of killed runs: %s", strings.Join(cleaned.Removed, ", "))
-	}
-	if err != nil {
-		r.progress.Say("%v", fmt.Errorf("remove the remains of killed runs: %w", err))
-	}
-	return cluster, nil
 }

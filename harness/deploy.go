@@ -1,6 +1,7 @@
 package harness
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"path"
@@ -15,6 +16,7 @@ import (
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/clusters/docker"
 	"github.com/capsize-raft/capsize/clusters/local"
+	"github.com/capsize-raft/capsize/clusters/ssh"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/nemesis"
 	"github.com/capsize-raft/capsize/nemesis/agent"
@@ -33,6 +35,10 @@ type deployment struct {
 	controller *control.Controller
 	schedule   nemesis.Schedule // complete, with its random steps
 	built      time.Time        // when the programs were ready
+
+	files     []clusters.File // for every host
+	builds    *builds         // of the files
+	agentArgs []string
 
 	served      atomic.Bool // a node has served a write and a read
 	startErrors startErrors
@@ -55,7 +61,7 @@ const (
 func (r *run) deploy(ctx context.Context, planned nemesis.Schedule) (*deployment, error) {
 	started := time.Now()
 	disks := planned.Needs(agent.Disks)
-	d, survey, err := r.install(ctx, disks)
+	d, survey, err := r.install(ctx, needs{disks: disks, probes: needsProbes(planned)})
 	if err != nil {
 		return d, err
 	}
@@ -83,9 +89,21 @@ func (r *run) deploy(ctx context.Context, planned nemesis.Schedule) (*deployment
 	return d, nil
 }
 
+// needs are the demands of a run's faults on its cluster.
+type needs struct {
+	disks  bool // containers have the rights that disk faults need
+	probes bool // the agents reach each other at the probe port
+}
+
+func needsProbes(planned nemesis.Schedule) bool {
+	return slices.ContainsFunc([]string{"partition", "packet"}, func(fault string) bool {
+		return planned.Uses(fault) || slices.Contains(planned.RandomFaults(), fault)
+	})
+}
+
 // install creates the cluster, copies the programs to its hosts, starts the agents, and asks them which faults they
 // support.
-func (r *run) install(ctx context.Context, disks bool) (*deployment, schedule.Survey, error) {
+func (r *run) install(ctx context.Context, need needs) (*deployment, schedule.Survey, error) {
 	system, err := r.plan.makeSystem(ctx)
 	if err != nil {
 		return nil, nil, err
@@ -94,13 +112,16 @@ func (r *run) install(ctx context.Context, disks bool) (*deployment, schedule.Su
 		run: r, system: system, can: systems.CapabilitiesOf(system), built: time.Now(), died: make(chan nodeExit, maxNodes),
 	}
 	r.recordCapabilities(d.can)
-	cluster, err := r.makeCluster(ctx, system, disks)
+	if err := d.listFiles(ctx); err != nil {
+		return nil, nil, err
+	}
+	cluster, err := d.makeCluster(ctx, need)
 	if err != nil {
 		return nil, nil, err
 	}
 	d.cluster = cluster
 	if containers, ok := cluster.(*docker.Cluster); ok {
-		engine := containers.Engine(ctx)
+		engine := containers.Engine()
 		r.update(func(f *Facts) { f.Environment.Engine = engine })
 	}
 	if err := d.connect(ctx); err != nil {
@@ -127,16 +148,27 @@ func (r *run) recordCapabilities(can systems.Capabilities) {
 	})
 }
 
-// makeCluster creates the hosts. With disks, containers have the rights that disk faults need.
-func (r *run) makeCluster(ctx context.Context, system systems.System, disks bool) (clusters.Cluster, error) {
+// makeCluster creates the hosts.
+func (d *deployment) makeCluster(ctx context.Context, need needs) (clusters.Cluster, error) {
+	r, system := d.run, d.system
+	size := func(ctx context.Context, platform clusters.Platform) (int64, error) {
+		return d.builds.size(ctx, d.files, platform)
+	}
 	r.addLeftovers()
 	switch r.plan.Cluster {
 	case "docker":
 		return docker.New(ctx, docker.Options{
-			Run: r.facts.ID, Image: r.plan.Image, Nodes: r.plan.Nodes, Ports: system.Ports(), Disks: disks,
+			Run: r.facts.ID, Image: r.plan.Image, Nodes: r.plan.Nodes, Ports: system.Ports(), Disks: need.disks,
+			Preflight: ssh.Preflight{Programs: size},
 		})
 	case "ssh":
-		return r.connectHosts(ctx, system)
+		return ssh.New(ctx, ssh.Options{
+			Run: r.facts.ID, Hosts: r.plan.Hosts, Key: r.plan.SSHKey, KnownHosts: r.plan.SSHKnownHosts,
+			Config: r.plan.SSHConfig, Ports: system.Ports(), Keep: r.plan.KeepData,
+			Preflight: ssh.Preflight{
+				Programs: size, ProbePort: cmp.Or(r.plan.ProbePort, control.ProbePort), Probes: need.probes, Say: r.progress.Say,
+			},
+		})
 	default:
 		return local.New(local.Options{
 			Run: r.facts.ID, Dir: r.dir.Cluster(), Nodes: r.plan.Nodes, Ports: system.Ports(), BasePort: r.plan.BasePort,
@@ -146,8 +178,8 @@ func (r *run) makeCluster(ctx context.Context, system systems.System, disks bool
 	}
 }
 
-// connect copies the programs to every host, starts the agents and connects to them.
-func (d *deployment) connect(ctx context.Context) error {
+// listFiles records the files that every host gets.
+func (d *deployment) listFiles(ctx context.Context) error {
 	agent, err := ownProgram(programs.Agent, d.run.plan.AgentBinary)
 	if err != nil {
 		return err
@@ -158,10 +190,15 @@ func (d *deployment) connect(ctx context.Context) error {
 	}
 	release := releaseOf(ctx, d.system, files, systemsByName.get(d.run.plan.System).Module)
 	d.run.update(func(f *Facts) { f.Release = release })
-	files = append(files, clusters.File{Local: agent.path, Name: programs.Agent, Mode: 0o755})
-	var builds builds
-	err = d.everyNode(ctx, func(ctx context.Context, node string) error {
-		return builds.copyTo(ctx, d.cluster.Host(node), files)
+	d.files = append(files, clusters.File{Local: agent.path, Name: programs.Agent, Mode: 0o755})
+	d.agentArgs, d.builds = agent.args, d.run.plan.newBuilds(d.run.plan.makeSystem)
+	return nil
+}
+
+// connect copies the programs to every host, starts the agents and connects to them.
+func (d *deployment) connect(ctx context.Context) error {
+	err := d.everyNode(ctx, func(ctx context.Context, node string) error {
+		return d.builds.copyTo(ctx, d.cluster.Host(node), d.files)
 	})
 	if err != nil {
 		return fmt.Errorf("install: %w", err)
@@ -169,7 +206,7 @@ func (d *deployment) connect(ctx context.Context) error {
 	d.controller, err = control.Connect(ctx, d.cluster, control.Options{
 		Run: d.run.facts.ID,
 		Argv: func(node string) []string {
-			return append([]string{path.Join(d.cluster.Host(node).Dir(), programs.Agent)}, agent.args...)
+			return append([]string{path.Join(d.cluster.Host(node).Dir(), programs.Agent)}, d.agentArgs...)
 		},
 		ProbePort:   d.run.plan.ProbePort,
 		Port:        d.system.Ports()[0].Name, // all ports of a node have the same address

@@ -23,6 +23,10 @@ func Doctor(ctx context.Context, plan Plan, out io.Writer) (survey schedule.Surv
 	if err := plan.Validate(); err != nil {
 		return nil, err
 	}
+	planned, err := plan.faults()
+	if err != nil {
+		return nil, err
+	}
 	plan.Nemesis, plan.Schedule = []string{"none"}, "" // Fit compares the plan's faults with the survey
 	if plan.Cluster == "docker" {
 		plan.Nodes = min(plan.Nodes, doctorContainers)
@@ -31,7 +35,7 @@ func Doctor(ctx context.Context, plan Plan, out io.Writer) (survey schedule.Surv
 	if err != nil {
 		return nil, err
 	}
-	d, survey, err := r.install(ctx, true)
+	d, survey, err := r.install(ctx, needs{disks: true, probes: needsProbes(planned)})
 	defer func() { err = errors.Join(err, r.discard(ctx, d)) }()
 	if err != nil {
 		return nil, err

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/capsize-raft/capsize/clusters/ssh/openssh"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -43,9 +44,17 @@ func (r *run) describeLeftovers() string {
 	case "docker":
 		return fmt.Sprintf("containers and network capsize-%s: %s clean", r.facts.ID, reports.Program())
 	case "ssh":
-		return fmt.Sprintf("directories of run %s on its hosts: %s clean --hosts %s --ssh-key %s --ssh-known-hosts %s",
-			r.facts.ID, reports.Program(), strings.Join(r.plan.Hosts, ","), shellWord(r.plan.SSHKey),
-			shellWord(r.plan.SSHKnownHosts))
+		command := reports.Program() + " clean --hosts " + reports.ShellWord(strings.Join(r.plan.Hosts, ","))
+		for _, flag := range [][2]string{
+			{"ssh-key", r.plan.SSHKey}, {"ssh-known-hosts", r.plan.SSHKnownHosts}, {"ssh-config", r.plan.SSHConfig},
+		} {
+			if flag == [2]string{"ssh-config", openssh.NoConfig} {
+				command += " --ssh-config none"
+			} else if flag[1] != "" {
+				command += " --" + flag[0] + " " + shellWord(flag[1])
+			}
+		}
+		return fmt.Sprintf("directories of run %s on its hosts: %s", r.facts.ID, command)
 	default:
 		return fmt.Sprintf("data of the nodes in %s: %s clean --runs %s", r.dir.Cluster(),
 			reports.Program(), shellWord(r.plan.Runs))

@@ -35,6 +35,7 @@ type Plan struct {
 	Hosts         []string `yaml:"hosts"`
 	SSHKey        string   `yaml:"ssh-key"`
 	SSHKnownHosts string   `yaml:"ssh-known-hosts"`
+	SSHConfig     string   `yaml:"ssh-config"`
 	ProbePort     int      `yaml:"probe-port"`
 	KeepData      bool     `yaml:"keep-data"`
 

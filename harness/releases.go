@@ -81,7 +81,9 @@ func (d *deployment) installReleases(ctx context.Context) error {
 		for i := range files {
 			files[i].Name = path.Join(release.dir, files[i].Name)
 		}
-		var builds builds
+		builds := d.run.plan.newBuilds(func(ctx context.Context) (systems.System, error) {
+			return d.run.plan.makeRelease(ctx, name)
+		})
 		if err := d.everyNode(ctx, func(ctx context.Context, node string) error {
 			return builds.copyTo(ctx, d.cluster.Host(node), files)
 		}); err != nil {

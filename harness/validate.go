@@ -8,6 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/capsize-raft/capsize/clusters/ssh"
+	"github.com/capsize-raft/capsize/clusters/ssh/openssh"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/systems"
 	"github.com/capsize-raft/capsize/workloads"
@@ -74,22 +76,19 @@ func (p *Plan) validateCluster() error {
 	if p.Cluster != "ssh" && len(p.Hosts) > 0 {
 		return InvalidValue("hosts", strings.Join(p.Hosts, ","), "--cluster ssh, or no hosts")
 	}
-	if p.Cluster == "ssh" {
-		for _, flag := range []struct{ key, value, want string }{
-			{"hosts", strings.Join(p.Hosts, ","), "[user@]host[:port] of each node, separated by commas, with --cluster ssh"},
-			{"ssh-key", p.SSHKey, "a private key file, with --cluster ssh"},
-			{"ssh-known-hosts", p.SSHKnownHosts, "a known_hosts file, with --cluster ssh (host keys are always verified)"},
-		} {
-			if flag.value == "" {
-				return InvalidValue(flag.key, "", flag.want)
-			}
+	if p.Cluster == "ssh" && len(p.Hosts) == 0 {
+		return InvalidValue("hosts", "", ssh.HostSyntax+" of each node, separated by commas, with --cluster ssh")
+	}
+	for _, host := range p.Hosts {
+		if err := ssh.CheckHost(host); err != nil {
+			return &UsageError{"hosts", host, err.Error()}
 		}
 	}
 	for key, path := range map[string]string{
 		"node-binary": p.NodeBinary, "agent-binary": p.AgentBinary, "schedule": p.Schedule, "ssh-key": p.SSHKey,
-		"ssh-known-hosts": p.SSHKnownHosts,
+		"ssh-known-hosts": p.SSHKnownHosts, "ssh-config": p.SSHConfig,
 	} {
-		if path == "" {
+		if path == "" || key == "ssh-config" && path == openssh.NoConfig {
 			continue
 		}
 		if info, err := os.Stat(path); err != nil || info.IsDir() {

@@ -17,7 +17,6 @@ import (
 	"github.com/docker/docker/api/types/container"
 	"github.com/docker/docker/api/types/filters"
 	"github.com/docker/docker/api/types/network"
-	"github.com/docker/docker/client"
 	"golang.org/x/sync/errgroup"
 )
 
@@ -40,9 +39,6 @@ func (e noEngine) Is(target error) bool { return target == ErrNoEngine }
 // because their state is unknown here.
 func Clean(ctx context.Context, options CleanOptions) ([]string, error) {
 	engine, err := connect(ctx)
-	if client.IsErrConnectionFailed(err) {
-		return nil, noEngine{err}
-	}
 	if err != nil {
 		return nil, err
 	}
@@ -62,7 +58,7 @@ func all(map[string]string) bool { return true }
 // removeLabelled removes the containers, and then the networks, that have a label and that selects
 // returns true for. It returns the names of the removed ones, sorted.
 func removeLabelled(
-	ctx context.Context, engine *client.Client, label string, selects func(labels map[string]string) bool,
+	ctx context.Context, engine *engine, label string, selects func(labels map[string]string) bool,
 ) ([]string, error) {
 	labelled := filters.NewArgs(filters.Arg("label", label))
 	var mu sync.Mutex
@@ -110,7 +106,7 @@ func removeLabelled(
 
 // removeContainer removes a container. If another program is already removing it, such as the
 // engine on behalf of a killed checker, it waits until the container is gone.
-func removeContainer(ctx context.Context, engine *client.Client, id string) error {
+func removeContainer(ctx context.Context, engine *engine, id string) error {
 	for {
 		err := engine.ContainerRemove(ctx, id, container.RemoveOptions{Force: true, RemoveVolumes: true})
 		if err == nil || !strings.Contains(err.Error(), "already in progress") {

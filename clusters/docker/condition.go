@@ -30,8 +30,8 @@ func (c *Cluster) Condition(ctx context.Context, node string) string {
 	case info.State.Status != container.StateRunning:
 		return fmt.Sprintf("its container %s is %s", name, info.State.Status)
 	}
-	for _, endpoint := range info.NetworkSettings.Networks {
-		if endpoint.NetworkID == c.network {
+	for network, endpoint := range info.NetworkSettings.Networks {
+		if endpoint.NetworkID == c.network || network == c.prefix() { // Podman may report no ID
 			return fmt.Sprintf("its container %s is running, and %s", name, c.Cluster.Condition(ctx, node))
 		}
 	}

@@ -9,13 +9,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
+	"net"
+	"net/netip"
 	"strings"
 	"time"
 
 	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/network"
-	"github.com/docker/docker/client"
 	"golang.org/x/crypto/ssh"
 	"golang.org/x/sync/errgroup"
 
@@ -31,7 +31,8 @@ type Options struct {
 	Ports []clusters.Port
 	// Disks gives the containers what the agent's file system needs: /dev/fuse, and the capability
 	// to mount (CAP_SYS_ADMIN). If the engine's machine has no such device, they start without it.
-	Disks bool
+	Disks     bool
+	Preflight hosts.Preflight
 }
 
 // Labels of everything that this package creates.
@@ -62,10 +63,12 @@ type Cluster struct {
 	options Options
 	id      string // unique for each cluster
 	sysctl  string // set in containers if their kernel supports it
-	engine  *client.Client
+	engine  *engine
 	network string
 	nodes   []*node
 	key     ssh.Signer // only in memory, for this run
+	// published is true if this machine reaches the containers only at published ports of their sshd.
+	published bool
 }
 
 // Machines returns the addresses of the nodes' SSH servers, in order, and the key, for additional
@@ -75,6 +78,10 @@ func (c *Cluster) Machines() ([]hosts.Machine, ssh.Signer) {
 	for i, n := range c.nodes {
 		machines[i] = hosts.Machine{
 			Node: n.name, Address: n.address, Port: 22, User: "root", HostKey: hosts.Pinned(n.hostKey),
+		}
+		machines[i].Bound, _ = netip.ParseAddr(n.address) // without it the container's addresses decide
+		if c.published {
+			machines[i].Address, machines[i].Port, machines[i].Through = c.engine.machine, n.publishedPort, c.engine.gateway
 		}
 	}
 	return machines, c.key
@@ -95,6 +102,7 @@ func newCluster(ctx context.Context, options Options, sysctl string) (*Cluster, 
 		return nil, err
 	}
 	c := &Cluster{options: options, id: newID(), sysctl: sysctl, engine: engine}
+	c.published = engine.gateway != nil || engine.isPodman()
 	if err := c.create(ctx); err != nil {
 		err = errors.Join(fmt.Errorf("docker cluster: %w", err), c.remove(ctx))
 		return nil, errors.Join(err, engine.Close())
@@ -102,39 +110,12 @@ func newCluster(ctx context.Context, options Options, sysctl string) (*Cluster, 
 	return c, nil
 }
 
-// connect connects to the engine and negotiates the API version.
-func connect(ctx context.Context) (*client.Client, error) {
-	engine, err := client.NewClientWithOpts(client.FromEnv, client.WithAPIVersionNegotiation())
-	if err != nil {
-		return nil, fmt.Errorf("docker cluster: %w", err)
+// Engine returns the engine's name and version.
+func (c *Cluster) Engine() string {
+	if c.engine.isPodman() {
+		return "Podman " + c.engine.version.Version
 	}
-	ctx, cancel := context.WithTimeout(ctx, engineLimit)
-	defer cancel()
-	if _, err := engine.Ping(ctx); err != nil {
-		return nil, errors.Join(unreachable(engine.DaemonHost(), err), engine.Close())
-	}
-	return engine, nil
-}
-
-// unreachable adds to an error of the engine what the user can do.
-func unreachable(host string, err error) error {
-	if errors.Is(err, fs.ErrPermission) {
-		return fmt.Errorf("docker cluster: this user has no permission for the Docker engine at %s: %w; join the group "+
-			"docker and log in again, run as root, or use --cluster local", host, err)
-	}
-	return fmt.Errorf("docker cluster: no Docker engine answers at %s: %w; start one (ci/engine does, as root on "+
-		"Debian) or use --cluster local", host, err)
-}
-
-// Engine returns the engine's name and version, or "" if the engine does not return them.
-func (c *Cluster) Engine(ctx context.Context) string {
-	ctx, cancel := context.WithTimeout(ctx, engineLimit)
-	defer cancel()
-	version, err := c.engine.ServerVersion(ctx)
-	if err != nil {
-		return ""
-	}
-	return "Docker " + version.Version
+	return "Docker " + c.engine.version.Version
 }
 
 func (c *Cluster) create(ctx context.Context) error {
@@ -165,12 +146,17 @@ func (c *Cluster) create(ctx context.Context) error {
 func (c *Cluster) findImage(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, engineLimit)
 	defer cancel()
-	_, err := c.engine.ImageInspect(ctx, c.options.Image)
+	image, err := c.engine.ImageInspect(ctx, c.options.Image)
 	if errdefs.IsNotFound(err) {
 		return fmt.Errorf("no image %s: create it with ci/base-image", c.options.Image)
 	}
 	if err != nil {
 		return fmt.Errorf("image %s: %w", c.options.Image, err)
+	}
+	// An emulator supports neither ptrace nor the netlink sockets of the packet filter.
+	if has, want := image.Architecture, c.engine.version.Arch; has != "" && want != "" && has != want {
+		return fmt.Errorf("the image %s is for %s, but the engine runs on %s: build the image there with ci/base-image "+
+			"--force", c.options.Image, has, want)
 	}
 	return nil
 }
@@ -181,27 +167,36 @@ func (c *Cluster) labels() map[string]string {
 	return map[string]string{labelOurs: "true", labelRun: c.options.Run, labelCluster: c.id, labelChecker: owner()}
 }
 
-// createNetwork creates a bridge for this cluster alone, without a route to other networks.
+// createNetwork creates a bridge for this cluster alone. If this machine reaches the containers, the
+// bridge has no route to other networks. Engines publish no ports of such a network.
 func (c *Cluster) createNetwork(ctx context.Context) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
-	ctx, cancel := finishCreate(ctx)
+	finishing, cancel := finishCreate(ctx)
 	defer cancel()
-	made, err := c.engine.NetworkCreate(ctx, c.prefix(), network.CreateOptions{
-		Driver: "bridge", Internal: true, Labels: c.labels(),
+	made, err := c.engine.NetworkCreate(finishing, c.prefix(), network.CreateOptions{
+		Driver: "bridge", Internal: !c.published, Labels: c.labels(),
 	})
 	if err != nil {
 		return fmt.Errorf("create network %s: %w", c.prefix(), explain(err))
 	}
-	c.network = made.ID
-	return nil
+	if c.network = made.ID; c.published || hasBridge(made.ID) {
+		return nil
+	}
+	if err := c.engine.NetworkRemove(finishing, made.ID); err != nil {
+		return fmt.Errorf("replace network %s: %w", c.prefix(), err)
+	}
+	c.published = true
+	return c.createNetwork(ctx)
 }
 
 // explain adds to an error of the engine what the user can do. The engine has no error type for
 // missing subnets, and its text differs between versions 20 and 27.
 func explain(err error) error {
 	switch text := err.Error(); {
+	case strings.Contains(text, "catatonit"):
+		return fmt.Errorf("the engine has no init program for containers: %w; install catatonit", err)
 	case errdefs.IsConflict(err), strings.Contains(text, "already exists"):
 		return fmt.Errorf("the name is in use: %w; another run has this id, or a killed one left it (checker clean "+
 			"removes that)", err)
@@ -241,11 +236,16 @@ func (c *Cluster) connectHosts(ctx context.Context) error {
 	}
 	cluster, err := hosts.Connect(watched, hosts.ConnectOptions{
 		Run: c.options.Run, Kind: "docker", Machines: machines, Key: key, Ports: c.options.Ports, Patience: sshdLimit,
-		Keep: true, // the files are removed with the containers
+		Preflight: c.options.Preflight,
+		Keep:      true, // the files are removed with the containers
 	})
 	stop(nil)
 	_ = watch.Wait() // errors were passed to stop
 	c.Cluster = cluster
+	if dial := new(net.OpError); c.published && errors.As(err, &dial) && dial.Op == "dial" {
+		return fmt.Errorf("%w; this machine reaches neither the containers nor their published ports: use "+
+			"DOCKER_HOST=ssh://… for a remote engine, and --network host for a checker in a container", err)
+	}
 	return err
 }
 

@@ -21,7 +21,6 @@ import (
 	"github.com/docker/docker/api/types/container"
 	"github.com/docker/docker/api/types/filters"
 	"github.com/docker/docker/api/types/network"
-	"github.com/docker/docker/client"
 
 	"github.com/capsize-raft/capsize/clusters"
 	hosts "github.com/capsize-raft/capsize/clusters/ssh"
@@ -29,7 +28,7 @@ import (
 
 const image = "capsize-node:1"
 
-func needEngine(t testing.TB) *client.Client {
+func needEngine(t testing.TB) *engine {
 	t.Helper()
 	engine, err := connect(t.Context())
 	if err == nil {
@@ -62,7 +61,7 @@ func start(t testing.TB, nodes int) *Cluster {
 }
 
 // remains returns the names of the containers and networks of a run.
-func remains(t *testing.T, engine *client.Client, run string) (names []string) {
+func remains(t *testing.T, engine *engine, run string) (names []string) {
 	t.Helper()
 	label := filters.NewArgs(filters.Arg("label", labelRun+"="+run))
 	containers, err := engine.ContainerList(context.Background(), container.ListOptions{All: true, Filters: label})

@@ -10,11 +10,13 @@ import (
 	"fmt"
 	"os"
 	"path"
+	"strconv"
 	"strings"
 
 	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/container"
 	"github.com/docker/docker/pkg/stdcopy"
+	"github.com/docker/go-connections/nat"
 	"golang.org/x/crypto/ssh"
 )
 
@@ -24,6 +26,8 @@ type node struct {
 	container string // capsize-<run>-n1
 	address   string
 	hostKey   ssh.PublicKey
+
+	publishedPort uint // of sshd on the engine's machine, if the cluster publishes it
 }
 
 // createNode creates and starts a container with the authorized key of the checker and a host key
@@ -66,7 +70,10 @@ type features struct {
 	disks   bool
 }
 
-const fuseDevice = "/dev/fuse"
+const (
+	fuseDevice          = "/dev/fuse"
+	sshPort    nat.Port = "22/tcp"
+)
 
 // host returns the settings that connect a container with its machine.
 func (c *Cluster) host(with features) *container.HostConfig {
@@ -76,6 +83,16 @@ func (c *Cluster) host(with features) *container.HostConfig {
 		NetworkMode: container.NetworkMode(c.network),
 		CapAdd:      []string{"NET_ADMIN"}, // for the agent's packet filter in the container's own network namespace
 		Sysctls:     with.sysctls,
+	}
+	if c.engine.isPodman() { // Docker grants these by default: sshd needs the first two, packet faults the third
+		host.CapAdd = append(host.CapAdd, "SYS_CHROOT", "AUDIT_WRITE", "NET_RAW")
+	}
+	if c.published {
+		var free nat.PortBinding // at all addresses, for an engine that is reached by TCP
+		if c.engine.machine == loopback {
+			free.HostIP = loopback
+		}
+		host.PortBindings = nat.PortMap{sshPort: {free}}
 	}
 	if with.disks {
 		host.CapAdd = append(host.CapAdd, "SYS_ADMIN") // to mount in the container's own mount namespace
@@ -96,9 +113,9 @@ func (c *Cluster) launch(ctx context.Context, n *node, keys []byte, with feature
 		do   func(context.Context) error
 	}{
 		{"create container", func(ctx context.Context) error {
-			made, err := c.engine.ContainerCreate(ctx,
-				&container.Config{Image: c.options.Image, Hostname: n.name, Labels: c.labels()},
-				c.host(with), nil, nil, n.container)
+			made, err := c.engine.ContainerCreate(ctx, &container.Config{
+				Image: c.options.Image, Hostname: n.name, Labels: c.labels(), ExposedPorts: nat.PortSet{sshPort: {}},
+			}, c.host(with), nil, nil, n.container)
 			id = made.ID
 			if err != nil {
 				return explain(err)
@@ -149,6 +166,13 @@ func (c *Cluster) findAddress(ctx context.Context, n *node) error {
 	}
 	if n.address == "" {
 		return fmt.Errorf("%s has no address; it is %s%s", n.container, info.State.Status, c.logTail(ctx, n))
+	}
+	if bindings := info.NetworkSettings.Ports[sshPort]; len(bindings) > 0 {
+		port, _ := strconv.ParseUint(bindings[0].HostPort, 10, 16) // 0 is reported below
+		n.publishedPort = uint(port)
+	}
+	if c.published && n.publishedPort == 0 {
+		return fmt.Errorf("the engine has not published the SSH port of %s", n.container)
 	}
 	return nil
 }

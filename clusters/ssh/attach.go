@@ -34,34 +34,26 @@ func (h *host) attach(argv []string) (*session, error) {
 	if len(argv) == 0 {
 		return nil, errors.New("the command line is empty")
 	}
-	inner, err := h.newSession()
-	if err != nil {
-		return nil, err
-	}
 	h.mu.Lock()
 	h.attached++
 	s := &session{
-		host: h, session: inner, program: argv[0], pid: fmt.Sprintf("%s/.attached-%d", h.dir, h.attached),
+		host: h, program: argv[0], pid: fmt.Sprintf("%s/.attached-%d", h.dir, h.attached),
 		exited: make(chan struct{}),
 	}
 	h.mu.Unlock()
-	inner.Stderr = &s.stderr
-	if s.in, err = inner.StdinPipe(); err == nil {
-		s.out.in, err = inner.StdoutPipe()
+	words := make([]string, len(argv))
+	for i, word := range argv {
+		words[i] = remains.Quote(word)
 	}
-	if err == nil {
-		words := make([]string, len(argv))
-		for i, word := range argv {
-			words[i] = remains.Quote(word)
-		}
-		err = inner.Start("cd " + remains.Quote(h.dir) + " && { echo $$ > " + remains.Quote(s.pid) + "; exec " +
-			strings.Join(words, " ") + "; }")
-	}
+	// Under sudo the shell does not lead its process group (field 5 of proc_pid_stat(5)).
+	err := h.start(&s.script, "group=$$; [ -r /proc/$$/stat ] && read -r _ _ _ _ group _ </proc/$$/stat; cd "+
+		remains.Quote(h.dir)+" && { echo $group > "+remains.Quote(s.pid)+"; exec "+strings.Join(words, " ")+"; }")
 	if err != nil {
-		return nil, errors.Join(err, inner.Close())
+		return nil, err
 	}
+	s.out.in = s.script.out
 	if !h.track(func() { s.wait() }) {
-		return nil, errors.Join(errDisconnected, inner.Close())
+		return nil, errors.Join(errDisconnected, s.script.Close())
 	}
 	s.Session = h.sessions.Add(s.end)
 	return s, nil
@@ -71,22 +63,20 @@ func (h *host) attach(argv []string) (*session, error) {
 type session struct {
 	*clusters.Session
 	host    *host
-	session *ssh.Session
+	script  script
 	program string
-	pid     string // the file on the host with the program's process ID
-	in      io.WriteCloser
+	pid     string // the file on the host with the ID of the program's process group
 	out     serialReader
-	stderr  clusters.Tail
 	exited  chan struct{} // closed when the program has ended and its output is complete
 	status  error         // its exit status, after exited is closed
 }
 
 func (s *session) wait() {
-	s.status = s.session.Wait()
+	s.status = s.script.Wait()
 	close(s.exited)
 }
 
-func (s *session) Write(b []byte) (int, error) { return s.in.Write(b) }
+func (s *session) Write(b []byte) (int, error) { return s.script.in.Write(b) }
 
 // Read reads the program's standard output. After its end the error contains the end of its standard error.
 func (s *session) Read(b []byte) (int, error) {
@@ -98,13 +88,13 @@ func (s *session) Read(b []byte) (int, error) {
 	case <-s.exited: // standard error is complete
 	case <-time.After(clusters.KillLimit): // it closed its output, but is still running
 	}
-	return n, clusters.WithStderr(s.host.withCause(err), s.stderr.String())
+	return n, clusters.WithStderr(s.host.withCause(err), s.script.stderr.String())
 }
 
 // end closes the program's input, upon which an agent heals and exits, and waits for the program. It kills a program
 // that does not exit. The exit status is not an error: a program that failed has reported why.
 func (s *session) end() error {
-	_ = s.in.Close()                                            // closed already if the program has ended
+	_ = s.script.in.Close()                                     // closed already if the program has ended
 	s.host.track(func() { _, _ = io.Copy(io.Discard, &s.out) }) // a program that cannot write does not exit
 	select {
 	case <-s.exited:
@@ -117,11 +107,11 @@ func (s *session) end() error {
 	}
 	late := fmt.Errorf("%s on %s did not exit within %s after the end of its input and was killed", s.program,
 		s.host.machine.Node, clusters.ExitLimit)
-	late = errors.Join(clusters.WithStderr(late, s.stderr.String()), s.kill())
+	late = errors.Join(clusters.WithStderr(late, s.script.stderr.String()), s.kill())
 	select {
 	case <-s.exited:
 	case <-time.After(clusters.KillLimit): // a descendant has its output open, or the host is frozen
-		_ = s.session.Close()
+		_ = s.script.Close()
 	}
 	return late
 }
@@ -129,7 +119,8 @@ func (s *session) end() error {
 // kill kills the program and its process group, which each session has. It runs a command, because OpenSSH rejects
 // requests for a signal if the user is root.
 func (s *session) kill() error {
-	err := s.host.run(context.Background(), callLimit, "kill -s KILL -- -$(cat "+remains.Quote(s.pid)+")")
+	_, err := s.host.output(context.Background(), callLimit, new(script),
+		"kill -s KILL -- -$(cat "+remains.Quote(s.pid)+")")
 	if err != nil {
 		return fmt.Errorf("kill %s on %s: %w", s.program, s.host.machine.Node, err)
 	}

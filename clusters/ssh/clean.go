@@ -11,7 +11,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/clusters/remains"
 )
 
@@ -25,27 +24,15 @@ const cleanLimit = time.Minute // for the remains of all runs on a host
 // claim creates the run's directory, and marks it as in use until the connection ends. The shell
 // that creates the directory also holds the mark, so there is no time in between.
 func (h *host) claim() (made bool, err error) {
-	session, err := h.newSession()
-	if err != nil {
+	s := new(script) // the end of its input ends the shell
+	dir := remains.Quote(h.dir)
+	if err := h.start(s, "mkdir -p -- "+remains.Quote(path.Dir(h.dir))+" && { [ ! -e "+dir+
+		" ] || { echo it exists already, so it belongs to another run >&2; false; }; } && "+
+		"mkdir -- "+dir+" && echo made && cd -- "+dir+" && echo $$ > "+claimFile+
+		" && echo claimed && exec cat"); err != nil {
 		return false, err
 	}
-	var stderr clusters.Tail
-	session.Stderr = &stderr
-	if _, err := session.StdinPipe(); err != nil { // never written: its end ends the shell
-		return false, errors.Join(err, session.Close())
-	}
-	out, err := session.StdoutPipe()
-	if err != nil {
-		return false, errors.Join(err, session.Close())
-	}
-	dir := remains.Quote(h.dir)
-	if err := session.Start("mkdir -p -- " + remains.Quote(path.Dir(h.dir)) + " && { [ ! -e " + dir +
-		" ] || { echo it exists already, so it belongs to another run >&2; false; }; } && " +
-		"mkdir -- " + dir + " && echo made && cd -- " + dir + " && echo $$ > " + claimFile +
-		" && echo claimed && exec cat"); err != nil {
-		return false, errors.Join(err, session.Close())
-	}
-	lines := bufio.NewScanner(out)
+	lines := bufio.NewScanner(s.out)
 	for lines.Scan() {
 		switch lines.Text() {
 		case "made":
@@ -54,19 +41,20 @@ func (h *host) claim() (made bool, err error) {
 			return made, nil // the session ends with the connection
 		}
 	}
-	if err := session.Wait(); stderr.String() == "" {
+	if err := s.Wait(); s.stderr.String() == "" {
 		return made, err
 	}
-	return made, errors.New(stderr.String())
+	return made, errors.New(s.stderr.String())
 }
 
 // CleanOptions select the hosts and directories to clean.
 type CleanOptions struct {
-	Hosts      []string // [user@]host[:port]
-	Key        string   // path of the private key
-	KnownHosts string   // path of the known_hosts file
-	Root       string   // the directory of all runs on the hosts; empty means /var/lib/capsize
-	Force      bool     // also remove the directories of running runs, and those to be kept
+	// The hosts and the files to log in, as in [Options].
+	Hosts                   []string
+	Key, KnownHosts, Config string
+
+	Root  string // the directory of all runs on the hosts; empty means /var/lib/capsize
+	Force bool   // also remove the directories of running runs, and those to be kept
 }
 
 // Cleaned lists the directories of runs on hosts, each as "/var/lib/capsize/<run> on <host>".
@@ -78,7 +66,7 @@ type Cleaned struct {
 // Clean removes what killed runs left on hosts. It cleans all reachable hosts, also if it returns
 // an error.
 func Clean(ctx context.Context, o CleanOptions) (Cleaned, error) {
-	machines, key, err := Options{Hosts: o.Hosts, Key: o.Key, KnownHosts: o.KnownHosts}.machines()
+	machines, err := Options{Hosts: o.Hosts, Key: o.Key, KnownHosts: o.KnownHosts, Config: o.Config}.machines(ctx)
 	if err != nil {
 		return Cleaned{}, err
 	}
@@ -90,30 +78,21 @@ func Clean(ctx context.Context, o CleanOptions) (Cleaned, error) {
 	if o.Root == "" {
 		o.Root = root
 	}
-	return c.clean(ctx, o.Root, o.Force, func(h *host) error { return h.dial(ctx, key, 0) }, (*host).disconnect)
-}
-
-// Clean removes what other killed runs left on the cluster's hosts.
-func (c *Cluster) Clean(ctx context.Context) (Cleaned, error) {
-	nothing := func(*host) error { return nil }
-	return c.clean(ctx, path.Dir(c.options.Dir), false, nothing, nothing)
-}
-
-func (c *Cluster) clean(
-	ctx context.Context, root string, force bool, before, after func(*host) error,
-) (Cleaned, error) {
 	var mu sync.Mutex
 	var all Cleaned
-	err := c.everyHost(func(h *host) error {
-		err := before(h)
+	err = c.everyHost(func(h *host) error {
+		err := h.login(ctx, nil, 0)
 		if err == nil {
 			var one Cleaned
-			one, err = h.clean(ctx, root, force)
+			one, err = h.clean(ctx, o.Root, o.Force)
+			if err != nil && h.notRoot != "" {
+				err = errors.Join(err, h.errorf("%s", h.notRoot))
+			}
 			mu.Lock()
 			defer mu.Unlock()
 			all.Removed, all.Left = append(all.Removed, one.Removed...), append(all.Left, one.Left...)
 		}
-		return errors.Join(err, after(h))
+		return errors.Join(err, h.disconnect())
 	})
 	slices.Sort(all.Removed)
 	slices.Sort(all.Left)
@@ -135,6 +114,9 @@ func (h *host) clean(ctx context.Context, root string, force bool) (Cleaned, err
 			continue
 		}
 		name := found.dir + " on " + h.machine.Address
+		if h.machine.Port != 22 && h.arrival() != h.reached { // forwarded ports share an address
+			name = found.dir + " on " + h.machine.endpoint()
+		}
 		if reason := found.inUse(); reason != "" && !force {
 			cleaned.Left = append(cleaned.Left, name+": "+reason)
 			continue
@@ -184,22 +166,4 @@ func (c claimed) inUse() string {
 		return "its run is still active"
 	}
 	return ""
-}
-
-// shell runs a command and returns its output.
-func (h *host) shell(ctx context.Context, command string) (string, error) {
-	return withTimeout(ctx, h, removeLimit, func(context.Context) (string, error) {
-		session, err := h.newSession()
-		if err != nil {
-			return "", err
-		}
-		defer func() { _ = session.Close() }() // it has ended
-		var stderr clusters.Tail
-		session.Stderr = &stderr
-		output, err := session.Output(command)
-		if text := stderr.String(); err != nil && text != "" {
-			err = fmt.Errorf("%w: %s", err, text)
-		}
-		return string(output), err
-	})
 }

@@ -1,9 +1,9 @@
 package ssh
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -15,7 +15,7 @@ func cleanOptions(o Options) CleanOptions {
 }
 
 func TestCleanRemovesWhatADeadRunLeftAndNothingOfALiveOne(t *testing.T) {
-	s, dead := newServer(t)
+	_, dead := newServer(t)
 	live, kept := dead, dead
 	live.Dir, kept.Dir, kept.Keep = filepath.Join(filepath.Dir(dead.Dir), "live"), filepath.Join(filepath.Dir(dead.Dir), "kept"), true
 	foreign := filepath.Join(filepath.Dir(dead.Dir), "foreign")
@@ -28,8 +28,8 @@ func TestCleanRemovesWhatADeadRunLeftAndNothingOfALiveOne(t *testing.T) {
 	if err := os.Mkdir(foreign, 0o700); err != nil {
 		t.Fatal(err)
 	}
-	s.drop() // as the kernel does with the connections of a killed checker
 	connect(t, live)
+	_ = killed.host("n1").client.Close() // as the kernel does with the connections of a killed checker
 
 	var cleaned Cleaned
 	waitUntil(t, "the dead run is known as dead", func() bool {
@@ -64,13 +64,12 @@ func TestTheNextRunRemovesWhatADeadOneLeft(t *testing.T) {
 	s.drop()
 	next := dead
 	next.Dir = filepath.Join(filepath.Dir(dead.Dir), "next")
-	c := connect(t, next)
+	said := ""
+	next.Preflight.Say = func(format string, args ...any) { said += fmt.Sprintf(format, args...) }
 	waitUntil(t, "the next run removes the dead one", func() bool {
-		cleaned, err := c.Clean(t.Context())
-		if err != nil {
-			t.Fatal(err)
-		}
-		return slices.ContainsFunc(cleaned.Removed, func(name string) bool { return strings.HasPrefix(name, dead.Dir+" on ") })
+		next.Dir += "1"
+		connect(t, next)
+		return strings.Contains(said, "removed the remains of killed runs: "+dead.Dir+" on ")
 	})
 	if exists(dead.Dir) || !exists(next.Dir) {
 		t.Errorf("the dead run's directory is there: %v, the next one's: %v", exists(dead.Dir), exists(next.Dir))

@@ -3,7 +3,6 @@ package ssh
 import (
 	"context"
 	"fmt"
-	"net"
 	"time"
 )
 
@@ -12,15 +11,16 @@ const conditionLimit = 2 * time.Second
 // Condition returns what can be determined about a node's host after its agent was lost:
 // "10.0.0.1:22 cannot be reached: …". It takes at most two seconds.
 func (c *Cluster) Condition(ctx context.Context, node string) string {
-	endpoint := c.host(node).machine.endpoint()
+	machine := c.host(node).machine
+	endpoint := machine.endpoint()
 	ctx, cancel := context.WithTimeout(ctx, conditionLimit)
 	defer cancel()
-	conn, err := (&net.Dialer{}).DialContext(ctx, "tcp", endpoint)
+	conn, err := machine.open(ctx)
 	if err != nil {
 		return fmt.Sprintf("%s cannot be reached: %v", endpoint, err)
 	}
 	defer func() { _ = conn.Close() }() // nothing was sent
-	stop := context.AfterFunc(ctx, func() { _ = conn.SetDeadline(time.Now()) })
+	stop := context.AfterFunc(ctx, func() { _ = conn.Close() })
 	defer stop()
 	// A server sends its version first (RFC 4253, section 4.2). The kernel also accepts connections
 	// for a server that is frozen.

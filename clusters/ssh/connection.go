@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net"
 	"slices"
-	"strconv"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -14,23 +13,17 @@ import (
 	"github.com/melbahja/goph"
 	"golang.org/x/crypto/ssh"
 	"golang.org/x/crypto/ssh/knownhosts"
+
+	"github.com/capsize-raft/capsize/clusters/ssh/openssh"
 )
 
 // An overloaded host can be silent for more than five seconds.
 const (
-	dialLimit      = 10 * time.Second // for the connection and the handshake together
+	dialLimit      = 10 * time.Second // for the connection, and again for the handshake
 	dialEvery      = 50 * time.Millisecond
 	keepaliveEvery = time.Second
 	keepaliveLimit = 10 * time.Second // of silence while a keepalive is unanswered: the connection is dead
 )
-
-// readKnownHosts reads a file in OpenSSH's format (sshd(8), SSH_KNOWN_HOSTS FILE FORMAT).
-func readKnownHosts(path string) (ssh.HostKeyCallback, error) {
-	if path == "" {
-		return nil, errors.New("want a file: host keys are always verified")
-	}
-	return knownhosts.New(path)
-}
 
 // Pinned accepts only this host key.
 func Pinned(key ssh.PublicKey) ssh.HostKeyCallback {
@@ -42,42 +35,10 @@ func Pinned(key ssh.PublicKey) ssh.HostKeyCallback {
 	}
 }
 
-// algorithms returns the algorithms of a machine's known keys. The known_hosts library has no
-// function for that, but its error for an unknown key lists the known ones.
-func algorithms(known ssh.HostKeyCallback, m Machine) []string {
-	var wrong *knownhosts.KeyError
-	if !errors.As(known(m.endpoint(), &net.TCPAddr{IP: net.IPv4zero}, unknownKey{}), &wrong) {
-		return nil
-	}
-	var names []string
-	for _, k := range wrong.Want {
-		switch name := k.Key.Type(); name {
-		case ssh.KeyAlgoRSA: // a key of this type can sign with either hash (RFC 8332)
-			names = append(names, ssh.KeyAlgoRSASHA512, ssh.KeyAlgoRSASHA256)
-		default:
-			names = append(names, name)
-		}
-	}
-	return names
-}
+// finalError is an error that another attempt would repeat, such as a rejected host key.
+type finalError struct{ error }
 
-// unknownKey is a key that no host has.
-type unknownKey struct{}
-
-func (unknownKey) Type() string    { return "none" }
-func (unknownKey) Marshal() []byte { return []byte("none") }
-func (unknownKey) Verify([]byte, *ssh.Signature) error {
-	return errors.New("this key verifies nothing")
-}
-
-func (m Machine) endpoint() string {
-	return net.JoinHostPort(m.Address, strconv.Itoa(int(m.Port)))
-}
-
-// hostKeyError reports a rejected host key. Another attempt would have the same result.
-type hostKeyError struct{ error }
-
-func (e *hostKeyError) Unwrap() error { return e.error }
+func (e *finalError) Unwrap() error { return e.error }
 
 // checkKey calls HostKey, and adds to an error what the user can do.
 func (m Machine) checkKey(hostname string, remote net.Addr, got ssh.PublicKey) error {
@@ -85,16 +46,13 @@ func (m Machine) checkKey(hostname string, remote net.Addr, got ssh.PublicKey) e
 	if err == nil {
 		return nil
 	}
+	if certificate, ok := got.(*ssh.Certificate); ok {
+		got = certificate.Key // ssh-keygen -l prints the fingerprint of the key
+	}
 	shown := fmt.Sprintf("%s has the host key %s (%s)", m.Address, ssh.FingerprintSHA256(got), got.Type())
 	var wrong *knownhosts.KeyError
-	switch {
-	case !errors.As(err, &wrong):
-		return &hostKeyError{fmt.Errorf("%s: %w", shown, err)}
-	case len(wrong.Want) == 0:
-		return &hostKeyError{
-			fmt.Errorf("%s, which is not in the known_hosts file: if it is correct, add it, for example with ssh-keyscan "+
-				"over a trusted network", shown),
-		}
+	if !errors.As(err, &wrong) {
+		return &finalError{fmt.Errorf("%s: %w", shown, err)}
 	}
 	var want []string
 	for _, k := range wrong.Want {
@@ -104,7 +62,7 @@ func (m Machine) checkKey(hostname string, remote net.Addr, got ssh.PublicKey) e
 		}
 		want = append(want, one)
 	}
-	return &hostKeyError{
+	return &finalError{
 		fmt.Errorf("%s, want %s: another machine may be answering; if the host was reinstalled, replace the expected key",
 			shown, strings.Join(want, " or ")),
 	}
@@ -119,34 +77,84 @@ func dialPatiently(ctx context.Context, m Machine, key ssh.Signer, patience time
 		if err == nil {
 			return client, nil
 		}
-		if errors.As(err, new(*hostKeyError)) || !time.Now().Before(deadline) {
+		if errors.As(err, new(*finalError)) || !time.Now().Before(deadline) {
 			return nil, err
 		}
-		select {
-		case <-time.After(dialEvery):
-		case <-ctx.Done():
+		if !pause(ctx, dialEvery) {
 			return nil, errors.Join(context.Cause(ctx), err)
 		}
 	}
 }
 
-// dial limits the time for the connection and the handshake: a frozen host accepts the connection
-// and never starts the handshake.
+// dial logs in with a key, or with the user's keys if key is nil.
 func dial(ctx context.Context, m Machine, key ssh.Signer) (*connection, error) {
-	limited, cancel := context.WithTimeout(ctx, dialLimit)
-	defer cancel()
-	plain, err := (&net.Dialer{}).DialContext(limited, "tcp", m.endpoint())
+	if key != nil {
+		return handshake(ctx, m, func() ([]ssh.Signer, error) { return []ssh.Signer{key}, nil })
+	}
+	for { // each further round has decrypted another key
+		var keys *openssh.Keys
+		client, err := handshake(ctx, m, func() ([]ssh.Signer, error) {
+			if keys == nil {
+				keys = openssh.OpenKeys(ctx, m.settings)
+			}
+			return keys.Signers, nil
+		})
+		// The library has no error type for a rejected login.
+		rejected := err != nil && strings.Contains(err.Error(), "unable to authenticate")
+		if keys == nil { // the server has not asked for a key
+			if rejected {
+				err = errors.New("the host accepts no keys, and passwords are unsupported: set PubkeyAuthentication yes")
+			}
+			return client, err
+		}
+		keys.Close()
+		if err == nil || ctx.Err() != nil {
+			return client, err
+		}
+		switch unlocked, problem := keys.Unlock(ctx); {
+		case problem != nil:
+			return nil, &finalError{problem}
+		case unlocked:
+		case rejected:
+			return nil, fmt.Errorf("the host does not accept a private key for the user %s (keys: %s): check the user, "+
+				"or name a key with --ssh-key or IdentityFile", m.User, keys)
+		default:
+			return nil, fmt.Errorf("log in as %s (keys: %s; --ssh-key or IdentitiesOnly selects one): %w", m.User, keys, err)
+		}
+	}
+}
+
+// open returns a connection to the machine's sshd.
+func (m Machine) open(ctx context.Context) (net.Conn, error) {
+	switch {
+	case m.Through != nil:
+		conn, err := m.Through.Dial(ctx, "tcp", m.endpoint())
+		if err != nil {
+			return nil, fmt.Errorf("jump host: %w", err)
+		}
+		return conn, nil
+	case m.settings.ProxyCommand != "":
+		return dialProxy(m.settings.ProxyCommand)
+	}
+	return (&net.Dialer{Timeout: dialLimit}).DialContext(ctx, "tcp", m.endpoint())
+}
+
+// handshake connects and logs in, within a time limit: a frozen host accepts the connection and
+// never starts the handshake.
+func handshake(ctx context.Context, m Machine, keys func() ([]ssh.Signer, error)) (*connection, error) {
+	plain, err := m.open(ctx)
 	if err != nil {
 		return nil, err
 	}
+	limited, cancel := context.WithTimeout(ctx, dialLimit)
+	defer cancel()
 	conn := &monitoredConn{Conn: plain, began: time.Now()}
-	stop := context.AfterFunc(limited, func() { _ = conn.SetDeadline(time.Now()) }) // interrupts the handshake
-	auth := goph.Auth{ssh.PublicKeys(key)}
+	stop := context.AfterFunc(limited, func() { _ = conn.Close() }) // interrupts the handshake
+	auth := goph.Auth{ssh.PublicKeysCallback(keys)}
 	inner, channels, requests, err := ssh.NewClientConn(conn, m.endpoint(), &ssh.ClientConfig{
 		User: m.User, Auth: auth, HostKeyCallback: m.checkKey, HostKeyAlgorithms: m.KeyAlgorithms,
 	})
-	if !stop() { // the deadline is set, or about to be, so the connection is useless
-		_ = conn.Close()
+	if !stop() { // the connection is closed, or about to be
 		if ctx.Err() != nil {
 			return nil, context.Cause(ctx)
 		}
@@ -180,6 +188,7 @@ type monitoredConn struct {
 func (l *monitoredConn) Read(b []byte) (int, error) {
 	n, err := l.Conn.Read(b)
 	if n > 0 {
+		acknowledge(l.Conn)
 		l.heard.Store(int64(time.Since(l.began)))
 	}
 	return n, err

@@ -34,6 +34,10 @@ func TestMain(m *testing.M) {
 	if err := flag.Set("test.parallel", "16"); err != nil {
 		panic(err)
 	}
+	// The tests use neither the configuration nor the keys of the user.
+	if err := errors.Join(os.Setenv("HOME", "/nonexistent"), os.Unsetenv("SSH_AUTH_SOCK"), os.Unsetenv("SSH_CONNECTION")); err != nil {
+		panic(err)
+	}
 	os.Exit(m.Run())
 }
 
@@ -183,12 +187,39 @@ func (s *server) talk(conn net.Conn) {
 	}
 	s.work.Go(func() { ssh.DiscardRequests(requests) }) // a refusal answers a keepalive too
 	for offered := range channels {
+		if offered.ChannelType() == "direct-tcpip" {
+			s.work.Go(func() { s.forward(offered) })
+			continue
+		}
 		channel, requests, err := offered.Accept()
 		if err != nil {
 			return
 		}
 		s.work.Go(func() { s.session(channel, requests) })
 	}
+}
+
+func (s *server) forward(offered ssh.NewChannel) {
+	var to struct {
+		Host   string
+		Port   uint32
+		Origin []byte `ssh:"rest"`
+	}
+	_ = ssh.Unmarshal(offered.ExtraData(), &to)
+	conn, err := net.Dial("tcp", net.JoinHostPort(to.Host, fmt.Sprint(to.Port)))
+	if err != nil {
+		_ = offered.Reject(ssh.ConnectionFailed, err.Error())
+		return
+	}
+	defer func() { _ = conn.Close() }()
+	channel, requests, err := offered.Accept()
+	if err != nil {
+		return
+	}
+	s.work.Go(func() { ssh.DiscardRequests(requests) })
+	s.work.Go(func() { _, _ = io.Copy(conn, channel); _ = conn.(*net.TCPConn).CloseWrite() })
+	_, _ = io.Copy(channel, conn)
+	_ = channel.Close()
 }
 
 func (s *server) session(channel ssh.Channel, requests <-chan *ssh.Request) {

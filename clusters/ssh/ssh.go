@@ -10,7 +10,6 @@ import (
 	"net"
 	"path"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -23,15 +22,16 @@ import (
 // root is the default directory for all runs on a host.
 const root = "/var/lib/capsize"
 
-// New connects to all hosts and creates the run's directory on each.
+// New connects to all hosts, removes what killed runs left there, runs the preflight, and creates
+// the run's directory on each host.
 func New(ctx context.Context, options Options) (*Cluster, error) {
-	machines, key, err := options.machines()
+	machines, err := options.machines(ctx)
 	if err != nil {
 		return nil, err
 	}
 	return Connect(ctx, ConnectOptions{
-		Run: options.Run, Kind: "ssh", Machines: machines, Key: key, Ports: options.Ports,
-		Dir: options.Dir, Keep: options.Keep,
+		Run: options.Run, Kind: "ssh", Machines: machines, Ports: options.Ports,
+		Dir: options.Dir, Keep: options.Keep, Preflight: options.Preflight, Clean: true,
 	})
 }
 
@@ -40,13 +40,15 @@ type ConnectOptions struct {
 	Run      string
 	Kind     string // the result of Cluster.Kind
 	Machines []Machine
-	Key      ssh.Signer
+	Key      ssh.Signer // nil means the user's keys
 	Ports    []clusters.Port
 	Dir      string // absolute, on the hosts; empty means /var/lib/capsize/<run>
 	Keep     bool   // keep the run's directory on the hosts
 	// Patience is the time that a starting machine may take until its sshd responds. 0: only one
 	// attempt.
-	Patience time.Duration
+	Patience  time.Duration
+	Preflight Preflight
+	Clean     bool // remove what killed runs left next to Dir
 }
 
 // Cluster is a set of hosts reached over SSH.
@@ -68,23 +70,16 @@ func Connect(ctx context.Context, options ConnectOptions) (*Cluster, error) {
 	}
 	c := &Cluster{options: options, hosts: make(map[string]*host)}
 	c.options.Keep = false // until all machines are connected
-	// The first error ends the attempts on the other machines.
-	connecting, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
 	for _, machine := range options.Machines {
 		c.nodes = append(c.nodes, machine.Node)
 		c.hosts[machine.Node] = newHost(machine, options.Dir)
 		c.hosts[machine.Node].keep = options.Keep
 	}
-	err := c.everyHost(func(h *host) error {
-		err := h.connect(connecting, options.Key, options.Patience)
-		if err != nil {
-			cancel(err)
-		}
-		return err
-	})
+	err := c.preflight(ctx)
+	if err == nil {
+		err = c.everyHost(func(h *host) error { return h.prepare(ctx, options.Ports) })
+	}
 	if err != nil {
-		err = context.Cause(connecting) // without the resulting errors of the others
 		return nil, errors.Join(fmt.Errorf("%s cluster: %w", options.Kind, err), c.Close(context.WithoutCancel(ctx)))
 	}
 	c.options.Keep = options.Keep
@@ -103,7 +98,7 @@ func (o ConnectOptions) check() error {
 	}
 	seen := make(map[string]string)
 	for _, m := range o.Machines {
-		address := net.JoinHostPort(m.Address, strconv.Itoa(int(m.Port)))
+		address := m.route()
 		if other, twice := seen[address]; twice {
 			return fmt.Errorf("%s and %s are the same host, %s: want one host for each node", other, m.Node, address)
 		}
@@ -143,17 +138,46 @@ func (c *Cluster) host(node string) *host {
 	return h
 }
 
-// Listen returns the port's number at the host's IP address that its sshd responded at.
+// Listen returns the port's number at the address that the preflight has chosen for the node.
 func (c *Cluster) Listen(node, port string) string {
+	return joinPort(c.host(node).bound, c.number(port))
+}
+
+func (c *Cluster) number(port string) int {
 	at := slices.IndexFunc(c.options.Ports, func(p clusters.Port) bool { return p.Name == port })
 	if at < 0 {
 		panic(c.options.Kind + " cluster: no port " + port)
 	}
-	return net.JoinHostPort(c.host(node).ip, strconv.Itoa(c.options.Ports[at].Number))
+	return c.options.Ports[at].Number
 }
 
-// Dial returns the same as Listen, because partitions are made in the hosts' kernels.
-func (c *Cluster) Dial(_, to, port string) string { return c.Listen(to, port) }
+// Dial returns the same as Listen for nodes, because partitions are made in the hosts' kernels.
+// Clients may get a tunnel or a translated address.
+func (c *Cluster) Dial(from, to, port string) string {
+	h, number := c.host(to), c.number(port)
+	switch {
+	case from != clusters.Client:
+		return joinPort(h.bound, number)
+	case c.Tunneled(to):
+		return h.tunnels[port].near
+	}
+	return joinPort(h.direct, number)
+}
+
+// Tunneled implements [clusters.Tunneler].
+func (c *Cluster) Tunneled(node string) bool { return !c.host(node).direct.IsValid() }
+
+// DialClient implements [clusters.Tunneler].
+func (c *Cluster) DialClient(ctx context.Context, address string) (net.Conn, error) {
+	for _, h := range c.hosts {
+		for _, t := range h.tunnels {
+			if t.near == address {
+				return h.forward(ctx, t.far)
+			}
+		}
+	}
+	return new(net.Dialer).DialContext(ctx, "tcp", address)
+}
 
 // Links returns nil.
 func (c *Cluster) Links(string) []clusters.Link { return nil }

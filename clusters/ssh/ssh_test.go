@@ -3,6 +3,7 @@ package ssh
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -18,6 +19,7 @@ import (
 	"time"
 
 	"golang.org/x/crypto/ssh"
+	"golang.org/x/crypto/ssh/knownhosts"
 
 	"github.com/capsize-raft/capsize/clusters"
 )
@@ -211,12 +213,11 @@ func TestAWrongKeyEndsPatienceAtOnce(t *testing.T) {
 
 func machineAt(t *testing.T, address string, key ssh.HostKeyCallback) Machine {
 	t.Helper()
-	m, err := parseHost(address)
+	d, _, err := parseHost(address)
 	if err != nil {
 		t.Fatal(err)
 	}
-	m.Node, m.HostKey = "n1", key
-	return m
+	return Machine{Node: "n1", User: "root", Address: d.Host, Port: d.Port, HostKey: key}
 }
 
 // A host has keys of several types and presents the one that the client prefers, which must be the
@@ -238,7 +239,7 @@ func TestAHostWithSeveralKeysIsKnownByAnyOfThem(t *testing.T) {
 		if err := c.Close(t.Context()); err != nil {
 			t.Error(err)
 		}
-		known, err := readKnownHosts(f.knownHosts)
+		known, err := knownhosts.New(f.knownHosts)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -508,7 +509,9 @@ func TestASessionThatTheLibraryForgetsIsGivenUpWhenTheConnectionHasEnded(t *test
 }
 
 func TestASessionThatIsAskedForWhileTheConnectionBreaksHangsNothing(t *testing.T) {
+	t.Parallel()
 	s, o := newServer(t)
+	o.Config = "none"
 	for range 40 {
 		c, err := New(t.Context(), o)
 		if err != nil {
@@ -560,38 +563,40 @@ func TestWhenOneHostFailsTheOthersAreLeftAsTheyWere(t *testing.T) {
 
 func TestHostsAreReadAsSSHUsersWriteThem(t *testing.T) {
 	for text, want := range map[string]Machine{
-		"db1":                 {User: "root", Address: "db1", Port: 22},
-		"admin@db1":           {User: "admin", Address: "db1", Port: 22},
-		"db1:2222":            {User: "root", Address: "db1", Port: 2222},
-		"me@10.0.0.1:2222":    {User: "me", Address: "10.0.0.1", Port: 2222},
-		"me@[fe80::1]:2222":   {User: "me", Address: "fe80::1", Port: 2222},
-		"fe80::1":             {User: "root", Address: "fe80::1", Port: 22},
-		"first@domain@db1:23": {User: "first@domain", Address: "db1", Port: 23},
+		"db1":                    {Address: "db1"},
+		"admin@db1":              {User: "admin", Address: "db1"},
+		" me@db1:23=[fd00::1]\r": {User: "me", Address: "db1", Port: 23},
+		"db1:2222":               {Address: "db1", Port: 2222},
+		"me@10.0.0.1:2222":       {User: "me", Address: "10.0.0.1", Port: 2222},
+		"me@[fe80::1]:2222":      {User: "me", Address: "fe80::1", Port: 2222},
+		"fe80::1":                {Address: "fe80::1"},
+		"first@domain@db1:23":    {User: "first@domain", Address: "db1", Port: 23},
 	} {
-		got, err := parseHost(text)
-		if err != nil || got.User != want.User || got.Address != want.Address || got.Port != want.Port {
-			t.Errorf("%s is read as %s at %s port %d, %v", text, got.User, got.Address, got.Port, err)
+		got, _, err := parseHost(text)
+		if err != nil || got.User != want.User || got.Host != want.Address || got.Port != want.Port {
+			t.Errorf("%s is read as %s at %s port %d, %v", text, got.User, got.Host, got.Port, err)
 		}
 	}
-	for _, wrong := range []string{"", "@db1", "me@", "db1:", "db1:x", "db1:0", "db1:65536", "db 1", "a:b:c", "db1/x"} {
-		if m, err := parseHost(wrong); err == nil {
+	for _, wrong := range []string{"", "@db1", "me@", "db1:", "db1:x", "db1:0", "db1:65536", "db 1", "a:b:c", "db1/x", "-oX", "a;b", "$(id)@db1", "db1=", "db1=name", "db1=10.0.0.1:80", "db1=0.0.0.0", "=10.0.0.1"} {
+		if m, _, err := parseHost(wrong); err == nil {
 			t.Errorf("%q is read as %+v", wrong, m)
 		}
 	}
 }
 
 func FuzzParseHost(f *testing.F) {
-	for _, seed := range []string{"db1", "me@10.0.0.1:2222", "[fe80::1]:22", "fe80::1", "a@b@c:1", ":", "@", "[", "x:99999"} {
+	for _, seed := range []string{"db1", "me@10.0.0.1:2222", "[fe80::1]:22", "fe80::1", "a@b@c:1", ":", "@", "[", "x:99999", "a=10.0.0.1"} {
 		f.Add(seed)
 	}
 	f.Fuzz(func(t *testing.T, text string) {
-		m, err := parseHost(text)
+		m, _, err := parseHost(text)
 		if err != nil {
 			return
 		}
-		again, err := parseHost(m.User + "@" + m.endpoint())
-		if err != nil || again.User != m.User || again.Address != m.Address || again.Port != m.Port {
-			t.Errorf("%q is %s at %s port %d, which is read as %+v, %v", text, m.User, m.Address, m.Port, again, err)
+		m.User, m.Port = cmp.Or(m.User, "root"), cmp.Or(m.Port, 22)
+		again, _, err := parseHost(m.User + "@" + Machine{Address: m.Host, Port: m.Port}.endpoint())
+		if err != nil || again.User != m.User || again.Host != m.Host || again.Port != m.Port {
+			t.Errorf("%q is %s at %s port %d, which is read as %+v, %v", text, m.User, m.Host, m.Port, again, err)
 		}
 	})
 }

@@ -1,0 +1,61 @@
+package ssh
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"golang.org/x/crypto/ssh"
+)
+
+func needOpenSSH(t *testing.T) {
+	if _, err := exec.LookPath("ssh"); err != nil {
+		t.Skip(err)
+	}
+}
+
+func TestAHostIsReachedThroughAChainOfJumpHosts(t *testing.T) {
+	needOpenSSH(t)
+	key, private := newSigner(t, ssh.KeyAlgoED25519)
+	public := key.PublicKey()
+	first, second, target := serve(t, public, key), serve(t, public, key), serve(t, public, key)
+	f := userFiles(t, private, line(first, public), line(second, public), line(target, public))
+	o := Options{
+		Run: "test", Hosts: []string{"db"}, Key: f.key, KnownHosts: f.knownHosts, Dir: filepath.Join(t.TempDir(), "test"),
+		Config: write(t, fmt.Sprintf("Host db\nPort %s\nProxyJump %s,%s\nHost a\nProxyJump b:1\nHost b\nProxyJump a:2\n"+
+			"Host proxied\nProxyCommand sh -c 'echo token expired >&2'\nHost *\nHostName 127.0.0.1",
+			strings.Split(target.host(), ":")[1], first.host(), second.host())),
+	}
+	c := connect(t, o)
+	if !c.Tunneled("n1") {
+		t.Error("clients have no tunnel")
+	}
+	o.KnownHosts = userFiles(t, private, line(second, public), line(target, public)).knownHosts
+	for host, want := range map[string]string{
+		"db": "jump host: log in at " + first.listener.Addr().String(), "a": "loop", "proxied": "token expired",
+	} {
+		o.Hosts = []string{host}
+		_, err := New(t.Context(), o)
+		mentions(t, host, err, want)
+	}
+}
+
+func TestABrokenConfigurationIsSkippedOnlyIfTheOptionsSuffice(t *testing.T) {
+	needOpenSSH(t)
+	_, o := newServer(t)
+	home := t.TempDir()
+	t.Setenv("HOME", home)
+	if err := os.Mkdir(home+"/.ssh", 0o700); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.Rename(write(t, "\nColour blue\n"), home+"/.ssh/config"); err != nil {
+		t.Fatal(err)
+	}
+	connect(t, o)
+	o.Key = ""
+	_, err := New(t.Context(), o)
+	mentions(t, "without a key", err, ".ssh/config", "line 2", "colour")
+}
