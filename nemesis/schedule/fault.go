@@ -161,7 +161,9 @@ type Planned struct {
 }
 
 // String returns the fault and what it does.
-func (p Planned) String() string { return strings.TrimSpace(p.Fault + " " + p.Detail) }
+func (p Planned) String() string {
+	return strings.TrimSpace(histories.FaultTitle(p.Fault) + " " + p.Detail)
+}
 
 // About returns the description of the step's fault; the zero value if it is not registered.
 func (p Planned) About() About {
