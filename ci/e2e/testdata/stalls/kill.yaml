@@ -1,0 +1,2 @@
+steps:
+  - {at: 2s, duration: 200ms, fault: kill}
