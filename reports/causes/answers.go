@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/capsize-raft/capsize/checkers"
@@ -190,14 +189,11 @@ func (r *Run) aboveConsensus() Cause {
 	for _, result := range r.Results {
 		e, is := result.Evidence.(*checkers.InvariantsEvidence)
 		if is && result.Verdict == checkers.Valid && len(e.Nodes) > 0 && len(r.Violations) > 0 {
-			first := ""
-			if op, _ := culprit(r.Violations[0]); op.F != "" {
-				first = "the code of the operation " + strconv.Quote(op.F) + " in "
-			}
 			return Cause{
 				Text: "the bug is outside of elections and replication.", At: r.Violations[0].At,
 				Certainty: "possible: the nodes' traces violate none of Raft's invariants",
-				LookAt:    first + "the state machine, retries of requests, and how an answer is matched with its request",
+				LookAt: "how the state machine executes the operations of the proof; then retries, and how an answer is " +
+					"matched with its request",
 			}
 		}
 	}

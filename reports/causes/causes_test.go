@@ -70,8 +70,8 @@ func TestTheLikelyCause(t *testing.T) {
 		}})}, "content: n1 n3 | n2", "proven"},
 		"endless elections": {Run{Results: silent, History: events{status(1, "n1", "candidate", 2), status(9, "n1", "candidate", 30)}}, "from 2 to 30", "possible"},
 		"no election":       {Run{Results: silent, History: events{status(1, "n1", "follower", 2)}}, "without a leader", "possible"},
-		"a leader that does not serve": {Run{Results: silent, History: events{status(1, "n1", "leader", 2), {Time: 5 * time.Second, Node: "n1", F: "read", Error: "timeout"}}},
-			"(n1 leader in term 2). The most frequent error: read: timeout", "possible"},
+		"a leader that does not serve": {Run{Results: silent, History: events{status(1, "n1", "leader", 2), {Time: time.Second, Node: "n1", F: "write", Type: histories.OK}, {Time: 5 * time.Second, Node: "n1", F: "read", Error: "timeout"}}},
+			"(n1 leader in term 2). Their last ok answers: write at 1.000 s. The most frequent error: read: timeout", "possible"},
 		"correct traces": {Run{Violations: []checkers.Violation{{}}, Results: []checkers.Result{
 			{Verdict: checkers.Valid, Evidence: &checkers.InvariantsEvidence{Nodes: []string{"n1"}}},
 		}}, "outside of elections", "possible"},

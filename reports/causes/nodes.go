@@ -80,6 +80,7 @@ func (r *Run) stall() Cause {
 	}
 	c.Text, c.LookAt = leadership(before, after, silent)
 	c.Text = fmt.Sprintf("from %s to %s %s.", checkers.Clock(from), checkers.Clock(c.At), c.Text)
+	c.Text += r.lastSuccesses(silent, c.At)
 	if text := r.commonError(silent, from, c.At); text != "" {
 		c.Text += " The most frequent error: " + text
 	}
@@ -116,6 +117,25 @@ func leadership(before, after map[string]node, silent []string) (text, lookAt st
 	}
 	return leader + " was the leader, but nodes did not serve" + who,
 		"what a request waits for: replication to a follower that is behind, a commit, or the confirmation of a read"
+}
+
+// lastSuccesses says when each kind of operation last succeeded on some nodes: often one kind stalls first.
+func (r *Run) lastSuccesses(nodes []string, until time.Duration) string {
+	last := make(map[string]time.Duration)
+	for i := range r.History {
+		if e := &r.History[i]; e.Process >= 0 && e.Type == histories.OK && e.Time <= until &&
+			slices.Contains(nodes, e.Node) {
+			last[e.F] = e.Time
+		}
+	}
+	var parts []string
+	for _, f := range slices.Sorted(maps.Keys(last)) {
+		parts = append(parts, f+" at "+checkers.Clock(last[f]))
+	}
+	if len(parts) == 0 {
+		return ""
+	}
+	return " Their last ok answers: " + strings.Join(parts, ", ") + "."
 }
 
 // commonError returns the most frequent error of operations on some nodes within a time.

@@ -28,6 +28,9 @@ var places = map[invariants.Invariant]string{
 }
 
 func placeOf(v invariants.Violation) string {
+	if v.Invariant == invariants.Membership && len(v.Events) > 0 && v.Events[0].Kind == invariants.Boot {
+		return places[invariants.Durability]
+	}
 	restarted := slices.ContainsFunc(v.Events, func(e invariants.Event) bool { return e.Incarnation > 1 })
 	if v.Invariant == invariants.StateMachine && restarted {
 		return "what a start restores, since a node had restarted; then " + places[v.Invariant]
