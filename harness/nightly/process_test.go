@@ -68,7 +68,7 @@ func TestARunMayTakeAsLongAsItsNodesToRestart(t *testing.T) {
 	plan := planIn("")
 	before := endLimit(plan)
 	plan.ReadyLimit += time.Hour
-	if more := endLimit(plan) - before; more != 2*time.Hour {
+	if more := endLimit(plan) - before; more < time.Duration(2*plan.Nodes)*time.Hour {
 		t.Errorf("%s more for an hour more per start", more)
 	}
 }

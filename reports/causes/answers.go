@@ -103,8 +103,9 @@ func culprit(v checkers.Violation) (op histories.Operation, old bool) {
 	if at < 0 {
 		return op, false
 	}
-	return v.Core[at], v.Core[at].F == "read" && slices.ContainsFunc(v.Order, func(p checkers.Precedence) bool {
-		return p.From == at && (p.Kind == checkers.ReadWrite || p.Kind == checkers.ByRevision)
+	return v.Core[at], slices.ContainsFunc(v.Order, func(p checkers.Precedence) bool {
+		return p.From == at && (p.Kind == checkers.ReadWrite && p.Contradicts ||
+			p.Kind == checkers.ByRevision && v.Core[at].F == "read")
 	})
 }
 
@@ -157,7 +158,7 @@ func (r *Run) oneNode() Cause {
 		Certainty: fmt.Sprintf("likely: all %d violations end with an answer of this node", len(r.Violations)),
 	}
 	if behind {
-		c.Text, c.LookAt = first.Node+" is behind, and answers reads with old values.", readPath
+		c.Text, c.LookAt = first.Node+" is behind, and answers with old values.", readPath
 	}
 	return c
 }
@@ -178,7 +179,7 @@ func (r *Run) oldValue() Cause {
 		role = ", as " + node.Role + ","
 	}
 	return Cause{
-		Text:      checkers.NodeOf(op) + role + " answered a read from a state that lacked an earlier write.",
+		Text:      checkers.NodeOf(op) + role + " answered from a state that lacked an earlier write.",
 		Certainty: "possible: a lost write, or one that took effect twice, can have the same symptom",
 		LookAt:    readPath + ", and whether a write is acknowledged before its commit", At: op.Return,
 	}

@@ -16,7 +16,7 @@ func stale(nodes ...string) (list []checkers.Violation) {
 	for i, node := range nodes {
 		list = append(list, checkers.Violation{
 			Key: strings.Repeat("k", i), At: 10 * time.Second, Core: []histories.Operation{{F: "write"}, {F: "read", Node: node, Call: 9 * time.Second, Return: 10 * time.Second}},
-			Order: []checkers.Precedence{{From: 1, Kind: checkers.ReadWrite}},
+			Order: []checkers.Precedence{{From: 1, Kind: checkers.ReadWrite, Contradicts: true}},
 		})
 	}
 	return list

@@ -2,8 +2,6 @@ package excerpt
 
 import (
 	"fmt"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -15,21 +13,11 @@ import (
 // everySecond returns a file whose line n is of second n.
 func everySecond(t *testing.T, lines int, fields func(n int) string) *File {
 	t.Helper()
-	start := time.Unix(1_800_000_000, 0)
 	var text strings.Builder
 	for n := 1; n <= lines; n++ {
-		fmt.Fprintf(&text, `{"time":%d,%s}`+"\n", start.Add(time.Duration(n)*time.Second).UnixNano(), fields(n))
+		fmt.Fprintf(&text, `{"time":%d,%s}`+"\n", began.Add(time.Duration(n)*time.Second).UnixNano(), fields(n))
 	}
-	path := filepath.Join(t.TempDir(), "file")
-	if err := os.WriteFile(path, []byte(text.String()), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	f, err := Open(path, start, start)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = f.Close() })
-	return f
+	return open(t, text.String())
 }
 
 func TestASampleOfALongLogIsCompleteAroundATime(t *testing.T) {
