@@ -59,8 +59,7 @@ func (f *inode) touch(from, to int) {
 
 // sync copies what was not synced. A part of the file that a failed sync marked as clean has its size, and no data.
 func (f *inode) sync() {
-	same := min(len(f.synced), len(f.data))
-	f.synced = append(f.synced[:same], make([]byte, len(f.data)-same)...)
+	f.synced = resized(f.synced, len(f.data))
 	if to := min(f.dirtyTo, len(f.data)); f.dirtyFrom < to {
 		copy(f.synced[f.dirtyFrom:to], f.data[f.dirtyFrom:to])
 	}
@@ -104,10 +103,8 @@ func (c *FS) Restart() {
 		current, synced := c.names[name], c.durable[name]
 		if survivor := c.pick(current, synced); survivor != nil {
 			names[name] = survivor
+			c.tear(survivor)
 		}
-	}
-	for _, file := range names {
-		c.tear(file)
 	}
 	c.names, c.durable = names, map[string]*inode{}
 	for name, file := range names {
@@ -122,7 +119,7 @@ func (c *FS) RestartSynced() {
 	c.locked(func() {
 		c.names = maps.Clone(c.durable)
 		for _, file := range c.names {
-			*file = inode{data: file.synced, synced: file.synced}
+			*file = inode{data: slices.Clone(file.synced), synced: file.synced}
 		}
 	})
 	c.Restart()
@@ -177,6 +174,9 @@ func (c *FS) pick(current, synced *inode) *inode {
 // tear chooses for each sector at random whether the disk has the data from before or after the
 // last sync.
 func (c *FS) tear(file *inode) {
+	if file.dirtyFrom == file.dirtyTo && bytes.Equal(file.data, file.synced) {
+		return
+	}
 	longest := max(len(file.data), len(file.synced))
 	shortest := min(len(file.data), len(file.synced))
 	size := shortest + c.rng.IntN(longest-shortest+1)
@@ -362,11 +362,19 @@ func (h *handle) Truncate(size int64) error {
 
 func (f *inode) resize(size int64) {
 	f.touch(int(min(size, int64(len(f.data)))), int(max(size, int64(len(f.data)))))
-	if short := size - int64(len(f.data)); short > 0 {
-		f.data = append(f.data, make([]byte, short)...)
-		return
+	f.data = resized(f.data, int(size))
+}
+
+// resized returns the data with another length; new bytes are zero. The capacity doubles, because append would copy a
+// growing log five times as much.
+func resized(data []byte, size int) []byte {
+	if size > cap(data) {
+		grown := make([]byte, size, max(size, 2*cap(data)))
+		copy(grown, data)
+		return grown
 	}
-	f.data = f.data[:size:size]
+	clear(data[min(len(data), size):size])
+	return data[:size]
 }
 
 func (h *handle) Sync() error {

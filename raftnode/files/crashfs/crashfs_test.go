@@ -106,3 +106,30 @@ func TestACloneHasTheSameFilesAndIsIndependent(t *testing.T) {
 		t.Errorf("after a crash the clone has %q, %v", got, err)
 	}
 }
+
+func TestASeedDeterminesHowSeveralFilesAreTorn(t *testing.T) {
+	torn := func() (left string) {
+		c := New(1)
+		names := []string{"a", "b", "c", "d"}
+		for _, name := range names {
+			c.WriteFile(name, nil)
+			file, err := c.OpenFile(name)
+			if err == nil {
+				_, err = file.WriteAt(bytes.Repeat([]byte(name), 4*sector), 0)
+			}
+			if err != nil {
+				t.Fatal(err)
+			}
+		}
+		c.Restart()
+		for _, name := range names {
+			left += string(c.names[name].data)
+		}
+		return left
+	}
+	for range 20 {
+		if first := torn(); torn() != first {
+			t.Fatal("two crashes with one seed left different files")
+		}
+	}
+}
