@@ -53,7 +53,7 @@ const (
 // WriteTo writes the snapshot that Restore reads. It needs little more memory than one frame. The
 // same state gives the same bytes.
 func (v *View) WriteTo(w io.Writer) (int64, error) {
-	f := frameWriter{w: w, buffer: make([]byte, 0, 2*flushBytes)}
+	f := frameWriter{w: w}
 	f.buffer = append(f.buffer, snapshotMagic...)
 	s := &v.state
 	for _, n := range [...]uint64{s.applied, s.digest, s.revision,

@@ -129,20 +129,30 @@ type outbox struct {
 	// unstable now is durable.
 	afterPersist []Message
 	readStates   []ReadState
+	spare        [][]Message // empty lists to use again: see RawNode.Recycle
 }
 
-// reset empties the outbox, whose lists the caller has taken. Under load the next Ready is about as
-// long as this one, so reset allocates that much.
+// reset empties the outbox, whose lists the caller has taken.
 func (o *outbox) reset() {
+	o.immediate = o.list(len(o.immediate))
+	if len(o.afterPersist) > 0 {
+		o.afterPersist = o.list(len(o.afterPersist))
+	}
+	o.readStates = nil
+}
+
+// list returns an empty list. Under load the next Ready is about as long as this one, so list allocates that much.
+func (o *outbox) list(sent int) []Message {
 	const few = 8
-	sent, waiting := len(o.immediate), len(o.afterPersist)
-	*o = outbox{}
-	if sent > few {
-		o.immediate = make([]Message, 0, sent)
+	if last := len(o.spare) - 1; last >= 0 {
+		list := o.spare[last]
+		o.spare = o.spare[:last]
+		return list
 	}
-	if waiting > few {
-		o.afterPersist = make([]Message, 0, waiting)
+	if sent <= few {
+		return nil
 	}
+	return make([]Message, 0, sent)
 }
 
 func newRaft(c Config) (*raft, error) {

@@ -200,6 +200,16 @@ func (n *RawNode) Ready() Ready {
 	return rd
 }
 
+// Recycle lets the node use a list of messages again: the Messages of a Ready, or the Responses of one of them. The
+// caller must not use the list any more. A call is never necessary, and saves memory.
+func (n *RawNode) Recycle(list []Message) {
+	const enough = 32
+	if out := &n.raft.out; cap(list) > 0 && len(out.spare) < enough {
+		clear(list)
+		out.spare = append(out.spare, list[:0])
+	}
+}
+
 // Advance reports that the last Ready is processed. It panics with AsyncStorageWrites, where
 // responses report that.
 func (n *RawNode) Advance() {

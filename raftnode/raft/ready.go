@@ -60,7 +60,8 @@ func (n *RawNode) readyWithoutAccept() Ready {
 	if r.log.failure != nil {
 		return Ready{}
 	}
-	if soft := r.softState(); soft != n.soft {
+	if r.softState() != n.soft {
+		soft := r.softState()
 		rd.SoftState = &soft
 	}
 	hard := r.hardState()
@@ -70,6 +71,7 @@ func (n *RawNode) readyWithoutAccept() Ready {
 	rd.MustSync = len(rd.Entries) > 0 || rd.Snapshot != nil || hard.Term != n.hard.Term || hard.Vote != n.hard.Vote
 	rd.Messages = rd.Messages[:len(rd.Messages):len(rd.Messages)]
 	if n.async() {
+		rd.Messages = r.out.immediate // with its free capacity; the outbox keeps its length
 		if rd.needsAppend() || len(r.out.afterPersist) > 0 {
 			rd.Messages = append(rd.Messages, n.storageAppend(rd))
 		}
@@ -97,7 +99,9 @@ func (n *RawNode) storageAppend(rd Ready) Message {
 		Type: MsgStorageAppend, To: LocalAppendThread, From: r.config.ID, Entries: rd.Entries, Snapshot: rd.Snapshot,
 		Term: rd.HardState.Term, Vote: rd.HardState.Vote, Commit: rd.HardState.Commit,
 	}
-	m.Responses = r.out.afterPersist[:len(r.out.afterPersist):len(r.out.afterPersist)]
+	if m.Responses = r.out.afterPersist; len(m.Responses) == 0 {
+		m.Responses = r.out.list(0) // the outbox keeps an empty list
+	}
 	if response, needed := n.appendResponse(rd.Snapshot); needed {
 		m.Responses = append(m.Responses, response)
 	}
@@ -122,7 +126,9 @@ func (n *RawNode) storageApply(rd Ready) Message {
 	id := n.raft.config.ID
 	return Message{
 		Type: MsgStorageApply, To: LocalApplyThread, From: id, Entries: rd.CommittedEntries,
-		Responses: []Message{{Type: MsgStorageApplyResp, To: id, From: LocalApplyThread, Entries: rd.CommittedEntries}},
+		Responses: append(n.raft.out.list(0), Message{
+			Type: MsgStorageApplyResp, To: id, From: LocalApplyThread, Entries: rd.CommittedEntries,
+		}),
 	}
 }
 

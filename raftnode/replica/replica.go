@@ -240,7 +240,11 @@ func (r *Replica) Persisted(number uint64) {
 		return
 	}
 	write := r.pending[0]
-	r.pending = r.pending[1:]
+	if len(r.pending) > 1 {
+		r.pending = r.pending[1:]
+	} else {
+		r.pending = slices.Delete(r.pending, 0, 1) // keeps the array
+	}
 	if write.HardState != (raft.HardState{}) {
 		r.config.Storage.SetHardState(write.HardState)
 	}
@@ -261,6 +265,7 @@ func (r *Replica) Persisted(number uint64) {
 		// earlier campaign or term.
 		_ = r.node.Step(m)
 	}
+	r.node.Recycle(write.responses)
 	r.checkCore()
 }
 
@@ -328,6 +333,7 @@ func (r *Replica) process(rd raft.Ready) {
 			for _, response := range m.Responses {
 				r.fail(r.node.Step(response))
 			}
+			r.node.Recycle(m.Responses)
 			r.takeSnapshot(false)
 		case raft.MsgSnap:
 			r.sendSnapshot(m)
@@ -335,6 +341,7 @@ func (r *Replica) process(rd raft.Ready) {
 			r.send(m)
 		}
 	}
+	r.node.Recycle(rd.Messages)
 	for _, state := range rd.ReadStates {
 		r.confirmRound(state)
 	}
