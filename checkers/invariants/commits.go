@@ -1,5 +1,7 @@
 package invariants
 
+import "slices"
+
 // The commit rule (I9) and the leader's view of its followers (I18).
 
 // claim is a leader's commit in a configuration, to be checked with the acknowledgements of the
@@ -58,7 +60,20 @@ func (k *claim) known(leader string) bool {
 	matches := func(member string) bool {
 		return member == leader && k.self || member != leader && k.leadership.views[member].index >= k.index
 	}
-	return k.conf.quorum(matches) || k.alternative != nil && k.alternative.quorum(matches)
+	return k.quorum(matches)
+}
+
+// quorum reports whether the agreeing members are a quorum of one of the claim's configurations.
+func (k *claim) quorum(agrees func(member string) bool) bool {
+	return k.conf.quorum(agrees) || k.alternative != nil && k.alternative.quorum(agrees)
+}
+
+// ackOf returns the highest acknowledgement of a member to a leader.
+func (c *Checker) ackOf(member string, r *leadership) ack {
+	if n := c.byName[member]; n != nil {
+		return c.acks[link{n.number, c.nodes[r.node].name, r.term}]
+	}
+	return ack{}
 }
 
 // finishCommit stores the pending commit with the configuration that became active right after it, if
@@ -115,34 +130,36 @@ func (c *Checker) finishCommits(leaderships []*leadership) {
 // finishClaim checks that a quorum had acknowledged a committed entry.
 func (c *Checker) finishClaim(r *leadership, k *claim) {
 	leader := c.nodes[r.node].name
-	e := c.indexEvent(mark{k.index, k.source})
-	e.Term, e.Role = r.term, "leader"
 	c.checks[CommitRule]++
-	if k.early && c.nodes[r.node].reportsProgress {
-		c.violated(CommitRule, []Event{e},
-			"%s, leader of term %d, committed entry %d before it knew of a quorum of %v with the entry.",
-			leader, r.term, k.index, k.conf)
-		return
-	}
-	evidence := []Event{e}
-	var silent []string
+	early := k.early && c.nodes[r.node].reportsProgress
 	acknowledged := func(member string) bool {
 		if member == leader {
 			return k.self
 		}
-		if n := c.byName[member]; n != nil {
-			if a := c.acks[link{n.number, leader, r.term}]; a.index >= k.index {
-				return true
-			} else if a.index > 0 {
+		return c.ackOf(member, r).index >= k.index
+	}
+	if !early && k.quorum(acknowledged) {
+		return
+	}
+	e := c.indexEvent(mark{k.index, k.source})
+	e.Term, e.Role = r.term, "leader"
+	evidence := []Event{e}
+	if early {
+		c.violated(CommitRule, evidence,
+			"%s, leader of term %d, committed entry %d before it knew of a quorum of %v with the entry.",
+			leader, r.term, k.index, k.conf)
+		return
+	}
+	var silent []string
+	k.quorum(func(member string) bool {
+		if member != leader && !acknowledged(member) && !slices.Contains(silent, member) {
+			silent = append(silent, member)
+			if a := c.ackOf(member, r); a.index > 0 {
 				evidence = append(evidence, c.ackEvent(a, leader, r.term))
 			}
 		}
-		silent = append(silent, member)
-		return false
-	}
-	if k.conf.quorum(acknowledged) || k.alternative != nil && k.alternative.quorum(acknowledged) {
-		return
-	}
+		return acknowledged(member)
+	})
 	if why := c.missingTraces(silent...); why != "" {
 		c.undecide(CommitRule, why)
 		return
@@ -233,10 +250,7 @@ func (c *Checker) finishProgress() {
 func (c *Checker) finishMatch(r *leadership, peer string, m mark) {
 	leader := c.nodes[r.node].name
 	c.checks[ReplicationView]++
-	var a ack
-	if n := c.byName[peer]; n != nil {
-		a = c.acks[link{n.number, leader, r.term}]
-	}
+	a := c.ackOf(peer, r)
 	if m.index <= a.index {
 		return
 	}

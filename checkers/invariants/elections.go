@@ -93,6 +93,8 @@ func (c *Checker) voteSend(n *node, e *Event) {
 	}
 	if b == nil {
 		c.durableVote(n, e.Term, e.To, n.at(e)) // or a second vote would not be detected
+		// A later term replaced the vote before it was written: the log at the decision is unknown.
+		c.ballots[nodeTerm{n.number, e.Term}].lowKnown = false
 		return
 	}
 	c.checks[OneVote]++
@@ -210,9 +212,23 @@ func (c *Checker) leader(n *node, e *Event) {
 	r.activate(e.Conf, e)
 	if c.options.OneClock {
 		c.finishElection(r)
+		c.leadsDurably(n, e)
 	}
 	if e.Conf != nil && (n.conf == nil || !n.conf.equal(e.Conf)) {
 		n.conf = e.Conf
+	}
+}
+
+// leadsDurably checks that the term of a new leader is durable (I13). Otherwise the node can lose the term in a crash,
+// and the same votes elect it again.
+func (c *Checker) leadsDurably(n *node, e *Event) {
+	if n.gap != "" {
+		return
+	}
+	c.checks[PersistBeforeSend]++
+	if n.term < e.Term {
+		c.violated(PersistBeforeSend, []Event{*e}, "%s became leader of term %d, but its durable term is %d.",
+			n.name, e.Term, n.term)
 	}
 }
 

@@ -264,3 +264,15 @@ func TestALeaderWithoutAQuorumIsReportedWithTheMissingVotes(t *testing.T) {
 		}
 	}
 }
+
+func TestTheTermOfALeaderMustBeDurable(t *testing.T) {
+	durable := boots(three, "n1", "n2", "n3") + at("", elects(1, three, "n1", "0/0", "n2", "0/0", "n3", "0/0"))
+	if r := check(parse(t, durable), Options{OneClock: true}); len(r.Violations) > 0 {
+		t.Error(explain(r))
+	}
+	before, _, _ := strings.Cut(durable, "n1 term t=1")
+	early := before + durable[strings.Index(durable, "n2 term t=1"):]
+	if r := check(parse(t, early), Options{OneClock: true}); !slices.Equal(broken(r), []Invariant{PersistBeforeSend}) {
+		t.Errorf("a leader without a durable term: %s", explain(r))
+	}
+}

@@ -54,6 +54,19 @@ const three = "n1,n2,n3"
 
 // lookalikes are correct runs that look wrong to a checker that is not careful.
 var lookalikes = map[string]string{
+	"a vote that a later term has replaced is sent twice": boots(three, "n1", "n2", "n3") +
+		at("", elects(1, three, "n1", "0/0", "n2", "0/0")) + `
+n1 append i=1 t=1 h=a
+n1 persist uptoIdx=1 uptoTerm=1 t=1 vote=n1
+` + at("a", elects(3, three, "n1", "1/1", "n2", "0/0")) + `
+n1 append i=2 t=3 h=ab
+n3 append i=1 t=1 h=a
+n3 append i=2 t=3 h=ab
+n3 term t=3
+n3 persist uptoIdx=2 uptoTerm=3 t=3
+n3 voteSend t=2 to=n1 granted candLast=1/1
+n3 voteSend t=2 to=n1 granted candLast=1/1
+`,
 	"a leader commits what it does not hold durably itself": boots(three, "n1", "n2", "n3") +
 		at("", elects(1, three, "n1", "0/0", "n2", "0/0")) + `
 n1 append i=1 t=1 h=a
