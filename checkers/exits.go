@@ -14,7 +14,10 @@ import (
 // [histories.Fault].MayEnd, such as a failing disk, and with status 0 after its node was removed from the cluster. An
 // exit on a host that the harness lost is no evidence (see [Losses]). The harness records an exit as an observer's
 // event with F "exit", and the last lines of the log in Error.
-type Exits struct{}
+type Exits struct {
+	// NoSetup: the cluster has no setup that can fail, as in a simulation. An exit before the first operation counts.
+	NoSetup bool
+}
 
 // Name is "exits".
 func (*Exits) Name() string { return "exits" }
@@ -26,11 +29,11 @@ var strangers = []string{"killed by SIGKILL", "no space left on device", "cannot
 const inOrder = "exit status 0"
 
 // Check returns the first unexpected exit.
-func (*Exits) Check(_ context.Context, run *Run) Result {
+func (x *Exits) Check(_ context.Context, run *Run) Result {
 	evidence := new(ExitsEvidence)
 	result := Result{Verdict: Valid, Summary: "no process exited unexpectedly", Evidence: evidence}
 	allowed := 0
-	served := false                          // before that, an exit is a failure of the setup, which the harness reports
+	served := x.NoSetup                      // before that, an exit is a failure of the setup, which the harness reports
 	active := make(map[int]*histories.Fault) // faults under which a process may exit
 	losses := Losses(run.History)
 	joins := make(joining)

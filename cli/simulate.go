@@ -131,7 +131,7 @@ func sweep(cmd *cobra.Command, s *harness.Sweep, status *harness.Status) error {
 	s.Progress = func(r harness.SweepResult) {
 		if isTerminal(out) && time.Since(shown) > time.Second/4 {
 			shown = time.Now()
-			fmt.Fprintf(out, "\r\033[K%s", describe(r, time.Since(began)))
+			fmt.Fprintf(out, "\r\033[K%.*s", columns()-1, describe(r, time.Since(began)))
 		}
 	}
 	result, err := s.Run(cmd.Context())

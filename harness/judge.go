@@ -349,7 +349,7 @@ func (r *recorded) checkers() []checkers.Checker {
 		&checkers.Leaders{LogLine: expression(r.facts.LeaderLine), NotReported: r.facts.LeaderUnreported},
 		&checkers.Invariants{AppliedTerms: r.plan.appliedTerms(), OneClock: r.facts.Virtual, Evidence: r.invariants},
 		&checkers.Agreement{Promised: r.facts.States},
-		&checkers.Exits{},
+		&checkers.Exits{NoSetup: r.facts.Virtual},
 		&checkers.Errors{Documented: r.plan.documentedErrors()},
 		&checkers.Logs{Pattern: expression(r.plan.LogPattern), Ignore: expression(r.plan.LogIgnore)},
 		&checkers.Liveness{Bound: r.plan.RecoveryLimit},

@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
@@ -24,6 +25,9 @@ type Simulation struct {
 	workload workloads.Workload
 	schedule nemesis.Schedule
 }
+
+// MutantVariable selects a mutant of the reference node, in a program that was built with several.
+const MutantVariable = "RAFTNODE_MUTANT"
 
 // minVirtualOpTimeout: some seeds have a network or a disk with which no operation is faster.
 const minVirtualOpTimeout = 500 * time.Millisecond
@@ -106,7 +110,10 @@ func (s *Simulation) Run(ctx context.Context) (*Judgement, *reports.Run, error) 
 	}
 	defer dir.Lock()()
 	facts := s.facts()
-	facts.Started = now
+	facts.Started, facts.Job = now, reports.JobOf(os.Getenv, string(dir))
+	if mutant := os.Getenv(MutantVariable); mutant != "" {
+		facts.Command = MutantVariable + "=" + reports.ShellWord(mutant) + " " + repetition("simulate", dir.Plan())
+	}
 	saved := s.plan
 	if saved.Schedule != "" {
 		saved.Schedule = filepath.Base(dir.Schedule()) // the copy in the run directory
@@ -122,6 +129,13 @@ func (s *Simulation) Run(ctx context.Context) (*Judgement, *reports.Run, error) 
 		return file
 	})
 	facts.Ended, facts.Interrupted = time.Now(), ctx.Err() != nil
+	if len(result.WarmUp) > 0 {
+		const name = "warm-up.log"
+		facts.Notes = append(facts.Notes, "a warm-up injected and healed faults before the clients began, at times below 0: "+
+			name+" lists them")
+		text := strings.Join(result.WarmUp, "\n") + "\n"
+		problems = append(problems, os.WriteFile(filepath.Join(string(dir), name), []byte(text), 0o644))
+	}
 	if result.Broken != "" {
 		facts.Notes = append(facts.Notes, "the simulation ended early: "+result.Broken)
 	}

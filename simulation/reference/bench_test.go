@@ -1,27 +1,29 @@
 package reference
 
 import (
+	"fmt"
+	"runtime/debug"
 	"syscall"
 	"testing"
 	"time"
 
 	"github.com/capsize-raft/capsize/nemesis/schedule"
+	"github.com/capsize-raft/capsize/workloads/generators"
 	"github.com/capsize-raft/capsize/workloads/register"
 )
 
 // BenchmarkSimulation reports how many times faster than real time five nodes and ten clients run for one second of
-// processor time, with 100 operations a second and with none.
+// processor time, without faults, at several rates of operations.
 func BenchmarkSimulation(b *testing.B) {
-	for name, idle := range map[string]bool{"clients": false, "idle": true} {
-		b.Run(name, func(b *testing.B) {
+	defer debug.SetGCPercent(debug.SetGCPercent(400)) // as in checker simulate
+	for _, rate := range []int{100, 25, 10} {
+		b.Run(fmt.Sprintf("rate=%d", rate), func(b *testing.B) {
 			var virtual time.Duration
 			began := processorTime(b)
 			for i := range b.N {
 				o := simulated(uint64(i), registers(b, register.Usual), time.Minute)
 				o.Schedule = schedule.Schedule{}
-				if idle {
-					o.Clients = 0
-				}
+				o.Generator = generators.Stagger(time.Second/time.Duration(rate), o.Workload.NewGenerator(o.Seed, o.Clients))
 				virtual += Run(b.Context(), o).Lasted
 			}
 			b.ReportMetric(virtual.Seconds()/(processorTime(b)-began).Seconds(), "times-real-time")

@@ -84,7 +84,35 @@ func (c *connection) try(node string, limit time.Duration, q replica.Request) (k
 			answer(err)
 		})
 	})
-	return reply.Result, outcome(node, reply, err)
+	err = outcome(node, reply, err)
+	if _, refused := err.(*histories.Refusal); q.Kind == replica.Propose && (err == nil || refused) {
+		c.thread.cluster.repeat(&q, refused)
+	}
+	return reply.Result, err
+}
+
+// repeat lets a late copy of an applied request arrive, in some simulations. Its session must recognise the copy.
+func (c *cluster) repeat(q *replica.Request, refused bool) {
+	if every := c.conditions.repeats; every == 0 || !c.isStormy() || !c.chance(every) {
+		return
+	}
+	c.after(c.around(20*time.Millisecond), func() {
+		p := c.anyHost().process
+		if p == nil {
+			return
+		}
+		p.input(func() error {
+			p.request(*q, func(reply replica.Reply, err error) {
+				if refused && err == nil && reply.Outcome == replica.Done {
+					p.input(func() error {
+						return fmt.Errorf("request %d of session %s was refused, but a late copy of it took effect",
+							q.Command.Sequence, q.Command.Session)
+					})
+				}
+			})
+			return nil
+		})
+	})
 }
 
 // exchange lets a node serve a request, and waits for its answer at most as long as limit.

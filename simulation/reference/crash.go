@@ -17,6 +17,7 @@ func (h *host) kill(lost string) {
 	if p := h.process; p != nil {
 		p.end()
 		if lost != "" {
+			p.silenced = h.cluster.chance(2)
 			h.disk.CrashAt(h.disk.Operations() + 1 + h.cluster.random.IntN(6))
 		}
 		// The crash interrupts these operations somewhere: their errors are part of it.

@@ -84,6 +84,7 @@ func (c *cluster) shape(links []agent.ShapedPair) {
 	}
 	for _, link := range links {
 		c.wire(link.From, link.To).shape = link.Shape
+		c.duplicates = c.duplicates || link.Shape.Duplicate > 0
 	}
 }
 
@@ -100,24 +101,20 @@ func (c *cluster) leader() string {
 
 // transfer asks the leader to transfer leadership.
 func (c *cluster) transfer(to string) {
-	if leader := c.leader(); leader != "" && c.host(leader).process != nil {
-		p := c.host(leader).process
-		p.input(func() error {
-			p.request(replica.Request{Kind: replica.Transfer, To: to, Ticks: electionTicks}, func(replica.Reply, error) {})
-			return nil
-		})
+	if leader := c.leader(); leader != "" {
+		c.host(leader).ask(replica.Request{Kind: replica.Transfer, To: to})
 	}
 }
 
 // observer passes events to the nemesis, for steps that begin or end at one.
 type observer struct {
-	traced  map[trace.Kind]bool // that a step waits for
-	states  bool                // a step waits for a state
+	traced  [trace.PreVoteSend + 1]bool // that a step waits for
+	states  bool                        // a step waits for a state
 	leaders schedule.Leaders
 }
 
 func newObserver(s schedule.Schedule) observer {
-	o := observer{traced: make(map[trace.Kind]bool), leaders: make(schedule.Leaders)}
+	o := observer{leaders: make(schedule.Leaders)}
 	for _, step := range s.Steps {
 		for _, trigger := range [...]*schedule.Trigger{step.When, step.Until} {
 			if trigger == nil {
@@ -136,6 +133,9 @@ func newObserver(s schedule.Schedule) observer {
 
 // observe notes a protocol event of a host's node.
 func (c *cluster) observe(host string, e *trace.Event) {
+	if c.warmUp != nil && c.now < c.calm {
+		c.warmUp.observe(c.host(host), e.Kind)
+	}
 	if c.observer.traced[e.Kind] {
 		c.trigger(schedule.Event{Node: host, Trace: e.Kind.String()})
 	}

@@ -32,6 +32,7 @@ type host struct {
 	log     *journal
 	place   place            // in the cluster
 	status  histories.Status // as last observed
+	shown   histories.Status // as last recorded, without indexes
 }
 
 // The node's own defaults, as of package programs/raftnode.
@@ -59,10 +60,11 @@ func newHost(c *cluster, number int, member replica.Member) *host {
 
 // process is a running node. Like package server it handles what has arrived, and then the replica's output.
 type process struct {
-	host    *host
-	disk    *disk.Disk
-	replica *replica.Replica
-	ended   bool
+	host     *host
+	disk     *disk.Disk
+	replica  *replica.Replica
+	ended    bool
+	silenced bool // a power failure has taken the messages that were on their way
 
 	inbox   []func() error // arrived while the process was paused or busy
 	running bool           // in handle
@@ -70,6 +72,9 @@ type process struct {
 	busy    time.Duration
 
 	writing   bool
+	installed bool   // the records that are being synced install a snapshot
+	synced    func() // passes the end of a sync to the process
+	written   uint64 // number of the last write in the log
 	queue     []persist.Job
 	tail      tail
 	persisted uint64 // number of the last write that the replica knows to be durable
@@ -100,6 +105,7 @@ func (h *host) start() {
 	}
 	h.disk.failed = false
 	p := &process{host: h, busy: c.now, waiting: make(map[uint64]request)}
+	p.synced = p.inputOf(p.finishSync)
 	var members []replica.Member
 	if h.member.ID <= uint64(len(c.first)) {
 		members = c.first
@@ -107,7 +113,7 @@ func (h *host) start() {
 	h.guard(func() (err error) {
 		p.disk, p.replica, err = persist.Open(disk.Options{
 			FS: h.disk, Dir: dataDir, Cluster: "simulation", Node: h.member.ID, SegmentBytes: c.conditions.segment,
-			AllocateBytes: 4 << 10,
+			AllocateBytes: c.conditions.allocate,
 		}, replica.Config{
 			ID: h.member.ID, Members: members, ElectionTick: c.conditions.election, HeartbeatTick: heartbeatTicks,
 			Seed:            c.options.Seed,
@@ -158,10 +164,15 @@ func (h *host) tick(missed int) {
 		return
 	}
 	interval := time.Duration(float64(tick) / h.rate)
+	p := h.process
+	if p == nil {
+		return // it has exited
+	}
+	once := p.inputOf(func() error { p.tick(); return nil })
 	var next func()
 	next = func() {
-		if p := h.process; p != nil && h.ticks == sequence {
-			p.input(func() error { p.tick(); return nil })
+		if !p.ended && h.ticks == sequence {
+			once()
 			h.cluster.after(interval, next)
 		}
 	}
@@ -195,6 +206,9 @@ func (p *process) input(do func() error) {
 		p.wake()
 	}
 }
+
+// inputOf returns a function that passes the same input at each call.
+func (p *process) inputOf(do func() error) func() { return func() { p.input(do) } }
 
 func (p *process) wake() {
 	c := p.host.cluster
@@ -253,13 +267,16 @@ func (p *process) processOutput() error {
 		}
 		for _, write := range out.Writes {
 			p.queue = append(p.queue, persist.Job{Write: write})
-			p.tail.follow(write)
+			if p.host.cluster.conditions.probes > 0 {
+				p.tail.follow(write)
+			}
 		}
 		if err := p.write(); err != nil {
 			return err
 		}
 		p.finishWrites()
-		for _, m := range out.Messages {
+		for i := range out.Messages {
+			m := &out.Messages[i]
 			p.host.send(m)
 			if m.Type == raft.MsgHeartbeat {
 				p.probe(m)
@@ -272,7 +289,8 @@ func (p *process) processOutput() error {
 			p.saveSnapshot(out.SaveSnapshot)
 		}
 		if out.Compact > 0 {
-			p.queue = append(p.queue, persist.Job{Do: func(d *disk.Disk) error { return d.Compact(out.Compact) }})
+			index := out.Compact
+			p.queue = append(p.queue, persist.Job{Do: func(d *disk.Disk) error { return d.Compact(index) }})
 		}
 		for _, reply := range out.Replies {
 			asked, waits := p.waiting[reply.ID]
@@ -308,4 +326,20 @@ func (p *process) request(q replica.Request, answer func(replica.Reply, error)) 
 	q.ID = p.lastRequest
 	p.waiting[q.ID] = request{answer, p.ticks + q.Ticks}
 	p.replica.Request(q)
+}
+
+// ask passes a request to the host's node, if the node runs, and ignores the answer.
+func (h *host) ask(q replica.Request) {
+	if p := h.process; p != nil {
+		q.Ticks = electionTicks
+		p.input(func() error {
+			p.request(q, func(replica.Reply, error) {})
+			return nil
+		})
+	}
+}
+
+// leads reports whether the host's node believes that it leads.
+func (h *host) leads() bool {
+	return h.process != nil && h.process.replica.Status().Role == raft.Leader
 }

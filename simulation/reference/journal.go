@@ -60,7 +60,8 @@ func (j *journal) write(events []trace.Event) error {
 	j.cluster.traced += uint64(len(events))
 	for i := range events {
 		j.seq++
-		e := converted(&events[i])
+		var e invariants.Event
+		convert(&events[i], &e)
 		e.Seq, e.Incarnation, e.Time = j.seq, j.incarnation, int64(j.cluster.now)
 		e.Node, e.Owner = j.self, j.owner
 		j.cluster.invariants.Add(e)
@@ -87,9 +88,9 @@ var kinds = [...]invariants.Kind{
 	trace.ReadServe: invariants.ReadServe, trace.PreVoteSend: invariants.PreVoteSend,
 }
 
-// converted returns what [invariants.Decode] reads from the event's line in a trace, without the time for JSON.
-func converted(e *trace.Event) invariants.Event {
-	out := invariants.Event{Kind: kinds[e.Kind]}
+// convert sets what [invariants.Decode] reads from the event's line in a trace, without the time for JSON.
+func convert(e *trace.Event, out *invariants.Event) {
+	out.Kind = kinds[e.Kind]
 	switch e.Kind {
 	case trace.Boot:
 		out.Term, out.Vote, out.Commit, out.Applied = e.T, called(e.Node), e.Commit, e.Applied
@@ -133,7 +134,6 @@ func converted(e *trace.Event) invariants.Event {
 	case trace.ReadStart, trace.ReadIndex, trace.ReadServe:
 		out.ID, out.Index, out.Applied = e.ID, e.I, e.Applied
 	}
-	return out
 }
 
 // called returns the name of a member for the checker, which knows members by their IDs.

@@ -28,6 +28,9 @@ const (
 	memberTicks = int(2 * time.Second / tick) // for the leader to make a change
 )
 
+// emptyWrite is an entry of the log that changes no key and no revision.
+var emptyWrite = replica.Request{Command: kv.Command{Op: kv.Delete, Key: "a key that does not exist"}}
+
 // want sets what a host must be, and lets the operator change the members.
 func (c *cluster) want(node string, want faults.Member) {
 	h := c.host(node)
@@ -51,10 +54,9 @@ func (c *cluster) isMember(node string) string {
 // asks the leader and may get no answer. Such a change is in the log before a later write, or never will be: so
 // operate writes before it looks at the members.
 func (c *cluster) operate(t *thread) {
-	write := replica.Request{Command: kv.Command{Op: kv.Delete, Key: "a key that does not exist"}}
 	left := func(h *host) bool { return h.place.asked && h.place.evidence == "" }
 	for turn := 0; slices.ContainsFunc(c.hosts, left); turn++ {
-		if list := c.askLeader(t, write); list != nil {
+		if list := c.askLeader(t, emptyWrite); list != nil {
 			for i := range c.hosts {
 				h := c.hosts[(turn+i)%len(c.hosts)] // a member whose change is refused must not stop the others
 				if changes := h.nextChanges(list); changes != nil {

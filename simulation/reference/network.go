@@ -107,7 +107,7 @@ const storm = 3 * time.Second
 
 func (c *cluster) isStormy() bool {
 	if c.now < 0 {
-		return c.now < -settle
+		return c.now < c.calm
 	}
 	return c.now < c.options.TimeLimit && c.now/storm%2 == 0
 }
@@ -132,7 +132,7 @@ func (c *cluster) isBroken(w *wire) bool {
 
 // copies returns how often a message arrives. Raft tolerates any message twice, but a forwarded proposal would be
 // appended twice.
-func (c *cluster) copies(m raft.Message) int {
+func (c *cluster) copies(m *raft.Message) int {
 	if every := c.conditions.repeats; every > 0 && m.Type != raft.MsgProp && c.isStormy() && c.chance(every) {
 		return 2
 	}
@@ -142,7 +142,7 @@ func (c *cluster) copies(m raft.Message) int {
 // elected holds up what a new leader sends, in restless simulations: only the node with the slowest disk gets its first
 // entries, and another node soon leads without them.
 func (c *cluster) elected(leader string) {
-	if !c.conditions.restless || !c.isStormy() {
+	if !c.conditions.restless || !c.isStormy() || c.conditions.duel && c.now < c.calm {
 		return
 	}
 	for i, w := range c.host(leader).wires {
@@ -153,11 +153,15 @@ func (c *cluster) elected(leader string) {
 }
 
 // send sends a message to a member. It is not encoded: nodes do not change what a message contains.
-func (h *host) send(m raft.Message) {
+func (h *host) send(m *raft.Message) {
 	c := h.cluster
 	to := c.byMember[m.To]
 	if to == nil {
 		return // removed: its address is no longer known
+	}
+	replicates := m.Type == raft.MsgApp || m.Type == raft.MsgHeartbeat
+	if replicates && c.conditions.duel && c.now < c.calm && to.number != c.conditions.slow {
+		return // two nodes then lead in turn, and replace each other's entries: figure 8 of the Raft paper
 	}
 	w := h.wires[to.number]
 	c.stall(w)
@@ -165,17 +169,41 @@ func (h *host) send(m raft.Message) {
 		return
 	}
 	for range c.copies(m) {
-		c.transmit(w, func() {
-			p := to.process
-			if p == nil {
-				return
-			}
-			p.input(func() error {
-				p.replica.Receive(m) // it ignores a message for an earlier member of this host
-				return nil
-			})
-		})
+		c.transmit(w, c.delivery(h.process, to, m).arrive)
 	}
+}
+
+// delivery is a message on its way to a host. A delivery and its functions are used again, because a simulation sends
+// more messages than it does anything else.
+type delivery struct {
+	from   *process
+	to     *host
+	m      raft.Message
+	arrive func()
+	input  func() error
+}
+
+func (c *cluster) delivery(from *process, to *host, m *raft.Message) *delivery {
+	if last := len(c.delivered) - 1; last >= 0 {
+		d := c.delivered[last]
+		c.delivered = c.delivered[:last]
+		d.from, d.to, d.m = from, to, *m
+		return d
+	}
+	d := &delivery{from: from, to: to, m: *m}
+	d.arrive = func() {
+		if d.to.process != nil && !d.from.silenced {
+			d.to.process.input(d.input)
+		}
+	}
+	d.input = func() error {
+		d.to.process.replica.Receive(d.m) // it ignores a message for an earlier member of this host
+		if !c.duplicates {
+			c.delivered = append(c.delivered, d)
+		}
+		return nil
+	}
+	return d
 }
 
 // reachable reports whether a connection from one end to the other works both ways.

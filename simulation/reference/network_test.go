@@ -27,7 +27,7 @@ func TestConnectionsRepeatAndLoseMessagesInAStorm(t *testing.T) {
 		c.timeline = timeline{} // without the nodes' own messages
 		c.now, c.conditions.stalls = test.at, 0
 		c.conditions.repeats, c.conditions.breaks = test.repeats, test.breaks
-		c.hosts[0].send(raft.Message{Type: test.message, From: 1, To: 2})
+		c.hosts[0].send(&raft.Message{Type: test.message, From: 1, To: 2})
 		if got := len(c.timeline.heap); got != test.want {
 			t.Errorf("%s: %d copies are on their way, want %d", test.what, got, test.want)
 		}

@@ -13,7 +13,7 @@ type tail struct {
 	list   []raft.Entry
 }
 
-const maxTail = 1024
+const maxTail = 256
 
 // follow changes the tail like the log.
 func (t *tail) follow(w replica.Write) {
@@ -34,7 +34,7 @@ func (t *tail) follow(w replica.Write) {
 	t.list = append(t.list, w.Entries...)
 	if len(t.list) > 2*maxTail {
 		t.before = t.list[maxTail-1]
-		t.list = slices.Clone(t.list[maxTail:])
+		t.list = append(make([]raft.Entry, 0, 3*maxTail), t.list[maxTail:]...)
 	}
 }
 
@@ -42,7 +42,7 @@ func (t *tail) follow(w replica.Write) {
 // send any part of its log at any time, but the reference node never sends what it does not need to. So a follower
 // whose log differs from the leader's is also asked about entries before the difference: it must neither acknowledge
 // nor commit those after them.
-func (p *process) probe(heartbeat raft.Message) {
+func (p *process) probe(heartbeat *raft.Message) {
 	c := p.host.cluster
 	if every := c.conditions.probes; every == 0 || c.now >= c.options.TimeLimit || !c.chance(every) {
 		return // no fault explains a slow recovery
@@ -60,7 +60,7 @@ func (p *process) probe(heartbeat raft.Message) {
 	if skip := index - before.Index; skip > 0 {
 		before, entries = entries[skip-1], entries[skip:]
 	}
-	p.host.send(raft.Message{
+	p.host.send(&raft.Message{
 		Type: raft.MsgApp, From: heartbeat.From, To: heartbeat.To, Term: heartbeat.Term,
 		Index: index, LogTerm: before.Term,
 		Entries: entries[:min(len(entries), c.random.IntN(4))], Commit: status.Commit,

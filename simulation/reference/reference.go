@@ -26,6 +26,8 @@ type cluster struct {
 	conditions conditions
 	random     *rand.Rand
 	now        time.Duration // since the start of the clients; before it, negative
+	calm       time.Duration // the end of the disturbances before the start of the clients
+	warmUp     *warmUp       // nil: none
 	timeline   timeline
 	hosts      []*host
 	first      []replica.Member
@@ -42,6 +44,9 @@ type cluster struct {
 	events   []histories.Event
 	threads  []*thread
 	sessions int // of clients, used so far
+
+	delivered  []*delivery // to use again
+	duplicates bool        // a fault has duplicated messages: a delivery may be on its way twice
 }
 
 // Epoch is the start of the clients on the clocks of the simulated hosts.
@@ -58,9 +63,11 @@ type conditions struct {
 	snapshot uint64        // entries between two snapshots
 	keep     uint64        // entries that stay in the log before a snapshot
 	segment  int64         // bytes of a file of the log
+	allocate int64         // bytes by which a file of the log grows
 	message  uint64        // bytes of entries in a message
 	election int           // minimum time-out of an election, in ticks
 	restless bool          // leaders change all the time, see restless
+	duel     bool          // before the clients start, leaders reach only the node with the slow disk
 	split    bool          // disks do not sync everything that waits at once, so that writes queue up
 	stalls   int           // one of that number of messages between nodes holds up its link; 0: none
 	probes   int           // one of that number of heartbeats comes with an append; 0: none
@@ -78,7 +85,7 @@ func newConditions(random *rand.Rand, nodes int) conditions {
 		latency: time.Duration(magnitude(random, 100_000, 5)), uneven: random.IntN(9),
 		sync: time.Duration(magnitude(random, 100_000, 6)), slow: random.IntN(nodes),
 		snapshot: uint64(magnitude(random, 10, 7)), segment: magnitude(random, 4<<10, 6),
-		message: uint64(magnitude(random, 1, 16)),
+		message: uint64(magnitude(random, 1, 16)), allocate: 1 << (12 * random.IntN(2)),
 	}
 	c.slowSync = min(c.sync<<random.IntN(10), maxSync/8)
 	c.keep = min(uint64(magnitude(random, 1, 8)), c.snapshot)
@@ -110,6 +117,7 @@ func (c *conditions) disturb(random *rand.Rand) {
 	c.latency, c.uneven, c.sync = time.Duration(magnitude(random, 100_000, 3)), random.IntN(3), time.Millisecond
 	c.election, c.slowSync, c.split = electionTicks/2, maxSync/8, true
 	c.restless, c.stalls, c.probes = true, int(magnitude(random, 100, 4)), 1
+	c.duel = random.IntN(2) == 0
 }
 
 // magnitude returns a random number from least to least<<doublings, each order of magnitude with the same
@@ -124,10 +132,13 @@ func newCluster(o Options) *cluster {
 	c := &cluster{
 		options: o, random: random, conditions: newConditions(random, len(o.Nodes)), links: make(map[link]*wire),
 		byMember: make(map[uint64]*host),
-		observer: newObserver(o.Schedule), invariants: invariants.New(invariants.Options{OneClock: true}), now: -settle,
+		observer: newObserver(o.Schedule), invariants: invariants.New(invariants.Options{OneClock: true}), calm: -settle,
 	}
-	if c.conditions.restless {
-		c.now = -restlessSettle
+	if c.warmUp = newWarmUp(c); c.warmUp != nil {
+		c.calm = -warmUpSettle
+	}
+	if c.now = c.calm; c.conditions.restless || c.warmUp != nil {
+		c.now -= disturbance
 	}
 	for i, name := range o.Nodes {
 		c.first = append(c.first, replica.Member{ID: uint64(i) + 1, Name: name, Address: name})
@@ -146,9 +157,12 @@ func newCluster(o Options) *cluster {
 	for _, h := range c.hosts {
 		if c.conditions.restless { // until the nodes have to elect a leader for the clients
 			h.rate = 2
-			c.at(-settle, func() { h.setRate(1) })
+			c.at(c.calm, func() { h.setRate(1) })
 		}
 		h.start()
+	}
+	if c.warmUp != nil {
+		c.warmUp.begin()
 	}
 	return c
 }
@@ -209,3 +223,5 @@ func (c *cluster) host(name string) *host {
 	}
 	return nil
 }
+
+func (c *cluster) anyHost() *host { return c.hosts[c.random.IntN(len(c.hosts))] }

@@ -127,10 +127,9 @@ func TestAPanicOfANodeIsAnExit(t *testing.T) {
 	c := newCluster(o)
 	defer c.stop()
 	c.runUntil(time.Second, func() bool { return false })
-	c.record(histories.Event{Type: histories.Invoke}) // the cluster serves
 	c.hosts[0].process.input(func() error { panic("index out of range") })
 	c.runUntil(2*time.Second, func() bool { return false })
-	exits := new(checkers.Exits).Check(t.Context(), &checkers.Run{Nodes: o.Nodes, History: c.events})
+	exits := (&checkers.Exits{NoSetup: true}).Check(t.Context(), &checkers.Run{Nodes: o.Nodes, History: c.events})
 	if exits.Verdict != checkers.Invalid || !strings.Contains(exits.Summary, "panic: index out of range") {
 		t.Errorf("%s: %s", exits.Verdict, exits.Summary)
 	}
@@ -138,7 +137,9 @@ func TestAPanicOfANodeIsAnExit(t *testing.T) {
 
 func TestARequestWithoutAnswerEndsTheSimulation(t *testing.T) {
 	for _, answered := range []bool{true, false} {
-		c := newCluster(simulated(1, registers(t, register.Usual), 10*time.Second))
+		o := simulated(1, registers(t, register.Usual), 10*time.Second)
+		o.Schedule = schedule.Schedule{}
+		c := newCluster(o)
 		p := c.hosts[0].process
 		p.input(func() error {
 			p.request(replica.Request{Kind: replica.ReadStale, Ticks: 4}, func(replica.Reply, error) {})

@@ -42,16 +42,18 @@ type Result struct {
 	Broken string
 	// Invariants is the judgement of Raft's invariants, with the order of events on all nodes.
 	Invariants invariants.Report
-	Traced     uint64 // number of protocol events
-	Lasted     time.Duration
+	Traced     uint64        // number of protocol events
+	Lasted     time.Duration // from the start of the clients
+	// WarmUp has a line for each fault before the start of the clients. The history does not contain these faults.
+	WarmUp []string
 }
 
 // settle is the time before the clients start, in which the nodes elect a leader.
 const settle = 3 * time.Second
 
-// restlessSettle is the same for restless simulations. An entry that is replaced and put back needs leaders that
-// replicate nothing else: before the clients start these are common.
-const restlessSettle = 13 * time.Second
+// disturbance is how long restless simulations and warm-ups disturb a cluster before that. An entry that is replaced
+// and put back needs leaders that replicate nothing else: before the clients start these are common.
+const disturbance = 10 * time.Second
 
 // stateInterval is the time between two requests for the state of a node.
 const stateInterval = 100 * time.Millisecond
@@ -77,13 +79,19 @@ func Run(ctx context.Context, o Options) Result {
 	all.readFinal(c.now + o.RecoveryLimit)
 	c.runUntil(c.now+o.RecoveryLimit+2*o.OpTimeout, ended)
 	c.recordStates(c.now + o.RecoveryLimit)
-	return Result{Events: c.events, Broken: c.broken, Invariants: c.invariants.Finish(), Traced: c.traced, Lasted: c.now}
+	result := Result{
+		Events: c.events, Broken: c.broken, Invariants: c.invariants.Finish(), Traced: c.traced, Lasted: max(c.now, 0),
+	}
+	if c.warmUp != nil {
+		result.WarmUp = c.warmUp.log
+	}
+	return result
 }
 
 // succeed lets another node lead, in some simulations. After that clients only read: the new leader gets no entry from
 // them that could commit those of earlier terms.
 func (c *cluster) succeed(ended func() bool) {
-	if next := c.hosts[c.random.IntN(len(c.hosts))].name; c.chance(2) && c.broken == "" {
+	if next := c.anyHost().name; c.chance(2) && c.broken == "" {
 		c.transfer(next)
 		c.runUntil(c.now+electionTicks*tick, func() bool { return ended() || c.leader() == next })
 	}
@@ -110,12 +118,12 @@ func (c *cluster) poll() {
 			status = histories.Status{Up: true, ID: s.ID, Term: s.Term, Role: s.Role.String(),
 				Leader: c.nameOf(s.Leader), Commit: s.Commit, Applied: s.Applied}
 		}
-		shown := status
-		shown.Commit, shown.Applied = h.status.Commit, h.status.Applied
-		if shown != h.status && c.now >= 0 {
-			h.status = status
+		h.status = status
+		status.Commit, status.Applied = 0, 0
+		if status != h.shown && c.now >= 0 {
+			h.shown = status
 			c.record(histories.Event{Process: histories.Observer, Type: histories.Info, F: "status", Node: h.name,
-				Status: &status})
+				Status: new(h.status)})
 		}
 	}
 	c.after(stateInterval, c.poll)

@@ -3,6 +3,7 @@ package reference
 import (
 	"bytes"
 	"io"
+	"slices"
 	"time"
 
 	"github.com/capsize-raft/capsize/raftnode/disk"
@@ -15,44 +16,43 @@ import (
 // package server, writes that need no sync are done at once on an idle disk.
 func (p *process) write() error {
 	for !p.writing && len(p.queue) > 0 {
-		group := p.queue
-		p.queue = nil
+		now := len(p.queue)
 		if c := p.host.cluster; c.conditions.split && c.now < c.options.TimeLimit {
-			now := 1 + c.random.IntN(len(group))
-			group, p.queue = group[:now:now], group[now:]
+			now = 1 + c.random.IntN(now)
+			if c.conditions.duel && c.now < c.calm {
+				now = 1 // the disk falls behind by several terms
+			}
 		}
+		group := p.queue[:now]
 		sync, installed, err := persist.Append(p.disk, group)
 		if err != nil {
 			return err
 		}
+		for i := range group {
+			p.written = max(p.written, group[i].Number)
+		}
+		p.queue = slices.Delete(p.queue, 0, now)
 		if !sync {
-			p.finish(group)
+			p.durable = p.written
 			continue
 		}
-		p.writing = true
-		p.host.disk.after(p.host.syncTime(), func() {
-			p.input(func() error {
-				err := p.disk.Sync()
-				if err == nil && installed {
-					err = p.disk.RemoveOldSnapshots()
-				}
-				if err != nil {
-					return err
-				}
-				p.writing = false
-				p.finish(group)
-				return p.write()
-			})
-		})
+		p.writing, p.installed = true, installed
+		p.host.disk.after(p.host.syncTime(), p.synced)
 	}
 	return nil
 }
 
-// finish notes the durable writes of a group.
-func (p *process) finish(group []persist.Job) {
-	for _, job := range group {
-		p.durable = max(p.durable, job.Number)
+// finishSync makes the written records durable, and starts the next write.
+func (p *process) finishSync() error {
+	err := p.disk.Sync()
+	if err == nil && p.installed {
+		err = p.disk.RemoveOldSnapshots()
 	}
+	if err != nil {
+		return err
+	}
+	p.writing, p.durable = false, p.written
+	return p.write()
 }
 
 // finishWrites reports durable writes to the replica.
