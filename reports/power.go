@@ -22,15 +22,17 @@ type Power struct {
 
 // Mutant is the result for one mutant or correct variant.
 type Mutant struct {
-	Name    string    `json:"name"`
-	About   string    `json:"about"` // what the mutant breaks, or why the variant is correct
-	Layer   string    `json:"layer"`
-	Visible string    `json:"visible,omitempty"` // to clients, traces or states
-	Correct bool      `json:"correct,omitempty"`
-	Needs   string    `json:"needs,omitempty"`   // what detection takes, if it is not expected
-	Problem string    `json:"problem,omitempty"` // why there is no result
-	Virtual Detection `json:"virtual"`
-	Real    Detection `json:"real"`
+	Name    string `json:"name"`
+	About   string `json:"about"` // what the mutant breaks, or why the variant is correct
+	Layer   string `json:"layer"`
+	Visible string `json:"visible,omitempty"` // to clients, traces or states
+	Correct bool   `json:"correct,omitempty"`
+	Needs   string `json:"needs,omitempty"`   // what detection takes, if it is not expected
+	Problem string `json:"problem,omitempty"` // why there is no result
+	// RealOnly: the changed code does not run in a simulation.
+	RealOnly bool      `json:"realOnly,omitempty"`
+	Virtual  Detection `json:"virtual"`
+	Real     Detection `json:"real"`
 }
 
 // Detection is the search for a violation with one seed after the other.
@@ -94,6 +96,9 @@ func (m *Mutant) Undecided() bool {
 // Summary counts the mutants that were detected in virtual time and in real runs, and the variants that were valid.
 func (p *Power) Summary() []string {
 	lines := []string{p.summary("virtual time", "CPU time", func(m *Mutant) Detection { return m.Virtual })}
+	if n := len(slices.DeleteFunc(slices.Clone(p.Mutants), func(m Mutant) bool { return !m.RealOnly })); n > 0 {
+		lines[0] += fmt.Sprintf("; %d not simulated (only --real runs the server and the transport)", n)
+	}
 	if p.ran() {
 		lines = append(lines, p.summary("real runs", "elapsed time", func(m *Mutant) Detection { return m.Real }))
 	}
@@ -111,7 +116,7 @@ func (p *Power) summary(where, unit string, of func(*Mutant) Detection) string {
 	for i := range p.Mutants {
 		m := &p.Mutants[i]
 		switch d := of(m); {
-		case d.Seeds == 0 || m.Needs != "":
+		case d.Seeds == 0:
 		case m.Correct:
 			variants++
 			if m.outcome(d) == string(Valid) {

@@ -94,6 +94,9 @@ func (p *Power) simulated(ctx context.Context, built *builds, m *Mutant) reports
 		row.Problem = err.Error()
 		return row
 	}
+	if row.RealOnly = m.realOnly(); row.RealOnly {
+		return row
+	}
 	ctx, cancel := context.WithTimeout(ctx, p.Budget)
 	defer cancel()
 	d := &row.Virtual
@@ -127,6 +130,13 @@ func (p *Power) simulated(ctx context.Context, built *builds, m *Mutant) reports
 		row.Problem = fmt.Sprintf("no simulation ended within %s", p.Budget)
 	}
 	return row
+}
+
+// realOnly reports whether the patch changes only the server or the transport, which a simulation replaces.
+func (m *Mutant) realOnly() bool {
+	return !slices.ContainsFunc(patchedFile.FindAllStringSubmatch(string(m.Patch), -1), func(match []string) bool {
+		return !strings.Contains(match[2], "/raftnode/server/") && !strings.Contains(match[2], "/raftnode/transport/")
+	})
 }
 
 // arguments returns the flags of checker simulate for a mutant.
@@ -178,7 +188,7 @@ func (b *builds) simulate(
 func (p *Power) runAll(ctx context.Context, built *builds, result *reports.Power) error {
 	for i := range result.Mutants {
 		row := &result.Mutants[i]
-		if row.Problem != "" || !row.Correct && row.Visible != clients {
+		if row.Problem != "" || !row.Correct && !row.RealOnly && row.Visible != clients {
 			continue
 		}
 		m := &p.Corpus[slices.IndexFunc(p.Corpus, func(m Mutant) bool { return m.Name == row.Name })]
