@@ -57,7 +57,7 @@ func newCluster(
 	}
 	c.entries = &entries{record: c.observed, first: make(map[position]claim)}
 	for i, name := range c.names {
-		c.hosts[name] = &host{name: name, root: directory, disk: crashfs.New(seed<<8 + uint64(i)), rate: 1}
+		c.hosts[name] = &host{name: name, root: directory, disk: crashfs.New(seed<<8 + uint64(i)), clock: newClock()}
 	}
 	return c
 }
@@ -192,7 +192,7 @@ func (c *cluster) forFaults() faults.Cluster {
 		Kill: c.kill, Start: func(node string) { c.boot(node) },
 		Pause:  func(node string) { c.running(node).process.Pause() },
 		Resume: func(node string) { c.running(node).process.Resume() },
-		Rate:   func(node string, rate float64) { c.hosts[node].setRate(rate) },
+		Rate:   func(node string, rate float64) { c.hosts[node].clock.setRate(rate) },
 	}
 	if _, can := c.server(c.names[0]).(Transferer); can {
 		all.Transfer = func(to string) {

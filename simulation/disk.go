@@ -1,12 +1,10 @@
 package simulation
 
 import (
-	"math"
 	"os"
 	"path/filepath"
 	"strconv"
 	"sync"
-	"time"
 
 	faultydisk "github.com/capsize-raft/capsize/nemesis/agent/disk"
 	"github.com/capsize-raft/capsize/raftnode/files"
@@ -15,29 +13,14 @@ import (
 
 // host is the machine of a node. It outlives the node's processes.
 type host struct {
-	name string
-	root func() (string, error) // makes a real directory for those of all nodes
+	name  string
+	clock *clock
+	root  func() (string, error) // makes a real directory for those of all nodes
 
 	mu   sync.Mutex // guards the rest; never held while a goroutine waits for time
 	disk *crashfs.FS
-	boot int     // counts the times that a process was killed
-	used bool    // the present process has a directory
-	rate float64 // of the clock: 1 is right
-}
-
-func (h *host) scale(d time.Duration) time.Duration {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if scaled := float64(d) / h.rate; scaled < math.MaxInt64 {
-		return time.Duration(scaled)
-	}
-	return math.MaxInt64 // the clock stands still
-}
-
-func (h *host) setRate(rate float64) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	h.rate = rate
+	boot int  // counts the times that a process was killed
+	used bool // the present process has a directory
 }
 
 func (h *host) boots() int {

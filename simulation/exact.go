@@ -4,6 +4,7 @@ package simulation
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -12,11 +13,15 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
+	"runtime"
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/tetratelabs/wazero"
+	"github.com/tetratelabs/wazero/experimental"
 	"github.com/tetratelabs/wazero/imports/wasi_snapshot_preview1"
 	"github.com/tetratelabs/wazero/sys"
 )
@@ -34,10 +39,10 @@ type machine struct {
 // newMachine builds the package of the test, which is in the working directory.
 func newMachine(ctx context.Context, t *testing.T, call string) (*machine, error) {
 	file := filepath.Join(t.TempDir(), "test.wasm")
-	build := exec.CommandContext(ctx, "go", "test", "-c", "-vet=off", "-o", file, ".")
+	build := exec.CommandContext(ctx, "go", "test", "-c", "-trimpath", "-vet=off", "-o", file, ".")
 	build.Env = append(os.Environ(), "GOOS=wasip1", "GOARCH=wasm")
 	if out, err := build.CombinedOutput(); err != nil {
-		return nil, fmt.Errorf("build the test as WebAssembly: %w\n%s", err, out)
+		return nil, fmt.Errorf("build the test as WebAssembly: %w\n%s", err, excerpt(string(out)))
 	}
 	program, err := os.ReadFile(file)
 	if err != nil {
@@ -48,7 +53,7 @@ func newMachine(ctx context.Context, t *testing.T, call string) (*machine, error
 	if _, err := wasi_snapshot_preview1.Instantiate(ctx, m.runtime); err != nil {
 		return nil, err
 	}
-	m.program, err = m.runtime.CompileModule(ctx, program)
+	m.program, err = m.runtime.CompileModule(experimental.WithCompilationWorkers(ctx, runtime.NumCPU()), program)
 	return m, err
 }
 
@@ -80,42 +85,78 @@ func (m *machine) play(ctx context.Context, plan *Plan, seed uint64) (*outcome, 
 	}
 	_, text, found := strings.Cut(output.String(), "\n"+outcomePrefix)
 	if !found {
-		return nil, fmt.Errorf("%v\n%s", err, excerpt(output.String()))
+		return nil, fmt.Errorf("%w\n%s", cmp.Or(err, errors.New("no result")), excerpt(output.String()))
 	}
 	one := new(outcome)
 	return one, json.NewDecoder(strings.NewReader(text)).Decode(one)
 }
 
-// attempt is an attempt in the machine. There one run of a seed is enough.
-func (m *machine) attempt(ctx context.Context, plan *Plan, seed uint64, runs, each int, want wanted) (last message) {
-	for end := seed + uint64((runs+each-1)/each); seed < end && ctx.Err() == nil; seed++ {
-		one, err := m.play(ctx, plan, seed)
+// runner returns the runner for the shares of a plan. In the machine one run of a seed is enough.
+func (m *machine) runner(whole *Plan) runner {
+	return func(ctx context.Context, s share, each func(message)) (last message) {
+		plan, seed, err := whole.at(s.Seed)
 		if err != nil {
-			return crash(m.t, plan, message{Seed: seed, Runs: 1}, err, "")
+			return message{Failure: err.Error()}
 		}
-		if last = want.message(m.t, plan, one); last.Failure != "" {
-			break
+		for run := 0; run < s.Runs && ctx.Err() == nil && last.Failure == ""; run, seed = run+s.Each, seed+s.Step {
+			one, err := m.play(ctx, plan, seed)
+			if err != nil {
+				return crash(m.t, plan, message{Seed: seed, Runs: 1, Faults: plan.schedule(seed).Steps}, err, "")
+			}
+			last = s.message(m.t, plan, one)
+			each(last)
 		}
+		return last
 	}
-	return last
 }
 
-// exactly tries the seeds as WebAssembly, or only the given one.
-func (s *searching) exactly(only uint64) {
-	s.t.Helper()
-	m, err := newMachine(s.t.Context(), s.t, s.call)
+// never is the value of CAPSIZE_EXACT that turns WebAssembly off.
+const never = "0"
+
+// exactly returns the same search as WebAssembly.
+func (s *searching) exactly() (*searching, error) {
+	ctx, cancel := s.until(0)
+	defer cancel()
+	m, err := newMachine(ctx, s.t, s.call)
 	if err != nil {
-		s.t.Fatal(err)
+		return nil, err
 	}
-	first, last := uint64(1), uint64(s.plan.Seeds)
-	if only > 0 {
-		first, last = only, only
-	}
-	for seed := first; seed <= last; seed++ {
-		one := m.attempt(s.t.Context(), s.plan, seed, 1, 1, wanted{Report: true})
-		if one.Failure != "" {
-			s.t.Fatal(s.shrink(one, m.attempt))
-		}
-		s.t.Logf("seed %d: %s", seed, one.verdict)
-	}
+	plan := *s.plan
+	plan.exact = true
+	return &searching{
+		t: s.t, plan: &plan, call: s.call, run: m.runner(&plan), shrinkBudget: s.shrinkBudget, began: time.Now(),
+	}, nil
 }
+
+// seedsAgain is the number of seeds in which a native failure must come back as WebAssembly.
+const seedsAgain = 1000
+
+// findAgain returns the smallest test that fails as WebAssembly like a native one. With an error it returns the native
+// one.
+func (s *searching) findAgain(native failed) (failed, error) {
+	exact, err := s.exactly()
+	if err != nil {
+		return native, err
+	}
+	ctx, cancel := s.until(s.shrinkBudget)
+	defer cancel()
+	plan, want := *native.plan, wanted{Checker: native.Checker, Report: true}
+	plan.exact, plan.Seeds = true, seedsAgain
+	again := exact.attempt(ctx, &plan, native.Seed, 1, 1, want)
+	if again.Failure == "" {
+		again = exact.sweep(ctx, &plan, want)
+	}
+	switch {
+	case again.Failure == "":
+		return native, fmt.Errorf("none of %d seeds failed as WebAssembly; %s=10m tries more", exact.tried, shrinkVariable)
+	case again.Checker != native.Checker || panicOf(again) != panicOf(native.message):
+		return native, fmt.Errorf("the test does not run as WebAssembly: %s", cmp.Or(panicOf(again), again.Why))
+	}
+	return exact.shrink(failed{&plan, again}), nil
+}
+
+// panicLine matches the cause of a crash up to its first number, which differs from seed to seed.
+var panicLine = regexp.MustCompile(`(?m)^(panic|fatal error): [^\n\d]*`)
+
+// panicOf returns why a process ended. A test can also crash for what WebAssembly lacks, such as a real directory.
+func panicOf(m message) string { return panicLine.FindString(m.Failure) }

@@ -4,6 +4,10 @@ package simulation
 
 import (
 	"encoding/json"
+	"os"
+	"os/exec"
+	"regexp"
+	"strings"
 	"testing"
 
 	"github.com/capsize-raft/capsize/checkers"
@@ -39,12 +43,31 @@ func TestASeedRepeatsExactlyAsWebAssembly(t *testing.T) {
 	if run(2) == first {
 		t.Error("seed 2 gave the same as seed 1")
 	}
-	small, seed, err := plan.at("{seed: 3, nodes: 3, clients: 1, rate: 10, time: 2s, faults: []}")
-	if err != nil {
-		t.Fatal(err)
-	}
-	one := m.attempt(t.Context(), small, seed, 4, 2, wanted{})
+	small := share{Seed: "{seed: 3, nodes: 3, clients: 1, rate: 10, time: 2s, faults: []}", Step: 1, Runs: 4, Each: 2}
+	one := m.runner(plan)(t.Context(), small, func(message) {})
 	if one.Failure != "" || one.Seed != 4 || one.Operations < 10 || one.Operations > 25 {
 		t.Errorf("a smaller test: %+v", one)
+	}
+}
+
+func TestAFailureIsFoundAgainAsWebAssembly(t *testing.T) {
+	failure := regexp.MustCompile(`(INVALID: linearizability: .*)\n.*\n *repeat: CAPSIZE_EXACT=1 CAPSIZE_SEED='(\{.*})' go`)
+	run := func(environment ...string) (finding, seed string) {
+		t.Helper()
+		command := exec.Command(os.Args[0], "-test.run=^TestUnsynced$")
+		command.Env = append(append(os.Environ(), "TMPDIR="+t.TempDir()), environment...)
+		out, err := command.CombinedOutput()
+		found := failure.FindStringSubmatch(string(out))
+		if err == nil || found == nil {
+			t.Fatalf("%v\n%s", err, out)
+		}
+		return found[1], found[2]
+	}
+	finding, seed := run()
+	if strings.Count(seed, "fault: ") != 1 {
+		t.Errorf("the test is not small: %s", seed)
+	}
+	if again, _ := run(exactVariable+"=1", seedVariable+"="+seed); again != finding {
+		t.Errorf("the command found\n%s\ninstead of\n%s", again, finding)
 	}
 }

@@ -70,9 +70,18 @@ func (n *Node) DialTimeout(address string, timeout time.Duration) (net.Conn, err
 // takes nothing, and syncs take real time: Disk is better.
 func (n *Node) Dir() string { return n.host.directory(n.boot) }
 
-// Scale returns how long a duration of the node's clock takes. That differs while a fault makes the clock slow or fast,
-// so a node scales each timer when it starts it.
-func (n *Node) Scale(d time.Duration) time.Duration { return n.host.scale(d) }
+// Sleep waits for a duration on the node's clock, which a fault can slow down, speed up or stop.
+func (n *Node) Sleep(d time.Duration) {
+	n.host.clock.sleep(n.alive, d)
+	n.Pass()
+}
+
+// Scale returns how long a duration takes at the present rate of the node's clock, for a timer that cannot use Sleep.
+// Such a timer keeps its duration when the fault is healed: it never fires if the clock stood still at its start.
+func (n *Node) Scale(d time.Duration) time.Duration {
+	rate, _ := n.host.clock.present()
+	return scaled(d, rate)
+}
 
 // Pass waits while the node is paused. The network, the disk and the logger do that already.
 func (n *Node) Pass() {

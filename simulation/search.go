@@ -22,6 +22,8 @@ const (
 	hangLimit = 2 * time.Minute
 	// margin is the time between the end of a search and the deadline of the test.
 	margin = 5 * time.Second
+	// seedsOfAWorker bounds the memory of a search: a goroutine that never ends keeps that of its seed.
+	seedsOfAWorker = 200
 	// reportFile is the file descriptor to which a worker writes.
 	reportFile = 3
 )
@@ -51,13 +53,23 @@ func search(t *testing.T, plan *Plan, start func(*Node) (Server, error)) {
 	if s.shrinkBudget, err = shrinkBudget(plan); err != nil {
 		t.Fatal(err)
 	}
+	s.run = s.worker
+	if mode := os.Getenv(exactVariable); mode != "" && mode != never {
+		if s, err = s.exactly(); err != nil {
+			t.Fatal(err)
+		}
+	}
 	switch {
-	case os.Getenv(exactVariable) != "":
-		s.exactly(seed)
-	case seed > 0:
-		s.repeat(seed, start)
-	default:
+	case seed == 0:
 		s.all()
+	case s.plan.exact:
+		m := s.attempt(t.Context(), s.plan, seed, 1, 1, wanted{Report: true})
+		if m.Failure != "" {
+			t.Fatal(s.explain(m))
+		}
+		t.Logf("seed %d: %s", seed, m.verdict)
+	default:
+		s.repeat(seed, start)
 	}
 }
 
@@ -68,7 +80,7 @@ func (s *searching) repeat(seed uint64, start func(*Node) (Server, error)) {
 	for number := 1; number <= tries; number++ {
 		m := wanted{Report: true}.message(s.t, s.plan, play(s.t, s.plan, seed, start))
 		if m.Failure != "" {
-			s.t.Fatalf("try %d: %s", number, s.shrink(m, s.attempt))
+			s.t.Fatalf("try %d: %s", number, s.explain(m))
 		}
 	}
 	s.t.Logf("seed %d did not fail in %d tries: it determines operations, faults and delays, not the order of goroutines",
@@ -90,6 +102,7 @@ type searching struct {
 	t            *testing.T
 	plan         *Plan
 	call         string
+	run          runner
 	shrinkBudget time.Duration
 	began        time.Time
 
@@ -97,7 +110,6 @@ type searching struct {
 	tried     int
 	virtual   time.Duration
 	undecided []message
-	failure   message // the first
 }
 
 // until returns a context that ends after a time, or shortly before the deadline of the test. 0 sets no time.
@@ -113,32 +125,38 @@ func (s *searching) until(limit time.Duration) (context.Context, context.CancelF
 	return context.WithDeadline(s.t.Context(), end)
 }
 
-// all tries the seeds of the plan in one process for each core, since a bubble does not profit from a second one.
+// all tries the seeds of the plan, and decides the test.
 func (s *searching) all() {
 	s.t.Helper()
 	ctx, cancel := s.until(s.plan.Budget)
 	defer cancel()
-	workers := min(runtime.GOMAXPROCS(0), s.plan.Seeds)
+	s.finish(s.sweep(ctx, s.plan, wanted{Report: true}))
+}
+
+// sweep tries the seeds of a plan until one fails, and returns its message. Each core has a runner, since a bubble does
+// not profit from a second core.
+func (s *searching) sweep(ctx context.Context, plan *Plan, want wanted) (failure message) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	workers := min(runtime.GOMAXPROCS(0), plan.Seeds)
 	var all sync.WaitGroup
-	for first := 1; first <= workers; first++ {
+	var failed sync.Once
+	for worker := range workers {
 		all.Go(func() {
-			last := s.worker(ctx, share{
-				Call: s.call, Seed: fmt.Sprint(first), Step: uint64(workers), Runs: (s.plan.Seeds-first)/workers + 1,
-				Each: 1, wanted: wanted{Report: true},
-			}, s.count)
-			if last.Failure == "" {
-				return
-			}
-			cancel() // the first violation is enough
-			s.mu.Lock()
-			defer s.mu.Unlock()
-			if s.failure.Failure == "" {
-				s.failure = last
+			for first := 1 + worker; first <= plan.Seeds && ctx.Err() == nil; first += workers * seedsOfAWorker {
+				last := s.run(ctx, share{
+					Call: s.call, Seed: plan.textOf(uint64(first)), Step: uint64(workers),
+					Runs: min(seedsOfAWorker, (plan.Seeds-first)/workers+1), Each: 1, wanted: want,
+				}, s.count)
+				if last.Failure != "" {
+					failed.Do(func() { failure = last })
+					cancel()
+				}
 			}
 		})
 	}
 	all.Wait()
-	s.finish()
+	return failure
 }
 
 // count counts a seed.
@@ -153,18 +171,18 @@ func (s *searching) count(m message) {
 }
 
 // finish decides the test.
-func (s *searching) finish() {
+func (s *searching) finish(failure message) {
 	s.t.Helper()
 	took := time.Since(s.began)
 	tried := fmt.Sprintf("%d of %d seeds, %s of virtual time in %s, %.0f times as fast",
 		s.tried, s.plan.Seeds, s.virtual.Round(time.Second), took.Round(time.Second/10), s.virtual.Seconds()/took.Seconds())
 	switch {
-	case s.plan.Expect != "" && s.failure.Checker == s.plan.Expect:
-		s.t.Logf("as expected:\n%s", s.failure.Failure)
-	case s.plan.Expect != "" && s.failure.Failure == "":
+	case s.plan.Expect != "" && failure.Checker == s.plan.Expect:
+		s.t.Logf("as expected:\n%s", failure.Failure)
+	case s.plan.Expect != "" && failure.Failure == "":
 		s.t.Fatalf("%s found no violation, but was expected to (%s)", s.plan.Expect, tried)
-	case s.failure.Failure != "":
-		s.t.Fatalf("%s\n(%s)", s.shrink(s.failure, s.attempt), tried)
+	case failure.Failure != "":
+		s.t.Fatalf("%s\n(%s)", s.explain(failure), tried)
 	case s.tried == 0:
 		s.t.Fatalf("no seed was completed within %s: raise -timeout or Budget", took.Round(time.Second))
 	case len(s.undecided) == s.tried:

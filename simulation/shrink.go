@@ -36,20 +36,44 @@ func shrinkBudget(plan *Plan) (time.Duration, error) {
 }
 
 // attempt tries a test up to a number of times until it fails as wanted: each seed so often, and then the next one.
-type attempt func(ctx context.Context, plan *Plan, seed uint64, runs, each int, want wanted) message
-
-// attempt is an attempt in a process of its own.
 func (s *searching) attempt(ctx context.Context, plan *Plan, seed uint64, runs, each int, want wanted) message {
 	share := share{Call: s.call, Seed: plan.textOf(seed), Step: 1, Runs: runs, Each: each, wanted: want}
-	return s.worker(ctx, share, func(message) {})
+	return s.run(ctx, share, func(message) {})
 }
 
-// shrink makes the test of a failed seed smaller, and returns the failure of the smallest one that was found.
-func (s *searching) shrink(first message, try attempt) string {
+// failed is a test with a seed that fails.
+type failed struct {
+	plan *Plan
+	message
+}
+
+// explain returns the text of a failure. The test is made smaller natively, where that is fast. Then the failure is
+// found again as WebAssembly, and the test is made smaller there.
+func (s *searching) explain(first message) string {
 	s.t.Helper()
 	if s.shrinkBudget == 0 || first.Checker == "" {
 		return first.Failure
 	}
+	smallest, inexact := s.shrink(failed{s.plan, first}), error(nil)
+	if !s.plan.exact && os.Getenv(exactVariable) != never {
+		smallest, inexact = s.findAgain(smallest)
+	}
+	text := smallest.Failure
+	if smallest.plan.reduced {
+		text += fmt.Sprintf("\nsmaller than %s=%d: faults: %d instead of %d, operations: %d instead of %d",
+			seedVariable, first.Seed, len(smallest.Faults), len(first.Faults), smallest.Operations, first.Operations)
+	} else {
+		text += "\n(not made smaller: no smaller test failed; " + shrinkVariable + "=10m tries more of them)"
+	}
+	if inexact != nil {
+		text += fmt.Sprintf("\n(the command may need several tries: %v)", inexact)
+	}
+	return text
+}
+
+// shrink returns the smallest test that it finds to fail like the first one.
+func (s *searching) shrink(first failed) failed {
+	s.t.Helper()
 	ctx, cancel := s.until(s.shrinkBudget)
 	defer cancel()
 	smallest, last := (*Plan)(nil), message{Seed: first.Seed}
@@ -64,7 +88,7 @@ func (s *searching) shrink(first message, try attempt) string {
 		if want.Twice = smallest != nil; want.Twice {
 			each = 2
 		}
-		m := try(ctx, plan, last.Seed, runs, each, want)
+		m := s.attempt(ctx, plan, last.Seed, runs, each, want)
 		if ctx.Err() != nil || m.Failure == "" || m.Checker != first.Checker {
 			return false, ctx.Err()
 		}
@@ -72,26 +96,26 @@ func (s *searching) shrink(first message, try attempt) string {
 		return true, nil
 	}
 	whole := shrink.Case{
-		TimeLimit: s.plan.TimeLimit, Nodes: s.plan.Nodes, Concurrency: s.plan.Concurrency, Keys: 1, Rate: s.plan.Rate,
+		TimeLimit: first.plan.TimeLimit, Nodes: first.plan.Nodes, Concurrency: first.plan.Concurrency, Keys: 1,
+		Rate: first.plan.Rate,
 	}
 	for _, step := range first.Faults {
 		step.Lane, step.Entry = 0, "" // a step must not wait for one that is gone
 		whole.Steps = append(whole.Steps, step)
 	}
 	if again, _ := fails(ctx, whole); !again { // the error is that of ctx
-		return first.Failure + "\n(not made smaller: the seed did not fail again)"
+		return first
 	}
 	before := smallest
 	_, _ = shrink.Minimize(ctx, whole, fails) // likewise
 	if smallest == before {
-		return first.Failure + "\n(not made smaller: no smaller test failed; " + shrinkVariable + "=10m tries more of them)"
+		return first
 	}
 	final, end := s.until(0)
 	defer end()
-	report := try(final, smallest, last.Seed, tries, tries, wanted{Checker: first.Checker, Report: true})
+	report := s.attempt(final, smallest, last.Seed, tries, tries, wanted{Checker: first.Checker, Report: true})
 	if report.Failure == "" || report.Checker != first.Checker {
-		return first.Failure
+		return first
 	}
-	return fmt.Sprintf("%s\nsmaller than %s=%d: faults: %d instead of %d, operations: %d instead of %d",
-		report.Failure, seedVariable, first.Seed, len(report.Faults), len(first.Faults), report.Operations, first.Operations)
+	return failed{smallest, report}
 }

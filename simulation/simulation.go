@@ -18,7 +18,6 @@ package simulation
 import (
 	"cmp"
 	"fmt"
-	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -64,6 +63,7 @@ type Plan struct {
 	Expect string
 
 	reduced bool                  // it is a smaller test of a plan
+	exact   bool                  // the test runs as WebAssembly
 	planned func([]schedule.Step) // if not nil, gets the faults of each seed before they begin
 }
 
@@ -173,9 +173,9 @@ func (p *Plan) nodeNames() []string {
 // disk; it is called again after a kill.
 //
 // A failed seed is made smaller: fewer and shorter faults, fewer clients and operations, as long as the same check
-// fails. The failure has the explanation, the path of the report, and a command that tries the smallest test again. A
-// seed determines operations, faults and delays, but not the order in which the Go runtime runs goroutines, so a
-// repetition may take several tries. The test must not be parallel to others.
+// fails. A seed does not determine the order in which the Go runtime runs goroutines, so Test then finds the failure
+// again as WebAssembly, where the order is fixed. The failure has the explanation, the path of the report, and a
+// command that repeats the smallest test. The test must not be parallel to others.
 func Test(t *testing.T, plan Plan, start func(n *Node) (Server, error)) {
 	t.Helper()
 	plan, err := plan.withDefaults()
@@ -189,7 +189,7 @@ func Test(t *testing.T, plan Plan, start func(n *Node) (Server, error)) {
 const (
 	seedVariable   = "CAPSIZE_SEED"   // the only seed to try, or a smaller test
 	shrinkVariable = "CAPSIZE_SHRINK" // the real time for making a failed seed smaller
-	exactVariable  = "CAPSIZE_EXACT"  // if not empty: run as WebAssembly, where a seed repeats exactly
+	exactVariable  = "CAPSIZE_EXACT"  // 1: search as WebAssembly, where a seed repeats exactly; 0: never use it
 
 	callVariable = "CAPSIZE_SIMULATION_CALL" // which call of Test the WebAssembly runs
 	// workerVariable is set for the processes of a search. It has their share.
@@ -207,7 +207,7 @@ func repeatLine(t *testing.T, plan *Plan, seed uint64) string {
 		return fmt.Sprintf("go test -run '%s'", pattern(t))
 	}
 	exact := ""
-	if os.Getenv(exactVariable) != "" {
+	if plan.exact {
 		exact = exactVariable + "=1 "
 	}
 	return fmt.Sprintf("%s%s=%s go test -run '%s'", exact, seedVariable, quoted(plan.textOf(seed)), pattern(t))

@@ -405,6 +405,15 @@ func TestSearch(t *testing.T) {
 	})
 }
 
+// TestUnsynced fails on purpose. WebAssembly does not get the variables of the environment, which would change its
+// memory; so this test has its bug in the code, and runs only if the pattern is its name.
+func TestUnsynced(t *testing.T) {
+	if flag.Lookup("test.run").Value.String() != pattern(t) {
+		t.Skip("another test runs this one")
+	}
+	Test(t, Plan{Seeds: 4, TimeLimit: 10 * second, Nemesis: []string{"power-failure"}}, open("writes are not synced"))
+}
+
 func TestASearchFindsASubtestWithAnyName(t *testing.T) {
 	t.Run("3 nodes (etcd+raft)", func(t *testing.T) {
 		Test(t, Plan{Seeds: 1, TimeLimit: 10 * second, Nemesis: []string{"none"}}, open(""))
@@ -493,7 +502,7 @@ func TestAFailedSeedIsMadeSmaller(t *testing.T) {
 		"writes are not synced": {1, "INVALID: linearizability: "},
 		"a node panics":         {0, "index out of range"},
 	} {
-		out := runSearch(t, bug, shrinkVariable+"=10m")
+		out := runSearch(t, bug, shrinkVariable+"=10m", exactVariable+"=0")
 		found := line.FindStringSubmatch(out)
 		if found == nil {
 			t.Fatalf("%s: no smaller test: %s", bug, out)

@@ -52,7 +52,9 @@ func play(t *testing.T, plan *Plan, seed uint64, start func(*Node) (Server, erro
 			if !strings.Contains(fmt.Sprint(cause), "blocked goroutines remain") {
 				panic(cause)
 			}
-			one.Remain = bubbleStacks()
+			if len(one.Stuck) > 0 {
+				one.Remain = bubbleStacks()
+			}
 		}
 	}()
 	synctest.Test(t, func(*testing.T) {

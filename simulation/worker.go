@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"runtime"
+	"runtime/debug"
 	"testing"
 	"time"
 
@@ -53,6 +54,7 @@ const ended = "process"
 func work(t *testing.T, plan *Plan, s share, start func(*Node) (Server, error)) {
 	t.Helper()
 	runtime.GOMAXPROCS(1)
+	debug.SetGCPercent(400) // a seed allocates much and keeps little
 	plan, first, err := plan.at(s.Seed)
 	if err != nil {
 		t.Fatal(err)
@@ -107,7 +109,10 @@ func crash(t *testing.T, plan *Plan, last message, err error, output string) mes
 	return last
 }
 
-// worker runs a process that tries a share. It calls each for every result, and returns the last message.
+// runner tries a share, natively or as WebAssembly. It calls each for every result, and returns the last message.
+type runner func(ctx context.Context, share share, each func(message)) message
+
+// worker is the runner of a native process.
 func (s *searching) worker(ctx context.Context, share share, each func(message)) message {
 	s.t.Helper()
 	plan, _, err := s.plan.at(share.Seed)
