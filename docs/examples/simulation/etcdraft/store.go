@@ -65,7 +65,7 @@ func Open(n *simulation.Node) (*Store, error) {
 		return nil, err
 	}
 	var err error
-	options := wal.Options{FS: n.Disk, Dir: "raft", Identity: wal.Identity{Node: n.ID}}
+	options := wal.Options{FS: n.Disk, Dir: "raft", Identity: wal.Identity{Node: n.ID}, AllocateBytes: 4 << 10}
 	if s.log, _, err = wal.Open(options, s.replay); err != nil {
 		return nil, err
 	}
@@ -81,7 +81,7 @@ func Open(n *simulation.Node) (*Store, error) {
 	go s.run()
 	go func() {
 		for s.later(s.raft.Tick) {
-			time.Sleep(n.Scale(tick))
+			n.Sleep(tick)
 		}
 	}()
 	return s, nil
