@@ -152,7 +152,7 @@ func (c *cluster) elected(leader string) {
 	}
 }
 
-// send sends a message to a member. It is not encoded: nodes do not change what a message contains.
+// send sends a message to a member. Only some simulations encode it: nodes do not change what a message contains.
 func (h *host) send(m *raft.Message) {
 	c := h.cluster
 	to := c.byMember[m.To]
@@ -167,6 +167,13 @@ func (h *host) send(m *raft.Message) {
 	c.stall(w)
 	if c.isBroken(w) {
 		return
+	}
+	if c.conditions.encodes {
+		decoded, err := raft.DecodeMessage(raft.EncodeMessage(nil, *m))
+		if err != nil {
+			panic(err) // the node's guard reports it
+		}
+		m = &decoded
 	}
 	for range c.copies(m) {
 		c.transmit(w, c.delivery(h.process, to, m).arrive)

@@ -68,6 +68,7 @@ type conditions struct {
 	election int           // minimum time-out of an election, in ticks
 	restless bool          // leaders change all the time, see restless
 	duel     bool          // before the clients start, leaders reach only the node with the slow disk
+	encodes  bool          // messages pass through the format of the transport, which takes time
 	split    bool          // disks do not sync everything that waits at once, so that writes queue up
 	stalls   int           // one of that number of messages between nodes holds up its link; 0: none
 	probes   int           // one of that number of heartbeats comes with an append; 0: none
@@ -134,6 +135,7 @@ func newCluster(o Options) *cluster {
 		byMember: make(map[uint64]*host),
 		observer: newObserver(o.Schedule), invariants: invariants.New(invariants.Options{OneClock: true}), calm: -settle,
 	}
+	c.conditions.encodes = o.Seed%4 == 1
 	if c.warmUp = newWarmUp(c); c.warmUp != nil {
 		c.calm = -warmUpSettle
 	}
