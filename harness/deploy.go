@@ -121,7 +121,7 @@ func (r *run) install(ctx context.Context, need needs) (*deployment, schedule.Su
 	}
 	d.cluster = cluster
 	if containers, ok := cluster.(*docker.Cluster); ok {
-		engine := containers.Engine()
+		engine := containers.Engine(ctx)
 		r.update(func(f *Facts) { f.Environment.Engine = engine })
 	}
 	if err := d.connect(ctx); err != nil {

@@ -111,7 +111,7 @@ func newCluster(ctx context.Context, options Options, sysctl string) (*Cluster, 
 }
 
 // Engine returns the engine's name and version.
-func (c *Cluster) Engine() string {
+func (c *Cluster) Engine(context.Context) string {
 	if c.engine.isPodman() {
 		return "Podman " + c.engine.version.Version
 	}

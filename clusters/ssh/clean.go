@@ -78,21 +78,31 @@ func Clean(ctx context.Context, o CleanOptions) (Cleaned, error) {
 	if o.Root == "" {
 		o.Root = root
 	}
-	var mu sync.Mutex
-	var all Cleaned
-	err = c.everyHost(func(h *host) error {
-		err := h.login(ctx, nil, 0)
-		if err == nil {
-			var one Cleaned
+	return c.clean(func(h *host) (one Cleaned, err error) {
+		if err = h.login(ctx, nil, 0); err == nil {
 			one, err = h.clean(ctx, o.Root, o.Force)
 			if err != nil && h.notRoot != "" {
 				err = errors.Join(err, h.errorf("%s", h.notRoot))
 			}
-			mu.Lock()
-			defer mu.Unlock()
-			all.Removed, all.Left = append(all.Removed, one.Removed...), append(all.Left, one.Left...)
 		}
-		return errors.Join(err, h.disconnect())
+		return one, errors.Join(err, h.disconnect())
+	})
+}
+
+// Clean removes what other killed runs left on the cluster's hosts. [New] has done that once.
+func (c *Cluster) Clean(ctx context.Context) (Cleaned, error) {
+	return c.clean(func(h *host) (Cleaned, error) { return h.clean(ctx, path.Dir(h.dir), false) })
+}
+
+func (c *Cluster) clean(each func(*host) (Cleaned, error)) (Cleaned, error) {
+	var mu sync.Mutex
+	var all Cleaned
+	err := c.everyHost(func(h *host) error {
+		one, err := each(h)
+		mu.Lock()
+		defer mu.Unlock()
+		all.Removed, all.Left = append(all.Removed, one.Removed...), append(all.Left, one.Left...)
+		return err
 	})
 	slices.Sort(all.Removed)
 	slices.Sort(all.Left)
