@@ -34,3 +34,12 @@ func (m Mutant) Hunt(
 	found, err := m.hunt(ctx, plan, budget, m.CaughtBy, out)
 	return Hunt{m, found}, err
 }
+
+// hunt searches in real runs with the workload and the faults of the mutant.
+func (m *Mutant) hunt(
+	ctx context.Context, plan harness.Plan, budget time.Duration, by []string, out io.Writer,
+) (hunt.Found, error) {
+	plan.Name = "mutant-" + m.Name
+	plan.Workload, plan.Nemesis, plan.Schedule = m.Workload, m.Nemesis, m.Schedule
+	return hunt.For(ctx, plan, budget, by, out)
+}

@@ -18,7 +18,6 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/harness"
-	"github.com/capsize-raft/capsize/harness/hunt"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -35,7 +34,7 @@ type Power struct {
 	Seeds    uint64        // maximum for one mutant in virtual time
 	Real     bool          // also test the mutants that clients can see, and the correct variants, in real runs
 	Budget   time.Duration // maximum elapsed time of a search, each for virtual time and real runs
-	Parallel int           // simulations at a time
+	Parallel int           // searches at a time
 	Progress func(done int, m reports.Mutant)
 	Out      io.Writer // for the progress of real runs
 }
@@ -182,47 +181,4 @@ func (b *builds) simulate(
 		return result, seconds, fmt.Errorf("simulate %s: %w\n%s", m.Name, cmp.Or(err, invalid), problem.String())
 	}
 	return result, seconds, nil
-}
-
-// runAll searches in real runs, one after the other, since they share the processors.
-func (p *Power) runAll(ctx context.Context, built *builds, result *reports.Power) error {
-	for i := range result.Mutants {
-		row := &result.Mutants[i]
-		if row.Problem != "" || !row.Correct && !row.RealOnly && row.Visible != clients {
-			continue
-		}
-		m := &p.Corpus[slices.IndexFunc(p.Corpus, func(m Mutant) bool { return m.Name == row.Name })]
-		plan := harness.DefaultPlan()
-		plan.Runs, plan.Seed = p.Runs, p.Seed
-		plan.NodeBinary, plan.NodeEnv = built.node(m.Name), []string{environment(m.Name)}
-		budget := p.Budget
-		if row.Correct {
-			budget = 0 // one run
-		}
-		found, err := m.hunt(ctx, plan, budget, nil, p.Out)
-		if ctx.Err() != nil {
-			return nil
-		}
-		if err != nil {
-			return err
-		}
-		row.Real = reports.Detection{
-			Checker: found.By, Finding: found.Headline, Seeds: uint64(found.Runs), Seconds: found.Took.Seconds(),
-			Repeat: reports.Program() + " run --config " + reports.ShellWord(harness.Directory(found.Dir).Plan()),
-		}
-		if !found.Detected && found.Status != harness.StatusValid {
-			row.Real.Undecided = row.Real.Seeds
-		}
-		p.Progress(i+1, *row)
-	}
-	return nil
-}
-
-// hunt searches in real runs with the workload and the faults of the mutant.
-func (m *Mutant) hunt(
-	ctx context.Context, plan harness.Plan, budget time.Duration, by []string, out io.Writer,
-) (hunt.Found, error) {
-	plan.Name = "mutant-" + m.Name
-	plan.Workload, plan.Nemesis, plan.Schedule = m.Workload, m.Nemesis, m.Schedule
-	return hunt.For(ctx, plan, budget, by, out)
 }

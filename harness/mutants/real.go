@@ -1,0 +1,67 @@
+package mutants
+
+import (
+	"bytes"
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/reports"
+)
+
+// runAll searches in real runs, for the mutants that clients can see and in the correct variants.
+func (p *Power) runAll(ctx context.Context, built *builds, result *reports.Power) error {
+	searches, ctx := errgroup.WithContext(ctx)
+	searches.SetLimit(p.Parallel)
+	var printing sync.Mutex
+	for i := range result.Mutants {
+		row := &result.Mutants[i]
+		if row.Problem != "" || !row.Correct && !row.RealOnly && row.Visible != clients {
+			continue
+		}
+		m := &p.Corpus[slices.IndexFunc(p.Corpus, func(m Mutant) bool { return m.Name == row.Name })]
+		budget := p.Budget
+		if row.Correct {
+			budget = 0 // one run
+		}
+		searches.Go(func() error {
+			var out bytes.Buffer
+			found, err := m.hunt(ctx, p.plan(built, m), budget, nil, &out)
+			if ctx.Err() != nil {
+				return nil
+			}
+			if err != nil {
+				return err
+			}
+			row.Real = reports.Detection{
+				Checker: found.By, Finding: found.Headline, Seeds: uint64(found.Runs), Seconds: found.Took.Seconds(),
+				Repeat: reports.Program() + " run --config " + reports.ShellWord(harness.Directory(found.Dir).Plan()),
+			}
+			if !found.Detected && found.Status != harness.StatusValid {
+				row.Real.Undecided = row.Real.Seeds
+			}
+			printing.Lock()
+			defer printing.Unlock()
+			_, err = out.WriteTo(p.Out)
+			p.Progress(i+1, *row)
+			return err
+		})
+	}
+	return searches.Wait()
+}
+
+// plan returns the plan of real runs. Bugs show at elections, restarts and snapshots, so the plan has more of these than
+// the default one, and fewer operations.
+func (p *Power) plan(built *builds, m *Mutant) harness.Plan {
+	plan := harness.DefaultPlan()
+	plan.Runs, plan.Seed = p.Runs, p.Seed
+	plan.NodeBinary, plan.NodeEnv = built.node(m.Name), []string{environment(m.Name)}
+	plan.TimeLimit, plan.NemesisInterval = 15*time.Second, time.Second
+	plan.Rate, plan.Concurrency, plan.OpTimeout = 200, 20, 500*time.Millisecond
+	plan.NodeArgs = []string{"--election-ticks=8", "--snapshot-entries=50", "--keep-entries=10", "--snapshot-rate=100000"}
+	return plan
+}
