@@ -14,6 +14,7 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/reports"
 )
 
 // save writes a run directory like that of a real run, with its report, and returns the path of the report.
@@ -35,6 +36,7 @@ func (o *outcome) save(plan *Plan, name, command string) (string, error) {
 	facts := harness.Facts{
 		ID: fmt.Sprintf("seed-%d", o.Seed), Started: now, Ended: now.Add(o.Virtual), Nodes: o.Nodes,
 		Version: harness.Version(), Planned: len(o.Schedule.Steps), LeaderUnreported: !o.Reports, Command: command,
+		Virtual: true, Job: reports.JobOf(os.Getenv, path),
 		Notes: []string{"in virtual time: times count from the start of the seed"},
 	}
 	err = errors.Join(saved.Save(dir.Plan()), facts.Save(dir), o.Schedule.Save(dir.Schedule()), o.saveHistory(dir, now))
