@@ -319,7 +319,9 @@ func (n *Nemesis) try(id int) {
 // failed records that a fault did not take effect.
 func (n *Nemesis) failed(planned Planned, err error) {
 	n.record(planned, histories.Missed, Proof{}, err)
-	n.config.Say("%s (%s): did not take effect: %v", planned, planned.Target, err)
+	if !errors.Is(err, errLate) { // a run that stops at a violation would print all its remaining steps
+		n.config.Say("%s (%s): did not take effect: %v", planned, planned.Target, err)
+	}
 }
 
 // activate makes a step active. end ends it early.
