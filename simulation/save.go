@@ -37,7 +37,7 @@ func (o *outcome) save(plan *Plan, name, command string) (string, error) {
 		ID: fmt.Sprintf("seed-%d", o.Seed), Started: now, Ended: now.Add(o.Virtual), Nodes: o.Nodes,
 		Version: harness.Version(), Planned: len(o.Schedule.Steps), LeaderUnreported: !o.Reports, Command: command,
 		Virtual: true, Job: reports.JobOf(os.Getenv, path),
-		Notes: []string{"in virtual time: times count from the start of the seed"},
+		Notes: []string{"times count from the start of the seed"},
 	}
 	err = errors.Join(saved.Save(dir.Plan()), facts.Save(dir), o.Schedule.Save(dir.Schedule()), o.saveHistory(dir, now))
 	for node, lines := range o.Logs {

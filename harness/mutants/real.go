@@ -54,8 +54,8 @@ func (p *Power) runAll(ctx context.Context, built *builds, result *reports.Power
 	return searches.Wait()
 }
 
-// plan returns the plan of real runs. Bugs show at elections, restarts and snapshots, so the plan has more of these than
-// the default one, and fewer operations.
+// plan returns the plan of real runs. Bugs show at elections, restarts and snapshots, so the plan has more of these
+// than the default one, and fewer operations.
 func (p *Power) plan(built *builds, m *Mutant) harness.Plan {
 	plan := harness.DefaultPlan()
 	plan.Runs, plan.Seed = p.Runs, p.Seed

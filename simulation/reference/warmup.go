@@ -36,7 +36,8 @@ func newWarmUp(c *cluster) *warmUp {
 	w := &warmUp{cluster: c, aimed: make(map[trace.Kind]func(*host))}
 	add := func(group string, actions ...func(*host)) {
 		names := schedule.FaultsIn(group)
-		if slices.ContainsFunc(c.options.Schedule.Steps, func(s schedule.Step) bool { return slices.Contains(names, s.Fault) }) {
+		inGroup := func(s schedule.Step) bool { return slices.Contains(names, s.Fault) }
+		if slices.ContainsFunc(c.options.Schedule.Steps, inGroup) {
 			w.actions = append(w.actions, actions...)
 		}
 	}
