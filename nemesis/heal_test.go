@@ -6,6 +6,7 @@ import (
 	"context"
 	"os"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -84,5 +85,22 @@ func TestAProcessThatIsStillStartingIsNotKilled(t *testing.T) {
 	}
 	if _, err := processes.AwaitRecovery(t.Context(), "n1", 1); err != nil || given < time.Hour/2 {
 		t.Errorf("after a restart it has %s: %v", given, err)
+	}
+}
+
+func TestAProcessThatAnswersWhileItCrashesHasNotRecovered(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t, 1)
+	processes := f.nemesis().injector.processes
+	if err := os.WriteFile(f.process("n1").Log, []byte("started\nfatal error: runtime: out of memory\n"), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	for _, want := range []string{"had begun to crash, and was killed", "its process serves"} { // the next one is well
+		if got, err := processes.AwaitRecovery(t.Context(), "n1", 1); err != nil || !strings.HasSuffix(got, want) {
+			t.Errorf("%q, %v; want %q", got, err, want)
+		}
+		if _, err := processes.Restore(t.Context(), "n1", 1); err != nil {
+			t.Fatal(err)
+		}
 	}
 }

@@ -98,7 +98,7 @@ func FuzzDecodeRequest(f *testing.F) {
 }
 
 // messages is the fingerprint of all messages in a version of the protocol.
-const messages = "version 9: 78638b53"
+const messages = "version 9: 682ce8e9"
 
 func TestTheVersionRisesWhenMessagesChange(t *testing.T) {
 	var shape strings.Builder

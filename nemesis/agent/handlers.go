@@ -14,7 +14,7 @@ import (
 var kinds = byName(
 	kind[Hello, HelloReply]{}, kind[Ping, struct{}]{}, kind[Survey, SurveyReply]{}, kind[Bye, struct{}]{},
 	kind[Start, StartReply]{}, kind[Signal, SignalReply]{}, kind[Running, RunningReply]{}, kind[Run, RunReply]{},
-	kind[Lines, LinesReply]{},
+	kind[Lines, LinesReply]{}, kind[Dying, DyingReply]{},
 	kind[Limits, LimitsReply]{}, kind[Clock, ClockReply]{}, kind[HostClocks, HostClocksReply]{},
 	kind[Disk, DiskReply]{}, kind[PowerFail, PowerFailReply]{}, kind[KillAt, KillAtReply]{},
 	kind[Damage, DamageReply]{}, kind[Aside, AsideReply]{},

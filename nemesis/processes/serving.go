@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/capsize-raft/capsize/nemesis/agent"
 	"github.com/capsize-raft/capsize/nemesis/control"
 )
 
@@ -108,6 +109,10 @@ func (p *Processes) AwaitRecovery(ctx context.Context, node string, step int) (s
 	if failed != nil && p.awaitResumed(ctx, node) {
 		failed = p.servesSoon(ctx, node, step, recoveryTime)
 	}
+	why := fmt.Sprintf("did not serve for another %s", limit.Round(time.Second))
+	if failed == nil && p.isDying(ctx, node) { // an exit after the step would count against the system
+		failed, why = errors.New("it has begun to crash"), "had begun to crash"
+	}
 	switch {
 	case p.AdoptExit(ctx, node, step), p.DownBy(node) != 0: // another step may have ended it meanwhile
 		return "; its process has exited", nil
@@ -117,7 +122,13 @@ func (p *Processes) AwaitRecovery(ctx context.Context, node string, step int) (s
 	if _, err := p.EndTogether(ctx, node, step, "kill"); err != nil {
 		return "", fmt.Errorf("%s does not serve (%w), and cannot be restarted: %w", node, failed, err)
 	}
-	return fmt.Sprintf("; its process did not serve for another %s, and was killed", limit.Round(time.Second)), nil
+	return "; its process " + why + ", and was killed", nil
+}
+
+// isDying reports whether a node's process has begun to crash, as far as its log can be read.
+func (p *Processes) isDying(ctx context.Context, node string) bool {
+	reply, _ := control.Call(ctx, p.config.Controller, node, agent.Dying{Process: p.config.Processes[node].Name})
+	return reply.Dying
 }
 
 // timeToServe returns recoveryTime, or more for a restarted process that may still be starting.
