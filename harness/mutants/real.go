@@ -3,6 +3,7 @@ package mutants
 import (
 	"bytes"
 	"context"
+	"io"
 	"slices"
 	"sync"
 	"time"
@@ -10,6 +11,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/harness/hunt"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -24,13 +26,9 @@ func (p *Power) runAll(ctx context.Context, built *builds, result *reports.Power
 			continue
 		}
 		m := &p.Corpus[slices.IndexFunc(p.Corpus, func(m Mutant) bool { return m.Name == row.Name })]
-		budget := p.Budget
-		if row.Correct {
-			budget = 0 // one run
-		}
 		searches.Go(func() error {
 			var out bytes.Buffer
-			found, err := m.hunt(ctx, p.plan(built, m), budget, nil, &out)
+			found, err := p.search(ctx, built, m, &out)
 			if ctx.Err() != nil {
 				return nil
 			}
@@ -54,12 +52,26 @@ func (p *Power) runAll(ctx context.Context, built *builds, result *reports.Power
 	return searches.Wait()
 }
 
-// plan returns the plan of real runs. Bugs show at elections, restarts and snapshots, so the plan has more of these
-// than the default one, and fewer operations.
-func (p *Power) plan(built *builds, m *Mutant) harness.Plan {
+// search runs a correct variant once. For a mutant it spends half of the budget on the dense plan, and then half on the
+// default one: frequent snapshots hide bugs in the repair of logs.
+func (p *Power) search(ctx context.Context, built *builds, m *Mutant, out io.Writer) (hunt.Found, error) {
 	plan := harness.DefaultPlan()
 	plan.Runs, plan.Seed = p.Runs, p.Seed
 	plan.NodeBinary, plan.NodeEnv = built.node(m.Name), []string{environment(m.Name)}
+	if m.Correct != "" {
+		return m.hunt(ctx, dense(plan), 0, nil, out)
+	}
+	first, err := m.hunt(ctx, dense(plan), p.Budget/2, nil, out)
+	if err != nil || first.Detected {
+		return first, err
+	}
+	second, err := m.hunt(ctx, plan, p.Budget/2, nil, out)
+	second.Runs, second.Took = first.Runs+second.Runs, first.Took+second.Took
+	return second, err
+}
+
+// dense returns a plan with more elections, restarts and snapshots, and with fewer operations.
+func dense(plan harness.Plan) harness.Plan {
 	plan.TimeLimit, plan.NemesisInterval = 15*time.Second, time.Second
 	plan.Rate, plan.Concurrency, plan.OpTimeout = 200, 20, 500*time.Millisecond
 	plan.NodeArgs = []string{"--election-ticks=8", "--snapshot-entries=50", "--keep-entries=10", "--snapshot-rate=100000"}
