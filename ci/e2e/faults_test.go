@@ -52,7 +52,7 @@ var everyFault = []struct {
 	{`fault: clock, target: n3, params: {kind: freeze, clock: both}`, "MONOTONIC", nil},
 	{`fault: clock, target: n4, params: {kind: rate, clock: both, rate: 0.2}`, "rate 0.2", nil},
 	{`fault: clock, target: n5, params: {kind: strobe, by: 500ms}`, "REALTIME +500ms", nil},
-	{`fault: cpu, target: n1`, "n1", nil},
+	{`fault: cpu, target: n1, params: {tighten: "yes"}`, "n1", nil},
 	{`fault: disk, target: leader, params: {kind: error}`, "operations of its process affected", fault.anotherLeads},
 	{`fault: disk, target: n1, params: {kind: full}`, "operations of its process affected", fault.answersNobody},
 	{`fault: disk, target: follower, params: {kind: slow, delay: 20ms}`, "operations of its process affected", nil},
