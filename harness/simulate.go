@@ -26,9 +26,6 @@ type Simulation struct {
 	schedule nemesis.Schedule
 }
 
-// MutantVariable selects a mutant of the reference node, in a program that was built with several.
-const MutantVariable = "RAFTNODE_MUTANT"
-
 // minVirtualOpTimeout: some seeds have a network or a disk with which no operation is faster.
 const minVirtualOpTimeout = 500 * time.Millisecond
 
@@ -111,9 +108,6 @@ func (s *Simulation) Run(ctx context.Context) (*Judgement, *reports.Run, error) 
 	defer dir.Lock()()
 	facts := s.facts()
 	facts.Started, facts.Job = now, reports.JobOf(os.Getenv, string(dir))
-	if mutant := os.Getenv(MutantVariable); mutant != "" {
-		facts.Command = MutantVariable + "=" + reports.ShellWord(mutant) + " " + repetition("simulate", dir.Plan())
-	}
 	saved := s.plan
 	if saved.Schedule != "" {
 		saved.Schedule = filepath.Base(dir.Schedule()) // the copy in the run directory

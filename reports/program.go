@@ -10,6 +10,9 @@ import (
 	"sync"
 )
 
+// MutantVariable selects a mutant of the reference node, in a program that was built with several.
+const MutantVariable = "RAFTNODE_MUTANT"
+
 // Program returns the command that starts this program from any directory. For "go run" it works in a directory of the
 // module only.
 var Program = sync.OnceValue(func() string {
@@ -18,7 +21,11 @@ var Program = sync.OnceValue(func() string {
 		return "checker"
 	}
 	info, _ := debug.ReadBuildInfo()
-	return invocation(file, info, exec.LookPath)
+	command := invocation(file, info, exec.LookPath)
+	if mutant := os.Getenv(MutantVariable); mutant != "" {
+		return MutantVariable + "=" + ShellWord(mutant) + " " + command
+	}
+	return command
 })
 
 func invocation(file string, info *debug.BuildInfo, lookPath func(string) (string, error)) string {

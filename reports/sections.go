@@ -116,7 +116,9 @@ func fieldsOf(r *Run, operations int, d *pageData) []Field {
 	if plan := planned(r.Plan); plan != "" {
 		facts = append(facts, Field{"plan", plan})
 	}
-	if s := d.situation(); s != nil {
+	if s := d.situation(); s != nil && s.To < 0 { // the history has no faults and no leaders of a warm-up
+		facts = append(facts, Field{"time", r.moment(s.To) + ", before the clients began"})
+	} else if s != nil {
 		facts = append(facts,
 			Field{"time", r.moment(s.To)},
 			Field{"active faults", cmp.Or(short(strings.Join(s.Faults, "; "), 300), "none")},

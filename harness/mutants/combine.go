@@ -8,11 +8,11 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/reports"
 )
 
 // selector is the environment variable that selects the mutant of a program with several.
-const selector = harness.MutantVariable
+const selector = reports.MutantVariable
 
 // combination is a source tree with several mutants, so that one build serves all of them. Each changed function
 // exists once for each mutant, and the selected one is called. A change that cannot be selected at run time, such as

@@ -69,3 +69,15 @@ func TestPowerTellsDetectedMissedAndAccusedApart(t *testing.T) {
 		}
 	}
 }
+
+func TestAMutantOfTheServerAloneIsNotSimulated(t *testing.T) {
+	changes := func(file string) string { return "--- a/raftnode/" + file + "\n+++ b/raftnode/" + file + "\n" }
+	for patch, want := range map[string]bool{
+		changes("server/loop.go") + changes("transport/peer.go"): true,
+		changes("server/loop.go") + changes("raft/log.go"):       false,
+	} {
+		if got := (&Mutant{Patch: []byte(patch)}).realOnly(); got != want {
+			t.Errorf("%s: only real runs: %t, want %t", patch, got, want)
+		}
+	}
+}
