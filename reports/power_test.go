@@ -27,7 +27,7 @@ func powerTable(day int, found Detection) *Power {
 func TestPowerCountsWhatWasDetected(t *testing.T) {
 	p := powerTable(1, Detection{Checker: "linearizability", Seeds: 3, Seconds: 0.4})
 	want := []string{
-		"virtual time: 1 of 2 mutants detected, after a median of 0.4 s of CPU time; 1 of 3 correct variants valid",
+		"virtual time: 1 of 3 mutants detected, after a median of 0.4 s of CPU time; 1 of 3 correct variants valid",
 		"real runs: 1 of 1 mutant detected, after a median of 31 s of elapsed time; 0 of 0 correct variants valid",
 	}
 	if got := p.Summary(); !slices.Equal(got, want) {

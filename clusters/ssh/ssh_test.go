@@ -552,7 +552,7 @@ func TestWhenOneHostFailsTheOthersAreLeftAsTheyWere(t *testing.T) {
 		o.Hosts = []string{good.host(), host}
 		_, err := New(t.Context(), o)
 		mentions(t, what, err, "n2", strings.TrimPrefix(host, "root@"))
-		if strings.Contains(err.Error(), "n1") {
+		if strings.Contains(err.Error(), "n1 (") { // a fingerprint can contain the name alone
 			t.Errorf("%s: the other is blamed too: %v", what, err)
 		}
 		if exists(o.Dir) {
