@@ -112,6 +112,9 @@ func (c *cluster) isStormy() bool {
 	return c.now < c.options.TimeLimit && c.now/storm%2 == 0
 }
 
+// inDuel reports whether leaders reach only the node with the slow disk now.
+func (c *cluster) inDuel() bool { return c.conditions.duel && c.now < c.calm }
+
 // stall lets the messages on a link wait for a random time.
 func (c *cluster) stall(w *wire) {
 	if every := c.conditions.stalls; every > 0 && c.isStormy() && c.chance(every) {
@@ -142,7 +145,7 @@ func (c *cluster) copies(m *raft.Message) int {
 // elected holds up what a new leader sends, in restless simulations: only the node with the slowest disk gets its first
 // entries, and another node soon leads without them.
 func (c *cluster) elected(leader string) {
-	if !c.conditions.restless || !c.isStormy() || c.conditions.duel && c.now < c.calm {
+	if !c.conditions.restless || !c.isStormy() || c.inDuel() {
 		return
 	}
 	for i, w := range c.host(leader).wires {
@@ -160,7 +163,7 @@ func (h *host) send(m *raft.Message) {
 		return // removed: its address is no longer known
 	}
 	replicates := m.Type == raft.MsgApp || m.Type == raft.MsgHeartbeat
-	if replicates && c.conditions.duel && c.now < c.calm && to.number != c.conditions.slow {
+	if replicates && c.inDuel() && to.number != c.conditions.slow {
 		return // two nodes then lead in turn, and replace each other's entries: figure 8 of the Raft paper
 	}
 	w := h.wires[to.number]

@@ -19,7 +19,7 @@ func (p *process) write() error {
 		now := len(p.queue)
 		if c := p.host.cluster; c.conditions.split && c.now < c.options.TimeLimit {
 			now = 1 + c.random.IntN(now)
-			if c.conditions.duel && c.now < c.calm {
+			if c.inDuel() {
 				now = 1 // the disk falls behind by several terms
 			}
 		}
