@@ -19,7 +19,7 @@ type EarlierRun struct {
 	Report  string // address relative to the later run's report; empty: the report is not on this machine
 }
 
-// Link returns the address of the run's report or CI job. CI servers archive each job by itself, so their address
+// Link returns the address of the run's report or CI job. CI servers archive each job separately, so their address
 // comes first.
 func (e *EarlierRun) Link() string { return cmp.Or(e.Job.File("report.html"), e.Report) }
 
