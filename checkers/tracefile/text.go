@@ -16,6 +16,8 @@ const (
 	maxUnpack = 1 << 30 // bytes of text in a temporary file
 	maxFrames = 1 << 20 // in the index: 128 GiB of text from the reference node
 	maxRatio  = 1000    // of text to file size: traces have 10 to 50
+	// maxUnsized bounds the frames that are decompressed to learn their size. An encoder omits a size below 256 bytes.
+	maxUnsized = 512
 )
 
 // Text is the text of a trace, or of any other file, for reading at any offset. It is for one goroutine.
@@ -120,14 +122,25 @@ func (t *Text) frames() error {
 			at += int64(frame.HeaderSize) + int64(frame.SkippableSize)
 			continue
 		}
-		if !frame.HasFCS || frame.FrameContentSize > maxFrame || len(t.pieces) == maxFrames {
+		if frame.FrameContentSize > maxFrame || len(t.pieces) == maxFrames {
 			return errInOnePiece
 		}
 		end, err := s.frameEnd(at, frame)
+		if err == nil && !frame.HasFCS && end-at > maxUnsized {
+			return errInOnePiece
+		}
 		if err != nil || end > s.size {
 			return err
 		}
-		t.add(piece{size: int64(frame.FrameContentSize), file: s.file, from: at, packed: end - at})
+		p := piece{size: int64(frame.FrameContentSize), file: s.file, from: at, packed: end - at}
+		if !frame.HasFCS {
+			text, err := t.decode(&p)
+			if err != nil {
+				return errInOnePiece
+			}
+			p.size = int64(len(text))
+		}
+		t.add(p)
 		if t.size > maxRatio*s.size {
 			return errTooLong
 		}
@@ -218,11 +231,7 @@ func (t *Text) load(i int) error {
 	}
 	t.frame = -1
 	piece := &t.pieces[i]
-	packed := make([]byte, piece.packed)
-	if _, err := piece.file.ReadAt(packed, piece.from); err != nil {
-		return err
-	}
-	text, err := t.decoder.DecodeAll(packed, t.text[:0])
+	text, err := t.decode(piece)
 	if err == nil && int64(len(text)) != piece.size {
 		err = fmt.Errorf("%d bytes of text, not %d", len(text), piece.size)
 	}
@@ -231,4 +240,13 @@ func (t *Text) load(i int) error {
 	}
 	t.frame, t.text = i, text
 	return nil
+}
+
+// decode returns the text of a frame, in the buffer of the last one.
+func (t *Text) decode(p *piece) ([]byte, error) {
+	packed := make([]byte, p.packed)
+	if _, err := p.file.ReadAt(packed, p.from); err != nil {
+		return nil, err
+	}
+	return t.decoder.DecodeAll(packed, t.text[:0])
 }

@@ -365,3 +365,17 @@ func FuzzAnyFiles(f *testing.F) {
 		}
 	})
 }
+
+// A temporary copy would cost the whole trace in each round of a live check, and would hide a tail that has changed.
+func TestAShortFrameNeedsNoTemporaryCopy(t *testing.T) {
+	path := file(t, "trace.jsonl.zst", frames(t, lines(0, 50), lines(50, 52), lines(52, 99)))
+	t.Setenv("TMPDIR", filepath.Join(path, "missing"))
+	text, err := OpenText(path, os.Open)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = text.Close() }() // it returns nil
+	if got, err := io.ReadAll(io.NewSectionReader(text, 0, text.Size())); err != nil || !bytes.Equal(got, lines(0, 99)) {
+		t.Errorf("read %d lines (%v), want 99", bytes.Count(got, []byte("\n")), err)
+	}
+}
