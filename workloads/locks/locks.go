@@ -1,6 +1,6 @@
 // Package locks is the workload of locks with fencing tokens. Clients acquire a lock, read and write the
-// register that it protects, and release the lock. After a long wait, a client steals the lock, as it
-// would from a crashed owner.
+// register that it protects, and release the lock. After a random number of refusals, a client steals
+// the lock, as it would from an owner that seems to have crashed.
 //
 // Mutual exclusion is not checked by the responses of the lock service, but by its effect: each write
 // under a lock is recorded as a compare-and-swap from the value that the owner had read, although the
@@ -12,6 +12,7 @@ package locks
 import (
 	"context"
 	"fmt"
+	"math/bits"
 	"strings"
 	"time"
 
@@ -38,7 +39,7 @@ const (
 // Options configure the workload. Zero fields get the defaults.
 type Options struct {
 	Locks int // default 3
-	// Patience is the number of consecutive refusals after which a client steals the lock; default 40.
+	// Patience is the highest number of consecutive refusals after which a client steals the lock; default 40.
 	Patience int
 }
 
@@ -151,21 +152,24 @@ type generator struct {
 
 // threadState is a thread's lock and its next operation on it.
 type threadState struct {
-	lock    int
-	next    string
-	seen    histories.Value
-	refused int
-	until   time.Duration // the earliest time of the next operation
+	lock     int
+	next     string
+	seen     histories.Value
+	patience int           // refusals until the thread steals the lock
+	until    time.Duration // the earliest time of the next operation
 }
 
-// retryInterval is the time retryInterval two attempts to acquire a lock.
+// retryInterval is the time between two attempts to acquire a lock.
 const retryInterval = 5 * time.Millisecond
 
 // Next returns the thread's next step in the sequence acquire, read, write, release.
 func (g *generator) Next(now workloads.Moment) workloads.Step {
 	s := g.threads[now.Thread]
 	if s == nil {
-		s = &threadState{lock: g.dice[now.Thread].IntN(g.options.Locks), next: Acquire}
+		dice := g.dice[now.Thread]
+		// Only an early theft meets an owner that still writes.
+		patience := max(1, g.options.Patience>>dice.IntN(bits.Len(uint(g.options.Patience))))
+		s = &threadState{lock: dice.IntN(g.options.Locks), next: Acquire, patience: patience}
 		g.threads[now.Thread] = s
 	}
 	if s.until > now.Now {
@@ -199,13 +203,13 @@ func (g *generator) Completed(op histories.Operation) {
 	s := g.threads[thread]
 	switch {
 	case op.Type == histories.OK && (op.F == Acquire || op.F == Steal):
-		s.next, s.until, s.refused = Read, 0, 0
+		s.next, s.until = Read, 0
 	case op.Type == histories.OK && op.F == Read:
 		s.next, s.seen = Write, op.Output
 	case op.Type == histories.OK && (op.F == Write || op.F == CAS):
 		s.next = Release
 	case op.F == Acquire && op.Refused:
-		if s.refused++; s.refused >= g.options.Patience {
+		if s.patience--; s.patience == 0 {
 			s.next = Steal
 		}
 	default:

@@ -38,6 +38,10 @@ func (g *generator) op(thread int) workloads.Op {
 	switch {
 	case dice < o.Reads:
 		return workloads.Op{F: Read, Key: k.Name}
+	case dice < o.Reads+o.CAS/4 && k.Seen > 0 && o.Name == Contention:
+		// It expects the value of the next change. So it is mostly refused, and a late copy of it would succeed.
+		value := k.Next()
+		return workloads.Op{F: CAS, Key: k.Name, Value: histories.Ints(value+1, value)}
 	case dice < o.Reads+o.CAS && k.Seen > 0:
 		return workloads.Op{F: CAS, Key: k.Name, Value: histories.Ints(k.Seen, k.Next())}
 	case dice >= o.Reads+o.CAS+o.Writes:
