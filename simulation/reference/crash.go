@@ -37,6 +37,17 @@ func (h *host) kill(lost string) {
 	}
 }
 
+// tear cuts the power of a running node while one sync covers all its queued writes.
+func (h *host) tear() {
+	p := h.process
+	p.end()
+	// The crash interrupts these operations: their errors are part of it.
+	_, _, _ = persist.Append(p.disk, p.queue)
+	h.disk.CrashAt(h.disk.Operations() + 2) // after the write, in the sync
+	_ = p.disk.Sync()
+	h.disk.Restart()
+}
+
 // exit records that the process of a node has ended on its own.
 func (h *host) exit(reason error) {
 	if h.process != nil {

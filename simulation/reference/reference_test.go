@@ -357,3 +357,12 @@ func TestAnEventIsConvertedLikeItsLine(t *testing.T) {
 		t.Errorf("checks as it happened %v, of the traces %v", live.Checks, read.Checks)
 	}
 }
+
+// A leader without that report waits forever, and the correct receiver never catches up.
+func TestASnapshotThatCannotBeReceivedIsReportedToItsSender(t *testing.T) {
+	var reports []bool
+	p := &process{receiving: func(arrived bool) { reports = append(reports, arrived) }}
+	if err := p.receiveSnapshot(nil, nil); err == nil || len(reports) != 1 || reports[0] {
+		t.Errorf("error %v, reports %v: want an error and one failure", err, reports)
+	}
+}

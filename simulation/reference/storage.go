@@ -127,14 +127,14 @@ func (p *process) sendSnapshot(m raft.Message) {
 
 // receiveSnapshot saves a snapshot whose stream has ended, and passes it to the replica.
 func (p *process) receiveSnapshot(data, content []byte) error {
-	sent := p.receiving
+	sent, arrived := p.receiving, false
 	p.receiving = nil
+	defer func() { sent(arrived) }() // also after an error: the connection ends with the process
 	m, err := raft.DecodeMessage(data)
 	if err != nil {
 		return err
 	}
 	if m.To != p.host.member.ID {
-		sent(false)
 		return nil
 	}
 	store, err := persist.ReceiveSnapshot(p.disk, m.Snapshot, bytes.NewReader(content))
@@ -142,6 +142,6 @@ func (p *process) receiveSnapshot(data, content []byte) error {
 		return err
 	}
 	p.replica.ReceiveSnapshot(m, store)
-	sent(true)
+	arrived = true
 	return nil
 }

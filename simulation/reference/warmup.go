@@ -43,7 +43,7 @@ func newWarmUp(c *cluster) *warmUp {
 	}
 	add("partition", w.isolate)
 	add("kill", w.kill)
-	add("disk", w.failPower)
+	add("disk", w.failPower, w.failPower, w.tear)
 	add("membership", w.reconfigure, w.reconfigure, w.transfer)
 	if len(w.actions) == 0 || c.conditions.duel || c.chance(3) {
 		return nil
@@ -158,6 +158,28 @@ func (w *warmUp) kill(h *host) { w.crash(h, "kill", "") }
 
 func (w *warmUp) failPower(h *host) {
 	w.crash(h, "power-failure", [...]string{disk.PowerAll, disk.PowerPages}[w.cluster.random.IntN(2)])
+}
+
+// tear cuts the power during a write of several records. A crash loop follows: each start recovers from the remains,
+// and writes a little over them.
+func (w *warmUp) tear(h *host) {
+	c := w.cluster
+	for range 16 {
+		w.soon(c.around(h.sync)/2, func() { h.ask(emptyWrite) })
+	}
+	w.soon(h.sync, func() {
+		if h.process == nil || len(h.process.queue) == 0 {
+			return
+		}
+		kills := c.random.IntN(24)
+		w.record("power-failure %s during a write, then %d kills after a start", h.name, kills)
+		h.tear()
+		for h.start(); kills > 0 && h.process != nil; kills-- {
+			h.kill("")
+			h.start()
+		}
+		h.wanted = true
+	})
 }
 
 func (w *warmUp) crash(h *host, fault, lost string) {
