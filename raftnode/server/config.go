@@ -164,3 +164,13 @@ func (c *Config) initialMembers() []replica.Member {
 	}
 	return members
 }
+
+// segmentBytes returns the size of a file of the log; 0 for the default. A snapshot releases only
+// whole files, so frequent snapshots need small files.
+func (c *Config) segmentBytes() int64 {
+	const perEntry, least, most = 64, 4 << 10, 16 << 20
+	if c.SnapshotEntries == 0 || c.SnapshotEntries >= most/perEntry {
+		return 0
+	}
+	return max(least, perEntry*int64(c.SnapshotEntries))
+}

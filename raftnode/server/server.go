@@ -131,6 +131,7 @@ func (s *Server) open(ctx context.Context) error {
 	s.members = newAddressBook(s.config, known)
 	s.disk, s.replica, err = persist.Open(disk.Options{
 		FS: s.config.FS, Dir: s.config.DataDir, Cluster: s.config.Cluster, Node: s.id,
+		SegmentBytes: s.config.segmentBytes(), AllocateBytes: min(s.config.segmentBytes(), 256<<10),
 	}, replica.Config{
 		ID: s.id, Members: s.config.initialMembers(), ElectionTick: s.config.ElectionTicks,
 		HeartbeatTick: s.config.HeartbeatTicks,
