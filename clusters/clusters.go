@@ -100,6 +100,8 @@ type Process struct {
 	Clock bool `json:"clock,omitempty"`
 	// Disk prepares Data for disk faults: a file system layer covers it before the first start.
 	Disk bool `json:"disk,omitempty"`
+	// StrictNames: on that layer only an fsync of its directory makes the name of a file durable.
+	StrictNames bool `json:"strictNames,omitempty"`
 }
 
 // Stop describes a graceful stop. The default is SIGTERM to the process group.

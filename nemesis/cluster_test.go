@@ -48,8 +48,8 @@ const (
 
 // TestMain lets the test binary be the other programs too.
 func TestMain(m *testing.M) {
-	if len(os.Args) == 3 && os.Args[1] == agent.DiskCommand {
-		if err := agent.ServeDisk(os.Args[2]); err != nil {
+	if len(os.Args) >= 3 && os.Args[1] == agent.DiskCommand {
+		if err := agent.ServeDisk(os.Args[2], os.Args[3:]...); err != nil {
 			fmt.Fprintln(os.Stderr, err)
 			os.Exit(1)
 		}

@@ -52,6 +52,9 @@ func init() {
 	} {
 		Register(fault)
 	}
+	for _, scenario := range scenarios {
+		schedule.RegisterScenario(scenario)
+	}
 }
 
 // card returns a step for random schedules: see [Card].

@@ -153,6 +153,17 @@ func (n *Nemesis) Run(ctx context.Context) error {
 	return nil
 }
 
+// DelayLinks delays all packets between nodes until the agents exit, and verifies the delay by probes. Faults add to
+// the delay, and healing keeps it.
+func (n *Nemesis) DelayLinks(ctx context.Context, delay time.Duration) error {
+	if delay == 0 {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, commandLimit)
+	defer cancel()
+	return n.injector.network.Delay(ctx, delay)
+}
+
 // recordLate records the random steps, from one on, that were to begin when the clients ended, or shortly after: on a
 // busy machine the clients begin, and end, a little before the schedule.
 func (n *Nemesis) recordLate(from int, elapsed time.Duration) {

@@ -15,7 +15,8 @@ import (
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
-// badNetwork delays, loses, duplicates, reorders or corrupts packets between nodes, or limits the bandwidth.
+// badNetwork delays, loses, duplicates, reorders or corrupts packets between nodes, limits the bandwidth, or resets
+// connections.
 type badNetwork struct{}
 
 // Kinds of the fault.
@@ -26,6 +27,7 @@ const (
 	reorderPackets   = "reorder"
 	corruptPackets   = "corrupt"
 	limitRate        = "rate"
+	resetStreams     = "reset"
 )
 
 // packetKind is a kind of the fault: the ability that it needs, and how its hits are counted.
@@ -61,6 +63,10 @@ var packetKinds = []packetKind{
 		limitRate, "limited bandwidth: packets queue for half a second at most, and the rest is lost", agent.PacketRate,
 		func(c packets.Count) uint64 { return c.Limited + c.Overflowed }, true,
 	},
+	{
+		resetStreams, "a share of the packets resets its connection in the middle of the data, and everything in flight " +
+			"is lost", agent.PacketReset, func(c packets.Count) uint64 { return c.Reset }, false,
+	},
 }
 
 func (badNetwork) About() About {
@@ -84,7 +90,7 @@ func (badNetwork) About() About {
 			},
 			{
 				Name: "share", Kind: Number, Default: "0.2", Least: "0.001", Most: "0.9",
-				Meaning: "for loss, duplicate, reorder and corrupt: the share of the packets, at random",
+				Meaning: "for loss, duplicate, reorder, corrupt and reset: the share of the packets, at random",
 			},
 			{
 				Name: "rate", Kind: Size, Default: "64KiB", Least: "4KiB", Most: "1024GiB",
@@ -222,6 +228,8 @@ func shapeOf(params Params) packets.Shape {
 		return packets.Shape{Delay: params.Duration("by"), Reorder: share}
 	case corruptPackets:
 		return packets.Shape{Corrupt: share}
+	case resetStreams:
+		return packets.Shape{Reset: share}
 	default:
 		return packets.Shape{Rate: params.Size("rate")}
 	}

@@ -63,7 +63,7 @@ func TestABadNetworkIsFeltOnItsLinksAndOnNoOthers(t *testing.T) {
 			t.Errorf("one way is late by 200ms, and there and back takes %s", took)
 		}
 	})
-	for _, kind := range []string{losePackets, corruptPackets, limitRate} {
+	for _, kind := range []string{losePackets, corruptPackets, limitRate, resetStreams} {
 		f.during(Step{Fault: "packet", Target: "n1", Duration: time.Minute, Params: map[string]string{"kind": kind, "rate": "4KiB", "share": "0.5"}}, func() {})
 	}
 }
@@ -77,6 +77,9 @@ func TestABadNetworkInTheKernel(t *testing.T) {
 			f := newKernelFixture(t, family, 3)
 			f.needAbility(agent.PacketDelay)
 			for _, kind := range packetKinds {
+				if kind.name == resetStreams { // only link proxies reset connections
+					continue
+				}
 				params := map[string]string{"kind": kind.name, "rate": "4KiB", "share": "0.5"}
 				f.during(Step{Fault: "packet", Target: "n1", Duration: time.Minute, Params: params}, func() {
 					found, err := f.controller.Probe(t.Context(), schedule.AllPairs(f.nodes), func(agent.Pair) bool { return true }, time.Second)
@@ -187,4 +190,19 @@ func TestALimitedRateIsNotProvenByTheDelayOfAnotherStep(t *testing.T) {
 	}
 	expectPhases(t, f.recorded, 1, landedAndHealed...)
 	expectPhases(t, f.recorded, 2, histories.Inject, histories.Missed)
+}
+
+func TestTheDelayOfLinksOutlastsHealing(t *testing.T) {
+	const delay = 25 * time.Millisecond
+	f := newFixture(t, 3)
+	n := f.nemesis(Step{Fault: "packet", Target: "n1", Duration: 10 * time.Millisecond})
+	for _, err := range []error{n.DelayLinks(t.Context(), delay), n.Run(t.Context()), n.HealAll(t.Context())} {
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	expectPhases(t, f.recorded, 1, landedAndHealed...)
+	if took := f.roundTrip("n1", "n2"); took < 2*delay {
+		t.Errorf("a round trip takes %s, want at least %s", took, 2*delay)
+	}
 }

@@ -88,8 +88,9 @@ func (partition) About() About {
 					"If neither side is the target's, one is chosen at random; a ring is cut clockwise or anticlockwise",
 			},
 			{
-				Name: "clients", Default: "keep", Allowed: []string{"keep", "cut"},
-				Meaning: "keep: clients reach every node; cut: clients do not reach the side of the target",
+				Name: "clients", Default: "keep", Allowed: []string{"keep", "cut", "only"},
+				Meaning: "keep: clients reach every node; cut: clients do not reach the side of the target; only: clients " +
+					"reach only that side",
 			},
 			{
 				Name: "pairs", Kind: Text,
@@ -109,7 +110,7 @@ func (partition) About() About {
 		},
 		Target: func(params Params) string { return kindNamed(params["kind"]).target },
 		Needs: func(params Params) []string {
-			if params.Is("kind", fromClients) || params.Is("clients", "cut") ||
+			if params.Is("kind", fromClients) || !params.Is("clients", "keep") ||
 				strings.Contains(params["pairs"], clusters.Client) {
 				return []string{agent.Partitions, agent.Clients}
 			}
@@ -169,9 +170,13 @@ func (partition) Plan(scene Scene) (Planned, error) {
 	if err != nil {
 		return Planned{Nodes: scene.Targets}, err
 	}
-	if scene.Params.Is("clients", "cut") {
+	switch scene.Params["clients"] {
+	case "cut":
 		g.pairs = append(g.pairs, apart(g.sides[0], []string{clusters.Client}, directionOf(scene))...)
 		g.detail += ", clients with the rest"
+	case "only":
+		g.pairs = append(g.pairs, apart(g.sides[1], []string{clusters.Client}, bothWays)...)
+		g.detail += ", clients with " + strings.Join(g.sides[0], " ")
 	}
 	period := scene.Params.Duration("period")
 	if period > 0 {
@@ -188,7 +193,7 @@ func checkParams(kind partitionKind, params Params) error {
 	}
 	period := params.Duration("period")
 	switch {
-	case params.Is("clients", "cut") && !kind.side:
+	case !params.Is("clients", "keep") && !kind.side:
 		return wrong("clients", "keep")
 	case params["chain"] != "" && kind.name != nonTransitive:
 		return wrong("chain", "nothing")

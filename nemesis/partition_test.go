@@ -241,3 +241,16 @@ func TestWhetherNodesUseTheirLinksIsKnown(t *testing.T) {
 		return err == nil && linked
 	})
 }
+
+func TestClientsReachOnlyTheIsolatedNode(t *testing.T) {
+	f := newFixture(t, 3)
+	isolated := dialTest(t, f.Dial(clusters.Client, "n1", "client"))
+	other := dialTest(t, f.Dial(clusters.Client, "n2", "client"))
+	f.during(Step{Fault: "partition", Duration: time.Minute, Params: kindAnd(isolateLeader, "clients", "only")}, func() {
+		isolated.say("x")
+		other.say("x")
+		if !isolated.hears("x", patience) || other.hears("x", window) {
+			t.Error("clients do not reach n1 alone")
+		}
+	})
+}

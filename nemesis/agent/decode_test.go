@@ -98,7 +98,7 @@ func FuzzDecodeRequest(f *testing.F) {
 }
 
 // messages is the fingerprint of all messages in a version of the protocol.
-const messages = "version 9: 682ce8e9"
+const messages = "version 10: c5ba50cf"
 
 func TestTheVersionRisesWhenMessagesChange(t *testing.T) {
 	var shape strings.Builder

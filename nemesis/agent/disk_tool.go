@@ -122,6 +122,7 @@ type covered struct {
 	mu    sync.Mutex // held while the disk changes
 	name  string
 	dir   string
+	flags []string   // of [ServeDisk]
 	pid   int        // of the process; until it is known, that of the agent, its parent
 	layer *disk.Disk // nil while nothing covers the directory
 	rules []disk.Rule
@@ -171,6 +172,9 @@ func (t *diskTool) starting(ctx context.Context, spec clusters.Process) error {
 	c := t.disks[spec.Name]
 	if c == nil {
 		c = &covered{name: spec.Name, dir: spec.Data, past: make(map[string]disk.Met)}
+		if spec.StrictNames {
+			c.flags = []string{strictNames}
+		}
 		t.disks[spec.Name] = c
 	}
 	t.mu.Unlock()
@@ -194,7 +198,7 @@ func (t *diskTool) cover(ctx context.Context, c *covered) error {
 	if err := os.MkdirAll(c.dir, 0o755); err != nil {
 		return err
 	}
-	layer, err := self.Argv(DiskCommand, c.dir)
+	layer, err := self.Argv(slices.Concat([]string{DiskCommand, c.dir}, c.flags)...)
 	if err != nil {
 		return err
 	}
@@ -280,10 +284,14 @@ func (t *diskTool) awaitReport(process string) {
 // [ServeDisk].
 const DiskCommand = "disk"
 
-// ServeDisk is the main function of the process that the agent starts for each disk that it covers. It returns when
-// nothing uses the directory.
-func ServeDisk(dir string) error {
-	return disk.Serve(context.Background(), os.Stdin, os.Stdout, disk.Options{Mountpoint: dir, Backing: dir})
+const strictNames = "--strict-names"
+
+// ServeDisk is the main function of the process that the agent starts for each disk that it covers. The flags are the
+// arguments after the directory. It returns when nothing uses the directory.
+func ServeDisk(dir string, flags ...string) error {
+	return disk.Serve(context.Background(), os.Stdin, os.Stdout, disk.Options{
+		Mountpoint: dir, Backing: dir, StrictNames: slices.Contains(flags, strictNames),
+	})
 }
 
 func diskKey(process string) string { return "disk of " + process }

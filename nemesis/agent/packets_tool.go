@@ -88,6 +88,7 @@ func tableName(run, node string) string {
 var onStreams = map[string]Ability{
 	PacketDelay:     {How: "link proxies"},
 	PacketRate:      {How: "link proxies"},
+	PacketReset:     {How: "link proxies"},
 	PacketLoss:      {How: "link proxies: lost data of a stream arrives as late as after a retransmission by TCP"},
 	PacketCorrupt:   {How: "link proxies: corrupted data of a stream fails its checksum, and arrives late like lost data"},
 	PacketDuplicate: {Why: "links transport streams, which have no duplicates: use a cluster of containers or hosts"},
@@ -98,11 +99,15 @@ var onStreams = map[string]Ability{
 
 func (p *packetTool) survey(context.Context) []Ability {
 	var abilities []Ability
-	for _, name := range []string{PacketDelay, PacketLoss, PacketDuplicate, PacketReorder, PacketCorrupt, PacketRate} {
+	for _, name := range []string{
+		PacketDelay, PacketLoss, PacketDuplicate, PacketReorder, PacketCorrupt, PacketRate, PacketReset,
+	} {
 		ability := Ability{}
 		switch {
 		case p.proxy != nil:
 			ability = onStreams[name]
+		case name == PacketReset:
+			ability.Why = "only link proxies reset connections: use a local cluster"
 		case p.shaper != nil && name == PacketDuplicate && p.shaper.CheckDuplicates() != nil:
 			ability.Why = p.shaper.CheckDuplicates().Error()
 		case p.shaper != nil:

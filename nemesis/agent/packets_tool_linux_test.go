@@ -21,8 +21,9 @@ func TestAnAgentShapesWhatItsPeersSendAndHealsIt(t *testing.T) {
 				h.Node, h.Peers = "n1", map[string]Peer{"n1": {Address: a.self}, "n2": {Address: a.peer}}
 			})
 			for _, ability := range must(s, Survey{}).Abilities {
-				if strings.HasPrefix(ability.Name, "packet.") && ability.How == "" {
-					t.Fatalf("%s: %s", ability.Name, ability.Why)
+				// Only link proxies reset connections.
+				if strings.HasPrefix(ability.Name, "packet.") && (ability.How == "") != (ability.Name == PacketReset) {
+					t.Fatalf("%+v", ability)
 				}
 			}
 			all := packets.Shape{Loss: 1}

@@ -16,7 +16,7 @@ import (
 )
 
 // Version is the version of this protocol. Controller and agent must have the same.
-const Version = 9
+const Version = 10
 
 // Request is a message to which an agent replies with an A. On the agent's standard input it is a line with an ID:
 // {"id":7,"do":"running","with":{"process":"db"}}. Requests may overlap.

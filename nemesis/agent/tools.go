@@ -19,6 +19,7 @@ const (
 	PacketDuplicate = "packet.duplicate"
 	PacketReorder   = "packet.reorder"
 	PacketCorrupt   = "packet.corrupt"
+	PacketReset     = "packet.reset"
 	PacketRate      = "packet.rate"
 )
 

@@ -89,7 +89,7 @@ func (n *Network) ProveWhole(ctx context.Context, shaped bool) error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	clear(n.cuts)
-	clear(n.shapes)
+	maps.DeleteFunc(n.shapes, func(step int, _ shaping) bool { return step != noStep })
 	if _, err := n.apply(ctx); err != nil {
 		return err
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/capsize-raft/capsize/nemesis/agent"
 	"github.com/capsize-raft/capsize/nemesis/agent/packets"
 	"github.com/capsize-raft/capsize/nemesis/control"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
 // Degradation is what a step does to the packets of its pairs.
@@ -64,6 +65,18 @@ func (n *Network) Degrade(ctx context.Context, step int, d Degradation) (time.Du
 	n.shapes[step] = shaping{d, before}
 	line, err := n.verifyShape(ctx, d, before)
 	return took, []string{line}, err
+}
+
+// noStep stands for a step in the degradation of [Network.Delay]. Steps count from 1.
+const noStep = 0
+
+// Delay delays the packets of all pairs for good.
+func (n *Network) Delay(ctx context.Context, delay time.Duration) error {
+	_, _, err := n.Degrade(ctx, noStep, Degradation{
+		Kind: "delay", Pairs: schedule.AllPairs(n.nodes), Shape: packets.Shape{Delay: delay}, Share: 1,
+		Hits: func(c packets.Count) uint64 { return c.Delayed },
+	})
+	return err
 }
 
 const (
@@ -215,7 +228,7 @@ func (n *Network) slack() time.Duration {
 	var slack time.Duration
 	for _, shape := range n.shapePairs() {
 		own := 2 * (shape.Delay + shape.Jitter)
-		if lost := 1 - (1-shape.Loss)*(1-shape.Corrupt); lost > 0 {
+		if lost := 1 - (1-shape.Loss)*(1-shape.Corrupt)*(1-shape.Reset); lost > 0 {
 			// With this number all probes are lost only once in 10^9 times.
 			rounds := math.Log(1e-9) / (agent.ProbeCopies * math.Log(lost))
 			own += time.Duration(math.Ceil(rounds)) * control.LossyRound

@@ -30,9 +30,9 @@ func (o options) window() (from, until time.Duration) {
 }
 
 const (
-	minDuration = 500 * time.Millisecond
-	minInterval = time.Second           // below which faults do not follow faster to fit into the time
-	grain       = 10 * time.Millisecond // of the times in a random schedule, since people read it
+	minDuration = 500 * time.Millisecond // of a step, unless the interval asks for less
+	minInterval = time.Second            // below which faults do not follow faster to fit into the time
+	grain       = 10 * time.Millisecond  // of the times in a random schedule, since people read it
 	minQuietEnd = 500 * time.Millisecond
 	maxFitted   = 6 // groups that follow faster, so that each of them comes
 )
@@ -53,11 +53,13 @@ func generate(random *rand.Rand, o options) []Step {
 	if len(deck.first) <= maxFitted {
 		interval = min(o.interval, max(minInterval, (end-at)/time.Duration(len(deck.first))))
 	}
+	interval = max(interval, 2*grain)
+	half := (interval / 2).Truncate(grain)
 	var steps []Step
 	for len(steps) < maxSteps {
 		room := (end - at).Truncate(grain)
 		duration := min(randomDuration(random, interval/2, interval), room)
-		if duration < minDuration || duration < interval/2 && len(steps) > 0 {
+		if duration < min(minDuration, half) || duration < half && len(steps) > 0 {
 			return steps
 		}
 		step := deck.next(random)
@@ -89,7 +91,7 @@ func swarm(possible []groupCard, interval time.Duration, random *rand.Rand) ([]g
 		chosen = []groupCard{possible[random.IntN(len(possible))]}
 	}
 	pace := []time.Duration{interval / 2, interval, 2 * interval}
-	return chosen, max(pace[random.IntN(len(pace))], minInterval)
+	return chosen, max(pace[random.IntN(len(pace))], min(interval, minInterval))
 }
 
 // groupCard is a card with its fault, and the fault's group.

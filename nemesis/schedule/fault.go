@@ -236,9 +236,12 @@ func Groups() []string {
 	return append(groups, AllGroups)
 }
 
-// FaultsIn returns the faults of a group, also those that are never chosen at random; or the fault with that name;
-// or nothing.
+// FaultsIn returns the faults of a group, also those that are never chosen at random; or those of a scenario;
+// or the fault with that name; or nothing.
 func FaultsIn(name string) []string {
+	if scenario, known := scenarioNamed(name); known {
+		return slices.Clone(scenario.Faults)
+	}
 	var in []string
 	for _, fault := range registry {
 		about := fault.About()

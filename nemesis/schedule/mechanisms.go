@@ -30,6 +30,7 @@ var mechanisms = map[string][3]mechanism{
 	agent.PacketRate:      onPackets("link proxies"),
 	agent.PacketDuplicate: onPackets("duplicate and reorder: not for streams"),
 	agent.PacketReorder:   onPackets("duplicate and reorder: not for streams"),
+	agent.PacketReset:     {{"link proxies", ""}, {"no reset", ""}, {"no reset", ""}},
 	agent.DataFiles:       everywhere("files of the run", ""),
 	agent.Disks: {
 		{"FUSE", "root, /dev/fuse"},

@@ -10,7 +10,7 @@ import (
 
 // RandomSteps is a part of a schedule that is chosen at random: faults of these groups, about one in each interval.
 type RandomSteps struct {
-	From     []string      `yaml:"from"`     // groups ("partition", "disk", "all") or faults
+	From     []string      `yaml:"from"`     // groups ("partition", "disk", "all"), scenarios or faults
 	Interval time.Duration `yaml:"interval"` // one begins in about each
 	// At and Duration bound the time in which faults are active. Without a Duration that is the whole run, except for a
 	// quiet tenth at either end.
@@ -29,13 +29,16 @@ const (
 	maxNodes   = 9 // more nodes than any card takes
 )
 
-func (r RandomSteps) validate() *Error {
+func (r RandomSteps) validate(nodes int) *Error {
 	if len(r.From) == 0 {
-		return &Error{Key: "from", Value: "", Allowed: oneOf(append(Groups(), FaultNames()...))}
+		return &Error{Key: "from", Value: "", Allowed: oneOf(slices.Concat(Groups(), ScenarioNames(), FaultNames()))}
 	}
 	for _, name := range r.From {
 		if len(FaultsIn(name)) == 0 {
-			return &Error{Key: "from", Value: name, Allowed: oneOf(append(Groups(), FaultNames()...))}
+			return &Error{Key: "from", Value: name, Allowed: oneOf(slices.Concat(Groups(), ScenarioNames(), FaultNames()))}
+		}
+		if _, is := scenarioNamed(name); is && nodes < 3 {
+			return &Error{Key: "from", Value: name, Allowed: "a fault or a group: a scenario needs at least 3 nodes"}
 		}
 		if len(cardsFor(options{faults: FaultsIn(name), nodes: make([]string, maxNodes)})) == 0 {
 			return &Error{
@@ -81,21 +84,32 @@ func (s Schedule) Expand(c Circumstances) Schedule {
 	return expanded
 }
 
-// steps returns the steps of the part with that number, in as many lanes as faults may overlap: in each lane the faults
-// follow one another.
+// steps returns the steps of the part with that number. Each scenario runs beside the other entries.
 func (r RandomSteps) steps(seed uint64, number int, c Circumstances) []Step {
-	var names []string
-	for _, name := range r.From {
-		names = append(names, FaultsIn(name)...)
-	}
-	slices.Sort(names)
 	o := options{
-		faults: slices.Compact(names), interval: r.Interval, timeLimit: c.TimeLimit, nodes: c.Nodes, works: c.Works,
+		interval: r.Interval, timeLimit: c.TimeLimit, nodes: c.Nodes, works: c.Works,
 		leaderless: c.Leaderless, from: r.At, until: r.At + r.Duration,
 	}
 	if r.Duration == 0 {
 		o.until = 0
 	}
+	var steps []Step
+	var others []string
+	random := rand.New(rand.NewPCG(seed, uint64(number)+2<<32))
+	for _, name := range r.From {
+		if scenario, known := scenarioNamed(name); known {
+			steps = append(steps, scenario.steps(random, o)...)
+		} else {
+			others, o.faults = append(others, name), append(o.faults, FaultsIn(name)...)
+		}
+	}
+	r.From = others
+	return append(steps, r.inLanes(seed, number, o)...)
+}
+
+// inLanes returns independent steps, in as many lanes as faults may overlap: in each lane the faults follow one
+// another.
+func (r RandomSteps) inLanes(seed uint64, number int, o options) []Step {
 	var steps []Step
 	for lane := range max(1, r.Overlap) {
 		random := rand.New(rand.NewPCG(seed, uint64(number*maxOverlap+lane)))

@@ -245,3 +245,12 @@ func TestASpareIsNeverTheOneTooMany(t *testing.T) {
 		}
 	}
 }
+
+func TestAnIntervalBelowASecondFillsTheRun(t *testing.T) {
+	for _, interval := range []time.Duration{30 * time.Millisecond, 250 * time.Millisecond, 900 * time.Millisecond} {
+		steps := Schedule{Seed: 1, Random: []RandomSteps{{From: []string{"kill"}, Interval: interval}}}.Expand(minute).Steps
+		if want := int(40 * time.Second / interval); len(steps) < want {
+			t.Errorf("interval %s: %d steps, want at least %d", interval, len(steps), want)
+		}
+	}
+}

@@ -32,8 +32,9 @@ func Reference() string {
 		ClusterKinds [3]string
 		Faults       []faultReference
 		Beyond       []beyondRow
+		Scenarios    []Scenario
 	}
-	page.ClusterKinds = clusterKinds
+	page.ClusterKinds, page.Scenarios = clusterKinds, scenarios
 	for _, fault := range registry {
 		about := fault.About()
 		defaults := about.WithDefaults(nil)

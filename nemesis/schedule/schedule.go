@@ -155,7 +155,7 @@ func (s Schedule) Validate(nodes []string, timeLimit time.Duration) error {
 		}
 	}
 	for i, random := range s.Random {
-		if wrong := random.validate(); wrong != nil {
+		if wrong := random.validate(len(nodes)); wrong != nil {
 			wrong.Key = fmt.Sprintf("draw %d: %s", i+1, wrong.Key)
 			return wrong
 		}

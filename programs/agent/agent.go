@@ -45,8 +45,8 @@ func Main(args []string) int {
 		fmt.Printf("capsize agent, protocol version %d\n", agent.Version)
 		return 0
 	}
-	if len(args) == 2 && args[0] == agent.DiskCommand {
-		if err := agent.ServeDisk(args[1]); err != nil {
+	if len(args) >= 2 && args[0] == agent.DiskCommand {
+		if err := agent.ServeDisk(args[1], args[2:]...); err != nil {
 			log.Print(err)
 			return 1
 		}

@@ -97,7 +97,7 @@ func (c Cluster) Supports(fault string, params schedule.Params) bool {
 	case "partition", "pause", "kill", "term", "power-failure", "crash-loop", "rolling-restart":
 		return true
 	case "packet":
-		return c.Shape != nil
+		return c.Shape != nil && !params.Is("kind", "reset")
 	case "clock":
 		rated := params.Is("kind", "rate") || params.Is("kind", "freeze")
 		return c.Rate != nil && rated && !params.Is("clock", "realtime")

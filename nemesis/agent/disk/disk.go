@@ -143,14 +143,13 @@ type Options struct {
 	// files, which reappear when it exits.
 	Mountpoint, Backing string
 
-	// Only tests set these.
-
-	// noSync keeps fsyncs from the real disk. Power failures take the same, faster.
-	noSync bool
-	// strictNames makes names durable only by an fsync of their directory, the minimum that POSIX demands. An fsync of
+	// StrictNames makes names durable only by an fsync of their directory, the minimum that POSIX demands. An fsync of
 	// either directory saves a move between two, with all earlier changes in both. Otherwise any fsync saves all
 	// earlier names, like the journals of ext4 and XFS.
-	strictNames bool
+	StrictNames bool
+
+	// noSync keeps fsyncs from the real disk, for tests. Power failures take the same, faster.
+	noSync bool
 }
 
 // Validate returns an error that wraps [ErrInvalid] if the setting is not valid.

@@ -21,7 +21,7 @@ const layerFormat = "%q %q %t %t"
 func TestMain(m *testing.M) {
 	if text := os.Getenv("DISK_LAYER"); text != "" {
 		var o Options
-		_, err := fmt.Sscanf(text, layerFormat, &o.Mountpoint, &o.Backing, &o.noSync, &o.strictNames)
+		_, err := fmt.Sscanf(text, layerFormat, &o.Mountpoint, &o.Backing, &o.noSync, &o.StrictNames)
 		if err == nil {
 			err = Serve(context.Background(), os.Stdin, os.Stdout, o)
 		}
@@ -36,7 +36,7 @@ func TestMain(m *testing.M) {
 
 func covered(t testing.TB) (*Disk, string) {
 	t.Helper()
-	return coveredWith(t, Options{strictNames: true})
+	return coveredWith(t, Options{StrictNames: true})
 }
 
 // coveredWith covers a directory of its own, with that as backing unless o has another.
@@ -54,7 +54,7 @@ func coveredWith(t testing.TB, o Options) (*Disk, string) {
 	if o.Backing == "" {
 		o.Backing = o.Mountpoint
 	}
-	text := fmt.Sprintf(layerFormat, o.Mountpoint, o.Backing, o.noSync, o.strictNames)
+	text := fmt.Sprintf(layerFormat, o.Mountpoint, o.Backing, o.noSync, o.StrictNames)
 	d, err := Mount(t.Context(), []string{"/usr/bin/env", "DISK_LAYER=" + text, os.Args[0]}, o.Mountpoint)
 	if err != nil {
 		t.Fatal(err)

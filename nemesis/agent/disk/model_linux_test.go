@@ -600,7 +600,7 @@ func (r *run) step() {
 func TestTheDiskHoldsWhatTheModelSays(t *testing.T) {
 	for _, strict := range []bool{true, false} {
 		t.Run(fmt.Sprintf("strict=%v", strict), func(t *testing.T) {
-			d, dir := coveredWith(t, Options{strictNames: strict, noSync: true})
+			d, dir := coveredWith(t, Options{StrictNames: strict, noSync: true})
 			runs := 0
 			rapid.Check(t, func(rt *rapid.T) {
 				runs++

@@ -11,7 +11,7 @@ import (
 
 func TestUndoLeavesAloneWhatItDidNotPutThere(t *testing.T) {
 	backing := t.TempDir()
-	d, dir := coveredWith(t, Options{Backing: backing, strictNames: true})
+	d, dir := coveredWith(t, Options{Backing: backing, StrictNames: true})
 	write(t, filepath.Join(dir, "moved"), "moved", true)
 	write(t, filepath.Join(dir, "made"), "made", false)
 	if err := os.Rename(filepath.Join(dir, "moved"), filepath.Join(dir, "there")); err != nil {
@@ -68,7 +68,7 @@ func TestAMoveIntoANewDirectorySavesThat(t *testing.T) {
 // A program that syncs what is in a new directory, and not the directory's own name.
 func TestANewDirectoryIsLostWithAllInIt(t *testing.T) {
 	for strict, want := range map[bool]bool{true: false, false: true} {
-		d, dir := coveredWith(t, Options{strictNames: strict})
+		d, dir := coveredWith(t, Options{StrictNames: strict})
 		sub := filepath.Join(dir, "sub")
 		if err := os.Mkdir(sub, 0o755); err != nil {
 			t.Fatal(err)

@@ -28,7 +28,7 @@ func TestOverAMountItEndsAndLeavesThatThere(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	d, _ := coveredWith(t, Options{Mountpoint: point, strictNames: true})
+	d, _ := coveredWith(t, Options{Mountpoint: point, StrictNames: true})
 	if err := os.Remove(filepath.Join(point, "below")); err != nil {
 		t.Fatal(err)
 	}

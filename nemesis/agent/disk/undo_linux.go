@@ -70,7 +70,7 @@ func newUndoLog(root int, o Options) (*undoLog, error) {
 		return nil, err
 	}
 	return &undoLog{
-		root: root, trash: t, noSync: o.noSync, strict: o.strictNames, files: map[inode]*file{}, dirs: map[inode]*directory{},
+		root: root, trash: t, noSync: o.noSync, strict: o.StrictNames, files: map[inode]*file{}, dirs: map[inode]*directory{},
 	}, nil
 }
 

@@ -116,6 +116,20 @@ func (l *lane) admit(now time.Time, size int) (wait, full time.Duration) {
 	return wait, 0
 }
 
+// resets decides at random whether a packet resets its connection, and counts that.
+func (l *lane) resets() bool {
+	if l.shape.Reset == 0 {
+		return false
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	hit := l.random.Float64() < l.shape.Reset
+	if hit {
+		l.count.Reset++
+	}
+	return hit
+}
+
 // judge is draw for a datagram, which does not wait for room and is not sent again.
 func (l *lane) judge(now time.Time, size int) (wait time.Duration, lost bool) {
 	l.mu.Lock()
@@ -183,6 +197,7 @@ type parcel struct {
 	data []byte
 	at   time.Time
 	lane *lane
+	last bool // the connection is reset after half of the data
 }
 
 func newLine() *line {
@@ -209,7 +224,7 @@ func (p *pump) forward(data []byte) bool {
 				}
 				continue
 			}
-			one.at = now.Add(wait)
+			one.at, one.last = now.Add(wait), shaping.resets()
 		}
 		one.data = append([]byte(nil), part...)
 		if !p.line.push(one, p) {
@@ -257,12 +272,24 @@ func (l *line) carry(p *pump) {
 		}
 		one := l.queue[0]
 		l.mu.Unlock()
-		sent := p.conn.arrive(one) && p.send(one.data)
+		sent := p.conn.arrive(one) && p.hand(one)
 		l.mu.Lock()
 		l.queue, l.bytes, l.failed = l.queue[1:], l.bytes-len(one.data), !sent
 		l.moved.Broadcast()
 		l.mu.Unlock()
 	}
+}
+
+// hand sends a parcel whose time has come. It reports whether the stream continues.
+func (p *pump) hand(one parcel) bool {
+	if !one.last {
+		return p.send(one.data)
+	}
+	if p.conn.await(1, p.direction) { // a reset does not pass a cut either
+		p.send(one.data[:len(one.data)/2])
+	}
+	p.conn.reset()
+	return false
 }
 
 // drain waits until all that is on its way has arrived; it reports false where that is no use
@@ -304,7 +331,7 @@ func (l *link) deliver(direction int, size int, late *atomic.Int64, hand func())
 		return
 	}
 	wait, lost := shaping.judge(time.Now(), size)
-	if lost {
+	if lost || shaping.resets() { // a datagram has no connection
 		return
 	}
 	if wait <= 0 {

@@ -258,3 +258,20 @@ func TestAFullSlowLinkCarriesADatagramSoon(t *testing.T) {
 		t.Errorf("a datagram waits for %s behind a stream", wait)
 	}
 }
+
+func TestAResetCutsTheDataInTheMiddle(t *testing.T) {
+	f := newFixture(t)
+	client, target := f.pair(t)
+	f.shape(out, packets.Shape{Reset: 1})
+	write(t, client, "keptlost")
+	expect(t, target, "kept")
+	expectEnd(t, target, syscall.ECONNRESET)
+	expectEnd(t, client, syscall.ECONNRESET)
+	if resets := f.count(out).Reset; resets != 1 {
+		t.Errorf("%d resets, want 1", resets)
+	}
+	f.heal()
+	client, target = f.pair(t)
+	write(t, client, "whole")
+	expect(t, target, "whole")
+}

@@ -45,6 +45,8 @@ type Shape struct {
 	// datagram that was sent without one: a correct program never sees the flipped bit.
 	Corrupt float64 `json:"corrupt,omitempty"`
 	Rate    int64   `json:"rate,omitempty"` // bytes per second, IP headers included; 0 is no limit
+	// Reset is the fraction that resets its connection. Only link proxies do that.
+	Reset float64 `json:"reset,omitempty"`
 }
 
 // Validate returns what is impossible about the shape.
@@ -58,7 +60,7 @@ func (s Shape) Validate() error {
 	for _, fraction := range []struct {
 		name  string
 		value float64
-	}{{"loss", s.Loss}, {"duplicate", s.Duplicate}, {"reorder", s.Reorder}, {"corrupt", s.Corrupt}} {
+	}{{"loss", s.Loss}, {"duplicate", s.Duplicate}, {"reorder", s.Reorder}, {"corrupt", s.Corrupt}, {"reset", s.Reset}} {
 		if math.IsNaN(fraction.value) || fraction.value < 0 || fraction.value > 1 {
 			return fmt.Errorf("%s %v, want a fraction from 0 to 1", fraction.name, fraction.value)
 		}
@@ -79,7 +81,7 @@ func (s Shape) And(t Shape) Shape {
 		Delay: min(s.Delay+t.Delay, MaxDelay), Jitter: s.Jitter + t.Jitter,
 		Loss: either(s.Loss, t.Loss), Duplicate: either(s.Duplicate, t.Duplicate),
 		Reorder: either(s.Reorder, t.Reorder), Corrupt: either(s.Corrupt, t.Corrupt),
-		Rate: max(s.Rate, t.Rate),
+		Rate: max(s.Rate, t.Rate), Reset: either(s.Reset, t.Reset),
 	}
 	both.Jitter = min(both.Jitter, both.Delay)
 	if s.Rate > 0 && t.Rate > 0 {
@@ -94,6 +96,7 @@ func (c Count) Add(d Count) Count {
 		Seen: c.Seen + d.Seen, Delayed: c.Delayed + d.Delayed, Limited: c.Limited + d.Limited, Lost: c.Lost + d.Lost,
 		Duplicated: c.Duplicated + d.Duplicated, Early: c.Early + d.Early, Unread: c.Unread + d.Unread,
 		Reordered: c.Reordered + d.Reordered, Corrupted: c.Corrupted + d.Corrupted, Overflowed: c.Overflowed + d.Overflowed,
+		Reset: c.Reset + d.Reset,
 	}
 }
 
@@ -106,6 +109,7 @@ type Count struct {
 	Duplicated uint64 `json:"duplicated,omitempty"`
 	Reordered  uint64 `json:"reordered,omitempty"` // sent ahead of one that was held
 	Corrupted  uint64 `json:"corrupted,omitempty"`
+	Reset      uint64 `json:"reset,omitempty"`
 	Overflowed uint64 `json:"overflowed,omitempty"` // lost since the rate's queue was full
 	Early      uint64 `json:"early,omitempty"`      // released before their time, since too much was held
 	Unread     uint64 `json:"unread,omitempty"`     // see [Shaper.Unread]
