@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"iter"
 	"maps"
 	"slices"
 	"strings"
@@ -12,11 +13,15 @@ import (
 )
 
 // Invariants checks the nodes' traces against Raft's invariants, I1 to I18 of package invariants. It leaves liveness
-// (I17) to the liveness checker. Unless OneClock is set, it does not compare timestamps of different nodes, since their
-// clocks may be skewed, and so not the index of a read with the entries that other nodes had committed (part of I16).
+// (I17) to the liveness checker. Without OneClock or SharedClock it does not compare timestamps of different nodes,
+// since their clocks may be skewed, and so not the index of a read with the entries that other nodes had committed
+// (part of I16).
 type Invariants struct {
 	// OneClock: the events of all nodes have different times of the same clock, as in a simulation.
 	OneClock bool
+	// SharedClock is OneClock for processes on one machine. It applies only if every trace is complete and no fault has
+	// removed durable data: otherwise the cause of an event may be missing.
+	SharedClock bool
 	// Evidence, if not nil, is that of events that were checked as they happened. No traces are read then.
 	Evidence *InvariantsEvidence
 	// AppliedTerms: the nodes' status reports the term of the last applied entry, like etcd's, and not the current term.
@@ -27,23 +32,36 @@ type Invariants struct {
 // Name is "raft-invariants".
 func (*Invariants) Name() string { return "raft-invariants" }
 
-// Check reads the traces one after the other. Invariants that depend on the missing part of an incomplete trace are
-// undecided. For a system without traces it checks the terms of the nodes' status, and the summary names the unchecked
-// invariants.
+// Check reads the traces. Invariants that depend on the missing part of an incomplete trace are undecided. For a system
+// without traces it checks the terms of the nodes' status, and the summary names the unchecked invariants.
 func (c *Invariants) Check(ctx context.Context, run *Run) Result {
 	if c.Evidence != nil {
 		return c.Evidence.judge(ctx)
 	}
-	checker := invariants.New(invariants.Options{OneClock: c.OneClock})
+	if len(run.Traces) == 0 {
+		return newInvariantsEvidence(run).byStatus(run, c.AppliedTerms)
+	}
+	if c.SharedClock && len(run.Breaches) == 0 && len(run.Traces) == len(run.Nodes) {
+		if evidence := checkTraces(ctx, run, true); len(evidence.Report.Incomplete) == 0 {
+			return evidence.judge(ctx)
+		}
+	}
+	return checkTraces(ctx, run, c.OneClock).judge(ctx)
+}
+
+func newInvariantsEvidence(run *Run) *InvariantsEvidence {
 	evidence := &InvariantsEvidence{Nodes: slices.Sorted(maps.Keys(run.Traces))}
 	for _, node := range run.Nodes {
 		if _, traced := run.Traces[node]; !traced {
 			evidence.Untraced = append(evidence.Untraced, node)
 		}
 	}
-	if len(run.Traces) == 0 {
-		return evidence.byStatus(run, c.AppliedTerms)
-	}
+	return evidence
+}
+
+// checkTraces checks the traces of a run; if ordered, in the order of their times.
+func checkTraces(ctx context.Context, run *Run, ordered bool) *InvariantsEvidence {
+	checker, evidence := invariants.New(invariants.Options{OneClock: ordered}), newInvariantsEvidence(run)
 	for _, breach := range run.Breaches {
 		checker.DataLost(breach.Node, breach.dataLoss())
 	}
@@ -55,30 +73,30 @@ func (c *Invariants) Check(ctx context.Context, run *Run) Result {
 		found := checker.CheckTLA(ctx, run.Traces)
 		evidence.Report, evidence.Events, evidence.Unsupported = found.Report, found.Events, found.Unsupported
 		evidence.name(found.Owners)
-		return evidence.judge(ctx)
+		return evidence
 	}
 	owners := make(map[string]string) // of identities
-	add := checker.Add
-	var ordered []invariants.Event // if the order between the nodes is known
-	if c.OneClock {
-		add = func(e invariants.Event) { ordered = append(ordered, e) }
-	}
+	var traces []iter.Seq[invariants.Event]
 	for _, node := range evidence.Nodes {
-		err := invariants.Read(ctx, run.Traces[node], node, func(e invariants.Event) {
-			evidence.Events++
-			owners[e.Node] = node
-			add(e)
+		traces = append(traces, func(yield func(invariants.Event) bool) {
+			more := true
+			err := invariants.Read(ctx, run.Traces[node], node, func(e invariants.Event) {
+				evidence.Events++
+				owners[e.Node] = node
+				more = more && yield(e)
+			})
+			if err != nil {
+				cut[node] = err.Error()
+			}
+			if cut[node] != "" {
+				checker.Incomplete(node, cut[node])
+			}
 		})
-		if err != nil {
-			cut[node] = err.Error()
-		}
-		if cut[node] != "" {
-			checker.Incomplete(node, cut[node])
-		}
 	}
-	slices.SortStableFunc(ordered, func(a, b invariants.Event) int { return cmp.Compare(a.Time, b.Time) })
-	for _, e := range ordered {
-		checker.Add(e)
+	if ordered {
+		inOrderOfTime(traces, checker.Add)
+	} else {
+		oneAfterTheOther(traces, checker.Add)
 	}
 	for identity, node := range owners { // by which other traces call the node
 		if cut[node] != "" {
@@ -87,7 +105,7 @@ func (c *Invariants) Check(ctx context.Context, run *Run) Result {
 	}
 	evidence.Report = checker.Finish()
 	evidence.name(owners)
-	return evidence.judge(ctx)
+	return evidence
 }
 
 // name replaces the identities of members by their names, with the ID where a name has several.

@@ -6,9 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"iter"
 	"maps"
 	"os"
 	"slices"
+	"time"
 
 	"github.com/capsize-raft/capsize/checkers/invariants"
 	"github.com/capsize-raft/capsize/checkers/tracefile"
@@ -24,11 +26,17 @@ type LiveTraces struct {
 
 	unread   map[string][]byte // lines of this round
 	complete bool              // they are all lines that the traces had
+
+	// With a shared clock:
+	steady func() bool                   // nil: the traces have no common order
+	readAt int64                         // when this round began: the traces had the causes of all earlier events
+	held   map[string][]invariants.Event // of later times, or of incomplete rounds
 }
 
 const (
 	maxLiveChunk  = 16 << 20   // bytes of a trace that are read in one round
 	maxLiveEvents = 50_000_000 // of all nodes; with their entries, the checker has some hundred megabytes then
+	maxHeldEvents = 200_000    // of one node; beyond that the check gives up the common order
 )
 
 // NewLiveTraces returns a check for traces from their start.
@@ -38,9 +46,19 @@ func NewLiveTraces() *LiveTraces {
 	}
 }
 
+// NewOrderedLiveTraces is [NewLiveTraces] for nodes with the clock of this process: see [Invariants].SharedClock.
+// steady reports whether that clock has never been set. When the order becomes uncertain, the check starts again
+// without the order.
+func NewOrderedLiveTraces(steady func() bool) *LiveTraces {
+	l := NewLiveTraces()
+	l.checker = invariants.New(invariants.Options{OneClock: true})
+	l.steady, l.held = steady, make(map[string][]invariants.Event)
+	return l
+}
+
 // Read reads the new lines of the traces, by node. The error is the reason why they cannot be checked any more.
 func (l *LiveTraces) Read(traces map[string]string) error {
-	l.unread, l.complete = make(map[string][]byte), true
+	l.unread, l.complete, l.readAt = make(map[string][]byte), true, time.Now().UnixNano()
 	for _, node := range slices.Sorted(maps.Keys(traces)) {
 		lines, all := l.readTrace(traces[node], l.read[node])
 		l.unread[node] = lines
@@ -79,7 +97,11 @@ func (l *LiveTraces) Evidence(ctx context.Context, run *Run) (*InvariantsEvidenc
 		err := invariants.ReadFrom(ctx, bytes.NewReader(l.unread[node]), run.Traces[node], node, func(e invariants.Event) {
 			l.events++
 			l.owners[e.Node] = node
-			l.checker.Add(e)
+			if l.steady == nil {
+				l.checker.Add(e)
+			} else {
+				l.held[node] = append(l.held[node], e)
+			}
 		})
 		if err != nil && invariants.IsTLA(ctx, run.Traces) {
 			err = errors.New("the format of etcd-raft needs the complete traces")
@@ -88,6 +110,9 @@ func (l *LiveTraces) Evidence(ctx context.Context, run *Run) (*InvariantsEvidenc
 			return nil, err
 		}
 	}
+	if l.steady != nil && !l.addInOrder(run) {
+		*l = *NewLiveTraces()
+	}
 	l.unread = nil
 	evidence := &InvariantsEvidence{Nodes: slices.Sorted(maps.Keys(l.read)), Events: l.events}
 	if l.complete {
@@ -95,4 +120,22 @@ func (l *LiveTraces) Evidence(ctx context.Context, run *Run) (*InvariantsEvidenc
 		evidence.name(l.owners)
 	}
 	return evidence, nil
+}
+
+// addInOrder checks the held events whose causes have been read. It reports whether their order is certain.
+func (l *LiveTraces) addInOrder(run *Run) bool {
+	l.complete = l.complete && len(l.unread) == len(run.Nodes)
+	var due []iter.Seq[invariants.Event]
+	for _, node := range slices.Sorted(maps.Keys(l.held)) {
+		events, n := l.held[node], 0
+		for l.complete && n < len(events) && events[n].Time < l.readAt {
+			n++
+		}
+		if len(events)-n > maxHeldEvents {
+			return false
+		}
+		due, l.held[node] = append(due, slices.Values(events[:n])), events[n:]
+	}
+	inOrderOfTime(due, l.checker.Add)
+	return len(run.Breaches) == 0 && l.checker.Complete() && l.steady()
 }

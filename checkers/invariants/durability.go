@@ -175,6 +175,7 @@ func (c *Checker) persist(n *node, e *Event) {
 		c.durableVote(n, e.Term, e.Vote, n.at(e))
 	}
 	n.upTo, n.upToTerm = e.UpTo, e.UpToTerm
+	c.keepsAcknowledged(n, e)
 	if n.gap != "" || !n.log.known() {
 		return
 	}
@@ -193,6 +194,21 @@ func (c *Checker) persist(n *node, e *Event) {
 		n.low = p
 	}
 	c.confEntriesPersisted(n, e)
+}
+
+// keepsAcknowledged checks that a write removes no entry that the node acknowledged in the term of the write. A leader
+// never replaces its own entries, and counts an acknowledgement for its whole term. Only exact traces show which term
+// belongs to a write.
+func (c *Checker) keepsAcknowledged(n *node, e *Event) {
+	if !c.options.OneClock || n.acked.term != e.Term {
+		return
+	}
+	c.checks[Durability]++
+	if a := c.acks[n.acked]; e.UpTo < a.index && c.dataLost[e.owner()] == "" {
+		c.violated(Durability, []Event{*e, c.ackEvent(a, n.acked.to, e.Term)},
+			"%s had acknowledged entry %d in term %d, but truncated its log after entry %d in the same term.",
+			n.name, a.index, e.Term, e.UpTo)
+	}
 }
 
 // sharedWith returns up to which index the log on the disk agrees with the one in memory, which has
@@ -219,6 +235,7 @@ func (c *Checker) isOnDisk(n *node, index uint64, which id) bool {
 // the entries of a leader with a higher term, and that term.
 func (c *Checker) ackSend(n *node, e *Event) {
 	key := link{n.number, e.To, e.Term}
+	n.acked = key
 	if e.Index > c.acks[key].index {
 		c.acks[key] = ack{e.Index, n.at(e)}
 	}

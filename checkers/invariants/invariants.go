@@ -104,6 +104,9 @@ func (c *Checker) Incomplete(node, why string) {
 	}
 }
 
+// Complete reports whether no line is known to be missing in any trace.
+func (c *Checker) Complete() bool { return len(c.holes) == 0 }
+
 // DataLost reports that a fault removed durable data of a node, or may have: its files were changed or
 // emptied. Such a node may restart with less data, or with lower incarnation numbers. Its later
 // behaviour is checked as usual: a second vote in a term is a violation, whatever removed the first.

@@ -276,3 +276,23 @@ func TestTheTermOfALeaderMustBeDurable(t *testing.T) {
 		t.Errorf("a leader without a durable term: %s", explain(r))
 	}
 }
+
+func TestAcknowledgedEntriesStayUntilTheTermEnds(t *testing.T) {
+	const script = `
+n2 boot conf=n1,n2,n3
+n2 append i=1 t=1 h=a
+n2 append i=2 t=1 h=ab
+n2 term t=1
+n2 persist uptoIdx=2 uptoTerm=1 t=1
+n2 ackSend to=n1 t=1 i=2
+n2 truncate from=1
+`
+	for end, want := range map[string][]Invariant{
+		"n2 append i=1 t=1 h=a\nn2 persist uptoIdx=1 uptoTerm=1 t=1\n": {Durability},
+		"n2 append i=1 t=2 h=c\nn2 persist uptoIdx=1 uptoTerm=2 t=2\n": nil,
+	} {
+		if r := check(parse(t, script+end), Options{OneClock: true}); !slices.Equal(broken(r), want) {
+			t.Errorf("broken are %v, want %v\n%s", broken(r), want, explain(r))
+		}
+	}
+}

@@ -23,6 +23,7 @@ type node struct {
 	// replaced since.
 	required mark
 	cuts     []cut
+	acked    link // of the last acknowledgement in this incarnation
 	// low is the lowest last position that the log may have had when the node decided on a vote that is not
 	// durable yet.
 	low Position
