@@ -58,10 +58,11 @@ var usageOf = map[string]string{
 	"load":            "load profile: steady, ramp (10% to 100% of --rate) or bursts (1s on, 1s off)",
 	"keys":            "number of keys in use at the same time",
 	"ops-per-key":     "operations on a key before a new key replaces it",
-	"op-timeout":      "timeout of an operation; its result is then indeterminate",
+	"op-timeout":      "timeout of an operation; its result is then indeterminate. A final read has at least 1s",
 	"consistency": "consistency model that the system promises, such as read-committed (default: the strictest " +
 		"of the workload)",
-	"nemesis":          "fault groups or faults to inject at random, separated by commas (see checker faults), or none",
+	"link-delay":       "delay of every packet between nodes, up to 25ms, from the first operation to the last final read",
+	"nemesis":          "fault groups, faults or scenarios to inject, separated by commas (see checker faults), or none",
 	"nemesis-interval": "average time between the starts of two faults",
 	"nemesis-overlap":  "maximum number of active faults",
 	"swarm":            "use only a random subset of the faults, parameters and targets, at a random interval",
@@ -69,6 +70,8 @@ var usageOf = map[string]string{
 	"schedule":         "YAML file with the faults to inject, instead of random ones",
 	"upgrade-to": "release, or path of a program, to which the fault upgrade moves the nodes one after the other; adds " +
 		"that fault to --nemesis",
+	"strict-names": "a power failure also undoes file names whose directory was not synced, as POSIX allows; by " +
+		"default any fsync saves all names, as on ext4",
 	"stop-on-violation": "stop the run at the first violation that is detected while it runs",
 	"hold":              "keep the cluster and its faults for this long after a violation; Ctrl-C continues",
 	"recovery-limit":    "maximum time until every node serves requests after all faults are healed",

@@ -17,7 +17,7 @@ func newFaults() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "faults [NAME …]",
 		Short: "List all faults and their parameters",
-		Long: `List all faults, or those with the given names or groups, with their parameters.
+		Long: `List all faults and scenarios, or those with the given names or groups.
 "checker doctor" tests which of them a cluster supports.`,
 		Args: cobra.ArbitraryArgs,
 		RunE: func(cmd *cobra.Command, names []string) error {
@@ -29,8 +29,8 @@ func newFaults() *cobra.Command {
 			for _, name := range names {
 				in := schedule.FaultsIn(name)
 				if len(in) == 0 {
-					return harness.InvalidValue("NAME", name, "a group ("+strings.Join(schedule.Groups(), ", ")+") or a fault ("+
-						strings.Join(schedule.FaultNames(), ", ")+")")
+					return harness.InvalidValue("NAME", name, "a group ("+strings.Join(schedule.Groups(), ", ")+"), a scenario ("+
+						strings.Join(schedule.ScenarioNames(), ", ")+") or a fault ("+strings.Join(schedule.FaultNames(), ", ")+")")
 				}
 				wanted = append(wanted, in...)
 			}
@@ -38,6 +38,11 @@ func newFaults() *cobra.Command {
 			for _, fault := range schedule.Faults() {
 				if about := fault.About(); len(names) == 0 || slices.Contains(wanted, about.Name) {
 					writeFault(&text, about)
+				}
+			}
+			for _, s := range schedule.Scenarios() {
+				if len(names) == 0 || slices.Contains(names, s.Name) {
+					fmt.Fprintf(&text, "%s  (scenario)\n    %s\n    finds %s\n\n", s.Name, s.Meaning, s.Finds)
 				}
 			}
 			return printWrapped(cmd.OutOrStdout(), text.String())

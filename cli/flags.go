@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -29,12 +30,12 @@ var flagGroups = []struct {
 	{
 		"Cluster", []string{
 			"cluster", "nodes", "base-port", "image", "hosts", "ssh-key", "ssh-known-hosts", "ssh-config", "probe-port",
-			"agent-binary", "ready-limit",
+			"agent-binary", "ready-limit", "link-delay",
 		},
 	},
 	{"Clients", []string{"workload", "concurrency", "rate", "load", "keys", "ops-per-key", "op-timeout", "consistency"}},
 	{"Faults", []string{"nemesis", "nemesis-interval", "nemesis-overlap", "swarm", "outage-limit", "schedule",
-		"upgrade-to"}},
+		"upgrade-to", "strict-names"}},
 	{
 		"Checks", []string{
 			"stop-on-violation", "hold", "recovery-limit", "serve-within", "min-ok", "log-pattern", "log-ignore",
@@ -57,7 +58,7 @@ func values(key string) []string {
 	case "consistency":
 		return consistency.Names()
 	case "nemesis":
-		return append(schedule.Groups(), "none")
+		return slices.Concat(schedule.Groups(), schedule.ScenarioNames(), []string{"none"})
 	}
 	return nil
 }

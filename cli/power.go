@@ -80,7 +80,7 @@ valid, 1 otherwise, 2 a search had no verdict, 3 a mutant could not be tested.`,
 	f.BoolVar(&flags.real, "real", false, "test the mutants that clients can see in real runs too")
 	f.Uint64Var(&flags.seeds, "seeds", 100, "maximum number of seeds for a mutant in virtual time")
 	f.Uint64Var(&flags.seed, "seed", 1, "first seed")
-	f.DurationVar(&flags.budget, "budget", 2*time.Minute, "maximum time for a mutant in virtual time, and in real runs")
+	f.DurationVar(&flags.budget, "budget", 5*time.Minute, "maximum time for a mutant in virtual time, and in real runs")
 	f.IntVar(&flags.parallel, "parallel", 0, "number of concurrent searches; 0 for one on each processor")
 	f.StringVar(&flags.runs, "runs", "runs", "directory for the results")
 	f.BoolVar(&flags.asJSON, "json", false, "print the table as JSON")

@@ -137,6 +137,9 @@ func (p *clientPool) connect(home string) *clients.Clients {
 	return &clients.Clients{System: p.system, Cluster: p.cluster, Home: home}
 }
 
+// minFinalTimeout keeps a short --op-timeout from making a slow node look like one that does not recover.
+const minFinalTimeout = time.Second
+
 // perform performs one operation. The invocation is recorded before the request is sent, the completion after the
 // answer was read. If the run ends meanwhile, the operation still has its full timeout, so that fewer outcomes are
 // indeterminate. An error is a failure of the harness.
@@ -151,7 +154,11 @@ func (p *clientPool) perform(
 		Process: process, Type: histories.Invoke, F: op.F, Key: op.Key, Value: op.Value, Node: node,
 		Stale: op.Stale, Final: op.Final,
 	})
-	opCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), p.opTimeout)
+	timeout := p.opTimeout
+	if op.Final {
+		timeout = max(timeout, minFinalTimeout)
+	}
+	opCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout)
 	defer cancel()
 	var reply histories.Reply
 	nodes := p.cluster.Nodes()

@@ -61,7 +61,7 @@ const (
 func (r *run) deploy(ctx context.Context, planned nemesis.Schedule) (*deployment, error) {
 	started := time.Now()
 	disks := planned.Needs(agent.Disks)
-	d, survey, err := r.install(ctx, needs{disks: disks, probes: needsProbes(planned)})
+	d, survey, err := r.install(ctx, needs{disks: disks, probes: r.plan.needsProbes(planned)})
 	if err != nil {
 		return d, err
 	}
@@ -95,8 +95,8 @@ type needs struct {
 	probes bool // the agents reach each other at the probe port
 }
 
-func needsProbes(planned nemesis.Schedule) bool {
-	return slices.ContainsFunc([]string{"partition", "packet"}, func(fault string) bool {
+func (p *Plan) needsProbes(planned nemesis.Schedule) bool {
+	return p.LinkDelay > 0 || slices.ContainsFunc([]string{"partition", "packet"}, func(fault string) bool {
 		return planned.Uses(fault) || slices.Contains(planned.RandomFaults(), fault)
 	})
 }
@@ -240,7 +240,7 @@ func (d *deployment) prepare(process clusters.Process) clusters.Process {
 	process = withAssertions(process)
 	process.Env = slices.Concat(process.Env, d.run.plan.NodeEnv) // of two values the last counts
 	process.Clock = d.schedule.Needs(agent.Clocks)
-	process.Disk = d.schedule.Needs(agent.Disks)
+	process.Disk, process.StrictNames = d.schedule.Needs(agent.Disks), d.run.plan.StrictNames
 	return process
 }
 

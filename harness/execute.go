@@ -25,6 +25,9 @@ func (r *run) test(ctx context.Context, d *deployment) error {
 	}
 	injector := nemesis.New(r.nemesisConfig(d, observer))
 	observer.event = injector.Observe
+	if err := injector.DelayLinks(ctx, r.plan.LinkDelay); err != nil {
+		return fmt.Errorf("--link-delay: %w", err)
+	}
 
 	// The observer also records the recovery, after the clients have stopped.
 	observeCtx, stopObserver := context.WithCancel(context.WithoutCancel(ctx))
@@ -176,7 +179,7 @@ func (r *run) recover(ctx context.Context, d *deployment, clients *clientPool, i
 	}
 	r.progress.Say("%sfinal reads on every node", healed)
 	limit = r.plan.RecoveryLimit
-	if r.facts.Alarm != nil && r.facts.Alarm.Checker == new(checkers.Exits).Name() {
+	if d.isBroken() {
 		limit = min(limit, diedReadLimit)
 	}
 	reading, cancel := r.phase(ctx, readDeadline, 2*(limit+r.plan.OpTimeout+closeLimit))
@@ -194,8 +197,33 @@ func (r *run) recover(ctx context.Context, d *deployment, clients *clientPool, i
 	return err
 }
 
-// diedReadLimit is how long the final reads may take after a node died: it does not answer them.
+// diedReadLimit is how long the final reads, or a restart, may take in a broken cluster.
 const diedReadLimit = time.Second
+
+// isBroken reports whether a violation has stopped the run, and a node has died. The verdict is known then, and the
+// other nodes may never serve again.
+func (d *deployment) isBroken() bool {
+	d.run.mu.Lock()
+	stopped := d.run.facts.Alarm != nil
+	d.run.mu.Unlock()
+	return stopped && d.crashed()
+}
+
+// unlessBroken returns a function like wait that gives up soon after the cluster is broken.
+func (d *deployment) unlessBroken(wait func(context.Context, string) error) func(context.Context, string) error {
+	return func(ctx context.Context, node string) error {
+		ctx, cancel := context.WithCancel(ctx)
+		defer cancel()
+		go func() {
+			for control.Sleep(ctx, diedReadLimit) {
+				if d.isBroken() {
+					cancel()
+				}
+			}
+		}()
+		return wait(ctx, node)
+	}
+}
 
 // nemesisConfig returns what the nemesis needs to run the schedule.
 func (r *run) nemesisConfig(d *deployment, observer *observer) nemesis.Config {
@@ -214,7 +242,7 @@ func (r *run) nemesisConfig(d *deployment, observer *observer) nemesis.Config {
 			return node, ok
 		},
 		Clock: d.clock(),
-		Ready: d.serves, ReadyLimit: r.plan.ReadyLimit,
+		Ready: d.unlessBroken(d.serves), ReadyLimit: r.plan.ReadyLimit,
 		Members: d.members(), Maintain: d.maintain(), Releases: d.releases.forNemesis(), Failpoints: d.failpoints(),
 		Log: r.recorder,
 		Say: r.progress.Say,

@@ -30,6 +30,8 @@ type Facts struct {
 	Planned     int         `json:"planned"`            // faults in the schedule
 	States      bool        `json:"states,omitempty"`   // nodes report their state
 	Virtual     bool        `json:"virtual,omitempty"`  // the run was simulated in virtual time
+	// SharedClock: the times in all traces are of one clock, which was not set until Ended.
+	SharedClock bool `json:"sharedClock,omitempty"`
 	// LinksUnused: no node connected to another through a link, so partitions had no effect.
 	LinksUnused bool `json:"unlinked,omitempty"`
 	// LeaderUnreported: no status, trace or log says which node leads a term.

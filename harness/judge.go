@@ -347,7 +347,10 @@ func limitsOf(plan *Plan, dir Directory) checkers.Limits {
 func (r *recorded) checkers() []checkers.Checker {
 	return slices.Concat(r.workload.Checkers(limitsOf(&r.plan, r.dir)), []checkers.Checker{
 		&checkers.Leaders{LogLine: expression(r.facts.LeaderLine), NotReported: r.facts.LeaderUnreported},
-		&checkers.Invariants{AppliedTerms: r.plan.appliedTerms(), OneClock: r.facts.Virtual, Evidence: r.invariants},
+		&checkers.Invariants{
+			AppliedTerms: r.plan.appliedTerms(), OneClock: r.facts.Virtual, Evidence: r.invariants,
+			SharedClock: r.facts.SharedClock && !r.facts.Ended.IsZero(),
+		},
 		&checkers.Agreement{Promised: r.facts.States},
 		&checkers.Exits{NoSetup: r.facts.Virtual},
 		&checkers.Errors{Documented: r.plan.documentedErrors()},

@@ -41,10 +41,13 @@ const (
 func newNodeCheck(d *deployment) *nodeCheck {
 	n := &nodeCheck{d: d, started: time.Now().Add(-d.run.recorder.Elapsed())}
 	// From other machines the traces arrive at different times, so an event could be missing that explains another one.
-	if d.can.Artifacts == nil || slices.Contains([]string{"docker", "ssh"}, d.cluster.Kind()) {
+	if d.can.Artifacts == nil || !d.onThisMachine() {
 		return n
 	}
 	n.traces = checkers.NewLiveTraces()
+	if d.sharesClock() {
+		n.traces = checkers.NewOrderedLiveTraces(d.run.clock.steady)
+	}
 	var err error
 	n.links, err = scratch.New(os.TempDir(), tracesPrefix)
 	n.giveUpTraces(context.Background(), err)

@@ -1,11 +1,13 @@
 package harness
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
@@ -36,6 +38,7 @@ func watched(t *testing.T, traces bool) (n *nodeCheck, trace func(lines string))
 	t.Helper()
 	cluster := traced{dir: t.TempDir()}
 	d := &deployment{run: &run{plan: DefaultPlan(), recorder: new(histories.Recorder)}, cluster: cluster}
+	d.run.clock = newClockWatch(machineClocks())
 	if traces {
 		d.can = systems.Capabilities{
 			Artifacts: func(string) map[string]string { return map[string]string{"out/trace": "trace.jsonl"} },
@@ -179,4 +182,23 @@ func TestAHistoryRaisesNoAlarmAfterAFaultThatExplainsIt(t *testing.T) {
 			t.Errorf("%s: raised %t, skipped %v", name, raised, skipped)
 		}
 	}
+}
+
+func TestOnlyABrokenClusterEndsTheWaitForARestart(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		for _, c := range []struct {
+			alarm *checkers.Alarm
+			exits int
+			ends  bool
+		}{{new(checkers.Alarm), 1, true}, {new(checkers.Alarm), 0, false}, {nil, 1, false}} {
+			d := &deployment{run: &run{facts: Facts{Alarm: c.alarm}}, exits: c.exits}
+			err := d.unlessBroken(func(ctx context.Context, _ string) error {
+				time.Sleep(time.Minute)
+				return ctx.Err()
+			})(t.Context(), "n1")
+			if (err != nil) != c.ends {
+				t.Errorf("%+v: %v", c, err)
+			}
+		}
+	})
 }

@@ -38,6 +38,8 @@ type Plan struct {
 	SSHConfig     string   `yaml:"ssh-config"`
 	ProbePort     int      `yaml:"probe-port"`
 	KeepData      bool     `yaml:"keep-data"`
+	// LinkDelay is a property of the network, not a fault: the system must serve and recover with it.
+	LinkDelay time.Duration `yaml:"link-delay"`
 
 	System        string        `yaml:"system"`
 	SystemVersion string        `yaml:"system-version"`
@@ -64,6 +66,7 @@ type Plan struct {
 	OutageLimit     time.Duration `yaml:"outage-limit"`
 	Schedule        string        `yaml:"schedule"`
 	UpgradeTo       string        `yaml:"upgrade-to"`
+	StrictNames     bool          `yaml:"strict-names"`
 
 	StopOnViolation bool          `yaml:"stop-on-violation"`
 	Hold            time.Duration `yaml:"hold"`

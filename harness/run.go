@@ -71,6 +71,7 @@ type run struct {
 	progress *progress
 	recorder *histories.Recorder
 	workload workloads.Workload
+	clock    *clockWatch
 
 	mu          sync.Mutex // guards the fields below; facts that are set before the clients start need no lock
 	facts       Facts
@@ -82,7 +83,10 @@ type run struct {
 }
 
 func newRun(plan Plan, progress *progress) *run {
-	return &run{plan: plan, progress: progress, stopped: make(chan struct{}), release: func() {}}
+	return &run{
+		plan: plan, progress: progress, clock: newClockWatch(machineClocks()), stopped: make(chan struct{}),
+		release: func() {},
+	}
 }
 
 // open creates the run directory and an empty history.
@@ -157,6 +161,7 @@ func (r *run) execute(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
+	r.update(func(f *Facts) { f.SharedClock = d.sharesClock() })
 	return r.test(ctx, d)
 }
 
@@ -168,6 +173,7 @@ func (r *run) close() error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.facts.Ended = time.Now()
+	r.facts.SharedClock = r.facts.SharedClock && r.clock.steady()
 	return r.facts.Save(r.dir)
 }
 

@@ -54,14 +54,25 @@ func NewSimulation(plan Plan) (*Simulation, error) {
 			"a step waits for a line of a log, which simulated nodes do not have: wait for a state or an event of a trace"}
 	}
 	for i, step := range planned.Steps {
-		if fault, _ := schedule.Named(step.Fault); !reference.Works(fault, fault.About().WithDefaults(step.Params)) {
+		if !simulates(step) {
 			return nil, &UsageError{"schedule", plan.Schedule,
 				fmt.Sprintf("step %d: the fault %s cannot be simulated with these parameters", i+1, step.Fault)}
 		}
 	}
 	s.schedule = planned.Expand(schedule.Circumstances{Nodes: plan.nodeNames(), TimeLimit: plan.TimeLimit,
 		Works: reference.Works})
+	for _, step := range s.schedule.Steps {
+		if step.Lane == 0 && !simulates(step) {
+			return nil, &UsageError{"nemesis", step.Entry, "this scenario cannot be simulated: use checker run"}
+		}
+	}
 	return s, nil
+}
+
+// simulates reports whether virtual time has the fault of a valid step.
+func simulates(step schedule.Step) bool {
+	fault, _ := schedule.Named(step.Fault)
+	return reference.Works(fault, fault.About().WithDefaults(step.Params))
 }
 
 // run simulates the plan. trace is as in [reference.Options].

@@ -152,7 +152,7 @@ func (p *Plan) validateNemesis() error {
 	for _, name := range p.Nemesis {
 		if len(schedule.FaultsIn(name)) == 0 {
 			return InvalidValue("nemesis", name, "fault groups ("+strings.Join(schedule.Groups(), ", ")+
-				"), single faults (see checker faults) or none")
+				"), single faults or scenarios (see checker faults) or none")
 		}
 	}
 	least := 3
@@ -175,7 +175,14 @@ func (p *Plan) validateNemesis() error {
 	return validDurations(duration{"nemesis-interval", p.NemesisInterval, time.Hour})
 }
 
+// maxLinkDelay keeps a round trip well below the shortest usual election timeout, 150 ms.
+const maxLinkDelay = 25 * time.Millisecond
+
 func (p *Plan) validateLimits() error {
+	if p.LinkDelay < 0 || p.LinkDelay > maxLinkDelay {
+		return InvalidValue("link-delay", p.LinkDelay,
+			"a duration up to "+maxLinkDelay.String()+"; for a longer delay use the fault packet")
+	}
 	if p.Hold < 0 || p.Hold > 24*time.Hour {
 		return InvalidValue("hold", p.Hold, "a duration up to 24h, or 0")
 	}

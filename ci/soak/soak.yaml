@@ -13,4 +13,9 @@ tests:
 - {name: overlap-2, systems: [dragonboat], faults: &steady [[partition, packet, pause, kill, resource, disk]], plan: {nemesis-overlap: 2}}
 - {name: overlap-3, systems: [dragonboat], faults: *steady, plan: {nemesis-overlap: 3}}
 - {name: three-nodes, systems: [dragonboat], faults: *steady, plan: {nemesis-overlap: 2, nodes: 3}}
+# Scenarios, on a network with latency.
+- name: scenarios
+  systems: [raftnode, etcd, etcd-raft, hashicorp-raft, dragonboat]
+  faults: [[divergent-logs], [stale-leader, idle-election], [broken-catch-up, crash-points]]
+  plan: {nodes: 3, link-delay: 4ms, nemesis-interval: 3s}
 keep: {days: 0, total: 50GiB}

@@ -31,15 +31,13 @@ func (m Mutant) Hunt(
 	if plan.NodeBinary, err = m.Build(ctx, root, dir); err != nil {
 		return Hunt{Mutant: m}, err
 	}
-	found, err := m.hunt(ctx, plan, budget, m.CaughtBy, out)
+	found, err := hunt.For(ctx, m.plan(plan), budget, m.CaughtBy, out)
 	return Hunt{m, found}, err
 }
 
-// hunt searches in real runs with the workload and the faults of the mutant.
-func (m *Mutant) hunt(
-	ctx context.Context, plan harness.Plan, budget time.Duration, by []string, out io.Writer,
-) (hunt.Found, error) {
+// plan returns a plan with the workload and the faults of the mutant.
+func (m *Mutant) plan(plan harness.Plan) harness.Plan {
 	plan.Name = "mutant-" + m.Name
 	plan.Workload, plan.Nemesis, plan.Schedule = m.Workload, m.Nemesis, m.Schedule
-	return hunt.For(ctx, plan, budget, by, out)
+	return plan
 }

@@ -6,7 +6,6 @@ import (
 	"io"
 	"slices"
 	"sync"
-	"time"
 
 	"golang.org/x/sync/errgroup"
 
@@ -35,13 +34,7 @@ func (p *Power) runAll(ctx context.Context, built *builds, result *reports.Power
 			if err != nil {
 				return err
 			}
-			row.Real = reports.Detection{
-				Checker: found.By, Finding: found.Headline, Seeds: uint64(found.Runs), Seconds: found.Took.Seconds(),
-				Repeat: reports.Program() + " run --config " + reports.ShellWord(harness.Directory(found.Dir).Plan()),
-			}
-			if !found.Detected && found.Status != harness.StatusValid {
-				row.Real.Undecided = row.Real.Seeds
-			}
+			row.Real = found
 			printing.Lock()
 			defer printing.Unlock()
 			_, err = out.WriteTo(p.Out)
@@ -52,28 +45,27 @@ func (p *Power) runAll(ctx context.Context, built *builds, result *reports.Power
 	return searches.Wait()
 }
 
-// search runs a correct variant once. For a mutant it spends half of the budget on the dense plan, and then half on the
-// default one: frequent snapshots hide bugs in the repair of logs.
-func (p *Power) search(ctx context.Context, built *builds, m *Mutant, out io.Writer) (hunt.Found, error) {
-	plan := harness.DefaultPlan()
-	plan.Runs, plan.Seed = p.Runs, p.Seed
-	plan.NodeBinary, plan.NodeEnv = built.node(m.Name), []string{environment(m.Name)}
-	if m.Correct != "" {
-		return m.hunt(ctx, dense(plan), 0, nil, out)
+// search runs one plan after the other, each with another seed, until a checker finds a violation. A mutant has the
+// budget for that. A correct variant runs each plan once.
+func (p *Power) search(ctx context.Context, built *builds, m *Mutant, out io.Writer) (reports.Detection, error) {
+	base := harness.DefaultPlan()
+	base.Runs, base.NodeBinary, base.NodeEnv = p.Runs, built.node(m.Name), []string{environment(m.Name)}
+	plans := m.plans(base)
+	var d reports.Detection
+	for d.Checker == "" && d.Seconds < p.Budget.Seconds() && (m.Correct == "" || d.Seeds < uint64(len(plans))) {
+		plan := plans[d.Seeds%uint64(len(plans))]
+		plan.Seed = p.Seed + d.Seeds
+		found, err := hunt.For(ctx, plan, 0, nil, out)
+		if err != nil {
+			return d, err
+		}
+		d.Seeds++
+		d.Seconds += found.Took.Seconds()
+		d.Checker, d.Finding = found.By, found.Headline
+		d.Repeat = reports.Program() + " run --config " + reports.ShellWord(harness.Directory(found.Dir).Plan())
+		if !found.Detected && found.Status != harness.StatusValid {
+			d.Undecided++
+		}
 	}
-	first, err := m.hunt(ctx, dense(plan), p.Budget/2, nil, out)
-	if err != nil || first.Detected {
-		return first, err
-	}
-	second, err := m.hunt(ctx, plan, p.Budget/2, nil, out)
-	second.Runs, second.Took = first.Runs+second.Runs, first.Took+second.Took
-	return second, err
-}
-
-// dense returns a plan with more elections, restarts and snapshots, and with fewer operations.
-func dense(plan harness.Plan) harness.Plan {
-	plan.TimeLimit, plan.NemesisInterval = 15*time.Second, time.Second
-	plan.Rate, plan.Concurrency, plan.OpTimeout = 200, 20, 500*time.Millisecond
-	plan.NodeArgs = []string{"--election-ticks=8", "--snapshot-entries=50", "--keep-entries=10", "--snapshot-rate=100000"}
-	return plan
+	return d, nil
 }
