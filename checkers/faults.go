@@ -192,7 +192,7 @@ func (e *FaultsEvidence) add(l *life) {
 	case l.skipped():
 		e.Skipped++
 	case l.landed == nil && l.missed != nil:
-		problem("did not take effect: %s", l.missed.Error)
+		problem("%s", histories.MissedText(l.missed.Error))
 	case l.landed == nil:
 		problem("no record that it took effect")
 	case l.missed != nil && strings.HasPrefix(l.missed.Error, "did not take effect"):

@@ -330,8 +330,8 @@ func (n *Nemesis) try(id int) {
 // failed records that a fault did not take effect.
 func (n *Nemesis) failed(planned Planned, err error) {
 	n.record(planned, histories.Missed, Proof{}, err)
-	if !errors.Is(err, errLate) { // a run that stops at a violation would print all its remaining steps
-		n.config.Say("%s (%s): did not take effect: %v", planned, planned.Target, err)
+	if !errors.Is(err, errLate) && !errors.Is(err, errNoTurn) { // the end of a run would print all remaining steps
+		n.config.Say("%s (%s): %s", planned, planned.Target, histories.MissedText(err.Error()))
 	}
 }
 

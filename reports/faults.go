@@ -63,7 +63,7 @@ func (f *faultView) note(e *histories.Event) {
 	case histories.Healed:
 		f.Healed, f.HasEnded, f.HealTook = e.Time, true, fault.Took
 	case histories.Missed:
-		f.Trouble = "did not take effect: " + short(e.Error, 500)
+		f.Trouble = histories.MissedText(short(e.Error, 500))
 	case histories.Stuck:
 		f.Trouble = "not healed: " + short(e.Error, 500)
 	}

@@ -179,7 +179,7 @@ func (s *State) fault(e *histories.Event) {
 			s.Faults[at].To = e.Time
 		}
 	case histories.Missed:
-		s.problem(e.Time, what+" did not take effect: "+e.Error)
+		s.problem(e.Time, what+" "+histories.MissedText(e.Error))
 	case histories.Stuck:
 		s.problem(e.Time, what+" was not healed: "+e.Error)
 	}
