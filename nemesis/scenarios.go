@@ -17,6 +17,12 @@ var scenarios = []schedule.Scenario{
 		Finds: "votes for a stale log, unchecked appends, snapshots over a conflicting log",
 	},
 	{
+		Name: "idle-rejoin", Faults: []string{"partition", "kill"}, Round: idleRejoin,
+		Meaning: "isolates the leader together with the clients, and kills it. The old leader returns with an uncommitted " +
+			"tail to an idle successor, which is only a few entries ahead. Sometimes all nodes restart then",
+		Finds: "mistakes at the first entry of a compacted log, snapshots over a longer conflicting log",
+	},
+	{
 		Name: "stale-leader", Faults: []string{"partition", "pause"}, Round: staleLeader,
 		Meaning: "isolates and pauses the leader. The old leader resumes after its successor is isolated, and hears only " +
 			"from followers",
@@ -26,6 +32,18 @@ var scenarios = []schedule.Scenario{
 		Name: "broken-catch-up", Faults: []string{"packet"}, Round: brokenCatchUp,
 		Meaning: "resets the connections of a follower over and over, while the leader stays",
 		Finds:   "lost appends and snapshots that are never sent again, repeated appends that truncate",
+	},
+	{
+		Name: "short-lives", Faults: []string{"packet", "crash-loop"}, Round: shortLives,
+		Meaning: "delays the packets to a follower during a crash loop. The follower sends requests, and receives " +
+			"their results after its next start",
+		Finds: "numbers of requests and reads that repeat after a restart",
+	},
+	{
+		Name: "split-learner", Faults: []string{"demote", "partition"}, Round: splitLearner,
+		Meaning: "demotes a node, and cuts the learner off with half of the voters. The promotion often begins during " +
+			"a partition",
+		Finds: "quorums that count learners, or half of the voters",
 	},
 	{
 		Name: "crash-points", Faults: []string{"kill-at"}, Round: crashPoints,
@@ -54,6 +72,22 @@ func divergentLogs(r schedule.Round) (steps []Step, length time.Duration) {
 	return steps, length + r.Intervals(1, 1.5)
 }
 
+// idleRejoin kills because a short partition only delays the messages of a stream: the end of a process loses them.
+func idleRejoin(r schedule.Round) (steps []Step, length time.Duration) {
+	tail, alone := r.Intervals(0.25, 0.4), r.Intervals(0.8, 1)
+	idle := alone + r.Intervals(0.4, 0.8)
+	if r.Random.IntN(2) == 0 { // the nodes start from what the catch-up has written, before further entries follow
+		idle += r.Intervals(0.6, 0.6)
+		steps = append(steps, Step{At: idle, Duration: r.Intervals(0.05, 0.1), Fault: "kill", Target: All})
+		idle += r.Intervals(0.8, 0.8)
+	}
+	return append(steps,
+		Step{Duration: alone, Fault: "partition", Target: Leader, Params: kindAnd(isolateLeader, "clients", "only")},
+		Step{At: tail, Duration: r.Intervals(0.05, 0.1), Fault: "kill", Target: Leader},
+		Step{At: alone / 2, Duration: idle - alone/2, Fault: "partition", Target: All, Params: kindOf(fromClients)},
+	), idle + r.Intervals(0.8, 1)
+}
+
 func staleLeader(r schedule.Round) (steps []Step, length time.Duration) {
 	away, overlap := r.Intervals(1.5, 2), r.Intervals(0.2, 0.3)
 	return []Step{
@@ -70,6 +104,39 @@ func brokenCatchUp(r schedule.Round) (steps []Step, length time.Duration) {
 		Duration: broken, Fault: "packet", Target: Follower,
 		Params: kindAnd(resetStreams, "share", shares[r.Random.IntN(len(shares))]),
 	}}, broken + r.Intervals(0.5, 1)
+}
+
+func shortLives(r schedule.Round) (steps []Step, length time.Duration) {
+	node, looping := r.Nodes[r.Random.IntN(len(r.Nodes))], r.Intervals(5, 7)
+	delay := min(r.Intervals(0.1, 0.25), 5*time.Second)
+	return []Step{
+		{
+			Duration: looping, Fault: "packet", Target: node,
+			Params: kindAnd(delayPackets, "by", delay.String(), "direction", incoming),
+		},
+		{
+			Duration: looping, Fault: "crash-loop", Target: node,
+			Params: map[string]string{"up": (delay * 6).String(), "down": "0s"},
+		},
+	}, looping + r.Intervals(0.5, 1)
+}
+
+func splitLearner(r schedule.Round) (steps []Step, length time.Duration) {
+	learner := schedule.Choose(r.Nodes, 1, r.Random)
+	voters := schedule.Without(r.Nodes, learner)
+	for range 2 {
+		length += r.Intervals(1, 1.3)
+		side := append(schedule.Choose(voters, len(voters)/2, r.Random), learner...)
+		apart := r.Intervals(0.8, 1.2)
+		steps = append(steps, Step{
+			At: length, Duration: apart, Fault: "partition", Target: strings.Join(side, ","), Params: kindOf(halves),
+		})
+		length += apart
+	}
+	demotion := Step{
+		Duration: length - r.Intervals(0, 1), Fault: "demote", Target: learner[0], Params: map[string]string{"voters": "2"},
+	}
+	return append(steps, demotion), length + r.Intervals(1.5, 2)
 }
 
 func crashPoints(r schedule.Round) (steps []Step, length time.Duration) {

@@ -16,6 +16,7 @@ tests:
 # Scenarios, on a network with latency.
 - name: scenarios
   systems: [raftnode, etcd, etcd-raft, hashicorp-raft, dragonboat]
-  faults: [[divergent-logs], [stale-leader, idle-election], [broken-catch-up, crash-points]]
+  faults: [[divergent-logs, short-lives], [stale-leader, idle-election], [idle-rejoin], [broken-catch-up, crash-points]]
   plan: {nodes: 3, link-delay: 4ms, nemesis-interval: 3s}
+- {name: learners, systems: [raftnode, hashicorp-raft], faults: [split-learner], plan: {nodes: 3, link-delay: 4ms, nemesis-interval: 3s}}
 keep: {days: 0, total: 50GiB}
