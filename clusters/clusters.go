@@ -102,6 +102,8 @@ type Process struct {
 	Disk bool `json:"disk,omitempty"`
 	// StrictNames: on that layer only an fsync of its directory makes the name of a file durable.
 	StrictNames bool `json:"strictNames,omitempty"`
+	// Fsyncs is a file in an existing directory, in which that layer records the times of all fsyncs. Empty: none.
+	Fsyncs string `json:"fsyncs,omitempty"`
 }
 
 // Stop describes a graceful stop. The default is SIGTERM to the process group.

@@ -241,7 +241,7 @@ func (d *deployment) prepare(process clusters.Process) clusters.Process {
 	process.Env = slices.Concat(process.Env, d.run.plan.NodeEnv) // of two values the last counts
 	process.Clock = d.schedule.Needs(agent.Clocks)
 	process.Disk, process.StrictNames = d.schedule.Needs(agent.Disks), d.run.plan.StrictNames
-	return process
+	return d.withFsyncs(process)
 }
 
 // clock returns a function that asks a node for its time; nil if the system does not report it.

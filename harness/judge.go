@@ -362,7 +362,7 @@ func (r *recorded) checkers() []checkers.Checker {
 		&checkers.Faults{Planned: r.facts.Planned, Stopped: r.facts.Alarm != nil, Unlinked: r.facts.LinksUnused},
 		&checkers.Coverage{Demands: r.demands},
 		&checkers.Stats{MinimumOK: r.plan.MinOK},
-	}, r.messageChecker(), r.assertionChecker(), registeredCheckers(&r.plan))
+	}, r.fsyncChecker(), r.messageChecker(), r.assertionChecker(), registeredCheckers(&r.plan))
 }
 
 // messageChecker returns no checker if no node has a record of its messages.

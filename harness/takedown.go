@@ -76,6 +76,9 @@ func (d *deployment) collectFrom(ctx context.Context, node string) error {
 	if log, err := filepath.Rel(host.Dir(), process.Log); err == nil {
 		artifacts[log] = process.Name + ".log"
 	}
+	if record, err := filepath.Rel(host.Dir(), process.Fsyncs); err == nil && process.Fsyncs != "" {
+		artifacts[record] = fsyncsFile
+	}
 	if d.can.Messages != "" {
 		artifacts[d.can.Messages] = messages.File
 	}

@@ -119,7 +119,7 @@ func (c *Checker) upToDate(n *node, e *Event, b *ballot) {
 		return
 	}
 	c.checks[UpToDateVotes]++
-	if e.CandLast.less(b.low) {
+	if e.CandLast.Before(b.low) {
 		vote := c.event(b.source)
 		vote.Term, vote.Candidate = e.Term, b.candidate
 		c.violated(UpToDateVotes, []Event{*e, vote},

@@ -93,7 +93,8 @@ type Position struct {
 	Index uint64 `json:"i"`
 }
 
-func (p Position) less(q Position) bool {
+// Before reports whether a log that ends at p is less up to date than one that ends at q.
+func (p Position) Before(q Position) bool {
 	return p.Term < q.Term || p.Term == q.Term && p.Index < q.Index
 }
 

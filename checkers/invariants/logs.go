@@ -62,7 +62,7 @@ func (c *Checker) truncate(n *node, e *Event) {
 }
 
 func (n *node) lower(p Position) {
-	if p.less(n.low) {
+	if p.Before(n.low) {
 		n.low = p
 	}
 }

@@ -3,6 +3,7 @@ package agent
 import (
 	"context"
 	"errors"
+	"flag"
 	"fmt"
 	"log"
 	"maps"
@@ -171,10 +172,9 @@ func (t *diskTool) starting(ctx context.Context, spec clusters.Process) error {
 	t.mu.Lock()
 	c := t.disks[spec.Name]
 	if c == nil {
-		c = &covered{name: spec.Name, dir: spec.Data, past: make(map[string]disk.Met)}
-		if spec.StrictNames {
-			c.flags = []string{strictNames}
-		}
+		c = &covered{name: spec.Name, dir: spec.Data, past: make(map[string]disk.Met), flags: []string{
+			fmt.Sprint("--strict-names=", spec.StrictNames), "--fsyncs=" + spec.Fsyncs,
+		}}
 		t.disks[spec.Name] = c
 	}
 	t.mu.Unlock()
@@ -284,14 +284,17 @@ func (t *diskTool) awaitReport(process string) {
 // [ServeDisk].
 const DiskCommand = "disk"
 
-const strictNames = "--strict-names"
-
 // ServeDisk is the main function of the process that the agent starts for each disk that it covers. The flags are the
 // arguments after the directory. It returns when nothing uses the directory.
 func ServeDisk(dir string, flags ...string) error {
-	return disk.Serve(context.Background(), os.Stdin, os.Stdout, disk.Options{
-		Mountpoint: dir, Backing: dir, StrictNames: slices.Contains(flags, strictNames),
-	})
+	options := disk.Options{Mountpoint: dir, Backing: dir}
+	set := flag.NewFlagSet(DiskCommand, flag.ContinueOnError)
+	set.BoolVar(&options.StrictNames, "strict-names", false, "only an fsync of a directory saves its names")
+	set.StringVar(&options.Fsyncs, "fsyncs", "", "`file` for the times of all fsyncs")
+	if err := set.Parse(flags); err != nil {
+		return err
+	}
+	return disk.Serve(context.Background(), os.Stdin, os.Stdout, options)
 }
 
 func diskKey(process string) string { return "disk of " + process }

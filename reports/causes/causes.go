@@ -105,6 +105,13 @@ func (r *Run) findings(result checkers.Result) (found []Cause) {
 				found = append(found, exit(end))
 			}
 		}
+	case *checkers.Table:
+		if result.Checker == new(checkers.Fsyncs).Name() {
+			found = append(found, Cause{
+				Text: result.Summary, Certainty: "proven by the node's trace and the record of its fsyncs",
+				LookAt: "what is synced before a write counts as durable", At: Untimed,
+			})
+		}
 	case *checkers.LogsEvidence:
 		for _, line := range e.Found {
 			if line.Excused == "" {

@@ -147,6 +147,9 @@ type Options struct {
 	// either directory saves a move between two, with all earlier changes in both. Otherwise any fsync saves all
 	// earlier names, like the journals of ext4 and XFS.
 	StrictNames bool
+	// Fsyncs is a file outside of Mountpoint. The layer appends a line for each successful fsync before the fsync
+	// returns: its start and its end, in Unix nanoseconds. Empty: none.
+	Fsyncs string
 
 	// noSync keeps fsyncs from the real disk, for tests. Power failures take the same, faster.
 	noSync bool

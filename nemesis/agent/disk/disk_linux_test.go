@@ -15,13 +15,13 @@ import (
 )
 
 // layerFormat is how a layer's options are passed to its process.
-const layerFormat = "%q %q %t %t"
+const layerFormat = "%q %q %t %t %q"
 
 // TestMain lets the test program be the layer, too.
 func TestMain(m *testing.M) {
 	if text := os.Getenv("DISK_LAYER"); text != "" {
 		var o Options
-		_, err := fmt.Sscanf(text, layerFormat, &o.Mountpoint, &o.Backing, &o.noSync, &o.StrictNames)
+		_, err := fmt.Sscanf(text, layerFormat, &o.Mountpoint, &o.Backing, &o.noSync, &o.StrictNames, &o.Fsyncs)
 		if err == nil {
 			err = Serve(context.Background(), os.Stdin, os.Stdout, o)
 		}
@@ -54,7 +54,7 @@ func coveredWith(t testing.TB, o Options) (*Disk, string) {
 	if o.Backing == "" {
 		o.Backing = o.Mountpoint
 	}
-	text := fmt.Sprintf(layerFormat, o.Mountpoint, o.Backing, o.noSync, o.StrictNames)
+	text := fmt.Sprintf(layerFormat, o.Mountpoint, o.Backing, o.noSync, o.StrictNames, o.Fsyncs)
 	d, err := Mount(t.Context(), []string{"/usr/bin/env", "DISK_LAYER=" + text, os.Args[0]}, o.Mountpoint)
 	if err != nil {
 		t.Fatal(err)

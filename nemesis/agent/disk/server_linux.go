@@ -76,6 +76,10 @@ func (s *server) mount(o Options) error {
 	}
 	// The descriptor leads below a mount over the same directory.
 	s.layer = &layer{root: fmt.Sprintf("/proc/self/fd/%d", root), noSync: o.noSync, log: log}
+	if err := s.layer.record.open(o.Fsyncs); err != nil {
+		_ = os.Remove(log.trash.dir) // it is empty
+		return err
+	}
 	s.layer.rules = newRules(func() { s.send(answer{Event: eventTripped}) })
 	data := &fs.LoopbackRoot{Path: s.layer.root, Dev: st.Dev}
 	top := &node{LoopbackNode: fs.LoopbackNode{RootData: data}, l: s.layer}

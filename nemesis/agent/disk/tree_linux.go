@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"sync/atomic"
 	"syscall"
+	"time"
 
 	"github.com/hanwen/go-fuse/v2/fs"
 	"github.com/hanwen/go-fuse/v2/fuse"
@@ -18,6 +19,7 @@ type layer struct {
 	noSync bool
 	rules  *rules
 	log    *undoLog
+	record fsyncRecord
 
 	writes, bytes, fsyncs atomic.Int64
 }
@@ -237,7 +239,7 @@ func (n *node) Fsync(ctx context.Context, fh fs.FileHandle, flags uint32) syscal
 }
 
 func (n *node) fsync(ctx context.Context, fd int) syscall.Errno {
-	l := n.l
+	l, began := n.l, time.Now()
 	l.fsyncs.Add(1)
 	mark, key, err := l.log.begin(fd)
 	if err != nil {
@@ -255,6 +257,7 @@ func (n *node) fsync(ctx context.Context, fd int) syscall.Errno {
 		}
 	}
 	l.log.synced(mark, key)
+	l.record.add(began)
 	return 0
 }
 

@@ -1,0 +1,50 @@
+package e2e
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/capsize-raft/capsize/harness/mutants"
+	"github.com/capsize-raft/capsize/nemesis/agent/disk"
+)
+
+// The schedule has no crash, so only the record of fsyncs can reveal the mutant.
+func TestAMissingFsyncIsDetectedWithoutACrash(t *testing.T) {
+	if _, err := disk.Supported(); err != nil {
+		t.Skip(err)
+	}
+	root, dir := filepath.Join("..", ".."), t.TempDir()
+	corpus, err := mutants.Load(filepath.Join(root, "ci", "mutants"), []string{"done-before-sync"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	mutant, err := corpus[0].Build(t.Context(), root, dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	slow := filepath.Join(dir, "slow.yaml")
+	const steps = "steps: [{at: 200ms, duration: 1s, fault: disk, target: all, params: {kind: slow}}]"
+	if err := os.WriteFile(slow, []byte(steps), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for node, want := range map[string]struct {
+		status int
+		text   string
+	}{"": {0, "had its fsync"}, mutant: {1, "as durable, but no fsync had covered the entry"}} {
+		c := newChecker(t, "run", "--nodes=3", "--time-limit=2s", "--min-ok=1", "--schedule="+slow, "--node-binary="+node)
+		status, summary := c.run(t), ""
+		for _, result := range readVerdict(t, c.runDir(t)).Results {
+			if result.Checker == "fsyncs" {
+				summary = result.Summary
+			}
+		}
+		if status != want.status || !strings.Contains(summary, want.text) {
+			t.Errorf("exit status %d with %q, want %+v\n%s", status, summary, want, c.out.String())
+		}
+		if named := strings.Contains(c.out.String(), "what is synced before"); named != (status == 1) {
+			t.Errorf("exit status %d, and the output names a cause: %t\n%s", status, named, c.out.String())
+		}
+	}
+}
