@@ -130,7 +130,7 @@ jobs:
     - name: Mutants and correct variants
       run: |
         go build -o bin/ ./cmd/...
-        bin/checker power --real
+        sudo -E env "PATH=$PATH" bin/checker power --real
     - uses: actions/cache/save@v5
       if: always()
       with:

@@ -22,7 +22,8 @@ func newMutants(status *harness.Status) *cobra.Command {
 		Short: "Run the mutation tests: does a checker detect each known bug?",
 		Long: `Add one deliberate bug at a time to the reference node, and test it until a
 checker detects the bug or the budget is used up. Each mutant has its own
-workload and faults; the other flags are those of "checker run".
+workload and faults; the other flags are those of "checker run". With the
+default cluster, load and times the search tries several short plans in turn.
 
 Exit status: 0 all expected bugs were detected, 1 one was missed, 3 the harness
 failed.`,
@@ -69,7 +70,7 @@ failed.`,
 		},
 	}
 	cmd.Flags().StringVar(&corpus, "corpus", "", "directory of the mutants (default ci/mutants in the source tree)")
-	cmd.Flags().DurationVar(&budget, "budget", 2*time.Minute, "maximum time for one mutant")
+	cmd.Flags().DurationVar(&budget, "budget", 5*time.Minute, "maximum time for one mutant")
 	cmd.Flags().BoolVarP(&verbose, "verbose", "v", false, "print the progress of each run")
 	addPlanFlags(cmd)
 	return cmd

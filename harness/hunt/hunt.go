@@ -1,4 +1,4 @@
-// Package hunt repeats a plan with different seeds until a checker detects a known bug or a time
+// Package hunt repeats plans with different seeds until a checker detects a known bug or a time
 // budget is used up.
 package hunt
 
@@ -14,22 +14,38 @@ import (
 
 // Found is the result of a hunt.
 type Found struct {
-	Detected bool
-	By       string        // the checker that found the violation
-	Headline string        // its finding, or the headline of the last run
-	Took     time.Duration // from the start of the first run to the last verdict
-	Runs     int
-	Dir      string         // of the last run
-	Status   harness.Status // of the last run
+	Detected  bool
+	By        string        // the checker that found the violation
+	Headline  string        // its finding, or the headline of the last run
+	Took      time.Duration // from the start of the first run to the last verdict
+	Runs      int
+	Undecided int            // runs that were neither valid nor the detection
+	Dir       string         // of the last run
+	Status    harness.Status // of the last run
 }
 
 // For runs the plan at least once, until a checker finds a violation or the budget is used up. If
 // by is not empty, only the checkers that it names count. The budget includes starting clusters and
 // judging.
 func For(ctx context.Context, plan harness.Plan, budget time.Duration, by []string, out io.Writer) (Found, error) {
+	return Search{Plans: []harness.Plan{plan}, Budget: budget, By: by}.Run(ctx, out)
+}
+
+// Search is [For] with several plans.
+type Search struct {
+	Plans  []harness.Plan // run in turn; the number of earlier runs is added to the seed
+	Budget time.Duration
+	Once   bool // end after the last plan
+	By     []string
+}
+
+// Run runs the search, and writes the progress of its runs to out.
+func (s Search) Run(ctx context.Context, out io.Writer) (Found, error) {
 	var found Found
 	start := time.Now()
-	for ctx.Err() == nil && (found.Runs == 0 || time.Since(start) < budget) {
+	for ctx.Err() == nil && (found.Runs == 0 || time.Since(start) < s.Budget) && !(s.Once && found.Runs == len(s.Plans)) {
+		plan := s.Plans[found.Runs%len(s.Plans)]
+		plan.Seed += uint64(found.Runs)
 		found.Runs++
 		judgement, report, err := harness.Run(ctx, plan, out, false)
 		if err != nil {
@@ -38,12 +54,14 @@ func For(ctx context.Context, plan harness.Plan, budget time.Duration, by []stri
 		found.Took, found.Dir, found.Status, found.Headline = time.Since(start), report.Dir,
 			judgement.Status, judgement.Headline
 		for _, result := range judgement.Results {
-			if result.Decides() == checkers.Invalid && (len(by) == 0 || slices.Contains(by, result.Checker)) {
+			if result.Decides() == checkers.Invalid && (len(s.By) == 0 || slices.Contains(s.By, result.Checker)) {
 				found.Detected, found.By, found.Headline = true, result.Checker, result.Summary
 				return found, nil
 			}
 		}
-		plan.Seed++
+		if found.Status != harness.StatusValid {
+			found.Undecided++
+		}
 	}
 	return found, ctx.Err()
 }

@@ -17,9 +17,9 @@ type Hunt struct {
 	hunt.Found
 }
 
-// Hunt builds the mutant and runs the plan against it, each time with another seed, until one of
-// the expected checkers detects it or the budget is used up. A mutant without expected checkers may
-// be detected by any. The time to detection does not include the build.
+// Hunt builds the mutant and runs it, each time with another seed, until one of the expected checkers detects it or the
+// budget is used up. A mutant without expected checkers may be detected by any. The time to detection does not include
+// the build. A plan with the default cluster, load and times is tried in several short variations.
 func (m Mutant) Hunt(
 	ctx context.Context, plan harness.Plan, budget time.Duration, root string, out io.Writer,
 ) (Hunt, error) {
@@ -31,13 +31,14 @@ func (m Mutant) Hunt(
 	if plan.NodeBinary, err = m.Build(ctx, root, dir); err != nil {
 		return Hunt{Mutant: m}, err
 	}
-	found, err := hunt.For(ctx, m.plan(plan), budget, m.CaughtBy, out)
+	found, err := m.search(plan, budget, m.CaughtBy).Run(ctx, out)
 	return Hunt{m, found}, err
 }
 
-// plan returns a plan with the workload and the faults of the mutant.
-func (m *Mutant) plan(plan harness.Plan) harness.Plan {
+// search returns the search in real runs, with the workload and the faults of the mutant. A correct variant runs each
+// plan once.
+func (m *Mutant) search(plan harness.Plan, budget time.Duration, by []string) hunt.Search {
 	plan.Name = "mutant-" + m.Name
 	plan.Workload, plan.Nemesis, plan.Schedule = m.Workload, m.Nemesis, m.Schedule
-	return plan
+	return hunt.Search{Plans: variations(plan), Budget: budget, Once: m.Correct != "", By: by}
 }

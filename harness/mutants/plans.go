@@ -17,33 +17,53 @@ type tuning struct {
 	snapshot, keep int // entries
 	interval       time.Duration
 	opTimeout      time.Duration
+	clients        int
 }
 
-const ms = time.Millisecond
+const (
+	ms            = time.Millisecond
+	ratePerClient = 17 // operations a second
+)
 
 var tunings = []tuning{
-	{nil, 3, 12, 20, 10, 250 * ms, 300 * ms},
-	{[]string{"divergent-logs"}, 3, 12, 200, 100, 250 * ms, 150 * ms},
-	{[]string{"crash-points"}, 3, 12, 8, 3, 250 * ms, 150 * ms},
-	{[]string{"stale-leader", "idle-election"}, 3, 12, 200, 100, 250 * ms, 150 * ms},
-	{[]string{"broken-catch-up"}, 3, 40, 8, 8, 250 * ms, 150 * ms},
-	{[]string{"divergent-logs"}, 3, 12, 1, 1, 250 * ms, 400 * ms},
-	{nil, 3, 12, 1000, 500, 100 * ms, 150 * ms},
-	{nil, 5, 20, 50, 10, 500 * ms, 500 * ms},
+	{nil, 3, 12, 20, 10, 250 * ms, 300 * ms, 24},
+	{[]string{"divergent-logs"}, 3, 12, 200, 100, 250 * ms, 150 * ms, 24},
+	{[]string{"crash-points"}, 3, 12, 8, 3, 250 * ms, 150 * ms, 24},
+	{[]string{"idle-rejoin"}, 3, 16, 1, 1, 250 * ms, 400 * ms, 48},
+	{[]string{"stale-leader", "idle-election"}, 3, 12, 200, 100, 250 * ms, 150 * ms, 24},
+	{[]string{"broken-catch-up"}, 3, 40, 8, 8, 250 * ms, 150 * ms, 24},
+	{[]string{"split-learner"}, 3, 12, 200, 100, 250 * ms, 150 * ms, 24},
+	{[]string{"short-lives"}, 3, 40, 1000, 500, 250 * ms, 150 * ms, 24},
+	{[]string{"idle-rejoin"}, 3, 16, 1, 1, 250 * ms, 250 * ms, 24},
+	{nil, 3, 12, 1000, 500, 100 * ms, 150 * ms, 24},
+	{[]string{"idle-rejoin"}, 3, 16, 2, 1, 250 * ms, 400 * ms, 48},
+	{[]string{"idle-rejoin"}, 3, 16, 1000, 500, 250 * ms, 250 * ms, 24},
+	{nil, 4, 20, 50, 10, 500 * ms, 500 * ms, 24},
 }
 
-// plans returns the plans of a search in real runs: the tunings, and then the default plan.
-func (m *Mutant) plans(base harness.Plan) []harness.Plan {
-	base = m.plan(base)
+// variations returns the plans of a search in real runs: one for each tuning, and the plan itself. If the user has set
+// a value that a tuning would replace, it returns only the plan.
+func variations(plan harness.Plan) []harness.Plan {
+	if !tunable(plan) {
+		return []harness.Plan{plan}
+	}
 	var plans []harness.Plan
 	for _, t := range tunings {
-		plans = append(plans, t.apply(base))
+		plans = append(plans, t.apply(plan))
 	}
-	if m.Schedule != "" { // its times and nodes are those of the default plan
-		return slices.Insert(plans, 0, base)
+	if plan.Schedule != "" { // its times and nodes are those of the default plan
+		return slices.Insert(plans, 0, plan)
 	}
-	base.TimeLimit /= 2
-	return append(plans, base)
+	plan.TimeLimit /= 2
+	return append(plans, plan)
+}
+
+// tunable reports whether a plan has the default cluster, and the default of every value that a tuning replaces.
+func tunable(p harness.Plan) bool {
+	d := harness.DefaultPlan()
+	return p.Cluster == d.Cluster && p.Nodes == d.Nodes && p.LinkDelay == d.LinkDelay && len(p.NodeArgs) == 0 &&
+		p.TimeLimit == d.TimeLimit && p.NemesisInterval == d.NemesisInterval &&
+		p.Rate == d.Rate && p.Concurrency == d.Concurrency && p.OpTimeout == d.OpTimeout
 }
 
 func (t tuning) apply(plan harness.Plan) harness.Plan {
@@ -52,12 +72,12 @@ func (t tuning) apply(plan harness.Plan) harness.Plan {
 	}
 	plan.Nodes, plan.NemesisInterval, plan.OpTimeout = t.nodes, t.interval, t.opTimeout
 	plan.TimeLimit, plan.LinkDelay, plan.StrictNames = 6*time.Second, 4*ms, true
-	plan.Rate, plan.Concurrency = 400, 24
+	plan.Rate, plan.Concurrency = float64(ratePerClient*t.clients), t.clients
 	plan.NodeArgs = []string{
 		"--tick=5ms", fmt.Sprint("--election-ticks=", t.electionTicks),
 		fmt.Sprint("--snapshot-entries=", t.snapshot), fmt.Sprint("--keep-entries=", t.keep),
 	}
 	// With one thread the disk writer falls behind the main loop, as on a busy machine.
-	plan.NodeEnv = append(slices.Clip(plan.NodeEnv), "GOMAXPROCS=1")
+	plan.NodeEnv = append([]string{"GOMAXPROCS=1"}, plan.NodeEnv...)
 	return plan
 }

@@ -10,7 +10,6 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/capsize-raft/capsize/harness"
-	"github.com/capsize-raft/capsize/harness/hunt"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -45,27 +44,15 @@ func (p *Power) runAll(ctx context.Context, built *builds, result *reports.Power
 	return searches.Wait()
 }
 
-// search runs one plan after the other, each with another seed, until a checker finds a violation. A mutant has the
-// budget for that. A correct variant runs each plan once.
+// search returns the first violation that any checker finds.
 func (p *Power) search(ctx context.Context, built *builds, m *Mutant, out io.Writer) (reports.Detection, error) {
-	base := harness.DefaultPlan()
-	base.Runs, base.NodeBinary, base.NodeEnv = p.Runs, built.node(m.Name), []string{environment(m.Name)}
-	plans := m.plans(base)
-	var d reports.Detection
-	for d.Checker == "" && d.Seconds < p.Budget.Seconds() && (m.Correct == "" || d.Seeds < uint64(len(plans))) {
-		plan := plans[d.Seeds%uint64(len(plans))]
-		plan.Seed = p.Seed + d.Seeds
-		found, err := hunt.For(ctx, plan, 0, nil, out)
-		if err != nil {
-			return d, err
-		}
-		d.Seeds++
-		d.Seconds += found.Took.Seconds()
-		d.Checker, d.Finding = found.By, found.Headline
-		d.Repeat = reports.Program() + " run --config " + reports.ShellWord(harness.Directory(found.Dir).Plan())
-		if !found.Detected && found.Status != harness.StatusValid {
-			d.Undecided++
-		}
-	}
-	return d, nil
+	plan := harness.DefaultPlan()
+	plan.Runs, plan.Seed = p.Runs, p.Seed
+	plan.NodeBinary, plan.NodeEnv = built.node(m.Name), []string{environment(m.Name)}
+	found, err := m.search(plan, p.Budget, nil).Run(ctx, out)
+	return reports.Detection{
+		Checker: found.By, Finding: found.Headline, Seeds: uint64(found.Runs), Undecided: uint64(found.Undecided),
+		Seconds: found.Took.Seconds(),
+		Repeat:  reports.Program() + " run --config " + reports.ShellWord(harness.Directory(found.Dir).Plan()),
+	}, err
 }
