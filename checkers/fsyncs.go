@@ -104,7 +104,7 @@ func (f *syncFindings) compare(ctx context.Context, node, trace, record string) 
 func (f *syncFindings) result(started time.Time) Result {
 	slices.SortStableFunc(f.unsynced, func(a, b unsyncedEntry) int { return cmp.Compare(a.reported, b.reported) })
 	clock := func(at int64) string { return Clock(time.Unix(0, at).Sub(started)) }
-	between := func(from, to int64) string { return time.Duration(to - from).Round(time.Microsecond).String() }
+	between := func(from, to int64) string { return fmt.Sprintf("%.3f ms", float64(to-from)/1e6) }
 	table := &Table{
 		Title: "Entries that were reported as durable without an fsync",
 		Text: "No fsync of the node began after the append and succeeded before the report. A power failure at the time " +

@@ -43,8 +43,9 @@ func TestAMissingFsyncIsDetectedWithoutACrash(t *testing.T) {
 		if status != want.status || !strings.Contains(summary, want.text) {
 			t.Errorf("exit status %d with %q, want %+v\n%s", status, summary, want, c.out.String())
 		}
-		if named := strings.Contains(c.out.String(), "what is synced before"); named != (status == 1) {
-			t.Errorf("exit status %d, and the output names a cause: %t\n%s", status, named, c.out.String())
+		report, err := os.ReadFile(filepath.Join(c.runDir(t), "report.html"))
+		if named := strings.Contains(string(report), "what is synced before"); err != nil || named != (status == 1) {
+			t.Errorf("exit status %d, and the report names a cause: %t (%v)", status, named, err)
 		}
 	}
 }
