@@ -53,7 +53,7 @@ func (x *Exits) Check(_ context.Context, run *Run) Result {
 			verdict, end.Excused = Valid, "a process may exit under this fault"
 			allowed++
 		case joins[e.Node] && staleMembers.MatchString(e.Error):
-			verdict, end.Excused = Valid, "the members changed while the node joined"
+			verdict, end.Excused = Valid, "the members changed, or did not answer, while the node joined"
 		case lost:
 			end.Excused = "the harness has lost " + loss.String()
 		case !served:
@@ -91,9 +91,9 @@ func (j joining) note(effects histories.FaultEffects, e *histories.Event) {
 	}
 }
 
-// staleMembers matches the errors of a joining node whose configured members are outdated. etcd exits then, and must be
-// restarted with the current ones.
-var staleMembers = regexp.MustCompile(`error validating peerURLs|member count is unequal|unmatched member while checking PeerURLs|couldn't find local name|has already been bootstrapped|could not retrieve cluster information`)
+// staleMembers matches the errors of a joining node whose configured members are outdated or do not answer. etcd exits
+// then, and must be restarted with the current ones.
+var staleMembers = regexp.MustCompile(`error validating peerURLs|member count is unequal|unmatched member while checking PeerURLs|couldn't find local name|has already been bootstrapped|could not retrieve cluster information|cannot fetch cluster info from peer urls`)
 
 // endedByOther reports whether the machine may have caused an exit.
 func endedByOther(exit *histories.Event) bool {

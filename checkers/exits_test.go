@@ -63,12 +63,17 @@ func TestAMemberThatIsRemovedMayEndInGoodOrder(t *testing.T) {
 // etcd ends where the members have changed since they were listed for it.
 func TestANodeThatJoinsMayEndOverStaleMembers(t *testing.T) {
 	const stale = `"msg":"discovery failed","error":"error validating peerURLs {ClusterID:87}: member count is unequal"`
+	const alone = `"msg":"discovery failed","error":"cannot fetch cluster info from peer urls: failed to get members"`
 	up := histories.Event{Process: histories.Observer, F: "status", Node: "n3", Status: &histories.Status{Up: true}}
 	for name, c := range map[string]struct {
 		words    string
 		answered bool
 		want     Verdict
-	}{"while it joins": {stale, false, Valid}, "for another reason": {"panic: index out of range", false, Invalid}, "after it has joined": {stale, true, Invalid}} {
+	}{
+		"while it joins": {stale, false, Valid}, "for another reason": {"panic: index out of range", false, Invalid},
+		"after it has joined": {stale, true, Invalid}, "while all members are down": {alone, false, Valid},
+		"alone after it has joined": {alone, true, Invalid},
+	} {
 		run := &Run{Nodes: []string{"n3"}, History: []histories.Event{
 			{F: "read", Node: "n3"},
 			{Process: histories.Nemesis, Fault: &histories.Fault{ID: 1, Name: "remove", Phase: histories.Heal, Nodes: []string{"n3"}}},
