@@ -13,11 +13,11 @@ tests:
 - {name: overlap-2, systems: [dragonboat], faults: &steady [[partition, packet, pause, kill, resource, disk]], plan: {nemesis-overlap: 2}}
 - {name: overlap-3, systems: [dragonboat], faults: *steady, plan: {nemesis-overlap: 3}}
 - {name: three-nodes, systems: [dragonboat], faults: *steady, plan: {nemesis-overlap: 2, nodes: 3}}
-# Scenarios, on a network with latency. etcd runs in network namespaces, which cannot reset connections.
+# Scenarios, on a network with latency. etcd runs in network namespaces, which neither cut clients nor reset connections.
 - name: scenarios
-  systems: [raftnode, etcd, etcd-raft, hashicorp-raft, dragonboat]
-  faults: [[divergent-logs, short-lives], [stale-leader, idle-election], [idle-rejoin, crash-points]]
+  systems: [raftnode, etcd-raft, hashicorp-raft, dragonboat]
+  faults: [[divergent-logs, short-lives], [stale-leader, idle-election], [idle-rejoin, crash-points], [broken-catch-up]]
   plan: &latency {nodes: 3, link-delay: 4ms, nemesis-interval: 3s}
-- {name: resets, systems: [raftnode, etcd-raft, hashicorp-raft, dragonboat], faults: [broken-catch-up], plan: *latency}
-- {name: learners, systems: [raftnode, hashicorp-raft], faults: [split-learner], plan: *latency}
+- {name: scenarios, systems: [etcd], faults: [[stale-leader, idle-election], [short-lives, crash-points]], plan: *latency}
+- {name: scenarios, systems: [raftnode, hashicorp-raft], faults: [split-learner], plan: *latency}
 keep: {days: 0, total: 50GiB}
