@@ -35,7 +35,7 @@ var scenarios = []schedule.Scenario{
 	},
 	{
 		Name: "short-lives", Faults: []string{"packet", "crash-loop"}, Round: shortLives,
-		Meaning: "delays the packets to a follower during a crash loop. The follower sends requests, and receives " +
+		Meaning: "delays the packets to a node during a crash loop. The node sends requests, and receives " +
 			"their results after its next start",
 		Finds: "numbers of requests and reads that repeat after a restart",
 	},
