@@ -28,12 +28,18 @@ type span struct{ from, to uint64 }
 // halted runs act while all threads of a process are stopped and none is inside one of the
 // spans. It tries for a bounded time.
 //
-// The tracer of ptrace(2) is a thread. If detaching fails, because a thread never stopped, the kernel detaches when the
-// tracer ends. So the tracer is a separate thread, which ends with its goroutine unless all threads were detached.
+// The tracer of ptrace(2) is a thread. Detaching fails if a thread never stopped, or was killed. A killed process does
+// not end while one of its threads is traced, but the kernel detaches when the tracer ends. So the tracer is a separate
+// thread, which ends with its goroutine unless all threads were detached.
 func halted(pid int, spans []span, act func() error) error {
 	done := make(chan error)
 	go func() {
 		runtime.LockOSThread()
+		if unix.Gettid() == os.Getpid() { // the main thread never ends: keep it busy, and use another one
+			defer runtime.UnlockOSThread()
+			done <- halted(pid, spans, act)
+			return
+		}
 		clean, err := haltedHere(pid, spans, act)
 		if clean {
 			runtime.UnlockOSThread()
@@ -199,9 +205,7 @@ func release(threads map[int]*thread) bool {
 	clean := true
 	for tid, t := range threads {
 		_, _, errno := unix.Syscall6(unix.SYS_PTRACE, unix.PTRACE_DETACH, uintptr(tid), 0, uintptr(t.signal), 0, 0)
-		if errno != 0 && t.stopped && errno != unix.ESRCH || !t.stopped && errno != 0 {
-			clean = false
-		}
+		clean = clean && errno == 0
 	}
 	return clean
 }
