@@ -109,7 +109,7 @@ func (f *syncFindings) result(started time.Time) Result {
 		Title: "Entries that were reported as durable without an fsync",
 		Text: "No fsync of the node began after the append and succeeded before the report. A power failure at the time " +
 			"of the report would have removed the entry.",
-		Columns: []string{"node", "entry", "term", "reported as durable at", "after the append", "before the next fsync ended"},
+		Columns: []string{"node", "entry", "term", "reported as durable at", "after the append", "before the next fsync"},
 	}
 	for _, u := range f.unsynced[:min(len(f.unsynced), maxUnsyncedRows)] {
 		table.Rows = append(table.Rows, []string{

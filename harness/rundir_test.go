@@ -84,7 +84,7 @@ func TestFactsOfEarlierVersionsKeepTheirMeaning(t *testing.T) {
 		t.Fatal(err)
 	}
 	for field, value := range reflect.ValueOf(facts).Fields() {
-		isNew := field.Name == "Virtual" || field.Name == "Command" || field.Name == "Job"
+		isNew := field.Name == "Virtual" || field.Name == "Command" || field.Name == "Job" || field.Name == "SharedClock"
 		if value.IsZero() != isNew {
 			t.Errorf("%s is %v", field.Name, value)
 		}

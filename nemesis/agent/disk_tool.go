@@ -172,9 +172,7 @@ func (t *diskTool) starting(ctx context.Context, spec clusters.Process) error {
 	t.mu.Lock()
 	c := t.disks[spec.Name]
 	if c == nil {
-		c = &covered{name: spec.Name, dir: spec.Data, past: make(map[string]disk.Met), flags: []string{
-			fmt.Sprint("--strict-names=", spec.StrictNames), "--fsyncs=" + spec.Fsyncs,
-		}}
+		c = &covered{name: spec.Name, dir: spec.Data, past: make(map[string]disk.Met), flags: diskFlags(spec)}
 		t.disks[spec.Name] = c
 	}
 	t.mu.Unlock()
@@ -283,6 +281,17 @@ func (t *diskTool) awaitReport(process string) {
 // DiskCommand is the argument with which the agent's program becomes the layer over the directory that follows: see
 // [ServeDisk].
 const DiskCommand = "disk"
+
+// diskFlags returns the flags of [ServeDisk] for a process.
+func diskFlags(spec clusters.Process) (flags []string) {
+	if spec.StrictNames {
+		flags = append(flags, "--strict-names")
+	}
+	if spec.Fsyncs != "" {
+		flags = append(flags, "--fsyncs="+spec.Fsyncs)
+	}
+	return flags
+}
 
 // ServeDisk is the main function of the process that the agent starts for each disk that it covers. The flags are the
 // arguments after the directory. It returns when nothing uses the directory.
