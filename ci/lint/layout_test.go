@@ -1,6 +1,6 @@
-// Package house holds the project to its own layout: which directory may import which,
+// Package lint checks the layout of the project: which directory may import which,
 // and how long a file and a function may be.
-package house
+package lint
 
 import (
 	"bytes"
@@ -24,6 +24,7 @@ import (
 // The longest matching prefix counts. A directory may import its own subdirectories.
 var mayImport = map[string][]string{
 	"mistakes":                 {},
+	"internal/testenv":         {},
 	"cmd/checker":              {"cli"},
 	"capsizetest":              {"harness", "reports", "checkers", "systems"},
 	"cli":                      {"programs", "harness", "mistakes", "reports", "checkers", "workloads", "nemesis", "systems", "clusters", "histories"},
