@@ -45,7 +45,7 @@ const (
 	maxAssertionDetails = 1000 // bytes
 )
 
-// Check reads the output of the SDK on each node. It has no time, so neither has a violation.
+// Check reads the output of the SDK on each node. The SDK writes no timestamps, so violations have none.
 func (*Assertions) Check(ctx context.Context, run *Run) Result {
 	all, skipped, err := ReadAssertions(ctx, run.Assertions)
 	if err != nil {

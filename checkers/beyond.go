@@ -82,9 +82,9 @@ const (
 	ofNothing               // no breach
 )
 
-// lastWords are the kinds of lines in logs with which a process ends. A process may end at a corrupt log; nothing
-// excuses a data race.
-var lastWords = []string{"panic", "fatal error", "fatal signal", "failed assertion"}
+// fatalLogKinds are the kinds of log lines that a process writes as it crashes. A corrupt log excuses such a crash, but
+// it does not excuse a data race, which is therefore not listed.
+var fatalLogKinds = []string{"panic", "fatal error", "fatal signal", "failed assertion"}
 
 const atTheEnd = time.Duration(math.MaxInt64)
 
@@ -126,7 +126,7 @@ func violationsIn(run *Run, r *Result) []violation {
 		for _, line := range e.Found {
 			switch {
 			case line.Excused != "":
-			case slices.Contains(lastWords, line.Kind):
+			case slices.Contains(fatalLogKinds, line.Kind):
 				add(atTheEnd, ofAnyNode) // the checker exits has the time
 			default:
 				add(atTheEnd, ofNothing)

@@ -89,20 +89,25 @@ type Result struct {
 	Verdict Verdict       `json:"verdict"`
 	Summary string        `json:"summary"` // one sentence, the answer first
 	Took    time.Duration `json:"took"`
-	// Beyond names the faults that can explain the violation and that a correct system may not survive: the run is
-	// unknown then, not invalid.
+	// Beyond names the faults that excuse the violation, because they are beyond what a correct system must survive.
+	// If it is not empty, the run is unknown instead of invalid.
 	Beyond   string   `json:"beyond,omitempty"`
 	Evidence Evidence `json:"-"` // nil: none
 }
 
-// Decides returns the verdict that the result contributes to the run: its own, or unknown for a violation that Beyond
-// explains.
-func (r Result) Decides() Verdict {
+// EffectiveVerdict returns the verdict that the result contributes to the run. That is its own verdict, except that a
+// violation which the faults in Beyond excuse counts as unknown.
+func (r Result) EffectiveVerdict() Verdict {
 	if r.Verdict == Invalid && r.Beyond != "" {
 		return Unknown
 	}
 	return r.Verdict
 }
+
+// Decides returns the verdict that the result contributes to the run.
+//
+// Deprecated: use [Result.EffectiveVerdict].
+func (r Result) Decides() Verdict { return r.EffectiveVerdict() }
 
 // NotChecked is the prefix of the summary of a checker without input from the system.
 const NotChecked = "not checked: "

@@ -78,9 +78,9 @@ func crashIn(line string) *crash {
 // crash only where the process exited with it.
 var uncaught = regexp.MustCompile(`^Exception in thread "|^([A-Za-z]\w*\.)*[A-Z]\w+(Error|Exception)\b(:|$| \[)|^\*\* Reason for termination|\bCRASH REPORT\b|\{badmatch,`)
 
-// given matches errors about the input of a program: flags, files, addresses, libraries, memory. An index out of range
-// may be that of a missing argument.
-var given = regexp.MustCompile(`(?i)no such file|not found|not exist|cannot (find|open|access|allocate)|could not (find|open)|unable to (find|open|access)|permission denied|not permitted|access denied` +
+// configErrorPattern matches errors about how a program was set up: its flags, files, addresses, libraries and memory.
+// It includes an index out of range, because a missing argument can cause one.
+var configErrorPattern = regexp.MustCompile(`(?i)no such file|not found|not exist|cannot (find|open|access|allocate)|could not (find|open)|unable to (find|open|access)|permission denied|not permitted|access denied` +
 	`|in use|cannot assign|\b(ENOENT|EACCES|EADDRINUSE|EADDRNOTAVAIL)\b|unknown host|lookup |name resolution|not known|connection refused|no space|out ?of ?memory|too many open` +
 	`|usage|\b(flag|option|argument|parameter|setting|property|env|environment|argv?)s?\b|config(uration)?\b|invalid (syntax|value|literal|digit|address|port|number)|pars(e|ing)|unexpected token|expecting value|NumberFormat|sto[idlu]` +
 	`|index ?(is )?out ?of ?(range|bounds)|IndexError|KeyError|ClassNotFound|NoClassDef|UnsupportedClassVersion|ModuleNotFound|ImportError|SyntaxError|\bundef\b|badarg|enoent|eaccess|eaddr`)
@@ -186,7 +186,7 @@ func (a *startAbort) crash() (kind, cause string) {
 	switch {
 	case fatalSignals.MatchString(a.status):
 		return "fatal signal", cause
-	case uncaught.MatchString(cause) && !given.MatchString(strings.Join(a.lines, "\n")):
+	case uncaught.MatchString(cause) && !configErrorPattern.MatchString(strings.Join(a.lines, "\n")):
 		return "uncaught exception", cause
 	}
 	return "", ""

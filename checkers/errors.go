@@ -91,7 +91,10 @@ func (c *Errors) Check(_ context.Context, run *Run) Result {
 	}
 	slices.SortStableFunc(e.Kinds, func(a, b ErrorKind) int {
 		if a.Unexpected != b.Unexpected {
-			return map[bool]int{true: -1, false: 1}[a.Unexpected]
+			if a.Unexpected {
+				return -1
+			}
+			return 1
 		}
 		return cmp.Compare(b.Count, a.Count)
 	})

@@ -153,7 +153,7 @@ type FaultCoverage struct {
 	OnLeader         int           `json:"onLeader"` // the leader was among the targets
 	LeaderInMinority int           `json:"leaderInMinority,omitempty"`
 	LeaderInMajority int           `json:"leaderInMajority,omitempty"`
-	InForce          time.Duration `json:"inForce"`  // total active time
+	InForce          time.Duration `json:"inForce"`  // how long the faults were active, in total
 	InFlight         int           `json:"inFlight"` // operations in flight when the faults took effect, total
 	During           int           `json:"during"`   // operations in flight at any time during the faults, total
 }

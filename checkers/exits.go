@@ -22,8 +22,8 @@ type Exits struct {
 // Name is "exits".
 func (*Exits) Name() string { return "exits" }
 
-// strangers match exits that the machine may have caused: the kernel for lack of memory, a full disk.
-var strangers = []string{"killed by SIGKILL", "no space left on device", "cannot allocate memory"}
+// hostFailureMarkers identify exits that the host may have caused, because it ran out of memory or disk space.
+var hostFailureMarkers = []string{"killed by SIGKILL", "no space left on device", "cannot allocate memory"}
 
 // inOrder is the status of an orderly exit.
 const inOrder = "exit status 0"
@@ -97,7 +97,7 @@ var staleMembers = regexp.MustCompile(`error validating peerURLs|member count is
 
 // endedByOther reports whether the machine may have caused an exit.
 func endedByOther(exit *histories.Event) bool {
-	return slices.ContainsFunc(strangers, func(sign string) bool { return strings.Contains(exit.Error, sign) })
+	return slices.ContainsFunc(hostFailureMarkers, func(sign string) bool { return strings.Contains(exit.Error, sign) })
 }
 
 // noteMayEnd updates the active faults under which a process may exit. A fault that did not take effect may be partly

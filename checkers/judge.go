@@ -17,15 +17,15 @@ func JudgeAll(ctx context.Context, run *Run, all []Checker) []Result {
 	for _, checker := range all {
 		start := time.Now()
 		result := guarded(ctx, checker, run)
-		spell(&result)
+		restoreStrings(&result)
 		result.Checker, result.Took, result.Beyond = checker.Name(), time.Since(start), beyond(run, &result)
 		results = append(results, result)
 	}
 	return results
 }
 
-// spell lets people read texts where a checker compared the integers that stand for them: see [histories.Word].
-func spell(result *Result) {
+// restoreStrings replaces the interned IDs in the texts of a result with their strings. See [histories.Word].
+func restoreStrings(result *Result) {
 	result.Summary = histories.Spell(result.Summary)
 	var violations []Violation
 	switch e := result.Evidence.(type) {
@@ -50,7 +50,7 @@ func Overall(results []Result) Verdict {
 	}
 	overall := Valid
 	for _, result := range results {
-		overall = Worse(overall, result.Decides())
+		overall = Worse(overall, result.EffectiveVerdict())
 	}
 	return overall
 }

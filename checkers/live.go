@@ -24,9 +24,9 @@ type LiveChecker interface {
 }
 
 // AlarmOf returns the violation of a result for the events of a run so far. It returns false if there is none, or if a
-// fault explains it: see [Result.Decides].
+// fault explains it: see [Result.EffectiveVerdict].
 func AlarmOf(run *Run, r *Result) (alarm Alarm, raised bool) {
-	if r.Decides() != Invalid || len(run.History) == 0 {
+	if r.EffectiveVerdict() != Invalid || len(run.History) == 0 {
 		return alarm, false
 	}
 	now := run.History[len(run.History)-1].Time

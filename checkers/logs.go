@@ -169,7 +169,8 @@ func (l *Logs) excuse(e *LogsEvidence, run *Run) {
 			found.Excused = excuses[found.Node]
 		case joined[found.Node] && staleMembers.MatchString(text):
 			found.Excused = "the members had changed while the node joined"
-		case found.Ended != "" && (c.kind != failedAssertion && given.MatchString(text) || arguments.MatchString(text)):
+		case found.Ended != "" &&
+			(c.kind != failedAssertion && configErrorPattern.MatchString(text) || arguments.MatchString(text)):
 			found.Excused = "an error about the process's arguments or environment"
 		case (c.kind == "uncaught exception" || strings.HasPrefix(found.Text, "thread '") && !strings.HasPrefix(found.Text,
 			"thread 'main'")) && disconnected.MatchString(text):

@@ -31,7 +31,7 @@ func (r *run) phase(ctx context.Context, deadline, limit time.Duration) (context
 	if !interrupted.IsZero() {
 		deadline = max(0, deadline-time.Since(interrupted))
 	}
-	return clusters.Outlast(ctx, deadline, limit)
+	return clusters.WithGrace(ctx, deadline, limit)
 }
 
 // begin runs do in the background. It is for calls of clients of the system under test, which may ignore their context.

@@ -39,7 +39,7 @@ func (d *deployment) waitReady(ctx context.Context) error {
 	case <-ctx.Done():
 	}
 	cancel()
-	ending, stopWaiting := clusters.Outlast(ctx, closeLimit, closeLimit)
+	ending, stopWaiting := clusters.WithGrace(ctx, closeLimit, closeLimit)
 	defer stopWaiting()
 	err, ended := await(ending, ready)
 	switch {

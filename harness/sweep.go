@@ -105,7 +105,7 @@ func (r *SweepResult) add(seed uint64, j *Judgement, lasted time.Duration) {
 	if j.Status != StatusValid {
 		finding := Finding{Seed: seed, Status: j.Status, Headline: j.Headline}
 		for _, result := range j.Results {
-			if result.Decides() == checkers.Invalid {
+			if result.EffectiveVerdict() == checkers.Invalid {
 				finding.Checker = result.Checker
 				break
 			}

@@ -25,7 +25,7 @@ func (d *deployment) takeDown(ctx context.Context) error {
 		problems = append(problems, d.collect(ctx), d.controller.Close(ctx))
 	}
 	if d.cluster != nil {
-		ctx, cancel := clusters.Outlast(ctx, removeLimit, takeDownLimit)
+		ctx, cancel := clusters.WithGrace(ctx, removeLimit, takeDownLimit)
 		defer cancel()
 		problems = append(problems, d.cluster.Close(ctx))
 		d.run.clearLeftovers() // an error names what remains

@@ -35,7 +35,7 @@ var ErrNotSent = errors.New("not sent")
 // place in the order but changed nothing. It completes as Fail, with what it found in the event.
 type Refusal struct {
 	Found    Value
-	Said     bool  // whether the response contains Found
+	Said     bool  // whether Found is set: some systems refuse without returning the value that they found
 	Revision int64 // of Found, as in Reply
 }
 

@@ -117,9 +117,9 @@ func (damageFiles) Sustain(ctx context.Context, i *Injector, p Planned) ([]strin
 // taken over the damaged files, and keeps them.
 func (damageFiles) Heal(ctx context.Context, i *Injector, p Planned) (Proof, error) {
 	proof, err := onEach(p.Nodes, func(node string) (string, error) {
-		result, err := i.processes.AwaitRecovery(ctx, node, p.ID)
+		recovery, err := i.processes.AwaitExitOrServing(ctx, node, p.ID)
 		if err != nil || i.processes.DownBy(node) == 0 {
-			return node + ": keeps running" + result, err
+			return node + ": keeps running; its process " + recovery.String(), err
 		}
 		process := i.processes.Lock(node)
 		err = process.ConfirmEnded(ctx)
@@ -128,7 +128,7 @@ func (damageFiles) Heal(ctx context.Context, i *Injector, p Planned) (Proof, err
 			return "", err
 		}
 		what, err := i.damage(ctx, node, p, agent.DamageRestore)
-		return node + ": " + what + result, err
+		return node + ": " + what + "; its process " + recovery.String(), err
 	})
 	if err != nil {
 		return proof, err

@@ -192,7 +192,7 @@ func (failDisk) Inject(ctx context.Context, i *Injector, p Planned) (Proof, erro
 		_, err := layers.set(ctx, p.ID, p.Disk)
 		layers.Unlock()
 		for end := time.Now().Add(p.Params.Duration("patience")); err == nil; {
-			var met disk.Met
+			var met disk.RuleStats
 			if met, err = i.affected(ctx, node, p.Disk); err != nil {
 				break
 			}
@@ -209,7 +209,7 @@ func (failDisk) Inject(ctx context.Context, i *Injector, p Planned) (Proof, erro
 
 // notYetAffected decides about a fault that no operation has met. With another active fault the process may have had no
 // reason to use its disk.
-func (i *Injector) notYetAffected(node string, p Planned, met disk.Met) (string, error) {
+func (i *Injector) notYetAffected(node string, p Planned, met disk.RuleStats) (string, error) {
 	result := fmt.Sprintf("%s: active, but no operation was affected within %s (%d of that kind)", node,
 		p.Params["patience"], met.Matched)
 	for _, other := range i.active() {
@@ -250,13 +250,13 @@ func (failDisk) Heal(ctx context.Context, i *Injector, p Planned) (Proof, error)
 		if err != nil {
 			return "", err
 		}
-		met := sumMet(reply.Met, p.Disk)
+		met := sumRuleStats(reply.Met, p.Disk)
 		line := fmt.Sprintf("%s: disk healed; %d of %d operations were affected", node, met.Fired, met.Matched)
 		if met.Fired == 0 || !p.MayEnd() {
 			return line, nil
 		}
-		result, err := i.processes.AwaitRecovery(ctx, node, p.ID)
-		return line + result, err
+		recovery, err := i.processes.AwaitExitOrServing(ctx, node, p.ID)
+		return line + "; its process " + recovery.String(), err
 	})
 	if err != nil {
 		return proof, err
@@ -265,16 +265,16 @@ func (failDisk) Heal(ctx context.Context, i *Injector, p Planned) (Proof, error)
 }
 
 // affected returns how many operations of a node's process the rules have affected.
-func (i *Injector) affected(ctx context.Context, node string, rules []disk.Rule) (disk.Met, error) {
+func (i *Injector) affected(ctx context.Context, node string, rules []disk.Rule) (disk.RuleStats, error) {
 	layers := i.disks[node]
 	layers.Lock()
 	defer layers.Unlock()
 	reply, err := layers.refresh(ctx)
-	return sumMet(reply.Met, rules), err
+	return sumRuleStats(reply.Met, rules), err
 }
 
-func sumMet(met map[string]disk.Met, rules []disk.Rule) disk.Met {
-	var sum disk.Met
+func sumRuleStats(met map[string]disk.RuleStats, rules []disk.Rule) disk.RuleStats {
+	var sum disk.RuleStats
 	for _, rule := range rules {
 		one := met[rule.ID]
 		sum.Matched, sum.Fired = sum.Matched+one.Matched, sum.Fired+one.Fired

@@ -149,8 +149,8 @@ func (failpoint) Heal(ctx context.Context, i *Injector, p Planned) (Proof, error
 		if err != nil || !p.MayEnd() || i.processes.DownBy(node) != 0 {
 			return line, err
 		}
-		result, err := i.processes.AwaitRecovery(ctx, node, p.ID)
-		return line + result, err
+		recovery, err := i.processes.AwaitExitOrServing(ctx, node, p.ID)
+		return line + "; its process " + recovery.String(), err
 	})
 	if err != nil {
 		return proof, err

@@ -6,13 +6,13 @@ import (
 	"context"
 	"os"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/nemesis/control"
+	"github.com/capsize-raft/capsize/nemesis/processes"
 )
 
 func TestHealingIsStalledByTheSystemAndNotByAnAgent(t *testing.T) {
@@ -74,7 +74,7 @@ func TestAProcessThatIsStillStartingIsNotKilled(t *testing.T) {
 		return nil
 	}
 	processes := f.nemesis().injector.processes
-	if _, err := processes.AwaitRecovery(t.Context(), "n1", 1); err != nil || given > time.Minute {
+	if _, err := processes.AwaitExitOrServing(t.Context(), "n1", 1); err != nil || given > time.Minute {
 		t.Errorf("without a restart it has %s: %v", given, err)
 	}
 	if _, err := processes.End(t.Context(), "n1", 1, "kill"); err != nil {
@@ -83,7 +83,7 @@ func TestAProcessThatIsStillStartingIsNotKilled(t *testing.T) {
 	if err := processes.Restart(t.Context(), "n1", 1); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := processes.AwaitRecovery(t.Context(), "n1", 1); err != nil || given < time.Hour/2 {
+	if _, err := processes.AwaitExitOrServing(t.Context(), "n1", 1); err != nil || given < time.Hour/2 {
 		t.Errorf("after a restart it has %s: %v", given, err)
 	}
 }
@@ -91,15 +91,16 @@ func TestAProcessThatIsStillStartingIsNotKilled(t *testing.T) {
 func TestAProcessThatAnswersWhileItCrashesHasNotRecovered(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t, 1)
-	processes := f.nemesis().injector.processes
+	nodes := f.nemesis().injector.processes
 	if err := os.WriteFile(f.process("n1").Log, []byte("started\nfatal error: runtime: out of memory\n"), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	for _, want := range []string{"had begun to crash, and was killed", "its process serves"} { // the next one is well
-		if got, err := processes.AwaitRecovery(t.Context(), "n1", 1); err != nil || !strings.HasSuffix(got, want) {
-			t.Errorf("%q, %v; want %q", got, err, want)
+	// The restarted process is healthy.
+	for _, want := range []processes.RecoveryState{processes.KilledCrashing, processes.Serving} {
+		if got, err := nodes.AwaitExitOrServing(t.Context(), "n1", 1); err != nil || got.State != want {
+			t.Errorf("%q, %v; want state %d", got, err, want)
 		}
-		if _, err := processes.Restore(t.Context(), "n1", 1); err != nil {
+		if _, err := nodes.Restore(t.Context(), "n1", 1); err != nil {
 			t.Fatal(err)
 		}
 	}

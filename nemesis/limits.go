@@ -327,8 +327,8 @@ func (f limitFault) Heal(ctx context.Context, i *Injector, p Planned) (Proof, er
 		if err != nil || !p.MayEnd() {
 			return line, err
 		}
-		result, err := i.processes.AwaitRecovery(ctx, node, p.ID)
-		return line + result, err
+		recovery, err := i.processes.AwaitExitOrServing(ctx, node, p.ID)
+		return line + "; its process " + recovery.String(), err
 	})
 	if err != nil || !p.MayEnd() {
 		return proof, err

@@ -44,7 +44,7 @@ func (d Digest) Judged(verdict, headline string, results []checkers.Result) Dige
 	d.Verdict, d.Headline, d.Measures = verdict, headline, Measure(results)
 	d.By, d.Faults, d.OK = nil, nil, 0
 	for _, r := range results {
-		if r.Verdict != checkers.Valid && string(r.Decides()) == verdict {
+		if r.Verdict != checkers.Valid && string(r.EffectiveVerdict()) == verdict {
 			d.By = append(d.By, r.Checker)
 		}
 	}

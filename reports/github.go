@@ -19,7 +19,7 @@ func WriteAnnotations(w io.Writer, r *Run) error {
 	}
 	found := len(r.Harness) > 0
 	for _, result := range r.Results {
-		switch result.Decides() {
+		switch result.EffectiveVerdict() {
 		case checkers.Valid:
 			continue
 		case checkers.Invalid:

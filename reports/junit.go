@@ -127,7 +127,7 @@ func (s *testsuite) add(r *Run, result checkers.Result) {
 	case result.Skipped():
 		c.Skipped = &skipped{xmlText(oneLine(result.Summary))}
 	case result.Verdict == checkers.Valid:
-	case result.Decides() == checkers.Invalid:
+	case result.EffectiveVerdict() == checkers.Invalid:
 		c.Failure = what
 		s.Failures++
 	default:

@@ -57,7 +57,7 @@ const harnessFailed = "harness failed"
 // tested.
 func Headline(verdict string, results []checkers.Result) string {
 	for _, r := range results {
-		if r.Beyond != "" && string(r.Decides()) == verdict {
+		if r.Beyond != "" && string(r.EffectiveVerdict()) == verdict {
 			return "After " + r.Beyond + ", which a correct system may not survive: " + oneLine(r.Summary)
 		}
 	}

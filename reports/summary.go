@@ -106,9 +106,9 @@ func hasFigures(result checkers.Result) bool {
 	return false
 }
 
-// restless match plain text that GitHub replaces: mentions, which notify people, references to issues, addresses, and
-// names of emojis. Two of the last may share a colon, so their pattern is applied twice.
-var restless = []*regexp.Regexp{
+// autolinkPatterns match plain text that GitHub replaces: mentions, which notify people, references to issues, URLs,
+// and names of emojis. Two emoji names may share a colon, so their pattern is applied twice.
+var autolinkPatterns = []*regexp.Regexp{
 	regexp.MustCompile(`([@#])([\w-])`),
 	regexp.MustCompile(`(?i)(g)(h-\d)`),
 	regexp.MustCompile(`(:)(//)`),
@@ -117,9 +117,9 @@ var restless = []*regexp.Regexp{
 	regexp.MustCompile(`(:)([\w+-]+:)`),
 }
 
-// still inserts a space of no width, which prevents that.
-func still(s string) string {
-	for _, what := range restless {
+// escapeAutolinks inserts a zero-width space into each match of autolinkPatterns, so that GitHub leaves it as text.
+func escapeAutolinks(s string) string {
+	for _, what := range autolinkPatterns {
 		s = what.ReplaceAllString(s, "$1\u200b$2")
 	}
 	return s
@@ -129,7 +129,7 @@ func still(s string) string {
 // beginning of a line, where digits make a list.
 func markdown(s string, most int) string {
 	var b strings.Builder
-	for _, c := range still(safeLine(s, most)) {
+	for _, c := range escapeAutolinks(safeLine(s, most)) {
 		switch {
 		case c == '<':
 			b.WriteString("&lt;")

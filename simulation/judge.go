@@ -36,7 +36,7 @@ func (o *outcome) judge(ctx context.Context, plan *Plan) verdict {
 			stops{o}, injections{o},
 		}))
 	overall := checkers.Overall(results)
-	first := results[slices.IndexFunc(results, func(r checkers.Result) bool { return r.Decides() == overall })]
+	first := results[slices.IndexFunc(results, func(r checkers.Result) bool { return r.EffectiveVerdict() == overall })]
 	return verdict{overall, first.Checker, first.Summary, overall == checkers.Invalid}
 }
 

@@ -218,7 +218,7 @@ func late(err error) error {
 // finishCreate returns a context that lets a request to the engine finish after ctx has ended: an
 // interrupted request may still create something after the cleanup.
 func finishCreate(ctx context.Context) (context.Context, context.CancelFunc) {
-	return clusters.Outlast(ctx, createInterruptedLimit, createLimit)
+	return clusters.WithGrace(ctx, createInterruptedLimit, createLimit)
 }
 
 // connectHosts waits until every sshd answers with the expected host key, or a container ends.
@@ -257,7 +257,7 @@ func (c *Cluster) Close(ctx context.Context) error {
 // remove removes what create created. It searches by label, because an interrupted request may have
 // created something without returning its ID. It has some time also after ctx has ended.
 func (c *Cluster) remove(ctx context.Context) error {
-	ctx, cancel := clusters.Outlast(ctx, removeInterruptedLimit, removeLimit)
+	ctx, cancel := clusters.WithGrace(ctx, removeInterruptedLimit, removeLimit)
 	defer cancel()
 	if _, err := removeLabelled(ctx, c.engine, labelCluster+"="+c.id, all); err != nil {
 		return fmt.Errorf("%w; checker clean removes the rest", err)

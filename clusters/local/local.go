@@ -235,7 +235,7 @@ func (c *Cluster) Close(ctx context.Context) error {
 		})
 	}
 	hosts.Wait()
-	ctx, cancel := clusters.Outlast(ctx, removeInterruptedLimit, removeLimit)
+	ctx, cancel := clusters.WithGrace(ctx, removeInterruptedLimit, removeLimit)
 	defer cancel()
 	problems = append(problems, withTimeout(ctx, removeLimit, func(context.Context) error { return c.releaseNetwork() }))
 	if !c.options.Keep {

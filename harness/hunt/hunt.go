@@ -54,7 +54,7 @@ func (s Search) Run(ctx context.Context, out io.Writer) (Found, error) {
 		found.Took, found.Dir, found.Status, found.Headline = time.Since(start), report.Dir,
 			judgement.Status, judgement.Headline
 		for _, result := range judgement.Results {
-			if result.Decides() == checkers.Invalid && (len(s.By) == 0 || slices.Contains(s.By, result.Checker)) {
+			if result.EffectiveVerdict() == checkers.Invalid && (len(s.By) == 0 || slices.Contains(s.By, result.Checker)) {
 				found.Detected, found.By, found.Headline = true, result.Checker, result.Summary
 				return found, nil
 			}

@@ -79,7 +79,7 @@ func (s *search) run(ctx context.Context, plan harness.Plan) (*harness.Judgement
 // isSame reports whether the checker of the first run found a violation.
 func (s *search) isSame(judgement *harness.Judgement) bool {
 	return slices.ContainsFunc(judgement.Results, func(r checkers.Result) bool {
-		return r.Decides() == checkers.Invalid && r.Checker == s.result.Checker
+		return r.EffectiveVerdict() == checkers.Invalid && r.Checker == s.result.Checker
 	})
 }
 

@@ -15,15 +15,15 @@ import (
 )
 
 const (
-	maxRequests   = 64               // at the same time; one more is rejected
-	maxReplies    = 256              // that wait to be written; with one more the controller counts as lost
-	firstLease    = 30 * time.Second // until Hello
-	handlerLimit  = time.Second      // for requests to complete when the agent exits
-	healLimit     = 4 * time.Second  // for undoing everything
-	byeLimit      = 20 * time.Second // for the same if a controller waits for it
-	farewellLimit = time.Second      // for the last replies to be written
-	// leaveLimit is for an agent that has lost its controller. After it the guardian takes over.
-	leaveLimit = handlerLimit + healLimit + farewellLimit
+	maxRequests    = 64               // at the same time; one more is rejected
+	maxReplies     = 256              // that wait to be written; with one more the controller counts as lost
+	firstLease     = 30 * time.Second // until Hello
+	handlerTimeout = time.Second      // for requests to complete when the agent exits
+	healTimeout    = 4 * time.Second  // for undoing everything
+	byeTimeout     = 20 * time.Second // for the same if a controller waits for it
+	flushTimeout   = time.Second      // for the last replies to be written
+	// leaveTimeout is for an agent that has lost its controller. After it the guardian takes over.
+	leaveTimeout = handlerTimeout + healTimeout + flushTimeout
 )
 
 // StartLimit is how long an agent may take to start. Guardian and child each load and initialize a large program, which
@@ -49,17 +49,17 @@ func Serve(ctx context.Context, in io.Reader, out, notes io.Writer) error {
 	go a.read(in, lines)
 	written := make(chan struct{})
 	go a.write(out, written)
-	well, unwell := context.WithCancel(context.Background())
+	beatCtx, stopBeats := context.WithCancel(context.Background())
 	var beats sync.WaitGroup
-	beats.Go(func() { a.journal.beat(well) })
+	beats.Go(func() { a.journal.beat(beatCtx) })
 	defer beats.Wait()
-	defer unwell()
+	defer stopBeats()
 
 	bye, why := a.loop(ctx, lines)
 	if bye == nil {
 		log.Print(why)
 		a.notify(Reply{Lost: &Lost{What: Itself, Why: why}})
-		late := time.AfterFunc(leaveLimit, unwell)
+		late := time.AfterFunc(leaveTimeout, stopBeats)
 		defer late.Stop()
 	}
 	idle, err := a.leave(bye)
@@ -69,7 +69,7 @@ func Serve(ctx context.Context, in io.Reader, out, notes io.Writer) error {
 	}
 	select {
 	case <-written:
-	case <-time.After(farewellLimit):
+	case <-time.After(flushTimeout):
 	}
 	for _, end := range []any{in, out} {
 		if closer, ok := end.(io.Closer); ok {
@@ -275,13 +275,13 @@ func (a *agent) leave(bye *request) (idle bool, err error) {
 	}()
 	select {
 	case <-over:
-	case <-time.After(handlerLimit):
+	case <-time.After(handlerTimeout):
 		log.Printf("%d requests are still being handled: healing begins without them", len(a.slots))
 	}
 	if bye != nil {
 		err = a.answer(*bye)
 	} else {
-		err = a.heal(a.hello != nil && a.hello.StopOnExpiry, healLimit)
+		err = a.heal(a.hello != nil && a.hello.StopOnExpiry, healTimeout)
 	}
 	if err != nil {
 		log.Printf("healing failed: %v", err)
@@ -289,7 +289,7 @@ func (a *agent) leave(bye *request) (idle bool, err error) {
 	select {
 	case <-over:
 		return true, err
-	case <-time.After(handlerLimit):
+	case <-time.After(handlerTimeout):
 		return false, errors.Join(err, fmt.Errorf("%d requests hang", len(a.slots)))
 	}
 }

@@ -79,13 +79,14 @@ func damage(root string, d Damage) (what string, err error) {
 	}
 	defer func() { _ = run.Close() }() // what was written through it is synced
 	f := dataFiles{run, filepath.ToSlash(name), d.Files}
-	if err := f.carryOut(d, &what); err != nil {
+	if err := f.apply(d, &what); err != nil {
 		return "", fmt.Errorf("%s files of %s in %s: %w", d.Kind, d.Process, d.Dir, err)
 	}
 	return what, nil
 }
 
-func (f dataFiles) carryOut(d Damage, what *string) error {
+// apply changes the files as d asks, and describes the change in what.
+func (f dataFiles) apply(d Damage, what *string) error {
 	kept, original := f.dir+".kept-"+d.Mark, f.dir+".original-"+d.Mark
 	switch d.Kind {
 	case DamageKeep:

@@ -32,7 +32,7 @@ type Disk struct {
 type DiskReply struct {
 	How string `json:"how"`
 	// Met has the counts of each rule, including those that this request removes.
-	Met map[string]disk.Met `json:"met,omitempty"`
+	Met map[string]disk.RuleStats `json:"met,omitempty"`
 }
 
 // PowerFail undoes what a process wrote and did not sync. After a kill that has the effect of a power failure. The
@@ -128,7 +128,7 @@ type covered struct {
 	layer *disk.Disk // nil while nothing covers the directory
 	rules []disk.Rule
 	trip  *disk.Trip
-	past  map[string]disk.Met // the counts of active rules in earlier layers
+	past  map[string]disk.RuleStats // the counts of active rules in earlier layers
 }
 
 func newDiskTool(root string, journal *journal, lost func(Lost)) *diskTool {
@@ -172,7 +172,7 @@ func (t *diskTool) starting(ctx context.Context, spec clusters.Process) error {
 	t.mu.Lock()
 	c := t.disks[spec.Name]
 	if c == nil {
-		c = &covered{name: spec.Name, dir: spec.Data, past: make(map[string]disk.Met), flags: diskFlags(spec)}
+		c = &covered{name: spec.Name, dir: spec.Data, past: make(map[string]disk.RuleStats), flags: diskFlags(spec)}
 		t.disks[spec.Name] = c
 	}
 	t.mu.Unlock()
@@ -314,7 +314,7 @@ func (c *covered) apply(ctx context.Context) error {
 }
 
 // met returns the counts of all active rules. The caller holds c.mu.
-func (c *covered) met(ctx context.Context) (map[string]disk.Met, error) {
+func (c *covered) met(ctx context.Context) (map[string]disk.RuleStats, error) {
 	all := maps.Clone(c.past)
 	if c.layer == nil {
 		return all, nil
@@ -328,7 +328,7 @@ func (c *covered) met(ctx context.Context) (map[string]disk.Met, error) {
 		if met.Path == "" {
 			met.Path = before.Path
 		}
-		all[id] = disk.Met{Matched: before.Matched + met.Matched, Fired: before.Fired + met.Fired, Path: met.Path}
+		all[id] = disk.RuleStats{Matched: before.Matched + met.Matched, Fired: before.Fired + met.Fired, Path: met.Path}
 	}
 	return all, nil
 }
@@ -467,7 +467,7 @@ func (t *diskTool) bared(ctx context.Context, process string, do func() error) e
 	if err := t.uncover(ctx, c); err != nil {
 		return err
 	}
-	maps.DeleteFunc(met, func(id string, _ disk.Met) bool {
+	maps.DeleteFunc(met, func(id string, _ disk.RuleStats) bool {
 		return !slices.ContainsFunc(c.rules, func(rule disk.Rule) bool { return rule.ID == id })
 	})
 	c.past = met

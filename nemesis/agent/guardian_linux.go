@@ -27,9 +27,9 @@ import (
 )
 
 const (
-	workerLeaves = leaveLimit + time.Second // after it was asked to exit
-	revertLimit  = 8 * time.Second          // for a process to resume, or to end after a kill
-	orphanLimit  = 100 * time.Millisecond   // for a guardian to end completely after its first thread
+	workerLeaves = leaveTimeout + time.Second // after it was asked to exit
+	revertLimit  = 8 * time.Second            // for a process to resume, or to end after a kill
+	orphanLimit  = 100 * time.Millisecond     // for a guardian to end completely after its first thread
 	silentTicks  = int(3 * time.Second / beatPeriod)
 	startTicks   = int(StartLimit / beatPeriod)
 )

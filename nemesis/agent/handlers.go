@@ -33,7 +33,7 @@ func byName(kinds ...decoder) map[string]decoder {
 func (Ping) handle(*agent, uint64) (struct{}, error) { return struct{}{}, nil }
 
 func (b Bye) handle(a *agent, _ uint64) (struct{}, error) {
-	return struct{}{}, a.heal(b.Stop, byeLimit)
+	return struct{}{}, a.heal(b.Stop, byeTimeout)
 }
 
 func (l Limits) handle(a *agent, _ uint64) (LimitsReply, error) { return a.limits.set(l) }

@@ -93,36 +93,79 @@ func (p *Processes) AdoptExit(ctx context.Context, node string, step int) bool {
 	return true
 }
 
-// AwaitRecovery is called when a fault is healed under which a correct process may exit. It returns when the process
-// has exited, or serves, with a description for the end of a sentence. [Processes.Restore] restarts it if necessary.
+// Recovery is what became of a process after a fault was healed.
+type Recovery struct {
+	State   RecoveryState
+	Timeout time.Duration // for KilledUnresponsive: how long the process had to serve
+}
+
+// RecoveryState is the state in which [Processes.AwaitExitOrServing] leaves a process.
+type RecoveryState int
+
+// The states of a process after a fault was healed.
+const (
+	Serving            RecoveryState = iota + 1
+	Exited                           // because of this step or another one
+	KilledUnresponsive               // it did not serve in time
+	KilledCrashing                   // it served, but its log showed the beginning of a crash
+)
+
+// String returns a predicate whose subject is the process, such as "has exited".
+func (r Recovery) String() string {
+	switch r.State {
+	case Serving:
+		return "serves"
+	case Exited:
+		return "has exited"
+	case KilledUnresponsive:
+		return fmt.Sprintf("did not serve for another %s, and was killed", r.Timeout.Round(time.Second))
+	case KilledCrashing:
+		return "had begun to crash, and was killed"
+	}
+	return "is in an unknown state"
+}
+
+// AwaitRecovery is like AwaitExitOrServing, but returns a description for the end of a sentence.
+//
+// Deprecated: use [Processes.AwaitExitOrServing].
 func (p *Processes) AwaitRecovery(ctx context.Context, node string, step int) (string, error) {
+	recovery, err := p.AwaitExitOrServing(ctx, node, step)
+	if err != nil {
+		return "", err
+	}
+	return "; its process " + recovery.String(), nil
+}
+
+// AwaitExitOrServing is called after healing a fault under which a correct process may exit. It waits until the process
+// has exited or serves, and kills a process that does neither. [Processes.Restore] restarts it if necessary.
+func (p *Processes) AwaitExitOrServing(ctx context.Context, node string, step int) (Recovery, error) {
 	for end := time.Now().Add(exitTime); time.Now().Before(end) && control.Sleep(ctx, exitPoll); {
 		if p.AdoptExit(ctx, node, step) {
 			break
 		}
 	}
 	if p.DownBy(node) != 0 {
-		return "; its process has exited", nil // because of this step, or another
+		return Recovery{State: Exited}, nil
 	}
-	limit := p.timeToServe(node)
-	failed := p.servesSoon(ctx, node, step, limit)
+	timeout := p.timeToServe(node)
+	failed := p.servesSoon(ctx, node, step, timeout)
 	if failed != nil && p.awaitResumed(ctx, node) {
 		failed = p.servesSoon(ctx, node, step, recoveryTime)
 	}
-	why := fmt.Sprintf("did not serve for another %s", limit.Round(time.Second))
+	killed := Recovery{State: KilledUnresponsive, Timeout: timeout}
 	if failed == nil && p.isDying(ctx, node) { // an exit after the step would count against the system
-		failed, why = errors.New("it has begun to crash"), "had begun to crash"
+		failed, killed = errors.New("it has begun to crash"), Recovery{State: KilledCrashing}
 	}
 	switch {
 	case p.AdoptExit(ctx, node, step), p.DownBy(node) != 0: // another step may have ended it meanwhile
-		return "; its process has exited", nil
+		return Recovery{State: Exited}, nil
 	case failed == nil:
-		return "; its process serves", nil
+		return Recovery{State: Serving}, nil
 	}
 	if _, err := p.EndTogether(ctx, node, step, "kill"); err != nil {
-		return "", fmt.Errorf("%s does not serve (%w), and cannot be restarted: %w", node, failed, err)
+		return Recovery{}, fmt.Errorf("%s does not serve (%w), and cannot be restarted: %w", node, failed, err)
 	}
-	return "; its process " + why + ", and was killed", nil
+	return killed, nil
 }
 
 // isDying reports whether a node's process has begun to crash, as far as its log can be read.

@@ -69,7 +69,8 @@ type Param struct {
 	Kind    Kind
 	Default string
 	Allowed []string // of a Choice
-	// Least and Most bound the other kinds, written like a value. Either both are set or none.
+	// Least and Most are the minimum and the maximum for the other kinds, written like a value. Either both are set or
+	// neither is.
 	Least, Most string
 }
 

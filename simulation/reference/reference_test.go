@@ -76,7 +76,7 @@ func judge(t testing.TB, o *Options, r *Result) string {
 	all := append(o.Workload.Checkers(checkers.Limits{Timeout: time.Minute}),
 		&checkers.Agreement{Promised: true}, &checkers.Exits{}, &checkers.Liveness{Bound: o.RecoveryLimit})
 	for _, result := range checkers.JudgeAll(t.Context(), run, all) {
-		if result.Decides() != checkers.Valid {
+		if result.EffectiveVerdict() != checkers.Valid {
 			return fmt.Sprintf("%s: %s: %s", result.Checker, result.Verdict, result.Summary)
 		}
 	}

@@ -38,14 +38,14 @@ type effort struct {
 }
 
 var (
-	little = effort{2, 1 << 11}
-	much   = effort{math.MaxInt, 1 << 16}
+	quickBudget = effort{2, 1 << 11}
+	fullBudget  = effort{math.MaxInt, 1 << 16}
 )
 
 const (
 	maxSteps      = 1_000_000 // of a pass
 	maxAllSteps   = 6_000_000 // of the pass that tries everything
-	maxDifficult  = 2         // results for which much is tried
+	maxDifficult  = 2         // results for which fullBudget is used
 	nearDifficult = 60        // events around such a result
 )
 
@@ -61,13 +61,13 @@ const (
 // the floor makes no legal history illegal. Else more explanations are tried near the result that was not reached.
 // Subset sums are hard in general, so the outcome may be Unknown.
 func CheckSums(ctx context.Context, object Sums, ops []SumOp) Result {
-	if last, fell := newSums(object, ops, little, 0).fall(); fell {
+	if last, fell := newSums(object, ops, quickBudget, 0).fall(); fell {
 		return Result{Outcome: Illegal, Last: last}
 	}
 	var difficult []int
 	steps := int64(0)
 	for len(difficult) <= maxDifficult && ctx.Err() == nil {
-		s := newSums(object, ops, little, maxSteps)
+		s := newSums(object, ops, quickBudget, maxSteps)
 		s.difficult = difficult
 		result := s.run(ctx)
 		if steps += result.Steps; result.Outcome != Unknown {
@@ -76,7 +76,7 @@ func CheckSums(ctx context.Context, object Sums, ops []SumOp) Result {
 		}
 		if len(difficult) == 0 {
 			for _, results := range []int{1, 4, len(ops)} {
-				part := newSums(Sums{First: object.First}, s.lastResults(results), much, maxAllSteps).run(ctx)
+				part := newSums(Sums{First: object.First}, s.lastResults(results), fullBudget, maxAllSteps).run(ctx)
 				if steps += part.Steps; part.Outcome == Illegal {
 					return Result{Outcome: Illegal, Last: int(s.events[s.farthest] / 2), Steps: steps}
 				}
@@ -147,7 +147,7 @@ type sums struct {
 	ops    []SumOp
 	object Sums
 	usual  effort
-	// difficult are events near which much is tried.
+	// difficult are events near which fullBudget is used.
 	difficult []int
 	maxSteps  int
 
@@ -283,7 +283,7 @@ func (s *sums) run(ctx context.Context) Result {
 func (s *sums) limit() effort {
 	for _, at := range s.difficult {
 		if max(s.at-at, at-s.at) < nearDifficult {
-			return much
+			return fullBudget
 		}
 	}
 	return s.usual
@@ -334,7 +334,7 @@ func (s *sums) choose() bool {
 // take places operations. It is not possible if a floor prevents one of them in every order.
 func (s *sums) take(way []int) bool {
 	for _, i := range way {
-		if s.ops[i].Before != nil && !s.payable() {
+		if s.ops[i].Before != nil && !s.canOrderWithoutOverdraft() {
 			return false
 		}
 		s.put(i)

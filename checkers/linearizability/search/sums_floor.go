@@ -5,8 +5,8 @@ import "slices"
 // Between two results, additions are placed as if there were no floor. When the second result is placed, there must be
 // an order of them in which none makes a number negative.
 
-// payable reports whether there is such an order of the additions since the last result.
-func (s *sums) payable() bool {
+// canOrderWithoutOverdraft reports whether the additions since the last result have such an order.
+func (s *sums) canOrderWithoutOverdraft() bool {
 	if !s.object.Floor || !s.known {
 		return true
 	}

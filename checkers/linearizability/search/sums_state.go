@@ -55,7 +55,7 @@ func (s *sums) put(i int) {
 // settle places the results that agree with the numbers and change nothing.
 func (s *sums) settle() {
 	for at := 0; s.known && at < len(s.waiting); {
-		if i := s.waiting[at]; len(s.ops[i].Changes) == 0 && s.agrees(i) && s.payable() {
+		if i := s.waiting[at]; len(s.ops[i].Changes) == 0 && s.agrees(i) && s.canOrderWithoutOverdraft() {
 			s.put(i) // which removes it from the list
 			continue
 		}

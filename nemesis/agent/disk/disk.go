@@ -111,22 +111,27 @@ type Setting struct {
 	Trip    *Trip  `json:"trip,omitempty"`
 }
 
-// Met counts the operations that a fault has affected.
-type Met struct {
+// RuleStats counts the operations that a rule has matched and affected.
+type RuleStats struct {
 	Matched int64  `json:"matched"` // operations it is on
 	Fired   int64  `json:"fired"`
 	Path    string `json:"path,omitempty"` // of the last file it fired on
 }
 
+// Met is the former name of RuleStats.
+//
+// Deprecated: use [RuleStats].
+type Met = RuleStats
+
 // Stats are what a disk has counted since it was mounted, and its rules since they were set.
 type Stats struct {
-	Writes   int64          `json:"writes"`
-	Bytes    int64          `json:"bytes"` // written
-	Fsyncs   int64          `json:"fsyncs"`
-	Unsynced int64          `json:"unsynced"` // bytes that a power failure would take now
-	Forced   int64          `json:"forced"`   // times the undo log was full, and all was synced instead
-	Tripped  bool           `json:"tripped"`
-	Rules    map[string]Met `json:"rules,omitempty"`
+	Writes   int64                `json:"writes"`
+	Bytes    int64                `json:"bytes"` // written
+	Fsyncs   int64                `json:"fsyncs"`
+	Unsynced int64                `json:"unsynced"` // bytes that a power failure would take now
+	Forced   int64                `json:"forced"`   // times the undo log was full, and all was synced instead
+	Tripped  bool                 `json:"tripped"`
+	Rules    map[string]RuleStats `json:"rules,omitempty"`
 }
 
 // Loss is what a power failure took back.

@@ -30,7 +30,7 @@ setsid sh -c 'echo by a child in a session of its own >> "$1"; echo $?' sh "$1"`
 	fail := Rule{ID: "r", On: OnWrite, Effect: EffectError}
 	set(t, d, Setting{Program: pid, Rules: []Rule{fail}})
 	write(t, p, "z", true)
-	if s, err := d.Stats(t.Context()); err != nil || s.Tripped || s.Rules["r"] != (Met{}) {
+	if s, err := d.Stats(t.Context()); err != nil || s.Tripped || s.Rules["r"] != (RuleStats{}) {
 		t.Errorf("what another program wrote counts: %+v, %v", s, err)
 	}
 	_ = in.Close()

@@ -41,7 +41,7 @@ type rules struct {
 
 type active struct {
 	Rule
-	met   Met
+	met   RuleStats
 	bytes int64
 	free  time.Time // when the throttle lets the next byte pass
 }
@@ -357,7 +357,7 @@ func (r *rules) count(s *Stats) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	s.Tripped = r.tripped
-	s.Rules = map[string]Met{}
+	s.Rules = map[string]RuleStats{}
 	for _, a := range r.active {
 		s.Rules[a.ID] = a.met
 	}

@@ -18,7 +18,7 @@ import (
 
 var eventually = proctest.Eventually
 
-func met(t testing.TB, d *Disk, rule string) Met {
+func met(t testing.TB, d *Disk, rule string) RuleStats {
 	t.Helper()
 	s, err := d.Stats(t.Context())
 	if err != nil {

@@ -24,7 +24,7 @@ func TestWorkOutlastsAnInterruptionForSoLongOnly(t *testing.T) {
 				defer time.AfterFunc(c.interrupted, interrupt).Stop()
 			}
 			began := time.Now()
-			ctx, cancel := Outlast(parent, by, limit)
+			ctx, cancel := WithGrace(parent, by, limit)
 			defer cancel()
 			<-ctx.Done()
 			if took := time.Since(began); took != c.ends {
