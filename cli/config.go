@@ -26,7 +26,7 @@ import (
 const envPrefix = "CAPSIZE"
 
 // testVariables are environment variables of the project's tests, not configuration.
-var testVariables = []string{"CAPSIZE_REQUIRE_DOCKER", "CAPSIZE_SOAK", "CAPSIZE_PICTURES"}
+var testVariables = []string{"CAPSIZE_REQUIRE_DOCKER", "CAPSIZE_SOAK", "CAPSIZE_PICTURES", "CAPSIZE_TEST_LEVEL"}
 
 // usageOf has the description of each key of the plan.
 var usageOf = map[string]string{

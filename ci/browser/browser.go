@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/chromedp/chromedp"
+
+	"github.com/capsize-raft/capsize/internal/testenv"
 )
 
 // limit bounds the use of the browser in one test.
@@ -21,6 +23,7 @@ const limit = 5 * time.Minute
 // CAPSIZE_REQUIRE_DOCKER is set.
 func Open(t testing.TB, width, height int) context.Context {
 	t.Helper()
+	testenv.Slow(t)
 	program, err := find()
 	if err != nil {
 		if os.Getenv("CAPSIZE_REQUIRE_DOCKER") != "" {

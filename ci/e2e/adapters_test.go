@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/capsize-raft/capsize/internal/testenv"
 )
 
 // lines returns the path of a node for systems/example.
@@ -13,6 +15,7 @@ func lines(t *testing.T) string { return absolute(t, "../../docs/examples/lines/
 // The adapters of the docs conform to the interface, and checker conform names the defect of the one that
 // does not.
 func TestConformChecksAdapters(t *testing.T) {
+	testenv.Long(t)
 	needProgram(t, python)
 	for name, c := range map[string]struct {
 		args   []string
@@ -46,6 +49,7 @@ func TestConformChecksAdapters(t *testing.T) {
 }
 
 func TestSystemsAreComparedUnderTheSameFaults(t *testing.T) {
+	testenv.Long(t)
 	needProgram(t, python)
 	c := newChecker(t, "compare", "raftnode", "example="+lines(t), "--nodes=3", "--time-limit=10s", "--rate=200", "--seed=4")
 	if status := c.run(t); status != 0 {

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/capsize-raft/capsize/internal/testenv"
 )
 
 // fails runs the checker, which must exit with that status and print all of the words.
@@ -26,6 +28,7 @@ func fails(t *testing.T, c *checker, want int, words ...string) {
 }
 
 func TestAPortInUseIsReported(t *testing.T) {
+	testenv.Slow(t)
 	taken, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -39,17 +42,20 @@ func TestAPortInUseIsReported(t *testing.T) {
 }
 
 func TestAMissingDockerEngineIsReported(t *testing.T) {
+	testenv.Slow(t)
 	c := newChecker(t, "run", "--cluster=docker", "--time-limit=5s")
 	c.Env = append(os.Environ(), "DOCKER_HOST=unix://"+filepath.Join(t.TempDir(), "none.sock"))
 	fails(t, c, 3, "Docker")
 }
 
 func TestAMissingImageIsReportedWithTheRemedy(t *testing.T) {
+	testenv.Long(t)
 	needDocker(t)
 	fails(t, newChecker(t, "run", "--cluster=docker", "--image=no-such-image:7", "--time-limit=5s"), 3, "no-such-image:7", "ci/base-image")
 }
 
 func TestANodeThatExitsAtStartIsReportedWithItsLog(t *testing.T) {
+	testenv.Slow(t)
 	program := filepath.Join(t.TempDir(), "node")
 	script := "#!/bin/sh\necho cannot find my keys >&2\nexit 7\n"
 	if err := os.WriteFile(program, []byte(script), 0o755); err != nil {
@@ -61,6 +67,7 @@ func TestANodeThatExitsAtStartIsReportedWithItsLog(t *testing.T) {
 }
 
 func TestAFullDiskEndsTheRun(t *testing.T) {
+	testenv.Long(t)
 	if os.Getuid() != 0 {
 		t.Skip("needs root to mount a small file system")
 	}

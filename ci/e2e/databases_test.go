@@ -5,6 +5,8 @@ import (
 	"os/exec"
 	"path/filepath"
 	"testing"
+
+	"github.com/capsize-raft/capsize/internal/testenv"
 )
 
 const python = "/usr/bin/python3" // the interpreter in the examples
@@ -36,12 +38,14 @@ func lacks(t *testing.T, what string) {
 }
 
 func TestOVSDBIsValidUnderFaults(t *testing.T) {
+	testenv.Long(t)
 	needInstalled(t, "/usr/sbin/ovsdb-server")
 	t.Parallel()
 	staysValid(t, true, "--system=ovsdb")
 }
 
 func TestRqliteIsValidUnderFaults(t *testing.T) {
+	testenv.Nightly(t)
 	cache, err := os.UserCacheDir()
 	if err != nil {
 		t.Fatal(err)
@@ -56,6 +60,7 @@ func TestRqliteIsValidUnderFaults(t *testing.T) {
 
 // A node of etcd may answer serializable reads with stale data, as its documentation says.
 func TestStaleReadsAreInvalidUnlessTheWorkloadAllowsThem(t *testing.T) {
+	testenv.Long(t)
 	needInstalled(t, "etcd")
 	for workload, want := range map[string]int{"local-reads": 1, "stale-reads": 0} {
 		t.Run(workload, func(t *testing.T) {

@@ -12,6 +12,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/capsize-raft/capsize/internal/testenv"
 )
 
 // TestCommandsOfTheDocsWork runs the fenced sh blocks of each page in order, as one shell session in a copy of the
@@ -22,6 +24,7 @@ import (
 //	checker nightly  # … (not run in CI)     its flags and names are validated, nothing runs
 //	ci/test          # … (what CI runs)      the same
 func TestCommandsOfTheDocsWork(t *testing.T) {
+	testenv.Long(t)
 	if _, err := programs(); err != nil {
 		t.Fatal(err)
 	}
@@ -42,6 +45,7 @@ func TestCommandsOfTheDocsWork(t *testing.T) {
 
 // TestCommandsInTheTextOfTheDocsExist validates what pages write as `checker …` between the blocks.
 func TestCommandsInTheTextOfTheDocsExist(t *testing.T) {
+	testenv.Slow(t)
 	seen := make(map[string]bool)
 	for _, path := range docPages(t) {
 		text := regexp.MustCompile("(?ms)^```.*?^```").ReplaceAllString(readRepository(t, path), "")

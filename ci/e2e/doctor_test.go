@@ -6,9 +6,12 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/capsize-raft/capsize/internal/testenv"
 )
 
 func TestDoctorPassesAWorkingSetup(t *testing.T) {
+	testenv.Slow(t)
 	c := newChecker(t, "doctor")
 	if status := c.run(t); status != 0 || !strings.Contains(c.out.String(), "A run with these flags works") {
 		t.Errorf("exit status %d\n%s", status, c.out.String())
@@ -20,6 +23,7 @@ func TestDoctorPassesAWorkingSetup(t *testing.T) {
 
 // The doctor also cleans up after a failure.
 func TestDoctorReportsWhatIsMissing(t *testing.T) {
+	testenv.Slow(t)
 	taken, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)

@@ -16,6 +16,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/capsize-raft/capsize/internal/testenv"
 )
 
 // programsDir is the directory of the built programs, or "" if no test has needed them.
@@ -146,6 +148,7 @@ func needDocker(t *testing.T) {
 }
 
 func TestTheReferenceNodeIsValidUnderFaults(t *testing.T) {
+	testenv.Long(t)
 	for _, cluster := range []string{"local", "docker"} {
 		t.Run(cluster, func(t *testing.T) {
 			if cluster == "docker" {
@@ -200,6 +203,7 @@ func timesBeginWithTheClients(t *testing.T, dir string) {
 }
 
 func TestACorruptedHistoryIsInvalid(t *testing.T) {
+	testenv.Slow(t)
 	c := newChecker(t, "run", "--time-limit=3s", "--nemesis=none", "--seed=3")
 	if status := c.run(t); status != 0 {
 		t.Fatalf("exit status %d\n%s", status, c.out.String())
@@ -242,6 +246,7 @@ func corruptOneRead(t *testing.T, path string) {
 }
 
 func TestCtrlCStopsHealsAndChecksTheRun(t *testing.T) {
+	testenv.Long(t)
 	c := newChecker(t, "run", "--time-limit=60s", "--seed=5")
 	if err := c.Start(); err != nil {
 		t.Fatal(err)
@@ -260,6 +265,7 @@ func TestCtrlCStopsHealsAndChecksTheRun(t *testing.T) {
 }
 
 func TestASignalEndsACheckAtOnce(t *testing.T) {
+	testenv.Slow(t)
 	for _, signal := range []os.Signal{os.Interrupt, syscall.SIGTERM} {
 		c := newChecker(t, "check", "history.edn")
 		path := filepath.Join(c.Dir, "history.edn")
@@ -323,6 +329,7 @@ const fourFaults = twoFaults + `- {at: 2s, duration: 60s, fault: disk, target: n
 `
 
 func TestFaultsHealAfterTheCheckerIsKilled(t *testing.T) {
+	testenv.Long(t)
 	t.Run("local", func(t *testing.T) {
 		c := startFaulty(t, "local", twoFaults, 2)
 		dir := c.runDir(t)

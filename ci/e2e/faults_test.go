@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/capsize-raft/capsize/internal/testenv"
 )
 
 // everyFault has a step for each fault that works in containers, executed one after the other, and the
@@ -167,6 +169,7 @@ func faults(t *testing.T, dir string, n int) []fault {
 }
 
 func TestEveryFaultTakesEffectAndHealsInContainers(t *testing.T) {
+	testenv.Long(t)
 	needDocker(t)
 	var schedule strings.Builder
 	schedule.WriteString("outage-limit: 10s\nsteps:\n")
@@ -207,6 +210,7 @@ func TestEveryFaultTakesEffectAndHealsInContainers(t *testing.T) {
 }
 
 func TestAnUnsupportedFaultIsRejectedBeforeTheStart(t *testing.T) {
+	testenv.Long(t)
 	needDocker(t)
 	path := filepath.Join(t.TempDir(), "freeze.yaml")
 	if err := os.WriteFile(path, []byte("steps: [{at: 1s, duration: 1s, fault: freeze, target: n1}]\n"), 0o600); err != nil {

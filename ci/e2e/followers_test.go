@@ -6,11 +6,14 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/capsize-raft/capsize/internal/testenv"
 )
 
 // The followers of this Raft refuse requests. It must be valid nevertheless, with its leaders and states judged, and
 // the history must name the node that answered.
 func TestARaftWhoseFollowersRefuseIsValidUnderFaults(t *testing.T) {
+	testenv.Long(t)
 	needProgram(t, python)
 	for _, workload := range []string{"register", "list-transactions"} {
 		t.Run(workload, func(t *testing.T) {

@@ -7,11 +7,13 @@ import (
 	"testing"
 
 	"github.com/capsize-raft/capsize/harness/mutants"
+	"github.com/capsize-raft/capsize/internal/testenv"
 	"github.com/capsize-raft/capsize/nemesis/agent/disk"
 )
 
 // The schedule has no crash, so only the record of fsyncs can reveal the mutant.
 func TestAMissingFsyncIsDetectedWithoutACrash(t *testing.T) {
+	testenv.Long(t)
 	if _, err := disk.Supported(); err != nil {
 		t.Skip(err)
 	}

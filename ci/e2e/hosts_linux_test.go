@@ -4,6 +4,8 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
+
+	"github.com/capsize-raft/capsize/internal/testenv"
 )
 
 // throughTunnels has the faults whose effect or proof depends on the route of the clients.
@@ -22,6 +24,7 @@ const killRun = `checker run $flags --nemesis none --rate 10 --ready-limit 1m >k
 	`
 
 func TestHostsBehindAJumpHostATranslationAndAForwardedPort(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	s := newSite(t, 3)
 	s.write(t, "schedule", throughTunnels)
@@ -64,6 +67,7 @@ Host *
 }
 
 func TestThePreflightReportsAllThatHostsLackAndInstallsNothing(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	s := newSite(t, 4)
 	s.hosts[0].sh(t, `mount -t tmpfs -o noexec,size=1m tmpfs /var/lib/capsize; nft add rule ip site wall udp dport 47983 drop`)
@@ -101,6 +105,7 @@ func TestThePreflightReportsAllThatHostsLackAndInstallsNothing(t *testing.T) {
 }
 
 func TestClientsConnectDirectlyWhereTheyCan(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	s := newSite(t, 4)
 	s.laptop.sh(t, `ip route add 10.0.0.0/24 via 192.0.2.1; ssh-keyscan -H 192.0.2.1 10.0.0.11 10.0.0.12 192.0.2.13 10.0.0.14 >known
@@ -132,6 +137,7 @@ func startPodman(t *testing.T, m machine) {
 }
 
 func TestPodmanOnAnotherMachineIsReachedByAContextAndPublishedPorts(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	s := newSite(t, 0)
 	startPodman(t, s.router)

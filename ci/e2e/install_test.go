@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/capsize-raft/capsize/internal/testenv"
 )
 
 // judgeAHistory is a test in another module.
@@ -43,6 +45,7 @@ const staleRead = `{"capsize":"history","version":1}
 
 // The test installs the last commit, without uncommitted changes.
 func TestTheModuleInstallsFromABareClone(t *testing.T) {
+	testenv.Long(t)
 	commit := strings.TrimSpace(command(t, "", nil, "git", "rev-parse", "HEAD"))
 	clone := filepath.Join(t.TempDir(), "capsize.git")
 	command(t, "", nil, "git", "clone", "-q", "--bare", command(t, "", nil, "git", "rev-parse", "--show-toplevel"), clone)
@@ -94,6 +97,7 @@ func command(t *testing.T, dir string, env []string, name string, args ...string
 
 // The checker runs without its source, its other programs and Go.
 func TestTheCheckerAloneRuns(t *testing.T) {
+	testenv.Long(t)
 	needDocker(t)
 	dir, err := programs()
 	if err != nil {

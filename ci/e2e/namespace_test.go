@@ -8,10 +8,13 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/capsize-raft/capsize/internal/testenv"
 )
 
 // Another user runs nodes that each need their own IP address.
 func TestNodesWithAddressesNeedNoRoot(t *testing.T) {
+	testenv.Long(t)
 	needInstalled(t, "etcd")
 	if os.Geteuid() != 0 {
 		t.Skip("needs root to become another user")

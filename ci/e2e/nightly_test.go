@@ -13,6 +13,8 @@ import (
 	"testing"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/capsize-raft/capsize/internal/testenv"
 )
 
 // tinyMatrix has a valid test and one that must fail, since any log line makes it invalid.
@@ -84,6 +86,7 @@ func checkNightlyRun(t *testing.T, runs string) {
 
 // Sequential, because both build the programs of the source tree.
 func TestNightlyRunsByCronAndWorkflow(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	t.Run("cron, which prints only failures", byCron)
 	t.Run("the steps of the workflow", byWorkflow)

@@ -1,9 +1,14 @@
 package e2e
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/capsize-raft/capsize/internal/testenv"
+)
 
 // A store with a protocol of its own is tested through a client program in Python.
 func TestAClientInAnotherLanguage(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	c := newChecker(t, "run", "--system=command", "--system-file="+absolute(t, "../../docs/examples/lines/lines.yaml"), "--nodes=3", "--time-limit=12s", "--seed=3")
 	if status := c.run(t); status != 0 {

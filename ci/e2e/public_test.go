@@ -4,10 +4,13 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
+
+	"github.com/capsize-raft/capsize/internal/testenv"
 )
 
 // PySyncObj keeps its terms in memory. That shows only when nodes restart.
 func TestARaftThatForgetsItsTermsIsInvalidAfterRestarts(t *testing.T) {
+	testenv.Long(t)
 	needInstalled(t, python)
 	if err := exec.Command(python, "-c", "import pysyncobj").Run(); err != nil {
 		lacks(t, "python3-pysyncobj is not installed")

@@ -7,10 +7,13 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/capsize-raft/capsize/internal/testenv"
 )
 
 // The test builds a release for this platform twice.
 func TestAReleaseRunsAndIsReproducible(t *testing.T) {
+	testenv.Nightly(t)
 	needDocker(t)
 	const version = "v0.1.0"
 	dist := filepath.Join(t.TempDir(), "dist")

@@ -3,10 +3,13 @@ package e2e
 import (
 	"strings"
 	"testing"
+
+	"github.com/capsize-raft/capsize/internal/testenv"
 )
 
 // The store answers nothing while one of three nodes is isolated. Otherwise it is correct.
 func TestASystemThatStopsServingBesideAnIsolatedNodeIsInvalid(t *testing.T) {
+	testenv.Long(t)
 	needProgram(t, python)
 	for limit, want := range map[string]int{"": 1, "none": 0} {
 		t.Run("limit "+limit, func(t *testing.T) {

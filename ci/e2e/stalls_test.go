@@ -3,9 +3,12 @@ package e2e
 import (
 	"strings"
 	"testing"
+
+	"github.com/capsize-raft/capsize/internal/testenv"
 )
 
 func TestANodeThatStallsAfterItsRestartIsNoFailureOfTheHarness(t *testing.T) {
+	testenv.Long(t)
 	needProgram(t, python)
 	for name, c := range map[string]struct {
 		flags, says string

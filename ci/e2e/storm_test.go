@@ -7,11 +7,14 @@ import (
 	"path/filepath"
 	"testing"
 	"time"
+
+	"github.com/capsize-raft/capsize/internal/testenv"
 )
 
 // The full storm is a separate command: go run ./ci/storm -kills 100. This one kills a checker, a disk layer
 // and an agent.
 func TestASmallStorm(t *testing.T) {
+	testenv.Nightly(t)
 	storm := filepath.Join(t.TempDir(), "storm")
 	build := exec.Command("go", "build", "-o", storm, "./ci/storm")
 	build.Dir = "../.."

@@ -8,11 +8,14 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/capsize-raft/capsize/internal/testenv"
 )
 
 // Third-party systems under faults, on this machine. Each of their nodes needs its own IP address, which takes
 // root.
 func TestThirdPartySystemsAreValidUnderFaults(t *testing.T) {
+	testenv.Long(t)
 	const members = "--nemesis=kill,remove,transfer"
 	for name, args := range map[string][]string{
 		"etcd":           {"--system=etcd"},
@@ -43,6 +46,7 @@ func TestThirdPartySystemsAreValidUnderFaults(t *testing.T) {
 
 // The trace of the nodes on etcd-raft shows a bug of the node that clients do not notice: the vote is not durable.
 func TestALostVoteOfEtcdRaftBreaksAnInvariant(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	for name, tags := range map[string]string{"the node's trace": "", "the library's trace": "with_tla"} {
 		t.Run(name, func(t *testing.T) { detectsALostVote(t, tags) })
@@ -77,6 +81,7 @@ func detectsALostVote(t *testing.T, tags string) {
 }
 
 func TestTheLibrarysTraceOfEtcdRaftIsValidUnderKills(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	node := t.TempDir() + "/node"
 	command(t, repository+"/systems/etcdraft/node", nil, "go", "build", "-trimpath", "-tags=with_tla", "-o", node, ".")
@@ -93,6 +98,7 @@ func TestTheLibrarysTraceOfEtcdRaftIsValidUnderKills(t *testing.T) {
 // JetStream needs up to nine seconds for an election, so there are few faults, and only the last one ends a
 // leader without notice.
 func TestNATSIsValidUnderFaults(t *testing.T) {
+	testenv.Nightly(t)
 	if os.Geteuid() != 0 {
 		t.Skip("needs root, since each node has its own IP address")
 	}
@@ -118,6 +124,7 @@ steps:
 // Redis replicates a write after it has acknowledged it, so writes to an isolated master are lost in a
 // failover. The summary names such a write.
 func TestRedisWithSentinelLosesWrites(t *testing.T) {
+	testenv.Long(t)
 	needInstalled(t, "redis-server")
 	for name, c := range map[string]struct {
 		args   []string
@@ -176,6 +183,7 @@ func staysValid(t *testing.T, reportsState bool, args ...string) {
 // A system in another language, described by a file. It has a split-brain bug, so it is valid without faults
 // and invalid with partitions.
 func TestASystemWithSplitBrainIsInvalidUnderPartitions(t *testing.T) {
+	testenv.Long(t)
 	needProgram(t, python)
 	for nemesis, want := range map[string]int{"none": 0, "partition": 1} {
 		t.Run(nemesis, func(t *testing.T) {
@@ -192,6 +200,7 @@ func TestASystemWithSplitBrainIsInvalidUnderPartitions(t *testing.T) {
 // Programs for Maelstrom run unchanged: a Raft is valid, nodes without replication are invalid, and a node
 // that does not support the workload is reported immediately.
 func TestMaelstromNodes(t *testing.T) {
+	testenv.Long(t)
 	needProgram(t, python)
 	for _, c := range []struct {
 		name string
@@ -214,6 +223,7 @@ func TestMaelstromNodes(t *testing.T) {
 }
 
 func TestAStaticNodeOfMaelstromRunsInContainers(t *testing.T) {
+	testenv.Long(t)
 	needDocker(t)
 	t.Parallel()
 	node := filepath.Join(t.TempDir(), "node")
@@ -231,6 +241,7 @@ func TestAStaticNodeOfMaelstromRunsInContainers(t *testing.T) {
 // The nodes on Raft libraries also have reads without a quorum, which are not linearizable. The same clients
 // and faults that find the other operations valid must detect that.
 func TestReadsWithoutAQuorumAreInvalid(t *testing.T) {
+	testenv.Long(t)
 	for _, system := range []string{"etcd-raft", "dragonboat"} {
 		t.Run(system, func(t *testing.T) {
 			t.Parallel()

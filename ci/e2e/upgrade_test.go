@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/capsize-raft/capsize/internal/testenv"
 )
 
 // upgradeRun runs a short test in which all nodes are upgraded to a program with this content.
@@ -32,6 +34,7 @@ func read(t *testing.T, path string) string {
 }
 
 func TestACorrectSystemIsValidWhileItIsUpgraded(t *testing.T) {
+	testenv.Long(t)
 	dir, err := programs()
 	if err != nil {
 		t.Fatal(err)
@@ -60,6 +63,7 @@ func TestACorrectSystemIsValidWhileItIsUpgraded(t *testing.T) {
 }
 
 func TestAReleaseThatLosesDataOrDoesNotStartIsFound(t *testing.T) {
+	testenv.Long(t)
 	dir, err := programs()
 	if err != nil {
 		t.Fatal(err)

@@ -57,7 +57,7 @@ var mayImport = map[string][]string{
 	"raftnode/snap":            {"raftnode/files"},
 	"raftnode/internal/varint": {},
 	"raftnode/disk":            {"raftnode/files", "raftnode/internal/varint", "raftnode/raft", "raftnode/snap", "raftnode/wal"},
-	"ci":                       {},
+	"ci":                       {"internal/testenv"},
 	"ci/soak":                  {"harness", "reports"},
 	"ci/bench/faults":          {"nemesis", "clusters", "histories"},
 	"ci/bench/linearizability": {"checkers", "histories"},

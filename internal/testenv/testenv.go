@@ -1,14 +1,57 @@
-// Package testenv decides which of Capsize's own tests run, so that a skipped test always has a reason that ci/test can
-// count.
+// Package testenv decides at which level each of Capsize's own tests runs. A test that calls none of [Slow], [Long] and
+// [Nightly] runs at every level, including "go test -short".
 package testenv
 
-import "testing"
+import (
+	"os"
+	"testing"
+	"time"
+)
+
+// levelVariable is set to "long" by "ci/test long", and to "nightly" by "ci/test nightly".
+const levelVariable = "CAPSIZE_TEST_LEVEL"
 
 // Slow skips the test under "go test -short". A test is slow if it builds a program, starts a real cluster, a container
-// or a browser, or takes more than about a second.
+// or a browser, or takes more than a fraction of a second.
 func Slow(t testing.TB) {
 	t.Helper()
 	if testing.Short() {
 		t.Skip("slow: ci/test long runs it")
+	}
+}
+
+// Long also skips the test under plain "go test", which ends a package after ten minutes and runs packages side by
+// side. It is for the end-to-end tests, which take longer together and need the Docker engine for themselves.
+func Long(t testing.TB) {
+	t.Helper()
+	if level := os.Getenv(levelVariable); level != "long" && level != "nightly" {
+		t.Skip("end to end: ci/test long runs it")
+	}
+}
+
+// Nightly skips the test everywhere but in "ci/test nightly". It is for tests that do not fit into the time of CI.
+func Nightly(t testing.TB) {
+	t.Helper()
+	if os.Getenv(levelVariable) != "nightly" {
+		t.Skip("very slow: ci/test nightly runs it")
+	}
+}
+
+// hangTimeout is far longer than any call that [Returns] waits for, even on a busy machine.
+const hangTimeout = 2 * time.Minute
+
+// Returns waits for a call, and fails the test if the call hangs. It replaces a bound on the time of a call: the test
+// makes sure that the obstacle never goes away, so that a call that returns at all has not waited for it.
+func Returns(t testing.TB, what string, call func()) {
+	t.Helper()
+	returned := make(chan struct{})
+	go func() {
+		defer close(returned)
+		call()
+	}()
+	select {
+	case <-returned:
+	case <-time.After(hangTimeout):
+		t.Fatalf("%s did not return within %s", what, hangTimeout)
 	}
 }

@@ -8,11 +8,17 @@ import (
 	"testing"
 )
 
+// shortCount is the most histories that a test checks under "go test -short".
+const shortCount = 200
+
 // Count returns the number of histories for a test: usual, which is short enough for CI, or the value of
 // CAPSIZE_SOAK. A million histories take some minutes.
 func Count(t testing.TB, usual int) int {
 	t.Helper()
 	text := os.Getenv("CAPSIZE_SOAK")
+	if text == "" && testing.Short() {
+		return min(usual, shortCount)
+	}
 	if text == "" {
 		return usual
 	}
