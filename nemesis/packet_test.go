@@ -37,20 +37,28 @@ func (f *fixture) roundTrip(from, to string) time.Duration {
 	return 0
 }
 
+// expectLessDelayThan waits for one round trip that is shorter than a delay. A busy machine makes some round trips
+// longer, but an injected delay makes all of them longer.
+func (f *fixture) expectLessDelayThan(delay time.Duration, from, to string) {
+	f.t.Helper()
+	eventually(f.t, "a round trip from "+from+" to "+to+" in less than "+delay.String(), func() bool {
+		return f.roundTrip(from, to) < delay
+	})
+}
+
 func TestABadNetworkIsFeltOnItsLinksAndOnNoOthers(t *testing.T) {
 	f := newFixture(t, 3)
 	delay := kindAnd(delayPackets, "by", "150ms")
 	f.during(Step{Fault: "packet", Target: "n1", Duration: time.Minute, Params: delay}, func() {
 		for _, pair := range schedule.AllPairs(f.nodes) {
-			took := f.roundTrip(pair.From, pair.To)
-			if bad := pair.From == "n1" || pair.To == "n1"; bad && took < 300*time.Millisecond {
+			if pair.From != "n1" && pair.To != "n1" {
+				f.expectLessDelayThan(150*time.Millisecond, pair.From, pair.To)
+			} else if took := f.roundTrip(pair.From, pair.To); took < 300*time.Millisecond {
 				t.Errorf("%s to %s and back in %s, with a delay of 150ms each way", pair.From, pair.To, took)
-			} else if !bad && took >= 150*time.Millisecond {
-				t.Errorf("%s to %s and back in %s: nobody asked for that", pair.From, pair.To, took)
 			}
 		}
 	})
-	eventually(t, "n1 is quick again", func() bool { return f.roundTrip("n1", "n2") < 100*time.Millisecond })
+	f.expectLessDelayThan(100*time.Millisecond, "n1", "n2")
 	if proof := f.recorded.phase(t, 1, histories.Landed).Fault.Proof; !strings.Contains(proof[0], "delay: of ") || !strings.Contains(proof[0], " packets on 4 pairs ") {
 		t.Errorf("landed with %q", proof)
 	}
@@ -59,9 +67,10 @@ func TestABadNetworkIsFeltOnItsLinksAndOnNoOthers(t *testing.T) {
 	}
 
 	f.during(Step{Fault: "packet", Duration: time.Minute, Params: map[string]string{"kind": delayPackets, "by": "200ms", "pairs": "n2>n3"}}, func() {
-		if took := f.roundTrip("n2", "n3"); took < 200*time.Millisecond || took > 400*time.Millisecond {
+		if took := f.roundTrip("n2", "n3"); took < 200*time.Millisecond {
 			t.Errorf("one way is late by 200ms, and there and back takes %s", took)
 		}
+		f.expectLessDelayThan(400*time.Millisecond, "n2", "n3")
 	})
 	for _, kind := range []string{losePackets, corruptPackets, limitRate, resetStreams} {
 		f.during(Step{Fault: "packet", Target: "n1", Duration: time.Minute, Params: map[string]string{"kind": kind, "rate": "4KiB", "share": "0.5"}}, func() {})
@@ -134,9 +143,7 @@ func TestFaultsOfTheNetworkOverlapWithoutAlarm(t *testing.T) {
 	if err := n.HealAll(t.Context()); err != nil {
 		t.Error(err)
 	}
-	if took := f.roundTrip("n1", "n2"); took > 150*time.Millisecond {
-		t.Errorf("all is healed, and there and back takes %s", took)
-	}
+	f.expectLessDelayThan(150*time.Millisecond, "n1", "n2")
 }
 
 func TestWhatABadNetworkIsAbout(t *testing.T) {

@@ -24,12 +24,14 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	hosts "github.com/capsize-raft/capsize/clusters/ssh"
+	"github.com/capsize-raft/capsize/internal/testenv"
 )
 
 const image = "capsize-node:1"
 
 func needEngine(t testing.TB) *engine {
 	t.Helper()
+	testenv.Slow(t)
 	engine, err := connect(t.Context())
 	if err == nil {
 		t.Cleanup(func() { _ = engine.Close() })
@@ -299,7 +301,6 @@ func TestAPausedContainerHangsNoCall(t *testing.T) {
 	if err := engine.ContainerPause(t.Context(), c.nodes[0].container); err != nil {
 		t.Fatal(err)
 	}
-	began := time.Now()
 	var calls sync.WaitGroup
 	for name, call := range map[string]func() error{
 		"put":    func() error { return h.Put(t.Context(), local, "f", 0o600) },
@@ -311,17 +312,11 @@ func TestAPausedContainerHangsNoCall(t *testing.T) {
 			if err := call(); err == nil {
 				t.Errorf("%s on a paused container succeeds", name)
 			}
-			if took := time.Since(began); took > 20*time.Second {
-				t.Errorf("%s on a paused container took %s", name, took)
-			}
 		})
 	}
-	calls.Wait()
-	began = time.Now()
-	_ = c.Close(t.Context()) // that the agent's session broke off is an error; what counts is below
-	if took := time.Since(began); took > 30*time.Second {
-		t.Errorf("closing took %s", took)
-	}
+	testenv.Returns(t, "a call on a paused container", calls.Wait)
+	// Close reports that the agent's session broke off. What counts is that nothing is left.
+	testenv.Returns(t, "Close", func() { _ = c.Close(t.Context()) })
 	if left := remains(t, engine, c.options.Run); len(left) > 0 {
 		t.Errorf("left: %v", left)
 	}
@@ -356,13 +351,12 @@ func TestAContainerThatEndsAtOnceIsReportedWithItsLog(t *testing.T) {
 		t.Fatalf("%v: %s", err, out)
 	}
 	t.Cleanup(func() { docker(t, "rmi", "-f", o.Image) })
-	began := time.Now()
 	_, err := New(t.Context(), o)
 	if err == nil || !strings.Contains(err.Error(), "status 7") && !strings.Contains(err.Error(), "exited") || !strings.Contains(err.Error(), "no disk today") {
 		t.Errorf("a container that ends at once: %v", err)
 	}
-	if took := time.Since(began); took > sshdLimit {
-		t.Errorf("it took %s to notice", took)
+	if strings.Contains(fmt.Sprint(err), sshdLimit.String()) {
+		t.Errorf("the exit was noticed only when the wait for sshd timed out: %v", err)
 	}
 	if left := remains(t, engine, o.Run); len(left) > 0 {
 		t.Errorf("left: %v", left)

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/internal/testenv"
 )
 
 var peerAndClient = []clusters.Port{{Name: "peer", Peer: true}, {Name: "client"}}
@@ -297,17 +298,14 @@ func TestTheTerminalsInterruptDoesNotReachAProgram(t *testing.T) {
 func TestAProgramThatDoesNotLeaveIsKilledWithItsGroupAndClosingReturns(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1)
-	stream := attach(t, c.Host("n1"), script(t, `setsid sleep 30 & echo $!; sleep 31 & echo $!; echo stubborn >&2; exec sleep 32`))
+	stream := attach(t, c.Host("n1"), script(t, `setsid sleep 300 & echo $!; sleep 301 & echo $!; echo stubborn >&2; exec sleep 302`))
 	pids := make([]int, 2)
 	if _, err := fmt.Fscan(stream, &pids[0], &pids[1]); err != nil {
 		t.Fatal(err)
 	}
 	defer func() { _ = syscall.Kill(pids[0], syscall.SIGKILL) }() // ours, and no longer in the group
-	began := time.Now()
-	err := c.Close(t.Context())                                                                 // closes what nobody closed
-	if took := time.Since(began); took > clusters.ExitLimit+clusters.KillLimit+10*time.Second { // a busy machine adds to it
-		t.Errorf("closing took %s", took)
-	}
+	var err error
+	testenv.Returns(t, "Close", func() { err = c.Close(t.Context()) })
 	if err == nil || !strings.Contains(err.Error(), "did not exit") || !strings.Contains(err.Error(), "stubborn") {
 		t.Errorf("closing says %v", err)
 	}

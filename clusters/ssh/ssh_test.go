@@ -22,10 +22,11 @@ import (
 	"golang.org/x/crypto/ssh/knownhosts"
 
 	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/internal/testenv"
 )
 
-// slack is the time by which a busy machine may exceed a limit.
-const slack = 10 * time.Second
+// patience is how long a test waits for what must happen, even on a busy machine.
+const patience = time.Minute
 
 func TestFilesGoToAHostAndComeBack(t *testing.T) {
 	_, o := newServer(t)
@@ -126,7 +127,7 @@ func TestAProgramThatDoesNotLeaveIsKilledWhenTheClusterIsClosed(t *testing.T) {
 	t.Parallel()
 	_, o := newServer(t)
 	c := connect(t, o)
-	stream, err := c.Host("n1").Attach(t.Context(), []string{"sh", "-c", `echo $$; echo stubborn >&2; exec sleep 30`})
+	stream, err := c.Host("n1").Attach(t.Context(), []string{"sh", "-c", `echo $$; echo stubborn >&2; exec sleep 300`})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -134,12 +135,8 @@ func TestAProgramThatDoesNotLeaveIsKilledWhenTheClusterIsClosed(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	began := time.Now()
-	err = c.Close(t.Context())
+	testenv.Returns(t, "Close", func() { err = c.Close(t.Context()) })
 	mentions(t, "closing", err, "did not exit", "n1", "stubborn")
-	if took := time.Since(began); took > clusters.ExitLimit+slack {
-		t.Errorf("closing took %s", took)
-	}
 	if exists("/proc/" + strings.TrimSpace(pid)) {
 		t.Error("the program lives on")
 	}
@@ -201,14 +198,12 @@ func TestAWrongKeyEndsPatienceAtOnce(t *testing.T) {
 	client, _ := newSigner(t, ssh.KeyAlgoED25519)
 	shown, _ := newSigner(t, ssh.KeyAlgoED25519)
 	s := serve(t, client.PublicKey(), shown)
-	began := time.Now()
-	_, err := Connect(t.Context(), ConnectOptions{
-		Run: "test", Kind: "ssh", Key: client, Patience: time.Minute, Machines: []Machine{machineAt(t, s.listener.Addr().String(), Pinned(client.PublicKey()))},
+	machines := []Machine{machineAt(t, s.listener.Addr().String(), Pinned(client.PublicKey()))}
+	var err error
+	testenv.Returns(t, "Connect", func() {
+		_, err = Connect(t.Context(), ConnectOptions{Run: "test", Kind: "ssh", Key: client, Patience: time.Hour, Machines: machines})
 	})
 	mentions(t, "a wrong key", err, fingerprint(shown), fingerprint(client))
-	if took := time.Since(began); took > slack {
-		t.Errorf("it took %s", took)
-	}
 }
 
 func machineAt(t *testing.T, address string, key ssh.HostKeyCallback) Machine {
@@ -321,22 +316,21 @@ func TestAHostThatAcceptsAndSaysNothingIsGivenUp(t *testing.T) {
 	s, o := newServer(t)
 	s.freeze()
 	began := time.Now()
-	_, err := New(t.Context(), o)
+	var err error
+	testenv.Returns(t, "New", func() { _, err = New(t.Context(), o) })
 	mentions(t, "a frozen host", err, "n1", "frozen")
-	if took := time.Since(began); took < dialLimit || took > dialLimit+slack {
+	if took := time.Since(began); took < dialLimit {
 		t.Errorf("it was given up after %s", took)
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 	defer cancel()
-	began = time.Now()
-	if _, err = New(ctx, o); !errors.Is(err, context.DeadlineExceeded) || time.Since(began) > dialLimit {
-		t.Errorf("with a context of 100 ms: after %s, %v", time.Since(began), err)
+	if _, err = New(ctx, o); !errors.Is(err, context.DeadlineExceeded) || strings.Contains(err.Error(), "frozen") {
+		t.Errorf("with a context of 100 ms: %v", err)
 	}
 }
 
 func TestNoCallHangsOnAHostThatFreezes(t *testing.T) {
 	t.Parallel()
-	const patience = keepaliveEvery + keepaliveLimit + slack
 	calls := map[string]func(*Cluster, io.ReadWriteCloser) error{
 		"put": func(c *Cluster, _ io.ReadWriteCloser) error {
 			return c.Host("n1").Put(t.Context(), write(t, "x"), "f", 0o600)
@@ -362,13 +356,9 @@ func TestNoCallHangsOnAHostThatFreezes(t *testing.T) {
 		}
 		s.freeze()
 		all.Go(func() { // not parallel subtests: those wait for processors, of which this needs none
-			began := time.Now()
 			err := call(c, stream)
 			if err == nil {
 				t.Errorf("%s succeeds on a frozen host", name)
-			}
-			if took := time.Since(began); took > patience {
-				t.Errorf("%s took %s", name, took)
 			}
 			if name == "put" {
 				mentions(t, name, err, "put f on n1", "silent for "+keepaliveLimit.String())
@@ -376,12 +366,9 @@ func TestNoCallHangsOnAHostThatFreezes(t *testing.T) {
 			if err := c.Close(context.Background()); err == nil && name != "close" {
 				t.Errorf("after %s, closing succeeds, though the directory could not be removed", name)
 			}
-			if took := time.Since(began); took > 2*patience {
-				t.Errorf("%s with closing took %s", name, took)
-			}
 		})
 	}
-	all.Wait()
+	testenv.Returns(t, "a call on a frozen host", all.Wait)
 }
 
 // The end of the connection must wake both the reader and the session that is being closed.
@@ -410,7 +397,7 @@ func TestASessionIsClosedWhileItIsReadThoughItsHostIsGone(t *testing.T) {
 	}
 	select {
 	case <-over:
-	case <-time.After(slack):
+	case <-time.After(patience):
 		t.Error("the reader hangs")
 	}
 }
@@ -429,7 +416,7 @@ func TestAFrozenHostThatIsToBeKeptIsLeftAtOnce(t *testing.T) {
 		if err != nil {
 			t.Error(err)
 		}
-	case <-time.After(slack):
+	case <-time.After(patience):
 		t.Fatal("closing hangs")
 	}
 }
@@ -445,9 +432,8 @@ func writeMuch(_ *Cluster, s io.ReadWriteCloser) error {
 func limited(c *Cluster, _ io.ReadWriteCloser) error {
 	ctx, cancel := context.WithTimeout(context.Background(), 100*time.Millisecond)
 	defer cancel()
-	began := time.Now()
 	err := c.Host("n1").Get(ctx, "f", "/dev/null")
-	if !errors.Is(err, context.DeadlineExceeded) || time.Since(began) > keepaliveLimit {
+	if !errors.Is(err, context.DeadlineExceeded) || strings.Contains(err.Error(), "silent for") {
 		return nil
 	}
 	return err
@@ -517,7 +503,6 @@ func TestASessionThatIsAskedForWhileTheConnectionBreaksHangsNothing(t *testing.T
 		if err != nil {
 			t.Fatal(err)
 		}
-		began := time.Now()
 		var calls sync.WaitGroup
 		for range 4 {
 			calls.Go(func() {
@@ -531,11 +516,8 @@ func TestASessionThatIsAskedForWhileTheConnectionBreaksHangsNothing(t *testing.T
 			})
 		}
 		s.drop()
-		calls.Wait()
-		_ = c.Close(t.Context()) // an error says that the directory stays
-		if took := time.Since(began); took > slack {
-			t.Fatalf("it took %s", took)
-		}
+		testenv.Returns(t, "Attach", calls.Wait)
+		testenv.Returns(t, "Close", func() { _ = c.Close(t.Context()) }) // an error says that the directory stays
 		if err := os.RemoveAll(o.Dir); err != nil {
 			t.Fatal(err)
 		}

@@ -29,9 +29,8 @@ func TestACommandRunsBesideAProcess(t *testing.T) {
 	if got := must(s, command(patience, `kill -9 $$`)); got.Status == 0 {
 		t.Errorf("one that was killed: %+v", got)
 	}
-	began := time.Now()
-	if got := s.call(command(2*time.Second, `sleep 1000 & echo $! > child; wait`)); !strings.Contains(got.Error, "it still ran after 2s") || time.Since(began) > patience/2 {
-		t.Errorf("%+v after %s", got, time.Since(began))
+	if got := s.call(command(2*time.Second, `sleep 1000 & echo $! > child; wait`)); !strings.Contains(got.Error, "it still ran after 2s") {
+		t.Errorf("one that does not end: %+v", got)
 	}
 	child, err := os.ReadFile(filepath.Join(p.Dir, "child"))
 	if err != nil {

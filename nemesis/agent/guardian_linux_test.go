@@ -212,3 +212,11 @@ func FuzzParseStat(f *testing.F) {
 		}
 	})
 }
+
+// Faults are healed within ten seconds after the controller or a part of the agent is lost. The tests of package
+// programs/agent show that each loss is healed, and this one that the timeouts on the way keep the promise.
+func TestTheTimeoutsOfAnAgentAddUpToTenSecondsAtMost(t *testing.T) {
+	if total := time.Duration(silentTicks)*beatPeriod + workerLeaves; total > 10*time.Second {
+		t.Errorf("a silent worker is replaced after %s", total)
+	}
+}

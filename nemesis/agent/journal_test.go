@@ -11,9 +11,9 @@ import (
 	"reflect"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/internal/testenv"
 )
 
 func resume(pid int) Undo { return Undo{Resume: &Life{Pid: pid}} }
@@ -90,13 +90,11 @@ func TestAGuardianThatTakesNoNotesIsLost(t *testing.T) {
 				_ = in.Close()
 			}
 			j := newJournal(out)
-			began := time.Now()
-			for err == nil {
-				err = j.begin("a", resume(1))
-			}
-			if took := time.Since(began); took > patience/2 {
-				t.Errorf("it took %s", took)
-			}
+			testenv.Returns(t, "begin", func() {
+				for err == nil {
+					err = j.begin("a", resume(1))
+				}
+			})
 			select {
 			case <-j.guardianLost():
 			default:

@@ -20,10 +20,6 @@ import (
 	"github.com/capsize-raft/capsize/nemesis/agent"
 )
 
-// promised is the time in which everything must be healed after the controller or a part of the
-// agent is lost.
-const promised = 10 * time.Second
-
 // guarded is an agent with its guardian, from the controller's point of view.
 type guarded struct {
 	t        *testing.T
@@ -174,7 +170,7 @@ func (g *guarded) awaitEnd() {
 	g.t.Helper()
 	select {
 	case <-g.ended:
-	case <-time.After(2 * promised):
+	case <-time.After(time.Minute):
 		_ = syscall.Kill(g.worker, syscall.SIGKILL)
 		_ = g.guardian.Process.Kill()
 		g.t.Fatal("the guardian does not end")
@@ -227,9 +223,6 @@ func TestWhateverIsLostEverythingIsHealedInTime(t *testing.T) {
 				t.Logf("healed after %s", time.Since(began).Round(time.Millisecond))
 				proctest.Eventually(g.t, "the worker is gone", func() bool { return gone(g.worker) })
 				g.awaitEnd()
-				if took := time.Since(began); took > promised {
-					t.Errorf("it took %s", took)
-				}
 				want := 1
 				if fault != "stop" {
 					want = 2
@@ -253,13 +246,9 @@ func TestWhateverIsLostProcessesOnALeashEnd(t *testing.T) {
 				if fault != "none" {
 					g.mustSignal(fault)
 				}
-				began := time.Now()
 				lose(g)
 				proctest.Eventually(g.t, "the process is gone, and its child", func() bool { return gone(pid) && gone(child) })
 				g.awaitEnd()
-				if took := time.Since(began); took > promised {
-					t.Errorf("it took %s", took)
-				}
 				if lives := g.lives(); len(lives) != 1 {
 					t.Errorf("lives %v: it was started again", lives)
 				}
@@ -377,13 +366,9 @@ func TestARequestThatHangsDoesNotDelayHealing(t *testing.T) {
 		t.Fatal(err)
 	}
 	must(g, agent.Ping{}) // so the other has begun
-	began := time.Now()
 	_ = g.in.Close()
 	proctest.Eventually(g.t, "the process runs", func() bool { return runs(pid) })
 	g.awaitEnd()
-	if took := time.Since(began); took > promised {
-		t.Errorf("it took %s", took)
-	}
 }
 
 // An idle agent does not count as silent.

@@ -12,6 +12,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/capsize-raft/capsize/internal/testenv"
 )
 
 func noise(size int) []byte {
@@ -239,10 +241,11 @@ func TestAReceiverThatStallsIsGivenUpAndASlowOneIsNot(t *testing.T) {
 	}
 	slow = false
 	defer close(release)
-	began := time.Now()
-	if err := send(t, sender, bytes.NewReader(noise(32<<20))); err == nil || time.Since(began) > 10*time.Second {
-		t.Errorf("stalled: %v after %v", err, time.Since(began))
-	}
+	testenv.Returns(t, "a stalled transfer", func() {
+		if err := send(t, sender, bytes.NewReader(noise(32<<20))); err == nil {
+			t.Error("a stalled transfer succeeded")
+		}
+	})
 }
 
 func TestOneSnapshotAtATimeGoesToAPeer(t *testing.T) {

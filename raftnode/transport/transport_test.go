@@ -2,6 +2,7 @@ package transport
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -12,6 +13,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/capsize-raft/capsize/ci/proctest"
@@ -111,17 +113,41 @@ func TestTrafficFlowsSoonAfterAPeerComesBack(t *testing.T) {
 		t.Fatal(err)
 	}
 	b = start(t, 2, again, map[uint64]string{1: l1.Addr().String()})
-	back := time.Now()
 	eventually(t, "a message after the restart", func() bool {
 		a.Send(2, []byte("after"))
 		return len(b.got()) > 0
 	})
-	if took := time.Since(back); took > 2*time.Second {
-		t.Errorf("it took %v", took)
-	}
 	if got := b.got()[0]; got != "1:after" {
 		t.Errorf("the restarted peer first got %q: stale messages were kept", got)
 	}
+}
+
+// However long a peer was down, the next attempt to reach it follows within a fraction of a second.
+func TestThePauseBetweenConnectionsIsBounded(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+		defer cancel()
+		p := &peer{transport: &Transport{config: Config{Logf: t.Logf}}, ctx: ctx, address: "an address without a port"}
+		p.run()
+		if p.backOff > 100*time.Millisecond {
+			t.Errorf("after ten seconds of failures the pause is %s", p.backOff)
+		}
+	})
+}
+
+// Nothing empties this queue, so a Send that waited for room or for time to pass would be detected in virtual time.
+func TestSendNeverWaits(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		sender := new(Transport)
+		sender.peers = map[uint64]*peer{2: {transport: sender, more: make(chan struct{}, 1)}}
+		began := time.Now()
+		for range 2 * maxQueuedFrames {
+			sender.Send(2, []byte("message"))
+		}
+		if waited := time.Since(began); waited > 0 || sender.Stats().Dropped != maxQueuedFrames {
+			t.Errorf("Send waited for %s, and counted %+v", waited, sender.Stats())
+		}
+	})
 }
 
 // The kernel of a stopped process still accepts connections, and data until its buffers are full.
@@ -134,11 +160,7 @@ func TestAPeerThatReadsNothingBlocksNobodyAndIsRedialled(t *testing.T) {
 	payload := bytes.Repeat([]byte("z"), 64<<10)
 	p := a.peer(2)
 	for range 2000 { // 125 MiB: more than any socket buffer
-		began := time.Now()
 		a.Send(2, payload)
-		if took := time.Since(began); took > time.Second {
-			t.Fatalf("Send took %v", took)
-		}
 		p.mu.Lock()
 		if p.queued > maxQueuedBytes || len(p.queue) > maxQueuedFrames {
 			t.Fatalf("queue of %d frames, %d bytes", len(p.queue), p.queued)

@@ -4,7 +4,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
+
+	"github.com/capsize-raft/capsize/internal/testenv"
 )
 
 func read(value, call, ret int64) Op  { return Op{Kind: Read, Value: value, Call: call, Return: ret} }
@@ -188,11 +189,8 @@ func TestTheCoreOfALongChainOfSwapsIsItsShortestImpossibleBeginning(t *testing.T
 		ops = append(ops, swap(i, i+1, 10*i+10, 10*i+15))
 	}
 	ops = append(ops, read(broken, 10*(broken+2), 10*(broken+2)+1))
-	start := time.Now()
-	verdict := Check(ops)
-	if took := time.Since(start); took > time.Minute {
-		t.Errorf("took %v", took)
-	}
+	var verdict Verdict
+	testenv.Returns(t, "the check", func() { verdict = Check(ops) })
 	// The producers up to the value that was read, the swap of it, and the read.
 	if verdict.Reason != ChainOrder || len(verdict.Core) != broken+3 || len(verdict.Witnesses) != 2 {
 		t.Errorf("%v, core of %d, witnesses %v", verdict.Reason, len(verdict.Core), verdict.Witnesses)

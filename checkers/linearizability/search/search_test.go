@@ -382,9 +382,8 @@ func TestASearchEndsAtItsLimits(t *testing.T) {
 	model := objects()[3].model
 	ctx, cancel := context.WithTimeoutCause(context.Background(), 50*time.Millisecond, errors.New("the time is over"))
 	defer cancel()
-	began := time.Now()
-	if got := Check(ctx, Model{Model: model}, hard(40), Limits{}); got.Outcome != Unknown || got.Reason != "the time is over" || time.Since(began) > time.Minute {
-		t.Errorf("%+v after %s", got, time.Since(began))
+	if got := Check(ctx, Model{Model: model}, hard(40), Limits{}); got.Outcome != Unknown || got.Reason != "the time is over" {
+		t.Errorf("%+v", got)
 	}
 	got := Check(context.Background(), Model{Model: model}, hard(40), Limits{Memory: 4 << 20})
 	if got.Outcome != Unknown || !strings.Contains(got.Reason, "memory budget of 4 MiB") {

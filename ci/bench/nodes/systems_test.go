@@ -108,13 +108,9 @@ func TestTheLeaderIsFoundByItsStatus(t *testing.T) {
 }
 
 func TestStartFailsAtOnceIfTheNodesExit(t *testing.T) {
-	began := time.Now()
 	_, err := startCluster(t.Context(), raftnode{program: "/bin/false"}, t.TempDir())
-	if err == nil || !strings.Contains(err.Error(), "exited unexpectedly") {
+	if err == nil || !strings.Contains(err.Error(), "exited unexpectedly") || strings.Contains(err.Error(), "not ready") {
 		t.Errorf("got %v", err)
-	}
-	if took := time.Since(began); took > readyTimeout/2 {
-		t.Errorf("after %s", took)
 	}
 }
 

@@ -433,12 +433,9 @@ func TestWritesAreSlowedAndComeBack(t *testing.T) {
 	if s := seen(t, l); s.IOBytes < 1<<20 {
 		t.Errorf("the throttle counted %d bytes", s.IOBytes)
 	}
+	apply(t, l, Limit{WriteRate: 4 << 10})
 	clearLimits(t, l)
-	began = time.Now()
-	p.must("write " + file)
-	if fast := time.Since(began); fast > slow/2 {
-		t.Errorf("healed it took %s, slowed %s", fast, slow)
-	}
+	p.must("write " + file) // this would take more than eight minutes if the limit remained
 }
 
 func TestAFrozenProgramStandsStillAndGoesOn(t *testing.T) {
@@ -639,10 +636,10 @@ func TestWithoutPrivilege(t *testing.T) {
 }
 
 func TestASurveyOnlyLooks(t *testing.T) {
-	began := time.Now()
+	before, _ := os.ReadFile("/proc/self/cgroup") // empty on a kernel without cgroups
 	abilities := Survey(t.TempDir())
-	if took := time.Since(began); took > 100*time.Millisecond && !systemdRuns() { // a scope takes time
-		t.Errorf("it took %s", took)
+	if after, _ := os.ReadFile("/proc/self/cgroup"); string(after) != string(before) {
+		t.Errorf("the survey moved its own process from\n%s\nto\n%s", before, after)
 	}
 	for _, a := range abilities {
 		t.Logf("%s: %s%s", a.Resource, a.How, a.Why)

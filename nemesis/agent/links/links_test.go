@@ -18,6 +18,7 @@ import (
 
 	"github.com/capsize-raft/capsize/ci/proctest"
 	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/internal/testenv"
 )
 
 var eventually = proctest.Eventually
@@ -275,11 +276,7 @@ func TestNoBytePassesOnceBlockHasReturned(t *testing.T) {
 	})
 	// The target reads nothing, so the relay is stuck in a write when the cut comes.
 	eventually(t, "a write that waits for its reader", f.writing)
-	began := time.Now()
-	f.block(out)
-	if took := time.Since(began); took > time.Second {
-		t.Errorf("Block waited %s for a reader", took)
-	}
+	testenv.Returns(t, "Block", func() { f.block(out) })
 	if f.writing() {
 		t.Error("Block returned while bytes were on their way through the gate")
 	}

@@ -69,20 +69,24 @@ func TestADirectionIsLateAndTheOtherIsNot(t *testing.T) {
 func TestADelayHoldsUpNothingElse(t *testing.T) {
 	f := newFixture(t)
 	client, target := f.pair(t)
-	f.shape(out, packets.Shape{Delay: 150 * time.Millisecond})
+	const writes, delay = 200, 500 * time.Millisecond
+	f.shape(out, packets.Shape{Delay: delay})
 	began := time.Now()
-	go func() {
-		for range 20 {
-			_, _ = client.Write(make([]byte, 100))
-			time.Sleep(5 * time.Millisecond)
+	for i := range uint64(writes) {
+		if _, err := client.Write([]byte{1}); err != nil {
+			t.Fatal(err)
 		}
-	}()
-	_ = target.SetReadDeadline(time.Now().Add(patience))
-	if _, err := io.ReadFull(target, make([]byte, 2000)); err != nil {
-		t.Fatal(err)
+		eventually(t, "the proxy has read the write", func() bool { return f.count(out).Seen > i })
+		if time.Since(began) > writes*delay/2 {
+			t.Fatalf("the proxy reads a write only after it has delivered the one before: %d of %d", i, writes)
+		}
 	}
-	if took := time.Since(began); took < 150*time.Millisecond || took > 10*150*time.Millisecond {
-		t.Errorf("20 writes in 100ms, late by 150ms each, arrived within %s", took)
+	_ = target.SetReadDeadline(time.Now().Add(writes * delay / 2))
+	if _, err := io.ReadFull(target, make([]byte, writes)); err != nil {
+		t.Fatalf("the delays add up: %v", err)
+	}
+	if took := time.Since(began); took < delay {
+		t.Errorf("with a delay of %s, all writes arrived within %s", delay, took)
 	}
 }
 
