@@ -60,9 +60,14 @@ var mayImport = map[string][]string{
 	"ci":                       {"internal/testenv"},
 	"ci/soak":                  {"harness", "reports"},
 	"ci/bench/faults":          {"nemesis", "clusters", "histories"},
-	"ci/bench/linearizability": {"checkers", "histories"},
-	"ci/bench/report":          {"histories"},
+	"ci/bench/linearizability": {"ci/bench/internal", "checkers", "histories"},
+	"ci/bench/report":          {"ci/bench/internal", "histories"},
+	"ci/bench/histories":       {"ci/bench/internal", "histories"},
+	"ci/bench/internal":        {"histories"},
 }
+
+// leaves are packages that import only the standard library, and that every directory may import.
+var leaves = []string{"internal/files", "internal/procstat", "internal/wait"}
 
 const module = "github.com/capsize-raft/capsize/"
 
@@ -129,6 +134,9 @@ func TestTheLayoutRefusesUpwardImports(t *testing.T) {
 }
 
 func allowed(from, to string) bool {
+	if slices.Contains(leaves, to) {
+		return true
+	}
 	room := ""
 	for candidate := range mayImport {
 		if within(from, candidate) && len(candidate) > len(room) {

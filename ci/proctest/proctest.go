@@ -6,11 +6,10 @@ import (
 	"context"
 	"errors"
 	"net"
-	"os"
-	"strconv"
-	"strings"
 	"testing"
 	"time"
+
+	"github.com/capsize-raft/capsize/internal/procstat"
 )
 
 // limit is for a busy machine: no test measures speed.
@@ -59,11 +58,8 @@ func Address(t testing.TB, host string) string {
 
 // State returns the state of a process, as /proc has it; 0 if there is none.
 func State(pid int) byte {
-	stat, err := os.ReadFile("/proc/" + strconv.Itoa(pid) + "/stat")
-	if err != nil {
-		return 0
-	}
-	return stat[strings.LastIndexByte(string(stat), ')')+2]
+	stat, _ := procstat.Read(pid)
+	return stat.State
 }
 
 // Gone reports whether a process has ended. A zombie has.

@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"strings"
 	"time"
+
+	"github.com/capsize-raft/capsize/internal/files"
 )
 
 // processLimit is how long processes of a killed checker may continue: agents heal and stop their nodes
@@ -54,7 +56,7 @@ func (t *test) leftovers(ctx context.Context) []string {
 	add("temporary", entries(t.tmp())...)
 	builds, _ := filepath.Glob(filepath.Join(t.cache(), "capsize", "*", "build-*"))
 	add("build", builds...)
-	if t.runDir != "" && exists(filepath.Join(t.runDir, "cluster")) {
+	if t.runDir != "" && files.Exists(filepath.Join(t.runDir, "cluster")) {
 		add("nodes' data in", t.runDir)
 	}
 	mounts, _ := os.ReadFile("/proc/self/mountinfo")

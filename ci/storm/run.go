@@ -13,6 +13,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"github.com/capsize-raft/capsize/internal/files"
 )
 
 const (
@@ -202,10 +204,10 @@ func (t *test) await(ctx context.Context, phase string) bool {
 		case reading:
 			begun = strings.Contains(output, finalReads)
 		case collecting:
-			begun = exists(filepath.Join(t.runDir, "nodes"))
+			begun = files.Exists(filepath.Join(t.runDir, "nodes"))
 		case takingDown:
-			begun = exists(filepath.Join(t.runDir, "nodes", "n1")) && exists(filepath.Join(t.runDir, "nodes", "n2")) &&
-				exists(filepath.Join(t.runDir, "nodes", "n3"))
+			begun = files.Exists(filepath.Join(t.runDir, "nodes", "n1")) &&
+				files.Exists(filepath.Join(t.runDir, "nodes", "n2")) && files.Exists(filepath.Join(t.runDir, "nodes", "n3"))
 		case judging:
 			facts, _ := os.ReadFile(filepath.Join(t.runDir, "run.json"))
 			begun = strings.Contains(string(facts), `"ended"`)
@@ -219,8 +221,6 @@ func (t *test) await(ctx context.Context, phase string) bool {
 	}
 	return false
 }
-
-func exists(path string) bool { _, err := os.Stat(path); return err == nil }
 
 // sleep reports whether the run is still active after d.
 func (t *test) sleep(ctx context.Context, d time.Duration) bool {
@@ -263,7 +263,7 @@ func (t *test) call(ctx context.Context, args ...string) (string, int) {
 }
 
 func (t *test) recorded() bool {
-	return t.runDir != "" && exists(filepath.Join(t.runDir, "history.jsonl"))
+	return t.runDir != "" && files.Exists(filepath.Join(t.runDir, "history.jsonl"))
 }
 
 // verdict returns the verdict in the run directory, and the beginning of its headline if it is invalid.

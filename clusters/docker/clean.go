@@ -1,7 +1,6 @@
 package docker
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -18,6 +17,9 @@ import (
 	"github.com/docker/docker/api/types/filters"
 	"github.com/docker/docker/api/types/network"
 	"golang.org/x/sync/errgroup"
+
+	"github.com/capsize-raft/capsize/internal/procstat"
+	"github.com/capsize-raft/capsize/internal/wait"
 )
 
 // CleanOptions configure Clean.
@@ -112,10 +114,8 @@ func removeContainer(ctx context.Context, engine *engine, id string) error {
 		if err == nil || !strings.Contains(err.Error(), "already in progress") {
 			return err
 		}
-		select {
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, removeInterval) {
 			return err
-		case <-time.After(removeInterval):
 		}
 	}
 }
@@ -165,16 +165,9 @@ func mayBeAlive(owner string) bool {
 // stat), and whether it is running: a process that has ended keeps its ID until its parent waits
 // for it. On systems without that file the start time is empty and running is true.
 func startOf(pid int) (ticks string, running bool) {
-	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
+	stat, err := procstat.Read(pid)
 	if err != nil {
 		return "", true
 	}
-	// The second field, the program's name, can contain anything, so the fields are counted from
-	// its end.
-	fields := bytes.Fields(stat[bytes.LastIndexByte(stat, ')')+1:])
-	const state, start = 0, 22 - 3 // the first field here is the third
-	if len(fields) <= start {
-		return "", true
-	}
-	return string(fields[start]), fields[state][0] != 'Z' && fields[state][0] != 'X'
+	return strconv.FormatUint(stat.Start, 10), !stat.Ended()
 }

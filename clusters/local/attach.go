@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/internal/files"
 )
 
 // Attach runs a program as a child process with pipes. The program has its own process group: Ctrl-C in the terminal
@@ -121,24 +122,6 @@ func (s *session) end() error {
 }
 
 func (s *session) withStderr(err error) error {
-	return clusters.WithStderr(err, tail(s.stderr, s.stderrFrom))
-}
-
-// tail returns the end of a file, but nothing before offset from.
-func tail(path string, from int64) string {
-	f, err := os.Open(path)
-	if err != nil {
-		return ""
-	}
-	defer func() { _ = f.Close() }() // only read
-	size, err := f.Seek(0, io.SeekEnd)
-	if err != nil {
-		return ""
-	}
-	from = max(from, size-clusters.MaxStderr)
-	data, err := io.ReadAll(io.NewSectionReader(f, from, size-from))
-	if err != nil {
-		return ""
-	}
-	return strings.TrimSpace(string(data))
+	stderr, _ := files.Tail(s.stderr, s.stderrFrom, clusters.MaxStderr) // err is complete without it
+	return clusters.WithStderr(err, strings.TrimSpace(stderr))
 }

@@ -13,6 +13,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/capsize-raft/capsize/internal/procstat"
 )
 
 const (
@@ -123,8 +125,8 @@ func parseUsers(text, dir string) []user {
 	terminal := make(map[int]bool)
 	for line := range strings.Lines(text) {
 		line = strings.TrimSuffix(line, "\n")
-		if pid, has, ok := parseStat(line); ok {
-			terminal[pid] = has
+		if stat, err := procstat.Parse(line); err == nil && !stat.Ended() {
+			terminal[stat.Pid] = stat.HasTerminal
 			continue
 		}
 		link, target, is := strings.Cut(line, " -> ")
@@ -150,18 +152,6 @@ func parseUsers(text, dir string) []user {
 	}
 	slices.SortFunc(users, func(a, b user) int { return a.pid - b.pid })
 	return users
-}
-
-// parseStat returns whether a process has a terminal. ok is false for zombies.
-func parseStat(line string) (pid int, terminal, ok bool) {
-	before, _, _ := strings.Cut(line, " (")
-	pid, err := strconv.Atoi(before)
-	fields := strings.Fields(line[strings.LastIndexByte(line, ')')+1:])
-	const state, tty = 0, 7 - 3 // the first field here is the third
-	if err != nil || len(fields) <= tty || fields[state] == "Z" || fields[state] == "X" {
-		return 0, false, false
-	}
-	return pid, fields[tty] != "0", true
 }
 
 func within(file, dir string) bool { return file == dir || strings.HasPrefix(file, dir+"/") }

@@ -105,12 +105,12 @@ lrwxrwxrwx 1 root root 0 Dec 19 00:26 /proc/15/exe -> /var/lib/capsize/a/raftnod
 lrwxrwxrwx 1 root root 0 Dec 19 00:26 /proc/10/cwd -> /var/lib/capsize/a
 lrwxrwxrwx 1 root root 0 Dec 19 00:26 /proc/13/cwd -> /var/lib/capsize/a/data
 lrwxrwxrwx 1 root root 0 Dec 19 00:26 /proc/14/cwd -> /var/lib/capsize/a
-10 (agent) S 1 10 10 0 -1 4194560
-11 (raft) node) S 1 11 11 0 -1 4194560
-12 (raftnode) S 1 12 12 0 -1 4194560
-13 (java) S 1 13 13 0 -1 4194560
-14 (bash) S 1 14 14 34816 14 4194560
-15 (raftnode) Z 1 15 15 0 -1 4194560
+10 (agent) S 1 10 10 0 -1 4194560 1 0 0 0 0 0 0 0 20 0 1 0 12345 0 0
+11 (raft) node) S 1 11 11 0 -1 4194560 1 0 0 0 0 0 0 0 20 0 1 0 12345 0 0
+12 (raftnode) S 1 12 12 0 -1 4194560 1 0 0 0 0 0 0 0 20 0 1 0 12345 0 0
+13 (java) S 1 13 13 0 -1 4194560 1 0 0 0 0 0 0 0 20 0 1 0 12345 0 0
+14 (bash) S 1 14 14 34816 14 4194560 1 0 0 0 0 0 0 0 20 0 1 0 12345 0 0
+15 (raftnode) Z 1 15 15 0 -1 4194560 1 0 0 0 0 0 0 0 20 0 1 0 12345 0 0
 `
 	want := []user{{10, "/var/lib/capsize/a/agent"}, {11, "/var/lib/capsize/a/raftnode"}, {13, ""}}
 	if got := parseUsers(text, "/var/lib/capsize/a"); !slices.Equal(got, want) {

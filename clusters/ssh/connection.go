@@ -15,6 +15,7 @@ import (
 	"golang.org/x/crypto/ssh/knownhosts"
 
 	"github.com/capsize-raft/capsize/clusters/ssh/openssh"
+	"github.com/capsize-raft/capsize/internal/wait"
 )
 
 // An overloaded host can be silent for more than five seconds.
@@ -80,7 +81,7 @@ func dialPatiently(ctx context.Context, m Machine, key ssh.Signer, patience time
 		if errors.As(err, new(*finalError)) || !time.Now().Before(deadline) {
 			return nil, err
 		}
-		if !pause(ctx, dialEvery) {
+		if !wait.Sleep(ctx, dialEvery) {
 			return nil, errors.Join(context.Cause(ctx), err)
 		}
 	}

@@ -16,6 +16,7 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/clusters/remains"
+	"github.com/capsize-raft/capsize/internal/wait"
 )
 
 // stallLimit is the time that a transfer may make no progress, for example on a disk that hangs. A
@@ -100,7 +101,7 @@ func (h *host) transfer(ctx context.Context, do func(context.Context) error) err
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	watch.Go(func() {
-		for seen, since := h.answered.Load(), time.Now(); pause(ctx, stallLimit/20); {
+		for seen, since := h.answered.Load(), time.Now(); wait.Sleep(ctx, stallLimit/20); {
 			if now := h.answered.Load(); now != seen {
 				seen, since = now, time.Now()
 			} else if time.Since(since) >= stallLimit {

@@ -5,13 +5,15 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/capsize-raft/capsize/internal/wait"
 )
 
 func TestATransferEndsOnlyWithoutProgress(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h, began := &host{client: new(connection)}, time.Now()
 		err := h.transfer(t.Context(), func(ctx context.Context) error {
-			for time.Since(began) < time.Hour && pause(ctx, stallLimit/2) {
+			for time.Since(began) < time.Hour && wait.Sleep(ctx, stallLimit/2) {
 				h.answered.Add(1)
 			}
 			<-ctx.Done()

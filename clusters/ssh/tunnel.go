@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"golang.org/x/crypto/ssh"
+
+	"github.com/capsize-raft/capsize/internal/wait"
 )
 
 const (
@@ -83,7 +85,7 @@ func (t *tunnel) serve(ctx context.Context, listener net.Listener) {
 
 // reopen waits until the node accepts connections. It returns nil if ctx ends first.
 func (t *tunnel) reopen(ctx context.Context) net.Listener {
-	for pause(ctx, reopenEvery) {
+	for wait.Sleep(ctx, reopenEvery) {
 		if t.answers(ctx) {
 			if listener, err := net.Listen("tcp", t.near); err == nil {
 				return listener
@@ -91,16 +93,6 @@ func (t *tunnel) reopen(ctx context.Context) net.Listener {
 		}
 	}
 	return nil
-}
-
-// pause waits, and reports whether ctx is still alive.
-func pause(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }
 
 func (t *tunnel) answers(ctx context.Context) bool {
@@ -122,7 +114,7 @@ func (t *tunnel) accept(ctx context.Context, listener net.Listener) {
 		client, err := listener.Accept()
 		if err == nil {
 			t.host.work.Go(func() { t.carry(ctx, client.(*net.TCPConn)) })
-		} else if errors.Is(err, net.ErrClosed) || !pause(ctx, reopenEvery) { // out of file descriptors
+		} else if errors.Is(err, net.ErrClosed) || !wait.Sleep(ctx, reopenEvery) { // out of file descriptors
 			return
 		}
 	}

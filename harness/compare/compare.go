@@ -16,6 +16,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/files"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -90,7 +91,7 @@ func Run(ctx context.Context, o Options, out io.Writer) (*reports.Comparison, ha
 				Seed: plan.Seed, Verdict: judgement.Verdict, Headline: judgement.Headline, Dir: report.Dir,
 			})
 			results[i] = append(results[i], judgement.Results)
-			if generated := harness.Directory(report.Dir).Schedule(); schedule == "" && exists(generated) {
+			if generated := harness.Directory(report.Dir).Schedule(); schedule == "" && files.Exists(generated) {
 				schedule = generated
 			}
 			if c.Plan == nil {
@@ -102,11 +103,6 @@ func Run(ctx context.Context, o Options, out io.Writer) (*reports.Comparison, ha
 		c.Systems = append(c.Systems, reports.Compared{System: name, Runs: runs[i], Measures: reports.Measure(results[i]...)})
 	}
 	return c, worst, nil
-}
-
-func exists(path string) bool {
-	_, err := os.Stat(path)
-	return err == nil
 }
 
 // equalize builds all systems and gives them the same kind of network. If one system needs an

@@ -16,6 +16,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/harness/store"
+	"github.com/capsize-raft/capsize/internal/files"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -70,7 +71,7 @@ func (k *cleaner) add(night storedNight) {
 		// Killed runs and expected violations are not needed for an analysis.
 		r.valid = run.Verdict == string(checkers.Valid) || run.Verdict == "" || expected[run.Path]
 		r.size = sizeOf(k.at(run.Path))
-		r.trimmed = !exists(filepath.Join(k.at(run.Path), trimmedFiles[0]))
+		r.trimmed = !files.Exists(filepath.Join(k.at(run.Path), trimmedFiles[0]))
 		k.runs[run.Path] = r
 		k.total += r.size
 	}
@@ -169,7 +170,7 @@ func LimitSize(root string, max harness.Bytes, out io.Writer) (int, error) {
 			path: run.Path, id: run.ID, started: run.Started, valid: run.Verdict == string(checkers.Valid),
 			size: sizeOf(k.at(run.Path)),
 		}
-		r.trimmed = !exists(filepath.Join(k.at(run.Path), trimmedFiles[0]))
+		r.trimmed = !files.Exists(filepath.Join(k.at(run.Path), trimmedFiles[0]))
 		k.runs[run.Path] = r
 		k.total += r.size
 	}
@@ -191,7 +192,7 @@ func (k *cleaner) oldest() []*storedRun {
 
 // deletable reports whether a run is unchanged, not protected by a file called keep, and not in progress.
 func (k *cleaner) deletable(r *storedRun) bool {
-	return k.isRun(r.path, r.id) && !exists(filepath.Join(k.at(r.path), keepFile)) &&
+	return k.isRun(r.path, r.id) && !files.Exists(filepath.Join(k.at(r.path), keepFile)) &&
 		!harness.Directory(k.at(r.path)).InProgress()
 }
 

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/files"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -18,11 +19,11 @@ const day = 24 * time.Hour
 
 // whole reports whether a run still has its history, and there whether it has its report.
 func (w *world) whole(run *reports.NightRun) bool {
-	return exists(filepath.Join(w.runs, run.Path, "history.jsonl"))
+	return files.Exists(filepath.Join(w.runs, run.Path, "history.jsonl"))
 }
 
 func (w *world) reported(run *reports.NightRun) bool {
-	return exists(filepath.Join(w.runs, run.Path, "report.html"))
+	return files.Exists(filepath.Join(w.runs, run.Path, "report.html"))
 }
 
 func TestValidRunsAreTrimmedAfterSomeDays(t *testing.T) {
@@ -95,7 +96,7 @@ func TestTheTotalSizeIsLimitedWithoutTouchingOtherFiles(t *testing.T) {
 			t.Errorf("valid runs must give room first: %q", n.Removed)
 		}
 		for _, dir := range []string{filepath.Join(w.runs, "mine", "1"), outside, string(theirs)} {
-			if !exists(filepath.Join(dir, "history.jsonl")) {
+			if !files.Exists(filepath.Join(dir, "history.jsonl")) {
 				t.Errorf("%s was touched: %q", dir, n.Removed)
 			}
 		}
@@ -128,7 +129,7 @@ func TestNoPathInARecordLeadsOutOfTheStore(t *testing.T) {
 	if !k.isRun("own/1", "id") || k.isRun("own/1", "other") || k.isRun("own/1", "") {
 		t.Error("a run is known by its place and its name")
 	}
-	if err := k.delete("link/1"); err == nil && !exists(filepath.Join(outside, "x", "1", "run.json")) {
+	if err := k.delete("link/1"); err == nil && !files.Exists(filepath.Join(outside, "x", "1", "run.json")) {
 		t.Error("removed behind a link that leads out of the store")
 	}
 }
@@ -143,8 +144,8 @@ func TestOldNightlyRunsAreDeletedWithTheirRuns(t *testing.T) {
 			time.Sleep(day)
 		}
 		for i, dir := range dirs {
-			if exists(dir) != (i >= 4) {
-				t.Errorf("%s: %v", dir, exists(dir))
+			if files.Exists(dir) != (i >= 4) {
+				t.Errorf("%s: %v", dir, files.Exists(dir))
 			}
 		}
 	})
@@ -169,7 +170,7 @@ func TestTheSizeOfAllRunsIsLimited(t *testing.T) {
 		}
 		return dir
 	}
-	has := func(dir harness.Directory, file string) bool { return exists(filepath.Join(string(dir), file)) }
+	has := func(dir harness.Directory, file string) bool { return files.Exists(filepath.Join(string(dir), file)) }
 	failed, oldest, older, newest := run("failed", "invalid", 9*day), run("oldest", "valid", 8*day), run("older", "valid", 7*day), run("newest", "valid", day)
 	if err := os.WriteFile(filepath.Join(string(older), keepFile), nil, 0o600); err != nil {
 		t.Fatal(err)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/files"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -31,7 +32,7 @@ func Merge(runs string, from []string) (*reports.Night, string, error) {
 			return nil, "", err
 		}
 		// A job that failed before its tests has only the records of earlier nightly runs, from a cache.
-		if p.Shard != "" || exists(filepath.Join(p.store, nightsDir, p.name, pageFile)) {
+		if p.Shard != "" || files.Exists(filepath.Join(p.store, nightsDir, p.name, pageFile)) {
 			parts = append(parts, p)
 		}
 	}
@@ -93,7 +94,7 @@ func addPast(night *reports.Night, stored []storedNight) {
 }
 
 func findPart(dir string) (part, error) {
-	if exists(filepath.Join(dir, recordFile)) {
+	if files.Exists(filepath.Join(dir, recordFile)) {
 		store := filepath.Join(dir, "..", "..")
 		nights, err := load(store)
 		if err != nil {
@@ -154,13 +155,13 @@ func (p *part) copyRuns(runs string) error {
 	p.paths = make(map[string]string)
 	for _, path := range p.runPaths() {
 		source := filepath.Join(p.store, filepath.FromSlash(path))
-		if there, err := os.Stat(runs); err == nil && os.SameFile(here, there) || !exists(source) {
+		if there, err := os.Stat(runs); err == nil && os.SameFile(here, there) || !files.Exists(source) {
 			p.paths[path] = path
 			continue
 		}
 		name, stamp := filepath.Split(filepath.FromSlash(path))
 		target := filepath.Join(runs, name, stamp)
-		for n := 2; exists(target); n++ { // another part ran a repetition of the test in the same second
+		for n := 2; files.Exists(target); n++ { // another part ran a repetition of the test in the same second
 			target = filepath.Join(runs, name, fmt.Sprintf("%s-%d", stamp, n))
 		}
 		if err := os.CopyFS(target, os.DirFS(source)); err != nil {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/files"
 )
 
 const sevenTests = "repeat: 1\ntests: [{systems: [raftnode], faults: [none, kill, pause, clock, disk, packet, partition]}]\n"
@@ -42,7 +43,7 @@ func TestPartsOfAMatrixMakeOneNightlyRun(t *testing.T) {
 			test := &n.Tests[i]
 			names = append(names, test.Name)
 			for _, run := range runsOf(test) {
-				if !exists(filepath.Join(runs, run.Path, "report.html")) {
+				if !files.Exists(filepath.Join(runs, run.Path, "report.html")) {
 					t.Errorf("%s: no report in %s", test.Name, run.Path)
 				}
 			}

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/files"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -252,7 +253,7 @@ func TestAnInterruptedNightlyRunIsReportedAndCanBeResumed(t *testing.T) {
 			t.Errorf("%d tests, status %d, %q", n.Ran(), n.Status, n.Notes)
 		}
 		for _, name := range []string{pageFile, recordFile, "junit.xml", "summary.md"} {
-			if !exists(filepath.Join(dir, name)) {
+			if !files.Exists(filepath.Join(dir, name)) {
 				t.Errorf("no %s", name)
 			}
 		}

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -16,6 +15,7 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters/scratch"
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/files"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -59,7 +59,8 @@ func Process(checker string) Runner {
 		result, found := find(plan.Runs, plan.Name, plan.Seed, started)
 		if !found || result.Verdict == "" {
 			why := cmp.Or(errors.Join(err, limited.Err()), errors.New("exit status 0"))
-			return result, fmt.Errorf("checker run returned no verdict (%w): %s", why, tail(output))
+			tail, err := files.TailOf(output, 0, maxTail)
+			return result, errors.Join(fmt.Errorf("checker run returned no verdict (%w): %s", why, strings.TrimSpace(tail)), err)
 		}
 		return result, nil
 	}
@@ -79,19 +80,6 @@ func unnamedFile() (*os.File, error) {
 		return nil, err
 	}
 	return file, os.Remove(file.Name())
-}
-
-// tail returns the end of a run's output.
-func tail(output *os.File) string {
-	size, err := output.Seek(0, io.SeekEnd)
-	if err != nil {
-		return err.Error()
-	}
-	text := make([]byte, min(size, maxTail))
-	if _, err := output.ReadAt(text, size-int64(len(text))); err != nil {
-		return err.Error()
-	}
-	return strings.TrimSpace(string(text))
 }
 
 // makeAbsolute is for the files of a plan that is saved elsewhere.

@@ -223,8 +223,3 @@ func matches(pattern, name string) bool {
 	in, err := path.Match(pattern, name)
 	return err == nil && in
 }
-
-func exists(file string) bool {
-	_, err := os.Stat(file)
-	return err == nil
-}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/files"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -137,7 +138,8 @@ func (r *result) repeat(ctx context.Context, j *job, t Test) {
 	plan := t.Plan
 	plan.Runs, plan.Seed = j.Runs, r.run.Seed
 	plan.Name += reports.Again
-	if planned := harness.Directory(filepath.Join(j.Runs, filepath.FromSlash(r.run.Path))).Schedule(); exists(planned) {
+	planned := harness.Directory(filepath.Join(j.Runs, filepath.FromSlash(r.run.Path))).Schedule()
+	if files.Exists(planned) {
 		plan.Schedule = planned
 	}
 	for range j.Matrix.Repeat {

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/internal/wait"
 	"github.com/capsize-raft/capsize/nemesis/agent/disk"
 	"github.com/capsize-raft/capsize/programs/self"
 )
@@ -515,9 +516,7 @@ func (t *diskTool) leave(ctx context.Context, ended bool) error {
 				log.Printf("%s keeps its healthy layer while %s uses it", c.dir, c.name)
 				return nil
 			}
-			select {
-			case <-time.After(uncoverPoll):
-			case <-ctx.Done():
+			if !wait.Sleep(ctx, uncoverPoll) {
 				return fmt.Errorf("%w: %w", context.Cause(ctx), err)
 			}
 		}

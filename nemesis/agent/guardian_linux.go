@@ -20,6 +20,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/internal/procstat"
 	"github.com/capsize-raft/capsize/nemesis/agent/clock"
 	"github.com/capsize-raft/capsize/nemesis/agent/disk"
 	"github.com/capsize-raft/capsize/nemesis/agent/limits"
@@ -169,22 +170,22 @@ func (u Undo) revert() error {
 
 // lifeOf returns the identity of a process that was not reaped yet.
 func lifeOf(pid int) (Life, error) {
-	stat, err := readStat(pid)
-	return Life{Pid: pid, Start: stat.start}, err
+	stat, err := procstat.Read(pid)
+	return Life{Pid: pid, Start: stat.Start}, err
 }
 
 // runs reports whether the process still runs: the pid may belong to another.
 func (l Life) runs() bool {
-	stat, err := readStat(l.Pid)
-	return err == nil && stat.start == l.Start && !stat.ended()
+	stat, err := procstat.Read(l.Pid)
+	return err == nil && stat.Start == l.Start && !stat.Ended()
 }
 
 // groupRuns reports whether any process of the group still runs. Its leader may have ended: the kernel does not reuse
 // the pid before the last process of the group has ended, so a process with that pid is the leader, or proves that the
 // group is gone.
 func (l Life) groupRuns() (bool, error) {
-	if stat, err := readStat(l.Pid); err == nil {
-		return stat.start == l.Start, nil
+	if stat, err := procstat.Read(l.Pid); err == nil {
+		return stat.Start == l.Start, nil
 	}
 	entries, err := os.ReadDir("/proc")
 	if err != nil {
@@ -195,8 +196,8 @@ func (l Life) groupRuns() (bool, error) {
 		if err != nil {
 			continue // not a process
 		}
-		stat, err := readStat(pid)
-		if err == nil && stat.group == l.Pid && stat.session == l.Pid && stat.start >= l.Start && !stat.ended() {
+		stat, err := procstat.Read(pid)
+		if err == nil && stat.Group == l.Pid && stat.Session == l.Pid && stat.Start >= l.Start && !stat.Ended() {
 			return true, nil
 		}
 	}

@@ -190,29 +190,6 @@ func TestADeadlineThatPassedBeforeTheWriteDoesNotLoseTheGuardian(t *testing.T) {
 	}
 }
 
-func TestParseStat(t *testing.T) {
-	whole := "42 (a) b) S 1 40 39 0 -1 4194560 1 0 0 0 0 0 0 0 20 0 1 0 12345 0 0"
-	s, err := parseStat([]byte(whole))
-	if want := (status{'S', 40, 39, 12345}); err != nil || s != want {
-		t.Errorf("%+v, %v", s, err)
-	}
-	for _, text := range []string{"", "42 (a", "42 (a) S 1 2", strings.Replace(whole, "12345", "-1", 1), strings.Replace(whole, "40", "x", 1)} {
-		if s, err := parseStat([]byte(text)); err == nil {
-			t.Errorf("%q: %+v", text, s)
-		}
-	}
-}
-
-func FuzzParseStat(f *testing.F) {
-	f.Add([]byte("42 (a) b) S 1 40 39 0 -1 4194560 1 0 0 0 0 0 0 0 20 0 1 0 12345 0 0"))
-	f.Add([]byte("42 (a"))
-	f.Fuzz(func(t *testing.T, text []byte) {
-		if s, err := parseStat(text); err == nil && s.state == 0 {
-			t.Fatalf("%q has no state", text)
-		}
-	})
-}
-
 // Faults are healed within ten seconds after the controller or a part of the agent is lost. The tests of package
 // programs/agent show that each loss is healed, and this one that the timeouts on the way keep the promise.
 func TestTheTimeoutsOfAnAgentAddUpToTenSecondsAtMost(t *testing.T) {

@@ -1,7 +1,6 @@
 package agent
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"log"
@@ -15,6 +14,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/capsize-raft/capsize/internal/procstat"
 	"github.com/capsize-raft/capsize/nemesis/agent/clock"
 )
 
@@ -145,19 +145,14 @@ func threads(pid int) (stopped, all int, err error) {
 		return 0, 0, err
 	}
 	for _, entry := range entries {
-		stat, err := os.ReadFile(dir + "/" + entry.Name() + "/stat")
-		if errors.Is(err, os.ErrNotExist) || errors.Is(err, unix.ESRCH) {
+		stat, err := procstat.ReadFile(dir + "/" + entry.Name() + "/stat")
+		if errors.Is(err, os.ErrNotExist) {
 			continue // it has ended since
 		}
 		if err != nil {
 			return 0, 0, err
 		}
-		// The command, in parentheses, may itself contain any byte.
-		end := bytes.LastIndexByte(stat, ')')
-		if end < 0 || end+2 >= len(stat) {
-			return 0, 0, fmt.Errorf("%s/%s/stat: no state in %q", dir, entry.Name(), stat)
-		}
-		switch stat[end+2] {
+		switch stat.State {
 		case 'Z', 'X', 'x':
 		case 'T', 't':
 			stopped++
@@ -169,45 +164,8 @@ func threads(pid int) (stopped, all int, err error) {
 	return stopped, all, nil
 }
 
-// status is the state of a process in /proc/PID/stat (proc_pid_stat(5)).
-type status struct {
-	state          byte
-	group, session int
-	start          uint64 // in clock ticks since boot
-}
-
-func (s status) ended() bool { return s.state == 'Z' || s.state == 'X' || s.state == 'x' }
-
 // isStopped reports whether a signal stopped a process.
 func isStopped(pid int) bool {
-	stat, err := readStat(pid)
-	return err == nil && stat.state == 'T'
-}
-
-func readStat(pid int) (status, error) {
-	stat, err := os.ReadFile("/proc/" + strconv.Itoa(pid) + "/stat")
-	if err != nil {
-		return status{}, err
-	}
-	s, err := parseStat(stat)
-	if err != nil {
-		return status{}, fmt.Errorf("/proc/%d/stat: %w", pid, err)
-	}
-	return s, nil
-}
-
-func parseStat(stat []byte) (s status, err error) {
-	end := bytes.LastIndexByte(stat, ')') // the command, in parentheses, may itself contain any byte
-	fields := bytes.Fields(stat[end+1:])
-	// fields 3, 5, 6 and 22 in the manual, where pid and command come first
-	const state, group, session, start = 0, 2, 3, 19
-	if end < 0 || len(fields) <= start {
-		return s, fmt.Errorf("no start time in %q", stat)
-	}
-	s.state = fields[state][0]
-	var problems [3]error
-	s.group, problems[0] = strconv.Atoi(string(fields[group]))
-	s.session, problems[1] = strconv.Atoi(string(fields[session]))
-	s.start, problems[2] = strconv.ParseUint(string(fields[start]), 10, 64)
-	return s, errors.Join(problems[:]...)
+	stat, err := procstat.Read(pid)
+	return err == nil && stat.State == 'T'
 }

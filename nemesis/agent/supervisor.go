@@ -17,6 +17,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/internal/files"
 )
 
 const (
@@ -521,21 +522,11 @@ func describe(status syscall.WaitStatus) string {
 
 // tail returns the last lines of a log, not further back than from.
 func tail(path string, from int64) []string {
-	file, err := os.Open(path)
+	data, err := files.Tail(path, from, tailBytes)
 	if err != nil {
 		return []string{"(its log cannot be read: " + err.Error() + ")"}
 	}
-	defer func() { _ = file.Close() }() // read only
-	info, err := file.Stat()
-	if err != nil {
-		return []string{"(its log cannot be read: " + err.Error() + ")"}
-	}
-	start := max(from, info.Size()-tailBytes)
-	data, err := io.ReadAll(io.NewSectionReader(file, start, max(0, info.Size()-start)))
-	if err != nil {
-		return []string{"(its log cannot be read: " + err.Error() + ")"}
-	}
-	text := strings.TrimRight(strings.ToValidUTF8(string(data), "\uFFFD"), "\n")
+	text := strings.TrimRight(strings.ToValidUTF8(data, "\uFFFD"), "\n")
 	if text == "" {
 		return nil
 	}

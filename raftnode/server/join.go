@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/capsize-raft/capsize/internal/wait"
 	"github.com/capsize-raft/capsize/raftnode/disk"
 	"github.com/capsize-raft/capsize/raftnode/replica"
 )
@@ -56,10 +57,7 @@ func joinCluster(ctx context.Context, c *Config) (self uint64, known []replica.M
 			logged = err.Error()
 			c.Logf("join the cluster of %s: retrying every %s: %v", c.Join, joinPause, err)
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(joinPause):
-		}
+		wait.Sleep(ctx, joinPause)
 	}
 }
 

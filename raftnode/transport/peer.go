@@ -9,6 +9,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/capsize-raft/capsize/internal/wait"
 )
 
 const (
@@ -108,7 +110,7 @@ func (p *peer) run() {
 			p.unreachable = true
 		}
 		p.discard()
-		if !sleep(p.ctx, p.backOff) {
+		if !wait.Sleep(p.ctx, p.backOff) {
 			return
 		}
 		p.backOff = min(2*p.backOff, maxBackOff)

@@ -8,6 +8,8 @@ import (
 	"io"
 	"net"
 	"time"
+
+	"github.com/capsize-raft/capsize/internal/wait"
 )
 
 // A snapshot has its own connection: the hello, a frame with the message, the content in frames of
@@ -115,7 +117,7 @@ func (p *peer) writeSnapshot(conn net.Conn, message []byte, content io.Reader) (
 		}
 		if rate := p.transport.config.SnapshotBytesPerSecond; rate > 0 {
 			due := time.Duration(float64(offset) / float64(rate) * float64(time.Second))
-			if !sleep(p.ctx, due-time.Since(began)) {
+			if !wait.Sleep(p.ctx, due-time.Since(began)) {
 				return offset, p.ctx.Err()
 			}
 		}

@@ -20,6 +20,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/capsize-raft/capsize/internal/wait"
 )
 
 // Config configures a transport.
@@ -219,7 +221,7 @@ func (t *Transport) accept() {
 				return
 			}
 			t.config.Logf("accept peer connection: %v", err) // usually out of file descriptors
-			if !sleep(t.ctx, maxBackOff) {
+			if !wait.Sleep(t.ctx, maxBackOff) {
 				return
 			}
 			continue
@@ -367,17 +369,5 @@ func (t *Transport) forget(from uint64, conn net.Conn) {
 	delete(t.streams, conn)
 	if t.incoming[from] == conn {
 		delete(t.incoming, from)
-	}
-}
-
-// sleep waits for d. It reports false if ctx ends first.
-func sleep(ctx context.Context, d time.Duration) bool {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return true
-	case <-ctx.Done():
-		return false
 	}
 }

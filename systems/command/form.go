@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/internal/wait"
 )
 
 // Step is a step to form a cluster of running nodes: it initialises the first node, or adds another one. It
@@ -91,10 +92,8 @@ func (s *System) retry(ctx context.Context, try func(context.Context) error) err
 		if err == nil {
 			return nil
 		}
-		select {
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, stepPause) {
 			return errors.Join(err, ctx.Err())
-		case <-time.After(stepPause):
 		}
 	}
 }

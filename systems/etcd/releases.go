@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/internal/wait"
 )
 
 // versions is a node's answer about releases.
@@ -119,9 +120,7 @@ func (s *System) enableDowngrade(ctx context.Context, c clusters.Cluster, throug
 		if waiting == nil {
 			return nil
 		}
-		select {
-		case <-time.After(downgradePoll):
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, downgradePoll) {
 			return fmt.Errorf("etcd has not enabled the return to %s within %s: %w", to, downgradeLimit, waiting)
 		}
 	}

@@ -9,60 +9,32 @@ package main
 import (
 	"context"
 	"errors"
-	"flag"
 	"fmt"
-	"os"
 	"os/exec"
-	"os/signal"
 	"path/filepath"
 	"syscall"
 	"time"
+
+	"github.com/capsize-raft/capsize/ci/bench/internal/benchmark"
 )
 
-// benchmark is a history with its targets.
-type benchmark struct {
+// history is a generated history with its targets.
+type history struct {
 	name   string
 	write  func(path string, operations int) error
 	time   time.Duration
 	memory uint64 // bytes
 }
 
-var benchmarks = []benchmark{
+var benchmarks = []history{
 	{"register operations", writeRegisters, 5 * time.Second, 300 << 20},
 	{"list-append transactions", writeLists, 30 * time.Second, 2 << 30},
 }
 
-func main() {
-	operations := flag.Int("operations", 1_000_000, "operations of each history; the targets are for a million")
-	flag.Parse()
-	if flag.NArg() > 0 || *operations < 1 {
-		fmt.Fprintln(os.Stderr, "histories: want no arguments, and at least one operation")
-		os.Exit(64)
-	}
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	defer stop()
-	met, err := run(ctx, *operations)
-	if err != nil {
-		fmt.Fprintln(os.Stderr, "histories:", err)
-	}
-	if err != nil || !met {
-		stop()
-		os.Exit(1)
-	}
-}
+func main() { benchmark.Main("histories", 1, run) }
 
 // run runs all benchmarks and reports whether all targets were met.
-func run(ctx context.Context, operations int) (met bool, err error) {
-	dir, err := os.MkdirTemp("", "capsize-bench-")
-	if err != nil {
-		return false, err
-	}
-	defer func() { _ = os.RemoveAll(dir) }() // temporary files
-	checker := filepath.Join(dir, "checker")
-	build := exec.CommandContext(ctx, "go", "build", "-o", checker, "./cmd/checker")
-	if output, err := build.CombinedOutput(); err != nil {
-		return false, fmt.Errorf("build the checker: %w: %s", err, output)
-	}
+func run(ctx context.Context, checker, dir string, operations int) (met bool, err error) {
 	met = true
 	for _, b := range benchmarks {
 		path := filepath.Join(dir, "history.edn")

@@ -6,117 +6,99 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
+	"slices"
+	"strconv"
 	"strings"
+
+	"github.com/capsize-raft/capsize/ci/bench/internal/traffic"
+	"github.com/capsize-raft/capsize/histories"
 )
 
 const (
 	clients      = 20
-	keys         = 10 // lists in use
+	registerKeys = 100
+	listKeys     = 10 // lists in use
 	maxAppends   = 32 // to a list, before a new one takes its place
 	maxMicros    = 4
-	registerKeys = 100
 )
 
-// writeHistory writes a history of a correct store: operate returns the function and the argument of an operation, and
-// its result, which it has when it is called.
-func writeHistory(
-	path string, operations int, operate func(*rand.Rand) (f, argument string, effect func() string),
-) error {
+// writeRegisters writes reads and writes of registers.
+func writeRegisters(path string, operations int) error {
+	return writeEDN(path, traffic.Mix{Seed: 1, Operations: operations, Clients: clients, Keys: registerKeys}.Generate)
+}
+
+// writeLists writes transactions that append to lists and read them, as Elle's generator does.
+func writeLists(path string, operations int) error {
+	return writeEDN(path, func(sink func(*histories.Event)) {
+		g := traffic.New(1, sink)
+		g.Run(&lists{random: g.Random, values: make(map[string][]int64)}, clients, operations)
+	})
+}
+
+// writeEDN writes a history as Jepsen does, with integers as keys. Unlike jepsen.Write, it does not hold the history.
+func writeEDN(path string, generate func(sink func(*histories.Event))) error {
 	file, err := os.Create(path)
 	if err != nil {
 		return err
 	}
 	out := bufio.NewWriter(file)
-	random := rand.New(rand.NewPCG(1, 1))
-	type call struct {
-		f, result string
-		effect    func() string // nil: it took effect
-	}
-	open := make([]*call, clients)
-	event := 0
-	put := func(kind, f, value string, process int) {
-		_, _ = fmt.Fprintf(out, "{:index %d, :time %d, :type :%s, :process %d, :f :%s, :value %s}\n",
-			event, event*1000, kind, process, f, value) // Flush returns the error
-		event++
-	}
-	for begun, ended := 0, 0; ended < operations; {
-		process := random.IntN(clients)
-		switch c := open[process]; {
-		case c == nil && begun < operations:
-			f, argument, effect := operate(random)
-			open[process] = &call{f: f, effect: effect}
-			begun++
-			put("invoke", f, argument, process)
-		case c == nil:
-		case c.effect != nil:
-			c.result, c.effect = c.effect(), nil
-		default:
-			put("ok", c.f, c.result, process)
-			open[process] = nil
-			ended++
+	generate(func(e *histories.Event) {
+		value := edn(e.Value)
+		if key, ok := strings.CutPrefix(e.Key, "k"); ok {
+			value = "[" + key + " " + value + "]"
 		}
-	}
+		_, _ = fmt.Fprintf(out, "{:index %d, :time %d, :type :%s, :process %d, :f :%s, :value %s}\n",
+			e.Index, e.Time, e.Type, e.Process, e.F, value) // Flush returns the error
+	})
 	return errors.Join(out.Flush(), file.Close())
 }
 
-// writeRegisters writes reads and writes of registers.
-func writeRegisters(path string, operations int) error {
-	values := make([]string, registerKeys)
-	for key := range values {
-		values[key] = "nil"
+func edn(v histories.Value) string {
+	if micros, ok := v.Micros(); ok {
+		steps := make([]string, len(micros))
+		for i, m := range micros {
+			steps[i] = "[:" + m.F + " " + m.Key + " " + edn(m.Value) + "]"
+		}
+		return fmt.Sprint(steps)
 	}
-	written := 0
-	return writeHistory(path, operations, func(random *rand.Rand) (string, string, func() string) {
-		key := random.IntN(registerKeys)
-		if random.IntN(2) == 0 {
-			return "read", fmt.Sprintf("[%d nil]", key), func() string { return fmt.Sprintf("[%d %s]", key, values[key]) }
-		}
-		written++
-		value := fmt.Sprint(written)
-		argument := fmt.Sprintf("[%d %s]", key, value)
-		return "write", argument, func() string {
-			values[key] = value
-			return argument
-		}
-	})
+	if list, ok := v.Ints(); ok {
+		return fmt.Sprint(list)
+	}
+	if n, ok := v.Int(); ok {
+		return fmt.Sprint(n)
+	}
+	return "nil"
 }
 
-// writeLists writes transactions that append to lists and read them, as Elle's generator does. Lists have up to 32
-// elements.
-func writeLists(path string, operations int) error {
-	lists, appends := make(map[int]string), make([]int, keys)
-	names := make([]int, keys)
-	for i := range names {
-		names[i] = i
+// lists is a store of lists, of which listKeys are in use at a time.
+type lists struct {
+	random  *rand.Rand
+	appends [listKeys]int // to all lists that were in use at that position
+	values  map[string][]int64
+}
+
+func (l *lists) Next() histories.Event {
+	micros := make([]histories.Micro, 1+l.random.IntN(maxMicros))
+	for i := range micros {
+		at := l.random.IntN(listKeys)
+		micros[i] = histories.Micro{F: "r", Key: strconv.Itoa(l.appends[at]/maxAppends*listKeys + at)}
+		if l.random.IntN(2) != 0 {
+			micros[i].F, micros[i].Value = "append", histories.Int(int64(l.appends[at]%maxAppends+1))
+			l.appends[at]++
+		}
 	}
-	next := keys
-	return writeHistory(path, operations, func(random *rand.Rand) (string, string, func() string) {
-		type micro struct{ key, element int }
-		micros := make([]micro, 1+random.IntN(maxMicros))
-		arguments := make([]string, len(micros))
-		for i := range micros {
-			at := random.IntN(keys)
-			micros[i].key = names[at]
-			if arguments[i] = fmt.Sprintf("[:r %d nil]", names[at]); random.IntN(2) == 0 {
-				continue
-			}
-			appends[at]++
-			micros[i].element = appends[at]
-			arguments[i] = fmt.Sprintf("[:append %d %d]", names[at], appends[at])
-			if appends[at] == maxAppends {
-				names[at], appends[at] = next, 0
-				next++
-			}
+	return histories.Event{F: "txn", Value: histories.Micros(micros...)}
+}
+
+func (l *lists) Apply(op *histories.Event) {
+	micros, _ := op.Value.Micros()
+	micros = slices.Clone(micros)
+	for i, m := range micros {
+		if element, ok := m.Value.Int(); ok {
+			l.values[m.Key] = append(l.values[m.Key], element)
+		} else {
+			micros[i].Value = histories.Ints(l.values[m.Key]...)
 		}
-		return "txn", "[" + strings.Join(arguments, " ") + "]", func() string {
-			for i, m := range micros {
-				if m.element > 0 {
-					lists[m.key] = strings.TrimPrefix(fmt.Sprintf("%s %d", lists[m.key], m.element), " ")
-				} else {
-					arguments[i] = fmt.Sprintf("[:r %d [%s]]", m.key, lists[m.key])
-				}
-			}
-			return "[" + strings.Join(arguments, " ") + "]"
-		}
-	})
+	}
+	op.Value = histories.Micros(micros...)
 }

@@ -12,29 +12,30 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/checkers/linearizability/registers"
+	"github.com/capsize-raft/capsize/ci/bench/internal/traffic"
 	"github.com/capsize-raft/capsize/histories"
 )
 
 func TestTrafficHasTheRequestedProperties(t *testing.T) {
 	for seed := range uint64(20) {
-		for _, m := range []mix{
-			{operations: 5000, clients: 20, keys: 1, crashed: 0.001},
-			{operations: 5000, clients: 5, keys: 7, crashed: 0.02},
-			{operations: 300, clients: 5, keys: 1, unanswered: 20},
-			{operations: 300, clients: 5, keys: 1, unanswered: 20, wrong: true},
-			{operations: 2000, clients: 20, keys: 3, crashed: 0.01, wrong: true},
+		for _, m := range []traffic.Mix{
+			{Operations: 5000, Clients: 20, Keys: 1, Crashed: 0.001},
+			{Operations: 5000, Clients: 5, Keys: 7, Crashed: 0.02},
+			{Operations: 300, Clients: 5, Keys: 1, Unanswered: 20},
+			{Operations: 300, Clients: 5, Keys: 1, Unanswered: 20, Wrong: true},
+			{Operations: 2000, Clients: 20, Keys: 3, Crashed: 0.01, Wrong: true},
 		} {
-			m.seed = seed
-			events := newTraffic(m).all()
+			m.Seed = seed
+			events := allEvents(m)
 			if err := histories.Validate(events); err != nil {
 				t.Fatalf("%+v: %v", m, err)
 			}
 			want := checkers.Valid
-			if m.wrong {
+			if m.Wrong {
 				want = checkers.Invalid
 			}
 			got := checker().Check(context.Background(), &checkers.Run{History: events})
-			if got.Verdict != want || checkers.Find[*checkers.LinearizabilityEvidence](got).Operations != m.operations+m.unanswered {
+			if got.Verdict != want || checkers.Find[*checkers.LinearizabilityEvidence](got).Operations != m.Operations+m.Unanswered {
 				t.Fatalf("%+v: %s, want %s: %s", m, got.Verdict, want, got.Summary)
 			}
 			unknown := 0
@@ -43,7 +44,7 @@ func TestTrafficHasTheRequestedProperties(t *testing.T) {
 					unknown++
 				}
 			}
-			if expected := m.crashed * float64(m.operations); float64(unknown-m.unanswered) > 3*expected || m.crashed > 0.005 && unknown < int(expected/3) {
+			if expected := m.Crashed * float64(m.Operations); float64(unknown-m.Unanswered) > 3*expected || m.Crashed > 0.005 && unknown < int(expected/3) {
 				t.Errorf("%+v: %d indeterminate operations", m, unknown)
 			}
 		}
@@ -52,8 +53,8 @@ func TestTrafficHasTheRequestedProperties(t *testing.T) {
 
 func TestOperationsEqualTheEvents(t *testing.T) {
 	for _, wrong := range []bool{false, true} {
-		m := mix{seed: 3, operations: 200, clients: 3, keys: 1, crashed: 0.01, wrong: wrong}
-		if legal := porcupine.CheckOperations(model(), forPorcupine(newTraffic(m).ops())); legal == wrong {
+		m := traffic.Mix{Seed: 3, Operations: 200, Clients: 3, Keys: 1, Crashed: 0.01, Wrong: wrong}
+		if legal := porcupine.CheckOperations(model(), forPorcupine(registerOps(m))); legal == wrong {
 			t.Errorf("wrong is %v, Porcupine says legal is %v", wrong, legal)
 		}
 	}

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -16,6 +17,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers/linearizability"
 	"github.com/capsize-raft/capsize/checkers/linearizability/registers"
 	"github.com/capsize-raft/capsize/checkers/linearizability/search"
+	"github.com/capsize-raft/capsize/ci/bench/internal/traffic"
 	"github.com/capsize-raft/capsize/histories"
 )
 
@@ -29,7 +31,7 @@ var tasks = map[string]func(args []string) (answer, error){
 		return liveGrowth(number(args[0]), number(args[1])), nil
 	},
 	"unresolved":           func([]string) (answer, error) { return explained(), nil },
-	"porcupine-unresolved": func([]string) (answer, error) { return runPorcupine(behindUnresolved().ops()), nil },
+	"porcupine-unresolved": func([]string) (answer, error) { return runPorcupine(registerOps(behindUnresolved)), nil },
 	"hold":                 func(args []string) (answer, error) { return hold(busy(args)), nil },
 	"search":               func(args []string) (answer, error) { return searched(busy(args)), nil },
 	"porcupine":            porcupineOnTraffic,
@@ -63,30 +65,57 @@ func number(text string) int {
 const crashed = 0.001
 
 // defaultMix is the history of most benchmarks.
-func defaultMix(operations int) mix {
-	return mix{seed: 1, operations: operations, clients: 20, keys: 1, crashed: crashed}
+func defaultMix(operations int) traffic.Mix {
+	return traffic.Mix{Seed: 1, Operations: operations, Clients: 20, Keys: 1, Crashed: crashed}
 }
 
 // busy returns a history of a few clients in which every request is answered.
 func busy(args []string) []registers.Op {
-	return newTraffic(mix{seed: 1, operations: number(args[0]), clients: number(args[1]), keys: 1}).ops()
+	return registerOps(traffic.Mix{Seed: 1, Operations: number(args[0]), Clients: number(args[1]), Keys: 1})
 }
 
-// behindUnresolved returns a history that ends with an impossible read, after 20 writes that are never
-// answered.
-func behindUnresolved() *traffic {
-	return newTraffic(mix{seed: 1, operations: 300, clients: 5, keys: 1, unanswered: 20, wrong: true})
+// behindUnresolved is a history that ends with an impossible read, after 20 writes that are never answered.
+var behindUnresolved = traffic.Mix{Seed: 1, Operations: 300, Clients: 5, Keys: 1, Unanswered: 20, Wrong: true}
+
+// allEvents returns a whole history.
+func allEvents(m traffic.Mix) []histories.Event {
+	events := make([]histories.Event, 0, 2*m.Operations)
+	m.Generate(func(e *histories.Event) { events = append(events, *e) })
+	return events
+}
+
+// registerOps returns the history of a single key as operations on a register.
+func registerOps(m traffic.Mix) []registers.Op {
+	ops := make([]registers.Op, 0, m.Operations)
+	open := make(map[int]int) // the position of the last operation of each process
+	m.Generate(func(e *histories.Event) {
+		if e.Type == histories.Invoke {
+			open[e.Process] = len(ops)
+			ops = append(ops, registers.Op{Kind: registers.Read, Call: int64(e.Index), Return: registers.Never})
+		}
+		op := &ops[open[e.Process]]
+		if e.F == "write" {
+			op.Kind = registers.Write
+		}
+		if e.Type == histories.OK {
+			op.Return, op.Value = int64(e.Index), registers.Nothing
+		}
+		if value, ok := e.Value.Int(); ok {
+			op.Value = value
+		}
+	})
+	return ops
 }
 
 // check checks a register in memory, once, with cold caches.
-func check(m mix) answer {
-	ops := newTraffic(m).ops()
+func check(m traffic.Mix) answer {
+	ops := registerOps(m)
 	c := begin()
 	verdict := registers.Check(ops)
 	return c.answer(len(ops), verdict.Outcome.String())
 }
 
-func write(m mix, path string) (a answer, err error) {
+func write(m traffic.Mix, path string) (a answer, err error) {
 	file, err := os.Create(path)
 	if err != nil {
 		return a, err
@@ -102,23 +131,15 @@ func write(m mix, path string) (a answer, err error) {
 	if err != nil {
 		return a, err
 	}
-	t := newTraffic(m)
-	for e := t.next(); e != nil; e = t.next() {
-		if err := w.Write(e); err != nil {
-			return a, err
-		}
-	}
-	if err := w.Flush(); err != nil {
-		return a, err
-	}
-	if err := out.Flush(); err != nil {
+	m.Generate(func(e *histories.Event) { err = cmp.Or(err, w.Write(e)) })
+	if err := cmp.Or(err, w.Flush(), out.Flush()); err != nil {
 		return a, err
 	}
 	info, err := file.Stat()
 	if err != nil {
 		return a, err
 	}
-	a = c.answer(m.operations, "")
+	a = c.answer(m.Operations, "")
 	a.Detail = mib(uint64(info.Size()))
 	return a, nil
 }
@@ -139,8 +160,8 @@ func checkFile(path string) (answer, error) {
 // liveRate feeds a history in memory to an online check. The verdict is the alarm, if there is one.
 func liveRate(operations, keys int) answer {
 	m := defaultMix(operations)
-	m.keys = keys
-	events := newTraffic(m).all()
+	m.Keys = keys
+	events := allEvents(m)
 	judge := checker().Live()
 	alarm := ""
 	c := begin()
@@ -156,22 +177,20 @@ func liveRate(operations, keys int) answer {
 // liveGrowth feeds an online check with a history that is never in memory, and measures the growth of the
 // heap between the first operations and the end.
 func liveGrowth(first, operations int) answer {
-	t, judge := newTraffic(defaultMix(operations)), checker().Live()
+	judge := checker().Live()
 	alarm, before := "", int64(0)
 	c := begin()
-	for e := t.next(); e != nil; e = t.next() {
+	defaultMix(operations).Generate(func(e *histories.Event) {
 		if a := judge.Event(e); a != nil {
-			alarm = a.Why
-			break
+			alarm = cmp.Or(alarm, a.Why)
 		}
-		if before == 0 && t.begun == first {
+		if e.Index == 2*first { // an operation has two events
 			before = heapAfterGC()
 		}
-	}
+	})
 	a := c.answer(operations, alarm+strings.Join(judge.Unjudged(), "; "))
 	a.Grown = heapAfterGC() - before
 	runtime.KeepAlive(judge)
-	runtime.KeepAlive(t)
 	return a
 }
 
@@ -182,7 +201,7 @@ func heapAfterGC() int64 {
 }
 
 func explained() answer {
-	run := &checkers.Run{Nodes: []string{"n1"}, History: behindUnresolved().all()}
+	run := &checkers.Run{Nodes: []string{"n1"}, History: allEvents(behindUnresolved)}
 	c := begin()
 	result := checker().Check(context.Background(), run)
 	a := c.answer(checkers.Find[*checkers.LinearizabilityEvidence](result).Operations, string(result.Verdict))
@@ -214,8 +233,8 @@ func porcupineOnTraffic(args []string) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	m := mix{seed: 1, operations: number(args[0]), clients: number(args[1]), keys: 1, crashed: share}
-	return runPorcupine(newTraffic(m).ops()), nil
+	m := traffic.Mix{Seed: 1, Operations: number(args[0]), Clients: number(args[1]), Keys: 1, Crashed: share}
+	return runPorcupine(registerOps(m)), nil
 }
 
 // historyModel returns the register for the checker, whose inputs are histories.Operation.

@@ -14,17 +14,16 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"flag"
 	"fmt"
 	"os"
 	"os/exec"
-	"os/signal"
 	"path/filepath"
 	"runtime"
 	"strings"
-	"syscall"
 	"text/tabwriter"
 	"time"
+
+	"github.com/capsize-raft/capsize/ci/bench/internal/benchmark"
 )
 
 // The targets for a run of 1,000,000 operations.
@@ -35,37 +34,10 @@ const (
 	minFrames   = 30 // a second, while the time axis is dragged
 )
 
-func main() {
-	operations := flag.Int("operations", 1_000_000, "`number` of operations in the run")
-	flag.Parse()
-	if *operations < 1000 || flag.NArg() > 0 {
-		fmt.Fprintln(os.Stderr, "report: want at least 1000 operations, and no arguments")
-		os.Exit(64)
-	}
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	defer stop()
-	met, err := run(ctx, *operations)
-	if err != nil {
-		fmt.Fprintln(os.Stderr, "report:", err)
-	}
-	if err != nil || !met {
-		stop()
-		os.Exit(1)
-	}
-}
+func main() { benchmark.Main("report", 1000, run) }
 
 // run runs the benchmark and reports whether all targets were met.
-func run(ctx context.Context, operations int) (met bool, err error) {
-	dir, err := os.MkdirTemp("", "capsize-bench-")
-	if err != nil {
-		return false, err
-	}
-	defer func() { _ = os.RemoveAll(dir) }() // temporary files
-	checker := filepath.Join(dir, "checker")
-	if output, err := exec.CommandContext(ctx, "go", "build",
-		"-o", checker, "./cmd/checker").CombinedOutput(); err != nil {
-		return false, fmt.Errorf("build the checker (run this in the repository): %w: %s", err, output)
-	}
+func run(ctx context.Context, checker, dir string, operations int) (met bool, err error) {
 	if err := makeRun(ctx, checker, dir, operations); err != nil {
 		return false, err
 	}

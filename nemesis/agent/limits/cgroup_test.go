@@ -124,10 +124,3 @@ func FuzzParseHierarchies(f *testing.F) {
 		}
 	})
 }
-
-func FuzzParseStat(f *testing.F) {
-	f.Add([]byte("7 (a b) ) S 1 7 7 0 -1 0 0 0 0 0 0 0 0 0 0 0 1 0 4242 0"))
-	f.Add([]byte(")"))
-	f.Add([]byte(""))
-	f.Fuzz(func(t *testing.T, text []byte) { _, _ = parseStat(1, text) })
-}

@@ -1,8 +1,6 @@
 package limits
 
 import (
-	"bytes"
-	"errors"
 	"fmt"
 	"os"
 	"strconv"
@@ -10,48 +8,23 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/capsize-raft/capsize/internal/procstat"
 )
 
-// stat is what we read of /proc/PID/stat (proc_pid_stat(5)).
-type stat struct {
-	parent, group, session int
-	start                  uint64
-}
-
-func readStat(pid int) (stat, error) {
-	path := "/proc/" + strconv.Itoa(pid) + "/stat"
-	text, err := os.ReadFile(path)
-	if errors.Is(err, unix.ESRCH) {
-		err = fmt.Errorf("%s: %w", path, os.ErrNotExist)
+// readStat returns the status of a process that runs. A process that has ended does not exist.
+func readStat(pid int) (procstat.Stat, error) {
+	s, err := procstat.Read(pid)
+	if err == nil && s.Ended() {
+		return procstat.Stat{}, fmt.Errorf("pid %d has ended: %w", pid, os.ErrNotExist)
 	}
-	if err != nil {
-		return stat{}, err
-	}
-	return parseStat(pid, text)
-}
-
-func parseStat(pid int, text []byte) (stat, error) {
-	end := bytes.LastIndexByte(text, ')') // the command, in parentheses, may itself contain any byte
-	fields := strings.Fields(string(text[end+1:]))
-	if end < 0 || len(fields) < 20 {
-		return stat{}, fmt.Errorf("/proc/%d/stat: %.100q is no status of a process", pid, text)
-	}
-	if fields[0] == "Z" || fields[0] == "X" {
-		return stat{}, fmt.Errorf("pid %d has ended: %w", pid, os.ErrNotExist)
-	}
-	var s stat
-	var problems [4]error
-	s.parent, problems[0] = strconv.Atoi(fields[1])
-	s.group, problems[1] = strconv.Atoi(fields[2])
-	s.session, problems[2] = strconv.Atoi(fields[3])
-	s.start, problems[3] = strconv.ParseUint(fields[19], 10, 64)
-	return s, errors.Join(problems[:]...)
+	return s, err
 }
 
 // lifeOf returns the identity of a process that runs.
 func lifeOf(pid int) (Life, error) {
 	s, err := readStat(pid)
-	return Life{Pid: pid, Start: s.start}, err
+	return Life{Pid: pid, Start: s.Start}, err
 }
 
 // runs reports whether it is still that process that has the pid.
@@ -70,7 +43,7 @@ func family(leader Life) ([]Life, error) {
 	if err != nil {
 		return nil, err
 	}
-	all := make(map[int]stat)
+	all := make(map[int]procstat.Stat)
 	for _, entry := range entries {
 		if pid, err := strconv.Atoi(entry.Name()); err == nil {
 			if s, err := readStat(pid); err == nil {
@@ -78,16 +51,16 @@ func family(leader Life) ([]Life, error) {
 			}
 		}
 	}
-	look := func(pid int) (stat, error) {
+	look := func(pid int) (procstat.Stat, error) {
 		if s, known := all[pid]; known {
 			return s, nil
 		}
-		return stat{}, os.ErrNotExist
+		return procstat.Stat{}, os.ErrNotExist
 	}
 	members := []Life{leader}
 	for pid, s := range all {
 		if pid != leader.Pid && belongs(pid, leader.Pid, look) {
-			members = append(members, Life{Pid: pid, Start: s.start})
+			members = append(members, Life{Pid: pid, Start: s.Start})
 		}
 	}
 	return members, nil
@@ -97,16 +70,16 @@ const maxAncestors = 1000
 
 // belongs reports whether a process is one of a program: it or an ancestor is the program's first
 // process, or is in its process group or session.
-func belongs(pid, leader int, look func(pid int) (stat, error)) bool {
+func belongs(pid, leader int, look func(pid int) (procstat.Stat, error)) bool {
 	for range maxAncestors {
 		s, err := look(pid)
 		if err != nil {
 			return false
 		}
-		if pid == leader || s.group == leader || s.session == leader {
+		if pid == leader || s.Group == leader || s.Session == leader {
 			return true
 		}
-		pid = s.parent
+		pid = s.Parent
 	}
 	return false
 }
@@ -141,7 +114,7 @@ func (m *meter) read() (time.Duration, error) {
 			return 0, err
 		}
 		for _, member := range members {
-			if s, err := readStat(member.Pid); err == nil && (!m.group || s.group == m.leader.Pid) {
+			if s, err := readStat(member.Pid); err == nil && (!m.group || s.Group == m.leader.Pid) {
 				m.each[member] += 0 // a new one begins at nothing
 			}
 		}

@@ -5,6 +5,8 @@ import (
 	"net"
 	"syscall"
 	"time"
+
+	"github.com/capsize-raft/capsize/internal/wait"
 )
 
 const (
@@ -34,7 +36,7 @@ func (l *link) tend() {
 		case <-again.C:
 		case <-now.over:
 		case <-l.doubt:
-			pause(l.proxy.ctx, doorPause)
+			wait.Sleep(l.proxy.ctx, doorPause)
 		case <-l.proxy.ctx.Done():
 			return
 		}

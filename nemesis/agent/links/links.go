@@ -33,6 +33,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/internal/wait"
 	"github.com/capsize-raft/capsize/nemesis/agent/packets"
 )
 
@@ -227,7 +228,7 @@ func (l *link) accept(listener *net.TCPListener) {
 			return
 		}
 		if err != nil {
-			if !pause(l.proxy.ctx, acceptPause) {
+			if !wait.Sleep(l.proxy.ctx, acceptPause) {
 				return
 			}
 			continue
@@ -251,7 +252,7 @@ func (l *link) receive() {
 	for {
 		n, _, err := l.udp.ReadFrom(buffer)
 		if err != nil {
-			if !pause(l.proxy.ctx, acceptPause) {
+			if !wait.Sleep(l.proxy.ctx, acceptPause) {
 				return
 			}
 			continue
@@ -289,16 +290,4 @@ func (p *Proxy) Answer(from, address string, payload []byte) error {
 		return nil
 	}
 	return fmt.Errorf("there is no link from %s", from)
-}
-
-// pause waits for d; it reports whether ctx is still live.
-func pause(ctx context.Context, d time.Duration) bool {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-ctx.Done():
-		return false
-	case <-timer.C:
-		return true
-	}
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/wait"
 	"github.com/capsize-raft/capsize/systems"
 )
 
@@ -134,10 +135,8 @@ func (s System) askLeader(
 		} else if last == nil {
 			last = err
 		}
-		select {
-		case <-time.After(retryPause):
+		if wait.Sleep(ctx, retryPause) {
 			continue
-		case <-ctx.Done():
 		}
 		// %v drops the mark of the last error, which says nothing about earlier attempts.
 		err = fmt.Errorf("%v (%w)", last, ctx.Err())

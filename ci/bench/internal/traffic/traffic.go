@@ -1,0 +1,91 @@
+// Package traffic generates the histories that the benchmarks check. It hands over each event at once and stores none,
+// so that a long history does not distort a measurement of memory.
+package traffic
+
+import (
+	"math/rand/v2"
+	"time"
+
+	"github.com/capsize-raft/capsize/histories"
+)
+
+// Store is a correct system together with the requests of its clients.
+type Store interface {
+	// Next returns the invocation of the next operation.
+	Next() histories.Event
+	// Apply lets an operation take effect, and turns its invocation, whose type is already OK, into its completion.
+	Apply(op *histories.Event)
+}
+
+// Generator generates one history, which depends only on its seed.
+type Generator struct {
+	Random *rand.Rand
+	Now    time.Duration // the time of the next event
+	Step   time.Duration // the time between two events
+
+	sink              func(*histories.Event)
+	event             histories.Event
+	events, processes int
+}
+
+// New returns a generator that calls sink with each event. The event is valid until sink returns.
+func New(seed uint64, sink func(*histories.Event)) *Generator {
+	return &Generator{Random: rand.New(rand.NewPCG(seed, 1)), Step: time.Microsecond, sink: sink}
+}
+
+// Emit adds an event to the history, and sets its index and its time.
+func (g *Generator) Emit(e histories.Event) {
+	e.Index, e.Time = g.events, g.Now
+	g.event, g.events, g.Now = e, g.events+1, g.Now+g.Step
+	g.sink(&g.event)
+}
+
+// Invoke adds the invocation of an operation by a new process, and returns it.
+func (g *Generator) Invoke(op histories.Event) histories.Event {
+	op.Type, op.Process = histories.Invoke, g.newProcess()
+	g.Emit(op)
+	return op
+}
+
+// Complete adds an operation that overlaps with no other and returns result.
+func (g *Generator) Complete(op histories.Event, result histories.Value) {
+	op = g.Invoke(op)
+	op.Type, op.Value = histories.OK, result
+	g.Emit(op)
+}
+
+func (g *Generator) newProcess() int {
+	g.processes++
+	return g.processes - 1
+}
+
+// Run adds the operations of concurrent clients. In each step a random client invokes an operation, lets it take
+// effect, or completes it. A client continues as a new process after an indeterminate operation.
+func (g *Generator) Run(store Store, clients, operations int) {
+	ops, busy := make([]histories.Event, clients), make([]bool, clients)
+	for i := range ops {
+		ops[i].Process = g.newProcess()
+	}
+	for invoked, completed := 0, 0; completed < operations; {
+		client := g.Random.IntN(clients)
+		op := &ops[client]
+		switch {
+		case !busy[client] && invoked < operations:
+			process := op.Process
+			*op = store.Next()
+			op.Type, op.Process = histories.Invoke, process
+			busy[client], invoked = true, invoked+1
+			g.Emit(*op)
+		case !busy[client]:
+		case op.Type == histories.Invoke:
+			op.Type = histories.OK
+			if store.Apply(op); op.Type == histories.Info {
+				g.Emit(*op)
+				busy[client], completed, op.Process = false, completed+1, g.newProcess()
+			}
+		default:
+			g.Emit(*op)
+			busy[client], completed = false, completed+1
+		}
+	}
+}
