@@ -13,6 +13,7 @@ import (
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/testenv"
 	"github.com/capsize-raft/capsize/programs/self"
 	"github.com/capsize-raft/capsize/systems"
 	"github.com/capsize-raft/capsize/systems/raftnode"
@@ -35,6 +36,7 @@ func reference(t *testing.T) *raftnode.System {
 func short(p *harness.Plan) { p.TimeLimit /= 2 }
 
 func TestAValidSystemPasses(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	capsizetest.Run(t, harness.Adapter(reference(t), raftnode.Client()), short)
 }
@@ -82,6 +84,7 @@ func TestBroken(t *testing.T) {
 }
 
 func TestAnInvalidSystemFails(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	for name, c := range map[string]struct {
 		args []string

@@ -9,9 +9,11 @@ import (
 	"testing"
 
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/testenv"
 )
 
 func TestASweepPrintsTheCommandThatRepeatsAFinding(t *testing.T) {
+	testenv.Slow(t)
 	simulate := func(args ...string) (harness.Status, string) {
 		var out bytes.Buffer
 		status := harness.StatusValid

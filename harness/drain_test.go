@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/internal/testenv"
 )
 
 // drained is a history of Jepsen's queue tests: clients put elements in and take them out, and drain the
@@ -80,6 +81,7 @@ func drained(random *rand.Rand, wrong bool) string {
 }
 
 func TestDrainedQueuesAreJudged(t *testing.T) {
+	testenv.Slow(t)
 	found := 0
 	const count = 150
 	for seed := range uint64(2 * count) {

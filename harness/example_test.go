@@ -4,8 +4,11 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"path/filepath"
+	"testing"
 
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/testenv"
 )
 
 // A run without faults: five seconds on three local nodes.
@@ -25,6 +28,21 @@ func ExampleRun() {
 		fmt.Println(err)
 		return
 	}
-	fmt.Println(judgement.Verdict)
-	// Output: valid
+	fmt.Println(judgement.Verdict) // valid
+}
+
+// An example cannot be skipped, so this test runs it and compares its output.
+func TestTheExampleOfRunPrintsValid(t *testing.T) {
+	testenv.Slow(t)
+	output, err := os.Create(filepath.Join(t.TempDir(), "output"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	stdout := os.Stdout
+	os.Stdout = output
+	defer func() { os.Stdout = stdout; _ = output.Close() }()
+	ExampleRun()
+	if printed, err := os.ReadFile(output.Name()); err != nil || string(printed) != "valid\n" {
+		t.Errorf("the example printed %q: %v", printed, err)
+	}
 }

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/capsize-raft/capsize/internal/testenv"
 )
 
 func virtualPlan(t *testing.T, workload string) Plan {
@@ -35,6 +37,7 @@ func simulate(t *testing.T, plan Plan) (*Judgement, Directory) {
 }
 
 func TestASimulationHasARunDirectory(t *testing.T) {
+	testenv.Slow(t)
 	plan := virtualPlan(t, "register")
 	judgement, dir := simulate(t, plan)
 	if judgement.Status != StatusValid || !strings.Contains(strings.Join(judgement.Notes, "\n"), "virtual time") {
@@ -67,6 +70,7 @@ func TestTheScheduleOfASimulationIsInItsDirectory(t *testing.T) {
 }
 
 func TestASweepFindsTheLowestSeedWithAViolation(t *testing.T) {
+	testenv.Slow(t)
 	sweep := func(workload string, collect bool) SweepResult {
 		s := Sweep{Plan: virtualPlan(t, workload), Seeds: 6, Collect: collect, Progress: func(SweepResult) {}}
 		result, err := s.Run(t.Context())

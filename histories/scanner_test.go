@@ -14,6 +14,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
+
+	"github.com/capsize-raft/capsize/internal/testenv"
 )
 
 func TestAScannerYieldsWhatTheFileHolds(t *testing.T) {
@@ -153,6 +155,7 @@ func scanTape(t testing.TB, events int) *Scanner {
 // A history of ten times the length must not need more memory, but for a bit for each process
 // that crashed.
 func TestScanningHoldsNoMemoryInProportionToTheHistory(t *testing.T) {
+	testenv.Slow(t)
 	held := func(events int) uint64 {
 		s := scanTape(t, events)
 		var m runtime.MemStats

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/testenv"
 	"github.com/capsize-raft/capsize/nemesis/agent"
 	"github.com/capsize-raft/capsize/nemesis/agent/clock"
 )
@@ -55,6 +56,7 @@ func (f *fixture) clockStep(params ...string) Step {
 }
 
 func TestAJumpIsSeenByTheTargetAloneAndTakenBack(t *testing.T) {
+	testenv.Slow(t)
 	f := newFixture(t, 2, withClocks(t))
 	n := f.nemesis(f.clockStep("kind", "jump", "by", "1h"))
 	n.injector.clock = func(_ context.Context, node string) (time.Time, error) {
@@ -104,6 +106,7 @@ func TestAFrozenClockStandsStillForTheTargetAndGoesOn(t *testing.T) {
 }
 
 func TestAStrobeJumpsThereAndBack(t *testing.T) {
+	testenv.Slow(t)
 	for _, which := range []string{realtime, monotonic, bothClocks} {
 		t.Run(which, func(t *testing.T) {
 			f := newFixture(t, 1, withClocks(t))
@@ -123,6 +126,7 @@ func TestAStrobeJumpsThereAndBack(t *testing.T) {
 
 // The clock of a machine outlives the process: a new one has it from its start.
 func TestAClockIsWrongForTheNextLifeTooAndOverlapsAddUp(t *testing.T) {
+	testenv.Slow(t)
 	f := newFixture(t, 1, withClocks(t))
 	first, second := f.clockStep("by", "1h"), f.clockStep("by", "2h")
 	first.Duration, second.Duration = 8*short, 12*short

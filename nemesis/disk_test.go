@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/testenv"
 	"github.com/capsize-raft/capsize/nemesis/agent/disk"
 )
 
@@ -142,6 +143,7 @@ func needDisks(t *testing.T) {
 }
 
 func TestADiskFailsAsAskedIsMetAndIsWellAgain(t *testing.T) {
+	testenv.Slow(t)
 	needDisks(t)
 	for _, c := range []struct {
 		params map[string]string
@@ -188,6 +190,7 @@ func TestADiskFailsAsAskedIsMetAndIsWellAgain(t *testing.T) {
 }
 
 func TestAProcessThatHangsAfterItsDiskFailedIsRestarted(t *testing.T) {
+	testenv.Slow(t)
 	needDisks(t)
 	f := newFixture(t, 1, keepData, func(c *testCluster) { c.flags = []string{"hangs at errors"} })
 	n := f.nemesis(Step{Fault: "disk", Target: "n1", Duration: short})
@@ -201,6 +204,7 @@ func TestAProcessThatHangsAfterItsDiskFailedIsRestarted(t *testing.T) {
 }
 
 func TestADiskFaultThatNobodyMeetsHasMissedUnlessAnotherFaultExplainsIt(t *testing.T) {
+	testenv.Slow(t)
 	needDisks(t)
 	f := newFixture(t, 2, keepData, func(c *testCluster) { c.idle = map[string]bool{"n1": true} })
 	patient := map[string]string{"patience": "100ms"}
@@ -232,6 +236,7 @@ func TestADiskFaultThatNobodyMeetsHasMissedUnlessAnotherFaultExplainsIt(t *testi
 
 // Whoever else reads the data directory, such as du or a backup, neither meets the fault nor proves it.
 func TestAnotherProcessDoesNotProveADiskFault(t *testing.T) {
+	testenv.Slow(t)
 	needDisks(t)
 	f := newFixture(t, 1, keepData, func(c *testCluster) { c.idle = map[string]bool{"n1": true} })
 	file := filepath.Join(f.process("n1").Data, "backup")
@@ -261,6 +266,7 @@ func TestAnotherProcessDoesNotProveADiskFault(t *testing.T) {
 }
 
 func TestTheHealOfOneDiskFaultLeavesTheOthers(t *testing.T) {
+	testenv.Slow(t)
 	needDisks(t)
 	f := newFixture(t, 1, keepData)
 	n := f.nemesis(
@@ -287,6 +293,7 @@ func TestTheHealOfOneDiskFaultLeavesTheOthers(t *testing.T) {
 }
 
 func TestAPowerFailureTakesWhatWasNotSyncedAndNothingElse(t *testing.T) {
+	testenv.Slow(t)
 	needDisks(t)
 	for _, mode := range []string{disk.PowerAll, disk.PowerPrefix, disk.PowerPages} {
 		for _, careless := range []bool{false, true} {
@@ -331,6 +338,7 @@ func TestAPowerFailureTakesWhatWasNotSyncedAndNothingElse(t *testing.T) {
 }
 
 func TestAProcessDiesAtTheChosenFsync(t *testing.T) {
+	testenv.Slow(t)
 	needDisks(t)
 	f := newFixture(t, 2, keepData, func(c *testCluster) { c.idle = map[string]bool{"n2": true} })
 	n := f.nemesis(
@@ -362,6 +370,7 @@ func TestAProcessDiesAtTheChosenFsync(t *testing.T) {
 }
 
 func TestDamagedFilesAreFoundAndGivenBackToWhomCannotRunWithThem(t *testing.T) {
+	testenv.Slow(t)
 	for _, covered := range []bool{false, true} {
 		if covered {
 			needDisks(t)
@@ -434,6 +443,7 @@ func mounted(dir string) bool {
 }
 
 func TestAProcessThatAnotherStepEndsOrStopsWhileItRecoversFromItsDiskIsLeftToThatStep(t *testing.T) {
+	testenv.Slow(t)
 	needDisks(t)
 	for _, other := range []string{"kill", "pause"} {
 		t.Run(other, func(t *testing.T) {

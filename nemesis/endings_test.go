@@ -11,9 +11,11 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/testenv"
 )
 
 func TestAHealedNodeIsNotWaitedForWhenAnotherStepTakesItDown(t *testing.T) {
+	testenv.Slow(t)
 	f := newFixture(t, 2)
 	n := f.nemesis(Step{Duration: short, Fault: "kill", Target: "n2"}, Step{At: 4 * short, Duration: short, Fault: "kill", Target: "n2"})
 	var first atomic.Bool

@@ -11,11 +11,13 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/testenv"
 	"github.com/capsize-raft/capsize/nemesis/control"
 	"github.com/capsize-raft/capsize/nemesis/processes"
 )
 
 func TestHealingIsStalledByTheSystemAndNotByAnAgent(t *testing.T) {
+	testenv.Slow(t)
 	silent := func(f *fixture, _ *changeable) {
 		f.ready = func(ctx context.Context, _ string) error { <-ctx.Done(); return ctx.Err() }
 	}
@@ -64,6 +66,7 @@ func TestHealingIsStalledByTheSystemAndNotByAnAgent(t *testing.T) {
 
 // A process that was not restarted has five seconds to recover from a fault.
 func TestAProcessThatIsStillStartingIsNotKilled(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	f := newFixture(t, 1)
 	f.readyLimit = time.Hour
@@ -89,6 +92,7 @@ func TestAProcessThatIsStillStartingIsNotKilled(t *testing.T) {
 }
 
 func TestAProcessThatAnswersWhileItCrashesHasNotRecovered(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	f := newFixture(t, 1)
 	nodes := f.nemesis().injector.processes

@@ -13,6 +13,7 @@ import (
 
 	"github.com/capsize-raft/capsize/ci/proctest"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/testenv"
 	"github.com/capsize-raft/capsize/nemesis/agent"
 )
 
@@ -62,6 +63,7 @@ func oneWayStep(pairs string) Step {
 }
 
 func TestNetworkFaultsCoverEveryAddressOfAHost(t *testing.T) {
+	testenv.Slow(t)
 	if !onPreparedHosts(t) {
 		return
 	}
@@ -138,6 +140,7 @@ func TestASecondAddressThatLeaksIsDetected(t *testing.T) {
 }
 
 func TestWhereUDPIsBlockedProofsUseTCP(t *testing.T) {
+	testenv.Slow(t)
 	if !onPreparedHosts(t) {
 		return
 	}
@@ -165,6 +168,7 @@ func TestWhereUDPIsBlockedProofsUseTCP(t *testing.T) {
 
 // A kernel refuses to give an existing table an owner, with the error that a kernel before 5.12 has for every owner.
 func TestAKilledAgentLeavesNoPartitionWhereTablesHaveNoOwner(t *testing.T) {
+	testenv.Slow(t)
 	if !onPreparedHosts(t) {
 		return
 	}

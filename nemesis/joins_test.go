@@ -14,6 +14,7 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/testenv"
 	"github.com/capsize-raft/capsize/nemesis/membership"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
@@ -118,6 +119,7 @@ func step(fault, target string, at, duration time.Duration, params map[string]st
 }
 
 func TestARemovedNodeIsAddedAndALearnerPromotedAndBothAreUndone(t *testing.T) {
+	testenv.Slow(t)
 	f := newFixture(t, 5)
 	learner := map[string]string{"as": asLearner}
 	for _, c := range []struct {
@@ -193,6 +195,7 @@ func TestARemovedNodeIsAddedAndALearnerPromotedAndBothAreUndone(t *testing.T) {
 }
 
 func TestWhoIsAMemberIsNotAddedAndWhoHasAVoteIsNotPromoted(t *testing.T) {
+	testenv.Slow(t)
 	f := newFixture(t, 5)
 	n, system := f.changing(
 		step("remove", "n5", 0, 6*short, nil), step("demote", "n4", 0, 6*short, nil),
@@ -219,6 +222,7 @@ func TestWhoIsAMemberIsNotAddedAndWhoHasAVoteIsNotPromoted(t *testing.T) {
 
 // What the system says it did is not what it did: only the list is believed.
 func TestAChangeThatTheMembersDoNotShowHasMissed(t *testing.T) {
+	testenv.Slow(t)
 	f := newFixture(t, 5)
 	for _, c := range []struct {
 		before  Fault

@@ -20,6 +20,7 @@ import (
 	"github.com/capsize-raft/capsize/ci/proctest"
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/testenv"
 	"github.com/capsize-raft/capsize/nemesis/agent"
 	"github.com/capsize-raft/capsize/nemesis/control"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
@@ -195,6 +196,7 @@ func newKernelFixture(t *testing.T, family string, n int, change ...func(*testCl
 }
 
 func TestClientsAndNodesAreCutInTheKernel(t *testing.T) {
+	testenv.Slow(t)
 	if !proctest.InNamespace(t, roleVariable) {
 		return
 	}
@@ -277,6 +279,7 @@ func containsAll(lines, want []string) bool {
 
 // One way stays one way when a node forgets where its neighbour is.
 func TestACutOfOneDirectionLetsNeighboursBeFound(t *testing.T) {
+	testenv.Slow(t)
 	if !proctest.InNamespace(t, roleVariable) {
 		return
 	}
@@ -298,6 +301,7 @@ func TestACutOfOneDirectionLetsNeighboursBeFound(t *testing.T) {
 }
 
 func TestACutOfClientsThatTheKernelDoesNotMakeIsMissed(t *testing.T) {
+	testenv.Slow(t)
 	if !proctest.InNamespace(t, roleVariable) {
 		return
 	}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/testenv"
 )
 
 func TestAnOrderlyRestartEndsTheProcessBySIGTERM(t *testing.T) {
@@ -42,6 +43,7 @@ func TestAProcessThatIgnoresSIGTERMIsAMissedFaultAndRunsInTheEnd(t *testing.T) {
 }
 
 func TestACrashLoopKillsAgainAndAgain(t *testing.T) {
+	testenv.Slow(t)
 	f := newFixture(t, 3)
 	n := f.nemesis(Step{Fault: "crash-loop", Target: "n1,n3", Duration: 4 * short, Params: map[string]string{"up": "60ms", "down": "20ms"}})
 	if err := n.Run(t.Context()); err != nil {
@@ -60,6 +62,7 @@ func TestACrashLoopKillsAgainAndAgain(t *testing.T) {
 }
 
 func TestARollingRestartTakesOneNodeAtATime(t *testing.T) {
+	testenv.Slow(t)
 	f := newFixture(t, 3)
 	pids := map[string]int{}
 	for _, node := range f.nodes {
@@ -81,6 +84,7 @@ func TestARollingRestartTakesOneNodeAtATime(t *testing.T) {
 }
 
 func TestAmnesiaStartsWithNothingAndLosesNothing(t *testing.T) {
+	testenv.Slow(t)
 	f := newFixture(t, 2)
 	data := f.process("n1").Data
 	if err := os.MkdirAll(filepath.Join(data, "log"), 0o755); err != nil {
@@ -111,6 +115,7 @@ func TestAmnesiaStartsWithNothingAndLosesNothing(t *testing.T) {
 }
 
 func TestWhoRefusesToRunWithAnEmptyDiskGetsItBack(t *testing.T) {
+	testenv.Slow(t)
 	f := newFixture(t, 1, keepData, func(c *testCluster) { c.bare, c.flags = true, []string{"refuses an empty disk"} })
 	eventually(t, "something is stored", func() bool {
 		info, err := os.Stat(filepath.Join(f.process("n1").Data, "log"))

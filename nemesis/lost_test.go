@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/capsize-raft/capsize/internal/testenv"
 	"github.com/capsize-raft/capsize/nemesis/control"
 )
 
@@ -65,6 +66,7 @@ func TestADiskLayerThatIsKilledOrStoppedIsReportedAndDetached(t *testing.T) {
 
 // Who uncovers a disk does not lose it.
 func TestADiskLayerThatIsTakenAwayIsNotLost(t *testing.T) {
+	testenv.Slow(t)
 	needDisks(t)
 	f := newFixture(t, 1, keepData)
 	if err := f.nemesis(Step{Fault: "amnesia", Target: "n1", Duration: short}).Run(t.Context()); err != nil {
@@ -84,6 +86,7 @@ func TestADiskLayerThatIsTakenAwayIsNotLost(t *testing.T) {
 
 // The agent says why it leaves, so that the report can.
 func TestAnAgentWithoutItsGuardianLeavesAndSaysWhy(t *testing.T) {
+	testenv.Slow(t)
 	for signal, why := range map[syscall.Signal]string{syscall.SIGKILL: "its guardian was killed", syscall.SIGSTOP: "its guardian was stopped"} {
 		t.Run(signal.String(), func(t *testing.T) {
 			t.Parallel()
@@ -103,6 +106,7 @@ func TestAnAgentWithoutItsGuardianLeavesAndSaysWhy(t *testing.T) {
 
 // A loss that is noticed only when the run ends is a loss too.
 func TestAnAgentThatDoesNotAnswerAtTheEndIsLost(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	f := newFixture(t, 1)
 	agent := f.agents["n1"].Process

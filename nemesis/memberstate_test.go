@@ -11,6 +11,7 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/testenv"
 	"github.com/capsize-raft/capsize/nemesis/membership"
 )
 
@@ -74,6 +75,7 @@ func TestARemovalThatIsMadeAfterItWasGivenUpIsUndone(t *testing.T) {
 
 // A voter that was started again lists earlier members, until it has applied its log.
 func TestMembersOfARestartedClusterAreListedAfterAWrite(t *testing.T) {
+	testenv.Slow(t)
 	f := newFixture(t, 5)
 	n, system := f.changing()
 	step := f.planned(1, remove{})
@@ -95,6 +97,7 @@ func TestMembersOfARestartedClusterAreListedAfterAWrite(t *testing.T) {
 }
 
 func TestARemovalThatIsMadeAfterItsHealIsUndoneAtTheEnd(t *testing.T) {
+	testenv.Slow(t)
 	f := newFixture(t, 5)
 	n, system := f.changing(step("demote", "n5", 0, short, nil))
 	if err := n.Run(t.Context()); err != nil {
@@ -111,6 +114,7 @@ func TestARemovalThatIsMadeAfterItsHealIsUndoneAtTheEnd(t *testing.T) {
 
 // Under the ID that it had with its data, it would vote again where it has voted.
 func TestANodeWhoseDataWasPutAsideNeverRunsAsTheSameMember(t *testing.T) {
+	testenv.Slow(t)
 	f := newFixture(t, 5)
 	n, system := f.changing()
 	process := system.process
@@ -130,6 +134,7 @@ func TestANodeWhoseDataWasPutAsideNeverRunsAsTheSameMember(t *testing.T) {
 }
 
 func TestAMemberThatCannotBePromotedHoldsNobodyUp(t *testing.T) {
+	testenv.Slow(t)
 	f := newFixture(t, 5)
 	n, system := f.changing()
 	system.ignored = clusters.PromoteMember
@@ -155,6 +160,7 @@ func TestAMemberThatCannotBePromotedHoldsNobodyUp(t *testing.T) {
 }
 
 func TestStepsOfALaneFollowOneAnother(t *testing.T) {
+	testenv.Slow(t)
 	f := newFixture(t, 3)
 	inLane := func(node string, lane int) Step {
 		return Step{Fault: "pause", Target: node, Duration: short, Lane: lane}

@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/testenv"
 	"github.com/capsize-raft/capsize/nemesis/agent"
 	"github.com/capsize-raft/capsize/nemesis/control"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
@@ -31,6 +32,7 @@ const (
 )
 
 func TestEveryKindOfPartitionLandsAndHealsWithProof(t *testing.T) {
+	testenv.Slow(t)
 	f := newFixture(t, 5)
 	proven := len(schedule.AllPairs(f.nodes))
 	for _, kind := range (partition{}).About().Params[0].Allowed {
@@ -67,6 +69,7 @@ func TestEveryKindOfPartitionLandsAndHealsWithProof(t *testing.T) {
 
 // One way means one way: for what a stream carries there and back, not for probes only.
 func TestAOneWayPartitionIsOneWayForAStream(t *testing.T) {
+	testenv.Slow(t)
 	f := newFixture(t, 2)
 	for _, c := range []struct {
 		direction     string
@@ -122,6 +125,7 @@ func TestAOneWayPartitionIsOneWayForAStream(t *testing.T) {
 }
 
 func TestOverlappingPartitionsAddUp(t *testing.T) {
+	testenv.Slow(t)
 	f := newFixture(t, 3)
 	n := f.nemesis(
 		Step{At: 0, Duration: 2 * short, Fault: "partition", Target: "n1", Params: kindOf(isolate)},
@@ -210,6 +214,7 @@ func TestAKilledNodeIsStartedAgainAndServes(t *testing.T) {
 }
 
 func TestFaultsThatMeetOnOneNodeDoNotUndoEachOther(t *testing.T) {
+	testenv.Slow(t)
 	f := newFixture(t, 2)
 	t.Run("a pause of a killed node is missed, and one of all hits the others", func(t *testing.T) {
 		n := f.nemesis(
@@ -365,6 +370,7 @@ func TestWhenTheRunEndsEarlyWhatIsInForceIsHealed(t *testing.T) {
 }
 
 func TestWhatCannotBeHealedIsNamedAndTriedAgain(t *testing.T) {
+	testenv.Slow(t)
 	f := newFixture(t, 2)
 	f.readyLimit = time.Second
 	n := f.nemesis(Step{Duration: short, Fault: "kill", Target: "n2"})
@@ -436,6 +442,7 @@ func TestALostAgentIsReportedByName(t *testing.T) {
 }
 
 func TestAnAgentThatStandsStillIsLost(t *testing.T) {
+	testenv.Slow(t)
 	f := newFixture(t, 1, func(c *testCluster) { c.lease = time.Second })
 	process := f.agents["n1"].Process
 	if err := process.Signal(syscall.SIGSTOP); err != nil {
@@ -510,6 +517,7 @@ func controllerMain() {
 // A checker that is killed, or freezes, leaves nothing behind: no paused process, no cut
 // link, no agent.
 func TestAControllerThatVanishesLeavesNothingBehind(t *testing.T) {
+	testenv.Slow(t)
 	for name, vanish := range map[string]syscall.Signal{"killed": syscall.SIGKILL, "frozen": syscall.SIGSTOP} {
 		t.Run(name, func(t *testing.T) {
 			command := exec.Command(os.Args[0])

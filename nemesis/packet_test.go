@@ -13,6 +13,7 @@ import (
 
 	"github.com/capsize-raft/capsize/ci/proctest"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/testenv"
 	"github.com/capsize-raft/capsize/nemesis/agent"
 	"github.com/capsize-raft/capsize/nemesis/agent/packets"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
@@ -47,6 +48,7 @@ func (f *fixture) expectLessDelayThan(delay time.Duration, from, to string) {
 }
 
 func TestABadNetworkIsFeltOnItsLinksAndOnNoOthers(t *testing.T) {
+	testenv.Slow(t)
 	f := newFixture(t, 3)
 	delay := kindAnd(delayPackets, "by", "150ms")
 	f.during(Step{Fault: "packet", Target: "n1", Duration: time.Minute, Params: delay}, func() {
@@ -78,6 +80,7 @@ func TestABadNetworkIsFeltOnItsLinksAndOnNoOthers(t *testing.T) {
 }
 
 func TestABadNetworkInTheKernel(t *testing.T) {
+	testenv.Slow(t)
 	if !proctest.InNamespace(t, roleVariable) {
 		return
 	}
@@ -115,6 +118,7 @@ func TestABadNetworkInTheKernel(t *testing.T) {
 }
 
 func TestABadNetworkThatNobodyMakesHasMissed(t *testing.T) {
+	testenv.Slow(t)
 	f := newFixture(t, 3, func(c *testCluster) { c.roles["n2"] = "deaf agent" })
 	n := f.nemesis(Step{Fault: "packet", Duration: short, Params: map[string]string{"pairs": "n1>n2"}})
 	if err := n.Run(t.Context()); err != nil {
@@ -127,6 +131,7 @@ func TestABadNetworkThatNobodyMakesHasMissed(t *testing.T) {
 }
 
 func TestFaultsOfTheNetworkOverlapWithoutAlarm(t *testing.T) {
+	testenv.Slow(t)
 	f := newFixture(t, 3)
 	n := f.nemesis(
 		Step{Fault: "packet", Target: "all", Duration: 10 * short, Params: kindAnd(losePackets, "share", "0.7")},
@@ -187,6 +192,7 @@ func TestWhatABadNetworkIsAbout(t *testing.T) {
 
 // What another step delays is no proof that a rate is limited.
 func TestALimitedRateIsNotProvenByTheDelayOfAnotherStep(t *testing.T) {
+	testenv.Slow(t)
 	f := newFixture(t, 2)
 	n := f.nemesis(
 		Step{Fault: "packet", Duration: 5 * time.Second, Params: kindAnd(delayPackets, "pairs", "n1>n2")},

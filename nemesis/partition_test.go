@@ -14,6 +14,7 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/testenv"
 	"github.com/capsize-raft/capsize/nemesis/agent"
 )
 
@@ -153,6 +154,7 @@ func TestACutOfClientsThatDoesNotLandIsMissed(t *testing.T) {
 }
 
 func TestAPartitionThatFlapsOpensAndIsCutAgain(t *testing.T) {
+	testenv.Slow(t)
 	f := newFixture(t, 2)
 	link := dialTest(t, f.Dial("n1", "n2", "peer"))
 	f.during(Step{Fault: "partition", Duration: time.Minute, Params: kindAnd(halves, "period", "1s")}, func() {
@@ -179,6 +181,7 @@ func TestAPartitionThatFlapsOpensAndIsCutAgain(t *testing.T) {
 }
 
 func TestAFlapThatDoesNotHappenIsToldAndHealed(t *testing.T) {
+	testenv.Slow(t)
 	f := newFixture(t, 2, func(c *testCluster) { c.roles["n2"] = "forgetful agent" })
 	n := f.nemesis(Step{Fault: "partition", Duration: time.Second, Params: kindAnd(halves, "period", "200ms")})
 	if err := n.Run(t.Context()); err != nil {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/testenv"
 )
 
 // touch is a fault of another module: it runs a command on its target.
@@ -73,6 +74,7 @@ var (
 )
 
 func TestARandomStepIsActiveForItsDurationHoweverLateItTakesEffect(t *testing.T) {
+	testenv.Slow(t)
 	registerOthers()
 	f := newFixture(t, 1)
 	if err := f.nemesis(Step{Duration: short, Fault: "slow", Target: "n1", Entry: "slow"}).Run(t.Context()); err != nil {

@@ -22,6 +22,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/testenv"
 	"github.com/capsize-raft/capsize/nemesis/agent"
 	"github.com/capsize-raft/capsize/nemesis/agent/limits"
 )
@@ -175,6 +176,7 @@ var strained []any // kept
 func cpuTo(cores string) map[string]string { return map[string]string{"cores": cores} }
 
 func TestAStarvedProcessIsSlowAndTheTightestLimitHolds(t *testing.T) {
+	testenv.Slow(t)
 	f := newFixture(t, 1)
 	f.tell("n1", "spin")
 	pid := f.pid("n1")
@@ -195,6 +197,7 @@ func TestAStarvedProcessIsSlowAndTheTightestLimitHolds(t *testing.T) {
 }
 
 func TestAStarvedProcessThatIsKilledIsStarvedAgain(t *testing.T) {
+	testenv.Slow(t)
 	f := newFixture(t, 1)
 	before := openFiles(t, f.pid("n1"))
 	n := f.nemesis(
@@ -226,6 +229,7 @@ func TestAStarvedProcessThatIsKilledIsStarvedAgain(t *testing.T) {
 var withoutEffect = []histories.Phase{histories.Inject, histories.Landed, histories.Missed, histories.Heal, histories.Healed}
 
 func TestALimitThatAProcessNeverNeedsHasNoEffect(t *testing.T) {
+	testenv.Slow(t)
 	for fault, c := range map[string]struct {
 		ability string
 		params  map[string]string
@@ -254,6 +258,7 @@ func TestALimitThatAProcessNeverNeedsHasNoEffect(t *testing.T) {
 
 // The steps that are drawn take effect on a node that has next to nothing to do, too.
 func TestADrawnLimitOfCPUHoldsAnIdleProcessBack(t *testing.T) {
+	testenv.Slow(t)
 	f := newFixture(t, 2)
 	for _, card := range limitCPU.About().Cards {
 		f.recorded.events = nil
@@ -265,6 +270,7 @@ func TestADrawnLimitOfCPUHoldsAnIdleProcessBack(t *testing.T) {
 }
 
 func TestALimitTakesEffectWhereOtherStepsLeaveAProcess(t *testing.T) {
+	testenv.Slow(t)
 	f := newFixture(t, 2)
 	f.needAbility(agent.LimitCPU)
 	f.tell("n1", "spin")
@@ -278,6 +284,7 @@ func TestALimitTakesEffectWhereOtherStepsLeaveAProcess(t *testing.T) {
 }
 
 func TestALimitOfEndedProcessesHasNoEffect(t *testing.T) {
+	testenv.Slow(t)
 	f := newFixture(t, 2)
 	f.needAbility(agent.LimitMemory)
 	n := f.nemesis(
@@ -291,6 +298,7 @@ func TestALimitOfEndedProcessesHasNoEffect(t *testing.T) {
 }
 
 func TestAPauseAndALimitOfCPUDoNotUndoEachOther(t *testing.T) {
+	testenv.Slow(t)
 	f := newFixture(t, 1)
 	f.tell("n1", "spin")
 	pid := f.pid("n1")
@@ -306,6 +314,7 @@ func TestAPauseAndALimitOfCPUDoNotUndoEachOther(t *testing.T) {
 }
 
 func TestEachResourceIsLimitedAndGivenBack(t *testing.T) {
+	testenv.Slow(t)
 	for fault, c := range map[string]struct {
 		ability string
 		params  map[string]string
@@ -361,6 +370,7 @@ func noGroups(t *testing.T, pid int) {
 }
 
 func TestAFrozenNodeAnswersNothingUntilItIsHealed(t *testing.T) {
+	testenv.Slow(t)
 	f := newFixture(t, 2)
 	f.needAbility(agent.Freezing)
 	pid := f.pid("n1")
@@ -383,6 +393,7 @@ func TestAFrozenNodeAnswersNothingUntilItIsHealed(t *testing.T) {
 }
 
 func TestAFrozenNodeThatIsKilledRunsAgain(t *testing.T) {
+	testenv.Slow(t)
 	f := newFixture(t, 1)
 	f.needAbility(agent.Freezing)
 	n := f.nemesis(
@@ -398,6 +409,7 @@ func TestAFrozenNodeThatIsKilledRunsAgain(t *testing.T) {
 }
 
 func TestALimitThatDoesNotLandIsMissed(t *testing.T) {
+	testenv.Slow(t)
 	f := newFixture(t, 1, func(c *testCluster) { c.roles["n1"] = "deaf agent" })
 	n := f.nemesis(Step{Duration: short, Fault: "cpu", Target: "n1"}, Step{Duration: short, Fault: "freeze", Target: "n1"})
 	if err := n.Run(t.Context()); err != nil {
@@ -412,6 +424,7 @@ func TestALimitThatDoesNotLandIsMissed(t *testing.T) {
 
 // The guardian thaws what its agent froze: else it would not even die.
 func TestWhatAKilledAgentLimitedIsUndone(t *testing.T) {
+	testenv.Slow(t)
 	f := newFixture(t, 1, func(c *testCluster) { c.roles["n1"] = "guarded agent" })
 	f.needAbility(agent.Freezing)
 	pid := f.pid("n1")

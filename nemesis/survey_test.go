@@ -6,10 +6,12 @@ import (
 	"context"
 	"testing"
 
+	"github.com/capsize-raft/capsize/internal/testenv"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
 func TestTheAgentsAreSurveyed(t *testing.T) {
+	testenv.Slow(t)
 	f := newFixture(t, 2)
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()

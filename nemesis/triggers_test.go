@@ -11,10 +11,12 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/testenv"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
 func TestAStepBeginsAndEndsAtEvents(t *testing.T) {
+	testenv.Slow(t)
 	f := newFixture(t, 2)
 	n := f.nemesis(Step{
 		Duration: time.Minute, Fault: "pause", Target: schedule.Origin,
@@ -108,6 +110,7 @@ func TestAStepWithoutItsEventIsMissed(t *testing.T) {
 }
 
 func TestAStepBeginsAtALineOfALog(t *testing.T) {
+	testenv.Slow(t)
 	f := newFixture(t, 2)
 	n := f.nemesis(Step{Duration: short, Fault: "pause", Target: schedule.Origin, When: &schedule.Trigger{Log: "election won"}})
 	ended := make(chan error)

@@ -14,6 +14,7 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/testenv"
 )
 
 // testReleases has the releases of the test cluster: a node's command line ends with the name of its own. The release
@@ -81,6 +82,7 @@ func upgradeTo(release string, params ...string) Step {
 }
 
 func TestNodesAreUpgradedOneAfterTheOtherAndReturn(t *testing.T) {
+	testenv.Slow(t)
 	f := newFixture(t, 3)
 	r := newReleases(f)
 	if err := f.nemesis(upgradeTo("v2")).Run(t.Context()); err != nil {
@@ -96,6 +98,7 @@ func TestNodesAreUpgradedOneAfterTheOtherAndReturn(t *testing.T) {
 }
 
 func TestNodesKeepTheirReleaseWithoutADowngrade(t *testing.T) {
+	testenv.Slow(t)
 	for name, c := range map[string]struct {
 		step     Step
 		noReturn error
@@ -121,6 +124,7 @@ func TestNodesKeepTheirReleaseWithoutADowngrade(t *testing.T) {
 }
 
 func TestANodeThatIsKilledDuringTheUpgradeStartsInTheNewRelease(t *testing.T) {
+	testenv.Slow(t)
 	f := newFixture(t, 3)
 	r := newReleases(f)
 	n := f.nemesis(upgradeTo("v2", "back", "never", "pause", "10s"), Step{Fault: "kill", Target: "n1,n2", Duration: 4 * short})
@@ -150,6 +154,7 @@ func TestAnUpgradeWithoutEffectIsMissed(t *testing.T) {
 }
 
 func TestANodeThatDoesNotStartInAReleaseReturnsToTheFirst(t *testing.T) {
+	testenv.Slow(t)
 	f := newFixture(t, 3)
 	r := newReleases(f)
 	if err := f.nemesis(upgradeTo("broken")).Run(t.Context()); err != nil {

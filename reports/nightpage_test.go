@@ -8,10 +8,12 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"github.com/capsize-raft/capsize/ci/browser"
+	"github.com/capsize-raft/capsize/internal/testenv"
 )
 
 // TestTheFirstScreenOfANight opens the page from the disk as a person does, on a desk and on a phone.
 func TestTheFirstScreenOfANight(t *testing.T) {
+	testenv.Slow(t)
 	page, _, _, _ := drawn(t, aNight())
 	path := filepath.Join(t.TempDir(), "index.html")
 	if err := os.WriteFile(path, []byte(page), 0o600); err != nil {

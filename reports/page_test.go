@@ -12,6 +12,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/ci/browser"
+	"github.com/capsize-raft/capsize/internal/testenv"
 )
 
 // show opens a run's report from the disk, as people do, in a window of that size.
@@ -50,6 +51,7 @@ func explained(t *testing.T) *Run {
 
 // One browser shows them all: to start one takes longer than to look.
 func TestTheReportAsAPersonSeesIt(t *testing.T) {
+	testenv.Slow(t)
 	ctx := browser.Open(t, 1280, 800)
 	t.Run("the first screen says what broke and how to do it again", func(t *testing.T) {
 		firstScreen(t, ctx, "desktop", "nav", 1280, 800)

@@ -15,6 +15,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/checkers/invariants"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/testenv"
 )
 
 var fixtureStart = time.Date(2026, 12, 17, 18, 34, 52, 0, time.UTC)
@@ -277,6 +278,7 @@ func TestNothingThatNodesWriteBecomesMarkup(t *testing.T) {
 }
 
 func TestTheProofStaysSmallHoweverMuchTheNodesWrite(t *testing.T) {
+	testenv.Slow(t)
 	var log, trace strings.Builder
 	for i := range 8_000 {
 		at := 13*time.Second + time.Duration(i)*50*time.Microsecond

@@ -17,6 +17,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/testenv"
 	"github.com/capsize-raft/capsize/reports/pictures"
 )
 
@@ -49,6 +50,7 @@ func lacks(t testing.TB, text string, all ...string) {
 
 // To look at the pages: REPORT_PAGES=DIR go test ./reports -run Drawn
 func TestRunsOfEveryVerdictAreDrawn(t *testing.T) {
+	testenv.Slow(t)
 	dir := os.Getenv("REPORT_PAGES")
 	for name, r := range map[string]*Run{
 		"valid": validRun(45_000), "invalid": invalidRun(45_000), "small": invalidRun(900), "unknown": unknownRun(20_000),
@@ -342,6 +344,7 @@ var longPage = sync.OnceValue(func() string {
 })
 
 func TestThePageStaysSmallHoweverLongTheRun(t *testing.T) {
+	testenv.Slow(t)
 	if size := len(longPage()); size > 3_000_000 {
 		t.Errorf("a page of %d bytes", size)
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"github.com/capsize-raft/capsize/ci/browser"
+	"github.com/capsize-raft/capsize/internal/testenv"
 )
 
 // serve serves a run's report as a CI server does that forbids what is in the page itself: style, scripts and frames.
@@ -35,6 +36,7 @@ func serve(t *testing.T, r *Run, styled bool) (address string) {
 }
 
 func TestAServerThatForbidsStylesAndScriptsShowsTheReport(t *testing.T) {
+	testenv.Slow(t)
 	ctx := browser.Open(t, 1400, 900)
 	for name, r := range map[string]*Run{"stale read": explained(t), "cycle": skewed("x"), "invariant": promiseBroken(t, "n2#2")} {
 		for _, styled := range []bool{true, false} {

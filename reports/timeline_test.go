@@ -16,6 +16,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/ci/browser"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/testenv"
 )
 
 // viewer is a browser that shows a report.
@@ -84,6 +85,7 @@ func (v *viewer) key(keys string) { v.Helper(); v.do(chromedp.KeyEvent(keys)) }
 
 // TestTheTimeAxisInABrowser uses one browser, since starting one takes longer than all else.
 func TestTheTimeAxisInABrowser(t *testing.T) {
+	testenv.Slow(t)
 	ctx := browser.Open(t, 1280, 900)
 	for _, test := range []struct {
 		name string

@@ -11,10 +11,12 @@ import (
 	"testing"
 
 	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/internal/testenv"
 )
 
 // CI runs this test without the race detector only: it compiles the tests again.
 func TestASeedRepeatsExactlyAsWebAssembly(t *testing.T) {
+	testenv.Slow(t)
 	m, err := newMachine(t.Context(), t, "TestSearch#1")
 	if err != nil {
 		t.Fatal(err)
@@ -51,6 +53,7 @@ func TestASeedRepeatsExactlyAsWebAssembly(t *testing.T) {
 }
 
 func TestAFailureIsFoundAgainAsWebAssembly(t *testing.T) {
+	testenv.Slow(t)
 	failure := regexp.MustCompile(`(INVALID: linearizability: .*)\n.*\n *repeat: CAPSIZE_EXACT=1 CAPSIZE_SEED='(\{.*})' go`)
 	run := func(environment ...string) (finding, seed string) {
 		t.Helper()

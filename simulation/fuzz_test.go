@@ -7,6 +7,8 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
+
+	"github.com/capsize-raft/capsize/internal/testenv"
 )
 
 // FuzzSearch is run by TestAFuzzerFindsFaults, which sets the bug.
@@ -15,6 +17,7 @@ func FuzzSearch(f *testing.F) {
 }
 
 func TestAFuzzerFindsFaults(t *testing.T) {
+	testenv.Slow(t)
 	dir := t.TempDir()
 	run := func(arguments ...string) (string, error) {
 		command := exec.Command(os.Args[0], arguments...)

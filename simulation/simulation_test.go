@@ -21,6 +21,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/testenv"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/raftnode/wal"
 )
@@ -461,6 +462,7 @@ func runSearch(t *testing.T, bug string, environment ...string) string {
 }
 
 func TestAFailureNamesItsSeed(t *testing.T) {
+	testenv.Slow(t)
 	const repeat = `repeat: CAPSIZE_SEED=[1-4] go test -run '\^TestSearch\$'`
 	for bug, c := range map[string]struct{ seed, want string }{
 		"followers answer": {"", `(?s)INVALID: linearizability: .*report: \S+report.html\n.*` + repeat},
@@ -476,6 +478,7 @@ func TestAFailureNamesItsSeed(t *testing.T) {
 }
 
 func TestAnExpectedViolationLetsTheTestPass(t *testing.T) {
+	testenv.Slow(t)
 	for bug, c := range map[string]struct {
 		expects string
 		passes  bool
@@ -494,6 +497,7 @@ func TestAnExpectedViolationLetsTheTestPass(t *testing.T) {
 }
 
 func TestAFailedSeedIsMadeSmaller(t *testing.T) {
+	testenv.Slow(t)
 	line := regexp.MustCompile(`repeat: CAPSIZE_SEED='(\{.*})' go test`)
 	for bug, c := range map[string]struct {
 		faults int

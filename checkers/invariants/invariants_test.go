@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/capsize-raft/capsize/internal/testenv"
 )
 
 var stories = map[string]string{"story": story, "snapshots": snapshotStory, "membership": membershipStory, "reads": readStory, "a quorum's reads": quorumReadStory, "succession": succession}
@@ -221,6 +223,7 @@ func TestWithOneClockAnEffectBeforeItsMessageIsFound(t *testing.T) {
 }
 
 func TestABrokenRunIsFoundHoweverItsTracesAreMerged(t *testing.T) {
+	testenv.Slow(t)
 	for _, m := range mutations {
 		if m.want == LinearizableReads {
 			continue // needs the real order

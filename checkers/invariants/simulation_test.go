@@ -7,6 +7,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/capsize-raft/capsize/internal/testenv"
 	"github.com/capsize-raft/capsize/raftnode/raft"
 	"github.com/capsize-raft/capsize/raftnode/raft/membership"
 )
@@ -554,6 +555,7 @@ func followed(events []Event, random *rand.Rand) []Violation {
 }
 
 func TestRealNodesBreakNothing(t *testing.T) {
+	testenv.Slow(t)
 	counts, checks := map[Kind]int{}, map[Invariant]uint64{}
 	for seed := range uint64(clusters) {
 		w := newCluster(t, seed, harm{})

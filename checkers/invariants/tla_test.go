@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/capsize-raft/capsize/internal/testenv"
 )
 
 var tlaSeeds = flag.String("tla-seeds", "12", "number of correct clusters on etcd-raft")
@@ -76,6 +78,7 @@ func (r TLAResult) violates(i Invariant) bool {
 }
 
 func TestTLATracesOfACorrectApplicationAreValid(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	var all strings.Builder
 	for run, texts := range runEtcdRaft(t, *tlaSeeds, "none")["none"] {
@@ -100,6 +103,7 @@ func TestTLATracesOfACorrectApplicationAreValid(t *testing.T) {
 }
 
 func TestTLATracesShowTheBugsOfAnApplication(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	runs := runEtcdRaft(t, "6", "vote", "term", "early", "alone", "request")
 	for bug, broken := range map[string][]Invariant{
@@ -115,6 +119,7 @@ func TestTLATracesShowTheBugsOfAnApplication(t *testing.T) {
 }
 
 func TestTLATracesAfterAnEdit(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	texts := runEtcdRaft(t, "1", "none")["none"][0]
 	t.Run("a bug of the library is a violation", func(t *testing.T) {

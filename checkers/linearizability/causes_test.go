@@ -8,6 +8,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/testenv"
 )
 
 // defect is what is wrong with a simulated store.
@@ -124,6 +125,7 @@ func (s *store) use(steps int) []histories.Event {
 
 // The cause that is announced must be the one that was there, or leave it open.
 func TestOnlyTheActualCauseIsReported(t *testing.T) {
+	testenv.Slow(t)
 	words := []struct{ cause, sign string }{ // the first that fits counts
 		{"lost or twice", ", unless the write of"},
 		{"twice", "took effect twice"},

@@ -16,6 +16,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers/internal/soak"
 	"github.com/capsize-raft/capsize/checkers/internal/written"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/testenv"
 )
 
 // revise gives answers the revisions of a counter of completions, and a few that lie.
@@ -65,6 +66,7 @@ func TestAFileIsJudgedAsTheSameHistoryInMemory(t *testing.T) {
 
 // Of a long history that goes wrong early, or late, only what leads there is held.
 func TestALongFileIsJudgedAsTheSameHistoryInMemory(t *testing.T) {
+	testenv.Slow(t)
 	invalid := 0
 	for seed := range uint64(20 / min(share, 4)) {
 		random := rand.New(rand.NewPCG(seed, 13))

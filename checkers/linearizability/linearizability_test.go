@@ -25,6 +25,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers/internal/written"
 	"github.com/capsize-raft/capsize/checkers/linearizability/search"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/testenv"
 )
 
 func ofRegisters() *Checker { return &Checker{Model: register(), Object: Register} }
@@ -43,6 +44,7 @@ func judged(t testing.TB, checker checkers.Checker, events []histories.Event) ch
 // The shortcuts must never change an answer: every one of these histories is judged with
 // them and by Porcupine alone.
 func TestTheShortcutsAreExact(t *testing.T) {
+	testenv.Slow(t)
 	const count = 40_000 / share
 	legal, crashed := 0, 0
 	methods := make(map[Method]int)
@@ -94,6 +96,7 @@ func dump(operations []histories.Operation) string {
 // What a person is shown must be impossible by itself, for Porcupine alone, and must not
 // be so merely because a write was taken away from its readers.
 func TestCoresAreImpossibleByThemselvesAndSmall(t *testing.T) {
+	testenv.Slow(t)
 	budget := newBudget(context.Background(), checkers.Limits{})
 	defer budget.close()
 	violations, explained, size := 0, 0, 0
@@ -487,6 +490,7 @@ func TestWithoutOperationsNothingIsValid(t *testing.T) {
 
 // What is said to be valid is proved by an order, whatever decided it.
 func TestAnOrderProvesWhatIsValid(t *testing.T) {
+	testenv.Slow(t)
 	proved := make(map[string]int)
 	for seed := range uint64(2000 / share) {
 		random := rand.New(rand.NewPCG(seed, 21))
@@ -615,6 +619,7 @@ func TestTheTimeBudgetEndsInUnknown(t *testing.T) {
 }
 
 func TestTheMemoryBudgetEndsInUnknown(t *testing.T) {
+	testenv.Slow(t)
 	var l log
 	hard("k1", &l, 0)
 	easy("k2", &l, 900)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/testenv"
 )
 
 // watch feeds events to a Live and returns the index of the event at which it raised an alarm.
@@ -23,6 +24,7 @@ func watch(l checkers.Live, events []histories.Event) (index int, alarm *checker
 }
 
 func TestALiveCheckStopsAtTheShortestIllegalPrefix(t *testing.T) {
+	testenv.Slow(t)
 	stopped := 0
 	for seed := range uint64(4000 / share) {
 		random := rand.New(rand.NewPCG(seed, 9))
@@ -63,6 +65,7 @@ func TestALiveCheckStopsAtTheShortestIllegalPrefix(t *testing.T) {
 
 // Revisions that go back are seen when they come, and no others are held against anybody.
 func TestALiveCheckSeesRevisionsGoBack(t *testing.T) {
+	testenv.Slow(t)
 	conflicts := 0
 	for seed := range uint64(4000 / share) {
 		random := rand.New(rand.NewPCG(seed, 23))
@@ -220,6 +223,7 @@ func TestKeysWithTheSameSlotAreDistinguished(t *testing.T) {
 }
 
 func TestItDoesNotMatterWhichNumbersProcessesHave(t *testing.T) {
+	testenv.Slow(t)
 	alarms := 0
 	for seed := range uint64(400 / share) {
 		random := rand.New(rand.NewPCG(seed, 10))

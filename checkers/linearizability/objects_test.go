@@ -12,6 +12,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/checkers/linearizability/search"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/testenv"
 )
 
 // collection is a model of a list, a set or a counter: its state is the elements.
@@ -149,6 +150,7 @@ func bend(random *rand.Rand, events []histories.Event) {
 }
 
 func TestObjectsAreDecidedLikePorcupine(t *testing.T) {
+	testenv.Slow(t)
 	for _, object := range []Object{List, Set, Counter} {
 		t.Run(string(object), func(t *testing.T) {
 			t.Parallel()

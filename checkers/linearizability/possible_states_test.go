@@ -8,11 +8,13 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/testenv"
 )
 
 // Of an object of which nothing is known, a person is shown few operations all the same, and
 // what Porcupine says of the state that they met.
 func TestViolationsOfAnyModelAreExplainedByItsStates(t *testing.T) {
+	testenv.Slow(t)
 	budget := newBudget(context.Background(), checkers.Limits{})
 	defer budget.close()
 	c := ofAnything()

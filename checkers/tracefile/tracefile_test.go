@@ -15,6 +15,8 @@ import (
 	"testing"
 
 	"github.com/klauspost/compress/zstd"
+
+	"github.com/capsize-raft/capsize/internal/testenv"
 )
 
 func file(t testing.TB, name string, data []byte) (path string) {
@@ -227,6 +229,7 @@ func TestABombTakesLittleMemory(t *testing.T) {
 }
 
 func TestTooManyFramesAreReadInOnePiece(t *testing.T) {
+	testenv.Slow(t)
 	data := bytes.Repeat(frames(t, []byte("x")), maxFrames+1)
 	text, err := OpenText(file(t, "trace", data), os.Open)
 	if err != nil {

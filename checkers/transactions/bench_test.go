@@ -6,6 +6,8 @@ import (
 	"strconv"
 	"testing"
 	"time"
+
+	"github.com/capsize-raft/capsize/internal/testenv"
 )
 
 // traffic is the history of a strict serializable store with so many clients that are always
@@ -106,6 +108,7 @@ func BenchmarkCheckOfABrokenHistory(b *testing.B) {
 }
 
 func TestALargeHistoryIsDecidedWithinItsLimits(t *testing.T) {
+	testenv.Slow(t)
 	txns := traffic(50_000, 20, false)
 	if result := Check(txns, Options{Limit: Limit{Time: time.Hour, Memory: 1 << 30}}); result.Verdict != Valid {
 		t.Errorf("%v: %s", result.Verdict, result.Reason)

@@ -6,9 +6,12 @@ import (
 	"testing"
 
 	"github.com/chromedp/chromedp"
+
+	"github.com/capsize-raft/capsize/internal/testenv"
 )
 
 func TestAPageRunsItsScriptAndHasAScreenshot(t *testing.T) {
+	testenv.Slow(t)
 	ctx := Open(t, 640, 480)
 	page := `data:text/html,<title>before</title><script>document.title = "after"</script>`
 	if err := chromedp.Do(ctx, chromedp.Navigate(page)); err != nil {

@@ -296,6 +296,7 @@ func TestTheTerminalsInterruptDoesNotReachAProgram(t *testing.T) {
 
 // The program ignores signals, and a descendant in another session keeps its output open.
 func TestAProgramThatDoesNotLeaveIsKilledWithItsGroupAndClosingReturns(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	c := newCluster(t, 1)
 	stream := attach(t, c.Host("n1"), script(t, `setsid sleep 300 & echo $!; sleep 301 & echo $!; echo stubborn >&2; exec sleep 302`))

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/internal/testenv"
 )
 
 // spaced creates a cluster in namespaces if this machine supports that.
@@ -30,6 +31,7 @@ func spaced(t *testing.T, run string) *Cluster {
 }
 
 func TestInNamespacesEachNodeHasAnAddressOfItsOwn(t *testing.T) {
+	testenv.Slow(t)
 	c := spaced(t, "ns-a")
 	other := spaced(t, "ns-b")
 	if c.Kind() != "netns" || len(c.Links("n1")) != 0 {

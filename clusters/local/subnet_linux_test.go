@@ -7,10 +7,12 @@ import (
 	"testing"
 
 	"github.com/capsize-raft/capsize/ci/proctest"
+	"github.com/capsize-raft/capsize/internal/testenv"
 )
 
 // Each round routes the last cluster's address into a VPN. The kernel's choice of a route is the witness.
 func TestTheNodesNetworkCoversNoRoute(t *testing.T) {
+	testenv.Slow(t)
 	if !proctest.InNamespace(t, "CAPSIZE_LOCAL_TEST") {
 		return
 	}

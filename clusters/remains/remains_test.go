@@ -11,6 +11,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/capsize-raft/capsize/internal/testenv"
 )
 
 // start runs a copy of a program of this machine from a directory, under another name.
@@ -60,6 +62,7 @@ func ends(cmd *exec.Cmd) bool {
 }
 
 func TestRemoveWaitsForAgentsAndKillsWhatTheyLeft(t *testing.T) {
+	testenv.Slow(t)
 	root := t.TempDir()
 	dir, other := filepath.Join(root, "run"), filepath.Join(root, "run-2")
 	agent := start(t, filepath.Join(dir, "n1"), "agent", "sh", "-c", "sleep 1; echo healed > "+filepath.Join(root, "healed"))

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/capsize-raft/capsize/internal/testenv"
 )
 
 // cleanOptions returns options for the hosts of a cluster.
@@ -15,6 +17,7 @@ func cleanOptions(o Options) CleanOptions {
 }
 
 func TestCleanRemovesWhatADeadRunLeftAndNothingOfALiveOne(t *testing.T) {
+	testenv.Slow(t)
 	_, dead := newServer(t)
 	live, kept := dead, dead
 	live.Dir, kept.Dir, kept.Keep = filepath.Join(filepath.Dir(dead.Dir), "live"), filepath.Join(filepath.Dir(dead.Dir), "kept"), true

@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"golang.org/x/crypto/ssh"
+
+	"github.com/capsize-raft/capsize/internal/testenv"
 )
 
 func needOpenSSH(t *testing.T) {
@@ -18,6 +20,7 @@ func needOpenSSH(t *testing.T) {
 }
 
 func TestAHostIsReachedThroughAChainOfJumpHosts(t *testing.T) {
+	testenv.Slow(t)
 	needOpenSSH(t)
 	key, private := newSigner(t, ssh.KeyAlgoED25519)
 	public := key.PublicKey()

@@ -124,6 +124,7 @@ func TestTheErrorOfAProgramThatFailsQuotesTheEndOfWhatItSaid(t *testing.T) {
 }
 
 func TestAProgramThatDoesNotLeaveIsKilledWhenTheClusterIsClosed(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	_, o := newServer(t)
 	c := connect(t, o)
@@ -146,6 +147,7 @@ func TestAProgramThatDoesNotLeaveIsKilledWhenTheClusterIsClosed(t *testing.T) {
 }
 
 func TestCloseRemovesTheRunsDirectoryUnlessItIsToBeKeptAndNoOther(t *testing.T) {
+	testenv.Slow(t)
 	_, o := newServer(t)
 	if err := connect(t, o).Close(t.Context()); err != nil || exists(o.Dir) {
 		t.Errorf("after closing, the directory is there: %v; %v", exists(o.Dir), err)
@@ -312,6 +314,7 @@ func forward(t *testing.T, from, to string) {
 }
 
 func TestAHostThatAcceptsAndSaysNothingIsGivenUp(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	s, o := newServer(t)
 	s.freeze()
@@ -330,6 +333,7 @@ func TestAHostThatAcceptsAndSaysNothingIsGivenUp(t *testing.T) {
 }
 
 func TestNoCallHangsOnAHostThatFreezes(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	calls := map[string]func(*Cluster, io.ReadWriteCloser) error{
 		"put": func(c *Cluster, _ io.ReadWriteCloser) error {
@@ -373,6 +377,7 @@ func TestNoCallHangsOnAHostThatFreezes(t *testing.T) {
 
 // The end of the connection must wake both the reader and the session that is being closed.
 func TestASessionIsClosedWhileItIsReadThoughItsHostIsGone(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	s, o := newServer(t)
 	o.Keep = true
@@ -440,6 +445,7 @@ func limited(c *Cluster, _ io.ReadWriteCloser) error {
 }
 
 func TestABusyHostThatIsSilentForSecondsIsNotTakenForDead(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	s, o := newServer(t)
 	h := connect(t, o).Host("n1").(*host)
@@ -451,6 +457,7 @@ func TestABusyHostThatIsSilentForSecondsIsNotTakenForDead(t *testing.T) {
 }
 
 func TestAHostThatAnswersSlowlyIsNotTakenForDead(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	s, o := newServer(t)
 	h := connect(t, o).Host("n1").(*host)
@@ -495,6 +502,7 @@ func TestASessionThatTheLibraryForgetsIsGivenUpWhenTheConnectionHasEnded(t *test
 }
 
 func TestASessionThatIsAskedForWhileTheConnectionBreaksHangsNothing(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	s, o := newServer(t)
 	o.Config = "none"
@@ -525,6 +533,7 @@ func TestASessionThatIsAskedForWhileTheConnectionBreaksHangsNothing(t *testing.T
 }
 
 func TestWhenOneHostFailsTheOthersAreLeftAsTheyWere(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	client, _ := newSigner(t, ssh.KeyAlgoED25519)
 	late := serve(t, client.PublicKey(), client)

@@ -19,6 +19,7 @@ import (
 	"github.com/capsize-raft/capsize/ci/proctest"
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/testenv"
 	"github.com/capsize-raft/capsize/nemesis/agent"
 	"github.com/capsize-raft/capsize/systems"
 	"github.com/capsize-raft/capsize/systems/command"
@@ -301,6 +302,7 @@ func check(t *testing.T, bug string) map[string]Finding {
 // Each broken promise is named, and no other. Some bugs break one more where a request happens to be
 // under way at the moment of a kill.
 func TestEachBugBreaksItsGuarantee(t *testing.T) {
+	testenv.Slow(t)
 	const writes = "fail-is-final paused-leader isolated-leader"
 	byChance := map[string]string{"calls everything a failure": writes, "sends again": writes, "own memory": writes}
 	for bug, want := range map[string]struct{ promises, says string }{

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/capsize-raft/capsize/internal/testenv"
 )
 
 const node = `package main
@@ -52,6 +54,7 @@ func changed(t *testing.T, pairs ...string) map[string]*source {
 }
 
 func TestOneProgramHasSeveralMutants(t *testing.T) {
+	testenv.Slow(t)
 	original := changed(t, "limit = 3", "limit = 3 ")
 	c := newCombination()
 	for _, mutant := range []struct {

@@ -17,6 +17,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/capsize-raft/capsize/internal/testenv"
 )
 
 // compiler type-checks packages of the node against the compiled packages that they import. That takes
@@ -109,6 +111,7 @@ func patched(t *testing.T, root string, patch []byte) map[string]string {
 }
 
 func TestEveryMutantCompiles(t *testing.T) {
+	testenv.Slow(t)
 	root, err := filepath.Abs(filepath.Join("..", ".."))
 	if err != nil {
 		t.Fatal(err)

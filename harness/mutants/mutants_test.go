@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/capsize-raft/capsize/internal/testenv"
 )
 
 const sample = `Breaks: reads are answered without asking anybody
@@ -48,9 +50,7 @@ func TestAMutantNeedsCheckersOrAReason(t *testing.T) {
 }
 
 func TestAMutantBuilds(t *testing.T) {
-	if testing.Short() {
-		t.Skip("builds the node")
-	}
+	testenv.Slow(t)
 	root := filepath.Join("..", "..")
 	corpus, err := Load(filepath.Join(root, "ci", "mutants"), []string{"local-reads"})
 	if err != nil {

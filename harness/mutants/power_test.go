@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/capsize-raft/capsize/internal/testenv"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -26,9 +27,7 @@ func unchanged(t *testing.T, root string) []byte {
 }
 
 func TestPowerTellsDetectedMissedAndAccusedApart(t *testing.T) {
-	if testing.Short() {
-		t.Skip("builds a checker")
-	}
+	testenv.Slow(t)
 	root := filepath.Join("..", "..")
 	corpus, err := Load(filepath.Join(root, "ci", "mutants"), []string{"local-reads"})
 	if err != nil {

@@ -17,6 +17,7 @@ import (
 	"github.com/capsize-raft/capsize/ci/browser"
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/testenv"
 	"github.com/capsize-raft/capsize/reports"
 	"github.com/capsize-raft/capsize/reports/site"
 )
@@ -91,6 +92,7 @@ func (r reader) look(name, url string) {
 }
 
 func TestAThousandRunsInABrowser(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	root := t.TempDir()
 	sampleRuns(t, root, 1000)
@@ -122,6 +124,7 @@ func TestAThousandRunsInABrowser(t *testing.T) {
 }
 
 func TestARunIsWatchedUntilItsVerdict(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	root := t.TempDir()
 	digest := reports.Digest{ID: "1", Name: "etcd-register", Started: time.Now().Add(-time.Minute), System: "etcd", Workload: "register"}
@@ -193,6 +196,7 @@ func TestTheNumberOfWatchedRunsIsLimited(t *testing.T) {
 }
 
 func TestTheServerStopsDuringADownload(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	root := t.TempDir()
 	path := writeRun(t, root, reports.Digest{ID: "1", Name: "demo", Started: time.Now(), Verdict: "valid"})

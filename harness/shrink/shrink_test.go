@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/testenv"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
@@ -37,6 +38,7 @@ func simulated(t *testing.T, workload string) (harness.Plan, harness.Directory) 
 }
 
 func TestASimulatedRunBecomesSmallerAndFailsAgain(t *testing.T) {
+	testenv.Slow(t)
 	plan, dir := simulated(t, "local-reads") // it demands more of stale reads than the node promises
 	result, err := Run(t.Context(), dir, Options{Confidence: 0.9, Runs: plan.Runs}, io.Discard)
 	if err != nil {
@@ -58,6 +60,7 @@ func TestOnlyAnInvalidRunIsShrunk(t *testing.T) {
 }
 
 func TestFaultsKeepTheirSeed(t *testing.T) {
+	testenv.Slow(t)
 	_, dir := simulated(t, "local-reads")
 	s, first, err := open(dir, Options{}, io.Discard)
 	if err != nil {
@@ -79,6 +82,7 @@ type atFirst func()
 func (f atFirst) Write(p []byte) (int, error) { f(); return len(p), nil }
 
 func TestAnInterruptionKeepsTheSmallestTest(t *testing.T) {
+	testenv.Slow(t)
 	plan, dir := simulated(t, "local-reads")
 	ctx, cancel := context.WithCancel(t.Context())
 	result, err := Run(ctx, dir, Options{Confidence: 0.9, Runs: plan.Runs}, atFirst(cancel))
@@ -88,6 +92,7 @@ func TestAnInterruptionKeepsTheSmallestTest(t *testing.T) {
 }
 
 func TestARunOfAnotherProgramIsNoTestThatPasses(t *testing.T) {
+	testenv.Slow(t)
 	plan, dir := simulated(t, "local-reads")
 	plan.System = "TestStore" // as package simulation saves it
 	if err := plan.Save(dir.Plan()); err != nil {

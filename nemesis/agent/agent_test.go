@@ -22,6 +22,7 @@ import (
 
 	"github.com/capsize-raft/capsize/ci/proctest"
 	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/internal/testenv"
 )
 
 var (
@@ -610,6 +611,7 @@ func TestArrivalsAreBounded(t *testing.T) {
 
 // A controller that takes no replies keeps nobody from healing.
 func TestAControllerThatReadsNothingIsLeft(t *testing.T) {
+	testenv.Slow(t)
 	in, requests := io.Pipe()
 	replies, out := io.Pipe() // nobody reads replies
 	defer func() { _ = replies.Close() }()

@@ -9,9 +9,11 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/internal/testenv"
 )
 
 func TestACommandRunsBesideAProcess(t *testing.T) {
+	testenv.Slow(t)
 	s := newSession(t)
 	s.hello(nil)
 	p := s.process("/bin/sleep", "1000")

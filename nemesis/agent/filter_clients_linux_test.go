@@ -12,6 +12,7 @@ import (
 
 	"github.com/capsize-raft/capsize/ci/proctest"
 	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/internal/testenv"
 )
 
 // echo answers lines at an address, and returns its port.
@@ -57,6 +58,7 @@ func echoes(c net.Conn, text string, within time.Duration) bool {
 // Clients come from where the controller's session comes from: only the ports tell them
 // apart.
 func TestClientsAreCutAtTheirPortsAndTheSessionLivesOn(t *testing.T) {
+	testenv.Slow(t)
 	if !proctest.InNamespace(t, roleVariable) {
 		return
 	}

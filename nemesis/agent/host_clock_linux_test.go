@@ -14,6 +14,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/capsize-raft/capsize/internal/testenv"
 )
 
 // pretendClock is a machine's clock that no machine has: time passes on it when it is told.
@@ -187,6 +189,7 @@ func surveyContained() {
 }
 
 func TestNoContainerSetsTheClockOfItsMachine(t *testing.T) {
+	testenv.Slow(t)
 	if out, err := exec.Command("docker", "version").CombinedOutput(); err != nil {
 		if os.Getenv("CAPSIZE_REQUIRE_DOCKER") == "1" {
 			t.Fatalf("no Docker engine: %v: %s", err, out)

@@ -79,6 +79,7 @@ func TestTheJournalIsBounded(t *testing.T) {
 // A guardian that is stopped reads nothing: what it would not know of is not done, and the
 // agent learns that nobody guards it.
 func TestAGuardianThatTakesNoNotesIsLost(t *testing.T) {
+	testenv.Slow(t)
 	for _, gone := range []bool{false, true} {
 		t.Run(fmt.Sprintf("gone %t", gone), func(t *testing.T) {
 			in, out, err := os.Pipe()

@@ -12,12 +12,14 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
 
+	"github.com/capsize-raft/capsize/internal/testenv"
 	. "github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
 var minute = Circumstances{Nodes: names(5), TimeLimit: time.Minute}
 
 func TestADrawIsTheSameFromTheSameSeedAndValid(t *testing.T) {
+	testenv.Slow(t)
 	rapid.Check(t, func(t *rapid.T) {
 		s := Schedule{
 			Seed: rapid.Uint64().Draw(t, "seed"),

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/ci/proctest"
+	"github.com/capsize-raft/capsize/internal/testenv"
 	"github.com/capsize-raft/capsize/nemesis/agent"
 )
 
@@ -66,6 +67,7 @@ func TestItRefusesATerminalAndArguments(t *testing.T) {
 
 // The signals at the end of a session, and a closed output, make the agent heal before it exits.
 func TestItHealsWhenItIsToldToEnd(t *testing.T) {
+	testenv.Slow(t)
 	for name, end := range map[string]func(*exec.Cmd, io.Writer, io.Closer){
 		"SIGHUP":  func(c *exec.Cmd, _ io.Writer, _ io.Closer) { _ = c.Process.Signal(syscall.SIGHUP) },
 		"SIGTERM": func(c *exec.Cmd, _ io.Writer, _ io.Closer) { _ = c.Process.Signal(syscall.SIGTERM) },

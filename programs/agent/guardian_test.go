@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/ci/proctest"
+	"github.com/capsize-raft/capsize/internal/testenv"
 	"github.com/capsize-raft/capsize/nemesis/agent"
 )
 
@@ -204,6 +205,7 @@ var losses = map[string]func(g *guarded){
 
 // Whatever happens to the agent: all faults are healed in time, and no process is left.
 func TestWhateverIsLostEverythingIsHealedInTime(t *testing.T) {
+	testenv.Slow(t)
 	for loss, lose := range losses {
 		for _, fault := range []string{"stop", "kill", "term"} {
 			t.Run(fault+", "+loss, func(t *testing.T) {
@@ -237,6 +239,7 @@ func TestWhateverIsLostEverythingIsHealedInTime(t *testing.T) {
 
 // Processes on a leash end with the agent, and so do their children.
 func TestWhateverIsLostProcessesOnALeashEnd(t *testing.T) {
+	testenv.Slow(t)
 	for loss, lose := range losses {
 		for _, fault := range []string{"none", "stop", "kill"} {
 			t.Run(fault+", "+loss, func(t *testing.T) {
@@ -259,6 +262,7 @@ func TestWhateverIsLostProcessesOnALeashEnd(t *testing.T) {
 
 // A controller that is silent but keeps the connection open is lost when the lease expires.
 func TestTheLeaseExpires(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	g := newGuarded(t, agent.Hello{Lease: 2 * time.Second})
 	pid, _ := g.start()
@@ -330,6 +334,7 @@ func TestWhatNeverRanIsNothingToUndo(t *testing.T) {
 // A process that ignores a request to exit is killed, so that it does not exit at an arbitrary
 // later time.
 func TestADeafProcessIsStartedAgain(t *testing.T) {
+	testenv.Slow(t)
 	for name, lose := range map[string]func(*guarded){
 		"the controller is gone": losses["the controller is gone"], "the worker is killed": losses["the worker is killed"],
 	} {
@@ -353,6 +358,7 @@ func TestADeafProcessIsStartedAgain(t *testing.T) {
 // A request that hangs, here because nobody reads the log that it opens, does not prevent the agent
 // from healing.
 func TestARequestThatHangsDoesNotDelayHealing(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	g := newGuarded(t, agent.Hello{})
 	pid, _ := g.start()
@@ -373,6 +379,7 @@ func TestARequestThatHangsDoesNotDelayHealing(t *testing.T) {
 
 // An idle agent does not count as silent.
 func TestAnIdleAgentLives(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	g := newGuarded(t, agent.Hello{})
 	const longer = 4 * time.Second // than the guardian's patience, 3 s

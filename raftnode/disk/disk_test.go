@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/capsize-raft/capsize/internal/testenv"
 	"github.com/capsize-raft/capsize/raftnode/files"
 	"github.com/capsize-raft/capsize/raftnode/files/crashfs"
 	"github.com/capsize-raft/capsize/raftnode/internal/race"
@@ -334,6 +335,7 @@ func clone(m map[uint64]uint64) map[uint64]uint64 {
 // After a crash during any disk operation, whatever it leaves of the un-synced data, the node finds
 // everything that was durable, and can continue.
 func TestACrashAtEveryOperationLeavesAConsistentDisk(t *testing.T) {
+	testenv.Slow(t)
 	dry := crashfs.New(0)
 	script(dry)
 	if dry.Operations() < 250 {

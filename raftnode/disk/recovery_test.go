@@ -6,6 +6,7 @@ import (
 	"io"
 	"testing"
 
+	"github.com/capsize-raft/capsize/internal/testenv"
 	"github.com/capsize-raft/capsize/raftnode/disk"
 	"github.com/capsize-raft/capsize/raftnode/files"
 	"github.com/capsize-raft/capsize/raftnode/files/crashfs"
@@ -318,6 +319,7 @@ func (w *world) converged() bool {
 // The node crashes during each write, sync, creation, rename and removal. Whatever remains on its
 // disk, the node starts again, keeps all promises that it made to others, and rejoins the cluster.
 func TestANodeThatCrashesAtAnyOperationKeepsItsPromisesAndRejoins(t *testing.T) {
+	testenv.Slow(t)
 	dry := crashfs.New(0)
 	newWorld(t, dry).script()
 	operations := dry.Operations()

@@ -14,6 +14,8 @@ import (
 	"testing/iotest"
 
 	"github.com/google/go-cmp/cmp"
+
+	"github.com/capsize-raft/capsize/internal/testenv"
 )
 
 func snapshotOf(t interface{ Fatalf(string, ...any) }, s applier) []byte {
@@ -179,6 +181,7 @@ func (w *failingWriter) Write(b []byte) (int, error) {
 }
 
 func TestTheLargestResultOfASessionCanBeRestored(t *testing.T) {
+	testenv.Slow(t)
 	s := applier{New()}
 	names := make([]string, MaxActions)
 	for i := range names {

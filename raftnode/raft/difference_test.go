@@ -14,6 +14,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/capsize-raft/capsize/internal/testenv"
 	"github.com/capsize-raft/capsize/raftnode/internal/race"
 )
 
@@ -554,6 +555,7 @@ func differenceSteps() int {
 }
 
 func TestNodesDoAsEtcdRaftDoesStepByStep(t *testing.T) {
+	testenv.Slow(t)
 	var all experience
 	for seed := uint64(0); seed < uint64(differenceSteps()/stepsPerSeed); seed++ {
 		c := newPairs(t, seed)

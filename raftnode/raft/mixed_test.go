@@ -10,6 +10,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/capsize-raft/capsize/internal/testenv"
 	"github.com/capsize-raft/capsize/raftnode/internal/race"
 )
 
@@ -171,6 +172,7 @@ func (c *mixture) heal() {
 }
 
 func TestOurNodesAndEtcdsFormOneCluster(t *testing.T) {
+	testenv.Slow(t)
 	seeds := uint64(40)
 	if race.Enabled || testing.Short() {
 		seeds = 6

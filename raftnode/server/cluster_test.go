@@ -16,6 +16,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"github.com/capsize-raft/capsize/checkers/invariants"
+	"github.com/capsize-raft/capsize/internal/testenv"
 	"github.com/capsize-raft/capsize/raftnode/replica"
 )
 
@@ -247,6 +248,7 @@ func (c *cluster) metric(name, metric string) string {
 }
 
 func TestMembersComeAndGoWhileTheClusterServes(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	c := startCluster(t, "n1", "n2", "n3")
 	l := c.load()
@@ -301,6 +303,7 @@ func TestMembersComeAndGoWhileTheClusterServes(t *testing.T) {
 }
 
 func TestALaggingNodeAndAWipedOneCatchUpUnderLoad(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	c := startCluster(t, "n1", "n2", "n3")
 	l := c.load()
@@ -344,6 +347,7 @@ func TestALaggingNodeAndAWipedOneCatchUpUnderLoad(t *testing.T) {
 
 // A restarted node restores the snapshot and the following entries, and loses nothing.
 func TestANodeStartsAgainFromItsSnapshot(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	c := startCluster(t, "n1")
 	l := c.load()

@@ -9,6 +9,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/capsize-raft/capsize/internal/testenv"
 )
 
 // log keeps what a node logs.
@@ -35,6 +37,7 @@ func (l *log) count(text string) (n int) {
 }
 
 func TestANodeJoinsOnceItIsAMemberAndAnyMemberAnswers(t *testing.T) {
+	testenv.Slow(t)
 	c := startCluster(t, "n1", "n2")
 	peer, logged := freeAddress(t), &log{}
 	config := c.config("n9", peer)
@@ -120,6 +123,7 @@ func TestOnlyAMemberWithAMajorityIdentifiesWhoJoins(t *testing.T) {
 }
 
 func TestARemovedNodeEndsInGoodOrder(t *testing.T) {
+	testenv.Slow(t)
 	c := startCluster(t, "n1", "n2", "n3")
 	c.stop("n3") // it will not hear of its removal by the log
 	c.change(`{"op":"remove","name":"n3"}`)

@@ -15,6 +15,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/capsize-raft/capsize/internal/testenv"
 )
 
 // processes is a cluster of real raftnode processes on loopback.
@@ -151,6 +153,7 @@ func (p *processes) leader() (leader int) {
 }
 
 func TestAClusterOfProcessesKeepsItsDataUnderKillsAndPauses(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	p := startProcesses(t, 3, "trace.zst")
 	value := 0

@@ -3,10 +3,13 @@ package server
 import (
 	"context"
 	"testing"
+
+	"github.com/capsize-raft/capsize/internal/testenv"
 )
 
 // Until the leader learns that a snapshot did not arrive, it sends nothing else to that node.
 func TestTheLeaderLearnsThatASnapshotDidNotArrive(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	c := startCluster(t, "n1", "n2", "n3")
 	l := c.load()

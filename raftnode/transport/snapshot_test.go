@@ -219,6 +219,7 @@ func TestADamagedOrCutStreamIsAnErrorOnBothSides(t *testing.T) {
 }
 
 func TestAReceiverThatStallsIsGivenUpAndASlowOneIsNot(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	release := make(chan struct{})
 	slow := true

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/ci/proctest"
+	"github.com/capsize-raft/capsize/internal/testenv"
 )
 
 var eventually = proctest.Eventually
@@ -152,6 +153,7 @@ func TestSendNeverWaits(t *testing.T) {
 
 // The kernel of a stopped process still accepts connections, and data until its buffers are full.
 func TestAPeerThatReadsNothingBlocksNobodyAndIsRedialled(t *testing.T) {
+	testenv.Slow(t)
 	stuck := listen(t)
 	defer func() { _ = stuck.Close() }()
 	l1, l3 := listen(t), listen(t)
@@ -177,6 +179,7 @@ func TestAPeerThatReadsNothingBlocksNobodyAndIsRedialled(t *testing.T) {
 }
 
 func TestStrangersAreRefusedWithTheReason(t *testing.T) {
+	testenv.Slow(t)
 	listener := listen(t)
 	n := start(t, 1, listener, map[uint64]string{1: "127.0.0.1:1", 2: "127.0.0.1:1", 7: "127.0.0.1:1"})
 	n.RemovePeer(7)
@@ -264,6 +267,7 @@ func TestAPeerThatOnlySeemsToBeBackIsLoggedOnce(t *testing.T) {
 }
 
 func TestAPeerThatIsBackIsLoggedOnce(t *testing.T) {
+	testenv.Slow(t)
 	l1, l2 := listen(t), listen(t)
 	address := l2.Addr().String()
 	_ = l2.Close()

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/testenv"
 )
 
 const ms = time.Millisecond
@@ -69,6 +70,7 @@ func TestEachLatencyLiesInItsBucket(t *testing.T) {
 }
 
 func TestAHostileHistoryTakesNoMoreRoomThanAnother(t *testing.T) {
+	testenv.Slow(t)
 	s := New()
 	for i := range 10_000 {
 		at, name := time.Duration(i)*ms, strings.Repeat("x", 1000)+fmt.Sprint(i)

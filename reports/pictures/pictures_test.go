@@ -16,6 +16,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/testenv"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -148,6 +149,7 @@ func TestWhatARunSaysIsTextInAPictureAndNothingElse(t *testing.T) {
 }
 
 func TestPicturesStaySmallHoweverLongTheRun(t *testing.T) {
+	testenv.Slow(t)
 	r := runOf(20_000, "")
 	for i := range r.History { // spread over the whole picture, the worst case
 		if e := &r.History[i]; e.Type != histories.Invoke && e.F == "write" {

@@ -5,6 +5,8 @@ import (
 	"math"
 	"math/rand/v2"
 	"testing"
+
+	"github.com/capsize-raft/capsize/internal/testenv"
 )
 
 // world draws nights: every test has a usual value, every night and run its own noise.
@@ -66,6 +68,7 @@ func worlds(seed uint64) map[string]world {
 }
 
 func TestNightsThatAreAlikeRaiseNoAlarm(t *testing.T) {
+	testenv.Slow(t)
 	const tried = 40
 	for name, w := range worlds(7) {
 		nights := w.nights(FewestNights)
@@ -87,6 +90,7 @@ func TestNightsThatAreAlikeRaiseNoAlarm(t *testing.T) {
 }
 
 func TestASystemThatBecameSlowIsNamedAndNoOther(t *testing.T) {
+	testenv.Slow(t)
 	const tried = 25
 	for name, least := range map[string]int{"a quiet machine": 21, "a busy machine": 6, "one system, a quiet machine": 20} {
 		w := worlds(8)[name]
@@ -114,6 +118,7 @@ func TestASystemThatBecameSlowIsNamedAndNoOther(t *testing.T) {
 
 // One system alone cannot tell a machine's bad nights from its own. Two in a row are rare.
 func TestBadNightsOfTheMachineAreNoTrend(t *testing.T) {
+	testenv.Slow(t)
 	const tried = 400
 	w := world{rand.New(rand.NewPCG(12, 1)), 1, 0.03, 0.02, 0.1, 0, 0.1}
 	nights := w.nights(FewestNights + 1)

@@ -11,6 +11,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/testenv"
 	"github.com/capsize-raft/capsize/nemesis/agent"
 	"github.com/capsize-raft/capsize/nemesis/agent/disk"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
@@ -283,6 +284,7 @@ func TestAnOutageHasALimit(t *testing.T) {
 }
 
 func TestEveryRandomFaultIsHealed(t *testing.T) {
+	testenv.Slow(t)
 	rapid.Check(t, func(t *rapid.T) {
 		f := newFake(t)
 		cluster := f.cluster()

@@ -14,6 +14,7 @@ import (
 
 	"golang.org/x/net/nettest"
 
+	"github.com/capsize-raft/capsize/internal/testenv"
 	"github.com/capsize-raft/capsize/nemesis/agent"
 	"github.com/capsize-raft/capsize/nemesis/agent/packets"
 )
@@ -58,6 +59,7 @@ func receive(t testing.TB, c net.Conn, text string) time.Duration {
 }
 
 func TestConnectionsBehaveLikeThoseOfPackageNet(t *testing.T) {
+	testenv.Slow(t)
 	nettest.TestConn(t, func() (net.Conn, net.Conn, func(), error) {
 		from, to, client, server := connected(t, New(1))
 		return client, server, func() { from.Kill(); to.Kill() }, nil

@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/capsize-raft/capsize/internal/testenv"
 	"github.com/capsize-raft/capsize/raftnode/raft"
 	"github.com/capsize-raft/capsize/workloads/register"
 )
@@ -36,6 +37,7 @@ func TestConnectionsRepeatAndLoseMessagesInAStorm(t *testing.T) {
 }
 
 func TestAnotherNodeLeadsTheFinalReadsOfSomeSeeds(t *testing.T) {
+	testenv.Slow(t)
 	changed := 0
 	for seed := range uint64(10) {
 		c := newCluster(simulated(seed, registers(t, register.Usual), 10*time.Second))

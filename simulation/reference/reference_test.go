@@ -14,6 +14,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/checkers/invariants"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/testenv"
 	_ "github.com/capsize-raft/capsize/nemesis" // registers the faults
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/raftnode/raft"
@@ -84,6 +85,7 @@ func judge(t testing.TB, o *Options, r *Result) string {
 }
 
 func TestACorrectNodeSurvivesEveryFault(t *testing.T) {
+	testenv.Slow(t)
 	landed, tested := make(map[string]int), make(map[invariants.Invariant]uint64)
 	for seed := range uint64(12) {
 		o := simulated(seed, registers(t, register.Usual), 20*time.Second)
@@ -157,6 +159,7 @@ func TestARequestWithoutAnswerEndsTheSimulation(t *testing.T) {
 }
 
 func TestEveryWorkloadRuns(t *testing.T) {
+	testenv.Slow(t)
 	limits := rolling.Limits{}
 	for _, workload := range []workloads.Workload{
 		registers(t, register.StaleReads), example.Workload{},

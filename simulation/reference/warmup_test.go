@@ -6,11 +6,13 @@ import (
 	"testing"
 	"time"
 
+	"github.com/capsize-raft/capsize/internal/testenv"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/workloads/register"
 )
 
 func TestAWarmUpHasOnlyFaultsOfTheScheduleAndHealsThem(t *testing.T) {
+	testenv.Slow(t)
 	for fault, want := range map[string][]string{
 		"pause": nil, "partition": {"isolate"}, "kill": {"kill"}, "disk": {"power-failure"}, "demote": {"ask", "transfer"},
 	} {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/testenv"
 	"github.com/capsize-raft/capsize/workloads/bank"
 	"github.com/capsize-raft/capsize/workloads/collections"
 	"github.com/capsize-raft/capsize/workloads/locks"
@@ -77,6 +78,7 @@ func soon(t *testing.T) context.Context {
 
 // The lines are those of etcd 3.4.23.
 func TestAWatchContinuesItsStream(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	c, begun := watching(t)
 	first := make(chan watchStream, 1)
@@ -112,6 +114,7 @@ func TestAWatchContinuesItsStream(t *testing.T) {
 }
 
 func TestAWatchThatEndsReturnsTheReason(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	c, begun := watching(t)
 	if _, err := c.Watch(soon(t), "s", 3); err == nil || histories.Outcome(err) != histories.Info {

@@ -21,6 +21,7 @@ import (
 	"github.com/capsize-raft/capsize/ci/proctest"
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/testenv"
 	"github.com/capsize-raft/capsize/systems"
 )
 
@@ -141,6 +142,7 @@ func act(w http.ResponseWriter, r *http.Request, word string) {
 }
 
 func TestTheOutcomeOfAnOperation(t *testing.T) {
+	testenv.Slow(t)
 	for _, c := range []struct {
 		what     string
 		nodes    []string
@@ -307,6 +309,7 @@ func loopback6() string {
 
 // Three real processes, one of them with IPv6 addresses.
 func TestTheSystemRunsAndReportsItsStatus(t *testing.T) {
+	testenv.Slow(t)
 	cluster := &loopback{dir: t.TempDir(), listen: map[string]string{}}
 	binary := filepath.Join(cluster.dir, program)
 	if out, err := exec.Command("go", "build", "-o", binary, "github.com/capsize-raft/capsize/cmd/raftnode").CombinedOutput(); err != nil {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/testenv"
 	"github.com/capsize-raft/capsize/systems"
 	"github.com/capsize-raft/capsize/workloads/register"
 )
@@ -51,6 +52,7 @@ func TestTheConfigurationListsAllServers(t *testing.T) {
 }
 
 func TestARequestThatWasNotSentFails(t *testing.T) {
+	testenv.Slow(t)
 	kv, err := System{}.Open(pair{}, "n1")
 	if err != nil {
 		t.Fatal(err)
@@ -112,6 +114,7 @@ func dropping(t *testing.T) (address string, sessions chan struct{}, writes *ato
 }
 
 func TestTheLibraryReconnectsAndSendsNothingTwice(t *testing.T) {
+	testenv.Slow(t)
 	address, sessions, writes := dropping(t)
 	kv, err := System{}.Open(pair{address: address}, "n1")
 	if err != nil {

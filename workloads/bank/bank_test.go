@@ -6,6 +6,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/testenv"
 	"github.com/capsize-raft/capsize/workloads/internal/workloadtest"
 	"github.com/capsize-raft/capsize/workloads/rolling"
 )
@@ -66,6 +67,7 @@ func TestARightBankIsValid(t *testing.T) {
 }
 
 func TestWrongBanksAreFound(t *testing.T) {
+	testenv.Slow(t)
 	for name, c := range map[string]struct {
 		bug   func(*memory, []histories.Micro) []histories.Micro
 		total string // kind of the first violation of bank-total; empty: none

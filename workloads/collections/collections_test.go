@@ -11,6 +11,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/testenv"
 	"github.com/capsize-raft/capsize/workloads"
 	"github.com/capsize-raft/capsize/workloads/internal/workloadtest"
 )
@@ -99,6 +100,7 @@ func TestARightStoreIsValid(t *testing.T) {
 }
 
 func TestWrongStoresAreFound(t *testing.T) {
+	testenv.Slow(t)
 	const when = 100 // operations before the bug shows
 	bugs := map[string]func(m *memory, write bool, list []int64, element int64) ([]int64, bool){
 		"a write is lost": func(m *memory, write bool, list []int64, _ int64) ([]int64, bool) {

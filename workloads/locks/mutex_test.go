@@ -8,6 +8,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/checkers/linearizability"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/testenv"
 )
 
 // requests makes a history of clients that acquire and release at random, and are answered at random.
@@ -49,6 +50,7 @@ func requests(random *rand.Rand) []histories.Event {
 }
 
 func TestAMutexIsJudgedAsPorcupineWould(t *testing.T) {
+	testenv.Slow(t)
 	verdicts := make(map[checkers.Verdict]int)
 	for seed := range uint64(5000) {
 		run := &checkers.Run{History: requests(rand.New(rand.NewPCG(seed, 1)))}
@@ -81,6 +83,7 @@ func TestARefusedRequestIsNoSecondHolder(t *testing.T) {
 }
 
 func TestAnOrderProvesALongHistoryOfAMutex(t *testing.T) {
+	testenv.Slow(t)
 	const clients, length = 20, 200_000
 	random := rand.New(rand.NewPCG(7, 1))
 	run := &checkers.Run{}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/testenv"
 	"github.com/capsize-raft/capsize/workloads/rolling"
 )
 
@@ -56,6 +57,7 @@ func busy(random *rand.Rand, length int) (events []histories.Event) {
 }
 
 func TestAnOrderProvesALongHistoryOfAQueue(t *testing.T) {
+	testenv.Slow(t)
 	w, err := New(rolling.Limits{})
 	if err != nil {
 		t.Fatal(err)

@@ -10,6 +10,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/checkers/consistency"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/testenv"
 	"github.com/capsize-raft/capsize/workloads/internal/workloadtest"
 	"github.com/capsize-raft/capsize/workloads/rolling"
 )
@@ -74,6 +75,7 @@ func TestARightQueueIsValid(t *testing.T) {
 }
 
 func TestWrongQueuesAreFound(t *testing.T) {
+	testenv.Slow(t)
 	for name, c := range map[string]struct {
 		bug  func([]int64) (int64, []int64)
 		kind string // of the first violation of elements; empty: none

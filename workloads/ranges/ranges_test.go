@@ -8,6 +8,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/testenv"
 	"github.com/capsize-raft/capsize/workloads"
 	"github.com/capsize-raft/capsize/workloads/internal/workloadtest"
 	"github.com/capsize-raft/capsize/workloads/rolling"
@@ -129,6 +130,7 @@ func TestRightSpacesAreValid(t *testing.T) {
 }
 
 func TestWrongSpacesAreFound(t *testing.T) {
+	testenv.Slow(t)
 	set := func(value, revision int64) func([]histories.Micro) []histories.Micro {
 		return func(list []histories.Micro) []histories.Micro {
 			last := &list[len(list)-1]

@@ -3,10 +3,13 @@ package registers
 import (
 	"fmt"
 	"testing"
+
+	"github.com/capsize-raft/capsize/internal/testenv"
 )
 
 // Whatever the values of a history have in common, none takes long to find.
 func TestNoPatternOfValuesMakesTheTableSlow(t *testing.T) {
+	testenv.Slow(t)
 	const clients, number = 20, 100_000
 	r := seeded(1)
 	patterns := map[string]func(i int64) int64{

@@ -15,6 +15,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers/internal/soak"
 	"github.com/capsize-raft/capsize/checkers/linearizability/registers"
+	"github.com/capsize-raft/capsize/internal/testenv"
 )
 
 // call is an operation of the models below.
@@ -379,6 +380,7 @@ func hard(n int) []porcupine.Operation {
 }
 
 func TestASearchEndsAtItsLimits(t *testing.T) {
+	testenv.Slow(t)
 	model := objects()[3].model
 	ctx, cancel := context.WithTimeoutCause(context.Background(), 50*time.Millisecond, errors.New("the time is over"))
 	defer cancel()

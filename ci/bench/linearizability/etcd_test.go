@@ -7,11 +7,13 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers/linearizability/registers"
 	"github.com/capsize-raft/capsize/checkers/linearizability/search"
+	"github.com/capsize-raft/capsize/internal/testenv"
 )
 
 // The histories that Jepsen recorded of etcd, which are also Porcupine's own test data. Each applicable
 // method returns the same verdict as Porcupine.
 func TestVerdictsOfEtcdHistoriesEqualPorcupines(t *testing.T) {
+	testenv.Slow(t)
 	dir, err := etcdDir(t.Context())
 	if err != nil {
 		t.Fatal(err)

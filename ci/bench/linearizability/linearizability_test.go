@@ -14,9 +14,11 @@ import (
 	"github.com/capsize-raft/capsize/checkers/linearizability/registers"
 	"github.com/capsize-raft/capsize/ci/bench/internal/traffic"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/testenv"
 )
 
 func TestTrafficHasTheRequestedProperties(t *testing.T) {
+	testenv.Slow(t)
 	for seed := range uint64(20) {
 		for _, m := range []traffic.Mix{
 			{Operations: 5000, Clients: 20, Keys: 1, Crashed: 0.001},

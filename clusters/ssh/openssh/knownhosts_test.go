@@ -9,10 +9,13 @@ import (
 
 	"golang.org/x/crypto/ssh"
 	"golang.org/x/crypto/ssh/knownhosts"
+
+	"github.com/capsize-raft/capsize/internal/testenv"
 )
 
 // Where sshd is installed, OpenSSH's client decides each case too.
 func TestHostKeysAreVerifiedAsOpenSSHDoes(t *testing.T) {
+	testenv.Slow(t)
 	newHome(t)
 	sh(t, `for key in host other ca; do ssh-keygen -q -t ed25519 -N '' -f $key; done
 		sign() { name=$1; shift; ssh-keygen -q -s ca -I id "$@" host.pub; mv host-cert.pub $name.pub; }

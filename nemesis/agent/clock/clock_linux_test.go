@@ -16,6 +16,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/capsize-raft/capsize/internal/testenv"
 )
 
 func set(t *testing.T, c *Clock, change Change) {
@@ -31,6 +33,7 @@ func steady(c *Clock) error {
 }
 
 func TestAGoProgramReadsEachClassAsItIsChanged(t *testing.T) {
+	testenv.Slow(t)
 	for how, viaSyscall := range map[string]bool{howVDSO: false, howSyscall: true} {
 		t.Run(how, func(t *testing.T) {
 			p := goProgram(t)
@@ -84,6 +87,7 @@ func awaitKernel(since int64, d time.Duration) {
 }
 
 func TestTimersOfAGoProgramFollowItsMonotonicClock(t *testing.T) {
+	testenv.Slow(t)
 	p := goProgram(t)
 	c := p.run(native(), false)
 	set(t, c, Change{Monotonic: Adjust{Rate: new(0.5)}})
@@ -160,6 +164,7 @@ func TestACProgramReadsAllItsClocksChanged(t *testing.T) {
 }
 
 func TestAPythonProgramAndItsForkReadItsClockChanged(t *testing.T) {
+	testenv.Slow(t)
 	python, err := exec.LookPath("python3")
 	if err != nil {
 		t.Skip("no python3")
@@ -250,6 +255,7 @@ func TestAttachLeavesAStoppedProgramStopped(t *testing.T) {
 const programsFew = 50
 
 func TestAThousandProgramsSurviveToBeHookedUnderLoad(t *testing.T) {
+	testenv.Slow(t)
 	binary, count := compileC(t), 1000
 	if testing.Short() {
 		count = programsFew
@@ -270,6 +276,7 @@ func TestAThousandProgramsSurviveToBeHookedUnderLoad(t *testing.T) {
 }
 
 func TestNoProgramThatIsHookedAtItsStartSeesTheClockStepBack(t *testing.T) {
+	testenv.Slow(t)
 	binary, count := compileC(t), 200
 	if testing.Short() {
 		count = programsFew
@@ -388,6 +395,7 @@ func TestAnEndedProgramIsGone(t *testing.T) {
 }
 
 func TestAnEndDuringAnAttachIsStillSeenByTheParent(t *testing.T) {
+	testenv.Slow(t)
 	for i := range 100 {
 		p := exec.Command("/proc/self/exe")
 		p.Env = []string{targetEnv + "=1"}

@@ -14,6 +14,8 @@ import (
 
 	"golang.org/x/sys/unix"
 	"pgregory.net/rapid"
+
+	"github.com/capsize-raft/capsize/internal/testenv"
 )
 
 // model says what a disk must hold, by redoing: what is durable, and on top of it what a
@@ -598,6 +600,7 @@ func (r *run) step() {
 }
 
 func TestTheDiskHoldsWhatTheModelSays(t *testing.T) {
+	testenv.Slow(t)
 	for _, strict := range []bool{true, false} {
 		t.Run(fmt.Sprintf("strict=%v", strict), func(t *testing.T) {
 			d, dir := coveredWith(t, Options{StrictNames: strict, noSync: true})

@@ -12,6 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/capsize-raft/capsize/internal/testenv"
 	"github.com/capsize-raft/capsize/raftnode/files"
 	"github.com/capsize-raft/capsize/raftnode/wal"
 )
@@ -88,6 +89,7 @@ func TestAfterItsPipeEndedItRecordsNothing(t *testing.T) {
 }
 
 func TestTheUndoLogHasABound(t *testing.T) {
+	testenv.Slow(t)
 	d, dir := coveredWith(t, Options{noSync: true})
 	for i := range maxUndoFiles + 10 {
 		write(t, filepath.Join(dir, fmt.Sprint(i)), "x", false)
@@ -146,6 +148,7 @@ func (f unsyncing) OpenFile(path string) (files.File, error) {
 func (unsyncedFile) Sync() error { return nil }
 
 func TestALogThatSyncsSurvivesAndOneThatDoesNotIsCaught(t *testing.T) {
+	testenv.Slow(t)
 	survivors := func(t *testing.T, fs files.FS, mode string, seed uint64) (acknowledged, found int, err error) {
 		d, dir := covered(t)
 		o := wal.Options{FS: fs, Dir: filepath.Join(dir, "wal"), Identity: wal.Identity{Cluster: "c", Node: 1}, SegmentBytes: 20_000}

@@ -12,6 +12,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/capsize-raft/capsize/internal/testenv"
 )
 
 // needDocker skips where no container can be made.
@@ -56,6 +58,7 @@ func docker(t *testing.T, args ...string) string {
 
 // In a plain container cgroups cannot be written, and root is exempt from RLIMIT_NPROC.
 func TestInAContainer(t *testing.T) {
+	testenv.Slow(t)
 	if os.Getenv(insideVariable) != "" {
 		t.Skip("this is the run inside")
 	}
@@ -80,6 +83,7 @@ const insideVariable = "CAPSIZE_LIMITS_TEST_INSIDE"
 
 // From the host as root the cgroup of a container's process has one of our own below it.
 func TestAContainersMemoryIsLimitedFromTheHost(t *testing.T) {
+	testenv.Slow(t)
 	needDocker(t)
 	if os.Getuid() != 0 {
 		t.Skip("cgroups of containers are root's")

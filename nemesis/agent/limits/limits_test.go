@@ -21,6 +21,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/capsize-raft/capsize/ci/proctest"
+	"github.com/capsize-raft/capsize/internal/testenv"
 )
 
 var eventually = proctest.Eventually
@@ -273,6 +274,7 @@ func (p *program) runsFreely() {
 }
 
 func TestASpinnerIsSlowedAndGoesOn(t *testing.T) {
+	testenv.Slow(t)
 	for how, cgroups := range map[string]bool{"2000": true, "0.02 cores": false} {
 		t.Run(fmt.Sprintf("cgroup=%t", cgroups), func(t *testing.T) {
 			if cgroups {
@@ -297,6 +299,7 @@ func TestASpinnerIsSlowedAndGoesOn(t *testing.T) {
 
 // A system that is started by a script is a child of what is limited.
 func TestTheCPUTimeOfChildrenCounts(t *testing.T) {
+	testenv.Slow(t)
 	script := exec.Command("sh", "-c", "while :; do :; done & wait")
 	script.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
 	if err := script.Start(); err != nil {
@@ -416,6 +419,7 @@ func TestRootIsToldThatNprocDoesNotHold(t *testing.T) {
 }
 
 func TestWritesAreSlowedAndComeBack(t *testing.T) {
+	testenv.Slow(t)
 	needCgroup(t, IO)
 	file := filepath.Join(t.TempDir(), "data")
 	if _, err := deviceOf(file); err != nil {
@@ -538,6 +542,7 @@ func guardianMain() {
 }
 
 func TestAnotherProcessUndoesWhatAKilledOneDid(t *testing.T) {
+	testenv.Slow(t)
 	for name, o := range map[string]order{
 		"cgroup": {Cgroups: true, Limit: Limit{CPU: 0.05, Files: 10, Processes: 50, Frozen: true}},
 		"rlimit": {Limit: Limit{CPU: 0.05, Files: 10, Memory: 1 << 20}},
@@ -604,6 +609,7 @@ func limitAndDie(t *testing.T, o order) string {
 
 // TestWithoutPrivilege runs all of these as another user.
 func TestWithoutPrivilege(t *testing.T) {
+	testenv.Slow(t)
 	if os.Getuid() != 0 {
 		t.Skip("this is the run without privilege, or the user has none to give up")
 	}

@@ -429,6 +429,7 @@ func TestCloseLeavesNoGoroutine(t *testing.T) {
 
 // Whatever is cut and healed while bytes flow, all of them arrive, once and in order.
 func TestNothingIsLostOrReorderedByCutsAndHeals(t *testing.T) {
+	testenv.Slow(t)
 	f := newFixture(t)
 	rapid.Check(t, func(rt *rapid.T) {
 		seed := rapid.Uint64().Draw(rt, "seed")

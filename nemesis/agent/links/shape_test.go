@@ -11,6 +11,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/capsize-raft/capsize/internal/testenv"
 	"github.com/capsize-raft/capsize/nemesis/agent/packets"
 )
 
@@ -99,6 +100,7 @@ func TestHealingLetsGoWhatIsOnItsWay(t *testing.T) {
 }
 
 func TestWhatIsLostOfAStreamArrivesLater(t *testing.T) {
+	testenv.Slow(t)
 	for name, shape := range map[string]packets.Shape{"lost": {Loss: 0.9}, "corrupt": {Corrupt: 0.9}} {
 		f := newFixture(t)
 		client, target := f.pair(t)
@@ -114,6 +116,7 @@ func TestWhatIsLostOfAStreamArrivesLater(t *testing.T) {
 }
 
 func TestARateIsKept(t *testing.T) {
+	testenv.Slow(t)
 	f := newFixture(t)
 	client, target := f.pair(t)
 	f.shape(out, packets.Shape{Rate: 100_000})
@@ -147,6 +150,7 @@ func TestADelayWithJitterHasTheSameMeanOnABusyStream(t *testing.T) {
 
 // Whatever the shapes, and however often they change, a stream is the same at its end.
 func TestAShapedStreamStaysWhole(t *testing.T) {
+	testenv.Slow(t)
 	f := newFixture(t)
 	rapid.Check(t, func(rt *rapid.T) {
 		client, target := f.pair(t)

@@ -19,6 +19,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/capsize-raft/capsize/ci/proctest"
+	"github.com/capsize-raft/capsize/internal/testenv"
 )
 
 // The tests of this file run in a network namespace of their own: the test binary calls
@@ -121,6 +122,7 @@ func about(got uint64, want, n float64) bool {
 }
 
 func TestEachEffectIsSeenByTheReceiverAndOnlyThere(t *testing.T) {
+	testenv.Slow(t)
 	if !proctest.InNamespace(t, roleVariable) {
 		return
 	}
@@ -179,6 +181,7 @@ func TestEachEffectIsSeenByTheReceiverAndOnlyThere(t *testing.T) {
 }
 
 func TestAHealLetsGoAtOnceWhatIsHeld(t *testing.T) {
+	testenv.Slow(t)
 	if !proctest.InNamespace(t, roleVariable) {
 		return
 	}
@@ -200,6 +203,7 @@ func TestAHealLetsGoAtOnceWhatIsHeld(t *testing.T) {
 }
 
 func TestAnAgentThatIsKilledLeavesNothingBehind(t *testing.T) {
+	testenv.Slow(t)
 	if !proctest.InNamespace(t, roleVariable) {
 		return
 	}
@@ -247,6 +251,7 @@ func TestTheProtectedAddressIsNeverShaped(t *testing.T) {
 }
 
 func TestADelayIsOverWhenAnotherShapeOfItsSourceStays(t *testing.T) {
+	testenv.Slow(t)
 	if !proctest.InNamespace(t, roleVariable) {
 		return
 	}
@@ -284,6 +289,7 @@ func kernelNumber(t *testing.T, file, prefix string, field int) (n uint64) {
 
 // The kernel is the witness: it counts queued packets, and datagrams that reach a closed port.
 func TestEveryPacketOfALongDelayArrivesOrIsCounted(t *testing.T) {
+	testenv.Slow(t)
 	if !proctest.InNamespace(t, roleVariable) {
 		return
 	}
@@ -332,6 +338,7 @@ func TestEveryPacketOfALongDelayArrivesOrIsCounted(t *testing.T) {
 
 // Rootless Podman has a user namespace, and no CAP_NET_RAW.
 func TestPacketsAreShapedInAUserNamespace(t *testing.T) {
+	testenv.Slow(t)
 	if os.Getenv(roleVariable) == "" {
 		inside := exec.Command(os.Args[0], "-test.run=^"+t.Name()+"$")
 		inside.Env = append(os.Environ(), roleVariable+"=network")

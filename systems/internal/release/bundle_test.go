@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/capsize-raft/capsize/internal/testenv"
 )
 
 // The program runs from a directory with nothing but its bundle, and loads the libraries there.
@@ -55,6 +57,7 @@ func TestAMissingLibraryIsNamed(t *testing.T) {
 }
 
 func TestAStaticProgramNeedsNothingElse(t *testing.T) {
+	testenv.Slow(t)
 	path := filepath.Join(t.TempDir(), "static")
 	source := filepath.Join(t.TempDir(), "main.go")
 	if err := os.WriteFile(source, []byte("package main\nfunc main() {}\n"), 0o644); err != nil {

@@ -12,6 +12,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/capsize-raft/capsize/internal/testenv"
 )
 
 func TestOnlyDirectoriesWithFailpointsAreChanged(t *testing.T) {
@@ -40,6 +42,7 @@ func TestOnlyDirectoriesWithFailpointsAreChanged(t *testing.T) {
 
 // The program is the example of gofail itself.
 func TestAProgramIsBuiltWithItsFailpoints(t *testing.T) {
+	testenv.Slow(t)
 	builds, err := exec.Command("go", "env", "GOCACHE").Output()
 	if err != nil {
 		t.Fatal(err)

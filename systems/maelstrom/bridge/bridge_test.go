@@ -19,6 +19,7 @@ import (
 
 	"github.com/capsize-raft/capsize/ci/proctest"
 	"github.com/capsize-raft/capsize/histories/messages"
+	"github.com/capsize-raft/capsize/internal/testenv"
 )
 
 const patience = 10 * time.Second
@@ -218,6 +219,7 @@ func TestOtherLinesCountAsAnswersOnlyIfNoNodeAnswersForLong(t *testing.T) {
 }
 
 func TestMessagesAreLostButNeitherDuplicatedNorReordered(t *testing.T) {
+	testenv.Slow(t)
 	nodes := together(t, []string{"n1", "n2"}, true)
 	nodes[0].say(`{"src":"n1","dest":"n1","body":"to itself"}`)
 	nodes[0].hears("to itself")
