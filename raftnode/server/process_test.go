@@ -32,6 +32,7 @@ type processes struct {
 
 func startProcesses(t testing.TB, n int, trace string) *processes {
 	t.Helper()
+	testenv.Slow(t)
 	p := &processes{t: t, dir: t.TempDir(), trace: trace, running: make([]*exec.Cmd, n)}
 	p.binary = filepath.Join(p.dir, "raftnode")
 	build := exec.Command("go", "build", "-o", p.binary, "github.com/capsize-raft/capsize/cmd/raftnode")

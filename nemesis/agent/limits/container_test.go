@@ -19,6 +19,7 @@ import (
 // needDocker skips where no container can be made.
 func needDocker(t *testing.T) {
 	t.Helper()
+	testenv.Slow(t)
 	if out, err := exec.Command("docker", "version").CombinedOutput(); err != nil {
 		if os.Getenv("CAPSIZE_REQUIRE_DOCKER") == "1" {
 			t.Fatalf("no Docker engine: %v: %s", err, out)
