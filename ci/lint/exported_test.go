@@ -27,10 +27,11 @@ func TestAnExportedNameWithoutAUseIsFound(t *testing.T) {
 	files := make(map[string]*ast.File)
 	for path, text := range map[string]string{
 		"clusters/a/a.go":      "package a; type Shown struct{ Part }; type Part int; type Idle int; func New() Shown; func Lone() {}",
+		"clusters/a/old.go":    "package a\n// Deprecated: use New.\nfunc Old() {}",
 		"clusters/a/a_test.go": "package a; func use() { Lone() }",
 		"clusters/b/b.go":      `package b; import "` + module + `clusters/a"; var _ = a.New()`,
 	} {
-		file, err := parser.ParseFile(token.NewFileSet(), path, text, 0)
+		file, err := parser.ParseFile(token.NewFileSet(), path, text, parser.ParseComments)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -49,6 +50,9 @@ func unused(files map[string]*ast.File) []string {
 		dir, dirs := path.Dir(file), importedDirs(tree)
 		if !strings.HasSuffix(file, "_test.go") && tree.Name.Name != "main" && !publicDirs.MatchString(dir) {
 			for _, declaration := range tree.Decls {
+				if isDeprecated(declaration) {
+					continue
+				}
 				declare(declaration, func(name string, shows ast.Node) {
 					declared[dir+"."+name] = append(declared[dir+"."+name], shows)
 				})
@@ -84,6 +88,18 @@ func unused(files map[string]*ast.File) []string {
 		}
 	}
 	return names
+}
+
+// isDeprecated reports whether a declaration remains only for users of an earlier release.
+func isDeprecated(declaration ast.Decl) bool {
+	var doc *ast.CommentGroup
+	switch declaration := declaration.(type) {
+	case *ast.FuncDecl:
+		doc = declaration.Doc
+	case *ast.GenDecl:
+		doc = declaration.Doc
+	}
+	return strings.Contains("\n"+doc.Text(), "\nDeprecated: ")
 }
 
 // declare calls each with the functions and types of a declaration, and what they show to others. A type also shows the

@@ -1,4 +1,4 @@
-package raft
+package etcdraft
 
 import (
 	"cmp"
@@ -15,15 +15,15 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/capsize-raft/capsize/internal/testenv"
-	"github.com/capsize-raft/capsize/raftnode/internal/race"
+	. "github.com/capsize-raft/capsize/raftnode/raft"
 )
 
-// A cluster of this package's nodes runs a random schedule. Each node has a shadow, a node of
+// A cluster of reference nodes runs a random schedule. Each node has a shadow, a node of
 // go.etcd.io/raft that gets the same input, byte for byte, and must have the same state: role, term,
 // vote, leader, log, commit index, configuration, applied entries, sent messages, and the leader's
 // progress of the others.
 //
-// Where this package differs deliberately, the schedule or the comparison makes an exception:
+// Where package raft differs deliberately, the schedule or the comparison makes an exception:
 //
 //   - A probe has one entry, etcd-raft's as many as fit: the entries of a MsgApp to a probed
 //     follower are compared as far as ours go (see sendAppend).
@@ -132,8 +132,9 @@ func (c *pairs) start(p *pair) {
 
 // align gives the shadow our timeout, because etcd-raft's random source has no seed.
 func (c *pairs) align(p *pair) {
-	field := reflect.ValueOf(p.theirs).Elem().FieldByName("raft").Elem().FieldByName("randomizedElectionTimeout")
-	*(*int)(unsafe.Pointer(field.UnsafeAddr())) = p.ours.raft.electionTimeout
+	ours := reflect.ValueOf(p.ours).Elem().FieldByName("raft").Elem().FieldByName("electionTimeout")
+	theirs := reflect.ValueOf(p.theirs).Elem().FieldByName("raft").Elem().FieldByName("randomizedElectionTimeout")
+	*(*int)(unsafe.Pointer(theirs.UnsafeAddr())) = int(ours.Int())
 }
 
 func shadowSnapshot(t testing.TB, s *Snapshot) *raftpb.Snapshot {
@@ -144,6 +145,10 @@ func shadowSnapshot(t testing.TB, s *Snapshot) *raftpb.Snapshot {
 
 func shadowHardState(h HardState) *raftpb.HardState {
 	return &raftpb.HardState{Term: &h.Term, Vote: &h.Vote, Commit: &h.Commit}
+}
+
+func ownHardState(h *raftpb.HardState) HardState {
+	return HardState{Term: h.GetTerm(), Vote: h.GetVote(), Commit: h.GetCommit()}
 }
 
 func (c *pairs) logf(format string, args ...any) {
@@ -229,7 +234,7 @@ func (c *pairs) deliver() {
 		c.wire = slices.Delete(c.wire, i, i+1)
 	}
 	p := c.nodes[m.To]
-	if c.random.IntN(25) == 0 || c.cut[m.To] || c.cut[m.From] || m.Type == MsgTransferLeader && p.ours.raft.role != Leader {
+	if c.random.IntN(25) == 0 || c.cut[m.To] || c.cut[m.From] || m.Type == MsgTransferLeader && p.ours.BasicStatus().RaftState != Leader {
 		return
 	}
 	c.logf("%s", describe(m))
@@ -257,7 +262,7 @@ func (c *pairs) alignAndCompare(p *pair) {
 }
 
 func (c *pairs) change(p *pair) {
-	if p.ours.raft.role != Leader {
+	if p.ours.BasicStatus().RaftState != Leader {
 		return
 	}
 	v2 := ConfChangeV2{Transition: ConfChangeTransition(c.random.IntN(3))}
@@ -279,10 +284,10 @@ func (c *pairs) change(p *pair) {
 		must(c.t, proto.Unmarshal(EncodeConfChangeV2(nil, v2), &out))
 		shadow = &out
 	}
-	if _, err := change.AsV2().Next(p.ours.raft.members); err != nil {
+	if _, err := change.AsV2().Next(p.ours.Status().Config); err != nil {
 		return // there it would be a panic when it is applied
 	}
-	c.logf("%d proposes %s", p.id, describeChange(change.entry()))
+	c.logf("%d proposes %+v", p.id, change)
 	c.same(p, p.ours.ProposeConfChange(change), p.theirs.ProposeConfChange(shadow))
 }
 
@@ -340,7 +345,7 @@ func (c *pairs) carryOut(p *pair) {
 		p.applied = e.Index
 		c.seen.applied++
 		c.promised(p, e)
-		if e.isConfChange() {
+		if e.Type != EntryNormal {
 			c.seen.changes++
 			c.applyChange(p, e, theirs.CommittedEntries[i])
 		}
@@ -381,10 +386,10 @@ func (c *pairs) store(p *pair, ours Ready, theirs etcd.Ready) {
 	}
 	if ours.SoftState != nil && ours.SoftState.RaftState == Leader {
 		c.seen.elections++
-		if other, known := c.leaders[p.ours.raft.term]; known && other != p.id {
-			c.differ(p, "leads in term %d, and so does node %d", p.ours.raft.term, other)
+		if other, known := c.leaders[p.ours.BasicStatus().Term]; known && other != p.id {
+			c.differ(p, "leads in term %d, and so does node %d", p.ours.BasicStatus().Term, other)
 		}
-		c.leaders[p.ours.raft.term] = p.id
+		c.leaders[p.ours.BasicStatus().Term] = p.id
 	}
 	must(c.t, p.disk.Append(ours.Entries))
 	must(c.t, p.shadowDisk.Append(theirs.Entries))
@@ -418,7 +423,7 @@ func (c *pairs) applyChange(p *pair, e Entry, shadow *raftpb.Entry) {
 
 func (c *pairs) compareReady(p *pair, ours Ready, theirs etcd.Ready) {
 	if hard := theirs.HardState; (ours.HardState != HardState{}) != (hard != nil && !etcd.IsEmptyHardState(hard)) ||
-		ours.HardState != (HardState{hard.GetTerm(), hard.GetVote(), hard.GetCommit()}) {
+		ours.HardState != ownHardState(hard) {
 		c.differ(p, "writes %+v, its shadow %v", ours.HardState, theirs.HardState)
 	}
 	c.compareEntries(p, "writes", ours.Entries, theirs.Entries)
@@ -496,8 +501,8 @@ func (c *pairs) compare(p *pair) {
 	ours, theirs := p.ours.Status(), p.theirs.Status()
 	shadow := BasicStatus{
 		ID:        p.id,
-		HardState: HardState{theirs.HardState.GetTerm(), theirs.HardState.GetVote(), theirs.HardState.GetCommit()},
-		SoftState: SoftState{theirs.SoftState.Lead, shadowRoles[theirs.SoftState.RaftState]},
+		HardState: ownHardState(theirs.HardState),
+		SoftState: SoftState{Lead: theirs.SoftState.Lead, RaftState: shadowRoles[theirs.SoftState.RaftState]},
 		Applied:   theirs.Applied, LeadTransferee: theirs.LeadTransferee,
 	}
 	if ours.BasicStatus != shadow {
@@ -545,10 +550,9 @@ func (discard) Panicf(f string, v ...any) { panic(fmt.Sprintf(f, v...)) }
 
 const stepsPerSeed = 5000
 
-// differenceSteps is the total number of compared steps. The race detector makes each step about
-// ten times slower.
+// differenceSteps is the total number of compared steps.
 func differenceSteps() int {
-	if race.Enabled || testing.Short() {
+	if testing.Short() {
 		return 150_000
 	}
 	return 4_000_000

@@ -1,4 +1,4 @@
-package raft
+package etcdraft
 
 import (
 	"encoding/binary"
@@ -11,7 +11,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/capsize-raft/capsize/internal/testenv"
-	"github.com/capsize-raft/capsize/raftnode/internal/race"
+	. "github.com/capsize-raft/capsize/raftnode/raft"
 )
 
 // mixture is a cluster in which every second node is one of go.etcd.io/raft. The nodes only
@@ -174,7 +174,7 @@ func (c *mixture) heal() {
 func TestOurNodesAndEtcdsFormOneCluster(t *testing.T) {
 	testenv.Slow(t)
 	seeds := uint64(40)
-	if race.Enabled || testing.Short() {
+	if testing.Short() {
 		seeds = 6
 	}
 	ledBy, answered, committed := make(map[bool]int), 0, uint64(0)

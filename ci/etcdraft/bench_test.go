@@ -1,4 +1,4 @@
-package raft
+package etcdraft
 
 import (
 	"testing"
@@ -6,10 +6,12 @@ import (
 	etcd "go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
+
+	. "github.com/capsize-raft/capsize/raftnode/raft"
 )
 
 // BenchmarkCommit proposes 128 bytes on a leader and processes everything on three in-memory nodes
-// until all of them have applied the entry, for this package and for go.etcd.io/raft, with the same
+// until all of them have applied the entry, for the reference node and for go.etcd.io/raft, with the same
 // driver.
 func BenchmarkCommit(b *testing.B) {
 	for name, atOnce := range map[string]int{"1 at a time": 1, "64 at a time": 64} {

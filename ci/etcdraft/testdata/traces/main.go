@@ -1,6 +1,6 @@
 //go:build with_tla
 
-// Command etcdraft runs clusters on go.etcd.io/raft in memory, and writes the library's traces to DIR/BUG-SEED/NODE.
+// Command traces runs clusters on go.etcd.io/raft in memory, and writes the library's traces to DIR/BUG-SEED/NODE.
 // Messages are lost, repeated and reordered; nodes crash, compact their logs, leave and join.
 //
 //	go run -tags with_tla . DIR SEEDS BUG...
