@@ -28,7 +28,7 @@ import (
 
 // Main runs the command line of this process, and exits with its status.
 func Main() {
-	// A Go program that fails, as for lack of memory, exits with 2, which means unknown here. Then it ends by SIGABRT.
+	// Crash with SIGABRT: after a fatal error the runtime would exit with status 2, which reads as the verdict unknown.
 	debug.SetTraceback("crash")
 	os.Exit(int(execute(os.Args[1:])))
 }

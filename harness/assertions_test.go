@@ -2,11 +2,14 @@ package harness
 
 import (
 	"os/exec"
+	"slices"
 	"testing"
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/clusters/local"
+	"github.com/capsize-raft/capsize/internal/rundir"
+	"github.com/capsize-raft/capsize/internal/verdict"
 )
 
 func TestTheAssertionsOfANodeAreCollectedAndJudged(t *testing.T) {
@@ -21,8 +24,11 @@ func TestTheAssertionsOfANodeAreCollectedAndJudged(t *testing.T) {
 	if err := d.collect(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	silent := &recorded{asserted: assertionFiles(dir, nodes)}
-	if len(silent.assertionChecker()) != 0 {
+	assertionCheckers := func() []checkers.Checker {
+		all := verdict.Checkers(&rundir.Run{Assertions: rundir.AssertionFiles(dir, nodes)}, verdict.Options{})
+		return slices.DeleteFunc(all, func(c checkers.Checker) bool { _, ok := c.(*checkers.Assertions); return !ok })
+	}
+	if len(assertionCheckers()) != 0 {
 		t.Error("a system without assertions has a line in the report")
 	}
 	const violation = `{"antithesis_assert":{"hit":true,"assert_type":"always","condition":false,"message":"one leader"}}`
@@ -36,11 +42,11 @@ func TestTheAssertionsOfANodeAreCollectedAndJudged(t *testing.T) {
 	if err := d.collect(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	files := assertionFiles(dir, nodes)
+	files := rundir.AssertionFiles(dir, nodes)
 	if len(files) != 1 || len(files["n2"]) != 2 {
 		t.Fatalf("collected: %v", files)
 	}
-	results := checkers.JudgeAll(t.Context(), &checkers.Run{Assertions: files}, (&recorded{asserted: files}).assertionChecker())
+	results := checkers.JudgeAll(t.Context(), &checkers.Run{Assertions: files}, assertionCheckers())
 	if len(results) != 1 || results[0].Verdict != checkers.Invalid {
 		t.Errorf("%+v", results)
 	}

@@ -2,26 +2,58 @@ package harness
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/rundir"
 	"github.com/capsize-raft/capsize/nemesis/agent"
 )
 
+// Problems are judged by their kind, whatever their text says. Those of earlier releases have only a text.
 func TestWhatANodeDidIsNoFailureOfTheHarness(t *testing.T) {
-	const full = "write history.jsonl: no space left on device"
-	exit := describeExit("n1", agent.Exited{Status: "exit status 2"}, "panic")
-	silent := (&notServing{"n2", errors.New("timeout")}).Error()
-	history := []histories.Event{{Fault: &histories.Fault{Phase: histories.Stuck}, Error: "add n3: no leader"}}
-	own, notes := withoutConsequences([]string{exit, full, silent, "heal: add n3: no leader"}, history)
-	if !slices.Equal(own, []string{full}) || len(notes) != 3 {
-		t.Errorf("of the harness: %q; notes: %q", own, notes)
+	exit := errors.New(describeExit("n1", agent.Exited{Status: "exit status 2"}, "panic"))
+	stuck := func(r *recording) {
+		r.at(2, histories.Event{
+			Process: histories.Nemesis, Type: histories.Info, F: "add", Error: "add n3: no leader",
+			Fault: &histories.Fault{ID: 1, Name: "add", Phase: histories.Stuck},
+		})
 	}
-	for problem, harness := range map[string]bool{exit: false, silent: false, full: true} {
-		if got := failedHeadline(problem); strings.Contains(got, "harness") != harness {
-			t.Error(got)
+	for _, c := range []struct {
+		err       error
+		kind      rundir.ProblemKind
+		node      string
+		typedOnly bool
+	}{
+		{err: withKind(rundir.NodeFailed, "n1", exit), kind: rundir.NodeFailed, node: "n1"},
+		{err: fmt.Errorf("start: %w", &notServing{"n2", errors.New("timeout")}), kind: rundir.NodeFailed, node: "n2"},
+		{err: withKind(rundir.NemesisFailed, "", errors.New("heal: add n3: no leader")), kind: rundir.NemesisFailed},
+		{err: errors.New("write history.jsonl: no space left on device"), kind: rundir.HarnessFailed},
+		{err: errors.New("the container exited unexpectedly"), kind: rundir.HarnessFailed, typedOnly: true},
+		{err: withKind(rundir.NodeFailed, "n3", errors.New("reworded")), kind: rundir.NodeFailed, node: "n3", typedOnly: true},
+	} {
+		r := &run{facts: Facts{Ended: time.Now()}}
+		r.addProblem(c.err)
+		all := []Facts{r.facts}
+		if !c.typedOnly {
+			all = append(all, Facts{Ended: time.Now(), Problems: r.facts.Problems})
+		}
+		for _, facts := range all {
+			j := answered(stuck, 7).judgement(t, facts)
+			if want := []Problem{{Kind: c.kind, Node: c.node, Text: c.err.Error()}}; j.Status != StatusFailed || !slices.Equal(j.Failures, want) {
+				t.Errorf("%s with %+v, want %+v", j.Verdict, j.Failures, want)
+			}
+			if strings.HasPrefix(j.Headline, "The harness failed") == (c.kind == rundir.NodeFailed) {
+				t.Error(j.Headline)
+			}
+			j = answered(stuck, 8).judgement(t, facts)
+			noted := slices.Contains(j.Notes, "the run is incomplete: "+c.err.Error())
+			if own := c.kind == rundir.HarnessFailed; j.Status != StatusInvalid || (len(j.Problems) == 1) != own || noted == own {
+				t.Errorf("%v in a run that is %s: problems %q, notes %q", c.err, j.Verdict, j.Problems, j.Notes)
+			}
 		}
 	}
 }

@@ -7,12 +7,14 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/capsize-raft/capsize/internal/rundir"
 )
 
 // localRun makes a run directory with a node's data in it.
 func localRun(t *testing.T, runs, name string, change func(*Plan)) Directory {
 	t.Helper()
-	dir, err := newDirectory(runs, name, time.Now())
+	dir, err := rundir.Create(runs, name, time.Now())
 	if err != nil {
 		t.Fatal(err)
 	}

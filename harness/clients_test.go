@@ -6,32 +6,14 @@ import (
 	"fmt"
 	"path/filepath"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/clientloop"
 	"github.com/capsize-raft/capsize/systems"
 	"github.com/capsize-raft/capsize/workloads"
 )
-
-func TestBackoffGrowsWhileRefusedAndEndsWithSuccess(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		var b backoff
-		start := time.Now()
-		for range 20 {
-			b.after(t.Context(), histories.Fail)
-		}
-		if waited := time.Since(start); waited < time.Second || waited > 20*maxBackoff {
-			t.Errorf("20 refusals waited %s", waited)
-		}
-		start = time.Now()
-		b.after(t.Context(), histories.OK)
-		if waited := time.Since(start); waited > 0 {
-			t.Errorf("after a success it waited %s", waited)
-		}
-	})
-}
 
 // staying is a client that fails over to other nodes until Stay is called.
 type staying struct {
@@ -54,8 +36,10 @@ func TestFinalReadsDoNotFailOver(t *testing.T) {
 		t.Fatal(err)
 	}
 	system := new(staying)
-	d := &clientPool{system: system, cluster: alone{}, workload: answering{}, recorder: recorder, opTimeout: time.Second, lost: func(string) bool { return false }}
-	if err := errors.Join(d.readFinalFrom(t.Context(), "n1", []workloads.Op{{F: "read", Final: true}}), recorder.Close()); err != nil {
+	p := &clientPool{d: &deployment{system: system, cluster: alone{}, run: &run{workload: answering{}, recorder: recorder}}}
+	loop := &clientloop.Loop{Record: p.record, OpTimeout: time.Second}
+	err = loop.ReadFinalFrom(t.Context(), p.clock, p.open, "n1", []workloads.Op{{F: "read", Final: true}})
+	if err := errors.Join(err, recorder.Close()); err != nil {
 		t.Fatal(err)
 	}
 	if !system.stays {
@@ -92,7 +76,7 @@ func TestTheNextNodeIsAskedOnlyIfTheOperationDoesNotTestItsOwn(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { _ = recorder.Close() }() // the test does not read it
-	p := &clientPool{system: firstDown{}, cluster: two{}, workload: putting{}, recorder: recorder, opTimeout: time.Second}
+	p := &clientPool{d: &deployment{system: firstDown{}, cluster: two{}, run: &run{workload: putting{}, recorder: recorder}}}
 	for name, c := range map[string]struct {
 		op       workloads.Op
 		pinned   bool
@@ -105,11 +89,11 @@ func TestTheNextNodeIsAskedOnlyIfTheOperationDoesNotTestItsOwn(t *testing.T) {
 		"a final read":        {workloads.Op{F: "read", Final: true}, true, histories.Fail, "n1"},
 		"of a node that runs": {workloads.Op{F: "read", Node: "n2"}, true, histories.OK, "n2"},
 	} {
-		conns := p.connect("n1")
-		conns.Pinned = c.pinned
-		if done, err := p.perform(t.Context(), conns, 0, c.op); err != nil || done.Type != c.want || done.Node != c.answered {
-			t.Errorf("%s: %s by %s (%v), want %s by %s", name, done.Type, done.Node, err, c.want, c.answered)
+		client := p.open("n1", c.pinned)
+		answer := client.Perform(t.Context(), c.op)
+		if got := histories.Outcome(answer.Err); got != c.want || answer.Node != c.answered {
+			t.Errorf("%s: %s by %s (%v), want %s by %s", name, got, answer.Node, answer.Err, c.want, c.answered)
 		}
-		conns.Close()
+		_ = client.Close()
 	}
 }

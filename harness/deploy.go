@@ -18,6 +18,7 @@ import (
 	"github.com/capsize-raft/capsize/clusters/local"
 	"github.com/capsize-raft/capsize/clusters/ssh"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/build"
 	"github.com/capsize-raft/capsize/nemesis"
 	"github.com/capsize-raft/capsize/nemesis/agent"
 	"github.com/capsize-raft/capsize/nemesis/control"
@@ -36,8 +37,8 @@ type deployment struct {
 	schedule   nemesis.Schedule // complete, with its random steps
 	built      time.Time        // when the programs were ready
 
-	files     []clusters.File // for every host
-	builds    *builds         // of the files
+	files     []clusters.File  // for every host
+	installer *build.Installer // of the files
 	agentArgs []string
 
 	served      atomic.Bool // a node has served a write and a read
@@ -152,7 +153,7 @@ func (r *run) recordCapabilities(can systems.Capabilities) {
 func (d *deployment) makeCluster(ctx context.Context, need needs) (clusters.Cluster, error) {
 	r, system := d.run, d.system
 	size := func(ctx context.Context, platform clusters.Platform) (int64, error) {
-		return d.builds.size(ctx, d.files, platform)
+		return d.installer.Size(ctx, d.files, platform)
 	}
 	r.addLeftovers()
 	switch r.plan.Cluster {
@@ -178,9 +179,17 @@ func (d *deployment) makeCluster(ctx context.Context, need needs) (clusters.Clus
 	}
 }
 
+// newInstaller returns an installer that calls remake to build the system for hosts of another platform.
+func (p *Plan) newInstaller(remake func(context.Context) (systems.System, error)) *build.Installer {
+	if p.SystemFile != "" { // its install command knows no target, and must not run twice
+		remake = nil
+	}
+	return &build.Installer{Remake: remake}
+}
+
 // listFiles records the files that every host gets.
 func (d *deployment) listFiles(ctx context.Context) error {
-	agent, err := ownProgram(programs.Agent, d.run.plan.AgentBinary)
+	agent, err := build.Find(programs.Agent, d.run.plan.AgentBinary)
 	if err != nil {
 		return err
 	}
@@ -190,15 +199,15 @@ func (d *deployment) listFiles(ctx context.Context) error {
 	}
 	release := releaseOf(ctx, d.system, files, systemsByName.get(d.run.plan.System).Module)
 	d.run.update(func(f *Facts) { f.Release = release })
-	d.files = append(files, clusters.File{Local: agent.path, Name: programs.Agent, Mode: 0o755})
-	d.agentArgs, d.builds = agent.args, d.run.plan.newBuilds(d.run.plan.makeSystem)
+	d.files = append(files, clusters.File{Local: agent.Path, Name: programs.Agent, Mode: 0o755})
+	d.agentArgs, d.installer = agent.Args, d.run.plan.newInstaller(d.run.plan.makeSystem)
 	return nil
 }
 
 // connect copies the programs to every host, starts the agents and connects to them.
 func (d *deployment) connect(ctx context.Context) error {
 	err := d.everyNode(ctx, func(ctx context.Context, node string) error {
-		return d.builds.copyTo(ctx, d.cluster.Host(node), d.files)
+		return d.installer.CopyTo(ctx, d.cluster.Host(node), d.files)
 	})
 	if err != nil {
 		return fmt.Errorf("install: %w", err)

@@ -8,14 +8,11 @@ import (
 	"os"
 
 	"github.com/capsize-raft/capsize/clusters/scratch"
+	"github.com/capsize-raft/capsize/internal/cleanup"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
-const (
-	doctorContainers = 3 // enough to find out which faults containers support
-
-	temporaryPrefix = "capsize-look-" // of the directories of temporary runs
-)
+const doctorContainers = 3 // enough to find out which faults containers support
 
 // Doctor starts the cluster of a plan, asks the agents which faults they support, starts the system until it serves
 // requests, and removes the cluster again. If only the system does not start, it returns both the survey and an error.
@@ -68,7 +65,7 @@ func newTemporaryRun(plan Plan, out io.Writer) (*run, error) {
 	if err := plan.Validate(); err != nil {
 		return nil, err
 	}
-	dir, err := scratch.New(os.TempDir(), temporaryPrefix)
+	dir, err := scratch.New(os.TempDir(), cleanup.TemporaryRunPrefix)
 	if err != nil {
 		return nil, fmt.Errorf("create a temporary run directory: %w", err)
 	}

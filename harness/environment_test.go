@@ -9,23 +9,9 @@ import (
 	"testing"
 
 	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/internal/rundir"
 	"github.com/capsize-raft/capsize/systems"
 )
-
-func TestTheReportDescribesTheMachine(t *testing.T) {
-	e := environment()
-	if e.OS == "" || e.Processors < 1 || e.Go == "" {
-		t.Errorf("%+v", e)
-	}
-	for _, field := range e.fields() {
-		if field.Value == "" {
-			t.Errorf("%s is empty", field.Key)
-		}
-	}
-	if fields := (Environment{}).fields(); fields != nil {
-		t.Errorf("of a run that did not record it: %v", fields)
-	}
-}
 
 // versioned is a system that reports the version of its program.
 type versioned struct {
@@ -71,7 +57,7 @@ func TestTheReleaseIsThatOfTheProgram(t *testing.T) {
 
 func TestPathsInCommandsAreQuoted(t *testing.T) {
 	for path, want := range map[string]string{"/runs/a-1/plan.yaml": "/runs/a-1/plan.yaml", "/my runs/it's $(x)": `'/my runs/it'\''s $(x)'`} {
-		if got := shellWord(path); got != want {
+		if got := rundir.ShellPath(path); got != want {
 			t.Errorf("%s is written %s, want %s", path, got, want)
 		}
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/internal/rundir"
 	"github.com/capsize-raft/capsize/nemesis"
 	"github.com/capsize-raft/capsize/nemesis/control"
 )
@@ -18,11 +19,7 @@ import (
 func (r *run) test(ctx context.Context, d *deployment) error {
 	r.recorder.Begin()
 	observer := newObserver(d)
-	clients := &clientPool{
-		system: d.system, cluster: d.cluster, workload: r.workload, recorder: r.recorder,
-		generator: r.plan.paced(r.workload.NewGenerator(r.plan.Seed, r.plan.Concurrency)),
-		opTimeout: r.plan.OpTimeout, threads: r.plan.Concurrency, lost: r.isLost,
-	}
+	clients := newClientPool(d)
 	injector := nemesis.New(r.nemesisConfig(d, observer))
 	observer.event = injector.Observe
 	if err := injector.DelayLinks(ctx, r.plan.LinkDelay); err != nil {
@@ -91,7 +88,7 @@ func (r *run) injectFaults(
 	stopNemesis()
 	healing, stopWaiting := r.phase(ctx, healDeadline, max(takeDownLimit, injector.HealLimit()))
 	defer stopWaiting()
-	nemesisErr, ended := await(healing, injecting)
+	ended, nemesisErr := await(healing, injecting)
 	if !ended {
 		nemesisErr = errors.Join(errNotHealed, ctx.Err())
 	}
@@ -99,18 +96,18 @@ func (r *run) injectFaults(
 	for _, skipped := range live.close() {
 		r.progress.Say("not checked during the run: %s", skipped)
 	}
-	return errors.Join(err, nemesisErr)
+	return errors.Join(err, withKind(rundir.NemesisFailed, "", nemesisErr))
 }
 
 // runClients runs the clients until timed ends, and then waits for their last operations.
 func (r *run) runClients(ctx, timed context.Context, clients *clientPool) error {
 	running := begin(func() error { return clients.Run(timed) })
-	if err, ended := await(timed, running); ended {
+	if ended, err := await(timed, running); ended {
 		return err
 	}
 	ending, cancel := r.phase(ctx, clientsDeadline, r.plan.OpTimeout+closeLimit)
 	defer cancel()
-	err, ended := await(ending, running)
+	ended, err := await(ending, running)
 	if !ended {
 		r.note("some clients did not return within %s of their last operation's timeout", closeLimit)
 	}
@@ -160,7 +157,7 @@ func (r *run) recover(ctx context.Context, d *deployment, clients *clientPool, i
 	healed := "all faults healed; "
 	if err := injector.HealAll(healCtx); err != nil {
 		if _, stalled := control.Stalled(err); !stalled && !d.crashed() && !r.isLost("") {
-			return err
+			return withKind(rundir.NemesisFailed, "", err)
 		}
 		// A node that does not start or serve again is no failure of the harness: the final reads are the evidence. The
 		// other nodes can still answer, also if a host is lost.
@@ -184,7 +181,7 @@ func (r *run) recover(ctx context.Context, d *deployment, clients *clientPool, i
 	}
 	reading, cancel := r.phase(ctx, readDeadline, 2*(limit+r.plan.OpTimeout+closeLimit))
 	defer cancel()
-	err, ended := await(reading, begin(func() error {
+	ended, err := await(reading, begin(func() error {
 		if err := clients.readFinal(reading, limit); err != nil {
 			return err
 		}

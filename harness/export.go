@@ -17,6 +17,7 @@ import (
 	"github.com/capsize-raft/capsize/histories/files"
 	"github.com/capsize-raft/capsize/histories/jepsen"
 	"github.com/capsize-raft/capsize/histories/porcupinejson"
+	"github.com/capsize-raft/capsize/internal/verdict"
 )
 
 // WriteOrders writes a linearization of each key as a line of JSON: see [checkers.Order]. The history is that
@@ -71,7 +72,8 @@ func loadEvidence(path string, options FileOptions) ([]checkers.Checker, *checke
 		if err != nil {
 			return nil, nil, err
 		}
-		return run.checkers(), &checkers.Run{Nodes: run.facts.Nodes, History: run.history.Events}, nil
+		all := verdict.Checkers(run.Run, run.options)
+		return all, &checkers.Run{Nodes: run.Facts.Nodes, History: run.History.Events}, nil
 	}
 	h, err := openHistory(path, options, math.MaxInt64)
 	if err != nil {

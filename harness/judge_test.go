@@ -10,6 +10,8 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/rundir"
+	"github.com/capsize-raft/capsize/internal/verdict"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
@@ -106,8 +108,8 @@ func TestALossIsNamedFirstAndDoesNotHideAWrongAnswer(t *testing.T) {
 
 // Checkers and reports know faults by the registry alone, so that a fault of a user's own program counts too.
 func TestFaultsAreJudgedByTheRegistry(t *testing.T) {
-	run := &recorded{history: &histories.History{}}
-	for _, effects := range []histories.FaultEffects{run.run().Faults, run.report(&Judgement{}).Faults} {
+	run := &rundir.Run{History: &histories.History{}}
+	for _, effects := range []histories.FaultEffects{verdict.WithFaults(new(checkers.Run)).Faults, run.Report(&Judgement{}).Faults} {
 		for _, name := range schedule.FaultNames() {
 			if _, known := effects[name]; !known {
 				t.Errorf("%s is not known", name)
@@ -198,24 +200,5 @@ func TestARunWithoutClientsIsAFailureOfTheHarness(t *testing.T) {
 	}
 	if _, _, err := Judge(t.Context(), dir); err == nil || !strings.Contains(err.Error(), "is empty") {
 		t.Errorf("the history of a run that ended was emptied: %v", err)
-	}
-}
-
-func TestAViolationOutranksAHarnessFailureWhichOutranksUnknown(t *testing.T) {
-	for _, c := range []struct {
-		verdict checkers.Verdict
-		failed  bool
-		want    Status
-	}{
-		{checkers.Valid, false, StatusValid},
-		{checkers.Unknown, false, StatusUnknown},
-		{checkers.Invalid, false, StatusInvalid},
-		{checkers.Valid, true, StatusFailed},
-		{checkers.Unknown, true, StatusFailed},
-		{checkers.Invalid, true, StatusInvalid},
-	} {
-		if got := statusOf(c.verdict, c.failed); got != c.want {
-			t.Errorf("%s, harness failed %t: %s, want %s", c.verdict, c.failed, got, c.want)
-		}
 	}
 }

@@ -13,6 +13,8 @@ import (
 	"github.com/capsize-raft/capsize/checkers/elements"
 	"github.com/capsize-raft/capsize/checkers/linearizability"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/rundir"
+	"github.com/capsize-raft/capsize/internal/verdict"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/reports"
 	"github.com/capsize-raft/capsize/workloads/bank"
@@ -82,23 +84,20 @@ func (o FileOptions) judge(ctx context.Context, path string, maxSize int64) (*Ju
 			j.Notes = append(j.Notes, "the history has no final reads, so the checker "+elementsChecker+" was skipped")
 		}
 	}
-	j.Notes = append(j.Notes, modelNotes(j.Results)...)
 	if h.truncated != "" {
 		j.Notes = append(j.Notes, "the file ends in the middle of a line, which was ignored: "+h.truncated)
 	}
-	j.Status = statusOf(checkers.Overall(j.Results), false)
-	j.Verdict = j.Status.String()
-	j.Headline = reports.Headline(j.Verdict, j.Results)
+	verdict.Conclude(j)
 	return j, &reports.Run{
 		Name: filepath.Base(path), Command: o.command(path, h.workload),
 		Verdict: j.Verdict, Headline: j.Headline, Notes: j.Notes, Results: j.Results, History: h.events,
-		Faults: schedule.FaultEffects(),
+		Faults: schedule.FaultEffects(), Harness: j.Problems,
 	}, nil
 }
 
 // command returns the command that judges the file in the same way.
 func (o FileOptions) command(path, workload string) string {
-	command := fmt.Sprintf("%s check %s", reports.Program(), shellWord(path))
+	command := fmt.Sprintf("%s check %s", reports.Program(), rundir.ShellPath(path))
 	for _, flag := range []struct{ name, value string }{
 		{"workload", workload}, {"consistency", o.Consistency}, {"initial", o.Initial},
 	} {

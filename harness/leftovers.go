@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"github.com/capsize-raft/capsize/clusters/ssh/openssh"
+	"github.com/capsize-raft/capsize/internal/rundir"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -51,12 +52,12 @@ func (r *run) describeLeftovers() string {
 			if flag == [2]string{"ssh-config", openssh.NoConfig} {
 				command += " --ssh-config none"
 			} else if flag[1] != "" {
-				command += " --" + flag[0] + " " + shellWord(flag[1])
+				command += " --" + flag[0] + " " + rundir.ShellPath(flag[1])
 			}
 		}
 		return fmt.Sprintf("directories of run %s on its hosts: %s", r.facts.ID, command)
 	default:
 		return fmt.Sprintf("data of the nodes in %s: %s clean --runs %s", r.dir.Cluster(),
-			reports.Program(), shellWord(r.plan.Runs))
+			reports.Program(), rundir.ShellPath(r.plan.Runs))
 	}
 }

@@ -12,6 +12,8 @@ import (
 	"github.com/capsize-raft/capsize/checkers/tracefile"
 	"github.com/capsize-raft/capsize/clusters/scratch"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/cleanup"
+	"github.com/capsize-raft/capsize/internal/verdict"
 	"github.com/capsize-raft/capsize/nemesis/control"
 )
 
@@ -28,9 +30,6 @@ type nodeCheck struct {
 	events []histories.Event // all but those of clients, and the first of these
 	served bool              // events has one of a client
 }
-
-// tracesPrefix begins the names of the directories with links to traces.
-const tracesPrefix = "capsize-traces-"
 
 const (
 	nodeCheckInterval = 300 * time.Millisecond
@@ -49,7 +48,7 @@ func newNodeCheck(d *deployment) *nodeCheck {
 		n.traces = checkers.NewOrderedLiveTraces(d.run.clock.steady)
 	}
 	var err error
-	n.links, err = scratch.New(os.TempDir(), tracesPrefix)
+	n.links, err = scratch.New(os.TempDir(), cleanup.TracesPrefix)
 	n.giveUpTraces(context.Background(), err)
 	return n
 }
@@ -75,7 +74,8 @@ func (n *nodeCheck) input(traces map[string]string) *checkers.Run {
 	n.mu.Lock()
 	events := slices.Clip(n.events)
 	n.mu.Unlock()
-	return withFaults(&checkers.Run{Nodes: n.d.cluster.Nodes(), History: events, Traces: traces, Started: n.started})
+	run := &checkers.Run{Nodes: n.d.cluster.Nodes(), History: events, Traces: traces, Started: n.started}
+	return verdict.WithFaults(run)
 }
 
 // explains names the faults before a time after which a correct system may violate its guarantees; "" for none.

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/rundir"
 	"github.com/capsize-raft/capsize/nemesis/control"
 )
 
@@ -36,13 +37,17 @@ func (d *deployment) lost(node string, err error) {
 		return // a consequence of the first loss
 	}
 	r.stop()
-	why := fmt.Sprintf("%s: %v", node, err)
+	why := err.Error()
 	if cluster, ok := d.cluster.(interface {
 		Condition(ctx context.Context, node string) string
 	}); ok && !loss.Answers {
 		why += "; " + cluster.Condition(context.Background(), node)
 	}
-	r.reportProblem(errors.New(why))
+	r.progress.Say("harness failure: %s: %s", node, why)
+	r.update(func(f *Facts) {
+		f.Problems = append(f.Problems, node+": "+why)
+		f.Failures = append(f.Failures, Problem{Kind: rundir.HostLost, Node: node, Text: why})
+	})
 }
 
 // markLost records since when a node is lost. It reports whether the node was not lost before.

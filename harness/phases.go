@@ -43,16 +43,16 @@ func begin(do func() error) <-chan error {
 
 // await waits for a function that begin started, at most until ctx ends. It reports whether the function returned; if
 // not, the goroutine is abandoned.
-func await(ctx context.Context, done <-chan error) (err error, returned bool) {
+func await(ctx context.Context, done <-chan error) (returned bool, err error) {
 	select {
 	case err := <-done:
-		return err, true
+		return true, err
 	case <-ctx.Done():
 	}
 	select {
 	case err := <-done:
-		return err, true
+		return true, err
 	default:
-		return nil, false
+		return false, nil
 	}
 }

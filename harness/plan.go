@@ -15,6 +15,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/capsize-raft/capsize/internal/rundir"
 	"github.com/capsize-raft/capsize/mistakes"
 	"github.com/capsize-raft/capsize/nemesis/control"
 	"github.com/capsize-raft/capsize/reports"
@@ -147,21 +148,8 @@ func (p *Plan) Faultless() bool {
 }
 
 // Save writes the plan as YAML.
-func (p *Plan) Save(path string) error { return p.saveFor("run", path) }
-
-// saveFor writes the plan of a run that a command has started.
-func (p *Plan) saveFor(command, path string) error {
-	data, err := yaml.Marshal(p)
-	if err != nil {
-		return fmt.Errorf("save plan: %w", err)
-	}
-	head := "# The resolved configuration of a run. To repeat it: " + repetition(command, path) + "\n"
-	return WriteFile(path, append([]byte(head), data...))
-}
-
-// repetition returns the command line that repeats a run.
-func repetition(command, plan string) string {
-	return reports.Program() + " " + command + " --config " + shellWord(plan)
+func (p *Plan) Save(path string) error {
+	return rundir.SavePlan(path, p, rundir.PlanCommand(path, false))
 }
 
 // LoadPlan reads a plan that Save wrote. Keys that were added since have their defaults.
@@ -185,18 +173,5 @@ func PlanFields(d Directory) ([]reports.Field, error) {
 	if err != nil {
 		return nil, err
 	}
-	return plan.fields(), nil
-}
-
-func (p *Plan) fields() []reports.Field {
-	v := reflect.ValueOf(*p)
-	fields := make([]reports.Field, 0, v.NumField())
-	for i := range v.NumField() {
-		value := fmt.Sprint(v.Field(i).Interface())
-		if list, ok := v.Field(i).Interface().([]string); ok {
-			value = strings.Join(list, ",")
-		}
-		fields = append(fields, reports.Field{Key: v.Type().Field(i).Tag.Get("yaml"), Value: value})
-	}
-	return fields
+	return rundir.PlanFields(plan), nil
 }

@@ -8,6 +8,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/capsize-raft/capsize/internal/self"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -17,23 +18,23 @@ const maxInput = 256 << 10
 // addInputs adds to a report what repeats the run on another machine: its files without the paths of this machine,
 // the command, and what the files do not contain.
 func (r *recorded) addInputs(report *reports.Run) {
-	if r.facts.Command != "" { // no plan repeats the run
+	if r.Facts.Command != "" { // no plan repeats the run
 		return
 	}
-	report.Install, report.Elsewhere = installCommand(r.facts.Version), "checker run --config plan.yaml"
-	if r.facts.Virtual {
+	report.Install, report.Elsewhere = installCommand(r.Facts.Version), "checker run --config plan.yaml"
+	if r.Facts.Virtual {
 		report.Elsewhere = "checker simulate --config plan.yaml"
 	}
-	for _, path := range []string{r.dir.Plan(), r.dir.Schedule(), r.dir.System()} {
+	for _, path := range []string{r.Dir.Plan(), r.Dir.Schedule(), r.Dir.System()} {
 		text, err := os.ReadFile(path)
 		if err != nil {
 			continue
 		}
-		if path != r.dir.Schedule() {
+		if path != r.Dir.Schedule() {
 			var needs []string
 			text, needs = portable(text)
 			report.Needs = append(report.Needs, needs...)
-		} else if !r.facts.Virtual && !r.plan.Faultless() { // the random faults of a seed depend on the machine
+		} else if !r.Facts.Virtual && !r.plan.Faultless() { // the random faults of a seed depend on the machine
 			report.Elsewhere += " --schedule schedule.yaml"
 		}
 		if name := filepath.Base(path); len(text) > maxInput {
@@ -42,8 +43,8 @@ func (r *recorded) addInputs(report *reports.Run) {
 			report.Inputs = append(report.Inputs, reports.Field{Key: name, Value: string(text)})
 		}
 	}
-	if r.facts.Release != "" && r.plan.SystemVersion == "" {
-		report.Needs = append(report.Needs, "the same release of the system: "+r.facts.Release)
+	if r.Facts.Release != "" && r.plan.SystemVersion == "" {
+		report.Needs = append(report.Needs, "the same release of the system: "+r.Facts.Release)
 	}
 }
 
@@ -87,5 +88,5 @@ func installCommand(version string) string {
 	if match == nil {
 		return ""
 	}
-	return "go install " + ownModule + "/cmd/checker@" + match[1]
+	return "go install " + self.Module + "/cmd/checker@" + match[1]
 }

@@ -5,13 +5,14 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/capsize-raft/capsize/internal/rundir"
 	"github.com/capsize-raft/capsize/reports"
 )
 
 func TestTheFilesInAReportHaveNoPathOfThisMachine(t *testing.T) {
-	r := &recorded{dir: Directory(t.TempDir()), plan: DefaultPlan()}
+	r := &recorded{Run: &rundir.Run{Dir: Directory(t.TempDir())}, plan: DefaultPlan()}
 	r.plan.Runs, r.plan.NodeBinary, r.plan.UpgradeTo, r.plan.Seed = "/ci/runs", "/ci/bin/node", "v2", 7
-	if err := errors.Join(r.plan.Save(r.dir.Plan()), WriteFile(r.dir.System(), []byte("name: mine\ndirectory: /ci\n"))); err != nil {
+	if err := errors.Join(r.plan.Save(r.Dir.Plan()), WriteFile(r.Dir.System(), []byte("name: mine\ndirectory: /ci\n"))); err != nil {
 		t.Fatal(err)
 	}
 	var report reports.Run
@@ -20,14 +21,14 @@ func TestTheFilesInAReportHaveNoPathOfThisMachine(t *testing.T) {
 		t.Fatalf("%+v", report)
 	}
 	for _, file := range report.Inputs {
-		if strings.Contains(file.Value, "/ci") || strings.Contains(file.Value, string(r.dir)) {
+		if strings.Contains(file.Value, "/ci") || strings.Contains(file.Value, string(r.Dir)) {
 			t.Errorf("%s:\n%s", file.Key, file.Value)
 		}
 	}
-	if err := errors.Join(WriteFile(r.dir.Plan(), []byte(report.Inputs[0].Value)), WriteFile(r.dir.Schedule(), nil)); err != nil {
+	if err := errors.Join(WriteFile(r.Dir.Plan(), []byte(report.Inputs[0].Value)), WriteFile(r.Dir.Schedule(), nil)); err != nil {
 		t.Fatal(err)
 	}
-	if plan, err := LoadPlan(r.dir.Plan()); err != nil || plan.Seed != 7 || plan.UpgradeTo != "v2" || plan.NodeBinary != "./node-binary/node" {
+	if plan, err := LoadPlan(r.Dir.Plan()); err != nil || plan.Seed != 7 || plan.UpgradeTo != "v2" || plan.NodeBinary != "./node-binary/node" {
 		t.Errorf("%+v: %v", plan, err)
 	}
 	if r.addInputs(&report); !strings.HasSuffix(report.Elsewhere, " --schedule schedule.yaml") {

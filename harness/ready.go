@@ -10,6 +10,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/rundir"
 	"github.com/capsize-raft/capsize/nemesis/agent"
 	"github.com/capsize-raft/capsize/nemesis/control"
 	"github.com/capsize-raft/capsize/systems"
@@ -28,23 +29,23 @@ func (d *deployment) waitReady(ctx context.Context) error {
 		return d.everyNode(ctx, d.serves)
 	})
 	go d.explainSlowStart(ctx)
-	var why string
+	var cause error
 	select {
 	case err := <-ready:
 		return d.notReady(ctx, err)
 	case exit := <-d.died:
-		why = d.explainExit(context.WithoutCancel(ctx), exit)
+		cause = withKind(rundir.NodeFailed, exit.node, errors.New(d.explainExit(context.WithoutCancel(ctx), exit)))
 	case <-d.run.stopped:
-		why = "the harness lost a host or an agent"
+		cause = errors.New("the harness lost a host or an agent")
 	case <-ctx.Done():
 	}
 	cancel()
 	ending, stopWaiting := clusters.WithGrace(ctx, closeLimit, closeLimit)
 	defer stopWaiting()
-	err, ended := await(ending, ready)
+	ended, err := await(ending, ready)
 	switch {
-	case why != "":
-		return fmt.Errorf("the cluster did not start: %s", why)
+	case cause != nil:
+		return fmt.Errorf("the cluster did not start: %w", cause)
 	case !ended:
 		err = fmt.Errorf("a client does not return: %w", ctx.Err())
 	}
@@ -60,7 +61,7 @@ func (d *deployment) notReady(ctx context.Context, err error) error {
 	if silent := (*notServing)(nil); errors.As(err, &silent) {
 		return fmt.Errorf("%w%s", err, d.logTail(ctx, silent.node))
 	}
-	return err
+	return withKind(rundir.NodeFailed, "", err)
 }
 
 // notServing is the error of a node that did not serve requests in time.

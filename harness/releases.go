@@ -81,11 +81,11 @@ func (d *deployment) installReleases(ctx context.Context) error {
 		for i := range files {
 			files[i].Name = path.Join(release.dir, files[i].Name)
 		}
-		builds := d.run.plan.newBuilds(func(ctx context.Context) (systems.System, error) {
+		installer := d.run.plan.newInstaller(func(ctx context.Context) (systems.System, error) {
 			return d.run.plan.makeRelease(ctx, name)
 		})
 		if err := d.everyNode(ctx, func(ctx context.Context, node string) error {
-			return builds.copyTo(ctx, d.cluster.Host(node), files)
+			return installer.CopyTo(ctx, d.cluster.Host(node), files)
 		}); err != nil {
 			return fmt.Errorf("install the release %s: %w", name, err)
 		}

@@ -7,12 +7,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"path/filepath"
 	"sync"
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/rundir"
 	"github.com/capsize-raft/capsize/reports"
 	"github.com/capsize-raft/capsize/workloads"
 )
@@ -92,14 +92,13 @@ func newRun(plan Plan, progress *progress) *run {
 // open creates the run directory and an empty history.
 func (r *run) open() error {
 	now := time.Now()
-	dir, err := newDirectory(r.plan.Runs, r.plan.Name, now)
+	dir, err := rundir.Create(r.plan.Runs, r.plan.Name, now)
 	if err != nil {
 		return err
 	}
-	r.dir, r.release = dir, dir.Lock()
-	r.facts = Facts{
-		ID: newID(now), Started: now, Version: Version(), Environment: environment(), Nodes: r.plan.nodeNames(),
-		Job: reports.JobOf(os.Getenv, string(dir)),
+	r.dir, r.facts = dir, rundir.NewFacts(dir, newID(now), now, r.plan.nodeNames())
+	if r.release, err = rundir.Lock(dir); err != nil {
+		r.note("checker clean would take this run for a dead one and remove its nodes: %v", err)
 	}
 	if r.workload, err = r.plan.makeWorkload(); err != nil {
 		return err
@@ -122,7 +121,7 @@ func (r *run) open() error {
 	if err := r.facts.Save(dir); err != nil {
 		return err
 	}
-	if err := saveDigest(dir, digestOf(&r.plan, &r.facts)); err != nil {
+	if err := rundir.SaveDigest(dir, rundir.Digest(r.plan.digest(), &r.facts)); err != nil {
 		return err
 	}
 	// its clock starts with the clients
@@ -183,8 +182,32 @@ func (r *run) reportProblem(err error) {
 	r.addProblem(err)
 }
 
+// addProblem records a failure of the harness, with the kind that the type of the error gives it.
 func (r *run) addProblem(err error) {
-	r.update(func(f *Facts) { f.Problems = append(f.Problems, err.Error()) })
+	problem := Problem{Kind: rundir.HarnessFailed, Text: err.Error()}
+	if silent, ok := errors.AsType[*notServing](err); ok {
+		problem.Kind, problem.Node = rundir.NodeFailed, silent.node
+	} else if typed, ok := errors.AsType[*problemError](err); ok {
+		problem.Kind, problem.Node = typed.kind, typed.node
+	}
+	r.update(func(f *Facts) { f.Problems, f.Failures = append(f.Problems, problem.Text), append(f.Failures, problem) })
+}
+
+// problemError gives an error the kind and the node that it will have as a [Problem].
+type problemError struct {
+	error
+	kind rundir.ProblemKind
+	node string
+}
+
+func (e *problemError) Unwrap() error { return e.error }
+
+// withKind returns err as a problem of a kind, or nil if err is nil.
+func withKind(kind rundir.ProblemKind, node string, err error) error {
+	if err == nil {
+		return nil
+	}
+	return &problemError{err, kind, node}
 }
 
 // note prints a remark and records it for readers of the report.

@@ -16,6 +16,8 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/capsize-raft/capsize/harness/conform"
+	"github.com/capsize-raft/capsize/internal/cleanup"
+	"github.com/capsize-raft/capsize/internal/rundir"
 	"github.com/capsize-raft/capsize/systems"
 	"github.com/capsize-raft/capsize/systems/raftnode"
 )
@@ -47,7 +49,7 @@ func TestPlansOfEarlierVersionsKeepTheirMeaning(t *testing.T) {
 			continue
 		}
 		defaults := DefaultPlan()
-		for _, field := range defaults.fields() {
+		for _, field := range rundir.PlanFields(defaults) {
 			if value, has := old[field.Key]; has && fmt.Sprint(value) == field.Value {
 				t.Errorf("%s: %s has its default, so the test cannot tell whether it is read", path, field.Key)
 			}
@@ -84,7 +86,8 @@ func TestFactsOfEarlierVersionsKeepTheirMeaning(t *testing.T) {
 		t.Fatal(err)
 	}
 	for field, value := range reflect.ValueOf(facts).Fields() {
-		isNew := field.Name == "Virtual" || field.Name == "Command" || field.Name == "Job" || field.Name == "SharedClock"
+		isNew := field.Name == "Virtual" || field.Name == "Command" || field.Name == "Job" || field.Name == "SharedClock" ||
+			field.Name == "Failures" || field.Name == "GoTest"
 		if value.IsZero() != isNew {
 			t.Errorf("%s is %v", field.Name, value)
 		}
@@ -114,7 +117,7 @@ func TestDoctorAndConformUnlockAndRemoveTheirRun(t *testing.T) {
 		t.Skip("this system does not list open files")
 	}
 	for _, descriptor := range descriptors {
-		if target, _ := os.Readlink(filepath.Join("/proc/self/fd", descriptor.Name())); strings.Contains(target, temporaryPrefix) {
+		if target, _ := os.Readlink(filepath.Join("/proc/self/fd", descriptor.Name())); strings.Contains(target, cleanup.TemporaryRunPrefix) {
 			t.Errorf("%s is still open", target)
 		}
 	}
@@ -123,11 +126,11 @@ func TestDoctorAndConformUnlockAndRemoveTheirRun(t *testing.T) {
 func TestRunsOfTheSameSecondHaveTheirOwnDirectories(t *testing.T) {
 	runs := t.TempDir()
 	now := time.Now()
-	first, err := newDirectory(runs, "a", now)
+	first, err := rundir.Create(runs, "a", now)
 	if err != nil {
 		t.Fatal(err)
 	}
-	second, err := newDirectory(runs, "a", now)
+	second, err := rundir.Create(runs, "a", now)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -146,7 +149,7 @@ func TestLatestNeverReplacesAFileOfTheUser(t *testing.T) {
 	if err := os.WriteFile(mine, []byte("mine"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := newDirectory(runs, "a", time.Now()); err != nil {
+	if _, err := rundir.Create(runs, "a", time.Now()); err != nil {
 		t.Fatal(err)
 	}
 	if data, err := os.ReadFile(mine); err != nil || string(data) != "mine" {

@@ -1,12 +1,9 @@
 package harness
 
 import (
-	"errors"
 	"fmt"
-	"io/fs"
 	"strings"
 
-	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/nemesis"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
@@ -90,27 +87,4 @@ func (r *run) makeSchedule(
 		r.progress.Say("%d faults planned", len(complete.Steps))
 	}
 	return complete, complete.Save(r.dir.Schedule())
-}
-
-// demandsOf returns the coverage that the run's schedule demands. A run that ended before its schedule was
-// made demands nothing.
-func demandsOf(dir Directory) ([]checkers.Demand, error) {
-	planned, err := nemesis.LoadSchedule(dir.Schedule())
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, nil
-	}
-	if err != nil {
-		return nil, err
-	}
-	var demands []checkers.Demand
-	for _, d := range planned.Coverage {
-		demand := checkers.Demand{
-			What: d.String(), Params: d.Params, Leader: d.Leader, Times: d.Times, InForce: d.InForce, Operations: d.Operations,
-		}
-		if d.Fault != "" {
-			demand.Faults = schedule.FaultsIn(d.Fault)
-		}
-		demands = append(demands, demand)
-	}
-	return demands, nil
 }

@@ -7,11 +7,12 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"strings"
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/rundir"
+	"github.com/capsize-raft/capsize/internal/verdict"
 	"github.com/capsize-raft/capsize/nemesis"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/reports"
@@ -24,6 +25,7 @@ type Simulation struct {
 	plan     Plan
 	workload workloads.Workload
 	schedule nemesis.Schedule
+	options  verdict.Options
 }
 
 // minVirtualOpTimeout: some seeds have a network or a disk with which no operation is faster.
@@ -42,7 +44,10 @@ func NewSimulation(plan Plan) (*Simulation, error) {
 	}
 	s := &Simulation{plan: plan}
 	var err error
-	if s.workload, err = workloadsByName.get(plan.Workload)(&plan); err != nil {
+	if s.workload, err = plan.makeWorkload(); err != nil {
+		return nil, err
+	}
+	if s.options, err = plan.judgeOptions(""); err != nil {
 		return nil, err
 	}
 	planned, err := plan.faults()
@@ -85,14 +90,12 @@ func (s *Simulation) run(ctx context.Context, trace func(node string) io.WriteCl
 	})
 }
 
-func (s *Simulation) header() histories.Header {
-	return histories.Header{Run: fmt.Sprintf("simulation-%d", s.plan.Seed), Started: reference.Epoch}
-}
-
-func (s *Simulation) facts() Facts {
-	return Facts{
-		ID: s.header().Run, Nodes: s.plan.nodeNames(), Version: Version(), Environment: environment(),
-		Planned: len(s.schedule.Steps), States: true, Virtual: true,
+// record returns the run of a result. facts has what depends on where and when it ran.
+func (s *Simulation) record(dir Directory, facts Facts, result *reference.Result) *rundir.Run {
+	facts.Nodes, facts.Planned, facts.States, facts.Virtual = s.plan.nodeNames(), len(s.schedule.Steps), true, true
+	header := histories.Header{Run: facts.ID, Started: reference.Epoch}
+	return &rundir.Run{
+		Dir: dir, Facts: facts, Schedule: s.schedule, History: &histories.History{Header: header, Events: result.Events},
 	}
 }
 
@@ -100,30 +103,27 @@ func (s *Simulation) facts() Facts {
 // lasted in virtual time.
 func (s *Simulation) Judge(ctx context.Context) (*Judgement, time.Duration) {
 	result := s.run(ctx, nil)
-	r := &recorded{
-		plan: s.plan, facts: Facts{Ended: reference.Epoch.Add(result.Lasted), Nodes: s.plan.nodeNames(),
-			Planned: len(s.schedule.Steps), States: true, Virtual: true},
-		history: &histories.History{Header: s.header(), Events: result.Events}, workload: s.workload,
-		invariants: &checkers.InvariantsEvidence{Nodes: s.plan.nodeNames(), Events: result.Traced, Report: result.Invariants},
+	run, options := s.record("", Facts{Ended: reference.Epoch.Add(result.Lasted)}, &result), s.options
+	options.Invariants = &checkers.InvariantsEvidence{
+		Nodes: run.Facts.Nodes, Events: result.Traced, Report: result.Invariants,
 	}
-	return r.judge(ctx), result.Lasted
+	return verdict.Judge(ctx, run, options), result.Lasted
 }
 
 // Run simulates the plan, writes a run directory and judges it.
 func (s *Simulation) Run(ctx context.Context) (*Judgement, *reports.Run, error) {
 	now := time.Now()
-	dir, err := newDirectory(s.plan.Runs, s.plan.Name, now)
+	dir, err := rundir.Create(s.plan.Runs, s.plan.Name, now)
 	if err != nil {
 		return nil, nil, err
 	}
-	defer dir.Lock()()
-	facts := s.facts()
-	facts.Started, facts.Job = now, reports.JobOf(os.Getenv, string(dir))
+	defer dir.Lock()() // without the lock, checker clean finds no cluster to remove
+	facts := rundir.NewFacts(dir, fmt.Sprintf("simulation-%d", s.plan.Seed), now, nil)
 	saved := s.plan
 	if saved.Schedule != "" {
 		saved.Schedule = filepath.Base(dir.Schedule()) // the copy in the run directory
 	}
-	if err := errors.Join(saved.saveFor("simulate", dir.Plan()), s.schedule.Save(dir.Schedule())); err != nil {
+	if err := rundir.SavePlan(dir.Plan(), &saved, rundir.PlanCommand(dir.Plan(), true)); err != nil {
 		return nil, nil, err
 	}
 	var problems []error
@@ -134,38 +134,18 @@ func (s *Simulation) Run(ctx context.Context) (*Judgement, *reports.Run, error) 
 		return file
 	})
 	facts.Ended, facts.Interrupted = time.Now(), ctx.Err() != nil
+	files := make(map[string][]string)
 	if len(result.WarmUp) > 0 {
 		const name = "warm-up.log"
 		facts.Notes = append(facts.Notes, "a warm-up injected and healed faults before the clients began, at times below 0: "+
 			name+" lists them")
-		text := strings.Join(result.WarmUp, "\n") + "\n"
-		problems = append(problems, os.WriteFile(filepath.Join(string(dir), name), []byte(text), 0o644))
+		files[filepath.Join(string(dir), name)] = result.WarmUp
 	}
 	if result.Broken != "" {
 		facts.Notes = append(facts.Notes, "the simulation ended early: "+result.Broken)
 	}
-	if err := errors.Join(append(problems, s.writeHistory(dir, result.Events), facts.Save(dir))...); err != nil {
+	if err := errors.Join(append(problems, s.record(dir, facts, &result).Save(files))...); err != nil {
 		return nil, nil, err
 	}
 	return Judge(ctx, dir)
-}
-
-func (s *Simulation) writeHistory(dir Directory, events []histories.Event) error {
-	file, err := os.Create(dir.History())
-	if err != nil {
-		return fmt.Errorf("write the history: %w", err)
-	}
-	out, err := histories.NewWriter(file, s.header())
-	for i := range events {
-		if err == nil {
-			err = out.Write(&events[i])
-		}
-	}
-	if err == nil {
-		err = out.Flush()
-	}
-	if err = errors.Join(err, file.Close()); err != nil {
-		return fmt.Errorf("write %s: %w", dir.History(), err)
-	}
-	return nil
 }

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/capsize-raft/capsize/internal/build"
 	"github.com/capsize-raft/capsize/nemesis"
 	"github.com/capsize-raft/capsize/programs"
 	node "github.com/capsize-raft/capsize/programs/raftnode"
@@ -76,7 +77,7 @@ var systemsByName = newRegistry("system", map[string]System{
 // makeSystem returns the system of the plan. It may build its program.
 func (p *Plan) makeSystem(ctx context.Context) (systems.System, error) {
 	system, err := systemsByName.get(p.System).New(ctx, p)
-	return system, explainMissingGo(err)
+	return system, build.ExplainMissingGo(err)
 }
 
 func always(client systems.KV) func(*Plan) (systems.KV, error) {
@@ -108,12 +109,12 @@ func referenceClient(p *Plan) (systems.KV, error) {
 }
 
 func referenceNode(_ context.Context, p *Plan) (systems.System, error) {
-	node, err := ownProgram(programs.Raftnode, p.NodeBinary)
+	node, err := build.Find(programs.Raftnode, p.NodeBinary)
 	if err != nil {
 		return nil, err
 	}
 	return raftnode.New(raftnode.Options{
-		Binary: node.path, Arguments: node.args, Flags: p.NodeArgs, Seed: p.Seed, Retries: 1,
+		Binary: node.Path, Arguments: node.Args, Flags: p.NodeArgs, Seed: p.Seed, Retries: 1,
 	})
 }
 
@@ -209,12 +210,12 @@ func maelstromClient(p *Plan) (systems.KV, error) {
 }
 
 func makeMaelstrom(_ context.Context, p *Plan) (systems.System, error) {
-	bridge, err := ownProgram(programs.Bridge, "")
+	bridge, err := build.Find(programs.Bridge, "")
 	if err != nil {
 		return nil, err
 	}
 	return maelstrom.New(maelstrom.Options{
-		Node: p.NodeBinary, Args: p.NodeArgs, Bridge: bridge.path, BridgeArgs: bridge.args, Workload: p.Workload,
+		Node: p.NodeBinary, Args: p.NodeArgs, Bridge: bridge.Path, BridgeArgs: bridge.Args, Workload: p.Workload,
 	})
 }
 

@@ -1,12 +1,14 @@
 package harness
 
 import (
+	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/build"
 	"github.com/capsize-raft/capsize/workloads"
 	"github.com/capsize-raft/capsize/workloads/register"
 )
@@ -82,5 +84,18 @@ func TestAnUnsupportedWorkloadIsRejectedWithTheSupportedOnes(t *testing.T) {
 		if err == nil || !strings.Contains(err.Error(), "does not describe its operations") || !strings.HasSuffix(err.Error(), " supports the workloads "+c.possible) {
 			t.Errorf("%s: %v", c.workload, err)
 		}
+	}
+}
+
+func TestAMissingGoIsExplained(t *testing.T) {
+	t.Setenv("PATH", t.TempDir())
+	plan := DefaultPlan()
+	plan.System, plan.SystemVersion = "etcd", "v3.5.2"
+	t.Setenv("XDG_CACHE_HOME", t.TempDir())
+	if _, err := plan.makeSystem(t.Context()); err == nil || !strings.Contains(err.Error(), "install Go") {
+		t.Errorf("without Go: %v", err)
+	}
+	if err := build.ExplainMissingGo(fs.ErrNotExist); err != fs.ErrNotExist {
+		t.Errorf("another error becomes %v", err)
 	}
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories/messages"
+	"github.com/capsize-raft/capsize/internal/rundir"
 )
 
 // removeLimit is how long the removal of a cluster may take after the context has ended.
@@ -77,7 +78,7 @@ func (d *deployment) collectFrom(ctx context.Context, node string) error {
 		artifacts[log] = process.Name + ".log"
 	}
 	if record, err := filepath.Rel(host.Dir(), process.Fsyncs); err == nil && process.Fsyncs != "" {
-		artifacts[record] = fsyncsFile
+		artifacts[record] = rundir.FsyncsFile
 	}
 	if d.can.Messages != "" {
 		artifacts[d.can.Messages] = messages.File

@@ -6,13 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 
-	"github.com/capsize-raft/capsize/clusters/scratch"
+	"github.com/capsize-raft/capsize/internal/build"
 	"github.com/capsize-raft/capsize/nemesis"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/programs"
@@ -124,53 +122,10 @@ func (p *Plan) makeRelease(ctx context.Context, release string) (systems.System,
 		other.NodeBinary, other.SystemVersion = release, ""
 	} else if p.System == "raftnode" {
 		var err error
-		if other.NodeBinary, err = buildRevision(ctx, release); err != nil {
+		if other.NodeBinary, err = build.Revision(ctx, programs.Raftnode, release); err != nil {
 			return nil, err
 		}
 		other.SystemVersion = ""
 	}
 	return other.makeSystem(ctx)
-}
-
-// buildRevision builds the reference node of a git revision of Capsize. Programs stay in the cache.
-func buildRevision(ctx context.Context, revision string) (string, error) {
-	root, err := SourceRoot()
-	if err != nil {
-		return "", fmt.Errorf("%w; run checker there, or name a program", err)
-	}
-	commit, err := git(ctx, root, "rev-parse", "--verify", "--quiet", "--end-of-options", revision+"^{commit}")
-	if err != nil {
-		return "", fmt.Errorf("find the git revision %s: %w", revision, err)
-	}
-	dir := filepath.Join(scratch.CacheDir(), "releases")
-	program := filepath.Join(dir, programs.Raftnode+"-"+commit)
-	if isProgram(program) {
-		return program, nil
-	}
-	if err := os.MkdirAll(dir, 0o755); err != nil {
-		return "", err
-	}
-	work, err := scratch.New(dir, buildPrefix)
-	if err != nil {
-		return "", err
-	}
-	defer func() { _ = work.Remove() }() // the next build removes what remains
-	source := filepath.Join(work.Path, "source")
-	if _, err := git(ctx, root, "clone", "--quiet", "--shared", "--no-checkout", root, source); err != nil {
-		return "", err
-	}
-	if _, err := git(ctx, source, "checkout", "--quiet", "--detach", commit); err != nil {
-		return "", err
-	}
-	return BuildProgram(ctx, source, programs.Raftnode, program)
-}
-
-// git returns the output of a git command.
-func git(ctx context.Context, dir string, args ...string) (string, error) {
-	command := exec.CommandContext(ctx, "git", append([]string{"-C", dir}, args...)...)
-	out, err := command.Output()
-	if failed := (*exec.ExitError)(nil); errors.As(err, &failed) {
-		err = fmt.Errorf("git %s: %w: %s", args[0], err, strings.TrimSpace(string(failed.Stderr)))
-	}
-	return strings.TrimSpace(string(out)), err
 }

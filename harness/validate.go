@@ -18,7 +18,7 @@ import (
 // Validate returns a [UsageError] for the first value of the plan that no run can use.
 func (p *Plan) Validate() error {
 	for _, validate := range []func() error{
-		p.validateSystem, p.validateCluster, p.validateClients, p.validateNemesis, p.validateLimits, p.validateLogs,
+		p.validateSystem, p.validateCluster, p.validateClients, p.validateNemesis, p.validateLimits, p.validateChecks,
 	} {
 		if err := validate(); err != nil {
 			return err
@@ -189,6 +189,14 @@ func (p *Plan) validateLimits() error {
 	if p.Hold > 0 && !p.StopOnViolation {
 		return InvalidValue("hold", p.Hold, "--stop-on-violation, which ends the run at the violation")
 	}
+	return validDurations(duration{"ready-limit", p.ReadyLimit, time.Hour})
+}
+
+// validateChecks validates the values that decide the verdict of a recorded run.
+func (p *Plan) validateChecks() error {
+	if _, _, err := p.logPatterns(); err != nil {
+		return err
+	}
 	if p.MinOK < 1 {
 		return InvalidValue("min-ok", p.MinOK, "at least 1, since a run without operations tests nothing")
 	}
@@ -203,17 +211,26 @@ func (p *Plan) validateLimits() error {
 	return validDurations(
 		duration{"recovery-limit", p.RecoveryLimit, time.Hour},
 		duration{"check-timeout", p.CheckTimeout, 24 * time.Hour},
-		duration{"ready-limit", p.ReadyLimit, time.Hour},
 	)
 }
 
-func (p *Plan) validateLogs() error {
-	for key, text := range map[string]string{"log-pattern": p.LogPattern, "log-ignore": p.LogIgnore} {
-		if _, err := regexp.Compile(text); err != nil {
-			return InvalidValue(key, text, fmt.Sprintf("a regular expression (%v)", err))
-		}
+func (p *Plan) logPatterns() (pattern, ignore *regexp.Regexp, err error) {
+	if pattern, err = compilePattern("log-pattern", p.LogPattern); err == nil {
+		ignore, err = compilePattern("log-ignore", p.LogIgnore)
 	}
-	return nil
+	return pattern, ignore, err
+}
+
+// compilePattern compiles the regular expression of a key. It returns nil for an empty one.
+func compilePattern(key, text string) (*regexp.Regexp, error) {
+	if text == "" {
+		return nil, nil
+	}
+	pattern, err := regexp.Compile(text)
+	if err != nil {
+		return nil, InvalidValue(key, text, fmt.Sprintf("a regular expression (%v)", err))
+	}
+	return pattern, nil
 }
 
 func oneOf(key, value string, accepted []string) error {

@@ -6,11 +6,11 @@ package programs
 import (
 	"os"
 
+	"github.com/capsize-raft/capsize/internal/self"
 	"github.com/capsize-raft/capsize/programs/agent"
 	"github.com/capsize-raft/capsize/programs/bridge"
 	"github.com/capsize-raft/capsize/programs/namespace"
 	"github.com/capsize-raft/capsize/programs/raftnode"
-	"github.com/capsize-raft/capsize/programs/self"
 )
 
 // The names of the programs.

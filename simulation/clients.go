@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/clientloop"
 	"github.com/capsize-raft/capsize/simulation/network"
 	"github.com/capsize-raft/capsize/systems"
 	"github.com/capsize-raft/capsize/workloads"
@@ -22,12 +23,11 @@ type clients struct {
 	*cluster
 	process *network.Process
 
-	mu        sync.Mutex // guards the rest; never held while a goroutine waits for time
-	generator workloads.Generator
-	completed chan struct{} // closed at the next completion
-	processes int           // all process numbers below this one are used
-	calls     map[uint64]*call
-	called    uint64
+	loop *clientloop.Loop
+
+	mu     sync.Mutex // guards the rest; never held while a goroutine waits for time
+	calls  map[uint64]*call
+	called uint64
 }
 
 type call struct {
@@ -36,10 +36,16 @@ type call struct {
 	err   error
 }
 
+// retryAfter is the pause of a client after an operation that did not succeed.
+const retryAfter = 20 * time.Millisecond
+
 func newClients(c *cluster, generator workloads.Generator) *clients {
 	return &clients{
-		cluster: c, process: c.network.Process(clientHost), generator: generator, completed: make(chan struct{}),
-		processes: c.plan.Concurrency, calls: make(map[uint64]*call),
+		cluster: c, process: c.network.Process(clientHost), calls: make(map[uint64]*call),
+		loop: &clientloop.Loop{
+			Generator: generator, Nodes: c.names, Threads: c.plan.Concurrency, Record: c.record, OpTimeout: c.plan.OpTimeout,
+			Backoff: clientloop.Backoff{Min: retryAfter, Max: retryAfter},
+		},
 	}
 }
 
@@ -92,27 +98,49 @@ func (c *clients) take(id uint64) *call {
 	return call
 }
 
-// connections are those of one client process, by node.
-type connections map[string]net.Conn
+// processClient is the [clientloop.Client] of one process.
+type processClient struct {
+	*clients
+	home string
+	open map[string]net.Conn // by node
+}
 
-func (open connections) close() {
-	for node, conn := range open {
-		_ = conn.Close() // it returns nil
-		delete(open, node)
+func (c *clients) connect(home string, _ bool) clientloop.Client {
+	return &processClient{clients: c, home: home, open: make(map[string]net.Conn)}
+}
+
+func (c *processClient) Ready(string) error { return nil }
+
+func (c *processClient) Perform(ctx context.Context, op workloads.Op) (answer clientloop.Answer) {
+	nodes := c.names
+	if op.Node != "" {
+		nodes = nil // the operation tests this node
 	}
+	ask := func(node string) (err error) {
+		answer.Reply, err = c.request(ctx, node, op)
+		return err
+	}
+	answer.Node, answer.Err = systems.AskLeader(ctx, nodes, cmp.Or(op.Node, c.home), op.Stale || op.Final, ask)
+	return answer
+}
+
+func (c *processClient) Close() error {
+	for node, conn := range c.open {
+		_ = conn.Close() // it returns nil
+		delete(c.open, node)
+	}
+	return nil
 }
 
 // request lets a node perform an operation, once.
-func (c *clients) request(
-	ctx context.Context, open connections, node string, op workloads.Op,
-) (histories.Reply, error) {
-	conn := open[node]
+func (c *processClient) request(ctx context.Context, node string, op workloads.Op) (histories.Reply, error) {
+	conn := c.open[node]
 	if conn == nil {
 		var err error
 		if conn, err = c.process.DialContext(ctx, "tcp", node+":"+requests); err != nil {
 			return histories.Reply{}, fmt.Errorf("%w: %w", histories.ErrNotSent, err)
 		}
-		open[node] = conn
+		c.open[node] = conn
 	}
 	request := &call{op: op}
 	c.mu.Lock()
@@ -130,123 +158,8 @@ func (c *clients) request(
 	}
 	if err != nil {
 		_ = conn.Close() // it returns nil
-		delete(open, node)
+		delete(c.open, node)
 		return histories.Reply{}, err
 	}
 	return request.reply, request.err
-}
-
-// run performs the operations of one thread until ctx ends, or the generator.
-func (c *clients) run(ctx context.Context, thread int) {
-	open, process, home := make(connections), thread, c.names[thread%len(c.names)]
-	defer open.close()
-	for {
-		op, more := c.next(ctx, thread, process)
-		if !more {
-			return
-		}
-		done := c.perform(ctx, open, process, home, op)
-		c.complete(done)
-		if done.Type == histories.Info {
-			process = c.newProcess()
-			open.close()
-		}
-		if done.Type != histories.OK {
-			time.Sleep(retryAfter)
-		}
-	}
-}
-
-// retryAfter is the pause of a client after an operation that did not succeed.
-const retryAfter = 20 * time.Millisecond
-
-func (c *clients) newProcess() int {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.processes++
-	return c.processes - 1
-}
-
-// next returns the thread's next operation when it is due.
-func (c *clients) next(ctx context.Context, thread, process int) (op workloads.Op, more bool) {
-	for ctx.Err() == nil {
-		c.mu.Lock()
-		step := c.generator.Next(workloads.Moment{Now: time.Since(c.began), Thread: thread, Process: process})
-		completed := c.completed
-		c.mu.Unlock()
-		if op, perform := step.Op(); perform || step.Ends() {
-			return op, perform
-		}
-		if !step.Waits() {
-			completed = nil
-		}
-		limit, cancel := ctx, context.CancelFunc(func() {})
-		if until, named := step.Until(); named {
-			limit, cancel = context.WithDeadline(ctx, c.began.Add(until))
-		}
-		select {
-		case <-limit.Done():
-		case <-completed:
-		}
-		cancel()
-	}
-	return op, false
-}
-
-func (c *clients) complete(done histories.Operation) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.generator.Completed(done)
-	close(c.completed)
-	c.completed = make(chan struct{})
-}
-
-// perform performs and records one operation. If ctx ends meanwhile, the operation still has its full time.
-func (c *clients) perform(
-	ctx context.Context, open connections, process int, home string, op workloads.Op,
-) histories.Operation {
-	node, nodes := cmp.Or(op.Node, home), c.names
-	if op.Node != "" {
-		nodes = nil // the operation tests this node
-	}
-	invoke := c.record(histories.Event{
-		Process: process, Type: histories.Invoke, F: op.F, Key: op.Key, Value: op.Value, Node: node, Stale: op.Stale,
-		Final: op.Final,
-	})
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), c.plan.OpTimeout)
-	defer cancel()
-	var reply histories.Reply
-	node, err := systems.AskLeader(ctx, nodes, node, op.Stale || op.Final, func(node string) (err error) {
-		reply, err = c.request(ctx, open, node, op)
-		return err
-	})
-	done := histories.Completion(invoke, reply, err)
-	done.Node = node
-	return histories.OperationOf(invoke, c.record(done))
-}
-
-// readFinal performs the final reads on every node until each is answered, or the limit is over.
-func (c *clients) readFinal(limit time.Duration) {
-	ctx, cancel := context.WithTimeout(context.Background(), limit)
-	defer cancel()
-	ops := c.generator.Final()
-	var reading sync.WaitGroup
-	for _, node := range c.names {
-		reading.Go(func() {
-			open, process := make(connections), c.newProcess()
-			defer open.close()
-			for i := 0; i < len(ops) && ctx.Err() == nil; {
-				switch done := c.perform(ctx, open, process, node, ops[i]); done.Type {
-				case histories.OK:
-					i++
-				case histories.Info:
-					process = c.newProcess()
-					fallthrough
-				default:
-					time.Sleep(retryAfter)
-				}
-			}
-		})
-	}
-	reading.Wait()
 }

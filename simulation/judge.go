@@ -1,16 +1,18 @@
+//go:build !wasip1
+
 package simulation
 
 import (
 	"context"
 	"fmt"
-	"runtime"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/nemesis/schedule"
+	"github.com/capsize-raft/capsize/internal/rundir"
+	"github.com/capsize-raft/capsize/internal/verdict"
 )
 
 const (
@@ -18,76 +20,59 @@ const (
 	checkMemory  = 1 << 30
 )
 
-// judge runs the checkers of a real run that apply, after the bubble, since their time limits are real.
-func (o *outcome) judge(ctx context.Context, plan *Plan) verdict {
+// judge judges a seed. It is called after the bubble has ended, because the timeouts of the checkers are in real time.
+func (o *outcome) judge(ctx context.Context, plan *Plan) decision {
 	if len(o.Problems) > 0 {
-		return verdict{Why: "the simulation cannot run: " + strings.Join(o.Problems, "; "), Failed: true}
+		return decision{Why: "the simulation cannot run: " + strings.Join(o.Problems, "; "), Failed: true}
 	}
-	run := &checkers.Run{Nodes: o.Nodes, History: o.History, Faults: schedule.FaultEffects()}
-	for _, breach := range schedule.Breaches(o.History) {
-		run.Breaches = append(run.Breaches, checkers.Breach(breach))
-	}
-	results := checkers.JudgeAll(ctx, run, slices.Concat(
-		plan.Workload.Checkers(checkers.Limits{Timeout: checkTimeout, Memory: checkMemory}),
-		[]checkers.Checker{
-			&checkers.Leaders{NotReported: !o.Reports}, &checkers.Invariants{}, &checkers.Agreement{},
-			&checkers.Exits{}, &checkers.Liveness{Bound: plan.RecoveryLimit},
-			&checkers.QuorumServes{Bound: max(0, plan.ServeWithin)}, &checkers.Stats{MinimumOK: minOK},
-			stops{o}, injections{o},
-		}))
-	overall := checkers.Overall(results)
-	first := results[slices.IndexFunc(results, func(r checkers.Result) bool { return r.EffectiveVerdict() == overall })]
-	return verdict{overall, first.Checker, first.Summary, overall == checkers.Invalid}
+	return decisionOf(verdict.Judge(ctx, o.record("", rundir.Facts{Started: time.Now()}), plan.judgeOptions("")))
 }
 
-// verdict is that of a seed, with the result that decides it.
-type verdict struct {
+// record returns the run of a seed. facts has what depends on where and when it ran.
+func (o *outcome) record(dir rundir.Directory, facts rundir.Facts) *rundir.Run {
+	facts.Nodes, facts.Ended, facts.Planned = o.Nodes, facts.Started.Add(o.Virtual), len(o.Schedule.Steps)
+	facts.Virtual, facts.LeaderUnreported = true, !o.Reports
+	facts.GoTest = &rundir.GoTest{Stuck: o.Stuck, StopTimeout: stopLimit, Goroutines: excerpt(o.Remain)}
+	header := histories.Header{Run: facts.ID, Started: facts.Started}
+	return &rundir.Run{
+		Dir: dir, Facts: facts, Schedule: o.Schedule, History: &histories.History{Header: header, Events: o.History},
+	}
+}
+
+// judgeOptions returns what the plan promises. The checkers write their pictures to dir.
+func (p *Plan) judgeOptions(dir rundir.Directory) verdict.Options {
+	return verdict.Options{
+		Workload:     p.Workload.Checkers(checkLimits(dir)),
+		QuorumServes: &checkers.QuorumServes{Bound: max(0, p.ServeWithin)}, RecoveryLimit: p.RecoveryLimit, MinOK: minOK,
+	}
+}
+
+func checkLimits(dir rundir.Directory) checkers.Limits {
+	return checkers.Limits{Timeout: checkTimeout, Memory: checkMemory, Dir: string(dir)}
+}
+
+// decision is the verdict of a seed, with the result that decides it.
+type decision struct {
 	Verdict      checkers.Verdict // empty: the simulation cannot run
 	Checker, Why string
 	Failed       bool
+	judgement    *rundir.Judgement // nil if the simulation cannot run, or in another process than the one that judged
 }
 
-func (v verdict) String() string {
-	if v.Verdict == "" {
+func decisionOf(j *rundir.Judgement) decision {
+	overall := checkers.Verdict(j.Verdict)
+	if j.Status == rundir.StatusFailed {
+		return decision{Verdict: overall, Why: j.Headline, Failed: true, judgement: j}
+	}
+	first := j.Results[slices.IndexFunc(j.Results, func(r checkers.Result) bool { return r.Decides() == overall })]
+	return decision{overall, first.Checker, first.Summary, overall == checkers.Invalid, j}
+}
+
+func (v decision) String() string {
+	if v.Checker == "" {
 		return v.Why
 	}
 	return fmt.Sprintf("%s: %s: %s", strings.ToUpper(string(v.Verdict)), v.Checker, v.Why)
-}
-
-// stops checks that each node stops when it is asked to.
-type stops struct{ *outcome }
-
-func (stops) Name() string { return "stops" }
-
-func (s stops) Check(context.Context, *checkers.Run) checkers.Result {
-	if len(s.Stuck) == 0 {
-		return checkers.Result{Verdict: checkers.Valid, Summary: "every node stopped"}
-	}
-	return checkers.Result{
-		Verdict: checkers.Invalid,
-		Summary: fmt.Sprintf("%s did not stop: Close did not return within %s of virtual time. These goroutines remain:\n%s",
-			strings.Join(s.Stuck, ", "), stopLimit, excerpt(s.Remain)),
-	}
-}
-
-// injections checks that a fault took effect, if the schedule has any. Steps that wait for an event may not begin.
-type injections struct{ *outcome }
-
-func (injections) Name() string { return "injections" }
-
-func (i injections) Check(_ context.Context, run *checkers.Run) checkers.Result {
-	landed := 0
-	for _, e := range run.History {
-		if e.Fault != nil && e.Fault.Phase == histories.Landed {
-			landed++
-		}
-	}
-	summary := fmt.Sprintf("%d of %d faults took effect", landed, len(i.Schedule.Steps))
-	result := checkers.Result{Verdict: checkers.Valid, Summary: summary}
-	if landed == 0 && len(i.Schedule.Steps) > 0 {
-		result.Verdict = checkers.Unknown
-	}
-	return result
 }
 
 const maxExcerpt = 60 // lines
@@ -96,19 +81,4 @@ const maxExcerpt = 60 // lines
 func excerpt(text string) string {
 	lines := strings.Split(strings.TrimSpace(text), "\n")
 	return strings.Join(lines[:min(len(lines), maxExcerpt)], "\n")
-}
-
-const maxStack = 4 << 20 // bytes of all stacks
-
-// bubbleStacks returns the stacks of the goroutines that remain in a bubble.
-func bubbleStacks() string {
-	stacks := make([]byte, maxStack)
-	var remaining []string
-	for _, stack := range strings.Split(string(stacks[:runtime.Stack(stacks, true)]), "\n\n") {
-		head, _, _ := strings.Cut(stack, "\n")
-		if strings.Contains(head, "synctest bubble") && !strings.Contains(head, "[run") {
-			remaining = append(remaining, stack)
-		}
-	}
-	return strings.Join(remaining, "\n\n")
 }

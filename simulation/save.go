@@ -12,69 +12,81 @@ import (
 	"testing"
 	"time"
 
-	"github.com/capsize-raft/capsize/harness"
-	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/rundir"
+	"github.com/capsize-raft/capsize/internal/verdict"
 	"github.com/capsize-raft/capsize/reports"
 )
 
-// save writes a run directory like that of a real run, with its report, and returns the path of the report.
-func (o *outcome) save(plan *Plan, name, command string) (string, error) {
-	now := time.Now()
-	path, err := harness.NewTimeDirectory(filepath.Join(os.TempDir(), "capsize-runs"), name, now)
-	if err != nil {
-		return "", err
-	}
-	dir := harness.Directory(path)
-	saved := harness.DefaultPlan()
-	saved.Name, saved.System, saved.Cluster, saved.Workload = name, name, "virtual", plan.Workload.Name()
-	saved.Seed, saved.Nodes, saved.TimeLimit, saved.Nemesis = o.Seed, plan.Nodes, plan.TimeLimit, plan.Nemesis
-	saved.Concurrency, saved.Rate, saved.OpTimeout = plan.Concurrency, plan.Rate, plan.OpTimeout
-	saved.RecoveryLimit, saved.MinOK, saved.Schedule = plan.RecoveryLimit, minOK, filepath.Base(dir.Schedule())
-	if saved.ServeWithin = "none"; plan.ServeWithin > 0 {
-		saved.ServeWithin = plan.ServeWithin.String()
-	}
-	facts := harness.Facts{
-		ID: fmt.Sprintf("seed-%d", o.Seed), Started: now, Ended: now.Add(o.Virtual), Nodes: o.Nodes,
-		Version: harness.Version(), Planned: len(o.Schedule.Steps), LeaderUnreported: !o.Reports, Command: command,
-		Virtual: true, Job: reports.JobOf(os.Getenv, path),
-		Notes: []string{"times count from the start of the seed"},
-	}
-	err = errors.Join(saved.Save(dir.Plan()), facts.Save(dir), o.Schedule.Save(dir.Schedule()), o.saveHistory(dir, now))
-	for node, lines := range o.Logs {
-		logs := filepath.Join(dir.Node(node), "node.log")
-		text := []byte(strings.Join(lines, "\n") + "\n")
-		err = errors.Join(err, os.MkdirAll(filepath.Dir(logs), 0o755), os.WriteFile(logs, text, 0o644))
-	}
-	if err != nil {
-		return "", err
-	}
-	if _, _, err := harness.Judge(context.Background(), dir); err != nil {
-		return "", fmt.Errorf("%w (history: %s)", err, dir.History())
-	}
-	return dir.Report(), nil
-}
-
-func (o *outcome) saveHistory(dir harness.Directory, started time.Time) error {
-	file, err := os.Create(dir.History())
-	if err != nil {
-		return err
-	}
-	w, err := histories.NewWriter(file, histories.Header{Run: fmt.Sprintf("seed-%d", o.Seed), Started: started})
-	for i := 0; i < len(o.History) && err == nil; i++ {
-		err = w.Write(&o.History[i])
-	}
-	if err == nil {
-		err = w.Flush()
-	}
-	return errors.Join(err, file.Close())
+// savedPlan has the keys of a plan.yaml that apply to a simulation, so that checker check judges it in the same way.
+type savedPlan struct {
+	Name          string        `yaml:"name"`
+	Seed          uint64        `yaml:"seed"`
+	TimeLimit     time.Duration `yaml:"time-limit"`
+	Cluster       string        `yaml:"cluster"`
+	Nodes         int           `yaml:"nodes"`
+	System        string        `yaml:"system"`
+	Workload      string        `yaml:"workload"`
+	Concurrency   int           `yaml:"concurrency"`
+	Rate          float64       `yaml:"rate"`
+	OpTimeout     time.Duration `yaml:"op-timeout"`
+	Nemesis       []string      `yaml:"nemesis"`
+	Schedule      string        `yaml:"schedule"`
+	RecoveryLimit time.Duration `yaml:"recovery-limit"`
+	ServeWithin   string        `yaml:"serve-within"`
+	MinOK         int           `yaml:"min-ok"`
 }
 
 // report saves a seed that has failed, and returns what a person must know.
-func (o *outcome) report(t *testing.T, plan *Plan, v verdict) string {
+func (o *outcome) report(t *testing.T, plan *Plan, j *rundir.Judgement) string {
 	repeat := repeatLine(t, plan, o.Seed)
-	report, err := o.save(plan, strings.ReplaceAll(t.Name(), "/", "-"), repeat)
+	name, now := strings.ReplaceAll(t.Name(), "/", "-"), time.Now()
+	path, err := rundir.NewTimeDirectory(filepath.Join(os.TempDir(), "capsize-runs"), name, now)
+	dir := rundir.Directory(path)
+	if err == nil {
+		facts := rundir.NewFacts(dir, fmt.Sprintf("seed-%d", o.Seed), now, o.Nodes)
+		facts.Command, facts.Notes = repeat, []string{"times count from the start of the seed"}
+		err = o.save(t.Context(), o.record(dir, facts), plan, name, j)
+	}
+	report := dir.Report()
 	if err != nil {
 		report = "none: " + err.Error()
 	}
-	return fmt.Sprintf("%s\nreport: %s\nrepeat: %s", v, report, repeat)
+	return fmt.Sprintf("%s\nreport: %s\nrepeat: %s", decisionOf(j), report, repeat)
+}
+
+// save writes a run directory like that of a real run, with the judgement that failed the test.
+func (o *outcome) save(ctx context.Context, run *rundir.Run, plan *Plan, name string, j *rundir.Judgement) error {
+	dir := run.Dir
+	saved := savedPlan{
+		Name: name, Seed: o.Seed, TimeLimit: plan.TimeLimit, Cluster: "virtual", Nodes: plan.Nodes, System: name,
+		Workload: plan.Workload.Name(), Concurrency: plan.Concurrency, Rate: plan.Rate, OpTimeout: plan.OpTimeout,
+		Nemesis: plan.Nemesis, Schedule: filepath.Base(dir.Schedule()), RecoveryLimit: plan.RecoveryLimit,
+		ServeWithin: "none", MinOK: minOK,
+	}
+	if plan.ServeWithin > 0 {
+		saved.ServeWithin = plan.ServeWithin.String()
+	}
+	logs := make(map[string][]string)
+	for node, lines := range o.Logs {
+		logs[filepath.Join(dir.Node(node), "node.log")] = lines
+	}
+	if err := errors.Join(rundir.SavePlan(dir.Plan(), saved, run.Facts.Command), run.Save(logs)); err != nil {
+		return err
+	}
+	run, err := rundir.Load(dir)
+	if err != nil {
+		return err
+	}
+	// Checkers draw their pictures only if they have a directory, so they run again. If one of them now runs out of
+	// time, the first judgement is saved without pictures.
+	if again := verdict.Judge(ctx, run, plan.judgeOptions(dir)); decisionOf(again).String() == decisionOf(j).String() {
+		j = again
+	}
+	report := run.Report(j)
+	report.Name, report.System, report.Seed = name, name, o.Seed
+	report.Plan, report.Limits = rundir.PlanFields(saved), checkLimits(dir)
+	report.Past = rundir.Past(dir, name, run.Facts.Started, rundir.LoadDigest)
+	return errors.Join(rundir.SaveJudgement(dir, j), run.SaveReports(report, reports.Digest{
+		Name: name, System: name, Cluster: saved.Cluster, Workload: saved.Workload, Nemesis: plan.Nemesis, Seed: o.Seed,
+	}))
 }

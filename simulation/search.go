@@ -67,7 +67,7 @@ func search(t *testing.T, plan *Plan, start func(*Node) (Server, error)) {
 		if m.Failure != "" {
 			t.Fatal(s.explain(m))
 		}
-		t.Logf("seed %d: %s", seed, m.verdict)
+		t.Logf("seed %d: %s", seed, m.decision)
 	default:
 		s.repeat(seed, start)
 	}

@@ -8,7 +8,7 @@ import (
 	"os"
 	"time"
 
-	"github.com/capsize-raft/capsize/harness/shrink"
+	"github.com/capsize-raft/capsize/internal/minimize"
 )
 
 const (
@@ -35,7 +35,7 @@ func shrinkBudget(plan *Plan) (time.Duration, error) {
 	return budget, nil
 }
 
-// attempt tries a test up to a number of times until it fails as wanted: each seed so often, and then the next one.
+// attempt runs a test until it fails as wanted. It runs each seed each times, and stops after runs runs in total.
 func (s *searching) attempt(ctx context.Context, plan *Plan, seed uint64, runs, each int, want wanted) message {
 	share := share{Call: s.call, Seed: plan.textOf(seed), Step: 1, Runs: runs, Each: each, wanted: want}
 	return s.run(ctx, share, func(message) {})
@@ -78,12 +78,12 @@ func (s *searching) shrink(first failed) failed {
 	defer cancel()
 	smallest, last := (*Plan)(nil), message{Seed: first.Seed}
 	want := wanted{Checker: first.Checker}
-	fails := func(ctx context.Context, c shrink.Case) (bool, error) {
+	fails := func(ctx context.Context, c minimize.Case) (bool, error) {
 		plan, err := s.plan.reduce(smaller{last.Seed, c.Nodes, c.Concurrency, c.Rate, c.TimeLimit, c.Steps})
 		if err != nil {
 			return false, nil // such as a fault on a node that is gone
 		}
-		runs := shrink.Repetitions(last.Runs, confidence)
+		runs := minimize.Repetitions(last.Runs, confidence)
 		each := runs // the whole test has failed with this seed, and a smaller one may need another
 		if want.Twice = smallest != nil; want.Twice {
 			each = 2
@@ -95,7 +95,7 @@ func (s *searching) shrink(first failed) failed {
 		smallest, last = plan, m
 		return true, nil
 	}
-	whole := shrink.Case{
+	whole := minimize.Case{
 		TimeLimit: first.plan.TimeLimit, Nodes: first.plan.Nodes, Concurrency: first.plan.Concurrency, Keys: 1,
 		Rate: first.plan.Rate,
 	}
@@ -107,7 +107,7 @@ func (s *searching) shrink(first failed) failed {
 		return first
 	}
 	before := smallest
-	_, _ = shrink.Minimize(ctx, whole, fails) // likewise
+	_, _ = minimize.Minimize(ctx, whole, fails) // likewise
 	if smallest == before {
 		return first
 	}

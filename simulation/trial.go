@@ -6,6 +6,7 @@ import (
 	"maps"
 	mathrand "math/rand"
 	"os"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -15,6 +16,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/clientloop"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/workloads"
 	"github.com/capsize-raft/capsize/workloads/generators"
@@ -88,7 +90,7 @@ const (
 	endLimit   = time.Minute // for its goroutines to end after that
 )
 
-// run carries out the seed in the bubble.
+// run runs the seed in the bubble.
 func (o *trial) run() {
 	c, p := o.cluster, o.plan
 	every := time.Duration(float64(time.Second) / p.Rate)
@@ -111,14 +113,11 @@ func (o *trial) run() {
 
 	working, cancel := context.WithTimeout(context.Background(), p.TimeLimit)
 	defer cancel()
-	var threads sync.WaitGroup
-	for thread := range p.Concurrency {
-		threads.Go(func() { c.clients.run(working, thread) })
-	}
-	threads.Wait()
+	clock := clientloop.GoClock{Start: c.began}
+	_ = c.clients.loop.Run(working, clock, c.clients.connect) // these clients are always ready, so there is no error
 	heal()
 	<-c.healed
-	c.clients.readFinal(p.RecoveryLimit)
+	_ = c.clients.loop.ReadFinal(context.Background(), clock, c.clients.connect, p.RecoveryLimit) // likewise
 	o.compareStates()
 	o.Virtual = time.Since(c.began)
 	o.stop()
@@ -237,4 +236,19 @@ func (o *trial) stop() {
 		n.process.Resume()
 	}
 	time.Sleep(endLimit)
+}
+
+const maxStack = 4 << 20 // bytes of all stacks
+
+// bubbleStacks returns the stacks of the goroutines that remain in a bubble.
+func bubbleStacks() string {
+	stacks := make([]byte, maxStack)
+	var remaining []string
+	for _, stack := range strings.Split(string(stacks[:runtime.Stack(stacks, true)]), "\n\n") {
+		head, _, _ := strings.Cut(stack, "\n")
+		if strings.Contains(head, "synctest bubble") && !strings.Contains(head, "[run") {
+			remaining = append(remaining, stack)
+		}
+	}
+	return strings.Join(remaining, "\n\n")
 }

@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/capsize-raft/capsize/harness/shrink"
+	"github.com/capsize-raft/capsize/internal/minimize"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
@@ -43,7 +43,7 @@ type message struct {
 	Done       bool
 	Virtual    time.Duration
 	Operations int
-	verdict
+	decision
 	Failure string // for people; empty: the seed did not fail
 }
 
@@ -71,7 +71,7 @@ func work(t *testing.T, plan *Plan, s share, start func(*Node) (Server, error)) 
 		tell(message{Seed: seed, Runs: run})
 		try := func() message { return s.message(t, plan, play(t, plan, seed, start)) }
 		m := try()
-		for left := shrink.Repetitions(run, confidence); s.Twice && m.Failure != ""; left-- {
+		for left := minimize.Repetitions(run, confidence); s.Twice && m.Failure != ""; left-- {
 			if left == 0 {
 				m.Failure = ""
 			} else if try().Failure != "" {
@@ -90,12 +90,12 @@ func work(t *testing.T, plan *Plan, s share, start func(*Node) (Server, error)) 
 func (w wanted) message(t *testing.T, plan *Plan, one *outcome) message {
 	m := message{
 		Seed: one.Seed, Runs: 1, Faults: one.Schedule.Steps, Done: true, Virtual: one.Virtual,
-		Operations: one.operations(), verdict: one.judge(t.Context(), plan),
+		Operations: one.operations(), decision: one.judge(t.Context(), plan),
 	}
 	if m.Failed && (w.Checker == "" || w.Checker == m.Checker) {
 		m.Failure = m.String()
-		if w.Report && m.Verdict != "" {
-			m.Failure = one.report(t, plan, m.verdict)
+		if w.Report && m.judgement != nil {
+			m.Failure = one.report(t, plan, m.judgement)
 		}
 	}
 	return m
@@ -103,7 +103,7 @@ func (w wanted) message(t *testing.T, plan *Plan, one *outcome) message {
 
 // crash returns the message about a seed that has ended its process.
 func crash(t *testing.T, plan *Plan, last message, err error, output string) message {
-	last.verdict = verdict{Checker: ended, Why: err.Error(), Failed: true}
+	last.decision = decision{Checker: ended, Why: err.Error(), Failed: true}
 	last.Failure = fmt.Sprintf("seed %d ended the process: %v\n%s\nrepeat: %s",
 		last.Seed, err, excerpt(output), repeatLine(t, plan, last.Seed))
 	return last

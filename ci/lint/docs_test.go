@@ -109,7 +109,7 @@ func TestTheArchitecturePageHasTheLayers(t *testing.T) {
 	page := docTexts(t)["ARCHITECTURE.md"]
 	for name, below := range mayImport {
 		parent, _, nested := strings.Cut(name, "/")
-		if nested && name != "nemesis/agent" || parent == "ci" || parent == "simulator" {
+		if nested && name != "nemesis/agent" && !strings.Contains(page, "\n| `"+name+"` |") || parent == "ci" || parent == "simulator" {
 			continue // a part of what the table has
 		}
 		imports := "–"

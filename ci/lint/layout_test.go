@@ -11,8 +11,10 @@ import (
 	"go/token"
 	"io"
 	"io/fs"
+	"maps"
 	"os"
 	"os/exec"
+	"path"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -32,10 +34,17 @@ var mayImport = map[string][]string{
 	"cmd/agent":                {"programs"},
 	"cmd/maelstrom-bridge":     {"programs"},
 	"programs":                 {"nemesis/agent", "raftnode", "systems/maelstrom/bridge"},
-	"harness":                  {"simulation/reference", "mistakes", "reports", "programs", "checkers", "workloads", "nemesis", "systems", "clusters", "histories"},
-	"simulation":               {"harness", "raftnode", "reports", "checkers", "workloads", "nemesis", "systems", "clusters", "histories"},
+	"harness":                  {"simulation/reference", "internal/verdict", "internal/rundir", "internal/clientloop", "internal/minimize", "internal/build", "internal/cleanup", "mistakes", "reports", "programs", "checkers", "workloads", "nemesis", "systems", "clusters", "histories"},
+	"simulation":               {"internal/verdict", "internal/rundir", "internal/clientloop", "internal/minimize", "raftnode", "reports", "checkers", "workloads", "nemesis", "systems", "clusters", "histories"},
 	"simulation/faults":        {"nemesis", "clusters", "histories"},
-	"simulation/reference":     {"simulation/faults", "raftnode", "checkers", "workloads", "nemesis", "clusters", "histories"},
+	"simulation/reference":     {"simulation/faults", "internal/clientloop", "internal/refclient", "raftnode", "checkers", "workloads", "nemesis", "clusters", "histories"},
+	"internal/verdict":         {"internal/rundir", "reports", "checkers", "nemesis/schedule", "histories"},
+	"internal/rundir":          {"reports", "checkers", "nemesis/schedule", "histories"},
+	"internal/clientloop":      {"workloads", "histories"},
+	"internal/minimize":        {"nemesis/schedule"},
+	"internal/build":           {"systems", "clusters"},
+	"internal/cleanup":         {"internal/build", "internal/rundir", "clusters"},
+	"internal/refclient":       {"raftnode/kv", "histories"},
 	"reports":                  {"checkers", "histories"},
 	"checkers":                 {"histories"},
 	"workloads":                {"checkers", "histories"},
@@ -45,8 +54,8 @@ var mayImport = map[string][]string{
 	"nemesis/processes":        {"nemesis/control", "nemesis/agent", "clusters"},
 	"nemesis/control":          {"nemesis/agent", "clusters"},
 	"nemesis/schedule":         {"nemesis/agent", "mistakes", "histories"},
-	"nemesis/agent":            {"clusters", "programs/self"},
-	"systems":                  {"clusters", "mistakes", "histories"},
+	"nemesis/agent":            {"clusters"},
+	"systems":                  {"internal/refclient", "raftnode/kv", "clusters", "mistakes", "histories"},
 	"clusters":                 {},
 	"histories":                {},
 	"raftnode":                 {},
@@ -67,7 +76,7 @@ var mayImport = map[string][]string{
 }
 
 // leaves are packages that import only the standard library, and that every directory may import.
-var leaves = []string{"internal/files", "internal/procstat", "internal/wait"}
+var leaves = []string{"internal/files", "internal/procstat", "internal/self", "internal/wait"}
 
 const module = "github.com/capsize-raft/capsize/"
 
@@ -103,6 +112,60 @@ func TestImportsGoOnlyDownward(t *testing.T) {
 	}
 	if seen < 100 {
 		t.Errorf("only %d imports of packages below %s", seen, module)
+	}
+}
+
+// folderOf returns the top-level folder of a package. Each directory in internal counts as a folder of its own.
+func folderOf(dir string) string {
+	parts := strings.Split(dir, "/")
+	if parts[0] == "internal" {
+		return path.Join(parts[:2]...)
+	}
+	return parts[0]
+}
+
+// folderCycle returns top-level folders that a layout lets import each other, directly or through others.
+func folderCycle(layout map[string][]string) []string {
+	imports := make(map[string][]string)
+	for from, below := range layout {
+		for _, to := range below {
+			if from, to := folderOf(from), folderOf(to); from != to {
+				imports[from] = append(imports[from], to)
+			}
+		}
+	}
+	var visit func(trail []string) []string
+	visit = func(trail []string) []string {
+		for _, next := range imports[trail[len(trail)-1]] {
+			if at := slices.Index(trail, next); at >= 0 {
+				return append(trail[at:], next)
+			}
+			if cycle := visit(append(trail, next)); cycle != nil {
+				return cycle
+			}
+		}
+		delete(imports, trail[len(trail)-1]) // no cycle can be reached from it
+		return nil
+	}
+	for folder := range imports {
+		if cycle := visit([]string{folder}); cycle != nil {
+			return cycle
+		}
+	}
+	return nil
+}
+
+// TestImportsGoOnlyDownward keeps the code within the layout, so it is enough to check the layout.
+func TestNoTopLevelFoldersImportEachOther(t *testing.T) {
+	if cycle := folderCycle(mayImport); cycle != nil {
+		t.Errorf("the layout allows %s", strings.Join(cycle, " to import "))
+	}
+	for from, to := range map[string]string{"simulation": "harness", "nemesis/agent": "programs/self", "histories": "internal/rundir"} {
+		wrong := maps.Clone(mayImport)
+		wrong[from] = []string{to}
+		if folderCycle(wrong) == nil {
+			t.Errorf("no cycle is found if %s imports %s", from, to)
+		}
 	}
 }
 

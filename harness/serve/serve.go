@@ -21,6 +21,7 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/harness/store"
+	"github.com/capsize-raft/capsize/internal/rundir"
 	"github.com/capsize-raft/capsize/reports"
 	"github.com/capsize-raft/capsize/reports/site"
 )
@@ -258,7 +259,8 @@ func (s *Server) run(w http.ResponseWriter, dir string) {
 			page.Main = file.Path
 		}
 	}
-	page.Command = reports.Program() + " run --config " + reports.ShellWord(s.store.Directory(dir).Plan())
+	facts, _ := rundir.LoadFacts(s.store.Directory(dir)) // without run.json the page shows the command of a real run
+	page.Command = rundir.Command(s.store.Directory(dir), &facts)
 	if page.GoesOn {
 		if page.Progress, err = s.progress(page.Run); err != nil {
 			writeError(w, http.StatusInternalServerError, "Cannot render the run", err.Error())

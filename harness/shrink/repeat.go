@@ -4,30 +4,28 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"math"
 	"path/filepath"
 	"slices"
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/minimize"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/reports"
 )
 
-// mostRuns bounds how often one case is repeated, however rarely the test fails.
-const mostRuns = 20
+// Case holds the parameters of a test that can be reduced: its faults, duration, nodes, clients, keys and rate.
+type Case = minimize.Case
 
-// Repetitions returns how often a case must pass until it counts as one that does not fail: if it failed as often as
-// the smallest case so far, at least one of these runs would fail with the wanted confidence. That case ran runs times
-// until it failed; 0: none has run.
-func Repetitions(runs int, confidence float64) int {
-	if runs == 0 {
-		return mostRuns
-	}
-	// Laplace's estimate, since a case that failed in each of two runs does not always fail.
-	rate := 2 / float64(runs+2)
-	return min(mostRuns, int(math.Ceil(math.Log(1-confidence)/math.Log(1-rate))))
+// Minimize returns the smallest case that it finds to fail like the first one. After an error, such as the end of ctx,
+// the case is the smallest so far.
+func Minimize(ctx context.Context, c Case, fails func(ctx context.Context, c Case) (bool, error)) (Case, error) {
+	return minimize.Minimize(ctx, c, fails)
 }
+
+// Repetitions returns how often a case must pass before it counts as not failing, with the wanted confidence. runs is
+// how often the smallest case so far ran until it failed.
+func Repetitions(runs int, confidence float64) int { return minimize.Repetitions(runs, confidence) }
 
 // fails repeats a case until it fails like the first one, or has passed often enough.
 func (s *search) fails(ctx context.Context, c Case) (bool, error) {

@@ -129,5 +129,8 @@ func open(dir harness.Directory, options Options, progress io.Writer) (*search, 
 	for i := range faults.Steps {
 		faults.Steps[i].Lane = 0 // a step must not wait for one that is gone
 	}
-	return s, Case{faults.Steps, plan.TimeLimit, plan.Nodes, plan.Concurrency, plan.Keys, plan.Rate}, err
+	return s, Case{
+		Steps: faults.Steps, TimeLimit: plan.TimeLimit, Nodes: plan.Nodes, Concurrency: plan.Concurrency,
+		Keys: plan.Keys, Rate: plan.Rate,
+	}, err
 }

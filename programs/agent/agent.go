@@ -14,8 +14,8 @@ import (
 
 	"golang.org/x/term"
 
+	"github.com/capsize-raft/capsize/internal/self"
 	"github.com/capsize-raft/capsize/nemesis/agent"
-	"github.com/capsize-raft/capsize/programs/self"
 )
 
 const help = `The capsize agent injects and heals faults on one node of a cluster under test.

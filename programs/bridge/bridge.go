@@ -19,7 +19,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/capsize-raft/capsize/programs/self"
+	"github.com/capsize-raft/capsize/internal/self"
 	"github.com/capsize-raft/capsize/systems/maelstrom/bridge"
 )
 

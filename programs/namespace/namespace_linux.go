@@ -13,7 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/capsize-raft/capsize/programs/self"
+	"github.com/capsize-raft/capsize/internal/self"
 )
 
 // Name is the name of this program.

@@ -1,38 +1,14 @@
-// Package self lets one executable contain several programs: the first argument selects the
-// program.
+// Package self lets one executable contain several programs: the first argument selects the program.
 package self
 
-import (
-	"fmt"
-	"os"
-	"strings"
-)
-
-const mark = "capsize:" // precedes the name of the program
+import "github.com/capsize-raft/capsize/internal/self"
 
 // Argument returns the first argument that selects the program with that name.
-func Argument(name string) string { return mark + name }
+func Argument(name string) string { return self.Argument(name) }
 
-// Program returns the name of the selected program, and its arguments. The name is empty for the
-// executable's own program.
-func Program() (name string, args []string) {
-	if len(os.Args) > 1 {
-		if name, marked := strings.CutPrefix(os.Args[1], mark); marked {
-			return name, os.Args[2:]
-		}
-	}
-	return "", os.Args[1:]
-}
+// Program returns the name of the selected program, and its arguments. The name is empty for the executable's own
+// program.
+func Program() (name string, args []string) { return self.Program() }
 
 // Argv returns a command line that runs this process's program again with other arguments.
-func Argv(args ...string) ([]string, error) {
-	path, err := os.Executable()
-	if err != nil {
-		return nil, fmt.Errorf("find this program's file: %w", err)
-	}
-	argv := []string{path}
-	if name, _ := Program(); name != "" {
-		argv = append(argv, Argument(name))
-	}
-	return append(argv, args...), nil
-}
+func Argv(args ...string) ([]string, error) { return self.Argv(args...) }

@@ -11,61 +11,97 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/clientloop"
+	"github.com/capsize-raft/capsize/internal/refclient"
 	"github.com/capsize-raft/capsize/raftnode/kv"
 	"github.com/capsize-raft/capsize/raftnode/replica"
 	"github.com/capsize-raft/capsize/raftnode/server"
+	"github.com/capsize-raft/capsize/workloads"
 )
 
-// connection is the client of one process. It has the methods of the real client, package systems/raftnode, and
-// the same rules: a session makes sure that an operation is applied once, so an indeterminate one is sent a
-// second time, to the next node.
+// connection is the transport of one client process. As in real runs, an indeterminate request is sent a second time,
+// to the next node.
 type connection struct {
+	refclient.Client
 	thread   *thread
 	home     string
 	pinned   bool // uses no other node
-	session  string
-	sequence uint64
 	attempts int
-	tokens   map[string]uint64 // fencing tokens, by lock
 }
 
 func newClient(t *thread, home string, pinned bool) *connection {
 	t.cluster.sessions++
-	return &connection{thread: t, home: home, pinned: pinned, session: "s" + strconv.Itoa(t.cluster.sessions)}
+	c := &connection{thread: t, home: home, pinned: pinned}
+	c.Transport, c.ID = c, "s"+strconv.Itoa(t.cluster.sessions)
+	return c
 }
 
-// do performs an operation, and sends it again as long as its outcome is indeterminate and attempts are left.
-// After an indeterminate attempt only a mismatch is definite: it is the result that the session has stored.
-func (c *connection) do(ctx context.Context, q replica.Request) (kv.Result, error) {
-	c.sequence++
-	c.attempts = 0
-	if q.Kind == replica.Propose {
-		q.Command.Session, q.Command.Sequence = c.session, c.sequence
+// Ready implements [clientloop.Client].
+func (c *connection) Ready(string) error { return nil }
+
+// Perform implements [clientloop.Client].
+func (c *connection) Perform(ctx context.Context, op workloads.Op) clientloop.Answer {
+	if op.Node != "" && op.Node != c.home {
+		c = newClient(c.thread, op.Node, true)
 	}
-	nodes := c.thread.cluster.options.Nodes
-	at := slices.Index(nodes, c.home)
-	attempts := 2
+	reply, err := workloads.PerformWith(ctx, c.thread.cluster.options.Workload, c, op)
+	return clientloop.Answer{Reply: reply, Err: err, Node: c.home, Attempts: c.attempts}
+}
+
+// Close does nothing: a connection has no resources.
+func (c *connection) Close() error { return nil }
+
+// Do implements [refclient.Transport].
+func (c *connection) Do(ctx context.Context, command kv.Command, stale bool) (kv.Result, error) {
+	c.Sequence++
+	c.attempts = 0
+	q := replica.Request{Command: command}
+	switch {
+	case stale:
+		q.Kind = replica.ReadStale
+	case command.Op == kv.Get, command.Op == kv.Range:
+		q.Kind = replica.Read
+	default:
+		q.Command.Session, q.Command.Sequence = c.ID, c.Sequence
+	}
+	nodes, attempts := c.thread.cluster.options.Nodes, 2
 	if c.pinned {
 		attempts = 1
 	}
-	var indeterminate error
-	for attempt := range attempts {
-		if attempt > 0 && ctx.Err() != nil {
-			break
-		}
+	return refclient.Retry(ctx, attempts, func(attempt int) (kv.Result, error) {
 		deadline, _ := ctx.Deadline()
 		share := (deadline.Sub(Epoch) - c.thread.cluster.now) / time.Duration(attempts-attempt)
-		result, err := c.try(nodes[(at+attempt)%len(nodes)], share, q)
-		switch {
-		case err == nil, errors.As(err, new(*histories.Refusal)):
-			return result, err
-		case histories.Outcome(err) != histories.Fail:
-			indeterminate = errors.Join(indeterminate, err)
-		case indeterminate == nil:
-			return result, err
+		return c.try(nodes[(slices.Index(nodes, c.home)+attempt)%len(nodes)], share, q)
+	})
+}
+
+// Changes implements [refclient.Transport].
+func (c *connection) Changes(ctx context.Context, from, to string, after int64) ([]kv.Change, int64, error) {
+	deadline, _ := ctx.Deadline()
+	until := deadline.Sub(Epoch)
+	var changes []kv.Change
+	var upTo, since uint64
+	known := false
+	err := c.exchange(c.home, until-c.thread.cluster.now, func(p *process, answer func(error)) {
+		var look func() error
+		look = func() error {
+			changes, upTo, since, known = p.replica.Changes(from, to, uint64(after))
+			if cluster := p.host.cluster; !known || len(changes) > 0 || cluster.now >= until-4*tick {
+				answer(nil)
+			} else {
+				cluster.after(tick, func() { p.input(look) })
+			}
+			return nil
 		}
+		_ = look() // it returns nil
+	})
+	if err != nil {
+		return nil, 0, outcome(c.home, replica.Reply{}, err)
 	}
-	return kv.Result{}, indeterminate
+	if !known {
+		return nil, 0, &histories.Refusal{Found: histories.Int(int64(since)), Said: true}
+	}
+	return changes, max(after, int64(upTo)), nil
 }
 
 var (
@@ -148,8 +184,7 @@ func outcome(node string, reply replica.Reply, problem error) error {
 	case reply.Outcome == replica.Done:
 		return nil
 	case errors.Is(reply.Err, replica.ErrMismatch):
-		found, err := integer(reply.Result.Found)
-		return &histories.Refusal{Found: found, Said: err == nil, Revision: int64(reply.Result.Entry.ModRevision)}
+		return refclient.Mismatch(reply.Result.Found)
 	case errors.Is(reply.Err, replica.ErrHeld):
 		return &histories.Refusal{}
 	}
@@ -159,61 +194,4 @@ func outcome(node string, reply replica.Reply, problem error) error {
 		return histories.Definite(err)
 	}
 	return err
-}
-
-// integer returns the value of a key, which a node stores as a string.
-func integer(found kv.Found) (histories.Value, error) {
-	if !found.Present {
-		return histories.Nil, nil
-	}
-	value, err := strconv.ParseInt(found.Entry.Value, 10, 64)
-	if err != nil {
-		return histories.Nil, fmt.Errorf("the value is not a number: %w", err)
-	}
-	return histories.Int(value), nil
-}
-
-func number(value int64) string { return strconv.FormatInt(value, 10) }
-
-// Close does nothing: a connection has no resources.
-func (c *connection) Close() error { return nil }
-
-// Get reads a key.
-func (c *connection) Get(ctx context.Context, key string) (histories.Reply, error) {
-	return c.get(ctx, replica.Read, key)
-}
-
-// GetStale reads a key from the node's own state, which can be stale.
-func (c *connection) GetStale(ctx context.Context, key string) (histories.Reply, error) {
-	return c.get(ctx, replica.ReadStale, key)
-}
-
-func (c *connection) get(ctx context.Context, kind replica.Kind, key string) (histories.Reply, error) {
-	result, err := c.do(ctx, replica.Request{Kind: kind, Command: kv.Command{Op: kv.Get, Key: key}})
-	if err != nil {
-		return histories.Reply{}, err
-	}
-	value, err := integer(result.Found)
-	return histories.Reply{Value: value, Revision: int64(result.Entry.ModRevision)}, err
-}
-
-// change performs a command, and returns the revision that it made.
-func (c *connection) change(ctx context.Context, command kv.Command) (histories.Reply, error) {
-	result, err := c.do(ctx, replica.Request{Command: command})
-	if err != nil {
-		return histories.Reply{}, err
-	}
-	return histories.Reply{Revision: int64(result.Revision)}, nil
-}
-
-// Put writes a key.
-func (c *connection) Put(ctx context.Context, key string, value int64) (histories.Reply, error) {
-	return c.change(ctx, kv.Command{Op: kv.Put, Key: key, Value: number(value)})
-}
-
-// CompareAndSwap replaces a key's value if it is the expected one.
-func (c *connection) CompareAndSwap(ctx context.Context, key string, expected,
-	replacement int64) (histories.Reply, error) {
-	return c.change(ctx, kv.Command{Op: kv.CompareAndSwap, Key: key, Expected: kv.ValueIs(number(expected)),
-		Value: number(replacement)})
 }

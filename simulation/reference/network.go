@@ -113,7 +113,7 @@ func (c *cluster) isStormy() bool {
 }
 
 // inDuel reports whether leaders reach only the node with the slow disk now.
-func (c *cluster) inDuel() bool { return c.conditions.duel && c.now < c.calm }
+func (c *cluster) inDuel() bool { return c.conditions.duelingLeaders && c.now < c.calm }
 
 // stall lets the messages on a link wait for a random time.
 func (c *cluster) stall(w *wire) {
@@ -142,10 +142,10 @@ func (c *cluster) copies(m *raft.Message) int {
 	return 1
 }
 
-// elected holds up what a new leader sends, in restless simulations: only the node with the slowest disk gets its first
+// elected holds up what a new leader sends, in leader churn: only the node with the slowest disk gets its first
 // entries, and another node soon leads without them.
 func (c *cluster) elected(leader string) {
-	if !c.conditions.restless || !c.isStormy() || c.inDuel() {
+	if !c.conditions.leaderChurn || !c.isStormy() || c.inDuel() {
 		return
 	}
 	for i, w := range c.host(leader).wires {

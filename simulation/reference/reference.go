@@ -55,25 +55,25 @@ var Epoch = time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC)
 // conditions are the properties of network and disks in a simulation. Each seed has others, so that some
 // simulations have slow disks, others frequent snapshots or long logs.
 type conditions struct {
-	latency  time.Duration // of a message on the fastest link, on average
-	uneven   int           // number of doublings by which the links differ
-	sync     time.Duration // of a disk, on average
-	slow     int           // number of the host with a slower disk
-	slowSync time.Duration // of that disk
-	snapshot uint64        // entries between two snapshots
-	keep     uint64        // entries that stay in the log before a snapshot
-	segment  int64         // bytes of a file of the log
-	allocate int64         // bytes by which a file of the log grows
-	message  uint64        // bytes of entries in a message
-	election int           // minimum time-out of an election, in ticks
-	restless bool          // leaders change all the time, see restless
-	duel     bool          // before the clients start, leaders reach only the node with the slow disk
-	encodes  bool          // messages pass through the format of the transport, which takes time
-	split    bool          // disks do not sync everything that waits at once, so that writes queue up
-	stalls   int           // one of that number of messages between nodes holds up its link; 0: none
-	probes   int           // one of that number of heartbeats comes with an append; 0: none
-	repeats  int           // one of that number of messages between nodes arrives twice; 0: none
-	breaks   int           // one of that number of messages between nodes breaks its connection; 0: none
+	latency        time.Duration // of a message on the fastest link, on average
+	uneven         int           // number of doublings by which the links differ
+	sync           time.Duration // of a disk, on average
+	slow           int           // number of the host with a slower disk
+	slowSync       time.Duration // of that disk
+	snapshot       uint64        // entries between two snapshots
+	keep           uint64        // entries that stay in the log before a snapshot
+	segment        int64         // bytes of a file of the log
+	allocate       int64         // bytes by which a file of the log grows
+	message        uint64        // bytes of entries in a message
+	election       int           // minimum time-out of an election, in ticks
+	leaderChurn    bool          // leaders change all the time before the clients start, see disturb
+	duelingLeaders bool          // before the clients start, leaders reach only the node with the slow disk
+	encodes        bool          // messages pass through the format of the transport, which takes time
+	split          bool          // disks do not sync everything that waits at once, so that writes queue up
+	stalls         int           // one of that number of messages between nodes holds up its link; 0: none
+	probes         int           // one of that number of heartbeats comes with an append; 0: none
+	repeats        int           // one of that number of messages between nodes arrives twice; 0: none
+	breaks         int           // one of that number of messages between nodes breaks its connection; 0: none
 }
 
 const (
@@ -117,8 +117,8 @@ func newConditions(random *rand.Rand, nodes int) conditions {
 func (c *conditions) disturb(random *rand.Rand) {
 	c.latency, c.uneven, c.sync = time.Duration(magnitude(random, 100_000, 3)), random.IntN(3), time.Millisecond
 	c.election, c.slowSync, c.split = electionTicks/2, maxSync/8, true
-	c.restless, c.stalls, c.probes = true, int(magnitude(random, 100, 4)), 1
-	c.duel = random.IntN(2) == 0
+	c.leaderChurn, c.stalls, c.probes = true, int(magnitude(random, 100, 4)), 1
+	c.duelingLeaders = random.IntN(2) == 0
 }
 
 // magnitude returns a random number from least to least<<doublings, each order of magnitude with the same
@@ -139,7 +139,7 @@ func newCluster(o Options) *cluster {
 	if c.warmUp = newWarmUp(c); c.warmUp != nil {
 		c.calm = -warmUpSettle
 	}
-	if c.now = c.calm; c.conditions.restless || c.warmUp != nil {
+	if c.now = c.calm; c.conditions.leaderChurn || c.warmUp != nil {
 		c.now -= disturbance
 	}
 	for i, name := range o.Nodes {
@@ -157,7 +157,7 @@ func newCluster(o Options) *cluster {
 		c.record(e)
 	})
 	for _, h := range c.hosts {
-		if c.conditions.restless { // until the nodes have to elect a leader for the clients
+		if c.conditions.leaderChurn { // until the nodes have to elect a leader for the clients
 			h.rate = 2
 			c.at(c.calm, func() { h.setRate(1) })
 		}

@@ -51,7 +51,7 @@ type Result struct {
 // settle is the time before the clients start, in which the nodes elect a leader.
 const settle = 3 * time.Second
 
-// disturbance is how long restless simulations and warm-ups disturb a cluster before that. An entry that is replaced
+// disturbance is how long leader churn and warm-ups disturb a cluster before that. An entry that is replaced
 // and put back needs leaders that replicate nothing else: before the clients start these are common.
 const disturbance = 10 * time.Second
 
@@ -65,9 +65,9 @@ func Run(ctx context.Context, o Options) Result {
 	never := func() bool { return ctx.Err() != nil }
 	c.poll()
 	c.runUntil(0, never)
-	all := &clients{cluster: c, generator: o.Generator}
+	all := newClients(c)
 	c.scheduleNemesis()
-	all.run(o.Clients)
+	all.run()
 	c.runUntil(o.TimeLimit, never)
 	ended := func() bool { return all.running == 0 || ctx.Err() != nil }
 	c.runUntil(o.TimeLimit+2*o.OpTimeout, ended)

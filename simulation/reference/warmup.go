@@ -45,7 +45,7 @@ func newWarmUp(c *cluster) *warmUp {
 	add("kill", w.kill)
 	add("disk", w.failPower, w.failPower, w.tear)
 	add("membership", w.reconfigure, w.reconfigure, w.transfer)
-	if len(w.actions) == 0 || c.conditions.duel || c.chance(3) {
+	if len(w.actions) == 0 || c.conditions.duelingLeaders || c.chance(3) {
 		return nil
 	}
 	w.every = time.Duration(magnitude(c.random, int64(100*time.Millisecond), 3))

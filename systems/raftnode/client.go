@@ -18,20 +18,19 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/refclient"
+	"github.com/capsize-raft/capsize/raftnode/kv"
 	"github.com/capsize-raft/capsize/systems"
 	"github.com/capsize-raft/capsize/systems/internal/web"
 )
 
-// client is the client of one process. Its session and sequence numbers make sure that an operation is
-// applied once, however many times it is sent. So the client can retry an indeterminate operation.
+// client is the client of one process. It sends the commands of a [refclient.Client] over HTTP.
 type client struct {
+	refclient.Client
 	web       *web.Client
 	addresses []string // of all nodes, the client's own first
 	retries   int
-	session   string
-	sequence  uint64
 	attempts  int
-	tokens    map[string]int64 // fencing tokens, by lock
 }
 
 func newClient(c clusters.Cluster, node string, retries int) (*client, error) {
@@ -44,7 +43,8 @@ func newClient(c clusters.Cluster, node string, retries int) (*client, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open a client of %s: %w", node, err)
 	}
-	client := &client{web: web.New(), retries: retries, session: session}
+	client := &client{web: web.New(), retries: retries}
+	client.Transport, client.ID = client, session
 	for i := range nodes {
 		client.addresses = append(client.addresses, c.Dial(clusters.Client, nodes[(at+i)%len(nodes)], clientPort))
 	}
@@ -59,59 +59,99 @@ func newSession() (string, error) {
 	return hex.EncodeToString(b[:]), nil
 }
 
-// Get reads a key.
-func (c *client) Get(ctx context.Context, key string) (histories.Reply, error) {
-	return c.get(ctx, key, "")
-}
-
-// GetStale reads a key from the node's own state, which can be stale.
-func (c *client) GetStale(ctx context.Context, key string) (histories.Reply, error) {
-	return c.get(ctx, key, "?consistency=stale")
-}
-
-func (c *client) get(ctx context.Context, key, query string) (histories.Reply, error) {
-	answer, err := c.do(ctx, http.MethodGet, kvPath(key)+query, nil)
-	if err != nil {
-		return histories.Reply{}, err
+// Do implements [refclient.Transport].
+func (c *client) Do(ctx context.Context, command kv.Command, stale bool) (kv.Result, error) {
+	method, path, body := encode(command)
+	if stale {
+		path += "?consistency=stale"
 	}
-	value, err := integer(answer.Value)
-	if err != nil {
-		return histories.Reply{}, fmt.Errorf("get %s: %w", key, err)
+	got, err := c.do(ctx, method, path, body)
+	result := kv.Result{
+		Revision: got.Revision, Found: got.found(), Lock: kv.Lock{Token: got.Token}, Succeeded: got.Succeeded,
 	}
-	return histories.Reply{Value: value, Revision: answer.ModRevision}, nil
-}
-
-// Put writes a key.
-func (c *client) Put(ctx context.Context, key string, value int64) (histories.Reply, error) {
-	answer, err := c.do(ctx, http.MethodPut, kvPath(key), map[string]any{"value": number(value)})
-	return histories.Reply{Revision: answer.Revision}, err
-}
-
-// CompareAndSwap replaces a key's value if it is the expected one.
-func (c *client) CompareAndSwap(ctx context.Context, key string, expected, replacement int64) (histories.Reply, error) {
-	answer, err := c.do(ctx, http.MethodPost, kvPath(key)+"/cas", map[string]any{
-		"expected": map[string]any{"value": number(expected)}, "value": number(replacement),
-	})
-	return histories.Reply{Revision: answer.Revision}, err
-}
-
-// integer parses a number, which a node stores as a string; nil means that there is no value.
-func integer(text *string) (histories.Value, error) {
-	if text == nil {
-		return histories.Nil, nil
+	for _, action := range got.Answers {
+		result.Answers = append(result.Answers, action.found())
 	}
-	value, err := strconv.ParseInt(*text, 10, 64)
-	if err != nil {
-		return histories.Nil, fmt.Errorf("the value is not a number: %w", err)
-	}
-	return histories.Int(value), nil
+	return result, err
 }
 
-// kvPath returns the path of a key.
-func kvPath(key string) string { return "/v1/kv/" + url.PathEscape(key) }
+// Changes implements [refclient.Transport].
+func (c *client) Changes(ctx context.Context, from, to string, after int64) (changes []kv.Change, _ int64, _ error) {
+	query := url.Values{"from": {from}, "to": {to}, "after": {strconv.FormatInt(after, 10)}}
+	got, err := c.do(ctx, http.MethodGet, "/v1/watch?"+query.Encode(), nil)
+	if compacted := (*compactedError)(nil); errors.As(err, &compacted) {
+		return nil, 0, &histories.Refusal{Found: histories.Int(compacted.since), Said: true}
+	}
+	for _, change := range got.Changes {
+		found := change.found()
+		changes = append(changes, kv.Change{
+			Key: change.Key, Value: found.Entry.Value, Deleted: !found.Present, Revision: change.Revision,
+		})
+	}
+	return changes, int64(got.Revision), err
+}
 
-// number formats a number as a node stores it.
-func number(value int64) string { return strconv.FormatInt(value, 10) }
+// encode returns the HTTP request for a command.
+func encode(c kv.Command) (method, path string, body map[string]any) {
+	key, keys := "/v1/kv/"+url.PathEscape(c.Key), "/v1/range?"+url.Values{"from": {c.Key}, "to": {c.End}}.Encode()
+	lock := "/v1/locks/" + url.PathEscape(c.Key)
+	switch c.Op {
+	case kv.Get:
+		return http.MethodGet, key, nil
+	case kv.Range:
+		return http.MethodGet, keys, nil
+	case kv.Delete:
+		return http.MethodDelete, key, nil
+	case kv.DeleteRange:
+		return http.MethodDelete, keys, nil
+	case kv.Put:
+		body = map[string]any{"value": c.Value}
+		if c.Fence.Lock != "" {
+			body["fence"] = map[string]any{"lock": c.Fence.Lock, "token": c.Fence.Token}
+		}
+		return http.MethodPut, key, body
+	case kv.Append:
+		return http.MethodPost, key + "/append", map[string]any{"value": c.Value}
+	case kv.CompareAndSwap:
+		return http.MethodPost, key + "/cas", map[string]any{"expected": encodeExpectation(c.Expected), "value": c.Value}
+	case kv.Acquire:
+		return http.MethodPost, lock + "/acquire", map[string]any{"owner": c.Owner}
+	case kv.Steal:
+		return http.MethodPost, lock + "/steal", map[string]any{"owner": c.Owner}
+	case kv.Release:
+		return http.MethodPost, lock + "/release", map[string]any{"owner": c.Owner, "token": c.Token}
+	default:
+		return http.MethodPost, "/v1/txn", encodeTransaction(c)
+	}
+}
+
+func encodeExpectation(e kv.Expectation) map[string]any {
+	switch e.Kind {
+	case kv.KindAbsent:
+		return map[string]any{"absent": true}
+	case kv.KindModRevision:
+		return map[string]any{"modRevision": e.Number}
+	default:
+		return map[string]any{"value": e.Value}
+	}
+}
+
+func encodeTransaction(c kv.Command) map[string]any {
+	var conditions, actions []map[string]any
+	for _, compare := range c.Compares {
+		condition := encodeExpectation(compare.Expectation)
+		condition["key"] = compare.Key
+		conditions = append(conditions, condition)
+	}
+	for _, a := range c.Then {
+		action := map[string]any{"op": a.Op.String(), "key": a.Key}
+		if a.Op != kv.Get {
+			action["value"] = a.Value
+		}
+		actions = append(actions, action)
+	}
+	return map[string]any{"if": conditions, "then": actions}
+}
 
 // Capabilities returns the capabilities of the client. It can retry on other nodes, because the node's
 // sessions apply an operation once.
@@ -129,37 +169,36 @@ func (c *client) Close() error {
 	return nil
 }
 
-// answer is the body of every answer.
+// answer is the body of every answer, and also an entry, a change or the result of an action in it.
 type answer struct {
-	Value       *string `json:"value"`
-	Revision    int64   `json:"revision"`
-	ModRevision int64   `json:"modRevision"`
-	Entries     []entry `json:"entries"`
-	More        bool    `json:"more"`
-	Deleted     uint64  `json:"deleted"`
-	Token       int64   `json:"token"` // of a lock
-	Error       string  `json:"error"`
-	Outcome     string  `json:"outcome"`
+	Key         string   `json:"key"`
+	Value       *string  `json:"value"`
+	Revision    uint64   `json:"revision"`
+	ModRevision uint64   `json:"modRevision"`
+	Entries     []answer `json:"entries"`
+	More        bool     `json:"more"`
+	Deleted     uint64   `json:"deleted"`
+	Token       uint64   `json:"token"` // of a lock
+	Error       string   `json:"error"`
+	Outcome     string   `json:"outcome"`
 
 	Succeeded bool     `json:"succeeded"` // of a transaction
 	Answers   []answer `json:"answers"`   // of its actions
 
-	Changes []watchedChange `json:"changes"` // of a watch
-	Since   int64           `json:"since"`   // oldest revision whose changes are available
+	Changes []answer `json:"changes"` // of a watch
+	Since   int64    `json:"since"`   // oldest revision whose changes are available
 }
 
-// entry is a key in the answer to a range request.
-type entry struct {
-	Key         string `json:"key"`
-	Value       string `json:"value"`
-	ModRevision int64  `json:"modRevision"`
-}
-
-// watchedChange is a change in the answer to a watch.
-type watchedChange struct {
-	Key      string  `json:"key"`
-	Value    *string `json:"value"`
-	Revision int64   `json:"revision"`
+// found returns what an answer says about keys.
+func (a answer) found() kv.Found {
+	found := kv.Found{Entry: kv.Entry{Key: a.Key, ModRevision: a.ModRevision}, More: a.More, Deleted: a.Deleted}
+	if a.Value != nil {
+		found.Entry.Value, found.Present = *a.Value, true
+	}
+	for _, entry := range a.Entries {
+		found.Entries = append(found.Entries, entry.found().Entry)
+	}
+	return found
 }
 
 // compactedError means that the changes to watch have been compacted.
@@ -170,29 +209,14 @@ type compactedError struct {
 
 func (f *compactedError) Unwrap() error { return f.error }
 
-// do executes one operation. As long as the outcome is indeterminate and retries are left, it sends the
-// request, with the same session and sequence number, to the next node.
-//
-// After an indeterminate attempt, a later refusal proves nothing about the operation: "no leader" is the
-// answer to the second request, and the first may still be applied. The exception is a mismatch, because that
-// is the result which the cluster has stored for this sequence number. Any later attempt returns the same
-// result and changes nothing.
+// do executes one operation. As long as the outcome is indeterminate and retries are left, it sends the request, with
+// the same session and sequence number, to the next node.
 func (c *client) do(ctx context.Context, method, path string, body map[string]any) (answer, error) {
-	c.sequence++
+	c.Sequence++
 	c.attempts = 0
-	var indeterminate error
-	for attempt := 0; attempt <= c.retries && (attempt == 0 || ctx.Err() == nil); attempt++ {
-		got, err := c.try(ctx, attempt, method, path, body)
-		switch {
-		case err == nil, errors.As(err, new(*histories.Refusal)):
-			return got, err
-		case histories.Outcome(err) != histories.Fail:
-			indeterminate = errors.Join(indeterminate, err)
-		case indeterminate == nil:
-			return got, err
-		}
-	}
-	return answer{}, indeterminate
+	return refclient.Retry(ctx, c.retries+1, func(attempt int) (answer, error) {
+		return c.try(ctx, attempt, method, path, body)
+	})
 }
 
 // try sends the request once. Each attempt but the last gets a share of the remaining time. The node is asked
@@ -236,8 +260,8 @@ func (c *client) request(
 	if err != nil {
 		return nil, err
 	}
-	request.Header.Set("Capsize-Session", c.session)
-	request.Header.Set("Capsize-Sequence", strconv.FormatUint(c.sequence, 10))
+	request.Header.Set("Capsize-Session", c.ID)
+	request.Header.Set("Capsize-Sequence", strconv.FormatUint(c.Sequence, 10))
 	if nodeTimeout > 0 {
 		request.Header.Set("Capsize-Timeout", nodeTimeout.String())
 	}
@@ -263,8 +287,7 @@ func (a answer) toError(request *http.Request, response *http.Response) error {
 	case a.Outcome != "definite" || response.StatusCode < http.StatusBadRequest:
 		return err
 	case response.StatusCode == http.StatusConflict && a.Error == "mismatch":
-		found, err := integer(a.Value)
-		return &histories.Refusal{Found: found, Said: err == nil, Revision: a.ModRevision}
+		return refclient.Mismatch(a.found())
 	case response.StatusCode == http.StatusConflict && a.Error == "another owner holds the lock":
 		return &histories.Refusal{}
 	case response.StatusCode == http.StatusGone:
@@ -277,4 +300,5 @@ func (a answer) toError(request *http.Request, response *http.Response) error {
 // request is not among them, since the client sends none. Histories of earlier releases have "never took that
 // lock".
 var documented = regexp.MustCompile(`: (503 Service Unavailable|504 Gateway Timeout|409 Conflict|410 Gone): .` +
-	`|since other(s were always faster| clients kept changing the key)|this client (never took that|does not hold the) lock`)
+	`|since others were always faster|other clients kept changing the key` +
+	`|this client (never took that|does not hold the) lock`)

@@ -199,7 +199,7 @@ func TestTheOutcomeOfAnOperation(t *testing.T) {
 				t.Errorf("%d attempts, want %d", got, c.attempts)
 			}
 			for _, request := range journal.list() {
-				if _, identity, _ := strings.Cut(request, " "); identity != kv.(*client).session+" 1" {
+				if _, identity, _ := strings.Cut(request, " "); identity != kv.(*client).ID+" 1" {
 					t.Errorf("an attempt was sent as %q", identity)
 				}
 			}
@@ -247,7 +247,7 @@ func TestEachOperationHasItsOwnSequenceNumber(t *testing.T) {
 			t.Errorf("request %d was sent as %q", i+1, request)
 		}
 	}
-	if other := open(t, cluster, "n1", 1); other.(*client).session == kv.(*client).session {
+	if other := open(t, cluster, "n1", 1); other.(*client).ID == kv.(*client).ID {
 		t.Error("two clients share a session")
 	}
 }

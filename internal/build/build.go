@@ -1,0 +1,133 @@
+// Package build finds or compiles the programs that run on nodes, and copies them to hosts, each in the version for the
+// host's platform.
+package build
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strings"
+
+	"github.com/capsize-raft/capsize/clusters/scratch"
+	"github.com/capsize-raft/capsize/internal/self"
+)
+
+// DirPrefix is the prefix of build directories.
+const DirPrefix = "build-"
+
+// Command builds cmd/<name> of the Capsize source tree at root as a static binary, and returns
+// its path. It may replace a program that is running. An interrupted build removes its files; after
+// a kill the next build does. The flags are passed to go build.
+func Command(ctx context.Context, root, name, path string, flags ...string) (string, error) {
+	return compile(ctx, root, "./cmd/"+name, path, flags)
+}
+
+// compile builds a package, with additional flags and environment variables.
+func compile(ctx context.Context, root, pkg, path string, flags []string, env ...string) (string, error) {
+	name := filepath.Base(path)
+	work, err := scratch.New(filepath.Dir(path), DirPrefix)
+	if err != nil {
+		return "", fmt.Errorf("build %s: %w", name, err)
+	}
+	defer func() { _ = work.Remove() }() // the next build removes what remains
+	fresh := filepath.Join(work.Path, name)
+	build := exec.CommandContext(ctx, "go",
+		slices.Concat([]string{"build", "-trimpath", "-ldflags=-s -w", "-o", fresh}, flags, []string{pkg})...)
+	build.Dir = root
+	build.Env = slices.Concat(os.Environ(), []string{"CGO_ENABLED=0"}, env)
+	work.Lend(build)
+	if out, err := build.CombinedOutput(); err != nil {
+		err = ExplainMissingGo(err)
+		if ctx.Err() != nil { // instead of "signal: killed", which looks like a failure of the harness
+			err = ctx.Err()
+		}
+		return "", fmt.Errorf("build %s from %s: %w\n%s", name, root, err, strings.TrimSpace(string(out)))
+	}
+	if err := os.Rename(fresh, path); err != nil {
+		return "", fmt.Errorf("build %s: %w", name, err)
+	}
+	return path, nil
+}
+
+// ExplainMissingGo adds what to do if the go command, which builds some systems, is missing.
+func ExplainMissingGo(err error) error {
+	missing := new(exec.Error)
+	if !errors.As(err, &missing) || missing.Name != "go" {
+		return err
+	}
+	return fmt.Errorf("install Go (https://go.dev/dl), or name a program with --node-binary: %w", err)
+}
+
+// SourceRoot returns the directory of Capsize's source: the module of the working directory, or
+// else the tree from which this program was built.
+func SourceRoot() (string, error) {
+	if dir, err := os.Getwd(); err == nil {
+		for ; ; dir = filepath.Dir(dir) {
+			if isSource(dir) {
+				return dir, nil
+			}
+			if dir == filepath.Dir(dir) {
+				break
+			}
+		}
+	}
+	if _, file, _, ok := runtime.Caller(0); ok {
+		if dir := filepath.Dir(filepath.Dir(filepath.Dir(file))); isSource(dir) {
+			return dir, nil
+		}
+	}
+	return "", errors.New("the working directory is not in the source tree of Capsize")
+}
+
+func isSource(dir string) bool {
+	mod, err := os.ReadFile(filepath.Join(dir, "go.mod"))
+	return err == nil && strings.HasPrefix(string(mod), "module "+self.Module+"\n")
+}
+
+// Revision builds cmd/<name> of a git revision of Capsize. Programs stay in the cache.
+func Revision(ctx context.Context, name, revision string) (string, error) {
+	root, err := SourceRoot()
+	if err != nil {
+		return "", fmt.Errorf("%w; run checker there, or name a program", err)
+	}
+	commit, err := git(ctx, root, "rev-parse", "--verify", "--quiet", "--end-of-options", revision+"^{commit}")
+	if err != nil {
+		return "", fmt.Errorf("find the git revision %s: %w", revision, err)
+	}
+	dir := filepath.Join(scratch.CacheDir(), "releases")
+	program := filepath.Join(dir, name+"-"+commit)
+	if isExecutable(program) {
+		return program, nil
+	}
+	if err := os.MkdirAll(dir, 0o755); err != nil {
+		return "", err
+	}
+	work, err := scratch.New(dir, DirPrefix)
+	if err != nil {
+		return "", err
+	}
+	defer func() { _ = work.Remove() }() // the next build removes what remains
+	source := filepath.Join(work.Path, "source")
+	if _, err := git(ctx, root, "clone", "--quiet", "--shared", "--no-checkout", root, source); err != nil {
+		return "", err
+	}
+	if _, err := git(ctx, source, "checkout", "--quiet", "--detach", commit); err != nil {
+		return "", err
+	}
+	return Command(ctx, source, name, program)
+}
+
+// git returns the output of a git command.
+func git(ctx context.Context, dir string, args ...string) (string, error) {
+	command := exec.CommandContext(ctx, "git", append([]string{"-C", dir}, args...)...)
+	out, err := command.Output()
+	if failed := (*exec.ExitError)(nil); errors.As(err, &failed) {
+		err = fmt.Errorf("git %s: %w: %s", args[0], err, strings.TrimSpace(string(failed.Stderr)))
+	}
+	return strings.TrimSpace(string(out)), err
+}

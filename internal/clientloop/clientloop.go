@@ -1,0 +1,225 @@
+// Package clientloop drives the clients of a workload and records their operations. Real runs and both simulators use
+// it. They differ in their [Client], which delivers an operation, and in their [Clock].
+//
+// An invocation is recorded before the request is sent, and its completion after the answer was read. After an
+// indeterminate operation a thread continues as a new process with a new client, because the operation may still be in
+// flight.
+package clientloop
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"math"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/workloads"
+)
+
+// Loop is the state that the threads of a run share. Set the exported fields before the first call of a method.
+type Loop struct {
+	Generator workloads.Generator
+	Nodes     []string
+	Threads   int
+	// Record adds an event to the history, and returns it with its index and time.
+	Record func(histories.Event) histories.Event
+
+	OpTimeout       time.Duration
+	MinFinalTimeout time.Duration // the timeout of a final read, if OpTimeout is shorter
+	Backoff         Backoff
+
+	mu        sync.Mutex // guards Generator and the fields below; it is never held while a thread waits
+	waiting   []func()   // each wakes a thread at the next completion
+	processes int        // the number of processes after the first ones, which have the numbers of their threads
+}
+
+// Backoff bounds the pause after an operation that did not succeed. The pause doubles while operations keep failing, so
+// that requests which are rejected at once do not fill the history.
+type Backoff struct{ Min, Max time.Duration }
+
+// DefaultBackoff is the backoff of real runs.
+var DefaultBackoff = Backoff{Min: 5 * time.Millisecond, Max: 100 * time.Millisecond}
+
+// Client delivers the operations of one process.
+type Client interface {
+	// Ready is called before an operation on a node is invoked. An error ends the thread: it is a failure of the harness,
+	// unless it is [ErrStop].
+	Ready(node string) error
+	// Perform performs an operation within the deadline of ctx.
+	Perform(ctx context.Context, op workloads.Op) Answer
+	Close() error
+}
+
+// ErrStop ends a thread without a failure.
+var ErrStop = errors.New("the client has stopped")
+
+// Answer is the result of an operation.
+type Answer struct {
+	Reply    histories.Reply
+	Err      error
+	Node     string // that was asked last
+	Attempts int    // how often the request was sent; 0 if that is unknown
+}
+
+// Open returns a client that asks home first. A pinned client asks no other node for it, so that the final reads test
+// each node.
+type Open func(home string, pinned bool) Client
+
+// Run runs each thread in a goroutine, until ctx ends or the generator has no more operations.
+func (l *Loop) Run(ctx context.Context, clock GoClock, open Open) error {
+	group, ctx := errgroup.WithContext(ctx)
+	for number := range l.Threads {
+		group.Go(func() error { return l.RunThread(ctx, clock, open, number) })
+	}
+	return group.Wait()
+}
+
+// RunThread performs the operations of one thread. Threads are spread over all nodes, not only the leader.
+func (l *Loop) RunThread(ctx context.Context, clock Clock, open Open, number int) error {
+	t := &thread{Loop: l, clock: clock, open: open, home: l.Nodes[number%len(l.Nodes)], process: number}
+	return t.run(func() (workloads.Op, bool) { return t.next(ctx, number) }, l.complete)
+}
+
+// FinalOps returns the final reads of the workload.
+func (l *Loop) FinalOps() []workloads.Op {
+	l.mu.Lock() // a client that hangs may still complete its operation
+	defer l.mu.Unlock()
+	return l.Generator.Final()
+}
+
+// ReadFinal performs the final reads on all nodes, each in a goroutine, for at most timeout.
+func (l *Loop) ReadFinal(ctx context.Context, clock GoClock, open Open, timeout time.Duration) error {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	ops := l.FinalOps()
+	group, ctx := errgroup.WithContext(ctx)
+	for _, node := range l.Nodes {
+		group.Go(func() error { return l.ReadFinalFrom(ctx, clock, open, node, ops) })
+	}
+	return group.Wait()
+}
+
+// ReadFinalFrom performs reads on one node until each is answered or ctx ends. A read without an answer is repeated as
+// a new operation. The liveness checker uses the first answer of each node.
+func (l *Loop) ReadFinalFrom(ctx context.Context, clock Clock, open Open, node string, ops []workloads.Op) error {
+	t := &thread{Loop: l, clock: clock, open: open, home: node, pinned: true, process: l.newProcess()}
+	return t.run(func() (op workloads.Op, more bool) {
+		if len(ops) == 0 || ctx.Err() != nil {
+			return op, false
+		}
+		return ops[0], true
+	}, func(done histories.Operation) {
+		if done.Type == histories.OK {
+			ops = ops[1:]
+		}
+	})
+}
+
+// complete passes a completion to the generator and wakes the threads that wait for one.
+func (l *Loop) complete(done histories.Operation) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.Generator.Completed(done)
+	for _, wake := range l.waiting {
+		wake()
+	}
+	l.waiting = nil
+}
+
+// newProcess returns an unused process number.
+func (l *Loop) newProcess() int {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.processes++
+	return l.Threads + l.processes - 1
+}
+
+// thread performs one operation after the other.
+type thread struct {
+	*Loop
+	clock   Clock
+	open    Open
+	home    string
+	pinned  bool
+	process int
+}
+
+// run performs the operations that next returns, and passes each completion to completed.
+func (t *thread) run(next func() (workloads.Op, bool), completed func(histories.Operation)) error {
+	client := t.open(t.home, t.pinned)
+	defer func() { _ = client.Close() }() // nothing is lost with a connection
+	var pause time.Duration
+	for op, more := next(); more; op, more = next() {
+		node := cmp.Or(op.Node, t.home)
+		if err := client.Ready(node); errors.Is(err, ErrStop) {
+			return nil
+		} else if err != nil {
+			return err
+		}
+		done := t.perform(client, node, op)
+		completed(done)
+		if done.Type == histories.OK {
+			pause = 0
+			continue
+		}
+		if done.Type == histories.Info {
+			_ = client.Close() // likewise
+		}
+		pause = min(max(2*pause, t.Backoff.Min), t.Backoff.Max)
+		_, wait := t.clock.NewWaiter()
+		wait(context.Background(), t.clock.Now()+pause)
+		if done.Type == histories.Info {
+			t.process, client = t.newProcess(), t.open(t.home, t.pinned)
+		}
+	}
+	return nil
+}
+
+// next returns the thread's next operation when it is due, and reports whether there is one.
+func (t *thread) next(ctx context.Context, number int) (op workloads.Op, more bool) {
+	for ctx.Err() == nil {
+		t.mu.Lock()
+		step := t.Generator.Next(workloads.Moment{Now: t.clock.Now(), Thread: number, Process: t.process})
+		if op, perform := step.Op(); perform || step.Ends() {
+			t.mu.Unlock()
+			return op, perform
+		}
+		wake, wait := t.clock.NewWaiter()
+		if step.Waits() {
+			t.waiting = append(t.waiting, wake)
+		}
+		t.mu.Unlock()
+		until, named := step.Until()
+		if !named {
+			until = math.MaxInt64
+		}
+		wait(ctx, until)
+	}
+	return op, false
+}
+
+// perform performs and records one operation. If the run ends meanwhile, the operation still has its full timeout, so
+// that fewer outcomes are indeterminate.
+func (t *thread) perform(client Client, node string, op workloads.Op) histories.Operation {
+	invoke := t.Record(histories.Event{
+		Process: t.process, Type: histories.Invoke, F: op.F, Key: op.Key, Value: op.Value, Node: node,
+		Stale: op.Stale, Final: op.Final,
+	})
+	timeout := t.OpTimeout
+	if op.Final {
+		timeout = max(timeout, t.MinFinalTimeout)
+	}
+	ctx, cancel := t.clock.WithTimeout(timeout)
+	defer cancel()
+	answer := client.Perform(ctx, op)
+	done := histories.Completion(invoke, answer.Reply, answer.Err)
+	done.Node = answer.Node
+	if answer.Attempts > 1 {
+		done.Attempts = answer.Attempts
+	}
+	return histories.OperationOf(invoke, t.Record(done))
+}

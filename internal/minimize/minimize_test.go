@@ -1,0 +1,75 @@
+package minimize
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/capsize-raft/capsize/nemesis/schedule"
+)
+
+// large is a case with 40 faults.
+func large() Case {
+	c := Case{TimeLimit: 2 * time.Minute, Nodes: 7, Concurrency: 20, Keys: 5, Rate: 1000}
+	for i := range 40 {
+		fault := []string{"pause", "kill", "partition", "packet"}[i%4]
+		c.Steps = append(c.Steps, schedule.Step{At: time.Duration(i) * 2 * time.Second, Duration: 4 * time.Second, Fault: fault})
+	}
+	return c
+}
+
+// needs fails where a kill begins while a partition is active, with two clients and a rate of 20.
+func needs(_ context.Context, c Case) (bool, error) {
+	for _, cut := range c.Steps {
+		if cut.Fault == "partition" && slices.ContainsFunc(c.Steps, func(s schedule.Step) bool {
+			return s.Fault == "kill" && s.At >= cut.At && s.At < cut.At+cut.Duration || s.Fault == "kill" && cut.At >= s.At && cut.At < s.At+s.Duration
+		}) {
+			return c.Concurrency >= 2 && c.Rate >= 20, nil
+		}
+	}
+	return false, nil
+}
+
+func TestACaseBecomesAsSmallAsItCan(t *testing.T) {
+	trials := 0
+	got, err := Minimize(t.Context(), large(), func(ctx context.Context, c Case) (bool, error) {
+		trials++
+		return needs(ctx, c)
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if len(got.Steps) != 2 || got.Nodes != 3 || got.Concurrency != 2 || got.Keys != 1 || got.Rate >= 40 || got.TimeLimit > 10*time.Second {
+		t.Errorf("%s: %+v", got, got.Steps)
+	}
+	if fails, _ := needs(t.Context(), got); !fails {
+		t.Error("the smallest case does not fail")
+	}
+	if trials > 300 {
+		t.Errorf("%d trials", trials)
+	}
+}
+
+func TestAnErrorKeepsTheSmallestCase(t *testing.T) {
+	trials, ended := 0, errors.New("no time left")
+	got, err := Minimize(t.Context(), large(), func(ctx context.Context, c Case) (bool, error) {
+		if trials++; trials > 10 {
+			return false, ended
+		}
+		return needs(ctx, c)
+	})
+	if !errors.Is(err, ended) || got.size() >= large().size() {
+		t.Errorf("%s, %v", got, err)
+	}
+}
+
+func TestWhatDoesNotHelpChangesNothing(t *testing.T) {
+	got, err := Minimize(t.Context(), large(), func(_ context.Context, c Case) (bool, error) { return false, nil })
+	if err != nil || !cmp.Equal(got, large()) {
+		t.Errorf("%s, %v", got, err)
+	}
+}

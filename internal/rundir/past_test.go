@@ -1,0 +1,44 @@
+package rundir
+
+import (
+	"encoding/json"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/capsize-raft/capsize/reports"
+)
+
+func TestThePastOfATestIsReadFromRunsAndFromRecordsOfNights(t *testing.T) {
+	day := func(n int) time.Time { return time.Date(2026, 12, n, 1, 0, 0, 0, time.UTC) }
+	for _, kept := range []string{"runs", "nights", "both"} {
+		root := t.TempDir()
+		save := func(name, file string, at time.Time, content any) Directory {
+			dir, err := NewTimeDirectory(root, name, at)
+			data, _ := json.Marshal(content)
+			if err != nil || WriteFile(filepath.Join(dir, file), data) != nil {
+				t.Fatal(dir, err)
+			}
+			return Directory(dir)
+		}
+		for n, verdict := range map[int]string{1: "invalid", 2: "valid", 3: "invalid", 4: "harness failed", 5: "invalid", 7: "valid"} {
+			d := reports.Digest{Name: "test", Started: day(n), Verdict: verdict}
+			if kept != "nights" {
+				save("test", "digest.json", day(n), d)
+			}
+			if d.Job.Link = "https://ci/" + verdict; kept != "runs" {
+				save("nightly", "nightly.json", day(n), reports.Night{Tests: []reports.NightTest{{Run: &reports.NightRun{Digest: d}}}})
+			}
+		}
+		dir, link := save("test", "run.json", day(6), nil), "../20261202T010000Z/report.html"
+		if kept == "nights" {
+			link = "https://ci/valid"
+		}
+		if p := Past(dir, "test", day(6), LoadDigest); p.Invalid != 3 || !p.Since.Equal(day(3)) || p.LastValid == nil || p.LastValid.Link() != link {
+			t.Errorf("%s: %+v, %+v", kept, p, p.LastValid)
+		}
+		if p := Past(dir, "another", day(6), LoadDigest); p.Invalid != 1 || p.LastValid != nil {
+			t.Errorf("%s, another test: %+v", kept, p)
+		}
+	}
+}

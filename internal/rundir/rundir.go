@@ -1,0 +1,157 @@
+// Package rundir reads and writes run directories, which hold everything that is known about one run. Real runs and
+// both simulators use it, so the checkers and reports see the same files whatever made them. Directories that earlier
+// releases wrote are upgraded as they are read.
+package rundir
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/capsize-raft/capsize/reports"
+)
+
+// Directory is a run directory: everything that is known about one run.
+type Directory string
+
+// The files of a run directory.
+func (d Directory) Plan() string     { return filepath.Join(string(d), "plan.yaml") }
+func (d Directory) Schedule() string { return filepath.Join(string(d), "schedule.yaml") }
+func (d Directory) Resolved() string { return filepath.Join(string(d), "resolved.yaml") }
+func (d Directory) System() string   { return filepath.Join(string(d), "system.yaml") }
+func (d Directory) History() string  { return filepath.Join(string(d), "history.jsonl") }
+func (d Directory) Facts() string    { return filepath.Join(string(d), "run.json") }
+func (d Directory) Verdict() string  { return filepath.Join(string(d), "verdict.json") }
+func (d Directory) Digest() string   { return filepath.Join(string(d), "digest.json") }
+func (d Directory) Report() string   { return filepath.Join(string(d), "report.html") }
+func (d Directory) Style() string    { return filepath.Join(string(d), reports.StyleFile) }
+func (d Directory) JUnit() string    { return filepath.Join(string(d), "junit.xml") }
+func (d Directory) Summary() string  { return filepath.Join(string(d), "summary.md") }
+func (d Directory) Pictures() string { return filepath.Join(string(d), "pictures") }
+
+// Node returns the directory with the logs and traces of a node.
+func (d Directory) Node(node string) string { return filepath.Join(string(d), "nodes", node) }
+
+// Cluster returns the directory in which a local cluster has its hosts during the run.
+func (d Directory) Cluster() string { return filepath.Join(string(d), "cluster") }
+
+// Lock marks the directory as that of an active run until release is called or this process ends. Where the file system
+// has no locks, Lock has no effect.
+func (d Directory) Lock() (release func()) {
+	release, _ = Lock(d) // this method cannot report it
+	return release
+}
+
+// Files in the directory of a node. On its host they are beside the log of the process.
+const (
+	AssertionsFile = "assertions.jsonl" // written by an SDK of Antithesis
+	FsyncsFile     = "fsyncs.txt"       // written by the disk layer
+)
+
+// Create creates the directory of a run, and points the link runs/latest to it.
+func Create(runs, name string, now time.Time) (Directory, error) {
+	dir, err := NewTimeDirectory(runs, name, now)
+	if err == nil {
+		linkLatest(runs, dir)
+	}
+	return Directory(dir), err
+}
+
+const directoryTime = "20060102T150405Z"
+
+// DirectoryTime parses the name of a directory that [NewTimeDirectory] created.
+func DirectoryTime(name string) (time.Time, error) {
+	stamp, _, _ := strings.Cut(name, "-")
+	return time.Parse(directoryTime, stamp)
+}
+
+// NewTimeDirectory creates the directory runs/<name>/<time>, with a suffix if that exists.
+func NewTimeDirectory(runs, name string, now time.Time) (string, error) {
+	stamp := now.UTC().Format(directoryTime)
+	parent, err := filepath.Abs(filepath.Join(runs, name))
+	if err != nil {
+		return "", fmt.Errorf("create the run directory: %w", err)
+	}
+	if err := os.MkdirAll(parent, 0o755); err != nil {
+		return "", fmt.Errorf("create the run directory: %w (--runs selects another parent directory)", err)
+	}
+	for try := 1; try <= 100; try++ {
+		dir := filepath.Join(parent, stamp)
+		if try > 1 {
+			dir = fmt.Sprintf("%s-%d", dir, try)
+		}
+		err := os.Mkdir(dir, 0o755)
+		if err == nil {
+			return dir, nil
+		}
+		if !errors.Is(err, fs.ErrExist) {
+			return "", fmt.Errorf("create the run directory: %w (--runs selects another parent directory)", err)
+		}
+	}
+	return "", fmt.Errorf("create the run directory: %s already has 100 runs of this second", parent)
+}
+
+// linkLatest is a convenience: on a file system without symbolic links it does nothing.
+func linkLatest(runs, dir string) {
+	link := filepath.Join(runs, "latest")
+	if info, err := os.Lstat(link); err == nil && info.Mode()&fs.ModeSymlink == 0 {
+		return
+	}
+	rel, err := filepath.Rel(runs, dir)
+	if abs, absErr := filepath.Abs(runs); absErr == nil {
+		rel, err = filepath.Rel(abs, dir)
+	}
+	if err != nil {
+		return
+	}
+	_ = os.Remove(link)
+	_ = os.Symlink(rel, link)
+}
+
+// WriteFile replaces a file atomically, so that a full disk never leaves a part of it.
+func WriteFile(path string, data []byte) error {
+	tmp := path + ".new"
+	if err := os.WriteFile(tmp, data, 0o644); err != nil {
+		_ = os.Remove(tmp)
+		return fmt.Errorf("write %s: %w", path, err)
+	}
+	if err := os.Rename(tmp, path); err != nil {
+		return fmt.Errorf("write %s: %w", path, err)
+	}
+	return nil
+}
+
+// writeJSON replaces a file with the indented JSON of a value.
+func writeJSON(path string, value any) error {
+	data, err := json.MarshalIndent(value, "", "  ")
+	if err != nil {
+		return fmt.Errorf("write %s: %w", path, err)
+	}
+	return WriteFile(path, append(data, '\n'))
+}
+
+// readJSON decodes a file into value.
+func readJSON(path string, value any) error {
+	data, err := os.ReadFile(path)
+	if err != nil {
+		return err
+	}
+	if err := json.Unmarshal(data, value); err != nil {
+		return fmt.Errorf("read %s: %w", path, err)
+	}
+	return nil
+}
+
+// ShellPath returns the absolute path of a file, quoted for a shell, so that the command works in
+// every directory.
+func ShellPath(path string) string {
+	if absolute, err := filepath.Abs(path); err == nil {
+		path = absolute
+	}
+	return reports.ShellWord(path)
+}

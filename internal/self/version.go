@@ -1,0 +1,61 @@
+package self
+
+import (
+	"cmp"
+	"regexp"
+	"runtime/debug"
+	"strings"
+)
+
+// Module is the path of Capsize's own module.
+const Module = "github.com/capsize-raft/capsize"
+
+// release is set by ci/release.
+var release string
+
+// Version returns release and commit of this program, as far as its build information has them.
+func Version() string {
+	info, ok := debug.ReadBuildInfo()
+	if !ok {
+		return "unknown"
+	}
+	return versionIn(info)
+}
+
+// untagged matches the version that Go assigns to a commit without a tag. The group is the commit.
+var untagged = regexp.MustCompile(`[-.]\d{14}-([0-9a-f]{12})$`)
+
+// versionIn returns the version of Capsize in the build information of its own program, or of one
+// that imports it.
+func versionIn(info *debug.BuildInfo) string {
+	version, commit, changes := info.Main.Version, "", ""
+	for _, setting := range info.Settings {
+		switch {
+		case setting.Key == "vcs.revision":
+			commit = setting.Value[:min(len(setting.Value), 12)]
+		case setting.Key == "vcs.modified" && setting.Value == "true":
+			changes = " with changes"
+		}
+	}
+	for _, dependency := range info.Deps {
+		if dependency.Path == Module { // the other values are those of the importing program
+			version, commit, changes = dependency.Version, "", ""
+			if dependency.Replace != nil {
+				version = dependency.Replace.Version
+			}
+		}
+	}
+	version = cmp.Or(release, strings.TrimSuffix(version, "+dirty"))
+	if match := untagged.FindStringSubmatch(version); match != nil {
+		version, commit = "", match[1]
+	}
+	switch {
+	case commit == "" && version == "":
+		return "unknown"
+	case commit == "":
+		return version
+	case version == "" || version == "(devel)":
+		return commit + changes
+	}
+	return version + " (" + commit + changes + ")"
+}

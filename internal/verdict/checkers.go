@@ -1,0 +1,131 @@
+package verdict
+
+import (
+	"context"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/rundir"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
+)
+
+// Options are what the plan of a run and its system promise. Everything else that the checkers need is in the run.
+type Options struct {
+	Workload     []checkers.Checker // the checkers of the workload
+	Registered   []checkers.Checker // those that the user has added
+	QuorumServes *checkers.QuorumServes
+	// Invariants is the evidence of a simulation that checked Raft's invariants as it ran, and wrote no traces.
+	Invariants *checkers.InvariantsEvidence
+
+	AppliedTerms          bool                   // see [checkers.Invariants]
+	Documented            func(text string) bool // see [checkers.Errors]
+	LogPattern, LogIgnore *regexp.Regexp         // see [checkers.Logs]
+	LeaderLine            *regexp.Regexp         // see [checkers.Leaders]
+	RecoveryLimit         time.Duration
+	MinOK                 int
+}
+
+// Checkers returns the checkers of a run, in the order of their results. Checkers of files that few systems write are
+// listed only if the run has such files, because they would otherwise add a line to every report.
+func Checkers(run *rundir.Run, o Options) []checkers.Checker {
+	facts := &run.Facts
+	all := slices.Clone(o.Workload)
+	add := func(applies bool, more ...checkers.Checker) {
+		if applies {
+			all = append(all, more...)
+		}
+	}
+	add(true,
+		&checkers.Leaders{LogLine: o.LeaderLine, NotReported: facts.LeaderUnreported},
+		&checkers.Invariants{
+			AppliedTerms: o.AppliedTerms, OneClock: facts.Virtual, Evidence: o.Invariants,
+			SharedClock: facts.SharedClock && !facts.Ended.IsZero(),
+		},
+		&checkers.Agreement{Promised: facts.States},
+		&checkers.Exits{NoSetup: facts.Virtual},
+		&checkers.Errors{Documented: o.Documented})
+	// Inside a Go test a panic ends the test itself, so the logs cannot show one.
+	add(facts.GoTest == nil, &checkers.Logs{Pattern: o.LogPattern, Ignore: o.LogIgnore})
+	add(true, &checkers.Liveness{Bound: o.RecoveryLimit}, o.QuorumServes, &checkers.Availability{}, &checkers.Clocks{})
+	add(facts.GoTest == nil,
+		&checkers.Faults{Planned: facts.Planned, Stopped: facts.Alarm != nil, Unlinked: facts.LinksUnused})
+	add(true, &checkers.Coverage{Demands: demands(run.Schedule)}, &checkers.Stats{MinimumOK: o.MinOK})
+	add(facts.GoTest != nil, stops{facts.GoTest}, injections{facts.Planned})
+	add(len(run.Fsyncs) > 0 && facts.SharedClock, &checkers.Fsyncs{Records: run.Fsyncs})
+	add(len(run.Messages) > 0, checkers.Messages{})
+	add(len(run.Assertions) > 0, &checkers.Assertions{})
+	return append(all, o.Registered...)
+}
+
+// input returns a run as the checkers read it.
+func input(run *rundir.Run) *checkers.Run {
+	return WithFaults(&checkers.Run{
+		Nodes: run.Facts.Nodes, History: run.History.Events, Traces: run.Traces, Logs: run.Logs, Messages: run.Messages,
+		Assertions: run.Assertions, Started: run.History.Header.Started, Unfinished: run.Facts.Ended.IsZero(),
+	})
+}
+
+// WithFaults adds what the faults in the history of a run can do to a correct system.
+func WithFaults(run *checkers.Run) *checkers.Run {
+	run.Faults = schedule.FaultEffects()
+	for _, breach := range schedule.Breaches(run.History) {
+		run.Breaches = append(run.Breaches, checkers.Breach(breach))
+	}
+	return run
+}
+
+// demands returns the coverage that a schedule demands.
+func demands(planned schedule.Schedule) (all []checkers.Demand) {
+	for _, d := range planned.Coverage {
+		demand := checkers.Demand{
+			What: d.String(), Params: d.Params, Leader: d.Leader, Times: d.Times, InForce: d.InForce, Operations: d.Operations,
+		}
+		if d.Fault != "" {
+			demand.Faults = schedule.FaultsIn(d.Fault)
+		}
+		all = append(all, demand)
+	}
+	return all
+}
+
+// stops checks that each node stops when it is asked to.
+type stops struct{ *rundir.GoTest }
+
+func (stops) Name() string { return "stops" }
+
+func (s stops) Check(context.Context, *checkers.Run) checkers.Result {
+	if len(s.Stuck) == 0 {
+		return checkers.Result{Verdict: checkers.Valid, Summary: "every node stopped"}
+	}
+	return checkers.Result{
+		Verdict: checkers.Invalid,
+		Summary: fmt.Sprintf("%s did not stop: Close did not return within %s of virtual time. These goroutines remain:\n%s",
+			strings.Join(s.Stuck, ", "), s.StopTimeout, s.Goroutines),
+	}
+}
+
+// injections checks that a fault took effect, if the schedule has any. It demands less than [checkers.Faults], because
+// a Go test tries many seeds, and a step that waits for an event does not begin in all of them.
+type injections struct{ planned int }
+
+func (injections) Name() string { return "injections" }
+
+func (i injections) Check(_ context.Context, run *checkers.Run) checkers.Result {
+	landed := 0
+	for _, e := range run.History {
+		if e.Fault != nil && e.Fault.Phase == histories.Landed {
+			landed++
+		}
+	}
+	summary := fmt.Sprintf("%d of %d faults took effect", landed, i.planned)
+	result := checkers.Result{Verdict: checkers.Valid, Summary: summary}
+	if landed == 0 && i.planned > 0 {
+		result.Verdict = checkers.Unknown
+	}
+	return result
+}
