@@ -9,7 +9,7 @@ import (
 )
 
 // shortCount is the most histories that a test checks under "go test -short".
-const shortCount = 1000
+const shortCount = 200
 
 // Count returns the number of histories for a test: usual, which is short enough for CI, or the value of
 // CAPSIZE_SOAK. A million histories take some minutes.

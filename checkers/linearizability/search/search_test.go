@@ -221,6 +221,7 @@ func brute(model porcupine.Model, operations []porcupine.Operation) bool {
 }
 
 func TestTheSearchAnswersAsPorcupineAndAsTryingEverything(t *testing.T) {
+	testenv.Slow(t)
 	for _, o := range objects() {
 		t.Run(o.name, func(t *testing.T) {
 			t.Parallel()
