@@ -2,6 +2,7 @@
 package compat
 
 import (
+	"flag"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -10,6 +11,8 @@ import (
 )
 
 const module = "github.com/capsize-raft/capsize"
+
+var update = flag.Bool("update", false, "make the present state the baseline; only for a release")
 
 // root is the directory of the main module.
 var root, _ = filepath.Abs(filepath.Join("..", ".."))
