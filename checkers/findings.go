@@ -2,6 +2,7 @@ package checkers
 
 import (
 	"cmp"
+	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
@@ -22,6 +23,30 @@ type FindingsEvidence struct {
 	Violated  []string `json:"violated,omitempty"`
 	// Delays is how long changes took; nil: not measured.
 	Delays *Delays `json:"delays,omitempty"`
+}
+
+// formerCountKeys has the keys under which earlier builds wrote some counts, by their present keys.
+var formerCountKeys = map[string]string{
+	"acknowledged elements checked at the end": "acknowledged elements followed to the end",
+	"indeterminate elements that were added":   "of unknown outcome that turned up",
+	"changes received by watchers":             "changes told to watchers",
+	"unexpected change":                        "change from nowhere",
+	"duplicate change":                         "change told twice",
+	"duplicate identifier":                     "identifier given twice",
+	"duplicate token":                          "token given twice",
+}
+
+// MarshalJSON writes a count whose key was reworded under both keys, because scripts may read either.
+func (e *FindingsEvidence) MarshalJSON() ([]byte, error) {
+	type fields FindingsEvidence // without this method
+	written := fields(*e)
+	written.Counts = maps.Clone(e.Counts)
+	for key, former := range formerCountKeys {
+		if n, ok := e.Counts[key]; ok {
+			written.Counts[former] = n
+		}
+	}
+	return json.Marshal(written)
 }
 
 // Delays are quantiles of a duration.

@@ -1,6 +1,7 @@
 package checkers
 
 import (
+	"encoding/json"
 	"fmt"
 	"strings"
 	"testing"
@@ -33,5 +34,19 @@ func TestFindingsTellTheFirstAndCountTheRest(t *testing.T) {
 	}
 	if !strings.Contains(fmt.Sprint(v.Situation.Faults), "kill n2") {
 		t.Errorf("%+v", v.Situation)
+	}
+}
+
+func TestARewordedCountHasBothKeysInJSONAndOneInTheSummary(t *testing.T) {
+	f := NewFindings(new(Run), "changes received by watchers")
+	f.Count("changes received by watchers", 3)
+	result := f.Result()
+	data, err := json.Marshal(result)
+	if want := `"counts":{"changes received by watchers":3,"changes told to watchers":3}`; err != nil ||
+		!strings.Contains(string(data), want) {
+		t.Errorf("%s, %v; want %s", data, err, want)
+	}
+	if counts := Find[*FindingsEvidence](result).Counts; len(counts) != 1 || result.Summary != "3 changes received by watchers" {
+		t.Errorf("the counts are %v, and the summary is %q", counts, result.Summary)
 	}
 }
