@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/files"
 )
 
 const (
@@ -89,11 +90,4 @@ func Judge(t *testing.T, path, workload string) {
 }
 
 // nameOf converts the name of a test to a valid directory name.
-func nameOf(test string) string {
-	return strings.Map(func(r rune) rune {
-		if r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || r == '-' {
-			return r
-		}
-		return '-'
-	}, test)
-}
+func nameOf(test string) string { return files.SafeName(test, "-", '-') }

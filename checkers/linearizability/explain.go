@@ -15,6 +15,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/checkers/linearizability/search"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/files"
 )
 
 const (
@@ -287,11 +288,4 @@ func pictured(model porcupine.Model) porcupine.Model {
 }
 
 // fileName makes a key usable as part of a file name.
-func fileName(key string) string {
-	return strings.Map(func(r rune) rune {
-		if r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || r == '-' {
-			return r
-		}
-		return '_'
-	}, key)
-}
+func fileName(key string) string { return files.SafeName(key, "-", '_') }

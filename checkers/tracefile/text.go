@@ -9,6 +9,8 @@ import (
 	"sort"
 
 	"github.com/klauspost/compress/zstd"
+
+	"github.com/capsize-raft/capsize/internal/zstdframe"
 )
 
 const (
@@ -125,7 +127,7 @@ func (t *Text) frames() error {
 		if frame.FrameContentSize > maxFrame || len(t.pieces) == maxFrames {
 			return errInOnePiece
 		}
-		end, err := s.frameEnd(at, frame)
+		end, err := zstdframe.End(s.file, s.size, at, frame)
 		if err == nil && !frame.HasFCS && end-at > maxUnsized {
 			return errInOnePiece
 		}
@@ -152,32 +154,6 @@ func (t *Text) frames() error {
 var errTooLong = fmt.Errorf("its text is more than %d times as long as the file, or longer than %d MiB in one "+
 	"piece: decompress the file first",
 	maxRatio, maxUnpack>>20)
-
-// frameEnd returns the end of a frame, by the headers of its blocks. That of an incomplete frame is
-// behind the end of the file.
-func (s *source) frameEnd(at int64, frame zstd.Header) (int64, error) {
-	at += int64(frame.HeaderSize)
-	for last := false; !last; {
-		var head [3]byte
-		if at+int64(len(head)) > s.size {
-			return s.size + 1, nil
-		}
-		if _, err := s.file.ReadAt(head[:], at); err != nil {
-			return 0, err
-		}
-		block := int64(head[0]) | int64(head[1])<<8 | int64(head[2])<<16
-		length := block >> 3
-		if kind := block >> 1 & 3; kind == 1 { // one byte, repeated
-			length = 1
-		}
-		at += int64(len(head)) + length
-		last = block&1 == 1
-	}
-	if frame.HasCheckSum {
-		at += 4
-	}
-	return at, nil
-}
 
 // unpack decompresses the whole text into a temporary file.
 func (t *Text) unpack() error {

@@ -24,7 +24,7 @@ const limit = 5 * time.Minute
 func Open(t testing.TB, width, height int) context.Context {
 	t.Helper()
 	testenv.Slow(t)
-	program, err := find()
+	program, err := Find()
 	if err != nil {
 		if os.Getenv("CAPSIZE_REQUIRE_DOCKER") != "" {
 			t.Fatal(err)
@@ -45,7 +45,8 @@ func Open(t testing.TB, width, height int) context.Context {
 	return ctx
 }
 
-func find() (string, error) {
+// Find returns the path of an installed Chromium.
+func Find() (string, error) {
 	for _, name := range []string{"chromium", "chromium-browser", "google-chrome", "chrome"} {
 		if path, err := exec.LookPath(name); err == nil {
 			return path, nil

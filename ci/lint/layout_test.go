@@ -68,15 +68,15 @@ var mayImport = map[string][]string{
 	"raftnode/disk":            {"raftnode/files", "raftnode/internal/varint", "raftnode/raft", "raftnode/snap", "raftnode/wal"},
 	"ci":                       {"internal/testenv"},
 	"ci/soak":                  {"harness", "reports"},
-	"ci/bench/faults":          {"nemesis", "clusters", "histories"},
+	"ci/bench/faults":          {"ci/bench/internal", "nemesis", "clusters", "histories"},
 	"ci/bench/linearizability": {"ci/bench/internal", "checkers", "histories"},
-	"ci/bench/report":          {"ci/bench/internal", "histories"},
+	"ci/bench/report":          {"ci/bench/internal", "ci/browser", "histories"},
 	"ci/bench/histories":       {"ci/bench/internal", "histories"},
 	"ci/bench/internal":        {"histories"},
 }
 
-// leaves are packages that import only the standard library, and that every directory may import.
-var leaves = []string{"internal/files", "internal/procstat", "internal/self", "internal/wait"}
+// leaves are packages that import nothing of Capsize, and that every directory may import.
+var leaves = []string{"internal/files", "internal/procstat", "internal/self", "internal/wait", "internal/zstdframe"}
 
 const module = "github.com/capsize-raft/capsize/"
 

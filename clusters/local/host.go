@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/internal/files"
 )
 
 const (
@@ -84,8 +85,7 @@ func withTimeout(ctx context.Context, limit time.Duration, do func(context.Conte
 	}
 }
 
-// copyFile writes a temporary file and renames it: a program that runs from the old file keeps it,
-// and no other process can read an incomplete file.
+// copyFile copies a file completely or not at all.
 func copyFile(ctx context.Context, from, to string, mode os.FileMode) error {
 	in, err := os.Open(from)
 	if err != nil {
@@ -95,18 +95,10 @@ func copyFile(ctx context.Context, from, to string, mode os.FileMode) error {
 	if err := os.MkdirAll(filepath.Dir(to), 0o755); err != nil {
 		return err
 	}
-	out, err := os.CreateTemp(filepath.Dir(to), filepath.Base(to)+".new*")
-	if err != nil {
+	return files.Replace(to, mode, func(out io.Writer) error {
+		_, err := io.Copy(out, contextReader{ctx, in})
 		return err
-	}
-	_, err = io.Copy(out, contextReader{ctx, in})
-	if err = errors.Join(err, out.Chmod(mode), out.Close()); err == nil {
-		err = os.Rename(out.Name(), to)
-	}
-	if err != nil {
-		return errors.Join(err, os.Remove(out.Name()))
-	}
-	return nil
+	})
 }
 
 // contextReader reads until ctx ends.

@@ -16,6 +16,7 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/clusters/remains"
+	"github.com/capsize-raft/capsize/internal/files"
 	"github.com/capsize-raft/capsize/internal/wait"
 )
 
@@ -208,21 +209,13 @@ func (h *host) get(ctx context.Context, remote, local string) error {
 	if err := os.MkdirAll(filepath.Dir(local), 0o755); err != nil {
 		return err
 	}
-	out, err := os.CreateTemp(filepath.Dir(local), filepath.Base(local)+".new*")
-	if err != nil {
+	return files.Replace(local, 0o644, func(out io.Writer) error {
+		size, err := in.WriteTo(contextWriter{ctx, out})
+		if err == nil && size < info.Size() { // a log may have grown since
+			err = fmt.Errorf("only %d of %d bytes arrived", size, info.Size())
+		}
 		return err
-	}
-	size, err := in.WriteTo(contextWriter{ctx, out})
-	if err == nil && size < info.Size() { // a log may have grown since
-		err = fmt.Errorf("only %d of %d bytes arrived", size, info.Size())
-	}
-	if err = errors.Join(err, out.Chmod(0o644), out.Close()); err == nil {
-		err = os.Rename(out.Name(), local)
-	}
-	if err != nil {
-		return errors.Join(err, os.Remove(out.Name()))
-	}
-	return nil
+	})
 }
 
 // contextFile is a file that can be read until ctx ends. It has the method Stat, which gives the

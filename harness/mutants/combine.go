@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/capsize-raft/capsize/internal/files"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -164,14 +165,7 @@ func (c *combination) merge(name string, more *combined, added map[string]string
 }
 
 // identifier makes a mutant's name a part of a Go identifier.
-func identifier(mutant string) string {
-	return strings.Map(func(r rune) rune {
-		if r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' {
-			return r
-		}
-		return '_'
-	}, mutant)
-}
+func identifier(mutant string) string { return files.SafeName(mutant, "", '_') }
 
 // sources returns the files that differ from the original source tree, by path.
 func (c *combination) sources() map[string][]byte {

@@ -16,7 +16,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/harness/internal/corpus"
 )
 
 // Mutant is one deliberate bug, or a correct variant.
@@ -40,31 +40,7 @@ func (m *Mutant) Expected() bool { return len(m.CaughtBy) > 0 }
 
 // Load reads the mutants of a directory, or only those with the given names.
 func Load(dir string, names []string) ([]Mutant, error) {
-	paths, err := filepath.Glob(filepath.Join(dir, "*.patch"))
-	if err != nil {
-		return nil, fmt.Errorf("load mutants: %w", err)
-	}
-	if len(paths) == 0 {
-		return nil, harness.InvalidValue("the directory of mutants", dir, "a directory with *.patch files")
-	}
-	var corpus []Mutant
-	var known []string
-	for _, path := range paths {
-		mutant, err := read(path)
-		if err != nil {
-			return nil, err
-		}
-		known = append(known, mutant.Name)
-		if len(names) == 0 || slices.Contains(names, mutant.Name) {
-			corpus = append(corpus, mutant)
-		}
-	}
-	for _, name := range names {
-		if !slices.Contains(known, name) {
-			return nil, harness.InvalidValue("NAME", name, "one of "+strings.Join(known, ", "))
-		}
-	}
-	return corpus, nil
+	return corpus.Load("the directory of mutants", dir, ".patch", names, read)
 }
 
 func read(path string) (Mutant, error) {

@@ -20,6 +20,7 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/harness/hunt"
+	"github.com/capsize-raft/capsize/harness/internal/corpus"
 	"github.com/capsize-raft/capsize/mistakes"
 )
 
@@ -54,31 +55,7 @@ func (c *Control) String() string {
 
 // Load reads the cases of a directory, or only those with the given names.
 func Load(dir string, names []string) ([]Case, error) {
-	paths, err := filepath.Glob(filepath.Join(dir, "*.yaml"))
-	if err != nil {
-		return nil, fmt.Errorf("load regressions: %w", err)
-	}
-	if len(paths) == 0 {
-		return nil, harness.InvalidValue("--corpus", dir, "a directory with *.yaml files")
-	}
-	var cases []Case
-	var known []string
-	for _, path := range paths {
-		c, err := read(path)
-		if err != nil {
-			return nil, err
-		}
-		known = append(known, c.Name)
-		if len(names) == 0 || slices.Contains(names, c.Name) {
-			cases = append(cases, c)
-		}
-	}
-	for _, name := range names {
-		if !slices.Contains(known, name) {
-			return nil, harness.InvalidValue("NAME", name, "one of "+strings.Join(known, ", "))
-		}
-	}
-	return cases, nil
+	return corpus.Load("--corpus", dir, ".yaml", names, read)
 }
 
 func read(path string) (Case, error) {

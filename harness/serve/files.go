@@ -14,6 +14,7 @@ import (
 	"syscall"
 
 	"github.com/capsize-raft/capsize/checkers/tracefile"
+	"github.com/capsize-raft/capsize/internal/files"
 	"github.com/capsize-raft/capsize/reports/site"
 )
 
@@ -155,15 +156,7 @@ func (s *Server) text(w http.ResponseWriter, dir, name, from string) {
 }
 
 // safeName returns a file name that is valid on all systems.
-func safeName(name string) string {
-	name = strings.Map(func(r rune) rune {
-		if r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || strings.ContainsRune("._-", r) {
-			return r
-		}
-		return '_'
-	}, name)
-	return strings.TrimLeft(name, ".-")
-}
+func safeName(name string) string { return strings.TrimLeft(files.SafeName(name, "._-", '_'), ".-") }
 
 // files lists the first files of a directory of the store, and returns the number of the others.
 func (s *Server) files(dir string) (list []site.File, more int, err error) {

@@ -1,9 +1,12 @@
-// Package files answers small questions about files for which package os has no function.
+// Package files has the operations on files for which package os has no function.
 package files
 
 import (
+	"errors"
 	"io"
 	"os"
+	"path/filepath"
+	"strings"
 )
 
 // Exists reports whether a file or directory can be found at path.
@@ -31,4 +34,30 @@ func TailOf(file *os.File, from, maxBytes int64) (string, error) {
 	from = max(from, info.Size()-maxBytes)
 	data, err := io.ReadAll(io.NewSectionReader(file, from, max(0, info.Size()-from)))
 	return string(data), err
+}
+
+// Replace lets write fill a temporary file, and renames that to path. So no process sees an incomplete file, and a
+// program that runs from the old file keeps it.
+func Replace(path string, mode os.FileMode, write func(io.Writer) error) error {
+	out, err := os.CreateTemp(filepath.Dir(path), filepath.Base(path)+".new*")
+	if err != nil {
+		return err
+	}
+	if err = errors.Join(write(out), out.Chmod(mode), out.Close()); err == nil {
+		err = os.Rename(out.Name(), path)
+	}
+	if err != nil {
+		return errors.Join(err, os.Remove(out.Name()))
+	}
+	return nil
+}
+
+// SafeName replaces each character of a text that is neither an ASCII letter, a digit nor one of allowed.
+func SafeName(text, allowed string, replacement rune) string {
+	return strings.Map(func(r rune) rune {
+		if r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || strings.ContainsRune(allowed, r) {
+			return r
+		}
+		return replacement
+	}, text)
 }

@@ -18,6 +18,7 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/files"
+	"github.com/capsize-raft/capsize/internal/wait"
 )
 
 const (
@@ -426,7 +427,7 @@ func (p *process) signalGroup(l *life, send func(pid int) error) error {
 // awaitThreads polls until all threads are stopped, or none is. The first polls follow each other quickly, since a stop
 // takes effect within microseconds on an idle machine.
 func (l *life) awaitThreads(ctx context.Context, stop bool) (SignalReply, error) {
-	for wait := 50 * time.Microsecond; ; wait = min(2*wait, 5*time.Millisecond) {
+	for delay := 50 * time.Microsecond; ; delay = min(2*delay, 5*time.Millisecond) {
 		stopped, all, err := threads(l.pid)
 		if l.over() {
 			return SignalReply{Pid: l.pid}, fmt.Errorf("%w meanwhile: %s", errGone, describe(l.status))
@@ -439,11 +440,7 @@ func (l *life) awaitThreads(ctx context.Context, stop bool) (SignalReply, error)
 		case err == nil && all > 0 && !stop && stopped == 0:
 			return SignalReply{Pid: l.pid, State: fmt.Sprintf("running, none of %d threads in state T", all)}, nil
 		}
-		timer := time.NewTimer(wait)
-		select {
-		case <-timer.C:
-		case <-ctx.Done():
-			timer.Stop()
+		if !wait.Sleep(ctx, delay) {
 			return SignalReply{Pid: l.pid}, fmt.Errorf("%d of %d threads of pid %d are stopped: %w", stopped, all,
 				l.pid, context.Cause(ctx))
 		}

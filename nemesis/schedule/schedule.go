@@ -17,7 +17,6 @@ import (
 	"io"
 	"math/rand/v2"
 	"os"
-	"path/filepath"
 	"reflect"
 	"slices"
 	"strings"
@@ -25,6 +24,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/capsize-raft/capsize/internal/files"
 	"github.com/capsize-raft/capsize/mistakes"
 )
 
@@ -125,20 +125,11 @@ func (s Schedule) Marshal() ([]byte, error) {
 // Save writes the schedule to a YAML file, completely or not at all.
 func (s Schedule) Save(path string) error {
 	data, err := s.Marshal()
-	if err != nil {
-		return fmt.Errorf("save schedule: %w", err)
-	}
-	part, err := os.CreateTemp(filepath.Dir(path), ".schedule-*")
-	if err != nil {
-		return fmt.Errorf("save schedule: %w", err)
-	}
-	_, err = part.Write(data)
-	err = errors.Join(err, part.Chmod(0o644), part.Close())
 	if err == nil {
-		err = os.Rename(part.Name(), path)
+		err = files.Replace(path, 0o644, func(w io.Writer) error { _, err := w.Write(data); return err })
 	}
 	if err != nil {
-		return fmt.Errorf("save schedule: %w", errors.Join(err, os.Remove(part.Name())))
+		return fmt.Errorf("save schedule: %w", err)
 	}
 	return nil
 }

@@ -8,6 +8,8 @@ import (
 	"os"
 
 	"github.com/klauspost/compress/zstd"
+
+	"github.com/capsize-raft/capsize/internal/zstdframe"
 )
 
 // A trace is evidence, not state: it is not synced, so a power failure can take its end or leave zeros there. The
@@ -97,25 +99,5 @@ func frameEnd(file *os.File, at, size int64) (int64, error) {
 	if err := frame.Decode(head); err != nil || frame.Skippable {
 		return size + 1, nil // the node writes no skippable frames
 	}
-	at += int64(frame.HeaderSize)
-	for last := false; !last; {
-		var head [3]byte
-		if at+int64(len(head)) > size {
-			return size + 1, nil
-		}
-		if _, err := file.ReadAt(head[:], at); err != nil {
-			return 0, err
-		}
-		block := int64(head[0]) | int64(head[1])<<8 | int64(head[2])<<16
-		length := block >> 3
-		if kind := block >> 1 & 3; kind == 1 { // one byte, repeated
-			length = 1
-		}
-		at += int64(len(head)) + length
-		last = block&1 == 1
-	}
-	if frame.HasCheckSum {
-		at += 4
-	}
-	return at, nil
+	return zstdframe.End(file, size, at, frame)
 }

@@ -5,10 +5,8 @@ package etcd
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"net/http"
 	"path"
 	"regexp"
 	"strconv"
@@ -283,21 +281,8 @@ type hashAnswer struct {
 }
 
 func (s *System) hashOf(ctx context.Context, url string) (answer hashAnswer, err error) {
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, strings.NewReader(`{"revision":0}`))
-	if err != nil {
-		return answer, err
-	}
-	response, data, err := s.web.Exchange(request)
-	if err != nil {
-		return answer, err
-	}
-	if response.StatusCode != http.StatusOK {
-		return answer, fmt.Errorf("answer %s", response.Status)
-	}
-	if err := json.Unmarshal(data, &answer); err != nil {
-		return answer, fmt.Errorf("invalid answer: %w", err)
-	}
-	return answer, nil
+	err = s.web.GetJSON(ctx, url, strings.NewReader(`{"revision":0}`), &answer)
+	return answer, err
 }
 
 // leaderLine matches the log line of a new leader. etcd's status has leader and term from different times.

@@ -2,10 +2,8 @@ package etcd
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"net/http"
 	"regexp"
 	"strconv"
 	"time"
@@ -24,18 +22,8 @@ type versions struct {
 func (s *System) versions(ctx context.Context, c clusters.Cluster, node string) (v versions, err error) {
 	ctx, cancel := context.WithTimeout(ctx, statusLimit)
 	defer cancel()
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, baseOf(c, node)+"/version", nil)
-	if err != nil {
-		return v, err
-	}
-	response, data, err := s.web.Exchange(request)
-	if err != nil {
-		return v, err
-	}
-	if response.StatusCode != http.StatusOK {
-		return v, fmt.Errorf("answer %s", response.Status)
-	}
-	return v, json.Unmarshal(data, &v)
+	err = s.web.GetJSON(ctx, baseOf(c, node)+"/version", nil, &v)
+	return v, err
 }
 
 // release asks a node for its release.

@@ -11,10 +11,8 @@ import (
 	"cmp"
 	"context"
 	_ "embed"
-	"encoding/json"
 	"fmt"
 	"net"
-	"net/http"
 	"path"
 	"strconv"
 	"strings"
@@ -258,20 +256,8 @@ func (s *System) replica(ctx context.Context, c clusters.Cluster, node string) (
 
 // ask requests a page of a server's monitoring.
 func (s *System) ask(ctx context.Context, c clusters.Cluster, node, page string, into any) error {
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+c.Dial(clusters.Client, node, monitorPort)+
-		page, nil)
-	if err != nil {
-		return err
-	}
-	response, data, err := s.web.Exchange(request)
-	if err != nil {
+	if err := s.web.GetJSON(ctx, "http://"+c.Dial(clusters.Client, node, monitorPort)+page, nil, into); err != nil {
 		return fmt.Errorf("%s of %s: %w", page, node, err)
-	}
-	if response.StatusCode != http.StatusOK {
-		return fmt.Errorf("%s of %s: answer %s", page, node, response.Status)
-	}
-	if err := json.Unmarshal(data, into); err != nil {
-		return fmt.Errorf("%s of %s: invalid answer: %w", page, node, err)
 	}
 	return nil
 }

@@ -4,7 +4,6 @@ package raftnode
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"net/http"
 	"path"
@@ -177,23 +176,9 @@ func (s *System) ask(ctx context.Context, c clusters.Cluster, node string) (stat
 	return status, nil
 }
 
-func (s *System) get(ctx context.Context, url string) (statusAnswer, error) {
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
-	if err != nil {
-		return statusAnswer{}, err
-	}
-	response, data, err := s.web.Exchange(request)
-	if err != nil {
-		return statusAnswer{}, err
-	}
-	if response.StatusCode != http.StatusOK {
-		return statusAnswer{}, fmt.Errorf("answer %s", response.Status)
-	}
-	var status statusAnswer
-	if err := json.Unmarshal(data, &status); err != nil {
-		return statusAnswer{}, fmt.Errorf("invalid answer: %w", err)
-	}
-	return status, nil
+func (s *System) get(ctx context.Context, url string) (status statusAnswer, err error) {
+	err = s.web.GetJSON(ctx, url, nil, &status)
+	return status, err
 }
 
 // Capabilities returns the capabilities of the reference node.

@@ -20,17 +20,15 @@ import (
 	"flag"
 	"fmt"
 	"os"
-	"os/exec"
-	"os/signal"
 	"path/filepath"
 	"runtime"
 	"slices"
 	"strings"
 	"sync"
-	"syscall"
 	"text/tabwriter"
 	"time"
 
+	"github.com/capsize-raft/capsize/ci/bench/internal/benchmark"
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/clusters/docker"
 	"github.com/capsize-raft/capsize/histories"
@@ -56,16 +54,13 @@ func main() {
 		fmt.Fprintln(os.Stderr, "faults: want at least one round on at least two nodes, and no arguments")
 		os.Exit(64)
 	}
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	defer stop()
-	if err := run(ctx, *rounds, *nodes, *image); err != nil {
-		fmt.Fprintln(os.Stderr, "faults:", err)
-		os.Exit(1)
-	}
+	benchmark.Run("faults", "", func(ctx context.Context, dir string) (bool, error) {
+		return true, run(ctx, dir, *rounds, *nodes, *image) // it has no targets
+	})
 }
 
-func run(ctx context.Context, rounds, nodes int, image string) (err error) {
-	b, err := setUp(ctx, nodes, image)
+func run(ctx context.Context, dir string, rounds, nodes int, image string) (err error) {
+	b, err := setUp(ctx, dir, nodes, image)
 	if b != nil {
 		defer func() {
 			down, cancel := context.WithTimeout(context.WithoutCancel(ctx), downLimit)
@@ -92,7 +87,6 @@ func run(ctx context.Context, rounds, nodes int, image string) (err error) {
 
 // bench is a cluster of containers with agents, and the results.
 type bench struct {
-	dir        string
 	cluster    *docker.Cluster
 	controller *control.Controller
 	processes  map[string]clusters.Process
@@ -101,21 +95,15 @@ type bench struct {
 	times      map[string][]time.Duration
 }
 
-func setUp(ctx context.Context, nodes int, image string) (*bench, error) {
+func setUp(ctx context.Context, dir string, nodes int, image string) (*bench, error) {
 	ctx, cancel := context.WithTimeout(ctx, upLimit)
 	defer cancel()
 	b := &bench{
 		processes: make(map[string]clusters.Process), pids: make(map[string]int), times: make(map[string][]time.Duration),
 	}
-	var err error
-	if b.dir, err = os.MkdirTemp("", "capsize-bench-"); err != nil {
+	agent, err := benchmark.Build(ctx, dir, "agent")
+	if err != nil {
 		return nil, err
-	}
-	agent := filepath.Join(b.dir, "agent")
-	build := exec.CommandContext(ctx, "go", "build", "-o", agent, "./cmd/agent")
-	build.Env = append(os.Environ(), "CGO_ENABLED=0")
-	if output, err := build.CombinedOutput(); err != nil {
-		return b, fmt.Errorf("build the agent (run this in the repository): %w: %s", err, output)
 	}
 	b.cluster, err = docker.New(ctx, docker.Options{
 		Run: fmt.Sprintf("bench-faults-%d", os.Getpid()), Image: image, Nodes: nodes,
@@ -163,7 +151,7 @@ func (b *bench) takeDown(ctx context.Context) error {
 	if b.cluster != nil {
 		problems = append(problems, b.cluster.Close(ctx))
 	}
-	return errors.Join(append(problems, os.RemoveAll(b.dir))...)
+	return errors.Join(problems...)
 }
 
 // record adds a result.

@@ -11,13 +11,13 @@ import (
 	"time"
 )
 
-// benchmark measures one target, or a few related ones.
-type benchmark struct {
+// experiment measures one target, or a few related ones.
+type experiment struct {
 	name, about string
 	measure     func(ctx context.Context, b *bench) error
 }
 
-var benchmarks = []benchmark{
+var benchmarks = []experiment{
 	{
 		"memory", "a register with unique values, its operations in memory: one key, 20 clients, 0.1 % indeterminate", memory,
 	},

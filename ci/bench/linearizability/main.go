@@ -15,10 +15,10 @@ import (
 	"flag"
 	"fmt"
 	"os"
-	"os/signal"
 	"slices"
 	"strings"
-	"syscall"
+
+	"github.com/capsize-raft/capsize/ci/bench/internal/benchmark"
 )
 
 func main() {
@@ -40,32 +40,20 @@ func main() {
 			os.Exit(64)
 		}
 	}
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	defer stop()
-	met, err := run(ctx, wanted, *dir)
-	if err != nil {
-		fmt.Fprintln(os.Stderr, "linearizability:", err)
-	}
-	if err != nil || !met {
-		stop()
-		os.Exit(1)
-	}
+	benchmark.Run("linearizability", *dir, func(ctx context.Context, dir string) (bool, error) {
+		return run(ctx, wanted, &bench{dir: dir})
+	})
 }
 
 // run runs benchmarks and reports whether all targets were met.
-func run(ctx context.Context, wanted []string, dir string) (met bool, err error) {
-	b := &bench{}
-	if b.dir, err = os.MkdirTemp(dir, "capsize-bench-"); err != nil {
-		return false, err
-	}
-	defer func() { _ = os.RemoveAll(b.dir) }() // temporary files
-	for _, benchmark := range benchmarks {
-		if !slices.Contains(wanted, benchmark.name) {
+func run(ctx context.Context, wanted []string, b *bench) (met bool, err error) {
+	for _, one := range benchmarks {
+		if !slices.Contains(wanted, one.name) {
 			continue
 		}
-		fmt.Printf("== %s: %s\n", benchmark.name, benchmark.about)
-		if err := benchmark.measure(ctx, b); err != nil {
-			return false, fmt.Errorf("measure %s: %w", benchmark.name, err)
+		fmt.Printf("== %s: %s\n", one.name, one.about)
+		if err := one.measure(ctx, b); err != nil {
+			return false, fmt.Errorf("measure %s: %w", one.name, err)
 		}
 		fmt.Println()
 	}

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bufio"
 	"cmp"
 	"context"
 	"fmt"
@@ -116,26 +115,11 @@ func check(m traffic.Mix) answer {
 }
 
 func write(m traffic.Mix, path string) (a answer, err error) {
-	file, err := os.Create(path)
-	if err != nil {
-		return a, err
-	}
-	defer func() {
-		if closed := file.Close(); err == nil {
-			err = closed
-		}
-	}()
 	c := begin()
-	out := bufio.NewWriterSize(file, 1<<20)
-	w, err := histories.NewWriter(out, histories.Header{Run: "bench", Started: time.Unix(0, 0).UTC()})
-	if err != nil {
+	if err := traffic.WriteFile(path, time.Unix(0, 0).UTC(), m.Generate); err != nil {
 		return a, err
 	}
-	m.Generate(func(e *histories.Event) { err = cmp.Or(err, w.Write(e)) })
-	if err := cmp.Or(err, w.Flush(), out.Flush()); err != nil {
-		return a, err
-	}
-	info, err := file.Stat()
+	info, err := os.Stat(path)
 	if err != nil {
 		return a, err
 	}
@@ -242,19 +226,7 @@ func historyModel() porcupine.Model {
 	m := model()
 	step := m.Step
 	m.Step = func(state, input, _ any) (bool, any) {
-		op := input.(histories.Operation)
-		o := registers.Op{Kind: registers.Read, Value: registers.Nothing, Return: int64(op.Returned)}
-		if op.Type == histories.Info {
-			o.Return = registers.Never
-		}
-		value := op.Output
-		if op.F == "write" {
-			o.Kind, value = registers.Write, op.Input
-		}
-		if n, ok := value.Int(); ok {
-			o.Value = n
-		}
-		return step(state, o, nil)
+		return step(state, registerOp(input.(histories.Operation)), nil)
 	}
 	return m
 }

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"github.com/prometheus/procfs"
 )
 
 // tmpfsMagic is the type of a tmpfs in statfs(2) (linux/magic.h).
@@ -45,34 +47,20 @@ func probeDisk(dir string) (time.Duration, error) {
 	return percentile(took, 50), nil
 }
 
+// proc is the file system /proc. If it is missing, its methods fail.
+var proc, _ = procfs.NewDefaultFS()
+
 // clockTick is the unit of times in /proc: 1/USER_HZ, always 10 ms on Linux.
 const clockTick = 10 * time.Millisecond
 
 // cpuTime returns the user and system CPU time of a process, with a resolution of 10 ms.
 func cpuTime(pid int) (time.Duration, error) {
-	data, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
+	process, err := proc.Proc(pid)
 	if err != nil {
 		return 0, err
 	}
-	return parseStat(string(data))
-}
-
-// parseStat returns the sum of utime and stime, the 14th and 15th field of proc_pid_stat(5). The second
-// field, the program's name in parentheses, can contain spaces and parentheses.
-func parseStat(stat string) (time.Duration, error) {
-	fields := strings.Fields(stat[strings.LastIndexByte(stat, ')')+1:])
-	if len(fields) < 13 {
-		return 0, fmt.Errorf("%q: want the fields of proc_pid_stat(5)", stat)
-	}
-	var ticks int64
-	for _, field := range fields[11:13] {
-		n, err := strconv.ParseInt(field, 10, 64)
-		if err != nil || n < 0 {
-			return 0, fmt.Errorf("CPU time %q: want a number of clock ticks", field)
-		}
-		ticks += n
-	}
-	return time.Duration(ticks) * clockTick, nil
+	stat, err := process.Stat()
+	return time.Duration(stat.UTime+stat.STime) * clockTick, err
 }
 
 // ownCPUTime returns the CPU time of this program, which includes the clients.

@@ -1,16 +1,27 @@
 package main
 
 import (
+	"errors"
 	"os"
 	"strings"
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/prometheus/procfs"
 )
 
-const stat = "4242 (a (b) c) S 1 4242 4242 0 -1 4194560 900 0 0 0 125 75 0 0 20 0 9 0 1000 1 2 3"
-
 func TestCPUTimeIsUserAndSystem(t *testing.T) {
+	stat := "4242 (a (b) c) S 1 4242 4242 0 -1 4194560 900 0 0 0 125 75 0 0 20 0 9 0 1000 1 2 3" + strings.Repeat(" 0", 27)
+	dir, real := t.TempDir(), proc
+	defer func() { proc = real }()
+	proc, _ = procfs.NewFS(dir)
+	parseStat := func(text string) (time.Duration, error) {
+		if err := errors.Join(os.MkdirAll(dir+"/4242", 0o755), os.WriteFile(dir+"/4242/stat", []byte(text), 0o644)); err != nil {
+			t.Fatal(err)
+		}
+		return cpuTime(4242)
+	}
 	got, err := parseStat(stat)
 	if err != nil || got != 2*time.Second {
 		t.Errorf("got %s, %v, want 2s", got, err)
@@ -33,12 +44,6 @@ func TestMemoryIsResidentAndAnonymous(t *testing.T) {
 			t.Errorf("%q gives %+v", wrong, got)
 		}
 	}
-}
-
-func FuzzParseStat(f *testing.F) {
-	f.Add(stat)
-	f.Add(")")
-	f.Fuzz(func(t *testing.T, text string) { _, _ = parseStat(text) }) // must not panic
 }
 
 func FuzzParseStatus(f *testing.F) {

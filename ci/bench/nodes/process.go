@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -61,17 +62,9 @@ func (p *process) kill() {
 func (p *process) alive() error {
 	select {
 	case <-p.ended:
-		return fmt.Errorf("%s exited unexpectedly: %v\n%s", p.cmd.Path, p.err, tail(p.log, 2048))
+		log, err := os.ReadFile(p.log)
+		return fmt.Errorf("%s exited unexpectedly: %v\n%s", p.cmd.Path, errors.Join(p.err, err), log[max(0, len(log)-2048):])
 	default:
 		return nil
 	}
-}
-
-// tail returns the end of a file, or the error that prevents reading it.
-func tail(path string, bytes int) []byte {
-	data, err := os.ReadFile(path)
-	if err != nil {
-		return []byte(err.Error())
-	}
-	return data[max(0, len(data)-bytes):]
 }

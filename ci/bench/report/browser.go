@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"os/exec"
 	"slices"
 	"sync"
 	"time"
@@ -14,6 +13,8 @@ import (
 	"github.com/chromedp/cdproto/cdp"
 	"github.com/chromedp/cdproto/tracing"
 	"github.com/chromedp/chromedp"
+
+	"github.com/capsize-raft/capsize/ci/browser"
 )
 
 // browserResult has the measurements of the browser's own tracing.
@@ -37,7 +38,7 @@ const (
 // measureInBrowser opens the report in a headless Chromium without a GPU, zooms in to half of the run, and
 // drags the time axis back and forth.
 func measureInBrowser(ctx context.Context, path string) (*browserResult, error) {
-	program, err := chromium()
+	program, err := browser.Find()
 	if err != nil {
 		return nil, err
 	}
@@ -70,15 +71,6 @@ func measureInBrowser(ctx context.Context, path string) (*browserResult, error) 
 	}
 	s.count(events)
 	return s, nil
-}
-
-func chromium() (string, error) {
-	for _, name := range []string{"chromium", "chromium-browser", "google-chrome", "chrome"} {
-		if path, err := exec.LookPath(name); err == nil {
-			return path, nil
-		}
-	}
-	return "", errors.New("no Chromium is installed: apt-get install chromium")
 }
 
 // drag moves the mouse with the left button and Shift pressed.

@@ -24,6 +24,8 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/ci/bench/internal/benchmark"
+	"github.com/capsize-raft/capsize/ci/bench/internal/traffic"
+	"github.com/capsize-raft/capsize/histories"
 )
 
 // The targets for a run of 1,000,000 operations.
@@ -130,11 +132,8 @@ func makeRun(ctx context.Context, checker, dir string, operations int) error {
 			return err
 		}
 	}
-	file, err := os.Create(filepath.Join(dir, "history.jsonl"))
-	if err != nil {
-		return err
-	}
-	if err := errors.Join(writeHistory(file, started, operations), file.Close()); err != nil {
+	events := func(sink func(*histories.Event)) { generate(operations, sink) }
+	if err := traffic.WriteFile(filepath.Join(dir, "history.jsonl"), started, events); err != nil {
 		return err
 	}
 	return invalid(exec.CommandContext(ctx, checker, "check", dir))

@@ -1,9 +1,7 @@
 package main
 
 import (
-	"cmp"
 	"fmt"
-	"io"
 	"time"
 
 	"github.com/capsize-raft/capsize/ci/bench/internal/traffic"
@@ -19,13 +17,9 @@ const (
 	eventEvery = 42 * time.Microsecond // with the faults, that gives about 10,000 operations a second
 )
 
-// writeHistory writes the history of a run with faults that ends with a stale read.
-func writeHistory(w io.Writer, started time.Time, operations int) error {
-	out, err := histories.NewWriter(w, histories.Header{Run: "bench", Started: started})
-	if err != nil {
-		return err
-	}
-	g := traffic.New(1, func(e *histories.Event) { err = cmp.Or(err, out.Write(e)) })
+// generate generates the history of a run with faults that ends with a stale read.
+func generate(operations int, sink func(*histories.Event)) {
+	g := traffic.New(1, sink)
 	c := &cluster{Generator: g, values: make(map[string]int64)}
 	c.elect(0)
 	g.Run(c, clients, operations)
@@ -37,7 +31,6 @@ func writeHistory(w io.Writer, started time.Time, operations int) error {
 	g.Complete(histories.Event{F: "write", Key: "stale", Node: "n1", Value: first}, first)
 	g.Complete(histories.Event{F: "write", Key: "stale", Node: "n1", Value: second}, second)
 	g.Complete(histories.Event{F: "read", Key: "stale", Node: "n1"}, first)
-	return cmp.Or(err, out.Flush())
 }
 
 // cluster is a store of registers that is slower, and fails some operations, while a fault is active.

@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -15,6 +16,7 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/clusters/scratch"
+	"github.com/capsize-raft/capsize/internal/files"
 )
 
 // Source is a program whose source Go's module proxy serves.
@@ -53,12 +55,7 @@ func Keep(name string, text []byte) (string, error) {
 		return "", err
 	}
 	path := filepath.Join(dir, fmt.Sprintf("%x-%s", sha256.Sum256(text), name))
-	file, err := os.CreateTemp(dir, "new-")
-	if err != nil {
-		return "", err
-	}
-	_, err = file.Write(text)
-	return path, errors.Join(err, file.Close(), os.Rename(file.Name(), path))
+	return path, files.Replace(path, 0o600, func(w io.Writer) error { _, err := w.Write(text); return err })
 }
 
 // Build builds a release as a static binary with the installed Go, and returns the path of the program.

@@ -3,6 +3,8 @@
 package web
 
 import (
+	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -76,4 +78,23 @@ func (c *Client) Stream(request *http.Request) (*http.Response, error) {
 		return nil, errLost
 	}
 	return response, err
+}
+
+// GetJSON sends a GET request, whose body may be nil, and decodes an answer with the status 200.
+func (c *Client) GetJSON(ctx context.Context, url string, body io.Reader, into any) error {
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, body)
+	if err != nil {
+		return err
+	}
+	response, data, err := c.Exchange(request)
+	if err != nil {
+		return err
+	}
+	if response.StatusCode != http.StatusOK {
+		return fmt.Errorf("answer %s", response.Status)
+	}
+	if err := json.Unmarshal(data, into); err != nil {
+		return fmt.Errorf("invalid answer: %w", err)
+	}
+	return nil
 }

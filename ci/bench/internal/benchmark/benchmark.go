@@ -1,4 +1,4 @@
-// Package benchmark is the main program of the benchmarks that measure the checker's command line.
+// Package benchmark has what the main programs of the benchmarks have in common.
 package benchmark
 
 import (
@@ -12,18 +12,17 @@ import (
 	"syscall"
 )
 
-// Func runs a benchmark with the checker's program and a temporary directory, and reports whether it met all targets.
-type Func func(ctx context.Context, checker, dir string, operations int) (met bool, err error)
-
-// Main parses the flags, builds the checker and calls run. It exits with status 1 if a target is missed.
-func Main(name string, minOperations int, run Func) {
-	operations := flag.Int("operations", 1_000_000, "`number` of operations in a history; the targets are for a million")
-	flag.Parse()
-	if flag.NArg() > 0 || *operations < minOperations {
-		fmt.Fprintf(os.Stderr, "%s: want no arguments, and -operations of at least %d\n", name, minOperations)
-		os.Exit(64)
+// Run calls run with a temporary directory below parent, and a context that Ctrl-C ends. It exits with status 1 if run
+// fails or misses a target.
+func Run(name, parent string, run func(ctx context.Context, dir string) (met bool, err error)) {
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	met := false
+	dir, err := os.MkdirTemp(parent, "capsize-bench-")
+	if err == nil {
+		met, err = run(ctx, dir)
+		_ = os.RemoveAll(dir) // temporary files
 	}
-	met, err := buildAndRun(*operations, run)
+	stop()
 	if err != nil {
 		fmt.Fprintf(os.Stderr, "%s: %v\n", name, err)
 	}
@@ -32,17 +31,29 @@ func Main(name string, minOperations int, run Func) {
 	}
 }
 
-func buildAndRun(operations int, run Func) (met bool, err error) {
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	defer stop()
-	dir, err := os.MkdirTemp("", "capsize-bench-")
-	if err != nil {
-		return false, err
+// Main is the main program of a benchmark of the checker's command line. It parses the flags and builds the checker.
+func Main(name string, minOps int, run func(ctx context.Context, checker, dir string, operations int) (bool, error)) {
+	operations := flag.Int("operations", 1_000_000, "`number` of operations in a history; the targets are for a million")
+	flag.Parse()
+	if flag.NArg() > 0 || *operations < minOps {
+		fmt.Fprintf(os.Stderr, "%s: want no arguments, and -operations of at least %d\n", name, minOps)
+		os.Exit(64)
 	}
-	defer func() { _ = os.RemoveAll(dir) }() // temporary files
-	checker := filepath.Join(dir, "checker")
-	if out, err := exec.CommandContext(ctx, "go", "build", "-o", checker, "./cmd/checker").CombinedOutput(); err != nil {
-		return false, fmt.Errorf("build the checker (run this in the repository): %w: %s", err, out)
+	Run(name, "", func(ctx context.Context, dir string) (bool, error) {
+		checker, err := Build(ctx, dir, "checker")
+		if err != nil {
+			return false, err
+		}
+		return run(ctx, checker, dir, *operations)
+	})
+}
+
+// Build builds a program of cmd in dir, and returns its path.
+func Build(ctx context.Context, dir, program string) (string, error) {
+	build := exec.CommandContext(ctx, "go", "build", "-o", dir, "./cmd/"+program)
+	build.Env = append(os.Environ(), "CGO_ENABLED=0")
+	if output, err := build.CombinedOutput(); err != nil {
+		return "", fmt.Errorf("build the %s (run this in the repository): %w: %s", program, err, output)
 	}
-	return run(ctx, checker, dir, operations)
+	return filepath.Join(dir, program), nil
 }

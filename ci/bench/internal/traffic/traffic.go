@@ -3,10 +3,13 @@
 package traffic
 
 import (
+	"cmp"
+	"io"
 	"math/rand/v2"
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/files"
 )
 
 // Store is a correct system together with the requests of its clients.
@@ -88,4 +91,16 @@ func (g *Generator) Run(store Store, clients, operations int) {
 			busy[client], completed = false, completed+1
 		}
 	}
+}
+
+// WriteFile writes the events that generate passes to its sink to a history file.
+func WriteFile(path string, started time.Time, generate func(sink func(*histories.Event))) error {
+	return files.Replace(path, 0o600, func(file io.Writer) error {
+		out, err := histories.NewWriter(file, histories.Header{Run: "bench", Started: started})
+		if err != nil {
+			return err
+		}
+		generate(func(e *histories.Event) { err = cmp.Or(err, out.Write(e)) })
+		return cmp.Or(err, out.Flush())
+	})
 }
