@@ -4,130 +4,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/capsize-raft/capsize/nemesis/agent"
 	"github.com/capsize-raft/capsize/nemesis/control"
-	"github.com/capsize-raft/capsize/nemesis/schedule"
+	"github.com/capsize-raft/capsize/nemesis/internal/catalog"
 )
 
 // changeClock changes the clocks that a process reads, and no others.
-type changeClock struct{}
-
-// Kinds of the clock faults, and the clocks of the fault clock.
-const (
-	jump        = "jump"
-	freezeClock = "freeze"
-	rate        = "rate"
-	strobe      = "strobe"
-
-	realtime   = "realtime"
-	monotonic  = "monotonic"
-	bothClocks = "both"
-)
-
-const (
-	clocks         = "clock" // the group
-	clockTolerance = 2 * time.Second
-
-	jumpMeaning   = "jump: the clock is set ahead or back"
-	rateMeaning   = "rate: it runs slow or fast"
-	strobeMeaning = "strobe: it jumps there and back, over and over"
-)
-
-var jumpParam = Param{
-	Name: "by", Kind: Duration, Default: "1m", Least: "-8760h", Most: "8760h",
-	Meaning: "for jump and strobe: how far; below 0 is back",
-}
-
-func (changeClock) About() About {
-	of := func(kind, clock string, more ...string) map[string]string {
-		return kindAnd(kind, append(more, "clock", clock)...)
-	}
-	return About{
-		Name: "clock", Group: clocks,
-		Meaning: "changes the clocks that the process reads, and no other process: a clock that was set, drifts, or " +
-			"stands still",
-		Params: []Param{
-			{
-				Name: "kind", Default: jump, Allowed: []string{jump, freezeClock, rate, strobe},
-				Meaning: strings.Join([]string{jumpMeaning, "freeze: it stands still", rateMeaning, strobeMeaning}, "; "),
-			},
-			{
-				Name: "clock", Default: realtime, Allowed: []string{realtime, monotonic, bothClocks},
-				Meaning: "the wall clock (REALTIME), the clock of time-outs (MONOTONIC), or both at the same instant",
-			},
-			jumpParam,
-			{
-				Name: "rate", Kind: Number, Default: "2", Least: "0.1", Most: "10",
-				Meaning: "for rate: seconds on the clock per second",
-			},
-			{
-				Name: "period", Kind: Duration, Default: "200ms", Least: "10ms", Most: "1h",
-				Meaning: "for strobe: there, and back again",
-			},
-		},
-		Target: schedule.Always(One), Needs: schedule.Always([]string{agent.Clocks}),
-		Cards: []Card{
-			card(Leader, of(jump, realtime, "by", "1h"), 1, 1),
-			card(Leader, of(freezeClock, bothClocks), 1, 1),
-			card(Leader, of(rate, bothClocks, "rate", "0.2"), 2, 1),
-			card(Minority, of(rate, monotonic, "rate", "5"), 2, 3),
-			card(One, of(strobe, realtime, "by", "300ms"), 3, 1),
-			card(Leader, of(jump, bothClocks, "by", "10s"), 3, 1),
-			card(Minority, of(jump, realtime, "by", "-24h"), 3, 3),
-			card(All, of(jump, realtime, "by", "10m"), 3, 1),
-			card(Majority, of(freezeClock, monotonic), 3, 3),
-		},
-	}
-}
-
-func (changeClock) Plan(scene Scene) (Planned, error) {
-	planned := planClock(scene, " "+scene.Params["clock"])
-	planned.Clock = clockLayer(scene)
-	return planned, nil
-}
-
-// planClock is the plan of a clock fault. which names the clock.
-func planClock(scene Scene, which string) Planned {
-	p := scene.Params
-	detail := p["kind"] + which
-	switch p["kind"] {
-	case jump:
-		detail += " by " + p["by"]
-	case rate:
-		detail += " " + p["rate"]
-	case strobe:
-		detail += fmt.Sprintf(" by %s every %s", p["by"], p["period"])
-	}
-	return Planned{Nodes: scene.Targets, Detail: detail + " on " + strings.Join(scene.Targets, " ")}
-}
-
-// clockLayer returns what a step does to the clocks.
-func clockLayer(scene Scene) agent.ClockLayer {
-	shift := agent.ClockShift{Rate: 1}
-	switch scene.Params["kind"] {
-	case jump, strobe:
-		shift.Jump = scene.Params.Duration("by")
-	case freezeClock:
-		shift.Rate = 0
-	case rate:
-		shift.Rate = scene.Params.Number("rate")
-	}
-	return clockLayerOf(fmt.Sprint(scene.ID), scene.Params["clock"], shift)
-}
-
-func clockLayerOf(id, clock string, shift agent.ClockShift) agent.ClockLayer {
-	layer := agent.ClockLayer{ID: id, Realtime: agent.ClockShift{Rate: 1}, Monotonic: agent.ClockShift{Rate: 1}}
-	if clock != monotonic {
-		layer.Realtime = shift
-	}
-	if clock != realtime {
-		layer.Monotonic = shift
-	}
-	return layer
-}
+type changeClock struct{ catalog.ChangeClock }
 
 func (changeClock) Inject(ctx context.Context, i *Injector, p Planned) (Proof, error) {
 	layer := p.Clock
@@ -150,7 +35,7 @@ func (changeClock) Inject(ctx context.Context, i *Injector, p Planned) (Proof, e
 			return "", fmt.Errorf("%s: %w", node, err)
 		}
 		line := describeClock(node, reply)
-		if askErr != nil || i.clock == nil || p.Params["clock"] == monotonic || layer.Realtime.Jump == 0 {
+		if askErr != nil || i.clock == nil || p.Params["clock"] == catalog.Monotonic || layer.Realtime.Jump == 0 {
 			return line, nil // the system reports no time to compare
 		}
 		result, err := i.confirmJump(ctx, node, before, layer.Realtime.Jump)
@@ -171,7 +56,7 @@ func checkClock(layer agent.ClockLayer, reply agent.ClockReply, alone bool) erro
 				reply.Pid, class.asked.Rate)
 		}
 		moved := class.shown.Offset - class.shown.Before
-		if off := (moved - class.asked.Jump).Abs(); off > clockTolerance {
+		if off := (moved - class.asked.Jump).Abs(); off > catalog.ClockTolerance {
 			return fmt.Errorf("%s moved by %s in the memory of pid %d, want %s", class.name, moved, reply.Pid, class.asked.Jump)
 		}
 	}
@@ -206,7 +91,7 @@ func signed(d time.Duration) string {
 func strobeClock(
 	ctx context.Context, p Planned, move func(ctx context.Context, node string, n int, back bool) error,
 ) ([]string, error) {
-	if !p.Params.Is("kind", strobe) {
+	if !p.Params.Is("kind", catalog.ClockStrobe) {
 		return nil, nil
 	}
 	jumps := 1
@@ -232,8 +117,8 @@ func (changeClock) Sustain(ctx context.Context, i *Injector, p Planned) ([]strin
 		}
 		// Each jump replaces the layer before it. REALTIME takes back the jump of that layer, and MONOTONIC, which
 		// never steps back, does not. The difference is added here, so that both clocks do the same.
-		layer := clockLayerOf(fmt.Sprintf("%d/%d", p.ID, n), p.Params["clock"], shift)
-		if p.Params["clock"] != monotonic {
+		layer := catalog.ClockLayerOf(fmt.Sprintf("%d/%d", p.ID, n), p.Params["clock"], shift)
+		if p.Params["clock"] != catalog.Monotonic {
 			layer.Realtime.Jump = by
 			if back {
 				layer.Realtime.Jump = 0
@@ -300,7 +185,7 @@ func (i *Injector) confirmJump(
 		return "", nil
 	}
 	moved := after.offset - before.offset
-	if (moved - by).Abs() > clockTolerance+before.uncertainty+after.uncertainty {
+	if (moved - by).Abs() > catalog.ClockTolerance+before.uncertainty+after.uncertainty {
 		return "", fmt.Errorf("%s reports that its clock moved by %s, want %s", node, moved.Round(time.Millisecond), by)
 	}
 	return fmt.Sprintf("; it reports that it moved by %s", signed(moved)), nil

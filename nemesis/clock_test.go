@@ -18,6 +18,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/testenv"
 	"github.com/capsize-raft/capsize/nemesis/agent"
 	"github.com/capsize-raft/capsize/nemesis/agent/clock"
+	"github.com/capsize-raft/capsize/nemesis/internal/catalog"
 )
 
 // withClocks makes the nodes' clocks ready, and skips where they cannot be changed.
@@ -107,7 +108,7 @@ func TestAFrozenClockStandsStillForTheTargetAndGoesOn(t *testing.T) {
 
 func TestAStrobeJumpsThereAndBack(t *testing.T) {
 	testenv.Slow(t)
-	for _, which := range []string{realtime, monotonic, bothClocks} {
+	for _, which := range []string{realtime, catalog.Monotonic, bothClocks} {
 		t.Run(which, func(t *testing.T) {
 			f := newFixture(t, 1, withClocks(t))
 			n := f.nemesis(f.clockStep("kind", "strobe", "clock", which, "by", "3s", "period", "40ms"))
@@ -154,7 +155,7 @@ func TestAClockThatDidNotMoveIsAMissedFault(t *testing.T) {
 	moved := func(by time.Duration, rate float64) agent.ClockReply {
 		return agent.ClockReply{Pid: 1, Realtime: agent.ClockShown{Offset: by, Rate: rate}, Monotonic: agent.ClockShown{Rate: 1}}
 	}
-	jumped := clockLayerOf("1", realtime, agent.ClockShift{Jump: time.Hour, Rate: 1})
+	jumped := catalog.ClockLayerOf("1", realtime, agent.ClockShift{Jump: time.Hour, Rate: 1})
 	for name, c := range map[string]struct {
 		layer agent.ClockLayer
 		reply agent.ClockReply
@@ -162,8 +163,8 @@ func TestAClockThatDidNotMoveIsAMissedFault(t *testing.T) {
 	}{
 		"it jumped":        {jumped, moved(time.Hour, 1), ""},
 		"it did not":       {jumped, moved(0, 1), "REALTIME moved by 0s"},
-		"it was not slow":  {clockLayerOf("1", monotonic, agent.ClockShift{Rate: 0.5}), moved(0, 1), "MONOTONIC runs at 1 "},
-		"it was not still": {clockLayerOf("1", realtime, agent.ClockShift{Rate: 0}), moved(0, 1), "REALTIME runs at 1 "},
+		"it was not slow":  {catalog.ClockLayerOf("1", catalog.Monotonic, agent.ClockShift{Rate: 0.5}), moved(0, 1), "MONOTONIC runs at 1 "},
+		"it was not still": {catalog.ClockLayerOf("1", realtime, agent.ClockShift{Rate: 0}), moved(0, 1), "REALTIME runs at 1 "},
 	} {
 		err := checkClock(c.layer, c.reply, true)
 		if c.want == "" && err != nil || c.want != "" && (err == nil || !strings.Contains(err.Error(), c.want)) {

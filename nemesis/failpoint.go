@@ -6,64 +6,17 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
-	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/nemesis/control"
-	"github.com/capsize-raft/capsize/nemesis/schedule"
+	"github.com/capsize-raft/capsize/nemesis/internal/catalog"
 )
 
 // failpoint acts at a named place of the system's own code.
-type failpoint struct{}
-
-func (failpoint) About() About {
-	return About{
-		Name: "failpoint", Group: "failpoint", Effect: histories.FaultEffect{SlowsStorage: true},
-		Meaning: "sets a failpoint: a named place in the system's own code, at which the process panics, sleeps or returns " +
-			"an error. Healing unsets it, and restarts a process that has exited",
-		Params: []Param{
-			{Name: "name", Kind: Text, Meaning: "the failpoint, such as raftBeforeSave; a wrong name is rejected with the list"},
-			{
-				Name: "value", Kind: Text, Default: "panic",
-				Meaning: "what happens there, in the language of gofail: panic, sleep(1000) in milliseconds, " +
-					`return("text"), 5%panic for one time in twenty, 1*sleep(1000) for once`,
-			},
-		},
-		Target: schedule.Always(One),
-		Needs:  schedule.Always([]string{schedule.Failpoints}),
-		MayEnd: func(p Params) bool { return mayEndAt(p["value"]) },
-	}
-}
-
-// mayEndAt reports whether a correct process may exit at a failpoint.
-func mayEndAt(value string) bool {
-	return strings.Contains(value, "panic") || strings.Contains(value, "return")
-}
-
-// valueForm matches gofail's terms, of which the first that applies acts. It has no "break", which starts a debugger.
-var valueForm = regexp.MustCompile(`^((\d+(\.\d+)?%|\d+\*)*(off|return|sleep|panic|print)(\([^)]*\))?(->|$))+$`)
-
-func (failpoint) Plan(scene Scene) (Planned, error) {
-	if !valueForm.MatchString(scene.Params["value"]) {
-		return Planned{}, &ScheduleError{
-			Key: "params.value", Value: scene.Params["value"],
-			Allowed: `panic, sleep(1000) or return("text"), as gofail reads it`,
-		}
-	}
-	if scene.Params["name"] == "" || strings.ContainsAny(scene.Params["name"], " ?#%") {
-		return Planned{}, &ScheduleError{
-			Key: "params.name", Value: scene.Params["name"], Allowed: "the name of a failpoint, such as raftBeforeSave",
-		}
-	}
-	return Planned{
-		Nodes:  scene.Targets,
-		Detail: fmt.Sprintf("%s=%s on %s", scene.Params["name"], scene.Params["value"], strings.Join(scene.Targets, " ")),
-	}, nil
-}
+type failpoint struct{ catalog.Failpoint }
 
 func (failpoint) Inject(ctx context.Context, i *Injector, p Planned) (Proof, error) {
 	if i.failpoints == nil {

@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/nemesis/internal/catalog"
 )
 
 // pointServer serves the failpoint "save" as gofail does.
@@ -117,7 +118,7 @@ func TestANodeThatPanicsAtAFailpointIsRestarted(t *testing.T) {
 
 func TestOnlySomeFailpointsExcuseAnExit(t *testing.T) {
 	for value, want := range map[string]bool{"panic": true, "5%panic": true, `return("x")`: true, "sleep(10)": false, "off": false} {
-		if mayEndAt(value) != want {
+		if catalog.MayEndAt(value) != want {
 			t.Errorf("%s: %v", value, !want)
 		}
 	}

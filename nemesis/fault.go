@@ -39,8 +39,9 @@ var errNoEffect = errors.New("did not take effect")
 // schedule is made or runs.
 func Register(fault Fault) { schedule.Register(fault) }
 
+// init adds the injection to the description of each built-in fault.
 func init() {
-	for _, fault := range []Fault{ // in the order of the documentation; random schedules depend on it
+	for _, fault := range []Fault{
 		partition{}, badNetwork{},
 		pause{}, kill{}, term{}, crashLoop{}, rollingRestart{}, amnesia{}, freeze,
 		changeClock{}, hostClock{},
@@ -50,16 +51,8 @@ func init() {
 		maintain{},
 		upgrade{}, failpoint{},
 	} {
-		Register(fault)
+		schedule.Extend(fault)
 	}
-	for _, scenario := range scenarios {
-		schedule.RegisterScenario(scenario)
-	}
-}
-
-// card returns a step for random schedules: see [Card].
-func card(target string, params map[string]string, round, least int) Card {
-	return Card{Target: target, Params: params, Round: round, Least: least}
 }
 
 // faultOf returns the fault of a step of a valid schedule.

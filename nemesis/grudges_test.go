@@ -12,6 +12,7 @@ import (
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/nemesis/agent"
 	"github.com/capsize-raft/capsize/nemesis/control"
+	"github.com/capsize-raft/capsize/nemesis/internal/catalog"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
@@ -75,17 +76,17 @@ func apartFrom(side []string) func(from, to string) bool {
 
 // someStep draws any partition that is possible.
 func someStep(t *rapid.T, nodes []string) (target string, params map[string]string) {
-	kind := rapid.SampledFrom(partitionKinds).Draw(t, "kind")
-	params = kindOf(kind.name)
-	switch kind.name {
-	case givenLinks:
+	kind := rapid.SampledFrom(catalog.PartitionKinds).Draw(t, "kind")
+	params = catalog.KindOf(kind.Name)
+	switch kind.Name {
+	case catalog.GivenLinks:
 		params["pairs"] = "n1>n2,n3-client"
 	case halves, fromClients:
 		target = rapid.SampledFrom([]string{"", "n1", Leader, Minority}).Draw(t, "target")
 	case nonTransitive:
 		target = rapid.SampledFrom([]string{"", "n1", Leader}).Draw(t, "target")
 	}
-	if kind.side {
+	if kind.Side {
 		params["clients"] = rapid.SampledFrom([]string{"keep", "cut"}).Draw(t, "clients")
 	}
 	return target, params
@@ -105,9 +106,9 @@ func TestHalvesAreTheTargetAndTheRest(t *testing.T) {
 		d.expectCut(t, apartFrom(d.Sides[0]))
 		d = drawPartition(t, nodes, seed, "n1,n3", nil)
 		d.expectCut(t, apartFrom([]string{"n1", "n3"}))
-		d = drawPartition(t, nodes, seed, "n3", kindOf(isolate))
+		d = drawPartition(t, nodes, seed, "n3", catalog.KindOf(isolate))
 		d.expectCut(t, apartFrom([]string{"n3"}))
-		d = drawPartition(t, nodes, seed, "", kindOf(isolateLeader))
+		d = drawPartition(t, nodes, seed, "", catalog.KindOf(isolateLeader))
 		d.expectCut(t, apartFrom([]string{"n2"}))
 	})
 }
@@ -118,7 +119,7 @@ func TestEverySplitIsAsLikelyAsAnother(t *testing.T) {
 	seen := make(map[string]int)
 	const draws = 28_000
 	for seed := range uint64(draws) {
-		d := drawPartition(t, nodes, seed, "", kindOf(randomHalves))
+		d := drawPartition(t, nodes, seed, "", catalog.KindOf(randomHalves))
 		d.expectCut(t, apartFrom(d.Sides[0]))
 		if len(d.Sides[0]) == 0 || len(d.Sides[1]) == 0 {
 			t.Fatalf("seed %d: a side is empty: %s", seed, d)
@@ -142,7 +143,7 @@ func TestEverySplitIsAsLikelyAsAnother(t *testing.T) {
 func TestTheLeadersMinorityLacksOneOfAMajority(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		nodes, seed := drawNodes(t)
-		d := drawPartition(t, nodes, seed, "", kindOf(leaderMinority))
+		d := drawPartition(t, nodes, seed, "", catalog.KindOf(leaderMinority))
 		if !slices.Contains(d.Sides[0], "n2") || len(d.Sides[0])+1 != len(nodes)/2+1 {
 			t.Fatalf("of %d nodes the leader, n2, is with %v", len(nodes), d.Sides[0])
 		}
@@ -153,9 +154,9 @@ func TestTheLeadersMinorityLacksOneOfAMajority(t *testing.T) {
 func TestInARingEveryNodeReachesExactlyAMajorityAndNoTwoTheSame(t *testing.T) {
 	for n := 3; n <= 25; n++ {
 		nodes := names(n)
-		for pair := range drawPartition(t, nodes, 1, "", kindOf(majoritiesRing)).cut {
+		for pair := range drawPartition(t, nodes, 1, "", catalog.KindOf(majoritiesRing)).cut {
 			back := agent.Pair{From: pair.To, To: pair.From}
-			if out := drawPartition(t, nodes, 1, "", kindAnd(majoritiesRing, "direction", outgoing)); out.cut[pair] == out.cut[back] {
+			if out := drawPartition(t, nodes, 1, "", catalog.KindAnd(majoritiesRing, "direction", outgoing)); out.cut[pair] == out.cut[back] {
 				t.Fatalf("of %d nodes, clockwise: %v is cut: %v, and so is %v", n, pair, out.cut[pair], back)
 			}
 		}
@@ -166,7 +167,7 @@ func TestInARingEveryNodeReachesExactlyAMajorityAndNoTwoTheSame(t *testing.T) {
 			t.Errorf("of %d nodes: exact %v", n, exact)
 		}
 		for seed := range uint64(20) {
-			d := drawPartition(t, nodes, seed, "", kindOf(majoritiesRing))
+			d := drawPartition(t, nodes, seed, "", catalog.KindOf(majoritiesRing))
 			views := make(map[string]string)
 			more := 0
 			for _, node := range nodes {
@@ -199,7 +200,7 @@ func TestInARingEveryNodeReachesExactlyAMajorityAndNoTwoTheSame(t *testing.T) {
 func TestABridgeReachesBothHalves(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		nodes, seed := drawNodes(t)
-		d := drawPartition(t, nodes, seed, "n3", kindOf(bridge))
+		d := drawPartition(t, nodes, seed, "n3", catalog.KindOf(bridge))
 		one, other := schedule.Without(d.Sides[0], []string{"n3"}), schedule.Without(d.Sides[1], []string{"n3"})
 		if difference := len(other) - len(one); difference < 0 || difference > 1 || len(one)+len(other) != len(nodes)-1 {
 			t.Fatalf("halves %v and %v", one, other)
@@ -213,15 +214,15 @@ func TestABridgeReachesBothHalves(t *testing.T) {
 func TestOfAChainOnlyTheEndsDoNotReachEachOther(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		nodes, seed := drawNodes(t)
-		d := drawPartition(t, nodes, seed, "n3", kindOf(nonTransitive))
+		d := drawPartition(t, nodes, seed, "n3", catalog.KindOf(nonTransitive))
 		if len(d.Pairs) != 2 || d.Pairs[0].From == "n3" || d.Pairs[0].To == "n3" || d.Pairs[1] != (agent.Pair{From: d.Pairs[0].To, To: d.Pairs[0].From}) {
 			t.Fatalf("with n3 in the middle: %v", d.Pairs)
 		}
-		if d = drawPartition(t, nodes, seed, "n1,n2,n3", kindOf(nonTransitive)); len(d.Pairs) != 2 || !slices.Contains([]string{"n1", "n2", "n3"}, d.Pairs[0].From) {
+		if d = drawPartition(t, nodes, seed, "n1,n2,n3", catalog.KindOf(nonTransitive)); len(d.Pairs) != 2 || !slices.Contains([]string{"n1", "n2", "n3"}, d.Pairs[0].From) {
 			t.Fatalf("of n1, n2, n3: %v", d.Pairs)
 		}
 	})
-	d := drawPartition(t, names(6), 1, "", kindAnd(nonTransitive, "chain", "n1+n4 - n2 - n3+n6"))
+	d := drawPartition(t, names(6), 1, "", catalog.KindAnd(nonTransitive, "chain", "n1+n4 - n2 - n3+n6"))
 	first, last := []string{"n1", "n4"}, []string{"n3", "n6"}
 	d.expectCut(t, func(from, to string) bool {
 		return slices.Contains(first, from) && slices.Contains(last, to) || slices.Contains(last, from) && slices.Contains(first, to)
@@ -229,18 +230,18 @@ func TestOfAChainOnlyTheEndsDoNotReachEachOther(t *testing.T) {
 }
 
 func TestLinksAreCutAsTheyAreNamed(t *testing.T) {
-	d := drawPartition(t, names(4), 1, "", kindAnd(givenLinks, "pairs", "n1>n2, n2 - n3,n3>n2,client>n4,n1-client"))
+	d := drawPartition(t, names(4), 1, "", catalog.KindAnd(catalog.GivenLinks, "pairs", "n1>n2, n2 - n3,n3>n2,client>n4,n1-client"))
 	if got := schedule.DescribePairs(d.Pairs); got != "client->n1,n4 n1->client,n2 n2->n3 n3->n2" {
 		t.Errorf("cut %s", got)
 	}
 }
 
 func TestClientsAreCutFromTheTargetAndNodesReachEachOther(t *testing.T) {
-	d := drawPartition(t, names(4), 1, "n2,n4", kindOf(fromClients))
+	d := drawPartition(t, names(4), 1, "n2,n4", catalog.KindOf(fromClients))
 	if got := schedule.DescribePairs(d.Pairs); got != "client->n2,n4 n2->client n4->client" {
 		t.Errorf("cut %s", got)
 	}
-	if d = drawPartition(t, names(1), 1, "n1", kindOf(fromClients)); len(d.Pairs) != 2 {
+	if d = drawPartition(t, names(1), 1, "n1", catalog.KindOf(fromClients)); len(d.Pairs) != 2 {
 		t.Errorf("of a node alone: cut %v", d.Pairs)
 	}
 	d = drawPartition(t, names(3), 1, "n2", map[string]string{"kind": isolate, "clients": "cut", "direction": incoming})
@@ -254,7 +255,7 @@ func TestDirectionsAreTheHalvesOfACut(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		nodes, seed := drawNodes(t)
 		target, params := someStep(t, nodes)
-		if params["kind"] == givenLinks {
+		if params["kind"] == catalog.GivenLinks {
 			return // they say their own
 		}
 		cuts := make(map[string]drawn)
@@ -306,7 +307,7 @@ func TestSidesAreGroupsThatAreWhole(t *testing.T) {
 				covered[node] = covered[node] || inside
 			}
 		}
-		if none := params["kind"] == majoritiesRing || params["kind"] == givenLinks; none != (len(d.Sides) == 0) || !none && len(covered) != len(nodes) {
+		if none := params["kind"] == majoritiesRing || params["kind"] == catalog.GivenLinks; none != (len(d.Sides) == 0) || !none && len(covered) != len(nodes) {
 			t.Fatalf("%s has the sides %v", d, d.Sides)
 		}
 		if slices.ContainsFunc(d.Pairs, control.OfClients) != slices.Contains(partition{}.About().Needs(d.Params), agent.Clients) {
@@ -316,7 +317,7 @@ func TestSidesAreGroupsThatAreWhole(t *testing.T) {
 }
 
 func TestASplitIsAlwaysFound(t *testing.T) {
-	if side := randomSide(names(3), rand.New(allOnes{})); fmt.Sprint(side) != "[n1]" {
+	if side := catalog.RandomSide(names(3), rand.New(allOnes{})); fmt.Sprint(side) != "[n1]" {
 		t.Errorf("of a source that says the same always: %v", side)
 	}
 	if slices.Contains(names(25), clusters.Client) {

@@ -4,45 +4,18 @@ import (
 	"context"
 	"fmt"
 	"math"
-	"strings"
 	"time"
 
 	"github.com/capsize-raft/capsize/nemesis/agent"
-	"github.com/capsize-raft/capsize/nemesis/schedule"
+	"github.com/capsize-raft/capsize/nemesis/internal/catalog"
 )
 
 // hostClock changes the clock of whole machines.
-type hostClock struct{}
-
-func (hostClock) About() About {
-	return About{
-		Name: "host-clock", Group: clocks,
-		Meaning: "changes the clock of the whole machine, for every process, like an administrator or a bad time server. " +
-			"Only on hosts of --cluster ssh that are no containers and run no NTP",
-		Params: []Param{
-			{
-				Name: "kind", Default: jump, Allowed: []string{jump, rate, strobe},
-				Meaning: strings.Join([]string{jumpMeaning, rateMeaning, strobeMeaning}, "; "),
-			},
-			jumpParam,
-			{
-				Name: "rate", Kind: Number, Default: "1.05", Least: "0.9", Most: "1.1",
-				Meaning: "for rate: seconds on the clock per second; the kernel allows no more",
-			},
-			{
-				Name: "period", Kind: Duration, Default: "1s", Least: "100ms", Most: "1h",
-				Meaning: "for strobe: there, and back again",
-			},
-		},
-		Target: schedule.Always(One), Needs: schedule.Always([]string{agent.HostClock}),
-	}
-}
-
-func (hostClock) Plan(scene Scene) (Planned, error) { return planClock(scene, ""), nil }
+type hostClock struct{ catalog.HostClock }
 
 func hostClockLayer(p Planned) agent.HostClockLayer {
 	layer := agent.HostClockLayer{ID: fmt.Sprint(p.ID), Rate: 1}
-	if p.Params.Is("kind", rate) {
+	if p.Params.Is("kind", catalog.ClockRate) {
 		layer.Rate = p.Params.Number("rate")
 	} else {
 		layer.Jump = p.Params.Duration("by")
@@ -79,7 +52,7 @@ const (
 
 // checkHostClock compares what was read back with what was asked for. With other active steps only the jump is known.
 func checkHostClock(layer agent.HostClockLayer, reply agent.HostClocksReply, alone bool) error {
-	if moved := reply.After - reply.Before; (moved - layer.Jump).Abs() > clockTolerance {
+	if moved := reply.After - reply.Before; (moved - layer.Jump).Abs() > catalog.ClockTolerance {
 		return fmt.Errorf("the machine's clock moved by %s, want %s", signed(moved), layer.Jump)
 	}
 	if alone && math.Abs(reply.Rate-layer.Rate) > hostRateTolerance {

@@ -15,6 +15,7 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/testenv"
 	"github.com/capsize-raft/capsize/nemesis/agent"
+	"github.com/capsize-raft/capsize/nemesis/internal/catalog"
 )
 
 // These tests have hosts with second addresses, firewalls and old kernels. The witnesses are perl, nft and the kernel's
@@ -59,7 +60,7 @@ func passes(t *testing.T, sender, receiver int, from, to string) (sent, arrived 
 }
 
 func oneWayStep(pairs string) Step {
-	return Step{Fault: "partition", Duration: time.Minute, Params: kindAnd(givenLinks, "pairs", pairs)}
+	return Step{Fault: "partition", Duration: time.Minute, Params: catalog.KindAnd(catalog.GivenLinks, "pairs", pairs)}
 }
 
 func TestNetworkFaultsCoverEveryAddressOfAHost(t *testing.T) {
@@ -151,7 +152,7 @@ func TestWhereUDPIsBlockedProofsUseTCP(t *testing.T) {
 				noUDP := firewall(hook, "meta l4proto udp drop")
 				c.scripts, c.roles["n3"] = map[string]string{"n1": noUDP, "n2": noUDP, "n3": noUDP}, "deaf agent"
 			})
-			f.during(Step{Fault: "packet", Duration: time.Minute, Params: kindAnd(losePackets, "pairs", "n1>n2")}, func() {})
+			f.during(Step{Fault: "packet", Duration: time.Minute, Params: catalog.KindAnd(losePackets, "pairs", "n1>n2")}, func() {})
 			f.during(oneWayStep("n1>n2"), func() {})
 			if proof := f.recorded.phase(t, 1, histories.Landed).Fault.Proof; !containsAll(proof, []string{
 				"probes: 5 of 5 open pairs arrived, 0 of 1 cut pairs",

@@ -23,6 +23,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/testenv"
 	"github.com/capsize-raft/capsize/nemesis/agent"
 	"github.com/capsize-raft/capsize/nemesis/control"
+	"github.com/capsize-raft/capsize/nemesis/internal/catalog"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
@@ -219,7 +220,7 @@ func TestClientsAndNodesAreCutInTheKernel(t *testing.T) {
 				params map[string]string
 				want   []string
 			}{
-				{kindAnd(isolateLeader, "clients", "cut"), []string{
+				{catalog.KindAnd(isolateLeader, "clients", "cut"), []string{
 					"probes: 6 of 6 open pairs arrived, 0 of 6 cut pairs", "silent: client->n1 n1->client,n2,n3 n2->n1 n3->n1",
 				}},
 				{map[string]string{"kind": isolateLeader, "clients": "cut", "direction": outgoing}, []string{
@@ -229,7 +230,7 @@ func TestClientsAndNodesAreCutInTheKernel(t *testing.T) {
 					"probes: 8 of 9 open pairs arrived, 0 of 3 cut pairs", "silent: client->n1 n2->n1 n3->n1",
 					"not probed, since the requests to them are cut: n1->client",
 				}},
-				{kindAnd(givenLinks, "pairs", "n1-client,n3>n2"), []string{
+				{catalog.KindAnd(catalog.GivenLinks, "pairs", "n1-client,n3>n2"), []string{
 					"probes: 9 of 9 open pairs arrived, 0 of 3 cut pairs", "silent: client->n1 n1->client n3->n2",
 				}},
 			} {
@@ -257,7 +258,7 @@ func TestClientsAndNodesAreCutInTheKernel(t *testing.T) {
 			if _, err := f.controller.Signal(t.Context(), "n3", "db", "kill"); err != nil {
 				t.Fatal(err)
 			}
-			f.during(Step{Fault: "partition", Target: "n2", Duration: time.Minute, Params: kindOf(fromClients)}, func() {})
+			f.during(Step{Fault: "partition", Target: "n2", Duration: time.Minute, Params: catalog.KindOf(fromClients)}, func() {})
 		})
 	}
 }
@@ -267,7 +268,7 @@ func TestANodeAloneCanBeCutFromClients(t *testing.T) {
 		return
 	}
 	f := newKernelFixture(t, "IPv6", 1)
-	f.during(Step{Fault: "partition", Duration: time.Minute, Params: kindOf(fromClients)}, func() {})
+	f.during(Step{Fault: "partition", Duration: time.Minute, Params: catalog.KindOf(fromClients)}, func() {})
 	if proof := f.recorded.phase(t, 1, histories.Landed).Fault.Proof; proof[0] != "probes: 0 of 0 open pairs arrived, 0 of 2 cut pairs" {
 		t.Errorf("landed with the proof %q", proof)
 	}
@@ -286,7 +287,7 @@ func TestACutOfOneDirectionLetsNeighboursBeFound(t *testing.T) {
 	for _, family := range []string{"IPv4", "IPv6"} {
 		t.Run(family, func(t *testing.T) {
 			f := newKernelFixture(t, family, 3)
-			f.during(Step{Fault: "partition", Duration: time.Minute, Params: kindAnd(givenLinks, "pairs", "n2>n1")}, func() {
+			f.during(Step{Fault: "partition", Duration: time.Minute, Params: catalog.KindAnd(catalog.GivenLinks, "pairs", "n2>n1")}, func() {
 				if err := within(f.agents["n1"].Process.Pid, "neigh", "flush", "dev", "eth0"); err != nil {
 					t.Fatal(err)
 				}
@@ -306,7 +307,7 @@ func TestACutOfClientsThatTheKernelDoesNotMakeIsMissed(t *testing.T) {
 		return
 	}
 	f := newKernelFixture(t, "IPv4", 3, func(c *testCluster) { c.roles["n2"] = "deaf agent" })
-	n := f.nemesis(Step{Duration: short, Fault: "partition", Target: "n2", Params: kindOf(fromClients)})
+	n := f.nemesis(Step{Duration: short, Fault: "partition", Target: "n2", Params: catalog.KindOf(fromClients)})
 	if err := n.Run(t.Context()); err != nil {
 		t.Fatal(err)
 	}

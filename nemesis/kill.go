@@ -3,40 +3,13 @@ package nemesis
 import (
 	"context"
 	"fmt"
-	"strings"
 
-	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/nemesis/control"
-	"github.com/capsize-raft/capsize/nemesis/schedule"
+	"github.com/capsize-raft/capsize/nemesis/internal/catalog"
 )
 
-// killed is the effect of faults that end the processes of their nodes at once.
-var killed = histories.FaultEffect{Process: histories.ProcessEnded, TakesLeader: true}
-
-// staysDown is the effect of those that restart the processes only at the end.
-var staysDown = histories.FaultEffect{Process: histories.ProcessEnded, TakesLeader: true, Silences: true}
-
-// planDown is the plan of a fault whose targets take no part in the cluster while it is active.
-func planDown(scene Scene) (Planned, error) {
-	return Planned{Nodes: scene.Targets, Down: scene.Targets, Detail: strings.Join(scene.Targets, " ")}, nil
-}
-
 // kill ends processes with SIGKILL, and restarts them.
-type kill struct{}
-
-func (kill) About() About {
-	return About{
-		Name: "kill", Group: "kill", Effect: staysDown,
-		Meaning: "kills the process (SIGKILL) and restarts it at the end: what it had not written is lost",
-		Target:  schedule.Always(One),
-		Cards: []Card{
-			card(Minority, nil, 1, 3), card(Leader, nil, 1, 1),
-			card(One, nil, 3, 1), card(Majority, nil, 3, 3), card(All, nil, 3, 1),
-		},
-	}
-}
-
-func (kill) Plan(scene Scene) (Planned, error) { return planDown(scene) }
+type kill struct{ catalog.Kill }
 
 func (kill) Inject(ctx context.Context, i *Injector, p Planned) (Proof, error) {
 	return i.end(ctx, p, "kill")
@@ -61,23 +34,7 @@ func (i *Injector) restart(ctx context.Context, p Planned) (Proof, error) {
 }
 
 // term ends processes with SIGTERM, and restarts them.
-type term struct{}
-
-func (term) About() About {
-	return About{
-		Name: "term", Group: "kill", Effect: staysDown,
-		Meaning: "asks the process to exit (SIGTERM, unless the system defines another way) and restarts it at the end: " +
-			"an orderly restart, with everything that the system does at shutdown",
-		Params: []Param{{
-			Name: "patience", Kind: Duration, Default: "5s", Least: "100ms", Most: "30s",
-			Meaning: "how long the process may take to exit; after that it is killed, and the fault did not take effect",
-		}},
-		Target: schedule.Always(One),
-		Cards:  []Card{card(Leader, nil, 3, 1), card(Minority, nil, 3, 3)},
-	}
-}
-
-func (term) Plan(scene Scene) (Planned, error) { return planDown(scene) }
+type term struct{ catalog.Term }
 
 func (term) Inject(ctx context.Context, i *Injector, p Planned) (Proof, error) {
 	ctx, cancel := context.WithTimeout(ctx, p.Params.Duration("patience"))
@@ -90,29 +47,7 @@ func (term) Heal(ctx context.Context, i *Injector, p Planned) (Proof, error) {
 }
 
 // crashLoop kills processes again and again.
-type crashLoop struct{}
-
-func (crashLoop) About() About {
-	return About{
-		Name: "crash-loop", Group: "kill", Effect: killed,
-		Meaning: "kills the process, restarts it, and kills it again after a while, over and over: a crash loop under a " +
-			"supervisor",
-		Params: []Param{
-			{
-				Name: "up", Kind: Duration, Default: "400ms", Least: "10ms", Most: "10m",
-				Meaning: "how long it runs between two kills",
-			},
-			{Name: "down", Kind: Duration, Default: "100ms", Least: "0s", Most: "10m", Meaning: "how long it stays down"},
-		},
-		Target: schedule.Always(One),
-		Cards: []Card{
-			card(One, nil, 2, 3), card(Leader, nil, 3, 3),
-			card(Minority, map[string]string{"up": "1.5s"}, 3, 3),
-		},
-	}
-}
-
-func (crashLoop) Plan(scene Scene) (Planned, error) { return planDown(scene) }
+type crashLoop struct{ catalog.CrashLoop }
 
 func (crashLoop) Inject(ctx context.Context, i *Injector, p Planned) (Proof, error) {
 	return i.end(ctx, p, "kill")
@@ -149,31 +84,7 @@ func (crashLoop) Heal(ctx context.Context, i *Injector, p Planned) (Proof, error
 }
 
 // rollingRestart restarts one target after the other.
-type rollingRestart struct{}
-
-func (rollingRestart) About() About {
-	return About{
-		Name: "rolling-restart", Group: "kill",
-		Effect: histories.FaultEffect{Process: histories.ProcessEnded}, // the leader may be the last target
-		Meaning: "ends one target after the other, restarts it, and waits until it serves, for as long as the step lasts: " +
-			"a rolling upgrade",
-		Params: []Param{
-			{Name: "signal", Default: "term", Allowed: []string{"term", "kill"}, Meaning: "how each of them ends"},
-			{
-				Name: "down", Kind: Duration, Default: "100ms", Least: "0s", Most: "10m",
-				Meaning: "how long each of them stays down",
-			},
-		},
-		Target: schedule.Always(All),
-		Cards:  []Card{card(All, nil, 3, 3), card(All, map[string]string{"signal": "kill"}, 3, 3)},
-	}
-}
-
-func (rollingRestart) Plan(scene Scene) (Planned, error) {
-	planned := Planned{Nodes: scene.Targets, Detail: strings.Join(scene.Targets, ", then ")}
-	planned.Down = planned.Nodes[:1] // one at a time, though not always this one
-	return planned, nil
-}
+type rollingRestart struct{ catalog.RollingRestart }
 
 // Inject ends the first target.
 func (rollingRestart) Inject(ctx context.Context, i *Injector, p Planned) (Proof, error) {

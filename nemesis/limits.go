@@ -7,130 +7,31 @@ import (
 	"strings"
 	"time"
 
-	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/nemesis/agent"
 	"github.com/capsize-raft/capsize/nemesis/agent/limits"
 	"github.com/capsize-raft/capsize/nemesis/control"
-	"github.com/capsize-raft/capsize/nemesis/schedule"
+	"github.com/capsize-raft/capsize/nemesis/internal/catalog"
 )
 
 // limitFault limits a resource of the system's process. Several such faults may be active on a node: the tightest limit
 // applies.
 type limitFault struct {
-	about  About
-	detail func(Params) string // follows the targets; nil: nothing does
-	limit  func(Params) limits.Limit
+	catalog.ResourceLimit
+	limit func(Params) limits.Limit
 }
 
-const (
-	resources = "resource" // the group
-
-	// tighten is the parameter of a limit that must have an effect, whatever the process needs.
-	tighten = "tighten"
-
-	// atLimit is the parameter for what happens at the limit of memory.
-	atLimit       = "at-limit"
-	atLimitRefuse = "refuse"
-	atLimitKill   = "kill"
-)
-
-// tightened are the parameters of random steps, since the load of a node is not known.
-var tightened = map[string]string{tighten: "yes"}
-
-var tightenParam = Param{
-	Name: tighten, Default: "no", Allowed: []string{"no", "yes"},
-	Meaning: "yes: a process that needs less than the limit gets half of what it uses, so that the limit has an " +
-		"effect; no: the fault did not take effect then",
-}
-
-// room returns the parameter of a limit that is relative to the present use.
-func room(kind schedule.Kind, usual, least, most string) Param {
-	return Param{
-		Name: "room", Kind: kind, Default: usual, Least: least, Most: most,
-		Meaning: "how much more than when the fault begins",
-	}
-}
-
-func moreRoom(p Params) string { return " to " + p["room"] + " more" }
-
-var limitCPU = limitFault{
-	about: About{
-		Name: "cpu", Group: resources, Effect: histories.FaultEffect{SlowsStorage: true},
-		Meaning: "limits the CPU time of the process, like a noisy neighbour or an overbooked host: it runs in short " +
-			"bursts, and everything that it does is late",
-		Params: []Param{{
-			Name: "cores", Kind: Number, Default: "0.1", Least: "0.01", Most: "64",
-			Meaning: "CPU seconds per second: 0.1 is a tenth of a core",
-		}, tightenParam},
-		Target: schedule.Always(One), Needs: schedule.Always([]string{agent.LimitCPU}),
-		Cards: []Card{
-			card(Leader, tightened, 3, 1), card(Minority, tightened, 3, 3),
-			card(All, map[string]string{"cores": "0.3", tighten: "yes"}, 3, 1),
-		},
-	},
-	detail: func(p Params) string { return " to " + p["cores"] + " cores" },
-	limit:  func(p Params) limits.Limit { return limits.Limit{CPU: p.Number("cores")} },
-}
-
-var limitMemory = limitFault{
-	about: About{
-		Name: "memory", Group: resources, Effect: histories.FaultEffect{SlowsStorage: true},
-		Meaning: "limits the memory of the process. Most programs exit at the limit; healing restarts them",
-		Params: []Param{room(Size, "64MiB", "1MiB", "1024GiB"), {
-			Name: atLimit, Kind: Choice, Default: atLimitRefuse, Allowed: []string{atLimitRefuse, atLimitKill},
-			Meaning: "refuse: allocations fail; kill: the kernel kills the process, if it has cgroups for that, otherwise " +
-				"allocations fail",
-		}},
-		Target: schedule.Always(One), Needs: schedule.Always([]string{agent.LimitMemory}), MayEnd: schedule.Always(true),
-	},
-	detail: moreRoom,
-	limit: func(p Params) limits.Limit {
-		return limits.Limit{Memory: p.Size("room"), Refuse: p.Is(atLimit, atLimitRefuse)}
-	},
-}
-
-var limitFiles = limitFault{
-	about: About{
-		Name: "files", Group: resources,
-		Meaning: "limits the open files and connections of the process (EMFILE). Healing restarts a program that exits at " +
-			"the limit",
-		Params: []Param{room(Count, "4", "1", "1000000")},
-		Target: schedule.Always(One), Needs: schedule.Always([]string{agent.LimitFiles}), MayEnd: schedule.Always(true),
-	},
-	detail: moreRoom,
-	limit:  func(p Params) limits.Limit { return limits.Limit{Files: int(p.Count("room"))} },
-}
-
-var limitProcesses = limitFault{
-	about: About{
-		Name: "processes", Group: resources,
-		Meaning: "limits the threads and child processes of the process (EAGAIN). Many runtimes exit at the limit; " +
-			"healing restarts them",
-		Params: []Param{room(Count, "4", "1", "1000000")},
-		Target: schedule.Always(One), Needs: schedule.Always([]string{agent.LimitProcesses}), MayEnd: schedule.Always(true),
-	},
-	detail: moreRoom,
-	limit:  func(p Params) limits.Limit { return limits.Limit{Processes: int(p.Count("room"))} },
-}
-
-var limitIO = limitFault{
-	about: About{
-		Name: "io", Group: resources, Effect: histories.FaultEffect{SlowsStorage: true},
-		Meaning: "limits the disk bandwidth of the process, like a disk that others use too. With cgroups of version 1 " +
-			"only synced and direct writes are slowed",
-		Params: []Param{
-			{
-				Name: "rate", Kind: Size, Default: "256KiB", Least: "4KiB", Most: "1024GiB",
-				Meaning: "bytes per second, for reads and for writes",
-			},
-			{Name: "of", Kind: Choice, Default: "both", Allowed: []string{"both", "read", "write"}, Meaning: "what is slowed"},
-			tightenParam,
-		},
-		Target: schedule.Always(One), Needs: schedule.Always([]string{agent.LimitIO}),
-		Cards: []Card{card(Leader, tightened, 3, 1), card(Minority, tightened, 3, 3)},
-	},
-	detail: func(p Params) string { return fmt.Sprintf(" to %s per second (%s)", p["rate"], p["of"]) },
-	limit: func(p Params) limits.Limit {
+var (
+	limitCPU    = limitFault{catalog.LimitCPU, func(p Params) limits.Limit { return limits.Limit{CPU: p.Number("cores")} }}
+	limitMemory = limitFault{catalog.LimitMemory, func(p Params) limits.Limit {
+		return limits.Limit{Memory: p.Size("room"), Refuse: p.Is(catalog.AtLimit, catalog.AtLimitRefuse)}
+	}}
+	limitFiles = limitFault{catalog.LimitFiles, func(p Params) limits.Limit {
+		return limits.Limit{Files: int(p.Count("room"))}
+	}}
+	limitProcesses = limitFault{catalog.LimitProcesses, func(p Params) limits.Limit {
+		return limits.Limit{Processes: int(p.Count("room"))}
+	}}
+	limitIO = limitFault{catalog.LimitIO, func(p Params) limits.Limit {
 		limit := limits.Limit{ReadRate: p.Size("rate"), WriteRate: p.Size("rate")}
 		if p.Is("of", "read") {
 			limit.WriteRate = 0
@@ -139,34 +40,9 @@ var limitIO = limitFault{
 			limit.ReadRate = 0
 		}
 		return limit
-	},
-}
-
-// freeze stops processes like pause, but without a signal, so neither the process nor its parent notices.
-var freeze = limitFault{
-	about: About{
-		Name: "freeze", Group: "pause",
-		Effect: histories.FaultEffect{Process: histories.ProcessPaused, TakesLeader: true, Silences: true},
-		Meaning: "stops the process like pause, but with the kernel's cgroup freezer instead of a signal, like a virtual " +
-			"machine that migrates or a container that is paused",
-		Target: schedule.Always(One), Needs: schedule.Always([]string{agent.Freezing}),
-		Cards: []Card{card(Leader, nil, 3, 1), card(Minority, nil, 3, 3)},
-	},
-	limit: func(Params) limits.Limit { return limits.Limit{Frozen: true} },
-}
-
-func (f limitFault) About() About { return f.about }
-
-func (f limitFault) Plan(scene Scene) (Planned, error) {
-	planned, err := planDown(scene)
-	if f.detail != nil {
-		planned.Detail += f.detail(scene.Params)
-	}
-	if f.about.MayEnd == nil && f.about.Effect.Process == histories.ProcessRuns {
-		planned.Down = nil // a slow process still takes part
-	}
-	return planned, err
-}
+	}}
+	freeze = limitFault{catalog.Freeze, func(Params) limits.Limit { return limits.Limit{Frozen: true} }}
+)
 
 // tightest combines the limits of several steps.
 func tightest(all []limits.Limit) limits.Limit {
@@ -232,7 +108,7 @@ func (f limitFault) watch(ctx context.Context, i *Injector, node string, p Plann
 		return "", nil // it was down when the others were limited
 	}
 	resource := limits.Resource(p.Fault)
-	most, loose := limits.Use{Resource: resource}, p.Params.Is(tighten, "yes")
+	most, loose := limits.Use{Resource: resource}, p.Params.Is(catalog.Tighten, "yes")
 	for at, on := time.Now(), true; on; {
 		on = control.Sleep(ctx, limitPoll)
 		var now limits.Seen

@@ -4,35 +4,16 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"sync/atomic"
 	"time"
 
 	"github.com/capsize-raft/capsize/nemesis/control"
-	"github.com/capsize-raft/capsize/nemesis/schedule"
+	"github.com/capsize-raft/capsize/nemesis/internal/catalog"
 )
 
 // maintain runs the nodes' own maintenance. It is no fault by itself; but a node that is killed meanwhile must not be
 // left with half of it.
-type maintain struct{}
-
-func (maintain) About() About {
-	return About{
-		Name: "maintain", Group: "maintenance",
-		Meaning: "runs the node's own maintenance, such as compaction or defragmentation, again and again for as long as " +
-			"the step lasts",
-		Params: []Param{{
-			Name: "pause", Kind: Duration, Default: "100ms", Least: "0s", Most: "10m", Meaning: "between two times",
-		}},
-		Target: schedule.Always(All),
-		Needs:  schedule.Always([]string{schedule.Maintenance}),
-		Cards:  []Card{card(All, nil, 1, 1), card(Leader, nil, 3, 1)},
-	}
-}
-
-func (maintain) Plan(scene Scene) (Planned, error) {
-	return Planned{Nodes: scene.Targets, Detail: strings.Join(scene.Targets, " ")}, nil
-}
+type maintain struct{ catalog.Maintain }
 
 // Inject maintains each node once, except for those that are down.
 func (maintain) Inject(ctx context.Context, i *Injector, p Planned) (Proof, error) {

@@ -4,39 +4,12 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
-	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/nemesis/control"
+	"github.com/capsize-raft/capsize/nemesis/internal/catalog"
 	"github.com/capsize-raft/capsize/nemesis/membership"
-	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
-
-const members = "membership" // the group
-
-var (
-	needsMembers = schedule.Always([]string{schedule.Membership})
-	needsJoint   = schedule.Always([]string{schedule.Membership, schedule.JointMembership})
-	needsDemoted = schedule.Always([]string{schedule.Membership, schedule.Demotion})
-	minVoters    = Param{
-		Name: "voters", Kind: Count, Default: "3", Least: "1", Most: "25",
-		Meaning: "how many voters must be left; with fewer the step does not take effect",
-	}
-)
-
-// checkVotersLeft rejects a step that takes the vote of too many nodes.
-func checkVotersLeft(scene Scene, taken int) error {
-	least := int(scene.Params.Count("voters"))
-	if left := len(scene.Nodes) - taken; left < least {
-		return &ScheduleError{
-			Key: "target", Value: scene.Target,
-			Allowed: fmt.Sprintf("fewer nodes, or params.voters: %d (%d nodes would be left as voters, at least %d must be)",
-				max(left, 1), left, least),
-		}
-	}
-	return nil
-}
 
 // requestOf returns how a step changes the members.
 func requestOf(p Planned) membership.Request {
@@ -49,29 +22,7 @@ func (i *Injector) release(ctx context.Context, p Planned) (Proof, error) {
 }
 
 // remove removes members from the cluster.
-type remove struct{}
-
-func (remove) About() About {
-	return About{
-		Name: "remove", Group: members,
-		Effect: histories.FaultEffect{Process: histories.ProcessEnded, TakesLeader: true, Rejoins: true, Silences: true},
-		Meaning: "removes the node from the cluster and ends its process. At the end the node joins without data, first " +
-			"as a learner, and becomes a voter again",
-		Params: []Param{minVoters},
-		Target: schedule.Always(Spare),
-		Needs:  needsMembers,
-		Cards:  []Card{card(Spare, nil, 1, 4), card(Leader, nil, 3, 4)},
-	}
-}
-
-func (remove) Plan(scene Scene) (Planned, error) {
-	if wrong := checkVotersLeft(scene, len(scene.Targets)); wrong != nil {
-		return Planned{}, wrong
-	}
-	planned, err := planDown(scene)
-	planned.Removed = scene.Targets
-	return planned, err
-}
+type remove struct{ catalog.Remove }
 
 func (remove) Inject(ctx context.Context, i *Injector, p Planned) (Proof, error) {
 	return onEach(p.Nodes, func(node string) (string, error) { return i.removeMember(ctx, node, p) })
@@ -90,43 +41,12 @@ func (remove) Heal(ctx context.Context, i *Injector, p Planned) (Proof, error) {
 	return i.release(ctx, p)
 }
 
-// What an added node joins as.
-const (
-	asVoter   = "voter"
-	asLearner = "learner"
-)
-
 // addMember adds a node that another step has removed, so no node has to leave the cluster only to be added.
-type addMember struct{}
-
-func (addMember) About() About {
-	return About{
-		Name: "add", Group: members, Effect: histories.FaultEffect{Rejoins: true},
-		Meaning: "adds a node, without data and under load, that an active step of the fault remove has removed. At the " +
-			"end it is removed again, or stays if that step has ended before",
-		Params: []Param{
-			{
-				Name: "as", Default: asVoter, Allowed: []string{asVoter, asLearner},
-				Meaning: "voter: it counts for every majority at once, while it has no data; learner: it has no vote",
-			},
-			minVoters,
-		},
-		Target: schedule.Always(Removed),
-		Needs:  needsMembers,
-	}
-}
-
-func (addMember) Plan(scene Scene) (Planned, error) {
-	planned := Planned{Nodes: scene.Targets, Detail: strings.Join(scene.Targets, " ") + " as " + scene.Params["as"]}
-	if scene.Params["as"] == asLearner {
-		planned.Learners = scene.Targets
-	}
-	return planned, nil
-}
+type addMember struct{ catalog.AddMember }
 
 func (addMember) Inject(ctx context.Context, i *Injector, p Planned) (Proof, error) {
 	as := membership.Learner
-	if p.Params["as"] == asVoter {
+	if p.Params["as"] == catalog.AsVoter {
 		as = membership.Voter
 	}
 	return onEach(p.Nodes, func(node string) (string, error) { return i.members.Add(ctx, node, as, requestOf(p)) })
@@ -137,25 +57,7 @@ func (addMember) Heal(ctx context.Context, i *Injector, p Planned) (Proof, error
 }
 
 // demote makes learners of voters.
-type demote struct{}
-
-func (demote) About() About {
-	return About{
-		Name: "demote", Group: members, Effect: histories.FaultEffect{TakesLeader: true},
-		Meaning: "takes the vote of the node, which stays a learner. At the end it is promoted",
-		Params:  []Param{minVoters},
-		Target:  schedule.Always(Spare),
-		Needs:   needsDemoted,
-		Cards:   []Card{card(Spare, nil, 3, 4), card(Leader, nil, 3, 4)},
-	}
-}
-
-func (demote) Plan(scene Scene) (Planned, error) {
-	if wrong := checkVotersLeft(scene, len(scene.Targets)); wrong != nil {
-		return Planned{}, wrong
-	}
-	return Planned{Nodes: scene.Targets, Learners: scene.Targets, Detail: strings.Join(scene.Targets, " ")}, nil
-}
+type demote struct{ catalog.Demote }
 
 func (demote) Inject(ctx context.Context, i *Injector, p Planned) (Proof, error) {
 	return onEach(p.Nodes, func(node string) (string, error) { return i.members.Demote(ctx, node, requestOf(p)) })
@@ -166,22 +68,7 @@ func (demote) Heal(ctx context.Context, i *Injector, p Planned) (Proof, error) {
 }
 
 // promote makes voters of nodes that are learners because of another step.
-type promote struct{}
-
-func (promote) About() About {
-	return About{
-		Name: "promote", Group: members,
-		Meaning: "promotes a node, under load, that is a learner because of an active step of the fault demote or add. At " +
-			"the end it is a learner again, or stays a voter if that step has ended before",
-		Params: []Param{minVoters},
-		Target: schedule.Always(Learner),
-		Needs:  needsDemoted,
-	}
-}
-
-func (promote) Plan(scene Scene) (Planned, error) {
-	return Planned{Nodes: scene.Targets, Detail: strings.Join(scene.Targets, " ")}, nil
-}
+type promote struct{ catalog.Promote }
 
 func (promote) Inject(ctx context.Context, i *Injector, p Planned) (Proof, error) {
 	return onEach(p.Nodes, func(node string) (string, error) { return i.members.Promote(ctx, node, requestOf(p)) })
@@ -192,27 +79,7 @@ func (promote) Heal(ctx context.Context, i *Injector, p Planned) (Proof, error) 
 }
 
 // replace puts a new member in the place of another, in one change.
-type replace struct{}
-
-func (replace) About() About {
-	return About{
-		Name: "replace", Group: members,
-		Effect: histories.FaultEffect{Process: histories.ProcessEnded, TakesLeader: true, Rejoins: true},
-		Meaning: "kills the node, moves its data away, and replaces it by a new voter of the same name in one joint " +
-			"change: a machine that was replaced correctly",
-		Params: []Param{minVoters},
-		Target: schedule.Always(Spare),
-		Needs:  needsJoint,
-		Cards:  []Card{card(Spare, nil, 3, 4), card(Leader, nil, 3, 4)},
-	}
-}
-
-func (replace) Plan(scene Scene) (Planned, error) {
-	if wrong := checkVotersLeft(scene, len(scene.Targets)); wrong != nil {
-		return Planned{}, wrong
-	}
-	return planDown(scene)
-}
+type replace struct{ catalog.Replace }
 
 func (replace) Inject(ctx context.Context, i *Injector, p Planned) (Proof, error) {
 	return onEach(p.Nodes, func(node string) (string, error) { return i.members.Replace(ctx, node, requestOf(p)) })
@@ -223,24 +90,7 @@ func (replace) Heal(ctx context.Context, i *Injector, p Planned) (Proof, error) 
 }
 
 // transfer transfers leadership.
-type transfer struct{}
-
-func (transfer) About() About {
-	return About{
-		Name: "transfer", Group: members,
-		Meaning: "transfers leadership to the target, through the system's own interface",
-		Target:  schedule.Always(Follower),
-		Needs:   needsMembers,
-		Cards:   []Card{card(Follower, nil, 3, 2)},
-	}
-}
-
-func (transfer) Plan(scene Scene) (Planned, error) {
-	if len(scene.Targets) != 1 {
-		return Planned{}, &ScheduleError{Key: "target", Value: scene.Target, Allowed: "a single node: there is one leader"}
-	}
-	return Planned{Nodes: scene.Targets, Detail: "to " + scene.Targets[0]}, nil
-}
+type transfer struct{ catalog.Transfer }
 
 func (transfer) Inject(ctx context.Context, i *Injector, p Planned) (Proof, error) {
 	return onEach(p.Nodes, func(node string) (string, error) {
@@ -256,29 +106,7 @@ func (transfer) Heal(context.Context, *Injector, Planned) (Proof, error) {
 }
 
 // churn removes members one after the other, and lets each of them join again.
-type churn struct{}
-
-func (churn) About() About {
-	return About{
-		Name: "churn", Group: members,
-		Effect:  histories.FaultEffect{Process: histories.ProcessEnded, Rejoins: true}, // the leader may be the last target
-		Meaning: "removes one target after the other, each of which joins again without data, for as long as the step lasts",
-		Params: []Param{minVoters, {
-			Name: "out", Kind: Duration, Default: "200ms", Least: "0s", Most: "10m",
-			Meaning: "how long each of them is no member",
-		}},
-		Target: schedule.Always(All),
-		Needs:  needsMembers,
-		Cards:  []Card{card(All, nil, 3, 4)},
-	}
-}
-
-func (churn) Plan(scene Scene) (Planned, error) {
-	if wrong := checkVotersLeft(scene, 1); wrong != nil {
-		return Planned{}, wrong
-	}
-	return Planned{Nodes: scene.Targets, Down: scene.Targets[:1], Detail: strings.Join(scene.Targets, ", then ")}, nil
-}
+type churn struct{ catalog.Churn }
 
 const freePoll = 20 * time.Millisecond
 

@@ -23,6 +23,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/testenv"
 	"github.com/capsize-raft/capsize/nemesis/agent"
 	"github.com/capsize-raft/capsize/nemesis/control"
+	"github.com/capsize-raft/capsize/nemesis/internal/catalog"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
@@ -36,8 +37,8 @@ func TestEveryKindOfPartitionLandsAndHealsWithProof(t *testing.T) {
 	f := newFixture(t, 5)
 	proven := len(schedule.AllPairs(f.nodes))
 	for _, kind := range (partition{}).About().Params[0].Allowed {
-		step := Step{Duration: time.Minute, Fault: "partition", Params: kindOf(kind)}
-		if kind == givenLinks {
+		step := Step{Duration: time.Minute, Fault: "partition", Params: catalog.KindOf(kind)}
+		if kind == catalog.GivenLinks {
 			step.Params["pairs"] = "n1>n2,n3-n4"
 		}
 		n := f.nemesis(step)
@@ -128,8 +129,8 @@ func TestOverlappingPartitionsAddUp(t *testing.T) {
 	testenv.Slow(t)
 	f := newFixture(t, 3)
 	n := f.nemesis(
-		Step{At: 0, Duration: 2 * short, Fault: "partition", Target: "n1", Params: kindOf(isolate)},
-		Step{At: short, Duration: 2 * short, Fault: "partition", Target: "n2", Params: kindOf(isolate)},
+		Step{At: 0, Duration: 2 * short, Fault: "partition", Target: "n1", Params: catalog.KindOf(isolate)},
+		Step{At: short, Duration: 2 * short, Fault: "partition", Target: "n2", Params: catalog.KindOf(isolate)},
 	)
 	if err := n.Run(t.Context()); err != nil {
 		t.Fatal(err)
@@ -155,7 +156,7 @@ func TestOverlappingPartitionsAddUp(t *testing.T) {
 // An agent that says yes and does nothing: only the probes can tell.
 func TestAPartitionThatDoesNotLandIsMissed(t *testing.T) {
 	f := newFixture(t, 3, func(c *testCluster) { c.roles["n2"] = "deaf agent" })
-	n := f.nemesis(Step{Duration: short, Fault: "partition", Target: "n2", Params: kindOf(isolate)})
+	n := f.nemesis(Step{Duration: short, Fault: "partition", Target: "n2", Params: catalog.KindOf(isolate)})
 	if err := n.Run(t.Context()); err != nil {
 		t.Fatal(err)
 	}
@@ -559,8 +560,8 @@ func TestAControllerThatVanishesLeavesNothingBehind(t *testing.T) {
 func BenchmarkFaultsOnLoopback(b *testing.B) {
 	f := newFixture(b, 5)
 	n := f.nemesis(
-		Step{Duration: time.Second, Fault: "partition", Params: kindOf(halves)},
-		Step{Duration: time.Second, Fault: "partition", Params: kindOf(majoritiesRing)},
+		Step{Duration: time.Second, Fault: "partition", Params: catalog.KindOf(halves)},
+		Step{Duration: time.Second, Fault: "partition", Params: catalog.KindOf(majoritiesRing)},
 		Step{Duration: time.Second, Fault: "pause", Target: All},
 	)
 	for id := range n.config.Schedule.Steps {

@@ -16,6 +16,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/testenv"
 	"github.com/capsize-raft/capsize/nemesis/agent"
 	"github.com/capsize-raft/capsize/nemesis/agent/packets"
+	"github.com/capsize-raft/capsize/nemesis/internal/catalog"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
@@ -50,7 +51,7 @@ func (f *fixture) expectLessDelayThan(delay time.Duration, from, to string) {
 func TestABadNetworkIsFeltOnItsLinksAndOnNoOthers(t *testing.T) {
 	testenv.Slow(t)
 	f := newFixture(t, 3)
-	delay := kindAnd(delayPackets, "by", "150ms")
+	delay := catalog.KindAnd(delayPackets, "by", "150ms")
 	f.during(Step{Fault: "packet", Target: "n1", Duration: time.Minute, Params: delay}, func() {
 		for _, pair := range schedule.AllPairs(f.nodes) {
 			if pair.From != "n1" && pair.To != "n1" {
@@ -88,19 +89,19 @@ func TestABadNetworkInTheKernel(t *testing.T) {
 		t.Run(family, func(t *testing.T) {
 			f := newKernelFixture(t, family, 3)
 			f.needAbility(agent.PacketDelay)
-			for _, kind := range packetKinds {
-				if kind.name == resetStreams { // only link proxies reset connections
+			for _, kind := range catalog.PacketKinds {
+				if kind.Name == resetStreams { // only link proxies reset connections
 					continue
 				}
-				params := map[string]string{"kind": kind.name, "rate": "4KiB", "share": "0.5"}
+				params := map[string]string{"kind": kind.Name, "rate": "4KiB", "share": "0.5"}
 				f.during(Step{Fault: "packet", Target: "n1", Duration: time.Minute, Params: params}, func() {
 					found, err := f.controller.Probe(t.Context(), schedule.AllPairs(f.nodes), func(agent.Pair) bool { return true }, time.Second)
 					if err != nil || len(found.Arrived) != 6 {
-						t.Errorf("%s: probes arrived over %v (%v)", kind.name, found.Arrived, err)
+						t.Errorf("%s: probes arrived over %v (%v)", kind.Name, found.Arrived, err)
 					}
 				})
-				if proof := f.recorded.phase(t, 1, histories.Landed).Fault.Proof; !strings.HasPrefix(proof[0], kind.name+": of ") {
-					t.Errorf("%s landed with %q", kind.name, proof)
+				if proof := f.recorded.phase(t, 1, histories.Landed).Fault.Proof; !strings.HasPrefix(proof[0], kind.Name+": of ") {
+					t.Errorf("%s landed with %q", kind.Name, proof)
 				}
 			}
 			late := map[string]string{"kind": delayPackets, "by": "300ms", "direction": incoming}
@@ -134,10 +135,10 @@ func TestFaultsOfTheNetworkOverlapWithoutAlarm(t *testing.T) {
 	testenv.Slow(t)
 	f := newFixture(t, 3)
 	n := f.nemesis(
-		Step{Fault: "packet", Target: "all", Duration: 10 * short, Params: kindAnd(losePackets, "share", "0.7")},
-		Step{At: short, Fault: "packet", Target: "n1", Duration: 8 * short, Params: kindAnd(delayPackets, "by", "200ms")},
-		Step{At: 2 * short, Fault: "partition", Target: "n1", Duration: 2 * short, Params: kindOf(isolate)},
-		Step{At: 6 * short, Fault: "packet", Target: "n1", Duration: short, Params: kindAnd(limitRate, "rate", "8KiB")},
+		Step{Fault: "packet", Target: "all", Duration: 10 * short, Params: catalog.KindAnd(losePackets, "share", "0.7")},
+		Step{At: short, Fault: "packet", Target: "n1", Duration: 8 * short, Params: catalog.KindAnd(delayPackets, "by", "200ms")},
+		Step{At: 2 * short, Fault: "partition", Target: "n1", Duration: 2 * short, Params: catalog.KindOf(isolate)},
+		Step{At: 6 * short, Fault: "packet", Target: "n1", Duration: short, Params: catalog.KindAnd(limitRate, "rate", "8KiB")},
 	)
 	if err := n.Run(t.Context()); err != nil {
 		t.Fatal(err)
@@ -163,10 +164,10 @@ func TestWhatABadNetworkIsAbout(t *testing.T) {
 		pairs  int
 	}{
 		{Leader, nil, "delay by 100ms, to and from n2", 4},
-		{Leader, kindAnd(losePackets, "direction", outgoing), "loss of 20 %, from n2", 2},
-		{"n1,n3", kindAnd(limitRate, "direction", incoming), "rate 64KiB per second, to n1 n3", 4},
-		{"", kindAnd(delayPackets, "pairs", "n1>n3,n2-n3"), "delay by 100ms, n1->n3 n2->n3 n3->n2", 3},
-		{All, kindAnd(delayPackets, "jitter", "20ms"), "delay by 100ms ± 20ms, between all nodes", 6},
+		{Leader, catalog.KindAnd(losePackets, "direction", outgoing), "loss of 20 %, from n2", 2},
+		{"n1,n3", catalog.KindAnd(limitRate, "direction", incoming), "rate 64KiB per second, to n1 n3", 4},
+		{"", catalog.KindAnd(delayPackets, "pairs", "n1>n3,n2-n3"), "delay by 100ms, n1->n3 n2->n3 n3->n2", 3},
+		{All, catalog.KindAnd(delayPackets, "jitter", "20ms"), "delay by 100ms ± 20ms, between all nodes", 6},
 	} {
 		planned, err := plan(c.target, c.params)
 		if err != nil || planned.Detail != c.want || len(planned.Pairs) > 0 || len(planned.Shaped) != c.pairs {
@@ -195,7 +196,7 @@ func TestALimitedRateIsNotProvenByTheDelayOfAnotherStep(t *testing.T) {
 	testenv.Slow(t)
 	f := newFixture(t, 2)
 	n := f.nemesis(
-		Step{Fault: "packet", Duration: 5 * time.Second, Params: kindAnd(delayPackets, "pairs", "n1>n2")},
+		Step{Fault: "packet", Duration: 5 * time.Second, Params: catalog.KindAnd(delayPackets, "pairs", "n1>n2")},
 		Step{At: 2 * short, Fault: "packet", Duration: short, Params: map[string]string{"kind": limitRate, "rate": "1024GiB", "pairs": "n1>n2"}},
 	)
 	if err := n.Run(t.Context()); err != nil {

@@ -16,6 +16,7 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/testenv"
 	"github.com/capsize-raft/capsize/nemesis/agent"
+	"github.com/capsize-raft/capsize/nemesis/internal/catalog"
 )
 
 // talk is a connection to a test node.
@@ -91,7 +92,7 @@ func TestClientsAreCutFromANodeWhileNodesReachEachOther(t *testing.T) {
 				t.Fatal("an open link does not answer")
 			}
 			before := strings.Count(f.log("n2"), "cut "+c.direction)
-			f.during(Step{Fault: "partition", Target: "n2", Duration: time.Minute, Params: kindAnd(fromClients, "direction", c.direction)}, func() {
+			f.during(Step{Fault: "partition", Target: "n2", Duration: time.Minute, Params: catalog.KindAnd(fromClients, "direction", c.direction)}, func() {
 				ask("cut")
 				if text := "cut " + c.direction; !node.hears(text, patience) || !other.hears(text, patience) {
 					t.Error("more is cut than one node from clients")
@@ -125,7 +126,7 @@ func TestClientsAreCutFromANodeWhileNodesReachEachOther(t *testing.T) {
 func TestAnIsolatedNodeLosesItsClientsWhereThatIsAsked(t *testing.T) {
 	f := newFixture(t, 3)
 	client, other := dialTest(t, f.Dial(clusters.Client, "n1", "client")), dialTest(t, f.Dial(clusters.Client, "n2", "client"))
-	f.during(Step{Fault: "partition", Duration: time.Minute, Params: kindAnd(isolateLeader, "clients", "cut")}, func() {
+	f.during(Step{Fault: "partition", Duration: time.Minute, Params: catalog.KindAnd(isolateLeader, "clients", "cut")}, func() {
 		client.say("x")
 		other.say("x")
 		if !other.hears("x", patience) || client.hears("x", window) {
@@ -140,7 +141,7 @@ func TestAnIsolatedNodeLosesItsClientsWhereThatIsAsked(t *testing.T) {
 // Only a probe from where clients are can tell.
 func TestACutOfClientsThatDoesNotLandIsMissed(t *testing.T) {
 	f := newFixture(t, 2, func(c *testCluster) { c.roles["n2"] = "deaf agent" })
-	n := f.nemesis(Step{Duration: short, Fault: "partition", Target: "n2", Params: kindOf(fromClients)})
+	n := f.nemesis(Step{Duration: short, Fault: "partition", Target: "n2", Params: catalog.KindOf(fromClients)})
 	if err := n.Run(t.Context()); err != nil {
 		t.Fatal(err)
 	}
@@ -157,7 +158,7 @@ func TestAPartitionThatFlapsOpensAndIsCutAgain(t *testing.T) {
 	testenv.Slow(t)
 	f := newFixture(t, 2)
 	link := dialTest(t, f.Dial("n1", "n2", "peer"))
-	f.during(Step{Fault: "partition", Duration: time.Minute, Params: kindAnd(halves, "period", "1s")}, func() {
+	f.during(Step{Fault: "partition", Duration: time.Minute, Params: catalog.KindAnd(halves, "period", "1s")}, func() {
 		for _, text := range []string{"first", "second"} {
 			link.say(text)
 			began := time.Now()
@@ -183,7 +184,7 @@ func TestAPartitionThatFlapsOpensAndIsCutAgain(t *testing.T) {
 func TestAFlapThatDoesNotHappenIsToldAndHealed(t *testing.T) {
 	testenv.Slow(t)
 	f := newFixture(t, 2, func(c *testCluster) { c.roles["n2"] = "forgetful agent" })
-	n := f.nemesis(Step{Fault: "partition", Duration: time.Second, Params: kindAnd(halves, "period", "200ms")})
+	n := f.nemesis(Step{Fault: "partition", Duration: time.Second, Params: catalog.KindAnd(halves, "period", "200ms")})
 	if err := n.Run(t.Context()); err != nil {
 		t.Fatal(err)
 	}
@@ -249,7 +250,7 @@ func TestClientsReachOnlyTheIsolatedNode(t *testing.T) {
 	f := newFixture(t, 3)
 	isolated := dialTest(t, f.Dial(clusters.Client, "n1", "client"))
 	other := dialTest(t, f.Dial(clusters.Client, "n2", "client"))
-	f.during(Step{Fault: "partition", Duration: time.Minute, Params: kindAnd(isolateLeader, "clients", "only")}, func() {
+	f.during(Step{Fault: "partition", Duration: time.Minute, Params: catalog.KindAnd(isolateLeader, "clients", "only")}, func() {
 		isolated.say("x")
 		other.say("x")
 		if !isolated.hears("x", patience) || other.hears("x", window) {

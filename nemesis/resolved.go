@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/capsize-raft/capsize/nemesis/internal/catalog"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
@@ -33,7 +34,8 @@ func pin(step Step, p Planned) Step {
 		params["pairs"] = strings.Join(schedule.PairNames(p.Shaped), ",")
 		step.Target, step.Params = "", params
 	case len(p.Pairs) > 0:
-		step.Target, step.Params = "", kindAnd(givenLinks, "pairs", strings.Join(schedule.PairNames(p.Pairs), ","))
+		pairs := strings.Join(schedule.PairNames(p.Pairs), ",")
+		step.Target, step.Params = "", catalog.KindAnd(catalog.GivenLinks, "pairs", pairs)
 		if period := p.Params["period"]; p.Params.Duration("period") > 0 {
 			step.Params["period"] = period
 		}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/capsize-raft/capsize/nemesis/internal/catalog"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
@@ -19,8 +20,8 @@ func TestAResolvedScheduleHitsTheSameNodesWhoeverLeads(t *testing.T) {
 		s.Steps = append(s.Steps, Step{Duration: time.Second, Fault: "pause", Target: target})
 	}
 	for _, kind := range (partition{}).About().Params[0].Allowed {
-		if kind != givenLinks {
-			s.Steps = append(s.Steps, Step{Duration: time.Second, Fault: "partition", Params: kindOf(kind)})
+		if kind != catalog.GivenLinks {
+			s.Steps = append(s.Steps, Step{Duration: time.Second, Fault: "partition", Params: catalog.KindOf(kind)})
 		}
 	}
 	n := &Nemesis{config: Config{Schedule: s}, began: make(map[int]Planned)}

@@ -4,14 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"sync"
 	"time"
 
 	"github.com/capsize-raft/capsize/clusters"
-	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/nemesis/control"
-	"github.com/capsize-raft/capsize/nemesis/schedule"
+	"github.com/capsize-raft/capsize/nemesis/internal/catalog"
 )
 
 // Releases are the releases of the system that are installed on the nodes. The first one, with which the nodes were
@@ -49,53 +47,8 @@ func (m *moves) of(node string) int {
 	return m.steps[node]
 }
 
-// Whether nodes return to the release from which they were upgraded.
-const (
-	backIfSupported = "if-supported"
-	backAlways      = "always"
-	backNever       = "never"
-)
-
 // upgrade moves nodes to another release, one after the other.
-type upgrade struct{}
-
-func (upgrade) About() About {
-	return About{
-		Name: "upgrade", Group: "upgrade",
-		Effect: histories.FaultEffect{Process: histories.ProcessEnded}, // the leader may be the last target
-		Meaning: "a rolling upgrade: ends one target after the other (SIGTERM), starts it in another release with the same " +
-			"data, and waits until it serves. The step lasts until all targets were upgraded, or longer. At its end they " +
-			"return to the first release in the same way",
-		Params: []Param{
-			{
-				Name: "to", Kind: Text,
-				Meaning: "the release: a version as in --system-version, the name of a release in a system file, a git revision " +
-					"of Capsize for the reference node, or the path of a program, with a slash. " +
-					"Default: --upgrade-to, without which random schedules upgrade nothing",
-			},
-			{
-				Name: "pause", Kind: Duration, Default: "500ms", Least: "0s", Most: "10m",
-				Meaning: "between two nodes: the cluster has both releases then",
-			},
-			{
-				Name: "back", Default: backIfSupported, Allowed: []string{backIfSupported, backAlways, backNever},
-				Meaning: "whether the nodes return to the first release; if-supported: if the system supports a downgrade",
-			},
-		},
-		Target: schedule.Always(All),
-		Needs:  schedule.Always([]string{schedule.Upgrades}),
-		Cards:  []Card{card(All, nil, 1, 1)},
-	}
-}
-
-func (upgrade) Plan(scene Scene) (Planned, error) {
-	planned := Planned{Nodes: scene.Targets, Detail: strings.Join(scene.Targets, ", then ")}
-	if to := scene.Params["to"]; to != "" {
-		planned.Detail += " to " + to
-	}
-	planned.Down = planned.Nodes[:1] // one at a time, though not always this one
-	return planned, nil
-}
+type upgrade struct{ catalog.Upgrade }
 
 // Inject upgrades the first target.
 func (upgrade) Inject(ctx context.Context, i *Injector, p Planned) (Proof, error) {
@@ -164,10 +117,10 @@ func (upgrade) Heal(ctx context.Context, i *Injector, p Planned) (Proof, error) 
 
 // keepsRelease returns why the nodes keep their release at the end of a step; "" if they return to the first one.
 func (i *Injector) keepsRelease(ctx context.Context, p Planned) string {
-	if p.Params.Is("back", backNever) {
+	if p.Params.Is("back", catalog.BackNever) {
 		return "the nodes keep the release " + p.Params["to"]
 	}
-	if why := i.releases.PrepareReturn(ctx); why != nil && p.Params.Is("back", backIfSupported) {
+	if why := i.releases.PrepareReturn(ctx); why != nil && p.Params.Is("back", catalog.BackIfSupported) {
 		return fmt.Sprintf("the nodes keep the release %s: %v", p.Params["to"], why)
 	}
 	return ""

@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"sync"
 
-	faultydisk "github.com/capsize-raft/capsize/nemesis/agent/disk"
+	"github.com/capsize-raft/capsize/internal/faultspec"
 	"github.com/capsize-raft/capsize/raftnode/files"
 	"github.com/capsize-raft/capsize/raftnode/files/crashfs"
 )
@@ -63,7 +63,7 @@ func (h *host) keep(lost string) error {
 	h.disk = h.disk.Clone()
 	switch lost {
 	case "":
-	case faultydisk.PowerAll:
+	case faultspec.PowerAll:
 		h.disk.RestartSynced()
 	default:
 		h.disk.Restart()

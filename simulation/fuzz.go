@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/capsize-raft/capsize/nemesis/agent"
+	"github.com/capsize-raft/capsize/internal/faultspec"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/simulation/faults"
 )
@@ -70,7 +70,7 @@ const (
 // cardsOf returns the faults that the plan chooses from, without their times.
 func cardsOf(plan *Plan) (cards []schedule.Step) {
 	every := faults.Cluster{
-		Shape: func([]agent.ShapedPair) {}, Rate: func(string, float64) {}, Transfer: func(string) {},
+		Shape: func([]faultspec.ShapedPair) {}, Rate: func(string, float64) {}, Transfer: func(string) {},
 	}
 	for _, group := range plan.Nemesis {
 		for _, name := range schedule.FaultsIn(group) {

@@ -26,7 +26,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
-	_ "github.com/capsize-raft/capsize/nemesis" // registers the faults
+	_ "github.com/capsize-raft/capsize/nemesis/builtin" // registers the faults
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/simulation/faults"
 	"github.com/capsize-raft/capsize/workloads"

@@ -35,9 +35,9 @@ var mayImport = map[string][]string{
 	"cmd/maelstrom-bridge":     {"programs"},
 	"programs":                 {"nemesis/agent", "raftnode", "systems/maelstrom/bridge"},
 	"harness":                  {"simulation/reference", "internal/verdict", "internal/rundir", "internal/clientloop", "internal/minimize", "internal/build", "internal/cleanup", "mistakes", "reports", "programs", "checkers", "workloads", "nemesis", "systems", "clusters", "histories"},
-	"simulation":               {"internal/verdict", "internal/rundir", "internal/clientloop", "internal/minimize", "raftnode", "reports", "checkers", "workloads", "nemesis", "systems", "clusters", "histories"},
-	"simulation/faults":        {"nemesis", "clusters", "histories"},
-	"simulation/reference":     {"simulation/faults", "internal/clientloop", "internal/refclient", "raftnode", "checkers", "workloads", "nemesis", "clusters", "histories"},
+	"simulation":               {"internal/verdict", "internal/rundir", "internal/clientloop", "internal/minimize", "raftnode", "reports", "checkers", "workloads", "nemesis/builtin", "nemesis/schedule", "systems", "clusters", "histories"},
+	"simulation/faults":        {"nemesis/builtin", "nemesis/schedule", "clusters", "histories"},
+	"simulation/reference":     {"simulation/faults", "internal/clientloop", "internal/refclient", "raftnode", "checkers", "workloads", "nemesis/builtin", "nemesis/schedule", "clusters", "histories"},
 	"internal/verdict":         {"internal/rundir", "reports", "checkers", "nemesis/schedule", "histories"},
 	"internal/rundir":          {"reports", "checkers", "nemesis/schedule", "histories"},
 	"internal/clientloop":      {"workloads", "histories"},
@@ -53,7 +53,9 @@ var mayImport = map[string][]string{
 	"nemesis/membership":       {"nemesis/control", "clusters", "histories"},
 	"nemesis/processes":        {"nemesis/control", "nemesis/agent", "clusters"},
 	"nemesis/control":          {"nemesis/agent", "clusters"},
-	"nemesis/schedule":         {"nemesis/agent", "mistakes", "histories"},
+	"nemesis/internal/catalog": {"nemesis/schedule", "clusters", "histories"},
+	"nemesis/builtin":          {"nemesis/internal/catalog"},
+	"nemesis/schedule":         {"mistakes", "histories"},
 	"nemesis/agent":            {"clusters"},
 	"systems":                  {"internal/refclient", "raftnode/kv", "clusters", "mistakes", "histories"},
 	"clusters":                 {},
@@ -76,7 +78,7 @@ var mayImport = map[string][]string{
 }
 
 // leaves are packages that import nothing of Capsize, and that every directory may import.
-var leaves = []string{"internal/files", "internal/procstat", "internal/self", "internal/wait", "internal/zstdframe"}
+var leaves = []string{"internal/faultspec", "internal/files", "internal/procstat", "internal/self", "internal/wait", "internal/zstdframe"}
 
 const module = "github.com/capsize-raft/capsize/"
 

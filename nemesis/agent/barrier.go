@@ -77,7 +77,7 @@ func (b *proxyBarrier) block(pairs []Pair) ([]Dropped, error) {
 		}
 		cut[pair] = true
 	}
-	return inPairs(b.proxy.Block(func(from, to string) bool { return cut[Pair{from, to}] })), nil
+	return inPairs(b.proxy.Block(func(from, to string) bool { return cut[Pair{From: from, To: to}] })), nil
 }
 
 func (b *proxyBarrier) dropped() ([]Dropped, error) { return inPairs(b.proxy.Held()), nil }
@@ -85,7 +85,7 @@ func (b *proxyBarrier) dropped() ([]Dropped, error) { return inPairs(b.proxy.Hel
 func inPairs(held []links.Held) []Dropped {
 	var dropped []Dropped
 	for _, h := range held {
-		dropped = append(dropped, Dropped{Pair{h.From, h.To}, h.Bytes})
+		dropped = append(dropped, Dropped{Pair{From: h.From, To: h.To}, h.Bytes})
 	}
 	return dropped
 }

@@ -10,11 +10,12 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/internal/faultspec"
 	"github.com/capsize-raft/capsize/nemesis/agent/clock"
 )
 
 // Clocks is the ability to change a process's clocks.
-const Clocks = "clock"
+const Clocks = faultspec.Clocks
 
 const maxClockLayers = 64
 
@@ -27,17 +28,10 @@ type Clock struct {
 }
 
 // ClockLayer is one change of the clocks, identified by its ID.
-type ClockLayer struct {
-	ID        string     `json:"id"`
-	Realtime  ClockShift `json:"realtime"`
-	Monotonic ClockShift `json:"monotonic"`
-}
+type ClockLayer = faultspec.ClockLayer
 
 // ClockShift is the change of one class of clocks.
-type ClockShift struct {
-	Jump time.Duration `json:"jump,omitempty"`
-	Rate float64       `json:"rate"` // relative to the kernel's; 0 freezes, 1 is unchanged
-}
+type ClockShift = faultspec.ClockShift
 
 // ClockReply answers Clock.
 type ClockReply struct {

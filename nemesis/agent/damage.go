@@ -11,16 +11,18 @@ import (
 	"path"
 	"path/filepath"
 	"slices"
+
+	"github.com/capsize-raft/capsize/internal/faultspec"
 )
 
 // The kinds of [Damage].
 const (
-	DamageKeep     = "keep"     // copies the files, for a later swap; the process may run
-	DamageFlip     = "flip"     // one bit of one file
-	DamageTruncate = "truncate" // the end of one file is lost
-	DamageWipe     = "wipe"     // all files are removed
-	DamageSwap     = "swap"     // all files are as at the keep with the same mark
-	DamageRestore  = "restore"  // all files are as before the damage with the same mark
+	DamageKeep     = "keep"                   // copies the files, for a later swap; the process may run
+	DamageFlip     = faultspec.DamageFlip     // one bit of one file
+	DamageTruncate = faultspec.DamageTruncate // the end of one file is lost
+	DamageWipe     = "wipe"                   // all files are removed
+	DamageSwap     = faultspec.DamageSwap     // all files are as at the keep with the same mark
+	DamageRestore  = "restore"                // all files are as before the damage with the same mark
 )
 
 // Damage changes the data files of a process, or restores them. The process must not run, except for the kind keep.

@@ -14,13 +14,14 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/internal/faultspec"
 	"github.com/capsize-raft/capsize/internal/self"
 	"github.com/capsize-raft/capsize/internal/wait"
 	"github.com/capsize-raft/capsize/nemesis/agent/disk"
 )
 
 // Disks is the ability to make a process's disk fail.
-const Disks = "disk"
+const Disks = faultspec.Disks
 
 // Disk sets the faults of a process's disk. It replaces the earlier Disk, so no rules heal it. A rule that stays keeps
 // its counts.

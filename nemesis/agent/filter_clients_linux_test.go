@@ -62,7 +62,7 @@ func TestClientsAreCutAtTheirPortsAndTheSessionLivesOn(t *testing.T) {
 	if !proctest.InNamespace(t, roleVariable) {
 		return
 	}
-	request, answer := Pair{clusters.Client, "n1"}, Pair{"n1", clusters.Client}
+	request, answer := Pair{From: clusters.Client, To: "n1"}, Pair{From: "n1", To: clusters.Client}
 	for name, a := range families {
 		t.Run(name, func(t *testing.T) {
 			system, sshd := echo(t, a.self), echo(t, a.self)
@@ -158,9 +158,9 @@ func TestDatagramsOfClientsAreCut(t *testing.T) {
 				asked, answer bool
 			}{
 				{nil, true, true},
-				{[]Pair{{clusters.Client, "n1"}}, false, true},
-				{[]Pair{{"n1", clusters.Client}}, true, false},
-				{[]Pair{{clusters.Client, "n1"}, {"n1", clusters.Client}}, false, false},
+				{[]Pair{{From: clusters.Client, To: "n1"}}, false, true},
+				{[]Pair{{From: "n1", To: clusters.Client}}, true, false},
+				{[]Pair{{From: clusters.Client, To: "n1"}, {From: "n1", To: clusters.Client}}, false, false},
 			} {
 				if _, err := f.block(c.cut); err != nil {
 					t.Fatal(err)
@@ -193,7 +193,7 @@ func TestClientsWhoseTrafficCannotBeToldApartAreNotCut(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, pair := range []Pair{{clusters.Client, "n1"}, {"n1", clusters.Client}} {
+		for _, pair := range []Pair{{From: clusters.Client, To: "n1"}, {From: "n1", To: clusters.Client}} {
 			if _, err := f.block([]Pair{pair}); err == nil || !strings.Contains(err.Error(), want) {
 				t.Errorf("%+v: %v, want %q", c, err, want)
 			}
@@ -201,7 +201,7 @@ func TestClientsWhoseTrafficCannotBeToldApartAreNotCut(t *testing.T) {
 		if f.clients() == nil {
 			t.Errorf("%+v: clients can be cut, it says", c)
 		}
-		if _, err := f.block([]Pair{{clusters.Client, "n2"}}); err != nil {
+		if _, err := f.block([]Pair{{From: clusters.Client, To: "n2"}}); err != nil {
 			t.Errorf("what is cut on another node: %v", err)
 		}
 		if err := f.close(); err != nil {
@@ -250,7 +250,7 @@ func TestNeighbourDiscoveryOfACutPeerPasses(t *testing.T) {
 			}
 		}
 	}
-	if _, err := f.block([]Pair{{"n2", "n1"}}); err != nil {
+	if _, err := f.block([]Pair{{From: "n2", To: "n1"}}); err != nil {
 		t.Fatal(err)
 	}
 	for kind, want := range map[byte]bool{128: false, 132: false, 133: true, 135: true, 136: true, 137: true, 138: false} {

@@ -110,10 +110,10 @@ func (f *filter) block(pairs []Pair) ([]Dropped, error) {
 // add adds this node's part of cutting a pair.
 func (f *filter) add(wanted drops, pair Pair) error {
 	switch {
-	case pair == Pair{clusters.Client, f.node}:
+	case pair == Pair{From: clusters.Client, To: f.node}:
 		wanted.add(requests, f.client)
 		return f.clients()
-	case pair == Pair{f.node, clusters.Client}:
+	case pair == Pair{From: f.node, To: clusters.Client}:
 		wanted.add(answers, f.client)
 		return f.clients()
 	case pair.To == f.node:
@@ -355,18 +355,18 @@ func (f *filter) count(sorts ...string) (map[Pair]uint64, error) {
 func (f *filter) pairs(sort string, address netip.Addr) []Pair {
 	switch sort {
 	case requests:
-		return []Pair{{clusters.Client, f.node}}
+		return []Pair{{From: clusters.Client, To: f.node}}
 	case answers:
-		return []Pair{{f.node, clusters.Client}}
+		return []Pair{{From: f.node, To: clusters.Client}}
 	}
 	var pairs []Pair
 	for _, name := range slices.Sorted(maps.Keys(f.peers)) {
 		switch {
 		case f.peers[name] != address && f.aliases[address] != name:
 		case sort == strays:
-			pairs = append(pairs, Pair{f.node, name})
+			pairs = append(pairs, Pair{From: f.node, To: name})
 		default:
-			pairs = append(pairs, Pair{name, f.node})
+			pairs = append(pairs, Pair{From: name, To: f.node})
 		}
 	}
 	return pairs

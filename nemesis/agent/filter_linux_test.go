@@ -116,7 +116,7 @@ func TestTheFilterDropsWhatComesFromACutPeerAndNothingElse(t *testing.T) {
 			if got := datagrams(t, a.peer, a.self, 5); got != 5 {
 				t.Fatalf("%d of 5 arrive on an open network", got)
 			}
-			if _, err := f.block([]Pair{{"n2", "n1"}, {"n1", "n2"}}); err != nil {
+			if _, err := f.block([]Pair{{From: "n2", To: "n1"}, {From: "n1", To: "n2"}}); err != nil {
 				t.Fatal(err)
 			}
 			if got := datagrams(t, a.peer, a.self, 5); got != 0 {
@@ -138,7 +138,7 @@ func TestTheFilterDropsWhatComesFromACutPeerAndNothingElse(t *testing.T) {
 			if got := datagrams(t, a.peer, a.self, 5); got != 5 {
 				t.Errorf("%d of 5 arrive after the heal", got)
 			}
-			if _, err := f.block([]Pair{{"n3", "n1"}}); err == nil || !strings.Contains(err.Error(), "address of n3") {
+			if _, err := f.block([]Pair{{From: "n3", To: "n1"}}); err == nil || !strings.Contains(err.Error(), "address of n3") {
 				t.Errorf("a peer without an address: %v", err)
 			}
 			if err := f.close(); err != nil {
@@ -165,9 +165,9 @@ func TestTheFilterReplacesWhatItCuts(t *testing.T) {
 		cut    []Pair
 		n2, n3 int
 	}{
-		{[]Pair{{"n2", "n1"}}, 0, 1},
-		{[]Pair{{"n3", "n1"}}, 1, 0},
-		{[]Pair{{"n2", "n1"}, {"n3", "n1"}}, 0, 0},
+		{[]Pair{{From: "n2", To: "n1"}}, 0, 1},
+		{[]Pair{{From: "n3", To: "n1"}}, 1, 0},
+		{[]Pair{{From: "n2", To: "n1"}, {From: "n3", To: "n1"}}, 0, 0},
 		{nil, 1, 1},
 	} {
 		if _, err := f.block(step.cut); err != nil {
@@ -188,7 +188,7 @@ func TestTheKernelForgetsTheFilterOfAnAgentThatDied(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := made.block([]Pair{{"n2", "n1"}}); err != nil {
+	if _, err := made.block([]Pair{{From: "n2", To: "n1"}}); err != nil {
 		t.Fatal(err)
 	}
 	f := made.(*filter)
@@ -203,7 +203,7 @@ func TestTheKernelForgetsTheFilterOfAnAgentThatDied(t *testing.T) {
 	}
 	eventually(t, "the table is gone", func() bool { return len(tableNames(t)) == 0 })
 	f.conn, f.made = nil, false
-	if _, err := f.block([]Pair{{"n2", "n1"}}); err != nil {
+	if _, err := f.block([]Pair{{From: "n2", To: "n1"}}); err != nil {
 		t.Errorf("a block after a lost socket: %v", err)
 	}
 }
@@ -217,7 +217,7 @@ func TestTheControllersAddressIsNeverCut(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := f.block([]Pair{{"n2", "n1"}}); err == nil || !strings.Contains(err.Error(), "controller's session") {
+	if _, err := f.block([]Pair{{From: "n2", To: "n1"}}); err == nil || !strings.Contains(err.Error(), "controller's session") {
 		t.Errorf("got %v", err)
 	}
 }
@@ -251,7 +251,7 @@ func TestProbesOfACutPeerDoNotArriveThroughTheKernel(t *testing.T) {
 			if at1, at2 := round(1); !at1 || !at2 {
 				t.Fatalf("open: %v %v", at1, at2)
 			}
-			one := Block{Pairs: []Pair{{"n2", "n1"}}}
+			one := Block{Pairs: []Pair{{From: "n2", To: "n1"}}}
 			must(n1, one)
 			must(n2, one)
 			if at1, at2 := round(2); at1 || !at2 {
@@ -279,7 +279,7 @@ func TestClientsInATunnelAreCutAtTheAddressOfTheNode(t *testing.T) {
 		hello.ClientPorts, hello.LocalClients = []int{7080}, tunneled
 		f, err := newFilter("r", hello)
 		if err == nil {
-			_, err = f.block([]Pair{{"client", "n1"}})
+			_, err = f.block([]Pair{{From: "client", To: "n1"}})
 		}
 		if err == nil {
 			err = Probe{}.sendFrom(hello.Peers["n1"].address(), "127.0.0.1:7080", []byte("x"))

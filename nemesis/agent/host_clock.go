@@ -9,10 +9,11 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/internal/faultspec"
 )
 
 // HostClock is the ability to set the clock of the whole machine.
-const HostClock = "clock.host"
+const HostClock = faultspec.HostClock
 
 // The rates that adjtimex(2) allows, in seconds per second and in ticks.
 const (

@@ -11,17 +11,18 @@ import (
 	"sync"
 
 	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/internal/faultspec"
 	"github.com/capsize-raft/capsize/nemesis/agent/limits"
 )
 
 // Names of the abilities to limit a process.
 const (
-	LimitCPU       = "limit.cpu"
-	LimitMemory    = "limit.memory"
-	LimitFiles     = "limit.files"
-	LimitProcesses = "limit.processes"
-	LimitIO        = "limit.io"
-	Freezing       = "freeze"
+	LimitCPU       = faultspec.LimitCPU
+	LimitMemory    = faultspec.LimitMemory
+	LimitFiles     = faultspec.LimitFiles
+	LimitProcesses = faultspec.LimitProcesses
+	LimitIO        = faultspec.LimitIO
+	Freezing       = faultspec.Freezing
 )
 
 var limitAbilities = map[limits.Resource]string{

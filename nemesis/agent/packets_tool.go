@@ -165,7 +165,7 @@ func (p *packetTool) shapePackets(pairs []ShapedPair) (ShapeReply, error) {
 	counts := p.shaper.Counts()
 	for name, address := range p.peers {
 		if count, shaped := counts[address]; shaped {
-			reply.Counts = append(reply.Counts, ShapedCount{Pair{name, p.node}, count})
+			reply.Counts = append(reply.Counts, ShapedCount{Pair{From: name, To: p.node}, count})
 		}
 	}
 	unread, err := p.shaper.Unread()
@@ -196,12 +196,12 @@ func (p *packetTool) shapeStreams(pairs []ShapedPair) (ShapeReply, error) {
 		shapes[pair.Pair] = pair.Shape
 	}
 	p.proxy.ShapeStreams(func(from, to string) (packets.Shape, bool) {
-		shape, shaped := shapes[Pair{from, to}]
+		shape, shaped := shapes[Pair{From: from, To: to}]
 		return shape, shaped
 	})
 	reply := ShapeReply{}
 	for _, shaped := range p.proxy.Counts() {
-		reply.Counts = append(reply.Counts, ShapedCount{Pair{shaped.From, shaped.To}, shaped.Count})
+		reply.Counts = append(reply.Counts, ShapedCount{Pair{From: shaped.From, To: shaped.To}, shaped.Count})
 	}
 	return reply, nil
 }

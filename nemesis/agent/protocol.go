@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/internal/faultspec"
 	"github.com/capsize-raft/capsize/nemesis/agent/packets"
 )
 
@@ -153,11 +154,8 @@ type Block struct {
 	Pairs []Pair `json:"pairs"`
 }
 
-// Pair is one direction between two nodes, or between a node and [clusters.Client]: what From sends to To.
-type Pair struct {
-	From string `json:"from"`
-	To   string `json:"to"`
-}
+// Pair is one direction between two nodes, or between a node and [clusters.Client].
+type Pair = faultspec.Pair
 
 // Linked asks which nodes have connected over a link.
 type Linked struct{}
@@ -187,10 +185,7 @@ type Shape struct {
 }
 
 // ShapedPair is one direction between two nodes, with what happens to its packets.
-type ShapedPair struct {
-	Pair
-	Shape packets.Shape `json:"shape"`
-}
+type ShapedPair = faultspec.ShapedPair
 
 // ShapeReply answers Shape.
 type ShapeReply struct {

@@ -5,30 +5,27 @@ import (
 	"errors"
 
 	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/internal/faultspec"
 )
 
 // Names of abilities. A fault declares which of them it needs.
 const (
-	Partitions = "partitions"
-	Clients    = "partitions.clients" // cut from the checker's clients
-	Processes  = "processes"          // start, kill, pause: every agent has it
-	DataFiles  = "files of data"      // change them while the process is down: every agent has it
+	Partitions = faultspec.Partitions
+	Clients    = faultspec.Clients   // cut from the checker's clients
+	Processes  = "processes"         // start, kill, pause: every agent has it
+	DataFiles  = faultspec.DataFiles // change them while the process is down: every agent has it
 
-	PacketDelay     = "packet.delay"
-	PacketLoss      = "packet.loss"
-	PacketDuplicate = "packet.duplicate"
-	PacketReorder   = "packet.reorder"
-	PacketCorrupt   = "packet.corrupt"
-	PacketReset     = "packet.reset"
-	PacketRate      = "packet.rate"
+	PacketDelay     = faultspec.PacketDelay
+	PacketLoss      = faultspec.PacketLoss
+	PacketDuplicate = faultspec.PacketDuplicate
+	PacketReorder   = faultspec.PacketReorder
+	PacketCorrupt   = faultspec.PacketCorrupt
+	PacketReset     = faultspec.PacketReset
+	PacketRate      = faultspec.PacketRate
 )
 
 // Ability is something that an agent can do on its node, or the reason why it cannot.
-type Ability struct {
-	Name string `json:"name"`
-	How  string `json:"how,omitempty"` // the mechanism: "nftables", "vDSO hook"; empty if there is none
-	Why  string `json:"why,omitempty"` // there is none, and what to do about it
-}
+type Ability = faultspec.Ability
 
 // tool injects one kind of fault on the node. It handles several requests at the same time.
 type tool interface {

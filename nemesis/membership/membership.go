@@ -23,6 +23,7 @@ import (
 	"sync/atomic"
 
 	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/internal/faultspec"
 )
 
 // System is the system's own interface to the members of its cluster.
@@ -53,15 +54,13 @@ type Processes interface {
 var ErrNoSystem = errors.New("the system has no interface to change its members")
 
 // State is what a node is to the cluster.
-type State uint8
+type State = faultspec.State
 
 const (
-	Voter State = iota
-	Learner
-	Removed
+	Voter   = faultspec.Voter
+	Learner = faultspec.Learner
+	Removed = faultspec.Removed
 )
-
-func (s State) String() string { return [...]string{"a voter", "a learner", "removed"}[s] }
 
 // Members are the members of the cluster, and what the active steps want them to be.
 type Members struct {

@@ -8,9 +8,7 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/nemesis/agent"
-	"github.com/capsize-raft/capsize/nemesis/agent/disk"
-	"github.com/capsize-raft/capsize/nemesis/agent/packets"
+	"github.com/capsize-raft/capsize/internal/faultspec"
 )
 
 // Fault is the part of a fault that a schedule needs: what it is, and what a step of it does.
@@ -32,8 +30,8 @@ type About struct {
 	Params  []Param
 	// Target is the target of a step that names none.
 	Target func(Params) string
-	// Needs returns the abilities that a step takes, all of them: of the agents (see [agent.Ability]), or of the system
-	// under test, such as [Membership]. Nil: the fault works everywhere.
+	// Needs returns the abilities that a step takes, all of them: of the agents (see [faultspec.Ability]), or of the
+	// system under test, such as [Membership]. Nil: the fault works everywhere.
 	Needs func(Params) []string
 
 	// Effect is what checkers and reports must know of the fault.
@@ -145,13 +143,13 @@ type Planned struct {
 	// Sides are the groups of a partition in which all nodes reach each other, both ways. A node may be in several. Nil
 	// for faults without such groups.
 	Sides  [][]string
-	Pairs  []agent.Pair // that a partition cuts; nil for other faults
-	Flaps  bool         // the pairs are cut only for a part of the time
-	Shaped []agent.Pair // on which packets are late or lost; nil for other faults
-	Shape  packets.Shape
-	Clock  agent.ClockLayer // what happens to the clocks of the nodes' processes, without later jumps
-	Disk   []disk.Rule      // what happens to the disks of the nodes
-	Detail string           // for people
+	Pairs  []faultspec.Pair // that a partition cuts; nil for other faults
+	Flaps  bool             // the pairs are cut only for a part of the time
+	Shaped []faultspec.Pair // on which packets are late or lost; nil for other faults
+	Shape  faultspec.Shape
+	Clock  faultspec.ClockLayer // what happens to the clocks of the nodes' processes, without later jumps
+	Disk   []faultspec.Rule     // what happens to the disks of the nodes
+	Detail string               // for people
 	// Down are the nodes that take no part in the cluster while the fault is active: killed or paused. Nodes that are
 	// only cut off follow from Pairs.
 	Down     []string
@@ -192,6 +190,12 @@ func Register(fault Fault) {
 		panic(fmt.Sprintf("register the fault %q: the name is taken or empty", name))
 	}
 	registry, byName[name] = append(registry, fault), fault
+}
+
+// Extend replaces a registered fault with one that has the same description and can do more, such as inject it.
+func Extend(fault Fault) {
+	name := fault.About().Name
+	registry[slices.Index(FaultNames(), name)], byName[name] = fault, fault
 }
 
 // Faults returns all registered faults.

@@ -3,14 +3,14 @@ package schedule
 import (
 	"slices"
 
-	"github.com/capsize-raft/capsize/nemesis/agent"
+	"github.com/capsize-raft/capsize/internal/faultspec"
 )
 
 // MajorityWorks reports whether some majority of the nodes can work together under the active steps: there is a node
 // that is up, and exchanges messages in both directions with enough others that are up. That node could lead them.
 func MajorityWorks(nodes []string, active []Planned) bool {
 	down := make(map[string]bool)
-	cut := make(map[agent.Pair]bool)
+	cut := make(map[faultspec.Pair]bool)
 	for _, planned := range active {
 		for _, node := range planned.Down {
 			down[node] = true
@@ -25,10 +25,10 @@ func MajorityWorks(nodes []string, active []Planned) bool {
 }
 
 // reached returns the nodes that are up and exchange messages with a node, itself included.
-func reached(node string, nodes []string, cut map[agent.Pair]bool, down map[string]bool) []string {
+func reached(node string, nodes []string, cut map[faultspec.Pair]bool, down map[string]bool) []string {
 	return filter(nodes, func(other string) bool {
 		return other == node || !down[other] &&
-			!cut[agent.Pair{From: node, To: other}] && !cut[agent.Pair{From: other, To: node}]
+			!cut[faultspec.Pair{From: node, To: other}] && !cut[faultspec.Pair{From: other, To: node}]
 	})
 }
 
@@ -49,7 +49,7 @@ func (p Planned) LeaderSide(nodes []string) string {
 	if len(p.Pairs) == 0 || !slices.Contains(nodes, p.Leader) {
 		return ""
 	}
-	cut := make(map[agent.Pair]bool)
+	cut := make(map[faultspec.Pair]bool)
 	for _, pair := range p.Pairs {
 		cut[pair] = true
 	}

@@ -5,34 +5,34 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/capsize-raft/capsize/nemesis/agent"
+	"github.com/capsize-raft/capsize/internal/faultspec"
 )
 
 // Between returns all pairs from one group of nodes to another.
-func Between(from, to []string) []agent.Pair {
-	var pairs []agent.Pair
+func Between(from, to []string) []faultspec.Pair {
+	var pairs []faultspec.Pair
 	for _, f := range from {
 		for _, t := range to {
-			pairs = append(pairs, agent.Pair{From: f, To: t})
+			pairs = append(pairs, faultspec.Pair{From: f, To: t})
 		}
 	}
 	return pairs
 }
 
 // AllPairs returns all directed pairs of different nodes.
-func AllPairs(nodes []string) []agent.Pair {
-	return slices.DeleteFunc(Between(nodes, nodes), func(p agent.Pair) bool { return p.From == p.To })
+func AllPairs(nodes []string) []faultspec.Pair {
+	return slices.DeleteFunc(Between(nodes, nodes), func(p faultspec.Pair) bool { return p.From == p.To })
 }
 
 // SortPairs sorts pairs by sender, then by receiver.
-func SortPairs(pairs []agent.Pair) {
-	slices.SortFunc(pairs, func(a, b agent.Pair) int {
+func SortPairs(pairs []faultspec.Pair) {
+	slices.SortFunc(pairs, func(a, b faultspec.Pair) int {
 		return cmp.Or(cmp.Compare(a.From, b.From), cmp.Compare(a.To, b.To))
 	})
 }
 
 // DescribePairs lists sorted pairs for people, those of one sender together: "n1->n2,n3 n2->n1".
-func DescribePairs(pairs []agent.Pair) string {
+func DescribePairs(pairs []faultspec.Pair) string {
 	var senders []string
 	for from := 0; from < len(pairs); {
 		to := from
@@ -47,7 +47,7 @@ func DescribePairs(pairs []agent.Pair) string {
 }
 
 // PairNames returns pairs as the parameter pairs of a fault has them: n1>n2.
-func PairNames(pairs []agent.Pair) []string {
+func PairNames(pairs []faultspec.Pair) []string {
 	names := make([]string, len(pairs))
 	for i, pair := range pairs {
 		names[i] = pair.From + ">" + pair.To

@@ -6,11 +6,11 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/capsize-raft/capsize/nemesis/agent"
+	"github.com/capsize-raft/capsize/internal/faultspec"
 )
 
 // Survey has the abilities of each node, as its agent reported them.
-type Survey map[string][]agent.Ability
+type Survey map[string][]faultspec.Ability
 
 // Without returns the survey with one ability missing on all nodes, for that reason.
 func (s Survey) Without(name, why string) Survey {
@@ -69,13 +69,13 @@ func abridge(why []string) string {
 	return first
 }
 
-func find(abilities []agent.Ability, name string) agent.Ability {
+func find(abilities []faultspec.Ability, name string) faultspec.Ability {
 	for _, ability := range abilities {
 		if ability.Name == name {
 			return ability
 		}
 	}
-	return agent.Ability{Name: name, Why: fmt.Sprintf("its agent does not know the ability %q", name)}
+	return faultspec.Ability{Name: name, Why: fmt.Sprintf("its agent does not know the ability %q", name)}
 }
 
 // Check returns an [Error] for the first step that the surveyed nodes do not support.

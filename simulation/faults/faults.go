@@ -13,10 +13,8 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
-	_ "github.com/capsize-raft/capsize/nemesis" // registers the faults
-	"github.com/capsize-raft/capsize/nemesis/agent"
-	"github.com/capsize-raft/capsize/nemesis/agent/disk"
-	"github.com/capsize-raft/capsize/nemesis/membership"
+	"github.com/capsize-raft/capsize/internal/faultspec"
+	_ "github.com/capsize-raft/capsize/nemesis/builtin" // registers the faults
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
@@ -27,18 +25,19 @@ type Cluster struct {
 	// Leader returns the node that leads the highest term, or nothing.
 	Leader func() string
 	// Cut drops or holds what is sent over exactly these directed pairs. clusters.Client stands for all clients.
-	Cut func([]agent.Pair)
-	// Kill ends the process of a node. lost is empty, or one of disk.PowerAll, disk.PowerPrefix and disk.PowerPages:
-	// then the power fails, and so much of what was not synced is lost. The node may be down already.
+	Cut func([]faultspec.Pair)
+	// Kill ends the process of a node. lost is empty, or one of faultspec.PowerAll, faultspec.PowerPrefix and
+	// faultspec.PowerPages: then the power fails, and so much of what was not synced is lost. The node may be down
+	// already.
 	Kill          func(node, lost string)
 	Start         func(node string) // starts a process that was killed
 	Pause, Resume func(node string)
 
-	Shape func([]agent.ShapedPair) // changes the messages of exactly these pairs
+	Shape func([]faultspec.ShapedPair) // changes the messages of exactly these pairs
 	// Rate sets how fast the clock for time-outs runs: 1 is right, 0 stands still.
 	Rate func(node string, rate float64)
 	// Disk sets the rules for the operations on the node's disk.
-	Disk func(node string, rules []disk.Rule)
+	Disk func(node string, rules []faultspec.Rule)
 	// Transfer asks the cluster to transfer leadership. The fault takes effect when Leader returns the node.
 	Transfer func(to string)
 	// Want sets what a node must be to the cluster, which then changes its members.
@@ -259,7 +258,7 @@ func (n *Nemesis) check(p schedule.Planned) error {
 
 // isDown reports whether an active step keeps a node down. One that ended just now does not.
 func (n *Nemesis) isDown(node string) bool {
-	if n.members()[node].State == membership.Removed || n.isJoining(node) {
+	if n.members()[node].State == faultspec.Removed || n.isJoining(node) {
 		return true
 	}
 	return slices.ContainsFunc(n.steps, func(s step) bool {

@@ -7,12 +7,12 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/nemesis/membership"
+	"github.com/capsize-raft/capsize/internal/faultspec"
 )
 
 // Member is what a node must be to its cluster. The zero value is a voter.
 type Member struct {
-	State membership.State
+	State faultspec.State
 	// AtOnce: a removed node is added as a voter, not as a learner that is promoted later.
 	AtOnce bool
 	// Replaced, if not 0, is the step for which a new member, without data, takes the place of the present one.
@@ -36,21 +36,21 @@ func (s *step) claim() (nodes []string, want Member) {
 	}
 	switch p := s.planned; p.Fault {
 	case "remove":
-		return p.Nodes, Member{State: membership.Removed}
+		return p.Nodes, Member{State: faultspec.Removed}
 	case "add":
 		if p.Params.Is("as", "learner") {
-			return p.Nodes, Member{State: membership.Learner}
+			return p.Nodes, Member{State: faultspec.Learner}
 		}
 		return p.Nodes, Member{AtOnce: true}
 	case "demote":
-		return p.Nodes, Member{State: membership.Learner}
+		return p.Nodes, Member{State: faultspec.Learner}
 	case "promote":
 		return p.Nodes, Member{}
 	case "replace":
 		return p.Nodes, Member{Replaced: s.id}
 	case "churn":
 		if s.turn%2 == 0 {
-			return s.changing(), Member{State: membership.Removed}
+			return s.changing(), Member{State: faultspec.Removed}
 		}
 	}
 	return nil, Member{}
@@ -87,13 +87,13 @@ func (n *Nemesis) members() map[string]Member {
 func (n *Nemesis) checkVoters(s *step) error {
 	taken := map[string]bool{}
 	for node, want := range n.members() {
-		taken[node] = want.State != membership.Voter
+		taken[node] = want.State != faultspec.Voter
 	}
 	trial := *s
 	trial.phase = landing
 	nodes, want := trial.claim()
 	for _, node := range nodes {
-		taken[node] = want.State != membership.Voter || want.Replaced != 0
+		taken[node] = want.State != faultspec.Voter || want.Replaced != 0
 	}
 	left := len(n.cluster.Nodes)
 	for _, gone := range taken {

@@ -5,24 +5,22 @@ import (
 	"slices"
 	"time"
 
-	"github.com/capsize-raft/capsize/nemesis/agent"
-	"github.com/capsize-raft/capsize/nemesis/agent/disk"
-	"github.com/capsize-raft/capsize/nemesis/agent/packets"
+	"github.com/capsize-raft/capsize/internal/faultspec"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
 // effect is what one active step does to the cluster at a time.
 type effect struct {
-	cut    []agent.Pair
-	shaped []agent.Pair
-	shape  packets.Shape
+	cut    []faultspec.Pair
+	shaped []faultspec.Pair
+	shape  faultspec.Shape
 	down   []string
 	lost   string // what a power failure loses; empty: the power does not fail
 	paused []string
 	slow   []string // nodes whose clocks run at rate
 	rate   float64
 	disks  []string // nodes whose disks follow the rules
-	rules  []disk.Rule
+	rules  []faultspec.Rule
 }
 
 // servingTime is how long a rolling restart leaves a node alone before the next one.
@@ -111,19 +109,19 @@ func (c Cluster) Supports(fault string, params schedule.Params) bool {
 
 // state is what the nemesis has made of the cluster.
 type state struct {
-	cut          []agent.Pair
-	shaped       []agent.ShapedPair
+	cut          []faultspec.Pair
+	shaped       []faultspec.ShapedPair
 	down, paused map[string]bool
 	killedBy     map[string][]int // the steps that keep a node down
 	rates        map[string]float64
-	rules        map[string][]disk.Rule
+	rules        map[string][]faultspec.Rule
 	members      map[string]Member
 }
 
 func newState() state {
 	return state{
 		down: make(map[string]bool), paused: make(map[string]bool), killedBy: make(map[string][]int),
-		rates: make(map[string]float64), rules: make(map[string][]disk.Rule),
+		rates: make(map[string]float64), rules: make(map[string][]faultspec.Rule),
 	}
 }
 
@@ -174,10 +172,10 @@ func (n *Nemesis) apply() {
 }
 
 // shape adds what a step does to the messages of a pair.
-func (s *state) shape(pair agent.Pair, shape packets.Shape) {
-	at := slices.IndexFunc(s.shaped, func(other agent.ShapedPair) bool { return other.Pair == pair })
+func (s *state) shape(pair faultspec.Pair, shape faultspec.Shape) {
+	at := slices.IndexFunc(s.shaped, func(other faultspec.ShapedPair) bool { return other.Pair == pair })
 	if at < 0 {
-		s.shaped = append(s.shaped, agent.ShapedPair{Pair: pair, Shape: shape})
+		s.shaped = append(s.shaped, faultspec.ShapedPair{Pair: pair, Shape: shape})
 		return
 	}
 	s.shaped[at].Shape = s.shaped[at].Shape.And(shape)

@@ -14,8 +14,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/capsize-raft/capsize/nemesis/agent"
-	"github.com/capsize-raft/capsize/nemesis/agent/packets"
+	"github.com/capsize-raft/capsize/internal/faultspec"
 )
 
 const (
@@ -39,7 +38,7 @@ type Network struct {
 	seed uint64
 
 	mu        sync.Mutex // guards everything below, and all connections
-	links     map[agent.Pair]*link
+	links     map[faultspec.Pair]*link
 	listeners map[string]*Listener
 	off       map[string]bool // hosts without power
 }
@@ -47,9 +46,9 @@ type Network struct {
 // link is the state of a direction.
 type link struct {
 	cut     bool
-	shape   packets.Shape
+	shape   faultspec.Shape
 	began   time.Time // of the shape
-	jitter  packets.Jitter
+	jitter  faultspec.Jitter
 	free    time.Time // when the limited rate has carried everything so far
 	dialled uint64    // connections so far
 	streams []*stream // that are in use
@@ -58,15 +57,15 @@ type link struct {
 // New returns a network. The seed determines all delays.
 func New(seed uint64) *Network {
 	return &Network{
-		seed: seed, links: make(map[agent.Pair]*link), listeners: make(map[string]*Listener), off: make(map[string]bool),
+		seed: seed, links: make(map[faultspec.Pair]*link), listeners: make(map[string]*Listener), off: make(map[string]bool),
 	}
 }
 
 // Cut cuts exactly these links, and restores all others.
-func (n *Network) Cut(cut []agent.Pair) {
+func (n *Network) Cut(cut []faultspec.Pair) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	want := make(map[agent.Pair]bool)
+	want := make(map[faultspec.Pair]bool)
 	for _, l := range cut {
 		want[l] = true
 		n.link(l)
@@ -89,11 +88,11 @@ func (n *Network) Cut(cut []agent.Pair) {
 
 // Shape gives exactly these links a shape, and removes that of all others. What is in flight keeps its time. Since a
 // stream has one order, packets are neither duplicated nor reordered.
-func (n *Network) Shape(shaped []agent.ShapedPair) {
+func (n *Network) Shape(shaped []faultspec.ShapedPair) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	for _, l := range n.links {
-		l.shape = packets.Shape{}
+		l.shape = faultspec.Shape{}
 	}
 	for _, one := range shaped {
 		l := n.link(one.Pair)
@@ -102,7 +101,7 @@ func (n *Network) Shape(shaped []agent.ShapedPair) {
 }
 
 // link returns the state of a link. The caller holds n.mu.
-func (n *Network) link(at agent.Pair) *link {
+func (n *Network) link(at faultspec.Pair) *link {
 	l := n.links[at]
 	if l == nil {
 		l = &link{}
@@ -115,7 +114,7 @@ func (n *Network) link(at agent.Pair) *link {
 func (l *link) latency(now time.Time, size int, random *rand.Rand) time.Duration {
 	took := minLatency + time.Duration(random.Int64N(int64(maxLatency-minLatency)))
 	s := l.shape
-	if s == (packets.Shape{}) {
+	if s == (faultspec.Shape{}) {
 		return took
 	}
 	if s.Rate > 0 {

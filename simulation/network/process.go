@@ -13,7 +13,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/capsize-raft/capsize/nemesis/agent"
+	"github.com/capsize-raft/capsize/internal/faultspec"
 )
 
 // Process is a program that runs on a host, from its start until [Process.Kill]. Its methods can be called
@@ -195,7 +195,7 @@ func (p *Process) connect(address string) (*endpoint, time.Duration, error) {
 		return nil, redialTime, net.ErrClosed
 	}
 	host, _, _ := strings.Cut(address, ":")
-	there, back := n.link(agent.Pair{From: p.host, To: host}), n.link(agent.Pair{From: host, To: p.host})
+	there, back := n.link(faultspec.Pair{From: p.host, To: host}), n.link(faultspec.Pair{From: host, To: p.host})
 	there.dialled++
 	random := rand.New(rand.NewPCG(n.seed^hash(p.host+">"+host), there.dialled))
 	now := time.Now()

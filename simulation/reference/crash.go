@@ -5,13 +5,13 @@ import (
 	"slices"
 
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/nemesis/agent/disk"
+	"github.com/capsize-raft/capsize/internal/faultspec"
 	"github.com/capsize-raft/capsize/raftnode/persist"
 	"github.com/capsize-raft/capsize/raftnode/replica"
 )
 
 // kill ends the host's process. What it was writing may have reached the kernel, or not. If the power fails, the
-// disk also loses data that was not synced: all with [disk.PowerAll], otherwise any part.
+// disk also loses data that was not synced: all with [faultspec.PowerAll], otherwise any part.
 func (h *host) kill(lost string) {
 	h.wanted, h.paused = false, false
 	if p := h.process; p != nil {
@@ -30,7 +30,7 @@ func (h *host) kill(lost string) {
 	}
 	switch lost {
 	case "":
-	case disk.PowerAll:
+	case faultspec.PowerAll:
 		h.disk.RestartSynced()
 	default:
 		h.disk.Restart()

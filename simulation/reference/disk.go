@@ -11,7 +11,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/capsize-raft/capsize/nemesis/agent/disk"
+	"github.com/capsize-raft/capsize/internal/faultspec"
 	"github.com/capsize-raft/capsize/raftnode/files"
 	"github.com/capsize-raft/capsize/raftnode/files/crashfs"
 )
@@ -27,7 +27,7 @@ type badDisk struct {
 }
 
 type rule struct {
-	disk.Rule
+	faultspec.Rule
 	matched, fired int64
 }
 
@@ -40,7 +40,7 @@ var errnoTexts = map[string]string{
 }
 
 // set replaces the rules. What waited for the end of a stall continues.
-func (d *badDisk) set(rules []disk.Rule) {
+func (d *badDisk) set(rules []faultspec.Rule) {
 	d.rules = nil
 	for _, r := range rules {
 		d.rules = append(d.rules, &rule{Rule: r})
@@ -63,7 +63,7 @@ func (d *badDisk) meet(on, name string, effects ...string) *rule {
 			continue
 		}
 		r.fired++
-		d.failed = d.failed || r.Effect != disk.EffectDelay
+		d.failed = d.failed || r.Effect != faultspec.EffectDelay
 		return r
 	}
 	return nil
@@ -82,7 +82,7 @@ func (r *rule) concerns(name string) bool {
 
 // fail returns the error of an operation that a rule lets fail.
 func (d *badDisk) fail(on, name string) error {
-	if r := d.meet(on, name, disk.EffectError); r != nil {
+	if r := d.meet(on, name, faultspec.EffectError); r != nil {
 		return fmt.Errorf("%s %s: %s", on, name, errnoTexts[cmp.Or(r.Errno, "EIO")])
 	}
 	return nil
@@ -90,14 +90,14 @@ func (d *badDisk) fail(on, name string) error {
 
 // after calls a function when an operation of that duration has ended.
 func (d *badDisk) after(duration time.Duration, do func()) {
-	for _, on := range [...]string{disk.OnWrite, disk.OnFsync} {
-		if r := d.meet(on, "", disk.EffectDelay); r != nil {
+	for _, on := range [...]string{faultspec.OnWrite, faultspec.OnFsync} {
+		if r := d.meet(on, "", faultspec.EffectDelay); r != nil {
 			duration += r.Delay
 		}
 	}
 	d.cluster.after(duration, func() {
 		for _, r := range d.rules {
-			if r.Effect == disk.EffectStall && r.On != disk.OnRead {
+			if r.Effect == faultspec.EffectStall && r.On != faultspec.OnRead {
 				d.held = append(d.held, do)
 				return
 			}
@@ -108,11 +108,11 @@ func (d *badDisk) after(duration time.Duration, do func()) {
 
 // ReadFile implements files.FS.
 func (d *badDisk) ReadFile(name string) ([]byte, error) {
-	if err := d.fail(disk.OnRead, name); err != nil {
+	if err := d.fail(faultspec.OnRead, name); err != nil {
 		return nil, err
 	}
 	data, err := d.FS.ReadFile(name)
-	if len(data) > 0 && d.meet(disk.OnRead, name, disk.EffectFlip) != nil {
+	if len(data) > 0 && d.meet(faultspec.OnRead, name, faultspec.EffectFlip) != nil {
 		data[d.cluster.random.IntN(len(data))] ^= 1 << d.cluster.random.IntN(8)
 	}
 	return data, err
@@ -126,7 +126,7 @@ func (d *badDisk) Open(name string) (io.ReadCloser, error) {
 
 // Create implements files.FS.
 func (d *badDisk) Create(name string) (files.File, error) {
-	if err := d.fail(disk.OnCreate, name); err != nil {
+	if err := d.fail(faultspec.OnCreate, name); err != nil {
 		return nil, err
 	}
 	file, err := d.FS.Create(name)
@@ -141,7 +141,7 @@ func (d *badDisk) OpenFile(name string) (files.File, error) {
 
 // Remove implements files.FS.
 func (d *badDisk) Remove(name string) error {
-	if err := d.fail(disk.OnCreate, name); err != nil {
+	if err := d.fail(faultspec.OnCreate, name); err != nil {
 		return err
 	}
 	return d.FS.Remove(name)
@@ -149,7 +149,7 @@ func (d *badDisk) Remove(name string) error {
 
 // Rename implements files.FS.
 func (d *badDisk) Rename(from, to string) error {
-	if err := d.fail(disk.OnCreate, to); err != nil {
+	if err := d.fail(faultspec.OnCreate, to); err != nil {
 		return err
 	}
 	return d.FS.Rename(from, to)
@@ -157,7 +157,7 @@ func (d *badDisk) Rename(from, to string) error {
 
 // SyncDir implements files.FS.
 func (d *badDisk) SyncDir(dir string) error {
-	if err := d.fail(disk.OnFsync, dir); err != nil {
+	if err := d.fail(faultspec.OnFsync, dir); err != nil {
 		return err
 	}
 	return d.FS.SyncDir(dir)
@@ -170,10 +170,11 @@ type badFile struct {
 }
 
 func (f *badFile) WriteAt(p []byte, offset int64) (int, error) {
-	if err := f.disk.fail(disk.OnWrite, f.name); err != nil {
+	if err := f.disk.fail(faultspec.OnWrite, f.name); err != nil {
 		return 0, err
 	}
-	if whole := len(p) / sector * sector; whole > 0 && f.disk.meet(disk.OnWrite, f.name, disk.EffectTorn) != nil {
+	whole := len(p) / sector * sector
+	if whole > 0 && f.disk.meet(faultspec.OnWrite, f.name, faultspec.EffectTorn) != nil {
 		n, err := f.File.WriteAt(p[:f.disk.cluster.random.IntN(whole/sector+1)*sector], offset)
 		return n, cmp.Or(err, fmt.Errorf("write %s: %s", f.name, errnoTexts["EIO"]))
 	}
@@ -181,10 +182,10 @@ func (f *badFile) WriteAt(p []byte, offset int64) (int, error) {
 }
 
 func (f *badFile) Sync() error {
-	if err := f.disk.fail(disk.OnFsync, f.name); err != nil {
+	if err := f.disk.fail(faultspec.OnFsync, f.name); err != nil {
 		return err
 	}
-	if r := f.disk.meet(disk.OnFsync, f.name, disk.EffectLose); r != nil {
+	if r := f.disk.meet(faultspec.OnFsync, f.name, faultspec.EffectLose); r != nil {
 		f.disk.FailSync(errors.New(errnoTexts[cmp.Or(r.Errno, "EIO")]))
 		defer f.disk.FailSync(nil)
 	}

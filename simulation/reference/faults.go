@@ -5,9 +5,7 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/clusters"
-	"github.com/capsize-raft/capsize/nemesis/agent"
-	"github.com/capsize-raft/capsize/nemesis/agent/disk"
-	"github.com/capsize-raft/capsize/nemesis/agent/packets"
+	"github.com/capsize-raft/capsize/internal/faultspec"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/raftnode/replica"
 	"github.com/capsize-raft/capsize/raftnode/trace"
@@ -29,7 +27,7 @@ func (c *cluster) faults() faults.Cluster {
 		Pause:  func(node string) { c.host(node).pause(true) },
 		Resume: func(node string) { c.host(node).pause(false) },
 		Rate:   func(node string, rate float64) { c.host(node).setRate(rate) },
-		Disk: func(node string, rules []disk.Rule) {
+		Disk: func(node string, rules []faultspec.Rule) {
 			h := c.host(node)
 			h.disk.set(rules)
 			if len(rules) == 0 && h.wanted {
@@ -69,18 +67,18 @@ func (c *cluster) restoreMembers(ended func() bool) {
 func (c *cluster) ends() []string { return append(slices.Clone(c.options.Nodes), clusters.Client) }
 
 // cut cuts exactly these links.
-func (c *cluster) cut(pairs []agent.Pair) {
+func (c *cluster) cut(pairs []faultspec.Pair) {
 	for _, from := range c.ends() {
 		for _, to := range c.ends() {
-			c.cutLink(from, to, slices.Contains(pairs, agent.Pair{From: from, To: to}))
+			c.cutLink(from, to, slices.Contains(pairs, faultspec.Pair{From: from, To: to}))
 		}
 	}
 }
 
 // shape changes the messages of exactly these links.
-func (c *cluster) shape(links []agent.ShapedPair) {
+func (c *cluster) shape(links []faultspec.ShapedPair) {
 	for _, w := range c.links {
-		w.shape = packets.Shape{}
+		w.shape = faultspec.Shape{}
 	}
 	for _, link := range links {
 		c.wire(link.From, link.To).shape = link.Shape

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/capsize-raft/capsize/nemesis/membership"
+	"github.com/capsize-raft/capsize/internal/faultspec"
 	"github.com/capsize-raft/capsize/raftnode/files/crashfs"
 	"github.com/capsize-raft/capsize/raftnode/kv"
 	"github.com/capsize-raft/capsize/raftnode/replica"
@@ -124,12 +124,12 @@ func (h *host) nextChanges(list []replica.MemberStatus) []replica.Change {
 		p.lost = 0 // a member that is listed later is a new one
 	}
 	switch {
-	case p.want.State == membership.Removed && listed:
+	case p.want.State == faultspec.Removed && listed:
 		if member.Voter && !h.cluster.canSpare(h, list, voters-1) {
 			return nil
 		}
 		return change(replica.Remove)
-	case p.want.State == membership.Removed:
+	case p.want.State == faultspec.Removed:
 		p.evidence = h.name + " is no member: " + describe(list)
 		return nil
 	case !listed:
@@ -160,7 +160,7 @@ func (h *host) vote(member replica.MemberStatus, list []replica.MemberStatus, vo
 			h.start()
 		}
 	}
-	p, votes := &h.place, h.place.want.State == membership.Voter
+	p, votes := &h.place, h.place.want.State == faultspec.Voter
 	switch {
 	case member.Voter && !votes:
 		if h.cluster.canSpare(h, list, voters-1) {

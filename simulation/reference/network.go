@@ -3,7 +3,7 @@ package reference
 import (
 	"time"
 
-	"github.com/capsize-raft/capsize/nemesis/agent/packets"
+	"github.com/capsize-raft/capsize/internal/faultspec"
 	"github.com/capsize-raft/capsize/raftnode/raft"
 )
 
@@ -18,7 +18,7 @@ type wire struct {
 	held    []func()
 	latency time.Duration // on average
 	last    time.Duration // arrival of the last message
-	shape   packets.Shape
+	shape   faultspec.Shape
 	broken  time.Duration // until then messages are lost
 }
 
@@ -49,7 +49,7 @@ func (c *cluster) transmit(w *wire, arrive func()) {
 	}
 	copies := 1
 	s := &w.shape
-	if *s != (packets.Shape{}) {
+	if *s != (faultspec.Shape{}) {
 		if c.share(s.Loss) || c.share(s.Corrupt) {
 			return
 		}

@@ -5,8 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/capsize-raft/capsize/nemesis/agent/disk"
-	"github.com/capsize-raft/capsize/nemesis/membership"
+	"github.com/capsize-raft/capsize/internal/faultspec"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/raftnode/replica"
 	"github.com/capsize-raft/capsize/raftnode/trace"
@@ -82,7 +81,7 @@ func (w *warmUp) begin() {
 	w.repeatedly(w.every, func() { w.target().ask(replica.Request{Kind: replica.TakeSnapshot}) })
 	c.at(c.calm, func() {
 		for _, h := range c.hosts {
-			c.want(h.name, faults.Member{State: membership.Voter})
+			c.want(h.name, faults.Member{State: faultspec.Voter})
 		}
 	})
 }
@@ -157,7 +156,7 @@ func (w *warmUp) isolate(h *host) {
 func (w *warmUp) kill(h *host) { w.crash(h, "kill", "") }
 
 func (w *warmUp) failPower(h *host) {
-	w.crash(h, "power-failure", [...]string{disk.PowerAll, disk.PowerPages}[w.cluster.random.IntN(2)])
+	w.crash(h, "power-failure", [...]string{faultspec.PowerAll, faultspec.PowerPages}[w.cluster.random.IntN(2)])
 }
 
 // tear cuts the power during a write of several records. A crash loop follows: each start recovers from the remains,

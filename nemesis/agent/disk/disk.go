@@ -25,73 +25,53 @@ package disk
 import (
 	"errors"
 	"fmt"
-	"math"
-	"path"
-	"syscall"
-	"time"
+
+	"github.com/capsize-raft/capsize/internal/faultspec"
 )
 
 // Operations a fault can be on.
 const (
-	OnRead   = "read"
-	OnWrite  = "write"
-	OnFsync  = "fsync"
-	OnCreate = "create" // and every other change of names
+	OnRead   = faultspec.OnRead
+	OnWrite  = faultspec.OnWrite
+	OnFsync  = faultspec.OnFsync
+	OnCreate = faultspec.OnCreate // and every other change of names
 )
 
 // Effects of a fault.
 const (
-	EffectError = "error" // the operation fails with Errno and changes nothing
+	EffectError = faultspec.EffectError // the operation fails with Errno and changes nothing
 	// an fsync fails, and content that it should have saved is never made durable, though later ones succeed (sizes and
 	// names then are)
-	EffectLose  = "lose"
-	EffectTorn  = "torn"  // a write that crosses sectors leaves a prefix that ends at one, and fails with EIO
-	EffectShort = "short" // a write of more than a byte takes only a part of its bytes, and returns their number
-	EffectFlip  = "flip"  // one bit of what a read returns is wrong
-	EffectDelay = "delay" // the operation takes Delay longer, and as long as Rate demands
-	EffectStall = "stall" // the operation waits until the fault is healed
+	EffectLose  = faultspec.EffectLose
+	EffectTorn  = faultspec.EffectTorn  // a write leaves a prefix that ends at a sector, and fails with EIO
+	EffectShort = faultspec.EffectShort // a write takes only a part of its bytes, and returns their number
+	EffectFlip  = faultspec.EffectFlip  // one bit of what a read returns is wrong
+	EffectDelay = faultspec.EffectDelay // the operation takes Delay longer, and as long as Rate demands
+	EffectStall = faultspec.EffectStall // the operation waits until the fault is healed
 )
 
 // Power failure modes: what becomes of writes that were not synced.
 const (
-	PowerAll    = "all"    // each is lost
-	PowerPrefix = "prefix" // of each file a random prefix of them survives, its last one torn at a sector
-	PowerPages  = "pages"  // each 4 KiB page of them survives or not on its own
+	PowerAll    = faultspec.PowerAll    // each is lost
+	PowerPrefix = faultspec.PowerPrefix // of each file a random prefix of them survives, its last one torn at a sector
+	PowerPages  = faultspec.PowerPages  // each 4 KiB page of them survives or not on its own
 )
 
 const (
-	maxRules   = 64
-	maxDelay   = 10 * time.Minute
+	maxDelay   = faultspec.MaxDiskDelay
 	sectorSize = 512
 	pageSize   = 4096
 )
 
 var (
 	ErrUnsupported = errors.New("no file system in user space here")
-	ErrInvalid     = errors.New("invalid disk fault")
+	ErrInvalid     = faultspec.ErrInvalidRule
 	ErrClosed      = errors.New("the disk layer has ended")
 	ErrBusy        = errors.New("the disk is in use")
 )
 
-// A Rule is one fault. It counts the operations that match it, and fires on one in
-// 1/Probability of them, after the first After, at most Count times. It fires only where it
-// has its effect: a torn write needs two sectors, a flipped bit something to read. Each
-// operation is judged once, as it begins.
-type Rule struct {
-	ID string `json:"id"` // unique in its set
-	On string `json:"on"`
-	// pattern (path.Match) of the file's name or path below the directory; empty is every file
-	Files       string  `json:"files,omitempty"`
-	Effect      string  `json:"effect"`
-	Errno       string  `json:"errno,omitempty"`       // EIO, ENOSPC, EROFS or EDQUOT; empty is EIO
-	Probability float64 `json:"probability,omitempty"` // zero is 1
-	After       int64   `json:"after,omitempty"`       // matching operations that pass first
-	// bytes that matching operations move first: when a disk is full
-	AfterBytes int64         `json:"after_bytes,omitempty"`
-	Count      int64         `json:"count,omitempty"` // zero is without end
-	Delay      time.Duration `json:"delay,omitempty"`
-	Rate       int64         `json:"rate,omitempty"` // bytes in a second
-}
+// A Rule is one fault.
+type Rule = faultspec.Rule
 
 // A Trip stops the disk at a certain call, so that the program can be killed there: from the Nth fsync on, or from the
 // write that reaches a number of bytes, operations that change something block until the next setting. The counts start
@@ -165,66 +145,12 @@ func (s Setting) Validate() error {
 	if s.Program < 0 {
 		return fmt.Errorf("%w: program %d: want a pid, or 0 for every program", ErrInvalid, s.Program)
 	}
-	if len(s.Rules) > maxRules {
-		return fmt.Errorf("%w: %d rules: at most %d", ErrInvalid, len(s.Rules), maxRules)
-	}
-	seen := map[string]bool{}
-	for _, r := range s.Rules {
-		if r.ID == "" || seen[r.ID] {
-			return fmt.Errorf("%w: rule %q: each needs an id of its own", ErrInvalid, r.ID)
-		}
-		seen[r.ID] = true
-		if err := r.validate(); err != nil {
-			return fmt.Errorf("%w: rule %s: %w", ErrInvalid, r.ID, err)
-		}
+	if err := faultspec.ValidateRules(s.Rules); err != nil {
+		return err
 	}
 	if t := s.Trip; t != nil && (t.Fsyncs < 0 || t.Bytes < 0 || t.Fsyncs == 0 && t.Bytes == 0) {
 		return fmt.Errorf("%w: trip after %d fsyncs or %d bytes: one of them must be above zero",
 			ErrInvalid, t.Fsyncs, t.Bytes)
-	}
-	return nil
-}
-
-// effectOn lists on which operations an effect makes sense.
-var effectOn = map[string][]string{
-	EffectError: {OnRead, OnWrite, OnFsync, OnCreate},
-	EffectLose:  {OnFsync},
-	EffectTorn:  {OnWrite},
-	EffectShort: {OnWrite},
-	EffectFlip:  {OnRead},
-	EffectDelay: {OnRead, OnWrite, OnFsync, OnCreate},
-	EffectStall: {OnRead, OnWrite, OnFsync, OnCreate},
-}
-
-var errnos = map[string]syscall.Errno{
-	"": syscall.EIO, "EIO": syscall.EIO, "ENOSPC": syscall.ENOSPC, "EROFS": syscall.EROFS, "EDQUOT": syscall.EDQUOT,
-}
-
-func (r Rule) validate() error {
-	known := false
-	for _, on := range effectOn[r.Effect] {
-		known = known || on == r.On
-	}
-	if !known {
-		return fmt.Errorf("effect %q on %q: there is none", r.Effect, r.On)
-	}
-	if _, err := path.Match(r.Files, ""); err != nil {
-		return fmt.Errorf("files %q: %w", r.Files, err)
-	}
-	if _, ok := errnos[r.Errno]; !ok {
-		return fmt.Errorf("errno %q: it is EIO, ENOSPC, EROFS or EDQUOT", r.Errno)
-	}
-	if math.IsNaN(r.Probability) || r.Probability < 0 || r.Probability > 1 {
-		return fmt.Errorf("probability %v: from 0 to 1", r.Probability)
-	}
-	if r.After < 0 || r.AfterBytes < 0 || r.Count < 0 || r.Rate < 0 {
-		return errors.New("after, after_bytes, count and rate are never below zero")
-	}
-	if r.Delay < 0 || r.Delay > maxDelay {
-		return fmt.Errorf("delay %v: from 0 to %v", r.Delay, maxDelay)
-	}
-	if r.Effect == EffectDelay && r.Delay == 0 && r.Rate == 0 {
-		return errors.New("a delay needs delay or rate")
 	}
 	return nil
 }

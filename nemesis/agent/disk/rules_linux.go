@@ -16,6 +16,7 @@ import (
 
 	"github.com/hanwen/go-fuse/v2/fuse"
 
+	"github.com/capsize-raft/capsize/internal/faultspec"
 	"github.com/capsize-raft/capsize/nemesis/agent/limits"
 )
 
@@ -257,7 +258,7 @@ func (r *rules) judge(o operation) verdict {
 	}
 	for _, a := range met {
 		if (a.Effect == EffectError || a.Effect == EffectLose) && a.fires(o, r.random) {
-			v.errno, v.lose = errnos[a.Errno], a.Effect == EffectLose
+			v.errno, v.lose = faultspec.Errnos[a.Errno], a.Effect == EffectLose
 			return v
 		}
 	}

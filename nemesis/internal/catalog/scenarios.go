@@ -1,11 +1,11 @@
-package nemesis
+package catalog
 
 import (
 	"strconv"
 	"strings"
 	"time"
 
-	"github.com/capsize-raft/capsize/nemesis/agent/disk"
+	"github.com/capsize-raft/capsize/internal/faultspec"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
@@ -58,14 +58,14 @@ var scenarios = []schedule.Scenario{
 }
 
 // divergentLogs names its targets: behind the cut the checker cannot ask who leads.
-func divergentLogs(r schedule.Round) (steps []Step, length time.Duration) {
+func divergentLogs(r schedule.Round) (steps []schedule.Step, length time.Duration) {
 	var side []string
 	for range 4 + r.Random.IntN(6) {
 		side = schedule.Choose(schedule.Without(r.Nodes, side), (len(r.Nodes)-1)/2, r.Random)
 		alone := r.Intervals(1, 1.3)
-		steps = append(steps, Step{
+		steps = append(steps, schedule.Step{
 			At: length, Duration: alone + r.Intervals(0.05, 0.1), Fault: "partition", Target: strings.Join(side, ","),
-			Params: kindAnd(halves, "clients", "only"),
+			Params: KindAnd(halves, "clients", "only"),
 		})
 		length += alone
 	}
@@ -73,46 +73,46 @@ func divergentLogs(r schedule.Round) (steps []Step, length time.Duration) {
 }
 
 // idleRejoin kills because a short partition only delays the messages of a stream: the end of a process loses them.
-func idleRejoin(r schedule.Round) (steps []Step, length time.Duration) {
+func idleRejoin(r schedule.Round) (steps []schedule.Step, length time.Duration) {
 	tail, alone := r.Intervals(0.25, 0.4), r.Intervals(0.8, 1)
 	idle := alone + r.Intervals(0.4, 0.8)
 	if r.Random.IntN(2) == 0 { // the nodes start from what the catch-up has written, before further entries follow
 		idle += r.Intervals(0.6, 0.6)
-		steps = append(steps, Step{At: idle, Duration: r.Intervals(0.05, 0.1), Fault: "kill", Target: All})
+		steps = append(steps, schedule.Step{At: idle, Duration: r.Intervals(0.05, 0.1), Fault: "kill", Target: All})
 		idle += r.Intervals(0.8, 0.8)
 	}
 	return append(steps,
-		Step{Duration: alone, Fault: "partition", Target: Leader, Params: kindAnd(isolateLeader, "clients", "only")},
-		Step{At: tail, Duration: r.Intervals(0.05, 0.1), Fault: "kill", Target: Leader},
-		Step{At: alone / 2, Duration: idle - alone/2, Fault: "partition", Target: All, Params: kindOf(fromClients)},
+		schedule.Step{Duration: alone, Fault: "partition", Target: Leader, Params: KindAnd(isolateLeader, "clients", "only")},
+		schedule.Step{At: tail, Duration: r.Intervals(0.05, 0.1), Fault: "kill", Target: Leader},
+		schedule.Step{At: alone / 2, Duration: idle - alone/2, Fault: "partition", Target: All, Params: KindOf(fromClients)},
 	), idle + r.Intervals(0.8, 1)
 }
 
-func staleLeader(r schedule.Round) (steps []Step, length time.Duration) {
+func staleLeader(r schedule.Round) (steps []schedule.Step, length time.Duration) {
 	away, overlap := r.Intervals(1.5, 2), r.Intervals(0.2, 0.3)
-	return []Step{
-		{Duration: away + overlap, Fault: "partition", Target: Leader, Params: kindOf(isolateLeader)},
+	return []schedule.Step{
+		{Duration: away + overlap, Fault: "partition", Target: Leader, Params: KindOf(isolateLeader)},
 		{At: r.Intervals(0.01, 0.01), Duration: away + overlap, Fault: "pause", Target: Leader},
-		{At: away, Duration: r.Interval, Fault: "partition", Target: Leader, Params: kindOf(isolateLeader)},
+		{At: away, Duration: r.Interval, Fault: "partition", Target: Leader, Params: KindOf(isolateLeader)},
 	}, away + 2*r.Interval
 }
 
-func brokenCatchUp(r schedule.Round) (steps []Step, length time.Duration) {
+func brokenCatchUp(r schedule.Round) (steps []schedule.Step, length time.Duration) {
 	shares := []string{"0.05", "0.15", "0.3"}
 	broken := r.Intervals(2, 4)
-	return []Step{{
+	return []schedule.Step{{
 		Duration: broken, Fault: "packet", Target: Follower,
-		Params: kindAnd(resetStreams, "share", shares[r.Random.IntN(len(shares))]),
+		Params: KindAnd(resetStreams, "share", shares[r.Random.IntN(len(shares))]),
 	}}, broken + r.Intervals(0.5, 1)
 }
 
-func shortLives(r schedule.Round) (steps []Step, length time.Duration) {
+func shortLives(r schedule.Round) (steps []schedule.Step, length time.Duration) {
 	node, looping := r.Nodes[r.Random.IntN(len(r.Nodes))], r.Intervals(5, 7)
 	delay := min(r.Intervals(0.1, 0.25), 5*time.Second)
-	return []Step{
+	return []schedule.Step{
 		{
 			Duration: looping, Fault: "packet", Target: node,
-			Params: kindAnd(delayPackets, "by", delay.String(), "direction", incoming),
+			Params: KindAnd(delayPackets, "by", delay.String(), "direction", incoming),
 		},
 		{
 			Duration: looping, Fault: "crash-loop", Target: node,
@@ -121,37 +121,37 @@ func shortLives(r schedule.Round) (steps []Step, length time.Duration) {
 	}, looping + r.Intervals(0.5, 1)
 }
 
-func splitLearner(r schedule.Round) (steps []Step, length time.Duration) {
+func splitLearner(r schedule.Round) (steps []schedule.Step, length time.Duration) {
 	learner := schedule.Choose(r.Nodes, 1, r.Random)
 	voters := schedule.Without(r.Nodes, learner)
 	for range 2 {
 		length += r.Intervals(1, 1.3)
 		side := append(schedule.Choose(voters, len(voters)/2, r.Random), learner...)
 		apart := r.Intervals(0.8, 1.2)
-		steps = append(steps, Step{
-			At: length, Duration: apart, Fault: "partition", Target: strings.Join(side, ","), Params: kindOf(halves),
+		steps = append(steps, schedule.Step{
+			At: length, Duration: apart, Fault: "partition", Target: strings.Join(side, ","), Params: KindOf(halves),
 		})
 		length += apart
 	}
-	demotion := Step{
+	demotion := schedule.Step{
 		Duration: length - r.Intervals(0, 1), Fault: "demote", Target: learner[0], Params: map[string]string{"voters": "2"},
 	}
 	return append(steps, demotion), length + r.Intervals(1.5, 2)
 }
 
-func crashPoints(r schedule.Round) (steps []Step, length time.Duration) {
+func crashPoints(r schedule.Round) (steps []schedule.Step, length time.Duration) {
 	targets := []string{One, Leader, Majority}
-	losses := []string{disk.PowerAll, disk.PowerAll, disk.PowerPrefix, disk.PowerPages}
-	return []Step{{
+	losses := []string{faultspec.PowerAll, faultspec.PowerAll, faultspec.PowerPrefix, faultspec.PowerPages}
+	return []schedule.Step{{
 		Duration: r.Intervals(0.05, 0.1), Fault: "kill-at", Target: targets[r.Random.IntN(len(targets))],
 		Params: map[string]string{
-			"fsyncs": strconv.Itoa(1 + r.Random.IntN(8)), lostWrites: losses[r.Random.IntN(len(losses))],
+			"fsyncs": strconv.Itoa(1 + r.Random.IntN(8)), LostWrites: losses[r.Random.IntN(len(losses))],
 		},
 	}}, r.Intervals(0.5, 1.5)
 }
 
-func idleElection(r schedule.Round) (steps []Step, length time.Duration) {
+func idleElection(r schedule.Round) (steps []schedule.Step, length time.Duration) {
 	pairs := strings.Join(schedule.PairNames(schedule.AllPairs(r.Nodes)), ",")
-	return []Step{{Duration: 2 * r.Interval, Fault: "partition", Params: kindAnd(givenLinks, "pairs", pairs)}},
+	return []schedule.Step{{Duration: 2 * r.Interval, Fault: "partition", Params: KindAnd(GivenLinks, "pairs", pairs)}},
 		2 * r.Interval
 }

@@ -1,20 +1,214 @@
-package nemesis
+package catalog
 
 import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/capsize-raft/capsize/clusters"
-	"github.com/capsize-raft/capsize/nemesis/agent"
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/faultspec"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
+
+type Partition struct{}
+
+// Kinds of partitions.
+const (
+	halves         = "halves"
+	randomHalves   = "random-halves"
+	isolate        = "isolate"
+	isolateLeader  = "isolate-leader"
+	leaderMinority = "leader-minority"
+	majoritiesRing = "majorities-ring"
+	bridge         = "bridge"
+	nonTransitive  = "non-transitive"
+	oneWay         = "one-way"
+	GivenLinks     = "links"
+	fromClients    = "clients"
+)
+
+// minPeriod leaves time to verify each half of a period.
+const minPeriod = 200 * time.Millisecond
+
+// partitionKind is a kind of partition: its default target, and which pairs it cuts.
+type partitionKind struct {
+	Name    string
+	meaning string
+	target  string // a role
+	// Side: the target is one side, from which clients can be cut too.
+	Side   bool
+	grudge func(Scene) (grudge, error)
+}
+
+var PartitionKinds = []partitionKind{
+	{halves, "the target and the rest, or two random halves if the target is all", All, true, grudgeOfHalves},
+	{randomHalves, "two random sides of any size", All, false, grudgeOfRandomHalves},
+	{isolate, "a single node is cut off", One, true, grudgeOfIsolated},
+	{isolateLeader, "the leader is cut off", Leader, true, grudgeOfIsolated},
+	{leaderMinority, "the leader is cut off with the largest possible minority", Leader, true, grudgeOfLeaderMinority},
+	{
+		majoritiesRing, "every node reaches exactly a majority, and no two the same; with 3, 7, 11 … nodes one node " +
+			"reaches one more", All, false, grudgeOfMajorities,
+	},
+	{bridge, "two halves, and the target, a single node, reaches both", One, false, grudgeOfBridge},
+	{
+		nonTransitive, "of three nodes the first and the last do not reach each other; a single target is the node in " +
+			"the middle", All, false, grudgeOfChain,
+	},
+	{oneWay, "like halves, with direction out by default", Leader, true, grudgeOfOneWay},
+	{GivenLinks, "the pairs in the parameter pairs", All, false, grudgeOfLinks},
+	{fromClients, "clients do not reach the target; the nodes reach each other", One, false, grudgeOfClients},
+}
+
+func kindNamed(name string) partitionKind {
+	at := slices.IndexFunc(PartitionKinds, func(k partitionKind) bool { return k.Name == name })
+	return PartitionKinds[at] // the parameters are valid
+}
+
+func (Partition) About() About {
+	var names, meanings []string
+	for _, kind := range PartitionKinds {
+		names, meanings = append(names, kind.Name), append(meanings, kind.Name+": "+kind.meaning)
+	}
+	return About{
+		Name: "partition", Group: "partition",
+		Effect: histories.FaultEffect{Links: true, TakesLeader: true},
+		Meaning: "drops or holds what some nodes send to others, without a reset, like a broken switch. It covers IPv4 " +
+			"and IPv6",
+		Params: []schedule.Param{
+			{Name: "kind", Default: halves, Allowed: names, Meaning: strings.Join(meanings, "; ")},
+			{
+				Name: "direction", Default: bothWays, Allowed: []string{bothWays, outgoing, incoming},
+				Meaning: "which direction is cut: both; out, what the side of the target sends; in, what it receives. " +
+					"If neither side is the target's, one is chosen at random; a ring is cut clockwise or anticlockwise",
+			},
+			{
+				Name: "clients", Default: "keep", Allowed: []string{"keep", "cut", "only"},
+				Meaning: "keep: clients reach every node; cut: clients do not reach the side of the target; only: clients " +
+					"reach only that side",
+			},
+			{
+				Name: "pairs", Kind: Text,
+				Meaning: "for links: n1>n2,n2-n3 cuts what n1 sends to n2, and both directions between n2 and n3; client stands " +
+					"for all clients",
+			},
+			{
+				Name: "chain", Kind: Text,
+				Meaning: "for non-transitive: three nodes or groups, n1-n2-n3 or n1+n4-n2-n3, of which the first and the last " +
+					"do not reach each other; default: three random nodes of the target",
+			},
+			{
+				Name: "period", Kind: Duration, Default: "0s", Least: "0s", Most: "1h",
+				Meaning: "the partition flaps: cut for half of each period, open for the other half; 0s for a steady partition, " +
+					"otherwise at least " + minPeriod.String(),
+			},
+		},
+		Target: func(params Params) string { return kindNamed(params["kind"]).target },
+		Needs: func(params Params) []string {
+			if params.Is("kind", fromClients) || !params.Is("clients", "keep") ||
+				strings.Contains(params["pairs"], clusters.Client) {
+				return []string{faultspec.Partitions, faultspec.Clients}
+			}
+			return []string{faultspec.Partitions}
+		},
+		Cards: partitionCards,
+	}
+}
+
+var partitionCards = []schedule.Card{
+	card(Leader, KindOf(isolateLeader), 1, 2),
+	card(Leader, KindAnd(oneWay, "direction", outgoing), 2, 2),
+	card(Leader, KindAnd(oneWay, "direction", incoming), 2, 2),
+	card(All, KindOf(halves), 2, 2),
+	card(All, KindOf(randomHalves), 2, 3),
+	card(All, KindOf(majoritiesRing), 2, 3),
+	card(One, KindOf(bridge), 2, 3),
+	card(Leader, KindOf(leaderMinority), 2, 4),
+	card(One, KindOf(isolate), 3, 2),
+	card(Minority, KindOf(halves), 3, 3),
+	card(One, KindAnd(oneWay, "direction", outgoing), 3, 2),
+	card(All, KindOf(nonTransitive), 3, 3),
+	card(Leader, KindOf(nonTransitive), 3, 3),
+	card(All, KindAnd(majoritiesRing, "direction", outgoing), 3, 4),
+	card(Leader, KindAnd(leaderMinority, "direction", outgoing), 3, 4),
+	card(Leader, KindAnd(isolateLeader, "clients", "cut"), 3, 2),
+	card(Leader, KindOf(fromClients), 3, 1),
+	card(Minority, KindAnd(fromClients, "direction", outgoing), 3, 3),
+	card(Leader, KindAnd(isolateLeader, "period", "1s"), 3, 2),
+	card(All, KindAnd(randomHalves, "period", "600ms"), 3, 3),
+}
+
+// KindOf returns the parameters of a kind.
+func KindOf(kind string) map[string]string { return map[string]string{"kind": kind} }
+
+// KindAnd returns the parameters of a kind with further names and values.
+func KindAnd(kind string, more ...string) map[string]string {
+	params := KindOf(kind)
+	for i := 0; i < len(more); i += 2 {
+		params[more[i]] = more[i+1]
+	}
+	return params
+}
+
+func (Partition) Plan(scene Scene) (Planned, error) {
+	kind := kindNamed(scene.Params["kind"])
+	if len(scene.Nodes) < 2 && kind.Name != fromClients && kind.Name != GivenLinks {
+		return Planned{}, &schedule.Error{
+			Key: "fault", Value: "partition", Allowed: "another fault, or kind " + fromClients +
+				": a single node cannot be partitioned",
+		}
+	}
+	if err := checkParams(kind, scene.Params); err != nil {
+		return Planned{}, err
+	}
+	g, err := kind.grudge(scene)
+	if err != nil {
+		return Planned{Nodes: scene.Targets}, err
+	}
+	switch scene.Params["clients"] {
+	case "cut":
+		g.pairs = append(g.pairs, apart(g.sides[0], []string{clusters.Client}, directionOf(scene))...)
+		g.detail += ", clients with the rest"
+	case "only":
+		g.pairs = append(g.pairs, apart(g.sides[1], []string{clusters.Client}, bothWays)...)
+		g.detail += ", clients with " + strings.Join(g.sides[0], " ")
+	}
+	period := scene.Params.Duration("period")
+	if period > 0 {
+		g.detail += fmt.Sprintf(", flapping every %s", period)
+	}
+	schedule.SortPairs(g.pairs)
+	return Planned{Nodes: scene.Targets, Pairs: g.pairs, Flaps: period > 0, Sides: g.sides, Detail: g.detail}, nil
+}
+
+// checkParams rejects parameters that the kind does not use.
+func checkParams(kind partitionKind, params Params) error {
+	wrong := func(name, allowed string) error {
+		return &schedule.Error{Key: "params." + name, Value: params[name], Allowed: allowed + " for " + kind.Name}
+	}
+	period := params.Duration("period")
+	switch {
+	case !params.Is("clients", "keep") && !kind.Side:
+		return wrong("clients", "keep")
+	case params["chain"] != "" && kind.Name != nonTransitive:
+		return wrong("chain", "nothing")
+	case params["pairs"] != "" && kind.Name != GivenLinks:
+		return wrong("pairs", "nothing")
+	case kind.Name == GivenLinks && !params.Is("direction", bothWays):
+		return wrong("direction", "both, or nothing, since each of the pairs has its own direction,")
+	case period > 0 && period < minPeriod:
+		return wrong("period", fmt.Sprintf("0s, or at least %s,", minPeriod))
+	}
+	return nil
+}
 
 // A grudge is which nodes do not receive from which others. Everything in this file is a pure function of nodes,
 // parameters and a source of random numbers.
 type grudge struct {
-	pairs  []agent.Pair
+	pairs  []faultspec.Pair
 	sides  [][]string // see Planned.Sides
 	detail string
 }
@@ -35,7 +229,7 @@ func directionOf(scene Scene) string {
 }
 
 // apart returns the pairs from one side to the other, or back, or both.
-func apart(side, rest []string, direction string) []agent.Pair {
+func apart(side, rest []string, direction string) []faultspec.Pair {
 	switch direction {
 	case outgoing:
 		return schedule.Between(side, rest)
@@ -62,7 +256,7 @@ func wrongTarget(scene Scene, allowed string) error {
 	if !slices.Contains(schedule.Roles, value) {
 		value = strings.Join(scene.Targets, ",")
 	}
-	return &ScheduleError{Key: "target", Value: value, Allowed: allowed + " for " + scene.Params["kind"]}
+	return &schedule.Error{Key: "target", Value: value, Allowed: allowed + " for " + scene.Params["kind"]}
 }
 
 // oneNode is the target that some kinds need.
@@ -81,16 +275,16 @@ func grudgeOfRandomHalves(scene Scene) (grudge, error) {
 	if len(scene.Targets) < len(scene.Nodes) {
 		return grudge{}, wrongTarget(scene, "all, or nothing,")
 	}
-	side := randomSide(scene.Nodes, scene.Random)
+	side := RandomSide(scene.Nodes, scene.Random)
 	return twoSides(side, schedule.Without(scene.Nodes, side), directionOf(scene)), nil
 }
 
 // maxTries bounds randomSide. With two nodes all tries fail once in 2^64 times.
 const maxTries = 64
 
-// randomSide returns a side that is neither empty nor all nodes. Each split of the nodes in two is equally likely, so
+// RandomSide returns a side that is neither empty nor all nodes. Each split of the nodes in two is equally likely, so
 // most are uneven.
-func randomSide(nodes []string, random *rand.Rand) []string {
+func RandomSide(nodes []string, random *rand.Rand) []string {
 	for range maxTries {
 		var side []string
 		for _, node := range nodes {
@@ -158,7 +352,7 @@ func majorities(nodes []string, direction string, random *rand.Rand) grudge {
 			if ringReaches(n, i, j) || direction == outgoing && !clockwise || direction == incoming && clockwise {
 				continue
 			}
-			g.pairs = append(g.pairs, agent.Pair{From: order[i], To: order[j]})
+			g.pairs = append(g.pairs, faultspec.Pair{From: order[i], To: order[j]})
 		}
 	}
 	if direction != bothWays {
@@ -208,7 +402,7 @@ func grudgeOfChain(scene Scene) (grudge, error) {
 	var ok bool
 	if text := scene.Params["chain"]; text != "" {
 		if chain, ok = parseChain(text, scene.Nodes); !ok {
-			return grudge{}, &ScheduleError{
+			return grudge{}, &schedule.Error{
 				Key: "params.chain", Value: text, Allowed: "three groups of " + strings.Join(scene.Nodes, ", ") +
 					", each node once, as in n1-n2-n3 or n1+n4-n2-n3",
 			}
@@ -276,7 +470,7 @@ func grudgeOfLinks(scene Scene) (grudge, error) {
 	}
 	pairs, ok := parsePairs(scene.Params.Names("pairs"), scene.Nodes)
 	if !ok {
-		return grudge{}, &ScheduleError{
+		return grudge{}, &schedule.Error{
 			Key: "params.pairs", Value: scene.Params["pairs"],
 			Allowed: fmt.Sprintf("pairs of %s, %s, joined by commas: n1>n2 for one direction, n1-n2 for both",
 				strings.Join(scene.Nodes, ", "), clusters.Client),
@@ -287,7 +481,7 @@ func grudgeOfLinks(scene Scene) (grudge, error) {
 
 // parsePairs parses pairs of nodes, or of a node and clients: n1>n2 is one direction, n1-n2 both. It returns each pair
 // once, in order.
-func parsePairs(texts []string, nodes []string) (pairs []agent.Pair, ok bool) {
+func parsePairs(texts []string, nodes []string) (pairs []faultspec.Pair, ok bool) {
 	for _, text := range texts {
 		one, other, oneWay := strings.Cut(text, ">")
 		if !oneWay {
@@ -305,9 +499,9 @@ func parsePairs(texts []string, nodes []string) (pairs []agent.Pair, ok bool) {
 		if one == other {
 			return nil, false
 		}
-		pairs = append(pairs, agent.Pair{From: one, To: other})
+		pairs = append(pairs, faultspec.Pair{From: one, To: other})
 		if !oneWay {
-			pairs = append(pairs, agent.Pair{From: other, To: one})
+			pairs = append(pairs, faultspec.Pair{From: other, To: one})
 		}
 	}
 	schedule.SortPairs(pairs)

@@ -1,0 +1,36 @@
+package lint
+
+import (
+	"maps"
+	"os/exec"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// A user's unit test links everything that package simulation imports.
+func TestSimulationImportsFewModulesAndNoInfrastructure(t *testing.T) {
+	const maxModules = 20
+	infrastructure := regexp.MustCompile(`(?i)docker|moby|containerd|ssh|sftp|goph|x/crypto|fuse|nats|telemetry|prometheus|nftables`)
+	realRuns := regexp.MustCompile(`^` + module + `(harness|programs|nemesis/agent|nemesis/control|clusters/|systems/)`)
+	list := exec.Command("go", "list", "-deps", "-f", "{{with .Module}}{{.Path}} {{$.ImportPath}}{{end}}", "./simulation")
+	list.Dir = "../.."
+	out, err := list.Output()
+	if err != nil {
+		t.Fatalf("list packages: %v", err)
+	}
+	modules := make(map[string]bool)
+	for line := range strings.Lines(string(out)) {
+		from, pkg, _ := strings.Cut(strings.TrimSpace(line), " ")
+		if infrastructure.MatchString(from) || realRuns.MatchString(pkg) {
+			t.Errorf("simulation imports %s", pkg)
+		}
+		if from+"/" != module {
+			modules[from] = true
+		}
+	}
+	if len(modules) == 0 || len(modules) > maxModules {
+		t.Errorf("simulation imports %d modules, want 1 to %d: %v", len(modules), maxModules, slices.Sorted(maps.Keys(modules)))
+	}
+}

@@ -1,0 +1,55 @@
+// Package catalog describes the built-in faults and scenarios, and plans what each step does. It registers them with
+// package schedule. Everything here is a pure function, so simulations can use it without the agent that injects faults
+// into real clusters. Package nemesis adds the injection, and documents each fault.
+package catalog
+
+import "github.com/capsize-raft/capsize/nemesis/schedule"
+
+// The vocabulary of descriptions.
+type (
+	About   = schedule.About
+	Params  = schedule.Params
+	Scene   = schedule.Scene
+	Planned = schedule.Planned
+)
+
+const (
+	Choice   = schedule.Choice
+	Duration = schedule.Duration
+	Number   = schedule.Number
+	Count    = schedule.Count
+	Size     = schedule.Size
+	Text     = schedule.Text
+	One      = schedule.One
+	Leader   = schedule.Leader
+	Follower = schedule.Follower
+	Spare    = schedule.Spare
+	Minority = schedule.Minority
+	Majority = schedule.Majority
+	All      = schedule.All
+	Removed  = schedule.Removed
+	Learner  = schedule.Learner
+)
+
+func init() {
+	for _, fault := range []schedule.Fault{ // in the order of the documentation; random schedules depend on it
+		Partition{}, BadNetwork{},
+		Pause{}, Kill{}, Term{}, CrashLoop{}, RollingRestart{}, Amnesia{}, Freeze,
+		ChangeClock{}, HostClock{},
+		LimitCPU, LimitMemory, LimitFiles, LimitProcesses, LimitIO,
+		FailDisk{}, FailPower{}, KillAtWrite{}, DamageFiles{},
+		Remove{}, AddMember{}, Demote{}, Promote{}, Replace{}, Transfer{}, Churn{},
+		Maintain{},
+		Upgrade{}, Failpoint{},
+	} {
+		schedule.Register(fault)
+	}
+	for _, scenario := range scenarios {
+		schedule.RegisterScenario(scenario)
+	}
+}
+
+// card returns a step for random schedules: see [Card].
+func card(target string, params map[string]string, round, least int) schedule.Card {
+	return schedule.Card{Target: target, Params: params, Round: round, Least: least}
+}

@@ -1,0 +1,328 @@
+package catalog
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/faultspec"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
+)
+
+// disks is the group of the storage faults.
+const disks = "disk"
+
+type FailDisk struct{}
+
+// Kinds of the fault, and the parameter for the operations.
+const (
+	diskError  = "error"
+	fsyncgate  = "fsyncgate"
+	diskFull   = "full"
+	tornWrite  = "torn"
+	shortWrite = "short"
+	flippedBit = "flip"
+	slowDisk   = "slow"
+	stallDisk  = "stall"
+
+	onOperation = "on"
+)
+
+// exitKinds are the kinds under which many correct programs exit, since it would be worse to continue.
+var exitKinds = []string{diskError, fsyncgate, diskFull, tornWrite, shortWrite, flippedBit}
+
+var diskParams = []schedule.Param{
+	{
+		Name: "kind", Default: diskError, Allowed: []string{
+			diskError, fsyncgate, diskFull, tornWrite, shortWrite, flippedBit, slowDisk, stallDisk,
+		},
+		Meaning: "error: operations fail and change nothing; fsyncgate: an fsync fails, and its data is never made " +
+			"durable though later ones succeed; " +
+			"full: nothing can be written or created (ENOSPC); torn: a write fails after a prefix that ends at a sector; " +
+			"short: a write takes only a part of its bytes and reports that, as POSIX allows; " +
+			"flip: reads return one wrong bit; slow: operations take longer; stall: operations block until the fault " +
+			"is healed",
+	},
+	{
+		Name: onOperation, Default: faultspec.OnFsync,
+		Allowed: []string{faultspec.OnRead, faultspec.OnWrite, faultspec.OnFsync, faultspec.OnCreate},
+		Meaning: "for error, slow and stall: which operations",
+	},
+	{
+		Name: "errno", Default: "EIO", Allowed: []string{"EIO", "ENOSPC", "EROFS", "EDQUOT"},
+		Meaning: "for error and fsyncgate: the error that the program gets",
+	},
+	{
+		Name: "share", Kind: Number, Default: "1", Least: "0.001", Most: "1",
+		Meaning: "the share of the operations that is affected, at random",
+	},
+	{
+		Name: "after", Kind: Count, Default: "0", Least: "0", Most: "1000000000",
+		Meaning: "how many operations succeed first",
+	},
+	{
+		Name: "count", Kind: Count, Default: "0", Least: "0", Most: "1000000000",
+		Meaning: "how many operations are affected; 0: all, but only one with fsyncgate",
+	},
+	{
+		Name: "delay", Kind: Duration, Default: "20ms", Least: "0s", Most: "1m",
+		Meaning: "for slow: how much longer each operation takes",
+	},
+	{
+		Name: "rate", Kind: Size, Default: "0", Least: "0", Most: "1024GiB",
+		Meaning: "for slow reads and writes: bytes per second; 0: no limit",
+	},
+	{
+		Name: "files", Kind: Text, Default: "",
+		Meaning: "names of files, or paths below the data directory, with * and ?; default: all",
+	},
+	{
+		Name: "patience", Kind: Duration, Default: "3s", Least: "100ms", Most: "9s",
+		Meaning: "how long the process may take to be affected; after that, without another active fault, this one did " +
+			"not take effect",
+	},
+}
+
+func (FailDisk) About() About {
+	return About{
+		Name: "disk", Group: disks, Effect: histories.FaultEffect{SlowsStorage: true},
+		Meaning: "makes the disk with the data of the process fail, or slow. Healing restarts a process that exits " +
+			"because of it",
+		Params: diskParams,
+		Target: schedule.Always(One), Needs: schedule.Always([]string{faultspec.Disks}),
+		MayEnd: func(p Params) bool { return slices.Contains(exitKinds, p["kind"]) },
+		Beyond: func(p Params) schedule.Beyond {
+			if p.Is("kind", flippedBit) {
+				return schedule.Beyond{
+					Why:      "a read returns what was written, or an error (Raft paper, section 2: failures are not Byzantine)",
+					Corrupts: true,
+				}
+			}
+			return schedule.Beyond{}
+		},
+		BeyondOnLoss: func(p Params) schedule.Beyond {
+			if !p.Is("kind", fsyncgate) {
+				return schedule.Beyond{}
+			}
+			return schedule.Beyond{
+				Why: "an fsync that succeeds makes durable everything that was written before it: after a failed fsync a node " +
+					"reads its log again, takes for durable what is not, " +
+					"and loses that in the power failure (Raft paper, figure 2: persistent state)",
+				Corrupts: true,
+			}
+		},
+		Cards: []schedule.Card{
+			card(Leader, KindOf(diskError), 1, 3),
+			card(Leader, KindAnd(slowDisk, "delay", "30ms"), 2, 1),
+			card(Minority, KindOf(diskFull), 3, 3),
+			card(Leader, KindOf(tornWrite), 3, 3),
+			card(One, KindAnd(shortWrite, "share", "0.2"), 3, 3),
+			card(Leader, KindOf(stallDisk), 3, 3),
+			card(All, KindAnd(slowDisk, "delay", "5ms"), 3, 1),
+			card(Minority, KindAnd(diskError, onOperation, faultspec.OnWrite), 3, 3),
+		},
+	}
+}
+
+func (FailDisk) Plan(scene Scene) (Planned, error) {
+	p := scene.Params
+	rules := diskRules(scene.ID, p)
+	if wrong := faultspec.ValidateRules(rules); wrong != nil {
+		return Planned{}, &schedule.Error{
+			Key: "params", Value: p["kind"], Allowed: "parameters that go together: " + wrong.Error(),
+		}
+	}
+	what := p["kind"]
+	if slices.Contains([]string{diskError, slowDisk, stallDisk}, what) {
+		what += " on " + p[onOperation]
+	}
+	planned := Planned{Nodes: scene.Targets, Disk: rules, Detail: what + " at " + strings.Join(scene.Targets, " ")}
+	if p.Is("kind", stallDisk) || slices.Contains(exitKinds, p["kind"]) {
+		planned.Down = scene.Targets
+	}
+	return planned, nil
+}
+
+// diskRules returns what a step does to a disk. The IDs of the rules begin with that of the step.
+func diskRules(id int, p Params) []faultspec.Rule {
+	rule := faultspec.Rule{
+		On: p[onOperation], Effect: faultspec.EffectError, Errno: p["errno"], Files: p["files"],
+		Probability: p.Number("share"), After: p.Count("after"), Count: p.Count("count"),
+	}
+	ons := []string{rule.On}
+	switch p["kind"] {
+	case fsyncgate:
+		ons, rule.Effect = []string{faultspec.OnFsync}, faultspec.EffectLose
+		rule.Count = max(rule.Count, 1)
+	case diskFull:
+		ons, rule.Errno = []string{faultspec.OnWrite, faultspec.OnCreate}, "ENOSPC"
+	case tornWrite:
+		ons, rule.Effect = []string{faultspec.OnWrite}, faultspec.EffectTorn
+	case shortWrite:
+		ons, rule.Effect = []string{faultspec.OnWrite}, faultspec.EffectShort
+	case flippedBit:
+		ons, rule.Effect = []string{faultspec.OnRead}, faultspec.EffectFlip
+	case slowDisk:
+		rule.Effect, rule.Delay, rule.Rate = faultspec.EffectDelay, p.Duration("delay"), p.Size("rate")
+	case stallDisk:
+		rule.Effect = faultspec.EffectStall
+	}
+	rules := make([]faultspec.Rule, len(ons))
+	for i, on := range ons {
+		rules[i] = rule
+		rules[i].On, rules[i].ID = on, fmt.Sprintf("%d/%s", id, on)
+	}
+	return rules
+}
+
+// The parameter of the faults that lose what was not synced, and its value for none.
+const (
+	LostWrites = "lost"
+	NoneLost   = "none"
+)
+
+const lostMeaning = "what happens to writes that were not synced. all: every write is lost; prefix: of each file a " +
+	"random prefix of the writes survives, the last one torn at a sector; " +
+	"pages: each 4 KiB page survives or not, at random. Names that were created, removed or changed and not synced are " +
+	"undone too"
+
+type FailPower struct{}
+
+func (FailPower) About() About {
+	lose := func(mode string) map[string]string { return map[string]string{LostWrites: mode} }
+	return About{
+		Name: "power-failure", Group: disks, Effect: staysDown,
+		Meaning: "a power failure: kills the process, undoes what it had not synced, and restarts it at the end",
+		Params: []schedule.Param{
+			{
+				Name: LostWrites, Default: faultspec.PowerAll,
+				Allowed: []string{faultspec.PowerAll, faultspec.PowerPrefix, faultspec.PowerPages},
+				Meaning: lostMeaning,
+			},
+		},
+		Target: schedule.Always(All), Needs: schedule.Always([]string{faultspec.Disks}),
+		LosesUnsynced: schedule.Always(true),
+		Cards: []schedule.Card{
+			card(All, lose(faultspec.PowerAll), 1, 1), card(Minority, lose(faultspec.PowerPages), 2, 3),
+			card(Leader, lose(faultspec.PowerPrefix), 3, 1), card(Majority, lose(faultspec.PowerPrefix), 3, 3),
+			card(All, lose(faultspec.PowerPages), 3, 1),
+		},
+	}
+}
+
+func (FailPower) Plan(scene Scene) (Planned, error) { return planDown(scene) }
+
+type KillAtWrite struct{}
+
+func (KillAtWrite) About() About {
+	return About{
+		Name: "kill-at", Group: disks, Effect: staysDown,
+		Meaning: "kills the process at a certain point of its writes: when it calls its Nth fsync, before that has an " +
+			"effect, or with the write that would reach a number of bytes; " +
+			"then the power fails, unless lost is none. The process is restarted at the end",
+		Params: []schedule.Param{
+			{
+				Name: "fsyncs", Kind: Count, Default: "1", Least: "0", Most: "1000000000",
+				Meaning: "the fsync at which it dies, counted from the beginning of the step; 0: none",
+			},
+			{
+				Name: "bytes", Kind: Size, Default: "0", Least: "0", Most: "1024GiB",
+				Meaning: "the number of written bytes at which it dies, counted likewise; 0: none",
+			},
+			{
+				Name: LostWrites, Default: faultspec.PowerAll, Allowed: []string{
+					NoneLost, faultspec.PowerAll, faultspec.PowerPrefix, faultspec.PowerPages,
+				},
+				Meaning: "none: only the process dies, not its machine; otherwise " + lostMeaning,
+			},
+			{
+				Name: "patience", Kind: Duration, Default: "3s", Least: "100ms", Most: "4s",
+				Meaning: "how long to wait for that fsync or write; without it the fault did not take effect",
+			},
+		},
+		Target: schedule.Always(Leader), Needs: schedule.Always([]string{faultspec.Disks}),
+		LosesUnsynced: func(p Params) bool { return !p.Is(LostWrites, NoneLost) },
+		Cards: []schedule.Card{
+			// a few operations a second reach both in time
+			card(Leader, nil, 2, 3), card(Follower, map[string]string{"fsyncs": "5"}, 3, 3),
+			card(Leader, map[string]string{"fsyncs": "0", "bytes": "512", LostWrites: faultspec.PowerPrefix}, 3, 3),
+		},
+	}
+}
+
+func (KillAtWrite) Plan(scene Scene) (Planned, error) {
+	if scene.Params.Count("fsyncs") == 0 && scene.Params.Size("bytes") == 0 {
+		return Planned{}, &schedule.Error{Key: "params.fsyncs", Value: "0", Allowed: "more than 0, or bytes more than 0"}
+	}
+	planned, err := planDown(scene)
+	at := "fsync " + scene.Params["fsyncs"]
+	if scene.Params.Count("fsyncs") == 0 {
+		at = scene.Params["bytes"] + " bytes"
+	}
+	planned.Detail += " at " + at
+	return planned, err
+}
+
+type DamageFiles struct{}
+
+// SwapFiles is the kind that restores older files.
+const SwapFiles = faultspec.DamageSwap
+
+func (DamageFiles) About() About {
+	return About{
+		Name: "file", Group: disks, Effect: killed,
+		Meaning: "kills the process, changes its files, and restarts it: bit rot, or a backup that was restored. " +
+			"A process that refuses to run gets its files back at the end, and is restarted",
+		Params: []schedule.Param{
+			{
+				Name: "kind", Default: faultspec.DamageFlip,
+				Allowed: []string{faultspec.DamageFlip, faultspec.DamageTruncate, SwapFiles},
+				Meaning: "flip: one bit of one file changes, anywhere in its data; truncate: the end of one file is lost; swap: " +
+					"all files are as they were some time ago",
+			},
+			{Name: "bytes", Kind: Size, Default: "512", Least: "1", Most: "1024GiB", Meaning: "for truncate: how many are lost"},
+			{
+				Name: "age", Kind: Duration, Default: "1s", Least: "1ms", Most: "9s",
+				Meaning: "for swap: how much older the files are",
+			},
+			{
+				Name: "files", Kind: Text, Default: "",
+				Meaning: "names of files, or paths below the data directory, with * and ?; default: all",
+			},
+		},
+		Target: schedule.Always(One), Needs: schedule.Always([]string{faultspec.DataFiles}),
+		MayEnd: schedule.Always(true),
+		Beyond: func(p Params) schedule.Beyond {
+			// An older state is consistent. Of a damaged file, anything may be read.
+			return schedule.Beyond{
+				Why:      "what was made durable stays durable (Raft paper, figure 2: persistent state)",
+				Corrupts: !p.Is("kind", SwapFiles),
+			}
+		},
+	}
+}
+
+func (DamageFiles) Plan(scene Scene) (Planned, error) {
+	planned, err := planDown(scene)
+	planned.Detail = scene.Params["kind"] + " at " + strings.Join(scene.Targets, " ")
+	return planned, err
+}
+
+type Amnesia struct{}
+
+func (Amnesia) About() About {
+	return About{
+		Name: "amnesia", Group: "kill", Effect: killed,
+		Meaning: "kills the process and restarts it with an empty disk, under its old name: a machine that was replaced " +
+			"without a change of the members. " +
+			"A process that refuses to run gets its files back at the end, and is restarted",
+		Target: schedule.Always(One), Needs: schedule.Always([]string{faultspec.DataFiles}),
+		MayEnd: schedule.Always(true),
+		Beyond: schedule.Always(schedule.Beyond{Why: "a node that comes back under its old name remembers its votes and " +
+			"its log (Raft paper, figure 2: persistent state); " +
+			"replacing a node takes a change of the members"}),
+	}
+}
+
+func (Amnesia) Plan(scene Scene) (Planned, error) { return planDown(scene) }

@@ -1,0 +1,260 @@
+package catalog
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
+)
+
+const members = "membership" // the group
+
+var (
+	needsMembers = schedule.Always([]string{schedule.Membership})
+	needsJoint   = schedule.Always([]string{schedule.Membership, schedule.JointMembership})
+	needsDemoted = schedule.Always([]string{schedule.Membership, schedule.Demotion})
+	minVoters    = schedule.Param{
+		Name: "voters", Kind: Count, Default: "3", Least: "1", Most: "25",
+		Meaning: "how many voters must be left; with fewer the step does not take effect",
+	}
+)
+
+// checkVotersLeft rejects a step that takes the vote of too many nodes.
+func checkVotersLeft(scene Scene, taken int) error {
+	least := int(scene.Params.Count("voters"))
+	if left := len(scene.Nodes) - taken; left < least {
+		return &schedule.Error{
+			Key: "target", Value: scene.Target,
+			Allowed: fmt.Sprintf("fewer nodes, or params.voters: %d (%d nodes would be left as voters, at least %d must be)",
+				max(left, 1), left, least),
+		}
+	}
+	return nil
+}
+
+type Remove struct{}
+
+func (Remove) About() About {
+	return About{
+		Name: "remove", Group: members,
+		Effect: histories.FaultEffect{Process: histories.ProcessEnded, TakesLeader: true, Rejoins: true, Silences: true},
+		Meaning: "removes the node from the cluster and ends its process. At the end the node joins without data, first " +
+			"as a learner, and becomes a voter again",
+		Params: []schedule.Param{minVoters},
+		Target: schedule.Always(Spare),
+		Needs:  needsMembers,
+		Cards:  []schedule.Card{card(Spare, nil, 1, 4), card(Leader, nil, 3, 4)},
+	}
+}
+
+func (Remove) Plan(scene Scene) (Planned, error) {
+	if wrong := checkVotersLeft(scene, len(scene.Targets)); wrong != nil {
+		return Planned{}, wrong
+	}
+	planned, err := planDown(scene)
+	planned.Removed = scene.Targets
+	return planned, err
+}
+
+// What an added node joins as.
+const (
+	AsVoter   = "voter"
+	asLearner = "learner"
+)
+
+type AddMember struct{}
+
+func (AddMember) About() About {
+	return About{
+		Name: "add", Group: members, Effect: histories.FaultEffect{Rejoins: true},
+		Meaning: "adds a node, without data and under load, that an active step of the fault remove has removed. At the " +
+			"end it is removed again, or stays if that step has ended before",
+		Params: []schedule.Param{
+			{
+				Name: "as", Default: AsVoter, Allowed: []string{AsVoter, asLearner},
+				Meaning: "voter: it counts for every majority at once, while it has no data; learner: it has no vote",
+			},
+			minVoters,
+		},
+		Target: schedule.Always(Removed),
+		Needs:  needsMembers,
+	}
+}
+
+func (AddMember) Plan(scene Scene) (Planned, error) {
+	planned := Planned{Nodes: scene.Targets, Detail: strings.Join(scene.Targets, " ") + " as " + scene.Params["as"]}
+	if scene.Params["as"] == asLearner {
+		planned.Learners = scene.Targets
+	}
+	return planned, nil
+}
+
+type Demote struct{}
+
+func (Demote) About() About {
+	return About{
+		Name: "demote", Group: members, Effect: histories.FaultEffect{TakesLeader: true},
+		Meaning: "takes the vote of the node, which stays a learner. At the end it is promoted",
+		Params:  []schedule.Param{minVoters},
+		Target:  schedule.Always(Spare),
+		Needs:   needsDemoted,
+		Cards:   []schedule.Card{card(Spare, nil, 3, 4), card(Leader, nil, 3, 4)},
+	}
+}
+
+func (Demote) Plan(scene Scene) (Planned, error) {
+	if wrong := checkVotersLeft(scene, len(scene.Targets)); wrong != nil {
+		return Planned{}, wrong
+	}
+	return Planned{Nodes: scene.Targets, Learners: scene.Targets, Detail: strings.Join(scene.Targets, " ")}, nil
+}
+
+type Promote struct{}
+
+func (Promote) About() About {
+	return About{
+		Name: "promote", Group: members,
+		Meaning: "promotes a node, under load, that is a learner because of an active step of the fault demote or add. At " +
+			"the end it is a learner again, or stays a voter if that step has ended before",
+		Params: []schedule.Param{minVoters},
+		Target: schedule.Always(Learner),
+		Needs:  needsDemoted,
+	}
+}
+
+func (Promote) Plan(scene Scene) (Planned, error) {
+	return Planned{Nodes: scene.Targets, Detail: strings.Join(scene.Targets, " ")}, nil
+}
+
+type Replace struct{}
+
+func (Replace) About() About {
+	return About{
+		Name: "replace", Group: members,
+		Effect: histories.FaultEffect{Process: histories.ProcessEnded, TakesLeader: true, Rejoins: true},
+		Meaning: "kills the node, moves its data away, and replaces it by a new voter of the same name in one joint " +
+			"change: a machine that was replaced correctly",
+		Params: []schedule.Param{minVoters},
+		Target: schedule.Always(Spare),
+		Needs:  needsJoint,
+		Cards:  []schedule.Card{card(Spare, nil, 3, 4), card(Leader, nil, 3, 4)},
+	}
+}
+
+func (Replace) Plan(scene Scene) (Planned, error) {
+	if wrong := checkVotersLeft(scene, len(scene.Targets)); wrong != nil {
+		return Planned{}, wrong
+	}
+	return planDown(scene)
+}
+
+type Transfer struct{}
+
+func (Transfer) About() About {
+	return About{
+		Name: "transfer", Group: members,
+		Meaning: "transfers leadership to the target, through the system's own interface",
+		Target:  schedule.Always(Follower),
+		Needs:   needsMembers,
+		Cards:   []schedule.Card{card(Follower, nil, 3, 2)},
+	}
+}
+
+func (Transfer) Plan(scene Scene) (Planned, error) {
+	if len(scene.Targets) != 1 {
+		return Planned{}, &schedule.Error{Key: "target", Value: scene.Target, Allowed: "a single node: there is one leader"}
+	}
+	return Planned{Nodes: scene.Targets, Detail: "to " + scene.Targets[0]}, nil
+}
+
+type Churn struct{}
+
+func (Churn) About() About {
+	return About{
+		Name: "churn", Group: members,
+		Effect:  histories.FaultEffect{Process: histories.ProcessEnded, Rejoins: true}, // the leader may be the last target
+		Meaning: "removes one target after the other, each of which joins again without data, for as long as the step lasts",
+		Params: []schedule.Param{minVoters, {
+			Name: "out", Kind: Duration, Default: "200ms", Least: "0s", Most: "10m",
+			Meaning: "how long each of them is no member",
+		}},
+		Target: schedule.Always(All),
+		Needs:  needsMembers,
+		Cards:  []schedule.Card{card(All, nil, 3, 4)},
+	}
+}
+
+func (Churn) Plan(scene Scene) (Planned, error) {
+	if wrong := checkVotersLeft(scene, 1); wrong != nil {
+		return Planned{}, wrong
+	}
+	return Planned{Nodes: scene.Targets, Down: scene.Targets[:1], Detail: strings.Join(scene.Targets, ", then ")}, nil
+}
+
+// Whether nodes return to the release from which they were upgraded.
+const (
+	BackIfSupported = "if-supported"
+	backAlways      = "always"
+	BackNever       = "never"
+)
+
+type Upgrade struct{}
+
+func (Upgrade) About() About {
+	return About{
+		Name: "upgrade", Group: "upgrade",
+		Effect: histories.FaultEffect{Process: histories.ProcessEnded}, // the leader may be the last target
+		Meaning: "a rolling upgrade: ends one target after the other (SIGTERM), starts it in another release with the same " +
+			"data, and waits until it serves. The step lasts until all targets were upgraded, or longer. At its end they " +
+			"return to the first release in the same way",
+		Params: []schedule.Param{
+			{
+				Name: "to", Kind: Text,
+				Meaning: "the release: a version as in --system-version, the name of a release in a system file, a git revision " +
+					"of Capsize for the reference node, or the path of a program, with a slash. " +
+					"Default: --upgrade-to, without which random schedules upgrade nothing",
+			},
+			{
+				Name: "pause", Kind: Duration, Default: "500ms", Least: "0s", Most: "10m",
+				Meaning: "between two nodes: the cluster has both releases then",
+			},
+			{
+				Name: "back", Default: BackIfSupported, Allowed: []string{BackIfSupported, backAlways, BackNever},
+				Meaning: "whether the nodes return to the first release; if-supported: if the system supports a downgrade",
+			},
+		},
+		Target: schedule.Always(All),
+		Needs:  schedule.Always([]string{schedule.Upgrades}),
+		Cards:  []schedule.Card{card(All, nil, 1, 1)},
+	}
+}
+
+func (Upgrade) Plan(scene Scene) (Planned, error) {
+	planned := Planned{Nodes: scene.Targets, Detail: strings.Join(scene.Targets, ", then ")}
+	if to := scene.Params["to"]; to != "" {
+		planned.Detail += " to " + to
+	}
+	planned.Down = planned.Nodes[:1] // one at a time, though not always this one
+	return planned, nil
+}
+
+type Maintain struct{}
+
+func (Maintain) About() About {
+	return About{
+		Name: "maintain", Group: "maintenance",
+		Meaning: "runs the node's own maintenance, such as compaction or defragmentation, again and again for as long as " +
+			"the step lasts",
+		Params: []schedule.Param{{
+			Name: "pause", Kind: Duration, Default: "100ms", Least: "0s", Most: "10m", Meaning: "between two times",
+		}},
+		Target: schedule.Always(All),
+		Needs:  schedule.Always([]string{schedule.Maintenance}),
+		Cards:  []schedule.Card{card(All, nil, 1, 1), card(Leader, nil, 3, 1)},
+	}
+}
+
+func (Maintain) Plan(scene Scene) (Planned, error) {
+	return Planned{Nodes: scene.Targets, Detail: strings.Join(scene.Targets, " ")}, nil
+}

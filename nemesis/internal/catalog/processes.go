@@ -1,0 +1,306 @@
+package catalog
+
+import (
+	"fmt"
+	"regexp"
+	"strings"
+
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/faultspec"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
+)
+
+// killed is the effect of faults that end the processes of their nodes at once.
+var killed = histories.FaultEffect{Process: histories.ProcessEnded, TakesLeader: true}
+
+// staysDown is the effect of those that restart the processes only at the end.
+var staysDown = histories.FaultEffect{Process: histories.ProcessEnded, TakesLeader: true, Silences: true}
+
+// planDown is the plan of a fault whose targets take no part in the cluster while it is active.
+func planDown(scene Scene) (Planned, error) {
+	return Planned{Nodes: scene.Targets, Down: scene.Targets, Detail: strings.Join(scene.Targets, " ")}, nil
+}
+
+type Kill struct{}
+
+func (Kill) About() About {
+	return About{
+		Name: "kill", Group: "kill", Effect: staysDown,
+		Meaning: "kills the process (SIGKILL) and restarts it at the end: what it had not written is lost",
+		Target:  schedule.Always(One),
+		Cards: []schedule.Card{
+			card(Minority, nil, 1, 3), card(Leader, nil, 1, 1),
+			card(One, nil, 3, 1), card(Majority, nil, 3, 3), card(All, nil, 3, 1),
+		},
+	}
+}
+
+func (Kill) Plan(scene Scene) (Planned, error) { return planDown(scene) }
+
+type Term struct{}
+
+func (Term) About() About {
+	return About{
+		Name: "term", Group: "kill", Effect: staysDown,
+		Meaning: "asks the process to exit (SIGTERM, unless the system defines another way) and restarts it at the end: " +
+			"an orderly restart, with everything that the system does at shutdown",
+		Params: []schedule.Param{{
+			Name: "patience", Kind: Duration, Default: "5s", Least: "100ms", Most: "30s",
+			Meaning: "how long the process may take to exit; after that it is killed, and the fault did not take effect",
+		}},
+		Target: schedule.Always(One),
+		Cards:  []schedule.Card{card(Leader, nil, 3, 1), card(Minority, nil, 3, 3)},
+	}
+}
+
+func (Term) Plan(scene Scene) (Planned, error) { return planDown(scene) }
+
+type CrashLoop struct{}
+
+func (CrashLoop) About() About {
+	return About{
+		Name: "crash-loop", Group: "kill", Effect: killed,
+		Meaning: "kills the process, restarts it, and kills it again after a while, over and over: a crash loop under a " +
+			"supervisor",
+		Params: []schedule.Param{
+			{
+				Name: "up", Kind: Duration, Default: "400ms", Least: "10ms", Most: "10m",
+				Meaning: "how long it runs between two kills",
+			},
+			{Name: "down", Kind: Duration, Default: "100ms", Least: "0s", Most: "10m", Meaning: "how long it stays down"},
+		},
+		Target: schedule.Always(One),
+		Cards: []schedule.Card{
+			card(One, nil, 2, 3), card(Leader, nil, 3, 3),
+			card(Minority, map[string]string{"up": "1.5s"}, 3, 3),
+		},
+	}
+}
+
+func (CrashLoop) Plan(scene Scene) (Planned, error) { return planDown(scene) }
+
+type RollingRestart struct{}
+
+func (RollingRestart) About() About {
+	return About{
+		Name: "rolling-restart", Group: "kill",
+		Effect: histories.FaultEffect{Process: histories.ProcessEnded}, // the leader may be the last target
+		Meaning: "ends one target after the other, restarts it, and waits until it serves, for as long as the step lasts: " +
+			"a rolling upgrade",
+		Params: []schedule.Param{
+			{Name: "signal", Default: "term", Allowed: []string{"term", "kill"}, Meaning: "how each of them ends"},
+			{
+				Name: "down", Kind: Duration, Default: "100ms", Least: "0s", Most: "10m",
+				Meaning: "how long each of them stays down",
+			},
+		},
+		Target: schedule.Always(All),
+		Cards:  []schedule.Card{card(All, nil, 3, 3), card(All, map[string]string{"signal": "kill"}, 3, 3)},
+	}
+}
+
+func (RollingRestart) Plan(scene Scene) (Planned, error) {
+	planned := Planned{Nodes: scene.Targets, Detail: strings.Join(scene.Targets, ", then ")}
+	planned.Down = planned.Nodes[:1] // one at a time, though not always this one
+	return planned, nil
+}
+
+// ResourceLimit describes a fault that limits a resource of the system's process.
+type ResourceLimit struct {
+	about  About
+	detail func(Params) string // follows the targets; nil: nothing does
+}
+
+const (
+	resources = "resource" // the group
+
+	// Tighten is the parameter of a limit that must have an effect, whatever the process needs.
+	Tighten = "tighten"
+
+	// AtLimit is the parameter for what happens at the limit of memory.
+	AtLimit       = "at-limit"
+	AtLimitRefuse = "refuse"
+	atLimitKill   = "kill"
+)
+
+// tightened are the parameters of random steps, since the load of a node is not known.
+var tightened = map[string]string{Tighten: "yes"}
+
+var tightenParam = schedule.Param{
+	Name: Tighten, Default: "no", Allowed: []string{"no", "yes"},
+	Meaning: "yes: a process that needs less than the limit gets half of what it uses, so that the limit has an " +
+		"effect; no: the fault did not take effect then",
+}
+
+// room returns the parameter of a limit that is relative to the present use.
+func room(kind schedule.Kind, usual, least, most string) schedule.Param {
+	return schedule.Param{
+		Name: "room", Kind: kind, Default: usual, Least: least, Most: most,
+		Meaning: "how much more than when the fault begins",
+	}
+}
+
+func moreRoom(p Params) string { return " to " + p["room"] + " more" }
+
+var LimitCPU = ResourceLimit{
+	about: About{
+		Name: "cpu", Group: resources, Effect: histories.FaultEffect{SlowsStorage: true},
+		Meaning: "limits the CPU time of the process, like a noisy neighbour or an overbooked host: it runs in short " +
+			"bursts, and everything that it does is late",
+		Params: []schedule.Param{{
+			Name: "cores", Kind: Number, Default: "0.1", Least: "0.01", Most: "64",
+			Meaning: "CPU seconds per second: 0.1 is a tenth of a core",
+		}, tightenParam},
+		Target: schedule.Always(One), Needs: schedule.Always([]string{faultspec.LimitCPU}),
+		Cards: []schedule.Card{
+			card(Leader, tightened, 3, 1), card(Minority, tightened, 3, 3),
+			card(All, map[string]string{"cores": "0.3", Tighten: "yes"}, 3, 1),
+		},
+	},
+	detail: func(p Params) string { return " to " + p["cores"] + " cores" },
+}
+
+var LimitMemory = ResourceLimit{
+	about: About{
+		Name: "memory", Group: resources, Effect: histories.FaultEffect{SlowsStorage: true},
+		Meaning: "limits the memory of the process. Most programs exit at the limit; healing restarts them",
+		Params: []schedule.Param{room(Size, "64MiB", "1MiB", "1024GiB"), {
+			Name: AtLimit, Kind: Choice, Default: AtLimitRefuse, Allowed: []string{AtLimitRefuse, atLimitKill},
+			Meaning: "refuse: allocations fail; kill: the kernel kills the process, if it has cgroups for that, otherwise " +
+				"allocations fail",
+		}},
+		Target: schedule.Always(One), Needs: schedule.Always([]string{faultspec.LimitMemory}), MayEnd: schedule.Always(true),
+	},
+	detail: moreRoom,
+}
+
+var LimitFiles = ResourceLimit{
+	about: About{
+		Name: "files", Group: resources,
+		Meaning: "limits the open files and connections of the process (EMFILE). Healing restarts a program that exits at " +
+			"the limit",
+		Params: []schedule.Param{room(Count, "4", "1", "1000000")},
+		Target: schedule.Always(One), Needs: schedule.Always([]string{faultspec.LimitFiles}), MayEnd: schedule.Always(true),
+	},
+	detail: moreRoom,
+}
+
+var LimitProcesses = ResourceLimit{
+	about: About{
+		Name: "processes", Group: resources,
+		Meaning: "limits the threads and child processes of the process (EAGAIN). Many runtimes exit at the limit; " +
+			"healing restarts them",
+		Params: []schedule.Param{room(Count, "4", "1", "1000000")},
+		Target: schedule.Always(One), Needs: schedule.Always([]string{faultspec.LimitProcesses}),
+		MayEnd: schedule.Always(true),
+	},
+	detail: moreRoom,
+}
+
+var LimitIO = ResourceLimit{
+	about: About{
+		Name: "io", Group: resources, Effect: histories.FaultEffect{SlowsStorage: true},
+		Meaning: "limits the disk bandwidth of the process, like a disk that others use too. With cgroups of version 1 " +
+			"only synced and direct writes are slowed",
+		Params: []schedule.Param{
+			{
+				Name: "rate", Kind: Size, Default: "256KiB", Least: "4KiB", Most: "1024GiB",
+				Meaning: "bytes per second, for reads and for writes",
+			},
+			{Name: "of", Kind: Choice, Default: "both", Allowed: []string{"both", "read", "write"}, Meaning: "what is slowed"},
+			tightenParam,
+		},
+		Target: schedule.Always(One), Needs: schedule.Always([]string{faultspec.LimitIO}),
+		Cards: []schedule.Card{card(Leader, tightened, 3, 1), card(Minority, tightened, 3, 3)},
+	},
+	detail: func(p Params) string { return fmt.Sprintf(" to %s per second (%s)", p["rate"], p["of"]) },
+}
+
+// Freeze stops processes like pause, but without a signal, so neither the process nor its parent notices.
+var Freeze = ResourceLimit{
+	about: About{
+		Name: "freeze", Group: "pause",
+		Effect: histories.FaultEffect{Process: histories.ProcessPaused, TakesLeader: true, Silences: true},
+		Meaning: "stops the process like pause, but with the kernel's cgroup freezer instead of a signal, like a virtual " +
+			"machine that migrates or a container that is paused",
+		Target: schedule.Always(One), Needs: schedule.Always([]string{faultspec.Freezing}),
+		Cards: []schedule.Card{card(Leader, nil, 3, 1), card(Minority, nil, 3, 3)},
+	},
+}
+
+func (f ResourceLimit) About() About { return f.about }
+
+func (f ResourceLimit) Plan(scene Scene) (Planned, error) {
+	planned, err := planDown(scene)
+	if f.detail != nil {
+		planned.Detail += f.detail(scene.Params)
+	}
+	if f.about.MayEnd == nil && f.about.Effect.Process == histories.ProcessRuns {
+		planned.Down = nil // a slow process still takes part
+	}
+	return planned, err
+}
+
+type Pause struct{}
+
+func (Pause) About() About {
+	return About{
+		Name: "pause", Group: "pause",
+		Effect: histories.FaultEffect{Process: histories.ProcessPaused, TakesLeader: true, Silences: true},
+		Meaning: "stops every thread of the process (SIGSTOP) and resumes it later, like a long garbage collection or a " +
+			"frozen machine",
+		Target: schedule.Always(One),
+		Cards: []schedule.Card{
+			card(Leader, nil, 1, 1), card(Minority, nil, 3, 3), card(One, nil, 3, 1), card(Majority, nil, 3, 3),
+		},
+	}
+}
+
+func (Pause) Plan(scene Scene) (Planned, error) { return planDown(scene) }
+
+type Failpoint struct{}
+
+func (Failpoint) About() About {
+	return About{
+		Name: "failpoint", Group: "failpoint", Effect: histories.FaultEffect{SlowsStorage: true},
+		Meaning: "sets a failpoint: a named place in the system's own code, at which the process panics, sleeps or returns " +
+			"an error. Healing unsets it, and restarts a process that has exited",
+		Params: []schedule.Param{
+			{Name: "name", Kind: Text, Meaning: "the failpoint, such as raftBeforeSave; a wrong name is rejected with the list"},
+			{
+				Name: "value", Kind: Text, Default: "panic",
+				Meaning: "what happens there, in the language of gofail: panic, sleep(1000) in milliseconds, " +
+					`return("text"), 5%panic for one time in twenty, 1*sleep(1000) for once`,
+			},
+		},
+		Target: schedule.Always(One),
+		Needs:  schedule.Always([]string{schedule.Failpoints}),
+		MayEnd: func(p Params) bool { return MayEndAt(p["value"]) },
+	}
+}
+
+// MayEndAt reports whether a correct process may exit at a failpoint.
+func MayEndAt(value string) bool {
+	return strings.Contains(value, "panic") || strings.Contains(value, "return")
+}
+
+// valueForm matches gofail's terms, of which the first that applies acts. It has no "break", which starts a debugger.
+var valueForm = regexp.MustCompile(`^((\d+(\.\d+)?%|\d+\*)*(off|return|sleep|panic|print)(\([^)]*\))?(->|$))+$`)
+
+func (Failpoint) Plan(scene Scene) (Planned, error) {
+	if !valueForm.MatchString(scene.Params["value"]) {
+		return Planned{}, &schedule.Error{
+			Key: "params.value", Value: scene.Params["value"],
+			Allowed: `panic, sleep(1000) or return("text"), as gofail reads it`,
+		}
+	}
+	if scene.Params["name"] == "" || strings.ContainsAny(scene.Params["name"], " ?#%") {
+		return Planned{}, &schedule.Error{
+			Key: "params.name", Value: scene.Params["name"], Allowed: "the name of a failpoint, such as raftBeforeSave",
+		}
+	}
+	return Planned{
+		Nodes:  scene.Targets,
+		Detail: fmt.Sprintf("%s=%s on %s", scene.Params["name"], scene.Params["value"], strings.Join(scene.Targets, " ")),
+	}, nil
+}
