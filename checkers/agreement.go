@@ -80,7 +80,7 @@ func (a *Agreement) Check(_ context.Context, run *Run) Result {
 			result.Summary += fmt.Sprintf(" (and %s)", plural(more, "more difference"))
 		}
 	case !a.Promised && len(last) == 0:
-		result.Summary = NotChecked + "the system's nodes do not report their state"
+		return skipped(NeedStates, "the system's nodes do not report their state", e)
 	case len(missing) > 0:
 		result.Verdict, result.Summary = Unknown, "the nodes' states could not be compared: "+strings.Join(missing, "; ")
 	default:

@@ -47,7 +47,7 @@ const (
 
 // Check reads the output of the SDK on each node. The SDK writes no timestamps, so violations have none.
 func (*Assertions) Check(ctx context.Context, run *Run) Result {
-	all, skipped, err := ReadAssertions(ctx, run.Assertions)
+	all, unreadable, err := ReadAssertions(ctx, run.Assertions)
 	if err != nil {
 		return Result{Verdict: Unknown, Summary: fmt.Sprintf("the assertions could not be read: %v", err)}
 	}
@@ -63,7 +63,7 @@ func (*Assertions) Check(ctx context.Context, run *Run) Result {
 	result := Result{Verdict: Valid, Summary: fmt.Sprintf("none of %s was violated", plural(len(all), "assertion"))}
 	switch {
 	case len(all) == 0:
-		result.Summary = NotChecked + "the system reported no assertion"
+		result = skipped(NeedAssertions, "the system reported no assertion", nil)
 	case len(violated) > 0:
 		result.Verdict, result.Summary = Invalid, violated[0].violation()
 		if more := len(violated) - 1; more > 0 {
@@ -72,7 +72,7 @@ func (*Assertions) Check(ctx context.Context, run *Run) Result {
 	case len(missed) > 0:
 		result.Summary += fmt.Sprintf("; %d not reached", len(missed))
 	}
-	if table := assertionTable(violated, missed, skipped); table != nil {
+	if table := assertionTable(violated, missed, unreadable); table != nil {
 		result.Evidence = table
 	}
 	return result

@@ -6,7 +6,6 @@ package checkers
 import (
 	"context"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
@@ -89,6 +88,10 @@ type Result struct {
 	Verdict Verdict       `json:"verdict"`
 	Summary string        `json:"summary"` // one sentence, the answer first
 	Took    time.Duration `json:"took"`
+	// Skip is set if the checker had no input, so that its verdict valid says nothing: see [Result.Skipped].
+	Skip bool `json:"skipped,omitempty"`
+	// Needs is what would enable the check. It is also set if the checker could only check a part of its property.
+	Needs Need `json:"needs,omitempty"`
 	// Beyond names the faults that excuse the violation, because they are beyond what a correct system must survive.
 	// If it is not empty, the run is unknown instead of invalid.
 	Beyond   string   `json:"beyond,omitempty"`
@@ -108,13 +111,6 @@ func (r Result) EffectiveVerdict() Verdict {
 //
 // Deprecated: use [Result.EffectiveVerdict].
 func (r Result) Decides() Verdict { return r.EffectiveVerdict() }
-
-// NotChecked is the prefix of the summary of a checker without input from the system.
-const NotChecked = "not checked: "
-
-// Skipped reports whether the checker had no input. It reads the summary, so that it also works for verdicts of older
-// versions.
-func (r Result) Skipped() bool { return r.Verdict == Valid && strings.HasPrefix(r.Summary, NotChecked) }
 
 // plural writes a count with its noun: 1 fault, 2 faults.
 func plural(n int, noun string) string {

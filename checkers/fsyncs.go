@@ -48,7 +48,7 @@ func (c *Fsyncs) Check(ctx context.Context, run *Run) Result {
 	case problems != nil:
 		return Result{Verdict: Unknown, Summary: fmt.Sprintf("traces and fsyncs could not be compared: %v", problems)}
 	case found.writes == 0:
-		return Result{Verdict: Valid, Summary: NotChecked + "no write of an entry lies between two recorded fsyncs"}
+		return skipped(NeedMoreWrites, "no write of an entry lies between two recorded fsyncs", nil)
 	}
 	return Result{Verdict: Valid, Summary: fmt.Sprintf("each of %s had its fsync", plural(found.writes, "durable write"))}
 }

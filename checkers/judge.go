@@ -19,6 +19,7 @@ func JudgeAll(ctx context.Context, run *Run, all []Checker) []Result {
 		result := guarded(ctx, checker, run)
 		restoreStrings(&result)
 		result.Checker, result.Took, result.Beyond = checker.Name(), time.Since(start), beyond(run, &result)
+		result.Skip = result.Skipped()
 		results = append(results, result)
 	}
 	return results

@@ -61,7 +61,7 @@ func (l *Leaders) Check(ctx context.Context, run *Run) Result {
 	case len(problems) > 0:
 		result.Verdict, result.Summary = Unknown, "incomplete input: "+strings.Join(problems, "; ")
 	case len(evidence.Sources) == 0 && (l.NotReported || loose):
-		result.Verdict, result.Summary = Valid, NotChecked+"the system does not report leaders with their terms"
+		return skipped(NeedLeaders, "the system does not report leaders with their terms", evidence)
 	case len(evidence.Sources) == 0:
 		result.Verdict, result.Summary = Unknown, "no trace and no status: nothing to check"
 	case len(evidence.Terms) == 0:

@@ -58,7 +58,7 @@ const (
 func (l *Logs) Check(ctx context.Context, run *Run) Result {
 	e := &LogsEvidence{Nodes: slices.Sorted(maps.Keys(run.Logs))}
 	if len(e.Nodes) == 0 {
-		return Result{Verdict: Valid, Evidence: e, Summary: NotChecked + "no node's log was kept"}
+		return skipped(NeedLogs, "no node's log was kept", e)
 	}
 	for _, node := range e.Nodes {
 		if err := l.read(ctx, e, node, run.Logs[node]); err != nil {

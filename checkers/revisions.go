@@ -73,7 +73,7 @@ func judgeRevisions(run *Run, all source) (Result, error) {
 		return Result{}, err
 	}
 	if found.e.Counts[revisionPairs] == 0 {
-		return Result{Verdict: Valid, Summary: NotChecked + "no answer came with a revision"}, nil
+		return skipped(NeedRevisions, "no answer came with a revision", nil), nil
 	}
 	clashes := append(twoValues(list), twoRevisions(list)...)
 	slices.SortFunc(clashes, func(a, b clash) int { return cmp.Compare(a.other.invoked, b.other.invoked) })

@@ -54,7 +54,7 @@ func (*QuorumServes) Name() string { return "quorum-serves" }
 func (s *QuorumServes) Check(_ context.Context, run *Run) Result {
 	evidence := &ServingEvidence{Bound: s.Bound}
 	if s.Bound == 0 {
-		return Result{Verdict: Valid, Summary: NotChecked + "no time limit is set (--serve-within)", Evidence: evidence}
+		return skipped(NeedServeLimit, "no time limit is set (--serve-within)", evidence)
 	}
 	losses := Losses(run.History)
 	watch := &quorumWatch{evidence: evidence, sent: make(map[int]*histories.Event)}
@@ -95,10 +95,10 @@ func (e *ServingEvidence) judge(nodes int) Result {
 	case e.Judged > 0:
 		result.Summary = fmt.Sprintf("every connected quorum served within %s; the limit is %s", seconds(e.Slowest), e.Bound)
 	case e.Longest > e.Bound:
-		result.Summary = NotChecked + "the clients did not ask every node of a connected quorum"
+		return skipped(NeedMoreClients, "the clients did not ask every node of a connected quorum", e)
 	default:
-		result.Summary = fmt.Sprintf("%sthe faults left no connected quorum alone for longer than the limit, %s (at most %s)",
-			NotChecked, e.Bound, seconds(e.Longest))
+		return skipped(NeedLongerFaults, fmt.Sprintf("the faults left no connected quorum alone for longer than the "+
+			"limit, %s (at most %s)", e.Bound, seconds(e.Longest)), e)
 	}
 	return result
 }

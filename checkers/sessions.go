@@ -44,7 +44,7 @@ func (s *Sessions) judge(run *Run, all source) (Result, error) {
 		return Result{}, err
 	}
 	if known == 0 {
-		return Result{Verdict: Valid, Summary: NotChecked + "no answer came with a revision"}, nil
+		return skipped(NeedRevisions, "no answer came with a revision", nil), nil
 	}
 	checked := checker.Result()
 	operations, err := concerned(all, checked.Violations)

@@ -16,11 +16,8 @@ import (
 func (e *InvariantsEvidence) byStatus(run *Run, applied bool) Result {
 	if applied {
 		e.NotTested = invariants.All()
-		return Result{
-			Verdict: Valid, Evidence: e,
-			Summary: NotChecked + "the system writes no traces, and its nodes report the term of the last applied entry, " +
-				"which may decrease at a restart",
-		}
+		return skipped(NeedTraces, "the system writes no traces, and its nodes report the term of the last applied "+
+			"entry, which may decrease at a restart", e)
 	}
 	nodes := make(map[string]*reportedTerms)
 	leads := false // role and term were of the same time at least once
@@ -54,21 +51,19 @@ func (e *InvariantsEvidence) byStatus(run *Run, applied bool) Result {
 	if len(e.Report.Violations) > 0 {
 		return e.judge(context.Background())
 	}
-	result := Result{
-		Verdict: Valid, Evidence: e,
-		Summary: NotChecked + "the system writes no traces, and its nodes report no term (one-leader-a-term checks other " +
-			"sources of leaders)",
+	if e.Events == 0 {
+		return skipped(NeedTraces, "the system writes no traces, and its nodes report no term (one-leader-a-term checks "+
+			"other sources of leaders)", e)
 	}
-	if e.Events > 0 {
-		judged := ""
-		if leads {
-			judged = "; one-leader-a-term checks the leaders (I1)"
-		}
-		result.Summary = fmt.Sprintf("the system writes no traces; in %d polls of the nodes' status no term decreased "+
-			"(I5)%s; not checked: %s",
-			e.Events, judged, listed(e.NotTested))
+	judged := ""
+	if leads {
+		judged = "; one-leader-a-term checks the leaders (I1)"
 	}
-	return result
+	return Result{
+		Verdict: Valid, Evidence: e, Needs: NeedTraces,
+		Summary: fmt.Sprintf("the system writes no traces; in %d polls of the nodes' status no term decreased "+
+			"(I5)%s; not checked: %s", e.Events, judged, listed(e.NotTested)),
+	}
 }
 
 func termsOf(nodes map[string]*reportedTerms, node string) *reportedTerms {
