@@ -49,6 +49,7 @@ func decodeEvent(line []byte, e *Event) error {
 		Status   *Status
 		State    *State
 		Clock    *Clock
+		Exit     *Exit
 		Since    time.Duration
 	}
 	if err := json.Unmarshal(line, &raw); err != nil {
@@ -67,6 +68,7 @@ func decodeEvent(line []byte, e *Event) error {
 		Key: raw.Key, Value: raw.Value, Revision: raw.Revision, Stale: raw.Stale, Refused: raw.Refused, Node: raw.Node,
 		Error: raw.Error, Attempts: raw.Attempts,
 		Final: raw.Final, Fault: raw.Fault, Status: raw.Status, State: raw.State, Clock: raw.Clock, Since: raw.Since,
+		Exit: raw.Exit,
 	}
 	return nil
 }

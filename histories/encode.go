@@ -75,6 +75,12 @@ func (e *Event) AppendJSON(b []byte) []byte {
 		b = strconv.AppendInt(append(b, `,"within":`...), int64(e.Clock.Within), 10)
 		b = append(b, '}')
 	}
+	if e.Exit != nil {
+		b = strconv.AppendInt(append(b, `,"exit":{"code":`...), int64(e.Exit.Code), 10)
+		b = appendText(b, `,"signal":`, e.Exit.Signal)
+		b = appendTexts(b, `,"tail":`, e.Exit.Tail)
+		b = append(appendText(b, `,"excuse":`, e.Exit.Excuse), '}')
+	}
 	if e.Since != 0 {
 		b = strconv.AppendInt(append(b, `,"since":`...), int64(e.Since), 10)
 	}
@@ -112,6 +118,9 @@ func (f *Fault) appendJSON(b []byte) []byte {
 	b = appendTexts(b, `,"beside":`, f.Beside)
 	if f.Late {
 		b = append(b, `,"late":true`...)
+	}
+	if f.NoEffect {
+		b = append(b, `,"noEffect":true`...)
 	}
 	if f.Stalled {
 		b = append(b, `,"stalled":true`...)

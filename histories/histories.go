@@ -71,6 +71,18 @@ const (
 // Since on, the behaviour of the node is no evidence against the system.
 const Lost = "lost"
 
+// Further values of F for observer events.
+const (
+	// Exited reports that the process of a node has exited although the nemesis did not end it. Error describes the
+	// exit in one line.
+	Exited = "exit"
+	// CrashLogged reports that a node has logged a line with which processes crash. Error has the line, which was written
+	// after Since. The events of a node are in the order of its log, and omit no such line.
+	CrashLogged = "crash-logged"
+	// LogRead reports that the harness stops recording [CrashLogged] for a node. Further lines were written after Since.
+	LogRead = "log-read"
+)
+
 // Event is one line of a history.
 type Event struct {
 	Index   int           // position in the history, from 0
@@ -84,7 +96,7 @@ type Event struct {
 	// reported.
 	Refused bool
 	// the operation: "read", "write", "cas" …; for the nemesis the fault's name; for the observer "status", "state",
-	// "clock", "exit" or [Lost]
+	// "clock", [Exited], [CrashLogged], [LogRead] or [Lost]
 	F        string
 	Key      string  // the object; empty if there is only one
 	Value    Value   // argument on Invoke, result on OK; completions of writes repeat the argument
@@ -96,6 +108,7 @@ type Event struct {
 	Status   *Status // of the observer only
 	State    *State  // of the observer only
 	Clock    *Clock  // of the observer only
+	Exit     *Exit   // if F is [Exited]; nil if the process has no status, as in a simulation
 	// Since, if F is [Lost], is the last time at which the lost part worked, on the clock of Time; 0:
 	// unknown. It is before Time: the harness detects a frozen host only after seconds.
 	Since time.Duration
@@ -108,7 +121,7 @@ const (
 	Inject Phase = "inject" // the nemesis sent the command
 	Landed Phase = "landed" // the fault took effect, as verified
 	Missed Phase = "missed" // the fault did not take effect: Error has the reason
-	Heal   Phase = "heal"   // the nemesis sent the command to undo it
+	Heal   Phase = "heal"   // the nemesis sent the command to undo it, also after a failed injection
 	Healed Phase = "healed" // the fault was healed, as verified
 	Stuck  Phase = "stuck"  // the fault was not healed: Error has the reason
 )
@@ -146,12 +159,32 @@ type Fault struct {
 	// Late, on Missed, reports that the run was too short: until the clients ended, earlier faults were
 	// active, no node matched the target, or the fault had no effect yet.
 	Late bool `json:"late,omitempty"`
+	// NoEffect, on Missed, reports that the fault was active, but made no difference to the process.
+	NoEffect bool `json:"noEffect,omitempty"`
 	// Stalled, on Stuck, reports that only the system's part of healing is missing: a restarted node does
 	// not serve, or the cluster does not change its members.
 	Stalled bool `json:"stalled,omitempty"`
 	// Pending, with Stalled, lists the nodes on which a part of the fault may be left. The fault is undone
 	// on all other nodes.
 	Pending []string `json:"pending,omitempty"`
+}
+
+// Exit is how a process has ended.
+type Exit struct {
+	Code   int      `json:"code"`             // the exit status; it has no meaning if Signal is set
+	Signal string   `json:"signal,omitempty"` // that ended the process, such as "SIGSEGV"
+	Tail   []string `json:"tail,omitempty"`   // the last lines of its log, after the beginning of a long crash
+	// Excuse names the fault that explains the exit, as far as the harness knew when it recorded the exit, for example
+	// "under step 3 (disk)". Empty: the exit was unexpected. Checkers decide that again from the complete history.
+	Excuse string `json:"excuse,omitempty"`
+}
+
+// String returns "exit status 1" or "killed by SIGSEGV".
+func (x *Exit) String() string {
+	if x.Signal != "" {
+		return "killed by " + x.Signal
+	}
+	return fmt.Sprintf("exit status %d", x.Code)
 }
 
 // Status is the response of one node to a poll. An observer event is recorded if any field other than

@@ -69,6 +69,10 @@ func drawEvent(t *rapid.T) Event {
 	if rapid.Bool().Draw(t, "has clock") {
 		e.Clock = &Clock{Offset: time.Duration(rapid.Int64().Draw(t, "offset")), Within: time.Duration(rapid.Int64().Draw(t, "within"))}
 	}
+	if rapid.Bool().Draw(t, "exited") {
+		e.Exit = &Exit{Code: rapid.Int().Draw(t, "code"), Signal: text.Draw(t, "signal"), Excuse: text.Draw(t, "excuse")}
+		e.Exit.Tail = append(e.Exit.Tail, rapid.SliceOf(text).Draw(t, "tail")...)
+	}
 	if rapid.Bool().Draw(t, "lost") {
 		e.Since = time.Duration(rapid.Int64().Draw(t, "since"))
 	}
