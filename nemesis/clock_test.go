@@ -177,7 +177,7 @@ func TestAClockThatDidNotMoveIsAMissedFault(t *testing.T) {
 	if err := n.Run(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	expectPhases(t, f.recorded, 1, histories.Inject, histories.Missed)
+	expectPhases(t, f.recorded, 1, undone...)
 	n.injector.clock = func(context.Context, string) (time.Time, error) { return time.Time{}, errors.New("cut off") }
 	if wall, _ := f.says("n1"); time.Until(wall).Abs() > time.Minute {
 		t.Errorf("what missed was not undone: %s", wall)

@@ -485,6 +485,9 @@ func (r *recorded) phase(t testing.TB, id int, phase histories.Phase) histories.
 	return histories.Event{}
 }
 
+// undone are the phases of a step whose injection fails. The last one ends what the step excuses.
+var undone = []histories.Phase{histories.Inject, histories.Missed, histories.Heal, histories.Healed}
+
 func expectPhases(t testing.TB, r *recorded, id int, want ...histories.Phase) {
 	t.Helper()
 	if got := r.phases(id); !slices.Equal(got, want) {

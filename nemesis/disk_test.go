@@ -212,7 +212,7 @@ func TestADiskFaultThatNobodyMeetsHasMissedUnlessAnotherFaultExplainsIt(t *testi
 	if err := n.Run(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	expectPhases(t, f.recorded, 1, histories.Inject, histories.Missed)
+	expectPhases(t, f.recorded, 1, undone...)
 	if why := f.recorded.phase(t, 1, histories.Missed).Error; !strings.Contains(why, "n1: active, but no operation was affected within 100ms") {
 		t.Errorf("it missed because of %q", why)
 	}
@@ -261,7 +261,7 @@ func TestAnotherProcessDoesNotProveADiskFault(t *testing.T) {
 			default:
 			}
 		}
-		expectPhases(t, f.recorded, 1, histories.Inject, histories.Missed)
+		expectPhases(t, f.recorded, 1, undone...)
 	}
 }
 
@@ -351,7 +351,7 @@ func TestAProcessDiesAtTheChosenFsync(t *testing.T) {
 	}
 	expectPhases(t, f.recorded, 1, landedAndHealed...)
 	expectPhases(t, f.recorded, 2, landedAndHealed...)
-	expectPhases(t, f.recorded, 3, histories.Inject, histories.Missed)
+	expectPhases(t, f.recorded, 3, undone...)
 	if proof := f.recorded.phase(t, 1, histories.Landed).Fault.Proof[0]; !strings.Contains(proof, "killed by SIGKILL at that point") || !strings.Contains(proof, "lost 1024 bytes in 1 files") {
 		t.Errorf("proof %q", proof)
 	}
@@ -392,7 +392,7 @@ func TestDamagedFilesAreFoundAndGivenBackToWhomCannotRunWithThem(t *testing.T) {
 		for id := range 3 {
 			expectPhases(t, f.recorded, id+1, landedAndHealed...)
 		}
-		expectPhases(t, f.recorded, 4, histories.Inject, histories.Missed)
+		expectPhases(t, f.recorded, 4, undone...)
 		if proof := f.recorded.phase(t, 1, histories.Landed).Fault.Proof[0]; !regexp.MustCompile(`bit \d of byte \d+ of log is [01] now`).MatchString(proof) {
 			t.Errorf("proof %q", proof)
 		}

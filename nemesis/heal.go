@@ -38,18 +38,7 @@ func (n *Nemesis) HealLimit() time.Duration {
 	return limit
 }
 
-// undo undoes the parts of a fault that took effect although its injection failed. Only a failure of that is recorded.
-func (n *Nemesis) undo(ctx context.Context, fault Fault, planned Planned) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), n.healLimit(planned))
-	defer cancel()
-	if _, err := fault.Heal(ctx, n.injector, planned); err != nil {
-		n.notHealed(planned, err)
-		return
-	}
-	n.deactivate(planned)
-}
-
-// heal heals an active fault. lines are what it did while it was active.
+// heal heals an active fault, or undoes what a failed injection has done. lines are what it did while it was active.
 func (n *Nemesis) heal(ctx context.Context, planned Planned, lines []string) error {
 	n.record(planned, histories.Heal, Proof{}, nil)
 	ctx, cancel := context.WithTimeout(ctx, n.healLimit(planned))

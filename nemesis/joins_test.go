@@ -207,7 +207,7 @@ func TestWhoIsAMemberIsNotAddedAndWhoHasAVoteIsNotPromoted(t *testing.T) {
 		t.Fatal(err)
 	}
 	for id, why := range map[int]string{3: "add n3: n3 is not removed", 4: "promote n3: n3 is not a learner", 7: "n5 is a voter already, by step 5", 8: "n4 is a voter already, by step 6"} {
-		expectPhases(t, f.recorded, id, histories.Inject, histories.Missed)
+		expectPhases(t, f.recorded, id, undone...)
 		if got := f.recorded.phase(t, id, histories.Missed).Error; !strings.Contains(got, why) {
 			t.Errorf("step %d missed: %q, want %q", id, got, why)
 		}

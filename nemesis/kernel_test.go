@@ -311,7 +311,7 @@ func TestACutOfClientsThatTheKernelDoesNotMakeIsMissed(t *testing.T) {
 	if err := n.Run(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	expectPhases(t, f.recorded, 1, histories.Inject, histories.Missed)
+	expectPhases(t, f.recorded, 1, undone...)
 	if why := f.recorded.phase(t, 1, histories.Missed).Error; why != "probes arrived over cut links: client->n2, n2->client" {
 		t.Errorf("missed: %s", why)
 	}

@@ -36,7 +36,7 @@ func TestAProcessThatIgnoresSIGTERMIsAMissedFaultAndRunsInTheEnd(t *testing.T) {
 	if err := n.Run(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	expectPhases(t, f.recorded, 1, histories.Inject, histories.Missed)
+	expectPhases(t, f.recorded, 1, undone...)
 	if err := f.serves(t.Context(), "n1"); err != nil {
 		t.Error(err)
 	}
@@ -101,7 +101,7 @@ func TestAmnesiaStartsWithNothingAndLosesNothing(t *testing.T) {
 		t.Fatal(err)
 	}
 	expectPhases(t, f.recorded, 1, landedAndHealed...)
-	expectPhases(t, f.recorded, 2, histories.Inject, histories.Missed)
+	expectPhases(t, f.recorded, 2, undone...)
 	if left, err := os.ReadDir(data); err != nil || len(left) != 0 {
 		t.Errorf("the data is still there: %v, %v", left, err)
 	}

@@ -216,7 +216,7 @@ func (n *Nemesis) runStep(ctx context.Context, id int, step Step) {
 	cancel()
 	if err != nil {
 		n.failed(planned, err)
-		n.undo(ctx, fault, planned)
+		_ = n.heal(context.WithoutCancel(ctx), planned, nil) // a part of it may be active; the log has the error
 		return
 	}
 	n.record(planned, histories.Landed, proof, nil)
@@ -366,7 +366,7 @@ func (n *Nemesis) record(planned Planned, phase histories.Phase, proof Proof, er
 		event.Fault.Pending, event.Fault.Stalled = n.pending(planned, err)
 	}
 	if phase == histories.Missed {
-		event.Fault.Late = errors.Is(err, errClientsEnded)
+		event.Fault.Late, event.Fault.NoEffect = errors.Is(err, errClientsEnded), errors.Is(err, errNoEffect)
 		n.mu.Lock()
 		for _, other := range n.beside[planned.ID] {
 			event.Fault.Beside = append(event.Fault.Beside, fmt.Sprintf("%s (step %d)", other.Fault, other.ID))

@@ -160,7 +160,7 @@ func TestAPartitionThatDoesNotLandIsMissed(t *testing.T) {
 	if err := n.Run(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	expectPhases(t, f.recorded, 1, histories.Inject, histories.Missed)
+	expectPhases(t, f.recorded, 1, undone...)
 	if why := f.recorded.phase(t, 1, histories.Missed).Error; why != "probes arrived over cut links: n1->n2, n3->n2" {
 		t.Errorf("missed: %s", why)
 	}
@@ -227,7 +227,7 @@ func TestFaultsThatMeetOnOneNodeDoNotUndoEachOther(t *testing.T) {
 			t.Fatal(err)
 		}
 		expectPhases(t, f.recorded, 1, landedAndHealed...)
-		expectPhases(t, f.recorded, 2, histories.Inject, histories.Missed)
+		expectPhases(t, f.recorded, 2, undone...)
 		if why := f.recorded.phase(t, 2, histories.Missed).Error; why != "n1 is down: step 1 killed it" {
 			t.Errorf("missed: %s", why)
 		}
@@ -327,7 +327,7 @@ func TestAFaultOnAProcessThatEndedByItselfIsMissed(t *testing.T) {
 		t.Fatal(err)
 	}
 	for id := 1; id <= 2; id++ {
-		expectPhases(t, f.recorded, id, histories.Inject, histories.Missed)
+		expectPhases(t, f.recorded, id, undone...)
 		if why := f.recorded.phase(t, id, histories.Missed).Error; !strings.Contains(why, "it has ended before: killed by SIGKILL") {
 			t.Errorf("missed: %s", why)
 		}

@@ -125,7 +125,7 @@ func TestABadNetworkThatNobodyMakesHasMissed(t *testing.T) {
 	if err := n.Run(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	expectPhases(t, f.recorded, 1, histories.Inject, histories.Missed)
+	expectPhases(t, f.recorded, 1, undone...)
 	if why := f.recorded.phase(t, 1, histories.Missed).Error; !strings.Contains(why, "none of those on n1->n2") {
 		t.Errorf("it missed because of %q", why)
 	}
@@ -203,7 +203,7 @@ func TestALimitedRateIsNotProvenByTheDelayOfAnotherStep(t *testing.T) {
 		t.Fatal(err)
 	}
 	expectPhases(t, f.recorded, 1, landedAndHealed...)
-	expectPhases(t, f.recorded, 2, histories.Inject, histories.Missed)
+	expectPhases(t, f.recorded, 2, undone...)
 }
 
 func TestTheDelayOfLinksOutlastsHealing(t *testing.T) {

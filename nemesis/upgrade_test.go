@@ -150,7 +150,7 @@ func TestAnUpgradeWithoutEffectIsMissed(t *testing.T) {
 	if err := f.nemesis(upgradeTo("v2", "back", "never")).Run(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	expectPhases(t, f.recorded, 1, histories.Inject, histories.Missed)
+	expectPhases(t, f.recorded, 1, undone...)
 }
 
 func TestANodeThatDoesNotStartInAReleaseReturnsToTheFirst(t *testing.T) {
@@ -160,7 +160,7 @@ func TestANodeThatDoesNotStartInAReleaseReturnsToTheFirst(t *testing.T) {
 	if err := f.nemesis(upgradeTo("broken")).Run(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	expectPhases(t, f.recorded, 1, histories.Inject, histories.Missed)
+	expectPhases(t, f.recorded, 1, undone...)
 	select {
 	case exit := <-f.exits: // the finding
 		if !strings.HasPrefix(exit, "n1: exit status 1") {
@@ -188,7 +188,7 @@ func TestANodeThatHangsInAReleaseKeepsIt(t *testing.T) {
 	if err := f.nemesis(upgradeTo("v2")).Run(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	expectPhases(t, f.recorded, 1, histories.Inject, histories.Missed)
+	expectPhases(t, f.recorded, 1, undone...)
 	if r.of("n1") != "v2" {
 		t.Error("the recovery would not judge the release")
 	}
