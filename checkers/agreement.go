@@ -39,6 +39,8 @@ type Difference struct {
 	At   uint64              `json:"at"`
 	Part string              `json:"part"`
 	Held map[string][]string `json:"held"` // value to the nodes that have it
+	// Node is set if one node has reported both values, one after the other.
+	Node string `json:"node,omitempty"`
 }
 
 // Name is "state-agreement".
@@ -121,8 +123,8 @@ func (*Agreement) missing(run *Run, last map[string]NodeState) []string {
 func changed(before map[string]string, now NodeState) (found []Difference) {
 	for _, part := range slices.Sorted(maps.Keys(before)) {
 		if value, reported := now.Parts[part]; reported && value != before[part] {
-			found = append(found, Difference{At: now.At, Part: part, Held: map[string][]string{
-				before[part]: {now.Node + atFirst}, value: {now.Node + later},
+			found = append(found, Difference{At: now.At, Part: part, Node: now.Node, Held: map[string][]string{
+				before[part]: {now.Node + " at first"}, value: {now.Node + " later"},
 			}})
 		}
 	}
@@ -143,16 +145,11 @@ func differences(at uint64, nodes map[string]map[string]string) (found []Differe
 	}
 	for _, part := range slices.Sorted(maps.Keys(parts)) {
 		if len(parts[part]) > 1 {
-			found = append(found, Difference{at, part, parts[part]})
+			found = append(found, Difference{At: at, Part: part, Held: parts[part]})
 		}
 	}
 	return found
 }
-
-const (
-	atFirst = " at first"
-	later   = " later"
-)
 
 // String returns the values with their nodes.
 func (d Difference) String() string {
@@ -164,8 +161,8 @@ func (d Difference) String() string {
 		sides = append(sides, fmt.Sprintf("%q on %s", value, strings.Join(d.Held[value], ", ")))
 	}
 	who := "the nodes differ"
-	if node, itself := strings.CutSuffix(d.Held[values[0]][0], atFirst); itself {
-		who = node + " differs from itself"
+	if d.Node != "" {
+		who = d.Node + " differs from itself"
 	}
 	return fmt.Sprintf("after the same change %d %s in %s: %s", d.At, who, d.Part, strings.Join(sides, "; "))
 }

@@ -6,6 +6,7 @@ package checkers
 import (
 	"context"
 	"fmt"
+	"regexp"
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
@@ -45,6 +46,11 @@ type Run struct {
 	Unfinished bool
 	Breaches   []Breach               // in order of time
 	Faults     histories.FaultEffects // by name
+	// JoinErrors matches the log lines with which a correct node of this system may exit while it joins the cluster; nil:
+	// none.
+	JoinErrors *regexp.Regexp
+	Damaged    map[string]Damage // the files that have changed since the end of the run, by path
+	HistoryCut bool              // the end of the history may be missing, and with it faults that explain a violation
 }
 
 // Limits bound the resources of a checker, and name the directory of its pictures.

@@ -74,6 +74,12 @@ func crashIn(line string) *crash {
 	return nil
 }
 
+// EndsProcess reports whether a line of a log is one with which a process crashes, such as the first line of a panic.
+func EndsProcess(line string) bool {
+	c := crashIn(line[:min(len(line), logLineBytes)])
+	return c != nil && c.ends
+}
+
 // uncaught matches exceptions of Java, Python, JavaScript and Erlang. A program may handle and log one, so it is a
 // crash only where the process exited with it.
 var uncaught = regexp.MustCompile(`^Exception in thread "|^([A-Za-z]\w*\.)*[A-Z]\w+(Error|Exception)\b(:|$| \[)|^\*\* Reason for termination|\bCRASH REPORT\b|\{badmatch,`)
@@ -148,45 +154,40 @@ func headed(lines []string) string {
 	return line
 }
 
-// startAbort is an unexpected exit before the cluster was ready.
-type startAbort struct {
-	status string   // "exit status 1", "killed by SIGSEGV"
-	lines  []string // the last lines that the process printed
+// startAbort is an unexpected exit before the cluster was ready. Its zero value is none.
+type startAbort struct{ *histories.Exit }
+
+func (a startAbort) status() string {
+	if a.Exit == nil {
+		return ""
+	}
+	return a.String()
 }
 
-// endStatus matches the exit status in an exit event.
-var endStatus = regexp.MustCompile(`exit status \d+|killed by \w+`)
-
-// startAborts returns the unexpected exits before the first operation, by node.
+// startAborts returns the first exit of each node before the first operation.
 func startAborts(events []histories.Event) map[string]startAbort {
 	aborts := make(map[string]startAbort)
-	for i := range events {
-		e := &events[i]
-		if e.Process >= 0 {
-			break
+	for i := 0; i < len(events) && events[i].Process < 0; i++ {
+		if e := &events[i]; isExit(e) && aborts[e.Node].Exit == nil {
+			aborts[e.Node] = startAbort{e.Exit}
 		}
-		if _, known := aborts[e.Node]; known || e.Process != histories.Observer || e.F != "exit" {
-			continue
-		}
-		lines := strings.Split(e.Error, "\n")
-		for i := range lines {
-			lines[i] = strings.TrimPrefix(lines[i], "    ")
-		}
-		aborts[e.Node] = startAbort{status: endStatus.FindString(lines[0]), lines: lines[1:]}
 	}
 	return aborts
 }
 
 // fatalSignals are the signals that a process causes itself.
-var fatalSignals = regexp.MustCompile(`SIG(SEGV|BUS|ILL|FPE|ABRT|TRAP)\b`)
+var fatalSignals = []string{"SIGSEGV", "SIGBUS", "SIGILL", "SIGFPE", "SIGABRT", "SIGTRAP"}
 
 // crash returns the kind of crash that an exit status or an exception shows, and its cause; "" for none.
-func (a *startAbort) crash() (kind, cause string) {
-	cause, _ = CauseOf(a.lines)
+func (a startAbort) crash() (kind, cause string) {
+	if a.Exit == nil {
+		return "", ""
+	}
+	cause, _ = CauseOf(a.Tail)
 	switch {
-	case fatalSignals.MatchString(a.status):
+	case slices.Contains(fatalSignals, a.Signal):
 		return "fatal signal", cause
-	case uncaught.MatchString(cause) && !configErrorPattern.MatchString(strings.Join(a.lines, "\n")):
+	case uncaught.MatchString(cause) && !configErrorPattern.MatchString(strings.Join(a.Tail, "\n")):
 		return "uncaught exception", cause
 	}
 	return "", ""

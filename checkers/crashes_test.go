@@ -94,27 +94,29 @@ func TestStackTracesThatAProgramSurvivesAreNoCrash(t *testing.T) {
 // they name what it was given.
 func TestAnAbortAtTheStartIsJudgedByItsLastWords(t *testing.T) {
 	for _, c := range []struct {
-		status, log string
-		want        Verdict
-		says        string
+		exit histories.Exit
+		log  string
+		want Verdict
+		says string
 	}{
-		{"exit status 3", "=== ASSERTION FAILED ===\nraft.c:9: last >= first", Invalid, "(exit status 3): === ASSERTION FAILED === raft.c:9: last >= first"},
-		{"exit status 2", "panic: tocommit(9) is out of range\n\ngoroutine 1 [running]:", Invalid, "(exit status 2): panic: tocommit(9) is out of range"},
-		{"exit status 1", "Traceback (most recent call last):\n  File \"node.py\", line 3, in <module>\nAssertionError: a vote without a term", Invalid, "(exit status 1): AssertionError: a vote without a term"},
-		{"killed by SIGSEGV (core dumped)", "starting", Invalid, "(killed by SIGSEGV): starting"},
-		{"killed by SIGABRT", "", Invalid, "(killed by SIGABRT), without output"},
-		{"exit status 2", "panic: open node.conf: no such file or directory\n\ngoroutine 1 [running]:", Valid, "arguments or environment"},
-		{"exit status 1", "Traceback (most recent call last):\n  File \"node.py\", line 3, in <module>\nFileNotFoundError: [Errno 2] No such file or directory: 'node.conf'", Valid, ""},
-		{"killed by SIGABRT", "node: main.c:9: main: Assertion `argc == 3' failed.", Valid, "arguments or environment"},
-		{"exit status 1", "Exception in thread \"main\" java.net.BindException: Address already in use", Valid, ""},
-		{"exit status 2", "flag provided but not defined: -lisen\nUsage of node:\n  -listen string", Valid, ""},
-		{"exit status 1", `{"level":"fatal","msg":"the flag --name is missing"}`, Valid, "arguments or environment"},
-		{"killed by SIGKILL", "starting", Valid, ""},
+		{histories.Exit{Code: 3}, "=== ASSERTION FAILED ===\nraft.c:9: last >= first", Invalid, "(exit status 3): === ASSERTION FAILED === raft.c:9: last >= first"},
+		{histories.Exit{Code: 2}, "panic: tocommit(9) is out of range\n\ngoroutine 1 [running]:", Invalid, "(exit status 2): panic: tocommit(9) is out of range"},
+		{histories.Exit{Code: 1}, "Traceback (most recent call last):\n  File \"node.py\", line 3, in <module>\nAssertionError: a vote without a term", Invalid, "(exit status 1): AssertionError: a vote without a term"},
+		{histories.Exit{Signal: "SIGSEGV"}, "starting", Invalid, "(killed by SIGSEGV): starting"},
+		{histories.Exit{Signal: "SIGABRT"}, "", Invalid, "(killed by SIGABRT), without output"},
+		{histories.Exit{Code: 2}, "panic: open node.conf: no such file or directory\n\ngoroutine 1 [running]:", Valid, "arguments or environment"},
+		{histories.Exit{Code: 1}, "Traceback (most recent call last):\n  File \"node.py\", line 3, in <module>\nFileNotFoundError: [Errno 2] No such file or directory: 'node.conf'", Valid, ""},
+		{histories.Exit{Signal: "SIGABRT"}, "node: main.c:9: main: Assertion `argc == 3' failed.", Valid, "arguments or environment"},
+		{histories.Exit{Code: 1}, "Exception in thread \"main\" java.net.BindException: Address already in use", Valid, ""},
+		{histories.Exit{Code: 2}, "flag provided but not defined: -lisen\nUsage of node:\n  -listen string", Valid, ""},
+		{histories.Exit{Code: 1}, `{"level":"fatal","msg":"the flag --name is missing"}`, Valid, "arguments or environment"},
+		{histories.Exit{Signal: "SIGKILL"}, "starting", Valid, ""},
 	} {
 		run := logged(t, c.log)
-		run.History = []histories.Event{{Process: histories.Observer, F: "exit", Node: "n1", Error: "n1's process ended by itself: " + c.status + "; its last log lines:\n    " + strings.ReplaceAll(c.log, "\n", "\n    ")}}
+		c.exit.Tail = strings.Split(c.log, "\n")
+		run.History = []histories.Event{{Process: histories.Observer, F: "exit", Node: "n1", Exit: &c.exit}}
 		if r := new(Logs).Check(context.Background(), run); r.Verdict != c.want || !strings.Contains(r.Summary, c.says) {
-			t.Errorf("%s, %q: %s: %s", c.status, c.log, r.Verdict, r.Summary)
+			t.Errorf("%s, %q: %s: %s", &c.exit, c.log, r.Verdict, r.Summary)
 		}
 	}
 }

@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"math"
 	"regexp"
 	"slices"
 	"strings"
@@ -50,28 +49,26 @@ var lost = regexp.MustCompile(`(?i)context (deadline exceeded|canceled)|time(d )
 // injected matches the errors of an operating system for failing disks and exhausted resources, as faults cause them.
 var injected = regexp.MustCompile(`(?i)input/output error|no space left on device|read-only file system|too many open files|(cannot|could not) allocate memory|out of memory|resource temporarily unavailable`)
 
-// injectedFrom returns the index of the event that injected the first such fault. A process may report its errors for
-// as long as it runs.
-func injectedFrom(events []histories.Event) int {
-	for i := range events {
-		if f := events[i].Fault; f != nil && f.MayEnd && f.Phase == histories.Inject {
-			return events[i].Index
-		}
-	}
-	return math.MaxInt
-}
-
 // Check groups the errors.
 func (c *Errors) Check(_ context.Context, run *Run) Result {
 	kinds := make(map[string]*ErrorKind)
 	total, unexpected := 0, 0
-	faulty := injectedFrom(run.History)
+	list := excusesOf(run)
+	failedAt := make(map[int]moment) // by index, because an indeterminate operation has no time of its return
+	for i := range run.History {
+		if run.History[i].Error != "" {
+			failedAt[run.History[i].Index] = momentOf(run.History, i)
+		}
+	}
 	for _, op := range histories.Operations(run.History) {
 		if op.Error == "" || op.Refused {
 			continue
 		}
 		total++
-		bad := c.Documented != nil && !c.expected(op.Error, op.Returned > faulty)
+		bad := c.Documented != nil && !c.expected(op.Error, func(line string) bool { // any node may pass on the error of another
+			from, to := moment{op.Call, -1}, failedAt[op.Returned]
+			return slices.ContainsFunc(list, func(x excuse) bool { return x.coversError(line, from, to) })
+		})
 		if bad {
 			unexpected++
 		}
@@ -118,12 +115,12 @@ func (c *Errors) Check(_ context.Context, run *Run) Result {
 	return result
 }
 
-// expected judges each line, since a retried operation has an error on each. Faulty: a fault was injected before under
-// which a process may exit.
-func (c *Errors) expected(text string, faulty bool) bool {
+// expected judges each line, since a retried operation has an error on each. byFault reports whether a fault
+// explains a line.
+func (c *Errors) expected(text string, byFault func(line string) bool) bool {
 	for line := range strings.Lines(text) {
 		if line = strings.TrimSpace(line); line != "" && !c.Documented(line) && !histories.SaysNotLeader(line) &&
-			!lost.MatchString(line) && !(faulty && injected.MatchString(line)) {
+			!lost.MatchString(line) && !byFault(line) {
 			return false
 		}
 	}

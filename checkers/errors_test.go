@@ -46,14 +46,14 @@ func TestErrorsOfAnInjectedFaultAreExpected(t *testing.T) {
 	documented := func(string) bool { return false }
 	const text = `no rule of the file fits this answer: 503 Service Unavailable: {"error":"input/output error"}`
 	run := failing("no leader: connection refused", text)
-	fault := histories.Event{Index: 1, Process: histories.Nemesis, F: "disk", Fault: &histories.Fault{ID: 1, Name: "disk", Phase: histories.Inject}}
+	fault := histories.Event{Index: 1, Process: histories.Nemesis, F: "disk", Fault: &histories.Fault{ID: 1, Name: "disk", Phase: histories.Inject, Nodes: []string{"n1"}}}
 	for mayEnd, want := range map[bool]Verdict{true: Valid, false: Unknown} {
 		fault.Fault.MayEnd = mayEnd
 		if r := (&Errors{Documented: documented}).Check(t.Context(), &Run{History: append([]histories.Event{fault}, run.History...)}); r.Verdict != want {
 			t.Errorf("a fault at which a process may end: %t: %s: %s, want %s", mayEnd, r.Verdict, r.Summary, want)
 		}
 	}
-	fault.Fault.MayEnd, fault.Index = true, 4
+	fault.Fault.MayEnd, fault.Index, fault.Time = true, 4, run.History[3].Time
 	if r := (&Errors{Documented: documented}).Check(t.Context(), &Run{History: append(run.History, fault)}); r.Verdict != Unknown {
 		t.Errorf("the fault came after the error: %s: %s", r.Verdict, r.Summary)
 	}

@@ -45,7 +45,14 @@ type Violation struct {
 	Method    string     `json:"method,omitempty"`   // by which the key was decided
 	Verified  string     `json:"verified,omitempty"` // result of an independent method for the core
 	Situation *Situation `json:"situation,omitempty"`
+	Anomaly   Anomaly    `json:"anomaly,omitempty"` // empty: the history proves none of them
 }
+
+// Anomaly is what has happened inside a system, according to the proof of a [Violation].
+type Anomaly string
+
+// AppliedTwice is a write that took effect twice, as its revisions prove.
+const AppliedTwice Anomaly = "applied-twice"
 
 // Precedence is a reason why one operation must have taken effect before another.
 type Precedence struct {
@@ -110,17 +117,18 @@ type LivenessEvidence struct {
 	Silent   []string                 `json:"silent,omitempty"`
 }
 
-// ExitsEvidence has the unexpected exits of processes.
+// ExitsEvidence has the exits of processes that the nemesis did not end.
 type ExitsEvidence struct {
 	Ends []ProcessEnd `json:"ends,omitempty"` // in order of time
 }
 
 // ProcessEnd is an exit of a node's process.
 type ProcessEnd struct {
-	Node    string        `json:"node"`
-	Time    time.Duration `json:"time"`
-	Text    string        `json:"text"`              // the exit status, and the last lines of the log
-	Excused string        `json:"excused,omitempty"` // why it is no evidence against the system
+	Node    string          `json:"node"`
+	Time    time.Duration   `json:"time"`
+	Text    string          `json:"text"`              // the exit status, and the last lines of the log
+	Excused string          `json:"excused,omitempty"` // why it is no evidence against the system
+	Exit    *histories.Exit `json:"exit,omitempty"`    // nil: the process has no status, as in a simulation
 }
 
 // FaultsEvidence counts the faults that took effect and were healed.

@@ -10,10 +10,10 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 )
 
-// Exits checks that no node's process exited unexpectedly. A process may exit under a fault with
+// Exits checks that no node's process exits unless a fault explains it. A process may exit under a fault with
 // [histories.Fault].MayEnd, such as a failing disk, and with status 0 after its node was removed from the cluster. An
 // exit on a host that the harness lost is no evidence (see [Losses]). The harness records an exit as an observer's
-// event with F "exit", and the last lines of the log in Error.
+// event with a [histories.Exit].
 type Exits struct {
 	// NoSetup: the cluster has no setup that can fail, as in a simulation. An exit before the first operation counts.
 	NoSetup bool
@@ -22,105 +22,114 @@ type Exits struct {
 // Name is "exits".
 func (*Exits) Name() string { return "exits" }
 
-// hostFailureMarkers identify exits that the host may have caused, because it ran out of memory or disk space.
-var hostFailureMarkers = []string{"killed by SIGKILL", "no space left on device", "cannot allocate memory"}
-
-// inOrder is the status of an orderly exit.
-const inOrder = "exit status 0"
-
 // Check returns the first unexpected exit.
 func (x *Exits) Check(_ context.Context, run *Run) Result {
 	evidence := new(ExitsEvidence)
-	result := Result{Verdict: Valid, Summary: "no process exited unexpectedly", Evidence: evidence}
+	result := Result{Verdict: Valid, Summary: "no process crashed or exited by itself", Evidence: evidence}
 	allowed := 0
-	served := x.NoSetup                      // before that, an exit is a failure of the setup, which the harness reports
-	active := make(map[int]*histories.Fault) // faults under which a process may exit
-	losses := Losses(run.History)
-	joins := make(joining)
-	for i := range run.History {
-		e := &run.History[i]
-		served = served || e.Process >= 0
-		noteMayEnd(run.Faults, active, e)
-		joins.note(run.Faults, e)
-		if e.Process != histories.Observer || e.F != "exit" {
-			continue
-		}
-		end := ProcessEnd{Node: e.Node, Time: e.Time, Text: e.Error}
-		verdict := Unknown
-		loss, lost := lostBefore(losses, e.Node, e.Time)
-		switch {
-		case mayEnd(active, e):
-			verdict, end.Excused = Valid, "a process may exit under this fault"
+	for _, exit := range judgeExits(run, excusesOf(run), x.NoSetup) {
+		evidence.Ends = append(evidence.Ends, exit.ProcessEnd)
+		if exit.verdict == Valid {
 			allowed++
-		case joins[e.Node] && staleMembers.MatchString(e.Error):
-			verdict, end.Excused = Valid, "the members changed, or did not answer, while the node joined"
-		case lost:
-			end.Excused = "the harness has lost " + loss.String()
-		case !served:
-			end.Excused = "the cluster was not ready yet"
-		case endedByOther(e):
-			end.Excused = "the machine may have killed it"
-		default:
-			verdict = Invalid
 		}
-		evidence.Ends = append(evidence.Ends, end)
-		if worse := Worse(verdict, result.Verdict); worse != result.Verdict {
-			result.Verdict, result.Summary = verdict, fmt.Sprintf("at %s %s", clockOf(e), e.Error)
-			if lost {
-				result.Summary = end.Excused + ": " + result.Summary
+		if Worse(exit.verdict, result.Verdict) != result.Verdict {
+			result.Verdict, result.Summary = exit.verdict, fmt.Sprintf("at %s %s", Clock(exit.Time), exit.Text)
+			if exit.Excused != "" {
+				result.Summary = exit.Excused + ": " + result.Summary
 			}
 		}
 	}
-	if allowed > 0 {
+	if allowed > 0 && result.Verdict == Valid {
 		result.Summary += fmt.Sprintf(" (except %d under a fault that allows it)", allowed)
 	}
 	return result
 }
 
-// joining has the nodes that a fault removed and that have not answered since: they may be joining again.
-type joining map[string]bool
+// judgedExit is an exit with its verdict.
+type judgedExit struct {
+	ProcessEnd
+	moment  moment
+	verdict Verdict
+}
 
-func (j joining) note(effects histories.FaultEffects, e *histories.Event) {
-	switch {
-	case e.Fault != nil && effects.Of(e.Fault.Name).Rejoins:
-		for _, node := range e.Fault.Nodes {
-			j[node] = true
+// judgeExits judges each exit of a run. served is whether the cluster counts as ready before the first operation.
+func judgeExits(run *Run, list excuses, served bool) (exits []judgedExit) {
+	for i := range run.History {
+		e := &run.History[i]
+		if served = served || e.Process >= 0; !isExit(e) {
+			continue
 		}
-	case e.Process == histories.Observer && e.Status != nil && e.Status.Up:
-		delete(j, e.Node)
+		exit := judgedExit{
+			ProcessEnd{Node: e.Node, Time: e.Time, Text: e.Error, Exit: e.Exit}, momentOf(run.History, i), Unknown,
+		}
+		if tail := tailOf(e.Exit); len(tail) > 1 {
+			exit.Text += "\nIts last log lines:\n    " + strings.Join(tail, "\n    ")
+		}
+		reason := list.forExit(run, e.Node, exit.moment, e.Exit)
+		loss, lost := list.find(e.Node, lostHost, exit.moment)
+		switch {
+		case reason != "":
+			exit.verdict, exit.Excused = Valid, "a process may exit "+reason
+		case lost:
+			exit.Excused = loss.reason
+		case !served: // a failure of the setup, which the harness reports
+			exit.Excused = "the cluster was not ready yet"
+		case endedByMachine(e.Exit):
+			exit.Excused = "the machine may have killed it"
+		default:
+			exit.verdict = Invalid
+		}
+		exits = append(exits, exit)
 	}
+	return exits
 }
 
-// staleMembers matches the errors of a joining node whose configured members are outdated or do not answer. etcd exits
-// then, and must be restarted with the current ones.
-var staleMembers = regexp.MustCompile(`error validating peerURLs|member count is unequal|unmatched member while checking PeerURLs|couldn't find local name|has already been bootstrapped|could not retrieve cluster information|cannot fetch cluster info from peer urls`)
-
-// endedByOther reports whether the machine may have caused an exit.
-func endedByOther(exit *histories.Event) bool {
-	return slices.ContainsFunc(hostFailureMarkers, func(sign string) bool { return strings.Contains(exit.Error, sign) })
-}
-
-// noteMayEnd updates the active faults under which a process may exit. A fault that did not take effect may be partly
-// active, for an unknown time.
-func noteMayEnd(effects histories.FaultEffects, active map[int]*histories.Fault, e *histories.Event) {
-	if e.Fault == nil || !e.Fault.MayEnd && !effects.Of(e.Fault.Name).Rejoins {
-		return
-	}
-	switch e.Fault.Phase {
-	case histories.Inject:
-		active[e.Fault.ID] = e.Fault
-	case histories.Healed:
-		delete(active, e.Fault.ID)
-	}
-}
-
-func mayEnd(active map[int]*histories.Fault, exit *histories.Event) bool {
-	for _, fault := range active {
-		if slices.Contains(fault.Nodes, exit.Node) && (fault.MayEnd || strings.Contains(exit.Error, inOrder)) {
-			return true
+// forExit returns the reason of the fault that explains an exit; "" for none.
+func (list excuses) forExit(run *Run, node string, m moment, exit *histories.Exit) string {
+	cause, _ := CauseOf(tailOf(exit))
+	for _, x := range list {
+		if x.node != node {
+			continue
+		}
+		allowed := x.kind == anyExit || x.kind == orderlyExit && exit != nil && exit.Code == 0 && exit.Signal == "" ||
+			x.kind == joinError && slices.ContainsFunc(tailOf(exit), run.isJoinError)
+		if allowed && x.overlaps(m, m) || x.coversError(cause, m, m) {
+			return x.reason
 		}
 	}
-	return false
+	return ""
 }
 
-func clockOf(e *histories.Event) string { return fmt.Sprintf("%.3f s", e.Time.Seconds()) }
+// ExcuseForExit names the fault that explains an exit after the last event of a run in progress, for example "under
+// step 3 (disk)". It returns "" if the exit is unexpected.
+func (r *Run) ExcuseForExit(node string, exit *histories.Exit) string {
+	now := moment{position: len(r.History)}
+	if len(r.History) > 0 {
+		now.at = r.History[len(r.History)-1].Time
+	}
+	return excusesOf(r).forExit(r, node, now, exit)
+}
+
+func (r *Run) isJoinError(text string) bool {
+	return r.JoinErrors != nil && r.JoinErrors.MatchString(text)
+}
+
+func isExit(e *histories.Event) bool {
+	return e.Process == histories.Observer && e.F == histories.Exited
+}
+
+// tailOf returns the last log lines of an exit. An exit in a simulation has no details.
+func tailOf(exit *histories.Exit) []string {
+	if exit == nil {
+		return nil
+	}
+	return exit.Tail
+}
+
+// hostFailure matches the errors of a machine without memory or disk space.
+var hostFailure = regexp.MustCompile(`no space left on device|cannot allocate memory`)
+
+// endedByMachine reports whether the machine may have caused an exit. The kernel sends SIGKILL if it lacks memory.
+func endedByMachine(exit *histories.Exit) bool {
+	return exit != nil && (exit.Signal == "SIGKILL" || slices.ContainsFunc(exit.Tail, hostFailure.MatchString))
+}

@@ -1,6 +1,8 @@
 package checkers
 
 import (
+	"regexp"
+	"strings"
 	"testing"
 
 	"github.com/capsize-raft/capsize/histories"
@@ -15,17 +17,18 @@ func TestANodeThatEndsBeforeTheClientsBeginSaysNothingOfTheSystem(t *testing.T) 
 
 func TestANodeThatEndsByItselfIsBrokenUnlessTheMachineMayBeAtFault(t *testing.T) {
 	for name, c := range map[string]struct {
-		words string
-		want  Verdict
+		exit *histories.Exit
+		want Verdict
 	}{
-		"nothing ended":             {"", Valid},
-		"a panic":                   {"n3's process ended by itself: exit status 2; its last log lines:\n    panic: index out of range", Invalid},
-		"killed by a stranger":      {"n3's process ended by itself: killed by SIGKILL", Unknown},
-		"stopped because of a disk": {"n3's process ended by itself: exit status 1; its last log lines:\n    write wal: no space left on device", Unknown},
+		"nothing ended":             {nil, Valid},
+		"a panic":                   {&histories.Exit{Code: 2, Tail: []string{"panic: index out of range"}}, Invalid},
+		"killed by a stranger":      {&histories.Exit{Signal: "SIGKILL"}, Unknown},
+		"a log line about a signal": {&histories.Exit{Code: 2, Tail: []string{"a helper was killed by SIGKILL", "panic: no helper"}}, Invalid},
+		"stopped because of a disk": {&histories.Exit{Code: 1, Tail: []string{"write wal: no space left on device"}}, Unknown},
 	} {
 		run := &Run{Nodes: []string{"n3"}, History: []histories.Event{{F: "read", Node: "n3"}}}
-		if c.words != "" {
-			run.History = append(run.History, histories.Event{Process: histories.Observer, Type: histories.Info, F: "exit", Node: "n3", Error: c.words})
+		if c.exit != nil {
+			run.History = append(run.History, histories.Event{Process: histories.Observer, Type: histories.Info, F: "exit", Node: "n3", Exit: c.exit})
 		}
 		if result := (&Exits{}).Check(t.Context(), run); result.Verdict != c.want {
 			t.Errorf("%s: %s (%s)", name, result.Verdict, result.Summary)
@@ -46,16 +49,21 @@ var effects = histories.FaultEffects{
 // Some systems end the process of a member that was removed. None may panic at it.
 func TestAMemberThatIsRemovedMayEndInGoodOrder(t *testing.T) {
 	for _, c := range []struct {
-		fault, status string
-		want          Verdict
-	}{{"remove", "exit status 0", Valid}, {"remove", "exit status 2", Invalid}, {"pause", "exit status 0", Invalid}, {"not registered", "exit status 0", Valid}} {
+		fault string
+		exit  histories.Exit
+		want  Verdict
+	}{
+		{"remove", histories.Exit{}, Valid}, {"remove", histories.Exit{Code: 2}, Invalid}, {"pause", histories.Exit{}, Invalid},
+		{"not registered", histories.Exit{}, Valid}, {"remove", histories.Exit{Signal: "SIGSEGV"}, Invalid},
+		{"remove", histories.Exit{Code: 2, Tail: []string{"hook finished: exit status 0", "panic: not a member"}}, Invalid},
+	} {
 		run := &Run{Nodes: []string{"n3"}, Faults: effects, History: []histories.Event{
 			{F: "read", Node: "n3"},
 			{Process: histories.Nemesis, Fault: &histories.Fault{ID: 1, Name: c.fault, Phase: histories.Inject, Nodes: []string{"n3"}}},
-			{Process: histories.Observer, F: "exit", Node: "n3", Error: "n3's process ended by itself: " + c.status},
+			{Process: histories.Observer, F: "exit", Node: "n3", Error: strings.Join(c.exit.Tail, " "), Exit: &c.exit},
 		}}
 		if result := (&Exits{}).Check(t.Context(), run); result.Verdict != c.want {
-			t.Errorf("%s under %s: %s (%s)", c.status, c.fault, result.Verdict, result.Summary)
+			t.Errorf("%s under %s: %s (%s)", &c.exit, c.fault, result.Verdict, result.Summary)
 		}
 	}
 }
@@ -64,6 +72,7 @@ func TestAMemberThatIsRemovedMayEndInGoodOrder(t *testing.T) {
 func TestANodeThatJoinsMayEndOverStaleMembers(t *testing.T) {
 	const stale = `"msg":"discovery failed","error":"error validating peerURLs {ClusterID:87}: member count is unequal"`
 	const alone = `"msg":"discovery failed","error":"cannot fetch cluster info from peer urls: failed to get members"`
+	joinErrors := regexp.MustCompile("member count is unequal|cannot fetch cluster info")
 	up := histories.Event{Process: histories.Observer, F: "status", Node: "n3", Status: &histories.Status{Up: true}}
 	for name, c := range map[string]struct {
 		words    string
@@ -74,19 +83,24 @@ func TestANodeThatJoinsMayEndOverStaleMembers(t *testing.T) {
 		"after it has joined": {stale, true, Invalid}, "while all members are down": {alone, false, Valid},
 		"alone after it has joined": {alone, true, Invalid},
 	} {
-		run := &Run{Nodes: []string{"n3"}, History: []histories.Event{
+		run := &Run{Nodes: []string{"n3"}, JoinErrors: joinErrors, History: []histories.Event{
 			{F: "read", Node: "n3"},
 			{Process: histories.Nemesis, Fault: &histories.Fault{ID: 1, Name: "remove", Phase: histories.Heal, Nodes: []string{"n3"}}},
 		}}
 		if c.answered {
 			run.History = append(run.History, up)
 		}
-		run.History = append(run.History, histories.Event{Process: histories.Observer, F: "exit", Node: "n3", Error: "n3's process ended by itself: exit status 1: " + c.words})
+		run.History = append(run.History, histories.Event{Process: histories.Observer, F: "exit", Node: "n3", Exit: &histories.Exit{Code: 1, Tail: []string{c.words}}})
 		if result := (&Exits{}).Check(t.Context(), run); result.Verdict != c.want {
 			t.Errorf("%s: %s (%s)", name, result.Verdict, result.Summary)
 		}
+		run.JoinErrors = nil
+		if result := (&Exits{}).Check(t.Context(), run); result.Verdict != Invalid {
+			t.Errorf("%s, in a system that declares no such errors: %s (%s)", name, result.Verdict, result.Summary)
+		}
 	}
 	run := logged(t, `{"level":"fatal",`+stale+`}`)
+	run.JoinErrors = joinErrors
 	if result := new(Logs).Check(t.Context(), run); result.Verdict != Invalid {
 		t.Errorf("the log of a node that never joined: %s", result.Verdict)
 	}

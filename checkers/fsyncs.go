@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"math"
 	"os"
 	"slices"
 	"time"
@@ -32,13 +33,14 @@ func (*Fsyncs) Name() string { return "fsyncs" }
 const maxUnsyncedRows = 20
 
 // Check judges the entries between the first and the last fsync of a record, since a record can begin late or end
-// early. It skips a node whose host or disk layer was lost.
+// early. It skips a node whose host or disk layer was lost, or whose files are damaged.
 func (c *Fsyncs) Check(ctx context.Context, run *Run) Result {
 	var found syncFindings
 	var problems error
 	cut := run.cutTraces()
 	for _, node := range slices.Sorted(maps.Keys(c.Records)) {
-		if cut[node] == "" && run.Traces[node] != "" {
+		intact := min(run.intactLines(run.Traces[node]), run.intactLines(c.Records[node])) == math.MaxInt
+		if cut[node] == "" && run.Traces[node] != "" && intact {
 			problems = errors.Join(problems, found.compare(ctx, node, run.Traces[node], c.Records[node]))
 		}
 	}

@@ -4,12 +4,14 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"io"
 	"iter"
 	"maps"
 	"slices"
 	"strings"
 
 	"github.com/capsize-raft/capsize/checkers/invariants"
+	"github.com/capsize-raft/capsize/checkers/tracefile"
 )
 
 // Invariants checks the nodes' traces against Raft's invariants, I1 to I18 of package invariants. It leaves liveness
@@ -19,8 +21,8 @@ import (
 type Invariants struct {
 	// OneClock: the events of all nodes have different times of the same clock, as in a simulation.
 	OneClock bool
-	// SharedClock is OneClock for processes on one machine. It applies only if every trace is complete and no fault has
-	// removed durable data: otherwise the cause of an event may be missing.
+	// SharedClock is OneClock for processes on one machine. It applies only while every trace is complete, and if no fault
+	// has removed durable data: otherwise the cause of an event may be missing.
 	SharedClock bool
 	// Evidence, if not nil, is that of events that were checked as they happened. No traces are read then.
 	Evidence *InvariantsEvidence
@@ -41,12 +43,12 @@ func (c *Invariants) Check(ctx context.Context, run *Run) Result {
 	if len(run.Traces) == 0 {
 		return newInvariantsEvidence(run).byStatus(run, c.AppliedTerms)
 	}
-	if c.SharedClock && len(run.Breaches) == 0 && len(run.Traces) == len(run.Nodes) {
-		if evidence := checkTraces(ctx, run, true); len(evidence.Report.Incomplete) == 0 {
-			return evidence.judge(ctx)
-		}
+	ordered := c.OneClock || c.SharedClock && len(run.Breaches) == 0 && len(run.Traces) == len(run.Nodes)
+	pass := checkTraces(ctx, run, ordered, nil)
+	if len(pass.evidence.Report.Violations) == 0 {
+		return pass.evidence.judge(ctx)
 	}
-	return checkTraces(ctx, run, c.OneClock).judge(ctx)
+	return withoutGaps(ctx, run, pass).judge(ctx)
 }
 
 func newInvariantsEvidence(run *Run) *InvariantsEvidence {
@@ -59,34 +61,52 @@ func newInvariantsEvidence(run *Run) *InvariantsEvidence {
 	return evidence
 }
 
-// checkTraces checks the traces of a run; if ordered, in the order of their times.
-func checkTraces(ctx context.Context, run *Run, ordered bool) *InvariantsEvidence {
+// tracePass is the result of reading all traces once.
+type tracePass struct {
+	evidence *InvariantsEvidence
+	ordered  bool
+	ends     map[string]traceEnd // by node
+}
+
+// traceEnd is where a trace ends.
+type traceEnd struct {
+	events     int
+	last       int64 // the time of the last event
+	inSequence int64 // the time of the last event before any number is skipped
+}
+
+// checkTraces checks the traces of a run; if ordered, in the order of their times. gaps has the nodes whose traces are
+// known to be incomplete, with the reason. Only the intact lines of these traces are read.
+func checkTraces(ctx context.Context, run *Run, ordered bool, gaps map[string]string) tracePass {
 	checker, evidence := invariants.New(invariants.Options{OneClock: ordered}), newInvariantsEvidence(run)
+	pass := tracePass{evidence, ordered, make(map[string]traceEnd)}
 	for _, breach := range run.Breaches {
 		checker.DataLost(breach.Node, breach.dataLoss())
 	}
 	cut := run.cutTraces()
+	maps.Copy(cut, gaps)
 	if invariants.IsTLA(ctx, run.Traces) {
 		for node, why := range cut {
 			checker.Incomplete(node, why)
 		}
-		found := checker.CheckTLA(ctx, run.Traces)
+		intact := maps.Clone(run.Traces)
+		maps.DeleteFunc(intact, func(node, path string) bool { return gaps[node] != "" && run.Damaged[path].Why != "" })
+		found := checker.CheckTLA(ctx, intact)
 		evidence.Report, evidence.Events, evidence.Unsupported = found.Report, found.Events, found.Unsupported
 		evidence.name(found.Owners)
-		return evidence
+		return pass
 	}
 	owners := make(map[string]string) // of identities
 	var traces []iter.Seq[invariants.Event]
 	for _, node := range evidence.Nodes {
 		traces = append(traces, func(yield func(invariants.Event) bool) {
 			more := true
-			err := invariants.Read(ctx, run.Traces[node], node, func(e invariants.Event) {
-				evidence.Events++
+			err := pass.read(ctx, run, node, gaps[node] != "", func(e invariants.Event) {
 				owners[e.Node] = node
 				more = more && yield(e)
 			})
 			if err != nil {
-				cut[node] = err.Error()
+				cut[node] = cmp.Or(gaps[node], err.Error())
 			}
 			if cut[node] != "" {
 				checker.Incomplete(node, cut[node])
@@ -105,7 +125,38 @@ func checkTraces(ctx context.Context, run *Run, ordered bool) *InvariantsEvidenc
 	}
 	evidence.Report = checker.Finish()
 	evidence.name(owners)
-	return evidence
+	return pass
+}
+
+// read calls yield with the events of a node, or only with those in the intact lines of its trace.
+func (p tracePass) read(
+	ctx context.Context, run *Run, node string, onlyIntact bool, yield func(invariants.Event),
+) error {
+	path := run.Traces[node]
+	file, err := tracefile.Open(ctx, path)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = file.Close() }() // only read
+	lines := io.Reader(file)
+	if onlyIntact {
+		lines = &lineLimit{file, run.intactLines(path)}
+	}
+	var last invariants.Event
+	var end traceEnd
+	inSequence := true
+	err = invariants.ReadFrom(ctx, lines, path, node, func(e invariants.Event) {
+		continues := e.Incarnation == last.Incarnation && e.Seq == last.Seq+1
+		starts := e.Seq == 1 && (e.Incarnation == 1 || e.Node == last.Node && e.Incarnation == last.Incarnation+1)
+		if inSequence = inSequence && (continues || starts); inSequence {
+			end.inSequence = e.Time
+		}
+		end.events, end.last, last = end.events+1, e.Time, e
+		yield(e)
+	})
+	p.ends[node] = end
+	p.evidence.Events += uint64(end.events)
+	return err
 }
 
 // name replaces the identities of members by their names, with the ID where a name has several.

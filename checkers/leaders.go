@@ -147,6 +147,9 @@ func (c claims) readLog(ctx context.Context, path, node string, line *regexp.Reg
 func (c claims) readTrace(ctx context.Context, run *Run, owner string) error {
 	path := run.Traces[owner]
 	return readLeaderEvents(ctx, path, func(line int, event leaderEvent) {
+		if line > run.intactLines(path) {
+			return
+		}
 		node := owner
 		if slices.Contains(run.Nodes, event.Node) {
 			node = event.Node

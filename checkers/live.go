@@ -44,10 +44,7 @@ func AlarmOf(run *Run, r *Result) (alarm Alarm, raised bool) {
 			at = min(now, clocksOf(run).Moment(first.Owner, time.Unix(0, first.Time), run.Started))
 		}
 	}
-	why, _, quotes := strings.Cut(r.Summary, "\n")
-	if end := strings.LastIndex(why, ";"); quotes && end > 0 { // without the last lines of a process's log
-		why = why[:end]
-	}
+	why, _, _ := strings.Cut(r.Summary, "\n") // without the last lines of a process's log
 	return Alarm{Checker: r.Checker, At: max(0, at), Why: why}, true
 }
 

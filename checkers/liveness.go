@@ -38,6 +38,7 @@ func (l *Liveness) Check(_ context.Context, run *Run) Result {
 	var slow, undecided, relapsed, mute []string
 	final := max(firstFinal(run.History), healed)
 	stuck, pending := stuckFaults(run)
+	killed := endedFromOutside(run)
 	for _, node := range run.Nodes {
 		r, reads := recoveryOf(node, run.History, healed, l.Bound), recoveryOf(node, run.History, final, l.Bound)
 		if r.answered {
@@ -47,12 +48,11 @@ func (l *Liveness) Check(_ context.Context, run *Run) Result {
 		switch {
 		case len(stuck) == 0 && pending[node]:
 			undecided = append(undecided, fmt.Sprintf("the cluster did not take %s back as a voter that serves", node))
-		case r.answered && !reads.answered && reads.openUntil-reads.askedAt >= l.patience() &&
-			!endedFromOutside(node, run.History):
+		case r.answered && !reads.answered && reads.openUntil-reads.askedAt >= l.patience() && !killed[node]:
 			evidence.Silent = append(evidence.Silent, node)
 			relapsed = append(relapsed, node)
 		case r.answered && (!r.asked || r.answeredAt-r.askedAt <= l.Bound):
-		case !r.answered && endedFromOutside(node, run.History):
+		case !r.answered && killed[node]:
 			undecided = append(undecided, fmt.Sprintf("the machine may have killed %s", node))
 		case !r.asked:
 			undecided = append(undecided, fmt.Sprintf("%s received no operation", node))
@@ -225,11 +225,14 @@ func recoveryOf(node string, events []histories.Event, healed, bound time.Durati
 	return r
 }
 
-// endedFromOutside reports whether the machine may have ended a node's process; see [Exits].
-func endedFromOutside(node string, events []histories.Event) bool {
-	return slices.ContainsFunc(events, func(e histories.Event) bool {
-		return e.Process == histories.Observer && e.F == "exit" && e.Node == node && endedByOther(&e)
-	})
+// endedFromOutside returns the nodes whose process the machine may have ended; see [Exits]. An exit under a fault does
+// not count, because healing restarts the process.
+func endedFromOutside(run *Run) map[string]bool {
+	ended := make(map[string]bool)
+	for _, exit := range judgeExits(run, excusesOf(run), true) {
+		ended[exit.Node] = ended[exit.Node] || exit.verdict != Valid && endedByMachine(exit.Exit)
+	}
+	return ended
 }
 
 func seconds(d time.Duration) string { return fmt.Sprintf("%.1f s", d.Seconds()) }

@@ -176,13 +176,13 @@ func TestLiveness(t *testing.T) {
 			l.asks("n3", 7, 20, histories.Info, true)
 		}, Unknown, "pause of n3"},
 		"silent, since a stranger killed it": {func(l *timeline) {
-			l.at(1, histories.Event{Process: histories.Observer, Type: histories.Info, F: "exit", Node: "n3", Error: "killed by SIGKILL"})
+			l.at(1, histories.Event{Process: histories.Observer, Type: histories.Info, F: "exit", Node: "n3", Exit: &histories.Exit{Signal: "SIGKILL"}})
 			l.asks("n1", 5, 6, histories.OK, true)
 			l.asks("n2", 6, 7, histories.OK, true)
 			l.asks("n3", 7, 20, histories.Info, true)
 		}, Unknown, "may have killed n3"},
 		"silent, since it ended by itself": {func(l *timeline) {
-			l.at(1, histories.Event{Process: histories.Observer, Type: histories.Info, F: "exit", Node: "n3", Error: "exit status 2"})
+			l.at(1, histories.Event{Process: histories.Observer, Type: histories.Info, F: "exit", Node: "n3", Exit: &histories.Exit{Code: 2}})
 			l.asks("n1", 5, 6, histories.OK, true)
 			l.asks("n2", 6, 7, histories.OK, true)
 			l.asks("n3", 7, 20, histories.Info, true)

@@ -11,12 +11,10 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-
-	"github.com/capsize-raft/capsize/histories"
 )
 
-// Logs searches the output of the nodes for panics, data races and failed assertions. Under a fault with
-// [histories.Fault].MayEnd a node may panic, since some programs exit that way, but not race. A stack trace of a
+// Logs searches the output of the nodes for panics, data races and failed assertions. While a fault allows its
+// process to exit (see [Exits]) a node may panic, since some programs exit that way, but not race. A stack trace of a
 // handled error does not count.
 //
 // For a process that exits before the cluster is ready, the last lines decide: a failed assertion is a violation, an
@@ -43,6 +41,8 @@ type LogLine struct {
 	After   []string `json:"after,omitempty"`   // the lines that follow
 	Excused string   `json:"excused,omitempty"` // why a correct system may print it
 	Ended   string   `json:"ended,omitempty"`   // exit status, if the process exited before the cluster was ready
+	// Undecided is set if the run does not show whether Excused applies.
+	Undecided bool `json:"undecided,omitempty"`
 }
 
 // Name is "logs".
@@ -60,35 +60,66 @@ func (l *Logs) Check(ctx context.Context, run *Run) Result {
 	if len(e.Nodes) == 0 {
 		return skipped(NeedLogs, "no node's log was kept", e)
 	}
+	list := excusesOf(run)
+	exits := judgeExits(run, list, false)
+	var unreadable []string
 	for _, node := range e.Nodes {
-		if err := l.read(ctx, e, node, run.Logs[node]); err != nil {
-			return Result{Verdict: Unknown, Evidence: e, Summary: fmt.Sprintf("the log of %s could not be read: %v", node, err)}
+		if err := l.read(ctx, e, newLogExcuses(run, node, list, exits)); err != nil {
+			unreadable = append(unreadable, fmt.Sprintf("the log of %s could not be read: %v", node, err))
 		}
 	}
-	l.excuse(e, run)
-	return l.judge(e)
+	result := l.judge(e)
+	if result.Verdict == Valid && len(unreadable) > 0 {
+		result.Verdict, result.Summary = Unknown, strings.Join(unreadable, "; ")
+	}
+	return result
 }
 
-func (l *Logs) read(ctx context.Context, e *LogsEvidence, node, path string) error {
-	var last *LogLine // the line before the following ones
-	return eachLine(ctx, path, func(number int, text string) {
+// read adds the forbidden lines of a node's log, or else the crash of a process that exited before the cluster was
+// ready.
+func (l *Logs) read(ctx context.Context, e *LogsEvidence, x *logExcuses) error {
+	var last *LogLine // it is judged when the lines after it are known
+	crashes, lastCrash := 0, 0
+	finish := func() {
+		if last != nil {
+			x.apply(last, lastCrash)
+			e.add(*last)
+		}
+	}
+	err := eachLine(ctx, x.run.Logs[x.node], func(number int, text string) {
 		e.Lines++
+		c := crashIn(text)
 		if last != nil && number-last.Number <= logLinesAfter {
-			last.After = append(last.After, text)
-			return // the lines of a panic do not count as further ones
+			last.After = append(last.After, text) // the lines of a panic do not count as further ones
+		} else if kind := l.wrong(text, c); kind != "" {
+			finish()
+			last, lastCrash = &LogLine{Node: x.node, Number: number, Text: text, Kind: kind}, crashes
 		}
-		kind := l.wrong(text)
-		if kind == "" {
-			return
+		if c != nil && c.ends {
+			crashes++
 		}
-		found := LogLine{Node: node, Number: number, Text: text, Kind: kind}
-		if len(e.Found) >= maxLogLines {
-			e.More++
-			return
-		}
-		e.Found = append(e.Found, found)
-		last = &e.Found[len(e.Found)-1]
 	})
+	finish()
+	kind, cause := x.abort.crash()
+	if last == nil && kind != "" && len(x.allowing(cause)) == 0 && (l.Ignore == nil || !l.Ignore.MatchString(cause)) {
+		e.add(LogLine{Node: x.node, Text: cause, Kind: kind, Ended: x.abort.status()})
+	}
+	return err
+}
+
+// add lists or counts a line. Each verdict has a limit of its own, so that excused lines cannot hide a violation.
+func (e *LogsEvidence) add(line LogLine) {
+	listed := 0
+	for i := range e.Found {
+		if e.Found[i].verdict() == line.verdict() {
+			listed++
+		}
+	}
+	if listed < maxLogLines {
+		e.Found = append(e.Found, line)
+	} else if line.verdict() == Invalid {
+		e.More++
+	}
 }
 
 // eachLine calls do with the lines of a log, from 1, and truncates long ones.
@@ -118,101 +149,51 @@ func eachLine(ctx context.Context, path string, do func(number int, text string)
 	}
 }
 
-// wrong returns the kind of a forbidden line, "" for any other.
-func (l *Logs) wrong(line string) (kind string) {
-	if l.Ignore != nil && l.Ignore.MatchString(line) {
-		return ""
-	}
-	if c := crashIn(line); c != nil {
+// wrong returns the kind of a forbidden line, "" for any other. c is the crash that the line reports, if any.
+func (l *Logs) wrong(line string, c *crash) (kind string) {
+	switch {
+	case l.Ignore != nil && l.Ignore.MatchString(line):
+	case c != nil:
 		return c.kind
-	}
-	if l.Pattern != nil && l.Pattern.MatchString(line) {
+	case l.Pattern != nil && l.Pattern.MatchString(line):
 		return "line forbidden by the plan"
 	}
 	return ""
 }
 
-// excuse marks the lines that a correct system may have printed. It adds the crashes of processes that exited before
-// the cluster was ready and whose log does not explain it.
-func (l *Logs) excuse(e *LogsEvidence, run *Run) {
-	excuses := make(map[string]string)
-	joined := make(map[string]bool)
-	for i := range run.History {
-		event := &run.History[i]
-		if f := event.Fault; f != nil && run.Faults.Of(f.Name).Rejoins {
-			for _, node := range f.Nodes {
-				joined[node] = true
-			}
-		}
-		if event.F == histories.Lost && event.Process == histories.Observer {
-			excuses[event.Node] = "its host was lost"
-		}
-		if f := event.Fault; f != nil && f.MayEnd {
-			for _, node := range f.Nodes {
-				excuses[node] = "a process may exit under " + f.Name
-			}
-		}
-	}
-	aborts := startAborts(run.History)
-	explained := make(map[string]bool)
-	for i := range e.Found {
-		found := &e.Found[i]
-		found.Ended = aborts[found.Node].status
-		c := crashIn(found.Text)
-		if c == nil || !c.ends {
-			explained[found.Node] = true
-			continue
-		}
-		text := found.Text + "\n" + strings.Join(found.After, "\n")
-		switch {
-		case excuses[found.Node] != "":
-			found.Excused = excuses[found.Node]
-		case joined[found.Node] && staleMembers.MatchString(text):
-			found.Excused = "the members had changed while the node joined"
-		case found.Ended != "" &&
-			(c.kind != failedAssertion && configErrorPattern.MatchString(text) || arguments.MatchString(text)):
-			found.Excused = "an error about the process's arguments or environment"
-		case (c.kind == "uncaught exception" || strings.HasPrefix(found.Text, "thread '") && !strings.HasPrefix(found.Text,
-			"thread 'main'")) && disconnected.MatchString(text):
-			found.Excused = "a thread ended with its connection"
-		}
-		explained[found.Node] = true
-	}
-	for _, node := range slices.Sorted(maps.Keys(aborts)) {
-		abort := aborts[node]
-		if explained[node] || excuses[node] != "" {
-			continue
-		}
-		if kind, cause := abort.crash(); kind != "" && (l.Ignore == nil || !l.Ignore.MatchString(cause)) {
-			e.Found = append(e.Found, LogLine{Node: node, Text: cause, Kind: kind, Ended: abort.status})
-		}
-	}
-}
-
 func (l *Logs) judge(e *LogsEvidence) Result {
 	result := Result{Verdict: Valid, Evidence: e}
-	excused := 0
+	lines := make(map[Verdict][]LogLine)
 	for _, found := range e.Found {
-		switch {
-		case found.Excused != "":
-			excused++
-		case result.Verdict == Valid:
-			result.Verdict = Invalid
-			result.Summary = found.summary()
-		}
+		lines[found.verdict()] = append(lines[found.verdict()], found)
+		result.Verdict = Worse(result.Verdict, found.verdict())
 	}
-	if result.Verdict == Invalid {
-		if more := len(e.Found) + e.More - excused - 1; more > 0 {
+	switch found := lines[result.Verdict]; result.Verdict {
+	case Invalid:
+		result.Summary = found[0].summary()
+		if more := len(found) + e.More - 1; more > 0 {
 			result.Summary += fmt.Sprintf(" (and %s)", plural(more, "more line"))
 		}
-		return result
-	}
-	result.Summary = fmt.Sprintf("no panic, data race or failed assertion in %s of %s", plural(e.Lines, "line"),
-		plural(len(e.Nodes), "log"))
-	if excused > 0 {
-		result.Summary += fmt.Sprintf(", except %d that a correct system may print (%s)", excused, e.Found[0].Excused)
+	case Unknown:
+		result.Summary = found[0].Excused + ": " + found[0].summary()
+	default:
+		result.Summary = fmt.Sprintf("no panic, data race or failed assertion in %s of %s", plural(e.Lines, "line"),
+			plural(len(e.Nodes), "log"))
+		if len(found) > 0 {
+			result.Summary += fmt.Sprintf(", except %d that a correct system may print (%s)", len(found), found[0].Excused)
+		}
 	}
 	return result
+}
+
+func (l *LogLine) verdict() Verdict {
+	switch {
+	case l.Undecided:
+		return Unknown
+	case l.Excused != "":
+		return Valid
+	}
+	return Invalid
 }
 
 func (l *LogLine) summary() string {

@@ -40,15 +40,6 @@ func Losses(events []histories.Event) []Loss {
 	})
 }
 
-// lostBefore returns the loss on a node's host before a time.
-func lostBefore(losses []Loss, node string, at time.Duration) (Loss, bool) {
-	i := slices.IndexFunc(losses, func(l Loss) bool { return l.Node == node && l.Since <= at })
-	if i < 0 {
-		return Loss{}, false
-	}
-	return losses[i], true
-}
-
 // cutTraces returns the traces whose end may be missing, with the reason.
 func (r *Run) cutTraces() map[string]string {
 	cut := make(map[string]string)

@@ -17,7 +17,7 @@ func (l *timeline) lose(at, since float64, node string) {
 }
 
 func (l *timeline) exit(at float64, node string) {
-	l.at(at, histories.Event{Process: histories.Observer, Type: histories.Info, F: "exit", Node: node, Error: node + "'s process ended by itself: exit status 2"})
+	l.at(at, histories.Event{Process: histories.Observer, Type: histories.Info, F: "exit", Node: node, Error: node + " exited", Exit: &histories.Exit{Code: 2}})
 }
 
 func TestTheEndOfAProcessOnALostHostIsNoEvidence(t *testing.T) {

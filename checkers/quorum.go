@@ -21,8 +21,8 @@ type quorums struct {
 	copies  int  // how many nodes hold a copy of the data
 	partial bool // the system serves although other nodes reach a part of the quorum
 
-	// faults has the last event of each fault that may be active. One whose injection failed stays: when it was undone is
-	// not recorded.
+	// faults has the last event of each fault that may be active. One whose injection failed stays until it is undone,
+	// which older histories do not record.
 	faults map[int]*histories.Event
 	exited map[string]bool // unexpectedly, and did not answer since
 	// mixed has the nodes on which several faults were active at once: a paused process that is killed is not paused
@@ -67,7 +67,7 @@ func (q *quorums) note(e *histories.Event) bool {
 			q.faults[e.Fault.ID] = e
 		}
 		q.mix()
-	case e.Process == histories.Observer && e.F == "exit":
+	case isExit(e):
 		q.exited[e.Node] = true
 	case e.Process == histories.Observer && e.Status != nil && e.Status.Up && q.exited[e.Node]:
 		delete(q.exited, e.Node)

@@ -20,6 +20,7 @@ func (e *InvariantsEvidence) byStatus(run *Run, applied bool) Result {
 			"entry, which may decrease at a restart", e)
 	}
 	nodes := make(map[string]*reportedTerms)
+	list := excusesOf(run)
 	leads := false // role and term were of the same time at least once
 	for i := range run.History {
 		event := &run.History[i]
@@ -35,7 +36,8 @@ func (e *InvariantsEvidence) byStatus(run *Run, applied bool) Result {
 			e.Events++
 			leads = leads || !status.Loose
 		}
-		if before, fell := termsOf(nodes, event.Node).observe(event); fell {
+		_, exempt := list.find(event.Node, lostTerm, momentOf(run.History, i))
+		if before, fell := termsOf(nodes, event.Node).observe(event, exempt); fell {
 			e.Report.Violations = append(e.Report.Violations, invariants.Violation{
 				Invariant: invariants.TermMonotone, Name: invariants.TermMonotone.Name(),
 				Explanation: fmt.Sprintf("%s reported term %d at %s, and the lower term %d at %s.",
@@ -69,7 +71,7 @@ func (e *InvariantsEvidence) byStatus(run *Run, applied bool) Result {
 func termsOf(nodes map[string]*reportedTerms, node string) *reportedTerms {
 	t := nodes[node]
 	if t == nil {
-		t = &reportedTerms{exempt: make(map[int]bool)}
+		t = new(reportedTerms)
 		nodes[node] = t
 	}
 	return t
@@ -82,7 +84,6 @@ func termsOf(nodes map[string]*reportedTerms, node string) *reportedTerms {
 type reportedTerms struct {
 	member  uint64       // the ID of the node as a member, where the system has such
 	reports []termReport // in order of increasing terms
-	exempt  map[int]bool // active faults under which a node may lose a reported term
 	unkept  bool         // the node may have lost persisted data, or its host is lost
 }
 
@@ -96,27 +97,17 @@ const termStored = time.Second
 
 // fault records a phase of a fault on the node.
 func (t *reportedTerms) fault(effect histories.FaultEffect, event *histories.Event) {
-	f := event.Fault
-	t.unkept = t.unkept || f.Beyond != ""
-	if !effect.Rejoins && !effect.SlowsStorage {
-		return
-	}
+	t.unkept = t.unkept || event.Fault.Beyond != ""
 	if effect.Rejoins {
 		t.reports = nil
-	} else {
+	} else if effect.SlowsStorage {
 		t.forgetSince(event.Time - termStored)
-	}
-	switch f.Phase {
-	case histories.Inject:
-		t.exempt[f.ID] = true
-	case histories.Healed: // after a failed injection or healing it may be partly active
-		delete(t.exempt, f.ID)
 	}
 }
 
 // observe records an observer's event of the node. If the node reports a lower term than it must have, observe returns
-// the latter.
-func (t *reportedTerms) observe(event *histories.Event) (before termReport, fell bool) {
+// the latter. exempt is whether a fault allows the node to lose the term that it reports now.
+func (t *reportedTerms) observe(event *histories.Event, exempt bool) (before termReport, fell bool) {
 	t.unkept = t.unkept || event.F == histories.Lost
 	status := event.Status
 	if status == nil || t.unkept {
@@ -135,7 +126,7 @@ func (t *reportedTerms) observe(event *histories.Event) (before termReport, fell
 		}
 	}
 	t.reports = slices.DeleteFunc(t.reports, func(r termReport) bool { return r.term > status.Term })
-	if len(t.exempt) == 0 && (len(t.reports) == 0 || t.reports[len(t.reports)-1].term < status.Term) {
+	if !exempt && (len(t.reports) == 0 || t.reports[len(t.reports)-1].term < status.Term) {
 		t.reports = append(t.reports, termReport{status.Term, event.Time})
 	}
 	return before, fell
