@@ -1,9 +1,9 @@
 package reports
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
@@ -22,13 +22,7 @@ func (r *Run) cause() causes.Cause {
 }
 
 // announces reports whether the headline already has a cause.
-func (r *Run) announces(c causes.Cause) bool {
-	text := c.Text
-	if _, explanation, is := strings.Cut(text, " is violated: "); is {
-		text = explanation
-	}
-	return r.inHeadline(text)
-}
+func (r *Run) announces(c causes.Cause) bool { return r.inHeadline(cmp.Or(c.Finding, c.Text)) }
 
 // furtherCause returns the likely cause on one line, if it adds to the headline.
 func (r *Run) furtherCause() string {

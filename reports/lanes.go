@@ -132,7 +132,7 @@ func (s *stay) names() []string {
 	}
 }
 
-// laneSign is a mark in a node's lane: its process exited unexpectedly, or else its log has an error.
+// laneSign is a mark in a node's lane: its process exited by itself, or else its log has an error.
 type laneSign struct {
 	At     time.Duration
 	Node   string
@@ -143,8 +143,8 @@ type laneSign struct {
 // signsOf returns the signs of all lanes, and the number of errors in logs without a known time.
 func signsOf(r *Run) (signs []laneSign, timeless int) {
 	for i := range r.History {
-		if e := &r.History[i]; e.Process == histories.Observer && e.F == "exit" {
-			signs = append(signs, laneSign{e.Time, e.Node, true, "process exited unexpectedly: " + short(oneLine(e.Error), 300)})
+		if e := &r.History[i]; e.Process == histories.Observer && e.F == histories.Exited {
+			signs = append(signs, laneSign{e.Time, e.Node, true, "process exited: " + short(oneLine(e.Error), 300)})
 		}
 	}
 	wall := newWallClock(r)

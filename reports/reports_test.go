@@ -142,7 +142,7 @@ func TestTwoLeadersOfATermAreShown(t *testing.T) {
 func TestANodeThatEndedByItselfIsMarkedInItsLane(t *testing.T) {
 	r := validRun(200)
 	r.History = append(r.History, histories.Event{Index: len(r.History), Time: fixtureSpan, Process: histories.Observer, Type: histories.Info, F: "exit", Node: "n3", Error: "panic: index out of range"})
-	wants(t, written(t, WriteHTML, r), ">process exited unexpectedly</text>", "process exited unexpectedly: panic: index out of range")
+	wants(t, written(t, WriteHTML, r), ">process exited</text>", "process exited: panic: index out of range")
 }
 
 func TestManyViolationsAreListedAndTheRestCounted(t *testing.T) {

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
@@ -88,7 +87,7 @@ const retries = "how the state machine recognises a request that it has already 
 
 // writtenTwice: the checker has proven by revisions that a write took effect twice.
 func (r *Run) writtenTwice() Cause {
-	if len(r.Violations) == 0 || !strings.Contains(r.Violations[0].Explanation, " took effect twice: ") {
+	if len(r.Violations) == 0 || r.Violations[0].Anomaly != checkers.AppliedTwice {
 		return Cause{}
 	}
 	return Cause{

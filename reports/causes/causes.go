@@ -23,6 +23,7 @@ type Cause struct {
 	LookAt    string // the part of an implementation; empty: unknown
 	Checker   string // whose evidence shows the cause; empty: the first violation does
 	At        time.Duration
+	Finding   string // the part of Text that is a checker's own explanation; empty: Text has none
 }
 
 // Untimed is the time of a finding without one.
@@ -92,7 +93,7 @@ func (r *Run) findings(result checkers.Result) (found []Cause) {
 			found = append(found, Cause{
 				Text:      fmt.Sprintf("Raft's invariant %s, %s, is violated: %s", v.Invariant, v.Name, v.Explanation),
 				Certainty: "proven by the nodes' " + source + ", and the earliest finding about a node",
-				LookAt:    placeOf(v), At: r.TimeOf(v),
+				LookAt:    placeOf(v), At: r.TimeOf(v), Finding: v.Explanation,
 			})
 		}
 	case *checkers.LeadersEvidence:
@@ -148,10 +149,11 @@ func (r *Run) twoLeaders(conflict checkers.LeaderConflict) Cause {
 
 // exit names a process with the line of its log that explains the exit: the very last line is often a stack frame.
 func exit(end checkers.ProcessEnd) Cause {
-	text, tail, _ := strings.Cut(end.Text, "\n")
-	text = strings.TrimSuffix(text, "; its last log lines:")
-	if line, _ := checkers.CauseOf(strings.Split(tail, "\n")); !strings.Contains(text, line) {
-		text += "; its log ends with: " + line
+	text, _, _ := strings.Cut(end.Text, "\n")
+	if end.Exit != nil {
+		if line, _ := checkers.CauseOf(end.Exit.Tail); !strings.Contains(text, line) {
+			text += "; its log ends with: " + line
+		}
 	}
 	if !strings.HasPrefix(text, end.Node) {
 		text = end.Node + ": " + text

@@ -34,7 +34,8 @@ func TestTheLikelyCause(t *testing.T) {
 	type events = []histories.Event
 	exit := func(second time.Duration, excuse string) []checkers.Result {
 		return invalid(&checkers.ExitsEvidence{Ends: []checkers.ProcessEnd{{
-			Node: "n2", Time: second * time.Second, Text: "exit status 2; its last log lines:\n  panic: no entry\n  main.go:7", Excused: excuse,
+			Node: "n2", Time: second * time.Second, Text: "exit status 2", Excused: excuse,
+			Exit: &histories.Exit{Code: 2, Tail: []string{"panic: no entry", "  main.go:7"}},
 		}}})
 	}
 	others := events{{Type: histories.OK, Node: "n2"}}
@@ -61,7 +62,8 @@ func TestTheLikelyCause(t *testing.T) {
 		}, "lacked an earlier write", "possible"},
 		"one node behind":            {Run{Violations: stale("n1", "n1", "n1"), History: others}, "n1 is behind", "likely"},
 		"one key on one node":        {Run{Violations: slices.Repeat(stale("n1"), 3), History: others}, "lacked an earlier write", "possible"},
-		"a write took effect twice":  {Run{Violations: []checkers.Violation{{Explanation: "the write of 3 took effect twice: 3 has revision 8"}}}, "executed twice", "proven"},
+		"a write took effect twice":  {Run{Violations: []checkers.Violation{{Anomaly: checkers.AppliedTwice}}}, "executed twice", "proven"},
+		"a value with those words":   {Run{Violations: []checkers.Violation{{Explanation: `a stale read of "it took effect twice: no"`}}}, "", ""},
 		"a write may have":           {Run{Violations: []checkers.Violation{{Explanation: "4 was lost, unless the write of 3 took effect twice"}}}, "", ""},
 		"several nodes behind":       {Run{Violations: stale("n1", "n1", "n2"), History: others}, "lacked an earlier write", "possible"},
 		"the only node that answers": {Run{Violations: stale("n1", "n1", "n1")}, "lacked an earlier write", "possible"},

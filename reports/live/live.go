@@ -131,10 +131,11 @@ func (s *State) Seconds() []Second {
 }
 
 func (s *State) observed(e *histories.Event) {
-	if e.F == "exit" {
-		text := e.Node + " exited unexpectedly: " + e.Error
-		s.note(e.Time, text)
-		s.problem(e.Time, text)
+	if e.F == histories.Exited {
+		s.note(e.Time, e.Error)
+		if e.Exit == nil || e.Exit.Excuse == "" {
+			s.problem(e.Time, e.Error)
+		}
 	}
 	if _, known := s.Nodes[e.Node]; e.Status == nil || !known && len(s.Nodes) >= maxNodes {
 		return

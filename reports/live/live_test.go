@@ -81,3 +81,15 @@ func TestAHostileHistoryTakesNoMoreRoomThanAnother(t *testing.T) {
 		t.Errorf("kept %d nodes, %d faults, %d and %d notes", len(s.Nodes), len(s.Faults), len(s.Events), len(s.Problems))
 	}
 }
+
+func TestAnExitThatAFaultCausedIsNoProblem(t *testing.T) {
+	for excuse, problems := range map[string]int{"": 1, "under step 1 (disk)": 0} {
+		s := New()
+		s.Event(&histories.Event{
+			Process: histories.Observer, F: histories.Exited, Node: "n1", Error: "n1 exited", Exit: &histories.Exit{Excuse: excuse},
+		})
+		if s.ProblemCount != problems || len(s.Events) != 1 || s.Events[0].Text != "n1 exited" {
+			t.Errorf("excuse %q: %d problems, events %v", excuse, s.ProblemCount, s.Events)
+		}
+	}
+}

@@ -53,7 +53,7 @@ class Picture {
       [has(2), "indeterminate: may have taken effect", mark(colours.info, cross)], [has(3), "part of the proof", mark(colours.bad, (c) => diamond(c, colours.paper))],
       [scene.faults.some((f) => f.landed >= 0), "active fault (full line: took effect, broken line: healed)", box(colours.band)],
       ...states.map((state, i) => [this.lanes.some((stays) => stays[i].length > 0), stateNames[i], box(this.fill(state))]).reverse(),
-      [signs.some((s) => s.ended), "process exited unexpectedly", (c) => this.sign(c, true)], [signs.some((s) => !s.ended), "error in the node's log", (c) => this.sign(c, false)],
+      [signs.some((s) => s.ended), "process exited", (c) => this.sign(c, true)], [signs.some((s) => !s.ended), "error in the node's log", (c) => this.sign(c, false)],
     ];
     list.replaceChildren(...entries.filter(([is]) => is).map(([, text, draw]) => {
       const item = document.createElement("li"), sample = document.createElement("canvas"), context = sample.getContext("2d");

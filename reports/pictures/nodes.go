@@ -59,7 +59,7 @@ func (s *scene) leadership() panel {
 	}
 	for _, exited := range []bool{true, false} {
 		if slices.ContainsFunc(s.Signs, func(sign Sign) bool { return sign.Exited == exited }) {
-			name := map[bool]string{true: "process exited unexpectedly", false: "error in the node's log"}[exited]
+			name := map[bool]string{true: "process exited", false: "error in the node's log"}[exited]
 			p.legend = append(p.legend, key{func(sheet *sheet, x, y pt) { drawSign(sheet, exited, x, y) }, name})
 		}
 	}

@@ -104,7 +104,7 @@ type Stay struct {
 	Names []string `json:"names,omitempty"` // to write into the lane, the longest first
 }
 
-// Sign is an event of one node: its process exited unexpectedly, or else its log has an error.
+// Sign is an event of one node: its process exited by itself, or else its log has an error.
 type Sign struct {
 	Node   int    `json:"lane"`
 	At     Micros `json:"at"`

@@ -55,7 +55,7 @@ func (h *host) exit(reason error) {
 	}
 	h.cluster.record(histories.Event{
 		Process: histories.Observer, Type: histories.Info, F: "exit", Node: h.name,
-		Error:  "the process exited: " + reason.Error(),
+		Error:  h.name + " exited: " + reason.Error(),
 		Status: &histories.Status{},
 	})
 }
