@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/capsize-raft/capsize/histories"
 )
@@ -100,14 +101,10 @@ func (list excuses) forExit(run *Run, node string, m moment, exit *histories.Exi
 	return ""
 }
 
-// ExcuseForExit names the fault that explains an exit after the last event of a run in progress, for example "under
-// step 3 (disk)". It returns "" if the exit is unexpected.
-func (r *Run) ExcuseForExit(node string, exit *histories.Exit) string {
-	now := moment{position: len(r.History)}
-	if len(r.History) > 0 {
-		now.at = r.History[len(r.History)-1].Time
-	}
-	return excusesOf(r).forExit(r, node, now, exit)
+// ExcuseForExit names the fault that explains an exit which happens now in a run in progress, for example "under step
+// 3 (disk)". It returns "" if the exit is unexpected.
+func (r *Run) ExcuseForExit(node string, now time.Duration, exit *histories.Exit) string {
+	return excusesOf(r).forExit(r, node, moment{now, len(r.History)}, exit)
 }
 
 func (r *Run) isJoinError(text string) bool {
