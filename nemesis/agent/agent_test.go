@@ -257,12 +257,13 @@ func TestAProcessRunsInItsDirectoryAndAppendsToItsLog(t *testing.T) {
 	s.hello(nil)
 	s.start(s.process("/bin/sh", "-c", "pwd; exit 3"))
 	e := s.notice()
-	if e.Status != "exit status 3" || !slices.Equal(e.Tail, []string{filepath.Join(s.dir, "work")}) {
+	if e.Status != "exit status 3" || e.Code != 3 || e.Signal != "" || !slices.Equal(e.Tail, []string{filepath.Join(s.dir, "work")}) {
 		t.Errorf("notice %+v", e)
 	}
 	s.start(s.process("/bin/sh", "-c", "i=0; while [ $i -lt 40 ]; do echo line $i; i=$((i+1)); done; kill -SEGV $$"))
 	e = s.notice()
-	if !strings.HasPrefix(e.Status, "killed by SIGSEGV") || len(e.Tail) != tailLines || e.Tail[tailLines-1] != "line 39" {
+	if !strings.HasPrefix(e.Status, "killed by SIGSEGV") || e.Code != -1 || e.Signal != "SIGSEGV" ||
+		len(e.Tail) != tailLines || e.Tail[tailLines-1] != "line 39" {
 		t.Errorf("notice %+v", e)
 	}
 	log, err := os.ReadFile(filepath.Join(s.dir, "db.log"))

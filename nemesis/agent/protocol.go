@@ -16,7 +16,8 @@ import (
 	"github.com/capsize-raft/capsize/nemesis/agent/packets"
 )
 
-// Version is the version of this protocol. Controller and agent must have the same.
+// Version is the version of this protocol. Controller and agent must have the same. It does not rise when a request or
+// a field is added, because an older agent rejects what it does not know.
 const Version = 10
 
 // Request is a message to which an agent replies with an A. On the agent's standard input it is a line with an ID:
@@ -238,6 +239,9 @@ type Exited struct {
 	Pid     int      `json:"pid"`
 	Status  string   `json:"status"` // "exit status 1", "killed by SIGSEGV"
 	Tail    []string `json:"tail"`   // the last lines of its log
+	// Code is the exit status. It is -1 if a signal ended the process, or if the status is unknown.
+	Code   int    `json:"code"`
+	Signal string `json:"signal,omitempty"` // the signal that ended the process: "SIGSEGV"
 }
 
 // Itself is the [Lost].What of an agent that exits without a Bye.

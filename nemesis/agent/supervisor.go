@@ -163,7 +163,14 @@ func (s *supervisor) reap(p *process, l *life) {
 	close(l.ended)
 	p.mu.Unlock()
 	if !explained {
-		s.exited(Exited{Process: spec.Name, Pid: l.pid, Status: describe(l.status), Tail: tail(spec.Log, l.logFrom)})
+		exit := Exited{
+			Process: spec.Name, Pid: l.pid, Status: describe(l.status), Tail: tail(spec.Log, l.logFrom),
+			Code: l.status.ExitStatus(),
+		}
+		if l.status.Signaled() {
+			exit.Signal = signalName(l.status.Signal())
+		}
+		s.exited(exit)
 	}
 }
 
