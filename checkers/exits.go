@@ -87,7 +87,10 @@ func judgeExits(run *Run, list excuses, served bool) (exits []judgedExit) {
 
 // forExit returns the reason of the fault that explains an exit; "" for none.
 func (list excuses) forExit(run *Run, node string, m moment, exit *histories.Exit) string {
-	cause, _ := CauseOf(tailOf(exit))
+	cause, crash := CauseOf(tailOf(exit))
+	if tail := tailOf(exit); !crash && len(tail) > 0 { // the cause is only a guess
+		cause += "\n" + tail[len(tail)-1]
+	}
 	for _, x := range list {
 		if x.node != node {
 			continue

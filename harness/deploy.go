@@ -12,12 +12,10 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/clusters/docker"
 	"github.com/capsize-raft/capsize/clusters/local"
 	"github.com/capsize-raft/capsize/clusters/ssh"
-	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/build"
 	"github.com/capsize-raft/capsize/nemesis"
 	"github.com/capsize-raft/capsize/nemesis/agent"
@@ -41,7 +39,8 @@ type deployment struct {
 	installer *build.Installer // of the files
 	agentArgs []string
 
-	served      atomic.Bool // a node has served a write and a read
+	served      atomic.Bool               // a node has served a write and a read
+	nodeCheck   atomic.Pointer[nodeCheck] // nil until the clients begin
 	startErrors startErrors
 	releases    *releases // nil: no step upgrades the nodes
 
@@ -144,6 +143,9 @@ func (r *run) recordCapabilities(can systems.Capabilities) {
 		f.States = can.State != nil
 		if can.LeaderLine != nil {
 			f.LeaderLine = can.LeaderLine.String()
+		}
+		if can.JoinErrors != nil {
+			f.JoinErrors = can.JoinErrors.String()
 		}
 		f.LeaderUnreported = !can.ReportsLeader() && can.Artifacts == nil && can.LeaderLine == nil
 	})
@@ -289,20 +291,9 @@ func (d *deployment) exited(node string, exit agent.Exited) {
 	if expected {
 		return
 	}
-	cause, crash := checkers.CauseOf(exit.Tail)
-	release := d.releases.starting(node)
-	if !crash && release == "" {
-		cause = "" // only a guess, and the last log lines follow
-	}
-	why := describeExit(node, exit, cause)
-	if release != "" {
-		why = fmt.Sprintf("%s does not start in the release %s, to which it was upgraded: %s", node, release, why)
-	}
-	d.run.recorder.Record(histories.Event{
-		Process: histories.Observer, Type: histories.Info, F: "exit", Node: node, Error: why, Status: &histories.Status{},
-	})
+	event := d.run.recorder.Record(d.exitEvent(node, exit))
 	if serving {
-		d.run.note("%s", why)
+		d.run.note("%s", event.Error)
 		return
 	}
 	select {

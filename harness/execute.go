@@ -30,6 +30,7 @@ func (r *run) test(ctx context.Context, d *deployment) error {
 	observeCtx, stopObserver := context.WithCancel(context.WithoutCancel(ctx))
 	var observing sync.WaitGroup
 	observing.Go(func() { observer.Run(observeCtx) })
+	observing.Go(func() { d.watchCrashes(observeCtx) })
 	defer func() {
 		stopObserver()
 		ending, cancel := r.phase(ctx, readDeadline, pollLimit)
@@ -92,7 +93,7 @@ func (r *run) injectFaults(
 	if !ended {
 		nemesisErr = errors.Join(errNotHealed, ctx.Err())
 	}
-	r.recorder.OnEvent(nil)
+	r.recorder.OnEvent(nodes.add) // the description of a later exit needs the faults, too
 	for _, skipped := range live.close() {
 		r.progress.Say("not checked during the run: %s", skipped)
 	}

@@ -64,6 +64,9 @@ func loadRun(dir Directory) (r *recorded, err error) {
 	if r.options.LeaderLine, err = compilePattern("leaderLine", r.Facts.LeaderLine); err != nil {
 		return nil, fmt.Errorf("%s: %w", dir.Facts(), err)
 	}
+	if r.options.JoinErrors, err = compilePattern("joinErrors", r.Facts.JoinErrors); err != nil {
+		return nil, fmt.Errorf("%s: %w", dir.Facts(), err)
+	}
 	return r, nil
 }
 

@@ -39,6 +39,7 @@ const (
 
 func newNodeCheck(d *deployment) *nodeCheck {
 	n := &nodeCheck{d: d, started: time.Now().Add(-d.run.recorder.Elapsed())}
+	d.nodeCheck.Store(n)
 	// From other machines the traces arrive at different times, so an event could be missing that explains another one.
 	if d.can.Artifacts == nil || !d.onThisMachine() {
 		return n
@@ -74,8 +75,9 @@ func (n *nodeCheck) input(traces map[string]string) *checkers.Run {
 	n.mu.Lock()
 	events := slices.Clip(n.events)
 	n.mu.Unlock()
-	run := &checkers.Run{Nodes: n.d.cluster.Nodes(), History: events, Traces: traces, Started: n.started}
-	return verdict.WithFaults(run)
+	return verdict.WithFaults(&checkers.Run{
+		Nodes: n.d.cluster.Nodes(), History: events, Traces: traces, Started: n.started, JoinErrors: n.d.can.JoinErrors,
+	})
 }
 
 // explains names the faults before a time after which a correct system may violate its guarantees; "" for none.

@@ -47,6 +47,9 @@ type Capabilities struct {
 	SingleChanges bool
 	// Demotes is true for a Membership with SingleChanges that can demote a voter nevertheless.
 	Demotes bool
+	// JoinErrors matches the log lines with which a correct node may exit while it joins the cluster, because the
+	// members that it was started with are outdated or do not answer. The node is then started again. Nil: none.
+	JoinErrors *regexp.Regexp
 
 	// Release asks a node which release it runs, such as 3.6.0: the proof that the fault upgrade took effect.
 	Release func(ctx context.Context, c clusters.Cluster, node string) (string, error)

@@ -41,6 +41,8 @@ type Facts struct {
 	// LeaderLine matches the log line of a node that becomes leader; the first group is the term. Empty: the
 	// system logs none.
 	LeaderLine string `json:"leaderLine,omitempty"`
+	// JoinErrors is the pattern of systems.Capabilities.JoinErrors. Empty: the system has none.
+	JoinErrors string `json:"joinErrors,omitempty"`
 	// Command repeats the run. Empty: the plan does, with "checker run".
 	Command string `json:"command,omitempty"`
 	// Alarm is the violation that the live check found; it ended the run.

@@ -69,7 +69,9 @@ func SaveJudgement(dir Directory, j *Judgement) error { return writeJSON(dir.Ver
 // LoadJudgement reads verdict.json.
 func LoadJudgement(dir Directory) (*Judgement, error) {
 	j := new(Judgement)
-	return j, readJSON(dir.Verdict(), j)
+	err := readJSON(dir.Verdict(), j)
+	j.upgrade()
+	return j, err
 }
 
 // SaveDigest writes the summary that lists of runs show.
@@ -99,11 +101,14 @@ func (r *Run) Report(j *Judgement) *reports.Run {
 	}
 }
 
-// SaveReports writes the digest, the pages and the pictures of a judged run. digest has what the plan says.
+// SaveReports writes the inventory, the digest, the pages and the pictures of a judged run. digest has what the plan
+// says.
 func (r *Run) SaveReports(report *reports.Run, digest reports.Digest) error {
 	dir := r.Dir
 	digest = Digest(digest, &r.Facts).Judged(report.Verdict, report.Headline, report.Results)
-	if err := errors.Join(SaveDigest(dir, digest), WriteFile(dir.Style(), reports.PageStyle())); err != nil {
+	if err := errors.Join(
+		r.saveInventory(), SaveDigest(dir, digest), WriteFile(dir.Style(), reports.PageStyle()),
+	); err != nil {
 		return err
 	}
 	for _, file := range []struct {

@@ -11,6 +11,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/checkers/tracefile"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/histories/messages"
@@ -29,6 +30,8 @@ type Run struct {
 	// The paths of the files that nodes left, by node. A node without such a file is absent.
 	Traces, Logs, Messages, Fsyncs map[string]string
 	Assertions                     map[string][]string
+
+	Damaged map[string]checkers.Damage // the files that differ from the inventory, by path
 }
 
 // Load reads a run directory.
@@ -61,7 +64,7 @@ func Load(dir Directory) (r *Run, err error) {
 		}
 	}
 	r.upgrade()
-	return r, nil
+	return r, r.findDamage()
 }
 
 // readHistory reads the history of a run. The file is empty if the checker was killed before the clients started.

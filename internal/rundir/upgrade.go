@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/capsize-raft/capsize/checkers"
@@ -16,10 +17,79 @@ import (
 
 // upgrade adds the typed fields that the directory of an earlier release lacks.
 func (r *Run) upgrade() {
+	for i := range r.History.Events {
+		r.upgradeEvent(&r.History.Events[i])
+	}
 	if len(r.Facts.Failures) != len(r.Facts.Problems) {
 		r.Facts.Failures = nil
 		for _, text := range r.Facts.Problems {
 			r.Facts.Failures = append(r.Facts.Failures, upgradeProblem(text, r.History.Events))
+		}
+	}
+}
+
+// releasedJoinErrors are the errors that earlier releases allowed any node to exit with while it joined the cluster.
+const releasedJoinErrors = `error validating peerURLs|member count is unequal|unmatched member while checking PeerURLs|` +
+	`couldn't find local name|has already been bootstrapped|could not retrieve cluster information|` +
+	`cannot fetch cluster info from peer urls`
+
+func (r *Run) upgradeEvent(e *histories.Event) {
+	if f := e.Fault; f != nil && f.Phase == histories.Missed && strings.HasPrefix(e.Error, "did not take effect") {
+		f.NoEffect = true
+	}
+	if e.Process != histories.Observer || e.F != histories.Exited || e.Exit != nil || r.Facts.Virtual {
+		return
+	}
+	note := slices.Index(r.Facts.Notes, e.Error)
+	if e.Error, e.Exit = upgradeExit(e.Error); note >= 0 {
+		r.Facts.Notes[note] = e.Error
+	}
+	r.Facts.JoinErrors = cmp.Or(r.Facts.JoinErrors, releasedJoinErrors)
+}
+
+// exitPattern matches the first line of an exit. Its groups are the code, the signal and the cause.
+var exitPattern = regexp.MustCompile(`(?:exit status (\d+)|killed by (\w+))(?: \(core dumped\))?(?:: (.*))?`)
+
+// upgradeExit separates the description of an exit from its data. The description loses the word "unexpectedly", which
+// earlier releases also used for exits that a fault had caused.
+func upgradeExit(text string) (string, *histories.Exit) {
+	line, tail, hasTail := strings.Cut(text, "; its last log lines:\n")
+	match := exitPattern.FindStringSubmatch(line)
+	if match == nil {
+		return text, nil
+	}
+	exit := &histories.Exit{Code: -1, Signal: match[2]}
+	if code, err := strconv.Atoi(match[1]); err == nil {
+		exit.Code = code
+	}
+	for logged := range strings.Lines(tail) {
+		exit.Tail = append(exit.Tail, strings.TrimPrefix(strings.TrimSuffix(logged, "\n"), "    "))
+	}
+	if !hasTail && match[3] != "" {
+		exit.Tail = []string{match[3]}
+	}
+	return strings.Replace(line, " exited unexpectedly: ", " exited: ", 1), exit
+}
+
+// appliedTwicePattern matches the explanation of a write that took effect twice.
+var appliedTwicePattern = regexp.MustCompile(` took effect twice: .* has revision \d+, and .* had revision \d+$`)
+
+// upgrade adds the typed fields that the verdict of an earlier release lacks.
+func (j *Judgement) upgrade() {
+	for _, result := range j.Results {
+		switch e := result.Evidence.(type) {
+		case *checkers.LinearizabilityEvidence:
+			for i := range e.Violations {
+				if v := &e.Violations[i]; v.Anomaly == "" && appliedTwicePattern.MatchString(v.Explanation) {
+					v.Anomaly = checkers.AppliedTwice
+				}
+			}
+		case *checkers.ExitsEvidence:
+			for i := range e.Ends {
+				if end := &e.Ends[i]; end.Exit == nil {
+					end.Text, end.Exit = upgradeExit(end.Text)
+				}
+			}
 		}
 	}
 }

@@ -26,6 +26,7 @@ type Options struct {
 	Documented            func(text string) bool // see [checkers.Errors]
 	LogPattern, LogIgnore *regexp.Regexp         // see [checkers.Logs]
 	LeaderLine            *regexp.Regexp         // see [checkers.Leaders]
+	JoinErrors            *regexp.Regexp         // see [checkers.Run]
 	RecoveryLimit         time.Duration
 	MinOK                 int
 }
@@ -59,14 +60,16 @@ func Checkers(run *rundir.Run, o Options) []checkers.Checker {
 	add(len(run.Fsyncs) > 0 && facts.SharedClock, &checkers.Fsyncs{Records: run.Fsyncs})
 	add(len(run.Messages) > 0, checkers.Messages{})
 	add(len(run.Assertions) > 0, &checkers.Assertions{})
+	add(len(run.Damaged) > 0, checkers.Integrity{})
 	return append(all, o.Registered...)
 }
 
 // input returns a run as the checkers read it.
-func input(run *rundir.Run) *checkers.Run {
+func input(run *rundir.Run, o Options) *checkers.Run {
 	return WithFaults(&checkers.Run{
 		Nodes: run.Facts.Nodes, History: run.History.Events, Traces: run.Traces, Logs: run.Logs, Messages: run.Messages,
 		Assertions: run.Assertions, Started: run.History.Header.Started, Unfinished: run.Facts.Ended.IsZero(),
+		JoinErrors: o.JoinErrors, Damaged: run.Damaged, HistoryCut: run.HistoryCut(),
 	})
 }
 

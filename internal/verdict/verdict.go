@@ -18,7 +18,7 @@ import (
 // Judge runs all checkers on a run.
 func Judge(ctx context.Context, run *rundir.Run, o Options) *rundir.Judgement {
 	facts, events := &run.Facts, run.History.Events
-	evidence := input(run)
+	evidence := input(run, o)
 	j := &rundir.Judgement{Results: checkers.JudgeAll(ctx, evidence, Checkers(run, o))}
 	j.Notes = notes(run, j.Results)
 	losses := describeLosses(checkers.Losses(events), facts.Failures)

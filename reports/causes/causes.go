@@ -152,7 +152,7 @@ func exit(end checkers.ProcessEnd) Cause {
 	text, _, _ := strings.Cut(end.Text, "\n")
 	if end.Exit != nil {
 		if line, _ := checkers.CauseOf(end.Exit.Tail); !strings.Contains(text, line) {
-			text += "; its log ends with: " + line
+			text += "; its log has: " + line
 		}
 	}
 	if !strings.HasPrefix(text, end.Node) {

@@ -46,7 +46,7 @@ func TestTheLikelyCause(t *testing.T) {
 		text, sure string
 	}{
 		"nothing":                   {},
-		"an exit":                   {Run{Results: exit(3, ""), Violations: stale("n1")}, "n2: exit status 2; its log ends with: panic: no entry", "likely"},
+		"an exit":                   {Run{Results: exit(3, ""), Violations: stale("n1")}, "n2: exit status 2; its log has: panic: no entry", "likely"},
 		"an exit after the symptom": {Run{Results: exit(11, ""), Violations: stale("n1")}, "exit status 2", "possible"},
 		"an exit under a fault":     {Run{Results: exit(3, "a fault")}, "", ""},
 		"a data race":               {Run{Results: invalid(&checkers.LogsEvidence{Found: []checkers.LogLine{{Node: "n1", Text: "DATA RACE"}}})}, "n1 logged: DATA RACE", "likely"},

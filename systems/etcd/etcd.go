@@ -141,6 +141,7 @@ func (s *System) Capabilities() systems.Capabilities {
 	can := systems.Capabilities{
 		OneAddress: true, Status: s.Status, State: s.State, LeaderLine: leaderLine, Version: s.Version,
 		Membership: s, SingleChanges: true, Maintain: s.Maintain, Release: s.release, Downgrade: s.downgrade,
+		JoinErrors: joinErrors,
 	}
 	if s.hasFailpoints {
 		can.Failpoints = func(c clusters.Cluster, node string) string { return c.Dial(clusters.Client, node, failPort) }
@@ -284,6 +285,12 @@ func (s *System) hashOf(ctx context.Context, url string) (answer hashAnswer, err
 	err = s.web.GetJSON(ctx, url, strings.NewReader(`{"revision":0}`), &answer)
 	return answer, err
 }
+
+// joinErrors matches the errors of a joining node whose configured members are outdated or do not answer. etcd exits
+// then, and must be restarted with the current ones.
+var joinErrors = regexp.MustCompile(`error validating peerURLs|member count is unequal|` +
+	`unmatched member while checking PeerURLs|couldn't find local name|has already been bootstrapped|` +
+	`could not retrieve cluster information|cannot fetch cluster info from peer urls`)
 
 // leaderLine matches the log line of a new leader. etcd's status has leader and term from different times.
 var leaderLine = regexp.MustCompile(`\b[0-9a-f]+ became leader at term (\d+)`)
