@@ -250,7 +250,7 @@ func (a *agent) reply(r Reply) {
 // notice reports that a process has exited unexpectedly. If its disk layer has ended, which may be the cause, that is
 // reported first.
 func (a *agent) notice(e Exited) {
-	log.Printf("%s (pid %d) exited unexpectedly: %s", e.Process, e.Pid, e.Status)
+	log.Printf("%s (pid %d) exited without a signal from the agent: %s", e.Process, e.Pid, e.Status)
 	a.disks.awaitReport(e.Process)
 	a.notify(Reply{Exited: &e})
 }

@@ -27,7 +27,6 @@ const (
 	stopAttempt  = 50 * time.Millisecond
 	termLimit    = 30 * time.Second // for a process to exit after SIGTERM, unless the request has a limit
 	tailLines    = 15
-	tailBytes    = 8 << 10
 	maxTailLine  = 500 // bytes
 )
 
@@ -365,7 +364,7 @@ func (p *process) end(ctx context.Context, deadly syscall.Signal, limit time.Dur
 	p.stopped = false
 	if !l.explained() {
 		p.ended = false
-		return SignalReply{Pid: l.pid}, fmt.Errorf("%w unexpectedly (%s) before %s reached it", errGone,
+		return SignalReply{Pid: l.pid}, fmt.Errorf("%w by itself (%s) before %s reached it", errGone,
 			describe(l.status), signalName(deadly))
 	}
 	return SignalReply{Pid: l.pid, State: describe(l.status)}, nil
@@ -526,7 +525,7 @@ func describe(status syscall.WaitStatus) string {
 
 // tail returns the last lines of a log, not further back than from.
 func tail(path string, from int64) []string {
-	data, err := files.Tail(path, from, tailBytes)
+	data, err := files.Tail(path, from, maxDump)
 	if err != nil {
 		return []string{"(its log cannot be read: " + err.Error() + ")"}
 	}
@@ -534,8 +533,7 @@ func tail(path string, from int64) []string {
 	if text == "" {
 		return nil
 	}
-	lines := strings.Split(text, "\n")
-	lines = lines[max(0, len(lines)-tailLines):]
+	lines := lastLines(strings.Split(text, "\n"))
 	for i, line := range lines {
 		if len(line) > maxTailLine {
 			cut := maxTailLine
