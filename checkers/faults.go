@@ -195,7 +195,7 @@ func (e *FaultsEvidence) add(l *life) {
 		problem("%s", histories.MissedText(l.missed.Error))
 	case l.landed == nil:
 		problem("no record that it took effect")
-	case l.missed != nil && strings.HasPrefix(l.missed.Error, "did not take effect"):
+	case l.missed != nil && l.missed.Fault.NoEffect:
 		problem("%s", l.missed.Error)
 	case l.missed != nil:
 		problem("ended early: %s", l.missed.Error)

@@ -58,7 +58,7 @@ func (c *Checker) explainAll(ctx context.Context, run *checkers.Run, violated []
 		case prefix.decided.method == ByRevisions:
 			v.Order = revisionSteps(v.Core)
 		case c.Object == Register:
-			v.Order = explainSteps(v.Core)
+			v.Order, v.Anomaly = explainSteps(v.Core), anomalyOf(prefix, v.Core)
 		default:
 			v.Order = s.reversed(prefix, v.Core)
 		}

@@ -45,8 +45,8 @@ func (v *registerViolation) valuesAfter(c *conflict) *laterValues {
 
 // cause returns the explanation with the cause, or nothing where several causes are possible.
 func (v *registerViolation) cause(c *conflict) string {
-	if !observes(c.again) || v.writers(c.old) > 1 || v.writers(c.new) > 1 {
-		return "" // a value that was written again may be legal
+	if !v.showsCause(c) {
+		return ""
 	}
 	fact := c.fact()
 	if again, is := v.wroteAgain(c); is {
@@ -65,6 +65,27 @@ func (v *registerViolation) cause(c *conflict) string {
 		return fmt.Sprintf("a stale read: %s; %sa later %s", fact, overwritten, clause(newer))
 	case later.quiet && v.everywhere(later):
 		return v.reverted(later)
+	}
+	return ""
+}
+
+// showsCause reports whether later operations can reveal the cause of a conflict. A value that was written more than
+// once may legally appear again.
+func (v *registerViolation) showsCause(c *conflict) bool {
+	return observes(c.again) && v.writers(c.old) <= 1 && v.writers(c.new) <= 1
+}
+
+// anomalyOf returns the anomaly that the core of a register's violation proves, if any.
+func anomalyOf(prefix illegalPrefix, core []histories.Operation) checkers.Anomaly {
+	if method := prefix.decided.method; method == ByPorcupine || method == BySearch || len(core) > smallCore ||
+		valuesRepeat(core) {
+		return ""
+	}
+	v := &registerViolation{core: core, all: prefix.key.operations}
+	if c := v.conflict(); c != nil && v.showsCause(c) {
+		if _, twice := v.wroteAgain(c); twice {
+			return checkers.AppliedTwice
+		}
 	}
 	return ""
 }

@@ -439,7 +439,12 @@ func TestRevisionsTellALostWriteFromOneThatTookEffectTwice(t *testing.T) {
 		for _, i := range []int{5, 7, 9} {
 			events[i].Revision = revision
 		}
-		text := judged(t, ofRegisters(), events).Summary
+		result := judged(t, ofRegisters(), events)
+		anomaly := checkers.Find[*checkers.LinearizabilityEvidence](result).Violations[0].Anomaly
+		if (anomaly == checkers.AppliedTwice) != (revision == 3) {
+			t.Errorf("revision %d: anomaly %q", revision, anomaly)
+		}
+		text := result.Summary
 		if !strings.Contains(text, says) || strings.Contains(text, "took effect twice: 1 has revision 3, and 2 had revision 2") != (revision == 3) || strings.Contains(text, "unless") {
 			t.Errorf("revision %d: %s", revision, text)
 		}
