@@ -1,0 +1,50 @@
+package checkers
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/capsize-raft/capsize/histories"
+)
+
+func TestOnlyAViolationBeforeTheFirstGapCounts(t *testing.T) {
+	// edited replaces the last line of n1's trace, its commit.
+	edited := func(run *Run, by func(commit string) string) *Run {
+		text, err := os.ReadFile(run.Traces["n1"])
+		if err != nil {
+			t.Fatal(err)
+		}
+		at := strings.Index(string(text), `{"seq":3`)
+		if err := os.WriteFile(run.Traces["n1"], []byte(string(text[:at])+by(string(text[at:]))), 0o644); err != nil {
+			t.Fatal(err)
+		}
+		run.History = []histories.Event{{Type: histories.OK, F: "read", Node: "n1", Final: true}}
+		return run
+	}
+	changed := timed(t, 20, 10)
+	changed.Damaged = map[string]Damage{changed.Traces["n1"]: {IntactLines: 2, Why: "trace.jsonl has changed"}}
+	for name, c := range map[string]struct {
+		run  *Run
+		want Verdict
+		says string
+	}{
+		"an unreadable line":        {edited(timed(t, 10, 20), func(s string) string { return "garbage\n" + s }), Unknown, "trace.jsonl:3"},
+		"a trace that ends early":   {edited(timed(t, 10, 20), func(string) string { return "" }), Unknown, "trace.jsonl:2 is the last event"},
+		"a changed line":            {changed, Unknown, "has changed"},
+		"garbage after a violation": {edited(timed(t, 20, 10), func(s string) string { return s + "garbage\n" + s }), Invalid, tooEarly},
+	} {
+		if r := (&Invariants{OneClock: true}).Check(t.Context(), c.run); r.Verdict != c.want || !strings.Contains(r.Summary, c.says) {
+			t.Errorf("%s: %s: %s", name, r.Verdict, r.Summary)
+		}
+	}
+}
+
+func TestAnUnreadableLogDoesNotHideThePanicOfAnotherNode(t *testing.T) {
+	run := logged(t, "panic: bug")
+	run.Logs["n0"] = filepath.Join(t.TempDir(), "gone.log")
+	if r := new(Logs).Check(t.Context(), run); r.Verdict != Invalid {
+		t.Errorf("%s: %s", r.Verdict, r.Summary)
+	}
+}
