@@ -65,10 +65,11 @@ func (c *Errors) Check(_ context.Context, run *Run) Result {
 			continue
 		}
 		total++
-		bad := c.Documented != nil && !c.expected(op.Error, func(line string) bool { // any node may pass on the error of another
+		byFault := func(line string) bool { // on any node, because one node may pass on the error of another
 			from, to := moment{op.Call, -1}, failedAt[op.Returned]
 			return slices.ContainsFunc(list, func(x excuse) bool { return x.coversError(line, from, to) })
-		})
+		}
+		bad := c.Documented != nil && !c.expected(op.Error, byFault)
 		if bad {
 			unexpected++
 		}

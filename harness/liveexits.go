@@ -49,8 +49,8 @@ const (
 	maxCrashesPerNode = 1000
 )
 
-// watchCrashes records when the nodes log crashes, until ctx ends. The checker of logs needs these times to tell whether
-// a fault excuses a crash, so nothing is read unless the schedule has such a fault.
+// watchCrashes records when the nodes log crashes, until ctx ends. The checker of logs needs these times to tell
+// whether a fault excuses a crash, so nothing is read unless the schedule has such a fault.
 func (d *deployment) watchCrashes(ctx context.Context) {
 	if !slices.ContainsFunc(d.schedule.Steps, func(step schedule.Step) bool {
 		fault, known := schedule.Named(step.Fault)
