@@ -107,6 +107,9 @@ func (c *Errors) Check(_ context.Context, run *Run) Result {
 		result.Summary = fmt.Sprintf("%s, neither documented nor due to a lost connection; the first at %s by process %d: %s",
 			plural(unexpected, "unexpected error"), Clock(first.First), first.Example.Process, first.Text)
 	case c.Documented == nil:
+		if total > 0 {
+			result.Needs = NeedErrors
+		}
 		result.Summary = fmt.Sprintf("%s of %s; the adapter documents no expected errors", plural(total, "error"),
 			plural(len(kinds), "kind"))
 	}

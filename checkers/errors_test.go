@@ -37,7 +37,7 @@ func TestErrorsAreGroupedAndTheUnexpectedOnesStandOut(t *testing.T) {
 	if r.Verdict != Unknown || !Find[*ErrorsEvidence](r).Kinds[0].Unexpected || Find[*ErrorsEvidence](r).Kinds[0].Count != 1 || !strings.Contains(r.Summary, "index out of range") {
 		t.Fatalf("%s: %s: %+v", r.Verdict, r.Summary, Find[*ErrorsEvidence](r).Kinds)
 	}
-	if r = (&Errors{}).Check(context.Background(), failing(odd...)); r.Verdict != Valid || !strings.Contains(r.Summary, "documents no expected errors") {
+	if r = (&Errors{}).Check(context.Background(), failing(odd...)); r.Verdict != Valid || r.Needs != NeedErrors || !strings.Contains(r.Summary, "documents no expected errors") {
 		t.Fatalf("%s: %s", r.Verdict, r.Summary)
 	}
 }

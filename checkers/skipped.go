@@ -16,6 +16,7 @@ const (
 	NeedMoreClients  Need = "more-clients"
 	NeedLongerFaults Need = "longer-faults"
 	NeedMoreWrites   Need = "more-writes"
+	NeedErrors       Need = "expected-errors"
 )
 
 var needAdvice = map[Need]string{
@@ -29,6 +30,7 @@ var needAdvice = map[Need]string{
 	NeedMoreClients:  "a client for each node (--concurrency)",
 	NeedLongerFaults: "faults or pauses between them that last longer than --serve-within",
 	NeedMoreWrites:   "more writes (--rate, --time-limit)",
+	NeedErrors:       "the errors that the system documents (`expected-errors` in a system file)",
 }
 
 // Advice returns what a user must provide, as the object of "needs". For a need that this package does not define, it
