@@ -1,6 +1,7 @@
 package histories
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -14,6 +15,7 @@ type decoder struct {
 	texts texts
 	lists []int64 // the rest of a chunk for the integers of values
 	steps []Micro // of the last transaction
+	line  []byte  // the last line without its spaces
 }
 
 func newDecoder() *decoder { return new(decoder) }
@@ -23,7 +25,44 @@ func (d *decoder) event(line []byte, e *Event) error {
 	if d.canonical(line, e) {
 		return nil
 	}
+	if depth := d.compact(line); depth > maxDepth {
+		return fmt.Errorf("more than %d values are nested", maxDepth)
+	}
+	if d.canonical(d.line, e) {
+		return nil
+	}
 	return decodeEvent(line, e)
+}
+
+// maxDepth bounds the nesting of a line. Events have four levels at most.
+const maxDepth = 100
+
+// compact copies a line to d.line without the spaces that other programs write behind commas and colons, and without a
+// carriage return at its end. It returns the depth of the line's nesting.
+func (d *decoder) compact(line []byte) (deepest int) {
+	out, depth, quoted := d.line[:0], 0, false
+	line = bytes.TrimSuffix(line, []byte("\r"))
+	for i := 0; i < len(line); i++ {
+		c := line[i]
+		out = append(out, c)
+		switch {
+		case c == '"':
+			quoted = !quoted
+		case c == '\\' && i+1 < len(line):
+			i++
+			out = append(out, line[i])
+		case quoted:
+		case (c == ',' || c == ':') && i+1 < len(line) && line[i+1] == ' ':
+			i++
+		case c == '[' || c == '{':
+			depth++
+			deepest = max(deepest, depth)
+		case c == ']' || c == '}':
+			depth--
+		}
+	}
+	d.line = out
+	return deepest
 }
 
 // UnmarshalJSON is the inverse of MarshalJSON.
@@ -89,7 +128,7 @@ func (p *process) UnmarshalJSON(data []byte) error {
 	default:
 		var n int
 		if err := json.Unmarshal(data, &n); err != nil || n < 0 {
-			return fmt.Errorf(`process %s: want a number from 0, "nemesis" or "observer"`, data)
+			return fmt.Errorf(`process %.100s: want a number from 0, "nemesis" or "observer"`, data)
 		}
 		*p = process(n)
 	}

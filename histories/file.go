@@ -109,7 +109,7 @@ func (l *lineReader) next() ([]byte, error) {
 		switch {
 		case errors.Is(err, bufio.ErrBufferFull):
 			if len(l.long) > maxLine {
-				return nil, fmt.Errorf("%s is longer than %d MiB: not a history", l.where(), maxLine>>20)
+				return nil, fmt.Errorf("%s is longer than %d MiB, the limit of an event", l.where(), maxLine>>20)
 			}
 		case err == nil:
 			l.whole = true

@@ -23,6 +23,7 @@ type Scanner struct {
 	decode *decoder
 	check  *validator
 	event  Event
+	packed *unpacker // nil unless a [Packer] wrote the history
 
 	ended     bool
 	truncated string
@@ -64,6 +65,8 @@ func newScanner(r io.Reader, path string) (*Scanner, error) {
 		err = errors.New("the file is empty: nothing was recorded")
 	case err == nil && !s.lines.whole:
 		err = errors.New("the first line is incomplete: the run was killed at its start, nothing was recorded")
+	case err == nil && string(first) == packedHeader():
+		s.packed = &unpacker{lines: &s.lines}
 	case err == nil:
 		s.header, err = decodeHeader(first)
 	}
@@ -82,6 +85,13 @@ func (s *Scanner) Next() bool {
 	if s.ended {
 		return false
 	}
+	if s.packed != nil {
+		err := s.packed.next(&s.event)
+		if s.ended = err != nil; s.ended && !errors.Is(err, io.EOF) {
+			s.fail(err)
+		}
+		return !s.ended
+	}
 	line, err := s.lines.next()
 	for err == nil && s.lines.whole && len(bytes.TrimSpace(line)) == 0 { // an editor may leave empty lines
 		line, err = s.lines.next()
@@ -91,7 +101,7 @@ func (s *Scanner) Next() bool {
 		s.ended = true
 	case err != nil:
 		s.fail(err)
-	case !s.lines.whole && !json.Valid(line):
+	case !s.lines.whole && unfinished(line):
 		s.ended, s.truncated = true, s.lines.describe(line)
 	default:
 		if err := s.decode.event(line, &s.event); err != nil {
@@ -103,10 +113,17 @@ func (s *Scanner) Next() bool {
 	return !s.ended
 }
 
-// corrupt handles an invalid line. The last line of a file may be damaged by a power failure.
+// unfinished reports whether a line is the beginning of a value in JSON, without its end.
+func unfinished(line []byte) bool {
+	err := json.NewDecoder(bytes.NewReader(line)).Decode(new(json.RawMessage))
+	return errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, io.EOF)
+}
+
+// corrupt handles an invalid line. It is an error even at the end of the file, because it may be the event that shows a
+// violation. The exception is a last line with zero bytes, which a power failure leaves where data was not yet written.
 func (s *Scanner) corrupt(line []byte, bad error) {
-	where, what := s.lines.where(), s.lines.describe(line)
-	if _, err := s.lines.next(); errors.Is(err, io.EOF) {
+	where, what, zeros := s.lines.where(), s.lines.describe(line), bytes.IndexByte(line, 0) >= 0
+	if _, err := s.lines.next(); zeros && errors.Is(err, io.EOF) {
 		s.ended, s.truncated = true, what
 		return
 	}

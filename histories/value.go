@@ -106,8 +106,8 @@ func (v *Value) UnmarshalJSON(data []byte) error {
 		*v = Int(int64(n))
 	}
 	if err != nil {
-		return fmt.Errorf("value %s: want null, an integer, a string, a list of them or a list of micro-operations: %w",
-			data, err)
+		return fmt.Errorf(
+			"value %.100s: want null, an integer, a string, a list of them or a list of micro-operations: %w", data, err)
 	}
 	return nil
 }
@@ -186,17 +186,17 @@ func (m *Micro) UnmarshalJSON(data []byte) error {
 		return err
 	}
 	if len(parts) != 3 && len(parts) != 4 {
-		return fmt.Errorf("micro-operation %s: want [f, key, value] or [f, key, value, revision]", data)
+		return fmt.Errorf("micro-operation %.100s: want [f, key, value] or [f, key, value, revision]", data)
 	}
 	*m = Micro{}
 	into := []any{&m.F, &m.Key, &m.Value, &m.Revision}
 	for i, part := range parts {
 		if err := json.Unmarshal(part, into[i]); err != nil {
-			return fmt.Errorf("micro-operation %s: %w", data, err)
+			return fmt.Errorf("micro-operation %.100s: %w", data, err)
 		}
 	}
 	if m.Value.kind == micros {
-		return fmt.Errorf("micro-operation %s: its value contains micro-operations", data)
+		return fmt.Errorf("micro-operation %.100s: its value contains micro-operations", data)
 	}
 	return nil
 }

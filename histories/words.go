@@ -16,6 +16,7 @@ import (
 var words struct {
 	sync.RWMutex
 	texts map[int64]string
+	lost  bool // a text did not fit
 }
 
 const (
@@ -42,13 +43,25 @@ func Word(text string) int64 {
 	}
 	if len(words.texts) < maxWords {
 		words.texts[word] = text
+	} else {
+		words.lost = true
 	}
 	return word
 }
 
+// IsWord reports whether an integer is among those that stand for texts.
+func IsWord(n int64) bool { return n <= lastWord }
+
+// WordsLost reports whether this process has met so many texts that [TextOf] does not know all of them.
+func WordsLost() bool {
+	words.RLock()
+	defer words.RUnlock()
+	return words.lost
+}
+
 // TextOf returns the text that an integer represents, and whether it represents one.
 func TextOf(n int64) (text string, is bool) {
-	if n > lastWord {
+	if !IsWord(n) {
 		return "", false
 	}
 	words.RLock()

@@ -9,51 +9,72 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/histories/jepsen"
 	"github.com/capsize-raft/capsize/histories/porcupinejson"
+	"github.com/capsize-raft/capsize/histories/reading"
 )
 
 // Scan reads the history in a file, or in the directory of a Jepsen test, event by event. Drains of queues remain: see
 // [jepsen.WithoutDrains]. Truncated describes an incomplete last line of a history.jsonl, which is ignored. Yield must
 // not keep the event. An error names the line.
 func Scan(path string, yield func(*histories.Event) error) (truncated string, err error) {
+	report, err := Reader{}.Scan(path, yield)
+	return report.Truncated, err
+}
+
+// Reader has what a user can say about the reading of a file.
+type Reader struct {
+	Mapping reading.Mapping
+	// Progress is called after every few MiB of text. An error ends the scan. Nil: none.
+	Progress func() error
+}
+
+// OwnFormat is the format that a [Reader] reports for a history.jsonl.
+const OwnFormat = "Capsize's history.jsonl"
+
+// Scan is like the function [Scan], and also reports how it read the file.
+func (r Reader) Scan(path string, yield func(*histories.Event) error) (report reading.Report, err error) {
 	paths, err := inStore(path)
 	if err != nil {
-		return "", err
+		return report, err
 	}
 	var parts []io.Reader
 	for _, path := range paths {
 		file, err := os.Open(path)
 		if err != nil {
-			return "", err
+			return report, err
 		}
 		defer func() { _ = file.Close() }() // only read
 		parts = append(parts, file)
 	}
 	text, err := decoded(io.MultiReader(parts...))
 	if err != nil {
-		return "", err
+		return report, err
 	}
 	defer text.close()
 	head, err := text.peek()
 	if err != nil {
-		return "", err
+		return report, err
 	}
+	watched := &watcher{text: text, progress: r.Progress}
 	switch formatOf(head) {
 	case capsize:
-		return scanOwn(text, yield)
+		report.Format = OwnFormat
+		report.Truncated, err = scanOwn(watched, yield)
+		return report, err
 	case porcupine:
-		return "", each(yield)(porcupinejson.Read(text))
+		return porcupinejson.Scan(watched, r.Mapping, yield)
 	case jepsenJSON:
-		return "", each(yield)(jepsen.ReadJSON(text))
+		return jepsen.Reader{Syntax: jepsen.JSON, Mapping: r.Mapping}.Scan(watched, yield)
 	case jepsenLog:
-		return "", each(yield)(jepsen.ReadLog(text))
+		return jepsen.Reader{Syntax: jepsen.Log, Mapping: r.Mapping}.Scan(watched, yield)
 	}
-	return "", jepsen.Scan(text, yield)
+	return jepsen.Reader{Mapping: r.Mapping}.Scan(watched, yield)
 }
 
 // Plain reports whether a file is a history.jsonl as a run writes it, which [histories.Scan] reads.
@@ -79,16 +100,6 @@ func scanOwn(r io.Reader, yield func(*histories.Event) error) (truncated string,
 		}
 	}
 	return s.Truncated(), s.Err()
-}
-
-// each returns a function that yields events, unless there is an error.
-func each(yield func(*histories.Event) error) func([]histories.Event, error) error {
-	return func(events []histories.Event, err error) error {
-		for i := 0; i < len(events) && err == nil; i++ {
-			err = yield(&events[i])
-		}
-		return err
-	}
 }
 
 // kept are the files of a Jepsen test with its history, the most precise first.
@@ -129,6 +140,9 @@ const (
 	capsize
 )
 
+// porcupineField matches a field of Porcupine's events and operations.
+var porcupineField = regexp.MustCompile(`(?i)"(client_?id|input|output)"\s*:|"Kind"\s*:\s*(true|false)`)
+
 // formatOf detects a format by the beginning of a text. Objects of JSON begin with a string, maps of EDN with a
 // keyword.
 func formatOf(head []byte) format {
@@ -140,8 +154,7 @@ func formatOf(head []byte) format {
 		return jepsenEDN
 	case isMap && strings.Contains(first, `"capsize"`):
 		return capsize
-	case isMap && (strings.Contains(first, `"ClientId"`) || strings.Contains(first, `"Input"`) ||
-		strings.Contains(first, `"Output"`)):
+	case isMap && porcupineField.MatchString(first) && !strings.Contains(first, `"process"`):
 		return porcupine
 	case isMap, inner == "]":
 		return jepsenJSON

@@ -12,6 +12,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/testenv"
 )
 
 const written = `{:type :invoke, :f :write, :value "grün", :process 0}
@@ -92,10 +93,13 @@ func TestOneHistoryIsReadFromEachKindOfFile(t *testing.T) {
 
 func TestOtherFilesAreRejectedWithTheReason(t *testing.T) {
 	for text, says := range map[string]string{
-		"\x7fELF\x02\x01\x01\x00\x00\x00": "binary",
-		zipped(t, written)[:40]:           "unexpected EOF",
-		written + "hello":                 "line 3: symbol where an operation should be",
-		`[{"type":"began","process":0}]`:  `line 1: :type "began"`,
+		"\x7fELF\x02\x01\x01\x00\x00\x00":                               "binary",
+		zipped(t, written)[:40]:                                         "unexpected EOF",
+		`{"type":"invoke","f":"write","process":0,"value":oops}` + "\n": `"oops" is no value of JSON`,
+		"0\t:invoke\t:read\tnil\n0\t:okay\t:read\t1\n":                  "line 2: :type :okay",
+		"0\t:invoke\t:read\tnil\n0\t:ok\t:read\t[1 2\n":                 "line 2",
+		written + "hello":                                               "line 3: symbol where an operation should be",
+		`[{"type":"began","process":0}]`:                                `line 1: :type "began"`,
 	} {
 		path := filepath.Join(t.TempDir(), "history")
 		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
@@ -107,5 +111,33 @@ func TestOtherFilesAreRejectedWithTheReason(t *testing.T) {
 	}
 	if _, err := Scan(t.TempDir(), nil); err == nil || !strings.Contains(err.Error(), "history.edn") || IsStore(t.TempDir()) {
 		t.Error(err)
+	}
+}
+
+// Each text is compressed once and repeated as members of one file, which expands to 4 GiB.
+func TestInputBeyondTheLimitsIsRefusedInEveryFormat(t *testing.T) {
+	testenv.Slow(t)
+	const header, expands = `{"capsize":"history","version":1}` + "\n", "times its size"
+	for name, c := range map[string]struct{ first, repeated, says string }{
+		"empty lines":             {header, "\n", expands},
+		"a line":                  {header + `{"f":"`, "a", "longer than 16 MiB"},
+		"spaces in EDN":           {written, " ", expands},
+		"operations in EDN":       {"", written, expands},
+		"elements in EDN":         {"{:value [", "1 ", "elements, which is the limit"},
+		"nesting in EDN":          {"{:value ", "[", "nested"},
+		"a string in JSON":        {`{"type":"`, "a", "longer than 16 MiB"},
+		"a line of a log":         {"0\t:invoke\t:write\t", "a", "longer than 16 MiB"},
+		"nesting for Porcupine":   {`[{"ClientId":0,"Input":`, "[", "nested"},
+		"a string for Porcupine":  {`[{"ClientId":0,"Input":"`, "a", "longer than 16 MiB"},
+		"operations of Porcupine": {"", `{"Input":{"Op":"get"},"Call":1,"Return":2}`, expands},
+	} {
+		member := zipped(t, strings.Repeat(c.repeated, 4<<20/len(c.repeated)))
+		path := filepath.Join(t.TempDir(), "history.gz")
+		if err := os.WriteFile(path, []byte(zipped(t, c.first)+strings.Repeat(member, 1024)), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := Scan(path, func(*histories.Event) error { return nil }); err == nil || !strings.Contains(err.Error(), c.says) {
+			t.Errorf("%s: %.200v, want %q", name, err, c.says)
+		}
 	}
 }

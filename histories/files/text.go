@@ -15,7 +15,54 @@ import (
 // text is the decompressed content of a file in UTF-8.
 type text struct {
 	*bufio.Reader
-	close func()
+	close  func()
+	stored *counter // of the file
+}
+
+// counter counts the bytes that are read.
+type counter struct {
+	io.Reader
+	bytes int64
+}
+
+func (c *counter) Read(p []byte) (int, error) {
+	n, err := c.Reader.Read(p)
+	c.bytes += int64(n)
+	return n, err
+}
+
+// Histories compress to between a tenth and a fiftieth. A file that expands far more repeats itself, and could keep the
+// checker busy for minutes although it is small.
+const (
+	maxExpansion  = 150
+	freeExpansion = 32 << 20  // bytes to which any file may expand
+	maxWindow     = 128 << 20 // bytes of memory that a file may ask of zstd, as in its own tool
+	watchEvery    = 4 << 20
+)
+
+// watcher reads a text, and applies the limits to it.
+type watcher struct {
+	text           *text
+	progress       func() error
+	bytes, watched int64
+}
+
+func (w *watcher) Read(p []byte) (int, error) {
+	if w.bytes-w.watched >= watchEvery {
+		if w.bytes > freeExpansion && w.bytes > maxExpansion*w.text.stored.bytes {
+			return 0, fmt.Errorf("the file expands to more than %d MiB and %d times its size, which is the limit; "+
+				"if it is a history, decompress it first", freeExpansion>>20, maxExpansion)
+		}
+		if w.progress != nil {
+			if err := w.progress(); err != nil {
+				return 0, err
+			}
+		}
+		w.watched = w.bytes
+	}
+	n, err := w.text.Read(p)
+	w.bytes += int64(n)
+	return n, err
 }
 
 // peeked is the number of bytes that tell the format.
@@ -35,7 +82,8 @@ func (t *text) peek() ([]byte, error) {
 
 // decoded decompresses a file and converts its text.
 func decoded(file io.Reader) (*text, error) {
-	t := &text{Reader: bufio.NewReaderSize(file, 1<<16), close: func() {}}
+	stored := &counter{Reader: file}
+	t := &text{Reader: bufio.NewReaderSize(stored, 1<<16), close: func() {}, stored: stored}
 	head, _ := t.Peek(4) // errors occur again
 	switch {
 	case bytes.HasPrefix(head, []byte{0x1f, 0x8b}):
@@ -45,7 +93,7 @@ func decoded(file io.Reader) (*text, error) {
 		}
 		t.Reader = bufio.NewReaderSize(unzipped, 1<<16)
 	case bytes.Equal(head, []byte{0x28, 0xb5, 0x2f, 0xfd}):
-		unzipped, err := zstd.NewReader(t.Reader, zstd.WithDecoderConcurrency(1))
+		unzipped, err := zstd.NewReader(t.Reader, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(maxWindow))
 		if err != nil {
 			return nil, fmt.Errorf("decompress by zstd: %w", err)
 		}

@@ -5,6 +5,7 @@ import (
 	"strconv"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/histories/internal/forms"
 	"github.com/capsize-raft/capsize/histories/jepsen/edn"
 )
 
@@ -22,7 +23,7 @@ func (c *converter) transfer(v *edn.Value) (histories.Value, error) {
 	giver, err := c.account(&from)
 	taker, other := c.account(&to)
 	if err != nil || other != nil || amount.Kind != edn.Int {
-		return histories.Nil, fmt.Errorf("%s: want {:from account, :to account, :amount integer}, with accounts from 0 to %d",
+		return histories.Nil, fmt.Errorf("%.100s: want {:from account, :to account, :amount integer}, with accounts from 0 to %d",
 			v, maxAccounts-1)
 	}
 	return histories.Ints(giver, taker, amount.Int), nil
@@ -35,12 +36,12 @@ func (c *converter) balances(v *edn.Value) (histories.Value, error) {
 	for i := 0; i+1 < len(v.Items); i += 2 {
 		account, err := c.account(&v.Items[i])
 		if err != nil {
-			return histories.Nil, fmt.Errorf("%s: %w", v, err)
+			return histories.Nil, fmt.Errorf("%.100s: %w", v, err)
 		}
 		for int64(len(list)) <= account {
 			list = append(list, 0)
 		}
-		list[account] = integer(&v.Items[i+1])
+		list[account] = forms.Integer(&v.Items[i+1])
 	}
 	return histories.Ints(list...), nil
 }

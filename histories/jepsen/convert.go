@@ -2,10 +2,13 @@ package jepsen
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/histories/internal/forms"
 	"github.com/capsize-raft/capsize/histories/jepsen/edn"
+	"github.com/capsize-raft/capsize/histories/reading"
 )
 
 // maxProcess bounds the numbers of processes. Those from it on replace a process that a history uses again after an
@@ -14,8 +17,8 @@ const maxProcess = 1 << 30
 
 // converter turns operations into events. It keeps the open operations and the processes that it renumbered.
 type converter struct {
+	meanings
 	layout   layout
-	store    bool // put and get are the operations of a key-value store
 	yield    func(*histories.Event) error
 	event    histories.Event
 	count    int
@@ -35,23 +38,37 @@ type invocation struct {
 	value   histories.Value
 }
 
-func newConverter(yield func(*histories.Event) error) *converter {
-	return &converter{yield: yield, open: make(map[int]*invocation), retired: make(map[int]bool), fresh: maxProcess}
+func newConverter(h Reader, yield func(*histories.Event) error) *converter {
+	return &converter{
+		meanings: newMeanings(h), yield: yield, open: make(map[int]*invocation), retired: make(map[int]bool),
+		fresh: maxProcess,
+	}
 }
 
-// use sets the layout. Registers that were not empty at the beginning get a write of their value.
-func (c *converter) use(l layout) {
-	c.layout = l
-	switch {
-	case l.nothing:
+// begin sets the layout from the first operations, and converts them. Registers that were not empty at the beginning
+// get a write of their value.
+func (c *converter) begin(first []op) (err error) {
+	c.store = slices.ContainsFunc(first, func(o op) bool { return o.F == "get" || o.Key != "" })
+	for i := range first {
+		c.rename(&first[i])
+	}
+	switch c.layout = layoutOf(first); {
+	case c.layout.nothing:
 		c.yield = histories.Beginning(histories.Word("nil"), c.yield)
-	case l.zero:
+	case c.layout.zero:
 		c.yield = histories.Beginning(0, c.yield)
 	}
+	for i := 0; i < len(first) && err == nil; i++ {
+		err = c.add(&first[i])
+	}
+	return err
 }
 
 // add converts an operation and yields its event.
 func (c *converter) add(o *op) error {
+	if o.F == reading.Ignore && o.Process >= 0 {
+		return c.noteOperation(o.name, o.F)
+	}
 	if o.logged && o.Type != histories.Invoke && c.open[o.Process] == nil {
 		return nil
 	}
@@ -84,13 +101,13 @@ func (c *converter) operation(o *op, e *histories.Event) error {
 			err = fmt.Errorf(":%s of key %s completes the one of key %s", o.F, e.Key, begun.key)
 		}
 		if e.F == checkTxn && begun.f != checkTxn || begun.f == checkTxn && e.F != checkTxn {
-			err = fmt.Errorf(":value %s: want what the invocation has, micro-operations or none", &o.value)
+			err = fmt.Errorf(":value %.100s: want what the invocation has, micro-operations or none", &o.value)
 		}
 		e.F = begun.f
 		return err
 	}
 	// The value may repeat the argument, be the reason, or be anything.
-	if reason := textOf(&o.value); e.Error == "" && (err != nil || e.F != begun.f || e.Key != begun.key ||
+	if reason := forms.Text(&o.value); e.Error == "" && (err != nil || e.F != begun.f || e.Key != begun.key ||
 		!e.Value.Equal(begun.value)) {
 		e.Error = reason
 	}
@@ -108,6 +125,9 @@ func (c *converter) invoke(o *op, e *histories.Event) error {
 	switch e.F { // an invocation may already have the result
 	case "read", "dequeue", "drain", "generate":
 		e.Value = histories.Nil
+	}
+	if err := c.noteOperation(o.name, e.F); err != nil {
+		return err
 	}
 	e.Revision = 0
 	process := o.Process
@@ -140,7 +160,7 @@ func (c *converter) invocationOf(o *op) *invocation {
 		return c.open[o.Process]
 	}
 	for i := len(c.unnamed) - 1; i >= 0; i-- {
-		if begun := c.unnamed[i]; begun.f == o.F || o.F == "" || transaction(&o.value) {
+		if begun := c.unnamed[i]; begun.f == o.F || o.F == "" || transaction(o.F, &o.value) {
 			c.unnamed = append(c.unnamed[:i:i], c.unnamed[i+1:]...)
 			return begun
 		}
@@ -163,14 +183,17 @@ func (c *converter) end(o *op, begun *invocation) {
 // if anything.
 func (c *converter) convert(o *op, e *histories.Event, begun *invocation) (err error) {
 	value := &o.value
-	if _, decides := hasKey(o); c.layout.keyed && (decides || pair(value)) {
-		switch {
-		case pair(value):
-			e.Key, value = name(&value.Items[0]), &value.Items[1]
+	if c.layout.keyed {
+		switch _, decides := hasKey(o); {
+		case pair(value) && (decides || !transaction(o.F, value)):
+			e.Key, value = forms.Name(&value.Items[0]), &value.Items[1]
+		case !decides:
+		case o.F == "delete" && begun == nil && value.Kind != edn.Nil:
+			e.Key = forms.Name(value)
 		case begun != nil:
 			e.Key = begun.key // some tests leave it out of the result
 		default:
-			return fmt.Errorf(":value %s: want [key value], as other operations have", value)
+			return fmt.Errorf(":value %.100s: want [key value], as other operations have", value)
 		}
 	}
 	if o.F == "read-init" {
@@ -179,7 +202,7 @@ func (c *converter) convert(o *op, e *histories.Event, begun *invocation) (err e
 	if c.layout.versioned && ofRegister(o.F) && pair(value) {
 		e.Revision, value = value.Items[0].Int, &value.Items[1]
 	}
-	if (o.F == "assign" || o.F == "subscribe") && transaction(value) { // as Write writes it
+	if (o.F == "assign" || o.F == "subscribe") && transaction(o.F, value) { // as Write writes it
 		e.Value, err = c.transaction(value.Items, "")
 		return err
 	}
@@ -187,7 +210,7 @@ func (c *converter) convert(o *op, e *histories.Event, begun *invocation) (err e
 		e.Value = assigned(o.F, value, &o.offsets)
 		return nil
 	}
-	if transaction(value) {
+	if transaction(o.F, value) {
 		e.F = checkTxn
 		if e.Value, err = c.transaction(value.Items, e.Key); o.offsets.Kind == edn.Map {
 			e.Value = pollsFrom(&o.offsets)
@@ -195,7 +218,25 @@ func (c *converter) convert(o *op, e *histories.Event, begun *invocation) (err e
 		e.Key = ""
 		return err
 	}
+	if begun == nil {
+		c.layout.noteChange(o.F, value)
+	}
+	return c.argument(o, e, value, begun)
+}
+
+// argument sets the value of an operation that is no transaction.
+func (c *converter) argument(o *op, e *histories.Event, value *edn.Value, begun *invocation) (err error) {
 	switch {
+	case o.F == "write":
+		e.Value = c.single(value)
+	case e.F == "read" && e.Type == histories.OK:
+		e.Value, err = c.read(value)
+	case o.F == "delete":
+		if value.Kind != edn.Nil && !c.layout.keyed && o.Key == "" && begun == nil {
+			e.Value = c.single(value) // an element, not the register
+		}
+	case o.F == "echo":
+		e.Value = c.echoed(value, begun)
 	case o.F == "transfer":
 		e.Value, err = c.transfer(value)
 	case o.F == "insert" && pair(value): // of jepsen.tests.adya: only one for each key may find nothing
@@ -203,12 +244,12 @@ func (c *converter) convert(o *op, e *histories.Event, begun *invocation) (err e
 		if id.Kind == edn.Nil {
 			id = &value.Items[1]
 		}
-		e.F, e.Value = "cas", histories.Ints(histories.Word("nil"), integer(id))
+		e.F, e.Value = "cas", histories.Ints(histories.Word("nil"), forms.Integer(id))
 	case value.Kind == edn.Map && (o.F == "acquire" || o.F == "release"): // of a lock with fencing tokens
 		fence, _ := value.Get("fence")
 		e.Revision = max(0, fence.Int)
-	case value.Kind == edn.Map && o.F == "read":
-		e.Value, err = c.balances(value)
+	case o.F == "cas" && e.Refused && c.layout.records && !pair(value):
+		e.Value = c.single(value)
 	default:
 		e.Value = c.value(value)
 	}
@@ -226,39 +267,41 @@ const checkTxn = "txn"
 
 // value converts any value. Lists and sets have the integers of their elements.
 func (c *converter) value(v *edn.Value) histories.Value {
-	switch {
-	case v.Kind == edn.Nil && !c.layout.nothing:
+	if v.Sequence() || v.Kind == edn.Set {
+		return forms.List(v)
+	}
+	return c.single(v)
+}
+
+// single converts a value that only stands for itself, even if it is a collection.
+func (c *converter) single(v *edn.Value) histories.Value {
+	if v.Kind == edn.Nil && !c.layout.nothing {
 		return histories.Nil
-	case v.Sequence() || v.Kind == edn.Set:
-		list := make([]int64, len(v.Items))
-		for i := range v.Items {
-			list[i] = integer(&v.Items[i])
-		}
-		return histories.Ints(list...)
 	}
-	return histories.Int(integer(v))
+	return histories.Int(forms.Integer(v))
 }
 
-// integer returns an integer, or the one that stands for another value.
-func integer(v *edn.Value) int64 {
-	switch v.Kind {
-	case edn.Int:
-		return v.Int
-	case edn.String:
-		return histories.Word(v.Text)
-	}
-	return histories.Word(v.String())
-}
-
-// rename gives the operations of a key-value store the names of those of a register. A put alone may belong to ranges.
-func (c *converter) rename(o *op) {
+// read converts the result of a read.
+func (c *converter) read(v *edn.Value) (histories.Value, error) {
 	switch {
-	case !c.store:
-	case o.F == "get":
-		o.F = "read"
-	case o.F == "put":
-		o.F = "write"
+	case c.layout.records:
+		return c.single(v), nil
+	case v.Kind != edn.Map:
+		return c.value(v), nil
+	case !c.layout.writes:
+		return c.balances(v)
 	}
+	field, err := c.resultOf(v)
+	return c.value(&field), err
+}
+
+// echoed converts the answer to an echo. Maelstrom records the whole body of the reply.
+func (c *converter) echoed(v *edn.Value, begun *invocation) histories.Value {
+	if payload, is := v.Get("echo"); is && begun != nil && !c.value(v).Equal(begun.value) {
+		c.output["echo"] = "value"
+		return c.value(&payload)
+	}
+	return c.value(v)
 }
 
 // microNames are the names that Knossos and others give to micro-operations.
@@ -273,9 +316,9 @@ func (c *converter) transaction(steps []edn.Value, space string) (histories.Valu
 			continue
 		}
 		if !step.Sequence() || len(step.Items) < 2 || len(step.Items) > 4 || step.Items[0].Text == "" {
-			return histories.Nil, fmt.Errorf("%s: want [f key value]", step)
+			return histories.Nil, fmt.Errorf("%.100s: want [f key value]", step)
 		}
-		m := histories.Micro{F: step.Items[0].Text, Key: name(&step.Items[1])}
+		m := histories.Micro{F: step.Items[0].Text, Key: forms.Name(&step.Items[1])}
 		if known, other := microNames[m.F]; other {
 			m.F = known
 		}
@@ -287,7 +330,12 @@ func (c *converter) transaction(steps []edn.Value, space string) (histories.Valu
 			if m.F == "send" && pair(value) && value.Items[0].Kind == edn.Nil {
 				value = &value.Items[1]
 			}
-			m.Value = c.value(value)
+			if m.F == "w" || m.F == "append" || m.F == "r" && c.layout.records {
+				c.layout.records = c.layout.records || m.F == "w" && forms.IsCollection(value)
+				m.Value = c.single(value)
+			} else {
+				m.Value = c.value(value)
+			}
 		}
 		if len(step.Items) == 4 {
 			m.Revision = step.Items[3].Int

@@ -10,88 +10,112 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/histories/internal/forms"
 	"github.com/capsize-raft/capsize/histories/jepsen/edn"
+	"github.com/capsize-raft/capsize/histories/reading"
 )
 
 // Read reads a history. It keeps only the names of the nemesis' operations. Drains of a queue become dequeues.
-func Read(r io.Reader) ([]histories.Event, error) { return all(edn.NewReader(r)) }
+func Read(r io.Reader) ([]histories.Event, error) { return Reader{}.all(r) }
 
 // ReadJSON reads a history whose operations are JSON objects, in an array or one after the other.
-func ReadJSON(r io.Reader) ([]histories.Event, error) { return all(edn.NewJSONReader(r)) }
+func ReadJSON(r io.Reader) ([]histories.Event, error) { return Reader{Syntax: JSON}.all(r) }
 
-func all(source *edn.Reader) ([]histories.Event, error) {
+// Scan reads a history event by event, without holding it. Drains remain: see [WithoutDrains]. Yield must not keep the
+// event. An error of yield ends the scan, and is returned as it is.
+func Scan(r io.Reader, yield func(*histories.Event) error) error {
+	_, err := Reader{}.Scan(r, yield)
+	return err
+}
+
+// Syntax is the notation of a history.
+type Syntax uint8
+
+// The notations that [Read], [ReadJSON] and [ReadLog] read.
+const (
+	EDN Syntax = iota
+	JSON
+	Log
+)
+
+// Reader reads histories in any of the notations.
+type Reader struct {
+	Syntax  Syntax
+	Mapping reading.Mapping // what the user says that names mean
+}
+
+func (h Reader) all(r io.Reader) ([]histories.Event, error) {
 	var events []histories.Event
-	if err := scan(source, func(e *histories.Event) error { events = append(events, *e); return nil }); err != nil {
+	if _, err := h.Scan(r, func(e *histories.Event) error { events = append(events, *e); return nil }); err != nil {
 		return nil, err
 	}
 	return WithoutDrains(events), nil
 }
 
-// Scan reads a history event by event, without holding it. Drains remain: see [WithoutDrains]. Yield must not keep the
-// event. An error of yield ends the scan, and is returned as it is.
-func Scan(r io.Reader, yield func(*histories.Event) error) error {
-	return scan(edn.NewReader(r), yield)
+// The layout is decided by the first operations, which are kept in memory until then.
+const (
+	previewed     = 10_000
+	previewedSize = 1 << 19 // forms within them
+)
+
+// Scan is like the function [Scan], and also reports how it read the history.
+func (h Reader) Scan(r io.Reader, yield func(*histories.Event) error) (reading.Report, error) {
+	c := newConverter(h, yield)
+	source := edn.NewReader(r)
+	if h.Syntax == JSON {
+		source = edn.NewJSONReader(r)
+	}
+	next := func(o *op) error { return c.next(source, o) }
+	if h.Syntax == Log {
+		next = newLogReader(r, source, h.Mapping).next
+	} else if _, err := source.Enter(); err != nil {
+		return reading.Report{}, fmt.Errorf("read a Jepsen history: %w", err)
+	}
+	var first []op
+	var o op // one for all, since a history has many
+	var err error
+	for size := 0; len(first) < previewed && size < previewedSize; size += o.size {
+		if err = next(&o); err != nil {
+			break
+		}
+		o.value, o.offsets = o.value.Clone(), o.offsets.Clone() // the source reuses its memory
+		first = append(first, o)
+	}
+	if err == nil || errors.Is(err, io.EOF) {
+		if err := c.begin(first); err != nil {
+			return reading.Report{}, err
+		}
+	}
+	for err == nil {
+		if err = next(&o); err == nil {
+			c.rename(&o)
+			if err := c.add(&o); err != nil {
+				return reading.Report{}, err
+			}
+		}
+	}
+	if !errors.Is(err, io.EOF) {
+		return reading.Report{}, fmt.Errorf("read a Jepsen history: %w", err)
+	}
+	return c.report(), nil
 }
 
-// previewed is the number of operations that decide the layout.
-const previewed = 10_000
-
-func scan(source *edn.Reader, yield func(*histories.Event) error) error {
-	if _, err := source.Enter(); err != nil {
-		return fmt.Errorf("read a Jepsen history: %w", err)
-	}
-	c := newConverter(yield)
-	var first []op
-	begin := func() (err error) {
-		c.store = slices.ContainsFunc(first, func(o op) bool { return o.F == "get" || o.Key != "" })
-		for i := range first {
-			c.rename(&first[i])
-		}
-		c.use(layoutOf(first))
-		for i := 0; i < len(first) && err == nil; i++ {
-			err = c.add(&first[i])
-		}
-		first = nil
+// next reads an operation that is a map.
+func (c *converter) next(source *edn.Reader, o *op) error {
+	form, err := source.Next()
+	if err != nil {
 		return err
 	}
-	o := new(op) // one for all, since a history has many
-	for begun := false; ; {
-		form, err := source.Next()
-		if errors.Is(err, io.EOF) {
-			if !begun {
-				err = begin()
-				return err
-			}
-			return nil
-		}
-		if err != nil {
-			return fmt.Errorf("read a Jepsen history: %w", err)
-		}
-		if *o, err = opOf(form); err != nil {
-			return fmt.Errorf("read a Jepsen history: line %d: %w", source.Line(), err)
-		}
-		o.line = source.Line()
-		switch {
-		case begun:
-			c.rename(o)
-			err = c.add(o)
-		case len(first) < previewed:
-			o.value, o.offsets = o.value.Clone(), o.offsets.Clone() // the source reuses its memory
-			first = append(first, *o)
-		}
-		if !begun && len(first) == previewed {
-			begun, err = true, begin()
-		}
-		if err != nil {
-			return err
-		}
+	*o = op{line: source.Line(), size: source.Size(), anonymous: true}
+	if err := c.fill(o, &form); err != nil {
+		return fmt.Errorf("line %d: %w", o.line, err)
 	}
+	return nil
 }
 
 // op is an operation with its unconverted value.
@@ -99,17 +123,20 @@ type op struct {
 	histories.Event
 	value     edn.Value
 	offsets   edn.Value
-	anonymous bool // it has no :process
-	logged    bool // it is from a log, which may begin in the middle
+	anonymous bool   // it has no :process
+	logged    bool   // it is from a log, which may begin in the middle
+	name      string // its :f in the file
 	line      int
+	size      int // forms within it
 }
 
-func opOf(form edn.Value) (o op, err error) {
+// fill sets the fields of an operation from its map.
+func (c *converter) fill(o *op, form *edn.Value) (err error) {
 	if form.Kind == edn.Tagged && len(form.Items) == 1 {
-		form = form.Items[0] // a record
+		form = &form.Items[0] // a record
 	}
 	if form.Kind != edn.Map {
-		return o, fmt.Errorf("%s where an operation should be: want a map with :type, :process, :f and :value",
+		return fmt.Errorf("%s where an operation should be: want a map with :type, :process, :f and :value",
 			form.Kind)
 	}
 	named := false
@@ -118,26 +145,25 @@ func opOf(form edn.Value) (o op, err error) {
 		if key.Kind != edn.Keyword {
 			continue
 		}
+		c.noteField(i/2, key.Text)
 		switch key.Text {
 		case "type":
 			named = true
-			if o.Type, err = histories.ParseType(strings.ToLower(strings.TrimSpace(value.Text))); err != nil {
-				return o, fmt.Errorf(":type %s: want :invoke, :ok, :fail or :info", value)
-			}
+			err = o.setType(value)
 		case "f":
 			o.F = value.Text
 		case "process":
-			err = o.setProcess(value)
+			o.anonymous, err = false, o.setProcess(value)
 		case "time":
 			if value.Kind == edn.Int {
 				o.Time = time.Duration(value.Int)
 			}
 		case "error":
-			o.Error = textOf(value)
+			o.Error = forms.Text(value)
 		case "node":
 			o.Node = value.Text
 		case "key":
-			o.Key = name(value)
+			o.Key = forms.Name(value)
 		case "stale":
 			o.Stale = value.Kind == edn.Bool && value.Int == 1
 		case "final", "final?": // the latter in Jepsen's and Maelstrom's own tests
@@ -150,22 +176,28 @@ func opOf(form edn.Value) (o op, err error) {
 			o.value = *value
 		case "offsets": // see logsOf
 			o.offsets = *value
-		case "logged": // see logReader
-			o.setLogged(value)
 		}
 		if err != nil {
-			return o, err
+			return err
 		}
 	}
 	if !named {
-		return o, fmt.Errorf("%.100s has no :type: want :invoke, :ok, :fail or :info", form)
+		return fmt.Errorf("%.100s has no :type: want :invoke, :ok, :fail or :info", form)
 	}
-	_, o.anonymous = form.Get("process")
-	o.anonymous = !o.anonymous
 	if o.Process == histories.Nemesis {
 		o.Type = histories.Info
 	}
-	return o, nil
+	return nil
+}
+
+func (o *op) setType(v *edn.Value) (err error) {
+	if o.Type, err = histories.ParseType(v.Text); err == nil {
+		return nil
+	}
+	if o.Type, err = histories.ParseType(strings.ToLower(strings.TrimSpace(v.Text))); err != nil {
+		return fmt.Errorf(":type %.100s: want :invoke, :ok, :fail or :info", v)
+	}
+	return nil
 }
 
 // setProcess reads the number of a client. Jepsen's other processes, such as :nemesis, have names.
@@ -183,29 +215,7 @@ func (o *op) setProcess(v *edn.Value) error {
 	case v.Text == "nemesis":
 		o.Process = histories.Nemesis
 	default:
-		return fmt.Errorf(":process %s: want a number from 0, or :nemesis", v)
+		return fmt.Errorf(":process %.100s: want a number from 0, or :nemesis", v)
 	}
 	return nil
-}
-
-// textOf returns the text of a keyword or a string, the EDN of another value, and nothing for nil.
-func textOf(v *edn.Value) string {
-	switch v.Kind {
-	case edn.Nil:
-		return ""
-	case edn.String, edn.Keyword:
-		return v.Text
-	}
-	return v.String()
-}
-
-// name returns the name of a key: the text of a keyword or a string, or the EDN of another value.
-func name(key *edn.Value) string {
-	switch {
-	case key.Kind == edn.Int:
-		return strconv.FormatInt(key.Int, 10)
-	case key.Text != "":
-		return key.Text
-	}
-	return key.String()
 }

@@ -310,3 +310,12 @@ func FuzzRead(f *testing.F) {
 		}
 	})
 }
+
+func FuzzReadLog(f *testing.F) {
+	f.Add([]byte("INFO  jepsen.util - 4\t:invoke\t:cas\t[1 2]\n4\t:fail\t:cas\t[1 2]\tno (such] key\n"))
+	f.Fuzz(func(t *testing.T, data []byte) {
+		if events, err := ReadLog(bytes.NewReader(data)); err == nil && histories.Validate(events) != nil {
+			t.Fatalf("what was read is no history: %v\n%s", histories.Validate(events), data)
+		}
+	})
+}

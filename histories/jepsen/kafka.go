@@ -2,6 +2,7 @@ package jepsen
 
 import (
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/histories/internal/forms"
 	"github.com/capsize-raft/capsize/histories/jepsen/edn"
 )
 
@@ -25,10 +26,10 @@ func (c *converter) polled(step *edn.Value) (micros []histories.Micro) {
 	logs := step.Items[1].Items
 	for i := 0; i+1 < len(logs); i += 2 {
 		if len(logs[i+1].Items) == 0 {
-			micros = append(micros, histories.Micro{F: "poll", Key: name(&logs[i])})
+			micros = append(micros, histories.Micro{F: "poll", Key: forms.Name(&logs[i])})
 		}
 		for at := range logs[i+1].Items {
-			micros = append(micros, histories.Micro{F: "poll", Key: name(&logs[i]), Value: c.value(&logs[i+1].Items[at])})
+			micros = append(micros, histories.Micro{F: "poll", Key: forms.Name(&logs[i]), Value: c.value(&logs[i+1].Items[at])})
 		}
 	}
 	return micros
@@ -38,9 +39,9 @@ func (c *converter) polled(step *edn.Value) (micros []histories.Micro) {
 func assigned(f string, keys, offsets *edn.Value) histories.Value {
 	micros := make([]histories.Micro, len(keys.Items))
 	for i := range keys.Items {
-		micros[i] = histories.Micro{F: f, Key: name(&keys.Items[i])}
+		micros[i] = histories.Micro{F: f, Key: forms.Name(&keys.Items[i])}
 		for at := 0; at+1 < len(offsets.Items); at += 2 {
-			if name(&offsets.Items[at]) == micros[i].Key {
+			if forms.Name(&offsets.Items[at]) == micros[i].Key {
 				micros[i].Value = histories.Int(offsets.Items[at+1].Int)
 			}
 		}
@@ -53,7 +54,7 @@ func pollsFrom(offsets *edn.Value) histories.Value {
 	var micros []histories.Micro
 	for i := 0; i+1 < len(offsets.Items); i += 2 {
 		micros = append(micros, histories.Micro{
-			F: "poll", Key: name(&offsets.Items[i]), Value: histories.Int(offsets.Items[i+1].Int),
+			F: "poll", Key: forms.Name(&offsets.Items[i]), Value: histories.Int(offsets.Items[i+1].Int),
 		})
 	}
 	return histories.Micros(micros...)

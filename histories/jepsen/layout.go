@@ -1,7 +1,10 @@
 package jepsen
 
 import (
+	"slices"
+
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/histories/internal/forms"
 	"github.com/capsize-raft/capsize/histories/jepsen/edn"
 )
 
@@ -17,29 +20,48 @@ type layout struct {
 	nothing bool
 	// zero: registers begin with 0, as in jepsen.tests.causal.
 	zero bool
+	// writes: there are registers, so a map that a read returns is not the balances of a bank.
+	writes bool
+	// records: a map or a vector is written, so one that a read returns is the value of a register, not a set.
+	records bool
+}
+
+// noteChange notes what an invocation writes.
+func (l *layout) noteChange(f string, value *edn.Value) {
+	if f == "cas" && pair(value) {
+		value = &value.Items[1]
+	} else if f != "write" {
+		return
+	}
+	l.writes, l.records = true, l.records || forms.IsCollection(value)
 }
 
 // layoutOf returns what most invocations have.
 func layoutOf(ops []op) layout {
 	var l layout
-	yes, no := 0, 0
+	yes, no, keyedReads, plainReads := 0, 0, 0, 0
 	for i := range ops {
 		if o := &ops[i]; o.Type == histories.Invoke && o.Process >= 0 {
 			switch is, decides := hasKey(o); {
 			case !decides:
+			case is && o.F == "read":
+				keyedReads++
 			case is:
 				yes++
+			case o.F == "read":
+				plainReads++
 			default:
 				no++
 			}
 		}
 	}
-	l.keyed = yes > no
+	// If no read names a key, a pair that is written is a value.
+	l.keyed = yes+keyedReads > no+plainReads && (keyedReads > 0 || plainReads == 0)
 	versions := 0
 	for i := range ops {
 		o := &ops[i]
 		l.nothing = l.nothing || o.F == "insert"
-		if o.Type != histories.Invoke || o.Process < 0 || !ofRegister(o.F) || transaction(&o.value) {
+		if o.Type != histories.Invoke || o.Process < 0 || !ofRegister(o.F) || transaction(o.F, &o.value) {
 			continue
 		}
 		value := &o.value
@@ -52,6 +74,7 @@ func layoutOf(ops []op) layout {
 		} else if value.Kind != edn.Nil {
 			versions--
 		}
+		l.noteChange(o.F, value)
 		l.zero = l.zero || o.F == "read-init"
 		l.nothing = l.nothing || o.F == "write" && value.Kind == edn.Nil || o.F == "cas" &&
 			pair(value) && value.Items[0].Kind == edn.Nil
@@ -71,9 +94,9 @@ func pair(v *edn.Value) bool { return v.Sequence() && len(v.Items) == 2 }
 func hasKey(o *op) (is, decides bool) {
 	two := pair(&o.value) && !o.value.Items[0].Sequence() && o.value.Items[0].Kind != edn.Nil
 	switch {
-	case two && transaction(&o.value.Items[1]):
+	case two && transaction(o.F, &o.value.Items[1]):
 		return true, true
-	case transaction(&o.value):
+	case transaction(o.F, &o.value):
 		return false, false
 	}
 	if o.Key != "" {
@@ -82,6 +105,8 @@ func hasKey(o *op) (is, decides bool) {
 	switch o.F {
 	case "read", "read-init", "write", "append", "add", "enqueue", "dequeue", "drain", "acquire", "release":
 		return two, true
+	case "delete": // its value may also be the key alone
+		return o.value.Kind != edn.Nil, true
 	case "transfer":
 		return two && (o.value.Items[1].Kind == edn.Map || o.value.Items[1].Sequence()), true
 	case "cas", "insert":
@@ -90,12 +115,17 @@ func hasKey(o *op) (is, decides bool) {
 	return false, false
 }
 
-// transaction reports whether a value is a list of micro-operations, [f key value] or [f key].
-func transaction(v *edn.Value) bool {
+// transaction reports whether the value of an operation is a list of micro-operations, [f key value] or [f key]. A
+// register may hold a list of lists, too, so in an operation of registers the first f must be a known one.
+func transaction(f string, v *edn.Value) bool {
 	if !v.Sequence() || len(v.Items) == 0 {
 		return false
 	}
 	first := &v.Items[0]
-	return first.Sequence() && len(first.Items) > 0 && (first.Items[0].Kind == edn.Keyword ||
-		first.Items[0].Kind == edn.String)
+	if !first.Sequence() || len(first.Items) == 0 {
+		return false
+	}
+	step := &first.Items[0]
+	return (step.Kind == edn.Keyword || step.Kind == edn.String) &&
+		(!ofRegister(f) || slices.Contains([]string{"r", "w", "read", "write", "append"}, step.Text))
 }

@@ -2,72 +2,123 @@ package jepsen
 
 import (
 	"bufio"
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
-	"regexp"
+	"time"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/histories/internal/forms"
 	"github.com/capsize-raft/capsize/histories/jepsen/edn"
+	"github.com/capsize-raft/capsize/histories/reading"
 )
-
-// logLine is an operation in a console log of any age ("INFO  jepsen.util - 4 :invoke :cas [1 2]"), in jepsen.log, and
-// in history.txt: process, type, function, then value and error in EDN.
-var logLine = regexp.MustCompile(`(?:^|\s)(\d+)\s+:(invoke|ok|fail|info)\s+:(\S+)(\s.*)?$`)
 
 // ReadLog reads the operations in a console log of Jepsen, or in its history.txt. It ignores other lines and
 // completions without an invoke. Each line counts as a millisecond. A compare-and-swap that failed without another
 // reason was refused because of the register's value.
-func ReadLog(r io.Reader) ([]histories.Event, error) {
-	return all(edn.NewReader(&logReader{lines: bufio.NewReader(r)}))
-}
+func ReadLog(r io.Reader) ([]histories.Event, error) { return Reader{Syntax: Log}.all(r) }
 
-// logReader turns each operation of a log into a line of EDN, and each other line into an empty one.
+// failedSwap is the name in a mapping of a compare-and-swap that failed without a reason.
+const failedSwap = "cas type=fail"
+
+const maxLine = 16 << 20
+
+// logReader reads the operations in a console log of any age ("INFO  jepsen.util - 4 :invoke :cas [1 2]"), in
+// jepsen.log, and in history.txt: process, type, function, then value and error in EDN.
 type logReader struct {
-	lines *bufio.Reader
-	rest  []byte
-	count int
-	err   error
+	lines    *bufio.Scanner
+	forms    *edn.Reader
+	number   int  // of the last line
+	refusals bool // a failed compare-and-swap found another value
 }
 
-// Read reads converted lines.
-func (l *logReader) Read(p []byte) (int, error) {
-	for len(l.rest) == 0 {
-		if l.err != nil {
-			return 0, l.err
-		}
-		var line []byte
-		if line, l.err = l.lines.ReadBytes('\n'); l.err != nil && !errors.Is(l.err, io.EOF) {
-			continue
-		}
-		l.count++
-		l.rest = l.rest[:0]
-		if part := logLine.FindSubmatch(trimEnd(line)); part != nil {
-			l.rest = fmt.Appendf(l.rest, "{:process %s :type :%s :f :%s :time %d000000 :logged [%s]}", part[1], part[2],
-				part[3], l.count, part[4])
-		}
-		l.rest = append(l.rest, '\n')
-	}
-	n := copy(p, l.rest)
-	l.rest = l.rest[n:]
-	return n, nil
+func newLogReader(r io.Reader, forms *edn.Reader, m reading.Mapping) *logReader {
+	l := &logReader{lines: bufio.NewScanner(r), forms: forms, refusals: m.Outcomes[failedSwap] != "fail"}
+	l.lines.Buffer(make([]byte, 1<<16), maxLine)
+	return l
 }
 
-func trimEnd(line []byte) []byte {
-	for len(line) > 0 && (line[len(line)-1] == '\n' || line[len(line)-1] == '\r') {
-		line = line[:len(line)-1]
+// next reads an operation. After the last one it returns io.EOF.
+func (l *logReader) next(o *op) error {
+	for l.lines.Scan() {
+		l.number++
+		if line := operationIn(l.lines.Bytes()); line != nil && l.lines.Err() == nil {
+			*o = op{logged: true, line: l.number}
+			o.Time = time.Duration(l.number) * time.Millisecond
+			return l.fill(o, line)
+		}
 	}
-	return line
+	switch err := l.lines.Err(); {
+	case errors.Is(err, bufio.ErrTooLong):
+		return fmt.Errorf("line %d is longer than %d MiB, which is the limit", l.number+1, maxLine>>20)
+	case err != nil:
+		return fmt.Errorf("line %d: %w", l.number, err)
+	}
+	return io.EOF
 }
 
-// setLogged sets what follows the function in a log: the value, and the error if there is one.
-func (o *op) setLogged(v *edn.Value) {
-	o.logged = true
-	if len(v.Items) > 0 {
-		o.value = v.Items[0]
+// operationIn returns the part of a line from the process of an operation on, or nil. A line that begins with a number
+// and a keyword is meant as an operation even if its type is misspelled.
+func operationIn(line []byte) []byte {
+	for first := true; ; first = false {
+		word, rest := cutWord(line)
+		if len(word) == 0 {
+			return nil
+		}
+		if word[0]-'0' <= 9 && len(bytes.TrimLeft(word, "0123456789")) == 0 {
+			kind, rest := cutWord(rest)
+			if f, _ := cutWord(rest); len(kind) > 1 && kind[0] == ':' && (first || len(f) > 1 && f[0] == ':' && isType(kind)) {
+				return line
+			}
+		}
+		line = rest
 	}
-	if len(v.Items) > 1 {
-		o.Error = textOf(&v.Items[1])
+}
+
+func isType(keyword []byte) bool {
+	_, err := histories.ParseType(string(keyword[1:]))
+	return err == nil
+}
+
+func cutWord(text []byte) (word, rest []byte) {
+	from := 0
+	for from < len(text) && text[from] <= ' ' {
+		from++
 	}
-	o.Refused = o.Type == histories.Fail && o.F == "cas" && o.Error == "" && o.value.Kind != edn.Keyword
+	to := from
+	for to < len(text) && text[to] > ' ' {
+		to++
+	}
+	return text[from:to], text[to:]
+}
+
+// fill reads the forms of an operation. Jepsen prints an error as it is, so one that is no EDN is still an error.
+func (l *logReader) fill(o *op, line []byte) (err error) {
+	var parts [4]edn.Value // process, type, function and value
+	l.forms.Reset(line, l.number)
+	for i := range parts {
+		if parts[i], err = l.forms.Next(); errors.Is(err, io.EOF) && i < 3 {
+			return fmt.Errorf("line %d: %.100q: want process, type, function and value", l.number, line)
+		} else if err != nil && !errors.Is(err, io.EOF) {
+			return err
+		}
+	}
+	if err := errors.Join(o.setProcess(&parts[0]), o.setType(&parts[1])); err != nil {
+		return fmt.Errorf("line %d: %w", l.number, err)
+	}
+	o.F, o.value, o.size = parts[2].Text, parts[3], l.forms.Size()
+	if rest := bytes.TrimSpace(l.forms.Rest()); len(rest) > 0 {
+		o.value = o.value.Clone() // the next form reuses its memory
+		reason, err := l.forms.Next()
+		switch o.Error = forms.Text(&reason); {
+		case err == nil && reason.Kind != edn.Symbol, errors.Is(err, io.EOF):
+		case err != nil && (o.Type == histories.Invoke || o.Type == histories.OK):
+			return err
+		default:
+			o.Error = string(rest)
+		}
+	}
+	o.Refused = l.refusals && o.Type == histories.Fail && o.F == "cas" && o.Error == "" && o.value.Kind != edn.Keyword
+	return nil
 }

@@ -1,166 +1,193 @@
 package porcupinejson
 
 import (
-	"encoding/json"
+	"cmp"
 	"errors"
+	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/histories/jepsen/edn"
+	"github.com/capsize-raft/capsize/histories/reading"
 )
 
-// The robustness tests of etcd store each request with its response: a range of keys, or a transaction of puts, ranges
-// and deletes. Here, each key of a request has an operation of its own at the same time. That is weaker, since the
-// parts need not take effect together, and it ignores the conditions of transactions.
+// The robustness tests of etcd store each request with its response (tests/robustness/model in etcd's repository). Each
+// becomes one operation on the whole store, with the micro-operations that package internal/stores documents.
 
-type etcdRequest struct {
-	Type  string
-	Range *struct {
-		Start, End string
-		Revision   int64
-	}
-	Txn *struct{ OperationsOnSuccess, OperationsOnFailure []etcdOperation }
-}
-
-type etcdOperation struct {
-	Type  string
-	Range struct{ Start, End string }
-	Put   struct {
-		Key     string
-		Value   etcdValue
-		LeaseID int64
-	}
-	Delete struct{ Key string }
-}
-
-type etcdValue struct {
-	Value string
-	Hash  uint32
-}
-
-type etcdResults struct {
-	KVs []struct {
-		Key         string
-		Value       etcdValue
-		ModRevision int64
-	}
-}
-
-type etcdResponse struct {
-	Txn *struct {
-		Failure bool
-		Results []etcdResults
-	}
-	Range              *etcdResults
-	Revision           int64
-	Error, ClientError string
-}
-
-func (v etcdValue) value() histories.Value {
-	if v.Value == "" && v.Hash != 0 {
-		return histories.Int(int64(v.Hash))
-	}
-	return histories.Int(histories.Word(v.Value))
-}
-
-// deleted is the value of a key that does not exist.
-var deleted = histories.Int(histories.Word("nil"))
+// etcdFields are the fields of requests and responses, at any depth.
+var etcdFields = strings.Fields(`Type LeaseGrant LeaseRevoke Range Txn Defragment Compact LeaseID Start End Limit
+	KeysOnly Revision Conditions OperationsOnSuccess OperationsOnFailure Key ExpectedRevision ExpectedVersion Put Delete
+	Value Hash Failure Results KVs Count Deleted ModRevision Version ClientError Error Persisted PersistedRevision
+	member-id`)
 
 // isEtcd reports whether an input is that of etcd's robustness tests.
-func isEtcd(input json.RawMessage) bool {
-	f := fieldsOf(input)
-	_, txn := f["txn"]
-	_, ranges := f["range"]
-	return txn && ranges
+func isEtcd(input *edn.Value) bool {
+	_, txn := input.Get("Txn")
+	_, ranges := input.Get("Range")
+	return txn || ranges && get(*input, "Type").Text == "range" && get(*input, "Range").Kind == edn.Map
 }
 
-// part is an operation on one key.
-type part struct {
-	call Call
-	done Return
-}
-
-// ofEtcd splits the operations of etcd's robustness tests by key. Keys with a lease are left out, since they disappear
-// by themselves.
-func ofEtcd(operations []entry) ([]entry, error) {
-	if !slices.ContainsFunc(operations, func(op entry) bool { return op.ClientID != operations[0].ClientID }) {
-		return nil, errors.New("these are the operations of one client: name the directory that has those of all clients")
+// get returns a field of nested objects, and nil if it is missing.
+func get(v edn.Value, path ...string) edn.Value {
+	for _, name := range path {
+		v, _ = v.Get(name)
 	}
-	var all []entry
-	leased := make(map[string]bool)
-	for _, op := range operations {
-		var request etcdRequest
-		var response etcdResponse
-		if err := json.Unmarshal(op.Input, &request); err != nil {
-			return nil, err
+	return v
+}
+
+// noteUnknown adds the fields that a later version of etcd may have, so that the user is asked for them.
+func (f fields) noteUnknown(v *edn.Value, given map[string]string) {
+	for i := range v.Items {
+		if item := &v.Items[i]; v.Kind != edn.Map || i%2 == 1 {
+			f.noteUnknown(item, given)
+		} else if !slices.Contains(etcdFields, item.Text) {
+			f.meaning(item.Text, given, nil)
 		}
-		if err := json.Unmarshal(op.Output, &response); err != nil {
-			return nil, err
+	}
+}
+
+func (f *file) ofEtcd(op *operation, input, output *edn.Value) error {
+	f.inputs.noteUnknown(input, f.given.Input)
+	f.outputs.noteUnknown(output, f.given.Output)
+	var steps, results []histories.Micro
+	name := get(*input, "Type").Text
+	if revision := get(*output, "Revision").Int; revision > 0 {
+		results = append(results, histories.Micro{F: "revision", Value: histories.Int(revision)})
+	}
+	switch name {
+	case "range":
+		steps = rangeOf(get(*input, "Range"))
+		results = append(results, entriesOf(get(*output, "Range"))...)
+	case "txn":
+		var err error
+		if steps, err = transactionOf(get(*input, "Txn")); err != nil {
+			return err
 		}
-		for _, p := range partsOf(&request, &response, leased) {
-			one := op
-			var err error
-			if one.Input, err = json.Marshal(p.call); err != nil {
-				return nil, err
+		results = append(results, resultsOf(get(*input, "Txn"), get(*output, "Txn"))...)
+	case "leaseRevoke":
+		steps = []histories.Micro{{F: "revoke", Value: histories.Int(get(*input, "LeaseRevoke", "LeaseID").Int)}}
+	}
+	r := response{own: true, outcome: histories.OK}
+	if r.err = cmp.Or(get(*output, "Error").Text, get(*output, "ClientError").Text); r.err != "" ||
+		get(*output, "Persisted").Int == 1 {
+		r.outcome, results = histories.Info, steps
+		if name == "range" {
+			r.outcome = histories.Fail
+		}
+	}
+	f.keepList(op, argument, histories.Micros(steps...))
+	f.keepList(op, result, histories.Micros(results...))
+	op.request, op.answer = f.requests.number(request{name: "etcd-" + name, own: true}), f.responses.number(r)
+	op.key = f.keys.number("")
+	return nil
+}
+
+func rangeOf(r edn.Value) []histories.Micro {
+	first := histories.Micro{F: "get", Key: get(r, "Start").Text, Revision: get(r, "Revision").Int}
+	end := get(r, "End").Text
+	if end == "" {
+		return []histories.Micro{first}
+	}
+	if first.F, first.Value = "range", histories.Int(get(r, "Limit").Int); get(r, "KeysOnly").Int == 1 {
+		first.F = "keys"
+	}
+	return []histories.Micro{first, {F: "until", Key: end}}
+}
+
+func transactionOf(txn edn.Value) (steps []histories.Micro, err error) {
+	for _, c := range get(txn, "Conditions").Items {
+		step := histories.Micro{F: "if-revision", Key: get(c, "Key").Text, Value: histories.Int(get(c, "ExpectedRevision").Int)}
+		if version := get(c, "ExpectedVersion").Int; version > 0 {
+			step.F, step.Value = "if-version", histories.Int(version)
+		}
+		steps = append(steps, step)
+	}
+	for i, branch := range []edn.Value{get(txn, "OperationsOnSuccess"), get(txn, "OperationsOnFailure")} {
+		if i == 1 && len(branch.Items) > 0 {
+			steps = append(steps, histories.Micro{F: "else"})
+		}
+		for _, o := range branch.Items {
+			switch put := get(o, "Put"); get(o, "Type").Text {
+			case "range-operation":
+				steps = append(steps, rangeOf(get(o, "Range"))...)
+			case "put-operation":
+				steps = append(steps, histories.Micro{
+					F: "put", Key: get(put, "Key").Text, Value: histories.Int(valueOf(put)), Revision: get(put, "LeaseID").Int,
+				})
+			case "delete-operation":
+				steps = append(steps, histories.Micro{F: "delete", Key: get(o, "Delete", "Key").Text})
+			default:
+				return nil, fmt.Errorf("an operation of etcd has the Type %.100s: want range-operation, put-operation or "+
+					"delete-operation", get(o, "Type"))
 			}
-			if one.Output, err = json.Marshal(p.done); err != nil {
-				return nil, err
-			}
-			one.key = p.call.Key
-			all = append(all, one)
 		}
 	}
-	kept := all[:0]
-	for _, op := range all {
-		if !leased[op.key] {
-			kept = append(kept, op)
-		}
-	}
-	return kept, nil
+	return steps, nil
 }
 
-func partsOf(request *etcdRequest, response *etcdResponse, leased map[string]bool) (parts []part) {
-	unknown := response.Error != "" || response.ClientError != ""
-	read := func(start, end string, results *etcdResults) {
-		if unknown || results == nil {
-			return
-		}
-		for _, kv := range results.KVs {
-			parts = append(parts, part{
-				Call{F: "read", Key: kv.Key}, Return{Value: kv.Value.value(), Revision: kv.ModRevision, Type: histories.OK},
-			})
-		}
-		if end == "" && len(results.KVs) == 0 {
-			parts = append(parts, part{Call{F: "read", Key: start}, Return{Value: deleted, Type: histories.OK}})
-		}
+// valueOf returns the value of a put or an entry. Of a long value, the tests keep only a hash.
+func valueOf(entry edn.Value) int64 {
+	if hash := get(entry, "Value", "Hash").Int; hash != 0 {
+		return hash
 	}
-	if r := request.Range; r != nil && r.Revision == 0 {
-		read(r.Start, r.End, response.Range)
+	return histories.Word(get(entry, "Value", "Value").Text)
+}
+
+func resultsOf(request, response edn.Value) (results []histories.Micro) {
+	branch, answers := get(request, "OperationsOnSuccess"), get(response, "Results").Items
+	if get(response, "Failure").Int == 1 {
+		branch, results = get(request, "OperationsOnFailure"), []histories.Micro{{F: "else"}}
 	}
-	if request.Txn == nil {
-		return parts
-	}
-	operations := request.Txn.OperationsOnSuccess
-	if t := response.Txn; t != nil && t.Failure {
-		operations = request.Txn.OperationsOnFailure
-	}
-	for i, op := range operations {
-		done := Return{Type: histories.OK, Revision: response.Revision}
-		if unknown {
-			done = Return{Type: histories.Info, Error: response.Error + response.ClientError}
-		}
-		switch op.Type {
-		case "put-operation":
-			leased[op.Put.Key] = leased[op.Put.Key] || op.Put.LeaseID != 0
-			done.Value = op.Put.Value.value()
-			parts = append(parts, part{Call{F: "write", Key: op.Put.Key, Value: done.Value}, done})
-		case "delete-operation":
-			done.Revision, done.Value = 0, deleted // deleting nothing makes no revision
-			parts = append(parts, part{Call{F: "write", Key: op.Delete.Key, Value: deleted}, done})
+	for i, o := range branch.Items[:min(len(branch.Items), len(answers))] {
+		switch get(o, "Type").Text {
 		case "range-operation":
-			if t := response.Txn; t != nil && i < len(t.Results) {
-				read(op.Range.Start, op.Range.End, &t.Results[i])
+			results = append(results, entriesOf(answers[i])...)
+		case "delete-operation":
+			deleted := histories.Micro{F: "deleted", Key: get(o, "Delete", "Key").Text}
+			if count, reported := answers[i].Get("Deleted"); reported {
+				deleted.Value = histories.Int(count.Int)
 			}
+			results = append(results, deleted)
 		}
 	}
-	return parts
+	return results
+}
+
+func entriesOf(r edn.Value) (entries []histories.Micro) {
+	for _, kv := range get(r, "KVs").Items {
+		entries = append(entries, histories.Micro{
+			F: "entry", Key: get(kv, "Key").Text,
+			Value: histories.Ints(valueOf(kv), get(kv, "ModRevision").Int, get(kv, "Version").Int),
+		})
+	}
+	count := histories.Micro{F: "count"}
+	if n, reported := r.Get("Count"); reported {
+		count.Value = histories.Int(n.Int)
+	}
+	return append(entries, count)
+}
+
+// describeEtcd gives the requests of etcd their meanings.
+func (m *meanings) describeEtcd() error {
+	several := false
+	for i := range m.count {
+		several = several || m.at(i).process != m.at(0).process
+	}
+	if !several {
+		return errors.New("these are the operations of one client of etcd: name the directory that has those of all clients")
+	}
+	for _, r := range m.requests.all {
+		switch r.name {
+		case "etcd-range", "etcd-txn", "etcd-leaseRevoke":
+		case "etcd-leaseGrant", "etcd-compact", "etcd-defragment":
+			m.report.Operations[r.name] = reading.Ignore
+		default:
+			m.report.Operations[r.name] = reading.Open
+		}
+	}
+	m.report.Format = "the operations of etcd's robustness tests"
+	m.report.Notes = append(m.report.Notes, "ranges, conditions and revisions are checked on the whole store, which "+
+		"begins empty; a change with an error is indeterminate; watches are not checked")
+	return nil
 }

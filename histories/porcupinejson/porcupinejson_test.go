@@ -59,7 +59,7 @@ func TestInvalidHistoriesAreErrors(t *testing.T) {
 		`[` + call:                      "no end",
 		`[` + call + `,` + call + `]`:   "element 1: Id 3 has two calls",
 		`[{"ClientId":-1,"Kind":true}]`: "ClientId -1",
-		`[{"ClientId":1,"Kind":false,"Value":{"x":1},"Id":0}]`:                    `element 0: {"x":1}: want`,
+		`[{"ClientId":1,"Kind":false,"Value":{"x":1},"Id":0}]`:                    `"x": "?"`,
 		`[` + call + `,{"ClientId":0,"Kind":true,"Value":{"type":"yes"},"Id":3}]`: "event type",
 		`[` + call + `,{"ClientId":0,"Kind":true,"Value":{"type":"ok"},"Id":4}]`:  "without a call",
 		`[{"ClientId":1}]`:                                  "want an event with Kind",
@@ -79,10 +79,16 @@ func FuzzRead(f *testing.F) {
 	}
 	f.Add(text.Bytes())
 	f.Add([]byte(`[{"ClientId":0,"Input":{"f":"write","value":[1]},"Call":5,"Output":{"type":"info"},"Return":9}]`))
+	f.Add([]byte(`{"Input":{"Op":1,"Key":"k","Value":"a","Version":0},"Call":5,"Output":{"Err":"ErrMaybe"},"Return":9}`))
+	f.Add([]byte(`{"Input":{"Type":"txn","Txn":{"OperationsOnSuccess":[{"Type":"delete-operation"}]}},"Call":1,"Return":2}
+		{"ClientId":1,"Input":{"Type":"range","Range":{"End":"z"}},"Call":1,"Output":{"Range":{"KVs":[{}]}},"Return":2}`))
 	f.Fuzz(func(t *testing.T, data []byte) {
 		events, err := Read(bytes.NewReader(data))
 		if err != nil {
 			return
+		}
+		if err := histories.Validate(events); err != nil {
+			t.Fatalf("what was read is no history: %v\n%s", err, data)
 		}
 		var again bytes.Buffer
 		if err := Write(&again, events); err != nil {
@@ -103,7 +109,7 @@ func TestOperationsOfOtherTestsAreRead(t *testing.T) {
 		 {"ClientId":0,"Input":{"type":"Get","k":"x"},"Call":3,"Output":7,"Return":4}
 		 {"ClientId":0,"Input":{"type":"PUT","k":"x","v":3},"Call":5,"Output":{"err":"timeout"},"Return":6}`: `cas x [1,2], fail cas x [1,2], read x null, ok read x 7, write x 3, info write x 3`,
 		`{"ClientId":1,"Input":{"Type":"txn","Range":null,"Txn":{"OperationsOnSuccess":[{"Type":"put-operation","Put":{"Key":"a","Value":{"Value":"5"}}},{"Type":"put-operation","Put":{"Key":"b","Value":{"Value":"5"},"LeaseID":3}}]}},"Call":1,"Output":{"Txn":{"Results":[{},{}]},"Revision":8},"Return":2}
-		 {"ClientId":2,"Input":{"Type":"range","Range":{"Start":"a"},"Txn":null},"Call":3,"Output":{"Range":{"KVs":[{"Key":"a","Value":{"Value":"5"},"ModRevision":8}]}},"Return":4}`: `write a "nil", ok write a "nil", write a "5", ok write a "5" @8, read a null, ok read a "5" @8`,
+		 {"ClientId":2,"Input":{"Type":"range","Range":{"Start":"a"},"Txn":null},"Call":3,"Output":{"Range":{"KVs":[{"Key":"a","Value":{"Value":"5"},"ModRevision":8}]}},"Return":4}`: `etcd-txn  [["put","a","5"],["put","b","5",3]], ok etcd-txn  [["revision","",8]], etcd-range  [["get","a",null]], ok etcd-range  [["entry","a",["5",8,0]],["count","",null]]`,
 	} {
 		events, err := Read(strings.NewReader(text))
 		var got []string

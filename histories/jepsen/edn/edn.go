@@ -3,12 +3,13 @@
 // numbers, maps with a namespace (#:ns{…}), records, #object and #error.
 //
 // A [Reader] reads EDN or JSON. It returns one form after the other, and can step into a list that contains the whole
-// document, so that a long history does not need to be in memory as one value. Nesting and the length of
-// tokens are bounded. An invalid document is an error with its line, never a panic.
+// document, so that a long history does not need to be in memory as one value. Nesting, the number of
+// elements and the length of tokens are bounded. An invalid document is an error with its line, never a panic.
 package edn
 
 import (
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 	"unicode/utf8"
@@ -86,6 +87,38 @@ func (v Value) Clone() Value {
 			items[i] = v.Items[i].Clone()
 		}
 		v.Items = items
+	}
+	return v
+}
+
+// Canonical returns v in a form that is the same for equal values: lists are vectors, and the elements of sets and the
+// entries of maps are sorted.
+func (v Value) Canonical() Value {
+	width := 1
+	switch v.Kind {
+	case List:
+		v.Kind = Vector
+	case Map:
+		width = 2
+	}
+	type entry struct {
+		key   string
+		items []Value
+	}
+	entries := make([]entry, 0, len(v.Items)/width)
+	for items := range slices.Chunk(slices.Clone(v.Items), width) {
+		for i := range items {
+			items[i] = items[i].Canonical()
+		}
+		entries = append(entries, entry{items: items})
+		if v.Kind == Map || v.Kind == Set {
+			entries[len(entries)-1].key = items[0].String()
+		}
+	}
+	slices.SortStableFunc(entries, func(a, b entry) int { return strings.Compare(a.key, b.key) })
+	v.Items = nil
+	for _, e := range entries {
+		v.Items = append(v.Items, e.items...)
 	}
 	return v
 }

@@ -15,6 +15,7 @@ import (
 const (
 	maxDepth = 100      // nested forms, including tags and discards
 	maxToken = 16 << 20 // bytes of a string, a name or a number
+	maxItems = 1 << 21  // forms within a form from Next
 )
 
 // Reader reads forms from a stream. It must not be used by several goroutines at once.
@@ -25,10 +26,11 @@ type Reader struct {
 	token    []byte // the current token
 	ends     byte   // the end of the list that Enter stepped into; 0: none
 	err      error
+	count    int               // forms within the current form from Next
 	unended  []Value           // items of the forms around the current one
 	finished []Value           // items of the last form from Next
 	names    map[string]string // texts that occurred, so that each is stored once
-	recent   [128]string       // some of them by hash, which is faster
+	recent   [1024]string      // some of them by hash, which is faster
 }
 
 // NewReader returns a Reader of r. It reads ahead.
@@ -42,6 +44,17 @@ func NewJSONReader(r io.Reader) *Reader {
 	reader.json = true
 	return reader
 }
+
+// Reset makes a text the document, which begins at a line of a file. The Reader does not change the text.
+func (r *Reader) Reset(text []byte, line int) {
+	r.in, r.ends, r.err = input{buffer: text, line: line, err: io.EOF}, 0, nil
+}
+
+// Rest returns the part of the text from Reset that Next has not read.
+func (r *Reader) Rest() []byte { return r.in.buffer[r.in.at:] }
+
+// Size returns the number of forms within the last form from Next.
+func (r *Reader) Size() int { return r.count }
 
 // Line returns the line, from 1, at which the last form from Next starts.
 func (r *Reader) Line() int { return r.start }
@@ -71,7 +84,7 @@ func (r *Reader) Enter() (bool, error) {
 // Next returns the next form, and io.EOF after the last one. Any other error names the line and is
 // permanent. The items of a form are valid until the next call: see [Value.Clone].
 func (r *Reader) Next() (Value, error) {
-	r.unended, r.finished = r.unended[:0], r.finished[:0]
+	r.unended, r.finished, r.count = r.unended[:0], r.finished[:0], 0
 	if r.err != nil {
 		return Value{}, r.err
 	}
@@ -79,7 +92,7 @@ func (r *Reader) Next() (Value, error) {
 		c, err := r.skipSpace()
 		switch {
 		case errors.Is(err, io.EOF) && r.ends != 0:
-			return Value{}, r.fail(fmt.Errorf("the document ends without the closing %q of its list", r.ends))
+			return Value{}, r.fail(fmt.Errorf("the list has no end: the document ends without the closing %q", r.ends))
 		case errors.Is(err, io.EOF):
 			r.err = io.EOF
 			return Value{}, io.EOF
@@ -171,6 +184,9 @@ func (r *Reader) form(c byte, depth int) (Value, bool, error) {
 	if depth == 0 {
 		return Value{}, false, fmt.Errorf("more than %d forms are nested", maxDepth)
 	}
+	if r.json && (c == '(' || c == '#' || c == '\\') {
+		return Value{}, false, fmt.Errorf("unexpected %q", c)
+	}
 	var v Value
 	var err error
 	switch c {
@@ -199,6 +215,10 @@ func (r *Reader) form(c byte, depth int) (Value, bool, error) {
 func (r *Reader) items(kind Kind, end byte, depth int) (Value, error) {
 	v, first := Value{Kind: kind}, len(r.unended)
 	for {
+		r.plain()
+		if r.count > maxItems {
+			return v, fmt.Errorf("a form has more than %d elements, which is the limit", maxItems)
+		}
 		c, err := r.skipSpace()
 		if err != nil {
 			return v, err
@@ -206,17 +226,12 @@ func (r *Reader) items(kind Kind, end byte, depth int) (Value, error) {
 		if c == end {
 			break
 		}
-		if !r.json && r.plain(c) {
-			continue
-		}
+		r.count++
 		item, is, err := r.form(c, depth-1)
 		if err != nil {
 			return v, err
 		}
 		if is {
-			if r.json && kind == Map && (len(r.unended)-first)%2 == 0 && item.Kind == String {
-				item.Kind = Keyword
-			}
 			r.unended = append(r.unended, item)
 		}
 	}
@@ -232,55 +247,72 @@ func (r *Reader) items(kind Kind, end byte, depth int) (Value, error) {
 	if kind == Map && len(v.Items)%2 != 0 {
 		return v, errors.New("a map has a key without a value")
 	}
+	for i := 0; r.json && kind == Map && i < len(v.Items); i += 2 {
+		if v.Items[i].Kind == String {
+			v.Items[i].Kind = Keyword
+		}
+	}
 	return v, nil
 }
 
-// plain reads a short natural number, a keyword or nil that starts with c, and adds it to the items: nearly all forms
-// of a history are one of these. It reads nothing and reports false if the form is another one, or not in the buffer.
-func (r *Reader) plain(c byte) bool {
-	ahead := r.in.buffer[r.in.at:]
-	switch {
-	case c-'0' <= 9:
-		n := int64(c - '0')
-		for i, digit := range ahead {
-			switch {
-			case delimits(digit):
-				r.in.at += i
-				r.unended = append(r.unended, Value{Kind: Int, Int: n})
-				return true
-			case digit-'0' > 9 || n == 0 || i == 17: // 18 digits never overflow
-				return false
+// plain adds the natural numbers, keywords, strings without escapes and nils that follow to the items: nearly all forms
+// of a history are one of these. It stops in front of any other form, and of one that does not end within the buffer.
+func (r *Reader) plain() {
+	text, at := r.in.buffer, r.in.at
+	for at < len(text) {
+		c, end, hash := text[at], at+1, uint32(0)
+		var v Value
+		switch {
+		case c == ' ' || c == ',' || c == ':' && r.json:
+			at++
+			r.in.at = at
+			continue
+		case c-'0' <= 9:
+			v.Kind, v.Int = Int, int64(c-'0')
+			for ; end < len(text) && text[end]-'0' <= 9; end++ {
+				v.Int = 10*v.Int + int64(text[end]-'0')
 			}
-			n = 10*n + int64(digit-'0')
+			if end-at > 19 || v.Int < 0 || c == '0' && end > at+1 { // 19 digits overflow at most into the sign
+				return
+			}
+		case c == ':':
+			for ; end < len(text) && !delimits(text[end]); end++ {
+				hash = 31*hash + uint32(text[end])
+			}
+			if end == at+1 || text[at+1] == ':' {
+				return
+			}
+			v.Kind, v.Text = Keyword, r.recentText(text[at+1:end], hash)
+		case c == '"':
+			for ; end < len(text) && text[end] != '"' && text[end] != '\\' && text[end] != '\n'; end++ {
+				hash = 31*hash + uint32(text[end])
+			}
+			if end == len(text) || text[end] != '"' {
+				return
+			}
+			v.Kind, v.Text = String, r.recentText(text[at+1:end], hash)
+			end++
+		case c == 'n' && !r.json && bytes.HasPrefix(text[at:], []byte("nil")):
+			end = at + len("nil")
+		case c == 'n' && r.json && bytes.HasPrefix(text[at:], []byte("null")):
+			end = at + len("null")
+		default:
+			return
 		}
-	case c == ':':
-		hash := uint32(0)
-		for i, letter := range ahead {
-			if !delimits(letter) {
-				hash = 31*hash + uint32(letter)
-				continue
-			}
-			if i == 0 || ahead[0] == ':' {
-				return false
-			}
-			r.in.at += i
-			r.unended = append(r.unended, Value{Kind: Keyword, Text: r.recentText(ahead[:i], hash)})
-			return true
+		if c != '"' && (end == len(text) || !delimits(text[end])) {
+			return
 		}
-	case c == 'n' && len(ahead) > 2 && ahead[0] == 'i' && ahead[1] == 'l' && delimits(ahead[2]):
-		r.in.at += 2
-		r.unended = append(r.unended, Value{})
-		return true
+		r.unended = append(r.unended, v)
+		r.count++
+		at, r.in.at = end, end
 	}
-	return false
 }
 
 // recentText returns a name. The hash is any function of its bytes.
 func (r *Reader) recentText(name []byte, hash uint32) string {
 	slot := &r.recent[hash%uint32(len(r.recent))]
 	if string(name) != *slot {
-		r.token = append(r.token[:0], name...)
-		*slot = r.text()
+		*slot = string(name)
 	}
 	return *slot
 }
@@ -380,11 +412,17 @@ func inNamespace(v Value, ns string) Value {
 	return v
 }
 
-// maxNames bounds the texts that are stored once, since all can differ.
-const maxNames = 1 << 16
+// These bound the texts that are stored once, since all can differ.
+const (
+	maxNames = 1 << 12
+	maxName  = 256 // bytes
+)
 
 // text returns the current token.
 func (r *Reader) text() string {
+	if len(r.token) > maxName {
+		return string(r.token)
+	}
 	name, known := r.names[string(r.token)]
 	if !known {
 		name = string(r.token)
@@ -434,6 +472,9 @@ func (r *Reader) atom() (Value, error) {
 			}
 		}
 		return v, nil
+	}
+	if r.json {
+		return Value{}, fmt.Errorf("%.60q is no value of JSON", token)
 	}
 	return Value{Kind: Symbol, Text: r.text()}, nil
 }

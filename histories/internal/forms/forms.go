@@ -1,0 +1,54 @@
+// Package forms turns forms of EDN and JSON into the keys and values of a history.
+package forms
+
+import (
+	"strconv"
+
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/histories/jepsen/edn"
+)
+
+// Integer returns an integer, or the one that stands for another value: see [histories.Word].
+func Integer(v *edn.Value) int64 {
+	switch v.Kind {
+	case edn.Int:
+		return v.Int
+	case edn.String:
+		return histories.Word(v.Text)
+	}
+	return histories.Word(v.Canonical().String())
+}
+
+// List returns the elements of a list or a set.
+func List(v *edn.Value) histories.Value {
+	list := make([]int64, len(v.Items))
+	for i := range v.Items {
+		list[i] = Integer(&v.Items[i])
+	}
+	return histories.Ints(list...)
+}
+
+// Name returns the name of a key: the text of a keyword or a string, or the EDN of another value.
+func Name(key *edn.Value) string {
+	switch {
+	case key.Kind == edn.Int:
+		return strconv.FormatInt(key.Int, 10)
+	case key.Kind != edn.Tagged && key.Text != "":
+		return key.Text
+	}
+	return key.Canonical().String()
+}
+
+// Text returns the text of a keyword or a string, the EDN of another value, and nothing for nil.
+func Text(v *edn.Value) string {
+	switch v.Kind {
+	case edn.Nil:
+		return ""
+	case edn.String, edn.Keyword:
+		return v.Text
+	}
+	return v.String()
+}
+
+// IsCollection reports whether v is a list, a vector, a set or a map.
+func IsCollection(v *edn.Value) bool { return v.Sequence() || v.Kind == edn.Set || v.Kind == edn.Map }

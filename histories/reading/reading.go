@@ -1,0 +1,133 @@
+// Package reading says what the names in a history of another tool mean. A [Report] lists the meanings with which a
+// file was read. If a meaning could change the verdict and is not certain, the reader returns an [Uncertain] error with
+// a [Mapping], which the user completes and passes back.
+package reading
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
+)
+
+// Report says how a file was read.
+type Report struct {
+	Format   string `json:"format"`
+	Workload string `json:"workload,omitempty"`
+	Mapping
+	// Notes say what the mapping cannot, such as the value that registers have at the beginning.
+	Notes []string `json:"notes,omitempty"`
+	// Truncated describes an incomplete last line, which was ignored.
+	Truncated string `json:"truncated,omitempty"`
+}
+
+// Mapping has the meanings of names in a file. A meaning that the user gives replaces the one that a reader would
+// choose.
+type Mapping struct {
+	// Operations are by their names or numbers.
+	Operations map[string]string `json:"operations,omitempty" yaml:"operations"`
+	// Input has the fields of requests, and Output those of responses.
+	Input  map[string]string `json:"input,omitempty" yaml:"input"`
+	Output map[string]string `json:"output,omitempty" yaml:"output"`
+	// Outcomes are by operation, field and value, such as "write Status=fail". The value * stands for all others.
+	Outcomes map[string]string `json:"outcomes,omitempty" yaml:"outcomes"`
+}
+
+// Meanings that every section of a mapping can have.
+const (
+	Open   = "?"      // the user must decide
+	Ignore = "ignore" // it has no influence on the verdict
+)
+
+// ZeroRead is the outcome that says whether a read that returned 0 found that value ("ok") or none ("absent").
+const ZeroRead = "read value=0"
+
+// Section is a part of a mapping.
+type Section struct {
+	Name     string
+	Meanings map[string]string
+	choices  []string
+}
+
+// Sections returns the parts of a mapping in the order in which people read them.
+func (m Mapping) Sections() []Section {
+	return []Section{
+		{"operations", m.Operations, strings.Fields(`read write cas delete append append-returning-old versioned-put add
+			add-and-get enqueue dequeue drain acquire release transfer broadcast echo generate txn ignore`)},
+		{"input", m.Input, strings.Fields("operation key value expected version node time stale final ignore")},
+		{"output", m.Output, strings.Fields("value outcome version revision refused error attempts time ignore")},
+		{"outcomes", m.Outcomes, strings.Fields("ok fail unknown absent refused maybe")},
+	}
+}
+
+// maxMapping bounds the file of a mapping, in bytes.
+const maxMapping = 1 << 20
+
+// ParseMapping reads a mapping in YAML or JSON.
+func ParseMapping(r io.Reader) (m Mapping, err error) {
+	source := yaml.NewDecoder(io.LimitReader(r, maxMapping))
+	source.KnownFields(true)
+	if err := source.Decode(&m); err != nil && !errors.Is(err, io.EOF) {
+		return m, fmt.Errorf("want the sections operations, input, output and outcomes: %w", err)
+	}
+	for _, s := range m.Sections() {
+		for _, name := range slices.Sorted(maps.Keys(s.Meanings)) {
+			switch meaning := s.Meanings[name]; {
+			case meaning == Open:
+				delete(s.Meanings, name) // the reader asks again
+			case !slices.Contains(s.choices, meaning) && (s.Name != "operations" || meaning != name):
+				return m, fmt.Errorf("%s: %q means %q: want one of %s", s.Name, name, meaning, strings.Join(s.choices, ", "))
+			}
+		}
+	}
+	return m, nil
+}
+
+// String returns the mapping in YAML, with the possible meanings as comments.
+func (m Mapping) String() string {
+	var b strings.Builder
+	for _, s := range m.Sections() {
+		if len(s.Meanings) > 0 {
+			fmt.Fprintf(&b, "%s: # %s\n", s.Name, strings.Join(s.choices, ", "))
+		}
+		for _, name := range slices.Sorted(maps.Keys(s.Meanings)) {
+			fmt.Fprintf(&b, "  %q: %q\n", name, s.Meanings[name])
+		}
+	}
+	return b.String()
+}
+
+// Undecided returns the names whose meaning is [Open], each with its section.
+func (m Mapping) Undecided() (names []string) {
+	for _, s := range m.Sections() {
+		for _, name := range slices.Sorted(maps.Keys(s.Meanings)) {
+			if s.Meanings[name] == Open {
+				names = append(names, fmt.Sprintf("%q (%s)", name, s.Name))
+			}
+		}
+	}
+	return names
+}
+
+// Uncertain is the error of a history whose verdict depends on meanings that the file does not state.
+type Uncertain struct {
+	Mapping Mapping // with [Open] where the user must decide
+}
+
+// Error names what is uncertain, and ends with the mapping.
+func (u *Uncertain) Error() string {
+	return fmt.Sprintf("the verdict depends on the meaning of %s, which is not certain. Save the following lines in a "+
+		"file, replace each %q, and pass the file with --mapping:\n\n%s",
+		strings.Join(u.Mapping.Undecided(), ", "), Open, strings.TrimSuffix(u.Mapping.String(), "\n"))
+}
+
+// MaxNames is the number of different operations, or of different fields, that a history may have.
+const MaxNames = 256
+
+// ErrTooManyNames is the error of a history with more names than [MaxNames].
+var ErrTooManyNames = fmt.Errorf("the history has more than %d different operations or fields, which is the limit",
+	MaxNames)
