@@ -25,8 +25,9 @@ func CheckersOf(events []histories.Event, limits checkers.Limits) []checkers.Che
 // negative. In addition, the history must be linearizable, unless the system promises less.
 type Imported struct {
 	Events     []histories.Event
-	Overdrafts bool // balances may be negative
-	snapshots  bool // a read may return an old snapshot
+	Overdrafts bool   // balances may be negative
+	Total      *int64 // the sum of all balances; nil: that of the first read
+	snapshots  bool   // a read may return an old snapshot
 }
 
 // Promise sets the consistency model. Below strict serializability, only the balances of each read are checked, as by
@@ -46,7 +47,7 @@ func (i *Imported) Promise(model consistency.Model) error {
 
 // Checkers returns the checkers.
 func (i *Imported) Checkers(limits checkers.Limits) []checkers.Checker {
-	total := &steady{i.Overdrafts}
+	total := &steady{i.Overdrafts, i.Total}
 	if i.snapshots {
 		return []checkers.Checker{total}
 	}
@@ -124,12 +125,15 @@ func trimmed(balances []int64) []int64 {
 }
 
 // steady checks that all reads of a bank have the same total.
-type steady struct{ overdrafts bool }
+type steady struct {
+	overdrafts bool
+	total      *int64 // nil: unknown
+}
 
 // Name is "bank-total".
 func (*steady) Name() string { return new(sums).Name() }
 
-// Check compares the total of each read with that of the first.
+// Check compares the total of each read with the known one, or with that of the first read.
 func (s *steady) Check(_ context.Context, run *checkers.Run) checkers.Result {
 	found := checkers.NewFindings(run, readsOfBalances)
 	type total struct {
@@ -158,6 +162,9 @@ func (s *steady) Check(_ context.Context, run *checkers.Run) checkers.Result {
 			found.Add("missing balance", []histories.Operation{op},
 				"a read of %s returned no number as the balance of account %d (%s)",
 				cmp.Or(op.Key, "the bank"), missing, op.Output)
+		case s.total != nil && sum != *s.total:
+			found.Add("wrong total", []histories.Operation{op}, "a read of %s returned a total of %d (%s), but the bank has %d",
+				cmp.Or(op.Key, "the bank"), sum, op.Output, *s.total)
 		case !known:
 			first[op.Key] = total{sum, op}
 		case sum != before.sum:

@@ -173,6 +173,15 @@ func (w *Workload) Checkers(checkers.Limits) []checkers.Checker {
 	return []checkers.Checker{presence{}}
 }
 
+// copyOf names the copy that a final read is the last word on. A node is read repeatedly until it has converged, so only
+// its last read counts. A read without a node may be the only one of its copy, so each such read counts.
+func copyOf(read histories.Operation) string {
+	if read.Node != "" {
+		return read.Node
+	}
+	return fmt.Sprintf("the node of event %d", read.Invoked)
+}
+
 // presence checks that the last read of each node returned each element that was acknowledged, or read before the final
 // reads.
 type presence struct{}
@@ -195,7 +204,7 @@ func (presence) Check(_ context.Context, run *checkers.Run) checkers.Result {
 		}
 		if op.Final {
 			if op.Type == histories.OK {
-				last[op.Node] = op
+				last[copyOf(op)] = op
 			}
 			continue
 		}

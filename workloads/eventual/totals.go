@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"math"
 	"math/big"
 	"slices"
 	"time"
@@ -39,11 +40,15 @@ func (totals) Check(ctx context.Context, run *checkers.Run) checkers.Result {
 		case op.F == Add && isAdd && op.Type == histories.Info:
 			unknown = append(unknown, delta)
 		case op.F == Read && op.Final && isRead:
-			if before := last[op.Node]; before == nil || before.total != total {
-				last[op.Node] = &final{total: total, since: op.Return}
+			if before := last[copyOf(op)]; before == nil || before.total != total {
+				last[copyOf(op)] = &final{total: total, since: op.Return}
 			}
-			last[op.Node].read = op
+			last[copyOf(op)].read = op
 		}
+	}
+	if spread := spreadOf(unknown); spread > maxSpread {
+		return checkers.Result{Verdict: checkers.Unknown, Summary: fmt.Sprintf(
+			"the indeterminate additions add up to %.0f, and their sums can be listed only up to %d", spread, maxSpread)}
 	}
 	possible := sumsOf(ctx, sum, unknown)
 	if ctx.Err() != nil {
@@ -105,6 +110,16 @@ func lostAdd(adds []histories.Operation, missing int64) (only []histories.Operat
 type sums struct {
 	lowest int64
 	bits   *big.Int
+}
+
+// maxSpread bounds the bits of the possible sums.
+const maxSpread = 1 << 30
+
+func spreadOf(deltas []int64) (spread float64) {
+	for _, delta := range deltas {
+		spread += math.Abs(float64(delta))
+	}
+	return spread
 }
 
 // sumsOf returns what the indeterminate additions can make of a sum: each has taken effect or not.
