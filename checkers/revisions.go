@@ -31,7 +31,6 @@ func (*Revisions) CheckFile(ctx context.Context, run *Run, path string) (Result,
 
 // statement is the value and the revision of a register by an operation.
 type statement struct {
-	key      int32
 	writes   int32 // how often it may have written the value
 	invoked  int
 	revision int64 // 0: the answer has no revision
@@ -45,8 +44,8 @@ type clash struct {
 }
 
 func judgeRevisions(run *Run, all source) (Result, error) {
-	var list []statement
-	keys := make(map[string]int32)
+	var lists [][]statement // by key, since many short lists are sorted faster than a long one
+	keys := make(map[string]int)
 	found := NewFindings(run, revisionPairs)
 	err := all(func(op *histories.Operation) {
 		value, writer := writes(op)
@@ -63,11 +62,10 @@ func judgeRevisions(run *Run, all source) (Result, error) {
 		}
 		key, known := keys[op.Key]
 		if !known {
-			key = int32(len(keys))
-			keys[op.Key] = key
+			key = len(keys)
+			keys[op.Key], lists = key, append(lists, nil)
 		}
-		t.key = key
-		list = append(list, t)
+		lists[key] = append(lists[key], t)
 	})
 	if err != nil {
 		return Result{}, err
@@ -75,7 +73,10 @@ func judgeRevisions(run *Run, all source) (Result, error) {
 	if found.e.Counts[revisionPairs] == 0 {
 		return skipped(NeedRevisions, "no answer came with a revision", nil), nil
 	}
-	clashes := append(twoValues(list), twoRevisions(list)...)
+	var clashes []clash
+	for _, list := range lists {
+		clashes = append(append(clashes, twoValues(list)...), twoRevisions(list)...)
+	}
 	slices.SortFunc(clashes, func(a, b clash) int { return cmp.Compare(a.other.invoked, b.other.invoked) })
 	explained := clashes[:min(len(clashes), maxFindings)]
 	operations := make(map[int]histories.Operation)
@@ -126,11 +127,11 @@ func (c *clash) explain(found *Findings, first, other histories.Operation) {
 // twoValues returns the answers whose value differs from that of the first answer with the same revision.
 func twoValues(list []statement) (clashes []clash) {
 	slices.SortFunc(list, func(a, b statement) int {
-		return cmp.Or(cmp.Compare(a.key, b.key), cmp.Compare(a.revision, b.revision), cmp.Compare(a.invoked, b.invoked))
+		return cmp.Or(cmp.Compare(a.revision, b.revision), cmp.Compare(a.invoked, b.invoked))
 	})
 	first := 0
 	for i, t := range list {
-		if t.key != list[first].key || t.revision != list[first].revision {
+		if t.revision != list[first].revision {
 			first = i
 		}
 		if t.revision > 0 && t.value != list[first].value {
@@ -144,10 +145,10 @@ func twoValues(list []statement) (clashes []clash) {
 // that were written once.
 func twoRevisions(list []statement) (clashes []clash) {
 	slices.SortFunc(list, func(a, b statement) int {
-		return cmp.Or(cmp.Compare(a.key, b.key), cmp.Compare(a.value, b.value), cmp.Compare(a.invoked, b.invoked))
+		return cmp.Or(cmp.Compare(a.value, b.value), cmp.Compare(a.invoked, b.invoked))
 	})
 	for len(list) > 0 {
-		end := slices.IndexFunc(list, func(t statement) bool { return t.key != list[0].key || t.value != list[0].value })
+		end := slices.IndexFunc(list, func(t statement) bool { return t.value != list[0].value })
 		if end < 0 {
 			end = len(list)
 		}

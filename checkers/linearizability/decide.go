@@ -157,7 +157,7 @@ func (c *Checker) searchKnown(b *budget, operations []histories.Operation) decis
 }
 
 func (c *Checker) model() search.Model {
-	m := search.Model{Model: c.Model}
+	m := search.Model{Model: c.Model, Optional: c.Optional}
 	switch {
 	case c.Reads != nil:
 		m.Reads = func(input any) bool { return c.Reads(input.(histories.Operation)) }

@@ -47,6 +47,9 @@ type Checker struct {
 	// Reads reports whether an operation never changes the state of the model. It makes a search much
 	// faster. Nil: not known; not needed with an Object.
 	Reads func(op histories.Operation) bool
+	// Optional lets a search leave out indeterminate operations, and try one only where it changes the state. That is
+	// much faster with many of them, and right for a model in which each of them may have had no effect.
+	Optional bool
 	// Promised is the model that must hold; empty: linearizability. See [Object.Models].
 	Promised consistency.Model
 	// Keys reports whether a key is checked. Nil: all are.

@@ -59,6 +59,8 @@ type Model struct {
 	porcupine.Model
 	// Reads reports whether an operation never changes any state, by its input. Nil: not known.
 	Reads func(input any) bool
+	// Optional makes [Check] put an operation that never returned into the order only where it changes the state.
+	Optional bool
 }
 
 // Result is the result of a search.
@@ -94,7 +96,11 @@ func Check(ctx context.Context, model Model, operations []porcupine.Operation, l
 	for i, op := range operations {
 		times[i] = interval{op.Call, op.Return}
 	}
-	result, state := newEngine(times, m, limits).run(ctx)
+	var all states = m
+	if model.Optional {
+		all = optional{m}
+	}
+	result, state := newEngine(times, all, limits).run(ctx)
 	result.State = m.known[state]
 	return result
 }
