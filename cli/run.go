@@ -76,15 +76,20 @@ Exit status: 0 valid, 1 invalid, 2 unknown, 3 harness failed, 64 wrong usage.`,
 
 func newCheck(status *harness.Status) *cobra.Command {
 	var options harness.FileOptions
-	var orders string
+	var orders, memory string
 	cmd := newDirCommand(status, "check DIR|FILE", "Check a recorded run, or a history in a file",
 		`Check a recorded run again, without a cluster, and write verdict and reports.
 
 Or check a history in a file, compressed or not: a history.jsonl, Jepsen's
 history.edn, history.txt or log, its operations as JSON, the directory of a
 Jepsen test, or the operations of a test with Porcupine in JSON. Nothing is
-written then.`,
+written then. The output says how the file was read. If the verdict depends on a
+name whose meaning is not certain, it prints a mapping to complete and to pass
+back with --mapping.`,
 		func(cmd *cobra.Command, path string) (*harness.Judgement, *reports.Run, error) {
+			if err := options.CheckMemory.UnmarshalText([]byte(memory)); err != nil && memory != "" {
+				return nil, nil, harness.InvalidValue("--check-memory", memory, "a size with a unit, such as 512MiB or 2GiB")
+			}
 			if orders != "" {
 				if err := options.WriteOrders(cmd.Context(), path, orders); err != nil {
 					return nil, nil, err
@@ -93,13 +98,10 @@ written then.`,
 			if info, err := os.Stat(path); err == nil && !info.IsDir() || files.IsStore(path) {
 				return options.Judge(cmd.Context(), path)
 			}
-			if options != (harness.FileOptions{}) {
-				return nil, nil, harness.InvalidValue("DIR", path, "a history FILE with these flags; a run directory has its plan")
-			}
 			if dir := harness.Directory(path); dir.InProgress() {
 				return nil, nil, harness.InvalidValue("DIR", path, "a completed run; checker serve shows the progress of this one")
 			}
-			return harness.Judge(cmd.Context(), harness.Directory(path))
+			return options.JudgeRun(cmd.Context(), harness.Directory(path))
 		}, true)
 	cmd.Flags().StringVar(&orders, "orders", "", "write a linearization of each key, as indices of events, to this file")
 	cmd.Flags().StringVar(&options.Workload, "workload", "", "workload of a history FILE, if its operations do not tell")
@@ -109,6 +111,13 @@ written then.`,
 		"value of each register at the beginning of a history FILE, such as 0")
 	cmd.Flags().BoolVar(&options.NegativeBalances, "allow-negative-balances", false,
 		"accept overdrawn accounts in a history FILE")
+	cmd.Flags().StringVar(&options.Total, "total", "",
+		"sum of the balances of a bank in a history FILE (default: that of the first read)")
+	cmd.Flags().StringVar(&options.Mapping, "mapping", "", "file with the meanings of operations and fields in a history FILE")
+	cmd.Flags().DurationVar(&options.CheckTimeout, "check-timeout", 0,
+		"time limit of the checkers (default: that of the run, or 1m)")
+	cmd.Flags().StringVar(&memory, "check-memory", "",
+		"memory limit of the checkers, and of a history FILE (default: that of the run, or 2GiB)")
 	return cmd
 }
 

@@ -15,15 +15,7 @@ import (
 // Judge runs all checkers on a run directory, and writes verdict.json and the reports. It needs no
 // cluster. The verdict depends only on the directory.
 func Judge(ctx context.Context, dir Directory) (*Judgement, *reports.Run, error) {
-	run, err := loadRun(dir)
-	if err != nil {
-		return nil, nil, err
-	}
-	judgement := run.judge(ctx)
-	if err := rundir.SaveJudgement(dir, judgement); err != nil {
-		return nil, nil, err
-	}
-	return run.writeReports(judgement)
+	return FileOptions{}.JudgeRun(ctx, dir)
 }
 
 // Redraw writes the reports of a run directory again, from its verdict.json.

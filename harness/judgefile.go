@@ -1,25 +1,25 @@
 package harness
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"math"
+	"os"
 	"path/filepath"
-	"slices"
-	"strings"
+	"strconv"
+	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
-	"github.com/capsize-raft/capsize/checkers/consistency"
-	"github.com/capsize-raft/capsize/checkers/elements"
-	"github.com/capsize-raft/capsize/checkers/linearizability"
-	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/histories/files"
+	"github.com/capsize-raft/capsize/histories/reading"
+	"github.com/capsize-raft/capsize/internal/export"
+	"github.com/capsize-raft/capsize/internal/historyfile"
 	"github.com/capsize-raft/capsize/internal/rundir"
 	"github.com/capsize-raft/capsize/internal/verdict"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/reports"
-	"github.com/capsize-raft/capsize/workloads/bank"
-	"github.com/capsize-raft/capsize/workloads/locks"
-	"github.com/capsize-raft/capsize/workloads/register"
 )
 
 // FileOptions say what a history in a file does not.
@@ -29,6 +29,11 @@ type FileOptions struct {
 	Initial     string // the value of each register at the beginning, an integer or a text; empty: none
 	// NegativeBalances: the accounts of a bank may be overdrawn.
 	NegativeBalances bool
+	Total            string // the sum of a bank's balances, an integer; empty: that of its first read
+	Mapping          string // the path of a [reading.Mapping] in YAML; empty: none
+	// The limits of the checkers, as in a [Plan]; 0: the default. The history itself must fit into CheckMemory, too.
+	CheckTimeout time.Duration
+	CheckMemory  Bytes
 }
 
 // JudgeFile judges a history in a file, as [FileOptions.Judge] does, with a workload or without.
@@ -42,64 +47,114 @@ func (o FileOptions) Judge(ctx context.Context, path string) (*Judgement, *repor
 	return o.judge(ctx, path, maxInMemory)
 }
 
-const (
-	maxInMemory   = 64 << 20 // bytes of a history.jsonl; in memory it takes ten times as many
-	previewEvents = 100_000  // of a longer history, to infer its workload
-)
+// maxInMemory is the number of events beyond which a history is checked from a file. In memory, each takes 1 KB.
+const maxInMemory = 100_000
 
-func (o FileOptions) judge(ctx context.Context, path string, maxSize int64) (*Judgement, *reports.Run, error) {
-	h, err := openHistory(path, o, maxSize)
+func (o FileOptions) judge(ctx context.Context, path string, maxEvents int) (*Judgement, *reports.Run, error) {
+	h, err := o.open(ctx, path, maxEvents)
 	if err != nil {
 		return nil, nil, err
 	}
-	defer h.close()
-	j := &Judgement{Notes: []string{h.describe()}}
-	all := h.checkers()
-	if slices.ContainsFunc(h.events, reportsTerm) {
-		all = append(all, &checkers.Leaders{}, &checkers.Invariants{})
+	defer h.Close()
+	j, err := h.Judge(ctx)
+	if err != nil {
+		return nil, nil, err
 	}
-	if h.workload != "" {
-		all = append(all, &checkers.Stats{MinimumOK: 1})
-	}
-	if h.foreign {
-		all = slices.DeleteFunc(all, h.inapplicable)
-	}
-	if h.partial {
-		var skipped []string
-		if j.Results, skipped, err = judgeStream(ctx, h.path, all); err != nil {
-			return nil, nil, err
-		}
-		if len(skipped) > 0 {
-			j.Notes = append(j.Notes, fmt.Sprintf("skipped, since they need the whole history in memory: %s",
-				strings.Join(skipped, ", ")))
-		}
-	} else {
-		j.Results = checkers.JudgeAll(ctx, &checkers.Run{History: h.events, Faults: schedule.FaultEffects()}, all)
-	}
-	if !slices.ContainsFunc(h.events, func(e histories.Event) bool { return e.Final }) {
-		// Tests of other tools may have no final reads. The other checkers then decide.
-		undecided := func(r checkers.Result) bool { return r.Checker == elementsChecker && r.Verdict == checkers.Unknown }
-		if slices.ContainsFunc(j.Results, undecided) {
-			j.Results = slices.DeleteFunc(j.Results, undecided)
-			j.Notes = append(j.Notes, "the history has no final reads, so the checker "+elementsChecker+" was skipped")
-		}
-	}
-	if h.truncated != "" {
-		j.Notes = append(j.Notes, "the file ends in the middle of a line, which was ignored: "+h.truncated)
-	}
-	verdict.Conclude(j)
 	return j, &reports.Run{
-		Name: filepath.Base(path), Command: o.command(path, h.workload),
-		Verdict: j.Verdict, Headline: j.Headline, Notes: j.Notes, Results: j.Results, History: h.events,
+		Name: filepath.Base(path), Command: o.command(path, h.Workload()),
+		Verdict: j.Verdict, Headline: j.Headline, Notes: j.Notes, Results: j.Results, History: h.Events(),
 		Faults: schedule.FaultEffects(), Harness: j.Problems,
 	}, nil
+}
+
+// JudgeRun is [Judge] with the limits of the options instead of those of the run's plan. The plan decides the rest, so
+// other options are an error.
+func (o FileOptions) JudgeRun(ctx context.Context, dir Directory) (*Judgement, *reports.Run, error) {
+	if o != (FileOptions{CheckTimeout: o.CheckTimeout, CheckMemory: o.CheckMemory}) {
+		return nil, nil, InvalidValue("DIR", dir, "a history FILE with these flags; a run directory has its plan")
+	}
+	run, err := loadRun(dir)
+	if err != nil {
+		return nil, nil, err
+	}
+	if plan := run.plan; o != (FileOptions{}) {
+		if err := o.withLimits(&plan); err != nil {
+			return nil, nil, err
+		}
+		workload, err := plan.makeWorkload()
+		if err != nil {
+			return nil, nil, err
+		}
+		run.options.Workload = workload.Checkers(limitsOf(&plan, dir))
+	}
+	judgement := run.judge(ctx)
+	if err := rundir.SaveJudgement(dir, judgement); err != nil {
+		return nil, nil, err
+	}
+	return run.writeReports(judgement)
+}
+
+// withLimits sets the limits of a plan that the options have.
+func (o FileOptions) withLimits(plan *Plan) error {
+	plan.CheckTimeout, plan.CheckMemory = cmp.Or(o.CheckTimeout, plan.CheckTimeout), cmp.Or(o.CheckMemory, plan.CheckMemory)
+	return plan.validateChecks()
+}
+
+// open validates the options and reads the history. The caller must close it.
+func (o FileOptions) open(ctx context.Context, path string, maxEvents int) (*historyfile.History, error) {
+	plan := DefaultPlan()
+	if err := o.withLimits(&plan); err != nil {
+		return nil, err
+	}
+	options := historyfile.Options{
+		Workload: o.Workload, Consistency: o.Consistency, Initial: o.Initial, NegativeBalances: o.NegativeBalances,
+		Limits: limitsOf(&plan, ""), MaxEvents: maxEvents, Workloads: Workloads(),
+		Promise: func(workload any, name string) error { return promise(workload, name, o.Consistency) },
+		Checkers: func(workload string) ([]checkers.Checker, error) {
+			plan.Workload, plan.Consistency = workload, o.Consistency
+			w, err := plan.makeWorkload()
+			if err != nil {
+				return nil, err
+			}
+			return w.Checkers(limitsOf(&plan, "")), nil
+		},
+	}
+	if o.Total != "" {
+		total, err := strconv.ParseInt(o.Total, 10, 64)
+		if err != nil {
+			return nil, InvalidValue("--total", o.Total, "an integer")
+		}
+		options.Total = &total
+	}
+	var err error
+	if options.Mapping, err = readMapping(o.Mapping); err != nil {
+		return nil, &UsageError{"--mapping", o.Mapping, err.Error()}
+	}
+	h, err := historyfile.Open(ctx, path, options)
+	if refusal, is := errors.AsType[*historyfile.Refusal](err); is {
+		return nil, &UsageError{refusal.Key, refusal.Value, refusal.Reason}
+	}
+	return h, err
+}
+
+func readMapping(path string) (reading.Mapping, error) {
+	if path == "" {
+		return reading.Mapping{}, nil
+	}
+	file, err := os.Open(path)
+	if err != nil {
+		return reading.Mapping{}, err
+	}
+	defer func() { _ = file.Close() }() // only read
+	return reading.ParseMapping(file)
 }
 
 // command returns the command that judges the file in the same way.
 func (o FileOptions) command(path, workload string) string {
 	command := fmt.Sprintf("%s check %s", reports.Program(), rundir.ShellPath(path))
 	for _, flag := range []struct{ name, value string }{
-		{"workload", workload}, {"consistency", o.Consistency}, {"initial", o.Initial},
+		{"workload", workload}, {"consistency", o.Consistency}, {"initial", o.Initial}, {"total", o.Total},
+		{"mapping", o.Mapping},
 	} {
 		if flag.value != "" {
 			command += " --" + flag.name + " " + reports.ShellWord(flag.value)
@@ -108,180 +163,61 @@ func (o FileOptions) command(path, workload string) string {
 	if o.NegativeBalances {
 		command += " --allow-negative-balances"
 	}
+	if o.CheckTimeout != 0 {
+		command += " --check-timeout " + o.CheckTimeout.String()
+	}
+	if o.CheckMemory != 0 {
+		command += " --check-memory " + o.CheckMemory.String()
+	}
 	return command
 }
 
-// elementsChecker is the name of the checker that needs final reads.
-var elementsChecker = new(elements.Checker).Name()
+// RemoveTemporary removes the temporary files of [FileOptions.Judge], for a program that exits before it returns.
+func RemoveTemporary() { historyfile.RemoveTemporary() }
 
-// judgeStream judges a history.jsonl with the checkers that read it from the file, and returns the names of
-// the others.
-func judgeStream(
-	ctx context.Context, path string, all []checkers.Checker,
-) (results []checkers.Result, skipped []string, err error) {
-	for _, c := range all {
-		reader, ok := c.(checkers.FileChecker)
-		if !ok {
-			skipped = append(skipped, c.Name())
-			continue
-		}
-		streaming := &streamChecker{Checker: c, reader: reader, path: path}
-		results = append(results, checkers.JudgeAll(ctx, &checkers.Run{}, []checkers.Checker{streaming})...)
-		if streaming.err != nil {
-			return nil, nil, streaming.err
-		}
-	}
-	return results, skipped, nil
+// WriteOrders writes a linearization of each key as a line of JSON: see [checkers.Order]. The history is that
+// of a run directory or a file. The file to must not exist.
+func WriteOrders(ctx context.Context, path, workload, to string) (err error) {
+	return FileOptions{Workload: workload}.WriteOrders(ctx, path, to)
 }
 
-// streamChecker reads a file instead of the history of the run.
-type streamChecker struct {
-	checkers.Checker
-	reader checkers.FileChecker
-	path   string
-	err    error
-}
-
-func (s *streamChecker) Check(ctx context.Context, run *checkers.Run) (result checkers.Result) {
-	result, s.err = s.reader.CheckFile(ctx, run, s.path)
-	return result
-}
-
-// fileHistory is a history without a run directory.
-type fileHistory struct {
-	path        string // of a history.jsonl with all events, if partial
-	events      []histories.Event
-	truncated   string // describes an incomplete last line
-	partial     bool   // events has only the first ones
-	foreign     bool   // it is of another tool
-	revised     bool   // foreign: an event has a revision
-	workload    string // empty: only nodes reported their terms
-	newCheckers func(limits checkers.Limits) []checkers.Checker
-	remove      func() // removes a temporary file; nil: there is none
-}
-
-// inapplicable reports whether a checker has nothing to judge in a history of another tool: revisions or fencing tokens
-// without any, and sessions, since the versions of other systems count the changes of one key, not of the store.
-func (h *fileHistory) inapplicable(c checkers.Checker) bool {
-	_, sessions := c.(*checkers.Sessions)
-	_, revisions := c.(*checkers.Revisions)
-	return sessions || (revisions || c.Name() == "fencing") && !h.revised
-}
-
-func (h *fileHistory) describe() string {
-	if h.workload == "" {
-		return "checked the terms that nodes reported; the history has no operations of clients"
-	}
-	return fmt.Sprintf("checked as a history of the workload %s; nodes, faults and traces are unknown", h.workload)
-}
-
-// reportsTerm reports whether an event has the current term of a node, which must not decrease.
-func reportsTerm(e histories.Event) bool {
-	return e.Status != nil && e.Status.Term > 0 && !e.Status.AppliedTerm
-}
-
-func (h *fileHistory) close() {
-	if h.remove != nil {
-		h.remove()
-	}
-}
-
-func (h *fileHistory) checkers() []checkers.Checker {
-	plan := DefaultPlan()
-	return h.newCheckers(limitsOf(&plan, ""))
-}
-
-// Workloads of other tools. Capsize's own lock and bank record more.
-const (
-	mutex    = "mutex"
-	accounts = "accounts" // a bank with unknown initial balances
-	texts    = "texts"    // registers of strings, to which clients append
-	// multiRegister has transactions that write a value again.
-	multiRegister = "multi-register"
-)
-
-// imported are the workloads of other tools.
-var imported = []string{mutex, accounts, texts, multiRegister}
-
-// openHistory reads a file and selects its checkers. Of a history that is longer than maxSize it keeps only the
-// beginning in memory, if all its checkers can read from a file. The caller must close it.
-func openHistory(path string, options FileOptions, maxSize int64) (h *fileHistory, err error) {
-	if options.Workload != "" {
-		if err := oneOf("workload", options.Workload, append(Workloads(), imported...)); err != nil {
-			return nil, err
-		}
-	}
-	if h, err = readHistory(path, options, maxSize); err != nil {
-		return nil, err
-	}
-	known := recognise(h.events)
-	if h.workload = options.Workload; h.workload == "" {
-		if h.workload, err = known.named(path); err != nil {
-			h.close()
-			return nil, err
-		}
-	}
-	known.rename(h.workload, h.events)
-	if h.newCheckers, err = options.checkersOf(h.workload, h.events); err != nil {
-		h.close()
-		return nil, err
-	}
-	if h.partial && !h.foreign && !slices.ContainsFunc(h.checkers(), checksRegisters) {
-		h.close()
-		return openHistory(path, options, math.MaxInt64)
-	}
-	markFinal(h.events)
-	return h, nil
-}
-
-// checkersOf returns the constructor of a workload's checkers, at the promised consistency.
-func (o FileOptions) checkersOf(
-	workload string, events []histories.Event,
-) (func(checkers.Limits) []checkers.Checker, error) {
-	switch workload {
-	case "":
-		return func(checkers.Limits) []checkers.Checker { return nil }, nil
-	case mutex:
-		return locks.MutexCheckers, promise(nil, workload, o.Consistency)
-	case texts:
-		return register.TextCheckers, promise(nil, workload, o.Consistency)
-	case multiRegister:
-		if o.Consistency == "" || o.Consistency == string(consistency.StrictSerializable) {
-			return register.TransactionCheckers, nil
-		}
-		workload = "register-transactions" // whose checker knows weaker models, but may not know who wrote a value
-	case accounts:
-		transfers := &bank.Imported{Events: events, Overdrafts: o.NegativeBalances}
-		return transfers.Checkers, promise(transfers, workload, o.Consistency)
-	}
-	plan := DefaultPlan()
-	plan.Workload, plan.Consistency = workload, o.Consistency
-	w, err := plan.makeWorkload()
+// WriteOrders does the same for a history about which more is known.
+func (o FileOptions) WriteOrders(ctx context.Context, path, to string) (err error) {
+	all, run, err := o.evidence(ctx, path)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	return w.Checkers, nil
+	var orderers []checkers.Orderer
+	for _, checker := range all {
+		if orderer, ok := checker.(checkers.Orderer); ok {
+			orderers = append(orderers, orderer)
+		}
+	}
+	if len(orderers) == 0 {
+		return InvalidValue("--orders", to, "a workload with a linearizability checker")
+	}
+	return export.Orders(ctx, orderers, run, to)
 }
 
-// streams reports whether a history that begins with these events can be judged from a history.jsonl.
-func (o FileOptions) streams(events []histories.Event) bool {
-	workload := o.Workload
-	if workload == "" {
-		workload, _ = recognise(events).named("")
+// evidence returns the checkers for a run directory or a history file, and their input.
+func (o FileOptions) evidence(ctx context.Context, path string) ([]checkers.Checker, *checkers.Run, error) {
+	if info, err := os.Stat(path); err == nil && info.IsDir() && !files.IsStore(path) {
+		run, err := loadRun(Directory(path))
+		if err != nil {
+			return nil, nil, err
+		}
+		all := verdict.Checkers(run.Run, run.options)
+		return all, &checkers.Run{Nodes: run.Facts.Nodes, History: run.History.Events}, nil
 	}
-	if workload == "" {
-		return false
+	h, err := o.open(ctx, path, math.MaxInt)
+	if err != nil {
+		return nil, nil, err
 	}
-	if workload == "list-transactions" { // with registers, only the whole history shows whether a value is written again
-		return !slices.ContainsFunc(events, func(e histories.Event) bool { return e.Fault != nil || e.Status != nil })
-	}
-	newCheckers, err := o.checkersOf(workload, events)
-	return err == nil && slices.ContainsFunc(newCheckers(checkers.Limits{}), checksRegisters)
+	defer h.Close()
+	return h.Checkers(), &checkers.Run{History: h.Events()}, nil
 }
 
-// checksRegisters reports whether a checker decides the linearizability of registers, which it can do from the
-// file.
-func checksRegisters(c checkers.Checker) bool {
-	l, ok := c.(*linearizability.Checker)
-	return ok && l.Object == linearizability.Register && l.Keys == nil
-}
+// Export writes the history of a run to a new file: as Porcupine's events if its name ends in .json, otherwise
+// in Jepsen's format. If the name ends in a slash, it is a new directory with a file for each key: Jepsen's checkers
+// know keys only within a test, not in a file.
+func Export(dir Directory, to string) (err error) { return export.History(dir.History(), to) }

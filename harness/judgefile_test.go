@@ -245,7 +245,7 @@ func TestALongHistoryIsReadFromItsFile(t *testing.T) {
 		if err := os.WriteFile(path, []byte(strings.ReplaceAll(begin, "%F", c.f)+c.read+"}\n"+`{"index":4,"ti`), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		j, report, err := FileOptions{}.judge(t.Context(), path, 1)
+		j, report, err := FileOptions{}.judge(t.Context(), path, 3)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -277,7 +277,7 @@ func TestLongTransactionsAreJudgedFromAFile(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		part, report, err := FileOptions{}.judge(t.Context(), path, 1)
+		part, report, err := FileOptions{}.judge(t.Context(), path, 0)
 		if err != nil || len(report.History) != 1 || part.Status != status || part.Headline != whole.Headline {
 			t.Errorf("read %s: %v: %+v, want %+v", read, err, part, whole)
 		}

@@ -123,6 +123,9 @@ func edge(step checkers.Precedence) string {
 
 // steps writes the micro-operations of a transaction.
 func steps(op histories.Operation) string {
+	if strings.HasPrefix(op.F, "etcd-") { // its response does not repeat the request
+		return fmt.Sprintf("%s → %s", op.Input, op.Output)
+	}
 	value := op.Output
 	if op.Type != histories.OK {
 		value = op.Input

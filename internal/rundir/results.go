@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 
 	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/histories/reading"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/reports"
 )
@@ -61,6 +62,8 @@ type Judgement struct {
 	Results  []checkers.Result `json:"results"`
 	// Failures has the kind and the node of each of Problems, in the same order.
 	Failures []Problem `json:"failures,omitempty"`
+	// Reading says how a history in a file was read; nil for a run.
+	Reading *reading.Report `json:"reading,omitempty"`
 }
 
 // SaveJudgement writes verdict.json.

@@ -1,0 +1,271 @@
+package stores
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+
+	"github.com/anishathalye/porcupine"
+
+	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/checkers/linearizability"
+	"github.com/capsize-raft/capsize/histories"
+)
+
+// EtcdOperations are the names of requests to etcd. A request is a list of micro-operations [f, key, value, revision]:
+//
+//	if-revision, if-version  a condition on the key's last change, or on the number of its changes
+//	put, delete              a change; the revision of a put is its lease
+//	get                      a read of one key, at the revision if there is one
+//	range, keys              a read from the key on, with or without values, limited to the value; until has its end
+//	else                     what follows applies if a condition is false
+//	revoke                   deletes the keys of a lease
+//
+// The response has the revision of the store, else if a condition was false, deleted for each delete, and for each
+// read its entries, as [value, revision, version], followed by their count. Nothing and 0 mean "not reported".
+var EtcdOperations = []string{"etcd-range", "etcd-txn", "etcd-leaseRevoke"}
+
+// EtcdCheckers returns the checkers for a history of requests to etcd.
+func EtcdCheckers(events []histories.Event, limits checkers.Limits) []checkers.Checker {
+	e := etcdOf(histories.Operations(events))
+	model := porcupine.Model{
+		Init: func() any { return &store{revision: e.first} },
+		Step: func(s, input, _ any) (bool, any) { return e.step(s.(*store), input.(histories.Operation)) },
+
+		Equal:             func(a, b any) bool { return e.equal(a.(*store), b.(*store)) },
+		DescribeOperation: describe,
+		DescribeState:     func(s any) string { return s.(*store).String() },
+	}
+	reads := func(op histories.Operation) bool {
+		steps, _ := op.Input.Micros()
+		return !has(steps, "put") && !has(steps, "delete") && !has(steps, "revoke")
+	}
+	return []checkers.Checker{&linearizability.Checker{Model: model, Reads: reads, Optional: true, Limits: limits}}
+}
+
+// store is the state of etcd at one revision. It never changes.
+type store struct {
+	revision int64
+	entries  []entry // sorted by key
+	previous *store  // only if the history reads old revisions
+}
+
+type entry struct {
+	key                             string
+	value, revision, version, lease int64
+}
+
+// String lists the entries.
+func (s *store) String() string {
+	text := fmt.Sprintf("revision %d", s.revision)
+	for _, e := range s.entries {
+		text += fmt.Sprintf(", %s = %s since %d", e.key, histories.Int(e.value), e.revision)
+	}
+	return text
+}
+
+// etcd has what the responses of a history say about its revisions. An indeterminate change can have made only a
+// revision that no response contradicts, which spares the search most orders of such changes.
+type etcd struct {
+	first     int64           // the revision of the empty store
+	last      int64           // the highest revision that was observed
+	makers    map[int64]int   // by revision: the invoke of the put that was acknowledged with it
+	seen      map[int64]entry // by revision: an entry that a read returned
+	readsPast bool
+}
+
+func etcdOf(operations []histories.Operation) *etcd {
+	e := &etcd{first: math.MaxInt64, makers: make(map[int64]int), seen: make(map[int64]entry)}
+	for i := range operations {
+		op := &operations[i]
+		if op.Type == histories.Info {
+			e.first = 1 // it may have made the first revision
+		}
+		if op.Type != histories.OK {
+			continue
+		}
+		steps, _ := op.Input.Micros()
+		results, _ := op.Output.Micros()
+		revision := revisionOf(op)
+		if e.last = max(e.last, revision); revision == 0 {
+			e.last = math.MaxInt64
+		}
+		if has(branch(steps, has(results, "else")), "put") {
+			e.makers[revision] = op.Invoked
+			revision--
+		}
+		e.first = min(e.first, max(1, revision))
+		e.readsPast = e.readsPast || op.F == "etcd-range" && len(steps) > 0 && steps[0].Revision > 0
+		for _, r := range results {
+			if fields, _ := r.Value.Ints(); len(fields) == 3 && !has(steps, "keys") {
+				e.seen[fields[1]] = entry{key: r.Key, value: fields[0]}
+			}
+		}
+	}
+	return e
+}
+
+func has(steps []histories.Micro, f string) bool {
+	return slices.ContainsFunc(steps, func(m histories.Micro) bool { return m.F == f })
+}
+
+// revisionOf returns the revision in a response; 0: none.
+func revisionOf(op *histories.Operation) (revision int64) {
+	if results, _ := op.Output.Micros(); len(results) > 0 && results[0].F == "revision" {
+		revision, _ = results[0].Value.Int()
+	}
+	return revision
+}
+
+// branch returns the steps that apply if the conditions hold, or if they fail.
+func branch(steps []histories.Micro, failed bool) []histories.Micro {
+	at := slices.IndexFunc(steps, func(m histories.Micro) bool { return m.F == "else" })
+	if at < 0 {
+		at = len(steps)
+	}
+	if failed {
+		return steps[at:]
+	}
+	return steps[:at]
+}
+
+func (e *etcd) equal(a, b *store) bool {
+	for ; a != b; a, b = a.previous, b.previous {
+		if a == nil || b == nil || a.revision != b.revision || !slices.Equal(a.entries, b.entries) {
+			return false
+		}
+	}
+	return true
+}
+
+func (e *etcd) step(s *store, op histories.Operation) (bool, *store) {
+	steps, ok := op.Input.Micros()
+	if !ok || !slices.Contains(EtcdOperations, op.F) {
+		return false, s
+	}
+	reported := revisionOf(&op)
+	if reported > 0 && (reported < s.revision || reported > s.revision+1) {
+		return false, s
+	}
+	next, expected := s.apply(steps)
+	if next != s && e.readsPast {
+		next.previous = s
+	}
+	if op.Type != histories.OK {
+		if !e.mayMake(op.Invoked, next) {
+			return true, s
+		}
+		return true, next
+	}
+	results, _ := op.Output.Micros()
+	if reported > 0 {
+		results = results[1:]
+	}
+	return (reported == 0 || reported == next.revision) && slices.EqualFunc(results, expected, matches), next
+}
+
+// mayMake reports whether the responses allow that an indeterminate request led to a state.
+func (e *etcd) mayMake(invoked int, s *store) bool {
+	if maker, made := e.makers[s.revision]; made {
+		return maker == invoked
+	}
+	if seen, is := e.seen[s.revision]; is {
+		got := s.get(seen.key)
+		return got.revision == s.revision && got.value == seen.value
+	}
+	return s.revision <= e.last
+}
+
+// matches reports whether a result is the expected one, as far as it was reported.
+func matches(got, want histories.Micro) bool {
+	if got.F != want.F || got.Key != want.Key {
+		return false
+	}
+	if fields, is := got.Value.Ints(); is {
+		wanted, _ := want.Value.Ints()
+		return slices.EqualFunc(fields, wanted, func(a, b int64) bool { return a == b || a == 0 })
+	}
+	return got.Value.IsNil() || got.Value.Equal(want.Value)
+}
+
+func (s *store) find(key string) (int, bool) {
+	return slices.BinarySearchFunc(s.entries, key, func(e entry, key string) int { return strings.Compare(e.key, key) })
+}
+
+// get returns the entry of a key, and the zero value if there is none.
+func (s *store) get(key string) entry {
+	if at, found := s.find(key); found {
+		return s.entries[at]
+	}
+	return entry{}
+}
+
+// apply returns the state after a request, which is s if nothing changed, and the results of the request.
+func (s *store) apply(steps []histories.Micro) (next *store, results []histories.Micro) {
+	failed := slices.ContainsFunc(steps, func(m histories.Micro) bool {
+		n, _ := m.Value.Int()
+		return m.F == "if-revision" && s.get(m.Key).revision != n || m.F == "if-version" && s.get(m.Key).version != n
+	})
+	if failed {
+		results = append(results, histories.Micro{F: "else"})
+	}
+	next, steps = s, branch(steps, failed)
+	change := func() []entry { // all changes of a request have one revision
+		if next == s {
+			next = &store{revision: s.revision + 1, entries: slices.Clone(s.entries)}
+		}
+		return next.entries
+	}
+	for i, m := range steps {
+		n, _ := m.Value.Int()
+		at, found := next.find(m.Key)
+		leased := func(e entry) bool { return e.lease == n }
+		switch {
+		case m.F == "put" && found:
+			entries := change()
+			entries[at] = entry{m.Key, n, next.revision, entries[at].version + 1, m.Revision}
+		case m.F == "put":
+			entries := change()
+			next.entries = slices.Insert(entries, at, entry{m.Key, n, next.revision, 1, m.Revision})
+		case m.F == "delete":
+			deleted := int64(0)
+			if found {
+				entries := change()
+				next.entries, deleted = slices.Delete(entries, at, at+1), 1
+			}
+			results = append(results, histories.Micro{F: "deleted", Key: m.Key, Value: histories.Int(deleted)})
+		case m.F == "revoke" && n != 0 && slices.ContainsFunc(next.entries, leased):
+			entries := change()
+			next.entries = slices.DeleteFunc(entries, leased)
+		case m.F == "get":
+			results = next.read(m, m.Key+"\x00", results)
+		case (m.F == "range" || m.F == "keys") && i+1 < len(steps):
+			results = next.read(m, steps[i+1].Key, results)
+		}
+	}
+	return next, results
+}
+
+// read adds the results of a read. A read of a future revision has none, so no response matches it.
+func (s *store) read(m histories.Micro, end string, results []histories.Micro) []histories.Micro {
+	for m.Revision > 0 && s != nil && s.revision != m.Revision {
+		s = s.previous
+	}
+	if s == nil {
+		return results
+	}
+	limit, _ := m.Value.Int()
+	count := int64(0)
+	for at, _ := s.find(m.Key); at < len(s.entries) && (s.entries[at].key < end || end == "\x00"); at++ {
+		e := s.entries[at]
+		if m.F == "keys" {
+			e.value = histories.Word("")
+		}
+		if count++; limit == 0 || count <= limit {
+			results = append(results,
+				histories.Micro{F: "entry", Key: e.key, Value: histories.Ints(e.value, e.revision, e.version)})
+		}
+	}
+	return append(results, histories.Micro{F: "count", Value: histories.Int(count)})
+}
