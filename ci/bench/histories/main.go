@@ -1,7 +1,7 @@
-// Histories measures `checker check` on Jepsen histories of a million operations in EDN, and exits with status 1 if a
-// target is missed.
+// Histories measures `checker check` on histories of a million operations in each format, compares it with Porcupine on
+// Porcupine's own key-value histories, and exits with status 1 if a target is missed.
 //
-//	go run ./ci/bench/histories    # about a minute; 300 MB of disk
+//	go run ./ci/bench/histories    # about two minutes; 300 MB of disk
 //
 // The time is that of all processors, and the memory is the peak of the process.
 package main
@@ -10,46 +10,74 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"syscall"
 	"time"
 
 	"github.com/capsize-raft/capsize/ci/bench/internal/benchmark"
 )
 
-// history is a generated history with its targets.
-type history struct {
-	name   string
-	write  func(path string, operations int) error
-	time   time.Duration
-	memory uint64 // bytes
+// benchmarks are generated histories with their targets.
+var benchmarks = []struct {
+	name     string
+	generate generator
+	format   format
+	target   usage
+}{
+	{"register operations in history.jsonl", registers, asOwn, usage{2 * time.Second, 200 << 20}},
+	{"register operations with revisions in history.jsonl", withRevisions, asOwn, usage{2 * time.Second, 200 << 20}},
+	{"register operations in EDN", registers, asEDN, usage{5 * time.Second, 300 << 20}},
+	{"register operations in JSON", registers, asJSON, usage{5 * time.Second, 300 << 20}},
+	{"register operations in history.txt", registers, asText, usage{5 * time.Second, 300 << 20}},
+	{"register operations in Porcupine's JSON", registers, asPorcupine, usage{5 * time.Second, 300 << 20}},
+	{"transactions on lists in EDN", transactionsOf("append"), asEDN, usage{10 * time.Second, 1 << 30}},
+	{"transactions on registers in EDN", transactionsOf("w"), asEDN, usage{10 * time.Second, 1 << 30}},
 }
 
-var benchmarks = []history{
-	{"register operations", writeRegisters, 5 * time.Second, 300 << 20},
-	{"list-append transactions", writeLists, 30 * time.Second, 2 << 30},
+func main() {
+	if path := os.Getenv(peerVariable); path != "" {
+		os.Exit(runPeer(path))
+	}
+	benchmark.Main("histories", 1, run)
 }
-
-func main() { benchmark.Main("histories", 1, run) }
 
 // run runs all benchmarks and reports whether all targets were met.
 func run(ctx context.Context, checker, dir string, operations int) (met bool, err error) {
 	met = true
+	status := func(ok bool) string {
+		met = met && ok
+		return map[bool]string{true: "met", false: "MISSED"}[ok]
+	}
 	for _, b := range benchmarks {
-		path := filepath.Join(dir, "history.edn")
-		if err := b.write(path, operations); err != nil {
+		path := filepath.Join(dir, "history")
+		if err := write(path, b.format, b.generate, operations); err != nil {
 			return false, fmt.Errorf("write %s: %w", b.name, err)
 		}
-		ours, err := measure(exec.CommandContext(ctx, checker, "check", path))
+		ours, err := measure(exec.CommandContext(ctx, checker, "check", path), 0)
 		if err != nil {
 			return false, err
 		}
-		status := "met"
-		if ours.took > b.time || ours.peak > b.memory {
-			met, status = false, "MISSED"
+		fmt.Printf("%d %s: %s; target %s: %s\n", operations, b.name, ours, b.target,
+			status(ours.took <= b.target.took && ours.peak <= b.target.peak))
+	}
+	paths, err := peerHistories(ctx)
+	if err != nil {
+		return false, err
+	}
+	for _, path := range paths {
+		verdict := 0
+		if strings.HasSuffix(path, "-bad.txt") {
+			verdict = 1
 		}
-		fmt.Printf("%d %s: %s; target %s, %d MiB: %s\n", operations, b.name, ours, b.time, b.memory>>20, status)
+		ours, err := measure(exec.CommandContext(ctx, checker, "check", path), verdict)
+		theirs, peerErr := measure(peer(ctx, path), verdict)
+		if err := errors.Join(err, peerErr); err != nil {
+			return false, err
+		}
+		fmt.Printf("%s: %s; Porcupine %s: %s\n", filepath.Base(path), ours, theirs, status(ours.took <= theirs.took))
 	}
 	return met, nil
 }
@@ -60,13 +88,13 @@ type usage struct {
 	peak uint64        // bytes
 }
 
-func (u usage) String() string { return fmt.Sprintf("%.1f s, %d MiB", u.took.Seconds(), u.peak>>20) }
+func (u usage) String() string { return fmt.Sprintf("%.3f s, %d MiB", u.took.Seconds(), u.peak>>20) }
 
-// measure runs a command that must find the history valid.
-func measure(command *exec.Cmd) (u usage, err error) {
+// measure runs a command that must exit with the status of a verdict.
+func measure(command *exec.Cmd, verdict int) (u usage, err error) {
 	output, err := command.CombinedOutput()
-	if err != nil {
-		return u, fmt.Errorf("%s: %w: %.500s", command.Path, err, output)
+	if status := command.ProcessState.ExitCode(); status != verdict {
+		return u, errors.Join(fmt.Errorf("%s: exit status %d, want %d: %.500s", command, status, verdict, output), err)
 	}
 	resources, ok := command.ProcessState.SysUsage().(*syscall.Rusage)
 	if !ok {
