@@ -39,7 +39,7 @@ func ednOf(operations ...string) (text string) {
 func porcupineOf(operations ...string) (text string) {
 	for i, op := range operations {
 		input, output, _ := strings.Cut(op, " => ")
-		text += fmt.Sprintf(`{"ClientId":%d,"Input":%s,"Call":%d,"Output":%s,"Return":%d}`+"\n", i%2, input, 10*i, output, 10*i+5)
+		text += fmt.Sprintf(`{"ClientId":%d,"Input":%s,"Call":%d,"Output":%s,"Return":%d}`+"\n", i%2-1, input, 10*i, output, 10*i+5)
 	}
 	return text
 }
@@ -105,6 +105,7 @@ func TestForeignHistoriesGetTheVerdictOfWhatTheyMean(t *testing.T) {
 		},
 		"objects as values":    {text: porcupineOf(`{"op":"set","val":{"a":1,"b":[2]}} => null`, `{"op":"get"} => {"val":%}`), valid: `{"b":[2],"a":1}`, invalid: `{"a":1}`},
 		"6.824":                {text: porcupineOf(kv(0, "", ""), kv(1, "a", ""), kv(2, "b", ""), kv(0, "", "%")), valid: "ab", invalid: "a"},
+		"6.824, an empty put":  {text: porcupineOf(kv(2, "a", ""), kv(1, "", ""), kv(0, "", "%")), valid: "", invalid: "a"},
 		"6.5840, 2024":         {text: porcupineOf(kv(3, "a", ""), kv(3, "b", "%"), kv(0, "", "ab")), valid: "a", invalid: ""},
 		"6.5840, a lost key":   {text: porcupineOf(get(`"Err":"ErrNoKey"`), put("a", 0, "OK"), get("%")), valid: `"Value":"a","Version":1,"Err":"OK"`, invalid: `"Err":"ErrNoKey"`},
 		"6.5840, a version":    {text: porcupineOf(put("a", 0, "OK"), put("a", 1, "OK"), get(`"Value":"a","Version":%,"Err":"OK"`)), valid: "2", invalid: "1"},

@@ -98,6 +98,7 @@ func TestOtherFilesAreRejectedWithTheReason(t *testing.T) {
 		`{"type":"invoke","f":"write","process":0,"value":oops}` + "\n": `"oops" is no value of JSON`,
 		"0\t:invoke\t:read\tnil\n0\t:okay\t:read\t1\n":                  "line 2: :type :okay",
 		"0\t:invoke\t:read\tnil\n0\t:ok\t:read\t[1 2\n":                 "line 2",
+		"0\t:invoke\t:read\tnil\nx\t:invoke\t:write\t1\n":               "line 2: :process x",
 		written + "hello":                                               "line 3: symbol where an operation should be",
 		`[{"type":"began","process":0}]`:                                `line 1: :type "began"`,
 	} {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
@@ -58,17 +59,19 @@ func (l *logReader) next(o *op) error {
 	return io.EOF
 }
 
-// operationIn returns the part of a line from the process of an operation on, or nil. A line that begins with a number
-// and a keyword is meant as an operation even if its type is misspelled.
+// operationIn returns the part of a line from the process of an operation on, or nil. A line that begins like one of
+// history.txt is meant as an operation even if its process or its type is wrong.
 func operationIn(line []byte) []byte {
-	for first := true; ; first = false {
+	for first := len(line) > 0 && line[0] > ' ' && line[0] != ':'; ; first = false {
 		word, rest := cutWord(line)
 		if len(word) == 0 {
 			return nil
 		}
-		if word[0]-'0' <= 9 && len(bytes.TrimLeft(word, "0123456789")) == 0 {
-			kind, rest := cutWord(rest)
-			if f, _ := cutWord(rest); len(kind) > 1 && kind[0] == ':' && (first || len(f) > 1 && f[0] == ':' && isType(kind)) {
+		kind, after := cutWord(rest)
+		if len(kind) > 1 && kind[0] == ':' {
+			f, _ := cutWord(after)
+			isNumber := !slices.ContainsFunc(word, func(c byte) bool { return c-'0' > 9 })
+			if isNumber && (first || len(f) > 1 && f[0] == ':' && isType(kind)) || first && string(kind) == ":invoke" {
 				return line
 			}
 		}

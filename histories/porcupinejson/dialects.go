@@ -108,7 +108,7 @@ func (r *response) split() []string {
 // append that never appends anything.
 func (d *dialect) meaning(number string, u *use) string {
 	switch f := d.operations[number]; {
-	case f == "read" && u.arguments, f != "read" && d.texts && !u.arguments:
+	case f == "read" && u.arguments, strings.HasPrefix(f, "append") && !u.arguments:
 	case f != "read" && f != "append-returning-old" && u.results:
 	default:
 		return f

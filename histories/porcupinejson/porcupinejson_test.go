@@ -55,10 +55,10 @@ func TestOperationsOfPorcupineAreRead(t *testing.T) {
 func TestInvalidHistoriesAreErrors(t *testing.T) {
 	const call = `{"ClientId":0,"Kind":false,"Value":{"f":"read"},"Id":3}`
 	for text, says := range map[string]string{
-		`{}`:                            "want an event with Kind",
-		`[` + call:                      "no end",
-		`[` + call + `,` + call + `]`:   "element 1: Id 3 has two calls",
-		`[{"ClientId":-1,"Kind":true}]`: "ClientId -1",
+		`{}`:                             "want an event with Kind",
+		`[` + call:                       "no end",
+		`[` + call + `,` + call + `]`:    "element 1: Id 3 has two calls",
+		`[{"ClientId":"a","Kind":true}]`: `ClientId "a"`,
 		`[{"ClientId":1,"Kind":false,"Value":{"x":1},"Id":0}]`:                    `"x": "?"`,
 		`[` + call + `,{"ClientId":0,"Kind":true,"Value":{"type":"yes"},"Id":3}]`: "event type",
 		`[` + call + `,{"ClientId":0,"Kind":true,"Value":{"type":"ok"},"Id":4}]`:  "without a call",

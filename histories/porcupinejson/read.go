@@ -51,7 +51,7 @@ type file struct {
 	keys      table[string]
 	requests  table[request]
 	responses table[response]
-	clients   table[int64] // those whose numbers are too large for a process
+	clients   table[int64] // those whose numbers do not suit a process
 	lists     []histories.Value
 	outcomes  []byte // of the current response
 }
@@ -88,7 +88,7 @@ func (t *table[T]) number(v T) int32 {
 
 const (
 	chunkSize = 1 << 10
-	maxClient = 1 << 28 // the numbers from it on replace larger ones
+	maxClient = 1 << 28 // the numbers from it on replace those
 )
 
 func (f *file) at(i int) *operation { return &f.chunks[i/chunkSize][i%chunkSize] }
@@ -164,8 +164,8 @@ func (f *file) element(position int, e *entry) error {
 		f.events, f.etcd = isEvent, isEtcd(&e.input)
 	}
 	switch {
-	case e.client.Int < 0 || e.client.Kind != edn.Int && e.client.Kind != edn.Nil:
-		return fmt.Errorf("ClientId %.100s: want a number from 0", e.client)
+	case e.client.Kind != edn.Int && e.client.Kind != edn.Nil:
+		return fmt.Errorf("ClientId %.100s: want an integer", e.client)
 	case isEvent != f.events:
 		return errors.New("events and operations in one array")
 	case isEvent:
@@ -209,7 +209,7 @@ func (f *file) add(client int64) *operation {
 	}
 	op := f.at(f.count)
 	f.count++
-	if op.process = int32(client); client >= maxClient {
+	if op.process = int32(client); client < 0 || client >= maxClient { // the tests of MIT 6.5840 have the client -1
 		op.process = maxClient + f.clients.number(client)
 	}
 	return op
