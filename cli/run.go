@@ -113,7 +113,8 @@ back with --mapping.`,
 		"accept overdrawn accounts in a history FILE")
 	cmd.Flags().StringVar(&options.Total, "total", "",
 		"sum of the balances of a bank in a history FILE (default: that of the first read)")
-	cmd.Flags().StringVar(&options.Mapping, "mapping", "", "file with the meanings of operations and fields in a history FILE")
+	cmd.Flags().StringVar(&options.Mapping, "mapping", "",
+		"file with the meanings of operations and fields in a history FILE")
 	cmd.Flags().DurationVar(&options.CheckTimeout, "check-timeout", 0,
 		"time limit of the checkers (default: that of the run, or 1m)")
 	cmd.Flags().StringVar(&memory, "check-memory", "",

@@ -96,7 +96,8 @@ func (o FileOptions) JudgeRun(ctx context.Context, dir Directory) (*Judgement, *
 
 // withLimits sets the limits of a plan that the options have.
 func (o FileOptions) withLimits(plan *Plan) error {
-	plan.CheckTimeout, plan.CheckMemory = cmp.Or(o.CheckTimeout, plan.CheckTimeout), cmp.Or(o.CheckMemory, plan.CheckMemory)
+	plan.CheckTimeout = cmp.Or(o.CheckTimeout, plan.CheckTimeout)
+	plan.CheckMemory = cmp.Or(o.CheckMemory, plan.CheckMemory)
 	return plan.validateChecks()
 }
 

@@ -23,8 +23,8 @@ func (c *converter) transfer(v *edn.Value) (histories.Value, error) {
 	giver, err := c.account(&from)
 	taker, other := c.account(&to)
 	if err != nil || other != nil || amount.Kind != edn.Int {
-		return histories.Nil, fmt.Errorf("%.100s: want {:from account, :to account, :amount integer}, with accounts from 0 to %d",
-			v, maxAccounts-1)
+		return histories.Nil, fmt.Errorf(
+			"%.100s: want {:from account, :to account, :amount integer}, with accounts from 0 to %d", v, maxAccounts-1)
 	}
 	return histories.Ints(giver, taker, amount.Int), nil
 }

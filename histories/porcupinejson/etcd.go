@@ -97,7 +97,8 @@ func rangeOf(r edn.Value) []histories.Micro {
 
 func transactionOf(txn edn.Value) (steps []histories.Micro, err error) {
 	for _, c := range get(txn, "Conditions").Items {
-		step := histories.Micro{F: "if-revision", Key: get(c, "Key").Text, Value: histories.Int(get(c, "ExpectedRevision").Int)}
+		revision := get(c, "ExpectedRevision").Int
+		step := histories.Micro{F: "if-revision", Key: get(c, "Key").Text, Value: histories.Int(revision)}
 		if version := get(c, "ExpectedVersion").Int; version > 0 {
 			step.F, step.Value = "if-version", histories.Int(version)
 		}

@@ -173,8 +173,8 @@ func (w *Workload) Checkers(checkers.Limits) []checkers.Checker {
 	return []checkers.Checker{presence{}}
 }
 
-// copyOf names the copy that a final read is the last word on. A node is read repeatedly until it has converged, so only
-// its last read counts. A read without a node may be the only one of its copy, so each such read counts.
+// copyOf names the copy that a final read shows. A node is read repeatedly until it has converged, so only its last
+// read counts. A read without a node may be the only one of its copy, so each such read counts.
 func copyOf(read histories.Operation) string {
 	if read.Node != "" {
 		return read.Node

@@ -21,7 +21,8 @@ const peerVariable = "CAPSIZE_BENCH_PORCUPINE"
 
 // peerHistories returns the key-value histories that Porcupine's module includes.
 func peerHistories(ctx context.Context) ([]string, error) {
-	where, err := exec.CommandContext(ctx, "go", "list", "-m", "-f", "{{.Dir}}", "github.com/anishathalye/porcupine").Output()
+	list := exec.CommandContext(ctx, "go", "list", "-m", "-f", "{{.Dir}}", "github.com/anishathalye/porcupine")
+	where, err := list.Output()
 	if err != nil {
 		return nil, fmt.Errorf("find Porcupine (run this in the repository): %w", err)
 	}
