@@ -100,7 +100,10 @@ type Result struct {
 	Needs Need `json:"needs,omitempty"`
 	// Beyond names the faults that excuse the violation, because they are beyond what a correct system must survive.
 	// If it is not empty, the run is unknown instead of invalid.
-	Beyond   string   `json:"beyond,omitempty"`
+	Beyond string `json:"beyond,omitempty"`
+	// Defect describes a bug of the checker that the checker itself detected: an independent method accepts operations
+	// that it rejected. The verdict is unknown then, and the run counts as a failure of the harness.
+	Defect   string   `json:"defect,omitempty"`
 	Evidence Evidence `json:"-"` // nil: none
 }
 

@@ -41,7 +41,7 @@ func TestCoresOfRepeatedValuesNeedAllTheyHave(t *testing.T) {
 		if len(keys) == 0 || plainly(keys[0].operations) {
 			continue
 		}
-		s := &shrinker{ofRegisters(), budget}
+		s := &shrinker{checker: ofRegisters(), budget: budget}
 		core, _ := s.contradiction(s.earliest(keys[0]))
 		if op, is := spare(core); is || plainly(core) {
 			t.Fatalf("seed %d: the core needs no %s\n%s\nof\n%s", seed, describe(op), dump(core), dump(keys[0].operations))

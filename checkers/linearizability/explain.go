@@ -25,19 +25,23 @@ const (
 	maxPictures     = 20               // of a run: a broken system may violate hundreds of keys
 	maxPictured     = 300              // operations in a picture
 	maxAfter        = 8                // of maxAround, invoked after the violation
+	maxVerified     = 5000             // operations of a key that Porcupine verifies without a core
 	maxVerifySteps  = 2_000_000        // of Porcupine for the verification of a core
 	maxPictureSteps = 200_000          // and for a picture, which may show a partial search
 )
 
 // explainAll explains why keys are not linearizable, the earliest violation first. It has a time budget
-// of its own. What it does not reach in time has no explanation; the verdicts do not change.
-func (c *Checker) explainAll(ctx context.Context, run *checkers.Run, violated []*key) []checkers.Violation {
+// of its own. What it does not reach in time has no explanation; the verdicts do not change. If Porcupine
+// disputes a violation, there are no violations, and defect describes the disagreement.
+func (c *Checker) explainAll(
+	ctx context.Context, run *checkers.Run, violated []*key,
+) (violations []checkers.Violation, defect string) {
 	if len(violated) == 0 {
-		return nil
+		return nil, ""
 	}
 	budget := newBudget(ctx, checkers.Limits{Timeout: maxExplainTime, Memory: c.Limits.Memory})
 	defer budget.close()
-	s := &shrinker{c, budget}
+	s := &shrinker{checker: c, budget: budget}
 	var prefixes []illegalPrefix
 	nodes := nodesOf(run)
 	for _, k := range violated {
@@ -45,13 +49,16 @@ func (c *Checker) explainAll(ctx context.Context, run *checkers.Run, violated []
 		prefixes = append(prefixes, s.earliest(k))
 	}
 	slices.SortStableFunc(prefixes, func(a, b illegalPrefix) int { return cmp.Compare(a.last.Returned, b.last.Returned) })
-	var violations []checkers.Violation
 	for i, prefix := range prefixes {
 		v := checkers.Violation{
 			Key: prefix.key.name, At: prefix.last.Return, Method: string(prefix.decided.method),
 			Around: around(prefix.key.operations, prefix.last),
 		}
 		core, text, verified := s.explain(prefix)
+		if s.disputed {
+			return nil, fmt.Sprintf("the method %q rejects the operations of %s up to %s, but %s", v.Method,
+				keyName(v.Key), describe(prefix.last), verified)
+		}
 		v.Core, v.Explanation, v.Verified = asRecorded(core, prefix.key.operations), keyName(prefix.key.name)+": "+
 			text, verified
 		switch {
@@ -70,7 +77,7 @@ func (c *Checker) explainAll(ctx context.Context, run *checkers.Run, violated []
 		}
 		violations = append(violations, v)
 	}
-	return violations
+	return violations, ""
 }
 
 func keyName(name string) string {
@@ -93,7 +100,7 @@ func (s *shrinker) explain(c illegalPrefix) (core []histories.Operation, text, v
 		}
 	}
 	if c.decided.method == BySums {
-		return nil, text, "" // a search by the model could take very long
+		return nil, text, s.verifyAll(c)
 	}
 	if core == nil && len(c.operations) <= maxCore || len(c.operations) <= smallCore {
 		core, text = c.operations, s.stuck(c)
@@ -161,7 +168,7 @@ func (s *shrinker) stuck(c illegalPrefix) string {
 // verify checks a core with Porcupine and describes the answer.
 func (s *shrinker) verify(c illegalPrefix, core []histories.Operation) string {
 	if len(core) == 0 {
-		return ""
+		return s.verifyAll(c)
 	}
 	model, core := s.question(c, core)
 	ctx, done := s.budget.begin()
@@ -173,10 +180,35 @@ func (s *shrinker) verify(c illegalPrefix, core []histories.Operation) string {
 		}
 		return fmt.Sprintf("Porcupine confirms that these %d operations have no linearization", len(core))
 	case search.Linearizable:
-		return "Porcupine finds a linearization of these operations: this is a bug in the checker, please report it"
+		s.disputed = true
+		return "Porcupine finds a linearization of these operations"
 	default:
 		return "Porcupine could not decide: " + reason
 	}
+}
+
+// verifyAll checks a violation without a small core. Porcupine gets few steps for it, because its search is exponential
+// and each step copies a set of all operations.
+//
+// The prefix may have a linearization although the key has none, since an operation that was still open may have failed
+// later. So only a linearization of the whole key disputes the violation.
+func (s *shrinker) verifyAll(c illegalPrefix) string {
+	ctx, done := s.budget.begin()
+	defer done()
+	for _, operations := range [][]histories.Operation{c.operations, c.key.operations} {
+		history := forPorcupine(operations)
+		if len(history) > maxVerified {
+			return fmt.Sprintf("Porcupine was not asked about more than %d operations", maxVerified)
+		}
+		switch outcome, reason := askPorcupine(ctx, s.checker.Model, history, maxPorcupineSteps); outcome {
+		case search.Illegal:
+			return fmt.Sprintf("Porcupine confirms that the first %d operations have no linearization", len(history))
+		case search.Unknown:
+			return "Porcupine could not decide: " + reason
+		}
+	}
+	s.disputed = true
+	return "Porcupine finds a linearization of all operations of the key"
 }
 
 // question returns the model and the operations with which a core has no linearization.

@@ -97,7 +97,7 @@ func TestALongHistoryHasAPictureOfWhatWasAroundTheViolation(t *testing.T) {
 	k := &key{operations: histories.Operations(events)}
 	budget := newBudget(t.Context(), c.Limits)
 	defer budget.close()
-	s := &shrinker{c, budget}
+	s := &shrinker{checker: c, budget: budget}
 	k.decided = c.decide(budget, k.operations)
 	prefix := s.earliest(k)
 	core, _, _ := s.explain(prefix)

@@ -50,6 +50,9 @@ func (c *Checker) CheckFile(ctx context.Context, run *checkers.Run, path string)
 	if err != nil {
 		return checkers.Result{}, err
 	}
+	if part.Defect != "" {
+		return part, nil
+	}
 	found := checkers.Find[*checkers.LinearizabilityEvidence](part)
 	for method, keys := range found.Methods {
 		evidence.Methods[method] += keys

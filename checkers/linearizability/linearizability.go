@@ -89,7 +89,13 @@ func (c *Checker) Check(ctx context.Context, run *checkers.Run) checkers.Result 
 			evidence.Methods[string(k.decided.method)]++
 		}
 	}
-	evidence.Violations = c.explainAll(ctx, run, violated)
+	var defect string
+	if evidence.Violations, defect = c.explainAll(ctx, run, violated); defect != "" {
+		return checkers.Result{
+			Verdict: checkers.Unknown, Defect: defect, Evidence: evidence,
+			Summary: "the checker has a bug, which is no evidence about the system: " + defect,
+		}
+	}
 	return c.weigh(ctx, result(evidence, informative), keys)
 }
 

@@ -110,7 +110,7 @@ func TestCoresAreImpossibleByThemselvesAndSmall(t *testing.T) {
 		}
 		violations++
 		k := keys[0]
-		s := &shrinker{ofRegisters(), budget}
+		s := &shrinker{checker: ofRegisters(), budget: budget}
 		prefix := s.earliest(k)
 		last, all := prefix.last, k.operations
 		if plainly(prefix.operations) || last.Returned > 0 && !plainly(prefixUntil(all, last.Returned-1)) {

@@ -189,7 +189,8 @@ func (s *shrinker) verifyWindow(c illegalPrefix, found possibleStates) string {
 		model.Init = func() any { return w.state }
 		switch outcome, reason := askPorcupine(ctx, model, forPorcupine(left), maxVerifySteps); outcome {
 		case search.Linearizable:
-			return "Porcupine finds a linearization from one of these states: this is a bug in the checker, please report it"
+			s.disputed = true
+			return "Porcupine finds a linearization from one of the possible states"
 		case search.Unknown:
 			return "Porcupine could not decide: " + reason
 		}
@@ -208,7 +209,8 @@ func (s *shrinker) verifyStates(c illegalPrefix, found possibleStates) string {
 		model.Init = func() any { return state }
 		switch outcome, reason := askPorcupine(ctx, model, last, maxVerifySteps); outcome {
 		case search.Linearizable:
-			return "Porcupine accepts the operation in one of these states: this is a bug in the checker, please report it"
+			s.disputed = true
+			return "Porcupine accepts the operation in one of the possible states"
 		case search.Unknown:
 			return "Porcupine could not decide: " + reason
 		}

@@ -28,7 +28,7 @@ func TestViolationsOfAnyModelAreExplainedByItsStates(t *testing.T) {
 			continue
 		}
 		violations++
-		s := &shrinker{c, budget}
+		s := &shrinker{checker: c, budget: budget}
 		core, text, verified := s.explain(s.earliest(keys[0]))
 		if text == "" || strings.Contains(verified, "bug in the checker") {
 			t.Fatalf("seed %d: %s: %s\n%s", seed, text, verified, dump(keys[0].operations))
@@ -61,7 +61,7 @@ func TestAnExplanationNamesThePossibleStates(t *testing.T) {
 	// Porcupine detects a wrong state.
 	budget := newBudget(context.Background(), checkers.Limits{})
 	defer budget.close()
-	s := &shrinker{c, budget}
+	s := &shrinker{checker: c, budget: budget}
 	prefix := s.earliest(new(Checker).byKey(histories.Operations(events))[0])
 	if verified := s.verifyStates(prefix, possibleStates{states: []any{"14"}}); !strings.Contains(verified, "bug in the checker") {
 		t.Error(verified)

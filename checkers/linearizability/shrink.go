@@ -14,6 +14,8 @@ import (
 type shrinker struct {
 	checker *Checker
 	budget  *budget
+	// disputed is set when Porcupine accepts operations that the checker rejected.
+	disputed bool
 }
 
 func (s *shrinker) illegal(operations []histories.Operation) bool {
