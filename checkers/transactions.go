@@ -12,8 +12,9 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 )
 
-// Transactions checks the isolation of transactions by the cycles of their dependencies: see package transactions. A
-// transaction is an operation "txn" with micro-operations on lists ("append" and "r") or on registers ("w" and "r").
+// Transactions checks the isolation of transactions by the cycles of their dependencies, and by a search for their
+// order: see package transactions. A transaction is an operation "txn" with micro-operations on lists ("append" and
+// "r") or on registers ("w" and "r").
 type Transactions struct {
 	Model  transactions.Model    // the required model; 0: strict serializability
 	Keys   transactions.KeyOrder // the order of writes to each register
@@ -153,12 +154,37 @@ func (t *Transactions) result(
 		if checked.Txns > 0 {
 			result.Verdict = Valid
 			result.Summary = fmt.Sprintf("%d transactions with %d dependencies are %s", checked.Txns, checked.Edges, model)
+			though := ", though not "
+			if !checked.Proven {
+				result.Summary = fmt.Sprintf("no anomaly of these kinds was found in %d transactions with %d dependencies: %s; "+
+					"that does not prove that they are %s", checked.Txns, checked.Edges, soughtFor(model), model)
+				though = ", and they are not "
+			}
 			if len(checked.Violated) > 0 {
-				result.Summary += fmt.Sprintf(", though not %s", checked.Violated[0])
+				result.Summary += though + checked.Violated[0].String()
 			}
 		}
 	}
 	return result
+}
+
+// soughtFor lists the anomalies that the cycle search looks for to refute a model.
+func soughtFor(model transactions.Model) string {
+	var kinds []string
+	for _, class := range []struct {
+		forbiddenBy transactions.Model
+		kinds       string
+	}{
+		{transactions.ReadUncommitted, "values that were never written, G0"},
+		{transactions.ReadCommitted, "G1a, G1b, G1c"},
+		{transactions.SnapshotIsolation, "lost updates, G-single, G-nonadjacent"},
+		{transactions.Serializable, "G2-item"},
+	} {
+		if model.Implies(class.forbiddenBy) {
+			kinds = append(kinds, class.kinds)
+		}
+	}
+	return strings.Join(kinds, ", ")
 }
 
 // left names the strongest model that no anomaly rules out.

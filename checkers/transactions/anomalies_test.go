@@ -191,7 +191,29 @@ var stories = []struct {
 	{name: "a register: who read it as never written comes first, though others wrote it too", text: `
 		1: r x nil, w x 1, w y 1
 		2: w x 2, w y 2
-		3: r x 1, r y 2`, strongest: StrictSerializable},
+		3: r x 1, r y 2`, kinds: "no-order", strongest: ReadCommitted},
+	{name: "a register: a fractured read of blind writes", text: `
+		1: w a 5, w b 5
+		2: w a 6, w b 6
+		3: r a 6, r b 5`, kinds: "no-order", strongest: ReadCommitted,
+		says: "T3 read a = 6, the value of T2, so T1, which wrote another value, is not between them"},
+	{name: "a register: a value that is written again", text: `
+		1 @0-1: w x 7
+		2 @2-3: w x 8
+		3 info @4: w x 7
+		4 @6-7: r x 7`, strongest: StrictSerializable},
+	{name: "a register: a value that is written again too late", text: `
+		1 @0-1: w x 7
+		2 @2-3: w x 8
+		4 @4-5: r x 7
+		3 @6-7: w x 7`, kinds: "no-order", strongest: StrongSessionSerializable},
+	{name: "a register: a value that only failed transactions wrote", text: `
+		1 fail: w x 7
+		2 fail: w x 7
+		3: r x 7`, kinds: "G1a", strongest: ReadUncommitted},
+	{name: "appends that see only themselves", text: `
+		1: append q 3, r q [3]
+		2: append q 4, r q [4]`, kinds: "G2-item lost-update", strongest: ReadCommitted, says: "appended to the same version of q"},
 	{name: "a register: a write goes unseen by a later one", text: `
 		1 @0-10: w x 1
 		2 @11-12: r x nil`, kinds: "G-single-realtime", strongest: StrongSessionSerializable},

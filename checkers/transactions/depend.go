@@ -131,13 +131,21 @@ func (c *check) unreadAppends(k int32) []sink {
 }
 
 // updates returns, for each committed transaction that wrote a key after reading it, the last read
-// before the first write.
+// before the first write. A read of a list also shows the version on which an earlier append was made, so
+// it counts if there is no read before.
 func (c *check) updates(k int32) map[int32]int32 {
 	updates := make(map[int32]int32)
 	for _, w := range c.keys[k].writes {
 		wrote := &c.writes[w]
 		if at := c.seen[wrote.micro]; at != none && c.own[wrote.micro] == none && c.txns[wrote.txn].Type == OK {
 			updates[wrote.txn] = at
+		}
+	}
+	if c.keys[k].list {
+		for _, at := range c.keys[k].reads {
+			if c.own[at] != none && c.seen[at] == none {
+				updates[c.of[at]] = at
+			}
 		}
 	}
 	return updates

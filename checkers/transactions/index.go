@@ -26,7 +26,7 @@ type keyIndex struct {
 	name     string
 	list     bool
 	register bool
-	excluded string  // why the key is ignored; empty: it is not
+	excluded string  // why the cycle search ignores the key; empty: it does not
 	reads    []int32 // micro-operations of transactions that are OK
 	writes   []int32 // of all transactions
 }

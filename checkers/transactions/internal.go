@@ -11,7 +11,7 @@ import (
 func (c *check) checkInternal() {
 	for k := range c.keys {
 		key := &c.keys[k]
-		if key.excluded != "" {
+		if key.excluded != "" && key.list {
 			continue
 		}
 		for _, at := range key.reads {

@@ -35,7 +35,9 @@ func (c *check) orders() {
 		}
 		key := &c.keys[k]
 		switch {
+		case key.excluded != "" && key.list:
 		case key.excluded != "":
+			c.checkRepeatedValues(int32(k))
 		case key.list:
 			c.orderList(int32(k))
 		default:
@@ -146,6 +148,30 @@ func (c *check) checkRegisterRead(at int32) {
 	case Info:
 		c.happened[wrote.txn] = true
 	case OK:
+	}
+}
+
+// checkRepeatedValues reports the reads of a register that none of the writes of their value can explain.
+func (c *check) checkRepeatedValues(k int32) {
+	visible := make(map[int64]bool)
+	for _, w := range c.keys[k].writes {
+		if wrote := &c.writes[w]; wrote.last && c.txns[wrote.txn].Type != Fail {
+			visible[c.value(w)] = true
+		}
+	}
+	for _, at := range c.keys[k].reads {
+		m := c.micro(at)
+		if m.Nil || c.own[at] != none || !c.step(1) || visible[m.Value] {
+			continue
+		}
+		switch w := c.writer(k, m.Value); {
+		case w == none:
+			c.reportPhantom(at, m.Value)
+		case c.txns[c.writes[w].txn].Type == Fail:
+			c.reportAborted(at, w)
+		default:
+			c.reportIntermediate(at, w)
+		}
 	}
 }
 

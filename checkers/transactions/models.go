@@ -178,4 +178,6 @@ const (
 	GNonadjacent Kind = "G-nonadjacent"
 	// G2Item is a cycle with two adjacent anti-dependencies.
 	G2Item Kind = "G2-item"
+	// NoOrder: the reads force no cycle by themselves, but each order of the writes leads to one.
+	NoOrder Kind = "no-order"
 )

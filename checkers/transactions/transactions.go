@@ -1,5 +1,6 @@
 // Package transactions decides which isolation level a history of transactions can have had, from the
-// cycles of its dependency graph. It supports append-only lists and registers with unique values.
+// cycles of its dependency graph and by a search for an order. It supports append-only lists with unique
+// elements, and registers.
 //
 // The definitions are those of Adya, "Weak Consistency: A Generalized Theory" (1999). To infer the order
 // of versions from the results of clients is the idea of Kingsbury and Alvaro, "Elle: Inferring
@@ -8,16 +9,17 @@
 // Snapshot Isolation" (PODC 2016).
 //
 // Guarantees. A reported anomaly occurs in every execution that could have given this history: it rules
-// out the model that it names and all stronger ones. The converse is true for lists whose elements were
-// all read at the end: there, every anomaly is reported. For registers, the order of versions is only
-// partly known, so that an anomaly may remain undetected.
+// out the model that it names and all stronger ones. The reads show the order of a key's versions only in
+// part, so a history without a forbidden cycle may still violate the model. Then a search for an order of
+// the transactions decides it, also if a register's values repeat. If the search reaches its limits, the
+// result of the cycle search stands, and [Result.Proven] is false.
 //
 // An indeterminate transaction took effect if another one read its writes; otherwise it is ignored. The
 // reads of failed and indeterminate transactions are ignored.
 //
 // Time and memory are linear in the size of the history (including the lists that were read), except for
 // the order of register versions by real time, which takes that times the number of concurrent
-// transactions. [Options.Limit] bounds both.
+// transactions, and for the search, which takes some seconds at most. [Options.Limit] bounds both.
 package transactions
 
 import (
@@ -43,7 +45,7 @@ const (
 type Micro struct {
 	F     string  // "append" to a list, "w" writes a register, "r" reads either
 	Key   string  // a key is a list or a register, never both
-	Value int64   // the value appended or written, unique for the key; or the result of reading a register
+	Value int64   // the value appended or written, which is unique in a list; or the result of reading a register
 	List  []int64 // the result of reading a list
 	Nil   bool    // the read found nothing: a register never written, or an empty list
 }
@@ -138,14 +140,17 @@ func (v *Verdict) UnmarshalText(text []byte) error {
 
 // Result is the result of a check.
 type Result struct {
-	Verdict   Verdict      `json:"verdict"`          // on Options.Model
-	Reason    string       `json:"reason,omitempty"` // why the verdict is Unknown
+	Verdict Verdict `json:"verdict"`          // on Options.Model
+	Reason  string  `json:"reason,omitempty"` // why the verdict is Unknown
+	// Proven: the verdict is Valid, and the history certainly satisfies the model. Otherwise Valid only means that no
+	// anomaly was found.
+	Proven    bool         `json:"proven,omitempty"`
 	Anomalies []Anomaly    `json:"anomalies,omitempty"`
 	Counts    map[Kind]int `json:"counts,omitempty"`   // anomalies by kind, including those without an explanation
 	Violated  []Model      `json:"violated,omitempty"` // the excluded models, each after the weaker ones
 	// the last model up to StrictSerializable that is not excluded; 0: none
 	Strongest Model       `json:"strongest"`
-	Unchecked []Unchecked `json:"unchecked,omitempty"` // keys that were ignored
+	Unchecked []Unchecked `json:"unchecked,omitempty"` // keys that the cycle search ignored
 	Txns      int         `json:"transactions"`        // committed transactions, and indeterminate ones that took effect
 	Edges     int         `json:"edges"`               // dependencies in the graph
 }
@@ -200,6 +205,7 @@ func Check(txns []Txn, options Options) Result {
 	c.orders()
 	c.depend()
 	c.cycles()
+	c.decide()
 	return c.finish()
 }
 
@@ -212,6 +218,7 @@ type check struct {
 	options  Options
 	found    Result
 	ruledOut []strength // what was found so far
+	proven   []Model
 	lists    []listOrder
 	observed []observation // reads and writes of registers, by key; nil: not computed yet
 	seeker   *seeker
@@ -258,7 +265,9 @@ func (c *check) finish() Result {
 	if r.Reason == "" {
 		r.Reason = c.spent
 	}
-	if r.Reason == "" && len(r.Unchecked) > 0 {
+	// Unlike proved, this asks only for the absence of the anomalies that this package knows.
+	free := slices.ContainsFunc(c.proven, func(m Model) bool { return m.Implies(c.options.Model) })
+	if r.Reason == "" && len(r.Unchecked) > 0 && !free {
 		r.Reason = fmt.Sprintf("%d keys were not checked, such as %s: %s",
 			len(r.Unchecked), r.Unchecked[0].Key, r.Unchecked[0].Why)
 	}
@@ -266,7 +275,7 @@ func (c *check) finish() Result {
 	case c.violated(c.options.Model):
 		r.Verdict, r.Reason = Invalid, ""
 	case r.Reason == "":
-		r.Verdict = Valid
+		r.Verdict, r.Proven = Valid, c.proved(c.options.Model)
 	}
 	return r
 }

@@ -1,0 +1,205 @@
+package transactions
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/capsize-raft/capsize/checkers/internal/polygraph"
+)
+
+// The dependency graph has only the edges that the reads force. If it has no forbidden cycle, the writes that no read
+// orders may still have no order that works. This file searches for one.
+
+// searched are the models that the search decides, each before those that it implies. A stronger model is easier to
+// decide, because its order leaves fewer choices.
+var searched = [...]Model{
+	StrictSerializable, StrongSnapshotIsolation, StrongSessionSerializable, StrongSessionSnapshotIsolation,
+	Serializable, SnapshotIsolation, StrongSessionReadCommitted, ReadCommitted,
+}
+
+const (
+	maxSearched    = 200_000     // transactions; with more, the search needs more memory than all the rest
+	maxSearchSteps = 300_000_000 // for each model: one or two seconds
+)
+
+// decide tries to prove or to refute the model of the options, unless a cycle has refuted it.
+func (c *check) decide() {
+	model := c.options.Model
+	if c.violated(model) || c.over() {
+		return
+	}
+	c.proveByCycles()
+	if c.proved(model) || len(c.txns) > maxSearched {
+		return
+	}
+	history, positions := c.polygraph()
+	complete := !slices.ContainsFunc(c.keys, func(k keyIndex) bool { return k.list && k.excluded != "" })
+	var weakest Model // that is refuted
+	var refutation polygraph.Result
+	for _, m := range searched {
+		if c.violated(m) || c.proved(m) || !m.Implies(model) && !model.Implies(m) {
+			continue
+		}
+		switch result := polygraph.Check(history, c.searchOptions(m)); {
+		case result.Outcome == polygraph.Legal && complete:
+			c.proven = append(c.proven, m)
+		case result.Outcome == polygraph.Illegal:
+			c.ruleOut(models[m].forbids)
+			if model.Implies(m) {
+				weakest, refutation = m, result
+			}
+		}
+		if c.proved(model) {
+			break
+		}
+	}
+	if weakest != 0 {
+		c.report(NoOrder, weakest, func() Anomaly { return c.explainNoOrder(refutation, positions) })
+	}
+}
+
+// proveByCycles notes the models for which a graph without forbidden cycles is a proof. Read committed does not depend
+// on the order of a register's versions. In a list, reads order all elements that matter to a serial order.
+func (c *check) proveByCycles() {
+	if len(c.found.Unchecked) > 0 {
+		return
+	}
+	onlyLists := !slices.ContainsFunc(c.keys, func(k keyIndex) bool { return k.register })
+	for _, m := range searched {
+		if shape := models[m].forbids.shape; !c.violated(m) && (shape == readCycle || shape == anyCycle && onlyLists) {
+			c.proven = append(c.proven, m)
+		}
+	}
+}
+
+// proved reports whether a proven model implies m.
+func (c *check) proved(m Model) bool {
+	if m == MonotonicAtomicView { // it forbids more than the anomalies that this package looks for
+		m = SnapshotIsolation
+	}
+	return slices.ContainsFunc(c.proven, func(stronger Model) bool { return stronger.Implies(m) })
+}
+
+// searchOptions returns the options for a model. The search has a copy of the budget, because the result of the cycle
+// search stands if it ends.
+func (c *check) searchOptions(m Model) polygraph.Options {
+	rest, forbids := c.budget, models[m].forbids
+	options := polygraph.Options{
+		Isolation: map[uint8]polygraph.Isolation{
+			readCycle: polygraph.Committed, snapshotCycle: polygraph.Snapshot, anyCycle: polygraph.Serial,
+		}[forbids.shape],
+		Order: map[uint8]polygraph.Order{
+			byDependency: polygraph.AnyOrder, byProcess: polygraph.ProcessOrder, byRealtime: polygraph.RealTime,
+		}[forbids.order],
+		MaxSteps: maxSearchSteps,
+		Stopped:  func() bool { return !rest.step(stepsPerCheck) },
+	}
+	if c.limit.Memory > 0 {
+		options.MaxMemory = max(1, c.limit.Memory-c.used)
+	}
+	return options
+}
+
+// polygraph returns the transactions that may have taken effect, and the position of each. A list becomes a register
+// that holds its last element, and whose writers have the order of the elements.
+func (c *check) polygraph() (history *polygraph.History, positions []int32) {
+	history = &polygraph.History{Keys: len(c.keys)}
+	numbers := make([]int32, len(c.txns))
+	for t := range int32(len(c.txns)) {
+		if txn := &c.txns[t]; txn.Type != Fail {
+			numbers[t], positions = int32(len(positions)), append(positions, t)
+			history.Txns = append(history.Txns, polygraph.Txn{Process: txn.Process, Call: txn.Call, Return: c.returned(t)})
+		}
+	}
+	for k := range int32(len(c.keys)) {
+		key := &c.keys[k]
+		if key.list && key.excluded != "" {
+			continue
+		}
+		for _, at := range key.reads {
+			if read, external := c.access(at); external {
+				txn := &history.Txns[numbers[c.of[at]]]
+				txn.Reads = append(txn.Reads, read)
+			}
+		}
+		for _, w := range key.writes {
+			if wrote := &c.writes[w]; wrote.last && c.txns[wrote.txn].Type != Fail {
+				txn := &history.Txns[numbers[wrote.txn]]
+				txn.Writes = append(txn.Writes, polygraph.Access{Key: k, Value: c.value(w)})
+			}
+		}
+		if key.list {
+			c.appendOrder(k, func(first, second int32) {
+				history.Known = append(history.Known, polygraph.Pair{First: numbers[first], Second: numbers[second], Key: k})
+			})
+		}
+	}
+	return history, positions
+}
+
+// access returns what a read found of the writes of other transactions, if it shows that.
+func (c *check) access(at int32) (read polygraph.Access, external bool) {
+	read = polygraph.Access{Key: c.key[at], Nil: true}
+	if c.keys[read.Key].list {
+		if list := c.list(at); len(list) > 0 {
+			read.Value, read.Nil = list[len(list)-1], false
+		}
+		return read, true
+	}
+	if m := c.micro(at); !m.Nil {
+		read.Value, read.Nil = m.Value, false
+	}
+	return read, c.own[at] == none
+}
+
+// appendOrder calls precedes with the writers of adjacent elements of a list, and with the writer of its last element
+// and each writer of an element that no read contains.
+func (c *check) appendOrder(k int32, precedes func(first, second int32)) {
+	order := &c.lists[k]
+	if order.agreed == 0 {
+		return
+	}
+	last := none
+	for _, value := range c.list(order.longest)[:order.agreed] {
+		t := c.writes[c.writer(k, value)].txn
+		if last != none && last != t {
+			precedes(last, t)
+		}
+		last = t
+	}
+	for _, w := range c.keys[k].writes {
+		if wrote := &c.writes[w]; wrote.at == none && wrote.txn != last && c.txns[wrote.txn].Type != Fail {
+			precedes(last, wrote.txn)
+		}
+	}
+}
+
+// maxCore is the number of transactions that an anomaly without a cycle lists.
+const maxCore = 40
+
+func (c *check) explainNoOrder(refutation polygraph.Result, positions []int32) Anomaly {
+	name := func(t int32) string { return c.name(positions[t]) }
+	clauses := refutation.Explain(polygraph.Words{
+		Txn: name,
+		Read: func(t int32, read polygraph.Access) string {
+			at := c.first[positions[t]]
+			for ; ; at++ {
+				if found, external := c.access(at); external && found == read && c.micro(at).F == "r" {
+					return name(t) + " " + c.read(at)
+				}
+			}
+		},
+		Known: func(p polygraph.Pair) string {
+			return fmt.Sprintf("the reads of %s show that %s appended before %s", c.keys[p.Key].name, name(p.First),
+				name(p.Second))
+		},
+	})
+	txns := refutation.Txns()
+	a := Anomaly{Text: fmt.Sprintf("%s: no order of %d transactions meets all of these conditions:\n  %s",
+		NoOrder, len(txns), strings.Join(clauses, ";\n  "))}
+	for _, t := range txns[:min(len(txns), maxCore)] {
+		a.Txns = append(a.Txns, int(positions[t]))
+	}
+	return a
+}

@@ -1,0 +1,137 @@
+package transactions
+
+import (
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"testing"
+
+	"github.com/capsize-raft/capsize/checkers/internal/soak"
+)
+
+// readsCommitted reports whether the transactions have an order of commits in which each read returns, below the writes
+// of its own transaction, some state that earlier commits left.
+func readsCommitted(txns []Txn, before func(a, b *Txn) bool) bool {
+	done := make([]bool, len(txns))
+	var search func(states []store) bool
+	search = func(states []store) bool {
+		missing := false
+		for i := range txns {
+			missing = missing || txns[i].Type == OK && !done[i]
+			if done[i] || txns[i].Type == Fail || early(txns, done, i, before) {
+				continue
+			}
+			writes, legal := Txn{Type: txns[i].Type}, true
+			for _, m := range txns[i].Micros {
+				if m.F != "r" {
+					writes.Micros = append(writes.Micros, m)
+					continue
+				}
+				upToRead := Txn{Type: writes.Type, Micros: append(slices.Clone(writes.Micros), m)}
+				legal = legal && slices.ContainsFunc(states, func(s store) bool { _, ok := run(&upToRead, s); return ok })
+			}
+			if !legal {
+				continue
+			}
+			next := maps.Clone(states[len(states)-1])
+			wrote, _ := run(&writes, next)
+			maps.Copy(next, wrote)
+			if done[i] = true; search(append(states, next)) {
+				return true
+			}
+			done[i] = false
+		}
+		return !missing
+	}
+	return search([]store{{}})
+}
+
+// repeat maps the values of registers to a few.
+func repeat(txns []Txn, values int64) {
+	for i := range txns {
+		for j := range txns[i].Micros {
+			txns[i].Micros[j].Value %= values
+		}
+	}
+}
+
+// The brute force has no definition of the three models that are not always proven. Each of them must be valid if the
+// next stronger one holds, and may be proven only then.
+var nextStronger = map[Model]Model{
+	ReadUncommitted: ReadCommitted, StrongSessionReadUncommitted: StrongSessionReadCommitted,
+	MonotonicAtomicView: SnapshotIsolation,
+}
+
+func TestEveryModelIsDecidedAsByBruteForce(t *testing.T) {
+	refuted, bySearch := make(map[Model]int), 0
+	for seed := range soak.Count(t, 3000) {
+		rng := rand.New(rand.NewPCG(4, uint64(seed)))
+		txns := small(rng, seed%3 > 0, rng.IntN(2) == 0)
+		if len(txns) > 5 {
+			continue
+		}
+		if seed%3 == 2 {
+			repeat(txns, 2+rng.Int64N(2))
+		}
+		holds := truth(txns)
+		holds[RepeatableRead] = holds[Serializable]
+		holds[ReadCommitted] = readsCommitted(txns, anyOrder)
+		holds[StrongSessionReadCommitted] = readsCommitted(txns, sessionOrder)
+		for _, m := range Models() {
+			result := Check(txns, Options{Model: m})
+			ok := result.Proven == holds[m] && (result.Verdict == Invalid) != holds[m]
+			if stronger, is := nextStronger[m]; is {
+				holds[m] = holds[stronger]
+				ok = result.Proven == holds[m] && (!holds[m] || result.Verdict == Valid)
+			}
+			explained := slices.ContainsFunc(result.Anomalies, func(a Anomaly) bool { return m.Implies(a.RulesOut) })
+			if !ok || explained != (result.Verdict == Invalid) {
+				t.Fatalf("seed %d, %v: brute force says %v, but %+v\n%s", seed, m, holds[m], result, script(txns))
+			}
+			for _, violated := range result.Violated {
+				if holds[violated] {
+					t.Fatalf("seed %d: %v holds, but %+v\n%s", seed, violated, result, script(txns))
+				}
+			}
+			if result.Verdict == Invalid {
+				refuted[m]++
+			}
+			bySearch += result.Counts[NoOrder]
+		}
+	}
+	if len(refuted) < len(Models()) || bySearch == 0 {
+		t.Errorf("refuted %v, %d by the search: this proves little", refuted, bySearch)
+	}
+}
+
+func TestLongerHistoriesOfCorrectStoresAreProven(t *testing.T) {
+	for seed := range soak.Count(t, 24) {
+		rng := rand.New(rand.NewPCG(5, uint64(seed)))
+		p := plan{
+			discipline: discipline(seed % int(readUncommitted)), registers: seed%4 > 0, txns: 300, clients: 2 + rng.IntN(6),
+			keys: 2 + rng.IntN(6), microsMost: 4, infos: 0.03, fails: 0.05,
+		}
+		txns := simulate(p, rng)
+		if p.registers && seed%2 == 0 && p.discipline != sessions && p.discipline != serializable {
+			repeat(txns, 5)
+		}
+		if result := Check(txns, Options{Model: promises[p.discipline]}); !result.Proven {
+			t.Errorf("seed %d, %+v: %v, not proven: %s", seed, p, result.Verdict, result.Reason)
+		}
+	}
+}
+
+func TestTheCycleSearchStandsIfTheSearchHasNoMemory(t *testing.T) {
+	txns := traffic(2000, 10, true)
+	if result := Check(txns, Options{}); !result.Proven {
+		t.Errorf("without a limit: %+v", result)
+	}
+	for memory := int64(1 << 16); ; memory += memory / 8 {
+		if result := Check(txns, Options{Limit: Limit{Memory: memory}}); result.Verdict != Unknown {
+			if result.Verdict != Valid || result.Proven {
+				t.Errorf("with %d bytes: %+v", memory, result)
+			}
+			return
+		}
+	}
+}
