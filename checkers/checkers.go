@@ -56,7 +56,7 @@ type Run struct {
 // Limits bound the resources of a checker, and name the directory of its pictures.
 type Limits struct {
 	Timeout time.Duration // 0: none
-	Memory  uint64        // bytes by which the heap of this process may grow; 0: no limit
+	Memory  uint64        // resident bytes of the whole process; 0: no limit
 	Dir     string        // the run directory; empty: no pictures
 }
 

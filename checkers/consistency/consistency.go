@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 )
 
 // Model is a consistency model by its name. The empty Model is the strictest that a workload can have.
@@ -42,6 +43,9 @@ const (
 	// Eventual: an acknowledged change is not lost. Until the end, a read may miss it.
 	Eventual Model = "eventual"
 )
+
+// Convergence is the time that a store gets to become consistent under [Eventual], after all changes and faults.
+const Convergence = 5 * time.Second
 
 // implied has the models that a model implies directly.
 var implied = map[Model][]Model{

@@ -4,21 +4,20 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"runtime"
-	"runtime/metrics"
 	"sync"
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/checkers/internal/memory"
 )
 
 // budget limits the time and memory of searches. Deciding linearizability is NP-complete in general, so
 // each search must be cancellable: its context ends with the reason as the cause.
 type budget struct {
-	memory  uint64
-	heapMax uint64
-	cancel  context.CancelFunc
-	ctx     context.Context
+	memory uint64
+	limit  memory.Limit
+	cancel context.CancelFunc
+	ctx    context.Context
 
 	mu       sync.Mutex
 	running  []*searching // oldest first
@@ -29,24 +28,26 @@ type searching struct{ end context.CancelCauseFunc }
 
 // newBudget starts a budget. The caller must close it. A timeout or memory of 0 is no limit.
 func newBudget(ctx context.Context, limits checkers.Limits) *budget {
-	b := &budget{memory: limits.Memory}
-	if limits.Timeout > 0 {
-		b.ctx, b.cancel = context.WithTimeoutCause(ctx, limits.Timeout,
-			fmt.Errorf("the time budget of %s ended", limits.Timeout))
-	} else {
-		b.ctx, b.cancel = context.WithCancel(ctx)
-	}
+	b := &budget{memory: limits.Memory, limit: memory.Begin(limits.Memory)}
+	b.ctx, b.cancel = withTimeout(ctx, limits.Timeout)
 	if limits.Memory > 0 {
-		runtime.GC() // present garbage must not count as available
-		b.heapMax = heap() + limits.Memory
 		b.watching.Go(b.watch)
 	}
 	return b
 }
 
+// withTimeout returns a context that ends with a reason for people. A timeout of 0 is no limit.
+func withTimeout(ctx context.Context, timeout time.Duration) (context.Context, context.CancelFunc) {
+	if timeout <= 0 {
+		return context.WithCancel(ctx)
+	}
+	return context.WithTimeoutCause(ctx, timeout, fmt.Errorf("the time budget of %s ended", timeout))
+}
+
 func (b *budget) close() {
 	b.cancel()
 	b.watching.Wait()
+	b.limit.End()
 }
 
 // begin returns a context for one search. The caller must call done after it.
@@ -80,31 +81,29 @@ func cancelReason(ctx context.Context) string {
 	return "the check was interrupted"
 }
 
-const (
-	watchEvery   = 5 * time.Millisecond
-	collectEvery = 100 * time.Millisecond // at most, when the heap looks too large
-)
+const watchEvery = 5 * time.Millisecond
 
 // watch cancels the oldest search when the memory is used up: it is likely to use most of it.
 func (b *budget) watch() {
 	ticker := time.NewTicker(watchEvery)
 	defer ticker.Stop()
-	var collected time.Time
 	for {
 		select {
 		case <-b.ctx.Done():
 			return
 		case <-ticker.C:
 		}
-		if heap() <= b.heapMax || time.Since(collected) < collectEvery {
-			continue
-		}
-		collected = time.Now()
-		runtime.GC() // the heap may be garbage only
-		if heap() > b.heapMax {
+		if b.searches() && b.limit.Reached() {
 			b.endOldest()
 		}
 	}
+}
+
+// searches reports whether a search is running.
+func (b *budget) searches() bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return len(b.running) > 0
 }
 
 func (b *budget) endOldest() {
@@ -113,11 +112,4 @@ func (b *budget) endOldest() {
 	if len(b.running) > 0 {
 		b.running[0].end(fmt.Errorf("the memory budget of %d MiB ended", b.memory>>20))
 	}
-}
-
-// heap returns the size of the heap's objects in bytes, garbage included.
-func heap() uint64 {
-	sample := []metrics.Sample{{Name: "/memory/classes/heap/objects:bytes"}}
-	metrics.Read(sample)
-	return sample[0].Value.Uint64()
 }

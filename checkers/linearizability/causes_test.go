@@ -129,7 +129,7 @@ func TestOnlyTheActualCauseIsReported(t *testing.T) {
 	words := []struct{ cause, sign string }{ // the first that fits counts
 		{"lost or twice", ", unless the write of"},
 		{"twice", "took effect twice"},
-		{"differ", "the nodes hold different values"},
+		{"differ", "a replica lags or has diverged"},
 		{"stale", "a stale read"},
 		{"lost", "lost"},
 		{"", ""},

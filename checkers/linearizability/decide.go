@@ -75,7 +75,7 @@ func (c *Checker) decideByResults(b *budget, operations []histories.Operation) d
 			return d
 		}
 	}
-	return c.search(b, operations)
+	return c.tailored(operations).search(b, operations)
 }
 
 // decideRegister decides a register by its unique values if possible, else by a search.

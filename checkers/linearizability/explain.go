@@ -20,26 +20,40 @@ import (
 
 const (
 	maxExplainTime  = 15 * time.Second // for all violations of a run
-	maxAround       = 40               // operations listed around a violation
-	maxCore         = 200              // operations of a core; a longer one explains nothing
-	maxPictures     = 20               // of a run: a broken system may violate hundreds of keys
-	maxPictured     = 300              // operations in a picture
-	maxAfter        = 8                // of maxAround, invoked after the violation
-	maxVerified     = 5000             // operations of a key that Porcupine verifies without a core
-	maxVerifySteps  = 2_000_000        // of Porcupine for the verification of a core
-	maxPictureSteps = 200_000          // and for a picture, which may show a partial search
+	minExplainTime  = time.Second / 2
+	maxAround       = 40        // operations listed around a violation
+	maxCore         = 200       // operations of a core; a longer one explains nothing
+	maxPictures     = 20        // of a run: a broken system may violate hundreds of keys
+	maxPictured     = 300       // operations in a picture
+	maxAfter        = 8         // of maxAround, invoked after the violation
+	maxVerified     = 5000      // operations of a key that Porcupine verifies without a core
+	maxVerifySteps  = 2_000_000 // of Porcupine for the verification of a core
+	maxPictureSteps = 200_000   // and for a picture, which may show a partial search
 )
+
+// explainTime returns the time for explanations: what the check has left, but enough for most of them in any case.
+func (c *Checker) explainTime(check context.Context) time.Duration {
+	deadline, limited := check.Deadline()
+	if !limited {
+		return maxExplainTime
+	}
+	left := time.Until(deadline)
+	if c.promisesLess() {
+		left /= 8 // the rest is for the promised model
+	}
+	return min(max(left, minExplainTime), maxExplainTime)
+}
 
 // explainAll explains why keys are not linearizable, the earliest violation first. It has a time budget
 // of its own. What it does not reach in time has no explanation; the verdicts do not change. If Porcupine
 // disputes a violation, there are no violations, and defect describes the disagreement.
 func (c *Checker) explainAll(
-	ctx context.Context, run *checkers.Run, violated []*key,
+	ctx context.Context, timeout time.Duration, run *checkers.Run, violated []*key,
 ) (violations []checkers.Violation, defect string) {
 	if len(violated) == 0 {
 		return nil, ""
 	}
-	budget := newBudget(ctx, checkers.Limits{Timeout: maxExplainTime, Memory: c.Limits.Memory})
+	budget := newBudget(ctx, checkers.Limits{Timeout: timeout, Memory: c.Limits.Memory})
 	defer budget.close()
 	s := &shrinker{checker: c, budget: budget}
 	var prefixes []illegalPrefix
@@ -54,6 +68,7 @@ func (c *Checker) explainAll(
 			Key: prefix.key.name, At: prefix.last.Return, Method: string(prefix.decided.method),
 			Around: around(prefix.key.operations, prefix.last),
 		}
+		s.checker = c.tailored(prefix.key.operations)
 		core, text, verified := s.explain(prefix)
 		if s.disputed {
 			return nil, fmt.Sprintf("the method %q rejects the operations of %s up to %s, but %s", v.Method,
@@ -70,7 +85,7 @@ func (c *Checker) explainAll(
 			v.Order = s.reversed(prefix, v.Core)
 		}
 		if i < maxPictures {
-			v.Picture = c.draw(s, prefix, core)
+			v.Picture = s.checker.draw(s, prefix, core)
 		}
 		if len(v.Core) > 0 {
 			v.Situation = checkers.SituationOf(run, v.Core[0].Call, v.At)
@@ -133,9 +148,9 @@ func (s *shrinker) contradiction(c illegalPrefix) (core []histories.Operation, t
 		return nil, fmt.Sprintf("%s has no place in any order: whichever concurrent and indeterminate operations had taken "+
 			"effect, the sum was another one", describe(c.last))
 	}
-	return nil, fmt.Sprintf("the first %d operations have no linearization (no smaller core was found within %s); the "+
+	return nil, fmt.Sprintf("the first %d operations have no linearization (no smaller core was found in time); the "+
 		"violation occurs when %s completes",
-		len(c.operations), maxExplainTime, describe(c.last))
+		len(c.operations), describe(c.last))
 }
 
 // stuck describes the longest partial linearization of a violated history.

@@ -56,7 +56,7 @@ func (v *registerViolation) cause(c *conflict) string {
 	newer, there := v.newerValue(later)
 	switch {
 	case there && later.quiet && v.diverged(later, newer):
-		return fmt.Sprintf("the nodes hold different values at the end, %s: %s", later.byNode(), fact)
+		return fmt.Sprintf("a replica lags or has diverged, because the last reads returned %s: %s", later.byNode(), fact)
 	case there:
 		overwritten := ""
 		if value := newer.Output.String(); value != c.new.name {

@@ -32,9 +32,6 @@ func (c *Checker) CheckFile(ctx context.Context, run *checkers.Run, path string)
 		evidence.Operations += k.counted
 		informative += k.informative
 		if until := k.undecided(ctx); until >= 0 {
-			if c.promisesLess() {
-				until = math.MaxInt // a weaker model needs the whole history
-			}
 			open[k.name] = &window{until: until}
 		} else {
 			evidence.Methods[string(ByValues)]++
@@ -43,6 +40,9 @@ func (c *Checker) CheckFile(ctx context.Context, run *checkers.Run, path string)
 	}
 	if len(open) == 0 {
 		return result(evidence, informative), nil
+	}
+	if c.promisesLess() { // a weaker model needs all keys
+		return c.checkPart(ctx, run, path, func(*histories.Event) bool { return true })
 	}
 	part, err := c.checkPart(ctx, run, path, func(e *histories.Event) bool {
 		return e.Process < 0 || open[e.Key].includes(e)
@@ -58,12 +58,7 @@ func (c *Checker) CheckFile(ctx context.Context, run *checkers.Run, path string)
 		evidence.Methods[method] += keys
 	}
 	evidence.Undecided, evidence.Violations = found.Undecided, found.Violations
-	if !c.promisesLess() {
-		return result(evidence, informative), nil // the loaded part of a violated key is not enough for weaker models
-	}
-	evidence.Satisfied, evidence.Violated = found.Satisfied, found.Violated
-	part.Evidence = evidence
-	return part, nil
+	return result(evidence, informative), nil // the loaded part of a violated key is not enough for weaker models
 }
 
 // undecided returns the event up to which a key must be loaded, or -1 if it is decided.

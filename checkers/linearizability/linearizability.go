@@ -72,7 +72,13 @@ func (c *Checker) Check(ctx context.Context, run *checkers.Run) checkers.Result 
 		evidence.Operations += k.counted
 		informative += k.informative
 	}
-	budget := newBudget(ctx, c.Limits)
+	whole, cancel := withTimeout(ctx, c.Limits.Timeout)
+	defer cancel()
+	limits := c.Limits
+	if c.promisesLess() {
+		limits.Timeout /= 8 // the rest is for the promised model
+	}
+	budget := newBudget(whole, limits)
 	c.decideAll(budget, keys)
 	budget.close()
 	var violated []*key
@@ -90,13 +96,13 @@ func (c *Checker) Check(ctx context.Context, run *checkers.Run) checkers.Result 
 		}
 	}
 	var defect string
-	if evidence.Violations, defect = c.explainAll(ctx, run, violated); defect != "" {
+	if evidence.Violations, defect = c.explainAll(ctx, c.explainTime(whole), run, violated); defect != "" {
 		return checkers.Result{
 			Verdict: checkers.Unknown, Defect: defect, Evidence: evidence,
 			Summary: "the checker has a bug, which is no evidence about the system: " + defect,
 		}
 	}
-	return c.weigh(ctx, result(evidence, informative), keys)
+	return c.weigh(whole, run, result(evidence, informative), keys)
 }
 
 // result makes the result from the evidence and the number of informative operations.

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"runtime/metrics"
 	"slices"
 	"strings"
 	"sync"
@@ -374,7 +375,7 @@ func TestViolationsAreExplained(t *testing.T) {
 		},
 		"replicas that differ": {
 			"p1 n2 write 28\np1 ok\np2 n3 write 30\np2 ok\np3 n2 read\np3 ok 28\np4 n1 read\np4 ok 30\np5 n3 read\np5 ok 28\np6 n2 read\np6 ok 28\np4 n1 read\np4 ok 30", 3,
-			[]string{"different values at the end, 28 on n2, n3 and 30 on n1: "},
+			[]string{"a replica lags or has diverged, because the last reads returned 28 on n2, n3 and 30 on n1: "},
 		},
 		"an old value on all nodes": {
 			"p1 n1 write 1\np1 ok\np2 n2 write 2\np2 ok\np3 n1 read\np3 ok 2\np4 n1 read\np4 ok 1\np5 n2 read\np5 ok 1\np6 n3 read\np6 ok 1", 3,
@@ -621,6 +622,13 @@ func TestTheTimeBudgetEndsInUnknown(t *testing.T) {
 	if result.Verdict != checkers.Unknown || len(e.Undecided) != 1 || e.Undecided[0].Key != "k1" || !strings.Contains(result.Summary, "k1 (the time budget of 100ms ended)") {
 		t.Errorf("%s: %s", result.Verdict, result.Summary)
 	}
+}
+
+// heap returns the size of the heap's objects in bytes, garbage included.
+func heap() uint64 {
+	sample := []metrics.Sample{{Name: "/memory/classes/heap/objects:bytes"}}
+	metrics.Read(sample)
+	return sample[0].Value.Uint64()
 }
 
 func TestTheMemoryBudgetEndsInUnknown(t *testing.T) {

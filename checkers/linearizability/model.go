@@ -24,6 +24,8 @@ func (o Object) Model() porcupine.Model {
 		return models.Queue()
 	case Mutex:
 		return models.Mutex()
+	case Text:
+		return models.Text()
 	}
 	return porcupine.Model{}
 }
@@ -36,6 +38,16 @@ func (c *Checker) completed() *Checker {
 	complete := *c
 	complete.Model = c.Object.Model()
 	return &complete
+}
+
+// tailored returns the checker with a model that has fewer states, and gives the same answers for these operations.
+func (c *Checker) tailored(operations []histories.Operation) *Checker {
+	if c.Object != Text {
+		return c
+	}
+	tailored := *c
+	tailored.Model = models.TextFor(operations)
+	return &tailored
 }
 
 // unusable returns why the checker's model cannot decide anything; empty: it can.

@@ -23,4 +23,6 @@ const (
 	Queue Object = "queue"
 	// Mutex: "acquire" and "release" by a process; the revision of an acquire is its fencing token.
 	Mutex Object = "mutex"
+	// Text: "write" and "append" take a text, which may repeat; "read" returns the text, or nothing if it is empty.
+	Text Object = "text"
 )

@@ -9,41 +9,34 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 )
 
-// irregular returns operations that contradict a model below linearizability, and why; nothing if none do. Eventual
-// asks less than regular: only the last read must show the completed changes.
+// demand selects the reads that must show all completed changes, by their position. Every read must return only what
+// some operation wrote.
+type demand func(read int) bool
+
+func allReads(int) bool { return true }
+
+// irregular returns operations that contradict a model below linearizability, and why; nothing if none do. Regular
+// demands all reads, and eventual only the last ones.
 //
 // A regular object is what Lamport calls a regular register, with several writers: a read returns what the changes made
 // that completed before it, with or without each concurrent one. Its reads may disagree with each other.
-func irregular(
-	object Object, operations []histories.Operation, eventual bool,
-) (core []histories.Operation, why string) {
+func irregular(object Object, operations []histories.Operation, demanded demand) (core []histories.Operation, why string) {
 	switch object {
 	case Register:
-		return irregularRegister(operations, eventual)
+		return irregularRegister(operations, demanded)
 	case Set:
-		return irregularSet(operations, eventual)
+		return irregularSet(operations, demanded)
 	case Counter:
-		return irregularCounter(operations, eventual)
+		return irregularCounter(operations, demanded)
 	case Queue:
-		return irregularQueue(operations, eventual)
+		return irregularQueue(operations, false)
 	}
 	return nil, ""
 }
 
-// lastRead returns the position of the read that was invoked last; -1 without any.
-func lastRead(operations []histories.Operation) int {
-	last := -1
-	for i := range operations {
-		if operations[i].F == "read" && operations[i].Type == histories.OK {
-			last = i // they are in order of invoke
-		}
-	}
-	return last
-}
-
 // irregularRegister looks for a read of a value that was not written yet, or of one that had been replaced by a write
 // that began after it and ended before the read.
-func irregularRegister(operations []histories.Operation, eventual bool) (core []histories.Operation, why string) {
+func irregularRegister(operations []histories.Operation, demanded demand) (core []histories.Operation, why string) {
 	writers := make(map[int64][]int)
 	var ended []int // writes, in order of completion
 	for i := range operations {
@@ -56,7 +49,7 @@ func irregularRegister(operations []histories.Operation, eventual bool) (core []
 		}
 	}
 	slices.SortFunc(ended, func(a, b int) int { return cmp.Compare(operations[a].Returned, operations[b].Returned) })
-	last, next, newest := lastRead(operations), 0, -1
+	next, newest := 0, -1
 	for i := range operations {
 		read := &operations[i]
 		if read.F != "read" || read.Type != histories.OK || read.Stale {
@@ -67,7 +60,7 @@ func irregularRegister(operations []histories.Operation, eventual bool) (core []
 				newest = ended[next]
 			}
 		}
-		if newest >= 0 && read.Output.IsNil() && (!eventual || i == last) {
+		if newest >= 0 && read.Output.IsNil() && demanded(i) {
 			return []histories.Operation{operations[newest], *read}, fmt.Sprintf("%s, although %s had completed before",
 				clause(*read), describe(operations[newest]))
 		}
@@ -87,7 +80,7 @@ func irregularRegister(operations []histories.Operation, eventual bool) (core []
 		switch {
 		case begun < 0:
 			return []histories.Operation{*read}, fmt.Sprintf("%s, which no operation had written", clause(*read))
-		case !current && (!eventual || i == last):
+		case !current && demanded(i):
 			return []histories.Operation{operations[begun], operations[newest], *read},
 				fmt.Sprintf("%s, although %s had replaced it before", clause(*read), describe(operations[newest]))
 		}
@@ -95,9 +88,9 @@ func irregularRegister(operations []histories.Operation, eventual bool) (core []
 	return nil, ""
 }
 
-// irregularSet looks for a read with an element that no operation had added, or without one that was known: its
-// addition was acknowledged, or another read had returned it.
-func irregularSet(operations []histories.Operation, eventual bool) (core []histories.Operation, why string) {
+// irregularSet looks for a read with an element twice or one that no operation had added, or without one that was
+// known: its addition was acknowledged, or another read had returned it.
+func irregularSet(operations []histories.Operation, demanded demand) (core []histories.Operation, why string) {
 	added := make(map[int64]int)
 	known := make(map[int64]int) // element to the event from which on it is known
 	for i := range operations {
@@ -112,7 +105,6 @@ func irregularSet(operations []histories.Operation, eventual bool) (core []histo
 			}
 		}
 	}
-	last := lastRead(operations)
 	for i := range operations {
 		read := &operations[i]
 		elements, is := read.Output.Elements()
@@ -121,6 +113,9 @@ func irregularSet(operations []histories.Operation, eventual bool) (core []histo
 		}
 		present := make(map[int64]bool, len(elements))
 		for _, element := range elements {
+			if present[element] {
+				return []histories.Operation{*read}, fmt.Sprintf("%s contains %s twice", describe(*read), histories.Int(element))
+			}
 			present[element] = true
 			if by, ever := added[element]; !ever || operations[by].Invoked > read.Returned {
 				return []histories.Operation{*read}, fmt.Sprintf("%s contains %s, which no operation had added",
@@ -128,7 +123,7 @@ func irregularSet(operations []histories.Operation, eventual bool) (core []histo
 			}
 			known[element] = min(read.Returned, cmp.Or(known[element], math.MaxInt))
 		}
-		if eventual && i != last {
+		if !demanded(i) {
 			continue
 		}
 		missing := math.MaxInt // the first addition without an effect
@@ -148,7 +143,7 @@ func irregularSet(operations []histories.Operation, eventual bool) (core []histo
 
 // irregularCounter looks for a read beyond the bounds that the additions leave: each one counts if it had completed
 // before the read, and may count if it had begun.
-func irregularCounter(operations []histories.Operation, eventual bool) (core []histories.Operation, why string) {
+func irregularCounter(operations []histories.Operation, demanded demand) (core []histories.Operation, why string) {
 	type bounds struct{ lowest, highest int64 }
 	type boundary struct{ event, operation int }
 	var boundaries []boundary
@@ -161,7 +156,6 @@ func irregularCounter(operations []histories.Operation, eventual bool) (core []h
 		}
 	}
 	slices.SortFunc(boundaries, func(a, b boundary) int { return cmp.Compare(a.event, b.event) })
-	last := lastRead(operations)
 	before := make(map[int]bounds) // of open reads: what completed changes make of both bounds
 	var begun, ended bounds
 	for _, b := range boundaries {
@@ -178,7 +172,7 @@ func irregularCounter(operations []histories.Operation, eventual bool) (core []h
 			lowest, highest := before[b.operation].lowest+begun.lowest, before[b.operation].highest+begun.highest
 			delete(before, b.operation)
 			sum, is := op.Output.Int()
-			if (is || op.Output.IsNil()) && (sum < lowest || sum > highest) && (!eventual || b.operation == last) {
+			if (is || op.Output.IsNil()) && (sum < lowest || sum > highest) && demanded(b.operation) {
 				return []histories.Operation{
 						*op,
 					}, fmt.Sprintf("%s is beyond the bounds: what had completed and what had begun leave %d to %d",

@@ -69,7 +69,7 @@ func (c *Checker) decideSums(ctx context.Context, operations []histories.Operati
 		d.last = at[result.Last]
 	case result.Outcome == search.Unknown && ctx.Err() == nil:
 		d.method = ByBounds
-		if core, _ := irregular(c.Object, operations, false); core != nil {
+		if core, _ := irregular(c.Object, operations, allReads); core != nil {
 			wrong := core[len(core)-1].Invoked
 			d.outcome, d.method = search.Illegal, BySums
 			d.last = slices.IndexFunc(operations, func(op histories.Operation) bool { return op.Invoked == wrong })

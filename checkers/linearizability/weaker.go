@@ -48,17 +48,19 @@ func (c *Checker) promisesLess() bool {
 // at the same place on every machine.
 const maxUnasked = time.Second
 
-var unaskedLimits = search.Limits{Memory: 2 << 20, Steps: 1_000_000}
-
 // standing is what a history has of a model.
 type standing struct {
 	outcome search.Outcome
 	why     string // Illegal: with the key; Unknown: the limit
 	core    []histories.Operation
+	// separately: each key satisfies the model, but it is undecided whether all do together, for the reason why.
+	separately bool
 }
 
-// judgeWeaker decides the models below linearizability by the keys that are not known to be linearizable.
-func (c *Checker) judgeWeaker(ctx context.Context, keys []*key) map[consistency.Model]standing {
+// judgeWeaker decides the models below linearizability. The open keys are those that are not known to be linearizable.
+func (c *Checker) judgeWeaker(
+	ctx context.Context, run *checkers.Run, keys, open []*key,
+) map[consistency.Model]standing {
 	weaker := c.Object.Models()[1:]
 	if len(weaker) == 0 {
 		return nil
@@ -66,29 +68,53 @@ func (c *Checker) judgeWeaker(ctx context.Context, keys []*key) map[consistency.
 	asked, unasked := newBudget(ctx, c.Limits), newBudget(ctx, checkers.Limits{Timeout: maxUnasked})
 	defer asked.close()
 	defer unasked.close()
-	strange := c.strange(ctx, keys)
+	strange, end := c.strange(ctx, open), endOf(run)
 	standings := make(map[consistency.Model]standing)
 	for _, model := range weaker {
-		all := standing{outcome: search.Linearizable}
-		for _, k := range keys {
-			b, limits := unasked, unaskedLimits
-			if model == c.Promised {
-				b, limits = asked, search.Limits{Memory: int64(c.Limits.Memory)}
+		b, oneKey, allKeys := unasked, unaskedEffort, unaskedEffort
+		if model == c.Promised {
+			b, oneKey, allKeys = asked, oneKeyEffort, allKeysEffort
+		}
+		all := worstOf(open, func(k *key) standing {
+			switch {
+			case strange[k] != "":
+				return standing{why: strange[k]}
+			case model == consistency.Sequential:
+				return c.sequential(b, oneKey, k)
+			case model == consistency.Eventual:
+				return c.eventual(k.operations, end)
 			}
-			one := standing{why: strange[k]}
-			if one.why == "" {
-				one = c.standing(b, limits, model, k)
-			}
-			if one.outcome != search.Linearizable {
-				one.why = keyName(k.name) + ": " + one.why
-				if all = one; one.outcome == search.Illegal {
-					break
-				}
-			}
+			return standingOf(irregular(c.Object, k.operations, allReads))
+		})
+		if model == consistency.Sequential && all.outcome == search.Linearizable && len(keys) > 1 {
+			all = c.sequential(b, allKeys, keys...)
+			all.separately = all.outcome == search.Unknown
 		}
 		standings[model] = all
 	}
 	return standings
+}
+
+// worstOf returns the standing of the first key that violates a model, or else of one that is undecided.
+func worstOf(keys []*key, judge func(k *key) standing) standing {
+	worst := standing{outcome: search.Linearizable}
+	for _, k := range keys {
+		if one := judge(k); one.outcome != search.Linearizable {
+			one.why = keyName(k.name) + ": " + one.why
+			if worst = one; one.outcome == search.Illegal {
+				break
+			}
+		}
+	}
+	return worst
+}
+
+// standingOf returns the standing of a violation, if there is one.
+func standingOf(core []histories.Operation, why string) standing {
+	if why == "" {
+		return standing{outcome: search.Linearizable}
+	}
+	return standing{outcome: search.Illegal, why: why, core: core}
 }
 
 // strange returns the keys with an operation that the model does not know, and the reason: such an operation may have
@@ -106,30 +132,14 @@ func (c *Checker) strange(ctx context.Context, keys []*key) map[*key]string {
 	return reasons
 }
 
-func (c *Checker) standing(b *budget, limits search.Limits, model consistency.Model, k *key) standing {
-	if model != consistency.Sequential {
-		if core, why := irregular(c.Object, k.operations, model == consistency.Eventual); why != "" {
-			return standing{outcome: search.Illegal, why: why, core: core}
-		}
-		return standing{outcome: search.Linearizable}
-	}
-	ctx, done := b.begin()
-	defer done()
-	found := search.CheckSequential(ctx, c.model(), forPorcupine(k.operations), limits)
-	if found.Outcome == search.Illegal {
-		found.Reason = "no order of its operations agrees with the order of each process"
-	}
-	return standing{outcome: found.Outcome, why: found.Reason}
-}
-
 // weigh adds to a result which models hold if linearizability does not, and decides by the promised one.
-func (c *Checker) weigh(ctx context.Context, result checkers.Result, keys []*key) checkers.Result {
+func (c *Checker) weigh(ctx context.Context, run *checkers.Run, result checkers.Result, keys []*key) checkers.Result {
 	e := checkers.Find[*checkers.LinearizabilityEvidence](result)
 	open := slices.DeleteFunc(slices.Clone(keys), func(k *key) bool { return k.decided.outcome == search.Linearizable })
 	if len(open) == 0 || len(e.Violations) == 0 && !c.promisesLess() {
 		return result
 	}
-	standings := c.judgeWeaker(ctx, open)
+	standings := c.judgeWeaker(ctx, run, keys, open)
 	if len(e.Violations) > 0 {
 		e.Violated = append(e.Violated, string(consistency.Linearizable))
 	}
@@ -155,17 +165,20 @@ func (c *Checker) byPromise(
 	if len(e.Violations) > 0 {
 		strict = "though not linearizable: " + e.Violations[0].Explanation
 	}
-	switch promised.outcome {
-	case search.Linearizable:
-		result.Verdict = checkers.Valid
-		result.Summary = fmt.Sprintf("%d operations on %d keys are %s; %s", e.Operations, e.Keys, c.Promised, strict)
+	switch {
+	case promised.outcome == search.Linearizable || promised.separately:
+		result.Verdict, result.Summary = checkers.Valid, c.claim(e, promised)+"; "+strict
 		e.Violations, e.Undecided = nil, nil
-	case search.Illegal:
+	case promised.outcome == search.Illegal:
 		result.Verdict = checkers.Invalid
 		result.Summary = fmt.Sprintf("not %s: %s", c.Promised, promised.why)
 		if len(promised.core) > 0 {
 			last := promised.core[len(promised.core)-1]
-			e.Violations = []checkers.Violation{{Key: last.Key, At: last.Return, Core: promised.core, Explanation: promised.why}}
+			at := last.Return
+			if last.Type == histories.Info {
+				at = last.Call
+			}
+			e.Violations = []checkers.Violation{{Key: last.Key, At: at, Core: promised.core, Explanation: promised.why}}
 		}
 	default:
 		result.Verdict = checkers.Unknown
@@ -173,4 +186,23 @@ func (c *Checker) byPromise(
 		e.Violations = nil
 	}
 	return result
+}
+
+// claim says what the check of the promised model has shown, if it found no violation.
+func (c *Checker) claim(e *checkers.LinearizabilityEvidence, promised standing) string {
+	checked := fmt.Sprintf("%d operations on %d keys", e.Operations, e.Keys)
+	none := "no anomaly of these kinds was found in " + checked + ": "
+	switch {
+	case promised.separately:
+		return fmt.Sprintf("%s were checked for each key separately, and each key is sequential; it is undecided whether "+
+			"all keys have one order (%s)", checked, promised.why)
+	case c.Promised == consistency.Sequential:
+	case c.Object == Counter:
+		return none + "a read beyond the bounds that " + string(c.Promised) + " allows"
+	case c.Object == Queue && c.Promised == consistency.Regular:
+		return none + "a lost, invented or repeated element"
+	case c.Object == Queue:
+		return none + "a lost or invented element"
+	}
+	return fmt.Sprintf("%s are %s", checked, c.Promised)
 }

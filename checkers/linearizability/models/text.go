@@ -1,6 +1,9 @@
 package models
 
 import (
+	"slices"
+	"strings"
+
 	"github.com/anishathalye/porcupine"
 
 	"github.com/capsize-raft/capsize/histories"
@@ -18,6 +21,45 @@ func Text() porcupine.Model {
 		DescribeState:     func(s any) string { return s.(string) },
 	}
 }
+
+// TextFor is [Text] for one history, or a part of it. If no read of the history begins with a text, none can follow it
+// before the next write, so all such texts are one state. That removes nearly all orders of concurrent appends from a
+// search.
+func TextFor(operations []histories.Operation) porcupine.Model {
+	var results []string
+	for i := range operations {
+		if op := &operations[i]; op.F == "read" && op.Type == histories.OK {
+			results = append(results, textOf(op.Output))
+		}
+	}
+	slices.Sort(results)
+	model := Text()
+	model.Step = func(s, input, _ any) (bool, any) {
+		op := input.(histories.Operation)
+		state, readable := s.(string)
+		ok, next := stepText(state, op)
+		switch {
+		case op.F == "read":
+			return ok && (readable || op.Type != histories.OK), s
+		case !readable && op.F != "write":
+			return ok, s
+		}
+		if at, _ := slices.BinarySearch(results, next); at < len(results) && strings.HasPrefix(results[at], next) {
+			return ok, results[at][:len(next)]
+		}
+		return ok, unreadText{}
+	}
+	model.DescribeState = func(s any) string {
+		if text, readable := s.(string); readable {
+			return text
+		}
+		return "a text with which no read begins"
+	}
+	return model
+}
+
+// unreadText is the state that stands for all texts with which no read begins.
+type unreadText struct{}
 
 func stepText(state string, op histories.Operation) (bool, string) {
 	switch op.F {

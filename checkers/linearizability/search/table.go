@@ -20,18 +20,25 @@ func mix(x uint64) uint64 {
 
 // tried is the cache: the sets of operations, each with a state, that the search has reached. Sets of
 // similar size are together: the search mostly stays near its position, and so do its memory accesses.
+//
+// Each part consists of several tables, because a table that doubles needs three times its memory for a moment.
 type tried struct {
-	bySize []table
+	bySize [][1 << tableBits]table
 	bytes  int64
 }
 
-const sizesTogether = 1024
+const (
+	sizesTogether = 1024
+	tableBits     = 4
+)
 
-func newTried(operations int) tried { return tried{bySize: make([]table, operations/sizesTogether+1)} }
+func newTried(operations int) tried {
+	return tried{bySize: make([][1 << tableBits]table, operations/sizesTogether+1)}
+}
 
 // add adds the mark of a set of size operations and reports whether it is new.
 func (t *tried) add(size int, m mark) bool {
-	part := &t.bySize[size/sizesTogether]
+	part := &t.bySize[size/sizesTogether][m.high>>(64-tableBits)]
 	before := len(part.slots)
 	added := part.add(m)
 	t.bytes += int64(len(part.slots)-before) * 16
@@ -46,7 +53,7 @@ type table struct {
 	zero  bool
 }
 
-const slotsFirst = 64
+const slotsFirst = 16
 
 // add adds a mark and reports whether it is new.
 func (t *table) add(m mark) bool {
