@@ -7,7 +7,9 @@ import (
 	"math"
 	"slices"
 	"strings"
+	"time"
 
+	"github.com/capsize-raft/capsize/checkers/internal/memory"
 	"github.com/capsize-raft/capsize/checkers/transactions"
 	"github.com/capsize-raft/capsize/histories"
 )
@@ -31,55 +33,108 @@ const committed = "transactions"
 
 // Check judges all transactions together.
 func (t *Transactions) Check(ctx context.Context, run *Run) Result {
-	result, _ := t.judge(ctx, run, ofRun(run)) // which cannot fail
+	history := ofRun(run)
+	result, _ := t.judge(ctx, run, func(context.Context) source { return history }) // which cannot fail
 	return result
 }
 
 // CheckFile is Check for a history in a file. It keeps what transactions returned, but only the operations of
 // violations.
 func (t *Transactions) CheckFile(ctx context.Context, run *Run, path string) (Result, error) {
-	return t.judge(ctx, run, ofFile(ctx, path))
+	return t.judge(ctx, run, func(ctx context.Context) source { return ofFile(ctx, path) })
 }
 
-func (t *Transactions) judge(ctx context.Context, run *Run, history source) (Result, error) {
-	txns, invalid, err := transactionsOf(history)
-	if err != nil {
+func (t *Transactions) judge(ctx context.Context, run *Run, of func(context.Context) source) (Result, error) {
+	started, limit := time.Now(), memory.Begin(t.Limits.Memory)
+	defer limit.End()
+	loading, stop := context.WithCancel(ctx)
+	defer stop()
+	ended := ""
+	txns, invalid, err := transactionsOf(of(loading), func() bool {
+		switch {
+		case ended != "":
+		case t.Limits.Timeout > 0 && time.Since(started) >= t.Limits.Timeout:
+			ended = fmt.Sprintf("the time limit of %s ended", t.Limits.Timeout)
+		case limit.Reached():
+			ended = fmt.Sprintf("the memory limit of %d MiB ended", t.Limits.Memory>>20)
+		default:
+			return true
+		}
+		stop()
+		return false
+	})
+	switch {
+	case ended != "":
+		return Result{Verdict: Unknown, Summary: ended + " before all transactions were read"}, nil
+	case err != nil:
 		return Result{}, err
-	}
-	if invalid != "" {
+	case invalid != "":
 		return Result{Verdict: Unknown, Summary: invalid}, nil
-	}
-	if ctx.Err() != nil {
+	case ctx.Err() != nil:
 		return Result{Verdict: Unknown, Summary: "the check was interrupted"}, nil
 	}
-	checked := transactions.Check(txns, transactions.Options{
-		Model: t.Model, Keys: t.Keys, Limit: transactions.Limit{
-			Time: t.Limits.Timeout, Memory: int64(t.Limits.Memory), Interrupted: ctx.Done(),
-		},
-	})
+	rest := transactions.Limit{Interrupted: ctx.Done()}
+	if t.Limits.Timeout > 0 {
+		rest.Time = max(time.Millisecond, (t.Limits.Timeout - time.Since(started)).Round(time.Millisecond))
+	}
+	if t.Limits.Memory > 0 {
+		loaded := memory.Begin(t.Limits.Memory)
+		defer loaded.End()
+		rest.Memory = loaded.Room()
+	}
+	checked := transactions.Check(txns, transactions.Options{Model: t.Model, Keys: t.Keys, Limit: rest})
 	reads := slices.ContainsFunc(txns, hasRead)
-	operations, err := operationsOf(history, txns, checked.Anomalies)
+	operations, err := operationsOf(of(ctx), txns, checked.Anomalies)
 	if err != nil {
 		return Result{}, err
 	}
 	return t.result(run, operations, reads, checked), nil
 }
 
-// transactionsOf returns the transactions of a history in order of invoke, or why one is invalid.
-func transactionsOf(history source) (txns []transactions.Txn, invalid string, err error) {
-	first := math.MaxInt // the invoke of the first invalid one
+// transactionsOf returns the transactions of a history in order of invoke, or why one is invalid. It calls mayContinue
+// regularly, and ignores the remaining operations once that returns false.
+func transactionsOf(history source, mayContinue func() bool) (txns []transactions.Txn, invalid string, err error) {
+	const chunkSize = 1 << 12 // a slice that grows would leave five times its size as garbage
+	first := math.MaxInt      // the invoke of the first invalid one
+	lists := make(longestLists)
+	var chunks [][]transactions.Txn
 	err = history(func(op *histories.Operation) {
-		if op.F != Txn {
+		if op.F != Txn || len(txns) == chunkSize && !mayContinue() {
 			return
 		}
-		txn, err := transactionOf(op)
+		if len(txns) == chunkSize {
+			chunks, txns = append(chunks, txns), make([]transactions.Txn, 0, chunkSize)
+		}
+		txn, err := transactionOf(op, lists)
 		if err != nil && op.Invoked < first {
 			first, invalid = op.Invoked, fmt.Sprintf("invalid transaction at event %d: %v", op.Invoked, err)
 		}
 		txns = append(txns, txn)
 	})
+	txns = slices.Concat(append(chunks, txns)...)
 	slices.SortFunc(txns, func(a, b transactions.Txn) int { return cmp.Compare(a.ID, b.ID) })
 	return txns, invalid, err
+}
+
+// longestLists has the longest list that was read of each key. The other reads of a correct system are prefixes of it,
+// so they need no memory of their own.
+type longestLists map[string][]int64
+
+// share returns a list with the same elements.
+func (l longestLists) share(key string, list []int64) []int64 {
+	longest := l[key]
+	common := min(len(list), len(longest))
+	if !slices.Equal(list[:common], longest[:common]) {
+		if len(list) > common {
+			l[key] = slices.Clip(list)
+		}
+		return list
+	}
+	if len(list) > common {
+		longest = append(longest, list[common:]...)
+		l[key] = longest
+	}
+	return longest[:len(list):len(list)]
 }
 
 // operationsOf returns the operations of anomalies by their position in txns.
@@ -213,7 +268,7 @@ func hasRead(txn transactions.Txn) bool {
 		slices.ContainsFunc(txn.Micros, func(m transactions.Micro) bool { return m.F == "r" })
 }
 
-func transactionOf(op *histories.Operation) (transactions.Txn, error) {
+func transactionOf(op *histories.Operation, lists longestLists) (transactions.Txn, error) {
 	txn := transactions.Txn{ID: op.Invoked, Process: op.Process, Call: int64(op.Invoked), Return: int64(op.Returned)}
 	value := op.Input
 	switch op.Type {
@@ -240,8 +295,10 @@ func transactionOf(op *histories.Operation) (transactions.Txn, error) {
 			return txn, fmt.Errorf("%s %s %s: want an integer", m.F, m.Key, m.Value)
 		case isSingle:
 			micro.Value = single
+		case len(list) > 0:
+			micro.List = lists.share(m.Key, list)
 		case isList:
-			micro.List, micro.Nil = list, len(list) == 0
+			micro.List, micro.Nil = list, true
 		}
 		txn.Micros = append(txn.Micros, micro)
 	}

@@ -36,10 +36,11 @@ type decision struct {
 	reason  string // Unknown
 
 	// Illegal:
-	core     []int          // positions of operations that have no linearization by themselves; nil: not known yet
-	elements []int64        // ByOrder: if their reads are restricted to these; nil: unrestricted
-	why      ordered.Reason // ByOrder
-	last     int            // BySums: position of the operation whose completion is the violation
+	core        []int          // positions of operations that have no linearization by themselves; nil: not known yet
+	elements    []int64        // ByOrder: if their reads are restricted to these; nil: unrestricted
+	why         ordered.Reason // ByOrder
+	last        int            // BySums: position of the operation whose completion is the violation
+	legalBefore int            // BySearch: the history before this event has a linearization
 }
 
 // decide decides the history of one key.
@@ -144,7 +145,7 @@ func (c *Checker) searchKnown(b *budget, operations []histories.Operation) decis
 	history := forPorcupine(operations)
 	ctx, done := b.begin()
 	defer done()
-	if len(history) <= maxPorcupineOperations {
+	if len(history) <= maxPorcupineOperations && c.Object != Text { // reads of texts leave the search few choices
 		if outcome, _ := askPorcupine(ctx, c.Model, history, maxPorcupineSteps); outcome != search.Unknown {
 			return decision{outcome: outcome, method: ByPorcupine}
 		}
@@ -153,7 +154,24 @@ func (c *Checker) searchKnown(b *budget, operations []histories.Operation) decis
 		return d
 	}
 	result := search.Check(ctx, c.model(), history, search.Limits{Memory: int64(b.memory)})
-	return decision{outcome: result.Outcome, method: BySearch, reason: reasonOf(result)}
+	return decision{
+		outcome: result.Outcome, method: BySearch, reason: reasonOf(result), legalBefore: firstMissing(history, result.Order),
+	}
+}
+
+// firstMissing returns the first completion of an operation that a partial linearization lacks.
+func firstMissing(history []porcupine.Operation, order []int) int {
+	placed := make([]bool, len(history))
+	for _, i := range order {
+		placed[i] = true
+	}
+	first := math.MaxInt
+	for i := range history {
+		if !placed[i] {
+			first = min(first, int(history[i].Return))
+		}
+	}
+	return first
 }
 
 func (c *Checker) model() search.Model {

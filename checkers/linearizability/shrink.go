@@ -18,10 +18,6 @@ type shrinker struct {
 	disputed bool
 }
 
-func (s *shrinker) illegal(operations []histories.Operation) bool {
-	return s.checker.decide(s.budget, operations).outcome == search.Illegal
-}
-
 // illegalByResults decides without the revisions: two operations whose revisions contradict each other do not make a
 // core of results.
 func (s *shrinker) illegalByResults(operations []histories.Operation) bool {
@@ -50,17 +46,25 @@ func (s *shrinker) earliest(k *key) illegalPrefix {
 		}
 	}
 	slices.SortFunc(answered, func(a, b histories.Operation) int { return cmp.Compare(a.Returned, b.Returned) })
-	low, high := 0, len(answered)-1
-	for low < high {
-		middle := (low + high) / 2
-		if s.illegal(prefixUntil(k.operations, answered[middle].Returned)) {
-			high = middle
+	// The violation is usually just behind what the search could linearize, so the steps from there begin small.
+	low, high, step := 0, len(answered)-1, len(answered)
+	for ; low < high && answered[low].Returned < k.decided.legalBefore; low++ {
+		step = 0
+	}
+	var decided decision // of the prefix until high
+	for ; low < high; step = min(2*step+1, high) {
+		middle := min(low+step, (low+high)/2)
+		if d := s.checker.decide(s.budget, prefixUntil(k.operations, answered[middle].Returned)); d.outcome == search.Illegal {
+			high, decided = middle, d
 		} else {
 			low = middle + 1
 		}
 	}
 	c := illegalPrefix{key: k, operations: prefixUntil(k.operations, answered[high].Returned), last: answered[high]}
-	if c.decided = s.checker.decide(s.budget, c.operations); c.decided.outcome != search.Illegal {
+	if c.decided = decided; decided.outcome != search.Illegal {
+		c.decided = s.checker.decide(s.budget, c.operations)
+	}
+	if c.decided.outcome != search.Illegal {
 		c.operations, c.decided = k.operations, k.decided // the budget ended: only the whole history is known to be illegal
 	}
 	if n := len(k.decided.core); len(c.decided.core) > smallCore && 0 < n && n <= smallCore {

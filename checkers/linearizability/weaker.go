@@ -178,7 +178,9 @@ func (c *Checker) byPromise(
 			if last.Type == histories.Info {
 				at = last.Call
 			}
-			e.Violations = []checkers.Violation{{Key: last.Key, At: at, Core: promised.core, Explanation: promised.why}}
+			e.Violations = []checkers.Violation{{
+				Kind: "not " + string(c.Promised), Key: last.Key, At: at, Core: promised.core, Explanation: promised.why,
+			}}
 		}
 	default:
 		result.Verdict = checkers.Unknown

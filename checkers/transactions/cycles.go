@@ -1,12 +1,14 @@
 package transactions
 
-import "slices"
+import (
+	"runtime/debug"
+	"slices"
+)
 
 // cycles looks for cycles in the dependency graph: first of the dependencies alone, then with the order
 // within processes, then with the order of real time. A history without any cycle needs one search for
 // strongly connected components; all later searches are restricted to the components found.
 func (c *check) cycles() {
-	dependencies := len(c.edges)
 	c.processEdges()
 	c.realtimeEdges()
 	c.found.Edges = len(c.edges)
@@ -16,48 +18,47 @@ func (c *check) cycles() {
 		}
 	}
 	c.search(writeCycle, every...)
-	c.searchByVersions(dependencies)
+	c.searchByVersions()
 }
 
 // searchByVersions searches again with the order of versions that follows from sessions or from real
-// time, which can refute the models with these orders. The edges after the first dependencies ones are
-// those of sessions and real time.
-func (c *check) searchByVersions(dependencies int) {
+// time, which can refute the models with these orders.
+func (c *check) searchByVersions() {
 	if c.violated(StrongSessionSnapshotIsolation) || c.over() {
 		return
 	}
-	ordered := slices.Clone(c.edges[dependencies:])
-	with := func(found []succession) {
-		c.edges = c.edges[:dependencies]
-		c.follow(found)
-		c.edges = append(c.edges, ordered...)
+	edges, nodes, reasons, used := len(c.edges), c.nodes, len(c.reasons), c.used
+	// with replaces the edges of an order of versions, and reports whether there are any.
+	with := func(order versionOrder, keep func([]succession) []succession) bool {
+		c.edges, c.nodes, c.reasons, c.used = c.edges[:edges], nodes, c.reasons[:reasons], used
+		c.eachKey(order, func(k int32, found []succession) { c.follow(k, keep(found)) })
+		return len(c.edges) > edges
 	}
-	byTime := c.realtimeVersions()
-	if len(byTime) == 0 {
-		return
-	}
-	with(byTime)
-	if len(c.cyclic(every[2])) == 0 {
+	if !with(c.realtimeVersions, direct) || len(c.cyclic(every[2])) == 0 {
 		return // the order of sessions is part of the order of time, so it has no cycle either
 	}
 	for _, by := range [...]struct {
-		versions []succession
-		level    level
-		assumed  Model // the weakest one with this order of versions
+		order   versionOrder
+		level   level
+		assumed Model // the weakest one with this order of versions
 	}{
-		{c.processVersions(), every[1], StrongSessionSnapshotIsolation}, {byTime, every[2], StrongSnapshotIsolation},
+		{c.processVersions, every[1], StrongSessionSnapshotIsolation}, {c.realtimeVersions, every[2], StrongSnapshotIsolation},
 	} {
 		// A read of a replaced value is a better explanation than a cycle of writes, so the versions that writes
 		// alone prove come first.
-		written := slices.DeleteFunc(slices.Clone(by.versions), func(s succession) bool { return s.to != s.in })
-		for _, found := range [...][]succession{written, by.versions} {
+		for _, keep := range [...]func([]succession) []succession{byWrites, distinct} {
 			if c.violated(by.assumed) || c.over() {
 				return
 			}
-			with(found)
+			with(by.order, keep)
 			c.search(models[by.assumed].forbids.shape, by.level)
 		}
 	}
+}
+
+// byWrites keeps the successions whose newer version was observed by its own writer.
+func byWrites(found []succession) []succession {
+	return slices.DeleteFunc(found, func(s succession) bool { return s.to != s.in })
 }
 
 // level is a set of orders that a cycle may use beside the dependencies.
@@ -191,10 +192,15 @@ func (c *check) search(least uint8, levels ...level) {
 	}
 }
 
+const manyEdges = 1 << 21
+
 // cyclic returns the components of the whole graph with cycles of any shape, on a level.
 func (c *check) cyclic(l level) [][]int32 {
 	if !c.take(int64(c.nodes)*16) || c.over() {
 		return nil
+	}
+	if len(c.edges) > manyEdges {
+		debug.FreeOSMemory() // or the garbage of the earlier phases adds to the peak of this one
 	}
 	txn := make([]int32, c.nodes)
 	for v := range txn {

@@ -8,9 +8,9 @@ import (
 // depend adds the edges of Adya's dependency graph (4.4.1): write, read and anti-dependencies.
 func (c *check) depend() {
 	c.nodes = int32(len(c.txns))
-	// Usually a write has one edge, a read two, and a transaction four with processes and real time. Memory that remains
-	// unused is never touched.
-	c.edges = make([]edge, 0, 2*len(c.of)-len(c.writes)+4*len(c.txns))
+	// Usually a write has one edge, a read two, and a transaction four with processes and real time. The order of a
+	// register's versions takes more. Memory that remains unused is never touched.
+	c.edges = make([]edge, 0, 2*len(c.of)-len(c.writes)+4*len(c.txns)+2*c.registerMicros())
 	for k := range c.keys {
 		key := &c.keys[k]
 		if c.over() {
@@ -27,9 +27,9 @@ func (c *check) depend() {
 	}
 	switch c.options.Keys {
 	case Sequential:
-		c.useKeyOrder(c.processVersions(), StrongSessionSnapshotIsolation)
+		c.useKeyOrder(c.processVersions, StrongSessionSnapshotIsolation)
 	case Linearizable:
-		c.useKeyOrder(c.realtimeVersions(), StrongSnapshotIsolation)
+		c.useKeyOrder(c.realtimeVersions, StrongSnapshotIsolation)
 	case Unordered:
 	}
 }

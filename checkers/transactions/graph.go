@@ -1,5 +1,7 @@
 package transactions
 
+import "slices"
+
 // kind is a set of kinds of edges. An edge has one kind, or none if it starts at an auxiliary node: a
 // path between two transactions over auxiliary nodes has the kind of its first edge.
 type kind uint8
@@ -37,7 +39,10 @@ type edge struct {
 	kind     kind
 }
 
-const bytesPerEdge = 2*20 + 16 // twice, when they grow; and in the sorted form
+const (
+	edgeSize     = 20
+	bytesPerEdge = edgeSize + 16 // also in the sorted form, and with its reason
+)
 
 // graph is a list of edges. Its nodes are the transactions, by position, followed by auxiliary ones,
 // which keep the number of edges linear.
@@ -53,7 +58,9 @@ func (c *check) connect(e edge) {
 	if e.from == e.to || !c.step(1) || !c.take(bytesPerEdge) {
 		return
 	}
-	c.edges = append(c.edges, e)
+	if len(c.edges) < cap(c.edges) || c.take(edgeSize*int64(len(c.edges))) { // growing leaves a copy behind
+		c.edges = append(c.edges, e)
+	}
 }
 
 // auxiliary adds a node.
@@ -81,7 +88,7 @@ func (c *check) fan(sources []source, sinks []sink, key int32) {
 	if len(sources) == 0 || len(sinks) == 0 {
 		return
 	}
-	if len(sources) == 1 || len(sinks) == 1 {
+	if len(sources)*len(sinks) <= len(sources)+len(sinks) {
 		for _, from := range sources {
 			for _, to := range sinks {
 				c.connect(edge{from: from.txn, to: to.txn, kind: from.kind, key: key, why: to.why})
@@ -95,6 +102,24 @@ func (c *check) fan(sources []source, sinks []sink, key int32) {
 	for i, to := range sinks {
 		c.place[to.txn] = int32(i) + 1
 	}
+	if slices.ContainsFunc(sources, func(from source) bool { return c.place[from.txn] > 0 }) {
+		c.chains(sources, sinks, key)
+	} else {
+		hub := c.auxiliary()
+		for _, from := range sources {
+			c.connect(edge{from: from.txn, to: hub, kind: from.kind, key: key, why: none})
+		}
+		for _, to := range sinks {
+			c.connect(edge{from: hub, to: to.txn, key: key, why: to.why})
+		}
+	}
+	for _, to := range sinks {
+		c.place[to.txn] = 0
+	}
+}
+
+// chains is fan for sources of which some are sinks.
+func (c *check) chains(sources []source, sinks []sink, key int32) {
 	first := c.nodes // of the chain that leads to the sinks from an index on
 	for i, to := range sinks {
 		from := c.auxiliary()
@@ -126,9 +151,6 @@ func (c *check) fan(sources []source, sinks []sink, key int32) {
 		if int(i)+1 < len(sinks) {
 			c.connect(edge{from: from.txn, to: first + i + 1, kind: from.kind, key: key, why: none})
 		}
-	}
-	for _, to := range sinks {
-		c.place[to.txn] = 0
 	}
 }
 

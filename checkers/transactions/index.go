@@ -1,8 +1,11 @@
 package transactions
 
 import (
+	"cmp"
 	"fmt"
 	"math"
+	"slices"
+	"sort"
 )
 
 // none is the index of no micro-operation, write or transaction.
@@ -18,21 +21,21 @@ type history struct {
 	seen     []int32 // by micro-operation: the last read before it of the same key and transaction
 	keys     []keyIndex
 	writes   []write
-	written  map[version]int32 // to the write
-	happened []bool            // by transaction: it is OK, or a read observed its writes
+	happened []bool // by transaction: it is OK, or a read observed its writes
 }
 
 type keyIndex struct {
 	name     string
 	list     bool
 	register bool
-	excluded string  // why the cycle search ignores the key; empty: it does not
-	reads    []int32 // micro-operations of transactions that are OK
-	writes   []int32 // of all transactions
+	excluded string    // why the cycle search ignores the key; empty: it does not
+	reads    []int32   // micro-operations of transactions that are OK
+	writes   []int32   // of all transactions
+	byValue  []version // the writes in the order of their values: one map for all keys would not fit into the cache
 }
 
 type version struct {
-	key   int32
+	write int32
 	value int64
 }
 
@@ -46,15 +49,20 @@ type write struct {
 }
 
 const (
-	bytesPerMicro = 4*4 + 64 // with its part of writes, written, reads and observed
+	bytesPerMicro = 4*4 + 64 // with its part of writes, versions, reads and observed
 	bytesPerKey   = 160
 )
 
 // index numbers the history. It returns why the history is invalid.
 func (c *check) index() string {
-	micros := 0
+	micros, writes := 0, 0
 	for i := range c.txns {
 		micros += len(c.txns[i].Micros)
+		for j := range c.txns[i].Micros {
+			if c.txns[i].Micros[j].F != "r" {
+				writes++
+			}
+		}
 	}
 	if len(c.txns) >= math.MaxInt32/8 || micros >= math.MaxInt32/8 {
 		return fmt.Sprintf("the history has %d transactions with %d micro-operations: at most %d are numbered",
@@ -66,7 +74,7 @@ func (c *check) index() string {
 	c.first = make([]int32, 0, len(c.txns)+1)
 	c.of, c.key = make([]int32, 0, micros), make([]int32, 0, micros)
 	c.own, c.seen = make([]int32, 0, micros), make([]int32, 0, micros)
-	c.written = make(map[version]int32, micros/2)
+	c.writes = make([]write, 0, writes)
 	c.happened = make([]bool, len(c.txns))
 	names := make(map[string]int32)
 	var touched []touch
@@ -80,6 +88,7 @@ func (c *check) index() string {
 		if key := &c.keys[k]; key.list && key.register {
 			return fmt.Sprintf("key %s is a list and a register: a key must be one of them", key.name)
 		}
+		c.indexValues(&c.keys[k])
 	}
 	return c.spent
 }
@@ -142,15 +151,26 @@ func (c *check) indexWrite(w write, k int32, m *Micro) {
 	if c.own[w.micro] != none {
 		c.writes[key.writes[len(key.writes)-1]].last = false
 	}
-	at := version{k, m.Value}
-	if other, repeated := c.written[at]; repeated && key.excluded == "" {
-		key.excluded = fmt.Sprintf("%s and %s both wrote %d, so a read of the value does not identify its writer",
-			c.name(c.writes[other].txn), c.name(w.txn), m.Value)
-		c.found.Unchecked = append(c.found.Unchecked, Unchecked{Key: key.name, Why: key.excluded})
-	}
-	c.written[at] = int32(len(c.writes))
 	key.writes = append(key.writes, int32(len(c.writes)))
 	c.writes = append(c.writes, w)
+}
+
+// indexValues sorts the writes of a key by value, and excludes the key if a value repeats.
+func (c *check) indexValues(key *keyIndex) {
+	key.byValue = make([]version, len(key.writes))
+	for i, w := range key.writes {
+		key.byValue[i] = version{w, c.value(w)}
+	}
+	slices.SortFunc(key.byValue, func(a, b version) int { return cmp.Or(compare(a.value, b.value), int(a.write-b.write)) })
+	c.step(len(key.writes))
+	for i := 1; i < len(key.byValue); i++ {
+		if first, again := key.byValue[i-1], key.byValue[i]; first.value == again.value {
+			key.excluded = fmt.Sprintf("%s and %s both wrote %d, so a read of the value does not identify its writer",
+				c.name(c.writes[first.write].txn), c.name(c.writes[again.write].txn), first.value)
+			c.found.Unchecked = append(c.found.Unchecked, Unchecked{Key: key.name, Why: key.excluded})
+			return
+		}
+	}
 }
 
 // micro returns the micro-operation with a number.
@@ -161,8 +181,10 @@ func (c *check) micro(at int32) *Micro {
 
 // writer returns the write of a value to a key; none if there is none.
 func (c *check) writer(k int32, value int64) int32 {
-	if w, ok := c.written[version{k, value}]; ok {
-		return w
+	versions := c.keys[k].byValue
+	if at := sort.Search(len(versions), func(i int) bool { return versions[i].value >= value }); at < len(versions) &&
+		versions[at].value == value {
+		return versions[at].write
 	}
 	return none
 }

@@ -182,6 +182,10 @@ func compareWithTruth(t *testing.T, txns []Txn, ruledOut, missed map[Model]int) 
 // allRead reports whether the history is one where nothing may be missed: all that was
 // appended and may have happened stands in some read.
 func allRead(txns []Txn) bool {
+	type version struct {
+		key   int32
+		value int64
+	}
 	read := make(map[version]bool)
 	keys := make(map[string]int32)
 	key := func(name string) int32 {

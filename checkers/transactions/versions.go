@@ -20,10 +20,11 @@ type observation struct {
 // succession is the order of two versions, given by their transactions (none: never written): one
 // transaction observed the former, and a later one the latter.
 type succession struct {
-	key         int32
 	from, to    int32
 	earlier, in int32 // the transactions that observed them
 }
+
+const bytesPerSuccession = 16
 
 // reason is the proof of a succession.
 type reason struct{ earlier, later int32 }
@@ -33,7 +34,7 @@ func (c *check) observe() []observation {
 	if c.observed != nil {
 		return c.observed
 	}
-	c.observed = []observation{}
+	c.observed = make([]observation, 0, c.registerMicros())
 	for k := range c.keys {
 		key := &c.keys[k]
 		if key.excluded != "" || key.list || c.over() {
@@ -67,6 +68,16 @@ func (c *check) observe() []observation {
 	return c.observed
 }
 
+// registerMicros returns the number of reads and writes of registers.
+func (c *check) registerMicros() (n int) {
+	for k := range c.keys {
+		if key := &c.keys[k]; !key.list {
+			n += len(key.reads) + len(key.writes)
+		}
+	}
+	return n
+}
+
 func compare(a, b int64) int {
 	switch {
 	case a < b:
@@ -85,24 +96,38 @@ func (c *check) returned(t int32) int64 {
 	return Never
 }
 
-// processVersions orders the versions of a register as each process observed them.
-func (c *check) processVersions() []succession {
-	type session struct {
-		key     int32
-		process int
-	}
+// versionOrder returns the successions that follow from the observations of one register, appended to found.
+type versionOrder func(of []observation, found []succession) []succession
+
+// eachKey calls use with the successions of each register, which are only valid during the call. All of them together
+// would take more memory than the graph.
+func (c *check) eachKey(order versionOrder, use func(k int32, found []succession)) {
 	var found []succession
-	before := make(map[session]observation)
-	for _, o := range c.observe() {
+	for observed := c.observe(); len(observed) > 0 && !c.over(); {
+		n := 1
+		for n < len(observed) && observed[n].key == observed[0].key {
+			n++
+		}
+		if found = order(observed[:n], found[:0]); len(found) > 0 {
+			use(observed[0].key, found)
+		}
+		observed = observed[n:]
+	}
+}
+
+// processVersions orders the versions of a register as each process observed them.
+func (c *check) processVersions(of []observation, found []succession) []succession {
+	before := make(map[int]observation)
+	for _, o := range of {
 		if !c.step(1) {
 			break
 		}
-		in := session{o.key, c.txns[o.txn].Process}
-		if last, any := before[in]; any && c.returned(last.txn) < c.txns[o.txn].Call {
+		txn := &c.txns[o.txn]
+		if last, any := before[txn.Process]; any && c.returned(last.txn) < txn.Call {
 			found = c.addSuccession(found, last, o)
 		}
-		if c.txns[o.txn].Type == OK {
-			before[in] = o
+		if txn.Type == OK {
+			before[txn.Process] = o
 		}
 	}
 	return found
@@ -110,35 +135,30 @@ func (c *check) processVersions() []succession {
 
 // realtimeVersions orders the versions of a register by real time. The frontier has the observations
 // that returned before the current call, without those that all others followed.
-func (c *check) realtimeVersions() []succession {
-	var found []succession
-	observed := c.observe()
-	for len(observed) > 0 && !c.over() {
-		n := 1
-		for n < len(observed) && observed[n].key == observed[0].key {
-			n++
+func (c *check) realtimeVersions(of []observation, found []succession) []succession {
+	type returning struct {
+		at       int64
+		position int32
+	}
+	returns := make([]returning, len(of))
+	for i, o := range of {
+		returns[i] = returning{c.returned(o.txn), int32(i)}
+	}
+	slices.SortStableFunc(returns, func(a, b returning) int { return compare(a.at, b.at) })
+	var frontier []returning
+	for _, o := range of {
+		for called := c.txns[o.txn].Call; len(returns) > 0 && returns[0].at < called; returns = returns[1:] {
+			began, followed := c.txns[of[returns[0].position].txn].Call, 0
+			for followed < len(frontier) && frontier[followed].at < began {
+				followed++
+			}
+			frontier = append(slices.Delete(frontier, 0, followed), returns[0])
 		}
-		of := observed[:n]
-		observed = observed[n:]
-		returns := slices.Clone(of)
-		slices.SortStableFunc(returns, func(a, b observation) int { return compare(c.returned(a.txn), c.returned(b.txn)) })
-		var frontier []observation
-		for _, o := range of {
-			called := c.txns[o.txn].Call
-			for len(returns) > 0 && c.returned(returns[0].txn) < called {
-				next := returns[0]
-				returns = returns[1:]
-				frontier = slices.DeleteFunc(frontier, func(f observation) bool {
-					return c.returned(f.txn) < c.txns[next.txn].Call
-				})
-				frontier = append(frontier, next)
-			}
-			for _, f := range frontier {
-				found = c.addSuccession(found, f, o)
-			}
-			if !c.step(1 + len(frontier)) {
-				break
-			}
+		for _, f := range frontier {
+			found = c.addSuccession(found, of[f.position], o)
+		}
+		if !c.step(1 + len(frontier)) {
+			break
 		}
 	}
 	return found
@@ -146,101 +166,121 @@ func (c *check) realtimeVersions() []succession {
 
 // addSuccession adds that the last version of one observation is older than the first of another.
 func (c *check) addSuccession(found []succession, earlier, later observation) []succession {
-	if earlier.last == later.first || !c.take(bytesPerEdge) {
+	if earlier.last == later.first || len(found) == cap(found) && !c.take(int64(len(found))*bytesPerSuccession) {
 		return found
 	}
-	return append(found, succession{
-		key: later.key, from: earlier.last, to: later.first, earlier: earlier.txn, in: later.txn,
-	})
+	return append(found, succession{from: earlier.last, to: later.first, earlier: earlier.txn, in: later.txn})
 }
 
 // follow adds edges for successions: the writer and the readers of the older version precede the writer
 // of the newer one. No version is older than a register that was never written: a later observation of
 // that is a cycle by its rw edge, without an order of versions.
-func (c *check) follow(found []succession) {
-	found = slices.DeleteFunc(slices.Clone(found), func(s succession) bool { return s.to == none })
-	slices.SortFunc(found, func(a, b succession) int {
-		for _, d := range [...]int32{a.key - b.key, a.from - b.from, a.to - b.to} {
-			if d != 0 {
-				return int(d)
+func (c *check) follow(k int32, found []succession) {
+	found = distinct(found)
+	readers := c.readers(k)
+	var sources []source
+	var sinks []sink
+	for len(found) > 0 && !c.over() {
+		from := found[0].from
+		for sources = sources[:0]; len(readers) > 0 && readers[0].version <= from; readers = readers[1:] {
+			if readers[0].version == from {
+				sources = append(sources, source{readers[0].txn, rw})
 			}
 		}
-		return 0
-	})
-	found = slices.CompactFunc(found, func(a, b succession) bool {
-		return a.key == b.key && a.from == b.from && a.to == b.to
-	})
-	var readers map[int32][]source
-	for key := none; len(found) > 0 && !c.over(); {
-		k, from := found[0].key, found[0].from
-		if k != key {
-			key, readers = k, c.readers(k)
-		}
-		sources := readers[from]
 		if from != none {
 			sources = append(sources, source{from, ww})
 		}
-		var sinks []sink
-		for len(found) > 0 && found[0].key == k && found[0].from == from {
+		for sinks = sinks[:0]; len(found) > 0 && found[0].from == from; found = found[1:] {
 			sinks = append(sinks, sink{txn: found[0].to, why: int32(len(c.reasons))})
 			c.reasons = append(c.reasons, reason{found[0].earlier, found[0].in})
-			found = found[1:]
 		}
 		c.fan(sources, sinks, k)
 	}
 }
 
-// readers returns the readers of each version of a register.
-func (c *check) readers(k int32) map[int32][]source {
-	readers := make(map[int32][]source)
+// distinct sorts successions, and keeps one for each pair of versions that has an edge.
+func distinct(found []succession) []succession {
+	found = slices.DeleteFunc(found, func(s succession) bool { return s.to == none })
+	slices.SortFunc(found, bySuccession)
+	return slices.CompactFunc(found, func(a, b succession) bool { return a.from == b.from && a.to == b.to })
+}
+
+func bySuccession(a, b succession) int {
+	if a.from != b.from {
+		return int(a.from - b.from)
+	}
+	return int(a.to - b.to)
+}
+
+// direct removes successions that follow from two others. The graph then has fewer edges, and a cycle if it had one
+// before, though perhaps a longer one. Only those that come later in the sorted list count as the second of the two,
+// so that none is removed because of itself.
+func direct(found []succession) []succession {
+	const maxTried = 4
+	found = distinct(found)
+	kept, first := 0, 0 // first is where the kept successions of the current version begin
+	for i, s := range found {
+		if first < kept && found[first].from != s.from {
+			first = kept
+		}
+		if !slices.ContainsFunc(found[first:min(kept, first+maxTried)], func(via succession) bool {
+			_, is := slices.BinarySearchFunc(found[i:], succession{from: via.to, to: s.to}, bySuccession)
+			return is
+		}) {
+			found[kept] = s
+			kept++
+		}
+	}
+	return found[:kept]
+}
+
+// readers returns the readers of a register in the order of their versions.
+func (c *check) readers(k int32) []reading {
+	readers := make([]reading, 0, len(c.keys[k].reads))
 	for _, at := range c.keys[k].reads {
 		if c.own[at] != none || !c.step(1) {
 			continue
 		}
 		if v, known := c.versionRead(at); known && v != c.of[at] {
-			readers[v] = append(readers[v], source{c.of[at], rw})
+			readers = append(readers, reading{v, c.of[at]})
 		}
 	}
-	return readers
+	return sortReadings(readers)
 }
 
 // useKeyOrder adds the successions that Options.Keys guarantees to the dependencies. If the versions of
 // a register succeed each other in a cycle, the guarantee is broken, which rules out the model that
 // gives it; the successions of this register are ignored.
-func (c *check) useKeyOrder(found []succession, rulesOut Model) {
-	broken := make(map[int32]bool)
+func (c *check) useKeyOrder(order versionOrder, rulesOut Model) {
 	var edges []edge
-	for _, s := range found {
-		switch {
-		case s.to != none && s.from != none:
-			edges = append(edges, edge{from: s.from, to: s.to, key: s.key})
-		case s.to == none && !broken[s.key]:
-			broken[s.key] = true
-			c.report(CyclicVersions, rulesOut, func() Anomaly {
-				return Anomaly{Key: c.keys[s.key].name, Txns: []int{int(s.earlier), int(s.in)}, Text: fmt.Sprintf(
-					"register %s went back: %s observed a value, and later %s read it as never written", c.keys[s.key].name,
-					c.name(s.earlier), c.name(s.in))}
-			})
+	c.eachKey(func(of []observation, found []succession) []succession {
+		edges = edges[:0]
+		for _, o := range of {
+			if o.first != o.last && o.first != none {
+				edges = append(edges, edge{from: o.first, to: o.last})
+			}
 		}
-	}
-	for _, o := range c.observe() {
-		if o.first != o.last && o.first != none {
-			edges = append(edges, edge{from: o.first, to: o.last, key: o.key})
+		return order(of, found)
+	}, func(k int32, found []succession) {
+		for _, s := range found {
+			if s.to == none {
+				c.report(CyclicVersions, rulesOut, func() Anomaly {
+					return Anomaly{Key: c.keys[k].name, Txns: []int{int(s.earlier), int(s.in)}, Text: fmt.Sprintf(
+						"register %s went back: %s observed a value, and later %s read it as never written", c.keys[k].name,
+						c.name(s.earlier), c.name(s.in))}
+				})
+				return
+			}
+			if s.from != none {
+				edges = append(edges, edge{from: s.from, to: s.to})
+			}
 		}
-	}
-	slices.SortStableFunc(edges, func(a, b edge) int { return int(a.key) - int(b.key) })
-	for len(edges) > 0 && !c.over() {
-		k, n := edges[0].key, 1
-		for n < len(edges) && edges[n].key == k {
-			n++
-		}
-		if cycle := c.versionCycle(edges[:n]); cycle != nil && !broken[k] {
-			broken[k] = true
+		if cycle := c.versionCycle(edges); cycle != nil {
 			c.report(CyclicVersions, rulesOut, func() Anomaly { return c.explainVersions(k, cycle) })
+			return
 		}
-		edges = edges[n:]
-	}
-	c.follow(slices.DeleteFunc(found, func(s succession) bool { return broken[s.key] }))
+		c.follow(k, found)
+	})
 }
 
 // versionCycle returns the writers of versions of one register that succeed each other in a cycle; nil

@@ -37,11 +37,14 @@ func TextFor(operations []histories.Operation) porcupine.Model {
 	model.Step = func(s, input, _ any) (bool, any) {
 		op := input.(histories.Operation)
 		state, readable := s.(string)
-		ok, next := stepText(state, op)
 		switch {
-		case op.F == "read":
-			return ok && (readable || op.Type != histories.OK), s
-		case !readable && op.F != "write":
+		case !readable && op.F == "read":
+			return op.Type != histories.OK, s
+		case !readable && op.F == "append":
+			return !op.Input.IsNil(), s
+		}
+		ok, next := stepText(state, op)
+		if !ok || op.F == "read" {
 			return ok, s
 		}
 		if at, _ := slices.BinarySearch(results, next); at < len(results) && strings.HasPrefix(results[at], next) {
