@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/capsize-raft/capsize/checkers/consistency"
 	"github.com/capsize-raft/capsize/harness/clients"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/clientloop"
@@ -41,9 +42,23 @@ func (p *clientPool) Run(ctx context.Context) error {
 	return p.loop.Run(ctx, p.clock, p.open)
 }
 
-// readFinal performs the final reads on every node that is not lost.
+// readFinal performs the final reads on every node that is not lost. If the store only promises to converge, the reads
+// are repeated after it had the time for that. The first ones show whether the nodes have recovered.
 func (p *clientPool) readFinal(ctx context.Context, timeout time.Duration) error {
-	return p.loop.ReadFinal(ctx, p.clock, p.open, timeout)
+	if err := p.loop.ReadFinal(ctx, p.clock, p.open, timeout); err != nil || !p.d.run.plan.promisesEventual() {
+		return err
+	}
+	select {
+	case <-ctx.Done():
+		return nil
+	case <-time.After(consistency.Convergence):
+		return p.loop.ReadFinal(ctx, p.clock, p.open, timeout)
+	}
+}
+
+func (p *Plan) promisesEventual() bool {
+	model, err := consistency.Parse(p.Consistency)
+	return err == nil && model == consistency.Eventual
 }
 
 func (p *clientPool) record(e histories.Event) histories.Event {

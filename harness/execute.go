@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/checkers/consistency"
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/rundir"
 	"github.com/capsize-raft/capsize/nemesis"
@@ -180,7 +181,11 @@ func (r *run) recover(ctx context.Context, d *deployment, clients *clientPool, i
 	if d.isBroken() {
 		limit = min(limit, diedReadLimit)
 	}
-	reading, cancel := r.phase(ctx, readDeadline, 2*(limit+r.plan.OpTimeout+closeLimit))
+	allowed := 2 * (limit + r.plan.OpTimeout + closeLimit)
+	if r.plan.promisesEventual() {
+		allowed += consistency.Convergence + limit + r.plan.OpTimeout
+	}
+	reading, cancel := r.phase(ctx, readDeadline, allowed)
 	defer cancel()
 	ended, err := await(reading, begin(func() error {
 		if err := clients.readFinal(reading, limit); err != nil {
