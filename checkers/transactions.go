@@ -73,16 +73,12 @@ func (t *Transactions) judge(ctx context.Context, run *Run, of func(context.Cont
 	case ctx.Err() != nil:
 		return Result{Verdict: Unknown, Summary: "the check was interrupted"}, nil
 	}
-	rest := transactions.Limit{Interrupted: ctx.Done()}
-	if t.Limits.Timeout > 0 {
-		rest.Time = max(time.Millisecond, (t.Limits.Timeout - time.Since(started)).Round(time.Millisecond))
-	}
-	if t.Limits.Memory > 0 {
-		loaded := memory.Begin(t.Limits.Memory)
-		defer loaded.End()
-		rest.Memory = loaded.Room()
-	}
-	checked := transactions.Check(txns, transactions.Options{Model: t.Model, Keys: t.Keys, Limit: rest})
+	loaded := memory.Begin(t.Limits.Memory)
+	defer loaded.End()
+	checked := transactions.Check(txns, transactions.Options{Model: t.Model, Keys: t.Keys, Limit: transactions.Limit{
+		Time: t.Limits.Timeout, Elapsed: time.Since(started), Interrupted: ctx.Done(),
+		Memory: int64(t.Limits.Memory), Used: int64(t.Limits.Memory) - loaded.Room(),
+	}})
 	reads := slices.ContainsFunc(txns, hasRead)
 	operations, err := operationsOf(of(ctx), txns, checked.Anomalies)
 	if err != nil {

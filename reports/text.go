@@ -145,8 +145,12 @@ func (t *terminal) proof(results []checkers.Result) {
 		}
 		t.line("\n  %s:", what)
 		for i, op := range slices.SortedStableFunc(slices.Values(v.Core), byCall) {
+			did := describe(op)
+			if v.Key == "" && op.Key != "" {
+				did = op.Key + ": " + did
+			}
 			t.line("  %2d  %12s – %-12s  process %-4d %-6s %s", i+1, clock(op.Call), returned(op), op.Process,
-				printable(oneLine(op.Node)), printable(oneLine(describe(op))))
+				printable(oneLine(op.Node)), printable(oneLine(did)))
 		}
 		if v.Situation != nil {
 			t.list("active faults", v.Situation.Faults)

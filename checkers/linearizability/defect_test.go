@@ -1,10 +1,12 @@
 package linearizability
 
 import (
+	"math/rand/v2"
 	"strings"
 	"testing"
 
 	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/checkers/internal/soak"
 	"github.com/capsize-raft/capsize/checkers/internal/written"
 	"github.com/capsize-raft/capsize/histories"
 )
@@ -34,5 +36,39 @@ func TestAViolationThatPorcupineDisputesIsADefect(t *testing.T) {
 				t.Errorf("%s: %s, defect %q: %s", c.method, r.Verdict, r.Defect, r.Summary)
 			}
 		}
+	}
+}
+
+// A core that is not illegal by itself would turn a true violation into a defect.
+func TestPorcupineDisputesNoViolationOfTheBuiltInObjects(t *testing.T) {
+	invalid := 0
+	for seed := range soak.Count(t, 600/share) {
+		random := rand.New(rand.NewPCG(uint64(seed), 43))
+		r := replicas{
+			object: []Object{Register, Set, Register, List, Counter, Queue, Text}[seed%7], operations: 3 + random.IntN(30),
+			processes: 1 + random.IntN(4), keys: 1, values: 3 * random.IntN(2), lag: random.IntN(2), indeterminate: true,
+		}
+		events := r.run(random)
+		for range 3 {
+			e, other := &events[random.IntN(len(events))], events[random.IntN(len(events))]
+			switch _, single := other.Value.Int(); {
+			case e.Type == histories.Invoke:
+				e.Stale = e.F == "read" && r.object == Register
+			case e.Refused && single, e.Type == histories.OK && other.Type == histories.OK && e.F == other.F:
+				e.Value = other.Value
+			case e.Type == histories.OK && random.IntN(3) == 0:
+				e.Type = histories.Fail
+			}
+		}
+		result := judged(t, &Checker{Object: r.object}, events)
+		if result.Defect != "" {
+			t.Errorf("seed %d: %s\n%s", seed, result.Defect, dump(histories.Operations(events)))
+		}
+		if result.Verdict == checkers.Invalid {
+			invalid++
+		}
+	}
+	if invalid == 0 {
+		t.Error("no history is violated")
 	}
 }

@@ -78,7 +78,7 @@ func TestRevisionsThatGoBackContradictTheOrderOfTime(t *testing.T) {
 func TestARefusedCompareAndSwapThatTookEffectIsReported(t *testing.T) {
 	events := script(t, "p1 n1 write 16\np1 ok\np6 n2 cas 16 17\np6 fail")
 	events[3].Refused, events[3].Value, events[3].Attempts = true, histories.Int(17), 2
-	v := checkers.Find[*checkers.LinearizabilityEvidence](judged(t, ofRegisters(), events)).Violations[0]
+	v := checkers.Find[*checkers.LinearizabilityEvidence](judged(t, &Checker{Object: Register}, events)).Violations[0]
 	if want := "the refused operation took effect (the request was sent 2 times)"; !strings.Contains(v.Explanation, want) {
 		t.Errorf("%s\nlacks %q", v.Explanation, want)
 	}

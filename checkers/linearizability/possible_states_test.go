@@ -63,7 +63,7 @@ func TestAnExplanationNamesThePossibleStates(t *testing.T) {
 	defer budget.close()
 	s := &shrinker{checker: c, budget: budget}
 	prefix := s.earliest(new(Checker).byKey(histories.Operations(events))[0])
-	if verified := s.verifyStates(prefix, possibleStates{states: []any{"14"}}); !strings.Contains(verified, "bug in the checker") {
+	if verified := s.verifyStates(prefix, possibleStates{states: []any{"14"}}); !s.disputed {
 		t.Error(verified)
 	}
 }

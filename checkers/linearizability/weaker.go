@@ -173,14 +173,7 @@ func (c *Checker) byPromise(
 		result.Verdict = checkers.Invalid
 		result.Summary = fmt.Sprintf("not %s: %s", c.Promised, promised.why)
 		if len(promised.core) > 0 {
-			last := promised.core[len(promised.core)-1]
-			at := last.Return
-			if last.Type == histories.Info {
-				at = last.Call
-			}
-			e.Violations = []checkers.Violation{{
-				Kind: "not " + string(c.Promised), Key: last.Key, At: at, Core: promised.core, Explanation: promised.why,
-			}}
+			e.Violations = []checkers.Violation{promised.violation(c.Promised)}
 		}
 	default:
 		result.Verdict = checkers.Unknown
@@ -188,6 +181,20 @@ func (c *Checker) byPromise(
 		e.Violations = nil
 	}
 	return result
+}
+
+// violation returns the violation of a model. It has no key if its operations are on several.
+func (s standing) violation(model consistency.Model) checkers.Violation {
+	v := checkers.Violation{Kind: "not " + string(model), Key: s.core[0].Key, Core: s.core, Explanation: s.why}
+	for _, op := range s.core {
+		if v.At = max(v.At, op.Call); op.Type != histories.Info {
+			v.At = max(v.At, op.Return)
+		}
+		if op.Key != v.Key {
+			v.Key = ""
+		}
+	}
+	return v
 }
 
 // claim says what the check of the promised model has shown, if it found no violation.

@@ -14,7 +14,9 @@ type budget struct {
 	spent   string // why the check ended; empty: it has not
 }
 
-func newBudget(limit Limit) budget { return budget{limit: limit, started: time.Now()} }
+func newBudget(limit Limit) budget {
+	return budget{limit: limit, started: time.Now().Add(-limit.Elapsed), used: limit.Used}
+}
 
 // stepsPerCheck is the number of steps between two checks of the clock: some microseconds.
 const stepsPerCheck = 4096

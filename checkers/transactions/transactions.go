@@ -93,6 +93,9 @@ type Options struct {
 type Limit struct {
 	Time   time.Duration // 0: no limit
 	Memory int64         // estimated bytes for the check, without the history; 0: no limit
+	// Elapsed and Used are the parts of Time and Memory that the caller has taken, such as for reading the history.
+	Elapsed time.Duration
+	Used    int64
 	// Interrupted ends the check when it is closed; nil: never.
 	Interrupted <-chan struct{}
 }

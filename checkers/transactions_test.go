@@ -1,0 +1,58 @@
+package checkers
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/capsize-raft/capsize/checkers/internal/written"
+	"github.com/capsize-raft/capsize/checkers/transactions"
+	"github.com/capsize-raft/capsize/histories"
+)
+
+// writesAndReads is a history in which one process writes a register and reads it, again and again.
+func writesAndReads(n int) (events []histories.Event) {
+	for i := range n {
+		value := histories.Micros(
+			histories.Micro{F: "w", Key: "a", Value: histories.Int(int64(i))},
+			histories.Micro{F: "r", Key: "a", Value: histories.Int(int64(i))},
+		)
+		events = append(events, histories.Event{Index: 2 * i, F: Txn, Value: value},
+			histories.Event{Index: 2*i + 1, F: Txn, Value: value, Type: histories.OK})
+	}
+	return events
+}
+
+func TestASummaryNamesOnlyAProvenModel(t *testing.T) {
+	checker := &Transactions{Model: transactions.Serializable}
+	if r := checker.Check(t.Context(), &Run{History: writesAndReads(3)}); !strings.HasSuffix(r.Summary, "are serializable") {
+		t.Errorf("%s: %s", r.Verdict, r.Summary)
+	}
+	r := checker.result(&Run{}, nil, true, transactions.Result{Verdict: transactions.Valid, Txns: 3})
+	if r.Verdict != Valid || !strings.HasPrefix(r.Summary, "no anomaly of these kinds was found") {
+		t.Errorf("without a proof: %s: %s", r.Verdict, r.Summary)
+	}
+}
+
+func TestReadingTransactionsObeysTheTimeout(t *testing.T) {
+	path := written.File(t, writesAndReads(5000))
+	for timeout, want := range map[time.Duration]Verdict{time.Nanosecond: Unknown, time.Hour: Valid} {
+		r, err := (&Transactions{Limits: Limits{Timeout: timeout}}).CheckFile(t.Context(), &Run{}, path)
+		if err != nil || r.Verdict != want || strings.Contains(r.Summary, "before all transactions") != (want == Unknown) {
+			t.Errorf("within %s: %s: %s, %v", timeout, r.Verdict, r.Summary, err)
+		}
+	}
+}
+
+func TestListsThatShareMemoryKeepTheirElements(t *testing.T) {
+	lists := [][]int64{{1, 2}, {1}, {1, 2, 3}, {1, 4}, {2, 1, 3, 4}, {2, 1, 3, 4, 5}, {1, 2, 3}}
+	longest := make(longestLists)
+	var shared [][]int64
+	for _, list := range lists {
+		shared = append(shared, longest.share("k", slices.Clone(list)))
+	}
+	if !slices.EqualFunc(shared, lists, slices.Equal) || &shared[0][0] != &shared[1][0] {
+		t.Errorf("%v became %v", lists, shared)
+	}
+}
