@@ -20,7 +20,9 @@ func allReads(int) bool { return true }
 //
 // A regular object is what Lamport calls a regular register, with several writers: a read returns what the changes made
 // that completed before it, with or without each concurrent one. Its reads may disagree with each other.
-func irregular(object Object, operations []histories.Operation, demanded demand) (core []histories.Operation, why string) {
+func irregular(
+	object Object, operations []histories.Operation, demanded demand,
+) (core []histories.Operation, why string) {
 	switch object {
 	case Register:
 		return irregularRegister(operations, demanded)

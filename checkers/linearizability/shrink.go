@@ -54,7 +54,8 @@ func (s *shrinker) earliest(k *key) illegalPrefix {
 	var decided decision // of the prefix until high
 	for ; low < high; step = min(2*step+1, high) {
 		middle := min(low+step, (low+high)/2)
-		if d := s.checker.decide(s.budget, prefixUntil(k.operations, answered[middle].Returned)); d.outcome == search.Illegal {
+		d := s.checker.decide(s.budget, prefixUntil(k.operations, answered[middle].Returned))
+		if d.outcome == search.Illegal {
 			high, decided = middle, d
 		} else {
 			low = middle + 1

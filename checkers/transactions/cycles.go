@@ -42,7 +42,8 @@ func (c *check) searchByVersions() {
 		level   level
 		assumed Model // the weakest one with this order of versions
 	}{
-		{c.processVersions, every[1], StrongSessionSnapshotIsolation}, {c.realtimeVersions, every[2], StrongSnapshotIsolation},
+		{c.processVersions, every[1], StrongSessionSnapshotIsolation},
+		{c.realtimeVersions, every[2], StrongSnapshotIsolation},
 	} {
 		// A read of a replaced value is a better explanation than a cycle of writes, so the versions that writes
 		// alone prove come first.

@@ -284,8 +284,8 @@ func (c *check) explainLostUpdate(k int32, of []reading) Anomaly {
 		for i := range words {
 			words[i] += " and " + c.read(updates[of[i].txn])
 		}
-		a.Text = fmt.Sprintf("%d transactions appended to the same version of %s, because none read an element of another: %s",
-			len(of), a.Key, strings.Join(words, ", "))
+		a.Text = fmt.Sprintf("%d transactions appended to the same version of %s, because none read an element of "+
+			"another: %s", len(of), a.Key, strings.Join(words, ", "))
 		return a
 	}
 	a.Text = fmt.Sprintf("%d transactions %s and then all wrote that key: %s",
