@@ -104,9 +104,19 @@ type Process struct {
 	StrictNames bool `json:"strictNames,omitempty"`
 	// Fsyncs is a file in an existing directory, in which that layer records the times of all fsyncs. Empty: none.
 	Fsyncs string `json:"fsyncs,omitempty"`
+	// KeepLines select the lines that stay in Log when the process prints so much that the agent cuts it.
+	KeepLines []LogRule `json:"keepLines,omitempty"`
 }
 
-// Stop describes a graceful stop. The default is SIGTERM to the process group.
+// LogRule selects lines of a log by regular expressions in Go's syntax.
+type LogRule struct {
+	Pattern string `json:"pattern"`
+	Except  string `json:"except,omitempty"` // lines that are not selected although they match; empty: none
+	// Words make the search faster. If there are any, a line without one of them is not selected.
+	Words []string `json:"words,omitempty"`
+}
+
+// Stop describes a graceful stop. The default is SIGTERM to the process and all its descendants.
 type Stop struct {
 	Signal string   `json:"signal,omitempty"` // another signal: INT, QUIT, HUP, USR1 or USR2
 	Argv   []string `json:"argv,omitempty"`   // a command on the host instead of a signal, run in the process's directory

@@ -99,8 +99,8 @@ func parseAgents(text string) []process {
 	var found []process
 	for line := range strings.Lines(text) {
 		fields := strings.Fields(line)
-		if len(fields) < 3 {
-			continue // ended meanwhile
+		if len(fields) < 3 || fields[2] == "capsize-keeper" {
+			continue // it has ended meanwhile, or is the keeper of a node's processes
 		}
 		pid, _ := strconv.Atoi(fields[0])
 		parent, _ := strconv.Atoi(fields[1])

@@ -232,7 +232,7 @@ func (a *agent) answer(r request) error {
 		reply.Answer, err = json.Marshal(answer)
 	}
 	if err != nil {
-		reply.Error, reply.Gone = err.Error(), errors.Is(err, errGone)
+		reply.Error, reply.Gone, reply.Futile = err.Error(), errors.Is(err, errGone), isFutile(err)
 	}
 	a.reply(reply)
 	return err

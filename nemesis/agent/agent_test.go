@@ -23,6 +23,7 @@ import (
 	"github.com/capsize-raft/capsize/ci/proctest"
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/testenv"
+	"github.com/capsize-raft/capsize/nemesis/agent/internal/tree"
 )
 
 var (
@@ -325,16 +326,16 @@ func TestAStopIsProvenByEveryThread(t *testing.T) {
 	s.hello(nil)
 	pid := s.start(s.node())
 	eventually(t, "the node has its threads", func() bool {
-		_, all, err := threads(pid)
-		return err == nil && all >= 5
+		_, all := tree.Threads(pid)
+		return all >= 5
 	})
-	if stopped, all, err := threads(pid); err != nil || stopped != 0 || all == 0 {
-		t.Fatalf("%d of %d stopped before, %v", stopped, all, err)
+	if stopped, all := tree.Threads(pid); stopped != 0 || all == 0 {
+		t.Fatalf("%d of %d stopped before", stopped, all)
 	}
 	reply := s.signal("stop")
-	stopped, all, err := threads(pid)
-	if err != nil || stopped != all || all < 5 {
-		t.Fatalf("%d of %d threads are stopped, %v", stopped, all, err)
+	stopped, all := tree.Threads(pid)
+	if stopped != all || all < 5 {
+		t.Fatalf("%d of %d threads are stopped", stopped, all)
 	}
 	if want := fmt.Sprintf("stopped, %d threads in state T", all); reply.State != want {
 		t.Errorf("%+v, want %q", reply, want)
@@ -342,7 +343,7 @@ func TestAStopIsProvenByEveryThread(t *testing.T) {
 	if reply := s.signal("cont"); !strings.HasPrefix(reply.State, "running, none of ") {
 		t.Errorf("cont: %+v", reply)
 	}
-	if stopped, _, _ := threads(pid); stopped != 0 {
+	if stopped, _ := tree.Threads(pid); stopped != 0 {
 		t.Errorf("%d threads still stopped", stopped)
 	}
 	_ = s.signal("stop")

@@ -12,6 +12,7 @@ import (
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/faultspec"
 	"github.com/capsize-raft/capsize/nemesis/agent/clock"
+	"github.com/capsize-raft/capsize/nemesis/agent/internal/tree"
 )
 
 // Clocks is the ability to change a process's clocks.
@@ -78,14 +79,23 @@ type clockTool struct {
 	processes map[string]*clocked
 }
 
-// clocked is the clock of a process by name, with all restarts of the process.
+// clockPeriod is how often the clocks of new descendants are changed while a fault is active.
+const clockPeriod = 20 * time.Millisecond
+
+// clocked is the clock of a process by name, with all its descendants and all its restarts.
 type clocked struct {
 	mu      sync.Mutex // held while the clock changes
 	name    string
-	pid     int
-	clock   *clock.Clock          // of the running process; nil until it is changed
-	applied map[string]ClockLayer // to the running process
+	program *tree.Program
+	hooks   map[tree.Process]*hook // of the running program; empty until its clocks are changed
 	want    []ClockLayer
+	follows *time.Timer // until the next search for new descendants; nil if no fault is active
+}
+
+// hook is the clock of one process of the operating system.
+type hook struct {
+	*clock.Clock
+	applied map[string]ClockLayer
 }
 
 func newClockTool(journal *journal) *clockTool {
@@ -100,35 +110,33 @@ func (t *clockTool) survey(context.Context) []Ability {
 	return []Ability{{Name: Clocks, How: how}}
 }
 
-func (t *clockTool) find(name string, create bool) *clocked {
+// find returns the clock of a process. If there is none, it creates one for the program, unless that is nil.
+func (t *clockTool) find(name string, program *tree.Program) *clocked {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	c := t.processes[name]
-	if c == nil && create {
-		c = &clocked{name: name}
+	if c == nil && program != nil {
+		c = &clocked{name: name, program: program, hooks: make(map[tree.Process]*hook)}
 		t.processes[name] = c
 	}
 	return c
 }
 
-// started applies the layers to a process that was restarted. MONOTONIC begins anew with each process, so only its rate
-// is kept.
-func (t *clockTool) started(_ context.Context, spec clusters.Process, pid int) error {
-	c := t.find(spec.Name, true)
+// started applies the layers to a process that was restarted.
+func (t *clockTool) started(_ context.Context, spec clusters.Process, program *tree.Program) error {
+	c := t.find(spec.Name, program)
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.clock != nil {
-		_ = c.clock.Close() // of a process that has ended
-	}
-	c.pid, c.clock, c.applied = pid, nil, make(map[string]ClockLayer)
+	_ = c.release() // of processes that have ended
+	c.program = program
 	if len(c.want) == 0 {
 		return nil
 	}
-	layers := slices.Clone(c.want)
-	for i := range layers {
-		layers[i].Monotonic.Jump = 0
+	err := t.begin(c)
+	if err == nil {
+		err = c.hookAll(c.want)
 	}
-	if err := t.apply(c, layers); err != nil && !errors.Is(err, clock.ErrGone) {
+	if err != nil {
 		return fmt.Errorf("clock of %s: %w", spec.Name, err)
 	}
 	return nil
@@ -136,90 +144,156 @@ func (t *clockTool) started(_ context.Context, spec clusters.Process, pid int) e
 
 // set handles a request.
 func (t *clockTool) set(r Clock) (ClockReply, error) {
-	c := t.find(r.Process, false)
+	c := t.find(r.Process, nil)
 	if c == nil {
 		return ClockReply{}, fmt.Errorf("clock of %s: unknown process: it was never started", r.Process)
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.want = r.Layers
-	reply := ClockReply{Pid: c.pid, Realtime: ClockShown{Rate: 1}, Monotonic: ClockShown{Rate: 1}}
-	if len(r.Layers) == 0 && c.clock == nil {
-		return reply, nil // its clocks were never changed
-	}
-	if err := t.open(c); err != nil {
-		return ClockReply{}, c.failed(err)
-	}
-	before, err := c.clock.Read()
+	main := c.program.Main()
+	reply := ClockReply{Pid: main.Pid, Realtime: ClockShown{Rate: 1}, Monotonic: ClockShown{Rate: 1}}
+	err := t.apply(c, r.Layers, func(member tree.Process, h *hook, before, after clock.Reading) {
+		if member != main && reply.How != "" {
+			return
+		}
+		reply.Pid, reply.How = member.Pid, h.How()
+		reply.Realtime = ClockShown{before.Realtime.Offset(), after.Realtime.Offset(), after.Realtime.Rate}
+		reply.Monotonic = ClockShown{before.Monotonic.Offset(), after.Monotonic.Offset(), after.Monotonic.Rate}
+		reply.Poking, _ = h.Poking() // a failure shows in the duration of sleeps
+	})
 	if err != nil {
-		return ClockReply{}, c.failed(err)
+		return ClockReply{}, fmt.Errorf("clock of %s: %w", c.name, err)
 	}
-	if err := t.apply(c, r.Layers); err != nil {
-		return ClockReply{}, c.failed(err)
-	}
-	after, err := c.clock.Read()
-	if err != nil {
-		return ClockReply{}, c.failed(err)
-	}
-	reply.How = c.clock.How()
-	reply.Realtime = ClockShown{before.Realtime.Offset(), after.Realtime.Offset(), after.Realtime.Rate}
-	reply.Monotonic = ClockShown{before.Monotonic.Offset(), after.Monotonic.Offset(), after.Monotonic.Rate}
-	reply.Poking, _ = c.clock.Poking() // a failure shows in the duration of sleeps
 	return reply, nil
 }
 
-// failed adds the process to an error, and marks the error if the process has ended.
-func (c *clocked) failed(err error) error {
-	if errors.Is(err, clock.ErrGone) {
-		return fmt.Errorf("clock of %s, pid %d: %w: %w", c.name, c.pid, errGone, err)
+func clockKey(c *clocked) string { return "clock of " + c.name }
+
+// begin records for the guardian that the clocks change, and makes the changes follow new descendants, which a start
+// script may create at any time. The caller holds c.mu, as for the next three methods.
+func (t *clockTool) begin(c *clocked) error {
+	if c.follows == nil {
+		c.follows = time.AfterFunc(clockPeriod, func() {
+			c.mu.Lock()
+			defer c.mu.Unlock()
+			if c.follows != nil {
+				_ = c.hookAll(c.want) // the next request reports what still fails then
+				c.follows.Reset(clockPeriod)
+			}
+		})
 	}
-	return fmt.Errorf("clock of %s, pid %d: %w", c.name, c.pid, err)
+	return t.journal.begin(clockKey(c), Undo{Clock: new(Life(c.program.Root))})
 }
 
-// open finds the hook of the process, or installs one. The caller holds c.mu.
-func (t *clockTool) open(c *clocked) (err error) {
-	if c.clock == nil {
-		c.clock, err = clock.Attach(c.pid)
+// apply changes the clocks of all descendants, and calls changed for each of them.
+func (t *clockTool) apply(
+	c *clocked, layers []ClockLayer, changed func(member tree.Process, h *hook, before, after clock.Reading),
+) error {
+	earlier := c.want
+	c.want = layers
+	if len(layers) == 0 && c.follows == nil {
+		return nil // its clocks are unchanged
+	}
+	if err := t.begin(c); err != nil {
+		return err
+	}
+	// Healing skips what cannot be hooked, because its clocks were never changed.
+	if err := c.hookAll(earlier); err != nil && len(layers) > 0 {
+		c.want = earlier
+		return err
+	}
+	var problem error
+	for member, h := range c.hooks {
+		before, err := h.Read()
+		err = errors.Join(err, h.apply(layers))
+		if after, failed := h.Read(); err == nil && failed == nil {
+			changed(member, h, before, after)
+		}
+		problem = errors.Join(problem, unlessGone(member, err))
+	}
+	if problem == nil && len(c.hooks) == 0 && len(c.program.Root.Members()) == 0 {
+		problem = fmt.Errorf("%w: %w", errGone, clock.ErrGone)
+	}
+	if len(layers) == 0 && (problem == nil || errors.Is(problem, errGone)) {
+		t.journal.end(clockKey(c))
+		return errors.Join(problem, c.release())
+	}
+	return problem
+}
+
+// hookAll hooks the descendants that are new, or have called exec, and applies the layers to them. MONOTONIC begins anew
+// with each process, so only its rate is applied.
+func (c *clocked) hookAll(layers []ClockLayer) (problem error) {
+	for member, h := range c.hooks {
+		if _, err := h.Read(); err != nil {
+			_ = h.Close() // its memory is gone
+			delete(c.hooks, member)
+		}
+	}
+	layers = slices.Clone(layers)
+	for i := range layers {
+		layers[i].Monotonic.Jump = 0
+	}
+	for _, member := range c.program.Root.Members() {
+		if c.hooks[member] != nil {
+			continue
+		}
+		attached, err := clock.Attach(member.Pid)
+		if err == nil {
+			h := &hook{Clock: attached}
+			c.hooks[member] = h
+			if len(layers) > 0 { // the child of a fork has inherited the jumps, and must not get them twice
+				err = errors.Join(h.Reset(), h.apply(layers))
+			}
+		}
+		problem = errors.Join(problem, unlessGone(member, err))
+	}
+	return problem
+}
+
+// release closes all hooks, which keep their changes.
+func (c *clocked) release() (err error) {
+	if c.follows != nil {
+		c.follows.Stop()
+		c.follows = nil
+	}
+	for member, h := range c.hooks {
+		err = errors.Join(err, h.Close())
+		delete(c.hooks, member)
 	}
 	return err
 }
 
-// apply applies the layers. The caller holds c.mu.
-func (t *clockTool) apply(c *clocked, layers []ClockLayer) error {
-	life, err := lifeOf(c.pid)
-	if err != nil {
-		return fmt.Errorf("%w: %w", clock.ErrGone, err)
+// unlessGone drops the error of a process that has ended or called exec meanwhile.
+func unlessGone(member tree.Process, err error) error {
+	if errors.Is(err, clock.ErrGone) || !member.Runs() {
+		return nil
 	}
-	key := "clock of " + c.name
-	if err := t.journal.begin(key, Undo{Clock: &life}); err != nil {
-		return err
-	}
-	if err := t.open(c); err != nil {
-		return err
-	}
+	return err
+}
+
+// apply replaces the layers of one process.
+func (h *hook) apply(layers []ClockLayer) (err error) {
 	if len(layers) == 0 {
-		err = c.clock.Reset()
+		err = h.Reset()
 	} else {
-		err = c.clock.Set(c.change(layers))
+		err = h.Set(h.change(layers))
 	}
 	if err != nil {
 		return err
 	}
-	c.applied = make(map[string]ClockLayer)
+	h.applied = make(map[string]ClockLayer)
 	for _, layer := range layers {
-		c.applied[layer.ID] = layer
-	}
-	if len(layers) == 0 {
-		t.journal.end(key)
+		h.applied[layer.ID] = layer
 	}
 	return nil
 }
 
 // change returns the difference between these layers and the applied ones.
-func (c *clocked) change(layers []ClockLayer) clock.Change {
+func (h *hook) change(layers []ClockLayer) clock.Change {
 	realtime, monotonic := 1.0, 1.0
 	var change clock.Change
-	gone := maps.Clone(c.applied)
+	gone := maps.Clone(h.applied)
 	for _, layer := range layers {
 		realtime *= layer.Realtime.Rate
 		monotonic *= layer.Monotonic.Rate
@@ -244,14 +318,12 @@ func (t *clockTool) heal(context.Context) error {
 	var problems []error
 	for _, c := range processes {
 		c.mu.Lock()
-		if c.clock != nil {
-			err := t.apply(c, nil)
-			if errors.Is(err, clock.ErrGone) {
-				err = nil
+		if c.follows != nil {
+			if err := t.apply(c, nil, func(tree.Process, *hook, clock.Reading, clock.Reading) {}); !errors.Is(err, errGone) {
+				problems = append(problems, err)
 			}
-			problems = append(problems, err, c.clock.Close())
-			c.clock = nil
 		}
+		problems = append(problems, c.release())
 		c.mu.Unlock()
 	}
 	return errors.Join(problems...)

@@ -98,6 +98,10 @@ func (s *Signal) validate() error { return validateName("process", s.Process) }
 
 func (r *Running) validate() error { return validateName("process", r.Process) }
 
+func (s *Serving) validate() error { return validateName("process", s.Process) }
+
+func (c *LogCut) validate() error { return validateName("process", c.Process) }
+
 func (d *Aside) validate() error { return validateName("process", d.Process) }
 
 func (b *Block) validate() error {

@@ -18,6 +18,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/self"
 	"github.com/capsize-raft/capsize/internal/wait"
 	"github.com/capsize-raft/capsize/nemesis/agent/disk"
+	"github.com/capsize-raft/capsize/nemesis/agent/internal/tree"
 )
 
 // Disks is the ability to make a process's disk fail.
@@ -147,8 +148,8 @@ func (t *diskTool) survey(context.Context) []Ability {
 	return []Ability{{Name: Disks, How: how}}
 }
 
-// started sends the pid of the process to the layer. The operations of other processes never fail.
-func (t *diskTool) started(ctx context.Context, spec clusters.Process, pid int) error {
+// started sends the root of the process tree to the layer. The operations of other processes never fail.
+func (t *diskTool) started(ctx context.Context, spec clusters.Process, program *tree.Program) error {
 	if !spec.Disk {
 		return nil
 	}
@@ -158,7 +159,7 @@ func (t *diskTool) started(ctx context.Context, spec clusters.Process, pid int) 
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.pid = pid
+	c.pid = program.Root.Pid
 	return c.apply(ctx)
 }
 

@@ -5,13 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"log"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"runtime"
-	"strconv"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -19,10 +16,10 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/procstat"
 	"github.com/capsize-raft/capsize/nemesis/agent/clock"
 	"github.com/capsize-raft/capsize/nemesis/agent/disk"
+	"github.com/capsize-raft/capsize/nemesis/agent/internal/tree"
 	"github.com/capsize-raft/capsize/nemesis/agent/limits"
 	"github.com/capsize-raft/capsize/nemesis/agent/tables"
 )
@@ -168,81 +165,50 @@ func (u Undo) revert() error {
 	return nil
 }
 
-// lifeOf returns the identity of a process that was not reaped yet.
-func lifeOf(pid int) (Life, error) {
-	stat, err := procstat.Read(pid)
-	return Life{Pid: pid, Start: stat.Start}, err
-}
-
-// runs reports whether the process still runs: the pid may belong to another.
-func (l Life) runs() bool {
-	stat, err := procstat.Read(l.Pid)
-	return err == nil && stat.Start == l.Start && !stat.Ended()
+// kill kills a process with its descendants, and the rest of its group.
+func (l Life) kill() error {
+	ctx, cancel := context.WithTimeout(context.Background(), revertLimit)
+	defer cancel()
+	err := tree.Process(l).Kill(ctx)
+	if l.groupRuns() {
+		killGroup(l.Pid)
+	}
+	return err
 }
 
 // groupRuns reports whether any process of the group still runs. Its leader may have ended: the kernel does not reuse
 // the pid before the last process of the group has ended, so a process with that pid is the leader, or proves that the
 // group is gone.
-func (l Life) groupRuns() (bool, error) {
+func (l Life) groupRuns() bool {
 	if stat, err := procstat.Read(l.Pid); err == nil {
-		return stat.Start == l.Start, nil
+		return stat.Start == l.Start
 	}
-	entries, err := os.ReadDir("/proc")
-	if err != nil {
-		return false, err
-	}
-	for _, entry := range entries {
-		pid, err := strconv.Atoi(entry.Name())
-		if err != nil {
-			continue // not a process
-		}
-		stat, err := procstat.Read(pid)
-		if err == nil && stat.Group == l.Pid && stat.Session == l.Pid && stat.Start >= l.Start && !stat.Ended() {
-			return true, nil
+	for _, stat := range tree.All() {
+		if stat.Group == l.Pid && stat.Session == l.Pid && stat.Start >= l.Start && !stat.Ended() {
+			return true
 		}
 	}
-	return false, nil
-}
-
-func (l Life) kill() error {
-	there, err := l.groupRuns()
-	if err != nil || !there {
-		return err
-	}
-	if err := signalGroup(l.Pid, unix.SIGKILL); !errors.Is(err, unix.ESRCH) {
-		return err
-	}
-	return nil
+	return false
 }
 
 func (l Life) resume() error {
-	if !l.runs() {
-		return nil
-	}
-	if err := resumeGroup(l.Pid); err != nil {
-		return err
-	}
-	var stopped int
-	if within(revertLimit, func() bool {
-		var err error
-		stopped, _, err = threads(l.Pid)
-		return err != nil || stopped == 0 || !l.runs() // a process without these files has ended
-	}) {
-		return nil
-	}
-	return fmt.Errorf("resume pid %d: %d of its threads are still stopped", l.Pid, stopped)
+	ctx, cancel := context.WithTimeout(context.Background(), revertLimit)
+	defer cancel()
+	_, err := tree.Process(l).Resume(ctx)
+	return err
 }
 
 // revert makes sure that the process has ended, and restarts it. If the agent was killed just after it had done the
 // same, there are two for a short time: the second fails, since the first has its ports and its data.
 func (e Ending) revert() error {
-	if err := e.Life.kill(); err != nil {
+	err := e.Life.kill()
+	if err == nil {
+		_, _, err = startProgram(e.Process, false)
+	}
+	if err != nil {
 		return fmt.Errorf("restart %s: %w", e.Process.Name, err)
 	}
-	if !within(revertLimit, func() bool { return !e.Life.runs() }) {
-		return fmt.Errorf("restart %s: pid %d still runs %s after SIGKILL", e.Process.Name, e.Life.Pid, revertLimit)
-	}
-	return restart(e.Process)
+	return nil
 }
 
 // within polls until a condition is true, and reports whether that was in time.
@@ -253,59 +219,6 @@ func within(limit time.Duration, holds func() bool) bool {
 		}
 	}
 	return true
-}
-
-// restart starts a process that a killed agent had ended. It becomes a child of init when the guardian has ended.
-func restart(spec clusters.Process) error {
-	command, out, err := prepare(spec)
-	if err != nil {
-		return fmt.Errorf("restart %s: %w", spec.Name, err)
-	}
-	defer func() { _ = out.Close() }() // the process has its own copy
-	command.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
-	if err := command.Start(); err != nil {
-		return fmt.Errorf("restart %s: %w", spec.Name, err)
-	}
-	return command.Process.Release()
-}
-
-// prepare returns the command of a process, with its log file open.
-func prepare(spec clusters.Process) (*exec.Cmd, *os.File, error) {
-	if err := os.MkdirAll(spec.Dir, 0o755); err != nil {
-		return nil, nil, err
-	}
-	if err := os.MkdirAll(filepath.Dir(spec.Log), 0o755); err != nil {
-		return nil, nil, err
-	}
-	if err := rotate(spec.Rotate); err != nil {
-		return nil, nil, err
-	}
-	out, err := os.OpenFile(spec.Log, os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o644)
-	if err != nil {
-		return nil, nil, err
-	}
-	command := exec.Command(spec.Argv[0], spec.Argv[1:]...)
-	command.Dir, command.Env = spec.Dir, append(os.Environ(), spec.Env...)
-	command.Stdout, command.Stderr = out, out
-	return command, out, nil
-}
-
-// rotate keeps a file that the next process may truncate: see [clusters.Process].
-func rotate(file string) error {
-	if file == "" {
-		return nil
-	}
-	if _, err := os.Lstat(file); errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
-	for n := 1; ; n++ {
-		kept := fmt.Sprintf("%s.%d", file, n)
-		if _, err := os.Lstat(kept); errors.Is(err, fs.ErrNotExist) {
-			return os.Rename(file, kept)
-		} else if err != nil {
-			return err
-		}
-	}
 }
 
 // recoverDisk detaches a layer that was killed. A layer that still runs heals itself when its agent has ended, and
@@ -321,17 +234,17 @@ func recoverDisk(dir string) error {
 	}
 }
 
-// resetClock heals the clocks of a process, for the guardian.
+// resetClock heals the clocks of a process and its descendants, for the guardian.
 func resetClock(life Life) error {
-	if !life.runs() {
-		return nil
+	var problems []error
+	for _, member := range tree.Process(life).Members() {
+		c, err := clock.Attach(member.Pid)
+		if err == nil {
+			err = errors.Join(c.Reset(), c.Close())
+		}
+		if !errors.Is(err, clock.ErrGone) && member.Runs() {
+			problems = append(problems, err)
+		}
 	}
-	c, err := clock.Attach(life.Pid)
-	if err == nil {
-		err = errors.Join(c.Reset(), c.Close())
-	}
-	if errors.Is(err, clock.ErrGone) {
-		return nil
-	}
-	return err
+	return errors.Join(problems...)
 }

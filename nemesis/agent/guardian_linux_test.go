@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/nemesis/agent/internal/tree"
 )
 
 // sleeper is a process in a session of its own, as the agent starts them, that is reaped when
@@ -25,7 +26,7 @@ func sleeper(t *testing.T, script string) (Life, <-chan struct{}) {
 	if err := command.Start(); err != nil {
 		t.Fatal(err)
 	}
-	life, err := lifeOf(command.Process.Pid)
+	life, err := tree.Find(command.Process.Pid)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -38,13 +39,13 @@ func sleeper(t *testing.T, script string) (Life, <-chan struct{}) {
 		_ = syscall.Kill(-life.Pid, syscall.SIGKILL)
 		<-reaped
 	})
-	return life, reaped
+	return Life(life), reaped
 }
 
 // The kernel gives a pid to another process one day. That one is left alone.
 func TestAnotherProcessWithThePidIsLeftAlone(t *testing.T) {
 	life, _ := sleeper(t, "exec sleep 1000")
-	if err := stopGroup(life.Pid); err != nil {
+	if err := syscall.Kill(life.Pid, syscall.SIGSTOP); err != nil {
 		t.Fatal(err)
 	}
 	eventually(t, "it is stopped", func() bool { return state(life.Pid) == 'T' })

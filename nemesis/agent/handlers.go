@@ -8,13 +8,14 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/nemesis/agent/internal/logfile"
 )
 
 // kinds are the types of requests, each with that of its answer.
 var kinds = byName(
 	kind[Hello, HelloReply]{}, kind[Ping, struct{}]{}, kind[Survey, SurveyReply]{}, kind[Bye, struct{}]{},
 	kind[Start, StartReply]{}, kind[Signal, SignalReply]{}, kind[Running, RunningReply]{}, kind[Run, RunReply]{},
-	kind[Lines, LinesReply]{}, kind[Dying, DyingReply]{},
+	kind[Lines, LinesReply]{}, kind[Dying, DyingReply]{}, kind[Serving, struct{}]{}, kind[LogCut, LogCutReply]{},
 	kind[Limits, LimitsReply]{}, kind[Clock, ClockReply]{}, kind[HostClocks, HostClocksReply]{},
 	kind[Disk, DiskReply]{}, kind[PowerFail, PowerFailReply]{}, kind[KillAt, KillAtReply]{},
 	kind[Damage, DamageReply]{}, kind[Aside, AsideReply]{},
@@ -53,11 +54,36 @@ func (Linked) handle(a *agent, _ uint64) (LinkedReply, error) {
 }
 
 func (r Running) handle(a *agent, _ uint64) (RunningReply, error) {
-	reply := RunningReply{Pid: a.supervisor.pid(r.Process)}
-	if reply.Pid != 0 {
+	var reply RunningReply
+	if l := a.supervisor.running(r.Process); l != nil {
+		reply.Pid = l.Main().Pid
 		reply.Program, _ = os.Readlink(fmt.Sprintf("/proc/%d/exe", reply.Pid)) // it may have ended meanwhile
 	}
 	return reply, nil
+}
+
+func (s Serving) handle(a *agent, _ uint64) (struct{}, error) {
+	p, err := a.supervisor.find(s.Process, false)
+	if err != nil {
+		return struct{}{}, err
+	}
+	p.mu.Lock()
+	p.ports = s.Ports
+	p.mu.Unlock()
+	if l := p.current(); l != nil {
+		l.FindServers(s.Ports)
+	}
+	return struct{}{}, nil
+}
+
+func (c LogCut) handle(a *agent, _ uint64) (LogCutReply, error) {
+	p, err := a.supervisor.find(c.Process, false)
+	if err != nil {
+		return LogCutReply{}, err
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return LogCutReply{Bytes: p.cut.Bytes, Head: logfile.HeadSize, Matches: p.cut.Matches}, nil
 }
 
 func (h Hello) handle(a *agent, _ uint64) (HelloReply, error) {
@@ -87,7 +113,7 @@ func (h Hello) handle(a *agent, _ uint64) (HelloReply, error) {
 		a.clients = Ability{Name: Clients, Why: err.Error()}
 	}
 	a.tools = a.newTools()
-	a.supervisor = newSupervisor(h.StopOnExpiry, func(e Exited) { a.notice(e) }, a.journal)
+	a.supervisor = newSupervisor(h.StopOnExpiry, a.notice, func(l Lost) { a.notify(Reply{Lost: &l}) }, a.journal)
 	return HelloReply{Version: Version, Pid: os.Getpid(), Links: mechanism}, a.noteTables()
 }
 
@@ -124,11 +150,11 @@ func (s Start) handle(a *agent, _ uint64) (StartReply, error) {
 	if err := a.disks.starting(a.ctx, s.Process); err != nil {
 		return StartReply{}, err
 	}
-	pid, err := a.supervisor.start(a.ctx, s.Process)
+	program, err := a.supervisor.start(a.ctx, s.Process)
 	if err != nil {
 		return StartReply{}, err
 	}
-	return StartReply{pid}, a.started(a.ctx, s.Process, pid)
+	return StartReply{program.First.Pid}, a.started(a.ctx, s.Process, program)
 }
 
 func (s Signal) handle(a *agent, _ uint64) (SignalReply, error) {

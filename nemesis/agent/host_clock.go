@@ -10,6 +10,7 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/faultspec"
+	"github.com/capsize-raft/capsize/nemesis/agent/internal/tree"
 )
 
 // HostClock is the ability to set the clock of the whole machine.
@@ -157,7 +158,7 @@ func (t *hostClockTool) survey(context.Context) []Ability {
 	return []Ability{{Name: HostClock, How: "clock_settime and adjtimex"}}
 }
 
-func (t *hostClockTool) started(context.Context, clusters.Process, int) error { return nil }
+func (t *hostClockTool) started(context.Context, clusters.Process, *tree.Program) error { return nil }
 
 // set handles a request.
 func (t *hostClockTool) set(r HostClocks) (HostClocksReply, error) {

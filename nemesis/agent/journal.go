@@ -20,8 +20,8 @@ import (
 // Undo describes how to undo something that would outlive an agent that is killed. It is plain data, since another
 // process, the guardian, undoes it. Exactly one of the pointers is set.
 type Undo struct {
-	Resume    *Life        `json:"resume,omitempty"`    // the process group was stopped
-	End       *Life        `json:"end,omitempty"`       // the process group must not outlive the agent
+	Resume    *Life        `json:"resume,omitempty"`    // the process tree was stopped
+	End       *Life        `json:"end,omitempty"`       // the process tree must not outlive the agent
 	Restart   *Ending      `json:"restart,omitempty"`   // the process was ended
 	Clock     *Life        `json:"clock,omitempty"`     // the process's clocks were changed
 	Limits    *limits.Undo `json:"limits,omitempty"`    // a process was limited

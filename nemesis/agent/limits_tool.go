@@ -12,6 +12,7 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/faultspec"
+	"github.com/capsize-raft/capsize/nemesis/agent/internal/tree"
 	"github.com/capsize-raft/capsize/nemesis/agent/limits"
 )
 
@@ -58,7 +59,7 @@ type limitTool struct {
 type limited struct {
 	mu      sync.Mutex // held while limits change
 	name    string
-	pid     int
+	program *tree.Program
 	want    limits.Limit
 	limiter *limits.Limiter // of the running process
 }
@@ -76,7 +77,7 @@ func (l *limitTool) survey(context.Context) []Ability {
 }
 
 // started applies the limits to a process that was restarted.
-func (l *limitTool) started(_ context.Context, spec clusters.Process, pid int) error {
+func (l *limitTool) started(_ context.Context, spec clusters.Process, program *tree.Program) error {
 	l.mu.Lock()
 	p := l.programs[spec.Name]
 	if p == nil {
@@ -86,9 +87,11 @@ func (l *limitTool) started(_ context.Context, spec clusters.Process, pid int) e
 	l.mu.Unlock()
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	p.program = program
 	if err := l.end(p); err != nil {
 		return fmt.Errorf("limits of %s before its restart: %w", spec.Name, err)
 	}
+	pid := program.Root.Pid
 	limiter, err := limits.New(pid, l.groupName(spec.Name, pid), spec.Data, func(undo limits.Undo) error {
 		return l.journal.begin(journalKey(spec.Name), Undo{Limits: &undo})
 	})
@@ -98,7 +101,7 @@ func (l *limitTool) started(_ context.Context, spec clusters.Process, pid int) e
 	if err != nil {
 		return err
 	}
-	p.pid, p.limiter, p.want = pid, limiter, p.want.Outlasting()
+	p.limiter, p.want = limiter, p.want.Outlasting()
 	return limiter.Apply(p.want)
 }
 
@@ -138,9 +141,9 @@ func (l *limitTool) set(r Limits) (LimitsReply, error) {
 	defer p.mu.Unlock()
 	p.want = r.Limit
 	if p.limiter == nil {
-		return LimitsReply{}, fmt.Errorf("limit %s: pid %d: %w", r.Process, p.pid, errGone)
+		return LimitsReply{}, fmt.Errorf("limit %s: %w", r.Process, errGone)
 	}
-	reply := LimitsReply{Pid: p.pid}
+	reply := LimitsReply{Pid: p.program.Main().Pid}
 	reply.Before, _ = p.limiter.Seen() // incomplete if the process has ended
 	err := p.limiter.Apply(r.Limit)
 	if r.Limit == (limits.Limit{}) {

@@ -10,6 +10,7 @@ import (
 	"sync"
 
 	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/nemesis/agent/internal/tree"
 	"github.com/capsize-raft/capsize/nemesis/agent/links"
 	"github.com/capsize-raft/capsize/nemesis/agent/packets"
 )
@@ -206,7 +207,7 @@ func (p *packetTool) shapeStreams(pairs []ShapedPair) (ShapeReply, error) {
 	return reply, nil
 }
 
-func (p *packetTool) started(context.Context, clusters.Process, int) error { return nil }
+func (p *packetTool) started(context.Context, clusters.Process, *tree.Program) error { return nil }
 
 func (p *packetTool) heal(context.Context) error {
 	if p.proxy != nil {

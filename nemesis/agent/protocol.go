@@ -2,9 +2,9 @@
 // or, on a local cluster, of the checker. It reads requests from its standard input and writes replies to its standard
 // output, each a line of JSON.
 //
-// The agent starts the system's process and is its parent, so it knows for certain when that process has ended. It
-// injects and heals faults. It has a lease: when its controller falls silent, or its standard input ends, it undoes
-// everything that it did.
+// The agent starts the system's process. A process here includes all its descendants, even those that leave its session
+// or lose their parent. The agent injects and heals faults. It has a lease: when its controller falls silent, or its
+// standard input ends, it undoes everything that it did.
 package agent
 
 import (
@@ -30,7 +30,8 @@ type Request[A any] interface {
 type Reply struct {
 	ID     uint64          `json:"id"` // of the request; 0 for a notice: Exited or Lost
 	Error  string          `json:"error,omitempty"`
-	Gone   bool            `json:"gone,omitempty"` // the error is that the process has already exited
+	Gone   bool            `json:"gone,omitempty"`   // the error is that the process has already exited
+	Futile bool            `json:"futile,omitempty"` // the error lies in how the node is set up, not in other faults
 	Answer json.RawMessage `json:"answer,omitempty"`
 	Exited *Exited         `json:"exited,omitempty"`
 	Lost   *Lost           `json:"lost,omitempty"`
@@ -119,6 +120,26 @@ type RunningReply struct {
 	Pid int `json:"pid"` // 0 if it does not
 	// Program is the path of the file that it runs, as the kernel reports it; empty if that is unknown.
 	Program string `json:"program,omitempty"`
+}
+
+// Serving tells the agent that a process serves requests now. The agent then looks for the descendants that listen on
+// the ports, and reports an exit when one of them ends, even if a start script or a stray child keeps running.
+type Serving struct {
+	Process string `json:"process"`
+	Ports   []int  `json:"ports"` // TCP
+}
+
+// LogCut asks what was cut from the log of a process, up to its last exit.
+type LogCut struct {
+	Process string `json:"process"`
+}
+
+// LogCutReply answers LogCut.
+type LogCutReply struct {
+	Bytes int64 `json:"bytes"` // that the log lacks
+	Head  int64 `json:"head"`  // bytes at the beginning of a log that are never cut
+	// Matches is true if so many lines matched a [clusters.LogRule] that not all of them were kept.
+	Matches bool `json:"matches,omitempty"`
 }
 
 // MaxRun is the longest time that a command may take.

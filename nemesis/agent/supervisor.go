@@ -5,10 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"log"
 	"maps"
 	"os"
-	"os/exec"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -18,13 +19,13 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/files"
-	"github.com/capsize-raft/capsize/internal/wait"
+	"github.com/capsize-raft/capsize/nemesis/agent/internal/logfile"
+	"github.com/capsize-raft/capsize/nemesis/agent/internal/tree"
 )
 
 const (
 	maxProcesses = 64
-	effectLimit  = 8 * time.Second // for a kill, a stop or a continue to take effect
-	stopAttempt  = 50 * time.Millisecond
+	effectLimit  = 8 * time.Second  // for a kill, a stop or a continue to take effect
 	termLimit    = 30 * time.Second // for a process to exit after SIGTERM, unless the request has a limit
 	tailLines    = 15
 	maxTailLine  = 500 // bytes
@@ -33,14 +34,20 @@ const (
 // errGone: the process had already ended.
 var errGone = errors.New("it has ended")
 
-// supervisor starts processes and is their parent, so it knows for certain when one has ended. A process is its
-// complete process group. When the leader of the group ends, the rest of the group is killed, so programs that fork
-// into the background are not supported.
+// futileError is a failure that lies in how the node is set up, whatever other faults are active.
+type futileError struct{ error }
+
+func isFutile(err error) bool {
+	return errors.Is(err, tree.ErrUnreachable) || errors.As(err, new(futileError))
+}
+
+// supervisor starts processes, and knows for certain when one has ended. A process here is a [tree.Program]: the command
+// with all its descendants.
 type supervisor struct {
-	forker  *forker
 	journal *journal
 	leash   bool         // processes end with the agent
 	exited  func(Exited) // called when a process has ended without a Signal; must not block
+	lost    func(Lost)   // called instead if its keeper was killed; likewise
 
 	mu        sync.Mutex
 	processes map[string]*process
@@ -51,48 +58,46 @@ type supervisor struct {
 type process struct {
 	turn chan struct{} // a lock with a context: it has a token during an operation
 
-	mu      sync.Mutex // guards the rest; held while a signal is sent, so that the pid is still valid
+	mu      sync.Mutex // guards the rest
 	spec    clusters.Process
-	life    *life // nil before the first start
-	stopped bool  // by a Signal
-	ended   bool  // by a Signal, or it will be; no Start followed
+	life    *life       // nil before the first start
+	stopped bool        // by a Signal
+	ended   bool        // by a Signal, or it will be; no Start followed
+	ports   []int       // on which it serves; nil until a Serving request
+	cut     logfile.Cut // of all lives that have ended
 }
 
 // life is a process from one start to its end.
 type life struct {
-	command  *exec.Cmd
-	pid      int
-	identity Life
-	logFrom  int64              // where its part of the log file begins
-	termed   bool               // SIGTERM was sent; guarded by process.mu
-	slain    bool               // SIGKILL was sent; guarded by process.mu
-	ended    chan struct{}      // closed after it was reaped
-	status   syscall.WaitStatus // valid once ended is closed
+	*tree.Program
+	logFrom int64         // where its part of the log file begins
+	termed  bool          // SIGTERM was sent; guarded by process.mu
+	slain   bool          // SIGKILL was sent; guarded by process.mu
+	ended   chan struct{} // closed after all its processes were reaped
 }
 
-func newSupervisor(dieWithAgent bool, exited func(Exited), journal *journal) *supervisor {
+func newSupervisor(dieWithAgent bool, exited func(Exited), lost func(Lost), journal *journal) *supervisor {
 	return &supervisor{
-		forker: newForker(dieWithAgent), journal: journal, leash: dieWithAgent, exited: exited,
-		processes: make(map[string]*process),
+		journal: journal, leash: dieWithAgent, exited: exited, lost: lost, processes: make(map[string]*process),
 	}
 }
 
-// start starts a process, or restarts it after it has ended, and returns its pid.
-func (s *supervisor) start(ctx context.Context, spec clusters.Process) (int, error) {
+// start starts a process, or restarts it after it has ended.
+func (s *supervisor) start(ctx context.Context, spec clusters.Process) (*tree.Program, error) {
 	p, err := s.find(spec.Name, true)
 	if err != nil {
-		return 0, fmt.Errorf("start %s: %w", spec.Name, err)
+		return nil, fmt.Errorf("start %s: %w", spec.Name, err)
 	}
 	if err := p.acquire(ctx); err != nil {
-		return 0, fmt.Errorf("start %s: %w", spec.Name, err)
+		return nil, fmt.Errorf("start %s: %w", spec.Name, err)
 	}
 	defer p.release()
 	if l := p.current(); l != nil && !l.over() {
-		return 0, fmt.Errorf("start %s: it runs already, as pid %d", spec.Name, l.pid)
+		return nil, fmt.Errorf("start %s: it runs already, as pid %d", spec.Name, l.Main().Pid)
 	}
 	l, err := s.launch(spec)
 	if err != nil {
-		return 0, fmt.Errorf("start %s: %w", spec.Name, err)
+		return nil, fmt.Errorf("start %s: %w", spec.Name, err)
 	}
 	p.mu.Lock()
 	p.spec, p.life, p.stopped, p.ended = spec, l, false, false
@@ -101,7 +106,7 @@ func (s *supervisor) start(ctx context.Context, spec clusters.Process) (int, err
 	if !s.leash {
 		s.journal.end(processKey(spec.Name)) // nothing is left to restart
 	}
-	return l.pid, nil
+	return l.Program, nil
 }
 
 func (s *supervisor) find(name string, create bool) (*process, error) {
@@ -124,50 +129,82 @@ func (s *supervisor) find(name string, create bool) (*process, error) {
 }
 
 func (s *supervisor) launch(spec clusters.Process) (*life, error) {
-	command, out, err := prepare(spec)
+	program, logFrom, err := startProgram(spec, s.leash)
 	if err != nil {
 		return nil, err
 	}
-	defer func() { _ = out.Close() }() // the process has its own copy
-	end, err := out.Seek(0, io.SeekEnd)
-	if err != nil {
-		return nil, err
-	}
-	if err := s.forker.start(command, spec.Clock); err != nil {
-		return nil, err
-	}
-	l := &life{command: command, pid: command.Process.Pid, logFrom: end, ended: make(chan struct{})}
-	l.identity, _ = lifeOf(l.pid) // reap has not begun yet, so it exists
-	if s.leash {
-		if err := s.journal.begin(processKey(spec.Name), Undo{End: &l.identity}); err != nil {
-			killGroup(l.pid)
-			return nil, errors.Join(err, command.Wait())
+	if s.leash { // the keeper ends the program with the agent, and the guardian does if the keeper is killed too
+		if err := s.journal.begin(processKey(spec.Name), Undo{End: new(Life(program.First))}); err != nil {
+			ctx, cancel := context.WithTimeout(context.Background(), effectLimit)
+			defer cancel()
+			return nil, errors.Join(err, program.Kill(ctx))
 		}
 	}
-	return l, nil
+	return &life{Program: program, logFrom: logFrom, ended: make(chan struct{})}, nil
+}
+
+// startProgram starts a process, and returns the offset at which its part of the log begins.
+func startProgram(spec clusters.Process, leash bool) (program *tree.Program, logFrom int64, err error) {
+	for _, dir := range []string{spec.Dir, filepath.Dir(spec.Log)} {
+		if err := os.MkdirAll(dir, 0o755); err != nil {
+			return nil, 0, err
+		}
+	}
+	if err := rotate(spec.Rotate); err != nil {
+		return nil, 0, err
+	}
+	out, err := os.OpenFile(spec.Log, os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o644)
+	if err != nil {
+		return nil, 0, err
+	}
+	defer func() { _ = out.Close() }() // the keeper has its own copy
+	if logFrom, err = out.Seek(0, io.SeekEnd); err != nil {
+		return nil, 0, err
+	}
+	program, err = tree.Start(tree.Spec{
+		Argv: spec.Argv, Env: spec.Env, Dir: spec.Dir, HookClock: spec.Clock, Leash: leash, Keep: spec.KeepLines,
+	}, out)
+	return program, logFrom, err
+}
+
+// rotate keeps a file that the next process may truncate: see [clusters.Process].
+func rotate(file string) error {
+	if file == "" {
+		return nil
+	}
+	if _, err := os.Lstat(file); errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	for n := 1; ; n++ {
+		kept := fmt.Sprintf("%s.%d", file, n)
+		if _, err := os.Lstat(kept); errors.Is(err, fs.ErrNotExist) {
+			return os.Rename(file, kept)
+		} else if err != nil {
+			return err
+		}
+	}
 }
 
 // reap waits for the end of a process, and reports it unless a Signal explains it.
 func (s *supervisor) reap(p *process, l *life) {
-	awaitEnd(l.pid)
-	p.mu.Lock()
-	// It is a zombie now, so the kernel has not reused its pid, nor the id of its group.
-	killGroup(l.pid)
-	_ = l.command.Wait() // the status has the details
-	if state, ok := l.command.ProcessState.Sys().(syscall.WaitStatus); ok {
-		l.status = state
+	result := l.Result()
+	if result.KeeperLost {
+		_ = Life(l.First).kill() // what is left of it cannot be found
 	}
-	explained := l.explained()
-	spec := p.spec
+	p.mu.Lock()
+	p.cut = logfile.Cut{Bytes: p.cut.Bytes + result.Cut.Bytes, Matches: p.cut.Matches || result.Cut.Matches}
+	explained, spec := l.explained(), p.spec
 	close(l.ended)
 	p.mu.Unlock()
-	if !explained {
-		exit := Exited{
-			Process: spec.Name, Pid: l.pid, Status: describe(l.status), Tail: tail(spec.Log, l.logFrom),
-			Code: l.status.ExitStatus(),
-		}
-		if l.status.Signaled() {
-			exit.Signal = signalName(l.status.Signal())
+	switch {
+	case result.KeeperLost:
+		s.lost(Lost{What: "the keeper of " + spec.Name, Why: "it was killed"})
+	case !explained:
+		exit := Exited{Process: spec.Name, Pid: l.First.Pid, Status: l.describe(), Tail: tail(spec.Log, l.logFrom), Code: -1}
+		if result.Status != nil && result.Status.Signaled() {
+			exit.Signal = signalName(result.Status.Signal())
+		} else if result.Status != nil {
+			exit.Code = result.Status.ExitStatus()
 		}
 		s.exited(exit)
 	}
@@ -176,7 +213,8 @@ func (s *supervisor) reap(p *process, l *life) {
 // explained reports whether a Signal caused the end. If the process exited just before a SIGKILL, its status shows
 // that.
 func (l *life) explained() bool {
-	return l.termed || l.slain && l.status.Signaled() && l.status.Signal() == syscall.SIGKILL
+	status := l.Result().Status
+	return l.termed || l.slain && status != nil && status.Signaled() && status.Signal() == syscall.SIGKILL
 }
 
 func (l *life) over() bool {
@@ -188,16 +226,16 @@ func (l *life) over() bool {
 	}
 }
 
-// pid returns the pid of a process by name; 0 if it does not run.
-func (s *supervisor) pid(name string) int {
+// running returns a process by name; nil if it does not run.
+func (s *supervisor) running(name string) *life {
 	p, err := s.find(name, false)
 	if err != nil {
-		return 0
+		return nil
 	}
 	if l := p.current(); l != nil && !l.over() {
-		return l.pid
+		return l
 	}
-	return 0
+	return nil
 }
 
 // whileDown calls do while a process does not run and cannot be started.
@@ -211,7 +249,7 @@ func (s *supervisor) whileDown(ctx context.Context, name string, do func() error
 	}
 	defer p.release()
 	if l := p.current(); l != nil && !l.over() {
-		return fmt.Errorf("%s runs, as pid %d: it must be down for that", name, l.pid)
+		return fmt.Errorf("%s runs, as pid %d: it must be down for that", name, l.Main().Pid)
 	}
 	return do()
 }
@@ -262,6 +300,11 @@ func (s *supervisor) deliver(ctx context.Context, r Signal) (SignalReply, error)
 func (s *supervisor) end(
 	ctx context.Context, p *process, deadly syscall.Signal, limit time.Duration,
 ) (SignalReply, error) {
+	if l := p.current(); l != nil {
+		if err := l.Root.Reachable(); err != nil { // so that no half of it is left running
+			return SignalReply{}, err
+		}
+	}
 	if err := s.noteEnd(p); err != nil {
 		return SignalReply{}, err
 	}
@@ -284,7 +327,7 @@ func (s *supervisor) noteEnd(p *process) error {
 	if s.leash || p.life == nil || p.life.over() {
 		return nil
 	}
-	return s.journal.begin(processKey(p.spec.Name), Undo{Restart: &Ending{Process: p.spec, Life: p.life.identity}})
+	return s.journal.begin(processKey(p.spec.Name), Undo{Restart: &Ending{Process: p.spec, Life: Life(p.life.Root)}})
 }
 
 func (s *supervisor) noteStop(p *process) error {
@@ -293,7 +336,7 @@ func (s *supervisor) noteStop(p *process) error {
 	if s.leash || p.life == nil || p.life.over() || p.ended { // a process that was ended is restarted instead
 		return nil
 	}
-	return s.journal.begin(processKey(p.spec.Name), Undo{Resume: &p.life.identity})
+	return s.journal.begin(processKey(p.spec.Name), Undo{Resume: new(Life(p.life.Root))})
 }
 
 // acquire locks the process for an operation.
@@ -320,7 +363,7 @@ func (p *process) alive() (*life, error) {
 		return nil, errors.New("it was never started")
 	}
 	if p.life.over() {
-		return nil, fmt.Errorf("%w before: %s", errGone, describe(p.life.status))
+		return nil, fmt.Errorf("%w before: %s", errGone, p.life.describe())
 	}
 	return p.life, nil
 }
@@ -329,128 +372,107 @@ func (p *process) alive() (*life, error) {
 func (p *process) end(ctx context.Context, deadly syscall.Signal, limit time.Duration) (SignalReply, error) {
 	p.mu.Lock()
 	l, err := p.alive()
-	kill, spec := deadly == syscall.SIGKILL, p.spec
-	if !kill {
-		deadly = stopSignals[spec.Stop.Signal]
-	}
-	if err == nil {
-		l.termed, l.slain, p.ended = l.termed || !kill, l.slain || kill, true
-		if kill || len(spec.Stop.Argv) == 0 {
-			err = signalGroup(l.pid, deadly)
-		}
-		if !kill && p.stopped {
-			err = errors.Join(err, resumeGroup(l.pid)) // a stopped process does not handle the signal
-		}
-	}
-	p.mu.Unlock()
 	if err != nil {
+		p.mu.Unlock()
 		return SignalReply{}, err
 	}
-	ctx, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("pid %d still runs %s after %s", l.pid,
-		limit, signalName(deadly)))
-	defer cancel()
-	if !kill && len(spec.Stop.Argv) > 0 {
-		if err := stopByCommand(ctx, spec, limit); err != nil && !l.over() {
-			return SignalReply{Pid: l.pid}, err
-		}
+	// A request to exit would pass for the cause of a crash that a wrapper still hides.
+	kill := deadly == syscall.SIGKILL || l.HasCrashed()
+	l.termed, l.slain, p.ended = l.termed || !kill, l.slain || kill, true
+	spec, ports, stopped := p.spec, p.ports, p.stopped
+	p.mu.Unlock()
+	reply := SignalReply{Pid: l.Main().Pid}
+	if kill {
+		ctx, cancel := context.WithTimeout(ctx, max(limit, effectLimit))
+		defer cancel()
+		err = l.Kill(ctx)
+	} else {
+		deadly = stopSignals[spec.Stop.Signal]
+		l.FindServers(ports)
+		err = l.stop(ctx, spec, stopped, limit)
 	}
-	select {
-	case <-l.ended:
-	case <-ctx.Done():
-		return SignalReply{Pid: l.pid}, context.Cause(ctx)
+	if err != nil {
+		return reply, err
 	}
+	<-l.ended
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.stopped = false
 	if !l.explained() {
 		p.ended = false
-		return SignalReply{Pid: l.pid}, fmt.Errorf("%w by itself (%s) before %s reached it", errGone,
-			describe(l.status), signalName(deadly))
+		return reply, fmt.Errorf("%w by itself (%s) before %s reached it", errGone, l.describe(), signalName(deadly))
 	}
-	return SignalReply{Pid: l.pid, State: describe(l.status)}, nil
+	reply.State = l.describe()
+	return reply, nil
+}
+
+// stop asks a process to exit, and waits until it has.
+func (l *life) stop(ctx context.Context, spec clusters.Process, paused bool, limit time.Duration) error {
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	signal, request := stopSignals[spec.Stop.Signal], signalName(stopSignals[spec.Stop.Signal])
+	if len(spec.Stop.Argv) > 0 {
+		signal, request = 0, "its stop command"
+	}
+	err := l.Ask(signal)
+	if err == nil && paused {
+		_, err = l.Root.Resume(ctx) // a stopped process does not handle the request
+	}
+	if err == nil && signal == 0 {
+		err = stopByCommand(ctx, spec, limit)
+	}
+	if err != nil && !l.over() {
+		return err
+	}
+	select {
+	case <-l.ended:
+		return nil
+	case <-ctx.Done():
+	}
+	err = fmt.Errorf("%s still runs %s after %s", l.Main(), limit.Round(100*time.Millisecond), request)
+	if signal != 0 && l.Main().Ignores(signal) {
+		return futileError{fmt.Errorf("the node ignores %s: %w; let it handle the signal, or set stop in its system file",
+			request, err)}
+	}
+	return err
 }
 
 // pause stops or resumes the process, and waits until the state of its threads shows it.
 func (p *process) pause(ctx context.Context, stop bool) (SignalReply, error) {
 	p.mu.Lock()
 	l, err := p.alive()
-	if err == nil && stop {
-		p.stopped = true // before the signal, so that healing resumes it in any case
-		err = stopGroup(l.pid)
-	} else if err == nil {
-		err = resumeGroup(l.pid)
-	}
+	p.stopped = p.stopped || stop && err == nil // before the signal, so that healing resumes it in any case
 	p.mu.Unlock()
 	if err != nil {
 		return SignalReply{}, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, effectLimit)
 	defer cancel()
-	reply, err := p.awaitPause(ctx, l, stop)
-	if err == nil && !stop {
-		p.mu.Lock()
-		p.stopped = false
-		p.mu.Unlock()
+	change, state := l.Root.Resume, "running, none of %d threads in state T"
+	if stop {
+		change, state = l.Root.Pause, "stopped, %d threads in state T"
 	}
-	return reply, err
-}
-
-// awaitPause waits until a stop or a resume has taken effect. A stop can hit a process in vfork(2), which every program
-// calls that starts another: it waits, and cannot be stopped, for a child that was stopped before its exec. So the
-// group is resumed for a short time, longer with each attempt, and stopped again.
-func (p *process) awaitPause(ctx context.Context, l *life, stop bool) (SignalReply, error) {
-	for running := time.Millisecond; stop; running += time.Millisecond {
-		attempt, cancel := context.WithTimeout(ctx, stopAttempt)
-		reply, err := l.awaitThreads(attempt, stop)
-		cancel()
-		if !errors.Is(err, context.DeadlineExceeded) || ctx.Err() != nil {
-			return reply, err
-		}
-		if err := p.signalGroup(l, resumeGroup); err != nil {
-			return reply, err
-		}
+	reply := SignalReply{Pid: l.Main().Pid}
+	threads, err := change(ctx)
+	if err != nil {
+		return reply, err
+	}
+	if threads == 0 { // no process is left, so the keeper is about to exit
 		select {
 		case <-l.ended:
-		case <-time.After(running):
-		}
-		if err := p.signalGroup(l, stopGroup); err != nil {
-			return reply, err
+			return reply, fmt.Errorf("%w meanwhile: %s", errGone, l.describe())
+		case <-ctx.Done():
+			return reply, fmt.Errorf("none of its processes is visible in /proc: %w", context.Cause(ctx))
 		}
 	}
-	return l.awaitThreads(ctx, stop)
-}
-
-// signalGroup sends a signal to the group of a process, unless it has ended.
-func (p *process) signalGroup(l *life, send func(pid int) error) error {
+	reply.State = fmt.Sprintf(state, threads)
+	if processes := len(l.Root.Members()); processes > 1 {
+		reply.State += fmt.Sprintf(", in %d processes", processes)
+	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if l.over() {
-		return nil // awaitThreads reports that
-	}
-	return send(l.pid)
-}
-
-// awaitThreads polls until all threads are stopped, or none is. The first polls follow each other quickly, since a stop
-// takes effect within microseconds on an idle machine.
-func (l *life) awaitThreads(ctx context.Context, stop bool) (SignalReply, error) {
-	for delay := 50 * time.Microsecond; ; delay = min(2*delay, 5*time.Millisecond) {
-		stopped, all, err := threads(l.pid)
-		if l.over() {
-			return SignalReply{Pid: l.pid}, fmt.Errorf("%w meanwhile: %s", errGone, describe(l.status))
-		}
-		switch {
-		case err != nil && !errors.Is(err, os.ErrNotExist):
-			return SignalReply{Pid: l.pid}, err
-		case err == nil && all > 0 && stop && stopped == all:
-			return SignalReply{Pid: l.pid, State: fmt.Sprintf("stopped, %d threads in state T", all)}, nil
-		case err == nil && all > 0 && !stop && stopped == 0:
-			return SignalReply{Pid: l.pid, State: fmt.Sprintf("running, none of %d threads in state T", all)}, nil
-		}
-		if !wait.Sleep(ctx, delay) {
-			return SignalReply{Pid: l.pid}, fmt.Errorf("%d of %d threads of pid %d are stopped: %w", stopped, all,
-				l.pid, context.Cause(ctx))
-		}
-	}
+	p.stopped = stop
+	return reply, nil
 }
 
 // heal undoes all Signals: it resumes stopped processes and restarts ended ones. With end it kills all processes
@@ -463,10 +485,9 @@ func (s *supervisor) heal(ctx context.Context, end bool) error {
 	problems := make([]error, len(names))
 	var work sync.WaitGroup
 	for i, name := range names {
-		work.Go(func() { problems[i] = s.healOne(ctx, name, end) })
+		work.Go(func() { problems[i] = s.healOne(ctx, name, end || s.leash) })
 	}
 	work.Wait()
-	s.forker.close()
 	return errors.Join(problems...)
 }
 
@@ -512,7 +533,11 @@ func (s *supervisor) finish(ctx context.Context, p *process) error {
 }
 
 // describe returns how a process ended.
-func describe(status syscall.WaitStatus) string {
+func (l *life) describe() string {
+	status := l.Result().Status
+	if status == nil {
+		return "its server ended with an unknown status, which only its start script has seen"
+	}
 	if status.Signaled() {
 		text := "killed by " + signalName(status.Signal())
 		if status.CoreDump() {

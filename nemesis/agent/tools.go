@@ -6,6 +6,7 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/faultspec"
+	"github.com/capsize-raft/capsize/nemesis/agent/internal/tree"
 )
 
 // Names of abilities. A fault declares which of them it needs.
@@ -33,7 +34,7 @@ type tool interface {
 	survey(ctx context.Context) []Ability
 	// started is called whenever a process was started, before that is reported. Faults that are active for the process
 	// apply to the new one too.
-	started(ctx context.Context, spec clusters.Process, pid int) error
+	started(ctx context.Context, spec clusters.Process, program *tree.Program) error
 	// heal undoes everything that the tool did, and releases its resources. The tool is not used afterwards.
 	heal(ctx context.Context) error
 }
@@ -49,10 +50,10 @@ func (a *agent) newTools() []tool {
 }
 
 // started calls all tools after a process was started.
-func (a *agent) started(ctx context.Context, spec clusters.Process, pid int) error {
+func (a *agent) started(ctx context.Context, spec clusters.Process, program *tree.Program) error {
 	var problems []error
 	for _, tool := range a.tools {
-		problems = append(problems, tool.started(ctx, spec, pid))
+		problems = append(problems, tool.started(ctx, spec, program))
 	}
 	return errors.Join(problems...)
 }

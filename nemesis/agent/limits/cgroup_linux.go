@@ -197,13 +197,9 @@ func (c Cgroup) fill(leader Life) error {
 		return err
 	}
 	for range moveRounds {
-		members, err := family(leader)
-		if err != nil {
-			return err
-		}
 		inside := strings.Fields(c.read("cgroup.procs"))
 		moved := 0
-		for _, member := range members {
+		for _, member := range family(leader) {
 			if slices.Contains(inside, strconv.Itoa(member.Pid)) || !member.runs() {
 				continue
 			}

@@ -9,9 +9,9 @@ import (
 	"testing"
 )
 
-// tree makes a directory tree that looks like cgroups of version 2, as far as files can: nothing
+// cgroupTree makes a directory tree that looks like cgroups of version 2, as far as files can: nothing
 // in it acts.
-func tree(t *testing.T, files map[string]string) string {
+func cgroupTree(t *testing.T, files map[string]string) string {
 	t.Helper()
 	top := t.TempDir()
 	for name, text := range files {
@@ -27,7 +27,7 @@ func tree(t *testing.T, files map[string]string) string {
 }
 
 func TestInVersion2TheNearestThatGivesControllersIsChosen(t *testing.T) {
-	top := tree(t, map[string]string{
+	top := cgroupTree(t, map[string]string{
 		"cgroup.subtree_control":                                "cpu memory pids",
 		"cgroup.procs":                                          "",
 		"user.slice/cgroup.subtree_control":                     "cpu memory pids",
@@ -51,7 +51,7 @@ func TestInVersion2TheNearestThatGivesControllersIsChosen(t *testing.T) {
 }
 
 func TestInVersion2EachFileIsWrittenAndReadBack(t *testing.T) {
-	dir := tree(t, map[string]string{
+	dir := cgroupTree(t, map[string]string{
 		"cpu.max": "max 100000", "memory.max": "max", "memory.swap.max": "max", "pids.max": "max", "pids.current": "12",
 		"cgroup.freeze": "0", "cgroup.events": "populated 1\nfrozen 1\n", "io.max": "",
 		"cpu.stat": "usage_usec 9\nnr_throttled 4\n", "memory.events": "low 0\nmax 3\noom_kill 1\n", "pids.events": "max 5\n",

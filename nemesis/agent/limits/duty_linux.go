@@ -1,10 +1,14 @@
 package limits
 
 import (
+	"errors"
+	"slices"
 	"sync"
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/capsize-raft/capsize/nemesis/agent/internal/tree"
 )
 
 const (
@@ -14,7 +18,7 @@ const (
 	dutyBurst = 50 * time.Millisecond
 )
 
-// duty limits the CPU time of a process group without any privilege: what has used up its share
+// duty limits the CPU time of a program without any privilege: what has used up its share
 // is stopped until it has a share again. One that is idle is never stopped.
 type duty struct {
 	leader Life
@@ -40,19 +44,17 @@ func newDuty(leader Life, cores float64, held bool) *duty {
 func (d *duty) run() {
 	ticker := time.NewTicker(dutyTick)
 	defer ticker.Stop()
-	meter := newMeter(d.leader, true) // a signal to the group reaches no others
-	credit := dutyBurst               // steer cuts it to what the limit allows
-	used, err := meter.read()
-	for at := time.Now(); err == nil && d.leader.runs(); {
+	meter := newMeter(d.leader)
+	credit := dutyBurst // steer cuts it to what the limit allows
+	used := meter.read()
+	for at := time.Now(); d.leader.runs(); {
 		select {
 		case <-d.end:
 			return
 		case <-ticker.C:
 		}
 		now, usedBefore := time.Now(), used
-		if used, err = meter.read(); err != nil {
-			return
-		}
+		used = meter.read()
 		credit = d.steer(credit-(used-usedBefore), now.Sub(at))
 		at = now
 	}
@@ -68,14 +70,13 @@ func (d *duty) steer(credit, passed time.Duration) time.Duration {
 	switch {
 	case d.held || !d.leader.runs():
 	case !d.stopped && credit <= 0:
-		if d.stopped = unix.Kill(-d.leader.Pid, unix.SIGSTOP) == nil; d.stopped {
-			d.stops++
-			d.since = time.Now()
-		}
+		_ = signalAll(family(d.leader), unix.SIGSTOP) // the limiter has checked that they can be reached
+		d.stopped, d.since = true, time.Now()
+		d.stops++
 	case d.stopped && credit >= burst/2:
-		if d.stopped = unix.Kill(-d.leader.Pid, unix.SIGCONT) != nil; !d.stopped {
-			d.total += time.Since(d.since)
-		}
+		_ = resume(d.leader) // likewise
+		d.stopped = false
+		d.total += time.Since(d.since)
 	}
 	return credit
 }
@@ -127,13 +128,16 @@ func (d *duty) close() error {
 	return resume(d.leader)
 }
 
-// resume resumes a process group.
+// resume resumes a program, children first, so that no parent sees a stopped child.
 func resume(leader Life) error {
-	if !leader.runs() {
-		return nil
+	members := family(leader)
+	slices.Reverse(members)
+	return signalAll(members, unix.SIGCONT)
+}
+
+func signalAll(members []Life, signal unix.Signal) (err error) {
+	for _, member := range members {
+		err = errors.Join(err, tree.Process(member).Signal(signal))
 	}
-	if err := unix.Kill(-leader.Pid, unix.SIGCONT); err != nil && err != unix.ESRCH {
-		return err
-	}
-	return nil
+	return err
 }

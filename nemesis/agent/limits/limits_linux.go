@@ -8,7 +8,10 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
+
+	"github.com/capsize-raft/capsize/nemesis/agent/internal/tree"
 )
 
 // Limiter limits one program. It can be used from several goroutines.
@@ -30,8 +33,8 @@ type Limiter struct {
 	undo    Undo
 }
 
-// New returns the limiter of a program, identified by the pid of its first process, the leader of a process group. The
-// name must be unique on the machine. data is its data directory, for the limits of I/O, or empty. note is called
+// New returns the limiter of a program, identified by the pid of the process from which all its others descend.
+// The name must be unique on the machine. data is its data directory, for the limits of I/O, or empty. note is called
 // before each change, with everything that there is to undo; it may be nil.
 func New(pid int, name, data string, note func(Undo) error) (*Limiter, error) {
 	leader, err := lifeOf(pid)
@@ -48,7 +51,7 @@ func New(pid int, name, data string, note func(Undo) error) (*Limiter, error) {
 	name = prefix + filepath.Base(name)
 	return &Limiter{
 		leader: leader, name: name, scope: scope{name: name}, data: data, note: note, hierarchies: h,
-		how: make(map[Resource]string), cgroups: make(map[Resource]Cgroup), meter: newMeter(leader, false),
+		how: make(map[Resource]string), cgroups: make(map[Resource]Cgroup), meter: newMeter(leader),
 		undo: Undo{Leader: leader},
 	}, nil
 }
@@ -151,6 +154,9 @@ func (l *Limiter) impose(resource Resource, limit Limit) (string, error) {
 	}
 	switch resource {
 	case CPU:
+		if err := signalAll(family(l.leader), 0); err != nil {
+			return "", err
+		}
 		l.undo.Stopped = true
 		if err := l.note(l.undo); err != nil {
 			return "", err
@@ -162,8 +168,10 @@ func (l *Limiter) impose(resource Resource, limit Limit) (string, error) {
 	case Files:
 		return l.lower(resource, uint64(limit.Files))
 	case Processes:
-		if why := exempt(status(l.leader.Pid, "Uid"), status(l.leader.Pid, "CapEff")); why != "" {
-			return "", fmt.Errorf("%w, and %s", refused, why)
+		for _, member := range family(l.leader) {
+			if why := exempt(tree.StatusField(member.Pid, "Uid"), tree.StatusField(member.Pid, "CapEff")); why != "" {
+				return "", fmt.Errorf("%w, and %s", refused, why)
+			}
 		}
 		return l.lower(resource, uint64(limit.Processes))
 	}
@@ -197,25 +205,29 @@ func (l *Limiter) enter(at Cgroup, resource Resource, limit Limit) (string, erro
 
 // lower limits all processes of the program by a resource limit.
 func (l *Limiter) lower(resource Resource, more uint64) (string, error) {
-	members, err := family(l.leader)
-	if err != nil {
-		return "", err
-	}
-	result := ""
-	for _, member := range members {
+	var results []string
+	for _, member := range family(l.leader) {
 		how, err := lower(member, resource, more, func(p Previous) error {
 			l.undo.Rlimits = append(l.undo.Rlimits, p)
 			return l.note(l.undo)
 		})
-		if err != nil && (member == l.leader || member.runs()) {
+		if errors.Is(err, os.ErrPermission) {
+			err = fmt.Errorf("%w: it runs as another user; start the system without sudo or su, or run the agent as root", err)
+		}
+		if err == nil {
+			results = append(results, how)
+		} else if member.runs() {
 			return "", err
 		}
-		if member == l.leader {
-			result = how
-		}
 	}
-	return result, nil
+	if len(results) == 0 {
+		return "", fmt.Errorf("it has ended: %w", os.ErrNotExist)
+	}
+	return strings.Join(results[:min(len(results), maxListed)], ", "), nil
 }
+
+// maxListed is the number of processes whose limits a description names.
+const maxListed = 4
 
 // lift undoes one limit.
 func (l *Limiter) lift(resource Resource) error {
@@ -314,13 +326,12 @@ func (l *Limiter) Seen() (Seen, error) {
 	if !l.leader.runs() {
 		return seen, fmt.Errorf("pid %d has ended: %w", l.leader.Pid, os.ErrNotExist)
 	}
-	var err error
-	if seen.CPUTime, err = l.meter.read(); err != nil {
-		return seen, err
+	seen.CPUTime = l.meter.read()
+	for _, member := range family(l.leader) {
+		open, _ := descriptors(member.Pid) // none if it has ended
+		seen.OpenFiles = max(seen.OpenFiles, len(open))
 	}
-	open, err := descriptors(l.leader.Pid)
-	seen.OpenFiles = len(open)
-	return seen, err
+	return seen, nil
 }
 
 // Revert applies an Undo. Changes that were undone before, or processes that have ended, are no error.
@@ -368,7 +379,7 @@ func (h hierarchies) ability(trial *scope, resource Resource, cgroups, data stri
 	case Memory, Files:
 		a.How = rlimits[resource].name
 	case Processes:
-		if why := exempt(status(os.Getpid(), "Uid"), status(os.Getpid(), "CapEff")); why != "" {
+		if why := exempt(tree.StatusField(os.Getpid(), "Uid"), tree.StatusField(os.Getpid(), "CapEff")); why != "" {
 			a.Why += "; " + why
 		} else {
 			a.How = rlimits[resource].name

@@ -22,6 +22,7 @@ import (
 
 	"github.com/capsize-raft/capsize/ci/proctest"
 	"github.com/capsize-raft/capsize/internal/testenv"
+	"github.com/capsize-raft/capsize/nemesis/agent/internal/tree"
 )
 
 var eventually = proctest.Eventually
@@ -267,7 +268,7 @@ func needCgroup(t *testing.T, resource Resource) {
 func (p *program) runsFreely() {
 	p.t.Helper()
 	for end := time.Now().Add(300 * time.Millisecond); time.Now().Before(end); time.Sleep(time.Millisecond) {
-		if state := status(p.pid(), "State"); !strings.HasPrefix(state, "R") && !strings.HasPrefix(state, "S") {
+		if state := tree.StatusField(p.pid(), "State"); !strings.HasPrefix(state, "R") && !strings.HasPrefix(state, "S") {
 			p.t.Fatalf("it does not run freely: state %s", state)
 		}
 	}
@@ -336,7 +337,7 @@ func TestAProgramThatIsHeldIsLeftAlone(t *testing.T) {
 	if err := unix.Kill(-p.pid(), unix.SIGSTOP); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "it stands still", func() bool { return strings.HasPrefix(status(p.pid(), "State"), "T") })
+	eventually(t, "it stands still", func() bool { return strings.HasPrefix(tree.StatusField(p.pid(), "State"), "T") })
 	if used := p.cores(300 * time.Millisecond); used > 0.001 {
 		t.Errorf("paused, it uses %.3f cores", used)
 	}
@@ -468,9 +469,9 @@ func TestWhatIsForkedMeanwhileIsLimitedAndHealedToo(t *testing.T) {
 	l := limiter(t, p, true)
 	apply(t, l, Limit{Files: 50})
 	p.must("fork 1")
-	members, err := family(l.leader)
-	if err != nil || len(members) != 2 {
-		t.Fatalf("%v, %v", members, err)
+	members := family(l.leader)
+	if len(members) != 2 {
+		t.Fatalf("%v", members)
 	}
 	child := members[1].Pid
 	if limitOf(child, unix.RLIMIT_NOFILE) != limitOf(p.pid(), unix.RLIMIT_NOFILE) {
@@ -600,7 +601,7 @@ func limitAndDie(t *testing.T, o order) string {
 		undo = scanner.Text()
 	}
 	if !o.Limit.Frozen {
-		eventually(t, "it is stopped", func() bool { return strings.HasPrefix(status(o.Pid, "State"), "T") })
+		eventually(t, "it is stopped", func() bool { return strings.HasPrefix(tree.StatusField(o.Pid, "State"), "T") })
 	}
 	_ = command.Process.Kill()
 	_ = command.Wait()

@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/capsize-raft/capsize/nemesis/agent/internal/tree"
 )
 
 // rlimits are the resource limits that we set, and how we speak of them.
@@ -84,7 +86,7 @@ func held(pid int, resource Resource, more uint64) (uint64, error) {
 func usedBelow(pid int, resource Resource, limit uint64) (uint64, error) {
 	switch resource {
 	case Memory:
-		kilobytes, err := strconv.ParseUint(strings.TrimSuffix(status(pid, "VmData"), " kB"), 10, 64)
+		kilobytes, err := strconv.ParseUint(strings.TrimSuffix(tree.StatusField(pid, "VmData"), " kB"), 10, 64)
 		if err != nil {
 			return 0, fmt.Errorf("VmData of pid %d: %w", pid, err)
 		}
@@ -125,7 +127,7 @@ func descriptors(pid int) ([]uint64, error) {
 
 // tasksOf counts the tasks of the user that a process runs as: RLIMIT_NPROC is about all of them.
 func tasksOf(pid int) (uint64, error) {
-	user, _, _ := strings.Cut(status(pid, "Uid"), "\t")
+	user, _, _ := strings.Cut(tree.StatusField(pid, "Uid"), "\t")
 	entries, err := os.ReadDir("/proc")
 	if err != nil {
 		return 0, err
@@ -136,10 +138,10 @@ func tasksOf(pid int) (uint64, error) {
 		if err != nil {
 			continue
 		}
-		if its, _, _ := strings.Cut(status(other, "Uid"), "\t"); its != user {
+		if its, _, _ := strings.Cut(tree.StatusField(other, "Uid"), "\t"); its != user {
 			continue
 		}
-		n, _ := strconv.ParseUint(status(other, "Threads"), 10, 64)
+		n, _ := strconv.ParseUint(tree.StatusField(other, "Threads"), 10, 64)
 		tasks += n
 	}
 	return tasks, nil
@@ -162,8 +164,11 @@ func exempt(user, capabilities string) string {
 // raise restores the recorded limits of a program. Processes that were forked meanwhile have inherited the changed
 // limits, and get those of the leader. A limit with another value was changed by another program, and stays.
 func raise(leader Life, all []Previous) error {
-	members, err := family(leader)
-	problems := []error{err}
+	if len(all) == 0 {
+		return nil
+	}
+	members := family(leader)
+	var problems []error
 	for _, previous := range all {
 		if !slices.Contains(members, previous.Life) {
 			members = append(members, previous.Life)

@@ -86,7 +86,7 @@ func TestAProgramEntersTheScopeAndReturns(t *testing.T) {
 
 func TestWithoutAScopeNoCgroupIsMadeInASlice(t *testing.T) {
 	withSystemdRun(t, "echo Failed to connect to bus >&2; exit 1")
-	top := tree(t, map[string]string{
+	top := cgroupTree(t, map[string]string{
 		"cgroup.subtree_control": "cpu", "a.slice/cgroup.subtree_control": "cpu", "a.slice/cgroup.procs": "",
 		"a.slice/b.scope/cgroup.subtree_control": "", "a.slice/b.scope/cgroup.procs": "",
 	})

@@ -1,0 +1,162 @@
+package tree
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"io"
+	"os"
+	"os/exec"
+	"os/signal"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/capsize-raft/capsize/nemesis/agent/clock"
+	"github.com/capsize-raft/capsize/nemesis/agent/internal/logfile"
+)
+
+const (
+	pipeSize     = 1 << 20                // bytes that a program can log before it waits for its keeper
+	drainTimeout = 500 * time.Millisecond // for a process outside the tree that has the pipe open
+)
+
+// init runs the keeper, so that every program with an agent can start one without any code for it. It also runs on the
+// first thread, which names the process and lives as long as the process does.
+func init() {
+	if len(os.Args) == 1 && os.Args[0] == KeeperName {
+		keep()
+		syscall.Exit(0) // unlike os.Exit, it does not wait for the race detector
+	}
+}
+
+// keep reads a [Spec] from standard input, writes a report for each event to standard output, and has the log as file
+// descriptor 3.
+func keep() {
+	// These are caught instead of ignored, because the program would inherit that.
+	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE, syscall.SIGHUP, syscall.SIGINT, syscall.SIGTERM)
+	reports := json.NewEncoder(os.Stdout)
+	send := func(r report) { _ = reports.Encode(r) } // the program may outlive the agent
+	var spec Spec
+	var log *logfile.Writer
+	var output *os.File
+	var first Process
+	unix.CloseOnExec(3)
+	err := json.NewDecoder(os.Stdin).Decode(&spec)
+	if err == nil {
+		log, err = logfile.New(os.NewFile(3, "log"), spec.Keep)
+	}
+	if err == nil {
+		first, output, err = startFirst(spec)
+	}
+	if err != nil {
+		send(report{Error: err.Error()})
+		return
+	}
+	send(report{Process: first})
+	if spec.Leash {
+		go killAfter(os.Stdin)
+	}
+	finish := copyOutput(log, output)
+	for {
+		var status syscall.WaitStatus
+		if pid, err := syscall.Wait4(-1, &status, unix.WALL, nil); err == nil {
+			send(report{Process: Process{Pid: pid}, Status: status})
+		} else if !errors.Is(err, syscall.EINTR) {
+			break // no descendant is left
+		}
+	}
+	finish()
+	send(report{Cut: new(log.Finish())})
+}
+
+// startFirst makes this process a keeper, and starts the program's first process. That gets a session of its own, so
+// that a script which signals its whole group does not reach the keeper.
+func startFirst(spec Spec) (first Process, output *os.File, err error) {
+	if err := errors.Join(unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0), setName(KeeperName)); err != nil {
+		return first, nil, err
+	}
+	output, theirs, err := os.Pipe()
+	if err != nil {
+		return first, nil, err
+	}
+	defer func() { _ = theirs.Close() }()                          // the program has its own copy
+	_, _ = unix.FcntlInt(theirs.Fd(), unix.F_SETPIPE_SZ, pipeSize) // the default size works too
+	command := exec.Command(spec.Argv[0], spec.Argv[1:]...)
+	command.Dir, command.Env, command.Stdout, command.Stderr = spec.Dir, append(os.Environ(), spec.Env...), theirs, theirs
+	command.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Pdeathsig: syscall.SIGKILL}
+	if !spec.HookClock {
+		err = command.Start()
+	} else if hooked, failed := clock.Start(command); hooked != nil {
+		_ = hooked.Close() // the hook stays, and is used later
+	} else if command.Process == nil { // otherwise it runs without the hook, and a change of its clocks reports why
+		err = failed
+	}
+	if err == nil {
+		first, err = Find(command.Process.Pid)
+	}
+	return first, output, err
+}
+
+// killAfter kills the tree when the agent has ended, however it ended: the kernel then closes its end of the pipe.
+func killAfter(leash io.Reader) {
+	_, _ = io.Copy(io.Discard, leash)
+	if self, err := Find(os.Getpid()); err == nil {
+		_ = self.Kill(context.Background()) // nobody is left to report an error to
+	}
+}
+
+// copyOutput copies what the program prints to its log. finish waits for the rest when the program has ended.
+func copyOutput(log io.Writer, output *os.File) (finish func()) {
+	var ended atomic.Bool
+	copied := make(chan struct{})
+	go func() {
+		defer close(copied)
+		buffer := make([]byte, 64<<10)
+		for left := 2 * pipeSize; left > 0; {
+			n, err := output.Read(buffer)
+			if err != nil {
+				return
+			}
+			_, _ = log.Write(buffer[:n]) // a full disk must not block the program
+			if ended.Load() {
+				left -= n
+				_ = output.SetReadDeadline(time.Now().Add(drainTimeout))
+			}
+		}
+	}()
+	return func() {
+		ended.Store(true)
+		_ = output.SetReadDeadline(time.Now().Add(drainTimeout))
+		<-copied
+	}
+}
+
+// keeperCommand returns the command of a keeper. Its own session shields it from a hang-up of the agent's.
+func keeperCommand() (*exec.Cmd, error) {
+	return &exec.Cmd{
+		Path: "/proc/self/exe", Args: []string{KeeperName}, SysProcAttr: &syscall.SysProcAttr{Setsid: true},
+	}, nil
+}
+
+// watchStatus returns a function that returns how a process ended, although another process has reaped it. The kernel
+// keeps that since Linux 6.15. The caller calls release once.
+func watchStatus(pid int) (status func() *syscall.WaitStatus, release func()) {
+	fd, err := unix.PidfdOpen(pid, 0)
+	if err != nil {
+		return func() *syscall.WaitStatus { return nil }, func() {}
+	}
+	return func() *syscall.WaitStatus {
+		info := unix.PidfdInfo{Mask: unix.PIDFD_INFO_EXIT}
+		if unix.IoctlPidfdInfo(fd, &info) != nil || info.Mask&unix.PIDFD_INFO_EXIT == 0 {
+			return nil
+		}
+		return new(syscall.WaitStatus(info.Exit_code))
+	}, func() { _ = unix.Close(fd) }
+}
+
+func setName(name string) error { return os.WriteFile("/proc/self/comm", []byte(name), 0) }
+
+func killedStatus() *syscall.WaitStatus { return new(syscall.WaitStatus(syscall.SIGKILL)) }

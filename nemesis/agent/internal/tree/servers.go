@@ -1,0 +1,140 @@
+package tree
+
+import (
+	"bufio"
+	"io"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/capsize-raft/capsize/internal/procstat"
+)
+
+// server is a process without which the program has ended.
+type server struct {
+	Process
+	sockets []string  // on which it listens, as /proc/PID/fd names them
+	ended   time.Time // when it was seen to have ended; zero while it runs
+	status  *syscall.WaitStatus
+	watched func() *syscall.WaitStatus
+	release func()
+}
+
+func newServer(p Process, sockets []string) *server {
+	s := &server{Process: p, sockets: sockets}
+	s.watched, s.release = watchStatus(p.Pid)
+	return s
+}
+
+func (s *server) update() {
+	if s.ended.IsZero() && !s.Runs() {
+		s.ended = time.Now()
+	}
+}
+
+// exitStatus returns how the server ended; nil if that is unknown.
+func (s *server) exitStatus() *syscall.WaitStatus {
+	if s.status == nil {
+		s.status = s.watched()
+	}
+	return s.status
+}
+
+// heir returns the process that has taken over a socket of a server that has exited without an error, as the child of a
+// daemon does. It returns nil if there is none.
+func (s *server) heir(root Process) *server {
+	if status := s.exitStatus(); status != nil && !isSuccess(*status) {
+		return nil
+	}
+	for _, member := range root.Members() {
+		if held := member.holds(s.sockets); len(held) > 0 {
+			return newServer(member, held)
+		}
+	}
+	return nil
+}
+
+// FindServers determines the servers of a program that serves now: the processes that listen on one of the TCP ports.
+// From then on the program ends with the first of them, even if a wrapper or a stray child keeps running. Further calls
+// change nothing.
+//
+// If an ancestor of such a process listens on any port too, the ancestor is the server, because a master may replace its
+// workers, and a cluster manager may restart its database.
+func (p *Program) FindServers(ports []int) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if len(p.servers) > 0 || p.killing {
+		return
+	}
+	members := p.Root.Members()
+	if len(members) == 1 {
+		p.servers = []*server{newServer(members[0], nil)}
+		return
+	}
+	listening := listeningSockets()
+	var all []string
+	for socket := range listening {
+		all = append(all, socket)
+	}
+	owners := make(map[int]Process) // by pid: the highest process that listens, among it and its ancestors
+	for _, member := range members {
+		stat, _ := procstat.Read(member.Pid)
+		held := member.holds(all)
+		owner, known := owners[stat.Parent]
+		if !known && len(held) == 0 {
+			continue
+		} else if !known {
+			owner = member
+		}
+		owners[member.Pid] = owner
+		serves := slices.ContainsFunc(held, func(socket string) bool { return slices.Contains(ports, listening[socket]) })
+		// A process that shares a socket with an earlier server is a worker or a stray child of that one.
+		taken := slices.ContainsFunc(p.servers, func(s *server) bool {
+			return s.Process == owner || len(member.holds(s.sockets)) > 0
+		})
+		if serves && !taken {
+			p.servers = append(p.servers, newServer(owner, owner.holds(all)))
+		}
+	}
+}
+
+// holds returns those of the sockets that the process has open.
+func (p Process) holds(sockets []string) (held []string) {
+	for _, fd := range numbersIn(procPath(p.Pid, "fd")) {
+		if link, _ := os.Readlink(procPath(p.Pid, "fd/"+strconv.Itoa(fd))); slices.Contains(sockets, link) {
+			held = append(held, link)
+		}
+	}
+	return held
+}
+
+// listeningSockets returns the port of each listening TCP socket in this network namespace.
+func listeningSockets() map[string]int {
+	ports := make(map[string]int)
+	for _, name := range []string{"/proc/net/tcp", "/proc/net/tcp6"} {
+		if table, err := os.Open(name); err == nil { // the second exists only with IPv6
+			parseSockets(table, ports)
+			_ = table.Close() // only read
+		}
+	}
+	return ports
+}
+
+// parseSockets reads a table of proc_net_tcp(5), in which the listening sockets precede all connections.
+func parseSockets(table io.Reader, ports map[string]int) {
+	const address, state, inode, listen = 1, 3, 9, "0A"
+	lines := bufio.NewScanner(table)
+	for lines.Scan(); lines.Scan(); { // the first line is a heading
+		fields := strings.Fields(lines.Text())
+		if len(fields) <= inode || fields[state] != listen {
+			return
+		}
+		_, hex, _ := strings.Cut(fields[address], ":")
+		if port, err := strconv.ParseUint(hex, 16, 16); err == nil {
+			ports["socket:["+fields[inode]+"]"] = int(port)
+		}
+	}
+}
