@@ -35,7 +35,7 @@ func (*Coverage) Name() string { return "coverage" }
 // Check measures the faults that took effect, and compares them with the demands.
 func (c *Coverage) Check(_ context.Context, run *Run) Result {
 	spans := faultSpans(run.History)
-	evidence := &CoverageEvidence{}
+	evidence := &CoverageEvidence{LeaderUnknown: isLeaderUnknown(run.History)}
 	for _, span := range spans {
 		evidence.add(span)
 	}
@@ -67,12 +67,19 @@ func (e *CoverageEvidence) String() string {
 	}
 	parts := make([]string, len(e.Faults))
 	for i, f := range e.Faults {
-		parts[i] = fmt.Sprintf("%s %d× (%d on the leader, active for %s, %s)",
+		onLeader := fmt.Sprintf("%d on the leader", f.OnLeader)
+		if e.LeaderUnknown {
+			onLeader = "leader unknown"
+		}
+		parts[i] = fmt.Sprintf("%s %d× (%s, active for %s, %s)",
 			histories.FaultTitle(f.Name), f.Landed,
-			f.OnLeader, seconds(f.InForce), plural(f.During, "concurrent operation"))
+			onLeader, seconds(f.InForce), plural(f.During, "concurrent operation"))
 		if f.LeaderInMinority > 0 {
 			parts[i] = strings.TrimSuffix(parts[i], ")") + fmt.Sprintf(", %d with the leader in a minority)", f.LeaderInMinority)
 		}
+	}
+	if e.LeaderUnknown {
+		return strings.Join(parts, ", ") + "; no node reports the leader, but " + revealsLeader
 	}
 	return strings.Join(parts, ", ")
 }

@@ -143,6 +143,8 @@ type FaultsEvidence struct {
 	OnLeader int            `json:"onLeader"` // faults on the current leader
 	ByName   map[string]int `json:"byName"`   // faults that took effect, by name
 	Problems []string       `json:"problems,omitempty"`
+	// LeaderUnknown is true if the system does not report its leader, so that OnLeader has no meaning.
+	LeaderUnknown bool `json:"leaderUnknown,omitempty"`
 }
 
 // CoverageEvidence measures the faults of a run.
@@ -152,6 +154,8 @@ type CoverageEvidence struct {
 	// Beyond names the faults that violate an assumption of Raft, with the assumption: a correct system may not survive
 	// them.
 	Beyond []string `json:"beyond,omitempty"`
+	// LeaderUnknown is true if the system does not report its leader, so that the counts about it have no meaning.
+	LeaderUnknown bool `json:"leaderUnknown,omitempty"`
 }
 
 // FaultCoverage measures the faults of one name.

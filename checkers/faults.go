@@ -11,7 +11,8 @@ import (
 )
 
 // Faults checks that every planned fault took effect and was healed, with evidence of both. Otherwise the run is
-// unknown, since it tested less than planned.
+// unknown, since it tested less than planned. The history must agree with that evidence: a node that answers a request
+// while it is supposed to be down or paused has escaped its fault.
 //
 // The steps of a random schedule can conflict: no step can pause a node that another has killed. Such a step is
 // skipped. The run is unknown only if an entry of --nemesis had no effect at all, or if more than half of the steps
@@ -23,6 +24,9 @@ type Faults struct {
 	Unlinked bool
 	// Stopped: the run ended early, at a violation. Only the faults that had begun must have taken effect.
 	Stopped bool
+	// DirectClients: every answer comes from the node that its event names. Otherwise a client may have asked another
+	// node, so answers contradict a fault only while all nodes are down or paused.
+	DirectClients bool
 }
 
 // Name is "faults".
@@ -30,7 +34,9 @@ func (*Faults) Name() string { return "faults" }
 
 // Check follows each fault through its phases.
 func (f *Faults) Check(_ context.Context, run *Run) Result {
-	evidence := &FaultsEvidence{Planned: f.Planned, ByName: make(map[string]int)}
+	evidence := &FaultsEvidence{
+		Planned: f.Planned, ByName: make(map[string]int), LeaderUnknown: isLeaderUnknown(run.History),
+	}
 	lives := make(map[int]*life)
 	leaders := make(lastStatus)
 	for i := range run.History {
@@ -45,6 +51,9 @@ func (f *Faults) Check(_ context.Context, run *Run) Result {
 			lives[e.Fault.ID] = l
 		}
 		l.note(e, leaders)
+	}
+	for id, c := range contradictions(run, f.DirectClients) {
+		lives[id].contradicted = c.explain(run.Faults.Of(lives[id].fault.Name))
 	}
 	for _, id := range slices.Sorted(maps.Keys(lives)) {
 		evidence.add(lives[id])
@@ -82,20 +91,37 @@ func (f *Faults) judge(e *FaultsEvidence, began int) Result {
 			began, f.Planned, e.Landed, e.Healed, strings.Join(e.Problems, "; "))
 	case early:
 		result.Summary = fmt.Sprintf("the run was stopped after %d of %d planned faults; each took effect and "+
-			"was healed, %d on the leader", began, f.Planned, e.OnLeader)
+			"was healed, %s", began, f.Planned, e.OnLeaderText())
 	case len(e.Problems) > 0:
 		result.Verdict = Unknown
 		result.Summary = fmt.Sprintf("of %s %d took effect and %d healed: %s", plural(f.Planned, "planned fault"),
 			e.Landed, e.Healed, strings.Join(e.Problems, "; "))
 	case f.Planned == 0 && e.Landed == 0:
 		result.Summary = "no fault was planned"
-	case e.Skipped+e.Late > 0:
-		result.Summary = fmt.Sprintf("%s injected and healed, %d on the leader%s", plural(e.Landed, "fault"), e.OnLeader,
-			e.omitted())
 	default:
-		result.Summary = fmt.Sprintf("%s injected and healed, %d on the leader", plural(e.Landed, "fault"), e.OnLeader)
+		result.Summary = fmt.Sprintf("%s injected and healed, %s%s", plural(e.Landed, "fault"), e.OnLeaderText(), e.omitted())
 	}
 	return result
+}
+
+const revealsLeader = "status in the system file (Capabilities.Status in Go) would reveal it"
+
+// OnLeaderText says how many faults hit the leader, or why that is unknown.
+func (e *FaultsEvidence) OnLeaderText() string {
+	if e.LeaderUnknown {
+		return "the leader is unknown, but " + revealsLeader
+	}
+	return fmt.Sprintf("%d on the leader", e.OnLeader)
+}
+
+// isLeaderUnknown reports whether no node has ever reported its role, and no fault names the leader.
+func isLeaderUnknown(events []histories.Event) bool {
+	for i := range events {
+		if e := &events[i]; e.Status != nil && e.Status.Role != "" || e.Fault != nil && e.Fault.Leader != "" {
+			return false
+		}
+	}
+	return true
 }
 
 // omitted counts the steps of a random schedule without effect.
@@ -150,11 +176,12 @@ func withoutEffect(lives map[int]*life) (problems []string) {
 
 // life is the course of a fault.
 type life struct {
-	fault    *histories.Fault // of its last event with targets
-	landed   *histories.Event
-	ended    *histories.Event // Healed or Stuck, the last of them
-	missed   *histories.Event
-	onLeader bool
+	fault        *histories.Fault // of its last event with targets
+	landed       *histories.Event
+	ended        *histories.Event // Healed or Stuck, the last of them
+	missed       *histories.Event
+	onLeader     bool
+	contradicted string // how the clients' operations show that it had no effect
 }
 
 // skipped reports whether a random step failed because of other active faults.
@@ -187,6 +214,8 @@ func (e *FaultsEvidence) add(l *life) {
 		e.Problems = append(e.Problems, name+fmt.Sprintf(format, args...))
 	}
 	switch {
+	case l.contradicted != "":
+		problem("%s", l.contradicted)
 	case l.late():
 		e.Late++
 	case l.skipped():

@@ -12,7 +12,8 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 )
 
-// Stats counts the clients' operations. A run with too few successful ones is unknown.
+// Stats counts the clients' operations. A run with too few successful ones is unknown. If there is a minimum, so is
+// a run in which the system answers only reads, from the start or since the last fault.
 type Stats struct {
 	MinimumOK int // minimum of ok operations
 }
@@ -26,9 +27,13 @@ func (s *Stats) Check(_ context.Context, run *Run) Result {
 	for i := range operations {
 		c.add(&operations[i])
 	}
-	return s.result(&Statistics{
+	result := s.result(&Statistics{
 		Operations: c.counts(), Phases: phases(run.History), Under: underFaults(run.History, operations),
 	})
+	if why := readOnly(run.History, operations); why != "" && s.MinimumOK > 0 && result.Verdict == Valid {
+		result.Verdict, result.Summary = Unknown, why
+	}
+	return result
 }
 
 // CheckFile counts outcomes and latencies.

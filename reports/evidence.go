@@ -198,8 +198,7 @@ func agreementSection(e *checkers.AgreementEvidence) Section {
 }
 
 func faultsSection(e *checkers.FaultsEvidence) Section {
-	text := fmt.Sprintf("%d planned, %d took effect, %d healed, %d on the leader.", e.Planned,
-		e.Landed, e.Healed, e.OnLeader)
+	text := fmt.Sprintf("%d planned, %d took effect, %d healed, %s.", e.Planned, e.Landed, e.Healed, e.OnLeaderText())
 	var byName []string
 	for _, name := range slices.Sorted(maps.Keys(e.ByName)) {
 		byName = append(byName, fmt.Sprintf("%s %d", histories.FaultTitle(name), e.ByName[name]))
@@ -221,10 +220,14 @@ func coverageSection(e *checkers.CoverageEvidence) Section {
 		"fault", "took effect", "on the leader", "leader in minority", "leader in majority", "active",
 		"operations in flight at its start", "operations during it",
 	}}
+	ofLeader := grouped
+	if e.LeaderUnknown {
+		ofLeader = func(int) string { return "unknown" }
+	}
 	for _, f := range e.Faults {
 		t.Rows = append(t.Rows, []string{
-			histories.FaultTitle(f.Name), grouped(f.Landed), grouped(f.OnLeader),
-			grouped(f.LeaderInMinority), grouped(f.LeaderInMajority),
+			histories.FaultTitle(f.Name), grouped(f.Landed), ofLeader(f.OnLeader),
+			ofLeader(f.LeaderInMinority), ofLeader(f.LeaderInMajority),
 			duration(f.InForce), grouped(f.InFlight), grouped(f.During),
 		})
 	}

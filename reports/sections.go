@@ -132,8 +132,7 @@ func fieldsOf(r *Run, operations int, d *pageData) []Field {
 	}
 	if e := checkers.Find[*checkers.FaultsEvidence](r.Results...); e != nil {
 		facts = append(facts, Field{
-			"faults", fmt.Sprintf("%d planned, %d took effect, %d healed, %d on the leader", e.Planned,
-				e.Landed, e.Healed, e.OnLeader),
+			"faults", fmt.Sprintf("%d planned, %d took effect, %d healed, %s", e.Planned, e.Landed, e.Healed, e.OnLeaderText()),
 		})
 	}
 	return append(facts, Field{"Capsize", r.Version})

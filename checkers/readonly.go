@@ -1,0 +1,65 @@
+package checkers
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/capsize-raft/capsize/histories"
+)
+
+// A system counts as read-only when this many updates in a row have failed. After some have succeeded, the failures must
+// also last longer than the election of a leader.
+const (
+	minFailedUpdates = 10
+	minReadOnlyTime  = 3 * time.Second
+)
+
+// updates are the operations that change a system. A transaction is one only if it has a step that does.
+var updates = []string{
+	"write", "cas", "put", "delete", "add", "add-and-get", "append", "w", "transfer", "enqueue", "send", "broadcast", "acquire",
+}
+
+func isUpdate(f string, argument histories.Value) bool {
+	steps, _ := argument.Micros()
+	return slices.Contains(updates, f) ||
+		slices.ContainsFunc(steps, func(step histories.Micro) bool { return slices.Contains(updates, step.F) })
+}
+
+// readOnly describes a system that answers nothing but reads, in the whole run or since its last fault. Reads of a state
+// that does not change are trivially consistent, so such a run has tested little. The result is empty for other runs.
+func readOnly(events []histories.Event, operations []histories.Operation) string {
+	quiet := 0 // the position from which no fault is active and no update succeeds
+	for i := range events {
+		if events[i].Fault != nil {
+			quiet = i
+		}
+	}
+	var failed []*histories.Operation
+	succeeded := false
+	for i := range operations {
+		switch op := &operations[i]; {
+		case !isUpdate(op.F, op.Input) || op.Refused:
+		case op.Type == histories.OK:
+			succeeded, quiet = true, max(quiet, op.Returned)
+		default:
+			failed = append(failed, op)
+		}
+	}
+	if !succeeded && len(failed) >= minFailedUpdates {
+		return fmt.Sprintf("none of %d updates succeeded (the last one: %s), so the run tested only reads", len(failed),
+			failed[len(failed)-1].Error)
+	}
+	// A system that answers no read either is still recovering, which the liveness checker judges.
+	read := slices.IndexFunc(operations, func(op histories.Operation) bool {
+		return op.Invoked > quiet && op.Type == histories.OK && !op.Stale && (op.F == "read" || op.F == "txn")
+	})
+	failed = slices.DeleteFunc(failed, func(op *histories.Operation) bool {
+		return read < 0 || op.Invoked < operations[read].Returned
+	})
+	if len(failed) < minFailedUpdates || failed[len(failed)-1].Call-failed[0].Call < minReadOnlyTime {
+		return ""
+	}
+	return fmt.Sprintf("from %s on the system answered only reads, although no fault was active: all %d updates failed "+
+		"(the last one: %s)", seconds(failed[0].Call), len(failed), failed[len(failed)-1].Error)
+}
