@@ -369,7 +369,9 @@ func (n *Nemesis) record(planned Planned, phase histories.Phase, proof Proof, er
 		event.Fault.Late, event.Fault.NoEffect = errors.Is(err, errClientsEnded), errors.Is(err, errNoEffect)
 		n.mu.Lock()
 		for _, other := range n.beside[planned.ID] {
-			event.Fault.Beside = append(event.Fault.Beside, fmt.Sprintf("%s (step %d)", other.Fault, other.ID))
+			if !errors.Is(err, control.ErrFutile) { // which the other faults do not explain
+				event.Fault.Beside = append(event.Fault.Beside, fmt.Sprintf("%s (step %d)", other.Fault, other.ID))
+			}
 		}
 		n.mu.Unlock()
 	}

@@ -50,6 +50,8 @@ func TestMain(m *testing.M) {
 		}
 	case "node":
 		threadedNode()
+	case "server":
+		listeningServer()
 	case "network":
 		os.Exit(networkMain(m))
 	case "contained":

@@ -35,6 +35,14 @@ func (e *LostError) Unwrap() error { return e.Err }
 // ErrEnded: the process had already exited, so a signal had no effect.
 var ErrEnded = errors.New("the process has ended")
 
+// ErrFutile matches the error of a fault that cannot take effect on a node as it is set up, whatever other faults are
+// active. For example, the node ignores the signal, or runs as a user whom the agent cannot reach.
+var ErrFutile = errors.New("the fault cannot take effect on this node")
+
+type futileError struct{ error }
+
+func (futileError) Is(target error) bool { return target == ErrFutile }
+
 // session is the controller's side of one agent.
 type session struct {
 	node      string
@@ -220,6 +228,8 @@ func (s *session) check(reply agent.Reply) error {
 	switch {
 	case reply.Gone:
 		return fmt.Errorf("%s: %s (%w)", s.node, reply.Error, ErrEnded)
+	case reply.Futile:
+		return futileError{fmt.Errorf("%s: %s", s.node, reply.Error)}
 	case reply.Error != "":
 		return fmt.Errorf("%s: %s", s.node, reply.Error)
 	}

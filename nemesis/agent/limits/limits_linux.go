@@ -11,6 +11,8 @@ import (
 	"strings"
 	"sync"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/capsize-raft/capsize/nemesis/agent/internal/tree"
 )
 
@@ -70,6 +72,14 @@ func (l *Limiter) Apply(limit Limit) error {
 	}
 	if limit != (Limit{}) && !l.leader.runs() {
 		return fmt.Errorf("limit pid %d: it has ended: %w", l.leader.Pid, os.ErrNotExist)
+	}
+	if l.limit.Frozen && limit.Frozen && !l.held { // so that it does not run while it is thawed below
+		l.undo.Stopped = true
+		if err := l.note(l.undo); err != nil {
+			return err
+		}
+		_ = signalAll(family(l.leader), unix.SIGSTOP) // who may freeze a process may also stop it
+		defer func() { _ = resume(l.leader) }()
 	}
 	if l.limit.Frozen { // what is frozen cannot change its cgroup
 		if err := l.change(Freeze, Limit{}); err != nil {
