@@ -140,7 +140,7 @@ func (r *run) install(ctx context.Context, need needs) (*deployment, schedule.Su
 // from a missing status.
 func (r *run) recordCapabilities(can systems.Capabilities) {
 	r.update(func(f *Facts) {
-		f.States = can.State != nil
+		f.States, f.DirectClients = can.State != nil, can.DirectClients
 		if can.LeaderLine != nil {
 			f.LeaderLine = can.LeaderLine.String()
 		}
@@ -250,6 +250,7 @@ func (d *deployment) process(node string) clusters.Process {
 func (d *deployment) prepare(process clusters.Process) clusters.Process {
 	process = withAssertions(process)
 	process.Env = slices.Concat(process.Env, d.run.plan.NodeEnv) // of two values the last counts
+	process.KeepLines = slices.Concat(process.KeepLines, d.linesToKeep())
 	process.Clock = d.schedule.Needs(agent.Clocks)
 	process.Disk, process.StrictNames = d.schedule.Needs(agent.Disks), d.run.plan.StrictNames
 	return d.withFsyncs(process)

@@ -151,6 +151,7 @@ func (d *deployment) serves(ctx context.Context, node string) error {
 		d.startErrors.set(node, err)
 		if err == nil {
 			d.served.Store(true)
+			d.watchServers(ctx, node)
 			return nil
 		}
 		switch refused := (*histories.NotLeader)(nil); {
@@ -160,6 +161,7 @@ func (d *deployment) serves(ctx context.Context, node string) error {
 			refusing = time.Now()
 		case time.Since(refusing) > refusalGrace:
 			d.startErrors.set(node, nil)
+			d.watchServers(ctx, node)
 			return nil
 		}
 		if last == nil || ctx.Err() == nil {

@@ -47,6 +47,7 @@ func (d *deployment) stop(ctx context.Context) {
 		if _, err := d.controller.Signal(graceful, node, name, "term"); err != nil {
 			_, _ = d.controller.Signal(ctx, node, name, "kill")
 		}
+		d.noteCutLog(ctx, node)
 		return nil
 	})
 }
@@ -74,8 +75,10 @@ func (d *deployment) collectFrom(ctx context.Context, node string) error {
 	if d.can.Artifacts != nil {
 		maps.Copy(artifacts, d.can.Artifacts(node))
 	}
-	if log, err := filepath.Rel(host.Dir(), process.Log); err == nil {
-		artifacts[log] = process.Name + ".log"
+	logName := process.Name + ".log"
+	if log, err := filepath.Rel(host.Dir(), process.Log); err == nil &&
+		!linkLog(host, process.Log, filepath.Join(d.run.dir.Node(node), logName)) {
+		artifacts[log] = logName
 	}
 	if record, err := filepath.Rel(host.Dir(), process.Fsyncs); err == nil && process.Fsyncs != "" {
 		artifacts[record] = rundir.FsyncsFile

@@ -27,6 +27,9 @@ type Capabilities struct {
 	StatusCommand *StatusCommand
 	// LeaderLine matches the line that a node logs when it becomes the leader; its first group is the term.
 	LeaderLine *regexp.Regexp
+	// DirectClients is true if a client sends every operation to the node that it was opened for, and to no other. An
+	// answer of a node that is supposed to be down or paused then proves that the fault did not take effect.
+	DirectClients bool
 
 	// State asks a node for a digest of what it has applied, without asking another node. The replicas are
 	// compared after all faults have healed.

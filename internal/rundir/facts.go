@@ -35,6 +35,8 @@ type Facts struct {
 	SharedClock bool `json:"sharedClock,omitempty"`
 	// LinksUnused: no node connected to another through a link, so partitions had no effect.
 	LinksUnused bool `json:"unlinked,omitempty"`
+	// DirectClients: each answer in the history comes from the node that its event names.
+	DirectClients bool `json:"directClients,omitempty"`
 	// LeaderUnreported: no status, trace or log says which node leads a term.
 	LeaderUnreported bool `json:"untold,omitempty"`
 	Interrupted      bool `json:"stopped,omitempty"` // Ctrl-C or SIGTERM ended the run early

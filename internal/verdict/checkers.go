@@ -54,7 +54,9 @@ func Checkers(run *rundir.Run, o Options) []checkers.Checker {
 	add(facts.GoTest == nil, &checkers.Logs{Pattern: o.LogPattern, Ignore: o.LogIgnore})
 	add(true, &checkers.Liveness{Bound: o.RecoveryLimit}, o.QuorumServes, &checkers.Availability{}, &checkers.Clocks{})
 	add(facts.GoTest == nil,
-		&checkers.Faults{Planned: facts.Planned, Stopped: facts.Alarm != nil, Unlinked: facts.LinksUnused})
+		&checkers.Faults{
+			Planned: facts.Planned, Stopped: facts.Alarm != nil, Unlinked: facts.LinksUnused, DirectClients: facts.DirectClients,
+		})
 	add(true, &checkers.Coverage{Demands: demands(run.Schedule)}, &checkers.Stats{MinimumOK: o.MinOK})
 	add(facts.GoTest != nil, stops{facts.GoTest}, injections{facts.Planned})
 	add(len(run.Fsyncs) > 0 && facts.SharedClock, &checkers.Fsyncs{Records: run.Fsyncs})

@@ -46,6 +46,7 @@ func New(ctx context.Context, spec *Spec) (systems.System, error) {
 // Capabilities returns what the file describes.
 func (s *System) Capabilities() systems.Capabilities {
 	c := systems.Capabilities{OneAddress: s.spec.OneAddress, LeaderLine: s.spec.leaderLine}
+	c.DirectClients = len(s.spec.Client.Program) == 0 // a program may ask any node
 	switch status := s.spec.Status; {
 	case status == nil:
 	case len(status.Command) > 0:

@@ -141,7 +141,8 @@ func (s *System) Capabilities() systems.Capabilities {
 	can := systems.Capabilities{
 		OneAddress: true, Status: s.Status, State: s.State, LeaderLine: leaderLine, Version: s.Version,
 		Membership: s, SingleChanges: true, Maintain: s.Maintain, Release: s.release, Downgrade: s.downgrade,
-		JoinErrors: joinErrors,
+		JoinErrors:    joinErrors,
+		DirectClients: true,
 	}
 	if s.hasFailpoints {
 		can.Failpoints = func(c clusters.Cluster, node string) string { return c.Dial(clusters.Client, node, failPort) }

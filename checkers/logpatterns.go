@@ -1,0 +1,31 @@
+package checkers
+
+import "strings"
+
+// LinePattern selects lines of a log by regular expressions.
+type LinePattern struct {
+	Pattern string
+	Except  string   // lines that are not selected although they match; empty: none
+	Words   []string // if there are any, each selected line contains one of them
+}
+
+// Patterns returns the lines that the checker looks for, so that they can be kept when a log is cut.
+func (l *Logs) Patterns() (patterns []LinePattern) {
+	add := func(pattern string, words []string, except ...string) {
+		if l.Ignore != nil {
+			except = append(except, "(?:"+l.Ignore.String()+")")
+		}
+		patterns = append(patterns, LinePattern{pattern, strings.Join(except, "|"), words})
+	}
+	for _, c := range crashes {
+		if c.kind == failedAssertion {
+			add(c.pattern.String(), c.words, "(?:"+harmless.String()+")")
+		} else {
+			add(c.pattern.String(), c.words)
+		}
+	}
+	if l.Pattern != nil {
+		add(l.Pattern.String(), nil)
+	}
+	return patterns
+}
