@@ -1,0 +1,134 @@
+package e2e
+
+import (
+	"bytes"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/capsize-raft/capsize/internal/testenv"
+)
+
+// dodgerFile describes testdata/dodger. Its start script gets the program as $0 and its arguments as $@.
+const dodgerFile = `name: dodger
+files: [{from: dodger}]
+ports: {client: {number: 7000}}
+start: [/bin/sh, -c, %q, "{{.Dir}}/dodger", "{{.Node}}", '{{.Listen "client"}}', '{{(index .Peers 0).Dial "client"}}']
+client:
+  get: {method: GET, path: "/{{path .Key}}", answers: [{status: 200, means: ok, value: body}, {status: 404, means: not-found}]}
+  put: {method: PUT, path: "/{{path .Key}}", body: "{{.Value}}", answers: [{status: 200, means: ok}, {status: 503, means: fail}]}
+`
+
+const (
+	directly    = `exec "$0" "$@"`
+	restartLoop = `while :; do "$0" "$@"; done`
+	// outsourced asks the test to start the server, as a script would ask a service manager.
+	outsourced = `echo "cd $PWD && exec $0 $*" > "$CUE.new.$1"; mv "$CUE.new.$1" "$CUE.$1"; exec sleep 1000`
+
+	pauseAndKill = "[{at: 1s, duration: 1s, fault: pause, target: all}, {at: 4s, duration: 500ms, fault: kill, target: n1}]"
+	// A process may exit under this fault, but not after it.
+	limitFiles = "[{at: 1s, duration: 1s, fault: files, target: n2}]"
+)
+
+// dodger is a system whose bug a careless tester would miss, because its faults or its checks do not reach the bug.
+type dodger struct {
+	script, bug, steps string
+	twinScript         string // if the correct twin differs by its start script instead of the bug
+	verdict, says      string
+}
+
+func TestBrokenSystemsThatDodgeTheTesterAreNotValid(t *testing.T) {
+	testenv.Nightly(t)
+	dir := t.TempDir()
+	command(t, "", []string{"CGO_ENABLED=0"}, "go", "build", "-o", filepath.Join(dir, "dodger"), "./testdata/dodger")
+	behind := func(script string) dodger {
+		return dodger{script: script, bug: "forgets-after-pause", steps: pauseAndKill, verdict: "invalid", says: "not linearizable"}
+	}
+	for name, d := range map[string]dodger{
+		"a bug behind timeout": behind(`timeout 1000 "$0" "$@"; echo ended`),
+		"a bug behind setsid":  behind(`setsid "$0" "$@"; echo ended`),
+		"a bug in a daemon":    behind(`(setsid "$0" "$@" &); setsid sleep 1000 &`),
+		"a server that escapes the faults": {
+			script: outsourced, twinScript: directly, steps: "[{at: 1s, duration: 3s, fault: pause, target: n1}]",
+			verdict: "unknown", says: "supposed to be paused",
+		},
+		"a crash just after a fault": {script: directly, bug: "exit", steps: limitFiles, verdict: "invalid", says: "n2 exited"},
+		"a crash behind a restart loop": {
+			script: restartLoop, bug: "exit", steps: limitFiles, verdict: "invalid", says: "n2 exited",
+		},
+		"a panic after the words exit status 0": {
+			script: directly, bug: "panic", steps: limitFiles, verdict: "invalid", says: "index is ahead of the log",
+		},
+		"a panic in a flood of lines": {
+			script: directly, bug: "flood", steps: limitFiles, verdict: "invalid", says: "buried in a flood",
+		},
+		"nothing but reads": {script: directly, bug: "read-only", steps: pauseAndKill, verdict: "unknown", says: "only reads"},
+		"nothing but reads after a restart": {
+			script: directly, bug: "read-only-after-restart", steps: "[{at: 1s, duration: 500ms, fault: kill, target: n1}]",
+			verdict: "unknown", says: "only reads",
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			if got, out := d.run(t, dir); got != d.verdict || !strings.Contains(out, d.says) {
+				t.Errorf("the broken system is %s, want %s with %q\n%s", got, d.verdict, d.says, out)
+			}
+			if d.bug = ""; d.twinScript != "" {
+				d.script = d.twinScript
+			}
+			if got, out := d.run(t, dir); got != "valid" {
+				t.Errorf("its correct twin is %s\n%s", got, out)
+			}
+		})
+	}
+}
+
+// run returns the verdict and the output of a run, and checks that none of its processes is left.
+func (d dodger) run(t *testing.T, dir string) (verdict, output string) {
+	t.Helper()
+	system, schedule, cue := filepath.Join(dir, "system.yaml"), filepath.Join(dir, "steps.yaml"), filepath.Join(t.TempDir(), "cue")
+	for name, text := range map[string]string{system: fmt.Sprintf(dodgerFile, d.script), schedule: "steps: " + d.steps} {
+		if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	c := newChecker(t, "run", "--system=command", "--system-file="+system, "--schedule="+schedule, "--nodes=3", "--rate=50",
+		"--concurrency=3", "--time-limit=8s", "--min-ok=20", "--recovery-limit=5s", "--node-env=BUG="+d.bug+",CUE="+cue)
+	if err := c.Start(); err != nil {
+		t.Fatal(err)
+	}
+	var outside []*exec.Cmd
+	if d.script == outsourced {
+		for _, node := range []string{"n1", "n2", "n3"} {
+			eventually(t, time.Minute, node+" asks for its server", func() bool { _, err := os.Stat(cue + "." + node); return err == nil })
+			server := exec.CommandContext(t.Context(), "/bin/sh", cue+"."+node)
+			if err := server.Start(); err != nil {
+				t.Fatal(err)
+			}
+			outside = append(outside, server)
+		}
+	}
+	if d.steps == limitFiles {
+		eventually(t, time.Minute, "the fault is healed", func() bool {
+			history, _ := os.ReadFile(filepath.Join(c.Dir, "runs", "latest", "history.jsonl"))
+			return bytes.Contains(history, []byte(`"phase":"healed"`))
+		})
+		if err := os.WriteFile(cue, nil, 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	c.status(t)
+	for _, server := range outside {
+		_, _ = server.Process.Kill(), server.Wait()
+	}
+	links, _ := filepath.Glob("/proc/[0-9]*/cwd")
+	for _, link := range links {
+		if at, _ := os.Readlink(link); strings.HasPrefix(at, c.Dir+"/") {
+			t.Errorf("%s has outlived the run", filepath.Dir(link))
+		}
+	}
+	return readVerdict(t, c.runDir(t)).Verdict, c.out.String()
+}
