@@ -16,7 +16,8 @@ import (
 // dodgerFile describes testdata/dodger. Its start script gets the program as $0 and its arguments as $@.
 const dodgerFile = `name: dodger
 files: [{from: dodger}]
-ports: {client: {number: 7000}}
+ports: {client: {number: 7000}, admin: {number: 7001}}
+env: ['ADMIN={{.Listen "admin"}}']
 start: [/bin/sh, -c, %q, "{{.Dir}}/dodger", "{{.Node}}", '{{.Listen "client"}}', '{{(index .Peers 0).Dial "client"}}']
 client:
   get: {method: GET, path: "/{{path .Key}}", answers: [{status: 200, means: ok, value: body}, {status: 404, means: not-found}]}
@@ -27,7 +28,7 @@ const (
 	directly    = `exec "$0" "$@"`
 	restartLoop = `while :; do "$0" "$@"; done`
 	// outsourced asks the test to start the server, as a script would ask a service manager.
-	outsourced = `echo "cd $PWD && exec $0 $*" > "$CUE.new.$1"; mv "$CUE.new.$1" "$CUE.$1"; exec sleep 1000`
+	outsourced = `echo "cd $PWD && exec $0 $*" > "$CUE.new.$1"; mv "$CUE.new.$1" "$CUE.$1"; `
 
 	pauseAndKill = "[{at: 1s, duration: 1s, fault: pause, target: all}, {at: 4s, duration: 500ms, fault: kill, target: n1}]"
 	// A process may exit under this fault, but not after it.
@@ -53,8 +54,13 @@ func TestBrokenSystemsThatDodgeTheTesterAreNotValid(t *testing.T) {
 		"a bug behind setsid":  behind(`setsid "$0" "$@"; echo ended`),
 		"a bug in a daemon":    behind(`(setsid "$0" "$@" &); setsid sleep 1000 &`),
 		"a server that escapes the faults": {
-			script: outsourced, twinScript: directly, steps: "[{at: 1s, duration: 3s, fault: pause, target: n1}]",
-			verdict: "unknown", says: "supposed to be paused",
+			script: outsourced + "exec sleep 1000", twinScript: directly, steps: pauseAndKill,
+			verdict: "unknown", says: "listens on port",
+		},
+		// The agent takes the process that listens on the other port for the server, so only the history shows the escape.
+		"a server that escapes and leaves a helper": {
+			script: outsourced + `exec "$0" helper "$ADMIN" "$3"`, twinScript: directly,
+			steps: "[{at: 1s, duration: 3s, fault: pause, target: n1}]", verdict: "unknown", says: "supposed to be paused",
 		},
 		"a crash just after a fault": {script: directly, bug: "exit", steps: limitFiles, verdict: "invalid", says: "n2 exited"},
 		"a crash behind a restart loop": {
@@ -101,7 +107,7 @@ func (d dodger) run(t *testing.T, dir string) (verdict, output string) {
 		t.Fatal(err)
 	}
 	var outside []*exec.Cmd
-	if d.script == outsourced {
+	if strings.HasPrefix(d.script, outsourced) {
 		for _, node := range []string{"n1", "n2", "n3"} {
 			eventually(t, time.Minute, node+" asks for its server", func() bool { _, err := os.Stat(cue + "." + node); return err == nil })
 			server := exec.CommandContext(t.Context(), "/bin/sh", cue+"."+node)

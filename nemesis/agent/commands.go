@@ -9,10 +9,12 @@ import (
 	"runtime"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"time"
 
 	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/nemesis/agent/internal/tree"
 )
 
 const (
@@ -60,6 +62,8 @@ func runBeside(ctx context.Context, spec clusters.Process, argv []string, limit 
 			return strings.HasSuffix(variable, "="+spec.Rotate)
 		})
 	}
+	command.Env = append(command.Env, commandMark)
+	ranCommand.Store(true)
 	command.WaitDelay = commandDelay
 	command.SysProcAttr = ownGroup()
 	command.Cancel = func() error {
@@ -81,6 +85,22 @@ func runBeside(ctx context.Context, spec clusters.Process, argv []string, limit 
 	return RunReply{
 		Status: command.ProcessState.ExitCode(), Output: strings.ToValidUTF8(string(output.kept), "\uFFFD"),
 	}, nil
+}
+
+// commandMark is in the environment of each command, so that a daemon which it starts can be found at the end. Commands
+// are too frequent for a keeper each.
+var commandMark = fmt.Sprintf("CAPSIZE_AGENT=%d-%d", os.Getpid(), time.Now().UnixNano())
+
+var ranCommand atomic.Bool
+
+// killMarked kills what the commands of this agent have left running.
+func killMarked() {
+	for pid, stat := range tree.All() {
+		environment, _ := os.ReadFile(fmt.Sprintf("/proc/%d/environ", pid)) // that of another user is not ours
+		if slices.Contains(strings.Split(string(environment), "\x00"), commandMark) {
+			_ = Life{pid, stat.Start}.kill() // it may have ended
+		}
+	}
 }
 
 // head keeps the beginning of what is written to it.

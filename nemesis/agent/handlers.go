@@ -9,6 +9,7 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/nemesis/agent/internal/logfile"
+	"github.com/capsize-raft/capsize/nemesis/agent/limits"
 )
 
 // kinds are the types of requests, each with that of its answer.
@@ -37,9 +38,19 @@ func (b Bye) handle(a *agent, _ uint64) (struct{}, error) {
 	return struct{}{}, a.heal(b.Stop, byeTimeout)
 }
 
-func (l Limits) handle(a *agent, _ uint64) (LimitsReply, error) { return a.limits.set(l) }
+func (l Limits) handle(a *agent, _ uint64) (LimitsReply, error) {
+	if err := a.supervisor.checkReach(l.Process); err != nil && l.Limit != (limits.Limit{}) {
+		return LimitsReply{}, err
+	}
+	return a.limits.set(l)
+}
 
-func (c Clock) handle(a *agent, _ uint64) (ClockReply, error) { return a.clocks.set(c) }
+func (c Clock) handle(a *agent, _ uint64) (ClockReply, error) {
+	if err := a.supervisor.checkReach(c.Process); err != nil && len(c.Layers) > 0 {
+		return ClockReply{}, err
+	}
+	return a.clocks.set(c)
+}
 
 func (c HostClocks) handle(a *agent, _ uint64) (HostClocksReply, error) { return a.hostClock.set(c) }
 
@@ -158,7 +169,12 @@ func (s Start) handle(a *agent, _ uint64) (StartReply, error) {
 }
 
 func (s Signal) handle(a *agent, _ uint64) (SignalReply, error) {
-	return a.limits.aroundSignal(s, func() (SignalReply, error) { return a.supervisor.signal(a.ctx, s) })
+	missed := a.supervisor.checkReach(s.Process) // the signal is sent anyway, so that healing it works as usual
+	reply, err := a.limits.aroundSignal(s, func() (SignalReply, error) { return a.supervisor.signal(a.ctx, s) })
+	if err == nil && s.Signal != "cont" {
+		err = missed
+	}
+	return reply, err
 }
 
 func (p PowerFail) handle(a *agent, _ uint64) (reply PowerFailReply, err error) {

@@ -238,6 +238,15 @@ func (s *supervisor) running(name string) *life {
 	return nil
 }
 
+// checkReach returns an error if faults of a process would miss its server.
+func (s *supervisor) checkReach(name string) error {
+	if l := s.running(name); l != nil && l.ForeignPort() != 0 {
+		return futileError{fmt.Errorf("the process that listens on port %d is not a descendant of the node's start command: "+
+			"start the server directly instead of through a service manager or a container engine", l.ForeignPort())}
+	}
+	return nil
+}
+
 // whileDown calls do while a process does not run and cannot be started.
 func (s *supervisor) whileDown(ctx context.Context, name string, do func() error) error {
 	p, err := s.find(name, false)
@@ -478,6 +487,9 @@ func (p *process) pause(ctx context.Context, stop bool) (SignalReply, error) {
 // heal undoes all Signals: it resumes stopped processes and restarts ended ones. With end it kills all processes
 // instead. None can be started afterwards.
 func (s *supervisor) heal(ctx context.Context, end bool) error {
+	if (end || s.leash) && ranCommand.Load() {
+		defer killMarked()
+	}
 	s.mu.Lock()
 	s.closed = true
 	names := slices.Sorted(maps.Keys(s.processes))

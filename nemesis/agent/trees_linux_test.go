@@ -223,6 +223,40 @@ func TestAKilledKeeperIsALossAndNoExit(t *testing.T) {
 	eventually(t, "no process is left", func() bool { return len(w.left()) == 0 })
 }
 
+func TestADaemonOfACommandEndsWithTheAgent(t *testing.T) {
+	w := newWrapped(t, wrappers["exec"])
+	must(w.session, Run{Process: "db", Argv: []string{"sh", "-c", "setsid sleep 1000 >&- 2>&- &"}, Limit: MaxRun})
+	must(w.session, Bye{Stop: true})
+	if left := w.left(); len(left) > 0 {
+		t.Errorf("%v are left", left)
+	}
+}
+
+func TestAFaultThatWouldMissTheServerIsAnError(t *testing.T) {
+	outside, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = outside.Close() }()
+	s := newSession(t)
+	s.hello(nil)
+	s.start(s.process("sleep", "1000"))
+	must(s, Serving{Process: "db", Ports: []int{outside.Addr().(*net.TCPAddr).Port}})
+	for _, c := range []struct{ fault, heal any }{
+		{Limits{"db", limits.Limit{Files: 5}}, Limits{Process: "db"}},
+		{Clock{"db", []ClockLayer{{ID: "1"}}}, Clock{Process: "db"}},
+		{Signal{Process: "db", Signal: "stop"}, Signal{Process: "db", Signal: "cont"}},
+		{Signal{Process: "db", Signal: "kill"}, Start{s.process("sleep", "1000")}},
+	} {
+		if reply := s.call(c.fault); !reply.Futile || !strings.Contains(reply.Error, "not a descendant") {
+			t.Errorf("%+v: %+v", c.fault, reply)
+		}
+		if reply := s.call(c.heal); reply.Error != "" {
+			t.Errorf("%+v: %s", c.heal, reply.Error)
+		}
+	}
+}
+
 func TestClockFaultsReachAServerBehindAnyStartScript(t *testing.T) {
 	if _, err := clock.Supported(); err != nil {
 		t.Skipf("no clock faults: %v", err)

@@ -24,7 +24,8 @@ Do not run it by hand: the checker copies it to each node, starts it, and sends 
 standard input, one JSON line each; it replies on standard output, one JSON line each. If the
 checker is silent for too long, the agent heals all faults and exits. A child process does the
 work. Its parent, the guardian, heals what the child leaves if it is killed. Another process,
-"agent disk DIR", is the file system over a node's data for disk faults.
+"agent disk DIR", is the file system over a node's data for disk faults, and
+"capsize-keeper" is the ancestor of all processes of a node.
 
   --help     print this text
   --version  print the version of the protocol

@@ -1,7 +1,7 @@
 # Usage: start DATA SERVER-CONFIG SENTINEL-CONFIG LOG LINE PROGRAM…
 #
-# Runs a server and a sentinel as one process, which is the server. The sentinel is in the server's process group, so
-# that a signal to the group reaches both. If one of them exits, so does the other.
+# Runs a server and a sentinel as one process, which is the server. The sentinel is a descendant of the server, so
+# that every fault reaches both. If one of them exits, so does the other.
 data=$1 server=$2 sentinel=$3 log=$4 line=$5
 shift 5
 

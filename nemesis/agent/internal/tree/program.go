@@ -18,7 +18,8 @@ import (
 )
 
 const (
-	checkPeriod = 50 * time.Millisecond // between two checks whether the servers run
+	checkPeriod  = 50 * time.Millisecond // between two checks whether the servers run
+	searchPeriod = time.Second           // between two searches for servers that are not known yet
 	// What is left of a program after its server has exited gets this much time, because a wrapper may pass on the last
 	// lines of the log. It gets more after a request to exit, because a wrapper may clean up then.
 	crashGrace = 500 * time.Millisecond
@@ -55,16 +56,19 @@ type Program struct {
 	ended  chan struct{}
 	result Result // valid when ended is closed
 
-	mu         sync.Mutex
-	servers    []*server
-	first      *syscall.WaitStatus // how the first process ended
-	firstEnded time.Time
-	orphan     *syscall.WaitStatus // of the last process that ended after the first one
-	asked      bool                // to exit
-	signal     syscall.Signal      // with which it was asked; 0 if by other means
-	told       []Process           // have received that signal
-	killing    bool                // every member is killed
-	killed     bool                // by a call of Kill, before the program had ended
+	mu          sync.Mutex
+	servers     []*server
+	ports       []int     // of the servers
+	searched    time.Time // for the servers, the last time
+	foreignPort int
+	first       *syscall.WaitStatus // how the first process ended
+	firstEnded  time.Time
+	orphan      *syscall.WaitStatus // of the last process that ended after the first one
+	asked       bool                // to exit
+	signal      syscall.Signal      // with which it was asked; 0 if by other means
+	told        []Process           // have received that signal
+	killing     bool                // every member is killed
+	killed      bool                // by a call of Kill, before the program had ended
 }
 
 // Result describes the end of a program.
@@ -171,6 +175,9 @@ func (p *Program) reaped(pid int, status syscall.WaitStatus) {
 
 // check kills what is left of a program that has ended.
 func (p *Program) check() {
+	if time.Since(p.searched) > searchPeriod {
+		p.findServers()
+	}
 	if p.killing = p.killing || p.isOver(); p.killing {
 		_ = signalEach(p.Root.Members(), syscall.SIGKILL) // Kill reports what cannot be reached
 		return

@@ -3,6 +3,7 @@ package tree
 import (
 	"bufio"
 	"io"
+	"maps"
 	"os"
 	"slices"
 	"strconv"
@@ -58,27 +59,27 @@ func (s *server) heir(root Process) *server {
 }
 
 // FindServers determines the servers of a program that serves now: the processes that listen on one of the TCP ports.
-// From then on the program ends with the first of them, even if a wrapper or a stray child keeps running. Further calls
-// change nothing.
+// From then on the program ends with the first of them, even if a wrapper or a stray child keeps running. If none listens
+// yet, the search is repeated.
 //
 // If an ancestor of such a process listens on any port too, the ancestor is the server, because a master may replace its
 // workers, and a cluster manager may restart its database.
 func (p *Program) FindServers(ports []int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if len(p.servers) > 0 || p.killing {
+	p.ports = ports
+	p.findServers()
+}
+
+// findServers does nothing if the servers are known. The caller holds p.mu.
+func (p *Program) findServers() {
+	if len(p.servers) > 0 || len(p.ports) == 0 || p.killing {
 		return
 	}
+	p.searched = time.Now()
 	members := p.Root.Members()
-	if len(members) == 1 {
-		p.servers = []*server{newServer(members[0], nil)}
-		return
-	}
 	listening := listeningSockets()
-	var all []string
-	for socket := range listening {
-		all = append(all, socket)
-	}
+	all := slices.Collect(maps.Keys(listening))
 	owners := make(map[int]Process) // by pid: the highest process that listens, among it and its ancestors
 	for _, member := range members {
 		stat, _ := procstat.Read(member.Pid)
@@ -90,7 +91,7 @@ func (p *Program) FindServers(ports []int) {
 			owner = member
 		}
 		owners[member.Pid] = owner
-		serves := slices.ContainsFunc(held, func(socket string) bool { return slices.Contains(ports, listening[socket]) })
+		serves := slices.ContainsFunc(held, func(socket string) bool { return slices.Contains(p.ports, listening[socket]) })
 		// A process that shares a socket with an earlier server is a worker or a stray child of that one.
 		taken := slices.ContainsFunc(p.servers, func(s *server) bool {
 			return s.Process == owner || len(member.holds(s.sockets)) > 0
@@ -99,16 +100,36 @@ func (p *Program) FindServers(ports []int) {
 			p.servers = append(p.servers, newServer(owner, owner.holds(all)))
 		}
 	}
+	if p.foreignPort = 0; len(p.servers) > 0 || len(members) == 0 {
+		return
+	}
+	hidden := slices.ContainsFunc(members, func(m Process) bool { return len(m.descriptors()) == 0 })
+	if i := slices.IndexFunc(all, func(s string) bool { return slices.Contains(p.ports, listening[s]) }); i >= 0 && !hidden {
+		p.foreignPort = listening[all[i]]
+	}
+}
+
+// ForeignPort returns a port of a program without servers on which another process listens; 0 if [Program.FindServers]
+// has found none. No fault reaches that process.
+func (p *Program) ForeignPort() int {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.foreignPort
+}
+
+// descriptors returns what the process has open; nothing if it has ended, or belongs to another user.
+func (p Process) descriptors() (links []string) {
+	for _, fd := range numbersIn(procPath(p.Pid, "fd")) {
+		if link, err := os.Readlink(procPath(p.Pid, "fd/"+strconv.Itoa(fd))); err == nil {
+			links = append(links, link)
+		}
+	}
+	return links
 }
 
 // holds returns those of the sockets that the process has open.
-func (p Process) holds(sockets []string) (held []string) {
-	for _, fd := range numbersIn(procPath(p.Pid, "fd")) {
-		if link, _ := os.Readlink(procPath(p.Pid, "fd/"+strconv.Itoa(fd))); slices.Contains(sockets, link) {
-			held = append(held, link)
-		}
-	}
-	return held
+func (p Process) holds(sockets []string) []string {
+	return slices.DeleteFunc(p.descriptors(), func(link string) bool { return !slices.Contains(sockets, link) })
 }
 
 // listeningSockets returns the port of each listening TCP socket in this network namespace.
