@@ -8,8 +8,8 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 )
 
-// A system counts as read-only when this many updates in a row have failed. After some have succeeded, the failures must
-// also last longer than the election of a leader.
+// A system counts as read-only when this many updates in a row have failed. After some have succeeded, the failures
+// must also last longer than the election of a leader.
 const (
 	minFailedUpdates = 10
 	minReadOnlyTime  = 3 * time.Second
@@ -17,7 +17,8 @@ const (
 
 // updates are the operations that change a system. A transaction is one only if it has a step that does.
 var updates = []string{
-	"write", "cas", "put", "delete", "add", "add-and-get", "append", "w", "transfer", "enqueue", "send", "broadcast", "acquire",
+	"write", "cas", "put", "delete", "add", "add-and-get", "append", "w", "transfer", "enqueue", "send",
+	"broadcast", "acquire",
 }
 
 func isUpdate(f string, argument histories.Value) bool {
@@ -26,8 +27,9 @@ func isUpdate(f string, argument histories.Value) bool {
 		slices.ContainsFunc(steps, func(step histories.Micro) bool { return slices.Contains(updates, step.F) })
 }
 
-// readOnly describes a system that answers nothing but reads, in the whole run or since its last fault. Reads of a state
-// that does not change are trivially consistent, so such a run has tested little. The result is empty for other runs.
+// readOnly describes a system that answers nothing but reads, in the whole run or since its last fault. Reads of a
+// state that does not change are trivially consistent, so such a run has tested little. The result is empty for other
+// runs.
 func readOnly(events []histories.Event, operations []histories.Operation) string {
 	quiet := 0 // the position from which no fault is active and no update succeeds
 	for i := range events {

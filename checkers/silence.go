@@ -96,7 +96,8 @@ func (s *silences) noteAnswer(e *histories.Event) {
 		return
 	}
 	// Other clients may have followed a redirect or tried another address, unless no node was left to answer.
-	if !s.direct && (len(s.run.Nodes) == 0 || slices.ContainsFunc(s.run.Nodes, func(n string) bool { return !silenced(n) })) {
+	mayAnswer := func(node string) bool { return !silenced(node) }
+	if !s.direct && (len(s.run.Nodes) == 0 || slices.ContainsFunc(s.run.Nodes, mayAnswer)) {
 		return
 	}
 	fault := s.open[e.Node][0].fault
@@ -112,8 +113,8 @@ func (c *contradiction) explain(effect histories.FaultEffect) string {
 	if effect.Process == histories.ProcessPaused {
 		state = "paused"
 	}
-	return fmt.Sprintf("did not take effect: %s got an answer although the node was supposed to be %s, first a %s on %s at "+
-		"%s; the process that answers is not a descendant of the node's start command, so start the server directly "+
-		"instead of through a service manager or a container engine, and check that no other server has its port",
+	return fmt.Sprintf("did not take effect: %s got an answer although the node was supposed to be %s, first a %s on "+
+		"%s at %s; the process that answers is not a descendant of the node's start command, so start the server "+
+		"directly instead of through a service manager or a container engine, and check that no other server has its port",
 		plural(c.answers, "request"), state, c.first.F, c.first.Node, seconds(c.first.Time))
 }

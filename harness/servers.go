@@ -10,7 +10,8 @@ import (
 )
 
 // watchServers tells the agent of a node that serves which ports it has. The agent then reports the exit of a server
-// even if a start script hides it. It must not look earlier, because a script may set up the data with a temporary server.
+// even if a start script hides it. It must not look earlier, because a script may set up the data with a temporary
+// server.
 func (d *deployment) watchServers(ctx context.Context, node string) {
 	if d.controller == nil {
 		return

@@ -221,8 +221,8 @@ func (t *clockTool) apply(
 	return problem
 }
 
-// hookAll hooks the descendants that are new, or have called exec, and applies the layers to them. MONOTONIC begins anew
-// with each process, so only its rate is applied.
+// hookAll hooks the descendants that are new, or have called exec, and applies the layers to them. MONOTONIC begins
+// anew with each process, so only its rate is applied.
 func (c *clocked) hookAll(layers []ClockLayer) (problem error) {
 	for member, h := range c.hooks {
 		if _, err := h.Read(); err != nil {

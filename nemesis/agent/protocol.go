@@ -94,9 +94,9 @@ type StartReply struct {
 	Pid int `json:"pid"`
 }
 
-// Signal sends a signal to a process that Start started, and waits until it has taken effect: after "kill" and "term"
-// the process was reaped, after "stop" all its threads are stopped, after "cont" none is. "term" asks the process to
-// exit as its [clusters.Stop] defines.
+// Signal sends a signal to a process that Start started, with all its descendants, and waits until it has taken effect:
+// after "kill" and "term" the process was reaped, after "stop" all its threads are stopped, after "cont" none is.
+// "term" asks the process to exit as its [clusters.Stop] defines.
 type Signal struct {
 	Process string `json:"process"`
 	Signal  string `json:"signal"` // "kill", "term", "stop", "cont"

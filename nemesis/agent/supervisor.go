@@ -41,8 +41,8 @@ func isFutile(err error) bool {
 	return errors.Is(err, tree.ErrUnreachable) || errors.As(err, new(futileError))
 }
 
-// supervisor starts processes, and knows for certain when one has ended. A process here is a [tree.Program]: the command
-// with all its descendants.
+// supervisor starts processes, and knows for certain when one has ended. A process here is a [tree.Program]: the
+// command with all its descendants.
 type supervisor struct {
 	journal *journal
 	leash   bool         // processes end with the agent

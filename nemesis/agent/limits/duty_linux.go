@@ -1,6 +1,7 @@
 package limits
 
 import (
+	"context"
 	"errors"
 	"slices"
 	"sync"
@@ -12,7 +13,8 @@ import (
 )
 
 const (
-	dutyTick = 2 * time.Millisecond
+	dutyTick    = 2 * time.Millisecond
+	stopTimeout = time.Second
 	// dutyBurst is how much CPU time an idle program can save up, and how much a stopped one must have before it is
 	// resumed.
 	dutyBurst = 50 * time.Millisecond
@@ -70,7 +72,7 @@ func (d *duty) steer(credit, passed time.Duration) time.Duration {
 	switch {
 	case d.held || !d.leader.runs():
 	case !d.stopped && credit <= 0:
-		_ = signalAll(family(d.leader), unix.SIGSTOP) // the limiter has checked that they can be reached
+		_ = stop(d.leader) // the limiter has checked that its processes can be reached
 		d.stopped, d.since = true, time.Now()
 		d.stops++
 	case d.stopped && credit >= burst/2:
@@ -126,6 +128,17 @@ func (d *duty) close() error {
 		return nil
 	}
 	return resume(d.leader)
+}
+
+// stop stops a program. If that has several processes, it waits for each parent, which must not see its child stop.
+func stop(leader Life) error {
+	if members := family(leader); len(members) == 1 {
+		return signalAll(members, unix.SIGSTOP)
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), stopTimeout)
+	defer cancel()
+	_, err := tree.Process(leader).Pause(ctx)
+	return err
 }
 
 // resume resumes a program, children first, so that no parent sees a stopped child.

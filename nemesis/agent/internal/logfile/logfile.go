@@ -1,8 +1,8 @@
 // Package logfile writes the output of a program to a log of limited size.
 //
 // The first [HeadSize] bytes of a log are complete. After them a [Writer] keeps the lines that match a rule, with some
-// lines around them, and the last lines before each exit. A line in the log marks each gap. The log is only appended to,
-// so a reader can follow it, and it stays below [MaxSize] except for the last lines before further exits.
+// lines around them, and the last lines before each exit. A line in the log marks each gap. The log is only appended
+// to, so a reader can follow it, and it stays below [MaxSize] except for the last lines before further exits.
 package logfile
 
 import (

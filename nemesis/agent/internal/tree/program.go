@@ -35,8 +35,8 @@ type Spec struct {
 	Keep      []clusters.LogRule
 }
 
-// report is a message of a keeper. The first one has the first process or an error, the last one has Cut, and each of the
-// others has a child that has ended.
+// report is a message of a keeper. The first one has the first process or an error, the last one has Cut, and each of
+// the others has a child that has ended.
 type report struct {
 	Process Process
 	Status  syscall.WaitStatus

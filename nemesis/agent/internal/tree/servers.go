@@ -59,11 +59,11 @@ func (s *server) heir(root Process) *server {
 }
 
 // FindServers determines the servers of a program that serves now: the processes that listen on one of the TCP ports.
-// From then on the program ends with the first of them, even if a wrapper or a stray child keeps running. If none listens
-// yet, the search is repeated.
+// From then on the program ends with the first of them, even if a wrapper or a stray child keeps running. If none
+// listens yet, the search is repeated.
 //
-// If an ancestor of such a process listens on any port too, the ancestor is the server, because a master may replace its
-// workers, and a cluster manager may restart its database.
+// If an ancestor of such a process listens on any port too, the ancestor is the server, because a master may replace
+// its workers, and a cluster manager may restart its database.
 func (p *Program) FindServers(ports []int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -80,6 +80,7 @@ func (p *Program) findServers() {
 	members := p.Root.Members()
 	listening := listeningSockets()
 	all := slices.Collect(maps.Keys(listening))
+	isOurs := func(socket string) bool { return slices.Contains(p.ports, listening[socket]) }
 	owners := make(map[int]Process) // by pid: the highest process that listens, among it and its ancestors
 	for _, member := range members {
 		stat, _ := procstat.Read(member.Pid)
@@ -91,12 +92,11 @@ func (p *Program) findServers() {
 			owner = member
 		}
 		owners[member.Pid] = owner
-		serves := slices.ContainsFunc(held, func(socket string) bool { return slices.Contains(p.ports, listening[socket]) })
 		// A process that shares a socket with an earlier server is a worker or a stray child of that one.
 		taken := slices.ContainsFunc(p.servers, func(s *server) bool {
 			return s.Process == owner || len(member.holds(s.sockets)) > 0
 		})
-		if serves && !taken {
+		if slices.ContainsFunc(held, isOurs) && !taken {
 			p.servers = append(p.servers, newServer(owner, owner.holds(all)))
 		}
 	}
@@ -104,7 +104,7 @@ func (p *Program) findServers() {
 		return
 	}
 	hidden := slices.ContainsFunc(members, func(m Process) bool { return len(m.descriptors()) == 0 })
-	if i := slices.IndexFunc(all, func(s string) bool { return slices.Contains(p.ports, listening[s]) }); i >= 0 && !hidden {
+	if i := slices.IndexFunc(all, isOurs); i >= 0 && !hidden {
 		p.foreignPort = listening[all[i]]
 	}
 }

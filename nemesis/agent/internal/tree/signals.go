@@ -60,7 +60,8 @@ func signalEach(processes []Process, signal syscall.Signal) (problem error) {
 		return nil
 	}
 	// kill(1) also fails if one of them has ended meanwhile.
-	if left := slices.DeleteFunc(slices.Clone(refused), func(p Process) bool { return !p.Runs() }); len(left) < len(refused) {
+	left := slices.DeleteFunc(slices.Clone(refused), func(p Process) bool { return !p.Runs() })
+	if len(left) < len(refused) {
 		return signalEach(left, signal)
 	}
 	return fmt.Errorf("%w, or allow it sudo -n kill", problem)
@@ -104,8 +105,8 @@ func (p Process) Pause(ctx context.Context) (threads int, err error) {
 	}
 }
 
-// stopAll stops a process only when its parent has stopped. Otherwise a shell with job control would see its child stop,
-// and continue with its next command. A stopped process cannot fork, so the search ends.
+// stopAll stops a process only when its parent has stopped. Otherwise a shell with job control would see its child
+// stop, and continue with its next command. A stopped process cannot fork, so the search ends.
 func (p Process) stopAll(ctx context.Context) (threads int, err error) {
 	done := make(map[Process]bool)
 	for found := true; found; {

@@ -1,9 +1,9 @@
 // Package tree runs a program as a whole tree of processes, whatever its start script does.
 //
-// Process groups and sessions cannot do that, because timeout(1), sudo(8), setsid(1) and daemons leave them, and cgroups
-// need privileges. So [Start] puts a keeper above the program: a copy of this executable that adopts every orphan
-// (PR_SET_CHILD_SUBREAPER in prctl(2)). The program is then exactly the descendants of its keeper. The keeper also writes
-// the program's log, and it exits when its last descendant has.
+// Process groups and sessions cannot do that, because timeout(1), sudo(8), setsid(1) and daemons leave them, and
+// cgroups need privileges. So [Start] puts a keeper above the program: a copy of this executable that adopts every
+// orphan (PR_SET_CHILD_SUBREAPER in prctl(2)). The program is then exactly the descendants of its keeper. The keeper
+// also writes the program's log, and it exits when its last descendant has.
 package tree
 
 import (
