@@ -79,8 +79,10 @@ type clockTool struct {
 	processes map[string]*clocked
 }
 
-// clockPeriod is how often the clocks of new descendants are changed while a fault is active.
-const clockPeriod = 20 * time.Millisecond
+const (
+	clockPeriod = 20 * time.Millisecond // between two searches for new descendants while a fault is active
+	execTimeout = time.Second           // for a process to get its vDSO
+)
 
 // clocked is the clock of a process by name, with all its descendants and all its restarts.
 type clocked struct {
@@ -238,7 +240,7 @@ func (c *clocked) hookAll(layers []ClockLayer) (problem error) {
 		if c.hooks[member] != nil {
 			continue
 		}
-		attached, err := clock.Attach(member.Pid)
+		attached, err := attach(member)
 		if err == nil {
 			h := &hook{Clock: attached}
 			c.hooks[member] = h
@@ -249,6 +251,16 @@ func (c *clocked) hookAll(layers []ClockLayer) (problem error) {
 		problem = errors.Join(problem, unlessGone(member, err))
 	}
 	return problem
+}
+
+// attach hooks a process. It tries again for a while if there is no vDSO, because a process in exec has none yet.
+func attach(member tree.Process) (*clock.Clock, error) {
+	for end := time.Now().Add(execTimeout); ; time.Sleep(time.Millisecond) {
+		attached, err := clock.Attach(member.Pid)
+		if !errors.Is(err, clock.ErrNoVDSO) || !member.Runs() || time.Now().After(end) {
+			return attached, err
+		}
+	}
 }
 
 // release closes all hooks, which keep their changes.

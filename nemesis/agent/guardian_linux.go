@@ -238,7 +238,7 @@ func recoverDisk(dir string) error {
 func resetClock(life Life) error {
 	var problems []error
 	for _, member := range tree.Process(life).Members() {
-		c, err := clock.Attach(member.Pid)
+		c, err := attach(member)
 		if err == nil {
 			err = errors.Join(c.Reset(), c.Close())
 		}
