@@ -234,7 +234,8 @@ func unmountLayers(ctx context.Context, sh Shell, dir string) error {
 func parseMounts(text, dir string) (layers, foreign []string) {
 	for line := range strings.Lines(text) {
 		before, after, _ := strings.Cut(line, " - ")
-		fields, super := strings.Fields(before), strings.Fields(after)
+		// A path may contain any white space that the kernel does not escape, such as a no-break space.
+		fields, super := strings.Split(before, " "), strings.Fields(after)
 		if len(fields) < 5 || len(super) < 1 {
 			continue
 		}
