@@ -1,0 +1,51 @@
+name: tuned
+seed: 7
+time-limit: 30s
+runs: runs
+cluster: docker
+nodes: 3
+base-port: 0
+image: capsize-node:1
+hosts: []
+ssh-key: ""
+ssh-known-hosts: ""
+ssh-config: ""
+probe-port: 47983
+keep-data: false
+link-delay: 5ms
+system: etcd
+system-version: ""
+system-file: ""
+node-binary: ""
+node-args: []
+node-env:
+    - A=b
+agent-binary: ""
+ready-limit: 20s
+workload: list-transactions
+concurrency: 10
+rate: 1000
+load: steady
+keys: 5
+ops-per-key: 120
+op-timeout: 2s
+consistency: serializable
+nemesis:
+    - partition
+    - kill
+nemesis-interval: 3s
+nemesis-overlap: 2
+swarm: true
+outage-limit: 0s
+schedule: ""
+upgrade-to: ""
+strict-names: false
+stop-on-violation: true
+hold: 0s
+recovery-limit: 10s
+serve-within: ""
+min-ok: 100
+log-pattern: ""
+log-ignore: ""
+check-timeout: 1m0s
+check-memory: 1GiB

@@ -1,0 +1,44 @@
+name: ""
+seed: 0
+time-limit: 30s
+runs: runs
+cluster: local
+nodes: 5
+base-port: 0
+image: capsize-node:1
+hosts: []
+ssh-key: ""
+ssh-known-hosts: ""
+keep-data: false
+system: raftnode
+system-version: ""
+system-file: ""
+node-binary: ""
+node-args: []
+node-env: []
+agent-binary: ""
+ready-limit: 20s
+workload: register
+concurrency: 10
+rate: 1000
+load: steady
+keys: 5
+ops-per-key: 120
+op-timeout: 2s
+nemesis:
+    - partition
+    - pause
+    - kill
+nemesis-interval: 5s
+nemesis-overlap: 1
+swarm: false
+outage-limit: 0s
+schedule: ""
+stop-on-violation: true
+hold: 0s
+recovery-limit: 10s
+min-ok: 100
+log-pattern: ""
+log-ignore: ""
+check-timeout: 1m0s
+check-memory: 2GiB
