@@ -21,13 +21,14 @@ func Write(w io.Writer, events []histories.Event) error {
 		keyed = keyed || events[i].Process >= 0 && events[i].Key != ""
 	}
 	out := bufio.NewWriter(w)
-	index := int64(0)
+	index, numberOf := int64(0), processNumbers(events)
 	for i := range events {
-		e := &events[i]
+		e := events[i]
 		if e.Process == histories.Observer {
 			continue
 		}
-		line := formOf(e, index, keyed, bank).Append(nil)
+		e.Process = numberOf(e.Process)
+		line := formOf(&e, index, keyed, bank).Append(nil)
 		index++
 		if _, err := out.Write(append(line, '\n')); err != nil {
 			return fmt.Errorf("write a Jepsen history: %w", err)
@@ -37,6 +38,23 @@ func Write(w io.Writer, events []histories.Event) error {
 		return fmt.Errorf("write a Jepsen history: %w", err)
 	}
 	return nil
+}
+
+// processNumbers returns a function that gives the processes from maxProcess on, which [Read] makes up but does not
+// accept, the lowest numbers that the history does not use.
+func processNumbers(events []histories.Event) func(process int) int {
+	numbers, next := make(map[int]int), 0
+	for i := range events {
+		numbers[events[i].Process] = events[i].Process
+	}
+	return func(process int) int {
+		for ; numbers[process] >= maxProcess; next++ {
+			if _, used := numbers[next]; !used {
+				numbers[process] = next
+			}
+		}
+		return numbers[process]
+	}
 }
 
 func formOf(e *histories.Event, index int64, keyed, bank bool) edn.Value {
