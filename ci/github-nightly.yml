@@ -145,3 +145,32 @@ jobs:
           !runs/latest
           !runs/power/programs
         retention-days: 14
+
+  # The tests of Capsize itself that do not fit into CI. Delete this job if you test only your own system.
+  tests:
+    runs-on: ubuntu-latest
+    timeout-minutes: 355
+    steps:
+    - uses: actions/checkout@v6
+    - uses: actions/setup-go@v6
+      with: {go-version-file: go.mod}
+    - name: The nightly level of the tests
+      run: sudo -E env "PATH=$PATH" ci/test --require-docker nightly
+
+  # The fuzz targets of Capsize itself. Delete this job if you test only your own system.
+  fuzz:
+    runs-on: ubuntu-latest
+    timeout-minutes: 355
+    steps:
+    - uses: actions/checkout@v6
+    - uses: actions/setup-go@v6
+      with: {go-version-file: go.mod}
+    - name: Every fuzz target of every module
+      run: ci/fuzz -time 2m -keep fuzz-failures
+    # Unpack the artifact in a checkout, and go test repeats each failure.
+    - uses: actions/upload-artifact@v6
+      if: failure()
+      with:
+        name: fuzz-failures
+        path: fuzz-failures
+        retention-days: 30

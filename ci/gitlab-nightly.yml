@@ -32,3 +32,15 @@ report:
     paths: [runs]
     reports: {junit: runs/nightly/*/junit.xml}
     expire_in: 14 days
+
+# The fuzz targets of Capsize itself. Delete this job if you test only your own system.
+fuzz:
+  stage: report # the job report downloads the artifacts of the stage before
+  needs: []
+  image: golang:1.26
+  rules: [{if: $CI_PIPELINE_SOURCE == "schedule"}]
+  timeout: 6h
+  script:
+  - ci/fuzz -time 2m -keep fuzz-failures
+  # Copy the content of this directory to a checkout, and go test repeats each failure.
+  artifacts: {when: on_failure, paths: [fuzz-failures], expire_in: 30 days}
