@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -18,12 +19,25 @@ import (
 // failpoint acts at a named place of the system's own code.
 type failpoint struct{ catalog.Failpoint }
 
+// percentageOrString matches strings too, so that a percentage inside a string is not found.
+var percentageOrString = regexp.MustCompile(`"[^"]*"|[\d.]+%`)
+
+// gofailTerms returns a value as gofail needs it, which reads a percentage only if it has a decimal point.
+func gofailTerms(value string) string {
+	return percentageOrString.ReplaceAllStringFunc(value, func(found string) string {
+		if number, isPercentage := strings.CutSuffix(found, "%"); isPercentage && !strings.Contains(number, ".") {
+			return number + ".0%"
+		}
+		return found
+	})
+}
+
 func (failpoint) Inject(ctx context.Context, i *Injector, p Planned) (Proof, error) {
 	if i.failpoints == nil {
 		return Proof{}, errors.New("the system has no failpoints")
 	}
 	return i.onEachUp(p, func(node string) (string, error) {
-		points, name, value := failpoints(i.failpoints(node)), p.Params["name"], p.Params["value"]
+		points, name, value := failpoints(i.failpoints(node)), p.Params["name"], gofailTerms(p.Params["value"])
 		if err := points.check(ctx, name); err != nil {
 			return "", fmt.Errorf("%s: %w", node, err)
 		}

@@ -7,12 +7,16 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"os"
+	"os/exec"
+	"path/filepath"
 	"strings"
 	"sync"
 	"syscall"
 	"testing"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/testenv"
 	"github.com/capsize-raft/capsize/nemesis/internal/catalog"
 )
 
@@ -133,5 +137,58 @@ func TestAFailpointNeedsANameAndAValueThatGofailReads(t *testing.T) {
 		if (err == nil) != valid {
 			t.Errorf("%q: %v", point, err)
 		}
+	}
+}
+
+// gofailParser is a program that prints, for each argument, whether gofail reads it.
+const gofailParser = `package main
+
+import (
+	"fmt"
+	"os"
+
+	"go.etcd.io/gofail/runtime"
+)
+
+func main() {
+	runtime.NewFailpoint("point")
+	for _, terms := range os.Args[1:] {
+		fmt.Println("reads", terms, runtime.Enable("point", terms) == nil)
+	}
+}
+`
+
+func TestGofailReadsExactlyTheValuesThatAScheduleMayHave(t *testing.T) {
+	testenv.Slow(t)
+	values := []string{
+		"panic", "5%panic", "5.5%panic", "10%2*sleep(10)->50%off", `sleep("1s")`, `return("5%")`, `return("a)b")`,
+		"return()", "return(-3)", "return(true)", "sleep(1s)", "sleep(1.5)", "sleep(010)", "1.5*panic",
+		`return("a\"b")`,
+	}
+	dir := t.TempDir()
+	for name, text := range map[string]string{
+		"go.mod": "module parser\ngo 1.22\nrequire go.etcd.io/gofail v0.2.0\n", "main.go": gofailParser,
+	} {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	parser := exec.CommandContext(t.Context(), "go", "run", "-mod=mod", ".")
+	for _, value := range values {
+		parser.Args = append(parser.Args, gofailTerms(value))
+	}
+	parser.Dir = dir
+	out, err := parser.CombinedOutput()
+	if err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	for _, value := range values {
+		valid := Schedule{Steps: []Step{pointAt("save", value)}}.Validate([]string{"n1"}, 0) == nil
+		if !strings.Contains(string(out), fmt.Sprintln("reads", gofailTerms(value), valid)) {
+			t.Errorf("%s: valid in a schedule: %v, but gofail says:\n%s", value, valid, out)
+		}
+	}
+	if got := gofailTerms(`5%return("5%")`); got != `5.0%return("5%")` {
+		t.Errorf("a string was changed: %s", got)
 	}
 }

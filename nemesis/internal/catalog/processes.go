@@ -285,13 +285,15 @@ func MayEndAt(value string) bool {
 }
 
 // valueForm matches gofail's terms, of which the first that applies acts. It has no "break", which starts a debugger.
-var valueForm = regexp.MustCompile(`^((\d+(\.\d+)?%|\d+\*)*(off|return|sleep|panic|print)(\([^)]*\))?(->|$))+$`)
+// An argument is a string without escapes, an integer or a boolean: gofail reads neither sleep(1s) nor sleep(1.5).
+var valueForm = regexp.MustCompile(`^((\d{1,18}(\.\d+)?%|\d{1,18}\*)*(off|return|sleep|panic|print)` +
+	`(\(("[^"\\\n]*"|0|-?[1-9]\d{0,17}|true|false)?\))?(->|$))+$`)
 
 func (Failpoint) Plan(scene Scene) (Planned, error) {
 	if !valueForm.MatchString(scene.Params["value"]) {
 		return Planned{}, &schedule.Error{
 			Key: "params.value", Value: scene.Params["value"],
-			Allowed: `panic, sleep(1000) or return("text"), as gofail reads it`,
+			Allowed: `panic, sleep(1000), sleep("1s") or return("text"), as gofail reads it`,
 		}
 	}
 	if scene.Params["name"] == "" || strings.ContainsAny(scene.Params["name"], " ?#%") {
