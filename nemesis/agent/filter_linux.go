@@ -37,14 +37,16 @@ const (
 // If the filter's socket cannot own the table (see package tables), the addresses in the sets expire unless the agent
 // renews them. So a partition ends even if the guardian is killed together with the agent.
 type filter struct {
-	node      string
-	table     *nftables.Table
-	peers     map[string]netip.Addr
-	ports     []int
-	session   sshOrigin     // the controller's
-	client    netip.Addr    // where clients come from
-	probePort uint16        // 0: none
-	expiry    time.Duration // of the addresses in a table without an owner
+	node    string
+	table   *nftables.Table
+	peers   map[string]netip.Addr
+	ports   []int
+	session sshOrigin // the controller's
+	// withoutSSH: there is no session, which would tell the address of the clients.
+	withoutSSH bool
+	client     netip.Addr    // where clients come from
+	probePort  uint16        // 0: none
+	expiry     time.Duration // of the addresses in a table without an owner
 
 	aliases map[netip.Addr]string
 	cut     []Pair
@@ -60,7 +62,8 @@ type filter struct {
 func newFilter(run string, h *Hello) (barrier, error) {
 	f := &filter{
 		node: h.Node, peers: make(map[string]netip.Addr), ports: h.ClientPorts, session: sshSession(),
-		table: &nftables.Table{Family: nftables.TableFamilyINet, Name: tableName(run, h.Node)},
+		withoutSSH: h.WithoutSSH,
+		table:      &nftables.Table{Family: nftables.TableFamilyINet, Name: tableName(run, h.Node)},
 	}
 	for name, peer := range h.Peers {
 		if peer.Address == "" {
@@ -182,6 +185,8 @@ func (f *filter) clients() error {
 	switch {
 	case len(f.ports) == 0:
 		return errors.New("the system has no port for clients")
+	case f.withoutSSH:
+		return errors.New("clients cannot be cut off from nodes in network namespaces: use --cluster docker, or local")
 	case !f.client.IsValid():
 		return errors.New("the address of clients is not known: SSH_CONNECTION, which sshd sets, does not tell it")
 	case slices.Contains(f.ports, f.session.port):

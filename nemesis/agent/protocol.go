@@ -50,6 +50,8 @@ type Hello struct {
 	ClientPorts []int `json:"clientPorts,omitempty"`
 	// LocalClients: clients come through a tunnel, so they have the node's own address.
 	LocalClients bool `json:"localClients,omitempty"`
+	// WithoutSSH: the agent was not started over SSH, so SSH_CONNECTION, if it is set, is that of the user's login.
+	WithoutSSH bool `json:"withoutSSH,omitempty"`
 	// HostClock: the node is a machine of its own, whose clock may be set.
 	HostClock bool          `json:"hostClock,omitempty"`
 	Lease     time.Duration `json:"lease"` // silence after which the agent heals and exits

@@ -187,6 +187,7 @@ func (c *Controller) hello(ctx context.Context, node string) (agent.Hello, error
 		Version: agent.Version, Run: c.options.Run, Node: node, Dir: c.cluster.Host(node).Dir(),
 		Peers: make(map[string]agent.Peer), Links: c.cluster.Links(node), Lease: c.options.Lease,
 		StopOnExpiry: c.options.StopOnExpiry, HostClock: c.cluster.Kind() == "ssh",
+		WithoutSSH: c.cluster.Kind() == "netns",
 	}
 	if tunneler, ok := c.cluster.(clusters.Tunneler); ok {
 		h.LocalClients = tunneler.Tunneled(node)
