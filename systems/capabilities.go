@@ -59,6 +59,9 @@ type Capabilities struct {
 	// Downgrade prepares a cluster, some or all of whose nodes run a later release, for their return to this one. An
 	// error says why that is not supported. Nil: it is not, so the fault upgrade leaves the nodes in the later release.
 	Downgrade func(ctx context.Context, c clusters.Cluster) error
+	// ExpectRelease is called before the nodes start, with the output of Version for each release to which they will
+	// be upgraded. Clients can then restrict themselves to requests that all releases of the run understand.
+	ExpectRelease func(version string)
 
 	// Failpoints returns the address, host:port, at which a node's failpoints can be set: see
 	// https://github.com/etcd-io/gofail for the requests. Nil: the system has none.
@@ -81,6 +84,8 @@ type Capabilities struct {
 	Messages string
 	// Version runs the program on this machine and returns its output, which begins with the version.
 	Version func(ctx context.Context) (string, error)
+	// Notes returns what the user should know about the behaviour of the nodes. It is called at the end of a run.
+	Notes func() []string
 }
 
 // StatusCommand is a command that runs on a node's host and prints the node's status.
@@ -114,6 +119,9 @@ type ClientCapabilities struct {
 	// Stay makes a client that retries on other nodes use only its own node from now on. The final reads need
 	// it, to check that each node answers.
 	Stay func()
+	// Continue is called when a process changes nodes, with the client that it used last. The client takes over what
+	// belongs to the process rather than to a connection, such as its session and the tokens of its locks.
+	Continue func(previous KV)
 	// Probe makes one request of each kind that the workload needs, and returns nil if all were answered.
 	// [errors.ErrUnsupported] means that the system does not support one of them. Without Probe a node is
 	// ready once it has answered a put and a get.

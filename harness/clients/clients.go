@@ -17,6 +17,7 @@ type Clients struct {
 	// Pinned clients do not fail over, so that no other node answers for a silent one.
 	Pinned bool
 	open   map[string]Client
+	last   string // the node whose client performed the last operation; empty: none
 }
 
 // Client is an open client of one node.
@@ -55,6 +56,10 @@ func (c *Clients) Ask(
 		if client, err = c.Of(node); err != nil {
 			return histories.Definite(err)
 		}
+		if previous, used := c.open[c.last]; used && c.last != node && client.Can.Continue != nil {
+			client.Can.Continue(previous.KV)
+		}
+		c.last = node
 		return perform(client.KV)
 	})
 	return asked, client, err
@@ -66,4 +71,5 @@ func (c *Clients) Close() {
 		_ = client.Close() // nothing is lost with a connection
 	}
 	clear(c.open)
+	c.last = ""
 }

@@ -228,7 +228,7 @@ var refused = regexp.MustCompile(`^etcdserver: (too many requests|not capable|rp
 
 // Capabilities returns the capabilities of the client.
 func (c *client) Capabilities() systems.ClientCapabilities {
-	return systems.ClientCapabilities{Documented: documented}
+	return systems.ClientCapabilities{Documented: documented, Continue: c.takeOverLease}
 }
 
 // documented reports whether etcd's documentation lists an error (api/v3rpc/rpctypes), or this client

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/systems"
 )
 
 // The locks follow etcd's own recipe (client/v3/concurrency.Mutex, etcdctl lock). A client that wants a lock
@@ -59,6 +60,13 @@ func (c *client) leaseID(ctx context.Context) (int64, error) {
 	}
 	c.lease = &lease{granted.ID, now}
 	return granted.ID, nil
+}
+
+// takeOverLease continues the lease of the client that the process used before, and so owns its locks.
+func (c *client) takeOverLease(previous systems.KV) {
+	if p, ok := previous.(*client); ok {
+		c.lease, c.tokens = p.lease, p.tokens
+	}
 }
 
 // Acquire takes a lock that is free.

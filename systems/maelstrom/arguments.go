@@ -2,6 +2,7 @@ package maelstrom
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -32,6 +33,16 @@ func Instead(flag string) string {
 		"log-net-send": "omit it; the run directory has the messages of all nodes",
 		"log-net-recv": "omit it; the run directory has the messages of all nodes",
 	}[flag]
+}
+
+// IsMaelstromCommandLine reports whether a command line with --system maelstrom was written for Maelstrom, because it
+// has a flag that only Maelstrom has, such as --bin. Maelstrom injects no faults unless it is asked to.
+func IsMaelstromCommandLine(args []string) bool {
+	translated := Arguments(args, 1)
+	return slices.Contains(translated, "--system=maelstrom") && slices.ContainsFunc(args, func(arg string) bool {
+		name, _, _ := strings.Cut(arg, "=")
+		return flagNames[name] != "" && flagNames[name] != name && !slices.Contains(translated, "--node-args="+arg)
+	})
 }
 
 // Arguments translates Maelstrom's flags and workloads in a command line with --system maelstrom to Capsize's. Any

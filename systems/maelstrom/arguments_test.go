@@ -29,3 +29,17 @@ func TestFlagsWithoutACounterpartAreAnswered(t *testing.T) {
 		t.Errorf("%q, %q", Instead("latency"), Instead("seed"))
 	}
 }
+
+func TestMaelstromsOwnCommandLinesAreRecognized(t *testing.T) {
+	for line, want := range map[string]bool{
+		"run --system maelstrom -w echo --bin ./node":                 true,
+		"run --bin=./node --system=maelstrom":                         true,
+		"run --system maelstrom --node-binary ./node --workload echo": false,
+		"run --system maelstrom --node-binary ./node --node-args -w":  false,
+		"run --system etcd -w register":                               false,
+	} {
+		if got := IsMaelstromCommandLine(strings.Fields(line)); got != want {
+			t.Errorf("%s: %v", line, got)
+		}
+	}
+}

@@ -118,9 +118,9 @@ func (s *System) Process(c clusters.Cluster, node string) clusters.Process {
 	}
 }
 
-// Capabilities returns the record of the messages.
+// Capabilities returns the record of the messages, and a note if a node prints anything else.
 func (s *System) Capabilities() systems.Capabilities {
-	return systems.Capabilities{Messages: messages.File}
+	return systems.Capabilities{Messages: messages.File, Notes: s.links.notes}
 }
 
 // Open returns a client that talks only to node. Its number is unique in the run.

@@ -28,6 +28,8 @@ type serviceLinks struct {
 	clients int
 	linked  map[string]bool           // nodes that have a running link
 	streams map[string]*bridge.Stream // by node; used by its link
+	// strayOutput describes the first line that a node printed instead of a message; empty: none did.
+	strayOutput string
 }
 
 func newServiceLinks() *serviceLinks {
@@ -80,6 +82,7 @@ func (l *serviceLinks) link(stream *bridge.Stream, node, url string) {
 			time.Sleep(exchangePause)
 			continue
 		}
+		l.noteStrayLine(node, batch.StrayLine)
 		stream.Restart(batch.Life)
 		for _, request := range stream.Receive(batch) {
 			if answer := l.services.Handle(request); answer != nil {
@@ -87,6 +90,25 @@ func (l *serviceLinks) link(stream *bridge.Stream, node, url string) {
 			}
 		}
 	}
+}
+
+func (l *serviceLinks) noteStrayLine(node, line string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if line != "" && l.strayOutput == "" {
+		l.strayOutput = fmt.Sprintf("%s printed a line that is not a message to standard output: %q. Capsize ignores "+
+			"such lines, but Maelstrom rejects the node: logs belong on standard error", node, line)
+	}
+}
+
+// notes returns the note about lines that are not messages, if a node has printed one.
+func (l *serviceLinks) notes() []string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.strayOutput == "" {
+		return nil
+	}
+	return []string{l.strayOutput}
 }
 
 func (l *serviceLinks) exchange(url string, ours bridge.Batch) (theirs bridge.Batch, err error) {

@@ -34,6 +34,12 @@ func TestServicesKeepTheirStateWhenANodeRestarts(t *testing.T) {
 		late := time.AfterFunc(10*time.Second, func() { _ = out.Close() })
 		lines := bufio.NewScanner(fromBridge)
 		lines.Scan() // init
+		if c[1] != "write_ok" {
+			if notes := s.Capabilities().Notes(); len(notes) > 0 {
+				t.Errorf("a node that printed only messages has the note %q", notes)
+			}
+			_, _ = fmt.Fprint(out, "\nleader is n2\nterm is 4\n")
+		}
 		if _, err := fmt.Fprintf(out, `{"src":"n0","dest":"lin-kv","body":{"msg_id":1,%s}}`+"\n", c[0]); err != nil {
 			t.Fatal(err)
 		}
@@ -45,5 +51,9 @@ func TestServicesKeepTheirStateWhenANodeRestarts(t *testing.T) {
 		if err := <-ended; err != nil {
 			t.Error(err)
 		}
+	}
+	notes := s.Capabilities().Notes()
+	if len(notes) != 1 || !strings.Contains(notes[0], `"leader is n2"`) || !strings.Contains(notes[0], "standard error") {
+		t.Errorf("the notes on a node that logs to standard output are %q", notes)
 	}
 }

@@ -117,12 +117,20 @@ func (c *client) confirm(ctx context.Context, key string, found histories.Reply)
 
 // rewrites reports whether a read must write the value that it found: before release 2.11 a condition always
 // applies to the written subject. These releases also ignore the condition if an earlier header has a name
-// with the same beginning.
-func (c *client) rewrites() bool {
-	return beforeConditions.MatchString(c.conn.ConnectedServerVersion())
+// with the same beginning. The oldest release of the run decides for all clients, because every replica
+// evaluates the condition, not only the server to which a client is connected.
+func (c *client) rewrites() bool { return c.system.hasOldRelease.Load() }
+
+// expectRelease takes note of a release that some server runs, or will run. The harness asks every node before the
+// workload begins, so the clients have seen the first release by then.
+func (s *System) expectRelease(version string) {
+	if beforeConditions.MatchString(version) {
+		s.hasOldRelease.Store(true)
+	}
 }
 
-var beforeConditions = regexp.MustCompile(`^2\.(\d|10)\.`)
+// beforeConditions matches a version as a server reports it, and as its flag --version prints it.
+var beforeConditions = regexp.MustCompile(`(^|\bv)2\.(\d|10)\.`)
 
 // withoutOwnRevisions omits the revision of a read if reads create revisions: a value then has many.
 func (c *client) withoutOwnRevisions(found histories.Reply) histories.Reply {
@@ -297,6 +305,7 @@ func (c *client) connect() error {
 		return err
 	}
 	c.conn = conn
+	c.system.expectRelease(conn.ConnectedServerVersion())
 	return nil
 }
 

@@ -45,6 +45,8 @@ type System struct {
 	made  atomic.Bool // the bucket exists
 	names sync.Map    // server names by Raft ID, as far as they are known
 
+	hasOldRelease atomic.Bool // some server of the run has a release before 2.11
+
 	mu      sync.Mutex
 	joined  map[string]int  // how often a server of a node was added
 	joining map[string]bool // nodes whose server was added, and not removed since
@@ -102,6 +104,7 @@ func (s *System) Ports() []clusters.Port {
 func (s *System) Capabilities() systems.Capabilities {
 	return systems.Capabilities{
 		OneAddress: true, Status: s.Status, State: s.State, Version: s.Version, Membership: s, SingleChanges: true,
+		ExpectRelease: s.expectRelease,
 	}
 }
 

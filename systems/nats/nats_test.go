@@ -322,3 +322,33 @@ func TestABucketHasAnOddNumberOfReplicas(t *testing.T) {
 		}
 	}
 }
+
+func TestTheOldestReleaseOfARunDecidesHowReadsAreConfirmed(t *testing.T) {
+	for name, c := range map[string]struct {
+		otherServer, upgradeTo string
+		rewrites               bool
+	}{
+		"another server is old":  {"2.10.29", "nats-server: v2.11.17\n", true},
+		"an old one will follow": {"2.11.17", "nats-server: v2.10.29\n", true},
+		"all are new":            {"2.11.17", "nats-server: v2.12.10\n", false},
+	} {
+		system := new(System)
+		system.Capabilities().ExpectRelease(c.upgradeTo)
+		var last *fake
+		var reply histories.Reply
+		for _, version := range []string{c.otherServer, "2.11.17"} {
+			last = answeringAs(t, version, map[string]string{readSubject: holds45, subject + "x": written, turn: written})
+			kv, err := system.Open(last, "n1")
+			if err != nil {
+				t.Fatal(err)
+			}
+			if reply, err = kv.Get(t.Context(), "x"); err != nil {
+				t.Fatal(err)
+			}
+			_ = kv.Close()
+		}
+		if sent := last.requests()[1]; strings.Contains(sent, subjectHeader) == c.rewrites || (reply.Revision == 0) != c.rewrites {
+			t.Errorf("%s: the new server received %q, and the read has the revision %d", name, sent, reply.Revision)
+		}
+	}
+}

@@ -159,7 +159,15 @@ func (c *client) Capabilities() systems.ClientCapabilities {
 	return systems.ClientCapabilities{
 		Attempts:   func() int { return c.attempts },
 		Stay:       func() { c.addresses = c.addresses[:1] },
+		Continue:   c.takeOverSession,
 		Documented: documented.MatchString,
+	}
+}
+
+// takeOverSession continues the session of the client that the process used before, and so owns its locks.
+func (c *client) takeOverSession(previous systems.KV) {
+	if p, ok := previous.(*client); ok {
+		c.Session = p.Session
 	}
 }
 

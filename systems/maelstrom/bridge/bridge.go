@@ -10,6 +10,7 @@ package bridge
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -88,9 +89,10 @@ type Bridge struct {
 
 	// invalidAnswer describes the last output that was an answer, but not one of the protocol. It is empty once the
 	// node has answered a client.
-	invalidAnswer string
-	otherLine     string    // the last output that is neither a message nor an answer; emptied likewise
-	initialised   time.Time // when the node answered init
+	invalidAnswer  string
+	otherLine      string    // the last output that is neither a message nor an answer; emptied likewise
+	firstOtherLine string    // the first such output that is not blank; never emptied
+	initialised    time.Time // when the node answered init
 }
 
 // call identifies a request whose client waits for the answer.
@@ -179,6 +181,7 @@ func (b *Bridge) route(output io.Reader) error {
 			}
 			b.mu.Lock()
 			b.otherLine = fmt.Sprintf("%.500s", line)
+			b.firstOtherLine = cmp.Or(b.firstOtherLine, strings.TrimSpace(b.otherLine))
 			b.mu.Unlock()
 			continue
 		}

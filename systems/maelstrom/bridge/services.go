@@ -19,6 +19,8 @@ type Batch struct {
 	First    int               `json:"first"` // number of the first message, from 0 at the start of the node
 	Messages []json.RawMessage `json:"messages"`
 	Received int               `json:"received"` // number of messages received from the other side
+	// StrayLine, in a batch of a node, is the first line of its standard output that was not a message.
+	StrayLine string `json:"strayLine,omitempty"`
 }
 
 // Stream is one side of a connection between a node and the services. A batch can be lost, repeated or late, but each
@@ -40,7 +42,9 @@ func (s *Stream) Send(line []byte) {
 }
 
 // Batch returns what the other side must get.
-func (s *Stream) Batch() Batch { return Batch{s.life, s.first, s.messages, s.received} }
+func (s *Stream) Batch() Batch {
+	return Batch{Life: s.life, First: s.first, Messages: s.messages, Received: s.received}
+}
 
 // Restart begins a new life of the node, if it is one.
 func (s *Stream) Restart(life string) {
@@ -104,7 +108,12 @@ func (b *Bridge) exchangeServices(w http.ResponseWriter, r *http.Request) {
 		case <-r.Context().Done():
 		}
 	}
+	b.mu.Lock()
+	strayLine := b.firstOtherLine
+	b.mu.Unlock()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	_ = json.NewEncoder(w).Encode(s.stream.Batch()) // what does not arrive is sent again
+	batch = s.stream.Batch()
+	batch.StrayLine = strayLine
+	_ = json.NewEncoder(w).Encode(batch) // what does not arrive is sent again
 }

@@ -61,7 +61,8 @@ type reply struct {
 
 func refuse(code int, text string) reply { return reply{Type: "error", Code: code, Text: text} }
 
-// Handle executes a request and returns the answer, which is nil for a message without msg_id.
+// Handle executes a request and returns the answer. The field msg_id is optional in Maelstrom's protocol: a request
+// without it is executed too, but its answer is nil, because the node could not tell what it answers.
 func (s *Services) Handle(line []byte) []byte {
 	var message struct {
 		Src  string  `json:"src"`
@@ -69,12 +70,12 @@ func (s *Services) Handle(line []byte) []byte {
 		Body request `json:"body"`
 	}
 	err := json.Unmarshal(line, &message)
-	if message.Body.ID == nil {
-		return nil
-	}
 	answer := refuse(malformedRequest, "the request has a field of a wrong type")
 	if err == nil {
 		answer = s.execute(message.Src, message.Dest, message.Body)
+	}
+	if message.Body.ID == nil {
+		return nil
 	}
 	answer.InReplyTo = *message.Body.ID
 	// valid JSON is in it
@@ -114,7 +115,8 @@ type operation struct {
 	create          bool // cas creates a missing key
 }
 
-// parse returns the operation of a request, or an error for the node.
+// parse returns the operation of a request, or an error for the node. A missing field is null, as in Maelstrom:
+// JavaScript, for example, omits the field from of a cas if it is undefined.
 func parse(r request) (operation, reply) {
 	op := operation{f: r.Type, create: r.Create}
 	type field struct {
@@ -133,9 +135,12 @@ func parse(r request) (operation, reply) {
 		return op, refuse(notSupported, "a key-value store supports read, write and cas")
 	}
 	for _, f := range fields {
+		if f.data == nil {
+			f.data = json.RawMessage("null")
+		}
 		var err error
 		if *f.to, err = Normalise(f.data); err != nil {
-			return op, refuse(malformedRequest, r.Type+" needs the field "+f.name)
+			return op, refuse(malformedRequest, "the field "+f.name+" is not JSON")
 		}
 	}
 	return op, reply{}
@@ -241,7 +246,7 @@ func (s *sequential) write(key, value string) {
 	s.keys[key] = versions
 }
 
-// replicas is the number of replicas of lww-kv, as in Maelstrom.
+// replicas is the number of replicas of lww-kv that Maelstrom's documentation states. Its code has two.
 const replicas = 5
 
 // lastWriteWins is lww-kv: replicas that answer alone and merge now and then. Of two writes of a key, the one with

@@ -37,8 +37,11 @@ func TestLinKVIsAKeyValueStore(t *testing.T) {
 		{`"type":"cas","key":"a","from":{"y":null, "x":[1, 2]},"to":null`, `{"type":"cas_ok"}`},
 		{`"type":"read","key":"a"`, `{"type":"read_ok","value":null}`},
 		{`"type":"read","key":7`, `{"code":20,"type":"error"}`},
-		{`"type":"read"`, `{"code":12,"type":"error"}`},
-		{`"type":"write","key":1`, `{"code":12,"type":"error"}`},
+		{`"type":"read"`, `{"code":20,"type":"error"}`},
+		{`"type":"write","key":1`, `{"type":"write_ok"}`},
+		{`"type":"cas","key":1,"from":null,"to":4`, `{"type":"cas_ok"}`},
+		{`"type":"cas","key":"new","to":5,"create_if_not_exists":true`, `{"type":"cas_ok"}`},
+		{`"type":"cas","key":"new","to":6,"create_if_not_exists":true`, `{"code":22,"type":"error"}`},
 		{`"type":5`, `{"code":12,"type":"error"}`},
 		{`"type":"delete","key":1`, `{"code":10,"type":"error"}`},
 	} {
@@ -48,6 +51,16 @@ func TestLinKVIsAKeyValueStore(t *testing.T) {
 	}
 	if answer := s.Handle([]byte(`{"src":"n0","dest":"lin-kv","body":{"type":"read","key":1}}`)); answer != nil {
 		t.Errorf("a message without msg_id got the answer %s", answer)
+	}
+}
+
+func TestARequestWithoutAnIDIsExecuted(t *testing.T) {
+	for _, service := range []string{"lin-kv", "seq-kv"} {
+		s := New(1)
+		s.Handle([]byte(`{"src":"n0","dest":"` + service + `","body":{"type":"write","key":1,"value":8}}`))
+		if got := ask(t, s, "n0", service, `"type":"read","key":1`); got != `{"type":"read_ok","value":8}` {
+			t.Errorf("%s: %s", service, got)
+		}
 	}
 }
 
