@@ -15,7 +15,7 @@ import (
 
 // Errors groups the errors that clients received, and detects unexpected ones: those that are not documented, do not
 // report a lost connection or a time-out, and do not follow from an injected fault. The outcome of an operation with
-// such an error is a guess, so the run is unknown.
+// such an error is a guess, so the run is unknown. So it is if an answer was too long to be recorded.
 type Errors struct {
 	Documented func(text string) bool // nil: the adapter documents no errors, and none is unexpected
 }
@@ -100,7 +100,11 @@ func (c *Errors) Check(_ context.Context, run *Run) Result {
 		Verdict: Valid, Evidence: e, Summary: fmt.Sprintf("%s of %s, none unexpected", plural(total, "error"),
 			plural(len(kinds), "kind")),
 	}
-	switch {
+	switch cut := slices.IndexFunc(run.History, func(e histories.Event) bool { return e.Cut }); {
+	case cut >= 0:
+		result.Verdict = Unknown
+		result.Summary = fmt.Sprintf("answers were too long to be checked; the first at %s from %s: %s",
+			Clock(run.History[cut].Time), run.History[cut].Node, run.History[cut].Error)
 	case unexpected > 0:
 		first := e.Kinds[0]
 		result.Verdict = Unknown

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -36,6 +37,7 @@ func (l *Liveness) Check(_ context.Context, run *Run) Result {
 		return Result{Verdict: Unknown, Summary: why, Evidence: evidence}
 	}
 	var slow, undecided, relapsed, mute []string
+	lastErrors := make(map[string]string) // of the nodes that answered with errors
 	final := max(firstFinal(run.History), healed)
 	stuck, pending := stuckFaults(run)
 	killed := endedFromOutside(run)
@@ -48,9 +50,11 @@ func (l *Liveness) Check(_ context.Context, run *Run) Result {
 		switch {
 		case len(stuck) == 0 && pending[node]:
 			undecided = append(undecided, fmt.Sprintf("the cluster did not take %s back as a voter that serves", node))
+		case reads.cut && !reads.answered:
+			undecided = append(undecided, fmt.Sprintf("the answers of %s to the final reads were too long", node))
 		case r.answered && !reads.answered && reads.openUntil-reads.askedAt >= l.patience() && !killed[node]:
 			evidence.Silent = append(evidence.Silent, node)
-			relapsed = append(relapsed, node)
+			relapsed, lastErrors[node] = append(relapsed, node), reads.errorAnswer
 		case r.answered && (!r.asked || r.answeredAt-r.askedAt <= l.Bound):
 		case !r.answered && killed[node]:
 			undecided = append(undecided, fmt.Sprintf("the machine may have killed %s", node))
@@ -61,7 +65,7 @@ func (l *Liveness) Check(_ context.Context, run *Run) Result {
 				fmt.Sprintf("%s answered %s after the last heal, but did not receive operations for that long", node,
 					seconds(r.answeredAt-healed)))
 		case given < l.patience():
-			undecided = append(undecided, fmt.Sprintf("%s did not answer, but received operations for only %s", node,
+			undecided = append(undecided, fmt.Sprintf("%s did not serve, but received operations for only %s", node,
 				seconds(given)))
 		case r.answered:
 			evidence.Silent = append(evidence.Silent, node)
@@ -69,18 +73,40 @@ func (l *Liveness) Check(_ context.Context, run *Run) Result {
 				seconds(r.answeredAt-healed), l.Bound))
 		default:
 			evidence.Silent = append(evidence.Silent, node)
-			mute = append(mute, node)
+			mute, lastErrors[node] = append(mute, node), r.errorAnswer
 		}
 	}
-	if len(mute) > 0 {
-		slow = append(slow, fmt.Sprintf("%s did not answer within %s of the last heal", strings.Join(mute, ", "), l.Bound))
-	}
-	if len(relapsed) > 0 {
-		slow = append(slow, fmt.Sprintf("%s answered after the last heal, but then no final read within %s",
-			strings.Join(relapsed, ", "), l.Bound))
-	}
+	slow = append(slow, l.describeUnserved(mute, lastErrors, "%s did not answer within %s of the last heal",
+		"%s answered only with errors for %s after the last heal")...)
+	slow = append(slow, l.describeUnserved(relapsed, lastErrors,
+		"%s answered after the last heal, but then no final read within %s",
+		"%s served after the last heal, but then answered the final reads only with errors for %s")...)
 	return l.judge(run, evidence, stuck, slow, undecided)
 }
+
+// describeUnserved describes the nodes that were silent apart from those that answered with errors. Both formats take
+// the nodes and the bound.
+func (l *Liveness) describeUnserved(nodes []string, lastErrors map[string]string, ifSilent, ifErrors string) []string {
+	var silent, failing, sentences []string
+	for _, node := range nodes {
+		if lastErrors[node] == "" {
+			silent = append(silent, node)
+		} else {
+			failing = append(failing, node)
+		}
+	}
+	if len(silent) > 0 {
+		sentences = append(sentences, fmt.Sprintf(ifSilent, strings.Join(silent, ", "), l.Bound))
+	}
+	if len(failing) > 0 {
+		sentences = append(sentences, fmt.Sprintf(ifErrors, strings.Join(failing, ", "), l.Bound)+
+			fmt.Sprintf(" (the last of %s begins with %.120q)", failing[0], lastErrors[failing[0]]))
+	}
+	return sentences
+}
+
+// httpErrorStatus matches the status line of an answer, such as "504 Gateway Timeout", which is no lost connection.
+var httpErrorStatus = regexp.MustCompile(`\b[45]\d\d [A-Z]`)
 
 func (l *Liveness) judge(run *Run, evidence *LivenessEvidence, stuck, slow, undecided []string) Result {
 	result := Result{Evidence: evidence}
@@ -92,7 +118,7 @@ func (l *Liveness) judge(run *Run, evidence *LivenessEvidence, stuck, slow, unde
 	switch {
 	case len(evidence.Silent) > 0 && len(stuck) > 0:
 		result.Verdict = Unknown
-		result.Summary = fmt.Sprintf("%s did not answer, but not every fault was healed (%s), so liveness could not "+
+		result.Summary = fmt.Sprintf("%s did not serve, but not every fault was healed (%s), so liveness could not "+
 			"be judged", strings.Join(evidence.Silent, ", "), strings.Join(stuck, ", "))
 	case len(slow) > 0:
 		result.Verdict, result.Summary = Invalid, strings.Join(slow, ", ")
@@ -185,6 +211,8 @@ type recovery struct {
 	asked, answered     bool
 	askedAt, answeredAt time.Duration // first
 	openUntil           time.Duration // until when it had not answered for certain
+	cut                 bool          // an answer was too long to be used
+	errorAnswer         string        // the last error that the node itself returned; it only words the result
 }
 
 func recoveryOf(node string, events []histories.Event, healed, bound time.Duration) recovery {
@@ -215,7 +243,10 @@ func recoveryOf(node string, events []histories.Event, healed, bound time.Durati
 		default:
 			if _, asked := open[e.Process]; asked {
 				delete(open, e.Process)
-				r.openUntil = e.Time
+				r.openUntil, r.cut = e.Time, r.cut || e.Cut
+				if e.Node == node && e.Error != "" && (!lost.MatchString(e.Error) || httpErrorStatus.MatchString(e.Error)) {
+					r.errorAnswer = e.Error
+				}
 			}
 		}
 	}

@@ -166,7 +166,7 @@ func (w *quorumWatch) operation(e *histories.Event) {
 	if invoke == nil || invoke.Stale || w.quorum.members == nil {
 		return
 	}
-	if e.Type == histories.OK || e.Refused {
+	if e.Type == histories.OK || e.Refused || e.Cut {
 		if w.trying {
 			w.evidence.Slowest = max(w.evidence.Slowest, e.Time-w.from)
 		}

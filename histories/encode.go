@@ -61,6 +61,9 @@ func (e *Event) AppendJSON(b []byte) []byte {
 	if e.Final {
 		b = append(b, `,"final":true`...)
 	}
+	if e.Cut {
+		b = append(b, `,"cut":true`...)
+	}
 	if e.Fault != nil {
 		b = e.Fault.appendJSON(append(b, `,"fault":`...))
 	}

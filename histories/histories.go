@@ -95,6 +95,8 @@ type Event struct {
 	// compare-and-swap. Value is what the operation found. If Value repeats the argument, that was not
 	// reported.
 	Refused bool
+	// Cut: the node answered, but the answer exceeded the limit for answers and was not used.
+	Cut bool
 	// the operation: "read", "write", "cas" …; for the nemesis the fault's name; for the observer "status", "state",
 	// "clock", [Exited], [CrashLogged], [LogRead] or [Lost]
 	F        string

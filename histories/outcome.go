@@ -3,6 +3,9 @@ package histories
 import (
 	"errors"
 	"fmt"
+
+	"github.com/capsize-raft/capsize/internal/answers"
+	"github.com/capsize-raft/capsize/internal/secrets"
 )
 
 // Reply is the response to a successful operation.
@@ -66,7 +69,13 @@ func Outcome(err error) Type {
 
 // Completion returns the event that completes an operation, to be recorded. If the result is Nil, as for
 // a change, the event repeats the argument.
+//
+// Completion bounds the size of the event for every kind of client: it shortens an error text to 1 KiB, and a result
+// of more than 524,288 elements makes the operation indeterminate.
 func Completion(invoke Event, reply Reply, err error) Event {
+	if err == nil && reply.Value.elementCount() > answers.MaxElements {
+		err = answers.ErrTooLong
+	}
 	done := invoke
 	done.Index, done.Time, done.Stale, done.Type = 0, 0, false, Outcome(err)
 	refusal := (*Refusal)(nil)
@@ -84,5 +93,19 @@ func Completion(invoke Event, reply Reply, err error) Event {
 			done.Value = reply.Value
 		}
 	}
+	if err != nil {
+		// Secrets are hidden first, because a cut could leave a part of one.
+		done.Error, done.Cut = answers.Shorten(secrets.Hide(done.Error)), errors.Is(err, answers.ErrTooLong)
+	}
 	return done
+}
+
+// elementCount returns the length of a list, or of all lists in micro-operations.
+func (v Value) elementCount() int {
+	count := len(v.list)
+	operations, _ := v.Micros()
+	for _, operation := range operations {
+		count += 1 + len(operation.Value.list)
+	}
+	return count
 }

@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/secrets"
 	"github.com/capsize-raft/capsize/systems"
 	"github.com/capsize-raft/capsize/systems/internal/web"
 )
@@ -94,7 +95,7 @@ func (c *client) exchange(ctx context.Context, method, target, body string) (*ht
 		return nil, nil, histories.Definite(err)
 	}
 	for name, value := range c.spec.Client.Headers {
-		request.Header.Set(name, value)
+		request.Header.Set(name, secrets.Expand(value))
 	}
 	response, data, err := c.web.Exchange(request)
 	return response, data, err
@@ -181,8 +182,16 @@ func (c *client) notLeader(a *Answer, response *http.Response, answer httpAnswer
 	return &histories.NotLeader{Leader: c.nodeAt(leader), Answer: response.Status + ": " + excerpt(answer.data)}
 }
 
-// excerpt returns the beginning of an answer, for errors.
-func excerpt(data []byte) string { return strings.TrimSpace(string(data[:min(len(data), 200)])) }
+// excerpt returns the beginning of an answer, for errors. It hides secrets before it cuts, so that no part of one
+// remains.
+func excerpt(data []byte) string {
+	const maxBytes = 200
+	text := strings.TrimSpace(secrets.Hide(string(data)))
+	if len(text) <= maxBytes {
+		return text
+	}
+	return fmt.Sprintf("%s … (%d bytes cut)", strings.ToValidUTF8(text[:maxBytes], ""), len(text)-maxBytes)
+}
 
 // reply reads the value and the revision from an answer. An answer without them is an error, which makes the
 // operation indeterminate.

@@ -17,6 +17,7 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/secrets"
 	"github.com/capsize-raft/capsize/systems"
 	"github.com/capsize-raft/capsize/systems/internal/web"
 )
@@ -30,14 +31,18 @@ type System struct {
 	requests atomic.Int64
 }
 
-// New runs the file's install command and returns the system.
+// New reads the secrets that the file names, runs its install command, and returns the system.
 func New(ctx context.Context, spec *Spec) (systems.System, error) {
+	if err := secrets.Resolve(spec.Directory, spec); err != nil {
+		return nil, fmt.Errorf("%s: %w", spec.Name, err)
+	}
 	if len(spec.Install) > 0 {
-		install := exec.CommandContext(ctx, spec.Install[0], spec.Install[1:]...)
+		argv := secrets.Rewrite(spec.Install, secrets.Expand)
+		install := exec.CommandContext(ctx, argv[0], argv[1:]...)
 		install.Dir = spec.Directory
 		if out, err := install.CombinedOutput(); err != nil {
 			return nil, fmt.Errorf("%s: install: %s: %w\n%s", spec.Name, strings.Join(spec.Install, " "), err,
-				strings.TrimSpace(string(out)))
+				secrets.Hide(strings.TrimSpace(string(out))))
 		}
 	}
 	return &System{spec: spec, web: web.New()}, nil

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/answers"
 	"github.com/capsize-raft/capsize/systems"
 )
 
@@ -40,11 +41,10 @@ type answer struct {
 }
 
 const (
-	greeting       = "ready"                // first line of the program's output
-	startLimit     = 30 * time.Second       // for that line
-	maxAnswerBytes = 1 << 20                // limit for a line
-	endGrace       = 500 * time.Millisecond // for the program to exit after its input was closed
-	stderrLines    = 5                      // quoted in an error
+	greeting    = "ready"                // first line of the program's output
+	startLimit  = 30 * time.Second       // for that line
+	endGrace    = 500 * time.Millisecond // for the program to exit after its input was closed
+	stderrLines = 5                      // quoted in an error
 )
 
 // programClient executes operations with a user's program, one process for each client. A program that does
@@ -67,6 +67,7 @@ type clientProcess struct {
 	ended   chan struct{} // closed when the process has exited
 	errors  *lastLines
 	ready   bool
+	tooLong bool // a line exceeded the limit; valid once answers is closed
 }
 
 // Get reads a key.
@@ -238,10 +239,11 @@ func startClient(directory string, argv []string) (*clientProcess, error) {
 func (p *clientProcess) listen(output io.Reader) {
 	defer close(p.ended)
 	lines := bufio.NewScanner(output)
-	lines.Buffer(nil, maxAnswerBytes)
+	lines.Buffer(nil, answers.MaxBytes+len("\n"))
 	for lines.Scan() {
 		p.answers <- slices.Clone(lines.Bytes())
 	}
+	p.tooLong = errors.Is(lines.Err(), bufio.ErrTooLong)
 	close(p.answers)
 	_ = p.command.Wait() // the operation returns the error
 }
@@ -268,9 +270,11 @@ func (p *clientProcess) ask(ctx context.Context, line []byte) ([]byte, error) {
 	}
 }
 
-// exitError returns the error of an operation during which the program exited.
+// exitError returns the error of an operation during which the output of the program ended.
 func (p *clientProcess) exitError() error {
-	p.kill()
+	if p.kill(); p.tooLong {
+		return fmt.Errorf("read the client program's line: %w", answers.ErrTooLong)
+	}
 	return fmt.Errorf("the client program exited: %s%s", p.command.ProcessState, p.errors)
 }
 

@@ -14,6 +14,7 @@ import (
 	"text/template"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/secrets"
 )
 
 // textTemplate is the template of an argument, a path or a body.
@@ -21,13 +22,13 @@ type textTemplate struct{ parsed *template.Template }
 
 // functions are the template functions besides those of text/template.
 var functions = template.FuncMap{
-	"base64": func(v any) string { return base64.StdEncoding.EncodeToString([]byte(fmt.Sprint(v))) },
+	"base64": func(v any) string { return base64.StdEncoding.EncodeToString([]byte(expanded(v))) },
 	"json": func(v any) (string, error) {
-		data, err := json.Marshal(fmt.Sprint(v))
+		data, err := json.Marshal(expanded(v))
 		return string(data), err
 	},
-	"path":  func(v any) string { return url.PathEscape(fmt.Sprint(v)) },
-	"query": func(v any) string { return url.QueryEscape(fmt.Sprint(v)) },
+	"path":  func(v any) string { return url.PathEscape(expanded(v)) },
+	"query": func(v any) string { return url.QueryEscape(expanded(v)) },
 	"host": func(address string) (string, error) {
 		host, _, err := net.SplitHostPort(address)
 		return host, err
@@ -43,6 +44,9 @@ var functions = template.FuncMap{
 	"ne":    func(a, b any) bool { return !equal(a, b) },
 	"match": func(pattern string, v any) (bool, error) { return regexp.MatchString(pattern, fmt.Sprint(v)) },
 }
+
+// expanded returns a value as text with its secrets, so that a function encodes a secret and not its reference.
+func expanded(v any) string { return secrets.Expand(fmt.Sprint(v)) }
 
 // equal replaces the function eq of text/template, which returns an error for numbers of different types: those of an
 // answer have another one than 0 in a template.
@@ -105,7 +109,7 @@ func (t textTemplate) fill(with any) (string, error) {
 	if err := t.parsed.Execute(&limitedWriter{&b, maxTemplateBytes}, with); err != nil {
 		return "", err
 	}
-	return b.String(), nil
+	return secrets.Expand(b.String()), nil
 }
 
 // try executes a template with this data and explains the error, if any.

@@ -5,11 +5,11 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/answers"
 )
 
 const (
@@ -17,8 +17,7 @@ const (
 	// maxIdle is how long a connection is reused after its last answer. After five seconds the server asks
 	// whether the client is alive, and after ten it closes the connection; no request must coincide with
 	// that.
-	maxIdle        = 4 * time.Second
-	maxAnswerBytes = 1 << 20
+	maxIdle = 4 * time.Second
 )
 
 // connection carries one JSON-RPC request at a time over TCP (RFC 7047, section 4). After an error the next
@@ -28,7 +27,7 @@ type connection struct {
 	address string
 
 	conn    net.Conn // nil if there is none
-	bounded *io.LimitedReader
+	bounded *answers.Reader
 	decoder *json.Decoder
 	used    time.Time // time of the last answer
 	id      int       // of the last request
@@ -85,7 +84,7 @@ func (c *connection) connect(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	c.conn, c.bounded = conn, &io.LimitedReader{R: conn}
+	c.conn, c.bounded = conn, answers.NewReader(conn)
 	c.decoder = json.NewDecoder(c.bounded)
 	return nil
 }
@@ -95,7 +94,7 @@ func (c *connection) exchange(request message) (message, error) {
 	if err := json.NewEncoder(c.conn).Encode(request); err != nil {
 		return message{}, err
 	}
-	c.bounded.N = maxAnswerBytes
+	c.bounded.Reset()
 	for {
 		var got message
 		if err := c.decoder.Decode(&got); err != nil {

@@ -214,6 +214,11 @@ func (presence) Check(_ context.Context, run *checkers.Run) checkers.Result {
 			}
 		}
 	}
+	for i := range run.History {
+		if e := &run.History[i]; e.Final && e.Cut { // the missing elements may have arrived with that answer
+			delete(last, e.Node)
+		}
+	}
 	for _, node := range slices.Sorted(maps.Keys(last)) {
 		read := last[node]
 		elements, _ := read.Output.Elements()

@@ -99,3 +99,19 @@ func TestTheDelayOfAnElementEndsWithTheLastReadWithoutIt(t *testing.T) {
 		t.Errorf("%v, want %v", got, want)
 	}
 }
+
+func TestAnAnswerThatWasCutMayHaveTheMissingElement(t *testing.T) {
+	for cut, want := range map[bool]checkers.Verdict{false: checkers.Invalid, true: checkers.Unknown} {
+		history := []histories.Event{
+			{Type: histories.Invoke, F: Add, Value: histories.Int(1)}, {Type: histories.OK, F: Add, Value: histories.Int(1)},
+			{Type: histories.Invoke, F: Read, Final: true}, {Type: histories.OK, F: Read, Final: true, Value: histories.Ints()},
+			{Type: histories.Invoke, F: Read, Final: true}, {Type: histories.Info, F: Read, Final: true, Cut: cut},
+		}
+		for i := range history {
+			history[i].Index, history[i].Time, history[i].Node = i, time.Duration(i), "n1"
+		}
+		if got := (presence{}).Check(t.Context(), &checkers.Run{History: history}); got.Verdict != want {
+			t.Errorf("cut: %v: %s: %s", cut, got.Verdict, got.Summary)
+		}
+	}
+}

@@ -14,12 +14,10 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/answers"
 )
 
-const (
-	dialLimit      = time.Second
-	maxAnswerBytes = 1 << 20
-)
+const dialLimit = time.Second
 
 // errLost has a text that the errors checker recognises as a lost connection.
 var errLost = errors.New("connection closed before the server answered")
@@ -42,16 +40,16 @@ func New() *Client {
 func (c *Client) Close() { c.transport.CloseIdleConnections() }
 
 // Exchange sends a request and reads the whole answer. After any error but [histories.ErrNotSent] the server may have
-// received the request.
+// received the request. An answer that is too long is an error, because a part of it could be mistaken for the whole.
 func (c *Client) Exchange(request *http.Request) (*http.Response, []byte, error) {
 	response, err := c.Stream(request)
 	if err != nil {
 		return nil, nil, err
 	}
 	defer func() { _ = response.Body.Close() }() // read to its end below
-	data, err := io.ReadAll(io.LimitReader(response.Body, maxAnswerBytes))
+	data, err := io.ReadAll(answers.NewReader(response.Body))
 	if err != nil {
-		return nil, nil, fmt.Errorf("%s %s: read the answer: %w", request.Method, request.URL, err)
+		return nil, nil, fmt.Errorf("%s %s: %s: read the answer: %w", request.Method, request.URL, response.Status, err)
 	}
 	return response, data, nil
 }

@@ -1,0 +1,57 @@
+// Package answers has the limits for what a system under test answers, so that a history stays small whatever the
+// system does. An answer beyond a limit is never used in part: its operation is indeterminate, and says why.
+package answers
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+)
+
+const (
+	// MaxBytes is the size of the largest answer that a client reads.
+	MaxBytes = 1 << 20
+	// MaxElements is the length of the longest list that a history records as a result. It limits the clients whose
+	// library reads the answer. No answer of MaxBytes has more.
+	MaxElements = MaxBytes / 2
+	// MaxErrorBytes is the size of the longest error text that a history records for an operation.
+	MaxErrorBytes = 1 << 10
+)
+
+// ErrTooLong is the error of an operation whose answer exceeds MaxBytes or MaxElements.
+var ErrTooLong = errors.New("the answer was cut off, because it exceeds Capsize's limit of 1 MiB or 524,288 elements")
+
+// Reader reads an answer, and returns [ErrTooLong] instead of anything beyond MaxBytes.
+type Reader struct {
+	from io.Reader
+	read int
+}
+
+// NewReader returns a reader of the first answer.
+func NewReader(from io.Reader) *Reader { return &Reader{from: from} }
+
+// Reset begins the next answer on the same connection.
+func (r *Reader) Reset() { r.read = 0 }
+
+func (r *Reader) Read(p []byte) (int, error) {
+	if r.read > MaxBytes {
+		return 0, ErrTooLong
+	}
+	n, err := r.from.Read(p[:min(len(p), MaxBytes+1-r.read)])
+	if r.read += n; r.read > MaxBytes {
+		return n - 1, ErrTooLong
+	}
+	return n, err
+}
+
+// Shorten returns an error text of at most MaxErrorBytes. It keeps the beginning and the end, where wrapped errors have
+// their cause, and says how much it left out.
+func Shorten(text string) string {
+	if len(text) <= MaxErrorBytes {
+		return text
+	}
+	const head, tail = MaxErrorBytes * 5 / 8, MaxErrorBytes / 4
+	shortened := fmt.Sprintf("%s … (%d bytes cut) … %s", text[:head], len(text)-head-tail, text[len(text)-tail:])
+	return strings.ToValidUTF8(shortened, "") // a cut may have split a character
+}

@@ -1,0 +1,61 @@
+package secrets
+
+import (
+	"bufio"
+	"encoding/json"
+	"errors"
+	"io"
+	"os"
+	"regexp"
+	"strings"
+)
+
+// HideInFile replaces the values of all resolved secrets in a file that a node wrote. It replaces the file atomically,
+// and only if it contains one.
+func HideInFile(path string) error {
+	from, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = from.Close() }() // only read
+	info, err := from.Stat()
+	if err != nil {
+		return err
+	}
+	if _, changed, err := CopyLines(io.Discard, from, path, Hide); err != nil || !changed {
+		return err
+	}
+	to, err := os.OpenFile(path+".new", os.O_WRONLY|os.O_CREATE|os.O_TRUNC, info.Mode().Perm())
+	if err != nil {
+		return err
+	}
+	_, _, err = CopyLines(to, io.NewSectionReader(from, 0, info.Size()), path, Hide)
+	if err = errors.Join(err, to.Close()); err != nil {
+		return errors.Join(err, os.Remove(to.Name()))
+	}
+	return os.Rename(to.Name(), path)
+}
+
+var jsonString = regexp.MustCompile(`"(?:[^"\\]|\\.)*"`)
+
+// CopyLines copies the text of the file with that name, and applies replace to each line. It returns the size of the
+// copy, and whether it differs. A file of JSON lines remains valid, because a secret that consists of digits must not
+// damage the numbers of a trace.
+func CopyLines(to io.Writer, from io.Reader, name string, replace func(string) string) (int64, bool, error) {
+	reader, writer, isJSON := bufio.NewReader(from), bufio.NewWriter(to), strings.Contains(name, ".jsonl")
+	size, changed := int64(0), false
+	for {
+		line, err := reader.ReadString('\n')
+		if err != nil && !errors.Is(err, io.EOF) {
+			return size, changed, err
+		}
+		replaced := replace(line)
+		if replaced != line && isJSON && json.Valid([]byte(line)) && !json.Valid([]byte(replaced)) {
+			replaced = jsonString.ReplaceAllStringFunc(line, replace)
+		}
+		size, changed = size+int64(len(replaced)), changed || replaced != line
+		if _, writeErr := writer.WriteString(replaced); writeErr != nil || err != nil {
+			return size, changed, writer.Flush() // which repeats the error
+		}
+	}
+}

@@ -1,0 +1,78 @@
+package secrets
+
+import "reflect"
+
+// Rewrite returns data with replace applied to every string in its exported fields, elements and map values. It copies
+// what it changes and shares the rest. Strings of a named type, such as verdicts, are constants and remain. The data
+// must have no cycle.
+func Rewrite[T any](data T, replace func(string) string) T {
+	if changed := rewrite(reflect.ValueOf(data), replace); changed.IsValid() {
+		return changed.Interface().(T)
+	}
+	return data
+}
+
+// rewrite returns the changed copy of v, or the zero Value if nothing in it changes.
+func rewrite(v reflect.Value, replace func(string) string) (copied reflect.Value) {
+	switch v.Kind() {
+	case reflect.String:
+		if v.Type() != reflect.TypeFor[string]() || v.Len() == 0 {
+			break
+		}
+		if text := replace(v.String()); text != v.String() {
+			return reflect.ValueOf(text)
+		}
+	case reflect.Interface:
+		return rewrite(v.Elem(), replace)
+	case reflect.Pointer:
+		if changed := rewrite(v.Elem(), replace); changed.IsValid() {
+			copied = reflect.New(changed.Type())
+			copied.Elem().Set(changed)
+		}
+	case reflect.Struct:
+		for i := range v.NumField() {
+			if !v.Field(i).CanInterface() {
+				continue
+			}
+			if changed := rewrite(v.Field(i), replace); changed.IsValid() {
+				copied = copyOnce(copied, v)
+				copied.Field(i).Set(changed)
+			}
+		}
+	case reflect.Slice, reflect.Array:
+		for i := range v.Len() {
+			if changed := rewrite(v.Index(i), replace); changed.IsValid() {
+				copied = copyOnce(copied, v)
+				copied.Index(i).Set(changed)
+			}
+		}
+	case reflect.Map:
+		for key, element := range v.Seq2() {
+			if changed := rewrite(element, replace); changed.IsValid() {
+				copied = copyOnce(copied, v)
+				copied.SetMapIndex(key, changed)
+			}
+		}
+	}
+	return copied
+}
+
+// copyOnce returns a shallow copy of v, unless there is one already.
+func copyOnce(copied, v reflect.Value) reflect.Value {
+	if copied.IsValid() {
+		return copied
+	}
+	copied = reflect.New(v.Type()).Elem()
+	switch v.Kind() {
+	case reflect.Slice:
+		copied.Set(reflect.AppendSlice(copied, v))
+	case reflect.Map:
+		copied.Set(reflect.MakeMap(v.Type()))
+		for key, element := range v.Seq2() {
+			copied.SetMapIndex(key, element)
+		}
+	default:
+		copied.Set(v)
+	}
+	return copied
+}

@@ -1,0 +1,161 @@
+// Package secrets lets a plan or a system file name a secret instead of containing it. The reference secret(env:NAME)
+// stands for an environment variable of the checker, and secret(file:PATH) for the content of a file.
+//
+// Plans and system files keep their references, so they can be saved and repeated. [Resolve] reads the values before a
+// run, [Expand] inserts them into what is sent to a node, and [Hide] removes them from what comes back. The values
+// belong to the process, like the environment and the files that they come from, so that every writer can hide them.
+// All functions may be called concurrently.
+package secrets
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"sync"
+)
+
+// maxFileBytes is the size of the largest file with a secret. Linux passes no longer argument or variable than 128 KiB.
+const maxFileBytes = 64 << 10
+
+// reference matches a reference. Its groups are the source and the name.
+var reference = regexp.MustCompile(`secret\((\w+):([^()\n]*)\)`)
+
+var resolved = struct {
+	sync.RWMutex
+	values map[string]string // by reference
+	files  map[string]string // by absolute path; a pipe can be read only once
+	hidden Values
+}{values: make(map[string]string), files: make(map[string]string)}
+
+// Resolve reads the secrets that the strings in data name. A relative path begins at dir. The error names the first
+// reference without a value.
+func Resolve(dir string, data any) (err error) {
+	resolved.Lock()
+	defer resolved.Unlock()
+	Rewrite(data, func(text string) string {
+		for _, found := range reference.FindAllStringSubmatch(text, -1) {
+			value, readErr := read(dir, found[1], found[2])
+			if readErr == nil {
+				resolved.values[found[0]] = value
+				resolved.hidden.Add(value)
+			} else if err == nil {
+				err = fmt.Errorf("%s: %w", found[0], readErr)
+			}
+		}
+		return text
+	})
+	return err
+}
+
+func read(dir, source, name string) (value string, err error) {
+	switch source {
+	case "env":
+		if value = os.Getenv(name); value == "" {
+			return "", fmt.Errorf("the environment variable %s is not set, or empty", name)
+		}
+		return value, nil
+	case "file":
+		path := absolute(dir, name)
+		if resolved.files[path] == "" {
+			if value, err = readFile(path); err != nil {
+				return "", err
+			}
+			resolved.files[path] = value
+		}
+		return resolved.files[path], nil
+	}
+	return "", errors.New("want secret(env:NAME) or secret(file:PATH)")
+}
+
+// readFile returns the text of a file without the byte order mark and the last line end, which editors add.
+func readFile(path string) (string, error) {
+	file, err := os.Open(path)
+	if err != nil {
+		return "", err
+	}
+	defer func() { _ = file.Close() }() // only read
+	data, err := io.ReadAll(io.LimitReader(file, maxFileBytes+1))
+	value := strings.TrimRight(strings.TrimPrefix(string(data), "\ufeff"), "\r\n")
+	switch {
+	case err != nil:
+		return "", err
+	case len(data) > maxFileBytes:
+		return "", fmt.Errorf("%s is larger than %d KiB", path, maxFileBytes>>10)
+	case value == "":
+		return "", fmt.Errorf("%s is empty", path)
+	case strings.Contains(value, "\x00"):
+		return "", fmt.Errorf("%s has zero bytes, as binary data and UTF-16 do: save the secret as UTF-8 text", path)
+	}
+	return value, nil
+}
+
+func absolute(dir, path string) string {
+	if !filepath.IsAbs(path) {
+		path = filepath.Join(dir, path)
+	}
+	if abs, err := filepath.Abs(path); err == nil {
+		return abs
+	}
+	return path
+}
+
+// WithAbsolutePaths returns a text whose references to files are valid in every working directory.
+func WithAbsolutePaths(text string) string {
+	return reference.ReplaceAllStringFunc(text, func(found string) string {
+		parts := reference.FindStringSubmatch(found)
+		whole := "secret(file:" + absolute("", parts[2]) + ")"
+		if parts[1] == "file" && reference.FindString(whole) == whole {
+			return whole
+		}
+		return found
+	})
+}
+
+// Expand replaces the references that were resolved by their values. It reads nothing, so a reference in the answer of
+// a system cannot make it read a file.
+func Expand(text string) string {
+	if !strings.Contains(text, "secret(") {
+		return text
+	}
+	resolved.RLock()
+	defer resolved.RUnlock()
+	return reference.ReplaceAllStringFunc(text, func(found string) string {
+		if value, known := resolved.values[found]; known {
+			return value
+		}
+		return found
+	})
+}
+
+// Hide replaces the values of all resolved secrets by [Redacted].
+func Hide(text string) string {
+	resolved.RLock()
+	defer resolved.RUnlock()
+	return resolved.hidden.Hide(text)
+}
+
+// InUse reports whether a secret was resolved.
+func InUse() bool {
+	resolved.RLock()
+	defer resolved.RUnlock()
+	return len(resolved.values) > 0
+}
+
+// Files returns the secrets that were read from files, by path, for a child process that cannot read these files.
+func Files() map[string]string {
+	resolved.RLock()
+	defer resolved.RUnlock()
+	return maps.Clone(resolved.files)
+}
+
+// UseFiles makes [Resolve] use what [Files] returned in the parent process.
+func UseFiles(files map[string]string) {
+	resolved.Lock()
+	defer resolved.Unlock()
+	maps.Copy(resolved.files, files)
+}
