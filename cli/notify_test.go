@@ -5,10 +5,14 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"net/url"
+	"regexp"
 	"strings"
 	"testing"
 
 	"github.com/spf13/cobra"
+	"github.com/yuin/goldmark"
+	"github.com/yuin/goldmark/extension"
 
 	"github.com/capsize-raft/capsize/reports"
 )
@@ -69,5 +73,40 @@ func TestAnAddressOfAWebhookIsValidatedFirst(t *testing.T) {
 		if _, err := webhook(cmd); err == nil || strings.Contains(err.Error(), "secret") {
 			t.Errorf("%s: %v", address, err)
 		}
+	}
+}
+
+func TestTextOfASystemStaysTextInAChat(t *testing.T) {
+	var got struct{ Text string }
+	server := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		if err := json.NewDecoder(r.Body).Decode(&got); err != nil {
+			t.Error(err)
+		}
+	}))
+	defer server.Close()
+	to, err := url.Parse(server.URL)
+	if err != nil {
+		t.Fatal(err)
+	}
+	cmd := &cobra.Command{}
+	cmd.SetContext(t.Context())
+	notifyRun(cmd, to, &reports.Run{
+		Verdict: "invalid", Name: "mine", Dir: "/runs/mine", Command: "checker run --config /runs/mine/plan.yaml",
+		Headline: "# panic: [a](http://a.test/) ![b](//b.test/b.png) <https://c.test|c> www.d.test e.test/x f@f.test " +
+			"<@U1> <@&2> @alice #general **bold** _slanted_ `code` ~~gone~~ ||hidden|| &commat;all mailto:g",
+	})
+	var page strings.Builder
+	if err := goldmark.New(goldmark.WithExtensions(extension.GFM)).Convert([]byte(got.Text), &page); err != nil {
+		t.Fatal(err)
+	}
+	if tags := regexp.MustCompile(`<\w+`).FindAllString(page.String(), -1); len(tags) != 1 {
+		t.Errorf("more than one paragraph of text: %s", &page)
+	}
+	// Slack and Discord also act on what Markdown does not know.
+	if active := regexp.MustCompile(`[<|]|[@#]\w|://|\w\.test|mailto:\w`).FindString(got.Text); active != "" {
+		t.Errorf("%q in %q", active, got.Text)
+	}
+	if !strings.Contains(got.Text, "panic: ") || !strings.Contains(got.Text, "checker run --config /runs/mine/plan.yaml") {
+		t.Errorf("the text or the command was damaged: %q", got.Text)
 	}
 }

@@ -64,6 +64,7 @@ func (c *Comparison) Faults() []string {
 
 // WriteComparisonText writes the comparison for a terminal: one line for each system.
 func WriteComparisonText(w io.Writer, c *Comparison) error {
+	c = c.masked()
 	var b strings.Builder
 	table := tabwriter.NewWriter(&b, 0, 4, 2, ' ', 0)
 	head := "SYSTEM\tVERDICTS\tAVAILABLE\tAFTER LEADER LOSS\tAFTER PARTITION\tWITHOUT FAULTS"
@@ -132,6 +133,7 @@ type bar struct {
 
 // WriteComparisonHTML writes the comparison as one page that needs no network.
 func WriteComparisonHTML(w io.Writer, c *Comparison) error {
+	c = c.masked()
 	return comparisonPage.Execute(w, struct {
 		*Comparison
 		Style    template.CSS

@@ -105,7 +105,7 @@ func (f *nodeFiles) file(path string) (*excerpt.File, string) {
 		f.errors[path] = err.Error()
 		return nil, err.Error()
 	}
-	f.open[path] = file
+	f.open[path], file.Mask = file, f.run.mask
 	return file, ""
 }
 

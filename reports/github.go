@@ -12,6 +12,7 @@ import (
 // WriteAnnotations writes one workflow command of GitHub Actions for each result that is not valid and for each failure
 // of the harness: an error, or a warning for unknown. The runner shows them on the job's page.
 func WriteAnnotations(w io.Writer, r *Run) error {
+	r = r.masked()
 	var b annotations
 	name := cmp.Or(r.Name, "Capsize")
 	for _, problem := range r.Harness {
@@ -51,6 +52,7 @@ func (a *annotations) add(level, title string, lines ...string) {
 // WriteNightAnnotations writes an error for each kind of failure of a nightly run, the most important first. GitHub
 // shows ten for each step.
 func WriteNightAnnotations(w io.Writer, n *Night) error {
+	n = n.masked()
 	var b annotations
 	for _, g := range n.failures() {
 		b.add("error", g.First.Title(), g.First.what(), g.First.detail(), "rerun: "+g.First.command(n.Runs))

@@ -110,6 +110,7 @@ func PageStyle() []byte { return []byte(pageStyle) }
 // WriteHTML writes the report as one page that needs no network: the verdict, its explanation, the time axis, and the
 // tables. Without its script it is complete, and the time axis is a picture.
 func WriteHTML(w io.Writer, r *Run) error {
+	r = r.masked()
 	operations := histories.Operations(r.History)
 	data := &pageData{
 		Run: r, Style: template.CSS(pageStyle), Script: template.JS(pageScript), Policy: policy(pageScript), // both are ours

@@ -64,6 +64,7 @@ type trouble struct {
 // A case is identified by the names of the run and the checker, which are the same in every nightly run. What differs
 // between runs is in the suite's properties.
 func WriteJUnit(w io.Writer, r *Run) error {
+	r = r.masked()
 	suite := testsuite{
 		Package: "capsize", Name: xmlToken(cmp.Or(r.Name, "run")), Host: "localhost",
 		Timestamp: r.Started.UTC().Format("2006-01-02T15:04:05"),

@@ -6,22 +6,30 @@ import (
 	"strings"
 )
 
+// maxMessageLine is the number of characters of the longest line in a chat.
+const maxMessageLine = 500
+
 // WriteMessage writes the result of a run as a few lines for a chat.
 func WriteMessage(w io.Writer, r *Run) error {
-	lines := []string{sign(r.Verdict) + " " + strings.ToUpper(r.Verdict) + " " + r.Name, r.Headline}
+	r = r.masked()
+	lines := []string{sign(r.Verdict) + " " + strings.ToUpper(r.Verdict) + " " + r.Name, chatText(r.Headline)}
 	if cause := r.furtherCause(); cause != "" {
-		lines = append(lines, "Likely cause: "+cause)
+		lines = append(lines, chatText("Likely cause: "+cause))
 	}
-	return writeMessage(w, append(lines, "Report: "+r.Job.where(r.reportFile()), "Reproduce: "+r.Command))
+	if r.Dir != "" || r.Command != "" { // a run that could not start has neither
+		lines = append(lines, "Report: "+r.Job.where(r.reportFile()), "Reproduce: "+r.Command)
+	}
+	return writeMessage(w, lines)
 }
 
 // WriteNightMessage writes the result of a nightly run as a few lines for a chat.
 func WriteNightMessage(w io.Writer, n *Night) error {
 	const most = 5
+	n = n.masked()
 	lines := []string{sign(n.Verdict()) + " " + n.Headline()}
 	failures := n.failures()
 	for _, g := range failures[:min(most, len(failures))] {
-		lines = append(lines, "• "+g.First.Title()+": "+g.First.what())
+		lines = append(lines, "• "+g.First.Title()+": "+chatText(g.First.what()))
 	}
 	if more := len(failures) - most; more > 0 {
 		lines = append(lines, "and "+plural(more, "more group")+" of failures")
@@ -32,11 +40,38 @@ func WriteNightMessage(w io.Writer, n *Night) error {
 	return writeMessage(w, lines)
 }
 
+// chatLookalikes replace the characters that format text in Markdown, Slack and Discord. These have no escape in
+// common: Slack shows a backslash.
+var chatLookalikes = strings.NewReplacer("[", "⟦", "]", "⟧", "`", "ˋ", "*", "∗", "~", "∼", "|", "¦", "$", "＄")
+
+var (
+	// chatEmphasis matches underscores at the beginning of a word; inside a word they format nothing.
+	chatEmphasis = regexp.MustCompile(`(^|[^\pL\pN])_+`)
+	// chatTrigger matches what makes a mention, a heading or an entity of the next character, and the dot of a host name
+	// and the colon of an address, which chats link even without markup.
+	chatTrigger = regexp.MustCompile(`[@#&]|[\pL\pN]\.\pL|\pL:[^\s\x{200b}]`)
+)
+
+// chatText makes text of a system under test plain text in a chat. A space of no width keeps it readable.
+func chatText(text string) string {
+	text = chatLookalikes.Replace(safeLine(text, maxMessageLine))
+	text = chatEmphasis.ReplaceAllString(text, "${1}＿")
+	for range 2 { // two matches can share a letter
+		text = chatTrigger.ReplaceAllStringFunc(text, func(found string) string {
+			at := strings.IndexAny(found, "@#&.:") + 1
+			return found[:at] + "\u200b" + found[at:]
+		})
+	}
+	return noWidthSpaces.ReplaceAllString(text, "\u200b")
+}
+
+var noWidthSpaces = regexp.MustCompile(`\x{200b}+`)
+
 // writeMessage replaces angle brackets, which begin mentions of people and links in Slack. It also breaks
-// the words that notify a whole channel in Mattermost and Matrix.
+// the words that notify a whole channel in Mattermost and Matrix. The link to the report and the command remain usable.
 func writeMessage(w io.Writer, lines []string) error {
 	for i, line := range lines {
-		lines[i] = strings.NewReplacer("<", "‹", ">", "›").Replace(safeLine(line, 500))
+		lines[i] = strings.NewReplacer("<", "‹", ">", "›").Replace(safeLine(line, 2*maxMessageLine))
 		lines[i] = everyone.ReplaceAllString(lines[i], "@\u200b$1")
 	}
 	_, err := io.WriteString(w, strings.Join(lines, "\n")+"\n")

@@ -104,6 +104,7 @@ func (f *nodeFiles) traffic(core []histories.Operation) (all []*passed, names ma
 			p := byNumber[m.Number]
 			if p == nil {
 				p = &passed{Message: *m, sent: -1, received: -1}
+				p.Body = f.run.mask.Text(p.Body)
 				byNumber[m.Number] = p
 				all = append(all, p)
 			}

@@ -105,6 +105,7 @@ func (n *Night) systems() []system {
 // WriteNightHTML writes a nightly run as one page that needs no network. The page is in a directory of its own below
 // nightly/ in the store, and links to the reports of the runs there.
 func WriteNightHTML(w io.Writer, n *Night) error {
+	n = n.masked()
 	data := struct {
 		*Night
 		Style    template.CSS

@@ -91,7 +91,7 @@ func WriteNightLine(w io.Writer, n *Night, t *NightTest) error {
 	line := fmt.Sprintf("%*d/%d  %s %-14s %s  %s\n", width, n.Ran(), len(n.Tests), t.Outcome.mark(), t.Word(),
 		printable(t.Title()), duration(t.Took))
 	if t.Outcome != Valid && t.Outcome != Foreseen {
-		line += "        " + printable(oneLine(t.what())) + "\n"
+		line += "        " + Lines(oneLine(t.what())) + "\n"
 	}
 	if rate := t.Rate(); rate != "" {
 		line += "        reproduced " + rate + " times\n"
@@ -103,6 +103,7 @@ func WriteNightLine(w io.Writer, n *Night, t *NightTest) error {
 // WriteNightText writes the result of a nightly run for a terminal: the failures, the most important first, and the
 // verdict at the end, where a reader looks.
 func WriteNightText(w io.Writer, n *Night, page string, colour bool) error {
+	n = n.masked()
 	t := &terminal{colour: colour}
 	for _, g := range n.failures() {
 		t.line("\n  %s  %s", t.paint(red, printable(g.First.Title())), printable(oneLine(g.First.what())))
@@ -160,6 +161,7 @@ const maxSummary = 20
 
 // WriteNightSummary writes a short Markdown text for a job's page.
 func WriteNightSummary(w io.Writer, n *Night) error {
+	n = n.masked()
 	var b strings.Builder
 	fmt.Fprintf(&b, "## %s %s\n\n", sign(n.Verdict()), markdown(n.Headline(), 300))
 	failures := n.failures()
@@ -204,6 +206,7 @@ func WriteNightSummary(w io.Writer, n *Night) error {
 // are failures; unknown, and a failure of the harness, are errors; quarantined tests, and those that did not run, are
 // skipped.
 func WriteNightJUnit(w io.Writer, n *Night) error {
+	n = n.masked()
 	var suites []testsuite
 	for i, system := range n.systems() {
 		suite := testsuite{

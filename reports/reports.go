@@ -2,7 +2,8 @@
 // annotations, pictures. It shows the history and the results of the checkers, and decides nothing.
 //
 // The names, values, errors and log lines of a run are untrusted: they come from a system that is being broken on
-// purpose. No writer lets them become markup, script, a link or a control sequence of a terminal.
+// purpose. No writer lets them become markup, script, a link or a control sequence of a terminal. Every writer masks
+// what is obviously secret.
 package reports
 
 import (
@@ -10,6 +11,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/mask"
 )
 
 // Run is the input of every report.
@@ -45,6 +47,8 @@ type Run struct {
 	Traces      map[string]string      // node to the path of its trace, below Dir; nodes without a trace are absent
 	Logs        map[string]string      // node to the path of its log, likewise
 	Messages    map[string]string      // node to the path of the record of its messages, likewise
+
+	mask *mask.Mask // for the lines of those files; nil until the run is masked
 }
 
 // Field is one key of the plan.

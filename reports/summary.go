@@ -14,6 +14,7 @@ import (
 // WriteSummary writes a short Markdown text for a pull request or a job's page: the verdict, its reason, the active
 // faults, the command that repeats the run, and warnings.
 func WriteSummary(w io.Writer, r *Run) error {
+	r = r.masked()
 	var b strings.Builder
 	fmt.Fprintf(&b, "## %s %s: %s\n\n**%s**\n", sign(r.Verdict), markdown(strings.ToUpper(r.Verdict), 40),
 		markdown(r.Name, 100), markdown(cmp.Or(safeLine(r.Headline, 1000), "No reason is recorded."), 1000))

@@ -38,6 +38,7 @@ const maxCoreText = 12
 // nothing, the others, the proof of a violation, the headline, the path of the report and the command that repeats the
 // run.
 func WriteText(w io.Writer, r *Run, colour bool) error {
+	r = r.masked()
 	t := &terminal{colour: colour}
 	if len(r.Harness) == 0 || len(r.History) > 0 { // else there is nothing to check
 		t.checkers(r.Results)

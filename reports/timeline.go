@@ -72,6 +72,7 @@ func limited[E any](list []E, most int) (first []E, more int) {
 
 // Pictures draws the pictures of a run, for mails and tickets. A run without a history has none.
 func Pictures(r *Run) ([]pictures.File, error) {
+	r = r.masked()
 	if len(r.History) == 0 {
 		return nil, nil
 	}

@@ -9,6 +9,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/mask"
 )
 
 // clock writes a time of the run as the checkers' explanations do.
@@ -141,8 +142,8 @@ func printable(s string) string {
 // of characters, without control characters and without those that turn the direction of writing.
 func safeLine(s string, most int) string { return short(xmlText(printable(oneLine(s))), most) }
 
-// Lines makes text of a run safe to print on a terminal. It keeps the line ends.
-func Lines(s string) string { return printable(s) }
+// Lines makes text of a run safe to print on a terminal. It keeps the line ends, and masks obvious secrets.
+func Lines(s string) string { return printable(new(mask.Mask).Text(s)) }
 
 // plainDuration writes a round duration: 250 ms, 2 s.
 func plainDuration(d time.Duration) string {

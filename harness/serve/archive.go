@@ -44,21 +44,24 @@ func (s *Server) pack(w io.Writer, dir, name string) error {
 	if err != nil {
 		return err
 	}
-	packed := tar.NewWriter(compressed)
+	packed, m := tar.NewWriter(compressed), s.maskOf(dir)
 	err = s.walk(dir, func(file string, _ fs.FileInfo) error {
 		from, info, err := s.open(dir + "/" + file)
 		if err != nil {
 			return nil // removed meanwhile, or unreadable
 		}
 		defer func() { _ = from.Close() }() // only read
+		content, err := showFile(m, file, from, info.Size())
+		if err != nil {
+			return err
+		}
 		head := &tar.Header{
-			Typeflag: tar.TypeReg, Name: name + "/" + file, Size: info.Size(), Mode: 0o644, ModTime: info.ModTime(),
+			Typeflag: tar.TypeReg, Name: name + "/" + file, Size: content.size, Mode: 0o644, ModTime: info.ModTime(),
 		}
 		if err := packed.WriteHeader(head); err != nil {
 			return err
 		}
-		_, err = io.CopyN(packed, from, info.Size()) // without data that is appended meanwhile
-		return err
+		return content.writeTo(packed)
 	})
 	if err != nil {
 		return err

@@ -182,7 +182,7 @@ func TestTheNumberOfWatchedRunsIsLimited(t *testing.T) {
 	for i := range maxWatched + 1 {
 		run := site.Run{Digest: reports.Digest{Name: "demo", Started: time.Unix(int64(i), 0)}, GoesOn: true}
 		run.Path = writeRun(t, root, run.Digest)
-		watch := server.watched.of(run, server.store.Directory(run.Path))
+		watch := server.watched.of(run, server.store.Directory(run.Path), nil)
 		if i == 0 {
 			first = watch
 		}

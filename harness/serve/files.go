@@ -15,6 +15,8 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers/tracefile"
 	"github.com/capsize-raft/capsize/internal/files"
+	"github.com/capsize-raft/capsize/internal/mask"
+	"github.com/capsize-raft/capsize/internal/secrets"
 	"github.com/capsize-raft/capsize/reports/site"
 )
 
@@ -76,16 +78,17 @@ func (s *Server) open(name string) (*os.File, fs.FileInfo, error) {
 	return file, info, nil
 }
 
+const maxReadBytes = 4 << 20
+
 // read returns the content of a file of the store, or nil if it is large.
 func (s *Server) read(name string) []byte {
-	const maxSize = 4 << 20
 	file, info, err := s.open(name)
 	if err != nil {
 		return nil
 	}
 	defer func() { _ = file.Close() }() // only read
-	data, err := io.ReadAll(io.LimitReader(file, maxSize))
-	if err != nil || info.Size() > maxSize {
+	data, err := io.ReadAll(io.LimitReader(file, maxReadBytes))
+	if err != nil || info.Size() > maxReadBytes {
 		return nil
 	}
 	return data
@@ -138,7 +141,14 @@ func (s *Server) file(w http.ResponseWriter, r *http.Request) {
 			return
 		}
 	}
-	http.ServeContent(w, r, "", info.ModTime(), file)
+	switch content, err := showFile(s.maskOf(dir), name, file, info.Size()); {
+	case err != nil:
+		writeError(w, http.StatusInternalServerError, "Cannot read the file", err.Error())
+	case content.masked:
+		_ = content.writeTo(w) // the client may have disconnected
+	default:
+		http.ServeContent(w, r, "", info.ModTime(), io.NewSectionReader(file, 0, info.Size()))
+	}
 }
 
 // text shows a part of a text file, compressed or not.
@@ -152,7 +162,13 @@ func (s *Server) text(w http.ResponseWriter, dir, name, from string) {
 		return
 	}
 	defer func() { _ = text.Close() }() // only read
-	lines(w, io.NewSectionReader(text, 0, text.Size()), &site.Lines{Directory: dir, File: name, Size: text.Size()}, from)
+	content := io.NewSectionReader(text, 0, text.Size())
+	if path.Ext(name) == ".yaml" { // a flag and its value can be on different lines
+		if masked, names := new(mask.Mask).YAML(string(s.read(dir + "/" + name))); len(names) > 0 {
+			content = io.NewSectionReader(strings.NewReader(masked), 0, int64(len(masked)))
+		}
+	}
+	lines(w, content, s.maskOf(dir), &site.Lines{Directory: dir, File: name, Size: text.Size()}, from)
 }
 
 // safeName returns a file name that is valid on all systems.
@@ -207,7 +223,7 @@ const (
 )
 
 // lines shows a part of a text file around a line, which is a number or "last".
-func lines(w http.ResponseWriter, file io.ReadSeeker, page *site.Lines, from string) {
+func lines(w http.ResponseWriter, file io.ReadSeeker, m *mask.Mask, page *site.Lines, from string) {
 	first := 1
 	if from == "last" {
 		all, err := countLines(file)
@@ -227,6 +243,7 @@ func lines(w http.ResponseWriter, file io.ReadSeeker, page *site.Lines, from str
 	if first > 1 && len(page.Lines) > 0 {
 		page.Before = max(1, first-maxLines+linesBefore)
 	}
+	page.Lines = secrets.Rewrite(page.Lines, m.Text)
 	show(w, http.StatusOK, page.Write)
 }
 

@@ -12,6 +12,8 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/mask"
+	"github.com/capsize-raft/capsize/internal/secrets"
 	"github.com/capsize-raft/capsize/reports/live"
 	"github.com/capsize-raft/capsize/reports/site"
 )
@@ -44,7 +46,8 @@ func (w *watched) end() {
 
 // watch follows the history of a run for all its viewers.
 type watch struct {
-	dir harness.Directory
+	dir  harness.Directory
+	mask *mask.Mask
 
 	mu       sync.Mutex
 	viewed   time.Time // time of the last request
@@ -55,7 +58,7 @@ type watch struct {
 }
 
 // of returns the watch of a run, and starts it if there is none. It returns nil if too many runs are watched.
-func (w *watched) of(run site.Run, dir harness.Directory) *watch {
+func (w *watched) of(run site.Run, dir harness.Directory, m *mask.Mask) *watch {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if one := w.runs[run.Path]; one != nil {
@@ -64,7 +67,7 @@ func (w *watched) of(run site.Run, dir harness.Directory) *watch {
 	if len(w.runs) >= maxWatched {
 		return nil
 	}
-	one := &watch{dir: dir, viewed: time.Now(), state: site.Progress{Run: run}}
+	one := &watch{dir: dir, mask: m, viewed: time.Now(), state: site.Progress{Run: run}}
 	if plan, err := harness.LoadPlan(dir.Plan()); err == nil {
 		one.state.Limit = plan.TimeLimit
 	}
@@ -134,7 +137,11 @@ func (w *watch) step() (behind, seen bool) {
 		w.follower, w.state.State = follower, live.New()
 	}
 	for began := time.Now(); w.follower.Next(); {
-		w.state.State.Event(w.follower.Event())
+		event := w.follower.Event()
+		if event.Error != "" {
+			event = secrets.Rewrite(event, w.mask.Text)
+		}
+		w.state.State.Event(event)
 		if behind = time.Since(began) > readTime; behind {
 			break
 		}
@@ -191,7 +198,7 @@ func (w *watch) render() ([]byte, error) {
 // progress renders the state of a run.
 func (s *Server) progress(run site.Run) ([]byte, error) {
 	if run.GoesOn {
-		if watch := s.watched.of(run, s.store.Directory(run.Path)); watch != nil {
+		if watch := s.watched.of(run, s.store.Directory(run.Path), s.maskOf(run.Path)); watch != nil {
 			return watch.render()
 		}
 	}

@@ -22,6 +22,7 @@ import (
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/harness/store"
 	"github.com/capsize-raft/capsize/internal/rundir"
+	"github.com/capsize-raft/capsize/internal/secrets"
 	"github.com/capsize-raft/capsize/reports"
 	"github.com/capsize-raft/capsize/reports/site"
 )
@@ -219,6 +220,7 @@ func (s *Server) compare(w http.ResponseWriter, r *http.Request) {
 		schedules[side] = s.read(run.Path + "/schedule.yaml")
 		if s.read(run.Path+"/plan.yaml") != nil {
 			pair.Plans[side], _ = harness.PlanFields(s.store.Directory(run.Path)) // without it the page shows the rest
+			pair.Plans[side] = secrets.Rewrite(pair.Plans[side], s.maskOf(run.Path).Text)
 		}
 	}
 	pair.Scheduled = len(schedules[0]) > 0 && len(schedules[1]) > 0

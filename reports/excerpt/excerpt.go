@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers/tracefile"
+	"github.com/capsize-raft/capsize/internal/mask"
 )
 
 const (
@@ -42,6 +43,8 @@ type Part struct {
 
 // File is a text file of a node. It is for one goroutine.
 type File struct {
+	Mask *mask.Mask // of the lines; nil masks only what is secret by its name
+
 	file    *tracefile.Text
 	size    int64
 	clock   clock
@@ -108,7 +111,7 @@ func (f *File) Around(from, to time.Duration) Part {
 		if timed {
 			at = now
 		}
-		part.Lines = append(part.Lines, Line{At: at, Timed: timed, Number: number, Text: string(line.text)})
+		part.Lines = append(part.Lines, Line{At: at, Timed: timed, Number: number, Text: f.Mask.Text(string(line.text))})
 		if number > 0 {
 			number++
 		}
@@ -136,7 +139,7 @@ func (f *File) before(place, room int64) []Line {
 		if timed {
 			at = now
 		}
-		lines = append(lines, Line{At: at, Timed: timed, Text: string(line.text)})
+		lines = append(lines, Line{At: at, Timed: timed, Text: f.Mask.Text(string(line.text))})
 	}
 	if number := f.number(place); number > 0 {
 		for i := range lines {

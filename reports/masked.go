@@ -1,0 +1,54 @@
+package reports
+
+import (
+	"path/filepath"
+	"slices"
+
+	"github.com/capsize-raft/capsize/internal/mask"
+	"github.com/capsize-raft/capsize/internal/secrets"
+)
+
+// masked returns the run as every report shows it, without secrets. Names and paths are not masked, because a password
+// such as "postgres" must not change the name of a test, or the command that repeats it.
+func (r *Run) masked() *Run {
+	if r.mask != nil {
+		return r
+	}
+	shown := *r
+	shown.mask = new(mask.Mask)
+	if r.Dir != "" {
+		shown.mask = mask.Of(filepath.Join(r.Dir, "plan.yaml"), filepath.Join(r.Dir, "system.yaml"))
+	}
+	shown.Inputs = slices.Clone(r.Inputs)
+	for i, input := range r.Inputs {
+		var names []string
+		if shown.Inputs[i].Value, names = shown.mask.YAML(input.Value); len(names) > 0 {
+			shown.Needs = append(slices.Clip(shown.Needs), "the secrets that "+input.Key+" shows as "+secrets.Redacted)
+		}
+	}
+	hide := shown.mask.Text
+	shown.Plan, shown.Release, shown.Headline = secrets.Rewrite(r.Plan, hide), hide(r.Release), hide(r.Headline)
+	shown.Harness, shown.Notes = secrets.Rewrite(r.Harness, hide), secrets.Rewrite(r.Notes, hide)
+	shown.Results = secrets.Rewrite(r.Results, hide)
+	copied := false
+	for i := range r.History {
+		e := r.History[i]
+		if e.Error == "" && e.Fault == nil && e.State == nil { // most events have no text of the system
+			continue
+		}
+		e.Error, e.Fault, e.State = hide(e.Error), secrets.Rewrite(e.Fault, hide), secrets.Rewrite(e.State, hide)
+		if was := &r.History[i]; e.Error != was.Error || e.Fault != was.Fault || e.State != was.State {
+			if !copied {
+				shown.History, copied = slices.Clone(r.History), true
+			}
+			shown.History[i] = e
+		}
+	}
+	return &shown
+}
+
+// masked returns the comparison without secrets.
+func (c *Comparison) masked() *Comparison { return secrets.Rewrite(c, new(mask.Mask).Text) }
+
+// masked returns the nightly run without secrets. The digests of its runs were masked with their plans already.
+func (n *Night) masked() *Night { return secrets.Rewrite(n, new(mask.Mask).Text) }
