@@ -49,16 +49,17 @@ var usageOf = map[string]string{
 	"system-file":     "YAML file that describes the system, with --system command (docs/your-own-raft.md)",
 	"node-binary":     "program of the nodes (default: the installed one, or Capsize's reference node)",
 	"node-args":       "further arguments for the nodes, separated by commas, such as --snapshot-count=100 for etcd",
-	"node-env":        "environment variables for the nodes, NAME=VALUE, separated by commas",
-	"agent-binary":    "program of the agents (default: the checker itself)",
-	"ready-limit":     "maximum time until a started node serves requests",
-	"workload":        "operations of the clients",
-	"concurrency":     "number of clients",
-	"rate":            "operations per second of all clients; 0 for no limit",
-	"load":            "load profile: steady, ramp (10% to 100% of --rate) or bursts (1s on, 1s off)",
-	"keys":            "number of keys in use at the same time",
-	"ops-per-key":     "operations on a key before a new key replaces it",
-	"op-timeout":      "timeout of an operation; its result is then indeterminate. A final read has at least 1s",
+	"node-env": "environment variables for the nodes, NAME=VALUE, separated by commas; write a secret here or in " +
+		"--node-args as secret(env:NAME) or secret(file:PATH), so that it is not saved",
+	"agent-binary": "program of the agents (default: the checker itself)",
+	"ready-limit":  "maximum time until a started node serves requests",
+	"workload":     "operations of the clients",
+	"concurrency":  "number of clients",
+	"rate":         "operations per second of all clients; 0 for no limit",
+	"load":         "load profile: steady, ramp (10% to 100% of --rate) or bursts (1s on, 1s off)",
+	"keys":         "number of keys in use at the same time",
+	"ops-per-key":  "operations on a key before a new key replaces it",
+	"op-timeout":   "timeout of an operation; its result is then indeterminate. A final read has at least 1s",
 	"consistency": "consistency model that the system promises, such as read-committed (default: the strictest " +
 		"of the workload)",
 	"link-delay":       "delay of every packet between nodes, up to 25ms, from the first operation to the last final read",
@@ -165,11 +166,21 @@ func resolve(cmd *cobra.Command) (harness.Plan, error) {
 	if plan.Cluster == "ssh" && len(plan.Hosts) > 0 {
 		plan.Nodes = len(plan.Hosts)
 	}
+	if cmd.Root().Annotations[forMaelstrom] != "" && !v.IsSet("nemesis") && plan.Schedule == "" && plan.UpgradeTo == "" {
+		plan.Nemesis = []string{"none"}
+		if fromParent() == nil { // otherwise the parent has said it
+			fmt.Fprintln(cmd.ErrOrStderr(), "note: no faults are injected, because this is a command line of Maelstrom, "+
+				"which injects none by default; --nemesis partition adds partitions")
+		}
+	}
 	if err := plan.Validate(); err != nil {
 		return harness.Plan{}, withOrigin(err, cmd.Flags(), v, file)
 	}
 	return plan, nil
 }
+
+// forMaelstrom annotates the root command if the command line was written for Maelstrom.
+const forMaelstrom = "for-maelstrom"
 
 // withOrigin adds to an error the flag, variable or file that has the value.
 func withOrigin(err error, flags *pflag.FlagSet, v *viper.Viper, file string) error {

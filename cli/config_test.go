@@ -216,3 +216,28 @@ func TestHelpExitsWith0(t *testing.T) {
 		}
 	}
 }
+
+func TestACommandLineOfMaelstromGetsOnlyTheFaultsThatItAsksFor(t *testing.T) {
+	t.Chdir(t.TempDir())
+	if err := os.WriteFile("node", nil, 0o700); err != nil {
+		t.Fatal(err)
+	}
+	for flags, want := range map[string]string{
+		"-w echo --bin ./node --node-count 1":      "none",
+		"-w echo --bin ./node --nemesis partition": "partition",
+		"--workload echo --node-binary ./node":     "partition,pause,kill",
+	} {
+		var out, errOut strings.Builder
+		root := newRoot(new(harness.Status))
+		setArguments(root, strings.Fields("config --system maelstrom "+flags))
+		root.SetOut(&out)
+		root.SetErr(&errOut)
+		if err := root.Execute(); err != nil {
+			t.Fatal(err)
+		}
+		list := "nemesis:\n    - " + strings.ReplaceAll(want, ",", "\n    - ") + "\nnemesis-interval"
+		if !strings.Contains(out.String(), list) || strings.Contains(errOut.String(), "no faults") != (want == "none") {
+			t.Errorf("%s:\n%s%s", flags, &errOut, &out)
+		}
+	}
+}

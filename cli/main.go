@@ -48,7 +48,7 @@ func execute(args []string) harness.Status {
 	status := harness.StatusValid
 	out, errOut := outputs()
 	root := newRoot(&status)
-	root.SetArgs(maelstrom.Arguments(args, harness.DefaultPlan().Nodes))
+	setArguments(root, args)
 	root.SetOut(out)
 	root.SetErr(errOut)
 	err := root.ExecuteContext(ctx)
@@ -60,6 +60,14 @@ func execute(args []string) harness.Status {
 		return harness.StatusUsage
 	}
 	return harness.StatusFailed
+}
+
+// setArguments passes a command line to the root command. It may have been written for Maelstrom.
+func setArguments(root *cobra.Command, args []string) {
+	root.SetArgs(maelstrom.Arguments(args, harness.DefaultPlan().Nodes))
+	if maelstrom.IsMaelstromCommandLine(args) {
+		root.Annotations = map[string]string{forMaelstrom: "true"}
+	}
 }
 
 func newRoot(status *harness.Status) *cobra.Command {

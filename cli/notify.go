@@ -51,7 +51,13 @@ func notify(ctx context.Context, to *url.URL, errOut io.Writer, write func(io.Wr
 	if to == nil {
 		return
 	}
-	if err := post(ctx, to, write); err != nil {
+	var err error
+	if parent := fromParent(); parent != nil { // only the parent has a network
+		err = write(os.NewFile(uintptr(parent.Message), "message"))
+	} else {
+		err = post(ctx, to, write)
+	}
+	if err != nil {
 		fmt.Fprintln(errOut, "checker: notify "+to.Host+":", err)
 	}
 }

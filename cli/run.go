@@ -50,8 +50,8 @@ Exit status: 0 valid, 1 invalid, 2 unknown, 3 harness failed, 64 wrong usage.`,
 			if err != nil {
 				return err
 			}
-			if inNamespace(cmd, &plan, status) {
-				return nil
+			if done, err := inNamespace(cmd, &plan, to, status); done || err != nil {
+				return err
 			}
 			// With --json standard output has only the verdict.
 			progress := cmd.OutOrStdout()

@@ -17,6 +17,7 @@ import (
 	"github.com/capsize-raft/capsize/clusters/local"
 	"github.com/capsize-raft/capsize/clusters/ssh"
 	"github.com/capsize-raft/capsize/internal/build"
+	"github.com/capsize-raft/capsize/internal/secrets"
 	"github.com/capsize-raft/capsize/nemesis"
 	"github.com/capsize-raft/capsize/nemesis/agent"
 	"github.com/capsize-raft/capsize/nemesis/control"
@@ -151,6 +152,15 @@ func (r *run) recordCapabilities(can systems.Capabilities) {
 	})
 }
 
+// addSystemNotes records what the adapter has noticed about the nodes.
+func (d *deployment) addSystemNotes() {
+	if d.can.Notes != nil {
+		for _, note := range d.can.Notes() {
+			d.run.note("%s", note)
+		}
+	}
+}
+
 // makeCluster creates the hosts.
 func (d *deployment) makeCluster(ctx context.Context, need needs) (clusters.Cluster, error) {
 	r, system := d.run, d.system
@@ -246,11 +256,12 @@ func (d *deployment) process(node string) clusters.Process {
 	return d.prepare(d.system.Process(d.cluster, node))
 }
 
-// prepare adds the plan's environment variables to a process, and what the faults of the schedule need.
+// prepare adds the plan's environment variables and secrets to a process, and what the faults of the schedule need.
 func (d *deployment) prepare(process clusters.Process) clusters.Process {
 	process = withAssertions(process)
 	process.Env = slices.Concat(process.Env, d.run.plan.NodeEnv) // of two values the last counts
 	process.KeepLines = slices.Concat(process.KeepLines, d.linesToKeep())
+	process = secrets.Rewrite(process, secrets.Expand)
 	process.Clock = d.schedule.Needs(agent.Clocks)
 	process.Disk, process.StrictNames = d.schedule.Needs(agent.Disks), d.run.plan.StrictNames
 	return d.withFsyncs(process)

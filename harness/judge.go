@@ -31,7 +31,7 @@ func Redraw(dir Directory) (*Judgement, *reports.Run, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	return run.writeReports(judgement)
+	return run.writeReports(masked(dir, judgement))
 }
 
 // recorded is a finished run with its plan.

@@ -87,7 +87,7 @@ func (o FileOptions) JudgeRun(ctx context.Context, dir Directory) (*Judgement, *
 		}
 		run.options.Workload = workload.Checkers(limitsOf(&plan, dir))
 	}
-	judgement := run.judge(ctx)
+	judgement := masked(dir, run.judge(ctx))
 	if err := rundir.SaveJudgement(dir, judgement); err != nil {
 		return nil, nil, err
 	}

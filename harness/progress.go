@@ -12,6 +12,7 @@ import (
 	"golang.org/x/term"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/mask"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -20,6 +21,7 @@ import (
 type progress struct {
 	out      io.Writer
 	terminal bool
+	mask     *mask.Mask // set before the run starts other goroutines
 
 	mu    sync.Mutex
 	shown bool // the terminal has a line to replace
@@ -43,7 +45,7 @@ func (p *progress) Say(format string, args ...any) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.erase()
-	text := reports.Lines(fmt.Sprintf(format, args...))
+	text := reports.Lines(p.mask.Text(fmt.Sprintf(format, args...)))
 	if p.terminal {
 		text = reports.Wrap(text, p.width())
 	}

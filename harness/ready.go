@@ -70,7 +70,9 @@ type notServing struct {
 	error
 }
 
-func (n *notServing) Error() string { return n.node + " does not serve requests: " + n.error.Error() }
+func (n *notServing) Error() string {
+	return n.node + " does not serve requests: " + shortText(n.error)
+}
 
 func (n *notServing) Unwrap() error { return n.error }
 

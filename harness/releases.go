@@ -50,12 +50,7 @@ type nodeRelease struct {
 
 // installReleases builds the releases to which the schedule upgrades the nodes, and copies them to the hosts.
 func (d *deployment) installReleases(ctx context.Context) error {
-	var names []string
-	for _, step := range d.schedule.Steps {
-		if to := step.Params["to"]; step.Fault == upgradeFault && !slices.Contains(names, to) {
-			names = append(names, to)
-		}
-	}
+	names := releasesIn(d.schedule)
 	if len(names) == 0 {
 		return nil
 	}
@@ -75,6 +70,9 @@ func (d *deployment) installReleases(ctx context.Context) error {
 			return fmt.Errorf("prepare the release %s: %w", name, err)
 		}
 		r.installed[name] = release
+		if d.can.ExpectRelease != nil {
+			d.can.ExpectRelease(release.version)
+		}
 		if err := r.compare(name, firstFiles, files); err != nil {
 			return err
 		}

@@ -27,6 +27,9 @@ func Run(ctx context.Context, plan Plan, out io.Writer, terminal bool) (*Judgeme
 	if err := plan.checkTriggers(); err != nil {
 		return nil, nil, err
 	}
+	if err := plan.resolveSecrets(); err != nil {
+		return nil, nil, err
+	}
 	plan.applyDefaults()
 	r := newRun(plan, &progress{out: out, terminal: terminal})
 	defer func() { r.release() }()
@@ -118,6 +121,7 @@ func (r *run) open() error {
 	if err := saved.Save(dir.Plan()); err != nil {
 		return err
 	}
+	r.noteClearSecrets()
 	if err := r.facts.Save(dir); err != nil {
 		return err
 	}
@@ -161,12 +165,13 @@ func (r *run) execute(ctx context.Context) (err error) {
 		return err
 	}
 	r.update(func(f *Facts) { f.SharedClock = d.sharesClock() })
+	defer d.addSystemNotes()
 	return r.test(ctx, d)
 }
 
 // close closes the history and records the end of the run in run.json.
 func (r *run) close() error {
-	if err := errors.Join(r.recorder.Close(), r.noteRemainingNodes()); err != nil {
+	if err := errors.Join(r.recorder.Close(), r.noteRemainingNodes(), r.hideSecretsOfNodes()); err != nil {
 		r.reportProblem(err)
 	}
 	r.mu.Lock()

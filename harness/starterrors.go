@@ -11,6 +11,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/capsize-raft/capsize/internal/answers"
+	"github.com/capsize-raft/capsize/internal/secrets"
 	"github.com/capsize-raft/capsize/nemesis/control"
 )
 
@@ -52,9 +54,12 @@ func (d *deployment) explainSlowStart(ctx context.Context) {
 	}
 	errs := d.startErrors.all()
 	for _, node := range slices.Sorted(maps.Keys(errs)) {
-		d.run.progress.Say("%s does not serve requests yet: %v%s", node, errs[node], d.logTail(ctx, node))
+		d.run.progress.Say("%s does not serve requests yet: %s%s", node, shortText(errs[node]), d.logTail(ctx, node))
 	}
 }
+
+// shortText returns the text of a client's error within the limit of the history.
+func shortText(err error) string { return answers.Shorten(secrets.Hide(err.Error())) }
 
 // logTail returns the last log lines of a node, as the end of a message.
 func (d *deployment) logTail(ctx context.Context, node string) string {
@@ -82,5 +87,8 @@ func (d *deployment) fetchLog(ctx context.Context, node string) (string, error) 
 		return "", err
 	}
 	local := filepath.Join(d.run.dir.Node(node), process.Name+".log")
-	return local, host.Get(ctx, name, local)
+	if err := host.Get(ctx, name, local); err != nil || !secrets.InUse() {
+		return local, err
+	}
+	return local, secrets.HideInFile(local)
 }

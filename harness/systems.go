@@ -76,6 +76,10 @@ var systemsByName = newRegistry("system", map[string]System{
 
 // makeSystem returns the system of the plan. It may build its program.
 func (p *Plan) makeSystem(ctx context.Context) (systems.System, error) {
+	resolved := *p // hosts of several platforms make the system concurrently
+	if err := resolved.resolveSecrets(); err != nil {
+		return nil, err
+	}
 	system, err := systemsByName.get(p.System).New(ctx, p)
 	return system, build.ExplainMissingGo(err)
 }
@@ -198,6 +202,14 @@ func makeFromSpec(ctx context.Context, p *Plan) (systems.System, error) {
 	spec, err := p.systemSpec()
 	if err != nil {
 		return nil, err
+	}
+	return newCommandSystem(ctx, spec)
+}
+
+// newCommandSystem returns the system of a file, after its install command unless a parent process has run that.
+func newCommandSystem(ctx context.Context, spec *command.Spec) (systems.System, error) {
+	if build.IsInstalled(ctx) {
+		spec.Install = nil
 	}
 	return command.New(ctx, spec)
 }

@@ -15,7 +15,6 @@ import (
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/programs"
 	"github.com/capsize-raft/capsize/systems"
-	"github.com/capsize-raft/capsize/systems/command"
 )
 
 // upgradeFault is the fault that needs the releases of this file.
@@ -104,6 +103,46 @@ func (p *Plan) validateRelease(release string) error {
 	return system.Version(release)
 }
 
+// releasesIn returns the releases to which the steps of a schedule upgrade the nodes.
+func releasesIn(planned nemesis.Schedule) (names []string) {
+	for _, step := range planned.Steps {
+		if to := step.Params["to"]; step.Fault == upgradeFault && !slices.Contains(names, to) {
+			names = append(names, to)
+		}
+	}
+	return names
+}
+
+// BuildForNamespace reports whether each node of a plan needs its own address on this machine. If so, it builds every
+// release that the run may start, because without root such a run takes place in a namespace that has no network.
+func BuildForNamespace(ctx context.Context, p *Plan) (needsAddresses bool, err error) {
+	system, err := p.makeSystem(ctx)
+	needsAddresses = p.Cluster == "netns" || err == nil && systems.CapabilitiesOf(system).OneAddress
+	if err != nil || !needsAddresses {
+		return needsAddresses, err
+	}
+	if _, err := system.Files(ctx); err != nil {
+		return true, fmt.Errorf("prepare %s: %w", system.Name(), err)
+	}
+	planned, err := p.faults()
+	if err != nil {
+		return true, err
+	}
+	names := releasesIn(planned)
+	if p.UpgradeTo != "" && !slices.Contains(names, p.UpgradeTo) { // for random steps
+		names = append(names, p.UpgradeTo)
+	}
+	for _, name := range names {
+		if system, err = p.makeRelease(ctx, name); err == nil {
+			_, err = system.Files(ctx)
+		}
+		if err != nil {
+			return true, fmt.Errorf("prepare the release %s: %w", name, err)
+		}
+	}
+	return true, nil
+}
+
 // makeRelease returns the system in another release: the plan's, except for its program. It may build that.
 func (p *Plan) makeRelease(ctx context.Context, release string) (systems.System, error) {
 	if p.System == "command" {
@@ -114,7 +153,7 @@ func (p *Plan) makeRelease(ctx context.Context, release string) (systems.System,
 		if spec, err = spec.InRelease(release); err != nil {
 			return nil, err
 		}
-		return command.New(ctx, spec)
+		return newCommandSystem(ctx, spec)
 	}
 	other := *p
 	other.NodeBinary, other.SystemVersion = "", release

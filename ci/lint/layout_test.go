@@ -29,12 +29,12 @@ var mayImport = map[string][]string{
 	"internal/testenv":         {},
 	"cmd/checker":              {"cli"},
 	"capsizetest":              {"harness", "reports", "checkers", "systems"},
-	"cli":                      {"programs", "harness", "mistakes", "reports", "checkers", "workloads", "nemesis", "systems", "clusters", "histories"},
+	"cli":                      {"internal/build", "programs", "harness", "mistakes", "reports", "checkers", "workloads", "nemesis", "systems", "clusters", "histories"},
 	"cmd/raftnode":             {"programs"},
 	"cmd/agent":                {"programs"},
 	"cmd/maelstrom-bridge":     {"programs"},
 	"programs":                 {"nemesis/agent", "raftnode", "systems/maelstrom/bridge"},
-	"harness":                  {"simulation/reference", "internal/verdict", "internal/rundir", "internal/clientloop", "internal/minimize", "internal/build", "internal/cleanup", "internal/historyfile", "internal/export", "mistakes", "reports", "programs", "checkers", "workloads", "nemesis", "systems", "clusters", "histories"},
+	"harness":                  {"internal/mask", "simulation/reference", "internal/verdict", "internal/rundir", "internal/clientloop", "internal/minimize", "internal/build", "internal/cleanup", "internal/historyfile", "internal/export", "mistakes", "reports", "programs", "checkers", "workloads", "nemesis", "systems", "clusters", "histories"},
 	"simulation":               {"internal/verdict", "internal/rundir", "internal/clientloop", "internal/minimize", "raftnode", "reports", "checkers", "workloads", "nemesis/builtin", "nemesis/schedule", "systems", "clusters", "histories"},
 	"simulation/faults":        {"nemesis/builtin", "nemesis/schedule", "clusters", "histories"},
 	"simulation/reference":     {"simulation/faults", "internal/clientloop", "internal/refclient", "raftnode", "checkers", "workloads", "nemesis/builtin", "nemesis/schedule", "clusters", "histories"},
@@ -48,7 +48,8 @@ var mayImport = map[string][]string{
 	"internal/build":           {"systems", "clusters"},
 	"internal/cleanup":         {"internal/build", "internal/rundir", "clusters"},
 	"internal/refclient":       {"raftnode/kv", "histories"},
-	"reports":                  {"checkers", "histories"},
+	"internal/mask":            {},
+	"reports":                  {"internal/mask", "checkers", "histories"},
 	"checkers":                 {"histories"},
 	"workloads":                {"checkers", "histories"},
 	"nemesis":                  {"clusters", "mistakes", "histories"},
@@ -81,7 +82,7 @@ var mayImport = map[string][]string{
 }
 
 // leaves are packages that import nothing of Capsize, and that every directory may import.
-var leaves = []string{"internal/faultspec", "internal/files", "internal/procstat", "internal/self", "internal/wait", "internal/zstdframe"}
+var leaves = []string{"internal/answers", "internal/secrets", "internal/faultspec", "internal/files", "internal/procstat", "internal/self", "internal/wait", "internal/zstdframe"}
 
 const module = "github.com/capsize-raft/capsize/"
 

@@ -131,3 +131,14 @@ func git(ctx context.Context, dir string, args ...string) (string, error) {
 	}
 	return strings.TrimSpace(string(out)), err
 }
+
+type installedKey struct{}
+
+// WithInstalled returns a context in which the install commands of system files are not run, because a parent process
+// has run them. Unlike the releases that Capsize builds, they have no cache and may need the network each time.
+func WithInstalled(ctx context.Context) context.Context {
+	return context.WithValue(ctx, installedKey{}, true)
+}
+
+// IsInstalled reports whether ctx derives from [WithInstalled].
+func IsInstalled(ctx context.Context) bool { return ctx.Value(installedKey{}) != nil }

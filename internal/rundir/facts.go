@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/internal/secrets"
 	"github.com/capsize-raft/capsize/internal/self"
 	"github.com/capsize-raft/capsize/reports"
 )
@@ -90,7 +91,7 @@ func NewFacts(d Directory, id string, now time.Time, nodes []string) Facts {
 }
 
 // Save writes the facts to the run directory.
-func (f Facts) Save(d Directory) error { return writeJSON(d.Facts(), f) }
+func (f Facts) Save(d Directory) error { return writeJSON(d.Facts(), secrets.Rewrite(f, secrets.Hide)) }
 
 // LoadFacts reads the facts of a run directory.
 func LoadFacts(d Directory) (Facts, error) {

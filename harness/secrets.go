@@ -1,0 +1,79 @@
+package harness
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/capsize-raft/capsize/internal/mask"
+	"github.com/capsize-raft/capsize/internal/secrets"
+)
+
+// resolveSecrets reads the secrets that the plan and its system file name. Validate does not, because a run can be
+// judged and listed without them.
+func (p *Plan) resolveSecrets() error {
+	p.NodeEnv = secrets.Rewrite(p.NodeEnv, secrets.WithAbsolutePaths) // the saved plan is repeated in any directory
+	p.NodeArgs = secrets.Rewrite(p.NodeArgs, secrets.WithAbsolutePaths)
+	if err := secrets.Resolve("", [][]string{p.NodeEnv, p.NodeArgs}); err != nil {
+		return &UsageError{Reason: err.Error()}
+	}
+	if p.SystemFile == "" {
+		return nil
+	}
+	spec, err := p.systemSpec()
+	if err != nil {
+		return err
+	}
+	if err := secrets.Resolve(spec.Directory, spec); err != nil {
+		return &UsageError{Reason: p.SystemFile + ": " + err.Error()}
+	}
+	return nil
+}
+
+// noteClearSecrets warns of obvious secrets in the saved plan and system file, and keeps them out of the progress.
+func (r *run) noteClearSecrets() {
+	m := new(mask.Mask)
+	for _, path := range []string{r.dir.Plan(), r.dir.System()} {
+		text, _ := os.ReadFile(path) // not every run has a system file
+		if _, names := m.YAML(string(text)); len(names) > 0 {
+			r.note("%s in the run directory has secrets in clear text (%s). Reports mask them, but the saved files do not. "+
+				"Write secret(env:NAME) or secret(file:PATH) in their place, and they are never saved",
+				filepath.Base(path), strings.Join(names, ", "))
+		}
+	}
+	r.progress.mask = m
+}
+
+// hideSecretsOfNodes removes the named secrets from the files that the nodes wrote: those that were collected, and
+// those that remain with --keep-data. Programs and compressed files would not survive a change.
+func (r *run) hideSecretsOfNodes() error {
+	if !secrets.InUse() {
+		return nil
+	}
+	var problems []error
+	for _, dir := range []string{r.dir.Node(""), r.dir.Cluster()} {
+		_ = filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
+			var info fs.FileInfo
+			if err == nil {
+				info, err = entry.Info()
+			}
+			end := filepath.Ext(path)
+			if err == nil && info.Mode().IsRegular() && info.Mode()&0o111 == 0 && end != ".zst" && end != ".gz" {
+				err = secrets.HideInFile(path)
+			}
+			if err != nil && !errors.Is(err, fs.ErrNotExist) {
+				problems = append(problems, fmt.Errorf("remove the secrets from %s: %w", path, err))
+			}
+			return nil
+		})
+	}
+	return errors.Join(problems...)
+}
+
+// masked returns a judgement without the secrets of its run, for verdict.json and all that is made of it.
+func masked(dir Directory, j *Judgement) *Judgement {
+	return secrets.Rewrite(j, mask.Of(dir.Plan(), dir.System()).Text)
+}
