@@ -12,6 +12,8 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/histories/files"
+	"github.com/capsize-raft/capsize/internal/mask"
+	"github.com/capsize-raft/capsize/internal/secrets"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -202,7 +204,7 @@ func show(out io.Writer, judgement *harness.Judgement, report *reports.Run, asJS
 		}
 		return printWrapped(out, text.String())
 	}
-	data, err := json.MarshalIndent(judgement, "", "  ")
+	data, err := json.MarshalIndent(secrets.Rewrite(judgement, new(mask.Mask).Text), "", "  ")
 	if err != nil {
 		return fmt.Errorf("print the verdict: %w", err)
 	}

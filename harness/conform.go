@@ -6,6 +6,7 @@ import (
 	"io"
 
 	"github.com/capsize-raft/capsize/harness/conform"
+	"github.com/capsize-raft/capsize/internal/secrets"
 	"github.com/capsize-raft/capsize/nemesis"
 	"github.com/capsize-raft/capsize/nemesis/agent"
 )
@@ -30,7 +31,8 @@ func Conform(
 	if err != nil {
 		return nil, err
 	}
-	return conform.Check(ctx, conform.Target{
+	hide := r.progress.mask.Text
+	findings, err = conform.Check(ctx, conform.Target{
 		System: d.system, Cluster: d.cluster, Serves: d.serves, Status: status, Linked: d.controller.Linked,
 		Limit:     r.plan.ReadyLimit,
 		Workloads: described,
@@ -43,5 +45,6 @@ func Conform(
 			return err
 		},
 		Start: func(ctx context.Context, node string) error { return d.controller.Start(ctx, node, d.process(node)) },
-	}, report)
+	}, func(f conform.Finding) { report(secrets.Rewrite(f, hide)) })
+	return secrets.Rewrite(findings, hide), err
 }

@@ -21,7 +21,7 @@ import (
 type progress struct {
 	out      io.Writer
 	terminal bool
-	mask     *mask.Mask // set before the run starts other goroutines
+	mask     *mask.Mask
 
 	mu    sync.Mutex
 	shown bool // the terminal has a line to replace

@@ -86,6 +86,7 @@ type run struct {
 }
 
 func newRun(plan Plan, progress *progress) *run {
+	progress.mask = plan.mask()
 	return &run{
 		plan: plan, progress: progress, clock: newClockWatch(machineClocks()), stopped: make(chan struct{}),
 		release: func() {},

@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"strings"
 
+	"go.yaml.in/yaml/v3"
+
 	"github.com/capsize-raft/capsize/internal/mask"
 	"github.com/capsize-raft/capsize/internal/secrets"
 )
@@ -33,18 +35,24 @@ func (p *Plan) resolveSecrets() error {
 	return nil
 }
 
-// noteClearSecrets warns of obvious secrets in the saved plan and system file, and keeps them out of the progress.
+// mask returns the mask for the obvious secrets of the plan and its system file.
+func (p *Plan) mask() *mask.Mask {
+	m := mask.Of(p.SystemFile)
+	text, _ := yaml.Marshal([][]string{p.NodeEnv, p.NodeArgs}) // only strings
+	m.YAML(string(text))
+	return m
+}
+
+// noteClearSecrets warns of obvious secrets in the saved plan and system file.
 func (r *run) noteClearSecrets() {
-	m := new(mask.Mask)
 	for _, path := range []string{r.dir.Plan(), r.dir.System()} {
 		text, _ := os.ReadFile(path) // not every run has a system file
-		if _, names := m.YAML(string(text)); len(names) > 0 {
+		if _, names := new(mask.Mask).YAML(string(text)); len(names) > 0 {
 			r.note("%s in the run directory has secrets in clear text (%s). Reports mask them, but the saved files do not. "+
 				"Write secret(env:NAME) or secret(file:PATH) in their place, and they are never saved",
 				filepath.Base(path), strings.Join(names, ", "))
 		}
 	}
-	r.progress.mask = m
 }
 
 // hideSecretsOfNodes removes the named secrets from the files that the nodes wrote: those that were collected, and

@@ -29,7 +29,7 @@ var mayImport = map[string][]string{
 	"internal/testenv":         {},
 	"cmd/checker":              {"cli"},
 	"capsizetest":              {"harness", "reports", "checkers", "systems"},
-	"cli":                      {"internal/build", "programs", "harness", "mistakes", "reports", "checkers", "workloads", "nemesis", "systems", "clusters", "histories"},
+	"cli":                      {"internal/build", "internal/mask", "programs", "harness", "mistakes", "reports", "checkers", "workloads", "nemesis", "systems", "clusters", "histories"},
 	"cmd/raftnode":             {"programs"},
 	"cmd/agent":                {"programs"},
 	"cmd/maelstrom-bridge":     {"programs"},

@@ -91,7 +91,7 @@ func replaceInNode(node *yaml.Node, found func(name, value string)) {
 		}
 		value = scheme.ReplaceAllString(value, "")
 		var masked string
-		if plainName.MatchString(name) && isSecretName(name, true) && isSecretValue(name, value) {
+		if plainName.MatchString(name) && isSecretName(name, true) && isSecretValue(name, value, true) {
 			found(name, value)
 			masked = strings.TrimSuffix(child.Value, value) + secrets.Redacted
 		} else {
@@ -107,13 +107,14 @@ func replaceInNode(node *yaml.Node, found func(name, value string)) {
 const valuePattern = `(\\"[^"\\\n]*\\"|"(?:[^"\\\n]|\\.)*"|'[^'\n]*'|[^\s"'\\,;&]+)`
 
 const (
-	secretWords = `pass(?:word|wd|phrase)?|pwd|secret|token|credentials?|authorization|auth|cookie|key`
+	secretWords = `pass(?:word|wd|phrase)?|pwd?|secret|token|credentials?|authorization|auth|cookie|key`
 	namePattern = `([\w.-]*(?:` + secretWords + `))`
 )
 
 // inText match a secret in a text. The groups are its name and its value.
 var inText = []*regexp.Regexp{
 	regexp.MustCompile(`(://)[^\s/:@"']*:([^\s/"']+)@`),
+	regexp.MustCompile(`(--user)[= ][^\s:"']+:` + valuePattern), // of etcdctl and curl
 	regexp.MustCompile(`(?i)` + namePattern + `\\?["']?[ \t]*[=:][ \t]*\[?(?:(?:bearer|basic|token) +)?` + valuePattern),
 	regexp.MustCompile(`(?i)(?:^|[\s"'\[,])(--?[\w.-]*(?:` + secretWords + `))["']?(?:, ?| +)` + valuePattern),
 	regexp.MustCompile(`\b([Bb]earer) +([\w.~+/=-]{8,})`),
@@ -123,7 +124,7 @@ var inText = []*regexp.Regexp{
 var prose = regexp.MustCompile(`^(token|secret|credentials?|authorization|cookie): [a-z]+$`)
 
 // hints are in every text that inText matches. Looking for them is much faster.
-var hints = []string{"pass", "pwd", "secret", "token", "credential", "auth", "cookie", "key", "bearer", "@"}
+var hints = []string{"pass", "pw", "secret", "token", "credential", "auth", "cookie", "key", "bearer", "--user", "@"}
 
 // replaceInText masks the values that follow the name of a secret, and reports each.
 func replaceInText(text string, isConfig bool, found func(name, value string)) string {
@@ -139,11 +140,11 @@ func replaceInText(text string, isConfig bool, found func(name, value string)) s
 			value := scheme.ReplaceAllString(strings.Trim(quoted, `"'\`), "")
 			if name == "://" {
 				name = "the password of a URL"
-			} else if !strings.EqualFold(name, "bearer") && !isSecretName(name, isConfig) {
+			} else if name != "--user" && !strings.EqualFold(name, "bearer") && !isSecretName(name, isConfig) {
 				continue
 			}
 			isNextFlag := strings.HasPrefix(name, "-") && strings.HasPrefix(value, "-") && text[at[3]] != '='
-			if isNextFlag || prose.MatchString(text[at[2]:at[5]]) || !isSecretValue(name, value) {
+			if isNextFlag || prose.MatchString(text[at[2]:at[5]]) || !isSecretValue(name, value, isConfig) {
 				continue
 			}
 			found(name, value)
@@ -159,20 +160,21 @@ func replaceInText(text string, isConfig bool, found func(name, value string)) s
 var (
 	// secretName matches a name by its last word.
 	secretName = regexp.MustCompile(`(?i)(pass(word|wd|phrase)|secret|token|credentials?|authorization|cookie|` +
-		`[_.-](pass|pwd|auth)|(require|store)pass|masterauth|` +
+		`[_.-](pass|pwd?|auth)|(require|store)pass|masterauth|` +
 		`(api|access|secret|private|auth|encrypt(ion)?|signing|licen[cs]e|master|shared|account|app)[_.-]?key)$`)
 	// configName matches further names in a plan or a system file. In a log or an error, a key is mostly one of the store.
-	configName   = regexp.MustCompile(`^(KEY|PASS)$|^--?key$|[_.-](?i:key)$|[a-z]Key$|(?i:password|secret|token)`)
+	configName   = regexp.MustCompile(`^(KEY|PASS|PW)$|^--?key$|[_.-](?i:key)$|[a-z]Key$|(?i:password|secret|token)`)
 	variableName = regexp.MustCompile(`^[A-Z][A-Z0-9_]*_KEY$`)
 	// harmlessName matches names that only look secret: keys of a plan, the name of an etcd cluster, and settings.
 	harmlessName = regexp.MustCompile(`(?i)(per.key|ssh.key|public.?key|cluster.token|fencing.?token|` +
 		`file|path|dir|ttl|timeout|name|type|length|size|tokens)$`)
 	// harmlessValue matches switches, templates, variables of a shell, and what is masked already.
-	harmlessValue = regexp.MustCompile(`^(?i:true|false|yes|no|on|off|none|null|nil|simple|)$|^[{\[]|^\$[{(A-Z]|` +
+	harmlessValue = regexp.MustCompile(`^(?i:true|false|yes|no|on|off|none|null|nil|simple|)$|^\{\{|^[{\[]$|^\$[{(A-Z]|` +
 		secrets.Redacted)
-	// harmlessKeyOrToken matches the path of a file with a key, and the number that is a fencing token.
-	harmlessKeyOrToken = regexp.MustCompile(`^(\.{0,2}/[\w./-]*|[\w./-]+\.(pem|key)|\d{1,12}\W*)$`)
-	keyOrToken         = regexp.MustCompile(`(?i)(key|token)$`)
+	// A key or a token may be the path of the file that has it, or a fencing token.
+	keyFile      = regexp.MustCompile(`^(\.{0,2}/[a-z0-9_./-]*|[\w./-]+\.(pem|key))$`)
+	fencingToken = regexp.MustCompile(`^\d+\W*$`)
+	keyOrToken   = regexp.MustCompile(`(?i)(key|token)$`)
 )
 
 func isSecretName(name string, isConfig bool) bool {
@@ -180,7 +182,12 @@ func isSecretName(name string, isConfig bool) bool {
 		!harmlessName.MatchString(name)
 }
 
-func isSecretValue(name, value string) bool {
-	return !harmlessValue.MatchString(value) && !strings.Contains(value, "secret(") &&
-		!(keyOrToken.MatchString(name) && harmlessKeyOrToken.MatchString(value))
+func isSecretValue(name, value string, isConfig bool) bool {
+	if harmlessValue.MatchString(value) || strings.Contains(value, "secret(") {
+		return false
+	}
+	if isConfig {
+		return !keyOrToken.MatchString(name) || !keyFile.MatchString(value)
+	}
+	return !keyOrToken.MatchString(name) || !keyFile.MatchString(value) && !fencingToken.MatchString(value)
 }

@@ -12,6 +12,7 @@ func TestObviousSecretsInATextAreMasked(t *testing.T) {
 		`{"password": "☠", "key": "k1"}`, `{\"client_secret\":\"☠\"}`, "Authorization: Bearer ☠", "authorization=Basic ☠",
 		"dial postgres://admin:☠@db:5432/x", "redis://:☠@db", "GET /kv?access_token=☠&key=k1", "X-Api-Key: ☠",
 		"sent Bearer ☠", "STRIPE_KEY=☠", `['node', '--password', '☠']`, "map[Authorization:[Bearer ☠ ]]", "--password=☠",
+		"--user=root:☠", "DB_PW=☠",
 	} {
 		got := new(Mask).Text(strings.ReplaceAll(text, "☠", "Zq8.v-77aB"))
 		if want := strings.ReplaceAll(text, "☠", "REDACTED"); got != want {
@@ -36,7 +37,7 @@ func TestTheVocabularyOfStoresIsNotMasked(t *testing.T) {
 func TestValuesOfAFileAreMaskedWhereverTheyAppear(t *testing.T) {
 	m := new(Mask)
 	masked, names := m.YAML(`
-env: [DB_PASSWORD=two words, GOSSIP_KEY=gossip77, SECRET_PIN=x, MODE=fast, TOKEN_TTL=300s]
+env: [DB_PASSWORD=two words, GOSSIP_KEY=77001122, SECRET_PIN=x, MODE=fast, TOKEN_TTL=300s]
 start: [node, --key, flagvalue, --tls-key, /etc/node.key, --peer=https://u:in-a-url@host, sh -c 'run --token inscript']
 client: {headers: {Authorization: Bearer in-a-header}, put: {body: 'key={{.Key}}'}}
 `)
@@ -44,7 +45,7 @@ client: {headers: {Authorization: Bearer in-a-header}, put: {body: 'key={{.Key}}
 	if !slices.Equal(names, want) {
 		t.Errorf("the names are %q", names)
 	}
-	for _, value := range []string{"two words", "gossip77", "flagvalue", "in-a-url", "inscript", "in-a-header"} {
+	for _, value := range []string{"two words", "77001122", "flagvalue", "in-a-url", "inscript", "in-a-header"} {
 		if echoed := m.Text("refused " + value); strings.Contains(masked, value) || echoed != "refused REDACTED" {
 			t.Errorf("%s: %s in\n%s", value, echoed, masked)
 		}
