@@ -41,6 +41,7 @@ var about = []struct{ name, is string }{
 	{"junit.xml", "the verdict for CI servers"},
 	{"run.json", "facts of the harness: nodes, versions, problems"},
 	{"digest.json", "a summary of the run"},
+	{"inventory.json", "the lengths and checksums of the evidence"},
 }
 
 type fileView struct {
