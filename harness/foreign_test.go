@@ -93,7 +93,11 @@ func TestForeignHistoriesGetTheVerdictOfWhatTheyMean(t *testing.T) {
 		"each final total":       {text: ednOf("add 2", "add 3", "read nil => 2", "read "+final+"%, :final? true", "read "+final+"5"), valid: "5", invalid: "3"},
 		"each final set":         {text: ednOf("broadcast 2", "read "+final+"%", "read "+final+"[2]"), valid: "[2]", invalid: "[]"},
 		"unmarked final reads":   {text: ednOf("broadcast 2", "read nil => []", "read nil => %"), valid: "[2]", invalid: "[]"},
-		"the total of a bank":    {text: ednOf("transfer {:from 0, :to 1, :amount 1}", "read nil => {0 4, 1 %}"), valid: "6", invalid: "5", options: FileOptions{Total: "10"}},
+		"a field as the key": {
+			text:  strings.NewReplacer(":process 0", ":process 0, :row 1", ":process 1", ":process 1, :row %").Replace(ednOf("write 7", "read nil")),
+			valid: "2", invalid: "1", options: FileOptions{Mapping: fileWith(t, "input: {row: key}")},
+		},
+		"the total of a bank": {text: ednOf("transfer {:from 0, :to 1, :amount 1}", "read nil => {0 4, 1 %}"), valid: "6", invalid: "5", options: FileOptions{Total: "10"}},
 
 		"a key that was not found": {
 			text:  porcupineOf(`{"Op":"Get","Key":1} => {"Value":0,"Found":%}`, `{"Op":"Put","Key":1,"Value":3} => {"Value":0,"Found":false}`),

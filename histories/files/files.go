@@ -64,11 +64,13 @@ func (r Reader) Scan(path string, yield func(*histories.Event) error) (report re
 	watched := &watcher{text: text, progress: r.Progress}
 	switch formatOf(head) {
 	case capsize:
-		report.Format = OwnFormat
+		if report.Format = OwnFormat; len(r.Mapping.Operations) > 0 {
+			return report, errors.New("a mapping applies only to the histories of other tools")
+		}
 		report.Truncated, err = scanOwn(watched, yield)
 		return report, err
 	case porcupine:
-		return porcupinejson.Scan(watched, r.Mapping, yield)
+		return porcupinejson.Reader{Mapping: r.Mapping, AllClients: paths[0] != path}.Scan(watched, yield)
 	case jepsenJSON:
 		return jepsen.Reader{Syntax: jepsen.JSON, Mapping: r.Mapping}.Scan(watched, yield)
 	case jepsenLog:
@@ -105,14 +107,24 @@ func scanOwn(r io.Reader, yield func(*histories.Event) error) (truncated string,
 // kept are the files of a Jepsen test with its history, the most precise first.
 var kept = []string{"history.edn", "history.txt", "jepsen.log"}
 
+const etcdClients = "client-*/operations.json"
+
 // inStore returns the files with the history of a test, if path is the directory of a Jepsen test, or of a robustness
 // test of etcd, which has a file for each client.
 func inStore(path string) ([]string, error) {
 	info, err := os.Stat(path)
-	if err != nil || !info.IsDir() {
-		return []string{path}, err
+	if err != nil {
+		return nil, err
 	}
-	if found, _ := filepath.Glob(filepath.Join(path, "client-*", "operations.json")); len(found) > 0 {
+	if !info.IsDir() {
+		// A client of etcd changes its number after an error, so its file can look like a whole history.
+		if all, _ := filepath.Glob(filepath.Join(path, "..", "..", etcdClients)); len(all) > 1 && slices.Contains(all, path) {
+			return nil, fmt.Errorf("these are the operations of one client of etcd: name the directory %s",
+				filepath.Join(path, "..", ".."))
+		}
+		return []string{path}, nil
+	}
+	if found, _ := filepath.Glob(filepath.Join(path, etcdClients)); len(found) > 0 {
 		return found, nil
 	}
 	for _, name := range kept {

@@ -3,6 +3,8 @@ package files
 import (
 	"bytes"
 	"compress/gzip"
+	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -139,6 +141,24 @@ func TestInputBeyondTheLimitsIsRefusedInEveryFormat(t *testing.T) {
 		}
 		if _, err := Scan(path, func(*histories.Event) error { return nil }); err == nil || !strings.Contains(err.Error(), c.says) {
 			t.Errorf("%s: %.200v, want %q", name, err, c.says)
+		}
+	}
+}
+
+func TestAHistoryOfEtcdNeedsAllClients(t *testing.T) {
+	const read = `{"ClientId":%d,"Input":{"Type":"range","Range":{"Start":"a"}},"Call":1,"Output":{},"Return":2}`
+	dir, ignore := t.TempDir(), func(*histories.Event) error { return nil }
+	for clients, name := range []string{"client-1", "client-2"} {
+		path := filepath.Join(dir, name, "operations.json")
+		text := fmt.Sprintf(read, 0) + fmt.Sprintf(read, clients)
+		if err := errors.Join(os.Mkdir(filepath.Dir(path), 0o700), os.WriteFile(path, []byte(text), 0o600)); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := Scan(dir, ignore); err != nil {
+			t.Errorf("the directory with %s: %v", name, err)
+		}
+		if _, err := Scan(path, ignore); err == nil || !strings.Contains(err.Error(), "one client") {
+			t.Errorf("%s alone: %v", name, err)
 		}
 	}
 }

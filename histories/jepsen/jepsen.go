@@ -145,12 +145,11 @@ func (c *converter) fill(o *op, form *edn.Value) (err error) {
 		if key.Kind != edn.Keyword {
 			continue
 		}
-		c.noteField(i/2, key.Text)
-		switch key.Text {
-		case "type":
+		switch c.field(i/2, key.Text) {
+		case "outcome":
 			named = true
 			err = o.setType(value)
-		case "f":
+		case "operation":
 			o.F = value.Text
 		case "process":
 			o.anonymous, err = false, o.setProcess(value)
@@ -166,7 +165,7 @@ func (c *converter) fill(o *op, form *edn.Value) (err error) {
 			o.Key = forms.Name(value)
 		case "stale":
 			o.Stale = value.Kind == edn.Bool && value.Int == 1
-		case "final", "final?": // the latter in Jepsen's and Maelstrom's own tests
+		case "final":
 			o.Final = value.Kind == edn.Bool && value.Int == 1
 		case "refused":
 			o.Refused = value.Kind == edn.Bool && value.Int == 1

@@ -16,7 +16,8 @@ type meanings struct {
 	operations map[string]string
 	fields     map[string]string
 	output     map[string]string // fields of a result that is a map
-	lastFields [16]string        // by position, since most operations have the fields of the one before
+	// lastFields are by position, since most operations have the fields of the one before.
+	lastFields [16]struct{ name, meaning string }
 }
 
 func newMeanings(h Reader) meanings {
@@ -57,10 +58,16 @@ var fieldMeanings = map[string]string{
 	"value": "value", "offsets": "offsets",
 }
 
-func (m *meanings) noteField(position int, name string) {
-	if last := &m.lastFields[position%len(m.lastFields)]; *last != name && len(m.fields) < reading.MaxNames {
-		*last, m.fields[name] = name, cmp.Or(fieldMeanings[name], reading.Ignore)
+// field returns the meaning of a field at a position in its operation.
+func (m *meanings) field(position int, name string) string {
+	last := &m.lastFields[position%len(m.lastFields)]
+	if last.name != name {
+		last.name, last.meaning = name, cmp.Or(m.reader.Mapping.Input[name], fieldMeanings[name], reading.Ignore)
+		if len(m.fields) < reading.MaxNames {
+			m.fields[name] = last.meaning
+		}
 	}
+	return last.meaning
 }
 
 // resultOf returns the value in a map that a read of a register returned although no map was written. Only the user

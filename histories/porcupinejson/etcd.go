@@ -2,7 +2,6 @@ package porcupinejson
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -169,15 +168,17 @@ func entriesOf(r edn.Value) (entries []histories.Micro) {
 	return append(entries, count)
 }
 
+func (f *file) hasSeveralClients() bool {
+	for i := range f.count {
+		if f.at(i).process != f.at(0).process {
+			return true
+		}
+	}
+	return false
+}
+
 // describeEtcd gives the requests of etcd their meanings.
-func (m *meanings) describeEtcd() error {
-	several := false
-	for i := range m.count {
-		several = several || m.at(i).process != m.at(0).process
-	}
-	if !several {
-		return errors.New("these are the operations of one client of etcd: name the directory that has those of all clients")
-	}
+func (m *meanings) describeEtcd() {
 	for _, r := range m.requests.all {
 		switch r.name {
 		case "etcd-range", "etcd-txn", "etcd-leaseRevoke":
@@ -190,5 +191,4 @@ func (m *meanings) describeEtcd() error {
 	m.report.Format = "the operations of etcd's robustness tests"
 	m.report.Notes = append(m.report.Notes, "ranges, conditions and revisions are checked on the whole store, which "+
 		"begins empty; a change with an error is indeterminate; watches are not checked")
-	return nil
 }

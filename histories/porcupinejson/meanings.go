@@ -46,9 +46,7 @@ func (f *file) interpret() (*meanings, error) {
 		Operations: make(map[string]string), Input: f.inputs, Output: f.outputs, Outcomes: make(map[string]string),
 	}}
 	if f.etcd {
-		if err := m.describeEtcd(); err != nil {
-			return nil, err
-		}
+		m.describeEtcd()
 	}
 	m.interpretFields(f.inputs, f.given.Input)
 	m.interpretFields(f.outputs, f.given.Output)

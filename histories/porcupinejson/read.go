@@ -16,20 +16,31 @@ import (
 // Read reads Porcupine's events or operations, as an array or one after the other. Inputs and outputs can also be those
 // of other tests of key-value stores, with fields such as Op, Key and Value, and those of etcd's robustness tests.
 func Read(r io.Reader) (events []histories.Event, err error) {
-	_, err = Scan(r, reading.Mapping{}, func(e *histories.Event) error { events = append(events, *e); return nil })
+	_, err = Reader{}.Scan(r, func(e *histories.Event) error { events = append(events, *e); return nil })
 	if err != nil {
 		return nil, err
 	}
 	return events, nil
 }
 
-// Scan is like [Read] with the meanings that the user gave, and reports how it read the history. Operations can be in
+// Reader has what is known about a history before it is read.
+type Reader struct {
+	Mapping reading.Mapping // what the user says that names mean
+	// AllClients says that no client is missing from a history of etcd, which keeps a file for each.
+	AllClients bool
+}
+
+// Scan is like [Read], and also reports how it read the history. Operations can be in
 // any order, and the whole file decides what their numbers mean, so it keeps 90 bytes of each before it yields the
 // first event. Yield must not keep the event.
-func Scan(r io.Reader, given reading.Mapping, yield func(*histories.Event) error) (reading.Report, error) {
-	f := &file{given: given, inputs: make(fields), outputs: make(fields), called: make(map[int64]*operation)}
+func (h Reader) Scan(r io.Reader, yield func(*histories.Event) error) (reading.Report, error) {
+	f := &file{given: h.Mapping, inputs: make(fields), outputs: make(fields), called: make(map[int64]*operation)}
 	if err := f.read(edn.NewJSONReader(r)); err != nil {
 		return reading.Report{}, fmt.Errorf("read Porcupine's events: %w", err)
+	}
+	if f.etcd && !h.AllClients && !f.hasSeveralClients() {
+		return reading.Report{}, errors.New(
+			"these are the operations of one client of etcd: name the directory that has those of all clients")
 	}
 	m, err := f.interpret()
 	if err != nil {
