@@ -82,6 +82,7 @@ func TestForeignHistoriesGetTheVerdictOfWhatTheyMean(t *testing.T) {
 	}{
 		"the body of an echo":    {text: ednOf(`echo "hi" => {:echo %, :type "echo_ok"}`), valid: `"hi"`, invalid: `"ho"`},
 		"maps in any order":      {text: ednOf("write {:a 1, :b #{2 3}}", "read nil => %"), valid: "{:b #{3 2}, :a 1}", invalid: "{:a 1}"},
+		"repeated values":        {text: ednOf("write 1", "write 2", "write 1", "read nil => 1", "write 2", "read nil => %"), valid: "2", invalid: "1"},
 		"pairs as values":        {text: ednOf("write [1 2]", "write [3 4]", "read nil => %"), valid: "(3 4)", invalid: "[1 2]"},
 		"vectors with keys":      {text: ednOf("write [:k [1 2 3]]", "cas [:k [[1 2 3] [4]]]", "read [:k nil] => [:k %]"), valid: "[4]", invalid: "[1 2 3]"},
 		"vectors of vectors":     {text: ednOf("write [[:a 1]]", "read nil => %"), valid: "[[:a 1]]", invalid: "[[:a 2]]"},

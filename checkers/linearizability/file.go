@@ -1,20 +1,23 @@
 package linearizability
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math"
+	"slices"
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/checkers/linearizability/registers"
+	"github.com/capsize-raft/capsize/checkers/linearizability/search"
 	"github.com/capsize-raft/capsize/histories"
 )
 
 // CheckFile checks the history in a file as [Checker.Check] checks that of run, which it ignores. It is
 // for histories that do not fit into memory: for registers, the first pass keeps 40 bytes per operation.
-// The second pass loads the keys that this does not decide: those with repeated values or contradicting
-// revisions completely, violated ones until shortly after the violation. Histories of other objects are
-// loaded completely. The checker's limits apply to what is loaded.
+// That decides the keys that are linearizable. The second pass loads the others to explain them: until shortly after
+// the violation if their values are unique, and otherwise completely. Histories of other objects are loaded completely.
+// The checker's limits apply to each pass.
 //
 // The error says why the file could not be read to its end.
 func (c *Checker) CheckFile(ctx context.Context, run *checkers.Run, path string) (checkers.Result, error) {
@@ -28,16 +31,30 @@ func (c *Checker) CheckFile(ctx context.Context, run *checkers.Run, path string)
 	evidence := &checkers.LinearizabilityEvidence{Keys: len(keys), Methods: make(map[string]int)}
 	open := make(map[string]*window)
 	informative := 0
+	budget := newBudget(ctx, c.Limits)
+	slices.SortStableFunc(keys, func(a, b *fileKey) int { return cmp.Compare(a.counted, b.counted) })
 	for _, k := range keys {
 		evidence.Operations += k.counted
 		informative += k.informative
-		if until := k.undecided(ctx); until >= 0 {
-			open[k.name] = &window{until: until}
-		} else {
-			evidence.Methods[string(ByValues)]++
+		until, d := k.undecided(ctx), decision{outcome: search.Linearizable, method: ByValues}
+		if until >= 0 {
+			d.outcome = search.Illegal
 		}
-		k.ops = nil
+		if until == math.MaxInt && !k.incomplete && !c.promisesLess() { // values repeat
+			slices.SortFunc(k.ops, func(a, b registers.Op) int { return cmp.Compare(a.Call, b.Call) })
+			d = decideRegister(budget, k.ops, make([]int, len(k.ops)))
+		}
+		switch k.ops = nil; d.outcome {
+		case search.Linearizable:
+			evidence.Methods[string(d.method)]++
+		case search.Unknown:
+			evidence.Undecided = append(evidence.Undecided,
+				checkers.Undecided{Key: k.name, Operations: k.counted, Reason: d.reason})
+		default:
+			open[k.name] = &window{until: until}
+		}
 	}
+	budget.close()
 	if len(open) == 0 {
 		return result(evidence, informative), nil
 	}
@@ -57,7 +74,7 @@ func (c *Checker) CheckFile(ctx context.Context, run *checkers.Run, path string)
 	for method, keys := range found.Methods {
 		evidence.Methods[method] += keys
 	}
-	evidence.Undecided, evidence.Violations = found.Undecided, found.Violations
+	evidence.Undecided, evidence.Violations = append(evidence.Undecided, found.Undecided...), found.Violations
 	return result(evidence, informative), nil // the loaded part of a violated key is not enough for weaker models
 }
 

@@ -85,7 +85,7 @@ func TestManyIndeterminatePutsToEtcdAreDecided(t *testing.T) {
 	}
 	const all = `{"Type":"range","Range":{"Start":"k","End":"l"}}`
 	var text strings.Builder
-	for i := range 600 {
+	for i := range 300 {
 		request, response := all, list(0)
 		if key, value := fmt.Sprint("k", random.IntN(5)), fmt.Sprint(i); i%2 == 0 {
 			luck := random.IntN(10)

@@ -30,6 +30,7 @@ var benchmarks = []struct {
 	{"register operations in history.jsonl", registers, asOwn, usage{2 * time.Second, 200 << 20}},
 	{"register operations with revisions in history.jsonl", withRevisions, asOwn, usage{2 * time.Second, 200 << 20}},
 	{"register operations in EDN", registers, asEDN, usage{5 * time.Second, 300 << 20}},
+	{"register operations with five values in EDN", withRepeats, asEDN, usage{5 * time.Second, 300 << 20}},
 	{"register operations in JSON", registers, asJSON, usage{5 * time.Second, 300 << 20}},
 	{"register operations in history.txt", registers, asText, usage{5 * time.Second, 300 << 20}},
 	{"register operations in Porcupine's JSON", registers, asPorcupine, usage{5 * time.Second, 300 << 20}},

@@ -37,6 +37,16 @@ func withRevisions(operations int, sink func(*histories.Event)) {
 	})
 }
 
+// withRepeats are the same with only five values, as in Jepsen's tests, so that each key needs a search.
+func withRepeats(operations int, sink func(*histories.Event)) {
+	registers(operations, func(e *histories.Event) {
+		if n, is := e.Value.Int(); is {
+			e.Value = histories.Int(n % 5)
+		}
+		sink(e)
+	})
+}
+
 // transactionsOf returns transactions that read and change keys, as Elle's generator does: by "append" or by "w".
 func transactionsOf(change string) generator {
 	return func(operations int, sink func(*histories.Event)) {
