@@ -57,7 +57,7 @@ func TestInvalidHistoriesAreErrors(t *testing.T) {
 	for text, says := range map[string]string{
 		`{}`:                             "want an event with Kind",
 		`[` + call:                       "no end",
-		`[` + call + `,` + call + `]`:    "element 1: Id 3 has two calls",
+		`[` + call + `,` + call + `]`:    "element 1: the Id 3 has two calls",
 		`[{"ClientId":"a","Kind":true}]`: `ClientId "a"`,
 		`[{"ClientId":1,"Kind":false,"Value":{"x":1},"Id":0}]`:                    `"x": "?"`,
 		`[` + call + `,{"ClientId":0,"Kind":true,"Value":{"type":"yes"},"Id":3}]`: "event type",

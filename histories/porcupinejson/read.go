@@ -207,7 +207,7 @@ func (f *file) event(position int64, e *entry) error {
 		op.end, op.returned = position, true
 		return f.output(op, &e.value, e.others)
 	case op != nil:
-		return fmt.Errorf("Id %d has two calls", e.id.Int)
+		return fmt.Errorf("the Id %d has two calls", e.id.Int)
 	}
 	op = f.add(e.client.Int)
 	op.call, f.called[e.id.Int] = position, op
