@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"runtime"
 	"slices"
 	"strings"
 	"time"
@@ -41,6 +42,8 @@ func (t *Transactions) Check(ctx context.Context, run *Run) Result {
 // CheckFile is Check for a history in a file. It keeps what transactions returned, but only the operations of
 // violations.
 func (t *Transactions) CheckFile(ctx context.Context, run *Run, path string) (Result, error) {
+	// Without a collection, the next checker's garbage would pile up to twice the size of this one's graph.
+	defer runtime.GC()
 	return t.judge(ctx, run, func(ctx context.Context) source { return ofFile(ctx, path) })
 }
 

@@ -185,7 +185,8 @@ func TestVerdictsDoNotDependOnWhatMustNotMatter(t *testing.T) {
 			t.Fatalf("each key by itself: %s, together %s", worst, want)
 		}
 	})
-	if verdicts[checkers.Valid] == 0 || verdicts[checkers.Invalid] == 0 {
+	// Under -short, rapid draws so few histories that all may be valid.
+	if verdicts[checkers.Valid] == 0 || verdicts[checkers.Invalid] == 0 && !testing.Short() {
 		t.Errorf("verdicts %v: the histories prove little", verdicts)
 	}
 }
