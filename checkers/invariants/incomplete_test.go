@@ -95,6 +95,17 @@ n1 boot conf=n1,n2,n3 inc=3 `
 	}
 }
 
+// A new member that is stopped during its first start has counted that start, and traced nothing.
+func TestTheTraceOfANewMemberMayBeginWithALaterStart(t *testing.T) {
+	for data, missed := range map[string]bool{"": false, "t=2": true, "vote=n2": true, "last=1 lastTerm=1 h=a": true} {
+		events := parse(t, "n1 boot conf=n1 inc=2 "+data)
+		events[0].Conf = new(Conf)
+		if r := check(events, Options{}); (r.Incomplete["n1"] != "") != missed {
+			t.Errorf("a start with %q:\n%s", data, explain(r))
+		}
+	}
+}
+
 // Whose files a fault emptied or changed comes back with less than it had. That is no
 // violation, nor a hole in its trace; what it does then may be one.
 func TestAFaultMayRemoveTheDataOfANode(t *testing.T) {

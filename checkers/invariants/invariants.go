@@ -234,7 +234,7 @@ func (c *Checker) inSequence(n *node, e *Event) bool {
 	case e.Kind == Boot && e.Seq != 1:
 		c.markMissing(n, fmt.Sprintf("line %d of incarnation %d is a start", e.Seq, e.Incarnation))
 		return false
-	case started && (e.Incarnation == n.incarnation+1 || n.seq > 0 && c.unchanged(n, e)):
+	case started && (e.Incarnation == n.incarnation+1 || (n.seq > 0 || e.startsEmpty()) && c.unchanged(n, e)):
 	case started:
 		c.markMissing(n, fmt.Sprintf("incarnation %d and earlier ones are missing", e.Incarnation-1))
 	case e.Incarnation != n.incarnation:
@@ -265,6 +265,10 @@ func (c *Checker) unchanged(n *node, boot *Event) bool {
 	return boot.Incarnation > n.incarnation && boot.Term == n.term &&
 		(boot.Vote == "" || vote != nil && vote.candidate == boot.Vote)
 }
+
+// startsEmpty reports whether a start finds neither a log nor members. A new member whose first start failed before it
+// was traced starts like that, so its trace may begin with a later incarnation.
+func (e *Event) startsEmpty() bool { return e.Last == 0 && e.Conf != nil && len(e.Conf.Voters) == 0 }
 
 // markMissing records that lines of a node are missing, and discards the state that they may have
 // changed.
