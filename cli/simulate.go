@@ -34,7 +34,8 @@ simulated disks, and check the history like that of a real run. The same seed
 gives the same history on every machine.
 
 With --seeds, simulate that many seeds on all processors. Stop at the first that
-is not valid, and write its run directory. With --json, write no run directory.
+is invalid, and write its run directory. An undecided seed is counted, and the
+search continues. With --json, write no run directory.
 
 Exit status: 0 valid, 1 invalid, 2 unknown, 3 harness failed, 64 wrong usage; of
 several seeds the worst, in the order 1, 3, 2, 0.`,
@@ -69,7 +70,7 @@ several seeds the worst, in the order 1, 3, 2, 0.`,
 		},
 	}
 	cmd.Flags().Uint64Var(&seeds, "seeds", 1, "number of seeds to simulate, from --seed on")
-	cmd.Flags().BoolVar(&collect, "collect", false, "simulate all seeds, also after one that is not valid")
+	cmd.Flags().BoolVar(&collect, "collect", false, "simulate all seeds, also after one that is invalid")
 	cmd.Flags().BoolVar(&asJSON, "json", false, "print the findings as JSON")
 	addPlanFlags(cmd)
 	for _, key := range realOnly {
@@ -97,7 +98,7 @@ func simulateOne(cmd *cobra.Command, plan harness.Plan, status *harness.Status) 
 	return show(cmd.OutOrStdout(), judgement, report, false)
 }
 
-// maxDirectories is the number of findings of a sweep for which a run directory is written.
+// maxDirectories is the number of findings of a sweep with the same verdict for which a run directory is written.
 const maxDirectories = 10
 
 // garbage is the setting of the garbage collector for simulations, which allocate much and keep little.
@@ -147,8 +148,13 @@ func sweep(cmd *cobra.Command, s *harness.Sweep, status *harness.Status) error {
 		fmt.Fprintln(out, "interrupted before all seeds were simulated")
 		*status = status.Worse(harness.StatusUnknown)
 	}
-	for i, finding := range result.Findings {
-		write := i < maxDirectories && cmd.Context().Err() == nil
+	seen := make(map[harness.Status]int) // by status, so that undecided seeds leave a directory for a violation
+	for _, finding := range result.Findings {
+		seen[finding.Status]++
+		if finding.Status == harness.StatusUnknown && seen[finding.Status] > maxDirectories && !s.Collect {
+			continue // they are counted above
+		}
+		write := seen[finding.Status] <= maxDirectories && cmd.Context().Err() == nil
 		if err := showFinding(cmd, out, s.Plan, finding, write); err != nil {
 			return err
 		}

@@ -2,14 +2,18 @@ package harness
 
 import (
 	"bytes"
+	"cmp"
+	"context"
 	"io"
 	"os"
 	"path/filepath"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/internal/testenv"
 )
 
@@ -140,6 +144,37 @@ func TestWhatCannotBeSimulatedIsRejected(t *testing.T) {
 	for want, plan := range map[string]Plan{"reference node": other, "amnesia": impossible, "op-timeout": hasty} {
 		if _, err := NewSimulation(plan); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%v, want %s", err, want)
+		}
+	}
+}
+
+// undecidedFor is a checker that cannot decide some seeds of the plans with one name, and rejects another seed.
+type undecidedFor struct{ seed uint64 }
+
+func (undecidedFor) Name() string { return "by-seed" }
+
+func (u undecidedFor) Check(context.Context, *checkers.Run) checkers.Result {
+	verdicts := map[uint64]checkers.Verdict{1: checkers.Unknown, 2: checkers.Unknown, 8: checkers.Invalid, 9: checkers.Invalid}
+	return checkers.Result{Verdict: cmp.Or(verdicts[u.seed], checkers.Valid), Summary: "by the seed"}
+}
+
+func TestASweepCountsUndecidedSeedsAndContinues(t *testing.T) {
+	plan := virtualPlan(t, "register")
+	plan.Name, plan.Nodes, plan.Nemesis, plan.TimeLimit, plan.MinOK = t.Name(), 3, []string{"none"}, time.Second, 1
+	RegisterChecker(func(p *Plan) checkers.Checker {
+		if p.Name != plan.Name {
+			return nil
+		}
+		return undecidedFor{p.Seed}
+	})
+	for seeds, want := range map[uint64][]uint64{5: {1, 2}, 12: {1, 2, 8}} {
+		result, err := (&Sweep{Plan: plan, Seeds: seeds, Progress: func(SweepResult) {}}).Run(t.Context())
+		var found []uint64
+		for _, finding := range result.Findings {
+			found = append(found, finding.Seed)
+		}
+		if err != nil || !slices.Equal(found, want) || result.Judged[StatusUnknown] != 2 || result.Judged[StatusValid] < 3 {
+			t.Errorf("%d seeds: %+v, %v; want findings for %v", seeds, result, err, want)
 		}
 	}
 }

@@ -15,7 +15,7 @@ import (
 type Sweep struct {
 	Plan    Plan // its seed is the first one
 	Seeds   uint64
-	Collect bool // do not stop at the first seed that is not valid
+	Collect bool // do not stop at the first seed that is invalid, or for which the harness failed
 	// Progress is called after each seed, not concurrently.
 	Progress func(SweepResult)
 }
@@ -44,8 +44,9 @@ func (r *SweepResult) Status() Status {
 	return worst
 }
 
-// Run returns when all seeds are judged, after the first finding, or when ctx ends. The first finding is the same
-// each time: that of the lowest seed.
+// Run returns when all seeds are judged, when ctx ends, or after the first seed that is invalid or for which the
+// harness failed. That seed is the same each time, the lowest, and it is the last finding. An undecided seed is a
+// finding too, but the sweep continues after it.
 func (s *Sweep) Run(ctx context.Context) (SweepResult, error) {
 	s.Plan.applyDefaults()
 	if _, err := NewSimulation(s.Plan); err != nil {
@@ -54,11 +55,11 @@ func (s *Sweep) Run(ctx context.Context) (SweepResult, error) {
 	var mu sync.Mutex
 	var failed error
 	result := SweepResult{Judged: make(map[Status]uint64)}
-	next := uint64(0)
+	next, stopped := uint64(0), false
 	take := func() (seed uint64, more bool) {
 		mu.Lock()
 		defer mu.Unlock()
-		if next == s.Seeds || ctx.Err() != nil || failed != nil || len(result.Findings) > 0 && !s.Collect {
+		if next == s.Seeds || ctx.Err() != nil || failed != nil || stopped {
 			return 0, false
 		}
 		next++
@@ -76,6 +77,7 @@ func (s *Sweep) Run(ctx context.Context) (SweepResult, error) {
 					failed = cmp.Or(failed, err)
 				} else if ctx.Err() == nil { // otherwise the simulation was not complete
 					result.add(seed, judgement, lasted)
+					stopped = stopped || s.stopsAt(judgement.Status)
 					s.Progress(result)
 				}
 				mu.Unlock()
@@ -84,10 +86,15 @@ func (s *Sweep) Run(ctx context.Context) (SweepResult, error) {
 	}
 	workers.Wait()
 	slices.SortFunc(result.Findings, func(a, b Finding) int { return cmp.Compare(a.Seed, b.Seed) })
-	if !s.Collect && len(result.Findings) > 1 {
-		result.Findings = result.Findings[:1]
+	if last := slices.IndexFunc(result.Findings, func(f Finding) bool { return s.stopsAt(f.Status) }); last >= 0 {
+		result.Findings = result.Findings[:last+1] // other workers may have judged later seeds meanwhile
 	}
 	return result, failed
+}
+
+// stopsAt reports whether a seed with this status ends the sweep.
+func (s *Sweep) stopsAt(status Status) bool {
+	return !s.Collect && (status == StatusInvalid || status == StatusFailed)
 }
 
 func judgeSeed(ctx context.Context, plan Plan) (*Judgement, time.Duration, error) {

@@ -113,14 +113,18 @@ func (p *Power) simulated(ctx context.Context, built *builds, m *Mutant) reports
 		if len(swept.Findings) == 0 {
 			break
 		}
-		finding := swept.Findings[0]
-		next = finding.Seed + 1
+		finding := swept.Findings[len(swept.Findings)-1] // the others are undecided
+		d.Undecided += uint64(len(swept.Findings) - 1)
 		d.Finding, d.Repeat = finding.Headline, built.command(m, finding.Seed)
 		if finding.Status == harness.StatusInvalid {
 			d.Checker = finding.Checker
 			return row
 		}
 		d.Undecided++
+		if finding.Status == harness.StatusUnknown {
+			break // the sweep has tried all seeds
+		}
+		next = finding.Seed + 1
 	}
 	if d.Undecided < d.Seeds {
 		d.Finding = "" // it explains another seed
@@ -156,7 +160,7 @@ func (b *builds) command(m *Mutant, seed uint64) string {
 // stopLimit is the time that an interrupted simulation has to end.
 const stopLimit = 10 * time.Second
 
-// simulate simulates nodes with the mutant, until a seed is not valid. It also returns the CPU time in seconds.
+// simulate simulates nodes with the mutant, until a seed ends the sweep. It also returns the CPU time in seconds.
 func (b *builds) simulate(
 	ctx context.Context, m *Mutant, seed, seeds uint64,
 ) (result harness.SweepResult, seconds float64, err error) {
