@@ -27,6 +27,7 @@ type testsuite struct {
 	Tests      int        `xml:"tests,attr"`
 	Failures   int        `xml:"failures,attr"`
 	Errors     int        `xml:"errors,attr"`
+	Skipped    int        `xml:"skipped,attr,omitempty"`
 	Time       string     `xml:"time,attr"`
 	Properties []property `xml:"properties>property"`
 	Cases      []testcase `xml:"testcase"`
@@ -126,7 +127,12 @@ func (s *testsuite) add(r *Run, result checkers.Result) {
 	}
 	switch {
 	case result.Skipped():
-		c.Skipped = &skipped{xmlText(oneLine(result.Summary))}
+		why := result.Summary
+		if result.Needs != "" {
+			why += "; it needs " + result.Needs.Advice()
+		}
+		c.Skipped = &skipped{xmlText(oneLine(why))}
+		s.Skipped++
 	case result.Verdict == checkers.Valid:
 	case result.EffectiveVerdict() == checkers.Invalid:
 		c.Failure = what

@@ -57,6 +57,9 @@ func Conclude(j *rundir.Judgement) {
 	}
 	j.Status = statusOf(checkers.Overall(j.Results), len(j.Failures) > 0)
 	j.Verdict = j.Status.String()
+	if note := uncheckedNote(j.Results); note != "" && j.Status == rundir.StatusValid {
+		j.Notes = append(j.Notes, note)
+	}
 	switch {
 	case j.Status != rundir.StatusFailed:
 		j.Headline = reports.Headline(j.Verdict, j.Results)
@@ -111,6 +114,37 @@ func modelNotes(results []checkers.Result) (notes []string) {
 		}
 	}
 	return notes
+}
+
+// uncheckedNote says in one line which checkers were skipped, wholly or in part, and what would enable them. It returns
+// "" if every checker had its input.
+func uncheckedNote(results []checkers.Result) string {
+	var needs []checkers.Need // in the order of the results
+	names := make(map[checkers.Need][]string)
+	for _, result := range results {
+		name := result.Checker
+		if !result.Skipped() {
+			if result.Needs == "" {
+				continue
+			}
+			name = "part of " + name
+		}
+		if names[result.Needs] == nil {
+			needs = append(needs, result.Needs)
+		}
+		names[result.Needs] = append(names[result.Needs], name)
+	}
+	if len(needs) == 0 {
+		return ""
+	}
+	parts := make([]string, len(needs))
+	for i, need := range needs {
+		parts[i] = strings.Join(names[need], ", ")
+		if need != "" {
+			parts[i] += ", which would need " + need.Advice()
+		}
+	}
+	return checkers.NotChecked + strings.Join(parts, "; ")
 }
 
 // isRefuted reports whether the check of the complete history contradicts an alarm of the live check. It need not
