@@ -202,3 +202,25 @@ func TestARunWithoutClientsIsAFailureOfTheHarness(t *testing.T) {
 		t.Errorf("the history of a run that ended was emptied: %v", err)
 	}
 }
+
+func TestAnEditedRunDirectoryIsNotJudgedWithWeakerCheckers(t *testing.T) {
+	for want, edit := range map[string]func(*Plan, *Facts){
+		"":             func(*Plan, *Facts) {},
+		"log-pattern":  func(p *Plan, _ *Facts) { p.LogPattern = "(" },
+		"log-ignore":   func(p *Plan, _ *Facts) { p.LogIgnore = "[" },
+		"serve-within": func(p *Plan, _ *Facts) { p.ServeWithin = "soon" },
+		"min-ok":       func(p *Plan, _ *Facts) { p.MinOK = 0 },
+		"system-file":  func(p *Plan, _ *Facts) { p.System, p.SystemFile = "command", "system.yaml" },
+		"leaderLine":   func(_ *Plan, f *Facts) { f.LeaderLine = "(" },
+	} {
+		dir := Directory(t.TempDir())
+		plan, facts := DefaultPlan(), Facts{ID: "x", Nodes: []string{"n1"}, Started: time.Now()}
+		edit(&plan, &facts)
+		if err := errors.Join(os.WriteFile(dir.History(), nil, 0o644), plan.Save(dir.Plan()), facts.Save(dir)); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := loadRun(dir); (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), "for "+want) {
+			t.Errorf("%v, want an error about %q", err, want)
+		}
+	}
+}

@@ -21,6 +21,7 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
+	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -396,5 +397,19 @@ func pause(b *testing.B, yes bool) {
 		b.StopTimer()
 	} else {
 		b.StartTimer()
+	}
+}
+
+func TestThePageOfARunHasTheCommandThatRepeatsIt(t *testing.T) {
+	for want, facts := range map[string]harness.Facts{
+		" run --config ": {}, " simulate --config ": {Virtual: true}, "go test -run X": {Virtual: true, Command: "go test -run X"},
+	} {
+		root, run, get := serving(t)
+		if err := facts.Save(harness.Directory(filepath.Join(root, run))); err != nil {
+			t.Fatal(err)
+		}
+		if page := get("/runs/" + run + "/").Body.String(); !strings.Contains(page, want) {
+			t.Errorf("the page of %+v lacks %q", facts, want)
+		}
 	}
 }

@@ -21,3 +21,18 @@ func TestBytesReadBackAsTheyAreWritten(t *testing.T) {
 		}
 	}
 }
+
+func FuzzBytes(f *testing.F) {
+	for _, text := range []string{"512MiB", "1.5 gb", "0B", "1e3k", "2", "NaN b"} {
+		f.Add(text)
+	}
+	f.Fuzz(func(t *testing.T, text string) {
+		var first, again Bytes
+		if first.UnmarshalText([]byte(text)) != nil {
+			return
+		}
+		if err := again.UnmarshalText([]byte(first.String())); err != nil || again != first {
+			t.Errorf("%q is %s, which is read as %d: %v", text, first, again, err)
+		}
+	})
+}

@@ -1,0 +1,72 @@
+//go:build !wasip1
+
+package simulation
+
+import (
+	"context"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/rundir"
+	"github.com/capsize-raft/capsize/internal/testenv"
+	"github.com/capsize-raft/capsize/workloads"
+)
+
+func TestTheSavedVerdictIsThePrintedOne(t *testing.T) {
+	t.Setenv("TMPDIR", t.TempDir())
+	for bug, checker := range map[string]string{"nodes do not stop": "stops", "followers answer": "linearizability"} {
+		plan := brief(t)
+		plan.TimeLimit = time.Second
+		failure := wanted{Report: true}.message(t, plan, play(t, plan, 1, open(bug))).Failure
+		report := regexp.MustCompile(`(?m)^report: (/.*)$`).FindStringSubmatch(failure)
+		if !strings.HasPrefix(failure, "INVALID: "+checker+": ") || report == nil {
+			t.Fatalf("%s: %s", bug, failure)
+		}
+		dir := rundir.Directory(filepath.Dir(report[1]))
+		saved, err := rundir.LoadJudgement(dir)
+		if err != nil {
+			t.Fatal(err)
+		}
+		checked, _, err := harness.Judge(t.Context(), dir) // as checker check does
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, j := range []*rundir.Judgement{saved, checked} {
+			if got := decisionOf(j).String(); !strings.HasPrefix(failure, got+"\nreport: ") {
+				t.Errorf("%s: the directory has %q, but the test printed %q", bug, got, failure)
+			}
+		}
+	}
+}
+
+// undecidable is a workload whose checker cannot decide the first four seeds, and rejects the others.
+type undecidable struct {
+	workloads.Workload
+	seed uint64 // of the latest generator
+}
+
+func (u *undecidable) NewGenerator(seed uint64, threads int) workloads.Generator {
+	u.seed = seed
+	return u.Workload.NewGenerator(seed, threads)
+}
+
+func (u *undecidable) Checkers(checkers.Limits) []checkers.Checker { return []checkers.Checker{u} }
+
+func (u *undecidable) Check(context.Context, *checkers.Run) checkers.Result {
+	if u.seed < 5 {
+		return checkers.Result{Verdict: checkers.Unknown, Summary: "undecided"}
+	}
+	return checkers.Result{Verdict: checkers.Invalid, Summary: "found"}
+}
+
+func TestASearchContinuesAfterUndecidedSeeds(t *testing.T) {
+	testenv.Slow(t)
+	t.Setenv("TMPDIR", t.TempDir())
+	workload := &undecidable{Workload: brief(t).Workload}
+	Test(t, Plan{Seeds: 5, TimeLimit: time.Second, Nemesis: []string{"none"}, Workload: workload, Expect: workload.Name()}, open(""))
+}
