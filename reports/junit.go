@@ -51,6 +51,7 @@ type testcase struct {
 
 type skipped struct {
 	Message string `xml:"message,attr"`
+	Text    string `xml:",chardata"`
 }
 
 type trouble struct {
@@ -127,11 +128,10 @@ func (s *testsuite) add(r *Run, result checkers.Result) {
 	}
 	switch {
 	case result.Skipped():
-		why := result.Summary
+		c.Skipped = &skipped{Message: xmlText(oneLine(result.Summary))}
 		if result.Needs != "" {
-			why += "; it needs " + result.Needs.Advice()
+			c.Skipped.Text = xmlText("The check needs " + result.Needs.Advice() + ".")
 		}
-		c.Skipped = &skipped{xmlText(oneLine(why))}
 		s.Skipped++
 	case result.Verdict == checkers.Valid:
 	case result.EffectiveVerdict() == checkers.Invalid:

@@ -241,10 +241,10 @@ func (s *testsuite) addTest(n *Night, t *NightTest) {
 	}
 	switch {
 	case t.Outcome == NotRun:
-		c.Skipped = &skipped{"not run"}
+		c.Skipped = &skipped{Message: "not run"}
 	case t.Quarantined():
 		c.Skipped = &skipped{
-			xmlText(fmt.Sprintf("quarantined until %s (%s), %s: %s", t.Quarantine.Until, t.Quarantine.Issue, t.Outcome, seen)),
+			Message: xmlText(fmt.Sprintf("quarantined until %s (%s), %s: %s", t.Quarantine.Until, t.Quarantine.Issue, t.Outcome, seen)),
 		}
 	case t.bad():
 		c.Failure = what

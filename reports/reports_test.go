@@ -109,7 +109,9 @@ func TestWhatASystemGivesNoCheckerToJudgeIsNotSaidToHold(t *testing.T) {
 	for want, write := range map[string]func(io.Writer, *Run) error{
 		"<strong>logs</strong>: no node&#39;s log was kept":           WriteHTML,
 		`<skipped message="not checked: no node&#39;s log was kept">`: WriteJUnit,
-		"Skipped, since the run has no input for them: logs.":         WriteSummary,
+		"The check needs the nodes&#39; logs.</skipped>":              WriteJUnit,
+		` skipped="1" `: WriteJUnit,
+		"Skipped, since the run has no input for them: logs.": WriteSummary,
 		"– skipped": func(w io.Writer, r *Run) error { return WriteText(w, r, false) },
 	} {
 		if got := written(t, write, r); !strings.Contains(got, want) {
