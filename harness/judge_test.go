@@ -2,6 +2,7 @@ package harness
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"os"
 	"strings"
@@ -222,5 +223,34 @@ func TestAnEditedRunDirectoryIsNotJudgedWithWeakerCheckers(t *testing.T) {
 		if _, err := loadRun(dir); (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), "for "+want) {
 			t.Errorf("%v, want an error about %q", err, want)
 		}
+	}
+}
+
+// disputed is a checker whose violation Porcupine does not confirm.
+type disputed struct{}
+
+func (disputed) Name() string { return "disputed" }
+
+func (disputed) Check(context.Context, *checkers.Run) checkers.Result {
+	return checkers.Result{Verdict: checkers.Unknown, Summary: "undecided", Defect: "Porcupine finds a linearization"}
+}
+
+func TestADisagreementOfPorcupineIsAFailureOfTheHarness(t *testing.T) {
+	plan := virtualPlan(t, "register")
+	plan.Name, plan.Nodes, plan.Nemesis, plan.TimeLimit, plan.MinOK = t.Name(), 3, []string{"none"}, time.Second, 1
+	RegisterChecker(func(p *Plan) checkers.Checker {
+		if p.Name != plan.Name {
+			return nil
+		}
+		return disputed{}
+	})
+	j, _ := simulate(t, plan) // judged from its directory, like a real run
+	if j.Status != StatusFailed || !strings.Contains(j.Headline, "Porcupine finds a linearization. Please report it") ||
+		len(j.Failures) != 1 || j.Failures[0].Kind != rundir.CheckerBug {
+		t.Errorf("%s: %s: %+v", j.Verdict, j.Headline, j.Failures)
+	}
+	result, err := (&Sweep{Plan: plan, Seeds: 1000, Progress: func(SweepResult) {}}).Run(t.Context())
+	if err != nil || result.Status() != StatusFailed || len(result.Findings) != 1 {
+		t.Errorf("a sweep: %+v, %v", result, err)
 	}
 }

@@ -70,3 +70,23 @@ func TestASearchContinuesAfterUndecidedSeeds(t *testing.T) {
 	workload := &undecidable{Workload: brief(t).Workload}
 	Test(t, Plan{Seeds: 5, TimeLimit: time.Second, Nemesis: []string{"none"}, Workload: workload, Expect: workload.Name()}, open(""))
 }
+
+// disputed is a workload whose checker finds a violation that Porcupine does not confirm.
+type disputed struct{ workloads.Workload }
+
+func (d disputed) Checkers(checkers.Limits) []checkers.Checker { return []checkers.Checker{d} }
+
+func (disputed) Check(context.Context, *checkers.Run) checkers.Result {
+	return checkers.Result{Verdict: checkers.Unknown, Defect: "Porcupine finds a linearization"}
+}
+
+func TestADisagreementOfPorcupineFailsTheTest(t *testing.T) {
+	t.Setenv("TMPDIR", t.TempDir())
+	plan := brief(t)
+	plan.TimeLimit, plan.Workload = time.Second, disputed{plan.Workload}
+	failure := wanted{Report: true}.message(t, plan, play(t, plan, 1, open(""))).Failure
+	if !strings.HasPrefix(failure, "The harness failed") || !strings.Contains(failure, "Please report it") ||
+		!strings.Contains(failure, "report.html") {
+		t.Errorf("the failure is %q", failure)
+	}
+}

@@ -52,6 +52,7 @@ func Judge(ctx context.Context, run *rundir.Run, o Options) *rundir.Judgement {
 // Conclude completes a judgement that has its results and failures: it sets the status, the verdict and the headline.
 func Conclude(j *rundir.Judgement) {
 	j.Notes = append(j.Notes, modelNotes(j.Results)...)
+	j.Failures = append(defects(j.Results), j.Failures...)
 	for _, problem := range j.Failures {
 		j.Problems = append(j.Problems, problem.Text)
 	}
@@ -114,6 +115,18 @@ func modelNotes(results []checkers.Result) (notes []string) {
 		}
 	}
 	return notes
+}
+
+// defects returns a problem for each checker that an independent method, such as Porcupine, has contradicted.
+func defects(results []checkers.Result) (problems []rundir.Problem) {
+	for _, result := range results {
+		if result.Defect != "" {
+			problems = append(problems, rundir.Problem{Kind: rundir.CheckerBug, Text: fmt.Sprintf(
+				"the checker %s has a bug: %s. Please report it to the maintainers of Capsize, with the history",
+				result.Checker, strings.TrimSuffix(result.Defect, "."))})
+		}
+	}
+	return problems
 }
 
 // uncheckedNote says in one line which checkers were skipped, wholly or in part, and what would enable them. It returns
