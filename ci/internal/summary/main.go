@@ -148,5 +148,6 @@ func (s *summary) printTotals() {
 		delete(s.passed, id)
 	}
 	slices.Sort(failed)
-	fmt.Fprintf(s.out, "%s%d passed, %d failed, %d skipped\n", strings.Join(failed, ""), len(s.passed), len(failed), skipped)
+	fmt.Fprint(s.out, strings.Join(failed, ""))
+	fmt.Fprintf(s.out, "%d passed, %d failed, %d skipped\n", len(s.passed), len(failed), skipped)
 }
