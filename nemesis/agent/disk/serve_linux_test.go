@@ -17,6 +17,24 @@ import (
 	"github.com/capsize-raft/capsize/raftnode/wal"
 )
 
+// A process that creates a mount namespace gets a copy of every mount, although it never uses the disk.
+func TestALayerEndsAlthoughAnotherNamespaceHasACopyOfItsMount(t *testing.T) {
+	testenv.Slow(t)
+	d, _ := coveredWith(t, Options{})
+	bystander := exec.Command("sleep", "300")
+	bystander.SysProcAttr = &syscall.SysProcAttr{Unshareflags: syscall.CLONE_NEWNS}
+	if err := bystander.Start(); err != nil {
+		t.Skipf("no mount namespace: %v", err)
+	}
+	defer func() { _, _ = bystander.Process.Kill(), bystander.Wait() }()
+	if err := d.Close(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	if how, inOrder := d.Fate(); !inOrder {
+		t.Errorf("the layer ended with %s", how)
+	}
+}
+
 // What lies below is a mount too, and not the layer's to unmount.
 func TestOverAMountItEndsAndLeavesThatThere(t *testing.T) {
 	point := t.TempDir()

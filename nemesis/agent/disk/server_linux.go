@@ -17,7 +17,12 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-const unmountEvery = 200 * time.Millisecond
+const (
+	unmountEvery = 200 * time.Millisecond
+	// releaseTimeout is for the kernel to release the file system after its unmount. The kernel does not release it
+	// while another mount namespace, such as that of a container that started meanwhile, has a copy of the mount.
+	releaseTimeout = time.Second
+)
 
 // Serve covers a directory, and serves the requests that come as lines of JSON on in, until
 // in or the context ends. Then it heals the disk, and returns once nothing uses it any more.
@@ -27,6 +32,7 @@ func Serve(ctx context.Context, in io.Reader, out io.Writer, o Options) error {
 	signal.Ignore(unix.SIGHUP, unix.SIGINT, unix.SIGTERM, unix.SIGPIPE)
 	unix.Umask(0) // the kernel has applied the program's
 	s := &server{out: out, point: o.Mountpoint, gone: make(chan struct{})}
+	s.markGone = sync.OnceFunc(func() { close(s.gone) })
 	if err := s.mount(o); err != nil {
 		return fmt.Errorf("cover %s: %w", o.Mountpoint, err)
 	}
@@ -56,6 +62,8 @@ type server struct {
 	point  string
 	device uint64        // of the mount
 	gone   chan struct{} // closed when nothing is mounted, and nothing uses it
+	// markGone closes gone. It may be called several times.
+	markGone func()
 
 	mu  sync.Mutex
 	out io.Writer
@@ -98,7 +106,7 @@ func (s *server) mount(o Options) error {
 	}
 	go func() {
 		fused.Wait()
-		close(s.gone)
+		s.markGone()
 	}()
 	s.device, err = deviceOf(o.Mountpoint)
 	return err
@@ -129,6 +137,7 @@ func (s *server) unmount() error {
 	if err != nil {
 		return fmt.Errorf("unmount %s: %w", s.point, err)
 	}
+	time.AfterFunc(releaseTimeout, s.markGone)
 	return nil
 }
 
