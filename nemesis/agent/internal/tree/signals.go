@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	stopAttempt = 50 * time.Millisecond // the first attempt to stop a tree; each further one takes that much longer
+	stopAttempt = 50 * time.Millisecond // for a process to stop; each further attempt waits that much longer
 	sudoTimeout = 5 * time.Second
 )
 
@@ -92,9 +92,7 @@ func (p Process) Pause(ctx context.Context) (threads int, err error) {
 		return 0, err
 	}
 	for n := time.Duration(1); ; n++ {
-		attempt, cancel := context.WithTimeout(ctx, n*stopAttempt)
-		threads, err = p.stopAll(attempt)
-		cancel()
+		threads, err = p.stopAll(ctx, n*stopAttempt)
 		if !errors.Is(err, context.DeadlineExceeded) || ctx.Err() != nil {
 			return threads, err
 		}
@@ -107,7 +105,7 @@ func (p Process) Pause(ctx context.Context) (threads int, err error) {
 
 // stopAll stops a process only when its parent has stopped. Otherwise a shell with job control would see its child
 // stop, and continue with its next command. A stopped process cannot fork, so the search ends.
-func (p Process) stopAll(ctx context.Context) (threads int, err error) {
+func (p Process) stopAll(ctx context.Context, timeout time.Duration) (threads int, err error) {
 	done := make(map[Process]bool)
 	for found := true; found; {
 		found = false
@@ -119,7 +117,9 @@ func (p Process) stopAll(ctx context.Context) (threads int, err error) {
 			if err := signalEach([]Process{member}, syscall.SIGSTOP); err != nil {
 				return 0, err
 			}
-			all, err := member.awaitThreads(ctx, func(stopped, all int) bool { return stopped == all })
+			attempt, cancel := context.WithTimeout(ctx, timeout) // which does not include the time of sudo
+			all, err := member.awaitThreads(attempt, func(stopped, all int) bool { return stopped == all })
+			cancel()
 			if err != nil {
 				return 0, err
 			}

@@ -52,7 +52,7 @@ func TestAProcessOfAnotherUserIsUnreachableUnlessSudoHelps(t *testing.T) {
 		t.Errorf("kill: %v", err)
 	}
 
-	fakeSudo(`shift; exec setpriv --reuid=65534 /bin/sh -c "$*"`)
+	fakeSudo(`sleep 0.1; shift; exec setpriv --reuid=65534 /bin/sh -c "$*"`)
 	if threads, err := process.Pause(t.Context()); err != nil || threads != 1 {
 		t.Errorf("pause with sudo: %d threads, %v", threads, err)
 	}
