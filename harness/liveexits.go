@@ -74,6 +74,7 @@ func recordCrashes(
 ) {
 	var next int64
 	var since time.Duration // every unread line was written after it
+	var sizes logSizes
 	record := func(f, line string) {
 		recorder.Record(histories.Event{
 			Process: histories.Observer, Type: histories.Info, F: f, Node: node, Error: line, Since: since,
@@ -92,8 +93,12 @@ func recordCrashes(
 				since = asked
 				break
 			}
+			offset := next
 			next = reply.Next
+			sizes.add(reply.Size, asked)
 			for _, line := range reply.Lines {
+				since = max(since, sizes.before(offset))
+				offset = min(offset+int64(len(line))+1, next)
 				if checkers.EndsProcess(line) {
 					crashes++
 					record(histories.CrashLogged, fmt.Sprintf("%.200s", line))
@@ -103,4 +108,28 @@ func recordCrashes(
 		cancel()
 	}
 	record(histories.LogRead, "")
+}
+
+// logSizes records how a log has grown. It dates the lines of a log that grows faster than it is read, which would
+// otherwise be excused by a fault that was healed seconds before them.
+type logSizes []logSize
+
+// logSize means that everything from the offset size on was written after the time at.
+type logSize struct {
+	size int64
+	at   time.Duration
+}
+
+func (s *logSizes) add(size int64, at time.Duration) {
+	if size > 0 {
+		*s = append(*s, logSize{size, at})
+	}
+}
+
+// before returns a time before the line at an offset was written, or 0, and forgets what it has used for that.
+func (s *logSizes) before(offset int64) (at time.Duration) {
+	for len(*s) > 0 && (*s)[0].size <= offset {
+		at, *s = (*s)[0].at, (*s)[1:]
+	}
+	return at
 }

@@ -102,7 +102,7 @@ func (d dodger) run(t *testing.T, dir string) (verdict, output string) {
 		}
 	}
 	c := newChecker(t, "run", "--system=command", "--system-file="+system, "--schedule="+schedule, "--nodes=3", "--rate=50",
-		"--concurrency=3", "--time-limit=8s", "--min-ok=20", "--recovery-limit=5s", "--node-env=BUG="+d.bug+",CUE="+cue)
+		"--concurrency=3", "--time-limit=10s", "--min-ok=20", "--recovery-limit=5s", "--node-env=BUG="+d.bug+",CUE="+cue)
 	if err := c.Start(); err != nil {
 		t.Fatal(err)
 	}

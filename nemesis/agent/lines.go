@@ -17,7 +17,8 @@ type Lines struct {
 // LinesReply answers Lines.
 type LinesReply struct {
 	Lines []string `json:"lines,omitempty"`
-	Next  int64    `json:"next"` // the offset of the line after these
+	Next  int64    `json:"next"`           // the offset of the line after these
+	Size  int64    `json:"size,omitempty"` // of the log when the lines were read; 0 without lines
 }
 
 // maxLines is the number of bytes that one reply has at most. A longer line is cut into several.
@@ -57,5 +58,6 @@ func readLines(path string, from int64) (LinesReply, error) {
 		return LinesReply{Next: from}, nil
 	}
 	text := strings.TrimSuffix(strings.ToValidUTF8(string(data[:complete]), "\uFFFD"), "\n")
-	return LinesReply{strings.Split(text, "\n"), from + int64(complete)}, nil
+	size, err := file.Seek(0, io.SeekEnd)
+	return LinesReply{Lines: strings.Split(text, "\n"), Next: from + int64(complete), Size: size}, err
 }

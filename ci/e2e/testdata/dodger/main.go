@@ -60,6 +60,7 @@ func crashOnCue() {
 			for range 400 {
 				fmt.Print(strings.Repeat("heartbeat "+strings.Repeat(".", 989)+"\n", 100))
 			}
+			time.Sleep(time.Second) // the harness knows the time of a line only to a fraction of a second
 			fmt.Print(line)
 		}
 	}
