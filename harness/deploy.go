@@ -262,6 +262,7 @@ func (d *deployment) prepare(process clusters.Process) clusters.Process {
 	process.Env = slices.Concat(process.Env, d.run.plan.NodeEnv) // of two values the last counts
 	process.KeepLines = slices.Concat(process.KeepLines, d.linesToKeep())
 	process = secrets.Rewrite(process, secrets.Expand)
+	process.Secrets = append(secrets.All(), process.Secrets...)
 	process.Clock = d.schedule.Needs(agent.Clocks)
 	process.Disk, process.StrictNames = d.schedule.Needs(agent.Disks), d.run.plan.StrictNames
 	return d.withFsyncs(process)

@@ -2,6 +2,7 @@ package secrets
 
 import (
 	"bufio"
+	"bytes"
 	"encoding/json"
 	"errors"
 	"io"
@@ -58,4 +59,42 @@ func CopyLines(to io.Writer, from io.Reader, name string, replace func(string) s
 			return size, changed, writer.Flush() // which repeats the error
 		}
 	}
+}
+
+// maxHeldBytes is how much of an incomplete line a [Writer] holds back.
+const maxHeldBytes = 64 << 10
+
+// Writer hides values in the output of a program. It passes on whole lines, because one write may end inside a value.
+type Writer struct {
+	to     io.Writer
+	values Values
+	held   []byte
+}
+
+// NewWriter returns a writer that hides these values.
+func NewWriter(to io.Writer, values []string) *Writer {
+	w := &Writer{to: to}
+	for _, value := range values {
+		w.values.Add(value)
+	}
+	return w
+}
+
+func (w *Writer) Write(p []byte) (int, error) {
+	w.held = append(w.held, p...)
+	end := bytes.LastIndexByte(w.held, '\n') + 1
+	if len(w.held)-end > maxHeldBytes {
+		end = len(w.held)
+	}
+	return len(p), w.pass(end)
+}
+
+// Flush passes on an incomplete last line.
+func (w *Writer) Flush() error { return w.pass(len(w.held)) }
+
+func (w *Writer) pass(end int) error {
+	text := w.values.Hide(string(w.held[:end]))
+	w.held = append(w.held[:0], w.held[end:]...)
+	_, err := io.WriteString(w.to, text)
+	return err
 }

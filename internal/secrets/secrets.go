@@ -15,6 +15,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 )
@@ -144,6 +145,13 @@ func InUse() bool {
 	resolved.RLock()
 	defer resolved.RUnlock()
 	return len(resolved.values) > 0
+}
+
+// All returns the values of all resolved secrets, sorted, for an agent that keeps them out of a log.
+func All() []string {
+	resolved.RLock()
+	defer resolved.RUnlock()
+	return slices.Sorted(maps.Values(resolved.values))
 }
 
 // Files returns the secrets that were read from files, by path, for a child process that cannot read these files.

@@ -112,3 +112,16 @@ func TestRewriteCopiesWhatItChanges(t *testing.T) {
 		t.Error("data without a change was copied")
 	}
 }
+
+func TestAWriterHidesAValueThatArrivesInPieces(t *testing.T) {
+	var log strings.Builder
+	w := NewWriter(&log, []string{"swordfish"})
+	for _, piece := range []string{"a sword", "fish\nb swordfi", "sh"} {
+		if _, err := w.Write([]byte(piece)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := w.Flush(); err != nil || log.String() != "a REDACTED\nb REDACTED" {
+		t.Errorf("%q, %v", &log, err)
+	}
+}

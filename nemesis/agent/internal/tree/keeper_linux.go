@@ -14,6 +14,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/capsize-raft/capsize/internal/secrets"
 	"github.com/capsize-raft/capsize/nemesis/agent/clock"
 	"github.com/capsize-raft/capsize/nemesis/agent/internal/logfile"
 )
@@ -59,7 +60,11 @@ func keep() {
 	if spec.Leash {
 		go killAfter(os.Stdin)
 	}
-	finish := copyOutput(log, output)
+	hiding, to := secrets.NewWriter(log, spec.Secrets), io.Writer(log)
+	if len(spec.Secrets) > 0 { // only then are incomplete lines held back
+		to = hiding
+	}
+	finish := copyOutput(to, output)
 	for {
 		var status syscall.WaitStatus
 		if pid, err := syscall.Wait4(-1, &status, unix.WALL, nil); err == nil {
@@ -69,6 +74,7 @@ func keep() {
 		}
 	}
 	finish()
+	_ = hiding.Flush() // the log never fails
 	send(report{Cut: new(log.Finish())})
 }
 

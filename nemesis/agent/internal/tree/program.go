@@ -33,6 +33,7 @@ type Spec struct {
 	HookClock bool // hook the clocks of the first process before its first instruction
 	Leash     bool // kill the program when this process ends, even by SIGKILL
 	Keep      []clusters.LogRule
+	Secrets   []string // hidden in the log
 }
 
 // report is a message of a keeper. The first one has the first process or an error, the last one has Cut, and each of
