@@ -243,9 +243,8 @@ func (s *testsuite) addTest(n *Night, t *NightTest) {
 	case t.Outcome == NotRun:
 		c.Skipped = &skipped{Message: "not run"}
 	case t.Quarantined():
-		c.Skipped = &skipped{
-			Message: xmlText(fmt.Sprintf("quarantined until %s (%s), %s: %s", t.Quarantine.Until, t.Quarantine.Issue, t.Outcome, seen)),
-		}
+		c.Skipped = &skipped{Message: xmlText(
+			fmt.Sprintf("quarantined until %s (%s), %s: %s", t.Quarantine.Until, t.Quarantine.Issue, t.Outcome, seen))}
 	case t.bad():
 		c.Failure = what
 		s.Failures++
