@@ -64,7 +64,8 @@ func decisionOf(j *rundir.Judgement) decision {
 	if j.Status == rundir.StatusFailed {
 		return decision{Verdict: overall, Why: j.Headline, Failed: true, judgement: j}
 	}
-	first := j.Results[slices.IndexFunc(j.Results, func(r checkers.Result) bool { return r.Decides() == overall })]
+	decides := func(r checkers.Result) bool { return r.EffectiveVerdict() == overall }
+	first := j.Results[slices.IndexFunc(j.Results, decides)]
 	return decision{overall, first.Checker, first.Summary, overall == checkers.Invalid, j}
 }
 
