@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/lists"
 )
 
 // Agreement checks that the nodes have the same state after everything is healed: content, log, members, or other parts
@@ -156,13 +157,12 @@ func (d Difference) String() string {
 	values := slices.SortedFunc(maps.Keys(d.Held), func(a, b string) int {
 		return cmp.Or(cmp.Compare(len(d.Held[b]), len(d.Held[a])), cmp.Compare(d.Held[a][0], d.Held[b][0]))
 	})
-	var sides []string
-	for _, value := range values {
-		sides = append(sides, fmt.Sprintf("%q on %s", value, strings.Join(d.Held[value], ", ")))
-	}
+	sides := lists.Join(values, "; ", func(value string) string {
+		return fmt.Sprintf("%q on %s", value, strings.Join(d.Held[value], ", "))
+	})
 	who := "the nodes differ"
 	if d.Node != "" {
 		who = d.Node + " differs from itself"
 	}
-	return fmt.Sprintf("after the same change %d %s in %s: %s", d.At, who, d.Part, strings.Join(sides, "; "))
+	return fmt.Sprintf("after the same change %d %s in %s: %s", d.At, who, d.Part, sides)
 }

@@ -3,11 +3,11 @@ package checkers
 import (
 	"math"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers/invariants"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/lists"
 )
 
 // Breach is a fault that violates an assumption of Raft: a node has lost persisted data, or reads data that was never
@@ -58,11 +58,7 @@ func beyond(run *Run, r *Result) string {
 			return ""
 		}
 	}
-	var names []string
-	for _, breach := range byFaults(explaining) {
-		names = append(names, breach.String())
-	}
-	return strings.Join(names, " and ")
+	return lists.Join(byFaults(explaining), " and ", Breach.String)
 }
 
 // violation is the input of the decision whether a breach explains it.

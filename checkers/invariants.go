@@ -12,6 +12,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers/invariants"
 	"github.com/capsize-raft/capsize/checkers/tracefile"
+	"github.com/capsize-raft/capsize/internal/lists"
 )
 
 // Invariants checks the nodes' traces against Raft's invariants, I1 to I18 of package invariants. It leaves liveness
@@ -250,9 +251,5 @@ func (e *InvariantsEvidence) holes() []string {
 }
 
 func listed(list []invariants.Invariant) string {
-	var words []string
-	for _, i := range list {
-		words = append(words, fmt.Sprintf("%s (%s)", i, i.Name()))
-	}
-	return strings.Join(words, ", ")
+	return lists.Join(list, ", ", func(i invariants.Invariant) string { return fmt.Sprintf("%s (%s)", i, i.Name()) })
 }

@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/lists"
 )
 
 // Leaders checks election safety: at most one leader in a term (Raft paper, figure 3). Its sources are the nodes'
@@ -76,11 +77,10 @@ func (l *Leaders) Check(ctx context.Context, run *Run) Result {
 }
 
 func describeConflict(c LeaderConflict) string {
-	var who []string
-	for _, claim := range c.Claims {
-		who = append(who, fmt.Sprintf("%s (%s)", claim.Node, claim.Source))
-	}
-	return fmt.Sprintf("term %d had %d leaders: %s", c.Term, len(c.Claims), strings.Join(who, " and "))
+	who := lists.Join(c.Claims, " and ", func(claim Leadership) string {
+		return fmt.Sprintf("%s (%s)", claim.Node, claim.Source)
+	})
+	return fmt.Sprintf("term %d had %d leaders: %s", c.Term, len(c.Claims), who)
 }
 
 // claims holds, by term, the first claim of each node.

@@ -4,10 +4,10 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/lists"
 )
 
 // QuorumServes checks that the cluster serves while faults last: wherever they leave a connected quorum of running
@@ -91,7 +91,7 @@ func (e *ServingEvidence) judge(nodes int) Result {
 		s := slices.MaxFunc(e.Silent, func(a, b Silence) int { return int(a.To - a.From - b.To + b.From) })
 		result.Verdict = Invalid
 		result.Summary = fmt.Sprintf("%s of %d nodes were running and connected, but no operation succeeded for %s (%s to "+
-			"%s); the limit is %s", joined(s.Quorum), nodes, seconds(s.To-s.From), Clock(s.From), Clock(s.To), e.Bound)
+			"%s); the limit is %s", lists.And(s.Quorum), nodes, seconds(s.To-s.From), Clock(s.From), Clock(s.To), e.Bound)
 	case e.Judged > 0:
 		result.Summary = fmt.Sprintf("every connected quorum served within %s; the limit is %s", seconds(e.Slowest), e.Bound)
 	case e.Longest > e.Bound:
@@ -101,14 +101,6 @@ func (e *ServingEvidence) judge(nodes int) Result {
 			"limit, %s (at most %s)", e.Bound, seconds(e.Longest)), e)
 	}
 	return result
-}
-
-// joined lists names: "n1, n2 and n3".
-func joined(names []string) string {
-	if len(names) < 2 {
-		return strings.Join(names, "")
-	}
-	return strings.Join(names[:len(names)-1], ", ") + " and " + names[len(names)-1]
 }
 
 // quorumWatch follows the operations while one quorum must serve.

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/internal/lists"
 	"github.com/capsize-raft/capsize/nemesis"
 	"github.com/capsize-raft/capsize/nemesis/agent"
 	"github.com/capsize-raft/capsize/nemesis/control"
@@ -190,11 +191,7 @@ func (in *installedRelease) relocate(process clusters.Process, dir string) clust
 	if in.dir == "" || len(in.names) == 0 {
 		return process
 	}
-	quoted := make([]string, len(in.names))
-	for i, name := range in.names {
-		quoted[i] = regexp.QuoteMeta(name)
-	}
-	names := "(" + strings.Join(quoted, "|") + `)($|[^\w.-])`
+	names := "(" + lists.Join(in.names, "|", regexp.QuoteMeta) + `)($|[^\w.-])`
 	absolute := regexp.MustCompile(regexp.QuoteMeta(dir+"/") + names)
 	relative := regexp.MustCompile(`^(?:\./)?` + names)
 	to := path.Join(dir, in.dir) + "/${1}${2}"

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/internal/lists"
 )
 
 // Comparison compares systems under the same seeds, clients and faults.
@@ -44,11 +45,9 @@ func (c Compared) Verdicts() string {
 	for _, run := range c.Runs {
 		count[run.Verdict]++
 	}
-	var parts []string
-	for _, verdict := range slices.Sorted(maps.Keys(count)) {
-		parts = append(parts, fmt.Sprintf("%d %s", count[verdict], verdict))
-	}
-	return strings.Join(parts, ", ")
+	return lists.Join(slices.Sorted(maps.Keys(count)), ", ", func(verdict string) string {
+		return fmt.Sprintf("%d %s", count[verdict], verdict)
+	})
 }
 
 // Faults returns the names of all faults that took effect.

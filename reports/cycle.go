@@ -7,6 +7,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/lists"
 )
 
 // cycle is a diagram of a cycle of dependencies: the transactions below each other, an arrow down for each dependency,
@@ -131,11 +132,7 @@ func steps(op histories.Operation) string {
 		value = op.Input
 	}
 	list, _ := value.Micros()
-	var words []string
-	for _, m := range list {
-		words = append(words, microText(m, op.Type == histories.OK))
-	}
-	return strings.Join(words, "; ")
+	return lists.Join(list, "; ", func(m histories.Micro) string { return microText(m, op.Type == histories.OK) })
 }
 
 // microText writes a micro-operation, and the result of a read where it is known.

@@ -11,6 +11,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/checkers/invariants"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/lists"
 )
 
 // incident is a violation, or another event of the whole cluster that helps to read the timeline.
@@ -126,11 +127,7 @@ func (c leaderClaims) add(term uint64, node string, at time.Duration) {
 }
 
 func namesOf(claims []leaderClaim) string {
-	var names []string
-	for _, claim := range claims {
-		names = append(names, short(claim.node, 20))
-	}
-	return strings.Join(names, " and ")
+	return lists.Join(claims, " and ", func(claim leaderClaim) string { return short(claim.node, 20) })
 }
 
 // tracedNode returns the node of an event in a trace.

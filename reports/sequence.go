@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers/invariants"
+	"github.com/capsize-raft/capsize/internal/lists"
 )
 
 // sequence is a diagram of events: a vertical lane for each node, in order of time, and an arrow for each message that
@@ -29,12 +30,9 @@ func drawSequence(nodes []string, events []happening) *sequence {
 	if len(events) == 0 {
 		return nil
 	}
-	var lanes []string
-	for _, node := range nodes {
-		if slices.ContainsFunc(events, func(h happening) bool { return h.Node == node }) {
-			lanes = append(lanes, node)
-		}
-	}
+	lanes := lists.Filter(nodes, func(node string) bool {
+		return slices.ContainsFunc(events, func(h happening) bool { return h.Node == node })
+	})
 	for _, h := range events {
 		if !slices.Contains(lanes, h.Node) {
 			lanes = append(lanes, h.Node)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/lists"
 	"github.com/capsize-raft/capsize/reports/pictures"
 )
 
@@ -98,12 +99,7 @@ func faultsIn(faults []faultView, from, to time.Duration) string {
 }
 
 func leadersIn(stays []stay, from, to time.Duration) string {
-	var leaders []stay
-	for _, s := range stays {
-		if s.leads() && s.From < to && s.To > from {
-			leaders = append(leaders, s)
-		}
-	}
+	leaders := lists.Filter(stays, func(s stay) bool { return s.leads() && s.From < to && s.To > from })
 	slices.SortStableFunc(leaders, func(a, b stay) int { return cmp.Compare(a.Status.Term, b.Status.Term) })
 	var names []string
 	for _, s := range leaders {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/lists"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/raftnode/files/crashfs"
 	"github.com/capsize-raft/capsize/simulation/faults"
@@ -313,12 +314,7 @@ func (c *cluster) report(name string, status histories.Status) {
 
 // leaders returns the nodes that believe that they lead, the highest term first. The caller holds c.mu.
 func (c *cluster) leaders() []string {
-	var leaders []string
-	for _, name := range c.names {
-		if c.statuses[name].Role == "leader" {
-			leaders = append(leaders, name)
-		}
-	}
+	leaders := lists.Filter(c.names, func(name string) bool { return c.statuses[name].Role == "leader" })
 	slices.SortStableFunc(leaders, func(a, b string) int { return int(c.statuses[b].Term) - int(c.statuses[a].Term) })
 	return leaders
 }

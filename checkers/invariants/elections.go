@@ -6,6 +6,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/capsize-raft/capsize/internal/lists"
 )
 
 // Terms, votes and leaders: I1 to I5, I10, and the votes of I13.
@@ -258,18 +260,13 @@ func (c *Checker) finishElection(r *leadership) {
 		}
 	}
 	if !conf.quorum(voted) {
-		var silent []string
-		for _, voter := range r.event.Voters {
-			if !voted(voter) {
-				silent = append(silent, voter)
-			}
-		}
+		silent := lists.Filter(r.event.Voters, func(voter string) bool { return !voted(voter) })
 		if why := c.missingTraces(silent...); why != "" {
 			c.undecide(VoteQuorum, why)
 			return
 		}
 		c.violated(VoteQuorum, evidence, "%s became leader of term %d with the votes of %s, but %s.",
-			name, r.term, joinNames(r.event.Voters), c.missingQuorum(r, silent))
+			name, r.term, lists.And(r.event.Voters), c.missingQuorum(r, silent))
 	}
 	c.checks[VoteQuorum]++
 }
@@ -293,14 +290,6 @@ func (c *Checker) missingQuorum(r *leadership, silent []string) string {
 		return strings.Join(why, ", ") + fmt.Sprintf(", and the others are not a quorum of %s", conf)
 	}
 	return fmt.Sprintf("that is not a quorum of %s", conf)
-}
-
-// joinNames lists nodes in a sentence.
-func joinNames(nodes []string) string {
-	if last := len(nodes) - 1; last > 0 {
-		return strings.Join(nodes[:last], ", ") + " and " + nodes[last]
-	}
-	return strings.Join(nodes, "")
 }
 
 func (c *Checker) vote(voter, candidate string, term uint64) (at eventRef, sent bool) {

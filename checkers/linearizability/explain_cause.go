@@ -8,6 +8,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/lists"
 )
 
 // That a read returned an older value than it must is a fact. The conflicting operations do not show the
@@ -191,11 +192,9 @@ func (l *laterValues) byNode() string {
 		value := formatFound(last[node].Output)
 		nodes[value] = append(nodes[value], node)
 	}
-	var parts []string
-	for _, value := range slices.Sorted(maps.Keys(nodes)) {
-		parts = append(parts, fmt.Sprintf("%s on %s", value, strings.Join(nodes[value], ", ")))
-	}
-	return strings.Join(parts, " and ")
+	return lists.Join(slices.Sorted(maps.Keys(nodes)), " and ", func(value string) string {
+		return fmt.Sprintf("%s on %s", value, strings.Join(nodes[value], ", "))
+	})
 }
 
 // describeLater describes what was observed afterwards, where that does not decide the cause.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/lists"
 )
 
 // registerViolation explains in one sentence why a core of register operations has no linearization.
@@ -28,11 +29,8 @@ func (v *registerViolation) text() string {
 			return text
 		}
 	}
-	var parts []string
-	for _, op := range v.core {
-		parts = append(parts, describe(op))
-	}
-	return fmt.Sprintf("these %d operations have no linearization: %s", len(v.core), strings.Join(parts, "; "))
+	parts := lists.Join(v.core, "; ", describe)
+	return fmt.Sprintf("these %d operations have no linearization: %s", len(v.core), parts)
 }
 
 // valuesRepeat reports whether a value was written more than once.

@@ -9,6 +9,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers/linearizability/registers"
 	"github.com/capsize-raft/capsize/checkers/linearizability/search"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/lists"
 )
 
 // Orders finds a linearization of each key and verifies it with the model alone, which shares no code
@@ -26,12 +27,7 @@ func (c *Checker) Orders(ctx context.Context, run *checkers.Run, yield func(chec
 		case search.Illegal:
 			o.Verdict = checkers.Invalid
 		case search.Linearizable:
-			var operations []histories.Operation
-			for _, op := range k.operations {
-				if inOrder(op) {
-					operations = append(operations, op)
-				}
-			}
+			operations := lists.Filter(k.operations, inOrder)
 			order, found := c.order(b, operations, d.method)
 			if !found {
 				break

@@ -6,6 +6,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers/linearizability/search"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/lists"
 )
 
 // shrinker reduces a violated history to what a reader can follow. Each step leaves out only operations
@@ -221,11 +222,5 @@ func asRecorded(core, all []histories.Operation) []histories.Operation {
 	for _, op := range core {
 		wanted[op.Invoked] = true
 	}
-	var recorded []histories.Operation
-	for _, op := range all {
-		if wanted[op.Invoked] {
-			recorded = append(recorded, op)
-		}
-	}
-	return recorded
+	return lists.Filter(all, func(op histories.Operation) bool { return wanted[op.Invoked] })
 }

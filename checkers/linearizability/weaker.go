@@ -4,13 +4,13 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/checkers/consistency"
 	"github.com/capsize-raft/capsize/checkers/linearizability/search"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/lists"
 )
 
 // Models returns the models that are decided for an object, the strictest first.
@@ -32,11 +32,8 @@ func (o Object) Decides(model consistency.Model) error {
 	if slices.Contains(models, model) {
 		return nil
 	}
-	names := make([]string, len(models))
-	for i, m := range models {
-		names[i] = string(m)
-	}
-	return fmt.Errorf("consistency %s: want one of %s for a %s", model, strings.Join(names, ", "), o)
+	names := lists.Join(models, ", ", func(m consistency.Model) string { return string(m) })
+	return fmt.Errorf("consistency %s: want one of %s for a %s", model, names, o)
 }
 
 // promisesLess reports whether a history may be valid although it is not linearizable.

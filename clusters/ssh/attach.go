@@ -13,6 +13,7 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/clusters/remains"
+	"github.com/capsize-raft/capsize/internal/lists"
 )
 
 // Attach starts a program in the run's directory, in a separate session on the host's connection.
@@ -41,13 +42,10 @@ func (h *host) attach(argv []string) (*session, error) {
 		exited: make(chan struct{}),
 	}
 	h.mu.Unlock()
-	words := make([]string, len(argv))
-	for i, word := range argv {
-		words[i] = remains.Quote(word)
-	}
+	words := lists.Join(argv, " ", remains.Quote)
 	// Under sudo the shell does not lead its process group (field 5 of proc_pid_stat(5)).
 	err := h.start(&s.script, "group=$$; [ -r /proc/$$/stat ] && read -r _ _ _ _ group _ </proc/$$/stat; cd "+
-		remains.Quote(h.dir)+" && { echo $group > "+remains.Quote(s.pid)+"; exec "+strings.Join(words, " ")+"; }")
+		remains.Quote(h.dir)+" && { echo $group > "+remains.Quote(s.pid)+"; exec "+words+"; }")
 	if err != nil {
 		return nil, err
 	}

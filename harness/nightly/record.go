@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/lists"
 	"github.com/capsize-raft/capsize/reports"
 	"github.com/capsize-raft/capsize/reports/trends"
 )
@@ -175,12 +176,9 @@ func (j *job) compare() error {
 // compare finds measurements that were worse in a nightly run and the one before than in those
 // before them. Only nightly runs on the same machine with the same parallelism count.
 func compare(r *reports.Night, nights []storedNight) {
-	var alike []storedNight
-	for _, night := range nights {
-		if night.Machine == r.Machine && night.Parallel == r.Parallel {
-			alike = append(alike, night)
-		}
-	}
+	alike := lists.Filter(nights, func(night storedNight) bool {
+		return night.Machine == r.Machine && night.Parallel == r.Parallel
+	})
 	alike = alike[max(0, len(alike)-maxEarlier):]
 	r.Worse = nil
 	judged := 0

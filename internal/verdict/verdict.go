@@ -11,6 +11,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/lists"
 	"github.com/capsize-raft/capsize/internal/rundir"
 	"github.com/capsize-raft/capsize/reports"
 )
@@ -197,11 +198,7 @@ func lossesFirst(losses []checkers.Loss, problems []rundir.Problem) (all []rundi
 }
 
 func joinLosses(losses []checkers.Loss) string {
-	names := make([]string, len(losses))
-	for i, loss := range losses {
-		names[i] = loss.String()
-	}
-	return strings.Join(names, ", ")
+	return lists.Join(losses, ", ", checkers.Loss.String)
 }
 
 // demoteConsequences turns those problems of an invalid run into notes that a faulty system explains: it can keep the

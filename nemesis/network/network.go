@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/internal/lists"
 	"github.com/capsize-raft/capsize/nemesis/agent"
 	"github.com/capsize-raft/capsize/nemesis/control"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
@@ -218,11 +219,7 @@ func (n *Network) verify(ctx context.Context) ([]string, error) {
 }
 
 func listPairs(pairs []agent.Pair) string {
-	arrows := make([]string, len(pairs))
-	for i, pair := range pairs {
-		arrows[i] = pair.From + "->" + pair.To
-	}
-	return strings.Join(arrows, ", ")
+	return lists.Join(pairs, ", ", func(pair agent.Pair) string { return pair.From + "->" + pair.To })
 }
 
 // describeDropped returns what was dropped of each of the pairs.

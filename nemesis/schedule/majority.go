@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/capsize-raft/capsize/internal/faultspec"
+	"github.com/capsize-raft/capsize/internal/lists"
 )
 
 // MajorityWorks reports whether some majority of the nodes can work together under the active steps: there is a node
@@ -26,7 +27,7 @@ func MajorityWorks(nodes []string, active []Planned) bool {
 
 // reached returns the nodes that are up and exchange messages with a node, itself included.
 func reached(node string, nodes []string, cut map[faultspec.Pair]bool, down map[string]bool) []string {
-	return filter(nodes, func(other string) bool {
+	return lists.Filter(nodes, func(other string) bool {
 		return other == node || !down[other] &&
 			!cut[faultspec.Pair{From: node, To: other}] && !cut[faultspec.Pair{From: other, To: node}]
 	})

@@ -6,6 +6,8 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strings"
+
+	"github.com/capsize-raft/capsize/internal/lists"
 )
 
 // Roles that a target can name. Any other target is a list of names, joined by commas.
@@ -67,7 +69,7 @@ func resolve(target string, view View, random *rand.Rand) ([]string, error) {
 		}
 		return view.choose(Without(nodes, []string{view.Leader}), min(1, len(nodes)-1), random), nil
 	case Spare:
-		spare := filter(nodes, func(node string) bool { return canSpare(node, view) })
+		spare := lists.Filter(nodes, func(node string) bool { return canSpare(node, view) })
 		if len(spare) == 0 {
 			return nil, ErrNoSpare
 		}
@@ -94,12 +96,12 @@ func resolve(target string, view View, random *rand.Rand) ([]string, error) {
 		return chooseMarked(view, func(p Planned) []string { return p.Learners }, errNoLearner, random)
 	}
 	named := strings.Split(target, ",")
-	return filter(nodes, func(node string) bool { return slices.Contains(named, node) }), nil
+	return lists.Filter(nodes, func(node string) bool { return slices.Contains(named, node) }), nil
 }
 
 // chooseMarked returns a random node that an active step has marked, or the error none.
 func chooseMarked(view View, marked func(Planned) []string, none error, random *rand.Rand) ([]string, error) {
-	candidates := filter(view.Nodes, func(node string) bool {
+	candidates := lists.Filter(view.Nodes, func(node string) bool {
 		return slices.ContainsFunc(view.Active, func(p Planned) bool { return slices.Contains(marked(p), node) })
 	})
 	if len(candidates) == 0 {
@@ -116,10 +118,10 @@ func (v View) isDown(node string) bool {
 // choose returns n random nodes. It takes nodes that are down only if there are no others, since most faults have no
 // effect on them.
 func (v View) choose(nodes []string, n int, random *rand.Rand) []string {
-	up := filter(nodes, func(node string) bool { return !v.isDown(node) })
+	up := lists.Filter(nodes, func(node string) bool { return !v.isDown(node) })
 	chosen := Choose(up, min(n, len(up)), random)
 	chosen = append(chosen, Choose(Without(nodes, up), n-len(chosen), random)...)
-	return filter(nodes, func(node string) bool { return slices.Contains(chosen, node) })
+	return lists.Filter(nodes, func(node string) bool { return slices.Contains(chosen, node) })
 }
 
 // Choose returns n random nodes, in their order.
@@ -135,17 +137,7 @@ func Choose(nodes []string, n int, random *rand.Rand) []string {
 
 // Without returns the nodes that are not among the others.
 func Without(nodes, others []string) []string {
-	return filter(nodes, func(node string) bool { return !slices.Contains(others, node) })
-}
-
-func filter(nodes []string, keep func(string) bool) []string {
-	var kept []string
-	for _, node := range nodes {
-		if keep(node) {
-			kept = append(kept, node)
-		}
-	}
-	return kept
+	return lists.Filter(nodes, func(node string) bool { return !slices.Contains(others, node) })
 }
 
 // validateTarget checks a target against the nodes. An empty target is the fault's default.

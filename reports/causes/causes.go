@@ -14,6 +14,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/checkers/invariants"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/lists"
 )
 
 // Cause is the likely cause of a run's violations.
@@ -127,12 +128,9 @@ func (r *Run) findings(result checkers.Result) (found []Cause) {
 
 // twoLeaders has the time at which a second node reported that it leads the term.
 func (r *Run) twoLeaders(conflict checkers.LeaderConflict) Cause {
-	var nodes []string
-	for _, claim := range conflict.Claims {
-		nodes = append(nodes, claim.Node)
-	}
+	nodes := lists.Join(conflict.Claims, " and ", func(claim checkers.Leadership) string { return claim.Node })
 	c := Cause{
-		Text:      fmt.Sprintf("%s were leaders of the same term %d.", strings.Join(nodes, " and "), conflict.Term),
+		Text:      fmt.Sprintf("%s were leaders of the same term %d.", nodes, conflict.Term),
 		Certainty: "proven by the nodes' own reports", LookAt: places[invariants.ElectionSafety], At: Untimed,
 	}
 	first := ""

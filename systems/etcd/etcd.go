@@ -16,6 +16,7 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/lists"
 	"github.com/capsize-raft/capsize/systems"
 	"github.com/capsize-raft/capsize/systems/internal/release"
 	"github.com/capsize-raft/capsize/systems/internal/web"
@@ -163,10 +164,7 @@ func (s *System) Process(c clusters.Cluster, node string) clusters.Process {
 // process returns the command line of a node of a new or an existing cluster with these members.
 func (s *System) process(c clusters.Cluster, node string, members []string, state string) clusters.Process {
 	dir := c.Host(node).Dir()
-	var initial []string
-	for _, peer := range members {
-		initial = append(initial, peer+"="+peerURL(c, peer))
-	}
+	initial := lists.Join(members, ",", func(peer string) string { return peer + "=" + peerURL(c, peer) })
 	client, peer := "http://"+c.Listen(node, clientPort), peerURL(c, node)
 	env := []string{"ETCD_VERIFY=all"} // its own assertions, since 3.6; a node that violates one panics
 	if s.servesFailpoints {
@@ -178,7 +176,7 @@ func (s *System) process(c clusters.Cluster, node string, members []string, stat
 			path.Join(dir, program), "--name", node, "--data-dir", path.Join(dir, dataDir),
 			"--listen-client-urls", client, "--advertise-client-urls", client,
 			"--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer,
-			"--initial-cluster", strings.Join(initial, ","), "--initial-cluster-state", state,
+			"--initial-cluster", initial, "--initial-cluster-state", state,
 			"--logger", "zap", "--log-outputs", "stderr",
 		}, s.arguments...),
 	}

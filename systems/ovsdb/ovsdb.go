@@ -24,6 +24,7 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/lists"
 	"github.com/capsize-raft/capsize/systems"
 	"github.com/capsize-raft/capsize/systems/internal/release"
 )
@@ -157,11 +158,7 @@ func (s *System) Process(c clusters.Cluster, node string) clusters.Process {
 
 // quoted quotes words for a shell.
 func quoted(words []string) string {
-	var b strings.Builder
-	for _, word := range words {
-		b.WriteString(" '" + strings.ReplaceAll(word, "'", `'\''`) + "'")
-	}
-	return b.String()
+	return lists.Join(words, "", func(word string) string { return " '" + strings.ReplaceAll(word, "'", `'\''`) + "'" })
 }
 
 // Open returns a client that talks only to node.

@@ -12,6 +12,7 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/lists"
 	"github.com/capsize-raft/capsize/systems"
 	"github.com/capsize-raft/capsize/systems/internal/web"
 )
@@ -74,11 +75,8 @@ func (s *System) Files(context.Context) ([]clusters.File, error) {
 
 // Process returns the command line of a node.
 func (s *System) Process(c clusters.Cluster, node string) clusters.Process {
-	var peers []string
-	for _, peer := range c.Nodes() {
-		peers = append(peers, peer+"="+c.Listen(peer, peerPort))
-	}
-	return s.process(c, node, "--peers", strings.Join(peers, ","))
+	peers := lists.Join(c.Nodes(), ",", func(peer string) string { return peer + "=" + c.Listen(peer, peerPort) })
+	return s.process(c, node, "--peers", peers)
 }
 
 // process returns the command line of a node that finds the other nodes by the flag origin.
@@ -147,13 +145,10 @@ func (s *System) State(ctx context.Context, c clusters.Cluster, node string) (hi
 	if err := s.call(ctx, c, node, http.MethodGet, "/v1/state", nil, &status); err != nil {
 		return histories.State{}, fmt.Errorf("state of %s: %w", node, err)
 	}
-	var members []string
-	for _, m := range status.Members {
-		members = append(members, m.String())
-	}
+	members := lists.Join(status.Members, ", ", member.String)
 	return histories.State{At: status.Applied, Parts: map[string]string{
 		"log": status.Log, "digest of changes": status.Digest, "content": status.Content,
-		"members": strings.Join(members, ", "),
+		"members": members,
 	}}, nil
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/anishathalye/porcupine"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/lists"
 )
 
 // The states of these models are text: the elements of a list in order of time, those of a set in ascending
@@ -47,11 +48,7 @@ func describeState(s any) string {
 
 // text writes elements as in a state.
 func text(elements []int64) string {
-	words := make([]string, len(elements))
-	for i, element := range elements {
-		words[i] = strconv.FormatInt(element, 10)
-	}
-	return strings.Join(words, " ")
+	return lists.Join(elements, " ", func(element int64) string { return strconv.FormatInt(element, 10) })
 }
 
 func with(state string, element int64) string {

@@ -13,6 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/capsize-raft/capsize/internal/lists"
 	"github.com/capsize-raft/capsize/nemesis/agent/internal/tree"
 )
 
@@ -261,12 +262,7 @@ func (l *Limiter) lift(resource Resource) error {
 		l.duty, l.undo.Stopped = nil, false
 	}
 	if limit, is := rlimits[resource]; is {
-		var these []Previous
-		for _, previous := range l.undo.Rlimits {
-			if previous.Resource == limit.number {
-				these = append(these, previous)
-			}
-		}
+		these := lists.Filter(l.undo.Rlimits, func(previous Previous) bool { return previous.Resource == limit.number })
 		if err := raise(l.leader, these); err != nil {
 			return err
 		}

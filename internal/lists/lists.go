@@ -1,0 +1,32 @@
+// Package lists has the operations on slices for which the packages slices and strings have no function.
+package lists
+
+import "strings"
+
+// Filter returns a new slice with the elements for which keep returns true, or nil if there are none.
+func Filter[E any](list []E, keep func(E) bool) []E {
+	var kept []E
+	for _, element := range list {
+		if keep(element) {
+			kept = append(kept, element)
+		}
+	}
+	return kept
+}
+
+// Join formats each element, and places the separator between the texts.
+func Join[E any](list []E, separator string, format func(E) string) string {
+	texts := make([]string, len(list))
+	for i, element := range list {
+		texts[i] = format(element)
+	}
+	return strings.Join(texts, separator)
+}
+
+// And enumerates names as in a sentence: "n1, n2 and n3".
+func And(names []string) string {
+	if last := len(names) - 1; last > 0 {
+		return strings.Join(names[:last], ", ") + " and " + names[last]
+	}
+	return strings.Join(names, "")
+}

@@ -1,0 +1,35 @@
+package lists
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+)
+
+func TestFilterKeepsTheOrderAndLeavesItsArgument(t *testing.T) {
+	even := func(n int) bool { return n%2 == 0 }
+	list := []int{4, 1, 2}
+	if got := Filter(list, even); !slices.Equal(got, []int{4, 2}) || !slices.Equal(list, []int{4, 1, 2}) {
+		t.Errorf("got %v, and the argument is %v", got, list)
+	}
+	if got := Filter([]int{1}, even); got != nil {
+		t.Errorf("got %#v, want nil", got)
+	}
+}
+
+func TestJoinFormatsEachElement(t *testing.T) {
+	for want, list := range map[string][]int{"": nil, "1": {1}, "1; 2; 3": {1, 2, 3}} {
+		if got := Join(list, "; ", strconv.Itoa); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
+
+func TestAndEnumeratesNames(t *testing.T) {
+	for names, want := range map[string]string{"": "", "a": "a", "a b": "a and b", "a b c": "a, b and c"} {
+		if got := And(strings.Fields(names)); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
