@@ -1,6 +1,7 @@
 package checkers
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -44,9 +45,7 @@ func (s serving) continues(before serving) bool {
 }
 
 func newQuorums(run *Run, copies int, partial bool) *quorums {
-	if copies == 0 {
-		copies = len(run.Nodes)
-	}
+	copies = cmp.Or(copies, len(run.Nodes))
 	return &quorums{
 		nodes: run.Nodes, effects: run.Faults, copies: min(copies, len(run.Nodes)), partial: partial,
 		faults: make(map[int]*histories.Event), exited: make(map[string]bool), mixed: make(map[string]bool),

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"bytes"
+	"cmp"
 	"encoding"
 	"errors"
 	"fmt"
@@ -215,9 +216,7 @@ var configFiles = []string{"capsize.yaml", "capsize.yml"}
 // CAPSIZE_CONFIG, or one of configFiles.
 func readConfig(flags *pflag.FlagSet, v *viper.Viper, keys map[string]bool) (string, error) {
 	path, _ := flags.GetString("config")
-	if path == "" {
-		path = os.Getenv(envPrefix + "_CONFIG")
-	}
+	path = cmp.Or(path, os.Getenv(envPrefix+"_CONFIG"))
 	if path == "" {
 		existing := slices.DeleteFunc(slices.Clone(configFiles), func(name string) bool {
 			_, err := os.Stat(name)
@@ -289,10 +288,7 @@ func checkEnvironment(keys map[string]bool) error {
 
 // unknown adds to a message the name that was probably meant, or all names.
 func unknown(message, name string, known []string) error {
-	suggestion := suggest([]string{name}, known)
-	if suggestion == "" {
-		suggestion = "; want one of " + strings.Join(known, ", ")
-	}
+	suggestion := cmp.Or(suggest([]string{name}, known), "; want one of "+strings.Join(known, ", "))
 	return &harness.UsageError{Reason: message + suggestion}
 }
 

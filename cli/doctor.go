@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -86,10 +87,7 @@ func writeSupport(out io.Writer, cluster string, faults []schedule.FaultSupport)
 	table := tabwriter.NewWriter(&text, 0, 4, 2, ' ', 0)
 	fmt.Fprintln(table, "FAULT\tPARAMETERS\tWORKS\tHOW, OR WHY NOT")
 	for _, f := range faults {
-		answer, how := "yes", f.How
-		if how == "" {
-			how = "signals of the parent process"
-		}
+		answer, how := "yes", cmp.Or(f.How, "signals of the parent process")
 		if !f.Works {
 			answer, how = "no", f.Why
 		} else {

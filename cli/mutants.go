@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"path/filepath"
@@ -37,9 +38,7 @@ failed.`,
 			if err != nil {
 				return fmt.Errorf("build the mutants: %w", err)
 			}
-			if corpus == "" {
-				corpus = filepath.Join(root, "ci", "mutants")
-			}
+			corpus = cmp.Or(corpus, filepath.Join(root, "ci", "mutants"))
 			all, err := mutants.Load(corpus, names)
 			if err != nil {
 				return err

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -33,9 +34,7 @@ func webhook(cmd *cobra.Command) (*url.URL, error) {
 	if err != nil {
 		return nil, err
 	}
-	if text == "" {
-		text = os.Getenv(notifyVariable)
-	}
+	text = cmp.Or(text, os.Getenv(notifyVariable))
 	if text == "" {
 		return nil, nil
 	}

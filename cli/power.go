@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -107,9 +108,7 @@ func (f *powerFlags) power(cmd *cobra.Command, names []string) (*mutants.Power, 
 	if err != nil {
 		return nil, fmt.Errorf("build the mutants: %w", err)
 	}
-	if f.patches == "" {
-		f.patches = filepath.Join(root, "ci", "mutants")
-	}
+	f.patches = cmp.Or(f.patches, filepath.Join(root, "ci", "mutants"))
 	patches, err := filepath.Abs(f.patches) // simulations run in another directory
 	if err != nil {
 		return nil, fmt.Errorf("find the mutants: %w", err)
@@ -121,7 +120,7 @@ func (f *powerFlags) power(cmd *cobra.Command, names []string) (*mutants.Power, 
 	progress := cmd.ErrOrStderr()
 	power := &mutants.Power{
 		Corpus: corpus, Root: root, Runs: f.runs, Seed: f.seed, Seeds: f.seeds, Real: f.real, Budget: f.budget,
-		Parallel: f.parallel, Out: io.Discard,
+		Parallel: cmp.Or(f.parallel, runtime.GOMAXPROCS(0)), Out: io.Discard,
 		Progress: func(done int, m reports.Mutant) {
 			if isTerminal(progress) {
 				fmt.Fprintf(progress, "\r\033[K%d of %d: %s", done, len(corpus), m.Name)
@@ -129,9 +128,6 @@ func (f *powerFlags) power(cmd *cobra.Command, names []string) (*mutants.Power, 
 				fmt.Fprintf(progress, "%d of %d: %s\n", done, len(corpus), m.String())
 			}
 		},
-	}
-	if power.Parallel == 0 {
-		power.Parallel = runtime.GOMAXPROCS(0)
 	}
 	if f.detail {
 		power.Out = progress

@@ -4,7 +4,9 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"maps"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -58,10 +60,7 @@ func (s *Sessions) Add(end func() error) *Session {
 // Close closes the sessions that are still open.
 func (s *Sessions) Close() error {
 	s.mu.Lock()
-	var open []*Session
-	for session := range s.open {
-		open = append(open, session)
-	}
+	open := slices.Collect(maps.Keys(s.open))
 	s.mu.Unlock()
 	var problems []error
 	for _, session := range open {

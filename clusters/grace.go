@@ -11,10 +11,8 @@ import (
 func WithGrace(parent context.Context, grace, timeout time.Duration) (ctx context.Context, cancel context.CancelFunc) {
 	detached, end := context.WithCancelCause(context.WithoutCancel(parent))
 	stop := context.AfterFunc(parent, func() {
-		timer := time.NewTimer(grace)
-		defer timer.Stop()
 		select {
-		case <-timer.C:
+		case <-time.After(grace):
 			end(fmt.Errorf("the run was interrupted %s ago", grace))
 		case <-detached.Done():
 		}

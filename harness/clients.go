@@ -10,6 +10,7 @@ import (
 	"github.com/capsize-raft/capsize/harness/clients"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/clientloop"
+	"github.com/capsize-raft/capsize/internal/wait"
 	"github.com/capsize-raft/capsize/systems"
 	"github.com/capsize-raft/capsize/workloads"
 )
@@ -48,12 +49,10 @@ func (p *clientPool) readFinal(ctx context.Context, timeout time.Duration) error
 	if err := p.loop.ReadFinal(ctx, p.clock, p.open, timeout); err != nil || !p.d.run.plan.promisesEventual() {
 		return err
 	}
-	select {
-	case <-ctx.Done():
+	if !wait.Sleep(ctx, consistency.Convergence) {
 		return nil
-	case <-time.After(consistency.Convergence):
-		return p.loop.ReadFinal(ctx, p.clock, p.open, timeout)
 	}
+	return p.loop.ReadFinal(ctx, p.clock, p.open, timeout)
 }
 
 func (p *Plan) promisesEventual() bool {

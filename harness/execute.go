@@ -1,6 +1,7 @@
 package harness
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -140,10 +141,7 @@ func (r *run) pauseForInspection(ctx context.Context, injector *nemesis.Nemesis)
 	if r.plan.Hold == 0 {
 		return
 	}
-	active := strings.Join(injector.Active(), ", ")
-	if active == "" {
-		active = "none"
-	}
+	active := cmp.Or(strings.Join(injector.Active(), ", "), "none")
 	r.progress.Say("holding the cluster for %s (active faults: %s); press Ctrl-C to continue", r.plan.Hold, active)
 	control.Sleep(ctx, r.plan.Hold)
 }

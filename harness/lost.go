@@ -1,6 +1,7 @@
 package harness
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -29,9 +30,7 @@ func (d *deployment) lost(node string, err error) {
 	e := r.recorder.Record(histories.Event{
 		Process: histories.Observer, Type: histories.Info, F: histories.Lost, Node: node, Error: err.Error(), Since: since,
 	})
-	if since == 0 {
-		since = e.Time
-	}
+	since = cmp.Or(since, e.Time)
 	if !r.markLost(node, since) {
 		r.progress.Say("%s: %v", node, err)
 		return // a consequence of the first loss

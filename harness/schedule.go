@@ -1,6 +1,7 @@
 package harness
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 
@@ -18,12 +19,8 @@ func (p *Plan) faults() (nemesis.Schedule, error) {
 			return planned, &UsageError{"schedule", p.Schedule, err.Error()}
 		}
 		planned = loaded
-		if planned.Seed == 0 {
-			planned.Seed = p.Seed
-		}
-		if planned.OutageLimit == 0 {
-			planned.OutageLimit = p.OutageLimit
-		}
+		planned.Seed = cmp.Or(planned.Seed, p.Seed)
+		planned.OutageLimit = cmp.Or(planned.OutageLimit, p.OutageLimit)
 	case !p.Faultless():
 		planned.Random = []nemesis.RandomSteps{
 			{From: p.randomFaults(), Interval: p.NemesisInterval, Overlap: p.NemesisOverlap, Swarm: p.Swarm},

@@ -10,6 +10,7 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters/ssh"
 	"github.com/capsize-raft/capsize/clusters/ssh/openssh"
+	"github.com/capsize-raft/capsize/internal/files"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/systems"
 	"github.com/capsize-raft/capsize/workloads"
@@ -257,10 +258,5 @@ func validDurations(durations ...duration) error {
 
 // validName reports whether s can be a path element and a part of a container's name.
 func validName(s string) bool {
-	for _, r := range s {
-		if !strings.ContainsRune("abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-", r) {
-			return false
-		}
-	}
-	return s != "" && s[0] != '.' && len(s) <= 100
+	return files.SafeName(s, "._-", '_') == s && s != "" && s[0] != '.' && len(s) <= 100
 }

@@ -2,6 +2,7 @@ package histories
 
 import (
 	"fmt"
+	"maps"
 	"time"
 )
 
@@ -153,11 +154,7 @@ func (v *validator) remember(process int) *client {
 // removeIdle removes the processes without an open operation. The next removal is when the map has grown
 // by as many clients as remain now, so that an event takes constant time on average.
 func (v *validator) removeIdle() {
-	for process, c := range v.clients {
-		if !c.open {
-			delete(v.clients, process)
-		}
-	}
+	maps.DeleteFunc(v.clients, func(_ int, c *client) bool { return !c.open })
 	v.most = maxClients + 2*len(v.clients)
 	v.recent = [recentClients]*client{}
 }

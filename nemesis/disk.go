@@ -1,6 +1,7 @@
 package nemesis
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -111,9 +112,7 @@ func sumRuleStats(met map[string]disk.RuleStats, rules []disk.Rule) disk.RuleSta
 	for _, rule := range rules {
 		one := met[rule.ID]
 		sum.Matched, sum.Fired = sum.Matched+one.Matched, sum.Fired+one.Fired
-		if one.Path != "" {
-			sum.Path = one.Path
-		}
+		sum.Path = cmp.Or(one.Path, sum.Path)
 	}
 	return sum
 }

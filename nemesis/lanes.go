@@ -41,11 +41,9 @@ func (l lanes) follow(step Step) (before <-chan struct{}, over func()) {
 // not if ctx has ended, or after KeepActive.
 func (n *Nemesis) awaitTurn(ctx context.Context, before <-chan struct{}) bool {
 	if before != nil {
-		limit := time.NewTimer(laneLimit)
-		defer limit.Stop()
 		select {
 		case <-before:
-		case <-limit.C:
+		case <-time.After(laneLimit):
 		case <-n.kept:
 		case <-ctx.Done():
 		}

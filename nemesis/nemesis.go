@@ -14,6 +14,7 @@
 package nemesis
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -97,12 +98,8 @@ type activeStep struct {
 
 // New returns a Nemesis. The schedule must be valid for these nodes.
 func New(config Config) *Nemesis {
-	if config.Schedule.Seed == 0 {
-		config.Schedule.Seed = config.Seed
-	}
-	if config.ReadyLimit == 0 {
-		config.ReadyLimit = readyLimit
-	}
+	config.Schedule.Seed = cmp.Or(config.Schedule.Seed, config.Seed)
+	config.ReadyLimit = cmp.Or(config.ReadyLimit, readyLimit)
 	if config.Say == nil {
 		config.Say = func(string, ...any) {}
 	}

@@ -1,6 +1,7 @@
 package reports
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"time"
@@ -49,9 +50,7 @@ func (f *faultView) note(e *histories.Event) {
 	if len(fault.Nodes) > 0 {
 		f.Nodes = fault.Nodes
 	}
-	if fault.Detail != "" {
-		f.Detail = fault.Detail
-	}
+	f.Detail = cmp.Or(fault.Detail, f.Detail)
 	for _, line := range fault.Proof {
 		f.Proof = append(f.Proof, string(fault.Phase)+": "+short(line, 500))
 	}

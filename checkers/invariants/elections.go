@@ -343,10 +343,8 @@ func (c *Checker) complete(r, before *leadership) {
 		own = c.versions.ancestor(r.event.Last, r.last, at)
 	}
 	if own == unknown || before.version == unknown {
-		why := c.missingTraces(r.event.Node, committed.Node)
-		if why == "" {
-			why = "the log of " + r.event.Node + " at its election is unknown"
-		}
+		why := cmp.Or(c.missingTraces(r.event.Node, committed.Node),
+			"the log of "+r.event.Node+" at its election is unknown")
 		c.undecide(LeaderCompleteness, why)
 		return
 	}

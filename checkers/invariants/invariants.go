@@ -22,6 +22,7 @@ package invariants
 
 import (
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 )
@@ -300,12 +301,9 @@ func (c *Checker) missingTraces(nodes ...string) string {
 
 // allNodes returns all nodes with a trace or in a configuration, sorted.
 func (c *Checker) allNodes() []string {
-	var names []string
+	names := slices.Collect(maps.Keys(c.voters))
 	for _, n := range c.nodes {
 		names = append(names, n.name)
-	}
-	for voter := range c.voters {
-		names = append(names, voter)
 	}
 	slices.Sort(names)
 	return slices.Compact(names)

@@ -17,6 +17,7 @@ package kafka
 
 import (
 	"context"
+	"maps"
 	"slices"
 
 	"github.com/capsize-raft/capsize/checkers"
@@ -166,10 +167,7 @@ func (l *log) put(e entry) {
 
 // number gives each message its place in the log, without the gaps between offsets.
 func (l *log) number() {
-	for offset := range l.at {
-		l.offsets = append(l.offsets, offset)
-	}
-	slices.Sort(l.offsets)
+	l.offsets = slices.Sorted(maps.Keys(l.at))
 	for i, offset := range l.offsets {
 		for _, message := range l.at[offset] {
 			if _, before := l.index[message]; !before {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -60,12 +61,7 @@ func (b *budget) begin() (ctx context.Context, done func()) {
 	return ctx, func() {
 		b.mu.Lock()
 		defer b.mu.Unlock()
-		for i, other := range b.running {
-			if other == s {
-				b.running = append(b.running[:i], b.running[i+1:]...)
-				break
-			}
-		}
+		b.running = slices.DeleteFunc(b.running, func(other *searching) bool { return other == s })
 		end(nil)
 	}
 }

@@ -1,6 +1,7 @@
 package transactions
 
 import (
+	"cmp"
 	"runtime/debug"
 	"slices"
 )
@@ -110,7 +111,7 @@ func (c *check) byCall() []int32 {
 			calls = append(calls, int32(t))
 		}
 	}
-	slices.SortStableFunc(calls, func(a, b int32) int { return compare(c.txns[a].Call, c.txns[b].Call) })
+	slices.SortStableFunc(calls, func(a, b int32) int { return cmp.Compare(c.txns[a].Call, c.txns[b].Call) })
 	return calls
 }
 
@@ -120,7 +121,7 @@ func (c *check) byCall() []int32 {
 func (c *check) realtimeEdges() {
 	calls := c.byCall()
 	returns := slices.Clone(calls)
-	slices.SortStableFunc(returns, func(a, b int32) int { return compare(c.returned(a), c.returned(b)) })
+	slices.SortStableFunc(returns, func(a, b int32) int { return cmp.Compare(c.returned(a), c.returned(b)) })
 	now, used := none, true // the last node, and whether a transaction was called after it was added
 	for _, t := range calls {
 		for len(returns) > 0 && c.returned(returns[0]) < c.txns[t].Call {
@@ -150,10 +151,7 @@ func (c *check) search(least uint8, levels ...level) {
 		return
 	}
 	// One graph for all components: no cycle connects two of them.
-	place := make([]int32, c.nodes)
-	for v := range place {
-		place[v] = none
-	}
+	place := slices.Repeat([]int32{none}, int(c.nodes))
 	var inside []int32
 	for _, nodes := range components {
 		for _, v := range nodes {

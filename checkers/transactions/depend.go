@@ -1,6 +1,7 @@
 package transactions
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 )
@@ -232,20 +233,14 @@ func (c *check) registerWriters(k int32) []sink {
 // sortReadings sorts by version and transaction, and removes duplicates.
 func sortReadings(read []reading) []reading {
 	slices.SortFunc(read, func(a, b reading) int {
-		if a.version != b.version {
-			return int(a.version) - int(b.version)
-		}
-		return int(a.txn) - int(b.txn)
+		return cmp.Or(cmp.Compare(a.version, b.version), cmp.Compare(a.txn, b.txn))
 	})
 	return slices.Compact(read)
 }
 
 func distinctSources(sources []source) []source {
 	slices.SortFunc(sources, func(a, b source) int {
-		if a.txn != b.txn {
-			return int(a.txn) - int(b.txn)
-		}
-		return int(a.kind) - int(b.kind)
+		return cmp.Or(cmp.Compare(a.txn, b.txn), cmp.Compare(a.kind, b.kind))
 	})
 	return slices.Compact(sources)
 }

@@ -161,7 +161,9 @@ func (c *check) indexValues(key *keyIndex) {
 	for i, w := range key.writes {
 		key.byValue[i] = version{w, c.value(w)}
 	}
-	slices.SortFunc(key.byValue, func(a, b version) int { return cmp.Or(compare(a.value, b.value), int(a.write-b.write)) })
+	slices.SortFunc(key.byValue, func(a, b version) int {
+		return cmp.Or(cmp.Compare(a.value, b.value), int(a.write-b.write))
+	})
 	c.step(len(key.writes))
 	for i := 1; i < len(key.byValue); i++ {
 		if first, again := key.byValue[i-1], key.byValue[i]; first.value == again.value {

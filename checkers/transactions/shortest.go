@@ -1,6 +1,7 @@
 package transactions
 
 import (
+	"cmp"
 	"math"
 	"slices"
 )
@@ -74,7 +75,7 @@ func (c *check) starts(g *csr, nodes []int32) []int32 {
 		}
 		starts = append(starts, s)
 	}
-	slices.SortStableFunc(starts, func(a, b start) int { return compare(b.back, a.back) })
+	slices.SortStableFunc(starts, func(a, b start) int { return cmp.Compare(b.back, a.back) })
 	list := make([]int32, len(starts))
 	for i := range starts {
 		list[i] = starts[i].node

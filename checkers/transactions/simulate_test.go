@@ -1,6 +1,7 @@
 package transactions
 
 import (
+	"cmp"
 	"maps"
 	"math/rand/v2"
 	"slices"
@@ -105,7 +106,7 @@ func simulate(p plan, rng *rand.Rand) []Txn {
 		c.txn.Return = s.tick()
 		s.end(c)
 	}
-	slices.SortFunc(s.history, func(a, b Txn) int { return compare(a.Call, b.Call) })
+	slices.SortFunc(s.history, func(a, b Txn) int { return cmp.Compare(a.Call, b.Call) })
 	for i := range s.history {
 		s.history[i].ID = i
 	}

@@ -23,6 +23,7 @@
 package transactions
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -190,9 +191,7 @@ type Step struct {
 // the options. It neither keeps nor changes txns, and may be called concurrently. An invalid history,
 // such as one with a key that is a list and a register, is Unknown with the reason.
 func Check(txns []Txn, options Options) Result {
-	if options.Model == 0 {
-		options.Model = StrictSerializable
-	}
+	options.Model = cmp.Or(options.Model, StrictSerializable)
 	if int(options.Model) >= len(models) {
 		return Result{Reason: fmt.Sprintf("the model asked for is %v: want one of %v", options.Model, byStrength)}
 	}
@@ -265,9 +264,7 @@ func (c *check) finish() Result {
 			r.Strongest = m
 		}
 	}
-	if r.Reason == "" {
-		r.Reason = c.spent
-	}
+	r.Reason = cmp.Or(r.Reason, c.spent)
 	// Unlike proved, this asks only for the absence of the anomalies that this package knows.
 	free := slices.ContainsFunc(c.proven, func(m Model) bool { return m.Implies(c.options.Model) })
 	if r.Reason == "" && len(r.Unchecked) > 0 && !free {

@@ -1,6 +1,7 @@
 package transactions
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 )
@@ -61,7 +62,7 @@ func (c *check) observe() []observation {
 			}
 		}
 		slices.SortStableFunc(c.observed[from:], func(a, b observation) int {
-			return compare(c.txns[a.txn].Call, c.txns[b.txn].Call)
+			return cmp.Compare(c.txns[a.txn].Call, c.txns[b.txn].Call)
 		})
 		c.step(len(c.observed) - from)
 	}
@@ -76,16 +77,6 @@ func (c *check) registerMicros() (n int) {
 		}
 	}
 	return n
-}
-
-func compare(a, b int64) int {
-	switch {
-	case a < b:
-		return -1
-	case a > b:
-		return 1
-	}
-	return 0
 }
 
 // returned returns when a transaction certainly had taken effect.
@@ -144,7 +135,7 @@ func (c *check) realtimeVersions(of []observation, found []succession) []success
 	for i, o := range of {
 		returns[i] = returning{c.returned(o.txn), int32(i)}
 	}
-	slices.SortStableFunc(returns, func(a, b returning) int { return compare(a.at, b.at) })
+	slices.SortStableFunc(returns, func(a, b returning) int { return cmp.Compare(a.at, b.at) })
 	var frontier []returning
 	for _, o := range of {
 		for called := c.txns[o.txn].Call; len(returns) > 0 && returns[0].at < called; returns = returns[1:] {

@@ -2,6 +2,7 @@ package ssh
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -75,9 +76,7 @@ func Clean(ctx context.Context, o CleanOptions) (Cleaned, error) {
 		c.nodes = append(c.nodes, machine.Node)
 		c.hosts[machine.Node] = newHost(machine, "")
 	}
-	if o.Root == "" {
-		o.Root = root
-	}
+	o.Root = cmp.Or(o.Root, root)
 	return c.clean(func(h *host) (one Cleaned, err error) {
 		if err = h.login(ctx, nil, 0); err == nil {
 			one, err = h.clean(ctx, o.Root, o.Force)

@@ -4,6 +4,7 @@
 package ssh
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -62,9 +63,7 @@ type Cluster struct {
 // directory exists, Connect returns an error, because the directory belongs to another run. After
 // an error nothing is left on the machines.
 func Connect(ctx context.Context, options ConnectOptions) (*Cluster, error) {
-	if options.Dir == "" {
-		options.Dir = path.Join(root, options.Run)
-	}
+	options.Dir = cmp.Or(options.Dir, path.Join(root, options.Run))
 	if err := options.check(); err != nil {
 		return nil, fmt.Errorf("%s cluster: %w", options.Kind, err)
 	}

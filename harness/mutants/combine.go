@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"go/ast"
+	"maps"
 	"path"
 	"slices"
 	"strings"
@@ -62,9 +63,7 @@ func (c *combination) add(mutant string, original, patched map[string]*source) b
 	for name, file := range trial.files {
 		c.merge(name, file, trial.added)
 	}
-	for name, text := range trial.added {
-		c.added[name] = text
-	}
+	maps.Copy(c.added, trial.added)
 	c.mutants = trial.mutants
 	return true
 }

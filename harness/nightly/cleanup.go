@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"maps"
 	"os"
 	"path"
 	"path/filepath"
@@ -180,14 +181,9 @@ func LimitSize(root string, max harness.Bytes, out io.Writer) (int, error) {
 }
 
 func (k *cleaner) oldest() []*storedRun {
-	var runs []*storedRun
-	for _, r := range k.runs {
-		runs = append(runs, r)
-	}
-	slices.SortFunc(runs, func(a, b *storedRun) int {
+	return slices.SortedFunc(maps.Values(k.runs), func(a, b *storedRun) int {
 		return cmp.Or(a.started.Compare(b.started), cmp.Compare(a.path, b.path))
 	})
-	return runs
 }
 
 // deletable reports whether a run is unchanged, not protected by a file called keep, and not in progress.

@@ -2,6 +2,7 @@ package nightly
 
 import (
 	"bufio"
+	"cmp"
 	"fmt"
 	"os"
 	"runtime"
@@ -54,10 +55,7 @@ func memory(key string) uint64 {
 }
 
 func processor() string {
-	if model := line("/proc/cpuinfo", "model name"); model != "" {
-		return model
-	}
-	return runtime.GOARCH
+	return cmp.Or(line("/proc/cpuinfo", "model name"), runtime.GOARCH)
 }
 
 // line returns the value of a key in a file with lines "key : value".

@@ -1,6 +1,7 @@
 package serve
 
 import (
+	"cmp"
 	"encoding/json"
 	"encoding/xml"
 	"fmt"
@@ -51,10 +52,7 @@ func (s *Server) badge(w http.ResponseWriter, _ *http.Request) {
 	text, colour := "no result", "#6b7280"
 	if nights := s.nights(1); len(nights) > 0 {
 		text = nights[0].Verdict()
-		colour = map[string]string{"valid": "#177a3c", "invalid": "#c4202c"}[text]
-		if colour == "" {
-			colour = "#8a5a00"
-		}
+		colour = cmp.Or(map[string]string{"valid": "#177a3c", "invalid": "#c4202c"}[text], "#8a5a00")
 	}
 	const letter = 7 // pixels
 	rest := len(text)*letter + 14

@@ -2,6 +2,7 @@ package jepsen
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 
 	"github.com/capsize-raft/capsize/histories"
@@ -99,12 +100,8 @@ func drainsOf(events []histories.Event) (drains []drain, processes int) {
 			delete(open, e.Process)
 		}
 	}
-	unfinished := make([]drain, 0, len(open))
-	for _, d := range open {
-		unfinished = append(unfinished, d)
-	}
 	// The first unfinished drain of a queue may have removed all that later ones may have removed.
-	slices.SortFunc(unfinished, func(a, b drain) int { return cmp.Compare(a.from, b.from) })
+	unfinished := slices.SortedFunc(maps.Values(open), func(a, b drain) int { return cmp.Compare(a.from, b.from) })
 	return append(drains, unfinished...), processes
 }
 

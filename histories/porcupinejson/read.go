@@ -244,10 +244,7 @@ func (f *file) moments(m *meanings) []moment {
 		}
 	}
 	slices.SortFunc(all, func(a, b moment) int {
-		if a.at != b.at {
-			return cmp.Compare(a.at, b.at)
-		}
-		return int(cmp.Or(a.isReturn-b.isReturn, a.position-b.position))
+		return cmp.Or(cmp.Compare(a.at, b.at), int(cmp.Or(a.isReturn-b.isReturn, a.position-b.position)))
 	})
 	return all
 }

@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -328,9 +329,7 @@ func (c *covered) met(ctx context.Context) (map[string]disk.RuleStats, error) {
 	}
 	for id, met := range stats.Rules {
 		before := all[id]
-		if met.Path == "" {
-			met.Path = before.Path
-		}
+		met.Path = cmp.Or(met.Path, before.Path)
 		all[id] = disk.RuleStats{Matched: before.Matched + met.Matched, Fired: before.Fired + met.Fired, Path: met.Path}
 	}
 	return all, nil
@@ -399,13 +398,11 @@ func (t *diskTool) killAt(
 		return KillAtReply{}, err
 	}
 	defer func() { err = errors.Join(err, c.disarm(context.WithoutCancel(ctx))) }()
-	timer := time.NewTimer(r.Limit)
-	defer timer.Stop()
 	select {
 	case <-layer.Tripped():
 	case <-layer.Ended():
 		return KillAtReply{}, fmt.Errorf("kill %s: %w", r.Process, disk.ErrClosed)
-	case <-timer.C:
+	case <-time.After(r.Limit):
 		return KillAtReply{}, fmt.Errorf("kill %s: it did not make that call within %s", r.Process, r.Limit)
 	case <-ctx.Done():
 		return KillAtReply{}, context.Cause(ctx)

@@ -10,6 +10,7 @@ import (
 	"sync"
 
 	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/internal/files"
 	"github.com/capsize-raft/capsize/nemesis/agent/internal/tree"
 	"github.com/capsize-raft/capsize/nemesis/agent/links"
 	"github.com/capsize-raft/capsize/nemesis/agent/packets"
@@ -76,12 +77,7 @@ func controllerAddress() netip.Addr {
 
 // tableName returns a valid identifier for the run and the node.
 func tableName(run, node string) string {
-	name := strings.Map(func(r rune) rune {
-		if r < 0x80 && (r >= '0' && r <= '9' || r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z') {
-			return r
-		}
-		return '_'
-	}, "capsize_"+run+"_"+node)
+	name := files.SafeName("capsize_"+run+"_"+node, "", '_')
 	return name[max(0, len(name)-maxTableName):] // the end distinguishes nodes and uses
 }
 

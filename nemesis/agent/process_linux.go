@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"cmp"
 	"fmt"
 	"syscall"
 
@@ -18,10 +19,7 @@ func ownGroup() *syscall.SysProcAttr {
 func killGroup(pid int) { _ = unix.Kill(-pid, unix.SIGKILL) }
 
 func signalName(signal syscall.Signal) string {
-	if name := unix.SignalName(signal); name != "" {
-		return name
-	}
-	return fmt.Sprintf("signal %d", int(signal))
+	return cmp.Or(unix.SignalName(signal), fmt.Sprintf("signal %d", int(signal)))
 }
 
 // isStopped reports whether a signal stopped a process.

@@ -5,6 +5,7 @@
 package control
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -73,18 +74,10 @@ const (
 )
 
 func (o Options) withDefaults() Options {
-	if o.Port == "" {
-		o.Port = "peer"
-	}
-	if o.ProbePort == 0 {
-		o.ProbePort = ProbePort
-	}
-	if o.Lease == 0 {
-		o.Lease = 5 * time.Second
-	}
-	if o.Ping == 0 {
-		o.Ping = time.Second
-	}
+	o.Port = cmp.Or(o.Port, "peer")
+	o.ProbePort = cmp.Or(o.ProbePort, ProbePort)
+	o.Lease = cmp.Or(o.Lease, 5*time.Second)
+	o.Ping = cmp.Or(o.Ping, time.Second)
 	if o.OnExit == nil {
 		o.OnExit = func(string, agent.Exited) {}
 	}

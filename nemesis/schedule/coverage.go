@@ -1,6 +1,7 @@
 package schedule
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"time"
@@ -25,10 +26,7 @@ const Hit = "hit"
 
 // String describes the faults that are demanded.
 func (d Demand) String() string {
-	what := d.Fault
-	if what == "" {
-		what = "any fault"
-	}
+	what := cmp.Or(d.Fault, "any fault")
 	for _, name := range slices.Sorted(maps.Keys(d.Params)) {
 		what += " " + name + "=" + d.Params[name]
 	}

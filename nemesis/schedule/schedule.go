@@ -201,8 +201,7 @@ func (s Step) validate(nodes []string, timeLimit, before time.Duration) *Error {
 	}
 	// A trial with a known leader finds what the fault itself rejects.
 	_, err := s.plan(0, View{Nodes: nodes, Leader: nodes[0], Origin: nodes[0]}, rand.New(rand.NewPCG(0, 0)))
-	var wrong *Error
-	if errors.As(err, &wrong) {
+	if wrong, ok := errors.AsType[*Error](err); ok {
 		return wrong
 	}
 	return nil
@@ -239,8 +238,7 @@ func (s Step) plan(id int, view View, random *rand.Rand) (Planned, error) {
 		}
 	}
 	done, err := fault.Plan(scene)
-	var wrong *Error
-	if errors.As(err, &wrong) {
+	if wrong, ok := errors.AsType[*Error](err); ok {
 		wrong.Step = id
 	}
 	done.ID, done.Fault, done.Params, done.Target, done.Leader = planned.ID, planned.Fault, planned.Params,

@@ -43,12 +43,8 @@ var (
 // IsTransient reports whether [Schedule.Plan] found no node for a target, but may find one soon: an election may be
 // under way, or another fault about to begin or to end.
 func IsTransient(err error) bool {
-	for _, transient := range []error{ErrNoLeader, ErrNoSpare, errNoneRemoved, errNoLearner} {
-		if errors.Is(err, transient) {
-			return true
-		}
-	}
-	return false
+	transient := []error{ErrNoLeader, ErrNoSpare, errNoneRemoved, errNoLearner}
+	return slices.ContainsFunc(transient, func(target error) bool { return errors.Is(err, target) })
 }
 
 // View is the cluster when a step begins. Targets are resolved against it.

@@ -1,6 +1,7 @@
 package command
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -102,13 +103,7 @@ func (s *System) Files(context.Context) ([]clusters.File, error) {
 			}
 			from = found
 		}
-		to, mode := f.To, os.FileMode(f.Mode)
-		if to == "" {
-			to = filepath.Base(f.From)
-		}
-		if mode == 0 {
-			mode = 0o755
-		}
+		to, mode := cmp.Or(f.To, filepath.Base(f.From)), cmp.Or(os.FileMode(f.Mode), 0o755)
 		files = append(files, clusters.File{Local: from, Name: to, Mode: mode})
 	}
 	return files, nil

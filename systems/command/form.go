@@ -1,6 +1,7 @@
 package command
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -33,9 +34,7 @@ const (
 )
 
 func (s *Step) compile(where string) (err error) {
-	if s.For == "" {
-		s.For = forFirst
-	}
+	s.For = cmp.Or(s.For, forFirst)
 	if !slices.Contains([]string{forFirst, forOthers, forAll}, s.For) {
 		return fmt.Errorf("%s.for: %q: want first, others or all", where, s.For)
 	}

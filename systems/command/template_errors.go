@@ -23,8 +23,7 @@ var templateTypes = map[string]reflect.Type{
 
 // explainTemplateError returns the error of a template in terms of the YAML file.
 func explainTemplateError(err error) error {
-	var port *unknownPort
-	if errors.As(err, &port) {
+	if port, ok := errors.AsType[*unknownPort](err); ok {
 		return port
 	}
 	if m := unknownField.FindStringSubmatch(err.Error()); m != nil && templateTypes[m[2]] != nil {

@@ -2,6 +2,7 @@ package etcd
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -207,9 +208,7 @@ func (c *client) call(ctx context.Context, path string, body, into any) error {
 	if json.Unmarshal(data, &failure) != nil || failure.Error+failure.Message == "" {
 		failure.Error = strings.TrimSpace(string(data[:min(len(data), 200)]))
 	}
-	if failure.Error == "" {
-		failure.Error = failure.Message
-	}
+	failure.Error = cmp.Or(failure.Error, failure.Message)
 	err = fmt.Errorf("%s: %s: %s", path, response.Status, failure.Error)
 	if refused.MatchString(failure.Error) {
 		return histories.Definite(err)

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"strconv"
 	"strings"
@@ -62,9 +63,7 @@ func (c *client) Capabilities() systems.ClientCapabilities {
 func (c *client) ask(ctx context.Context, kind string, fields map[string]any) (*answer, error) {
 	c.requests++
 	body := map[string]any{"type": kind, "msg_id": c.requests}
-	for name, value := range fields {
-		body[name] = value
-	}
+	maps.Copy(body, fields)
 	line, err := json.Marshal(map[string]any{"src": c.name, "dest": c.node, "body": body})
 	if err != nil {
 		return nil, histories.Definite(err)

@@ -1,6 +1,7 @@
 package maelstrom
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"regexp"
@@ -49,10 +50,7 @@ type protocolError struct {
 
 // Error begins with the code, which documented looks for.
 func (f *protocolError) Error() string {
-	name := codes[f.code].name
-	if name == "" {
-		name = "defined by the node"
-	}
+	name := cmp.Or(codes[f.code].name, "defined by the node")
 	return fmt.Sprintf("error %d (%s): %s", f.code, name, f.text)
 }
 

@@ -3,6 +3,7 @@
 package rqlite
 
 import (
+	"cmp"
 	"context"
 	_ "embed"
 	"fmt"
@@ -49,9 +50,7 @@ func New(ctx context.Context, options Options) (systems.System, error) {
 
 // Source returns the source of a release; the default is the standard release.
 func Source(version string) release.Source {
-	if version == "" {
-		version = standard
-	}
+	version = cmp.Or(version, standard)
 	return release.Source{Name: program, Module: module, Version: version, Package: module + "/cmd/rqlited", C: true}
 }
 

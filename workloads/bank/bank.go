@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/anishathalye/porcupine"
 
@@ -148,10 +149,7 @@ func transfer(ctx context.Context, store Store, bank string, from, to, amount in
 // Checkers returns the checkers for the linearizability of each bank, and for the total of each read.
 func (w *Workload) Checkers(limits checkers.Limits) []checkers.Checker {
 	reads := func(op histories.Operation) bool { return op.F == Read || op.Refused }
-	first := make([]int64, accounts)
-	for i := range first {
-		first[i] = opening
-	}
+	first := slices.Repeat([]int64{opening}, accounts)
 	return []checkers.Checker{
 		&linearizability.Checker{Model: Model(), Sums: numbers(first, true), Reads: reads, Limits: limits}, &sums{},
 	}

@@ -7,6 +7,7 @@ package collections
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/anishathalye/porcupine"
 
@@ -176,14 +177,7 @@ func (w *Workload) Perform(ctx context.Context, client any, op workloads.Op) (hi
 	return w.kind.do(ctx, client, op, value)
 }
 
-func (w *Workload) has(f string) bool {
-	for _, write := range w.kind.writes {
-		if write == f {
-			return true
-		}
-	}
-	return false
-}
+func (w *Workload) has(f string) bool { return slices.Contains(w.kind.writes, f) }
 
 // Promise sets the consistency model of each key.
 func (w *Workload) Promise(model consistency.Model) error {

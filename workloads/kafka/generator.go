@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/capsize-raft/capsize/checkers/kafka"
@@ -71,12 +72,7 @@ func microsOf(kind string, of map[string]int64) []histories.Micro {
 }
 
 // compareKeys orders numbers as texts.
-func compareKeys(a, b string) int {
-	if len(a) != len(b) {
-		return len(a) - len(b)
-	}
-	return slices.Compare([]byte(a), []byte(b))
-}
+func compareKeys(a, b string) int { return cmp.Or(cmp.Compare(len(a), len(b)), cmp.Compare(a, b)) }
 
 // inUse returns a micro-operation without a value for each key in use.
 func (g *generator) inUse(kind string) []histories.Micro {

@@ -10,6 +10,7 @@
 package locks
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math/bits"
@@ -50,12 +51,8 @@ var _ workloads.Workload = (*Workload)(nil)
 
 // New returns the workload, or an error that names the invalid option.
 func New(o Options) (*Workload, error) {
-	if o.Locks == 0 {
-		o.Locks = 3
-	}
-	if o.Patience == 0 {
-		o.Patience = 40
-	}
+	o.Locks = cmp.Or(o.Locks, 3)
+	o.Patience = cmp.Or(o.Patience, 40)
 	if o.Locks < 1 || o.Patience < 1 {
 		return nil, fmt.Errorf("lock workload: %d locks, stolen after %d refusals: want at least 1 of each",
 			o.Locks, o.Patience)

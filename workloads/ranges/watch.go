@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/capsize-raft/capsize/checkers"
@@ -115,10 +116,7 @@ func (s *space) check() {
 	for _, w := range s.watches {
 		s.checkChanges(w)
 	}
-	for at := range s.changes {
-		s.order = append(s.order, at)
-	}
-	slices.SortFunc(s.order, func(a, b changeID) int {
+	s.order = slices.SortedFunc(maps.Keys(s.changes), func(a, b changeID) int {
 		return cmp.Or(cmp.Compare(a.revision, b.revision), cmp.Compare(a.item, b.item))
 	})
 	for _, w := range s.watches {

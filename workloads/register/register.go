@@ -7,6 +7,7 @@
 package register
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
@@ -82,9 +83,7 @@ func OptionsOf(name string, keys, opsPerKey int, nodes []string) Options {
 func (o Options) withDefaults() Options {
 	l := o.limits().Or(rolling.Limits{Keys: 5, Ops: 120, Unknown: 4})
 	o.Keys, o.OpsPerKey, o.UnknownPerKey = l.Keys, l.Ops, l.Unknown
-	if o.Name == "" {
-		o.Name = Usual
-	}
+	o.Name = cmp.Or(o.Name, Usual)
 	if o.Reads == 0 && o.Writes == 0 && o.CAS == 0 {
 		o.Reads, o.Writes, o.CAS = 45, 35, 20
 	}

@@ -31,10 +31,7 @@ func (h *history) chainOrder() []zone {
 	chains = slices.AppendSeq(chains, h.eachBackward)
 	chains = append(chains, h.forward...)
 	slices.SortFunc(chains[1:], func(a, b zone) int {
-		if c := cmp.Compare(min(a.f, a.s), min(b.f, b.s)); c != 0 {
-			return c
-		}
-		return cmp.Compare(b2i(a.f < a.s), b2i(b.f < b.s))
+		return cmp.Or(cmp.Compare(min(a.f, a.s), min(b.f, b.s)), cmp.Compare(b2i(a.f < a.s), b2i(b.f < b.s)))
 	})
 	return chains
 }

@@ -61,14 +61,12 @@ func Mount(ctx context.Context, argv []string, mountpoint string) (*Disk, error)
 	}
 	mounted := make(chan struct{}, 1)
 	go d.listen(out, mounted)
-	timer := time.NewTimer(mountWithin)
-	defer timer.Stop()
 	select {
 	case <-mounted:
 		return d, nil
 	case <-d.ended:
 		return nil, fmt.Errorf("cover %s: %w: %s", mountpoint, ErrUnsupported, bytes.TrimSpace(d.stderr))
-	case <-timer.C:
+	case <-time.After(mountWithin):
 		err = fmt.Errorf("cover %s: the layer did not answer within %v", mountpoint, mountWithin)
 	case <-ctx.Done():
 		err = fmt.Errorf("cover %s: %w", mountpoint, ctx.Err())
@@ -224,14 +222,12 @@ func (d *Disk) Close(ctx context.Context) error {
 		return err
 	}
 	_ = d.in.Close()
-	timer := time.NewTimer(endWithin)
-	defer timer.Stop()
 	select {
 	case <-d.ended:
 		return nil
 	case <-ctx.Done():
 		return ctx.Err()
-	case <-timer.C:
+	case <-time.After(endWithin):
 		return fmt.Errorf("disk %s: uncovered, but its layer did not end within %v", d.mountpoint, endWithin)
 	}
 }

@@ -201,9 +201,7 @@ func (s *Shaper) Counts() map[netip.Addr]Count {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	counts := make(map[netip.Addr]Count)
-	for source, count := range s.past {
-		counts[source] = count
-	}
+	maps.Copy(counts, s.past)
 	for source, l := range s.lanes {
 		counts[source] = l.count
 	}

@@ -2,6 +2,7 @@
 package release
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/json"
@@ -89,10 +90,7 @@ func (s Source) build(ctx context.Context, dir, path string) (err error) {
 	if err := os.WriteFile(filepath.Join(work.Path, "go.mod"), []byte("module scratch\n"), 0o644); err != nil {
 		return err
 	}
-	program := s.Package
-	if program == "" {
-		program = s.Module
-	}
+	program := cmp.Or(s.Package, s.Module)
 	var module struct{ GoMod, Dir string }
 	if err := goJSON(ctx, work.Path, &module, "mod", "download", "-json", s.Module+"@"+s.Version); err != nil {
 		return err
