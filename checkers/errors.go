@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/lists"
 )
 
 // Errors groups the errors that clients received, and detects unexpected ones: those that are not documented, do not
@@ -88,13 +89,7 @@ func (c *Errors) Check(_ context.Context, run *Run) Result {
 		e.Kinds = append(e.Kinds, *kinds[class])
 	}
 	slices.SortStableFunc(e.Kinds, func(a, b ErrorKind) int {
-		if a.Unexpected != b.Unexpected {
-			if a.Unexpected {
-				return -1
-			}
-			return 1
-		}
-		return cmp.Compare(b.Count, a.Count)
+		return cmp.Or(lists.TrueFirst(a.Unexpected, b.Unexpected), cmp.Compare(b.Count, a.Count))
 	})
 	result := Result{
 		Verdict: Valid, Evidence: e, Summary: fmt.Sprintf("%s of %s, none unexpected", plural(total, "error"),

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
@@ -49,12 +48,7 @@ Exit status: that of the worst run, in the order 1, 3, 2, 0.`,
 				return err
 			}
 			if asJSON {
-				data, err := json.MarshalIndent(comparison, "", "  ")
-				if err != nil {
-					return fmt.Errorf("print the comparison: %w", err)
-				}
-				_, err = cmd.OutOrStdout().Write(append(data, '\n'))
-				return err
+				return printJSON(cmd.OutOrStdout(), "the comparison", comparison)
 			}
 			if err := reports.WriteComparisonText(cmd.OutOrStdout(), comparison); err != nil {
 				return err

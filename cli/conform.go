@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"encoding/json"
 	"fmt"
 	"strings"
 
@@ -45,12 +44,7 @@ be tested, 64 wrong usage.`,
 				*status = harness.StatusInvalid
 			}
 			if asJSON {
-				data, err := json.MarshalIndent(findings, "", "  ")
-				if err != nil {
-					return fmt.Errorf("print the findings: %w", err)
-				}
-				_, err = cmd.OutOrStdout().Write(append(data, '\n'))
-				return err
+				return printJSON(cmd.OutOrStdout(), "the findings", findings)
 			}
 			_, err = fmt.Fprintf(cmd.OutOrStdout(), "\n%d guarantees kept, %d broken, %d untested\n", count[conform.Kept],
 				count[conform.Broken], count[conform.Untested])

@@ -2,7 +2,6 @@ package cli
 
 import (
 	"cmp"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -39,12 +38,7 @@ faults, 3 it does not work; the last line has the reason.`,
 			}
 			faults := survey.All()
 			if asJSON {
-				data, problem := json.MarshalIndent(faults, "", "  ")
-				if problem != nil {
-					return fmt.Errorf("print the faults: %w", problem)
-				}
-				_, problem = cmd.OutOrStdout().Write(append(data, '\n'))
-				err = errors.Join(err, problem)
+				err = errors.Join(err, printJSON(cmd.OutOrStdout(), "the faults", faults))
 			} else {
 				err = errors.Join(err, writeSupport(cmd.OutOrStdout(), plan.Cluster, faults))
 			}

@@ -2,7 +2,6 @@ package cli
 
 import (
 	"cmp"
-	"encoding/json"
 	"fmt"
 	"io"
 	"path/filepath"
@@ -153,12 +152,7 @@ func statusOfPower(table *reports.Power) harness.Status {
 func (f *powerFlags) print(out io.Writer, table *reports.Power) error {
 	switch {
 	case f.asJSON:
-		data, err := json.MarshalIndent(table, "", "  ")
-		if err != nil {
-			return fmt.Errorf("print the table: %w", err)
-		}
-		_, err = out.Write(append(data, '\n'))
-		return err
+		return printJSON(out, "the table", table)
 	case f.markdown:
 		return reports.WritePowerMarkdown(out, table)
 	default:

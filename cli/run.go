@@ -204,12 +204,7 @@ func show(out io.Writer, judgement *harness.Judgement, report *reports.Run, asJS
 		}
 		return printWrapped(out, text.String())
 	}
-	data, err := json.MarshalIndent(secrets.Rewrite(judgement, new(mask.Mask).Text), "", "  ")
-	if err != nil {
-		return fmt.Errorf("print the verdict: %w", err)
-	}
-	_, err = out.Write(append(data, '\n'))
-	return err
+	return printJSON(out, "the verdict", secrets.Rewrite(judgement, new(mask.Mask).Text))
 }
 
 // printWrapped wraps a text at words if out is a terminal. Continued lines are indented to their column.
@@ -229,3 +224,13 @@ func isTerminal(out io.Writer) bool {
 
 // coloured reports whether to use colours. Any value of NO_COLOR disables them (no-color.org).
 func coloured(out io.Writer) bool { return isTerminal(out) && os.Getenv("NO_COLOR") == "" }
+
+// printJSON prints a value as indented JSON. An error refers to the value as what.
+func printJSON(out io.Writer, what string, value any) error {
+	data, err := json.MarshalIndent(value, "", "  ")
+	if err != nil {
+		return fmt.Errorf("print %s: %w", what, err)
+	}
+	_, err = out.Write(append(data, '\n'))
+	return err
+}

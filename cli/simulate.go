@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"encoding/json"
 	"fmt"
 	"io"
 	"runtime/debug"
@@ -116,12 +115,7 @@ func sweepJSON(cmd *cobra.Command, s *harness.Sweep, status *harness.Status) err
 	if cmd.Context().Err() != nil {
 		*status = status.Worse(harness.StatusUnknown)
 	}
-	data, err := json.MarshalIndent(result, "", "  ")
-	if err != nil {
-		return fmt.Errorf("print the findings: %w", err)
-	}
-	_, err = cmd.OutOrStdout().Write(append(data, '\n'))
-	return err
+	return printJSON(cmd.OutOrStdout(), "the findings", result)
 }
 
 // sweep simulates many seeds, lists those that are not valid, and writes run directories for the first of them.

@@ -25,6 +25,7 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/wait"
 	"github.com/capsize-raft/capsize/nemesis/control"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
@@ -176,14 +177,7 @@ func (n *Nemesis) recordLate(from int, elapsed time.Duration) {
 // person can inspect the cluster.
 func (n *Nemesis) KeepActive() { n.keepOnce.Do(func() { close(n.kept) }) }
 
-func (n *Nemesis) isKept() bool {
-	select {
-	case <-n.kept:
-		return true
-	default:
-		return false
-	}
-}
+func (n *Nemesis) isKept() bool { return wait.Closed(n.kept) }
 
 // runStep runs one step, from its injection until it is healed. The end of ctx shortens it, but a command that has
 // begun is completed, so that it is known what to undo.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/internal/lists"
 	"github.com/capsize-raft/capsize/reports/trends"
 )
 
@@ -248,7 +249,7 @@ func (n *Night) failures() []group {
 func (n *Night) groups(which func(*NightTest) bool) []group {
 	tests := n.which(which)
 	slices.SortStableFunc(tests, func(a, b *NightTest) int {
-		return cmp.Or(first(a.New(), b.New()), first(a.Quarantine != nil, b.Quarantine != nil),
+		return cmp.Or(lists.TrueFirst(a.New(), b.New()), lists.TrueFirst(a.Quarantine != nil, b.Quarantine != nil),
 			cmp.Compare(b.share(), a.share()), cmp.Compare(a.Title(), b.Title()))
 	})
 	var groups []group
@@ -266,17 +267,6 @@ func (n *Night) groups(which func(*NightTest) bool) []group {
 		groups = append(groups, group{First: t})
 	}
 	return groups
-}
-
-func first(a, b bool) int {
-	switch {
-	case a == b:
-		return 0
-	case a:
-		return -1
-	default:
-		return 1
-	}
 }
 
 // share returns the share of repetitions that reproduced the failure; 0.5 without repetitions.

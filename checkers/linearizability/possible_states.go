@@ -8,6 +8,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers/linearizability/search"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/lists"
 )
 
 const (
@@ -227,13 +228,10 @@ func nearest(c illegalPrefix, limit int) []histories.Operation {
 	})
 	concurrent := func(op histories.Operation) bool { return op.Returned < 0 || op.Returned > c.last.Invoked }
 	slices.SortStableFunc(others, func(a, b histories.Operation) int {
-		switch {
-		case concurrent(a) && concurrent(b):
+		if concurrent(a) && concurrent(b) {
 			return cmp.Compare(b.Invoked, a.Invoked)
-		case concurrent(a) != concurrent(b):
-			return map[bool]int{true: -1, false: 1}[concurrent(a)]
 		}
-		return cmp.Compare(b.Returned, a.Returned)
+		return cmp.Or(lists.TrueFirst(concurrent(a), concurrent(b)), cmp.Compare(b.Returned, a.Returned))
 	})
 	core := append(others[:min(len(others), limit-1)], c.last)
 	slices.SortFunc(core, func(a, b histories.Operation) int { return cmp.Compare(a.Invoked, b.Invoked) })

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/wait"
 	"github.com/capsize-raft/capsize/nemesis/agent"
 	"github.com/capsize-raft/capsize/nemesis/control"
 )
@@ -124,7 +125,7 @@ func (b *bench) writeAll(ctx context.Context, stop <-chan struct{}) []write {
 	for i := range writers {
 		node := b.Cluster.Nodes()[i%len(b.Cluster.Nodes())]
 		working.Go(func() {
-			for !closed(stop) && ctx.Err() == nil {
+			for !wait.Closed(stop) && ctx.Err() == nil {
 				c, err := b.open(node)
 				if err != nil {
 					return // refused-is-fail reports it
@@ -145,15 +146,6 @@ func (b *bench) writeAll(ctx context.Context, stop <-chan struct{}) []write {
 	}
 	working.Wait()
 	return all
-}
-
-func closed(c <-chan struct{}) bool {
-	select {
-	case <-c:
-		return true
-	default:
-		return false
-	}
 }
 
 // checkWrites reads every key and compares it with the result of the write.

@@ -1,14 +1,12 @@
 package nightly
 
 import (
-	"bufio"
 	"cmp"
 	"fmt"
-	"os"
 	"runtime"
-	"strings"
 
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/files"
 )
 
 // Resources of one run. At 400 operations per second five nodes with their clients used 0.9 processors, and the default
@@ -22,7 +20,8 @@ const (
 // describeMachine describes this machine. Nightly runs are compared only if they ran on machines with the
 // same description.
 func describeMachine() string {
-	return fmt.Sprintf("%s, %d processors, %.0f GiB", processor(), runtime.GOMAXPROCS(0),
+	processor := cmp.Or(files.ReadField("/proc/cpuinfo", "model name", ":"), runtime.GOARCH)
+	return fmt.Sprintf("%s, %d processors, %.0f GiB", processor, runtime.GOMAXPROCS(0),
 		float64(memory("MemTotal"))/(1<<30))
 }
 
@@ -48,27 +47,8 @@ func parallelism(tests []Test) (int, string) {
 // memory returns a value of /proc/meminfo in bytes, or 0.
 func memory(key string) uint64 {
 	var kib uint64
-	if _, err := fmt.Sscanf(line("/proc/meminfo", key), "%d kB", &kib); err != nil {
+	if _, err := fmt.Sscanf(files.ReadField("/proc/meminfo", key, ":"), "%d kB", &kib); err != nil {
 		return 0
 	}
 	return kib << 10
-}
-
-func processor() string {
-	return cmp.Or(line("/proc/cpuinfo", "model name"), runtime.GOARCH)
-}
-
-// line returns the value of a key in a file with lines "key : value".
-func line(file, key string) string {
-	f, err := os.Open(file)
-	if err != nil {
-		return ""
-	}
-	defer func() { _ = f.Close() }() // only read
-	for lines := bufio.NewScanner(f); lines.Scan(); {
-		if name, value, ok := strings.Cut(lines.Text(), ":"); ok && strings.TrimSpace(name) == key {
-			return strings.TrimSpace(value)
-		}
-	}
-	return ""
 }

@@ -61,3 +61,20 @@ func SafeName(text, allowed string, replacement rune) string {
 		return replacement
 	}, text)
 }
+
+// Field returns the value in the first line "name separator value" of a text, as in the files of /proc. It returns ""
+// if there is no such line. Space around the name and the value is ignored.
+func Field(text []byte, name, separator string) string {
+	for line := range strings.Lines(string(text)) {
+		if key, value, found := strings.Cut(line, separator); found && strings.TrimSpace(key) == name {
+			return strings.TrimSpace(value)
+		}
+	}
+	return ""
+}
+
+// ReadField is like Field for the file at path. A file that cannot be read has no fields.
+func ReadField(path, name, separator string) string {
+	text, _ := os.ReadFile(path)
+	return Field(text, name, separator)
+}

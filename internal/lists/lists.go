@@ -30,3 +30,15 @@ func And(names []string) string {
 	}
 	return strings.Join(names, "")
 }
+
+// TrueFirst compares two booleans for a sort in which true comes before false.
+func TrueFirst(a, b bool) int {
+	switch {
+	case a == b:
+		return 0
+	case a:
+		return -1
+	default:
+		return 1
+	}
+}

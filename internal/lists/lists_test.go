@@ -33,3 +33,10 @@ func TestAndEnumeratesNames(t *testing.T) {
 		}
 	}
 }
+
+func TestTrueFirstSortsTrueBeforeFalse(t *testing.T) {
+	got := slices.SortedFunc(slices.Values([]bool{false, true, false, true}), TrueFirst)
+	if !slices.Equal(got, []bool{true, true, false, false}) || TrueFirst(true, true) != 0 {
+		t.Errorf("got %v", got)
+	}
+}

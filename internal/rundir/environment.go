@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/capsize-raft/capsize/internal/files"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -23,34 +24,20 @@ type Environment struct {
 
 // environment describes this machine. Unknown values are empty.
 func environment() Environment {
+	kernel, _ := os.ReadFile("/proc/sys/kernel/osrelease") // only Linux has these files
 	e := Environment{
 		OS: runtime.GOOS + "/" + runtime.GOARCH, Processors: runtime.NumCPU(), Go: runtime.Version(),
-		Kernel:    strings.TrimSpace(readText("/proc/sys/kernel/osrelease")),
-		Processor: readValue("/proc/cpuinfo", "model name", ":"),
+		Kernel:    strings.TrimSpace(string(kernel)),
+		Processor: files.ReadField("/proc/cpuinfo", "model name", ":"),
 	}
-	if name := strings.Trim(readValue("/etc/os-release", "PRETTY_NAME", "="), `"`); name != "" {
+	if name := strings.Trim(files.ReadField("/etc/os-release", "PRETTY_NAME", "="), `"`); name != "" {
 		e.OS = name + ", " + e.OS
 	}
-	if kilobytes, err := strconv.ParseUint(strings.TrimSuffix(readValue("/proc/meminfo", "MemTotal", ":"), " kB"), 10,
-		53); err == nil {
+	total := strings.TrimSuffix(files.ReadField("/proc/meminfo", "MemTotal", ":"), " kB")
+	if kilobytes, err := strconv.ParseUint(total, 10, 53); err == nil {
 		e.Memory = Bytes(kilobytes << 10)
 	}
 	return e
-}
-
-func readText(path string) string {
-	text, _ := os.ReadFile(path) // only Linux has these files
-	return string(text)
-}
-
-// readValue returns the value of the first line of a file that has the name.
-func readValue(path, name, separator string) string {
-	for line := range strings.Lines(readText(path)) {
-		if key, value, is := strings.Cut(line, separator); is && strings.TrimSpace(key) == name {
-			return strings.TrimSpace(value)
-		}
-	}
-	return ""
 }
 
 // fields returns what reports show.

@@ -1,4 +1,4 @@
-// Package wait sleeps without ignoring a context.
+// Package wait sleeps without ignoring a context, and tests a channel without waiting.
 package wait
 
 import (
@@ -16,5 +16,15 @@ func Sleep(ctx context.Context, d time.Duration) bool {
 		return false
 	case <-time.After(d):
 		return true
+	}
+}
+
+// Closed reports, without waiting, whether a channel is closed. Nothing may be sent on the channel.
+func Closed(c <-chan struct{}) bool {
+	select {
+	case <-c:
+		return true
+	default:
+		return false
 	}
 }

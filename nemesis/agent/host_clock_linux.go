@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/capsize-raft/capsize/internal/files"
 )
 
 // capSysTime is the capability to set the clock (capabilities(7)).
@@ -81,13 +83,8 @@ func containerSign(read func(path string) ([]byte, error), readLink func(path st
 
 // mayUse reports whether a process has a capability, from /proc/PID/status (proc_pid_status(5), CapEff).
 func mayUse(status []byte, capability int) bool {
-	for line := range bytes.Lines(status) {
-		if value, found := bytes.CutPrefix(line, []byte("CapEff:")); found {
-			effective, err := strconv.ParseUint(string(bytes.TrimSpace(value)), 16, 64)
-			return err == nil && effective&(1<<capability) != 0
-		}
-	}
-	return false
+	effective, err := strconv.ParseUint(files.Field(status, "CapEff", ":"), 16, 64)
+	return err == nil && effective&(1<<capability) != 0
 }
 
 // kernelClock is the clock of the machine that this process runs on.

@@ -19,6 +19,7 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/files"
+	"github.com/capsize-raft/capsize/internal/wait"
 	"github.com/capsize-raft/capsize/nemesis/agent/internal/logfile"
 	"github.com/capsize-raft/capsize/nemesis/agent/internal/tree"
 )
@@ -218,14 +219,7 @@ func (l *life) explained() bool {
 	return l.termed || l.slain && status != nil && status.Signaled() && status.Signal() == syscall.SIGKILL
 }
 
-func (l *life) over() bool {
-	select {
-	case <-l.ended:
-		return true
-	default:
-		return false
-	}
-}
+func (l *life) over() bool { return wait.Closed(l.ended) }
 
 // running returns a process by name; nil if it does not run.
 func (s *supervisor) running(name string) *life {

@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/capsize-raft/capsize/internal/lists"
 )
 
 // Query selects and orders the runs of a list. It is the query of the page's address, so that people can share links.
@@ -129,14 +131,11 @@ func (q Query) Select(runs []Run) []*Run {
 	}
 	compare := columns[slices.IndexFunc(columns, func(c column) bool { return c.Key == cmp.Or(q.Sort, "when") })].compare
 	slices.SortStableFunc(chosen, func(a, b *Run) int {
-		if a.GoesOn != b.GoesOn {
-			return map[bool]int{true: -1, false: 1}[a.GoesOn]
-		}
 		order := compare(a, b)
 		if q.Turned {
 			order = -order
 		}
-		return cmp.Or(order, b.Started.Compare(a.Started))
+		return cmp.Or(lists.TrueFirst(a.GoesOn, b.GoesOn), order, b.Started.Compare(a.Started))
 	})
 	return chosen
 }

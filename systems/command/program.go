@@ -17,6 +17,7 @@ import (
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/answers"
+	"github.com/capsize-raft/capsize/internal/wait"
 	"github.com/capsize-raft/capsize/systems"
 )
 
@@ -290,10 +291,8 @@ func (p *clientProcess) end() {
 
 // kill kills the program and the processes that it has started.
 func (p *clientProcess) kill() {
-	select {
-	case <-p.ended:
+	if wait.Closed(p.ended) {
 		return // its ID may belong to another process by now
-	default:
 	}
 	_ = p.input.Close()                                       // may be closed already
 	_ = syscall.Kill(-p.command.Process.Pid, syscall.SIGKILL) // may have exited

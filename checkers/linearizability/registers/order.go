@@ -3,6 +3,8 @@ package registers
 import (
 	"cmp"
 	"slices"
+
+	"github.com/capsize-raft/capsize/internal/lists"
 )
 
 // legalOrder returns a legal order of a history without a known violation. If there is one only without
@@ -31,16 +33,9 @@ func (h *history) chainOrder() []zone {
 	chains = slices.AppendSeq(chains, h.eachBackward)
 	chains = append(chains, h.forward...)
 	slices.SortFunc(chains[1:], func(a, b zone) int {
-		return cmp.Or(cmp.Compare(min(a.f, a.s), min(b.f, b.s)), cmp.Compare(b2i(a.f < a.s), b2i(b.f < b.s)))
+		return cmp.Or(cmp.Compare(min(a.f, a.s), min(b.f, b.s)), lists.TrueFirst(a.f >= a.s, b.f >= b.s))
 	})
 	return chains
-}
-
-func b2i(b bool) int {
-	if b {
-		return 1
-	}
-	return 0
 }
 
 // layOut returns the operations of the chains, chain by chain.

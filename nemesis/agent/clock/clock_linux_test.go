@@ -17,6 +17,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/capsize-raft/capsize/internal/files"
 	"github.com/capsize-raft/capsize/internal/testenv"
 )
 
@@ -239,7 +240,7 @@ func TestAttachLeavesAStoppedProgramStopped(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if state := statusField(status, "State"); state[0] == 'T' {
+		if state := files.Field(status, "State", ":"); state[0] == 'T' {
 			break
 		} else if time.Now().After(deadline) {
 			t.Fatalf("it is in state %s", state)

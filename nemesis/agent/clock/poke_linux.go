@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/capsize-raft/capsize/internal/files"
 )
 
 const (
@@ -100,6 +102,6 @@ func handlesUrgent(pid int) bool {
 	if err != nil {
 		return false
 	}
-	caught, err := strconv.ParseUint(statusField(status, "SigCgt"), 16, 64)
+	caught, err := strconv.ParseUint(files.Field(status, "SigCgt", ":"), 16, 64)
 	return err == nil && caught&(1<<(unix.SIGURG-1)) != 0
 }

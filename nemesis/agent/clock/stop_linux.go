@@ -13,6 +13,8 @@ import (
 	"unsafe"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/capsize-raft/capsize/internal/files"
 )
 
 const (
@@ -162,7 +164,7 @@ func seize(pid, tid int) (bool, error) {
 		bytes.Contains(status, []byte("\nState:\tX")) {
 		return false, nil
 	}
-	if tracer := statusField(status, "TracerPid"); tracer != "" && tracer != "0" {
+	if tracer := files.Field(status, "TracerPid", ":"); tracer != "" && tracer != "0" {
 		return false, fmt.Errorf("trace pid %d: %w: pid %s traces it already", pid, ErrNotAllowed, tracer)
 	}
 	return false, fmt.Errorf("trace pid %d: %w (%w): be root or its user, its parent where kernel.yama.ptrace_scope is "+
@@ -227,14 +229,4 @@ func tasks(pid int) ([]int, error) {
 		}
 	}
 	return tids, nil
-}
-
-// statusField returns a field of /proc/PID/status, or nothing.
-func statusField(status []byte, name string) string {
-	_, rest, found := bytes.Cut(status, []byte("\n"+name+":"))
-	if !found {
-		return ""
-	}
-	text, _, _ := bytes.Cut(rest, []byte("\n"))
-	return string(bytes.TrimSpace(text))
 }

@@ -14,6 +14,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/capsize-raft/capsize/internal/files"
 	"github.com/capsize-raft/capsize/internal/procstat"
 )
 
@@ -157,11 +158,5 @@ func Threads(pid int) (stopped, all int) {
 
 // StatusField returns a line of /proc/PID/status (proc_pid_status(5)), or nothing.
 func StatusField(pid int, key string) string {
-	text, _ := os.ReadFile(procPath(pid, "status"))
-	for line := range strings.Lines(string(text)) {
-		if value, found := strings.CutPrefix(line, key+":"); found {
-			return strings.TrimSpace(value)
-		}
-	}
-	return ""
+	return files.ReadField(procPath(pid, "status"), key, ":")
 }

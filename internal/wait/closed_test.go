@@ -1,0 +1,13 @@
+package wait
+
+import "testing"
+
+func TestClosedDoesNotWait(t *testing.T) {
+	c := make(chan struct{})
+	if Closed(c) {
+		t.Error("an open channel is reported as closed")
+	}
+	if close(c); !Closed(c) {
+		t.Error("a closed channel is reported as open")
+	}
+}
