@@ -8,6 +8,8 @@ import (
 	"math"
 	"slices"
 	"strings"
+
+	"github.com/capsize-raft/capsize/internal/lists"
 )
 
 // Damage describes a file of a run that is no longer what the run recorded.
@@ -25,10 +27,7 @@ func (Integrity) Name() string { return "integrity" }
 
 // Check returns unknown if a file is damaged.
 func (Integrity) Check(_ context.Context, run *Run) Result {
-	var reasons []string
-	for _, path := range slices.Sorted(maps.Keys(run.Damaged)) {
-		reasons = append(reasons, run.Damaged[path].Why)
-	}
+	reasons := lists.Map(slices.Sorted(maps.Keys(run.Damaged)), func(path string) string { return run.Damaged[path].Why })
 	if len(reasons) == 0 {
 		return Result{Verdict: Valid, Summary: "no file was changed after the run"}
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/lists"
 )
 
 // Situation has the faults and leaders at the time of a violation.
@@ -84,12 +85,5 @@ func described(f *histories.Fault) string {
 }
 
 func leading(leads map[string]string) []string {
-	var list []string
-	for _, claim := range leads {
-		if claim != "" {
-			list = append(list, claim)
-		}
-	}
-	slices.Sort(list)
-	return list
+	return lists.Filter(slices.Sorted(maps.Values(leads)), func(claim string) bool { return claim != "" })
 }

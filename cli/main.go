@@ -22,6 +22,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/lists"
 	"github.com/capsize-raft/capsize/reports"
 	"github.com/capsize-raft/capsize/systems/maelstrom"
 )
@@ -126,10 +127,7 @@ func usageError(cmd *cobra.Command, err error, suggestion string) error {
 func usageArgs(check cobra.PositionalArgs) cobra.PositionalArgs {
 	return func(cmd *cobra.Command, args []string) error {
 		if err := check(cmd, args); err != nil {
-			var commands []string
-			for _, one := range cmd.Commands() {
-				commands = append(commands, one.Name())
-			}
+			commands := lists.Map(cmd.Commands(), (*cobra.Command).Name)
 			return usageError(cmd, err, suggest(args, commands))
 		}
 		return nil

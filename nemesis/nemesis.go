@@ -25,6 +25,7 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/lists"
 	"github.com/capsize-raft/capsize/internal/wait"
 	"github.com/capsize-raft/capsize/nemesis/control"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
@@ -371,11 +372,7 @@ func (n *Nemesis) record(planned Planned, phase histories.Phase, proof Proof, er
 
 // Active returns the active faults, a line each, in the order of their steps.
 func (n *Nemesis) Active() []string {
-	var lines []string
-	for _, planned := range n.activeSteps() {
-		lines = append(lines, planned.String())
-	}
-	return lines
+	return lists.Map(n.activeSteps(), Planned.String)
 }
 
 func (n *Nemesis) activeSteps() []Planned {
@@ -386,9 +383,5 @@ func (n *Nemesis) activeSteps() []Planned {
 
 // activeStepsLocked returns the active steps in order. The caller holds n.mu.
 func (n *Nemesis) activeStepsLocked() []Planned {
-	var active []Planned
-	for _, id := range slices.Sorted(maps.Keys(n.active)) {
-		active = append(active, n.active[id].planned)
-	}
-	return active
+	return lists.Map(slices.Sorted(maps.Keys(n.active)), func(id int) Planned { return n.active[id].planned })
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/capsize-raft/capsize/internal/lists"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
@@ -49,10 +50,7 @@ func restoreMajority(nodes []string, active []activeStep) []Planned {
 	slices.SortFunc(active, func(a, b activeStep) int { return b.since.Compare(a.since) })
 	var ended []Planned
 	for i, step := range active {
-		var left []Planned
-		for _, other := range active[i:] {
-			left = append(left, other.planned)
-		}
+		left := lists.Map(active[i:], func(other activeStep) Planned { return other.planned })
 		if schedule.MajorityWorks(nodes, left) {
 			break
 		}

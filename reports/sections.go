@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/internal/lists"
 )
 
 // prove adds the explanations of the violations: the first ones with diagrams and logs, the others as a list.
@@ -93,10 +94,7 @@ type fact struct{ Key, Value, Link string }
 
 // factsOf returns the facts below the headline.
 func factsOf(r *Run, operations int, d *pageData) []fact {
-	var facts []fact
-	for _, f := range fieldsOf(r, operations, d) {
-		facts = append(facts, fact{Key: f.Key, Value: f.Value})
-	}
+	facts := lists.Map(fieldsOf(r, operations, d), func(f Field) fact { return fact{Key: f.Key, Value: f.Value} })
 	if r.Job.Commit != "" {
 		facts = append(facts, fact{Key: "commit", Value: r.Job.Commit})
 	}

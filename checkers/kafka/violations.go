@@ -9,6 +9,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/lists"
 )
 
 // checkLog checks the offsets and the messages of a key.
@@ -88,12 +89,10 @@ func (l *log) about(key string, messages ...int64) []histories.Operation {
 // only returns an operation with the given messages alone: a poll may have thousands.
 func only(op histories.Operation, key string, messages ...int64) histories.Operation {
 	all, _ := op.Output.Micros()
-	var kept []histories.Micro
-	for _, m := range all {
-		if pair, ok := m.Value.Ints(); ok && len(pair) == 2 && m.Key == key && slices.Contains(messages, pair[1]) {
-			kept = append(kept, m)
-		}
-	}
+	kept := lists.Filter(all, func(m histories.Micro) bool {
+		pair, ok := m.Value.Ints()
+		return ok && len(pair) == 2 && m.Key == key && slices.Contains(messages, pair[1])
+	})
 	if len(kept) > 0 {
 		op.Output = histories.Micros(kept...)
 	}

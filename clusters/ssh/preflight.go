@@ -14,6 +14,7 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/clusters/remains"
+	"github.com/capsize-raft/capsize/internal/lists"
 )
 
 // Preflight describes what a run needs of its hosts. The hosts are checked in parallel, before
@@ -62,10 +63,7 @@ func (h *host) note(format string, args ...any) {
 func (c *Cluster) preflight(ctx context.Context) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	var hosts []*host
-	for _, node := range c.nodes {
-		hosts = append(hosts, c.hosts[node])
-	}
+	hosts := lists.Map(c.nodes, func(node string) *host { return c.hosts[node] })
 	inParallel(hosts, func(h *host) {
 		err := h.login(ctx, c.options.Key, c.options.Patience)
 		if err == nil {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/lists"
 )
 
 // tuning is the variable part of a short run. No single tuning reveals every bug: frequent snapshots hide bugs in the
@@ -47,10 +48,7 @@ func variations(plan harness.Plan) []harness.Plan {
 	if !tunable(plan) {
 		return []harness.Plan{plan}
 	}
-	var plans []harness.Plan
-	for _, t := range tunings {
-		plans = append(plans, t.apply(plan))
-	}
+	plans := lists.Map(tunings, func(t tuning) harness.Plan { return t.apply(plan) })
 	if plan.Schedule != "" { // its times and nodes are those of the default plan
 		return slices.Insert(plans, 0, plan)
 	}

@@ -7,6 +7,8 @@ import (
 	"go/parser"
 	"go/token"
 	"strings"
+
+	"github.com/capsize-raft/capsize/internal/lists"
 )
 
 // source is a parsed file of the node.
@@ -84,11 +86,7 @@ func (s *source) receiver(f *ast.FuncDecl) string {
 
 // imports returns the lines that import packages.
 func (s *source) imports() []string {
-	var lines []string
-	for _, spec := range s.file.Imports {
-		lines = append(lines, "import "+s.of(spec))
-	}
-	return lines
+	return lists.Map(s.file.Imports, func(spec *ast.ImportSpec) string { return "import " + s.of(spec) })
 }
 
 // signature is the type of a function, with names for all parameters.

@@ -20,6 +20,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/lists"
 	"github.com/capsize-raft/capsize/mistakes"
 	"github.com/capsize-raft/capsize/reports"
 )
@@ -310,11 +311,7 @@ func words(node *yaml.Node) []string {
 	if node.Kind != yaml.SequenceNode {
 		return strings.FieldsFunc(node.Value, func(r rune) bool { return r == ',' || r == ' ' })
 	}
-	var list []string
-	for _, item := range node.Content {
-		list = append(list, item.Value)
-	}
-	return list
+	return lists.Map(node.Content, func(item *yaml.Node) string { return item.Value })
 }
 
 func repetitions(e *entry) int { return cmp.Or(e.Repetitions, 1) }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/files"
+	"github.com/capsize-raft/capsize/internal/lists"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -173,10 +174,7 @@ func (p *part) copyRuns(runs string) error {
 }
 
 func (p *part) runPaths() []string {
-	var paths []string
-	for _, m := range p.Made {
-		paths = append(paths, m.Path)
-	}
+	paths := lists.Map(p.Made, func(m reports.Made) string { return m.Path })
 	for i := range p.Tests {
 		for _, run := range runsOf(&p.Tests[i]) {
 			paths = append(paths, run.Path)

@@ -186,10 +186,7 @@ func compare(r *reports.Night, nights []storedNight) {
 		if len(alike) == 0 {
 			break
 		}
-		var earlier [][]trends.Sample
-		for _, night := range alike {
-			earlier = append(earlier, samples(night.Night, m.of))
-		}
+		earlier := lists.Map(alike, func(night storedNight) []trends.Sample { return samples(night.Night, m.of) })
 		last := len(earlier) - 1
 		worse, of := trends.Lately(m.better, samples(r, m.of), earlier[last], earlier[:last])
 		for _, change := range worse {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/histories/reading"
+	"github.com/capsize-raft/capsize/internal/lists"
 	"github.com/capsize-raft/capsize/internal/stores"
 	"github.com/capsize-raft/capsize/workloads/eventual"
 )
@@ -233,10 +234,7 @@ func (h *History) infer() (string, error) {
 	case h.options.Total != nil:
 		return accounts, nil
 	}
-	var names []string
-	for _, op := range c.operations {
-		names = append(names, op.name)
-	}
+	names := lists.Map(c.operations, func(op operation) string { return op.name })
 	slices.Sort(names)
 	want := fmt.Sprintf("one of %s, since the operations (%s) do not imply it", h.options.workloads(),
 		strings.Join(names, ", "))

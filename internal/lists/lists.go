@@ -1,7 +1,10 @@
 // Package lists has the operations on slices for which the packages slices and strings have no function.
 package lists
 
-import "strings"
+import (
+	"slices"
+	"strings"
+)
 
 // Filter returns a new slice with the elements for which keep returns true, or nil if there are none.
 func Filter[E any](list []E, keep func(E) bool) []E {
@@ -14,13 +17,18 @@ func Filter[E any](list []E, keep func(E) bool) []E {
 	return kept
 }
 
+// Map returns the result of convert for each element, or nil if the list is empty.
+func Map[E, R any](list []E, convert func(E) R) []R {
+	results := slices.Grow([]R(nil), len(list))
+	for _, element := range list {
+		results = append(results, convert(element))
+	}
+	return results
+}
+
 // Join formats each element, and places the separator between the texts.
 func Join[E any](list []E, separator string, format func(E) string) string {
-	texts := make([]string, len(list))
-	for i, element := range list {
-		texts[i] = format(element)
-	}
-	return strings.Join(texts, separator)
+	return strings.Join(Map(list, format), separator)
 }
 
 // And enumerates names as in a sentence: "n1, n2 and n3".

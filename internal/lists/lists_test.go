@@ -40,3 +40,12 @@ func TestTrueFirstSortsTrueBeforeFalse(t *testing.T) {
 		t.Errorf("got %v", got)
 	}
 }
+
+func TestMapConvertsEachElement(t *testing.T) {
+	if got := Map([]int{2, 1}, strconv.Itoa); !slices.Equal(got, []string{"2", "1"}) {
+		t.Errorf("got %q", got)
+	}
+	if got := Map([]int{}, strconv.Itoa); got != nil {
+		t.Errorf("got %#v, want nil", got)
+	}
+}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/lists"
 	"github.com/capsize-raft/capsize/raftnode/kv"
 )
 
@@ -58,10 +59,7 @@ func (c *Client) TransactRegisters(ctx context.Context, micros []histories.Micro
 
 // GetAll reads several keys atomically.
 func (c *Client) GetAll(ctx context.Context, keys []string) (histories.Reply, error) {
-	var micros []histories.Micro
-	for _, key := range keys {
-		micros = append(micros, histories.Micro{F: "r", Key: key})
-	}
+	micros := lists.Map(keys, func(key string) histories.Micro { return histories.Micro{F: "r", Key: key} })
 	return c.TransactRegisters(ctx, micros)
 }
 

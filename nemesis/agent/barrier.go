@@ -6,6 +6,7 @@ import (
 	"net/netip"
 
 	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/internal/lists"
 	"github.com/capsize-raft/capsize/nemesis/agent/links"
 )
 
@@ -83,11 +84,7 @@ func (b *proxyBarrier) block(pairs []Pair) ([]Dropped, error) {
 func (b *proxyBarrier) dropped() ([]Dropped, error) { return inPairs(b.proxy.Held()), nil }
 
 func inPairs(held []links.Held) []Dropped {
-	var dropped []Dropped
-	for _, h := range held {
-		dropped = append(dropped, Dropped{Pair{From: h.From, To: h.To}, h.Bytes})
-	}
-	return dropped
+	return lists.Map(held, func(h links.Held) Dropped { return Dropped{Pair{From: h.From, To: h.To}, h.Bytes} })
 }
 
 func (b *proxyBarrier) clients() error {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/faultspec"
+	"github.com/capsize-raft/capsize/internal/lists"
 )
 
 // Fault is the part of a fault that a schedule needs: what it is, and what a step of it does.
@@ -203,11 +204,7 @@ func Faults() []Fault { return slices.Clone(registry) }
 
 // FaultNames returns the names of all registered faults.
 func FaultNames() []string {
-	names := make([]string, len(registry))
-	for i, f := range registry {
-		names[i] = f.About().Name
-	}
-	return names
+	return lists.Map(registry, func(f Fault) string { return f.About().Name })
 }
 
 // FaultEffects returns the effects of all registered faults.

@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/capsize-raft/capsize/internal/lists"
 )
 
 // Params are the parameters of a step, by name. In a [Scene] and in [Planned] all parameters of the fault are present
@@ -176,10 +178,7 @@ func (a About) validate(given map[string]string) *Error {
 		if i < 0 {
 			allowed := "no parameters for this fault"
 			if len(a.Params) > 0 {
-				names := make([]string, len(a.Params))
-				for i, p := range a.Params {
-					names[i] = p.Name
-				}
+				names := lists.Map(a.Params, func(p Param) string { return p.Name })
 				allowed = oneOf(names)
 			}
 			return &Error{Key: "params", Value: name, Allowed: allowed}

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/capsize-raft/capsize/internal/lists"
 )
 
 // RandomSteps is a part of a schedule that is chosen at random: faults of these groups, about one in each interval.
@@ -151,11 +153,7 @@ func (s Schedule) NeedingLeader() int {
 
 // RandomFaults returns the names of the faults that the random parts may choose.
 func (s Schedule) RandomFaults() []string {
-	var names []string
-	for _, about := range s.randomAbouts() {
-		names = append(names, about.Name)
-	}
-	return names
+	return lists.Map(s.randomAbouts(), func(about About) string { return about.Name })
 }
 
 // randomAbouts returns the faults that the random parts may choose, each once, in the order of the registry.

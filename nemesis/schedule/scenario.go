@@ -5,6 +5,8 @@ import (
 	"math/rand/v2"
 	"slices"
 	"time"
+
+	"github.com/capsize-raft/capsize/internal/lists"
 )
 
 // Scenario generates steps that depend on each other, for a state that independent random steps rarely reach. Its name
@@ -48,11 +50,7 @@ func Scenarios() []Scenario { return slices.Clone(scenarios) }
 
 // ScenarioNames returns the names of all registered scenarios.
 func ScenarioNames() []string {
-	var names []string
-	for _, s := range scenarios {
-		names = append(names, s.Name)
-	}
-	return names
+	return lists.Map(scenarios, func(s Scenario) string { return s.Name })
 }
 
 func scenarioNamed(name string) (Scenario, bool) {

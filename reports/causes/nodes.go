@@ -9,6 +9,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/lists"
 )
 
 // node is the last status that a node reported; Up is that of the last poll.
@@ -128,10 +129,9 @@ func (r *Run) lastSuccesses(nodes []string, until time.Duration) string {
 			last[e.F] = e.Time
 		}
 	}
-	var parts []string
-	for _, f := range slices.Sorted(maps.Keys(last)) {
-		parts = append(parts, f+" at "+checkers.Clock(last[f]))
-	}
+	parts := lists.Map(slices.Sorted(maps.Keys(last)), func(f string) string {
+		return f + " at " + checkers.Clock(last[f])
+	})
 	if len(parts) == 0 {
 		return ""
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers/invariants"
+	"github.com/capsize-raft/capsize/internal/lists"
 	"github.com/capsize-raft/capsize/raftnode/raft"
 	"github.com/capsize-raft/capsize/raftnode/replica"
 	"github.com/capsize-raft/capsize/raftnode/trace"
@@ -155,11 +156,7 @@ var usualNames = func() (names [64]string) {
 }()
 
 func all(ids []uint64) []string {
-	var names []string
-	for _, id := range ids {
-		names = append(names, called(id))
-	}
-	return names
+	return lists.Map(ids, called)
 }
 
 func conf(c *trace.Conf) *invariants.Conf {

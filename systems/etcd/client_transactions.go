@@ -6,14 +6,12 @@ import (
 	"slices"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/lists"
 )
 
 // GetAll reads several keys atomically.
 func (c *client) GetAll(ctx context.Context, keys []string) (histories.Reply, error) {
-	micros := make([]histories.Micro, len(keys))
-	for i, key := range keys {
-		micros[i] = histories.Micro{F: "r", Key: key}
-	}
+	micros := lists.Map(keys, func(key string) histories.Micro { return histories.Micro{F: "r", Key: key} })
 	return c.TransactRegisters(ctx, micros)
 }
 

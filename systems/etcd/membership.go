@@ -9,6 +9,7 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/lists"
 	"github.com/capsize-raft/capsize/systems"
 	"github.com/capsize-raft/capsize/systems/internal/members"
 )
@@ -112,10 +113,7 @@ func (s *System) setLeaving(node string, leaving bool) {
 func (s *System) Joining(c clusters.Cluster, node, through string) clusters.Process {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	var members []string
-	for _, m := range s.listed[through] {
-		members = append(members, m.Node)
-	}
+	members := lists.Map(s.listed[through], func(m systems.Member) string { return m.Node })
 	return s.process(c, node, members, "existing")
 }
 

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/capsize-raft/capsize/internal/lists"
 )
 
 // Kind is a kind of premise.
@@ -114,10 +116,7 @@ func (r Result) Explain(words Words) (clauses []string) {
 }
 
 func (p Premise) explain(words Words) string {
-	var names []string
-	for _, w := range p.Writers[:min(len(p.Writers), maxNamed)] {
-		names = append(names, words.Txn(w))
-	}
+	names := lists.Map(p.Writers[:min(len(p.Writers), maxNamed)], words.Txn)
 	if more := len(p.Writers) - maxNamed; more > 0 {
 		names = append(names, fmt.Sprintf("one of %d others", more))
 	}

@@ -9,6 +9,8 @@ import (
 	"regexp"
 	"strconv"
 	"time"
+
+	"github.com/capsize-raft/capsize/internal/lists"
 )
 
 // experiment measures one target, or a few related ones.
@@ -31,11 +33,7 @@ var benchmarks = []experiment{
 }
 
 func names() []string {
-	var list []string
-	for _, benchmark := range benchmarks {
-		list = append(list, benchmark.name)
-	}
-	return list
+	return lists.Map(benchmarks, func(benchmark experiment) string { return benchmark.name })
 }
 
 const million = 1_000_000

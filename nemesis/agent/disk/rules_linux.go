@@ -17,6 +17,7 @@ import (
 	"github.com/hanwen/go-fuse/v2/fuse"
 
 	"github.com/capsize-raft/capsize/internal/faultspec"
+	"github.com/capsize-raft/capsize/internal/lists"
 	"github.com/capsize-raft/capsize/nemesis/agent/limits"
 )
 
@@ -241,12 +242,7 @@ func (r *rules) judge(o operation) verdict {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	v := verdict{cut: r.random.Float64()}
-	var met []*active
-	for _, a := range r.active {
-		if a.meets(o) {
-			met = append(met, a)
-		}
-	}
+	met := lists.Filter(r.active, func(a *active) bool { return a.meets(o) })
 	for _, a := range met {
 		switch {
 		case a.Effect == EffectStall && a.fires(o, r.random):

@@ -10,6 +10,7 @@ import (
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/faultspec"
+	"github.com/capsize-raft/capsize/internal/lists"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
@@ -286,12 +287,7 @@ const maxTries = 64
 // most are uneven.
 func RandomSide(nodes []string, random *rand.Rand) []string {
 	for range maxTries {
-		var side []string
-		for _, node := range nodes {
-			if random.IntN(2) == 0 {
-				side = append(side, node)
-			}
-		}
+		side := lists.Filter(nodes, func(string) bool { return random.IntN(2) == 0 })
 		if len(side) > 0 && len(side) < len(nodes) {
 			return side
 		}
