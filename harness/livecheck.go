@@ -9,6 +9,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/wait"
 )
 
 // liveCheck checks the history during the run. Events wait in a bounded queue. If the queue is full, the live check
@@ -87,10 +88,8 @@ func (l *liveCheck) raise(alarm checkers.Alarm) {
 func (l *liveCheck) close() (skipped []string) {
 	close(l.queue)
 	l.worker.Wait()
-	select {
-	case <-l.raised:
+	if wait.Closed(l.raised) {
 		return nil
-	default:
 	}
 	if l.stopped.Load() {
 		skipped = append(skipped, "the live check was too slow and stopped")

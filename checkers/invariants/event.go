@@ -48,14 +48,6 @@ var kindNames = [...]string{
 	"progress", "readConfirm", "readStart", "readIndex", "readServe", "preVoteSend",
 }
 
-var kindByName = func() map[string]Kind {
-	kinds := make(map[string]Kind)
-	for kind, name := range kindNames {
-		kinds[name] = Kind(kind)
-	}
-	return kinds
-}()
-
 // String returns the value of the ev field.
 func (k Kind) String() string { return kindNames[k] }
 
@@ -64,7 +56,7 @@ func (k Kind) MarshalText() ([]byte, error) { return []byte(k.String()), nil }
 
 // UnmarshalText reads any value; an unknown one is [Other].
 func (k *Kind) UnmarshalText(text []byte) error {
-	*k = kindByName[string(text)]
+	*k = Kind(max(slices.Index(kindNames[:], string(text)), int(Other)))
 	return nil
 }
 

@@ -81,13 +81,12 @@ const watchEvery = 5 * time.Millisecond
 
 // watch cancels the oldest search when the memory is used up: it is likely to use most of it.
 func (b *budget) watch() {
-	ticker := time.NewTicker(watchEvery)
-	defer ticker.Stop()
+	ticks := time.Tick(watchEvery)
 	for {
 		select {
 		case <-b.ctx.Done():
 			return
-		case <-ticker.C:
+		case <-ticks:
 		}
 		if b.searches() && b.limit.Reached() {
 			b.endOldest()

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"github.com/capsize-raft/capsize/internal/files"
 )
 
 // killWhenPresent kills the victim and returns its name. It waits until the victim exists, and returns "" if
@@ -118,9 +120,7 @@ func localAgents(dir string) []process {
 			continue
 		}
 		at := filepath.Dir(link)
-		status, _ := os.ReadFile(filepath.Join(at, "status"))
-		_, parent, _ := strings.Cut(string(status), "\nPPid:\t")
-		parent, _, _ = strings.Cut(parent, "\n")
+		parent := files.ReadField(filepath.Join(at, "status"), "PPid", ":")
 		arguments, _ := os.ReadFile(filepath.Join(at, "cmdline"))
 		fmt.Fprintln(&text, filepath.Base(at), parent, strings.ReplaceAll(string(arguments), "\x00", " "))
 	}

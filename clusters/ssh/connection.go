@@ -202,13 +202,12 @@ func (l *monitoredConn) silence() time.Duration {
 // keepalive closes a connection that no longer responds, so that pending operations return an
 // error.
 func (h *host) keepalive() {
-	ticker := time.NewTicker(keepaliveEvery)
-	defer ticker.Stop()
+	ticks := time.Tick(keepaliveEvery)
 	for {
 		select {
 		case <-h.quit:
 			return
-		case <-ticker.C:
+		case <-ticks:
 		}
 		if !h.checkAlive() {
 			return

@@ -229,14 +229,13 @@ const (
 // could not be killed.
 func (t *diskTool) watch(c *covered, layer *disk.Disk, reported chan<- struct{}) {
 	defer close(reported)
-	ticker := time.NewTicker(layerPoll)
-	defer ticker.Stop()
+	ticks := time.Tick(layerPoll)
 	worked, how := time.Now(), ""
 	for over := false; !over; {
 		select {
 		case <-layer.Ended():
 			over = true
-		case now := <-ticker.C:
+		case now := <-ticks:
 			if how == "" && isStopped(layer.Pid()) {
 				how = "it was stopped, and then killed: "
 				layer.Kill()

@@ -104,12 +104,11 @@ func listen(notes io.Reader, silent func()) ([]Undo, error) {
 	ended := make(chan struct{})
 	var work sync.WaitGroup
 	work.Go(func() {
-		ticker := time.NewTicker(beatPeriod)
-		defer ticker.Stop()
+		ticks := time.Tick(beatPeriod)
 		var before int64
 		for left := startTicks; left > 0; {
 			select {
-			case <-ticker.C:
+			case <-ticks:
 			case <-ended:
 				return
 			}

@@ -97,11 +97,10 @@ func (j *journal) end(key string) { _ = j.write(note{Key: key}) }
 
 // beat sends heartbeats to the guardian until ctx ends.
 func (j *journal) beat(ctx context.Context) {
-	ticker := time.NewTicker(beatPeriod)
-	defer ticker.Stop()
+	ticks := time.Tick(beatPeriod)
 	for j.write(note{}) == nil {
 		select {
-		case <-ticker.C:
+		case <-ticks:
 		case <-ctx.Done():
 			return
 		}

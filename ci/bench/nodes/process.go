@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"slices"
 	"strings"
 	"syscall"
 )
@@ -43,13 +44,7 @@ func start(argv []string, log string) (*process, error) {
 
 // environment returns this process's environment without variables that etcd would use as flags.
 func environment() []string {
-	var kept []string
-	for _, setting := range os.Environ() {
-		if !strings.HasPrefix(setting, "ETCD_") {
-			kept = append(kept, setting)
-		}
-	}
-	return kept
+	return slices.DeleteFunc(os.Environ(), func(setting string) bool { return strings.HasPrefix(setting, "ETCD_") })
 }
 
 // kill kills the process and waits for its exit. Its state is not needed.

@@ -66,13 +66,12 @@ func (c *Clock) Poking() (bool, error) {
 
 func (p *poker) run() {
 	defer func() { _ = p.tasks.Close() }()
-	ticker := time.NewTicker(pokeEvery)
-	defer ticker.Stop()
+	ticks := time.Tick(pokeEvery)
 	for round := 1; ; round++ {
 		select {
 		case <-p.over:
 			return
-		case <-ticker.C:
+		case <-ticks:
 		}
 		if round%handleEvery == 0 {
 			p.handled.Store(handlesUrgent(p.pid))

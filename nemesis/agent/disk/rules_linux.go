@@ -1,7 +1,6 @@
 package disk
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"math/rand/v2"
@@ -17,6 +16,7 @@ import (
 	"github.com/hanwen/go-fuse/v2/fuse"
 
 	"github.com/capsize-raft/capsize/internal/faultspec"
+	"github.com/capsize-raft/capsize/internal/files"
 	"github.com/capsize-raft/capsize/internal/lists"
 	"github.com/capsize-raft/capsize/nemesis/agent/limits"
 )
@@ -194,9 +194,7 @@ func (r *rules) wait(ctx context.Context, until <-chan time.Time, held func() bo
 			continue
 		case <-interrupted:
 			interrupted = nil // the kernel reports only the first signal
-			ticker := time.NewTicker(dyingEvery)
-			defer ticker.Stop()
-			look = ticker.C
+			look = time.Tick(dyingEvery)
 		case <-look:
 		}
 		if dying(ctx) {
@@ -218,12 +216,8 @@ func dying(ctx context.Context) bool {
 // killPending reads /proc/PID/status (proc_pid_status(5)): a kill hangs over the thread, or
 // over its process.
 func killPending(status []byte) bool {
-	for line := range bytes.Lines(status) {
-		name, value, _ := bytes.Cut(line, []byte(":"))
-		if string(name) != "SigPnd" && string(name) != "ShdPnd" {
-			continue
-		}
-		pending, err := strconv.ParseUint(string(bytes.TrimSpace(value)), 16, 64)
+	for _, name := range []string{"SigPnd", "ShdPnd"} {
+		pending, err := strconv.ParseUint(files.Field(status, name, ":"), 16, 64)
 		if err == nil && pending&(1<<(syscall.SIGKILL-1)) != 0 {
 			return true
 		}

@@ -44,8 +44,7 @@ func newDuty(leader Life, cores float64, held bool) *duty {
 
 // run runs until close, or until the process has ended.
 func (d *duty) run() {
-	ticker := time.NewTicker(dutyTick)
-	defer ticker.Stop()
+	ticks := time.Tick(dutyTick)
 	meter := newMeter(d.leader)
 	credit := dutyBurst // steer cuts it to what the limit allows
 	used := meter.read()
@@ -53,7 +52,7 @@ func (d *duty) run() {
 		select {
 		case <-d.end:
 			return
-		case <-ticker.C:
+		case <-ticks:
 		}
 		now, usedBefore := time.Now(), used
 		used = meter.read()

@@ -125,14 +125,13 @@ func (p *Program) follow(keeper *exec.Cmd, decoder *json.Decoder) {
 			reports <- r
 		}
 	}()
-	ticker := time.NewTicker(checkPeriod)
-	defer ticker.Stop()
+	ticks := time.Tick(checkPeriod)
 	var cut *logfile.Cut
 	for open := true; open; {
 		var r report
 		select {
 		case r, open = <-reports:
-		case <-ticker.C:
+		case <-ticks:
 		}
 		if r.Cut != nil {
 			cut = r.Cut
