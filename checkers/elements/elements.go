@@ -12,6 +12,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/lists"
 )
 
 // Checker follows each element of each key. Only the reads at the end, after all faults were healed,
@@ -212,11 +213,7 @@ func (k *key) reportLost(found *checkers.Findings, read histories.Operation, mis
 // elementsOf returns the elements of a read.
 func elementsOf(read histories.Operation) map[int64]bool {
 	elements, _ := read.Output.Elements()
-	set := make(map[int64]bool, len(elements))
-	for _, element := range elements {
-		set[element] = true
-	}
-	return set
+	return lists.Set(elements)
 }
 
 // Imported histories may lack keys and the reasons of failures.

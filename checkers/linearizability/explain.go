@@ -16,6 +16,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers/linearizability/search"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/files"
+	"github.com/capsize-raft/capsize/internal/lists"
 )
 
 const (
@@ -164,10 +165,7 @@ func (s *shrinker) stuck(c illegalPrefix) string {
 	if s.checker.Model.DescribeState == nil || longest.Outcome != search.Illegal {
 		return text
 	}
-	placed := make(map[int]bool)
-	for _, i := range longest.Order {
-		placed[i] = true
-	}
+	placed := lists.Set(longest.Order)
 	var left []string
 	for i, op := range history {
 		if !placed[i] && op.Return != search.Never && len(left) < 3 {

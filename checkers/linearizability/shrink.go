@@ -156,10 +156,7 @@ func (s *shrinker) withoutValues(operations []histories.Operation) []histories.O
 // without removes values from a history: their writes and all operations that observed them. If a
 // compare-and-swap is among those, its own value is removed, too.
 func without(operations []histories.Operation, values []int64) []histories.Operation {
-	removed := make(map[int64]bool)
-	for _, value := range values {
-		removed[value] = true
-	}
+	removed := lists.Set(values)
 	for {
 		rest := make([]histories.Operation, 0, len(operations))
 		for _, op := range operations {

@@ -149,12 +149,7 @@ func (t *tunnel) carry(ctx context.Context, client *net.TCPConn) {
 	requests.Wait()
 }
 
-func (t *tunnel) suspect() {
-	select {
-	case t.doubt <- struct{}{}:
-	default: // a test is pending
-	}
-}
+func (t *tunnel) suspect() { wait.Notify(t.doubt) }
 
 // forward connects from the host's sshd to an address.
 func (h *host) forward(ctx context.Context, address string) (net.Conn, error) {

@@ -50,3 +50,12 @@ func TrueFirst(a, b bool) int {
 		return 1
 	}
 }
+
+// Set returns the set of the elements.
+func Set[E comparable](list []E) map[E]bool {
+	set := make(map[E]bool, len(list))
+	for _, element := range list {
+		set[element] = true
+	}
+	return set
+}

@@ -49,3 +49,9 @@ func TestMapConvertsEachElement(t *testing.T) {
 		t.Errorf("got %#v, want nil", got)
 	}
 }
+
+func TestSetHasEachElementOnce(t *testing.T) {
+	if got := Set([]int{2, 1, 2}); len(got) != 2 || !got[1] || !got[2] {
+		t.Errorf("got %v", got)
+	}
+}

@@ -1,4 +1,4 @@
-// Package wait sleeps without ignoring a context, and tests a channel without waiting.
+// Package wait sleeps without ignoring a context, and uses channels without waiting.
 package wait
 
 import (
@@ -26,5 +26,13 @@ func Closed(c <-chan struct{}) bool {
 		return true
 	default:
 		return false
+	}
+}
+
+// Notify sends on a buffered channel without waiting. It does nothing if an earlier notice is still pending.
+func Notify(c chan<- struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
 	}
 }

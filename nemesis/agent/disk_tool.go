@@ -357,11 +357,9 @@ func (t *diskTool) set(ctx context.Context, r Disk) (DiskReply, error) {
 		return DiskReply{}, err
 	}
 	c.rules = r.Rules
-	for id := range c.past {
-		if !slices.ContainsFunc(c.rules, func(rule disk.Rule) bool { return rule.ID == id }) {
-			delete(c.past, id)
-		}
-	}
+	maps.DeleteFunc(c.past, func(id string, _ disk.RuleStats) bool {
+		return !slices.ContainsFunc(c.rules, func(rule disk.Rule) bool { return rule.ID == id })
+	})
 	if c.layer != nil {
 		err = c.apply(ctx)
 	}

@@ -1,7 +1,6 @@
 package etcd
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
@@ -183,11 +182,7 @@ func (c *client) Close() error {
 
 // call sends one request.
 func (c *client) call(ctx context.Context, path string, body, into any) error {
-	data, err := json.Marshal(body)
-	if err != nil {
-		return histories.Definite(err)
-	}
-	request, err := http.NewRequestWithContext(ctx, http.MethodPost, c.base+path, bytes.NewReader(data))
+	request, err := web.NewRequest(ctx, http.MethodPost, c.base+path, body)
 	if err != nil {
 		return histories.Definite(err)
 	}

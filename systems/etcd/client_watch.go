@@ -1,7 +1,6 @@
 package etcd
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -14,6 +13,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/systems/internal/web"
 )
 
 // A watch of etcd is an endless stream. The client keeps it open between calls of Watch, as applications do:
@@ -155,13 +155,10 @@ func (c *client) watch(space string, after int64) *stream {
 // read reads messages until the stream or ctx ends, and returns the reason.
 func (s *stream) read(ctx context.Context, c *client, after int64) error {
 	within := spaceRange(s.space, 0, everyItem)
-	data, err := json.Marshal(map[string]any{"create_request": map[string]any{
+	body := map[string]any{"create_request": map[string]any{
 		"key": within.Key, "range_end": within.End, "start_revision": strconv.FormatInt(after+1, 10), "progress_notify": true,
-	}})
-	if err != nil {
-		return err
-	}
-	request, err := http.NewRequestWithContext(ctx, http.MethodPost, c.base+"/v3/watch", bytes.NewReader(data))
+	}}
+	request, err := web.NewRequest(ctx, http.MethodPost, c.base+"/v3/watch", body)
 	if err != nil {
 		return err
 	}

@@ -1,14 +1,12 @@
 package raftnode
 
 import (
-	"bytes"
 	"context"
 	"crypto/rand"
 	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"net/url"
 	"regexp"
@@ -256,15 +254,11 @@ func (c *client) try(ctx context.Context, attempt int, method, path string, body
 func (c *client) request(
 	ctx context.Context, address, method, path string, body map[string]any, nodeTimeout time.Duration,
 ) (*http.Request, error) {
-	var reader io.Reader
-	if body != nil {
-		data, err := json.Marshal(body)
-		if err != nil {
-			return nil, err
-		}
-		reader = bytes.NewReader(data)
+	var content any
+	if body != nil { // a nil map would be sent as null
+		content = body
 	}
-	request, err := http.NewRequestWithContext(ctx, method, "http://"+address+path, reader)
+	request, err := web.NewRequest(ctx, method, "http://"+address+path, content)
 	if err != nil {
 		return nil, err
 	}

@@ -1,11 +1,9 @@
 package raftnode
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
-	"io"
 	"net/http"
 	"strings"
 	"time"
@@ -14,6 +12,7 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/systems"
 	"github.com/capsize-raft/capsize/systems/internal/members"
+	"github.com/capsize-raft/capsize/systems/internal/web"
 )
 
 // Joining returns the command line of a node that was added without data. It can join through every other
@@ -98,19 +97,11 @@ func (s *System) asked() members.System { return members.System{Status: s.Status
 
 // call sends one request to one node. The error is definite if the node says so.
 func (s *System) call(ctx context.Context, c clusters.Cluster, node, method, path string, body, into any) error {
-	var reader io.Reader
-	if body != nil {
-		data, err := json.Marshal(body)
-		if err != nil {
-			return histories.Definite(err)
-		}
-		reader = bytes.NewReader(data)
-	}
 	address := c.Dial(clusters.Client, node, clientPort)
 	if len(c.Links(node)) > 0 { // an operator's request bypasses the proxy of the clients
 		address = c.Listen(node, clientPort)
 	}
-	request, err := http.NewRequestWithContext(ctx, method, "http://"+address+path, reader)
+	request, err := web.NewRequest(ctx, method, "http://"+address+path, body)
 	if err != nil {
 		return histories.Definite(err)
 	}

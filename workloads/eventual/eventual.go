@@ -14,6 +14,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/lists"
 	"github.com/capsize-raft/capsize/workloads"
 )
 
@@ -222,10 +223,7 @@ func (presence) Check(_ context.Context, run *checkers.Run) checkers.Result {
 	for _, node := range slices.Sorted(maps.Keys(last)) {
 		read := last[node]
 		elements, _ := read.Output.Elements()
-		present := make(map[int64]bool, len(elements))
-		for _, element := range elements {
-			present[element] = true
-		}
+		present := lists.Set(elements)
 		for _, element := range slices.Sorted(maps.Keys(known)) {
 			by := known[element]
 			add, added := adds[element]
@@ -255,10 +253,7 @@ func delays(known map[int64]histories.Operation, reads []histories.Operation) []
 	took := make([]time.Duration, len(elements))
 	for _, read := range reads {
 		list, _ := read.Output.Elements()
-		present := make(map[int64]bool, len(list))
-		for _, element := range list {
-			present[element] = true
-		}
+		present := lists.Set(list)
 		for i, element := range elements {
 			since := read.Call - known[element].Return
 			if since <= 0 {

@@ -16,6 +16,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/capsize-raft/capsize/internal/wait"
 )
 
 const (
@@ -110,15 +112,9 @@ func (d *Disk) listen(out io.Reader, mounted chan struct{}) {
 		}
 		switch a.Event {
 		case eventMounted:
-			select {
-			case mounted <- struct{}{}:
-			default: // the notice was sent before
-			}
+			wait.Notify(mounted)
 		case eventTripped:
-			select {
-			case d.tripped <- struct{}{}:
-			default: // the notice of an earlier trip was not taken yet
-			}
+			wait.Notify(d.tripped)
 		default:
 			select {
 			case d.answer <- a:

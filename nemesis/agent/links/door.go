@@ -45,10 +45,7 @@ func (l *link) tend() {
 
 // suspect makes tend try the target now, since it has ended or refused a connection.
 func (l *link) suspect() {
-	select {
-	case l.doubt <- struct{}{}:
-	default: // tend will try anyway, or is not used for this link
-	}
+	wait.Notify(l.doubt) // if one is pending, tend will try anyway, or is not used for this link
 }
 
 // answers reports whether the target takes connections. One that is merely slow does.

@@ -16,6 +16,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/capsize-raft/capsize/internal/wait"
 )
 
 const (
@@ -335,12 +337,7 @@ func (s *Shaper) pass(id, verdict uint32, payload []byte) {
 }
 
 // nudge wakes the releaser. The caller holds mu.
-func (s *Shaper) nudge() {
-	select {
-	case s.wake <- struct{}{}:
-	default: // it will look anyway
-	}
-}
+func (s *Shaper) nudge() { wait.Notify(s.wake) }
 
 // releaser lets packets go when their time has come.
 func (s *Shaper) releaser() {

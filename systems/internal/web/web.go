@@ -3,6 +3,7 @@
 package web
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -76,6 +77,18 @@ func (c *Client) Stream(request *http.Request) (*http.Response, error) {
 		return nil, errLost
 	}
 	return response, err
+}
+
+// NewRequest returns a request with a body in JSON, or without a body if that is nil.
+func NewRequest(ctx context.Context, method, url string, body any) (*http.Request, error) {
+	if body == nil {
+		return http.NewRequestWithContext(ctx, method, url, nil)
+	}
+	data, err := json.Marshal(body)
+	if err != nil {
+		return nil, err
+	}
+	return http.NewRequestWithContext(ctx, method, url, bytes.NewReader(data))
 }
 
 // GetJSON sends a GET request, whose body may be nil, and decodes an answer with the status 200.

@@ -14,6 +14,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/capsize-raft/capsize/internal/wait"
 )
 
 const (
@@ -154,10 +156,7 @@ func awaitSilence(conn net.Conn, heartbeats chan<- struct{}) error {
 		if _, err := conn.Read(buffer); err != nil {
 			return err
 		}
-		select {
-		case heartbeats <- struct{}{}:
-		default:
-		}
+		wait.Notify(heartbeats)
 	}
 }
 

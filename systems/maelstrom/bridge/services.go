@@ -5,6 +5,8 @@ import (
 	"net/http"
 	"sync"
 	"time"
+
+	"github.com/capsize-raft/capsize/internal/wait"
 )
 
 // ServicesPath is where the checker exchanges the messages between a node and Maelstrom's services, which run in the
@@ -81,10 +83,7 @@ func (s *serviceLink) send(line []byte) {
 	s.mu.Lock()
 	s.stream.Send(line)
 	s.mu.Unlock()
-	select {
-	case s.sent <- struct{}{}:
-	default:
-	}
+	wait.Notify(s.sent)
 }
 
 // exchangeServices passes the services' answers to the node, and returns the node's requests.

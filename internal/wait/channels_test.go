@@ -11,3 +11,11 @@ func TestClosedDoesNotWait(t *testing.T) {
 		t.Error("a closed channel is reported as open")
 	}
 }
+
+func TestNotifyKeepsOneNotice(t *testing.T) {
+	c := make(chan struct{}, 1)
+	Notify(c)
+	if Notify(c); len(c) != 1 {
+		t.Errorf("%d notices are pending", len(c))
+	}
+}
