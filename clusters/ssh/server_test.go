@@ -275,18 +275,18 @@ func (s *server) finish(program *exec.Cmd, channel ssh.Channel) {
 	_ = channel.Close()
 }
 
-// files are the files that a user of the ssh cluster provides.
-type files struct{ key, knownHosts string }
+// userPaths are the files that a user of the ssh cluster provides.
+type userPaths struct{ key, knownHosts string }
 
 // userFiles writes the client's private key and a known_hosts file.
-func userFiles(t *testing.T, client any, lines ...string) files {
+func userFiles(t *testing.T, client any, lines ...string) userPaths {
 	t.Helper()
 	block, err := ssh.MarshalPrivateKey(client, "")
 	if err != nil {
 		t.Fatal(err)
 	}
 	dir := t.TempDir()
-	f := files{key: filepath.Join(dir, "id"), knownHosts: filepath.Join(dir, "known_hosts")}
+	f := userPaths{key: filepath.Join(dir, "id"), knownHosts: filepath.Join(dir, "known_hosts")}
 	if err := os.WriteFile(f.key, pem.EncodeToMemory(block), 0o600); err != nil {
 		t.Fatal(err)
 	}
