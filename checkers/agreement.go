@@ -79,9 +79,7 @@ func (a *Agreement) Check(_ context.Context, run *Run) Result {
 	switch {
 	case len(e.Differences) > 0:
 		result.Verdict, result.Summary = Invalid, e.Differences[0].String()
-		if more := len(e.Differences) - 1; more > 0 {
-			result.Summary += fmt.Sprintf(" (and %s)", plural(more, "more difference"))
-		}
+		result.Summary += andMore(len(e.Differences)-1, "difference")
 	case !a.Promised && len(last) == 0:
 		return skipped(NeedStates, "the system's nodes do not report their state", e)
 	case len(missing) > 0:

@@ -66,9 +66,7 @@ func (*Assertions) Check(ctx context.Context, run *Run) Result {
 		result = skipped(NeedAssertions, "the system reported no assertion", nil)
 	case len(violated) > 0:
 		result.Verdict, result.Summary = Invalid, violated[0].violation()
-		if more := len(violated) - 1; more > 0 {
-			result.Summary += fmt.Sprintf(" (and %s)", plural(more, "more assertion"))
-		}
+		result.Summary += andMore(len(violated)-1, "assertion")
 	case len(missed) > 0:
 		result.Summary += fmt.Sprintf("; %d not reached", len(missed))
 	}

@@ -121,6 +121,14 @@ func (r Result) EffectiveVerdict() Verdict {
 // Deprecated: use [Result.EffectiveVerdict].
 func (r Result) Decides() Verdict { return r.EffectiveVerdict() }
 
+// andMore returns the end of a summary that describes only the first finding, or nothing if there are no others.
+func andMore(others int, noun string) string {
+	if others <= 0 {
+		return ""
+	}
+	return " (and " + plural(others, "more "+noun) + ")"
+}
+
 // plural writes a count with its noun: 1 fault, 2 faults.
 func plural(n int, noun string) string {
 	if n == 1 {

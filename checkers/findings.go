@@ -149,9 +149,7 @@ func (f *Findings) Result() Result {
 	switch {
 	case len(e.Violations) > 0:
 		result.Verdict, result.Summary = Invalid, e.Violations[0].Explanation
-		if more := len(e.Violations) + e.More - 1; more > 0 {
-			result.Summary += fmt.Sprintf(" (and %s)", plural(more, "more violation"))
-		}
+		result.Summary += andMore(len(e.Violations)+e.More-1, "violation")
 	case e.Counts[f.sign] == 0:
 		result.Verdict = Unknown
 		result.Summary = "nothing was tested: " + f.counted()

@@ -215,9 +215,7 @@ func (e *InvariantsEvidence) judge(ctx context.Context) Result {
 	case len(r.Violations) > 0:
 		first := r.Violations[0]
 		result.Verdict, result.Summary = Invalid, fmt.Sprintf("%s, %s: %s", first.Invariant, first.Name, first.Explanation)
-		if more := len(r.Violations) - 1 + r.More; more > 0 {
-			result.Summary += fmt.Sprintf(" (and %s)", plural(more, "more violation"))
-		}
+		result.Summary += andMore(len(r.Violations)-1+r.More, "violation")
 	case ctx.Err() != nil:
 		result.Verdict, result.Summary = Unknown, "the check was interrupted"
 	case len(r.Incomplete) > 0 || len(e.Untraced) > 0:

@@ -56,9 +56,7 @@ func (l *Leaders) Check(ctx context.Context, run *Run) Result {
 	switch {
 	case len(evidence.Conflicts) > 0:
 		result.Verdict, result.Summary = Invalid, describeConflict(evidence.Conflicts[0])
-		if more := len(evidence.Conflicts) - 1; more > 0 {
-			result.Summary += fmt.Sprintf(" (and %s)", plural(more, "more such term"))
-		}
+		result.Summary += andMore(len(evidence.Conflicts)-1, "such term")
 	case len(problems) > 0:
 		result.Verdict, result.Summary = Unknown, "incomplete input: "+strings.Join(problems, "; ")
 	case len(evidence.Sources) == 0 && (l.NotReported || loose):

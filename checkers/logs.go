@@ -171,9 +171,7 @@ func (l *Logs) judge(e *LogsEvidence) Result {
 	switch found := lines[result.Verdict]; result.Verdict {
 	case Invalid:
 		result.Summary = found[0].summary()
-		if more := len(found) + e.More - 1; more > 0 {
-			result.Summary += fmt.Sprintf(" (and %s)", plural(more, "more line"))
-		}
+		result.Summary += andMore(len(found)+e.More-1, "line")
 	case Unknown:
 		result.Summary = found[0].Excused + ": " + found[0].summary()
 	default:

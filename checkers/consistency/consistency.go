@@ -8,9 +8,12 @@ package consistency
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/capsize-raft/capsize/internal/lists"
 )
 
 // Model is a consistency model by its name. The empty Model is the strictest that a workload can have.
@@ -92,12 +95,7 @@ func Parse(name string) (Model, error) {
 
 // Names returns the names of all models in alphabetical order.
 func Names() []string {
-	names := make([]string, 0, len(implied))
-	for m := range implied {
-		names = append(names, string(m))
-	}
-	slices.Sort(names)
-	return names
+	return lists.Map(slices.Sorted(maps.Keys(implied)), func(m Model) string { return string(m) })
 }
 
 // Implies reports whether each history that satisfies m satisfies weaker, too.
