@@ -65,7 +65,9 @@ func TestStaleReadsAreInvalidUnlessTheWorkloadAllowsThem(t *testing.T) {
 	for workload, want := range map[string]int{"local-reads": 1, "stale-reads": 0} {
 		t.Run(workload, func(t *testing.T) {
 			t.Parallel()
-			c := newChecker(t, "run", "--system=etcd", "--workload="+workload, "--nemesis=none", "--time-limit=5s", "--seed=1")
+			// A stale read needs a race. The run that must find one stops at the first, so its limit can be generous.
+			limit := map[int]string{0: "--time-limit=5s", 1: "--time-limit=2m"}[want]
+			c := newChecker(t, "run", "--system=etcd", "--workload="+workload, "--nemesis=none", limit, "--seed=1")
 			if status := c.run(t); status != want {
 				t.Errorf("exit status %d, want %d\n%s", status, want, c.out.String())
 			}
