@@ -137,7 +137,7 @@ func startPodman(t *testing.T, m machine) {
 }
 
 func TestPodmanOnAnotherMachineIsReachedByAContextAndPublishedPorts(t *testing.T) {
-	testenv.Long(t)
+	testenv.Nightly(t)
 	t.Parallel()
 	s := newSite(t, 0)
 	startPodman(t, s.router)

@@ -45,7 +45,7 @@ const staleRead = `{"capsize":"history","version":1}
 
 // The test installs the last commit, without uncommitted changes.
 func TestTheModuleInstallsFromABareClone(t *testing.T) {
-	testenv.Long(t)
+	testenv.Nightly(t)
 	commit := strings.TrimSpace(command(t, "", nil, "git", "rev-parse", "HEAD"))
 	clone := filepath.Join(t.TempDir(), "capsize.git")
 	command(t, "", nil, "git", "clone", "-q", "--bare", command(t, "", nil, "git", "rev-parse", "--show-toplevel"), clone)
