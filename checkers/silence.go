@@ -91,8 +91,9 @@ func (s *silences) noteFault(at int, f *histories.Fault) {
 func (s *silences) noteAnswer(e *histories.Event) {
 	began, known := s.invoked[e.Process]
 	silenced := func(node string) bool { return len(s.open[node]) > 0 && s.open[node][0].from < began }
-	// A client may answer a read from a cache, and a workload may have operations that send nothing.
-	if !known || !silenced(e.Node) || !isUpdate(e.F, e.Value) && (!s.direct || e.F != "read") {
+	// A client may answer a read from a cache, and a workload may have operations that send nothing. The invocation says
+	// what is an update, because the result of a watch lists the updates of others.
+	if !known || !silenced(e.Node) || !isUpdate(e.F, s.run.History[began].Value) && (!s.direct || e.F != "read") {
 		return
 	}
 	// Other clients may have followed a redirect or tried another address, unless no node was left to answer.

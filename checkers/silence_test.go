@@ -75,6 +75,21 @@ func TestAnAnswerOfASilencedNodeContradictsItsFault(t *testing.T) {
 	}
 }
 
+// A watch returns the events that its client had received before the node was paused.
+func TestUpdatesInAResultDoNotContradictAFault(t *testing.T) {
+	writes := histories.Micros(histories.Micro{F: "w", Key: "k", Value: histories.Int(1)})
+	for _, requested := range []bool{false, true} {
+		events := scripted("inject 1 pause n1; landed 1 pause n1; invoke watch n1; ok watch n1; heal 1 pause n1; healed 1 pause n1")
+		if events[3].Value = writes; requested {
+			events[2].Value = writes
+		}
+		run := &Run{Nodes: []string{"n1"}, History: events, Faults: histories.FaultEffects{"pause": {Silences: true}}}
+		if found := contradictions(run, true); (len(found) > 0) != requested {
+			t.Errorf("the request has the writes too: %t; %d contradictions", requested, len(found))
+		}
+	}
+}
+
 func TestAnUnknownLeaderIsNotCountedAsZero(t *testing.T) {
 	run := &Run{History: scripted("inject 1 pause n1; landed 1 pause n1; heal 1 pause n1; healed 1 pause n1")}
 	status := histories.Event{Process: histories.Observer, Node: "n2", Status: &histories.Status{Up: true, Role: "leader"}}
