@@ -30,7 +30,9 @@ var programs = sync.OnceValues(func() (string, error) {
 		return "", err
 	}
 	programsDir = dir
-	build := exec.Command("go", "build", "-o", dir+string(filepath.Separator), "./cmd/...")
+	// The checker finds the nodes of some systems by the path of its own source, which GOFLAGS=-trimpath would remove.
+	const keepSourcePath = "-gcflags=github.com/capsize-raft/capsize/internal/build=-trimpath="
+	build := exec.Command("go", "build", keepSourcePath, "-o", dir+string(filepath.Separator), "./cmd/...")
 	build.Dir = filepath.Join("..", "..")
 	build.Env = append(os.Environ(), "CGO_ENABLED=0")
 	if out, err := build.CombinedOutput(); err != nil {

@@ -29,6 +29,11 @@ type cluster struct {
 }
 
 func startCluster(t *testing.T, names ...string) *cluster {
+	return startClusterWith(t, func(*Config) {}, names...)
+}
+
+// startClusterWith changes the configuration of each node before it starts.
+func startClusterWith(t *testing.T, change func(*Config), names ...string) *cluster {
 	c := &cluster{t: t, configs: map[string]Config{}, stops: map[string]func() error{}, traces: map[string]string{}}
 	var peers []Peer
 	for _, name := range names {
@@ -37,6 +42,7 @@ func startCluster(t *testing.T, names ...string) *cluster {
 	for _, p := range peers {
 		config := c.config(p.Name, p.Address)
 		config.Peers = peers
+		change(&config)
 		c.start(config)
 	}
 	waitForLeader(t, c.configs[names[0]].ListenClient)
@@ -373,7 +379,9 @@ func TestANodeStartsAgainFromItsSnapshot(t *testing.T) {
 }
 
 func TestALeaderThatStopsHandsOverFirst(t *testing.T) {
-	c := startCluster(t, "n1", "n2", "n3")
+	testenv.Slow(t)
+	// With election timeouts of seconds, a busy machine causes no election of its own.
+	c := startClusterWith(t, func(config *Config) { config.ElectionTicks = 600 }, "n1", "n2", "n3")
 	old := c.leader()
 	term := c.status(old).Term
 	c.stop(old)
