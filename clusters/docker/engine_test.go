@@ -5,20 +5,32 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"os/exec"
 	"strings"
 	"testing"
 
 	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/internal/testenv"
 )
 
 func withoutContexts(t *testing.T) {
+	testenv.Slow(t)
 	if _, err := exec.LookPath("docker"); err != nil {
 		t.Skip(err)
 	}
 	t.Setenv("DOCKER_CONFIG", t.TempDir())
-	t.Setenv("DOCKER_HOST", "")
-	t.Setenv("DOCKER_CONTEXT", "")
+	setOrUnset(t, "DOCKER_HOST", "")
+	setOrUnset(t, "DOCKER_CONTEXT", "")
+}
+
+// setOrUnset removes a variable whose value is empty, because the docker command of version 20.10 ignores its contexts
+// if DOCKER_HOST is set at all.
+func setOrUnset(t *testing.T, name, value string) {
+	t.Setenv(name, value)
+	if value == "" {
+		_ = os.Unsetenv(name) // the name is valid
+	}
 }
 
 func TestTheEngineIsThatOfTheDockerCommand(t *testing.T) {
@@ -31,8 +43,8 @@ func TestTheEngineIsThatOfTheDockerCommand(t *testing.T) {
 		{"", "", "/nonexistent/current"}, {"named", "", "/nonexistent/named"}, {"", "unix:///nonexistent/host", "/nonexistent/host"},
 		{"gone", "", `"gone"`},
 	} {
-		t.Setenv("DOCKER_CONTEXT", c.context)
-		t.Setenv("DOCKER_HOST", c.host)
+		setOrUnset(t, "DOCKER_CONTEXT", c.context)
+		setOrUnset(t, "DOCKER_HOST", c.host)
 		witness, _ := exec.Command("docker", "ps").CombinedOutput()
 		if _, err := connect(t.Context()); !strings.Contains(fmt.Sprint(err), c.want) || !strings.Contains(string(witness), c.want) {
 			t.Errorf("%v: %v; docker: %s", c, err, witness)

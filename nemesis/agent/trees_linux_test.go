@@ -191,8 +191,12 @@ func keepsExitStatus() bool {
 
 func TestARequestToExitDoesNotHideACrashBehindAWrapper(t *testing.T) {
 	w := newWrapped(t, wrappers["a script that idles"])
+	server, err := tree.Find(w.pid)
+	if err != nil {
+		t.Fatal(err)
+	}
 	_ = syscall.Kill(w.pid, syscall.SIGUSR1)
-	eventually(t, "the server is gone", func() bool { return gone(w.pid) })
+	eventually(t, "every thread of the server has ended", func() bool { return !server.Runs() })
 	if reply := w.signal("term"); !reply.Gone || !slices.Contains(w.notice().Tail, "fatal: out of luck") {
 		t.Errorf("term: %+v", reply)
 	}
