@@ -60,8 +60,8 @@ func BuildProgram(ctx context.Context, root, name, path string, flags ...string)
 	return build.Command(ctx, root, name, path, flags...)
 }
 
-// SourceRoot returns the directory of Capsize's source: the module of the working directory, or else the tree from
-// which this program was built.
+// SourceRoot returns a directory with Capsize's source: the checkout that contains the working directory, or else the
+// source that this program carries, which is unpacked into the cache.
 func SourceRoot() (string, error) { return build.SourceRoot() }
 
 // CleanRuns removes the processes and the data that local runs in a directory left when their checker was killed, and

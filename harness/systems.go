@@ -179,8 +179,7 @@ func librarySystem(l library.Library) System {
 			if options.Binary == "" {
 				var err error
 				if options.Source, err = SourceRoot(); err != nil {
-					return nil, fmt.Errorf("build the node of %s: %w; run checker in the source tree of Capsize, or name a node "+
-						"with --node-binary", l.Name, err)
+					return nil, fmt.Errorf("build the node of %s: %w", l.Name, err)
 				}
 			}
 			return l.New(ctx, options)

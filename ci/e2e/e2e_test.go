@@ -30,9 +30,8 @@ var programs = sync.OnceValues(func() (string, error) {
 		return "", err
 	}
 	programsDir = dir
-	// The checker finds the nodes of some systems by the path of its own source, which GOFLAGS=-trimpath would remove.
-	const keepSourcePath = "-gcflags=github.com/capsize-raft/capsize/internal/build=-trimpath="
-	build := exec.Command("go", "build", keepSourcePath, "-o", dir+string(filepath.Separator), "./cmd/...")
+	// With -trimpath the checker cannot find this checkout, like one that is installed.
+	build := exec.Command("go", "build", "-trimpath", "-o", dir+string(filepath.Separator), "./cmd/...")
 	build.Dir = filepath.Join("..", "..")
 	build.Env = append(os.Environ(), "CGO_ENABLED=0")
 	if out, err := build.CombinedOutput(); err != nil {

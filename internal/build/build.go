@@ -14,7 +14,6 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/clusters/scratch"
-	"github.com/capsize-raft/capsize/internal/self"
 )
 
 // DirPrefix is the prefix of build directories.
@@ -24,7 +23,7 @@ const DirPrefix = "build-"
 // its path. It may replace a program that is running. An interrupted build removes its files; after
 // a kill the next build does. The flags are passed to go build.
 func Command(ctx context.Context, root, name, path string, flags ...string) (string, error) {
-	return compile(ctx, root, "./cmd/"+name, path, flags)
+	return compile(ctx, root, "./cmd/"+name, path, flags, "GOWORK=off")
 }
 
 // compile builds a package, with additional flags and environment variables.
@@ -63,37 +62,24 @@ func ExplainMissingGo(err error) error {
 	return fmt.Errorf("install Go (https://go.dev/dl), or name a program with --node-binary: %w", err)
 }
 
-// SourceRoot returns the directory of Capsize's source: the module of the working directory, or
-// else the tree from which this program was built.
-func SourceRoot() (string, error) {
-	if dir, err := os.Getwd(); err == nil {
-		for ; ; dir = filepath.Dir(dir) {
-			if isSource(dir) {
-				return dir, nil
-			}
-			if dir == filepath.Dir(dir) {
-				break
-			}
+// repository returns a checkout of Capsize with its history: that of the working directory, or else the one from which
+// this program was built.
+func repository() (string, error) {
+	working, _ := os.Getwd() // without one, the other place remains
+	_, file, _, _ := runtime.Caller(0)
+	for _, dir := range []string{working, filepath.Dir(file)} {
+		if root, found := checkoutOf(dir); found {
+			return root, nil
 		}
 	}
-	if _, file, _, ok := runtime.Caller(0); ok {
-		if dir := filepath.Dir(filepath.Dir(filepath.Dir(file))); isSource(dir) {
-			return dir, nil
-		}
-	}
-	return "", errors.New("the working directory is not in the source tree of Capsize")
-}
-
-func isSource(dir string) bool {
-	mod, err := os.ReadFile(filepath.Join(dir, "go.mod"))
-	return err == nil && strings.HasPrefix(string(mod), "module "+self.Module+"\n")
+	return "", errors.New("a git revision needs a checkout of Capsize: run checker in one, or name a program")
 }
 
 // Revision builds cmd/<name> of a git revision of Capsize. Programs stay in the cache.
 func Revision(ctx context.Context, name, revision string) (string, error) {
-	root, err := SourceRoot()
+	root, err := repository()
 	if err != nil {
-		return "", fmt.Errorf("%w; run checker there, or name a program", err)
+		return "", err
 	}
 	commit, err := git(ctx, root, "rev-parse", "--verify", "--quiet", "--end-of-options", revision+"^{commit}")
 	if err != nil {

@@ -222,8 +222,8 @@ func crossCompile(ctx context.Context, program string, platform clusters.Platfor
 	}
 	root := "."
 	if strings.HasPrefix(info.Path, self.Module+"/") {
-		if source, err := SourceRoot(); err == nil {
-			root = source
+		if root, err = SourceRoot(); err != nil {
+			return "", err
 		}
 	}
 	dir := filepath.Join(scratch.CacheDir(), "bin")

@@ -86,7 +86,7 @@ func Temporary() (removed []string, err error) {
 	var problems []error
 	for _, dir := range []struct{ parent, prefix string }{
 		{filepath.Join(cache, "bin"), build.DirPrefix}, {filepath.Join(cache, "nodes"), build.DirPrefix},
-		{filepath.Join(cache, "releases"), build.DirPrefix},
+		{filepath.Join(cache, "releases"), build.DirPrefix}, {filepath.Join(cache, "source"), build.DirPrefix},
 		{filepath.Join(cache, "files"), "new-"},
 		{os.TempDir(), TemporaryRunPrefix}, {os.TempDir(), "capsize-mutant-"}, {os.TempDir(), "capsize-nightly-"},
 		{os.TempDir(), TracesPrefix},
