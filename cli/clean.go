@@ -5,10 +5,8 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"slices"
 
 	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 
 	"github.com/capsize-raft/capsize/clusters/docker"
 	"github.com/capsize-raft/capsize/clusters/local"
@@ -16,10 +14,6 @@ import (
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/harness/nightly"
 )
-
-// cleanFlags are the keys of a plan that clean uses. It accepts the others too, so that the flags
-// of a run can be repeated.
-var cleanFlags = []string{"config", "runs", "hosts", "ssh-key", "ssh-known-hosts", "ssh-config"}
 
 func newClean() *cobra.Command {
 	var force bool
@@ -62,7 +56,7 @@ A run with a file called "keep" in its directory remains complete.`,
 		},
 	}
 	addPlanFlags(cmd)
-	cmd.Flags().VisitAll(func(flag *pflag.Flag) { flag.Hidden = !slices.Contains(cleanFlags, flag.Name) })
+	showOnly(cmd, "runs", "hosts", "ssh-key", "ssh-known-hosts", "ssh-config")
 	cmd.Flags().BoolVar(&force, "force", false, "also remove active runs, and data that --keep-data kept on --hosts")
 	cmd.Flags().StringVar(&maxSize, "max-size", "", "maximum size of all results, such as 2GiB")
 	return cmd

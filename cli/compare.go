@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -23,8 +24,8 @@ func newCompare(status *harness.Status) *cobra.Command {
 verdicts, availability, recovery, throughput and latency. The flags are those of
 "checker run".
 
-A SYSTEM is a value of --system (etcd), with a release (etcd@v3.5.2) or a
-program (etcd=/usr/local/bin/etcd), or a YAML file that describes a system.
+A SYSTEM is a system file (mine.yaml) or a name (etcd), which may have a release
+(etcd@v3.5.2) or a program (etcd=/usr/local/bin/etcd).
 
   checker compare raftnode etcd hashicorp-raft --repeat 3
 
@@ -38,7 +39,11 @@ Exit status: that of the worst run, in the order 1, 3, 2, 0.`,
 			options := compare.Options{
 				Systems: systems, Plan: plan, Repeat: repeat, Command: rerunCommand(cmd, systems, "seed", "json"),
 			}
-			comparison, worst, err := compare.Run(cmd.Context(), options, cmd.ErrOrStderr())
+			first := cmp.Or(plan.SystemFile, plan.System)
+			if (cmd.Flags().Changed("system") || cmd.Flags().Changed("system-file")) && !slices.Contains(systems, first) {
+				options.Systems = slices.Concat([]string{first}, systems)
+			}
+			comparison, worst, err := compare.Run(cmd.Context(), options, progressTo(cmd, cmd.ErrOrStderr()))
 			if err != nil {
 				return err
 			}
@@ -59,7 +64,11 @@ Exit status: that of the worst run, in the order 1, 3, 2, 0.`,
 	}
 	cmd.Flags().IntVar(&repeat, "repeat", 1, "number of runs of each system, with consecutive seeds")
 	cmd.Flags().BoolVar(&asJSON, "json", false, "print as JSON")
+	addQuietFlag(cmd)
 	addPlanFlags(cmd)
+	hideFlags(cmd, "name", "system-version", "system-file", "node-binary")
+	system := cmd.Flags().Lookup("system")
+	system.Usage, system.DefValue = "first SYSTEM, before those of the arguments", ""
 	return cmd
 }
 

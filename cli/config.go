@@ -45,16 +45,16 @@ var usageOf = map[string]string{
 	"ssh-config":      "ssh: configuration file of OpenSSH, or none; default: ~/.ssh/config",
 	"probe-port":      "netns, docker, ssh: port of the probes between the nodes: UDP, or TCP where UDP is blocked",
 	"keep-data":       "keep the data directories of the nodes",
-	"system":          "system to test",
+	"system":          "system to test: a system file, such as mine.yaml, or a name that checker systems lists",
 	"system-version":  "release of the system, such as v3.5.2, to download or build (default: the installed one)",
-	"system-file":     "YAML file that describes the system, with --system command (docs/your-own-raft.md)",
+	"system-file":     "system file; the same as --system FILE",
 	"node-binary":     "program of the nodes (default: the installed one, or Capsize's reference node)",
 	"node-args":       "further arguments for the nodes, separated by commas, such as --snapshot-count=100 for etcd",
 	"node-env": "environment variables for the nodes, NAME=VALUE, separated by commas; write a secret here or in " +
 		"--node-args as secret(env:NAME) or secret(file:PATH), so that it is not saved",
 	"agent-binary": "program of the agents (default: the checker itself)",
 	"ready-limit":  "maximum time until a started node serves requests",
-	"workload":     "operations of the clients",
+	"workload":     "operations of the clients: a name that checker workloads lists",
 	"concurrency":  "number of clients",
 	"rate":         "operations per second of all clients; 0 for no limit",
 	"load":         "load profile: steady, ramp (10% to 100% of --rate) or bursts (1s on, 1s off)",
@@ -86,17 +86,15 @@ var usageOf = map[string]string{
 	"check-memory":  "memory limit of the checkers",
 }
 
-// addPlanFlags adds a flag for every key of the plan, with its default.
+// addPlanFlags adds a flag for every key of the plan, with its default. A command accepts all of them, so that the flags
+// of a run can be repeated; [showOnly] and [hideFlags] limit its help to those that it uses.
 func addPlanFlags(cmd *cobra.Command) {
 	flags := cmd.Flags()
 	flags.SortFlags = false
-	defer showGroups(cmd)
+	defer completeValues(cmd)
 	flags.StringP("config", "c", "", "configuration file (default capsize.yaml or capsize.yml, if it exists)")
 	for _, field := range planFields(harness.DefaultPlan()) {
 		usage := usageOf[field.key]
-		if field.key == "system" || field.key == "workload" {
-			usage += ": " + strings.Join(values(field.key), ", ")
-		}
 		switch value := field.value.(type) {
 		case time.Duration:
 			flags.Duration(field.key, value, usage)
@@ -133,6 +131,26 @@ func planFields(plan harness.Plan) []planField {
 // resolve returns a valid plan. Flags override environment variables, which override the
 // configuration file, which overrides the defaults.
 func resolve(cmd *cobra.Command) (harness.Plan, error) {
+	plan, from, err := configure(cmd)
+	if err != nil {
+		return harness.Plan{}, err
+	}
+	if cmd.Root().Annotations[forMaelstrom] != "" && from.origin("nemesis") == byDefault && plan.Schedule == "" &&
+		plan.UpgradeTo == "" {
+		plan.Nemesis = []string{"none"}
+		if fromParent() == nil { // otherwise the parent has said it
+			fmt.Fprintln(cmd.ErrOrStderr(), "note: no faults are injected, because this is a command line of Maelstrom, "+
+				"which injects none by default; --nemesis partition adds partitions")
+		}
+	}
+	if err := plan.Validate(); err != nil {
+		return harness.Plan{}, from.withOrigin(err)
+	}
+	return plan, nil
+}
+
+// configure is resolve without validation, for a command that needs only a few keys of the plan.
+func configure(cmd *cobra.Command) (harness.Plan, *sources, error) {
 	v := viper.New()
 	v.SetEnvPrefix(envPrefix)
 	v.SetEnvKeyReplacer(strings.NewReplacer("-", "_"))
@@ -141,66 +159,117 @@ func resolve(cmd *cobra.Command) (harness.Plan, error) {
 	for _, field := range planFields(harness.DefaultPlan()) {
 		keys[field.key] = true
 		if err := v.BindPFlag(field.key, cmd.Flags().Lookup(field.key)); err != nil {
-			return harness.Plan{}, fmt.Errorf("bind flag %s: %w", field.key, err)
+			return harness.Plan{}, nil, fmt.Errorf("bind flag %s: %w", field.key, err)
 		}
 	}
 	if err := checkEnvironment(keys); err != nil {
-		return harness.Plan{}, err
+		return harness.Plan{}, nil, err
 	}
 	file, err := readConfig(cmd.Flags(), v, keys)
 	if err != nil {
-		return harness.Plan{}, err
+		return harness.Plan{}, nil, err
 	}
+	from := &sources{flags: cmd.Flags(), values: v, file: file}
 	plan, err := decode(v)
 	if err != nil {
-		return harness.Plan{}, withOrigin(err, cmd.Flags(), v, file)
-	}
-	dir := filepath.Dir(file)
-	if actual, err := filepath.EvalSymlinks(dir); err == nil {
-		dir = actual // the link runs/latest changes when the run starts
+		return harness.Plan{}, nil, from.withOrigin(err)
 	}
 	for key, path := range map[string]*string{"schedule": &plan.Schedule, "system-file": &plan.SystemFile} {
-		if *path != "" && fromFile(cmd.Flags(), v, key) && !filepath.IsAbs(*path) {
+		if dir := from.dir(key); dir != "" && *path != "" && !filepath.IsAbs(*path) {
 			*path = filepath.Join(dir, *path)
 		}
 	}
+	// Both keys name the system, so the one with the stronger origin wins. Validate rejects a tie.
+	switch system, systemFile := from.origin("system"), from.origin("system-file"); {
+	case systemFile > system && plan.SystemFile != "":
+		plan.System = "command"
+	case system > systemFile && plan.System != "command":
+		plan.SystemFile = ""
+	}
+	named := plan.System
+	plan.ResolveSystem(from.dir("system"))
+	from.systemIsFile = plan.System != named
 	if plan.Cluster == "ssh" && len(plan.Hosts) > 0 {
 		plan.Nodes = len(plan.Hosts)
 	}
-	if cmd.Root().Annotations[forMaelstrom] != "" && !v.IsSet("nemesis") && plan.Schedule == "" && plan.UpgradeTo == "" {
-		plan.Nemesis = []string{"none"}
-		if fromParent() == nil { // otherwise the parent has said it
-			fmt.Fprintln(cmd.ErrOrStderr(), "note: no faults are injected, because this is a command line of Maelstrom, "+
-				"which injects none by default; --nemesis partition adds partitions")
-		}
-	}
-	if err := plan.Validate(); err != nil {
-		return harness.Plan{}, withOrigin(err, cmd.Flags(), v, file)
-	}
-	return plan, nil
+	return plan, from, nil
 }
 
 // forMaelstrom annotates the root command if the command line was written for Maelstrom.
 const forMaelstrom = "for-maelstrom"
 
+// sources are what the values of a plan were read from.
+type sources struct {
+	flags        *pflag.FlagSet
+	values       *viper.Viper
+	file         string // the configuration file
+	systemIsFile bool   // the key system named the system file
+}
+
+// origin is where a value was set. A greater one overrides a lesser one.
+type origin int
+
+const (
+	byDefault origin = iota
+	byFile
+	byVariable
+	byFlag
+)
+
+func (s *sources) origin(key string) origin {
+	switch {
+	case s.flags.Changed(key):
+		return byFlag
+	case os.Getenv(variableOf(key)) != "":
+		return byVariable
+	case s.values.InConfig(key):
+		return byFile
+	}
+	return byDefault
+}
+
+// dir returns the directory to which the path of a key is relative; "" for the working directory.
+func (s *sources) dir(key string) string {
+	if s.origin(key) != byFile {
+		return ""
+	}
+	dir := filepath.Dir(s.file)
+	if actual, err := filepath.EvalSymlinks(dir); err == nil {
+		return actual // the link runs/latest changes when the run starts
+	}
+	return dir
+}
+
 // withOrigin adds to an error the flag, variable or file that has the value.
-func withOrigin(err error, flags *pflag.FlagSet, v *viper.Viper, file string) error {
+func (s *sources) withOrigin(err error) error {
 	wrong := new(harness.UsageError)
-	if !errors.As(err, &wrong) || flags.Lookup(wrong.Key) == nil {
+	if !errors.As(err, &wrong) || s.flags.Lookup(wrong.Key) == nil {
 		return err
 	}
 	named := *wrong
-	switch variable := variableOf(wrong.Key); {
-	case flags.Changed(wrong.Key):
-		named.Key = "--" + wrong.Key
-	case os.Getenv(variable) != "":
-		named.Key = variable
-	case v.InConfig(wrong.Key):
-		named.Key = wrong.Key + " in " + file
-	default:
-		named.Key = "--" + wrong.Key // missing, or a default that does not fit the other values
+	if named.Key == "system-file" && s.systemIsFile {
+		named.Key = "system"
+	}
+	switch s.origin(named.Key) {
+	case byVariable:
+		named.Key = variableOf(named.Key)
+	case byFile:
+		named.Key += " in " + s.file
+	default: // also a value that is missing, or a default that does not fit the other values
+		named.Key = "--" + named.Key
 	}
 	return &named
+}
+
+// configuredRuns returns the directory for the results: that of the command's flag --runs, or that of checker run.
+func configuredRuns(cmd *cobra.Command) (string, error) {
+	if cmd.Flags().Changed("runs") {
+		return cmd.Flags().GetString("runs")
+	}
+	run := new(cobra.Command)
+	addPlanFlags(run)
+	plan, _, err := configure(run)
+	return plan.Runs, err
 }
 
 // variableOf returns the environment variable for a key.
@@ -374,12 +443,6 @@ func wanted(target any) string {
 	default:
 		return "a string"
 	}
-}
-
-// fromFile reports whether the value of a key is from the configuration file.
-func fromFile(flags *pflag.FlagSet, v *viper.Viper, key string) bool {
-	_, inEnv := os.LookupEnv(variableOf(key))
-	return v.InConfig(key) && !flags.Changed(key) && !inEnv
 }
 
 func newConfig() *cobra.Command {

@@ -144,7 +144,10 @@ func TestInvalidInputIsReportedWithKeyValueAndRemedy(t *testing.T) {
 		"a file that is no YAML":       {file: "nodes: [", want: []string{"config", "capsize.yaml"}},
 		"nothing can be enough":        {args: []string{"--min-ok=0"}, want: []string{"min-ok", "0"}},
 		"a system without its file":    {args: []string{"--system=command"}, want: []string{"system-file", "docs/your-own-raft.md"}},
-		"a file without its system":    {args: []string{"--system-file=x.yaml"}, want: []string{"system-file", "x.yaml", "--system command"}},
+		"a file and another system":    {args: []string{"--system=raftnode", "--system-file=x.yaml"}, want: []string{"system-file", "x.yaml", "raftnode"}},
+		"two files of systems":         {args: []string{"--system=y.yaml", "--system-file=x.yaml"}, want: []string{"x.yaml", "y.yaml"}},
+		"no such file as a system":     {args: []string{"--system=nowhere.yaml"}, want: []string{"for --system:", "nowhere.yaml"}},
+		"no such system":               {args: []string{"--system=mine"}, want: []string{"mine.yaml", "etcd"}},
 		"no such file of a system":     {args: []string{"--system=command", "--system-file=nowhere.yaml"}, want: []string{"system-file", "nowhere.yaml"}},
 		"no such release":              {args: []string{"--system=etcd", "--system-version=latest"}, want: []string{"system-version", "latest", "v3.5.2"}},
 		"a release of ours":            {args: []string{"--system-version=v1.0.0"}, want: []string{"system-version", "raftnode has no versions"}},
@@ -169,6 +172,36 @@ func TestInvalidInputIsReportedWithKeyValueAndRemedy(t *testing.T) {
 				if !strings.Contains(err.Error(), want) {
 					t.Errorf("error %q does not mention %q", err, want)
 				}
+			}
+		})
+	}
+}
+
+func TestASystemFileIsNamedInEveryWay(t *testing.T) {
+	dir := t.TempDir()
+	mine, other, config := filepath.Join(dir, "mine.YML"), filepath.Join(dir, "other"), filepath.Join(dir, "plan.yaml")
+	spec, err := os.ReadFile("../docs/examples/etcd.yaml")
+	if err := errors.Join(err, os.WriteFile(mine, spec, 0o600), os.WriteFile(other, spec, 0o600),
+		os.WriteFile(config, []byte("system: mine.YML"), 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	for name, c := range map[string]struct{ file, variable, args, want string }{
+		"as the system":              {args: "--system " + mine, want: mine},
+		"without an extension":       {args: "--system " + other, want: other},
+		"as the file alone":          {args: "--system-file " + mine, want: mine},
+		"with both flags":            {args: "--system command --system-file " + mine, want: mine},
+		"in a variable":              {variable: mine, want: mine},
+		"beside the configuration":   {args: "--config " + config, want: mine},
+		"over the file of a plan":    {file: "system: command\nsystem-file: " + other, args: "--system " + mine, want: mine},
+		"over the system of a plan":  {file: "system: etcd", args: "--system-file " + mine, want: mine},
+		"half in a plan":             {file: "system-file: " + mine, args: "--system command", want: mine},
+		"a name over a plan's file":  {file: "system-file: " + mine, args: "--system raftnode"},
+		"an empty file selects none": {args: "--system-file="},
+	} {
+		t.Run(name, func(t *testing.T) {
+			plan, err := resolved(t, c.file, map[string]string{"CAPSIZE_SYSTEM": c.variable}, strings.Fields(c.args)...)
+			if err != nil || plan.SystemFile != c.want || (plan.System == "command") != (c.want != "") {
+				t.Errorf("system %q, file %q, %v; want the file %q", plan.System, plan.SystemFile, err, c.want)
 			}
 		})
 	}

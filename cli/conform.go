@@ -14,7 +14,7 @@ func newConform(status *harness.Status) *cobra.Command {
 	var asJSON bool
 	cmd := &cobra.Command{
 		Use:   "conform",
-		Short: "Validate a system adapter on a healthy cluster",
+		Short: "Test whether a system file or an adapter is correct",
 		Long: `Start a system without faults and test its adapter, a system file or a Go type.
 For example, a timeout must be indeterminate, and no request may be sent twice.
 With a wrong adapter, verdicts on the system are wrong too.
@@ -31,7 +31,7 @@ be tested, 64 wrong usage.`,
 			if asJSON {
 				report = func(conform.Finding) {}
 			}
-			findings, err := harness.Conform(cmd.Context(), plan, cmd.ErrOrStderr(), report)
+			findings, err := harness.Conform(cmd.Context(), plan, progressTo(cmd, cmd.ErrOrStderr()), report)
 			if err != nil {
 				return err
 			}
@@ -52,7 +52,10 @@ be tested, 64 wrong usage.`,
 		},
 	}
 	cmd.Flags().BoolVar(&asJSON, "json", false, "print as JSON")
+	addQuietFlag(cmd)
 	addPlanFlags(cmd)
+	showOnly(cmd, systemFlags, clusterFlags, "workload")
+	hideFlags(cmd, "link-delay")
 	return cmd
 }
 

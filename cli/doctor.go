@@ -22,7 +22,7 @@ func newDoctor(status *harness.Status) *cobra.Command {
 		Long: `Start a cluster and the system, list the faults that the cluster supports, with
 the mechanism behind each, and remove the cluster. With --cluster docker it has
 at most three containers. With --cluster ssh a preflight first reports what each
-host lacks. The flags are those of "checker run".
+host lacks. It accepts all flags of "checker run".
 
 Exit status: 0 a run with these flags works, 2 it works, but with none of its
 faults, 3 it does not work; the last line has the reason.`,
@@ -32,7 +32,7 @@ faults, 3 it does not work; the last line has the reason.`,
 			if err != nil {
 				return err
 			}
-			survey, err := harness.Doctor(cmd.Context(), plan, cmd.ErrOrStderr())
+			survey, err := harness.Doctor(cmd.Context(), plan, progressTo(cmd, cmd.ErrOrStderr()))
 			if survey == nil {
 				return err
 			}
@@ -59,7 +59,9 @@ faults, 3 it does not work; the last line has the reason.`,
 		},
 	}
 	cmd.Flags().BoolVar(&asJSON, "json", false, "print as JSON")
+	addQuietFlag(cmd)
 	addPlanFlags(cmd)
+	showOnly(cmd, systemFlags, clusterFlags, "workload", "nemesis", "schedule", "upgrade-to")
 	return cmd
 }
 

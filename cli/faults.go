@@ -16,14 +16,18 @@ func newFaults() *cobra.Command {
 	var markdown bool
 	cmd := &cobra.Command{
 		Use:   "faults [NAME …]",
-		Short: "List all faults and their parameters",
-		Long: `List all faults and scenarios, or those with the given names or groups.
-"checker doctor" tests which of them a cluster supports.`,
+		Short: "List the faults, or describe some",
+		Long: `List the faults and scenarios that --nemesis accepts. With names or groups,
+describe these faults and their parameters. "checker doctor" tests which of them
+a cluster supports.`,
 		Args: cobra.ArbitraryArgs,
 		RunE: func(cmd *cobra.Command, names []string) error {
 			if markdown {
 				_, err := io.WriteString(cmd.OutOrStdout(), schedule.Reference())
 				return err
+			}
+			if len(names) == 0 {
+				return printWrapped(cmd.OutOrStdout(), faultList())
 			}
 			var wanted []string
 			for _, name := range names {
@@ -36,12 +40,12 @@ func newFaults() *cobra.Command {
 			}
 			var text strings.Builder
 			for _, fault := range schedule.Faults() {
-				if about := fault.About(); len(names) == 0 || slices.Contains(wanted, about.Name) {
+				if about := fault.About(); slices.Contains(wanted, about.Name) {
 					writeFault(&text, about)
 				}
 			}
 			for _, s := range schedule.Scenarios() {
-				if len(names) == 0 || slices.Contains(names, s.Name) {
+				if slices.Contains(names, s.Name) {
 					fmt.Fprintf(&text, "%s  (scenario)\n    %s\n    finds %s\n\n", s.Name, s.Meaning, s.Finds)
 				}
 			}
@@ -50,6 +54,23 @@ func newFaults() *cobra.Command {
 	}
 	cmd.Flags().BoolVar(&markdown, "markdown", false, "print docs/faults.md")
 	return cmd
+}
+
+// faultList returns the names of all faults by group, and of the scenarios.
+func faultList() string {
+	var groups []string
+	members := make(map[string][]string)
+	for _, fault := range schedule.Faults() {
+		about := fault.About()
+		group := about.GroupName()
+		if members[group] == nil {
+			groups = append(groups, group)
+		}
+		members[group] = append(members[group], about.Name)
+	}
+	text := twoColumns("GROUP", "FAULTS", groups, func(group string) string { return strings.Join(members[group], ", ") })
+	return text + "\nScenarios: " + strings.Join(schedule.ScenarioNames(), ", ") +
+		"\n\n--nemesis accepts each of these names, and checker faults NAME describes it.\n"
 }
 
 // writeFault describes one fault.

@@ -19,25 +19,34 @@ import (
 	"github.com/capsize-raft/capsize/systems/maelstrom"
 )
 
-// flagGroups are the headings of the help, with their flags. All other flags are below "Other
-// flags".
+// The headings of the flags of a plan.
+const (
+	runFlags     = "Run"
+	systemFlags  = "System under test"
+	clusterFlags = "Cluster"
+	clientFlags  = "Clients"
+	faultFlags   = "Faults"
+	checkFlags   = "Checks"
+)
+
+// flagGroups are the headings of the help, with their flags.
 var flagGroups = []struct {
 	heading string
 	keys    []string
 }{
-	{"Run", []string{"time-limit", "seed", "name", "runs", "keep-data", "config"}},
-	{"System under test", []string{"system", "system-version", "system-file", "node-binary", "node-args", "node-env"}},
+	{runFlags, []string{"time-limit", "seed", "name", "runs", "keep-data", "config"}},
+	{systemFlags, []string{"system", "system-version", "system-file", "node-binary", "node-args", "node-env"}},
 	{
-		"Cluster", []string{
+		clusterFlags, []string{
 			"cluster", "nodes", "base-port", "image", "hosts", "ssh-key", "ssh-known-hosts", "ssh-config", "probe-port",
 			"agent-binary", "ready-limit", "link-delay",
 		},
 	},
-	{"Clients", []string{"workload", "concurrency", "rate", "load", "keys", "ops-per-key", "op-timeout", "consistency"}},
-	{"Faults", []string{"nemesis", "nemesis-interval", "nemesis-overlap", "swarm", "outage-limit", "schedule",
+	{clientFlags, []string{"workload", "concurrency", "rate", "load", "keys", "ops-per-key", "op-timeout", "consistency"}},
+	{faultFlags, []string{"nemesis", "nemesis-interval", "nemesis-overlap", "swarm", "outage-limit", "schedule",
 		"upgrade-to", "strict-names"}},
 	{
-		"Checks", []string{
+		checkFlags, []string{
 			"stop-on-violation", "hold", "recovery-limit", "serve-within", "min-ok", "log-pattern", "log-ignore",
 			"check-timeout", "check-memory",
 		},
@@ -63,48 +72,126 @@ func values(key string) []string {
 	return nil
 }
 
-// showGroups groups the flags of a plan in the help of a command, and completes their values.
-func showGroups(cmd *cobra.Command) {
-	cmd.SetUsageFunc(func(cmd *cobra.Command) error {
-		_, err := io.WriteString(cmd.OutOrStderr(), usageText(cmd, columns()))
-		return err
-	})
+// completeValues lets a shell complete the values of the flags of a plan.
+func completeValues(cmd *cobra.Command) {
 	for _, field := range planFields(harness.DefaultPlan()) {
-		if words := values(field.key); words != nil {
-			// It only fails for an unknown flag.
-			_ = cmd.RegisterFlagCompletionFunc(field.key, completeWords(words, field.value))
+		words := values(field.key)
+		if words == nil {
+			continue
 		}
+		directive := cobra.ShellCompDirectiveNoFileComp
+		if field.key == "system" {
+			directive = cobra.ShellCompDirectiveDefault // files, if no name fits
+		}
+		// It only fails for an unknown flag.
+		_ = cmd.RegisterFlagCompletionFunc(field.key, completeWords(words, field.value, directive))
 	}
 }
 
+// showOnly hides the flags of a plan except --config and the named ones. A heading stands for its flags.
+func showOnly(cmd *cobra.Command, names ...string) {
+	shown := keysOf(names)
+	for _, field := range planFields(harness.DefaultPlan()) {
+		cmd.Flags().Lookup(field.key).Hidden = !slices.Contains(shown, field.key)
+	}
+}
+
+// hideFlags hides the named flags, which the command still accepts. A heading stands for its flags.
+func hideFlags(cmd *cobra.Command, names ...string) {
+	for _, key := range keysOf(names) {
+		cmd.Flags().Lookup(key).Hidden = true
+	}
+}
+
+// keysOf replaces each heading among names by its flags.
+func keysOf(names []string) []string {
+	keys := slices.Clone(names)
+	for _, group := range flagGroups {
+		if i := slices.Index(keys, group.heading); i >= 0 {
+			keys = slices.Replace(keys, i, i+1, group.keys...)
+		}
+	}
+	return keys
+}
+
+// addQuietFlag shows --quiet in the help of a command that prints its progress through [progressTo].
+func addQuietFlag(cmd *cobra.Command) {
+	cmd.Flags().BoolP("quiet", "q", false, "print no progress, only the result")
+}
+
+// progressTo returns out, or a writer that discards the progress if the command line has --quiet.
+func progressTo(cmd *cobra.Command, out io.Writer) io.Writer {
+	if quiet, _ := cmd.Flags().GetBool("quiet"); quiet { // without the flag it is false
+		return io.Discard
+	}
+	return out
+}
+
+// usageText returns the help of a command after its description.
 func usageText(cmd *cobra.Command, width int) string {
 	var text strings.Builder
-	fmt.Fprintf(&text, "Usage:\n  %s\n", cmd.UseLine())
-	if cmd.HasExample() {
-		fmt.Fprintf(&text, "\nExamples:\n%s\n", cmd.Example)
+	text.WriteString("Usage:\n")
+	if cmd.HasParent() && cmd.Runnable() {
+		fmt.Fprintf(&text, "  %s\n", cmd.UseLine())
 	}
-	grouped := make(map[string]bool)
-	for _, group := range flagGroups {
-		flags := pflag.NewFlagSet(group.heading, pflag.ContinueOnError)
-		flags.SortFlags = false
-		for _, key := range group.keys {
-			grouped[key] = true
-			if flag := cmd.Flags().Lookup(key); flag != nil {
-				flags.AddFlag(flag)
+	if cmd.HasAvailableSubCommands() {
+		fmt.Fprintf(&text, "  %s [command]\n", cmd.CommandPath())
+	}
+	section := func(heading, body string) {
+		if body != "" {
+			fmt.Fprintf(&text, "\n%s:\n%s\n", heading, strings.TrimRight(body, "\n"))
+		}
+	}
+	section("Examples", cmd.Example)
+	for _, group := range slices.Concat(cmd.Groups(), []*cobra.Group{{Title: "Commands"}}) {
+		var list strings.Builder
+		for _, sub := range cmd.Commands() {
+			if sub.GroupID == group.ID && !sub.Hidden {
+				fmt.Fprintf(&list, "  %-*s %s\n", sub.NamePadding(), sub.Name(), sub.Short)
 			}
 		}
-		if flags.HasFlags() {
-			fmt.Fprintf(&text, "\n%s:\n%s", group.heading, flags.FlagUsagesWrapped(width))
-		}
+		section(group.Title, list.String())
 	}
-	rest := pflag.NewFlagSet("rest", pflag.ContinueOnError)
-	cmd.LocalFlags().VisitAll(func(flag *pflag.Flag) {
-		if !grouped[flag.Name] {
-			rest.AddFlag(flag)
+	own, groups := shownFlags(cmd)
+	section("Flags", own.FlagUsagesWrapped(width))
+	for i, group := range groups {
+		section(flagGroups[i].heading, group.FlagUsagesWrapped(width))
+	}
+	return text.String()
+}
+
+// shownFlags returns the flags in the help of a command: its own, and those of a plan for each of flagGroups. A few
+// flags of a plan need no headings, and count as its own.
+func shownFlags(cmd *cobra.Command) (own *pflag.FlagSet, groups []*pflag.FlagSet) {
+	const few = 12
+	var shown []*pflag.Flag
+	cmd.Flags().VisitAll(func(flag *pflag.Flag) {
+		if !flag.Hidden {
+			shown = append(shown, flag)
 		}
 	})
-	fmt.Fprintf(&text, "\nOther flags:\n%s", rest.FlagUsagesWrapped(width))
-	return text.String()
+	newSet := func() *pflag.FlagSet {
+		set := pflag.NewFlagSet("", pflag.ContinueOnError)
+		set.SortFlags = false
+		return set
+	}
+	if cmd.Flags().Lookup("config") != nil && len(shown) > few {
+		for _, group := range flagGroups {
+			set := newSet()
+			for _, key := range group.keys {
+				if i := slices.Index(shown, cmd.Flags().Lookup(key)); i >= 0 {
+					set.AddFlag(shown[i])
+					shown = slices.Delete(shown, i, i+1)
+				}
+			}
+			groups = append(groups, set)
+		}
+	}
+	own = newSet()
+	for _, flag := range shown {
+		own.AddFlag(flag)
+	}
+	return own, groups
 }
 
 const (
@@ -122,7 +209,7 @@ func columns() int {
 }
 
 // completeWords completes a flag with words. A flag with a list accepts more of them after a comma.
-func completeWords(words []string, value any) cobra.CompletionFunc {
+func completeWords(words []string, value any, directive cobra.ShellCompDirective) cobra.CompletionFunc {
 	_, several := value.([]string)
 	return func(_ *cobra.Command, _ []string, typed string) ([]string, cobra.ShellCompDirective) {
 		before := ""
@@ -135,7 +222,7 @@ func completeWords(words []string, value any) cobra.CompletionFunc {
 				fitting = append(fitting, before+word)
 			}
 		}
-		return fitting, cobra.ShellCompDirectiveNoFileComp
+		return fitting, directive
 	}
 }
 

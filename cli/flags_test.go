@@ -33,7 +33,7 @@ func TestEveryKeyOfThePlanHasOneHeading(t *testing.T) {
 func TestTheHelpHasGroupsExamplesAndValues(t *testing.T) {
 	cmd := newRun(new(harness.Status))
 	text := usageText(cmd, 100)
-	for _, want := range []string{"\nFaults:\n      --nemesis ", "\nExamples:\n  # Test five", "redis-sentinel", "list-append", "\nOther flags:\n      --json "} {
+	for _, want := range []string{"\nFaults:\n      --nemesis ", "\nExamples:\n  # Test five", "checker systems", "checker workloads", "\nFlags:\n      --json "} {
 		if !strings.Contains(text, want) {
 			t.Errorf("no %q in\n%s", want, text)
 		}
@@ -57,22 +57,27 @@ func TestTheHelpOfEveryCommandFitsATerminal(t *testing.T) {
 
 func TestFlagsAreCompletedByTheirValues(t *testing.T) {
 	for typed, want := range map[string][]string{"pau": {"pause"}, "kill,pa": {"kill,packet", "kill,partition", "kill,pause"}, "x": nil} {
-		got, directive := completeWords([]string{"kill", "packet", "partition", "pause"}, []string(nil))(nil, nil, typed)
+		got, directive := completeWords([]string{"kill", "packet", "partition", "pause"}, []string(nil), cobra.ShellCompDirectiveNoFileComp)(nil, nil, typed)
 		if !slices.Equal(got, want) || directive != cobra.ShellCompDirectiveNoFileComp {
 			t.Errorf("%s is completed by %q", typed, got)
 		}
 	}
-	if got, _ := completeWords([]string{"local"}, "")(nil, nil, "docker,l"); got != nil {
+	if got, _ := completeWords([]string{"local"}, "", 0)(nil, nil, "docker,l"); got != nil {
 		t.Errorf("a flag of one word is completed by %q", got)
 	}
 }
 
 func TestTheNearestNameIsSuggested(t *testing.T) {
 	for line, want := range map[string]string{
-		"run --time-limt=5s": `did you mean --time-limit?`,
-		"run --zzzzzzzz":     "",
-		"rn":                 "did you mean run?",
-		"run runs":           "",
+		"run --time-limt=5s":  `did you mean --time-limit?`,
+		"run --zzzzzzzz":      "",
+		"rn":                  "did you mean run?",
+		"rnu --system x.yaml": "did you mean run?",
+		"help chekc":          "did you mean check",
+		"test":                "did you mean run",
+		"run --workload bnk":  "did you mean bank?",
+		"zzzzzzzz":            "",
+		"run runs":            "",
 	} {
 		root := newRoot(new(harness.Status))
 		root.SetArgs(strings.Fields(line))

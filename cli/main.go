@@ -11,6 +11,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"os/signal"
 	"runtime"
@@ -36,19 +37,12 @@ func Main() {
 
 // execute runs the command line and returns the exit status.
 func execute(args []string) harness.Status {
-	ctx, stop := interruptible()
-	if len(args) > 0 && args[0] == "serve" { // it has no run to stop, so the first Ctrl-C ends it without a message
-		stop()
-		ctx, stop = signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	}
-	if len(args) > 0 && args[0] == "check" { // nothing needs to be healed
-		stop()
-		ctx, stop = endedBySignals()
-	}
-	defer stop()
 	status := harness.StatusValid
 	out, errOut := outputs()
 	root := newRoot(&status)
+	cmd, _, _ := root.Find(args) // ExecuteContext reports the error
+	ctx, stop := contextOf(cmd)
+	defer stop()
 	setArguments(root, args)
 	root.SetOut(out)
 	root.SetErr(errOut)
@@ -71,6 +65,66 @@ func setArguments(root *cobra.Command, args []string) {
 	}
 }
 
+// contextOf returns the context in which a command runs, which decides what Ctrl-C does.
+func contextOf(cmd *cobra.Command) (context.Context, func()) {
+	switch cmd.Name() {
+	case "serve": // it has no run to stop, so the first Ctrl-C ends it without a message
+		return signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	case "check": // nothing needs to be healed
+		return endedBySignals()
+	}
+	return interruptible()
+}
+
+// The help lists commands in the order of addCommands, the most useful one first.
+func init() { cobra.EnableCommandSorting = false }
+
+// addCommands adds all commands, in the groups of the help.
+func addCommands(root *cobra.Command, status *harness.Status) {
+	group := func(title string, commands ...*cobra.Command) {
+		root.AddGroup(&cobra.Group{ID: title, Title: title})
+		for _, cmd := range commands {
+			cmd.GroupID = title
+			root.AddCommand(cmd)
+		}
+	}
+	group("Test",
+		newRun(status),
+		newSimulate(status),
+		newNightly(status),
+		newCompare(status),
+		newShrink(status),
+	)
+	group("Inspect",
+		newCheck(status),
+		newReport(status),
+		newServe(),
+		newTrace(),
+		newExport(),
+	)
+	group(setUp,
+		newInit(status),
+		newConform(status),
+		newDoctor(status),
+		newSystems(),
+		newWorkloads(),
+		newFaults(),
+		newConfig(),
+		newClean(),
+		newVersion(),
+	)
+	group("Develop Capsize",
+		newMutants(status),
+		newPower(status),
+		newRegress(status),
+	)
+	root.SetCompletionCommandGroupID(setUp)
+	root.SetHelpCommandGroupID(setUp)
+	root.InitDefaultHelpCmd()
+}
+
+const setUp = "Set up"
+
 func newRoot(status *harness.Status) *cobra.Command {
 	root := &cobra.Command{
 		Use:   "checker",
@@ -79,43 +133,81 @@ func newRoot(status *harness.Status) *cobra.Command {
 cluster, runs concurrent clients, injects faults, records every operation, and
 checks the history.
 
-  checker run                     five nodes on this machine, for 30 seconds
-  checker run --cluster docker    the same in containers
-  checker check runs/latest       check the last run again
+  checker run                       five reference nodes, for 30 seconds
+  checker init mine.yaml            describe your own system
+  checker run --system mine.yaml    test it
 
 Exit status: 0 valid, 1 invalid, 2 unknown (a checker could not decide, or a
 fault did not take effect), 3 the harness failed, 64 wrong usage.`,
-		SilenceUsage:  true,
-		SilenceErrors: true,
-		Args:          cobra.NoArgs,
-		RunE:          func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
+		Version:                    version(),
+		SilenceUsage:               true,
+		SilenceErrors:              true,
+		SuggestionsMinimumDistance: 2,
+		Args:                       knownCommand,
+		RunE:                       func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	// pflag wraps the descriptions of flags only if it knows the width.
-	root.SetUsageTemplate(strings.ReplaceAll(root.UsageTemplate(), ".FlagUsages",
-		fmt.Sprintf(".FlagUsagesWrapped %d", columns())))
+	root.SetVersionTemplate("{{.Version}}\n")
+	root.SetUsageFunc(func(cmd *cobra.Command) error {
+		_, err := io.WriteString(cmd.OutOrStderr(), usageText(cmd, columns()))
+		return err
+	})
 	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
 		return usageError(cmd, err, suggestFlag(cmd, err))
 	})
-	root.AddCommand(newRun(status), newSimulate(status), newCheck(status), newReport(status), newTrace(), newConfig(),
-		newFaults(), newDoctor(status), newClean(),
-		newExport(), newMutants(status), newPower(status), newRegress(status), newConform(status), newCompare(status),
-		newServe(), newNightly(status), newVersion(), newInit(status), newShrink(status))
+	root.Flags().SetInterspersed(false) // so that a mistyped command is reported, and not the flags after it
+	root.Flags().Bool("version", false, "print the version")
+	root.PersistentFlags().BoolP("quiet", "q", false, "") // every command accepts it; see addQuietFlag
+	root.PersistentFlags().Lookup("quiet").Hidden = true
+	addCommands(root, status)
 	for _, cmd := range root.Commands() {
-		cmd.Args = usageArgs(cmd.Args)
+		if cmd.Name() == "help" {
+			cmd.Args = func(_ *cobra.Command, args []string) error {
+				if found, rest, _ := root.Find(args); found == root {
+					return knownCommand(root, rest)
+				}
+				return nil
+			}
+		} else {
+			reportUsageErrors(cmd)
+		}
 	}
-	root.Args = usageArgs(cobra.NoArgs)
 	return root
+}
+
+// knownCommand rejects the arguments of the root command, of which the first is a mistyped command.
+func knownCommand(root *cobra.Command, args []string) error {
+	if len(args) == 0 {
+		return nil
+	}
+	suggestion := suggest(args, lists.Map(root.Commands(), (*cobra.Command).Name))
+	if similar := root.SuggestionsFor(args[0]); suggestion == "" && len(similar) > 0 {
+		suggestion = "; did you mean " + strings.Join(similar, " or ") + "?"
+	}
+	return usageError(root, fmt.Errorf("unknown command %q", args[0]), suggestion)
+}
+
+func version() string {
+	return fmt.Sprintf("Capsize %s, %s, %s/%s", harness.Version(), runtime.Version(), runtime.GOOS, runtime.GOARCH)
 }
 
 func newVersion() *cobra.Command {
 	return &cobra.Command{
 		Use: "version", Short: "Print the version", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			_, err := fmt.Fprintf(cmd.OutOrStdout(), "Capsize %s, %s, %s/%s\n", harness.Version(), runtime.Version(),
-				runtime.GOOS, runtime.GOARCH)
+			_, err := fmt.Fprintln(cmd.OutOrStdout(), version())
 			return err
 		},
 	}
+}
+
+// announceWork says how long a command may take before it starts, even with --quiet, if that is more than a few
+// minutes. what is the singular of the things that it tests.
+func announceWork(cmd *cobra.Command, count int, what string, budget time.Duration) {
+	if budget <= 10*time.Minute {
+		return
+	}
+	fmt.Fprintf(cmd.ErrOrStderr(), "Testing %s has a time budget of %s. Ctrl-C stops; %s --help shows how to test fewer.\n",
+		reports.Plural(count, what), strings.TrimSuffix(budget.Round(time.Minute).String(), "0s"), cmd.CommandPath())
 }
 
 // usageError is for a mistake in the command line as a whole, such as an unknown flag.
@@ -123,14 +215,27 @@ func usageError(cmd *cobra.Command, err error, suggestion string) error {
 	return &harness.UsageError{Reason: fmt.Sprintf("%v%s (see %s --help)", err, suggestion, cmd.CommandPath())}
 }
 
+// reportUsageErrors makes wrong arguments of a command and of its subcommands usage errors.
+func reportUsageErrors(cmd *cobra.Command) {
+	cmd.Args = usageArgs(cmd.Args)
+	for _, sub := range cmd.Commands() {
+		reportUsageErrors(sub)
+	}
+}
+
 // usageArgs turns the errors of a validator into usage errors.
 func usageArgs(check cobra.PositionalArgs) cobra.PositionalArgs {
 	return func(cmd *cobra.Command, args []string) error {
-		if err := check(cmd, args); err != nil {
-			commands := lists.Map(cmd.Commands(), (*cobra.Command).Name)
-			return usageError(cmd, err, suggest(args, commands))
+		err := check(cmd, args)
+		if err == nil || errors.As(err, new(*harness.UsageError)) {
+			return err
 		}
-		return nil
+		if cmd.Use == cmd.Name() && len(args) > 0 { // cobra would call the argument an unknown command
+			err = fmt.Errorf("%s takes only flags, and %q is none", cmd.CommandPath(), args[0])
+		} else {
+			err = fmt.Errorf("wrong number of arguments: want %s %s", cmd.Parent().CommandPath(), cmd.Use)
+		}
+		return usageError(cmd, err, "")
 	}
 }
 

@@ -20,7 +20,7 @@ func newMutants(status *harness.Status) *cobra.Command {
 	var verbose bool
 	cmd := &cobra.Command{
 		Use:   "mutants [NAME …]",
-		Short: "Run the mutation tests: does a checker detect each known bug?",
+		Short: "Test whether real runs detect the deliberate bugs",
 		Long: `Add one deliberate bug at a time to the reference node, and test it until a
 checker detects the bug or the budget is used up. Each mutant has its own
 workload and faults; the other flags are those of "checker run". With the
@@ -43,6 +43,7 @@ failed.`,
 			if err != nil {
 				return err
 			}
+			announceWork(cmd, len(all), "mutant", time.Duration(len(all))*budget)
 			progress := io.Discard
 			if verbose {
 				progress = cmd.ErrOrStderr()
@@ -72,6 +73,8 @@ failed.`,
 	cmd.Flags().DurationVar(&budget, "budget", 5*time.Minute, "maximum time for one mutant")
 	cmd.Flags().BoolVarP(&verbose, "verbose", "v", false, "print the progress of each run")
 	addPlanFlags(cmd)
+	hideFlags(cmd, "name", "system", "system-version", "system-file", "node-binary", "workload", "nemesis", "schedule",
+		"upgrade-to")
 	return cmd
 }
 

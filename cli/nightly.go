@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"io"
 	"os"
@@ -30,6 +31,7 @@ type nightFlags struct {
 	resume   bool
 	list     bool
 	shard    string
+	system   string
 }
 
 func newNightly(status *harness.Status) *cobra.Command {
@@ -45,6 +47,7 @@ schedule.
 The results are in <runs>/nightly/<time>: index.html, junit.xml, summary.md and
 nightly.json. They are updated after each test.
 
+  checker nightly --system mine.yaml --budget 1h
   checker nightly --only 'etcd-*' --budget 1h
   checker nightly --resume
   checker nightly --shard 3/10      and, when all parts have run:
@@ -75,6 +78,10 @@ are ignored.`,
 	}
 	f := cmd.Flags()
 	f.SortFlags = false
+	f.StringVar(&flags.system, "system", "",
+		"instead of a MATRIX, test this system file or system with each of its workloads, under partitions, pauses and kills")
+	f.StringVar(&flags.system, "system-file", "", "")
+	hideFlags(cmd, "system-file")
 	f.DurationVar(&flags.budget, "budget", 0, "time limit for all runs (default that of the matrix)")
 	f.StringSliceVar(&flags.only, "only", nil, "run only the tests that match these patterns, such as 'etcd-*'")
 	f.IntVar(&flags.parallel, "parallel", 0, "number of concurrent runs; 0 for as many as processors and memory allow")
@@ -86,6 +93,7 @@ are ignored.`,
 	f.StringVar(&flags.shard, "shard", "", "run only a part of the tests, such as 3/10 for the third of ten")
 	f.BoolVar(&flags.resume, "resume", false, "resume the last nightly run, which was interrupted")
 	f.BoolVar(&flags.list, "list", false, "print the tests and exit")
+	addQuietFlag(cmd)
 	addNotifyFlag(cmd)
 	cmd.AddCommand(newMerge(status))
 	return cmd
@@ -128,18 +136,29 @@ func reportNight(cmd *cobra.Command, night *reports.Night, dir string, status *h
 	return reports.WriteNightText(cmd.OutOrStdout(), night, filepath.Join(dir, "index.html"), coloured(cmd.OutOrStdout()))
 }
 
-func loadMatrix(cmd *cobra.Command, args []string, flags nightFlags) (*nightly.Matrix, error) {
-	var path string
-	if len(args) > 0 {
-		path = args[0]
-	} else {
-		root, err := harness.SourceRoot()
-		if err != nil {
-			return nil, fmt.Errorf("find ci/nightly.yaml: %w; name a matrix", err)
-		}
-		path = filepath.Join(root, "ci", "nightly.yaml")
+// readMatrix reads the matrix of the argument, makes one for a system, or reads that of the source tree.
+func readMatrix(args []string, system string) (*nightly.Matrix, error) {
+	switch {
+	case len(args) > 0 && system != "":
+		return nil, harness.InvalidValue("--system", system, "either a system or a MATRIX, which names its own systems")
+	case len(args) > 0:
+		return nightly.Load(args[0])
+	case system != "":
+		text, _ := json.Marshal(map[string]any{"tests": []any{map[string]any{ // only strings
+			"systems": []string{system}, "workloads": harness.Workloads(),
+			"faults": []string{"partition", "pause", "kill", "partition pause kill"},
+		}}})
+		return nightly.Parse("--system", text)
 	}
-	matrix, err := nightly.Load(path)
+	root, err := harness.SourceRoot()
+	if err != nil {
+		return nil, harness.InvalidValue("MATRIX", "", "a matrix file, or --system")
+	}
+	return nightly.Load(filepath.Join(root, "ci", "nightly.yaml"))
+}
+
+func loadMatrix(cmd *cobra.Command, args []string, flags nightFlags) (*nightly.Matrix, error) {
+	matrix, err := readMatrix(args, flags.system)
 	if err != nil {
 		return nil, err
 	}
@@ -178,7 +197,7 @@ func runNight(cmd *cobra.Command, matrix *nightly.Matrix, flags nightFlags) (*re
 	return nightly.Run(cmd.Context(), nightly.Options{
 		Matrix: matrix, Runs: flags.runs, Only: flags.only, Seed: flags.seedOf(), Parallel: flags.parallel,
 		Resume:  flags.resume,
-		Command: rerunNightly(cmd, flags), Run: nightly.Process(program), Out: cmd.OutOrStdout(),
+		Command: rerunNightly(cmd, flags), Run: nightly.Process(program), Out: progressTo(cmd, cmd.OutOrStdout()),
 		Prepare: func(ctx context.Context, plan *harness.Plan) error {
 			_, err := harness.TraitsOf(ctx, plan)
 			return err
@@ -191,6 +210,9 @@ func rerunNightly(cmd *cobra.Command, flags nightFlags) string {
 	words := append([]string{reports.Program(), cmd.Name()}, cmd.Flags().Args()...)
 	for _, pattern := range flags.only {
 		words = append(words, "--only='"+strings.ReplaceAll(pattern, "'", "")+"'")
+	}
+	if flags.system != "" {
+		words = append(words, "--system="+reports.ShellWord(flags.system))
 	}
 	if flags.shard != "" {
 		words = append(words, "--shard="+flags.shard)

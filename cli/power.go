@@ -86,6 +86,7 @@ valid, 1 otherwise, 2 a search had no verdict, 3 a mutant could not be tested.`,
 	f.BoolVar(&flags.asJSON, "json", false, "print the table as JSON")
 	f.BoolVar(&flags.markdown, "markdown", false, "print the table as Markdown")
 	f.BoolVarP(&flags.detail, "verbose", "v", false, "print the progress")
+	addQuietFlag(cmd)
 	return cmd
 }
 
@@ -116,7 +117,9 @@ func (f *powerFlags) power(cmd *cobra.Command, names []string) (*mutants.Power, 
 	if err != nil {
 		return nil, err
 	}
-	progress := cmd.ErrOrStderr()
+	longest := time.Duration(len(corpus)) * f.budget / time.Duration(cmp.Or(f.parallel, runtime.GOMAXPROCS(0)))
+	announceWork(cmd, len(corpus), "mutant", max(longest, f.budget))
+	progress := progressTo(cmd, cmd.ErrOrStderr())
 	power := &mutants.Power{
 		Corpus: corpus, Root: root, Runs: f.runs, Seed: f.seed, Seeds: f.seeds, Real: f.real, Budget: f.budget,
 		Parallel: cmp.Or(f.parallel, runtime.GOMAXPROCS(0)), Out: io.Discard,

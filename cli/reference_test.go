@@ -47,12 +47,10 @@ func reference(root *cobra.Command) string {
 	var page strings.Builder
 	page.WriteString("\n## Flags of a run\n")
 	run, _, _ := root.Find([]string{"run"})
-	ofRun := make(map[string]bool)
 	for _, group := range flagGroups {
 		fmt.Fprintf(&page, "\n### %s\n\n", group.heading)
 		var flags []*pflag.Flag
 		for _, key := range group.keys {
-			ofRun[key] = true
 			flags = append(flags, run.Flags().Lookup(key))
 		}
 		writeFlags(&page, flags)
@@ -63,17 +61,11 @@ func reference(root *cobra.Command) string {
 			continue
 		}
 		fmt.Fprintf(&page, "\n### checker %s\n\n`checker %s`\n\n%s", cmd.Name(), cmd.Use, paragraphs(cmd))
+		shown, groups := shownFlags(cmd)
 		var own []*pflag.Flag
-		takesPlan := false
-		cmd.LocalFlags().VisitAll(func(f *pflag.Flag) {
-			if ofRun[f.Name] && cmd.Flags().Lookup("check-memory") != nil {
-				takesPlan = true
-			} else if f.Name != "help" {
-				own = append(own, f)
-			}
-		})
-		if takesPlan {
-			page.WriteString("\nIt takes the [flags of a run](#flags-of-a-run).\n")
+		shown.VisitAll(func(f *pflag.Flag) { own = append(own, f) })
+		if len(groups) > 0 {
+			page.WriteString("\nIt takes the [flags of a run](#flags-of-a-run); its help shows those that it uses.\n")
 		}
 		if len(own) > 0 {
 			page.WriteString("\n")

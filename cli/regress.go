@@ -5,6 +5,7 @@ import (
 	"io"
 	"path/filepath"
 	"text/tabwriter"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -37,6 +38,11 @@ the harness failed.`,
 			if err != nil {
 				return err
 			}
+			var longest time.Duration
+			for _, c := range cases {
+				longest += c.Budget
+			}
+			announceWork(cmd, len(cases), "known bug", longest)
 			progress := io.Discard
 			if verbose {
 				progress = cmd.ErrOrStderr()

@@ -2,9 +2,12 @@ package cli
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
+	"path/filepath"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -21,7 +24,7 @@ func newRun(status *harness.Status) *cobra.Command {
 	var asJSON bool
 	cmd := &cobra.Command{
 		Use:   "run",
-		Short: "Test a cluster under faults",
+		Short: "Test a cluster under faults", SuggestFor: []string{"test", "start"},
 		Long: `Start a cluster, run clients, inject and heal faults, and check the history.
 
 Every flag is also an environment variable (CAPSIZE_TIME_LIMIT=1m) and a key in
@@ -38,7 +41,7 @@ Exit status: 0 valid, 1 invalid, 2 unknown, 3 harness failed, 64 wrong usage.`,
   checker run --cluster docker --workload bank --time-limit 5m
 
   # Test your own Raft (docs/your-own-raft.md)
-  checker run --system command --system-file mine.yaml
+  checker run --system mine.yaml
 
   # Repeat the last run
   checker run --config runs/latest/plan.yaml`,
@@ -60,6 +63,7 @@ Exit status: 0 valid, 1 invalid, 2 unknown, 3 harness failed, 64 wrong usage.`,
 			if asJSON {
 				progress = cmd.ErrOrStderr()
 			}
+			progress = progressTo(cmd, progress)
 			judgement, report, err := harness.Run(cmd.Context(), plan, progress, isTerminal(progress))
 			if err != nil {
 				return err
@@ -71,6 +75,7 @@ Exit status: 0 valid, 1 invalid, 2 unknown, 3 harness failed, 64 wrong usage.`,
 		},
 	}
 	cmd.Flags().BoolVar(&asJSON, "json", false, "print the verdict as JSON")
+	addQuietFlag(cmd)
 	addNotifyFlag(cmd)
 	addPlanFlags(cmd)
 	return cmd
@@ -79,8 +84,9 @@ Exit status: 0 valid, 1 invalid, 2 unknown, 3 harness failed, 64 wrong usage.`,
 func newCheck(status *harness.Status) *cobra.Command {
 	var options harness.FileOptions
 	var orders, memory string
-	cmd := newDirCommand(status, "check DIR|FILE", "Check a recorded run, or a history in a file",
+	cmd := newDirCommand(status, "check [DIR|FILE]", "Check a recorded run, or a history in a file",
 		`Check a recorded run again, without a cluster, and write verdict and reports.
+The default is the latest run.
 
 Or check a history in a file, compressed or not: a history.jsonl, Jepsen's
 history.edn, history.txt or log, its operations as JSON, the directory of a
@@ -134,20 +140,21 @@ model with the inputs and outputs of package histories/porcupinejson.
 If FILE ends in a slash, it is a new directory with a file for each key.
 Jepsen's checkers need that, since they do not recognise keys in a file.`,
 		Args: cobra.ExactArgs(2),
-		RunE: func(_ *cobra.Command, args []string) error {
-			if info, err := os.Stat(args[0]); err != nil || !info.IsDir() {
-				return harness.InvalidValue("DIR", args[0], "a run directory, such as runs/latest")
+		RunE: func(cmd *cobra.Command, args []string) error {
+			dir, err := runDirectory(cmd, args)
+			if err != nil {
+				return err
 			}
-			return harness.Export(harness.Directory(args[0]), args[1])
+			return harness.Export(dir, args[1])
 		},
 	}
 }
 
 func newReport(status *harness.Status) *cobra.Command {
-	cmd := newDirCommand(status, "report DIR", "Write the reports of a run again",
+	cmd := newDirCommand(status, "report [DIR]", "Write the reports of a run again",
 		`Write report.html, the pictures, junit.xml and summary.md again from the verdict
-of a run, without running the checkers. With --notify, also send the verdict to
-a chat.`,
+of a run, by default the latest, without running the checkers. With --notify,
+also send the verdict to a chat.`,
 		func(cmd *cobra.Command, dir string) (*harness.Judgement, *reports.Run, error) {
 			to, err := webhook(cmd)
 			if err != nil {
@@ -172,16 +179,20 @@ func newDirCommand(
 ) *cobra.Command {
 	var asJSON bool
 	cmd := &cobra.Command{
-		Use: use, Short: short, Long: long, Args: cobra.ExactArgs(1),
+		Use: use, Short: short, Long: long, Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if info, err := os.Stat(args[0]); err != nil || !info.IsDir() && !judges {
-				want := "a run directory, such as runs/latest"
-				if judges {
-					want += ", or a history file"
+			dir, err := runDirectory(cmd, args)
+			if judges && len(args) > 0 && err != nil {
+				if info, statErr := os.Stat(args[0]); statErr == nil && !info.IsDir() || files.IsStore(args[0]) {
+					dir, err = harness.Directory(args[0]), nil
+				} else {
+					err = harness.InvalidValue("DIR", args[0], "a run directory, such as runs/latest, or a history file")
 				}
-				return harness.InvalidValue("DIR", args[0], want)
 			}
-			judgement, report, err := do(cmd, args[0])
+			if err != nil {
+				return err
+			}
+			judgement, report, err := do(cmd, string(dir))
 			if err != nil {
 				return err
 			}
@@ -194,6 +205,29 @@ func newDirCommand(
 	}
 	cmd.Flags().BoolVar(&asJSON, "json", false, "print the verdict as JSON")
 	return cmd
+}
+
+// runDirectory returns the run that the first argument names, or the latest run if there is no argument.
+func runDirectory(cmd *cobra.Command, args []string) (harness.Directory, error) {
+	if len(args) == 0 {
+		runs, err := configuredRuns(cmd)
+		if err != nil {
+			return "", err
+		}
+		// The link changes when another run starts.
+		latest, err := filepath.EvalSymlinks(filepath.Join(runs, "latest"))
+		if err != nil {
+			return "", harness.InvalidValue("DIR", "", "a run directory, because "+runs+" has no latest run")
+		}
+		args = []string{latest}
+	}
+	dir := harness.Directory(args[0])
+	for _, file := range []string{dir.Facts(), dir.Plan(), dir.History()} {
+		if _, err := os.Stat(file); err == nil || errors.Is(err, fs.ErrPermission) {
+			return dir, nil
+		}
+	}
+	return "", harness.InvalidValue("DIR", args[0], "a run directory, such as runs/latest")
 }
 
 func show(out io.Writer, judgement *harness.Judgement, report *reports.Run, asJSON bool) error {

@@ -10,7 +10,7 @@ import (
 )
 
 func newServe() *cobra.Command {
-	var listen, runs string
+	var listen string
 	cmd := &cobra.Command{
 		Use:   "serve",
 		Short: "Browse runs on web pages",
@@ -21,18 +21,13 @@ comparisons of two runs, trends, and live progress. The pages are read-only.
   checker serve --listen 0.0.0.0:8080   for other machines, without a password`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if runs == "" {
-				// The directory that checker run uses, by environment and capsize.yaml.
-				run := newRun(new(harness.Status))
-				plan, err := resolve(run)
-				if err != nil {
-					return err
-				}
-				runs = plan.Runs
+			runs, err := configuredRuns(cmd)
+			if err != nil {
+				return err
 			}
 			server, err := serve.New(runs)
 			if err != nil {
-				return fmt.Errorf("%w (--runs selects another directory)", err)
+				return &harness.UsageError{Reason: err.Error() + " (--runs selects another directory)"}
 			}
 			defer func() { _ = server.Close() }() // only read
 			listener, err := serve.Listen(listen)
@@ -49,6 +44,6 @@ comparisons of two runs, trends, and live progress. The pages are read-only.
 	}
 	cmd.Flags().StringVar(&listen, "listen", "", "address to listen on, host:port (default "+serve.DefaultAddress+
 		" or the next free port)")
-	cmd.Flags().StringVar(&runs, "runs", "", "directory of runs (default that of checker run)")
+	cmd.Flags().String("runs", "", "directory of runs (default that of checker run)")
 	return cmd
 }

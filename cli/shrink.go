@@ -14,22 +14,30 @@ import (
 func newShrink(status *harness.Status) *cobra.Command {
 	options := shrink.Options{}
 	cmd := &cobra.Command{
-		Use:   "shrink DIR",
+		Use:   "shrink [DIR]",
 		Short: "Make a failed test smaller",
 		Long: `Repeat the test of an invalid run with fewer and shorter faults, fewer nodes,
 clients and operations, as long as the same checker finds a violation. Print the
-smallest test, with its report and the command that runs it.
+smallest test, with its report and the command that runs it. The default is the
+latest run.
 
 A test that fails only sometimes is repeated, until it fails or has passed so
 often that it would have failed with the probability --confidence.
 
 Exit status: 0 the test fails again, 2 it does not, 3 the harness failed.`,
-		Args: cobra.ExactArgs(1),
+		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if options.Confidence <= 0 || options.Confidence >= 1 {
-				return harness.InvalidValue("confidence", options.Confidence, "more than 0 and less than 1, such as 0.95")
+				return harness.InvalidValue("--confidence", options.Confidence, "more than 0 and less than 1, such as 0.95")
 			}
-			result, err := shrink.Run(cmd.Context(), harness.Directory(args[0]), options, cmd.ErrOrStderr())
+			dir, err := runDirectory(cmd, args)
+			if err != nil {
+				return err
+			}
+			if options.Runs, err = configuredRuns(cmd); err != nil {
+				return err
+			}
+			result, err := shrink.Run(cmd.Context(), dir, options, progressTo(cmd, cmd.ErrOrStderr()))
 			if errors.Is(err, shrink.ErrNotAgain) {
 				*status = harness.StatusUnknown
 				_, err = fmt.Fprintln(cmd.OutOrStdout(), err)
@@ -51,5 +59,6 @@ Exit status: 0 the test fails again, 2 it does not, 3 the harness failed.`,
 		"checker that must find a violation (default: the first one that did)")
 	cmd.Flags().DurationVar(&options.Budget, "budget", 10*time.Minute, "time for all runs; 0 for no limit")
 	cmd.Flags().StringVar(&options.Runs, "runs", "runs", "directory for the results")
+	addQuietFlag(cmd)
 	return cmd
 }

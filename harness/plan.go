@@ -8,6 +8,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"os"
+	"path/filepath"
 	"reflect"
 	"slices"
 	"strings"
@@ -109,6 +110,29 @@ func DefaultPlan() Plan {
 		CheckTimeout:    time.Minute,
 		CheckMemory:     2 << 30,
 	}
+}
+
+// ResolveSystem lets System be the path of a system file, which is relative to dir. It moves such a path to SystemFile,
+// and sets System to "command". A path ends in .yaml, .yml or .json, or has a directory.
+func (p *Plan) ResolveSystem(dir string) {
+	path := p.System
+	if !isSystemFile(path) {
+		return
+	}
+	if dir != "" && !filepath.IsAbs(path) {
+		path = filepath.Join(dir, path)
+	}
+	if p.SystemFile == "" || p.SystemFile == path { // Validate rejects two different files
+		p.System, p.SystemFile = "command", path
+	}
+}
+
+func isSystemFile(system string) bool {
+	if _, registered := systemsByName.find(system); registered || system == "" {
+		return false
+	}
+	return slices.Contains([]string{".yaml", ".yml", ".json"}, strings.ToLower(filepath.Ext(system))) ||
+		filepath.Base(system) != system
 }
 
 // applyDefaults sets the values that differ from run to run, the seed and the name, if the plan has none.

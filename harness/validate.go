@@ -11,6 +11,7 @@ import (
 	"github.com/capsize-raft/capsize/clusters/ssh"
 	"github.com/capsize-raft/capsize/clusters/ssh/openssh"
 	"github.com/capsize-raft/capsize/internal/files"
+	"github.com/capsize-raft/capsize/mistakes"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/systems"
 	"github.com/capsize-raft/capsize/workloads"
@@ -29,19 +30,20 @@ func (p *Plan) Validate() error {
 }
 
 func (p *Plan) validateSystem() error {
-	if err := oneOf("system", p.System, Systems()); err != nil {
-		return err
-	}
-	system := systemsByName.get(p.System)
+	system, known := systemsByName.find(p.System)
 	switch {
 	case p.SystemFile != "" && p.System != "command":
-		return InvalidValue("system-file", p.SystemFile, "--system command, or no file")
+		return InvalidValue("system-file", p.SystemFile, "one system, but "+p.System+" is selected too")
+	case !known:
+		return InvalidValue("system", p.System,
+			"a system file, such as mine.yaml, or one of "+choices(p.System, Systems()))
 	case len(p.NodeArgs) > 0 && !system.Arguments:
-		return InvalidValue("node-args", strings.Join(p.NodeArgs, ","), "none: "+p.System+" takes no further arguments")
+		return InvalidValue("node-args", strings.Join(p.NodeArgs, ","),
+			"none: "+p.systemTitle()+" takes no further arguments")
 	case p.SystemVersion != "" && p.NodeBinary != "":
 		return InvalidValue("system-version", p.SystemVersion, "either a version or --node-binary")
 	case p.SystemVersion != "" && system.Version == nil:
-		return InvalidValue("system-version", p.SystemVersion, "none: "+p.System+" has no versions")
+		return InvalidValue("system-version", p.SystemVersion, "none: "+p.systemTitle()+" has no versions")
 	case p.SystemVersion != "":
 		if err := system.Version(p.SystemVersion); err != nil {
 			return &UsageError{"system-version", p.SystemVersion, err.Error()}
@@ -238,7 +240,16 @@ func oneOf(key, value string, accepted []string) error {
 	if slices.Contains(accepted, value) {
 		return nil
 	}
-	return InvalidValue(key, value, "one of "+strings.Join(accepted, ", "))
+	return InvalidValue(key, value, "one of "+choices(value, accepted))
+}
+
+// choices lists the accepted values, and suggests the one that a mistyped value is close to.
+func choices(value string, accepted []string) string {
+	list := strings.Join(accepted, ", ")
+	if nearest, found := mistakes.Nearest(strings.ToLower(value), accepted); found {
+		return list + "; did you mean " + nearest + "?"
+	}
+	return list
 }
 
 type duration struct {

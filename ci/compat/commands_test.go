@@ -4,6 +4,7 @@ import (
 	"errors"
 	"os"
 	"os/exec"
+	"reflect"
 	"regexp"
 	"slices"
 	"strings"
@@ -76,12 +77,33 @@ func flagsIn(command, help string) (lines []string) {
 	return lines
 }
 
+// acceptedFlagsOfRun returns the keys of a plan as flags of a command, if it accepts all of them. Its help shows only
+// those that it uses.
+func acceptedFlagsOfRun(t *testing.T, command string) (lines []string) {
+	argv := append(strings.Fields(command), "--help")
+	for field := range reflect.TypeFor[harness.Plan]().Fields() {
+		flag := "--" + field.Tag.Get("yaml")
+		if field.Type.Kind() == reflect.Bool {
+			argv, lines = append(argv, flag), append(lines, command+" "+flag)
+		} else {
+			argv, lines = append(argv, flag+"=0"), append(lines, command+" "+flag+" VALUE")
+		}
+	}
+	if _, status := execute(t, nil, argv...); status != 0 {
+		return nil
+	}
+	return lines
+}
+
 // flags returns the commands and flags of all programs.
 func flags(t *testing.T) (lines []string) {
 	for queue := []string{"checker", "raftnode", "agent", "maelstrom-bridge"}; len(queue) > 0; queue = queue[1:] {
 		command := queue[0]
 		help, _ := execute(t, nil, append(strings.Fields(command), "--help")...)
 		lines = append(append(lines, command), flagsIn(command, help)...)
+		if strings.Contains(help, "-c, --config") {
+			lines = append(lines, acceptedFlagsOfRun(t, command)...)
+		}
 		_, usage, _ := strings.Cut(help, "\nUsage:\n")
 		for _, match := range commandLine.FindAllStringSubmatch(usage, -1) {
 			if match[1] != "checker" && strings.Contains(usage, command+" [command]") {

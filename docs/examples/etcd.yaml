@@ -1,6 +1,6 @@
 # etcd through its HTTP gateway:
 #
-#   checker run --system command --system-file docs/examples/etcd.yaml
+#   checker run --system docs/examples/etcd.yaml
 #
 # etcd advertises one address to all peers, so on one machine each node runs in its own network namespace.
 # That takes root, a kernel with user namespaces, or --cluster docker.

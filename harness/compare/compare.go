@@ -11,6 +11,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -43,9 +44,9 @@ func (o Options) Plans() ([]harness.Plan, error) {
 		plan.Name, plan.SystemFile = "", ""
 		plan.System, plan.NodeBinary, _ = strings.Cut(name, "=")
 		plan.System, plan.SystemVersion, _ = strings.Cut(plan.System, "@")
-		if ext := filepath.Ext(name); ext == ".yaml" || ext == ".yml" {
-			plan.System, plan.SystemVersion, plan.SystemFile = "command", "", name
-			plan.NodeBinary = ""
+		if !slices.Contains(harness.Systems(), plan.System) { // a path may contain = and @
+			plan.System, plan.SystemVersion, plan.NodeBinary = name, "", ""
+			plan.ResolveSystem("")
 		}
 		if err := plan.Validate(); err != nil {
 			return nil, fmt.Errorf("%s: %w", name, err)

@@ -85,6 +85,9 @@ func (m *Matrix) expand(e *entry) (tests []Test, leftOut int, err error) {
 	if err := m.check(e); err != nil {
 		return nil, 0, err
 	}
+	if base.SystemFile != "" {
+		base.System = "command"
+	}
 	lists := [5][]yaml.Node{
 		values(e.Systems, base.System), values(e.Versions, installed), values(e.Workloads, base.Workload),
 		values(e.Faults, strings.Join(base.Nemesis, " ")), values(e.Clusters, base.Cluster),
@@ -227,11 +230,15 @@ func (m *Matrix) lineOf(e *entry, key string, c combination) int {
 			}
 		}
 	}
+	if key == "system-file" {
+		return cmp.Or(c[0].Line, e.line)
+	}
 	return e.line
 }
 
 func (m *Matrix) test(e *entry, plan harness.Plan, c combination) Test {
 	plan.System, plan.Workload, plan.Nemesis, plan.Cluster = c[0].Value, c[2].Value, words(c[3]), c[4].Value
+	plan.ResolveSystem(filepath.Dir(m.path))
 	if c[1].Value != installed {
 		plan.SystemVersion = c[1].Value
 	}

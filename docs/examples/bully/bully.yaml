@@ -1,6 +1,6 @@
 # A store in Python that works without a majority: see node.py.
 #
-#   checker run --system command --system-file docs/examples/bully/bully.yaml --rate 200
+#   checker run --system docs/examples/bully/bully.yaml --rate 200
 name: bully
 files:
   - from: node.py

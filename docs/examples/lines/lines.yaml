@@ -1,6 +1,6 @@
 # A store that speaks its own protocol, tested through a client program in Python:
 #
-#   checker run --system command --system-file docs/examples/lines/lines.yaml
+#   checker run --system docs/examples/lines/lines.yaml
 name: lines
 files:
   - from: node.py

@@ -1,7 +1,7 @@
 # A Raft whose followers refuse requests, as most do: raft.py, beside this file.
 #
-#   checker conform --system command --system-file docs/examples/raft/raft.yaml --nodes 3   # is this file right?
-#   checker run --system command --system-file docs/examples/raft/raft.yaml --nodes 3       # is the system?
+#   checker conform --system docs/examples/raft/raft.yaml --nodes 3   # is this file right?
+#   checker run --system docs/examples/raft/raft.yaml --nodes 3       # is the system?
 #
 # For your own system, copy this file and change it from top to bottom. docs/system-file.md has every key.
 name: raft-in-python

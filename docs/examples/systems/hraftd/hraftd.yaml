@@ -1,7 +1,7 @@
 # hraftd, a store on hashicorp/raft: https://github.com/otoolep/hraftd, whose README explains how to build it.
 # Needs hraftd in $PATH, and root, since each node has its own address:
 #
-#   checker run --system command --system-file docs/examples/systems/hraftd/hraftd.yaml --nodes 3
+#   checker run --system docs/examples/systems/hraftd/hraftd.yaml --nodes 3
 name: hraftd
 files:
   - from: hraftd

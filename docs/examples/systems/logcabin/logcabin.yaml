@@ -1,7 +1,7 @@
 # LogCabin, the first Raft: https://github.com/logcabin/logcabin, whose README explains how to build it.
 # Needs LogCabin, TreeOps and Reconfigure in $PATH, and root, since each node has its own address:
 #
-#   checker run --system command --system-file docs/examples/systems/logcabin/logcabin.yaml --nodes 3 --op-timeout 5s
+#   checker run --system docs/examples/systems/logcabin/logcabin.yaml --nodes 3 --op-timeout 5s
 name: logcabin
 files:
   - from: LogCabin

@@ -1,7 +1,7 @@
 # PySyncObj, a Raft library: https://github.com/bakwc/PySyncObj, Debian's package python3-pysyncobj. node.py beside this
 # file is a small store on it. Needs root, since each node has its own address.
 #
-#   checker run --system command --system-file docs/examples/systems/pysyncobj/pysyncobj.yaml --nodes 3 \
+#   checker run --system docs/examples/systems/pysyncobj/pysyncobj.yaml --nodes 3 \
 #     --schedule docs/examples/systems/pysyncobj/restarts.yaml
 name: pysyncobj
 files:

@@ -1,7 +1,7 @@
 # ra-kv-store, a store on RabbitMQ's Raft library Ra: https://github.com/rabbitmq/ra-kv-store, whose README explains
 # how to build it. Needs erl in $PATH, and root. LIBS is a directory with the store and all its dependencies:
 #
-#   checker run --system command --system-file docs/examples/systems/ra-kv-store/ra-kv-store.yaml --nodes 3 \
+#   checker run --system docs/examples/systems/ra-kv-store/ra-kv-store.yaml --nodes 3 \
 #     --node-env ERL_LIBS=LIBS
 name: ra-kv-store
 ports:

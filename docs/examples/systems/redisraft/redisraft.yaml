@@ -2,7 +2,7 @@
 # 5945c02 (March 2023) is the last one that works with Redis 7.0; later ones need 7.2.
 # Needs redisraft.so beside this file, redis-server and redis-cli in $PATH, and root:
 #
-#   checker run --system command --system-file docs/examples/systems/redisraft/redisraft.yaml --nodes 3
+#   checker run --system docs/examples/systems/redisraft/redisraft.yaml --nodes 3
 name: redisraft
 files:
   - from: redis-server
