@@ -46,6 +46,11 @@ func execute(args []string) harness.Status {
 	setArguments(root, args)
 	root.SetOut(out)
 	root.SetErr(errOut)
+	root.InitDefaultCompletionCmd() // after SetOut, because it keeps the writer
+	if completion, _, _ := root.Find([]string{"completion"}); completion != root {
+		completion.Use, completion.RunE = "completion bash|fish|powershell|zsh", root.RunE
+		reportUsageErrors(completion)
+	}
 	err := root.ExecuteContext(ctx)
 	if err == nil {
 		return status
@@ -231,9 +236,9 @@ func usageArgs(check cobra.PositionalArgs) cobra.PositionalArgs {
 			return err
 		}
 		if cmd.Use == cmd.Name() && len(args) > 0 { // cobra would call the argument an unknown command
-			err = fmt.Errorf("%s takes only flags, and %q is none", cmd.CommandPath(), args[0])
+			err = fmt.Errorf("unexpected argument %q", args[0])
 		} else {
-			err = fmt.Errorf("wrong number of arguments: want %s %s", cmd.Parent().CommandPath(), cmd.Use)
+			err = fmt.Errorf("wrong arguments: want %s %s", cmd.Parent().CommandPath(), cmd.Use)
 		}
 		return usageError(cmd, err, "")
 	}

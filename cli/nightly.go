@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"text/tabwriter"
@@ -17,6 +18,7 @@ import (
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/harness/nightly"
 	"github.com/capsize-raft/capsize/reports"
+	"github.com/capsize-raft/capsize/workloads/register"
 )
 
 // nightFlags are the flags of nightly.
@@ -144,8 +146,12 @@ func readMatrix(args []string, system string) (*nightly.Matrix, error) {
 	case len(args) > 0:
 		return nightly.Load(args[0])
 	case system != "":
+		// A correct system may fail local-reads, and members-register differs only while the members change.
+		workloads := slices.DeleteFunc(harness.Workloads(), func(name string) bool {
+			return name == register.LocalReads || name == register.Members
+		})
 		text, _ := json.Marshal(map[string]any{"tests": []any{map[string]any{ // only strings
-			"systems": []string{system}, "workloads": harness.Workloads(),
+			"systems": []string{system}, "workloads": workloads,
 			"faults": []string{"partition", "pause", "kill", "partition pause kill"},
 		}}})
 		return nightly.Parse("--system", text)

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"fmt"
+	"net"
 
 	"github.com/spf13/cobra"
 
@@ -21,6 +22,9 @@ comparisons of two runs, trends, and live progress. The pages are read-only.
   checker serve --listen 0.0.0.0:8080   for other machines, without a password`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			if _, _, err := net.SplitHostPort(listen); listen != "" && err != nil {
+				return harness.InvalidValue("--listen", listen, "host:port, such as "+serve.DefaultAddress)
+			}
 			runs, err := configuredRuns(cmd)
 			if err != nil {
 				return err

@@ -21,7 +21,7 @@ func Load[T any](what, dir, extension string, names []string, read func(path str
 	for i, path := range paths {
 		one, err := read(path)
 		if err != nil {
-			return nil, err
+			return nil, &harness.UsageError{Reason: err.Error()} // like every other file with a mistake
 		}
 		known[i] = strings.TrimSuffix(filepath.Base(path), extension)
 		if len(names) == 0 || slices.Contains(names, known[i]) {
