@@ -145,7 +145,7 @@ func needDocker(t *testing.T) {
 	if os.Getenv("CAPSIZE_REQUIRE_DOCKER") != "" {
 		t.Fatalf("no Docker engine or no node image (ci/engine, ci/base-image): %v: %s", err, out)
 	}
-	t.Skipf("no Docker engine or no node image: %s", out)
+	t.Skipf("no Docker engine or no node image: %s", strings.TrimSpace(string(out)))
 }
 
 func TestTheReferenceNodeIsValidUnderFaults(t *testing.T) {

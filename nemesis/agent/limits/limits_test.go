@@ -395,8 +395,18 @@ func TestTasksRunOutAndComeBack(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got := p.do("fork 30"); !strings.Contains(got, "resource temporarily unavailable") {
-		t.Errorf("forking 30 with room for 8: %q", got)
+	// RLIMIT_NPROC counts all tasks of the user, so another test that ends at this moment makes room for more forks.
+	const refusal, attempts = "resource temporarily unavailable", 10
+	for attempt := 1; ; attempt++ {
+		got := p.do("fork 30")
+		if strings.Contains(got, refusal) {
+			break
+		} else if attempt == attempts {
+			t.Fatalf("forking 30 with room for 8: %q", got)
+		}
+		p.must("reap")
+		clearLimits(t, l)
+		apply(t, l, Limit{Processes: 8})
 	}
 	if s := seen(t, l); strings.Contains(s.How[Processes], "cgroup") && s.ForksFail == 0 {
 		t.Errorf("the kernel counts none: %+v", s)
