@@ -67,6 +67,7 @@ func (*Assertions) Check(ctx context.Context, run *Run) Result {
 	case len(violated) > 0:
 		result.Verdict, result.Summary = Invalid, violated[0].violation()
 		result.Summary += andMore(len(violated)-1, "assertion")
+		result.Title = "Violated assertion on " + violated[0].Failures[0].Node
 	case len(missed) > 0:
 		result.Summary += fmt.Sprintf("; %d not reached", len(missed))
 	}

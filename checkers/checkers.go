@@ -94,6 +94,9 @@ type Result struct {
 	Verdict Verdict       `json:"verdict"`
 	Summary string        `json:"summary"` // one sentence, the answer first
 	Took    time.Duration `json:"took"`
+	// Title names a violation in a few words, without text of the system: "Diverged replica on n2". Reports derive it from
+	// the evidence of the built-in types, so only a checker with a [Table] or a type of its own needs to set it.
+	Title string `json:"title,omitempty"`
 	// Skip is set if the checker had no input, so that its verdict valid says nothing: see [Result.Skipped].
 	Skip bool `json:"skipped,omitempty"`
 	// Needs is what would enable the check. It is also set if the checker could only check a part of its property.

@@ -46,13 +46,32 @@ type Violation struct {
 	Verified  string     `json:"verified,omitempty"` // result of an independent method for the core
 	Situation *Situation `json:"situation,omitempty"`
 	Anomaly   Anomaly    `json:"anomaly,omitempty"` // empty: the history proves none of them
+	// Subject is the index in Core of the operation that the anomaly is about, such as the stale read or the lost write.
+	// If it is nil, that is the operation that returned at At.
+	Subject *int `json:"subject,omitempty"`
 }
 
-// Anomaly is what has happened inside a system, according to the proof of a [Violation].
+// Anomaly is what the proof of a [Violation] shows.
 type Anomaly string
 
-// AppliedTwice is a write that took effect twice, as its revisions prove.
-const AppliedTwice Anomaly = "applied-twice"
+// The anomalies of histories that are not linearizable.
+const (
+	StaleRead       Anomaly = "stale-read"       // an operation observed a value that had been overwritten
+	LostWrite       Anomaly = "lost-write"       // every node returned the older value afterwards
+	DivergedReplica Anomaly = "diverged-replica" // nodes returned different values until the end
+	AppliedTwice    Anomaly = "applied-twice"    // revisions or a repeated element prove that a write took effect twice
+	AbortedRead     Anomaly = "aborted-read"     // an operation observed a write that definitely failed
+	UnwrittenValue  Anomaly = "unwritten-value"  // an operation observed a value that was not written, or not yet
+	RefusedApplied  Anomaly = "refused-applied"  // a refused compare-and-swap found the value that it was to write
+	DoubleSwap      Anomaly = "double-swap"      // two compare-and-swaps replaced the same value
+	OppositeOrders  Anomaly = "opposite-orders"  // clients observed two writes in opposite orders
+	WrongRevision   Anomaly = "wrong-revision"   // the revision of a write is not after that of an earlier operation
+	LostUpdate      Anomaly = "lost-update"      // an addition to a counter ignored an earlier one
+	MissingElement  Anomaly = "missing-element"  // a collection lacked an element that had been added
+	RepeatedDequeue Anomaly = "repeated-dequeue" // a queue returned an element twice
+	WrongOrder      Anomaly = "wrong-order"      // a collection had its elements in an impossible order
+	LockOverlap     Anomaly = "lock-overlap"     // two processes held a lock at the same time
+)
 
 // Precedence is a reason why one operation must have taken effect before another.
 type Precedence struct {

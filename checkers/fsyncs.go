@@ -124,7 +124,8 @@ func (f *syncFindings) result(started time.Time) Result {
 	if u.reported < started.UnixNano() {
 		when = "before the first operation"
 	}
-	return Result{Verdict: Invalid, Evidence: table, Summary: fmt.Sprintf(
+	title := "Entry reported as durable before its fsync on " + u.node
+	return Result{Verdict: Invalid, Evidence: table, Title: title, Summary: fmt.Sprintf(
 		"%s %s reported entry %d as durable, but no fsync had covered the entry (%d of %s)",
 		when, u.node, u.Index, f.violations, plural(f.writes, "write"))}
 }

@@ -39,7 +39,7 @@ func (e *InvariantsEvidence) byStatus(run *Run, applied bool) Result {
 		_, exempt := list.find(event.Node, lostTerm, momentOf(run.History, i))
 		if before, fell := termsOf(nodes, event.Node).observe(event, exempt); fell {
 			e.Report.Violations = append(e.Report.Violations, invariants.Violation{
-				Invariant: invariants.TermMonotone, Name: invariants.TermMonotone.Name(),
+				Invariant: invariants.TermMonotone, Name: invariants.TermMonotone.Name(), Node: event.Node, At: event.Time,
 				Explanation: fmt.Sprintf("%s reported term %d at %s, and the lower term %d at %s.",
 					event.Node, before.term, Clock(before.at), event.Status.Term, Clock(event.Time)),
 			})

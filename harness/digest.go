@@ -35,6 +35,7 @@ func LoadDigest(d Directory) (reports.Digest, error) {
 	if err != nil {
 		return digest, nil
 	}
+	digest.Title, digest.Kind = judgement.Title, judgement.Kind
 	return digest.Judged(judgement.Verdict, judgement.Headline, judgement.Results), nil
 }
 

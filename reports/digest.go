@@ -1,6 +1,7 @@
 package reports
 
 import (
+	"strings"
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
@@ -23,6 +24,8 @@ type Digest struct {
 	Seed     uint64         `json:"seed"`
 	Capsize  string         `json:"capsize"`           // its version
 	Verdict  string         `json:"verdict,omitempty"` // empty: not judged
+	Title    string         `json:"title,omitempty"`   // of a failure; see [TitleOf]
+	Kind     string         `json:"kind,omitempty"`
 	Headline string         `json:"headline,omitempty"`
 	By       []string       `json:"by,omitempty"` // the checkers that returned the verdict, where it is not valid
 	OK       int            `json:"ok"`           // operations that succeeded
@@ -30,6 +33,17 @@ type Digest struct {
 	// Damaged: digest.json is incomplete, as after a full disk. The fields are from the run's other files.
 	Damaged bool `json:"-"`
 	Measures
+}
+
+// Finding returns the line for a list of runs: the title of a violation, or else why the run has its verdict.
+func (d Digest) Finding() string {
+	switch {
+	case d.Title == "" || strings.HasPrefix(d.Headline, d.Title):
+		return d.Headline
+	case d.Verdict == string(checkers.Invalid):
+		return d.Title
+	}
+	return d.Title + ": " + d.Headline
 }
 
 // Decided reports whether the verdict is valid or invalid.

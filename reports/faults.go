@@ -14,7 +14,7 @@ type faultView struct {
 	ID                           int
 	Kind                         string // its name in schedules
 	Name, Target, Detail         string
-	Nodes                        []string
+	Nodes, Cut                   []string
 	Inject, Landed, Heal, Healed time.Duration
 	HasLanded, HasHeal, HasEnded bool // HasEnded: Healed is known
 	LandTook, HealTook           time.Duration
@@ -49,6 +49,9 @@ func (f *faultView) note(e *histories.Event) {
 	fault := e.Fault
 	if len(fault.Nodes) > 0 {
 		f.Nodes = fault.Nodes
+	}
+	if len(fault.Cut) > 0 {
+		f.Cut = fault.Cut
 	}
 	f.Detail = cmp.Or(fault.Detail, f.Detail)
 	for _, line := range fault.Proof {

@@ -24,7 +24,11 @@ func WriteAnnotations(w io.Writer, r *Run) error {
 		case checkers.Valid:
 			continue
 		case checkers.Invalid:
-			b.add("error", name+": "+result.Checker, result.Summary, "rerun: "+r.Command)
+			title := result.Checker
+			if r.isDeciding(result) {
+				title = r.Title
+			}
+			b.add("error", name+": "+title, result.Summary, "rerun: "+r.Command)
 		default:
 			b.add("warning", name+": "+result.Checker, result.Summary)
 		}

@@ -65,7 +65,7 @@ type pageData struct {
 	Script template.JS
 	Policy string // of content security: this page's own script and nothing else
 
-	Sentence   string // the first of the headline
+	Sentence   string // the heading
 	Rest       string
 	Cause      *causeView
 	Facts      []fact
@@ -124,7 +124,7 @@ func WriteHTML(w io.Writer, r *Run) error {
 	}
 	data.gather()
 	data.prove(files)
-	data.Sentence, data.Rest = headline(r.Headline)
+	data.Sentence, data.Rest = r.heading(), r.explanation()
 	data.explain(files)
 	data.Facts, data.Contents = factsOf(r, len(operations), data), data.contents()
 	data.Faults, data.FaultsCut = limited(data.Faults, faultsListed)

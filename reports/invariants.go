@@ -51,10 +51,7 @@ func (h happening) When() string {
 // invariantsOf returns the first violation of each invariant, with the others of the same invariant, in order of time.
 func (f *nodeFiles) invariantsOf(report invariants.Report) []invariantView {
 	var views []invariantView
-	wall := newWallClock(f.run)
-	for _, v := range slices.SortedStableFunc(slices.Values(report.Violations), func(a, b invariants.Violation) int {
-		return cmp.Compare(wall.ofViolation(a), wall.ofViolation(b))
-	}) {
+	for _, v := range newWallClock(f.run).inOrder(report.Violations) {
 		at := slices.IndexFunc(views, func(p invariantView) bool { return p.Invariant == v.Invariant })
 		if at >= 0 {
 			views[at].Others = append(views[at].Others, v)

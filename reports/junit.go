@@ -115,7 +115,13 @@ func (s *testsuite) add(r *Run, result checkers.Result) {
 		Class: "capsize." + strings.ReplaceAll(s.Name, ".", "_"), Name: xmlToken(cmp.Or(result.Checker, "checker")),
 		Time: xmlSeconds(result.Took),
 	}
-	text := []string{result.Summary}
+	message, text := result.Summary, []string{result.Summary}
+	if r.Title != "" && (result.Verdict == harnessFailed && r.Verdict == harnessFailed || r.isDeciding(result)) {
+		message, text = r.Title, []string{r.Title, result.Summary}
+		if r.explanation() == "" {
+			text = text[:1]
+		}
+	}
 	if proof := proofOf([]checkers.Result{result}); proof != "" {
 		text = append(text, proof)
 	}
@@ -124,7 +130,7 @@ func (s *testsuite) add(r *Run, result checkers.Result) {
 		text = append(text, "report: "+r.Job.where(r.reportFile()))
 	}
 	what := &trouble{
-		xmlText(oneLine(result.Summary)), xmlText(string(result.Verdict)), xmlText(strings.Join(text, "\n\n")),
+		xmlText(oneLine(message)), xmlText(string(result.Verdict)), xmlText(strings.Join(text, "\n\n")),
 	}
 	switch {
 	case result.Skipped():

@@ -28,6 +28,10 @@ func (r *Run) masked() *Run {
 	}
 	hide := shown.mask.Text
 	shown.Plan, shown.Release, shown.Headline = secrets.Rewrite(r.Plan, hide), hide(r.Release), hide(r.Headline)
+	if shown.Title == "" {
+		shown.Title, _ = TitleOf(r)
+	}
+	shown.Title = hide(shown.Title)
 	shown.Harness, shown.Notes = secrets.Rewrite(r.Harness, hide), secrets.Rewrite(r.Notes, hide)
 	shown.Results = secrets.Rewrite(r.Results, hide)
 	copied := false

@@ -12,7 +12,13 @@ const maxMessageLine = 500
 // WriteMessage writes the result of a run as a few lines for a chat.
 func WriteMessage(w io.Writer, r *Run) error {
 	r = r.masked()
-	lines := []string{sign(r.Verdict) + " " + strings.ToUpper(r.Verdict) + " " + r.Name, chatText(r.Headline)}
+	lines := []string{sign(r.Verdict) + " " + strings.ToUpper(r.Verdict) + " " + r.Name, chatText(r.heading())}
+	for line := range strings.Lines(proofOf(r.Results)) {
+		lines = append(lines, chatText(line))
+	}
+	if explanation := r.explanation(); explanation != "" {
+		lines = append(lines, chatText("Reason: "+explanation))
+	}
 	if cause := r.furtherCause(); cause != "" {
 		lines = append(lines, chatText("Likely cause: "+cause))
 	}

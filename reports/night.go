@@ -235,7 +235,7 @@ func (n *Night) Verdict() string {
 	}[n.Status]
 }
 
-// group is the failures of one system that the same checkers found.
+// group is the failures of one system and one kind that the same checkers found.
 type group struct {
 	First *NightTest // the most important
 	More  []*NightTest
@@ -257,7 +257,7 @@ func (n *Night) groups(which func(*NightTest) bool) []group {
 	for _, t := range tests {
 		kind := string(t.Outcome) + t.System
 		if t.Run != nil {
-			kind += strings.Join(t.Run.By, " ")
+			kind += t.Run.Kind + strings.Join(t.Run.By, " ")
 		}
 		if i, there := at[kind]; there {
 			groups[i].More = append(groups[i].More, t)

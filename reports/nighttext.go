@@ -45,12 +45,20 @@ func (t *NightTest) what() string {
 	case t.Outcome == Calm:
 		return "No requested fault took effect: unsupported on this cluster, or the run was too short"
 	case t.Run != nil:
-		return t.Run.Headline
+		return t.Run.Finding()
 	case len(t.Failed) > 0:
-		return t.Failed[len(t.Failed)-1].Headline
+		return t.Failed[len(t.Failed)-1].Finding()
 	default:
 		return t.Why
 	}
+}
+
+// reason returns the headline of a test's run, unless [NightTest.what] has it.
+func (t *NightTest) reason() string {
+	if t.Run == nil || strings.Contains(t.what(), t.Run.Headline) {
+		return ""
+	}
+	return oneLine(t.Run.Headline)
 }
 
 // command returns the command that repeats the test's run with its seed and schedule.
@@ -107,6 +115,9 @@ func WriteNightText(w io.Writer, n *Night, page string, colour bool) error {
 	t := &terminal{colour: colour}
 	for _, g := range n.failures() {
 		t.line("\n  %s  %s", t.paint(red, printable(g.First.Title())), printable(oneLine(g.First.what())))
+		if reason := g.First.reason(); reason != "" {
+			t.item("reason", reason)
+		}
 		t.item("", g.First.detail())
 		if len(g.More) > 0 {
 			t.item("", "and "+plural(len(g.More), "similar failure")+": "+titles(g.More, 5))
@@ -234,7 +245,8 @@ func (s *testsuite) addTest(n *Night, t *NightTest) {
 	seen := oneLine(t.what())
 	what := &trouble{
 		xmlText(seen), xmlText(string(t.Outcome)),
-		xmlText(strings.Join([]string{seen, t.detail(), "rerun: " + t.command(n.Runs)}, "\n\n")),
+		xmlText(strings.Join([]string{strings.TrimSpace(seen + "\n" + t.reason()), t.detail(),
+			"rerun: " + t.command(n.Runs)}, "\n\n")),
 	}
 	if job, file := n.reportOf(t); file != "" {
 		what.Text += xmlText("\n\nreport: " + job.where(file))

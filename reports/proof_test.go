@@ -295,18 +295,3 @@ func TestTheProofStaysSmallHoweverMuchTheNodesWrite(t *testing.T) {
 		t.Errorf("logs and traces take %d bytes of the page", more)
 	}
 }
-
-func TestTheFirstSentenceIsThatWhichSaysWhatBroke(t *testing.T) {
-	for text, want := range map[string][2]string{
-		"key k1: read returned 45, but 52 was there; 52 is the newer": {"key k1: read returned 45, but 52 was there", "52 is the newer"},
-		"two leaders (and 3 more violations)":                         {"two leaders", "and 3 more violations"},
-		"none can come first (T1, T2): T1 read; T2 wrote":             {"none can come first (T1, T2)", "T1 read; T2 wrote"},
-		"12 was read; 13 is newer (and 4 more)":                       {"12 was read", "13 is newer (and 4 more)"},
-		"one alone.":                                                  {"one alone.", ""},
-		"":                                                            {"", ""},
-	} {
-		if first, rest := headline(text); first != want[0] || rest != want[1] {
-			t.Errorf("%q is %q and %q", text, first, rest)
-		}
-	}
-}

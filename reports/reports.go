@@ -37,6 +37,7 @@ type Run struct {
 	Nodes       []string
 	Seed        uint64
 	Verdict     string   // "valid", "invalid", "unknown", "harness failed"
+	Title, Kind string   // of a failure; empty: those of [TitleOf]
 	Headline    string   // one sentence
 	Harness     []string // what failed in the harness itself
 	Notes       []string // warnings for the reader

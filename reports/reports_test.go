@@ -205,8 +205,8 @@ func TestTheTextEndsWithTheVerdict(t *testing.T) {
 	wants(t, text, "active faults: pause n3 (from 12.1 s on)\n", "leaders: n3 in term 2; n4 in term 3 from 13.0 s\n")
 	order := []int{
 		strings.Index(text, "✓ valid    one-leader-a-term, exits, liveness, faults\n"), strings.Index(text, "✓ valid    statistics"),
-		strings.Index(text, "✗ invalid  linearizability"), strings.Index(text, "these operations are not"),
-		strings.Index(text, "\nINVALID  key k17: read at 13.320 s"), strings.Index(text, "report   "),
+		strings.Index(text, "✗ invalid  linearizability"), strings.Index(text, "\nINVALID  Non-linearizable read on n1"),
+		strings.Index(text, "these operations are not"), strings.Index(text, "key k17: read at 13.320 s"), strings.Index(text, "report   "),
 	}
 	if order[0] != 2 || !slices.IsSorted(order) {
 		t.Errorf("places %v in\n%s", order, text)
@@ -248,10 +248,10 @@ func TestJUnitCountsInvalidAsFailureAndTheRestAsErrors(t *testing.T) {
 	}
 	suite := parsed(t, invalidRun(100))
 	first := suite.Cases[0]
-	if first.Name != "linearizability" || first.Failure == nil || !strings.Contains(first.Failure.Message, "a stale read") || first.Failure.Type != "invalid" {
+	if first.Name != "linearizability" || first.Failure == nil || !strings.Contains(first.Failure.Text, "a stale read") || first.Failure.Type != "invalid" {
 		t.Errorf("the failed case is %+v", first)
 	}
-	wants(t, suite.Out, "INVALID  key k17", "rerun    checker run")
+	wants(t, suite.Out, "INVALID  Non-linearizable read", "rerun    checker run")
 }
 
 // The form is that of Ant's JUnit task, whose schema names every element's attributes and the
@@ -308,10 +308,10 @@ func TestTheNamesOfTestCasesAreTheSameEveryNight(t *testing.T) {
 
 func TestTheSummaryTellsWhyAndHowToDoItAgain(t *testing.T) {
 	summary := written(t, WriteSummary, invalidRun(500))
-	if !strings.HasPrefix(summary, "## ✗ INVALID: raftnode-register\n\n**key k17: read at 13.320 s") {
+	if !strings.HasPrefix(summary, "## ✗ INVALID: raftnode-register\n\n**Non-linearizable read on n1") {
 		t.Errorf("it begins with %.100q", summary)
 	}
-	wants(t, summary, "cas 100045 → 100052", "Active faults: partition leader n1 (3.029 s to 5.225 s)", "```sh\nchecker run --config", "| ✗ invalid | linearizability | key k17", "✓ No violation found by ", "seed 5")
+	wants(t, summary, "cas 100045 → 100052", "Active faults: partition leader n1 (3.029 s to 5.225 s)", "```sh\nchecker run --config", "| ✗ invalid | linearizability | Non-linearizable", "✓ No violation found by ", "seed 5")
 	lacks(t, summary, "| ✓ valid | faults")
 	wants(t, written(t, WriteSummary, failedRun()), "HARNESS FAILED", "- harness: start n3", "No fault took effect.")
 }

@@ -201,18 +201,3 @@ func methodsOf(result checkers.Result) string {
 	}
 	return strings.Join(parts, ", ")
 }
-
-// headline splits a headline after its first clause.
-func headline(text string) (first, rest string) {
-	at := len(text)
-	for end, kept := range map[string]int{"; ": 0, " (and ": 0, "): ": len(")")} {
-		if i := strings.Index(text, end); i >= 0 {
-			at = min(at, i+kept)
-		}
-	}
-	rest = strings.Trim(text[at:], "; :")
-	if inner, whole := strings.CutPrefix(rest, "("); whole {
-		rest = strings.TrimSuffix(inner, ")")
-	}
-	return text[:at], rest
-}

@@ -17,7 +17,13 @@ func WriteSummary(w io.Writer, r *Run) error {
 	r = r.masked()
 	var b strings.Builder
 	fmt.Fprintf(&b, "## %s %s: %s\n\n**%s**\n", sign(r.Verdict), markdown(strings.ToUpper(r.Verdict), 40),
-		markdown(r.Name, 100), markdown(cmp.Or(safeLine(r.Headline, 1000), "No reason is recorded."), 1000))
+		markdown(r.Name, 100), markdown(cmp.Or(safeLine(r.heading(), 1000), "No reason is recorded."), 1000))
+	if proof := proofOf(r.Results); proof != "" {
+		b.WriteString("\n" + codeBlock("text", proof))
+	}
+	if explanation := r.explanation(); explanation != "" {
+		fmt.Fprintf(&b, "\nReason: %s\n", markdown(explanation, 1000))
+	}
 	if cause := r.furtherCause(); cause != "" {
 		fmt.Fprintf(&b, "\nLikely cause: %s\n", markdown(cause, 1000))
 	}
@@ -33,14 +39,11 @@ func WriteSummary(w io.Writer, r *Run) error {
 	for _, note := range r.Notes {
 		fmt.Fprintf(&b, "- note: %s\n", markdown(note, 500))
 	}
-	if proof := proofOf(r.Results); proof != "" {
-		b.WriteString("\n" + codeBlock("text", proof))
-	}
 	if r.wall(0) != "" {
 		fmt.Fprintf(&b, "\nTimes begin at %s.\n", codeSpan(r.zero().Format("2006-01-02 ")+r.wall(0)))
 	}
 	fmt.Fprintf(&b, "\n%s\n\nReproduce:\n\n%s", faultsInWords(r), codeBlock("sh", printable(oneLine(r.Command))))
-	summaryTable(&b, r.Results)
+	summaryTable(&b, r)
 	fmt.Fprintf(&b, "\nSystem: %s, %s, seed %d.", markdown(cmp.Or(r.System, "unknown"), 60), plural(len(r.Nodes), "node"),
 		r.Seed)
 	if r.Dir != "" {
@@ -70,11 +73,11 @@ func faultsInWords(r *Run) string {
 }
 
 // summaryTable lists the results that are not valid, then those with figures. It only names the others.
-func summaryTable(b *strings.Builder, results []checkers.Result) {
+func summaryTable(b *strings.Builder, r *Run) {
 	var wrong, figures, names, skipped []string
-	for _, result := range results {
+	for _, result := range r.Results {
 		row := fmt.Sprintf("| %s %s | %s | %s |\n", sign(result.Verdict), markdown(string(result.Verdict), 40),
-			markdown(result.Checker, 60), markdown(result.Summary, 400))
+			markdown(result.Checker, 60), markdown(r.summaryOf(result), 400))
 		switch {
 		case result.Verdict != checkers.Valid:
 			wrong = append(wrong, row)

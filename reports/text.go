@@ -31,22 +31,24 @@ func colourOf(verdict string) string {
 	}
 }
 
-// maxCoreText is the size of the largest proof that the terminal shows.
-const maxCoreText = 12
-
 // WriteText writes the verdict for a terminal, what matters most last, where a reader looks: the checkers that found
-// nothing, the others, the proof of a violation, the headline, the path of the report and the command that repeats the
+// nothing, the others, the title of the failure, its proof, the path of the report and the command that repeats the
 // run.
 func WriteText(w io.Writer, r *Run, colour bool) error {
 	r = r.masked()
 	t := &terminal{colour: colour}
 	if len(r.Harness) == 0 || len(r.History) > 0 { // else there is nothing to check
-		t.checkers(r.Results)
-		t.proof(r.Results)
+		t.checkers(r)
 		t.line("")
 	}
-	t.line("%s  %s", t.paint(colourOf(r.Verdict), strings.ToUpper(printable(r.Verdict))), printable(oneLine(r.Headline)))
-	t.line("")
+	verdict := t.paint(colourOf(r.Verdict), strings.ToUpper(printable(r.Verdict)))
+	t.line("%s  %s\n", verdict, printable(oneLine(r.heading())))
+	if proof := proofOf(r.Results); proof != "" {
+		t.line("%s\n", proof)
+	}
+	if explanation := r.explanation(); explanation != "" {
+		t.item("reason", explanation)
+	}
 	if cause := r.furtherCause(); cause != "" {
 		t.item("cause", cause)
 	}
@@ -96,11 +98,11 @@ func (t *terminal) item(name, text string) {
 }
 
 // checkers names the checkers without a finding in one line. The others have a line each, failed ones last.
-func (t *terminal) checkers(results []checkers.Result) {
+func (t *terminal) checkers(r *Run) {
 	var found []checkers.Result
 	var skipped, quiet []string
 	width := 0
-	for _, result := range results {
+	for _, result := range r.Results {
 		switch {
 		case result.Skipped():
 			skipped = append(skipped, printable(oneLine(result.Checker)))
@@ -123,49 +125,12 @@ func (t *terminal) checkers(results []checkers.Result) {
 	for _, result := range found {
 		verdict := fmt.Sprintf("%s %-7s", sign(result.Verdict), printable(string(result.Verdict)))
 		t.line("  %s  %-*s  %s", t.paint(colourOf(string(result.Verdict)), verdict), width,
-			printable(oneLine(result.Checker)), printable(oneLine(result.Summary)))
+			printable(oneLine(result.Checker)), printable(oneLine(r.summaryOf(result))))
 	}
 }
 
 func badnessOf(result checkers.Result) int {
 	return slices.Index([]checkers.Verdict{checkers.Valid, checkers.Unknown, checkers.Invalid}, result.Verdict)
-}
-
-// proof lists the conflicting operations of the first violation that has any.
-func (t *terminal) proof(results []checkers.Result) {
-	for _, v := range violationsOf(results) {
-		if len(v.Core) == 0 || len(v.Core) > maxCoreText {
-			continue
-		}
-		what := "these operations are not linearizable"
-		if v.Kind != "" {
-			what = printable(oneLine(v.Kind))
-		}
-		if v.Key != "" {
-			what += " (key " + printable(oneLine(v.Key)) + ")"
-		}
-		t.line("\n  %s:", what)
-		for i, op := range slices.SortedStableFunc(slices.Values(v.Core), byCall) {
-			did := describe(op)
-			if v.Key == "" && op.Key != "" {
-				did = op.Key + ": " + did
-			}
-			t.line("  %2d  %12s – %-12s  process %-4d %-6s %s", i+1, clock(op.Call), returned(op), op.Process,
-				printable(oneLine(op.Node)), printable(oneLine(did)))
-		}
-		if v.Situation != nil {
-			t.list("active faults", v.Situation.Faults)
-			t.list("leaders", v.Situation.Leaders)
-		}
-		return
-	}
-}
-
-// proofOf returns the proof alone, without colours; nothing where there is none.
-func proofOf(results []checkers.Result) string {
-	t := &terminal{}
-	t.proof(results)
-	return strings.Trim(t.String(), "\n")
 }
 
 // list writes a list that is not empty.

@@ -88,7 +88,7 @@ func gather(r *Run, operations []histories.Operation, faults []faultView) *timel
 	begin, end := axisOf(r.History, operations, incidents)
 	t.Timeline = &pictures.Timeline{
 		Title:    safeLine(fmt.Sprintf("%s: %s, seed %d", strings.ToUpper(r.Verdict), cmp.Or(r.System, r.Name), r.Seed), 200),
-		Headline: safeLine(r.Headline, 400), Invalid: r.Verdict == string(checkers.Invalid),
+		Headline: safeLine(r.heading(), 400), Invalid: r.Verdict == string(checkers.Invalid),
 		Begin: pictures.Micros(begin), End: pictures.Micros(end), Zero: r.zero(),
 		Clocks: movedClocks(checkers.Find[*checkers.ClocksEvidence](r.Results...)),
 	}

@@ -1,6 +1,8 @@
 package reports
 
 import (
+	"cmp"
+	"slices"
 	"strings"
 	"time"
 
@@ -53,6 +55,9 @@ func (w *wallClock) ofEvents(events []invariants.Event) (time.Duration, bool) {
 
 // ofViolation returns the time of the last of the conflicting events, or [causes.Untimed].
 func (w *wallClock) ofViolation(v invariants.Violation) time.Duration {
+	if v.Node != "" {
+		return v.At
+	}
 	last := causes.Untimed
 	for i := range v.Events {
 		if at, known := w.ofEvents(v.Events[i : i+1]); known && (last == causes.Untimed || at > last) {
@@ -60,6 +65,13 @@ func (w *wallClock) ofViolation(v invariants.Violation) time.Duration {
 		}
 	}
 	return last
+}
+
+// inOrder returns violations of invariants in order of time.
+func (w *wallClock) inOrder(all []invariants.Violation) []invariants.Violation {
+	return slices.SortedStableFunc(slices.Values(all), func(a, b invariants.Violation) int {
+		return cmp.Compare(w.ofViolation(a), w.ofViolation(b))
+	})
 }
 
 // ofLine returns the time of a line of a node's log, if the line has a timestamp. One without a zone is in UTC, or else

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"time"
 )
 
 // Invariant is a safety property of Raft.
@@ -76,6 +77,9 @@ type Violation struct {
 	// Events contradict each other; the one that revealed the violation is the first. They have only the
 	// relevant fields.
 	Events []Event `json:"events"`
+	// Node and At, a time of the run, locate a violation without events, which polls of the node's status revealed.
+	Node string        `json:"node,omitempty"`
+	At   time.Duration `json:"at,omitempty"`
 }
 
 // Undecided is a check that was impossible, with the reason.

@@ -81,10 +81,11 @@ func (c *Checker) explainAll(
 		case prefix.decided.method == ByRevisions:
 			v.Order = revisionSteps(v.Core)
 		case c.Object == Register:
-			v.Order, v.Anomaly = explainSteps(v.Core), anomalyOf(prefix, v.Core)
+			v.Order = explainSteps(v.Core)
 		default:
 			v.Order = s.reversed(prefix, v.Core)
 		}
+		v.Anomaly, v.Subject = c.anomalyOf(prefix, v.Core)
 		if i < maxPictures {
 			v.Picture = s.checker.draw(s, prefix, core)
 		}

@@ -51,12 +51,15 @@ func (v *registerViolation) cause(c *conflict) string {
 	}
 	fact := c.fact()
 	if again, is := v.wroteAgain(c); is {
+		write, _ := v.writeOf(c.old.value)
+		v.anomaly, v.subject = checkers.AppliedTwice, write
 		return fmt.Sprintf("%s reappeared after it had been overwritten: %s; %s", c.old.name, fact, again)
 	}
 	later := v.valuesAfter(c)
 	newer, there := v.newerValue(later)
 	switch {
 	case there && later.quiet && v.diverged(later, newer):
+		v.anomaly = checkers.DivergedReplica
 		return fmt.Sprintf("a replica lags or has diverged, because the last reads returned %s: %s", later.byNode(), fact)
 	case there:
 		overwritten := ""
@@ -65,6 +68,8 @@ func (v *registerViolation) cause(c *conflict) string {
 		}
 		return fmt.Sprintf("a stale read: %s; %sa later %s", fact, overwritten, clause(newer))
 	case later.quiet && v.everywhere(later):
+		write, _ := v.writeOf(c.new.value)
+		v.anomaly, v.subject = checkers.LostWrite, write
 		return v.reverted(later)
 	}
 	return ""
@@ -74,21 +79,6 @@ func (v *registerViolation) cause(c *conflict) string {
 // once may legally appear again.
 func (v *registerViolation) showsCause(c *conflict) bool {
 	return observes(c.again) && v.writers(c.old) <= 1 && v.writers(c.new) <= 1
-}
-
-// anomalyOf returns the anomaly that the core of a register's violation proves, if any.
-func anomalyOf(prefix illegalPrefix, core []histories.Operation) checkers.Anomaly {
-	if method := prefix.decided.method; method == ByPorcupine || method == BySearch || len(core) > smallCore ||
-		valuesRepeat(core) {
-		return ""
-	}
-	v := &registerViolation{core: core, all: prefix.key.operations}
-	if c := v.conflict(); c != nil && v.showsCause(c) {
-		if _, twice := v.wroteAgain(c); twice {
-			return checkers.AppliedTwice
-		}
-	}
-	return ""
 }
 
 // wroteAgain explains that the old value was written again, if its revision proves that.

@@ -17,6 +17,10 @@ type registerViolation struct {
 	core  []histories.Operation // in order of invoke
 	all   []histories.Operation // of the key, failures included
 	nodes []string              // of the cluster; none: not known
+
+	// What text has recognised, and the operation that it is about.
+	anomaly checkers.Anomaly
+	subject histories.Operation
 }
 
 func (v *registerViolation) text() string {
@@ -57,17 +61,21 @@ func (v *registerViolation) neverWritten() string {
 		write, state := v.writeOf(value)
 		switch {
 		case state == unwritten && op.Refused && wouldWrite(op, value):
+			v.anomaly, v.subject = checkers.RefusedApplied, op
 			return fmt.Sprintf("%s, a value that no other operation writes: the refused operation took effect%s",
 				clause(op), sentAgain(op))
 		case state == unwritten:
+			v.anomaly, v.subject = checkers.UnwrittenValue, op
 			return fmt.Sprintf("%s, but no operation writes %d", clause(op), value)
 		case state == failed:
+			v.anomaly, v.subject = checkers.AbortedRead, op
 			reason := ""
 			if write.Error != "" {
 				reason = " (" + write.Error + ")"
 			}
 			return fmt.Sprintf("an aborted read: %s, but %s definitely failed%s", clause(op), describe(write), reason)
 		case write.Invoked > op.Returned:
+			v.anomaly, v.subject = checkers.UnwrittenValue, op
 			return fmt.Sprintf("%s, before %s started", clause(op), describe(write))
 		}
 	}
@@ -119,6 +127,7 @@ func (v *registerViolation) twoSwaps() string {
 			continue
 		}
 		if other, twice := swaps[from]; twice {
+			v.anomaly, v.subject = checkers.DoubleSwap, op
 			once := ""
 			if v.writers(&block{value: from}) == 1 {
 				once = ", although that value was written only once"
@@ -184,6 +193,9 @@ func (v *registerViolation) wrongOrder() string {
 	c := v.conflict()
 	if c == nil {
 		return ""
+	}
+	if v.subject = c.again; observes(c.again) {
+		v.anomaly = checkers.StaleRead // unless a pattern knows more
 	}
 	for _, pattern := range []func(*conflict) string{v.cause, v.oppositeOrders} {
 		if text := pattern(c); text != "" {
@@ -290,6 +302,7 @@ func (v *registerViolation) oppositeOrders(c *conflict) string {
 		c.between.Invoked == c.next.Invoked {
 		return ""
 	}
+	v.anomaly = checkers.OppositeOrders
 	return fmt.Sprintf("two writes were observed in opposite orders: %s, then %s by %s and %s, but %s, then %s by "+
 		"%s and %s",
 		c.old.name, c.new.name, describe(*c.first), describe(*c.next), c.new.name, c.old.name,

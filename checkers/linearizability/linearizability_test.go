@@ -442,9 +442,10 @@ func TestRevisionsTellALostWriteFromOneThatTookEffectTwice(t *testing.T) {
 			events[i].Revision = revision
 		}
 		result := judged(t, ofRegisters(), events)
-		anomaly := checkers.Find[*checkers.LinearizabilityEvidence](result).Violations[0].Anomaly
-		if (anomaly == checkers.AppliedTwice) != (revision == 3) {
-			t.Errorf("revision %d: anomaly %q", revision, anomaly)
+		v := checkers.Find[*checkers.LinearizabilityEvidence](result).Violations[0]
+		want := map[int64]string{3: "applied-twice n1", 1: "lost-write n2"}[revision]
+		if got := string(v.Anomaly) + " " + v.Core[*v.Subject].Node; got != want {
+			t.Errorf("revision %d: %s, want %s", revision, got, want)
 		}
 		text := result.Summary
 		if !strings.Contains(text, says) || strings.Contains(text, "took effect twice: 1 has revision 3, and 2 had revision 2") != (revision == 3) || strings.Contains(text, "unless") {

@@ -18,7 +18,7 @@ func TestASystemThatStopsServingBesideAnIsolatedNodeIsInvalid(t *testing.T) {
 				"--schedule="+absolute(t, "testdata/waits/isolated.yaml"), "--time-limit=16s", "--op-timeout=1s", "--rate=100",
 				"--min-ok=10", "--ready-limit=60s", "--recovery-limit=30s", "--serve-within="+limit)
 			status := c.run(t)
-			if status != want || want == 1 && !strings.Contains(c.out.String(), "INVALID  n1 and n2 of 3 nodes were running") {
+			if status != want || want == 1 && !strings.Contains(c.out.String(), "INVALID  No service from a quorum (n1 n2)") {
 				t.Errorf("exit status %d, want %d\n%s", status, want, c.out.String())
 			}
 		})

@@ -209,7 +209,7 @@ func TestMaelstromNodes(t *testing.T) {
 		says string
 	}{
 		{"raft", []string{"--node-binary=" + absolute(t, "../../docs/examples/maelstrom/raft.py"), "--time-limit=15s"}, 0, "are linearizable"},
-		{"each alone", []string{"--node-binary=" + absolute(t, "../../docs/examples/maelstrom/alone.py"), "--time-limit=15s", "--nemesis=none"}, 1, "had completed before"},
+		{"each alone", []string{"--node-binary=" + absolute(t, "../../docs/examples/maelstrom/alone.py"), "--time-limit=15s", "--nemesis=none"}, 1, "these operations are not linearizable"},
 		{"another workload", []string{"--node-binary=" + absolute(t, "../../docs/examples/maelstrom/alone.py"), "--workload=unique-ids", "--nemesis=none"}, 3, "does not support a request of the workload unique-ids"},
 	} {
 		t.Run(c.name, func(t *testing.T) {

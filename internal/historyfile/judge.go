@@ -46,6 +46,7 @@ func (h *History) Judge(ctx context.Context) (*rundir.Judgement, error) {
 		j.Notes = append(j.Notes, "the file ends in the middle of a line, which was ignored: "+h.report.Truncated)
 	}
 	verdict.Conclude(j)
+	verdict.SetTitle(j, run)
 	return j, nil
 }
 

@@ -54,9 +54,12 @@ func (s Status) Worse(t Status) Status {
 
 // Judgement is verdict.json.
 type Judgement struct {
-	Verdict  string            `json:"verdict"` // Status in words
-	Status   Status            `json:"status"`
-	Headline string            `json:"headline"`
+	Verdict  string `json:"verdict"` // Status in words
+	Status   Status `json:"status"`
+	Headline string `json:"headline"`
+	// Title and Kind name a failure, see [reports.TitleOf]. They are empty if the run is valid.
+	Title    string            `json:"title,omitempty"`
+	Kind     string            `json:"kind,omitempty"`
 	Problems []string          `json:"problems,omitempty"` // of the harness
 	Notes    []string          `json:"notes,omitempty"`
 	Results  []checkers.Result `json:"results"`
@@ -95,13 +98,17 @@ func LoadDigest(dir Directory) (digest reports.Digest, err error) {
 // Report returns the input of the reports of a judged run. The caller adds what only the plan knows.
 func (r *Run) Report(j *Judgement) *reports.Run {
 	f := &r.Facts
-	return &reports.Run{
+	report := &reports.Run{
 		ID: f.ID, Started: r.History.Header.Started, Ended: f.Ended, Dir: string(r.Dir), Command: Command(r.Dir, f),
 		Virtual: f.Virtual, Release: f.Release, Version: f.Version, Job: f.Job, Environment: f.Environment.fields(),
-		Verdict: j.Verdict, Headline: j.Headline, Harness: j.Problems, Notes: j.Notes, Results: j.Results,
+		Verdict: j.Verdict, Title: j.Title, Headline: j.Headline, Harness: j.Problems, Notes: j.Notes, Results: j.Results,
 		Nodes: f.Nodes, History: r.History.Events, Faults: schedule.FaultEffects(),
-		Traces: r.Traces, Logs: r.Logs, Messages: r.Messages,
+		Traces: r.Traces, Logs: r.Logs, Messages: r.Messages, Kind: j.Kind,
 	}
+	if j.Title == "" { // the verdict of an earlier release
+		report.Title, report.Kind = reports.TitleOf(report)
+	}
+	return report
 }
 
 // SaveReports writes the inventory, the digest, the pages and the pictures of a judged run. digest has what the plan
@@ -109,6 +116,7 @@ func (r *Run) Report(j *Judgement) *reports.Run {
 func (r *Run) SaveReports(report *reports.Run, digest reports.Digest) error {
 	dir := r.Dir
 	digest = Digest(digest, &r.Facts).Judged(report.Verdict, report.Headline, report.Results)
+	digest.Title, digest.Kind = report.Title, report.Kind
 	if err := errors.Join(
 		r.saveInventory(), SaveDigest(dir, digest), WriteFile(dir.Style(), reports.PageStyle()),
 	); err != nil {

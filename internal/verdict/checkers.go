@@ -108,7 +108,7 @@ func (s stops) Check(context.Context, *checkers.Run) checkers.Result {
 		return checkers.Result{Verdict: checkers.Valid, Summary: "every node stopped"}
 	}
 	return checkers.Result{
-		Verdict: checkers.Invalid,
+		Verdict: checkers.Invalid, Title: strings.Join(s.Stuck, ", ") + " did not stop",
 		Summary: fmt.Sprintf("%s did not stop: Close did not return within %s of virtual time. These goroutines remain:\n%s",
 			strings.Join(s.Stuck, ", "), s.StopTimeout, s.Goroutines),
 	}

@@ -41,9 +41,11 @@ func Judge(ctx context.Context, run *rundir.Run, o Options) *rundir.Judgement {
 		demoteConsequences(j, events)
 	}
 	Conclude(j)
+	SetTitle(j, evidence)
 	switch {
 	case j.Status == rundir.StatusUnknown && facts.Interrupted:
 		j.Headline = "Stopped early: " + j.Headline
+		j.Title, j.Kind = "Stopped early: the run is too incomplete for a verdict", "interrupted"
 	case j.Status == rundir.StatusFailed && len(losses) > 0:
 		j.Headline = "The harness lost " + joinLosses(losses) + ", so there is no verdict on the system"
 	}

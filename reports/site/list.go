@@ -63,7 +63,7 @@ type column struct {
 
 var columns = []column{
 	{"verdict", "verdict", false, func(a, b *Run) int { return cmp.Compare(rank(a.State()), rank(b.State())) }},
-	{"found", "finding", false, func(a, b *Run) int { return strings.Compare(a.Headline, b.Headline) }},
+	{"found", "finding", false, func(a, b *Run) int { return strings.Compare(a.Finding(), b.Finding()) }},
 	{"name", "test", false, func(a, b *Run) int { return strings.Compare(a.Name, b.Name) }},
 	{"when", "started (UTC)", false, func(a, b *Run) int { return b.Started.Compare(a.Started) }},
 	{"took", "duration", true, func(a, b *Run) int { return cmp.Compare(b.Took(), a.Took()) }},
@@ -154,8 +154,8 @@ func (r *Run) contains(words []string) bool {
 	if len(words) == 0 {
 		return true
 	}
-	text := strings.ToLower(fmt.Sprintln(r.Path, r.ID, r.Name, r.State(), r.Headline, r.System, r.Release, r.Workload,
-		r.Cluster, r.Seed, r.Capsize, r.faults(), r.By))
+	text := strings.ToLower(fmt.Sprintln(r.Path, r.ID, r.Name, r.State(), r.Title, r.Kind, r.Headline, r.System,
+		r.Release, r.Workload, r.Cluster, r.Seed, r.Capsize, r.faults(), r.By))
 	return !slices.ContainsFunc(words, func(word string) bool { return !strings.Contains(text, word) })
 }
 

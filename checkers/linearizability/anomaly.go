@@ -1,0 +1,55 @@
+package linearizability
+
+import (
+	"slices"
+
+	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/checkers/linearizability/ordered"
+	"github.com/capsize-raft/capsize/histories"
+)
+
+// anomalyOf returns the anomaly that the core of a violation proves, if any. subject is as in [checkers.Violation].
+func (c *Checker) anomalyOf(prefix illegalPrefix, core []histories.Operation) (_ checkers.Anomaly, subject *int) {
+	switch d := prefix.decided; {
+	case len(core) == 0 || d.method == ByPorcupine || d.method == BySearch:
+	case d.method == ByRevisions:
+		if later := core[len(core)-1]; later.F == "read" && later.Revision < core[0].Revision {
+			return checkers.StaleRead, nil
+		}
+		return checkers.WrongRevision, nil
+	case d.method == ByOrder && d.core != nil:
+		return c.Object.anomalyOf(d.why, lastStarted(core)), nil
+	case c.Object == Mutex && d.method == ByValues:
+		if lastStarted(core).F == "acquire" && len(core) > 1 {
+			return checkers.LockOverlap, nil
+		}
+	case c.Object == Register && len(core) <= smallCore:
+		v := &registerViolation{core: core, all: prefix.key.operations, nodes: prefix.key.nodes}
+		v.text()
+		at := slices.IndexFunc(core, func(op histories.Operation) bool { return op.Invoked == v.subject.Invoked })
+		if v.anomaly != "" && at >= 0 {
+			subject = &at
+		}
+		return v.anomaly, subject
+	}
+	return "", nil
+}
+
+// anomalyOf names the reason why the last operation on a list, a set, a counter or a queue is impossible.
+func (o Object) anomalyOf(why ordered.Reason, last histories.Operation) checkers.Anomaly {
+	switch {
+	case why == ordered.Phantom:
+		return checkers.UnwrittenValue
+	case o == Counter && last.F == "read":
+		return checkers.StaleRead
+	case o == Counter:
+		return checkers.LostUpdate
+	case why == ordered.Duplicate && o == Queue:
+		return checkers.RepeatedDequeue
+	case why == ordered.Duplicate:
+		return checkers.AppliedTwice
+	case why == ordered.Missing:
+		return checkers.MissingElement
+	}
+	return checkers.WrongOrder
+}

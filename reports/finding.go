@@ -1,0 +1,116 @@
+package reports
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/capsize-raft/capsize/checkers"
+)
+
+// maxCoreText is the size of the largest proof that a text shows.
+const maxCoreText = 12
+
+// heading returns the first line of every report: the title of a failure, or else the headline.
+func (r *Run) heading() string { return cmp.Or(r.Title, r.Headline) }
+
+// explanation returns the sentence that follows the title. It is empty if the numbered operations of the proof say the
+// same, so that a report has the proof once.
+func (r *Run) explanation() string {
+	if r.Title == "" {
+		return ""
+	}
+	if result := r.deciding(); result != nil && result.EffectiveVerdict() == checkers.Invalid {
+		if all := violationsOf([]checkers.Result{*result}); len(all) > 0 && len(reasons(all[0])) > 0 {
+			return ""
+		}
+	}
+	return oneLine(strings.TrimPrefix(r.Headline, r.Title+": "))
+}
+
+func (r *Run) isDeciding(result checkers.Result) bool {
+	deciding := r.deciding()
+	return deciding != nil && deciding.Checker == result.Checker
+}
+
+// summaryOf returns the summary of a result for a list. The result that has the title is explained elsewhere.
+func (r *Run) summaryOf(result checkers.Result) string {
+	if r.Title == "" || !r.isDeciding(result) {
+		return result.Summary
+	}
+	if all := violationsOf([]checkers.Result{result}); len(all) > 1 {
+		return r.Title + " (and " + plural(len(all)-1, "more violation") + ")"
+	}
+	return r.Title
+}
+
+// laterEvidence has what proves an anomaly besides the operations of its proof.
+var laterEvidence = map[checkers.Anomaly]string{
+	checkers.LostWrite:       "afterwards every node returned the older value",
+	checkers.AppliedTwice:    "the revisions show that the older value was written again",
+	checkers.DivergedReplica: "the nodes still returned different values at the end",
+}
+
+// reasons explains by their numbers why the operations of a short proof are not linearizable. It returns nothing if the
+// proof has no steps.
+func reasons(v checkers.Violation) (list []string) {
+	if v.Kind != "" || len(v.Core) > maxCoreText {
+		return nil
+	}
+	for _, step := range orderOf(v, slices.SortedStableFunc(slices.Values(v.Core), byCall)) {
+		if step.Contradicts {
+			list = append(list, "but "+step.Reason())
+		} else {
+			list = append(list, step.Reason())
+		}
+	}
+	if later := laterEvidence[v.Anomaly]; later != "" && len(list) > 0 {
+		list = append(list, later)
+	}
+	return list
+}
+
+// Reason explains a step by the numbers of its operations.
+func (p precedence) Reason() string {
+	format := map[checkers.PrecedenceKind]string{
+		checkers.ByRealTime: "%d returned before %d started",
+		checkers.WriteRead:  "%d wrote the value that %d observed",
+		checkers.ReadWrite:  "the result of %d is only possible before %d",
+		checkers.WriteWrite: "%d must precede %d, whose value was observed later",
+		checkers.ByRevision: "the revision of %d is not after that of %d",
+	}[p.Kind]
+	if format == "" || p.Kind == checkers.WriteRead && p.Contradicts {
+		return fmt.Sprintf("%d before %d: %s", p.Before(), p.After(), p.Why)
+	}
+	return fmt.Sprintf(format, p.Before(), p.After())
+}
+
+// proofOf lists the conflicting operations of the first violation that has few enough; nothing where there is none.
+func proofOf(results []checkers.Result) string {
+	all := violationsOf(results)
+	at := slices.IndexFunc(all, func(v checkers.Violation) bool { return len(v.Core) > 0 && len(v.Core) <= maxCoreText })
+	if at < 0 {
+		return ""
+	}
+	v, t := all[at], &terminal{}
+	what := cmp.Or(printable(oneLine(v.Kind)), "these operations are not linearizable")
+	if v.Key != "" {
+		what += " (key " + printable(oneLine(v.Key)) + ")"
+	}
+	t.line("  %s:", what)
+	for i, op := range slices.SortedStableFunc(slices.Values(v.Core), byCall) {
+		did := describe(op)
+		if v.Key == "" && op.Key != "" {
+			did = op.Key + ": " + did
+		}
+		t.line("  %2d  %12s – %-12s  process %-4d %-6s %s", i+1, clock(op.Call), returned(op), op.Process,
+			printable(oneLine(op.Node)), printable(oneLine(did)))
+	}
+	t.list("why", reasons(v))
+	if v.Situation != nil {
+		t.list("active faults", v.Situation.Faults)
+		t.list("leaders", v.Situation.Leaders)
+	}
+	return strings.TrimRight(t.String(), "\n")
+}
