@@ -19,6 +19,7 @@ type options struct {
 	works       func(fault Fault, params Params) bool // nil: all do
 	leaderless  bool
 	swarm       *rand.Rand // chooses a part of the cards; nil: all are used
+	beside      []Step     // of the other lanes
 }
 
 // window returns when the first fault may begin, and when the last one must be healed.
@@ -62,12 +63,22 @@ func generate(random *rand.Rand, o options) []Step {
 		if duration < min(minDuration, half) || duration < half && len(steps) > 0 {
 			return steps
 		}
-		step := deck.next(random)
-		step.At, step.Duration = at.Round(grain), duration
-		steps = append(steps, step)
-		at = step.At + duration + randomDuration(random, interval/10, 3*interval/10)
+		at = at.Round(grain)
+		if step, found := deck.next(random, func(s Step) bool { return !o.repeats(s, at, at+duration) }); found {
+			step.At, step.Duration = at, duration
+			steps = append(steps, step)
+		}
+		at += duration + randomDuration(random, interval/10, 3*interval/10)
 	}
 	return steps
+}
+
+// repeats reports whether another lane has the same fault, parameters and target between two times.
+func (o options) repeats(step Step, from, until time.Duration) bool {
+	return slices.ContainsFunc(o.beside, func(other Step) bool {
+		return other.At < until && from < other.At+other.Duration &&
+			other.Fault == step.Fault && other.Target == step.Target && maps.Equal(other.Params, step.Params)
+	})
 }
 
 // swarm returns about half of the faults, at least one, about half of the cards of each, and a random pace.
@@ -163,15 +174,20 @@ func oneOfEachKind(steps []Step) []Step {
 	return kept
 }
 
-func (d *deck) next(random *rand.Rand) Step {
-	if len(d.left) == 0 {
+// next returns the first step that fits, and whether there is one.
+func (d *deck) next(random *rand.Rand, fits func(Step) bool) (Step, bool) {
+	if !slices.ContainsFunc(d.left, fits) {
 		d.left = slices.Clone(d.all)
 		random.Shuffle(len(d.left), func(i, j int) { d.left[i], d.left[j] = d.left[j], d.left[i] })
 	}
-	step := d.left[0]
-	d.left = d.left[1:]
+	at := slices.IndexFunc(d.left, fits)
+	if at < 0 {
+		return Step{}, false
+	}
+	step := d.left[at]
+	d.left = slices.Delete(d.left, at, at+1)
 	step.Params = maps.Clone(step.Params) // each step has its own
-	return step
+	return step, true
 }
 
 // randomDuration returns a duration from least to most, in whole grains.

@@ -118,6 +118,7 @@ func (r RandomSteps) inLanes(seed uint64, number int, o options) []Step {
 		if r.Swarm {
 			o.swarm = rand.New(rand.NewPCG(seed, uint64(number)+1<<32)) // the same for all lanes
 		}
+		o.beside = steps
 		for _, step := range generate(random, o) {
 			step.Lane = number*maxOverlap + lane + 1
 			steps = append(steps, step)

@@ -256,3 +256,18 @@ func TestAnIntervalBelowASecondFillsTheRun(t *testing.T) {
 		}
 	}
 }
+
+func TestTwoIdenticalFaultsAreNeverActiveTogether(t *testing.T) {
+	for seed := range uint64(200) {
+		steps := Schedule{Seed: seed, Random: []RandomSteps{
+			{From: []string{"partition", "pause", "kill"}, Interval: 3 * time.Second, Overlap: 2},
+		}}.Expand(Circumstances{Nodes: []string{"n1", "n2", "n3"}, TimeLimit: 30 * time.Second}).Steps
+		for i, a := range steps {
+			for _, b := range steps[i+1:] {
+				if b.At < a.At+a.Duration && a.Fault == b.Fault && a.Target == b.Target && maps.Equal(a.Params, b.Params) {
+					t.Fatalf("seed %d: %+v and %+v", seed, a, b)
+				}
+			}
+		}
+	}
+}
