@@ -45,6 +45,7 @@ type Config struct {
 	// of the entries in a message, unless one is larger; 0 means the default
 	MessageBytes uint64
 	Trace        bool // fill Output.Events
+	Limits       Limits
 }
 
 const (
@@ -145,6 +146,7 @@ func New(config Config) (*Replica, error) {
 	if config.Trace {
 		c.Trace = r.tracer.core
 	}
+	config.Limits.apply(&c)
 	var err error
 	if r.node, err = raft.NewRawNode(c); err != nil {
 		return nil, err

@@ -43,6 +43,9 @@ type Config struct {
 	SnapshotRate int64
 	FS           files.FS // nil: the operating system's
 	Logf         func(format string, args ...any)
+
+	MessageBytes uint64 // of the entries in a message, unless one is larger; 0 means the default
+	Limits       replica.Limits
 }
 
 // Peer is a node's name and address.
@@ -109,6 +112,8 @@ func (c *Config) Validate() error {
 		return fmt.Errorf("heartbeat ticks %d: want 1 or more", c.HeartbeatTicks)
 	case c.ElectionTicks <= c.HeartbeatTicks:
 		return fmt.Errorf("election ticks %d: want more than the %d heartbeat ticks", c.ElectionTicks, c.HeartbeatTicks)
+	case c.Limits.InflightMessages < 0:
+		return fmt.Errorf("inflight messages %d: want a number, or 0 for the default", c.Limits.InflightMessages)
 	case c.SnapshotRate < 0:
 		return fmt.Errorf("snapshot rate %d: want bytes per second, or 0 for no limit", c.SnapshotRate)
 	}

@@ -137,6 +137,7 @@ func (s *Server) open(ctx context.Context) error {
 		HeartbeatTick: s.config.HeartbeatTicks,
 		Seed:          s.config.Seed, SnapshotEntries: s.config.SnapshotEntries, SnapshotBytes: s.config.SnapshotBytes,
 		KeepEntries: s.config.KeepEntries, Trace: s.config.TraceFile != "",
+		MessageBytes: s.config.MessageBytes, Limits: s.config.Limits,
 	})
 	if err != nil {
 		return err
