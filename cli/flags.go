@@ -42,7 +42,8 @@ var flagGroups = []struct {
 			"agent-binary", "ready-limit", "link-delay",
 		},
 	},
-	{clientFlags, []string{"workload", "concurrency", "rate", "load", "keys", "ops-per-key", "op-timeout", "consistency"}},
+	{clientFlags, []string{"workload", "concurrency", "rate", "load", "keys", "ops-per-key", "op-timeout", "consistency",
+		"key-distribution", "value-size", "idle"}},
 	{faultFlags, []string{"nemesis", "nemesis-interval", "nemesis-overlap", "swarm", "outage-limit", "schedule",
 		"upgrade-to", "strict-names"}},
 	{

@@ -3,12 +3,14 @@ package cli
 import (
 	"fmt"
 	"io"
+	"os"
 	"runtime/debug"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+	"github.com/spf13/viper"
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/reports"
@@ -191,4 +193,18 @@ func showFinding(cmd *cobra.Command, out io.Writer, plan harness.Plan, finding h
 		fmt.Fprintf(out, "  report: %s\n", harness.Directory(report.Dir).Report())
 	}
 	return err
+}
+
+// userSet returns whether the user has set a key of the plan by a flag, a variable or the configuration file. resolve
+// has accepted all of them.
+func userSet(cmd *cobra.Command) func(key string) bool {
+	v, keys := viper.New(), make(map[string]bool)
+	for _, field := range planFields(harness.DefaultPlan()) {
+		keys[field.key] = true
+	}
+	_, _ = readConfig(cmd.Flags(), v, keys)
+	for key := range keys {
+		keys[key] = cmd.Flags().Changed(key) || os.Getenv(variableOf(key)) != "" || v.InConfig(key)
+	}
+	return func(key string) bool { return keys[key] }
 }

@@ -1,6 +1,7 @@
 package harness
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -26,6 +27,24 @@ const (
 	burstOff   = time.Second
 )
 
+// zipfian is the value of Plan.KeyDistribution that prefers a few keys.
+const zipfian = "zipfian"
+
+// validateLoad validates the distribution of the operations over keys and time, and the size of their values.
+func (p *Plan) validateLoad() error {
+	if p.Idle < 0 || p.Idle > time.Hour {
+		return InvalidValue("idle", p.Idle, "a duration up to 1h, or 0 for no pauses")
+	}
+	if p.ValueSize > 0 {
+		space, err := p.Space()
+		if most := Bytes(space.MaxValueSize); err == nil && p.ValueSize > most {
+			return InvalidValue("value-size", p.ValueSize, "at most "+most.String()+", the largest value of "+p.systemTitle()+
+				" (in a system file: max-value-size)")
+		}
+	}
+	return oneOf("key-distribution", cmp.Or(p.KeyDistribution, "uniform"), []string{"uniform", zipfian})
+}
+
 // paced limits a generator to the rate and the load profile of the plan. Without a rate the next
 // operation follows at once.
 func (p *Plan) paced(of workloads.Generator) workloads.Generator {
@@ -35,10 +54,11 @@ func (p *Plan) paced(of workloads.Generator) workloads.Generator {
 	}
 	switch p.Load {
 	case ramp:
-		return generators.Ramp(rampFactor*every, every, p.TimeLimit, of)
+		of = generators.Ramp(rampFactor*every, every, p.TimeLimit, of)
 	case bursts:
-		return generators.Burst(burstOn, burstOff, generators.Stagger(every, of))
+		of = generators.Burst(burstOn, burstOff, generators.Stagger(every, of))
 	default:
-		return generators.Stagger(every, of)
+		of = generators.Stagger(every, of)
 	}
+	return generators.Idle(p.Seed, p.Idle, of)
 }

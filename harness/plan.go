@@ -61,6 +61,10 @@ type Plan struct {
 	OpTimeout   time.Duration `yaml:"op-timeout"`
 	Consistency string        `yaml:"consistency"`
 
+	KeyDistribution string        `yaml:"key-distribution"` // uniform or zipfian; empty: uniform
+	ValueSize       Bytes         `yaml:"value-size"`       // of the largest values of the register workloads; 0: integers
+	Idle            time.Duration `yaml:"idle"`             // the longest pause of all clients; 0: none
+
 	Nemesis         []string      `yaml:"nemesis"`
 	NemesisInterval time.Duration `yaml:"nemesis-interval"`
 	NemesisOverlap  int           `yaml:"nemesis-overlap"`

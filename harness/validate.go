@@ -21,6 +21,7 @@ import (
 func (p *Plan) Validate() error {
 	for _, validate := range []func() error{
 		p.validateSystem, p.validateCluster, p.validateClients, p.validateNemesis, p.validateLimits, p.validateChecks,
+		p.validateLoad,
 	} {
 		if err := validate(); err != nil {
 			return err

@@ -89,7 +89,7 @@ func promise(workload any, name, model string) error {
 func registers(name string) func(p *Plan) (workloads.Workload, error) {
 	return func(p *Plan) (workloads.Workload, error) {
 		options := register.OptionsOf(name, p.Keys, p.OpsPerKey, p.nodeNames())
-		options.Swapless = p.lacksCAS()
+		options.Swapless, options.Zipfian, options.ValueSize = p.lacksCAS(), p.limits().Zipfian, int64(p.ValueSize)
 		return register.New(options)
 	}
 }
@@ -102,10 +102,12 @@ func newWatch(p *Plan) (workloads.Workload, error) {
 
 const minWatchOps = 1000
 
-func (p *Plan) limits() rolling.Limits { return rolling.Limits{Keys: p.Keys, Ops: p.OpsPerKey} }
+func (p *Plan) limits() rolling.Limits {
+	return rolling.Limits{Keys: p.Keys, Ops: p.OpsPerKey, Zipfian: p.KeyDistribution == zipfian}
+}
 
 func (p *Plan) collections() collections.Options {
-	return collections.Options{Keys: p.Keys, OpsPerKey: p.OpsPerKey}
+	return collections.Options{Keys: p.Keys, OpsPerKey: p.OpsPerKey, Zipfian: p.limits().Zipfian}
 }
 
 // The clients of systems implement what the register workload needs.

@@ -51,9 +51,15 @@ func (n *Nemesis) awaitEvent(ctx context.Context, step Step) (origin string, err
 	defer cancel()
 	select {
 	case e := <-seen:
+		if !control.Sleep(ctx, step.Delay) {
+			return "", errLate
+		}
 		return e.Node, nil
 	case <-n.kept:
 	case <-ctx.Done():
+	}
+	if step.IsRandom() {
+		return "", fmt.Errorf("%w %w: %s", errNoEvent, errClientsEnded, step.When)
 	}
 	return "", fmt.Errorf("%w: %s", errNoEvent, step.When)
 }

@@ -34,7 +34,7 @@ var mayImport = map[string][]string{
 	"cmd/agent":                {"programs"},
 	"cmd/maelstrom-bridge":     {"programs"},
 	"programs":                 {"nemesis/agent", "raftnode", "systems/maelstrom/bridge"},
-	"harness":                  {"internal/mask", "simulation/reference", "internal/verdict", "internal/rundir", "internal/clientloop", "internal/minimize", "internal/build", "internal/cleanup", "internal/historyfile", "internal/export", "mistakes", "reports", "programs", "checkers", "workloads", "nemesis", "systems", "clusters", "histories"},
+	"harness":                  {"internal/mask", "simulation/reference", "internal/explore", "raftnode/kv", "internal/verdict", "internal/rundir", "internal/clientloop", "internal/minimize", "internal/build", "internal/cleanup", "internal/historyfile", "internal/export", "mistakes", "reports", "programs", "checkers", "workloads", "nemesis", "systems", "clusters", "histories"},
 	"simulation":               {"internal/verdict", "internal/rundir", "internal/clientloop", "internal/minimize", "raftnode", "reports", "checkers", "workloads", "nemesis/builtin", "nemesis/schedule", "systems", "clusters", "histories"},
 	"simulation/faults":        {"nemesis/builtin", "nemesis/schedule", "clusters", "histories"},
 	"simulation/reference":     {"simulation/faults", "internal/clientloop", "internal/refclient", "raftnode", "checkers", "workloads", "nemesis/builtin", "nemesis/schedule", "clusters", "histories"},
@@ -44,6 +44,7 @@ var mayImport = map[string][]string{
 	"internal/export":          {"checkers", "histories"},
 	"internal/rundir":          {"reports", "checkers", "nemesis/schedule", "histories"},
 	"internal/clientloop":      {"workloads", "histories"},
+	"internal/explore":         {"nemesis/schedule", "histories"},
 	"internal/minimize":        {"nemesis/schedule"},
 	"internal/build":           {"systems", "clusters"},
 	"internal/cleanup":         {"internal/build", "internal/rundir", "clusters"},
@@ -82,7 +83,7 @@ var mayImport = map[string][]string{
 }
 
 // leaves are packages that import nothing of Capsize, and that every directory may import.
-var leaves = []string{"internal/answers", "internal/secrets", "internal/faultspec", "internal/files", "internal/lists", "internal/procstat", "internal/self", "internal/wait", "internal/zstdframe"}
+var leaves = []string{"internal/answers", "internal/secrets", "internal/faultspec", "internal/files", "internal/lists", "internal/payload", "internal/procstat", "internal/self", "internal/wait", "internal/zstdframe"}
 
 const module = "github.com/capsize-raft/capsize/"
 

@@ -9,6 +9,7 @@ import (
 	"strconv"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/payload"
 	"github.com/capsize-raft/capsize/raftnode/kv"
 )
 
@@ -71,7 +72,7 @@ func integer(found kv.Found) (histories.Value, error) {
 	if !found.Present {
 		return histories.Nil, nil
 	}
-	value, err := strconv.ParseInt(found.Entry.Value, 10, 64)
+	value, err := payload.Decode(found.Entry.Value)
 	if err != nil {
 		return histories.Nil, fmt.Errorf("the value is not a number: %w", err)
 	}
@@ -110,11 +111,11 @@ func (c *Client) change(ctx context.Context, command kv.Command) (histories.Repl
 
 // Put writes a key.
 func (c *Client) Put(ctx context.Context, key string, value int64) (histories.Reply, error) {
-	return c.change(ctx, kv.Command{Op: kv.Put, Key: key, Value: number(value)})
+	return c.change(ctx, kv.Command{Op: kv.Put, Key: key, Value: payload.Encode(ctx, value)})
 }
 
 // CompareAndSwap replaces a key's value if it is the expected one.
 func (c *Client) CompareAndSwap(ctx context.Context, key string, expected, replacement int64) (histories.Reply, error) {
-	return c.change(ctx, kv.Command{Op: kv.CompareAndSwap, Key: key, Expected: kv.ValueIs(number(expected)),
-		Value: number(replacement)})
+	return c.change(ctx, kv.Command{Op: kv.CompareAndSwap, Key: key,
+		Expected: kv.ValueIs(payload.Encode(ctx, expected)), Value: payload.Encode(ctx, replacement)})
 }

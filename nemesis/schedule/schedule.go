@@ -52,6 +52,7 @@ type Step struct {
 	Params map[string]string `yaml:"params,omitempty"` // of the fault: kind: halves
 	When   *Trigger          `yaml:"when,omitempty"`
 	Until  *Trigger          `yaml:"until,omitempty"`
+	Delay  time.Duration     `yaml:"delay,omitempty"` // from the event of When to the injection
 	// Entry is set for random steps alone: the entry of [RandomSteps].From for which the step was chosen, or all
 	// entries in a swarm. A random step may be skipped because of other active faults, a step that a person wrote may
 	// not.
@@ -177,6 +178,8 @@ func (s Step) validate(nodes []string, timeLimit, before time.Duration) *Error {
 		return &Error{Key: "at", Value: s.At.String(), Allowed: fmt.Sprintf("%s or later: steps are ordered by time", before)}
 	case s.Duration <= 0:
 		return &Error{Key: "duration", Value: s.Duration.String(), Allowed: "more than 0, such as 2.5s"}
+	case s.Delay < 0 || s.Delay > 0 && s.When == nil:
+		return &Error{Key: "delay", Value: s.Delay.String(), Allowed: "0 or more, and a trigger in the key when"}
 	case timeLimit > 0 && s.At >= timeLimit:
 		return &Error{Key: "at", Value: s.At.String(), Allowed: fmt.Sprintf("a time before the time limit, %s", timeLimit)}
 	case timeLimit > 0 && s.Duration > timeLimit-s.At:

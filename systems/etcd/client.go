@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/payload"
 	"github.com/capsize-raft/capsize/systems"
 	"github.com/capsize-raft/capsize/systems/internal/web"
 )
@@ -114,7 +115,7 @@ func (a rangeAnswer) reply() (histories.Reply, error) {
 	if len(a.KVs) == 0 {
 		return histories.Reply{Value: histories.Nil}, nil
 	}
-	value, err := strconv.ParseInt(string(a.KVs[0].Value), 10, 64)
+	value, err := payload.Decode(string(a.KVs[0].Value))
 	if err != nil {
 		return histories.Reply{}, fmt.Errorf("the value is not a number: %w", err)
 	}
@@ -126,7 +127,7 @@ func (c *client) Put(ctx context.Context, key string, value int64) (histories.Re
 	var got struct {
 		Header header `json:"header"`
 	}
-	err := c.call(ctx, "/v3/kv/put", put(key, value), &got)
+	err := c.call(ctx, "/v3/kv/put", putRequest{Key: []byte(key), Value: []byte(payload.Encode(ctx, value))}, &got)
 	return histories.Reply{Revision: got.Header.Revision}, err
 }
 
@@ -137,9 +138,10 @@ func put(key string, value int64) putRequest {
 // CompareAndSwap replaces the value of a key in a transaction, if the value is the expected one. Otherwise
 // the transaction reads the value.
 func (c *client) CompareAndSwap(ctx context.Context, key string, expected, replacement int64) (histories.Reply, error) {
-	swap := put(key, replacement)
+	swap, holds := put(key, replacement), valueIs(key, expected)
+	swap.Value, holds.Value = []byte(payload.Encode(ctx, replacement)), []byte(payload.Encode(ctx, expected))
 	got, err := c.txn(ctx, txnRequest{
-		Compare: []comparison{valueIs(key, expected)},
+		Compare: []comparison{holds},
 		Success: []action{{Put: &swap}},
 		Failure: []action{{Range: &rangeRequest{Key: []byte(key)}}},
 	})

@@ -168,7 +168,7 @@ type generator struct {
 // Next returns the thread's next operation. It never waits and never ends.
 func (g *generator) Next(now workloads.Moment) workloads.Step {
 	random := g.dice[now.Thread]
-	slot, reads := random.IntN(g.keys.Slots()), random.IntN(2) == 0
+	slot, reads := g.keys.Choose(random), random.IntN(2) == 0
 	from, hop, amount := random.Int64N(accounts), 1+random.Int64N(accounts-1), 1+random.Int64N(maxAmount)
 	k := g.keys.At(slot)
 	k.Use()

@@ -30,10 +30,11 @@ const (
 
 // Options configure a workload. Zero fields get the defaults.
 type Options struct {
-	Keys          int // in use at the same time; default 5
-	OpsPerKey     int // after which a new key replaces it; default 200: reads grow with it
-	UnknownPerKey int // indeterminate writes after which a key is replaced early; default 20
-	Reads, Writes int // relative shares of the operations; default 50 and 50
+	Keys          int  // in use at the same time; default 5
+	OpsPerKey     int  // after which a new key replaces it; default 200: reads grow with it
+	UnknownPerKey int  // indeterminate writes after which a key is replaced early; default 20
+	Reads, Writes int  // relative shares of the operations; default 50 and 50
+	Zipfian       bool // as in [rolling.Limits]
 }
 
 func (o Options) withDefaults() Options {
@@ -46,7 +47,7 @@ func (o Options) withDefaults() Options {
 }
 
 func (o Options) limits() rolling.Limits {
-	return rolling.Limits{Keys: o.Keys, Ops: o.OpsPerKey, Unknown: o.UnknownPerKey}
+	return rolling.Limits{Keys: o.Keys, Ops: o.OpsPerKey, Unknown: o.UnknownPerKey, Zipfian: o.Zipfian}
 }
 
 // Workload is one of the three.
@@ -217,7 +218,7 @@ type generator struct {
 // Next returns the thread's next operation. It never waits and never ends.
 func (g *generator) Next(now workloads.Moment) workloads.Step {
 	random, o, writes := g.dice[now.Thread], g.workload.options, g.workload.kind.writes
-	slot, dice, write := random.IntN(o.Keys), random.IntN(o.Reads+o.Writes), random.IntN(len(writes))
+	slot, dice, write := g.keys.Choose(random), random.IntN(o.Reads+o.Writes), random.IntN(len(writes))
 	k := g.keys.At(slot)
 	k.Use()
 	if dice < o.Reads {

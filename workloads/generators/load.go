@@ -1,6 +1,7 @@
 package generators
 
 import (
+	"math/rand/v2"
 	"time"
 
 	"github.com/capsize-raft/capsize/workloads"
@@ -70,4 +71,31 @@ func (b *burst) Next(now workloads.Moment) workloads.Step {
 		return workloads.Sleep(now.Now - in + b.cycle)
 	}
 	return b.Generator.Next(now)
+}
+
+// Idle lets all threads pause from time to time, for at most longest and for about a third of the time. A cluster
+// without writes has states of its own, such as a leader that has committed nothing in its term. 0 has no effect.
+func Idle(seed uint64, longest time.Duration, of workloads.Generator) workloads.Generator {
+	if longest <= 0 {
+		return of
+	}
+	return &idle{Generator: of, longest: int64(longest), random: rand.New(rand.NewPCG(seed, 1<<32))}
+}
+
+type idle struct {
+	workloads.Generator
+	longest     int64
+	random      *rand.Rand
+	from, until time.Duration // the present or next pause
+}
+
+func (i *idle) Next(now workloads.Moment) workloads.Step {
+	for now.Now >= i.until {
+		i.from = i.until + time.Duration(i.longest/2+i.random.Int64N(i.longest))
+		i.until = i.from + time.Duration(1+i.random.Int64N(i.longest))
+	}
+	if now.Now >= i.from {
+		return workloads.Sleep(i.until)
+	}
+	return i.Generator.Next(now)
 }

@@ -56,7 +56,7 @@ func (g *generator) Next(now workloads.Moment) workloads.Step {
 	case random.IntN(2) == 0:
 		return offsets(kafka.Poll, c.next)
 	}
-	k := g.keys.At(random.IntN(g.keys.Slots()))
+	k := g.keys.At(g.keys.Choose(random))
 	k.Use()
 	return offsets(kafka.Send, map[string]int64{k.Name: k.Next()})
 }

@@ -116,7 +116,7 @@ type generator struct {
 // Next returns the thread's next operation. It never waits and never ends.
 func (g *generator) Next(now workloads.Moment) workloads.Step {
 	random := g.dice[now.Thread]
-	slot, put := random.IntN(g.keys.Slots()), random.IntN(2) == 0
+	slot, put := g.keys.Choose(random), random.IntN(2) == 0
 	k := g.keys.At(slot)
 	k.Use()
 	if put {

@@ -153,7 +153,7 @@ type generator struct {
 // Next returns the thread's next operation. It never waits and never ends.
 func (g *generator) Next(now workloads.Moment) workloads.Step {
 	random := g.dice[now.Thread]
-	slot, dice, item, other := random.IntN(g.keys.Slots()), random.IntN(100), random.Int64N(Items), random.Int64N(Items)
+	slot, dice, item, other := g.keys.Choose(random), random.IntN(100), random.Int64N(Items), random.Int64N(Items)
 	k := g.keys.At(slot)
 	k.Use()
 	from, to := min(item, other), max(item, other)+1

@@ -32,7 +32,7 @@ func (g *generator) Next(now workloads.Moment) workloads.Step {
 func (g *generator) op(thread int) workloads.Op {
 	random, o := g.dice[thread], g.options
 	// Both numbers are always taken, so that a thread's sequence does not depend on the others.
-	slot, dice := random.IntN(o.Keys), random.IntN(o.Reads+o.Writes+o.CAS+o.Stale)
+	slot, dice := g.keys.Choose(random), random.IntN(o.Reads+o.Writes+o.CAS+o.Stale)
 	k := g.keys.At(slot)
 	k.Use()
 	switch {

@@ -17,6 +17,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers/consistency"
 	"github.com/capsize-raft/capsize/checkers/linearizability"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/payload"
 	"github.com/capsize-raft/capsize/workloads"
 	"github.com/capsize-raft/capsize/workloads/rolling"
 )
@@ -60,6 +61,11 @@ type Options struct {
 	Local bool
 	// Roam names the nodes for clients that leave a failing node; nil: each client stays with its node.
 	Roam []string
+	// Zipfian is as in [rolling.Limits].
+	Zipfian bool
+	// ValueSize is the size of the largest values in bytes, for the clients of Capsize that can write text. The history
+	// has integers nevertheless. 0: the values are integers.
+	ValueSize int64
 }
 
 // OptionsOf returns the options of a variant. The numbers are those of a plan, and are used unless the
@@ -94,7 +100,7 @@ func (o Options) withDefaults() Options {
 }
 
 func (o Options) limits() rolling.Limits {
-	return rolling.Limits{Keys: o.Keys, Ops: o.OpsPerKey, Unknown: o.UnknownPerKey}
+	return rolling.Limits{Keys: o.Keys, Ops: o.OpsPerKey, Unknown: o.UnknownPerKey, Zipfian: o.Zipfian}
 }
 
 func (o Options) validate() error {
@@ -174,6 +180,7 @@ func (w *Workload) Perform(ctx context.Context, client any, op workloads.Op) (hi
 	if !ok {
 		return histories.Reply{}, histories.Definite(w.Fits(client))
 	}
+	ctx = payload.WithSize(ctx, w.options.ValueSize)
 	switch op.F {
 	case Read:
 		if stale, ok := client.(StaleStore); ok && (op.Stale || w.options.Local) {

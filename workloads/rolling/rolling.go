@@ -18,6 +18,8 @@ type Limits struct {
 	Keys    int // in use at a time
 	Ops     int // operations on a key, after which it is replaced
 	Unknown int // indeterminate changes of a key, after which it is replaced early
+	// Zipfian: the nth key in use is chosen in proportion to 1/n. Otherwise all are chosen equally often.
+	Zipfian bool
 }
 
 // Or replaces zeros by defaults.
@@ -95,6 +97,15 @@ func (k *Keys) fresh() *Key {
 
 // Slots returns the number of keys in use.
 func (k *Keys) Slots() int { return k.limits.Keys }
+
+// Choose returns a random slot. How many numbers it takes from random does not depend on the keys.
+func (k *Keys) Choose(random *rand.Rand) int {
+	for {
+		if slot := random.IntN(k.limits.Keys); !k.limits.Zipfian || random.IntN(slot+1) == 0 {
+			return slot
+		}
+	}
+}
 
 // At returns the key of a slot from 0, a new one if the last one has reached its limits.
 func (k *Keys) At(slot int) *Key {

@@ -139,7 +139,7 @@ func (g *generator) Next(now workloads.Moment) workloads.Step {
 	random := g.dice[now.Thread]
 	var micros []histories.Micro
 	for range 1 + random.IntN(maxLength) {
-		slot, reads := random.IntN(g.keys.Slots()), random.IntN(2) == 0
+		slot, reads := g.keys.Choose(random), random.IntN(2) == 0
 		k := g.keys.At(slot)
 		k.Use()
 		m := histories.Micro{F: Read, Key: k.Name}

@@ -1,0 +1,180 @@
+// Package explore chooses the tests of a search for bugs, for real and virtual time alike. [Draw] makes a test from a
+// seed and a description of the system. It runs nothing, and its result is the same on every machine.
+//
+// No single test reveals every bug: frequent snapshots hide bugs in the repair of logs, and frequent elections hide a
+// leader that waits forever. So each test omits most features and takes the others to an extreme (Groce et al., Swarm
+// Testing, ISSTA 2012), and each quantity is drawn from several orders of magnitude.
+package explore
+
+import (
+	"cmp"
+	"fmt"
+	"math/bits"
+	"math/rand/v2"
+	"time"
+
+	"github.com/capsize-raft/capsize/nemesis/schedule"
+)
+
+// System is what is known of the system under test. Zero fields have their defaults.
+type System struct {
+	// Election is the time until the system serves again after it has lost its leader; default 1 s. It is the unit of
+	// all other times.
+	Election   time.Duration
+	Latency    time.Duration // of an operation without faults
+	Throughput float64       // operations per second that one test may use; default 200
+	Length     time.Duration // about how long the clients of a test run; default 20 elections
+
+	MinNodes, MaxNodes int           // default 1 and 7
+	Workloads          []string      // default register
+	MaxValueSize       int64         // bytes; 0: the clients write only integers
+	MaxLinkDelay       time.Duration // 0: the links cannot be delayed
+
+	// Works reports whether the cluster has a fault, and the system claims to survive it. Nil: all faults work.
+	Works      func(schedule.Fault, schedule.Params) bool
+	Leaderless bool // no step can target the leader or a follower
+	Settings   []Setting
+	Events     []Event
+}
+
+// Setting is a setting of the system, with the values to try.
+type Setting struct {
+	Name   string
+	Values []string
+	Pace   []float64 // for each value, the factor by which it changes System.Election; nil: none does
+}
+
+// Event is an event at which a fault can begin or end.
+type Event struct {
+	schedule.Trigger
+	Count int // how often it was seen; rare events are preferred
+}
+
+// Test is one test. Its nodes are n1 to nN.
+type Test struct {
+	Nodes           int
+	Workload        string
+	Clients         int
+	Rate            float64 // operations per second
+	Keys            int
+	KeyDistribution string
+	ValueSize       int64         // of the largest values, in bytes
+	Idle            time.Duration // the longest pause of all clients
+	LinkDelay       time.Duration
+	OpTimeout       time.Duration
+	TimeLimit       time.Duration
+	Nemesis         []string // the groups, faults and scenarios that the schedule is drawn from; empty: all
+	Settings        []string // NAME=VALUE, in the order of System.Settings
+	Schedule        schedule.Schedule
+}
+
+const (
+	maxBytesPerSecond = 4 << 20 // of large values: a test must not fill the disk
+	minOperations     = 100     // that the rate allows within the time limit
+)
+
+// Draw returns the test of a seed. The fields of fixed that are not zero stay, except for Settings and Schedule.
+func Draw(seed uint64, system System, fixed Test) Test {
+	d := dice{rand.New(rand.NewPCG(seed, 0x6578706c6f7265))}
+	t := fixed
+	election := cmp.Or(system.Election, time.Second)
+	t.Settings = nil
+	for _, setting := range system.Settings {
+		i := d.IntN(len(setting.Values))
+		t.Settings = append(t.Settings, setting.Name+"="+setting.Values[i])
+		if setting.Pace != nil {
+			election = time.Duration(float64(election) * setting.Pace[i])
+		}
+	}
+	election = max(election, 20*time.Millisecond)
+	length := cmp.Or(system.Length, 20*election)
+	t.TimeLimit = cmp.Or(t.TimeLimit, d.duration(length/2, 3*length/2))
+	t.Workload = cmp.Or(t.Workload, inTurn(seed, system.Workloads), "register")
+	if limit := min(system.MaxLinkDelay, election/25); d.chance(2, 3) && limit >= time.Millisecond {
+		t.LinkDelay = cmp.Or(t.LinkDelay, d.duration(time.Millisecond, limit))
+	}
+	t.drawClients(d, &system, election)
+
+	faults := newFaults(d, &system, election, &t)
+	t.Nodes = cmp.Or(t.Nodes, d.nodes(max(system.MinNodes, faults.leastNodes()), cmp.Or(system.MaxNodes, 7)))
+	t.Schedule = faults.schedule(seed, NodeNames(t.Nodes))
+	return t
+}
+
+func (t *Test) drawClients(d dice, system *System, election time.Duration) {
+	t.Clients = cmp.Or(t.Clients, pick(d, []int{1, 2, 4, 6, 8, 10, 12, 16, 24, 32}))
+	t.Keys = cmp.Or(t.Keys, int(d.magnitude(int64(1+t.Clients/8), 32))) // many clients on a key are slow to check
+	t.KeyDistribution = cmp.Or(t.KeyDistribution, pick(d, []string{"uniform", "zipfian"}))
+	if d.chance(1, 3) && system.MaxValueSize > 0 {
+		t.ValueSize = cmp.Or(t.ValueSize, max(1, system.MaxValueSize>>pick(d, []int{0, 0, 1, 2, 4, 6, 8})))
+	}
+	if d.chance(1, 3) {
+		t.Idle = cmp.Or(t.Idle, d.duration(election, 8*election))
+	}
+	least := max(election/2, 10*(system.Latency+2*t.LinkDelay))
+	t.OpTimeout = cmp.Or(t.OpTimeout, min(d.duration(least, max(least, 4*election)), time.Minute))
+
+	most := int64(cmp.Or(system.Throughput, 200))
+	rate := most >> pick(d, []int{0, 0, 0, 1, 1, 2, 3, 5})
+	rate = max(rate, min(most, int64(minOperations*time.Second/t.TimeLimit)))
+	t.Rate = cmp.Or(t.Rate, float64(max(1, min(rate, 2*maxBytesPerSecond/max(1, t.ValueSize))))) // half of them read
+}
+
+// inTurn returns each choice once for as many consecutive seeds, so that a short search misses none. The order changes
+// from round to round, because a shard takes only every nth seed.
+func inTurn(seed uint64, choices []string) string {
+	n := uint64(len(choices))
+	if n == 0 {
+		return ""
+	}
+	return choices[rand.New(rand.NewPCG(seed/n, n)).Perm(len(choices))[seed%n]]
+}
+
+// NodeNames returns n1 to nN.
+func NodeNames(n int) []string {
+	names := make([]string, n)
+	for i := range names {
+		names[i] = fmt.Sprintf("n%d", i+1)
+	}
+	return names
+}
+
+// dice draws without floating-point functions, whose results differ between processors.
+type dice struct{ *rand.Rand }
+
+// chance reports true in n of m cases.
+func (d dice) chance(n, m int) bool { return d.IntN(m) < n }
+
+// magnitude returns a number from least to most, at least 1. Each doubling has the same probability.
+func (d dice) magnitude(least, most int64) int64 {
+	least = max(least, 1)
+	if most <= least {
+		return least
+	}
+	low := least << d.IntN(bits.Len64(uint64((most-1)/least)))
+	return low + d.Int64N(min(2*low, most)-low+1)
+}
+
+// duration is magnitude in whole milliseconds.
+func (d dice) duration(least, most time.Duration) time.Duration {
+	return time.Duration(d.magnitude(least.Milliseconds(), most.Milliseconds())) * time.Millisecond
+}
+
+// nodes prefers 3 and 5 nodes: small clusters are fast and lose their quorum easily, and changes of the members need
+// more than 3.
+func (d dice) nodes(least, most int) int {
+	return min(max(pick(d, []int{1, 2, 3, 3, 3, 3, 3, 3, 3, 3, 4, 4, 5, 5, 5, 5, 5, 5, 6, 7}), least), most)
+}
+
+func pick[T any](d dice, choices []T) T { return choices[d.IntN(len(choices))] }
+
+// some returns about half of the choices, and at least one.
+func some[T any](d dice, choices []T) (chosen []T) {
+	sure := d.IntN(len(choices))
+	for i, choice := range choices {
+		if d.chance(1, 2) || i == sure {
+			chosen = append(chosen, choice)
+		}
+	}
+	return chosen
+}

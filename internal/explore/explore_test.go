@@ -1,0 +1,105 @@
+package explore
+
+import (
+	"fmt"
+	"reflect"
+	"slices"
+	"testing"
+	"time"
+
+	_ "github.com/capsize-raft/capsize/nemesis/builtin"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
+)
+
+var described = System{
+	Workloads: []string{"register", "set", "bank"}, MaxValueSize: 4 << 20, MaxLinkDelay: 25 * time.Millisecond,
+	Settings: []Setting{{Name: "snapshot", Values: []string{"1", "100"}}},
+	Events:   []Event{{schedule.Trigger{Log: "rare"}, 1}, {schedule.Trigger{Log: "common"}, 5000}},
+}
+
+func drawn(system System, fixed Test) (tests []Test) {
+	for seed := range uint64(200) {
+		tests = append(tests, Draw(seed+1, system, fixed))
+	}
+	return tests
+}
+
+func TestDrawnTestsAreValidAndDiffer(t *testing.T) {
+	seen, triggers := make(map[string]bool), make(map[string]int)
+	for _, test := range drawn(described, Test{}) {
+		if err := test.Schedule.Validate(NodeNames(test.Nodes), test.TimeLimit); err != nil {
+			t.Fatalf("seed %d: %v", test.Schedule.Seed, err)
+		}
+		if len(test.Schedule.Steps) == 0 {
+			t.Errorf("seed %d has no faults", test.Schedule.Seed)
+		}
+		for _, feature := range []string{
+			fmt.Sprint(test.Nodes, " nodes"), test.Workload, test.KeyDistribution, test.Settings[0],
+			fmt.Sprint("megabytes ", test.ValueSize > 1<<20), fmt.Sprint("idle ", test.Idle > 0),
+			fmt.Sprint("delay ", test.LinkDelay > 0),
+		} {
+			seen[feature] = true
+		}
+		for _, step := range test.Schedule.Steps {
+			fault, _ := schedule.Named(step.Fault)
+			if about := fault.About(); about.Beyond != nil && about.Beyond(about.WithDefaults(step.Params)).Why != "" {
+				t.Fatalf("seed %d: a correct system may not survive %+v", test.Schedule.Seed, step)
+			}
+			seen[step.Fault], seen[step.Entry] = true, true
+			seen["short"] = seen["short"] || step.Duration < 10*time.Millisecond
+			seen["long"] = seen["long"] || step.Duration > 8*time.Second
+			if step.When != nil {
+				triggers[step.When.Log]++
+			}
+		}
+	}
+	for _, want := range append(schedule.ScenarioNames(), "1 nodes", "2 nodes", "7 nodes", "set", "bank", "zipfian",
+		"uniform", "snapshot=1", "snapshot=100", "megabytes true", "megabytes false", "idle true", "idle false",
+		"delay true", "delay false", "clock", "power-failure", "demote", "short", "long") {
+		if !seen[want] {
+			t.Errorf("no test has %s", want)
+		}
+	}
+	if triggers["common"] == 0 || triggers["rare"] < 10*triggers["common"] {
+		t.Errorf("steps by their events: %v", triggers)
+	}
+}
+
+func TestASeedDeterminesItsTest(t *testing.T) {
+	if a, b := Draw(7, described, Test{}), Draw(7, described, Test{}); !reflect.DeepEqual(a, b) {
+		t.Errorf("%+v\n%+v", a, b)
+	}
+}
+
+func TestFixedValuesStay(t *testing.T) {
+	fixed := Test{Nodes: 4, Workload: "queue", Rate: 7, TimeLimit: 3 * time.Second, Nemesis: []string{"pause", "idle-election"}}
+	for _, test := range drawn(described, fixed) {
+		if test.Nodes != 4 || test.Workload != "queue" || test.Rate != 7 || test.TimeLimit != 3*time.Second {
+			t.Fatalf("%+v", test)
+		}
+		if err := test.Schedule.Validate(NodeNames(4), test.TimeLimit); err != nil {
+			t.Fatal(err)
+		}
+		for _, step := range test.Schedule.Steps {
+			if !slices.Contains(schedule.FaultsIn("pause"), step.Fault) && step.Entry != "idle-election" {
+				t.Fatalf("%+v", step)
+			}
+		}
+	}
+}
+
+func TestNoStepNeedsWhatTheSystemLacks(t *testing.T) {
+	system := System{Leaderless: true, MinNodes: 3, MaxNodes: 5, Works: func(f schedule.Fault, p schedule.Params) bool {
+		return f.About().GroupName() != "kill" && !p.Is("clients", "only")
+	}}
+	for _, test := range drawn(system, Test{}) {
+		if test.Nodes < 3 || test.Nodes > 5 || test.ValueSize > 0 || test.LinkDelay > 0 || test.Schedule.NeedingLeader() > 0 {
+			t.Fatalf("%+v", test)
+		}
+		for _, step := range test.Schedule.Steps {
+			if slices.Contains(schedule.FaultsIn("kill"), step.Fault) || step.Params["clients"] == "only" || step.When != nil {
+				t.Fatalf("%+v", step)
+			}
+		}
+	}
+}

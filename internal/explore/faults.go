@@ -1,0 +1,255 @@
+package explore
+
+import (
+	"cmp"
+	"maps"
+	"math/bits"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/lists"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
+)
+
+// Bounds of the steps in a lane. More would only wait for their turn.
+const (
+	maxTimedSteps     = 100
+	maxTriggeredSteps = 24
+)
+
+// faults draws the schedule of a test: lanes of independent steps, of which some begin or end at events, and scenarios.
+type faults struct {
+	dice
+	system    *System
+	election  time.Duration
+	timeLimit time.Duration
+	named     bool   // the user has named the faults
+	entry     string // of the steps in lanes
+	cards     []card
+	scenarios []schedule.Scenario
+	nodes     []string
+}
+
+// card is a step without its time.
+type card struct {
+	schedule.Card
+	fault schedule.Fault
+	about *schedule.About
+}
+
+func newFaults(d dice, system *System, election time.Duration, t *Test) *faults {
+	f := &faults{dice: d, system: system, election: election, timeLimit: t.TimeLimit, named: len(t.Nemesis) > 0}
+	var names, entries []string
+	for _, scenario := range schedule.Scenarios() {
+		if !f.named || slices.Contains(t.Nemesis, scenario.Name) {
+			f.scenarios = append(f.scenarios, scenario)
+		}
+	}
+	for _, entry := range t.Nemesis {
+		if !slices.Contains(schedule.ScenarioNames(), entry) {
+			names, entries = append(names, schedule.FaultsIn(entry)...), append(entries, entry)
+		}
+	}
+	f.entry = cmp.Or(strings.Join(entries, ","), schedule.AllGroups)
+	for _, fault := range schedule.Faults() {
+		about := fault.About()
+		for _, c := range about.Cards {
+			if c := (card{c, fault, &about}); (!f.named || slices.Contains(names, about.Name)) && f.works(c) {
+				f.cards = append(f.cards, c)
+			}
+		}
+	}
+	return f
+}
+
+// works reports whether the system can take the step of a card.
+func (f *faults) works(c card) bool {
+	params := c.about.WithDefaults(c.Params)
+	target := cmp.Or(c.Target, c.about.Target(params))
+	if f.system.Leaderless && (target == schedule.Leader || target == schedule.Follower) {
+		return false
+	}
+	return f.system.Works == nil || f.system.Works(c.fault, params)
+}
+
+// leastNodes returns the number of nodes with which each fault that the user has named is possible.
+func (f *faults) leastNodes() int {
+	least := 1
+	if !f.named {
+		return least
+	}
+	if len(f.scenarios) > 0 {
+		least = 3
+	}
+	for _, c := range f.cards {
+		least = max(least, slices.MinFunc(c.about.Cards, func(a, b schedule.Card) int { return a.Least - b.Least }).Least)
+	}
+	return least
+}
+
+func (f *faults) schedule(seed uint64, nodes []string) schedule.Schedule {
+	f.nodes = nodes
+	s := schedule.Schedule{Seed: seed}
+	cards := f.subset()
+	timed, triggered := 1+f.IntN(3), f.IntN(4)
+	for _, i := range f.Perm(len(f.scenarios)) {
+		// A test has one scenario that lasts, or none. Other faults would disturb it, so it has few of them.
+		scenario := f.scenarios[i]
+		if !f.named && (!f.chance(1, len(f.scenarios)*2) || len(s.Steps) > 0 && !scenario.Last) {
+			continue
+		}
+		steps := f.scenario(scenario.Name)
+		if s.Steps = append(s.Steps, steps...); len(steps) > 0 && !scenario.Last && !f.named {
+			timed, triggered = f.IntN(3)/2, f.IntN(2)
+		}
+	}
+	if len(f.system.Events) == 0 {
+		triggered = 0
+	}
+	for lane := 1; lane <= timed+triggered && len(cards) > 0; lane++ {
+		s.Steps = append(s.Steps, f.lane(lane, cards, lane > timed)...)
+	}
+	slices.SortStableFunc(s.Steps, func(a, b schedule.Step) int { return cmp.Compare(a.At, b.At) })
+	return s
+}
+
+// subset returns the cards of a test, by fault: some of the groups, and some faults of each. Partitions and crashes are
+// the faults that Raft is made for, and most of its code runs only after them, so they are omitted less often.
+func (f *faults) subset() (byFault [][]card) {
+	var groups [][][]card
+	for _, c := range lists.Filter(f.cards, func(c card) bool { return c.Least <= len(f.nodes) }) {
+		g := slices.IndexFunc(groups, func(g [][]card) bool { return g[0][0].about.GroupName() == c.about.GroupName() })
+		if g < 0 {
+			groups = append(groups, [][]card{{c}})
+		} else if last := len(groups[g]) - 1; groups[g][last][0].about == c.about {
+			groups[g][last] = append(groups[g][last], c)
+		} else {
+			groups[g] = append(groups[g], []card{c})
+		}
+	}
+	for len(byFault) == 0 && len(groups) > 0 {
+		for _, group := range groups {
+			if name := group[0][0].about.GroupName(); f.chance(2, 5) || (name == "partition" || name == "kill") && f.chance(1, 2) {
+				byFault = append(byFault, some(f.dice, group)...)
+			}
+		}
+	}
+	return byFault
+}
+
+// scenario returns the steps of a scenario; none if the system cannot take all of them.
+func (f *faults) scenario(name string) []schedule.Step {
+	if len(f.nodes) < 3 {
+		return nil
+	}
+	s := schedule.Schedule{Seed: f.Uint64(), Random: []schedule.RandomSteps{
+		{From: []string{name}, Interval: f.duration(3*f.election/2, 3*f.election)},
+	}}.Expand(schedule.Circumstances{Nodes: f.nodes, TimeLimit: f.timeLimit})
+	for _, step := range s.Steps {
+		fault, _ := schedule.Named(step.Fault)
+		about := fault.About()
+		// A demoted leader can leave the other one of two voters without a quorum for ever, if a further fault comes.
+		twoVoters := about.ChangesMembers() && len(f.nodes) < 4 && !f.named
+		if twoVoters || !f.works(card{schedule.Card{Target: step.Target, Params: step.Params}, fault, &about}) {
+			return nil
+		}
+	}
+	return s.Steps
+}
+
+// lane returns steps that follow one another. They repeat a few cards at a pace of their own, since a bug that needs a
+// fault at the right moment needs many attempts. One time in five has any order of magnitude.
+func (f *faults) lane(number int, byFault [][]card, triggered bool) (steps []schedule.Step) {
+	var when, until *schedule.Trigger
+	limit := maxTimedSteps
+	if triggered {
+		when, limit = f.event(), maxTriggeredSteps
+	}
+	if f.chance(1, 5) && len(f.system.Events) > 0 {
+		until = f.event()
+	}
+	var cards []card
+	for range 1 + f.IntN(4) {
+		of := pick(f.dice, byFault)
+		for range 1 + f.IntN(2) {
+			cards = append(cards, f.vary(pick(f.dice, of), when))
+		}
+	}
+	lasts, gap := f.duration(f.election/4, 4*f.election), f.duration(f.election/16, 2*f.election)
+	about := func(usual time.Duration) time.Duration {
+		if f.chance(1, 5) {
+			return f.duration(time.Millisecond, min(16*f.election, f.timeLimit/2))
+		}
+		return f.duration(usual/2, 2*usual)
+	}
+	// The clients begin without faults, and in some tests they also end without them.
+	at, end := f.duration(f.timeLimit/20, f.timeLimit/10), f.timeLimit-f.duration(time.Millisecond, f.timeLimit/10)
+	for at < end && len(steps) < limit {
+		c := pick(f.dice, cards)
+		step := c.step()
+		step.At, step.Duration, step.When, step.Until = at, about(lasts), when, until
+		if c.about.Effect.Process != histories.ProcessRuns && !c.about.ChangesMembers() && f.chance(1, 3) {
+			step.Duration = f.duration(time.Millisecond, f.election) // the node is back before it is missed
+		}
+		if triggered && f.chance(1, 2) {
+			step.Delay = f.duration(time.Millisecond, f.election/2)
+		}
+		step.Duration, step.Entry, step.Lane = min(step.Duration, end-at), f.entry, number
+		steps = append(steps, step)
+		at += step.Duration + about(gap)
+	}
+	return steps
+}
+
+func (c card) step() schedule.Step {
+	return schedule.Step{Fault: c.about.Name, Target: c.Target, Params: maps.Clone(c.Params)}
+}
+
+// freeParams are the parameters of faults with which a correct system is correct whatever their values are.
+var freeParams = []string{"direction", "clients", "lost", "up", "down"}
+
+// vary returns a card with some other parameters, and possibly another target: that of the event when, or several nodes
+// instead of one. It omits the changes that the fault or the system rejects.
+func (f *faults) vary(c card, when *schedule.Trigger) card {
+	try := func(changed card) {
+		step := changed.step()
+		step.Duration, step.When = time.Second, when
+		if f.works(changed) && (schedule.Schedule{Steps: []schedule.Step{step}}).Validate(f.nodes, 0) == nil {
+			c = changed
+		}
+	}
+	for _, param := range c.about.Params {
+		if !slices.Contains(freeParams, param.Name) || !f.chance(1, 3) {
+			continue
+		}
+		changed := c
+		changed.Params = map[string]string{}
+		maps.Copy(changed.Params, c.Params)
+		if changed.Params[param.Name] = f.duration(f.election/16, 2*f.election).String(); param.Kind == schedule.Choice {
+			changed.Params[param.Name] = pick(f.dice, param.Allowed)
+		}
+		try(changed)
+	}
+	changed := c
+	switch single := []string{schedule.One, schedule.Leader, schedule.Follower, schedule.Spare}; {
+	case c.about.Effect.Rejoins: // several nodes that lose their data may have had the only copies
+	case when != nil && c.Target != schedule.All && f.chance(3, 4):
+		changed.Target = schedule.Origin
+	case slices.Contains(single, c.Target) && f.chance(1, 4):
+		changed.Target = schedule.Minority
+	}
+	try(changed)
+	return c
+}
+
+// event returns the trigger of an event. Its probability falls with the square of the number of digits of its count.
+func (f *faults) event() *schedule.Trigger {
+	for {
+		event := pick(f.dice, f.system.Events)
+		if digits := bits.Len(uint(max(event.Count, 1))) + 1; f.chance(4, digits*digits) {
+			return &event.Trigger
+		}
+	}
+}

@@ -1,0 +1,78 @@
+// Package payload turns the integers of a workload into large values and back, so that a system stores megabytes while
+// the history has only the integers. The text of a value is 17_4096_xkq…: the integer, the length of the whole text, and
+// letters that follow from both. So a compare-and-swap can name a value, and a read detects damage.
+package payload
+
+import (
+	"context"
+	"math/rand/v2"
+	"strconv"
+	"strings"
+	"sync"
+)
+
+// MaxSize is the largest size of a value.
+const MaxSize = 16 << 20
+
+type sizeKey struct{}
+
+// WithSize returns a context in which [Encode] makes values of up to size bytes.
+func WithSize(ctx context.Context, size int64) context.Context {
+	if size == 0 {
+		return ctx
+	}
+	return context.WithValue(ctx, sizeKey{}, size)
+}
+
+// Encode returns the text of an integer: only its digits, unless ctx has a size. Half of the values then have at least
+// three quarters of that size, and the others are smaller by up to four orders of magnitude.
+func Encode(ctx context.Context, value int64) string {
+	size, _ := ctx.Value(sizeKey{}).(int64)
+	if size == 0 {
+		return strconv.FormatInt(value, 10)
+	}
+	random := rand.New(rand.NewPCG(uint64(value), 0))
+	size >>= max(0, random.IntN(28)-14)
+	return text(value, int(size-random.Int64N(size/4+1)))
+}
+
+// letters do not repeat within the window of a fast compression.
+var letters = sync.OnceValue(func() string {
+	random, all := rand.New(rand.NewPCG(0, 0)), make([]byte, 100_003)
+	for i := range all {
+		all[i] = 'a' + byte(random.IntN(26))
+	}
+	return string(all)
+})
+
+func text(value int64, length int) string {
+	digits := strconv.FormatInt(value, 10)
+	head := digits + "_" + strconv.Itoa(length) + "_"
+	if length <= len(head) {
+		return digits
+	}
+	var b strings.Builder
+	b.Grow(length)
+	b.WriteString(head)
+	for from := uint64(value) * 7919 % uint64(len(letters())); b.Len() < length; from = 0 {
+		rest := letters()[from:]
+		b.WriteString(rest[:min(len(rest), length-b.Len())])
+	}
+	return b.String()
+}
+
+// Decode returns the integer of a text. For a damaged value it returns the negative of the integer, which no workload
+// with large values writes, so the checkers reject the read.
+func Decode(encoded string) (int64, error) {
+	digits, rest, large := strings.Cut(encoded, "_")
+	value, err := strconv.ParseInt(digits, 10, 64)
+	if length, _, complete := strings.Cut(rest, "_"); err != nil || !large {
+		return value, err
+	} else if _, err := strconv.Atoi(length); err != nil || !complete {
+		return strconv.ParseInt(encoded[:min(len(encoded), len(digits)+20)], 10, 64) // it is no value of Encode
+	}
+	if encoded != text(value, len(encoded)) {
+		return -value, nil
+	}
+	return value, nil
+}
