@@ -52,6 +52,7 @@ var usageOf = map[string]string{
 	"node-args":       "further arguments for the nodes, separated by commas, such as --snapshot-count=100 for etcd",
 	"node-env": "environment variables for the nodes, NAME=VALUE, separated by commas; write a secret here or in " +
 		"--node-args as secret(env:NAME) or secret(file:PATH), so that it is not saved",
+	"settings":     "values for the system's own settings, NAME=VALUE, separated by commas (vary in a system file)",
 	"agent-binary": "program of the agents (default: the checker itself)",
 	"ready-limit":  "maximum time until a started node serves requests",
 	"workload":     "operations of the clients: a name that checker workloads lists",
@@ -79,6 +80,7 @@ var usageOf = map[string]string{
 		"default any fsync saves all names, as on ext4",
 	"stop-on-violation": "stop the run at the first violation that is detected while it runs",
 	"hold":              "keep the cluster and its faults for this long after a violation; Ctrl-C continues",
+	"probe-each-node":   "after healing, demand a write while each node in turn leads or is stopped",
 	"recovery-limit":    "maximum time until every node serves requests after all faults are healed",
 	"serve-within": "maximum time until an operation succeeds while faults leave a connected quorum; none turns the " +
 		"check off (default: the system's)",

@@ -35,7 +35,7 @@ var flagGroups = []struct {
 	keys    []string
 }{
 	{runFlags, []string{"time-limit", "seed", "name", "runs", "keep-data", "config"}},
-	{systemFlags, []string{"system", "system-version", "system-file", "node-binary", "node-args", "node-env"}},
+	{systemFlags, []string{"system", "system-version", "system-file", "settings", "node-binary", "node-args", "node-env"}},
 	{
 		clusterFlags, []string{
 			"cluster", "nodes", "base-port", "image", "hosts", "ssh-key", "ssh-known-hosts", "ssh-config", "probe-port",
@@ -49,7 +49,7 @@ var flagGroups = []struct {
 	{
 		checkFlags, []string{
 			"stop-on-violation", "hold", "recovery-limit", "serve-within", "min-ok", "log-pattern", "log-ignore",
-			"check-timeout", "check-memory",
+			"probe-each-node", "check-timeout", "check-memory",
 		},
 	},
 }

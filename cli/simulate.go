@@ -21,7 +21,7 @@ var realOnly = []string{
 	"keep-data", "system", "system-version", "system-file", "node-binary", "node-args", "node-env", "cluster",
 	"base-port", "image", "hosts",
 	"ssh-key", "ssh-known-hosts", "probe-port", "agent-binary", "ready-limit", "stop-on-violation", "hold", "log-pattern",
-	"log-ignore", "upgrade-to", "link-delay", "strict-names",
+	"log-ignore", "upgrade-to", "link-delay", "strict-names", "probe-each-node", "settings",
 }
 
 func newSimulate(status *harness.Status) *cobra.Command {

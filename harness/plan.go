@@ -49,6 +49,7 @@ type Plan struct {
 	NodeBinary    string        `yaml:"node-binary"`
 	NodeArgs      []string      `yaml:"node-args"`
 	NodeEnv       []string      `yaml:"node-env"`
+	Settings      []string      `yaml:"settings"` // NAME=VALUE, for the settings of [System].Vary
 	AgentBinary   string        `yaml:"agent-binary"`
 	ReadyLimit    time.Duration `yaml:"ready-limit"`
 
@@ -78,6 +79,8 @@ type Plan struct {
 	Hold            time.Duration `yaml:"hold"`
 
 	RecoveryLimit time.Duration `yaml:"recovery-limit"`
+	// ProbeEachNode repeats the write after healing while each node in turn leads or is stopped.
+	ProbeEachNode bool          `yaml:"probe-each-node"`
 	ServeWithin   string        `yaml:"serve-within"` // a duration, "none", or empty for the system's
 	MinOK         int           `yaml:"min-ok"`
 	LogPattern    string        `yaml:"log-pattern"`

@@ -23,6 +23,9 @@ type System struct {
 	Version func(version string) error
 	// Arguments: the program accepts further arguments, Plan.NodeArgs.
 	Arguments bool
+	// Vary returns the system's own settings, each with the values to test and the default first. New gets the values
+	// of a run in Plan.Settings. Nil: the system has none.
+	Vary func(p *Plan) (map[string][]string, error)
 	// Module is the path of the Go module under test. Empty: the module of the program.
 	Module string
 	// AppliedTerm: the term in a node's status is that of the last change it applied. See [checkers.Invariants].

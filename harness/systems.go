@@ -58,6 +58,7 @@ var systemsByName = newRegistry("system", map[string]System{
 	"redis-sentinel": {Client: always(redis.Client()), New: makeRedis, AppliedTerm: true},
 	"rqlite": {
 		Client: clientOfSpec(rqlite.Spec), Version: rqlite.ValidVersion, New: makeRqlite, ServeWithin: slowElection,
+		Vary: varyOfSpec(rqlite.Spec),
 	},
 	"zookeeper": {
 		Client: always(zookeeper.Client()), New: makeZooKeeper, AppliedTerm: true, ServeWithin: slowElection,
@@ -69,7 +70,7 @@ var systemsByName = newRegistry("system", map[string]System{
 	"hashicorp-raft": librarySystem(hashicorp.Library),
 
 	// Systems of the user.
-	"command":   {Client: specClient, New: makeFromSpec, ServeWithin: slowElection},
+	"command":   {Client: specClient, New: makeFromSpec, Vary: varyOfFile, ServeWithin: slowElection},
 	"example":   {Client: exampleClient, New: makeExample},
 	"maelstrom": {Client: maelstromClient, New: makeMaelstrom, Arguments: true},
 })
@@ -157,7 +158,7 @@ func makeOVSDB(options ovsdb.Options) func(context.Context, *Plan) (systems.Syst
 func makeZooKeeper(context.Context, *Plan) (systems.System, error) { return zookeeper.System{}, nil }
 
 func makeRqlite(ctx context.Context, p *Plan) (systems.System, error) {
-	return rqlite.New(ctx, rqlite.Options{Binary: p.NodeBinary, Version: p.SystemVersion})
+	return rqlite.New(ctx, rqlite.Options{Binary: p.NodeBinary, Version: p.SystemVersion, Settings: p.Settings})
 }
 
 func makeNATS(ctx context.Context, p *Plan) (systems.System, error) {
@@ -173,9 +174,9 @@ func librarySystem(l library.Library) System {
 	return System{
 		Client:  clientOfSpec(l.Spec),
 		Version: anyVersion,
-		Module:  l.Module, ServeWithin: slowElection,
+		Module:  l.Module, ServeWithin: slowElection, Vary: varyOfSpec(l.Spec),
 		New: func(ctx context.Context, p *Plan) (systems.System, error) {
-			options := library.Options{Binary: p.NodeBinary, Version: p.SystemVersion}
+			options := library.Options{Binary: p.NodeBinary, Version: p.SystemVersion, Settings: p.Settings}
 			if options.Binary == "" {
 				var err error
 				if options.Source, err = SourceRoot(); err != nil {
@@ -238,6 +239,9 @@ func (p *Plan) systemSpec() (*command.Spec, error) {
 	spec, err := command.Load(p.SystemFile)
 	if err != nil {
 		return nil, &UsageError{"system-file", p.SystemFile, err.Error()}
+	}
+	if err := spec.Set(p.Settings); err != nil {
+		return nil, &UsageError{"settings", strings.Join(p.Settings, ","), err.Error()}
 	}
 	if err := spec.Try(p.Nodes); err != nil {
 		return nil, &UsageError{"system-file", p.SystemFile, fmt.Sprintf("with %d nodes: %v", p.Nodes, err)}

@@ -20,7 +20,8 @@ import (
 // Validate returns a [UsageError] for the first value of the plan that no run can use.
 func (p *Plan) Validate() error {
 	for _, validate := range []func() error{
-		p.validateSystem, p.validateCluster, p.validateClients, p.validateNemesis, p.validateLimits, p.validateChecks,
+		p.validateSystem, p.validateCluster, p.validateSettings,
+		p.validateClients, p.validateNemesis, p.validateLimits, p.validateChecks,
 		p.validateLoad,
 	} {
 		if err := validate(); err != nil {

@@ -25,8 +25,20 @@ type Capabilities struct {
 	// StatusCommand is for systems whose nodes report their status only to a command on the same host. It is
 	// not used if Status is set.
 	StatusCommand *StatusCommand
+	// ClientStatus is true if the clients ask for the status instead: see [ClientCapabilities].Status.
+	ClientStatus bool
 	// LeaderLine matches the line that a node logs when it becomes the leader; its first group is the term.
 	LeaderLine *regexp.Regexp
+	// RoleLine, VoteLine and ApplyLine match the lines that a node logs when it takes a role, grants a vote and applies
+	// an entry. Their groups are named "term" and "role", "term" and "candidate", and "index" and "digest".
+	RoleLine, VoteLine, ApplyLine *regexp.Regexp
+	// VoteLineAfterSync is true if a vote is durable when it is logged, so that a restart must not undo it.
+	VoteLineAfterSync bool
+	// Groups is the number of Raft groups on a node; 0 means 1. It applies to patterns without a group named "group".
+	Groups int
+	// Checksums is true if a node detects every changed bit of its files and of the messages of other nodes. It may
+	// then refuse to work, but a wrong answer is a violation.
+	Checksums bool
 	// DirectClients is true if a client sends every operation to the node that it was opened for, and to no other. An
 	// answer of a node that is supposed to be down or paused then proves that the fault did not take effect.
 	DirectClients bool
@@ -37,6 +49,9 @@ type Capabilities struct {
 	// Clock asks a node for its wall clock: the proof that a clock fault took effect.
 	Clock func(ctx context.Context, c clusters.Cluster, node string) (time.Time, error)
 
+	// StartAfter makes the nodes start one after the other. With [Serving] each waits until the one before it serves
+	// requests, and with a duration such as "2s" for that long. Empty: all start at once. Restarts never wait.
+	StartAfter string
 	// Form forms a cluster of the started nodes, for systems whose nodes do not do that on their own. It
 	// retries until ctx ends. run executes a command on a node's host, in the directory of its process.
 	Form func(
@@ -88,6 +103,9 @@ type Capabilities struct {
 	Notes func() []string
 }
 
+// Serving is a value of [Capabilities].StartAfter.
+const Serving = "serving"
+
 // StatusCommand is a command that runs on a node's host and prints the node's status.
 type StatusCommand struct {
 	// Line is the command line. It runs in the directory of the node's process.
@@ -105,7 +123,9 @@ func CapabilitiesOf(system System) Capabilities {
 }
 
 // ReportsLeader reports whether the nodes report the leader.
-func (c Capabilities) ReportsLeader() bool { return c.Status != nil || c.StatusCommand != nil }
+func (c Capabilities) ReportsLeader() bool {
+	return c.Status != nil || c.StatusCommand != nil || c.ClientStatus
+}
 
 // CapableClient is implemented by clients with capabilities beyond the methods of [KV].
 type CapableClient interface {
@@ -122,6 +142,8 @@ type ClientCapabilities struct {
 	// Continue is called when a process changes nodes, with the client that it used last. The client takes over what
 	// belongs to the process rather than to a connection, such as its session and the tokens of its locks.
 	Continue func(previous KV)
+	// Status asks the client's node for its role, if [Capabilities].ClientStatus is set.
+	Status func(ctx context.Context) (histories.Status, error)
 	// Probe makes one request of each kind that the workload needs, and returns nil if all were answered.
 	// [errors.ErrUnsupported] means that the system does not support one of them. Without Probe a node is
 	// ready once it has answered a put and a get.

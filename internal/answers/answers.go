@@ -22,6 +22,11 @@ const (
 // ErrTooLong is the error of an operation whose answer exceeds MaxBytes or MaxElements.
 var ErrTooLong = errors.New("the answer was cut off, because it exceeds Capsize's limit of 1 MiB or 524,288 elements")
 
+// Error is an error with which a node has answered, as opposed to a timeout or a lost connection.
+type Error struct{ Text string }
+
+func (e Error) Error() string { return e.Text }
+
 // Reader reads an answer, and returns [ErrTooLong] instead of anything beyond MaxBytes.
 type Reader struct {
 	from io.Reader

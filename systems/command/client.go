@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/answers"
 	"github.com/capsize-raft/capsize/internal/secrets"
 	"github.com/capsize-raft/capsize/systems"
 	"github.com/capsize-raft/capsize/systems/internal/web"
@@ -115,7 +116,7 @@ func (c *client) perform(ctx context.Context, r *Request, o operation) (historie
 
 // applyRules returns the outcome according to the first matching rule.
 func (c *client) applyRules(r *Request, response *http.Response, answer httpAnswer) (histories.Reply, error) {
-	failure := fmt.Errorf("%s: %s", response.Status, excerpt(answer.data))
+	failure := answers.Error{Text: response.Status + ": " + excerpt(answer.data)}
 	for i := range r.Answers {
 		a := &r.Answers[i]
 		if !a.matches(response.StatusCode, &answer) {

@@ -1,16 +1,13 @@
 package command
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"maps"
 	"net/http"
-	"os"
 	"os/exec"
 	"path"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -51,10 +48,16 @@ func New(ctx context.Context, spec *Spec) (systems.System, error) {
 
 // Capabilities returns what the file describes.
 func (s *System) Capabilities() systems.Capabilities {
-	c := systems.Capabilities{OneAddress: s.spec.OneAddress, LeaderLine: s.spec.leaderLine}
+	c := systems.Capabilities{
+		OneAddress: s.spec.OneAddress, StartAfter: s.spec.StartAfter, Checksums: s.spec.Checksums,
+		LeaderLine: s.spec.leaderLine, RoleLine: s.spec.roleLine, VoteLine: s.spec.voteLine, ApplyLine: s.spec.applyLine,
+		VoteLineAfterSync: s.spec.VoteLineAfterSync, Groups: s.spec.Groups,
+	}
 	c.DirectClients = len(s.spec.Client.Program) == 0 // a program may ask any node
 	switch status := s.spec.Status; {
 	case status == nil:
+	case status.Program:
+		c.ClientStatus = true
 	case len(status.Command) > 0:
 		c.StatusCommand = &systems.StatusCommand{Line: s.statusLine, Parse: s.parseStatus}
 	default:
@@ -88,27 +91,6 @@ func (s *System) Ports() []clusters.Port {
 	return ports
 }
 
-// Files returns the files in the file, each looked up in the file's directory, then in $PATH.
-func (s *System) Files(context.Context) ([]clusters.File, error) {
-	var files []clusters.File
-	for _, f := range s.spec.Files {
-		from := f.From
-		if !filepath.IsAbs(from) {
-			from = filepath.Join(s.spec.Directory, from)
-		}
-		if _, err := os.Stat(from); err != nil {
-			found, lookErr := exec.LookPath(f.From)
-			if lookErr != nil || filepath.Base(f.From) != f.From {
-				return nil, fmt.Errorf("%s: files: %w", s.spec.Name, err)
-			}
-			from = found
-		}
-		to, mode := cmp.Or(f.To, filepath.Base(f.From)), cmp.Or(os.FileMode(f.Mode), 0o755)
-		files = append(files, clusters.File{Local: from, Name: to, Mode: mode})
-	}
-	return files, nil
-}
-
 // Process returns the command line of a node. Its templates were executed when the file was read.
 func (s *System) Process(c clusters.Cluster, node string) clusters.Process {
 	dir, view := c.Host(node).Dir(), s.viewOf(c, node)
@@ -128,7 +110,7 @@ func (s *System) Process(c clusters.Cluster, node string) clusters.Process {
 // viewOf returns the data for a node's templates.
 func (s *System) viewOf(c clusters.Cluster, node string) *nodeView {
 	return &nodeView{
-		Node: node, Index: slices.Index(c.Nodes(), node), Dir: c.Host(node).Dir(),
+		Node: node, Index: slices.Index(c.Nodes(), node), Dir: c.Host(node).Dir(), settings: s.spec.settings,
 		all: c.Nodes(), ports: slices.Sorted(maps.Keys(s.spec.Ports)), listen: c.Listen, dial: c.Dial,
 	}
 }
@@ -166,9 +148,9 @@ func (s *System) Open(c clusters.Cluster, node string) (systems.KV, error) {
 	if len(s.spec.Client.Program) > 0 {
 		view := &clientView{
 			Node: node, Index: slices.Index(c.Nodes(), node), ports: slices.Sorted(maps.Keys(s.spec.Ports)),
-			dial: func(port string) string { return c.Dial(clusters.Client, node, port) },
+			settings: s.spec.settings, dial: func(port string) string { return c.Dial(clusters.Client, node, port) },
 		}
-		client := &programClient{spec: s.spec, argv: fillAll(s.spec.Client.program, view), nodeAt: nodeAt}
+		client := &programClient{spec: s.spec, node: node, argv: fillAll(s.spec.Client.program, view), nodeAt: nodeAt}
 		starting, cancel := context.WithTimeout(context.Background(), startLimit)
 		defer cancel()
 		if err := client.start(starting); err != nil {

@@ -369,7 +369,7 @@ func TestErrorsInAFileAreReported(t *testing.T) {
 		"only base64":                 {"value: body", "value: body | rot13"},
 		"data":                        {"data: data", "data: /data"},
 		"missing closing )":           {"^busy", "(busy"},
-		"line 8: unknown key \"typo\"; there are any-quorum, client, data, directory, env, ": {"data: data", "typo: data"},
+		"line 8: unknown key \"typo\"; there are any-quorum, apply-line, checksums, client, ": {"data: data", "typo: data"},
 		`unknown key "dat"; did you mean "data"?`:                                            {"data: data", "dat: data"},
 		`unknown key "mean"; did you mean "means"?`:                                          {"means: fail", "mean: fail"},
 		`unknown key "pth"; did you mean "path"?`:                                            {"data: data", "status: {method: GET, pth: /}"},

@@ -3,6 +3,7 @@ package command
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -37,6 +38,8 @@ type answer struct {
 	Value    *histories.Value `json:"value"`
 	Revision int64            `json:"revision"`
 	Leader   string           `json:"leader"` // with not-leader: the leader's name or address
+	Role     string           `json:"role"`   // of the operation status, like Term and Leader
+	Term     uint64           `json:"term"`
 	Attempts int              `json:"attempts"`
 	Error    string           `json:"error"`
 }
@@ -53,11 +56,13 @@ const (
 // its start-up time must not count as the latency of the system under test.
 type programClient struct {
 	spec     *Spec
+	node     string
 	argv     []string
 	nodeAt   func(leader string) string
 	process  *clientProcess
 	asked    int
 	attempts int
+	last     answer // to the last operation
 }
 
 // clientProcess is a running client program.
@@ -111,7 +116,25 @@ func (c *programClient) Capabilities() systems.ClientCapabilities {
 	if c.spec.expected != nil {
 		can.Documented = c.spec.expected.MatchString
 	}
+	if c.spec.Status != nil && c.spec.Status.Program {
+		can.Status = c.status
+	}
 	return can
+}
+
+// status asks the program for the role of its node. An answer may name the leader instead.
+func (c *programClient) status(ctx context.Context) (histories.Status, error) {
+	if _, err := c.perform(ctx, request{F: "status"}); err != nil {
+		return histories.Status{}, err
+	}
+	status := histories.Status{
+		Up: true, Loose: !c.spec.Status.Consistent, Term: c.last.Term, Role: cmp.Or(strings.ToLower(c.last.Role), "follower"),
+		Leader: c.nodeAt(c.last.Leader),
+	}
+	if status.Role == "leader" || c.last.Role == "" && status.Leader == c.node {
+		status.Role, status.Leader = "leader", c.node
+	}
+	return status, nil
 }
 
 func (c *programClient) perform(ctx context.Context, r request) (histories.Reply, error) {
@@ -177,14 +200,14 @@ func (c *programClient) read(r request, line []byte) (histories.Reply, error) {
 	if a.ID == nil || *a.ID != r.ID {
 		return histories.Reply{}, fmt.Errorf("%w: %s: want the id of the operation, %d", errAnswer, excerpt(line), r.ID)
 	}
-	if a.Attempts > 0 {
+	if c.last = a; a.Attempts > 0 {
 		c.attempts = a.Attempts
 	}
 	var value histories.Value
 	if a.Value != nil {
 		value = *a.Value
 	}
-	switch said := errors.New(a.Error); a.Type {
+	switch said := (answers.Error{Text: a.Error}); a.Type {
 	case meansOK:
 		return histories.Reply{Value: value, Revision: a.Revision}, nil
 	case meansFail:

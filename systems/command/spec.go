@@ -4,6 +4,7 @@
 package command
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -14,6 +15,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"go.yaml.in/yaml/v3"
 
@@ -27,6 +29,9 @@ type Spec struct {
 	// Install is a command, such as a build, that runs on this machine in the file's directory before
 	// anything else.
 	Install []string `yaml:"install"`
+	// Package is the Go package of the node's program, which checker simulate builds: a directory relative to the
+	// file, or an import path of the module there.
+	Package string `yaml:"package,omitempty"`
 	// Files are copied to each node before it starts.
 	Files []File `yaml:"files"`
 	// Ports are the ports that a node binds, by name. The port for clients is named "client".
@@ -35,8 +40,13 @@ type Spec struct {
 	OneAddress bool `yaml:"one-address"`
 	// Start is the command line of a node. Each argument is a template; empty results are omitted.
 	Start []string `yaml:"start"`
-	// Env are environment variables of the process, NAME=value. Each is a template.
+	// Env are environment variables of the process, NAME=value. Each is a template. The file may have a map instead.
 	Env []string `yaml:"env"`
+	// Vary has the system's own settings by name, each with the values to test. The first value is the default.
+	// Templates get the value of a run from .Setting: see [Spec.Set].
+	Vary map[string][]string `yaml:"vary,omitempty"`
+	// StartAfter makes the nodes start one after the other: see [systems.Capabilities].
+	StartAfter string `yaml:"start-after,omitempty"`
 	// Form are the steps that form a cluster of the started nodes. It is empty if the nodes do that on their
 	// own.
 	Form []Step `yaml:"form"`
@@ -44,6 +54,8 @@ type Spec struct {
 	Stop *Stop `yaml:"stop"`
 	// Data is the directory, below the node's, of what the node must not lose.
 	Data string `yaml:"data"`
+	// Checksums is true if a node detects damaged files and messages: see [systems.Capabilities].
+	Checksums bool `yaml:"checksums,omitempty"`
 	// Trace is the file, below the node's directory, to which a node appends the events of the protocol in the format
 	// of package raftnode/trace.
 	Trace  string   `yaml:"trace,omitempty"`
@@ -52,6 +64,15 @@ type Spec struct {
 	State  *State   `yaml:"state"`
 	// LeaderLine matches the log line of a node that becomes the leader. Its first group is the term.
 	LeaderLine string `yaml:"leader-line"`
+	// RoleLine, VoteLine and ApplyLine match the log lines of a node that takes a role, grants a vote and applies an
+	// entry. docs/logs-and-traces.md has the names of their groups.
+	RoleLine  string `yaml:"role-line,omitempty"`
+	VoteLine  string `yaml:"vote-line,omitempty"`
+	ApplyLine string `yaml:"apply-line,omitempty"`
+	// VoteLineAfterSync is true if a vote is durable when it is logged, so that a restart must not undo it.
+	VoteLineAfterSync bool `yaml:"vote-line-after-sync,omitempty"`
+	// Groups is the number of Raft groups on a node; 0 means 1.
+	Groups int `yaml:"groups,omitempty"`
 	// Expected matches the errors that the system documents; if empty, no error is unexpected.
 	Expected string `yaml:"expected-errors"`
 	// ServeWithin is how long a connected quorum may take until it serves: see [systems.ParseServeWithin].
@@ -65,16 +86,18 @@ type Spec struct {
 	// Directory is the base of relative paths; empty means the directory of the file.
 	Directory string `yaml:"directory"`
 
-	leaderLine *regexp.Regexp
+	leaderLine, roleLine, voteLine, applyLine *regexp.Regexp
+
 	expected   *regexp.Regexp
 	start, env []textTemplate
+	settings   settings
 }
 
-// File is a file that a node needs.
+// File is a file or a directory that a node needs.
 type File struct {
 	From string `yaml:"from"` // relative to the YAML file's directory; a plain name is also looked up in $PATH
 	To   string `yaml:"to"`   // below the node's directory; empty: the base name of From
-	Mode uint32 `yaml:"mode"` // 0: 0755
+	Mode uint32 `yaml:"mode"` // 0: 0755, and in a directory each file's own
 }
 
 // Port is a port of a node.
@@ -152,14 +175,16 @@ type Stop struct {
 	command []textTemplate
 }
 
-// Status is how a node reports its role and term: to a request or to a command.
+// Status is how a node reports its role and term: to a request, to a command, or to the client program.
 type Status struct {
 	Request `yaml:",inline"`
 	// runs on the node, in its directory; templates as in start; its output is the answer
 	Command []string `yaml:"command"`
-	Match   string   `yaml:"match"`  // a regular expression of the answer, for groups in Term
-	Leader  string   `yaml:"leader"` // template over the answer; the node leads if the result is "true"
-	Term    string   `yaml:"term"`   // selects the term in the answer
+	// Program is true if the client program answers the operation "status".
+	Program bool   `yaml:"program,omitempty"`
+	Match   string `yaml:"match"`  // a regular expression of the answer, for groups in Term
+	Leader  string `yaml:"leader"` // template over the answer; the node leads if the result is "true"
+	Term    string `yaml:"term"`   // selects the term in the answer
 	// AppliedTerm is true if the term is that of the last change that the node applied, which may decrease at
 	// a restart. Otherwise it is the node's current term, which must never decrease.
 	AppliedTerm bool `yaml:"applied-term"`
@@ -208,12 +233,15 @@ func Parse(path string, data []byte, directory string) (*Spec, error) {
 	s := new(Spec)
 	decoder := yaml.NewDecoder(strings.NewReader(string(data)))
 	decoder.KnownFields(true)
-	if err := decoder.Decode(s); err != nil {
+	if err := decoder.Decode(&document{s}); err != nil {
 		return nil, fmt.Errorf("%s: %w", path, mistakes.InYAML(err, reflect.TypeFor[Spec]()))
 	}
 	err := s.compile()
 	if err == nil {
 		err = s.Try(nodesChecked)
+	}
+	if err == nil {
+		err = s.trySettings()
 	}
 	if err == nil && s.Directory == "" {
 		s.Directory, err = filepath.Abs(directory)
@@ -241,14 +269,16 @@ func (s *Spec) Try(nodes int) error {
 		templates = append(templates, s.Status.command...)
 	}
 	view := nodeView{
-		Dir: "/", ports: slices.Sorted(maps.Keys(s.Ports)),
+		Dir: "/", settings: s.settings, ports: slices.Sorted(maps.Keys(s.Ports)),
 		listen: func(string, string) string { return "127.0.0.1:1" },
 		dial:   func(string, string, string) string { return "127.0.0.1:1" },
 	}
 	for i := range nodes {
 		view.all = append(view.all, fmt.Sprintf("n%d", i+1))
 	}
-	client := clientView{Node: "n1", ports: view.ports, dial: func(string) string { return "127.0.0.1:1" }}
+	client := clientView{
+		Node: "n1", settings: s.settings, ports: view.ports, dial: func(string) string { return "127.0.0.1:1" },
+	}
 	for _, t := range s.Client.program {
 		if err := t.try(&client); err != nil {
 			return err
@@ -305,7 +335,7 @@ func (s *Spec) compile() (err error) {
 			return fmt.Errorf("serve-within: %q: %w", s.ServeWithin, err)
 		}
 	}
-	if err := s.compileNode(); err != nil {
+	if err := cmp.Or(s.compileSettings(), s.compileNode(), s.checkStartAfter(), s.compileLines()); err != nil {
 		return err
 	}
 	for i := range s.Form {
@@ -318,12 +348,6 @@ func (s *Spec) compile() (err error) {
 			return err
 		}
 	}
-	if s.leaderLine, err = expression("leader-line", s.LeaderLine); err != nil {
-		return err
-	}
-	if s.leaderLine != nil && s.leaderLine.NumSubexp() < 1 {
-		return fmt.Errorf("leader-line: %q: want a group around the term: (\\d+)", s.LeaderLine)
-	}
 	if s.expected, err = expression("expected-errors", s.Expected); err != nil {
 		return err
 	}
@@ -333,6 +357,16 @@ func (s *Spec) compile() (err error) {
 		}
 	}
 	return s.compileRequests()
+}
+
+func (s *Spec) checkStartAfter() error {
+	switch pause, err := time.ParseDuration(s.StartAfter); {
+	case s.StartAfter == systems.Serving && len(s.Form) > 0:
+		return errors.New("start-after: want a duration, because no node serves before the steps of form")
+	case s.StartAfter != "" && s.StartAfter != systems.Serving && (err != nil || pause <= 0):
+		return fmt.Errorf("start-after: %q: want serving, or a duration such as 2s", s.StartAfter)
+	}
+	return nil
 }
 
 // compileNode validates what can differ between releases.
@@ -360,6 +394,8 @@ func (s *Spec) compileRequests() (err error) {
 	case len(s.Client.Program) == 0 && len(s.Client.Workloads) > 0:
 		return errors.New("client.workloads: only a program has this key; client.operations has the requests of other " +
 			"workloads")
+	case len(s.Client.Program) == 0 && s.Status != nil && s.Status.Program:
+		return errors.New("status.program: want client.program too")
 	}
 	if s.Client.program, err = parseTemplates("client.program", s.Client.Program); err != nil {
 		return err
@@ -409,6 +445,12 @@ func (s *Stop) compile() (err error) {
 const etcdStatus = "/v3/maintenance/status"
 
 func (s *Status) compile() (err error) {
+	if s.Program {
+		if len(s.Command) > 0 || s.Method+s.Path+s.Body+s.Match+s.Leader+s.Term != "" {
+			return errors.New("status: want no request, command, leader or term with program: true")
+		}
+		return nil
+	}
 	if len(s.Command) > 0 {
 		if s.Method != "" || s.Path != "" || s.Body != "" {
 			return errors.New("status: want either a command or a request")

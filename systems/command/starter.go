@@ -157,7 +157,7 @@ func (t *trying) others(client byName) {
 func (t *trying) reports(s *System, c clusters.Cluster) {
 	ctx, cancel := context.WithTimeout(t.ctx, trialLimit)
 	defer cancel()
-	if s.spec.Status != nil && len(s.spec.Status.Command) == 0 {
+	if s.spec.Status != nil && s.spec.Status.Method != "" {
 		var status histories.Status
 		answer, err := s.ask(ctx, c, "node", &s.spec.Status.Request)
 		if err == nil {

@@ -138,6 +138,7 @@ type nodeView struct {
 	Node  string // its name: n1
 	Index int    // its number, from 0
 	Dir   string // its directory
+	settings
 
 	all    []string
 	ports  []string // names in the file
@@ -207,6 +208,7 @@ type conditionView struct {
 type clientView struct {
 	Node  string // the client's node
 	Index int
+	settings
 
 	ports []string
 	dial  func(port string) string

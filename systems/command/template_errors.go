@@ -26,6 +26,9 @@ func explainTemplateError(err error) error {
 	if port, ok := errors.AsType[*unknownPort](err); ok {
 		return port
 	}
+	if setting, ok := errors.AsType[*unknownSetting](err); ok {
+		return setting
+	}
 	if m := unknownField.FindStringSubmatch(err.Error()); m != nil && templateTypes[m[2]] != nil {
 		return fmt.Errorf("unknown name .%s; %s", m[1], mistakes.ThereAre(namesOf(templateTypes[m[2]])))
 	}

@@ -5,6 +5,8 @@ ports:
   raft: {number: 7070, peer: true}
 data: data
 trace: trace.jsonl
+vary:
+  snapshot-every: [500, 10, 100, 100000]
 start:
   - "{{.Dir}}/node"
   - -id={{add .Index 1}}
@@ -13,6 +15,7 @@ start:
   - -name={{.Node}}
   - -trace={{.Dir}}/trace.jsonl
   - -client={{.Listen "client"}}
+  - -snapshot-every={{.Setting "snapshot-every"}}
   - -others={{range .Others}}{{add .Index 1}}={{.Dial "raft"}},{{end}}
 leader-line: 'became leader at term (\d+)'
 expected-errors: 'no leader is known|the leader changed|raft proposal dropped|raft: stopped|no quorum answered'

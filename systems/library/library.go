@@ -33,6 +33,8 @@ type Options struct {
 	Source  string // directory of Capsize's source tree
 	Binary  string // path of a built node; empty: build it
 	Version string // of the library, such as v1.7.3; empty: the version in the node's go.mod
+	// Settings are NAME=VALUE, for the key vary of the system's file.
+	Settings []string
 }
 
 // Spec returns the description of the system.
@@ -43,6 +45,9 @@ func (l Library) Spec() (*command.Spec, error) {
 // New builds the node, unless options name one, and returns the system.
 func (l Library) New(ctx context.Context, options Options) (systems.System, error) {
 	spec, err := l.Spec()
+	if err == nil {
+		err = spec.Set(options.Settings)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -27,6 +27,8 @@ const (
 type Options struct {
 	Binary  string // path of the program; empty: build Version
 	Version string // a release; the default is v8.36.0
+	// Settings are NAME=VALUE, for the key vary of the system's file.
+	Settings []string
 }
 
 // Spec returns the description of the system.
@@ -35,6 +37,9 @@ func Spec() (*command.Spec, error) { return command.Parse("rqlite", file, ".") }
 // New builds the program. The first build of a version takes some minutes, and a C compiler for SQLite.
 func New(ctx context.Context, options Options) (systems.System, error) {
 	spec, err := Spec()
+	if err == nil {
+		err = spec.Set(options.Settings)
+	}
 	if err != nil {
 		return nil, err
 	}

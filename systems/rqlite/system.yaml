@@ -5,6 +5,9 @@ ports:
   raft: {number: 4002, peer: true}
 one-address: true
 data: data
+vary:
+  snapshot-entries: [8192, 10, 200]
+  snapshot-interval: [10s, 500ms]
 start:
   - "{{.Dir}}/rqlited"
   - -node-id={{.Node}}
@@ -12,6 +15,8 @@ start:
   - -raft-addr={{.Listen "raft"}}
   - -bootstrap-expect={{len .Peers}}
   - -join={{range .Peers}}{{if .Index}},{{end}}{{.Listen "raft"}}{{end}}
+  - -raft-snap={{.Setting "snapshot-entries"}}
+  - -raft-snap-int={{.Setting "snapshot-interval"}}
   - -raft-log-level=INFO
   - "{{.Dir}}/data"
 client:

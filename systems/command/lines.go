@@ -1,0 +1,53 @@
+package command
+
+import (
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// compileLines validates the regular expressions for the lines of a node's log.
+func (s *Spec) compileLines() (err error) {
+	if s.Groups < 0 {
+		return fmt.Errorf("groups: %d: want the number of Raft groups on a node", s.Groups)
+	}
+	if s.VoteLineAfterSync && s.VoteLine == "" {
+		return errors.New("vote-line-after-sync: want vote-line too")
+	}
+	if s.leaderLine, err = expression("leader-line", s.LeaderLine); err != nil {
+		return err
+	}
+	if line := s.leaderLine; line != nil && line.SubexpIndex("term") < 0 &&
+		(line.NumSubexp() < 1 || line.SubexpIndex("group") > 0) {
+		return fmt.Errorf("leader-line: %q: want a group around the term: (?P<term>\\d+)", s.LeaderLine)
+	}
+	if s.roleLine, err = linePattern("role-line", s.RoleLine, "term", "role"); err != nil {
+		return err
+	}
+	if s.voteLine, err = linePattern("vote-line", s.VoteLine, "term", "candidate"); err != nil {
+		return err
+	}
+	s.applyLine, err = linePattern("apply-line", s.ApplyLine, "index", "digest")
+	return err
+}
+
+// linePattern compiles a regular expression that must have groups of these names, and may have one for the Raft group.
+func linePattern(key, pattern string, names ...string) (*regexp.Regexp, error) {
+	line, err := expression(key, pattern)
+	if line == nil {
+		return nil, err
+	}
+	for _, name := range line.SubexpNames() {
+		if name != "" && name != "group" && !slices.Contains(names, name) {
+			return nil, fmt.Errorf("%s: unknown name (?P<%s>…); there are %s, group", key, name, strings.Join(names, ", "))
+		}
+	}
+	for _, name := range names {
+		if line.SubexpIndex(name) < 0 {
+			return nil, fmt.Errorf("%s: %q: want a group (?P<%s>…) around the %[3]s", key, pattern, name)
+		}
+	}
+	return line, nil
+}
