@@ -209,13 +209,15 @@ type FaultRate struct {
 
 // Counts has the outcomes of one kind of operation, and the latencies of the ok ones.
 type Counts struct {
-	OK   int           `json:"ok"`
-	Fail int           `json:"fail"`
-	Info int           `json:"info"`
-	P50  time.Duration `json:"p50"`
-	P90  time.Duration `json:"p90"`
-	P99  time.Duration `json:"p99"`
-	Max  time.Duration `json:"max"`
+	OK   int `json:"ok"`
+	Fail int `json:"fail"`
+	// Refused counts the operations among Fail whose condition was false, as in a compare-and-swap.
+	Refused int           `json:"refused,omitempty"`
+	Info    int           `json:"info"`
+	P50     time.Duration `json:"p50"`
+	P90     time.Duration `json:"p90"`
+	P99     time.Duration `json:"p99"`
+	Max     time.Duration `json:"max"`
 }
 
 // PhaseRate is the rate of ok operations in a part of the run.

@@ -47,14 +47,26 @@ func (s *Stats) result(statistics *Statistics) Result {
 	statistics.MinimumOK = s.MinimumOK
 	all := statistics.Operations[""]
 	result := Result{Evidence: statistics, Verdict: Valid}
-	result.Summary = fmt.Sprintf("%d operations: %d ok, %d fail, %d info; latency p50 %s, p99 %s",
-		all.OK+all.Fail+all.Info, all.OK, all.Fail, all.Info, rounded(all.P50), rounded(all.P99))
+	result.Summary = fmt.Sprintf("%d operations: %d ok, %d fail%s, %d info; latency p50 %s, p99 %s",
+		all.OK+all.Fail+all.Info, all.OK, all.Fail, statistics.explainRefused(), all.Info, rounded(all.P50), rounded(all.P99))
 	if all.OK < s.MinimumOK {
 		result.Verdict = Unknown
 		result.Summary = fmt.Sprintf("only %s, the minimum is %d: the run tested too little",
 			plural(all.OK, "ok operation"), s.MinimumOK)
 	}
 	return result
+}
+
+// explainRefused says how many failed operations are no errors of the system; "" if none is.
+func (s *Statistics) explainRefused() string {
+	switch refused := s.Operations[""].Refused; refused {
+	case 0:
+		return ""
+	case s.Operations["cas"].Refused:
+		return fmt.Sprintf(" (%s found another value, which is no error)", plural(refused, "compare-and-swap"))
+	default:
+		return fmt.Sprintf(" (%d refused by a false condition, which is no error)", refused)
+	}
 }
 
 func rounded(d time.Duration) string {
@@ -85,6 +97,9 @@ func (c counter) add(op *histories.Operation) {
 		n.latencies = append(n.latencies, op.Return-op.Call)
 	case histories.Fail:
 		n.Fail++
+		if op.Refused {
+			n.Refused++
+		}
 	default:
 		n.Info++
 	}
@@ -95,6 +110,7 @@ func (c counter) counts() map[string]Counts {
 	all, byName := new(tally), make(map[string]Counts)
 	for f, n := range c {
 		all.OK, all.Fail, all.Info = all.OK+n.OK, all.Fail+n.Fail, all.Info+n.Info
+		all.Refused += n.Refused
 		all.latencies = append(all.latencies, n.latencies...)
 		byName[f] = n.measured()
 	}

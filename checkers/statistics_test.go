@@ -59,6 +59,24 @@ func TestOutcomesAndLatenciesAreCounted(t *testing.T) {
 	}
 }
 
+func TestRefusedOperationsAreExplained(t *testing.T) {
+	for failed, want := range map[string]string{
+		"cas":     "2 fail (1 compare-and-swap found another value, which is no error), 0 info",
+		"acquire": "2 fail (1 refused by a false condition, which is no error), 0 info",
+		"write":   "2 fail, 0 info",
+	} {
+		result := statisticsOf(t, 0, func(l *timeline) {
+			for process, refused := range []bool{false, failed != "write"} {
+				l.at(1, histories.Event{Process: process, F: failed})
+				l.at(1, histories.Event{Process: process, F: failed, Type: histories.Fail, Refused: refused})
+			}
+		})
+		if !strings.Contains(result.Summary, want) {
+			t.Errorf("%q, want %q", result.Summary, want)
+		}
+	}
+}
+
 func TestRatesAreSplitAtTheFaults(t *testing.T) {
 	s := Find[*Statistics](statisticsOf(t, 1, func(l *timeline) {
 		l.asks("n1", 0, 1, histories.OK, false) // before

@@ -23,7 +23,7 @@ type clientPool struct {
 	d     *deployment
 	loop  *clientloop.Loop
 	clock clientloop.GoClock
-	tally struct{ ok, fail, info atomic.Int64 } // of the outcomes, for the progress line
+	tally struct{ ok, fail, refused, info atomic.Int64 } // of the outcomes, for the progress line
 }
 
 func newClientPool(d *deployment) *clientPool {
@@ -66,6 +66,9 @@ func (p *clientPool) record(e histories.Event) histories.Event {
 		p.tally.ok.Add(1)
 	case histories.Fail:
 		p.tally.fail.Add(1)
+		if e.Refused {
+			p.tally.refused.Add(1)
+		}
 	case histories.Info:
 		p.tally.info.Add(1)
 	}

@@ -94,6 +94,8 @@ func (r *run) deploy(ctx context.Context, planned nemesis.Schedule) (*deployment
 type needs struct {
 	disks  bool // containers have the rights that disk faults need
 	probes bool // the agents reach each other at the probe port
+	// allFaults: the user wants to know about every fault that the hosts lack, not only about those of the plan.
+	allFaults bool
 }
 
 func (p *Plan) needsProbes(planned nemesis.Schedule) bool {
@@ -180,6 +182,7 @@ func (d *deployment) makeCluster(ctx context.Context, need needs) (clusters.Clus
 			Config: r.plan.SSHConfig, Ports: system.Ports(), Keep: r.plan.KeepData,
 			Preflight: ssh.Preflight{
 				Programs: size, ProbePort: cmp.Or(r.plan.ProbePort, control.ProbePort), Probes: need.probes, Say: r.progress.Say,
+				OmitFaults: !need.allFaults,
 			},
 		})
 	default:

@@ -259,7 +259,8 @@ func (r *run) showProgress(ctx context.Context, clients *clientPool, injector *n
 		now := snapshot{
 			elapsed: time.Since(started), limit: r.plan.TimeLimit,
 			ok: clients.tally.ok.Load(), fail: clients.tally.fail.Load(), info: clients.tally.info.Load(),
-			faults: injector.Active(), leaderUnreported: observer.status == nil,
+			refused: clients.tally.refused.Load(),
+			faults:  injector.Active(), leaderUnreported: observer.status == nil,
 		}
 		now.leader, now.term, _ = observer.Leader()
 		now.perSecond = float64(now.ok-before) / time.Since(beforeAt).Seconds()

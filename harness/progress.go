@@ -86,6 +86,7 @@ type snapshot struct {
 	elapsed, limit   time.Duration
 	perSecond        float64
 	ok, fail, info   int64
+	refused          int64  // among fail: their condition was false
 	leaderUnreported bool   // the system has no status
 	leader           string // empty: no node reports that it leads
 	term             uint64
@@ -95,10 +96,13 @@ type snapshot struct {
 func (s snapshot) String() string { return s.line(histories.InTerm(", term %d", s.term)) }
 
 // fit returns the state in at most width characters: a longer line would wrap, and could not be replaced. The term goes
-// first, then the end of the list of faults.
+// first, then the refused operations, then the end of the list of faults.
 func (s snapshot) fit(width int) string {
 	line := printable(s.String())
 	if utf8.RuneCountInString(line) > width {
+		line = printable(s.line(""))
+	}
+	if s.refused = 0; utf8.RuneCountInString(line) > width {
 		line = printable(s.line(""))
 	}
 	if characters := []rune(line); len(characters) > width {
@@ -119,8 +123,12 @@ func (s snapshot) line(term string) string {
 	if len(s.faults) > 0 {
 		faults = strings.Join(s.faults, ", ")
 	}
-	return fmt.Sprintf("%2.0f/%.0fs  %4.0f ops/s  ok %d  fail %d  info %d  %s  %s",
-		s.elapsed.Seconds(), s.limit.Seconds(), s.perSecond, s.ok, s.fail, s.info, leader, faults)
+	fail := fmt.Sprint(s.fail)
+	if s.refused > 0 {
+		fail += fmt.Sprintf(" (%d refused)", s.refused)
+	}
+	return fmt.Sprintf("%2.0f/%.0fs  %4.0f ops/s  ok %d  fail %s  info %d  %s  %s",
+		s.elapsed.Seconds(), s.limit.Seconds(), s.perSecond, s.ok, fail, s.info, leader, faults)
 }
 
 func printable(line string) string { return reports.Lines(strings.ReplaceAll(line, "\n", " ")) }

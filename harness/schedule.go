@@ -3,6 +3,7 @@ package harness
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/capsize-raft/capsize/nemesis"
@@ -52,12 +53,49 @@ func (p *Plan) checkTriggers() error {
 	return err
 }
 
+// skippedFaults names the random faults of a schedule that the cluster does not support; "" if there are none. It omits
+// a variant of a fault that was asked for and works: whoever asks for pause does not miss freeze, of the same group.
+func skippedFaults(planned nemesis.Schedule, survey schedule.Survey) string {
+	whyNot := func(name string) (why string) {
+		fault, _ := schedule.Named(name)
+		about := fault.About()
+		for _, card := range slices.Backward(about.Cards) {
+			support := survey.Support(about, about.WithDefaults(card.Params))
+			if why = support.Why; support.Works {
+				break
+			}
+		}
+		return why
+	}
+	var asked, names []string
+	for _, random := range planned.Random {
+		asked = append(asked, random.From...)
+	}
+	faults := planned.RandomFaults()
+	for _, name := range faults {
+		fault, _ := schedule.Named(name)
+		group := fault.About().GroupName()
+		isVariant := !slices.Contains(asked, name) && slices.Contains(asked, group) && slices.Contains(faults, group) &&
+			whyNot(group) == ""
+		if !isVariant && whyNot(name) != "" {
+			names = append(names, name)
+		}
+	}
+	switch len(names) {
+	case 0:
+		return ""
+	case 1:
+		return names[0] + ": " + whyNot(names[0])
+	}
+	return strings.Join(names, ", ") + "; checker doctor gives the reasons"
+}
+
 // makeSchedule generates the random steps from the faults that the cluster supports, and saves the result.
 func (r *run) makeSchedule(
 	planned nemesis.Schedule, survey schedule.Survey, leaderless bool,
 ) (nemesis.Schedule, error) {
-	for _, missing := range survey.Missing(planned) {
-		r.note("skipped, not supported on this cluster: %s", missing)
+	if skipped := skippedFaults(planned, survey); skipped != "" { // not printed now, because the verdict shows it
+		r.update(func(f *Facts) { f.Notes = append(f.Notes, "skipped, not supported on this cluster: "+skipped) })
 	}
 	works := func(fault schedule.Fault, params schedule.Params) bool {
 		return survey.Works(fault, params) && (r.plan.UpgradeTo != "" || !fault.About().Upgrades())

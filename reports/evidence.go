@@ -247,6 +247,11 @@ func statisticsSection(e *checkers.Statistics) Section {
 			name = "all"
 		}
 		row := []string{name, grouped(c.OK), grouped(c.Fail), grouped(c.Info), "–", "–", "–", "–"}
+		if c.Refused > 0 {
+			row[2] += " (" + grouped(c.Refused) + " refused)"
+			operations.Text = "Latencies are those of ok operations. A refused operation is no error: its condition was " +
+				"false, as when a compare-and-swap finds another value."
+		}
 		if c.OK > 0 {
 			row = append(row[:4], duration(c.P50), duration(c.P90), duration(c.P99), duration(c.Max))
 		}

@@ -124,8 +124,10 @@ func (t *terminal) checkers(r *Run) {
 	slices.SortStableFunc(found, func(a, b checkers.Result) int { return cmp.Compare(badnessOf(a), badnessOf(b)) })
 	for _, result := range found {
 		verdict := fmt.Sprintf("%s %-7s", sign(result.Verdict), printable(string(result.Verdict)))
+		summary, table := r.figures(result)
 		t.line("  %s  %-*s  %s", t.paint(colourOf(string(result.Verdict)), verdict), width,
-			printable(oneLine(result.Checker)), printable(oneLine(r.summaryOf(result))))
+			printable(oneLine(result.Checker)), printable(oneLine(summary)))
+		t.WriteString(table)
 	}
 }
 

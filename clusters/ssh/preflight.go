@@ -27,6 +27,8 @@ type Preflight struct {
 	ProbePort int
 	// Probes is true if the run has faults that the probes verify.
 	Probes bool
+	// OmitFaults leaves out the notes on faults that a host does not support, for a caller that reports them itself.
+	OmitFaults bool
 	// Say prints a line about each host, and the findings. It may be nil.
 	Say func(format string, args ...any)
 }
@@ -49,6 +51,7 @@ var inspectScript string
 type findings struct {
 	problems []error  // prevent the run
 	notes    []string // do not
+	lacks    []string // notes on faults that do not work
 }
 
 func (h *host) reject(format string, args ...any) {
@@ -56,7 +59,7 @@ func (h *host) reject(format string, args ...any) {
 }
 
 func (h *host) note(format string, args ...any) {
-	h.notes = append(h.notes, h.errorf(format, args...).Error())
+	h.notes = append(h.notes, fmt.Sprintf(format, args...))
 }
 
 // preflight connects to the hosts, and reports all problems of all hosts.
@@ -84,6 +87,30 @@ func (c *Cluster) preflight(ctx context.Context) error {
 	return c.options.Preflight.report(hosts)
 }
 
+// sayNotes prints each note once, with the hosts that have it.
+func (p Preflight) sayNotes(hosts []*host) {
+	var notes []string
+	having := make(map[string][]*host)
+	for _, h := range hosts {
+		own := h.notes
+		if !p.OmitFaults {
+			own = slices.Concat(own, h.lacks)
+		}
+		for _, note := range own {
+			if having[note] = append(having[note], h); len(having[note]) == 1 {
+				notes = append(notes, note)
+			}
+		}
+	}
+	for _, note := range notes {
+		who := having[note][0].String()
+		if len(having[note]) > 1 {
+			who = strings.Join(lists.Map(having[note], func(h *host) string { return h.machine.Node }), ", ")
+		}
+		p.say("note: %s: %s", who, note)
+	}
+}
+
 // report prints the findings. The error, which becomes the headline of a run, has only the first
 // problem if all were printed.
 func (p Preflight) report(hosts []*host) error {
@@ -92,11 +119,9 @@ func (p Preflight) report(hosts []*host) error {
 		if len(h.problems) == 0 {
 			p.say("%s", h.summary())
 		}
-		for _, note := range h.notes {
-			p.say("note: %s", note)
-		}
 		problems = append(problems, h.problems...)
 	}
+	p.sayNotes(hosts)
 	if len(problems) < 2 || p.Say == nil {
 		return errors.Join(problems...)
 	}
@@ -216,17 +241,17 @@ const (
 // checkKernel notes missing features. They prevent no run: the agents' survey decides about faults.
 func (h *host) checkKernel() {
 	for _, feature := range h.facts["lacks"] {
-		h.note("%s", lacking[feature])
+		h.lacks = append(h.lacks, lacking[feature])
 	}
 	capabilities, err := strconv.ParseUint(h.facts.one("capabilities"), 16, 64)
 	if err != nil || h.notRoot != "" {
 		return
 	}
 	if capabilities&capNetAdmin == 0 {
-		h.note("root lacks CAP_NET_ADMIN, so partitions and packet faults do not work")
+		h.lacks = append(h.lacks, "root lacks CAP_NET_ADMIN, so partitions and packet faults do not work")
 	}
 	if capabilities&capSysAdmin == 0 {
-		h.note("root lacks CAP_SYS_ADMIN, so disk faults do not work")
+		h.lacks = append(h.lacks, "root lacks CAP_SYS_ADMIN, so disk faults do not work")
 	}
 }
 

@@ -66,7 +66,7 @@ func judged(output string) *host {
 }
 
 func TestEachMissingThingIsOneFinding(t *testing.T) {
-	if h := judged(completeHost); len(h.problems)+len(h.notes) > 0 {
+	if h := judged(completeHost); len(h.problems)+len(h.notes)+len(h.lacks) > 0 {
 		t.Errorf("a complete host: %v", h.findings)
 	}
 	for _, c := range []struct {
@@ -78,8 +78,27 @@ func TestEachMissingThingIsOneFinding(t *testing.T) {
 		{"proc", "proc\nlacks nf_tables", "partitions", 0}, {"proc", "proc\nlacks ptrace", "clock faults", 0},
 	} {
 		h := judged(strings.Replace(completeHost, c.old, c.new, 1))
-		if text := fmt.Sprint(h.problems, h.notes); len(h.problems) != c.problems || len(h.notes) != 1-c.problems || !strings.Contains(text, c.want) {
+		if text := fmt.Sprint(h.problems, h.notes, h.lacks); len(h.problems) != c.problems || len(h.notes)+len(h.lacks) != 1-c.problems || !strings.Contains(text, c.want) {
 			t.Errorf("%q instead of %q: %s", c.new, c.old, text)
+		}
+	}
+}
+
+func TestHostsShareANoteAndARunOmitsThoseOnFaults(t *testing.T) {
+	var hosts []*host
+	for _, node := range []string{"n1", "n2"} {
+		h := judged(completeHost + "lacks fuse\n")
+		h.machine.Node = node
+		h.note("perl is missing")
+		hosts = append(hosts, h)
+	}
+	for omit, want := range map[bool]string{
+		true: "note: n1, n2: perl is missing\n", false: "note: n1, n2: perl is missing\nnote: n1, n2: " + lacking["fuse"] + "\n",
+	} {
+		said := ""
+		Preflight{OmitFaults: omit, Say: func(f string, args ...any) { said += fmt.Sprintf(f+"\n", args...) }}.sayNotes(hosts)
+		if said != want {
+			t.Errorf("%q, want %q", said, want)
 		}
 	}
 }
