@@ -11,6 +11,7 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
+	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -22,6 +23,9 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/lists"
+	"github.com/capsize-raft/capsize/internal/platform"
+	"github.com/capsize-raft/capsize/reports"
 )
 
 const envPrefix = "CAPSIZE"
@@ -91,8 +95,8 @@ var usageOf = map[string]string{
 	"check-memory":  "memory limit of the checkers",
 }
 
-// addPlanFlags adds a flag for every key of the plan, with its default. A command accepts all of them, so that the flags
-// of a run can be repeated; [showOnly] and [hideFlags] limit its help to those that it uses.
+// addPlanFlags adds a flag for every key of the plan, with its default. A command accepts all of them, so that the
+// flags of a run can be repeated; [showOnly] and [hideFlags] limit its help to those that it uses.
 func addPlanFlags(cmd *cobra.Command) {
 	flags := cmd.Flags()
 	flags.SortFlags = false
@@ -151,7 +155,19 @@ func resolve(cmd *cobra.Command) (harness.Plan, error) {
 	if err := plan.Validate(); err != nil {
 		return harness.Plan{}, from.withOrigin(err)
 	}
+	if !cmd.Flags().Lookup("cluster").Hidden && cmd.Name() != "config" { // the command starts nodes
+		return plan, checkPlatform(cmd, plan.Cluster)
+	}
 	return plan, nil
+}
+
+// checkPlatform refuses a command whose cluster this operating system cannot start, before anything is built.
+func checkPlatform(cmd *cobra.Command, cluster string) error {
+	command := append([]string{cmd.Root().Name()}, lists.Map(os.Args[1:], reports.ShellWord)...)
+	if refusal := platform.Refusal(runtime.GOOS, cluster, command); refusal != "" {
+		return &harness.UsageError{Reason: refusal}
+	}
+	return nil
 }
 
 // configure is resolve without validation, for a command that needs only a few keys of the plan.

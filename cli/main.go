@@ -211,7 +211,7 @@ func announceWork(cmd *cobra.Command, count int, what string, budget time.Durati
 	if budget <= 10*time.Minute {
 		return
 	}
-	fmt.Fprintf(cmd.ErrOrStderr(), "Testing %s has a time budget of %s. Ctrl-C stops; %s --help shows how to test fewer.\n",
+	fmt.Fprintf(cmd.ErrOrStderr(), "Testing %s may take %s. Ctrl-C stops; %s NAME tests only one.\n",
 		reports.Plural(count, what), strings.TrimSuffix(budget.Round(time.Minute).String(), "0s"), cmd.CommandPath())
 }
 

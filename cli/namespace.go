@@ -7,12 +7,12 @@ import (
 	"os"
 	"sync"
 	"sync/atomic"
-	"syscall"
 
 	"github.com/spf13/cobra"
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/build"
+	"github.com/capsize-raft/capsize/internal/platform"
 	"github.com/capsize-raft/capsize/internal/secrets"
 	"github.com/capsize-raft/capsize/programs/namespace"
 	"github.com/capsize-raft/capsize/reports"
@@ -37,7 +37,7 @@ var fromParent = sync.OnceValue(func() *handover {
 		return nil
 	}
 	_ = os.Unsetenv(handoverVariable) // it fails only for an invalid name
-	syscall.CloseOnExec(h.Message)
+	platform.CloseOnExec(h.Message)
 	secrets.UseFiles(h.Secrets)
 	return h
 })
@@ -93,7 +93,7 @@ func handOver() (*os.File, error) {
 	if err := os.Remove(file.Name()); err != nil {
 		return nil, err
 	}
-	inherited, err := syscall.Dup(int(file.Fd())) // unlike the files that Go opens, a duplicate stays open in a child
+	inherited, err := platform.Dup(file)
 	if err != nil {
 		return nil, err
 	}

@@ -1,6 +1,7 @@
 package harness
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/hex"
@@ -24,7 +25,7 @@ func Run(ctx context.Context, plan Plan, out io.Writer, terminal bool) (*Judgeme
 	if err := plan.Validate(); err != nil {
 		return nil, nil, err
 	}
-	if err := plan.checkTriggers(); err != nil {
+	if err := cmp.Or(plan.checkPlatform(), plan.checkTriggers()); err != nil {
 		return nil, nil, err
 	}
 	if err := plan.resolveSecrets(); err != nil {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"regexp"
+	"runtime"
 	"slices"
 	"strings"
 	"time"
@@ -11,6 +12,7 @@ import (
 	"github.com/capsize-raft/capsize/clusters/ssh"
 	"github.com/capsize-raft/capsize/clusters/ssh/openssh"
 	"github.com/capsize-raft/capsize/internal/files"
+	"github.com/capsize-raft/capsize/internal/platform"
 	"github.com/capsize-raft/capsize/mistakes"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/systems"
@@ -27,6 +29,14 @@ func (p *Plan) Validate() error {
 		if err := validate(); err != nil {
 			return err
 		}
+	}
+	return nil
+}
+
+// checkPlatform returns a [UsageError] if this operating system cannot start the cluster of the plan.
+func (p *Plan) checkPlatform() error {
+	if refusal := platform.Refusal(runtime.GOOS, p.Cluster, []string{"checker", "run"}); refusal != "" {
+		return &UsageError{Reason: refusal}
 	}
 	return nil
 }

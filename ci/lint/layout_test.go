@@ -83,7 +83,7 @@ var mayImport = map[string][]string{
 }
 
 // leaves are packages that import nothing of Capsize, and that every directory may import.
-var leaves = []string{"internal/answers", "internal/secrets", "internal/faultspec", "internal/files", "internal/lists", "internal/payload", "internal/procstat", "internal/self", "internal/wait", "internal/zstdframe"}
+var leaves = []string{"internal/answers", "internal/secrets", "internal/faultspec", "internal/files", "internal/lists", "internal/payload", "internal/platform", "internal/procstat", "internal/self", "internal/wait", "internal/zstdframe"}
 
 const module = "github.com/capsize-raft/capsize/"
 

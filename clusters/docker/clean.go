@@ -18,6 +18,7 @@ import (
 	"github.com/docker/docker/api/types/network"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/capsize-raft/capsize/internal/platform"
 	"github.com/capsize-raft/capsize/internal/procstat"
 	"github.com/capsize-raft/capsize/internal/wait"
 )
@@ -151,7 +152,7 @@ func mayBeAlive(owner string) bool {
 	if err != nil || pid < 1 {
 		return true
 	}
-	if err := syscall.Kill(pid, 0); errors.Is(err, syscall.ESRCH) { // signal 0 only checks for existence (kill(2))
+	if err := platform.Kill(pid, 0); errors.Is(err, syscall.ESRCH) { // signal 0 only checks for existence (kill(2))
 		return false
 	}
 	started, running := startOf(pid)

@@ -15,6 +15,7 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/files"
+	"github.com/capsize-raft/capsize/internal/platform"
 )
 
 // Attach runs a program as a child process with pipes. The program has its own process group: Ctrl-C in the terminal
@@ -39,7 +40,7 @@ func (h *host) attach(ctx context.Context, argv []string) (*session, error) {
 	argv = append(slices.Clone(h.enter), argv...)
 	cmd := exec.Command(argv[0], argv[1:]...)
 	cmd.Dir = h.dir
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	cmd.SysProcAttr = platform.OwnGroup()
 	stderr, err := os.OpenFile(filepath.Join(h.dir, filepath.Base(program)+".stderr"), os.O_CREATE|os.O_WRONLY|os.O_APPEND,
 		0o644)
 	if err != nil {
@@ -103,7 +104,7 @@ func (s *session) end() error {
 	case <-time.After(clusters.ExitLimit):
 		late = s.withStderr(fmt.Errorf("%s did not exit within %s after the end of its input and was killed",
 			s.cmd.Path, clusters.ExitLimit))
-		_ = syscall.Kill(-s.cmd.Process.Pid, syscall.SIGKILL) // fails if it has just exited
+		_ = platform.Kill(-s.cmd.Process.Pid, syscall.SIGKILL) // fails if it has just exited
 		select {
 		case err = <-exited:
 		case <-time.After(clusters.KillLimit): // a descendant in another process group has the pipe open

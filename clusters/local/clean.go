@@ -6,7 +6,8 @@ import (
 	"os"
 	"strconv"
 	"strings"
-	"syscall"
+
+	"github.com/capsize-raft/capsize/internal/platform"
 )
 
 // Clean removes the network namespaces of runs whose checker has ended, or with force those of all
@@ -23,7 +24,7 @@ func Clean(force bool) ([]string, error) {
 	var problems []error
 	for _, entry := range entries {
 		pid, ours := ownerOf(entry.Name())
-		if !ours || !force && syscall.Kill(pid, 0) == nil {
+		if !ours || !force && platform.Kill(pid, 0) == nil {
 			continue
 		}
 		if err := removeNamespace(entry.Name()); err != nil {

@@ -13,6 +13,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/capsize-raft/capsize/internal/platform"
 )
 
 // network is the network of a cluster in which each node has its own address. Each node has a
@@ -46,7 +48,7 @@ func newNetwork(run string, nodes []string) (*network, error) {
 	}
 	if os.Geteuid() != 0 {
 		return nil, errors.New("network namespaces need root: run as root, on a kernel that allows user namespaces, or " +
-			"with --cluster docker")
+			"with --cluster docker. " + platform.UserNamespaces)
 	}
 	hash := fnv.New32a()
 	_, _ = hash.Write([]byte(run)) // never fails

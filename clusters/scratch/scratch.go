@@ -17,6 +17,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"github.com/capsize-raft/capsize/internal/platform"
 )
 
 const (
@@ -67,7 +69,7 @@ func tryLock(path string) (*os.File, bool, error) {
 	if err != nil {
 		return nil, false, err
 	}
-	err = syscall.Flock(int(file.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
+	err = platform.TryLock(file)
 	if errors.Is(err, syscall.EWOULDBLOCK) {
 		return nil, false, file.Close()
 	}
@@ -91,7 +93,7 @@ func (d *Dir) Lend(program *exec.Cmd) {
 	temporary := filepath.Join(d.Path, "tmp") // a subdirectory, because go ignores a go.mod in TMPDIR itself
 	_ = os.Mkdir(temporary, 0o700)            // it may exist; if it is missing, the program reports that
 	program.Env = append(program.Env, "TMPDIR="+temporary, "GOTMPDIR="+temporary)
-	program.ExtraFiles = append(program.ExtraFiles, d.lock)
+	platform.Inherit(program, d.lock)
 }
 
 // Remove removes the directory and its content.
@@ -146,7 +148,7 @@ func discard(path string, entry fs.DirEntry) (bool, error) {
 		return false, err
 	}
 	defer func() { _ = file.Close() }() // only locked
-	if syscall.Flock(int(file.Fd()), syscall.LOCK_EX|syscall.LOCK_NB) != nil {
+	if platform.TryLock(file) != nil {
 		return false, nil // in use, or the file system has no locks
 	}
 	return true, remove(path)

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/crypto/ssh"
 
 	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/internal/platform"
 )
 
 // maxLogins limits the concurrent logins at a gateway: by default sshd drops some beyond ten
@@ -113,7 +114,7 @@ func dialProxy(command string) (net.Conn, error) {
 	proxy, stderr := exec.Command("sh", "-c", "exec "+command), new(clusters.Tail)
 	proxy.Stderr, proxy.WaitDelay = stderr, clusters.KillLimit
 	// Ctrl-C must not end the connection, by which the run heals and cleans up.
-	proxy.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
+	proxy.SysProcAttr = platform.OwnSession()
 	in, err := proxy.StdinPipe()
 	if err != nil {
 		return nil, err
@@ -126,7 +127,7 @@ func dialProxy(command string) (net.Conn, error) {
 		return nil, fmt.Errorf("start the ProxyCommand: %w", err)
 	}
 	return newStream(out, in, stderr, func() {
-		_ = syscall.Kill(-proxy.Process.Pid, syscall.SIGKILL) // it may have exited
+		_ = platform.Kill(-proxy.Process.Pid, syscall.SIGKILL) // it may have exited
 		_ = proxy.Wait()
 	}), nil
 }

@@ -10,12 +10,12 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/capsize-raft/capsize/clusters/scratch"
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/files"
+	"github.com/capsize-raft/capsize/internal/platform"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -45,7 +45,7 @@ func Process(checker string) Runner {
 		defer cancel()
 		run := exec.CommandContext(limited, checker, "run", "--config", file)
 		run.Env = environment()
-		run.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // Ctrl-C on a terminal must not reach it before Cancel does
+		run.SysProcAttr = platform.OwnGroup() // Ctrl-C on a terminal must not reach it before Cancel does
 		run.Cancel = func() error { return run.Process.Signal(os.Interrupt) }
 		run.WaitDelay = endLimit(plan)
 		output, err := unnamedFile()

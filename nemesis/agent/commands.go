@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/internal/platform"
 	"github.com/capsize-raft/capsize/nemesis/agent/internal/tree"
 )
 
@@ -25,7 +26,7 @@ const (
 // stopSignals are the signals that can ask a process to exit.
 var stopSignals = map[string]syscall.Signal{
 	"": syscall.SIGTERM, "TERM": syscall.SIGTERM, "INT": syscall.SIGINT, "QUIT": syscall.SIGQUIT,
-	"HUP": syscall.SIGHUP, "USR1": syscall.SIGUSR1, "USR2": syscall.SIGUSR2,
+	"HUP": syscall.SIGHUP, "USR1": platform.SIGUSR1, "USR2": platform.SIGUSR2,
 }
 
 // beside runs a command with the directory and environment of a process, which need not run.

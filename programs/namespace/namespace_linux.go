@@ -13,6 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/capsize-raft/capsize/internal/platform"
 	"github.com/capsize-raft/capsize/internal/self"
 )
 
@@ -57,7 +58,7 @@ const exitFailed = 3
 func Main(args []string) int {
 	fmt.Fprintln(os.Stderr, "checker: nodes with their own addresses need root, and preparing a user namespace failed:",
 		enter(args))
-	fmt.Fprintln(os.Stderr, "run as root, or use --cluster docker")
+	fmt.Fprintln(os.Stderr, "Run as root, or use --cluster docker.", platform.UserNamespaces+".")
 	return exitFailed
 }
 

@@ -5,7 +5,8 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"syscall"
+
+	"github.com/capsize-raft/capsize/internal/platform"
 )
 
 // lockDir locks a data directory, so that only one process uses it. The kernel releases the lock
@@ -19,7 +20,7 @@ func lockDir(dir string) (*os.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := syscall.Flock(int(file.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
+	if err := platform.TryLock(file); err != nil {
 		return nil, errors.Join(fmt.Errorf("lock %s: %w: is another node running with this data directory?", path, err),
 			file.Close())
 	}

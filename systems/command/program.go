@@ -18,6 +18,7 @@ import (
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/answers"
+	"github.com/capsize-raft/capsize/internal/platform"
 	"github.com/capsize-raft/capsize/internal/wait"
 	"github.com/capsize-raft/capsize/systems"
 )
@@ -242,7 +243,7 @@ func startClient(directory string, argv []string) (*clientProcess, error) {
 	p.command.Dir = directory
 	p.command.Stderr = p.errors
 	// Ctrl-C must reach only the checker, which stops its clients
-	p.command.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	p.command.SysProcAttr = platform.OwnGroup()
 	p.command.WaitDelay = endGrace
 	var err error
 	if p.input, err = p.command.StdinPipe(); err != nil {
@@ -317,9 +318,9 @@ func (p *clientProcess) kill() {
 	if wait.Closed(p.ended) {
 		return // its ID may belong to another process by now
 	}
-	_ = p.input.Close()                                       // may be closed already
-	_ = syscall.Kill(-p.command.Process.Pid, syscall.SIGKILL) // may have exited
-	for range p.answers {                                     // discard late lines
+	_ = p.input.Close()                                        // may be closed already
+	_ = platform.Kill(-p.command.Process.Pid, syscall.SIGKILL) // may have exited
+	for range p.answers {                                      // discard late lines
 	}
 	<-p.ended
 }

@@ -12,8 +12,9 @@ import (
 	"time"
 
 	"golang.org/x/crypto/ssh"
-	"golang.org/x/sys/unix"
 	"golang.org/x/term"
+
+	"github.com/capsize-raft/capsize/internal/platform"
 )
 
 const passphraseAttempts = 3
@@ -63,7 +64,7 @@ func ask(ctx context.Context, prompt string) ([]byte, error) {
 	if program == "" || require != "force" && require != "prefer" {
 		if terminal, err := os.OpenFile("/dev/tty", os.O_RDWR, 0); err == nil {
 			defer func() { _ = terminal.Close() }() // nothing is buffered
-			if inForeground(terminal) {
+			if platform.InForeground(terminal) {
 				return readHidden(ctx, terminal, prompt)
 			}
 		}
@@ -78,14 +79,6 @@ func ask(ctx context.Context, prompt string) ([]byte, error) {
 		return nil, fmt.Errorf("ask for the passphrase with %s (SSH_ASKPASS): %w", program, err)
 	}
 	return bytes.TrimRight(answer, "\r\n"), nil
-}
-
-// inForeground reports whether this process can read the terminal. The kernel stops a process that
-// reads in the background, such as a run of checker nightly.
-func inForeground(terminal *os.File) bool {
-	group, err := unix.IoctlGetInt(int(terminal.Fd()), unix.TIOCGPGRP)
-	own, _ := unix.Getpgid(0) // cannot fail for this process
-	return err == nil && group == own
 }
 
 // readHidden reads a line without echo. After Ctrl-C the echo is restored.

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"github.com/capsize-raft/capsize/internal/platform"
 )
 
 const (
@@ -26,7 +28,7 @@ func (p Process) Signal(signal syscall.Signal) error {
 	if !p.Runs() {
 		return nil
 	}
-	switch err := syscall.Kill(p.Pid, signal); {
+	switch err := platform.Kill(p.Pid, signal); {
 	case errors.Is(err, syscall.EPERM):
 		user, _, _ := strings.Cut(StatusField(p.Pid, "Uid"), "\t")
 		return fmt.Errorf("%s runs as user %s and the agent as user %d, so %w: start the system without sudo or su, "+
@@ -114,7 +116,7 @@ func (p Process) stopAll(ctx context.Context, timeout time.Duration) (threads in
 				continue
 			}
 			done[member], found = true, true
-			if err := signalEach([]Process{member}, syscall.SIGSTOP); err != nil {
+			if err := signalEach([]Process{member}, platform.SIGSTOP); err != nil {
 				return 0, err
 			}
 			attempt, cancel := context.WithTimeout(ctx, timeout) // which does not include the time of sudo
@@ -133,7 +135,7 @@ func (p Process) stopAll(ctx context.Context, timeout time.Duration) (threads in
 func (p Process) continueAll() error {
 	members := p.Members()
 	slices.Reverse(members)
-	return signalEach(members, syscall.SIGCONT)
+	return signalEach(members, platform.SIGCONT)
 }
 
 // Resume continues every member of the tree, and returns the number of their threads when none is stopped.
