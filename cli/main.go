@@ -94,6 +94,7 @@ func addCommands(root *cobra.Command, status *harness.Status) {
 		}
 	}
 	group("Test",
+		newExplore(status),
 		newRun(status),
 		newSimulate(status),
 		newNightly(status),

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"path/filepath"
@@ -10,12 +11,19 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/harness/hunt"
 	"github.com/capsize-raft/capsize/harness/regress"
 )
 
+// regressFlags are the flags of regress.
+type regressFlags struct {
+	corpus            string
+	verbose, controls bool
+	explore           hunt.Exploration // without a budget the plans of the bugs are run
+}
+
 func newRegress(status *harness.Status) *cobra.Command {
-	var corpus, runs string
-	var verbose, controls bool
+	var flags regressFlags
 	cmd := &cobra.Command{
 		Use:   "regress [NAME …]",
 		Short: "Test whether known bugs in released systems are detected",
@@ -23,67 +31,88 @@ func newRegress(status *harness.Status) *cobra.Command {
 is used up. Then test a control once, a release or a setting without the bug,
 which must be valid. Releases are downloaded or built once.
 
+With --explore, search for each bug as checker explore does: with the release
+and the settings of its nodes, but without its workload, faults and schedule. No
+controls are tested then.
+
 Exit status: 0 all bugs were detected and all controls are valid, 1 otherwise, 3
 the harness failed.`,
 		Args: cobra.ArbitraryArgs,
 		RunE: func(cmd *cobra.Command, names []string) error {
-			if corpus == "" {
+			if flags.explore.Budget < 0 {
+				return harness.InvalidValue("--explore", flags.explore.Budget, "a duration such as 10m")
+			}
+			if flags.corpus == "" {
 				root, err := harness.SourceRoot()
 				if err != nil {
 					return fmt.Errorf("find ci/regress: %w; --corpus selects another directory", err)
 				}
-				corpus = filepath.Join(root, "ci", "regress")
+				flags.corpus = filepath.Join(root, "ci", "regress")
 			}
-			cases, err := regress.Load(corpus, names)
+			cases, err := regress.Load(flags.corpus, names)
 			if err != nil {
 				return err
 			}
 			var longest time.Duration
 			for _, c := range cases {
-				longest += c.Budget
+				longest += cmp.Or(flags.explore.Budget, c.Budget)
 			}
 			announceWork(cmd, len(cases), "known bug", longest)
-			progress := io.Discard
-			if verbose {
-				progress = cmd.ErrOrStderr()
-			}
-			*status = harness.StatusValid
-			table := tabwriter.NewWriter(cmd.OutOrStdout(), 0, 4, 2, ' ', 0)
-			defer func() { _ = table.Flush() }() // an error of standard output cannot be reported
-			fmt.Fprintln(table, "BUG\tRELEASE\tRESULT\tTIME\tRUNS\tCHECKER\tFINDING")
-			for _, c := range cases {
-				found, err := c.Hunt(cmd.Context(), runs, progress)
-				if err != nil {
-					return err
-				}
-				result := "detected"
-				if !found.Detected {
-					result, *status = "MISSED", harness.StatusInvalid
-				}
-				fmt.Fprintf(table, "%s\t%s\t%s\t%.0fs\t%d\t%s\t%s\n", c.Name, c.Plan.SystemVersion, result, found.Took.Seconds(),
-					found.Runs, found.By, found.Headline)
-				if err := table.Flush(); err != nil {
-					return err
-				}
-				if c.Control == nil || !controls {
-					continue
-				}
-				control, err := c.Check(cmd.Context(), runs, progress)
-				if err != nil {
-					return err
-				}
-				if control.Status != harness.StatusValid {
-					*status = harness.StatusInvalid
-				}
-				fmt.Fprintf(table, "%s\t%s\tcontrol: %s\t%.0fs\t%d\t%s\t%s\n", c.Name, c.Control, control.Status,
-					control.Took.Seconds(), control.Runs, control.By, control.Headline)
-			}
-			return nil
+			return testKnownBugs(cmd, cases, flags, status)
 		},
 	}
-	cmd.Flags().StringVar(&corpus, "corpus", "", "directory of the known bugs (default ci/regress in the source tree)")
-	cmd.Flags().StringVar(&runs, "runs", "runs", "directory for the results")
-	cmd.Flags().BoolVar(&controls, "controls", true, "also test the controls")
-	cmd.Flags().BoolVarP(&verbose, "verbose", "v", false, "print the progress of each run")
+	f := cmd.Flags()
+	f.StringVar(&flags.corpus, "corpus", "", "directory of the known bugs (default ci/regress in the source tree)")
+	f.StringVar(&flags.explore.Plan.Runs, "runs", "runs", "directory for the results")
+	f.BoolVar(&flags.controls, "controls", true, "also test the controls")
+	f.DurationVar(&flags.explore.Budget, "explore", 0, "search for each bug for this long, without its plan")
+	f.Uint64Var(&flags.explore.Plan.Seed, "seed", 0, "random seed of --explore; 0 chooses one")
+	f.BoolVarP(&flags.verbose, "verbose", "v", false, "print the progress of each run")
 	return cmd
+}
+
+// testKnownBugs prints a row for each bug and each control as soon as it has its result.
+func testKnownBugs(cmd *cobra.Command, cases []regress.Case, flags regressFlags, status *harness.Status) error {
+	ctx, runs, progress := cmd.Context(), flags.explore.Plan.Runs, io.Discard
+	if flags.verbose {
+		progress = cmd.ErrOrStderr()
+	}
+	flags.explore.Out, *status = progress, harness.StatusValid
+	table := tabwriter.NewWriter(cmd.OutOrStdout(), 0, 4, 2, ' ', 0)
+	defer func() { _ = table.Flush() }() // an error of standard output cannot be reported
+	fmt.Fprintln(table, "BUG\tRELEASE\tRESULT\tTIME\tRUNS\tCHECKER\tFINDING")
+	for _, c := range cases {
+		var found hunt.Found
+		var err error
+		if flags.explore.Budget > 0 {
+			found, err = c.Explore(ctx, flags.explore)
+		} else {
+			found, err = c.Hunt(ctx, runs, progress)
+		}
+		if err != nil {
+			return err
+		}
+		result := "detected"
+		if !found.Detected {
+			result, *status = "MISSED", harness.StatusInvalid
+		}
+		fmt.Fprintf(table, "%s\t%s\t%s\t%.0fs\t%d\t%s\t%s\n", c.Name, c.Plan.SystemVersion, result, found.Took.Seconds(),
+			found.Runs, found.By, found.Headline)
+		if err := table.Flush(); err != nil {
+			return err
+		}
+		if c.Control == nil || !flags.controls || flags.explore.Budget > 0 {
+			continue
+		}
+		control, err := c.Check(ctx, runs, progress)
+		if err != nil {
+			return err
+		}
+		if control.Status != harness.StatusValid {
+			*status = harness.StatusInvalid
+		}
+		fmt.Fprintf(table, "%s\t%s\tcontrol: %s\t%.0fs\t%d\t%s\t%s\n", c.Name, c.Control, control.Status,
+			control.Took.Seconds(), control.Runs, control.By, control.Headline)
+	}
+	return nil
 }

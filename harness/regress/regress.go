@@ -84,6 +84,7 @@ func parse(name, dir string, data []byte) (Case, error) {
 	if c.Plan.Schedule != "" {
 		c.Plan.Schedule = filepath.Join(dir, c.Plan.Schedule)
 	}
+	c.Plan.ResolveSystem(dir)
 	if err := c.Plan.Validate(); err != nil {
 		return c, fmt.Errorf("plan: %w", err)
 	}
@@ -117,6 +118,17 @@ func (c Case) Hunt(ctx context.Context, runs string, out io.Writer) (hunt.Found,
 	plan := c.Plan
 	plan.Runs = runs
 	return hunt.For(ctx, plan, c.Budget, c.By, out)
+}
+
+// Explore searches for the bug as checker explore does. Of the plan it keeps only what selects and configures the
+// system, and its cluster; of the options it replaces the plan, except for its seed and directory, and the checkers.
+func (c Case) Explore(ctx context.Context, e hunt.Exploration) (hunt.Found, error) {
+	plan := harness.DefaultPlan()
+	plan.Name, plan.Seed, plan.Runs, plan.Cluster = c.Plan.Name, e.Plan.Seed, e.Plan.Runs, c.Plan.Cluster
+	plan.System, plan.SystemVersion, plan.SystemFile = c.Plan.System, c.Plan.SystemVersion, c.Plan.SystemFile
+	plan.NodeBinary, plan.NodeArgs, plan.NodeEnv = c.Plan.NodeBinary, c.Plan.NodeArgs, c.Plan.NodeEnv
+	e.Plan, e.By = plan, c.By
+	return hunt.Blind(ctx, e)
 }
 
 // Check runs the plan once with the control.

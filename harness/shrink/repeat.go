@@ -1,11 +1,13 @@
 package shrink
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
 	"path/filepath"
 	"slices"
+	"sync"
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/harness"
@@ -36,27 +38,59 @@ func (s *search) fails(ctx context.Context, c Case) (bool, error) {
 	if plan.Validate() != nil {
 		return false, nil // such as a fault on a node that is gone
 	}
-	for runs := 1; runs <= Repetitions(s.result.Runs, s.options.Confidence); runs++ {
-		judgement, report, err := s.run(ctx, plan)
-		if ctx.Err() != nil {
-			return false, ctx.Err()
-		}
-		if err != nil {
-			return false, err
-		}
-		s.result.Trials++
-		if !s.isSame(judgement) {
+	parallel := max(1, s.options.Parallel)
+	if s.virtual {
+		parallel = 1
+	}
+	for runs, wanted := 0, Repetitions(s.result.Runs, s.options.Confidence); runs < wanted; {
+		report, passed, err := s.runUntilFailure(ctx, plan, min(parallel, wanted-runs))
+		runs, s.result.Trials = runs+passed, s.result.Trials+passed
+		if report == nil {
+			if err = cmp.Or(ctx.Err(), err); err != nil {
+				return false, err
+			}
 			if s.virtual {
 				plan.Seed++ // the same seed would give the same run
 			}
 			continue
 		}
+		s.result.Trials++
 		s.plan.Seed = plan.Seed // with which smaller cases are more likely to fail
-		s.result.Runs, s.result.Report, s.result.Command = runs, harness.Directory(report.Dir).Report(), report.Command
-		_, _ = fmt.Fprintf(s.progress, "fails in run %d: %s\n", runs, c) // progress is for people alone
+		s.result.Runs, s.result.Report, s.result.Command = runs+1, harness.Directory(report.Dir).Report(), report.Command
+		_, _ = fmt.Fprintf(s.progress, "fails in run %d: %s\n", runs+1, c) // progress is for people alone
 		return true, nil
 	}
 	return false, nil
+}
+
+// runUntilFailure runs a plan several times at once. It returns the first run that fails like the original one, which
+// ends the others, and how many had passed before.
+func (s *search) runUntilFailure(
+	ctx context.Context, plan harness.Plan, times int,
+) (failed *reports.Run, passed int, err error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	var mu sync.Mutex
+	var runs sync.WaitGroup
+	for range times {
+		runs.Go(func() {
+			judgement, report, runErr := s.run(ctx, plan)
+			mu.Lock()
+			defer mu.Unlock()
+			switch {
+			case ctx.Err() != nil:
+			case runErr != nil:
+				err = runErr
+			case s.isSame(judgement):
+				failed = report
+				cancel()
+			default:
+				passed++
+			}
+		})
+	}
+	runs.Wait()
+	return failed, passed, err
 }
 
 // run runs a plan, in virtual time if the first run was simulated. A simulation has a run directory only if it fails.

@@ -27,6 +27,7 @@ type Options struct {
 	Budget     time.Duration // for all runs; 0: none
 	Runs       string        // directory for the runs
 	Checker    string        // that must find a violation; empty: the first one that did
+	Parallel   int           // real runs that repeat a test at the same time; 0: one
 }
 
 // Result is the smallest test that was found.
@@ -58,6 +59,9 @@ type search struct {
 // Run shrinks the test of a run directory. It returns the smallest test so far, also if the budget is used up or
 // ctx ends.
 func Run(ctx context.Context, dir harness.Directory, options Options, progress io.Writer) (*Result, error) {
+	if options.Budget < 0 {
+		return nil, harness.InvalidValue("budget", options.Budget, "a duration such as 10m, or 0 for no limit")
+	}
 	s, first, err := open(dir, options, progress)
 	if err != nil {
 		return nil, err
@@ -107,7 +111,9 @@ func open(dir harness.Directory, options Options, progress io.Writer) (*search, 
 		return nil, Case{}, err
 	}
 	if digest.Verdict != harness.StatusInvalid.String() {
-		return nil, Case{}, fmt.Errorf("%s: the verdict is %q, and only an invalid run can be shrunk", dir, digest.Verdict)
+		return nil, Case{}, &harness.UsageError{
+			Reason: fmt.Sprintf("%s: the verdict is %q, and only an invalid run can be shrunk", dir, digest.Verdict),
+		}
 	}
 	if plan.SystemFile != "" && !filepath.IsAbs(plan.SystemFile) {
 		plan.SystemFile = filepath.Join(string(dir), plan.SystemFile)
@@ -126,11 +132,26 @@ func open(dir harness.Directory, options Options, progress io.Writer) (*search, 
 		err = nil
 	}
 	s.targets, s.outageLimit = cmp.Or(faults.Seed, plan.Seed), faults.OutageLimit
-	for i := range faults.Steps {
-		faults.Steps[i].Lane = 0 // a step must not wait for one that is gone
+	if !facts.Virtual {
+		restoreRoles(faults.Steps, dir)
 	}
 	return s, Case{
 		Steps: faults.Steps, TimeLimit: plan.TimeLimit, Nodes: plan.Nodes, Concurrency: plan.Concurrency,
 		Keys: plan.Keys, Rate: plan.Rate,
 	}, err
+}
+
+// restoreRoles lets steps that depend on the leader or on an event target their roles again, instead of the nodes that
+// had these roles, because another node may lead in the next real run.
+func restoreRoles(resolved []schedule.Step, dir harness.Directory) {
+	planned, err := schedule.Load(dir.Schedule())
+	if err != nil || len(planned.Steps) != len(resolved) {
+		return
+	}
+	for i, step := range planned.Steps {
+		if alone := (schedule.Schedule{Steps: []schedule.Step{step}}); alone.NeedingLeader() > 0 ||
+			step.Target == schedule.Origin {
+			resolved[i] = step
+		}
+	}
 }

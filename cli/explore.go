@@ -1,0 +1,117 @@
+package cli
+
+import (
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/harness/hunt"
+	"github.com/capsize-raft/capsize/harness/nightly"
+	"github.com/capsize-raft/capsize/reports"
+)
+
+// maxShrink bounds the default of --shrink.
+const maxShrink = 5 * time.Minute
+
+func newExplore(status *harness.Status) *cobra.Command {
+	var options hunt.Exploration
+	var asJSON bool
+	cmd := &cobra.Command{
+		Use:   "explore",
+		Short: "Search for bugs with many different tests",
+		Long: `Measure the system, and then run many short, different tests until one finds a
+violation or the budget is used up. Repeat and shrink each failure, and print its
+report and the command that runs it. See docs/explore.md.
+
+The tests differ in workload, nodes, clients, settings and faults. A value that
+you set by any flag of checker run, a variable or capsize.yaml is the same in
+all of them, and --nemesis limits the faults that they choose from. The defaults
+below apply only to the calibration.
+
+The results are in <runs>/explore/<time>: explore.json, junit.xml and summary.md.
+
+Exit status: 0 valid, 1 invalid, 2 too little was tested, 3 harness failed, 64
+wrong usage.`,
+		Example: `  # Search your own Raft for ten minutes
+  checker explore --system mine.yaml --budget 10m
+
+  # Collect all failures of etcd, as the second of four machines
+  checker explore --system etcd --budget 1h --collect --seed 7 --shard 2/4`,
+		Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if err := completeExploration(cmd, &options); err != nil {
+				return err
+			}
+			to, err := webhook(cmd)
+			if err != nil {
+				return err
+			}
+			if done, err := inNamespace(cmd, &options.Plan, to, status); done || err != nil {
+				return err
+			}
+			if options.Out = cmd.OutOrStdout(); asJSON { // standard output has only the result then
+				options.Out = cmd.ErrOrStderr()
+			}
+			options.Out = progressTo(cmd, options.Out)
+			options.Terminal = isTerminal(options.Out)
+			result, err := hunt.Explore(cmd.Context(), options)
+			if err != nil {
+				return err
+			}
+			*status = harness.Status(result.Status)
+			message := &reports.Run{Verdict: result.Verdict, Name: result.Name, Headline: result.Headline}
+			if len(result.Failures) > 0 {
+				message = result.Failures[0].Run
+			}
+			notifyRun(cmd, to, message)
+			defer addToJob(asJSON, result.WriteAnnotations, result.WriteSummary)
+			if asJSON {
+				return printJSON(cmd.OutOrStdout(), "the result", result)
+			}
+			var text strings.Builder
+			if err := result.WriteText(&text, coloured(cmd.OutOrStdout())); err != nil {
+				return err
+			}
+			return printWrapped(cmd.OutOrStdout(), text.String())
+		},
+	}
+	f := cmd.Flags()
+	f.DurationVar(&options.Budget, "budget", 10*time.Minute, "time for the calibration and the tests")
+	f.BoolVar(&options.Collect, "collect", false, "continue after a violation, and report each kind of failure")
+	f.DurationVar(&options.Shrink, "shrink", 0,
+		"time for repeating and shrinking failures after that; 0 for none (default: the budget, at most 5m)")
+	f.IntVar(&options.Parallel, "parallel", 0, "number of concurrent tests; 0 for one for each processor")
+	f.String("shard", "", "run only a part of the tests of a seed, such as 3/10 for the third of ten machines")
+	f.BoolVar(&asJSON, "json", false, "print the result as JSON")
+	addQuietFlag(cmd)
+	addNotifyFlag(cmd)
+	addPlanFlags(cmd)
+	showOnly(cmd, systemFlags, clusterFlags, "seed", "name", "runs", "workload", "consistency", "rate", "nemesis",
+		"upgrade-to", "recovery-limit", "serve-within", "log-pattern", "log-ignore")
+	return cmd
+}
+
+// completeExploration validates the flags of explore, and adds the plan to the options.
+func completeExploration(cmd *cobra.Command, o *hunt.Exploration) (err error) {
+	text, _ := cmd.Flags().GetString("shard") // the flag exists
+	shard, err := nightly.ParseShard(text)
+	switch {
+	case err != nil:
+		return harness.InvalidValue("--shard", text, "a part of the tests, such as 3/10 for the third of ten")
+	case o.Budget <= 0:
+		return harness.InvalidValue("--budget", o.Budget, "more than 0, such as 10m")
+	case o.Shrink < 0:
+		return harness.InvalidValue("--shrink", o.Shrink, "a duration such as 2m, or 0 for none")
+	case o.Parallel < 0 || o.Parallel > 1000:
+		return harness.InvalidValue("--parallel", o.Parallel, "0 to 1000")
+	}
+	if !cmd.Flags().Changed("shrink") {
+		o.Shrink = min(o.Budget, maxShrink)
+	}
+	o.Shard, o.Shards = shard.Nth, shard.Of
+	o.Plan, err = resolve(cmd)
+	o.IsSet = userSet(cmd)
+	return err
+}

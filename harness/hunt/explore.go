@@ -1,0 +1,35 @@
+package hunt
+
+import (
+	"context"
+
+	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/harness/internal/search"
+	"github.com/capsize-raft/capsize/reports"
+)
+
+// Exploration configures [Explore].
+type Exploration = search.Options
+
+// Explore calibrates itself on a system, and then runs many short, different tests until one finds a violation or the
+// budget is used up. It is checker explore.
+func Explore(ctx context.Context, e Exploration) (*reports.Exploration, error) {
+	return search.Run(ctx, e)
+}
+
+// Blind is [Explore] for a known bug: it returns the first violation, and how long it took to find it.
+func Blind(ctx context.Context, e Exploration) (Found, error) {
+	result, err := Explore(ctx, e)
+	if err != nil {
+		return Found{}, err
+	}
+	found := Found{
+		Headline: result.Headline, Took: result.Spent, Runs: result.Tests, Undecided: result.Tests - result.Decided,
+		Dir: result.Latest, Status: harness.Status(result.Status),
+	}
+	if len(result.Failures) > 0 {
+		first := result.Failures[0]
+		found.Detected, found.By, found.Headline, found.Took = true, first.Checker, first.Headline, first.After
+	}
+	return found, ctx.Err()
+}

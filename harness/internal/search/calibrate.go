@@ -1,0 +1,176 @@
+package search
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/explore"
+	"github.com/capsize-raft/capsize/nemesis/agent"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
+	"github.com/capsize-raft/capsize/reports"
+)
+
+const (
+	calibrationNodes   = 3
+	calibrationClients = 9
+
+	minElection     = 100 * time.Millisecond // the status of a node is polled no more often
+	assumedElection = time.Second            // if none can be measured
+
+	// Tests share the throughput that was measured, but each gets modestRate if the system can do that, because the
+	// throughput of a slow system is limited by its timers and not by the processors. Above maxRate judging takes too
+	// long.
+	modestRate, maxRate = 200, 5000
+)
+
+// pauses are how long the calibration waits for an election. It tries the second only if the first is too short.
+var pauses = []time.Duration{3 * time.Second, 15 * time.Second}
+
+// calibrate measures the system, and derives the limits of the tests from that. If the system cannot be tested, or
+// fails already, it stops the search.
+func (s *search) calibrate(ctx context.Context) error {
+	s.system.Works, s.system.Leaderless = s.works, !s.described.ReportsLeader
+	plan := s.calibrationPlan()
+	calm, err := s.test(ctx, plan, schedule.Schedule{})
+	if err != nil {
+		return err
+	}
+	if !s.record(calm, false) && (calm.operations().OK == 0 || len(calm.judgement.Failures) > 0) && ctx.Err() == nil {
+		s.status, s.result.Headline = max(calm.judgement.Status, harness.StatusUnknown), calm.judgement.Headline
+		s.stop()
+	}
+	if ctx.Err() != nil {
+		return nil
+	}
+	s.worked.Nodes = plan.Nodes
+	operations := calm.operations()
+	measured := reports.Calibration{
+		Start: max(0, calm.took-lengthOf(calm.run.History)), Latency: operations.P50, LatencyP99: operations.P99,
+		Throughput: float64(operations.OK) / plan.TimeLimit.Seconds(), Durable: s.described.Durable,
+	}
+	plan.OpTimeout = min(max(5*operations.P99, 200*time.Millisecond), plan.OpTimeout)
+	plan.Rate = max(1, min(measured.Throughput/2, modestRate))
+	if measured.Election, err = s.measureElection(ctx, plan); err != nil || ctx.Err() != nil {
+		return err
+	}
+	s.apply(measured)
+	return nil
+}
+
+// calibrationPlan returns a short run without faults, as fast as the system can unless the user has set a rate.
+func (s *search) calibrationPlan() harness.Plan {
+	plan := s.Plan
+	plan.Nemesis, plan.Schedule, plan.UpgradeTo = []string{"none"}, "", ""
+	plan.TimeLimit, plan.Load, plan.Idle, plan.MinOK = 1500*time.Millisecond, harness.DefaultPlan().Load, 0, 1
+	if !s.IsSet("rate") {
+		plan.Rate = 0
+	}
+	if !s.IsSet("concurrency") {
+		plan.Concurrency = calibrationClients
+	}
+	small := plan
+	if small.Nodes = calibrationNodes; !s.IsSet("nodes") && plan.Cluster != "ssh" && small.Validate() == nil {
+		return small
+	}
+	return plan
+}
+
+// measureElection pauses the leader, or each node in turn if the leader is not known, and returns the longest time
+// until the others served again. It returns 0 if they did not, or if the cluster is too small to lose a node.
+func (s *search) measureElection(ctx context.Context, plan harness.Plan) (time.Duration, error) {
+	if plan.Nodes < calibrationNodes || s.Plan.Faultless() {
+		return 0, nil
+	}
+	targets := []string{schedule.Leader}
+	if !s.described.ReportsLeader {
+		targets = explore.NodeNames(plan.Nodes)
+	}
+	for _, pause := range pauses {
+		var faults schedule.Schedule
+		plan.Seed++
+		plan.TimeLimit = 500 * time.Millisecond
+		for _, target := range targets {
+			step := schedule.Step{At: plan.TimeLimit, Duration: pause, Fault: "pause", Target: target}
+			faults.Steps, plan.TimeLimit = append(faults.Steps, step), plan.TimeLimit+pause+300*time.Millisecond
+		}
+		if pause > pauses[0] && plan.TimeLimit > s.left()/2 {
+			return pauses[0], nil // at least
+		}
+		paused, err := s.test(ctx, plan, faults)
+		if err != nil {
+			return 0, err
+		}
+		s.record(paused, false)
+		if election, recovered := longestOutage(paused.run.History); recovered || ctx.Err() != nil {
+			return election, nil
+		}
+	}
+	return 0, nil
+}
+
+// longestOutage returns the longest time from the beginning of a fault until another node led or a later write
+// succeeded, and whether one of the two happened during every fault.
+func longestOutage(history []histories.Event) (longest time.Duration, recovered bool) {
+	var fault *histories.Event // active, and the cluster has not recovered from it
+	invoked := make(map[int]time.Duration)
+	for i := range history {
+		e := &history[i]
+		served := false
+		switch {
+		case e.Fault != nil && e.Fault.Phase == histories.Landed:
+			fault = e
+		case e.Process >= 0 && e.Type == histories.Invoke:
+			invoked[e.Process] = e.Time
+		case fault == nil:
+		case e.Fault != nil && e.Fault.Phase == histories.Heal:
+			return 0, false
+		case e.Status != nil:
+			served = e.Status.Role == "leader" && e.Node != fault.Fault.Leader && fault.Fault.Leader != ""
+		case e.Process >= 0: // some systems answer reads without a leader
+			served = e.Type == histories.OK && e.F != "read" && invoked[e.Process] > fault.Time
+		}
+		if served {
+			longest, fault = max(longest, e.Time-fault.Time), nil
+		}
+	}
+	return longest, fault == nil
+}
+
+// apply derives the description of the system and the limits of the tests from the measurements. The limits are
+// generous, because they only cost time when a system fails.
+func (s *search) apply(measured reports.Calibration) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.result.Calibration = &measured
+	election := max(cmp.Or(measured.Election, assumedElection), minElection).Round(time.Millisecond)
+	s.system.Election, s.system.Latency = election, measured.Latency
+	s.system.Throughput = min(max(measured.Throughput/float64(2*s.Parallel), min(measured.Throughput, modestRate)), maxRate)
+	limit := max(10*time.Second, 15*election, 50*measured.LatencyP99, 3*measured.Start).Round(time.Second)
+	if !s.IsSet("recovery-limit") {
+		s.Plan.RecoveryLimit = limit
+	}
+	if !s.IsSet("ready-limit") {
+		s.Plan.ReadyLimit = limit
+	}
+	s.progress.say("calibrated: %s", measured)
+}
+
+// works reports whether the cluster has a fault, and the system claims to survive it. A system without durable data
+// makes no claim about the end of a process, unless the user asks for such a fault by its name or its group.
+func (s *search) works(fault schedule.Fault, params schedule.Params) bool {
+	about, survey := fault.About(), s.described.Survey
+	if disk, _ := schedule.Named("disk"); survey.Works(disk, disk.About().WithDefaults(nil)) {
+		survey = survey.Without(agent.LimitIO, "") // it has no effect beside the faults of the disk, which include it
+	}
+	ends := about.Effect.Process == histories.ProcessEnded || about.MayEnd != nil && about.MayEnd(params) ||
+		slices.Contains(about.Abilities(), agent.Disks) || slices.Contains(about.Abilities(), agent.LimitIO)
+	asked := s.IsSet("nemesis") && slices.ContainsFunc(s.Plan.Nemesis, func(entry string) bool {
+		return entry != schedule.AllGroups && slices.Contains(schedule.FaultsIn(entry), about.Name)
+	})
+	return survey.Works(fault, params) && (s.described.Durable || !ends || asked) &&
+		(s.Plan.UpgradeTo != "" || !about.Upgrades())
+}

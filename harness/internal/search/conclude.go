@@ -1,0 +1,202 @@
+package search
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/harness/shrink"
+	"github.com/capsize-raft/capsize/internal/lists"
+	"github.com/capsize-raft/capsize/internal/rundir"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
+	"github.com/capsize-raft/capsize/reports"
+)
+
+// confirmations is how often a violation on an overloaded machine is repeated.
+const confirmations = 2
+
+// confirm repeats each suspect while no other test runs. It becomes a failure if it happens on a machine that is not
+// overloaded. Otherwise its test is undecided, and so is the search unless a repetition has passed.
+func (s *search) confirm(ctx context.Context) error {
+	for _, suspect := range s.suspects {
+		confirmed, passed := false, false
+		for try := 0; try < confirmations && !confirmed && ctx.Err() == nil &&
+			(s.Collect || len(s.result.Failures) == 0); try++ {
+			s.progress.say("repeating alone: %s", suspect.title())
+			again, err := s.test(ctx, suspect.plan, suspect.faults)
+			if err != nil {
+				return err
+			}
+			violation := again.violation(s.By)
+			confirmed, passed = violation != nil && !(isTimed(violation) && again.stalled), passed || again.decided()
+			if !confirmed || !s.addFailure(again, violation) {
+				discard(again.run.Dir)
+			}
+		}
+		if confirmed {
+			s.result.Decided++
+			discard(suspect.run.Dir)
+			continue
+		}
+		s.result.Undecided = append(s.result.Undecided, reports.Undecided{
+			Reason: "overloaded machine", Tests: 1, Example: suspect.title(), Report: suspect.report(),
+		})
+		if !passed && s.status == harness.StatusValid {
+			s.status = harness.StatusUnknown
+			s.result.Headline = "The system did not answer in time, but the machine was overloaded, which may be the cause"
+		}
+	}
+	return nil
+}
+
+// conclude completes the result.
+func (s *search) conclude(interrupted bool) {
+	r := &s.result
+	r.Coverage = s.coverage.Coverage
+	if total := s.testing + s.outside; total > 0 {
+		r.Outside = float64(s.outside) / float64(total)
+	}
+	status, headline := s.verdict(interrupted)
+	r.Status, r.Verdict, r.Headline = int(status), status.String(), reports.Lines(headline)
+	if status != harness.StatusInvalid && r.Calibration != nil {
+		r.Advice = s.advice()
+	}
+}
+
+func (s *search) verdict(interrupted bool) (harness.Status, string) {
+	r := &s.result
+	tests := reports.Plural(r.Tests, "test")
+	switch {
+	case len(r.Failures) > 0:
+		return harness.StatusInvalid, fmt.Sprintf("%s in %s", reports.Plural(len(r.Failures), "failure"), tests)
+	case s.status != harness.StatusValid && r.Headline != "":
+		return s.status, r.Headline
+	case s.status != harness.StatusValid:
+		return s.status, "Two checks of the same history contradict each other, which is a bug in Capsize"
+	case interrupted:
+		return harness.StatusUnknown, "Stopped early, without a violation in " + tests
+	case 2*r.Decided <= r.Tests:
+		return harness.StatusUnknown, fmt.Sprintf("No violation was found, but only %d of %s were decided", r.Decided, tests)
+	case s.faulty == 0:
+		return harness.StatusUnknown, "Too little was tested: after the calibration, no test with a fault was decided"
+	}
+	return harness.StatusValid, fmt.Sprintf("No violation in %s with %s", tests, reports.Plural(r.Coverage.Landed(), "fault"))
+}
+
+// advice returns what the user could add to search deeper.
+func (s *search) advice() (advice []string) {
+	add := func(applies bool, text string) {
+		if applies {
+			advice = append(advice, text)
+		}
+	}
+	r, described := &s.result, s.Plan.SystemFile != ""
+	add(s.faulty == 0 || r.Coverage.StatesBy(r.Spent*3/4) < r.Coverage.States*9/10,
+		"a longer --budget, because the last tests still reached new states")
+	add(!s.described.Durable && described, "`data` in the system file, if the nodes keep their data: without it no "+
+		"process is killed and no disk fails")
+	add(!s.described.Durable && !described, "--nemesis with kill, if the nodes keep their data: no process was killed")
+	add(len(s.system.Settings) == 0 && described,
+		"settings to `vary` in the system file, such as a low snapshot threshold or a short election timeout")
+	add(len(s.system.Settings) > 0 && r.Coverage.Snapshots == 0 && described,
+		"a lower snapshot threshold in `vary`, because no node logged a snapshot")
+	add(described && !s.IsSet("workload") && len(lists.Filter(s.system.Workloads, isTransactional)) == 0,
+		"`operations` in the system file, for workloads with lists, queues and transactions")
+	for _, need := range slices.Sorted(maps.Keys(s.coverage.needs)) {
+		add(described && need != "" && s.coverage.needs[need] == r.Tests && need != checkers.NeedAssertions,
+			"for further checks, "+need.Advice())
+	}
+	for _, group := range []string{"clock", "disk"} { // the others work on every cluster, or depend on the system
+		fault, _ := schedule.Named(group)
+		support := s.described.Survey.Support(fault.About(), fault.About().WithDefaults(nil))
+		add(!support.Works, fmt.Sprintf("a cluster with %s faults (checker doctor): %s", group, support.Why))
+	}
+	return advice
+}
+
+func isTransactional(workload string) bool {
+	return workload == "list-append" || workload == "list-transactions"
+}
+
+// shrinkConfidence is lower than that of checker shrink, since a search has little time for many cases.
+const shrinkConfidence = 0.75
+
+// shrinkAll repeats and shrinks the failures, each in an equal part of the time that is left. A failure that does not
+// happen again remains one, since its run has the evidence.
+func (s *search) shrinkAll(ctx context.Context) {
+	deadline := time.Now().Add(s.Shrink)
+	for i := range s.result.Failures {
+		f := &s.result.Failures[i]
+		budget := time.Until(deadline) / time.Duration(len(s.result.Failures)-i)
+		if budget <= 0 || ctx.Err() != nil {
+			return
+		}
+		s.progress.say("repeating and shrinking for up to %s: %s", budget.Round(time.Second), f.Title)
+		options := shrink.Options{
+			Confidence: shrinkConfidence, Budget: budget, Runs: s.Plan.Runs, Checker: f.Checker, Parallel: s.Parallel,
+		}
+		if slices.Contains(timedCheckers, f.Checker) {
+			options.Parallel = 1 // the load of other runs could make a smaller test fail
+		}
+		first := f.Run.Dir
+		f.Repeated = s.shrink(ctx, f, options)
+		others, _ := os.ReadDir(filepath.Dir(first)) // what remains only takes space
+		for _, other := range others {
+			dir := filepath.Join(filepath.Dir(first), other.Name())
+			if made, _ := harness.DirectoryTime(other.Name()); dir != first && dir != f.Run.Dir &&
+				!made.Before(s.started.Truncate(time.Second)) {
+				discard(dir)
+			}
+		}
+	}
+}
+
+// shrink replaces the run of a failure by the smallest one that fails, and says how the repetitions went.
+func (s *search) shrink(ctx context.Context, f *reports.Failure, options shrink.Options) string {
+	smallest, err := shrink.Run(ctx, harness.Directory(f.Run.Dir), options, s.progress)
+	if smallest == nil && ctx.Err() != nil {
+		return ""
+	}
+	if smallest == nil {
+		return reports.Lines(err.Error())
+	}
+	var o outcome
+	if o.judgement, o.run, err = harness.Redraw(harness.Directory(filepath.Dir(smallest.Report))); err != nil {
+		return reports.Lines(err.Error())
+	}
+	describe(f, &o)
+	f.Before, f.Shrunk = smallest.Before.String(), smallest.After.String()
+	return fmt.Sprintf("the smallest test failed in run %d, after %s in all", smallest.Runs,
+		reports.Plural(smallest.Trials, "run"))
+}
+
+// save writes the files of the search, and points runs/latest to the run that a person will look at first.
+func (s *search) save() error {
+	r := &s.result
+	if r.Latest = s.lastRun; len(r.Failures) > 0 {
+		r.Latest = r.Failures[0].Run.Dir
+	}
+	if r.Latest != "" {
+		rundir.LinkLatest(s.Plan.Runs, r.Latest)
+	}
+	for name, write := range map[string]func(io.Writer) error{
+		"junit.xml": r.WriteJUnit, "summary.md": r.WriteSummary,
+		"explore.json": func(w io.Writer) error { return json.NewEncoder(w).Encode(r) },
+	} {
+		var text bytes.Buffer
+		if err := errors.Join(write(&text), rundir.WriteFile(filepath.Join(r.Dir, name), text.Bytes())); err != nil {
+			return err
+		}
+	}
+	return nil
+}

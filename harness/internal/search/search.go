@@ -1,0 +1,261 @@
+// Package search looks for bugs in real runs without being told where they are. [Run] measures the system, runs the
+// tests that package explore draws for it, several at a time, and repeats and shrinks those that fail.
+//
+// The result is invalid only with a run that is invalid for a reason that the load of the machine does not explain, and
+// valid only if most tests were decided and a fault took effect. Only runs that a person may want to read are kept.
+package search
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"os"
+	"reflect"
+	"runtime"
+	"slices"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/build"
+	"github.com/capsize-raft/capsize/internal/explore"
+	"github.com/capsize-raft/capsize/internal/files"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
+	"github.com/capsize-raft/capsize/reports"
+)
+
+// Options configure a search.
+type Options struct {
+	// Plan names the system and the cluster. Its seed is that of the search.
+	Plan harness.Plan
+	// IsSet reports whether a key of the plan has the same value in every test. Nil: those that are not the default.
+	IsSet func(key string) bool
+
+	Budget   time.Duration // for the calibration and the tests; building the system does not count
+	Shrink   time.Duration // for repeating and shrinking all failures, after the budget; 0: they are only reported
+	Parallel int           // concurrent tests; 0: one for each processor
+	Collect  bool          // continue after a violation
+	By       []string      // checkers whose violations count; empty: all
+
+	// Shard, from 1, selects one of Shards disjoint sequences of tests of the same seed. Zero is the only one.
+	Shard, Shards int
+
+	Out      io.Writer // for progress; nil: none
+	Terminal bool      // Out can replace a line
+}
+
+// search is a search in progress.
+type search struct {
+	Options
+	described harness.Description
+	started   time.Time
+	stalls    *stallMeter
+	progress  *progress
+	stop      context.CancelFunc // ends the tests
+
+	mu       sync.Mutex // guards the fields below
+	result   reports.Exploration
+	system   explore.System
+	next     uint64 // number of tests that were drawn
+	coverage *coverage
+	suspects []*outcome    // violations that the load of the machine may explain, one of each kind
+	testing  time.Duration // of all tests: from the first operation to the last final read
+	outside  time.Duration // the rest of their time: starting, stopping and judging
+	faulty   int           // decided tests after the calibration in which a fault took effect, or none was wanted
+	status   harness.Status
+	worked   harness.Plan // the largest values with which a test was decided
+	lastRun  string       // directory of the last run that was kept
+}
+
+// Run searches until a violation is found, the budget is used up or ctx ends, and writes the result to a new directory
+// in <runs>/explore. An error means that the search could not begin or could not be recorded.
+func Run(ctx context.Context, o Options) (*reports.Exploration, error) {
+	s, err := open(ctx, o)
+	if err != nil {
+		return nil, err
+	}
+	ctx = build.WithInstalled(ctx) // Describe has run the install command, which concurrent runs must not repeat
+	defer s.stalls.start()()
+	stopProgress := s.progress.start(s.state)
+	err = s.search(ctx)
+	stopProgress()
+	s.result.Spent = time.Since(s.started)
+	if err == nil {
+		err = s.confirm(ctx)
+	}
+	if err != nil {
+		return nil, errors.Join(err, os.RemoveAll(s.result.Dir))
+	}
+	s.conclude(ctx.Err() != nil)
+	if err := s.save(); err != nil { // before shrinking, which a CI job may not wait for
+		return nil, err
+	}
+	s.shrinkAll(ctx)
+	return &s.result, s.save()
+}
+
+// open builds the system and creates the directory of the search.
+func open(ctx context.Context, o Options) (s *search, err error) {
+	if o.IsSet == nil {
+		o.IsSet = changedKeys(o.Plan)
+	}
+	o.Plan.Seed, o.Shard, o.Shards = cmp.Or(o.Plan.Seed, harness.NewSeed()), max(1, o.Shard), max(1, o.Shards)
+	if o.Parallel = cmp.Or(o.Parallel, processors()); o.Plan.Cluster == "ssh" || o.Plan.BasePort != 0 {
+		o.Parallel = 1 // the tests share the hosts or the ports
+	}
+	s = &search{
+		Options: o, stalls: new(stallMeter), coverage: newCoverage(),
+		progress: &progress{out: cmp.Or[io.Writer](o.Out, io.Discard), terminal: o.Terminal},
+	}
+	if s.described, err = harness.Describe(ctx, o.Plan); err != nil {
+		return nil, err
+	}
+	if s.system, err = o.Plan.Space(); err != nil {
+		return nil, err
+	}
+	s.Plan.Name = cmp.Or(o.Plan.Name, "explore-"+s.described.Name)
+	s.started = time.Now()
+	s.result = reports.Exploration{
+		Name: s.Plan.Name, System: s.described.Name, Started: s.started, Seed: o.Plan.Seed, Budget: o.Budget,
+		Parallel: o.Parallel,
+	}
+	if o.Shards > 1 {
+		s.result.Shard = fmt.Sprintf("%d/%d", o.Shard, o.Shards)
+	}
+	s.result.Dir, err = harness.NewTimeDirectory(o.Plan.Runs, "explore", s.started)
+	return s, err
+}
+
+// memoryPerTest is an estimate for seven nodes, their agents, and the history of a short test.
+const memoryPerTest = 1 << 30
+
+// processors returns how many tests this machine can run at the same time.
+func processors() int {
+	var kib int64
+	if _, err := fmt.Sscanf(files.ReadField("/proc/meminfo", "MemAvailable", ":"), "%d kB", &kib); err != nil {
+		return runtime.GOMAXPROCS(0)
+	}
+	return max(1, min(runtime.GOMAXPROCS(0), int(kib<<10/memoryPerTest)))
+}
+
+// changedKeys returns a function that reports whether a key of the plan has another value than by default.
+func changedKeys(plan harness.Plan) func(key string) bool {
+	changed, usual := make(map[string]bool), reflect.ValueOf(harness.DefaultPlan())
+	for field, value := range reflect.ValueOf(plan).Fields() {
+		changed[field.Tag.Get("yaml")] = fmt.Sprint(value) != fmt.Sprint(usual.FieldByIndex(field.Index))
+	}
+	return func(key string) bool { return changed[key] }
+}
+
+// search calibrates, and runs tests until the budget is used up. A test that is active then ends early, and is judged.
+func (s *search) search(ctx context.Context) error {
+	s.progress.say("exploring %s for %s, seed %d, %s at a time", s.described.Name, s.Budget, s.Plan.Seed,
+		reports.Plural(s.Parallel, "test"))
+	ctx, s.stop = context.WithCancel(ctx)
+	defer s.stop()
+	if err := s.calibrate(ctx); err != nil {
+		return err
+	}
+	defer time.AfterFunc(s.left(), s.stop).Stop()
+	workers, ctx := errgroup.WithContext(ctx)
+	for range s.Parallel {
+		workers.Go(func() error {
+			for ctx.Err() == nil && s.left() > s.meanOutside()+time.Second {
+				plan, faults, err := s.draw()
+				if err != nil {
+					return err
+				}
+				tested, err := s.test(ctx, plan, faults)
+				if err != nil {
+					return err
+				}
+				s.record(tested, true)
+			}
+			return nil
+		})
+	}
+	return workers.Wait()
+}
+
+func (s *search) left() time.Duration { return s.Budget - time.Since(s.started) }
+
+// meanOutside returns how long it takes to start, stop and judge a test.
+func (s *search) meanOutside() time.Duration {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.outside / time.Duration(max(1, s.result.Tests))
+}
+
+const (
+	minLength = 4 * time.Second // of a test, so that it has several faults
+	// maxRejected is how many drawn plans in a row may be invalid, as are those with more nodes than a system file has.
+	maxRejected = 100
+)
+
+// draw returns the next test of this shard.
+func (s *search) draw() (plan harness.Plan, faults schedule.Schedule, err error) {
+	outside := s.meanOutside()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	system := s.system
+	system.Events = s.coverage.events()
+	// Many short tests find more than a few long ones, but starting and judging must stay below a fifth of the time.
+	shortest := max(4*outside, minLength)
+	longest := max(shortest, min(s.Budget/4, s.left()), 4*system.Election)
+	for range maxRejected {
+		seed := s.nextSeed()
+		system.Length = 0 // it depends on the drawn settings
+		plan, faults = s.Plan.Draw(seed, system, s.IsSet)
+		if plan.TimeLimit < shortest || plan.TimeLimit > longest {
+			system.Length = min(max(plan.TimeLimit, shortest), longest)
+			plan, faults = s.Plan.Draw(seed, system, s.IsSet)
+		}
+		checked := plan
+		if len(faults.Steps) > 0 { // they are not in a file yet
+			checked.Nemesis, checked.UpgradeTo = []string{"none"}, ""
+		}
+		if err = checked.Validate(); err == nil {
+			break
+		}
+	}
+	return plan, faults, err
+}
+
+// nextSeed returns the seed of the next test of this shard. The seeds of a search are consecutive, and begin at a
+// random number so that searches with similar seeds share no tests.
+func (s *search) nextSeed() uint64 {
+	s.next++
+	return rand.New(rand.NewPCG(s.Plan.Seed, 0)).Uint64N(1<<31) + s.next*uint64(s.Shards) + uint64(s.Shard)
+}
+
+// narrow keeps later tests from using a value with which the system did not work at all, if that is beyond the values
+// with which it has worked. Many systems cannot run as a single node, or refuse large requests.
+func (s *search) narrow(o *outcome) {
+	plan := &o.plan
+	switch {
+	case o.decided():
+		s.worked.Nodes, s.worked.ValueSize = max(s.worked.Nodes, plan.Nodes), max(s.worked.ValueSize, plan.ValueSize)
+	case o.stalled || o.interrupted:
+	case !o.began() && plan.Nodes < calibrationNodes && !s.IsSet("nodes"):
+		s.system.MinNodes = max(s.system.MinNodes, plan.Nodes+1)
+		s.note("the system did not start with %s, so later tests had more", reports.Plural(plan.Nodes, "node"))
+	case !o.began() && plan.Nodes > s.worked.Nodes && !s.IsSet("nodes"):
+		s.system.MaxNodes = min(cmp.Or(s.system.MaxNodes, plan.Nodes), plan.Nodes-1)
+		s.note("the system did not start with %d nodes, so later tests had fewer", plan.Nodes)
+	case o.began() && plan.ValueSize > s.worked.ValueSize && !s.IsSet("value-size"):
+		s.system.MaxValueSize = min(s.system.MaxValueSize, int64(max(plan.ValueSize/4, s.worked.ValueSize)))
+		s.note("a test with values of %s was not decided, so later tests had smaller ones", plan.ValueSize)
+	}
+}
+
+// note adds a remark to the result, once.
+func (s *search) note(format string, args ...any) {
+	if text := fmt.Sprintf(format, args...); !slices.Contains(s.result.Notes, text) {
+		s.result.Notes = append(s.result.Notes, text)
+	}
+}

@@ -1,0 +1,271 @@
+package reports
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+)
+
+// Exploration is the result of checker explore: explore.json, and the input of its other reports.
+type Exploration struct {
+	Verdict  string `json:"verdict"`
+	Status   int    `json:"status"` // exit status
+	Headline string `json:"headline"`
+
+	Name     string        `json:"name"`
+	System   string        `json:"system"`
+	Seed     uint64        `json:"seed"`
+	Shard    string        `json:"shard,omitempty"` // "2/4"
+	Started  time.Time     `json:"started"`
+	Budget   time.Duration `json:"budget"`
+	Spent    time.Duration `json:"spent"`    // until the last test had ended
+	Parallel int           `json:"parallel"` // concurrent tests
+	Dir      string        `json:"dir"`      // of its files
+	Latest   string        `json:"latest"`   // directory of the first failure's run, or of another run
+
+	Tests   int     `json:"tests"`   // with those of the calibration
+	Decided int     `json:"decided"` // of them: valid or invalid
+	Outside float64 `json:"outside"` // share of their time for starting, stopping and judging
+
+	Calibration *Calibration `json:"calibration,omitempty"` // nil: the search ended before that
+	Failures    []Failure    `json:"failures,omitempty"`
+	Undecided   []Undecided  `json:"undecided,omitempty"`
+	Coverage    Coverage     `json:"coverage"`
+	Notes       []string     `json:"notes,omitempty"`
+	Advice      []string     `json:"advice,omitempty"` // what the user could add to search deeper
+}
+
+// Calibration is what an exploration has measured before its tests.
+type Calibration struct {
+	Election   time.Duration `json:"election"` // from the loss of the leader until the others serve; 0: not measured
+	Latency    time.Duration `json:"latency"`  // median
+	LatencyP99 time.Duration `json:"latencyP99"`
+	Throughput float64       `json:"throughput"` // operations per second
+	Start      time.Duration `json:"start"`      // to start, stop and judge a run
+	Durable    bool          `json:"durable"`    // the system claims to keep its data when a process ends
+}
+
+func (c Calibration) String() string {
+	text := "election not measured"
+	if c.Election > 0 {
+		text = "election " + duration(c.Election)
+	}
+	text += fmt.Sprintf(", latency %s, %.0f operations/s", duration(c.Latency), c.Throughput)
+	if !c.Durable {
+		text += ", no durable data"
+	}
+	return text
+}
+
+// Failure is a kind of violation that an exploration has found, with the smallest run that shows it.
+type Failure struct {
+	Kind     string        `json:"kind"`
+	Checker  string        `json:"checker"`
+	Title    string        `json:"title"`
+	Headline string        `json:"headline"`
+	Tests    int           `json:"tests"` // that failed in this way
+	After    time.Duration `json:"after"` // when the first of them had its verdict
+	First    string        `json:"first"` // its report
+	Report   string        `json:"report"`
+	Command  string        `json:"command"`            // that repeats the run of Report
+	Repeated string        `json:"repeated,omitempty"` // how the repetitions went; empty: there were none
+	Before   string        `json:"before,omitempty"`   // size of the first test; empty: it did not fail again
+	Shrunk   string        `json:"shrunk,omitempty"`   // size of the smallest test
+	Run      *Run          `json:"-"`
+}
+
+// Undecided counts the tests of an exploration that have no result for the same reason.
+type Undecided struct {
+	Reason  string `json:"reason"` // a checker, or a kind of failure of the harness
+	Tests   int    `json:"tests"`
+	Example string `json:"example"` // what the first of them says
+	Report  string `json:"report"`  // of the first
+}
+
+// Coverage is what the tests of an exploration have reached.
+type Coverage struct {
+	Operations int            `json:"operations"` // that succeeded
+	Workloads  map[string]int `json:"workloads"`  // tests, by workload
+	Nodes      []int          `json:"nodes"`      // sizes of the clusters
+	Faults     map[string]int `json:"faults"`     // that took effect, by name
+	Triggered  int            `json:"triggered"`  // faults that began at a log line or a role change
+	Elections  int            `json:"elections"`
+	Snapshots  int            `json:"snapshots"` // log lines that mention one, except routine ones
+	Templates  int            `json:"templates"` // kinds of log lines
+	States     int            `json:"states"`    // distinct abstract states of the cluster
+	Growth     []StatesAt     `json:"growth"`    // each time that their number grew
+}
+
+// StatesAt is the number of distinct states at a time of an exploration.
+type StatesAt struct {
+	At     time.Duration `json:"at"`
+	States int           `json:"states"`
+}
+
+// Landed returns the number of faults that took effect.
+func (c Coverage) Landed() (sum int) {
+	for _, count := range c.Faults {
+		sum += count
+	}
+	return sum
+}
+
+// StatesBy returns the number of distinct states until a time.
+func (c Coverage) StatesBy(at time.Duration) (states int) {
+	for _, point := range c.Growth {
+		if point.At <= at {
+			states = point.States
+		}
+	}
+	return states
+}
+
+// byCount lists names with their counts, the largest first.
+func byCount(counts map[string]int) string {
+	names := slices.SortedFunc(maps.Keys(counts), func(a, b string) int {
+		return cmp.Or(counts[b]-counts[a], strings.Compare(a, b))
+	})
+	for i, name := range names {
+		names[i] = fmt.Sprintf("%s %d", name, counts[name])
+	}
+	return cmp.Or(strings.Join(names, ", "), "none")
+}
+
+// covered returns what the tests have reached, why some have no result, and how to search deeper.
+func (e *Exploration) covered() []Field {
+	c := e.Coverage
+	fields := []Field{{"tests", fmt.Sprintf("%d in %s, %d decided; %.0f %% of their time was for starting, stopping and "+
+		"judging", e.Tests, duration(e.Spent), e.Decided, 100*e.Outside)}}
+	if e.Calibration != nil {
+		var growth []string
+		for quarter := range time.Duration(4) {
+			growth = append(growth, grouped(c.StatesBy((e.Spent*(quarter+1))/4+time.Millisecond)))
+		}
+		fields = append(fields, []Field{
+			{"system", e.Calibration.String()},
+			{"clients", fmt.Sprintf("%s succeeded, on %s nodes; tests by workload: %s", plural(c.Operations, "operation"),
+				strings.ReplaceAll(strings.Trim(fmt.Sprint(c.Nodes), "[]"), " ", ", "), byCount(c.Workloads))},
+			{"faults", fmt.Sprintf("%s; %d began at a log line or a role change", byCount(c.Faults), c.Triggered)},
+			{"events", fmt.Sprintf("%s, %s about snapshots, %s of log lines", plural(c.Elections, "election"),
+				plural(c.Snapshots, "log line"), plural(c.Templates, "kind"))},
+			{"states", "distinct states of the cluster after each quarter of the time: " + strings.Join(growth, ", ")},
+		}...)
+	}
+	for _, u := range e.Undecided {
+		fields = append(fields, Field{"unknown", fmt.Sprintf("%s (%s): %s\n%s", plural(u.Tests, "test"), u.Reason,
+			short(oneLine(u.Example), 300), u.Report)})
+	}
+	for _, note := range e.Notes {
+		fields = append(fields, Field{"note", note})
+	}
+	for _, advice := range e.Advice {
+		fields = append(fields, Field{"add", advice})
+	}
+	return append(fields, Field{"seed", strings.TrimSpace(fmt.Sprint(e.Seed, " ", e.Shard))})
+}
+
+// details returns how a failure was found and shrunk.
+func (f *Failure) details() []Field {
+	fields := []Field{{"found", fmt.Sprintf("after %s, by %s, in %s", duration(f.After), f.Checker, plural(f.Tests, "test"))}}
+	if f.Shrunk != "" {
+		fields = append(fields, Field{"before", f.Before}, Field{"after", f.Shrunk})
+	}
+	if f.Repeated != "" {
+		fields = append(fields, Field{"again", f.Repeated})
+	}
+	return fields
+}
+
+// WriteText writes the result for a terminal, what matters most last.
+func (e *Exploration) WriteText(w io.Writer, colour bool) error {
+	t := &terminal{colour: colour}
+	items := func(fields []Field) {
+		for _, field := range fields {
+			t.item(field.Key, field.Value)
+		}
+	}
+	t.line("")
+	items(append(e.covered(), Field{"results", e.Dir}))
+	t.line("\n%s  %s", t.paint(colourOf(e.Verdict), strings.ToUpper(e.Verdict)), printable(e.Headline))
+	for i, f := range e.Failures {
+		t.line("\n%d. %s", i+1, t.paint(red, printable(oneLine(f.Title))))
+		items(slices.Concat([]Field{{"what", f.Headline}}, f.details(), []Field{{"report", f.Report}, {"rerun", f.Command}}))
+	}
+	_, err := io.WriteString(w, t.String())
+	return err
+}
+
+// WriteSummary writes the result in Markdown, with the summary of each failure's run.
+func (e *Exploration) WriteSummary(w io.Writer) error {
+	var b strings.Builder
+	list := func(fields []Field) {
+		for _, field := range fields {
+			fmt.Fprintf(&b, "- %s: %s\n", field.Key, markdown(field.Value, 1000))
+		}
+		b.WriteString("\n")
+	}
+	fmt.Fprintf(&b, "## %s %s: %s\n\n**%s**\n\n", sign(e.Verdict), strings.ToUpper(e.Verdict), markdown(e.Name, 100),
+		markdown(e.Headline, 1000))
+	for i, f := range e.Failures {
+		fmt.Fprintf(&b, "%d. **%s**\n", i+1, markdown(f.Title, 200))
+	}
+	b.WriteString("\n")
+	list(e.covered())
+	for _, f := range e.Failures {
+		if err := WriteSummary(&b, f.Run); err != nil {
+			return err
+		}
+		b.WriteString("\n")
+		list(f.details())
+	}
+	_, err := io.WriteString(w, b.String())
+	return err
+}
+
+// WriteAnnotations writes a workflow command of GitHub Actions for each failure, or for another result than valid.
+func (e *Exploration) WriteAnnotations(w io.Writer) error {
+	var b annotations
+	for _, f := range e.Failures {
+		b.add("error", e.Name+": "+f.Title, f.Headline, "rerun: "+f.Command)
+	}
+	if len(e.Failures) == 0 && e.Status != 0 {
+		b.add("error", e.Name, e.Headline)
+	}
+	_, err := io.WriteString(w, b.String())
+	return err
+}
+
+// WriteJUnit writes one test suite. It has a case for the search as a whole, and one for each kind of failure, whose
+// name is the same in every search.
+func (e *Exploration) WriteJUnit(w io.Writer) error {
+	var text strings.Builder
+	if err := e.WriteText(&text, false); err != nil {
+		return err
+	}
+	suite := testsuite{
+		Package: "capsize", Name: xmlToken(e.Name), Host: "localhost", Time: xmlSeconds(e.Spent),
+		Timestamp: e.Started.UTC().Format("2006-01-02T15:04:05"), Out: xmlText(text.String()),
+		Properties: []property{{"verdict", e.Verdict}, {"system", xmlText(e.System)}, {"seed", fmt.Sprint(e.Seed)}},
+		Tests:      1 + len(e.Failures),
+	}
+	class := "capsize." + strings.ReplaceAll(suite.Name, ".", "_")
+	whole := testcase{Class: class, Name: "explore", Time: suite.Time}
+	if what := (&trouble{xmlToken(e.Headline), e.Verdict, suite.Out}); len(e.Failures) > 0 {
+		whole.Failure, suite.Failures = what, suite.Tests
+	} else if e.Status != 0 {
+		whole.Error, suite.Errors = what, 1
+	}
+	suite.Cases = []testcase{whole}
+	for _, f := range e.Failures {
+		details := fmt.Sprintf("%s\n\nrerun: %s\n\nreport: %s", f.Headline, f.Command, f.Run.Job.where(f.Report))
+		suite.Cases = append(suite.Cases, testcase{
+			Class: class, Name: xmlToken(f.Kind), Time: xmlSeconds(f.After),
+			Failure: &trouble{xmlToken(f.Title), e.Verdict, xmlText(details)},
+		})
+	}
+	return writeSuites(w, []testsuite{suite})
+}
