@@ -35,7 +35,7 @@ var mayImport = map[string][]string{
 	"cmd/maelstrom-bridge":     {"programs"},
 	"programs":                 {"nemesis/agent", "raftnode", "systems/maelstrom/bridge"},
 	"harness":                  {"internal/mask", "simulation/reference", "internal/explore", "raftnode/kv", "internal/verdict", "internal/rundir", "internal/clientloop", "internal/minimize", "internal/build", "internal/cleanup", "internal/historyfile", "internal/export", "mistakes", "reports", "programs", "checkers", "workloads", "nemesis", "systems", "clusters", "histories"},
-	"simulation":               {"internal/verdict", "internal/rundir", "internal/clientloop", "internal/minimize", "raftnode", "reports", "checkers", "workloads", "nemesis/builtin", "nemesis/schedule", "systems", "clusters", "histories"},
+	"simulation":               {"internal/overlay", "internal/verdict", "internal/rundir", "internal/clientloop", "internal/minimize", "raftnode", "reports", "checkers", "workloads", "nemesis/builtin", "nemesis/schedule", "systems", "clusters", "histories"},
 	"simulation/faults":        {"nemesis/builtin", "nemesis/schedule", "clusters", "histories"},
 	"simulation/reference":     {"simulation/faults", "internal/clientloop", "internal/refclient", "raftnode", "checkers", "workloads", "nemesis/builtin", "nemesis/schedule", "clusters", "histories"},
 	"internal/verdict":         {"internal/rundir", "reports", "checkers", "nemesis/schedule", "histories"},
@@ -49,6 +49,7 @@ var mayImport = map[string][]string{
 	"internal/build":           {"systems", "clusters"},
 	"internal/cleanup":         {"internal/build", "internal/rundir", "clusters"},
 	"internal/refclient":       {"raftnode/kv", "histories"},
+	"internal/overlay":         {},
 	"internal/mask":            {},
 	"reports":                  {"internal/mask", "checkers", "histories"},
 	"checkers":                 {"histories"},
@@ -83,7 +84,7 @@ var mayImport = map[string][]string{
 }
 
 // leaves are packages that import nothing of Capsize, and that every directory may import.
-var leaves = []string{"internal/answers", "internal/secrets", "internal/faultspec", "internal/files", "internal/lists", "internal/payload", "internal/platform", "internal/procstat", "internal/self", "internal/wait", "internal/zstdframe"}
+var leaves = []string{"internal/answers", "internal/secrets", "internal/faultspec", "internal/files", "internal/hooks", "internal/lists", "internal/payload", "internal/platform", "internal/procstat", "internal/self", "internal/wait", "internal/zstdframe"}
 
 const module = "github.com/capsize-raft/capsize/"
 

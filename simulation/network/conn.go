@@ -10,6 +10,8 @@ import (
 	"sync"
 	"syscall"
 	"time"
+
+	"github.com/capsize-raft/capsize/internal/hooks"
 )
 
 // stream is one direction of a connection. The network's lock guards it.
@@ -196,6 +198,7 @@ var _ net.Conn = (*endpoint)(nil)
 
 // Read waits for data.
 func (c *endpoint) Read(b []byte) (int, error) {
+	defer hooks.Leave().Enter()
 	n, err := c.read(b)
 	c.process.Pass()
 	if err != nil && !errors.Is(err, io.EOF) {
@@ -246,6 +249,7 @@ func (c *endpoint) over(now, limit time.Time) error {
 // Write returns when the data is on its way. It waits while the receiver does not read, and at a cut link when as much
 // is on its way as the window of TCP allows.
 func (c *endpoint) Write(b []byte) (int, error) {
+	defer hooks.Leave().Enter()
 	c.process.Pass()
 	n, err := c.write(b)
 	if err != nil {
@@ -279,6 +283,7 @@ func (c *endpoint) write(b []byte) (sent int, err error) {
 
 // CloseWrite ends what this side sends; it can still read.
 func (c *endpoint) CloseWrite() error {
+	defer hooks.Leave().Enter()
 	c.process.network.mu.Lock()
 	defer c.process.network.mu.Unlock()
 	c.out.finish(time.Now())
@@ -288,6 +293,7 @@ func (c *endpoint) CloseWrite() error {
 // Close closes the connection. Data that was written still arrives, unless there is data that this side has not read:
 // then the other side gets a reset.
 func (c *endpoint) Close() error {
+	defer hooks.Leave().Enter()
 	c.process.network.mu.Lock()
 	defer c.process.network.mu.Unlock()
 	c.close()
@@ -336,6 +342,8 @@ func (c *endpoint) SetReadDeadline(t time.Time) error { return c.setLimits(t, &c
 func (c *endpoint) SetWriteDeadline(t time.Time) error { return c.setLimits(t, &c.writeLimit) }
 
 func (c *endpoint) setLimits(t time.Time, limits ...*time.Time) error {
+	t = hooks.TrueTime(t)
+	defer hooks.Leave().Enter()
 	c.process.network.mu.Lock()
 	defer c.process.network.mu.Unlock()
 	if c.closed {

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/faultspec"
+	"github.com/capsize-raft/capsize/internal/hooks"
 )
 
 // Process is a program that runs on a host, from its start until [Process.Kill]. Its methods can be called
@@ -110,6 +111,7 @@ func (p *Process) kill() {
 
 // Listen listens at a port of the host, which can be any text; empty: the address is the name of the host.
 func (p *Process) Listen(port string) (*Listener, error) {
+	defer hooks.Leave().Enter()
 	address := p.host
 	if port != "" {
 		address += ":" + port
@@ -144,6 +146,7 @@ func (p *Process) DialTimeout(address string, timeout time.Duration) (net.Conn, 
 // DialContext connects to an address, like the method of net.Dialer. The attempt is repeated while the host does not
 // answer.
 func (p *Process) DialContext(ctx context.Context, network, address string) (net.Conn, error) {
+	defer hooks.Leave().Enter()
 	p.Pass()
 	if !strings.HasPrefix(network, "tcp") {
 		return nil, dialError(p.host, address, net.UnknownNetworkError(network))
@@ -262,6 +265,7 @@ var _ net.Listener = (*Listener)(nil)
 
 // Accept returns the next connection.
 func (l *Listener) Accept() (net.Conn, error) {
+	defer hooks.Leave().Enter()
 	conn, killed, err := l.next()
 	l.process.Pass()
 	if killed {
@@ -289,6 +293,7 @@ func (l *Listener) next() (conn *endpoint, killed bool, err error) {
 
 // Close stops listening, and closes the connections that were not accepted.
 func (l *Listener) Close() error {
+	defer hooks.Leave().Enter()
 	l.process.network.mu.Lock()
 	defer l.process.network.mu.Unlock()
 	l.close()

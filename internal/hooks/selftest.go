@@ -1,0 +1,87 @@
+package hooks
+
+import (
+	"errors"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+// SelfTest proves that the hooks work. If virtual time stands still in it, it does not return, so the caller needs a
+// timeout.
+func SelfTest() (err error) {
+	if !Installed() {
+		return errors.New("the program has no hooks for virtual time")
+	}
+	for name, works := range map[string]func(*Process) bool{
+		"inheritance": inherits, "locks": waitsForLocks, "busy loops": spins, "pauses and kills": stops, "clocks": drifts,
+	} {
+		Run(func() {
+			p := NewProcess("self-test", "value")
+			defer p.Kill()
+			if !works(p) {
+				err = fmt.Errorf("the hooks for virtual time fail their self-test of %s", name)
+			}
+		})
+	}
+	return err
+}
+
+func inherits(p *Process) bool {
+	values := make(chan any, 1)
+	p.Go(func() { go time.AfterFunc(time.Second, func() { values <- Current() }) })
+	return <-values == "value" && Current() == nil
+}
+
+// waitsForLocks also needs the kill to release the lock.
+func waitsForLocks(p *Process) bool {
+	var lock sync.Mutex
+	p.Go(func() { lock.Lock(); lock.Lock() })
+	time.Sleep(2 * deadlockAge)
+	found := p.Deadlock() != ""
+	p.Kill()
+	time.Sleep(time.Second)
+	return found && lock.TryLock()
+}
+
+func spins(p *Process) bool {
+	done := make(chan bool)
+	p.Go(func() {
+		for end := time.Now().Add(time.Millisecond); time.Now().Before(end); {
+			continue
+		}
+		done <- true
+	})
+	return <-done
+}
+
+func stops(p *Process) bool {
+	var ticks atomic.Int32
+	p.Go(func() {
+		defer ticks.Add(100)
+		for range time.Tick(2 * time.Second) {
+			ticks.Add(1)
+		}
+	})
+	after := func(change func(), seconds time.Duration) int32 {
+		change()
+		time.Sleep(seconds * time.Second)
+		return ticks.Load()
+	}
+	return after(p.Resume, 3) == 1 && after(p.Pause, 2) == 1 && after(p.Resume, 2) == 3 && after(p.Kill, 10) == 3
+}
+
+// drifts halves the rate in the middle of a sleep.
+func drifts(p *Process) bool {
+	began, measured := time.Now(), make(chan time.Duration)
+	p.Go(func() {
+		began := time.Now()
+		time.Sleep(2 * time.Second)
+		measured <- time.Since(began)
+	})
+	time.Sleep(time.Second)
+	p.SetClock(Clock{Rate: 0.5, WallRate: 1, WallOffset: time.Hour})
+	return (<-measured).Round(time.Millisecond) == 2*time.Second &&
+		time.Since(began).Round(time.Millisecond) == 3*time.Second
+}

@@ -1,0 +1,133 @@
+package hooks
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"runtime"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// goroutine is a goroutine of a bubble, as the runtime prints it.
+type goroutine struct {
+	id, bubble uint64
+	state      string // such as "sync.Mutex.Lock (durable)"
+	node       string // such as "node n1" or "killed node n1"
+	stack      string // with its first line
+}
+
+var (
+	header = regexp.MustCompile(`^goroutine (\d+) [^\[]*\[([^,\]]+).*, synctest bubble (\d+)(?:, ((?:\w+ )?node [^ \]]+))?`)
+	// varying matches what differs between goroutines that are at the same place.
+	varying = regexp.MustCompile(`(?m)goroutine \d+|\([^()]*\)$`)
+)
+
+// goroutinesIn returns those of the newest bubble in a dump of all stacks.
+func goroutinesIn(dump string) []goroutine {
+	var all []goroutine
+	var newest uint64
+	for stack := range strings.SplitSeq(dump, "\n\n") {
+		if found := header.FindStringSubmatch(stack); found != nil {
+			id, _ := strconv.ParseUint(found[1], 10, 64)     // it has only digits
+			bubble, _ := strconv.ParseUint(found[3], 10, 64) // likewise
+			all, newest = append(all, goroutine{id, bubble, found[2], found[4], strings.TrimSpace(stack)}), max(newest, bubble)
+		}
+	}
+	return slices.DeleteFunc(all, func(g goroutine) bool {
+		return g.bubble != newest || strings.HasPrefix(g.node, "killed") && !g.stopsTime()
+	})
+}
+
+func dump() string {
+	for size := 1 << 20; ; size *= 4 {
+		buffer := make([]byte, size)
+		if n := runtime.Stack(buffer, true); n < size {
+			return string(buffer[:n])
+		}
+	}
+}
+
+func (g goroutine) stopsTime() bool { return !strings.Contains(g.state, "(durable)") }
+
+// rank orders goroutines by how likely they are the reason why nothing happens.
+func (g goroutine) rank() int {
+	switch {
+	case g.stopsTime():
+		return 0
+	case strings.Contains(g.stack, "network.(*Process).Pass("): // it is paused, perhaps with a lock
+		return 1
+	case strings.Contains(g.state, "Mutex"):
+		return 2
+	case strings.HasPrefix(g.state, "chan send"):
+		return 3
+	}
+	return 4
+}
+
+func byRank(a, b goroutine) int { return cmp.Or(a.rank()-b.rank(), cmp.Compare(a.id, b.id)) }
+
+// format returns the stacks by rank. Of several goroutines at the same place it shows one.
+func format(goroutines []goroutine) string {
+	slices.SortFunc(goroutines, byRank)
+	var stacks []string
+	var others []int
+	places := make(map[string]int)
+	for _, g := range goroutines {
+		place := varying.ReplaceAllString(g.stack, "")
+		if i, seen := places[place]; seen {
+			others[i]++
+		} else {
+			places[place], stacks, others = len(stacks), append(stacks, g.stack), append(others, 0)
+		}
+	}
+	for i, count := range others {
+		if count > 0 {
+			stacks[i] += fmt.Sprintf("\n(and %d more at this place)", count)
+		}
+	}
+	return strings.Join(stacks, "\n\n")
+}
+
+// Stacks returns the stacks of the blocked goroutines of the newest bubble, first those that wait for a lock. With the
+// hooks these are the goroutines of the processes that were not killed.
+func Stacks() string {
+	return format(slices.DeleteFunc(goroutinesIn(dump()), func(g goroutine) bool {
+		return strings.HasPrefix(g.state, "run") || Installed() && g.node == ""
+	}))
+}
+
+// Responsible returns the stacks of the newest bubble in a dump of the runtime, first those that stop virtual time.
+func Responsible(dump string) string { return format(goroutinesIn(dump)) }
+
+// deadlockAge is how long all goroutines of a deadlock have waited.
+const deadlockAge = time.Second
+
+// Deadlock returns the stacks of goroutines of the process that wait for each other's locks, or for a lock whose holder
+// has ended. It returns nothing if there are none, or if the program may unlock in another goroutine than it locks.
+func (p *Process) Deadlock() string {
+	if p == nil {
+		return ""
+	}
+	waits := p.runtime.Waits(int64(deadlockAge))
+	deadlocked := make(map[uint64]bool)
+	for id, holders := range waits {
+		reached := slices.Clone(holders)
+		for i := 0; i < len(reached); i++ {
+			for _, next := range waits[reached[i]] {
+				if !slices.Contains(reached, next) {
+					reached = append(reached, next)
+				}
+			}
+		}
+		if slices.Contains(reached, id) {
+			deadlocked[id] = true
+		}
+	}
+	if len(deadlocked) == 0 {
+		return ""
+	}
+	return format(slices.DeleteFunc(goroutinesIn(dump()), func(g goroutine) bool { return !deadlocked[g.id] }))
+}

@@ -1,0 +1,190 @@
+package runtime
+
+// This file adds processes to a bubble of synctest: sets of goroutines that have one clock, and that are paused and
+// killed together. Package hooks is its interface. While a process exists there is only one P, so code that cannot be
+// preempted needs no lock.
+
+import "unsafe"
+
+// capsize is the state of the one bubble that has processes.
+var capsize struct {
+	held   []capsizeHeld // in the order in which they were locked
+	timers []*timer      // of processes; some have expired
+	// handedOver is set when a goroutine has unlocked what another one had locked. In such a program a cycle of locks
+	// does not prove a deadlock.
+	handedOver bool
+	spinning   bool // a busy loop was found that only preemption interrupts
+}
+
+type capsizeProcess struct {
+	name           string
+	value          any
+	paused, killed bool
+	waiting        gQueue // for the end of the pause
+	wall, mono     capsizeClock
+}
+
+// capsizeG is what a goroutine has in addition.
+type capsizeG struct {
+	process *capsizeProcess // which it inherits
+	outside bool            // it runs code of the simulator
+
+	wants      CapsizeLock
+	wantsSince int64
+
+	capsizeSpin
+}
+
+//go:nosplit
+func (s *capsizeG) current() *capsizeProcess {
+	if s.outside {
+		return nil
+	}
+	return s.process
+}
+
+// CapsizeValue returns the value of the calling goroutine's process, or nil.
+//
+//go:nosplit
+func CapsizeValue() any {
+	if p := getg().capsize.current(); p != nil {
+		return p.value
+	}
+	return nil
+}
+
+// These are methods of an exported type so that package hooks finds them by a type assertion, and thus compiles
+// without the overlay too.
+
+func (*Frames) CapsizeValue() any   { return CapsizeValue() }
+func (*Frames) CapsizeRun(f func()) { synctestRun(f) }
+func (*Frames) CapsizeWait()        { synctestWait() }
+
+func (*Frames) CapsizeProcess(name string, value any) any {
+	if gomaxprocs != 1 {
+		panic("a simulated process needs GOMAXPROCS=1")
+	}
+	now := getg().bubble.now
+	return &capsizeProcess{name: name, value: value, wall: capsizeClock{now, now, 1}, mono: capsizeClock{now, now, 1}}
+}
+
+func (*Frames) CapsizeSetOutside(outside bool) (before bool) {
+	s := &getg().capsize
+	before, s.outside = s.outside, outside
+	CapsizeStep()
+	return before
+}
+
+func (*Frames) CapsizeReset() {
+	stopped := stopTheWorld(stwUnknown)
+	poolcleanup()
+	poolcleanup() // the first call keeps the values for one more cycle
+	capsize.held, capsize.timers, capsize.spinning = nil, nil, false
+	startTheWorld(stopped)
+}
+
+func (p *capsizeProcess) Join() {
+	getg().capsize.process = p
+	CapsizeStep()
+}
+
+func (p *capsizeProcess) Pause() { p.paused = true }
+
+func (p *capsizeProcess) Resume() {
+	p.paused = false
+	for gp := p.waiting.pop(); gp != nil; gp = p.waiting.pop() {
+		if !p.killed || gp.capsize.preemptions == 0 { // a preempted goroutine would continue without a step
+			goready(gp, 0)
+		}
+	}
+}
+
+// Kill needs all goroutines of the process to be blocked.
+func (p *capsizeProcess) Kill() {
+	p.killed = true
+	p.Resume()
+	for i := 0; i < len(capsize.held); i++ {
+		if held := capsize.held[i]; held.process == p {
+			capsizeForget(i)
+			held.lock.CapsizeRelease() // it can yield, and others then change the list
+			i = -1
+		}
+	}
+}
+
+// CapsizeStep is called wherever a goroutine wakes, and in what busy loops call. Here the goroutine waits if its
+// process is paused, and ends without its deferred calls if the process was killed.
+func CapsizeStep() {
+	if gp := getg(); gp.capsize.process != nil {
+		capsizeStep(gp)
+	}
+}
+
+//go:yeswritebarrierrec
+func capsizeStep(gp *g) {
+	p := gp.capsize.current()
+	if p == nil || gp.bubble == nil || gp != gp.m.curg || gp.m.locks > 0 {
+		return // the simulator or the runtime itself is at work
+	}
+	capsizeCount(gp)
+	for p.paused && !p.killed {
+		gopark(capsizeHold, unsafe.Pointer(p), waitReasonSleep, traceBlockSleep, 1)
+	}
+	if p.killed {
+		goexit1()
+	}
+}
+
+func capsizeHold(gp *g, process unsafe.Pointer) bool {
+	p := (*capsizeProcess)(process)
+	if p.paused {
+		p.waiting.pushBack(gp)
+	}
+	return p.paused
+}
+
+func chansend(c *hchan, ep unsafe.Pointer, block bool, callerpc uintptr) bool {
+	sent := capsizeChansend(c, ep, block, callerpc)
+	CapsizeStep()
+	return sent
+}
+
+func chanrecv(c *hchan, ep unsafe.Pointer, block bool) (selected, received bool) {
+	selected, received = capsizeChanrecv(c, ep, block)
+	CapsizeStep()
+	return selected, received
+}
+
+// capsizeInherit is called for each go statement.
+func capsizeInherit(child, parent *g) {
+	if child.capsize.process = parent.capsize.current(); child.capsize.process == nil {
+		return
+	}
+	for i := range capsize.held {
+		if held := &capsize.held[i]; held.goid == parent.goid {
+			held.inherited = true
+		}
+	}
+}
+
+// capsizePanic lets the value of a process handle a panic that nothing has recovered.
+func capsizePanic(cause any) {
+	if handler, handles := CapsizeValue().(interface{ CapsizePanic(any) }); handles {
+		runningPanicDefers.Add(-1)
+		handler.CapsizePanic(cause)
+		runningPanicDefers.Add(1)
+	}
+}
+
+// capsizeLabel adds the process to the first line of a stack.
+func capsizeLabel(gp *g) {
+	switch p := gp.capsize.process; {
+	case p == nil:
+	case p.killed:
+		print(", killed node ", p.name)
+	case p.paused:
+		print(", paused node ", p.name)
+	default:
+		print(", node ", p.name)
+	}
+}

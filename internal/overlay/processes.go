@@ -1,0 +1,58 @@
+package overlay
+
+// processEdits connect the runtime, sync and time to the files that _std adds to them. Package hooks describes the
+// result.
+var processEdits = []edit{
+	// Goroutines and timers belong to a process.
+	after("runtime/runtime2.go", "\tvalgrindStackID uintptr", "; capsize capsizeG"),
+	after("runtime/proc.go", "newg.bubble = callergp.bubble", "; capsizeInherit(newg, callergp)"),
+	after("runtime/proc.go", "\tgp.bubble = nil", "; gp.capsize = capsizeG{}"),
+	after("runtime/time.go", "\tisSending atomic.Int32", "; capsize capsizeTimer"),
+	after("runtime/time.go", "bubble.changegstatus(gp, _Gdead, _Grunning)", "; gp.capsize.process = t.capsize.process"),
+	after("runtime/time.go", "bubble.changegstatus(gp, _Grunning, _Gdead)", "; gp.capsize.process = nil"),
+	after("runtime/traceback.go", `print(", synctest bubble ", bubble.id)`, "; capsizeLabel(gp)"),
+	before("runtime/panic.go", "\tpreprintpanics(&p)", "capsizePanic(e);"),
+	after("runtime/debug.go", "func GOMAXPROCS(n int) int {", "if getg().capsize.process != nil { n = 0 };"),
+	// Finalizers run outside the bubble, where they reach neither its channels nor what the value of a process simulates.
+	after("runtime/mfinal.go", "func SetFinalizer(obj any, finalizer any) {",
+		"if finalizer != nil && CapsizeValue() != nil { return };"),
+	after("runtime/mcleanup.go", "(ptr *T, cleanup func(S), arg S) Cleanup {",
+		"if CapsizeValue() != nil { return Cleanup{} };"),
+
+	// The clock of a process.
+	after("runtime/time.go", "func time_runtimeNow() (sec int64, nsec int32, mono int64) {",
+		"if p := getg().capsize.current(); p != nil && getg().bubble != nil { return p.now() };"),
+	before("runtime/time.go", "if when <= 0 {\n\t\tthrow(\"timer when", "when, period = t.capsizeSet(when, period);"),
+
+	// Steps.
+	{file: "runtime/chan.go", old: "func chansend(", new: "func capsizeChansend("},
+	{file: "runtime/chan.go", old: "func chanrecv(", new: "func capsizeChanrecv("},
+	before("runtime/select.go", "return casi, recvOK", "CapsizeStep();"),
+	after("runtime/time.go", "func timeSleep(ns int64) {\n\tif ns <= 0 {", "CapsizeStep()"),
+	after("runtime/time.go", "gopark(nil, nil, waitReasonSleep, traceBlockSleep, 1)", "; CapsizeStep()"),
+	after("runtime/sema.go", "semacquire1(addr, false, semaBlockProfile, 0, reason)", "; CapsizeStep()"),
+	after("runtime/proc.go", "func Gosched() {", "CapsizeStep()"),
+	{file: "time/sleep.go", old: "go arg.(func())()", new: "go capsizeCall(arg.(func()))"},
+
+	// Busy loops without steps.
+	after("runtime/proc.go", "func gopreempt_m(gp *g) {", "capsizePreempted(gp)"),
+	{file: "runtime/proc.go", old: "usleep(delay)", new: "usleep(capsizeSoon(delay, 20))"},
+	{file: "runtime/proc.go", old: "+forcePreemptNS <=", new: "+capsizeSoon[int64](forcePreemptNS, 50e3) <="},
+
+	// Locks.
+	after("runtime/runtime2.go", "var isIdleInSynctest = [len(waitReasonStrings)]bool{",
+		"waitReasonSyncMutexLock: true, waitReasonSyncRWMutexLock: true, waitReasonSyncRWMutexRLock: true, "+
+			"waitReasonSyncWaitGroupWait: true,"),
+	{file: "sync/mutex.go", old: "Mutex) Lock(", new: "Mutex) lock("},
+	{file: "sync/mutex.go", old: "Mutex) TryLock(", new: "Mutex) tryLock("},
+	{file: "sync/mutex.go", old: "Mutex) Unlock(", new: "Mutex) unlock("},
+	{file: "sync/rwmutex.go", old: "*RWMutex) Lock(", new: "*RWMutex) lock("},
+	{file: "sync/rwmutex.go", old: "*RWMutex) TryLock(", new: "*RWMutex) tryLock("},
+	{file: "sync/rwmutex.go", old: "*RWMutex) Unlock(", new: "*RWMutex) unlock("},
+	{file: "sync/rwmutex.go", old: "*RWMutex) RLock(", new: "*RWMutex) rLock("},
+	{file: "sync/rwmutex.go", old: "*RWMutex) TryRLock(", new: "*RWMutex) tryRLock("},
+	{file: "sync/rwmutex.go", old: "*RWMutex) RUnlock(", new: "*RWMutex) rUnlock("},
+	{file: "sync/rwmutex.go", old: "rw.w.Lock()", new: "rw.w.lock()"},
+	{file: "sync/rwmutex.go", old: "rw.w.TryLock()", new: "rw.w.tryLock()"},
+	{file: "sync/rwmutex.go", old: "rw.w.Unlock()", new: "rw.w.unlock()", times: 2},
+}
