@@ -35,13 +35,16 @@ const release = "go1.26"
 //go:embed all:_std
 var added embed.FS
 
-var edits = slices.Concat(processEdits)
+var edits = slices.Concat(processEdits, programEdits)
 
 // edit replaces a text in a file of the standard library. It adds no line, so that stacks match the installed source.
 type edit struct {
 	file, old, new string
 	times          int // that old must occur; 0: once
 }
+
+// anyNumber is the times of an edit whose text must occur at least once.
+const anyNumber = -1
 
 func before(file, anchor, code string) edit { return edit{file: file, old: anchor, new: code + anchor} }
 func after(file, anchor, code string) edit  { return edit{file: file, old: anchor, new: anchor + code} }
@@ -101,7 +104,7 @@ func edited(source fs.FS, goVersion string) (map[string][]byte, error) {
 		if !read {
 			text, _ = fs.ReadFile(source, e.file) // a missing file lacks the text, too
 		}
-		if bytes.Count(text, []byte(e.old)) != cmp.Or(e.times, 1) {
+		if count := bytes.Count(text, []byte(e.old)); count == 0 || e.times != anyNumber && count != cmp.Or(e.times, 1) {
 			return nil, fmt.Errorf("the hooks for virtual time do not support this %s, whose %s is not that of %s",
 				goVersion, e.file, release)
 		}

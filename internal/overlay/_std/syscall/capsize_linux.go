@@ -1,0 +1,28 @@
+package syscall
+
+import (
+	"runtime"
+	"unsafe"
+)
+
+// capsizeCall passes a system call to the process of a node. The stack must not move before the arguments that point
+// into it have become pointers, which the runtime adjusts.
+//
+//go:nosplit
+//go:norace
+//go:nocheckptr
+func capsizeCall(trap, a1, a2, a3, a4, a5, a6 uintptr) (r1, r2 uintptr, err Errno) {
+	args, pointers := [6]uintptr{a1, a2, a3, a4, a5, a6}, [6]unsafe.Pointer{}
+	for i := range args {
+		if runtime.CapsizeOnStack(args[i]) {
+			pointers[i] = unsafe.Pointer(args[i])
+		}
+	}
+	return capsizeDispatch(trap, &args, &pointers)
+}
+
+//go:noinline
+func capsizeDispatch(trap uintptr, args *[6]uintptr, pointers *[6]unsafe.Pointer) (r1, r2 uintptr, err Errno) {
+	result, errno := runtime.CapsizeCurrent().Syscall(trap, *args, *pointers)
+	return result, 0, Errno(errno)
+}
