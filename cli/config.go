@@ -42,7 +42,7 @@ var usageOf = map[string]string{
 	"cluster":         "where the nodes run: local (processes), netns (processes in network namespaces), docker or ssh",
 	"nodes":           "number of nodes; with ssh the number of hosts",
 	"base-port":       "local: first port of the nodes; 0 chooses free ports",
-	"image":           "docker: image of the nodes, built by ci/base-image",
+	"image":           "docker: image of the nodes; the default is built when it is first needed",
 	"hosts":           "ssh: [user@]host[:port][=address to bind] of each node, separated by commas",
 	"ssh-key":         "ssh: private key file; default: the keys of the configuration and of ssh-agent",
 	"ssh-known-hosts": "ssh: known_hosts file with the keys of the hosts; default: ~/.ssh/known_hosts",

@@ -174,7 +174,7 @@ func (d *deployment) makeCluster(ctx context.Context, need needs) (clusters.Clus
 	case "docker":
 		return docker.New(ctx, docker.Options{
 			Run: r.facts.ID, Image: r.plan.Image, Nodes: r.plan.Nodes, Ports: system.Ports(), Disks: need.disks,
-			Preflight: ssh.Preflight{Programs: size},
+			Preflight: ssh.Preflight{Programs: size}, Say: r.progress.Say,
 		})
 	case "ssh":
 		return ssh.New(ctx, ssh.Options{

@@ -51,7 +51,7 @@ func TestAMissingDockerEngineIsReported(t *testing.T) {
 func TestAMissingImageIsReportedWithTheRemedy(t *testing.T) {
 	testenv.Long(t)
 	needDocker(t)
-	fails(t, newChecker(t, "run", "--cluster=docker", "--image=no-such-image:7", "--time-limit=5s"), 3, "no-such-image:7", "ci/base-image")
+	fails(t, newChecker(t, "run", "--cluster=docker", "--image=no-such-image:7", "--time-limit=5s"), 3, "no-such-image:7", "pull or build it")
 }
 
 func TestANodeThatExitsAtStartIsReportedWithItsLog(t *testing.T) {

@@ -75,6 +75,7 @@ var mayImport = map[string][]string{
 	"raftnode/internal/varint": {},
 	"raftnode/disk":            {"raftnode/files", "raftnode/internal/varint", "raftnode/raft", "raftnode/snap", "raftnode/wal"},
 	"ci":                       {"internal/testenv"},
+	"ci/internal/image":        {"clusters/docker"},
 	"ci/soak":                  {"harness", "reports"},
 	"ci/bench/faults":          {"ci/bench/internal", "nemesis", "clusters", "histories"},
 	"ci/bench/linearizability": {"ci/bench/internal", "checkers", "histories"},

@@ -75,7 +75,7 @@ func TestCleanRemovesADeadRunAndLeavesALiveOneAndForeignOnes(t *testing.T) {
 	create := func(run string, labels []string) {
 		docker(t, slices.Concat([]string{"network", "create", "--internal"}, labels, []string{"capsize-" + run})...)
 		t.Cleanup(func() { _ = exec.Command("docker", "network", "rm", "capsize-"+run).Run() }) // gone already where Clean works
-		docker(t, slices.Concat([]string{"run", "-d", "--network", "capsize-" + run, "--name", "capsize-" + run + "-n1"}, labels, []string{image, "sleep", "1000"})...)
+		docker(t, slices.Concat([]string{"run", "-d", "--network", "capsize-" + run, "--name", "capsize-" + run + "-n1"}, labels, []string{nodeImage, "sleep", "1000"})...)
 		t.Cleanup(func() { _ = exec.Command("docker", "rm", "-f", "capsize-"+run+"-n1").Run() })
 	}
 	create(dead, labels(dead, fmt.Sprintf("%s/%d/1", hostname(), deadProcess(t))))

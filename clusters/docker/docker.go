@@ -33,6 +33,8 @@ type Options struct {
 	// to mount (CAP_SYS_ADMIN). If the engine's machine has no such device, they start without it.
 	Disks     bool
 	Preflight hosts.Preflight
+	// Say prints the progress if the default image has to be built. It may be nil.
+	Say func(format string, args ...any)
 }
 
 // Labels of everything that this package creates.
@@ -141,24 +143,6 @@ func (c *Cluster) create(ctx context.Context) error {
 		return err
 	}
 	return c.connectHosts(ctx)
-}
-
-func (c *Cluster) findImage(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, engineLimit)
-	defer cancel()
-	image, err := c.engine.ImageInspect(ctx, c.options.Image)
-	if errdefs.IsNotFound(err) {
-		return fmt.Errorf("no image %s: create it with ci/base-image", c.options.Image)
-	}
-	if err != nil {
-		return fmt.Errorf("image %s: %w", c.options.Image, err)
-	}
-	// An emulator supports neither ptrace nor the netlink sockets of the packet filter.
-	if has, want := image.Architecture, c.engine.version.Arch; has != "" && want != "" && has != want {
-		return fmt.Errorf("the image %s is for %s, but the engine runs on %s: build the image there with ci/base-image "+
-			"--force", c.options.Image, has, want)
-	}
-	return nil
 }
 
 func (c *Cluster) prefix() string { return "capsize-" + c.options.Run }

@@ -27,15 +27,13 @@ import (
 	"github.com/capsize-raft/capsize/internal/testenv"
 )
 
-const image = "capsize-node:1"
-
 func needEngine(t testing.TB) *engine {
 	t.Helper()
 	testenv.Slow(t)
 	engine, err := connect(t.Context())
 	if err == nil {
 		t.Cleanup(func() { _ = engine.Close() })
-		_, err = engine.ImageInspect(t.Context(), image)
+		_, err = engine.ImageInspect(t.Context(), nodeImage)
 	}
 	if err != nil {
 		if os.Getenv("CAPSIZE_REQUIRE_DOCKER") == "1" {
@@ -47,7 +45,7 @@ func needEngine(t testing.TB) *engine {
 }
 
 func options(run string, nodes int) Options {
-	return Options{Run: run, Image: image, Nodes: nodes, Ports: []clusters.Port{{Name: "peer", Number: 7070, Peer: true}}}
+	return Options{Run: run, Image: nodeImage, Nodes: nodes, Ports: []clusters.Port{{Name: "peer", Number: 7070, Peer: true}}}
 }
 
 func newRun() string { return "test-" + newID()[:10] }
@@ -212,7 +210,7 @@ func TestAKernelWithoutTheSettingIsDoneWithout(t *testing.T) {
 func TestTheImageHoldsNoKey(t *testing.T) {
 	needEngine(t)
 	archive := filepath.Join(t.TempDir(), "image.tar")
-	docker(t, "save", "-o", archive, image)
+	docker(t, "save", "-o", archive, nodeImage)
 	layers := exec.Command("sh", "-c", `mkdir l && tar -xf "$1" -C l && find l -type f | while read f; do tar -tf "$f" 2>/dev/null; done | grep -E 'etc/ssh/|root/' | sort -u`, "sh", archive)
 	layers.Dir = t.TempDir()
 	out, err := layers.Output()
@@ -346,7 +344,7 @@ func TestAContainerThatEndsAtOnceIsReportedWithItsLog(t *testing.T) {
 	o := options(newRun(), 2)
 	o.Image = "capsize-test:" + o.Run
 	build := exec.Command("docker", "build", "-q", "-t", o.Image, "-")
-	build.Stdin = strings.NewReader("FROM " + image + "\nCMD [\"sh\", \"-c\", \"echo no disk today >&2; exit 7\"]\n")
+	build.Stdin = strings.NewReader("FROM " + nodeImage + "\nCMD [\"sh\", \"-c\", \"echo no disk today >&2; exit 7\"]\n")
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
@@ -367,7 +365,7 @@ func TestWithoutAnEngineOrImageTheErrorSaysWhatToDo(t *testing.T) {
 	needEngine(t)
 	o := options(newRun(), 1)
 	o.Image = "no-such-image:1"
-	if _, err := New(t.Context(), o); err == nil || !strings.Contains(err.Error(), "ci/base-image") {
+	if _, err := New(t.Context(), o); err == nil || !strings.Contains(err.Error(), "pull or build it") {
 		t.Errorf("a missing image: %v", err)
 	}
 	nobody, err := net.Listen("tcp", "127.0.0.1:0")
@@ -377,7 +375,7 @@ func TestWithoutAnEngineOrImageTheErrorSaysWhatToDo(t *testing.T) {
 	address := nobody.Addr().String()
 	_ = nobody.Close()
 	t.Setenv("DOCKER_HOST", "tcp://"+address)
-	if _, err := New(t.Context(), options(newRun(), 1)); err == nil || !strings.Contains(err.Error(), "ci/engine") || !strings.Contains(err.Error(), "--cluster local") {
+	if _, err := New(t.Context(), options(newRun(), 1)); err == nil || !strings.Contains(err.Error(), "start one") || !strings.Contains(err.Error(), "--cluster local") {
 		t.Errorf("no engine: %v", err)
 	}
 }

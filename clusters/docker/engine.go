@@ -93,8 +93,8 @@ func unreachable(host string, err error) error {
 		return fmt.Errorf("docker cluster: this user has no permission for the Docker engine at %s: %w; join the group "+
 			"docker and log in again, run as root, or use --cluster local", host, err)
 	}
-	return fmt.Errorf("docker cluster: no Docker engine answers at %s: %w; start one (ci/engine does, as root on "+
-		"Debian; for Podman, podman system service --time 0) or use --cluster local", host, err)
+	return fmt.Errorf("docker cluster: no Docker engine answers at %s: %w; start one (for Podman, podman system "+
+		"service --time 0) or use --cluster local", host, err)
 }
 
 func (e *engine) isPodman() bool {

@@ -66,7 +66,7 @@ func TestAnEngineBehindTLSNeedsAnImageForItsProcessor(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for image, want := range map[string]string{"arm64": "<nil>", "amd64": "is for amd64, but the engine runs on arm64"} {
+	for image, want := range map[string]string{"arm64": "<nil>", "amd64": "for its processor, arm64, only one for amd64"} {
 		c := &Cluster{engine: engine, options: Options{Image: image}}
 		if err := c.findImage(t.Context()); !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("%s: %v", image, err)

@@ -1,3 +1,4 @@
+# The image of the nodes: Debian with sshd. The checker installs everything else over SSH. image.go sets the arguments.
 ARG BASE
 FROM ${BASE}
 ARG PACKAGES
