@@ -116,6 +116,8 @@ func addCommands(root *cobra.Command, status *harness.Status) {
 		newWorkloads(),
 		newFaults(),
 		newConfig(),
+		newSchema(),
+		newManual(),
 		newClean(),
 		newVersion(),
 	)

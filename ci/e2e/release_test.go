@@ -33,6 +33,17 @@ func TestAReleaseRunsAndIsReproducible(t *testing.T) {
 	archive, deb := t.TempDir(), t.TempDir()
 	command(t, "", nil, "tar", "-xzf", filepath.Join(dist, "capsize-v0.1.0-linux-amd64.tar.gz"), "-C", archive)
 	command(t, "", nil, "dpkg-deb", "-x", filepath.Join(dist, "capsize_0.1.0_amd64.deb"), deb)
+	for _, root := range []string{filepath.Join(archive, "capsize"), filepath.Join(deb, "usr")} {
+		for _, name := range []string{
+			"man/man1/checker.1.gz", "man/man1/checker-run.1.gz", "bash-completion/completions/checker",
+			"zsh/vendor-completions/_checker", "fish/vendor_completions.d/checker.fish",
+		} {
+			if info, err := os.Stat(filepath.Join(root, "share", name)); err != nil || info.Size() == 0 {
+				t.Errorf("%s is missing or empty: %v", name, err)
+			}
+		}
+	}
+	command(t, t.TempDir(), nil, filepath.Join(deb, "usr/bin/checker"), "conform", "--system=etcd-raft", "--nodes=3")
 	image := strings.ToLower("capsize-release:" + filepath.Base(filepath.Dir(archive)))
 	command(t, "", nil, "docker", "import", "-c", `ENTRYPOINT ["/usr/bin/checker"]`, "-c", "WORKDIR /runs", filepath.Join(dist, "capsize-v0.1.0-image-amd64.tar.gz"), image)
 	t.Cleanup(func() { _ = exec.Command("docker", "rmi", image).Run() })

@@ -1,0 +1,149 @@
+package cli
+
+import (
+	"bytes"
+	"encoding/json"
+	"io/fs"
+	"os"
+	"path"
+	"strings"
+	"testing"
+
+	"github.com/santhosh-tekuri/jsonschema/v6"
+	"go.yaml.in/yaml/v3"
+
+	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/systems/command"
+)
+
+// validators returns a function that validates YAML with the schema of a kind, by a library that editors could use.
+func validators(t *testing.T) func(kind string, text []byte) error {
+	t.Helper()
+	schemas := make(map[string]*jsonschema.Schema)
+	for kind := range fileTypes {
+		compiler := jsonschema.NewCompiler()
+		document, err := jsonschema.UnmarshalJSON(bytes.NewReader(schemaOf(kind)))
+		if err == nil {
+			err = compiler.AddResource(kind+".json", document)
+		}
+		if err == nil {
+			schemas[kind], err = compiler.Compile(kind + ".json") // which checks it against the meta-schema
+		}
+		if err != nil {
+			t.Fatalf("%s: %v", kind, err)
+		}
+	}
+	return func(kind string, text []byte) error {
+		var value any
+		if err := yaml.Unmarshal(text, &value); err != nil {
+			return err
+		}
+		data, err := json.Marshal(value)
+		if err == nil {
+			value, err = jsonschema.UnmarshalJSON(bytes.NewReader(data))
+		}
+		if err != nil {
+			return err
+		}
+		return schemas[kind].Validate(value)
+	}
+}
+
+// kindOf recognizes a file by a key that only its kind has.
+func kindOf(text []byte) string {
+	var keys map[string]any
+	_ = yaml.Unmarshal(text, &keys) // the validation reports it
+	for key, kind := range map[string]string{
+		"start": "system", "steps": "schedule", "draw": "schedule", "tests": "matrix", "about": "known-bug",
+		"services": "", "jobs": "", "inputs": "", "fuzz": "", // Compose, GitHub and GitLab
+	} {
+		if _, has := keys[key]; has {
+			return kind
+		}
+	}
+	return "plan"
+}
+
+func TestEveryYAMLFileOfTheRepositoryFitsItsSchema(t *testing.T) {
+	validate, checkout, seen := validators(t), os.DirFS(".."), make(map[string]int)
+	const shared = "systems/library/store.yaml" // the second half of the file of each library
+	err := fs.WalkDir(checkout, ".", func(name string, entry fs.DirEntry, err error) error {
+		switch {
+		case err != nil:
+			return err
+		case entry.IsDir() && (entry.Name() == "runs" || name != "." && entry.Name()[0] == '.'):
+			return fs.SkipDir
+		case path.Ext(name) != ".yaml" && path.Ext(name) != ".yml" || name == shared:
+			return nil
+		}
+		text, err := fs.ReadFile(checkout, name)
+		if _, missing := fs.Stat(checkout, path.Dir(name)+"/node/go.mod"); missing == nil && entry.Name() == "system.yaml" {
+			rest, _ := fs.ReadFile(checkout, shared) // without it the file is invalid
+			text = append(text, rest...)
+		}
+		if kind := kindOf(text); kind != "" {
+			seen[kind]++
+			if err := validate(kind, text); err != nil {
+				t.Errorf("%s: %v", name, err)
+			}
+		}
+		return err
+	})
+	if err != nil || len(seen) != len(fileTypes) {
+		t.Errorf("files by kind: %v, %v", seen, err)
+	}
+}
+
+func TestTheFilesThatARunSavesFitTheirSchemas(t *testing.T) {
+	validate := validators(t)
+	spec, err := command.Load("../docs/examples/raft/raft.yaml")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for kind, value := range map[string]any{"system": spec, "plan": harness.DefaultPlan()} {
+		text, err := yaml.Marshal(value)
+		if err == nil {
+			err = validate(kind, text)
+		}
+		if err != nil {
+			t.Errorf("%s: %v", kind, err)
+		}
+	}
+}
+
+func TestASchemaRejectsMistakes(t *testing.T) {
+	validate := validators(t)
+	const (
+		system   = "name: x\nports: {client: {number: 1}}\nstart: [x, 5]\nclient: {get: {answers: [{means: ok}]}}"
+		plan     = "system: mine.yaml\nnodes: 3\ntime-limit: 1m30s\nworkload: set\nnemesis: kill,pause\nhold: 0"
+		schedule = "steps: [{at: 1s, fault: partition, params: {kind: isolate}}]"
+		matrix   = "tests: [{systems: [mine.yaml], faults: [none, [kill, clock]], expect: invalid, plan: {rate: 0.5}}]"
+	)
+	for _, c := range []struct{ kind, file, right, wrong string }{
+		{"system", system, "means: ok", "means: fine"},
+		{"system", system, "number", "numbr"},
+		{"system", system, "start: [x, 5]", ""},
+		{"system", system, "[x, 5]", "x"},
+		{"plan", plan, "1m30s", "90"},
+		{"plan", plan, "1m30s", "soon"},
+		{"plan", plan, "nodes: 3", "nodes: three"},
+		{"plan", plan, "set", "sets"},
+		{"schedule", schedule, "partition", "partitions"},
+		{"schedule", schedule, "partition", "kill"},
+		{"schedule", schedule, "isolate", "isolated"},
+		{"matrix", matrix, "rate", "rat"},
+		{"matrix", matrix, "invalid", "broken"},
+	} {
+		if err := validate(c.kind, []byte(c.file)); err != nil {
+			t.Errorf("%s: %v", c.file, err)
+		}
+		if validate(c.kind, []byte(strings.Replace(c.file, c.right, c.wrong, 1))) == nil {
+			t.Errorf("the schema of a %s accepts %q instead of %q", c.kind, c.wrong, c.right)
+		}
+	}
+	for kind, description := range map[string]string{"system": `"description": "start is `, "plan": usageOf["nodes"]} {
+		if !bytes.Contains(schemaOf(kind), []byte(description)) {
+			t.Errorf("the schema of a %s lacks %q", kind, description)
+		}
+	}
+}
