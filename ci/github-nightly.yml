@@ -1,4 +1,5 @@
-# A nightly run on GitHub Actions: copy this file to .github/workflows/nightly.yml. docs/nightly.md explains it.
+# The nightly run of Capsize's own repository on GitHub Actions: copy this file to .github/workflows/nightly.yml there.
+# For the repository of your system, `checker init --ci github` writes a workflow. docs/nightly.md explains both.
 name: nightly
 on:
   schedule:
@@ -10,10 +11,13 @@ on:
 permissions:
   contents: read
 concurrency: nightly
+env:
+  # The variables that the checker needs below sudo, for annotations, summaries and links. sudo-rs ignores -E.
+  KEEP: GITHUB_ACTIONS,GITHUB_STEP_SUMMARY,GITHUB_RUN_ID,GITHUB_SERVER_URL,GITHUB_REPOSITORY,GITHUB_SHA
 
 jobs:
   nightly:
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 355
     strategy:
       fail-fast: false
@@ -42,9 +46,10 @@ jobs:
     - name: Test
       run: |
         go build -o bin/ ./cmd/...
-        set -f # do not expand patterns: they are for the checker
+        read -r -a arguments <<< "$ARGUMENTS" # without expanding patterns, which are for the checker
         # As root, because some systems need a network namespace for each node.
-        sudo -E env "PATH=$PATH" bin/checker nightly --runs "$RUNS" --keep-days 0 --shard "$SHARD" $ARGUMENTS
+        sudo --preserve-env="$KEEP" env "PATH=$PATH" "HOME=$HOME" bin/checker nightly \
+          --runs "$RUNS" --keep-days 0 --shard "$SHARD" "${arguments[@]}"
 
     - uses: actions/upload-artifact@v6
       if: always()
@@ -58,7 +63,7 @@ jobs:
   report:
     needs: nightly
     if: always()
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     env: {PARTS: parts, RUNS: runs}
     steps:
     - uses: actions/checkout@v6
@@ -69,14 +74,14 @@ jobs:
         path: runs/nightly/*/nightly.json
         key: nights-${{ github.run_id }}
         restore-keys: nights-
-    - uses: actions/download-artifact@v6
+    - uses: actions/download-artifact@v8
       with: {pattern: part-*, path: parts}
     - name: Join the parts
       env:
         CAPSIZE_NOTIFY: ${{ secrets.CAPSIZE_NOTIFY }} # optional: the webhook of a chat
       run: |
         go build -o bin/ ./cmd/checker
-        bin/checker nightly merge --runs "$RUNS" "$PARTS"/*
+        bin/checker nightly merge --runs "$RUNS" "$PARTS"
     - uses: actions/cache/save@v5
       if: always()
       with:
@@ -92,9 +97,9 @@ jobs:
           !runs/latest
         retention-days: 14
 
-  # A test of Capsize itself: correct systems must not be invalid. Delete this job if you test only your own system.
+  # Correct systems must not be invalid.
   soak:
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 355
     steps:
     - uses: actions/checkout@v6
@@ -105,7 +110,7 @@ jobs:
         sudo apt-get update -qq
         sudo apt-get install -y -qq --no-install-recommends etcd-server
     - name: Correct systems under random faults
-      run: sudo -E env "PATH=$PATH" go run ./ci/soak -busy 2 -store runs/soak
+      run: sudo --preserve-env="$KEEP" env "PATH=$PATH" "HOME=$HOME" go run ./ci/soak -busy 2 -store runs/soak
     - uses: actions/upload-artifact@v6
       if: failure()
       with:
@@ -113,10 +118,10 @@ jobs:
         path: runs/soak
         retention-days: 14
 
-  # Another test of Capsize itself: which deliberate bugs of the reference node do the checkers detect? The newest
-  # runs/power/*/index.html has the table and its history. Delete this job if you test only your own system.
+  # Which deliberate bugs of the reference node do the checkers detect? The newest
+  # runs/power/*/index.html has the table and its history.
   power:
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 355
     steps:
     - uses: actions/checkout@v6
@@ -130,7 +135,7 @@ jobs:
     - name: Mutants and correct variants
       run: |
         go build -o bin/ ./cmd/...
-        sudo -E env "PATH=$PATH" bin/checker power --real
+        sudo --preserve-env="$KEEP" env "PATH=$PATH" "HOME=$HOME" bin/checker power --real
     - uses: actions/cache/save@v5
       if: always()
       with:
@@ -146,20 +151,19 @@ jobs:
           !runs/power/programs
         retention-days: 14
 
-  # The tests of Capsize itself that do not fit into CI. Delete this job if you test only your own system.
+  # The tests that do not fit into CI.
   tests:
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 355
     steps:
     - uses: actions/checkout@v6
     - uses: actions/setup-go@v6
       with: {go-version-file: go.mod}
     - name: The nightly level of the tests
-      run: sudo -E env "PATH=$PATH" ci/test --require-docker nightly
+      run: sudo --preserve-env="$KEEP" env "PATH=$PATH" "HOME=$HOME" ci/test --require-docker nightly
 
-  # The fuzz targets of Capsize itself. Delete this job if you test only your own system.
   fuzz:
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 355
     steps:
     - uses: actions/checkout@v6

@@ -1,18 +1,21 @@
-# A nightly run on GitLab: include this file in .gitlab-ci.yml and add a pipeline schedule. docs/nightly.md explains it.
-stages: [test, report]
-
+# The nightly run of Capsize's own repository on GitLab: include this file in .gitlab-ci.yml there, and add a pipeline
+# schedule. For the repository of your system, `checker init --ci gitlab` writes the jobs. docs/nightly.md explains both.
+#
+# The jobs are in the default stage, test, and ordered by "needs", because "stages" would replace those of the project.
+# The artifacts of the job report have about 240 MB, and a self-managed GitLab accepts 100 MB unless you raise its limit.
 nightly:
-  stage: test
+  needs: []
   image: golang:1.26
   rules: [{if: $CI_PIPELINE_SOURCE == "schedule"}]
   parallel: 4 # one machine for each part of the tests
-  timeout: 6h
-  variables: {ARGUMENTS: --budget 5h}
+  timeout: 3h # hosted runners stop then, and upload nothing
+  variables: {ARGUMENTS: --budget 2h30m}
   cache: {key: nights, paths: [runs/nightly/*/nightly.json], policy: pull} # earlier nightly runs, for comparison
   script:
   - apt-get update -qq
   - apt-get install -y -qq --no-install-recommends etcd-server redis-server openvswitch-common iproute2
   - go build -o bin/ ./cmd/...
+  - unset CAPSIZE_NOTIFY # a variable of the project reaches every job, and only the report is to be sent
   - mkdir -p runs && mv runs "part-$CI_NODE_INDEX" # later jobs download the files of all parts to one directory
   - bin/checker nightly --runs "part-$CI_NODE_INDEX" --keep-days 0 --shard "$CI_NODE_INDEX/$CI_NODE_TOTAL" $ARGUMENTS
   after_script:
@@ -20,7 +23,7 @@ nightly:
   artifacts: {when: always, paths: [part-*], expire_in: 1 day}
 
 report:
-  stage: report
+  needs: [nightly]
   image: golang:1.26
   rules: [{if: $CI_PIPELINE_SOURCE == "schedule", when: always}]
   cache: {key: nights, paths: [runs/nightly/*/nightly.json], when: always}
@@ -33,14 +36,12 @@ report:
     reports: {junit: runs/nightly/*/junit.xml}
     expire_in: 14 days
 
-# The fuzz targets of Capsize itself. Delete this job if you test only your own system.
 fuzz:
-  stage: report # the job report downloads the artifacts of the stage before
   needs: []
   image: golang:1.26
   rules: [{if: $CI_PIPELINE_SOURCE == "schedule"}]
-  timeout: 6h
+  timeout: 3h
   script:
-  - ci/fuzz -time 2m -keep fuzz-failures
+  - ci/fuzz -time 90s -keep fuzz-failures
   # Copy the content of this directory to a checkout, and go test repeats each failure.
   artifacts: {when: on_failure, paths: [fuzz-failures], expire_in: 30 days}

@@ -1,51 +1,59 @@
 package cli
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
+	"net"
 	"os"
+	"path/filepath"
+	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/files"
 	"github.com/capsize-raft/capsize/reports"
 	"github.com/capsize-raft/capsize/systems/command"
 )
 
 func newInit(status *harness.Status) *cobra.Command {
-	var node string
+	var node, system string
+	var ci workflow
 	cmd := &cobra.Command{
 		Use:   "init [FILE]",
-		Short: "Create a system file, or test one on a running node",
-		Long: `Create a system file with comments, by default system.yaml. It describes how to
-start a node of your system, and the requests of a client.
+		Short: "Create a system file, and a workflow for CI",
+		Long: `Create a system file with comments, by default system.yaml, and its schema for
+editors. The file describes how to start a node of your system, and the requests
+of a client. An existing file is never changed.
+
+With --ci, also create a workflow in the root of your git repository. It builds
+Capsize from --repository, runs a short test for each pull request, and runs
+checker explore every night.
 
 With --node, send the requests of the file to a running node, and print how the
-file interprets each answer. The file is created first if it does not exist.`,
+file interprets each answer.`,
 		Example: `  checker init mystore.yaml
-  checker init mystore.yaml --node 127.0.0.1:8080`,
+  checker init mystore.yaml --node 127.0.0.1:8080
+  checker init mystore.yaml --ci github --repository https://example.org/capsize`,
 		Args: usageArgs(cobra.MaximumNArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			path := "system.yaml"
-			if len(args) > 0 {
-				path = args[0]
+			if len(args) > 0 && system != "" {
+				return harness.InvalidValue("--system", system, "either this flag or a FILE")
 			}
-			err := writeStarter(path)
-			if err == nil {
-				fmt.Fprintf(cmd.OutOrStdout(),
-					"created %s: edit it, then test it on a running node with %s init %s --node HOST:PORT\n",
-					path, reports.Program(), path)
-			}
-			if node == "" || err != nil && !errors.Is(err, fs.ErrExist) {
+			path := append(args, cmp.Or(system, "system.yaml"))[0]
+			if err := createProject(cmd.OutOrStdout(), path, ci, node != ""); err != nil || node == "" {
 				return err
 			}
 			spec, err := command.Load(path)
 			if err != nil {
-				return err
+				return &harness.UsageError{Reason: err.Error()}
 			}
 			trials, err := command.TryNode(cmd.Context(), spec, node)
+			if errors.As(err, new(*net.AddrError)) {
+				return harness.InvalidValue("--node", node, "host:port")
+			}
 			if err != nil {
 				return err
 			}
@@ -56,17 +64,73 @@ file interprets each answer. The file is created first if it does not exist.`,
 			return nil
 		},
 	}
-	cmd.Flags().StringVar(&node, "node", "", "client address of a running node, host:port")
+	f := cmd.Flags()
+	f.SortFlags = false
+	f.StringVar(&node, "node", "", "client address of a running node, host:port")
+	f.StringVar(&ci.platform, "ci", "", "create a workflow for github or gitlab")
+	f.StringVar(&ci.Repository, "repository", "", "with --ci: address of the git repository from which CI builds Capsize")
+	f.StringVar(&ci.Ref, "ref", "", "with --ci: tag, branch or commit of Capsize (default that of this program)")
+	f.StringVar(&system, "system", "", "the same as FILE")
+	f.StringVar(&system, "system-file", "", "")
+	hideFlags(cmd, "system-file")
+	// It only fails for an unknown flag.
+	_ = cmd.RegisterFlagCompletionFunc("ci",
+		cobra.FixedCompletions([]string{"github", "gitlab"}, cobra.ShellCompDirectiveNoFileComp))
 	return cmd
 }
 
-// writeStarter writes a new file.
-func writeStarter(path string) error {
-	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644)
+// schemaFile is beside each system file that init creates, whose first line names it.
+const schemaFile = "system.schema.json"
+
+// createProject creates the system file and the workflow. It writes nothing if one of them is in the way, except that
+// a workflow, or a trial on a node, may be for an existing system file.
+func createProject(out io.Writer, path string, ci workflow, trying bool) error {
+	var missing []projectFile
+	if info, err := os.Stat(path); err != nil {
+		if dir, err := os.Stat(filepath.Dir(path)); err != nil || !dir.IsDir() {
+			return harness.InvalidValue("FILE", path, "a file in a directory that exists")
+		}
+		missing = []projectFile{{
+			path: path, text: []byte("# yaml-language-server: $schema=" + schemaFile + "\n" + command.Starter(path)),
+			next: fmt.Sprintf("edit it, then test it on a running node with %s init %s --node HOST:PORT",
+				reports.Program(), reports.ShellWord(path)),
+		}}
+		if schema := filepath.Join(filepath.Dir(path), schemaFile); !files.Exists(schema) {
+			missing = append(missing, projectFile{path: schema, text: schemaOf("system")})
+		}
+	} else if info.IsDir() || ci == (workflow{}) && !trying {
+		return harness.InvalidValue("FILE", path, "a file that does not exist yet, or a system file with --node or --ci")
+	}
+	if ci != (workflow{}) {
+		list, err := ci.filesFor(path)
+		if err != nil {
+			return err
+		}
+		missing = append(missing, list...)
+	}
+	for _, file := range missing {
+		if files.Exists(file.path) {
+			return &harness.UsageError{Reason: file.path + " exists: remove it to create it again"}
+		}
+	}
+	for _, file := range missing {
+		if err := file.create(); err != nil {
+			return err
+		}
+		fmt.Fprintln(out, strings.TrimSuffix("created "+file.path+": "+file.next, ": "))
+	}
+	return nil
+}
+
+func (f projectFile) create() error {
+	if err := os.MkdirAll(filepath.Dir(f.path), 0o755); err != nil {
+		return err
+	}
+	file, err := os.OpenFile(f.path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644)
 	if err != nil {
 		return err
 	}
-	_, err = io.WriteString(file, command.Starter(path))
+	_, err = file.Write(f.text)
 	return errors.Join(err, file.Close())
 }
 

@@ -42,7 +42,7 @@ func newNightly(status *harness.Status) *cobra.Command {
 		Use:   "nightly [MATRIX]",
 		Short: "Run a matrix of tests within a time budget",
 		Long: `Run the tests of a matrix, a YAML file, until all have run or the budget is used
-up. The default is ci/nightly.yaml in the source tree; see docs/nightly.md.
+up. The default is Capsize's own, for the built-in systems; see docs/nightly.md.
 Order and seeds depend on the date. Failures are repeated with the same seed and
 schedule.
 
@@ -69,6 +69,10 @@ are ignored.`,
 			to, err := webhook(cmd)
 			if err != nil {
 				return err
+			}
+			if len(args) == 0 && flags.system == "" {
+				fmt.Fprintf(cmd.ErrOrStderr(), "note: without a MATRIX or --system, this tests the built-in systems for up to %s\n",
+					matrix.Budget)
 			}
 			night, dir, err := runNight(cmd, matrix, flags)
 			if err != nil {
@@ -108,7 +112,7 @@ func newMerge(status *harness.Status) *cobra.Command {
 		Short: "Join the parts of a nightly run",
 		Long: `Join the results of checker nightly --shard into one nightly run, with one page,
 junit.xml and summary.md. Each DIR is the --runs directory of a part, or contains
-it. The directories of the runs are copied.
+those of one part or several. The directories of the runs are copied.
 
 Exit status: as for checker nightly; at least 2 if a part is missing.`,
 		Args: cobra.MinimumNArgs(1),
@@ -158,7 +162,7 @@ func readMatrix(args []string, system string) (*nightly.Matrix, error) {
 	}
 	root, err := harness.SourceRoot()
 	if err != nil {
-		return nil, harness.InvalidValue("MATRIX", "", "a matrix file, or --system")
+		return nil, fmt.Errorf("find Capsize's own matrix: %w", err)
 	}
 	return nightly.Load(filepath.Join(root, "ci", "nightly.yaml"))
 }

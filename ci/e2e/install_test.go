@@ -66,6 +66,8 @@ func TestTheModuleInstallsFromABareClone(t *testing.T) {
 		t.Errorf("the installed checker does not reject a stale read: %v\n%s", err, out)
 	}
 
+	command(t, empty, env, filepath.Join(bin, "checker"), "conform", "--system=etcd-raft", "--nodes=3") // a nested module
+
 	mine := t.TempDir()
 	write(t, filepath.Join(mine, "mine_test.go"), judgeAHistory)
 	command(t, mine, env, "go", "mod", "init", "example.org/mine")
@@ -76,7 +78,7 @@ func TestTheModuleInstallsFromABareClone(t *testing.T) {
 
 func write(t *testing.T, path, text string) {
 	t.Helper()
-	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+	if err := os.WriteFile(path, []byte(text), 0o700); err != nil {
 		t.Fatal(err)
 	}
 }

@@ -128,6 +128,7 @@ func byWorkflow(t *testing.T) {
 	}
 	var workflow struct {
 		Permissions map[string]string
+		Env         map[string]string
 		Jobs        map[string]struct {
 			Steps []struct{ Name, Uses, Run, If string }
 		}
@@ -140,12 +141,9 @@ func byWorkflow(t *testing.T) {
 	}
 	dir := t.TempDir()
 	runs, summary := filepath.Join(dir, "runs"), filepath.Join(dir, "summary.md")
-	// Packages are installed on GitHub's machines, not on this one.
-	if err := os.WriteFile(filepath.Join(dir, "sudo"), []byte("#!/bin/sh\ntest \"$1\" != -E || { shift; exec \"$@\"; }\n"), 0o700); err != nil { // a program
-		t.Fatal(err)
-	}
+	write(t, filepath.Join(dir, "sudo"), fakeSudo)
 	parts := filepath.Join(dir, "parts")
-	env := []string{"PATH=" + dir + ":" + os.Getenv("PATH"), "ARGUMENTS=" + matrixFile(t), "SHARD=1/1", "PARTS=" + parts, "GITHUB_ACTIONS=true"}
+	env := []string{"PATH=" + dir + ":" + os.Getenv("PATH"), "ARGUMENTS=" + matrixFile(t), "SHARD=1/1", "PARTS=" + parts, "KEEP=" + workflow.Env["KEEP"], "GITHUB_ACTIONS=true"}
 	want := map[string]int{"Test": 1, "Join the parts": 1}
 	ran := 0
 	for _, job := range []struct{ name, runs, summary string }{

@@ -2,6 +2,7 @@ package nightly
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -23,20 +24,21 @@ type part struct {
 }
 
 // Merge joins the nightly runs of all shards into one in the store runs, and copies the directories of their runs. Each
-// of the directories from is a store, a directory that contains one as runs, or that of a nightly run. Of a store, the
-// latest nightly run counts. It returns the record and its directory.
+// of the directories from is a store, a directory that contains one as runs, that of a nightly run, or the parent of
+// such directories. Of a store, the latest nightly run counts. It returns the record and its directory.
 func Merge(runs string, from []string) (*reports.Night, string, error) {
 	var parts []part
 	for _, dir := range from {
-		p, err := findPart(dir)
+		found, err := findParts(dir)
 		if err != nil {
 			return nil, "", err
 		}
-		// A job that failed before its tests has only the records of earlier nightly runs, from a cache.
-		if p.Shard != "" || files.Exists(filepath.Join(p.store, nightsDir, p.name, pageFile)) {
-			parts = append(parts, p)
-		}
+		parts = append(parts, found...)
 	}
+	// A job that failed before its tests has only the records of earlier nightly runs, from a cache.
+	parts = slices.DeleteFunc(parts, func(p part) bool {
+		return p.Shard == "" && !files.Exists(filepath.Join(p.store, nightsDir, p.name, pageFile))
+	})
 	if len(parts) == 0 {
 		return nil, "", &harness.UsageError{Reason: "no part has run: the directories have only records of earlier nights"}
 	}
@@ -92,6 +94,30 @@ func addPast(night *reports.Night, stored []storedNight) {
 	if len(night.Worse) == 0 {
 		compare(night, earlier)
 	}
+}
+
+// findParts returns the part in a directory, or else those in its subdirectories. GitHub downloads several artifacts
+// to a subdirectory each, but a single one to the directory itself.
+func findParts(dir string) (parts []part, err error) {
+	p, none := findPart(dir)
+	if none == nil {
+		return []part{p}, nil
+	}
+	entries, _ := os.ReadDir(dir) // then the first error remains
+	for _, entry := range entries {
+		if !entry.IsDir() {
+			continue
+		}
+		if p, err := findPart(filepath.Join(dir, entry.Name())); err == nil {
+			parts = append(parts, p)
+		} else if !errors.As(err, new(*harness.UsageError)) { // one without a nightly run is reported as a missing part
+			return nil, err
+		}
+	}
+	if len(parts) == 0 {
+		return nil, none
+	}
+	return parts, nil
 }
 
 func findPart(dir string) (part, error) {

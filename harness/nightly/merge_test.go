@@ -31,6 +31,23 @@ func shards(t *testing.T, of int) (dirs []string) {
 	return dirs
 }
 
+func TestPartsAreFoundInTheirParentDirectory(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		dirs, parent := shards(t, 2), t.TempDir()
+		if _, _, err := Merge(t.TempDir(), []string{parent}); err == nil {
+			t.Error("an empty directory is merged")
+		}
+		for i, dir := range dirs {
+			if err := os.Rename(dir, filepath.Join(parent, strings.Repeat("p", i+1))); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if night, _, err := Merge(t.TempDir(), []string{parent}); err != nil || night.Ran() != 7 {
+			t.Errorf("%+v, %v", night, err)
+		}
+	})
+}
+
 func TestPartsOfAMatrixMakeOneNightlyRun(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		dirs, runs := shards(t, 3), t.TempDir()

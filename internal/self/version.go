@@ -22,13 +22,23 @@ func Version() string {
 	return versionIn(info)
 }
 
+// Revision returns the commit of this program or its tag, as git names them. It is empty if neither is known.
+func Revision() string {
+	info, ok := debug.ReadBuildInfo()
+	if !ok {
+		return ""
+	}
+	version, commit, _ := originIn(info)
+	return cmp.Or(commit, strings.TrimSuffix(version, "(devel)"))
+}
+
 // untagged matches the version that Go assigns to a commit without a tag. The group is the commit.
 var untagged = regexp.MustCompile(`[-.]\d{14}-([0-9a-f]{12})$`)
 
-// versionIn returns the version of Capsize in the build information of its own program, or of one
+// originIn returns the version of Capsize in the build information of its own program, or of one
 // that imports it.
-func versionIn(info *debug.BuildInfo) string {
-	version, commit, changes := info.Main.Version, "", ""
+func originIn(info *debug.BuildInfo) (version, commit, changes string) {
+	version = info.Main.Version
 	for _, setting := range info.Settings {
 		switch {
 		case setting.Key == "vcs.revision":
@@ -49,13 +59,18 @@ func versionIn(info *debug.BuildInfo) string {
 	if match := untagged.FindStringSubmatch(version); match != nil {
 		version, commit = "", match[1]
 	}
-	switch {
+	return version, commit, changes
+}
+
+func versionIn(info *debug.BuildInfo) string {
+	switch version, commit, changes := originIn(info); {
 	case commit == "" && version == "":
 		return "unknown"
 	case commit == "":
 		return version
 	case version == "" || version == "(devel)":
 		return commit + changes
+	default:
+		return version + " (" + commit + changes + ")"
 	}
-	return version + " (" + commit + changes + ")"
 }

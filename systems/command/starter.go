@@ -7,8 +7,10 @@ import (
 	"fmt"
 	"net"
 	"net/url"
+	"strconv"
 	"strings"
 	"time"
+	"unicode"
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
@@ -20,7 +22,12 @@ import (
 var starter string
 
 // Starter returns a template for a system file. Its comments refer to the file as path.
-func Starter(path string) string { return strings.ReplaceAll(starter, "{{FILE}}", path) }
+func Starter(path string) string {
+	if strings.ContainsFunc(path, func(r rune) bool { return !unicode.IsPrint(r) }) { // it would end the comment
+		path = strconv.Quote(path)
+	}
+	return strings.ReplaceAll(starter, "{{FILE}}", path)
+}
 
 // Trial is an operation that was sent to a running node, and its outcome according to the file's rules.
 type Trial struct {

@@ -1,11 +1,15 @@
 # A system file of Capsize: how a node of your system is started, and how a client talks to it.
 # Change what differs in your system, then:
 #
-#   checker init {{FILE}} --node 127.0.0.1:8080    send these requests to a running node, and show the outcomes according to the rules
-#   checker conform --system command --system-file {{FILE}}    test the file on a cluster without faults
-#   checker run --system command --system-file {{FILE}}        test your system under faults
+#   checker init {{FILE}} --node 127.0.0.1:8080    send these requests to a running node, and show their outcomes
+#   checker conform --system {{FILE}}    test the file on a cluster without faults
+#   checker run --system {{FILE}}        test your system under faults
+#   checker explore --system {{FILE}}    search for a bug with many different runs
 
 name: mystore
+
+# A command that builds your system, in this directory, before each test.
+# install: [make, mystore]
 
 # Files to copy to each node: a file in this directory, or a program in $PATH.
 files:
@@ -51,14 +55,17 @@ client:
     answers:
       - {status: 200, means: ok, value: body}
       - {status: 404, means: not-found}
-      - {status: 503, means: not-leader}
+      - {status: 503, means: not-leader} # a read has no effect, so it is safe to send it to another node
   put:
     method: PUT
     path: /kv/{{path .Key}}
     body: "{{.Value}}"
     answers:
       - {status: 200, means: ok}
-      - {status: 503, means: not-leader}
+      # Many servers answer 503 also when a write times out or its leader is deposed, and the write may still commit.
+      # Use not-leader or fail only for an answer that proves the opposite, or a correct system will look broken.
+      # - {status: 503, match: 'not the leader', means: not-leader}
+      - {status: 503, means: unknown}
   # cas:
   #   method: POST
   #   path: /kv/{{path .Key}}?expected={{.Expected}}

@@ -29,7 +29,7 @@ func store(forgets bool) http.HandlerFunc {
 
 func TestTheStarterFileIsValidAndDetectsALostWrite(t *testing.T) {
 	spec := loaded(t, Starter("my.yaml"))
-	if !strings.Contains(Starter("my.yaml"), "--system-file my.yaml") {
+	if !strings.Contains(Starter("my.yaml"), "--system my.yaml") {
 		t.Error("the comments do not name the file")
 	}
 	for forgets, want := range map[bool]string{false: "", true: "want the value 41"} {
@@ -42,6 +42,17 @@ func TestTheStarterFileIsValidAndDetectsALostWrite(t *testing.T) {
 		if last := trials[2]; last.Wrong != want || last.Outcome != "ok" {
 			t.Errorf("a store that forgets: %v: %+v", forgets, last)
 		}
+	}
+}
+
+func TestTheStarterFileLeavesAWriteWithStatus503Indeterminate(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.WriteHeader(http.StatusServiceUnavailable)
+	}))
+	t.Cleanup(server.Close)
+	trials, err := TryNode(t.Context(), loaded(t, Starter("two\nlines.yaml")), server.URL)
+	if err != nil || len(trials) != 3 || trials[0].Outcome != "fail" || trials[1].Outcome != "info" {
+		t.Errorf("want a failed read and an indeterminate write: %+v, %v", trials, err)
 	}
 }
 

@@ -1,0 +1,99 @@
+# A composite action that builds Capsize and tests a system with it. `checker init --ci github` copies it into a
+# repository, together with a workflow. It needs a Linux runner with git and Go 1.21 or later, as GitHub's own are.
+name: Capsize
+description: Test a Raft cluster under faults, and show violations on the page of the job
+inputs:
+  repository:
+    # No default, because Capsize has no public address yet, and a stranger could register the one that we would name.
+    description: Address of a git repository of Capsize that you trust
+    required: true
+  ref:
+    description: Tag, branch or commit of that repository
+    default: HEAD
+  system:
+    description: System file, or the name of a built-in system
+    required: true
+  command:
+    description: run for one test, or explore for a search
+    default: run
+  arguments:
+    description: Further flags of the command, separated by white space. Quotes have no meaning
+    default: ""
+  sudo:
+    description: Whether to test as root, which disk faults and power failures need, and on Ubuntu network namespaces too
+    default: "false"
+  artifact:
+    description: Name of the artifact with the reports, which must be unique in the workflow
+    default: capsize
+runs:
+  using: composite
+  steps:
+  # Inputs reach the scripts as variables, so that they remain text. The checker reserves the prefix CAPSIZE_.
+  - name: Fetch Capsize
+    id: fetch
+    shell: bash
+    env:
+      REPOSITORY: ${{ inputs.repository }}
+      REF: ${{ inputs.ref }}
+    run: |
+      # GitHub does not enforce "required".
+      [ -n "$REPOSITORY" ] || { echo "::error::The input repository is missing: name a git repository of Capsize"; exit 64; }
+      source=$(mktemp -d "$RUNNER_TEMP/capsize-source.XXXXXX")
+      git clone --quiet --filter=blob:none --no-checkout -- "$REPOSITORY" "$source"
+      commit=$(git -C "$source" rev-parse --verify --quiet "origin/$REF^{commit}" ||
+        git -C "$source" rev-parse --verify --quiet --end-of-options "$REF^{commit}") ||
+        { echo "::error::The repository of Capsize has no tag, branch or commit with the name in the input ref"; exit 64; }
+      printf '%s\n' "source=$source" "commit=$commit" "bin=$RUNNER_TEMP/capsize-$commit" >> "$GITHUB_OUTPUT"
+
+  - uses: actions/cache/restore@v5
+    id: cache
+    with:
+      path: ${{ steps.fetch.outputs.bin }}
+      key: capsize-${{ runner.os }}-${{ runner.arch }}-${{ steps.fetch.outputs.commit }}
+
+  - name: Build Capsize
+    if: steps.cache.outputs.cache-hit != 'true'
+    shell: bash
+    env:
+      SOURCE: ${{ steps.fetch.outputs.source }}
+      COMMIT: ${{ steps.fetch.outputs.commit }}
+      BIN: ${{ steps.fetch.outputs.bin }}
+    run: |
+      git -C "$SOURCE" checkout --quiet --detach "$COMMIT"
+      cd "$SOURCE"
+      CGO_ENABLED=0 GOTOOLCHAIN=auto GOWORK=off GOFLAGS='' go build -trimpath -o "$BIN/checker" ./cmd/checker
+
+  # Saved now, because a job that finds a bug saves no cache at its end.
+  - uses: actions/cache/save@v5
+    if: steps.cache.outputs.cache-hit != 'true'
+    with:
+      path: ${{ steps.fetch.outputs.bin }}
+      key: ${{ steps.cache.outputs.cache-primary-key }}
+
+  - name: Test
+    shell: bash
+    env:
+      BIN: ${{ steps.fetch.outputs.bin }}
+      COMMAND: ${{ inputs.command }}
+      SYSTEM: ${{ inputs.system }}
+      ARGUMENTS: ${{ inputs.arguments }}
+      SUDO: ${{ inputs.sudo }}
+    run: |
+      echo "$BIN" >> "$GITHUB_PATH"
+      export PATH="$BIN:$PATH"
+      read -r -d '' -a arguments <<< "$ARGUMENTS" || true
+      checker=(checker "$COMMAND" --system "$SYSTEM" --runs capsize-runs "${arguments[@]}")
+      [ "$SUDO" = true ] || exec "${checker[@]}"
+      # The upload must be able to read the results. The variables are named because sudo-rs ignores -E.
+      mkdir -p capsize-runs
+      trap 'sudo chown -R "$(id -u):$(id -g)" capsize-runs' EXIT
+      sudo --preserve-env="$(compgen -e | paste -s -d , -)" env "PATH=$PATH" "HOME=$HOME" "${checker[@]}"
+
+  - uses: actions/upload-artifact@v6
+    if: always()
+    with:
+      name: ${{ inputs.artifact }}
+      path: |
+        capsize-runs
+        !capsize-runs/latest
+      retention-days: 14

@@ -1,0 +1,107 @@
+package cli
+
+import (
+	"bytes"
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/capsize-raft/capsize/harness"
+)
+
+// initIn creates files in a new repository, and runs a command line in its directory store.
+func initIn(t *testing.T, existing map[string]string, args ...string) error {
+	t.Helper()
+	t.Chdir(t.TempDir())
+	err := errors.Join(os.Mkdir(".git", 0o755), os.Mkdir("store", 0o755))
+	for name, text := range existing {
+		err = errors.Join(err, os.MkdirAll(filepath.Dir(name), 0o755), os.WriteFile(name, []byte(text), 0o644))
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Chdir("store")
+	root := newRoot(new(harness.Status))
+	root.SetArgs(args)
+	root.SetOut(new(bytes.Buffer))
+	return root.Execute()
+}
+
+func wantInFile(t *testing.T, name string, parts ...string) {
+	t.Helper()
+	text, err := os.ReadFile(name)
+	for _, part := range parts {
+		if !strings.Contains(string(text), part) {
+			t.Errorf("%s lacks %q: %v\n%.2000s", name, part, err, text)
+		}
+	}
+}
+
+const capsizeAddress = "--repository=git@example.org:capsize.git"
+
+func TestInitWritesTheWorkflowIntoTheRootOfTheRepository(t *testing.T) {
+	if err := initIn(t, nil, "init", `--system=a "b": #c`, "--ci=GitHub", capsizeAddress, "--ref=1234e5"); err != nil {
+		t.Fatal(err)
+	}
+	wantInFile(t, `a "b": #c`, "# yaml-language-server: $schema=system.schema.json\n")
+	wantInFile(t, "system.schema.json", string(schemaOf("system")))
+	wantInFile(t, "../.github/workflows/capsize.yml", `system: "./store/a \"b\": #c"`, `ref: "1234e5"`)
+	wantInFile(t, "../.github/actions/capsize/action.yml", "using: composite")
+}
+
+func TestInitKeepsASystemFileAndThePipelineOfAProject(t *testing.T) {
+	for pipeline, stage := range map[string]string{
+		"build: {script: [make]}":                       "test",
+		"stages: [build, test, deploy]":                 "test",
+		"spec: {}\n---\nstages: [build, verify, .post]": "verify",
+	} {
+		existing := map[string]string{".gitlab-ci.yml": pipeline, "store/system.yaml": "name: mine"}
+		if err := initIn(t, existing, "init", "--ci=gitlab", capsizeAddress); err != nil {
+			t.Fatal(err)
+		}
+		wantInFile(t, "system.yaml", "name: mine")
+		wantInFile(t, "../.gitlab-ci.yml", pipeline)
+		wantInFile(t, "../.gitlab/capsize.yml", `stage: "`+stage+`"`)
+	}
+}
+
+func TestInitWritesNothingAfterAMistake(t *testing.T) {
+	existing := map[string]string{"store/old.yaml": "nam: x", ".github/workflows/capsize.yml": "mine"}
+	for line, want := range map[string]string{
+		"old.yaml":                        "does not exist yet",
+		"nowhere/new.yaml":                "a directory that exists",
+		"old.yaml --node=127.0.0.1:1":     `unknown key "nam"`,
+		"a.yaml --system=b.yaml":          "either",
+		"--ci=gitlab":                     "there is no default",
+		capsizeAddress:                    "missing --ci",
+		"--ci=jenkins " + capsizeAddress:  "github or gitlab",
+		"--ci=github " + capsizeAddress:   "capsize.yml exists",
+		"--ci=gitlab --repository=${{a}}": "--repository",
+		"--ci=gitlab --repository=https://me:secret@example.org/c": "has a user or a token",
+		"--ci=gitlab --ref=--help " + capsizeAddress:               "a tag, a branch",
+		"$HOME.yaml --ci=gitlab " + capsizeAddress:                 "without $",
+		"../../out.yaml --ci=gitlab " + capsizeAddress:             "in the repository",
+	} {
+		err := initIn(t, existing, strings.Fields("init "+line)...)
+		if !errors.As(err, new(*harness.UsageError)) || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: %v, want a usage error with %q", line, err, want)
+		}
+		if left, _ := os.ReadDir("."); len(left) != 1 {
+			t.Errorf("%s: it leaves %v", line, left)
+		}
+	}
+}
+
+func TestTheManualHasAPageForEachCommand(t *testing.T) {
+	if err := initIn(t, nil, "manual", "man1"); err != nil {
+		t.Fatal(err)
+	}
+	wantInFile(t, "man1/checker.1", `.BR checker\-run (1)`)
+	wantInFile(t, "man1/checker-run.1", `\fB\-\-time\-limit\fR`, "(default 30s)", ".SH EXAMPLES")
+	wantInFile(t, "man1/checker-nightly-merge.1", `.BR checker\-nightly (1)`)
+	if got, want := roff(".a\n.b \\n 'c'"), "\\&.a\n\\&.b \\en \\(aqc\\(aq"; got != want {
+		t.Errorf("%q, want %q", got, want)
+	}
+}

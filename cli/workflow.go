@@ -1,0 +1,143 @@
+package cli
+
+import (
+	"bytes"
+	"cmp"
+	"embed"
+	"fmt"
+	"net/url"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"text/template"
+	"unicode"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/capsize-raft/capsize"
+	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/files"
+	"github.com/capsize-raft/capsize/internal/self"
+)
+
+//go:embed templates
+var workflowTemplates embed.FS
+
+// workflow has the values of a template for CI.
+type workflow struct {
+	platform        string
+	Repository, Ref string // of Capsize
+	System          string // relative to the root of the user's repository
+	Stage           string // on GitLab
+}
+
+// projectFile is a file that init creates.
+type projectFile struct {
+	path string
+	text []byte
+	next string // what the user does with it; may be empty
+}
+
+// plainRef matches names of git revisions that are neither options nor expressions.
+var plainRef = regexp.MustCompile(`^\w[\w./+-]*$`)
+
+// validate rejects values that the platforms would evaluate, or that must not be committed.
+func (w workflow) validate() error {
+	evaluated := func(text string) bool {
+		return strings.ContainsFunc(text, func(r rune) bool { return r == '$' || !unicode.IsPrint(r) || r == '\uFFFD' })
+	}
+	address, err := url.Parse(w.Repository) // fails for git@host:path, which has no password
+	switch {
+	case w.platform != "github" && w.platform != "gitlab":
+		return harness.InvalidValue("--ci", w.platform, "github or gitlab")
+	case err == nil && address.User != nil && strings.HasPrefix(address.Scheme, "http"):
+		return &harness.UsageError{Reason: "--repository has a user or a token, which would be committed with the " +
+			"workflow: omit it, and let an earlier step configure the credentials of git"}
+	case w.Repository == "" || evaluated(w.Repository):
+		return harness.InvalidValue("--repository", w.Repository, "the address of a git repository of Capsize that you "+
+			"trust and that CI can clone; there is no default, because Capsize has no public address yet")
+	case !plainRef.MatchString(w.Ref):
+		return harness.InvalidValue("--ref", w.Ref, "a tag, a branch or a commit")
+	case !filepath.IsLocal(w.System):
+		return harness.InvalidValue("FILE", w.System, "a file in the repository of the working directory")
+	case evaluated(w.System):
+		return harness.InvalidValue("FILE", w.System, "a name of printable characters without $, which CI would evaluate")
+	}
+	return nil
+}
+
+// filesFor returns the files that test a system file in CI. They belong in the root of the repository.
+func (w workflow) filesFor(system string) ([]projectFile, error) {
+	root := repositoryRoot()
+	absolute, err := filepath.Abs(system)
+	if err != nil {
+		return nil, err
+	}
+	absoluteRoot, _ := filepath.Abs(root) // the working directory is known
+	if relative, err := filepath.Rel(absoluteRoot, absolute); err == nil {
+		w.System = "./" + filepath.ToSlash(relative) // a path, whatever its extension
+	}
+	w.platform, w.Ref = strings.ToLower(w.platform), cmp.Or(w.Ref, self.Revision(), "HEAD")
+	if err := w.validate(); err != nil {
+		return nil, err
+	}
+	var list []projectFile
+	const included = ".gitlab/capsize.yml"
+	switch own := filepath.Join(root, ".gitlab-ci.yml"); {
+	case w.platform == "github":
+		action, _ := capsize.Source.ReadFile("action.yml") // it is embedded
+		list = []projectFile{
+			{path: filepath.Join(root, ".github/workflows/capsize.yml")},
+			{path: filepath.Join(root, ".github/actions/capsize/action.yml"), text: action},
+		}
+	case files.Exists(own):
+		w.Stage = testStage(own)
+		list = []projectFile{{
+			path: filepath.Join(root, included),
+			next: "add {local: " + included + "} to the list \"include\" of .gitlab-ci.yml, and create a pipeline schedule",
+		}}
+	default:
+		w.Stage = "test"
+		list = []projectFile{{path: own, next: "create a pipeline schedule for the nightly search"}}
+	}
+	name := w.platform + ".tmpl"
+	page, err := template.New(name).Funcs(template.FuncMap{"quote": strconv.Quote}).
+		ParseFS(workflowTemplates, "templates/"+name)
+	var text bytes.Buffer
+	if err == nil {
+		err = page.Execute(&text, w)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("make the workflow: %w", err)
+	}
+	list[0].text = text.Bytes()
+	return list, nil
+}
+
+// repositoryRoot returns the relative path of the git repository that contains the working directory, or else ".".
+func repositoryRoot() string {
+	dir, _ := os.Getwd() // without one, no file can be written either
+	for root := "."; dir != filepath.Dir(dir); root, dir = filepath.Join(root, ".."), filepath.Dir(dir) {
+		if files.Exists(filepath.Join(dir, ".git")) {
+			return root
+		}
+	}
+	return "."
+}
+
+// testStage returns a stage that the project's pipeline has, because a job in any other one breaks the whole pipeline.
+func testStage(pipeline string) string {
+	var project struct{ Stages []string }
+	text, _ := os.ReadFile(pipeline)
+	for documents := yaml.NewDecoder(bytes.NewReader(text)); documents.Decode(&project) == nil; {
+		continue // a header with inputs may precede the pipeline
+	}
+	stages := slices.DeleteFunc(project.Stages, func(stage string) bool { return stage == ".pre" || stage == ".post" })
+	if len(stages) == 0 || slices.Contains(stages, "test") {
+		return "test"
+	}
+	return stages[len(stages)-1] // no other stage waits for it
+}
