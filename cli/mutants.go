@@ -30,6 +30,9 @@ Exit status: 0 all expected bugs were detected, 1 one was missed, 3 the harness
 failed.`,
 		Args: cobra.ArbitraryArgs,
 		RunE: func(cmd *cobra.Command, names []string) error {
+			if budget < 0 {
+				return harness.InvalidValue("--budget", budget, "0 or more, such as 2m")
+			}
 			plan, err := resolve(cmd)
 			if err != nil {
 				return err

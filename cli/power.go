@@ -19,7 +19,7 @@ import (
 type powerFlags struct {
 	patches, runs            string
 	seed, seeds              uint64
-	real                     bool
+	real, blind, blackBox    bool
 	budget                   time.Duration
 	parallel                 int
 	asJSON, markdown, detail bool
@@ -41,6 +41,9 @@ Exit status: 0 all expected bugs were detected and all correct variants are
 valid, 1 otherwise, 2 a search had no verdict, 3 a mutant could not be tested.`,
 		Example: `  # Measure all mutants in virtual time
   checker power
+
+  # Measure what a search finds that knows nothing of the bugs
+  checker power --blind
 
   # Measure mutants of your own
   checker power --patches my-mutants`,
@@ -78,6 +81,8 @@ valid, 1 otherwise, 2 a search had no verdict, 3 a mutant could not be tested.`,
 	f.SortFlags = false
 	f.StringVar(&flags.patches, "patches", "", "directory of the mutants (default ci/mutants in the source tree)")
 	f.BoolVar(&flags.real, "real", false, "test the mutants that clients can see in real runs too")
+	f.BoolVar(&flags.blind, "blind", false, "ignore the workload and the faults that each mutant names")
+	f.BoolVar(&flags.blackBox, "black-box", false, "like --real, but a system file without traces describes the node")
 	f.Uint64Var(&flags.seeds, "seeds", 100, "maximum number of seeds for a mutant in virtual time")
 	f.Uint64Var(&flags.seed, "seed", 1, "first seed")
 	f.DurationVar(&flags.budget, "budget", 5*time.Minute, "maximum time for a mutant in virtual time, and in real runs")
@@ -121,7 +126,8 @@ func (f *powerFlags) power(cmd *cobra.Command, names []string) (*mutants.Power, 
 	announceWork(cmd, len(corpus), "mutant", max(longest, f.budget))
 	progress := progressTo(cmd, cmd.ErrOrStderr())
 	power := &mutants.Power{
-		Corpus: corpus, Root: root, Runs: f.runs, Seed: f.seed, Seeds: f.seeds, Real: f.real, Budget: f.budget,
+		Corpus: corpus, Root: root, Runs: f.runs, Seed: f.seed, Seeds: f.seeds, Budget: f.budget,
+		Real: f.real || f.blackBox, Blind: f.blind, BlackBox: f.blackBox,
 		Parallel: cmp.Or(f.parallel, runtime.GOMAXPROCS(0)), Out: io.Discard,
 		Progress: func(done int, m reports.Mutant) {
 			if isTerminal(progress) {

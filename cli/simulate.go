@@ -32,19 +32,21 @@ func newSimulate(status *harness.Status) *cobra.Command {
 		Short: "Test the reference node in virtual time",
 		Long: `Run a cluster of reference nodes in virtual time, with a simulated network and
 simulated disks, and check the history like that of a real run. The same seed
-gives the same history on every machine.
+gives the same history on every machine. Each seed is another test: it draws the
+workload, the nodes, the load and the faults, except for those that you set.
 
 With --seeds, simulate that many seeds on all processors. Stop at the first that
 is invalid, and write its run directory. An undecided seed is counted, and the
 search continues. With --json, write no run directory.
 
 Exit status: 0 valid, 1 invalid, 2 unknown, 3 harness failed, 64 wrong usage; of
-several seeds the worst, in the order 1, 3, 2, 0.`,
+several seeds the worst, in the order 1, 3, 2, 0. Up to a tenth of the seeds may
+be undecided, unless you set the schedule or the interval of the faults.`,
 		Example: `  # Simulate one cluster, and write its run directory
   checker simulate
 
   # Search 10,000 seeds for a violation
-  checker simulate --seeds 10000 --nemesis all`,
+  checker simulate --seeds 10000`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			for _, key := range realOnly {
@@ -59,12 +61,12 @@ several seeds the worst, in the order 1, 3, 2, 0.`,
 			if err != nil {
 				return err
 			}
-			all := &harness.Sweep{Plan: plan, Seeds: seeds, Collect: collect}
+			all := &harness.Sweep{Plan: plan, Seeds: seeds, Collect: collect, IsSet: userSet(cmd)}
 			switch {
 			case asJSON:
 				return sweepJSON(cmd, all, status)
 			case seeds == 1:
-				return simulateOne(cmd, plan, status)
+				return simulateOne(cmd, all, status)
 			default:
 				return sweep(cmd, all, status)
 			}
@@ -74,9 +76,8 @@ several seeds the worst, in the order 1, 3, 2, 0.`,
 	cmd.Flags().BoolVar(&collect, "collect", false, "simulate all seeds, also after one that is invalid")
 	cmd.Flags().BoolVar(&asJSON, "json", false, "print the findings as JSON")
 	addPlanFlags(cmd)
-	for _, key := range realOnly {
-		cmd.Flags().Lookup(key).Hidden = true
-	}
+	addQuietFlag(cmd)
+	hideFlags(cmd, append([]string{"ssh-config"}, realOnly...)...)
 	for key, value := range map[string]string{"rate": "100", "nemesis-interval": "2s", "nemesis-overlap": "1"} {
 		flag := cmd.Flags().Lookup(key)
 		flag.DefValue = value
@@ -85,9 +86,9 @@ several seeds the worst, in the order 1, 3, 2, 0.`,
 	return cmd
 }
 
-// simulateOne simulates a plan, and shows its verdict.
-func simulateOne(cmd *cobra.Command, plan harness.Plan, status *harness.Status) error {
-	simulation, err := harness.NewSimulation(plan)
+// simulateOne simulates the first seed, and shows its verdict.
+func simulateOne(cmd *cobra.Command, s *harness.Sweep, status *harness.Status) error {
+	simulation, err := s.Simulation(0)
 	if err != nil {
 		return err
 	}
@@ -126,7 +127,7 @@ func sweep(cmd *cobra.Command, s *harness.Sweep, status *harness.Status) error {
 	defer debug.SetGCPercent(debug.SetGCPercent(garbage))
 	var shown time.Time
 	s.Progress = func(r harness.SweepResult) {
-		if isTerminal(out) && time.Since(shown) > time.Second/4 {
+		if progressTo(cmd, out) == out && isTerminal(out) && time.Since(shown) > time.Second/4 {
 			shown = time.Now()
 			fmt.Fprintf(out, "\r\033[K%.*s", columns()-1, describe(r, time.Since(began)))
 		}
@@ -147,11 +148,12 @@ func sweep(cmd *cobra.Command, s *harness.Sweep, status *harness.Status) error {
 	seen := make(map[harness.Status]int) // by status, so that undecided seeds leave a directory for a violation
 	for _, finding := range result.Findings {
 		seen[finding.Status]++
-		if finding.Status == harness.StatusUnknown && seen[finding.Status] > maxDirectories && !s.Collect {
+		many := seen[finding.Status] > maxDirectories
+		if finding.Status == harness.StatusUnknown && !s.Collect && (many || result.Drawn && *status != finding.Status) {
 			continue // they are counted above
 		}
-		write := seen[finding.Status] <= maxDirectories && cmd.Context().Err() == nil
-		if err := showFinding(cmd, out, s.Plan, finding, write); err != nil {
+		write := !many && cmd.Context().Err() == nil
+		if err := showFinding(cmd, out, s, finding, write); err != nil {
 			return err
 		}
 	}
@@ -172,7 +174,7 @@ func describe(r harness.SweepResult, took time.Duration) string {
 }
 
 // showFinding prints a seed that is not valid, with the command that repeats it.
-func showFinding(cmd *cobra.Command, out io.Writer, plan harness.Plan, finding harness.Finding, write bool) error {
+func showFinding(cmd *cobra.Command, out io.Writer, s *harness.Sweep, finding harness.Finding, write bool) error {
 	repeat := fmt.Sprintf("%s simulate --seed %d", reports.Program(), finding.Seed)
 	cmd.Flags().Visit(func(flag *pflag.Flag) {
 		if flag.Name != "seed" && flag.Name != "seeds" && flag.Name != "collect" {
@@ -183,8 +185,7 @@ func showFinding(cmd *cobra.Command, out io.Writer, plan harness.Plan, finding h
 	if !write {
 		return nil
 	}
-	plan.Seed = finding.Seed
-	simulation, err := harness.NewSimulation(plan)
+	simulation, err := s.Simulation(finding.Seed)
 	if err != nil {
 		return err
 	}

@@ -61,7 +61,7 @@ func (p *Plan) Space() (explore.System, error) {
 }
 
 // minDrawnOK replaces the default of min-ok, since some drawn tests have few operations or many faults.
-const minDrawnOK = 10
+const minDrawnOK = 5
 
 // Draw returns the test of a seed: the plan with drawn values for the keys that the user has not set, and its faults.
 // The schedule has no steps if the plan itself determines the faults. A nil isSet means that no key is set.
@@ -69,8 +69,7 @@ func (p Plan) Draw(seed uint64, s explore.System, isSet func(key string) bool) (
 	if isSet == nil {
 		isSet = func(string) bool { return false }
 	}
-	// A schedule and an interval are meant for the plan's nodes and time.
-	ownFaults := p.Schedule != "" || slices.ContainsFunc([]string{"nemesis-interval", "nemesis-overlap", "swarm"}, isSet)
+	ownFaults := p.hasOwnFaults(isSet) // they are meant for the plan's nodes and time
 	var t explore.Test
 	valueSize := int64(p.ValueSize)
 	keys := map[string]drawnKey{
@@ -88,6 +87,10 @@ func (p Plan) Draw(seed uint64, s explore.System, isSet func(key string) bool) (
 	}
 	if isSet("nemesis") {
 		t.Nemesis = p.randomFaults()
+	}
+	works := s.Works
+	s.Works = func(fault schedule.Fault, params schedule.Params) bool {
+		return (works == nil || works(fault, params)) && (p.UpgradeTo != "" || !fault.About().Upgrades())
 	}
 	t = explore.Draw(seed, s, t)
 	for _, key := range keys {
@@ -112,6 +115,11 @@ func (p Plan) Draw(seed uint64, s explore.System, isSet func(key string) bool) (
 	}
 	t.Schedule.OutageLimit = p.OutageLimit
 	return p, t.Schedule
+}
+
+// hasOwnFaults reports whether the user has set when faults happen.
+func (p *Plan) hasOwnFaults(isSet func(key string) bool) bool {
+	return p.Schedule != "" || slices.ContainsFunc([]string{"nemesis-interval", "nemesis-overlap", "swarm"}, isSet)
 }
 
 // drawnKey copies a value from a plan to a test before it is drawn, or back afterwards.

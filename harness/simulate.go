@@ -11,6 +11,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/explore"
 	"github.com/capsize-raft/capsize/internal/rundir"
 	"github.com/capsize-raft/capsize/internal/verdict"
 	"github.com/capsize-raft/capsize/nemesis"
@@ -26,6 +27,7 @@ type Simulation struct {
 	workload workloads.Workload
 	schedule nemesis.Schedule
 	options  verdict.Options
+	drawn    bool // the plan does not determine the schedule
 }
 
 // minVirtualOpTimeout: some seeds have a network or a disk with which no operation is faster.
@@ -74,6 +76,41 @@ func NewSimulation(plan Plan) (*Simulation, error) {
 	return s, nil
 }
 
+// drawSimulation returns the simulation of a seed, with drawn values for the keys of the plan that are not set.
+func drawSimulation(plan Plan, space explore.System, isSet func(key string) bool) (*Simulation, error) {
+	plan, faults := plan.Draw(plan.Seed, space, isSet)
+	nemesis := plan.Nemesis
+	if len(faults.Steps) > 0 {
+		plan.Nemesis = []string{"none"}
+	}
+	s, err := NewSimulation(plan)
+	if err == nil && len(faults.Steps) > 0 {
+		s.plan.Nemesis, s.schedule, s.drawn = nemesis, faults, true
+	}
+	return s, err
+}
+
+// simulatedSpace returns what a search varies in simulations of a plan. The simulator itself varies the settings of
+// the nodes, together with the network and the disks that they must suit.
+func simulatedSpace(plan *Plan) (explore.System, error) {
+	space, err := plan.Space()
+	space.Election, space.Latency, space.Works = 750*time.Millisecond, 100*time.Millisecond, reference.Works
+	space.Settings, space.MaxLinkDelay = nil, 0
+	for _, state := range schedule.States {
+		space.Events = append(space.Events, explore.Event{Trigger: schedule.Trigger{State: state}, Count: 4})
+	}
+	// About how often a node records these events in a test.
+	for count, kinds := range [][]string{
+		1: {"snapInstall", "truncate", "confAppend"}, 2: {"boot", "leader", "confApply"},
+		4: {"campaign", "votePersist", "voteSend"}, 16: {"snapTake", "compact", "append"},
+	} {
+		for _, kind := range kinds {
+			space.Events = append(space.Events, explore.Event{Trigger: schedule.Trigger{Trace: kind}, Count: count})
+		}
+	}
+	return space, err
+}
+
 // simulates reports whether virtual time has the fault of a valid step.
 func simulates(step schedule.Step) bool {
 	fault, _ := schedule.Named(step.Fault)
@@ -120,7 +157,7 @@ func (s *Simulation) Run(ctx context.Context) (*Judgement, *reports.Run, error) 
 	defer dir.Lock()() // without the lock, checker clean finds no cluster to remove
 	facts := rundir.NewFacts(dir, fmt.Sprintf("simulation-%d", s.plan.Seed), now, nil)
 	saved := s.plan
-	if saved.Schedule != "" {
+	if saved.Schedule != "" || s.drawn {
 		saved.Schedule = filepath.Base(dir.Schedule()) // the copy in the run directory
 	}
 	if err := rundir.SavePlan(dir.Plan(), &saved, rundir.PlanCommand(dir.Plan(), true)); err != nil {
@@ -134,17 +171,10 @@ func (s *Simulation) Run(ctx context.Context) (*Judgement, *reports.Run, error) 
 		return file
 	})
 	facts.Ended, facts.Interrupted = time.Now(), ctx.Err() != nil
-	files := make(map[string][]string)
-	if len(result.WarmUp) > 0 {
-		const name = "warm-up.log"
-		facts.Notes = append(facts.Notes, "a warm-up injected and healed faults before the clients began, at times below 0: "+
-			name+" lists them")
-		files[filepath.Join(string(dir), name)] = result.WarmUp
-	}
 	if result.Broken != "" {
 		facts.Notes = append(facts.Notes, "the simulation ended early: "+result.Broken)
 	}
-	if err := errors.Join(append(problems, s.record(dir, facts, &result).Save(files))...); err != nil {
+	if err := errors.Join(append(problems, s.record(dir, facts, &result).Save(nil))...); err != nil {
 		return nil, nil, err
 	}
 	return Judge(ctx, dir)

@@ -18,6 +18,10 @@ type Power struct {
 	Command string    `json:"command"` // that repeats the measurement
 	Seeds   uint64    `json:"seeds"`   // maximum for one mutant in virtual time
 	Mutants []Mutant  `json:"mutants"` // by layer and name
+	// Blind: the searches did not know the workload and the faults that reveal a mutant.
+	Blind bool `json:"blind,omitempty"`
+	// BlackBox: in real runs the node was described by a system file, without traces and states.
+	BlackBox bool `json:"blackBox,omitempty"`
 }
 
 // Mutant is the result for one mutant or correct variant.
@@ -95,12 +99,19 @@ func (m *Mutant) Undecided() bool {
 
 // Summary counts the mutants that were detected in virtual time and in real runs, and the variants that were valid.
 func (p *Power) Summary() []string {
-	lines := []string{p.summary("virtual time", "CPU time", func(m *Mutant) Detection { return m.Virtual })}
+	virtual, real := "virtual time", "real runs"
+	if p.Blind {
+		virtual, real = virtual+", blind", real+", blind"
+	}
+	if p.BlackBox {
+		real += ", black box"
+	}
+	lines := []string{p.summary(virtual, "CPU time", func(m *Mutant) Detection { return m.Virtual })}
 	if n := len(slices.DeleteFunc(slices.Clone(p.Mutants), func(m Mutant) bool { return !m.RealOnly })); n > 0 {
 		lines[0] += fmt.Sprintf("; %d not simulated (only --real runs the server and the transport)", n)
 	}
 	if p.ran() {
-		lines = append(lines, p.summary("real runs", "elapsed time", func(m *Mutant) Detection { return m.Real }))
+		lines = append(lines, p.summary(real, "elapsed time", func(m *Mutant) Detection { return m.Real }))
 	}
 	return lines
 }

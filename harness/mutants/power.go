@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/lists"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -33,6 +34,8 @@ type Power struct {
 	Seed     uint64        // the first
 	Seeds    uint64        // maximum for one mutant in virtual time
 	Real     bool          // also test the mutants that clients can see, and the correct variants, in real runs
+	Blind    bool          // ignore the workload and the faults that each mutant names
+	BlackBox bool          // in real runs a system file describes the node, without traces and states
 	Budget   time.Duration // maximum elapsed time of a search, each for virtual time and real runs
 	Parallel int           // searches at a time
 	Progress func(done int, m reports.Mutant)
@@ -41,7 +44,7 @@ type Power struct {
 
 // Run builds the mutants and tests each of them. If ctx ends, the table has those that were tested until then.
 func (p *Power) Run(ctx context.Context) (*reports.Power, error) {
-	result := &reports.Power{Started: time.Now(), Capsize: harness.Version(), Seeds: p.Seeds}
+	result := &reports.Power{Started: time.Now(), Capsize: harness.Version(), Seeds: p.Seeds, Blind: p.Blind, BlackBox: p.BlackBox}
 	dir, err := filepath.Abs(filepath.Join(p.Runs, historyDir, "programs"))
 	if err != nil {
 		return nil, fmt.Errorf("build the mutants: %w", err)
@@ -49,6 +52,12 @@ func (p *Power) Run(ctx context.Context) (*reports.Power, error) {
 	built, err := buildAll(ctx, p.Corpus, p.Root, dir, p.Real)
 	if err != nil {
 		return nil, err
+	}
+	if p.Blind {
+		p.Corpus = lists.Map(p.Corpus, func(m Mutant) Mutant {
+			m.Workload, m.Nemesis, m.Schedule = "", nil, ""
+			return m
+		})
 	}
 	var mu sync.Mutex
 	var workers sync.WaitGroup
@@ -144,11 +153,14 @@ func (m *Mutant) realOnly() bool {
 
 // arguments returns the flags of checker simulate for a mutant.
 func (m *Mutant) arguments(seed uint64) []string {
-	arguments := []string{"simulate", "--workload=" + m.Workload, "--seed=" + strconv.FormatUint(seed, 10)}
-	if m.Schedule != "" {
-		return append(arguments, "--schedule="+m.Schedule)
+	arguments := []string{"simulate", "--seed=" + strconv.FormatUint(seed, 10)}
+	switch {
+	case m.Workload == "": // the search is blind
+		return arguments
+	case m.Schedule != "":
+		return append(arguments, "--workload="+m.Workload, "--schedule="+m.Schedule)
 	}
-	return append(arguments, "--nemesis="+strings.Join(m.Nemesis, ","))
+	return append(arguments, "--workload="+m.Workload, "--nemesis="+strings.Join(m.Nemesis, ","))
 }
 
 // command returns the command line that repeats a simulation.

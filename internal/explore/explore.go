@@ -70,7 +70,7 @@ type Test struct {
 
 const (
 	maxBytesPerSecond = 4 << 20 // of large values: a test must not fill the disk
-	minOperations     = 100     // that the rate allows within the time limit
+	minOperations     = 300     // that the rate allows within the time limit
 )
 
 // Draw returns the test of a seed. The fields of fixed that are not zero stay, except for Settings and Schedule.
@@ -102,7 +102,7 @@ func Draw(seed uint64, system System, fixed Test) Test {
 }
 
 func (t *Test) drawClients(d dice, system *System, election time.Duration) {
-	t.Clients = cmp.Or(t.Clients, pick(d, []int{1, 2, 4, 6, 8, 10, 12, 16, 24, 32}))
+	t.Clients = cmp.Or(t.Clients, pick(d, []int{2, 4, 6, 6, 8, 10, 12, 16, 24, 32}))
 	t.Keys = cmp.Or(t.Keys, int(d.magnitude(int64(1+t.Clients/8), 32))) // many clients on a key are slow to check
 	t.KeyDistribution = cmp.Or(t.KeyDistribution, pick(d, []string{"uniform", "zipfian"}))
 	if d.chance(1, 3) && system.MaxValueSize > 0 {

@@ -25,8 +25,8 @@ type faults struct {
 	system    *System
 	election  time.Duration
 	timeLimit time.Duration
-	named     bool   // the user has named the faults
-	entry     string // of the steps in lanes
+	named     []string // the groups, faults and scenarios that the user has named
+	entry     string   // of the steps in lanes
 	cards     []card
 	scenarios []schedule.Scenario
 	nodes     []string
@@ -40,23 +40,23 @@ type card struct {
 }
 
 func newFaults(d dice, system *System, election time.Duration, t *Test) *faults {
-	f := &faults{dice: d, system: system, election: election, timeLimit: t.TimeLimit, named: len(t.Nemesis) > 0}
+	f := &faults{dice: d, system: system, election: election, timeLimit: t.TimeLimit, named: t.Nemesis}
 	var names, entries []string
-	for _, scenario := range schedule.Scenarios() {
-		if !f.named || slices.Contains(t.Nemesis, scenario.Name) {
-			f.scenarios = append(f.scenarios, scenario)
-		}
-	}
 	for _, entry := range t.Nemesis {
 		if !slices.Contains(schedule.ScenarioNames(), entry) {
 			names, entries = append(names, schedule.FaultsIn(entry)...), append(entries, entry)
 		}
 	}
-	f.entry = cmp.Or(strings.Join(entries, ","), schedule.AllGroups)
+	if f.entry = strings.Join(entries, ","); len(f.named) == 0 {
+		f.entry, names = schedule.AllGroups, schedule.FaultNames()
+	}
+	f.scenarios = lists.Filter(schedule.Scenarios(), func(s schedule.Scenario) bool {
+		return slices.Contains(f.named, s.Name) || len(schedule.Without(s.Faults, names)) == 0
+	})
 	for _, fault := range schedule.Faults() {
 		about := fault.About()
 		for _, c := range about.Cards {
-			if c := (card{c, fault, &about}); (!f.named || slices.Contains(names, about.Name)) && f.works(c) {
+			if c := (card{c, fault, &about}); slices.Contains(names, about.Name) && f.works(c) {
 				f.cards = append(f.cards, c)
 			}
 		}
@@ -77,10 +77,10 @@ func (f *faults) works(c card) bool {
 // leastNodes returns the number of nodes with which each fault that the user has named is possible.
 func (f *faults) leastNodes() int {
 	least := 1
-	if !f.named {
+	if len(f.named) == 0 {
 		return least
 	}
-	if len(f.scenarios) > 0 {
+	if len(schedule.Without(f.named, schedule.ScenarioNames())) < len(f.named) {
 		least = 3
 	}
 	for _, c := range f.cards {
@@ -97,11 +97,12 @@ func (f *faults) schedule(seed uint64, nodes []string) schedule.Schedule {
 	for _, i := range f.Perm(len(f.scenarios)) {
 		// A test has one scenario that lasts, or none. Other faults would disturb it, so it has few of them.
 		scenario := f.scenarios[i]
-		if !f.named && (!f.chance(1, len(f.scenarios)*2) || len(s.Steps) > 0 && !scenario.Last) {
+		named := slices.Contains(f.named, scenario.Name)
+		if !named && (!f.chance(1, len(f.scenarios)*2) || len(s.Steps) > 0 && !scenario.Last) {
 			continue
 		}
 		steps := f.scenario(scenario.Name)
-		if s.Steps = append(s.Steps, steps...); len(steps) > 0 && !scenario.Last && !f.named {
+		if s.Steps = append(s.Steps, steps...); len(steps) > 0 && !scenario.Last && !named {
 			timed, triggered = f.IntN(3)/2, f.IntN(2)
 		}
 	}
@@ -131,7 +132,8 @@ func (f *faults) subset() (byFault [][]card) {
 	}
 	for len(byFault) == 0 && len(groups) > 0 {
 		for _, group := range groups {
-			if name := group[0][0].about.GroupName(); f.chance(2, 5) || (name == "partition" || name == "kill") && f.chance(1, 2) {
+			name := group[0][0].about.GroupName()
+			if f.chance(2, 5) || (name == "partition" || name == "kill") && f.chance(1, 2) {
 				byFault = append(byFault, some(f.dice, group)...)
 			}
 		}
@@ -151,7 +153,7 @@ func (f *faults) scenario(name string) []schedule.Step {
 		fault, _ := schedule.Named(step.Fault)
 		about := fault.About()
 		// A demoted leader can leave the other one of two voters without a quorum for ever, if a further fault comes.
-		twoVoters := about.ChangesMembers() && len(f.nodes) < 4 && !f.named
+		twoVoters := about.ChangesMembers() && len(f.nodes) < 4 && !slices.Contains(f.named, name)
 		if twoVoters || !f.works(card{schedule.Card{Target: step.Target, Params: step.Params}, fault, &about}) {
 			return nil
 		}

@@ -97,6 +97,7 @@ type step struct {
 	next    time.Duration // when there is something to do
 	origin  string        // the node of the trigger
 	landed  bool          // it was active
+	overAt  time.Duration
 
 	claimed   int           // number of the claim of a step that changes the members
 	turn      int           // of the fault churn: half the number of the node, which is removed if it is even
@@ -138,7 +139,7 @@ func (n *Nemesis) Observe(now time.Duration, e schedule.Event) {
 		s := &n.steps[i]
 		switch {
 		case s.phase == waiting && s.When != nil && s.next == never && n.isTurn(s) && s.When.Matches(e):
-			s.origin, s.next, matched = e.Node, now, true
+			s.origin, s.next, matched = e.Node, now+s.Delay, true
 		case s.phase == active && s.Until != nil && s.Until.Matches(e):
 			s.next, s.Duration, matched = now, 0, true
 		}
@@ -156,7 +157,7 @@ func (n *Nemesis) HealAll(now time.Duration) {
 		switch {
 		case s.phase == active:
 			n.heal(s)
-		case s.phase == waiting && s.When != nil && s.At <= now && n.isTurn(s):
+		case s.phase == waiting && s.When != nil && s.origin == "" && s.At <= now && n.isTurn(s) && !s.IsRandom():
 			n.miss(s, fmt.Errorf("the event did not happen: %s", s.When))
 		case s.phase == landing, s.phase == choosing, s.phase == waiting && s.At <= now:
 			n.miss(s, errEnded)
@@ -307,8 +308,12 @@ func (n *Nemesis) miss(s *step, err error) {
 	s.planned.ID, s.planned.Fault = s.id, s.Fault
 	event := n.schedule.Event(s.planned, histories.Missed, n.cluster.Nodes)
 	event.Error, event.Fault.Late = err.Error(), errors.Is(err, errEnded)
-	for _, other := range n.unhealed() {
-		event.Fault.Beside = append(event.Fault.Beside, fmt.Sprintf("%s (step %d)", other.Fault, other.ID))
+	for i := range n.steps {
+		// A step that has ended meanwhile may have been the cause too.
+		other := &n.steps[i]
+		if other != s && (other.phase >= landing && other.phase < over || other.landed && s.phase != waiting && other.overAt >= s.since) {
+			event.Fault.Beside = append(event.Fault.Beside, fmt.Sprintf("%s (step %d)", other.Fault, other.id))
+		}
 	}
 	n.record(event)
 	if s.phase == landing && changesMembers(s.Fault) {
@@ -320,7 +325,7 @@ func (n *Nemesis) miss(s *step, err error) {
 
 // end ends a step, and wakes the next one in its lane.
 func (n *Nemesis) end(s *step) {
-	s.phase = over
+	s.phase, s.overAt = over, n.now
 	for i := range n.steps {
 		if next := &n.steps[i]; s.Lane != 0 && next.Lane == s.Lane && next.phase == waiting {
 			next.next = max(next.At, n.now)

@@ -18,6 +18,10 @@ func (h *host) kill(lost string) {
 		p.end()
 		if lost != "" {
 			p.silenced = h.cluster.chance(2)
+			if len(p.queue) > 0 && lost != faultspec.PowerAll && h.cluster.chance(2) {
+				h.tear(p)
+				return
+			}
 			h.disk.CrashAt(h.disk.Operations() + 1 + h.cluster.random.IntN(6))
 		}
 		// The crash interrupts these operations somewhere: their errors are part of it.
@@ -37,10 +41,8 @@ func (h *host) kill(lost string) {
 	}
 }
 
-// tear cuts the power of a running node while one sync covers all its queued writes.
-func (h *host) tear() {
-	p := h.process
-	p.end()
+// tear cuts the power of a node while one sync covers all its queued writes.
+func (h *host) tear(p *process) {
 	// The crash interrupts these operations: their errors are part of it.
 	_, _, _ = persist.Append(p.disk, p.queue)
 	h.disk.CrashAt(h.disk.Operations() + 2) // after the write, in the sync

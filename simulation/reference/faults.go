@@ -131,9 +131,6 @@ func newObserver(s schedule.Schedule) observer {
 
 // observe notes a protocol event of a host's node.
 func (c *cluster) observe(host string, e *trace.Event) {
-	if c.warmUp != nil && c.now < c.calm {
-		c.warmUp.observe(c.host(host), e.Kind)
-	}
 	if c.observer.traced[e.Kind] {
 		c.trigger(schedule.Event{Node: host, Trace: e.Kind.String()})
 	}

@@ -118,7 +118,7 @@ func (h *host) start() {
 			ID: h.member.ID, Members: members, ElectionTick: c.conditions.election, HeartbeatTick: heartbeatTicks,
 			Seed:            c.options.Seed,
 			SnapshotEntries: c.conditions.snapshot, KeepEntries: c.conditions.keep, MessageBytes: c.conditions.message,
-			Trace: true,
+			Limits: c.conditions.limits, Trace: true,
 		})
 		return err
 	})
@@ -337,9 +337,4 @@ func (h *host) ask(q replica.Request) {
 			return nil
 		})
 	}
-}
-
-// leads reports whether the host's node believes that it leads.
-func (h *host) leads() bool {
-	return h.process != nil && h.process.replica.Status().Role == raft.Leader
 }

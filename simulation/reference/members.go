@@ -8,8 +8,10 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/faultspec"
+	"github.com/capsize-raft/capsize/internal/lists"
 	"github.com/capsize-raft/capsize/raftnode/files/crashfs"
 	"github.com/capsize-raft/capsize/raftnode/kv"
+	"github.com/capsize-raft/capsize/raftnode/raft"
 	"github.com/capsize-raft/capsize/raftnode/replica"
 	"github.com/capsize-raft/capsize/simulation/faults"
 )
@@ -35,6 +37,9 @@ var emptyWrite = replica.Request{Command: kv.Command{Op: kv.Delete, Key: "a key 
 func (c *cluster) want(node string, want faults.Member) {
 	h := c.host(node)
 	h.place.want, h.place.asked, h.place.evidence = want, true, ""
+	if c.wants++; c.conditions.impatient {
+		c.after(0, func() { c.hasten(c.wants, 0) })
+	}
 	if !c.operating {
 		c.operating = true
 		c.after(0, func() { c.goThread(c.operate) })
@@ -56,7 +61,8 @@ func (c *cluster) isMember(node string) string {
 func (c *cluster) operate(t *thread) {
 	left := func(h *host) bool { return h.place.asked && h.place.evidence == "" }
 	for turn := 0; slices.ContainsFunc(c.hosts, left); turn++ {
-		if list := c.askLeader(t, emptyWrite); list != nil {
+		wants := c.wants
+		if list := c.askLeader(t, emptyWrite); list != nil && wants == c.wants { // or hasten may have outdated the list
 			for i := range c.hosts {
 				h := c.hosts[(turn+i)%len(c.hosts)] // a member whose change is refused must not stop the others
 				if changes := h.nextChanges(list); changes != nil {
@@ -68,6 +74,55 @@ func (c *cluster) operate(t *thread) {
 		t.sleepUntil(c.now + memberPoll)
 	}
 	c.operating = false
+}
+
+const (
+	hastyRequests = 8
+	// leastVoters stay voters. With two, a demoted leader can leave the other voter without a quorum for ever.
+	leastVoters = 3
+)
+
+// hasten asks each node that believes that it leads for the promotions and demotions that are wanted, several times and
+// whether or not another change is under way. So changes overlap, and some of them need a joint configuration.
+func (c *cluster) hasten(wants, asked int) {
+	if wants != c.wants || asked == hastyRequests {
+		return
+	}
+	for _, h := range c.hosts {
+		if p := h.process; p != nil {
+			p.input(func() error {
+				if changes := p.hastyChanges(); changes != nil {
+					q := replica.Request{Kind: replica.Reconfigure, Changes: changes, Ticks: electionTicks}
+					p.request(q, func(replica.Reply, error) {})
+				}
+				return nil
+			})
+		}
+	}
+	c.after(c.around(tick<<c.random.IntN(4)), func() { c.hasten(wants, asked+1) })
+}
+
+// hastyChanges returns the changes of votes that are wanted, if the node leads. If none is, it returns a change that
+// has no effect, but must wait for earlier ones like any other.
+func (p *process) hastyChanges() (changes []replica.Change) {
+	if p.replica.Status().Role != raft.Leader {
+		return nil
+	}
+	c, list := p.host.cluster, p.replica.Members()
+	voters := len(lists.Filter(list, func(m replica.MemberStatus) bool { return m.Voter && !m.Joint }))
+	for _, m := range list {
+		switch h := c.byMember[m.ID]; {
+		case h == nil || h.place.evidence != "":
+		case !m.Voter && h.place.want.State == faultspec.Voter && h.process != nil:
+			changes = append(changes, replica.Change{Op: replica.Promote, Name: m.Name})
+		case m.Voter && h.place.want.State == faultspec.Learner && voters > leastVoters && c.canSpare(h, list, voters):
+			changes, voters = append(changes, replica.Change{Op: replica.Demote, Name: m.Name}), voters-1
+		}
+	}
+	if changes == nil {
+		return []replica.Change{{Op: replica.Update, Name: p.host.name, Address: p.host.name}}
+	}
+	return changes
 }
 
 // askLeader passes a request to the leader, and returns the members after it; nil without an answer, or if it was

@@ -93,7 +93,9 @@ func (c *cluster) cutLink(from, to string, cut bool) {
 		return
 	}
 	held := w.held
-	w.held = nil
+	if w.held = nil; c.conditions.forgets && c.chance(2) {
+		return
+	}
 	for _, arrive := range held {
 		c.transmit(w, arrive)
 	}

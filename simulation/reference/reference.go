@@ -27,7 +27,6 @@ type cluster struct {
 	random     *rand.Rand
 	now        time.Duration // since the start of the clients; before it, negative
 	calm       time.Duration // the end of the disturbances before the start of the clients
-	warmUp     *warmUp       // nil: none
 	timeline   timeline
 	hosts      []*host
 	first      []replica.Member
@@ -40,6 +39,7 @@ type cluster struct {
 	traced     uint64 // protocol events so far
 	broken     string // the first failure of a node that no fault explains
 	operating  bool   // the members change
+	wants      int    // how often the nemesis has wanted a change of the members
 
 	events   []histories.Event
 	threads  []*thread
@@ -74,6 +74,9 @@ type conditions struct {
 	probes         int           // one of that number of heartbeats comes with an append; 0: none
 	repeats        int           // one of that number of messages between nodes arrives twice; 0: none
 	breaks         int           // one of that number of messages between nodes breaks its connection; 0: none
+	forgets        bool          // connections do not send again what a partition has stopped
+	impatient      bool          // the operator asks for changes of the members without waiting for earlier ones
+	limits         replica.Limits
 }
 
 const (
@@ -109,6 +112,19 @@ func newConditions(random *rand.Rand, nodes int) conditions {
 	if random.IntN(2) == 0 {
 		c.breaks = int(magnitude(random, 50, 6))
 	}
+	c.forgets, c.impatient = random.IntN(2) == 0, random.IntN(3) > 0
+	if random.IntN(3) == 0 {
+		c.keep = 1 // a deposed leader gets a snapshot over its own entries
+	}
+	if random.IntN(3) == 0 {
+		c.limits.ApplyBytes = uint64(magnitude(random, 1, 12))
+	}
+	if random.IntN(4) == 0 {
+		c.limits.UncommittedBytes = uint64(magnitude(random, 1<<10, 8))
+	}
+	if random.IntN(2) == 0 && c.latency<<c.uneven+c.slowSync <= maxLatency/5 { // or a follower would not catch up in time
+		c.limits.InflightMessages = int(magnitude(random, 4, 3))
+	}
 	return c
 }
 
@@ -136,10 +152,7 @@ func newCluster(o Options) *cluster {
 		observer: newObserver(o.Schedule), invariants: invariants.New(invariants.Options{OneClock: true}), calm: -settle,
 	}
 	c.conditions.encodes = o.Seed%4 == 1
-	if c.warmUp = newWarmUp(c); c.warmUp != nil {
-		c.calm = -warmUpSettle
-	}
-	if c.now = c.calm; c.conditions.leaderChurn || c.warmUp != nil {
+	if c.now = c.calm; c.conditions.leaderChurn {
 		c.now -= disturbance
 	}
 	for i, name := range o.Nodes {
@@ -162,9 +175,6 @@ func newCluster(o Options) *cluster {
 			c.at(c.calm, func() { h.setRate(1) })
 		}
 		h.start()
-	}
-	if c.warmUp != nil {
-		c.warmUp.begin()
 	}
 	return c
 }

@@ -44,14 +44,13 @@ type Result struct {
 	Invariants invariants.Report
 	Traced     uint64        // number of protocol events
 	Lasted     time.Duration // from the start of the clients
-	// WarmUp has a line for each fault before the start of the clients. The history does not contain these faults.
-	WarmUp []string
+	WarmUp     []string      // Deprecated: it is empty, because all faults are steps of the schedule.
 }
 
 // settle is the time before the clients start, in which the nodes elect a leader.
 const settle = 3 * time.Second
 
-// disturbance is how long leader churn and warm-ups disturb a cluster before that. An entry that is replaced
+// disturbance is how long leader churn disturbs a cluster before that. An entry that is replaced
 // and put back needs leaders that replicate nothing else: before the clients start these are common.
 const disturbance = 10 * time.Second
 
@@ -79,13 +78,9 @@ func Run(ctx context.Context, o Options) Result {
 	all.readFinal(c.now + o.RecoveryLimit)
 	c.runUntil(c.now+o.RecoveryLimit+2*o.OpTimeout, ended)
 	c.recordStates(c.now + o.RecoveryLimit)
-	result := Result{
+	return Result{
 		Events: c.events, Broken: c.broken, Invariants: c.invariants.Finish(), Traced: c.traced, Lasted: max(c.now, 0),
 	}
-	if c.warmUp != nil {
-		result.WarmUp = c.warmUp.log
-	}
-	return result
 }
 
 // succeed lets another node lead, in some simulations. After that clients only read: the new leader gets no entry from
