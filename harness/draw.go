@@ -1,6 +1,7 @@
 package harness
 
 import (
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -13,37 +14,65 @@ import (
 	"github.com/capsize-raft/capsize/workloads/register"
 )
 
-// builtInSpaces has what a search varies in the systems that no file describes. A setting whose name begins with a dash
-// is an argument of the nodes, and another one is an environment variable.
-var builtInSpaces = map[string]explore.System{
-	"raftnode": {MaxValueSize: kv.MaxValueBytes, Settings: []explore.Setting{
-		{Name: "--tick", Values: []string{"5ms", "5ms", "5ms", "10ms", "25ms"}, Pace: []float64{0.2, 0.2, 0.2, 0.4, 1}},
-		{Name: "--snapshot-entries", Values: []string{"1", "2", "8", "20", "200", "1000"}},
-		{Name: "--keep-entries", Values: []string{"1", "1", "3", "10", "100", "500"}},
-		{Name: "--snapshot-bytes", Values: []string{"0", "0", "0", "262144"}},
-		{Name: "--message-bytes", Values: []string{"0", "256", "4096"}},
-		{Name: "--inflight-messages", Values: []string{"0", "16"}},
-		{Name: "--apply-bytes", Values: []string{"0", "1", "1024"}},
-		{Name: "--uncommitted-bytes", Values: []string{"0", "0", "0", "262144"}},
-		{Name: "GOMAXPROCS", Values: []string{"1", "1", "4"}}, // with one thread the disk writer falls behind
-	}},
-	"etcd": {MaxValueSize: 700 << 10, Settings: []explore.Setting{ // a request has 1.5 MiB, and a swap has two values
-		{Name: "--election-timeout", Values: []string{"500", "1000"}, Pace: []float64{0.5, 1}},
-		{Name: "--snapshot-count", Values: []string{"10", "100", "10000"}},
-	}},
+// The settings of the systems that no file describes. Each is a flag of the nodes, and its first value is the default.
+// A value that is listed twice is drawn twice as often.
+var (
+	referenceSettings = map[string][]string{
+		"tick":              {"25ms", "10ms", "5ms", "5ms", "5ms"},
+		"snapshot-entries":  {"1000", "200", "20", "8", "2", "1"},
+		"keep-entries":      {"500", "100", "10", "3", "1", "1"},
+		"snapshot-bytes":    {"0", "0", "0", "262144"},
+		"message-bytes":     {"0", "256", "4096"},
+		"inflight-messages": {"0", "16"},
+		"apply-bytes":       {"0", "1", "1024"},
+		"uncommitted-bytes": {"0", "0", "0", "262144"},
+	}
+	etcdSettings = map[string][]string{"election-timeout": {"1000", "500"}, "snapshot-count": {"100000", "100", "10"}}
+
+	// paces has the factor by which each value of a setting changes the time of an election.
+	paces = map[[2]string][]float64{{"raftnode", "tick"}: {1, 0.4, 0.2, 0.2, 0.2}, {"etcd", "election-timeout"}: {1, 0.5}}
+)
+
+// varyFlags returns the System.Vary of settings that are flags. It omits those that the user passes to the nodes.
+func varyFlags(settings map[string][]string) func(*Plan) (map[string][]string, error) {
+	return func(p *Plan) (map[string][]string, error) {
+		left := maps.Clone(settings)
+		for _, argument := range p.NodeArgs {
+			name, _, _ := strings.Cut(strings.TrimLeft(argument, "-"), "=")
+			delete(left, name)
+		}
+		return left, nil
+	}
+}
+
+// flags returns the arguments of nodes whose settings are flags.
+func (p *Plan) flags() []string {
+	return append(lists.Map(p.Settings, func(setting string) string { return "--" + setting }), p.NodeArgs...)
+}
+
+// maxValueSize returns the size of the largest value that the system stores; 0 if its clients write only integers.
+func (p *Plan) maxValueSize() int64 {
+	if spec, err := p.systemSpec(); err == nil {
+		return spec.MaxValueSize
+	}
+	// A request to etcd has at most 1.5 MiB, and a compare-and-swap has two values.
+	return map[string]int64{"raftnode": kv.MaxValueBytes, "etcd": 700 << 10}[p.System]
 }
 
 // Space returns what a search can vary in the tests of a valid plan, as far as that is known without a run.
 func (p *Plan) Space() (explore.System, error) {
-	s := builtInSpaces[p.System]
-	s.MaxLinkDelay = maxLinkDelay
-	s.Settings = lists.Filter(s.Settings, func(setting explore.Setting) bool {
-		return p.UpgradeTo == "" && // another release may not have it
-			!slices.ContainsFunc(slices.Concat(p.NodeArgs, p.NodeEnv), func(given string) bool {
-				name, _, _ := strings.Cut(given, "=")
-				return name == setting.Name
-			})
-	})
+	s := explore.System{MaxValueSize: p.maxValueSize(), MaxLinkDelay: maxLinkDelay}
+	settings, err := p.vary()
+	if err != nil {
+		return s, err
+	}
+	for _, name := range slices.Sorted(maps.Keys(settings)) {
+		given := slices.ContainsFunc(p.Settings, func(setting string) bool { return strings.HasPrefix(setting, name+"=") })
+		if !given && p.UpgradeTo == "" { // another release may not have the setting
+			s.Settings = append(s.Settings,
+				explore.Setting{Name: name, Values: settings[name], Pace: paces[[2]string{p.System, name}]})
+		}
+	}
 	if p.Cluster == "ssh" {
 		s.MinNodes, s.MaxNodes = p.Nodes, p.Nodes
 	}
@@ -97,9 +126,12 @@ func (p Plan) Draw(seed uint64, s explore.System, isSet func(key string) bool) (
 		key.take()
 	}
 	p.Seed, p.ValueSize = seed, Bytes(valueSize)
-	p.addSettings(t.Settings)
+	p.Settings = slices.Concat(p.Settings, t.Settings)
+	if !isSet("probe-each-node") {
+		p.ProbeEachNode = t.ProbeEachNode
+	}
 	if !isSet("min-ok") {
-		p.MinOK = minDrawnOK
+		p.MinOK = min(p.MinOK, minDrawnOK)
 	}
 	if !isSet("recovery-limit") {
 		p.RecoveryLimit = max(p.RecoveryLimit, 10*s.Election.Round(time.Second/10))
@@ -127,15 +159,4 @@ type drawnKey struct{ fix, take func() }
 
 func keyOf[V any](plan, test *V) drawnKey {
 	return drawnKey{fix: func() { *test = *plan }, take: func() { *plan = *test }}
-}
-
-// addSettings passes drawn settings to the nodes. Other plans share the slices, so it copies them.
-func (p *Plan) addSettings(settings []string) {
-	for _, setting := range settings {
-		list := &p.NodeEnv
-		if strings.HasPrefix(setting, "-") {
-			list = &p.NodeArgs
-		}
-		*list = append(slices.Clip(*list), setting)
-	}
 }

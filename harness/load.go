@@ -35,12 +35,9 @@ func (p *Plan) validateLoad() error {
 	if p.Idle < 0 || p.Idle > time.Hour {
 		return InvalidValue("idle", p.Idle, "a duration up to 1h, or 0 for no pauses")
 	}
-	if p.ValueSize > 0 {
-		space, err := p.Space()
-		if most := Bytes(space.MaxValueSize); err == nil && p.ValueSize > most {
-			return InvalidValue("value-size", p.ValueSize, "at most "+most.String()+", the largest value of "+p.systemTitle()+
-				" (in a system file: max-value-size)")
-		}
+	if p.ValueSize > 0 && p.ValueSize > Bytes(p.maxValueSize()) {
+		return InvalidValue("value-size", p.ValueSize, "at most "+Bytes(p.maxValueSize()).String()+
+			", the largest value of "+p.systemTitle()+" (max-value-size in a system file)")
 	}
 	return oneOf("key-distribution", cmp.Or(p.KeyDistribution, "uniform"), []string{"uniform", zipfian})
 }

@@ -79,6 +79,7 @@ func NewSimulation(plan Plan) (*Simulation, error) {
 // drawSimulation returns the simulation of a seed, with drawn values for the keys of the plan that are not set.
 func drawSimulation(plan Plan, space explore.System, isSet func(key string) bool) (*Simulation, error) {
 	plan, faults := plan.Draw(plan.Seed, space, isSet)
+	plan.ProbeEachNode, plan.StrictNames = false, false // only real runs use them
 	nemesis := plan.Nemesis
 	if len(faults.Steps) > 0 {
 		plan.Nemesis = []string{"none"}

@@ -40,12 +40,13 @@ const slowElection = 30 * time.Second
 var systemsByName = newRegistry("system", map[string]System{
 	"raftnode": {
 		Client: referenceClient, New: referenceNode, Arguments: true, ServeWithin: 15 * time.Second, AnyQuorum: true,
+		Vary: varyFlags(referenceSettings),
 	},
 
 	// Databases.
 	"etcd": {
 		Client: always(etcd.Client()), Version: etcd.ValidVersion, New: makeEtcd, Arguments: true, AppliedTerm: true,
-		ServeWithin: 15 * time.Second,
+		ServeWithin: 15 * time.Second, Vary: varyFlags(etcdSettings),
 	},
 	"nats": {
 		Client: always(nats.Client()), Version: anyVersion, New: makeNATS, ServeWithin: slowElection,
@@ -109,6 +110,9 @@ func referenceClient(p *Plan) (systems.KV, error) {
 		if err := node.CheckFlags(p.NodeArgs); err != nil {
 			return nil, &UsageError{"node-args", strings.Join(p.NodeArgs, ","), err.Error()}
 		}
+		if err := node.CheckFlags(p.flags()); err != nil {
+			return nil, &UsageError{"settings", strings.Join(p.Settings, ","), err.Error()}
+		}
 	}
 	return raftnode.Client(), nil
 }
@@ -119,12 +123,12 @@ func referenceNode(_ context.Context, p *Plan) (systems.System, error) {
 		return nil, err
 	}
 	return raftnode.New(raftnode.Options{
-		Binary: node.Path, Arguments: node.Args, Flags: p.NodeArgs, Seed: p.Seed, Retries: 1,
+		Binary: node.Path, Arguments: node.Args, Flags: p.flags(), Seed: p.Seed, Retries: 1,
 	})
 }
 
 func makeEtcd(ctx context.Context, p *Plan) (systems.System, error) {
-	options := etcd.Options{Binary: p.NodeBinary, Version: p.SystemVersion, Arguments: p.NodeArgs}
+	options := etcd.Options{Binary: p.NodeBinary, Version: p.SystemVersion, Arguments: p.flags()}
 	if p.Schedule != "" {
 		planned, err := nemesis.LoadSchedule(p.Schedule)
 		if err != nil {

@@ -45,7 +45,7 @@ var mayImport = map[string][]string{
 	"internal/rundir":          {"reports", "checkers", "nemesis/schedule", "histories"},
 	"internal/clientloop":      {"workloads", "histories"},
 	"internal/explore":         {"nemesis/schedule", "histories"},
-	"internal/minimize":        {"nemesis/schedule"},
+	"internal/minimize":        {"internal/explore", "nemesis/schedule"},
 	"internal/build":           {"systems", "clusters"},
 	"internal/cleanup":         {"internal/build", "internal/rundir", "clusters"},
 	"internal/refclient":       {"raftnode/kv", "histories"},

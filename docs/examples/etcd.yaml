@@ -12,6 +12,7 @@ ports:
   peer: {number: 2380, peer: true}
 one-address: true
 data: data
+max-value-size: 700000 # a request has at most 1.5 MiB, and a cas has two values
 start:
   - "{{.Dir}}/etcd"
   - --name={{.Node}}

@@ -36,6 +36,12 @@ type Reader struct {
 // NewReader returns a reader of the first answer.
 func NewReader(from io.Reader) *Reader { return &Reader{from: from} }
 
+// Allow raises the limit of the present answer, for one that contains a large value that the client wrote.
+func (r *Reader) Allow(bytes int64) *Reader {
+	r.read -= int(bytes)
+	return r
+}
+
 // Reset begins the next answer on the same connection.
 func (r *Reader) Reset() { r.read = 0 }
 

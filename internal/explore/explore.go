@@ -63,6 +63,7 @@ type Test struct {
 	LinkDelay       time.Duration
 	OpTimeout       time.Duration
 	TimeLimit       time.Duration
+	ProbeEachNode   bool     // after healing, a write must succeed with each node as the leader, and without it
 	Nemesis         []string // the groups, faults and scenarios that the schedule is drawn from; empty: all
 	Settings        []string // NAME=VALUE, in the order of System.Settings
 	Schedule        schedule.Schedule
@@ -96,8 +97,9 @@ func Draw(seed uint64, system System, fixed Test) Test {
 	t.drawClients(d, &system, election)
 
 	faults := newFaults(d, &system, election, &t)
-	t.Nodes = cmp.Or(t.Nodes, d.nodes(max(system.MinNodes, faults.leastNodes()), cmp.Or(system.MaxNodes, 7)))
+	t.Nodes = faults.chooseNodes(cmp.Or(t.Nodes, system.MinNodes), cmp.Or(t.Nodes, system.MaxNodes, 7))
 	t.Schedule = faults.schedule(seed, NodeNames(t.Nodes))
+	t.ProbeEachNode = t.ProbeEachNode || d.chance(1, 4)
 	return t
 }
 
@@ -158,12 +160,6 @@ func (d dice) magnitude(least, most int64) int64 {
 // duration is magnitude in whole milliseconds.
 func (d dice) duration(least, most time.Duration) time.Duration {
 	return time.Duration(d.magnitude(least.Milliseconds(), most.Milliseconds())) * time.Millisecond
-}
-
-// nodes prefers 3 and 5 nodes: small clusters are fast and lose their quorum easily, and changes of the members need
-// more than 3.
-func (d dice) nodes(least, most int) int {
-	return min(max(pick(d, []int{1, 2, 3, 3, 3, 3, 3, 3, 3, 3, 4, 4, 5, 5, 5, 5, 5, 5, 6, 7}), least), most)
 }
 
 func pick[T any](d dice, choices []T) T { return choices[d.IntN(len(choices))] }

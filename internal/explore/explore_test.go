@@ -72,7 +72,9 @@ func TestASeedDeterminesItsTest(t *testing.T) {
 }
 
 func TestFixedValuesStay(t *testing.T) {
-	fixed := Test{Nodes: 4, Workload: "queue", Rate: 7, TimeLimit: 3 * time.Second, Nemesis: []string{"pause", "idle-election"}}
+	fixed := Test{
+		Nodes: 4, Workload: "queue", Rate: 7, TimeLimit: 3 * time.Second, Nemesis: []string{"pause", "idle-election"},
+	}
 	for _, test := range drawn(described, fixed) {
 		if test.Nodes != 4 || test.Workload != "queue" || test.Rate != 7 || test.TimeLimit != 3*time.Second {
 			t.Fatalf("%+v", test)

@@ -28,9 +28,13 @@ type faults struct {
 	named     []string // the groups, faults and scenarios that the user has named
 	entry     string   // of the steps in lanes
 	cards     []card
+	groups    []group // those of the test
 	scenarios []schedule.Scenario
 	nodes     []string
 }
+
+// group has the cards of a group of faults, by fault.
+type group [][]card
 
 // card is a step without its time.
 type card struct {
@@ -74,26 +78,26 @@ func (f *faults) works(c card) bool {
 	return f.system.Works == nil || f.system.Works(c.fault, params)
 }
 
-// leastNodes returns the number of nodes with which each fault that the user has named is possible.
-func (f *faults) leastNodes() int {
-	least := 1
-	if len(f.named) == 0 {
-		return least
-	}
+// chooseNodes returns the number of nodes, after it has chosen faults that are possible with them. It prefers 3 and 5:
+// small clusters are fast and lose their quorum easily.
+func (f *faults) chooseNodes(least, most int) int {
 	if len(schedule.Without(f.named, schedule.ScenarioNames())) < len(f.named) {
-		least = 3
+		least = max(least, 3)
 	}
-	for _, c := range f.cards {
-		least = max(least, slices.MinFunc(c.about.Cards, func(a, b schedule.Card) int { return a.Least - b.Least }).Least)
+	nodes := pick(f.dice, []int{1, 2, 3, 3, 3, 3, 3, 3, 3, 3, 3, 3, 4, 4, 5, 5, 5, 5, 6, 7})
+	if nodes < 3 && nodes >= least && len(f.named) == 0 { // few faults are possible
+		most = min(most, nodes)
 	}
-	return least
+	if needed := f.chooseFaults(most); nodes < needed {
+		nodes = needed + f.IntN(3)
+	}
+	return min(max(nodes, least), most)
 }
 
 func (f *faults) schedule(seed uint64, nodes []string) schedule.Schedule {
 	f.nodes = nodes
 	s := schedule.Schedule{Seed: seed}
-	cards := f.subset()
-	timed, triggered := 1+f.IntN(3), f.IntN(4)
+	timed, triggered := min(max(len(f.groups), 1+f.IntN(2)), 3), f.IntN(4)
 	for _, i := range f.Perm(len(f.scenarios)) {
 		// A test has one scenario that lasts, or none. Other faults would disturb it, so it has few of them.
 		scenario := f.scenarios[i]
@@ -109,36 +113,40 @@ func (f *faults) schedule(seed uint64, nodes []string) schedule.Schedule {
 	if len(f.system.Events) == 0 {
 		triggered = 0
 	}
-	for lane := 1; lane <= timed+triggered && len(cards) > 0; lane++ {
-		s.Steps = append(s.Steps, f.lane(lane, cards, lane > timed)...)
+	for lane := 1; lane <= timed+triggered && len(f.groups) > 0; lane++ {
+		s.Steps = append(s.Steps, f.lane(lane, lane > timed)...)
 	}
 	slices.SortStableFunc(s.Steps, func(a, b schedule.Step) int { return cmp.Compare(a.At, b.At) })
 	return s
 }
 
-// subset returns the cards of a test, by fault: some of the groups, and some faults of each. Partitions and crashes are
-// the faults that Raft is made for, and most of its code runs only after them, so they are omitted less often.
-func (f *faults) subset() (byFault [][]card) {
-	var groups [][][]card
-	for _, c := range lists.Filter(f.cards, func(c card) bool { return c.Least <= len(f.nodes) }) {
-		g := slices.IndexFunc(groups, func(g [][]card) bool { return g[0][0].about.GroupName() == c.about.GroupName() })
+// chooseFaults chooses the faults of a test, for a cluster of at most that many nodes: some of the groups, and some
+// faults of each. Partitions and crashes are the faults that Raft is made for, and most of its code runs only after
+// them, so they are omitted less often. It returns how many nodes these faults need.
+func (f *faults) chooseFaults(most int) (least int) {
+	var groups []group
+	for _, c := range lists.Filter(f.cards, func(c card) bool { return c.Least <= most }) {
+		g := slices.IndexFunc(groups, func(g group) bool { return g[0][0].about.GroupName() == c.about.GroupName() })
 		if g < 0 {
-			groups = append(groups, [][]card{{c}})
+			groups = append(groups, group{{c}})
 		} else if last := len(groups[g]) - 1; groups[g][last][0].about == c.about {
 			groups[g][last] = append(groups[g][last], c)
 		} else {
 			groups[g] = append(groups[g], []card{c})
 		}
 	}
-	for len(byFault) == 0 && len(groups) > 0 {
-		for _, group := range groups {
-			name := group[0][0].about.GroupName()
-			if f.chance(2, 5) || (name == "partition" || name == "kill") && f.chance(1, 2) {
-				byFault = append(byFault, some(f.dice, group)...)
+	for len(f.groups) == 0 && len(groups) > 0 {
+		for _, i := range f.Perm(len(groups)) {
+			name := groups[i][0][0].about.GroupName()
+			if f.chance(1, 3) || (name == "partition" || name == "kill") && f.chance(1, 2) {
+				f.groups = append(f.groups, some(f.dice, groups[i]))
 			}
 		}
 	}
-	return byFault
+	for _, cards := range slices.Concat(f.groups...) {
+		least = max(least, slices.MinFunc(cards, func(a, b card) int { return a.Least - b.Least }).Least)
+	}
+	return least
 }
 
 // scenario returns the steps of a scenario; none if the system cannot take all of them.
@@ -163,7 +171,7 @@ func (f *faults) scenario(name string) []schedule.Step {
 
 // lane returns steps that follow one another. They repeat a few cards at a pace of their own, since a bug that needs a
 // fault at the right moment needs many attempts. One time in five has any order of magnitude.
-func (f *faults) lane(number int, byFault [][]card, triggered bool) (steps []schedule.Step) {
+func (f *faults) lane(number int, triggered bool) (steps []schedule.Step) {
 	var when, until *schedule.Trigger
 	limit := maxTimedSteps
 	if triggered {
@@ -173,8 +181,12 @@ func (f *faults) lane(number int, byFault [][]card, triggered bool) (steps []sch
 		until = f.event()
 	}
 	var cards []card
-	for range 1 + f.IntN(4) {
-		of := pick(f.dice, byFault)
+	for i := range 1 + f.IntN(3) {
+		g := f.groups[(number-1)%len(f.groups)] // each group has a lane, so that their faults overlap
+		if i > 0 && f.chance(1, 2) {
+			g = pick(f.dice, f.groups)
+		}
+		of := lists.Filter(pick(f.dice, g), func(c card) bool { return c.Least <= len(f.nodes) })
 		for range 1 + f.IntN(2) {
 			cards = append(cards, f.vary(pick(f.dice, of), when))
 		}
@@ -239,7 +251,7 @@ func (f *faults) vary(c card, when *schedule.Trigger) card {
 	case c.about.Effect.Rejoins: // several nodes that lose their data may have had the only copies
 	case when != nil && c.Target != schedule.All && f.chance(3, 4):
 		changed.Target = schedule.Origin
-	case slices.Contains(single, c.Target) && f.chance(1, 4):
+	case slices.Contains(single, c.Target) && f.chance(1, 3):
 		changed.Target = schedule.Minority
 	}
 	try(changed)

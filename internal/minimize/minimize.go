@@ -5,10 +5,15 @@ package minimize
 import (
 	"context"
 	"fmt"
+	"maps"
 	"math"
+	"regexp"
 	"slices"
+	"strings"
 	"time"
 
+	"github.com/capsize-raft/capsize/internal/explore"
+	"github.com/capsize-raft/capsize/internal/lists"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
@@ -24,10 +29,9 @@ type Case struct {
 
 // Bounds of a case. With less time or load than this a run tests nothing.
 const (
-	minTime  = 100 * time.Millisecond
-	minStep  = 10 * time.Millisecond
-	minNodes = 3
-	minRate  = 1
+	minTime = 100 * time.Millisecond
+	minStep = 10 * time.Millisecond
+	minRate = 1
 )
 
 // Minimize returns the smallest case that it finds to fail like the first one. It tries one change after the other, and
@@ -154,13 +158,62 @@ func slower(c Case) (cases []Case) {
 	return cases
 }
 
+// fewerNodes returns the case with fewer nodes, the fewest first. The steps that name nodes keep as many of them as
+// there are left, and a step that is no longer possible goes.
 func fewerNodes(c Case) (cases []Case) {
-	for n := minNodes; n < c.Nodes; n += 2 {
+	var named []string // in the order of their first use
+	for _, step := range c.Steps {
+		for _, text := range []string{step.Target, step.Params["pairs"], step.Params["chain"]} {
+			for _, node := range nodeName.FindAllString(text, -1) {
+				if !slices.Contains(named, node) {
+					named = append(named, node)
+				}
+			}
+		}
+	}
+	for n := 1; n < c.Nodes; n++ {
+		nodes := explore.NodeNames(n)
+		// Nodes that remain keep their names, and the others take the names that no step uses.
+		names, unused := make(map[string]string), schedule.Without(nodes, named)
+		for _, node := range named {
+			if slices.Contains(nodes, node) {
+				names[node] = node
+			} else if len(unused) > 0 {
+				names[node], unused = unused[0], unused[1:]
+			}
+		}
 		smaller := c
-		smaller.Nodes = n
+		smaller.Nodes, smaller.Steps = n, nil
+		for _, step := range c.Steps {
+			if step, possible := renamed(step, names, nodes); possible {
+				smaller.Steps = append(smaller.Steps, step)
+			}
+		}
 		cases = append(cases, smaller)
 	}
 	return cases
+}
+
+var nodeName = regexp.MustCompile(`\bn\d+\b`)
+
+// renamed returns a step with other names of its nodes, and whether that is possible. Its lists lose the items with a
+// node that has no new name.
+func renamed(step schedule.Step, names map[string]string, nodes []string) (_ schedule.Step, possible bool) {
+	possible = true
+	rename := func(list string) string {
+		kept := lists.Filter(strings.Split(list, ","), func(item string) bool {
+			return !slices.ContainsFunc(nodeName.FindAllString(item, -1), func(node string) bool { return names[node] == "" })
+		})
+		possible = possible && len(kept) > 0
+		return nodeName.ReplaceAllStringFunc(strings.Join(kept, ","), func(node string) string { return names[node] })
+	}
+	step.Target, step.Params = rename(step.Target), maps.Clone(step.Params)
+	for _, name := range []string{"pairs", "chain"} {
+		if list, has := step.Params[name]; has {
+			step.Params[name] = rename(list)
+		}
+	}
+	return step, possible && schedule.Schedule{Steps: []schedule.Step{step}}.Validate(nodes, 0) == nil
 }
 
 // maxRepetitions bounds how often one case is repeated, however rarely the test fails.

@@ -4,11 +4,13 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
 
+	_ "github.com/capsize-raft/capsize/nemesis/builtin"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
@@ -28,7 +30,7 @@ func needs(_ context.Context, c Case) (bool, error) {
 		if cut.Fault == "partition" && slices.ContainsFunc(c.Steps, func(s schedule.Step) bool {
 			return s.Fault == "kill" && s.At >= cut.At && s.At < cut.At+cut.Duration || s.Fault == "kill" && cut.At >= s.At && cut.At < s.At+s.Duration
 		}) {
-			return c.Concurrency >= 2 && c.Rate >= 20, nil
+			return c.Nodes >= 2 && c.Concurrency >= 2 && c.Rate >= 20, nil
 		}
 	}
 	return false, nil
@@ -43,7 +45,7 @@ func TestACaseBecomesAsSmallAsItCan(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if len(got.Steps) != 2 || got.Nodes != 3 || got.Concurrency != 2 || got.Keys != 1 || got.Rate >= 40 || got.TimeLimit > 10*time.Second {
+	if len(got.Steps) != 2 || got.Nodes != 2 || got.Concurrency != 2 || got.Keys != 1 || got.Rate >= 40 || got.TimeLimit > 10*time.Second {
 		t.Errorf("%s: %+v", got, got.Steps)
 	}
 	if fails, _ := needs(t.Context(), got); !fails {
@@ -71,5 +73,21 @@ func TestWhatDoesNotHelpChangesNothing(t *testing.T) {
 	got, err := Minimize(t.Context(), large(), func(_ context.Context, c Case) (bool, error) { return false, nil })
 	if err != nil || !cmp.Equal(got, large()) {
 		t.Errorf("%s, %v", got, err)
+	}
+}
+
+func TestStepsThatNameNodesSurviveFewerNodes(t *testing.T) {
+	c := Case{TimeLimit: minTime, Nodes: 7, Steps: []schedule.Step{
+		{Duration: minStep, Fault: "kill", Target: "n7"},
+		{Duration: minStep, Fault: "partition", Params: map[string]string{"kind": "links", "pairs": "n7>n1,n6>n5"}},
+	}}
+	got, err := Minimize(t.Context(), c, func(_ context.Context, c Case) (bool, error) {
+		return c.Nodes >= 2 && len(c.Steps) == 2 && strings.HasPrefix(c.Steps[1].Params["pairs"], c.Steps[0].Target+">"), nil
+	})
+	if err != nil || got.Nodes != 2 || got.Steps[0].Target != "n2" || got.Steps[1].Params["pairs"] != "n2>n1" {
+		t.Errorf("%s: %+v, %v", got, got.Steps, err)
+	}
+	if c.Steps[1].Params["pairs"] != "n7>n1,n6>n5" {
+		t.Errorf("the first case was changed: %+v", c.Steps)
 	}
 }

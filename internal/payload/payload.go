@@ -24,10 +24,16 @@ func WithSize(ctx context.Context, size int64) context.Context {
 	return context.WithValue(ctx, sizeKey{}, size)
 }
 
+// Size returns the size of the largest value in ctx; 0 if values are integers.
+func Size(ctx context.Context) int64 {
+	size, _ := ctx.Value(sizeKey{}).(int64)
+	return size
+}
+
 // Encode returns the text of an integer: only its digits, unless ctx has a size. Half of the values then have at least
 // three quarters of that size, and the others are smaller by up to four orders of magnitude.
 func Encode(ctx context.Context, value int64) string {
-	size, _ := ctx.Value(sizeKey{}).(int64)
+	size := Size(ctx)
 	if size == 0 {
 		return strconv.FormatInt(value, 10)
 	}
@@ -66,12 +72,12 @@ func text(value int64, length int) string {
 func Decode(encoded string) (int64, error) {
 	digits, rest, large := strings.Cut(encoded, "_")
 	value, err := strconv.ParseInt(digits, 10, 64)
-	if length, _, complete := strings.Cut(rest, "_"); err != nil || !large {
+	switch {
+	case err != nil || !large:
 		return value, err
-	} else if _, err := strconv.Atoi(length); err != nil || !complete {
-		return strconv.ParseInt(encoded[:min(len(encoded), len(digits)+20)], 10, 64) // it is no value of Encode
-	}
-	if encoded != text(value, len(encoded)) {
+	case !strings.Contains(rest, "_"):
+		return 0, &strconv.NumError{Func: "ParseInt", Num: encoded, Err: strconv.ErrSyntax} // it is no value of Encode
+	case encoded != text(value, len(encoded)):
 		return -value, nil
 	}
 	return value, nil

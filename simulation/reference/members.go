@@ -102,8 +102,8 @@ func (c *cluster) hasten(wants, asked int) {
 	c.after(c.around(tick<<c.random.IntN(4)), func() { c.hasten(wants, asked+1) })
 }
 
-// hastyChanges returns the changes of votes that are wanted, if the node leads. If none is, it returns a change that
-// has no effect, but must wait for earlier ones like any other.
+// hastyChanges returns the changes of votes that are wanted, if the node leads. Often it adds a change that has no
+// effect, but must wait for earlier ones like any other, and takes a joint configuration together with another.
 func (p *process) hastyChanges() (changes []replica.Change) {
 	if p.replica.Status().Role != raft.Leader {
 		return nil
@@ -119,8 +119,10 @@ func (p *process) hastyChanges() (changes []replica.Change) {
 			changes, voters = append(changes, replica.Change{Op: replica.Demote, Name: m.Name}), voters-1
 		}
 	}
-	if changes == nil {
-		return []replica.Change{{Op: replica.Update, Name: p.host.name, Address: p.host.name}}
+	other := list[c.random.IntN(len(list))]
+	changed := slices.ContainsFunc(changes, func(change replica.Change) bool { return change.Name == other.Name })
+	if changes == nil || !changed && c.chance(2) {
+		changes = append(changes, replica.Change{Op: replica.Update, Name: other.Name, Address: other.Address})
 	}
 	return changes
 }

@@ -113,8 +113,8 @@ func newConditions(random *rand.Rand, nodes int) conditions {
 		c.breaks = int(magnitude(random, 50, 6))
 	}
 	c.forgets, c.impatient = random.IntN(2) == 0, random.IntN(3) > 0
-	if random.IntN(3) == 0 {
-		c.keep = 1 // a deposed leader gets a snapshot over its own entries
+	if random.IntN(3) == 0 { // a deposed leader gets a snapshot over its own entries
+		c.keep, c.snapshot = 1, uint64(magnitude(random, 1, 4))
 	}
 	if random.IntN(3) == 0 {
 		c.limits.ApplyBytes = uint64(magnitude(random, 1, 12))

@@ -12,6 +12,7 @@ import (
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/answers"
+	"github.com/capsize-raft/capsize/internal/payload"
 	"github.com/capsize-raft/capsize/internal/secrets"
 	"github.com/capsize-raft/capsize/systems"
 	"github.com/capsize-raft/capsize/systems/internal/web"
@@ -56,9 +57,17 @@ func (s *staleClient) GetStale(ctx context.Context, key string) (histories.Reply
 
 // Put writes a key.
 func (c *client) Put(ctx context.Context, key string, value int64) (histories.Reply, error) {
-	reply, err := c.perform(ctx, c.spec.Client.Put, operation{Key: key, Value: value})
+	reply, err := c.perform(ctx, c.spec.Client.Put, operation{Key: key, Value: written(ctx, value)})
 	reply.Value = histories.Nil
 	return reply, err
+}
+
+// written returns a value as the templates get it: an integer, or text in a run with large values.
+func written(ctx context.Context, value int64) any {
+	if payload.Size(ctx) == 0 {
+		return value
+	}
+	return payload.Encode(ctx, value)
 }
 
 // CompareAndSwap replaces a key's value if it is the expected one.
@@ -66,7 +75,8 @@ func (c *client) CompareAndSwap(ctx context.Context, key string, expected, repla
 	if c.spec.Client.CAS == nil {
 		return histories.Reply{}, histories.Definite(fmt.Errorf("the file of %s has no cas request", c.spec.Name))
 	}
-	reply, err := c.perform(ctx, c.spec.Client.CAS, operation{Key: key, Value: replacement, Expected: expected})
+	reply, err := c.perform(ctx, c.spec.Client.CAS,
+		operation{Key: key, Value: written(ctx, replacement), Expected: written(ctx, expected)})
 	reply.Value = histories.Nil
 	return reply, err
 }

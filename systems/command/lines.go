@@ -6,10 +6,16 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/capsize-raft/capsize/internal/payload"
 )
 
 // compileLines validates the regular expressions for the lines of a node's log.
 func (s *Spec) compileLines() (err error) {
+	if s.MaxValueSize < 0 || s.MaxValueSize > payload.MaxSize || s.MaxValueSize > 0 && len(s.Client.Program) > 0 {
+		return fmt.Errorf("max-value-size: %d: want up to %d bytes, and requests instead of a client program",
+			s.MaxValueSize, payload.MaxSize)
+	}
 	if s.Groups < 0 {
 		return fmt.Errorf("groups: %d: want the number of Raft groups on a node", s.Groups)
 	}

@@ -12,6 +12,7 @@ import (
 	"unicode"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/payload"
 )
 
 // httpAnswer is an answer, with the data that selectors and conditions can refer to.
@@ -170,7 +171,7 @@ func (p selector) number(found any) (int64, error) {
 	if err != nil {
 		return 0, err
 	}
-	n, err := strconv.ParseInt(strings.Trim(text, `"`), 10, 64)
+	n, err := payload.Decode(strings.Trim(text, `"`))
 	if err != nil {
 		return 0, fmt.Errorf("%q is not a number", text)
 	}

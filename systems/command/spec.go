@@ -54,6 +54,9 @@ type Spec struct {
 	Stop *Stop `yaml:"stop"`
 	// Data is the directory, below the node's, of what the node must not lose.
 	Data string `yaml:"data"`
+	// MaxValueSize is the size of the largest value that the system stores, in bytes. The requests of get, put and cas
+	// must then work with text as well as with integers. 0: values are integers.
+	MaxValueSize int64 `yaml:"max-value-size,omitempty"`
 	// Checksums is true if a node detects damaged files and messages: see [systems.Capabilities].
 	Checksums bool `yaml:"checksums,omitempty"`
 	// Trace is the file, below the node's directory, to which a node appends the events of the protocol in the format

@@ -79,7 +79,7 @@ func parseRequestTemplate(where, s string) (textTemplate, error) {
 	if err != nil {
 		return textTemplate{}, err
 	}
-	return t, t.try(operation{Key: "k", Value: int64(1), Expected: 1})
+	return t, t.try(operation{Key: "k", Value: int64(1), Expected: int64(1)})
 }
 
 // parseTransactionTemplate does the same for the request of a transaction.
@@ -225,7 +225,7 @@ func (v *clientView) Dial(port string) (string, error) {
 // operation is the data of the templates of a client's request.
 type operation struct {
 	Key      string
-	Value    any   // what is written: an int64, or a transaction
-	Expected int64 // of cas
+	Value    any   // what is written: an int64, its text in a run with large values, or a transaction
+	Expected any   // of cas
 	Request  int64 // a unique number of the request in the run
 }

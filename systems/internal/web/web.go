@@ -16,6 +16,7 @@ import (
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/answers"
+	"github.com/capsize-raft/capsize/internal/payload"
 )
 
 const dialLimit = time.Second
@@ -48,7 +49,8 @@ func (c *Client) Exchange(request *http.Request) (*http.Response, []byte, error)
 		return nil, nil, err
 	}
 	defer func() { _ = response.Body.Close() }() // read to its end below
-	data, err := io.ReadAll(answers.NewReader(response.Body))
+	// An answer may have the present and the previous value, each in base64.
+	data, err := io.ReadAll(answers.NewReader(response.Body).Allow(3 * payload.Size(request.Context())))
 	if err != nil {
 		return nil, nil, fmt.Errorf("%s %s: %s: read the answer: %w", request.Method, request.URL, response.Status, err)
 	}
