@@ -83,7 +83,7 @@ valid, 1 otherwise, 2 a search had no verdict, 3 a mutant could not be tested.`,
 	f.BoolVar(&flags.real, "real", false, "test the mutants that clients can see in real runs too")
 	f.BoolVar(&flags.blind, "blind", false, "ignore the workload and the faults that each mutant names")
 	f.BoolVar(&flags.blackBox, "black-box", false, "like --real, but a system file without traces describes the node")
-	f.Uint64Var(&flags.seeds, "seeds", 100, "maximum number of seeds for a mutant in virtual time")
+	f.Uint64Var(&flags.seeds, "seeds", 100, "maximum number of seeds for a mutant in virtual time; 500 with --blind")
 	f.Uint64Var(&flags.seed, "seed", 1, "first seed")
 	f.DurationVar(&flags.budget, "budget", 5*time.Minute, "maximum time for a mutant in virtual time, and in real runs")
 	f.IntVar(&flags.parallel, "parallel", 0, "number of concurrent searches; 0 for one on each processor")
@@ -94,6 +94,9 @@ valid, 1 otherwise, 2 a search had no verdict, 3 a mutant could not be tested.`,
 	addQuietFlag(cmd)
 	return cmd
 }
+
+// blindSeeds is higher than the default, since only some blind tests have the workload and the faults that a bug needs.
+const blindSeeds = 500
 
 // power returns the measurement that the flags describe.
 func (f *powerFlags) power(cmd *cobra.Command, names []string) (*mutants.Power, error) {
@@ -108,6 +111,9 @@ func (f *powerFlags) power(cmd *cobra.Command, names []string) (*mutants.Power, 
 		return nil, harness.InvalidValue("--parallel", f.parallel, "0 to 1000")
 	case f.asJSON && f.markdown:
 		return nil, &harness.UsageError{Reason: "--json and --markdown exclude each other: omit one"}
+	}
+	if f.blind && !cmd.Flags().Changed("seeds") {
+		f.seeds = blindSeeds
 	}
 	root, err := harness.SourceRoot()
 	if err != nil {

@@ -76,9 +76,15 @@ func NewSimulation(plan Plan) (*Simulation, error) {
 	return s, nil
 }
 
+// drawnRecoveryLimit allows for the backlog that a high rate leaves on the slowest disks and links of the simulator.
+const drawnRecoveryLimit = time.Minute
+
 // drawSimulation returns the simulation of a seed, with drawn values for the keys of the plan that are not set.
 func drawSimulation(plan Plan, space explore.System, isSet func(key string) bool) (*Simulation, error) {
 	plan, faults := plan.Draw(plan.Seed, space, isSet)
+	if !isSet("recovery-limit") {
+		plan.RecoveryLimit = drawnRecoveryLimit
+	}
 	plan.ProbeEachNode, plan.StrictNames = false, false // only real runs use them
 	nemesis := plan.Nemesis
 	if len(faults.Steps) > 0 {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"errors"
 	"io"
 	"os"
 	"path/filepath"
@@ -175,6 +176,95 @@ func TestASweepCountsUndecidedSeedsAndContinues(t *testing.T) {
 		}
 		if err != nil || !slices.Equal(found, want) || result.Judged[StatusUnknown] != 2 || result.Judged[StatusValid] < 3 {
 			t.Errorf("%d seeds: %+v, %v; want findings for %v", seeds, result, err, want)
+		}
+	}
+}
+
+func TestEachSeedOfASweepIsAnotherTestThatItsDirectoryRepeats(t *testing.T) {
+	testenv.Slow(t)
+	sweep := &Sweep{Plan: DefaultPlan(), IsSet: func(key string) bool { return key == "time-limit" }}
+	sweep.Plan.Runs, sweep.Plan.TimeLimit = t.TempDir(), 5*time.Second
+	workloads, nodes := make(map[string]bool), make(map[int]bool)
+	var simulation *Simulation
+	for seed := range uint64(30) {
+		var err error
+		if simulation, err = sweep.Simulation(seed + 1); err != nil {
+			t.Fatal(err)
+		}
+		plan := simulation.plan
+		workloads[plan.Workload], nodes[plan.Nodes] = true, true
+		if plan.TimeLimit != 5*time.Second || plan.Workload == "local-reads" {
+			t.Errorf("seed %d: %s for %s", seed+1, plan.Workload, plan.TimeLimit)
+		}
+	}
+	if len(workloads) < 10 || len(nodes) < 4 {
+		t.Errorf("workloads %v, nodes %v", workloads, nodes)
+	}
+	_, report, err := simulation.Run(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	dir := Directory(report.Dir)
+	saved, err := LoadPlan(dir.Plan())
+	if err != nil {
+		t.Fatal(err)
+	}
+	saved.Schedule = filepath.Join(report.Dir, saved.Schedule)
+	again, err := NewSimulation(saved)
+	if err = errors.Join(err, saved.Validate()); err != nil {
+		t.Fatal(err)
+	}
+	first, second := simulation.run(t.Context(), nil), again.run(t.Context(), nil)
+	if len(again.schedule.Steps) == 0 || !reflect.DeepEqual(first.Events, second.Events) {
+		t.Errorf("%d steps; %d events, and %d others from the saved plan", len(again.schedule.Steps), len(first.Events),
+			len(second.Events))
+	}
+}
+
+func TestOnlyAFewDrawnTestsMayBeUndecided(t *testing.T) {
+	for _, c := range []struct {
+		drawn     bool
+		undecided uint64
+		want      Status
+	}{{true, 2, StatusValid}, {true, 3, StatusUnknown}, {false, 1, StatusUnknown}} {
+		result := SweepResult{
+			Drawn: c.drawn, Findings: []Finding{{Status: StatusUnknown}},
+			Judged: map[Status]uint64{StatusValid: 20 - c.undecided, StatusUnknown: c.undecided},
+		}
+		if got := result.Status(); got != c.want {
+			t.Errorf("%+v: %s", c, got)
+		}
+	}
+}
+
+func TestDrawnPlansAreValidAndKeepWhatIsSet(t *testing.T) {
+	for _, system := range []string{"raftnode", "etcd", "etcd-raft"} {
+		plan := DefaultPlan()
+		plan.System, plan.Concurrency = system, 3
+		if system == "raftnode" {
+			plan.NodeArgs, plan.Settings = []string{"--tick=7ms"}, []string{"keep-entries=9"}
+		}
+		space, err := plan.Space()
+		if err != nil {
+			t.Fatal(err)
+		}
+		for seed := range uint64(10) {
+			drawn, _ := plan.Draw(seed+1, space, func(key string) bool { return key == "concurrency" || key == "idle" })
+			drawn.Nemesis = []string{"none"}
+			settings := strings.Join(drawn.Settings, " ")
+			if err := drawn.Validate(); err != nil || drawn.Concurrency != 3 || drawn.Idle != 0 || settings == "" ||
+				system == "raftnode" && (strings.Contains(settings, "tick=") || strings.Count(settings, "keep-entries") != 1) {
+				t.Errorf("%+v: %v", drawn, err)
+			}
+		}
+	}
+}
+
+func TestAValueMustFitItsSystem(t *testing.T) {
+	for size, fits := range map[Bytes]bool{64 << 10: true, 64<<10 + 1: false} {
+		plan := DefaultPlan()
+		if plan.ValueSize = size; (plan.Validate() == nil) != fits {
+			t.Errorf("%s: %v", size, plan.Validate())
 		}
 	}
 }

@@ -114,7 +114,7 @@ func fieldsOf(r *Run, operations int, d *pageData) []Field {
 	if plan := planned(r.Plan); plan != "" {
 		facts = append(facts, Field{"plan", plan})
 	}
-	if s := d.situation(); s != nil && s.To < 0 { // the history has no faults and no leaders of a warm-up
+	if s := d.situation(); s != nil && s.To < 0 { // the history has no faults and no leaders of that time
 		facts = append(facts, Field{"time", r.moment(s.To) + ", before the clients began"})
 	} else if s != nil {
 		facts = append(facts,

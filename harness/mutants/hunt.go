@@ -9,6 +9,7 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/harness/hunt"
+	"github.com/capsize-raft/capsize/harness/internal/search"
 )
 
 // Hunt is the result of searching for one mutant.
@@ -17,9 +18,9 @@ type Hunt struct {
 	hunt.Found
 }
 
-// Hunt builds the mutant and runs it, each time with another seed, until one of the expected checkers detects it or the
+// Hunt builds the mutant and runs many different tests of it, until one of the expected checkers detects it or the
 // budget is used up. A mutant without expected checkers may be detected by any. The time to detection does not include
-// the build. A plan with the default cluster, load and times is tried in several short variations.
+// the build. The tests vary what has its default in the plan.
 func (m Mutant) Hunt(
 	ctx context.Context, plan harness.Plan, budget time.Duration, root string, out io.Writer,
 ) (Hunt, error) {
@@ -31,14 +32,18 @@ func (m Mutant) Hunt(
 	if plan.NodeBinary, err = m.Build(ctx, root, dir); err != nil {
 		return Hunt{Mutant: m}, err
 	}
-	found, err := m.search(plan, budget, m.CaughtBy).Run(ctx, out)
+	found, err := m.search(ctx, hunt.Exploration{Plan: plan, Budget: budget, By: m.CaughtBy, Out: out})
 	return Hunt{m, found}, err
 }
 
-// search returns the search in real runs, with the workload and the faults of the mutant. A correct variant runs each
-// plan once.
-func (m *Mutant) search(plan harness.Plan, budget time.Duration, by []string) hunt.Search {
-	plan.Name = "mutant-" + m.Name
-	plan.Workload, plan.Nemesis, plan.Schedule = m.Workload, m.Nemesis, m.Schedule
-	return hunt.Search{Plans: variations(plan), Budget: budget, Once: m.Correct != "", By: by}
+// search is checker explore with the workload and the faults of the mutant, if it names any. The values of the plan
+// that are not the default stay too.
+func (m *Mutant) search(ctx context.Context, e hunt.Exploration) (hunt.Found, error) {
+	if m.Workload != "" {
+		e.Plan.Workload, e.Plan.Nemesis, e.Plan.Schedule = m.Workload, m.Nemesis, m.Schedule
+		changed := search.ChangedKeys(e.Plan)
+		e.IsSet = func(key string) bool { return key == "workload" || key == "nemesis" || changed(key) }
+	}
+	e.Plan.Name = "mutant-" + m.Name
+	return hunt.Blind(ctx, e)
 }

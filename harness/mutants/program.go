@@ -3,6 +3,7 @@ package mutants
 import (
 	"bytes"
 	"context"
+	_ "embed" // for the system file
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -121,6 +122,16 @@ func (p *builds) checker(mutant string) string { return filepath.Join(p.of[mutan
 // node returns the program of a node with the mutant.
 func (p *builds) node(mutant string) string { return filepath.Join(p.of[mutant], "raftnode") }
 
+// blackBox is the system file of a node whose program is in the same directory.
+//
+//go:embed raftnode.yaml
+var blackBox []byte
+
+// systemFile returns the system file of a node with the mutant.
+func (p *builds) systemFile(mutant string) string {
+	return filepath.Join(p.of[mutant], "raftnode.yaml")
+}
+
 // environment returns the variable that selects the mutant.
 func environment(mutant string) string { return selector + "=" + mutant }
 
@@ -154,6 +165,9 @@ func buildAll(ctx context.Context, corpus []Mutant, root, dir string, nodes bool
 			programs = append(programs, filepath.Join(dir, one.mutants[0], "raftnode"))
 		}
 		err := build(ctx, root, one.files, programs...)
+		if err == nil && nodes {
+			err = os.WriteFile(filepath.Join(dir, one.mutants[0], "raftnode.yaml"), blackBox, 0o644)
+		}
 		switch {
 		case ctx.Err() != nil:
 			return nil, ctx.Err()

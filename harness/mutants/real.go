@@ -6,10 +6,12 @@ import (
 	"io"
 	"slices"
 	"sync"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/harness/hunt"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -44,12 +46,25 @@ func (p *Power) runAll(ctx context.Context, built *builds, result *reports.Power
 	return searches.Wait()
 }
 
+// correctBudget limits the real runs of a correct variant, which never end early.
+const correctBudget = time.Minute
+
 // search returns the first violation that any checker finds.
 func (p *Power) search(ctx context.Context, built *builds, m *Mutant, out io.Writer) (reports.Detection, error) {
 	plan := harness.DefaultPlan()
 	plan.Runs, plan.Seed = p.Runs, p.Seed
 	plan.NodeBinary, plan.NodeEnv = built.node(m.Name), []string{environment(m.Name)}
-	found, err := m.search(plan, p.Budget, nil).Run(ctx, out)
+	if p.BlackBox {
+		plan.System, plan.SystemFile, plan.NodeBinary = "command", built.systemFile(m.Name), ""
+		if m.Workload != "list-append" && m.Workload != "" {
+			m.Workload = plan.Workload // the file describes no other
+		}
+	}
+	budget := p.Budget
+	if m.Correct != "" {
+		budget = min(budget, correctBudget)
+	}
+	found, err := m.search(ctx, hunt.Exploration{Plan: plan, Budget: budget, Parallel: 1, Out: out})
 	return reports.Detection{
 		Checker: found.By, Finding: found.Headline, Seeds: uint64(found.Runs), Undecided: uint64(found.Undecided),
 		Seconds: found.Took.Seconds(),

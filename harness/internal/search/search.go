@@ -102,7 +102,7 @@ func Run(ctx context.Context, o Options) (*reports.Exploration, error) {
 // open builds the system and creates the directory of the search.
 func open(ctx context.Context, o Options) (s *search, err error) {
 	if o.IsSet == nil {
-		o.IsSet = changedKeys(o.Plan)
+		o.IsSet = ChangedKeys(o.Plan)
 	}
 	o.Plan.Seed, o.Shard, o.Shards = cmp.Or(o.Plan.Seed, harness.NewSeed()), max(1, o.Shard), max(1, o.Shards)
 	if o.Parallel = cmp.Or(o.Parallel, processors()); o.Plan.Cluster == "ssh" || o.Plan.BasePort != 0 {
@@ -143,8 +143,8 @@ func processors() int {
 	return max(1, min(runtime.GOMAXPROCS(0), int(kib<<10/memoryPerTest)))
 }
 
-// changedKeys returns a function that reports whether a key of the plan has another value than by default.
-func changedKeys(plan harness.Plan) func(key string) bool {
+// ChangedKeys returns a function that reports whether a key of the plan has another value than by default.
+func ChangedKeys(plan harness.Plan) func(key string) bool {
 	changed, usual := make(map[string]bool), reflect.ValueOf(harness.DefaultPlan())
 	for field, value := range reflect.ValueOf(plan).Fields() {
 		changed[field.Tag.Get("yaml")] = fmt.Sprint(value) != fmt.Sprint(usual.FieldByIndex(field.Index))

@@ -1,0 +1,67 @@
+# The reference node as a user would describe a system: requests over HTTP and a status, but no trace, no digest of its
+# state, no sessions and no changes of the members. checker power --black-box copies this file beside a mutant's program.
+name: raftnode-by-file
+files:
+  - {from: ./raftnode, to: raftnode}
+ports:
+  client: {number: 7080}
+  peer: {number: 7070, peer: true}
+data: data
+checksums: true
+any-quorum: true
+serve-within: 15s
+max-value-size: 65536
+vary:
+  snapshot-entries: [1000, 200, 20, 8, 2, 1]
+  keep-entries: [500, 100, 10, 3, 1]
+  message-bytes: [0, 256, 4096]
+  apply-bytes: [0, 1, 1024]
+start:
+  - "{{.Dir}}/raftnode"
+  - --name={{.Node}}
+  - --data={{.Dir}}/data
+  - --listen-client={{.Listen "client"}}
+  - --listen-peer={{.Listen "peer"}}
+  - --peers={{range .Peers}}{{if .Index}},{{end}}{{.Node}}={{.Listen "peer"}}{{end}}
+  - --dial={{range $i, $peer := .Others}}{{if $i}},{{end}}{{.Node}}={{.Dial "peer"}}{{end}}
+  - --tick=5ms
+  - --snapshot-entries={{.Setting "snapshot-entries"}}
+  - --keep-entries={{.Setting "keep-entries"}}
+  - --message-bytes={{.Setting "message-bytes"}}
+  - --apply-bytes={{.Setting "apply-bytes"}}
+client:
+  get: &get
+    method: GET
+    path: /v1/kv/{{path .Key}}
+    answers:
+      - {status: 200, means: ok, value: value}
+      - &definite {match: '"outcome": ?"definite"', means: fail}
+  put:
+    method: PUT
+    path: /v1/kv/{{path .Key}}
+    body: '{"value": "{{.Value}}"}'
+    answers: &write
+      - {status: 200, means: ok}
+      - *definite
+  cas:
+    method: POST
+    path: /v1/kv/{{path .Key}}/cas
+    body: '{"expected": {"value": "{{.Expected}}"}, "value": "{{.Value}}"}'
+    answers:
+      - {status: 200, means: ok}
+      - {status: 409, means: refused, value: value}
+      - *definite
+  operations:
+    list-append:
+      read: *get
+      append:
+        method: POST
+        path: /v1/kv/{{path .Key}}/append
+        body: '{"value": "{{.Value}} "}'
+        answers: *write
+status:
+  method: GET
+  path: /v1/status
+  term: term
+  leader: '{{eq .Answer.role "leader"}}'
+  consistent: true
