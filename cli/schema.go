@@ -56,10 +56,12 @@ values. The rules that relate one key to another are checked by a run.`,
 // schemaOf returns the schema of one of the fileTypes as JSON.
 func schemaOf(kind string) []byte {
 	s := schema.For(fileTypes[kind], "A "+kind+" file of Capsize", schema.Refinements{
-		"harness.Plan":   refinePlan,
-		"schedule.Step":  refineStep,
-		"nightly.Matrix": withPlan,
-		"nightly.entry":  refineEntry,
+		"command.Spec":    withEnv,
+		"command.Release": withEnv,
+		"harness.Plan":    refinePlan,
+		"schedule.Step":   refineStep,
+		"nightly.Matrix":  withPlan,
+		"nightly.entry":   refineEntry,
 	})
 	if kind == "system" {
 		s.Type, s.Required = []string{"object"}, []string{"name", "ports", "start", "client"}
@@ -93,6 +95,12 @@ func refinePlan(s *schema.Schema, _ func(reflect.Type) *schema.Schema) {
 		}
 		value.Description = usageOf[key]
 	}
+}
+
+// withEnv allows a map in the key env, which becomes a list before it is decoded.
+func withEnv(s *schema.Schema, _ func(reflect.Type) *schema.Schema) {
+	env := s.Properties["env"]
+	env.Type, env.AdditionalProperties = append(env.Type, "object"), schema.Text()
 }
 
 // refineStep allows the parameters of the step's fault.

@@ -114,7 +114,7 @@ func TestTheFilesThatARunSavesFitTheirSchemas(t *testing.T) {
 func TestASchemaRejectsMistakes(t *testing.T) {
 	validate := validators(t)
 	const (
-		system   = "name: x\nports: {client: {number: 1}}\nstart: [x, 5]\nclient: {get: {answers: [{means: ok}]}}"
+		system   = "name: x\nports: {client: {number: 1}}\nstart: [x, 5]\nenv: {A: 1}\nclient: {get: {answers: [{means: ok}]}}"
 		plan     = "system: mine.yaml\nnodes: 3\ntime-limit: 1m30s\nworkload: set\nnemesis: kill,pause\nhold: 0"
 		schedule = "steps: [{at: 1s, fault: partition, params: {kind: isolate}}]"
 		matrix   = "tests: [{systems: [mine.yaml], faults: [none, [kill, clock]], expect: invalid, plan: {rate: 0.5}}]"
@@ -124,6 +124,7 @@ func TestASchemaRejectsMistakes(t *testing.T) {
 		{"system", system, "number", "numbr"},
 		{"system", system, "start: [x, 5]", ""},
 		{"system", system, "[x, 5]", "x"},
+		{"system", system, "A: 1", "A: [1]"},
 		{"plan", plan, "1m30s", "90"},
 		{"plan", plan, "1m30s", "soon"},
 		{"plan", plan, "nodes: 3", "nodes: three"},

@@ -32,8 +32,8 @@ mkdir -p "$(dirname "$4")"
 cp "$BUILT_CHECKER" "$4"
 `
 
-// lostWrite matches the titles of the bug of testdata/mystore. A restart may also look like a read of an old value.
-var lostWrite = regexp.MustCompile(`(?i)lost|stale read`)
+// lostWrite matches the descriptions of the bug of testdata/mystore. They depend on the operations around the restart.
+var lostWrite = regexp.MustCompile(`Lost write|Stale read|key \S+: .*read`)
 
 func TestFromAnEmptyRepositoryToAFailingNightlyJob(t *testing.T) {
 	testenv.Long(t)

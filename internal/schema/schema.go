@@ -91,7 +91,9 @@ func (g generator) of(t reflect.Type) *Schema {
 	case kind == reflect.Pointer:
 		return g.of(t.Elem())
 	case t == reflect.TypeFor[time.Duration](): // only 0 needs no unit
-		return &Schema{Type: []string{"string", "integer", "null"}, Pattern: durationPattern, Minimum: new(0), Maximum: new(0)}
+		return &Schema{
+			Type: []string{"string", "integer", "null"}, Pattern: durationPattern, Minimum: new(0), Maximum: new(0),
+		}
 	case t == reflect.TypeFor[yaml.Node](), kind == reflect.Interface:
 		return new(Schema)
 	case reflect.PointerTo(t).Implements(reflect.TypeFor[encoding.TextUnmarshaler]()):
@@ -124,6 +126,7 @@ func nameOf(t reflect.Type) string { return path.Base(t.PkgPath()) + "." + t.Nam
 
 func (g generator) object(t reflect.Type) *Schema {
 	s := Object(make(map[string]*Schema))
+	s.Description = g.source(t).comments[t.Name()]
 	g.addFields(s, t)
 	if refine := g.refine[nameOf(t)]; refine != nil {
 		refine(s, g.of)

@@ -16,7 +16,7 @@ import (
 
 // source is what the declarations of a package say beyond their types.
 type source struct {
-	comments map[string]string // by "Type.Field"
+	comments map[string]string // by "Type" and "Type.Field"
 	// values are the constants of a string type, by "Type", and those of a block with the comment "The values of
 	// Type.Field.", by "Type.Field".
 	values map[string][]string
@@ -54,11 +54,11 @@ func (s *source) add(block *ast.GenDecl) {
 	for _, spec := range block.Specs {
 		switch spec := spec.(type) {
 		case *ast.TypeSpec:
+			s.comments[spec.Name.Name] = oneLine(block.Doc.Text())
 			if fields, ok := spec.Type.(*ast.StructType); ok {
 				for _, field := range fields.Fields.List {
 					for _, name := range field.Names {
-						comment := cmp.Or(field.Doc.Text(), field.Comment.Text())
-						s.comments[spec.Name.Name+"."+name.Name] = strings.Join(strings.Fields(comment), " ")
+						s.comments[spec.Name.Name+"."+name.Name] = oneLine(cmp.Or(field.Doc.Text(), field.Comment.Text()))
 					}
 				}
 			}
@@ -79,3 +79,5 @@ func (s *source) add(block *ast.GenDecl) {
 	}
 	delete(s.values, "") // constants without a type
 }
+
+func oneLine(text string) string { return strings.Join(strings.Fields(text), " ") }
