@@ -206,7 +206,7 @@ func runNight(cmd *cobra.Command, matrix *nightly.Matrix, flags nightFlags) (*re
 	}
 	return nightly.Run(cmd.Context(), nightly.Options{
 		Matrix: matrix, Runs: flags.runs, Only: flags.only, Seed: flags.seedOf(), Parallel: flags.parallel,
-		Resume:  flags.resume,
+		Resume: flags.resume, Checker: program,
 		Command: rerunNightly(cmd, flags), Run: nightly.Process(program), Out: progressTo(cmd, cmd.OutOrStdout()),
 		Prepare: func(ctx context.Context, plan *harness.Plan) error {
 			_, err := harness.TraitsOf(ctx, plan)

@@ -29,7 +29,8 @@ type Test struct {
 	Within time.Duration // limit for detecting an expected violation
 	By     []string      // checkers of which one must detect it; empty: any
 
-	line int // in the matrix
+	line  int      // in the matrix
+	fixed []string // for a search, whose budget is the time limit: the keys that it does not vary. Nil for a single run
 }
 
 // defaultWithin is the limit for detecting a known bug.
@@ -149,6 +150,9 @@ func (m *Matrix) check(e *entry) error {
 	if e.Repetitions < 0 || e.Repetitions > 1000 {
 		return m.invalid(e.line, "repetitions", fmt.Sprint(e.Repetitions), "1 to 1000")
 	}
+	if e.Explore != 0 && (e.Explore < minExplore || e.Explore > 24*time.Hour || e.Within != 0) {
+		return m.invalid(e.line, "explore", e.Explore.String(), minExplore.String()+" to 24h, and no within")
+	}
 	if e.Within != 0 && e.Expect != reports.ExpectInvalid {
 		return m.invalid(e.line, "within", e.Within.String(), "expect: invalid, or no limit")
 	}
@@ -254,6 +258,17 @@ func (m *Matrix) test(e *entry, plan harness.Plan, c combination) Test {
 		faults = stem(plan.Schedule)
 	}
 	parts := []string{system, plan.Workload, faults}
+	var fixed []string
+	if e.Explore > 0 {
+		fixed, plan.TimeLimit = m.fixedKeys(e), e.Explore
+		if !slices.Contains(fixed, "nemesis") && plan.Schedule == "" {
+			faults, parts = "explore", parts[:2]
+		}
+		if !slices.Contains(fixed, "workload") {
+			parts = slices.Delete(parts, 1, 2)
+		}
+		parts = append(parts, "explore")
+	}
 	if plan.Cluster != "local" {
 		parts = append(parts, plan.Cluster)
 	}
@@ -262,7 +277,7 @@ func (m *Matrix) test(e *entry, plan harness.Plan, c combination) Test {
 	}
 	plan.Name = strings.Join(parts, "-")
 	return Test{
-		Name: plan.Name, System: system, Faults: faults, Plan: plan, line: e.line,
+		Name: plan.Name, System: system, Faults: faults, Plan: plan, line: e.line, fixed: fixed,
 		Expect: cmp.Or(e.Expect, reports.ExpectValid), Within: cmp.Or(e.Within, defaultWithin),
 	}
 }

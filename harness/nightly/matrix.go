@@ -58,7 +58,8 @@ type entry struct {
 	Repetitions int              `yaml:"repetitions"`
 	Plan        yaml.Node        `yaml:"plan"`
 	Expect      reports.Expected `yaml:"expect"`
-	Within      time.Duration    `yaml:"within"` // limit for detecting an expected violation
+	Within      time.Duration    `yaml:"within"`  // limit for detecting an expected violation
+	Explore     time.Duration    `yaml:"explore"` // budget of checker explore, which then replaces the single run
 	Except      []exception      `yaml:"except"`
 
 	line int

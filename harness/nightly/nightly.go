@@ -33,6 +33,7 @@ type Options struct {
 	// Prepare builds or downloads the system of a plan. It is called once for each system. Nil: nothing to prepare.
 	Prepare func(ctx context.Context, plan *harness.Plan) error
 	Run     Runner
+	Checker string    // the program that runs the searches of entries with explore
 	Out     io.Writer // gets a line for each completed test
 }
 

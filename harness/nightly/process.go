@@ -43,11 +43,7 @@ func Process(checker string) Runner {
 		// An interruption ends the run early, with a verdict. Only a run that hangs is killed.
 		limited, cancel := context.WithTimeout(ctx, plan.ReadyLimit+plan.TimeLimit+plan.Hold+endLimit(plan))
 		defer cancel()
-		run := exec.CommandContext(limited, checker, "run", "--config", file)
-		run.Env = environment()
-		run.SysProcAttr = platform.OwnGroup() // Ctrl-C on a terminal must not reach it before Cancel does
-		run.Cancel = func() error { return run.Process.Signal(os.Interrupt) }
-		run.WaitDelay = endLimit(plan)
+		run := command(limited, plan, checker, "run", "--config", file)
 		output, err := unnamedFile()
 		if err != nil {
 			return reports.NightRun{}, fmt.Errorf("run %s: %w", plan.Name, err)
@@ -64,6 +60,16 @@ func Process(checker string) Runner {
 		}
 		return result, nil
 	}
+}
+
+// command returns a command of the checker for a plan. The end of ctx interrupts it, as Ctrl-C does.
+func command(ctx context.Context, plan harness.Plan, checker string, args ...string) *exec.Cmd {
+	run := exec.CommandContext(ctx, checker, args...)
+	run.Env = environment()
+	run.SysProcAttr = platform.OwnGroup() // Ctrl-C on a terminal must not reach it before Cancel does
+	run.Cancel = func() error { return run.Process.Signal(os.Interrupt) }
+	run.WaitDelay = endLimit(plan)
+	return run
 }
 
 // endLimit is how long a run may take after its clients have ended: to heal all faults, with the ready limit for each

@@ -32,6 +32,9 @@ func (j *job) runTest(ctx context.Context, t Test) (r result) {
 	} else if err != nil {
 		return result{outcome: reports.Failed, why: err.Error()}
 	}
+	if t.fixed != nil {
+		return j.explore(ctx, t)
+	}
 	plan := t.Plan
 	plan.Runs = j.Runs
 	for {

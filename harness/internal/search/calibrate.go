@@ -27,8 +27,8 @@ const (
 	modestRate, maxRate = 200, 5000
 )
 
-// pauses are how long the calibration waits for an election. It tries the second only if the first is too short.
-var pauses = []time.Duration{3 * time.Second, 15 * time.Second}
+// Bounds of the time that the calibration waits for an election.
+const minPause, maxPause = 1500 * time.Millisecond, 30 * time.Second
 
 // calibrate measures the system, and derives the limits of the tests from that. If the system cannot be tested, or
 // fails already, it stops the search.
@@ -54,7 +54,7 @@ func (s *search) calibrate(ctx context.Context) error {
 	}
 	plan.OpTimeout = min(max(5*operations.P99, 200*time.Millisecond), plan.OpTimeout)
 	plan.Rate = max(1, min(measured.Throughput/2, modestRate))
-	if measured.Election, err = s.measureElection(ctx, plan); err != nil || ctx.Err() != nil {
+	if measured.Election, err = s.measureElection(ctx, plan, measured.Start); err != nil || ctx.Err() != nil {
 		return err
 	}
 	s.apply(measured)
@@ -80,8 +80,9 @@ func (s *search) calibrationPlan() harness.Plan {
 }
 
 // measureElection pauses the leader, or each node in turn if the leader is not known, and returns the longest time
-// until the others served again. It returns 0 if they did not, or if the cluster is too small to lose a node.
-func (s *search) measureElection(ctx context.Context, plan harness.Plan) (time.Duration, error) {
+// until the others served again. It returns 0 if they did not, or if the cluster is too small to lose a node. The first
+// pause follows from the time of a start, which includes an election, and each further one is three times as long.
+func (s *search) measureElection(ctx context.Context, plan harness.Plan, start time.Duration) (time.Duration, error) {
 	if plan.Nodes < calibrationNodes || s.Plan.Faultless() {
 		return 0, nil
 	}
@@ -89,7 +90,8 @@ func (s *search) measureElection(ctx context.Context, plan harness.Plan) (time.D
 	if !s.described.ReportsLeader {
 		targets = explore.NodeNames(plan.Nodes)
 	}
-	for _, pause := range pauses {
+	first := min(max(minPause, 3*start/2), 3*minPause).Round(time.Millisecond)
+	for pause := first; pause <= maxPause; pause *= 3 {
 		var faults schedule.Schedule
 		plan.Seed++
 		plan.TimeLimit = 500 * time.Millisecond
@@ -97,8 +99,9 @@ func (s *search) measureElection(ctx context.Context, plan harness.Plan) (time.D
 			step := schedule.Step{At: plan.TimeLimit, Duration: pause, Fault: "pause", Target: target}
 			faults.Steps, plan.TimeLimit = append(faults.Steps, step), plan.TimeLimit+pause+300*time.Millisecond
 		}
-		if pause > pauses[0] && plan.TimeLimit > s.left()/2 {
-			return pauses[0], nil // at least
+		if pause > first && plan.TimeLimit > s.left()/2 {
+			s.note("no other node served within %s of a pause, and the budget was too short to wait longer", pause/3)
+			return 0, nil
 		}
 		paused, err := s.test(ctx, plan, faults)
 		if err != nil {
@@ -146,7 +149,7 @@ func (s *search) apply(measured reports.Calibration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.result.Calibration = &measured
-	election := max(cmp.Or(measured.Election, assumedElection), minElection).Round(time.Millisecond)
+	election := max(cmp.Or(measured.Election, max(assumedElection, measured.Start)), minElection).Round(time.Millisecond)
 	s.system.Election, s.system.Latency = election, measured.Latency
 	s.system.Throughput = min(max(measured.Throughput/float64(2*s.Parallel), min(measured.Throughput, modestRate)), maxRate)
 	limit := max(10*time.Second, 15*election, 50*measured.LatencyP99, 3*measured.Start).Round(time.Second)

@@ -1,0 +1,291 @@
+package search
+
+import (
+	"io"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/explore"
+	"github.com/capsize-raft/capsize/internal/faultspec"
+	"github.com/capsize-raft/capsize/internal/files"
+	"github.com/capsize-raft/capsize/internal/rundir"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
+	"github.com/capsize-raft/capsize/reports"
+)
+
+// calibrated returns a search on a cluster that has every fault.
+func calibrated(t *testing.T, plan harness.Plan) *search {
+	t.Helper()
+	var abilities []faultspec.Ability
+	for _, fault := range schedule.Faults() {
+		for _, name := range fault.About().Abilities() {
+			abilities = append(abilities, faultspec.Ability{Name: name, How: "somehow"})
+		}
+	}
+	s := &search{
+		Options:   Options{Plan: plan, IsSet: changedKeys(plan), Budget: time.Hour, Parallel: 1, Shard: 1, Shards: 1},
+		described: harness.Description{Survey: schedule.Survey{"n1": abilities}, Durable: true},
+		started:   time.Now(), coverage: newCoverage(), progress: &progress{out: io.Discard}, stop: func() {},
+	}
+	s.system.Works, s.worked.Nodes = s.works, calibrationNodes
+	s.apply(reports.Calibration{Election: 300 * time.Millisecond, Latency: time.Millisecond, Throughput: 1000})
+	return s
+}
+
+// ran returns a test with a directory, in which a kill took effect and these checkers had a finding.
+func ran(t *testing.T, kind string, findings ...checkers.Result) *outcome {
+	t.Helper()
+	return &outcome{
+		plan: harness.DefaultPlan(), run: &reports.Run{Dir: t.TempDir()},
+		judgement: &harness.Judgement{Kind: kind, Title: kind, Results: append(findings,
+			checkers.Result{Verdict: checkers.Unknown, Evidence: &checkers.FaultsEvidence{ByName: map[string]int{"kill": 1}}},
+			checkers.Result{Verdict: checkers.Valid, Evidence: &checkers.Statistics{
+				Operations: map[string]checkers.Counts{"": {OK: 100}},
+			}})},
+	}
+}
+
+func invalid(checker string) checkers.Result {
+	return checkers.Result{Checker: checker, Verdict: checkers.Invalid}
+}
+
+func TestTheVerdictOfASearch(t *testing.T) {
+	stalled := func(o *outcome) *outcome { o.stalled = true; return o }
+	faultless := ran(t, "")
+	faultless.judgement.Results = faultless.judgement.Results[1:]
+	undecided := func() *outcome { return ran(t, "", checkers.Result{Checker: "statistics", Verdict: checkers.Unknown}) }
+	defective := ran(t, "")
+	defective.judgement.Failures = []rundir.Problem{{Kind: rundir.CheckerBug}}
+	excused := invalid("linearizability")
+	excused.Beyond = "amnesia"
+	for name, c := range map[string]struct {
+		tests       []*outcome
+		interrupted bool
+		want        harness.Status
+	}{
+		"a decided test with a fault":   {tests: []*outcome{ran(t, "")}, want: harness.StatusValid},
+		"no test":                       {want: harness.StatusUnknown},
+		"no fault took effect":          {tests: []*outcome{faultless}, want: harness.StatusUnknown},
+		"few undecided tests":           {tests: []*outcome{ran(t, ""), ran(t, ""), undecided()}, want: harness.StatusValid},
+		"mostly undecided tests":        {tests: []*outcome{ran(t, ""), undecided(), undecided()}, want: harness.StatusUnknown},
+		"an interruption":               {tests: []*outcome{ran(t, "")}, interrupted: true, want: harness.StatusUnknown},
+		"a bug of a checker":            {tests: []*outcome{ran(t, ""), ran(t, ""), defective}, want: harness.StatusFailed},
+		"an excused violation":          {tests: []*outcome{ran(t, "stale-read", excused)}, want: harness.StatusUnknown},
+		"no recovery":                   {tests: []*outcome{ran(t, "no-recovery", invalid("liveness"))}, want: harness.StatusInvalid},
+		"no recovery under overload":    {tests: []*outcome{stalled(ran(t, "no-recovery", invalid("liveness")))}, want: harness.StatusUnknown},
+		"a crash beside it, overloaded": {tests: []*outcome{stalled(ran(t, "crash", invalid("liveness"), invalid("exits")))}, want: harness.StatusInvalid},
+	} {
+		s := calibrated(t, harness.DefaultPlan())
+		for _, o := range c.tests {
+			s.record(o, true)
+		}
+		if s.conclude(c.interrupted); s.result.Status != int(c.want) {
+			t.Errorf("%s: %s (%s), want %s", name, s.result.Verdict, s.result.Headline, c.want)
+		}
+	}
+}
+
+func TestOnlyTheFirstRunOfEachKindIsKept(t *testing.T) {
+	s, stops := calibrated(t, harness.DefaultPlan()), 0
+	s.Collect, s.stop = true, func() { stops++ }
+	var kept []bool
+	for _, o := range []*outcome{
+		ran(t, ""), ran(t, ""), ran(t, "stale-read", invalid("linearizability")), ran(t, "crash", invalid("exits")),
+		ran(t, "stale-read", invalid("sessions")),
+	} {
+		s.record(o, true)
+		kept = append(kept, files.Exists(o.run.Dir))
+	}
+	if f := s.result.Failures; !slices.Equal(kept, []bool{true, false, true, true, false}) || len(f) != 2 || f[0].Tests != 2 || stops > 0 {
+		t.Errorf("kept %v, %d stops, failures %+v", kept, stops, f)
+	}
+	s.Collect = false
+	if s.record(ran(t, "lost-write", invalid("linearizability")), true); stops != 1 {
+		t.Error("the search continues after a violation")
+	}
+}
+
+func TestOnlyTheNamedCheckersCount(t *testing.T) {
+	s := calibrated(t, harness.DefaultPlan())
+	s.By = []string{"watch"}
+	s.record(ran(t, "crash", invalid("exits")), true)
+	s.record(ran(t, "watch", invalid("exits"), invalid("watch")), true)
+	if f := s.result.Failures; len(f) != 1 || f[0].Checker != "watch" {
+		t.Errorf("%+v", f)
+	}
+}
+
+// drawnFaults returns the faults of many tests.
+func drawnFaults(t *testing.T, s *search) map[string]bool {
+	t.Helper()
+	drawn := make(map[string]bool)
+	for range 40 {
+		_, faults, err := s.draw()
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, step := range faults.Steps {
+			drawn[step.Fault] = true
+		}
+	}
+	return drawn
+}
+
+func TestASystemWithoutDataIsNotKilledUnlessTheUserAsks(t *testing.T) {
+	s := calibrated(t, harness.DefaultPlan())
+	if drawn := drawnFaults(t, s); !drawn["kill"] || !drawn["power-failure"] || drawn["upgrade"] {
+		t.Errorf("with data: %v", drawn)
+	}
+	s.described.Durable = false
+	drawn := drawnFaults(t, s)
+	for _, fault := range slices.Concat(schedule.FaultsIn("kill"), schedule.FaultsIn("disk"), []string{"memory"}) {
+		if drawn[fault] || !drawn["partition"] {
+			t.Errorf("without data, %s: %v", fault, drawn)
+		}
+	}
+	for entry, want := range map[string]bool{"kill": true, "all": false} {
+		s.Plan.Nemesis = []string{entry}
+		if s.IsSet = changedKeys(s.Plan); drawnFaults(t, s)["kill"] != want {
+			t.Errorf("--nemesis %s: kills are not %t", entry, want)
+		}
+	}
+}
+
+func TestShardsShareNoTest(t *testing.T) {
+	seen := make(map[uint64]bool)
+	for shard := 1; shard <= 3; shard++ {
+		s := &search{Options: Options{Plan: harness.Plan{Seed: 7}, Shard: shard, Shards: 3}}
+		for range 10 {
+			seen[s.nextSeed()] = true
+		}
+	}
+	if len(seen) != 30 {
+		t.Errorf("%d different seeds of 30", len(seen))
+	}
+}
+
+func TestAClusterSizeThatDoesNotStartIsAvoidedUnlessTheMachineWasOverloaded(t *testing.T) {
+	for _, stalled := range []bool{false, true} {
+		s, o := calibrated(t, harness.DefaultPlan()), ran(t, "")
+		o.plan.Nodes, o.stalled = 1, stalled
+		o.judgement = &harness.Judgement{Failures: []rundir.Problem{{Kind: rundir.NodeFailed}}}
+		if s.record(o, true); (s.system.MinNodes == 2) == stalled {
+			t.Errorf("stalled %t: at least %d nodes", stalled, s.system.MinNodes)
+		}
+	}
+}
+
+func TestStallsOfATenthOfTheTimeAreAnOverload(t *testing.T) {
+	var meter stallMeter
+	overloaded := meter.watch()
+	if overloaded() {
+		t.Error("overloaded without a stall")
+	}
+	if meter.late.Add(int64(time.Hour)); !overloaded() || meter.watch()() {
+		t.Error("a stall does not count for exactly the tests that were active")
+	}
+}
+
+func TestAnElectionEndsWithANewLeaderOrALaterWrite(t *testing.T) {
+	const ms = time.Millisecond
+	fault := func(at time.Duration, phase histories.Phase) histories.Event {
+		return histories.Event{Time: at, Process: histories.Nemesis, Fault: &histories.Fault{Phase: phase, Leader: "n1"}}
+	}
+	op := func(f string, from, to time.Duration) []histories.Event {
+		return []histories.Event{{Time: from, F: f}, {Time: to, F: f, Type: histories.OK}}
+	}
+	leads := func(node string) []histories.Event {
+		return []histories.Event{{Time: 400 * ms, Process: histories.Observer, Node: node, Status: &histories.Status{Role: "leader"}}}
+	}
+	for name, c := range map[string]struct {
+		during []histories.Event
+		want   time.Duration
+	}{
+		"a write": {op("write", 200*ms, 600*ms), 500 * ms}, "a new leader": {leads("n2"), 300 * ms},
+		"a read": {op("read", 200*ms, 600*ms), 0}, "an earlier write": {op("write", 50*ms, 110*ms), 0},
+		"the old leader": {leads("n1"), 0},
+	} {
+		got, recovered := longestOutage(slices.Concat([]histories.Event{fault(100*ms, histories.Landed)}, c.during,
+			[]histories.Event{fault(time.Second, histories.Heal)}))
+		if got != c.want || recovered != (c.want > 0) {
+			t.Errorf("%s: %s, %t", name, got, recovered)
+		}
+	}
+}
+
+func TestLinesThatDifferInNumbersHaveOneTemplate(t *testing.T) {
+	for _, lines := range [][3]string{ // two of a kind, and another
+		{
+			"2026-01-02 10:00:00.1 I | raft: 8e9e05c5 became leader at term 2",
+			"2026-01-03 11:30:00.7 I | raft: 91bc3c39 became leader at term 17",
+			"2026-01-03 11:30:00.7 I | raft: 91bc3c39 became follower at term 17",
+		},
+		{
+			`{"ts":1.5,"msg":"saved snapshot (a+b)","path":"/tmp/n1/snap","index":10}`,
+			`{"ts":2.5,"msg":"saved snapshot (a+b)","path":"/tmp/n2/snap","index":20}` + "\r",
+			`{"ts":2.5,"msg":"sent snapshot (a+b)","path":"/tmp/n2/snap","index":20}`,
+		},
+		{"节点 3 成为 领导者", "节点 12 成为 领导者", "节点 3 成为 跟随者"},
+	} {
+		template := templateOf(lines[0])
+		pattern := regexp.MustCompile(template)
+		if template != templateOf(lines[1]) || !pattern.MatchString(lines[1]) || pattern.MatchString(lines[2]) {
+			t.Errorf("%q has the template %q", lines[0], template)
+		}
+	}
+}
+
+func FuzzATemplateMatchesItsLine(f *testing.F) {
+	f.Add("n1 became leader [term=3] (a.b) \xff\x1b[0m")
+	f.Fuzz(func(t *testing.T, line string) {
+		line = strings.ReplaceAll(line, "\n", " ")
+		if template := templateOf(line); !regexp.MustCompile(template).MatchString(line) {
+			t.Errorf("%q does not match %q", template, line)
+		}
+	})
+}
+
+func TestRareLinesAreTriggersAndSecretsAreNot(t *testing.T) {
+	o, c := ran(t, ""), newCoverage()
+	log := filepath.Join(o.run.Dir, "db.log")
+	text := strings.Repeat("sent heartbeat 1\n", 50) + "installing snapshot 7\nlogin with password=correcthorse\n"
+	if err := os.WriteFile(log, []byte(text), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	o.run.Logs = map[string]string{"n1": log}
+	c.add(o, observe(o), true, time.Second)
+	rare := schedule.Trigger{Log: "installing.+snapshot"}
+	want := []explore.Event{{Trigger: rare, Count: 1}, {Trigger: schedule.Trigger{Log: "sent.+heartbeat"}, Count: 50}}
+	if got := c.events(); !slices.Equal(got, want) || c.Snapshots != 1 {
+		t.Errorf("%+v, %d snapshots", got, c.Snapshots)
+	}
+
+	o.run.Logs, o.faults.Steps = nil, []schedule.Step{{When: &rare}}
+	o.run.History = []histories.Event{{Fault: &histories.Fault{ID: 1, Phase: histories.Missed}}}
+	if c.add(o, observe(o), true, time.Second); c.events()[0].Count <= 1 {
+		t.Error("an event that did not happen is still as attractive")
+	}
+}
+
+func TestAStateHasNoNamesAndNoAbsoluteTerms(t *testing.T) {
+	state := func(leader, follower string, term, behind uint64, paused string) string {
+		return cluster{
+			nodes: []string{"n1", "n2"}, faults: map[int]*histories.Fault{1: {Name: "pause", Nodes: []string{paused}}},
+			status: map[string]histories.Status{
+				leader: {Up: true, Role: "leader", Term: term}, follower: {Up: true, Role: "follower", Term: term - behind},
+			},
+		}.abstract()
+	}
+	first := state("n1", "n2", 5, 0, "n1")
+	if first != state("n2", "n1", 9, 0, "n2") || first == state("n1", "n2", 5, 1, "n1") || first == state("n1", "n2", 5, 0, "n2") {
+		t.Error(first)
+	}
+}

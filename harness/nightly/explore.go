@@ -1,0 +1,121 @@
+package nightly
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"reflect"
+	"slices"
+	"strings"
+	"time"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/capsize-raft/capsize/clusters/scratch"
+	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/reports"
+)
+
+// minExplore is the least budget of a search, whose calibration alone takes several seconds.
+const minExplore = 10 * time.Second
+
+// fixedKeys returns the keys of the plan that an entry with explore sets, so that its search does not vary them.
+func (m *Matrix) fixedKeys(e *entry) []string {
+	keys := []string{"name", "seed", "runs", "system", "system-version", "system-file", "cluster"}
+	for field := range reflect.TypeFor[harness.Plan]().Fields() {
+		key := field.Tag.Get("yaml")
+		// The budget is the only time limit: a test of the usual length would take most of it.
+		if key != "time-limit" && (hasKey(&m.Plan, key) || hasKey(&e.Plan, key)) ||
+			key == "workload" && len(e.Workloads) > 0 || key == "nemesis" && len(e.Faults) > 0 {
+			keys = append(keys, key)
+		}
+	}
+	return keys
+}
+
+// explore runs a test of an entry with explore. The search repeats its failures itself.
+func (j *job) explore(ctx context.Context, t Test) (r result) {
+	t.Plan.Runs = j.Runs
+	found, err := exploreIn(ctx, j.Checker, t)
+	if ctx.Err() != nil && len(found.Failures) == 0 {
+		return r.interrupted()
+	} else if err != nil {
+		return result{outcome: reports.Failed, why: err.Error()}
+	}
+	kept := []string{harness.Directory(found.Latest).Report()}
+	for _, f := range found.Failures {
+		kept = append(kept, f.First, f.Report)
+	}
+	for _, u := range found.Undecided {
+		kept = append(kept, u.Report)
+	}
+	for _, report := range slices.Backward(kept) { // the last one is the run of the test
+		dir := filepath.Dir(report)
+		if digest, err := harness.LoadDigest(harness.Directory(dir)); err == nil {
+			r.run = &reports.NightRun{Path: filepath.Base(filepath.Dir(dir)) + "/" + filepath.Base(dir), Digest: digest}
+			j.addRun(&harness.Plan{Name: digest.Name, Seed: digest.Seed}, digest.Started)
+			j.completeRun(*r.run)
+		}
+	}
+	if r.outcome, r.why = reports.Outcome(found.Verdict), found.Headline; r.run == nil {
+		return r
+	}
+	r.run.Measures = reports.Measures{} // tests of different nights cannot be compared
+	if len(found.Failures) == 0 {
+		r.run.Verdict, r.run.Headline, r.run.Title, r.run.Faults = found.Verdict, found.Headline, "", found.Coverage.Faults
+	}
+	switch {
+	case t.Expect != reports.ExpectValid && r.outcome == reports.Invalid:
+		r.outcome = reports.Foreseen
+	case t.Expect == reports.ExpectInvalid && r.outcome != reports.Failed:
+		r.outcome = reports.Missed
+	}
+	return r
+}
+
+// exploreIn runs the search of a test in a process of its own.
+func exploreIn(ctx context.Context, checker string, t Test) (found reports.Exploration, err error) {
+	work, err := scratch.New(os.TempDir(), "capsize-nightly-")
+	if err != nil {
+		return found, fmt.Errorf("write the plan of %s: %w", t.Name, err)
+	}
+	defer func() { _ = work.Remove() }()
+	file := filepath.Join(work.Path, "plan.yaml")
+	if err := saveKeys(file, t.Plan, t.fixed); err != nil {
+		return found, fmt.Errorf("write the plan of %s: %w", t.Name, err)
+	}
+	budget := t.Plan.TimeLimit
+	limited, cancel := context.WithTimeout(ctx, 2*budget+2*endLimit(t.Plan))
+	defer cancel()
+	run := command(limited, t.Plan, checker, "explore", "--config", file, "--json", "--quiet", "--budget", budget.String(),
+		"--shrink", min(budget/4, 5*time.Minute).String(), "--parallel", fmt.Sprint(processorsPerRun))
+	var output, problems bytes.Buffer // with --quiet it writes only at its end, so a closed pipe does not disturb it
+	run.Stdout, run.Stderr = &output, &problems
+	if err := run.Run(); json.Unmarshal(output.Bytes(), &found) != nil {
+		return found, fmt.Errorf("checker explore returned no verdict (%w): %.*s", errors.Join(err, limited.Err()), maxTail,
+			strings.TrimSpace(problems.String()))
+	}
+	return found, nil
+}
+
+// saveKeys writes some keys of a plan as a configuration file.
+func saveKeys(file string, plan harness.Plan, keys []string) error {
+	if err := makeAbsolute(&plan); err != nil {
+		return err
+	}
+	var values map[string]yaml.Node
+	data, err := yaml.Marshal(plan)
+	if err = errors.Join(err, yaml.Unmarshal(data, &values)); err != nil {
+		return err
+	}
+	maps.DeleteFunc(values, func(key string, _ yaml.Node) bool { return !slices.Contains(keys, key) })
+	if data, err = yaml.Marshal(values); err != nil {
+		return err
+	}
+	return harness.WriteFile(file, data)
+}
