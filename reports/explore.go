@@ -27,9 +27,10 @@ type Exploration struct {
 	Dir      string        `json:"dir"`      // of its files
 	Latest   string        `json:"latest"`   // directory of the first failure's run, or of another run
 
-	Tests   int     `json:"tests"`   // with those of the calibration
-	Decided int     `json:"decided"` // of them: valid or invalid
-	Outside float64 `json:"outside"` // share of their time for starting, stopping and judging
+	Tests      int     `json:"tests"`      // with those of the calibration
+	Decided    int     `json:"decided"`    // of them: valid or invalid
+	Overloaded int     `json:"overloaded"` // of them: while the machine was overloaded
+	Outside    float64 `json:"outside"`    // share of their time for starting, stopping and judging
 
 	Calibration *Calibration `json:"calibration,omitempty"` // nil: the search ended before that
 	Failures    []Failure    `json:"failures,omitempty"`
@@ -158,6 +159,10 @@ func (e *Exploration) covered() []Field {
 	for _, u := range e.Undecided {
 		fields = append(fields, Field{"unknown", fmt.Sprintf("%s (%s): %s\n%s", plural(u.Tests, "test"), u.Reason,
 			short(oneLine(u.Example), 300), u.Report)})
+	}
+	if 2*e.Overloaded > e.Tests {
+		fields = append(fields, Field{"note", fmt.Sprintf("the machine was overloaded during %s, which hides a system that "+
+			"stops serving; a lower --parallel or --rate may help", plural(e.Overloaded, "test"))})
 	}
 	for _, note := range e.Notes {
 		fields = append(fields, Field{"note", note})

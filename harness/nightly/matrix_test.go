@@ -114,3 +114,29 @@ func TestTheMatrixOfTheProjectIsValid(t *testing.T) {
 		t.Errorf("%d tests, %d of known bugs, expected %v", len(tests), bugs, expected)
 	}
 }
+
+func TestASearchVariesWhatTheMatrixDoesNotSet(t *testing.T) {
+	tests, _, err := parsed(t, `
+plan: {time-limit: 10s, nodes: 5}
+tests:
+- {systems: [raftnode], explore: 5m}
+- {systems: [raftnode], workloads: [queue], faults: [kill], explore: 5m}
+- {systems: [raftnode]}
+`).Expand()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for i, want := range []string{"raftnode-explore", "raftnode-queue-kill-explore"} {
+		file := filepath.Join(t.TempDir(), "plan.yaml")
+		err := saveKeys(file, tests[i].Plan, tests[i].fixed)
+		text, _ := os.ReadFile(file)
+		has := func(line string) bool { return strings.Contains(string(text), line) }
+		if err != nil || tests[i].Name != want || tests[i].Plan.TimeLimit != 5*time.Minute || !has("nodes: 5") ||
+			has("time-limit") || has("rate") || has("workload: queue") != (i == 1) || has("nemesis") != (i == 1) {
+			t.Errorf("%s, %v:\n%s", tests[i].Name, err, text)
+		}
+	}
+	if tests[2].fixed != nil {
+		t.Error("an entry without explore is a search")
+	}
+}

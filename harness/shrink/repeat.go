@@ -38,6 +38,9 @@ func (s *search) fails(ctx context.Context, c Case) (bool, error) {
 	if plan.Validate() != nil {
 		return false, nil // such as a fault on a node that is gone
 	}
+	if err := ctx.Err(); err != nil {
+		return false, err
+	}
 	parallel := max(1, s.options.Parallel)
 	if s.virtual {
 		parallel = 1
@@ -78,12 +81,12 @@ func (s *search) runUntilFailure(
 			mu.Lock()
 			defer mu.Unlock()
 			switch {
+			case failed == nil && runErr == nil && s.isSame(judgement): // also if the end of the budget cut it short
+				failed = report
+				cancel()
 			case ctx.Err() != nil:
 			case runErr != nil:
 				err = runErr
-			case s.isSame(judgement):
-				failed = report
-				cancel()
 			default:
 				passed++
 			}

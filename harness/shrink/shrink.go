@@ -85,6 +85,9 @@ func Run(ctx context.Context, dir harness.Directory, options Options, progress i
 	if err != nil && !errors.Is(err, context.DeadlineExceeded) {
 		return nil, err
 	}
+	if !fails && s.result.Trials == 0 {
+		return nil, fmt.Errorf("%w before the time for that was over, which was too short for one run", ErrNotAgain)
+	}
 	if !fails {
 		return nil, fmt.Errorf("%w in %d runs", ErrNotAgain, s.result.Trials)
 	}

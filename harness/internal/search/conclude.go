@@ -18,6 +18,7 @@ import (
 	"github.com/capsize-raft/capsize/harness/shrink"
 	"github.com/capsize-raft/capsize/internal/lists"
 	"github.com/capsize-raft/capsize/internal/rundir"
+	"github.com/capsize-raft/capsize/internal/wait"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/reports"
 )
@@ -30,15 +31,20 @@ const confirmations = 2
 func (s *search) confirm(ctx context.Context) error {
 	for _, suspect := range s.suspects {
 		confirmed, passed := false, false
-		for try := 0; try < confirmations && !confirmed && ctx.Err() == nil &&
-			(s.Collect || len(s.result.Failures) == 0); try++ {
+		for range confirmations {
+			if confirmed || !s.Collect && len(s.result.Failures) > 0 {
+				break
+			}
+			if overloaded := s.stalls.watch(); !wait.Sleep(ctx, time.Second) || overloaded() { // even without a test
+				continue
+			}
 			s.progress.say("repeating alone: %s", suspect.title())
 			again, err := s.test(ctx, suspect.plan, suspect.faults)
 			if err != nil {
 				return err
 			}
 			violation := again.violation(s.By)
-			confirmed, passed = violation != nil && !(isTimed(violation) && again.stalled), passed || again.decided()
+			confirmed, passed = violation != nil && (!isTimed(violation) || !again.stalled), passed || again.decided()
 			if !confirmed || !s.addFailure(again, violation) {
 				discard(again.run.Dir)
 			}

@@ -113,6 +113,9 @@ func (s *search) record(o *outcome, drawn bool) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.result.Tests++
+	if o.stalled {
+		s.result.Overloaded++
+	}
 	s.coverage.add(o, seen, drawn, time.Since(s.started))
 	s.testing, s.outside = s.testing+seen.length, s.outside+max(0, o.took-seen.length)
 	keep, decided := false, true

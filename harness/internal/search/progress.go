@@ -71,6 +71,9 @@ func (s *search) state() string {
 	defer s.mu.Unlock()
 	r, c := &s.result, s.coverage
 	line := fmt.Sprintf("%s of %s  ", time.Since(s.started).Truncate(time.Second), s.Budget)
+	if s.left() < 0 {
+		return line + "waiting for the last tests"
+	}
 	if r.Calibration == nil {
 		return line + "calibrating"
 	}

@@ -205,14 +205,16 @@ func (s *search) draw() (plan harness.Plan, faults schedule.Schedule, err error)
 	system := s.system
 	system.Events = s.coverage.events()
 	// Many short tests find more than a few long ones, but starting and judging must stay below a fifth of the time.
-	shortest := max(4*outside, minLength)
-	longest := max(shortest, min(s.Budget/4, s.left()), 4*system.Election)
+	// The last ones end with the budget.
+	left := max(s.left()-outside, minLength)
+	shortest := min(max(4*outside, minLength), left)
+	longest := min(max(shortest, s.Budget/4, 6*system.Election), left)
 	for range maxRejected {
 		seed := s.nextSeed()
 		system.Length = 0 // it depends on the drawn settings
 		plan, faults = s.Plan.Draw(seed, system, s.IsSet)
 		if plan.TimeLimit < shortest || plan.TimeLimit > longest {
-			system.Length = min(max(plan.TimeLimit, shortest), longest)
+			system.Length = min(max(plan.TimeLimit, shortest), max(shortest, 2*longest/3))
 			plan, faults = s.Plan.Draw(seed, system, s.IsSet)
 		}
 		checked := plan

@@ -1,0 +1,68 @@
+package e2e
+
+import (
+	"encoding/json"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/capsize-raft/capsize/internal/testenv"
+)
+
+// unreplicated is a Maelstrom program that replicates nothing.
+const unreplicated = "../../docs/examples/maelstrom/alone.py"
+
+// exploration is a part of explore.json.
+type exploration struct {
+	Dir      string
+	Failures []struct{ Title, Report, Shrunk string }
+	Coverage struct{ Faults map[string]int }
+}
+
+// explored runs a search with --json, and returns its result if it has the wanted exit status.
+func explored(t *testing.T, want int, args ...string) (result exploration) {
+	t.Helper()
+	c := newChecker(t, append([]string{"explore", "--json", "--quiet", "--rate=100"}, args...)...)
+	if status := c.run(t); status != want || json.Unmarshal(c.out.Bytes(), &result) != nil {
+		t.Fatalf("exit status %d, want %d:\n%s", status, want, c.out.String())
+	}
+	return result
+}
+
+func TestExploreReportsAViolation(t *testing.T) {
+	testenv.Long(t)
+	result := explored(t, 1, "--system=maelstrom", "--node-binary="+absolute(t, unreplicated), "--budget=2m", "--shrink=5s")
+	if _, err := os.Stat(result.Failures[0].Report); err != nil {
+		t.Error(err)
+	}
+	for file, want := range map[string]string{"junit.xml": "<failure", "summary.md": "INVALID"} {
+		if text, err := os.ReadFile(filepath.Join(result.Dir, file)); !strings.Contains(string(text), want) {
+			t.Errorf("%s: %v\n%s", file, err, text)
+		}
+	}
+}
+
+func TestExploreHasNoVerdictOnASystemThatDoesNotStart(t *testing.T) {
+	testenv.Long(t)
+	explored(t, 3, "--system=maelstrom", "--node-binary="+absolute(t, unreplicated), "--workload=unique-ids", "--budget=2m")
+}
+
+func TestExploreFindsNothingInTheReferenceNode(t *testing.T) {
+	testenv.Nightly(t)
+	if result := explored(t, 0, "--budget=2m", "--parallel=1"); len(result.Coverage.Faults) < 2 {
+		t.Errorf("%+v", result)
+	}
+}
+
+func TestANightlyMatrixCanExplore(t *testing.T) {
+	testenv.Long(t)
+	c := newChecker(t, "nightly", "matrix.yaml")
+	matrix := "tests: [{systems: [maelstrom], explore: 12s, plan: {rate: 100, node-binary: " + absolute(t, unreplicated) + "}}]"
+	if err := os.WriteFile(filepath.Join(c.Dir, "matrix.yaml"), []byte(matrix), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	if status := c.run(t); status != 1 || !strings.Contains(c.out.String(), "maelstrom-explore") {
+		t.Errorf("exit status %d:\n%s", status, c.out.String())
+	}
+}
