@@ -31,7 +31,7 @@ func calibrated(t *testing.T, plan harness.Plan) *search {
 		}
 	}
 	s := &search{
-		Options:   Options{Plan: plan, IsSet: changedKeys(plan), Budget: time.Hour, Parallel: 1, Shard: 1, Shards: 1},
+		Options:   Options{Plan: plan, IsSet: ChangedKeys(plan), Budget: time.Hour, Parallel: 1, Shard: 1, Shards: 1},
 		described: harness.Description{Survey: schedule.Survey{"n1": abilities}, Durable: true},
 		started:   time.Now(), coverage: newCoverage(), progress: &progress{out: io.Discard}, stop: func() {},
 	}
@@ -153,7 +153,7 @@ func TestASystemWithoutDataIsNotKilledUnlessTheUserAsks(t *testing.T) {
 	}
 	for entry, want := range map[string]bool{"kill": true, "all": false} {
 		s.Plan.Nemesis = []string{entry}
-		if s.IsSet = changedKeys(s.Plan); drawnFaults(t, s)["kill"] != want {
+		if s.IsSet = ChangedKeys(s.Plan); drawnFaults(t, s)["kill"] != want {
 			t.Errorf("--nemesis %s: kills are not %t", entry, want)
 		}
 	}
