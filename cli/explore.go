@@ -22,15 +22,15 @@ func newExplore(status *harness.Status) *cobra.Command {
 		Use:   "explore",
 		Short: "Search for bugs with many different tests",
 		Long: `Measure the system, and then run many short, different tests until one finds a
-violation or the budget is used up. Repeat and shrink each failure, and print its
-report and the command that runs it. See docs/explore.md.
+violation or the budget is used up. Repeat and shrink each failure, and print
+its report and the command that runs it. See docs/explore.md.
 
 The tests differ in workload, nodes, clients, settings and faults. A value that
 you set by any flag of checker run, a variable or capsize.yaml is the same in
-all of them, and --nemesis limits the faults that they choose from. The defaults
-below apply only to the calibration.
+all of them, and --nemesis limits the faults that they choose from. Other values
+vary, whatever their default is.
 
-The results are in <runs>/explore/<time>: explore.json, junit.xml and summary.md.
+The results are in <runs>/explore/<time>: explore.json, junit.xml, summary.md.
 
 Exit status: 0 valid, 1 invalid, 2 too little was tested, 3 harness failed, 64
 wrong usage.`,

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/harness"
@@ -29,8 +30,28 @@ func Minimize(ctx context.Context, c Case, fails func(ctx context.Context, c Cas
 // how often the smallest case so far ran until it failed.
 func Repetitions(runs int, confidence float64) int { return minimize.Repetitions(runs, confidence) }
 
+// earlyRepetitions is how often a test is repeated only up to the time of its violation.
+const earlyRepetitions = 8
+
+// repeat returns a case that fails again. If a violation stopped the first run early, it tries that part before the
+// whole test, since most repetitions of a rare failure pass and so take all of their time.
+func (s *search) repeat(ctx context.Context, first Case) (_ Case, fails bool, err error) {
+	if limit := (s.stopped*5/4 + time.Second).Round(time.Millisecond); s.stopped > 0 && limit < first.TimeLimit {
+		early := minimize.Until(first, limit)
+		if fails, err = s.failsWithin(ctx, early, earlyRepetitions); fails || err != nil {
+			return early, fails, err
+		}
+	}
+	fails, err = s.fails(ctx, first)
+	return first, fails, err
+}
+
 // fails repeats a case until it fails like the first one, or has passed often enough.
 func (s *search) fails(ctx context.Context, c Case) (bool, error) {
+	return s.failsWithin(ctx, c, Repetitions(s.result.Runs, s.options.Confidence))
+}
+
+func (s *search) failsWithin(ctx context.Context, c Case, wanted int) (bool, error) {
 	plan, err := s.planOf(c)
 	if err != nil {
 		return false, err
@@ -45,7 +66,7 @@ func (s *search) fails(ctx context.Context, c Case) (bool, error) {
 	if s.virtual {
 		parallel = 1
 	}
-	for runs, wanted := 0, Repetitions(s.result.Runs, s.options.Confidence); runs < wanted; {
+	for runs := 0; runs < wanted; {
 		report, passed, err := s.runUntilFailure(ctx, plan, min(parallel, wanted-runs))
 		runs, s.result.Trials = runs+passed, s.result.Trials+passed
 		if report == nil {

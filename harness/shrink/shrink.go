@@ -17,6 +17,7 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
+	"github.com/capsize-raft/capsize/reports"
 )
 
 // Options are the limits of the search.
@@ -54,6 +55,7 @@ type search struct {
 	result   Result
 
 	outageLimit time.Duration // of the schedule
+	stopped     time.Duration // when a violation stopped the real run; 0: none did
 }
 
 // Run shrinks the test of a run directory. It returns the smallest test so far, also if the budget is used up or
@@ -81,7 +83,8 @@ func Run(ctx context.Context, dir harness.Directory, options Options, progress i
 	} else if err := plan.Validate(); err != nil { // such as a system that a Go program has registered
 		return nil, fmt.Errorf("%s cannot be repeated by this program: %w", dir, err)
 	}
-	fails, err := s.fails(ctx, first)
+	s.result.Before = first
+	first, fails, err := s.repeat(ctx, first)
 	if err != nil && !errors.Is(err, context.DeadlineExceeded) {
 		return nil, err
 	}
@@ -89,9 +92,8 @@ func Run(ctx context.Context, dir harness.Directory, options Options, progress i
 		return nil, fmt.Errorf("%w before the time for that was over, which was too short for one run", ErrNotAgain)
 	}
 	if !fails {
-		return nil, fmt.Errorf("%w in %d runs", ErrNotAgain, s.result.Trials)
+		return nil, fmt.Errorf("%w in %s", ErrNotAgain, reports.Plural(s.result.Trials, "run"))
 	}
-	s.result.Before = first
 	s.result.After, err = Minimize(ctx, first, s.fails)
 	if ctx.Err() != nil {
 		err = nil
@@ -137,6 +139,9 @@ func open(dir harness.Directory, options Options, progress io.Writer) (*search, 
 	s.targets, s.outageLimit = cmp.Or(faults.Seed, plan.Seed), faults.OutageLimit
 	if !facts.Virtual {
 		restoreRoles(faults.Steps, dir)
+	}
+	if !facts.Virtual && facts.Alarm != nil {
+		s.stopped = facts.Alarm.At
 	}
 	return s, Case{
 		Steps: faults.Steps, TimeLimit: plan.TimeLimit, Nodes: plan.Nodes, Concurrency: plan.Concurrency,

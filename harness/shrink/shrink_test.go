@@ -103,3 +103,19 @@ func TestARunOfAnotherProgramIsNoTestThatPasses(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func TestARealRunIsRepeatedWithTheRolesThatDependOnItsLeader(t *testing.T) {
+	dir := harness.Directory(t.TempDir())
+	planned := schedule.Schedule{Steps: []schedule.Step{
+		{Fault: "kill", Target: schedule.Leader}, {Fault: "kill", Target: schedule.One},
+		{Fault: "pause", Target: schedule.Origin, When: &schedule.Trigger{State: schedule.Elected}},
+	}}
+	if err := planned.Save(dir.Schedule()); err != nil {
+		t.Fatal(err)
+	}
+	steps := []schedule.Step{{Target: "n1"}, {Target: "n2"}, {Target: "n3"}}
+	restoreRoles(steps, dir)
+	if steps[0].Target != schedule.Leader || steps[1].Target != "n2" || steps[2].Target != schedule.Origin {
+		t.Errorf("%+v", steps)
+	}
+}

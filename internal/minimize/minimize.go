@@ -82,24 +82,28 @@ func (c Case) String() string {
 		len(c.Steps), c.Nodes, c.Concurrency, c.Keys, c.Rate, c.TimeLimit)
 }
 
-// shorter returns the case with less time. Steps that would begin later go, and others end earlier.
+// shorter returns the case with less time.
 func shorter(c Case) (cases []Case) {
 	for _, part := range []float64{0.25, 0.5, 0.75, 0.9} {
 		limit := time.Duration(part * float64(c.TimeLimit)).Round(time.Millisecond)
-		if limit < minTime {
-			continue
+		if limit >= minTime {
+			cases = append(cases, Until(c, limit))
 		}
-		smaller := c
-		smaller.TimeLimit, smaller.Steps = limit, nil
-		for _, step := range c.Steps {
-			step.Duration = min(step.Duration, limit-step.At)
-			if step.Duration >= minStep {
-				smaller.Steps = append(smaller.Steps, step)
-			}
-		}
-		cases = append(cases, smaller)
 	}
 	return cases
+}
+
+// Until returns the case with an earlier time limit. Steps that would begin later go, and others end earlier.
+func Until(c Case, limit time.Duration) Case {
+	smaller := c
+	smaller.TimeLimit, smaller.Steps = limit, nil
+	for _, step := range c.Steps {
+		kept := min(step.Duration, minStep) // a step that was always shorter stays
+		if step.Duration = min(step.Duration, limit-step.At); step.Duration >= kept {
+			smaller.Steps = append(smaller.Steps, step)
+		}
+	}
+	return smaller
 }
 
 // withoutSteps returns the case without half of the steps, without a quarter, and so on, down to single steps.

@@ -144,6 +144,9 @@ func (c *coverage) add(o *outcome, seen observation, drawn bool, at time.Duratio
 		elections = max(elections, len(leaders.Terms))
 	}
 	c.Elections += elections
+	if elections > 0 { // they may be known from the logs alone
+		seen.events[schedule.Trigger{State: schedule.Elected}] = elections
+	}
 	needs := make(map[checkers.Need]bool)
 	for _, result := range o.judgement.Results {
 		needs[result.Needs] = true

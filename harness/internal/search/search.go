@@ -11,6 +11,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"math/rand/v2"
 	"os"
 	"reflect"
@@ -25,6 +26,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/build"
 	"github.com/capsize-raft/capsize/internal/explore"
 	"github.com/capsize-raft/capsize/internal/files"
+	"github.com/capsize-raft/capsize/internal/lists"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/reports"
 )
@@ -192,7 +194,7 @@ func (s *search) meanOutside() time.Duration {
 }
 
 const (
-	minLength = 4 * time.Second // of a test, so that it has several faults
+	minLength = 5 * time.Second // of a test, so that it has several faults
 	// maxRejected is how many drawn plans in a row may be invalid, as are those with more nodes than a system file has.
 	maxRejected = 100
 )
@@ -204,16 +206,18 @@ func (s *search) draw() (plan harness.Plan, faults schedule.Schedule, err error)
 	defer s.mu.Unlock()
 	system := s.system
 	system.Events = s.coverage.events()
-	// Many short tests find more than a few long ones, but starting and judging must stay below a fifth of the time.
+	// Many short tests find more than a few long ones, but starting and judging must stay below a quarter of the time.
 	// The last ones end with the budget.
 	left := max(s.left()-outside, minLength)
-	shortest := min(max(4*outside, minLength), left)
+	shortest := min(max(7*outside/2, minLength), left)
 	longest := min(max(shortest, s.Budget/4, 6*system.Election), left)
 	for range maxRejected {
 		seed := s.nextSeed()
 		system.Length = 0 // it depends on the drawn settings
 		plan, faults = s.Plan.Draw(seed, system, s.IsSet)
-		if plan.TimeLimit < shortest || plan.TimeLimit > longest {
+		if s.next%basicEvery == 1 && !slices.ContainsFunc(faultKeys, s.IsSet) {
+			plan, faults = s.basic(seed, min(max(20*system.Election, shortest), longest))
+		} else if plan.TimeLimit < shortest || plan.TimeLimit > longest {
 			system.Length = min(max(plan.TimeLimit, shortest), max(shortest, 2*longest/3))
 			plan, faults = s.Plan.Draw(seed, system, s.IsSet)
 		}
@@ -226,6 +230,36 @@ func (s *search) draw() (plan harness.Plan, faults schedule.Schedule, err error)
 		}
 	}
 	return plan, faults, err
+}
+
+// basicEvery says how many tests there are for each basic one, which comes first.
+const basicEvery = 4
+
+// faultKeys are the keys of a plan with which a user chooses the faults.
+var faultKeys = []string{"nemesis", "schedule", "nemesis-interval", "nemesis-overlap", "swarm"}
+
+// basic returns the test of checker run without flags, at the pace of the system. Most bugs need no more than that, and
+// a short search has too few tests to leave it to chance whether one of them isolates a leader that has clients.
+func (s *search) basic(seed uint64, length time.Duration) (harness.Plan, schedule.Schedule) {
+	plan, election := s.Plan, s.system.Election
+	plan.NemesisInterval, plan.NemesisOverlap = 3*election, 1
+	plan.Nemesis = lists.Filter(plan.Nemesis, func(name string) bool {
+		fault, _ := schedule.Named(name)
+		return s.works(fault, fault.About().WithDefaults(nil))
+	})
+	if !s.IsSet("nodes") {
+		plan.Nodes = s.calibrationPlan().Nodes
+	}
+	if !s.IsSet("time-limit") {
+		plan.TimeLimit = length.Round(time.Millisecond)
+	}
+	if !s.IsSet("rate") {
+		plan.Rate = max(1, math.Round(s.system.Throughput))
+	}
+	if !s.IsSet("op-timeout") { // clients must not wait for a deposed leader until it has noticed
+		plan.OpTimeout = min(max(election/4, 10*s.system.Latency), plan.OpTimeout).Round(time.Millisecond)
+	}
+	return plan.Draw(seed, s.system, func(key string) bool { return key != "min-ok" || s.IsSet(key) })
 }
 
 // nextSeed returns the seed of the next test of this shard. The seeds of a search are consecutive, and begin at a

@@ -2,6 +2,7 @@ package search
 
 import (
 	"io"
+	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -16,6 +17,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/explore"
 	"github.com/capsize-raft/capsize/internal/faultspec"
 	"github.com/capsize-raft/capsize/internal/files"
+	"github.com/capsize-raft/capsize/internal/lists"
 	"github.com/capsize-raft/capsize/internal/rundir"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/reports"
@@ -128,9 +130,12 @@ func drawnFaults(t *testing.T, s *search) map[string]bool {
 	t.Helper()
 	drawn := make(map[string]bool)
 	for range 40 {
-		_, faults, err := s.draw()
+		plan, faults, err := s.draw()
 		if err != nil {
 			t.Fatal(err)
+		}
+		if len(faults.Steps) == 0 { // the run draws them
+			maps.Copy(drawn, lists.Set(plan.Nemesis))
 		}
 		for _, step := range faults.Steps {
 			drawn[step.Fault] = true
@@ -156,6 +161,19 @@ func TestASystemWithoutDataIsNotKilledUnlessTheUserAsks(t *testing.T) {
 		if s.IsSet = ChangedKeys(s.Plan); drawnFaults(t, s)["kill"] != want {
 			t.Errorf("--nemesis %s: kills are not %t", entry, want)
 		}
+	}
+}
+
+func TestTheFirstTestIsTheUsualOneUnlessTheUserChoosesTheFaults(t *testing.T) {
+	plan, faults, err := calibrated(t, harness.DefaultPlan()).draw()
+	if err != nil || len(faults.Steps) > 0 || plan.NemesisInterval != 900*time.Millisecond || plan.Nodes != 3 ||
+		!slices.Equal(plan.Nemesis, harness.DefaultPlan().Nemesis) {
+		t.Errorf("%+v, %v", plan, err)
+	}
+	chosen := harness.DefaultPlan()
+	chosen.Nemesis = []string{"clock"}
+	if _, faults, err := calibrated(t, chosen).draw(); err != nil || !faults.Uses("clock") {
+		t.Errorf("%+v, %v", faults, err)
 	}
 }
 
