@@ -47,15 +47,7 @@ func Run(t *testing.T, system harness.System, change ...func(*harness.Plan)) {
 	plan.System = fmt.Sprintf("%s-%d", nameOf(t.Name()), ran.Add(1))
 	plan.Runs = filepath.Join(os.TempDir(), "capsize-runs")
 	harness.RegisterSystem(plan.System, system)
-	for _, change := range change {
-		change(&plan)
-	}
-	if seed := os.Getenv(seedVariable); seed != "" {
-		var err error
-		if plan.Seed, err = strconv.ParseUint(seed, 10, 64); err != nil {
-			t.Fatalf("%s=%s: want the seed of a run, a whole number", seedVariable, seed)
-		}
-	}
+	configure(t, &plan, change)
 	if deadline, limited := t.Deadline(); limited {
 		plan.TimeLimit = min(plan.TimeLimit, time.Until(deadline)-margin)
 	}
@@ -73,6 +65,20 @@ func Run(t *testing.T, system harness.System, change ...func(*harness.Plan)) {
 			harness.Directory(report.Dir).Report(), seedVariable, report.Seed, strings.ReplaceAll(t.Name(), "/", "$/^"))
 	}
 	t.Logf("%s (report: %s)", judgement.Headline, harness.Directory(report.Dir).Report())
+}
+
+// configure applies the changes of the test, and the seed of the environment.
+func configure(t *testing.T, plan *harness.Plan, changes []func(*harness.Plan)) {
+	t.Helper()
+	for _, change := range changes {
+		change(plan)
+	}
+	if seed := os.Getenv(seedVariable); seed != "" {
+		var err error
+		if plan.Seed, err = strconv.ParseUint(seed, 10, 64); err != nil {
+			t.Fatalf("%s=%s: want the seed of a run, a whole number", seedVariable, seed)
+		}
+	}
 }
 
 // Judge checks the history in a file like "checker check", and fails the test unless it is valid. The file

@@ -51,30 +51,7 @@ wrong usage.`,
 			if done, err := inNamespace(cmd, &options.Plan, to, status); done || err != nil {
 				return err
 			}
-			if options.Out = cmd.OutOrStdout(); asJSON { // standard output has only the result then
-				options.Out = cmd.ErrOrStderr()
-			}
-			options.Out = progressTo(cmd, options.Out)
-			options.Terminal = isTerminal(options.Out)
-			result, err := hunt.Explore(cmd.Context(), options)
-			if err != nil {
-				return err
-			}
-			*status = harness.Status(result.Status)
-			message := &reports.Run{Verdict: result.Verdict, Name: result.Name, Headline: result.Headline}
-			if len(result.Failures) > 0 {
-				message = result.Failures[0].Run
-			}
-			notifyRun(cmd, to, message)
-			defer addToJob(asJSON, result.WriteAnnotations, result.WriteSummary)
-			if asJSON {
-				return printJSON(cmd.OutOrStdout(), "the result", result)
-			}
-			var text strings.Builder
-			if err := result.WriteText(&text, coloured(cmd.OutOrStdout())); err != nil {
-				return err
-			}
-			return printWrapped(cmd.OutOrStdout(), text.String())
+			return explore(cmd, options, asJSON, func(message *reports.Run) { notifyRun(cmd, to, message) }, status)
 		},
 	}
 	f := cmd.Flags()
@@ -93,19 +70,45 @@ wrong usage.`,
 	return cmd
 }
 
+// explore runs a search, and shows its result.
+func explore(
+	cmd *cobra.Command, options hunt.Exploration, asJSON bool, notify func(*reports.Run), status *harness.Status,
+) error {
+	if options.Out = cmd.OutOrStdout(); asJSON { // standard output has only the result then
+		options.Out = cmd.ErrOrStderr()
+	}
+	options.Out = progressTo(cmd, options.Out)
+	options.Terminal = isTerminal(options.Out)
+	result, err := hunt.Explore(cmd.Context(), options)
+	if err != nil {
+		return err
+	}
+	*status = harness.Status(result.Status)
+	message := &reports.Run{Verdict: result.Verdict, Name: result.Name, Headline: result.Headline}
+	if len(result.Failures) > 0 {
+		message = result.Failures[0].Run
+	}
+	notify(message)
+	defer addToJob(asJSON, result.WriteAnnotations, result.WriteSummary)
+	if asJSON {
+		return printJSON(cmd.OutOrStdout(), "the result", result)
+	}
+	var text strings.Builder
+	if err := result.WriteText(&text, coloured(cmd.OutOrStdout())); err != nil {
+		return err
+	}
+	return printWrapped(cmd.OutOrStdout(), text.String())
+}
+
 // completeExploration validates the flags of explore, and adds the plan to the options.
 func completeExploration(cmd *cobra.Command, o *hunt.Exploration) (err error) {
 	text, _ := cmd.Flags().GetString("shard") // the flag exists
 	shard, err := nightly.ParseShard(text)
-	switch {
-	case err != nil:
+	if err != nil {
 		return harness.InvalidValue("--shard", text, "a part of the tests, such as 3/10 for the third of ten")
-	case o.Budget <= 0:
-		return harness.InvalidValue("--budget", o.Budget, "more than 0, such as 10m")
-	case o.Shrink < 0:
-		return harness.InvalidValue("--shrink", o.Shrink, "a duration such as 2m, or 0 for none")
-	case o.Parallel < 0 || o.Parallel > 1000:
-		return harness.InvalidValue("--parallel", o.Parallel, "0 to 1000")
+	}
+	if err := validateExploration(o); err != nil {
+		return err
 	}
 	if !cmd.Flags().Changed("shrink") {
 		o.Shrink = min(o.Budget, maxShrink)
@@ -114,4 +117,16 @@ func completeExploration(cmd *cobra.Command, o *hunt.Exploration) (err error) {
 	o.Plan, err = resolve(cmd)
 	o.IsSet = userSet(cmd)
 	return err
+}
+
+func validateExploration(o *hunt.Exploration) error {
+	switch {
+	case o.Budget <= 0:
+		return harness.InvalidValue("--budget", o.Budget, "more than 0, such as 10m")
+	case o.Shrink < 0:
+		return harness.InvalidValue("--shrink", o.Shrink, "a duration such as 2m, or 0 for none")
+	case o.Parallel < 0 || o.Parallel > 1000:
+		return harness.InvalidValue("--parallel", o.Parallel, "0 to 1000")
+	}
+	return nil
 }

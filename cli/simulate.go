@@ -5,6 +5,7 @@ import (
 	"io"
 	"os"
 	"runtime/debug"
+	"slices"
 	"strings"
 	"time"
 
@@ -29,7 +30,7 @@ func newSimulate(status *harness.Status) *cobra.Command {
 	var collect, asJSON bool
 	cmd := &cobra.Command{
 		Use:   "simulate",
-		Short: "Test the reference node in virtual time",
+		Short: "Test a Go program or the reference node in virtual time",
 		Long: `Run a cluster of reference nodes in virtual time, with a simulated network and
 simulated disks, and check the history like that of a real run. The same seed
 gives the same history on every machine. Each seed is another test: it draws the
@@ -39,17 +40,28 @@ With --seeds, simulate that many seeds on all processors. Stop at the first that
 is invalid, and write its run directory. An undecided seed is counted, and the
 search continues. With --json, write no run directory.
 
+With --system FILE, build the Go package that the file names, and run it
+unchanged as the nodes. The search is that of checker explore: it ends after
+--budget or --seeds tests, and repeats and shrinks a failure. See
+docs/virtual-time.md.
+
 Exit status: 0 valid, 1 invalid, 2 unknown, 3 harness failed, 64 wrong usage; of
 several seeds the worst, in the order 1, 3, 2, 0. Up to a tenth of the seeds may
 be undecided, unless you set the schedule or the interval of the faults.`,
-		Example: `  # Simulate one cluster, and write its run directory
+		Example: `  # Search your own Go program for a minute
+  checker simulate --system mine.yaml
+
+  # Simulate one cluster of reference nodes, and write its run directory
   checker simulate
 
   # Search 10,000 seeds for a violation
   checker simulate --seeds 10000`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			for _, key := range realOnly {
+			if plan, _, err := configure(cmd); err == nil && plan.SystemFile != "" {
+				return simulateProgram(cmd, status)
+			}
+			for _, key := range slices.Concat(realOnly, []string{"budget", "shrink", "parallel"}) {
 				if cmd.Flags().Changed(key) {
 					return &harness.UsageError{Reason: "--" + key + " has no effect in a simulation: omit it"}
 				}
@@ -78,6 +90,7 @@ be undecided, unless you set the schedule or the interval of the faults.`,
 	addPlanFlags(cmd)
 	addQuietFlag(cmd)
 	hideFlags(cmd, append([]string{"ssh-config"}, realOnly...)...)
+	addProgramFlags(cmd)
 	for key, value := range map[string]string{"rate": "100", "nemesis-interval": "2s", "nemesis-overlap": "1"} {
 		flag := cmd.Flags().Lookup(key)
 		flag.DefValue = value

@@ -23,6 +23,9 @@ func Describe(ctx context.Context, plan Plan) (_ Description, err error) {
 	if err := plan.resolveSecrets(); err != nil {
 		return Description{}, err
 	}
+	if plan.isVirtual() {
+		return plan.describeVirtual(ctx)
+	}
 	r, err := newTemporaryRun(plan, io.Discard)
 	if err != nil {
 		return Description{}, err

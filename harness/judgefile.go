@@ -91,6 +91,9 @@ func (o FileOptions) JudgeRun(ctx context.Context, dir Directory) (*Judgement, *
 	if err := rundir.SaveJudgement(dir, judgement); err != nil {
 		return nil, nil, err
 	}
+	if !rundir.WantsReports(ctx, judgement) {
+		return judgement, run.Report(judgement), nil
+	}
 	return run.writeReports(judgement)
 }
 

@@ -5,27 +5,14 @@ import (
 	"slices"
 	"time"
 
+	"github.com/capsize-raft/capsize/internal/load"
 	"github.com/capsize-raft/capsize/workloads"
-	"github.com/capsize-raft/capsize/workloads/generators"
 )
 
-// Load profiles.
-const (
-	steady = "steady"
-	ramp   = "ramp"   // from 10 % to 100 % of the rate within the run
-	bursts = "bursts" // one second at the rate, one second idle
-)
-
-var loads = []string{steady, ramp, bursts}
+var loads = []string{load.Steady, load.Ramp, load.Bursts}
 
 // Loads returns the values of Plan.Load.
 func Loads() []string { return slices.Clone(loads) }
-
-const (
-	rampFactor = 10 // first interval between operations / last interval
-	burstOn    = time.Second
-	burstOff   = time.Second
-)
 
 // zipfian is the value of Plan.KeyDistribution that prefers a few keys.
 const zipfian = "zipfian"
@@ -42,20 +29,9 @@ func (p *Plan) validateLoad() error {
 	return oneOf("key-distribution", cmp.Or(p.KeyDistribution, "uniform"), []string{"uniform", zipfian})
 }
 
-// paced limits a generator to the rate and the load profile of the plan. Without a rate the next
-// operation follows at once.
-func (p *Plan) paced(of workloads.Generator) workloads.Generator {
-	var every time.Duration
-	if p.Rate > 0 {
-		every = time.Duration(float64(time.Second) / p.Rate)
-	}
-	switch p.Load {
-	case ramp:
-		of = generators.Ramp(rampFactor*every, every, p.TimeLimit, of)
-	case bursts:
-		of = generators.Burst(burstOn, burstOff, generators.Stagger(every, of))
-	default:
-		of = generators.Stagger(every, of)
-	}
-	return generators.Idle(p.Seed, p.Idle, of)
+// pace returns the rate and the load profile of the plan.
+func (p *Plan) pace() load.Pace {
+	return load.Pace{Seed: p.Seed, Rate: p.Rate, Profile: p.Load, TimeLimit: p.TimeLimit, Idle: p.Idle}
 }
+
+func (p *Plan) paced(of workloads.Generator) workloads.Generator { return p.pace().Of(of) }

@@ -16,6 +16,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/capsize-raft/capsize/internal/load"
 	"github.com/capsize-raft/capsize/internal/rundir"
 	"github.com/capsize-raft/capsize/mistakes"
 	"github.com/capsize-raft/capsize/nemesis/control"
@@ -104,7 +105,7 @@ func DefaultPlan() Plan {
 		Workload:        "register",
 		Concurrency:     10,
 		Rate:            1000,
-		Load:            steady,
+		Load:            load.Steady,
 		Keys:            5,
 		OpsPerKey:       120,
 		OpTimeout:       2 * time.Second,
@@ -180,7 +181,7 @@ func (p *Plan) Faultless() bool {
 
 // Save writes the plan as YAML.
 func (p *Plan) Save(path string) error {
-	return rundir.SavePlan(path, p, rundir.PlanCommand(path, false))
+	return rundir.SavePlan(path, p, rundir.PlanCommand(path, p.isVirtual()))
 }
 
 // LoadPlan reads a plan that Save wrote. Keys that were added since have their defaults.

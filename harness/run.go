@@ -147,6 +147,9 @@ func (p *Plan) copySystemFile(dir Directory) error {
 
 // execute deploys the system, tests it and removes the cluster.
 func (r *run) execute(ctx context.Context) (err error) {
+	if r.plan.isVirtual() {
+		return r.simulate(ctx)
+	}
 	planned, err := r.plan.faults()
 	if err != nil {
 		return err

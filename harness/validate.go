@@ -12,6 +12,7 @@ import (
 	"github.com/capsize-raft/capsize/clusters/ssh"
 	"github.com/capsize-raft/capsize/clusters/ssh/openssh"
 	"github.com/capsize-raft/capsize/internal/files"
+	"github.com/capsize-raft/capsize/internal/load"
 	"github.com/capsize-raft/capsize/internal/platform"
 	"github.com/capsize-raft/capsize/mistakes"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
@@ -24,7 +25,7 @@ func (p *Plan) Validate() error {
 	for _, validate := range []func() error{
 		p.validateSystem, p.validateCluster, p.validateSettings,
 		p.validateClients, p.validateNemesis, p.validateLimits, p.validateChecks,
-		p.validateLoad,
+		p.validateLoad, p.validateVirtual,
 	} {
 		if err := validate(); err != nil {
 			return err
@@ -72,7 +73,7 @@ func (p *Plan) validateSystem() error {
 const maxNodes = 25
 
 func (p *Plan) validateCluster() error {
-	if err := oneOf("cluster", p.Cluster, clusterKinds); err != nil {
+	if err := oneOf("cluster", p.Cluster, clusterKinds); err != nil && !p.isVirtual() {
 		return err
 	}
 	if p.Name != "" && !validName(p.Name) {
@@ -126,7 +127,7 @@ func (p *Plan) validateClients() error {
 	if err := oneOf("load", p.Load, loads); err != nil {
 		return err
 	}
-	if p.Load == ramp && p.Rate == 0 {
+	if p.Load == load.Ramp && p.Rate == 0 {
 		return InvalidValue("load", p.Load, "a --rate above 0 to ramp up to")
 	}
 	if p.Keys < 1 || p.Keys > 10000 {

@@ -21,6 +21,7 @@ type Exploration struct {
 	Seed     uint64        `json:"seed"`
 	Shard    string        `json:"shard,omitempty"` // "2/4"
 	Started  time.Time     `json:"started"`
+	Virtual  time.Duration `json:"virtual,omitempty"` // that all tests together simulated
 	Budget   time.Duration `json:"budget"`
 	Spent    time.Duration `json:"spent"`    // until the last test had ended
 	Parallel int           `json:"parallel"` // concurrent tests
@@ -73,6 +74,7 @@ type Failure struct {
 	First    string        `json:"first"` // its report
 	Report   string        `json:"report"`
 	Command  string        `json:"command"`            // that repeats the run of Report
+	Real     string        `json:"real,omitempty"`     // of a simulation: the command that tries the same test with real processes
 	Repeated string        `json:"repeated,omitempty"` // how the repetitions went; empty: there were none
 	Before   string        `json:"before,omitempty"`   // size of the first test; empty: it did not fail again
 	Shrunk   string        `json:"shrunk,omitempty"`   // size of the smallest test
@@ -141,6 +143,11 @@ func (e *Exploration) covered() []Field {
 	c := e.Coverage
 	fields := []Field{{"tests", fmt.Sprintf("%d in %s, %d decided; %.0f %% of their time was for starting, stopping and "+
 		"judging", e.Tests, duration(e.Spent), e.Decided, 100*e.Outside)}}
+	if e.Virtual > 0 {
+		fields[0].Value = fmt.Sprintf("%d in %s, %d decided; %s of virtual time, %.0f times real time for each of %s", e.Tests,
+			duration(e.Spent), e.Decided, duration(e.Virtual), e.Virtual.Seconds()/e.Spent.Seconds()/float64(e.Parallel),
+			plural(e.Parallel, "worker"))
+	}
 	if e.Calibration != nil {
 		var growth []string
 		for quarter := range time.Duration(4) {
@@ -181,6 +188,9 @@ func (f *Failure) details() []Field {
 	}
 	if f.Repeated != "" {
 		fields = append(fields, Field{"again", f.Repeated})
+	}
+	if f.Real != "" {
+		fields = append(fields, Field{"real", f.Real})
 	}
 	return fields
 }

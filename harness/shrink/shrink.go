@@ -47,7 +47,7 @@ var ErrNotAgain = errors.New("the test did not fail again")
 // search repeats variants of one plan.
 type search struct {
 	plan     harness.Plan
-	virtual  bool   // the run was simulated
+	virtual  bool   // the run simulated reference nodes, so its seed determines it
 	targets  uint64 // seed of the faults' random targets
 	options  Options
 	work     string // directory for schedules
@@ -123,7 +123,7 @@ func open(dir harness.Directory, options Options, progress io.Writer) (*search, 
 	if plan.SystemFile != "" && !filepath.IsAbs(plan.SystemFile) {
 		plan.SystemFile = filepath.Join(string(dir), plan.SystemFile)
 	}
-	s := &search{plan: plan, virtual: facts.Virtual, options: options, progress: progress}
+	s := &search{plan: plan, virtual: facts.Virtual && facts.Program == nil, options: options, progress: progress}
 	s.result.Checker = cmp.Or(options.Checker, digest.By[0])
 	if !slices.Contains(digest.By, s.result.Checker) {
 		return nil, Case{}, harness.InvalidValue("checker", s.result.Checker, "one that found a violation: "+
@@ -137,7 +137,7 @@ func open(dir harness.Directory, options Options, progress io.Writer) (*search, 
 		err = nil
 	}
 	s.targets, s.outageLimit = cmp.Or(faults.Seed, plan.Seed), faults.OutageLimit
-	if !facts.Virtual {
+	if !s.virtual {
 		restoreRoles(faults.Steps, dir)
 	}
 	if !facts.Virtual && facts.Alarm != nil {

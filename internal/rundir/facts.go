@@ -54,6 +54,15 @@ type Facts struct {
 	Failures []Problem `json:"failures,omitempty"`
 	// GoTest is set if the nodes ran inside the process of a Go test, as in package simulation.
 	GoTest *GoTest `json:"goTest,omitempty"`
+	// Program is set if the nodes were an unchanged Go program in virtual time.
+	Program *Program `json:"program,omitempty"`
+}
+
+// Program is what only the simulation of a whole program records.
+type Program struct {
+	Real    string        `json:"real"`             // the command that runs the same test with real processes
+	Virtual time.Duration `json:"virtual"`          // the time that was simulated
+	Limits  []string      `json:"limits,omitempty"` // what the program did that is not simulated
 }
 
 // GoTest is what only a simulation inside a Go test observes.

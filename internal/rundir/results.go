@@ -2,6 +2,7 @@ package rundir
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -109,6 +110,19 @@ func (r *Run) Report(j *Judgement) *reports.Run {
 		report.Title, report.Kind = reports.TitleOf(report)
 	}
 	return report
+}
+
+type withoutReportsKey struct{}
+
+// WithoutReports returns a context in which only invalid runs get their reports, because drawing them takes longer than a
+// simulation.
+func WithoutReports(ctx context.Context) context.Context {
+	return context.WithValue(ctx, withoutReportsKey{}, true)
+}
+
+// WantsReports reports whether a judged run gets its reports: see [WithoutReports].
+func WantsReports(ctx context.Context, j *Judgement) bool {
+	return j.Status == StatusInvalid || ctx.Value(withoutReportsKey{}) == nil
 }
 
 // SaveReports writes the inventory, the digest, the pages and the pictures of a judged run. digest has what the plan

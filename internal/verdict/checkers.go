@@ -44,7 +44,9 @@ func Checkers(run *rundir.Run, o Options) []checkers.Checker {
 	add(true,
 		&checkers.Leaders{LogLine: o.LeaderLine, NotReported: facts.LeaderUnreported},
 		&checkers.Invariants{
-			AppliedTerms: o.AppliedTerms, OneClock: facts.Virtual, Evidence: o.Invariants,
+			AppliedTerms: o.AppliedTerms,
+			// The nodes of a program have clocks of their own, and many of their events have the same time.
+			OneClock: facts.Virtual && facts.Program == nil, Evidence: o.Invariants,
 			SharedClock: facts.SharedClock && !facts.Ended.IsZero(),
 		},
 		&checkers.Agreement{Promised: facts.States},

@@ -36,6 +36,8 @@ type Cluster struct {
 	Shape func([]faultspec.ShapedPair) // changes the messages of exactly these pairs
 	// Rate sets how fast the clock for time-outs runs: 1 is right, 0 stands still.
 	Rate func(node string, rate float64)
+	// Wall sets how far the wall clock is ahead, and how fast it runs from there.
+	Wall func(node string, shift faultspec.ClockShift)
 	// Disk sets the rules for the operations on the node's disk.
 	Disk func(node string, rules []faultspec.Rule)
 	// Transfer asks the cluster to transfer leadership. The fault takes effect when Leader returns the node.

@@ -19,7 +19,8 @@ type effect struct {
 	paused []string
 	slow   []string // nodes whose clocks run at rate
 	rate   float64
-	disks  []string // nodes whose disks follow the rules
+	wall   faultspec.ClockShift // of their wall clocks
+	disks  []string             // nodes whose disks follow the rules
 	rules  []faultspec.Rule
 }
 
@@ -52,7 +53,7 @@ func effectOf(p schedule.Planned, elapsed time.Duration) effect {
 			return effect{down: p.Nodes[int(turn)%len(p.Nodes):][:1]}
 		}
 	case "clock":
-		return effect{slow: p.Nodes, rate: p.Clock.Monotonic.Rate}
+		return effect{slow: p.Nodes, rate: p.Clock.Monotonic.Rate, wall: p.Clock.Realtime}
 	case "disk":
 		return effect{disks: p.Nodes, rules: p.Disk}
 	}
@@ -98,7 +99,10 @@ func (c Cluster) Supports(fault string, params schedule.Params) bool {
 		return c.Shape != nil && !params.Is("kind", "reset")
 	case "clock":
 		rated := params.Is("kind", "rate") || params.Is("kind", "freeze")
-		return c.Rate != nil && rated && !params.Is("clock", "realtime")
+		if params.Is("clock", "realtime") {
+			return c.Wall != nil && (rated || params.Is("kind", "jump"))
+		}
+		return c.Rate != nil && rated
 	case "disk":
 		return c.Disk != nil
 	case "transfer":
@@ -114,6 +118,7 @@ type state struct {
 	down, paused map[string]bool
 	killedBy     map[string][]int // the steps that keep a node down
 	rates        map[string]float64
+	walls        map[string]faultspec.ClockShift
 	rules        map[string][]faultspec.Rule
 	members      map[string]Member
 }
@@ -122,6 +127,7 @@ func newState() state {
 	return state{
 		down: make(map[string]bool), paused: make(map[string]bool), killedBy: make(map[string][]int),
 		rates: make(map[string]float64), rules: make(map[string][]faultspec.Rule),
+		walls: make(map[string]faultspec.ClockShift),
 	}
 }
 
@@ -130,7 +136,7 @@ func (n *Nemesis) apply() {
 	want := newState()
 	lost := make(map[string]string) // by nodes whose power fails now
 	for _, node := range n.cluster.Nodes {
-		want.rates[node] = 1
+		want.rates[node], want.walls[node] = 1, faultspec.ClockShift{Rate: 1}
 	}
 	for _, s := range n.steps {
 		if s.phase != active {
@@ -153,6 +159,8 @@ func (n *Nemesis) apply() {
 		}
 		for _, node := range e.slow {
 			want.rates[node] *= e.rate
+			wall := want.walls[node]
+			want.walls[node] = faultspec.ClockShift{Jump: wall.Jump + e.wall.Jump, Rate: wall.Rate * e.wall.Rate}
 		}
 		for _, node := range e.disks {
 			want.rules[node] = append(want.rules[node], e.rules...)
@@ -195,6 +203,9 @@ func (n *Nemesis) applyNode(node string, want state, lost map[string]string) {
 	before := n.state
 	if rate, known := before.rates[node]; want.rates[node] != rate && (known || want.rates[node] != 1) {
 		n.cluster.Rate(node, want.rates[node])
+	}
+	if n.cluster.Wall != nil && want.walls[node] != before.walls[node] {
+		n.cluster.Wall(node, want.walls[node])
 	}
 	if !slices.Equal(want.rules[node], before.rules[node]) {
 		n.cluster.Disk(node, want.rules[node])

@@ -256,7 +256,8 @@ const maxBacklog = 128
 type Listener struct {
 	process *Process
 	address hostPort
-	moved   sync.Cond // on the network's lock, which guards the rest
+	moved   waiter    // on the network's lock, which guards the rest
+	limit   time.Time // the deadline; zero: none
 	waiting []*endpoint
 	closed  bool
 }
@@ -281,7 +282,11 @@ func (l *Listener) next() (conn *endpoint, killed bool, err error) {
 	l.process.network.mu.Lock()
 	defer l.process.network.mu.Unlock()
 	for len(l.waiting) == 0 && !l.closed {
-		l.moved.Wait()
+		now := time.Now()
+		if !l.limit.IsZero() && !l.limit.After(now) {
+			return nil, false, l.failed("accept", os.ErrDeadlineExceeded)
+		}
+		l.moved.until(now, l.limit)
 	}
 	if l.closed {
 		return nil, l.process.killed, l.failed("accept", net.ErrClosed)
@@ -289,6 +294,17 @@ func (l *Listener) next() (conn *endpoint, killed bool, err error) {
 	conn = l.waiting[0]
 	l.waiting = l.waiting[1:]
 	return conn, false, nil
+}
+
+// SetDeadline sets the time after which Accept fails; zero: never.
+func (l *Listener) SetDeadline(t time.Time) error {
+	t = hooks.TrueTime(t)
+	defer hooks.Leave().Enter()
+	l.process.network.mu.Lock()
+	defer l.process.network.mu.Unlock()
+	l.limit = t
+	l.moved.Broadcast()
+	return nil
 }
 
 // Close stops listening, and closes the connections that were not accepted.

@@ -9,6 +9,7 @@ import (
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/explore"
+	"github.com/capsize-raft/capsize/internal/program"
 	"github.com/capsize-raft/capsize/nemesis/agent"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/reports"
@@ -68,6 +69,9 @@ func (s *search) calibrationPlan() harness.Plan {
 	plan.TimeLimit, plan.Load, plan.Idle, plan.MinOK = 1500*time.Millisecond, harness.DefaultPlan().Load, 0, 1
 	if !s.IsSet("rate") {
 		plan.Rate = 0
+		if s.isVirtual() {
+			plan.Rate = virtualRate
+		}
 	}
 	if !s.IsSet("concurrency") {
 		plan.Concurrency = calibrationClients
@@ -174,6 +178,9 @@ func (s *search) works(fault schedule.Fault, params schedule.Params) bool {
 	asked := s.IsSet("nemesis") && slices.ContainsFunc(s.Plan.Nemesis, func(entry string) bool {
 		return entry != schedule.AllGroups && slices.Contains(schedule.FaultsIn(entry), about.Name)
 	})
+	if s.isVirtual() && !program.Simulates(fault, params) {
+		return false
+	}
 	return survey.Works(fault, params) && (s.described.Durable || !ends || asked) &&
 		(s.Plan.UpgradeTo != "" || !about.Upgrades())
 }

@@ -2,6 +2,7 @@ package search
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -151,11 +152,14 @@ func (s *search) shrinkAll(ctx context.Context) {
 		options := shrink.Options{
 			Confidence: shrinkConfidence, Budget: budget, Runs: s.Plan.Runs, Checker: f.Checker, Parallel: s.Parallel,
 		}
-		if slices.Contains(timedCheckers, f.Checker) {
+		if slices.Contains(timedCheckers, f.Checker) && !s.isVirtual() {
 			options.Parallel = 1 // the load of other runs could make a smaller test fail
 		}
 		first := f.Run.Dir
 		f.Repeated = s.shrink(ctx, f, options)
+		if s.isVirtual() {
+			f.Repeated = cmp.Or(s.countRepetitions(ctx, f), f.Repeated)
+		}
 		others, _ := os.ReadDir(filepath.Dir(first)) // what remains only takes space
 		for _, other := range others {
 			dir := filepath.Join(filepath.Dir(first), other.Name())

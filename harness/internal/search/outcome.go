@@ -42,7 +42,7 @@ func (s *search) test(ctx context.Context, plan harness.Plan, faults schedule.Sc
 	}
 	began, overloaded := time.Now(), s.stalls.watch()
 	o.judgement, o.run, err = harness.Run(ctx, plan, io.Discard, false)
-	o.took, o.stalled, o.interrupted = time.Since(began), overloaded(), ctx.Err() != nil
+	o.took, o.stalled, o.interrupted = time.Since(began), overloaded() && !s.isVirtual(), ctx.Err() != nil
 	return o, err
 }
 
@@ -116,6 +116,7 @@ func (s *search) record(o *outcome, drawn bool) bool {
 	if o.stalled {
 		s.result.Overloaded++
 	}
+	s.addSimulated(o)
 	s.coverage.add(o, seen, drawn, time.Since(s.started))
 	s.testing, s.outside = s.testing+seen.length, s.outside+max(0, o.took-seen.length)
 	keep, decided := false, true
@@ -140,6 +141,7 @@ func (s *search) record(o *outcome, drawn bool) bool {
 	}
 	if keep {
 		s.lastRun = o.run.Dir
+		s.drawReports(o)
 	} else {
 		discard(o.run.Dir)
 	}
@@ -177,6 +179,7 @@ func (s *search) addFailure(o *outcome, violation *checkers.Result) bool {
 func describe(f *reports.Failure, o *outcome) {
 	f.Title, f.Headline = o.title(), reports.Lines(o.judgement.Headline)
 	f.Run, f.Report, f.Command = o.run, o.report(), o.run.Command
+	f.Real = o.simulated().Real
 }
 
 // addSuspect keeps a violation for [search.confirm], and reports whether it is the first of its kind.

@@ -18,6 +18,7 @@ import (
 	"runtime"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -27,6 +28,8 @@ import (
 	"github.com/capsize-raft/capsize/internal/explore"
 	"github.com/capsize-raft/capsize/internal/files"
 	"github.com/capsize-raft/capsize/internal/lists"
+	"github.com/capsize-raft/capsize/internal/program"
+	"github.com/capsize-raft/capsize/internal/rundir"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/reports"
 )
@@ -41,6 +44,7 @@ type Options struct {
 	Budget   time.Duration // for the calibration and the tests; building the system does not count
 	Shrink   time.Duration // for repeating and shrinking all failures, after the budget; 0: they are only reported
 	Parallel int           // concurrent tests; 0: one for each processor
+	Tests    int           // after the calibration; 0: as many as the budget allows
 	Collect  bool          // continue after a violation
 	By       []string      // checkers whose violations count; empty: all
 
@@ -77,11 +81,14 @@ type search struct {
 // Run searches until a violation is found, the budget is used up or ctx ends, and writes the result to a new directory
 // in <runs>/explore. An error means that the search could not begin or could not be recorded.
 func Run(ctx context.Context, o Options) (*reports.Exploration, error) {
-	s, err := open(ctx, o)
+	s, err := open(program.WithProgress(ctx, o.Out), o)
 	if err != nil {
 		return nil, err
 	}
 	ctx = build.WithInstalled(ctx) // Describe has run the install command, which concurrent runs must not repeat
+	if s.isVirtual() {
+		ctx = rundir.WithoutReports(ctx)
+	}
 	defer s.stalls.start()()
 	stopProgress := s.progress.start(s.state)
 	err = s.search(ctx)
@@ -164,10 +171,11 @@ func (s *search) search(ctx context.Context) error {
 		return err
 	}
 	defer time.AfterFunc(s.left(), s.stop).Stop()
+	var begun atomic.Int64
 	workers, ctx := errgroup.WithContext(ctx)
 	for range s.Parallel {
 		workers.Go(func() error {
-			for ctx.Err() == nil && s.left() > s.meanOutside()+time.Second {
+			for ctx.Err() == nil && s.left() > s.meanOutside()+time.Second && (s.Tests == 0 || begun.Add(1) <= int64(s.Tests)) {
 				plan, faults, err := s.draw()
 				if err != nil {
 					return err

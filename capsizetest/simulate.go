@@ -1,0 +1,45 @@
+package capsizetest
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/harness/hunt"
+	"github.com/capsize-raft/capsize/internal/program"
+)
+
+// Simulate is "checker simulate --system path": it builds the Go package that a system file names, and searches for bugs
+// in virtual time. It fails the test unless the verdict is valid.
+//
+// The search takes the budget, and as long again to shrink a failure. The first build adds a minute or two. The functions
+// can change the plan: a value that they change is the same in all tests, and the others vary. In short mode the test is
+// skipped.
+func Simulate(t *testing.T, path string, budget time.Duration, change ...func(*harness.Plan)) {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("skipped in short mode: the test builds a program for virtual time")
+	}
+	plan := harness.DefaultPlan()
+	plan.System, plan.SystemFile, plan.Cluster = "command", path, program.Cluster
+	plan.Runs = filepath.Join(os.TempDir(), "capsize-runs")
+	configure(t, &plan, change)
+	if err := plan.Validate(); err != nil {
+		t.Fatal(err)
+	}
+	result, err := hunt.Explore(t.Context(), hunt.Exploration{Plan: plan, Budget: budget, Shrink: budget, Out: t.Output()})
+	var text strings.Builder
+	if err == nil {
+		err = result.WriteText(&text, false)
+	}
+	switch {
+	case err != nil:
+		t.Fatal(err)
+	case harness.Status(result.Status) != harness.StatusValid:
+		t.Fatal(text.String())
+	}
+	t.Log(text.String())
+}

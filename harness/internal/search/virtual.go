@@ -1,0 +1,71 @@
+package search
+
+import (
+	"context"
+	"fmt"
+	"io"
+
+	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/program"
+	"github.com/capsize-raft/capsize/internal/rundir"
+	"github.com/capsize-raft/capsize/reports"
+)
+
+const (
+	// virtualRate bounds the operations per second in virtual time. There a system is never too slow, but each operation
+	// takes the processor from further faults.
+	virtualRate = 50
+	// repetitions is how often the smallest test of a simulated failure runs again.
+	repetitions = 10
+)
+
+// isVirtual reports whether the nodes are a Go program in virtual time.
+func (s *search) isVirtual() bool { return s.Plan.Cluster == program.Cluster }
+
+// simulated returns the facts of a test in virtual time. They are empty for a real one.
+func (o *outcome) simulated() rundir.Program {
+	if facts, err := harness.LoadFacts(harness.Directory(o.run.Dir)); err == nil && facts.Program != nil {
+		return *facts.Program
+	}
+	return rundir.Program{}
+}
+
+// addSimulated adds the virtual time of a test to the result, and what it could not simulate.
+func (s *search) addSimulated(o *outcome) {
+	facts := o.simulated()
+	s.result.Virtual += facts.Virtual
+	for _, limit := range facts.Limits {
+		s.note("%s", reports.Lines(limit))
+	}
+}
+
+// drawReports writes the reports of a simulation that is kept, which only an invalid one has already.
+func (s *search) drawReports(o *outcome) {
+	if s.isVirtual() && o.judgement.Status != harness.StatusInvalid {
+		if _, _, err := harness.Redraw(harness.Directory(o.run.Dir)); err != nil {
+			s.note("a report was not written: %v", err)
+		}
+	}
+}
+
+// countRepetitions says how often the test of a failure fails again. Its seed determines operations, faults and delays,
+// but not the order of goroutines.
+func (s *search) countRepetitions(ctx context.Context, f *reports.Failure) string {
+	dir := harness.Directory(f.Run.Dir)
+	plan, err := harness.LoadPlan(dir.Plan())
+	plan.SystemFile, plan.Schedule = dir.System(), dir.Schedule()
+	failed := 0
+	for run := 0; run < repetitions && err == nil; run++ {
+		var o outcome
+		if o.judgement, o.run, err = harness.Run(ctx, plan, io.Discard, false); err == nil {
+			if o.violation([]string{f.Checker}) != nil {
+				failed++
+			}
+			discard(o.run.Dir)
+		}
+	}
+	if err != nil || ctx.Err() != nil {
+		return ""
+	}
+	return fmt.Sprintf("the test failed in %d of %d repetitions", failed, repetitions)
+}

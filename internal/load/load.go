@@ -1,0 +1,122 @@
+// Package load makes the built-in workloads, and paces their operations. It takes plain values instead of a plan, so that
+// the worker of a simulation does not have to link the harness.
+package load
+
+import (
+	"time"
+
+	"github.com/capsize-raft/capsize/workloads"
+	"github.com/capsize-raft/capsize/workloads/bank"
+	"github.com/capsize-raft/capsize/workloads/collections"
+	"github.com/capsize-raft/capsize/workloads/echo"
+	"github.com/capsize-raft/capsize/workloads/eventual"
+	"github.com/capsize-raft/capsize/workloads/example"
+	"github.com/capsize-raft/capsize/workloads/generators"
+	"github.com/capsize-raft/capsize/workloads/kafka"
+	"github.com/capsize-raft/capsize/workloads/locks"
+	"github.com/capsize-raft/capsize/workloads/queue"
+	"github.com/capsize-raft/capsize/workloads/ranges"
+	"github.com/capsize-raft/capsize/workloads/register"
+	"github.com/capsize-raft/capsize/workloads/rolling"
+	"github.com/capsize-raft/capsize/workloads/transact"
+)
+
+// Options are the values of a plan that determine a workload.
+type Options struct {
+	Nodes           []string
+	Keys, OpsPerKey int
+	Zipfian         bool // a few keys get most operations
+	Swapless        bool // the system has no compare-and-swap
+	ValueSize       int64
+}
+
+// Workloads has the built-in workloads by name. To add a workload, add a line.
+var Workloads = map[string]func(Options) (workloads.Workload, error){
+	register.Usual:      registers(register.Usual),
+	register.Contention: registers(register.Contention),
+	register.StaleReads: registers(register.StaleReads),
+	register.LocalReads: registers(register.LocalReads),
+	register.Members:    registers(register.Members),
+
+	"list-append":           func(o Options) (workloads.Workload, error) { return collections.NewLists(o.collections()) },
+	"set":                   func(o Options) (workloads.Workload, error) { return collections.NewSets(o.collections()) },
+	"counter":               func(o Options) (workloads.Workload, error) { return collections.NewCounters(o.collections()) },
+	"queue":                 func(o Options) (workloads.Workload, error) { return queue.New(o.limits()) },
+	"lock":                  func(Options) (workloads.Workload, error) { return locks.New(locks.Options{}) },
+	"bank":                  func(o Options) (workloads.Workload, error) { return bank.New(o.limits()) },
+	"ranges":                func(o Options) (workloads.Workload, error) { return ranges.New(o.limits()) },
+	"watch":                 newWatch,
+	"list-transactions":     func(o Options) (workloads.Workload, error) { return transact.NewLists(o.limits()) },
+	"register-transactions": func(o Options) (workloads.Workload, error) { return transact.NewRegisters(o.limits()) },
+	"echo":                  func(Options) (workloads.Workload, error) { return echo.Workload{}, nil },
+	eventual.Broadcast:      func(Options) (workloads.Workload, error) { return eventual.New(eventual.Broadcast), nil },
+	eventual.GSet:           func(Options) (workloads.Workload, error) { return eventual.New(eventual.GSet), nil },
+	eventual.GCounter: func(Options) (workloads.Workload, error) {
+		return eventual.NewCounters(eventual.GCounter), nil
+	},
+	eventual.PNCounter: func(Options) (workloads.Workload, error) { return eventual.NewCounters(eventual.PNCounter), nil },
+	"kafka":            func(o Options) (workloads.Workload, error) { return kafka.New(o.limits()) },
+	"unique-ids":       func(Options) (workloads.Workload, error) { return example.Workload{}, nil },
+}
+
+func registers(name string) func(Options) (workloads.Workload, error) {
+	return func(o Options) (workloads.Workload, error) {
+		options := register.OptionsOf(name, o.Keys, o.OpsPerKey, o.Nodes)
+		options.Swapless, options.Zipfian, options.ValueSize = o.Swapless, o.Zipfian, o.ValueSize
+		return register.New(options)
+	}
+}
+
+// newWatch uses each key space for many operations, so that a watch lasts longer than a fault.
+func newWatch(o Options) (workloads.Workload, error) {
+	ops := max(o.OpsPerKey, minWatchOps)
+	return ranges.NewWatch(rolling.Limits{Ops: ops, Unknown: ops / 10}, o.Nodes)
+}
+
+const minWatchOps = 1000
+
+func (o Options) limits() rolling.Limits {
+	return rolling.Limits{Keys: o.Keys, Ops: o.OpsPerKey, Zipfian: o.Zipfian}
+}
+
+func (o Options) collections() collections.Options {
+	return collections.Options{Keys: o.Keys, OpsPerKey: o.OpsPerKey, Zipfian: o.Zipfian}
+}
+
+// Load profiles.
+const (
+	Steady = "steady"
+	Ramp   = "ramp"   // from 10 % to 100 % of the rate within the run
+	Bursts = "bursts" // one second at the rate, one second idle
+)
+
+const (
+	rampFactor = 10 // first interval between operations / last interval
+	burstOn    = time.Second
+	burstOff   = time.Second
+)
+
+// Pace is when the clients perform their operations.
+type Pace struct {
+	Seed            uint64
+	Rate            float64 // operations per second; 0: the next one follows at once
+	Profile         string
+	TimeLimit, Idle time.Duration
+}
+
+// Of limits a generator to the pace.
+func (p Pace) Of(of workloads.Generator) workloads.Generator {
+	var every time.Duration
+	if p.Rate > 0 {
+		every = time.Duration(float64(time.Second) / p.Rate)
+	}
+	switch p.Profile {
+	case Ramp:
+		of = generators.Ramp(rampFactor*every, every, p.TimeLimit, of)
+	case Bursts:
+		of = generators.Burst(burstOn, burstOff, generators.Stagger(every, of))
+	default:
+		of = generators.Stagger(every, of)
+	}
+	return generators.Idle(p.Seed, p.Idle, of)
+}

@@ -1,0 +1,227 @@
+package rewrite
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"go/types"
+	"os"
+	"path/filepath"
+	"regexp"
+	"runtime"
+	"slices"
+	"strings"
+)
+
+// Options connect the copy with the simulation.
+type Options struct {
+	// Worker is the import path of the package whose function Main(variables int, run func()) is the new main. run
+	// initializes the program and calls its main; variables is the number of variables that a process needs.
+	Worker string
+	// Standard has the variables of the standard library of which each process has its own, such as "os.Args". The function
+	// os.CapsizeArgs returns its address. They have the first numbers.
+	Standard []string
+}
+
+// copier holds what the packages that were copied so far declare.
+type copier struct {
+	Options
+	files   *token.FileSet
+	sizes   types.Sizes
+	types   map[string]*types.Package
+	numbers map[types.Object]int // of the variables that each process has
+	inits   map[string]int       // by import path: the number in the name of the function that initializes the package
+	// Packages of modules with a version get even numbers and the others odd ones. An edit of the user's code then does not
+	// change the copies of its dependencies, which stay in Go's build cache.
+	counts [2]int
+}
+
+// Write writes the copies below a directory, as the module [Prefix]. It returns the import path of the main package.
+func (p *Program) Write(dir string, o Options) (main string, err error) {
+	c := &copier{
+		Options: o, files: token.NewFileSet(), sizes: types.SizesFor("gc", runtime.GOARCH),
+		types: map[string]*types.Package{"unsafe": types.Unsafe}, numbers: make(map[types.Object]int),
+		inits: make(map[string]int), counts: [2]int{len(o.Standard), len(o.Standard)},
+	}
+	for _, pkg := range p.packages {
+		if pkg.ImportPath == "unsafe" {
+			continue
+		}
+		checked, err := c.check(pkg)
+		if err != nil {
+			return "", p.blameCgo(err)
+		}
+		if !pkg.Standard {
+			if err := c.copy(checked, filepath.Join(dir, pkg.ImportPath)); err != nil {
+				return "", fmt.Errorf("copy %s: %w", pkg.ImportPath, err)
+			}
+		}
+	}
+	return Prefix + p.main().ImportPath, nil
+}
+
+// checked is a package with its syntax and its types.
+type checked struct {
+	*listed
+	sources []*source
+	info    *types.Info
+}
+
+type importer func(path string) (*types.Package, error)
+
+func (i importer) Import(path string) (*types.Package, error) { return i(path) }
+
+// check parses a package and resolves its names. Of a standard package only the declarations are needed.
+func (c *copier) check(pkg *listed) (*checked, error) {
+	result, mode := &checked{listed: pkg}, parser.SkipObjectResolution
+	config := types.Config{Sizes: c.sizes, IgnoreFuncBodies: pkg.Standard}
+	config.Importer = importer(func(path string) (*types.Package, error) {
+		return c.types[cmp.Or(pkg.ImportMap[path], path)], nil // go list has put it before
+	})
+	if pkg.Standard {
+		config.Error = func(error) {} // such as syntax that is newer than this checker; the compiler has the last word
+	} else {
+		mode |= parser.ParseComments
+		result.info = &types.Info{
+			Types: make(map[ast.Expr]types.TypeAndValue), Defs: make(map[*ast.Ident]types.Object),
+			Uses: make(map[*ast.Ident]types.Object),
+		}
+	}
+	var files []*ast.File
+	for _, name := range pkg.GoFiles {
+		path := filepath.Join(pkg.Dir, name)
+		text, err := os.ReadFile(path)
+		if err != nil {
+			return nil, err
+		}
+		file, err := parser.ParseFile(c.files, path, text, mode)
+		if err != nil && (!pkg.Standard || file == nil) {
+			return nil, err
+		}
+		files = append(files, file)
+		result.sources = append(result.sources, &source{copier: c, info: result.info, path: path, text: text, file: file})
+	}
+	var err error
+	if c.types[pkg.ImportPath], err = config.Check(pkg.ImportPath, c.files, files, result.info); pkg.Standard {
+		err = nil
+	}
+	return result, err
+}
+
+// number returns an unused number for a variable of a package.
+func (c *copier) number(pkg *listed) int {
+	class := 0
+	if pkg.Module == nil || pkg.Module.Version == "" {
+		class = 1
+	}
+	c.counts[class]++
+	return 2*c.counts[class] + class
+}
+
+// linkedName matches a name of the package in assembly, or in a directive for the linker.
+var linkedName = regexp.MustCompile(`(?:·|//go:linkname )([\pL_][\pL\d_]*)`)
+
+// numberVariables chooses the variables of which each process has its own. Those that assembly, the linker or go:embed
+// know by name stay where they are; they are tables and features of the processor. A variable without a size has no
+// state.
+func (c *copier) numberVariables(pkg *checked) error {
+	fixed := make(map[string]bool)
+	var texts [][]byte
+	for _, name := range pkg.SFiles {
+		text, err := os.ReadFile(filepath.Join(pkg.Dir, name))
+		if err != nil {
+			return err
+		}
+		texts = append(texts, text)
+	}
+	for _, s := range pkg.sources {
+		texts = append(texts, s.text)
+		for _, name := range s.embedded() {
+			fixed[name] = true
+		}
+	}
+	for i, text := range texts {
+		for _, match := range linkedName.FindAllSubmatch(text, -1) {
+			if i < len(pkg.SFiles) || match[0][0] == '/' {
+				fixed[string(match[1])] = true
+			}
+		}
+	}
+	scope := c.types[pkg.ImportPath].Scope()
+	for _, name := range scope.Names() {
+		if v, ok := scope.Lookup(name).(*types.Var); ok && !fixed[name] && c.sizes.Sizeof(v.Type()) > 0 {
+			c.numbers[v] = c.number(pkg.listed)
+		}
+	}
+	return nil
+}
+
+// copy writes the copy of a package to a directory.
+func (c *copier) copy(pkg *checked, dir string) error {
+	err := c.numberVariables(pkg)
+	own := c.number(pkg.listed)
+	c.inits[pkg.ImportPath] = own
+	var imports, calls strings.Builder
+	for _, path := range slices.Sorted(slices.Values(pkg.Imports)) {
+		if number, copied := c.inits[path]; copied {
+			fmt.Fprintf(&imports, "import _capsize%d %q\n", number, Prefix+path)
+			fmt.Fprintf(&calls, "\t_capsize%d.CapsizeInit%[1]d()\n", number)
+		}
+	}
+	for i, initializer := range pkg.info.InitOrder {
+		at := slices.IndexFunc(pkg.sources, func(s *source) bool { return s.contains(initializer.Rhs) })
+		name := fmt.Sprintf("_capsizeVariable%d", i)
+		pkg.sources[at].addInitializer(name, initializer)
+		fmt.Fprintf(&calls, "\t%s()\n", name)
+	}
+	for i, s := range pkg.sources {
+		for _, name := range s.renameInits(i) {
+			fmt.Fprintf(&calls, "\t%s()\n", name)
+		}
+		err = errors.Join(err, writeFile(filepath.Join(dir, filepath.Base(s.path)), s.rewritten(pkg.listed)))
+	}
+	for _, name := range slices.Concat(pkg.SFiles, pkg.HFiles, pkg.EmbedFiles) {
+		if !slices.Contains(pkg.GoFiles, name) {
+			err = errors.Join(err, copyFile(filepath.Join(pkg.Dir, name), filepath.Join(dir, name)))
+		}
+	}
+	head, tail := "", ""
+	if pkg.Name == "main" {
+		fmt.Fprintf(&imports, "import _capsizeWorker %q\n", c.Worker)
+		head = debugDirectives(pkg.DefaultGODEBUG)
+		tail = fmt.Sprintf("func main() { _capsizeWorker.Main(%d, func() { CapsizeInit%d(); %s() }) }\n",
+			2*max(c.counts[0], c.counts[1])+2, own, renamedMain)
+	}
+	text := fmt.Sprintf(initFile, head, pkg.Name, &imports, own, &calls, tail)
+	return errors.Join(err, writeFile(filepath.Join(dir, "capsize.init.go"), []byte(text)))
+}
+
+// initFile initializes a package once for each process. The function has a number in its name because of dot imports.
+const initFile = `%spackage %s
+
+import _capsize "runtime"
+%s
+var _capsizeInitialized bool
+
+func CapsizeInit%[4]d() {
+	initialized := _capsize.CapsizeVar(&_capsizeInitialized, %[4]d)
+	if *initialized {
+		return
+	}
+	*initialized = true
+%s}
+%s`
+
+// debugDirectives keeps the behaviour of the standard library that the program's version of Go selects. Virtual time
+// has only the timers of Go 1.23 and later.
+func debugDirectives(settings string) (directives string) {
+	for setting := range strings.SplitSeq(settings, ",") {
+		if setting != "" && !strings.HasPrefix(setting, "asynctimerchan=") {
+			directives += "//go:debug " + setting + "\n"
+		}
+	}
+	return directives
+}
