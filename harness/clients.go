@@ -46,6 +46,7 @@ func (p *clientPool) Run(ctx context.Context) error {
 // readFinal performs the final reads on every node that is not lost. If the store only promises to converge, the reads
 // are repeated after it had the time for that. The first ones show whether the nodes have recovered.
 func (p *clientPool) readFinal(ctx context.Context, timeout time.Duration) error {
+	defer func(began time.Time) { p.d.run.readsTimedOut.Store(time.Since(began) >= timeout) }(time.Now())
 	if err := p.loop.ReadFinal(ctx, p.clock, p.open, timeout); err != nil || !p.d.run.plan.promisesEventual() {
 		return err
 	}

@@ -10,6 +10,7 @@ import (
 	"io"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
@@ -84,6 +85,8 @@ type run struct {
 
 	stopped  chan struct{} // closed when a failure of the harness ends the run
 	stopOnce sync.Once
+
+	readsTimedOut atomic.Bool // a node did not answer all final reads
 }
 
 func newRun(plan Plan, progress *progress) *run {

@@ -40,6 +40,7 @@ func (d *deployment) stop(ctx context.Context) {
 	d.mu.Lock()
 	d.stopping = true
 	d.mu.Unlock()
+	d.dumpStacks(ctx)
 	_ = d.everyNode(ctx, func(ctx context.Context, node string) error {
 		name := d.process(node).Name
 		graceful, cancel := context.WithTimeout(ctx, stopLimit)

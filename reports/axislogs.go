@@ -13,6 +13,7 @@ type logScene struct {
 	File    string            `json:"file"` // link
 	Trace   bool              `json:"trace"`
 	Missing string            `json:"missing,omitempty"` // why the page lacks lines
+	Untimed bool              `json:"untimed,omitempty"` // its lines are listed at any time
 	Times   []pictures.Micros `json:"times"`
 	Timed   []bool            `json:"timed"` // false: the line has the time of the line before
 	Numbers []int             `json:"numbers"`
@@ -34,9 +35,7 @@ func (f *nodeFiles) logsOf(around time.Duration) (logs []logScene) {
 		}
 		lines, whole := read(file)
 		log := logScene{Node: safeLine(node, 40), File: f.link(path), Trace: path == f.run.Traces[node]}
-		if !file.Timed() {
-			log.Missing = "no timestamps"
-		} else if !whole {
+		if log.Untimed = !file.Timed(); !whole {
 			log.Missing = "only a part is in this page"
 		}
 		for _, line := range lines {

@@ -37,7 +37,7 @@ func TestTheCauseOfAStaleReadIsTheFirstFindingAboutANode(t *testing.T) {
 	}
 
 	traced := promiseBroken(t, "n2#2") // at 5 s
-	if got := causeIn(t, traced); !strings.HasPrefix(got, "the finding above") || traced.furtherCause() != "" {
+	if got := causeIn(t, traced); !strings.Contains(got, "layer: consensus") || !strings.HasPrefix(traced.furtherCause(), "the finding above") {
 		t.Errorf("the headline already has the cause %q", got)
 	}
 	traced.Results = append(invalidRun(100).Results, traced.Results...)

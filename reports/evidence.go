@@ -52,6 +52,7 @@ func init() {
 	RegisterSection(findingsSection)
 	RegisterSection(invariantsSection)
 	RegisterSection(leadersSection)
+	RegisterSection(logsSection)
 	RegisterSection(livenessSection)
 	RegisterSection(servingSection)
 	RegisterSection(availabilitySection)
@@ -109,6 +110,15 @@ func leadersSection(e *checkers.LeadersEvidence) (s Section) {
 		table("Leaders by term", "Sources: "+strings.Join(e.Sources, ", ")+".", e.Terms)
 	}
 	return s
+}
+
+func logsSection(e *checkers.LogsEvidence) Section {
+	t := checkers.Table{Title: "Forbidden lines in the logs", Columns: []string{"node", "line", "text", "excused"}}
+	for _, line := range e.Found {
+		text := strings.Join(append([]string{line.Text}, line.After...), "\n")
+		t.Rows = append(t.Rows, []string{line.Node, fmt.Sprint(line.Number), short(text, 1000), line.Excused})
+	}
+	return tablesWithRows(t)
 }
 
 func livenessSection(e *checkers.LivenessEvidence) Section {

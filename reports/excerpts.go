@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/lists"
 	"github.com/capsize-raft/capsize/reports/excerpt"
 	"github.com/capsize-raft/capsize/reports/pictures"
 )
@@ -40,14 +41,16 @@ func (v *excerptView) Traced() bool {
 // excerptNode heads a column.
 type excerptNode struct {
 	Name       string
-	Log, Trace string // links; empty: there is none
-	Trouble    string // why lines are missing
+	Log, Trace string  // links; empty: there is none
+	Trouble    string  // why lines are missing
+	last       []entry // of a log without timestamps
 }
 
 type excerptRow struct {
-	At     time.Duration
-	Before bool // the last lines before From
-	Cells  []excerptCell
+	At      time.Duration
+	Before  bool // the last lines before From
+	Untimed bool // the last lines of logs without timestamps
+	Cells   []excerptCell
 }
 
 // excerptCell has the lines of one node within a row. The first cell of a row has the operations and faults.
@@ -125,8 +128,10 @@ func (f *nodeFiles) link(path string) string {
 	return (&url.URL{Path: filepath.ToSlash(dir)}).EscapedPath()
 }
 
-// around returns the excerpts of the time of a violation.
-func (f *nodeFiles) around(from, to time.Duration, core []histories.Operation, faults []faultView) *excerptView {
+// around returns the excerpts of the time of a violation, in which its operations and events are marked.
+func (f *nodeFiles) around(
+	from, to time.Duration, core []histories.Operation, events []happening, faults []faultView,
+) *excerptView {
 	if f.run.Started.IsZero() || len(f.run.Traces)+len(f.run.Logs) == 0 {
 		return nil
 	}
@@ -140,8 +145,8 @@ func (f *nodeFiles) around(from, to time.Duration, core []histories.Operation, f
 	columns, earlier := [][]entry{now}, [][]entry{past}
 	for _, node := range f.run.Nodes {
 		head := excerptNode{Name: node, Log: f.link(f.run.Logs[node]), Trace: f.link(f.run.Traces[node])}
-		log, before := f.read(&head, f.run.Logs[node], "log", v)
-		trace, started := f.read(&head, f.run.Traces[node], "trace", v)
+		log, before := f.read(&head, f.run.Logs[node], "log", v, nil)
+		trace, started := f.read(&head, f.run.Traces[node], "trace", v, events)
 		v.Nodes = append(v.Nodes, head)
 		columns, earlier = append(columns, slices.Concat(log, trace)), append(earlier, slices.Concat(before, started))
 	}
@@ -150,7 +155,9 @@ func (f *nodeFiles) around(from, to time.Duration, core []histories.Operation, f
 }
 
 // read returns the lines of a file within the time of the excerpt and, for a log, the last ones before it.
-func (f *nodeFiles) read(head *excerptNode, path, kind string, v *excerptView) (lines, earlier []entry) {
+func (f *nodeFiles) read(head *excerptNode, path, kind string, v *excerptView, events []happening) (
+	lines, earlier []entry,
+) {
 	var file *excerpt.File
 	trouble := ""
 	switch {
@@ -165,17 +172,29 @@ func (f *nodeFiles) read(head *excerptNode, path, kind string, v *excerptView) (
 	}
 	if trouble != "" {
 		head.Trouble = strings.TrimPrefix(head.Trouble+"; "+trouble, "; ")
+	}
+	if file == nil {
 		return nil, nil
 	}
 	part := file.Around(v.From, v.To)
 	if part.Cut && len(part.Lines) > 0 {
 		head.Trouble = strings.TrimPrefix(head.Trouble+"; "+kind+" starts at "+clock(part.Lines[0].At), "; ")
 	}
-	shown := part.Lines
-	if kind == "trace" {
-		shown = v.summarized(part.Lines)
+	shown, link := part.Lines, f.link(path)
+	for _, h := range events {
+		if h.Guilty && h.Node == head.Name && h.Timed() { // it is not summarized with the events of other entries
+			shown = slices.DeleteFunc(shown, func(line excerpt.Line) bool { return line.Number > 0 && line.Number == h.Number })
+			marked := entry{Kind: kind, At: h.At, Timed: true, Text: "✗ " + h.Text, File: link, Line: h.Number, Guilty: true}
+			if h.At < v.From {
+				earlier = append(earlier, marked)
+			} else {
+				lines = append(lines, marked)
+			}
+		}
 	}
-	link := f.link(path)
+	if kind == "trace" {
+		shown = v.summarized(shown)
+	}
 	entries := func(lines []excerpt.Line) []entry {
 		var list []entry
 		for _, line := range lines {
@@ -185,10 +204,12 @@ func (f *nodeFiles) read(head *excerptNode, path, kind string, v *excerptView) (
 		}
 		return list
 	}
-	if kind == "log" {
+	if kind == "log" && file.Timed() {
 		earlier = entries(part.Earlier)
+	} else if kind == "log" {
+		head.last = entries(part.Earlier)
 	}
-	return entries(shown), earlier
+	return append(entries(shown), lines...), earlier
 }
 
 // summarized shortens a trace, row by row.
@@ -235,7 +256,7 @@ func (v *excerptView) lay(columns, earlier [][]entry) {
 				rows[at] = &excerptRow{At: at, Cells: make([]excerptCell, len(columns))}
 			}
 			cell := &rows[at].Cells[i]
-			if len(cell.Entries) == maxCell && i > 0 {
+			if len(cell.Entries) >= maxCell && i > 0 && !e.Guilty {
 				if cell.More++; cell.More == 1 {
 					cell.Next = e.brief()
 				}
@@ -248,6 +269,13 @@ func (v *excerptView) lay(columns, earlier [][]entry) {
 		if row := rows[at]; row != nil {
 			v.Rows = append(v.Rows, *row)
 		}
+	}
+	last := excerptRow{Untimed: true, Cells: make([]excerptCell, len(columns))}
+	for i, node := range v.Nodes {
+		last.Cells[i+1].Entries = lists.Map(node.last, entry.brief)
+	}
+	if slices.ContainsFunc(v.Nodes, func(node excerptNode) bool { return len(node.last) > 0 }) {
+		v.Rows = append(v.Rows, last)
 	}
 	for _, row := range v.Rows {
 		for i, node := range v.Nodes {

@@ -3,6 +3,7 @@ package reports
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -18,6 +19,7 @@ type faultView struct {
 	Inject, Landed, Heal, Healed time.Duration
 	HasLanded, HasHeal, HasEnded bool // HasEnded: Healed is known
 	LandTook, HealTook           time.Duration
+	Canceled                     bool // the clients ended before it could take effect
 	Proof                        []string
 	Trouble                      string // why it did not take effect, or was not healed
 }
@@ -45,6 +47,12 @@ func faultViews(events []histories.Event) []faultView {
 	return views
 }
 
+// shownFaults omits the steps that the end of the run has canceled, as when it stops at a violation. If such a step
+// keeps the run from being valid, the checker of the faults reports it.
+func (r *Run) shownFaults() []faultView {
+	return slices.DeleteFunc(faultViews(r.History), func(f faultView) bool { return f.Canceled })
+}
+
 func (f *faultView) note(e *histories.Event) {
 	fault := e.Fault
 	if len(fault.Nodes) > 0 {
@@ -65,7 +73,7 @@ func (f *faultView) note(e *histories.Event) {
 	case histories.Healed:
 		f.Healed, f.HasEnded, f.HealTook = e.Time, true, fault.Took
 	case histories.Missed:
-		f.Trouble = histories.MissedText(short(e.Error, 500))
+		f.Trouble, f.Canceled = histories.MissedText(short(e.Error, 500)), fault.Late && !f.HasLanded
 	case histories.Stuck:
 		f.Trouble = "not healed: " + short(e.Error, 500)
 	}

@@ -91,6 +91,9 @@ type sectionView struct {
 	First            bool // the page shows the section unfolded
 	Situation        *checkers.Situation
 	Excerpt          *excerptView
+	Picture          *sequence
+	Stacks           []stacksView
+	evidence         checkers.Evidence
 }
 
 const (
@@ -114,7 +117,7 @@ func WriteHTML(w io.Writer, r *Run) error {
 	operations := histories.Operations(r.History)
 	data := &pageData{
 		Run: r, Style: template.CSS(pageStyle), Script: template.JS(pageScript), Policy: policy(pageScript), // both are ours
-		Faults: faultViews(r.History),
+		Faults: r.shownFaults(),
 	}
 	files := newNodeFiles(r)
 	defer files.close()
@@ -124,7 +127,9 @@ func WriteHTML(w io.Writer, r *Run) error {
 	}
 	data.gather()
 	data.prove(files)
-	data.Sentence, data.Rest = r.heading(), r.explanation()
+	if data.Sentence = r.heading(); r.Verdict != string(checkers.Invalid) { // else the proof has it
+		data.Rest = r.explanation()
+	}
 	data.explain(files)
 	data.Facts, data.Contents = factsOf(r, len(operations), data), data.contents()
 	data.Faults, data.FaultsCut = limited(data.Faults, faultsListed)
@@ -185,7 +190,8 @@ func (d *pageData) gather() {
 		switch {
 		case result.Verdict == checkers.Invalid && !hasProof(result):
 			d.Broken = append(d.Broken, sectionView{
-				Heading: result.Checker, Summary: result.Summary, Tables: tables,
+				Heading: result.Checker, Summary: result.Summary, Tables: tables, evidence: result.Evidence,
+				First: d.isDeciding(result),
 			})
 		case section.Heading == faultsHeading:
 			d.Coverage = append(d.Coverage, tables...)

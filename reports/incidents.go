@@ -30,6 +30,14 @@ func incidentsOf(r *Run, claims leaderClaims) (list []incident, timeless int) {
 		}
 		list = append(list, incident{v.At, true, text})
 	}
+	for _, result := range r.Results {
+		switch result.Evidence.(type) {
+		case *checkers.ExitsEvidence, *checkers.LivenessEvidence, *checkers.ServingEvidence:
+			if events := r.failedEvents(result.Evidence); result.Verdict == checkers.Invalid && len(events) > 0 {
+				list = append(list, incident{events[0].At, true, events[0].Node + " " + events[0].Text})
+			}
+		}
+	}
 	wall := newWallClock(r)
 	if e := checkers.Find[*checkers.AgreementEvidence](r.Results...); e != nil && len(e.Differences) > 0 &&
 		len(e.States) > 0 {

@@ -17,14 +17,14 @@ import (
 // to each.
 type invariantView struct {
 	invariants.Violation
-	Number     int  // on the page, from 1
-	InHeadline bool // the explanation is in the page's headline
-	First      bool // the page explains it first
-	Events     []happening
-	Picture    *sequence
-	Situation  *checkers.Situation
-	Excerpt    *excerptView
-	Others     []invariants.Violation
+	Number    int  // on the page, from 1
+	Told      bool // the likely cause has the explanation
+	First     bool // the page explains it first
+	Events    []happening
+	Picture   *sequence
+	Situation *checkers.Situation
+	Excerpt   *excerptView
+	Others    []invariants.Violation
 }
 
 // happening is an event of a trace.

@@ -6,6 +6,7 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/mask"
 	"github.com/capsize-raft/capsize/internal/secrets"
+	"github.com/capsize-raft/capsize/reports/excerpt"
 )
 
 // masked returns the run as every report shows it, without secrets. Names and paths are not masked, because a password
@@ -26,7 +27,7 @@ func (r *Run) masked() *Run {
 			shown.Needs = append(slices.Clip(shown.Needs), "the secrets that "+input.Key+" shows as "+secrets.Redacted)
 		}
 	}
-	hide := shown.mask.Text
+	hide := func(text string) string { return shown.mask.Text(excerpt.Plain(text)) }
 	shown.Plan, shown.Release, shown.Headline = secrets.Rewrite(r.Plan, hide), hide(r.Release), hide(r.Headline)
 	if shown.Title == "" {
 		shown.Title, _ = TitleOf(r)

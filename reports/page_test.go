@@ -54,7 +54,7 @@ func TestTheReportAsAPersonSeesIt(t *testing.T) {
 	testenv.Slow(t)
 	ctx := browser.Open(t, 1280, 800)
 	t.Run("the first screen says what broke and how to do it again", func(t *testing.T) {
-		firstScreen(t, ctx, "desktop", "nav", 1280, 800)
+		firstScreen(t, ctx, "desktop", ".drawn", 1400, 900)
 		firstScreen(t, ctx, "phone", "#copy", 390, 844)
 	})
 	t.Run("the command is copied by keyboard", func(t *testing.T) { copied(t, ctx) })

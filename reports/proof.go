@@ -14,17 +14,16 @@ import (
 // violationView is a violation with its diagrams.
 type violationView struct {
 	checkers.Violation
-	Number     int  // on the page, from 1
-	InHeadline bool // the explanation is in the page's headline
-	First      bool // the page explains it first
-	Diagram    *diagram
-	Cycle      *cycle
-	Ladder     *ladder
-	Order      []precedence
-	Picture    string // a file name that is safe to link to, or empty
-	Rows       []rowView
-	Excerpt    *excerptView
-	Messages   *exchange
+	Number   int  // on the page, from 1
+	First    bool // the page explains it first
+	Diagram  *diagram
+	Cycle    *cycle
+	Ladder   *ladder
+	Order    []precedence
+	Picture  string // a file name that is safe to link to, or empty
+	Rows     []rowView
+	Excerpt  *excerptView
+	Messages *exchange
 }
 
 // rowView is an operation near a violation. Number is its number in the proof, from 1; 0 where it is not part of the
@@ -33,6 +32,12 @@ type rowView struct {
 	histories.Operation
 	Number int
 }
+
+// HasReasons reports whether the steps of the proof replace its explanation.
+func (v violationView) HasReasons() bool { return len(reasons(v.Violation)) > 0 }
+
+// LaterEvidence returns what proves the anomaly besides the steps.
+func (v violationView) LaterEvidence() string { return capitalized(laterEvidence[v.Anomaly]) }
 
 // precedence is a step of a proof, with its letter in the diagram and the indices of its operations in order of their
 // calls.

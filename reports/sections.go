@@ -1,7 +1,6 @@
 package reports
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -20,10 +19,10 @@ func (d *pageData) prove(files *nodeFiles) {
 			v = withHiddenWrite(v, d.History)
 		}
 		view := viewViolation(v)
-		view.Number, view.First, view.InHeadline = i+1, i == 0, d.inHeadline(v.Explanation)
+		view.Number, view.First = i+1, i == 0
 		if i < excerptsDrawn && len(v.Core) > 0 {
 			core := slices.SortedStableFunc(slices.Values(v.Core), byCall)
-			view.Excerpt = files.around(core[0].Call, max(v.At, core[0].Call), core, d.Faults)
+			view.Excerpt = files.around(core[0].Call, max(v.At, core[0].Call), core, nil, d.Faults)
 		}
 		if view.First {
 			view.Messages = files.exchanged(v.Core)
@@ -43,15 +42,11 @@ func (d *pageData) prove(files *nodeFiles) {
 			from, to, view.Situation = files.situationOf(view.Events)
 			first := len(d.Invariants) == 0
 			if (first || len(d.Invariants)+len(d.Violations) < excerptsDrawn) && view.Situation != nil {
-				view.Excerpt = files.around(from, to, nil, d.Faults)
+				view.Excerpt = files.around(from, to, nil, view.Events, d.Faults)
 			}
-			view.Number, view.InHeadline = len(d.Invariants)+1, d.inHeadline(view.Explanation)
-			view.First = len(d.Violations)+len(d.Invariants) == 0
+			view.Number, view.First = len(d.Invariants)+1, len(d.Violations)+len(d.Invariants) == 0
 			d.Invariants = append(d.Invariants, view)
 		}
-	}
-	if len(d.Broken) > 0 && len(d.Violations)+len(d.Invariants) == 0 {
-		d.Broken[0].First = true
 	}
 }
 
@@ -66,9 +61,12 @@ func (d *pageData) When() string {
 // Decided reports whether the verdict is valid or invalid. For the others the page explains first what was not checked.
 func (d *pageData) Decided() bool { return decided(d.Verdict) }
 
-// inHeadline reports whether the headline contains a text, so that the page need not repeat it.
-func (r *Run) inHeadline(text string) bool {
-	return strings.Contains(oneLine(r.Headline), oneLine(text))
+// Proves reports whether the page has a violation, which then precedes the details of the run.
+func (d *pageData) Proves() bool { return len(d.Violations)+len(d.Invariants)+len(d.Broken) > 0 }
+
+// ResultsThat returns the results that are valid, or the others.
+func (d *pageData) ResultsThat(passed bool) []checkers.Result {
+	return lists.Filter(d.Results, func(r checkers.Result) bool { return (r.Verdict == checkers.Valid) == passed })
 }
 
 // planned summarizes a plan on one line.
@@ -117,10 +115,7 @@ func fieldsOf(r *Run, operations int, d *pageData) []Field {
 	if s := d.situation(); s != nil && s.To < 0 { // the history has no faults and no leaders of that time
 		facts = append(facts, Field{"time", r.moment(s.To) + ", before the clients began"})
 	} else if s != nil {
-		facts = append(facts,
-			Field{"time", r.moment(s.To)},
-			Field{"active faults", cmp.Or(short(strings.Join(s.Faults, "; "), 300), "none")},
-			Field{"leaders", cmp.Or(short(strings.Join(s.Leaders, "; "), 300), "not reported")})
+		facts = append(facts, Field{"time", r.moment(s.To)})
 	}
 	if operations > 0 {
 		facts = append(facts, Field{

@@ -30,6 +30,7 @@ func drawSequence(nodes []string, events []happening) *sequence {
 	if len(events) == 0 {
 		return nil
 	}
+	events = latest(events)
 	lanes := lists.Filter(nodes, func(node string) bool {
 		return slices.ContainsFunc(events, func(h happening) bool { return h.Node == node })
 	})
@@ -79,6 +80,18 @@ func drawSequence(nodes []string, events []happening) *sequence {
 	}
 	s.Ladder = eventsLadder(events)
 	return s
+}
+
+// latest omits the earliest context, so that the diagram fits the first screen.
+func latest(events []happening) []happening {
+	const most = 10
+	excess := len(events) - most
+	return lists.Filter(events, func(h happening) bool {
+		if !h.Guilty {
+			excess--
+		}
+		return h.Guilty || excess < 0
+	})
 }
 
 // message draws an arrow between two events.

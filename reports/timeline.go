@@ -76,7 +76,7 @@ func Pictures(r *Run) ([]pictures.File, error) {
 	if len(r.History) == 0 {
 		return nil, nil
 	}
-	return pictures.Draw(gather(r, histories.Operations(r.History), faultViews(r.History)).Timeline)
+	return pictures.Draw(gather(r, histories.Operations(r.History), r.shownFaults()).Timeline)
 }
 
 func gather(r *Run, operations []histories.Operation, faults []faultView) *timeline {

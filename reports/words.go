@@ -10,6 +10,7 @@ import (
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/mask"
+	"github.com/capsize-raft/capsize/reports/excerpt"
 )
 
 // clock writes a time of the run as the checkers' explanations do.
@@ -143,7 +144,7 @@ func printable(s string) string {
 func safeLine(s string, most int) string { return short(xmlText(printable(oneLine(s))), most) }
 
 // Lines makes text of a run safe to print on a terminal. It keeps the line ends, and masks obvious secrets.
-func Lines(s string) string { return printable(new(mask.Mask).Text(s)) }
+func Lines(s string) string { return printable(new(mask.Mask).Text(excerpt.Plain(s))) }
 
 // plainDuration writes a round duration: 250 ms, 2 s.
 func plainDuration(d time.Duration) string {

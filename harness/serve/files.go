@@ -17,6 +17,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/files"
 	"github.com/capsize-raft/capsize/internal/mask"
 	"github.com/capsize-raft/capsize/internal/secrets"
+	"github.com/capsize-raft/capsize/reports/excerpt"
 	"github.com/capsize-raft/capsize/reports/site"
 )
 
@@ -286,7 +287,7 @@ func readLines(file io.Reader, page *site.Lines, first int) error {
 		}
 		size += len(text)
 		page.Lines = append(page.Lines, site.Line{
-			Number: number, Text: strings.TrimSuffix(string(text), "\r"), Cut: length - len(text),
+			Number: number, Text: excerpt.Plain(strings.TrimSuffix(string(text), "\r")), Cut: length - len(text),
 		})
 		if !more {
 			return nil

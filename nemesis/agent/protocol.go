@@ -98,10 +98,10 @@ type StartReply struct {
 
 // Signal sends a signal to a process that Start started, with all its descendants, and waits until it has taken effect:
 // after "kill" and "term" the process was reaped, after "stop" all its threads are stopped, after "cont" none is.
-// "term" asks the process to exit as its [clusters.Stop] defines.
+// "term" asks the process to exit as its [clusters.Stop] defines. "quit" makes Go and Java programs print their stacks.
 type Signal struct {
 	Process string `json:"process"`
-	Signal  string `json:"signal"` // "kill", "term", "stop", "cont"
+	Signal  string `json:"signal"` // "kill", "term", "stop", "cont", "quit"
 	// Limit is how long the process may take to exit after "term"; 0 means half a minute.
 	Limit time.Duration `json:"limit,omitempty"`
 }

@@ -290,6 +290,13 @@ func (s *supervisor) deliver(ctx context.Context, r Signal) (SignalReply, error)
 			return SignalReply{}, err
 		}
 		return p.pause(ctx, true)
+	case "quit":
+		l := s.running(r.Process)
+		if l == nil {
+			return SignalReply{}, errGone
+		}
+		dumped, err := l.Root.DumpStacks(ctx)
+		return SignalReply{Pid: l.First.Pid, State: fmt.Sprintf("%d processes printed their stacks", dumped)}, err
 	case "cont":
 		reply, err := p.pause(ctx, false)
 		if err == nil && !s.leash {
@@ -297,7 +304,7 @@ func (s *supervisor) deliver(ctx context.Context, r Signal) (SignalReply, error)
 		}
 		return reply, err
 	}
-	return SignalReply{}, fmt.Errorf("invalid signal %q: want one of kill, term, stop, cont", r.Signal)
+	return SignalReply{}, fmt.Errorf("invalid signal %q: want one of kill, term, stop, cont, quit", r.Signal)
 }
 
 // end ends a process, after it has recorded that the process must be restarted.

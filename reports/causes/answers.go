@@ -4,9 +4,11 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/lists"
 )
 
 // HiddenWrite returns a write that definitely failed, and the index of the operation of a violation's core that
@@ -25,11 +27,11 @@ func HiddenWrite(v checkers.Violation, history []histories.Event) (write histori
 		if operations == nil {
 			operations = histories.Operations(history)
 		}
-		at := slices.IndexFunc(operations, func(o histories.Operation) bool { return writes(o) && o.Call <= op.Return })
-		if at >= 0 && !slices.ContainsFunc(operations, func(o histories.Operation) bool {
+		found := slices.IndexFunc(operations, func(o histories.Operation) bool { return writes(o) && o.Call <= op.Return })
+		if found >= 0 && !slices.ContainsFunc(operations, func(o histories.Operation) bool {
 			return writes(o) && o.Type != histories.Fail
 		}) {
-			return operations[at], i
+			return operations[found], i
 		}
 	}
 	return write, -1
@@ -73,129 +75,201 @@ func (r *Run) failedWrite() Cause {
 			checkers.NodeOf(write), value),
 		Certainty: "proven by the history: no other operation wrote that value",
 		LookAt:    "where the node, or its client, takes an error for proof that a request had no effect", At: v.At,
+		Layers: []string{server},
 	}
 	switch {
 	case write.Refused && write.Attempts > 1:
-		c.LookAt = retries
+		return c.in(part(retries, sessions))
 	case write.Refused:
-		c.LookAt = "whether a refused operation changes the state, and " + retries
+		return c.in(part("whether a refused operation changes the state, and "+retries, stateMachine, sessions))
 	}
 	return c
 }
 
 const retries = "how the state machine recognises a request that it has already executed"
 
-// writtenTwice: the checker has proven by revisions that a write took effect twice.
+// writtenTwice: the checker has proven that a write took effect twice.
 func (r *Run) writtenTwice() Cause {
 	if len(r.Violations) == 0 || r.Violations[0].Anomaly != checkers.AppliedTwice {
 		return Cause{}
 	}
 	return Cause{
-		Text: "a request was executed twice.", Certainty: "proven by the revisions in the answers", LookAt: retries,
-		At: r.Violations[0].At,
-	}
+		Text: "a request was executed twice.", Certainty: "proven by the answers", At: r.Violations[0].At,
+	}.in(part(retries, sessions))
 }
 
-// culprit returns the operation whose answer completed a violation, and whether that answer was an old value.
-func culprit(v checkers.Violation) (op histories.Operation, old bool) {
-	at := slices.IndexFunc(v.Core, func(op histories.Operation) bool { return op.Return == v.At })
-	if at < 0 {
-		return op, false
-	}
-	return v.Core[at], slices.ContainsFunc(v.Order, func(p checkers.Precedence) bool {
-		return p.From == at && (p.Kind == checkers.ReadWrite && p.Contradicts ||
-			p.Kind == checkers.ByRevision && v.Core[at].F == "read")
-	})
-}
+// updates are the operations that need a quorum whatever the state is.
+var updates = []string{"write", "cas", "put", "append", "add", "add-and-get", "enqueue", "send"}
 
-// deposedLeader: a leader answered while a later term had another one. Raft allows the two leaders, not the answer.
-func (r *Run) deposedLeader() Cause {
-	if len(r.Violations) == 0 {
+// minorityWrite: a node acknowledged a write while a partition kept it from every majority. A client may have
+// followed the redirect of a follower, so a follower counts only if it has also given the wrong answer in its minority.
+func (r *Run) minorityWrite() Cause {
+	if len(r.Violations) == 0 || r.changesMembers() {
 		return Cause{}
 	}
-	op, _ := culprit(r.Violations[0])
+	v, cuts := r.Violations[0], r.cuts()
+	wrong, _ := Subject(v)
+	alone := r.isolated(cuts, wrong)
+	for i, op := range slices.Concat(v.Core, histories.Operations(r.History)) {
+		if op.Type != histories.OK || op.Return > v.At || !slices.Contains(updates, op.F) || !r.isolated(cuts, op) {
+			continue
+		}
+		role := r.nodesAt(op.Call)[op.Node].Role
+		if role == "leader" || i < len(v.Core) && role != "follower" || alone && op.Node == wrong.Node {
+			return Cause{
+				Text: fmt.Sprintf("%s acknowledged a write without a majority: it was cut off from most nodes when it "+
+					"answered the %s at %s.", op.Node, op.F, checkers.Clock(op.Return)),
+				Certainty: "likely: the partition was active for the whole operation", At: op.Return,
+			}.in(part("whether a write waits for a majority before it is acknowledged", server, replication))
+		}
+	}
+	return Cause{}
+}
+
+// staleRead returns the operation of the first violation that observed an overwritten value.
+func (r *Run) staleRead() (op histories.Operation, is bool) {
+	if len(r.Violations) == 0 {
+		return op, false
+	}
+	v := r.Violations[0]
+	op, is = Subject(v)
+	unreported := v.Anomaly == "" && v.Kind == "" && op.Refused // it does not say what it found
+	return op, is && (v.Anomaly == checkers.StaleRead || unreported && r.isolated(r.cuts(), op))
+}
+
+// deposedLeader: a node answered a read although it was cut off, or although a later term had another leader. Raft
+// allows the two leaders, not the answer.
+func (r *Run) deposedLeader() Cause {
+	op, stale := r.staleRead()
+	if !stale || op.F != "read" && !op.Refused {
+		return Cause{}
+	}
+	c := Cause{At: op.Return}.in(part("whether a node confirms a read with a majority before it answers", reads))
 	own, nodes := r.nodesAt(op.Call)[op.Node], r.nodesAt(op.Return)
 	for _, name := range slices.Sorted(maps.Keys(nodes)) {
 		if other := nodes[name]; name != op.Node && own.Role == "leader" && !own.restarted && other.Role == "leader" &&
 			other.Term > own.Term {
-			return Cause{
-				Text: fmt.Sprintf("two leaders at once: %s answered as the leader of term %d, while %s led term %d.",
-					op.Node, own.Term, name, other.Term),
-				Certainty: "likely: the roles are from polls of the nodes' status",
-				LookAt:    "whether a leader confirms with a quorum that it still leads, before it answers", At: op.Return,
-			}
+			c.Text = fmt.Sprintf("two leaders at once: %s answered as the leader of term %d, while %s led term %d.",
+				op.Node, own.Term, name, other.Term)
+			c.Certainty = "likely: the roles are from polls of the nodes' status"
+			return c
 		}
 	}
-	return Cause{}
+	if r.isolated(r.cuts(), op) && !r.changesMembers() {
+		c.Text = op.Node + " answered a read from its own state while it was cut off from most nodes."
+		c.Certainty = "likely: the partition was active for the whole operation"
+	}
+	return c
+}
+
+// oldValue: a stale read is a matter of timing only if the write was not lost.
+func (r *Run) oldValue() Cause {
+	op, stale := r.staleRead()
+	if !stale || r.retried() || !r.tracesAreCorrect() && !r.catchesUp(op) && !r.calm() {
+		return Cause{}
+	}
+	return Cause{
+		Text:      checkers.NodeOf(op) + " answered before it had applied a write that another client had seen complete.",
+		Certainty: "likely: nothing suggests that the write was lost", At: op.Return,
+	}.in(part("whether a read waits until its node has applied every acknowledged write, and whether a write is "+
+		"acknowledged before its commit", reads, server))
+}
+
+// catchesUp reports whether the node of a stale read has later observed a value that had overwritten the stale one.
+func (r *Run) catchesUp(stale histories.Operation) bool {
+	old, _ := observed(stale)
+	operations := lists.Filter(histories.Operations(r.History), func(op histories.Operation) bool {
+		return op.Key == stale.Key && op.Call >= r.Violations[0].Core[0].Call
+	})
+	newer := make(map[int64]bool) // values that were written before the stale read began
+	for _, op := range slices.Concat(r.Violations[0].Core, operations) {
+		if value, writes := written(op); writes && value != old && op.Call < stale.Call {
+			newer[value] = true
+		}
+	}
+	return slices.ContainsFunc(operations, func(op histories.Operation) bool {
+		value, observes := observed(op)
+		return observes && newer[value] && op.Call > stale.Return && (op.Node == stale.Node || stale.Node == "")
+	})
+}
+
+// wrongResult: results that no lag explains are the fault of the state machine, if the replicated log is correct.
+func (r *Run) wrongResult() Cause {
+	if _, stale := r.staleRead(); len(r.Violations) == 0 || stale && !r.retried() {
+		return Cause{}
+	}
+	v := r.Violations[0]
+	c := Cause{Text: "the bug is outside of elections and replication.", At: v.At}
+	switch {
+	case r.tracesAreCorrect():
+		c.Certainty = "possible: the nodes' traces violate none of Raft's invariants"
+	case r.calm():
+		c.Certainty = "possible: no fault was active, and no node had restarted"
+	default:
+		return Cause{}
+	}
+	if op, _ := Subject(v); v.Anomaly == checkers.WrongRevision && r.restarted(op.Node, v.At) {
+		return c.in(part("what a start restores, and how an answer is matched with its request"))
+	}
+	if r.retried() {
+		return c.in(part(retries+", since an operation of the proof was sent again", sessions, stateMachine))
+	}
+	return c.in(part("how the state machine executes and repeats the operations of the proof", stateMachine, sessions))
+}
+
+// retried reports whether a write of the first proof was sent more than once.
+func (r *Run) retried() bool {
+	return slices.ContainsFunc(r.Violations[0].Core, func(op histories.Operation) bool {
+		return op.Attempts > 1 && op.F != "read"
+	})
+}
+
+// calm reports whether the first violation came without the events that let Raft lose an entry: no node had restarted,
+// and throughout its proof no fault was active and one leader led.
+func (r *Run) calm() bool {
+	v := r.Violations[0]
+	from := v.At
+	for _, op := range v.Core {
+		from = min(from, op.Call)
+	}
+	s := checkers.SituationOf(&checkers.Run{History: r.History}, from, v.At)
+	return len(s.Leaders) == 1 && len(s.Faults) == 0 && !r.restarted("", v.At)
+}
+
+// restarted reports whether a fault has ended the process of a node, or of any node, before a time.
+func (r *Run) restarted(node string, until time.Duration) bool {
+	return slices.ContainsFunc(r.History, func(e histories.Event) bool {
+		return e.Fault != nil && e.Time < until && r.Faults.Of(e.Fault.Name).Process == histories.ProcessEnded &&
+			(node == "" || slices.Contains(e.Fault.Nodes, node))
+	})
+}
+
+func (r *Run) tracesAreCorrect() bool {
+	return slices.ContainsFunc(r.Results, func(result checkers.Result) bool {
+		e, is := result.Evidence.(*checkers.InvariantsEvidence)
+		return is && result.Verdict == checkers.Valid && len(e.Nodes) > 0
+	})
 }
 
 // oneNode: all violations end with an answer of the same node, although clients also used others.
 func (r *Run) oneNode() Cause {
 	const fewest = 3              // with five nodes, chance agrees in one case of 25
 	keys := make(map[string]bool) // the violations of one key are not independent
+	nodes := make(map[string]bool)
+	var last histories.Operation
 	for _, v := range r.Violations {
-		keys[v.Key] = true
+		last, _ = Subject(v)
+		keys[v.Key], nodes[last.Node] = true, true
 	}
-	if e, _ := violated[*checkers.FindingsEvidence](r); len(keys) < fewest || e != nil && e.More > 0 {
+	e, _ := violated[*checkers.FindingsEvidence](r)
+	if len(keys) < fewest || len(nodes) > 1 || last.Node == "" || e != nil && e.More > 0 ||
+		!slices.ContainsFunc(r.History, func(e histories.Event) bool {
+			return e.Process >= 0 && e.Type == histories.OK && e.Node != last.Node
+		}) {
 		return Cause{}
-	}
-	first, behind := culprit(r.Violations[0])
-	for _, v := range r.Violations {
-		op, old := culprit(v)
-		if op.Node == "" || op.Node != first.Node {
-			return Cause{}
-		}
-		behind = behind && old
-	}
-	if !slices.ContainsFunc(r.History, func(e histories.Event) bool {
-		return e.Process >= 0 && e.Type == histories.OK && e.Node != first.Node
-	}) {
-		return Cause{}
-	}
-	c := Cause{
-		Text: first.Node + " answers differently from the other nodes.", At: first.Return,
-		Certainty: fmt.Sprintf("likely: all %d violations end with an answer of this node", len(r.Violations)),
-	}
-	if behind {
-		c.Text, c.LookAt = first.Node+" is behind, and answers with old values.", readPath
-	}
-	return c
-}
-
-const readPath = "whether a read waits until its node has applied every acknowledged write"
-
-// oldValue: one old value does not show whether the node lags, or the write is lost.
-func (r *Run) oldValue() Cause {
-	if len(r.Violations) == 0 {
-		return Cause{}
-	}
-	op, old := culprit(r.Violations[0])
-	if !old {
-		return Cause{}
-	}
-	role := ""
-	if node := r.nodesAt(op.Call)[op.Node]; node.Up && node.Role != "" {
-		role = ", as " + node.Role + ","
 	}
 	return Cause{
-		Text:      checkers.NodeOf(op) + role + " answered from a state that lacked an earlier write.",
-		Certainty: "possible: a lost write, or one that took effect twice, can have the same symptom",
-		LookAt:    readPath + ", and whether a write is acknowledged before its commit", At: op.Return,
+		Text: last.Node + " answers differently from the other nodes.", At: r.Violations[0].At,
+		Certainty: fmt.Sprintf("likely: all %d violations end with an answer of this node", len(r.Violations)),
 	}
-}
-
-// aboveConsensus: clients got wrong answers although the traces show a correct protocol.
-func (r *Run) aboveConsensus() Cause {
-	for _, result := range r.Results {
-		e, is := result.Evidence.(*checkers.InvariantsEvidence)
-		if is && result.Verdict == checkers.Valid && len(e.Nodes) > 0 && len(r.Violations) > 0 {
-			return Cause{
-				Text: "the bug is outside of elections and replication.", At: r.Violations[0].At,
-				Certainty: "possible: the nodes' traces violate none of Raft's invariants",
-				LookAt: "how the state machine executes the operations of the proof; then retries, and how an answer is " +
-					"matched with its request",
-			}
-		}
-	}
-	return Cause{}
 }

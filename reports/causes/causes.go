@@ -22,9 +22,35 @@ type Cause struct {
 	Text      string // empty: no cause was found
 	Certainty string // "proven", "likely" or "possible", with the reason
 	LookAt    string // the part of an implementation; empty: unknown
-	Checker   string // whose evidence shows the cause; empty: the first violation does
-	At        time.Duration
-	Finding   string // the part of Text that is a checker's own explanation; empty: Text has none
+	// Layers are the one or two layers in which the bug most likely is. If the evidence fits more, it is empty.
+	Layers  []string
+	Checker string // whose evidence shows the cause; empty: the first violation does
+	At      time.Duration
+	Finding string // the part of Text that is a checker's own explanation; empty: Text has none
+}
+
+// The layers of an implementation, as mutants declare them.
+const (
+	consensus    = "consensus" // elections, terms and votes
+	replication  = "log"
+	snapshot     = "snapshot"
+	storage      = "storage"
+	server       = "server" // which answers clients
+	stateMachine = "state machine"
+	sessions     = "sessions"
+	membership   = "membership"
+	reads        = "reads"
+)
+
+// Advice says where to look, in a sentence; "" if that is unknown.
+func (c Cause) Advice() string {
+	switch {
+	case c.LookAt == "":
+		return ""
+	case len(c.Layers) == 0:
+		return "Look at " + c.LookAt + "."
+	}
+	return "Look at " + c.LookAt + " (layer: " + strings.Join(c.Layers, " or ") + ")."
 }
 
 // Untimed is the time of a finding without one.
@@ -35,6 +61,7 @@ type Run struct {
 	Results    []checkers.Result
 	Violations []checkers.Violation // of all results, that of the headline first
 	History    []histories.Event
+	Nodes      []string
 	Faults     histories.FaultEffects
 	// TimeOf returns when an invariant was violated, or Untimed.
 	TimeOf func(invariants.Violation) time.Duration
@@ -47,7 +74,7 @@ func (r *Run) Likely() Cause {
 	if first.Text != "" && !late {
 		return first
 	}
-	for _, pattern := range []func() Cause{r.failedWrite, r.writtenTwice, r.deposedLeader, r.oneNode} {
+	for _, pattern := range []func() Cause{r.failedWrite, r.writtenTwice, r.minorityWrite, r.deposedLeader} {
 		if c := pattern(); c.Text != "" {
 			return c
 		}
@@ -56,12 +83,18 @@ func (r *Run) Likely() Cause {
 		first.Certainty = "possible: this happened after the first wrong answer, and may be another symptom"
 		return first
 	}
-	for _, pattern := range []func() Cause{r.differentStates, r.oldValue, r.stall, r.aboveConsensus} {
+	for _, pattern := range []func() Cause{r.differentStates, r.oldValue, r.wrongResult, r.oneNode, r.stall} {
 		if c := pattern(); c.Text != "" {
 			return c
 		}
 	}
 	return Cause{}
+}
+
+// in returns the cause with its place.
+func (c Cause) in(p place) Cause {
+	c.LookAt, c.Layers = p.lookAt, p.layers
+	return c
 }
 
 // firstFinding returns the earliest finding about a node. The time until a client sees its effect has no limit: a lost
@@ -94,8 +127,8 @@ func (r *Run) findings(result checkers.Result) (found []Cause) {
 			found = append(found, Cause{
 				Text:      fmt.Sprintf("Raft's invariant %s, %s, is violated: %s", v.Invariant, v.Name, v.Explanation),
 				Certainty: "proven by the nodes' " + source + ", and the earliest finding about a node",
-				LookAt:    placeOf(v), At: r.TimeOf(v), Finding: v.Explanation,
-			})
+				At:        r.TimeOf(v), Finding: v.Explanation,
+			}.in(r.placeOf(v)))
 		}
 	case *checkers.LeadersEvidence:
 		for _, conflict := range e.Conflicts {
@@ -111,7 +144,7 @@ func (r *Run) findings(result checkers.Result) (found []Cause) {
 		if result.Checker == new(checkers.Fsyncs).Name() {
 			found = append(found, Cause{
 				Text: result.Summary, Certainty: "proven by the node's trace and the record of its fsyncs",
-				LookAt: "what is synced before a write counts as durable", At: Untimed,
+				LookAt: "what is synced before a write counts as durable", Layers: []string{storage}, At: Untimed,
 			})
 		}
 	case *checkers.LogsEvidence:
@@ -131,8 +164,8 @@ func (r *Run) twoLeaders(conflict checkers.LeaderConflict) Cause {
 	nodes := lists.Join(conflict.Claims, " and ", func(claim checkers.Leadership) string { return claim.Node })
 	c := Cause{
 		Text:      fmt.Sprintf("%s were leaders of the same term %d.", nodes, conflict.Term),
-		Certainty: "proven by the nodes' own reports", LookAt: places[invariants.ElectionSafety], At: Untimed,
-	}
+		Certainty: "proven by the nodes' own reports", At: Untimed,
+	}.in(r.placeOf(invariants.Violation{Invariant: invariants.ElectionSafety}))
 	first := ""
 	for i := range r.History {
 		if e := &r.History[i]; e.Status != nil && e.Status.Role == "leader" && e.Status.Term == conflict.Term {
@@ -159,7 +192,7 @@ func exit(end checkers.ProcessEnd) Cause {
 	return Cause{
 		Text: "at " + checkers.Clock(end.Time) + " " + text, At: end.Time,
 		Certainty: "likely: the first exit that no fault explains",
-	}
+	}.in(placeOfExit(text))
 }
 
 // violated returns the evidence of a type, and its checker, if the checker's verdict is invalid.

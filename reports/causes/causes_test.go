@@ -16,7 +16,7 @@ func stale(nodes ...string) (list []checkers.Violation) {
 	for i, node := range nodes {
 		list = append(list, checkers.Violation{
 			Key: strings.Repeat("k", i), At: 10 * time.Second, Core: []histories.Operation{{F: "write"}, {F: "read", Node: node, Call: 9 * time.Second, Return: 10 * time.Second}},
-			Order: []checkers.Precedence{{From: 1, Kind: checkers.ReadWrite, Contradicts: true}},
+			Anomaly: checkers.StaleRead,
 		})
 	}
 	return list
@@ -55,18 +55,19 @@ func TestTheLikelyCause(t *testing.T) {
 			History: events{status(1, "n1", "leader", 2), status(2, "n2", "leader", 2)},
 		}, "n1 and n2 were leaders of the same term 2", "proven"},
 		"an old leader":  {Run{Violations: stale("n1"), History: events{status(1, "n1", "leader", 2), status(2, "n2", "leader", 3)}}, "two leaders at once", "likely"},
-		"the new leader": {Run{Violations: stale("n2"), History: events{status(1, "n1", "leader", 2), status(2, "n2", "leader", 3)}}, "n2, as leader, answered", "possible"},
+		"the new leader": {Run{Violations: stale("n2"), History: events{status(1, "n1", "leader", 2), status(2, "n2", "leader", 3)}}, "", ""},
 		"an old leader that was killed": {Run{
 			Violations: stale("n1"), History: events{status(1, "n1", "leader", 2), killed, status(2, "n2", "leader", 3)},
 			Faults: histories.FaultEffects{"kill": {Process: histories.ProcessEnded}},
-		}, "lacked an earlier write", "possible"},
-		"one node behind":            {Run{Violations: stale("n1", "n1", "n1"), History: others}, "n1 is behind", "likely"},
-		"one key on one node":        {Run{Violations: slices.Repeat(stale("n1"), 3), History: others}, "lacked an earlier write", "possible"},
-		"a write took effect twice":  {Run{Violations: []checkers.Violation{{Anomaly: checkers.AppliedTwice}}}, "executed twice", "proven"},
-		"a value with those words":   {Run{Violations: []checkers.Violation{{Explanation: `a stale read of "it took effect twice: no"`}}}, "", ""},
-		"a write may have":           {Run{Violations: []checkers.Violation{{Explanation: "4 was lost, unless the write of 3 took effect twice"}}}, "", ""},
-		"several nodes behind":       {Run{Violations: stale("n1", "n1", "n2"), History: others}, "lacked an earlier write", "possible"},
-		"the only node that answers": {Run{Violations: stale("n1", "n1", "n1")}, "lacked an earlier write", "possible"},
+		}, "", ""},
+		"a stale read under one leader": {Run{Violations: stale("n2"), History: events{status(0, "n1", "leader", 2)}}, "n2 answered before it had applied", "likely"},
+		"one node behind":               {Run{Violations: stale("n1", "n1", "n1"), History: others}, "n1 answers differently", "likely"},
+		"one key on one node":           {Run{Violations: slices.Repeat(stale("n1"), 3), History: others}, "", ""},
+		"a write took effect twice":     {Run{Violations: []checkers.Violation{{Anomaly: checkers.AppliedTwice}}}, "executed twice", "proven"},
+		"a value with those words":      {Run{Violations: []checkers.Violation{{Explanation: `a stale read of "it took effect twice: no"`}}}, "", ""},
+		"a write may have":              {Run{Violations: []checkers.Violation{{Explanation: "4 was lost, unless the write of 3 took effect twice"}}}, "", ""},
+		"several nodes behind":          {Run{Violations: stale("n1", "n1", "n2"), History: others}, "", ""},
+		"the only node that answers":    {Run{Violations: stale("n1", "n1", "n1")}, "", ""},
 		"different states": {Run{Results: invalid(&checkers.AgreementEvidence{Differences: []checkers.Difference{
 			{Part: "content", Held: map[string][]string{"a": {"n1", "n3"}, "b": {"n2"}}},
 		}})}, "content: n1 n3 | n2", "proven"},
@@ -86,9 +87,39 @@ func TestTheLikelyCause(t *testing.T) {
 	}
 }
 
+// A follower of the majority misses a write that n1 acknowledged.
+func TestAWriteWithoutAMajorityIsBlamedInsteadOfTheNodeThatMissedIt(t *testing.T) {
+	isolated, bridged := []string{"n1>n2", "n3>n1"}, []string{"n1>n2"}
+	for name, c := range map[string]struct {
+		cut      []string
+		role     string
+		healed   time.Duration
+		attempts int
+		blamed   bool
+	}{
+		"an isolated leader":                   {isolated, "leader", 20, 0, true},
+		"an isolated node without a status":    {isolated, "", 20, 0, true},
+		"a follower, which may redirect":       {isolated, "follower", 20, 0, false},
+		"a leader that reaches a majority":     {bridged, "leader", 20, 0, false},
+		"an answer after the heal began":       {isolated, "leader", 4, 0, false},
+		"a request that was sent to two nodes": {isolated, "leader", 20, 2, false},
+	} {
+		violations := stale("n2")
+		violations[0].Core[0] = histories.Operation{F: "write", Node: "n1", Type: histories.OK, Call: 3 * time.Second, Return: 5 * time.Second, Attempts: c.attempts}
+		got := (&Run{Nodes: []string{"n1", "n2", "n3"}, Violations: violations, History: []histories.Event{
+			status(1, "n1", c.role, 0),
+			{Time: 2 * time.Second, Process: histories.Nemesis, Fault: &histories.Fault{ID: 1, Phase: histories.Landed, Cut: c.cut}},
+			{Time: c.healed * time.Second, Process: histories.Nemesis, Fault: &histories.Fault{ID: 1, Phase: histories.Heal}},
+		}}).Likely()
+		if strings.HasPrefix(got.Text, "n1 acknowledged a write without a majority") != c.blamed {
+			t.Errorf("%s: %+v", name, got)
+		}
+	}
+}
+
 func TestEachInvariantHasAPlaceToLookAt(t *testing.T) {
 	for _, i := range invariants.All() {
-		if places[i] == "" {
+		if places[i].lookAt == "" {
 			t.Errorf("%s has none", i)
 		}
 	}

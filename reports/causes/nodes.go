@@ -18,9 +18,9 @@ type node struct {
 	restarted bool // a fault has ended its process since
 }
 
-func (r *Run) nodesAt(at time.Duration) map[string]node {
+func (r *Run) nodesAt(until time.Duration) map[string]node {
 	nodes := make(map[string]node)
-	for i := 0; i < len(r.History) && r.History[i].Time <= at; i++ {
+	for i := 0; i < len(r.History) && r.History[i].Time <= until; i++ {
 		switch e := &r.History[i]; {
 		case e.Status != nil && e.Status.Up:
 			nodes[e.Node] = node{Status: *e.Status}
@@ -40,6 +40,46 @@ func (r *Run) nodesAt(at time.Duration) map[string]node {
 	return nodes
 }
 
+// changesMembers reports whether a fault has changed the members, so that the size of a majority is unknown.
+func (r *Run) changesMembers() bool {
+	return slices.ContainsFunc(r.History, func(e histories.Event) bool {
+		return e.Fault != nil && (r.Faults[e.Fault.Name].Rejoins || e.Fault.Name == "demote" || e.Fault.Name == "promote")
+	})
+}
+
+// cut is the time in which a partition was certainly active.
+type cut struct {
+	links    []string
+	from, to time.Duration
+}
+
+func (r *Run) cuts() []cut {
+	byID := make(map[int]cut)
+	for i := range r.History {
+		switch e := &r.History[i]; {
+		case e.Fault == nil || len(e.Fault.Cut) == 0 && byID[e.Fault.ID].links == nil:
+		case e.Fault.Phase == histories.Landed:
+			byID[e.Fault.ID] = cut{e.Fault.Cut, e.Time, histories.Forever}
+		default:
+			c := byID[e.Fault.ID]
+			byID[e.Fault.ID] = cut{c.links, c.from, min(c.to, e.Time)}
+		}
+	}
+	return slices.Collect(maps.Values(byID))
+}
+
+// isolated reports whether the node of an operation was in a minority from its start to its return. A request that was
+// sent again may have gone to another node.
+func (r *Run) isolated(cuts []cut, op histories.Operation) bool {
+	var links []string
+	for _, c := range cuts {
+		if c.from <= op.Call && op.Return <= c.to {
+			links = append(links, c.links...)
+		}
+	}
+	return len(links) > 0 && op.Attempts <= 1 && Isolates(links, r.Nodes, op.Node)
+}
+
 // differentStates: nodes that have applied the same changes differ.
 func (r *Run) differentStates() Cause {
 	e, checker := violated[*checkers.AgreementEvidence](r)
@@ -54,8 +94,7 @@ func (r *Run) differentStates() Cause {
 	return Cause{
 		Text:      fmt.Sprintf("the nodes have diverged in %s: %s.", e.Differences[0].Part, strings.Join(groups, " | ")),
 		Certainty: "proven by the nodes' final states; the time is unknown", Checker: checker, At: Untimed,
-		LookAt: "what snapshots and starts restore, and whether applying an entry is deterministic",
-	}
+	}.in(part("what snapshots and starts restore, and whether applying an entry is deterministic", stateMachine, snapshot))
 }
 
 // stall describes a cluster that did not serve: its leaders, and the clients' errors.
@@ -79,8 +118,9 @@ func (r *Run) stall() Cause {
 	if len(after) == 0 {
 		return Cause{}
 	}
-	c.Text, c.LookAt = leadership(before, after, silent)
-	c.Text = fmt.Sprintf("from %s to %s %s.", checkers.Clock(from), checkers.Clock(c.At), c.Text)
+	text, p := leadership(before, after, silent)
+	c = c.in(p)
+	c.Text = fmt.Sprintf("from %s to %s %s.", checkers.Clock(from), checkers.Clock(c.At), text)
 	c.Text += r.lastSuccesses(silent, c.At)
 	if text := r.commonError(silent, from, c.At); text != "" {
 		c.Text += " The most frequent error: " + text
@@ -89,7 +129,7 @@ func (r *Run) stall() Cause {
 }
 
 // leadership compares the nodes at the beginning and the end of a stall.
-func leadership(before, after map[string]node, silent []string) (text, lookAt string) {
+func leadership(before, after map[string]node, silent []string) (string, place) {
 	var first, last uint64
 	var leader string
 	var roles []string
@@ -112,12 +152,15 @@ func leadership(before, after map[string]node, silent []string) (text, lookAt st
 	switch {
 	case last > first+usualElections:
 		return fmt.Sprintf("no leader lasted: the term rose from %d to %d", first, last) + who,
-			"why votes are rejected, and what makes a leader step down or a follower campaign"
+			part("why votes are rejected, and what makes a leader step down or a follower campaign", consensus)
 	case leader == "":
-		return "the nodes ended without a leader" + who, "why nodes do not campaign, or reject votes"
+		return "the nodes ended without a leader" + who, part("why nodes do not campaign, or reject votes")
+	case 2*len(silent) > len(after) && !slices.ContainsFunc(silent, func(name string) bool { return !after[name].Up }):
+		return leader + " was the leader, but most nodes did not serve" + who,
+			part("what a request waits for: the confirmation of a read, or a commit", reads, replication)
 	}
 	return leader + " was the leader, but nodes did not serve" + who,
-		"what a request waits for: replication to a follower that is behind, a commit, or the confirmation of a read"
+		part("how a follower that is behind catches up: probes, snapshots and their connections")
 }
 
 // lastSuccesses says when each kind of operation last succeeded on some nodes: often one kind stalls first.

@@ -1,39 +1,86 @@
 package causes
 
 import (
-	"slices"
+	"regexp"
 
 	"github.com/capsize-raft/capsize/checkers/invariants"
 )
 
-// places are the parts of an implementation that keep each invariant.
-var places = map[invariants.Invariant]string{
-	invariants.ElectionSafety:     "how votes are granted, stored and counted",
-	invariants.OneVote:            "where a node stores, restores and clears its vote",
-	invariants.VoteQuorum:         "which answers a candidate counts as votes, and how many it needs",
-	invariants.UpToDateVotes:      "how a voter compares the candidate's log with its own",
-	invariants.TermMonotone:       "how the term is stored, and restored at a start",
-	invariants.LogMatching:        "how a follower checks the previous entry, and replaces conflicting ones",
-	invariants.LeaderAppendOnly:   "what lets a leader truncate its log",
-	invariants.CommitSafety:       "how a node advances its commit index, and which entries it truncates",
-	invariants.CommitRule:         "which acknowledgements, and entries of which term, a leader counts for a commit",
-	invariants.LeaderCompleteness: "the comparison of logs in an election, and the leader's rule for a commit",
-	invariants.StateMachine:       "what a snapshot replaces, and whether entries are applied in order and alike",
-	invariants.Durability:         "what is synced before a write counts as durable, and what a start reads",
-	invariants.PersistBeforeSend:  "whether a message waits for the write to the disk that it reports",
-	invariants.Snapshots:          "what a snapshot contains, and when one is taken or installed",
-	invariants.Membership:         "when a configuration takes effect, and what its members may do",
-	invariants.LinearizableReads:  "how a leader chooses and confirms the index of a read, and when a node serves it",
-	invariants.ReplicationView:    "which answers change the leader's match index of a follower",
+// place is the part of an implementation that keeps an invariant.
+type place struct {
+	lookAt string
+	layers []string
 }
 
-func placeOf(v invariants.Violation) string {
-	if v.Invariant == invariants.Membership && len(v.Events) > 0 && v.Events[0].Kind == invariants.Boot {
-		return places[invariants.Durability]
+func part(lookAt string, layers ...string) place { return place{lookAt, layers} }
+
+var places = map[invariants.Invariant]place{
+	invariants.ElectionSafety:     part("how votes are granted, stored and counted", consensus),
+	invariants.OneVote:            part("where a node stores, restores and clears its vote", consensus),
+	invariants.VoteQuorum:         part("which answers a candidate counts as votes, and how many", consensus),
+	invariants.UpToDateVotes:      part("how a voter compares the candidate's log with its own", consensus),
+	invariants.TermMonotone:       part("how the term is stored, and restored at a start", storage, consensus),
+	invariants.LogMatching:        part("how entries are compared, replaced, and restored at a start"),
+	invariants.LeaderAppendOnly:   part("what lets a leader truncate its log", replication),
+	invariants.CommitSafety:       part("how a node advances its commit index, and what it keeps", replication, snapshot),
+	invariants.CommitRule:         part("which acknowledgements and terms a leader counts for a commit", replication),
+	invariants.LeaderCompleteness: part("how voters compare logs, and the rule for a commit", consensus, replication),
+	invariants.StateMachine:       part("what a snapshot replaces, and what is applied", replication, snapshot),
+	invariants.Durability:         part("what is synced before it counts as durable, and what a start reads", storage),
+	invariants.PersistBeforeSend:  part("whether a message waits for the write that it reports", consensus, storage),
+	invariants.Snapshots:          part("what a snapshot contains, and when one is taken or installed", snapshot),
+	invariants.Membership:         part("when a configuration takes effect, and what its members may do", membership),
+	invariants.LinearizableReads:  part("how the index of a read is chosen and confirmed, and when it is served", reads),
+	invariants.ReplicationView:    part("which answers change the leader's match index of a follower", replication),
+}
+
+// placeOf refines the place of an invariant by the events that violate it.
+func (r *Run) placeOf(v invariants.Violation) place {
+	p := places[v.Invariant]
+	var revealing, other invariants.Event
+	if n := len(v.Events); n > 0 {
+		revealing, other = v.Events[0], v.Events[n-1]
 	}
-	restarted := slices.ContainsFunc(v.Events, func(e invariants.Event) bool { return e.Incarnation > 1 })
-	if v.Invariant == invariants.StateMachine && restarted {
-		return "what a start restores, since a node had restarted; then " + places[v.Invariant]
+	switch v.Invariant {
+	case invariants.ElectionSafety, invariants.VoteQuorum, invariants.CommitRule:
+		if r.changesMembers() {
+			return part(p.lookAt+", also while the members change", membership, p.layers[0])
+		}
+	case invariants.Durability:
+		if revealing.Kind != invariants.Boot {
+			return part("which entries a follower acknowledges, and which messages make it truncate its log", replication)
+		} else if other.Candidate != "" {
+			return part(places[invariants.OneVote].lookAt, consensus, storage)
+		}
+	case invariants.PersistBeforeSend:
+		if revealing.Kind == invariants.AckSend {
+			p.layers = []string{replication, storage}
+		}
+	case invariants.StateMachine:
+		if other.Digest != 0 && other.Digest != revealing.Digest {
+			return part("whether applying an entry is deterministic, and what a snapshot restores", stateMachine, sessions)
+		}
+	case invariants.Membership:
+		if revealing.Kind == invariants.Boot {
+			return part("what a start reads from the disk, and which ID a new member gets", storage, membership)
+		}
 	}
-	return places[v.Invariant]
+	return p
+}
+
+var (
+	fileError     = regexp.MustCompile(`(?i)corrupt|checksum|\bcrc|no such file|does not exist|unexpected EOF|\bwal\b`)
+	snapshotError = regexp.MustCompile(`(?i)snapshot`)
+)
+
+// placeOfExit concludes a place from the error with which a node exited. Most failed assertions have none, because they
+// only reveal damage that any layer can have done.
+func placeOfExit(message string) place {
+	switch {
+	case fileError.MatchString(message):
+		return part("what is synced or removed before a crash, and what a start reads", storage)
+	case snapshotError.MatchString(message):
+		return part("what a snapshot contains, and how it is restored")
+	}
+	return place{}
 }

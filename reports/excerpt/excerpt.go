@@ -18,6 +18,7 @@ import (
 
 const (
 	maxEarlier  = 3         // lines before it
+	maxUntimed  = 12        // last lines of a file without timestamps
 	earlierRoom = 8 << 10   // bytes that are searched for them
 	maxText     = 2 << 10   // bytes of a line
 	maxPart     = 128 << 10 // bytes of an excerpt; of a longer one the end is read
@@ -36,7 +37,7 @@ type Line struct {
 
 // Part is an excerpt.
 type Part struct {
-	Earlier []Line // the last lines before it
+	Earlier []Line // the last lines before it, or the last lines of a file without timestamps
 	Lines   []Line
 	Cut     bool // it has only the last lines of the time
 }
@@ -80,13 +81,14 @@ func (f *File) learnZone(ended time.Time) {
 	f.silent = true
 }
 
-// Timed reports whether the file's lines have timestamps. Without them it has no excerpts.
+// Timed reports whether the file's lines have timestamps. Without them an excerpt is the end of the file.
 func (f *File) Timed() bool { return !f.silent }
 
 // Around returns the lines from one time to another.
 func (f *File) Around(from, to time.Duration) Part {
 	if f.silent {
-		return Part{}
+		lines := f.before(f.dumpAt(), earlierRoom)
+		return Part{Earlier: lines[max(0, len(lines)-maxUntimed):]}
 	}
 	start, end := f.find(from), f.find(to+1)
 	part := Part{}
@@ -204,6 +206,13 @@ type span struct {
 	text    []byte // without its end; valid until the next one
 }
 
+func newSpan(at, end int64, text []byte) span {
+	if bytes.IndexByte(text, '\x1b') >= 0 { // a colour code can precede the timestamp
+		text = escapes.ReplaceAll(text, nil)
+	}
+	return span{at, end, text}
+}
+
 // lineAfter returns the offset of the first line that begins at or after an offset.
 func (f *File) lineAfter(place int64) int64 {
 	if place == 0 {
@@ -240,7 +249,7 @@ func (f *File) from(place, most int64) func(yield func(span) bool) {
 					break
 				}
 				place += int64(end) + 1
-				if !yield(span{begin, place, text}) {
+				if !yield(newSpan(begin, place, text)) {
 					return
 				}
 				begin, text, rest = place, text[:0], rest[end+1:]
@@ -250,7 +259,7 @@ func (f *File) from(place, most int64) func(yield func(span) bool) {
 			}
 		}
 		if len(text) > 0 {
-			yield(span{begin, f.size, text})
+			yield(newSpan(begin, f.size, text))
 		}
 	}
 }

@@ -7,13 +7,11 @@ import (
 )
 
 // Sample returns about room bytes of a log, and whether that is the whole log. Of a longer log, half of the room is for
-// the lines around a time, and the rest is spread evenly from the first line to the last.
+// the lines around a time, and the rest is spread evenly from the first line to the last. Of a longer log without
+// timestamps it returns the end.
 func (f *File) Sample(around time.Duration, room int64) (lines []Line, whole bool) {
-	if f.silent {
-		return nil, false
-	}
-	if f.size <= room {
-		return f.before(f.size, room), true
+	if f.silent || f.size <= room {
+		return f.before(f.size, room), f.size <= room
 	}
 	const pieces = 32
 	piece, middle := room/2/pieces, f.find(around)

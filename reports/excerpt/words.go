@@ -4,9 +4,21 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 )
+
+// escapes matches the sequences by which programs colour their output on a terminal, or erase its lines.
+var escapes = regexp.MustCompile(`\x1b(\[[0-9;:?]*[A-Za-z]|\(B)`)
+
+// Plain removes the colour codes from text of a system.
+func Plain(text string) string {
+	if !strings.Contains(text, "\x1b") {
+		return text
+	}
+	return escapes.ReplaceAllString(text, "")
+}
 
 // Untimed returns a line of a log without its timestamp. For a line of JSON it returns the level, the message, and the
 // other fields.

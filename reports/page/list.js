@@ -17,7 +17,7 @@ class OperationList {
     this.form.addEventListener("input", () => this.find());
     this.form.addEventListener("reset", () => setTimeout(() => this.find()));
     this.form.addEventListener("submit", (event) => event.preventDefault());
-    for (const button of this.more) button.addEventListener("click", () => { this.first += Number(button.dataset.page) * maxRows; this.fill(); });
+    for (const button of this.more) button.addEventListener("click", () => { this.first = Math.max(0, this.first + Number(button.dataset.page) * maxRows); this.fill(); });
   }
 
   options(field, list) {
@@ -60,7 +60,9 @@ class OperationList {
       found.sort((a, b) => wait(b) - wait(a) || a - b);
     }
     this.found = found;
-    this.first = 0;
+    const { violation } = this.timeline.scene, at = this.form.elements.order.value || violation === undefined || violation > range[1] ? 0 : found.findLastIndex((i) => operations.calls[i] <= violation);
+    const proof = found.findLastIndex((i, place) => place <= at && operations.kinds[i] === 3);
+    this.first = found.length <= maxRows ? 0 : Math.max(0, (proof < 0 ? at : proof) - maxRows + 3); // the list opens at the violation
     this.fill();
   }
 

@@ -4,6 +4,7 @@
 class Timeline {
   constructor(figure, scene, operations) {
     this.scene = scene;
+    scene.violation = (scene.incidents || []).find((m) => m.violates)?.at;
     this.operations = operations;
     this.box = figure.querySelector(".axis");
     this.canvas = this.box.querySelector("canvas");

@@ -1,0 +1,33 @@
+package harness
+
+import (
+	"context"
+	"slices"
+
+	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/verdict"
+)
+
+// dumpStacks asks the nodes that did not recover to write their stacks to their logs, where the report finds them. A Go
+// program exits with the dump and may leave its trace incomplete, so only a run that is already invalid asks for one.
+func (d *deployment) dumpStacks(ctx context.Context) {
+	if !d.run.readsTimedOut.Load() { // reading a long history takes seconds
+		return
+	}
+	history, err := histories.ReadFile(d.run.dir.History())
+	if err != nil { // the judge reports it
+		return
+	}
+	run := verdict.WithFaults(&checkers.Run{Nodes: d.cluster.Nodes(), History: history.Events})
+	results := checkers.JudgeAll(ctx, run, []checkers.Checker{&checkers.Liveness{Bound: d.run.plan.RecoveryLimit}})
+	if checkers.Overall(results) != checkers.Invalid {
+		return
+	}
+	_ = d.everyNode(ctx, func(ctx context.Context, node string) error {
+		if slices.Contains(checkers.Find[*checkers.LivenessEvidence](results...).Silent, node) {
+			_, _ = d.controller.Signal(ctx, node, d.process(node).Name, "quit") // a process that has exited has no stacks
+		}
+		return nil
+	})
+}

@@ -1,0 +1,104 @@
+package reports
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/reports/excerpt"
+)
+
+// stacksView has the stacks that a node printed after it did not recover.
+type stacksView struct {
+	Node, Log string
+	Stacks    []excerpt.Stack
+	More      int
+}
+
+// illustrate adds what explains a failure that has no conflicting operations: a picture of the faults and elections
+// that led to it, the logs of that time, and the stacks of silent nodes.
+func (d *pageData) illustrate(s *sectionView, files *nodeFiles) {
+	const stacksShown = 40
+	if e, is := s.evidence.(*checkers.LivenessEvidence); is {
+		for _, node := range e.Silent {
+			if file, _ := files.file(d.Logs[node]); file != nil {
+				if stacks, more := limited(file.Stacks(), stacksShown); len(stacks) > 0 {
+					s.Stacks = append(s.Stacks, stacksView{node, files.link(d.Logs[node]), stacks, more})
+				}
+			}
+		}
+	}
+	events, at := d.failedEvents(s.evidence), d.end()
+	if len(events) > 0 {
+		at, events[0].First = events[0].At, true
+		for i := range d.History {
+			if e := &d.History[i]; e.Time < at {
+				events = append(events, backgroundOf(e)...)
+			}
+		}
+		slices.SortStableFunc(events, func(a, b happening) int { return cmp.Compare(a.At, b.At) })
+		s.Picture = drawSequence(d.Nodes, slices.CompactFunc(events, func(a, b happening) bool {
+			return a.Node == b.Node && a.Text == b.Text
+		}))
+		const earlier = 2 * time.Second // a fault that was just healed matters too
+		s.Situation = checkers.SituationOf(&checkers.Run{History: d.History}, max(0, at-earlier), at)
+	}
+	s.Excerpt = files.around(at-maxExcerpt, at, nil, nil, d.Faults)
+}
+
+// failedEvents returns the events that evidence about nodes accuses.
+func (r *Run) failedEvents(evidence checkers.Evidence) (events []happening) {
+	add := func(node string, at time.Duration, text string) {
+		events = append(events, happeningAt(node, at, safeLine(text, 110), true))
+	}
+	switch e := evidence.(type) {
+	case *checkers.ExitsEvidence:
+		if at := slices.IndexFunc(e.Ends, func(end checkers.ProcessEnd) bool { return end.Excused == "" }); at >= 0 {
+			add(e.Ends[at].Node, e.Ends[at].Time, "exits, although no fault explains it")
+		}
+	case *checkers.LivenessEvidence:
+		for _, node := range e.Silent {
+			add(node, min(e.HealedAt+e.Bound, r.end()), "does not serve after the last heal")
+		}
+	case *checkers.ServingEvidence:
+		for _, s := range e.Silent[:min(len(e.Silent), 1)] {
+			for _, node := range s.Quorum {
+				add(node, s.To, "has not served since "+clock(s.From))
+			}
+		}
+	case *checkers.LeadersEvidence:
+		for _, conflict := range e.Conflicts[:min(len(e.Conflicts), 1)] {
+			for _, claim := range slices.Backward(claimsOf(r)[conflict.Term]) {
+				add(claim.node, min(claim.at, r.end()), "leads"+histories.InTerm(" term %d", conflict.Term))
+			}
+		}
+	case *checkers.AgreementEvidence:
+		for _, difference := range e.Differences[:min(len(e.Differences), 1)] {
+			for _, state := range e.States {
+				add(state.Node, state.Time, difference.Part+": "+cmp.Or(state.Parts[difference.Part], "not reported"))
+			}
+		}
+	}
+	return events
+}
+
+// backgroundOf returns an event of the history as context of a failure, if it is a fault or an election.
+func backgroundOf(e *histories.Event) []happening {
+	switch f := e.Fault; {
+	case f != nil && (f.Phase == histories.Landed || f.Phase == histories.Healed):
+		text := histories.FaultTitle(f.Name) + " " + cmp.Or(f.Detail, f.Target)
+		if f.Phase == histories.Healed {
+			text = histories.FaultTitle(f.Name) + " healed"
+		}
+		return []happening{happeningAt("faults", e.Time, safeLine(text, 50), false)}
+	case e.Status != nil && e.Status.Up && e.Status.Role == "leader":
+		return []happening{happeningAt(e.Node, e.Time, "leads"+histories.InTerm(" term %d", e.Status.Term), false)}
+	}
+	return nil
+}
+
+func happeningAt(node string, at time.Duration, text string, guilty bool) happening {
+	return happening{Step: excerpt.Step{Line: excerpt.Line{At: at}, Text: text}, Node: node, Guilty: guilty}
+}
