@@ -11,6 +11,7 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/hooks"
 	"github.com/capsize-raft/capsize/internal/lists"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/raftnode/files/crashfs"
@@ -41,6 +42,8 @@ type cluster struct {
 	all      []*Node
 	statuses map[string]histories.Status
 	problems []string
+	// deadlocked is the first node with a deadlock, and deadlock has the stacks.
+	deadlocked, deadlock string
 }
 
 type happening struct {
@@ -65,6 +68,7 @@ func newCluster(
 
 // record adds an event to the history, with the next index and the time.
 func (c *cluster) record(e histories.Event) histories.Event {
+	defer hooks.Leave().Enter()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	e.Index, e.Time = len(c.history), time.Since(c.began)
@@ -79,6 +83,7 @@ func (c *cluster) observed(e histories.Event) {
 }
 
 func (c *cluster) log(node string, level slog.Level, line string) {
+	defer hooks.Leave().Enter()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.logs[node] = append(c.logs[node], fmt.Sprintf("%12.6f %-5s %s", time.Since(c.began).Seconds(), level, line))
@@ -89,15 +94,16 @@ func (c *cluster) boot(name string) <-chan error {
 	h := c.hosts[name]
 	n := &Node{
 		Name: name, ID: uint64(slices.Index(c.names, name) + 1), Peers: slices.Clone(c.names), cluster: c, host: h,
-		process: c.network.Process(name), boot: h.boots(),
+		process: c.network.Process(name), boot: h.boots(), life: hooks.NewProcess(name, nil),
 	}
+	n.followClock()
 	n.Disk, n.Logger = disk{h.disk, n}, slog.New(handler{node: n})
 	n.alive, n.end = context.WithCancel(context.Background())
 	c.mu.Lock()
 	c.nodes[name], c.all = n, append(c.all, n)
 	c.mu.Unlock()
 	done := make(chan error, 1)
-	go func() { done <- c.run(n) }()
+	n.life.Go(func() { done <- c.run(n) })
 	return done
 }
 
@@ -126,13 +132,13 @@ func (c *cluster) run(n *Node) error {
 // kill ends the process of a node, as the operating system or a power failure does. lost is empty unless the power
 // fails.
 func (c *cluster) kill(name, lost string) {
-	c.mu.Lock()
-	n := c.nodes[name]
-	delete(c.nodes, name)
-	c.mu.Unlock()
+	n := c.running(name)
 	if n != nil {
-		n.dead.Store(true)
-		n.end()
+		c.findDeadlock(n)
+		n.halt()
+		c.mu.Lock()
+		delete(c.nodes, name)
+		c.mu.Unlock()
 		if lost == "" {
 			n.process.Kill()
 		} else {
@@ -140,7 +146,7 @@ func (c *cluster) kill(name, lost string) {
 		}
 		c.report(name, histories.Status{})
 	}
-	if c.hosts[name].isUsed() {
+	if !hooks.Installed() && c.hosts[name].isUsed() {
 		synctest.Wait() // no write is under way
 	}
 	if err := c.hosts[name].keep(lost); err != nil {
@@ -152,13 +158,31 @@ func (c *cluster) kill(name, lost string) {
 	}
 }
 
-// close closes the server of a process in the background, if it has started.
+// haltAll halts every process that was started.
+func (c *cluster) haltAll() {
+	for _, n := range c.all {
+		n.over.Store(true)
+		n.halt()
+	}
+}
+
+// findDeadlock is called before a process ends, since a restart would hide its deadlock from the clients.
+func (c *cluster) findDeadlock(n *Node) {
+	stacks := n.life.Deadlock()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if stacks != "" && c.deadlocked == "" {
+		c.deadlocked, c.deadlock = n.Name, stacks
+	}
+}
+
+// close closes the server of a killed process in the background, if it has started and still runs.
 func (c *cluster) close(n *Node) {
 	c.mu.Lock()
 	server := n.server
 	n.server = nil
 	c.mu.Unlock()
-	if server != nil {
+	if server != nil && !hooks.Installed() {
 		c.closing.Go(func() { _ = server.Close() }) // an error of a killed process has no meaning
 	}
 }
@@ -191,14 +215,26 @@ func (c *cluster) forFaults() faults.Cluster {
 	all := faults.Cluster{
 		Nodes: c.names, Leader: c.leads, Cut: c.network.Cut, Shape: c.network.Shape,
 		Kill: c.kill, Start: func(node string) { c.boot(node) },
-		Pause:  func(node string) { c.running(node).process.Pause() },
-		Resume: func(node string) { c.running(node).process.Resume() },
-		Rate:   func(node string, rate float64) { c.hosts[node].clock.setRate(rate) },
+		Pause: func(node string) {
+			c.running(node).life.Pause()
+			c.running(node).process.Pause()
+		},
+		Resume: func(node string) {
+			c.running(node).process.Resume()
+			c.running(node).life.Resume()
+		},
+		Rate: func(node string, rate float64) {
+			c.hosts[node].clock.setRate(rate)
+			if n := c.running(node); n != nil {
+				n.followClock()
+			}
+		},
 	}
 	if _, can := c.server(c.names[0]).(Transferer); can {
 		all.Transfer = func(to string) {
-			if leader, leads := c.server(c.leads()).(Transferer); leads {
-				go func() { _ = leader.TransferTo(to) }() // the nemesis sees whether the node leads
+			name := c.leads()
+			if leader, leads := c.server(name).(Transferer); leads {
+				c.running(name).life.Go(func() { _ = leader.TransferTo(to) }) // the nemesis sees whether the node leads
 			}
 		}
 	}
@@ -264,7 +300,11 @@ const pollEvery = 10 * time.Millisecond
 
 // observe asks a node for its status until it ends.
 func (c *cluster) observe(n *Node, server Reporter) {
-	for before := (histories.Status{}); n.alive.Err() == nil; time.Sleep(pollEvery) {
+	wait := func() {
+		defer hooks.Leave().Enter() // the clock of the node can stand still
+		time.Sleep(pollEvery)
+	}
+	for before := (histories.Status{}); n.alive.Err() == nil; wait() {
 		// Role and term are of the same time if both are the same in two answers.
 		n.Pass()
 		status := server.Status()

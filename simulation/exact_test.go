@@ -17,17 +17,18 @@ import (
 // CI runs this test without the race detector only: it compiles the tests again.
 func TestASeedRepeatsExactlyAsWebAssembly(t *testing.T) {
 	testenv.Slow(t)
-	m, err := newMachine(t.Context(), t, "TestSearch#1")
+	m, err := newMachine(t.Context(), &searching{
+		t: t, program: os.Args[0], hooked: true, test: "^TestSearch$", call: "TestSearch#1",
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
-	m.test = "^TestSearch$"
 	plan := brief(t)
 	run := func(seed uint64) string {
 		t.Helper()
-		one, err := m.play(t.Context(), plan, seed)
+		one, output, err := m.play(t.Context(), plan, seed)
 		if err != nil {
-			t.Fatal(err)
+			t.Fatal(err, output)
 		}
 		if v := one.judge(t.Context(), plan); v.Verdict != checkers.Valid {
 			t.Errorf("seed %d: %s", seed, v)
@@ -57,7 +58,7 @@ func TestAFailureIsFoundAgainAsWebAssembly(t *testing.T) {
 	failure := regexp.MustCompile(`(INVALID: linearizability: .*)\n.*\n *repeat: CAPSIZE_EXACT=1 CAPSIZE_SEED='(\{.*})' go`)
 	run := func(environment ...string) (finding, seed string) {
 		t.Helper()
-		command := exec.Command(os.Args[0], "-test.run=^TestUnsynced$")
+		command := exec.Command(hookedProgram(t), "-test.run=^TestUnsynced$")
 		command.Env = append(append(os.Environ(), "TMPDIR="+t.TempDir()), environment...)
 		out, err := command.CombinedOutput()
 		found := failure.FindStringSubmatch(string(out))

@@ -32,7 +32,9 @@ func (o *outcome) judge(ctx context.Context, plan *Plan) decision {
 func (o *outcome) record(dir rundir.Directory, facts rundir.Facts) *rundir.Run {
 	facts.Nodes, facts.Ended, facts.Planned = o.Nodes, facts.Started.Add(o.Virtual), len(o.Schedule.Steps)
 	facts.Virtual, facts.LeaderUnreported = true, !o.Reports
-	facts.GoTest = &rundir.GoTest{Stuck: o.Stuck, StopTimeout: stopLimit, Goroutines: excerpt(o.Remain)}
+	facts.GoTest = &rundir.GoTest{
+		Stuck: o.Stuck, StopTimeout: stopLimit, Goroutines: excerpt(o.Remain), Deadlocked: o.Deadlocked,
+	}
 	header := histories.Header{Run: facts.ID, Started: facts.Started}
 	return &rundir.Run{
 		Dir: dir, Facts: facts, Schedule: o.Schedule, History: &histories.History{Header: header, Events: o.History},
@@ -56,6 +58,7 @@ type decision struct {
 	Verdict      checkers.Verdict // empty: the simulation cannot run
 	Checker, Why string
 	Failed       bool
+	Unchecked    string            // names the checkers that had no input
 	judgement    *rundir.Judgement // nil if the simulation cannot run, or in another process than the one that judged
 }
 
@@ -66,7 +69,8 @@ func decisionOf(j *rundir.Judgement) decision {
 	}
 	decides := func(r checkers.Result) bool { return r.EffectiveVerdict() == overall }
 	first := j.Results[slices.IndexFunc(j.Results, decides)]
-	return decision{overall, first.Checker, first.Summary, overall == checkers.Invalid, j}
+	unchecked := verdict.UncheckedNote(j.Results)
+	return decision{overall, first.Checker, first.Summary, overall == checkers.Invalid, unchecked, j}
 }
 
 func (v decision) String() string {
@@ -76,10 +80,11 @@ func (v decision) String() string {
 	return fmt.Sprintf("%s: %s: %s", strings.ToUpper(string(v.Verdict)), v.Checker, v.Why)
 }
 
-const maxExcerpt = 60 // lines
-
-// excerpt returns the first lines of a long text.
-func excerpt(text string) string {
-	lines := strings.Split(strings.TrimSpace(text), "\n")
-	return strings.Join(lines[:min(len(lines), maxExcerpt)], "\n")
+// stacks returns the stacks that explain a decision, after a line break; nothing if it is not about liveness.
+func (o *outcome) stacks(v decision) string {
+	aboutLiveness := v.Checker == new(checkers.Liveness).Name() || v.Checker == new(checkers.QuorumServes).Name()
+	if !aboutLiveness || o.Blocked == "" {
+		return ""
+	}
+	return "\n\n" + excerpt(o.Blocked) + "\n"
 }

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/capsize-raft/capsize/internal/hooks"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/raftnode/files"
 	"github.com/capsize-raft/capsize/simulation/network"
@@ -23,22 +24,46 @@ type Node struct {
 	Peers []string // the names of all nodes, also of this one
 	// Disk keeps files over restarts. A power failure takes what was not synced.
 	Disk files.FS
-	// Logger gets the node's log. A line can be the trigger of a fault, and a paused node waits here, so it must not be
-	// called with a lock that others need.
+	// Logger gets the node's log. A line can be the trigger of a fault.
 	Logger *slog.Logger
 
 	cluster *cluster
 	host    *host
 	process *network.Process
+	life    *hooks.Process  // has its goroutines and timers; nil without the hooks
 	boot    int             // the number of the host's start
-	alive   context.Context // until the node is killed or stopped
+	alive   context.Context // until the node is killed or stopped, if its goroutines outlive that
 	end     context.CancelFunc
 	dead    atomic.Bool // it was killed: what it reports does not count
 	over    atomic.Bool // the test has ended: whoever passes ends
 	server  Server      // nil until it has started; the cluster's lock guards it
 }
 
-// Listen listens at the address of the node, its name.
+// halt stops the goroutines of the node. Without the hooks it can only tell them.
+func (n *Node) halt() {
+	n.life.Kill()
+	if n.dead.Store(true); n.life == nil {
+		n.end()
+	}
+}
+
+// call calls a function of the system as the node, and closes the channel when it has returned.
+func (n *Node) call(f func()) <-chan struct{} {
+	done := make(chan struct{})
+	n.life.Go(func() {
+		defer close(done)
+		f()
+	})
+	return done
+}
+
+// followClock gives all timers of the node the rate of its host's clock.
+func (n *Node) followClock() {
+	rate, _ := n.host.clock.present()
+	n.life.SetClock(hooks.Clock{Rate: rate, WallRate: 1})
+}
+
+// Listen listens at the address of the node, its name. That is also where the default ports of URLs lead.
 func (n *Node) Listen() net.Listener {
 	l, err := n.ListenAt("")
 	if err != nil {
@@ -70,20 +95,30 @@ func (n *Node) DialTimeout(address string, timeout time.Duration) (net.Conn, err
 // takes nothing, and syncs take real time: Disk is better.
 func (n *Node) Dir() string { return n.host.directory(n.boot) }
 
-// Sleep waits for a duration on the node's clock, which a fault can slow down, speed up or stop.
+// Sleep waits for a duration on the node's clock, which a fault can slow down, speed up or stop. With the hooks, so
+// does time.Sleep.
 func (n *Node) Sleep(d time.Duration) {
+	if n.life != nil {
+		time.Sleep(d)
+		return
+	}
 	n.host.clock.sleep(n.alive, d)
 	n.Pass()
 }
 
 // Scale returns how long a duration takes at the present rate of the node's clock, for a timer that cannot use Sleep.
 // Such a timer keeps its duration when the fault is healed: it never fires if the clock stood still at its start.
+// With the hooks every timer follows the node's clock by itself, so Scale returns d.
 func (n *Node) Scale(d time.Duration) time.Duration {
+	if n.life != nil {
+		return d
+	}
 	rate, _ := n.host.clock.present()
 	return scaled(d, rate)
 }
 
-// Pass waits while the node is paused. The network, the disk and the logger do that already.
+// Pass waits while the node is paused. The network, the disk and the logger do that already, and with the hooks
+// so does everything that waits.
 func (n *Node) Pass() {
 	if n.over.Load() {
 		runtime.Goexit()

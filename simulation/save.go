@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -36,11 +35,14 @@ type savedPlan struct {
 	MinOK         int           `yaml:"min-ok"`
 }
 
+// stacksFile has the stacks of the nodes that did not answer.
+const stacksFile = "goroutines.txt"
+
 // report saves a seed that has failed, and returns what a person must know.
 func (o *outcome) report(t *testing.T, plan *Plan, j *rundir.Judgement) string {
 	repeat := repeatLine(t, plan, o.Seed)
 	name, now := strings.ReplaceAll(t.Name(), "/", "-"), time.Now()
-	path, err := rundir.NewTimeDirectory(filepath.Join(os.TempDir(), "capsize-runs"), name, now)
+	path, err := rundir.NewTimeDirectory(runsDirectory(), name, now)
 	dir := rundir.Directory(path)
 	if err == nil {
 		facts := rundir.NewFacts(dir, fmt.Sprintf("seed-%d", o.Seed), now, o.Nodes)
@@ -51,7 +53,11 @@ func (o *outcome) report(t *testing.T, plan *Plan, j *rundir.Judgement) string {
 	if err != nil {
 		report = "none: " + err.Error()
 	}
-	return fmt.Sprintf("%s\nreport: %s\nrepeat: %s", decisionOf(j), report, repeat)
+	stacks := o.stacks(decisionOf(j))
+	if stacks != "" && err == nil {
+		stacks += "\nall stacks: " + filepath.Join(path, stacksFile)
+	}
+	return fmt.Sprintf("%s%s\nreport: %s\nrepeat: %s", decisionOf(j), stacks, report, repeat)
 }
 
 // save writes a run directory like that of a real run, with the judgement that failed the test.
@@ -69,6 +75,9 @@ func (o *outcome) save(ctx context.Context, run *rundir.Run, plan *Plan, name st
 	logs := make(map[string][]string)
 	for node, lines := range o.Logs {
 		logs[filepath.Join(dir.Node(node), "node.log")] = lines
+	}
+	if o.Blocked != "" {
+		logs[filepath.Join(string(dir), stacksFile)] = []string{o.Blocked}
 	}
 	if err := errors.Join(rundir.SavePlan(dir.Plan(), saved, run.Facts.Command), run.Save(logs)); err != nil {
 		return err

@@ -9,6 +9,7 @@ import (
 	"os"
 	"runtime"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -18,14 +19,10 @@ import (
 const (
 	// tries is how often a single seed is tried: the order of goroutines differs each time.
 	tries = 20
-	// hangLimit is the real time of one seed, after which its virtual time seems to stand still.
-	hangLimit = 2 * time.Minute
-	// margin is the time between the end of a search and the deadline of the test.
-	margin = 5 * time.Second
-	// seedsOfAWorker bounds the memory of a search: a goroutine that never ends keeps that of its seed.
-	seedsOfAWorker = 200
-	// reportFile is the file descriptor to which a worker writes.
-	reportFile = 3
+	// margin is the time between the end of a search and the deadline of the test, and lastMargin that between the end
+	// of a worker that hangs and the deadline.
+	margin     = 5 * time.Second
+	lastMargin = 2 * time.Second
 )
 
 // search tries the seeds, or only the one that the environment names.
@@ -49,26 +46,22 @@ func search(t *testing.T, plan *Plan, start func(*Node) (Server, error)) {
 			t.Fatal(err)
 		}
 	}
-	s := &searching{t: t, plan: plan, call: call, began: time.Now()}
+	s := &searching{t: t, plan: plan, test: pattern(t), call: call}
 	if s.shrinkBudget, err = shrinkBudget(plan); err != nil {
 		t.Fatal(err)
 	}
-	s.run = s.worker
+	if err := s.chooseProgram(); err != nil {
+		t.Fatal(err)
+	}
+	s.run, s.began = s.worker, time.Now()
 	if mode := os.Getenv(exactVariable); mode != "" && mode != never {
 		if s, err = s.exactly(); err != nil {
 			t.Fatal(err)
 		}
 	}
-	switch {
-	case seed == 0:
+	if seed == 0 {
 		s.all()
-	case s.plan.exact:
-		m := s.attempt(t.Context(), s.plan, seed, 1, 1, wanted{Report: true})
-		if m.Failure != "" {
-			t.Fatal(s.explain(m))
-		}
-		t.Logf("seed %d: %s", seed, m.decision)
-	default:
+	} else {
 		s.repeat(seed, start)
 	}
 }
@@ -76,53 +69,53 @@ func search(t *testing.T, plan *Plan, start func(*Node) (Server, error)) {
 // repeat tries one seed until it fails.
 func (s *searching) repeat(seed uint64, start func(*Node) (Server, error)) {
 	s.t.Helper()
-	runtime.GOMAXPROCS(1) // as in a search
-	for number := 1; number <= tries; number++ {
-		m := wanted{Report: true}.message(s.t, s.plan, play(s.t, s.plan, seed, start))
-		if m.Failure != "" {
-			s.t.Fatalf("try %d: %s", number, s.explain(m))
-		}
+	ctx, cancel := s.until(0)
+	defer cancel()
+	one := share{Call: s.call, Seed: s.plan.textOf(seed), Runs: tries, Each: tries, wanted: wanted{Report: true}}
+	var m message
+	if os.Getenv(overlayVariable) == never && !s.plan.exact { // in this process, where a debugger sees it
+		one.try(s.t, s.plan, start, func(told message) { m = told }, func() bool { return ctx.Err() != nil })
+	} else {
+		m = s.run(ctx, one, func(message) {})
 	}
-	s.t.Logf("seed %d did not fail in %d tries: it determines operations, faults and delays, not the order of goroutines",
-		seed, tries)
-}
-
-// watch ends the process if a seed takes too long in real time, with the stacks of its goroutines.
-func watch(seed uint64) (stop func()) {
-	timer := time.AfterFunc(hangLimit, func() {
-		panic(fmt.Sprintf("seed %d hangs for %s: a goroutine waits for something that virtual time does not reach, "+
-			"such as a lock whose owner is paused, a socket, or a channel from outside the bubble\n\n%s",
-			seed, hangLimit, bubbleStacks()))
-	})
-	return func() { timer.Stop() }
+	switch {
+	case m.Failure != "" && s.plan.exact:
+		s.t.Fatal(s.explain(m))
+	case m.Failure != "":
+		s.t.Fatalf("try %d: %s", m.Runs, s.explain(m))
+	case !m.Done:
+		s.t.Fatalf("seed %d was not finished: raise -timeout", seed)
+	case s.plan.exact:
+		s.t.Logf("seed %d: %s", seed, m.decision)
+	default:
+		s.t.Logf("seed %d did not fail in %d tries: it determines operations, faults and delays, not the order of "+
+			"goroutines", seed, m.Runs)
+	}
 }
 
 // searching is the state of a search.
 type searching struct {
 	t            *testing.T
 	plan         *Plan
-	call         string
+	test, call   string // with which a worker finds this call of Test
+	program      string // of the workers
+	hooked       bool   // it has the hooks
+	alone        atomic.Bool
 	run          runner
 	shrinkBudget time.Duration
 	began        time.Time
 
-	mu        sync.Mutex
-	tried     int
-	virtual   time.Duration
-	undecided []message
+	mu         sync.Mutex
+	tried      int
+	virtual    time.Duration
+	undecided  []message
+	unfinished []uint64
+	unchecked  string // the shortest note on the checkers that had no input
 }
 
 // until returns a context that ends after a time, or shortly before the deadline of the test. 0 sets no time.
 func (s *searching) until(limit time.Duration) (context.Context, context.CancelFunc) {
-	end := time.Now().Add(limit)
-	deadline, limited := s.t.Deadline()
-	switch {
-	case limited && (limit == 0 || deadline.Add(-margin).Before(end)):
-		end = deadline.Add(-margin)
-	case limit == 0:
-		return context.WithCancel(s.t.Context())
-	}
-	return context.WithDeadline(s.t.Context(), end)
+	return s.before(margin, limit)
 }
 
 // all tries the seeds of the plan, and decides the test.
@@ -143,15 +136,13 @@ func (s *searching) sweep(ctx context.Context, plan *Plan, want wanted) (failure
 	var failed sync.Once
 	for worker := range workers {
 		all.Go(func() {
-			for first := 1 + worker; first <= plan.Seeds && ctx.Err() == nil; first += workers * seedsOfAWorker {
-				last := s.run(ctx, share{
-					Call: s.call, Seed: plan.textOf(uint64(first)), Step: uint64(workers),
-					Runs: min(seedsOfAWorker, (plan.Seeds-first)/workers+1), Each: 1, wanted: want,
-				}, s.count)
-				if last.Failure != "" {
-					failed.Do(func() { failure = last })
-					cancel()
-				}
+			last := s.run(ctx, share{
+				Call: s.call, Seed: plan.textOf(uint64(1 + worker)), Step: uint64(workers),
+				Runs: (plan.Seeds-1-worker)/workers + 1, Each: 1, wanted: want,
+			}, s.count)
+			if last.Failure != "" {
+				failed.Do(func() { failure = last })
+				cancel()
 			}
 		})
 	}
@@ -163,6 +154,13 @@ func (s *searching) sweep(ctx context.Context, plan *Plan, want wanted) (failure
 func (s *searching) count(m message) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if !m.Done {
+		s.unfinished = append(s.unfinished, m.Seed)
+		return
+	}
+	if m.Verdict == checkers.Valid && (s.tried == len(s.undecided) || len(m.Unchecked) < len(s.unchecked)) {
+		s.unchecked = m.Unchecked
+	}
 	s.tried++
 	s.virtual += m.Virtual
 	if m.Verdict == checkers.Unknown {
@@ -176,6 +174,9 @@ func (s *searching) finish(failure message) {
 	took := time.Since(s.began)
 	tried := fmt.Sprintf("%d of %d seeds, %s of virtual time in %s, %.0f times as fast",
 		s.tried, s.plan.Seeds, s.virtual.Round(time.Second), took.Round(time.Second/10), s.virtual.Seconds()/took.Seconds())
+	if len(s.unfinished) > 0 {
+		tried += fmt.Sprintf("; unfinished when the time ended, and not judged: seeds %d", s.unfinished)
+	}
 	switch {
 	case s.plan.Expect != "" && failure.Checker == s.plan.Expect:
 		s.t.Logf("as expected:\n%s", failure.Failure)
@@ -184,11 +185,14 @@ func (s *searching) finish(failure message) {
 	case failure.Failure != "":
 		s.t.Fatalf("%s\n(%s)", s.explain(failure), tried)
 	case s.tried == 0:
-		s.t.Fatalf("no seed was completed within %s: raise -timeout or Budget", took.Round(time.Second))
+		s.t.Fatalf("no seed was completed within %s: raise -timeout or Budget (%s)", took.Round(time.Second), tried)
 	case len(s.undecided) == s.tried:
 		s.t.Fatalf("no seed was decided: %s", s.undecided[0].Why)
 	case len(s.undecided) > 0:
 		s.t.Logf("%d undecided: seed %d: %s", len(s.undecided), s.undecided[0].Seed, s.undecided[0].Why)
 	}
 	s.t.Log(tried)
+	if s.unchecked != "" && failure.Failure == "" {
+		s.t.Log(s.unchecked)
+	}
 }

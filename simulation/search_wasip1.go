@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// watch does nothing: the clock of the machine is virtual, too.
-func watch(uint64) (stop func()) { return func() {} }
+// watch leaves the watching to the native process, which reads an empty line for each beat.
+func watch() (beat, stop func()) { return func() { fmt.Println() }, func() {} }
 
 // search runs the seed that the native process names, and prints the outcome for it.
 func search(t *testing.T, plan *Plan, start func(*Node) (Server, error)) {

@@ -72,7 +72,7 @@ func (p *Plan) textOf(seed uint64) string {
 
 // quoted returns a text as one word of a shell.
 func quoted(text string) string {
-	if !strings.ContainsAny(text, " {'") {
+	if text != "" && !strings.ContainsAny(text, " \t\n{}()[]<>|&;$`\\\"'*?#~!") {
 		return text
 	}
 	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"

@@ -54,6 +54,8 @@ func (s *searching) explain(first message) string {
 	if s.shrinkBudget == 0 || first.Checker == "" {
 		return first.Failure
 	}
+	// The log of a test is lost if something ends its process.
+	fmt.Fprintf(os.Stderr, "%s: seed %d has failed, and is now made smaller:\n%s\n", s.t.Name(), first.Seed, first.Failure)
 	smallest, inexact := s.shrink(failed{s.plan, first}), error(nil)
 	if !s.plan.exact && os.Getenv(exactVariable) != never {
 		smallest, inexact = s.findAgain(smallest)

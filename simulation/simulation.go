@@ -7,8 +7,9 @@
 //	}
 //
 // The system under test must leave its process only through the [Node]: a goroutine that waits for a real socket, or
-// for a channel from outside the bubble, stops the virtual time. Everything else, such as timers and goroutines, works
-// as it is.
+// for a channel from outside the bubble, stops the virtual time, and the test fails with its stack. Everything else,
+// such as timers, locks and busy loops, works as it is, because [Test] builds the test again with hooks in Go's
+// runtime.
 //
 // A [Server] has the methods that the workload names, such as Get, Put and CompareAndSwap of register.Store. It can
 // also have those of [Reporter] and [Stater], and the node can compare entries with [Node.Logged] and [Node.Applied]:
@@ -18,9 +19,7 @@ package simulation
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
-	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -69,8 +68,8 @@ type Plan struct {
 
 // Server is a running node of the system under test.
 type Server interface {
-	// Close stops the node in an orderly way. It is also called for a node that was killed: what it does then has no
-	// effect on others.
+	// Close stops the node in an orderly way. It can do nothing, because the node is killed afterwards. Only without
+	// the hooks does a killed node continue to run: then Close is called for it too, and has no effect on others.
 	Close() error
 }
 
@@ -172,6 +171,10 @@ func (p *Plan) nodeNames() []string {
 // Test tries the plan with many seeds, on all cores, and fails at the first violation. start starts a node from its
 // disk; it is called again after a kill.
 //
+// The seeds run in other processes, which have the flags of the test. Their program is this test, built again with
+// hooks in the runtime; the first such build compiles the standard library. If the build is not possible, as on another
+// release of Go, Test says so and continues without the hooks.
+//
 // A failed seed is made smaller: fewer and shorter faults, fewer clients and operations, as long as the same check
 // fails. A seed does not determine the order in which the Go runtime runs goroutines, so Test then finds the failure
 // again as WebAssembly, where the order is fixed. The failure has the explanation, the path of the report, and a
@@ -187,9 +190,10 @@ func Test(t *testing.T, plan Plan, start func(n *Node) (Server, error)) {
 
 // Environment variables of a test.
 const (
-	seedVariable   = "CAPSIZE_SEED"   // the only seed to try, or a smaller test
-	shrinkVariable = "CAPSIZE_SHRINK" // the real time for making a failed seed smaller
-	exactVariable  = "CAPSIZE_EXACT"  // 1: search as WebAssembly, where a seed repeats exactly; 0: never use it
+	seedVariable    = "CAPSIZE_SEED"    // the only seed to try, or a smaller test
+	shrinkVariable  = "CAPSIZE_SHRINK"  // the real time for making a failed seed smaller
+	exactVariable   = "CAPSIZE_EXACT"   // 1: search as WebAssembly, where a seed repeats exactly; 0: never use it
+	overlayVariable = "CAPSIZE_OVERLAY" // 0: do not build the test again with the hooks
 
 	callVariable = "CAPSIZE_SIMULATION_CALL" // which call of Test the WebAssembly runs
 	// workerVariable is set for the processes of a search. It has their share.
@@ -200,23 +204,6 @@ const (
 
 // outcomePrefix begins the line with the outcome of a seed.
 const outcomePrefix = "capsize-outcome "
-
-// repeatLine returns the command that tries a seed of a plan again.
-func repeatLine(t *testing.T, plan *Plan, seed uint64) string {
-	if strings.HasPrefix(t.Name(), "Fuzz") { // its input has seed and faults
-		return fmt.Sprintf("go test -run '%s'", pattern(t))
-	}
-	exact := ""
-	if plan.exact {
-		exact = exactVariable + "=1 "
-	}
-	return fmt.Sprintf("%s%s=%s go test -run '%s'", exact, seedVariable, quoted(plan.textOf(seed)), pattern(t))
-}
-
-// pattern matches the name of the test alone.
-func pattern(t *testing.T) string {
-	return "^" + strings.ReplaceAll(regexp.QuoteMeta(t.Name()), "/", "$/^") + "$"
-}
 
 // calls counts the calls of Test by each test.
 var calls sync.Map

@@ -2,7 +2,6 @@ package simulation
 
 import (
 	"context"
-	"fmt"
 	"maps"
 	mathrand "math/rand"
 	"os"
@@ -17,6 +16,7 @@ import (
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/clientloop"
+	"github.com/capsize-raft/capsize/internal/hooks"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/workloads"
 	"github.com/capsize-raft/capsize/workloads/generators"
@@ -24,16 +24,18 @@ import (
 
 // outcome is what came of a seed. Everything is judged from it.
 type outcome struct {
-	Seed     uint64
-	Nodes    []string
-	Schedule schedule.Schedule
-	History  []histories.Event
-	Logs     map[string][]string // by node
-	Reports  bool                // the nodes report their roles
-	Virtual  time.Duration       // until the nodes are asked to stop
-	Stuck    []string            // nodes whose Close does not return
-	Remain   string              // the stacks of goroutines that never end
-	Problems []string            // of the simulation: then there is no verdict
+	Seed       uint64
+	Nodes      []string
+	Schedule   schedule.Schedule
+	History    []histories.Event
+	Logs       map[string][]string // by node
+	Reports    bool                // the nodes report their roles
+	Virtual    time.Duration       // until the nodes are asked to stop
+	Stuck      []string            // nodes whose Close does not return
+	Remain     string              // the stacks of the nodes at that time
+	Deadlocked string              // the first node whose goroutines waited for each other's locks
+	Blocked    string              // their stacks, or else those of all nodes if one did not recover
+	Problems   []string            // of the simulation: then there is no verdict
 }
 
 // play runs a seed in a bubble.
@@ -45,21 +47,21 @@ func play(t *testing.T, plan *Plan, seed uint64, start func(*Node) (Server, erro
 	})
 	defer func() { _ = os.RemoveAll(dir) }() // it is in a temporary directory
 	seedRandom(t, seed)
-	stop := watch(seed)
+	if hooks.Installed() {
+		defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
+	}
+	hooks.Reset()
+	beat, stop := watch()
 	defer stop()
 	one := &trial{plan: plan, outcome: outcome{Seed: seed, Nodes: plan.nodeNames()}}
 	result = &one.outcome
 	defer func() {
-		if cause := recover(); cause != nil {
-			if !strings.Contains(fmt.Sprint(cause), "blocked goroutines remain") {
-				panic(cause)
-			}
-			if len(one.Stuck) > 0 {
-				one.Remain = bubbleStacks()
-			}
+		if cause := recover(); cause != nil && !hooks.GoroutinesRemain(cause) {
+			panic(cause)
 		}
 	}()
 	synctest.Test(t, func(*testing.T) {
+		hooks.Heartbeat(beat)
 		one.cluster = newCluster(plan, seed, directory, start)
 		one.run()
 	})
@@ -95,6 +97,7 @@ func (o *trial) run() {
 	c, p := o.cluster, o.plan
 	every := time.Duration(float64(time.Second) / p.Rate)
 	c.clients = newClients(c, generators.Stagger(every, p.Workload.NewGenerator(o.Seed, p.Concurrency)))
+	defer c.haltAll()
 	defer o.collect()
 	if !o.start() {
 		return
@@ -117,7 +120,11 @@ func (o *trial) run() {
 	_ = c.clients.loop.Run(working, clock, c.clients.connect) // these clients are always ready, so there is no error
 	heal()
 	<-c.healed
+	healed := time.Now()
 	_ = c.clients.loop.ReadFinal(context.Background(), clock, c.clients.connect, p.RecoveryLimit) // likewise
+	if time.Since(healed) > p.RecoveryLimit/2 {
+		o.Blocked = hooks.Stacks()
+	}
 	o.compareStates()
 	o.Virtual = time.Since(c.began)
 	o.stop()
@@ -139,6 +146,9 @@ func (o *trial) collect() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	o.History, o.Logs, o.Problems, o.Reports = c.history, c.logs, c.problems, len(c.statuses) > 0
+	if c.deadlocked != "" {
+		o.Deadlocked, o.Blocked = c.deadlocked, c.deadlock
+	}
 }
 
 // start starts all nodes, and reports whether the clients can begin.
@@ -179,7 +189,12 @@ func (o *trial) compareStates() {
 			if !reports {
 				return // or it did not start again, which the checkers know
 			}
-			state := stater.State()
+			var state histories.State
+			select {
+			case <-c.running(name).call(func() { state = stater.State() }):
+			case <-time.After(o.plan.RecoveryLimit):
+				return // it is blocked, like its clients
+			}
 			if newest = max(newest, state.At); len(states) == 0 || state.At < oldest {
 				oldest = state.At
 			}
@@ -203,13 +218,14 @@ func (o *trial) stop() {
 	for _, name := range c.names {
 		n, done := c.running(name), make(chan struct{})
 		stopping[name] = done
+		c.findDeadlock(n)
 		n.dead.Store(true) // what it logs and reports from now on is not compared
 		go func() {
 			defer close(done)
 			if server := c.server(name); server != nil {
-				_ = server.Close() // the history is complete
+				<-n.call(func() { _ = server.Close() }) // the history is complete
 			}
-			n.end()
+			n.halt()
 			n.process.Kill()
 		}()
 	}
@@ -222,6 +238,9 @@ func (o *trial) stop() {
 			o.Stuck = append(o.Stuck, name)
 		}
 	}
+	if len(o.Stuck) > 0 {
+		o.Remain = hooks.Stacks()
+	}
 	closed := make(chan struct{})
 	go func() { c.closing.Wait(); close(closed) }()
 	select {
@@ -229,26 +248,10 @@ func (o *trial) stop() {
 	case <-time.After(stopLimit):
 	}
 	c.clients.process.Kill()
+	c.haltAll()
 	for _, n := range c.all {
-		n.over.Store(true)
-		n.end()
 		n.process.Kill()
 		n.process.Resume()
 	}
 	time.Sleep(endLimit)
-}
-
-const maxStack = 4 << 20 // bytes of all stacks
-
-// bubbleStacks returns the stacks of the goroutines that remain in a bubble.
-func bubbleStacks() string {
-	stacks := make([]byte, maxStack)
-	var remaining []string
-	for _, stack := range strings.Split(string(stacks[:runtime.Stack(stacks, true)]), "\n\n") {
-		head, _, _ := strings.Cut(stack, "\n")
-		if strings.Contains(head, "synctest bubble") && !strings.Contains(head, "[run") {
-			remaining = append(remaining, stack)
-		}
-	}
-	return strings.Join(remaining, "\n\n")
 }

@@ -3,17 +3,19 @@
 package simulation
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
+	"io"
 	"os"
-	"os/exec"
 	"runtime"
 	"runtime/debug"
+	"runtime/metrics"
+	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/capsize-raft/capsize/internal/hooks"
 	"github.com/capsize-raft/capsize/internal/minimize"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
@@ -26,6 +28,12 @@ type share struct {
 	Runs int
 	Each int // runs of a seed, since the order of goroutines differs each time
 	wanted
+
+	Done       int     // runs that earlier workers have made
+	Alone      bool    // the worker makes only one run
+	SelfTest   bool    // it proves the hooks instead
+	Machine    string  // it runs this WebAssembly instead
+	Descriptor uintptr // of the pipe to which it reports
 }
 
 // wanted is the failure that a person or a search wants of a seed.
@@ -47,40 +55,102 @@ type message struct {
 	Failure string // for people; empty: the seed did not fail
 }
 
-// ended stands for the checker if the process has ended.
-const ended = "process"
+// runner tries a share, natively or as WebAssembly. It calls each for every result and for a seed that the end of ctx
+// leaves unfinished, and returns the last message.
+type runner func(ctx context.Context, share share, each func(message)) message
 
-// work tries the seeds of a share, and reports each.
+const (
+	stalledStatus   = 70 // of a process whose virtual time stands still
+	stalledPrefix   = "\nfatal error: simulation: "
+	abandonedStatus = 71 // of a worker that was asked to stop, and did not finish its seed within stopDelay
+	stopDelay       = time.Second
+
+	// maxKept bounds the bytes that a worker keeps of its seeds: a goroutine that never ends keeps those of its node.
+	maxKept = 64 << 20
+)
+
+// watchdog watches the one bubble of this process.
+var watchdog hooks.Watchdog
+
+// watch ends the process if virtual time stands still.
+func watch() (beat, stop func()) {
+	return watchdog.Beat, watchdog.Watch(func(explanation string) {
+		fmt.Fprintln(os.Stderr, stalledPrefix+explanation)
+		os.Exit(stalledStatus)
+	})
+}
+
+// work is the life of a worker. The end of its input asks it to stop.
 func work(t *testing.T, plan *Plan, s share, start func(*Node) (Server, error)) {
 	t.Helper()
-	runtime.GOMAXPROCS(1)
+	report := os.NewFile(s.Descriptor, "report")
+	if s.Machine != "" {
+		if err := serveMachine(t.Context(), s, pattern(t), report); err != nil {
+			t.Fatal(err)
+		}
+		return
+	}
+	var stopping atomic.Bool
+	go func() {
+		_, _ = io.Copy(io.Discard, os.Stdin) // an error ends it too
+		stopping.Store(true)
+		for time.Sleep(stopDelay); watchdog.Standing() > stopDelay/4; {
+			time.Sleep(stopDelay / 4) // until the time moves again, or the watchdog ends the process
+		}
+		os.Exit(abandonedStatus)
+	}()
+	tell := func(m message) {
+		if err := json.NewEncoder(report).Encode(m); err != nil {
+			t.Fatalf("report a seed: %v", err) // the search has ended
+		}
+	}
+	if s.SelfTest {
+		m := message{Done: true}
+		if err := hooks.SelfTest(); err != nil {
+			m.Failure = err.Error()
+		}
+		tell(m)
+		return
+	}
 	debug.SetGCPercent(400) // a seed allocates much and keeps little
+	s.try(t, plan, start, tell, func() bool { return s.Alone || stopping.Load() || kept() > maxKept })
+}
+
+// kept returns the live bytes at the last collection.
+func kept() uint64 {
+	samples := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/memory/classes/heap/stacks:bytes"}}
+	metrics.Read(samples)
+	return samples[0].Value.Uint64() + samples[1].Value.Uint64()
+}
+
+// try tries the seeds of a share in this process, and tells of each, until one fails or it has done enough.
+func (s share) try(
+	t *testing.T, plan *Plan, start func(*Node) (Server, error), tell func(message), enough func() bool,
+) {
+	t.Helper()
+	runtime.GOMAXPROCS(1)
 	plan, first, err := plan.at(s.Seed)
 	if err != nil {
 		t.Fatal(err)
 	}
-	report := json.NewEncoder(os.NewFile(reportFile, "report"))
-	tell := func(m message) {
-		if err := report.Encode(m); err != nil {
-			t.Fatalf("report a seed: %v", err) // the search has ended
-		}
-	}
-	for run := 1; run <= s.Runs; run++ {
+	for run := s.Done + 1; run <= s.Runs; run++ {
 		seed := first + uint64((run-1)/s.Each)*s.Step
 		plan.planned = func(faults []schedule.Step) { tell(message{Seed: seed, Runs: run, Faults: faults}) }
 		tell(message{Seed: seed, Runs: run})
 		try := func() message { return s.message(t, plan, play(t, plan, seed, start)) }
 		m := try()
-		for left := minimize.Repetitions(run, confidence); s.Twice && m.Failure != ""; left-- {
+		for left := minimize.Repetitions(run, confidence); s.Twice && !s.Alone && m.Failure != ""; left-- {
 			if left == 0 {
 				m.Failure = ""
 			} else if try().Failure != "" {
 				break
 			}
 		}
+		if t.Failed() { // by a data race, or by a node that has the test
+			t.FailNow()
+		}
 		m.Runs = run
-		tell(m)
-		if m.Failure != "" {
+		if tell(m); m.Failure != "" || enough() {
 			return
 		}
 	}
@@ -93,64 +163,10 @@ func (w wanted) message(t *testing.T, plan *Plan, one *outcome) message {
 		Operations: one.operations(), decision: one.judge(t.Context(), plan),
 	}
 	if m.Failed && (w.Checker == "" || w.Checker == m.Checker) {
-		m.Failure = m.String()
+		m.Failure = m.String() + one.stacks(m.decision)
 		if w.Report && m.judgement != nil {
 			m.Failure = one.report(t, plan, m.judgement)
 		}
 	}
 	return m
-}
-
-// crash returns the message about a seed that has ended its process.
-func crash(t *testing.T, plan *Plan, last message, err error, output string) message {
-	last.decision = decision{Checker: ended, Why: err.Error(), Failed: true}
-	last.Failure = fmt.Sprintf("seed %d ended the process: %v\n%s\nrepeat: %s",
-		last.Seed, err, excerpt(output), repeatLine(t, plan, last.Seed))
-	return last
-}
-
-// runner tries a share, natively or as WebAssembly. It calls each for every result, and returns the last message.
-type runner func(ctx context.Context, share share, each func(message)) message
-
-// worker is the runner of a native process.
-func (s *searching) worker(ctx context.Context, share share, each func(message)) message {
-	s.t.Helper()
-	plan, _, err := s.plan.at(share.Seed)
-	if err != nil {
-		return message{Failure: err.Error()}
-	}
-	read, write, err := os.Pipe()
-	if err != nil {
-		return message{Failure: err.Error()}
-	}
-	defer func() { _ = read.Close() }() // it was only read
-	text, err := json.Marshal(share)
-	if err != nil {
-		return message{Failure: err.Error()}
-	}
-	command := exec.CommandContext(ctx, os.Args[0], "-test.run="+pattern(s.t), "-test.timeout=0",
-		fmt.Sprintf("-test.short=%t", testing.Short()))
-	command.Env = append(os.Environ(), workerVariable+"="+string(text), filesVariable+"="+s.t.TempDir())
-	command.ExtraFiles = []*os.File{write}
-	var output bytes.Buffer
-	command.Stdout, command.Stderr = &output, &output
-	err = command.Start()
-	_ = write.Close() // the process has its own
-	if err != nil {
-		return message{Failure: err.Error()}
-	}
-	var last message
-	for decoder := json.NewDecoder(read); ; {
-		var m message
-		if decoder.Decode(&m) != nil {
-			break
-		}
-		if last = m; m.Done {
-			each(m)
-		}
-	}
-	if err := command.Wait(); err != nil && ctx.Err() == nil {
-		return crash(s.t, plan, last, err, output.String())
-	}
-	return last
 }

@@ -85,8 +85,8 @@ func NewProcess(name string, value any) *Process {
 	return &Process{patched.CapsizeProcess(name, value).(process)}
 }
 
-// Current returns the value of the caller's process. It is nil outside a process, and between Leave and Enter.
-func Current() any {
+// current returns the value of the caller's process. It is nil outside a process, and between Leave and Enter.
+func current() any {
 	if !Installed() {
 		return nil
 	}

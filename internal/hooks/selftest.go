@@ -30,8 +30,8 @@ func SelfTest() (err error) {
 
 func inherits(p *Process) bool {
 	values := make(chan any, 1)
-	p.Go(func() { go time.AfterFunc(time.Second, func() { values <- Current() }) })
-	return <-values == "value" && Current() == nil
+	p.Go(func() { go time.AfterFunc(time.Second, func() { values <- current() }) })
+	return <-values == "value" && current() == nil
 }
 
 // waitsForLocks also needs the kill to release the lock.

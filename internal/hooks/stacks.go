@@ -20,7 +20,8 @@ type goroutine struct {
 }
 
 var (
-	header = regexp.MustCompile(`^goroutine (\d+) [^\[]*\[([^,\]]+).*, synctest bubble (\d+)(?:, ((?:\w+ )?node [^ \]]+))?`)
+	header = regexp.MustCompile(
+		`^goroutine (\d+) [^\[]*\[([^,\]]+).*, synctest bubble (\d+)(?:, ((?:\w+ )?node [^ \]]+))?`)
 	// varying matches what differs between goroutines that are at the same place.
 	varying = regexp.MustCompile(`(?m)goroutine \d+|\([^()]*\)$`)
 )

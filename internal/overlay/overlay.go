@@ -52,7 +52,7 @@ func after(file, anchor, code string) edit  { return edit{file: file, old: ancho
 // Overlay is a set of files that replace or add to those of a build.
 type Overlay struct {
 	cache   string
-	root    string // GOROOT, as the go command must see it
+	root    string // GOROOT, as the go command must see it; empty: the overlay leaves it alone
 	replace map[string]string
 }
 
@@ -172,9 +172,14 @@ func (o *Overlay) Go(ctx context.Context, c Command) error {
 	}
 	command := func(flags ...string) *exec.Cmd {
 		arguments := slices.Concat(c.Args[:1], flags, []string{"-overlay=" + file}, c.Args[1:])
-		command := exec.CommandContext(ctx, filepath.Join(o.root, "bin", "go"), arguments...)
+		program, env := "go", c.Env
+		if o.root != "" {
+			program = filepath.Join(o.root, "bin", "go")
+			env = slices.Concat(env, []string{"GOROOT=" + o.root, "GOTOOLCHAIN=local"})
+		}
+		command := exec.CommandContext(ctx, program, arguments...)
 		command.Dir, command.WaitDelay = c.Dir, time.Second
-		command.Env = slices.Concat(command.Environ(), c.Env, []string{"GOROOT=" + o.root, "GOTOOLCHAIN=local"})
+		command.Env = append(command.Environ(), env...)
 		return command
 	}
 	if err := showProgress(command("-x"), cmp.Or(c.Progress, io.Discard)); err == nil || ctx.Err() != nil {

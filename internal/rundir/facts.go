@@ -70,6 +70,8 @@ type GoTest struct {
 	Stuck       []string      `json:"stuck,omitempty"`      // the nodes whose Close did not return
 	StopTimeout time.Duration `json:"stopTimeout"`          // the virtual time that they had for it
 	Goroutines  string        `json:"goroutines,omitempty"` // the stacks of the goroutines that remained
+	// Deadlocked is a node whose goroutines waited for each other's locks.
+	Deadlocked string `json:"deadlocked,omitempty"`
 }
 
 // Problem is something that kept the harness from completing a run.

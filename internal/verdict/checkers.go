@@ -54,7 +54,11 @@ func Checkers(run *rundir.Run, o Options) []checkers.Checker {
 		&checkers.Errors{Documented: o.Documented})
 	// Inside a Go test a panic ends the test itself, so the logs cannot show one.
 	add(facts.GoTest == nil, &checkers.Logs{Pattern: o.LogPattern, Ignore: o.LogIgnore})
-	add(true, &checkers.Liveness{Bound: o.RecoveryLimit}, o.QuorumServes, &checkers.Availability{}, &checkers.Clocks{})
+	var liveness checkers.Checker = &checkers.Liveness{Bound: o.RecoveryLimit}
+	if facts.GoTest != nil && facts.GoTest.Deadlocked != "" {
+		liveness = deadlock{liveness, facts.GoTest.Deadlocked}
+	}
+	add(true, liveness, o.QuorumServes, &checkers.Availability{}, &checkers.Clocks{})
 	add(facts.GoTest == nil,
 		&checkers.Faults{
 			Planned: facts.Planned, Stopped: facts.Alarm != nil, Unlinked: facts.LinksUnused, DirectClients: facts.DirectClients,
@@ -98,6 +102,20 @@ func demands(planned schedule.Schedule) (all []checkers.Demand) {
 		all = append(all, demand)
 	}
 	return all
+}
+
+// deadlock is the checker of liveness for a run in which the simulation has seen a deadlock. That is a violation even
+// if a kill has ended it before the clients noticed.
+type deadlock struct {
+	checkers.Checker
+	node string
+}
+
+func (d deadlock) Check(context.Context, *checkers.Run) checkers.Result {
+	return checkers.Result{
+		Verdict: checkers.Invalid, Title: "Deadlock on " + d.node,
+		Summary: d.node + " has a deadlock: its goroutines wait for locks that only they or ended goroutines hold",
+	}
 }
 
 // stops checks that each node stops when it is asked to.

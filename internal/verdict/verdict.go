@@ -61,7 +61,7 @@ func Conclude(j *rundir.Judgement) {
 	}
 	j.Status = statusOf(checkers.Overall(j.Results), len(j.Failures) > 0)
 	j.Verdict = j.Status.String()
-	if note := uncheckedNote(j.Results); note != "" && j.Status == rundir.StatusValid {
+	if note := UncheckedNote(j.Results); note != "" && j.Status == rundir.StatusValid {
 		j.Notes = append(j.Notes, note)
 	}
 	switch {
@@ -132,9 +132,9 @@ func defects(results []checkers.Result) (problems []rundir.Problem) {
 	return problems
 }
 
-// uncheckedNote says in one line which checkers were skipped, wholly or in part, and what would enable them. It returns
+// UncheckedNote says in one line which checkers were skipped, wholly or in part, and what would enable them. It returns
 // "" if every checker had its input.
-func uncheckedNote(results []checkers.Result) string {
+func UncheckedNote(results []checkers.Result) string {
 	var needs []checkers.Need // in the order of the results
 	names := make(map[checkers.Need][]string)
 	for _, result := range results {

@@ -204,6 +204,9 @@ func (p *Process) connect(address string) (*endpoint, time.Duration, error) {
 	now := time.Now()
 	took := there.latency(now, 0, random) + back.latency(now, 0, random)
 	l := n.listeners[address]
+	if l == nil && (address == host+":80" || address == host+":443") { // what net/http and gRPC add to a name
+		l = n.listeners[host]
+	}
 	switch {
 	case there.cut || back.cut || n.off[host]:
 		return nil, 0, nil

@@ -1,0 +1,90 @@
+//go:build !wasip1
+
+package simulation
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/capsize-raft/capsize/internal/hooks"
+	"github.com/capsize-raft/capsize/internal/overlay"
+)
+
+// startDirectory is that of the package, whichever directory a test has changed to.
+var startDirectory, _ = os.Getwd() // without it, commands run in the present one
+
+// rebuilt is this test with the hooks. It is kept in memory for the next call of Test, since nothing would remove a
+// file after the last one.
+var rebuilt struct {
+	sync.Once
+	program []byte // nil: there are no hooks
+}
+
+// chooseProgram chooses the program of the workers: this test with the hooks if that is possible, else as it is.
+func (s *searching) chooseProgram() (err error) {
+	if s.program, err = os.Executable(); err != nil {
+		return err
+	}
+	if s.hooked = hooks.Installed(); s.hooked {
+		return s.selfTest()
+	}
+	if os.Getenv(overlayVariable) == never {
+		return nil
+	}
+	own, path := s.program, filepath.Join(s.t.TempDir(), filepath.Base(s.program))
+	s.program = path
+	rebuilt.Do(func() {
+		var err error
+		if rebuilt.program, err = s.rebuild(); err != nil {
+			fmt.Fprintf(os.Stderr, "simulation: this test runs without hooks, so a lock or a busy loop can stop "+
+				"virtual time, and killed nodes must be closed: %v\n", err)
+		}
+	})
+	if s.hooked = rebuilt.program != nil; !s.hooked {
+		s.program = own
+		return nil
+	}
+	return os.WriteFile(path, rebuilt.program, 0o700)
+}
+
+// rebuild builds s.program, proves its hooks, and returns its content.
+func (s *searching) rebuild() ([]byte, error) {
+	var limit time.Duration
+	if deadline, limited := s.t.Deadline(); limited {
+		limit = max(1, (time.Until(deadline)-margin)*3/4) // the rest is for seeds without hooks
+	}
+	ctx, cancel := s.until(limit)
+	defer cancel()
+	err := overlay.Test{
+		Dir: startDirectory, Output: s.program, Hooks: true, Cover: testing.CoverMode(), Progress: os.Stderr,
+	}.Build(ctx)
+	if err != nil && ctx.Err() != nil {
+		return nil, errors.New("their first build needs a longer -timeout; the next run continues it")
+	}
+	if err == nil {
+		err = s.selfTest()
+	}
+	if err != nil {
+		return nil, err
+	}
+	return os.ReadFile(s.program)
+}
+
+const selfTestLimit = time.Minute
+
+func (s *searching) selfTest() error {
+	ctx, cancel := context.WithTimeout(s.t.Context(), selfTestLimit)
+	defer cancel()
+	m := s.worker(ctx, share{Call: s.call, Seed: "1", SelfTest: true}, func(message) {})
+	if m.Failure != "" || !m.Done {
+		return fmt.Errorf("the self-test has failed: %s", cmp.Or(m.Failure, "it does not end"))
+	}
+	return nil
+}
