@@ -106,6 +106,8 @@ type Process struct {
 	Fsyncs string `json:"fsyncs,omitempty"`
 	// KeepLines select the lines that stay in Log when the process prints so much that the agent cuts it.
 	KeepLines []LogRule `json:"keepLines,omitempty"`
+	// MarkRestarts adds a line to Log before each further start.
+	MarkRestarts bool `json:"markRestarts,omitempty"`
 	// Secrets are values that the agent replaces in the output of the process before it writes Log.
 	Secrets []string `json:"secrets,omitempty"`
 }

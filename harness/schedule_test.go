@@ -31,7 +31,7 @@ func TestOnlySkippedFaultsThatWereAskedForAreNoted(t *testing.T) {
 		{"partition pause kill", "freeze", ""},
 		{"pause freeze", "freeze", "freeze: not here"},
 		{"partition pause kill", "partition freeze", "partition: not here"},
-		{"all", "freeze packet", "packet, freeze; checker doctor gives the reasons"},
+		{"all", "freeze packet", "packet, freeze, hold; checker doctor gives the reasons"},
 		{"all", "", ""},
 	} {
 		planned := schedule.Schedule{Random: []schedule.RandomSteps{{From: strings.Fields(c.nemesis)}}}

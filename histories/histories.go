@@ -81,6 +81,19 @@ const (
 	CrashLogged = "crash-logged"
 	// LogRead reports that the harness stops recording [CrashLogged] for a node. Further lines were written after Since.
 	LogRead = "log-read"
+	// Probed reports a demand that the harness has made on the cluster from Since on. Key says which, and Error is empty
+	// if it was met.
+	Probed = "probe"
+)
+
+// The values of Key in a [Probed] event.
+const (
+	WriteHealed    = "write-healed"    // the cluster accepts a write after healing
+	WriteLeading   = "write-leading"   // likewise after Node became the leader
+	WriteStopped   = "write-stopped"   // likewise while Node is stopped
+	MembersChanged = "members-changed" // some node lists the requested members after a change of Node
+	MembersHealed  = "members-healed"  // Node lists them after healing
+	LearnerCatchUp = "learner"         // the learner Node applies what the other nodes have applied
 )
 
 // Event is one line of a history.
@@ -98,7 +111,7 @@ type Event struct {
 	// Cut: the node answered, but the answer exceeded the limit for answers and was not used.
 	Cut bool
 	// the operation: "read", "write", "cas" …; for the nemesis the fault's name; for the observer "status", "state",
-	// "clock", [Exited], [CrashLogged], [LogRead] or [Lost]
+	// "clock", [Exited], [CrashLogged], [LogRead], [Probed] or [Lost]
 	F        string
 	Key      string  // the object; empty if there is only one
 	Value    Value   // argument on Invoke, result on OK; completions of writes repeat the argument
@@ -150,6 +163,9 @@ type Fault struct {
 	Side string `json:"side,omitempty"`
 	// Beyond names the assumption of Raft that the fault breaks: a correct system may fail under it.
 	Beyond string `json:"beyond,omitempty"`
+	// LosesData reports that a damaged file may have cost its node data in spite of checksums. On Landed the damage is so
+	// close to the end of the file that it looks like an interrupted write, and on Healed older files were restored.
+	LosesData bool `json:"losesData,omitempty"`
 	// MayEnd reports that the processes of the nodes may exit under the fault.
 	MayEnd bool `json:"mayEnd,omitempty"`
 	// Drawn is the entry of --nemesis, such as "disk", for which a random schedule chose the step; empty

@@ -3,6 +3,7 @@ package nemesis
 import (
 	"context"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"github.com/capsize-raft/capsize/nemesis/agent"
@@ -14,7 +15,8 @@ import (
 type damageFiles struct{ catalog.DamageFiles }
 
 func (damageFiles) Inject(ctx context.Context, i *Injector, p Planned) (Proof, error) {
-	return onEach(p.Nodes, func(node string) (string, error) {
+	var nearEnd atomic.Bool
+	proof, err := onEach(p.Nodes, func(node string) (string, error) {
 		if p.Params.Is("kind", catalog.SwapFiles) {
 			if _, err := i.damage(ctx, node, p, agent.DamageKeep); err != nil {
 				return "", err
@@ -23,36 +25,43 @@ func (damageFiles) Inject(ctx context.Context, i *Injector, p Planned) (Proof, e
 				return "", context.Cause(ctx)
 			}
 		}
-		return i.restartDamaged(ctx, node, p, p.Params["kind"])
+		damage, err := i.restartDamaged(ctx, node, p, p.Params["kind"])
+		if p.Params.Is("kind", agent.DamageFlip) && damage.Following < i.writeSize {
+			nearEnd.Store(true)
+		}
+		return damage.What, err
 	})
+	proof.losesData = nearEnd.Load()
+	return proof, err
 }
 
 // restartDamaged kills a node's process, damages its files, and restarts it.
-func (i *Injector) restartDamaged(ctx context.Context, node string, p Planned, kind string) (string, error) {
+func (i *Injector) restartDamaged(
+	ctx context.Context, node string, p Planned, kind string,
+) (damage agent.DamageReply, err error) {
 	line, err := i.processes.End(ctx, node, p.ID, "kill")
+	if err == nil {
+		damage, err = i.damage(ctx, node, p, kind)
+	}
+	if err == nil {
+		err = i.processes.Restart(ctx, node, p.ID)
+	}
 	if err != nil {
-		return "", err
+		return agent.DamageReply{}, err
 	}
-	what, err := i.damage(ctx, node, p, kind)
-	if err != nil {
-		return "", err
-	}
-	if err := i.processes.Restart(ctx, node, p.ID); err != nil {
-		return "", err
-	}
-	return fmt.Sprintf("%s; %s; it was started with that", line, what), nil
+	damage.What = fmt.Sprintf("%s; %s; it was started with that", line, damage.What)
+	return damage, nil
 }
 
-func (i *Injector) damage(ctx context.Context, node string, p Planned, kind string) (string, error) {
+func (i *Injector) damage(ctx context.Context, node string, p Planned, kind string) (agent.DamageReply, error) {
 	process := i.specs[node]
 	if process.Data == "" {
-		return "", fmt.Errorf("%s: the data directory of its process is not known", node)
+		return agent.DamageReply{}, fmt.Errorf("%s: the data directory of its process is not known", node)
 	}
-	reply, err := control.Call(ctx, i.controller, node, agent.Damage{
+	return control.Call(ctx, i.controller, node, agent.Damage{
 		Process: process.Name, Dir: process.Data, Kind: kind, Mark: fmt.Sprint(p.ID), Files: p.Params["files"],
 		Seed: lossSeed(p.ID, node), Bytes: p.Params.Size("bytes"),
 	})
-	return reply.What, err
 }
 
 const exitPoll = 20 * time.Millisecond
@@ -73,6 +82,7 @@ func (damageFiles) Sustain(ctx context.Context, i *Injector, p Planned) ([]strin
 // Heal restores the files of a process that does not run, also if another step has ended it. A process that runs has
 // taken over the damaged files, and keeps them.
 func (damageFiles) Heal(ctx context.Context, i *Injector, p Planned) (Proof, error) {
+	var rolledBack atomic.Bool
 	proof, err := onEach(p.Nodes, func(node string) (string, error) {
 		recovery, err := i.processes.AwaitExitOrServing(ctx, node, p.ID)
 		if err != nil || i.processes.DownBy(node) == 0 {
@@ -84,13 +94,18 @@ func (damageFiles) Heal(ctx context.Context, i *Injector, p Planned) (Proof, err
 		if err != nil {
 			return "", err
 		}
-		what, err := i.damage(ctx, node, p, agent.DamageRestore)
-		return node + ": " + what + "; its process " + recovery.String(), err
+		restored, err := i.damage(ctx, node, p, agent.DamageRestore)
+		if restored.RolledBack {
+			rolledBack.Store(true)
+		}
+		return node + ": " + restored.What + "; its process " + recovery.String(), err
 	})
 	if err != nil {
 		return proof, err
 	}
-	return i.restore(ctx, p, proof)
+	proof, err = i.restore(ctx, p, proof)
+	proof.losesData = rolledBack.Load()
+	return proof, err
 }
 
 // amnesia kills processes and restarts them without their data.
@@ -100,5 +115,8 @@ type amnesia struct {
 }
 
 func (amnesia) Inject(ctx context.Context, i *Injector, p Planned) (Proof, error) {
-	return onEach(p.Nodes, func(node string) (string, error) { return i.restartDamaged(ctx, node, p, agent.DamageWipe) })
+	return onEach(p.Nodes, func(node string) (string, error) {
+		damage, err := i.restartDamaged(ctx, node, p, agent.DamageWipe)
+		return damage.What, err
+	})
 }

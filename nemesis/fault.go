@@ -30,6 +30,8 @@ type Sustained interface {
 type Proof struct {
 	Took  time.Duration // from the first command to the effect on the last node
 	Lines []string
+
+	losesData bool // see [histories.Fault]
 }
 
 // errNoEffect: a fault was active, and made no difference to the process under test.
@@ -50,6 +52,7 @@ func init() {
 		remove{}, addMember{}, demote{}, promote{}, replace{}, transfer{}, churn{},
 		maintain{},
 		upgrade{}, failpoint{},
+		hold{},
 	} {
 		schedule.Extend(fault)
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/nemesis/control"
+	"github.com/capsize-raft/capsize/nemesis/internal/catalog"
 )
 
 // healLimit returns how long a fault may take to be healed. Each restart has the whole limit for a node to serve.
@@ -119,7 +120,7 @@ func healOrder(p Planned) int {
 
 func (n *Nemesis) verifyHealed(ctx context.Context) error {
 	var problems []error
-	shaped := n.config.Schedule.Uses("packet")
+	shaped := n.config.Schedule.Uses("packet") || n.config.Schedule.Uses(catalog.HoldName)
 	if shaped || n.config.Schedule.Uses("partition") {
 		if err := n.injector.network.ProveWhole(ctx, shaped); err != nil {
 			problems = append(problems, fmt.Errorf("the network may not be healed: %w", err))

@@ -22,14 +22,15 @@ import (
 // Injector applies faults. Several steps may act on the same node or link; the injector knows all that are active, so
 // that healing one does not undo another.
 type Injector struct {
-	controller *control.Controller
-	specs      map[string]clusters.Process // the system's process of each node
-	processes  *processes.Processes
-	network    *network.Network
-	members    *membership.Members
-	releases   Releases // nil: only one is installed
-	moves      moves
-	failpoints func(node string) string // their address; nil: the system has none
+	controller  *control.Controller
+	specs       map[string]clusters.Process // the system's process of each node
+	processes   *processes.Processes
+	network     *network.Network
+	members     *membership.Members
+	releases    Releases // nil: only one is installed
+	moves       moves
+	heldClients heldClients
+	failpoints  func(node string) string // their address; nil: the system has none
 
 	// What the steps ask of the agents' tools, by node. A process is locked before its layers.
 	clocks     map[string]*layers[agent.ClockLayer, agent.ClockReply]
@@ -41,6 +42,7 @@ type Injector struct {
 	clock      func(ctx context.Context, node string) (time.Time, error)
 	maintain   func(ctx context.Context, node string) error // nil: the system has no such interface
 	readyLimit time.Duration
+	writeSize  int64
 }
 
 // Effects is the injector.
@@ -52,7 +54,7 @@ func newInjector(c Config, active func() []Planned) *Injector {
 	i := &Injector{
 		controller: c.Controller, specs: c.Processes, network: network.New(c.Controller, c.Nodes),
 		active: active, clock: c.Clock, maintain: c.Maintain, readyLimit: c.ReadyLimit, releases: c.Releases,
-		failpoints: c.Failpoints,
+		failpoints: c.Failpoints, writeSize: c.WriteSize,
 	}
 	i.processes = processes.New(processes.Config{
 		Controller: c.Controller, Nodes: c.Nodes, Processes: c.Processes, Ready: c.Ready, ReadyLimit: c.ReadyLimit,

@@ -41,6 +41,12 @@ type Config struct {
 	Processes map[string]clusters.Process // the system's process of each node
 	// Leader returns the present leader, and whether one is known.
 	Leader func(ctx context.Context) (node string, known bool)
+	// InTurn reports whether nothing reveals the leader. The steps that need one then take each node for it in turn.
+	// Nil: they wait for Leader.
+	InTurn func() bool
+	// WriteSize is the largest number of bytes that a node appends between two fsyncs. Damage within them at the end of a
+	// file looks like an interrupted write.
+	WriteSize int64
 	// Clock asks the system for the time on a node; nil if it does not report it.
 	Clock func(ctx context.Context, node string) (time.Time, error)
 	// Ready returns when the node serves again, or with an error when ctx ends before.
@@ -78,6 +84,7 @@ type Nemesis struct {
 	injector *Injector
 
 	resolving sync.Mutex // held while a step's target is resolved
+	turn      int        // the position of the next node to take for the leader; guarded by resolving
 
 	mu     sync.Mutex
 	active map[int]activeStep // by step; also those that could not be healed
@@ -223,7 +230,7 @@ func (n *Nemesis) runStep(ctx context.Context, id int, step Step) {
 	case errors.Is(cause, errOutage):
 		lines = append(lines, fmt.Sprintf("healed early: no majority could work for %s", n.outage.limit))
 	case errors.Is(cause, errUntil):
-		lines = append(lines, fmt.Sprintf("healed at the event: %s", step.Until))
+		lines = append(lines, cause.Error())
 	}
 	_ = n.heal(context.WithoutCancel(ctx), planned, lines) // the log has the error, and HealAll tries again
 }
@@ -303,9 +310,15 @@ func (n *Nemesis) resolve(ctx context.Context, id int, origin string, end contex
 func (n *Nemesis) resolveNow(id int, leader, origin string, end context.CancelCauseFunc) (Planned, error) {
 	n.resolving.Lock()
 	defer n.resolving.Unlock()
-	planned, err := n.config.Schedule.Plan(id, View{
-		Nodes: n.config.Nodes, Leader: leader, Origin: origin, Active: n.activeSteps(),
-	})
+	view := View{Nodes: n.config.Nodes, Leader: leader, Origin: origin, Active: n.activeSteps()}
+	planned, err := n.config.Schedule.Plan(id, view)
+	if leader == "" && n.config.InTurn != nil && n.config.InTurn() {
+		for tries := len(view.Nodes); tries > 0 && errors.Is(err, schedule.ErrNoLeader); tries-- { // some may be down
+			view.Leader, n.turn = view.Nodes[n.turn%len(view.Nodes)], n.turn+1
+			planned, err = n.config.Schedule.Plan(id, view)
+			planned.Leader = "" // the history must not claim a guess
+		}
+	}
 	if err == nil {
 		n.activate(planned, end)
 	}
@@ -350,7 +363,7 @@ func (n *Nemesis) deactivate(planned Planned) {
 
 func (n *Nemesis) record(planned Planned, phase histories.Phase, proof Proof, err error) {
 	event := n.config.Schedule.Event(planned, phase, n.config.Nodes)
-	event.Fault.Took, event.Fault.Proof = proof.Took, proof.Lines
+	event.Fault.Took, event.Fault.Proof, event.Fault.LosesData = proof.Took, proof.Lines, proof.losesData
 	if err != nil {
 		event.Error = err.Error()
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/capsize-raft/capsize/nemesis/agent"
 	"github.com/capsize-raft/capsize/nemesis/control"
+	"github.com/capsize-raft/capsize/nemesis/internal/catalog"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
@@ -68,11 +69,14 @@ func (n *Nemesis) awaitEvent(ctx context.Context, step Step) (origin string, err
 var errNoEvent = errors.New("the event did not happen")
 
 // errUntil: the event happened at which a step ends.
-var errUntil = errors.New("the event happened that ends the step")
+var errUntil = errors.New("healed at the event")
 
 // endAtEvent ends a step at the event of its schedule, if it has one. The caller calls stop when the step has ended,
 // once or more.
 func (n *Nemesis) endAtEvent(ctx context.Context, step Step, end context.CancelCauseFunc) (stop func()) {
+	if step.Until == nil && step.Fault == catalog.HoldName {
+		step.Until = &schedule.Trigger{State: schedule.Elected}
+	}
 	if step.Until == nil {
 		return func() {}
 	}
@@ -83,7 +87,7 @@ func (n *Nemesis) endAtEvent(ctx context.Context, step Step, end context.CancelC
 		select {
 		case <-seen:
 			if !n.isKept() {
-				end(errUntil)
+				end(fmt.Errorf("%w: %s", errUntil, step.Until))
 			}
 		case <-ctx.Done():
 		}

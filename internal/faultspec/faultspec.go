@@ -23,6 +23,7 @@ const (
 	PacketReorder   = "packet.reorder"
 	PacketCorrupt   = "packet.corrupt"
 	PacketReset     = "packet.reset"
+	PacketGarble    = "packet.garble"
 	PacketRate      = "packet.rate"
 	Clocks          = "clock"
 	HostClock       = "clock.host"

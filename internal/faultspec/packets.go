@@ -30,6 +30,8 @@ type Shape struct {
 	Rate    int64   `json:"rate,omitempty"` // bytes per second, IP headers included; 0 is no limit
 	// Reset is the fraction that resets its connection. Only link proxies do that.
 	Reset float64 `json:"reset,omitempty"`
+	// Garble is the fraction in which a flipped bit reaches the program. Only link proxies do that.
+	Garble float64 `json:"garble,omitempty"`
 }
 
 // Validate returns what is impossible about the shape.
@@ -43,7 +45,10 @@ func (s Shape) Validate() error {
 	for _, fraction := range []struct {
 		name  string
 		value float64
-	}{{"loss", s.Loss}, {"duplicate", s.Duplicate}, {"reorder", s.Reorder}, {"corrupt", s.Corrupt}, {"reset", s.Reset}} {
+	}{
+		{"loss", s.Loss}, {"duplicate", s.Duplicate}, {"reorder", s.Reorder}, {"corrupt", s.Corrupt}, {"reset", s.Reset},
+		{"garble", s.Garble},
+	} {
 		if math.IsNaN(fraction.value) || fraction.value < 0 || fraction.value > 1 {
 			return fmt.Errorf("%s %v, want a fraction from 0 to 1", fraction.name, fraction.value)
 		}
@@ -64,7 +69,7 @@ func (s Shape) And(t Shape) Shape {
 		Delay: min(s.Delay+t.Delay, MaxDelay), Jitter: s.Jitter + t.Jitter,
 		Loss: either(s.Loss, t.Loss), Duplicate: either(s.Duplicate, t.Duplicate),
 		Reorder: either(s.Reorder, t.Reorder), Corrupt: either(s.Corrupt, t.Corrupt),
-		Rate: max(s.Rate, t.Rate), Reset: either(s.Reset, t.Reset),
+		Rate: max(s.Rate, t.Rate), Reset: either(s.Reset, t.Reset), Garble: either(s.Garble, t.Garble),
 	}
 	both.Jitter = min(both.Jitter, both.Delay)
 	if s.Rate > 0 && t.Rate > 0 {

@@ -39,6 +39,10 @@ type Damage struct {
 // DamageReply answers Damage.
 type DamageReply struct {
 	What string `json:"what"` // what was read back, for people: "bit 3 of byte 512 of 000001.wal is 1 now"
+	// Following, for a flip, is the number of bytes that the file has after the damaged one, without zeros at its end.
+	Following int64 `json:"following,omitempty"`
+	// RolledBack, for a restore, is true if it has undone more than a change of one byte.
+	RolledBack bool `json:"rolledBack,omitempty"`
 }
 
 func (d *Damage) validate() error {
@@ -70,25 +74,26 @@ type dataFiles struct {
 }
 
 // damage handles a request. It syncs what it writes, so that the process reads it.
-func damage(root string, d Damage) (what string, err error) {
+func damage(root string, d Damage) (reply DamageReply, err error) {
 	name, err := filepath.Rel(root, d.Dir)
 	if err != nil || !filepath.IsLocal(name) || name == "." {
-		return "", fmt.Errorf("damage %s: it is not in %s, the directory of this run", d.Dir, root)
+		return reply, fmt.Errorf("damage %s: it is not in %s, the directory of this run", d.Dir, root)
 	}
 	run, err := os.OpenRoot(root)
 	if err != nil {
-		return "", fmt.Errorf("damage %s: %w", d.Dir, err)
+		return reply, fmt.Errorf("damage %s: %w", d.Dir, err)
 	}
 	defer func() { _ = run.Close() }() // what was written through it is synced
 	f := dataFiles{run, filepath.ToSlash(name), d.Files}
-	if err := f.apply(d, &what); err != nil {
-		return "", fmt.Errorf("%s files of %s in %s: %w", d.Kind, d.Process, d.Dir, err)
+	if err := f.apply(d, &reply); err != nil {
+		return DamageReply{}, fmt.Errorf("%s files of %s in %s: %w", d.Kind, d.Process, d.Dir, err)
 	}
-	return what, nil
+	return reply, nil
 }
 
-// apply changes the files as d asks, and describes the change in what.
-func (f dataFiles) apply(d Damage, what *string) error {
+// apply changes the files as d asks, and describes the change in reply.
+func (f dataFiles) apply(d Damage, reply *DamageReply) error {
+	what := &reply.What
 	kept, original := f.dir+".kept-"+d.Mark, f.dir+".original-"+d.Mark
 	switch d.Kind {
 	case DamageKeep:
@@ -98,6 +103,7 @@ func (f dataFiles) apply(d Damage, what *string) error {
 			*what = "nothing was changed"
 			return nil
 		}
+		reply.RolledBack = !f.differsByOneByte(original)
 		return f.replace(what, original, f.dir)
 	}
 	var saved string
@@ -109,12 +115,35 @@ func (f dataFiles) apply(d Damage, what *string) error {
 	case DamageWipe:
 		return f.wipe(saved, what)
 	case DamageFlip:
-		return f.flip(random, what)
+		return f.flip(random, reply)
 	case DamageTruncate:
 		return f.truncate(random, d.Bytes, what)
 	default:
 		return f.replace(what, kept, f.dir)
 	}
+}
+
+// differsByOneByte reports whether the matching files are those of another directory, except for at most one byte.
+func (f dataFiles) differsByOneByte(other string) bool {
+	names, err := f.list(f.dir)
+	others, otherErr := f.list(other)
+	if err != nil || otherErr != nil || !slices.Equal(names, others) {
+		return false
+	}
+	different := 0
+	for _, name := range names {
+		is, err := f.root.ReadFile(path.Join(f.dir, name))
+		was, otherErr := f.root.ReadFile(path.Join(other, name))
+		if err != nil || otherErr != nil || len(is) != len(was) {
+			return false
+		}
+		for i := range is {
+			if is[i] != was[i] {
+				different++
+			}
+		}
+	}
+	return different <= 1
 }
 
 // save copies the matching files to a directory, which has nothing else then. After an error the directory is
@@ -267,7 +296,7 @@ func (f dataFiles) written(name string) (end int64, err error) {
 	}
 }
 
-func (f dataFiles) flip(random *rand.Rand, what *string) error {
+func (f dataFiles) flip(random *rand.Rand, reply *DamageReply) error {
 	name, written, err := f.choose(random)
 	if err != nil {
 		return err
@@ -285,7 +314,8 @@ func (f dataFiles) flip(random *rand.Rand, what *string) error {
 		if _, err := file.ReadAt(one, at); err != nil || one[0] != flipped {
 			return errors.Join(err, fmt.Errorf("byte %d of %s is %#x after writing %#x", at, name, one[0], flipped))
 		}
-		*what = fmt.Sprintf("bit %d of byte %d of %s is %d now", bit, at, name, one[0]>>bit&1)
+		reply.Following = written - at - 1
+		reply.What = fmt.Sprintf("bit %d of byte %d of %s is %d now", bit, at, name, one[0]>>bit&1)
 		return nil
 	})
 }

@@ -47,7 +47,8 @@ func TestDamageDoesWhatItSaysAndIsUndone(t *testing.T) {
 	do := func(d Damage) string {
 		t.Helper()
 		d.Process, d.Dir, d.Mark = "db", data, "7"
-		what, err := damage(root, d)
+		reply, err := damage(root, d)
+		what := reply.What
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -91,7 +92,8 @@ func TestDamageGivesBackOnlyWhatItTook(t *testing.T) {
 	root, data := dataIn(t)
 	for _, d := range []Damage{{Kind: DamageFlip, Mark: "1"}, {Kind: DamageRestore, Mark: "2"}} {
 		d.Process, d.Dir = "db", data
-		what, err := damage(root, d)
+		reply, err := damage(root, d)
+		what := reply.What
 		if err != nil || d.Mark == "2" && what != "nothing was changed" {
 			t.Errorf("%+v: %s, %v", d, what, err)
 		}
@@ -125,7 +127,8 @@ func TestDamageReachesNothingOutsideTheRunAndFindsNothingToDamageInNothing(t *te
 			write(t, filepath.Join(data, "zeros"), make([]byte, 100))
 		}
 		c.d.Process, c.d.Mark = "db", "1"
-		if what, err := damage(root, c.d); err == nil || !strings.Contains(err.Error(), c.want) {
+		if reply, err := damage(root, c.d); err == nil || !strings.Contains(err.Error(), c.want) {
+			what := reply.What
 			t.Errorf("%s: %q, %v; want %q", name, what, err, c.want)
 		}
 	}
@@ -163,5 +166,22 @@ func TestFilesAreKeptWhileTheirProcessReplacesThem(t *testing.T) {
 	}
 	if kept := read(t, filepath.Join(root, "db", "data.kept-7", "vote")); string(kept) != "n1" {
 		t.Errorf("kept %q", kept)
+	}
+}
+
+func TestARestoreReportsThatItUndoesLaterWrites(t *testing.T) {
+	for _, writes := range []bool{false, true} {
+		root, data := dataIn(t)
+		if _, err := damage(root, Damage{Dir: data, Mark: "7", Kind: DamageFlip}); err != nil {
+			t.Fatal(err)
+		}
+		if writes {
+			if err := os.WriteFile(filepath.Join(data, "vote"), []byte("a later vote"), 0o600); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if reply, err := damage(root, Damage{Dir: data, Mark: "7", Kind: DamageRestore}); err != nil || reply.RolledBack != writes {
+			t.Errorf("with writes %t: %+v, %v", writes, reply, err)
+		}
 	}
 }

@@ -193,7 +193,7 @@ func (k KillAt) handle(a *agent, _ uint64) (KillAtReply, error) {
 
 func (d Damage) handle(a *agent, _ uint64) (reply DamageReply, err error) {
 	do := func() (err error) {
-		reply.What, err = damage(a.hello.Dir, d)
+		reply, err = damage(a.hello.Dir, d)
 		return err
 	}
 	if d.Kind == DamageKeep {

@@ -10,6 +10,7 @@ import (
 	"sync"
 
 	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/internal/faultspec"
 	"github.com/capsize-raft/capsize/internal/files"
 	"github.com/capsize-raft/capsize/nemesis/agent/internal/tree"
 	"github.com/capsize-raft/capsize/nemesis/agent/links"
@@ -92,12 +93,14 @@ var onStreams = map[string]Ability{
 	PacketReorder: {
 		Why: "links transport streams, which keep their order: use jitter, or a cluster of containers or hosts",
 	},
+	faultspec.PacketGarble: {How: "link proxies"},
 }
 
 func (p *packetTool) survey(context.Context) []Ability {
 	var abilities []Ability
 	for _, name := range []string{
 		PacketDelay, PacketLoss, PacketDuplicate, PacketReorder, PacketCorrupt, PacketRate, PacketReset,
+		faultspec.PacketGarble,
 	} {
 		ability := Ability{}
 		switch {
@@ -105,6 +108,8 @@ func (p *packetTool) survey(context.Context) []Ability {
 			ability = onStreams[name]
 		case name == PacketReset:
 			ability.Why = "only link proxies reset connections: use a local cluster"
+		case name == faultspec.PacketGarble:
+			ability.Why = "only link proxies change the data of a stream: use a local cluster"
 		case p.shaper != nil && name == PacketDuplicate && p.shaper.CheckDuplicates() != nil:
 			ability.Why = p.shaper.CheckDuplicates().Error()
 		case p.shaper != nil:

@@ -21,8 +21,8 @@ func TestAnAgentShapesWhatItsPeersSendAndHealsIt(t *testing.T) {
 				h.Node, h.Peers = "n1", map[string]Peer{"n1": {Address: a.self}, "n2": {Address: a.peer}}
 			})
 			for _, ability := range must(s, Survey{}).Abilities {
-				// Only link proxies reset connections.
-				if strings.HasPrefix(ability.Name, "packet.") && (ability.How == "") != (ability.Name == PacketReset) {
+				// Only link proxies reset connections and change streams.
+				if strings.HasPrefix(ability.Name, "packet.") && (ability.How == "") != (ability.Name == PacketReset || ability.Name == "packet.garble") {
 					t.Fatalf("%+v", ability)
 				}
 			}

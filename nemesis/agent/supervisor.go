@@ -19,6 +19,7 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/files"
+	"github.com/capsize-raft/capsize/internal/loglines"
 	"github.com/capsize-raft/capsize/internal/wait"
 	"github.com/capsize-raft/capsize/nemesis/agent/internal/logfile"
 	"github.com/capsize-raft/capsize/nemesis/agent/internal/tree"
@@ -161,6 +162,10 @@ func startProgram(spec clusters.Process, leash bool) (program *tree.Program, log
 	defer func() { _ = out.Close() }() // the keeper has its own copy
 	if logFrom, err = out.Seek(0, io.SeekEnd); err != nil {
 		return nil, 0, err
+	}
+	if spec.MarkRestarts && logFrom > 0 {
+		written, _ := out.WriteString(loglines.Restart + "\n") // a full disk must not keep the process from starting
+		logFrom += int64(written)
 	}
 	program, err = tree.Start(tree.Spec{
 		Argv: spec.Argv, Env: spec.Env, Dir: spec.Dir, HookClock: spec.Clock, Leash: leash, Keep: spec.KeepLines,

@@ -154,7 +154,8 @@ func (n *Network) allPairs() []agent.Pair {
 
 // verify probes all pairs, and returns the evidence.
 func (n *Network) verify(ctx context.Context) ([]string, error) {
-	cut, pairs := n.cutPairs(), n.allPairs()
+	cut, shapes := n.cutPairs(), n.shapePairs()
+	pairs := slices.DeleteFunc(n.allPairs(), func(pair agent.Pair) bool { return holds(shapes[pair]) })
 	found, err := n.controller.Probe(ctx, pairs, func(pair agent.Pair) bool { return !cut[pair] }, n.slack())
 	if err != nil {
 		return nil, err

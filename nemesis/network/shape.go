@@ -36,11 +36,16 @@ func (n *Network) shapePairs() map[agent.Pair]packets.Shape {
 	all := make(map[agent.Pair]packets.Shape)
 	for _, step := range slices.Sorted(maps.Keys(n.shapes)) {
 		for _, pair := range n.shapes[step].Pairs {
-			all[pair] = all[pair].And(n.shapes[step].Shape)
+			if all[pair] = all[pair].And(n.shapes[step].Shape); holds(all[pair]) {
+				all[pair] = packets.Shape{Delay: packets.MaxDelay} // a change of the shape would release the packets
+			}
 		}
 	}
 	return all
 }
+
+// holds reports whether a shape keeps packets until it ends. No probe arrives then.
+func holds(shape packets.Shape) bool { return shape.Delay == packets.MaxDelay }
 
 // applyShapes sends the shapes of all steps to the agents, and returns what they have counted.
 func (n *Network) applyShapes(ctx context.Context) (map[agent.Pair]packets.Count, error) {
@@ -91,10 +96,12 @@ func (d *Degradation) mustHit(packets uint64) bool {
 }
 
 // verifyShape sends probes until each pair has counted a hit, or enough packets that chance does not explain why none
-// was hit. Pairs that a partition cuts are left out.
+// was hit. Pairs that a partition cuts or another step holds are left out.
 func (n *Network) verifyShape(ctx context.Context, d Degradation, before map[agent.Pair]packets.Count) (string, error) {
-	cut := n.cutPairs()
-	pairs := slices.DeleteFunc(slices.Clone(d.Pairs), func(pair agent.Pair) bool { return cut[pair] })
+	cut, shapes := n.cutPairs(), n.shapePairs()
+	pairs := slices.DeleteFunc(slices.Clone(d.Pairs), func(pair agent.Pair) bool {
+		return cut[pair] || holds(shapes[pair]) && !holds(d.Shape)
+	})
 	for end := time.Now().Add(shapeLimit); ; {
 		if _, err := n.controller.Probe(ctx, pairs, func(agent.Pair) bool { return false }, 0); err != nil {
 			return "", err
@@ -227,8 +234,11 @@ func (s shaping) sideEffects(counts map[agent.Pair]packets.Count) (lines []strin
 func (n *Network) slack() time.Duration {
 	var slack time.Duration
 	for _, shape := range n.shapePairs() {
+		if holds(shape) {
+			continue
+		}
 		own := 2 * (shape.Delay + shape.Jitter)
-		if lost := 1 - (1-shape.Loss)*(1-shape.Corrupt)*(1-shape.Reset); lost > 0 {
+		if lost := 1 - (1-shape.Loss)*(1-shape.Corrupt)*(1-shape.Reset)*(1-shape.Garble); lost > 0 {
 			// With this number all probes are lost only once in 10^9 times.
 			rounds := math.Log(1e-9) / (agent.ProbeCopies * math.Log(lost))
 			own += time.Duration(math.Ceil(rounds)) * control.LossyRound

@@ -18,6 +18,8 @@ type Beyond struct {
 	// Corrupts: the node may read what was never written, so anything may follow. Otherwise the node has only lost
 	// votes or entries, as if it had never received them.
 	Corrupts bool
+	// Detectable: the fault only changes bits, which checksums detect.
+	Detectable bool
 }
 
 // Breach is a time from which on a correct system may violate what it promises, since a fault broke an assumption of
@@ -28,6 +30,8 @@ type Breach struct {
 	Faults   string        // as a schedule names them: "amnesia", "disk fsyncgate and power-failure"
 	Why      string        // as in [Beyond]
 	Corrupts bool          // likewise
+	// Detectable: checksums detect the damage, and can tell it from an interrupted write, which a node would discard.
+	Detectable bool
 }
 
 // Breaches returns the breaches of a run, ordered by time: for each node the first by the same faults. It follows the
@@ -36,7 +40,9 @@ type Breach struct {
 func Breaches(events []histories.Event) []Breach {
 	var breaches []Breach
 	add := func(b Breach) {
-		same := func(known Breach) bool { return known.Node == b.Node && known.Faults == b.Faults }
+		same := func(known Breach) bool {
+			return known.Node == b.Node && known.Faults == b.Faults && known.Detectable == b.Detectable
+		}
 		if !slices.ContainsFunc(breaches, same) {
 			breaches = append(breaches, b)
 		}
@@ -47,7 +53,7 @@ func Breaches(events []histories.Event) []Breach {
 			continue
 		}
 		for _, node := range s.nodes {
-			add(Breach{node, s.at, s.String(), s.beyond.Why, s.beyond.Corrupts})
+			add(Breach{node, s.at, s.String(), s.beyond.Why, s.beyond.Corrupts, s.isDetectable(node, steps)})
 		}
 	}
 	for _, loss := range steps {
@@ -59,7 +65,7 @@ func Breaches(events []histories.Event) []Breach {
 				if slices.Contains(loss.nodes, node) {
 					add(Breach{
 						node, max(first.at, loss.at), fmt.Sprintf("%s and %s", first, loss), first.beyondOnLoss.Why,
-						first.beyondOnLoss.Corrupts,
+						first.beyondOnLoss.Corrupts, false,
 					})
 				}
 			}
@@ -71,14 +77,29 @@ func Breaches(events []histories.Event) []Breach {
 
 // recordedStep is a step that began, as the history has it.
 type recordedStep struct {
+	id     int
 	name   string
 	params Params // all of them
 	nodes  []string
 	at     time.Duration // when it began
 	done   time.Duration // when it had taken effect, or had failed
+	healed time.Duration
+	landed bool // without [histories.Fault].LosesData
+	effect histories.FaultEffect
+	mayEnd bool
 	// As in [About]:
 	beyond, beyondOnLoss Beyond
 	losesUnsynced        bool
+}
+
+// isDetectable reports whether checksums on a node can tell the damage from an interrupted write. They cannot if the
+// node reads the end of its log through a failing disk, as it does at a start.
+func (s recordedStep) isDetectable(node string, all []recordedStep) bool {
+	restarts := func(other recordedStep) bool {
+		return other.id != s.id && other.at <= s.healed && s.at <= other.healed && slices.Contains(other.nodes, node) &&
+			(other.mayEnd || other.effect.Rejoins || other.effect.Process == histories.ProcessEnded)
+	}
+	return s.beyond.Detectable && s.landed && (!s.effect.SlowsStorage || !slices.ContainsFunc(all, restarts))
 }
 
 // recordedSteps returns the steps in the order in which they began.
@@ -96,21 +117,26 @@ func recordedSteps(events []histories.Event) []recordedStep {
 			known[e.Fault.ID] = len(steps)
 			steps = append(steps, newRecordedStep(e))
 		case again && steps[at].done == math.MaxInt64:
-			steps[at].done = e.Time
+			steps[at].done, steps[at].landed = e.Time, e.Fault.Phase == histories.Landed && !e.Fault.LosesData
+		case again && e.Fault.Phase == histories.Healed:
+			steps[at].healed, steps[at].landed = e.Time, steps[at].landed && !e.Fault.LosesData
 		}
 	}
 	return steps
 }
 
 func newRecordedStep(e *histories.Event) recordedStep {
-	s := recordedStep{name: e.Fault.Name, params: e.Fault.Params, nodes: e.Fault.Nodes, at: e.Time, done: math.MaxInt64}
+	s := recordedStep{
+		id: e.Fault.ID, name: e.Fault.Name, params: e.Fault.Params, nodes: e.Fault.Nodes, at: e.Time, done: math.MaxInt64,
+		healed: math.MaxInt64, mayEnd: e.Fault.MayEnd,
+	}
 	fault, known := Named(s.name)
 	if !known {
-		s.beyond = Beyond{e.Fault.Beyond, true} // of another version: only the history describes it
+		s.beyond = Beyond{Why: e.Fault.Beyond, Corrupts: true} // of another version: only the history describes it
 		return s
 	}
 	about := fault.About()
-	s.params = about.WithDefaults(s.params)
+	s.params, s.effect = about.WithDefaults(s.params), about.Effect
 	s.beyond, s.beyondOnLoss, s.losesUnsynced = optional(about.Beyond, s.params), optional(about.BeyondOnLoss, s.params),
 		optional(about.LosesUnsynced, s.params)
 	return s

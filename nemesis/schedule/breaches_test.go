@@ -110,3 +110,27 @@ func TestDrawnFaultsAndThoseOfKnownBugsExcuseNothing(t *testing.T) {
 		t.Errorf("%+v", breaches)
 	}
 }
+
+func TestWhichDamageChecksumsCanTellFromALoss(t *testing.T) {
+	flip, read := happened{1, 2, "file flip", nil, "n1"}, happened{1, 2, "disk flip", nil, "n1"}
+	nearEnd := eventsOf(flip)
+	nearEnd[1].Fault.LosesData = true
+	restored := histories.Event{Time: time.Minute, Fault: &histories.Fault{ID: 1, Phase: histories.Healed, LosesData: true}}
+	for name, c := range map[string]struct {
+		events []histories.Event
+		want   bool
+	}{
+		"a flipped bit":              {eventsOf(flip), true},
+		"in a stream":                {eventsOf(happened{1, 2, "packet garble", nil, "n1"}), true},
+		"in a read":                  {eventsOf(read, happened{3, 4, "kill", nil, "n2"}), true},
+		"in a read during a restart": {eventsOf(read, happened{3, 4, "kill", nil, "n1"}), false},
+		"near the end of the file":   {nearEnd, false},
+		"with older files restored":  {append(eventsOf(flip), restored), false},
+		"not yet verified":           {eventsOf(flip)[:1], false},
+		"a truncated file":           {eventsOf(happened{1, 2, "file truncate", nil, "n1"}), false},
+	} {
+		if got := Breaches(c.events); len(got) != 1 || got[0].Detectable != c.want {
+			t.Errorf("%s: %+v", name, got)
+		}
+	}
+}

@@ -31,6 +31,7 @@ var mechanisms = map[string][3]mechanism{
 	faultspec.PacketDuplicate: onPackets("duplicate and reorder: not for streams"),
 	faultspec.PacketReorder:   onPackets("duplicate and reorder: not for streams"),
 	faultspec.PacketReset:     {{"link proxies", ""}, {"no reset", ""}, {"no reset", ""}},
+	faultspec.PacketGarble:    {{"link proxies", ""}, {"no garble", ""}, {"no garble", ""}},
 	faultspec.DataFiles:       everywhere("files of the run", ""),
 	faultspec.Disks: {
 		{"FUSE", "root, /dev/fuse"},

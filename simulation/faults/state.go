@@ -96,7 +96,7 @@ func (c Cluster) Supports(fault string, params schedule.Params) bool {
 	case "partition", "pause", "kill", "term", "power-failure", "crash-loop", "rolling-restart":
 		return true
 	case "packet":
-		return c.Shape != nil && !params.Is("kind", "reset")
+		return c.Shape != nil && !params.Is("kind", "reset") && !params.Is("kind", "garble")
 	case "clock":
 		rated := params.Is("kind", "rate") || params.Is("kind", "freeze")
 		if params.Is("clock", "realtime") {

@@ -117,15 +117,26 @@ func (l *lane) admit(now time.Time, size int) (wait, full time.Duration) {
 }
 
 // resets decides at random whether a packet resets its connection, and counts that.
-func (l *lane) resets() bool {
-	if l.shape.Reset == 0 {
+func (l *lane) resets() bool { return l.hits(l.shape.Reset, &l.count.Reset) }
+
+// garble flips a random bit in a share of the packets.
+func (l *lane) garble(data []byte) {
+	if l.hits(l.shape.Garble, &l.count.Corrupted) {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		data[l.random.IntN(len(data))] ^= 1 << l.random.IntN(8)
+	}
+}
+
+func (l *lane) hits(share float64, count *uint64) bool {
+	if share == 0 {
 		return false
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	hit := l.random.Float64() < l.shape.Reset
+	hit := l.random.Float64() < share
 	if hit {
-		l.count.Reset++
+		*count++
 	}
 	return hit
 }
@@ -226,7 +237,9 @@ func (p *pump) forward(data []byte) bool {
 			}
 			one.at, one.last = now.Add(wait), shaping.resets()
 		}
-		one.data = append([]byte(nil), part...)
+		if one.data = append([]byte(nil), part...); shaping != nil {
+			shaping.garble(one.data)
+		}
 		if !p.line.push(one, p) {
 			return false
 		}
@@ -331,7 +344,8 @@ func (l *link) deliver(direction int, size int, late *atomic.Int64, hand func())
 		return
 	}
 	wait, lost := shaping.judge(time.Now(), size)
-	if lost || shaping.resets() { // a datagram has no connection
+	// A datagram has no connection, and is a probe of the agents, which must not be misread.
+	if lost || shaping.resets() || shaping.hits(shaping.shape.Garble, &shaping.count.Corrupted) {
 		return
 	}
 	if wait <= 0 {

@@ -283,3 +283,17 @@ func TestAResetCutsTheDataInTheMiddle(t *testing.T) {
 	write(t, client, "whole")
 	expect(t, target, "whole")
 }
+
+func TestAGarbledBitReachesTheReader(t *testing.T) {
+	f := newFixture(t)
+	client, target := f.pair(t)
+	f.shape(out, packets.Shape{Garble: 1})
+	write(t, client, "\x00")
+	got := make([]byte, 1)
+	if _, err := target.Read(got); err != nil || got[0] == 0 || got[0]&(got[0]-1) != 0 {
+		t.Errorf("read %08b, %v, want one bit", got, err)
+	}
+	f.heal()
+	write(t, client, "whole")
+	expect(t, target, "whole")
+}

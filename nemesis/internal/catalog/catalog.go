@@ -41,6 +41,7 @@ func init() {
 		Remove{}, AddMember{}, Demote{}, Promote{}, Replace{}, Transfer{}, Churn{},
 		Maintain{},
 		Upgrade{}, Failpoint{},
+		Hold{},
 	} {
 		schedule.Register(fault)
 	}

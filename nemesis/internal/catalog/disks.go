@@ -96,7 +96,7 @@ func (FailDisk) About() About {
 			if p.Is("kind", flippedBit) {
 				return schedule.Beyond{
 					Why:      "a read returns what was written, or an error (Raft paper, section 2: failures are not Byzantine)",
-					Corrupts: true,
+					Corrupts: true, Detectable: true,
 				}
 			}
 			return schedule.Beyond{}
@@ -297,7 +297,7 @@ func (DamageFiles) About() About {
 			// An older state is consistent. Of a damaged file, anything may be read.
 			return schedule.Beyond{
 				Why:      "what was made durable stays durable (Raft paper, figure 2: persistent state)",
-				Corrupts: !p.Is("kind", SwapFiles),
+				Corrupts: !p.Is("kind", SwapFiles), Detectable: p.Is("kind", faultspec.DamageFlip),
 			}
 		},
 	}

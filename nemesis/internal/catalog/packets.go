@@ -22,6 +22,7 @@ const (
 	corruptPackets   = "corrupt"
 	limitRate        = "rate"
 	resetStreams     = "reset"
+	garbleStreams    = "garble"
 )
 
 // packetKind is a kind of the fault: the ability that it needs, and how its hits are counted.
@@ -64,6 +65,10 @@ var PacketKinds = []packetKind{
 		resetStreams, "a share of the packets resets its connection in the middle of the data, and everything in flight " +
 			"is lost", faultspec.PacketReset, func(c faultspec.Count) uint64 { return c.Reset }, false,
 	},
+	{
+		garbleStreams, "a share of the packets has a wrong bit that TCP's checksum misses, so the program reads it",
+		faultspec.PacketGarble, func(c faultspec.Count) uint64 { return c.Corrupted }, false,
+	},
 }
 
 func (BadNetwork) About() About {
@@ -87,7 +92,7 @@ func (BadNetwork) About() About {
 			},
 			{
 				Name: "share", Kind: Number, Default: "0.2", Least: "0.001", Most: "0.9",
-				Meaning: "for loss, duplicate, reorder, corrupt and reset: the share of the packets, at random",
+				Meaning: "for loss, duplicate, reorder, corrupt, reset and garble: the share of the packets, at random",
 			},
 			{
 				Name: "rate", Kind: Size, Default: "64KiB", Least: "4KiB", Most: "1024GiB",
@@ -110,6 +115,15 @@ func (BadNetwork) About() About {
 			return One
 		},
 		Needs: func(params Params) []string { return []string{PacketKindOf(params).needs} },
+		Beyond: func(params Params) schedule.Beyond {
+			if !params.Is("kind", garbleStreams) {
+				return schedule.Beyond{}
+			}
+			return schedule.Beyond{
+				Why:      "a message arrives as it was sent, or not at all (Raft paper, section 2: failures are not Byzantine)",
+				Corrupts: true, Detectable: true,
+			}
+		},
 		Cards: []schedule.Card{
 			card(Leader, KindAnd(delayPackets, "jitter", "50ms"), 1, 2),
 			card(All, KindAnd(losePackets, "share", "0.1"), 2, 2),
@@ -130,12 +144,11 @@ func PacketKindOf(params Params) packetKind {
 	return PacketKinds[at] // the parameters are valid
 }
 
-func (BadNetwork) Plan(scene Scene) (Planned, error) {
+// pairsOf returns the links of a step of a fault, in order: those of its parameter pairs, or of its target.
+func pairsOf(scene Scene, fault string) ([]faultspec.Pair, error) {
 	p := scene.Params
 	if p["pairs"] == "" && len(scene.Nodes) < 2 {
-		return Planned{}, &schedule.Error{
-			Key: "fault", Value: "packet", Allowed: "another fault: a single node has no network",
-		}
+		return nil, &schedule.Error{Key: "fault", Value: fault, Allowed: "another fault: a single node has no network"}
 	}
 	pairs := linksOf(scene)
 	if p["pairs"] != "" {
@@ -143,16 +156,25 @@ func (BadNetwork) Plan(scene Scene) (Planned, error) {
 		pairs, ok = parsePairs(p.Names("pairs"), scene.Nodes)
 		ofClients := func(p faultspec.Pair) bool { return p.From == clusters.Client || p.To == clusters.Client }
 		if !ok || slices.ContainsFunc(pairs, ofClients) {
-			return Planned{}, &schedule.Error{
+			return nil, &schedule.Error{
 				Key: "params.pairs", Value: p["pairs"], Allowed: "pairs of " + strings.Join(scene.Nodes, ", ") +
 					", joined by commas: n1>n2 for one direction, n1-n2 for both",
 			}
 		}
 	}
+	schedule.SortPairs(pairs)
+	return pairs, nil
+}
+
+func (BadNetwork) Plan(scene Scene) (Planned, error) {
+	p := scene.Params
+	pairs, err := pairsOf(scene, "packet")
+	if err != nil {
+		return Planned{}, err
+	}
 	if p.Duration("jitter") > p.Duration("by") {
 		return Planned{}, &schedule.Error{Key: "params.jitter", Value: p["jitter"], Allowed: "at most the delay, " + p["by"]}
 	}
-	schedule.SortPairs(pairs)
 	detail := p["kind"]
 	switch p["kind"] {
 	case delayPackets:
@@ -214,6 +236,8 @@ func shapeOf(params Params) faultspec.Shape {
 		return faultspec.Shape{Delay: params.Duration("by"), Reorder: share}
 	case corruptPackets:
 		return faultspec.Shape{Corrupt: share}
+	case garbleStreams:
+		return faultspec.Shape{Garble: share}
 	case resetStreams:
 		return faultspec.Shape{Reset: share}
 	default:

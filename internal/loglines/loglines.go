@@ -1,0 +1,62 @@
+// Package loglines reads roles, votes and applied entries from the lines that a system logs, by the regular expressions
+// in its system file. A nil expression matches no line.
+package loglines
+
+import (
+	"regexp"
+	"strconv"
+	"strings"
+)
+
+// Restart is the line that the agent logs before it starts a process again, if the system has such expressions. It
+// continues a line that the process did not complete.
+const Restart = "[capsize: the process is started again]"
+
+// Record is the content of a line.
+type Record struct {
+	Group  string // the Raft group; empty if the expression names none
+	Number uint64 // the term or the index
+	Value  string // the role, the candidate or the digest
+}
+
+// leaderRole matches the usual names of the role, such as LEADER, StateLeader and RAFT_STATE_LEADER.
+var leaderRole = regexp.MustCompile(`(?i)^(.*[_:.])?(state|role)?leader$`)
+
+// ParseRole returns the term of a line about a new leader or about any role, and whether the node leads.
+func ParseRole(leaderLine, roleLine *regexp.Regexp, line string) (r Record, leads, ok bool) {
+	if r, ok = Parse(leaderLine, line, "term", ""); ok {
+		return r, true, true
+	}
+	r, ok = Parse(roleLine, line, "term", "role")
+	return r, ok && leaderRole.MatchString(r.Value), ok
+}
+
+// Parse returns the groups with the names number and value, and the group "group". If no group has the name number,
+// the first one counts. value may be empty.
+func Parse(pattern *regexp.Regexp, line, number, value string) (r Record, ok bool) {
+	if pattern == nil || strings.HasSuffix(line, Restart) {
+		return r, false
+	}
+	parts := pattern.FindStringSubmatch(strings.TrimSuffix(line, "\r"))
+	if len(parts) < 2 {
+		return r, false
+	}
+	var digits string
+	if pattern.SubexpIndex(number) < 0 {
+		digits = parts[1]
+	}
+	for i, name := range pattern.SubexpNames() {
+		switch part := strings.TrimSpace(parts[i]); {
+		case part == "" || name == "": // the alternatives of a pattern may repeat a name
+		case name == number:
+			digits = part
+		case name == value:
+			r.Value = part
+		case name == "group":
+			r.Group = part
+		}
+	}
+	var err error
+	r.Number, err = strconv.ParseUint(digits, 10, 64)
+	return r, err == nil && (value == "" || r.Value != "")
+}

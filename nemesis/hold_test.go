@@ -1,0 +1,68 @@
+//go:build linux
+
+package nemesis
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/wait"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
+)
+
+func TestHeldMessagesAndClientsAreReleasedAtAnElection(t *testing.T) {
+	f := newFixture(t, 3)
+	n := f.nemesis(Step{Fault: "hold", Duration: time.Hour},
+		// Its probes must not wait for the held links.
+		Step{Fault: "partition", Duration: time.Millisecond, Params: map[string]string{"kind": "links", "pairs": "n2>n3"},
+			When: &schedule.Trigger{State: schedule.Leaderless}})
+	talk := dialTest(t, f.Dial("n2", "n1", "peer"))
+	over := make(chan error, 1)
+	go func() { over <- n.Run(t.Context()) }()
+	eventually(t, "the messages are held", func() bool { return slices.Contains(f.recorded.phases(1), histories.Landed) })
+	talk.say("old")
+	released := make(chan struct{})
+	go func() { n.AwaitRelease(t.Context(), "n1"); close(released) }()
+	n.AwaitRelease(t.Context(), "n2") // the clients of other nodes continue
+	eventually(t, "the partition is healed", func() bool {
+		n.Observe(schedule.Event{Node: "n1", State: schedule.Leaderless})
+		return slices.Contains(f.recorded.phases(2), histories.Healed)
+	})
+	if talk.hears("old", 50*time.Millisecond) || wait.Closed(released) {
+		t.Fatal("a message or a request was not held")
+	}
+	n.Observe(schedule.Event{Node: "n2", State: schedule.Elected})
+	if <-released; !talk.hears("old", patience) {
+		t.Error("the held message was lost")
+	}
+	if err := <-over; err != nil {
+		t.Fatal(err)
+	}
+	expectPhases(t, f.recorded, 1, landedAndHealed...)
+	expectPhases(t, f.recorded, 2, landedAndHealed...)
+}
+
+func TestWithoutAnySourceEachNodeIsTakenForTheLeaderInTurn(t *testing.T) {
+	step := Step{Fault: "pause", Target: schedule.Leader}
+	n := New(Config{
+		Nodes: []string{"n1", "n2", "n3"}, Schedule: Schedule{Steps: []Step{step, step, step, step}},
+		Leader: func(context.Context) (string, bool) { return "", false }, InTurn: func() bool { return true },
+	})
+	var targets []string
+	for id := 1; id <= 4; id++ {
+		planned, err := n.resolve(t.Context(), id, "", nil)
+		if err != nil || planned.Leader != "" {
+			t.Fatalf("step %d: leader %q, %v", id, planned.Leader, err)
+		}
+		if targets = append(targets, planned.Nodes...); id > 1 { // n1 stays paused
+			n.deactivate(planned)
+		}
+	}
+	if got := strings.Join(targets, " "); got != "n1 n2 n3 n2" {
+		t.Errorf("targets %s", got)
+	}
+}
