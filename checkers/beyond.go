@@ -3,6 +3,7 @@ package checkers
 import (
 	"math"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers/invariants"
@@ -18,6 +19,8 @@ type Breach struct {
 	Faults   string        // their names in a schedule: "amnesia", "disk fsyncgate and power-failure"
 	Why      string        // the violated assumption
 	Corrupts bool          // the node may read data that was never written: it may cause any violation
+	// Detectable: checksums detect the damage, so a system that has them may refuse to work, but must not be wrong.
+	Detectable bool
 }
 
 // String names the faults and the node.
@@ -32,7 +35,7 @@ func byFaults(breaches []Breach) []Breach {
 		at := slices.IndexFunc(joined, func(j Breach) bool { return j.Faults == b.Faults })
 		if at < 0 {
 			joined = append(joined, b)
-		} else {
+		} else if !slices.Contains(strings.Split(joined[at].Node, ", "), b.Node) {
 			joined[at].Node += ", " + b.Node
 		}
 	}
@@ -48,6 +51,9 @@ func beyond(run *Run, r *Result) string {
 	violations := violationsIn(run, r)
 	var explaining []Breach
 	for _, breach := range run.Breaches {
+		if run.Checksums && breach.Detectable && isWrongAnswer(r) {
+			continue
+		}
 		follows := func(v violation) bool { return v.follows(breach) }
 		if slices.ContainsFunc(violations, follows) {
 			explaining = append(explaining, breach)
@@ -59,6 +65,15 @@ func beyond(run *Run, r *Result) string {
 		}
 	}
 	return lists.Join(byFaults(explaining), " and ", Breach.String)
+}
+
+// isWrongAnswer reports whether a result is about what nodes did, as opposed to a crash or a refusal to work.
+func isWrongAnswer(r *Result) bool {
+	switch r.Evidence.(type) {
+	case *LinearizabilityEvidence, *FindingsEvidence, *LeadersEvidence, *InvariantsEvidence, *AgreementEvidence:
+		return true
+	}
+	return r.Checker == new(Votes).Name() || r.Checker == new(AppliedEntries).Name()
 }
 
 // violation is the input of the decision whether a breach explains it.

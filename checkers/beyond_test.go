@@ -94,3 +94,23 @@ func TestABrokenPromiseIsPlacedByTheClockOfItsNode(t *testing.T) {
 		}
 	}
 }
+
+func TestANodeWithChecksumsMayRefuseButMustNotBeWrong(t *testing.T) {
+	wrong, silent := &LinearizabilityEvidence{Violations: []Violation{{At: time.Minute}}}, &LivenessEvidence{}
+	for name, c := range map[string]struct {
+		evidence              Evidence
+		checksums, detectable bool
+		want                  Verdict
+	}{
+		"a wrong answer":           {wrong, true, true, Invalid},
+		"different states":         {&AgreementEvidence{}, true, true, Invalid},
+		"a refusal":                {silent, true, true, Unknown},
+		"without the promise":      {wrong, false, true, Unknown},
+		"damage like a torn write": {wrong, true, false, Unknown},
+	} {
+		run := &Run{Checksums: c.checksums, Breaches: []Breach{{Node: "n1", Corrupts: true, Detectable: c.detectable}}}
+		if got := Overall(JudgeAll(t.Context(), run, []Checker{found{Result{Verdict: Invalid, Evidence: c.evidence}}})); got != c.want {
+			t.Errorf("%s: %s", name, got)
+		}
+	}
+}

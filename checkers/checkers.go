@@ -45,6 +45,7 @@ type Run struct {
 	// Unfinished: the checker was killed. The nodes may have been running when their traces were copied.
 	Unfinished bool
 	Breaches   []Breach               // in order of time
+	Checksums  bool                   // the system promises to detect damaged files and messages
 	Faults     histories.FaultEffects // by name
 	// JoinErrors matches the log lines with which a correct node of this system may exit while it joins the cluster; nil:
 	// none.

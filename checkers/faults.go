@@ -104,7 +104,7 @@ func (f *Faults) judge(e *FaultsEvidence, began int) Result {
 	return result
 }
 
-const revealsLeader = "status in the system file (Capabilities.Status in Go) would reveal it"
+const revealsLeader = "status or leader-line in the system file (Capabilities in Go) would reveal it"
 
 // OnLeaderText says how many faults hit the leader, or why that is unknown.
 func (e *FaultsEvidence) OnLeaderText() string {

@@ -18,8 +18,8 @@ func JudgeAll(ctx context.Context, run *Run, all []Checker) []Result {
 		start := time.Now()
 		result := guarded(ctx, checker, run)
 		restoreStrings(&result)
-		result.Checker, result.Took, result.Beyond = checker.Name(), time.Since(start), beyond(run, &result)
-		result.Skip = result.Skipped()
+		result.Checker, result.Took = checker.Name(), time.Since(start)
+		result.Beyond, result.Skip = beyond(run, &result), result.Skipped()
 		results = append(results, result)
 	}
 	return results

@@ -8,18 +8,22 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/lists"
+	"github.com/capsize-raft/capsize/internal/loglines"
 )
 
 // Leaders checks election safety: at most one leader in a term (Raft paper, figure 3). Its sources are the nodes'
 // traces, their polled status, and their logs.
 type Leaders struct {
-	LogLine     *regexp.Regexp // matches the log line of a new leader, with the term as first group; nil: logs have none
-	NotReported bool           // the system does not report leaders with their terms
+	LogLine  *regexp.Regexp // matches the log line of a new leader, with the term as first group; nil: logs have none
+	RoleLine *regexp.Regexp // matches that of any new role, with the groups "term" and "role"; likewise
+	// Groups is the number of Raft groups on a node; 0 means 1. A term may have that many leaders, unless their lines name
+	// the Raft group, in a group "group".
+	Groups      int
+	NotReported bool // the system does not report leaders with their terms
 }
 
 // Name is "one-leader-a-term".
@@ -28,7 +32,7 @@ func (*Leaders) Name() string { return "one-leader-a-term" }
 // Check compares all claims to leadership. With an unreadable trace the result is unknown, unless the others show two
 // leaders.
 func (l *Leaders) Check(ctx context.Context, run *Run) Result {
-	c := claims{byTerm: make(map[uint64]map[string]Leadership)}
+	c := claims{byTerm: make(map[slot]map[string]Leadership)}
 	evidence := &LeadersEvidence{}
 	var problems []string
 	for _, node := range slices.Sorted(maps.Keys(run.Traces)) {
@@ -42,16 +46,16 @@ func (l *Leaders) Check(ctx context.Context, run *Run) Result {
 	if answered {
 		evidence.Sources = append(evidence.Sources, "status polls")
 	}
-	if l.LogLine != nil {
+	if l.LogLine != nil || l.RoleLine != nil {
 		for _, node := range slices.Sorted(maps.Keys(run.Logs)) {
-			if err := c.readLog(ctx, run.Logs[node], node, l.LogLine); err != nil {
+			if err := c.readLog(ctx, run, node, l); err != nil {
 				problems = append(problems, err.Error())
 				continue
 			}
 			evidence.Sources = append(evidence.Sources, "log of "+node)
 		}
 	}
-	c.judge(evidence)
+	c.judge(evidence, l.Groups)
 	result := Result{Evidence: evidence}
 	switch {
 	case len(evidence.Conflicts) > 0:
@@ -67,8 +71,11 @@ func (l *Leaders) Check(ctx context.Context, run *Run) Result {
 		result.Verdict, result.Summary = Unknown, fmt.Sprintf("no leader in %s: nothing to check",
 			strings.Join(evidence.Sources, ", "))
 	default:
-		result.Verdict = Valid
-		result.Summary = fmt.Sprintf("%s with a leader, none with two (%s)", plural(len(c.byTerm), "term"),
+		perGroup := ""
+		if result.Verdict = Valid; l.Groups > 1 {
+			perGroup = " for each Raft group"
+		}
+		result.Summary = fmt.Sprintf("%s with a leader, none with two%s (%s)", plural(len(c.byTerm), "term"), perGroup,
 			strings.Join(evidence.Sources, ", "))
 	}
 	return result
@@ -81,30 +88,32 @@ func describeConflict(c LeaderConflict) string {
 	return fmt.Sprintf("term %d had %d leaders: %s", c.Term, len(c.Claims), who)
 }
 
-// claims holds, by term, the first claim of each node.
+// claims holds, by Raft group and term, the first claim of each node.
 type claims struct {
-	byTerm map[uint64]map[string]Leadership
+	byTerm map[slot]map[string]Leadership
 }
 
-func (c claims) add(l Leadership) {
-	nodes := c.byTerm[l.Term]
+func (c claims) add(group string, l Leadership) {
+	term := slot{group: group, number: l.Term}
+	nodes := c.byTerm[term]
 	if nodes == nil {
 		nodes = make(map[string]Leadership)
-		c.byTerm[l.Term] = nodes
+		c.byTerm[term] = nodes
 	}
 	if _, known := nodes[l.Node]; !known {
 		nodes[l.Node] = l
 	}
 }
 
-func (c claims) judge(evidence *LeadersEvidence) {
-	for _, term := range slices.Sorted(maps.Keys(c.byTerm)) {
+func (c claims) judge(evidence *LeadersEvidence, groups int) {
+	inOrder := func(a, b slot) int { return cmp.Or(cmp.Compare(a.number, b.number), cmp.Compare(a.group, b.group)) }
+	for _, term := range slices.SortedFunc(maps.Keys(c.byTerm), inOrder) {
 		all := slices.SortedFunc(maps.Values(c.byTerm[term]), func(a, b Leadership) int {
 			return cmp.Compare(a.Node, b.Node)
 		})
 		evidence.Terms = append(evidence.Terms, all...)
-		if len(all) > 1 {
-			evidence.Conflicts = append(evidence.Conflicts, LeaderConflict{Term: term, Claims: all})
+		if len(all) > allowedValues(term.group, groups) {
+			evidence.Conflicts = append(evidence.Conflicts, LeaderConflict{Term: term.number, Claims: all})
 		}
 	}
 }
@@ -123,19 +132,19 @@ func (c claims) readStatus(events []histories.Event) (answered, loose bool) {
 		}
 		answered = true
 		if e.Status.Role == "leader" {
-			c.add(Leadership{Term: e.Status.Term, Node: e.Node, Source: fmt.Sprintf("its status at %s", Clock(e.Time))})
+			c.add("", Leadership{Term: e.Status.Term, Node: e.Node, Source: "its status at " + Clock(e.Time)})
 		}
 	}
 	return answered, loose
 }
 
 // readLog adds the leaderships in a node's log.
-func (c claims) readLog(ctx context.Context, path, node string, line *regexp.Regexp) error {
-	return eachLine(ctx, path, func(number int, text string) {
-		if part := line.FindStringSubmatch(text); len(part) > 1 {
-			if term, err := strconv.ParseUint(part[1], 10, 64); err == nil {
-				c.add(Leadership{Term: term, Node: node, Source: fmt.Sprintf("%s/%s:%d", node, filepath.Base(path), number)})
-			}
+func (c claims) readLog(ctx context.Context, run *Run, node string, l *Leaders) error {
+	path := run.Logs[node]
+	return run.eachWholeLine(ctx, path, func(number int, text string) {
+		if r, leads, _ := loglines.ParseRole(l.LogLine, l.RoleLine, text); leads {
+			source := fmt.Sprintf("%s/%s:%d%s", node, filepath.Base(path), number, ofGroup(r.Group))
+			c.add(r.Group, Leadership{Term: r.Number, Node: node, Source: source})
 		}
 	})
 }
@@ -152,6 +161,7 @@ func (c claims) readTrace(ctx context.Context, run *Run, owner string) error {
 		if slices.Contains(run.Nodes, event.Node) {
 			node = event.Node
 		}
-		c.add(Leadership{Term: event.Term, Node: node, Source: fmt.Sprintf("%s/%s:%d", owner, filepath.Base(path), line)})
+		source := fmt.Sprintf("%s/%s:%d", owner, filepath.Base(path), line)
+		c.add("", Leadership{Term: event.Term, Node: node, Source: source})
 	})
 }

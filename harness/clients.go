@@ -3,6 +3,9 @@ package harness
 import (
 	"cmp"
 	"context"
+	"errors"
+	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -24,6 +27,10 @@ type clientPool struct {
 	loop  *clientloop.Loop
 	clock clientloop.GoClock
 	tally struct{ ok, fail, refused, info atomic.Int64 } // of the outcomes, for the progress line
+
+	leader       *inferredLeader
+	awaitRelease func(ctx context.Context, node string) // see [nemesis.Nemesis.AwaitRelease]
+	writeAt      sync.Map                               // where each home's writes go, if followers are ambiguous
 }
 
 func newClientPool(d *deployment) *clientPool {
@@ -40,7 +47,21 @@ func newClientPool(d *deployment) *clientPool {
 // fails or a client cannot be created.
 func (p *clientPool) Run(ctx context.Context) error {
 	p.clock.Start = time.Now()
-	return p.loop.Run(ctx, p.clock, p.open)
+	return p.loop.Run(ctx, p.clock, func(home string, pinned bool) clientloop.Client {
+		return heldClient{p.open(home, pinned), func(node string) { p.awaitRelease(ctx, node) }}
+	})
+}
+
+// heldClient waits before an operation while a fault holds the requests to its node.
+type heldClient struct {
+	clientloop.Client
+	await func(node string)
+}
+
+func (c heldClient) Ready(node string) error {
+	err := c.Client.Ready(node) // first, since it may start a program
+	c.await(node)
+	return err
 }
 
 // readFinal performs the final reads on every node that is not lost. If the store only promises to converge, the reads
@@ -77,12 +98,12 @@ func (p *clientPool) record(e histories.Event) histories.Event {
 }
 
 func (p *clientPool) open(home string, pinned bool) clientloop.Client {
-	return processClient{p.d, &clients.Clients{System: p.d.system, Cluster: p.d.cluster, Home: home, Pinned: pinned}}
+	return processClient{p, &clients.Clients{System: p.d.system, Cluster: p.d.cluster, Home: home, Pinned: pinned}}
 }
 
 // processClient is the [clientloop.Client] of a real run.
 type processClient struct {
-	d     *deployment
+	*clientPool
 	conns *clients.Clients
 }
 
@@ -94,18 +115,46 @@ func (c processClient) Ready(node string) error {
 	return cmp.Or(c.d.run.recorder.Err(), err)
 }
 
+// errTryNext sends a read to the next node. That is safe after any error, because a read has no effect.
+var errTryNext = new(histories.NotLeader)
+
 func (c processClient) Perform(ctx context.Context, op workloads.Op) (answer clientloop.Answer) {
-	nodes := c.d.cluster.Nodes()
+	nodes, first, began := c.d.cluster.Nodes(), cmp.Or(op.Node, c.conns.Home), time.Now()
+	reads := op.F == "read"
+	moves := !reads && op.Node == "" && c.d.followers.ambiguous.Load()
 	if op.Node != "" {
 		nodes = nil // the operation tests this node
+	} else if node, moved := c.writeAt.Load(first); moved && moves {
+		first = node.(string)
 	}
-	var asked clients.Client
+	var named string // the leader according to the last refusal
+	var ambiguous error
 	perform := func(kv systems.KV) (err error) {
 		answer.Reply, err = workloads.PerformWith(ctx, c.d.run.workload, kv, op)
+		if refusal, ok := errors.AsType[*histories.NotLeader](err); ok {
+			named = refusal.Leader
+		} else if reads && c.d.followers.ambiguousReads.Load() && isAnswer(err) {
+			ambiguous = err
+			return errTryNext
+		}
 		return err
 	}
+	var asked clients.Client
 	// A stale read, like a final one, tests the node of its client.
-	answer.Node, asked, answer.Err = c.conns.Ask(ctx, nodes, cmp.Or(op.Node, c.conns.Home), op.Stale, perform)
+	answer.Node, asked, answer.Err = c.conns.Ask(ctx, nodes, first, op.Stale, perform)
+	if errors.Is(answer.Err, errTryNext) {
+		answer.Err = ambiguous
+	}
+	if answer.Err == nil && (answer.Node == named || !reads && c.d.firstLeader != "") {
+		c.leader.answered(answer.Node, began)
+	}
+	if moves {
+		next := answer.Node
+		if answer.Err != nil && !errors.As(answer.Err, new(*histories.Refusal)) {
+			next = nodes[(slices.Index(nodes, next)+1)%len(nodes)]
+		}
+		c.writeAt.Store(c.conns.Home, next)
+	}
 	if asked.Can.Attempts != nil {
 		answer.Attempts = asked.Can.Attempts()
 	}

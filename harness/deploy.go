@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"path"
+	"regexp"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -40,7 +41,10 @@ type deployment struct {
 	installer *build.Installer // of the files
 	agentArgs []string
 
-	served      atomic.Bool               // a node has served a write and a read
+	served      atomic.Bool // a node has served a write and a read
+	followers   followers
+	firstLeader string // the node that served at the start, if only the leader serves writes
+	requested   requestedMembers
 	nodeCheck   atomic.Pointer[nodeCheck] // nil until the clients begin
 	startErrors startErrors
 	releases    *releases // nil: no step upgrades the nodes
@@ -71,7 +75,7 @@ func (r *run) deploy(ctx context.Context, planned nemesis.Schedule) (*deployment
 			"in this run another process writes for the system, so I/O limits have no effect: use the fault disk with "+
 				"kind=slow, or no disk faults")
 	}
-	if d.schedule, err = r.makeSchedule(planned, survey, !d.can.ReportsLeader()); err != nil {
+	if d.schedule, err = r.makeSchedule(planned, survey); err != nil {
 		return d, err
 	}
 	if err := d.installReleases(ctx); err != nil {
@@ -99,7 +103,7 @@ type needs struct {
 }
 
 func (p *Plan) needsProbes(planned nemesis.Schedule) bool {
-	return p.LinkDelay > 0 || slices.ContainsFunc([]string{"partition", "packet"}, func(fault string) bool {
+	return p.LinkDelay > 0 || slices.ContainsFunc([]string{"partition", "packet", "hold"}, func(fault string) bool {
 		return planned.Uses(fault) || slices.Contains(planned.RandomFaults(), fault)
 	})
 }
@@ -144,14 +148,18 @@ func (r *run) install(ctx context.Context, need needs) (*deployment, schedule.Su
 func (r *run) recordCapabilities(can systems.Capabilities) {
 	r.update(func(f *Facts) {
 		f.States, f.DirectClients = can.State != nil, can.DirectClients
-		if can.LeaderLine != nil {
-			f.LeaderLine = can.LeaderLine.String()
-		}
-		if can.JoinErrors != nil {
-			f.JoinErrors = can.JoinErrors.String()
-		}
-		f.LeaderUnreported = !can.ReportsLeader() && can.Artifacts == nil && can.LeaderLine == nil
+		f.LeaderLine, f.RoleLine, f.JoinErrors = textOf(can.LeaderLine), textOf(can.RoleLine), textOf(can.JoinErrors)
+		f.VoteLine, f.ApplyLine = textOf(can.VoteLine), textOf(can.ApplyLine)
+		f.VoteLineAfterSync, f.Groups, f.Checksums = can.VoteLineAfterSync, can.Groups, can.Checksums
+		f.LeaderUnreported = !can.ReportsLeader() && can.Artifacts == nil && can.LeaderLine == nil && can.RoleLine == nil
 	})
+}
+
+func textOf(pattern *regexp.Regexp) string {
+	if pattern == nil {
+		return ""
+	}
+	return pattern.String()
 }
 
 // addSystemNotes records what the adapter has noticed about the nodes.
@@ -264,6 +272,7 @@ func (d *deployment) prepare(process clusters.Process) clusters.Process {
 	process = withAssertions(process)
 	process.Env = slices.Concat(process.Env, d.run.plan.NodeEnv) // of two values the last counts
 	process.KeepLines = slices.Concat(process.KeepLines, d.linesToKeep())
+	process.MarkRestarts = cmp.Or(d.can.RoleLine, d.can.VoteLine, d.can.ApplyLine) != nil
 	process = secrets.Rewrite(process, secrets.Expand)
 	process.Secrets = append(secrets.All(), process.Secrets...)
 	process.Clock = d.schedule.Needs(agent.Clocks)
@@ -281,18 +290,41 @@ func (d *deployment) clock() func(context.Context, string) (time.Time, error) {
 
 // start starts the system on every node, and waits until all serve requests.
 func (d *deployment) start(ctx context.Context) error {
-	err := d.everyNode(ctx, func(ctx context.Context, node string) error {
-		return d.controller.Start(ctx, node, d.process(node))
-	})
-	if err != nil {
+	if err := d.startProcesses(ctx); err != nil {
 		return err
 	}
 	if err := d.waitReady(ctx); err != nil {
 		return err
 	}
+	d.firstLeader = d.followers.finish()
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.serving = true
+	return nil
+}
+
+// startProcesses starts all nodes at once, or in order if the system needs that.
+func (d *deployment) startProcesses(ctx context.Context) error {
+	start := func(ctx context.Context, node string) error { return d.controller.Start(ctx, node, d.process(node)) }
+	if d.can.StartAfter == "" {
+		return d.everyNode(ctx, start)
+	}
+	pause, _ := time.ParseDuration(d.can.StartAfter) // 0 for systems.Serving
+	nodes := d.cluster.Nodes()
+	for i, node := range nodes {
+		var err error
+		if i > 0 && pause == 0 {
+			err = d.awaitStart(ctx, func(ctx context.Context) error { return d.serves(ctx, nodes[i-1]) })
+		} else if i > 0 && !control.Sleep(ctx, pause) {
+			err = ctx.Err()
+		}
+		if err == nil {
+			err = start(ctx, node)
+		}
+		if err != nil {
+			return err
+		}
+	}
 	return nil
 }
 

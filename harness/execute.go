@@ -19,11 +19,12 @@ import (
 
 // test runs clients and nemesis on a cluster that serves requests, heals all faults, and performs the final reads.
 func (r *run) test(ctx context.Context, d *deployment) error {
-	r.recorder.Begin()
 	observer := newObserver(d)
-	clients := newClientPool(d)
 	injector := nemesis.New(r.nemesisConfig(d, observer))
-	observer.event = injector.Observe
+	observer.connect(ctx, d, injector.Observe)
+	r.recorder.Begin()
+	clients := newClientPool(d)
+	clients.leader, clients.awaitRelease = &observer.inferred, injector.AwaitRelease
 	if err := injector.DelayLinks(ctx, r.plan.LinkDelay); err != nil {
 		return fmt.Errorf("--link-delay: %w", err)
 	}
@@ -42,7 +43,7 @@ func (r *run) test(ctx context.Context, d *deployment) error {
 
 	err := r.injectFaults(ctx, d, clients, injector, observer)
 	if !errors.Is(err, errNotHealed) {
-		err = errors.Join(err, r.recover(ctx, d, clients, injector))
+		err = errors.Join(err, r.recover(ctx, d, clients, injector, observer))
 	}
 	return errors.Join(err, injector.Resolved().Save(r.dir.Resolved()))
 }
@@ -147,7 +148,9 @@ func (r *run) pauseForInspection(ctx context.Context, injector *nemesis.Nemesis)
 }
 
 // recover heals all faults and performs the final reads on every node, also after an interruption.
-func (r *run) recover(ctx context.Context, d *deployment, clients *clientPool, injector *nemesis.Nemesis) error {
+func (r *run) recover(
+	ctx context.Context, d *deployment, clients *clientPool, injector *nemesis.Nemesis, observer *observer,
+) error {
 	limit := max(takeDownLimit, injector.HealLimit())
 	if r.isLost("") {
 		limit = lostHealLimit
@@ -194,6 +197,8 @@ func (r *run) recover(ctx context.Context, d *deployment, clients *clientPool, i
 	}))
 	if !ended {
 		r.note("the final reads were canceled: some clients did not return")
+	} else if err == nil && ctx.Err() == nil && r.facts.Alarm == nil && !r.isLost("") {
+		prober{deployment: d, injector: injector, observer: observer}.probe(ctx, healed != "", !r.readsTimedOut.Load())
 	}
 	return err
 }
@@ -242,8 +247,10 @@ func (r *run) nemesisConfig(d *deployment, observer *observer) nemesis.Config {
 			node, _, ok := observer.Leader()
 			return node, ok
 		},
-		Clock: d.clock(),
-		Ready: d.unlessBroken(d.serves), ReadyLimit: r.plan.ReadyLimit,
+		InTurn:    observer.isBlind,
+		WriteSize: 4<<10 + int64(r.plan.Concurrency)*(512+2*int64(r.plan.ValueSize)), // a record for each client
+		Clock:     d.clock(),
+		Ready:     d.unlessBroken(d.serves), ReadyLimit: r.plan.ReadyLimit,
 		Members: d.members(), Maintain: d.maintain(), Releases: d.releases.forNemesis(), Failpoints: d.failpoints(),
 		Log: r.recorder,
 		Say: r.progress.Say,
@@ -260,7 +267,7 @@ func (r *run) showProgress(ctx context.Context, clients *clientPool, injector *n
 			elapsed: time.Since(started), limit: r.plan.TimeLimit,
 			ok: clients.tally.ok.Load(), fail: clients.tally.fail.Load(), info: clients.tally.info.Load(),
 			refused: clients.tally.refused.Load(),
-			faults:  injector.Active(), leaderUnreported: observer.status == nil,
+			faults:  injector.Active(), leaderUnreported: observer.isBlind(),
 		}
 		now.leader, now.term, _ = observer.Leader()
 		now.perSecond = float64(now.ok-before) / time.Since(beforeAt).Seconds()

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"regexp"
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/internal/rundir"
@@ -53,11 +54,18 @@ func loadRun(dir Directory) (r *recorded, err error) {
 	if r.options, err = r.plan.judgeOptions(dir); err != nil {
 		return nil, fmt.Errorf("%s: %w", dir.Plan(), err)
 	}
-	if r.options.LeaderLine, err = compilePattern("leaderLine", r.Facts.LeaderLine); err != nil {
-		return nil, fmt.Errorf("%s: %w", dir.Facts(), err)
-	}
-	if r.options.JoinErrors, err = compilePattern("joinErrors", r.Facts.JoinErrors); err != nil {
-		return nil, fmt.Errorf("%s: %w", dir.Facts(), err)
+	o, facts := &r.options, &r.Facts
+	for _, p := range []struct {
+		field, text string
+		into        **regexp.Regexp
+	}{
+		{"leaderLine", facts.LeaderLine, &o.LeaderLine}, {"roleLine", facts.RoleLine, &o.RoleLine},
+		{"voteLine", facts.VoteLine, &o.VoteLine}, {"applyLine", facts.ApplyLine, &o.ApplyLine},
+		{"joinErrors", facts.JoinErrors, &o.JoinErrors},
+	} {
+		if *p.into, err = compilePattern(p.field, p.text); err != nil {
+			return nil, fmt.Errorf("%s: %w", dir.Facts(), err)
+		}
 	}
 	return r, nil
 }

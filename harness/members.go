@@ -2,8 +2,10 @@ package harness
 
 import (
 	"context"
+	"time"
 
 	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/internal/answers"
 	"github.com/capsize-raft/capsize/nemesis/agent"
 	"github.com/capsize-raft/capsize/nemesis/membership"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
@@ -78,7 +80,13 @@ func (m members) List(ctx context.Context, node string) ([]clusters.Member, erro
 }
 
 func (m members) Change(ctx context.Context, changes ...clusters.MemberChange) error {
-	return m.system.Change(ctx, m.cluster, changes...)
+	began := time.Now()
+	watched, unanswered := answers.WatchMissing(ctx)
+	err := m.system.Change(watched, m.cluster, changes...)
+	if m.d.requested.note(changes, err, unanswered() || time.Since(began) > slowChange); err == nil {
+		m.d.demandChange(ctx, changes)
+	}
+	return err
 }
 
 func (m members) Transfer(ctx context.Context, to string) error {

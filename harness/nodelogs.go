@@ -25,8 +25,10 @@ func (d *deployment) linesToKeep() (rules []clusters.LogRule) {
 	for _, pattern := range logs.Patterns() {
 		rules = append(rules, clusters.LogRule(pattern))
 	}
-	if d.can.LeaderLine != nil {
-		rules = append(rules, clusters.LogRule{Pattern: d.can.LeaderLine.String()})
+	for _, line := range []*regexp.Regexp{d.can.LeaderLine, d.can.RoleLine, d.can.VoteLine, d.can.ApplyLine} {
+		if line != nil {
+			rules = append(rules, clusters.LogRule{Pattern: line.String()})
+		}
 	}
 	seen := make(map[string]bool)
 	for _, step := range d.schedule.Steps {

@@ -1,12 +1,15 @@
 package harness
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 	"time"
 
 	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/harness/clients"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/nemesis/control"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
@@ -24,6 +27,10 @@ type observer struct {
 
 	event func(schedule.Event) // called when a node begins or ceases to lead
 
+	inferred inferredLeader              // if there is no status
+	readLogs func(context.Context)       // for inferred; nil if the logs are not needed
+	clients  map[string]*clients.Clients // for the status, if clients ask for it
+
 	mu      sync.Mutex
 	last    map[string]histories.Status
 	leaders schedule.Leaders
@@ -36,6 +43,7 @@ type pollRate struct{ interval, limit time.Duration }
 var (
 	requestRate = pollRate{100 * time.Millisecond, 400 * time.Millisecond}
 	commandRate = pollRate{500 * time.Millisecond, 3 * time.Second}
+	programRate = pollRate{100 * time.Millisecond, 2 * time.Second} // a timeout restarts the client program
 )
 
 const (
@@ -52,9 +60,48 @@ func newObserver(d *deployment) *observer {
 		leaders: make(schedule.Leaders),
 	}
 	o.status, o.rate = d.status()
+	if o.status == nil && d.can.ClientStatus {
+		o.status, o.rate, o.clients = o.askClient, programRate, make(map[string]*clients.Clients)
+		for _, node := range d.cluster.Nodes() {
+			o.clients[node] = &clients.Clients{System: d.system, Cluster: d.cluster, Pinned: true}
+		}
+	}
 	o.applied = d.run.plan.appliedTerms()
 	o.clock = d.clock()
 	return o
+}
+
+// askClient asks for the status of a node through a client. Only the node's poller may call it.
+func (o *observer) askClient(ctx context.Context, node string) (histories.Status, error) {
+	client, err := o.clients[node].Of(node)
+	if err != nil || client.Can.Status == nil {
+		return histories.Status{}, cmp.Or(err, errors.ErrUnsupported)
+	}
+	return client.Can.Status(ctx)
+}
+
+// connect passes changes of the leader to event. Without a status it finds the first leader in other ways.
+func (o *observer) connect(ctx context.Context, d *deployment, event func(schedule.Event)) {
+	o.event, o.inferred.event = event, event
+	if o.status != nil {
+		o.inferred.event = func(schedule.Event) {}
+		return
+	}
+	if d.firstLeader != "" {
+		o.inferred.answered(d.firstLeader, time.Now())
+	}
+	if d.can.LeaderLine != nil || d.can.RoleLine != nil {
+		o.readLogs = o.inferred.followLogs(ctx, d)
+	}
+	if o.isBlind() && d.schedule.NeedingLeader() > 0 && len(d.cluster.Nodes()) > 1 {
+		d.run.note("no status, log line or answer has revealed the leader, so faults take each node for it in turn")
+	}
+}
+
+// isBlind reports whether nothing has revealed a leader so far, and no status will.
+func (o *observer) isBlind() bool {
+	_, _, known := o.inferred.get()
+	return o.status == nil && !known
 }
 
 // status returns a function that asks a node for its status, and how often to call it; nil if the
@@ -101,9 +148,15 @@ func (d *deployment) runOn(ctx context.Context, node string, argv []string) erro
 // not delay the others.
 func (o *observer) Run(ctx context.Context) {
 	var pollers sync.WaitGroup
+	if o.readLogs != nil {
+		pollers.Go(func() { o.readLogs(ctx) })
+	}
 	for _, node := range o.cluster.Nodes() {
 		if o.status != nil {
 			pollers.Go(func() {
+				if asking := o.clients[node]; asking != nil {
+					defer asking.Close()
+				}
 				for control.Sleep(ctx, o.rate.interval) {
 					o.note(ctx, node, o.poll(ctx, node))
 				}
@@ -194,6 +247,10 @@ func (o *observer) note(ctx context.Context, node string, status histories.Statu
 
 // Leader returns the node that most recently reported to lead, in the highest term.
 func (o *observer) Leader() (node string, term uint64, ok bool) {
+	if o.status == nil {
+		node, term, _ = o.inferred.get()
+		return node, term, node != ""
+	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	for name, status := range o.last {

@@ -9,7 +9,6 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/clusters"
-	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/rundir"
 	"github.com/capsize-raft/capsize/nemesis/agent"
 	"github.com/capsize-raft/capsize/nemesis/control"
@@ -18,9 +17,7 @@ import (
 
 // waitReady waits until every node has served a write and a read.
 func (d *deployment) waitReady(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, d.run.plan.ReadyLimit)
-	defer cancel()
-	ready := begin(func() error {
+	return d.awaitStart(ctx, func(ctx context.Context) error {
 		if d.can.Form != nil {
 			if err := d.can.Form(ctx, d.cluster, d.runOn); err != nil {
 				return err
@@ -28,6 +25,13 @@ func (d *deployment) waitReady(ctx context.Context) error {
 		}
 		return d.everyNode(ctx, d.serves)
 	})
+}
+
+// awaitStart calls wait, and gives up when a process exits or the limit of the plan is over.
+func (d *deployment) awaitStart(ctx context.Context, wait func(context.Context) error) error {
+	ctx, cancel := context.WithTimeout(ctx, d.run.plan.ReadyLimit)
+	defer cancel()
+	ready := begin(func() error { return wait(ctx) })
 	go d.explainSlowStart(ctx)
 	var cause error
 	select {
@@ -35,6 +39,10 @@ func (d *deployment) waitReady(ctx context.Context) error {
 		return d.notReady(ctx, err)
 	case exit := <-d.died:
 		cause = withKind(rundir.NodeFailed, exit.node, errors.New(d.explainExit(context.WithoutCancel(ctx), exit)))
+		if d.run.plan.SystemFile != "" && d.can.StartAfter == "" && exit.node != d.cluster.Nodes()[0] {
+			d.run.note("all nodes were started at once; if %s needs a running cluster to join, add start-after: serving "+
+				"to the system file", exit.node)
+		}
 	case <-d.run.stopped:
 		cause = errors.New("the harness lost a host or an agent")
 	case <-ctx.Done():
@@ -127,10 +135,6 @@ const (
 	maxAnswerLimit   = 8 * time.Second
 )
 
-// refusalGrace is how long a follower that refuses requests is asked again, once another node serves requests. Most
-// such nodes never serve them.
-const refusalGrace = time.Second
-
 // serves waits until a node has served a write and a read. An open port, or a health page that returns OK, does not
 // prove that. A follower may refuse requests while another node serves them.
 func (d *deployment) serves(ctx context.Context, node string) error {
@@ -151,17 +155,15 @@ func (d *deployment) serves(ctx context.Context, node string) error {
 			limit = min(2*limit, maxAnswerLimit)
 		}
 		d.startErrors.set(node, err)
-		if err == nil {
-			d.served.Store(true)
-			d.watchServers(ctx, node)
-			return nil
-		}
-		switch refused := (*histories.NotLeader)(nil); {
-		case !errors.As(err, &refused) || !d.served.Load():
+		grace := d.grace(err)
+		if grace == 0 {
 			refusing = time.Time{}
-		case refusing.IsZero():
+		} else if refusing.IsZero() {
 			refusing = time.Now()
-		case time.Since(refusing) > refusalGrace:
+		}
+		if err == nil || grace > 0 && time.Since(refusing) > grace {
+			d.noteReady(ctx, node, client, err)
+			d.served.Store(true)
 			d.startErrors.set(node, nil)
 			d.watchServers(ctx, node)
 			return nil

@@ -91,9 +91,7 @@ func skippedFaults(planned nemesis.Schedule, survey schedule.Survey) string {
 }
 
 // makeSchedule generates the random steps from the faults that the cluster supports, and saves the result.
-func (r *run) makeSchedule(
-	planned nemesis.Schedule, survey schedule.Survey, leaderless bool,
-) (nemesis.Schedule, error) {
+func (r *run) makeSchedule(planned nemesis.Schedule, survey schedule.Survey) (nemesis.Schedule, error) {
 	if skipped := skippedFaults(planned, survey); skipped != "" { // not printed now, because the verdict shows it
 		r.update(func(f *Facts) { f.Notes = append(f.Notes, "skipped, not supported on this cluster: "+skipped) })
 	}
@@ -101,7 +99,7 @@ func (r *run) makeSchedule(
 		return survey.Works(fault, params) && (r.plan.UpgradeTo != "" || !fault.About().Upgrades())
 	}
 	complete := planned.Expand(schedule.Circumstances{
-		Nodes: r.plan.nodeNames(), TimeLimit: r.plan.TimeLimit, Works: works, Leaderless: leaderless,
+		Nodes: r.plan.nodeNames(), TimeLimit: r.plan.TimeLimit, Works: works,
 	})
 	if err := survey.Check(complete); err != nil {
 		return complete, err
@@ -109,10 +107,6 @@ func (r *run) makeSchedule(
 	complete, err := r.plan.withUpgrades(complete)
 	if err != nil {
 		return complete, err
-	}
-	if step := complete.NeedingLeader(); leaderless && step > 0 {
-		return complete, fmt.Errorf("step %d of the schedule targets the leader or a follower, but %s does not report its "+
-			"leader: use the target %s", step, r.plan.systemName(), nemesis.One)
 	}
 	if r.plan.UpgradeTo != "" && !r.plan.Faultless() && !complete.Uses(upgradeFault) {
 		r.note("no node is upgraded to %s: the schedule has no step of the fault %s", r.plan.UpgradeTo, upgradeFault)

@@ -297,7 +297,7 @@ func (p *Plan) documentedErrors() func(text string) bool {
 // Traits are the properties of a system that decide how it can be compared with others.
 type Traits struct {
 	OneAddress    bool // each node needs its own address
-	ReportsLeader bool // faults can target the leader
+	ReportsLeader bool // the nodes have a status
 }
 
 // TraitsOf returns the traits of a plan's system. It may build the system's program.

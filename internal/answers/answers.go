@@ -3,10 +3,12 @@
 package answers
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
 	"strings"
+	"sync/atomic"
 )
 
 const (
@@ -65,4 +67,19 @@ func Shorten(text string) string {
 	const head, tail = MaxErrorBytes * 5 / 8, MaxErrorBytes / 4
 	shortened := fmt.Sprintf("%s … (%d bytes cut) … %s", text[:head], len(text)-head-tail, text[len(text)-tail:])
 	return strings.ToValidUTF8(shortened, "") // a cut may have split a character
+}
+
+type missingKey struct{}
+
+// WatchMissing returns a context, and a function that reports whether [NoteMissing] was called with it.
+func WatchMissing(ctx context.Context) (context.Context, func() bool) {
+	missing := new(atomic.Bool)
+	return context.WithValue(ctx, missingKey{}, missing), missing.Load
+}
+
+// NoteMissing tells the caller that a request only seems to have succeeded, since no answer has confirmed it.
+func NoteMissing(ctx context.Context) {
+	if missing, watched := ctx.Value(missingKey{}).(*atomic.Bool); watched {
+		missing.Store(true)
+	}
 }

@@ -44,6 +44,13 @@ type Facts struct {
 	// LeaderLine matches the log line of a node that becomes leader; the first group is the term. Empty: the
 	// system logs none.
 	LeaderLine string `json:"leaderLine,omitempty"`
+	// RoleLine, VoteLine, ApplyLine, VoteLineAfterSync, Groups and Checksums are those of systems.Capabilities.
+	RoleLine          string `json:"roleLine,omitempty"`
+	VoteLine          string `json:"voteLine,omitempty"`
+	ApplyLine         string `json:"applyLine,omitempty"`
+	VoteLineAfterSync bool   `json:"voteLineAfterSync,omitempty"`
+	Groups            int    `json:"groups,omitempty"`
+	Checksums         bool   `json:"checksums,omitempty"`
 	// JoinErrors is the pattern of systems.Capabilities.JoinErrors. Empty: the system has none.
 	JoinErrors string `json:"joinErrors,omitempty"`
 	// Command repeats the run. Empty: the plan does, with "checker run".

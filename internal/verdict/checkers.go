@@ -25,7 +25,8 @@ type Options struct {
 	AppliedTerms          bool                   // see [checkers.Invariants]
 	Documented            func(text string) bool // see [checkers.Errors]
 	LogPattern, LogIgnore *regexp.Regexp         // see [checkers.Logs]
-	LeaderLine            *regexp.Regexp         // see [checkers.Leaders]
+	LeaderLine, RoleLine  *regexp.Regexp         // see [checkers.Leaders]
+	VoteLine, ApplyLine   *regexp.Regexp         // see [checkers.Votes] and [checkers.AppliedEntries]
 	JoinErrors            *regexp.Regexp         // see [checkers.Run]
 	RecoveryLimit         time.Duration
 	MinOK                 int
@@ -41,8 +42,12 @@ func Checkers(run *rundir.Run, o Options) []checkers.Checker {
 			all = append(all, more...)
 		}
 	}
+	add(true, &checkers.Leaders{
+		LogLine: o.LeaderLine, RoleLine: o.RoleLine, Groups: facts.Groups, NotReported: facts.LeaderUnreported,
+	})
+	add(o.VoteLine != nil, &checkers.Votes{Line: o.VoteLine, AfterSync: facts.VoteLineAfterSync, Groups: facts.Groups})
+	add(o.ApplyLine != nil, &checkers.AppliedEntries{Line: o.ApplyLine, Groups: facts.Groups})
 	add(true,
-		&checkers.Leaders{LogLine: o.LeaderLine, NotReported: facts.LeaderUnreported},
 		&checkers.Invariants{
 			AppliedTerms: o.AppliedTerms,
 			// The nodes of a program have clocks of their own, and many of their events have the same time.
@@ -58,7 +63,11 @@ func Checkers(run *rundir.Run, o Options) []checkers.Checker {
 	if facts.GoTest != nil && facts.GoTest.Deadlocked != "" {
 		liveness = deadlock{liveness, facts.GoTest.Deadlocked}
 	}
-	add(true, liveness, o.QuorumServes, &checkers.Availability{}, &checkers.Clocks{})
+	add(true, liveness)
+	if run.History != nil {
+		add(true, checkers.Probes(run.History.Events)...)
+	}
+	add(true, o.QuorumServes, &checkers.Availability{}, &checkers.Clocks{})
 	add(facts.GoTest == nil,
 		&checkers.Faults{
 			Planned: facts.Planned, Stopped: facts.Alarm != nil, Unlinked: facts.LinksUnused, DirectClients: facts.DirectClients,
@@ -77,7 +86,7 @@ func input(run *rundir.Run, o Options) *checkers.Run {
 	return WithFaults(&checkers.Run{
 		Nodes: run.Facts.Nodes, History: run.History.Events, Traces: run.Traces, Logs: run.Logs, Messages: run.Messages,
 		Assertions: run.Assertions, Started: run.History.Header.Started, Unfinished: run.Facts.Ended.IsZero(),
-		JoinErrors: o.JoinErrors, Damaged: run.Damaged, HistoryCut: run.HistoryCut(),
+		JoinErrors: o.JoinErrors, Damaged: run.Damaged, HistoryCut: run.HistoryCut(), Checksums: run.Facts.Checksums,
 	})
 }
 

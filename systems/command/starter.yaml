@@ -79,7 +79,7 @@ client:
 # client:
 #   program: [python3, client.py, '{{.Dial "client"}}']
 
-# How a node reports its role: faults can then target the leader.
+# How a node reports its role: faults then find the leader at once, and terms are checked.
 # status:
 #   method: GET
 #   path: /status

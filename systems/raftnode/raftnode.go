@@ -179,7 +179,7 @@ func (s *System) get(ctx context.Context, url string) (status statusAnswer, err 
 // Capabilities returns the capabilities of the reference node.
 func (s *System) Capabilities() systems.Capabilities {
 	return systems.Capabilities{
-		Status: s.Status, State: s.State, Clock: s.Clock, Membership: s, Artifacts: s.Artifacts,
+		Status: s.Status, State: s.State, Clock: s.Clock, Membership: s, Artifacts: s.Artifacts, Checksums: true,
 		// All releases read each other's data.
 		Downgrade: func(context.Context, clusters.Cluster) error { return nil },
 	}

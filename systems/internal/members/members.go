@@ -12,6 +12,7 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/answers"
 	"github.com/capsize-raft/capsize/internal/wait"
 	"github.com/capsize-raft/capsize/systems"
 )
@@ -80,6 +81,7 @@ func (s System) Change(
 		if before == nil {
 			before = now
 		} else if applied(before, now, changes) {
+			answers.NoteMissing(ctx) // a leader that has just restarted lists earlier members
 			return nil
 		}
 		return request(ctx, leader, now)

@@ -1,0 +1,190 @@
+package checkers
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/capsize-raft/capsize/internal/files"
+	"github.com/capsize-raft/capsize/internal/lists"
+	"github.com/capsize-raft/capsize/internal/loglines"
+)
+
+// Votes checks in the nodes' logs that a node votes for at most one candidate in a term (Raft paper, section 5.2).
+type Votes struct {
+	Line *regexp.Regexp // with the groups "term" and "candidate", and optionally "group"
+	// AfterSync: a vote is durable when it is logged. Otherwise a correct node may log a vote, crash before it has sent
+	// it, and vote again.
+	AfterSync bool
+	Groups    int // see [Leaders]
+}
+
+// Name is "one-vote-a-term".
+func (*Votes) Name() string { return "one-vote-a-term" }
+
+// Check compares the votes of each node.
+func (v *Votes) Check(ctx context.Context, run *Run) Result {
+	all, unread := readRecords(ctx, run, v.Line, "term", "candidate")
+	conflict := findConflict(all, v.Groups, func(r logRecord) slot {
+		if v.AfterSync {
+			r.restarts = 0
+		}
+		return slot{r.node, r.restarts, r.Group, r.Number}
+	})
+	describe := func(c []logRecord) string {
+		return fmt.Sprintf("%s voted in term %d%s for %s", c[0].node, c[0].Number, ofGroup(c[0].Group),
+			lists.Join(c, " and for ", logRecord.String))
+	}
+	if conflict != nil {
+		return conflictResult(conflict[0].node+" voted twice in a term", describe(conflict), conflict)
+	}
+	conflict = findConflict(all, v.Groups, func(r logRecord) slot { return slot{r.node, 0, r.Group, r.Number} })
+	switch {
+	case conflict != nil:
+		return Result{Verdict: Unknown, Summary: describe(conflict) + ", with a restart in between. That is a violation " +
+			"if a vote is durable when it is logged: say so with vote-line-after-sync"}
+	case len(all) == 0 && len(run.Nodes) == 1:
+		return skipped("", "a single node needs no votes", nil)
+	}
+	return unrefuted(all, unread, "vote-line", plural(len(all), "logged vote")+", none for a second candidate of a term")
+}
+
+// AppliedEntries checks state machine safety in the nodes' logs: all nodes apply the same entry at an index, also after
+// a restart (Raft paper, figure 3).
+type AppliedEntries struct {
+	Line   *regexp.Regexp // with the groups "index" and "digest", and optionally "group"
+	Groups int            // see [Leaders]
+}
+
+// Name is "state-machine-safety".
+func (*AppliedEntries) Name() string { return "state-machine-safety" }
+
+// Check compares the digests at each index.
+func (a *AppliedEntries) Check(ctx context.Context, run *Run) Result {
+	all, unread := readRecords(ctx, run, a.Line, "index", "digest")
+	c := findConflict(all, a.Groups, func(r logRecord) slot { return slot{group: r.Group, number: r.Number} })
+	if c == nil {
+		return unrefuted(all, unread, "apply-line", plural(len(all), "logged digest")+", no two different ones at an index")
+	}
+	return conflictResult(fmt.Sprintf("Different entries applied at index %d", c[0].Number),
+		fmt.Sprintf("different entries were applied at index %d%s: %s", c[0].Number, ofGroup(c[0].Group),
+			lists.Join(c, " and ", logRecord.String)), c)
+}
+
+// logRecord is a line of a log that a pattern matches.
+type logRecord struct {
+	loglines.Record
+	node, file     string
+	line, restarts int // the number of the line, and of the restarts before it
+}
+
+func (r logRecord) String() string { return fmt.Sprintf("%.80s (%s)", r.Value, r.source()) }
+
+func (r logRecord) source() string { return fmt.Sprintf("%s/%s:%d", r.node, r.file, r.line) }
+
+// readRecords returns the matching lines of all logs, and why some logs could not be read.
+func readRecords(
+	ctx context.Context, run *Run, pattern *regexp.Regexp, number, value string,
+) (all []logRecord, unread []string) {
+	for _, node := range slices.Sorted(maps.Keys(run.Logs)) {
+		restarts, file := 0, filepath.Base(run.Logs[node])
+		err := run.eachWholeLine(ctx, run.Logs[node], func(line int, text string) {
+			if strings.HasSuffix(text, loglines.Restart) {
+				restarts++
+			} else if record, ok := loglines.Parse(pattern, text, number, value); ok {
+				all = append(all, logRecord{record, node, file, line, restarts})
+			}
+		})
+		if err != nil {
+			unread = append(unread, err.Error())
+		}
+	}
+	return all, unread
+}
+
+// eachWholeLine is eachLine without the lines that may be incomplete or changed, in which a number or a digest would
+// be wrong.
+func (r *Run) eachWholeLine(ctx context.Context, path string, do func(number int, text string)) error {
+	end, err := files.Tail(path, 0, 1)
+	if err != nil {
+		return err
+	}
+	number, text, intact := 0, "", r.intactLines(path)
+	flush := func() {
+		if number > 0 && number <= intact && len(text) < logLineBytes {
+			do(number, text)
+		}
+	}
+	err = eachLine(ctx, path, func(nextNumber int, next string) {
+		flush()
+		number, text = nextNumber, next
+	})
+	if end == "\n" {
+		flush()
+	}
+	return err
+}
+
+// slot is what must have only one value.
+type slot struct {
+	node     string
+	restarts int
+	group    string
+	number   uint64
+}
+
+// findConflict returns the first record of each value in the lowest slot that has too many values, or nil.
+func findConflict(all []logRecord, groups int, slotOf func(logRecord) slot) (conflict []logRecord) {
+	values := make(map[slot][]logRecord)
+	for _, r := range all {
+		at := slotOf(r)
+		if len(values[at]) > allowedValues(r.Group, groups) ||
+			slices.ContainsFunc(values[at], func(other logRecord) bool { return other.Value == r.Value }) {
+			continue
+		}
+		values[at] = append(values[at], r)
+		if len(values[at]) > allowedValues(r.Group, groups) && (conflict == nil || r.Number < conflict[0].Number) {
+			conflict = values[at]
+		}
+	}
+	return conflict
+}
+
+// allowedValues returns how many leaders or votes a term may have, and how many entries an index. A line that does not
+// name its Raft group may be of any of them.
+func allowedValues(group string, groups int) int {
+	if group != "" {
+		return 1
+	}
+	return max(1, groups)
+}
+
+func ofGroup(group string) string {
+	if group == "" {
+		return ""
+	}
+	return fmt.Sprintf(" of group %.80s", group)
+}
+
+func conflictResult(title, summary string, conflict []logRecord) Result {
+	rows := lists.Map(conflict, func(r logRecord) []string { return []string{r.source(), r.Value} })
+	return Result{
+		Verdict: Invalid, Title: title, Summary: summary,
+		Evidence: &Table{Title: title, Columns: []string{"line of the log", "value"}, Rows: rows},
+	}
+}
+
+// unrefuted returns the result for records without a conflict. key is that of their pattern in a system file.
+func unrefuted(all []logRecord, unread []string, key, summary string) Result {
+	switch {
+	case len(unread) > 0:
+		return Result{Verdict: Unknown, Summary: "incomplete input: " + strings.Join(unread, "; ")}
+	case len(all) == 0:
+		return Result{Verdict: Unknown, Summary: "no line of the logs matches " + key + ": nothing to check"}
+	}
+	return Result{Verdict: Valid, Summary: summary}
+}

@@ -1,0 +1,194 @@
+package harness
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/nemesis"
+	"github.com/capsize-raft/capsize/nemesis/control"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
+	"github.com/capsize-raft/capsize/systems"
+)
+
+// prober makes the demands on a healed cluster that the final reads do not make, and records the results for
+// [checkers.Probes]. It writes, so it runs after the final reads and the states.
+type prober struct {
+	*deployment
+	injector *nemesis.Nemesis
+	observer *observer
+	limit    time.Duration // for each demand
+}
+
+const (
+	probePause    = 50 * time.Millisecond // between two tries
+	transferLimit = 5 * time.Second
+)
+
+// probe makes all demands that apply, until one is not met. healed: no fault is left. read: every node has answered its
+// final reads; the verdict is known otherwise, unless that is because a learner has not caught up.
+func (p prober) probe(ctx context.Context, healed, read bool) {
+	plan, nodes, learners := &p.run.plan, p.cluster.Nodes(), p.requested.learners()
+	if len(p.schedule.Steps) == 0 && !plan.ProbeEachNode || !read && len(learners) == 0 {
+		return
+	}
+	serveWithin := plan.quorumServes().Bound
+	p.limit = max(plan.RecoveryLimit, serveWithin)
+	met := p.demandWrite(ctx, histories.WriteHealed, "", nodes)
+	for _, learner := range learners {
+		met = met && p.demandCatchUp(ctx, learner)
+	}
+	if !met || !healed || !p.probeMembers(ctx) || !plan.ProbeEachNode || len(nodes) < 2 {
+		return
+	}
+	stops := len(nodes) > 2 && serveWithin > 0
+	if !stops {
+		p.run.note("no node was stopped for --probe-each-node: that takes three nodes, and a limit in --serve-within")
+	}
+	for _, node := range nodes {
+		if p.transfer(ctx, node) {
+			met = p.demandWrite(ctx, histories.WriteLeading, node, nodes)
+		}
+		if met && stops {
+			met = p.demandWriteWithout(ctx, node)
+		}
+		if !met {
+			return
+		}
+	}
+}
+
+// transfer makes a node the leader, if the system can. A system may refuse that, so a failure is no violation.
+func (p prober) transfer(ctx context.Context, node string) bool {
+	if p.can.Membership == nil {
+		return false
+	}
+	limited, cancel := context.WithTimeout(ctx, transferLimit)
+	defer cancel()
+	err := p.members().Transfer(limited, node)
+	if err != nil && ctx.Err() == nil {
+		p.run.note("--probe-each-node could not make %s the leader: %s", node, shortText(err))
+	}
+	return err == nil
+}
+
+// demandWriteWithout pauses the node. A kill would lose the data of a system without a disk.
+func (p prober) demandWriteWithout(ctx context.Context, node string) (met bool) {
+	err := p.injector.WhilePaused(ctx, node, func() {
+		met = p.demandWrite(ctx, histories.WriteStopped, node, schedule.Without(p.cluster.Nodes(), []string{node}))
+	})
+	if err != nil && ctx.Err() == nil {
+		p.run.note("--probe-each-node ended at %s: %s", node, shortText(err))
+	}
+	return met && err == nil
+}
+
+// demandWrite reports whether one of the nodes accepts a write.
+func (p prober) demandWrite(ctx context.Context, key, subject string, nodes []string) bool {
+	if leader, _, _ := p.observer.Leader(); slices.Contains(nodes, leader) {
+		nodes = append([]string{leader}, schedule.Without(nodes, []string{leader})...)
+	}
+	since := p.run.recorder.Elapsed()
+	err := p.write(ctx, nodes, p.limit)
+	if errors.Is(err, errUndecided) && ctx.Err() == nil {
+		p.run.note("no write was tried after healing: %s", shortText(err))
+	}
+	return p.recordProbe(key, subject, since, err)
+}
+
+// errUndecided means that a demand could not be made, for a reason that is no evidence against the system.
+var errUndecided = errors.New("the probe is incomplete")
+
+// recordProbe records the result of a demand, unless it has none, and reports whether the demand was met.
+func (d *deployment) recordProbe(key, node string, since time.Duration, err error) bool {
+	e := histories.Event{
+		Process: histories.Observer, Type: histories.Info, F: histories.Probed, Key: key, Node: node, Since: since,
+	}
+	if err != nil {
+		e.Error = shortText(err)
+	}
+	if !errors.Is(err, errUndecided) {
+		d.run.recorder.Record(e)
+	}
+	return err == nil
+}
+
+// write asks the nodes until one accepts a write, and otherwise returns the last answer of each. They begin one after
+// the other, so that usually one client is enough.
+func (d *deployment) write(ctx context.Context, nodes []string, limit time.Duration) error {
+	end, timeout := time.Now().Add(limit), limit+2*maxAnswerLimit+closeLimit
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	results := make(chan error, len(nodes))
+	for i, node := range nodes {
+		go func() {
+			err := errUndecided
+			if control.Sleep(ctx, time.Duration(i)*probePause) {
+				err = d.writeTo(ctx, node, end)
+			}
+			results <- err
+		}()
+	}
+	var accepted, undecided bool
+	var refusals []string
+	closing, stop := clusters.WithGrace(ctx, closeLimit, timeout+closeLimit) // a client may ignore its context
+	defer stop()
+	for range nodes {
+		switch ended, err := await(closing, results); {
+		case ended && err == nil:
+			accepted = true
+			cancel()
+		case !ended || errors.Is(err, errUndecided):
+			undecided = true
+		default:
+			refusals = append(refusals, fmt.Sprintf("%.200s", shortText(err)))
+		}
+	}
+	switch slices.Sort(refusals); {
+	case accepted:
+		return nil
+	case undecided:
+		return fmt.Errorf("%w: a client did not start or did not return", errUndecided)
+	}
+	return errors.New(strings.Join(refusals, "; "))
+}
+
+// writeTo repeats a write until the node accepts it. The last try begins after end, because an earlier one may wait for
+// a leader that is gone.
+func (d *deployment) writeTo(ctx context.Context, node string, end time.Time) error {
+	client, err := d.system.Open(d.cluster, node)
+	if err != nil {
+		return errUndecided
+	}
+	defer func() { _ = client.Close() }() // nothing is lost with a connection
+	can := systems.ClientCapabilitiesOf(client)
+	if can.Stay != nil {
+		can.Stay()
+	}
+	for limit := firstAnswerLimit; ; {
+		last := time.Now().After(end)
+		try, cancel := context.WithTimeout(ctx, limit)
+		if can.Probe != nil {
+			err = can.Probe(try)
+		} else {
+			_, err = client.Put(try, readyKey, 1)
+		}
+		if err != nil && try.Err() != nil {
+			err, limit = fmt.Errorf("no answer within %s", limit), min(2*limit, maxAnswerLimit)
+		}
+		cancel()
+		switch {
+		case err == nil:
+			return nil
+		case !control.Sleep(ctx, probePause):
+			return errUndecided
+		case last:
+			return fmt.Errorf("%s: %w", node, err)
+		}
+	}
+}

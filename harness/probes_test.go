@@ -1,0 +1,216 @@
+package harness
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/answers"
+	"github.com/capsize-raft/capsize/nemesis"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
+	"github.com/capsize-raft/capsize/systems"
+	"github.com/capsize-raft/capsize/workloads"
+)
+
+type three struct{ clusters.Cluster }
+
+func (three) Nodes() []string { return []string{"n1", "n2", "n3"} }
+
+// toy is a system of three nodes in memory, with one bug or habit.
+type toy struct {
+	systems.System
+	systems.Membership
+	bug   string
+	began time.Time
+
+	mu      sync.Mutex
+	leader  string
+	voters  map[string]bool // of all members
+	changed time.Time
+}
+
+func (y *toy) Open(_ clusters.Cluster, node string) (systems.KV, error) {
+	return puts{KV: reads{}, put: func(ctx context.Context) error {
+		y.mu.Lock()
+		leader := y.leader
+		y.mu.Unlock()
+		switch elapsed := time.Since(y.began); {
+		case y.bug == "read-only", y.bug == "n3 cannot lead" && leader == "n3", y.bug == "n3 fails" && node == "n3",
+			y.bug == "ambiguous followers" && node != leader:
+			return answers.Error{Text: "500 no"}
+		case y.bug == "slow election" && elapsed < 9*time.Second: // the request waits for a leader that is gone
+			<-ctx.Done()
+			return ctx.Err()
+		}
+		return nil
+	}}, nil
+}
+
+func (y *toy) Members(_ context.Context, _ clusters.Cluster, node string) (list []systems.Member, err error) {
+	y.mu.Lock()
+	defer y.mu.Unlock()
+	if y.bug == "n1 is down" && node == "n1" {
+		return nil, errors.New("down")
+	}
+	old := y.bug == "n1 is down" || y.bug == "n2 keeps old members" && node == "n2" ||
+		y.bug == "slow followers" && node != y.leader && time.Since(y.changed) < 5*time.Second
+	for _, name := range slices.Sorted(maps.Keys(y.voters)) {
+		list = append(list, systems.Member{Node: name, Voter: y.voters[name] || old})
+	}
+	return list, nil
+}
+
+func (y *toy) Change(_ context.Context, _ clusters.Cluster, changes ...systems.MemberChange) error {
+	y.mu.Lock()
+	defer y.mu.Unlock()
+	if y.changed = time.Now(); y.bug == "drops another member" {
+		delete(y.voters, "n2")
+	}
+	y.voters[changes[0].Node] = changes[0].Op == systems.PromoteMember || y.bug == "ignores changes"
+	return nil
+}
+
+func (y *toy) Transfer(_ context.Context, _ clusters.Cluster, to string) error {
+	y.mu.Lock()
+	defer y.mu.Unlock()
+	y.leader = to
+	return nil
+}
+
+func (y *toy) state(_ context.Context, _ clusters.Cluster, node string) (histories.State, error) {
+	y.mu.Lock()
+	defer y.mu.Unlock()
+	switch learns := !y.voters[node]; {
+	case learns && y.bug == "learners get nothing":
+		return histories.State{At: 1}, nil
+	case learns && y.bug == "slow learners":
+		return histories.State{At: uint64(time.Since(y.began) / time.Second)}, nil
+	}
+	return histories.State{At: 1000}, nil
+}
+
+func deployToy(t *testing.T, bug string) (d *deployment, path string) {
+	t.Helper()
+	path = filepath.Join(t.TempDir(), "history.jsonl")
+	recorder, err := histories.Create(path, histories.Header{Run: "x"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = recorder.Close() }) // a test that reads it has closed it
+	recorder.Begin()
+	y := &toy{bug: bug, began: time.Now(), leader: "n1", voters: map[string]bool{"n1": true, "n2": true, "n3": true}}
+	plan := Plan{Nodes: 3, RecoveryLimit: 10 * time.Second, ReadyLimit: 20 * time.Second, ProbeEachNode: true}
+	return &deployment{
+		run:    &run{plan: plan, recorder: recorder, progress: &progress{out: new(strings.Builder)}, workload: putting{}},
+		system: y, cluster: three{}, can: systems.Capabilities{Membership: y, State: y.state},
+		schedule: nemesis.Schedule{Steps: make([]nemesis.Step, 1)},
+	}, path
+}
+
+func TestProbesAccuseOnlyASystemThatBreaksItsPromise(t *testing.T) {
+	for bug, title := range map[string]string{
+		"": "", "slow election": "", "ambiguous followers": "", "slow followers": "", "slow learners": "",
+		"n1 is down":           "", // the leader alone may know the change
+		"read-only":            "No write accepted after healing",
+		"n3 cannot lead":       "No write accepted under n3",
+		"ignores changes":      "Wrong members after a change of n3",
+		"drops another member": "Wrong members after a change of n3",
+		"n2 keeps old members": "n2 lists the wrong members",
+		"learners get nothing": "The learner n3 does not catch up",
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			d, path := deployToy(t, bug)
+			if bug != "n3 cannot lead" {
+				_ = d.members().Change(t.Context(), clusters.MemberChange{Op: clusters.DemoteMember, Node: "n3"})
+			}
+			prober{deployment: d, observer: newObserver(d)}.probe(t.Context(), true, true)
+			if err := d.run.recorder.Close(); err != nil {
+				t.Fatal(err)
+			}
+			history, err := histories.ReadFile(path)
+			if err != nil {
+				t.Fatal(err)
+			}
+			judged := &checkers.Run{Nodes: d.cluster.Nodes(), History: history.Events}
+			results := checkers.JudgeAll(t.Context(), judged, checkers.Probes(judged.History))
+			var got string
+			for _, result := range results {
+				got += result.Title
+			}
+			if got != title || (checkers.Overall(results) == checkers.Valid) != (title == "") {
+				t.Errorf("%q: want %q: %+v", bug, title, results)
+			}
+			judged.History = append(judged.History, histories.Event{Process: histories.Observer, F: histories.Lost, Node: "n2"})
+			if checkers.Overall(checkers.JudgeAll(t.Context(), judged, checkers.Probes(judged.History))) == checkers.Invalid {
+				t.Errorf("%q: accused although a host was lost", bug)
+			}
+		})
+	}
+}
+
+func TestNothingIsDemandedOfAChangeThatMayStillHappen(t *testing.T) {
+	nodes, removal := []string{"n1"}, []clusters.MemberChange{{Op: clusters.RemoveMember, Node: "n1"}}
+	var refused, lost requestedMembers
+	refused.note(removal, histories.Definite(errors.New("no")), false)
+	lost.note(removal, errors.New("timeout"), false)
+	if refused.compare(nodes, nil) == nil || lost.compare(nodes, nil) != nil {
+		t.Errorf("refused: %v; without an answer: %v", refused.compare(nodes, nil), lost.compare(nodes, nil))
+	}
+}
+
+func TestFollowersWithAmbiguousErrors(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		broken, _ := deployToy(t, "n3 fails")
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		if err := broken.everyNode(ctx, broken.serves); err == nil {
+			t.Error("a node that fails was taken for a follower, although another follower serves")
+		}
+		d, _ := deployToy(t, "ambiguous followers")
+		if err := d.everyNode(t.Context(), d.serves); err != nil {
+			t.Fatal(err)
+		}
+		if d.firstLeader = d.followers.finish(); d.firstLeader != "n1" {
+			t.Fatalf("the leader is %q", d.firstLeader)
+		}
+		_ = d.members().Transfer(t.Context(), "n3")
+		pool := &clientPool{d: d, leader: &inferredLeader{event: func(schedule.Event) {}}}
+		var got []string
+		for range 4 {
+			answer := pool.open("n1", false).Perform(t.Context(), workloads.Op{F: "write"})
+			got = append(got, answer.Node+" "+histories.Outcome(answer.Err).String())
+		}
+		if leader, _, _ := pool.leader.get(); strings.Join(got, ", ") != "n1 info, n2 info, n3 ok, n3 ok" || leader != "n3" {
+			t.Errorf("%q, and the leader is %q", got, leader)
+		}
+	})
+}
+
+func TestTheLeaderIsInferredFromAnswersAndLogs(t *testing.T) {
+	var events []string
+	l := &inferredLeader{event: func(e schedule.Event) { events = append(events, e.Node+" "+e.State) }}
+	can := &systems.Capabilities{RoleLine: regexp.MustCompile(`(?P<role>\w+) (?P<term>\d+)`)}
+	now := time.Now()
+	l.answered("n1", now)
+	l.answered("n2", now.Add(-time.Second)) // a late answer of a former leader
+	l.readLine(can, "n3", "leader 5", true)
+	l.readLine(can, "n2", "leader 4", true)
+	l.answered("n1", now.Add(time.Second)) // logs know better
+	l.readLine(can, "n2", "follower 6", false)
+	l.readLine(can, "n3", "follower 6", false)
+	l.readLine(can, "n2", "leader 1", false) // all nodes have lost their terms
+	if got := strings.Join(events, ", "); got != "n1 elected, n3 elected, n3 leaderless, n2 elected" {
+		t.Error(got)
+	}
+}
