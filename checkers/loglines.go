@@ -115,7 +115,7 @@ func (r *Run) eachWholeLine(ctx context.Context, path string, do func(number int
 	}
 	number, text, intact := 0, "", r.intactLines(path)
 	flush := func() {
-		if number > 0 && number <= intact && len(text) < logLineBytes {
+		if number > 0 && number <= intact {
 			do(number, text)
 		}
 	}

@@ -11,18 +11,16 @@ import (
 	"github.com/capsize-raft/capsize/internal/lists"
 )
 
-// probeKinds describes each Key of a [histories.Probed] event. The formats take the node of the event.
-var probeKinds = map[string]struct{ checker, demand, title string }{
-	histories.WriteHealed:  {writesChecker, "accept a write after healing%.0s", "No write accepted after healing%.0s"},
-	histories.WriteLeading: {writesChecker, "accept a write after %s became the leader", "No write accepted under %s"},
-	histories.WriteStopped: {writesChecker, "accept a write while %s was stopped", "No write accepted without %s"},
+// probeKinds describes each Key of a [histories.Probed] event. NODE stands for the node of the event.
+var probeKinds = map[string]struct{ checker, met, unmet string }{
+	histories.WriteHealed:  {writesChecker, "a write was accepted after healing", "no write was accepted after healing"},
+	histories.WriteLeading: {writesChecker, "under the leader NODE", "no write was accepted under the leader NODE"},
+	histories.WriteStopped: {writesChecker, "while NODE was stopped", "no write was accepted while NODE was stopped"},
 	histories.MembersChanged: {
-		membersChecker, "have the requested members after a change of %s", "Wrong members after a change of %s",
+		membersChecker, "each change of NODE had the requested result", "a change of NODE had the wrong result",
 	},
-	histories.MembersHealed: {
-		membersChecker, "list the requested members on %s after healing", "%s lists the wrong members",
-	},
-	histories.LearnerCatchUp: {membersChecker, "bring the learner %s up to date", "The learner %s does not catch up"},
+	histories.MembersHealed:  {membersChecker, "the final members were right on NODE", "the members on NODE are wrong"},
+	histories.LearnerCatchUp: {membersChecker, "the learner NODE caught up", "the learner NODE does not catch up"},
 }
 
 const (
@@ -63,10 +61,10 @@ func (p probes) Check(_ context.Context, run *Run) Result {
 	if at < 0 {
 		return Result{Verdict: Valid, Summary: describeProbes(events)}
 	}
-	e, kind := events[at], probeKinds[events[at].Key]
-	title := fmt.Sprintf(kind.title, e.Node)
-	summary := fmt.Sprintf("the cluster did not %s, for %s from %s on: %s", fmt.Sprintf(kind.demand, e.Node),
-		seconds(e.Time-e.Since), Clock(e.Since), e.Error)
+	e := events[at]
+	unmet := strings.ReplaceAll(probeKinds[e.Key].unmet, "NODE", e.Node)
+	title := strings.ToUpper(unmet[:1]) + unmet[1:]
+	summary := fmt.Sprintf("%s, from %s to %s: %s", unmet, Clock(e.Since), Clock(e.Time), e.Error)
 	if excuses := excusesForProbe(run, e); len(excuses) > 0 {
 		return Result{Verdict: Unknown, Summary: summary + "; but " + strings.Join(excuses, ", ")}
 	}
@@ -101,8 +99,8 @@ func describeProbes(events []*histories.Event) string {
 		}
 		nodes[e.Key] = append(nodes[e.Key], e.Node)
 	}
-	return "the cluster did " + lists.Join(keys, ", and ", func(key string) string {
+	return lists.Join(keys, ", and ", func(key string) string {
 		slices.Sort(nodes[key])
-		return fmt.Sprintf(probeKinds[key].demand, strings.Join(slices.Compact(nodes[key]), " or "))
+		return strings.ReplaceAll(probeKinds[key].met, "NODE", strings.Join(slices.Compact(nodes[key]), ", "))
 	})
 }

@@ -122,11 +122,11 @@ func TestProbesAccuseOnlyASystemThatBreaksItsPromise(t *testing.T) {
 	for bug, title := range map[string]string{
 		"": "", "slow election": "", "ambiguous followers": "", "slow followers": "", "slow learners": "",
 		"n1 is down":           "", // the leader alone may know the change
-		"read-only":            "No write accepted after healing",
-		"n3 cannot lead":       "No write accepted under n3",
-		"ignores changes":      "Wrong members after a change of n3",
-		"drops another member": "Wrong members after a change of n3",
-		"n2 keeps old members": "n2 lists the wrong members",
+		"read-only":            "No write was accepted after healing",
+		"n3 cannot lead":       "No write was accepted under the leader n3",
+		"ignores changes":      "A change of n3 had the wrong result",
+		"drops another member": "A change of n3 had the wrong result",
+		"n2 keeps old members": "The members on n2 are wrong",
 		"learners get nothing": "The learner n3 does not catch up",
 	} {
 		synctest.Test(t, func(t *testing.T) {

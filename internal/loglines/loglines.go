@@ -12,6 +12,9 @@ import (
 // continues a line that the process did not complete.
 const Restart = "[capsize: the process is started again]"
 
+// maxLine is the length from which a line may have been cut, so that a value at its end may be incomplete.
+const maxLine = 4000
+
 // Record is the content of a line.
 type Record struct {
 	Group  string // the Raft group; empty if the expression names none
@@ -37,23 +40,27 @@ func Parse(pattern *regexp.Regexp, line, number, value string) (r Record, ok boo
 	if pattern == nil || strings.HasSuffix(line, Restart) {
 		return r, false
 	}
-	parts := pattern.FindStringSubmatch(strings.TrimSuffix(line, "\r"))
-	if len(parts) < 2 {
+	line = strings.TrimSuffix(line, "\r")
+	match := pattern.FindStringSubmatchIndex(line)
+	if match == nil {
 		return r, false
 	}
 	var digits string
-	if pattern.SubexpIndex(number) < 0 {
-		digits = parts[1]
-	}
 	for i, name := range pattern.SubexpNames() {
-		switch part := strings.TrimSpace(parts[i]); {
-		case part == "" || name == "": // the alternatives of a pattern may repeat a name
+		from, to := match[2*i], match[2*i+1]
+		if i == 1 && pattern.SubexpIndex(number) < 0 {
+			name = number
+		}
+		switch {
+		case from == to || name == "": // the alternatives of a pattern may repeat a name
+		case to == len(line) && len(line) >= maxLine:
+			return r, false
 		case name == number:
-			digits = part
+			digits = strings.TrimSpace(line[from:to])
 		case name == value:
-			r.Value = part
+			r.Value = strings.TrimSpace(line[from:to])
 		case name == "group":
-			r.Group = part
+			r.Group = line[from:to]
 		}
 	}
 	var err error
