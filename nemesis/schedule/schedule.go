@@ -15,6 +15,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"math/rand/v2"
 	"os"
 	"reflect"
@@ -216,7 +217,29 @@ func (s Schedule) Plan(id int, view View) (Planned, error) {
 	if id < 1 || id > len(s.Steps) {
 		return Planned{}, fmt.Errorf("schedule: there is no step %d of %d", id, len(s.Steps))
 	}
-	return s.Steps[id-1].plan(id, view, rand.New(rand.NewPCG(s.Seed, uint64(id))))
+	step, random := s.Steps[id-1], rand.New(rand.NewPCG(s.Seed, uint64(id)))
+	// Different steps can do the same: of three nodes, one half is often the leader alone. Then the step chooses again.
+	for choices := 1; ; choices++ {
+		planned, err := step.plan(id, view, random)
+		if err != nil || step.Lane == 0 || !slices.ContainsFunc(view.Active, planned.repeats) {
+			return planned, err
+		}
+		if choices == maxChoices {
+			return planned, errRepeats
+		}
+	}
+}
+
+const maxChoices = 10
+
+// repeats reports whether two steps do the same to the same nodes.
+func (p Planned) repeats(other Planned) bool {
+	if len(p.Pairs) > 0 {
+		sorted := func(p Planned) []string { return slices.Sorted(slices.Values(PairNames(p.Pairs))) }
+		return p.Flaps == other.Flaps && slices.Equal(sorted(p), sorted(other))
+	}
+	return p.Fault == other.Fault && p.Detail == other.Detail && slices.Equal(p.Nodes, other.Nodes) &&
+		maps.Equal(p.Params, other.Params)
 }
 
 func (s Step) plan(id int, view View, random *rand.Rand) (Planned, error) {

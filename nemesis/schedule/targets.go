@@ -40,10 +40,13 @@ var (
 		"learner, is active")
 )
 
+// errRepeats: a random step would have no effect of its own.
+var errRepeats = errors.New("an active fault already does the same")
+
 // IsTransient reports whether [Schedule.Plan] found no node for a target, but may find one soon: an election may be
 // under way, or another fault about to begin or to end.
 func IsTransient(err error) bool {
-	transient := []error{ErrNoLeader, ErrNoSpare, errNoneRemoved, errNoLearner}
+	transient := []error{ErrNoLeader, ErrNoSpare, errNoneRemoved, errNoLearner, errRepeats}
 	return slices.ContainsFunc(transient, func(target error) bool { return errors.Is(err, target) })
 }
 

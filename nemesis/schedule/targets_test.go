@@ -4,6 +4,7 @@ import (
 	"errors"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
 
 	. "github.com/capsize-raft/capsize/nemesis/schedule"
@@ -26,5 +27,29 @@ func TestRolesMeanNodesToWhichSomethingCanBeDone(t *testing.T) {
 	}
 	if chosen, err := Resolve(Leader, view, nil); !errors.Is(err, ErrNoLeader) {
 		t.Errorf("n2 leads no more, since it is down: %v, %v", chosen, err)
+	}
+}
+
+func TestARandomStepDoesNotRepeatAnActiveOne(t *testing.T) {
+	view := View{Nodes: names(3), Leader: "n1"}
+	isolate := Step{Fault: "partition", Target: Leader, Params: map[string]string{"kind": "isolate-leader"}}
+	active, err := Schedule{Steps: []Step{isolate}}.Plan(1, view)
+	if err != nil {
+		t.Fatal(err)
+	}
+	view.Active = []Planned{active}
+	if _, err := (Schedule{Steps: []Step{isolate}}).Plan(1, view); err != nil {
+		t.Errorf("a step that a person wrote: %v", err)
+	}
+	isolate.Lane = 2
+	if _, err := (Schedule{Steps: []Step{isolate}}).Plan(1, view); !IsTransient(err) {
+		t.Errorf("a step without another choice: %v, want it to wait", err)
+	}
+	halves := Step{Fault: "partition", Target: All, Params: map[string]string{"kind": "random-halves"}, Lane: 2}
+	for seed := range uint64(50) {
+		planned, err := Schedule{Seed: seed, Steps: []Step{halves}}.Plan(1, view)
+		if err != nil || !slices.ContainsFunc(PairNames(planned.Pairs), func(pair string) bool { return !strings.Contains(pair, "n1") }) {
+			t.Errorf("seed %d: %s, %v; want another node alone", seed, planned, err)
+		}
 	}
 }
