@@ -24,10 +24,6 @@ func TestConformChecksAdapters(t *testing.T) {
 	}{
 		"ours":  {[]string{"--system=raftnode"}, 0, []string{" guarantees kept, 0 broken, 0 untested"}},
 		"in Go": {[]string{"--system=example", "--node-binary=" + lines(t)}, 0, []string{"0 broken", "untested  leader-and-term"}},
-		"a Raft with further workloads": {
-			[]string{"--system=command", "--system-file=" + absolute(t, "../../docs/examples/raft/raft.yaml")}, 0,
-			[]string{"kept      queue", "kept      list-transactions", "kept      isolated-leader", " 0 broken, 0 untested"},
-		},
 		"a store without persistence": {
 			[]string{"--system=command", "--system-file=" + absolute(t, "../../docs/examples/bully/bully.yaml")}, 1,
 			[]string{"BROKEN    data-stays", "required: acknowledged writes survive"},

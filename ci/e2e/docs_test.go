@@ -30,7 +30,7 @@ func TestCommandsOfTheDocsWork(t *testing.T) {
 	}
 	for _, path := range docPages(t) {
 		script := scriptOf(t, path)
-		if script.run == "" && len(script.skipped) == 0 {
+		if script.run == "" && len(script.skipped) == 0 || path == tutorial { // it has a test of its own
 			continue
 		}
 		t.Run(path, func(t *testing.T) {
