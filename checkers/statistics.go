@@ -63,9 +63,9 @@ func (s *Statistics) explainRefused() string {
 	case 0:
 		return ""
 	case s.Operations["cas"].Refused:
-		return fmt.Sprintf(" (%s found another value, which is no error)", plural(refused, "compare-and-swap"))
+		return fmt.Sprintf(" (including %s that found another value, which is no error)", plural(refused, "compare-and-swap"))
 	default:
-		return fmt.Sprintf(" (%d refused by a false condition, which is no error)", refused)
+		return fmt.Sprintf(" (including %d refused by a false condition, which is no error)", refused)
 	}
 }
 

@@ -65,9 +65,9 @@ func writeFinding(cmd *cobra.Command, f conform.Finding) {
 	if f.Outcome == conform.Broken {
 		outcome = strings.ToUpper(outcome)
 	}
-	text := fmt.Sprintf("%-8s  %-20s  %s\n", outcome, f.Guarantee, f.Seen)
+	text := fmt.Sprintf("%-8s  %-21s  %s\n", outcome, f.Guarantee, f.Seen)
 	if f.Outcome == conform.Broken {
-		text += fmt.Sprintf("%-8s  %-20s  required: %s\n", "", "", f.Meaning)
+		text += fmt.Sprintf("%-8s  %-21s  required: %s\n", "", "", f.Meaning)
 	}
 	_ = printWrapped(cmd.OutOrStdout(), text) // the summary after it reports an error
 }

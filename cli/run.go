@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -214,10 +215,9 @@ func runDirectory(cmd *cobra.Command, args []string) (harness.Directory, error) 
 		if err != nil {
 			return "", err
 		}
-		// The link changes when another run starts.
-		latest, err := filepath.EvalSymlinks(filepath.Join(runs, "latest"))
-		if err != nil {
-			return "", harness.InvalidValue("DIR", "", "a run directory, because "+runs+" has no latest run")
+		latest := latestRun(runs)
+		if latest == "" {
+			return "", harness.InvalidValue("DIR", "", "a run directory, because the directory "+runs+" has no run")
 		}
 		args = []string{latest}
 	}
@@ -228,6 +228,21 @@ func runDirectory(cmd *cobra.Command, args []string) (harness.Directory, error) 
 		}
 	}
 	return "", harness.InvalidValue("DIR", args[0], "a run directory, such as runs/latest")
+}
+
+// latestRun returns the directory of the latest run; "" if there is none. The link runs/latest is missing on Windows
+// and in the artifacts of CI, and then the names of the directories, which are times, decide.
+func latestRun(runs string) string {
+	if target, err := filepath.EvalSymlinks(filepath.Join(runs, "latest")); err == nil {
+		return target // the link changes when another run starts
+	}
+	found, _ := fs.Glob(os.DirFS(runs), "*/*/"+harness.Directory("").Facts()) // the pattern is valid
+	if len(found) == 0 {
+		return ""
+	}
+	stamp := func(file string) string { return filepath.Base(filepath.Dir(file)) }
+	newest := slices.MaxFunc(found, func(a, b string) int { return strings.Compare(stamp(a), stamp(b)) })
+	return filepath.Join(runs, filepath.Dir(newest))
 }
 
 func show(out io.Writer, judgement *harness.Judgement, report *reports.Run, asJSON bool) error {

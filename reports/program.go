@@ -5,6 +5,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"runtime/debug"
 	"strings"
 	"sync"
@@ -55,6 +56,12 @@ func sameFile(a, b string) bool {
 func ShellWord(text string) string {
 	if plainWord.MatchString(text) {
 		return text
+	}
+	if runtime.GOOS == "windows" { // its shells have no use for backslashes, and cmd.exe none for single quotes
+		if plainWord.MatchString(strings.ReplaceAll(text, `\`, "/")) {
+			return text
+		}
+		return `"` + strings.ReplaceAll(text, `"`, `""`) + `"`
 	}
 	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
 }

@@ -94,6 +94,27 @@ func TestPathsAreRelativeToTheMatrix(t *testing.T) {
 	}
 }
 
+func TestASystemFileIsASystemOfAMatrix(t *testing.T) {
+	const file = "../../docs/examples/etcd.yaml"
+	m, err := Parse("../../docs/matrix.yaml", []byte(`
+tests:
+- {systems: [raftnode, examples/etcd.yaml], faults: [kill]}
+- {plan: {system-file: examples/etcd.yaml}, faults: [pause]}
+`))
+	if err != nil {
+		t.Fatal(err)
+	}
+	tests, _, err := m.Expand()
+	if err != nil || len(tests) != 3 {
+		t.Fatalf("%d tests, %v", len(tests), err)
+	}
+	for i, want := range []string{"raftnode-register-kill raftnode ", "etcd-register-kill command " + file, "etcd-register-pause command " + file} {
+		if got := tests[i].Name + " " + tests[i].Plan.System + " " + tests[i].Plan.SystemFile; got != want {
+			t.Errorf("%q, want %q", got, want)
+		}
+	}
+}
+
 func TestTheMatrixOfTheProjectIsValid(t *testing.T) {
 	m, err := Load("../../ci/nightly.yaml")
 	if err != nil {

@@ -1,0 +1,138 @@
+package cli
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/capsize-raft/capsize/harness"
+)
+
+// printed runs a command line, and returns its standard output and error.
+func printed(t *testing.T, line string) string {
+	t.Helper()
+	var out strings.Builder
+	root := newRoot(new(harness.Status))
+	root.SetOut(&out)
+	root.SetErr(&out)
+	root.SetArgs(strings.Fields(line))
+	if err := root.Execute(); err != nil {
+		t.Fatalf("checker %s: %v", line, err)
+	}
+	return out.String()
+}
+
+func TestTheHelpHasGroupsAndNoEmptyHeading(t *testing.T) {
+	order := regexp.MustCompile(`(?s)\nTest:\n.*\nInspect:\n.*\nSet up:\n.*\nDevelop Capsize:\n  mutants .*  regress [^\n]*\n\nFlags:`)
+	if help := printed(t, "--help"); !order.MatchString(help) {
+		t.Errorf("the groups are not in order:\n%s", help)
+	}
+	for _, cmd := range newRoot(new(harness.Status)).Commands() {
+		if cmd.GroupID == "" && !cmd.Hidden {
+			t.Errorf("%s is in no group", cmd.Name())
+		}
+		if usage := usageText(cmd, 100); strings.Contains(usage+"\n", ":\n\n") {
+			t.Errorf("an empty heading:\n%s", usage)
+		}
+	}
+}
+
+func TestACommandAcceptsFlagsOfARunThatItDoesNotShow(t *testing.T) {
+	for line, shown := range map[string]bool{"run": true, "conform": false, "doctor": false, "clean": false} {
+		if help := printed(t, line+" --rate 5 --help"); strings.Contains(help, "--rate float") != shown {
+			t.Errorf("want --rate shown: %t\n%s", shown, help)
+		}
+	}
+}
+
+func TestTheListsAreShortAndComplete(t *testing.T) {
+	for line, names := range map[string][]string{"systems": harness.Systems(), "workloads": harness.Workloads()} {
+		list := printed(t, line)
+		for _, name := range names {
+			if !regexp.MustCompile(`(?m)^` + name + ` +\S`).MatchString(list) {
+				t.Errorf("checker %s does not describe %s", line, name)
+			}
+		}
+	}
+	if list := printed(t, "workloads --system ../docs/examples/etcd.yaml"); !strings.Contains(list, "\nregister ") ||
+		strings.Contains(list, "\nbank ") {
+		t.Errorf("the workloads of a store of registers:\n%s", list)
+	}
+	if list := printed(t, "faults"); strings.Count(list, "\n") > 30 || !strings.Contains(list, "pause, freeze") {
+		t.Errorf("the faults:\n%s", list)
+	}
+	if flag, command := printed(t, "--version"), printed(t, "version"); flag != command {
+		t.Errorf("--version prints %q, and version %q", flag, command)
+	}
+}
+
+func TestOnlyLongWorkIsAnnounced(t *testing.T) {
+	for budget, want := range map[time.Duration]string{time.Minute: "", 90 * time.Minute: "Testing 18 mutants may take 1h30m."} {
+		var out strings.Builder
+		cmd := &cobra.Command{Use: "power"}
+		cmd.SetErr(&out)
+		announceWork(cmd, 18, "mutant", budget)
+		if got, _, _ := strings.Cut(out.String(), " Ctrl-C"); got != want {
+			t.Errorf("%q, want %q", got, want)
+		}
+	}
+}
+
+func TestQuietDiscardsTheProgress(t *testing.T) {
+	for line, quiet := range map[string]bool{"run": false, "run -q": true, "--quiet run": true} {
+		cmd, flags, err := newRoot(new(harness.Status)).Find(strings.Fields(line))
+		if err := errors.Join(err, cmd.ParseFlags(flags)); err != nil {
+			t.Fatal(err)
+		}
+		if discarded := progressTo(cmd, os.Stdout) != os.Stdout; discarded != quiet {
+			t.Errorf("checker %s: quiet is %t", line, discarded)
+		}
+	}
+}
+
+func TestTheDefaultIsTheLatestRunWithOrWithoutItsLink(t *testing.T) {
+	t.Chdir(t.TempDir())
+	t.Setenv("CAPSIZE_RUNS", "results")
+	older, newer := filepath.FromSlash("results/b/20260101T000000Z"), filepath.FromSlash("results/a/20260102T000000Z")
+	for _, dir := range []string{older, newer} {
+		if err := errors.Join(os.MkdirAll(dir, 0o700), os.WriteFile(harness.Directory(dir).Facts(), nil, 0o600)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if dir, err := runDirectory(new(cobra.Command), nil); string(dir) != newer {
+		t.Errorf("without a link: %s, %v", dir, err)
+	}
+	if err := os.Symlink("b/20260101T000000Z", "results/latest"); err != nil {
+		t.Fatal(err)
+	}
+	if dir, err := runDirectory(new(cobra.Command), nil); string(dir) != older {
+		t.Errorf("with a link: %s, %v", dir, err)
+	}
+}
+
+func TestTheSameMistakeIsWrongUsageInEveryCommand(t *testing.T) {
+	t.Chdir(t.TempDir())
+	if err := errors.Join(os.Mkdir("empty", 0o700), os.WriteFile("bad.yaml", []byte("a: ["), 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	lines := []string{"report", "shrink", "help zzz", "completion zzz", "nightly merge", "nightly bad.yaml", "regress --corpus .",
+		"serve --runs nowhere", "serve --runs empty --listen nonsense", "explore --budget -1s", "shrink --budget -1s",
+		"mutants --budget -1s", "power --budget -1s", "nightly --system raftnode --budget -1s"}
+	for _, command := range []string{"check %", "report %", "shrink %", "export % out", "trace % n1", "nightly merge %"} {
+		lines = append(lines, strings.Replace(command, "%", "nowhere", 1), strings.Replace(command, "%", "empty", 1))
+	}
+	for _, command := range []string{"run", "explore", "simulate", "conform", "doctor", "config", "nightly", "workloads", "compare etcd"} {
+		lines = append(lines, command+" --system bad.yaml", command+" --system nowhere.yaml", command+" --system zzz")
+	}
+	for _, line := range lines {
+		if status := execute(strings.Fields(line)); status != harness.StatusUsage {
+			t.Errorf("checker %s: exit status %d", line, status)
+		}
+	}
+}
