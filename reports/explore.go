@@ -66,6 +66,7 @@ func (c Calibration) String() string {
 // Failure is a kind of violation that an exploration has found, with the smallest run that shows it.
 type Failure struct {
 	Kind     string        `json:"kind"`
+	Cause    string        `json:"cause,omitempty"` // the words of the log with which a node exited, without numbers
 	Checker  string        `json:"checker"`
 	Title    string        `json:"title"`
 	Headline string        `json:"headline"`
@@ -278,7 +279,7 @@ func (e *Exploration) WriteJUnit(w io.Writer) error {
 	for _, f := range e.Failures {
 		details := fmt.Sprintf("%s\n\nrerun: %s\n\nreport: %s", f.Headline, f.Command, f.Run.Job.where(f.Report))
 		suite.Cases = append(suite.Cases, testcase{
-			Class: class, Name: xmlToken(f.Kind), Time: xmlSeconds(f.After),
+			Class: class, Name: xmlToken(f.Kind + " " + f.Cause), Time: xmlSeconds(f.After),
 			Failure: &trouble{xmlToken(f.Title), e.Verdict, xmlText(details)},
 		})
 	}

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
@@ -95,6 +96,18 @@ func (o *outcome) violation(by []string) (found *checkers.Result) {
 
 func isTimed(result *checkers.Result) bool { return slices.Contains(timedCheckers, result.Checker) }
 
+// exitCause returns the words with which the first unexpected exit of a node gives its reason, so that two different
+// crashes are two failures. It returns "" if there is none.
+func (o *outcome) exitCause() string {
+	for i := range o.run.History {
+		if exit := o.run.History[i].Exit; exit != nil && exit.Excuse == "" {
+			cause, _ := checkers.CauseOf(exit.Tail)
+			return strings.Join(wordsOf(reports.Lines(cause)), " ")
+		}
+	}
+	return ""
+}
+
 func (o *outcome) title() string {
 	return reports.Lines(cmp.Or(o.judgement.Title, o.judgement.Headline))
 }
@@ -136,7 +149,7 @@ func (s *search) record(o *outcome, drawn bool) bool {
 	if decided {
 		s.result.Decided++
 	}
-	if violation == nil {
+	if violation == nil && drawn {
 		s.narrow(o)
 	}
 	if keep {
@@ -157,15 +170,18 @@ func discard(dir string) {
 // maxKept bounds the failures, and the undecided tests, whose runs are kept.
 const maxKept = 20
 
-// addFailure counts a violation, and reports whether it is the first of its kind.
+// addFailure counts a violation, and reports whether it is the first with its kind and cause.
 func (s *search) addFailure(o *outcome, violation *checkers.Result) bool {
-	failures, kind := s.result.Failures, cmp.Or(o.judgement.Kind, violation.Checker)
-	if i := slices.IndexFunc(failures, func(f reports.Failure) bool { return f.Kind == kind }); i >= 0 {
+	failures := s.result.Failures
+	failure := reports.Failure{
+		Kind: cmp.Or(o.judgement.Kind, violation.Checker), Cause: o.exitCause(), Checker: violation.Checker, Tests: 1,
+		After: time.Since(s.started), First: o.report(),
+	}
+	same := func(f reports.Failure) bool { return f.Kind == failure.Kind && f.Cause == failure.Cause }
+	if i := slices.IndexFunc(failures, same); i >= 0 {
 		failures[i].Tests++
 		return false
 	}
-	failure := reports.Failure{Kind: kind, Checker: violation.Checker, Tests: 1, After: time.Since(s.started)}
-	failure.First = o.report()
 	describe(&failure, o)
 	s.result.Failures = append(failures, failure)
 	s.progress.say("found after %s: %s", reports.Duration(failure.After), failure.Title)

@@ -117,6 +117,9 @@ func open(ctx context.Context, o Options) (s *search, err error) {
 	if o.Parallel = cmp.Or(o.Parallel, processors()); o.Plan.Cluster == "ssh" || o.Plan.BasePort != 0 {
 		o.Parallel = 1 // the tests share the hosts or the ports
 	}
+	if !o.IsSet("check-memory") { // the limit is that of the whole process
+		o.Plan.CheckMemory = max(o.Plan.CheckMemory, harness.Bytes(o.Parallel)*memoryPerTest/2)
+	}
 	s = &search{
 		Options: o, stalls: new(stallMeter), coverage: newCoverage(),
 		progress: &progress{out: cmp.Or[io.Writer](o.Out, io.Discard), terminal: o.Terminal},

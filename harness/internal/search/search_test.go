@@ -115,6 +115,18 @@ func TestOnlyTheFirstRunOfEachKindIsKept(t *testing.T) {
 	}
 }
 
+func TestCrashesWithDifferentMessagesAreDifferentFailures(t *testing.T) {
+	s := calibrated(t, harness.DefaultPlan())
+	for _, line := range []string{"panic: index 7 is compacted", "panic: index 12 is compacted", "panic: term 3 went back"} {
+		o := ran(t, "crash", invalid("exits"))
+		o.run.History = []histories.Event{{Exit: &histories.Exit{Tail: []string{line}}}}
+		s.record(o, true)
+	}
+	if f := s.result.Failures; len(f) != 2 || f[0].Tests != 2 {
+		t.Errorf("%+v", f)
+	}
+}
+
 func TestOnlyTheNamedCheckersCount(t *testing.T) {
 	s := calibrated(t, harness.DefaultPlan())
 	s.By = []string{"watch"}

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"unicode"
 
+	"github.com/capsize-raft/capsize/internal/lists"
 	"github.com/capsize-raft/capsize/internal/mask"
 )
 
@@ -17,10 +18,9 @@ const (
 	maxWordSize = 40
 )
 
-// templateOf returns a regular expression for a log line and for all lines that differ from it only in numbers, times,
-// addresses and identifiers: the first words without a digit, in order. It returns "" if there are no two such words.
-func templateOf(line string) string {
-	var words []string
+// wordsOf returns the first words of a log line that have no digit. They are the same in all lines that differ only in
+// numbers, times, addresses and identifiers.
+func wordsOf(line string) (words []string) {
 	for word := range strings.FieldsFuncSeq(line, func(r rune) bool {
 		return !unicode.IsLetter(r) && !unicode.IsDigit(r) && !strings.ContainsRune("_-./", r)
 	}) {
@@ -28,14 +28,19 @@ func templateOf(line string) string {
 			!strings.ContainsFunc(word, unicode.IsLetter) {
 			continue
 		}
-		if words = append(words, regexp.QuoteMeta(word)); len(words) == maxWords {
+		if words = append(words, word); len(words) == maxWords {
 			break
 		}
 	}
-	if len(words) < 2 {
-		return ""
+	return words
+}
+
+// templateOf returns a regular expression for the lines with the same words as this one; "" if it has fewer than two.
+func templateOf(line string) string {
+	if words := wordsOf(line); len(words) > 1 {
+		return lists.Join(words, ".+", regexp.QuoteMeta)
 	}
-	return strings.Join(words, ".+")
+	return ""
 }
 
 // countTemplates adds the lines of a log to the counts of their templates. It omits lines with obvious secrets, since
