@@ -34,7 +34,7 @@ const minPause, maxPause = 1500 * time.Millisecond, 30 * time.Second
 // calibrate measures the system, and derives the limits of the tests from that. If the system cannot be tested, or
 // fails already, it stops the search.
 func (s *search) calibrate(ctx context.Context) error {
-	s.system.Works, s.system.Leaderless = s.works, !s.described.ReportsLeader
+	s.system.Works, s.system.Leaderless = s.works, s.isVirtual() && !s.described.ReportsLeader
 	plan := s.calibrationPlan()
 	calm, err := s.test(ctx, plan, schedule.Schedule{})
 	if err != nil {
