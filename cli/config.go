@@ -145,7 +145,7 @@ func resolve(cmd *cobra.Command) (harness.Plan, error) {
 		return harness.Plan{}, err
 	}
 	if cmd.Root().Annotations[forMaelstrom] != "" && from.origin("nemesis") == byDefault && plan.Schedule == "" &&
-		plan.UpgradeTo == "" {
+		plan.UpgradeTo == "" && cmd.Name() != "explore" { // Maelstrom has no such command
 		plan.Nemesis = []string{"none"}
 		if fromParent() == nil { // otherwise the parent has said it
 			fmt.Fprintln(cmd.ErrOrStderr(), "note: no faults are injected, because this is a command line of Maelstrom, "+

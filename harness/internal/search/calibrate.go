@@ -156,6 +156,12 @@ func (s *search) apply(measured reports.Calibration) {
 	election := max(cmp.Or(measured.Election, max(assumedElection, measured.Start)), minElection).Round(time.Millisecond)
 	s.system.Election, s.system.Latency = election, measured.Latency
 	s.system.Throughput = min(max(measured.Throughput/float64(2*s.Parallel), min(measured.Throughput, modestRate)), maxRate)
+	if !s.IsSet("nemesis") { // the default faults are those of basic tests, and of all if the user has set their interval
+		s.Plan.Nemesis = slices.DeleteFunc(slices.Clone(s.Plan.Nemesis), func(name string) bool {
+			fault, known := schedule.Named(name)
+			return known && !s.works(fault, fault.About().WithDefaults(nil))
+		})
+	}
 	limit := max(10*time.Second, 15*election, 50*measured.LatencyP99, 3*measured.Start).Round(time.Second)
 	if !s.IsSet("recovery-limit") {
 		s.Plan.RecoveryLimit = limit

@@ -27,7 +27,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/build"
 	"github.com/capsize-raft/capsize/internal/explore"
 	"github.com/capsize-raft/capsize/internal/files"
-	"github.com/capsize-raft/capsize/internal/lists"
 	"github.com/capsize-raft/capsize/internal/program"
 	"github.com/capsize-raft/capsize/internal/rundir"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
@@ -254,10 +253,6 @@ var faultKeys = []string{"nemesis", "schedule", "nemesis-interval", "nemesis-ove
 func (s *search) basic(seed uint64, length time.Duration) (harness.Plan, schedule.Schedule) {
 	plan, election := s.Plan, s.system.Election
 	plan.NemesisInterval, plan.NemesisOverlap = 3*election, 1
-	plan.Nemesis = lists.Filter(plan.Nemesis, func(name string) bool {
-		fault, _ := schedule.Named(name)
-		return s.works(fault, fault.About().WithDefaults(nil))
-	})
 	if !s.IsSet("nodes") {
 		plan.Nodes = s.calibrationPlan().Nodes
 	}

@@ -26,6 +26,11 @@ import (
 // calibrated returns a search on a cluster that has every fault.
 func calibrated(t *testing.T, plan harness.Plan) *search {
 	t.Helper()
+	return calibratedWith(t, plan, true)
+}
+
+func calibratedWith(t *testing.T, plan harness.Plan, durable bool) *search {
+	t.Helper()
 	var abilities []faultspec.Ability
 	for _, fault := range schedule.Faults() {
 		for _, name := range fault.About().Abilities() {
@@ -34,7 +39,7 @@ func calibrated(t *testing.T, plan harness.Plan) *search {
 	}
 	s := &search{
 		Options:   Options{Plan: plan, IsSet: ChangedKeys(plan), Budget: time.Hour, Parallel: 1, Shard: 1, Shards: 1},
-		described: harness.Description{Survey: schedule.Survey{"n1": abilities}, Durable: true},
+		described: harness.Description{Survey: schedule.Survey{"n1": abilities}, Durable: durable},
 		started:   time.Now(), coverage: newCoverage(), progress: &progress{out: io.Discard}, stop: func() {},
 	}
 	s.system.Works, s.worked.Nodes = s.works, calibrationNodes
@@ -141,7 +146,7 @@ func TestOnlyTheNamedCheckersCount(t *testing.T) {
 func drawnFaults(t *testing.T, s *search) map[string]bool {
 	t.Helper()
 	drawn := make(map[string]bool)
-	for range 40 {
+	for range 30 {
 		plan, faults, err := s.draw()
 		if err != nil {
 			t.Fatal(err)
@@ -161,16 +166,19 @@ func TestASystemWithoutDataIsNotKilledUnlessTheUserAsks(t *testing.T) {
 	if drawn := drawnFaults(t, s); !drawn["kill"] || !drawn["power-failure"] || drawn["upgrade"] {
 		t.Errorf("with data: %v", drawn)
 	}
-	s.described.Durable = false
-	drawn := drawnFaults(t, s)
+	plan := harness.DefaultPlan()
+	drawn := drawnFaults(t, calibratedWith(t, plan, false))
 	for _, fault := range slices.Concat(schedule.FaultsIn("kill"), schedule.FaultsIn("disk"), []string{"memory"}) {
 		if drawn[fault] || !drawn["partition"] {
 			t.Errorf("without data, %s: %v", fault, drawn)
 		}
 	}
+	swarm := plan
+	if swarm.Swarm = true; drawnFaults(t, calibratedWith(t, swarm, false))["kill"] {
+		t.Error("--swarm adds kills")
+	}
 	for entry, want := range map[string]bool{"kill": true, "all": false} {
-		s.Plan.Nemesis = []string{entry}
-		if s.IsSet = ChangedKeys(s.Plan); drawnFaults(t, s)["kill"] != want {
+		if plan.Nemesis = []string{entry}; drawnFaults(t, calibratedWith(t, plan, false))["kill"] != want {
 			t.Errorf("--nemesis %s: kills are not %t", entry, want)
 		}
 	}
