@@ -59,6 +59,8 @@ func newCluster(
 		began: time.Now(), events: make(chan happening), healed: make(chan struct{}), logs: make(map[string][]string),
 		nodes: make(map[string]*Node), statuses: make(map[string]histories.Status),
 	}
+	// Growing the history would copy it several times.
+	c.history = make([]histories.Event, 0, int(min(2.1*plan.Rate*plan.TimeLimit.Seconds(), 1<<15)))
 	c.entries = &entries{record: c.observed, first: make(map[position]claim)}
 	for i, name := range c.names {
 		c.hosts[name] = &host{name: name, root: directory, disk: crashfs.New(seed<<8 + uint64(i)), clock: newClock()}

@@ -119,7 +119,9 @@ func TestHookedBusyLoopsLetTimePassAndStopWithTheirProcess(t *testing.T) {
 
 func TestHookedKillEndsEveryKindOfWait(t *testing.T) {
 	for _, kill := range []bool{true, false} {
-		hooked(t, func(p, _ *Process) {
+		hooked(t, func(_, _ *Process) {
+			p := NewProcess("waiting", nil)
+			defer p.Kill()
 			var woke atomic.Int32
 			var lock, condLock sync.Mutex
 			var group sync.WaitGroup
@@ -146,8 +148,15 @@ func TestHookedKillEndsEveryKindOfWait(t *testing.T) {
 				p.Kill()
 				want = 0
 			}
+			time.Sleep(time.Millisecond)
+			if kill && strings.Count(dump(), "killed node waiting") != 1 { // a lock of another goroutine wakes it later
+				t.Errorf("goroutines remain: %s", dump())
+			}
 			close(closed)
-			<-sent
+			select {
+			case <-sent:
+			default:
+			}
 			group.Done()
 			lock.Unlock()
 			cond.Signal()

@@ -101,14 +101,54 @@ func (p *capsizeProcess) Resume() {
 
 // Kill needs all goroutines of the process to be blocked.
 func (p *capsizeProcess) Kill() {
+	if p.killed {
+		return
+	}
+	mp := acquirem()
 	p.killed = true
 	p.Resume()
+	forEachGRace(func(gp *g) {
+		if gp.capsize.current() == p && readgstatus(gp) == _Gwaiting {
+			capsizeInterrupt(gp)
+		}
+	})
+	releasem(mp)
 	for i := 0; i < len(capsize.held); i++ {
 		if held := capsize.held[i]; held.process == p {
 			capsizeForget(i)
 			held.lock.CapsizeRelease() // it can yield, and others then change the list
 			i = -1
 		}
+	}
+}
+
+// capsizeInterrupt wakes a goroutine of a killed process, so that it ends and no longer keeps the memory of its node.
+func capsizeInterrupt(gp *g) {
+	switch waiting := gp.waiting; gp.waitreason {
+	case waitReasonSynctestChanReceive, waitReasonSynctestChanSend:
+		c := waiting.c.get()
+		lock(&c.lock)
+		if gp.waitreason == waitReasonSynctestChanSend {
+			c.sendq.dequeueSudoG(waiting)
+		} else {
+			c.recvq.dequeueSudoG(waiting)
+		}
+		unlock(&c.lock)
+		waiting.elem.set(nil)
+		waiting.success = false
+		goready(gp, 0)
+	case waitReasonSynctestSelect, waitReasonSelectNoCases:
+		if gp.waitreason == waitReasonSelectNoCases || gp.selectDone.CompareAndSwap(0, 1) {
+			goready(gp, 0)
+		}
+	case waitReasonSleep:
+		if gp.timer != nil && gp.timer.stop() {
+			goready(gp, 0)
+		}
+	case waitReasonSyncCondWait:
+		notifyListNotifyAll((*notifyList)(waiting.elem.get()))
+	case waitReasonSynctestWaitGroupWait:
+		semrelease((*uint32)(waiting.elem.get()))
 	}
 }
 
