@@ -34,26 +34,25 @@ var (
 	pageScript = pageFile("operations.js") + pageFile("pixels.js") + pageFile("picture.js") + pageFile("list.js") +
 		pageFile("logs.js") + pageFile("timeline.js") + pageFile("report.js") + pageFile("copy.js")
 	page = template.Must(template.New("report").Funcs(template.FuncMap{
-		"clock":      clock,
-		"count":      grouped,
-		"describe":   describe,
-		"duration":   duration,
-		"ink":        inkOf,
-		"textink":    textInkOf,
-		"meaning":    meaning,
-		"methods":    methodsOf,
-		"picture":    safePicture,
-		"semicolons": func(list []string) string { return strings.Join(list, "; ") },
-		"lines":      func(s string) []string { return strings.Split(strings.TrimSpace(s), "\n") },
-		"outcome":    outcome,
-		"plural":     plural,
-		"brief":      func(s string) string { return short(oneLine(s), 500) },
-		"returned":   returned,
-		"sign":       sign,
-		"took":       took,
-		"download":   download,
-		"wall":       new(Run).wall, // replaced for each page
-		"upper":      strings.ToUpper,
+		"clock":    clock,
+		"count":    grouped,
+		"describe": describe,
+		"duration": duration,
+		"ink":      inkOf,
+		"textink":  textInkOf,
+		"meaning":  meaning,
+		"methods":  methodsOf,
+		"picture":  safePicture,
+		"lines":    func(s string) []string { return strings.Split(strings.TrimSpace(s), "\n") },
+		"outcome":  outcome,
+		"plural":   plural,
+		"brief":    func(s string) string { return short(oneLine(s), 500) },
+		"returned": returned,
+		"sign":     sign,
+		"took":     took,
+		"download": download,
+		"wall":     new(Run).wall, // replaced for each page
+		"upper":    strings.ToUpper,
 	}).Parse(pageFile("report.html.tmpl") + pageFile("pictures.html.tmpl") + pageFile("timeline.html.tmpl") +
 		pageFile("proof.html.tmpl")))
 )

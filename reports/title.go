@@ -214,8 +214,12 @@ func operationsFailure(v checkers.Violation) failure {
 	if !known {
 		return f.on("", v.At, v.At)
 	}
-	if f = f.on(op.Node, op.Call, min(op.Return, v.At)); op.Node == "" && op.Key != "" && plainWord.MatchString(op.Key) {
-		f.place = " of key " + op.Key
+	preposition := " of key "
+	if v.Anomaly == checkers.AppliedTwice { // every node applies it, at an unknown time
+		op, preposition = histories.Operation{Key: op.Key}, " to key "
+	}
+	if f = f.on(op.Node, op.Call, min(op.Return, v.At)); op.Node == "" && plainWord.MatchString(op.Key) {
+		f.place = preposition + op.Key
 	}
 	return f
 }

@@ -45,6 +45,7 @@ func TestTitlesNameTheAnomalyAndItsPlace(t *testing.T) {
 		{"Stale read on n1", "stale-read", stale, withFault(kill("n1"), 11, 12)},
 		{"Stale read of key k", "stale-read", read(checkers.Violation{Anomaly: checkers.StaleRead}, ""), nil},
 		{"Stale read", "stale-read", read(checkers.Violation{Anomaly: checkers.StaleRead}, strings.Repeat("n", 70)), nil},
+		{"A write was applied twice to key k", "applied-twice", read(checkers.Violation{Anomaly: checkers.AppliedTwice}, "n1"), withFault(kill("n1"), 5, 8)},
 		{"Lost write on n3", "lost-write", read(checkers.Violation{Anomaly: checkers.LostWrite, Subject: new(0)}, "n1"), nil},
 		{"Non-linearizable read on n1", "not-linearizable", read(checkers.Violation{Explanation: "a stale read"}, "n1"), nil},
 		{"Wrong total on n1", "wrong-total", read(checkers.Violation{Kind: "wrong total"}, "n1"), nil},

@@ -78,7 +78,7 @@ func (f *File) learnZone(ended time.Time) {
 			return
 		}
 	}
-	f.silent = true
+	f.silent = f.size > 0
 }
 
 // Timed reports whether the file's lines have timestamps. Without them an excerpt is the end of the file.
