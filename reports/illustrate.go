@@ -92,7 +92,7 @@ func backgroundOf(e *histories.Event) []happening {
 		if f.Phase == histories.Healed {
 			text = histories.FaultTitle(f.Name) + " healed"
 		}
-		return []happening{happeningAt("faults", e.Time, safeLine(text, 50), false)}
+		return []happening{happeningAt("nemesis", e.Time, safeLine(text, 50), false)}
 	case e.Status != nil && e.Status.Up && e.Status.Role == "leader":
 		return []happening{happeningAt(e.Node, e.Time, "leads"+histories.InTerm(" term %d", e.Status.Term), false)}
 	}
