@@ -61,7 +61,7 @@ func Run(t *testing.T, system harness.System, change ...func(*harness.Plan)) {
 	}
 	if judgement.Status != harness.StatusValid {
 		t.Fatalf("%s: %s\nreport: %s\nreproduce: %s=%d go test -run '^%s$'", strings.ToUpper(judgement.Verdict),
-			judgement.Headline,
+			finding(judgement),
 			harness.Directory(report.Dir).Report(), seedVariable, report.Seed, strings.ReplaceAll(t.Name(), "/", "$/^"))
 	}
 	t.Logf("%s (report: %s)", judgement.Headline, harness.Directory(report.Dir).Report())
@@ -91,8 +91,13 @@ func Judge(t *testing.T, path, workload string) {
 		t.Fatal(err)
 	}
 	if judgement.Status != harness.StatusValid {
-		t.Errorf("%s: %s", strings.ToUpper(judgement.Verdict), judgement.Headline)
+		t.Errorf("%s: %s", strings.ToUpper(judgement.Verdict), finding(judgement))
 	}
+}
+
+// finding returns the title of a failure, followed by its reason.
+func finding(j *harness.Judgement) string {
+	return j.Title + ": " + strings.TrimPrefix(j.Headline, j.Title+": ")
 }
 
 // nameOf converts the name of a test to a valid directory name.

@@ -36,6 +36,7 @@ type Finding struct {
 	Seed     uint64 `json:"seed"`
 	Status   Status `json:"status"`
 	Checker  string `json:"checker,omitempty"` // that found the violation
+	Title    string `json:"title,omitempty"`
 	Headline string `json:"headline"`
 }
 
@@ -143,7 +144,7 @@ func (r *SweepResult) add(seed uint64, j *Judgement, lasted time.Duration) {
 	r.Judged[j.Status]++
 	r.Virtual += lasted
 	if j.Status != StatusValid {
-		finding := Finding{Seed: seed, Status: j.Status, Headline: j.Headline}
+		finding := Finding{Seed: seed, Status: j.Status, Title: j.Title, Headline: j.Headline}
 		for _, result := range j.Results {
 			if result.EffectiveVerdict() == checkers.Invalid {
 				finding.Checker = result.Checker

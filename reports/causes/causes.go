@@ -141,11 +141,8 @@ func (r *Run) findings(result checkers.Result) (found []Cause) {
 			}
 		}
 	case *checkers.Table:
-		if result.Checker == new(checkers.Fsyncs).Name() {
-			found = append(found, Cause{
-				Text: result.Summary, Certainty: "proven by the node's trace and the record of its fsyncs",
-				LookAt: "what is synced before a write counts as durable", Layers: []string{storage}, At: Untimed,
-			})
+		if p, known := checkerPlaces[result.Checker]; known {
+			found = append(found, Cause{Text: result.Summary, Certainty: "proven by the nodes' own records", At: Untimed}.in(p))
 		}
 	case *checkers.LogsEvidence:
 		for _, line := range e.Found {

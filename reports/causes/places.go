@@ -3,6 +3,7 @@ package causes
 import (
 	"regexp"
 
+	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/checkers/invariants"
 )
 
@@ -32,6 +33,13 @@ var places = map[invariants.Invariant]place{
 	invariants.Membership:         part("when a configuration takes effect, and what its members may do", membership),
 	invariants.LinearizableReads:  part("how the index of a read is chosen and confirmed, and when it is served", reads),
 	invariants.ReplicationView:    part("which answers change the leader's match index of a follower", replication),
+}
+
+// checkerPlaces has the checkers whose evidence is a table about nodes.
+var checkerPlaces = map[string]place{
+	new(checkers.Fsyncs).Name():         part("what is synced before a write counts as durable", storage),
+	new(checkers.Votes).Name():          part(places[invariants.OneVote].lookAt, consensus, storage),
+	new(checkers.AppliedEntries).Name(): part("which entries a node commits, keeps and applies"),
 }
 
 // placeOf refines the place of an invariant by the events that violate it.
