@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/answers"
 	"github.com/capsize-raft/capsize/internal/clientloop"
 	"github.com/capsize-raft/capsize/internal/wait"
 	"github.com/capsize-raft/capsize/systems"
@@ -21,8 +22,8 @@ const (
 	answerLimit = 2 * time.Second        // for a request that is no operation of the workload
 )
 
-// serves waits until a node has served a write and a read, or refuses them as a follower after another node has. served
-// is shared by the nodes.
+// serves waits until a node has served a write and a read, or has answered with an error after another node has, as
+// followers do. served is shared by the nodes.
 func (t *test) serves(ctx context.Context, node string, served *bool) error {
 	const key = "capsize-ready" // no workload uses it
 	client, err := t.system.Open(t, node)
@@ -37,7 +38,8 @@ func (t *test) serves(ctx context.Context, node string, served *bool) error {
 			_, err = client.Get(try, key)
 		}
 		cancel()
-		if _, refuses := errors.AsType[*histories.NotLeader](err); err == nil || refuses && *served {
+		_, refuses := errors.AsType[*histories.NotLeader](err)
+		if _, answered := errors.AsType[answers.Error](err); err == nil || *served && (refuses || answered) {
 			*served = true
 			return nil
 		}

@@ -1,0 +1,108 @@
+// Command probe is a store of a single node. It exits if its process is not what a real one would be, or as -then says.
+package main
+
+import (
+	"flag"
+	"fmt"
+	"io"
+	"log"
+	"net"
+	"net/http"
+	"os"
+	"os/exec"
+	"os/signal"
+	"path/filepath"
+	"probe/internal/assets"
+	"runtime"
+	"sync"
+	"syscall"
+	"time"
+
+	. "probe/counter"
+)
+
+var (
+	port    = flag.String("port", "", "")
+	then    = flag.String("then", "", "")
+	outside = flag.String("outside", "", "")
+	mu      sync.Mutex
+)
+
+func want(got, wanted any) {
+	if fmt.Sprint(got) != fmt.Sprint(wanted) {
+		_, _, line, _ := runtime.Caller(1)
+		log.Fatalf("line %d: got %v, want %v", line, got, wanted)
+	}
+}
+
+func main() {
+	flag.Parse()
+	host, _ := os.Hostname()
+	dir, _ := os.Getwd()
+	Starts++
+	Table[0]++
+	want(fmt.Sprint(Starts, Order, Table, Copy, assets.Text), "1 [ab c d] [2 2 3] [0 0 0]embedded")
+	want(os.Getenv("NAME")+os.Getenv("CHANGED"), host)
+	want(os.Setenv("CHANGED", "yes"), nil)
+	want(filepath.Dir(os.Args[0]), dir)
+	var closures []func() int
+	for i := 0; i < 2; i++ {
+		closures = append(closures, func() int { return i })
+	}
+	want(closures[0](), 2) // as in Go 1.20
+	if owner, err := os.ReadFile(*outside); err == nil {
+		want(string(owner), host)
+	}
+	want(os.WriteFile(*outside, []byte(host), 0o644), nil)
+	lock, err := os.Create("lock")
+	want(err, nil)
+	want(syscall.Flock(int(lock.Fd()), syscall.LOCK_EX|syscall.LOCK_NB), nil)
+	signal.Notify(make(chan os.Signal, 1), os.Interrupt)
+
+	listener, err := net.Listen("tcp", "localhost:"+*port)
+	want(err, nil)
+	want(listener.(*net.TCPListener).SetDeadline(time.Now().Add(time.Millisecond)), nil)
+	_, err = listener.Accept()
+	want(os.IsTimeout(err), true)
+	want(listener.(*net.TCPListener).SetDeadline(time.Time{}), nil)
+	time.AfterFunc(time.Second, misbehave)
+	http.HandleFunc("/", serve)
+	fmt.Println("started", host, time.Now().Year())
+	log.Fatal(http.Serve(listener, nil))
+}
+
+func misbehave() {
+	switch *then {
+	case "exit":
+		os.Exit(7)
+	case "panic":
+		panic("on purpose")
+	case "child":
+		want(exec.Command("/bin/true").Run(), nil)
+	case "deadlock":
+		mu.Lock()
+		mu.Lock()
+	case "limits":
+		_, _ = syscall.Socket(syscall.AF_UNIX, syscall.SOCK_STREAM, 0)
+		_, _ = net.ListenPacket("udp", ":0")
+		file, _ := os.Create("mapped")
+		_, _ = syscall.Mmap(int(file.Fd()), 0, 4096, syscall.PROT_WRITE, syscall.MAP_SHARED)
+	case "clock":
+		fmt.Println("the hour is", time.Now().UTC().Hour())
+	}
+}
+
+func serve(w http.ResponseWriter, r *http.Request) {
+	mu.Lock()
+	defer mu.Unlock()
+	name := filepath.Base(r.URL.Path)
+	if r.Method == http.MethodGet {
+		value, _ := os.ReadFile(name)
+		_, _ = w.Write(value)
+		return
+	}
+	file, err := os.Create("next")
+	want(err, nil)
+	_, _ = io.Copy(file, r.Body)
+	want(fmt.Sprint(file.Sync(), os.Rename("next", name), file.Sync(), file.Close()), "<nil> <nil> <nil> <nil>")
+}
