@@ -82,6 +82,7 @@ var mayImport = map[string][]string{
 	"ci/soak":                  {"harness", "reports"},
 	"ci/bench/faults":          {"ci/bench/internal", "nemesis", "clusters", "histories"},
 	"ci/bench/linearizability": {"ci/bench/internal", "checkers", "histories"},
+	"ci/bench/simulate":        {"harness", "internal/program"},
 	"ci/bench/report":          {"ci/bench/internal", "ci/browser", "histories"},
 	"ci/bench/histories":       {"ci/bench/internal", "histories"},
 	"ci/bench/internal":        {"histories"},

@@ -70,7 +70,7 @@ func (s *search) state() string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	r, c := &s.result, s.coverage
-	line := fmt.Sprintf("%s of %s  ", time.Since(s.started).Truncate(time.Second), s.Budget)
+	line := fmt.Sprintf("%s of %s  ", time.Since(s.started).Truncate(time.Second), s.limit())
 	if s.left() < 0 {
 		return line + "waiting for the last tests"
 	}

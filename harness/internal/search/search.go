@@ -165,7 +165,7 @@ func ChangedKeys(plan harness.Plan) func(key string) bool {
 
 // search calibrates, and runs tests until the budget is used up. A test that is active then ends early, and is judged.
 func (s *search) search(ctx context.Context) error {
-	s.progress.say("exploring %s for %s, seed %d, %s at a time", s.described.Name, s.Budget, s.Plan.Seed,
+	s.progress.say("exploring %s for %s, seed %d, %s at a time", s.described.Name, s.limit(), s.Plan.Seed,
 		reports.Plural(s.Parallel, "test"))
 	ctx, s.stop = context.WithCancel(ctx)
 	defer s.stop()
@@ -192,6 +192,14 @@ func (s *search) search(ctx context.Context) error {
 		})
 	}
 	return workers.Wait()
+}
+
+// limit describes when the search ends at the latest.
+func (s *search) limit() string {
+	if s.Tests > 0 {
+		return reports.Plural(s.Tests, "test")
+	}
+	return s.Budget.String()
 }
 
 func (s *search) left() time.Duration { return s.Budget - time.Since(s.started) }

@@ -1,0 +1,69 @@
+// Command simulate measures how much faster than real time Go programs run in virtual time, on one core. The time
+// includes starting the nodes and judging the histories, but not the build.
+//
+//	go run ./ci/bench/simulate [-budget 30s] FILE...
+//
+// It exits with status 1 if the median of the system files is below the target.
+package main
+
+import (
+	"context"
+	"flag"
+	"fmt"
+	"log"
+	"os"
+	"runtime"
+	"slices"
+	"time"
+
+	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/harness/hunt"
+	"github.com/capsize-raft/capsize/internal/program"
+)
+
+const target = 50
+
+func main() {
+	budget := flag.Duration("budget", 30*time.Second, "real time for each system")
+	if flag.Parse(); flag.NArg() == 0 {
+		log.Fatal("want system files with the key package")
+	}
+	runtime.GOMAXPROCS(1) // the checker and its only worker take turns
+	var speeds []float64
+	for _, path := range flag.Args() {
+		speed, err := measure(path, *budget)
+		if err != nil {
+			log.Fatal(err)
+		}
+		speeds = append(speeds, speed)
+	}
+	slices.Sort(speeds)
+	median := (speeds[len(speeds)/2] + speeds[(len(speeds)-1)/2]) / 2
+	if fmt.Printf("median: %.0f times real time; the target is %d\n", median, target); median < target {
+		os.Exit(1)
+	}
+}
+
+// measure runs the default search, which continues after violations.
+func measure(path string, budget time.Duration) (speed float64, err error) {
+	plan := harness.DefaultPlan()
+	plan.System, plan.SystemFile, plan.Cluster, plan.Seed = "command", path, program.Cluster, 1
+	if plan.Runs, err = os.MkdirTemp("", "capsize-bench-"); err != nil {
+		return 0, err
+	}
+	defer func() { _ = os.RemoveAll(plan.Runs) }() // it is in the directory for temporary files
+	if err := plan.Validate(); err != nil {
+		return 0, err
+	}
+	r, err := hunt.Explore(context.Background(), hunt.Exploration{Plan: plan, Budget: budget, Parallel: 1, Collect: true})
+	if err != nil {
+		return 0, err
+	}
+	speed = r.Virtual.Seconds() / r.Spent.Seconds()
+	fmt.Printf("%-16s %4.0f times real time, %d tests, %d operations: %s\n", r.System, speed, r.Tests,
+		r.Coverage.Operations, r.Headline)
+	for _, f := range r.Failures {
+		fmt.Printf("  after %4.1f s, in %d tests: %s\n", f.After.Seconds(), f.Tests, f.Title)
+	}
+	return speed, nil
+}
