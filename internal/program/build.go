@@ -41,6 +41,13 @@ func Build(ctx context.Context, dir, pattern string) (*Program, error) {
 		return nil, fmt.Errorf("whole programs run in virtual time only on Linux for amd64 and arm64, not on %s for %s",
 			runtime.GOOS, runtime.GOARCH)
 	}
+	path := filepath.Join(dir, pattern)
+	if filepath.IsAbs(pattern) {
+		path = pattern
+	}
+	if info, err := os.Stat(path); err == nil && info.IsDir() {
+		dir, pattern = path, "." // it can be in another module than dir
+	}
 	built.Lock()
 	defer built.Unlock()
 	key := [2]string{dir, pattern}
@@ -88,7 +95,7 @@ func (p *Program) build(ctx context.Context, dir, pattern, work string, progress
 		}
 	}
 	began := time.Now()
-	fmt.Fprintf(progress, "building %s for virtual time\n", pattern)
+	fmt.Fprintf(progress, "building %s for virtual time\n", filepath.Join(dir, pattern))
 	main, err := source.Write(work, rewrite.Options{
 		Worker: self.Module + "/internal/program/worker", Standard: overlay.ProcessVariables,
 	})

@@ -52,9 +52,6 @@ type listed struct {
 
 // Load lists the main package that a pattern names in a directory. scratch is a directory for temporary files.
 func Load(ctx context.Context, dir, pattern, scratch string) (*Program, error) {
-	if info, err := os.Stat(filepath.Join(dir, pattern)); err == nil && info.IsDir() {
-		dir, pattern = filepath.Join(dir, pattern), "." // it can be in another module than dir
-	}
 	var flags []string
 	withCgo, err := list(ctx, dir, pattern, "1")
 	if err != nil {
