@@ -116,7 +116,7 @@ func (r *run) open() error {
 		saved.Schedule = filepath.Base(dir.Schedule()) // the copy in the run directory
 	}
 	if saved.SystemFile != "" {
-		if r.facts.Job.Commit == "" {
+		if r.facts.Job.Commit == "" && !r.plan.isVirtual() { // git would take longer than some simulations
 			r.facts.Job.Commit = r.plan.systemCommit()
 		}
 		if err := saved.copySystemFile(dir); err != nil {

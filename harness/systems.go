@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -240,6 +241,35 @@ func (p *Plan) systemSpec() (*command.Spec, error) {
 	if p.SystemFile == "" {
 		return nil, &UsageError{"system-file", "", "want a YAML file that describes the system (docs/your-own-raft.md)"}
 	}
+	text, _ := os.ReadFile(p.SystemFile) // Load reports an error
+	path, _ := filepath.Abs(p.SystemFile)
+	key := fmt.Sprintf("%q %d %q %s", path, p.Nodes, p.Settings, text)
+	specs.Lock()
+	defer specs.Unlock()
+	spec := specs.parsed[key]
+	if spec == nil {
+		var err error
+		if spec, err = p.loadSpec(); err != nil {
+			return nil, err
+		}
+		if len(specs.parsed) >= maxSpecs {
+			clear(specs.parsed)
+		}
+		specs.parsed[key] = spec
+	}
+	return new(*spec), nil // callers change its fields
+}
+
+// specs has the system files that were read last. A run asks dozens of times for its file, and parsing it each time
+// would take as long as a simulation.
+var specs = struct {
+	sync.Mutex
+	parsed map[string]*command.Spec
+}{parsed: make(map[string]*command.Spec)}
+
+const maxSpecs = 64
+
+func (p *Plan) loadSpec() (*command.Spec, error) {
 	spec, err := command.Load(p.SystemFile)
 	if err != nil {
 		return nil, &UsageError{"system-file", p.SystemFile, err.Error()}

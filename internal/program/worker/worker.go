@@ -75,7 +75,6 @@ func Main(variables int, run func()) {
 		live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
 		metrics.Read(live)
 		t.result.Last = live[0].Value.Uint64() > maxLiveHeap || runtime.NumGoroutine() > maxGoroutines
-		zz(t.result.Virtual)
 		report(t.result)
 	}
 }
