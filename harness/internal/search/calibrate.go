@@ -163,6 +163,9 @@ func (s *search) apply(measured reports.Calibration) {
 		})
 	}
 	limit := max(10*time.Second, 15*election, 50*measured.LatencyP99, 3*measured.Start).Round(time.Second)
+	if s.isVirtual() {
+		limit *= virtualPatience
+	}
 	if !s.IsSet("recovery-limit") {
 		s.Plan.RecoveryLimit = limit
 	}

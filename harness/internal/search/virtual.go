@@ -15,6 +15,9 @@ const (
 	// virtualRate bounds the operations per second in virtual time. There a system is never too slow, but each operation
 	// takes the processor from further faults.
 	virtualRate = 50
+	// virtualPatience multiplies the limit for a recovery. TCP doubles its pauses during a partition, so a connection can
+	// stay silent for as long again after it. The proxies of a local cluster deliver at once.
+	virtualPatience = 3
 	// repetitions is how often the smallest test of a simulated failure runs again.
 	repetitions = 10
 )

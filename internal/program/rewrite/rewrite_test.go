@@ -5,11 +5,14 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/capsize-raft/capsize/internal/testenv"
 )
 
 // copyOf writes a module, and returns the copy of its main.go.
 func copyOf(t *testing.T, files map[string]string) (*Program, string, error) {
 	t.Helper()
+	testenv.Slow(t)
 	dir, out := t.TempDir(), t.TempDir()
 	for name, text := range files {
 		if err := writeFile(filepath.Join(dir, name), []byte(text)); err != nil {
@@ -42,10 +45,10 @@ func TestOnlyUsesOfPackageVariablesAreReplaced(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	const x = "(*_capsize.CapsizeVar(&x, 9))"
+	const x = "(*_capsize.CapsizeVar(&x, 5))"
 	for _, want := range []string{
 		"//go:build go1.23\n", "main.go:1\n//", `import "` + Prefix + `other"`, "var x, a = 1, [2]int{}", "{x: " + x + "}",
-		"{" + x + ": len(a)}", "x := (*_capsize.CapsizeVar(&other.V, 3))\r\n_ = x\r\n", "{ " + x + " = 1 }",
+		"{" + x + ": len(a)}", "x := (*_capsize.CapsizeVar(&other.V, 2))\r\n_ = x\r\n", "{ " + x + " = 1 }",
 	} {
 		if !strings.Contains(text, want) {
 			t.Errorf("no %q in:\n%s", want, text)
