@@ -1,6 +1,9 @@
 package overlay
 
-import "slices"
+import (
+	"runtime"
+	"slices"
+)
 
 // ProcessVariables are the exported variables of the standard library of which each process of a simulated program has
 // its own. For os.Args the function os.CapsizeArgs returns its address, and so on.
@@ -11,7 +14,14 @@ var ProcessVariables = []string{
 
 // programEdits give the processes of a simulated program their own variables, system calls and network. They have no
 // effect in other binaries.
-var programEdits = slices.Concat(variableEdits, systemEdits, networkEdits)
+var programEdits = programEditsFor(runtime.GOOS)
+
+func programEditsFor(goos string) []edit {
+	if goos == "windows" { // its package net has other internals, and only Linux simulates whole programs
+		return slices.Concat(variableEdits, systemEdits)
+	}
+	return slices.Concat(variableEdits, systemEdits, networkEdits)
+}
 
 // first puts a statement at the beginning of a function.
 func first(file, function, statement string) edit {
