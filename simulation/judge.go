@@ -25,6 +25,7 @@ func (o *outcome) judge(ctx context.Context, plan *Plan) decision {
 	if len(o.Problems) > 0 {
 		return decision{Why: "the simulation cannot run: " + strings.Join(o.Problems, "; "), Failed: true}
 	}
+	plan = plan.of(o.Seed)
 	return decisionOf(verdict.Judge(ctx, o.record("", rundir.Facts{Started: time.Now()}), plan.judgeOptions("")))
 }
 

@@ -47,7 +47,7 @@ func (o *outcome) report(t *testing.T, plan *Plan, j *rundir.Judgement) string {
 	if err == nil {
 		facts := rundir.NewFacts(dir, fmt.Sprintf("seed-%d", o.Seed), now, o.Nodes)
 		facts.Command, facts.Notes = repeat, []string{"times count from the start of the seed"}
-		err = o.save(t.Context(), o.record(dir, facts), plan, name, j)
+		err = o.save(t.Context(), o.record(dir, facts), plan.of(o.Seed), name, j)
 	}
 	report := dir.Report()
 	if err != nil {

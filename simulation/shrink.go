@@ -97,12 +97,14 @@ func (s *searching) shrink(first failed) failed {
 		smallest, last = plan, m
 		return true, nil
 	}
+	drawn := first.plan.of(first.Seed)
 	whole := minimize.Case{
-		TimeLimit: first.plan.TimeLimit, Nodes: first.plan.Nodes, Concurrency: first.plan.Concurrency, Keys: 1,
-		Rate: first.plan.Rate,
+		TimeLimit: drawn.TimeLimit, Nodes: drawn.Nodes, Concurrency: drawn.Concurrency, Keys: 1, Rate: drawn.Rate,
 	}
 	for _, step := range first.Faults {
-		step.Lane, step.Entry = 0, "" // a step must not wait for one that is gone
+		if step.When == nil { // without their lane, all steps of an event would begin at the first one
+			step.Lane, step.Entry = 0, ""
+		}
 		whole.Steps = append(whole.Steps, step)
 	}
 	if again, _ := fails(ctx, whole); !again { // the error is that of ctx

@@ -32,7 +32,11 @@ import (
 	"github.com/capsize-raft/capsize/workloads/register"
 )
 
-// Plan is the configuration of a test. Zero fields have their defaults. All times except Budget are virtual.
+// Plan is the configuration of a test. All times except Budget are virtual.
+//
+// Each seed of [Test] draws the nodes, the time limit, the register workload, the clients, their rate and timeout, and
+// the faults, unless their fields are set. The defaults below apply to [Fuzz], and to a plan with a Schedule, with a
+// NemesisInterval or without faults.
 type Plan struct {
 	Nodes int // default 3
 	// Seeds is how many seeds are tried, from 1 on; default 100. Each is a cluster with operations and faults of its own.
@@ -61,6 +65,8 @@ type Plan struct {
 	// only then. With it a node that has a bug on purpose shows that the test can fail.
 	Expect string
 
+	given   *Plan                 // as the user wrote it; nil: nothing is drawn
+	idle    time.Duration         // the longest pause of the clients
 	reduced bool                  // it is a smaller test of a plan
 	exact   bool                  // the test runs as WebAssembly
 	planned func([]schedule.Step) // if not nil, gets the faults of each seed before they begin
@@ -133,12 +139,16 @@ func (p *Plan) schedule(seed uint64) schedule.Schedule {
 
 // expanded returns the faults of a seed for a cluster.
 func (p *Plan) expanded(seed uint64, cluster faults.Cluster, leaderless bool) schedule.Schedule {
-	return p.schedule(seed).Expand(schedule.Circumstances{
+	c := schedule.Circumstances{
 		Nodes: cluster.Nodes, TimeLimit: p.TimeLimit, Leaderless: leaderless,
 		Works: func(fault schedule.Fault, params schedule.Params) bool {
 			return cluster.Supports(fault.About().Name, params)
 		},
-	})
+	}
+	if p.given != nil && !p.reduced {
+		return p.drawFaults(seed, c)
+	}
+	return p.schedule(seed).Expand(c)
 }
 
 // injects reports whether the plan has no random faults, or the cluster supports one of them.
@@ -181,7 +191,7 @@ func (p *Plan) nodeNames() []string {
 // command that repeats the smallest test. The test must not be parallel to others.
 func Test(t *testing.T, plan Plan, start func(n *Node) (Server, error)) {
 	t.Helper()
-	plan, err := plan.withDefaults()
+	plan, err := plan.drawn().withDefaults()
 	if err != nil {
 		t.Fatalf("simulation: %v", err)
 	}

@@ -40,6 +40,7 @@ type outcome struct {
 
 // play runs a seed in a bubble.
 func play(t *testing.T, plan *Plan, seed uint64, start func(*Node) (Server, error)) (result *outcome) {
+	plan = plan.of(seed)
 	var dir string
 	directory := sync.OnceValues(func() (_ string, err error) {
 		dir, err = os.MkdirTemp(os.Getenv(filesVariable), "capsize-simulation-*")
@@ -96,7 +97,8 @@ const (
 func (o *trial) run() {
 	c, p := o.cluster, o.plan
 	every := time.Duration(float64(time.Second) / p.Rate)
-	c.clients = newClients(c, generators.Stagger(every, p.Workload.NewGenerator(o.Seed, p.Concurrency)))
+	paced := generators.Stagger(every, p.Workload.NewGenerator(o.Seed, p.Concurrency))
+	c.clients = newClients(c, generators.Idle(o.Seed, p.idle, paced))
 	defer c.haltAll()
 	defer o.collect()
 	if !o.start() {

@@ -35,7 +35,7 @@ var mayImport = map[string][]string{
 	"cmd/maelstrom-bridge":     {"programs"},
 	"programs":                 {"nemesis/agent", "raftnode", "systems/maelstrom/bridge"},
 	"harness":                  {"internal/load", "internal/program", "internal/mask", "simulation/reference", "internal/explore", "raftnode/kv", "internal/verdict", "internal/rundir", "internal/clientloop", "internal/minimize", "internal/build", "internal/cleanup", "internal/historyfile", "internal/export", "mistakes", "reports", "programs", "checkers", "workloads", "nemesis", "systems", "clusters", "histories"},
-	"simulation":               {"internal/overlay", "internal/verdict", "internal/rundir", "internal/clientloop", "internal/minimize", "raftnode", "reports", "checkers", "workloads", "nemesis/builtin", "nemesis/schedule", "systems", "clusters", "histories"},
+	"simulation":               {"internal/overlay", "internal/verdict", "internal/rundir", "internal/clientloop", "internal/explore", "internal/minimize", "raftnode", "reports", "checkers", "workloads", "nemesis/builtin", "nemesis/schedule", "systems", "clusters", "histories"},
 	"simulation/faults":        {"nemesis/builtin", "nemesis/schedule", "clusters", "histories"},
 	"simulation/reference":     {"simulation/faults", "internal/clientloop", "internal/refclient", "raftnode", "checkers", "workloads", "nemesis/builtin", "nemesis/schedule", "clusters", "histories"},
 	"internal/verdict":         {"internal/rundir", "reports", "checkers", "nemesis/schedule", "histories"},

@@ -98,6 +98,7 @@ func Draw(seed uint64, system System, fixed Test) Test {
 
 	faults := newFaults(d, &system, election, &t)
 	t.Nodes = faults.chooseNodes(cmp.Or(t.Nodes, system.MinNodes), cmp.Or(t.Nodes, system.MaxNodes, 7))
+	t.Clients = cmp.Or(fixed.Clients, max(t.Clients, t.Nodes)) // or the leader may have none
 	t.Schedule = faults.schedule(seed, NodeNames(t.Nodes))
 	t.ProbeEachNode = t.ProbeEachNode || d.chance(1, 4)
 	return t

@@ -71,6 +71,21 @@ func TestASeedDeterminesItsTest(t *testing.T) {
 	}
 }
 
+func TestAnyTimeLimitGivesAValidSchedule(t *testing.T) {
+	for _, limit := range []time.Duration{time.Millisecond, 50 * time.Millisecond, 2 * time.Minute, time.Hour} {
+		for seed := range uint64(3) {
+			test := Draw(seed, described, Test{TimeLimit: limit})
+			steps := test.Schedule.Steps
+			if err := test.Schedule.Validate(NodeNames(test.Nodes), limit); err != nil {
+				t.Errorf("%s, seed %d: %v", limit, seed, err)
+			}
+			if limit == 2*time.Minute && steps[len(steps)-1].At < limit*2/3 {
+				t.Errorf("seed %d: the last fault of %s begins at %s", seed, limit, steps[len(steps)-1].At)
+			}
+		}
+	}
+}
+
 func TestFixedValuesStay(t *testing.T) {
 	fixed := Test{
 		Nodes: 4, Workload: "queue", Rate: 7, TimeLimit: 3 * time.Second, Nemesis: []string{"pause", "idle-election"},

@@ -13,8 +13,11 @@ import (
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
-// Bounds of the steps in a lane. More would only wait for their turn.
 const (
+	phaseElections = 16 // the least length of a phase
+	maxPhases      = 16
+	maxTimedLanes  = 3
+	// Bounds of the steps of a lane in a phase. More would only wait for their turn.
 	maxTimedSteps     = 100
 	maxTriggeredSteps = 24
 )
@@ -28,9 +31,12 @@ type faults struct {
 	named     []string // the groups, faults and scenarios that the user has named
 	entry     string   // of the steps in lanes
 	cards     []card
-	groups    []group // those of the test
+	groups    []group // those of the present phase
 	scenarios []schedule.Scenario
 	nodes     []string
+
+	from, until    time.Duration // of the present phase
+	triggeredLanes int           // so far
 }
 
 // group has the cards of a group of faults, by fault.
@@ -94,33 +100,55 @@ func (f *faults) chooseNodes(least, most int) int {
 	return min(max(nodes, least), most)
 }
 
+// schedule returns the faults of a test. A long test has several phases, each with other faults.
 func (f *faults) schedule(seed uint64, nodes []string) schedule.Schedule {
 	f.nodes = nodes
 	s := schedule.Schedule{Seed: seed}
-	timed, triggered := min(max(len(f.groups), 1+f.IntN(2)), 3), f.IntN(4)
+	// The clients begin without faults, and in some tests they also end without them.
+	begin := f.duration(min(f.timeLimit/20, f.election), min(f.timeLimit/10, 2*f.election))
+	end := f.timeLimit - f.duration(time.Millisecond, f.timeLimit/10)
+	phases := min(max(1, f.timeLimit/(phaseElections*f.election)), maxPhases)
+	length := ((end - begin) / phases).Truncate(time.Millisecond)
+	for phase := range phases {
+		if phase > 0 {
+			f.chooseFaults(len(nodes))
+		}
+		f.from, f.until = begin+phase*length, begin+(phase+1)*length
+		s.Steps = append(s.Steps, f.phase(phase == phases-1)...)
+	}
+	return s.Expand(schedule.Circumstances{}) // sorts the steps, and limits their number
+}
+
+// phase returns the steps of a phase. It has one scenario or none, besides one that ends the test.
+func (f *faults) phase(last bool) (steps []schedule.Step) {
+	timed, triggered := min(max(len(f.groups), 1+f.IntN(2)), maxTimedLanes), f.IntN(4)
 	for _, i := range f.Perm(len(f.scenarios)) {
-		// A test has one scenario that lasts, or none. Other faults would disturb it, so it has few of them.
 		scenario := f.scenarios[i]
 		named := slices.Contains(f.named, scenario.Name)
-		if !named && (!f.chance(1, len(f.scenarios)*2) || len(s.Steps) > 0 && !scenario.Last) {
+		if scenario.Last && !last || !named && (!f.chance(1, len(f.scenarios)*2) || len(steps) > 0 && !scenario.Last) {
 			continue
 		}
-		steps := f.scenario(scenario.Name)
-		if s.Steps = append(s.Steps, steps...); len(steps) > 0 && !scenario.Last && !named {
-			timed, triggered = f.IntN(3)/2, f.IntN(2)
+		own := f.scenario(scenario.Name)
+		if steps = append(steps, own...); len(own) > 0 && !scenario.Last && !named {
+			timed, triggered = f.IntN(3)/2, f.IntN(2) // more faults would disturb it
 		}
 	}
 	if len(f.system.Events) == 0 {
 		triggered = 0
 	}
-	for lane := 1; lane <= timed+triggered && len(f.groups) > 0; lane++ {
-		s.Steps = append(s.Steps, f.lane(lane, lane > timed)...)
+	for i := 0; i < timed+triggered && len(f.groups) > 0; i++ {
+		lane := i + 1
+		if i >= timed { // a step that waits for its event must not hold up those of the next phase
+			f.triggeredLanes++
+			lane = maxTimedLanes + f.triggeredLanes
+		}
+		// Each group has a lane, so that their faults overlap.
+		steps = append(steps, f.lane(lane, f.groups[i%len(f.groups)])...)
 	}
-	slices.SortStableFunc(s.Steps, func(a, b schedule.Step) int { return cmp.Compare(a.At, b.At) })
-	return s
+	return steps
 }
 
-// chooseFaults chooses the faults of a test, for a cluster of at most that many nodes: some of the groups, and some
+// chooseFaults chooses the faults of a phase, for a cluster of at most that many nodes: some of the groups, and some
 // faults of each. Partitions and crashes are the faults that Raft is made for, and most of its code runs only after
 // them, so they are omitted less often. It returns how many nodes these faults need.
 func (f *faults) chooseFaults(most int) (least int) {
@@ -135,7 +163,7 @@ func (f *faults) chooseFaults(most int) (least int) {
 			groups[g] = append(groups[g], []card{c})
 		}
 	}
-	for len(f.groups) == 0 && len(groups) > 0 {
+	for f.groups = nil; len(f.groups) == 0 && len(groups) > 0; {
 		for _, i := range f.Perm(len(groups)) {
 			name := groups[i][0][0].about.GroupName()
 			if f.chance(1, 3) || (name == "partition" || name == "kill") && f.chance(1, 2) {
@@ -155,7 +183,7 @@ func (f *faults) scenario(name string) []schedule.Step {
 		return nil
 	}
 	s := schedule.Schedule{Seed: f.Uint64(), Random: []schedule.RandomSteps{
-		{From: []string{name}, Interval: f.duration(3*f.election/2, 3*f.election)},
+		{From: []string{name}, Interval: f.duration(3*f.election/2, 3*f.election), At: f.from, Duration: f.until - f.from},
 	}}.Expand(schedule.Circumstances{Nodes: f.nodes, TimeLimit: f.timeLimit})
 	for _, step := range s.Steps {
 		fault, _ := schedule.Named(step.Fault)
@@ -171,9 +199,9 @@ func (f *faults) scenario(name string) []schedule.Step {
 
 // lane returns steps that follow one another. They repeat a few cards at a pace of their own, since a bug that needs a
 // fault at the right moment needs many attempts. One time in five has any order of magnitude.
-func (f *faults) lane(number int, triggered bool) (steps []schedule.Step) {
+func (f *faults) lane(number int, main group) (steps []schedule.Step) {
 	var when, until *schedule.Trigger
-	limit := maxTimedSteps
+	limit, triggered := maxTimedSteps, number > maxTimedLanes
 	if triggered {
 		when, limit = f.event(), maxTriggeredSteps
 	}
@@ -182,7 +210,7 @@ func (f *faults) lane(number int, triggered bool) (steps []schedule.Step) {
 	}
 	var cards []card
 	for i := range 1 + f.IntN(3) {
-		g := f.groups[(number-1)%len(f.groups)] // each group has a lane, so that their faults overlap
+		g := main
 		if i > 0 && f.chance(1, 2) {
 			g = pick(f.dice, f.groups)
 		}
@@ -198,9 +226,7 @@ func (f *faults) lane(number int, triggered bool) (steps []schedule.Step) {
 		}
 		return f.duration(usual/2, 2*usual)
 	}
-	// The clients begin without faults, and in some tests they also end without them.
-	at, end := f.duration(f.timeLimit/20, f.timeLimit/10), f.timeLimit-f.duration(time.Millisecond, f.timeLimit/10)
-	for at < end && len(steps) < limit {
+	for at := f.from + f.duration(time.Millisecond, min(gap, (f.until-f.from)/4)); at < f.until && len(steps) < limit; {
 		c := pick(f.dice, cards)
 		step := c.step()
 		step.At, step.Duration, step.When, step.Until = at, about(lasts), when, until
@@ -210,7 +236,7 @@ func (f *faults) lane(number int, triggered bool) (steps []schedule.Step) {
 		if triggered && f.chance(1, 2) {
 			step.Delay = f.duration(time.Millisecond, f.election/2)
 		}
-		step.Duration, step.Entry, step.Lane = min(step.Duration, end-at), f.entry, number
+		step.Duration, step.Entry, step.Lane = min(step.Duration, f.until-at), f.entry, number
 		steps = append(steps, step)
 		at += step.Duration + about(gap)
 	}

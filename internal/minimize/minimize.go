@@ -162,8 +162,9 @@ func slower(c Case) (cases []Case) {
 	return cases
 }
 
-// fewerNodes returns the case with fewer nodes, the fewest first. The steps that name nodes keep as many of them as
-// there are left, and a step that is no longer possible goes.
+// fewerNodes returns the case with fewer nodes, the fewest first. Many systems do not start with fewer than three, so
+// only a case with three gets fewer. The steps keep as many of the nodes that they name as there are left, and a step
+// that is no longer possible goes.
 func fewerNodes(c Case) (cases []Case) {
 	var named []string // in the order of their first use
 	for _, step := range c.Steps {
@@ -175,7 +176,11 @@ func fewerNodes(c Case) (cases []Case) {
 			}
 		}
 	}
-	for n := 1; n < c.Nodes; n++ {
+	least := usualNodes
+	if c.Nodes <= usualNodes {
+		least = 1
+	}
+	for n := least; n < c.Nodes; n++ {
 		nodes := explore.NodeNames(n)
 		// Nodes that remain keep their names, and the others take the names that no step uses.
 		names, unused := make(map[string]string), schedule.Without(nodes, named)
@@ -197,6 +202,8 @@ func fewerNodes(c Case) (cases []Case) {
 	}
 	return cases
 }
+
+const usualNodes = 3
 
 var nodeName = regexp.MustCompile(`\bn\d+\b`)
 
