@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"os"
@@ -194,7 +195,8 @@ func showFinding(cmd *cobra.Command, out io.Writer, s *harness.Sweep, finding ha
 			repeat += " --" + flag.Name + "=" + reports.ShellWord(strings.Trim(flag.Value.String(), "[]"))
 		}
 	})
-	fmt.Fprintf(out, "\nseed %d: %s: %s\n  repeat: %s\n", finding.Seed, finding.Status, finding.Headline, repeat)
+	fmt.Fprintf(out, "\nseed %d: %s: %s\n  repeat: %s\n", finding.Seed, finding.Status,
+		cmp.Or(finding.Title, finding.Headline), repeat)
 	if !write {
 		return nil
 	}

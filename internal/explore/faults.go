@@ -233,6 +233,9 @@ func (f *faults) lane(number int, main group) (steps []schedule.Step) {
 		if c.about.Effect.Process != histories.ProcessRuns && !c.about.ChangesMembers() && f.chance(1, 3) {
 			step.Duration = f.duration(time.Millisecond, f.election) // the node is back before it is missed
 		}
+		if step.Fault == "hold" { // it ends by itself at the next election, which needs its time
+			step.Duration = max(step.Duration, 3*f.election)
+		}
 		if triggered && f.chance(1, 2) {
 			step.Delay = f.duration(time.Millisecond, f.election/2)
 		}

@@ -12,8 +12,9 @@ import (
 )
 
 // TestStore fails: two nodes have different entries at one index and term, the open issue 695 of hashicorp/raft.
+// Without the interval each seed would draw from all faults, and the test could end at its open issue 696 instead.
 func TestStore(t *testing.T) {
-	simulation.Test(t, simulation.Plan{Seeds: 1000, Budget: 5 * time.Minute}, open)
+	simulation.Test(t, simulation.Plan{Seeds: 1000, Budget: 5 * time.Minute, NemesisInterval: 5 * time.Second}, open)
 }
 
 // TestCrashes passes: no leader continues after it was replaced.
