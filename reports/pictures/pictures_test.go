@@ -59,7 +59,7 @@ func runOf(operations int, what string) *reports.Run {
 	}
 	proof := histories.Operations(events)[operations/2 : operations/2+2]
 	return &reports.Run{
-		Name: "register" + what, System: "raftnode" + what, Seed: 5, Verdict: "invalid", Headline: "key k1: two writes and no order" + what,
+		Name: "register" + what, System: "raftnode" + what, Seed: 5, Verdict: "invalid", Title: "Stale read on n1" + what,
 		Nodes: []string{"n1" + what, "n2" + what, "n3" + what}, History: events, Faults: histories.FaultEffects{"pause": {Process: histories.ProcessPaused}},
 		Results: []checkers.Result{{Checker: "linearizability", Verdict: checkers.Invalid, Evidence: &checkers.LinearizabilityEvidence{
 			Violations: []checkers.Violation{{Key: "k1", At: proof[1].Call, Core: proof}},
@@ -114,7 +114,7 @@ func TestEveryPictureTellsOfWhichRunItIsAndWhatItsSignsMean(t *testing.T) {
 		"timeline":  {"n1", "n2", "n3", "term 3", "paused", "one of two leaders of a term"},
 	} {
 		text := words(t, files[name+".svg"])
-		for _, want := range append(wants, "INVALID: raftnode, seed 5", "key k1: two writes and no order", "pause one n2", "active fault", "violation") {
+		for _, want := range append(wants, "INVALID: raftnode, seed 5", "Stale read on n1", "pause one n2", "active fault", "violation") {
 			if !strings.Contains(text, want) {
 				t.Errorf("%s.svg lacks %q", name, want)
 			}
