@@ -159,7 +159,7 @@ func (e *Exploration) covered() []Field {
 			{"clients", fmt.Sprintf("%s succeeded, on %s nodes; tests by workload: %s", plural(c.Operations, "operation"),
 				strings.ReplaceAll(strings.Trim(fmt.Sprint(c.Nodes), "[]"), " ", ", "), byCount(c.Workloads))},
 			{"faults", fmt.Sprintf("%s; %d began at a log line or a role change", byCount(c.Faults), c.Triggered)},
-			{"events", fmt.Sprintf("%s, %s about snapshots, %s of log lines", plural(c.Elections, "election"),
+			{"events", fmt.Sprintf("observed %s, %s about snapshots, %s of log lines", plural(c.Elections, "election"),
 				plural(c.Snapshots, "log line"), plural(c.Templates, "kind"))},
 			{"states", "distinct states of the cluster after each quarter of the time: " + strings.Join(growth, ", ")},
 		}...)

@@ -108,7 +108,7 @@ func (s *search) advice() (advice []string) {
 		}
 	}
 	r, described := &s.result, s.Plan.SystemFile != ""
-	add(s.faulty == 0 || r.Coverage.StatesBy(r.Spent*3/4) < r.Coverage.States*9/10,
+	add(s.faulty == 0 || 10*r.Coverage.StatesBy(r.Spent*3/4) < 9*r.Coverage.States,
 		"a longer --budget, because the last tests still reached new states")
 	add(!s.described.Durable && described, "`data` in the system file, if the nodes keep their data: without it no "+
 		"process is killed and no disk fails")

@@ -1,6 +1,7 @@
 package search
 
 import (
+	"context"
 	"io"
 	"maps"
 	"os"
@@ -97,6 +98,20 @@ func TestTheVerdictOfASearch(t *testing.T) {
 		if s.conclude(c.interrupted); s.result.Status != int(c.want) {
 			t.Errorf("%s: %s (%s), want %s", name, s.result.Verdict, s.result.Headline, c.want)
 		}
+	}
+}
+
+func TestAnUnconfirmedTimeoutMakesAnOtherwiseValidSearchUnknown(t *testing.T) {
+	s, suspect := calibrated(t, harness.DefaultPlan()), ran(t, "no-recovery", invalid("liveness"))
+	s.stalls, suspect.stalled = new(stallMeter), true
+	for _, o := range []*outcome{ran(t, ""), ran(t, ""), suspect} {
+		s.record(o, true)
+	}
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel() // so that it is not repeated
+	err := s.confirm(ctx)
+	if s.conclude(false); err != nil || s.result.Status != int(harness.StatusUnknown) || !files.Exists(suspect.run.Dir) {
+		t.Errorf("%+v, %v", s.result, err)
 	}
 }
 
