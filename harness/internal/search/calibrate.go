@@ -18,6 +18,7 @@ import (
 const (
 	calibrationNodes   = 3
 	calibrationClients = 9
+	minMeasured        = 20 // successful operations, from which latency and throughput follow
 
 	minElection     = 100 * time.Millisecond // the status of a node is polled no more often
 	assumedElection = time.Second            // if none can be measured
@@ -37,6 +38,12 @@ func (s *search) calibrate(ctx context.Context) error {
 	s.system.Works, s.system.Leaderless = s.works, s.isVirtual() && !s.described.ReportsLeader
 	plan := s.calibrationPlan()
 	calm, err := s.test(ctx, plan, schedule.Schedule{})
+	if err == nil && calm.began() && calm.operations().OK < minMeasured && len(calm.judgement.Failures) == 0 &&
+		calm.violation(nil) == nil && ctx.Err() == nil { // client programs can take most of the time to start
+		discard(calm.run.Dir)
+		plan.TimeLimit *= 4
+		calm, err = s.test(ctx, plan, schedule.Schedule{})
+	}
 	if err != nil {
 		return err
 	}
@@ -47,6 +54,7 @@ func (s *search) calibrate(ctx context.Context) error {
 	if ctx.Err() != nil {
 		return nil
 	}
+	defer time.AfterFunc(s.left(), s.stop).Stop()
 	s.worked.Nodes = plan.Nodes
 	operations := calm.operations()
 	measured := reports.Calibration{
@@ -91,7 +99,7 @@ func (s *search) measureElection(ctx context.Context, plan harness.Plan, start t
 		return 0, nil
 	}
 	targets := []string{schedule.Leader}
-	if !s.described.ReportsLeader {
+	if !s.described.ReportsLeader && (s.isVirtual() || s.coverage.Elections == 0) { // nor do the logs name it
 		targets = explore.NodeNames(plan.Nodes)
 	}
 	first := min(max(minPause, 3*start/2), 3*minPause).Round(time.Millisecond)
