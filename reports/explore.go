@@ -75,7 +75,7 @@ type Failure struct {
 	First    string        `json:"first"` // its report
 	Report   string        `json:"report"`
 	Command  string        `json:"command"`            // that repeats the run of Report
-	Real     string        `json:"real,omitempty"`     // of a simulation: the command that tries the same test with real processes
+	Real     string        `json:"real,omitempty"`     // of a simulation: its command with real processes
 	Repeated string        `json:"repeated,omitempty"` // how the repetitions went; empty: there were none
 	Before   string        `json:"before,omitempty"`   // size of the first test; empty: it did not fail again
 	Shrunk   string        `json:"shrunk,omitempty"`   // size of the smallest test
@@ -145,9 +145,9 @@ func (e *Exploration) covered() []Field {
 	fields := []Field{{"tests", fmt.Sprintf("%d in %s, %d decided; %.0f %% of their time was for starting, stopping and "+
 		"judging", e.Tests, duration(e.Spent), e.Decided, 100*e.Outside)}}
 	if e.Virtual > 0 {
-		fields[0].Value = fmt.Sprintf("%d in %s, %d decided; %s of virtual time, %.0f times real time for each of %s", e.Tests,
-			duration(e.Spent), e.Decided, duration(e.Virtual), e.Virtual.Seconds()/e.Spent.Seconds()/float64(e.Parallel),
-			plural(e.Parallel, "worker"))
+		fields[0].Value = fmt.Sprintf("%d in %s, %d decided; %s of virtual time, %.0f times real time for each of %s",
+			e.Tests, duration(e.Spent), e.Decided, duration(e.Virtual),
+			e.Virtual.Seconds()/e.Spent.Seconds()/float64(e.Parallel), plural(e.Parallel, "worker"))
 	}
 	if e.Calibration != nil {
 		var growth []string
@@ -183,7 +183,8 @@ func (e *Exploration) covered() []Field {
 
 // details returns how a failure was found and shrunk.
 func (f *Failure) details() []Field {
-	fields := []Field{{"found", fmt.Sprintf("after %s, by %s, in %s", duration(f.After), f.Checker, plural(f.Tests, "test"))}}
+	found := fmt.Sprintf("after %s, by %s, in %s", duration(f.After), f.Checker, plural(f.Tests, "test"))
+	fields := []Field{{"found", found}}
 	if f.Shrunk != "" {
 		fields = append(fields, Field{"before", f.Before}, Field{"after", f.Shrunk})
 	}

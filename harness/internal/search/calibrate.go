@@ -163,7 +163,8 @@ func (s *search) apply(measured reports.Calibration) {
 	s.result.Calibration = &measured
 	election := max(cmp.Or(measured.Election, max(assumedElection, measured.Start)), minElection).Round(time.Millisecond)
 	s.system.Election, s.system.Latency = election, measured.Latency
-	s.system.Throughput = min(max(measured.Throughput/float64(2*s.Parallel), min(measured.Throughput, modestRate)), maxRate)
+	share := measured.Throughput / float64(2*s.Parallel)
+	s.system.Throughput = min(max(share, min(measured.Throughput, modestRate)), maxRate)
 	if !s.IsSet("nemesis") { // the default faults are those of basic tests, and of all if the user has set their interval
 		s.Plan.Nemesis = slices.DeleteFunc(slices.Clone(s.Plan.Nemesis), func(name string) bool {
 			fault, known := schedule.Named(name)

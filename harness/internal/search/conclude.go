@@ -93,11 +93,11 @@ func (s *search) verdict(interrupted bool) (harness.Status, string) {
 	case interrupted:
 		return harness.StatusUnknown, "Stopped early, without a violation in " + tests
 	case 2*r.Decided <= r.Tests:
-		return harness.StatusUnknown, fmt.Sprintf("No violation was found, but only %d of %s were decided", r.Decided, tests)
+		return harness.StatusUnknown, fmt.Sprintf("No violation, but too few tests were decided: %d of %d", r.Decided, r.Tests)
 	case s.faulty == 0:
 		return harness.StatusUnknown, "Too little was tested: after the calibration, no test with a fault was decided"
 	}
-	return harness.StatusValid, fmt.Sprintf("No violation in %s with %s", tests, reports.Plural(r.Coverage.Landed(), "fault"))
+	return harness.StatusValid, "No violation in " + tests + " with " + reports.Plural(r.Coverage.Landed(), "fault")
 }
 
 // advice returns what the user could add to search deeper.

@@ -212,6 +212,6 @@ func (c *coverage) events() []explore.Event {
 		}
 		events = append(events, slices.Repeat([]explore.Event{{Trigger: trigger, Count: count}}, copies)...)
 	}
-	slices.SortFunc(events, func(a, b explore.Event) int { return strings.Compare(a.Trigger.String(), b.Trigger.String()) })
+	slices.SortFunc(events, func(a, b explore.Event) int { return strings.Compare(a.String(), b.String()) })
 	return events
 }
