@@ -240,6 +240,32 @@ func TestHookedTimersFollowAClockThatStopsAndContinues(t *testing.T) {
 	})
 }
 
+func TestHookedTimersAndMessagesRaceAfterAPause(t *testing.T) {
+	won := make(map[string]int)
+	for range 64 {
+		hooked(t, func(p, _ *Process) {
+			message, handled, first := make(chan string), make(chan string), make(chan string, 1)
+			p.Go(func() { handled <- <-message })
+			p.Go(func() {
+				select {
+				case what := <-handled:
+					first <- what
+				case <-time.After(2 * time.Second):
+					first <- "timer"
+				}
+			})
+			p.Pause()
+			message <- "message"
+			time.Sleep(time.Minute)
+			p.Resume()
+			won[<-first]++
+		})
+	}
+	if len(won) != 2 {
+		t.Error(won)
+	}
+}
+
 type panics chan any
 
 func (p panics) CapsizePanic(cause any) { p <- cause; select {} }

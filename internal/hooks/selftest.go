@@ -60,7 +60,7 @@ func stops(p *Process) bool {
 	var ticks atomic.Int32
 	p.Go(func() {
 		defer ticks.Add(100)
-		for range time.Tick(2 * time.Second) {
+		for range time.Tick(10 * time.Second) {
 			ticks.Add(1)
 		}
 	})
@@ -69,7 +69,7 @@ func stops(p *Process) bool {
 		time.Sleep(seconds * time.Second)
 		return ticks.Load()
 	}
-	return after(p.Resume, 3) == 1 && after(p.Pause, 2) == 1 && after(p.Resume, 2) == 3 && after(p.Kill, 10) == 3
+	return after(p.Resume, 15) == 1 && after(p.Pause, 10) == 1 && after(p.Resume, 2) == 2 && after(p.Kill, 60) == 2
 }
 
 // drifts halves the rate in the middle of a sleep.

@@ -23,6 +23,7 @@ var processEdits = []edit{
 	after("runtime/time.go", "func time_runtimeNow() (sec int64, nsec int32, mono int64) {",
 		"if p := getg().capsize.current(); p != nil && getg().bubble != nil { return p.now() };"),
 	before("runtime/time.go", "if when <= 0 {\n\t\tthrow(\"timer when", "when, period = t.capsizeSet(when, period);"),
+	before("runtime/time.go", "t.unlockAndRun(now, bubble)\n\tassertLockHeld", "if t.capsizePostpone() { goto Redo };"),
 
 	// Steps.
 	{file: "runtime/chan.go", old: "func chansend(", new: "func capsizeChansend("},

@@ -91,7 +91,10 @@ func (p *capsizeProcess) Join() {
 func (p *capsizeProcess) Pause() { p.paused = true }
 
 func (p *capsizeProcess) Resume() {
+	mp := acquirem()
+	defer releasem(mp)
 	p.paused = false
+	p.firePostponed()
 	for gp := p.waiting.pop(); gp != nil; gp = p.waiting.pop() {
 		if !p.killed || gp.capsize.preemptions == 0 { // a preempted goroutine would continue without a step
 			goready(gp, 0)

@@ -13,8 +13,9 @@ func (c capsizeClock) at(now int64) int64 { return c.base + int64(float64(now-c.
 
 // capsizeTimer is what a timer has in addition.
 type capsizeTimer struct {
-	process *capsizeProcess // which has set it last, since nodes share pools of timers
-	listed  bool
+	process   *capsizeProcess // which has set it last, since nodes share pools of timers
+	listed    bool
+	postponed bool // until the end of a pause
 }
 
 // now has a monotonic reading, unlike the time of a bubble, because a step of the wall clock must not change durations.
@@ -37,16 +38,47 @@ func (p *capsizeProcess) SetClock(rate, wallRate float64, wallOffset int64) {
 		t.lock()
 		t.period = capsizeScale(t.period, factor)
 		if t.when > now {
-			t.when = now + capsizeScale(t.when-now, factor)
-			if t.state&timerHeaped != 0 {
-				t.state |= timerModified
-				t.astate.Store(t.state)
-				t.ts.updateMinWhenModified(t.when)
-			}
+			t.capsizeMove(now + capsizeScale(t.when-now, factor))
 		}
 		t.unlock()
 	}
 	releasem(mp)
+}
+
+// capsizeMove changes the time of a locked timer. Unlike modify, it leaves the channel as it is.
+func (t *timer) capsizeMove(when int64) {
+	if t.when = when; t.state&timerHeaped != 0 {
+		t.state |= timerModified
+		t.astate.Store(t.state)
+		t.ts.updateMinWhenModified(when)
+	}
+}
+
+// capsizePostpone is called for the locked first timer of a heap when it is due. If it postpones the timer, it unlocks
+// it. In a real process the timers that expire during a pause race with the messages that arrive during it. A timer
+// that fires now wins that race, since it decides a select, so half of them wait until the messages have been handled.
+func (t *timer) capsizePostpone() bool {
+	if p := t.capsize.process; p == nil || !p.paused || cheaprandn(2) == 0 {
+		return false
+	}
+	t.capsize.postponed, t.when = true, maxWhen
+	t.state |= timerModified
+	t.updateHeap()
+	t.unlock()
+	return true
+}
+
+// firePostponed lets the postponed timers fire as soon as all goroutines wait.
+func (p *capsizeProcess) firePostponed() {
+	for _, t := range capsize.timers {
+		if t.capsize.process == p && t.capsize.postponed {
+			t.lock()
+			if t.capsize.postponed = false; t.when > 0 {
+				t.capsizeMove(getg().bubble.now)
+			}
+			t.unlock()
+		}
+	}
 }
 
 // capsizeScale rounds up, so that no timer fires early, and does not overflow when it is added to a time.
@@ -64,7 +96,7 @@ func (t *timer) capsizeSet(when, period int64) (int64, int64) {
 	}
 	gp := getg()
 	p := gp.capsize.current()
-	if t.capsize.process = p; p == nil {
+	if t.capsize.process, t.capsize.postponed = p, false; p == nil {
 		return when, period
 	}
 	now := gp.bubble.now
