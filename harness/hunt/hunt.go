@@ -32,6 +32,8 @@ func For(ctx context.Context, plan harness.Plan, budget time.Duration, by []stri
 }
 
 // Search is [For] with several plans.
+//
+// Deprecated: use [Blind], which draws a different plan for each run.
 type Search struct {
 	Plans  []harness.Plan // run in turn; the number of earlier runs is added to the seed
 	Budget time.Duration

@@ -93,7 +93,7 @@ func (s *search) verdict(interrupted bool) (harness.Status, string) {
 	case interrupted:
 		return harness.StatusUnknown, "Stopped early, without a violation in " + tests
 	case 2*r.Decided <= r.Tests:
-		return harness.StatusUnknown, fmt.Sprintf("No violation, but too few tests were decided: %d of %d", r.Decided, r.Tests)
+		return harness.StatusUnknown, fmt.Sprintf("Too few tests were decided: %d of %d", r.Decided, r.Tests)
 	case s.faulty == 0:
 		return harness.StatusUnknown, "Too little was tested: after the calibration, no test with a fault was decided"
 	}
