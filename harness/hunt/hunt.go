@@ -42,6 +42,8 @@ type Search struct {
 }
 
 // Run runs the search, and writes the progress of its runs to out.
+//
+// Deprecated: use [Blind].
 func (s Search) Run(ctx context.Context, out io.Writer) (Found, error) {
 	var found Found
 	start := time.Now()
