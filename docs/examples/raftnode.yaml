@@ -28,8 +28,8 @@ client:
     method: GET
     path: /v1/kv/{{path .Key}}
     answers:
-      - {status: 200, match: '"value":null', means: not-found, revision: revision}
-      - {status: 200, means: ok, value: value, revision: revision}
+      - {status: 200, match: '"value":null', means: not-found}
+      - {status: 200, means: ok, value: value, revision: modRevision}
       - &definite {match: '"outcome":"definite"', means: fail}
       - &indefinite {match: '"outcome":"indefinite"', means: unknown}
   put:
