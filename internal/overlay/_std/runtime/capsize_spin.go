@@ -34,7 +34,10 @@ func capsizeCount(gp *g) {
 	s := &gp.capsize
 	s.preemptions = 0
 	if s.instant != gp.bubble.now {
-		s.instant, s.steps, s.sleeps = gp.bubble.now, 0, 0
+		// A loop that has only waited for a lock is still busy. To find that out again would take thousands of steps.
+		if s.instant = gp.bubble.now; s.sleeps == 0 || !gp.waitreason.isMutexWait() {
+			s.steps, s.sleeps = 0, 0
+		}
 	}
 	if s.steps++; s.steps < capsizeFreeSteps || s.steps < capsizeFreeStepsLocked && capsizeHoldsLock(gp) {
 		return
