@@ -12,12 +12,12 @@ import (
 	"github.com/capsize-raft/capsize/internal/program"
 )
 
-// Simulate is "checker simulate --system path": it builds the Go package that a system file names, and searches for bugs
-// in virtual time. It fails the test unless the verdict is valid.
+// Simulate is "checker simulate --system path": it builds the Go package that a system file names, and searches for
+// bugs in virtual time. It fails the test unless the verdict is valid.
 //
-// The search takes the budget, and as long again to shrink a failure. The first build adds a minute or two. The functions
-// can change the plan: a value that they change is the same in all tests, and the others vary. In short mode the test is
-// skipped.
+// The search takes the budget, and as long again to shrink a failure. The first build adds a minute or two. The
+// functions can change the plan: a value that they change is the same in all tests, and the others vary. In short mode
+// the test is skipped.
 func Simulate(t *testing.T, path string, budget time.Duration, change ...func(*harness.Plan)) {
 	t.Helper()
 	if testing.Short() {

@@ -81,7 +81,8 @@ func (p *Plan) describeVirtual(ctx context.Context) (Description, error) {
 	if err != nil {
 		return Description{}, err
 	}
-	return Description{Traits: Traits{ReportsLeader: can.Status != nil}, Name: p.systemName(), Durable: spec.Data != ""}, nil
+	traits := Traits{ReportsLeader: can.Status != nil}
+	return Description{Traits: traits, Name: p.systemName(), Durable: spec.Data != ""}, nil
 }
 
 // simulate is [run.execute] in virtual time.
@@ -97,7 +98,7 @@ func (r *run) simulate(ctx context.Context) error {
 		real = "netns" // a local cluster could not be partitioned
 	}
 	facts := &rundir.Program{
-		Real: fmt.Sprintf("%s --cluster %s", rundir.PlanCommand(r.dir.Plan(), false), real), Limits: slices.Clone(built.Limits),
+		Real: rundir.PlanCommand(r.dir.Plan(), false) + " --cluster " + real, Limits: slices.Clone(built.Limits),
 	}
 	if spec.Status != nil && can.Status == nil {
 		facts.Limits = append(facts.Limits, "status.command is a child process, which cannot be simulated")
@@ -123,7 +124,7 @@ func (r *run) simulate(ctx context.Context) error {
 	r.update(func(f *Facts) { f.Notes = append(f.Notes, facts.Limits...) })
 	if result.Stacks != "" {
 		const name = "goroutines.txt"
-		r.note("a node did not answer its final reads: %s has the stacks of all nodes, first those that wait for a lock", name)
+		r.note("a node did not answer its final reads: %s has the stacks of all nodes", name)
 		err = errors.Join(err, rundir.WriteFile(filepath.Join(string(r.dir), name), []byte(result.Stacks)))
 	}
 	switch {

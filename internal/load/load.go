@@ -1,5 +1,5 @@
-// Package load makes the built-in workloads, and paces their operations. It takes plain values instead of a plan, so that
-// the worker of a simulation does not have to link the harness.
+// Package load makes the built-in workloads, and paces their operations. It takes plain values instead of a plan, so
+// that the worker of a simulation does not have to link the harness.
 package load
 
 import (
@@ -38,9 +38,11 @@ var Workloads = map[string]func(Options) (workloads.Workload, error){
 	register.LocalReads: registers(register.LocalReads),
 	register.Members:    registers(register.Members),
 
-	"list-append":           func(o Options) (workloads.Workload, error) { return collections.NewLists(o.collections()) },
-	"set":                   func(o Options) (workloads.Workload, error) { return collections.NewSets(o.collections()) },
-	"counter":               func(o Options) (workloads.Workload, error) { return collections.NewCounters(o.collections()) },
+	"list-append": func(o Options) (workloads.Workload, error) { return collections.NewLists(o.collections()) },
+	"set":         func(o Options) (workloads.Workload, error) { return collections.NewSets(o.collections()) },
+	"counter": func(o Options) (workloads.Workload, error) {
+		return collections.NewCounters(o.collections())
+	},
 	"queue":                 func(o Options) (workloads.Workload, error) { return queue.New(o.limits()) },
 	"lock":                  func(Options) (workloads.Workload, error) { return locks.New(locks.Options{}) },
 	"bank":                  func(o Options) (workloads.Workload, error) { return bank.New(o.limits()) },

@@ -14,9 +14,13 @@ import (
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/harness/hunt"
 	"github.com/capsize-raft/capsize/internal/program"
+	"github.com/capsize-raft/capsize/internal/program/worker"
 	"github.com/capsize-raft/capsize/internal/testenv"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
+
+// Only generated code calls Main, so this checks its type.
+var _ func(variables int, run func()) = worker.Main
 
 const example = "../../docs/examples/unchanged/store.yaml"
 

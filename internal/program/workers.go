@@ -85,8 +85,8 @@ func (p *Program) take() (*worker, error) {
 	return w, w.command.Start()
 }
 
-// crashOutput keeps the beginning of what the runtime prints at a crash. It drops what comes before, which is the output
-// of the function println.
+// crashOutput keeps the beginning of what the runtime prints at a crash. It drops what comes before, which is the
+// output of the function println.
 type crashOutput struct{ text []byte }
 
 var crashLine = regexp.MustCompile(`(?m)^(fatal error|panic|runtime|unexpected fault address)\b`)

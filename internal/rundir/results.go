@@ -114,8 +114,8 @@ func (r *Run) Report(j *Judgement) *reports.Run {
 
 type withoutReportsKey struct{}
 
-// WithoutReports returns a context in which only invalid runs get their reports, because drawing them takes longer than a
-// simulation.
+// WithoutReports returns a context in which only invalid runs get their reports, because drawing them takes longer than
+// a simulation.
 func WithoutReports(ctx context.Context) context.Context {
 	return context.WithValue(ctx, withoutReportsKey{}, true)
 }

@@ -35,7 +35,9 @@ func main() {
 
 	http.HandleFunc("/kv/{key}", handleKey)
 	http.HandleFunc("/status", report(func() any { return map[string]any{"term": term, "leads": leads} }))
-	http.HandleFunc("/state", report(func() any { return map[string]any{"applied": applied, "values": fmt.Sprint(values)} }))
+	http.HandleFunc("/state", report(func() any {
+		return map[string]any{"applied": applied, "values": fmt.Sprint(values)}
+	}))
 	check(http.ListenAndServe(*serve, nil))
 }
 
@@ -55,8 +57,8 @@ func report(part func() any) http.HandlerFunc {
 	}
 }
 
-// handleKey writes the parameter value, if there is one, and answers with the value of the key. Reads go through the log
-// too.
+// handleKey writes the parameter value, if there is one, and answers with the value of the key. Reads go through the
+// log too.
 func handleKey(w http.ResponseWriter, r *http.Request) {
 	result := propose(Entry{Key: r.PathValue("key"), Value: r.FormValue("value")})
 	if result == nil {

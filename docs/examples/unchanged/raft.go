@@ -195,7 +195,8 @@ func replicate(node, led, next int) {
 	mu.Lock()
 	defer mu.Unlock()
 	for term == led {
-		m := Message{led, *self, next - 1, entries[next-1].Term, applied, slices.Clone(entries[next:min(len(entries), next+batch)])}
+		missing := slices.Clone(entries[next:min(len(entries), next+batch)])
+		m := Message{led, *self, next - 1, entries[next-1].Term, applied, missing}
 		reply := call(node, "Raft.Append", m)
 		switch {
 		case term != led:

@@ -15,8 +15,8 @@ import (
 	"github.com/capsize-raft/capsize/internal/faultspec"
 )
 
-// disk remembers how to undo what was not synced. The files themselves are real, so that mmap, locks and everything that
-// reads behave as on Linux. As on ext4, an fsync makes the data of its file durable, and all names.
+// disk remembers how to undo what was not synced. The files themselves are real, so that mmap, locks and everything
+// that reads behave as on Linux. As on ext4, an fsync makes the data of its file durable, and all names.
 type disk struct {
 	data  string // the directory that a power failure affects; empty: the power never fails
 	trash string // keeps removed files until their removal is durable

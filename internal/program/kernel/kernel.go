@@ -43,8 +43,8 @@ type Host struct {
 	limits   map[string]bool     // see [Host.Limits]
 }
 
-// NewHost returns a machine with its files below a directory. A power failure affects those in data, which is relative to
-// [Host.Dir]; it must be empty if the power never fails, because recording the writes takes time.
+// NewHost returns a machine with its files below a directory. A power failure affects those in data, which is relative
+// to [Host.Dir]; it must be empty if the power never fails, because recording the writes takes time.
 func (n *Network) NewHost(name, root, data string, seed uint64) (*Host, error) {
 	h := &Host{
 		name: name, root: root, network: n, random: rand.New(rand.NewPCG(seed, 0)), clock: hooks.Clock{Rate: 1, WallRate: 1},

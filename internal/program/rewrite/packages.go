@@ -21,8 +21,8 @@ type Options struct {
 	// Worker is the import path of the package whose function Main(variables int, run func()) is the new main. run
 	// initializes the program and calls its main; variables is the number of variables that a process needs.
 	Worker string
-	// Standard has the variables of the standard library of which each process has its own, such as "os.Args". The function
-	// os.CapsizeArgs returns its address. They have the first numbers.
+	// Standard has the variables of the standard library of which each process has its own, such as "os.Args". The
+	// function os.CapsizeArgs returns its address. They have the first numbers.
 	Standard []string
 }
 
@@ -34,8 +34,8 @@ type copier struct {
 	types   map[string]*types.Package
 	numbers map[types.Object]int // of the variables that each process has
 	inits   map[string]int       // by import path: the number in the name of the function that initializes the package
-	// Packages of modules with a version get even numbers and the others odd ones. An edit of the user's code then does not
-	// change the copies of its dependencies, which stay in Go's build cache.
+	// Packages of modules with a version get even numbers and the others odd ones. An edit of the user's code then does
+	// not change the copies of its dependencies, which stay in Go's build cache.
 	counts [2]int
 }
 

@@ -172,8 +172,8 @@ func (t *test) hasBegun() bool {
 	return !t.began.IsZero()
 }
 
-// exited handles a process that has ended by itself. If it has tried something that cannot be simulated, that may be the
-// cause, so the exit is no evidence against the program.
+// exited handles a process that has ended by itself. If it has tried something that cannot be simulated, that may be
+// the cause, so the exit is no evidence against the program.
 func (t *test) exited(n *node, code int, refused string) {
 	exit := n.exit(code)
 	switch {

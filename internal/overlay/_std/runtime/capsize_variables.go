@@ -19,7 +19,7 @@ func capsizeIsCopy(t *initTask) bool {
 	return stringslite.HasPrefix(name, capsizeCopies) || stringslite.HasPrefix(name, "main.")
 }
 
-// capsizeSlot returns where the calling goroutine's process keeps the address of a variable; nil if it has no variables.
+// capsizeSlot returns where the calling goroutine's process keeps the address of a variable, or nil.
 func capsizeSlot(number int) *unsafe.Pointer {
 	if p, ok := CapsizeValue().(interface{ Variables() []unsafe.Pointer }); ok {
 		return &p.Variables()[number]
