@@ -44,7 +44,9 @@ type Power struct {
 
 // Run builds the mutants and tests each of them. If ctx ends, the table has those that were tested until then.
 func (p *Power) Run(ctx context.Context) (*reports.Power, error) {
-	result := &reports.Power{Started: time.Now(), Capsize: harness.Version(), Seeds: p.Seeds, Blind: p.Blind, BlackBox: p.BlackBox}
+	result := &reports.Power{
+		Started: time.Now(), Capsize: harness.Version(), Seeds: p.Seeds, Blind: p.Blind, BlackBox: p.BlackBox,
+	}
 	dir, err := filepath.Abs(filepath.Join(p.Runs, historyDir, "programs"))
 	if err != nil {
 		return nil, fmt.Errorf("build the mutants: %w", err)

@@ -1,6 +1,6 @@
 // Package payload turns the integers of a workload into large values and back, so that a system stores megabytes while
-// the history has only the integers. The text of a value is 17_4096_xkq…: the integer, the length of the whole text, and
-// letters that follow from both. So a compare-and-swap can name a value, and a read detects damage.
+// the history has only the integers. The text of a value is 17_4096_xkq…: the integer, the length of the whole text,
+// and letters that follow from both. So a compare-and-swap can name a value, and a read detects damage.
 package payload
 
 import (

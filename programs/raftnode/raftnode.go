@@ -14,6 +14,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/capsize-raft/capsize/raftnode/replica"
 	"github.com/capsize-raft/capsize/raftnode/server"
 )
 
@@ -83,18 +84,20 @@ func parse(args []string, out io.Writer) (server.Config, error) {
 	flags.Uint64Var(&c.KeepEntries, "keep-entries", 0,
 		"`number` of log entries before a snapshot that are kept in the log; 0: 10000")
 	flags.Int64Var(&c.SnapshotRate, "snapshot-rate", 0, "limit for sending a snapshot, in `bytes` per second; 0: no limit")
+	var limits replica.Limits
 	flags.Uint64Var(&c.MessageBytes, "message-bytes", 0, "`bytes` of log entries in a message; 0: 256 KiB")
-	flags.IntVar(&c.Limits.InflightMessages, "inflight-messages", 0,
+	flags.IntVar(&limits.InflightMessages, "inflight-messages", 0,
 		"`number` of appends on their way to a follower; 0: 1024")
-	flags.Uint64Var(&c.Limits.UncommittedBytes, "uncommitted-bytes", 0,
+	flags.Uint64Var(&limits.UncommittedBytes, "uncommitted-bytes", 0,
 		"`bytes` of uncommitted log entries above which a leader rejects writes; 0: 16 MiB")
-	flags.Uint64Var(&c.Limits.ApplyBytes, "apply-bytes", 0, "`bytes` of log entries that are applied together; 0: 1 MiB")
+	flags.Uint64Var(&limits.ApplyBytes, "apply-bytes", 0, "`bytes` of log entries that are applied together; 0: 1 MiB")
 	flags.Uint64Var(&c.Seed, "seed", 0, "`seed` for the random election timeouts")
 	flags.StringVar(&c.Cluster, "cluster-id", "capsize",
 		"`id` of the cluster, the same for all members; data and peers of other clusters are rejected")
 	if err := flags.Parse(args); err != nil {
 		return c, err
 	}
+	c.Limits = limits
 	c.Logf = log.New(os.Stderr, "", log.LstdFlags|log.Lmicroseconds).Printf
 	err := func() (err error) {
 		if flags.NArg() > 0 {

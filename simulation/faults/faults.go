@@ -313,7 +313,8 @@ func (n *Nemesis) miss(s *step, err error) {
 	for i := range n.steps {
 		// A step that has ended meanwhile may have been the cause too.
 		other := &n.steps[i]
-		if other != s && (other.phase >= landing && other.phase < over || other.landed && s.phase != waiting && other.overAt >= s.since) {
+		ended := other.landed && s.phase != waiting && other.overAt >= s.since
+		if other != s && (other.phase >= landing && other.phase < over || ended) {
 			event.Fault.Beside = append(event.Fault.Beside, fmt.Sprintf("%s (step %d)", other.Fault, other.id))
 		}
 	}
