@@ -32,7 +32,7 @@ func (b Breach) dataLoss() string { return b.String() + " may have removed persi
 func byFaults(breaches []Breach) []Breach {
 	var joined []Breach
 	for _, b := range breaches {
-		at := slices.IndexFunc(joined, func(j Breach) bool { return j.Faults == b.Faults })
+		at := slices.IndexFunc(joined, func(j Breach) bool { return j.Faults == b.Faults && j.Detectable == b.Detectable })
 		if at < 0 {
 			joined = append(joined, b)
 		} else if !slices.Contains(strings.Split(joined[at].Node, ", "), b.Node) {

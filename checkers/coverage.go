@@ -40,6 +40,9 @@ func (c *Coverage) Check(_ context.Context, run *Run) Result {
 		evidence.add(span)
 	}
 	for _, breach := range byFaults(run.Breaches) {
+		if run.Checksums && breach.Detectable {
+			breach.Why = "the system has checksums, so a node may refuse to work, but must not be wrong"
+		}
 		evidence.Beyond = append(evidence.Beyond, breach.String()+": "+breach.Why)
 	}
 	for _, demand := range c.Demands {

@@ -15,7 +15,7 @@ import (
 var probeKinds = map[string]struct{ checker, met, unmet string }{
 	histories.WriteHealed:  {writesChecker, "a write was accepted after healing", "no write was accepted after healing"},
 	histories.WriteLeading: {writesChecker, "under the leader NODE", "no write was accepted under the leader NODE"},
-	histories.WriteStopped: {writesChecker, "while NODE was stopped", "no write was accepted while NODE was stopped"},
+	histories.WriteStopped: {writesChecker, "with NODE stopped in turn", "no write was accepted while NODE was stopped"},
 	histories.MembersChanged: {
 		membersChecker, "each change of NODE had the requested result", "a change of NODE had the wrong result",
 	},

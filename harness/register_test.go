@@ -32,7 +32,7 @@ func TestRegisteredSystemsWorkloadsAndCheckersAreUsed(t *testing.T) {
 		addedCheckers.make = nil
 	}()
 	RegisterSystem("mine", Adapter(new(raftnode.System), raftnode.Client()))
-	RegisterWorkload("my-clients", registers(register.Usual))
+	RegisterWorkload("my-clients", workloadsByName.get(register.Usual))
 	RegisterChecker(func(p *Plan) checkers.Checker {
 		if p.System != "mine" {
 			return nil

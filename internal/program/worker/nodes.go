@@ -20,6 +20,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/loglines"
 	"github.com/capsize-raft/capsize/internal/program/kernel"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/systems/command"
@@ -32,11 +33,12 @@ type node struct {
 	host          *kernel.Host
 	results       string // the directory for its log and its trace
 
-	mu     sync.Mutex // guards the rest
-	file   *os.File
-	log    *bufio.Writer
-	logged int      // bytes
-	tail   []string // the last lines of the present process
+	mu      sync.Mutex // guards the rest
+	file    *os.File
+	log     *bufio.Writer
+	started bool     // a process has run
+	logged  int      // bytes
+	tail    []string // the last lines of the present process
 }
 
 const (
@@ -138,8 +140,11 @@ func (t *test) install() error {
 // start starts a process on a node.
 func (t *test) start(name string) {
 	n, process := t.nodes[name], t.system.Process(t, name)
+	if n.started && t.can.VoteLine != nil { // a vote that was not synced may be repeated
+		n.print(loglines.Restart)
+	}
 	n.mu.Lock()
-	n.tail = nil
+	n.tail, n.started = nil, true
 	n.mu.Unlock()
 	n.host.Start(kernel.Command{
 		Args: process.Argv, Env: slices.Concat(os.Environ(), []string{"PWD=" + n.Dir()}, process.Env, t.NodeEnv),
