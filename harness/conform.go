@@ -26,14 +26,15 @@ func Conform(
 	if err != nil {
 		return nil, err
 	}
-	status, _ := d.status()
+	observer := newObserver(d)
+	defer observer.close()
 	described, err := r.plan.describedWorkloads()
 	if err != nil {
 		return nil, err
 	}
 	hide := r.progress.mask.Text
 	findings, err = conform.Check(ctx, conform.Target{
-		System: d.system, Cluster: d.cluster, Serves: d.serves, Status: status, Linked: d.controller.Linked,
+		System: d.system, Cluster: d.cluster, Serves: d.serves, Status: observer.status, Linked: d.controller.Linked,
 		Limit:     r.plan.ReadyLimit,
 		Workloads: described,
 		Block: func(ctx context.Context, pairs []agent.Pair) error {

@@ -71,13 +71,19 @@ func newObserver(d *deployment) *observer {
 	return o
 }
 
-// askClient asks for the status of a node through a client. Only the node's poller may call it.
+// askClient asks for the status of a node through a client. Calls for one node must not overlap.
 func (o *observer) askClient(ctx context.Context, node string) (histories.Status, error) {
 	client, err := o.clients[node].Of(node)
 	if err != nil || client.Can.Status == nil {
 		return histories.Status{}, cmp.Or(err, errors.ErrUnsupported)
 	}
 	return client.Can.Status(ctx)
+}
+
+func (o *observer) close() {
+	for _, asking := range o.clients {
+		asking.Close()
+	}
 }
 
 // connect passes changes of the leader to event. Without a status it finds the first leader in other ways.
@@ -147,6 +153,7 @@ func (d *deployment) runOn(ctx context.Context, node string, argv []string) erro
 // Run polls every node until ctx ends. Each node has its own pollers, so that one that hangs does
 // not delay the others.
 func (o *observer) Run(ctx context.Context) {
+	defer o.close()
 	var pollers sync.WaitGroup
 	if o.readLogs != nil {
 		pollers.Go(func() { o.readLogs(ctx) })
@@ -154,9 +161,6 @@ func (o *observer) Run(ctx context.Context) {
 	for _, node := range o.cluster.Nodes() {
 		if o.status != nil {
 			pollers.Go(func() {
-				if asking := o.clients[node]; asking != nil {
-					defer asking.Close()
-				}
 				for control.Sleep(ctx, o.rate.interval) {
 					o.note(ctx, node, o.poll(ctx, node))
 				}

@@ -198,7 +198,7 @@ func statesAgree(ctx context.Context, b *bench) (Outcome, string) {
 
 func leaderAndTerm(ctx context.Context, b *bench) (Outcome, string) {
 	if b.Status == nil {
-		return Untested, "nodes do not report a leader, so no fault can target it"
+		return Untested, "nodes have no status, so faults must infer the leader or try each node"
 	}
 	return retry(ctx, func() (Outcome, string, error) {
 		_, term, err := b.leader(ctx)
