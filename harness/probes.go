@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/nemesis"
 	"github.com/capsize-raft/capsize/nemesis/control"
@@ -26,7 +25,8 @@ type prober struct {
 }
 
 const (
-	probePause    = 50 * time.Millisecond // between two tries
+	probePause    = 50 * time.Millisecond  // between two tries
+	nextNodePause = 200 * time.Millisecond // before the next node is asked too
 	transferLimit = 5 * time.Second
 )
 
@@ -96,7 +96,7 @@ func (p prober) demandWrite(ctx context.Context, key, subject string, nodes []st
 	since := p.run.recorder.Elapsed()
 	err := p.write(ctx, nodes, p.limit)
 	if errors.Is(err, errUndecided) && ctx.Err() == nil {
-		p.run.note("no write was tried after healing: %s", shortText(err))
+		p.run.note("it is unknown whether the healed cluster accepts writes: %s", shortText(err))
 	}
 	return p.recordProbe(key, subject, since, err)
 }
@@ -121,40 +121,35 @@ func (d *deployment) recordProbe(key, node string, since time.Duration, err erro
 // write asks the nodes until one accepts a write, and otherwise returns the last answer of each. They begin one after
 // the other, so that usually one client is enough.
 func (d *deployment) write(ctx context.Context, nodes []string, limit time.Duration) error {
-	end, timeout := time.Now().Add(limit), limit+2*maxAnswerLimit+closeLimit
-	ctx, cancel := context.WithTimeout(ctx, timeout)
+	end := time.Now().Add(limit)
+	ctx, cancel := context.WithTimeout(ctx, limit+2*maxAnswerLimit+closeLimit)
 	defer cancel()
 	results := make(chan error, len(nodes))
 	for i, node := range nodes {
 		go func() {
 			err := errUndecided
-			if control.Sleep(ctx, time.Duration(i)*probePause) {
+			if control.Sleep(ctx, time.Duration(i)*nextNodePause) {
 				err = d.writeTo(ctx, node, end)
 			}
 			results <- err
 		}()
 	}
-	var accepted, undecided bool
+	var undecided bool
 	var refusals []string
-	closing, stop := clusters.WithGrace(ctx, closeLimit, timeout+closeLimit) // a client may ignore its context
-	defer stop()
 	for range nodes {
-		switch ended, err := await(closing, results); {
+		switch ended, err := await(ctx, results); { // a client may ignore its context
 		case ended && err == nil:
-			accepted = true
-			cancel()
+			return nil // the others close their clients when ctx ends
 		case !ended || errors.Is(err, errUndecided):
 			undecided = true
 		default:
 			refusals = append(refusals, fmt.Sprintf("%.200s", shortText(err)))
 		}
 	}
-	switch slices.Sort(refusals); {
-	case accepted:
-		return nil
-	case undecided:
+	if undecided {
 		return fmt.Errorf("%w: a client did not start or did not return", errUndecided)
 	}
+	slices.Sort(refusals)
 	return errors.New(strings.Join(refusals, "; "))
 }
 
