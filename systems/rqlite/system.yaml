@@ -7,7 +7,7 @@ one-address: true
 data: data
 vary:
   snapshot-entries: [8192, 10, 200]
-  snapshot-interval: [10s, 500ms]
+  snapshot-interval: ["", 500ms] # the default differs between releases
 start:
   - "{{.Dir}}/rqlited"
   - -node-id={{.Node}}
@@ -16,7 +16,7 @@ start:
   - -bootstrap-expect={{len .Peers}}
   - -join={{range .Peers}}{{if .Index}},{{end}}{{.Listen "raft"}}{{end}}
   - -raft-snap={{.Setting "snapshot-entries"}}
-  - -raft-snap-int={{.Setting "snapshot-interval"}}
+  - '{{with .Setting "snapshot-interval"}}-raft-snap-int={{.}}{{end}}'
   - -raft-log-level=INFO
   - "{{.Dir}}/data"
 client:
