@@ -13,7 +13,7 @@ func TestTextOfTheSystemCannotControlTheTerminal(t *testing.T) {
 	p := &progress{out: &out}
 	p.Say("harness failure: %s", "its log:\n\x1b[2Jgone")
 	p.Show(snapshot{leader: "\x1b]0;title\a"})
-	if text := out.String(); strings.ContainsAny(text, "\x1b\a") || !strings.HasPrefix(text, "harness failure: its log:\n?[2Jgone\n") {
+	if text := out.String(); strings.ContainsAny(text, "\x1b\a") || !strings.HasPrefix(text, "harness failure: its log:\ngone\n") {
 		t.Errorf("it prints %q", text)
 	}
 }
