@@ -136,6 +136,15 @@ func TestWithoutALeaderRequestsAreRefusedAtOnce(t *testing.T) {
 	b.wantReplies(Reply{ID: 9, Outcome: Refused, Err: ErrInvalid})
 }
 
+func TestAWriteThatTimesOutBeforeItIsRejectedHasOneAnswer(t *testing.T) {
+	b := newBench(t, 1)
+	q := put
+	q.Ticks = 1
+	b.Request(q)
+	b.ticks(1)
+	b.wantReplies(Reply{ID: 7, Outcome: Unknown, Err: ErrTimeout})
+}
+
 func TestAForwardedChangeThatIsNotAppliedInTimeIsUnknown(t *testing.T) {
 	b := newBench(t, 1)
 	b.follow(2, 5)

@@ -102,6 +102,9 @@ func (r *Replica) replyToWrite(number uint64, result kv.Result) {
 }
 
 func (r *Replica) finishWrite(w *write, reply Reply) {
+	if w.replied {
+		return // it timed out in the queue, before the core rejected it
+	}
 	w.replied = true
 	delete(r.writes.byNumber, w.number)
 	r.reply(reply)
