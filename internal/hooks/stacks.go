@@ -60,7 +60,7 @@ func (g goroutine) rank() int {
 		return 0
 	case strings.Contains(g.stack, "network.(*Process).Pass("): // it is paused, perhaps with a lock
 		return 1
-	case strings.Contains(g.state, "Mutex"):
+	case strings.Contains(g.state, "Mutex"), strings.Contains(g.stack, ").Close("):
 		return 2
 	case strings.HasPrefix(g.state, "chan send"):
 		return 3
@@ -92,8 +92,8 @@ func format(goroutines []goroutine) string {
 	return strings.Join(stacks, "\n\n")
 }
 
-// Stacks returns the stacks of the blocked goroutines of the newest bubble, first those that wait for a lock. With the
-// hooks these are the goroutines of the processes that were not killed.
+// Stacks returns the stacks of the blocked goroutines of the newest bubble, first those that wait for a lock or in a
+// method Close. With the hooks these are the goroutines of the processes that were not killed.
 func Stacks() string {
 	return format(slices.DeleteFunc(goroutinesIn(dump()), func(g goroutine) bool {
 		return strings.HasPrefix(g.state, "run") || Installed() && g.node == ""
