@@ -155,8 +155,8 @@ func serveMachine(ctx context.Context, s share, test string, report io.Writer) e
 	_, err = fmt.Fprintln(report)
 	for requests := json.NewDecoder(os.Stdin); err == nil; {
 		var r request
-		if err := requests.Decode(&r); err != nil {
-			return err
+		if requests.Decode(&r) != nil {
+			return nil // the search has ended
 		}
 		config := r.config().WithStdout(report).WithStderr(report).WithEnv(callVariable, s.Call).
 			WithArgs(append([]string{"test"}, testArguments(test)...)...)
