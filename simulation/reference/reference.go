@@ -113,8 +113,12 @@ func newConditions(random *rand.Rand, nodes int) conditions {
 		c.breaks = int(magnitude(random, 50, 6))
 	}
 	c.forgets, c.impatient = random.IntN(2) == 0, random.IntN(3) > 0
-	if random.IntN(3) == 0 { // a deposed leader gets a snapshot over its own entries
-		c.keep, c.snapshot = 1, uint64(magnitude(random, 1, 4))
+	// With tight limits a slow follower would never catch up with a leader that keeps writing.
+	fast := c.latency<<c.uneven+c.slowSync <= maxLatency/5
+	if random.IntN(3) == 0 {
+		if entries := uint64(magnitude(random, 1, 4)); fast {
+			c.keep, c.snapshot = 1, entries // a deposed leader gets a snapshot over its own entries
+		}
 	}
 	if random.IntN(3) == 0 {
 		c.limits.ApplyBytes = uint64(magnitude(random, 1, 12))
@@ -122,7 +126,7 @@ func newConditions(random *rand.Rand, nodes int) conditions {
 	if random.IntN(4) == 0 {
 		c.limits.UncommittedBytes = uint64(magnitude(random, 1<<10, 8))
 	}
-	if random.IntN(2) == 0 && c.latency<<c.uneven+c.slowSync <= maxLatency/5 { // or a follower would not catch up in time
+	if random.IntN(2) == 0 && fast {
 		c.limits.InflightMessages = int(magnitude(random, 4, 3))
 	}
 	return c
