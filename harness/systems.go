@@ -163,7 +163,8 @@ func makeOVSDB(options ovsdb.Options) func(context.Context, *Plan) (systems.Syst
 func makeZooKeeper(context.Context, *Plan) (systems.System, error) { return zookeeper.System{}, nil }
 
 func makeRqlite(ctx context.Context, p *Plan) (systems.System, error) {
-	return rqlite.New(ctx, rqlite.Options{Binary: p.NodeBinary, Version: p.SystemVersion, Settings: p.Settings})
+	settings := strings.Join(p.Settings, " ")
+	return rqlite.New(ctx, rqlite.Options{Binary: p.NodeBinary, Version: p.SystemVersion, Settings: settings})
 }
 
 func makeNATS(ctx context.Context, p *Plan) (systems.System, error) {
@@ -181,7 +182,7 @@ func librarySystem(l library.Library) System {
 		Version: anyVersion,
 		Module:  l.Module, ServeWithin: slowElection, Vary: varyOfSpec(l.Spec),
 		New: func(ctx context.Context, p *Plan) (systems.System, error) {
-			options := library.Options{Binary: p.NodeBinary, Version: p.SystemVersion, Settings: p.Settings}
+			options := library.Options{Binary: p.NodeBinary, Version: p.SystemVersion, Settings: strings.Join(p.Settings, " ")}
 			if options.Binary == "" {
 				var err error
 				if options.Source, err = SourceRoot(); err != nil {

@@ -9,7 +9,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
-	"strings"
 	"sync"
 	"testing"
 
@@ -143,21 +142,19 @@ type causeScore struct{ all, right, first, wrong int }
 func (s *causeScore) add(t *testing.T, mode string, m *Mutant, r *reports.Run) {
 	cause, outcome := r.Cause(), "absent"
 	s.all++
-	switch at := slices.Index(cause.Layers, m.Layer); {
-	case len(cause.Layers) > 2:
-		t.Errorf("%s: the cause names the layers %q", m.Name, cause.Layers)
+	switch at := slices.Index(cause.Layers[:], m.Layer); {
 	case at == 0:
 		s.first++
 		fallthrough
 	case at > 0:
 		s.right++
 		outcome = "right"
-	case len(cause.Layers) > 0:
+	case cause.Layers[0] != "":
 		s.wrong++
 		outcome = "WRONG"
 	}
 	title, _ := reports.TitleOf(r)
-	t.Logf("%s|%s|%s|%s|%s|%s|%s", mode, outcome, m.Name, m.Layer, strings.Join(cause.Layers, ", "), title, cause.Text)
+	t.Logf("%s|%s|%s|%s|%s|%s|%s", mode, outcome, m.Name, m.Layer, cause.Layers, title, cause.Text)
 }
 
 func (s causeScore) String() string {

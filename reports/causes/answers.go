@@ -75,7 +75,7 @@ func (r *Run) failedWrite() Cause {
 			checkers.NodeOf(write), value),
 		Certainty: "proven by the history: no other operation wrote that value",
 		LookAt:    "where the node, or its client, takes an error for proof that a request had no effect", At: v.At,
-		Layers: []string{server},
+		Layers: [2]string{server},
 	}
 	switch {
 	case write.Refused && write.Attempts > 1:

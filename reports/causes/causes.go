@@ -22,8 +22,8 @@ type Cause struct {
 	Text      string // empty: no cause was found
 	Certainty string // "proven", "likely" or "possible", with the reason
 	LookAt    string // the part of an implementation; empty: unknown
-	// Layers are the one or two layers in which the bug most likely is. If the evidence fits more, it is empty.
-	Layers  []string
+	// Layers are the one or two layers in which the bug most likely is. If the evidence fits more, both are empty.
+	Layers  [2]string
 	Checker string // whose evidence shows the cause; empty: the first violation does
 	At      time.Duration
 	Finding string // the part of Text that is a checker's own explanation; empty: Text has none
@@ -47,10 +47,10 @@ func (c Cause) Advice() string {
 	switch {
 	case c.LookAt == "":
 		return ""
-	case len(c.Layers) == 0:
+	case c.Layers[0] == "":
 		return "Look at " + c.LookAt + "."
 	}
-	return "Look at " + c.LookAt + " (layer: " + strings.Join(c.Layers, " or ") + ")."
+	return "Look at " + c.LookAt + " (layer: " + strings.TrimSuffix(strings.Join(c.Layers[:], " or "), " or ") + ")."
 }
 
 // Untimed is the time of a finding without one.
@@ -93,7 +93,8 @@ func (r *Run) Likely() Cause {
 
 // in returns the cause with its place.
 func (c Cause) in(p place) Cause {
-	c.LookAt, c.Layers = p.lookAt, p.layers
+	c.LookAt, c.Layers = p.lookAt, [2]string{}
+	copy(c.Layers[:], p.layers)
 	return c
 }
 

@@ -8,6 +8,7 @@ import (
 	_ "embed"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/capsize-raft/capsize/systems"
 	"github.com/capsize-raft/capsize/systems/command"
@@ -33,8 +34,8 @@ type Options struct {
 	Source  string // directory of Capsize's source tree
 	Binary  string // path of a built node; empty: build it
 	Version string // of the library, such as v1.7.3; empty: the version in the node's go.mod
-	// Settings are NAME=VALUE, for the key vary of the system's file.
-	Settings []string
+	// Settings are NAME=VALUE, separated by spaces, for the key vary of the system's file.
+	Settings string
 }
 
 // Spec returns the description of the system.
@@ -46,7 +47,7 @@ func (l Library) Spec() (*command.Spec, error) {
 func (l Library) New(ctx context.Context, options Options) (systems.System, error) {
 	spec, err := l.Spec()
 	if err == nil {
-		err = spec.Set(options.Settings)
+		err = spec.Set(strings.Fields(options.Settings))
 	}
 	if err != nil {
 		return nil, err

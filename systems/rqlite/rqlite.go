@@ -8,6 +8,7 @@ import (
 	_ "embed"
 	"fmt"
 	"regexp"
+	"strings"
 
 	"github.com/capsize-raft/capsize/systems"
 	"github.com/capsize-raft/capsize/systems/command"
@@ -27,8 +28,8 @@ const (
 type Options struct {
 	Binary  string // path of the program; empty: build Version
 	Version string // a release; the default is v8.36.0
-	// Settings are NAME=VALUE, for the key vary of the system's file.
-	Settings []string
+	// Settings are NAME=VALUE, separated by spaces, for the key vary of the system's file.
+	Settings string
 }
 
 // Spec returns the description of the system.
@@ -38,7 +39,7 @@ func Spec() (*command.Spec, error) { return command.Parse("rqlite", file, ".") }
 func New(ctx context.Context, options Options) (systems.System, error) {
 	spec, err := Spec()
 	if err == nil {
-		err = spec.Set(options.Settings)
+		err = spec.Set(strings.Fields(options.Settings))
 	}
 	if err != nil {
 		return nil, err
