@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -21,8 +22,9 @@ import (
 //
 //	checker check …  # exit status 1         it must end with that status, not with 0
 //	checker run …    # exit status 1         one of five runs, each with another seed, must end with that status
-//	checker nightly  # … (not run in CI)     its flags and names are validated, nothing runs
-//	ci/test          # … (what CI runs)      the same
+//
+// An HTML comment on the line before a block, which readers do not see, names commands of which only the flags and
+// names are validated: <!-- not run --> for all of them, or <!-- not run: 1 3 --> for the first and the third.
 func TestCommandsOfTheDocsWork(t *testing.T) {
 	testenv.Long(t)
 	if _, err := programs(); err != nil {
@@ -93,8 +95,7 @@ type script struct {
 }
 
 var (
-	shBlock    = regexp.MustCompile("(?ms)^( *)```sh\n(.*?)^ *```")
-	notRun     = regexp.MustCompile(`\((not run in CI|what CI runs)\)$`)
+	shBlock    = regexp.MustCompile("(?ms)^( *<!-- not run(?:: ([\\d ]+))? -->\n)?( *)```sh\n(.*?)^ *```")
 	exitStatus = regexp.MustCompile(`^(.*\S)\s+# exit status (\d+)`)
 	comment    = regexp.MustCompile(`\s+# .*`)
 )
@@ -103,9 +104,10 @@ func scriptOf(t *testing.T, path string) script {
 	var s script
 	var run strings.Builder
 	for _, block := range shBlock.FindAllStringSubmatch(readRepository(t, path), -1) {
-		for line := range strings.Lines(strings.ReplaceAll(block[2], "\\\n", " ")) {
-			line = strings.TrimPrefix(strings.TrimSuffix(line, "\n"), block[1]) // a block in a list is indented
-			if notRun.MatchString(line) {
+		marked, numbers, indent, text := block[1] != "", strings.Fields(block[2]), block[3], block[4]
+		for i, line := range slices.Collect(strings.Lines(strings.ReplaceAll(text, "\\\n", " "))) {
+			line = strings.TrimPrefix(strings.TrimSuffix(line, "\n"), indent) // a block in a list is indented
+			if marked && (len(numbers) == 0 || slices.Contains(numbers, strconv.Itoa(i+1))) {
 				s.skipped = append(s.skipped, comment.ReplaceAllString(line, ""))
 			} else if expected := exitStatus.FindStringSubmatch(line); expected != nil {
 				attempts := "$CAPSIZE_SEED"
