@@ -1,5 +1,5 @@
 # The nightly run of Capsize's own repository on GitHub Actions: copy this file to .github/workflows/nightly.yml there.
-# For the repository of your system, `checker init --ci github` writes a workflow. docs/nightly.md explains both.
+# For the repository of your system, `checker init --ci github` writes a workflow. See docs/testing-capsize.md.
 name: nightly
 on:
   schedule:
