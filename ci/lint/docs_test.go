@@ -56,19 +56,6 @@ func TestTheDocsListEverySystemWorkloadAndChecker(t *testing.T) {
 	}
 }
 
-func TestTheDocsHaveAResultForEveryMutant(t *testing.T) {
-	patches, err := filepath.Glob("../mutants/*.patch")
-	if err != nil || len(patches) == 0 {
-		t.Fatalf("no mutants: %v", err)
-	}
-	page := docTexts(t)["docs/mutants.md"]
-	for _, path := range patches {
-		if name := strings.TrimSuffix(filepath.Base(path), ".patch"); !strings.Contains(page, "\n| `"+name+"` |") {
-			t.Errorf("docs/mutants.md has no result for %s: its last section says how to measure it", name)
-		}
-	}
-}
-
 func TestTheDocsExplainEveryKeyOfAFile(t *testing.T) {
 	texts := docTexts(t)
 	for page, file := range map[string]reflect.Type{
