@@ -180,6 +180,8 @@ func validateCommand(t *testing.T, text string) {
 			for i, word := range words[2:] {
 				if strings.HasPrefix(words[i+1], "--ssh-k") { // the reader's own key and known_hosts
 					word = os.DevNull
+				} else if word == "mine.yaml" { // the reader's own system
+					word = "docs/examples/raft/raft.yaml"
 				}
 				resolved = append(resolved, word)
 			}

@@ -7,6 +7,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -69,7 +70,8 @@ func TestInNamespacesEachNodeHasAnAddressOfItsOwn(t *testing.T) {
 
 func TestNamespacesAreRemoved(t *testing.T) {
 	c := spaced(t, "ns-c")
-	if removed, err := Clean(false); err != nil || len(removed) > 0 {
+	ofThisRun := func(name string) bool { return strings.Contains(name, c.network.prefix) } // a killed run may have left others
+	if removed, err := Clean(false); err != nil || slices.ContainsFunc(removed, ofThisRun) {
 		t.Errorf("of a run that goes on %v was removed: %v", removed, err)
 	}
 	if err := c.Close(t.Context()); err != nil {

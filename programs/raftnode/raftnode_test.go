@@ -53,7 +53,7 @@ func TestEveryOptionOfANodeHasAFlag(t *testing.T) {
 	common := []string{
 		"--name=n2", "--cluster-id=c", "--listen-peer=127.0.0.1:2", "--listen-client=127.0.0.1:3", "--data=/tmp/x", "--tick=1s",
 		"--election-ticks=9", "--heartbeat-ticks=3", "--dial=n1=127.0.0.1:4", "--trace=t", "--seed=1", "--snapshot-entries=1",
-		"--snapshot-bytes=1", "--keep-entries=1", "--snapshot-rate=1",
+		"--snapshot-bytes=1", "--keep-entries=1", "--snapshot-rate=1", "--message-bytes=1", "--apply-bytes=1",
 	}
 	founder, err := parse(append(common, "--peers=n2=127.0.0.1:2"), &out)
 	if err != nil {
