@@ -14,36 +14,28 @@ var clusterKinds = [3]string{"local", "docker", "ssh"}
 // mechanisms are those of local, docker and ssh clusters, for each ability. They describe for people what to expect; a
 // run uses what the agents find on the machine.
 var mechanisms = map[string][3]mechanism{
-	faultspec.Partitions: {
-		{"link proxies in user space", ""},
-		{"nftables by netlink", "CAP_NET_ADMIN in the container"},
-		{"nftables by netlink", "root"},
-	},
-	faultspec.Clients: {
-		{"link proxies in user space", ""},
-		{"nftables by netlink, at the client ports", "CAP_NET_ADMIN in the container"},
-		{"nftables by netlink, at the client ports", "root"},
-	},
-	faultspec.PacketDelay:     onPackets("link proxies"),
-	faultspec.PacketLoss:      onPackets("link proxies; lost data of a stream arrives late, like after a retransmission"),
-	faultspec.PacketCorrupt:   onPackets("link proxies; lost data of a stream arrives late, like after a retransmission"),
-	faultspec.PacketRate:      onPackets("link proxies"),
-	faultspec.PacketDuplicate: onPackets("duplicate and reorder: not for streams"),
-	faultspec.PacketReorder:   onPackets("duplicate and reorder: not for streams"),
+	faultspec.Partitions:      onLinks("nftables"),
+	faultspec.Clients:         onLinks("nftables"),
+	faultspec.PacketDelay:     onLinks("NFQUEUE"),
+	faultspec.PacketLoss:      onLinks("NFQUEUE"),
+	faultspec.PacketCorrupt:   onLinks("NFQUEUE"),
+	faultspec.PacketRate:      onLinks("NFQUEUE"),
+	faultspec.PacketDuplicate: onLinks("NFQUEUE"),
+	faultspec.PacketReorder:   onLinks("NFQUEUE"),
 	faultspec.PacketReset:     {{"link proxies", ""}, {"no reset", ""}, {"no reset", ""}},
 	faultspec.PacketGarble:    {{"link proxies", ""}, {"no garble", ""}, {"no garble", ""}},
 	faultspec.DataFiles:       everywhere("files of the run", ""),
 	faultspec.Disks: {
 		{"FUSE", "root, /dev/fuse"},
-		{"FUSE", "/dev/fuse and CAP_SYS_ADMIN in the container: only runs that need it have it"},
+		{"FUSE", "/dev/fuse and CAP_SYS_ADMIN, which only such runs get"},
 		{"FUSE", "root, /dev/fuse"},
 	},
-	Membership:      everywhere("the system's own interface", "a system that has one"),
-	Maintenance:     everywhere("the system's own interface", "a system that has one"),
+	Membership:      everywhere("the system's own interface", ""),
+	Maintenance:     everywhere("the system's own interface", ""),
+	JointMembership: everywhere("the system's own interface", ""),
+	Demotion:        everywhere("the system's own interface", ""),
 	Upgrades:        everywhere("another program", "a release to upgrade to"),
-	Failpoints:      everywhere("the system's own interface", "etcd with --system-version, or a system file"),
-	JointMembership: everywhere("joint changes", "a system that supports them"),
-	Demotion:        everywhere("demotion", "a system that supports it"),
+	Failpoints:      everywhere("gofail", "etcd with --system-version, or a system file"),
 	faultspec.Clocks: {
 		{"vDSO hook, amd64 and arm64", "permission to trace its own child processes"},
 		{"vDSO hook, amd64 and arm64", ""},
@@ -87,8 +79,7 @@ func everywhere(how, needs string) [3]mechanism {
 	return [3]mechanism{{how, needs}, {how, needs}, {how, needs}}
 }
 
-// onPackets returns the mechanisms that act on packets: in the kernel, except on local clusters.
-func onPackets(local string) [3]mechanism {
-	const queue = "packets queued by the kernel (NFQUEUE), verdicts by the agent"
-	return [3]mechanism{{local, ""}, {queue, "CAP_NET_ADMIN in the container"}, {queue, "root"}}
+// onLinks returns the mechanisms that act on the network: one in the kernel, except on local clusters.
+func onLinks(kernel string) [3]mechanism {
+	return [3]mechanism{{"link proxies", ""}, {kernel, "CAP_NET_ADMIN"}, {kernel, "root"}}
 }

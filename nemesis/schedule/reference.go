@@ -6,47 +6,60 @@ import (
 	"slices"
 	"strings"
 	"text/template"
+	"unicode"
+	"unicode/utf8"
 )
 
 //go:embed reference.md.tmpl
 var referenceText string
 
 var referencePage = template.Must(template.New("faults.md").Funcs(template.FuncMap{
-	"code": code,
-	"cell": func(text string) string { return strings.ReplaceAll(text, "|", "\\|") },
+	"code":     code,
+	"text":     strings.NewReplacer("*", `\*`).Replace,
+	"join":     strings.Join,
+	"sentence": sentence,
 }).Parse(referenceText))
+
+// referenceData is the input of the template.
+type referenceData struct {
+	ClusterKinds [3]string
+	Groups       []groupReference
+	Mechanisms   []mechanismRow
+	Beyond       []beyondRow
+	MayEnd       []string // links to the faults under which a correct process may exit
+	Scenarios    []Scenario
+}
+
+// groupReference is a group with its faults.
+type groupReference struct {
+	Name   string
+	Faults []faultReference
+}
 
 // faultReference is a fault as the reference describes it.
 type faultReference struct {
 	About
-	Title      string // Meaning as a sentence
-	Target     string // the default
-	Mechanisms []string
-	Beyond     []beyondRow
-	MayEnd     bool
+	Target string // the default
+	Items  []paramItem
+}
+
+// paramItem is a parameter of a fault.
+type paramItem struct {
+	Param
+	SameAs string // a link to an earlier fault that has the same parameter; empty: none has
+}
+
+// mechanismRow is faults that have the same mechanisms.
+type mechanismRow struct {
+	Faults []string // links
+	Cells  [3]string
 }
 
 // Reference returns docs/faults.md: how to write a schedule, and every fault with its parameters and mechanisms.
 func Reference() string {
-	var page struct {
-		ClusterKinds [3]string
-		Faults       []faultReference
-		Beyond       []beyondRow
-		Scenarios    []Scenario
-	}
-	page.ClusterKinds, page.Scenarios = clusterKinds, scenarios
+	page := referenceData{ClusterKinds: clusterKinds, Scenarios: scenarios}
 	for _, fault := range registry {
-		about := fault.About()
-		defaults := about.WithDefaults(nil)
-		f := faultReference{
-			About: about, Title: strings.ToUpper(about.Meaning[:1]) + about.Meaning[1:] + ".", Target: about.Target(defaults),
-			Beyond: about.beyondRows(about.Beyond), MayEnd: optional(about.MayEnd, defaults),
-		}
-		for kind := range clusterKinds {
-			f.Mechanisms = append(f.Mechanisms, about.mechanisms(kind))
-		}
-		page.Faults = append(page.Faults, f)
-		page.Beyond = append(page.Beyond, f.Beyond...)
+		page.add(fault.About())
 	}
 	for _, fault := range registry {
 		about := fault.About()
@@ -61,6 +74,77 @@ func Reference() string {
 	}
 	return b.String()
 }
+
+// add enters a fault in its group and in each table that concerns it.
+func (d *referenceData) add(about About) {
+	defaults := about.WithDefaults(nil)
+	f := faultReference{About: about, Target: about.Target(defaults)}
+	for _, p := range about.Params {
+		f.Items = append(f.Items, paramItem{p, d.firstWith(p)})
+	}
+	if at := slices.IndexFunc(d.Groups, func(g groupReference) bool { return g.Name == about.GroupName() }); at < 0 {
+		d.Groups = append(d.Groups, groupReference{about.GroupName(), []faultReference{f}})
+	} else {
+		d.Groups[at].Faults = append(d.Groups[at].Faults, f)
+	}
+	var cells [3]string
+	for kind := range clusterKinds {
+		if cells[kind] = about.mechanisms(kind); kind > 0 && cells[kind] == cells[0] {
+			cells[kind] = "as " + code(clusterKinds[0])
+		}
+	}
+	if at := slices.IndexFunc(d.Mechanisms, func(r mechanismRow) bool { return r.Cells == cells }); at < 0 {
+		d.Mechanisms = append(d.Mechanisms, mechanismRow{[]string{about.link()}, cells})
+	} else {
+		d.Mechanisms[at].Faults = append(d.Mechanisms[at].Faults, about.link())
+	}
+	d.Beyond = append(d.Beyond, about.beyondRows(about.Beyond)...)
+	if optional(about.MayEnd, defaults) {
+		d.MayEnd = append(d.MayEnd, about.link())
+	}
+}
+
+// firstWith returns a link to the first fault on the page that has the same parameter, or "" if none has.
+func (d *referenceData) firstWith(p Param) string {
+	same := func(other Param) bool {
+		return other.Name == p.Name && other.Meaning == p.Meaning && other.Values() == p.Values()
+	}
+	for _, group := range d.Groups {
+		for _, f := range group.Faults {
+			if slices.ContainsFunc(f.Params, same) {
+				return f.link()
+			}
+		}
+	}
+	return ""
+}
+
+// Range returns the choices or the bounds, from which a reader sees the type; "" if the parameter has neither.
+func (p paramItem) Range() string {
+	if p.Least != "" {
+		return p.Least + " to " + p.Most
+	}
+	return strings.Join(p.Allowed, ", ")
+}
+
+// Choices returns the parts of a meaning of the form "a: …; b: …" that explains each choice, and otherwise nil.
+func (p paramItem) Choices() []string {
+	parts := strings.Split(p.Meaning, "; ")
+	if len(parts) != len(p.Allowed) {
+		return nil
+	}
+	for i, choice := range p.Allowed {
+		meaning, found := strings.CutPrefix(parts[i], choice+": ")
+		if !found {
+			return nil
+		}
+		parts[i] = code(choice) + ": " + meaning
+	}
+	return parts
+}
+
+// link returns the name of the fault as a link to its section.
+func (a About) link() string { return fmt.Sprintf("[`%s`](#%[1]s)", a.Name) }
 
 // mechanisms returns how the fault works on a kind of cluster, as a cell of a table.
 func (a About) mechanisms(kind int) string {
@@ -136,9 +220,13 @@ func losingFaults() string {
 	return strings.Join(names, " or ")
 }
 
-func code(text string) string {
-	if text == "" {
-		return "none"
+func code(text string) string { return "`" + text + "`" }
+
+// sentence returns a meaning with a capital letter and a full stop.
+func sentence(meaning string) string {
+	if meaning == "" {
+		return ""
 	}
-	return "`" + text + "`"
+	first, size := utf8.DecodeRuneInString(meaning)
+	return string(unicode.ToUpper(first)) + meaning[size:] + "."
 }

@@ -132,7 +132,7 @@ func (HostClock) About() About {
 	return About{
 		Name: "host-clock", Group: clocks,
 		Meaning: "changes the clock of the whole machine, for every process, like an administrator or a bad time server. " +
-			"Only on hosts of --cluster ssh that are no containers and run no NTP",
+			"Only on hosts of --cluster ssh that are not containers and run no NTP",
 		Params: []schedule.Param{
 			{
 				Name: "kind", Default: jump, Allowed: []string{jump, ClockRate, ClockStrobe},

@@ -177,7 +177,7 @@ func (Churn) About() About {
 		Meaning: "removes one target after the other, each of which joins again without data, for as long as the step lasts",
 		Params: []schedule.Param{minVoters, {
 			Name: "out", Kind: Duration, Default: "200ms", Least: "0s", Most: "10m",
-			Meaning: "how long each of them is no member",
+			Meaning: "how long each node stays removed",
 		}},
 		Target: schedule.Always(All),
 		Needs:  needsMembers,
@@ -217,7 +217,7 @@ func (Upgrade) About() About {
 			},
 			{
 				Name: "pause", Kind: Duration, Default: "500ms", Least: "0s", Most: "10m",
-				Meaning: "between two nodes: the cluster has both releases then",
+				Meaning: "the time between two nodes, in which the cluster has both releases",
 			},
 			{
 				Name: "back", Default: BackIfSupported, Allowed: []string{BackIfSupported, backAlways, BackNever},
@@ -247,7 +247,7 @@ func (Maintain) About() About {
 		Meaning: "runs the node's own maintenance, such as compaction or defragmentation, again and again for as long as " +
 			"the step lasts",
 		Params: []schedule.Param{{
-			Name: "pause", Kind: Duration, Default: "100ms", Least: "0s", Most: "10m", Meaning: "between two times",
+			Name: "pause", Kind: Duration, Default: "100ms", Least: "0s", Most: "10m", Meaning: "the time between repetitions",
 		}},
 		Target: schedule.Always(All),
 		Needs:  schedule.Always([]string{schedule.Maintenance}),

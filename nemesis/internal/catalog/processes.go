@@ -88,7 +88,7 @@ func (RollingRestart) About() About {
 		Meaning: "ends one target after the other, restarts it, and waits until it serves, for as long as the step lasts: " +
 			"a rolling upgrade",
 		Params: []schedule.Param{
-			{Name: "signal", Default: "term", Allowed: []string{"term", "kill"}, Meaning: "how each of them ends"},
+			{Name: "signal", Default: "term", Allowed: []string{"term", "kill"}, Meaning: "how each process is ended"},
 			{
 				Name: "down", Kind: Duration, Default: "100ms", Least: "0s", Most: "10m",
 				Meaning: "how long each of them stays down",
@@ -136,7 +136,7 @@ var tightenParam = schedule.Param{
 func room(kind schedule.Kind, usual, least, most string) schedule.Param {
 	return schedule.Param{
 		Name: "room", Kind: kind, Default: usual, Least: least, Most: most,
-		Meaning: "how much more than when the fault begins",
+		Meaning: "how far above its current use the limit is set",
 	}
 }
 
