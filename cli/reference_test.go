@@ -4,6 +4,7 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 
@@ -11,6 +12,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/lists"
 )
 
 var update = flag.Bool("update", false, "write docs/command-line.md anew")
@@ -42,51 +44,80 @@ func TestTheCommandLineReferenceIsUpToDate(t *testing.T) {
 	}
 }
 
-// reference lists the flags of a run in their groups, then each command with its other flags.
+// developGroup has the commands for work on Capsize itself, which the page only lists.
+const developGroup = "Develop Capsize"
+
+// sharedFlags are described once, although many commands have them.
+var sharedFlags = []string{"json", "quiet", "notify"}
+
+// reference lists the flags of a run in their groups and the shared flags, then each command with its other flags.
 func reference(root *cobra.Command) string {
-	var page strings.Builder
+	var page, develop strings.Builder
 	page.WriteString("\n## Flags of a run\n")
 	run, _, _ := root.Find([]string{"run"})
 	for _, group := range flagGroups {
 		fmt.Fprintf(&page, "\n### %s\n\n", group.heading)
-		var flags []*pflag.Flag
-		for _, key := range group.keys {
-			flags = append(flags, run.Flags().Lookup(key))
-		}
-		writeFlags(&page, flags)
+		writeFlags(&page, lists.Map(group.keys, run.Flags().Lookup))
 	}
+	page.WriteString("\n## Flags for the output\n\n")
+	explore, _, _ := root.Find([]string{"explore"})
+	writeFlags(&page, lists.Map(sharedFlags, explore.Flags().Lookup))
 	page.WriteString("\n## Commands\n")
 	for _, cmd := range root.Commands() {
-		if cmd.Name() == "help" || cmd.Name() == "completion" {
-			continue
-		}
-		fmt.Fprintf(&page, "\n### checker %s\n\n`checker %s`\n\n%s", cmd.Name(), cmd.Use, paragraphs(cmd))
-		shown, groups := shownFlags(cmd)
-		var own []*pflag.Flag
-		shown.VisitAll(func(f *pflag.Flag) { own = append(own, f) })
-		if len(groups) > 0 {
-			page.WriteString("\nIt takes the [flags of a run](#flags-of-a-run); its help shows those that it uses.\n")
-		}
-		if len(own) > 0 {
-			page.WriteString("\n")
-			writeFlags(&page, own)
+		switch {
+		case cmd.Name() == "help" || cmd.Name() == "completion":
+		case cmd.GroupID == developGroup:
+			fmt.Fprintf(&develop, "| `checker %s` | %s |\n", cmd.Name(), markdown(cmd.Short))
+		default:
+			writeCommand(&page, cmd, run)
 		}
 	}
-	return page.String()
+	page.WriteString("\n## Commands for developing Capsize\n\n| command | purpose |\n|---|---|\n")
+	return page.String() + develop.String()
 }
 
+// writeCommand describes a command. It only names the flags that the page has described before.
+func writeCommand(page *strings.Builder, cmd, run *cobra.Command) {
+	fmt.Fprintf(page, "\n### checker %s\n\n", cmd.Name())
+	if cmd.Use != cmd.Name() {
+		fmt.Fprintf(page, "`checker %s`\n\n", cmd.Use)
+	}
+	page.WriteString(paragraphs(cmd))
+	shown, groups := shownFlags(cmd)
+	var described []string
+	if len(groups) > 0 {
+		described = append(described, "the [flags of a run](#flags-of-a-run)")
+	}
+	var own []*pflag.Flag
+	shown.VisitAll(func(f *pflag.Flag) {
+		ofRun := run.Flags().Lookup(f.Name)
+		if slices.Contains(sharedFlags, f.Name) || ofRun != nil && ofRun.Usage == f.Usage {
+			described = append(described, "`--"+f.Name+"`")
+		} else {
+			own = append(own, f)
+		}
+	})
+	if len(described) > 0 {
+		fmt.Fprintf(page, "\nCommon flags: %s.\n", strings.Join(described, ", "))
+	}
+	if len(own) > 0 {
+		page.WriteString("\n")
+		writeFlags(page, own)
+	}
+}
+
+// writeFlags writes a table of flags. A default follows its flag, unless it is the zero value.
 func writeFlags(page *strings.Builder, flags []*pflag.Flag) {
-	page.WriteString("| flag | default | meaning |\n|---|---|---|\n")
+	page.WriteString("| flag and default | meaning |\n|---|---|\n")
 	for _, f := range flags {
-		name := "`--" + f.Name + "`"
+		name := "--" + f.Name
+		if value := strings.Trim(f.DefValue, "[]"); !slices.Contains([]string{"", "false", "0", "0s", "0B"}, value) {
+			name += "=" + value
+		}
 		if f.Shorthand != "" {
-			name = "`-" + f.Shorthand + "`, " + name
+			name = "-" + f.Shorthand + "`, `" + name
 		}
-		value := strings.Trim(f.DefValue, "[]")
-		if value != "" {
-			value = " `" + value + "`"
-		}
-		fmt.Fprintf(page, "| %s |%s | %s |\n", name, value, markdown(strings.ReplaceAll(f.Usage, "\n", " ")))
+		fmt.Fprintf(page, "| `%s` | %s |\n", name, markdown(strings.ReplaceAll(f.Usage, "\n", " ")))
 	}
 }
 
