@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"cmp"
 	"fmt"
 	"io"
 	"os"
@@ -35,7 +34,8 @@ func newSimulate(status *harness.Status) *cobra.Command {
 		Long: `Run a cluster of reference nodes in virtual time, with a simulated network and
 simulated disks, and check the history like that of a real run. The same seed
 gives the same history on every machine. Each seed is another test: it draws the
-workload, the nodes, the load and the faults, except for those that you set.
+workload, the nodes, the load and the faults, except for those that you set. If
+that test is undecided, the seed runs the test with the defaults instead.
 
 With --seeds, simulate that many seeds on all processors. Stop at the first that
 is invalid, and write its run directory. An undecided seed is counted, and the
@@ -47,8 +47,7 @@ unchanged as the nodes. The search is that of checker explore: it ends after
 docs/virtual-time.md.
 
 Exit status: 0 valid, 1 invalid, 2 unknown, 3 harness failed, 64 wrong usage; of
-several seeds the worst, in the order 1, 3, 2, 0. Up to a tenth of the seeds may
-be undecided, unless you set the schedule or the interval of the faults.`,
+several seeds the worst, in the order 1, 3, 2, 0.`,
 		Example: `  # Search your own Go program for a minute
   checker simulate --system mine.yaml
 
@@ -102,7 +101,7 @@ be undecided, unless you set the schedule or the interval of the faults.`,
 
 // simulateOne simulates the first seed, and shows its verdict.
 func simulateOne(cmd *cobra.Command, s *harness.Sweep, status *harness.Status) error {
-	simulation, err := s.Simulation(0)
+	simulation, err := s.Simulation(cmd.Context(), 0)
 	if err != nil {
 		return err
 	}
@@ -154,6 +153,10 @@ func sweep(cmd *cobra.Command, s *harness.Sweep, status *harness.Status) error {
 		fmt.Fprint(out, "\r\033[K")
 	}
 	fmt.Fprintln(out, describe(result, time.Since(began)))
+	if result.Replaced > 0 {
+		fmt.Fprintf(out, "%s ran the test with the defaults, because the drawn test was undecided\n",
+			reports.Plural(int(result.Replaced), "seed"))
+	}
 	*status = result.Status()
 	if cmd.Context().Err() != nil {
 		fmt.Fprintln(out, "interrupted before all seeds were simulated")
@@ -163,7 +166,7 @@ func sweep(cmd *cobra.Command, s *harness.Sweep, status *harness.Status) error {
 	for _, finding := range result.Findings {
 		seen[finding.Status]++
 		many := seen[finding.Status] > maxDirectories
-		if finding.Status == harness.StatusUnknown && !s.Collect && (many || result.Drawn && *status != finding.Status) {
+		if finding.Status == harness.StatusUnknown && !s.Collect && many {
 			continue // they are counted above
 		}
 		write := !many && cmd.Context().Err() == nil
@@ -195,12 +198,14 @@ func showFinding(cmd *cobra.Command, out io.Writer, s *harness.Sweep, finding ha
 			repeat += " --" + flag.Name + "=" + reports.ShellWord(strings.Trim(flag.Value.String(), "[]"))
 		}
 	})
-	fmt.Fprintf(out, "\nseed %d: %s: %s\n  repeat: %s\n", finding.Seed, finding.Status,
-		cmp.Or(finding.Title, finding.Headline), repeat)
+	if finding.Status == harness.StatusInvalid { // the title of another verdict lacks the reason
+		finding.Headline = finding.Title
+	}
+	fmt.Fprintf(out, "\nseed %d: %s: %s\n  repeat: %s\n", finding.Seed, finding.Status, finding.Headline, repeat)
 	if !write {
 		return nil
 	}
-	simulation, err := s.Simulation(finding.Seed)
+	simulation, err := s.Simulation(cmd.Context(), finding.Seed)
 	if err != nil {
 		return err
 	}

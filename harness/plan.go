@@ -16,6 +16,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/capsize-raft/capsize/internal/explore"
 	"github.com/capsize-raft/capsize/internal/load"
 	"github.com/capsize-raft/capsize/internal/rundir"
 	"github.com/capsize-raft/capsize/mistakes"
@@ -166,13 +167,7 @@ func Clusters() []string { return slices.Clone(clusterKinds) }
 var clusterKinds = []string{"local", "netns", "docker", "ssh"}
 
 // nodeNames returns n1 to nN.
-func (p *Plan) nodeNames() []string {
-	names := make([]string, p.Nodes)
-	for i := range names {
-		names[i] = fmt.Sprintf("n%d", i+1)
-	}
-	return names
-}
+func (p *Plan) nodeNames() []string { return explore.NodeNames(p.Nodes) }
 
 // Faultless reports whether the plan injects no faults.
 func (p *Plan) Faultless() bool {

@@ -27,7 +27,8 @@ type Simulation struct {
 	workload workloads.Workload
 	schedule nemesis.Schedule
 	options  verdict.Options
-	drawn    bool // the plan does not determine the schedule
+	drawn    bool   // the plan does not determine the schedule
+	replaced string // the headline of the undecided drawn test that this one replaces
 }
 
 // minVirtualOpTimeout: some seeds have a network or a disk with which no operation is faster.
@@ -178,6 +179,9 @@ func (s *Simulation) Run(ctx context.Context) (*Judgement, *reports.Run, error) 
 		return file
 	})
 	facts.Ended, facts.Interrupted = time.Now(), ctx.Err() != nil
+	if s.replaced != "" {
+		facts.Notes = append(facts.Notes, "nothing is drawn, because the drawn test of the seed was undecided: "+s.replaced)
+	}
 	if result.Broken != "" {
 		facts.Notes = append(facts.Notes, "the simulation ended early: "+result.Broken)
 	}

@@ -185,10 +185,14 @@ func TestEachSeedOfASweepIsAnotherTestThatItsDirectoryRepeats(t *testing.T) {
 	sweep := &Sweep{Plan: DefaultPlan(), IsSet: func(key string) bool { return key == "time-limit" }}
 	sweep.Plan.Runs, sweep.Plan.TimeLimit = t.TempDir(), 5*time.Second
 	workloads, nodes := make(map[string]bool), make(map[int]bool)
+	space, err := sweep.prepare()
+	if err != nil {
+		t.Fatal(err)
+	}
 	var simulation *Simulation
 	for seed := range uint64(30) {
-		var err error
-		if simulation, err = sweep.Simulation(seed + 1); err != nil {
+		sweep.Plan.Seed = seed + 1
+		if simulation, err = drawSimulation(sweep.Plan, *space, sweep.IsSet); err != nil {
 			t.Fatal(err)
 		}
 		plan := simulation.plan
@@ -221,18 +225,26 @@ func TestEachSeedOfASweepIsAnotherTestThatItsDirectoryRepeats(t *testing.T) {
 	}
 }
 
-func TestOnlyAFewDrawnTestsMayBeUndecided(t *testing.T) {
-	for _, c := range []struct {
-		drawn     bool
-		undecided uint64
-		want      Status
-	}{{true, 2, StatusValid}, {true, 3, StatusUnknown}, {false, 1, StatusUnknown}} {
-		result := SweepResult{
-			Drawn: c.drawn, Findings: []Finding{{Status: StatusUnknown}},
-			Judged: map[Status]uint64{StatusValid: 20 - c.undecided, StatusUnknown: c.undecided},
+func TestAnUndecidedDrawnTestIsReplacedByThePlan(t *testing.T) {
+	plan := virtualPlan(t, "register")
+	plan.Name, plan.Nodes, plan.Nemesis, plan.TimeLimit, plan.MinOK = t.Name(), 3, []string{"none"}, 2*time.Second, 1
+	RegisterChecker(func(p *Plan) checkers.Checker {
+		if p.Name != plan.Name || p.Seed == 1 && p.Rate == plan.Rate { // so only the drawn test of seed 1 is undecided
+			return nil
 		}
-		if got := result.Status(); got != c.want {
-			t.Errorf("%+v: %s", c, got)
+		return undecidedFor{p.Seed}
+	})
+	plan.Rate = 49.5 // which is never drawn
+	drawsRate := func(key string) bool { return key != "rate" }
+	saved := func(key string) bool { return slices.Contains(savedKeys, key) }
+	for _, c := range []struct {
+		isSet           func(string) bool
+		seeds, replaced uint64
+		want            Status
+	}{{drawsRate, 1, 1, StatusValid}, {drawsRate, 3, 2, StatusUnknown}, {saved, 3, 0, StatusUnknown}} {
+		sweep := Sweep{Plan: plan, Seeds: c.seeds, IsSet: c.isSet, Progress: func(SweepResult) {}}
+		if result, err := sweep.Run(t.Context()); err != nil || result.Status() != c.want || result.Replaced != c.replaced {
+			t.Errorf("%d seeds: %+v, %v", c.seeds, result, err)
 		}
 	}
 }

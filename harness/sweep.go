@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/internal/explore"
 )
 
 // Sweep simulates a plan with many seeds, on all processors.
@@ -17,7 +18,8 @@ type Sweep struct {
 	Seeds   uint64
 	Collect bool // do not stop at the first seed that is invalid, or for which the harness failed
 	// IsSet reports whether a key of the plan is the same for all seeds. Each seed draws the other keys that a search
-	// varies, such as the workload, the nodes and the faults. Nil: all keys are set.
+	// varies, such as the workload, the nodes and the faults. A drawn test can be too extreme to be decided, and then
+	// its seed runs the plan as it is. Nil: all keys are set.
 	IsSet func(key string) bool
 	// Progress is called after each seed, not concurrently.
 	Progress func(SweepResult)
@@ -25,10 +27,10 @@ type Sweep struct {
 
 // SweepResult is the result of a sweep so far.
 type SweepResult struct {
-	Judged   map[Status]uint64 `json:"judged"`          // number of seeds, by exit status of the verdict
-	Findings []Finding         `json:"findings"`        // by seed
-	Virtual  time.Duration     `json:"virtual"`         // that all simulations lasted, in nanoseconds
-	Drawn    bool              `json:"drawn,omitempty"` // the seeds have drawn their faults
+	Judged   map[Status]uint64 `json:"judged"`             // number of seeds, by exit status of the verdict
+	Findings []Finding         `json:"findings"`           // by seed
+	Virtual  time.Duration     `json:"virtual"`            // that all simulations lasted, in nanoseconds
+	Replaced uint64            `json:"replaced,omitempty"` // seeds whose drawn test was undecided: see [Sweep].IsSet
 }
 
 // Finding is a seed whose simulation was not valid.
@@ -40,15 +42,11 @@ type Finding struct {
 	Headline string `json:"headline"`
 }
 
-// Status returns the worst status of all seeds. Some drawn tests are so extreme that few operations succeed or a fault
-// finds no target. That says nothing against the others, so up to a tenth of drawn tests may be undecided.
+// Status returns the worst status of all seeds.
 func (r *SweepResult) Status() Status {
 	worst := StatusValid
 	for _, f := range r.Findings {
 		worst = worst.Worse(f.Status)
-	}
-	if worst == StatusUnknown && r.Drawn && 9*r.Judged[StatusUnknown] <= r.Judged[StatusValid] {
-		return StatusValid
 	}
 	return worst
 }
@@ -57,13 +55,13 @@ func (r *SweepResult) Status() Status {
 // harness failed. That seed is the same each time, the lowest, and it is the last finding. An undecided seed is a
 // finding too, but the sweep continues after it.
 func (s *Sweep) Run(ctx context.Context) (SweepResult, error) {
-	simulationOf, err := s.simulations()
+	space, err := s.prepare()
 	if err != nil {
 		return SweepResult{}, err
 	}
 	var mu sync.Mutex
 	var failed error
-	result := SweepResult{Judged: make(map[Status]uint64), Drawn: s.IsSet != nil && !s.Plan.hasOwnFaults(s.IsSet)}
+	result := SweepResult{Judged: make(map[Status]uint64)}
 	next, stopped := uint64(0), false
 	take := func() (seed uint64, more bool) {
 		mu.Lock()
@@ -78,12 +76,12 @@ func (s *Sweep) Run(ctx context.Context) (SweepResult, error) {
 	for range runtime.GOMAXPROCS(0) {
 		workers.Go(func() {
 			for seed, more := take(); more; seed, more = take() {
-				judgement, lasted, err := judgeSeed(ctx, simulationOf, seed)
+				simulation, judgement, lasted, err := s.judge(ctx, space, seed)
 				mu.Lock()
 				if err != nil {
 					failed = cmp.Or(failed, err)
 				} else if ctx.Err() == nil { // otherwise the simulation was not complete
-					result.add(seed, judgement, lasted)
+					result.add(simulation, judgement, lasted)
 					stopped = stopped || s.stopsAt(judgement.Status)
 					s.Progress(result)
 				}
@@ -104,47 +102,65 @@ func (s *Sweep) stopsAt(status Status) bool {
 	return !s.Collect && (status == StatusInvalid || status == StatusFailed)
 }
 
-// Simulation returns the simulation of one seed; 0 is the first one.
-func (s *Sweep) Simulation(seed uint64) (*Simulation, error) {
-	simulationOf, err := s.simulations()
+// Simulation returns the simulation that counts for one seed; 0 is the first one.
+func (s *Sweep) Simulation(ctx context.Context, seed uint64) (*Simulation, error) {
+	space, err := s.prepare()
 	if err != nil {
 		return nil, err
 	}
-	return simulationOf(cmp.Or(seed, s.Plan.Seed))
+	plan := s.Plan
+	if plan.Seed = cmp.Or(seed, plan.Seed); space == nil {
+		return NewSimulation(plan)
+	}
+	simulation, _, _, err := s.judge(ctx, space, plan.Seed)
+	return simulation, err
 }
 
-// simulations rejects a plan that cannot be simulated, and chooses the first seed if the plan has none.
-func (s *Sweep) simulations() (func(seed uint64) (*Simulation, error), error) {
+// savedKeys are the drawn keys that every release has saved in the plan of a run. Such a plan must repeat its run, so
+// the keys that it lacks are not drawn either.
+var savedKeys = []string{"nodes", "time-limit", "workload", "concurrency", "rate", "keys", "op-timeout", "swarm"}
+
+// prepare rejects a plan that cannot be simulated, and chooses the first seed if the plan has none. It returns what the
+// seeds draw from, or nil if they draw nothing.
+func (s *Sweep) prepare() (*explore.System, error) {
 	s.Plan.Seed = cmp.Or(s.Plan.Seed, NewSeed())
-	if _, err := NewSimulation(s.Plan); err != nil {
+	_, err := NewSimulation(s.Plan)
+	if err != nil || s.IsSet == nil || !slices.ContainsFunc(savedKeys, func(key string) bool { return !s.IsSet(key) }) {
 		return nil, err
 	}
 	space, err := simulatedSpace(&s.Plan)
-	return func(seed uint64) (*Simulation, error) {
-		plan := s.Plan
-		if plan.Seed = seed; s.IsSet == nil {
-			return NewSimulation(plan)
+	return &space, err
+}
+
+// judge simulates a seed, and returns the simulation that counts for it.
+func (s *Sweep) judge(
+	ctx context.Context, space *explore.System, seed uint64,
+) (simulation *Simulation, j *Judgement, lasted time.Duration, err error) {
+	plan, replaced := s.Plan, ""
+	if plan.Seed = seed; space != nil {
+		if simulation, err = drawSimulation(plan, *space, s.IsSet); err != nil {
+			return nil, nil, 0, err
 		}
-		return drawSimulation(plan, space, s.IsSet)
-	}, err
-}
-
-func judgeSeed(
-	ctx context.Context, simulationOf func(uint64) (*Simulation, error), seed uint64,
-) (*Judgement, time.Duration, error) {
-	simulation, err := simulationOf(seed)
-	if err != nil {
-		return nil, 0, err
+		if j, lasted = simulation.Judge(ctx); j.Status != StatusUnknown || ctx.Err() != nil {
+			return simulation, j, lasted, nil
+		}
+		replaced = j.Headline
 	}
-	judgement, lasted := simulation.Judge(ctx)
-	return judgement, lasted, nil
+	if simulation, err = NewSimulation(plan); err == nil {
+		simulation.replaced = replaced
+		j, lasted = simulation.Judge(ctx)
+	}
+	return simulation, j, lasted, err
 }
 
-func (r *SweepResult) add(seed uint64, j *Judgement, lasted time.Duration) {
+func (r *SweepResult) add(s *Simulation, j *Judgement, lasted time.Duration) {
+	if s.replaced != "" {
+		r.Replaced++
+	}
 	r.Judged[j.Status]++
 	r.Virtual += lasted
 	if j.Status != StatusValid {
-		finding := Finding{Seed: seed, Status: j.Status, Title: j.Title, Headline: j.Headline}
+		finding := Finding{Seed: s.plan.Seed, Status: j.Status, Title: j.Title, Headline: j.Headline}
 		for _, result := range j.Results {
 			if result.EffectiveVerdict() == checkers.Invalid {
 				finding.Checker = result.Checker
