@@ -46,10 +46,17 @@ func (c *Invariants) Check(ctx context.Context, run *Run) Result {
 	}
 	ordered := c.OneClock || c.SharedClock && len(run.Breaches) == 0 && len(run.Traces) == len(run.Nodes)
 	pass := checkTraces(ctx, run, ordered, nil)
-	if len(pass.evidence.Report.Violations) == 0 {
+	// The lines after a start with a used number look out of order, but a simulation has lost none of them.
+	restarted := c.OneClock && len(run.Damaged) == 0 && slices.ContainsFunc(pass.evidence.Report.Violations, reusesStart)
+	if len(pass.evidence.Report.Violations) == 0 || restarted {
 		return pass.evidence.judge(ctx)
 	}
 	return withoutGaps(ctx, run, pass).judge(ctx)
+}
+
+// reusesStart reports whether the violation is a start with the number of an earlier one.
+func reusesStart(v invariants.Violation) bool {
+	return v.Invariant == invariants.Membership && len(v.Events) == 1 && v.Events[0].Kind == invariants.Boot
 }
 
 func newInvariantsEvidence(run *Run) *InvariantsEvidence {

@@ -1,6 +1,7 @@
 package checkers
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -38,6 +39,30 @@ func TestOnlyAViolationBeforeTheFirstGapCounts(t *testing.T) {
 		if r := (&Invariants{OneClock: true}).Check(t.Context(), c.run); r.Verdict != c.want || !strings.Contains(r.Summary, c.says) {
 			t.Errorf("%s: %s: %s", name, r.Verdict, r.Summary)
 		}
+	}
+}
+
+func TestAStartWithAUsedNumberIsAViolationOnlyInAnIntactSimulation(t *testing.T) {
+	run := timed(t, 20, 10)
+	delete(run.Traces, "n2")
+	var text string
+	for at, seq := range []int{1, 1, 2, 1, 2} {
+		line := []string{begins, `"ev":"append","i":1,"t":1,"h":"00000000000000aa"`}[seq-1]
+		text += fmt.Sprintf(`{"seq":%d,"time":%d,"inc":%d,"node":"n1#1",%s}`+"\n", seq, at+1, min(at+1, 2), line)
+	}
+	if err := os.WriteFile(run.Traces["n1"], []byte(text), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	run.Nodes = run.Nodes[:1]
+	if r := (&Invariants{OneClock: true}).Check(t.Context(), run); r.Verdict != Invalid {
+		t.Errorf("simulated: %s: %s", r.Verdict, r.Summary)
+	}
+	if r := (&Invariants{SharedClock: true}).Check(t.Context(), run); r.Verdict != Unknown {
+		t.Errorf("real: %s: %s", r.Verdict, r.Summary)
+	}
+	run.Damaged = map[string]Damage{run.Traces["n1"]: {IntactLines: 2, Why: "trace.jsonl has changed"}}
+	if r := (&Invariants{OneClock: true}).Check(t.Context(), run); r.Verdict != Unknown {
+		t.Errorf("damaged: %s: %s", r.Verdict, r.Summary)
 	}
 }
 
