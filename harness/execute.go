@@ -39,6 +39,11 @@ func (r *run) test(ctx context.Context, d *deployment) error {
 		ending, cancel := r.phase(ctx, readDeadline, pollLimit)
 		defer cancel()
 		_, _ = await(ending, begin(func() error { observing.Wait(); return nil })) // a poll that hangs records nothing more
+		observer.mu.Lock()
+		defer observer.mu.Unlock()
+		if observer.silence != nil {
+			r.note("no node has reported its status: %s", shortText(observer.silence))
+		}
 	}()
 
 	err := r.injectFaults(ctx, d, clients, injector, observer)

@@ -34,6 +34,8 @@ type observer struct {
 	mu      sync.Mutex
 	last    map[string]histories.Status
 	leaders schedule.Leaders
+	answers bool  // a node has reported its status
+	silence error // of the last poll, as long as none has
 }
 
 // pollRate is how often a node is polled, and how long it may take to answer.
@@ -211,6 +213,13 @@ func (o *observer) poll(ctx context.Context, node string) histories.Status {
 	ctx, cancel := context.WithTimeout(ctx, o.rate.limit)
 	defer cancel()
 	status, err := o.status(ctx, node)
+	o.mu.Lock()
+	if o.answers = o.answers || err == nil; o.answers {
+		o.silence = nil
+	} else if !errors.Is(ctx.Err(), context.Canceled) {
+		o.silence = err
+	}
+	o.mu.Unlock()
 	status.Up = err == nil
 	status.AppliedTerm = status.Up && o.applied
 	return status
