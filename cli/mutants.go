@@ -94,7 +94,7 @@ func outcome(h mutants.Hunt) string {
 
 func finding(h mutants.Hunt) string {
 	if h.Detected {
-		return h.Headline
+		return h.Title
 	}
 	return h.Mutant.Needs
 }

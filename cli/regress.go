@@ -97,7 +97,7 @@ func testKnownBugs(cmd *cobra.Command, cases []regress.Case, flags regressFlags,
 			result, *status = "MISSED", harness.StatusInvalid
 		}
 		fmt.Fprintf(table, "%s\t%s\t%s\t%.0fs\t%d\t%s\t%s\n", c.Name, c.Plan.SystemVersion, result, found.Took.Seconds(),
-			found.Runs, found.By, found.Headline)
+			found.Runs, found.By, cmp.Or(found.Title, found.Headline))
 		if err := table.Flush(); err != nil {
 			return err
 		}
@@ -112,7 +112,7 @@ func testKnownBugs(cmd *cobra.Command, cases []regress.Case, flags regressFlags,
 			*status = harness.StatusInvalid
 		}
 		fmt.Fprintf(table, "%s\t%s\tcontrol: %s\t%.0fs\t%d\t%s\t%s\n", c.Name, c.Control, control.Status,
-			control.Took.Seconds(), control.Runs, control.By, control.Headline)
+			control.Took.Seconds(), control.Runs, control.By, cmp.Or(control.Title, control.Headline))
 	}
 	return nil
 }

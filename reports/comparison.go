@@ -35,6 +35,7 @@ type Compared struct {
 type ComparedRun struct {
 	Seed     uint64 `json:"seed"`
 	Verdict  string `json:"verdict"`
+	Title    string `json:"title,omitempty"`
 	Headline string `json:"headline"`
 	Dir      string `json:"dir"`
 }
@@ -88,6 +89,9 @@ func WriteComparisonText(w io.Writer, c *Comparison) error {
 		"p99 latency.\n")
 	for _, s := range c.Systems {
 		for _, run := range s.Runs {
+			if run.Verdict == string(checkers.Invalid) { // the title of another verdict lacks the reason
+				run.Headline = cmp.Or(run.Title, run.Headline)
+			}
 			if run.Verdict != string(checkers.Valid) {
 				fmt.Fprintf(&b, "\n%s, seed %d: %s: %s\n  %s\n", printable(s.System), run.Seed, run.Verdict,
 					printable(oneLine(run.Headline)), run.Dir)

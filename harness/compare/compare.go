@@ -89,7 +89,8 @@ func Run(ctx context.Context, o Options, out io.Writer) (*reports.Comparison, ha
 			}
 			worst = worst.Worse(judgement.Status)
 			runs[i] = append(runs[i], reports.ComparedRun{
-				Seed: plan.Seed, Verdict: judgement.Verdict, Headline: judgement.Headline, Dir: report.Dir,
+				Seed: plan.Seed, Verdict: judgement.Verdict, Title: judgement.Title, Headline: judgement.Headline,
+				Dir: report.Dir,
 			})
 			results[i] = append(results[i], judgement.Results)
 			if generated := harness.Directory(report.Dir).Schedule(); schedule == "" && files.Exists(generated) {

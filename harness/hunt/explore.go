@@ -29,7 +29,8 @@ func Blind(ctx context.Context, e Exploration) (Found, error) {
 	}
 	if len(result.Failures) > 0 {
 		first := result.Failures[0]
-		found.Detected, found.By, found.Headline, found.Took = true, first.Checker, first.Headline, first.After
+		found.Detected, found.By, found.Took = true, first.Checker, first.After
+		found.Title, found.Headline = first.Title, first.Headline
 	}
 	return found, ctx.Err()
 }

@@ -17,6 +17,7 @@ type Found struct {
 	Detected  bool
 	By        string        // the checker that found the violation
 	Headline  string        // its finding, or the headline of the last run
+	Title     string        // of the run with the violation
 	Took      time.Duration // from the start of the first run to the last verdict
 	Runs      int
 	Undecided int            // runs that were neither valid nor the detection
@@ -59,7 +60,7 @@ func (s Search) Run(ctx context.Context, out io.Writer) (Found, error) {
 			judgement.Status, judgement.Headline
 		for _, result := range judgement.Results {
 			if result.EffectiveVerdict() == checkers.Invalid && (len(s.By) == 0 || slices.Contains(s.By, result.Checker)) {
-				found.Detected, found.By, found.Headline = true, result.Checker, result.Summary
+				found.Detected, found.By, found.Headline, found.Title = true, result.Checker, result.Summary, judgement.Title
 				return found, nil
 			}
 		}
