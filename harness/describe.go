@@ -14,7 +14,8 @@ type Description struct {
 	Name   string          // of the system, with its release if the plan has one
 	Survey schedule.Survey // the faults that the cluster and the system support
 	// Durable reports whether the system claims that a node keeps its data when its process ends.
-	Durable bool
+	Durable   bool
+	Checksums bool // it promises to detect changed bits
 }
 
 // Describe builds the system of a plan, creates its cluster, asks the agents which faults they support, and removes
@@ -40,7 +41,7 @@ func Describe(ctx context.Context, plan Plan) (_ Description, err error) {
 	}
 	return Description{
 		Traits: Traits{OneAddress: d.can.OneAddress, ReportsLeader: d.can.ReportsLeader()},
-		Name:   plan.systemName(), Survey: survey,
+		Name:   plan.systemName(), Survey: survey, Checksums: d.can.Checksums,
 		// Every node of Maelstrom has a working directory, but Maelstrom never ends a node, so its programs claim nothing.
 		Durable: plan.System != "maelstrom" && d.system.Process(d.cluster, d.cluster.Nodes()[0]).Data != "",
 	}, nil

@@ -33,6 +33,7 @@ type System struct {
 	// Works reports whether the cluster has a fault, and the system claims to survive it. Nil: all faults work.
 	Works      func(schedule.Fault, schedule.Params) bool
 	Leaderless bool // no step can target the leader or a follower
+	Checksums  bool // the system promises to detect changed bits in its files and messages
 	Settings   []Setting
 	Events     []Event
 }

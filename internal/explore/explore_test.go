@@ -120,3 +120,23 @@ func TestNoStepNeedsWhatTheSystemLacks(t *testing.T) {
 		}
 	}
 }
+
+func TestASystemWithChecksumsHasSomeTestsWithOnlyCorruptions(t *testing.T) {
+	system, seen := described, make(map[string]int)
+	system.Checksums = true
+	for _, test := range drawn(system, Test{}) {
+		if err := test.Schedule.Validate(NodeNames(test.Nodes), test.TimeLimit); err != nil {
+			t.Fatal(err)
+		}
+		corrupts := func(s schedule.Step) bool { return s.Fault == "file" || s.Params["kind"] == "garble" }
+		for _, step := range test.Schedule.Steps {
+			if corrupts(step) != corrupts(test.Schedule.Steps[0]) || corrupts(step) && step.Lane != 1 {
+				t.Fatalf("seed %d mixes a corruption with %+v", test.Schedule.Seed, step)
+			}
+			seen[step.Params["kind"]]++
+		}
+	}
+	if seen["flip"] == 0 || seen["garble"] == 0 {
+		t.Errorf("%v", seen)
+	}
+}

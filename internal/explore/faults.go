@@ -31,6 +31,7 @@ type faults struct {
 	named     []string // the groups, faults and scenarios that the user has named
 	entry     string   // of the steps in lanes
 	cards     []card
+	corrupts  bool    // the cards are the corruptions
 	groups    []group // those of the present phase
 	scenarios []schedule.Scenario
 	nodes     []string
@@ -63,15 +64,34 @@ func newFaults(d dice, system *System, election time.Duration, t *Test) *faults 
 	f.scenarios = lists.Filter(schedule.Scenarios(), func(s schedule.Scenario) bool {
 		return slices.Contains(f.named, s.Name) || len(schedule.Without(s.Faults, names)) == 0
 	})
-	for _, fault := range schedule.Faults() {
-		about := fault.About()
-		for _, c := range about.Cards {
-			if c := (card{c, fault, &about}); slices.Contains(names, about.Name) && f.works(c) {
-				f.cards = append(f.cards, c)
-			}
+	f.cards = f.cardsOf(names, func(about *schedule.About) []schedule.Card { return about.Cards })
+	if system.Checksums && len(f.named) == 0 && d.chance(1, 8) {
+		own := f.cardsOf(names, func(about *schedule.About) []schedule.Card { return corruptions[about.Name] })
+		if len(own) > 0 {
+			f.cards, f.scenarios, f.corrupts = own, nil, true
 		}
 	}
 	return f
+}
+
+// corruptions are the steps that checksums must detect, by fault. They excuse a node that crashes or does not serve,
+// which would hide what other faults cause, so a test has either these or the others.
+var corruptions = map[string][]schedule.Card{
+	"file":   {{Target: schedule.One, Params: map[string]string{"kind": "flip"}, Least: 3}},
+	"packet": {{Target: schedule.One, Params: map[string]string{"kind": "garble", "share": "0.05"}, Least: 3}},
+}
+
+// cardsOf returns the cards of the named faults that the system can take.
+func (f *faults) cardsOf(names []string, of func(*schedule.About) []schedule.Card) (cards []card) {
+	for _, fault := range schedule.Faults() {
+		about := fault.About()
+		for _, c := range of(&about) {
+			if c := (card{c, fault, &about}); slices.Contains(names, about.Name) && f.works(c) {
+				cards = append(cards, c)
+			}
+		}
+	}
+	return cards
 }
 
 // works reports whether the system can take the step of a card.
@@ -91,7 +111,7 @@ func (f *faults) chooseNodes(least, most int) int {
 		least = max(least, 3)
 	}
 	nodes := pick(f.dice, []int{1, 2, 3, 3, 3, 3, 3, 3, 3, 3, 3, 3, 4, 4, 5, 5, 5, 5, 6, 7})
-	if nodes < 3 && nodes >= least && len(f.named) == 0 { // few faults are possible
+	if nodes < 3 && nodes >= least && len(f.named) == 0 && !f.corrupts { // few faults are possible
 		most = min(most, nodes)
 	}
 	if needed := f.chooseFaults(most); nodes < needed {
@@ -135,6 +155,9 @@ func (f *faults) phase(last bool) (steps []schedule.Step) {
 	}
 	if len(f.system.Events) == 0 {
 		triggered = 0
+	}
+	if f.corrupts { // one step must not restore a file over the damage of another
+		timed, triggered = 1, 0
 	}
 	for i := 0; i < timed+triggered && len(f.groups) > 0; i++ {
 		lane := i + 1
@@ -277,7 +300,7 @@ func (f *faults) vary(c card, when *schedule.Trigger) card {
 	}
 	changed := c
 	switch single := []string{schedule.One, schedule.Leader, schedule.Follower, schedule.Spare}; {
-	case c.about.Effect.Rejoins: // several nodes that lose their data may have had the only copies
+	case c.about.Effect.Rejoins || f.corrupts: // several nodes that lose their data may have had the only copies
 	case when != nil && c.Target != schedule.All && f.chance(3, 4):
 		changed.Target = schedule.Origin
 	case slices.Contains(single, c.Target) && f.chance(1, 3):

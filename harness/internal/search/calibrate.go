@@ -9,6 +9,7 @@ import (
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/explore"
+	"github.com/capsize-raft/capsize/internal/lists"
 	"github.com/capsize-raft/capsize/internal/program"
 	"github.com/capsize-raft/capsize/nemesis/agent"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
@@ -36,6 +37,7 @@ const minPause, maxPause = 1500 * time.Millisecond, 30 * time.Second
 // fails already, it stops the search.
 func (s *search) calibrate(ctx context.Context) error {
 	s.system.Works, s.system.Leaderless = s.works, s.isVirtual() && !s.described.ReportsLeader
+	s.system.Checksums = s.described.Checksums && s.described.Durable
 	plan := s.calibrationPlan()
 	calm, err := s.test(ctx, plan, schedule.Schedule{})
 	if err == nil && calm.began() && calm.operations().OK < minMeasured && len(calm.judgement.Failures) == 0 &&
@@ -165,12 +167,6 @@ func (s *search) apply(measured reports.Calibration) {
 	s.system.Election, s.system.Latency = election, measured.Latency
 	share := measured.Throughput / float64(2*s.Parallel)
 	s.system.Throughput = min(max(share, min(measured.Throughput, modestRate)), maxRate)
-	if !s.IsSet("nemesis") { // the default faults are those of basic tests, and of all if the user has set their interval
-		s.Plan.Nemesis = slices.DeleteFunc(slices.Clone(s.Plan.Nemesis), func(name string) bool {
-			fault, known := schedule.Named(name)
-			return known && !s.works(fault, fault.About().WithDefaults(nil))
-		})
-	}
 	limit := max(10*time.Second, 15*election, 50*measured.LatencyP99, 3*measured.Start).Round(time.Second)
 	if s.isVirtual() {
 		limit *= virtualPatience
@@ -184,21 +180,40 @@ func (s *search) apply(measured reports.Calibration) {
 	s.progress.say("calibrated: %s", measured)
 }
 
-// works reports whether the cluster has a fault, and the system claims to survive it. A system without durable data
-// makes no claim about the end of a process, unless the user asks for such a fault by its name or its group.
+// works reports whether the cluster has a fault, and the system claims to survive it.
 func (s *search) works(fault schedule.Fault, params schedule.Params) bool {
 	about, survey := fault.About(), s.described.Survey
 	if disk, _ := schedule.Named("disk"); survey.Works(disk, disk.About().WithDefaults(nil)) {
 		survey = survey.Without(agent.LimitIO, "") // it has no effect beside the faults of the disk, which include it
 	}
+	return survey.Works(fault, params) && s.claims(&about, params) && (!s.isVirtual() || program.Simulates(fault, params))
+}
+
+// claims reports whether the system claims to survive a fault. A system without durable data makes no claim about the
+// end of a process, unless the user asks for such a fault by its name or its group.
+func (s *search) claims(about *schedule.About, params schedule.Params) bool {
 	ends := about.Effect.Process == histories.ProcessEnded || about.MayEnd != nil && about.MayEnd(params) ||
 		slices.Contains(about.Abilities(), agent.Disks) || slices.Contains(about.Abilities(), agent.LimitIO)
 	asked := s.IsSet("nemesis") && slices.ContainsFunc(s.Plan.Nemesis, func(entry string) bool {
 		return entry != schedule.AllGroups && slices.Contains(schedule.FaultsIn(entry), about.Name)
 	})
-	if s.isVirtual() && !program.Simulates(fault, params) {
-		return false
+	return s.described.Durable || !ends || asked
+}
+
+// survivable returns the entries of --nemesis without those that have a random step of which the system makes no claim.
+func (s *search) survivable(entries []string) []string {
+	if slices.Contains(entries, schedule.AllGroups) {
+		entries = slices.Concat(schedule.Without(entries, []string{schedule.AllGroups}),
+			schedule.Without(schedule.Groups(), slices.Concat(entries, []string{schedule.AllGroups})))
 	}
-	return survey.Works(fault, params) && (s.described.Durable || !ends || asked) &&
-		(s.Plan.UpgradeTo != "" || !about.Upgrades())
+	unclaimed := func(name string) bool {
+		fault, _ := schedule.Named(name)
+		about := fault.About()
+		return slices.ContainsFunc(about.Cards, func(c schedule.Card) bool {
+			return !s.claims(&about, about.WithDefaults(c.Params))
+		})
+	}
+	return lists.Filter(entries, func(entry string) bool {
+		return !slices.ContainsFunc(schedule.FaultsIn(entry), unclaimed)
+	})
 }

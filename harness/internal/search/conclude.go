@@ -86,10 +86,8 @@ func (s *search) verdict(interrupted bool) (harness.Status, string) {
 	switch {
 	case len(r.Failures) > 0:
 		return harness.StatusInvalid, fmt.Sprintf("%s in %s", reports.Plural(len(r.Failures), "failure"), tests)
-	case s.status != harness.StatusValid && r.Headline != "":
-		return s.status, r.Headline
 	case s.status != harness.StatusValid:
-		return s.status, "Two checks of the same history contradict each other, which is a bug in Capsize"
+		return s.status, r.Headline
 	case interrupted:
 		return harness.StatusUnknown, "Stopped early, without a violation in " + tests
 	case 2*r.Decided <= r.Tests:

@@ -27,6 +27,7 @@ type outcome struct {
 	took        time.Duration
 	stalled     bool // the machine was overloaded meanwhile
 	interrupted bool // the search ended it early
+	facts       harness.Facts
 }
 
 // test runs a plan, with these faults if there are any.
@@ -44,6 +45,9 @@ func (s *search) test(ctx context.Context, plan harness.Plan, faults schedule.Sc
 	began, overloaded := time.Now(), s.stalls.watch()
 	o.judgement, o.run, err = harness.Run(ctx, plan, io.Discard, false)
 	o.took, o.stalled, o.interrupted = time.Since(began), overloaded() && !s.isVirtual(), ctx.Err() != nil
+	if err == nil {
+		o.facts, err = harness.LoadFacts(harness.Directory(o.run.Dir))
+	}
 	return o, err
 }
 
@@ -65,11 +69,22 @@ func (o *outcome) landed() map[string]int {
 	return nil
 }
 
+// bypassesLinks reports whether network faults were injected into links that no node uses.
+func (o *outcome) bypassesLinks() bool {
+	for name := range o.landed() {
+		if o.facts.LinksUnused && o.run.Faults.Of(name).Links {
+			return true
+		}
+	}
+	return false
+}
+
 // obstacle returns the first checker that could not decide. A fault that did not take effect is no obstacle: a search
 // counts those that did, and many of its steps wait for events that may not happen.
 func (o *outcome) obstacle() *checkers.Result {
 	for i, result := range o.judgement.Results {
-		if _, ofFaults := result.Evidence.(*checkers.FaultsEvidence); result.Verdict != checkers.Valid && !ofFaults {
+		_, ofFaults := result.Evidence.(*checkers.FaultsEvidence)
+		if result.Verdict != checkers.Valid && (!ofFaults || o.bypassesLinks()) {
 			return &o.judgement.Results[i]
 		}
 	}
@@ -80,7 +95,9 @@ func (o *outcome) obstacle() *checkers.Result {
 func (o *outcome) decided() bool { return len(o.judgement.Failures) == 0 && o.obstacle() == nil }
 
 // timedCheckers find that something did not happen in time, which an overloaded machine can cause.
-var timedCheckers = []string{"liveness", "quorum-serves", "eventual-presence", "eventual-total"}
+var timedCheckers = []string{
+	"liveness", "quorum-serves", "eventual-presence", "eventual-total", "writes-after-healing", "membership",
+}
 
 // violation returns a violation that one of these checkers found, or any. It prefers one that does not depend on time,
 // and returns nil if there is none.
@@ -129,7 +146,12 @@ func (s *search) record(o *outcome, drawn bool) bool {
 	if o.stalled {
 		s.result.Overloaded++
 	}
-	s.addSimulated(o)
+	if simulated := o.facts.Program; simulated != nil {
+		s.result.Virtual += simulated.Virtual
+		for _, limit := range simulated.Limits {
+			s.note("%s", reports.Lines(limit))
+		}
+	}
 	s.coverage.add(o, seen, drawn, time.Since(s.started))
 	s.testing, s.outside = s.testing+seen.length, s.outside+max(0, o.took-seen.length)
 	keep, decided := false, true
@@ -154,7 +176,11 @@ func (s *search) record(o *outcome, drawn bool) bool {
 	}
 	if keep {
 		s.lastRun = o.run.Dir
-		s.drawReports(o)
+		if o.judgement.Status != harness.StatusInvalid { // only an invalid run has its reports already
+			if _, _, err := harness.Redraw(harness.Directory(o.run.Dir)); err != nil {
+				s.note("a report was not written: %v", err)
+			}
+		}
 	} else {
 		discard(o.run.Dir)
 	}
@@ -195,7 +221,9 @@ func (s *search) addFailure(o *outcome, violation *checkers.Result) bool {
 func describe(f *reports.Failure, o *outcome) {
 	f.Title, f.Headline = o.title(), reports.Lines(o.judgement.Headline)
 	f.Run, f.Report, f.Command = o.run, o.report(), o.run.Command
-	f.Real = o.simulated().Real
+	if facts, err := harness.LoadFacts(harness.Directory(o.run.Dir)); err == nil && facts.Program != nil {
+		f.Real = facts.Program.Real
+	}
 }
 
 // addSuspect keeps a violation for [search.confirm], and reports whether it is the first of its kind.
@@ -215,9 +243,15 @@ func (s *search) addUndecided(o *outcome) bool {
 		group.Reason, group.Example = "harness: "+string(failures[0].Kind), reports.Lines(failures[0].Text)
 		if failures[0].Kind == rundir.CheckerBug {
 			s.status = harness.StatusFailed
+			s.result.Headline = "Two checks of the same history contradict each other, which is a bug in Capsize"
 		}
 	} else {
 		group.Reason, group.Example = o.obstacle().Checker, reports.Lines(o.obstacle().Summary)
+	}
+	if o.bypassesLinks() && s.status == harness.StatusValid {
+		s.status = harness.StatusUnknown
+		s.result.Headline = "Network faults have no effect, because no node connects to another over the link between " +
+			"them: configure the addresses of peers by .Dial (in Go, Cluster.Dial), not by .Listen"
 	}
 	groups := s.result.Undecided
 	if i := slices.IndexFunc(groups, func(u reports.Undecided) bool { return u.Reason == group.Reason }); i >= 0 {

@@ -85,9 +85,7 @@ func Run(ctx context.Context, o Options) (*reports.Exploration, error) {
 		return nil, err
 	}
 	ctx = build.WithInstalled(ctx) // Describe has run the install command, which concurrent runs must not repeat
-	if s.isVirtual() {
-		ctx = rundir.WithoutReports(ctx)
-	}
+	ctx = rundir.WithoutReports(ctx)
 	defer s.stalls.start()()
 	stopProgress := s.progress.start(s.state)
 	err = s.search(ctx)
@@ -212,7 +210,8 @@ func (s *search) meanOutside() time.Duration {
 }
 
 const (
-	minLength = 5 * time.Second // of a test, so that it has several faults
+	minLength = 5 * time.Second  // of a test, so that it has several faults
+	minCheck  = 10 * time.Second // for each checker of a test
 	// maxRejected is how many drawn plans in a row may be invalid, as are those with more nodes than a system file has.
 	maxRejected = 100
 )
@@ -238,6 +237,12 @@ func (s *search) draw() (plan harness.Plan, faults schedule.Schedule, err error)
 		} else if plan.TimeLimit < shortest || plan.TimeLimit > longest {
 			system.Length = min(max(plan.TimeLimit, shortest), max(shortest, 2*longest/3))
 			plan, faults = s.Plan.Draw(seed, system, s.IsSet)
+		}
+		if !s.IsSet("check-timeout") { // one history must not take the rest of the budget, or exceed it by much
+			plan.CheckTimeout = min(plan.CheckTimeout, max(minCheck, s.left()/8).Round(time.Second))
+		}
+		if len(faults.Steps) == 0 && plan.Schedule == "" && !s.described.Durable { // the run draws the faults itself
+			plan.Nemesis = s.survivable(plan.Nemesis)
 		}
 		checked := plan
 		if len(faults.Steps) > 0 { // they are not in a file yet

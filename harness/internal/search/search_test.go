@@ -72,6 +72,12 @@ func TestTheVerdictOfASearch(t *testing.T) {
 	undecided := func() *outcome { return ran(t, "", checkers.Result{Checker: "statistics", Verdict: checkers.Unknown}) }
 	defective := ran(t, "")
 	defective.judgement.Failures = []rundir.Problem{{Kind: rundir.CheckerBug}}
+	unlinked := func(fault string) *outcome {
+		o := ran(t, "")
+		o.facts.LinksUnused, o.run.Faults = true, schedule.FaultEffects()
+		o.landed()[fault]++
+		return o
+	}
 	excused := invalid("linearizability")
 	excused.Beyond = "amnesia"
 	for name, c := range map[string]struct {
@@ -89,6 +95,9 @@ func TestTheVerdictOfASearch(t *testing.T) {
 		"an excused violation":          {tests: []*outcome{ran(t, "stale-read", excused)}, want: harness.StatusUnknown},
 		"no recovery":                   {tests: []*outcome{ran(t, "no-recovery", invalid("liveness"))}, want: harness.StatusInvalid},
 		"no recovery under overload":    {tests: []*outcome{stalled(ran(t, "no-recovery", invalid("liveness")))}, want: harness.StatusUnknown},
+		"no write under overload":       {tests: []*outcome{stalled(ran(t, "no-write", invalid("writes-after-healing")))}, want: harness.StatusUnknown},
+		"a partition of unused links":   {tests: []*outcome{ran(t, ""), ran(t, ""), unlinked("partition")}, want: harness.StatusUnknown},
+		"a pause beside unused links":   {tests: []*outcome{unlinked("pause")}, want: harness.StatusValid},
 		"a crash beside it, overloaded": {tests: []*outcome{stalled(ran(t, "crash", invalid("liveness"), invalid("exits")))}, want: harness.StatusInvalid},
 	} {
 		s := calibrated(t, harness.DefaultPlan())
@@ -188,9 +197,13 @@ func TestASystemWithoutDataIsNotKilledUnlessTheUserAsks(t *testing.T) {
 			t.Errorf("without data, %s: %v", fault, drawn)
 		}
 	}
-	swarm := plan
-	if swarm.Swarm = true; drawnFaults(t, calibratedWith(t, swarm, false))["kill"] {
-		t.Error("--swarm adds kills")
+	for _, entries := range [][]string{plan.Nemesis, {"all"}} {
+		swarm := plan
+		swarm.Swarm, swarm.Nemesis = true, entries
+		drawn := drawnFaults(t, calibratedWith(t, swarm, false))
+		if drawn["kill"] || drawn["disk"] || drawn["all"] || !drawn["partition"] || !drawn["pause"] {
+			t.Errorf("--swarm with %v: %v", entries, drawn)
+		}
 	}
 	for entry, want := range map[string]bool{"kill": true, "all": false} {
 		if plan.Nemesis = []string{entry}; drawnFaults(t, calibratedWith(t, plan, false))["kill"] != want {

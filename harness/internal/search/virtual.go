@@ -7,7 +7,6 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/program"
-	"github.com/capsize-raft/capsize/internal/rundir"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -24,32 +23,6 @@ const (
 
 // isVirtual reports whether the nodes are a Go program in virtual time.
 func (s *search) isVirtual() bool { return s.Plan.Cluster == program.Cluster }
-
-// simulated returns the facts of a test in virtual time. They are empty for a real one.
-func (o *outcome) simulated() rundir.Program {
-	if facts, err := harness.LoadFacts(harness.Directory(o.run.Dir)); err == nil && facts.Program != nil {
-		return *facts.Program
-	}
-	return rundir.Program{}
-}
-
-// addSimulated adds the virtual time of a test to the result, and what it could not simulate.
-func (s *search) addSimulated(o *outcome) {
-	facts := o.simulated()
-	s.result.Virtual += facts.Virtual
-	for _, limit := range facts.Limits {
-		s.note("%s", reports.Lines(limit))
-	}
-}
-
-// drawReports writes the reports of a simulation that is kept, which only an invalid one has already.
-func (s *search) drawReports(o *outcome) {
-	if s.isVirtual() && o.judgement.Status != harness.StatusInvalid {
-		if _, _, err := harness.Redraw(harness.Directory(o.run.Dir)); err != nil {
-			s.note("a report was not written: %v", err)
-		}
-	}
-}
 
 // countRepetitions says how often the test of a failure fails again. Its seed determines operations, faults and delays,
 // but not the order of goroutines.
