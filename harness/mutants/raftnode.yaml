@@ -34,22 +34,24 @@ client:
     method: GET
     path: /v1/kv/{{path .Key}}
     answers:
-      - {status: 200, means: ok, value: value}
+      - {status: 200, match: '"value":null', means: not-found}
+      - {status: 200, means: ok, value: value, revision: modRevision}
       - &definite {match: '"outcome": ?"definite"', means: fail}
   put:
     method: PUT
     path: /v1/kv/{{path .Key}}
     body: '{"value": "{{.Value}}"}'
     answers: &write
-      - {status: 200, means: ok}
+      - &ok {status: 200, means: ok, revision: revision}
       - *definite
   cas:
     method: POST
     path: /v1/kv/{{path .Key}}/cas
     body: '{"expected": {"value": "{{.Expected}}"}, "value": "{{.Value}}"}'
     answers:
-      - {status: 200, means: ok}
-      - {status: 409, means: refused, value: value}
+      - *ok
+      - {status: 409, match: '"value":null', means: refused}
+      - {status: 409, means: refused, value: value, revision: modRevision}
       - *definite
   operations:
     list-append:
