@@ -5,6 +5,9 @@ ports:
   raft: {number: 7070, peer: true}
   forward: {number: 7071, peer: true}
 data: data
+vary:
+  snapshot-every: [0, 10, 100]
+  election-timeout: [1s, 300ms]
 start:
   - "{{.Dir}}/node"
   - -id={{add .Index 1}}
@@ -12,6 +15,8 @@ start:
   - -listen={{.Listen "raft"}}
   - -client={{.Listen "client"}}
   - -forward={{.Listen "forward"}}
+  - -snapshot-every={{.Setting "snapshot-every"}}
+  - -election-timeout={{.Setting "election-timeout"}}
   - -members={{range .Peers}}{{add .Index 1}}={{.Listen "raft"}},{{end}}
   - -others={{range .Others}}{{add .Index 1}}={{.Dial "raft"}},{{end}}
   - -forwards={{range .Others}}{{add .Index 1}}={{.Dial "forward"}},{{end}}

@@ -35,6 +35,8 @@ func main() {
 	flag.StringVar(&data, "data", "", "directory for the log and the snapshots")
 	flag.StringVar(&listen, "listen", "", "host:port for the other nodes")
 	flag.StringVar(&client, "client", "", "host:port for clients")
+	flag.Uint64Var(&n.snapshotEvery, "snapshot-every", 500, "number of entries between two snapshots")
+	flag.Uint64Var(&n.tick, "tick-milliseconds", 100, "time between two heartbeats; an election timeout has ten")
 	flag.Parse()
 	if err := n.start(data, listen, registry{others}); err != nil {
 		log.Fatal(err)
@@ -58,6 +60,8 @@ type node struct {
 	join  string
 	host  *dragonboat.NodeHost
 	store *store.Store
+
+	snapshotEvery, tick uint64
 }
 
 func (n *node) start(data, listen string, others registry) (err error) {
@@ -81,7 +85,7 @@ func (n *node) start(data, listen string, others registry) (err error) {
 func (n *node) startAs(learner bool, data, listen string, others registry) (err error) {
 	n.store = store.New()
 	n.host, err = dragonboat.NewNodeHost(config.NodeHostConfig{
-		NodeHostDir: data, RTTMillisecond: 100, RaftAddress: listen, NodeHostID: hostID(n.id),
+		NodeHostDir: data, RTTMillisecond: n.tick, RaftAddress: listen, NodeHostID: hostID(n.id),
 		Expert: config.ExpertConfig{NodeRegistryFactory: others, LogDB: config.GetTinyMemLogDBConfig()},
 	})
 	if err != nil {
@@ -97,7 +101,8 @@ func (n *node) startAs(learner bool, data, listen string, others registry) (err 
 	state := func(_, _ uint64) statemachine.IStateMachine { return machine{n.store} }
 	err = n.host.StartReplica(members, n.join != "", state, config.Config{
 		ReplicaID: n.id, ShardID: shard, IsNonVoting: learner, CheckQuorum: true, PreVote: true,
-		ElectionRTT: 10, HeartbeatRTT: 1, SnapshotEntries: 500, CompactionOverhead: 100, OrderedConfigChange: true,
+		ElectionRTT: 10, HeartbeatRTT: 1, OrderedConfigChange: true,
+		SnapshotEntries: n.snapshotEvery, CompactionOverhead: n.snapshotEvery / 5,
 	})
 	if err != nil {
 		return fmt.Errorf("start the replica: %w", err)

@@ -23,7 +23,8 @@ import (
 
 // config is the command line.
 type config struct {
-	id                          uint64
+	id, snapshotEvery           uint64
+	election                    time.Duration
 	data, join                  string
 	listen, client, forward     string
 	members, others, forwarding store.Links
@@ -36,6 +37,8 @@ func main() {
 	flag.StringVar(&c.listen, "listen", "", "host:port for Raft messages of the other nodes")
 	flag.StringVar(&c.client, "client", "", "host:port for clients")
 	flag.StringVar(&c.forward, "forward", "", "host:port for requests that other nodes forward")
+	flag.Uint64Var(&c.snapshotEvery, "snapshot-every", 0, "least number of entries between snapshots; 0: the library's")
+	flag.DurationVar(&c.election, "election-timeout", time.Second, "least time without a leader before an election")
 	store.LinksFlag(c.others)
 	c.members.Flag("members", "at which the nodes listen")
 	c.forwarding.Flag("forwards", "to which this node forwards requests")
@@ -102,6 +105,10 @@ func (s *server) start(c config) error {
 	settings := raft.DefaultConfig()
 	settings.LocalID = idOf(c.id)
 	settings.ShutdownOnRemove = false // it also ends a leader that was only demoted
+	settings.HeartbeatTimeout, settings.ElectionTimeout, settings.LeaderLeaseTimeout = c.election, c.election, c.election/2
+	if n := c.snapshotEvery; n > 0 {
+		settings.SnapshotThreshold, settings.TrailingLogs, settings.SnapshotInterval = n, n, c.election/4
+	}
 	if text := os.Getenv("RAFT_TRAILING_LOGS"); text != "" {
 		if settings.TrailingLogs, err = strconv.ParseUint(text, 10, 64); err != nil {
 			return fmt.Errorf("RAFT_TRAILING_LOGS=%q: want the number of entries that a snapshot leaves in the log", text)
