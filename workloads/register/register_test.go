@@ -203,6 +203,18 @@ func TestASystemWithoutCompareAndSwapGetsNone(t *testing.T) {
 	}
 }
 
+func TestFinalReadsBeginWithKeysThatExist(t *testing.T) {
+	_, g := play(workload(t, Options{Keys: 2, OpsPerKey: 1000}), 3, 4, 100, func(op histories.Operation) histories.Type {
+		if op.Key == "k1" {
+			return histories.Fail
+		}
+		return op.Type
+	})
+	if final := g.Final(); len(final) != 4 || final[0].Key != "k2" || final[1].Key != "k1" {
+		t.Errorf("%+v", final)
+	}
+}
+
 func TestFinalReadsTheKeysInUseAndTheLastRetiredTwice(t *testing.T) {
 	w := workload(t, Options{Keys: 2, OpsPerKey: 10})
 	ops, g := play(w, 3, 4, 2000, func(op histories.Operation) histories.Type {

@@ -148,16 +148,19 @@ const finalReads = 2
 // Final returns reads of the keys in use and of the last replaced ones: twice the number in use, each
 // with and without indeterminate changes. Keys with indeterminate changes were in use during a fault; a
 // lost or repeated write may only show now.
+//
+// Keys in which the workload has seen a value come first. Some systems answer a read of a missing key with the error of
+// a node that is not ready, and a client repeats such a read until the end, so the node would seem not to recover.
 func (k *Keys) Final(read string) []workloads.Op {
-	var ops []workloads.Op
-	for range finalReads {
-		for _, keys := range [][]*Key{k.indeterminate, k.retired, k.active} {
-			for _, key := range keys {
-				ops = append(ops, workloads.Op{F: read, Key: key.Name, Final: true})
-			}
+	var seen, others []workloads.Op
+	for _, key := range slices.Concat(k.indeterminate, k.retired, k.active) {
+		if op := (workloads.Op{F: read, Key: key.Name, Final: true}); key.Seen != 0 {
+			seen = append(seen, op)
+		} else {
+			others = append(others, op)
 		}
 	}
-	return ops
+	return slices.Repeat(append(seen, others...), finalReads)
 }
 
 // Dice has a random sequence for each thread, so that the operations of a thread do not depend on the
