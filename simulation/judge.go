@@ -3,6 +3,7 @@
 package simulation
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -70,8 +71,31 @@ func decisionOf(j *rundir.Judgement) decision {
 	}
 	decides := func(r checkers.Result) bool { return r.EffectiveVerdict() == overall }
 	first := j.Results[slices.IndexFunc(j.Results, decides)]
-	unchecked := verdict.UncheckedNote(j.Results)
-	return decision{overall, first.Checker, first.Summary, overall == checkers.Invalid, unchecked, j}
+	return decision{overall, first.Checker, first.Summary, overall == checkers.Invalid, unchecked(j.Results), j}
+}
+
+// needsOfTests says how a Go test, which has neither flags nor a system file, gives a checker what it lacks.
+var needsOfTests = map[checkers.Need]checkers.Need{
+	checkers.NeedLeaders:      "a method Status of the server (see simulation.Reporter)",
+	checkers.NeedStates:       "a method State of the server (see simulation.Stater)",
+	checkers.NeedRevisions:    "revisions in the server's replies",
+	checkers.NeedServeLimit:   "a time limit (Plan.ServeWithin)",
+	checkers.NeedMoreClients:  "a client for each node (Plan.Concurrency)",
+	checkers.NeedLongerFaults: "faults or pauses between them that last longer than Plan.ServeWithin",
+	checkers.NeedMoreWrites:   "more writes (Plan.Rate, Plan.TimeLimit)",
+	checkers.NeedTraces:       needProgram,
+	checkers.NeedErrors:       needProgram,
+}
+
+const needProgram = "a whole program (checker simulate --system)"
+
+// unchecked names the checkers that had no input.
+func unchecked(results []checkers.Result) string {
+	results = slices.Clone(results)
+	for i, r := range results {
+		results[i].Needs = cmp.Or(needsOfTests[r.Needs], r.Needs)
+	}
+	return verdict.UncheckedNote(results)
 }
 
 func (v decision) String() string {

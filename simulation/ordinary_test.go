@@ -240,7 +240,7 @@ func behave(t *testing.T, program, behaviour string, passes bool, want string, e
 
 func TestOrdinaryCodeRunsUnderFaults(t *testing.T) {
 	for _, behaviour := range []string{"locks", "rpc", "http", "spin", "pool", "lazy", "killed"} {
-		behave(t, hookedProgram(t), behaviour, true, `4 of 4 seeds.*not checked: `)
+		behave(t, hookedProgram(t), behaviour, true, `4 of 4 seeds.*not checked: .*a whole program`)
 	}
 }
 
