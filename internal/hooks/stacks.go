@@ -19,19 +19,16 @@ type goroutine struct {
 	stack      string // with its first line
 }
 
-var (
-	header = regexp.MustCompile(
-		`^goroutine (\d+) [^\[]*\[([^,\]]+).*, synctest bubble (\d+)(?:, ((?:\w+ )?node [^ \]]+))?`)
-	// varying matches what differs between goroutines that are at the same place.
-	varying = regexp.MustCompile(`(?m)goroutine \d+|\([^()]*\)$`)
-)
+var header = regexp.MustCompile(
+	`^goroutine (\d+) [^\[]*\[([^,\]]+).*, synctest bubble (\d+)(?:, ((?:\w+ )?node [^ \]]+))?`)
 
 // goroutinesIn returns those of the newest bubble in a dump of all stacks.
 func goroutinesIn(dump string) []goroutine {
 	var all []goroutine
 	var newest uint64
 	for stack := range strings.SplitSeq(dump, "\n\n") {
-		if found := header.FindStringSubmatch(stack); found != nil {
+		first, _, _ := strings.Cut(stack, "\n")
+		if found := header.FindStringSubmatch(first); found != nil {
 			id, _ := strconv.ParseUint(found[1], 10, 64)     // it has only digits
 			bubble, _ := strconv.ParseUint(found[3], 10, 64) // likewise
 			all, newest = append(all, goroutine{id, bubble, found[2], found[4], strings.TrimSpace(stack)}), max(newest, bubble)
@@ -43,7 +40,7 @@ func goroutinesIn(dump string) []goroutine {
 }
 
 func dump() string {
-	for size := 1 << 20; ; size *= 4 {
+	for size := 1<<20 + runtime.NumGoroutine()<<11; ; size *= 4 {
 		buffer := make([]byte, size)
 		if n := runtime.Stack(buffer, true); n < size {
 			return string(buffer[:n])
@@ -52,6 +49,18 @@ func dump() string {
 }
 
 func (g goroutine) stopsTime() bool { return !strings.Contains(g.state, "(durable)") }
+
+// place is the same for the goroutines of a node that wait in the same way at the same lines of the source.
+func (g goroutine) place() string {
+	var place strings.Builder
+	place.WriteString(g.node + g.state)
+	for line := range strings.Lines(g.stack) {
+		if line[0] == '\t' {
+			place.WriteString(line)
+		}
+	}
+	return place.String()
+}
 
 // rank orders goroutines by how likely they are the reason why nothing happens.
 func (g goroutine) rank() int {
@@ -77,7 +86,7 @@ func format(goroutines []goroutine) string {
 	var others []int
 	places := make(map[string]int)
 	for _, g := range goroutines {
-		place := varying.ReplaceAllString(g.stack, "")
+		place := g.place()
 		if i, seen := places[place]; seen {
 			others[i]++
 		} else {
