@@ -217,14 +217,8 @@ func (c *cluster) forFaults() faults.Cluster {
 	all := faults.Cluster{
 		Nodes: c.names, Leader: c.leads, Cut: c.network.Cut, Shape: c.network.Shape,
 		Kill: c.kill, Start: func(node string) { c.boot(node) },
-		Pause: func(node string) {
-			c.running(node).life.Pause()
-			c.running(node).process.Pause()
-		},
-		Resume: func(node string) {
-			c.running(node).process.Resume()
-			c.running(node).life.Resume()
-		},
+		Pause:  func(node string) { c.running(node).pausable().Pause() },
+		Resume: func(node string) { c.running(node).pausable().Resume() },
 		Rate: func(node string, rate float64) {
 			c.hosts[node].clock.setRate(rate)
 			if n := c.running(node); n != nil {

@@ -47,6 +47,17 @@ func (n *Node) halt() {
 	}
 }
 
+// pausable returns what holds the node: all its goroutines, or without the hooks those that pass [Node.Pass].
+func (n *Node) pausable() interface {
+	Pause()
+	Resume()
+} {
+	if n.life != nil {
+		return n.life
+	}
+	return n.process
+}
+
 // call calls a function of the system as the node, and closes the channel when it has returned.
 func (n *Node) call(f func()) <-chan struct{} {
 	done := make(chan struct{})

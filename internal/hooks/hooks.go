@@ -77,7 +77,8 @@ type process interface {
 // NewProcess returns a process in the caller's bubble, which must run with GOMAXPROCS=1. Stacks show its name.
 //
 // The overlay's packages ask value, if it is not nil, to simulate the operating system, and the process then has no
-// finalizers. If value has a method CapsizePanic(any), that gets each panic which would end the program.
+// finalizers. If value has the methods CapsizePanic(any) and CapsizeFatal(string), they get each panic which would end
+// the program, and each fatal error of a lock or a map.
 func NewProcess(name string, value any) *Process {
 	if !Installed() {
 		return nil

@@ -12,6 +12,9 @@ var processEdits = []edit{
 	after("runtime/time.go", "bubble.changegstatus(gp, _Grunning, _Gdead)", "; gp.capsize.process = nil"),
 	after("runtime/traceback.go", `print(", synctest bubble ", bubble.id)`, "; capsizeLabel(gp)"),
 	before("runtime/panic.go", "\tpreprintpanics(&p)", "capsizePanic(e);"),
+	after("runtime/panic.go", "func sync_fatal(s string) {", "capsizeFatal(s)"),
+	after("runtime/panic.go", "func internal_sync_fatal(s string) {", "capsizeFatal(s)"),
+	after("runtime/panic.go", "func maps_fatal(s string) {", "capsizeFatal(s)"),
 	after("runtime/debug.go", "func GOMAXPROCS(n int) int {", "if getg().capsize.process != nil { n = 0 };"),
 	// Finalizers run outside the bubble, where they reach neither its channels nor what the value of a process simulates.
 	after("runtime/mfinal.go", "func SetFinalizer(obj any, finalizer any) {",

@@ -87,6 +87,7 @@ func TestTheEndOfAProcessAndWhatIsNotSimulatedAreNamed(t *testing.T) {
 	}{
 		"exit":     {harness.StatusInvalid, []string{"n1 exited unexpectedly: exit status 7"}},
 		"panic":    {harness.StatusInvalid, []string{"exit status 2: panic: on purpose", "testdata/probe/main.go:"}},
+		"fatal":    {harness.StatusInvalid, []string{"exit status 2: fatal error: sync: unlock of unlocked mutex"}},
 		"deadlock": {harness.StatusInvalid, []string{"goroutines.txt has", "main.misbehave"}},
 		"child":    {harness.StatusFailed, []string{"a child process in os/exec.(*Cmd).Run ("}},
 		"limits": {harness.StatusValid, []string{

@@ -195,12 +195,18 @@ func (p *Process) Exit(code int) {
 }
 
 // CapsizePanic ends the process as the runtime does after a panic.
-func (p *Process) CapsizePanic(cause any) {
+func (p *Process) CapsizePanic(cause any) { p.crash(fmt.Sprint("panic: ", cause), "panic(") }
+
+// CapsizeFatal ends the process as the runtime does after the misuse of a lock or a map.
+func (p *Process) CapsizeFatal(cause string) { p.crash("fatal error: "+cause, ".fatal(") }
+
+// crash prints a cause, and the stack from the line on that has the name of the runtime's function.
+func (p *Process) crash(cause, function string) {
 	head, stack, _ := strings.Cut(string(debug.Stack()), "\n")
-	if _, below, found := strings.Cut(stack, "\npanic("); found {
-		stack = "panic(" + below
+	if at := strings.Index(stack, function); at >= 0 {
+		stack = stack[strings.LastIndexByte(stack[:at], '\n')+1:]
 	}
-	text := fmt.Sprintf("panic: %v\n\n%s\n%s", cause, head, strings.ReplaceAll(stack, rewrite.Prefix, ""))
+	text := fmt.Sprintf("%s\n\n%s\n%s", cause, head, strings.ReplaceAll(stack, rewrite.Prefix, ""))
 	left := hooks.Leave()
 	p.print([]byte(text))
 	left.Enter()

@@ -62,11 +62,13 @@ func (n *node) print(line string) {
 	_, _ = n.log.WriteString(line + "\n") // Flush reports the error
 }
 
-// exit describes the end of the node's process. Of a panic it shows the beginning.
+// exit describes the end of the node's process. Of a crash it shows the beginning.
 func (n *node) exit(code int) histories.Event {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	first := slices.IndexFunc(n.tail, func(line string) bool { return strings.HasPrefix(line, "panic: ") })
+	first := slices.IndexFunc(n.tail, func(line string) bool {
+		return strings.HasPrefix(line, "panic: ") || strings.HasPrefix(line, "fatal error: ")
+	})
 	if first < 0 {
 		first = max(0, len(n.tail)-shown)
 	}

@@ -31,6 +31,9 @@ type capsizeG struct {
 
 	wants      CapsizeLock
 	wantsSince int64
+	// These count the locks that it has taken and not released, inside and outside a process. They spare most searches
+	// of capsize.held, which has an entry for each goroutine that waits for the network inside a decoder.
+	locks, outsideLocks int
 
 	capsizeSpin
 }
@@ -178,9 +181,15 @@ func capsizeStep(gp *g) {
 	}
 }
 
+// capsizeHold lets a goroutine wait for the end of a pause. A real process does not handle what has arrived meanwhile in
+// the order of arrival, and a deposed leader has bugs that need a late message to overtake an early one.
 func capsizeHold(gp *g, process unsafe.Pointer) bool {
 	p := (*capsizeProcess)(process)
-	if p.paused {
+	switch {
+	case !p.paused:
+	case cheaprandn(2) == 0:
+		p.waiting.push(gp)
+	default:
 		p.waiting.pushBack(gp)
 	}
 	return p.paused
@@ -200,7 +209,7 @@ func chanrecv(c *hchan, ep unsafe.Pointer, block bool) (selected, received bool)
 
 // capsizeInherit is called for each go statement.
 func capsizeInherit(child, parent *g) {
-	if child.capsize.process = parent.capsize.current(); child.capsize.process == nil {
+	if child.capsize.process = parent.capsize.current(); child.capsize.process == nil || parent.capsize.locks == 0 {
 		return
 	}
 	for i := range capsize.held {
@@ -216,6 +225,13 @@ func capsizePanic(cause any) {
 		runningPanicDefers.Add(-1)
 		handler.CapsizePanic(cause)
 		runningPanicDefers.Add(1)
+	}
+}
+
+// capsizeFatal lets it handle the misuse of a lock or a map, which would end the program too.
+func capsizeFatal(cause string) {
+	if handler, handles := CapsizeValue().(interface{ CapsizeFatal(string) }); handles {
+		handler.CapsizeFatal(cause)
 	}
 }
 

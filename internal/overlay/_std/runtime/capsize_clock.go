@@ -120,5 +120,8 @@ func capsizeDropExpired(now int64) {
 			pending = append(pending, t)
 		}
 	}
-	capsize.timers = append(make([]*timer, 0, 2*len(pending)+64), pending...)
+	capsize.timers = make([]*timer, len(pending), 2*len(pending)+64)
+	for i, t := range pending { // the race detector sees the writes of copy and append, even in the runtime
+		capsize.timers[i] = t
+	}
 }

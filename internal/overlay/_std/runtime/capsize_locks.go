@@ -33,6 +33,7 @@ func CapsizeLocked(l CapsizeLock) bool {
 	gp := getg()
 	p := gp.capsize.current()
 	if p == nil {
+		gp.capsize.outsideLocks++
 		return true
 	}
 	gp.capsize.wants = nil
@@ -40,6 +41,7 @@ func CapsizeLocked(l CapsizeLock) bool {
 		return false
 	}
 	mp := acquirem()
+	gp.capsize.locks++
 	capsize.held = append(capsize.held, capsizeHeld{lock: l, process: p, goid: gp.goid})
 	releasem(mp)
 	return true
@@ -49,14 +51,20 @@ func CapsizeLocked(l CapsizeLock) bool {
 //
 //go:noinline
 func CapsizeUnlocking(l CapsizeLock) {
+	gp := getg()
+	if s := &gp.capsize; s.outsideLocks > 0 && s.current() == nil {
+		s.outsideLocks--
+		return
+	}
 	if len(capsize.held) == 0 {
 		return
 	}
 	mp := acquirem()
-	found, goid := -1, getg().goid
+	found, goid := -1, gp.goid
 	for i := len(capsize.held) - 1; i >= 0; i-- {
 		if held := &capsize.held[i]; capsizeWords(&held.lock) == capsizeWords(&l) {
 			if found = i; held.goid == goid {
+				gp.capsize.locks--
 				break
 			}
 		}
@@ -80,7 +88,7 @@ func capsizeForget(i int) {
 }
 
 func capsizeHoldsLock(gp *g) bool {
-	for i := range capsize.held {
+	for i := len(capsize.held) - 1; i >= 0 && gp.capsize.locks > 0; i-- {
 		if capsize.held[i].goid == gp.goid {
 			return true
 		}

@@ -77,6 +77,8 @@ func misbehave() {
 		os.Exit(7)
 	case "panic":
 		panic("on purpose")
+	case "fatal":
+		mu.Unlock()
 	case "child":
 		want(exec.Command("/bin/true").Run(), nil)
 	case "deadlock":
