@@ -101,6 +101,10 @@ func (p *Process) perform(c *call) (uintptr, error) {
 		_, err := c.execute()
 		copy((*unix.Utsname)(c.pointer(0)).Nodename[:], p.host.name+"\x00")
 		return 0, err
+	case unix.SYS_SYNC, unix.SYS_SYNCFS: // a program cannot notice that sync has failed
+		p.host.disk.sync(0)
+		clear(p.host.disk.writes)
+		return 0, nil
 	case unix.SYS_MMAP:
 		return p.mmap(c)
 	case unix.SYS_MUNMAP:
