@@ -181,8 +181,8 @@ func capsizeStep(gp *g) {
 	}
 }
 
-// capsizeHold lets a goroutine wait for the end of a pause. A real process does not handle what has arrived meanwhile in
-// the order of arrival, and a deposed leader has bugs that need a late message to overtake an early one.
+// capsizeHold lets a goroutine wait for the end of a pause. A real process does not handle what has arrived meanwhile
+// in the order of arrival, and a deposed leader has bugs that need a late message to overtake an early one.
 func capsizeHold(gp *g, process unsafe.Pointer) bool {
 	p := (*capsizeProcess)(process)
 	switch {
