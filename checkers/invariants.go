@@ -91,6 +91,9 @@ func checkTraces(ctx context.Context, run *Run, ordered bool, gaps map[string]st
 	for _, breach := range run.Breaches {
 		checker.DataLost(breach.Node, breach.dataLoss())
 	}
+	for _, node := range evidence.Untraced {
+		checker.Untraced(node)
+	}
 	cut := run.cutTraces()
 	maps.Copy(cut, gaps)
 	if invariants.IsTLA(ctx, run.Traces) {

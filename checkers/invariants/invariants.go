@@ -299,6 +299,10 @@ func (c *Checker) missingTraces(nodes ...string) string {
 	return ""
 }
 
+// Untraced tells the checker that the cluster has a node without a trace. The other traces may not name it: that of a
+// follower does not say who else is a member.
+func (c *Checker) Untraced(node string) { c.voters[node] = true }
+
 // allNodes returns all nodes with a trace or in a configuration, sorted.
 func (c *Checker) allNodes() []string {
 	names := slices.Collect(maps.Keys(c.voters))
