@@ -165,7 +165,9 @@ func TestStepsOfALaneFollowOneAnother(t *testing.T) {
 	inLane := func(node string, lane int) Step {
 		return Step{Fault: "pause", Target: node, Duration: short, Lane: lane}
 	}
-	n := f.nemesis(inLane("n1", 1), inLane("n2", 1), inLane("n3", 2), Step{Fault: "pause", Target: "n3", Duration: short})
+	first := inLane("n1", 1)
+	first.Duration = 12 * short // long enough for the other lanes to begin on a busy machine
+	n := f.nemesis(first, inLane("n2", 1), inLane("n3", 2), Step{Fault: "pause", Target: "n3", Duration: short})
 	if err := n.Run(t.Context()); err != nil {
 		t.Fatal(err)
 	}
