@@ -90,7 +90,7 @@ func TestABadNetworkInTheKernel(t *testing.T) {
 			f := newKernelFixture(t, family, 3)
 			f.needAbility(agent.PacketDelay)
 			for _, kind := range catalog.PacketKinds {
-				if kind.Name == resetStreams { // only link proxies reset connections
+				if kind.Name == resetStreams || kind.Name == "garble" { // only link proxies do these
 					continue
 				}
 				params := map[string]string{"kind": kind.Name, "rate": "4KiB", "share": "0.5"}
