@@ -113,7 +113,7 @@ func TestTheCheckerAloneRuns(t *testing.T) {
 	command(t, "", []string{"CGO_ENABLED=0"}, "go", "build", "-o", node, "./testdata/maelstrom")
 	command(t, "", nil, "docker", "cp", node, container+":/srv/node")
 	for _, args := range [][]string{
-		{"run", "--nodes=3", "--time-limit=5s", "--seed=3"},
+		{"run", "--nodes=3", "--time-limit=5s", "--seed=3", "--min-ok=10"},
 		{"check", "runs/latest"},
 		{"run", "--system=maelstrom", "--node-binary=node", "--nodes=3", "--time-limit=2s", "--nemesis=none"},
 		{"conform", "--nodes=3"},
