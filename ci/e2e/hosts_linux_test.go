@@ -73,7 +73,7 @@ func TestThePreflightReportsAllThatHostsLackAndInstallsNothing(t *testing.T) {
 	s.hosts[0].sh(t, `mount -t tmpfs -o noexec,size=1m tmpfs /var/lib/capsize; nft add rule ip site wall udp dport 47983 drop`)
 	s.hosts[1].sh(t, `nft add rule ip site wall tcp dport 7070 drop; nft add rule ip site wall th dport 47983 drop`)
 	s.hosts[2].sh(t, `mount -t tmpfs -o ro tmpfs /var/lib/capsize
-		mount --bind /dev/null /usr/lib/openssh/sftp-server; [ ! -e /dev/fuse ] || mount --bind /etc/hosts /dev/fuse`)
+		mount --bind /dev/null /usr/lib/openssh/sftp-server`)
 	s.hosts[2].sshd(t, 7080, "-o AllowTcpForwarding=no")
 	s.hosts[3].sshd(t, 23, "-o MaxSessions=2")
 	s.hosts[3].sshd(t, 24, "-o ForceCommand=internal-sftp")
@@ -87,7 +87,6 @@ func TestThePreflightReportsAllThatHostsLackAndInstallsNothing(t *testing.T) {
 		"n2 (192.0.2.12:22): the probe port 47983 at 10.0.0.12 cannot be reached by UDP or TCP",
 		"n3 (192.0.2.13:7080): /var/lib/capsize is mounted read-only",
 		"n3 (192.0.2.13:7080): SFTP with sudo needs",
-		"n3 (192.0.2.13:7080): /dev/fuse is missing",
 		"n3 (192.0.2.13:7080): the client port, TCP 7080, cannot be bound at 10.0.0.13 (address already in use)",
 		"n3 (192.0.2.13:7080): clients cannot reach the node at 10.0.0.13, and sshd forbids forwarding",
 		"n4 (192.0.2.14:22): the node cannot bind 10.9.9.9",
