@@ -330,7 +330,7 @@ const fourFaults = twoFaults + `- {at: 2s, duration: 60s, fault: disk, target: n
 `
 
 func TestFaultsHealAfterTheCheckerIsKilled(t *testing.T) {
-	testenv.Long(t)
+	testenv.Nightly(t)
 	t.Run("local", func(t *testing.T) {
 		c := startFaulty(t, "local", twoFaults, 2)
 		dir := c.runDir(t)

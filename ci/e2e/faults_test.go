@@ -169,7 +169,7 @@ func faults(t *testing.T, dir string, n int) []fault {
 }
 
 func TestEveryFaultTakesEffectAndHealsInContainers(t *testing.T) {
-	testenv.Long(t)
+	testenv.Nightly(t)
 	needDocker(t)
 	var schedule strings.Builder
 	schedule.WriteString("outage-limit: 10s\nsteps:\n")

@@ -99,7 +99,7 @@ func command(t *testing.T, dir string, env []string, name string, args ...string
 
 // The checker runs without its source, its other programs and Go.
 func TestTheCheckerAloneRuns(t *testing.T) {
-	testenv.Long(t)
+	testenv.Nightly(t)
 	needDocker(t)
 	dir, err := programs()
 	if err != nil {

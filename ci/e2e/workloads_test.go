@@ -9,7 +9,7 @@ import (
 // Every workload runs against the reference node, on loopback and with faults, and its checker has something
 // to check. On a busy machine that can be little in such a short run.
 func TestEveryWorkloadIsChecked(t *testing.T) {
-	testenv.Long(t)
+	testenv.Nightly(t)
 	for workload, checker := range map[string]string{
 		"contention": "linearizability", "stale-reads": "sessions", "members-register": "linearizability",
 		"list-append": "linearizability", "set": "elements", "counter": "linearizability", "queue": "elements", "lock": "fencing",
