@@ -47,6 +47,8 @@ var usageOf = map[string]string{
 	"ssh-key":         "ssh: private key file; default: the keys of the configuration and of ssh-agent",
 	"ssh-known-hosts": "ssh: known_hosts file with the keys of the hosts; default: ~/.ssh/known_hosts",
 	"ssh-config":      "ssh: configuration file of OpenSSH, or none; default: ~/.ssh/config",
+	"kube-context":    "kubernetes: context of kubectl (default: the current one)",
+	"kube-namespace":  "kubernetes: namespace (default: that of the context)",
 	"probe-port":      "netns, docker, ssh: port of the probes between the nodes: UDP, or TCP where UDP is blocked",
 	"keep-data":       "keep the data directories of the nodes",
 	"system":          "system to test: a system file, such as mine.yaml, or a name that checker systems lists",

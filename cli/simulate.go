@@ -22,7 +22,8 @@ var realOnly = []string{
 	"keep-data", "system", "system-version", "system-file", "node-binary", "node-args", "node-env", "cluster",
 	"base-port", "image", "hosts",
 	"ssh-key", "ssh-known-hosts", "probe-port", "agent-binary", "ready-limit", "stop-on-violation", "hold", "log-pattern",
-	"log-ignore", "upgrade-to", "link-delay", "strict-names", "probe-each-node", "settings",
+	"log-ignore", "upgrade-to", "link-delay", "strict-names", "probe-each-node", "settings", "kube-context",
+	"kube-namespace",
 }
 
 func newSimulate(status *harness.Status) *cobra.Command {

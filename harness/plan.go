@@ -40,6 +40,8 @@ type Plan struct {
 	SSHKey        string   `yaml:"ssh-key"`
 	SSHKnownHosts string   `yaml:"ssh-known-hosts"`
 	SSHConfig     string   `yaml:"ssh-config"`
+	KubeContext   string   `yaml:"kube-context"`
+	KubeNamespace string   `yaml:"kube-namespace"`
 	ProbePort     int      `yaml:"probe-port"`
 	KeepData      bool     `yaml:"keep-data"`
 	// LinkDelay is a property of the network, not a fault: the system must serve and recover with it.

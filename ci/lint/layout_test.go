@@ -49,6 +49,7 @@ var mayImport = map[string][]string{
 	"internal/program":         {"checkers", "clusters", "histories", "internal/build", "internal/clientloop", "internal/load", "internal/overlay", "nemesis/schedule", "simulation/faults", "simulation/network", "systems", "workloads"},
 	"internal/minimize":        {"internal/explore", "nemesis/schedule"},
 	"internal/build":           {"systems", "clusters"},
+	"internal/kubernetes":      {"clusters"},
 	"internal/cleanup":         {"internal/build", "internal/rundir", "clusters"},
 	"internal/refclient":       {"raftnode/kv", "histories"},
 	"internal/overlay":         {},
@@ -89,7 +90,7 @@ var mayImport = map[string][]string{
 }
 
 // leaves are packages that import nothing of Capsize, and that every directory may import.
-var leaves = []string{"internal/answers", "internal/secrets", "internal/faultspec", "internal/files", "internal/hooks", "internal/lists", "internal/loglines", "internal/payload", "internal/platform", "internal/procstat", "internal/self", "internal/wait", "internal/zstdframe"}
+var leaves = []string{"internal/answers", "internal/secrets", "internal/faultspec", "internal/files", "internal/hooks", "internal/lists", "internal/loglines", "internal/owner", "internal/payload", "internal/platform", "internal/procstat", "internal/self", "internal/wait", "internal/zstdframe"}
 
 const module = "github.com/capsize-raft/capsize/"
 

@@ -4,12 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
-	"syscall"
 	"time"
 
 	"github.com/containerd/errdefs"
@@ -18,8 +15,7 @@ import (
 	"github.com/docker/docker/api/types/network"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/capsize-raft/capsize/internal/platform"
-	"github.com/capsize-raft/capsize/internal/procstat"
+	"github.com/capsize-raft/capsize/internal/owner"
 	"github.com/capsize-raft/capsize/internal/wait"
 )
 
@@ -53,7 +49,7 @@ func Clean(ctx context.Context, options CleanOptions) ([]string, error) {
 
 // selects reports whether to remove what has these labels.
 func (o CleanOptions) selects(labels map[string]string) bool {
-	return o.Force || !mayBeAlive(labels[labelChecker])
+	return o.Force || !owner.MayBeAlive(labels[labelChecker])
 }
 
 func all(map[string]string) bool { return true }
@@ -125,50 +121,3 @@ const removeInterval = 100 * time.Millisecond
 
 // removeAtOnce limits the number of containers that are removed concurrently.
 const removeAtOnce = 16
-
-// owner identifies this process for other processes: by machine, process ID, and start time,
-// because process IDs are reused.
-func owner() string {
-	started, _ := startOf(os.Getpid())
-	return fmt.Sprintf("%s/%d/%s", hostname(), os.Getpid(), started)
-}
-
-func hostname() string {
-	name, err := os.Hostname()
-	if err != nil {
-		return "unknown"
-	}
-	return name
-}
-
-// mayBeAlive reports whether the process that owner describes may still run. It returns true if
-// that cannot be determined, for example for another machine.
-func mayBeAlive(owner string) bool {
-	parts := strings.Split(owner, "/")
-	if len(parts) != 3 || parts[0] != hostname() {
-		return true
-	}
-	pid, err := strconv.Atoi(parts[1])
-	if err != nil || pid < 1 {
-		return true
-	}
-	if err := platform.Kill(pid, 0); errors.Is(err, syscall.ESRCH) { // signal 0 only checks for existence (kill(2))
-		return false
-	}
-	started, running := startOf(pid)
-	if !running {
-		return false
-	}
-	return started == parts[2] || started == "" || parts[2] == ""
-}
-
-// startOf returns the start time of a process in clock ticks since boot (proc(5), field 22 of
-// stat), and whether it is running: a process that has ended keeps its ID until its parent waits
-// for it. On systems without that file the start time is empty and running is true.
-func startOf(pid int) (ticks string, running bool) {
-	stat, err := procstat.Read(pid)
-	if err != nil {
-		return "", true
-	}
-	return strconv.FormatUint(stat.Start, 10), !stat.Ended()
-}

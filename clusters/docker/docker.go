@@ -21,6 +21,7 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	hosts "github.com/capsize-raft/capsize/clusters/ssh"
+	"github.com/capsize-raft/capsize/internal/owner"
 )
 
 // Options configure a cluster.
@@ -42,7 +43,7 @@ const (
 	labelOurs    = "capsize"
 	labelRun     = "capsize.run"
 	labelCluster = "capsize.cluster" // distinguishes clusters of runs with the same ID
-	labelChecker = "capsize.checker" // the process that created it: see owner
+	labelChecker = "capsize.checker" // the process that created it: see package owner
 )
 
 // An engine that shares its processors with dozens of busy nodes needs more than half a minute to
@@ -148,7 +149,7 @@ func (c *Cluster) create(ctx context.Context) error {
 func (c *Cluster) prefix() string { return "capsize-" + c.options.Run }
 
 func (c *Cluster) labels() map[string]string {
-	return map[string]string{labelOurs: "true", labelRun: c.options.Run, labelCluster: c.id, labelChecker: owner()}
+	return map[string]string{labelOurs: "true", labelRun: c.options.Run, labelCluster: c.id, labelChecker: owner.Self()}
 }
 
 // createNetwork creates a bridge for this cluster alone. If this machine reaches the containers, the

@@ -55,3 +55,12 @@ func Returns(t testing.TB, what string, call func()) {
 		t.Fatalf("%s did not return within %s", what, hangTimeout)
 	}
 }
+
+// Kubernetes skips a test unless it runs in the cluster of ci/kubernetes, so that no test uses a developer's own
+// context. The name of the test must begin with TestKubernetes.
+func Kubernetes(t testing.TB) {
+	t.Helper()
+	if os.Getenv("CAPSIZE_TEST_KUBERNETES") != "1" {
+		t.Skip("runs in ci/kubernetes")
+	}
+}

@@ -1,0 +1,107 @@
+package kubectl
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// Pod is what Capsize reads of a pod.
+type Pod struct {
+	Metadata struct {
+		Name, DeletionTimestamp string
+		Labels, Annotations     map[string]string
+	}
+	Status struct {
+		Phase, Reason, Message, PodIP            string
+		Conditions                               []struct{ Type, Status, Reason, Message string }
+		InitContainerStatuses, ContainerStatuses []containerStatus
+	}
+}
+
+type containerStatus struct {
+	Name, Image string
+	State       struct {
+		Running    *struct{}
+		Waiting    *struct{ Reason, Message string }
+		Terminated *struct {
+			ExitCode        int
+			Reason, Message string
+		}
+	}
+}
+
+// Pods returns the pods that match a label selector.
+func (c Client) Pods(ctx context.Context, selector string) ([]Pod, error) {
+	var list struct{ Items []Pod }
+	err := c.Get(ctx, &list, "pods", "--selector="+selector)
+	return list.Items, err
+}
+
+func (p Pod) containers() []containerStatus {
+	return slices.Concat(p.Status.InitContainerStatuses, p.Status.ContainerStatuses)
+}
+
+// Runs reports whether a container or an init container is running.
+func (p Pod) Runs(container string) bool {
+	return slices.ContainsFunc(p.containers(), func(c containerStatus) bool {
+		return c.Name == container && c.State.Running != nil
+	})
+}
+
+// LostError reports that a pod has failed, was evicted or is being deleted.
+type LostError struct{ Pod, Why string }
+
+func (e *LostError) Error() string { return "pod " + e.Pod + " " + e.Why }
+
+// ImageError reports that a pod cannot start because the cluster cannot get an image.
+type ImageError struct{ Image, Why string }
+
+func (e *ImageError) Error() string {
+	return fmt.Sprintf("the cluster cannot get the image %s (%s): push it to a registry that the cluster reads, or "+
+		"load it into the cluster's machines", e.Image, e.Why)
+}
+
+var imageFailures = []string{"ErrImagePull", "ImagePullBackOff", "ErrImageNeverPull", "InvalidImageName"}
+
+// Err returns a [LostError] or an [ImageError], or nil for a pod that is starting, runs or has succeeded.
+func (p Pod) Err() error {
+	lost := func(format string, args ...any) error {
+		return &LostError{p.Metadata.Name, strings.TrimRight(fmt.Sprintf(format, args...), ": \n")}
+	}
+	for _, condition := range p.Status.Conditions {
+		if condition.Type == "DisruptionTarget" && condition.Status == "True" {
+			return lost("was evicted (%s): %s", condition.Reason, condition.Message)
+		}
+	}
+	if p.Metadata.DeletionTimestamp != "" {
+		return lost("was deleted")
+	}
+	if p.Status.Phase == "Failed" && p.Status.Reason != "" {
+		return lost("has failed (%s): %s", p.Status.Reason, p.Status.Message)
+	}
+	for _, c := range p.containers() {
+		switch waiting, end := c.State.Waiting, c.State.Terminated; {
+		case waiting != nil && slices.Contains(imageFailures, waiting.Reason):
+			return &ImageError{c.Image, cmp.Or(waiting.Message, waiting.Reason)}
+		case waiting != nil && strings.HasPrefix(waiting.Reason, "CreateContainer"):
+			return lost("cannot start its container %s: %s", c.Name, waiting.Message)
+		case end != nil && end.ExitCode != 0:
+			return lost("lost its container %s, which exited with status %d (%s): %s", c.Name, end.ExitCode, end.Reason,
+				end.Message)
+		}
+	}
+	return nil
+}
+
+// State describes a pod without an Err: "Pending: 0/3 nodes are available".
+func (p Pod) State() string {
+	for _, condition := range p.Status.Conditions {
+		if condition.Status == "False" && condition.Message != "" {
+			return p.Status.Phase + ": " + condition.Message
+		}
+	}
+	return p.Status.Phase
+}
