@@ -98,6 +98,8 @@ type Result struct {
 	// Title names a violation in a few words, without text of the system: "Diverged replica on n2". Reports derive it from
 	// the evidence of the built-in types, so only a checker with a [Table] or a type of its own needs to set it.
 	Title string `json:"title,omitempty"`
+	// Group is the Raft group that the summary and the evidence are about, if the system has several.
+	Group string `json:"group,omitempty"`
 	// Skip is set if the checker had no input, so that its verdict valid says nothing: see [Result.Skipped].
 	Skip bool `json:"skipped,omitempty"`
 	// Needs is what would enable the check. It is also set if the checker could only check a part of its property.

@@ -109,12 +109,14 @@ type Leadership struct {
 	Term   uint64 `json:"term"`
 	Node   string `json:"node"`
 	Source string `json:"source"` // with line number where it is a trace
+	Group  string `json:"group,omitempty"`
 }
 
 // LeaderConflict is a term with two leaders, a violation of election safety (Raft paper, figure 3).
 type LeaderConflict struct {
 	Term   uint64       `json:"term"`
 	Claims []Leadership `json:"claims"`
+	Group  string       `json:"group,omitempty"`
 }
 
 // InvariantsEvidence is the evidence of the check of Raft's invariants.

@@ -59,6 +59,7 @@ var usageOf = map[string]string{
 	"node-env": "environment variables for the nodes, NAME=VALUE, separated by commas; write a secret here or in " +
 		"--node-args as secret(env:NAME) or secret(file:PATH), so that it is not saved",
 	"settings":     "values for the system's own settings, NAME=VALUE, separated by commas (vary in a system file)",
+	"groups":       "number of Raft groups on each node, for systems that can have several; 0 for the system's default",
 	"agent-binary": "program of the agents (default: the checker itself)",
 	"ready-limit":  "maximum time until a started node serves requests",
 	"workload":     "operations of the clients: a name that checker workloads lists",
@@ -134,7 +135,8 @@ func planFields(plan harness.Plan) []planField {
 	v := reflect.ValueOf(plan)
 	fields := make([]planField, 0, v.NumField())
 	for i := range v.NumField() {
-		fields = append(fields, planField{v.Type().Field(i).Tag.Get("yaml"), v.Field(i).Interface()})
+		key, _, _ := strings.Cut(v.Type().Field(i).Tag.Get("yaml"), ",")
+		fields = append(fields, planField{key, v.Field(i).Interface()})
 	}
 	return fields
 }

@@ -35,7 +35,8 @@ var flagGroups = []struct {
 	keys    []string
 }{
 	{runFlags, []string{"time-limit", "seed", "name", "runs", "keep-data", "config"}},
-	{systemFlags, []string{"system", "system-version", "system-file", "settings", "node-binary", "node-args", "node-env"}},
+	{systemFlags, []string{"system", "system-version", "system-file", "settings", "node-binary", "node-args", "node-env",
+		"groups"}},
 	{
 		clusterFlags, []string{
 			"cluster", "nodes", "base-port", "image", "hosts", "ssh-key", "ssh-known-hosts", "ssh-config", "probe-port",

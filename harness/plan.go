@@ -53,7 +53,8 @@ type Plan struct {
 	NodeBinary    string        `yaml:"node-binary"`
 	NodeArgs      []string      `yaml:"node-args"`
 	NodeEnv       []string      `yaml:"node-env"`
-	Settings      []string      `yaml:"settings"` // NAME=VALUE, for the settings of [System].Vary
+	Settings      []string      `yaml:"settings"`         // NAME=VALUE, for the settings of [System].Vary
+	Groups        int           `yaml:"groups,omitempty"` // the number of Raft groups; 0: the system's default
 	AgentBinary   string        `yaml:"agent-binary"`
 	ReadyLimit    time.Duration `yaml:"ready-limit"`
 

@@ -37,6 +37,8 @@ type System struct {
 	AnyQuorum bool
 	// Copies is the largest number of nodes that hold a copy of the data. 0: all do.
 	Copies int
+	// Groups returns the Raft groups that the system has with Plan.Groups, which is 0 for its default. Nil: it has one.
+	Groups func(p *Plan) (systems.Groups, error)
 }
 
 // Adapter returns a System for an adapter that does not depend on the plan.

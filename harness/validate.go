@@ -23,7 +23,7 @@ import (
 // Validate returns a [UsageError] for the first value of the plan that no run can use.
 func (p *Plan) Validate() error {
 	for _, validate := range []func() error{
-		p.validateSystem, p.validateCluster, p.validateSettings,
+		p.validateSystem, p.validateCluster, p.validateSettings, p.validateGroups,
 		p.validateClients, p.validateNemesis, p.validateLimits, p.validateChecks,
 		p.validateLoad, p.validateVirtual,
 	} {

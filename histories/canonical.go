@@ -43,6 +43,9 @@ func (d *decoder) canonical(line []byte, e *Event) bool {
 	if c.skip(`}`) { // nearly every event ends here
 		return !c.bad && len(c.rest) == 0
 	}
+	if c.skip(`,"group":`) {
+		e.Group = c.text()
+	}
 	if c.skip(`,"error":`) {
 		e.Error = c.text()
 	}

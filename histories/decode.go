@@ -34,7 +34,7 @@ func (d *decoder) event(line []byte, e *Event) error {
 	return decodeEvent(line, e)
 }
 
-// maxDepth bounds the nesting of a line. Events have four levels at most.
+// maxDepth bounds the nesting of a line. Events have five levels at most.
 const maxDepth = 100
 
 // compact copies a line to d.line without the spaces that other programs write behind commas and colons, and without a
@@ -91,6 +91,7 @@ func decodeEvent(line []byte, e *Event) error {
 		Clock    *Clock
 		Exit     *Exit
 		Since    time.Duration
+		Group    string
 	}
 	if err := json.Unmarshal(line, &raw); err != nil {
 		return err
@@ -108,7 +109,7 @@ func decodeEvent(line []byte, e *Event) error {
 		Key: raw.Key, Value: raw.Value, Revision: raw.Revision, Stale: raw.Stale, Refused: raw.Refused, Node: raw.Node,
 		Error: raw.Error, Attempts: raw.Attempts, Cut: raw.Cut,
 		Final: raw.Final, Fault: raw.Fault, Status: raw.Status, State: raw.State, Clock: raw.Clock, Since: raw.Since,
-		Exit: raw.Exit,
+		Exit: raw.Exit, Group: raw.Group,
 	}
 	return nil
 }

@@ -54,6 +54,7 @@ func (e *Event) AppendJSON(b []byte) []byte {
 		b = append(b, `,"refused":true`...)
 	}
 	b = appendText(b, `,"node":`, e.Node)
+	b = appendText(b, `,"group":`, e.Group)
 	b = appendText(b, `,"error":`, e.Error)
 	if e.Attempts != 0 {
 		b = strconv.AppendInt(append(b, `,"attempts":`...), int64(e.Attempts), 10)
@@ -112,6 +113,7 @@ func (f *Fault) appendJSON(b []byte) []byte {
 		b = appendMap(append(b, `,"params":`...), f.Params)
 	}
 	b = appendText(b, `,"leader":`, f.Leader)
+	b = appendText(b, `,"group":`, f.Group)
 	b = appendText(b, `,"side":`, f.Side)
 	b = appendText(b, `,"beyond":`, f.Beyond)
 	if f.MayEnd {
@@ -133,7 +135,21 @@ func (f *Fault) appendJSON(b []byte) []byte {
 }
 
 func (s *Status) appendJSON(b []byte) []byte {
-	b = strconv.AppendBool(append(b, `{"up":`...), s.Up)
+	b = s.appendFields(append(b, '{'))
+	if s.Groups != nil {
+		b = append(b, `,"groups":[`...)
+		for i, g := range *s.Groups {
+			b = append(b, ",{"[1-min(i, 1):]...)
+			b = g.appendFields(append(appendString(append(b, `"group":`...), g.Group), ','))
+			b = append(appendTexts(b, `,"members":`, g.Members), '}')
+		}
+		b = append(b, ']')
+	}
+	return append(b, '}')
+}
+
+func (s *Status) appendFields(b []byte) []byte {
+	b = strconv.AppendBool(append(b, `"up":`...), s.Up)
 	b = appendNumber(b, `,"id":`, s.ID)
 	b = appendNumber(b, `,"term":`, s.Term)
 	b = appendText(b, `,"role":`, s.Role)
@@ -143,12 +159,19 @@ func (s *Status) appendJSON(b []byte) []byte {
 	if s.Loose {
 		b = append(b, `,"loose":true`...)
 	}
-	return append(b, '}')
+	return b
 }
 
 func (s *State) appendJSON(b []byte) []byte {
 	b = strconv.AppendUint(append(b, `{"at":`...), s.At, 10)
 	b = appendMap(append(b, `,"parts":`...), s.Parts)
+	if len(s.Groups) > 0 {
+		b = append(b, `,"groups":`...)
+		for i, name := range slices.SortedFunc(maps.Keys(s.Groups), CompareGroups) {
+			b = new(s.Groups[name]).appendJSON(append(appendString(append(b, "{,"[min(i, 1)]), name), ':'))
+		}
+		b = append(b, '}')
+	}
 	return append(b, '}')
 }
 

@@ -127,6 +127,9 @@ type Event struct {
 	// Since, if F is [Lost], is the last time at which the lost part worked, on the clock of Time; 0:
 	// unknown. It is before Time: the harness detects a frozen host only after seconds.
 	Since time.Duration
+	// Group, on Invoke and if F is [Probed], is the name of the Raft group that holds the keys. Empty: the system has one
+	// group, or it is unknown.
+	Group string
 }
 
 // Phase is a step in the life of a fault.
@@ -159,6 +162,7 @@ type Fault struct {
 
 	Params map[string]string `json:"params,omitempty"` // as in the schedule
 	Leader string            `json:"leader,omitempty"` // the leader at the start of the step, if known
+	Group  string            `json:"group,omitempty"`  // the Raft group of that leader, if there are several
 	// Side is the side of a partition with that leader: the "majority" or a "minority".
 	Side string `json:"side,omitempty"`
 	// Beyond names the assumption of Raft that the fault breaks: a correct system may fail under it.
@@ -220,6 +224,9 @@ type Status struct {
 	Loose bool `json:"loose,omitempty"`
 	// AppliedTerm reports that Term is that of the last applied entry, which may decrease at a restart.
 	AppliedTerm bool `json:"appliedTerm,omitempty"`
+	// Groups is set by a node with several Raft groups, instead of the ID, the term, the role, the leader and the indexes.
+	// A node reports all of its groups, and a history has those that have changed: see [StatusChanges].
+	Groups *[]GroupStatus `json:"groups,omitempty"`
 }
 
 // InTerm formats a term; the result is empty if the term is 0, since some systems do not report terms.
@@ -235,6 +242,8 @@ func InTerm(format string, term uint64) string {
 type State struct {
 	At    uint64            `json:"at"`    // the index, or revision, of the last change in the state
 	Parts map[string]string `json:"parts"` // "content", "log", "members" …, each with a digest or the content itself
+	// Groups is set by a node with several Raft groups, instead of At and Parts. Its keys are as in [GroupStatus].Group.
+	Groups map[string]State `json:"groups,omitempty"`
 }
 
 // Clock is a node's wall clock compared with the checker's. An observer event is recorded when it

@@ -99,6 +99,8 @@ type Event struct {
 	Node        string `json:"node"`
 	Owner       string `json:"owner,omitempty"` // of the trace, if it was read with [Read]
 	Kind        Kind   `json:"ev"`
+	// Group is the Raft group, if a node has several. Each group on a node counts Seq and Incarnation on its own.
+	Group string `json:"group,omitempty"`
 
 	Term      uint64   `json:"t,omitempty"` // of the node, or of the entry in the line
 	Index     uint64   `json:"i,omitempty"`

@@ -80,6 +80,8 @@ type Violation struct {
 	// Node and At, a time of the run, locate a violation without events, which polls of the node's status revealed.
 	Node string        `json:"node,omitempty"`
 	At   time.Duration `json:"at,omitempty"`
+	// Group is the Raft group, if the nodes have several.
+	Group string `json:"group,omitempty"`
 }
 
 // Undecided is a check that was impossible, with the reason.

@@ -27,6 +27,8 @@ type Loop struct {
 	Threads   int
 	// Record adds an event to the history, and returns it with its index and time.
 	Record func(histories.Event) histories.Event
+	// GroupOf returns the name of the Raft group of an operation. Nil: there is one group.
+	GroupOf func(workloads.Op) string
 
 	OpTimeout       time.Duration
 	MinFinalTimeout time.Duration // the timeout of a final read, if OpTimeout is shorter
@@ -205,10 +207,14 @@ func (t *thread) next(ctx context.Context, number int) (op workloads.Op, more bo
 // perform performs and records one operation. If the run ends meanwhile, the operation still has its full timeout, so
 // that fewer outcomes are indeterminate.
 func (t *thread) perform(client Client, node string, op workloads.Op) histories.Operation {
-	invoke := t.Record(histories.Event{
+	invoke := histories.Event{
 		Process: t.process, Type: histories.Invoke, F: op.F, Key: op.Key, Value: op.Value, Node: node,
 		Stale: op.Stale, Final: op.Final,
-	})
+	}
+	if t.GroupOf != nil {
+		invoke.Group = t.GroupOf(op)
+	}
+	invoke = t.Record(invoke)
 	timeout := t.OpTimeout
 	if op.Final {
 		timeout = max(timeout, t.MinFinalTimeout)

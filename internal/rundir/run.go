@@ -118,11 +118,15 @@ func SavePlan(path string, plan any, command string) error {
 func PlanFields(plan any) []reports.Field {
 	var fields []reports.Field
 	for field, value := range reflect.ValueOf(plan).Fields() {
+		key, optional := strings.CutSuffix(field.Tag.Get("yaml"), ",omitempty")
+		if optional && value.IsZero() {
+			continue
+		}
 		text := fmt.Sprint(value.Interface())
 		if list, ok := value.Interface().([]string); ok {
 			text = strings.Join(list, ",")
 		}
-		fields = append(fields, reports.Field{Key: field.Tag.Get("yaml"), Value: text})
+		fields = append(fields, reports.Field{Key: key, Value: text})
 	}
 	return fields
 }

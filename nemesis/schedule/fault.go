@@ -157,6 +157,7 @@ type Planned struct {
 	Removed  []string // that are no members of the cluster while the fault is active
 	Learners []string // that are members without a vote while the fault is active
 	Leader   string   // when the step began; empty: not known
+	Group    string   // the Raft group of Leader, if there are several
 }
 
 // String returns the fault and what it does.

@@ -11,7 +11,7 @@ func (s Schedule) Event(p Planned, phase histories.Phase, nodes []string) histor
 			ID: p.ID, Name: p.Fault, Phase: phase, Target: p.Target, Nodes: p.Nodes, Detail: p.Detail,
 			Cut:    p.cut(),
 			Params: step.Params, Leader: p.Leader, Side: p.LeaderSide(nodes), Beyond: p.Beyond().Why,
-			MayEnd: p.MayEnd(), Drawn: step.Entry,
+			MayEnd: p.MayEnd(), Drawn: step.Entry, Group: p.Group,
 		},
 	}
 }

@@ -51,6 +51,7 @@ type Step struct {
 	// a role, or names joined by commas; resolved when the step begins
 	Target string            `yaml:"target"`
 	Params map[string]string `yaml:"params,omitempty"` // of the fault: kind: halves
+	Group  string            `yaml:"group,omitempty"`  // the Raft group of roles and triggers; empty: the main one
 	When   *Trigger          `yaml:"when,omitempty"`
 	Until  *Trigger          `yaml:"until,omitempty"`
 	Delay  time.Duration     `yaml:"delay,omitempty"` // from the event of When to the injection
@@ -249,7 +250,11 @@ func (s Step) plan(id int, view View, random *rand.Rand) (Planned, error) {
 	}
 	about := fault.About()
 	scene := Scene{ID: id, Nodes: view.Nodes, Params: about.WithDefaults(s.Params), Random: random}
-	planned := Planned{ID: id, Fault: s.Fault, Params: scene.Params, Target: s.Target, Leader: view.Leader}
+	planned := Planned{ID: id, Fault: s.Fault, Params: scene.Params, Target: s.Target}
+	if view.Groups != nil {
+		planned.Group, view.Leader = view.Groups.aim(s, view)
+	}
+	planned.Leader = view.Leader
 	if planned.Target == "" {
 		planned.Target = about.Target(scene.Params)
 	}
@@ -269,6 +274,7 @@ func (s Step) plan(id int, view View, random *rand.Rand) (Planned, error) {
 	}
 	done.ID, done.Fault, done.Params, done.Target, done.Leader = planned.ID, planned.Fault, planned.Params,
 		planned.Target, planned.Leader
+	done.Group = planned.Group
 	return done, err
 }
 

@@ -14,6 +14,7 @@ import (
 const (
 	One      = "one"      // a random node
 	Leader   = "leader"   // the leader when the step begins
+	Busiest  = "busiest"  // the node that leads the most Raft groups
 	Follower = "follower" // a random node that does not lead
 	Spare    = "spare"    // a random node without which a majority still works, given all active faults
 	Minority = "minority" // a random minority, as large as possible
@@ -25,7 +26,7 @@ const (
 )
 
 // Roles are all roles.
-var Roles = []string{One, Leader, Follower, Spare, Minority, Majority, All, Removed, Learner, Origin}
+var Roles = []string{One, Leader, Follower, Spare, Minority, Majority, All, Removed, Learner, Origin, Busiest}
 
 // ErrNoLeader: the target depends on the leader, and there is none, or none is reported.
 var ErrNoLeader = errors.New("no leader is known")
@@ -53,9 +54,10 @@ func IsTransient(err error) bool {
 // View is the cluster when a step begins. Targets are resolved against it.
 type View struct {
 	Nodes  []string
-	Leader string    // empty: none is known
-	Origin string    // the node of the event at which the step begins; empty: it begins at a time
-	Active []Planned // steps
+	Leader string      // empty: none is known
+	Origin string      // the node of the event at which the step begins; empty: it begins at a time
+	Active []Planned   // steps
+	Groups *Leadership // if it is not nil, it has the leaders instead of Leader
 }
 
 // resolve returns the nodes of a target, in the order of the view's nodes.
@@ -75,7 +77,7 @@ func resolve(target string, view View, random *rand.Rand) ([]string, error) {
 		return Choose(spare, 1, random), nil
 	case One:
 		return view.choose(nodes, 1, random), nil
-	case Leader:
+	case Leader, Busiest:
 		// a leader that is down leads no more, though no node has reported that
 		if view.Leader == "" || view.isDown(view.Leader) {
 			return nil, ErrNoLeader

@@ -30,6 +30,7 @@ var States = []string{Elected, TwoLeaders, Leaderless}
 type Event struct {
 	Node              string
 	Log, Trace, State string
+	Group             string // the name of the Raft group, if there are several
 }
 
 // Matches reports whether an event is the one of a valid trigger.

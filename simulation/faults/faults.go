@@ -24,6 +24,8 @@ type Cluster struct {
 	Nodes []string
 	// Leader returns the node that leads the highest term, or nothing.
 	Leader func() string
+	// Groups has the leaders of several Raft groups; nil: there is one. Leader is that of the main group then.
+	Groups *schedule.Leadership
 	// Cut drops or holds what is sent over exactly these directed pairs. clusters.Client stands for all clients.
 	Cut func([]faultspec.Pair)
 	// Kill ends the process of a node. lost is empty, or one of faultspec.PowerAll, faultspec.PowerPrefix and
@@ -140,9 +142,9 @@ func (n *Nemesis) Observe(now time.Duration, e schedule.Event) {
 	for i := range n.steps {
 		s := &n.steps[i]
 		switch {
-		case s.phase == waiting && s.When != nil && s.next == never && n.isTurn(s) && s.When.Matches(e):
+		case s.phase == waiting && s.next == never && s.Awaits(s.When, e) && n.isTurn(s):
 			s.origin, s.next, matched = e.Node, now+s.Delay, true
-		case s.phase == active && s.Until != nil && s.Until.Matches(e):
+		case s.phase == active && s.Awaits(s.Until, e):
 			s.next, s.Duration, matched = now, 0, true
 		}
 	}
@@ -215,6 +217,7 @@ func (n *Nemesis) isTurn(s *step) bool {
 // choose resolves the target, and injects the fault. Without a node for the target it tries again.
 func (n *Nemesis) choose(s *step) {
 	view := schedule.View{Nodes: n.cluster.Nodes, Leader: n.cluster.Leader(), Origin: s.origin, Active: n.unhealed()}
+	view.Groups = n.cluster.Groups
 	planned, err := n.schedule.Plan(s.id, view)
 	s.planned = planned
 	transient := schedule.IsTransient(err)

@@ -1,0 +1,118 @@
+package schedule
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"sync"
+
+	"github.com/capsize-raft/capsize/histories"
+)
+
+// Leadership follows the leaders of all Raft groups, for targets and triggers. The group "" stands for the main group,
+// or for the only one. The zero value is ready for use, and the methods can be called concurrently.
+type Leadership struct {
+	// Main is the group of the steps that name none. Empty: the first one that is reported.
+	Main string
+
+	mu     sync.Mutex
+	groups map[string]Leaders // by name
+}
+
+// Observe returns what has happened when a node has a status. Of several groups, the status needs to have only those
+// that have changed: see [histories.StatusChanges].
+func (l *Leadership) Observe(node string, status histories.Status) (events []Event) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	switch {
+	case !status.Up:
+		for _, name := range slices.Sorted(maps.Keys(l.groups)) {
+			events = append(events, l.report(name, node, false, 0)...)
+		}
+	case status.Groups == nil:
+		return l.report("", node, status.Role == "leader", status.Term)
+	}
+	for _, listed := range []bool{false, true} { // an incarnation that is gone comes before its successor
+		for _, g := range status.EachGroup() {
+			if g.Up == listed {
+				events = append(events, l.report(g.Group, node, g.Role == "leader", g.Term)...)
+			}
+		}
+	}
+	return events
+}
+
+// Report returns what has happened when a node reports whether it leads a group, and in which term.
+func (l *Leadership) Report(group, node string, leads bool, term uint64) []Event {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.report(group, node, leads, term)
+}
+
+// report returns the events of the main group twice, with and without its name.
+func (l *Leadership) report(group, node string, leads bool, term uint64) []Event {
+	name := cmp.Or(histories.GroupName(group), l.Main)
+	if l.groups == nil {
+		l.groups, l.Main = make(map[string]Leaders), cmp.Or(l.Main, name)
+	}
+	if l.groups[name] == nil {
+		l.groups[name] = make(Leaders)
+	}
+	unnamed := l.groups[name].Report(node, leads, term)
+	var events []Event
+	for _, e := range unnamed {
+		if name == l.Main {
+			events = append(events, e)
+		}
+		if e.Group = name; name != "" {
+			events = append(events, e)
+		}
+	}
+	return events
+}
+
+// Leader returns the node that leads a group in the highest term; "" if none does.
+func (l *Leadership) Leader(group string) (node string, term uint64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.groups[cmp.Or(group, l.Main)].newest()
+}
+
+func (l Leaders) newest() (node string, term uint64) {
+	for other, its := range l {
+		if node == "" || its > term || its == term && other < node {
+			node, term = other, its
+		}
+	}
+	return node, term
+}
+
+// aim returns the name of a step's group, and its leader. For the target [Busiest] it returns the node that leads the
+// most groups, among those that are not down.
+func (l *Leadership) aim(step Step, view View) (group, leader string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if step.Target != Busiest {
+		group = cmp.Or(step.Group, l.Main)
+		leader, _ = l.groups[group].newest()
+		return group, leader
+	}
+	led := make(map[string]int)
+	for _, leaders := range l.groups {
+		if node, _ := leaders.newest(); node != "" && !view.isDown(node) {
+			led[node]++
+		}
+	}
+	for _, node := range view.Nodes {
+		if led[node] > led[leader] {
+			leader = node
+		}
+	}
+	return "", leader
+}
+
+// Awaits reports whether an event is the one of a trigger of the step, which may be nil. A state must be that of the
+// step's group. An event of a trace must be of that group only if the step names one.
+func (s Step) Awaits(t *Trigger, e Event) bool {
+	return t != nil && t.Matches(e) && (e.Group == s.Group || e.Log != "" || e.Trace != "" && s.Group == "")
+}
