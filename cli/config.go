@@ -392,7 +392,7 @@ func decode(v *viper.Viper) (harness.Plan, error) {
 	plan := harness.DefaultPlan()
 	target := reflect.ValueOf(&plan).Elem()
 	for i := range target.NumField() {
-		key := target.Type().Field(i).Tag.Get("yaml")
+		key, _, _ := strings.Cut(target.Type().Field(i).Tag.Get("yaml"), ",")
 		raw := v.Get(key)
 		if err := parse(raw, target.Field(i).Addr().Interface()); err != nil {
 			return plan, harness.InvalidValue(key, raw, wanted(target.Field(i).Interface()))

@@ -28,7 +28,7 @@ const minExplore = 10 * time.Second
 func (m *Matrix) fixedKeys(e *entry) []string {
 	keys := []string{"name", "seed", "runs", "system", "system-version", "system-file", "cluster"}
 	for field := range reflect.TypeFor[harness.Plan]().Fields() {
-		key := field.Tag.Get("yaml")
+		key, _, _ := strings.Cut(field.Tag.Get("yaml"), ",")
 		// The budget is the only time limit: a test of the usual length would take most of it.
 		if key != "time-limit" && (hasKey(&m.Plan, key) || hasKey(&e.Plan, key)) ||
 			key == "workload" && len(e.Workloads) > 0 || key == "nemesis" && len(e.Faults) > 0 {

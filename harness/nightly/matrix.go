@@ -203,7 +203,7 @@ func (m *Matrix) checkKeys(of string, node *yaml.Node, kind reflect.Type) error 
 	fields := make(map[string]reflect.Type)
 	var names []string
 	for i := range kind.NumField() {
-		if name := kind.Field(i).Tag.Get("yaml"); name != "" {
+		if name, _, _ := strings.Cut(kind.Field(i).Tag.Get("yaml"), ","); name != "" {
 			fields[name], names = kind.Field(i).Type, append(names, name)
 		}
 	}

@@ -17,6 +17,7 @@ import (
 	"reflect"
 	"runtime"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -156,7 +157,8 @@ func processors() int {
 func ChangedKeys(plan harness.Plan) func(key string) bool {
 	changed, usual := make(map[string]bool), reflect.ValueOf(harness.DefaultPlan())
 	for field, value := range reflect.ValueOf(plan).Fields() {
-		changed[field.Tag.Get("yaml")] = fmt.Sprint(value) != fmt.Sprint(usual.FieldByIndex(field.Index))
+		key, _, _ := strings.Cut(field.Tag.Get("yaml"), ",")
+		changed[key] = fmt.Sprint(value) != fmt.Sprint(usual.FieldByIndex(field.Index))
 	}
 	return func(key string) bool { return changed[key] }
 }
