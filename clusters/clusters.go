@@ -59,6 +59,44 @@ type Tunneler interface {
 	DialClient(ctx context.Context, address string) (net.Conn, error)
 }
 
+// Imager is implemented by clusters whose nodes are containers of an image that has the system's program.
+type Imager interface {
+	Image() Image
+}
+
+// Image is how an image starts its program. The environment of the image is that of the agent.
+type Image struct {
+	Entrypoint, Cmd []string
+	WorkingDir      string
+	User            string // see [Process].User
+}
+
+// Readdresser is implemented by clusters on which a node can get another IP address under the same host name.
+type Readdresser interface {
+	// HostName returns a name that resolves on all nodes to the node's present address. It is empty if this cluster was
+	// created without such names, and no address can change then.
+	HostName(node string) string
+	// Readdress gives another address to a node on which no program is attached. The files of its host remain. Listen
+	// and Dial return the new address afterwards, except to clients, for which it stays the same.
+	Readdress(ctx context.Context, node string) error
+}
+
+// HostName returns the host name of a node; "" if it has none.
+func HostName(c Cluster, node string) string {
+	if named, ok := c.(Readdresser); ok {
+		return named.HostName(node)
+	}
+	return ""
+}
+
+// ByName returns an address of a node, host:port, with the node's host name in it if it has one.
+func ByName(c Cluster, node, address string) string {
+	if _, port, err := net.SplitHostPort(address); err == nil && HostName(c, node) != "" {
+		return net.JoinHostPort(HostName(c, node), port)
+	}
+	return address
+}
+
 // Link is a directed user-space link: From, a node or [Client], connects to it to reach node To.
 type Link struct {
 	From, To string
@@ -90,6 +128,9 @@ type Process struct {
 	Dir  string   `json:"dir"` // working directory on the host, created if missing
 	Log  string   `json:"log"` // file for standard output and error, which are appended
 	Stop Stop     `json:"stop,omitzero"`
+	// User is the user of the process and the owner of Data, as in a Dockerfile: a name or a number, optionally with a
+	// colon and a group. Empty: the agent's.
+	User string `json:"user,omitempty"`
 	// Rotate is a file that the process may truncate when it starts. Before each start an existing
 	// one is renamed to the first free name of Rotate.1, Rotate.2, and so on. Empty: none.
 	Rotate string `json:"rotate,omitempty"`

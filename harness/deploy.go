@@ -98,6 +98,7 @@ func (r *run) deploy(ctx context.Context, planned nemesis.Schedule) (*deployment
 type needs struct {
 	disks  bool // containers have the rights that disk faults need
 	probes bool // the agents reach each other at the probe port
+	names  bool // the nodes have host names, and their addresses can change
 	// allFaults: the user wants to know about every fault that the hosts lack, not only about those of the plan.
 	allFaults bool
 }
@@ -225,6 +226,16 @@ func (d *deployment) listFiles(ctx context.Context) error {
 	d.files = append(files, clusters.File{Local: agent.Path, Name: programs.Agent, Mode: 0o755})
 	d.agentArgs, d.installer = agent.Args, d.run.plan.newInstaller(d.run.plan.makeSystem)
 	return nil
+}
+
+// staticAgent returns the command line of an agent that runs in any container of a platform. Its program is a file on
+// this machine.
+func (d *deployment) staticAgent(ctx context.Context, platform clusters.Platform) ([]string, error) {
+	agent, err := build.Find(programs.Agent, d.run.plan.AgentBinary)
+	if err == nil {
+		agent.Path, err = build.Static(ctx, agent.Path, platform)
+	}
+	return append([]string{agent.Path}, agent.Args...), err
 }
 
 // connect copies the programs to every host, starts the agents and connects to them.

@@ -89,6 +89,11 @@ type Capabilities struct {
 	// OneAddress is true for systems whose nodes advertise one address to all peers and clients, which rules
 	// out a proxy between two nodes. On a single machine each node then needs its own IP address.
 	OneAddress bool
+	// PeersByName is true if the nodes know each other by [clusters.ByName], so that a node may change its IP address.
+	PeersByName bool
+	// Image is the container image that has the program of a node; empty if Files has it. The cluster is then a
+	// [clusters.Imager].
+	Image string
 
 	// Artifacts returns the files of a node to collect after the run, such as traces: names below the host's
 	// directory, and the name of each copy below nodes/<node>/ in the run directory. A protocol trace

@@ -42,11 +42,7 @@ func (h *host) attach(argv []string) (*session, error) {
 		exited: make(chan struct{}),
 	}
 	h.mu.Unlock()
-	words := lists.Join(argv, " ", remains.Quote)
-	// Under sudo the shell does not lead its process group (field 5 of proc_pid_stat(5)).
-	err := h.start(&s.script, "group=$$; [ -r /proc/$$/stat ] && read -r _ _ _ _ group _ </proc/$$/stat; cd "+
-		remains.Quote(h.dir)+" && { echo $group > "+remains.Quote(s.pid)+"; exec "+words+"; }")
-	if err != nil {
+	if err := s.start(argv); err != nil {
 		return nil, err
 	}
 	s.out.in = s.script.out
@@ -67,6 +63,16 @@ type session struct {
 	out     serialReader
 	exited  chan struct{} // closed when the program has ended and its output is complete
 	status  error         // its exit status, after exited is closed
+}
+
+func (s *session) start(argv []string) error {
+	h := s.host
+	if h.machine.Stream != nil {
+		return h.execute(&s.script, argv)
+	}
+	// Under sudo the shell does not lead its process group (field 5 of proc_pid_stat(5)).
+	return h.start(&s.script, "group=$$; [ -r /proc/$$/stat ] && read -r _ _ _ _ group _ </proc/$$/stat; cd "+
+		remains.Quote(h.dir)+" && { echo $group > "+remains.Quote(s.pid)+"; exec "+lists.Join(argv, " ", remains.Quote)+"; }")
 }
 
 func (s *session) wait() {
@@ -117,6 +123,9 @@ func (s *session) end() error {
 // kill kills the program and its process group, which each session has. It runs a command, because OpenSSH rejects
 // requests for a signal if the user is root.
 func (s *session) kill() error {
+	if s.host.machine.Stream != nil {
+		return s.script.Signal(ssh.SIGKILL)
+	}
 	_, err := s.host.output(context.Background(), callLimit, new(script),
 		"kill -s KILL -- -$(cat "+remains.Quote(s.pid)+")")
 	if err != nil {

@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"time"
+
+	"github.com/capsize-raft/capsize/internal/wait"
 )
 
 const conditionLimit = 2 * time.Second
@@ -12,6 +14,12 @@ const conditionLimit = 2 * time.Second
 // "10.0.0.1:22 cannot be reached: …". It takes at most two seconds.
 func (c *Cluster) Condition(ctx context.Context, node string) string {
 	machine := c.host(node).machine
+	if machine.Stream != nil {
+		if wait.Closed(c.host(node).lost) {
+			return "the stream to it has ended"
+		}
+		return "the stream to it is open"
+	}
 	endpoint := machine.endpoint()
 	ctx, cancel := context.WithTimeout(ctx, conditionLimit)
 	defer cancel()

@@ -89,6 +89,10 @@ func dialPatiently(ctx context.Context, m Machine, key ssh.Signer, patience time
 
 // dial logs in with a key, or with the user's keys if key is nil.
 func dial(ctx context.Context, m Machine, key ssh.Signer) (*connection, error) {
+	if m.Stream != nil { // the engine has authenticated both ends
+		m.HostKey = ssh.InsecureIgnoreHostKey()
+		return handshake(ctx, m, nil)
+	}
 	if key != nil {
 		return handshake(ctx, m, func() ([]ssh.Signer, error) { return []ssh.Signer{key}, nil })
 	}
@@ -128,6 +132,8 @@ func dial(ctx context.Context, m Machine, key ssh.Signer) (*connection, error) {
 // open returns a connection to the machine's sshd.
 func (m Machine) open(ctx context.Context) (net.Conn, error) {
 	switch {
+	case m.Stream != nil:
+		return m.Stream.open(ctx)
 	case m.Through != nil:
 		conn, err := m.Through.Dial(ctx, "tcp", m.endpoint())
 		if err != nil {
@@ -147,7 +153,11 @@ func handshake(ctx context.Context, m Machine, keys func() ([]ssh.Signer, error)
 	if err != nil {
 		return nil, err
 	}
-	limited, cancel := context.WithTimeout(ctx, dialLimit)
+	limit := dialLimit
+	if m.Stream != nil {
+		limit = streamLimit
+	}
+	limited, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	conn := &monitoredConn{Conn: plain, began: time.Now()}
 	stop := context.AfterFunc(limited, func() { _ = conn.Close() }) // interrupts the handshake
@@ -159,7 +169,7 @@ func handshake(ctx context.Context, m Machine, keys func() ([]ssh.Signer, error)
 		if ctx.Err() != nil {
 			return nil, context.Cause(ctx)
 		}
-		return nil, fmt.Errorf("it accepts connections, but there was no SSH handshake within %s: is it frozen?", dialLimit)
+		return nil, fmt.Errorf("it accepts connections, but there was no SSH handshake within %s: is it frozen?", limit)
 	}
 	if err != nil {
 		_ = conn.Close() // the error of the handshake is more useful

@@ -8,8 +8,10 @@ import (
 	"net"
 	"net/netip"
 	"path"
+	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"github.com/pkg/sftp"
@@ -45,10 +47,9 @@ type host struct {
 	sudo     atomic.Bool // scripts run under sudo
 	notRoot  string      // why scripts do not run as root; empty if they do
 	platform clusters.Platform
-	reached  netip.Addr         // of sshd, as this machine sees it; invalid behind a jump host
-	bound    netip.Addr         // of the node
-	direct   netip.Addr         // at which clients connect; invalid if they use the tunnels
-	tunnels  map[string]*tunnel // by the name of the port
+	reached  netip.Addr // of sshd, as this machine sees it; invalid behind a jump host
+	bound    netip.Addr // of the node
+	direct   netip.Addr // at which clients connect; invalid if they use the tunnels
 
 	answered atomic.Int64 // bytes from the SFTP server
 
@@ -61,10 +62,7 @@ type host struct {
 }
 
 func newHost(machine Machine, dir string) *host {
-	return &host{
-		machine: machine, dir: dir, quit: make(chan struct{}), lost: make(chan struct{}),
-		tunnels: make(map[string]*tunnel),
-	}
+	return &host{machine: machine, dir: dir, quit: make(chan struct{}), lost: make(chan struct{})}
 }
 
 // dial connects. The caller must call disconnect even after an error.
@@ -80,8 +78,8 @@ func (h *host) dial(ctx context.Context, key ssh.Signer, patience time.Duration)
 	return nil
 }
 
-// prepare creates the run's directory, and the tunnels if clients need them.
-func (h *host) prepare(ctx context.Context, ports []clusters.Port) (err error) {
+// prepare creates the run's directory.
+func (h *host) prepare(ctx context.Context) (err error) {
 	// This step continues after ctx has ended: otherwise it would be unknown whether the
 	// directory is ours to remove.
 	h.made, err = withTimeout(context.WithoutCancel(ctx), h, callLimit, func(context.Context) (bool, error) {
@@ -90,15 +88,17 @@ func (h *host) prepare(ctx context.Context, ports []clusters.Port) (err error) {
 	if err != nil {
 		return fmt.Errorf("prepare %s on %s: %w", h.dir, h.machine.Node, err)
 	}
-	if h.direct.IsValid() {
-		return nil
-	}
-	for _, port := range ports {
-		if h.tunnels[port.Name], err = h.openTunnel(joinPort(h.bound, port.Number)); err != nil {
-			return h.errorf("open a tunnel for clients: %w", err)
-		}
-	}
 	return nil
+}
+
+// forward connects from the host's sshd to an address.
+func (h *host) forward(ctx context.Context, address string) (net.Conn, error) {
+	conn, err := h.client.DialContext(ctx, "tcp", address)
+	var failed *ssh.OpenChannelError
+	if errors.As(err, &failed) && strings.Contains(failed.Message, "refused") { // the protocol has only a text
+		return nil, fmt.Errorf("connect to %s through SSH: %w", address, syscall.ECONNREFUSED)
+	}
+	return conn, err
 }
 
 // newSession opens a session, or returns an error when the connection ends. The library alone may
@@ -129,6 +129,9 @@ func (h *host) newSession() (*ssh.Session, error) {
 
 // makeDir creates the run's directory, and reports whether it did.
 func (h *host) makeDir() (bool, error) {
+	if h.machine.Stream != nil { // the container belongs to this run, and the directory ends with it
+		return false, h.files.MkdirAll(h.dir)
+	}
 	if !h.keep {
 		return h.claim()
 	}

@@ -28,11 +28,18 @@ type Machine struct {
 	Bound netip.Addr
 	// Through is the jump host from which Address is reached; nil means this machine.
 	Through *Gateway
+	// Stream replaces sshd; nil: the machine has one. Address then only names the machine, and Bound is required.
+	Stream *Stream
+	// Movable is true if the address may change: see [Cluster.Reconnect]. Clients then use tunnels, which follow it.
+	Movable bool
 
 	settings openssh.Settings // the user's keys and proxy command
 }
 
 func (m Machine) endpoint() string {
+	if m.Stream != nil {
+		return m.Address
+	}
 	return net.JoinHostPort(m.Address, strconv.Itoa(int(m.Port)))
 }
 

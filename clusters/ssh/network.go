@@ -225,7 +225,7 @@ func (t *networkTest) judge(h *host, hosts []*host) {
 // for a node that is down.
 func (t *networkTest) routeClients(ctx context.Context, h *host) {
 	tested := t.listeners[h].running
-	if h.reached == h.bound && (!tested || t.greets(ctx, h, h.bound)) {
+	if h.reached == h.bound && !h.machine.Movable && (!tested || t.greets(ctx, h, h.bound)) {
 		h.direct = h.bound
 		return
 	}

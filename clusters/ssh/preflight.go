@@ -68,10 +68,7 @@ func (c *Cluster) preflight(ctx context.Context) error {
 	defer cancel(nil)
 	hosts := lists.Map(c.nodes, func(node string) *host { return c.hosts[node] })
 	inParallel(hosts, func(h *host) {
-		err := h.login(ctx, c.options.Key, c.options.Patience)
-		if err == nil {
-			err = h.inspect(ctx, c.options)
-		}
+		err := h.connect(ctx, c.options)
 		if err != nil && c.options.Patience > 0 {
 			cancel(err) // the other machines need not be waited for
 		}
@@ -85,6 +82,17 @@ func (c *Cluster) preflight(ctx context.Context) error {
 		return context.Cause(ctx)
 	}
 	return c.options.Preflight.report(hosts)
+}
+
+// connect connects to the host, and inspects it if it has a shell. The caller must call disconnect even after an error.
+func (h *host) connect(ctx context.Context, options ConnectOptions) error {
+	if h.machine.Stream != nil {
+		return h.connectStream(ctx)
+	}
+	if err := h.login(ctx, options.Key, options.Patience); err != nil {
+		return err
+	}
+	return h.inspect(ctx, options)
 }
 
 // sayNotes prints each note once, with the hosts that have it.

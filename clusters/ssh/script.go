@@ -35,8 +35,8 @@ type script struct {
 
 var errNotStarted = errors.New("the command did not start")
 
-// start returns when the script runs.
-func (s *script) start(text string, sudo bool) (err error) {
+// run starts a command that is passed to the server as it is.
+func (s *script) run(command string) (err error) {
 	s.Stderr = &s.stderr
 	if s.in, err = s.StdinPipe(); err != nil {
 		return err
@@ -46,11 +46,16 @@ func (s *script) start(text string, sudo bool) (err error) {
 		return err
 	}
 	s.out = bufio.NewReader(out)
+	return s.Start(command)
+}
+
+// start returns when the script runs.
+func (s *script) start(text string, sudo bool) error {
 	command := "exec " + launcher
 	if sudo {
 		command = "exec sudo -n " + launcher
 	}
-	if err := s.Start(command); err != nil {
+	if err := s.run(command); err != nil {
 		return err
 	}
 	// If the session has ended, its output has the reason.

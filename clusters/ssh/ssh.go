@@ -18,6 +18,8 @@ import (
 	"golang.org/x/crypto/ssh"
 
 	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/clusters/internal/tunnel"
+	"github.com/capsize-raft/capsize/internal/lists"
 )
 
 // root is the default directory for all runs on a host.
@@ -56,8 +58,14 @@ type ConnectOptions struct {
 type Cluster struct {
 	options ConnectOptions
 	nodes   []string
-	hosts   map[string]*host
+	// tunnels use the agents' connections, so a lost tunnel is a lost host, and no evidence against the system.
+	tunnels map[nodePort]*tunnel.Tunnel
+
+	mu    sync.RWMutex // Reconnect replaces a host
+	hosts map[string]*host
 }
+
+type nodePort struct{ node, port string }
 
 // Connect connects to all machines in parallel and creates the run's directory on each. If the
 // directory exists, Connect returns an error, because the directory belongs to another run. After
@@ -67,7 +75,7 @@ func Connect(ctx context.Context, options ConnectOptions) (*Cluster, error) {
 	if err := options.check(); err != nil {
 		return nil, fmt.Errorf("%s cluster: %w", options.Kind, err)
 	}
-	c := &Cluster{options: options, hosts: make(map[string]*host)}
+	c := &Cluster{options: options, hosts: make(map[string]*host), tunnels: make(map[nodePort]*tunnel.Tunnel)}
 	c.options.Keep = false // until all machines are connected
 	for _, machine := range options.Machines {
 		c.nodes = append(c.nodes, machine.Node)
@@ -76,7 +84,10 @@ func Connect(ctx context.Context, options ConnectOptions) (*Cluster, error) {
 	}
 	err := c.preflight(ctx)
 	if err == nil {
-		err = c.everyHost(func(h *host) error { return h.prepare(ctx, options.Ports) })
+		err = c.everyHost(func(h *host) error { return h.prepare(ctx) })
+	}
+	if err == nil {
+		err = c.openTunnels()
 	}
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("%s cluster: %w", options.Kind, err), c.Close(context.WithoutCancel(ctx)))
@@ -102,10 +113,45 @@ func (o ConnectOptions) check() error {
 			return fmt.Errorf("%s and %s are the same host, %s: want one host for each node", other, m.Node, address)
 		}
 		seen[address] = m.Node
-		if m.HostKey == nil {
+		if m.HostKey == nil && m.Stream == nil {
 			return fmt.Errorf("%s: no expected host key", m.Node)
 		}
 	}
+	return nil
+}
+
+// openTunnels opens the tunnels to the nodes that clients do not reach directly.
+func (c *Cluster) openTunnels() error {
+	for _, node := range lists.Filter(c.nodes, c.Tunneled) {
+		for _, port := range c.options.Ports {
+			t, err := tunnel.Open(func(ctx context.Context) (net.Conn, error) {
+				h := c.host(node)
+				if stream := h.machine.Stream; stream != nil && stream.Targets[port.Name] != "" {
+					return h.forward(ctx, stream.Targets[port.Name])
+				}
+				return h.forward(ctx, joinPort(h.bound, port.Number))
+			})
+			if err != nil {
+				return c.host(node).errorf("open a tunnel for clients: %w", err)
+			}
+			c.tunnels[nodePort{node, port.Name}] = t
+		}
+	}
+	return nil
+}
+
+// Reconnect replaces the connection to a node that has another address now, Bound. The run's directory must still be
+// there, and clients must use tunnels. The programs that were attached to the node must have been closed.
+func (c *Cluster) Reconnect(ctx context.Context, machine Machine) error {
+	old, h := c.host(machine.Node), newHost(machine, c.options.Dir)
+	_ = old.disconnect() // its other end is gone
+	if err := errors.Join(h.connect(ctx, c.options), errors.Join(h.problems...)); err != nil {
+		return errors.Join(err, h.disconnect())
+	}
+	h.bound, h.made, h.attached = machine.Bound, old.made, old.attached
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.hosts[machine.Node] = h
 	return nil
 }
 
@@ -114,7 +160,7 @@ func (c *Cluster) everyHost(do func(*host) error) error {
 	problems := make([]error, len(c.nodes))
 	var hosts sync.WaitGroup
 	for i, node := range c.nodes {
-		hosts.Go(func() { problems[i] = do(c.hosts[node]) })
+		hosts.Go(func() { problems[i] = do(c.host(node)) })
 	}
 	hosts.Wait()
 	return errors.Join(problems...)
@@ -130,6 +176,8 @@ func (c *Cluster) Nodes() []string { return c.nodes }
 func (c *Cluster) Host(node string) clusters.Host { return c.host(node) }
 
 func (c *Cluster) host(node string) *host {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
 	h, ok := c.hosts[node]
 	if !ok {
 		panic(c.options.Kind + " cluster: no node " + node)
@@ -158,7 +206,7 @@ func (c *Cluster) Dial(from, to, port string) string {
 	case from != clusters.Client:
 		return joinPort(h.bound, number)
 	case c.Tunneled(to):
-		return h.tunnels[port].near
+		return c.tunnels[nodePort{to, port}].Near
 	}
 	return joinPort(h.direct, number)
 }
@@ -168,11 +216,9 @@ func (c *Cluster) Tunneled(node string) bool { return !c.host(node).direct.IsVal
 
 // DialClient implements [clusters.Tunneler].
 func (c *Cluster) DialClient(ctx context.Context, address string) (net.Conn, error) {
-	for _, h := range c.hosts {
-		for _, t := range h.tunnels {
-			if t.near == address {
-				return h.forward(ctx, t.far)
-			}
+	for _, t := range c.tunnels {
+		if t.Near == address {
+			return t.Dial(ctx)
 		}
 	}
 	return new(net.Dialer).DialContext(ctx, "tcp", address)
@@ -185,6 +231,9 @@ func (c *Cluster) Links(string) []clusters.Link { return nil }
 // disconnects. A host that does not respond delays it by some seconds and is named in the error;
 // the other hosts are cleaned nevertheless.
 func (c *Cluster) Close(ctx context.Context) error {
+	for _, t := range c.tunnels {
+		defer t.Close()
+	}
 	return c.everyHost(func(h *host) error {
 		problems := []error{h.sessions.Close()}
 		if !c.options.Keep {

@@ -54,6 +54,19 @@ func (b *Installer) CopyTo(ctx context.Context, host clusters.Host, files []clus
 	return nil
 }
 
+// Static returns the path of a program of Capsize for a platform, in a version that needs no shared libraries.
+func Static(ctx context.Context, program string, platform clusters.Platform) (string, error) {
+	path, err := new(Installer).replace(ctx, clusters.File{Local: program, Mode: 0o755}, platform)
+	if err == nil && !isStatic(path) {
+		err = errors.New("it needs shared libraries")
+	}
+	if err != nil {
+		return "", fmt.Errorf("an image needs a static agent for %s: build %s with CGO_ENABLED=0 (%w)", platform,
+			platformPath(program, platform), err)
+	}
+	return path, nil
+}
+
 // indexOfLocal returns the first of the files that is a copy of the same local file.
 func indexOfLocal(files []clusters.File, file clusters.File) int {
 	return slices.IndexFunc(files, func(f clusters.File) bool { return f.Local == file.Local })

@@ -11,11 +11,13 @@ import (
 	"os/exec"
 	"os/signal"
 	"syscall"
+	"time"
 
 	"golang.org/x/term"
 
 	"github.com/capsize-raft/capsize/internal/self"
 	"github.com/capsize-raft/capsize/nemesis/agent"
+	"github.com/capsize-raft/capsize/programs/internal/container"
 )
 
 const help = `The capsize agent injects and heals faults on one node of a cluster under test.
@@ -25,7 +27,9 @@ standard input, one JSON line each; it replies on standard output, one JSON line
 checker is silent for too long, the agent heals all faults and exits. A child process does the
 work. Its parent, the guardian, heals what the child leaves if it is killed. Another process,
 "agent disk DIR", is the file system over a node's data for disk faults, and
-"capsize-keeper" is the ancestor of all processes of a node.
+"capsize-keeper" is the ancestor of all processes of a node. In a container, "agent host" replaces
+sshd, and "agent idle [DURATION]" is the first process: it exits when "agent host" has not run
+for that long.
 
   --help     print this text
   --version  print the version of the protocol
@@ -46,8 +50,8 @@ func Main(args []string) int {
 		fmt.Printf("capsize agent, protocol version %d\n", agent.Version)
 		return 0
 	}
-	if len(args) >= 2 && args[0] == agent.DiskCommand {
-		if err := agent.ServeDisk(args[1], args[2:]...); err != nil {
+	if command := commandOf(args); command != nil {
+		if err := command(); err != nil {
 			log.Print(err)
 			return 1
 		}
@@ -77,6 +81,23 @@ func Main(args []string) int {
 		return 1
 	}
 	return 0
+}
+
+// commandOf returns the command that the arguments select; nil if they select none.
+func commandOf(args []string) func() error {
+	switch {
+	case len(args) >= 2 && args[0] == agent.DiskCommand:
+		return func() error { return agent.ServeDisk(args[1], args[2:]...) }
+	case len(args) == 1 && args[0] == container.HostCommand:
+		return func() error { return container.Serve(os.Stdin, os.Stdout) }
+	case len(args) == 1 && args[0] == container.IdleCommand:
+		return func() error { return container.Idle(0) }
+	case len(args) == 2 && args[0] == container.IdleCommand:
+		if limit, err := time.ParseDuration(args[1]); err == nil {
+			return func() error { return container.Idle(limit) }
+		}
+	}
+	return nil
 }
 
 // workerVariable marks the child process, which does the work.

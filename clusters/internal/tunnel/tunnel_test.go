@@ -1,16 +1,17 @@
-package ssh
+package tunnel
 
 import (
+	"context"
 	"errors"
 	"io"
 	"net"
 	"syscall"
 	"testing"
+
+	"github.com/capsize-raft/capsize/ci/proctest"
 )
 
 func TestATunnelRefusesConnectionsWhileItsNodeDoes(t *testing.T) {
-	_, o := newServer(t)
-	c := connect(t, o)
 	must := func(err error) {
 		t.Helper()
 		if err != nil {
@@ -22,12 +23,12 @@ func TestATunnelRefusesConnectionsWhileItsNodeDoes(t *testing.T) {
 	release, err := reserve(node)
 	must(err)
 	defer release()
-	h := c.host("n1")
-	h.tunnels["peer"], err = h.openTunnel(node.Addr().String())
+	far := node.Addr().String()
+	tunnel, err := Open(func(ctx context.Context) (net.Conn, error) { return new(net.Dialer).DialContext(ctx, "tcp", far) })
 	must(errors.Join(err, node.Close()))
-	near := h.tunnels["peer"].near
+	defer tunnel.Close()
 	exchange := func() (string, error) {
-		conn, err := net.Dial("tcp", near)
+		conn, err := net.Dial("tcp", tunnel.Near)
 		if err != nil {
 			return "", err
 		}
@@ -38,12 +39,9 @@ func TestATunnelRefusesConnectionsWhileItsNodeDoes(t *testing.T) {
 		return string(answer), err
 	}
 	refuses := func() bool { _, err := exchange(); return errors.Is(err, syscall.ECONNREFUSED) }
-	if _, err := c.DialClient(t.Context(), near); !errors.Is(err, syscall.ECONNREFUSED) {
-		t.Errorf("a probe of a node that is down: %v", err)
-	}
-	waitUntil(t, "the tunnel refuses", refuses)
+	proctest.Eventually(t, "the tunnel refuses", refuses)
 
-	node, err = net.Listen("tcp", node.Addr().String())
+	node, err = net.Listen("tcp", far)
 	must(err)
 	defer func() { _ = node.Close() }()
 	go func() {
@@ -53,7 +51,9 @@ func TestATunnelRefusesConnectionsWhileItsNodeDoes(t *testing.T) {
 			_ = conn.Close()
 		}
 	}()
-	waitUntil(t, "the node answers", func() bool { answer, _ := exchange(); return answer == "hello" })
-	must(c.Close(t.Context()))
-	waitUntil(t, "the tunnel has ended", refuses)
+	proctest.Eventually(t, "the node answers", func() bool { answer, _ := exchange(); return answer == "hello" })
+	tunnel.Close()
+	if !refuses() {
+		t.Error("a closed tunnel accepts connections")
+	}
 }
