@@ -214,6 +214,9 @@ func configure(cmd *cobra.Command) (harness.Plan, *sources, error) {
 	named := plan.System
 	plan.ResolveSystem(from.dir("system"))
 	from.systemIsFile = plan.System != named
+	if from.origin("cluster") == byDefault && plan.Cluster == harness.DefaultPlan().Cluster {
+		plan.Cluster = plan.DefaultCluster()
+	}
 	if plan.Cluster == "ssh" && len(plan.Hosts) > 0 {
 		plan.Nodes = len(plan.Hosts)
 	}

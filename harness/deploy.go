@@ -132,6 +132,10 @@ func (r *run) install(ctx context.Context, need needs) (*deployment, schedule.Su
 		engine := containers.Engine(ctx)
 		r.update(func(f *Facts) { f.Environment.Engine = engine })
 	}
+	if d.can.Image != "" && len(system.Process(cluster, cluster.Nodes()[0]).Argv) == 0 {
+		return d, nil, fmt.Errorf("no entry point or command of the image %s is known: add start to the system file",
+			d.can.Image)
+	}
 	if err := d.connect(ctx); err != nil {
 		return d, nil, err
 	}
@@ -181,10 +185,15 @@ func (d *deployment) makeCluster(ctx context.Context, need needs) (clusters.Clus
 	r.addLeftovers()
 	switch r.plan.Cluster {
 	case "docker":
-		return docker.New(ctx, docker.Options{
+		options := docker.Options{
 			Run: r.facts.ID, Image: r.plan.Image, Nodes: r.plan.Nodes, Ports: system.Ports(), Disks: need.disks,
-			Preflight: ssh.Preflight{Programs: size}, Say: r.progress.Say,
-		})
+			Preflight: ssh.Preflight{Programs: size}, Say: r.progress.Say, Names: need.names,
+		}
+		if d.can.Image != "" {
+			options.Image, options.Agent = d.can.Image, d.staticAgent
+			d.files = slices.DeleteFunc(d.files, func(f clusters.File) bool { return f.Name == programs.Agent })
+		}
+		return docker.New(ctx, options)
 	case "ssh":
 		return ssh.New(ctx, ssh.Options{
 			Run: r.facts.ID, Hosts: r.plan.Hosts, Key: r.plan.SSHKey, KnownHosts: r.plan.SSHKnownHosts,

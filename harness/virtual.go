@@ -43,6 +43,8 @@ func (p *Plan) validateVirtual() error {
 		reason = "client.program is a process in real time, which cannot reach simulated nodes: describe HTTP requests"
 	case slices.ContainsFunc(spec.Form, func(step command.Step) bool { return len(step.Command) > 0 }):
 		reason = "a command of form is a child process, which cannot be simulated: describe an HTTP request"
+	case len(spec.Start) == 0:
+		reason = "start must be the command line of the Go program, because a simulation does not read the image"
 	case slices.Contains(wrappers, filepath.Base(spec.Start[0])):
 		reason = "start must be the command line of the Go program itself, not of " + spec.Start[0]
 	case load.Workloads[p.Workload] == nil && slices.Contains(Workloads(), p.Workload):
@@ -93,8 +95,8 @@ func (r *run) simulate(ctx context.Context) error {
 		return err
 	}
 	r.recordCapabilities(can)
-	real := "local"
-	if spec.OneAddress {
+	real := p.DefaultCluster()
+	if spec.OneAddress && real == "local" {
 		real = "netns" // a local cluster could not be partitioned
 	}
 	facts := &rundir.Program{

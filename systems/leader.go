@@ -51,6 +51,7 @@ func NodeAt(c clusters.Cluster, ports []clusters.Port, leader string) string {
 	for _, node := range nodes {
 		for _, port := range ports {
 			has := c.Listen(node, port.Name) == leader || c.Dial(clusters.Client, node, port.Name) == leader
+			has = has || clusters.ByName(c, node, c.Listen(node, port.Name)) == leader
 			for _, peer := range nodes {
 				has = has || peer != node && c.Dial(peer, node, port.Name) == leader
 			}

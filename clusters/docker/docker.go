@@ -1,5 +1,6 @@
 // Package docker runs a cluster in containers that run sshd and nothing else. Apart from that it is
-// a cluster of hosts that are reached over SSH, with keys for this run only.
+// a cluster of hosts that are reached over SSH, with keys for this run only. With [Options].Agent
+// the containers are of any image, and are reached through the engine instead.
 //
 // Everything that this package creates has labels and a name with the run's ID, and it never
 // changes anything else.
@@ -12,6 +13,7 @@ import (
 	"net"
 	"net/netip"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/containerd/errdefs"
@@ -36,6 +38,11 @@ type Options struct {
 	Preflight hosts.Preflight
 	// Say prints the progress if the default image has to be built. It may be nil.
 	Say func(format string, args ...any)
+	// Agent is set for an image without sshd. It returns the command line of the agent, whose program is a static one
+	// on this machine. Each host gets it under the name "agent".
+	Agent func(context.Context, clusters.Platform) ([]string, error)
+	// Names makes the cluster a [clusters.Readdresser].
+	Names bool
 }
 
 // Labels of everything that this package creates.
@@ -72,6 +79,11 @@ type Cluster struct {
 	key     ssh.Signer // only in memory, for this run
 	// published is true if this machine reaches the containers only at published ports of their sshd.
 	published bool
+	image     *userImage // nil if the containers run sshd
+
+	mu     sync.Mutex // held while an address changes
+	subnet netip.Prefix
+	newest netip.Addr // the address that Readdress has assigned last
 }
 
 // Machines returns the addresses of the nodes' SSH servers, in order, and the key, for additional
@@ -79,15 +91,22 @@ type Cluster struct {
 func (c *Cluster) Machines() ([]hosts.Machine, ssh.Signer) {
 	machines := make([]hosts.Machine, len(c.nodes))
 	for i, n := range c.nodes {
-		machines[i] = hosts.Machine{
-			Node: n.name, Address: n.address, Port: 22, User: "root", HostKey: hosts.Pinned(n.hostKey),
-		}
-		machines[i].Bound, _ = netip.ParseAddr(n.address) // without it the container's addresses decide
-		if c.published {
-			machines[i].Address, machines[i].Port, machines[i].Through = c.engine.machine, n.publishedPort, c.engine.gateway
-		}
+		machines[i] = c.machine(n)
 	}
 	return machines, c.key
+}
+
+func (c *Cluster) machine(n *node) hosts.Machine {
+	m := hosts.Machine{
+		Node: n.name, Address: n.address, Port: 22, User: "root", HostKey: hosts.Pinned(n.hostKey), Movable: c.options.Names,
+	}
+	m.Bound, _ = netip.ParseAddr(n.address) // without it the container's addresses decide
+	if c.image != nil {
+		m.Address, m.Stream = n.container, c.streamTo(n)
+	} else if c.published {
+		m.Address, m.Port, m.Through = c.engine.machine, n.publishedPort, c.engine.gateway
+	}
+	return m
 }
 
 // New creates a network and one container for each node, in parallel, and connects to them. If it
@@ -122,14 +141,21 @@ func (c *Cluster) Engine(context.Context) string {
 }
 
 func (c *Cluster) create(ctx context.Context) error {
-	if err := c.findImage(ctx); err != nil {
+	find := c.findImage
+	if c.options.Agent != nil {
+		find = c.readImage
+	}
+	err := find(ctx)
+	if err != nil {
 		return err
 	}
-	var err error
 	if _, c.key, err = newKey(); err != nil {
 		return err
 	}
 	if err := c.createNetwork(ctx); err != nil {
+		return err
+	}
+	if err := c.fixSubnet(ctx); err != nil {
 		return err
 	}
 	authorized := ssh.MarshalAuthorizedKey(c.key.PublicKey())
@@ -160,9 +186,11 @@ func (c *Cluster) createNetwork(ctx context.Context) error {
 	}
 	finishing, cancel := finishCreate(ctx)
 	defer cancel()
-	made, err := c.engine.NetworkCreate(finishing, c.prefix(), network.CreateOptions{
-		Driver: "bridge", Internal: !c.published, Labels: c.labels(),
-	})
+	options := network.CreateOptions{Driver: "bridge", Internal: !c.published, Labels: c.labels()}
+	if c.subnet.IsValid() {
+		options.IPAM = &network.IPAM{Config: []network.IPAMConfig{{Subnet: c.subnet.String()}}}
+	}
+	made, err := c.engine.NetworkCreate(finishing, c.prefix(), options)
 	if err != nil {
 		return fmt.Errorf("create network %s: %w", c.prefix(), explain(err))
 	}
@@ -219,11 +247,15 @@ func (c *Cluster) connectHosts(ctx context.Context) error {
 			return nil
 		})
 	}
-	cluster, err := hosts.Connect(watched, hosts.ConnectOptions{
+	options := hosts.ConnectOptions{
 		Run: c.options.Run, Kind: "docker", Machines: machines, Key: key, Ports: c.options.Ports, Patience: sshdLimit,
 		Preflight: c.options.Preflight,
 		Keep:      true, // the files are removed with the containers
-	})
+	}
+	if c.image != nil {
+		options.Dir = nodeDir
+	}
+	cluster, err := hosts.Connect(watched, options)
 	stop(nil)
 	_ = watch.Wait() // errors were passed to stop
 	c.Cluster = cluster

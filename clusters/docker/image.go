@@ -1,7 +1,6 @@
 package docker
 
 import (
-	"archive/tar"
 	"bytes"
 	"context"
 	"crypto/sha256"
@@ -186,16 +185,11 @@ func (b imageBuilder) bootstrap(ctx context.Context, name string) error {
 }
 
 func (b imageBuilder) buildOn(ctx context.Context, base, name string) error {
-	var files bytes.Buffer
-	archive := tar.NewWriter(&files)
-	err := archive.WriteHeader(&tar.Header{Name: "Dockerfile", Mode: 0o644, Size: int64(len(dockerfile))})
-	if err == nil {
-		_, err = archive.Write(dockerfile)
-	}
-	if err := errors.Join(err, archive.Close()); err != nil {
+	files, err := archiveOf([]archivedFile{{"Dockerfile", 0o644, dockerfile}})
+	if err != nil {
 		return err
 	}
-	response, err := b.engine.ImageBuild(ctx, &files, build.ImageBuildOptions{
+	response, err := b.engine.ImageBuild(ctx, bytes.NewReader(files), build.ImageBuildOptions{
 		Tags: []string{name}, Labels: map[string]string{labelRecipe: recipe()}, Remove: true, ForceRemove: true,
 		BuildArgs: map[string]*string{"BASE": &base, "PACKAGES": new(packages)},
 	})

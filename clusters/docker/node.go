@@ -15,6 +15,7 @@ import (
 
 	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/container"
+	"github.com/docker/docker/api/types/network"
 	"github.com/docker/docker/pkg/stdcopy"
 	"github.com/docker/go-connections/nat"
 	"golang.org/x/crypto/ssh"
@@ -30,21 +31,29 @@ type node struct {
 	publishedPort uint // of sshd on the engine's machine, if the cluster publishes it
 }
 
-// createNode creates and starts a container with the authorized key of the checker and a host key
-// that the checker knows.
-func (c *Cluster) createNode(ctx context.Context, n *node, authorized []byte) error {
+// filesOf returns an archive of what a container gets before it starts: the agent, or the authorized
+// key of the checker and a host key that the checker knows.
+func (c *Cluster) filesOf(n *node, authorized []byte) ([]byte, error) {
+	if c.image != nil {
+		return c.image.files, nil
+	}
 	private, signer, err := newKey()
 	if err != nil {
-		return err
+		return nil, err
 	}
 	n.hostKey = signer.PublicKey()
-	keys, err := keyFiles(private, n.hostKey, authorized)
+	return keyFiles(private, n.hostKey, authorized)
+}
+
+// createNode creates and starts a container.
+func (c *Cluster) createNode(ctx context.Context, n *node, authorized []byte) error {
+	files, err := c.filesOf(n, authorized)
 	if err != nil {
 		return fmt.Errorf("keys of %s: %w", n.name, err)
 	}
 	features := features{sysctls: c.sysctls(), disks: c.options.Disks}
 	for {
-		err := c.launch(ctx, n, keys, features)
+		err := c.launch(ctx, n, files, features)
 		if err == nil {
 			break
 		}
@@ -75,6 +84,19 @@ const (
 	sshPort    nat.Port = "22/tcp"
 )
 
+// config returns what a node's container runs.
+func (c *Cluster) config(n *node) *container.Config {
+	config := &container.Config{Image: c.options.Image, Hostname: n.name, Labels: c.labels()}
+	if c.image == nil {
+		config.ExposedPorts = nat.PortSet{sshPort: {}}
+		return config
+	}
+	// The agent starts the image's own program, so that it can end and restart it.
+	config.Image, config.Entrypoint, config.Cmd = c.image.id, c.image.agent, []string{"idle"}
+	config.Healthcheck = &container.HealthConfig{Test: []string{"NONE"}}
+	return config
+}
+
 // host returns the settings that connect a container with its machine.
 func (c *Cluster) host(with features) *container.HostConfig {
 	init := true
@@ -87,7 +109,12 @@ func (c *Cluster) host(with features) *container.HostConfig {
 	if c.engine.isPodman() { // Docker grants these by default: sshd needs the first two, packet faults the third
 		host.CapAdd = append(host.CapAdd, "SYS_CHROOT", "AUDIT_WRITE", "NET_RAW")
 	}
-	if c.published {
+	if c.options.Names { // the name of a node that is between two addresses must not be looked up elsewhere
+		host.DNS, host.DNSSearch = []string{loopback}, []string{"."}
+	}
+	if c.image != nil { // for the agent to inspect, hook and limit the processes of another user
+		host.CapAdd = append(host.CapAdd, "SYS_PTRACE", "SYS_RESOURCE")
+	} else if c.published {
 		var free nat.PortBinding // at all addresses, for an engine that is reached by TCP
 		if c.engine.machine == loopback {
 			free.HostIP = loopback
@@ -106,24 +133,24 @@ func (c *Cluster) host(with features) *container.HostConfig {
 
 // launch creates and starts a node's container. After ctx has ended it finishes the current step,
 // and starts no other one.
-func (c *Cluster) launch(ctx context.Context, n *node, keys []byte, with features) error {
+func (c *Cluster) launch(ctx context.Context, n *node, files []byte, with features) error {
 	var id string
 	steps := []struct {
 		what string
 		do   func(context.Context) error
 	}{
 		{"create container", func(ctx context.Context) error {
-			made, err := c.engine.ContainerCreate(ctx, &container.Config{
-				Image: c.options.Image, Hostname: n.name, Labels: c.labels(), ExposedPorts: nat.PortSet{sshPort: {}},
-			}, c.host(with), nil, nil, n.container)
+			made, err := c.engine.ContainerCreate(ctx, c.config(n), c.host(with), &network.NetworkingConfig{
+				EndpointsConfig: map[string]*network.EndpointSettings{c.network: {Aliases: []string{n.name}}},
+			}, nil, n.container)
 			id = made.ID
 			if err != nil {
 				return explain(err)
 			}
 			return nil
 		}},
-		{"copy keys into", func(ctx context.Context) error {
-			return c.engine.CopyToContainer(ctx, id, "/", bytes.NewReader(keys), container.CopyToContainerOptions{})
+		{"copy files into", func(ctx context.Context) error {
+			return c.engine.CopyToContainer(ctx, id, "/", bytes.NewReader(files), container.CopyToContainerOptions{})
 		}},
 		{"start", func(ctx context.Context) error {
 			return c.engine.ContainerStart(ctx, id, container.StartOptions{})
@@ -171,7 +198,7 @@ func (c *Cluster) findAddress(ctx context.Context, n *node) error {
 		port, _ := strconv.ParseUint(bindings[0].HostPort, 10, 16) // 0 is reported below
 		n.publishedPort = uint(port)
 	}
-	if c.published && n.publishedPort == 0 {
+	if c.published && c.image == nil && n.publishedPort == 0 {
 		return fmt.Errorf("the engine has not published the SSH port of %s", n.container)
 	}
 	return nil
@@ -244,17 +271,24 @@ func keyFiles(hostKey ed25519.PrivateKey, public ssh.PublicKey, authorized []byt
 	if err != nil {
 		return nil, err
 	}
-	var archive bytes.Buffer
-	w := tar.NewWriter(&archive)
-	for _, file := range []struct {
-		name string
-		mode int64
-		data []byte
-	}{
+	return archiveOf([]archivedFile{
 		{"root/.ssh/authorized_keys", 0o600, authorized},
 		{"etc/ssh/ssh_host_ed25519_key", 0o600, pem.EncodeToMemory(block)},
 		{"etc/ssh/ssh_host_ed25519_key.pub", 0o644, ssh.MarshalAuthorizedKey(public)},
-	} {
+	})
+}
+
+// archivedFile is a file, or a directory if its name ends with a slash.
+type archivedFile struct {
+	name string
+	mode int64
+	data []byte
+}
+
+func archiveOf(files []archivedFile) ([]byte, error) {
+	var archive bytes.Buffer
+	w := tar.NewWriter(&archive)
+	for _, file := range files {
 		if err := w.WriteHeader(&tar.Header{Name: file.name, Mode: file.mode, Size: int64(len(file.data))}); err != nil {
 			return nil, err
 		}

@@ -243,6 +243,9 @@ func (m *Matrix) lineOf(e *entry, key string, c combination) int {
 func (m *Matrix) test(e *entry, plan harness.Plan, c combination) Test {
 	plan.System, plan.Workload, plan.Nemesis, plan.Cluster = c[0].Value, c[2].Value, words(c[3]), c[4].Value
 	plan.ResolveSystem(filepath.Dir(m.path))
+	if c[4].Line == 0 && plan.Cluster == harness.DefaultPlan().Cluster { // the matrix names no cluster
+		plan.Cluster = plan.DefaultCluster()
+	}
 	if c[1].Value != installed {
 		plan.SystemVersion = c[1].Value
 	}

@@ -67,6 +67,9 @@ func runBeside(ctx context.Context, spec clusters.Process, argv []string, limit 
 	ranCommand.Store(true)
 	command.WaitDelay = commandDelay
 	command.SysProcAttr = ownGroup()
+	if err := tree.RunAs(command, spec.User); err != nil {
+		return RunReply{}, fmt.Errorf("run %s: %w", argv[0], err)
+	}
 	command.Cancel = func() error {
 		killGroup(command.Process.Pid)
 		return nil

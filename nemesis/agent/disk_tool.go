@@ -127,6 +127,7 @@ type covered struct {
 	mu    sync.Mutex // held while the disk changes
 	name  string
 	dir   string
+	user  string     // the owner of dir; empty: the agent
 	flags []string   // of [ServeDisk]
 	pid   int        // of the process; until it is known, that of the agent, its parent
 	layer *disk.Disk // nil while nothing covers the directory
@@ -167,7 +168,7 @@ func (t *diskTool) started(ctx context.Context, spec clusters.Process, program *
 // starting covers the data of a process before it starts, if its specification asks for that.
 func (t *diskTool) starting(ctx context.Context, spec clusters.Process) error {
 	if !spec.Disk {
-		return nil
+		return tree.GiveTo(spec.User, spec.Data)
 	}
 	if name, err := filepath.Rel(t.root, spec.Data); err != nil || !filepath.IsLocal(name) || name == "." {
 		return fmt.Errorf("cover %q, the data of %s: it is not in %s, the directory of this run",
@@ -176,7 +177,9 @@ func (t *diskTool) starting(ctx context.Context, spec clusters.Process) error {
 	t.mu.Lock()
 	c := t.disks[spec.Name]
 	if c == nil {
-		c = &covered{name: spec.Name, dir: spec.Data, past: make(map[string]disk.RuleStats), flags: diskFlags(spec)}
+		c = &covered{
+			name: spec.Name, dir: spec.Data, user: spec.User, past: make(map[string]disk.RuleStats), flags: diskFlags(spec),
+		}
 		t.disks[spec.Name] = c
 	}
 	t.mu.Unlock()
@@ -197,7 +200,7 @@ func (t *diskTool) cover(ctx context.Context, c *covered) error {
 	if c.layer != nil {
 		return nil
 	}
-	if err := os.MkdirAll(c.dir, 0o755); err != nil {
+	if err := errors.Join(os.MkdirAll(c.dir, 0o755), tree.GiveTo(c.user, c.dir)); err != nil {
 		return err
 	}
 	layer, err := self.Argv(slices.Concat([]string{DiskCommand, c.dir}, c.flags)...)

@@ -169,7 +169,7 @@ func startProgram(spec clusters.Process, leash bool) (program *tree.Program, log
 	}
 	program, err = tree.Start(tree.Spec{
 		Argv: spec.Argv, Env: spec.Env, Dir: spec.Dir, HookClock: spec.Clock, Leash: leash, Keep: spec.KeepLines,
-		Secrets: spec.Secrets,
+		Secrets: spec.Secrets, User: spec.User,
 	}, out)
 	return program, logFrom, err
 }

@@ -1,6 +1,7 @@
 package command
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -52,6 +53,7 @@ func (s *System) Capabilities() systems.Capabilities {
 		OneAddress: s.spec.OneAddress, StartAfter: s.spec.StartAfter, Checksums: s.spec.Checksums,
 		LeaderLine: s.spec.leaderLine, RoleLine: s.spec.roleLine, VoteLine: s.spec.voteLine, ApplyLine: s.spec.applyLine,
 		VoteLineAfterSync: s.spec.VoteLineAfterSync, Groups: s.spec.Groups,
+		Image: s.spec.Image, PeersByName: s.spec.PeersByName,
 	}
 	c.DirectClients = len(s.spec.Client.Program) == 0 // a program may ask any node
 	switch status := s.spec.Status; {
@@ -98,6 +100,16 @@ func (s *System) Process(c clusters.Cluster, node string) clusters.Process {
 		Name: "db", Dir: dir, Log: path.Join(dir, "db.log"), Argv: s.commandLine(s.spec.start, view),
 		Env: fillAll(s.spec.env, view),
 	}
+	if containers, ok := c.(clusters.Imager); ok && s.spec.Image != "" {
+		image := containers.Image()
+		process.Dir, process.User = cmp.Or(image.WorkingDir, "/"), image.User
+		if len(s.spec.Start)+len(s.spec.Args) == 0 {
+			process.Argv = image.Cmd
+		}
+		if len(s.spec.Start) == 0 {
+			process.Argv = slices.Concat(image.Entrypoint, process.Argv)
+		}
+	}
 	if stop := s.spec.Stop; stop != nil {
 		process.Stop = clusters.Stop{Signal: stop.Signal, Argv: s.commandLine(stop.command, view)}
 	}
@@ -109,17 +121,27 @@ func (s *System) Process(c clusters.Cluster, node string) clusters.Process {
 
 // viewOf returns the data for a node's templates.
 func (s *System) viewOf(c clusters.Cluster, node string) *nodeView {
+	dial := func(from, to, port string) string {
+		address := c.Listen(to, port)
+		if from != to {
+			address = c.Dial(from, to, port)
+		}
+		if s.spec.PeersByName {
+			return clusters.ByName(c, to, address)
+		}
+		return address
+	}
 	return &nodeView{
 		Node: node, Index: slices.Index(c.Nodes(), node), Dir: c.Host(node).Dir(), settings: s.spec.settings,
-		all: c.Nodes(), ports: slices.Sorted(maps.Keys(s.spec.Ports)), listen: c.Listen, dial: c.Dial,
+		all: c.Nodes(), ports: slices.Sorted(maps.Keys(s.spec.Ports)), listen: c.Listen, dial: dial,
 	}
 }
 
 // commandLine executes the templates of a command line. A program with a relative path is one below the
-// node's directory.
+// node's directory, or in an image one below its working directory.
 func (s *System) commandLine(list []textTemplate, view *nodeView) []string {
 	argv := fillAll(list, view)
-	if len(argv) > 0 && !strings.HasPrefix(argv[0], "/") && strings.Contains(argv[0], "/") {
+	if len(argv) > 0 && s.spec.Image == "" && !strings.HasPrefix(argv[0], "/") && strings.Contains(argv[0], "/") {
 		argv[0] = path.Join(view.Dir, argv[0])
 	}
 	return argv

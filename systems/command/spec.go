@@ -32,12 +32,19 @@ type Spec struct {
 	// Package is the Go package of the node's program, which checker simulate builds: a directory relative to the
 	// file, or an import path of the module there.
 	Package string `yaml:"package,omitempty"`
+	// Image is a container image with the node's program. It is started as the image says, unless Start or Args is set.
+	Image string `yaml:"image,omitempty"`
+	// Args replace the image's CMD, the arguments of its entry point. They are templates like Start.
+	Args []string `yaml:"args,omitempty"`
 	// Files are copied to each node before it starts.
 	Files []File `yaml:"files"`
 	// Ports are the ports that a node binds, by name. The port for clients is named "client".
 	Ports map[string]Port `yaml:"ports"`
 	// OneAddress is true if the nodes advertise one address, the same for all peers and clients.
 	OneAddress bool `yaml:"one-address"`
+	// PeersByName is true if the nodes find each other by the host names that .Dial then returns, and so survive a change
+	// of their IP addresses.
+	PeersByName bool `yaml:"peers-by-name,omitempty"`
 	// Start is the command line of a node. Each argument is a template; empty results are omitted.
 	Start []string `yaml:"start"`
 	// Env are environment variables of the process, NAME=value. Each is a template. The file may have a map instead.
@@ -313,8 +320,11 @@ func (s *Spec) compile() (err error) {
 	if !plainName.MatchString(s.Name) {
 		return fmt.Errorf("name: %q: want letters, digits, dot and dash", s.Name)
 	}
-	if len(s.Start) == 0 {
-		return errors.New("start: want the command line of a node")
+	if len(s.Start) == 0 && s.Image == "" {
+		return errors.New("start: want the command line of a node, or an image")
+	}
+	if len(s.Args) > 0 && (s.Image == "" || len(s.Start) > 0) {
+		return errors.New("args: only the entry point of an image gets them; start is a whole command line")
 	}
 	if client, ok := s.Ports["client"]; !ok || client.Peer {
 		return errors.New(`ports: want one named "client", without peer: true`)
@@ -379,7 +389,11 @@ func (s *Spec) compileNode() (err error) {
 			return fmt.Errorf("files: from %q to %q: want a file, and a path below the node's directory", file.From, file.To)
 		}
 	}
-	if s.start, err = parseTemplates("start", s.Start); err != nil {
+	key, words := "start", s.Start
+	if len(words) == 0 {
+		key, words = "args", s.Args
+	}
+	if s.start, err = parseTemplates(key, words); err != nil {
 		return err
 	}
 	s.env, err = parseTemplates("env", s.Env)

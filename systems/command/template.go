@@ -158,6 +158,9 @@ type Peer struct {
 // Listen returns the address, host:port, on which this node binds the named port.
 func (v *nodeView) Listen(port string) (string, error) { return v.listenAddress(v.Node, port) }
 
+// Dial returns the address that this node announces for the named port: that of Listen, or its host name.
+func (v *nodeView) Dial(port string) (string, error) { return Peer{Node: v.Node, view: v}.Dial(port) }
+
 func (v *nodeView) listenAddress(node, port string) (string, error) {
 	if !slices.Contains(v.ports, port) {
 		return "", &unknownPort{port, v.ports}
@@ -191,9 +194,8 @@ func (p Peer) Listen(port string) (string, error) { return p.view.listenAddress(
 // Dial returns the address at which this node reaches the peer's port. A partition can cut only connections
 // to this address.
 func (p Peer) Dial(port string) (string, error) {
-	address, err := p.Listen(port)
-	if p.Self || err != nil {
-		return address, err
+	if _, err := p.Listen(port); err != nil {
+		return "", err
 	}
 	return p.view.dial(p.view.Node, p.Node, port), nil
 }

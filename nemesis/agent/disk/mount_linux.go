@@ -266,6 +266,9 @@ func Supported() (string, error) {
 	}
 	defer func() { _ = device.Close() }()
 	dir, err := os.MkdirTemp("", "capsize-disk-")
+	if errors.Is(err, os.ErrNotExist) { // an image may have no /tmp
+		dir, err = os.MkdirTemp(".", "capsize-disk-")
+	}
 	if err != nil {
 		return "", err
 	}

@@ -93,6 +93,12 @@ func startFirst(spec Spec) (first Process, output *os.File, err error) {
 	command := exec.Command(spec.Argv[0], spec.Argv[1:]...)
 	command.Dir, command.Env, command.Stdout, command.Stderr = spec.Dir, append(os.Environ(), spec.Env...), theirs, theirs
 	command.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Pdeathsig: syscall.SIGKILL}
+	if err := RunAs(command, spec.User); err != nil {
+		return first, nil, err
+	}
+	if user := command.SysProcAttr.Credential; user != nil {
+		_ = theirs.Chown(int(user.Uid), int(user.Gid)) // only a program that opens /dev/stdout needs it
+	}
 	if !spec.HookClock {
 		err = command.Start()
 	} else if hooked, failed := clock.Start(command); hooked != nil {

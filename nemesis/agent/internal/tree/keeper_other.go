@@ -19,3 +19,9 @@ func watchStatus(int) (func() *syscall.WaitStatus, func()) {
 }
 
 func killedStatus() *syscall.WaitStatus { return nil }
+
+// RunAs does nothing here, where no process starts.
+func RunAs(*exec.Cmd, string) error { return nil }
+
+// GiveTo does nothing either.
+func GiveTo(string, string) error { return nil }

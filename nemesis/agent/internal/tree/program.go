@@ -30,8 +30,9 @@ const (
 type Spec struct {
 	Argv, Env []string // Env is added to the environment of this process
 	Dir       string
-	HookClock bool // hook the clocks of the first process before its first instruction
-	Leash     bool // kill the program when this process ends, even by SIGKILL
+	User      string // see [clusters.Process]
+	HookClock bool   // hook the clocks of the first process before its first instruction
+	Leash     bool   // kill the program when this process ends, even by SIGKILL
 	Keep      []clusters.LogRule
 	Secrets   []string // hidden in the log
 }

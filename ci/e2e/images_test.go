@@ -1,0 +1,127 @@
+package e2e
+
+import (
+	"bytes"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/capsize-raft/capsize/ci/internal/testimage"
+	"github.com/capsize-raft/capsize/internal/testenv"
+)
+
+// loadImage gives the engine an image for the time of a test, and returns its name.
+func loadImage(t *testing.T, image testimage.Image) string {
+	t.Helper()
+	needDocker(t)
+	name := fmt.Sprintf("capsize-test:%d-%s", os.Getpid(), strings.ReplaceAll(t.Name(), "/", "-"))
+	archive, err := image.Archive(name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	load := exec.Command("docker", "load")
+	load.Stdin = bytes.NewReader(archive)
+	if out, err := load.CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	t.Cleanup(func() { _ = exec.Command("docker", "image", "rm", name).Run() })
+	return name
+}
+
+// textFile writes a file for the time of a test, and returns its path.
+func textFile(t *testing.T, name, text string) string {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), name)
+	if err := os.WriteFile(path, []byte(text), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	return path
+}
+
+func textOf(t *testing.T, path ...string) string {
+	t.Helper()
+	text, err := os.ReadFile(filepath.Join(path...))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(text)
+}
+
+// etcdImageFile returns the example of the documentation, with an image of the installed etcd.
+func etcdImageFile(t *testing.T) string {
+	needProgram(t, "/usr/bin/etcd")
+	image := loadImage(t, testimage.Image{
+		Programs: map[string]string{"/bin/etcd": "/usr/bin/etcd"}, Cmd: []string{"etcd"}, User: "65532:65532",
+	})
+	return textFile(t, "etcd.yaml", strings.Replace(textOf(t, "../../docs/examples/etcd-image.yaml"), "my-etcd:latest", image, 1))
+}
+
+// buildPrimary builds the store in testdata/primary.
+func buildPrimary(t *testing.T) string {
+	t.Helper()
+	program := filepath.Join(t.TempDir(), "primary")
+	build := exec.Command("go", "build", "-o", program, "./testdata/primary")
+	build.Env = append(os.Environ(), "CGO_ENABLED=0")
+	if out, err := build.CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	return program
+}
+
+const primaryArguments = `'--listen={{.Listen "client"}}', '--peer={{.Listen "peer"}}', '--data={{.Dir}}/data',
+  '{{if .Index}}--first={{(index .Peers 0).Dial "peer"}}{{end}}'`
+
+func primaryFile(t *testing.T, keys string) string {
+	return textFile(t, "primary.yaml", textOf(t, "testdata/primary/primary.yaml")+keys)
+}
+
+// runSteps runs a schedule of steps in YAML on three nodes, and expects an exit status. A valid run must have injected
+// and healed all steps.
+func runSteps(t *testing.T, want int, steps []string, args ...string) *checker {
+	t.Helper()
+	schedule := textFile(t, "steps.yaml", "steps:\n  - {"+strings.Join(steps, "}\n  - {")+"}\n")
+	c := newChecker(t, append([]string{"run", "--nodes=3", "--rate=50", "--seed=1", "--schedule=" + schedule}, args...)...)
+	if status := c.run(t); status != want {
+		t.Fatalf("exit status %d, want %d\n%s", status, want, c.out.String())
+	}
+	events := history(c.Dir)
+	if landed, healed := strings.Count(events, `"phase":"landed"`), strings.Count(events, `"phase":"healed"`); want == 0 &&
+		(landed != len(steps) || healed != len(steps)) {
+		t.Fatalf("of %d steps %d took effect and %d were healed\n%s", len(steps), landed, healed, c.out.String())
+	}
+	return c
+}
+
+func TestABrokenStoreInAnImageIsInvalid(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
+	image := loadImage(t, testimage.Image{
+		Programs:   map[string]string{"/opt/store/primary": buildPrimary(t)},
+		Files:      map[string]string{"/etc/passwd": "store:x:1234:2345::/home/store:\n"},
+		Entrypoint: []string{"./primary"}, Cmd: []string{"--replaced"}, Env: []string{"BUG=forget"},
+		User: "store", WorkingDir: "/opt/store",
+	})
+	file := primaryFile(t, "image: "+image+"\nargs: ["+primaryArguments+"]\n")
+	c := runSteps(t, 1, []string{"at: 1s, duration: 100ms, fault: kill, target: n1"}, "--system="+file, "--time-limit=20s")
+	if log := textOf(t, c.runDir(t), "nodes/n1/db.log"); !strings.Contains(log, "user 1234:2345 in /opt/store, home /home/store") {
+		t.Errorf("the program does not run as the image says:\n%s", log)
+	}
+	for _, flag := range []string{"--cluster=local", "--cluster=netns", "--image=other"} {
+		refused := newChecker(t, "run", "--system="+file, flag)
+		if status := refused.run(t); status != 64 || !strings.Contains(refused.out.String(), "names the image "+image) {
+			t.Errorf("%s: exit status %d\n%s", flag, status, refused.out.String())
+		}
+	}
+}
+
+func TestEtcdInAnImageWithoutAShellIsValid(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
+	runSteps(t, 0, []string{
+		"at: 500ms, duration: 1s, fault: kill, target: n1, lane: 1",
+		"at: 2s, duration: 1s, fault: partition, target: n2, lane: 1",
+	}, "--system="+etcdImageFile(t), "--time-limit=10s")
+}
