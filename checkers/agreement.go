@@ -49,6 +49,11 @@ func (*Agreement) Name() string { return "state-agreement" }
 
 // Check compares the states after the same change. It is undecided where the nodes never reported such states.
 func (a *Agreement) Check(_ context.Context, run *Run) Result {
+	hasState := func(e histories.Event) bool { return e.State != nil }
+	return eachGroup(run, hasState, func(run *Run, _ *histories.Split, _ string) Result { return a.check(run) })
+}
+
+func (a *Agreement) check(run *Run) Result {
 	e := new(AgreementEvidence)
 	result := Result{Evidence: e, Verdict: Valid}
 	last := make(map[string]NodeState)

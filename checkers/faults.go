@@ -195,7 +195,7 @@ func (l *life) late() bool { return l.fault.Drawn != "" && l.missed != nil && l.
 func (l *life) note(e *histories.Event, leaders lastStatus) {
 	switch e.Fault.Phase {
 	case histories.Inject:
-		l.onLeader = slices.Contains(e.Fault.Nodes, leaders.leader())
+		l.onLeader = slices.Contains(e.Fault.Nodes, leaders.leader(e.Fault))
 	case histories.Landed:
 		l.landed = e
 	case histories.Missed:
@@ -268,7 +268,11 @@ func (s lastStatus) note(e *histories.Event) {
 }
 
 // leader returns the leader of the highest reported term; "" for none. An isolated node may still report an older term.
-func (s lastStatus) leader() string {
+// With several Raft groups it returns the leader at which a fault was aimed.
+func (s lastStatus) leader(f *histories.Fault) string {
+	if f.Group != "" || f.Target == "busiest" {
+		return f.Leader
+	}
 	leader, term := "", uint64(0)
 	for _, node := range slices.Sorted(maps.Keys(s)) {
 		if status := s[node]; status.Up && status.Role == "leader" && (leader == "" || status.Term > term) {

@@ -71,6 +71,7 @@ type appendedEntry struct {
 type unsyncedEntry struct {
 	appendedEntry
 	node     string
+	group    string
 	reported int64
 	next     int64 // the end of the next fsync
 }
@@ -84,9 +85,12 @@ func (f *syncFindings) compare(ctx context.Context, node, trace, record string) 
 	defer func() { _ = file.Close() }() // only read
 	fsyncs := newFsyncCursor(file)
 	first, before := fsyncs.next.began, f.violations
-	var fresh freshEntries
+	fresh := make(map[string]*freshEntries) // by Raft group
 	err = invariants.Read(ctx, trace, node, func(e invariants.Event) {
-		entry, durable := fresh.add(&e)
+		if fresh[e.Group] == nil {
+			fresh[e.Group] = new(freshEntries)
+		}
+		entry, durable := fresh[e.Group].add(&e)
 		if !durable || entry.at < first || !fsyncs.advance(e.Time) {
 			return
 		}
@@ -94,7 +98,7 @@ func (f *syncFindings) compare(ctx context.Context, node, trace, record string) 
 			return
 		}
 		if f.violations++; f.violations-before <= maxUnsyncedRows {
-			f.unsynced = append(f.unsynced, unsyncedEntry{entry, node, e.Time, fsyncs.next.ended})
+			f.unsynced = append(f.unsynced, unsyncedEntry{entry, node, e.Group, e.Time, fsyncs.next.ended})
 		}
 	})
 	if fsyncs.err != nil {
@@ -125,7 +129,7 @@ func (f *syncFindings) result(started time.Time) Result {
 		when = "before the first operation"
 	}
 	title := "Entry reported as durable before its fsync on " + u.node
-	return Result{Verdict: Invalid, Evidence: table, Title: title, Summary: fmt.Sprintf(
+	return Result{Verdict: Invalid, Evidence: table, Title: title, Group: u.group, Summary: inGroup(u.group) + fmt.Sprintf(
 		"%s %s reported entry %d as durable, but no fsync had covered the entry (%d of %s)",
 		when, u.node, u.Index, f.violations, plural(f.writes, "write"))}
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers/invariants"
 	"github.com/capsize-raft/capsize/checkers/tracefile"
+	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/lists"
 )
 
@@ -42,7 +43,15 @@ func (c *Invariants) Check(ctx context.Context, run *Run) Result {
 		return c.Evidence.judge(ctx)
 	}
 	if len(run.Traces) == 0 {
-		return newInvariantsEvidence(run).byStatus(run, c.AppliedTerms)
+		hasTerm := func(e histories.Event) bool { return e.Status != nil && e.Status.Term > 0 }
+		return eachGroup(run, hasTerm, func(run *Run, _ *histories.Split, group string) Result {
+			evidence := newInvariantsEvidence(run)
+			result := evidence.byStatus(run, c.AppliedTerms)
+			for i := range evidence.Report.Violations {
+				evidence.Report.Violations[i].Group = group
+			}
+			return result
+		})
 	}
 	ordered := c.OneClock || c.SharedClock && len(run.Breaches) == 0 && len(run.Traces) == len(run.Nodes)
 	pass := checkTraces(ctx, run, ordered, nil)
@@ -153,16 +162,21 @@ func (p tracePass) read(
 	if onlyIntact {
 		lines = &lineLimit{file, run.intactLines(path)}
 	}
-	var last invariants.Event
+	type place struct {
+		node             string
+		incarnation, seq uint64
+	}
+	places := make(map[string]place) // of the last event of each group
 	var end traceEnd
 	inSequence := true
 	err = invariants.ReadFrom(ctx, lines, path, node, func(e invariants.Event) {
-		continues := e.Incarnation == last.Incarnation && e.Seq == last.Seq+1
-		starts := e.Seq == 1 && (e.Incarnation == 1 || e.Node == last.Node && e.Incarnation == last.Incarnation+1)
+		last := places[e.Group]
+		continues := e.Incarnation == last.incarnation && e.Seq == last.seq+1
+		starts := e.Seq == 1 && (e.Incarnation == 1 || e.Node == last.node && e.Incarnation == last.incarnation+1)
 		if inSequence = inSequence && (continues || starts); inSequence {
 			end.inSequence = e.Time
 		}
-		end.events, end.last, last = end.events+1, e.Time, e
+		end.events, end.last, places[e.Group] = end.events+1, e.Time, place{e.Node, e.Incarnation, e.Seq}
 		yield(e)
 	})
 	p.ends[node] = end
@@ -224,7 +238,8 @@ func (e *InvariantsEvidence) judge(ctx context.Context) Result {
 	switch {
 	case len(r.Violations) > 0:
 		first := r.Violations[0]
-		result.Verdict, result.Summary = Invalid, fmt.Sprintf("%s, %s: %s", first.Invariant, first.Name, first.Explanation)
+		result.Verdict, result.Group = Invalid, first.Group
+		result.Summary = fmt.Sprintf("%s%s, %s: %s", inGroup(first.Group), first.Invariant, first.Name, first.Explanation)
 		result.Summary += andMore(len(r.Violations)-1+r.More, "violation")
 	case ctx.Err() != nil:
 		result.Verdict, result.Summary = Unknown, "the check was interrupted"

@@ -18,6 +18,7 @@ func JudgeAll(ctx context.Context, run *Run, all []Checker) []Result {
 		start := time.Now()
 		result := guarded(ctx, checker, run)
 		restoreStrings(&result)
+		nameGroup(run, &result)
 		result.Checker, result.Took = checker.Name(), time.Since(start)
 		result.Beyond, result.Skip = beyond(run, &result), result.Skipped()
 		results = append(results, result)
@@ -28,13 +29,7 @@ func JudgeAll(ctx context.Context, run *Run, all []Checker) []Result {
 // restoreStrings replaces the interned IDs in the texts of a result with their strings. See [histories.Word].
 func restoreStrings(result *Result) {
 	result.Summary = histories.Spell(result.Summary)
-	var violations []Violation
-	switch e := result.Evidence.(type) {
-	case *LinearizabilityEvidence:
-		violations = e.Violations
-	case *FindingsEvidence:
-		violations = e.Violations
-	}
+	violations := violationsOf(result)
 	for i := range violations {
 		v := &violations[i]
 		v.Explanation = histories.Spell(v.Explanation)
@@ -42,6 +37,17 @@ func restoreStrings(result *Result) {
 			v.Order[j].Values, v.Order[j].Why = histories.Spell(v.Order[j].Values), histories.Spell(v.Order[j].Why)
 		}
 	}
+}
+
+// violationsOf returns the conflicts between operations that a result has.
+func violationsOf(result *Result) []Violation {
+	switch e := result.Evidence.(type) {
+	case *LinearizabilityEvidence:
+		return e.Violations
+	case *FindingsEvidence:
+		return e.Violations
+	}
+	return nil
 }
 
 // Overall returns the worst verdict of the results; unknown for none.

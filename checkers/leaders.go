@@ -55,11 +55,13 @@ func (l *Leaders) Check(ctx context.Context, run *Run) Result {
 			evidence.Sources = append(evidence.Sources, "log of "+node)
 		}
 	}
-	c.judge(evidence, l.Groups)
+	allowed := allowedValues(run, l.Groups)
+	c.judge(evidence, allowed)
 	result := Result{Evidence: evidence}
 	switch {
 	case len(evidence.Conflicts) > 0:
 		result.Verdict, result.Summary = Invalid, describeConflict(evidence.Conflicts[0])
+		result.Group = evidence.Conflicts[0].Group
 		result.Summary += andMore(len(evidence.Conflicts)-1, "such term")
 	case len(problems) > 0:
 		result.Verdict, result.Summary = Unknown, "incomplete input: "+strings.Join(problems, "; ")
@@ -72,7 +74,7 @@ func (l *Leaders) Check(ctx context.Context, run *Run) Result {
 			strings.Join(evidence.Sources, ", "))
 	default:
 		perGroup := ""
-		if result.Verdict = Valid; l.Groups > 1 {
+		if result.Verdict = Valid; allowed("") > 1 {
 			perGroup = " for each Raft group"
 		}
 		result.Summary = fmt.Sprintf("%s with a leader, none with two%s (%s)", plural(len(c.byTerm), "term"), perGroup,
@@ -85,7 +87,7 @@ func describeConflict(c LeaderConflict) string {
 	who := lists.Join(c.Claims, " and ", func(claim Leadership) string {
 		return fmt.Sprintf("%s (%s)", claim.Node, claim.Source)
 	})
-	return fmt.Sprintf("term %d had %d leaders: %s", c.Term, len(c.Claims), who)
+	return fmt.Sprintf("%sterm %d had %d leaders: %s", inGroup(c.Group), c.Term, len(c.Claims), who)
 }
 
 // claims holds, by Raft group and term, the first claim of each node.
@@ -93,8 +95,8 @@ type claims struct {
 	byTerm map[slot]map[string]Leadership
 }
 
-func (c claims) add(group string, l Leadership) {
-	term := slot{group: group, number: l.Term}
+func (c claims) add(l Leadership) {
+	term := slot{group: l.Group, number: l.Term}
 	nodes := c.byTerm[term]
 	if nodes == nil {
 		nodes = make(map[string]Leadership)
@@ -105,15 +107,15 @@ func (c claims) add(group string, l Leadership) {
 	}
 }
 
-func (c claims) judge(evidence *LeadersEvidence, groups int) {
+func (c claims) judge(evidence *LeadersEvidence, allowed func(group string) int) {
 	inOrder := func(a, b slot) int { return cmp.Or(cmp.Compare(a.number, b.number), cmp.Compare(a.group, b.group)) }
 	for _, term := range slices.SortedFunc(maps.Keys(c.byTerm), inOrder) {
 		all := slices.SortedFunc(maps.Values(c.byTerm[term]), func(a, b Leadership) int {
 			return cmp.Compare(a.Node, b.Node)
 		})
 		evidence.Terms = append(evidence.Terms, all...)
-		if len(all) > allowedValues(term.group, groups) {
-			evidence.Conflicts = append(evidence.Conflicts, LeaderConflict{Term: term.number, Claims: all})
+		if len(all) > allowed(term.group) {
+			evidence.Conflicts = append(evidence.Conflicts, LeaderConflict{Term: term.number, Claims: all, Group: term.group})
 		}
 	}
 }
@@ -126,13 +128,15 @@ func (c claims) readStatus(events []histories.Event) (answered, loose bool) {
 		if e.Process != histories.Observer || e.Status == nil || !e.Status.Up {
 			continue
 		}
-		if e.Status.Loose {
-			loose = true
-			continue
+		statuses := e.Status.EachGroup()
+		if e.Status.Groups == nil {
+			statuses = []histories.GroupStatus{{Status: *e.Status}}
 		}
-		answered = true
-		if e.Status.Role == "leader" {
-			c.add("", Leadership{Term: e.Status.Term, Node: e.Node, Source: "its status at " + Clock(e.Time)})
+		for _, s := range statuses {
+			loose, answered = loose || s.Loose, answered || s.Up && !s.Loose
+			if s.Role == "leader" && !s.Loose {
+				c.add(Leadership{Term: s.Term, Node: e.Node, Source: "its status at " + Clock(e.Time), Group: s.Group})
+			}
 		}
 	}
 	return answered, loose
@@ -143,8 +147,8 @@ func (c claims) readLog(ctx context.Context, run *Run, node string, l *Leaders) 
 	path := run.Logs[node]
 	return run.eachWholeLine(ctx, path, func(number int, text string) {
 		if r, leads, _ := loglines.ParseRole(l.LogLine, l.RoleLine, text); leads {
-			source := fmt.Sprintf("%s/%s:%d%s", node, filepath.Base(path), number, ofGroup(r.Group))
-			c.add(r.Group, Leadership{Term: r.Number, Node: node, Source: source})
+			source := fmt.Sprintf("%s/%s:%d", node, filepath.Base(path), number)
+			c.add(Leadership{Term: r.Number, Node: node, Source: source, Group: r.Group})
 		}
 	})
 }
@@ -162,6 +166,6 @@ func (c claims) readTrace(ctx context.Context, run *Run, owner string) error {
 			node = event.Node
 		}
 		source := fmt.Sprintf("%s/%s:%d", owner, filepath.Base(path), line)
-		c.add("", Leadership{Term: event.Term, Node: node, Source: source})
+		c.add(Leadership{Term: event.Term, Node: node, Source: source, Group: event.Group})
 	})
 }

@@ -29,7 +29,8 @@ func (*Votes) Name() string { return "one-vote-a-term" }
 // Check compares the votes of each node.
 func (v *Votes) Check(ctx context.Context, run *Run) Result {
 	all, unread := readRecords(ctx, run, v.Line, "term", "candidate")
-	conflict := findConflict(all, v.Groups, func(r logRecord) slot {
+	allowed := allowedValues(run, v.Groups)
+	conflict := findConflict(all, allowed, func(r logRecord) slot {
 		if v.AfterSync {
 			r.restarts = 0
 		}
@@ -42,7 +43,7 @@ func (v *Votes) Check(ctx context.Context, run *Run) Result {
 	if conflict != nil {
 		return conflictResult(conflict[0].node+" voted twice in a term", describe(conflict), conflict)
 	}
-	conflict = findConflict(all, v.Groups, func(r logRecord) slot { return slot{r.node, 0, r.Group, r.Number} })
+	conflict = findConflict(all, allowed, func(r logRecord) slot { return slot{r.node, 0, r.Group, r.Number} })
 	switch {
 	case conflict != nil:
 		return Result{Verdict: Unknown, Summary: describe(conflict) + ", with a restart in between. That is a violation " +
@@ -66,7 +67,9 @@ func (*AppliedEntries) Name() string { return "state-machine-safety" }
 // Check compares the digests at each index.
 func (a *AppliedEntries) Check(ctx context.Context, run *Run) Result {
 	all, unread := readRecords(ctx, run, a.Line, "index", "digest")
-	c := findConflict(all, a.Groups, func(r logRecord) slot { return slot{group: r.Group, number: r.Number} })
+	c := findConflict(all, allowedValues(run, a.Groups), func(r logRecord) slot {
+		return slot{group: r.Group, number: r.Number}
+	})
 	if c == nil {
 		return unrefuted(all, unread, "apply-line", plural(len(all), "logged digest")+", no two different ones at an index")
 	}
@@ -138,29 +141,20 @@ type slot struct {
 }
 
 // findConflict returns the first record of each value in the lowest slot that has too many values, or nil.
-func findConflict(all []logRecord, groups int, slotOf func(logRecord) slot) (conflict []logRecord) {
+func findConflict(all []logRecord, allowed func(group string) int, slotOf func(logRecord) slot) (conflict []logRecord) {
 	values := make(map[slot][]logRecord)
 	for _, r := range all {
 		at := slotOf(r)
-		if len(values[at]) > allowedValues(r.Group, groups) ||
+		if len(values[at]) > allowed(r.Group) ||
 			slices.ContainsFunc(values[at], func(other logRecord) bool { return other.Value == r.Value }) {
 			continue
 		}
 		values[at] = append(values[at], r)
-		if len(values[at]) > allowedValues(r.Group, groups) && (conflict == nil || r.Number < conflict[0].Number) {
+		if len(values[at]) > allowed(r.Group) && (conflict == nil || r.Number < conflict[0].Number) {
 			conflict = values[at]
 		}
 	}
 	return conflict
-}
-
-// allowedValues returns how many leaders or votes a term may have, and how many entries an index. A line that does not
-// name its Raft group may be of any of them.
-func allowedValues(group string, groups int) int {
-	if group != "" {
-		return 1
-	}
-	return max(1, groups)
 }
 
 func ofGroup(group string) string {
@@ -173,7 +167,7 @@ func ofGroup(group string) string {
 func conflictResult(title, summary string, conflict []logRecord) Result {
 	rows := lists.Map(conflict, func(r logRecord) []string { return []string{r.source(), r.Value} })
 	return Result{
-		Verdict: Invalid, Title: title, Summary: summary,
+		Verdict: Invalid, Title: title, Summary: summary, Group: conflict[0].Group,
 		Evidence: &Table{Title: title, Columns: []string{"line of the log", "value"}, Rows: rows},
 	}
 }

@@ -16,6 +16,8 @@ var probeKinds = map[string]struct{ checker, met, unmet string }{
 	histories.WriteHealed:  {writesChecker, "a write was accepted after healing", "no write was accepted after healing"},
 	histories.WriteLeading: {writesChecker, "under the leader NODE", "no write was accepted under the leader NODE"},
 	histories.WriteStopped: {writesChecker, "with NODE stopped in turn", "no write was accepted while NODE was stopped"},
+	histories.WriteKept:    {writesChecker, "", "a write from before the faults was lost"},
+	histories.GroupLed:     {writesChecker, "a leader was found", "no leader was found after healing"},
 	histories.MembersChanged: {
 		membersChecker, "each change of NODE had the requested result", "a change of NODE had the wrong result",
 	},
@@ -57,24 +59,33 @@ func (p probes) eventsIn(events []histories.Event) (own []*histories.Event) {
 // Check reports the first demand that was not met, unless something else than the system may be the cause.
 func (p probes) Check(_ context.Context, run *Run) Result {
 	events := p.eventsIn(run.History)
-	at := slices.IndexFunc(events, func(e *histories.Event) bool { return e.Error != "" })
-	if at < 0 {
+	failed := lists.Filter(events, func(e *histories.Event) bool { return e.Error != "" })
+	if len(failed) == 0 {
 		return Result{Verdict: Valid, Summary: describeProbes(events)}
 	}
-	e := events[at]
+	e := failed[max(0, slices.IndexFunc(failed, func(e *histories.Event) bool { return e.Key != histories.GroupLed }))]
 	unmet := strings.ReplaceAll(probeKinds[e.Key].unmet, "NODE", e.Node)
 	title := strings.ToUpper(unmet[:1]) + unmet[1:]
 	summary := fmt.Sprintf("%s, from %s to %s: %s", unmet, Clock(e.Since), Clock(e.Time), e.Error)
-	if excuses := excusesForProbe(run, e); len(excuses) > 0 {
-		return Result{Verdict: Unknown, Summary: summary + "; but " + strings.Join(excuses, ", ")}
+	if e.Group != "" {
+		others := lists.Filter(failed, func(other *histories.Event) bool { return other != e && other.Group != "" })
+		summary = inGroup(e.Group) + summary + andMore(len(others), "group")
 	}
-	return Result{Verdict: Invalid, Title: title, Summary: summary, Evidence: &Table{Title: title, Text: summary}}
+	if excuses := excusesForProbe(run, e); len(excuses) > 0 {
+		return Result{Verdict: Unknown, Summary: summary + "; but " + strings.Join(excuses, ", "), Group: e.Group}
+	}
+	return Result{
+		Verdict: Invalid, Title: title, Summary: summary, Evidence: &Table{Title: title, Text: summary}, Group: e.Group,
+	}
 }
 
 func excusesForProbe(run *Run, e *histories.Event) []string {
 	excuses := lists.Map(Losses(run.History), func(l Loss) string { return "the harness has lost " + l.String() })
 	if e.Key == histories.MembersChanged { // nodes have answered it, which no fault explains
 		return excuses
+	}
+	if e.Key == histories.GroupLed {
+		excuses = append(excuses, "it may elect one only for a request, and no key of it is known")
 	}
 	stuck, pending := stuckFaults(run)
 	if len(stuck) > 0 || len(pending) > 0 && e.Key != histories.LearnerCatchUp {
@@ -92,8 +103,11 @@ func excusesForProbe(run *Run, e *histories.Event) []string {
 // describeProbes lists the demands that were met, each with its nodes.
 func describeProbes(events []*histories.Event) string {
 	var keys []string
-	nodes := make(map[string][]string)
+	nodes, groups := make(map[string][]string), make(map[string]int)
 	for _, e := range events {
+		if e.Group != "" {
+			groups[e.Key]++
+		}
 		if nodes[e.Key] == nil {
 			keys = append(keys, e.Key)
 		}
@@ -101,6 +115,10 @@ func describeProbes(events []*histories.Event) string {
 	}
 	return lists.Join(keys, ", and ", func(key string) string {
 		slices.Sort(nodes[key])
-		return strings.ReplaceAll(probeKinds[key].met, "NODE", strings.Join(slices.Compact(nodes[key]), ", "))
+		met := strings.ReplaceAll(probeKinds[key].met, "NODE", strings.Join(slices.Compact(nodes[key]), ", "))
+		if groups[key] > 0 {
+			met += " in " + plural(groups[key], "group")
+		}
+		return met
 	})
 }

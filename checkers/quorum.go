@@ -154,9 +154,9 @@ func (q *quorums) sever(c *condition, links []string, certain bool) {
 	for _, text := range links {
 		from, to, _ := strings.Cut(text, ">")
 		switch {
-		case !slices.Contains(q.nodes, from):
+		case from == "client":
 			c.affected[to] = true
-		case !slices.Contains(q.nodes, to):
+		case to == "client":
 			c.affected[from] = true
 		case certain:
 			c.cut[link{from, to}] = true

@@ -1,6 +1,7 @@
 package checkers
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -52,13 +53,30 @@ func (*QuorumServes) Name() string { return "quorum-serves" }
 
 // Check reads the history until the final reads, which the checker liveness judges, or until the harness lost a host.
 func (s *QuorumServes) Check(_ context.Context, run *Run) Result {
-	evidence := &ServingEvidence{Bound: s.Bound}
 	if s.Bound == 0 {
-		return skipped(NeedServeLimit, "no time limit is set (--serve-within)", evidence)
+		return skipped(NeedServeLimit, "no time limit is set (--serve-within)", new(ServingEvidence))
 	}
+	isOperation := func(e histories.Event) bool { return e.Process >= 0 && !e.Final }
+	return eachGroup(run, isOperation, func(own *Run, split *histories.Split, group string) Result {
+		copies, groups := cmp.Or(s.Copies, len(run.Nodes)), split.Names() // an operation may need any of them
+		if group != "" {
+			voters, _ := split.Voters(group)
+			own.Nodes, groups = among(run.Nodes, voters), []string{group}
+		}
+		for _, name := range groups {
+			_, fewest := split.Voters(name)
+			copies = min(copies, cmp.Or(fewest, copies))
+		}
+		return s.check(own, copies, group != "")
+	})
+}
+
+// check judges one group. If it is one of several, the clients may leave it alone for a long time.
+func (s *QuorumServes) check(run *Run, copies int, sparse bool) Result {
+	evidence := &ServingEvidence{Bound: s.Bound}
 	losses := Losses(run.History)
-	watch := &quorumWatch{evidence: evidence, sent: make(map[int]*histories.Event)}
-	quorums := newQuorums(run, s.Copies, s.Partial)
+	watch := &quorumWatch{evidence: evidence, sent: make(map[int]*histories.Event), sparse: sparse}
+	quorums := newQuorums(run, copies, s.Partial)
 	for i := range run.History {
 		e := &run.History[i]
 		if e.Process >= 0 && e.Final || len(losses) > 0 && e.Time >= losses[0].Since {
@@ -109,6 +127,8 @@ type quorumWatch struct {
 	sent     map[int]*histories.Event // the operations without a completion, by process
 	began    bool                     // the clients have
 	now      time.Duration
+	sparse   bool          // the operations are those of one group among several
+	answered time.Duration // when the last of them ended
 
 	quorum serving
 	since  time.Duration // the quorum is the same
@@ -144,6 +164,10 @@ func (w *quorumWatch) forget() {
 
 func (w *quorumWatch) operation(e *histories.Event) {
 	if e.Type == histories.Invoke {
+		// Two failures with a long pause between them do not show that the group was silent meanwhile.
+		if w.sparse && len(w.sent) == 0 && e.Time-w.answered > w.evidence.Bound/4 {
+			w.forget()
+		}
 		w.sent[e.Process] = e
 		if w.quorum.members != nil && !e.Stale && slices.Contains(w.quorum.asked, e.Node) {
 			w.asked[e.Node] = true
@@ -155,6 +179,7 @@ func (w *quorumWatch) operation(e *histories.Event) {
 	}
 	invoke := w.sent[e.Process]
 	delete(w.sent, e.Process)
+	w.answered = e.Time
 	if invoke == nil || invoke.Stale || w.quorum.members == nil {
 		return
 	}

@@ -31,10 +31,15 @@ func (s *Sessions) CheckFile(ctx context.Context, run *Run, path string) (Result
 func (s *Sessions) judge(run *Run, all source) (Result, error) {
 	known := 0
 	checker := sessions.New(sessions.Options{OneOrder: true})
+	several := allowedValues(run, 0)("") > 1
 	err := all(func(op *histories.Operation) {
 		if guaranteed(op) {
 			known += int(min(op.Revision, 1))
-			checker.Add(seen(op))
+			version := seen(op)
+			if version.Order = op.Group; several && op.Group == "" { // each Raft group counts its own revisions
+				version.Order = op.Key
+			}
+			checker.Add(version)
 		}
 		if op.Type == histories.Info { // its number is not used again
 			checker.End(op.Process)

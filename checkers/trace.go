@@ -18,9 +18,10 @@ import (
 
 // leaderEvent is a line with "ev":"leader": a node became leader of a term.
 type leaderEvent struct {
-	Name string `json:"ev"`
-	Term uint64 `json:"t"`
-	Node string `json:"node"`
+	Name  string `json:"ev"`
+	Term  uint64 `json:"t"`
+	Node  string `json:"node"`
+	Group string `json:"group"`
 }
 
 var (

@@ -39,6 +39,7 @@ func newClientPool(d *deployment) *clientPool {
 		Generator: plan.paced(d.run.workload.NewGenerator(plan.Seed, plan.Concurrency)),
 		Nodes:     d.cluster.Nodes(), Threads: plan.Concurrency, Record: p.record,
 		OpTimeout: plan.OpTimeout, MinFinalTimeout: minFinalTimeout, Backoff: clientloop.DefaultBackoff,
+		GroupOf: plan.placement().GroupOf,
 	}
 	return p
 }

@@ -73,6 +73,13 @@ func (p *Plan) Space() (explore.System, error) {
 				explore.Setting{Name: name, Values: settings[name], Pace: paces[[2]string{p.System, name}]})
 		}
 	}
+	groups, err := p.groups()
+	if err != nil {
+		return s, err
+	}
+	if s.Groups = p.groupsToAimAt; p.UpgradeTo == "" && p.Schedule == "" { // its steps may name groups
+		s.MaxGroups = groups.Max
+	}
 	if p.Cluster == "ssh" {
 		s.MinNodes, s.MaxNodes = p.Nodes, p.Nodes
 	}
@@ -107,12 +114,16 @@ func (p Plan) Draw(seed uint64, s explore.System, isSet func(key string) bool) (
 		"rate": keyOf(&p.Rate, &t.Rate), "keys": keyOf(&p.Keys, &t.Keys), "idle": keyOf(&p.Idle, &t.Idle),
 		"key-distribution": keyOf(&p.KeyDistribution, &t.KeyDistribution), "value-size": keyOf(&valueSize, &t.ValueSize),
 		"link-delay": keyOf(&p.LinkDelay, &t.LinkDelay), "op-timeout": keyOf(&p.OpTimeout, &t.OpTimeout),
+		"groups": keyOf(&p.Groups, &t.Groups),
 	}
 	for name, key := range keys {
 		if isSet(name) || ownFaults && (name == "nodes" || name == "time-limit") {
 			key.fix()
 			delete(keys, name)
 		}
+	}
+	if isSet("groups") {
+		s.MaxGroups = 0
 	}
 	if isSet("nemesis") {
 		t.Nemesis = p.randomFaults()

@@ -22,6 +22,7 @@ func (r *run) test(ctx context.Context, d *deployment) error {
 	observer := newObserver(d)
 	injector := nemesis.New(r.nemesisConfig(d, observer))
 	observer.connect(ctx, d, injector.Observe)
+	groups := r.prepareGroups(ctx, d)
 	r.recorder.Begin()
 	clients := newClientPool(d)
 	clients.leader, clients.awaitRelease = &observer.inferred, injector.AwaitRelease
@@ -48,7 +49,7 @@ func (r *run) test(ctx context.Context, d *deployment) error {
 
 	err := r.injectFaults(ctx, d, clients, injector, observer)
 	if !errors.Is(err, errNotHealed) {
-		err = errors.Join(err, r.recover(ctx, d, clients, injector, observer))
+		err = errors.Join(err, r.recover(ctx, groups, clients, injector, observer))
 	}
 	return errors.Join(err, injector.Resolved().Save(r.dir.Resolved()))
 }
@@ -154,8 +155,9 @@ func (r *run) pauseForInspection(ctx context.Context, injector *nemesis.Nemesis)
 
 // recover heals all faults and performs the final reads on every node, also after an interruption.
 func (r *run) recover(
-	ctx context.Context, d *deployment, clients *clientPool, injector *nemesis.Nemesis, observer *observer,
+	ctx context.Context, groups *groupProber, clients *clientPool, injector *nemesis.Nemesis, observer *observer,
 ) error {
+	d := groups.deployment
 	limit := max(takeDownLimit, injector.HealLimit())
 	if r.isLost("") {
 		limit = lostHealLimit
@@ -193,16 +195,20 @@ func (r *run) recover(
 	}
 	reading, cancel := r.phase(ctx, readDeadline, allowed)
 	defer cancel()
-	ended, err := await(reading, begin(func() error {
-		if err := clients.readFinal(reading, limit); err != nil {
-			return err
-		}
-		d.recordStates(reading, r.recorder, limit)
-		return nil
-	}))
+	ended, err := await(reading, begin(func() error { return clients.readFinal(reading, limit) }))
+	probes := func() bool { return ended && err == nil && ctx.Err() == nil && r.facts.Alarm == nil && !r.isLost("") }
+	if probes() { // before the states, because the followers of an idle group may lag until it is written to
+		groups.demand(ctx, r.plan.probeLimit())
+		groups.demandLeaders(ctx, observer, r.plan.probeLimit())
+	}
+	if ended && err == nil {
+		comparing, cancel := r.phase(ctx, readDeadline, limit+closeLimit)
+		defer cancel()
+		ended, _ = await(comparing, begin(func() error { d.recordStates(comparing, r.recorder, limit); return nil }))
+	}
 	if !ended {
 		r.note("the final reads were canceled: some clients did not return")
-	} else if err == nil && ctx.Err() == nil && r.facts.Alarm == nil && !r.isLost("") {
+	} else if probes() {
 		prober{deployment: d, injector: injector, observer: observer}.probe(ctx, healed != "", !r.readsTimedOut.Load())
 	}
 	return err
@@ -252,6 +258,7 @@ func (r *run) nemesisConfig(d *deployment, observer *observer) nemesis.Config {
 			node, _, ok := observer.Leader()
 			return node, ok
 		},
+		Groups:    &observer.leaders,
 		InTurn:    observer.isBlind,
 		WriteSize: 4<<10 + int64(r.plan.Concurrency)*(512+2*int64(r.plan.ValueSize)), // a record for each client
 		Clock:     d.clock(),

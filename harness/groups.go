@@ -2,7 +2,12 @@ package harness
 
 import (
 	"fmt"
+	"slices"
+	"strings"
 
+	"github.com/capsize-raft/capsize/internal/explore"
+	"github.com/capsize-raft/capsize/internal/load"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/systems"
 )
 
@@ -13,6 +18,48 @@ func (p *Plan) groups() (systems.Groups, error) {
 		return systems.Groups{}, nil
 	}
 	return system.Groups(p)
+}
+
+// placement returns where the keys of a valid plan are; nil if the system has one group, or does not say.
+func (p *Plan) placement() *load.Placement {
+	groups, _ := p.groups()
+	return load.NewPlacement(groups, p.Seed, p.Workload, p.Keys)
+}
+
+// checkStepGroups rejects a step that names a group which the system is known not to have.
+func (p *Plan) checkStepGroups(planned schedule.Schedule) error {
+	groups, _ := p.groups()
+	for i, step := range planned.Steps {
+		if step.Group == "" || slices.Contains(groups.Names, step.Group) {
+			continue
+		}
+		wrong := &schedule.Error{Step: i + 1, Key: "group", Value: step.Group, Allowed: "none, or --groups"}
+		if len(groups.Names) > 0 {
+			wrong.Allowed = "one of " + strings.Join(groups.Names[:min(len(groups.Names), 20)], ", ")
+			if len(groups.Names) > 20 {
+				wrong.Allowed += " … " + groups.Names[len(groups.Names)-1]
+			}
+		}
+		if len(groups.Names) > 0 || groups.Max > 0 {
+			return wrong
+		}
+	}
+	return nil
+}
+
+// groupsToAimAt is [explore.System].Groups. A group without keys, such as one that places the others, is of its own
+// kind, so it is listed more often.
+func (p Plan) groupsToAimAt(count int, workload string) explore.Groups {
+	var names []string
+	p.Groups, p.Workload = count, workload
+	groups, err := p.groups()
+	placed := p.placement()
+	for _, name := range groups.Names {
+		if names = append(names, name); placed != nil && placed.Keys[name] == "" {
+			names = append(names, slices.Repeat([]string{name}, len(placed.Keys)/2)...)
+		}
+	}
+	return explore.Groups{Names: names, Refused: err != nil || placed.Check() != nil, FixedMembers: groups.FixedMembers}
 }
 
 const maxGroups = 10_000

@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/loglines"
 	"github.com/capsize-raft/capsize/nemesis/agent"
 	"github.com/capsize-raft/capsize/nemesis/control"
@@ -15,7 +16,8 @@ import (
 // inferredLeader finds the leader of a system without a status, from its logs or else from its answers. It is only for
 // the nemesis and is not recorded, because it can be out of date, so no checker may rely on it.
 type inferredLeader struct {
-	event func(schedule.Event) // called when a node begins or ceases to lead
+	event  func(schedule.Event) // called when a node begins or ceases to lead
+	groups *schedule.Leadership // gets the lines that name their Raft group
 
 	mu     sync.Mutex
 	node   string    // empty: none leads
@@ -53,14 +55,33 @@ func (l *inferredLeader) readLine(can *systems.Capabilities, node, line string, 
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	switch {
+	case record.Group != "":
+		l.readGroup(node, record, leads, old)
 	case old && record.Number < l.term:
 	case leads:
 		l.logged = true
 		l.set(node, record.Number)
-	case l.logged && node == l.node && record.Group == "" && can.Groups <= 1:
+	case l.logged && node == l.node && can.Groups <= 1:
 		l.node = ""
 		l.event(schedule.Event{Node: node, State: schedule.Leaderless})
 	}
+}
+
+// readGroup is readLine for a line with a group. Few systems log the end of a leadership, so that of the former leader
+// ends with the election. The caller holds l.mu.
+func (l *inferredLeader) readGroup(node string, record loglines.Record, leads, old bool) {
+	former, term := l.groups.Leader(histories.GroupName(record.Group))
+	if old && record.Number < term {
+		return
+	}
+	if leads && former != node {
+		l.groups.Report(record.Group, former, false, 0)
+	}
+	for _, e := range l.groups.Report(record.Group, node, leads, record.Number) {
+		l.event(e)
+	}
+	l.node, l.term = l.groups.Leader("")
+	l.known, l.logged = l.known || leads, l.logged || leads
 }
 
 // set changes the leader. The caller holds l.mu.

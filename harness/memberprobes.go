@@ -163,7 +163,7 @@ func (d *deployment) demandChange(ctx context.Context, changes []clusters.Member
 		err = d.checkAnyList(ctx, changes)
 	}
 	for try := 0; try < 2 && err != nil && !errors.Is(err, errUndecided); try++ {
-		if err = errUndecided; d.write(ctx, d.cluster.Nodes(), 0) == nil {
+		if err = errUndecided; d.write(ctx, d.cluster.Nodes(), 0, anyWrite) == nil {
 			err = d.checkAnyList(ctx, changes)
 		}
 	}
@@ -232,6 +232,9 @@ func (p prober) appliedByStatus(ctx context.Context, node string) (uint64, error
 		return 0, errUndecided
 	}
 	if status := p.observer.poll(ctx, node); status.Up {
+		for _, g := range status.EachGroup() { // a group that lags keeps the sum below that of another node
+			status.Applied += g.Applied
+		}
 		return status.Applied, nil
 	}
 	return 0, errUndecided
@@ -244,6 +247,9 @@ func (p prober) appliedByState(ctx context.Context, node string) (uint64, error)
 	ctx, cancel := context.WithTimeout(ctx, stateTimeout)
 	defer cancel()
 	state, err := p.can.State(ctx, p.cluster, node)
+	for _, g := range state.Groups {
+		state.At += g.At
+	}
 	return state.At, err
 }
 

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -27,15 +28,15 @@ type observer struct {
 
 	event func(schedule.Event) // called when a node begins or ceases to lead
 
+	leaders  schedule.Leadership
 	inferred inferredLeader              // if there is no status
 	readLogs func(context.Context)       // for inferred; nil if the logs are not needed
 	clients  map[string]*clients.Clients // for the status, if clients ask for it
 
 	mu      sync.Mutex
-	last    map[string]histories.Status
-	leaders schedule.Leaders
-	answers bool  // a node has reported its status
-	silence error // of the last poll, as long as none has
+	last    map[string]histories.Status // of each node while it was up
+	answers bool                        // a node has reported its status
+	silence error                       // of the last poll, as long as none has
 }
 
 // pollRate is how often a node is polled, and how long it may take to answer.
@@ -57,9 +58,10 @@ const (
 )
 
 func newObserver(d *deployment) *observer {
-	o := &observer{
-		cluster: d.cluster, recorder: d.run.recorder, last: make(map[string]histories.Status),
-		leaders: make(schedule.Leaders),
+	o := &observer{cluster: d.cluster, recorder: d.run.recorder, last: make(map[string]histories.Status)}
+	o.inferred.groups = &o.leaders
+	if placed := d.run.plan.placement(); placed != nil {
+		o.leaders.Main = placed.Main
 	}
 	o.status, o.rate = d.status()
 	if o.status == nil && d.can.ClientStatus {
@@ -163,8 +165,9 @@ func (o *observer) Run(ctx context.Context) {
 	for _, node := range o.cluster.Nodes() {
 		if o.status != nil {
 			pollers.Go(func() {
+				var changes histories.StatusChanges
 				for control.Sleep(ctx, o.rate.interval) {
-					o.note(ctx, node, o.poll(ctx, node))
+					o.note(ctx, node, &changes, o.poll(ctx, node))
 				}
 			})
 		}
@@ -236,40 +239,46 @@ func (p *Plan) appliedTerms() bool {
 }
 
 // note records a status if leader or term have changed.
-func (o *observer) note(ctx context.Context, node string, status histories.Status) {
+func (o *observer) note(ctx context.Context, node string, changes *histories.StatusChanges, polled histories.Status) {
 	if ctx.Err() != nil {
 		return // the end of the run canceled the poll
 	}
-	o.mu.Lock()
-	before, known := o.last[node]
-	o.last[node] = status
-	events := o.leaders.Report(node, status.Up && status.Role == "leader", status.Term)
-	o.mu.Unlock()
-	for _, e := range events {
-		o.event(e)
-	}
-	shown := status
-	shown.Commit, shown.Applied = before.Commit, before.Applied
-	if known && shown == before {
+	status, changed := changes.Of(polled)
+	if !changed {
 		return
+	}
+	if polled.Up {
+		o.mu.Lock()
+		o.last[node] = polled
+		o.mu.Unlock()
+	}
+	for _, e := range o.leaders.Observe(node, status) {
+		o.event(e)
 	}
 	o.recorder.Record(histories.Event{
 		Process: histories.Observer, Type: histories.Info, F: "status", Node: node, Status: &status,
 	})
 }
 
-// Leader returns the node that most recently reported to lead, in the highest term.
+// groupNames returns the names of the Raft groups that the nodes have now.
+func (o *observer) groupNames() (names []string) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	for _, status := range o.last {
+		for _, g := range status.EachGroup() {
+			names = append(names, histories.GroupName(g.Group))
+		}
+	}
+	slices.SortFunc(names, histories.CompareGroups)
+	return slices.Compact(names)
+}
+
+// Leader returns the node that most recently reported to lead the main group, in the highest term.
 func (o *observer) Leader() (node string, term uint64, ok bool) {
 	if o.status == nil {
 		node, term, _ = o.inferred.get()
 		return node, term, node != ""
 	}
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	for name, status := range o.last {
-		if status.Up && status.Role == "leader" && (!ok || status.Term > term) {
-			node, term, ok = name, status.Term, true
-		}
-	}
-	return node, term, ok
+	node, term = o.leaders.Leader("")
+	return node, term, node != ""
 }

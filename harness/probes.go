@@ -38,7 +38,7 @@ func (p prober) probe(ctx context.Context, healed, read bool) {
 		return
 	}
 	serveWithin := plan.quorumServes().Bound
-	p.limit = max(plan.RecoveryLimit, serveWithin)
+	p.limit = plan.probeLimit()
 	met := p.demandWrite(ctx, histories.WriteHealed, "", nodes)
 	for _, learner := range learners {
 		met = met && p.demandCatchUp(ctx, learner)
@@ -62,6 +62,9 @@ func (p prober) probe(ctx context.Context, healed, read bool) {
 		}
 	}
 }
+
+// probeLimit returns the time that a healed cluster has for each demand.
+func (p *Plan) probeLimit() time.Duration { return max(p.RecoveryLimit, p.quorumServes().Bound) }
 
 // transfer makes a node the leader, if the system can. A system may refuse that, so a failure is no violation.
 func (p prober) transfer(ctx context.Context, node string) bool {
@@ -94,7 +97,7 @@ func (p prober) demandWrite(ctx context.Context, key, subject string, nodes []st
 		nodes = append([]string{leader}, schedule.Without(nodes, []string{leader})...)
 	}
 	since := p.run.recorder.Elapsed()
-	err := p.write(ctx, nodes, p.limit)
+	err := p.write(ctx, nodes, p.limit, anyWrite)
 	if errors.Is(err, errUndecided) && ctx.Err() == nil {
 		p.run.note("it is unknown whether the healed cluster accepts writes: %s", shortText(err))
 	}
@@ -106,8 +109,13 @@ var errUndecided = errors.New("the probe is incomplete")
 
 // recordProbe records the result of a demand, unless it has none, and reports whether the demand was met.
 func (d *deployment) recordProbe(key, node string, since time.Duration, err error) bool {
+	return d.recordGroupProbe(key, node, "", since, err)
+}
+
+func (d *deployment) recordGroupProbe(key, node, group string, since time.Duration, err error) bool {
 	e := histories.Event{
 		Process: histories.Observer, Type: histories.Info, F: histories.Probed, Key: key, Node: node, Since: since,
+		Group: group,
 	}
 	if err != nil {
 		e.Error = shortText(err)
@@ -118,9 +126,20 @@ func (d *deployment) recordProbe(key, node string, since time.Duration, err erro
 	return err == nil
 }
 
+// attempt tries to write once.
+type attempt func(context.Context, systems.KV) error
+
+func anyWrite(ctx context.Context, client systems.KV) error {
+	if probe := systems.ClientCapabilitiesOf(client).Probe; probe != nil {
+		return probe(ctx)
+	}
+	_, err := client.Put(ctx, readyKey, 1)
+	return err
+}
+
 // write asks the nodes until one accepts a write, and otherwise returns the last answer of each. They begin one after
 // the other, so that usually one client is enough.
-func (d *deployment) write(ctx context.Context, nodes []string, limit time.Duration) error {
+func (d *deployment) write(ctx context.Context, nodes []string, limit time.Duration, write attempt) error {
 	end := time.Now().Add(limit)
 	ctx, cancel := context.WithTimeout(ctx, limit+2*maxAnswerLimit+closeLimit)
 	defer cancel()
@@ -129,7 +148,7 @@ func (d *deployment) write(ctx context.Context, nodes []string, limit time.Durat
 		go func() {
 			err := errUndecided
 			if control.Sleep(ctx, time.Duration(i)*nextNodePause) {
-				err = d.writeTo(ctx, node, end)
+				err = d.writeTo(ctx, node, end, write)
 			}
 			results <- err
 		}()
@@ -155,25 +174,19 @@ func (d *deployment) write(ctx context.Context, nodes []string, limit time.Durat
 
 // writeTo repeats a write until the node accepts it. The last try begins after end, because an earlier one may wait for
 // a leader that is gone.
-func (d *deployment) writeTo(ctx context.Context, node string, end time.Time) error {
+func (d *deployment) writeTo(ctx context.Context, node string, end time.Time, write attempt) error {
 	client, err := d.system.Open(d.cluster, node)
 	if err != nil {
 		return errUndecided
 	}
 	defer func() { _ = client.Close() }() // nothing is lost with a connection
-	can := systems.ClientCapabilitiesOf(client)
-	if can.Stay != nil {
+	if can := systems.ClientCapabilitiesOf(client); can.Stay != nil {
 		can.Stay()
 	}
 	for limit := firstAnswerLimit; ; {
 		last := time.Now().After(end)
 		try, cancel := context.WithTimeout(ctx, limit)
-		if can.Probe != nil {
-			err = can.Probe(try)
-		} else {
-			_, err = client.Put(try, readyKey, 1)
-		}
-		if err != nil && try.Err() != nil {
+		if err = write(try, client); err != nil && try.Err() != nil {
 			err, limit = fmt.Errorf("no answer within %s", limit), min(2*limit, maxAnswerLimit)
 		}
 		cancel()

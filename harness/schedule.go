@@ -31,6 +31,9 @@ func (p *Plan) faults() (nemesis.Schedule, error) {
 	if err == nil {
 		err = planned.Validate(p.nodeNames(), p.TimeLimit)
 	}
+	if err == nil {
+		err = p.checkStepGroups(planned)
+	}
 	if err != nil {
 		if p.Schedule == "" {
 			return planned, &UsageError{"nemesis", strings.Join(p.Nemesis, ","), err.Error()}

@@ -3,6 +3,7 @@ package harness
 import (
 	"context"
 	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -25,16 +26,21 @@ func (d *deployment) recordStates(ctx context.Context, recorder *histories.Recor
 	for {
 		errs := d.readStates(ctx, func(node string, state histories.State) {
 			before, known := reported[node]
-			if known && before.At == state.At && maps.Equal(before.Parts, state.Parts) {
+			reported[node], state.Groups = state, maps.Clone(state.Groups)
+			maps.DeleteFunc(state.Groups, func(group string, now histories.State) bool {
+				earlier, has := before.Groups[group]
+				return has && sameState(earlier, now)
+			})
+			if known && sameState(before, state) && len(state.Groups) == 0 {
 				return
 			}
-			reported[node] = state
 			recorder.Record(histories.Event{
 				Process: histories.Observer, Type: histories.Info, F: "state", Node: node, State: &state,
 			})
 		})
 		maps.DeleteFunc(reported, func(node string, _ histories.State) bool { return d.run.isLost(node) })
-		if len(errs) == 0 && sameChange(reported) || len(d.run.notLost(d.cluster.Nodes())) == 0 {
+		if len(errs) == 0 && histories.SameChange(slices.Collect(maps.Values(reported))) ||
+			len(d.run.notLost(d.cluster.Nodes())) == 0 {
 			return
 		}
 		if !control.Sleep(ctx, requestRate.interval) {
@@ -74,10 +80,4 @@ func (d *deployment) readStates(ctx context.Context, report func(string, histori
 	return errs
 }
 
-func sameChange(states map[string]histories.State) bool {
-	changes := make(map[uint64]bool)
-	for _, state := range states {
-		changes[state.At] = true
-	}
-	return len(changes) == 1
-}
+func sameState(a, b histories.State) bool { return a.At == b.At && maps.Equal(a.Parts, b.Parts) }

@@ -1,6 +1,7 @@
 package harness
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 
@@ -25,7 +26,7 @@ func builtInWorkloads() map[string]func(*Plan) (workloads.Workload, error) {
 func (p *Plan) loadOptions() load.Options {
 	return load.Options{
 		Nodes: p.nodeNames(), Keys: p.Keys, OpsPerKey: p.OpsPerKey, Zipfian: p.KeyDistribution == zipfian,
-		Swapless: p.lacksCAS(), ValueSize: int64(p.ValueSize),
+		Swapless: p.lacksCAS(), ValueSize: int64(p.ValueSize), Placement: p.placement(),
 	}
 }
 
@@ -36,7 +37,7 @@ func (p *Plan) makeWorkload() (workloads.Workload, error) {
 		return nil, fmt.Errorf("this version of Capsize does not have the workload %q", p.Workload)
 	}
 	workload, err := make(p)
-	if err != nil {
+	if err = cmp.Or(err, p.placement().Check()); err != nil {
 		return nil, &UsageError{"workload", p.Workload, err.Error()}
 	}
 	if err := promise(workload, p.Workload, p.Consistency); err != nil {
@@ -92,7 +93,9 @@ func (p *Plan) describedWorkloads() ([]workloads.Workload, error) {
 
 func (p *Plan) fitting(fits func(workloads.Workload) bool) (found []workloads.Workload) {
 	for _, name := range Workloads() {
-		if w, err := workloadsByName.get(name)(p); err == nil && fits(w) {
+		other := *p
+		other.Workload = name
+		if w, err := workloadsByName.get(name)(&other); err == nil && fits(w) && other.placement().Check() == nil {
 			found = append(found, w)
 		}
 	}

@@ -77,3 +77,20 @@ func (s Status) withoutIndexes() Status {
 	s.Commit, s.Applied = 0, 0
 	return s
 }
+
+// SameChange reports whether all states are those after the same change, in each group that they have.
+func SameChange(states []State) bool {
+	at := make(map[string]uint64)
+	for _, state := range states {
+		for group, own := range state.Groups {
+			if other, known := at[group]; known && other != own.At {
+				return false
+			}
+			at[group] = own.At
+		}
+		if state.At != states[0].At {
+			return false
+		}
+	}
+	return true
+}

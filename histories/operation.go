@@ -22,8 +22,9 @@ type Operation struct {
 	Error    string
 	Attempts int
 	Final    bool
-	Invoked  int // index of the Invoke event
-	Returned int // index of the completion event; -1: none
+	Invoked  int    // index of the Invoke event
+	Returned int    // index of the completion event; -1: none
+	Group    string // as in Event
 }
 
 // Forever is the Return of an indeterminate operation: it may take effect at any later time.
@@ -66,7 +67,7 @@ func OperationOf(invoke, completion Event) Operation {
 func withoutCompletion(e *Event) Operation {
 	return Operation{
 		Process: e.Process, F: e.F, Key: e.Key, Node: e.Node, Input: e.Value, Type: Info,
-		Call: e.Time, Return: Forever, Stale: e.Stale, Final: e.Final, Invoked: e.Index, Returned: -1,
+		Call: e.Time, Return: Forever, Stale: e.Stale, Final: e.Final, Invoked: e.Index, Returned: -1, Group: e.Group,
 	}
 }
 
@@ -103,6 +104,7 @@ type operationJSON struct {
 	Final    bool           `json:"final,omitempty"`
 	Invoked  int            `json:"invoked"`
 	Returned int            `json:"returned"`
+	Group    string         `json:"group,omitempty"`
 }
 
 // MarshalJSON writes o as in verdict.json: times in nanoseconds, no return for an indeterminate
@@ -112,6 +114,7 @@ func (o Operation) MarshalJSON() ([]byte, error) {
 		Process: process(o.Process), F: o.F, Key: o.Key, Node: o.Node, Input: o.Input, Output: o.Output,
 		Revision: o.Revision, Stale: o.Stale, Refused: o.Refused, Type: o.Type,
 		Call: o.Call, Error: o.Error, Attempts: o.Attempts, Final: o.Final, Invoked: o.Invoked, Returned: o.Returned,
+		Group: o.Group,
 	}
 	if o.Return != Forever {
 		raw.Return = &o.Return
@@ -129,7 +132,7 @@ func (o *Operation) UnmarshalJSON(data []byte) error {
 		Process: int(raw.Process), F: raw.F, Key: raw.Key, Node: raw.Node, Input: raw.Input, Output: raw.Output,
 		Revision: raw.Revision, Stale: raw.Stale, Refused: raw.Refused, Type: raw.Type,
 		Call: raw.Call, Return: Forever, Error: raw.Error, Attempts: raw.Attempts, Final: raw.Final,
-		Invoked: raw.Invoked, Returned: raw.Returned,
+		Invoked: raw.Invoked, Returned: raw.Returned, Group: raw.Group,
 	}
 	if raw.Return != nil {
 		o.Return = *raw.Return

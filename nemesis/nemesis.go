@@ -41,6 +41,8 @@ type Config struct {
 	Processes map[string]clusters.Process // the system's process of each node
 	// Leader returns the present leader, and whether one is known.
 	Leader func(ctx context.Context) (node string, known bool)
+	// Groups has the leaders of all Raft groups. Nil: there is one.
+	Groups *schedule.Leadership
 	// InTurn reports whether nothing reveals the leader. The steps that need one then take each node for it in turn.
 	// Nil: they wait for Leader.
 	InTurn func() bool
@@ -310,7 +312,7 @@ func (n *Nemesis) resolve(ctx context.Context, id int, origin string, end contex
 func (n *Nemesis) resolveNow(id int, leader, origin string, end context.CancelCauseFunc) (Planned, error) {
 	n.resolving.Lock()
 	defer n.resolving.Unlock()
-	view := View{Nodes: n.config.Nodes, Leader: leader, Origin: origin, Active: n.activeSteps()}
+	view := View{Nodes: n.config.Nodes, Leader: leader, Origin: origin, Active: n.activeSteps(), Groups: n.config.Groups}
 	planned, err := n.config.Schedule.Plan(id, view)
 	if leader == "" && n.config.InTurn != nil && n.config.InTurn() {
 		for tries := len(view.Nodes); tries > 0 && errors.Is(err, schedule.ErrNoLeader); tries-- { // some may be down

@@ -14,7 +14,8 @@ import (
 
 // watcher waits for the event of a trigger.
 type watcher struct {
-	trigger schedule.Trigger
+	step    Step
+	trigger *schedule.Trigger
 	seen    chan schedule.Event // has room for the first one
 }
 
@@ -23,16 +24,16 @@ func (n *Nemesis) Observe(e schedule.Event) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	for w := range n.watchers {
-		if w.trigger.Matches(e) {
+		if w.step.Awaits(w.trigger, e) {
 			w.seen <- e
 			delete(n.watchers, w)
 		}
 	}
 }
 
-// watch returns a channel with the first event of a trigger from now on. cancel ends that.
-func (n *Nemesis) watch(trigger schedule.Trigger) (seen <-chan schedule.Event, cancel func()) {
-	w := &watcher{trigger, make(chan schedule.Event, 1)}
+// watch returns a channel with the first event of a step's trigger from now on. cancel ends that.
+func (n *Nemesis) watch(step Step, trigger *schedule.Trigger) (seen <-chan schedule.Event, cancel func()) {
+	w := &watcher{step, trigger, make(chan schedule.Event, 1)}
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.watchers[w] = struct{}{}
@@ -48,7 +49,7 @@ func (n *Nemesis) awaitEvent(ctx context.Context, step Step) (origin string, err
 	if step.When == nil {
 		return "", nil
 	}
-	seen, cancel := n.watch(*step.When)
+	seen, cancel := n.watch(step, step.When)
 	defer cancel()
 	select {
 	case e := <-seen:
@@ -80,7 +81,7 @@ func (n *Nemesis) endAtEvent(ctx context.Context, step Step, end context.CancelC
 	if step.Until == nil {
 		return func() {}
 	}
-	seen, cancel := n.watch(*step.Until)
+	seen, cancel := n.watch(step, step.Until)
 	ended := make(chan struct{})
 	go func() {
 		defer close(ended)

@@ -31,6 +31,9 @@ func TitleOf(r *Run) (title, kind string) {
 		return safeLine(undecidedTitle(result), maxTitle), "undecided-" + slug(result.Checker)
 	}
 	f := r.failureOf(result)
+	if result.Group != "" {
+		f.place = " in group " + result.Group + f.place
+	}
 	when := r.circumstance(f)
 	if result.Beyond != "" {
 		when = " after a fault beyond Raft's assumptions"

@@ -12,7 +12,6 @@ import (
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/hooks"
-	"github.com/capsize-raft/capsize/internal/lists"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/raftnode/files/crashfs"
 	"github.com/capsize-raft/capsize/simulation/faults"
@@ -34,14 +33,15 @@ type cluster struct {
 	events chan happening
 	healed chan struct{} // closed when the nemesis takes no more events
 
-	mu       sync.Mutex // guards the rest; never held while a goroutine waits for time
-	triggers []schedule.Trigger
-	history  []histories.Event
-	logs     map[string][]string
-	nodes    map[string]*Node // the running ones
-	all      []*Node
-	statuses map[string]histories.Status
-	problems []string
+	mu        sync.Mutex // guards the rest; never held while a goroutine waits for time
+	triggers  []schedule.Trigger
+	history   []histories.Event
+	logs      map[string][]string
+	nodes     map[string]*Node // the running ones
+	all       []*Node
+	reporters map[string]bool // the nodes that have reported a status
+	leaders   schedule.Leadership
+	problems  []string
 	// deadlocked is the first node with a deadlock, and deadlock has the stacks.
 	deadlocked, deadlock string
 }
@@ -57,7 +57,7 @@ func newCluster(
 	c := &cluster{
 		plan: plan, names: plan.nodeNames(), start: start, network: network.New(seed), hosts: make(map[string]*host),
 		began: time.Now(), events: make(chan happening), healed: make(chan struct{}), logs: make(map[string][]string),
-		nodes: make(map[string]*Node), statuses: make(map[string]histories.Status),
+		nodes: make(map[string]*Node), reporters: make(map[string]bool),
 	}
 	// Growing the history would copy it several times.
 	c.history = make([]histories.Event, 0, int(min(2.1*plan.Rate*plan.TimeLimit.Seconds(), 1<<15)))
@@ -215,7 +215,7 @@ func (c *cluster) server(name string) Server {
 // forFaults returns the cluster as the nemesis sees it.
 func (c *cluster) forFaults() faults.Cluster {
 	all := faults.Cluster{
-		Nodes: c.names, Leader: c.leads, Cut: c.network.Cut, Shape: c.network.Shape,
+		Nodes: c.names, Leader: c.leads, Groups: &c.leaders, Cut: c.network.Cut, Shape: c.network.Shape,
 		Kill: c.kill, Start: func(node string) { c.boot(node) },
 		Pause:  func(node string) { c.running(node).pausable().Pause() },
 		Resume: func(node string) { c.running(node).pausable().Resume() },
@@ -300,19 +300,18 @@ func (c *cluster) observe(n *Node, server Reporter) {
 		defer hooks.Leave().Enter() // the clock of the node can stand still
 		time.Sleep(pollEvery)
 	}
-	for before := (histories.Status{}); n.alive.Err() == nil; wait() {
+	for changes := new(histories.StatusChanges); n.alive.Err() == nil; wait() {
 		// Role and term are of the same time if both are the same in two answers.
 		n.Pass()
-		status := server.Status()
-		status.Up = true
-		if again := server.Status(); again.Role != status.Role || again.Term != status.Term {
+		status, again := server.Status(), server.Status()
+		status.Up, again.Up = true, true
+		var between histories.StatusChanges
+		between.Of(status)
+		if _, differs := between.Of(again); differs {
 			continue
 		}
-		shown := status
-		shown.Commit, shown.Applied = 0, 0
-		if n.alive.Err() == nil && shown != before {
+		if status, changed := changes.Of(status); changed && n.alive.Err() == nil {
 			c.report(n.Name, status)
-			before = shown
 		}
 	}
 }
@@ -320,48 +319,27 @@ func (c *cluster) observe(n *Node, server Reporter) {
 // report records the status of a node that has changed, and passes the events that follow to the nemesis.
 func (c *cluster) report(name string, status histories.Status) {
 	c.mu.Lock()
-	_, reports := c.statuses[name]
+	reports := c.reporters[name] || status.Up
+	if reports {
+		c.reporters[name] = true
+	}
 	c.mu.Unlock()
-	if !status.Up && !reports {
+	if !reports {
 		return
 	}
 	c.observed(histories.Event{F: "status", Node: name, Status: &status})
-	c.mu.Lock()
-	before := c.leaders()
-	c.statuses[name] = status
-	now := c.leaders()
-	c.mu.Unlock()
-	if !status.Up { // the nemesis does that itself, and takes no event meanwhile
-		if len(now) == 0 && len(before) > 0 {
-			go c.happened(schedule.Event{Node: name, State: schedule.Leaderless})
+	for _, e := range c.leaders.Observe(name, status) {
+		if status.Up {
+			c.happened(e)
+		} else { // the nemesis does that itself, and takes no event meanwhile
+			go c.happened(e)
 		}
-		return
 	}
-	switch {
-	case len(now) > 0 && !slices.Contains(before, name) && slices.Contains(now, name):
-		c.happened(schedule.Event{Node: name, State: schedule.Elected})
-	case len(now) == 0 && len(before) > 0:
-		c.happened(schedule.Event{Node: before[0], State: schedule.Leaderless})
-	}
-	if len(now) > 1 && len(before) < 2 {
-		c.happened(schedule.Event{Node: now[1], State: schedule.TwoLeaders})
-	}
-}
-
-// leaders returns the nodes that believe that they lead, the highest term first. The caller holds c.mu.
-func (c *cluster) leaders() []string {
-	leaders := lists.Filter(c.names, func(name string) bool { return c.statuses[name].Role == "leader" })
-	slices.SortStableFunc(leaders, func(a, b string) int { return int(c.statuses[b].Term) - int(c.statuses[a].Term) })
-	return leaders
 }
 
 func (c *cluster) leads() string {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if leaders := c.leaders(); len(leaders) > 0 {
-		return leaders[0]
-	}
-	return ""
+	leader, _ := c.leaders.Leader("")
+	return leader
 }
 
 // clientHost is where all clients run.

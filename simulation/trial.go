@@ -147,7 +147,7 @@ func (o *trial) collect() {
 	c := o.cluster
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	o.History, o.Logs, o.Problems, o.Reports = c.history, c.logs, c.problems, len(c.statuses) > 0
+	o.History, o.Logs, o.Problems, o.Reports = c.history, c.logs, c.problems, len(c.reporters) > 0
 	if c.deadlocked != "" {
 		o.Deadlocked, o.Blocked = c.deadlocked, c.deadlock
 	}
@@ -185,7 +185,6 @@ func (o *trial) compareStates() {
 	c := o.cluster
 	for end := time.Now().Add(o.plan.RecoveryLimit); ; time.Sleep(retryAfter) {
 		states := make(map[string]histories.State)
-		var newest, oldest uint64
 		for _, name := range c.names {
 			stater, reports := c.server(name).(Stater)
 			if !reports {
@@ -197,12 +196,9 @@ func (o *trial) compareStates() {
 			case <-time.After(o.plan.RecoveryLimit):
 				return // it is blocked, like its clients
 			}
-			if newest = max(newest, state.At); len(states) == 0 || state.At < oldest {
-				oldest = state.At
-			}
 			states[name] = state
 		}
-		if newest != oldest && time.Now().Before(end) {
+		if !histories.SameChange(slices.Collect(maps.Values(states))) && time.Now().Before(end) {
 			continue
 		}
 		for _, name := range slices.Sorted(maps.Keys(states)) {

@@ -11,6 +11,8 @@ type Groups struct {
 	Of func(key string) string
 	// Spanning is true if a transaction or a range may have keys of several groups.
 	Spanning bool
+	// FixedMembers is true if the system has no [Capabilities].Membership with these groups, although it has one without.
+	FixedMembers bool
 	// Max is the largest number of groups that a plan can ask for. 0: the number is fixed.
 	Max int
 }

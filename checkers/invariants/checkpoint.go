@@ -25,6 +25,14 @@ type match struct {
 // message before it sends the message. So what the events before one call demand can be checked at the next call, if
 // by then all lines have been added that the traces had at the first.
 func (c *Checker) Checkpoint() []Violation {
+	found := c.checkpoint()
+	for _, group := range c.inOrder {
+		found, _ = withGroup(found, group.checkpoint(), group.group)
+	}
+	return found
+}
+
+func (c *Checker) checkpoint() []Violation {
 	leaderships := c.leadershipsByTerm()
 	for _, r := range c.due.elections {
 		c.finishElection(r)

@@ -59,6 +59,10 @@ type Checker struct {
 	committed mark           // the highest index committed so far, in the order of Add
 	elected   []*leadership  // in the order of Add
 	confirms  map[link]int64 // when a node last confirmed to a leader that it follows it; nil: no trace contains that
+
+	group   string              // whose events are checked here
+	groups  map[string]*Checker // of the other groups
+	inOrder []*Checker          // the same, in the order of their first events
 }
 
 // nodeTerm is a node in a term.
@@ -93,7 +97,7 @@ func New(options Options) *Checker {
 		versions: newVersions(),
 		leaders:  make(map[uint64]Event), ballots: make(map[nodeTerm]*ballot), granted: make(map[link]eventRef),
 		leaderships: make(map[nodeTerm]*leadership), acks: make(map[link]ack), confs: make(map[uint64]confMark),
-		voters: make(map[string]bool),
+		voters: make(map[string]bool), groups: make(map[string]*Checker),
 	}
 }
 
@@ -103,10 +107,15 @@ func (c *Checker) Incomplete(node, why string) {
 	if _, known := c.holes[node]; !known {
 		c.holes[node] = why
 	}
+	for _, group := range c.inOrder {
+		group.Incomplete(node, why)
+	}
 }
 
 // Complete reports whether no line is known to be missing in any trace.
-func (c *Checker) Complete() bool { return len(c.holes) == 0 }
+func (c *Checker) Complete() bool {
+	return len(c.holes) == 0 && !slices.ContainsFunc(c.inOrder, func(group *Checker) bool { return !group.Complete() })
+}
 
 // DataLost reports that a fault removed durable data of a node, or may have: its files were changed or
 // emptied. Such a node may restart with less data, or with lower incarnation numbers. Its later
@@ -123,6 +132,9 @@ func (e *Event) plausible() bool {
 
 // Add adds the next event of its node. It keeps the configurations that e points to.
 func (c *Checker) Add(e Event) {
+	if e.Group != c.group {
+		c = c.checkerOf(e.Group)
+	}
 	n := c.node(e.Node)
 	if !c.inSequence(n, &e) {
 		return
@@ -186,11 +198,14 @@ func (c *Checker) Finish() Report {
 			c.finishCommit(n, nil)
 		}
 	}
-	c.Checkpoint()
-	c.Checkpoint()
+	c.checkpoint()
+	c.checkpoint()
 	report := c.report()
 	if len(c.holes) > 0 {
 		report.Incomplete = c.holes
+	}
+	for _, group := range c.inOrder {
+		report.addGroup(group.Finish(), group.group)
 	}
 	return report
 }

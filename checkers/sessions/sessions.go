@@ -43,6 +43,8 @@ type Op struct {
 	Key     string
 	Write   bool  // false: a read
 	Version int64 // that was read or created; newer versions are greater, and a key that was never written has the least
+	// Order names the sequence of versions, if [Options].OneOrder applies only to the keys with the same Order.
+	Order string
 }
 
 // Options select the order of versions and the reported violations.
@@ -91,7 +93,7 @@ func New(options Options) *Checker {
 // session is the state of a session.
 type session struct {
 	keys map[string]newest
-	all  newest // of all keys
+	all  map[string]newest // of all keys, by Op.Order
 }
 
 // newest has the operations with the greatest versions so far.
@@ -117,14 +119,14 @@ func (c *Checker) Add(op Op) {
 	}
 	s := c.sessions[op.Session]
 	if s == nil {
-		s = &session{keys: make(map[string]newest)}
+		s = &session{keys: make(map[string]newest), all: make(map[string]newest, 1)}
 		c.sessions[op.Session] = s
 	}
-	of := s.keys[op.Key]
+	of, all := s.keys[op.Key], s.all[op.Order]
 	if op.Write {
 		before := of
 		if c.options.OneOrder {
-			before = s.all
+			before = all
 		}
 		c.compare(WritesFollowReads, before.read, &op)
 		c.compare(MonotonicWrites, before.write, &op)
@@ -133,7 +135,8 @@ func (c *Checker) Add(op Op) {
 		c.compare(MonotonicReads, of.read, &op)
 	}
 	if c.options.OneOrder {
-		s.all.add(&op, c.added)
+		all.add(&op, c.added)
+		s.all[op.Order] = all
 	}
 	of.add(&op, c.added)
 	s.keys[op.Key] = of

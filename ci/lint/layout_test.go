@@ -45,7 +45,7 @@ var mayImport = map[string][]string{
 	"internal/rundir":          {"reports", "checkers", "nemesis/schedule", "histories"},
 	"internal/clientloop":      {"workloads", "histories"},
 	"internal/explore":         {"nemesis/schedule", "histories"},
-	"internal/load":            {"workloads"},
+	"internal/load":            {"systems", "workloads"},
 	"internal/program":         {"checkers", "clusters", "histories", "internal/build", "internal/clientloop", "internal/load", "internal/overlay", "nemesis/schedule", "simulation/faults", "simulation/network", "systems", "workloads"},
 	"internal/minimize":        {"internal/explore", "nemesis/schedule"},
 	"internal/build":           {"systems", "clusters"},

@@ -36,6 +36,10 @@ type System struct {
 	Checksums  bool // the system promises to detect changed bits in its files and messages
 	Settings   []Setting
 	Events     []Event
+
+	MaxGroups int // the largest number of Raft groups that can be asked for; 0: their number is fixed
+	// Groups describes the system when a number of groups is asked for; 0 is its default. Nil: it has one group.
+	Groups func(count int, workload string) Groups
 }
 
 // Setting is a setting of the system, with the values to try.
@@ -54,6 +58,7 @@ type Event struct {
 // Test is one test. Its nodes are n1 to nN.
 type Test struct {
 	Nodes           int
+	Groups          int // of Raft; 0: the system's default
 	Workload        string
 	Clients         int
 	Rate            float64 // operations per second
@@ -96,12 +101,20 @@ func Draw(seed uint64, system System, fixed Test) Test {
 		t.LinkDelay = cmp.Or(t.LinkDelay, d.duration(time.Millisecond, limit))
 	}
 	t.drawClients(d, &system, election)
+	forGroups := dice{rand.New(rand.NewPCG(seed, 0x67726f757073))} // a test with one group does not depend on it
+	groups := t.drawGroups(forGroups, &system)
+	if len(groups) > 1 { // they can only be confused if several of them are busy
+		t.Keys = cmp.Or(fixed.Keys, max(t.Keys, 2))
+	}
 
 	faults := newFaults(d, &system, election, &t)
 	t.Nodes = faults.chooseNodes(cmp.Or(t.Nodes, system.MinNodes), cmp.Or(t.Nodes, system.MaxNodes, 7))
 	t.Clients = cmp.Or(fixed.Clients, max(t.Clients, t.Nodes)) // or the leader may have none
 	t.Schedule = faults.schedule(seed, NodeNames(t.Nodes))
 	t.ProbeEachNode = t.ProbeEachNode || d.chance(1, 4)
+	if len(groups) > 1 && !system.Leaderless {
+		aim(forGroups, t.Schedule.Steps, groups)
+	}
 	return t
 }
 

@@ -87,7 +87,9 @@ func needsRevisions(c checkers.Checker) bool {
 
 // reportsTerm reports whether an event has the current term of a node, which must not decrease.
 func reportsTerm(e histories.Event) bool {
-	return e.Status != nil && e.Status.Term > 0 && !e.Status.AppliedTerm
+	current := func(s histories.GroupStatus) bool { return s.Term > 0 && !s.AppliedTerm }
+	return e.Status != nil && current(histories.GroupStatus{Status: *e.Status}) ||
+		slices.ContainsFunc(e.Status.EachGroup(), current)
 }
 
 // fromFile is a checker that reads a file instead of the history of the run.

@@ -28,7 +28,10 @@ type Options struct {
 	Zipfian         bool // a few keys get most operations
 	Swapless        bool // the system has no compare-and-swap
 	ValueSize       int64
+	Placement       *Placement `json:"-"` // nil: the system has one Raft group
 }
+
+const listTransactions, registerTransactions = "list-transactions", "register-transactions"
 
 // Workloads has the built-in workloads by name. To add a workload, add a line.
 var Workloads = map[string]func(Options) (workloads.Workload, error){
@@ -43,16 +46,16 @@ var Workloads = map[string]func(Options) (workloads.Workload, error){
 	"counter": func(o Options) (workloads.Workload, error) {
 		return collections.NewCounters(o.collections())
 	},
-	"queue":                 func(o Options) (workloads.Workload, error) { return queue.New(o.limits()) },
-	"lock":                  func(Options) (workloads.Workload, error) { return locks.New(locks.Options{}) },
-	"bank":                  func(o Options) (workloads.Workload, error) { return bank.New(o.limits()) },
-	"ranges":                func(o Options) (workloads.Workload, error) { return ranges.New(o.limits()) },
-	"watch":                 newWatch,
-	"list-transactions":     func(o Options) (workloads.Workload, error) { return transact.NewLists(o.limits()) },
-	"register-transactions": func(o Options) (workloads.Workload, error) { return transact.NewRegisters(o.limits()) },
-	"echo":                  func(Options) (workloads.Workload, error) { return echo.Workload{}, nil },
-	eventual.Broadcast:      func(Options) (workloads.Workload, error) { return eventual.New(eventual.Broadcast), nil },
-	eventual.GSet:           func(Options) (workloads.Workload, error) { return eventual.New(eventual.GSet), nil },
+	"queue":              func(o Options) (workloads.Workload, error) { return queue.New(o.limits()) },
+	"lock":               func(Options) (workloads.Workload, error) { return locks.New(locks.Options{}) },
+	"bank":               func(o Options) (workloads.Workload, error) { return bank.New(o.limits()) },
+	"ranges":             func(o Options) (workloads.Workload, error) { return ranges.New(o.limits()) },
+	"watch":              newWatch,
+	listTransactions:     func(o Options) (workloads.Workload, error) { return transact.NewLists(o.limits()) },
+	registerTransactions: func(o Options) (workloads.Workload, error) { return transact.NewRegisters(o.limits()) },
+	"echo":               func(Options) (workloads.Workload, error) { return echo.Workload{}, nil },
+	eventual.Broadcast:   func(Options) (workloads.Workload, error) { return eventual.New(eventual.Broadcast), nil },
+	eventual.GSet:        func(Options) (workloads.Workload, error) { return eventual.New(eventual.GSet), nil },
 	eventual.GCounter: func(Options) (workloads.Workload, error) {
 		return eventual.NewCounters(eventual.GCounter), nil
 	},
@@ -65,6 +68,7 @@ func registers(name string) func(Options) (workloads.Workload, error) {
 	return func(o Options) (workloads.Workload, error) {
 		options := register.OptionsOf(name, o.Keys, o.OpsPerKey, o.Nodes)
 		options.Swapless, options.Zipfian, options.ValueSize = o.Swapless, o.Zipfian, o.ValueSize
+		options.Chooser = o.Placement.chooser()
 		return register.New(options)
 	}
 }
@@ -78,11 +82,11 @@ func newWatch(o Options) (workloads.Workload, error) {
 const minWatchOps = 1000
 
 func (o Options) limits() rolling.Limits {
-	return rolling.Limits{Keys: o.Keys, Ops: o.OpsPerKey, Zipfian: o.Zipfian}
+	return rolling.Limits{Keys: o.Keys, Ops: o.OpsPerKey, Zipfian: o.Zipfian, Chooser: o.Placement.chooser()}
 }
 
 func (o Options) collections() collections.Options {
-	return collections.Options{Keys: o.Keys, OpsPerKey: o.OpsPerKey, Zipfian: o.Zipfian}
+	return collections.Options{Keys: o.Keys, OpsPerKey: o.OpsPerKey, Zipfian: o.Zipfian, Chooser: o.Placement.chooser()}
 }
 
 // Load profiles.

@@ -17,7 +17,7 @@ const maxLine = 4000
 
 // Record is the content of a line.
 type Record struct {
-	Group  string // the Raft group; empty if the expression names none
+	Group  string // the Raft group, as in histories.GroupStatus; empty if the expression names none
 	Number uint64 // the term or the index
 	Value  string // the role, the candidate or the digest
 }
@@ -34,8 +34,8 @@ func ParseRole(leaderLine, roleLine *regexp.Regexp, line string) (r Record, lead
 	return r, ok && leaderRole.MatchString(r.Value), ok
 }
 
-// Parse returns the groups with the names number and value, and the group "group". If no group has the name number,
-// the first one counts. value may be empty.
+// Parse returns the groups with the names number and value, and the groups "group" and "incarnation". If no group has
+// the name number, the first one counts. value may be empty.
 func Parse(pattern *regexp.Regexp, line, number, value string) (r Record, ok bool) {
 	if pattern == nil || strings.HasSuffix(line, Restart) {
 		return r, false
@@ -45,7 +45,7 @@ func Parse(pattern *regexp.Regexp, line, number, value string) (r Record, ok boo
 	if match == nil {
 		return r, false
 	}
-	var digits string
+	var digits, incarnation string
 	for i, name := range pattern.SubexpNames() {
 		from, to := match[2*i], match[2*i+1]
 		if i == 1 && pattern.SubexpIndex(number) < 0 {
@@ -61,8 +61,11 @@ func Parse(pattern *regexp.Regexp, line, number, value string) (r Record, ok boo
 			r.Value = strings.TrimSpace(line[from:to])
 		case name == "group":
 			r.Group = line[from:to]
+		case name == "incarnation":
+			incarnation = "#" + line[from:to]
 		}
 	}
+	r.Group += incarnation
 	var err error
 	r.Number, err = strconv.ParseUint(digits, 10, 64)
 	return r, err == nil && (value == "" || r.Value != "")

@@ -87,6 +87,7 @@ func input(run *rundir.Run, o Options) *checkers.Run {
 		Nodes: run.Facts.Nodes, History: run.History.Events, Traces: run.Traces, Logs: run.Logs, Messages: run.Messages,
 		Assertions: run.Assertions, Started: run.History.Header.Started, Unfinished: run.Facts.Ended.IsZero(),
 		JoinErrors: o.JoinErrors, Damaged: run.Damaged, HistoryCut: run.HistoryCut(), Checksums: run.Facts.Checksums,
+		Groups: run.Facts.Groups,
 	})
 }
 

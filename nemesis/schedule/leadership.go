@@ -52,8 +52,8 @@ func (l *Leadership) Report(group, node string, leads bool, term uint64) []Event
 // report returns the events of the main group twice, with and without its name.
 func (l *Leadership) report(group, node string, leads bool, term uint64) []Event {
 	name := cmp.Or(histories.GroupName(group), l.Main)
-	if l.groups == nil {
-		l.groups, l.Main = make(map[string]Leaders), cmp.Or(l.Main, name)
+	if l.Main = cmp.Or(l.Main, name); l.groups == nil {
+		l.groups = make(map[string]Leaders)
 	}
 	if l.groups[name] == nil {
 		l.groups[name] = make(Leaders)
@@ -88,10 +88,16 @@ func (l Leaders) newest() (node string, term uint64) {
 }
 
 // aim returns the name of a step's group, and its leader. For the target [Busiest] it returns the node that leads the
-// most groups, among those that are not down.
+// most groups, among those that are not down. A random step whose group has never been reported takes the main one.
 func (l *Leadership) aim(step Step, view View) (group, leader string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	if step.IsRandom() && l.groups[step.Group] == nil {
+		step.Group = ""
+	}
+	if len(l.groups) == 0 && step.Group == "" {
+		return "", view.Leader
+	}
 	if step.Target != Busiest {
 		group = cmp.Or(step.Group, l.Main)
 		leader, _ = l.groups[group].newest()

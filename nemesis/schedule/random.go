@@ -141,7 +141,7 @@ func needsLeader(about About, target string, params Params) bool {
 	if target == "" {
 		target = about.Target(params)
 	}
-	return target == Leader || target == Follower
+	return target == Leader || target == Follower || target == Busiest
 }
 
 // NeedingLeader returns the number of the first step, from 1, whose target depends on the leader; 0 for none.

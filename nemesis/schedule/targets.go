@@ -57,7 +57,7 @@ type View struct {
 	Leader string      // empty: none is known
 	Origin string      // the node of the event at which the step begins; empty: it begins at a time
 	Active []Planned   // steps
-	Groups *Leadership // if it is not nil, it has the leaders instead of Leader
+	Groups *Leadership // replaces Leader, as soon as it knows a group; may be nil
 }
 
 // resolve returns the nodes of a target, in the order of the view's nodes.

@@ -30,11 +30,12 @@ const (
 
 // Options configure a workload. Zero fields get the defaults.
 type Options struct {
-	Keys          int  // in use at the same time; default 5
-	OpsPerKey     int  // after which a new key replaces it; default 200: reads grow with it
-	UnknownPerKey int  // indeterminate writes after which a key is replaced early; default 20
-	Reads, Writes int  // relative shares of the operations; default 50 and 50
-	Zipfian       bool // as in [rolling.Limits]
+	Keys          int             // in use at the same time; default 5
+	OpsPerKey     int             // after which a new key replaces it; default 200: reads grow with it
+	UnknownPerKey int             // indeterminate writes after which a key is replaced early; default 20
+	Reads, Writes int             // relative shares of the operations; default 50 and 50
+	Zipfian       bool            // as in [rolling.Limits]
+	Chooser       rolling.Chooser // likewise
 }
 
 func (o Options) withDefaults() Options {
@@ -47,7 +48,7 @@ func (o Options) withDefaults() Options {
 }
 
 func (o Options) limits() rolling.Limits {
-	return rolling.Limits{Keys: o.Keys, Ops: o.OpsPerKey, Unknown: o.UnknownPerKey, Zipfian: o.Zipfian}
+	return rolling.Limits{Keys: o.Keys, Ops: o.OpsPerKey, Unknown: o.UnknownPerKey, Zipfian: o.Zipfian, Chooser: o.Chooser}
 }
 
 // Workload is one of the three.

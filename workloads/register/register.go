@@ -61,8 +61,9 @@ type Options struct {
 	Local bool
 	// Roam names the nodes for clients that leave a failing node; nil: each client stays with its node.
 	Roam []string
-	// Zipfian is as in [rolling.Limits].
+	// Zipfian and Chooser are as in [rolling.Limits].
 	Zipfian bool
+	Chooser rolling.Chooser
 	// ValueSize is the size of the largest values in bytes, for the clients of Capsize that can write text. The history
 	// has integers nevertheless. 0: the values are integers.
 	ValueSize int64
@@ -100,7 +101,7 @@ func (o Options) withDefaults() Options {
 }
 
 func (o Options) limits() rolling.Limits {
-	return rolling.Limits{Keys: o.Keys, Ops: o.OpsPerKey, Unknown: o.UnknownPerKey, Zipfian: o.Zipfian}
+	return rolling.Limits{Keys: o.Keys, Ops: o.OpsPerKey, Unknown: o.UnknownPerKey, Zipfian: o.Zipfian, Chooser: o.Chooser}
 }
 
 func (o Options) validate() error {

@@ -20,6 +20,13 @@ type Limits struct {
 	Unknown int // indeterminate changes of a key, after which it is replaced early
 	// Zipfian: the nth key in use is chosen in proportion to 1/n. Otherwise all are chosen equally often.
 	Zipfian bool
+	Chooser Chooser // nil: each name is used
+}
+
+// Chooser chooses the names of keys, for example so that they are in certain Raft groups.
+type Chooser interface {
+	// Choose returns the name of a slot's next key, which is the last one that it has got from next.
+	Choose(slot int, next func() string) string
 }
 
 // Or replaces zeros by defaults.
@@ -82,15 +89,24 @@ type Keys struct {
 // New returns keys with a prefix. The limits must be valid.
 func New(prefix string, limits Limits) *Keys {
 	k := &Keys{limits: limits, prefix: prefix, byName: make(map[string]*Key)}
-	for range limits.Keys {
-		k.active = append(k.active, k.fresh())
+	for slot := range limits.Keys {
+		k.active = append(k.active, k.fresh(slot))
 	}
 	return k
 }
 
-func (k *Keys) fresh() *Key {
+func (k *Keys) nextName() string {
 	k.made++
-	key := &Key{Name: k.prefix + strconv.Itoa(k.made)}
+	return k.prefix + strconv.Itoa(k.made)
+}
+
+func (k *Keys) fresh(slot int) *Key {
+	key := new(Key)
+	if chooser := k.limits.Chooser; chooser != nil {
+		key.Name = chooser.Choose(slot, k.nextName)
+	} else {
+		key.Name = k.nextName()
+	}
 	k.byName[key.Name] = key
 	return key
 }
@@ -122,7 +138,7 @@ func (k *Keys) At(slot int) *Key {
 		delete(k.byName, (*list)[0].Name)
 		*list = (*list)[1:]
 	}
-	k.active[slot] = k.fresh()
+	k.active[slot] = k.fresh(slot)
 	return k.active[slot]
 }
 

@@ -66,8 +66,9 @@ func observe(o *outcome) observation {
 	}
 	state := cluster{nodes: o.run.Nodes, status: make(map[string]histories.Status), faults: make(map[int]*histories.Fault)}
 	leaders := make(schedule.Leaders)
-	for i := range o.run.History {
-		switch e := &o.run.History[i]; {
+	history := aimedAt(o.run.History)
+	for i := range history {
+		switch e := &history[i]; {
 		case e.Status != nil:
 			state.status[e.Node] = *e.Status
 			for _, event := range leaders.Report(e.Node, e.Status.Up && e.Status.Role == "leader", e.Status.Term) {

@@ -297,7 +297,12 @@ func (s *search) narrow(o *outcome) {
 	switch {
 	case o.decided():
 		s.worked.Nodes, s.worked.ValueSize = max(s.worked.Nodes, plan.Nodes), max(s.worked.ValueSize, plan.ValueSize)
+		s.worked.Groups = max(s.worked.Groups, plan.Groups)
 	case o.stalled || o.interrupted:
+	case !o.began() && plan.Groups > s.worked.Groups && plan.Nodes >= calibrationNodes && plan.Nodes <= s.worked.Nodes &&
+		!s.IsSet("groups"):
+		s.system.MaxGroups = min(s.system.MaxGroups, plan.Groups-1)
+		s.note("the system did not start with %d Raft groups, so later tests had fewer", plan.Groups)
 	case !o.began() && plan.Nodes < calibrationNodes && !s.IsSet("nodes"):
 		s.system.MinNodes = max(s.system.MinNodes, plan.Nodes+1)
 		s.note("the system did not start with %s, so later tests had more", reports.Plural(plan.Nodes, "node"))

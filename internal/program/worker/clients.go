@@ -124,22 +124,19 @@ func (c *client) Close() (err error) {
 
 // observe records the changes of a node's status, and tells the nemesis who leads.
 func (t *test) observe(ctx context.Context, node string) {
-	var before *histories.Status
+	var changes histories.StatusChanges
 	for more := t.can.Status != nil; more; more = wait.Sleep(ctx, pollEvery) {
 		status, err := t.can.Status(ctx, t, node)
 		if ctx.Err() != nil {
 			return
 		}
 		status.Up, status.AppliedTerm = err == nil, err == nil && t.spec.Status.AppliedTerm
-		if before != nil && status == *before {
+		status, changed := changes.Of(status)
+		if !changed {
 			continue
 		}
-		before = &status
 		t.observed(histories.Event{F: "status", Node: node, Status: &status})
-		t.mu.Lock()
-		events := t.leaders.Report(node, status.Role == "leader", status.Term)
-		t.mu.Unlock()
-		for _, e := range events {
+		for _, e := range t.leaders.Observe(node, status) {
 			t.happened(e)
 		}
 	}
@@ -152,7 +149,7 @@ func (t *test) recordStates() {
 	}
 	for end := time.Now().Add(t.RecoveryLimit); ; time.Sleep(pollEvery) {
 		var events []histories.Event
-		same := true
+		var states []histories.State
 		for _, node := range t.Nodes() {
 			ctx, cancel := context.WithTimeout(context.Background(), answerLimit)
 			state, err := t.can.State(ctx, t, node)
@@ -160,11 +157,12 @@ func (t *test) recordStates() {
 			e := histories.Event{F: "state", Node: node, State: &state}
 			if err != nil {
 				e.State, e.Error = nil, err.Error()
+			} else {
+				states = append(states, state)
 			}
 			events = append(events, e)
-			same = same && err == nil && state.At == events[0].State.At
 		}
-		if same || time.Now().After(end) {
+		if len(states) == len(events) && histories.SameChange(states) || time.Now().After(end) {
 			for _, e := range events {
 				t.observed(e)
 			}

@@ -22,9 +22,7 @@ type happening struct {
 
 // happened lets the nemesis act on an event before the process that logs it continues.
 func (t *test) happened(e schedule.Event) {
-	awaits := func(s schedule.Step) bool {
-		return s.When != nil && s.When.Matches(e) || s.Until != nil && s.Until.Matches(e)
-	}
+	awaits := func(s schedule.Step) bool { return s.Awaits(s.When, e) || s.Awaits(s.Until, e) }
 	if !slices.ContainsFunc(t.schedule.Steps, awaits) || !t.hasBegun() {
 		return
 	}
@@ -68,6 +66,7 @@ func (t *test) inject(ctx context.Context) {
 func (t *test) forFaults() faults.Cluster {
 	return faults.Cluster{
 		Nodes: t.Nodes(), Leader: t.leader, Cut: t.links.Cut, Shape: t.shape, Start: t.start, Kill: t.kill,
+		Groups: &t.leaders,
 		Pause:  func(node string) { t.nodes[node].host.Pause() },
 		Resume: func(node string) { t.nodes[node].host.Resume() },
 		Rate:   func(node string, rate float64) { t.nodes[node].host.SetRate(rate) },
@@ -82,14 +81,8 @@ func (t *test) kill(node, lost string) {
 }
 
 // leader returns the node that leads the highest term, or nothing.
-func (t *test) leader() (leader string) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	for _, node := range t.Nodes() {
-		if term, leads := t.leaders[node]; leads && (leader == "" || term > t.leaders[leader]) {
-			leader = node
-		}
-	}
+func (t *test) leader() string {
+	leader, _ := t.leaders.Leader("")
 	return leader
 }
 

@@ -44,6 +44,7 @@ type test struct {
 	links      *network.Network
 	network    *kernel.Network
 	nodes      map[string]*node
+	leaders    schedule.Leadership
 
 	abort  context.CancelCauseFunc // ends the start of the cluster
 	events chan happening          // that a step of the schedule waits for
@@ -52,7 +53,6 @@ type test struct {
 	mu      sync.Mutex // guards the rest; never held while time passes
 	began   time.Time  // when the clients did; zero before
 	history []histories.Event
-	leaders schedule.Leaders
 	result  program.Result
 }
 
@@ -75,7 +75,7 @@ func (t *test) prepare() (err error) {
 		return err
 	}
 	t.can, t.ports, t.fixedPorts = systems.CapabilitiesOf(t.system), t.system.Ports(), make(map[string]int)
-	t.links, t.nodes, t.leaders = network.New(t.Pace.Seed), make(map[string]*node), make(schedule.Leaders)
+	t.links, t.nodes = network.New(t.Pace.Seed), make(map[string]*node)
 	t.network = kernel.NewNetwork(t.links, append(slices.Clip(t.Nodes()), clusters.Client))
 	data := ""
 	if t.schedule.Uses("power-failure") {
