@@ -22,7 +22,7 @@ import (
 type client struct {
 	spec     *Spec
 	web      *web.Client
-	base     string
+	dial     func(port string) string   // returns the address of a port of the node
 	requests *atomic.Int64              // sent by all clients of the system
 	nodeAt   func(leader string) string // returns the node that an answer names, or ""
 }
@@ -96,12 +96,16 @@ func (c *client) send(ctx context.Context, r *Request, o operation) (*http.Respo
 	if err != nil {
 		return nil, nil, histories.Definite(err)
 	}
-	return c.exchange(ctx, r.Method, target, body)
+	port, err := c.spec.portOf(o)
+	if err != nil {
+		return nil, nil, histories.Definite(err)
+	}
+	return c.exchange(ctx, r.Method, port, target, body)
 }
 
 // exchange sends a request once.
-func (c *client) exchange(ctx context.Context, method, target, body string) (*http.Response, []byte, error) {
-	request, err := http.NewRequestWithContext(ctx, method, c.base+target, strings.NewReader(body))
+func (c *client) exchange(ctx context.Context, method, port, target, body string) (*http.Response, []byte, error) {
+	request, err := http.NewRequestWithContext(ctx, method, "http://"+c.dial(port)+target, strings.NewReader(body))
 	if err != nil {
 		return nil, nil, histories.Definite(err)
 	}
@@ -116,6 +120,10 @@ func (c *client) exchange(ctx context.Context, method, target, body string) (*ht
 func (c *client) perform(ctx context.Context, r *Request, o operation) (histories.Reply, error) {
 	if c.requests != nil {
 		o.Request = c.requests.Add(1)
+	}
+	var err error
+	if o.Group, err = c.spec.groupOf(o.firstKey()); err != nil {
+		return histories.Reply{}, histories.Definite(err)
 	}
 	response, data, err := c.send(ctx, r, o)
 	if err != nil {
@@ -241,35 +249,4 @@ func (a *Answer) refusal(answer httpAnswer) *histories.Refusal {
 		refusal.Found, refusal.Said, refusal.Revision = reply.Value, true, reply.Revision
 	}
 	return refusal
-}
-
-// read returns the role and the term from an answer. It reads what it can: the error says what it cannot.
-func (s *Status) read(answer httpAnswer, node string) (histories.Status, error) {
-	status := histories.Status{Up: true, Loose: !s.Consistent, Role: "follower"}
-	if s.match != nil {
-		answer.groups = s.match.FindSubmatch(answer.data)
-	}
-	leads, problem := s.leads(answer.data, node)
-	if leads {
-		status.Role, status.Leader = "leader", node
-	}
-	if s.term.steps != nil {
-		term, err := s.term.integer(answer)
-		if err != nil {
-			return status, errors.Join(problem, fmt.Errorf("term at %s: %w", s.Term, err))
-		}
-		status.Term = uint64(max(term, 0))
-	}
-	return status, problem
-}
-
-// leads reports whether the answer means that the node leads. The template's data is the decoded answer, as
-// .Answer, and the node's name, as .Node.
-func (s *Status) leads(data []byte, node string) (bool, error) {
-	var answer any
-	if err := json.Unmarshal(data, &answer); err != nil {
-		answer = string(data)
-	}
-	text, err := s.leader.fill(map[string]any{"Answer": answer, "Node": node})
-	return strings.TrimSpace(text) == "true", err
 }

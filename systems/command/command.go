@@ -6,28 +6,25 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"net/http"
 	"os/exec"
 	"path"
 	"slices"
 	"strings"
 	"sync/atomic"
-	"time"
 
 	"github.com/capsize-raft/capsize/clusters"
-	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/secrets"
 	"github.com/capsize-raft/capsize/systems"
 	"github.com/capsize-raft/capsize/systems/internal/web"
 )
-
-const statusLimit = 500 * time.Millisecond
 
 // System is a system that a YAML file describes.
 type System struct {
 	spec     *Spec
 	web      *web.Client
 	requests atomic.Int64
+	// commandsRunIn is the cluster of the status command, whose output may name members by their addresses.
+	commandsRunIn atomic.Pointer[clusters.Cluster]
 }
 
 // New reads the secrets that the file names, runs its install command, and returns the system.
@@ -52,7 +49,7 @@ func (s *System) Capabilities() systems.Capabilities {
 	c := systems.Capabilities{
 		OneAddress: s.spec.OneAddress, StartAfter: s.spec.StartAfter, Checksums: s.spec.Checksums,
 		LeaderLine: s.spec.leaderLine, RoleLine: s.spec.roleLine, VoteLine: s.spec.voteLine, ApplyLine: s.spec.applyLine,
-		VoteLineAfterSync: s.spec.VoteLineAfterSync, Groups: s.spec.Groups,
+		VoteLineAfterSync: s.spec.VoteLineAfterSync, Groups: cmp.Or(s.spec.Groups, len(s.spec.GroupNames)),
 		Image: s.spec.Image, PeersByName: s.spec.PeersByName,
 	}
 	c.DirectClients = len(s.spec.Client.Program) == 0 // a program may ask any node
@@ -132,8 +129,9 @@ func (s *System) viewOf(c clusters.Cluster, node string) *nodeView {
 		return address
 	}
 	return &nodeView{
-		Node: node, Index: slices.Index(c.Nodes(), node), Dir: c.Host(node).Dir(), settings: s.spec.settings,
-		all: c.Nodes(), ports: slices.Sorted(maps.Keys(s.spec.Ports)), listen: c.Listen, dial: dial,
+		Node: node, Index: slices.Index(c.Nodes(), node), Dir: c.Host(node).Dir(), Groups: s.spec.groupCount(),
+		settings: s.spec.settings, all: c.Nodes(), ports: slices.Sorted(maps.Keys(s.spec.Ports)),
+		listen: c.Listen, dial: dial,
 	}
 }
 
@@ -166,13 +164,8 @@ func fillAll(list []textTemplate, view any) []string {
 
 // Open returns a client that talks only to node.
 func (s *System) Open(c clusters.Cluster, node string) (systems.KV, error) {
-	nodeAt := func(leader string) string { return systems.NodeAt(c, s.Ports(), leader) }
 	if len(s.spec.Client.Program) > 0 {
-		view := &clientView{
-			Node: node, Index: slices.Index(c.Nodes(), node), ports: slices.Sorted(maps.Keys(s.spec.Ports)),
-			settings: s.spec.settings, dial: func(port string) string { return c.Dial(clusters.Client, node, port) },
-		}
-		client := &programClient{spec: s.spec, node: node, argv: fillAll(s.spec.Client.program, view), nodeAt: nodeAt}
+		client := s.newProgram(c, node)
 		starting, cancel := context.WithTimeout(context.Background(), startLimit)
 		defer cancel()
 		if err := client.start(starting); err != nil {
@@ -181,9 +174,17 @@ func (s *System) Open(c clusters.Cluster, node string) (systems.KV, error) {
 		return client, nil
 	}
 	return newClient(&client{
-		spec: s.spec, web: web.New(), base: "http://" + c.Dial(clusters.Client, node, "client"),
-		nodeAt: nodeAt, requests: &s.requests,
+		spec: s.spec, web: web.New(), dial: dialer(c, node), nodeAt: s.nodeAt(c), requests: &s.requests,
 	}), nil
+}
+
+// newProgram returns a client whose program is not started yet.
+func (s *System) newProgram(c clusters.Cluster, node string) *programClient {
+	view := &clientView{
+		Node: node, Index: slices.Index(c.Nodes(), node), Groups: s.spec.groupCount(), settings: s.spec.settings,
+		ports: slices.Sorted(maps.Keys(s.spec.Ports)), dial: dialer(c, node),
+	}
+	return &programClient{spec: s.spec, node: node, argv: fillAll(s.spec.Client.program, view), nodeAt: s.nodeAt(c)}
 }
 
 // Client returns a client without a connection. A type assertion on it shows what the clients of Open can do.
@@ -192,59 +193,4 @@ func Client(spec *Spec) systems.KV {
 		return &programClient{spec: spec}
 	}
 	return newClient(&client{spec: spec})
-}
-
-// status asks a node for its status. Role and term can be from different times, unless the file says that
-// they are consistent.
-func (s *System) status(ctx context.Context, c clusters.Cluster, node string) (histories.Status, error) {
-	ctx, cancel := context.WithTimeout(ctx, statusLimit)
-	defer cancel()
-	answer, err := s.ask(ctx, c, node, &s.spec.Status.Request)
-	if err != nil {
-		return histories.Status{}, fmt.Errorf("status of %s: %w", node, err)
-	}
-	status, _ := s.spec.Status.read(answer, node) // a node without a term or a leader is up
-	return status, nil
-}
-
-func (s *System) statusLine(c clusters.Cluster, node string) []string {
-	return s.commandLine(s.spec.Status.command, s.viewOf(c, node))
-}
-
-func (s *System) parseStatus(node, output string) (histories.Status, error) {
-	status, _ := s.spec.Status.read(httpAnswer{data: []byte(output)}, node) // likewise
-	return status, nil
-}
-
-// state asks a node for a digest of what it has applied.
-func (s *System) state(ctx context.Context, c clusters.Cluster, node string) (state histories.State, err error) {
-	spec := s.spec.State
-	answer, err := s.ask(ctx, c, node, &spec.Request)
-	if err != nil {
-		return state, fmt.Errorf("state of %s: %w", node, err)
-	}
-	at, err := spec.at.integer(answer)
-	if err != nil {
-		return state, fmt.Errorf("state of %s: at %s: %w", node, spec.At, err)
-	}
-	state = histories.State{At: uint64(at), Parts: make(map[string]string)}
-	for name, where := range spec.parts {
-		if state.Parts[name], err = where.find(answer); err != nil {
-			return histories.State{}, fmt.Errorf("state of %s: %s at %s: %w", node, name, spec.Parts[name], err)
-		}
-	}
-	return state, nil
-}
-
-// ask sends a request about the node itself, not about a key.
-func (s *System) ask(ctx context.Context, c clusters.Cluster, node string, r *Request) (httpAnswer, error) {
-	requester := &client{spec: s.spec, web: s.web, base: "http://" + c.Dial(clusters.Client, node, "client")}
-	response, data, err := requester.send(ctx, r, operation{})
-	if err != nil {
-		return httpAnswer{}, err
-	}
-	if response.StatusCode != http.StatusOK {
-		return httpAnswer{}, fmt.Errorf("answer %s", response.Status)
-	}
-	return httpAnswer{data: data, header: response.Header}, nil
 }

@@ -115,12 +115,12 @@ func (s *System) runStep(
 		return err
 	}
 	first := &client{
-		spec: s.spec, web: s.web, base: "http://" + c.Dial(clusters.Client, c.Nodes()[0], "client"),
+		spec: s.spec, web: s.web, dial: dialer(c, c.Nodes()[0]),
 		nodeAt: func(string) string {
 			return ""
 		},
 	}
-	response, data, err := first.exchange(ctx, step.Method, path, body)
+	response, data, err := first.exchange(ctx, step.Method, "client", path, body)
 	if err != nil {
 		return err
 	}

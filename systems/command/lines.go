@@ -16,9 +16,6 @@ func (s *Spec) compileLines() (err error) {
 		return fmt.Errorf("max-value-size: %d: want up to %d bytes, and requests instead of a client program",
 			s.MaxValueSize, payload.MaxSize)
 	}
-	if s.Groups < 0 {
-		return fmt.Errorf("groups: %d: want the number of Raft groups on a node", s.Groups)
-	}
 	if s.VoteLineAfterSync && s.VoteLine == "" {
 		return errors.New("vote-line-after-sync: want vote-line too")
 	}
@@ -26,7 +23,7 @@ func (s *Spec) compileLines() (err error) {
 		return err
 	}
 	if line := s.leaderLine; line != nil && line.SubexpIndex("term") < 0 &&
-		(line.NumSubexp() < 1 || line.SubexpIndex("group") > 0) {
+		(line.NumSubexp() < 1 || line.SubexpIndex("group") > 0 || line.SubexpIndex("incarnation") > 0) {
 		return fmt.Errorf("leader-line: %q: want a group around the term: (?P<term>\\d+)", s.LeaderLine)
 	}
 	if s.roleLine, err = linePattern("role-line", s.RoleLine, "term", "role"); err != nil {
@@ -39,15 +36,16 @@ func (s *Spec) compileLines() (err error) {
 	return err
 }
 
-// linePattern compiles a regular expression that must have groups of these names, and may have one for the Raft group.
+// linePattern compiles a regular expression that must have groups of these names, and may name the Raft group.
 func linePattern(key, pattern string, names ...string) (*regexp.Regexp, error) {
 	line, err := expression(key, pattern)
 	if line == nil {
 		return nil, err
 	}
+	known := slices.Concat(names, []string{"group", "incarnation"})
 	for _, name := range line.SubexpNames() {
-		if name != "" && name != "group" && !slices.Contains(names, name) {
-			return nil, fmt.Errorf("%s: unknown name (?P<%s>…); there are %s, group", key, name, strings.Join(names, ", "))
+		if name != "" && !slices.Contains(known, name) {
+			return nil, fmt.Errorf("%s: unknown name (?P<%s>…); there are %s", key, name, strings.Join(known, ", "))
 		}
 	}
 	for _, name := range names {

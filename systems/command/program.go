@@ -16,6 +16,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/answers"
 	"github.com/capsize-raft/capsize/internal/platform"
@@ -28,6 +29,7 @@ type request struct {
 	ID    int             `json:"id"`
 	F     string          `json:"f"`
 	Key   string          `json:"key,omitempty"`
+	Group string          `json:"group,omitempty"` // the Raft group of the key
 	Value histories.Value `json:"value"`
 	Stale bool            `json:"stale,omitempty"` // a read that may return a stale value
 }
@@ -38,12 +40,38 @@ type answer struct {
 	Type     string           `json:"type"` // docs/system-file.md has the values
 	Value    *histories.Value `json:"value"`
 	Revision int64            `json:"revision"`
-	Leader   string           `json:"leader"` // with not-leader: the leader's name or address
-	Role     string           `json:"role"`   // of the operation status, like Term and Leader
-	Term     uint64           `json:"term"`
 	Attempts int              `json:"attempts"`
 	Error    string           `json:"error"`
+	replica
+	Groups []replica `json:"groups"` // instead of replica, if the node has several Raft groups
 }
+
+// replica is what the answers to the operations status and state say about a node in one Raft group.
+type replica struct {
+	Leader string `json:"leader"` // its name or address; also with not-leader
+	Role   string `json:"role"`
+	Term   uint64 `json:"term"`
+
+	At    uint64            `json:"at"`
+	Parts map[string]string `json:"parts"`
+
+	Group       label    `json:"group"`
+	Incarnation label    `json:"incarnation"`
+	Members     []string `json:"members"`
+}
+
+// label is a JSON string or number.
+type label string
+
+func (l *label) UnmarshalJSON(data []byte) error {
+	if _, isNumber := decode(data).(json.Number); isNumber {
+		*l = label(data)
+		return nil
+	}
+	return json.Unmarshal(data, (*string)(l))
+}
+
+func (r replica) group() string { return incarnationOf(string(r.Group), string(r.Incarnation)) }
 
 const (
 	greeting    = "ready"                // first line of the program's output
@@ -128,14 +156,45 @@ func (c *programClient) status(ctx context.Context) (histories.Status, error) {
 	if _, err := c.perform(ctx, request{F: "status"}); err != nil {
 		return histories.Status{}, err
 	}
-	status := histories.Status{
-		Up: true, Loose: !c.spec.Status.Consistent, Term: c.last.Term, Role: cmp.Or(strings.ToLower(c.last.Role), "follower"),
-		Leader: c.nodeAt(c.last.Leader),
+	if c.last.Groups == nil {
+		return c.statusOf(c.last.replica), nil
 	}
-	if status.Role == "leader" || c.last.Role == "" && status.Leader == c.node {
+	groups := make([]histories.GroupStatus, len(c.last.Groups))
+	for i, r := range c.last.Groups {
+		groups[i] = histories.GroupStatus{Group: r.group(), Status: c.statusOf(r), Members: nodesOf(r.Members, c.nodeAt)}
+	}
+	return histories.Status{Up: true, Groups: &groups}, nil
+}
+
+func (c *programClient) statusOf(r replica) histories.Status {
+	status := histories.Status{
+		Up: true, Loose: !c.spec.Status.Consistent, Term: r.Term, Role: cmp.Or(strings.ToLower(r.Role), "follower"),
+		Leader: c.nodeAt(r.Leader),
+	}
+	if status.Role == "leader" || r.Role == "" && status.Leader == c.node {
 		status.Role, status.Leader = "leader", c.node
 	}
-	return status, nil
+	return status
+}
+
+// stateByProgram starts a client program to ask it for the state of its node.
+func (s *System) stateByProgram(ctx context.Context, c clusters.Cluster, node string) (histories.State, error) {
+	client := s.newProgram(c, node)
+	defer func() { _ = client.Close() }() // always nil
+	if _, err := client.perform(ctx, request{F: "state"}); err != nil {
+		return histories.State{}, err
+	}
+	if client.last.Groups == nil && len(client.last.Parts) == 0 {
+		return histories.State{}, errors.New("the client program answered without parts or groups")
+	}
+	state := histories.State{At: client.last.At, Parts: client.last.Parts}
+	for _, r := range client.last.Groups {
+		if state.Groups == nil {
+			state = histories.State{Groups: make(map[string]histories.State)}
+		}
+		state.Groups[r.group()] = histories.State{At: r.At, Parts: r.Parts}
+	}
+	return state, nil
 }
 
 func (c *programClient) perform(ctx context.Context, r request) (histories.Reply, error) {
@@ -145,6 +204,14 @@ func (c *programClient) perform(ctx context.Context, r request) (histories.Reply
 	}
 	c.asked++
 	r.ID = c.asked
+	steps, _ := r.Value.Micros()
+	if key := (operation{Key: r.Key, Value: transaction(steps)}).firstKey(); key != "" {
+		group, err := c.spec.groupOf(key)
+		if err != nil {
+			return histories.Reply{}, histories.Definite(err)
+		}
+		r.Group = group
+	}
 	line, err := json.Marshal(r)
 	if err != nil {
 		return histories.Reply{}, histories.Definite(err)
@@ -200,6 +267,9 @@ func (c *programClient) read(r request, line []byte) (histories.Reply, error) {
 	}
 	if a.ID == nil || *a.ID != r.ID {
 		return histories.Reply{}, fmt.Errorf("%w: %s: want the id of the operation, %d", errAnswer, excerpt(line), r.ID)
+	}
+	if slices.ContainsFunc(a.Groups, func(r replica) bool { return r.Group == "" }) {
+		return histories.Reply{}, fmt.Errorf("%w: %s: want the name of each group in group", errAnswer, excerpt(line))
 	}
 	if c.last = a; a.Attempts > 0 {
 		c.attempts = a.Attempts

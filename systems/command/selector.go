@@ -21,6 +21,8 @@ type httpAnswer struct {
 	header http.Header
 	groups [][]byte // matches of the rule's regular expression
 	to     operation
+	// element is the decoded part of an answer about one of several Raft groups. It replaces data.
+	element any
 }
 
 // selector is the position of a value in an answer.
@@ -195,15 +197,17 @@ func (p selector) locate(a httpAnswer) (any, error) {
 		}
 		return nil, errAbsent
 	}
-	text := strings.TrimSpace(string(a.data))
-	if len(p.steps) == 0 {
-		return text, nil
-	}
-	decoder := json.NewDecoder(strings.NewReader(text))
-	decoder.UseNumber()
-	var whole any
-	if err := decoder.Decode(&whole); err != nil {
-		return nil, fmt.Errorf("the answer is not JSON: %w", err)
+	whole := a.element
+	if whole == nil {
+		text := strings.TrimSpace(string(a.data))
+		if len(p.steps) == 0 {
+			return text, nil
+		}
+		decoder := json.NewDecoder(strings.NewReader(text))
+		decoder.UseNumber()
+		if err := decoder.Decode(&whole); err != nil {
+			return nil, fmt.Errorf("the answer is not JSON: %w", err)
+		}
 	}
 	found, each := []any{whole}, false
 	for _, s := range p.steps {

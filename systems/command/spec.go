@@ -81,8 +81,17 @@ type Spec struct {
 	ApplyLine string `yaml:"apply-line,omitempty"`
 	// VoteLineAfterSync is true if a vote is durable when it is logged, so that a restart must not undo it.
 	VoteLineAfterSync bool `yaml:"vote-line-after-sync,omitempty"`
-	// Groups is the number of Raft groups on a node; 0 means 1.
+	// Groups is the number of Raft groups on a node; 0 means one for each of GroupNames, or else 1.
 	Groups int `yaml:"groups,omitempty"`
+	// MaxGroups is the largest value of the flag --groups, which templates get as .Groups. 0: the number is fixed.
+	MaxGroups int `yaml:"max-groups,omitempty"`
+	// GroupNames are the names of the groups. The default is 0, 1, 2 …
+	GroupNames []string `yaml:"group-names,omitempty"`
+	// GroupOfKey is a template that gives the name of the group that holds .Key, or "hash" for the CRC-32 of the key
+	// modulo the number of groups. Requests get the name as .Group.
+	GroupOfKey string `yaml:"group-of-key,omitempty"`
+	// SpanGroups is true if a transaction may have keys of several groups.
+	SpanGroups bool `yaml:"span-groups,omitempty"`
 	// Expected matches the errors that the system documents; if empty, no error is unexpected.
 	Expected string `yaml:"expected-errors"`
 	// ServeWithin is how long a connected quorum may take until it serves: see [systems.ParseServeWithin].
@@ -101,6 +110,8 @@ type Spec struct {
 	expected   *regexp.Regexp
 	start, env []textTemplate
 	settings   settings
+	names      []string // of the groups of this run; nil: unknown
+	groupOfKey textTemplate
 }
 
 // File is a file or a directory that a node needs.
@@ -127,7 +138,10 @@ type Requests struct {
 	Workloads []string `yaml:"workloads"`
 
 	program []textTemplate
+	port    textTemplate
 
+	// Port is a template that gives the name of the port for a request, usually by .Group. Empty: "client".
+	Port    string            `yaml:"port,omitempty"`
 	Headers map[string]string `yaml:"headers"`
 	Get     *Request          `yaml:"get"`
 	// GetStale is a read that may return a stale value, for the workloads with stale reads.
@@ -188,6 +202,7 @@ type Stop struct {
 // Status is how a node reports its role and term: to a request, to a command, or to the client program.
 type Status struct {
 	Request `yaml:",inline"`
+	ByGroup `yaml:",inline"`
 	// runs on the node, in its directory; templates as in start; its output is the answer
 	Command []string `yaml:"command"`
 	// Program is true if the client program answers the operation "status".
@@ -195,6 +210,8 @@ type Status struct {
 	Match   string `yaml:"match"`  // a regular expression of the answer, for groups in Term
 	Leader  string `yaml:"leader"` // template over the answer; the node leads if the result is "true"
 	Term    string `yaml:"term"`   // selects the term in the answer
+	// Members selects the voters of a group, by their names or addresses. Empty: the nodes that report the group.
+	Members string `yaml:"members,omitempty"`
 	// AppliedTerm is true if the term is that of the last change that the node applied, which may decrease at
 	// a restart. Otherwise it is the node's current term, which must never decrease.
 	AppliedTerm bool `yaml:"applied-term"`
@@ -202,15 +219,18 @@ type Status struct {
 	// violation.
 	Consistent bool `yaml:"consistent"`
 
-	command []textTemplate
-	match   *regexp.Regexp
-	leader  textTemplate
-	term    selector
+	command       []textTemplate
+	match         *regexp.Regexp
+	leader        textTemplate
+	term, members selector
 }
 
 // State is how a node reports a digest of what it has applied, to compare replicas.
 type State struct {
 	Request `yaml:",inline"`
+	ByGroup `yaml:",inline"`
+	// Program is true if the client program answers the operation "state".
+	Program bool              `yaml:"program,omitempty"`
 	At      string            `yaml:"at"`    // selects the index or revision of the last change
 	Parts   map[string]string `yaml:"parts"` // selectors of digests, by the name of what they cover
 
@@ -279,7 +299,7 @@ func (s *Spec) Try(nodes int) error {
 		templates = append(templates, s.Status.command...)
 	}
 	view := nodeView{
-		Dir: "/", settings: s.settings, ports: slices.Sorted(maps.Keys(s.Ports)),
+		Dir: "/", Groups: s.groupCount(), settings: s.settings, ports: slices.Sorted(maps.Keys(s.Ports)),
 		listen: func(string, string) string { return "127.0.0.1:1" },
 		dial:   func(string, string, string) string { return "127.0.0.1:1" },
 	}
@@ -287,7 +307,8 @@ func (s *Spec) Try(nodes int) error {
 		view.all = append(view.all, fmt.Sprintf("n%d", i+1))
 	}
 	client := clientView{
-		Node: "n1", settings: s.settings, ports: view.ports, dial: func(string) string { return "127.0.0.1:1" },
+		Node: "n1", Groups: view.Groups, settings: s.settings, ports: view.ports,
+		dial: func(string) string { return "127.0.0.1:1" },
 	}
 	for _, t := range s.Client.program {
 		if err := t.try(&client); err != nil {
@@ -348,7 +369,8 @@ func (s *Spec) compile() (err error) {
 			return fmt.Errorf("serve-within: %q: %w", s.ServeWithin, err)
 		}
 	}
-	if err := cmp.Or(s.compileSettings(), s.compileNode(), s.checkStartAfter(), s.compileLines()); err != nil {
+	if err := cmp.Or(s.compileSettings(), s.compileNode(), s.checkStartAfter(), s.compileLines(),
+		s.compileGroups()); err != nil {
 		return err
 	}
 	for i := range s.Form {
@@ -413,6 +435,8 @@ func (s *Spec) compileRequests() (err error) {
 			"workloads")
 	case len(s.Client.Program) == 0 && s.Status != nil && s.Status.Program:
 		return errors.New("status.program: want client.program too")
+	case len(s.Client.Program) == 0 && s.State != nil && s.State.Program:
+		return errors.New("state.program: want client.program too")
 	}
 	if s.Client.program, err = parseTemplates("client.program", s.Client.Program); err != nil {
 		return err
@@ -463,14 +487,17 @@ const etcdStatus = "/v3/maintenance/status"
 
 func (s *Status) compile() (err error) {
 	if s.Program {
-		if len(s.Command) > 0 || s.Method+s.Path+s.Body+s.Match+s.Leader+s.Term != "" {
-			return errors.New("status: want no request, command, leader or term with program: true")
+		if len(s.Command) > 0 || s.Method+s.Path+s.Body+s.Match+s.Leader+s.Term+s.Members+s.Incarnation != "" || s.isSet() {
+			return errors.New("status: want no request, command or selector with program: true")
 		}
 		return nil
 	}
 	if len(s.Command) > 0 {
 		if s.Method != "" || s.Path != "" || s.Body != "" {
 			return errors.New("status: want either a command or a request")
+		}
+		if s.PerGroup {
+			return errors.New("status.per-group: a command must print all groups: use each or group")
 		}
 		if s.command, err = parseTemplates("status.command", s.Command); err != nil {
 			return err
@@ -487,12 +514,25 @@ func (s *Status) compile() (err error) {
 	if s.Path == etcdStatus {
 		s.AppliedTerm = true // older files for etcd do not have the key
 	}
+	if s.Members != "" && !s.isSet() {
+		return errors.New("status.members: want per-group, each or group too")
+	}
+	if s.members, err = parseSelector("status.members", s.Members); err != nil {
+		return err
+	}
 	s.term, err = parseSelector("status.term", s.Term)
-	return err
+	return cmp.Or(err, s.ByGroup.compile("status", s.Match))
 }
 
 func (s *State) compile() (err error) {
-	if err := s.Request.compile("state", parseRequestTemplate, nothing); err != nil {
+	if s.Program {
+		if s.Method+s.Path+s.Body+s.At+s.Incarnation != "" || len(s.Parts) > 0 || s.isSet() {
+			return errors.New("state: want no request or selector with program: true")
+		}
+		return nil
+	}
+	err = cmp.Or(s.Request.compile("state", parseRequestTemplate, nothing), s.ByGroup.compile("state", ""))
+	if err != nil {
 		return err
 	}
 	if s.At == "" || len(s.Parts) == 0 {

@@ -164,17 +164,26 @@ func (t *trying) others(client byName) {
 func (t *trying) reports(s *System, c clusters.Cluster) {
 	ctx, cancel := context.WithTimeout(t.ctx, trialLimit)
 	defer cancel()
-	if s.spec.Status != nil && s.spec.Status.Method != "" {
-		var status histories.Status
-		answer, err := s.ask(ctx, c, "node", &s.spec.Status.Request)
+	if spec := s.spec.Status; spec != nil && spec.Method != "" {
+		answers, err := s.askGroups(ctx, c, "node", &spec.Request, spec.PerGroup)
 		if err == nil {
-			status, err = s.spec.Status.read(answer, "node")
+			answers, err = spec.split(answers, spec.match)
 		}
-		t.report("status", status.Role+histories.InTerm(" in term %d", status.Term), err)
+		var roles []string
+		for i := 0; err == nil && i < len(answers); i++ {
+			var status histories.Status
+			status, err = spec.read(answers[i], "node")
+			roles = append(roles, status.Role+histories.InTerm(" in term %d", status.Term))
+		}
+		t.report("status", excerpt([]byte(strings.Join(roles, ", "))), err)
 	}
 	if s.spec.State != nil {
 		state, err := s.state(ctx, c, "node")
-		t.report("state", fmt.Sprintf("%v after change %d", state.Parts, state.At), err)
+		meaning := fmt.Sprintf("%v after change %d", state.Parts, state.At)
+		if state.Groups != nil {
+			meaning = fmt.Sprintf("the states of %d groups", len(state.Groups))
+		}
+		t.report("state", meaning, err)
 	}
 }
 

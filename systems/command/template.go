@@ -4,6 +4,8 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"fmt"
+	"hash/crc32"
+	"hash/fnv"
 	"io"
 	"net"
 	"net/url"
@@ -38,6 +40,13 @@ var functions = template.FuncMap{
 		return port, err
 	},
 	"add":   func(a, b int) int { return a + b },
+	"mod":   func(a, b int) int { return a % b },
+	"crc32": func(s string) int { return int(crc32.ChecksumIEEE([]byte(s))) },
+	"fnv32a": func(s string) int {
+		sum := fnv.New32a()
+		_, _ = io.WriteString(sum, s) // a hash never returns an error
+		return int(sum.Sum32())
+	},
 	"join":  strings.Join,
 	"arg":   func() string { return newArgument },
 	"eq":    equal,
@@ -135,9 +144,10 @@ func (b *limitedWriter) Write(p []byte) (int, error) {
 
 // nodeView is the data of the templates of a node's command line.
 type nodeView struct {
-	Node  string // its name: n1
-	Index int    // its number, from 0
-	Dir   string // its directory
+	Node   string // its name: n1
+	Index  int    // its number, from 0
+	Dir    string // its directory
+	Groups int    // the number of Raft groups
 	settings
 
 	all    []string
@@ -208,8 +218,9 @@ type conditionView struct {
 
 // clientView is the data of the templates of a client program.
 type clientView struct {
-	Node  string // the client's node
-	Index int
+	Node   string // the client's node
+	Index  int
+	Groups int
 	settings
 
 	ports []string
@@ -227,7 +238,16 @@ func (v *clientView) Dial(port string) (string, error) {
 // operation is the data of the templates of a client's request.
 type operation struct {
 	Key      string
-	Value    any   // what is written: an int64, its text in a run with large values, or a transaction
-	Expected any   // of cas
-	Request  int64 // a unique number of the request in the run
+	Group    string // the name of the Raft group of the key, or of a request that is sent for each group
+	Value    any    // what is written: an int64, its text in a run with large values, or a transaction
+	Expected any    // of cas
+	Request  int64  // a unique number of the request in the run
+}
+
+// firstKey returns the key, which in a transaction is that of the first step.
+func (o operation) firstKey() string {
+	if steps, _ := o.Value.(transaction); len(steps) > 0 {
+		return steps[0].Key
+	}
+	return o.Key
 }

@@ -19,6 +19,7 @@ var unknownField = regexp.MustCompile(`can't evaluate field (\w+) in type \*?(?:
 var templateTypes = map[string]reflect.Type{
 	"nodeView": reflect.TypeFor[nodeView](), "clientView": reflect.TypeFor[clientView](), "Peer": reflect.TypeFor[Peer](),
 	"operation": reflect.TypeFor[operation](), "Micro": reflect.TypeFor[histories.Micro](),
+	"keyView": reflect.TypeFor[keyView](),
 }
 
 // explainTemplateError returns the error of a template in terms of the YAML file.

@@ -1,0 +1,322 @@
+package command
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"net/http"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/systems"
+)
+
+// This file asks a node about itself: for its status and its state, which it may have for each of several Raft groups.
+
+const (
+	statusLimit    = 500 * time.Millisecond
+	groupsAskedMax = 16 // at the same time, if each has its own request
+)
+
+// ByGroup is how a node reports on several Raft groups. The other selectors and templates then apply to each group.
+type ByGroup struct {
+	// PerGroup is true if the request is sent once for each group, whose name is .Group in its templates.
+	PerGroup bool `yaml:"per-group,omitempty"`
+	// Each selects an array with an element for each group, or an object whose keys are the names of the groups.
+	Each string `yaml:"each,omitempty"`
+	// Group selects the name of the group in an element. In a status without Each, each match of Match is an element.
+	Group string `yaml:"group,omitempty"`
+	// Incarnation selects what distinguishes a group from an earlier one with the same name.
+	Incarnation string `yaml:"incarnation,omitempty"`
+
+	each, group, incarnation selector
+}
+
+func (b *ByGroup) isSet() bool { return b.PerGroup || b.Each != "" || b.Group != "" }
+
+func (b *ByGroup) compile(where, match string) error {
+	switch {
+	case b.PerGroup && b.Each+b.Group != "":
+		return fmt.Errorf("%s: want either per-group, or each and group", where)
+	case b.Group != "" && (b.Each == "") == (match == ""):
+		return fmt.Errorf("%s.group: want either each or, in a status, match to divide the answer into groups", where)
+	case b.Incarnation != "" && !b.isSet():
+		return fmt.Errorf("%s.incarnation: want per-group, each or group too", where)
+	}
+	var errs [3]error
+	b.each, errs[0] = parseSelector(where+".each", b.Each)
+	b.group, errs[1] = parseSelector(where+".group", b.Group)
+	b.incarnation, errs[2] = parseSelector(where+".incarnation", b.Incarnation)
+	return cmp.Or(errs[:]...)
+}
+
+// split returns the part of the answers about each group, with the group's name and incarnation in to.Group.
+func (b *ByGroup) split(answers []httpAnswer, match *regexp.Regexp) (parts []httpAnswer, err error) {
+	switch {
+	case b.Each != "":
+		if parts, err = b.each.elements(answers[0]); err != nil {
+			return nil, fmt.Errorf("groups at %s: %w", b.Each, err)
+		}
+	case b.Group != "":
+		for _, groups := range match.FindAllSubmatch(answers[0].data, -1) {
+			parts = append(parts, httpAnswer{data: groups[0], groups: groups})
+		}
+	default:
+		for _, answer := range answers {
+			parts = append(parts, answer.matching(match))
+		}
+	}
+	for i := range parts {
+		part := &parts[i]
+		if b.Group != "" {
+			if part.to.Group, err = b.group.find(*part); err != nil {
+				return nil, fmt.Errorf("group at %s: %w", b.Group, err)
+			}
+		}
+		if part.to.Group == "" && b.isSet() {
+			return nil, errors.New("a group has no name: select it with the key group")
+		}
+		if b.Incarnation != "" {
+			incarnation, err := b.incarnation.find(*part)
+			if err != nil {
+				return nil, fmt.Errorf("incarnation of the group %s at %s: %w", part.to.Group, b.Incarnation, err)
+			}
+			part.to.Group = incarnationOf(part.to.Group, incarnation)
+		}
+	}
+	return parts, nil
+}
+
+// incarnationOf returns a group as in [histories.GroupStatus].
+func incarnationOf(name, incarnation string) string {
+	return strings.TrimSuffix(name+"#"+incarnation, "#")
+}
+
+// elements returns the selected array or object as one answer for each element. Its key is in to.Group.
+func (p selector) elements(a httpAnswer) (parts []httpAnswer, err error) {
+	found, err := p.locate(a)
+	if len(p.steps) == 0 {
+		found = decode(a.data)
+	}
+	switch found := found.(type) {
+	case []any:
+		for _, element := range found {
+			parts = append(parts, httpAnswer{element: element, header: a.header})
+		}
+	case map[string]any:
+		for _, name := range slices.SortedFunc(maps.Keys(found), histories.CompareGroups) {
+			parts = append(parts, httpAnswer{element: found[name], header: a.header, to: operation{Group: name}})
+		}
+	case nil:
+	default:
+		return nil, errors.New("want a JSON array or object")
+	}
+	return parts, err
+}
+
+// matching returns the answer with the groups of a regular expression, which may be nil.
+func (a httpAnswer) matching(match *regexp.Regexp) httpAnswer {
+	if match != nil && a.groups == nil {
+		a.groups = match.FindSubmatch(a.data)
+	}
+	return a
+}
+
+// status asks a node for its status. Role and term can be from different times, unless the file says that
+// they are consistent.
+func (s *System) status(ctx context.Context, c clusters.Cluster, node string) (histories.Status, error) {
+	ctx, cancel := context.WithTimeout(ctx, statusLimit)
+	defer cancel()
+	spec := s.spec.Status
+	answers, err := s.askGroups(ctx, c, node, &spec.Request, spec.PerGroup)
+	if err != nil {
+		return histories.Status{}, fmt.Errorf("status of %s: %w", node, err)
+	}
+	return spec.readAll(answers, node, s.nodeAt(c))
+}
+
+// nodeAt returns a function that finds the node which an answer names; "" for none.
+func (s *System) nodeAt(c clusters.Cluster) func(string) string {
+	ports := s.Ports()
+	return func(text string) string { return systems.NodeAt(c, ports, text) }
+}
+
+func (s *System) statusLine(c clusters.Cluster, node string) []string {
+	s.commandsRunIn.Store(&c)
+	return s.commandLine(s.spec.Status.command, s.viewOf(c, node))
+}
+
+func (s *System) parseStatus(node, output string) (histories.Status, error) {
+	nodeAt := func(string) string { return "" }
+	if c := s.commandsRunIn.Load(); c != nil {
+		nodeAt = s.nodeAt(*c)
+	}
+	return s.spec.Status.readAll([]httpAnswer{{data: []byte(output)}}, node, nodeAt)
+}
+
+// readAll returns the status of a node. A node or a group without a term or a leader is up.
+func (s *Status) readAll(answers []httpAnswer, node string, nodeAt func(string) string) (histories.Status, error) {
+	if !s.isSet() {
+		status, _ := s.read(answers[0], node)
+		return status, nil
+	}
+	parts, err := s.split(answers, s.match)
+	if err != nil {
+		return histories.Status{}, fmt.Errorf("status of %s: %w", node, err)
+	}
+	groups := make([]histories.GroupStatus, len(parts))
+	for i, part := range parts {
+		groups[i].Group = part.to.Group
+		groups[i].Status, _ = s.read(part, node)
+		if s.Members != "" {
+			found, _ := s.members.locate(part) // a new replica may not know them yet
+			groups[i].Members = nodesOf(wordsOf(found), nodeAt)
+		}
+	}
+	return histories.Status{Up: true, Groups: &groups}, nil
+}
+
+// wordsOf returns the elements of a JSON array, or the words of a text.
+func wordsOf(found any) (words []string) {
+	elements, _ := found.([]any)
+	for _, element := range elements {
+		words = append(words, fmt.Sprint(element))
+	}
+	if text, is := found.(string); is {
+		return strings.FieldsFunc(text, separates)
+	}
+	return words
+}
+
+// nodesOf returns the sorted nodes of members. One that is no node stays as it is, so that it still counts for quorums.
+func nodesOf(members []string, nodeAt func(string) string) []string {
+	for i, member := range members {
+		members[i] = cmp.Or(nodeAt(member), member)
+	}
+	slices.Sort(members)
+	return members
+}
+
+// read returns the role and the term from an answer. It reads what it can: the error says what it cannot.
+func (s *Status) read(answer httpAnswer, node string) (histories.Status, error) {
+	status := histories.Status{Up: true, Loose: !s.Consistent, Role: "follower"}
+	answer = answer.matching(s.match)
+	leads, problem := s.leads(answer, node)
+	if leads {
+		status.Role, status.Leader = "leader", node
+	}
+	if s.term.steps != nil {
+		term, err := s.term.integer(answer)
+		if err != nil {
+			return status, errors.Join(problem, fmt.Errorf("term at %s: %w", s.Term, err))
+		}
+		status.Term = uint64(max(term, 0))
+	}
+	return status, problem
+}
+
+// leads reports whether the answer means that the node leads. The template's data is the decoded answer, as
+// .Answer, and the node's name, as .Node.
+func (s *Status) leads(a httpAnswer, node string) (bool, error) {
+	answer := a.element
+	if answer == nil && json.Unmarshal(a.data, &answer) != nil {
+		answer = string(a.data)
+	}
+	text, err := s.leader.fill(map[string]any{"Answer": answer, "Node": node})
+	return strings.TrimSpace(text) == "true", err
+}
+
+// state asks a node for a digest of what it has applied.
+func (s *System) state(ctx context.Context, c clusters.Cluster, node string) (state histories.State, err error) {
+	spec := s.spec.State
+	var answers []httpAnswer
+	if spec.Program {
+		state, err = s.stateByProgram(ctx, c, node)
+	} else if answers, err = s.askGroups(ctx, c, node, &spec.Request, spec.PerGroup); err == nil {
+		state, err = spec.readAll(answers)
+	}
+	if err != nil {
+		return histories.State{}, fmt.Errorf("state of %s: %w", node, err)
+	}
+	return state, nil
+}
+
+func (s *State) readAll(answers []httpAnswer) (histories.State, error) {
+	if !s.isSet() {
+		return s.read(answers[0])
+	}
+	parts, err := s.split(answers, nil)
+	state := histories.State{Groups: make(map[string]histories.State)}
+	for _, part := range parts {
+		if state.Groups[part.to.Group], err = s.read(part); err != nil {
+			return state, fmt.Errorf("group %s: %w", part.to.Group, err)
+		}
+	}
+	return state, err
+}
+
+func (s *State) read(answer httpAnswer) (state histories.State, err error) {
+	at, err := s.at.integer(answer)
+	if err != nil {
+		return state, fmt.Errorf("at %s: %w", s.At, err)
+	}
+	state = histories.State{At: uint64(at), Parts: make(map[string]string)}
+	for name, where := range s.parts {
+		if state.Parts[name], err = where.find(answer); err != nil {
+			return state, fmt.Errorf("%s at %s: %w", name, s.Parts[name], err)
+		}
+	}
+	return state, nil
+}
+
+// askGroups sends a request once, or once for each group. It omits the groups that do not answer, because each may be a
+// process of its own, and returns an error only if none does.
+func (s *System) askGroups(
+	ctx context.Context, c clusters.Cluster, node string, r *Request, perGroup bool,
+) ([]httpAnswer, error) {
+	if !perGroup {
+		answer, err := s.ask(ctx, c, node, r, "")
+		return []httpAnswer{answer}, err
+	}
+	answers := make([]httpAnswer, len(s.spec.names))
+	var asking errgroup.Group
+	asking.SetLimit(groupsAskedMax)
+	for i, group := range s.spec.names {
+		asking.Go(func() (err error) {
+			answers[i], err = s.ask(ctx, c, node, r, group)
+			return err
+		})
+	}
+	err := asking.Wait()
+	if answers = slices.DeleteFunc(answers, func(a httpAnswer) bool { return a.to.Group == "" }); len(answers) == 0 {
+		return nil, err
+	}
+	return answers, nil
+}
+
+// ask sends a request about the node itself or one of its groups, not about a key.
+func (s *System) ask(ctx context.Context, c clusters.Cluster, node string, r *Request, group string) (httpAnswer, error) {
+	requester, about := &client{spec: s.spec, web: s.web, dial: dialer(c, node)}, operation{Group: group}
+	response, data, err := requester.send(ctx, r, about)
+	if err != nil {
+		return httpAnswer{}, err
+	}
+	if response.StatusCode != http.StatusOK {
+		return httpAnswer{}, fmt.Errorf("answer %s", response.Status)
+	}
+	return httpAnswer{data: data, header: response.Header, to: about}, nil
+}
+
+// dialer returns the addresses at which a client reaches the ports of a node.
+func dialer(c clusters.Cluster, node string) func(port string) string {
+	return func(port string) string { return c.Dial(clusters.Client, node, port) }
+}
