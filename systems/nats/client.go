@@ -22,7 +22,7 @@ import (
 type client struct {
 	system   *System
 	address  string
-	replicas int        // of the bucket, if this client creates it
+	replicas int        // of a bucket, if this client creates it
 	conn     *nats.Conn // opened when it is first needed
 }
 
@@ -30,14 +30,11 @@ type client struct {
 func Client() systems.KV { return new(client) }
 
 const (
-	stream  = "KV_" + bucket
-	bucket  = "capsize"
-	subject = "$KV." + bucket + "."
-	turn    = subject + "turn" // the key that confirmed reads write
+	turnKey = "turn" // which confirmed reads write
 
-	readSubject  = "$JS.API.STREAM.MSG.GET." + stream
-	staleSubject = "$JS.API.DIRECT.GET." + stream + "."
-	makeSubject  = "$JS.API.STREAM.CREATE." + stream
+	readRequest  = "STREAM.MSG.GET"
+	staleRequest = "DIRECT.GET"
+	makeRequest  = "STREAM.CREATE"
 
 	revisionHeader = "Nats-Expected-Last-Subject-Sequence"
 	subjectHeader  = revisionHeader + "-Subject" // for a condition on a subject other than the written one
@@ -102,16 +99,19 @@ func (c *client) Get(ctx context.Context, key string) (histories.Reply, error) {
 
 // confirm returns a conflict if the key has changed since it was read.
 func (c *client) confirm(ctx context.Context, key string, found histories.Reply) error {
-	confirmation := &nats.Msg{Subject: turn, Header: nats.Header{revisionHeader: {strconv.FormatInt(found.Revision, 10)}}}
+	b := c.system.buckets.of(key)
+	confirmation := &nats.Msg{
+		Subject: b.subject(turnKey), Header: nats.Header{revisionHeader: {strconv.FormatInt(found.Revision, 10)}},
+	}
 	if !c.rewrites() {
-		confirmation.Header.Set(subjectHeader, subject+key)
+		confirmation.Header.Set(subjectHeader, b.subject(key))
 	} else {
-		confirmation.Subject = subject + key
+		confirmation.Subject = b.subject(key)
 		if value, there := found.Value.Int(); there {
 			confirmation.Data = strconv.AppendInt(nil, value, 10)
 		}
 	}
-	_, err := c.publish(ctx, confirmation)
+	_, err := c.publish(ctx, b, confirmation)
 	return err
 }
 
@@ -142,7 +142,8 @@ func (c *client) withoutOwnRevisions(found histories.Reply) histories.Reply {
 
 // readOnce reads a key from a server that considers itself the stream's leader.
 func (c *client) readOnce(ctx context.Context, key string) (histories.Reply, error) {
-	request, err := json.Marshal(map[string]string{"last_by_subj": subject + key})
+	b := c.system.buckets.of(key)
+	request, err := json.Marshal(map[string]string{"last_by_subj": b.subject(key)})
 	if err != nil {
 		return histories.Reply{}, histories.Definite(err)
 	}
@@ -153,7 +154,7 @@ func (c *client) readOnce(ctx context.Context, key string) (histories.Reply, err
 			Data     []byte `json:"data"`
 		} `json:"message"`
 	}
-	if err := c.call(ctx, &nats.Msg{Subject: readSubject, Data: request}, &answer); err != nil {
+	if err := c.call(ctx, b, &nats.Msg{Subject: b.api(readRequest), Data: request}, &answer); err != nil {
 		return histories.Reply{}, err
 	}
 	switch {
@@ -161,7 +162,7 @@ func (c *client) readOnce(ctx context.Context, key string) (histories.Reply, err
 		return histories.Reply{Value: histories.Nil}, nil
 	case answer.Error != nil:
 		if answer.Error.Code == noStream {
-			c.system.made.Store(false)
+			c.system.made.Delete(b)
 		}
 		return histories.Reply{}, histories.Definite(answer.Error)
 	}
@@ -181,7 +182,8 @@ func replyOf(data []byte, revision int64) (histories.Reply, error) {
 
 // GetStale reads a key from any replica: JetStream's direct get.
 func (c *client) GetStale(ctx context.Context, key string) (histories.Reply, error) {
-	answer, err := c.exchange(ctx, &nats.Msg{Subject: staleSubject + subject + key})
+	b := c.system.buckets.of(key)
+	answer, err := c.exchange(ctx, b, &nats.Msg{Subject: b.api(staleRequest) + "." + b.subject(key)})
 	if err != nil {
 		return histories.Reply{}, err
 	}
@@ -203,11 +205,12 @@ func (c *client) GetStale(ctx context.Context, key string) (histories.Reply, err
 
 // Put writes a key.
 func (c *client) Put(ctx context.Context, key string, value int64) (histories.Reply, error) {
-	return c.publish(ctx, message(key, value))
+	b := c.system.buckets.of(key)
+	return c.publish(ctx, b, b.message(key, value))
 }
 
-func message(key string, value int64) *nats.Msg {
-	return &nats.Msg{Subject: subject + key, Header: make(nats.Header), Data: strconv.AppendInt(nil, value, 10)}
+func (b bucket) message(key string, value int64) *nats.Msg {
+	return &nats.Msg{Subject: b.subject(key), Header: make(nats.Header), Data: strconv.AppendInt(nil, value, 10)}
 }
 
 // CompareAndSwap reads a key and, if the value is the expected one, replaces exactly this revision. A refusal
@@ -223,21 +226,22 @@ func (c *client) CompareAndSwap(ctx context.Context, key string, expected, repla
 	if !found.Value.Equal(histories.Int(expected)) {
 		return histories.Reply{}, &histories.Refusal{Found: found.Value, Said: true, Revision: found.Revision}
 	}
-	swap := message(key, replacement)
+	b := c.system.buckets.of(key)
+	swap := b.message(key, replacement)
 	swap.Header.Set(revisionHeader, strconv.FormatInt(found.Revision, 10))
-	reply, err := c.publish(ctx, swap)
+	reply, err := c.publish(ctx, b, swap)
 	if apiErr := (*apiError)(nil); errors.As(err, &apiErr) && apiErr.newer(found.Revision) {
 		err = histories.Definite(err)
 	}
 	return reply, err
 }
 
-func (c *client) publish(ctx context.Context, message *nats.Msg) (histories.Reply, error) {
+func (c *client) publish(ctx context.Context, b bucket, message *nats.Msg) (histories.Reply, error) {
 	var answer struct {
 		Error    *apiError `json:"error"`
 		Sequence int64     `json:"seq"`
 	}
-	if err := c.call(ctx, message, &answer); err != nil {
+	if err := c.call(ctx, b, message, &answer); err != nil {
 		return histories.Reply{}, err
 	}
 	if answer.Error != nil {
@@ -256,8 +260,8 @@ func (c *client) Close() error {
 }
 
 // call sends one request and decodes its JSON answer.
-func (c *client) call(ctx context.Context, request *nats.Msg, into any) error {
-	answer, err := c.exchange(ctx, request)
+func (c *client) call(ctx context.Context, b bucket, request *nats.Msg, into any) error {
+	answer, err := c.exchange(ctx, b, request)
 	if err != nil {
 		return err
 	}
@@ -268,16 +272,13 @@ func (c *client) call(ctx context.Context, request *nats.Msg, into any) error {
 }
 
 // exchange sends a request once, after it has made sure that there are a connection and a bucket.
-func (c *client) exchange(ctx context.Context, request *nats.Msg) (*nats.Msg, error) {
-	if err := c.connect(); err != nil {
+func (c *client) exchange(ctx context.Context, b bucket, request *nats.Msg) (*nats.Msg, error) {
+	if err := c.prepare(ctx, b); err != nil {
 		return nil, histories.Definite(err)
-	}
-	if err := c.system.makeBucket(ctx, c.conn, c.replicas); err != nil {
-		return nil, histories.Definite(fmt.Errorf("create the bucket: %w", err))
 	}
 	answer, err := ask(ctx, c.conn, request)
 	if errors.Is(err, nats.ErrNoResponders) {
-		c.system.made.Store(false)
+		c.system.made.Delete(b)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", request.Subject, err)
@@ -326,41 +327,3 @@ func (c *client) Capabilities() systems.ClientCapabilities {
 
 // documented matches the errors that JetStream and the client library list.
 var documented = regexp.MustCompile(`JetStream (error|status) \d+: |nats: `)
-
-// makeBucket creates the bucket if this has not been done, or if no server answered for it since, as
-// applications do when they start. That has no effect on an existing bucket. If JetStream has lost the
-// bucket, clients find the data missing in a new, empty one.
-func (s *System) makeBucket(ctx context.Context, conn *nats.Conn, replicas int) error {
-	if s.made.Load() {
-		return nil
-	}
-	request, err := json.Marshal(bucketOf(replicas))
-	if err != nil {
-		return err
-	}
-	answer, err := ask(ctx, conn, &nats.Msg{Subject: makeSubject, Data: request})
-	if err != nil {
-		return err
-	}
-	var created struct {
-		Error *apiError `json:"error"`
-	}
-	if err := json.Unmarshal(answer.Data, &created); err != nil {
-		return err
-	}
-	if created.Error != nil {
-		return created.Error
-	}
-	s.made.Store(true)
-	return nil
-}
-
-// bucketOf returns the configuration that client libraries use for a bucket with one value for each key
-// (ADR-8).
-func bucketOf(replicas int) map[string]any {
-	return map[string]any{
-		"name": stream, "subjects": []string{subject + ">"}, "num_replicas": replicas, "storage": "file",
-		"retention": "limits", "discard": "new", "max_msgs_per_subject": 1,
-		"allow_direct": true, "allow_rollup_hdrs": true, "deny_delete": true,
-	}
-}

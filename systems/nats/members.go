@@ -23,7 +23,7 @@ import (
 
 const (
 	removeSubject       = "$JS.API.SERVER.REMOVE"
-	stepDownSubject     = "$JS.API.STREAM.LEADER.STEPDOWN." + stream
+	stepDownRequest     = "STREAM.LEADER.STEPDOWN"
 	metaStepDownSubject = "$JS.API.META.LEADER.STEPDOWN"
 
 	operator = "capsize" // name and password of the operator in the system account (nats.conf)
@@ -63,24 +63,31 @@ func memberOf(nodes []string, server string) (systems.Member, bool) {
 	return systems.Member{}, false
 }
 
-// Members returns the replicas of the bucket according to a node. A server that was added, but has no replica
-// yet, is listed as a learner: JetStream itself has neither learners nor a request to add a server.
+// Members returns the replicas of the buckets according to a node, which must have one of each. A server that was
+// added, but lacks a replica, is listed as a learner: JetStream itself has neither learners nor a request to add a
+// server.
 func (s *System) Members(ctx context.Context, c clusters.Cluster, node string) ([]systems.Member, error) {
 	ctx, cancel := context.WithTimeout(ctx, statusLimit)
 	defer cancel()
-	g, err := s.bucketGroup(ctx, c, node)
+	groups, err := s.bucketGroups(ctx, c, node)
 	if err != nil {
 		return nil, err
 	}
-	servers := []string{s.nameOf(g.ID)}
-	for id, peer := range g.Peers {
-		servers = append(servers, cmp.Or(peer.Name, s.nameOf(id)))
+	if len(groups) < int(s.buckets) {
+		return nil, fmt.Errorf("%s has replicas of only %d of %d buckets", node, len(groups), s.buckets)
+	}
+	replicas := make(map[string]int) // by server
+	for _, g := range groups {
+		for _, server := range s.serversOf(g) {
+			replicas[server]++
+		}
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	var list []systems.Member
-	for _, server := range servers {
-		if m, known := memberOf(c.Nodes(), server); known {
+	for server, count := range replicas {
+		m, known := memberOf(c.Nodes(), server)
+		if m.Joint = count < len(groups); known && !(m.Joint && s.joining[m.Node]) { // Joint: it is being removed
 			list = append(list, m)
 		}
 	}
@@ -122,17 +129,22 @@ func (s *System) Change(ctx context.Context, c clusters.Cluster, changes ...syst
 	})
 }
 
-func (s *System) asked() members.System { return members.System{Status: s.Status, Members: s.Members} }
+func (s *System) asked() members.System {
+	return members.System{Status: s.bucketStatus, Members: s.Members}
+}
 
-// remove removes a server from the cluster. The bucket's group follows. A server that leads any of the two groups
-// steps down first: otherwise it would lead the bucket on without the cluster, and answer nothing.
+// remove removes a server from the cluster. The groups of the buckets follow. A server that leads any group
+// steps down first: otherwise it would lead a bucket on without the cluster, and answer nothing.
 func (s *System) remove(ctx context.Context, c clusters.Cluster, leader, node string) error {
 	asOperator := nats.UserInfo(operator, operator)
-	if leader == node {
-		err := s.operate(ctx, c, node, stepDownSubject, struct{}{})
-		return cmp.Or(err, errSteppedDown)
+	if led := s.ledBy(ctx, c, node); len(led) > 0 || leader == node {
+		var errs []error
+		for _, b := range led {
+			errs = append(errs, s.operate(ctx, c, node, b.api(stepDownRequest), struct{}{}))
+		}
+		return cmp.Or(append(errs, errSteppedDown)...)
 	}
-	if meta, err := s.group(ctx, c, node, "$SYS", "_meta_"); err == nil && meta.State == "LEADER" {
+	if meta, err := s.metaGroup(ctx, c, node); err == nil && meta.State == "LEADER" {
 		err := s.operate(ctx, c, leader, metaStepDownSubject, struct{}{}, asOperator)
 		return cmp.Or(err, errSteppedDown)
 	}
@@ -148,28 +160,57 @@ func (s *System) remove(ctx context.Context, c clusters.Cluster, leader, node st
 	return err
 }
 
+// ledBy returns the buckets that a node leads; none if it does not answer.
+func (s *System) ledBy(ctx context.Context, c clusters.Cluster, node string) (led []bucket) {
+	ctx, cancel := context.WithTimeout(ctx, statusLimit)
+	defer cancel()
+	groups, _ := s.bucketGroups(ctx, c, node)
+	for _, g := range groups {
+		if g.State == "LEADER" {
+			led = append(led, g.bucket)
+		}
+	}
+	return led
+}
+
 // Joining returns the command line of a server that was removed, under its new name.
 func (s *System) Joining(c clusters.Cluster, node, _ string) clusters.Process {
 	return s.process(c, node, s.serverOn(node))
 }
 
-// Transfer asks the leader of the bucket's group to step down in favour of another. That one must have all
+// Transfer asks the leader of each bucket to step down in favour of another server. That one must have all
 // messages: otherwise it loses the election, and each further attempt delays it more.
 func (s *System) Transfer(ctx context.Context, c clusters.Cluster, to string) error {
-	return s.asked().Transfer(ctx, c, to, func(ctx context.Context, leader string, _ systems.Member) error {
-		server := s.serverOn(to)
-		bucket, err := s.replica(ctx, c, leader)
-		if err != nil {
-			return err
-		}
-		for _, other := range bucket.Cluster.Others {
-			if other.Name == server && other.Current {
-				body := map[string]any{"placement": map[string]string{"preferred": server}}
-				return s.operate(ctx, c, leader, stepDownSubject, body)
+	return s.asked().Transfer(ctx, c, to, func(ctx context.Context, _ string, _ systems.Member) error {
+		var errs []error
+		for _, node := range c.Nodes() {
+			if node != to {
+				errs = append(errs, s.handOver(ctx, c, node, s.serverOn(to)))
 			}
 		}
-		return fmt.Errorf("%s lacks messages", server)
+		return cmp.Or(errs...)
 	})
+}
+
+// handOver lets a server lead the buckets that a node leads.
+func (s *System) handOver(ctx context.Context, c clusters.Cluster, node, server string) error {
+	led := s.ledBy(ctx, c, node)
+	if len(led) == 0 {
+		return nil
+	}
+	replicas, err := s.replicas(ctx, c, node)
+	if err != nil {
+		return err
+	}
+	for _, b := range led {
+		if !slices.Contains(replicas[b].Cluster.Others, follower{Name: server, Current: true}) {
+			err = fmt.Errorf("%s lacks messages", server)
+			continue
+		}
+		body := map[string]any{"placement": map[string]string{"preferred": server}}
+		err = cmp.Or(s.operate(ctx, c, node, b.api(stepDownRequest), body), err)
+	}
+	return err
 }
 
 // operate sends one request of the operator through a node. A refusal is definite.

@@ -1,4 +1,4 @@
-// Package nats describes NATS as a system under test: a key-value bucket of JetStream. The bucket has its own
+// Package nats describes NATS as a system under test: key-value buckets of JetStream. Each bucket has its own
 // Raft group, with a replica on each node.
 //
 // NATS guarantees linearizable writes (https://docs.nats.io/nats-concepts/jetstream), but no read-after-write
@@ -14,14 +14,12 @@ import (
 	"fmt"
 	"net"
 	"path"
-	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/capsize-raft/capsize/clusters"
-	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/systems"
 	"github.com/capsize-raft/capsize/systems/internal/release"
 	"github.com/capsize-raft/capsize/systems/internal/web"
@@ -31,6 +29,9 @@ import (
 type Options struct {
 	Binary  string // path of the program; empty: build Version
 	Version string // a release, such as v2.12.1; the default is Release
+	// Buckets is the number of buckets, whose Raft groups are reported together with the meta group: see [Groups]. With 0
+	// there is one bucket, and only its group is reported.
+	Buckets int
 }
 
 // Release is the default release.
@@ -42,8 +43,10 @@ type System struct {
 	config string // path
 	web    *web.Client
 
-	made  atomic.Bool // the bucket exists
-	names sync.Map    // server names by Raft ID, as far as they are known
+	buckets bucketCount
+	made    sync.Map // the buckets that exist
+	names   sync.Map // server names by Raft ID, as far as they are known
+	streams sync.Map // buckets by JetStream's name of their Raft group, likewise
 
 	hasOldRelease atomic.Bool // some server of the run has a release before 2.11
 
@@ -71,7 +74,8 @@ func New(ctx context.Context, options Options) (*System, error) {
 		}
 	}
 	return &System{
-		binary: binary, config: config, web: web.New(), joined: make(map[string]int), joining: make(map[string]bool),
+		binary: binary, config: config, web: web.New(), buckets: bucketCount(options.Buckets),
+		joined: make(map[string]int), joining: make(map[string]bool),
 	}, nil
 }
 
@@ -102,10 +106,14 @@ func (s *System) Ports() []clusters.Port {
 // Capabilities returns the capabilities of NATS. OneAddress: the servers advertise the addresses of their
 // routes to each other. SingleChanges: see [System.Change].
 func (s *System) Capabilities() systems.Capabilities {
-	return systems.Capabilities{
+	can := systems.Capabilities{
 		OneAddress: true, Status: s.Status, State: s.State, Version: s.Version, Membership: s, SingleChanges: true,
 		ExpectRelease: s.expectRelease,
 	}
+	if s.buckets > 0 {
+		can.Form = s.makeBuckets
+	}
+	return can
 }
 
 // Files returns the program and its configuration.
@@ -139,128 +147,20 @@ func (s *System) process(c clusters.Cluster, node, server string) clusters.Proce
 		Argv: []string{
 			path.Join(dir, program), "--config", path.Join(dir, configFile), "--name", server,
 			"--addr", host, "--port", port, "--http_port", monitor,
-			"--cluster_name", bucket, "--cluster", "nats://" + c.Listen(node, routePort), "--routes", strings.Join(routes, ","),
+			"--cluster_name", "capsize", "--cluster", "nats://" + c.Listen(node, routePort),
+			"--routes", strings.Join(routes, ","),
 		},
 	}
 }
 
 // Open returns a client that talks only to node.
 func (s *System) Open(c clusters.Cluster, node string) (systems.KV, error) {
-	return &client{system: s, address: c.Dial(clusters.Client, node, clientPort), replicas: replicas(len(c.Nodes()))}, nil
+	return s.open(c, node), nil
 }
 
-// replicas returns the number of replicas of the bucket, which is odd.
+func (s *System) open(c clusters.Cluster, node string) *client {
+	return &client{system: s, address: c.Dial(clusters.Client, node, clientPort), replicas: replicas(len(c.Nodes()))}
+}
+
+// replicas returns the number of replicas of a bucket, which is odd.
 func replicas(nodes int) int { return min(nodes-1+nodes%2, MaxReplicas) }
-
-// group is what a server reports about its replica in a Raft group.
-type group struct {
-	ID      string `json:"id"`
-	State   string `json:"state"`
-	Leader  string `json:"leader"`
-	Term    uint64 `json:"term"`
-	Commit  uint64 `json:"committed"`
-	Applied uint64 `json:"applied"`
-	// Peers are the other replicas by ID. A name is empty if the server does not know it.
-	Peers map[string]struct {
-		Name string `json:"name"`
-	} `json:"peers"`
-}
-
-// Status asks a node for its replica in the bucket's Raft group. Role and term are from the same time.
-func (s *System) Status(ctx context.Context, c clusters.Cluster, node string) (histories.Status, error) {
-	ctx, cancel := context.WithTimeout(ctx, statusLimit)
-	defer cancel()
-	g, err := s.bucketGroup(ctx, c, node)
-	if err != nil {
-		return histories.Status{}, err
-	}
-	leader, _ := memberOf(c.Nodes(), s.nameOf(g.Leader))
-	return histories.Status{
-		Up: true, Term: g.Term, Role: strings.ToLower(g.State), Commit: g.Commit, Applied: g.Applied, Leader: leader.Node,
-	}, nil
-}
-
-// nameOf returns the name of a server, or "" if it is unknown.
-func (s *System) nameOf(id string) string {
-	name, _ := s.names.Load(id)
-	server, _ := name.(string)
-	return server
-}
-
-// bucketGroup asks a node for its replica in the bucket's Raft group.
-func (s *System) bucketGroup(ctx context.Context, c clusters.Cluster, node string) (group, error) {
-	g, err := s.group(ctx, c, node, "$G", "S-") // the group of a stream, of which there is one
-	if err == nil {
-		s.names.Store(g.ID, s.serverOn(node))
-	}
-	return g, err
-}
-
-// group asks a node for its replica in the Raft group of an account whose name begins with prefix.
-func (s *System) group(ctx context.Context, c clusters.Cluster, node, account, prefix string) (group, error) {
-	var accounts map[string]map[string]group
-	if err := s.ask(ctx, c, node, "/raftz?acc="+account, &accounts); err != nil {
-		return group{}, err
-	}
-	for name, g := range accounts[account] {
-		if strings.HasPrefix(name, prefix) {
-			return g, nil
-		}
-	}
-	return group{}, fmt.Errorf("%s is not in the Raft group %s of %s", node, prefix, account)
-}
-
-// State asks a node for the last revision in its replica, and for the number and size of its messages.
-// JetStream has no digest of the content, but all replicas delete the same messages.
-func (s *System) State(ctx context.Context, c clusters.Cluster, node string) (histories.State, error) {
-	found, err := s.replica(ctx, c, node)
-	if err != nil {
-		return histories.State{}, err
-	}
-	return histories.State{At: found.State.Last, Parts: map[string]string{
-		"messages": strconv.FormatUint(found.State.Messages, 10), "bytes": strconv.FormatUint(found.State.Bytes, 10),
-	}}, nil
-}
-
-// replica is what a server reports about its replica of the bucket.
-type replica struct {
-	Name  string `json:"name"`
-	State struct {
-		Messages uint64 `json:"messages"`
-		Bytes    uint64 `json:"bytes"`
-		Last     uint64 `json:"last_seq"`
-	} `json:"state"`
-	Cluster struct {
-		Others []struct {
-			Name    string `json:"name"`
-			Current bool   `json:"current"` // it has all messages
-		} `json:"replicas"`
-	} `json:"cluster"`
-}
-
-func (s *System) replica(ctx context.Context, c clusters.Cluster, node string) (replica, error) {
-	var answer struct {
-		Accounts []struct {
-			Streams []replica `json:"stream_detail"`
-		} `json:"account_details"`
-	}
-	if err := s.ask(ctx, c, node, "/jsz?accounts=true&streams=true", &answer); err != nil {
-		return replica{}, err
-	}
-	for _, account := range answer.Accounts {
-		for _, found := range account.Streams {
-			if found.Name == stream {
-				return found, nil
-			}
-		}
-	}
-	return replica{}, fmt.Errorf("%s has no replica of the bucket", node)
-}
-
-// ask requests a page of a server's monitoring.
-func (s *System) ask(ctx context.Context, c clusters.Cluster, node, page string, into any) error {
-	if err := s.web.GetJSON(ctx, "http://"+c.Dial(clusters.Client, node, monitorPort)+page, nil, into); err != nil {
-		return fmt.Errorf("%s of %s: %w", page, node, err)
-	}
-	return nil
-}

@@ -49,6 +49,16 @@ type host struct{ clusters.Host }
 
 func (host) Dir() string { return "/d" }
 
+// The subjects of a system with one bucket.
+const (
+	subject         = "$KV.capsize."
+	turn            = subject + "turn"
+	readSubject     = "$JS.API.STREAM.MSG.GET.KV_capsize"
+	staleSubject    = "$JS.API.DIRECT.GET.KV_capsize."
+	makeSubject     = "$JS.API.STREAM.CREATE.KV_capsize"
+	stepDownSubject = "$JS.API.STREAM.LEADER.STEPDOWN.KV_capsize"
+)
+
 const nobody = "NATS/1.0 503\r\n\r\n" // no responders
 
 // answering starts a node with a bucket. Subjects without an answer have no responders.

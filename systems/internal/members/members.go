@@ -94,13 +94,13 @@ func (s System) Change(
 
 var errNotYet = histories.Definite(errors.New("it leads still"))
 
-// Transfer calls request with the current leader until another member leads, or ctx ends.
+// Transfer calls request with the current leader until another member leads all Raft groups, or ctx ends.
 func (s System) Transfer(
 	ctx context.Context, c clusters.Cluster, to string,
 	request func(ctx context.Context, leader string, to systems.Member) error,
 ) error {
 	err := s.askLeader(ctx, c, func(ctx context.Context, leader string) error {
-		if leader == to {
+		if leader == to && s.leadsAll(ctx, c, to) {
 			return nil
 		}
 		now, err := s.Members(ctx, c, leader)
@@ -113,6 +113,13 @@ func (s System) Transfer(
 		return fmt.Errorf("transfer leadership to %s: %w", to, err)
 	}
 	return nil
+}
+
+// leadsAll reports whether the leader of the first Raft group leads all others too.
+func (s System) leadsAll(ctx context.Context, c clusters.Cluster, leader string) bool {
+	status, err := s.Status(ctx, c, leader)
+	return err == nil &&
+		!slices.ContainsFunc(status.EachGroup(), func(g histories.GroupStatus) bool { return g.Role != "leader" })
 }
 
 // askLeader calls ask with the current leader until it succeeds or ctx ends. The cause of a refusal can be
@@ -149,14 +156,17 @@ func (s System) askLeader(
 	}
 }
 
-// leader returns the leader with the highest term. A node's report about itself takes precedence over that of
-// another node, which is needed while the leader is being removed and cannot be asked.
+// leader returns the leader of the first Raft group with the highest term. A node's report about itself takes
+// precedence over that of another node, which is needed while the leader is being removed and cannot be asked.
 func (s System) leader(ctx context.Context, c clusters.Cluster) (string, error) {
 	leader, term, itself := "", uint64(0), false
 	var problems []error
 	for _, node := range c.Nodes() {
 		status, err := s.Status(ctx, c, node)
 		problems = append(problems, err)
+		if groups := status.EachGroup(); len(groups) > 0 {
+			status = groups[0].Status
+		}
 		leads := status.Role == "leader"
 		if leads {
 			status.Leader = node
