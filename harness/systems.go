@@ -51,7 +51,7 @@ var systemsByName = newRegistry("system", map[string]System{
 	},
 	"nats": {
 		Client: always(nats.Client()), Version: anyVersion, New: makeNATS, ServeWithin: slowElection,
-		Copies: nats.MaxReplicas,
+		Copies: nats.MaxReplicas, Groups: func(p *Plan) (systems.Groups, error) { return nats.Groups(p.Groups), nil },
 	},
 	"ovsdb": {Client: always(ovsdb.Client()), New: makeOVSDB(ovsdb.Options{}), ServeWithin: slowElection},
 	"ovsdb-plain": {
@@ -72,7 +72,7 @@ var systemsByName = newRegistry("system", map[string]System{
 	"hashicorp-raft": librarySystem(hashicorp.Library),
 
 	// Systems of the user.
-	"command":   {Client: specClient, New: makeFromSpec, Vary: varyOfFile, ServeWithin: slowElection},
+	"command":   {Client: specClient, New: makeFromSpec, Vary: varyOfFile, ServeWithin: slowElection, Groups: groupsOfFile},
 	"example":   {Client: exampleClient, New: makeExample},
 	"maelstrom": {Client: maelstromClient, New: makeMaelstrom, Arguments: true},
 })
@@ -168,7 +168,7 @@ func makeRqlite(ctx context.Context, p *Plan) (systems.System, error) {
 }
 
 func makeNATS(ctx context.Context, p *Plan) (systems.System, error) {
-	return nats.New(ctx, nats.Options{Binary: p.NodeBinary, Version: p.SystemVersion})
+	return nats.New(ctx, nats.Options{Binary: p.NodeBinary, Version: p.SystemVersion, Buckets: p.Groups})
 }
 
 func makeRedis(ctx context.Context, p *Plan) (systems.System, error) {
@@ -181,8 +181,11 @@ func librarySystem(l library.Library) System {
 		Client:  clientOfSpec(l.Spec),
 		Version: anyVersion,
 		Module:  l.Module, ServeWithin: slowElection, Vary: varyOfSpec(l.Spec),
+		Groups: func(p *Plan) (systems.Groups, error) { return l.Groups(p.Groups), nil },
 		New: func(ctx context.Context, p *Plan) (systems.System, error) {
-			options := library.Options{Binary: p.NodeBinary, Version: p.SystemVersion, Settings: strings.Join(p.Settings, " ")}
+			options := library.Options{
+				Binary: p.NodeBinary, Version: p.SystemVersion, Settings: strings.Join(p.Settings, " "), Groups: p.Groups,
+			}
 			if options.Binary == "" {
 				var err error
 				if options.Source, err = SourceRoot(); err != nil {
@@ -192,6 +195,14 @@ func librarySystem(l library.Library) System {
 			return l.New(ctx, options)
 		},
 	}
+}
+
+func groupsOfFile(p *Plan) (systems.Groups, error) {
+	spec, err := p.systemSpec()
+	if err != nil {
+		return systems.Groups{}, err
+	}
+	return spec.Layout(), nil
 }
 
 // anyVersion accepts releases of Go modules.
@@ -244,7 +255,7 @@ func (p *Plan) systemSpec() (*command.Spec, error) {
 	}
 	text, _ := os.ReadFile(p.SystemFile) // Load reports an error
 	path, _ := filepath.Abs(p.SystemFile)
-	key := fmt.Sprintf("%q %d %q %s", path, p.Nodes, p.Settings, text)
+	key := fmt.Sprintf("%q %d %d %q %s", path, p.Nodes, p.Groups, p.Settings, text)
 	specs.Lock()
 	defer specs.Unlock()
 	spec := specs.parsed[key]
@@ -277,6 +288,11 @@ func (p *Plan) loadSpec() (*command.Spec, error) {
 	}
 	if err := spec.Set(p.Settings); err != nil {
 		return nil, &UsageError{"settings", strings.Join(p.Settings, ","), err.Error()}
+	}
+	if p.Groups > 0 && p.Groups <= spec.MaxGroups { // validateGroups rejects any other number
+		if err := spec.SetGroups(p.Groups); err != nil {
+			return nil, &UsageError{"system-file", p.SystemFile, fmt.Sprintf("with %d groups: %v", p.Groups, err)}
+		}
 	}
 	if err := spec.Try(p.Nodes); err != nil {
 		return nil, &UsageError{"system-file", p.SystemFile, fmt.Sprintf("with %d nodes: %v", p.Nodes, err)}

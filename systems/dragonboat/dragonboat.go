@@ -10,8 +10,11 @@ import (
 //go:embed system.yaml
 var file []byte
 
+//go:embed groups.yaml
+var groupsFile []byte
+
 // Library is dragonboat with the key-value store of node/.
 var Library = library.Library{
 	Name: "dragonboat", Module: "github.com/lni/dragonboat/v4", Node: "systems/dragonboat/node", File: file,
-	SingleChanges: true,
+	GroupsFile: groupsFile, SingleChanges: true,
 }

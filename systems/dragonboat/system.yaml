@@ -16,5 +16,6 @@ start:
   - -snapshot-every={{.Setting "snapshot-every"}}
   - -tick-milliseconds={{.Setting "tick-milliseconds"}}
   - -others={{range .Others}}{{add .Index 1}}={{.Dial "raft"}},{{end}}
+  - '{{if gt .Groups 1}}-groups={{.Groups}}{{end}}'
 leader-line: ' t(\d+) became leader'
 expected-errors: 'dragonboat: closed|shard not found|shard not initialized yet|shard is not ready|system is too busy|shard already closed|request aborted'

@@ -6,9 +6,14 @@ package library
 import (
 	"context"
 	_ "embed"
+	"fmt"
+	"hash/crc32"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
+
+	"go.yaml.in/yaml/v3"
 
 	"github.com/capsize-raft/capsize/systems"
 	"github.com/capsize-raft/capsize/systems/command"
@@ -22,6 +27,8 @@ type Library struct {
 	Module string // such as github.com/hashicorp/raft
 	Node   string // directory of the node's module in Capsize's source tree
 	File   []byte // system.yaml; store.yaml is appended to it
+	// GroupsFile has the keys that replace those of the other files if a node has several Raft groups.
+	GroupsFile []byte
 	// SingleChanges and Demotes: see [systems.Capabilities].
 	SingleChanges, Demotes bool
 }
@@ -36,6 +43,7 @@ type Options struct {
 	Version string // of the library, such as v1.7.3; empty: the version in the node's go.mod
 	// Settings are NAME=VALUE, separated by spaces, for the key vary of the system's file.
 	Settings string
+	Groups   int // the number of Raft groups, if the library has a GroupsFile; 0 means 1
 }
 
 // Spec returns the description of the system.
@@ -43,9 +51,41 @@ func (l Library) Spec() (*command.Spec, error) {
 	return command.Parse(l.Name, slices.Concat(l.File, storeFile), ".")
 }
 
+const maxGroups = 10_000
+
+// Groups returns the Raft groups of nodes with [Options].Groups: 1, 2, 3 … The nodes assign keys to them.
+func (l Library) Groups(count int) (groups systems.Groups) {
+	if l.GroupsFile != nil {
+		groups.Max = maxGroups
+	}
+	if count < 2 || count > groups.Max {
+		return groups
+	}
+	for i := range count {
+		groups.Names = append(groups.Names, strconv.Itoa(i+1))
+	}
+	groups.Of = func(key string) string { return groups.Names[crc32.ChecksumIEEE([]byte(key))%uint32(count)] }
+	return groups
+}
+
+// specWithGroups returns the description of nodes with [Options].Groups.
+func (l Library) specWithGroups(count int) (*command.Spec, error) {
+	spec, err := l.Spec()
+	if err != nil || count < 2 {
+		return spec, err
+	}
+	if l.GroupsFile == nil {
+		return nil, fmt.Errorf("%s has only one Raft group", l.Name)
+	}
+	if err := yaml.Unmarshal(l.GroupsFile, spec); err != nil {
+		return nil, err
+	}
+	return spec, spec.SetGroups(count)
+}
+
 // New builds the node, unless options name one, and returns the system.
 func (l Library) New(ctx context.Context, options Options) (systems.System, error) {
-	spec, err := l.Spec()
+	spec, err := l.specWithGroups(options.Groups)
 	if err == nil {
 		err = spec.Set(strings.Fields(options.Settings))
 	}

@@ -1,17 +1,15 @@
-// Command node is a small key-value store on dragonboat, built for tests: one Raft group whose replicas keep
-// the store in memory.
+// Command node is a small key-value store on dragonboat, built for tests. It has one or more Raft groups, which
+// dragonboat calls shards, and each replica keeps the store of its shard in memory.
 package main
 
 import (
-	"context"
-	"encoding/json"
 	"flag"
 	"fmt"
 	"log"
 	"net/http"
 	"os"
 	"os/signal"
-	"strconv"
+	"slices"
 	"syscall"
 	"time"
 
@@ -22,26 +20,31 @@ import (
 	"github.com/lni/dragonboat/v4/statemachine"
 )
 
-const (
-	shard       = 1               // the only Raft group
-	answerLimit = 3 * time.Second // for a command to be executed
-)
+const answerLimit = 3 * time.Second // for a command to be executed
 
 func main() {
-	n, others := node{}, make(store.Links)
-	store.LinksFlag(others)
-	var data, listen, client string
+	n := node{links: make(store.Links)}
+	store.LinksFlag(n.links)
 	store.MemberFlags(&n.id, &n.join)
-	flag.StringVar(&data, "data", "", "directory for the log and the snapshots")
-	flag.StringVar(&listen, "listen", "", "host:port for the other nodes")
-	flag.StringVar(&client, "client", "", "host:port for clients")
+	flag.StringVar(&n.data, "data", "", "directory for the log and the snapshots")
+	flag.StringVar(&n.listen, "listen", "", "host:port for the other nodes")
+	client := flag.String("client", "", "host:port for clients")
+	groups := flag.Uint("groups", 1, "number of shards")
+	flag.Uint64Var(&n.workers, "workers", config.GetDefaultEngineConfig().ExecShards,
+		"number of logs and of goroutines that write them; the shards of one log share its syncs")
 	flag.Uint64Var(&n.snapshotEvery, "snapshot-every", 500, "number of entries between two snapshots")
 	flag.Uint64Var(&n.tick, "tick-milliseconds", 100, "time between two heartbeats; an election timeout has ten")
 	flag.Parse()
-	if err := n.start(data, listen, registry{others}); err != nil {
+	if *groups == 0 || n.workers == 0 {
+		log.Fatal("-groups and -workers must be at least 1")
+	}
+	if err := n.start(int(*groups)); err != nil {
 		log.Fatal(err)
 	}
-	web := &http.Server{Addr: client, Handler: store.Handler(n.store, &n), ReadHeaderTimeout: time.Second}
+	if len(n.shards) > 1 {
+		go n.spreadMembers()
+	}
+	web := &http.Server{Addr: *client, Handler: n.handler(), ReadHeaderTimeout: time.Second}
 	errs := make(chan error, 1)
 	go func() { errs <- web.ListenAndServe() }()
 	stop := make(chan os.Signal, 1)
@@ -54,39 +57,50 @@ func main() {
 	}
 }
 
-// node is a replica.
+// node has a replica of each shard. All of them have the node's ID.
 type node struct {
-	id    uint64
-	join  string
-	host  *dragonboat.NodeHost
-	store *store.Store
+	id     uint64
+	join   string
+	host   *dragonboat.NodeHost
+	shards []*shard // with the IDs 1, 2, 3 …
 
-	snapshotEvery, tick uint64
+	data, listen                 string
+	links                        store.Links
+	snapshotEvery, tick, workers uint64
 }
 
-func (n *node) start(data, listen string, others registry) (err error) {
-	learner := n.join == "learner"
-	if err := n.startAs(learner, data, listen, others); err != nil || !learner {
+func (n *node) start(groups int) error {
+	learners := slices.Repeat([]bool{n.join == "learner"}, groups)
+	if err := n.startAs(learners); err != nil || n.join != "learner" {
 		return err
 	}
 	// A learner that has been promoted must be started as a voter if its last snapshot lists it as one. If not,
 	// it must be started as a learner, and finds the promotion in its log.
-	log, err := n.host.GetLogReader(shard)
-	if err != nil {
-		return fmt.Errorf("read the members: %w", err)
+	for i, s := range n.shards {
+		log, err := n.host.GetLogReader(s.number)
+		if err != nil {
+			return fmt.Errorf("read the members of shard %d: %w", s.number, err)
+		}
+		_, members := log.NodeState()
+		learners[i] = members.Addresses[n.id] == ""
 	}
-	if _, members := log.NodeState(); members.Addresses[n.id] == "" {
+	if !slices.Contains(learners, false) {
 		return nil
 	}
 	n.host.Close()
-	return n.startAs(false, data, listen, others)
+	return n.startAs(learners)
 }
 
-func (n *node) startAs(learner bool, data, listen string, others registry) (err error) {
-	n.store = store.New()
+// startAs starts a replica for each element, as a learner if that is true.
+func (n *node) startAs(learners []bool) (err error) {
+	expert := config.ExpertConfig{
+		NodeRegistryFactory: registry{n.links}, LogDB: config.GetTinyMemLogDBConfig(),
+		Engine: config.GetDefaultEngineConfig(),
+	}
+	expert.Engine.ExecShards, expert.LogDB.Shards = n.workers, n.workers
+	expert.LogDB.KVWriteBufferSize *= max(1, config.GetTinyMemLogDBConfig().Shards/n.workers) // the same memory in all
 	n.host, err = dragonboat.NewNodeHost(config.NodeHostConfig{
-		NodeHostDir: data, RTTMillisecond: n.tick, RaftAddress: listen, NodeHostID: hostID(n.id),
-		Expert: config.ExpertConfig{NodeRegistryFactory: others, LogDB: config.GetTinyMemLogDBConfig()},
+		NodeHostDir: n.data, RTTMillisecond: n.tick, RaftAddress: n.listen, NodeHostID: hostID(n.id), Expert: expert,
 	})
 	if err != nil {
 		return fmt.Errorf("start the library: %w", err)
@@ -94,51 +108,32 @@ func (n *node) startAs(learner bool, data, listen string, others registry) (err 
 	members := make(map[uint64]dragonboat.Target)
 	if n.join == "" {
 		members[n.id] = hostID(n.id)
-		for id := range others.links {
+		for id := range n.links {
 			members[id] = hostID(id)
 		}
 	}
-	state := func(_, _ uint64) statemachine.IStateMachine { return machine{n.store} }
-	err = n.host.StartReplica(members, n.join != "", state, config.Config{
-		ReplicaID: n.id, ShardID: shard, IsNonVoting: learner, CheckQuorum: true, PreVote: true,
-		ElectionRTT: 10, HeartbeatRTT: 1, OrderedConfigChange: true,
-		SnapshotEntries: n.snapshotEvery, CompactionOverhead: n.snapshotEvery / 5,
-	})
-	if err != nil {
-		return fmt.Errorf("start the replica: %w", err)
+	n.shards = nil
+	for i, learner := range learners {
+		s := &shard{node: n, number: uint64(i) + 1, store: store.New()}
+		state := func(_, _ uint64) statemachine.IStateMachine { return machine{s.store} }
+		err = n.host.StartReplica(members, n.join != "", state, config.Config{
+			ReplicaID: n.id, ShardID: s.number, IsNonVoting: learner, CheckQuorum: true, PreVote: true,
+			ElectionRTT: 10, HeartbeatRTT: 1, OrderedConfigChange: true,
+			SnapshotEntries: n.snapshotEvery, CompactionOverhead: n.snapshotEvery / 5,
+		})
+		if err != nil {
+			return fmt.Errorf("start the replica of shard %d: %w", s.number, err)
+		}
+		n.shards = append(n.shards, s)
 	}
 	return nil
 }
 
-// Do reads with a ReadIndex request, and writes through the log. The library forwards both to the leader, and
-// retries neither.
-func (n *node) Do(ctx context.Context, c store.Command, encoded []byte) (result store.Result, err error) {
-	ctx, cancel := context.WithTimeout(ctx, answerLimit)
-	defer cancel()
-	if c.Op == "get" {
-		return n.read(ctx, c.Key)
+// handler serves the clients. Each shard also serves the operator, whose requests concern the whole node.
+func (n *node) handler() http.Handler {
+	groups := make([]store.Group, len(n.shards))
+	for i, s := range n.shards {
+		groups[i] = store.Group{Store: s.store, Node: s}
 	}
-	got, err := n.host.SyncPropose(ctx, n.host.GetNoOPSession(shard), encoded)
-	if err != nil {
-		return result, refusalOf(err)
-	}
-	return result, json.Unmarshal(got.Data, &result)
-}
-
-// read has no effects, so its errors are definite.
-func (n *node) read(ctx context.Context, key string) (result store.Result, err error) {
-	got, err := n.host.SyncRead(ctx, shard, key)
-	if err != nil {
-		return result, store.NotDone("read: " + err.Error())
-	}
-	return got.(store.Result), nil
-}
-
-// Status returns what the library reports.
-func (n *node) Status() store.Status {
-	leader, term, known, err := n.host.GetLeaderID(shard)
-	if err != nil || !known {
-		return store.Status{Term: term}
-	}
-	return store.Status{Leads: leader == n.id, Leader: strconv.FormatUint(leader, 10), Term: term}
+	return store.GroupsHandler(groups)
 }

@@ -46,28 +46,31 @@ const maxCommandBytes = 1 << 20
 // Handler serves clients. POST /do executes a command. GET /here reads a key from this node alone, which can
 // be a stale read. GET /status and GET /state report on the node. A node that is [Operated] also has the
 // operator's interface.
-func Handler(s *Store, n Node) http.Handler {
-	mux := http.NewServeMux()
-	mux.HandleFunc("POST /do", func(w http.ResponseWriter, r *http.Request) { do(w, r, n) })
+func Handler(s *Store, n Node) http.Handler { return GroupsHandler([]Group{{s, n}}) }
+
+// GroupsHandler is the [Handler] of a node with one or more Raft groups. A key is in the group whose index is its CRC-32
+// modulo their number. The first group gets the operator's requests.
+func GroupsHandler(list []Group) http.Handler {
+	mux, all := http.NewServeMux(), groups(list)
+	mux.HandleFunc("POST /do", all.do)
 	mux.HandleFunc("GET /here", func(w http.ResponseWriter, r *http.Request) {
-		answer(w, http.StatusOK, s.Get(r.URL.Query().Get("key")))
+		key := r.URL.Query().Get("key")
+		answer(w, http.StatusOK, all.of(key).Store.Get(key))
 	})
-	mux.HandleFunc("GET /status", func(w http.ResponseWriter, _ *http.Request) { answer(w, http.StatusOK, n.Status()) })
-	mux.HandleFunc("GET /state", func(w http.ResponseWriter, _ *http.Request) {
-		answer(w, http.StatusOK, s.State())
-	})
-	if operated, ok := n.(Operated); ok {
+	mux.HandleFunc("GET /status", all.report(statusOf))
+	mux.HandleFunc("GET /state", all.report(stateOf))
+	if operated, ok := all[0].Node.(Operated); ok {
 		operate(mux, operated)
 	}
 	return mux
 }
 
-func do(w http.ResponseWriter, r *http.Request, n Node) {
+func (all groups) do(w http.ResponseWriter, r *http.Request) {
 	var c Command
 	data, err := read(r, &c)
 	var result Result
 	if err == nil {
-		result, err = n.Do(r.Context(), c, data)
+		result, err = all.of(c.Key).Node.Do(r.Context(), c, data)
 	}
 	reply(w, result, err)
 }
