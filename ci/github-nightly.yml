@@ -162,6 +162,20 @@ jobs:
     - name: The nightly level of the tests
       run: sudo --preserve-env="$KEEP" env "PATH=$PATH" "HOME=$HOME" ci/test --require-docker nightly
 
+  kubernetes:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 120
+    steps:
+    - uses: actions/checkout@v6
+    - uses: actions/setup-go@v6
+      with: {go-version-file: go.mod}
+    - uses: actions/cache@v5
+      with:
+        path: ~/.cache/capsize-kubernetes/hyperkube-*
+        key: kubernetes-${{ hashFiles('ci/hyperkube/go.mod', 'ci/hyperkube/main.go') }}
+    - name: The tests on a real Kubernetes
+      run: sudo --preserve-env="$KEEP" env "PATH=$PATH" "HOME=$HOME" ci/kubernetes
+
   fuzz:
     runs-on: ubuntu-24.04
     timeout-minutes: 355

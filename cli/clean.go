@@ -13,6 +13,8 @@ import (
 	"github.com/capsize-raft/capsize/clusters/ssh"
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/harness/nightly"
+	"github.com/capsize-raft/capsize/internal/kubernetes"
+	"github.com/capsize-raft/capsize/internal/kubernetes/kubectl"
 )
 
 func newClean() *cobra.Command {
@@ -25,6 +27,7 @@ func newClean() *cobra.Command {
 
   on this machine    data of nodes, network namespaces, temporary directories
   in Docker          containers and networks
+  in Kubernetes      Jobs and pods, with --cluster kubernetes
   with --hosts       directories of runs in /var/lib/capsize on these hosts
 
 Processes, mounts and cgroups of these runs are removed too. Results, active
@@ -56,7 +59,7 @@ A run with a file called "keep" in its directory remains complete.`,
 		},
 	}
 	addPlanFlags(cmd)
-	showOnly(cmd, "runs", "hosts", "ssh-key", "ssh-known-hosts", "ssh-config")
+	showOnly(cmd, "runs", "cluster", "hosts", "ssh-key", "ssh-known-hosts", "ssh-config", "kube-context", "kube-namespace")
 	cmd.Flags().BoolVar(&force, "force", false, "also remove active runs, and data that --keep-data kept on --hosts")
 	cmd.Flags().StringVar(&maxSize, "max-size", "", "maximum size of all results, such as 2GiB")
 	return cmd
@@ -89,6 +92,9 @@ func clean(cmd *cobra.Command, plan harness.Plan, force bool) error {
 	}
 	note(containers, err)
 
+	if plan.Cluster == "kubernetes" || cmd.Flags().Changed("kube-context") || cmd.Flags().Changed("kube-namespace") {
+		note(kubernetes.Clean(ctx, kubectl.Client{Context: plan.KubeContext, Namespace: plan.KubeNamespace}, force))
+	}
 	if plan.Cluster == "ssh" {
 		hosts, err := ssh.Clean(ctx, ssh.CleanOptions{
 			Hosts: plan.Hosts, Key: plan.SSHKey, KnownHosts: plan.SSHKnownHosts, Config: plan.SSHConfig, Force: force,

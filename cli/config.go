@@ -31,7 +31,9 @@ import (
 const envPrefix = "CAPSIZE"
 
 // testVariables are environment variables of the project's tests, not configuration.
-var testVariables = []string{"CAPSIZE_REQUIRE_DOCKER", "CAPSIZE_SOAK", "CAPSIZE_PICTURES", "CAPSIZE_TEST_LEVEL"}
+var testVariables = []string{
+	"CAPSIZE_REQUIRE_DOCKER", "CAPSIZE_SOAK", "CAPSIZE_PICTURES", "CAPSIZE_TEST_LEVEL", "CAPSIZE_TEST_KUBERNETES",
+}
 
 // usageOf has the description of each key of the plan.
 var usageOf = map[string]string{
@@ -39,23 +41,26 @@ var usageOf = map[string]string{
 	"seed":            "random seed; 0 chooses one",
 	"time-limit":      "how long the clients run",
 	"runs":            "directory for the results",
-	"cluster":         "where the nodes run: local (processes), netns (processes in network namespaces), docker or ssh",
+	"cluster":         "where the nodes run: local (processes), netns (network namespaces), docker, ssh or kubernetes",
 	"nodes":           "number of nodes; with ssh the number of hosts",
 	"base-port":       "local: first port of the nodes; 0 chooses free ports",
-	"image":           "docker: image of the nodes; the default is built when it is first needed",
+	"image":           "docker, kubernetes: image of the nodes; Docker builds the default when it is first needed",
 	"hosts":           "ssh: [user@]host[:port][=address to bind] of each node, separated by commas",
 	"ssh-key":         "ssh: private key file; default: the keys of the configuration and of ssh-agent",
 	"ssh-known-hosts": "ssh: known_hosts file with the keys of the hosts; default: ~/.ssh/known_hosts",
 	"ssh-config":      "ssh: configuration file of OpenSSH, or none; default: ~/.ssh/config",
 	"kube-context":    "kubernetes: context of kubectl (default: the current one)",
 	"kube-namespace":  "kubernetes: namespace (default: that of the context)",
-	"probe-port":      "netns, docker, ssh: port of the probes between the nodes: UDP, or TCP where UDP is blocked",
-	"keep-data":       "keep the data directories of the nodes",
-	"system":          "system to test: a system file, such as mine.yaml, or a name that checker systems lists",
-	"system-version":  "release of the system, such as v3.5.2, to download or build (default: the installed one)",
-	"system-file":     "system file; the same as --system FILE",
-	"node-binary":     "program of the nodes (default: the installed one, or Capsize's reference node)",
-	"node-args":       "further arguments for the nodes, separated by commas, such as --snapshot-count=100 for etcd",
+	"kube-privileges": "kubernetes: the most that pods ask for: restricted, network or privileged (default: " +
+		"network, and privileged for disk faults)",
+	"kube-storage-class": "kubernetes: storage class of the nodes' volumes (default: an emptyDir)",
+	"probe-port":         "all but local: port of the probes between the nodes: UDP, or TCP where UDP is blocked",
+	"keep-data":          "keep the data directories of the nodes",
+	"system":             "system to test: a system file, such as mine.yaml, or a name that checker systems lists",
+	"system-version":     "release of the system, such as v3.5.2, to download or build (default: the installed one)",
+	"system-file":        "system file; the same as --system FILE",
+	"node-binary":        "program of the nodes (default: the installed one, or Capsize's reference node)",
+	"node-args":          "further arguments for the nodes, separated by commas, such as --snapshot-count=100 for etcd",
 	"node-env": "environment variables for the nodes, NAME=VALUE, separated by commas; write a secret here or in " +
 		"--node-args as secret(env:NAME) or secret(file:PATH), so that it is not saved",
 	"settings":     "values for the system's own settings, NAME=VALUE, separated by commas (vary in a system file)",

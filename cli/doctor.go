@@ -20,9 +20,9 @@ func newDoctor(status *harness.Status) *cobra.Command {
 		Use:   "doctor",
 		Short: "Test whether a run works here, and list the supported faults",
 		Long: `Start a cluster and the system, list the faults that the cluster supports, with
-the mechanism behind each, and remove the cluster. With --cluster docker it has
-at most three containers. With --cluster ssh a preflight first reports what each
-host lacks. It accepts all flags of "checker run".
+the mechanism behind each, and remove the cluster. It starts at most three
+containers or pods. With --cluster ssh a preflight first reports what each host
+lacks. It accepts all flags of "checker run".
 
 Exit status: 0 a run with these flags works, 2 it works, but with none of its
 faults, 3 it does not work; the last line has the reason.`,

@@ -40,7 +40,8 @@ var flagGroups = []struct {
 	{
 		clusterFlags, []string{
 			"cluster", "nodes", "base-port", "image", "hosts", "ssh-key", "ssh-known-hosts", "ssh-config", "probe-port",
-			"kube-context", "kube-namespace", "agent-binary", "ready-limit", "link-delay",
+			"kube-context", "kube-namespace", "kube-privileges", "kube-storage-class", "agent-binary", "ready-limit",
+			"link-delay",
 		},
 	},
 	{clientFlags, []string{"workload", "concurrency", "rate", "load", "keys", "ops-per-key", "op-timeout", "consistency",

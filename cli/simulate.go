@@ -23,7 +23,7 @@ var realOnly = []string{
 	"base-port", "image", "hosts",
 	"ssh-key", "ssh-known-hosts", "probe-port", "agent-binary", "ready-limit", "stop-on-violation", "hold", "log-pattern",
 	"log-ignore", "upgrade-to", "link-delay", "strict-names", "probe-each-node", "settings", "kube-context",
-	"kube-namespace",
+	"kube-namespace", "kube-privileges", "kube-storage-class",
 }
 
 func newSimulate(status *harness.Status) *cobra.Command {

@@ -13,7 +13,7 @@ import (
 
 // Cluster is a set of machines that belong to one run. It is safe for concurrent use.
 type Cluster interface {
-	// Kind returns "local", "netns", "docker" or "ssh".
+	// Kind returns "local", "netns", "docker", "ssh" or "kubernetes".
 	Kind() string
 	// Nodes returns the nodes' names, n1 to nN, in order.
 	Nodes() []string

@@ -194,6 +194,8 @@ func (d *deployment) makeCluster(ctx context.Context, need needs) (clusters.Clus
 			d.files = slices.DeleteFunc(d.files, func(f clusters.File) bool { return f.Name == programs.Agent })
 		}
 		return docker.New(ctx, options)
+	case "kubernetes":
+		return d.makePods(ctx, need)
 	case "ssh":
 		return ssh.New(ctx, ssh.Options{
 			Run: r.facts.ID, Hosts: r.plan.Hosts, Key: r.plan.SSHKey, KnownHosts: r.plan.SSHKnownHosts,

@@ -25,7 +25,7 @@ func Doctor(ctx context.Context, plan Plan, out io.Writer) (survey schedule.Surv
 		return nil, err
 	}
 	plan.Nemesis, plan.Schedule = []string{"none"}, "" // Fit compares the plan's faults with the survey
-	if plan.Cluster == "docker" {
+	if plan.Cluster == "docker" || plan.Cluster == "kubernetes" {
 		plan.Nodes = min(plan.Nodes, doctorContainers)
 	}
 	r, err := newTemporaryRun(plan, out)

@@ -23,7 +23,7 @@ func (p *Plan) validateImage() error {
 	case image == "":
 	case slices.Contains([]string{"local", "netns", "ssh"}, p.Cluster):
 		return InvalidValue("cluster", p.Cluster, "docker or kubernetes, because the system file names the image "+image)
-	case p.Image != DefaultPlan().Image:
+	case p.Image != DefaultPlan().Image && p.Cluster != "kubernetes": // there it also receives the agent
 		return InvalidValue("image", p.Image, "none, because the system file names the image "+image)
 	}
 	return nil

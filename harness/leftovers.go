@@ -44,6 +44,8 @@ func (r *run) describeLeftovers() string {
 	switch r.plan.Cluster {
 	case "docker":
 		return fmt.Sprintf("containers and network capsize-%s: %s clean", r.facts.ID, reports.Program())
+	case "kubernetes":
+		return fmt.Sprintf("pods of run %s, which expire within two minutes", r.facts.ID)
 	case "ssh":
 		command := reports.Program() + " clean --hosts " + reports.ShellWord(strings.Join(r.plan.Hosts, ","))
 		for _, flag := range [][2]string{

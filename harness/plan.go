@@ -40,12 +40,15 @@ type Plan struct {
 	SSHKey        string   `yaml:"ssh-key"`
 	SSHKnownHosts string   `yaml:"ssh-known-hosts"`
 	SSHConfig     string   `yaml:"ssh-config"`
-	KubeContext   string   `yaml:"kube-context"`
-	KubeNamespace string   `yaml:"kube-namespace"`
 	ProbePort     int      `yaml:"probe-port"`
 	KeepData      bool     `yaml:"keep-data"`
 	// LinkDelay is a property of the network, not a fault: the system must serve and recover with it.
 	LinkDelay time.Duration `yaml:"link-delay"`
+
+	KubeContext      string `yaml:"kube-context,omitempty"`
+	KubeNamespace    string `yaml:"kube-namespace,omitempty"`
+	KubePrivileges   string `yaml:"kube-privileges,omitempty"` // the most that pods ask for; empty: no limit
+	KubeStorageClass string `yaml:"kube-storage-class,omitempty"`
 
 	System        string        `yaml:"system"`
 	SystemVersion string        `yaml:"system-version"`
@@ -167,7 +170,7 @@ func NewSeed() uint64 {
 // Clusters returns the values of Plan.Cluster.
 func Clusters() []string { return slices.Clone(clusterKinds) }
 
-var clusterKinds = []string{"local", "netns", "docker", "ssh"}
+var clusterKinds = []string{"local", "netns", "docker", "ssh", "kubernetes"}
 
 // nodeNames returns n1 to nN.
 func (p *Plan) nodeNames() []string { return explore.NodeNames(p.Nodes) }

@@ -19,7 +19,7 @@ func (d *deployment) sharesClock() bool {
 
 // onThisMachine reports whether the nodes certainly have the files and the kernel of the checker.
 func (d *deployment) onThisMachine() bool {
-	return !slices.Contains([]string{"docker", "ssh"}, d.cluster.Kind())
+	return !slices.Contains([]string{"docker", "ssh", "kubernetes"}, d.cluster.Kind())
 }
 
 // clockTolerance is less than the time from one node's trace, over a socket, to the trace of another node.

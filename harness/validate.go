@@ -89,6 +89,9 @@ func (p *Plan) validateCluster() error {
 	if p.ProbePort != 0 && (p.ProbePort < 1024 || p.ProbePort > 65535) {
 		return InvalidValue("probe-port", p.ProbePort, "a port from 1024 to 65535")
 	}
+	if err := oneOf("kube-privileges", p.KubePrivileges, kubePrivileges); err != nil && p.KubePrivileges != "" {
+		return err
+	}
 	if p.Cluster != "ssh" && len(p.Hosts) > 0 {
 		return InvalidValue("hosts", strings.Join(p.Hosts, ","), "--cluster ssh, or no hosts")
 	}

@@ -44,18 +44,11 @@ func (c *Cluster) readImage(ctx context.Context) error {
 	} else if err != nil {
 		return err
 	}
-	limited, cancel := context.WithTimeout(ctx, engineLimit)
-	defer cancel()
-	found, err := c.engine.ImageInspect(limited, name)
+	id, image, err := c.engine.inspect(ctx, name)
 	if err != nil {
-		return fmt.Errorf("image %s: %w", name, err)
+		return err
 	}
-	c.image = &userImage{id: found.ID, platform: clusters.Platform{OS: "linux", Arch: c.engine.version.Arch}}
-	if config := found.Config; config != nil {
-		c.image.Image = clusters.Image{
-			Entrypoint: config.Entrypoint, Cmd: config.Cmd, WorkingDir: config.WorkingDir, User: config.User,
-		}
-	}
+	c.image = &userImage{Image: image, id: id, platform: clusters.Platform{OS: "linux", Arch: c.engine.version.Arch}}
 	local, err := c.options.Agent(ctx, c.image.platform)
 	if err != nil {
 		return err

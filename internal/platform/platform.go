@@ -21,7 +21,7 @@ func Refusal(goos, cluster string, command []string) string {
 	case goos == "windows":
 		return "Capsize cannot start nodes from Windows. Install its Linux release in WSL 2, and run:\n  wsl " +
 			strings.Join(command, " ")
-	case cluster == "docker" || cluster == "ssh":
+	case cluster == "docker" || cluster == "ssh" || cluster == "kubernetes":
 		return ""
 	}
 	command = slices.DeleteFunc(slices.Clone(command), func(word string) bool { return word == "--cluster="+cluster })

@@ -29,7 +29,7 @@ work. Its parent, the guardian, heals what the child leaves if it is killed. Ano
 "agent disk DIR", is the file system over a node's data for disk faults, and
 "capsize-keeper" is the ancestor of all processes of a node. In a container, "agent host" replaces
 sshd, and "agent idle [DURATION]" is the first process: it exits when "agent host" has not run
-for that long.
+for that long. "agent pack DIR" and "agent overwrite FILE TEXT" replace tar and a shell there.
 
   --help     print this text
   --version  print the version of the protocol
@@ -90,6 +90,10 @@ func commandOf(args []string) func() error {
 		return func() error { return agent.ServeDisk(args[1], args[2:]...) }
 	case len(args) == 1 && args[0] == container.HostCommand:
 		return func() error { return container.Serve(os.Stdin, os.Stdout) }
+	case len(args) == 2 && args[0] == container.PackCommand:
+		return func() error { return container.Pack(os.Stdout, args[1]) }
+	case len(args) == 3 && args[0] == container.OverwriteCommand:
+		return func() error { return container.Overwrite(args[1], args[2]) }
 	case len(args) == 1 && args[0] == container.IdleCommand:
 		return func() error { return container.Idle(0) }
 	case len(args) == 2 && args[0] == container.IdleCommand:

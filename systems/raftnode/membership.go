@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -98,8 +99,8 @@ func (s *System) asked() members.System { return members.System{Status: s.Status
 // call sends one request to one node. The error is definite if the node says so.
 func (s *System) call(ctx context.Context, c clusters.Cluster, node, method, path string, body, into any) error {
 	address := c.Dial(clusters.Client, node, clientPort)
-	if len(c.Links(node)) > 0 { // an operator's request bypasses the proxy of the clients
-		address = c.Listen(node, clientPort)
+	if slices.ContainsFunc(c.Links(node), func(l clusters.Link) bool { return l.From == clusters.Client }) {
+		address = c.Listen(node, clientPort) // an operator's request bypasses the proxy of the clients
 	}
 	request, err := web.NewRequest(ctx, method, "http://"+address+path, body)
 	if err != nil {

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/internal/platform"
 )
 
 // Client runs the kubectl on the PATH. Empty fields select kubectl's own defaults, which inside a pod are its service
@@ -74,6 +75,7 @@ func (c Client) command(ctx context.Context, args []string) (*exec.Cmd, *cluster
 	}
 	command, stderr := exec.CommandContext(ctx, "kubectl", slices.Concat(args[:1], scope, args[1:])...), new(clusters.Tail)
 	command.Stderr, command.WaitDelay = stderr, clusters.KillLimit // a login plugin may keep the pipes open
+	command.SysProcAttr = platform.OwnSession()                    // a run needs its streams after Ctrl-C
 	return command, stderr
 }
 
@@ -89,6 +91,15 @@ func (c Client) Run(ctx context.Context, stdin io.Reader, stdout io.Writer, args
 
 // Create creates objects. Unlike kubectl apply it never changes an existing one.
 func (c Client) Create(ctx context.Context, objects ...Object) error {
+	return c.create(ctx, "none", objects)
+}
+
+// Try returns the error that Create would, but creates nothing.
+func (c Client) Try(ctx context.Context, objects ...Object) error {
+	return c.create(ctx, "server", objects)
+}
+
+func (c Client) create(ctx context.Context, dryRun string, objects []Object) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
@@ -99,7 +110,7 @@ func (c Client) Create(ctx context.Context, objects ...Object) error {
 	ctx, cancel := clusters.WithGrace(ctx, interruptGrace, requestTimeout)
 	defer cancel()
 	// The server validates too, and kubectl would first download the schema of the whole API.
-	return c.Run(ctx, bytes.NewReader(list), nil, "create", "--validate=false", "--filename=-")
+	return c.Run(ctx, bytes.NewReader(list), nil, "create", "--dry-run="+dryRun, "--validate=false", "--filename=-")
 }
 
 // Get decodes the JSON of kubectl get into result.
@@ -159,12 +170,11 @@ type stream struct {
 	exited chan struct{}
 }
 
-// Close ends the input, and kills kubectl unless the program then exits.
+// Close ends the input and the output, and kills kubectl unless it then exits. It always returns nil.
 func (s *stream) Close() error {
 	defer s.kill()
-	defer time.AfterFunc(clusters.ExitLimit, s.kill).Stop()
-	_ = s.WriteCloser.Close()                // fails only if kubectl has exited
-	_, _ = io.Copy(io.Discard, s.PipeReader) // Read has reported failures to whoever needed the output
+	defer time.AfterFunc(clusters.KillLimit, s.kill).Stop()
+	_, _ = s.WriteCloser.Close(), s.PipeReader.Close() // they fail only if kubectl has exited
 	<-s.exited
 	return nil
 }

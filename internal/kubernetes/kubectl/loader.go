@@ -52,15 +52,18 @@ until [ -e checker ]; do
   [ "$left" -gt 0 ] || { echo "no checker was copied into this pod within $2 s" >&2; exit 1; }
   sleep 0.2
 done`
-	receiveScript = `cd "$1" && uname -m && read -r size || exit
-trap 'rm -f checker.part' EXIT
-head -c "$size" > checker.part && [ $(wc -c < checker.part) -eq "$size" ] && chmod 755 checker.part &&
+	receiveScript = `cd "$1" || exit
+trap 'rm -f checker.part' EXIT; trap 'exit 1' PIPE
+: > checker.part && uname -m && read -r size &&
+  head -c "$size" > checker.part && [ $(wc -c < checker.part) -eq "$size" ] && chmod 755 checker.part &&
   echo copied && read -r _ && mv checker.part checker`
 )
 
 // Loader returns an init container that waits for [Client.Load]. It fails if that has not begun within the timeout.
-func Loader(image string, timeout time.Duration) Object {
-	return Container(LoaderName, image, "sh", "-c", waitScript, "sh", Dir, strconv.Itoa(int(timeout.Seconds())))
+// Afterwards it runs further lines of a script in [Dir].
+func Loader(image string, timeout time.Duration, lines ...string) Object {
+	script := strings.Join(append([]string{waitScript}, lines...), "\n")
+	return Container(LoaderName, image, "sh", "-c", script, "sh", Dir, strconv.Itoa(int(timeout.Seconds())))
 }
 
 // architectures maps the output of uname -m to Go's names, where they differ.
@@ -103,5 +106,6 @@ func send(stream io.ReadWriter, program func(clusters.Platform) (string, error))
 		return err
 	}
 	_, err = fmt.Fprintln(stream)
+	_, _ = answers.ReadByte() // waits for the end of the script
 	return err
 }
