@@ -133,7 +133,7 @@ func TestAllClaimsAreInTheEvidence(t *testing.T) {
 	got := Find[*LeadersEvidence](new(Leaders).Check(context.Background(), run))
 	want := &LeadersEvidence{
 		Sources: []string{"trace of n1", "status polls"},
-		Terms:   []Leadership{{2, "n1", "n1/n1.jsonl:1"}, {9, "n3", "its status at 0.000 s"}},
+		Terms:   []Leadership{{2, "n1", "n1/n1.jsonl:1", ""}, {9, "n3", "its status at 0.000 s", ""}},
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Error(diff)

@@ -94,6 +94,7 @@ func (r *run) simulate(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	can.Groups = max(can.Groups, len(spec.Layout().Names))
 	r.recordCapabilities(can)
 	real := p.DefaultCluster()
 	if spec.OneAddress && real == "local" {

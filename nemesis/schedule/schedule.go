@@ -259,7 +259,9 @@ func (s Step) plan(id int, view View, random *rand.Rand) (Planned, error) {
 		planned.Target = about.Target(scene.Params)
 	}
 	var err error
-	scene.Target = planned.Target
+	if scene.Target = planned.Target; scene.Target == Busiest { // it is view.Leader, also for faults that need the leader
+		scene.Target = Leader
+	}
 	if scene.Targets, err = resolve(planned.Target, view, random); err != nil {
 		return planned, err
 	}

@@ -7,6 +7,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
@@ -61,6 +63,7 @@ func (t *test) newClients() clients {
 	return clients{t, &clientloop.Loop{
 		Generator: t.Pace.Of(t.workload.NewGenerator(t.Pace.Seed, t.Clients)), Nodes: t.Nodes(), Threads: t.Clients,
 		Record: t.record, OpTimeout: t.OpTimeout, MinFinalTimeout: time.Second, Backoff: clientloop.DefaultBackoff,
+		GroupOf: t.Load.Placement.GroupOf,
 	}}
 }
 
@@ -119,6 +122,40 @@ func (c *client) Close() (err error) {
 		err = errors.Join(err, connection.Close())
 	}
 	clear(c.open)
+	return err
+}
+
+// writeToGroups demands a write of each Raft group, until one does not accept it.
+func (t *test) writeToGroups() {
+	if t.Load.Placement == nil {
+		return
+	}
+	keys, nodes := t.Load.Placement.Keys, t.Nodes()
+	for _, group := range slices.SortedFunc(maps.Keys(keys), histories.CompareGroups) {
+		since, end := time.Since(t.began), time.Now().Add(t.RecoveryLimit)
+		err := t.put(nodes[0], keys[group])
+		for try, late := 1, 0; err != nil && late < len(nodes); try++ { // each node has a try after the limit
+			if time.Sleep(pollEvery); time.Now().After(end) {
+				late++
+			}
+			err = t.put(nodes[try%len(nodes)], keys[group])
+		}
+		e := histories.Event{F: histories.Probed, Key: histories.WriteHealed, Group: group, Since: since}
+		if err != nil {
+			e.Error = fmt.Sprintf("%.200s", err)
+		}
+		if t.observed(e); err != nil {
+			return
+		}
+	}
+}
+
+func (t *test) put(node, key string) error {
+	client, _ := t.system.Open(t, node)   // only a client program can fail here
+	defer func() { _ = client.Close() }() // nothing is lost with a connection
+	ctx, cancel := context.WithTimeout(context.Background(), answerLimit)
+	defer cancel()
+	_, err := client.Put(ctx, key, 1)
 	return err
 }
 

@@ -68,6 +68,10 @@ func (t *test) prepare() (err error) {
 	if t.system, err = command.New(context.Background(), t.spec); err != nil {
 		return err
 	}
+	t.Load.Placement = load.NewPlacement(t.spec.Layout(), t.Pace.Seed, t.Workload, t.Load.Keys)
+	if t.Load.Placement != nil {
+		t.leaders.Main = t.Load.Placement.Main
+	}
 	if t.workload, err = load.Workloads[t.Workload](t.Load); err != nil {
 		return err
 	}
@@ -147,6 +151,7 @@ func (t *test) drive() error {
 	if !clients.readFinal() {
 		outside(func() { t.result.Stacks = strings.ReplaceAll(hooks.Stacks(), rewrite.Prefix, "") })
 	}
+	t.writeToGroups()
 	t.recordStates()
 	return nil
 }

@@ -1,0 +1,42 @@
+package explore
+
+import (
+	"reflect"
+	"testing"
+
+	"github.com/capsize-raft/capsize/nemesis/schedule"
+)
+
+func TestSomeTestsHaveSeveralGroupsAndAimAtThem(t *testing.T) {
+	single := System{Workloads: []string{"register", "lock"}}
+	system := single
+	system.MaxGroups = 8
+	system.Groups = func(count int, workload string) Groups {
+		return Groups{Names: NodeNames(count), Refused: count > 1 && workload == "lock", FixedMembers: count > 1}
+	}
+	counts, aimed, busiest := make(map[int]bool), 0, 0
+	for seed := range uint64(300) {
+		test := Draw(seed, system, Test{})
+		if counts[test.Groups] = true; test.Groups == 0 {
+			if !reflect.DeepEqual(test, Draw(seed, single, Test{})) {
+				t.Errorf("seed %d has one group, but differs from the test of a system without groups", seed)
+			}
+			continue
+		}
+		if test.Groups > 8 || test.Workload == "lock" || test.Schedule.Needs(schedule.Membership) {
+			t.Errorf("seed %d: the system cannot run %+v", seed, test)
+		}
+		for _, step := range test.Schedule.Steps {
+			aimed += min(len(step.Group), 1)
+			if step.Target == schedule.Busiest {
+				busiest++
+			}
+		}
+		if err := test.Schedule.Validate(NodeNames(test.Nodes), test.TimeLimit); err != nil {
+			t.Errorf("seed %d: %v", seed, err)
+		}
+	}
+	if len(counts) < 5 || aimed == 0 || busiest == 0 {
+		t.Errorf("numbers of groups %v; %d steps name a group, and %d the busiest node", counts, aimed, busiest)
+	}
+}
