@@ -52,6 +52,9 @@ func CheckFlags(flags []string) error {
 	if own {
 		return errors.New("names, addresses, data directory and trace are different for each node")
 	}
+	if c.Groups > 1 {
+		return errors.New("the checker must know the number of groups: use its own flag --groups")
+	}
 	return nil
 }
 
@@ -73,6 +76,8 @@ func parse(args []string, out io.Writer) (server.Config, error) {
 	flags.StringVar(&c.DataDir, "data", "", "`directory` for the log and the snapshots; created if missing")
 	flags.StringVar(&c.TraceFile, "trace", "",
 		"`file` for a trace of protocol events, compressed with zstd if its name ends in .zst; empty: no trace")
+	flags.IntVar(&c.Groups, "groups", 1,
+		"`number` of Raft groups, over which the keys are spread; the same on all members, and it cannot change later")
 	flags.DurationVar(&c.Tick, "tick", 25*time.Millisecond, "length of a tick")
 	flags.IntVar(&c.ElectionTicks, "election-ticks", 20,
 		"minimum `number` of ticks without a leader before an election; the actual number is random, up to twice as high")

@@ -6,6 +6,8 @@
 // ([Disk.SaveSnapshot]). It takes effect once the log refers to it: after [Disk.CommitSnapshot] for
 // a snapshot of this node's state machine, after [Disk.Append] for one that replaces the log. Then
 // [Disk.Compact] frees the space of the entries that the snapshot contains.
+//
+// Several Raft groups share one log. Each has a Disk of its own, which [Disk.Group] returns.
 package disk
 
 import (
@@ -14,6 +16,8 @@ import (
 	"fmt"
 	"io"
 	"path/filepath"
+	"strconv"
+	"sync"
 
 	"github.com/capsize-raft/capsize/raftnode/files"
 	"github.com/capsize-raft/capsize/raftnode/raft"
@@ -29,13 +33,16 @@ type Options struct {
 	Node    uint64
 	// SegmentBytes and AllocateBytes are for the log; 0 means its defaults.
 	SegmentBytes, AllocateBytes int64
+	// Groups is the number of Raft groups; 0 means 1. Open rejects data with another number.
+	Groups int
 }
 
-// Disk is a node's durable state. SaveSnapshot and LoadSnapshot are safe for concurrent use; the
-// other methods are not.
+// Disk is the durable state of a Raft group on a node. SaveSnapshot and LoadSnapshot are safe for
+// concurrent use; the other methods are not, even for different groups.
 type Disk struct {
-	log       *wal.WAL
-	snapshots *snap.Dir
+	log       groupLog
+	snapshots func() (*snap.Dir, error) // opens the directory at the first call
+	cleaned   uint64                    // index of the snapshot before which all are removed
 	report    wal.Report
 	buf       []byte
 
@@ -55,11 +62,20 @@ type segment struct {
 	last   uint64
 }
 
-// Open reads the stored state, and durably records a new start of the node.
+// Open reads the stored state, and durably records a new start of the node. It returns the disk of group 0.
 func Open(o Options) (*Disk, error) {
-	d := &Disk{}
+	log := &sharedLog{groups: make([]*Disk, max(o.Groups, 1))}
+	for i := range log.groups {
+		dir, owner := snapshotDir(o.Dir), fmt.Sprintf("node %d of cluster %q", o.Node, o.Cluster)
+		if i > 0 {
+			dir, owner = filepath.Join(dir, strconv.Itoa(i)), fmt.Sprintf("group %d on %s", i, owner)
+		}
+		open := sync.OnceValues(func() (*snap.Dir, error) { return snap.OpenDir(o.FS, dir, owner) })
+		log.groups[i] = &Disk{log: groupLog{log, i}, snapshots: open}
+	}
+	d := log.groups[0]
 	if err := d.open(o); err != nil {
-		if d.log != nil {
+		if log.WAL != nil {
 			err = errors.Join(err, d.log.Close())
 		}
 		return nil, fmt.Errorf("open data in %s: %w", o.Dir, err)
@@ -79,40 +95,65 @@ func Owner(fs files.FS, dir string) (node uint64, found bool, err error) {
 
 func logDir(dir string) string { return filepath.Join(dir, "log") }
 
+func snapshotDir(dir string) string { return filepath.Join(dir, "snapshots") }
+
+// segmentBytesPerGroup keeps the heads of all groups a small part of a segment.
+const segmentBytesPerGroup = 256
+
 func (d *Disk) open(o Options) error {
-	var err error
-	owner := fmt.Sprintf("node %d of cluster %q", o.Node, o.Cluster)
-	if d.snapshots, err = snap.OpenDir(o.FS, filepath.Join(o.Dir, "snapshots"), owner); err != nil {
-		return err
+	_, err := d.snapshots()
+	if err == nil && d.log.several() {
+		if o.SegmentBytes > 0 {
+			o.SegmentBytes = max(o.SegmentBytes, segmentBytesPerGroup*int64(o.Groups))
+		}
+		err = o.FS.SyncDir(snapshotDir(o.Dir)) // a killed process may have created the directory of a group
 	}
-	d.log, d.report, err = wal.Open(wal.Options{
-		FS: o.FS, Dir: logDir(o.Dir), Identity: wal.Identity{Cluster: o.Cluster, Node: o.Node},
-		SegmentBytes: o.SegmentBytes, AllocateBytes: o.AllocateBytes, Head: d.head,
-	}, d.replay)
 	if err != nil {
 		return err
 	}
-	if d.storage, err = d.restore(); err != nil {
+	d.log.WAL, d.report, err = wal.Open(wal.Options{
+		FS: o.FS, Dir: logDir(o.Dir), Identity: wal.Identity{Cluster: o.Cluster, Node: o.Node},
+		SegmentBytes: o.SegmentBytes, AllocateBytes: o.AllocateBytes, Head: d.log.head,
+	}, d.log.replay)
+	if err != nil {
 		return err
 	}
-	d.replayed = replayed{}
-	if err := d.removeSnapshots(func(index uint64) bool { return index != d.snapshot.index }); err != nil {
-		return err
+	for i, group := range d.log.groups {
+		if err := group.finishReplay(); err != nil && d.log.several() {
+			return fmt.Errorf("group %d: %w", i, err)
+		} else if err != nil {
+			return err
+		}
 	}
 	d.incarnation++
 	boot := binary.AppendUvarint([]byte{recordBoot}, d.incarnation)
 	return errors.Join(d.log.Append(boot), d.Sync())
 }
 
+// finishReplay creates the storage, and removes the snapshots that the log does not refer to.
+func (d *Disk) finishReplay() (err error) {
+	if d.storage, err = d.restore(); err != nil {
+		return err
+	}
+	d.replayed, d.cleaned = replayed{}, d.snapshot.index
+	if d.log.group > 0 && d.snapshot.index == 0 {
+		return nil // the directories of a thousand new groups would take a thousand syncs
+	}
+	return d.removeSnapshots(func(index uint64) bool { return index != d.snapshot.index })
+}
+
+// Group returns the disk of a Raft group of the same node. Sync and Close of any group cover all groups.
+func (d *Disk) Group(group int) *Disk { return d.log.groups[group] }
+
 // Storage returns the state that was stored when the disk was opened.
 func (d *Disk) Storage() *raft.MemoryStorage { return d.storage }
 
 // Incarnation returns the number of this start of the node, from 1. It is durable before Open
 // returns.
-func (d *Disk) Incarnation() uint64 { return d.incarnation }
+func (d *Disk) Incarnation() uint64 { return d.Group(0).incarnation }
 
 // Report returns what Open found in the log.
-func (d *Disk) Report() wal.Report { return d.report }
+func (d *Disk) Report() wal.Report { return d.Group(0).report }
 
 // Append appends a write to the log. The write is durable after Sync. A zero hard state means that
 // it did not change. If installed is not nil, that snapshot, which must be saved, replaces the
@@ -127,6 +168,7 @@ func (d *Disk) Append(hard raft.HardState, installed *raft.Snapshot, entries []r
 	if hard != (raft.HardState{}) {
 		d.hard = hard
 	}
+	d.supersede(w)
 	if n := len(entries); n > 0 {
 		d.recordSegment(d.log.Segment(), entries[n-1].Index)
 	}
@@ -149,6 +191,7 @@ func (d *Disk) Sync() error { return d.log.Sync() }
 // removes older ones. If a newer snapshot is already recorded, it only removes this one.
 func (d *Disk) CommitSnapshot(s raft.SnapshotMetadata) error {
 	if s.Index <= d.snapshot.index {
+		d.cleaned = 0
 		if err := d.log.Sync(); err != nil { // the newer one can be an installed one whose record is not durable yet
 			return err
 		}
@@ -163,8 +206,16 @@ func (d *Disk) CommitSnapshot(s raft.SnapshotMetadata) error {
 }
 
 // RemoveOldSnapshots removes the snapshots that are older than the current one, which must be
-// durable in the log.
+// durable in the log. With several groups it does that for all of them, and removes the segments
+// that none needs.
 func (d *Disk) RemoveOldSnapshots() error {
+	if d.log.several() {
+		return d.log.removeObsolete()
+	}
+	return d.removeOlderSnapshots()
+}
+
+func (d *Disk) removeOlderSnapshots() error {
 	return d.removeSnapshots(func(index uint64) bool { return index < d.snapshot.index })
 }
 
@@ -187,13 +238,17 @@ func (d *Disk) Compact(index uint64) error {
 }
 
 func (d *Disk) removeSnapshots(obsolete func(index uint64) bool) error {
-	indexes, err := d.snapshots.List()
+	dir, err := d.snapshots()
+	if err != nil {
+		return err
+	}
+	indexes, err := dir.List()
 	if err != nil {
 		return err
 	}
 	for _, index := range indexes {
 		if obsolete(index) {
-			if err := d.snapshots.Remove(index); err != nil {
+			if err := dir.Remove(index); err != nil {
 				return err
 			}
 		}
@@ -203,13 +258,21 @@ func (d *Disk) removeSnapshots(obsolete func(index uint64) bool) error {
 
 // SaveSnapshot writes a snapshot to a file: raft's metadata and the content.
 func (d *Disk) SaveSnapshot(s *raft.Snapshot, content func(io.Writer) error) error {
-	return d.snapshots.Save(s.Metadata.Index, raft.EncodeSnapshot(nil, s), content)
+	dir, err := d.snapshots()
+	if err != nil {
+		return err
+	}
+	return dir.Save(s.Metadata.Index, raft.EncodeSnapshot(nil, s), content)
 }
 
 // LoadSnapshot opens the saved snapshot of that index. The caller must read and close the content,
 // whose checksums are verified while it is read.
 func (d *Disk) LoadSnapshot(index uint64) (*raft.Snapshot, io.ReadCloser, error) {
-	meta, content, err := d.snapshots.Open(index)
+	dir, err := d.snapshots()
+	if err != nil {
+		return nil, nil, err
+	}
+	meta, content, err := dir.Open(index)
 	if err != nil {
 		return nil, nil, err
 	}

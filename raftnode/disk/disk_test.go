@@ -162,7 +162,8 @@ func TestASnapshotStandsForTheEntriesBeforeIt(t *testing.T) {
 	if data, err := io.ReadAll(r); err != nil || !bytes.Equal(data, content(40)) {
 		t.Errorf("content of %d bytes, %v", len(data), err)
 	}
-	if indexes, err := d.snapshots.List(); err != nil || !slices.Equal(indexes, []uint64{40}) {
+	dir, _ := d.snapshots()
+	if indexes, err := dir.List(); err != nil || !slices.Equal(indexes, []uint64{40}) {
 		t.Errorf("snapshots %v are left, %v", indexes, err)
 	}
 }

@@ -16,6 +16,8 @@ import (
 //	write     flags 1 | term, vote, commit (if flagged) | index and term of a snapshot that
 //	          replaced the log (if flagged) | number of entries | each: length, entry
 //	snapshot  index and term of a snapshot of this node's state machine
+//	groups    the number of Raft groups, if there are several; the first record of each segment
+//	of group  a group other than 0 | a head, write or snapshot of that group
 //
 // Numbers are varints, and entries are encoded by package raft. One write is one record, or several
 // if it is large: then the last one contains the hard state, which is therefore never durable without
@@ -25,6 +27,8 @@ const (
 	recordWrite    = 2
 	recordSnapshot = 3
 	recordHead     = 4
+	recordGroups   = 5
+	recordOfGroup  = 6
 
 	flagHardState = 1
 	flagInstalled = 2

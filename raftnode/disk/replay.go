@@ -52,6 +52,7 @@ func (d *Disk) replay(number uint64, record []byte) error {
 		if err != nil {
 			return fmt.Errorf("%w: %w", wal.ErrCorrupt, err)
 		}
+		d.supersede(w)
 		return d.replayWrite(number, w)
 	}
 	return fmt.Errorf("%w: record of unknown type %d", wal.ErrCorrupt, record[0])

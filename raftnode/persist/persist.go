@@ -13,24 +13,40 @@ import (
 	"github.com/capsize-raft/capsize/raftnode/replica"
 )
 
-// Open opens a node's disk, replays its log, and returns the replica with that state. It sets the fields of
-// config that come from the disk: Incarnation, Storage and Store. Each start gets a seed of its own: with the
-// same timeouts, two nodes whose elections collided would collide again.
-func Open(options disk.Options, config replica.Config) (*disk.Disk, *replica.Replica, error) {
+// OpenGroups opens a node's disk, replays its log, and returns the replicas with that state. It sets the fields of
+// config that come from the disk: Incarnation, Storage and Store. Each start and each group gets a seed of its own:
+// with the same timeouts, two nodes whose elections collided would collide again.
+func OpenGroups(options disk.Options, config replica.Config) (*disk.Disk, *replica.Groups, error) {
 	d, err := disk.Open(options)
 	if err != nil {
 		return nil, nil, err
 	}
-	config.Incarnation, config.Storage = d.Incarnation(), d.Storage()
+	config.Incarnation = d.Incarnation()
 	config.Seed += d.Incarnation() << 32
-	var r *replica.Replica
-	if config.Store, err = restoreStore(d); err == nil {
-		r, err = replica.New(config)
+	replicas := make([]*replica.Replica, max(options.Groups, 1))
+	for i := range replicas {
+		config.Storage = d.Group(i).Storage()
+		if config.Store, err = restoreStore(d.Group(i)); err == nil {
+			replicas[i], err = replica.New(config)
+		}
+		if err != nil {
+			return nil, nil, errors.Join(fmt.Errorf("data in %s: %w", options.Dir, err), d.Close())
+		}
+		config.Seed += 1 << 48
 	}
+	return d, replica.NewGroups(replicas), nil
+}
+
+// Open opens a node with one group.
+//
+// Deprecated: use [OpenGroups].
+func Open(options disk.Options, config replica.Config) (*disk.Disk, *replica.Replica, error) {
+	options.Groups = 1
+	d, groups, err := OpenGroups(options, config)
 	if err != nil {
-		return nil, nil, errors.Join(fmt.Errorf("data in %s: %w", options.Dir, err), d.Close())
+		return nil, nil, err
 	}
-	return d, r, nil
+	return d, groups.Replica(0), nil
 }
 
 // restoreStore restores the state machine from the current snapshot; nil if there is none.
@@ -50,7 +66,7 @@ func restoreStore(d *disk.Disk) (*kv.Store, error) {
 	return store, errors.Join(err, content.Close())
 }
 
-// Job is a write, or another operation on the disk.
+// Job is a write, or another operation on the disk of Write.Group.
 type Job struct {
 	replica.Write
 	Do func(*disk.Disk) error
@@ -61,6 +77,7 @@ type Job struct {
 // ones can be removed after it.
 func Append(d *disk.Disk, group []Job) (sync, installed bool, err error) {
 	for _, job := range group {
+		d := d.Group(job.Group)
 		if job.Do != nil {
 			err = job.Do(d)
 		} else {

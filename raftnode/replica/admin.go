@@ -58,7 +58,7 @@ func (r *Replica) addAdminRequest(q Request, deadline int) {
 		err = r.transfer(e, q.To)
 	case TakeSnapshot:
 		if r.store.Applied() == r.snapshots.taken {
-			r.reply(Reply{ID: q.ID, Outcome: Done})
+			r.reply(Reply{ID: q.ID, Outcome: Done, Snapshot: r.snapshots.taken})
 			return
 		}
 		r.admin = append(r.admin, e)

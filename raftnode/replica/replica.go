@@ -7,6 +7,8 @@
 // messages and replies, in any order. The same input gives the same output. Package server runs a
 // replica in real time, and tests run it in virtual time.
 //
+// [Groups] combines the replicas of several Raft groups on one node.
+//
 // Every request gets exactly one [Reply], at its deadline at the latest. The outcome is [Refused]
 // only if the request had no effect and never will.
 package replica
@@ -82,6 +84,8 @@ type Output struct {
 	SaveSnapshot *Snapshot
 	// Compact, if not 0, is the index up to which the log is no longer needed.
 	Compact uint64
+	// Group is the Raft group of SendSnapshots and SaveSnapshot.
+	Group int
 }
 
 // Write is a disk write.
@@ -93,7 +97,8 @@ type Write struct {
 	Entries  []raft.Entry // the log is truncated at the index of the first one
 	// Sync requires a sync. Otherwise only the commit index changed, or nothing did, and the write
 	// counts as durable when all earlier writes are.
-	Sync bool
+	Sync  bool
+	Group int // the Raft group
 }
 
 // Replica is a node. It is not safe for concurrent use.
@@ -302,12 +307,15 @@ func (r *Replica) Output() Output {
 }
 
 // Recycle lets the replica use the lists of a processed Output again. The caller must not use them any more.
-func (r *Replica) Recycle(done Output) {
+func (r *Replica) Recycle(done Output) { r.spare = done.emptied() }
+
+// emptied returns an Output without work, whose lists reuse the memory of done.
+func (done *Output) emptied() Output {
 	clear(done.Events)
 	clear(done.Writes)
 	clear(done.Messages)
 	clear(done.Replies)
-	r.spare = Output{
+	return Output{
 		Events: done.Events[:0], Writes: done.Writes[:0], Messages: done.Messages[:0], Replies: done.Replies[:0],
 	}
 }
@@ -395,6 +403,7 @@ type Status struct {
 	Transferee                        uint64 // on the leader: the next leader during a leadership transfer
 	Waiting                           int    // unanswered requests
 	Snapshot                          uint64 // index of the latest durable snapshot
+	Asleep                            bool   // in [Groups]: the group is idle, and its clock stands still
 }
 
 // MemberStatus is a member and, on the leader, its progress.

@@ -36,6 +36,7 @@ type Request struct {
 	Changes []Change
 	To      string
 	Ticks   int // until the deadline, at least 1
+	Group   int // in [Groups]: the Raft group of a Transfer or a TakeSnapshot
 }
 
 // Outcome is what is known about the effect of a request.
@@ -84,10 +85,11 @@ var repliesByStatus = [...]struct {
 
 // Reply is the reply to the request with that ID.
 type Reply struct {
-	ID      uint64
-	Outcome Outcome
-	Err     error     // nil if the outcome is Done
-	Result  kv.Result // of a Propose or a read
+	ID       uint64
+	Outcome  Outcome
+	Err      error     // nil if the outcome is Done
+	Result   kv.Result // of a Propose or a read
+	Snapshot uint64    // of a TakeSnapshot: the index of the snapshot
 }
 
 // Request handles a client's request.

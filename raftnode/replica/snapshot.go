@@ -134,7 +134,8 @@ func (r *Replica) SnapshotSaved() {
 	r.snapshots.taken = meta.Index
 	r.tracer.snapshot(trace.SnapTake, meta, saved.state.hash, saved.View.Digest())
 	r.compact(meta.Index - min(meta.Index, r.config.KeepEntries))
-	r.finishAdminRequests(func(e *adminRequest) bool { return e.kind == TakeSnapshot }, Reply{Outcome: Done})
+	r.finishAdminRequests(func(e *adminRequest) bool { return e.kind == TakeSnapshot },
+		Reply{Outcome: Done, Snapshot: meta.Index})
 }
 
 // compact drops the entries up to index.

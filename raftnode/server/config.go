@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/raftnode/files"
+	"github.com/capsize-raft/capsize/raftnode/kv"
 	"github.com/capsize-raft/capsize/raftnode/replica"
 )
 
@@ -46,6 +47,10 @@ type Config struct {
 
 	MessageBytes uint64 // of the entries in a message, unless one is larger; 0 means the default
 	Limits       replica.Limits
+
+	// Groups is the number of Raft groups, which is the same on all members and never changes; 0 means 1. Several
+	// groups need Peers, because their members are fixed.
+	Groups int
 }
 
 // Peer is a node's name and address.
@@ -114,6 +119,10 @@ func (c *Config) Validate() error {
 		return fmt.Errorf("election ticks %d: want more than the %d heartbeat ticks", c.ElectionTicks, c.HeartbeatTicks)
 	case c.Limits.InflightMessages < 0:
 		return fmt.Errorf("inflight messages %d: want a number, or 0 for the default", c.Limits.InflightMessages)
+	case c.Groups < 0 || c.Groups > kv.MaxGroups:
+		return fmt.Errorf("groups %d: want 1 to %d", c.Groups, kv.MaxGroups)
+	case c.Groups > 1 && c.Join != "":
+		return errors.New("join: the members of a cluster with several groups cannot change: want peers")
 	case c.SnapshotRate < 0:
 		return fmt.Errorf("snapshot rate %d: want bytes per second, or 0 for no limit", c.SnapshotRate)
 	}
@@ -151,6 +160,14 @@ func (c *Config) validateMembers() error {
 		}
 	}
 	return nil
+}
+
+// peerCluster returns the cluster's name in the transport, which thereby rejects a peer with another number of groups.
+func (c *Config) peerCluster() string {
+	if c.Groups > 1 {
+		return fmt.Sprintf("%s with %d groups", c.Cluster, c.Groups)
+	}
+	return c.Cluster
 }
 
 // joinAddresses returns the members to ask, or none if the node belongs to a new cluster.

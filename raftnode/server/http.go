@@ -2,6 +2,7 @@ package server
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -15,6 +16,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"github.com/capsize-raft/capsize/internal/lists"
 	"github.com/capsize-raft/capsize/raftnode/replica"
 )
 
@@ -45,18 +47,25 @@ type errorBody struct {
 
 // statusBody is the response to GET /v1/status.
 type statusBody struct {
-	ID       uint64 `json:"id"`
-	Name     string `json:"name"`
+	ID        uint64 `json:"id"`
+	Name      string `json:"name"`
+	groupBody        // of group 0
+	// Time is the node's wall clock in UTC, in RFC 3339 format with nanoseconds. It is not a
+	// time.Time, which cannot be encoded after the year 9999, and a fault may set a clock that far.
+	Time   string      `json:"time"`
+	Uptime float64     `json:"uptime"`           // seconds since the node started, according to its monotonic clock
+	Groups []groupBody `json:"groups,omitempty"` // if there are several
+}
+
+// groupBody is the status of a Raft group.
+type groupBody struct {
 	Term     uint64 `json:"term"`
 	Role     string `json:"role"`
 	Leader   string `json:"leader"` // empty if unknown
 	Commit   uint64 `json:"commit"`
 	Applied  uint64 `json:"applied"`
 	Snapshot uint64 `json:"snapshot"` // index of the latest durable one; 0: none
-	// Time is the node's wall clock in UTC, in RFC 3339 format with nanoseconds. It is not a
-	// time.Time, which cannot be encoded after the year 9999, and a fault may set a clock that far.
-	Time   string  `json:"time"`
-	Uptime float64 `json:"uptime"` // seconds since the node started, according to its monotonic clock
+	Asleep   bool   `json:"asleep,omitempty"`
 }
 
 // exchange is an HTTP request and its response.
@@ -169,15 +178,29 @@ func (s *Server) newWeb() *fasthttp.Server {
 	}
 }
 
-// serveStatus returns the status that the loop published last, without waiting. It reads the clocks
-// now, so that the response shows the effect of clock faults on the node.
+// serveStatus returns the status that the loop published last, without waiting. Only that of several
+// groups is read on demand. It reads the clocks now, so that the response shows the effect of clock
+// faults on the node.
 func (s *Server) serveStatus(c *exchange) {
-	status := s.status.Load()
-	respond(c, http.StatusOK, statusBody{
-		ID: status.ID, Name: s.config.Name, Term: status.Term, Role: status.Role.String(),
-		Leader: s.members.name(status.Leader), Commit: status.Commit, Applied: status.Applied, Snapshot: status.Snapshot,
-		Time: time.Now().UTC().Format(time.RFC3339Nano), Uptime: time.Since(s.began).Seconds(),
-	})
+	body := statusBody{ID: s.id, Name: s.config.Name, groupBody: s.groupOf(*s.status.Load())}
+	if s.config.Groups > 1 {
+		all, err := s.statuses(context.Background())
+		if err != nil {
+			respondError(c, http.StatusServiceUnavailable, true, err.Error())
+			return
+		}
+		body.Groups = lists.Map(all, s.groupOf)
+		body.groupBody = body.Groups[0]
+	}
+	body.Time, body.Uptime = time.Now().UTC().Format(time.RFC3339Nano), time.Since(s.began).Seconds()
+	respond(c, http.StatusOK, body)
+}
+
+func (s *Server) groupOf(status replica.Status) groupBody {
+	return groupBody{
+		Term: status.Term, Role: status.Role.String(), Leader: s.members.name(status.Leader), Commit: status.Commit,
+		Applied: status.Applied, Snapshot: status.Snapshot, Asleep: status.Asleep,
+	}
 }
 
 // decode decodes the body into a struct. If the body is invalid, it sends the response and returns

@@ -1,9 +1,11 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
+	"strconv"
 
 	"github.com/capsize-raft/capsize/raftnode/kv"
 	"github.com/capsize-raft/capsize/raftnode/replica"
@@ -53,7 +55,7 @@ func (s *Server) currentMembers(replica.Reply) any {
 }
 
 func (s *Server) listMembers() (body membersBody, err error) {
-	err = s.call(context.Background(), func() { body = membersOf(s.replica) })
+	err = s.call(context.Background(), func() { body = membersOf(s.groups.Replica(0)) })
 	return body, err
 }
 
@@ -126,17 +128,32 @@ func (s *Server) serveTransfer(c *exchange) {
 	if !decode(c, &body, `{"to": member}`) {
 		return
 	}
-	s.serve(c, "transfer", replica.Request{Kind: replica.Transfer, To: body.To}, func(replica.Reply) any {
-		return struct{}{}
-	})
+	if group, ok := queriedGroup(c); ok {
+		q := replica.Request{Kind: replica.Transfer, To: body.To, Group: group}
+		s.serve(c, "transfer", q, func(replica.Reply) any { return struct{}{} })
+	}
+}
+
+// queriedGroup returns the Raft group that the query names, by default 0. If that is not a number, it sends the
+// response and returns false.
+func queriedGroup(c *exchange) (group int, ok bool) {
+	group, err := strconv.Atoi(cmp.Or(c.query("group"), "0"))
+	if err != nil {
+		respondError(c, http.StatusBadRequest, true, fmt.Sprintf("group %q: want a number from 0", c.query("group")))
+	}
+	return group, err == nil
 }
 
 // serveSnapshot takes a snapshot. It responds when the snapshot is durable.
 func (s *Server) serveSnapshot(c *exchange) {
-	s.serve(c, "snapshot", replica.Request{Kind: replica.TakeSnapshot}, func(replica.Reply) any {
+	group, ok := queriedGroup(c)
+	if !ok {
+		return
+	}
+	s.serve(c, "snapshot", replica.Request{Kind: replica.TakeSnapshot, Group: group}, func(reply replica.Reply) any {
 		return struct {
 			Index uint64 `json:"index"`
-		}{s.status.Load().Snapshot}
+		}{reply.Snapshot}
 	})
 }
 
@@ -148,24 +165,35 @@ type stateBody struct {
 	Digest  string `json:"digest"`  // of the applied commands and their results
 	Content string `json:"content"` // hash of the state machine's content
 	membersBody
+	Groups []stateBody `json:"groups,omitempty"` // if there are several; the other fields are those of group 0
 }
 
 // serveState takes a snapshot of the state in the loop, and computes its hash outside.
 func (s *Server) serveState(c *exchange) {
-	var body stateBody
-	var view *kv.View
+	groups, views := make([]stateBody, s.groups.Len()), make([]*kv.View, s.groups.Len())
 	err := s.call(context.Background(), func() {
-		view = s.replica.View()
-		body.Log, body.Digest = fmt.Sprintf("%016x", s.replica.Chain()), fmt.Sprintf("%016x", s.replica.Digest())
-		body.membersBody = membersOf(s.replica)
+		for i := range groups {
+			r := s.groups.Replica(i)
+			views[i] = r.View()
+			groups[i] = stateBody{
+				Log: fmt.Sprintf("%016x", r.Chain()), Digest: fmt.Sprintf("%016x", r.Digest()), membersBody: membersOf(r),
+			}
+		}
 	})
 	if err != nil {
 		respondError(c, http.StatusServiceUnavailable, true, err.Error())
 		return
 	}
-	for i := range body.Members {
-		body.Members[i].Match = 0 // the leader's progress is not part of the state
+	for i, view := range views {
+		group := &groups[i]
+		for i := range group.Members {
+			group.Members[i].Match = 0 // the leader's progress is not part of the state
+		}
+		group.Applied, group.Content = view.Applied(), fmt.Sprintf("%016x", view.Checksum())
 	}
-	body.Applied, body.Content = view.Applied(), fmt.Sprintf("%016x", view.Checksum())
+	body := groups[0]
+	if len(groups) > 1 {
+		body.Groups = groups
+	}
 	respond(c, http.StatusOK, body)
 }

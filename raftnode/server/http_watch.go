@@ -47,11 +47,16 @@ func (s *Server) serveWatch(c *exchange) {
 		respondError(c, http.StatusBadRequest, true, err.Error())
 		return
 	}
+	group, err := kv.GroupOfRange(c.query("from"), c.query("to"), s.config.Groups)
+	if err != nil {
+		respondError(c, http.StatusBadRequest, true, err.Error())
+		return
+	}
 	began := time.Now()
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
 	for {
-		result, err := s.readChanges(ctx, c.query("from"), c.query("to"), after)
+		result, err := s.readChanges(ctx, group, c.query("from"), c.query("to"), after)
 		switch {
 		case err != nil && ctx.Err() == nil:
 			s.metrics.request("watch", replica.Refused, began)
@@ -83,14 +88,16 @@ func (s *Server) serveWatch(c *exchange) {
 }
 
 // readChanges queries the changes in the loop.
-func (s *Server) readChanges(ctx context.Context, from, to string, after uint64) (w watchResult, err error) {
+func (s *Server) readChanges(
+	ctx context.Context, group int, from, to string, after uint64,
+) (w watchResult, err error) {
 	results := make(chan watchResult, 1)
 	err = s.call(ctx, func() {
 		if s.moved == nil {
 			s.moved = make(chan struct{})
 		}
 		w := watchResult{moved: s.moved}
-		w.list, w.upTo, w.since, w.known = s.replica.Changes(from, to, after)
+		w.list, w.upTo, w.since, w.known = s.groups.Replica(group).Changes(from, to, after)
 		results <- w
 	})
 	if err == nil {

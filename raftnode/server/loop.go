@@ -16,6 +16,12 @@ type request struct {
 	reply chan<- replica.Reply // has a buffer for the reply
 }
 
+// packet is a [replica.Packet] from a peer.
+type packet struct {
+	from uint64
+	data []byte
+}
+
 // Limits for the input that the loop reads before it processes the output, and for the outputs that
 // it processes together.
 const (
@@ -36,7 +42,9 @@ func (s *Server) loop(ctx context.Context) error {
 		case <-ctx.Done():
 			return nil
 		case m := <-s.inbox:
-			s.replica.Receive(m)
+			s.groups.Wake(0).Receive(m)
+		case p := <-s.packets:
+			s.receivePacket(p)
 		case q := <-s.requests:
 			s.accept(q)
 		case call := <-s.calls:
@@ -46,8 +54,9 @@ func (s *Server) loop(ctx context.Context) error {
 			var ticks int
 			ticks, last = ticksSince(last, time.Now(), s.config.Tick)
 			for range ticks {
-				s.replica.Tick()
+				s.groups.Tick()
 			}
+			s.groups.TakeSnapshots(s.disk.Pinning())
 		}
 		s.readQueued()
 		if err := s.writer.Err(); err != nil {
@@ -61,7 +70,7 @@ func (s *Server) loop(ctx context.Context) error {
 func (s *Server) finishWrites() {
 	for done := s.writer.done.Load(); s.persisted < done; {
 		s.persisted++
-		s.replica.Persisted(s.persisted)
+		s.groups.Persisted(s.persisted)
 	}
 }
 
@@ -80,7 +89,9 @@ func (s *Server) readQueued() {
 	for range maxInputsAtOnce {
 		select {
 		case m := <-s.inbox:
-			s.replica.Receive(m)
+			s.groups.Wake(0).Receive(m)
+		case p := <-s.packets:
+			s.receivePacket(p)
 		case q := <-s.requests:
 			s.accept(q)
 		default:
@@ -89,12 +100,18 @@ func (s *Server) readQueued() {
 	}
 }
 
+func (s *Server) receivePacket(p packet) {
+	if err := s.groups.Receive(p.from, p.data); err != nil {
+		s.config.Logf("dropped a packet from node %d: %v", p.from, err)
+	}
+}
+
 // accept passes a client's request to the replica.
 func (s *Server) accept(q request) {
 	s.lastID++
 	q.ID = s.lastID
 	s.waiting[q.ID] = q.reply
-	s.replica.Request(q.Request)
+	s.groups.Request(q.Request)
 }
 
 // call runs f in the loop, which owns the replica, and waits for it.
@@ -115,17 +132,29 @@ func (s *Server) call(ctx context.Context, f func()) error {
 	}
 }
 
+// statuses returns the status of each group.
+func (s *Server) statuses(ctx context.Context) ([]replica.Status, error) {
+	all := make([]replica.Status, s.groups.Len())
+	err := s.call(ctx, func() {
+		for group := range all {
+			all[group] = s.groups.Status(group)
+		}
+	})
+	return all, err
+}
+
 var errStopping = errors.New("the node is stopping")
 
 // processOutput processes the replica's output.
 func (s *Server) processOutput() error {
-	for s.replica.HasOutput() {
-		out := s.replica.Output()
-		for i := 1; i < maxOutputsAtOnce && s.replica.HasOutput(); i++ {
-			merge(&out, s.replica.Output())
+	for s.groups.HasOutput() {
+		out := s.groups.Output()
+		// The Output of several groups is merged already.
+		for i := 1; i < maxOutputsAtOnce && s.groups.Len() == 1 && s.groups.HasOutput(); i++ {
+			merge(&out, s.groups.Output())
 		}
-		if s.replica.Err() != nil {
-			break // nothing that depends on an invalid state may be sent
+		if s.groups.Err() != nil {
+			return s.groups.Err() // nothing that depends on an invalid state may be sent
 		}
 		if out.Members != nil {
 			s.updateMembers(out.Members) // first: the trace needs their names
@@ -141,21 +170,25 @@ func (s *Server) processOutput() error {
 			s.transport.Send(m.To, raft.EncodeMessage(make([]byte, 0, encodedSize(m)), m))
 		}
 		for _, m := range out.SendSnapshots {
-			s.sendSnapshot(m)
+			s.sendSnapshot(out.Group, m)
 		}
 		if out.SaveSnapshot != nil {
-			s.saveSnapshot(out.SaveSnapshot)
+			s.saveSnapshot(out.Group, out.SaveSnapshot)
 		}
-		if out.Compact > 0 {
-			s.writer.Do(func(d *disk.Disk) error { return d.Compact(out.Compact) })
+		if index := out.Compact; index > 0 {
+			s.writer.Do(func(d *disk.Disk) error { return d.Compact(index) })
 		}
 		for _, reply := range out.Replies {
 			s.waiting[reply.ID] <- reply
 			delete(s.waiting, reply.ID)
 		}
+		s.groups.Recycle(out)
+	}
+	for _, p := range s.groups.Packets() {
+		s.transport.Send(p.To, p.Data)
 	}
 	s.publish()
-	return s.replica.Err()
+	return s.groups.Err()
 }
 
 // merge appends the next output.
@@ -211,7 +244,7 @@ func encodedSize(m raft.Message) int {
 
 // publish makes the replica's status available to other goroutines.
 func (s *Server) publish() {
-	status := s.replica.Status()
+	status := s.groups.Status(0)
 	before := s.status.Swap(&status)
 	if before == nil {
 		return
@@ -219,8 +252,9 @@ func (s *Server) publish() {
 	if before.Leader != status.Leader {
 		s.metrics.leaders.Inc()
 	}
-	if before.Applied != status.Applied && s.moved != nil {
+	if s.applied != s.groups.Applied() && s.moved != nil {
 		close(s.moved)
 		s.moved = nil
 	}
+	s.applied = s.groups.Applied()
 }

@@ -1,10 +1,10 @@
 // Package server runs a node of the key-value store in real time: it connects a replica to the
 // clock, the disk, its peers and its clients.
 //
-// One goroutine, the loop, owns the replica. The disk writer (group commit), the transport and the
-// HTTP server communicate with the loop through bounded queues, and wait for nothing else. The loop
-// processes the replica's output in a fixed order: first the trace, then disk writes, messages and
-// replies.
+// One goroutine, the loop, owns the replicas of all Raft groups. The disk writer (group commit),
+// the transport and the HTTP server communicate with the loop through bounded queues, and wait for
+// nothing else. The loop processes the output in a fixed order: first the trace, then disk writes,
+// messages and replies.
 //
 // A disk error stops the node, which reports the reason. The node never acknowledges data that it
 // could not write.
@@ -16,6 +16,7 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -35,6 +36,7 @@ const (
 	inboxMessages   = 1024
 	queuedRequests  = 1024
 	queuedCalls     = 64
+	savesAtOnce     = 4 // snapshots of different groups that are being written
 	shutdownTimeout = 2 * time.Second
 	// leaveAfterElections is the number of election timeouts for which a removed node keeps
 	// running.
@@ -55,25 +57,28 @@ type Server struct {
 	lock      *os.File
 	disk      *disk.Disk
 	trace     *trace.Writer // nil without a trace
-	replica   *replica.Replica
+	groups    *replica.Groups
 	transport *transport.Transport
 	writer    *writer
 	metrics   *metrics
 
-	inbox      chan raft.Message
+	inbox      chan raft.Message // of a single group
+	packets    chan packet       // of several groups
 	requests   chan request
-	calls      chan func()   // functions to be run by the loop
-	stopped    chan struct{} // closed when the loop has ended
-	removed    chan struct{} // closed some time after the node learned that it was removed from the cluster
-	leave      func()        // closes removed after a delay
-	status     atomic.Pointer[replica.Status]
-	background sync.WaitGroup // goroutines that save and send snapshots
-	receiving  sync.Mutex     // held while a snapshot is received
+	calls      chan func()                    // functions to be run by the loop
+	stopped    chan struct{}                  // closed when the loop has ended
+	removed    chan struct{}                  // closed some time after the node learned that it was removed from the cluster
+	leave      func()                         // closes removed after a delay
+	status     atomic.Pointer[replica.Status] // of group 0
+	saving     chan struct{}                  // has a token for each snapshot that is being written
+	background sync.WaitGroup                 // goroutines that save and send snapshots
+	receiving  sync.Mutex                     // held while a snapshot is received
 
 	// Owned by the loop.
 	waiting   map[uint64]chan<- replica.Reply
 	lastID    uint64
 	persisted uint64
+	applied   uint64 // see replica.Groups.Applied
 	// moved is closed when the replica has applied more entries; nil if no request waits for that.
 	moved chan struct{}
 }
@@ -95,6 +100,8 @@ func Start(ctx context.Context, config Config) (*Server, error) {
 		config:   config,
 		began:    time.Now(),
 		inbox:    make(chan raft.Message, inboxMessages),
+		packets:  make(chan packet, inboxMessages),
+		saving:   make(chan struct{}, savesAtOnce),
 		requests: make(chan request, queuedRequests),
 		calls:    make(chan func(), queuedCalls),
 		stopped:  make(chan struct{}),
@@ -129,8 +136,8 @@ func (s *Server) open(ctx context.Context) error {
 		return err
 	}
 	s.members = newAddressBook(s.config, known)
-	s.disk, s.replica, err = persist.Open(disk.Options{
-		FS: s.config.FS, Dir: s.config.DataDir, Cluster: s.config.Cluster, Node: s.id,
+	s.disk, s.groups, err = persist.OpenGroups(disk.Options{
+		FS: s.config.FS, Dir: s.config.DataDir, Cluster: s.config.Cluster, Node: s.id, Groups: s.config.Groups,
 		SegmentBytes: s.config.segmentBytes(), AllocateBytes: min(s.config.segmentBytes(), 256<<10),
 	}, replica.Config{
 		ID: s.id, Members: s.config.initialMembers(), ElectionTick: s.config.ElectionTicks,
@@ -145,7 +152,7 @@ func (s *Server) open(ctx context.Context) error {
 	if torn := s.disk.Report().Torn; torn != nil {
 		s.config.Logf("repaired the log: %s", torn)
 	}
-	for _, m := range s.replica.Members() {
+	for _, m := range s.groups.Replica(0).Members() {
 		s.members.set(m.Member)
 	}
 	s.publish()
@@ -241,7 +248,7 @@ func (s *Server) startTransport() {
 		}
 	}
 	s.transport = transport.Start(transport.Config{
-		Cluster: s.config.Cluster, Self: s.id, Listener: s.peers, Peers: peers,
+		Cluster: s.config.peerCluster(), Self: s.id, Listener: s.peers, Peers: peers,
 		Advertise: s.members.member(s.id).Address, Receive: s.receive, ReceiveSnapshot: s.receiveSnapshot,
 		SnapshotBytesPerSecond: s.config.SnapshotRate,
 		Removed:                s.leave, Logf: s.config.Logf,
@@ -253,17 +260,22 @@ func (s *Server) startTransport() {
 // trip instead of an election timeout.
 func (s *Server) transferLeadership(ctx context.Context) {
 	started := false
-	if err := s.call(ctx, func() { started = s.replica.TransferLeadership(); s.publish() }); err != nil || !started {
+	err := s.call(ctx, func() {
+		for group := range s.groups.Len() {
+			started = s.groups.Wake(group).TransferLeadership() || started
+		}
+	})
+	if err != nil || !started {
 		return
 	}
 	poll := time.NewTicker(s.config.Tick)
 	defer poll.Stop()
 	for {
-		status := s.status.Load()
-		if status.Role != raft.Leader {
+		all, err := s.statuses(ctx)
+		if err != nil || !slices.ContainsFunc(all, func(g replica.Status) bool { return g.Role == raft.Leader }) {
 			return
 		}
-		if status.Transferee == raft.None {
+		if !slices.ContainsFunc(all, func(g replica.Status) bool { return g.Transferee != raft.None }) {
 			s.config.Logf("leadership transfer timed out")
 			return
 		}
@@ -300,6 +312,13 @@ func (s *Server) close() error {
 // receive handles a message from the transport. It blocks while the loop is busy. A forwarded
 // request has the node that made it in From, so From need not be the peer.
 func (s *Server) receive(from uint64, payload []byte) {
+	if s.config.Groups > 1 {
+		select {
+		case s.packets <- packet{from, payload}:
+		case <-s.stopped:
+		}
+		return
+	}
 	m, err := raft.DecodeMessage(payload)
 	if err != nil {
 		s.config.Logf("dropped a message from node %d: %v", from, err)

@@ -134,7 +134,7 @@ func (w *writer) commit(group []persist.Job) error {
 }
 
 func (w *writer) append(write replica.Write) error {
-	return w.disk.Append(write.HardState, write.Snapshot, write.Entries)
+	return w.disk.Group(write.Group).Append(write.HardState, write.Snapshot, write.Entries)
 }
 
 func (w *writer) notify() {

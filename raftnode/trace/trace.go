@@ -11,6 +11,7 @@
 //	inc   incarnation: the number of the node's start, from 1
 //	time  of the write, Unix nanoseconds
 //	node  the node's name
+//	group the number of the Raft group as a string, if the node has several; each has its own seq
 //	ev    the event, one of the kinds below
 //
 // and the fields of its kind, which the comments on [Kind] list. Nodes are written by name; "" means no
@@ -122,6 +123,7 @@ type Event struct {
 	Conf     Conf  // conf, old
 	New      *Conf // omitted if nil
 	Voters   []uint64
+	Group    string // empty if the node has one
 }
 
 // Conf is a configuration.

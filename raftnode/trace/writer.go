@@ -18,7 +18,7 @@ type Writer struct {
 	prefix []byte // of every line: inc and node
 	names  Names
 	now    func() time.Time
-	seq    uint64
+	seq    map[string]uint64 // by group
 	buf    []byte
 	failed error
 }
@@ -42,7 +42,7 @@ func Open(path string, self uint64, incarnation uint64, names Names) (w *Writer,
 
 // NewWriter returns a writer to out, with the times of another clock.
 func NewWriter(out io.WriteCloser, self, incarnation uint64, names Names, now func() time.Time) *Writer {
-	w := &Writer{out: out, names: maps.Clone(names), now: now}
+	w := &Writer{out: out, names: maps.Clone(names), now: now, seq: make(map[string]uint64)}
 	w.prefix = append(strconv.AppendUint([]byte(`,"inc":`), incarnation, 10), `,"node":`...)
 	w.prefix = strconv.AppendQuote(w.prefix, names[self])
 	return w
@@ -70,12 +70,15 @@ func (w *Writer) Write(events []Event) error {
 	now := w.now().UnixNano()
 	b := w.buf[:0]
 	for _, e := range events {
-		w.seq++
+		w.seq[e.Group]++
 		b = append(b, `{"seq":`...)
-		b = strconv.AppendUint(b, w.seq, 10)
+		b = strconv.AppendUint(b, w.seq[e.Group], 10)
 		b = append(b, `,"time":`...)
 		b = strconv.AppendInt(b, now, 10)
 		b = append(b, w.prefix...)
+		if e.Group != "" {
+			b = strconv.AppendQuote(append(b, `,"group":`...), e.Group)
+		}
 		b = append(b, ',')
 		b = e.AppendJSON(b, w.names)
 		b = append(b, '}', '\n')

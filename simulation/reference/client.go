@@ -79,13 +79,17 @@ func (c *connection) Do(ctx context.Context, command kv.Command, stale bool) (kv
 func (c *connection) Changes(ctx context.Context, from, to string, after int64) ([]kv.Change, int64, error) {
 	deadline, _ := ctx.Deadline()
 	until := deadline.Sub(Epoch)
+	group, err := kv.GroupOfRange(from, to, c.thread.cluster.options.Groups.Count)
+	if err != nil {
+		return nil, 0, histories.Definite(err)
+	}
 	var changes []kv.Change
 	var upTo, since uint64
 	known := false
-	err := c.exchange(c.home, until-c.thread.cluster.now, func(p *process, answer func(error)) {
+	err = c.exchange(c.home, until-c.thread.cluster.now, func(p *process, answer func(error)) {
 		var look func() error
 		look = func() error {
-			changes, upTo, since, known = p.replica.Changes(from, to, uint64(after))
+			changes, upTo, since, known = p.groups.Replica(group).Changes(from, to, uint64(after))
 			if cluster := p.host.cluster; !known || len(changes) > 0 || cluster.now >= until-4*tick {
 				answer(nil)
 			} else {

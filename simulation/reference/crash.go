@@ -25,8 +25,10 @@ func (h *host) kill(lost string) {
 			h.disk.CrashAt(h.disk.Operations() + 1 + h.cluster.random.IntN(6))
 		}
 		// The crash interrupts these operations somewhere: their errors are part of it.
-		if p.saving != nil && h.cluster.chance(2) {
-			_ = persist.SaveSnapshot(p.disk, p.saving)
+		for group, taken := range p.saving {
+			if taken != nil && h.cluster.chance(2) {
+				_ = persist.SaveSnapshot(p.disk.Group(group), taken)
+			}
 		}
 		if p.writing && h.cluster.chance(2) {
 			_ = p.disk.Sync()
@@ -65,7 +67,7 @@ func (h *host) exit(reason error) {
 // end ends the process, and with it the connections of its clients.
 func (p *process) end() {
 	p.ended, p.host.process, p.inbox = true, nil, nil
-	p.host.cluster.observeLeader(p.host.name, false, 0)
+	p.host.cluster.trigger(p.host.cluster.observer.leaders.Observe(p.host.name, histories.Status{})...)
 	if p.receiving != nil {
 		p.receiving(false)
 	}

@@ -2,6 +2,7 @@ package reference
 
 import (
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/capsize-raft/capsize/clusters"
@@ -15,10 +16,10 @@ import (
 // faults returns the functions by which a schedule injects faults into the cluster. Those of an empty
 // cluster show which faults exist.
 func (c *cluster) faults() faults.Cluster {
-	return faults.Cluster{
+	cluster := faults.Cluster{
 		Nodes: c.options.Nodes, Leader: c.leader, Cut: c.cut, Shape: c.shape, Transfer: c.transfer,
-		Want: c.want, Member: c.isMember,
-		Kill: func(node, lost string) { c.host(node).kill(lost) },
+		Groups: c.polled,
+		Kill:   func(node, lost string) { c.host(node).kill(lost) },
 		Start: func(node string) {
 			h := c.host(node)
 			h.wanted = true
@@ -35,6 +36,10 @@ func (c *cluster) faults() faults.Cluster {
 			}
 		},
 	}
+	if !c.options.Groups.several() {
+		cluster.Want, cluster.Member = c.want, c.isMember
+	}
+	return cluster
 }
 
 // scheduleNemesis lets the nemesis run when it has something to do, until the clients end.
@@ -86,8 +91,14 @@ func (c *cluster) shape(links []faultspec.ShapedPair) {
 	}
 }
 
-// leader returns the node that leads the highest term; "" if there is none.
-func (c *cluster) leader() string {
+// leader returns the node that leads the highest term of the main group; "" if there is none.
+func (c *cluster) leader() string { return c.leaderOf("") }
+
+func (c *cluster) leaderOf(group string) string {
+	if c.polled != nil {
+		leader, _ := c.polled.Leader(group)
+		return leader
+	}
 	leader, term := "", uint64(0)
 	for _, h := range c.hosts {
 		if h.status.Up && h.status.Role == "leader" && h.status.Term > term {
@@ -97,10 +108,12 @@ func (c *cluster) leader() string {
 	return leader
 }
 
-// transfer asks the leader to transfer leadership.
+// transfer asks the leader of each group to transfer leadership.
 func (c *cluster) transfer(to string) {
-	if leader := c.leader(); leader != "" {
-		c.host(leader).ask(replica.Request{Kind: replica.Transfer, To: to})
+	for group := range max(c.options.Groups.Count, 1) {
+		if leader := c.leaderOf(strconv.Itoa(group)); leader != "" {
+			c.host(leader).ask(replica.Request{Kind: replica.Transfer, To: to, Group: group})
+		}
 	}
 }
 
@@ -108,12 +121,12 @@ func (c *cluster) transfer(to string) {
 type observer struct {
 	traced  [trace.PreVoteSend + 1]bool // that a step waits for
 	states  bool                        // a step waits for a state
-	leaders schedule.Leaders
+	leaders *schedule.Leadership
 }
 
-func newObserver(s schedule.Schedule) observer {
-	o := observer{leaders: make(schedule.Leaders)}
-	for _, step := range s.Steps {
+func newObserver(options *Options) observer {
+	o := observer{leaders: &schedule.Leadership{Main: options.Groups.Main}}
+	for _, step := range options.Schedule.Steps {
 		for _, trigger := range [...]*schedule.Trigger{step.When, step.Until} {
 			if trigger == nil {
 				continue
@@ -132,25 +145,21 @@ func newObserver(s schedule.Schedule) observer {
 // observe notes a protocol event of a host's node.
 func (c *cluster) observe(host string, e *trace.Event) {
 	if c.observer.traced[e.Kind] {
-		c.trigger(schedule.Event{Node: host, Trace: e.Kind.String()})
+		c.trigger(schedule.Event{Node: host, Trace: e.Kind.String(), Group: e.Group})
 	}
 	if c.observer.states && (e.Kind == trace.Leader || e.Kind == trace.StepDown) {
-		c.observeLeader(host, e.Kind == trace.Leader, e.T)
+		c.trigger(c.observer.leaders.Report(e.Group, host, e.Kind == trace.Leader, e.T)...)
 	}
 }
 
-func (c *cluster) observeLeader(host string, leads bool, term uint64) {
-	for _, event := range c.observer.leaders.Report(host, leads, term) {
-		c.trigger(event)
+// trigger passes events to the nemesis, when the node has finished what it does.
+func (c *cluster) trigger(events ...schedule.Event) {
+	for _, e := range events {
+		c.after(0, func() {
+			if c.now >= 0 && c.now < c.options.TimeLimit {
+				c.nemesis.Observe(c.now, e)
+				c.scheduleNemesis()
+			}
+		})
 	}
-}
-
-// trigger passes an event to the nemesis, when the node has finished what it does.
-func (c *cluster) trigger(e schedule.Event) {
-	c.after(0, func() {
-		if c.now >= 0 && c.now < c.options.TimeLimit {
-			c.nemesis.Observe(c.now, e)
-			c.scheduleNemesis()
-		}
-	})
 }

@@ -32,7 +32,7 @@ type host struct {
 	log     *journal
 	place   place            // in the cluster
 	status  histories.Status // as last observed
-	shown   histories.Status // as last recorded, without indexes
+	shown   histories.StatusChanges
 }
 
 // The node's own defaults, as of package programs/raftnode.
@@ -49,6 +49,7 @@ func newHost(c *cluster, number int, member replica.Member) *host {
 		disk: &badDisk{FS: crashfs.New(c.random.Uint64()), cluster: c},
 		sync: c.conditions.sync, log: newJournal(c, member.Name),
 	}
+	h.shown.Of(h.status) // a node that is down from the start has no event
 	if number == c.conditions.slow {
 		h.sync = c.conditions.slowSync
 	}
@@ -62,7 +63,8 @@ func newHost(c *cluster, number int, member replica.Member) *host {
 type process struct {
 	host     *host
 	disk     *disk.Disk
-	replica  *replica.Replica
+	groups   *replica.Groups
+	replica  *replica.Replica // of group 0, for what only a single group can do
 	ended    bool
 	silenced bool // a power failure has taken the messages that were on their way
 
@@ -77,10 +79,10 @@ type process struct {
 	written   uint64 // number of the last write in the log
 	queue     []persist.Job
 	tail      tail
-	persisted uint64 // number of the last write that the replica knows to be durable
-	durable   uint64 // number of the last durable write
-	saving    *replica.Snapshot
-	receiving func(arrived bool) // notifies the sender of the snapshot that is being received; nil: none is
+	persisted uint64              // number of the last write that the replica knows to be durable
+	durable   uint64              // number of the last durable write
+	saving    []*replica.Snapshot // by group
+	receiving func(arrived bool)  // notifies the sender of the snapshot that is being received; nil: none is
 
 	lastRequest uint64
 	waiting     map[uint64]request
@@ -111,9 +113,9 @@ func (h *host) start() {
 		members = c.first
 	}
 	h.guard(func() (err error) {
-		p.disk, p.replica, err = persist.Open(disk.Options{
+		p.disk, p.groups, err = persist.OpenGroups(disk.Options{
 			FS: h.disk, Dir: dataDir, Cluster: "simulation", Node: h.member.ID, SegmentBytes: c.conditions.segment,
-			AllocateBytes: c.conditions.allocate,
+			AllocateBytes: c.conditions.allocate, Groups: c.options.Groups.Count,
 		}, replica.Config{
 			ID: h.member.ID, Members: members, ElectionTick: c.conditions.election, HeartbeatTick: heartbeatTicks,
 			Seed:            c.options.Seed,
@@ -122,9 +124,10 @@ func (h *host) start() {
 		})
 		return err
 	})
-	if p.replica == nil {
+	if p.groups == nil {
 		return
 	}
+	p.replica, p.saving = p.groups.Replica(0), make([]*replica.Snapshot, p.groups.Len())
 	h.log.open(h.member, p.disk.Incarnation())
 	h.process = p
 	h.tick(0)
@@ -181,7 +184,8 @@ func (h *host) tick(missed int) {
 
 func (p *process) tick() {
 	p.ticks++
-	p.replica.Tick()
+	p.groups.Tick()
+	p.groups.TakeSnapshots(p.disk.Pinning())
 }
 
 // pause stops the process, or lets it continue. What arrives meanwhile waits.
@@ -254,9 +258,9 @@ func (p *process) handle() {
 // processOutput processes the replica's output, in the order of package server.
 func (p *process) processOutput() error {
 	p.finishWrites()
-	for p.replica.HasOutput() {
-		out := p.replica.Output()
-		if err := p.replica.Err(); err != nil {
+	for p.groups.HasOutput() {
+		out := p.groups.Output()
+		if err := p.groups.Err(); err != nil {
 			return err
 		}
 		if out.Members != nil {
@@ -283,10 +287,10 @@ func (p *process) processOutput() error {
 			}
 		}
 		for _, m := range out.SendSnapshots {
-			p.sendSnapshot(m)
+			p.sendSnapshot(out.Group, m)
 		}
 		if out.SaveSnapshot != nil {
-			p.saveSnapshot(out.SaveSnapshot)
+			p.saveSnapshot(out.Group, out.SaveSnapshot)
 		}
 		if out.Compact > 0 {
 			index := out.Compact
@@ -300,9 +304,12 @@ func (p *process) processOutput() error {
 			delete(p.waiting, reply.ID)
 			asked.answer(reply, nil)
 		}
-		p.replica.Recycle(out)
+		p.groups.Recycle(out)
 	}
-	return cmp.Or(p.replica.Err(), p.checkRequests())
+	for _, packet := range p.groups.Packets() {
+		p.host.sendPacket(packet)
+	}
+	return cmp.Or(p.groups.Err(), p.checkRequests())
 }
 
 // checkRequests returns an error if a request has no answer at its deadline. It looks once a second.
@@ -325,7 +332,7 @@ func (p *process) request(q replica.Request, answer func(replica.Reply, error)) 
 	p.lastRequest++
 	q.ID = p.lastRequest
 	p.waiting[q.ID] = request{answer, p.ticks + q.Ticks}
-	p.replica.Request(q)
+	p.groups.Request(q)
 }
 
 // ask passes a request to the host's node, if the node runs, and ignores the answer.

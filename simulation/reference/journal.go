@@ -20,9 +20,9 @@ type journal struct {
 	owner       string // the host
 	self        string
 	incarnation uint64
-	seq         uint64
-	file        io.WriteCloser // nil: no trace
-	trace       *trace.Writer  // of the current incarnation
+	seq         map[string]uint64 // by group
+	file        io.WriteCloser    // nil: no trace
+	trace       *trace.Writer     // of the current incarnation
 }
 
 func newJournal(c *cluster, host string) *journal {
@@ -38,7 +38,7 @@ func identity(id uint64, name string) string { return fmt.Sprintf("%s#%d", name,
 
 // open begins a new incarnation of a member.
 func (j *journal) open(self replica.Member, incarnation uint64) {
-	j.self, j.incarnation, j.seq = called(self.ID), incarnation, 0
+	j.self, j.incarnation, j.seq = called(self.ID), incarnation, make(map[string]uint64)
 	if j.file != nil {
 		names := trace.Names{}
 		for _, m := range append(j.cluster.first, self) {
@@ -60,13 +60,14 @@ func (j *journal) name(members *replica.Members) {
 func (j *journal) write(events []trace.Event) error {
 	j.cluster.traced += uint64(len(events))
 	for i := range events {
-		j.seq++
+		group := events[i].Group
+		j.seq[group]++
 		var e invariants.Event
 		convert(&events[i], &e)
-		e.Seq, e.Incarnation, e.Time = j.seq, j.incarnation, int64(j.cluster.now)
-		e.Node, e.Owner = j.self, j.owner
+		e.Seq, e.Incarnation, e.Time = j.seq[group], j.incarnation, int64(j.cluster.now)
+		e.Node, e.Owner, e.Group = j.self, j.owner, group
 		j.cluster.invariants.Add(e)
-		if events[i].Kind == trace.Leader {
+		if events[i].Kind == trace.Leader && group == j.cluster.options.Groups.Main {
 			j.cluster.elected(j.owner)
 		}
 		j.cluster.observe(j.owner, &events[i])

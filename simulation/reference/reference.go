@@ -16,6 +16,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers/invariants"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/raftnode/replica"
 	"github.com/capsize-raft/capsize/simulation/faults"
 )
@@ -34,7 +35,8 @@ type cluster struct {
 	byMember   map[uint64]*host // the current ID of each host, and no earlier ones
 	nemesis    *faults.Nemesis
 	observer   observer
-	turn       int // of the nemesis: an earlier event for it is void
+	polled     *schedule.Leadership // the leaders of several groups, as last observed; nil with a single group
+	turn       int                  // of the nemesis: an earlier event for it is void
 	invariants *invariants.Checker
 	traced     uint64 // protocol events so far
 	broken     string // the first failure of a node that no fault explains
@@ -153,9 +155,12 @@ func newCluster(o Options) *cluster {
 	c := &cluster{
 		options: o, random: random, conditions: newConditions(random, len(o.Nodes)), links: make(map[link]*wire),
 		byMember: make(map[uint64]*host),
-		observer: newObserver(o.Schedule), invariants: invariants.New(invariants.Options{OneClock: true}), calm: -settle,
+		observer: newObserver(&o), invariants: invariants.New(invariants.Options{OneClock: true}), calm: -settle,
 	}
 	c.conditions.encodes = o.Seed%4 == 1
+	if o.Groups.several() {
+		c.polled, c.conditions.probes = &schedule.Leadership{Main: o.Groups.Main}, 0 // a packet is opaque
+	}
 	if c.now = c.calm; c.conditions.leaderChurn {
 		c.now -= disturbance
 	}

@@ -365,7 +365,7 @@ func TestAnEventIsConvertedLikeItsLine(t *testing.T) {
 func TestASnapshotThatCannotBeReceivedIsReportedToItsSender(t *testing.T) {
 	var reports []bool
 	p := &process{receiving: func(arrived bool) { reports = append(reports, arrived) }}
-	if err := p.receiveSnapshot([]byte{0xff}, nil); err == nil || len(reports) != 1 || reports[0] {
+	if err := p.receiveSnapshot(0, []byte{0xff}, nil); err == nil || len(reports) != 1 || reports[0] {
 		t.Errorf("error %v, reports %v: want an error and one failure", err, reports)
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers/invariants"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
+	"github.com/capsize-raft/capsize/raftnode/replica"
 	"github.com/capsize-raft/capsize/workloads"
 )
 
@@ -28,12 +29,11 @@ type Options struct {
 	Trace func(node string) io.WriteCloser
 	// Schedule has the faults, without random parts: [Works] reports which exist.
 	Schedule schedule.Schedule
+	Groups   Groups
 }
 
-// Works reports whether a fault with these parameters can be simulated.
-func Works(fault schedule.Fault, params schedule.Params) bool {
-	return new(cluster).faults().Supports(fault.About().Name, params)
-}
+// Works reports whether a fault with these parameters can be simulated with a single Raft group.
+func Works(fault schedule.Fault, params schedule.Params) bool { return Groups{}.Works(fault, params) }
 
 // Result is what happened in a simulation.
 type Result struct {
@@ -78,6 +78,10 @@ func Run(ctx context.Context, o Options) Result {
 	all.readFinal(c.now + o.RecoveryLimit)
 	c.runUntil(c.now+o.RecoveryLimit+2*o.OpTimeout, ended)
 	c.recordStates(c.now + o.RecoveryLimit)
+	if o.Groups.several() && c.broken == "" {
+		all.writeFinal(c.now + o.RecoveryLimit)
+		c.runUntil(c.now+o.RecoveryLimit+2*max(o.OpTimeout, 2*maxSync), ended)
+	}
 	return Result{
 		Events: c.events, Broken: c.broken, Invariants: c.invariants.Finish(), Traced: c.traced, Lasted: max(c.now, 0),
 	}
@@ -107,18 +111,19 @@ func (c *cluster) stop() {
 // poll records the leader and the term of each node when they change, as the observer of a real run does.
 func (c *cluster) poll() {
 	for _, h := range c.hosts {
-		var status histories.Status
+		h.status = histories.Status{}
 		if p := h.process; p != nil && !h.paused {
-			s := p.replica.Status()
-			status = histories.Status{Up: true, ID: s.ID, Term: s.Term, Role: s.Role.String(),
-				Leader: c.nameOf(s.Leader), Commit: s.Commit, Applied: s.Applied}
+			h.status = p.status()
 		}
-		h.status = status
-		status.Commit, status.Applied = 0, 0
-		if status != h.shown && c.now >= 0 {
-			h.shown = status
+		if c.polled != nil {
+			c.polled.Observe(h.name, h.status)
+		}
+		if c.now < 0 {
+			continue
+		}
+		if status, changed := h.shown.Of(h.status); changed {
 			c.record(histories.Event{Process: histories.Observer, Type: histories.Info, F: "status", Node: h.name,
-				Status: new(h.status)})
+				Status: new(status)})
 		}
 	}
 	c.after(stateInterval, c.poll)
@@ -133,15 +138,7 @@ func (c *cluster) nameOf(id uint64) string {
 
 // recordStates records the states of the nodes when all have applied the same entries, or at a time.
 func (c *cluster) recordStates(limit time.Duration) {
-	c.runUntil(limit, func() bool {
-		applied := make(map[uint64]bool)
-		for _, h := range c.hosts {
-			if h.process != nil {
-				applied[h.process.replica.Status().Applied] = true
-			}
-		}
-		return len(applied) < 2
-	})
+	c.runUntil(limit, c.appliedAlike)
 	for _, h := range c.hosts {
 		e := histories.Event{Process: histories.Observer, Type: histories.Info, F: "state", Node: h.name}
 		if h.process == nil {
@@ -153,19 +150,19 @@ func (c *cluster) recordStates(limit time.Duration) {
 	}
 }
 
-// state returns what a node has applied, as its HTTP interface reports it.
-func (p *process) state() *histories.State {
-	view := p.replica.View()
+// stateOf returns what a replica has applied.
+func stateOf(r *replica.Replica) histories.State {
+	view := r.View()
 	var members []string
-	for _, m := range p.replica.Members() {
+	for _, m := range r.Members() {
 		role := "learner"
 		if m.Voter {
 			role = "voter"
 		}
 		members = append(members, identity(m.ID, m.Name)+" "+role)
 	}
-	return &histories.State{At: view.Applied(), Parts: map[string]string{
-		"log": fmt.Sprintf("%016x", p.replica.Chain()), "digest of changes": fmt.Sprintf("%016x", p.replica.Digest()),
+	return histories.State{At: view.Applied(), Parts: map[string]string{
+		"log": fmt.Sprintf("%016x", r.Chain()), "digest of changes": fmt.Sprintf("%016x", r.Digest()),
 		"content": fmt.Sprintf("%016x", view.Checksum()), "members": strings.Join(members, ", "),
 	}}
 }

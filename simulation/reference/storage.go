@@ -59,7 +59,7 @@ func (p *process) finishSync() error {
 func (p *process) finishWrites() {
 	for p.persisted < p.durable {
 		p.persisted++
-		p.replica.Persisted(p.persisted)
+		p.groups.Persisted(p.persisted)
 	}
 }
 
@@ -73,19 +73,19 @@ func (h *host) streamTime(bytes int) time.Duration {
 }
 
 // saveSnapshot writes a snapshot while the replica continues, and then notifies it.
-func (p *process) saveSnapshot(taken *replica.Snapshot) {
-	p.saving = taken
+func (p *process) saveSnapshot(group int, taken *replica.Snapshot) {
+	p.saving[group] = taken
 	p.host.disk.after(2*p.host.syncTime(), func() {
 		p.input(func() error {
-			p.saving = nil
-			if err := persist.SaveSnapshot(p.disk, taken); err != nil {
+			p.saving[group] = nil
+			if err := persist.SaveSnapshot(p.disk.Group(group), taken); err != nil {
 				return err
 			}
 			p.queue = append(p.queue, persist.Job{Do: func(d *disk.Disk) error {
-				if err := d.CommitSnapshot(taken.Metadata); err != nil {
+				if err := d.Group(group).CommitSnapshot(taken.Metadata); err != nil {
 					return err
 				}
-				p.input(func() error { p.replica.SnapshotSaved(); return nil })
+				p.input(func() error { p.groups.Wake(group).SnapshotSaved(); return nil })
 				return nil
 			}})
 			return p.write()
@@ -94,15 +94,15 @@ func (p *process) saveSnapshot(taken *replica.Snapshot) {
 }
 
 // sendSnapshot streams a snapshot to a node, and reports to the replica whether it arrived.
-func (p *process) sendSnapshot(m raft.Message) {
+func (p *process) sendSnapshot(group int, m raft.Message) {
 	c, from := p.host.cluster, p.host
 	sent := func(arrived bool) {
 		c.after(c.around(c.conditions.latency), func() {
-			p.input(func() error { p.replica.SnapshotSent(m.To, arrived); return nil })
+			p.input(func() error { p.groups.SnapshotSent(group, m.To, arrived); return nil })
 		})
 	}
 	to := c.byMember[m.To]
-	_, stream, err := p.disk.LoadSnapshot(m.Snapshot.Metadata.Index)
+	_, stream, err := p.disk.Group(group).LoadSnapshot(m.Snapshot.Metadata.Index)
 	if err != nil || to == nil {
 		sent(false) // a newer snapshot replaced it, and will be sent instead
 		return
@@ -121,12 +121,12 @@ func (p *process) sendSnapshot(m raft.Message) {
 			return
 		}
 		receiver.receiving = sent
-		receiver.input(func() error { return receiver.receiveSnapshot(data, content) })
+		receiver.input(func() error { return receiver.receiveSnapshot(group, data, content) })
 	})
 }
 
 // receiveSnapshot saves a snapshot whose stream has ended, and passes it to the replica.
-func (p *process) receiveSnapshot(data, content []byte) error {
+func (p *process) receiveSnapshot(group int, data, content []byte) error {
 	sent, arrived := p.receiving, false
 	p.receiving = nil
 	defer func() { sent(arrived) }() // also after an error: the connection ends with the process
@@ -137,11 +137,11 @@ func (p *process) receiveSnapshot(data, content []byte) error {
 	if m.To != p.host.member.ID {
 		return nil
 	}
-	store, err := persist.ReceiveSnapshot(p.disk, m.Snapshot, bytes.NewReader(content))
+	store, err := persist.ReceiveSnapshot(p.disk.Group(group), m.Snapshot, bytes.NewReader(content))
 	if err != nil {
 		return err
 	}
-	p.replica.ReceiveSnapshot(m, store)
+	p.groups.Wake(group).ReceiveSnapshot(m, store)
 	arrived = true
 	return nil
 }

@@ -97,7 +97,7 @@ func newClients(c *cluster) *clients {
 	o := &c.options
 	return &clients{cluster: c, loop: &clientloop.Loop{
 		Generator: o.Generator, Nodes: o.Nodes, Threads: o.Clients, Record: c.record, OpTimeout: o.OpTimeout,
-		Backoff: clientloop.DefaultBackoff,
+		Backoff: clientloop.DefaultBackoff, GroupOf: o.Groups.Of,
 	}}
 }
 

@@ -302,5 +302,5 @@ func (a answer) toError(request *http.Request, response *http.Response) error {
 // request is not among them, since the client sends none. Histories of earlier releases have "never took that
 // lock".
 var documented = regexp.MustCompile(`: (503 Service Unavailable|504 Gateway Timeout|409 Conflict|410 Gone): .` +
-	`|since others were always faster|other clients kept changing the key` +
+	`|since others were always faster|other clients kept changing the key|the keys are not in one group` +
 	`|this client (never took that|does not hold the) lock`)

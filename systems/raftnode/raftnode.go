@@ -7,12 +7,14 @@ import (
 	"fmt"
 	"net/http"
 	"path"
+	"strconv"
 	"strings"
 	"time"
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/lists"
+	"github.com/capsize-raft/capsize/raftnode/kv"
 	"github.com/capsize-raft/capsize/systems"
 	"github.com/capsize-raft/capsize/systems/internal/web"
 )
@@ -25,6 +27,19 @@ type Options struct {
 	Seed      uint64        // for the election time-outs
 	Tick      time.Duration // length of a tick; 0: the program's default
 	Retries   int           // how many times a client retries an indeterminate operation
+	Groups    int           // number of Raft groups; 0 means 1
+}
+
+// Groups describes that number of Raft groups. The name of a group is its number.
+func Groups(count int) systems.Groups {
+	groups := systems.Groups{Max: kv.MaxGroups}
+	if count > 1 {
+		for i := range count {
+			groups.Names = append(groups.Names, strconv.Itoa(i))
+		}
+		groups.Of = func(key string) string { return groups.Names[kv.GroupOf(key, count)] }
+	}
+	return groups
 }
 
 // System is the reference node as a system under test.
@@ -100,6 +115,9 @@ func (s *System) process(c clusters.Cluster, node, origin, others string) cluste
 	if s.options.Tick > 0 {
 		argv = append(argv, "--tick", s.options.Tick.String())
 	}
+	if s.options.Groups > 1 {
+		argv = append(argv, "--groups", strconv.Itoa(s.options.Groups))
+	}
 	argv = append(argv, s.options.Flags...)
 	return clusters.Process{Name: "db", Argv: argv, Dir: dir, Log: path.Join(dir, "db.log"), Data: path.Join(dir, dataDir)}
 }
@@ -119,10 +137,20 @@ func (s *System) Status(ctx context.Context, c clusters.Cluster, node string) (h
 	if err != nil {
 		return histories.Status{}, err
 	}
-	return histories.Status{
-		Up: true, ID: status.ID, Term: status.Term, Role: status.Role, Leader: status.Leader,
-		Commit: status.Commit, Applied: status.Applied,
-	}, nil
+	of := func(group statusAnswer) histories.Status {
+		return histories.Status{
+			Up: true, ID: status.ID, Term: group.Term, Role: group.Role, Leader: group.Leader,
+			Commit: group.Commit, Applied: group.Applied,
+		}
+	}
+	if status.Groups == nil {
+		return of(status), nil
+	}
+	groups := make([]histories.GroupStatus, len(status.Groups))
+	for i, group := range status.Groups {
+		groups[i] = histories.GroupStatus{Group: strconv.Itoa(i), Status: of(group)}
+	}
+	return histories.Status{Up: true, Groups: &groups}, nil
 }
 
 // Clock asks a node for its wall clock.
@@ -135,32 +163,47 @@ func (s *System) Clock(ctx context.Context, c clusters.Cluster, node string) (ti
 
 // State asks a node for digests of what it has applied. The request does not need a leader.
 func (s *System) State(ctx context.Context, c clusters.Cluster, node string) (histories.State, error) {
-	var status struct {
-		Applied uint64   `json:"applied"`
-		Log     string   `json:"log"`
-		Digest  string   `json:"digest"`
-		Content string   `json:"content"`
-		Members []member `json:"members"`
-	}
-	if err := s.call(ctx, c, node, http.MethodGet, "/v1/state", nil, &status); err != nil {
+	var answer stateAnswer
+	if err := s.call(ctx, c, node, http.MethodGet, "/v1/state", nil, &answer); err != nil {
 		return histories.State{}, fmt.Errorf("state of %s: %w", node, err)
 	}
-	members := lists.Join(status.Members, ", ", member.String)
-	return histories.State{At: status.Applied, Parts: map[string]string{
-		"log": status.Log, "digest of changes": status.Digest, "content": status.Content,
-		"members": members,
-	}}, nil
+	if answer.Groups == nil {
+		return answer.state(), nil
+	}
+	groups := make(map[string]histories.State)
+	for i, group := range answer.Groups {
+		groups[strconv.Itoa(i)] = group.state()
+	}
+	return histories.State{Groups: groups}, nil
+}
+
+// stateAnswer is the state of a node, or of one of its groups, in the node's own format.
+type stateAnswer struct {
+	Applied uint64        `json:"applied"`
+	Log     string        `json:"log"`
+	Digest  string        `json:"digest"`
+	Content string        `json:"content"`
+	Members []member      `json:"members"`
+	Groups  []stateAnswer `json:"groups"`
+}
+
+func (a stateAnswer) state() histories.State {
+	return histories.State{At: a.Applied, Parts: map[string]string{
+		"log": a.Log, "digest of changes": a.Digest, "content": a.Content,
+		"members": lists.Join(a.Members, ", ", member.String),
+	}}
 }
 
 // statusAnswer is a node's status in its own format.
 type statusAnswer struct {
-	ID      uint64    `json:"id"`
-	Term    uint64    `json:"term"`
-	Role    string    `json:"role"`
-	Leader  string    `json:"leader"`
-	Commit  uint64    `json:"commit"`
-	Applied uint64    `json:"applied"`
-	Time    time.Time `json:"time"`
+	ID      uint64         `json:"id"`
+	Term    uint64         `json:"term"`
+	Role    string         `json:"role"`
+	Leader  string         `json:"leader"`
+	Commit  uint64         `json:"commit"`
+	Applied uint64         `json:"applied"`
+	Time    time.Time      `json:"time"`
+	Groups  []statusAnswer `json:"groups"`
 }
 
 func (s *System) ask(ctx context.Context, c clusters.Cluster, node string) (statusAnswer, error) {
@@ -176,10 +219,14 @@ func (s *System) get(ctx context.Context, url string) (status statusAnswer, err 
 	return status, err
 }
 
-// Capabilities returns the capabilities of the reference node.
+// Capabilities returns the capabilities of the reference node. The members of several groups cannot change.
 func (s *System) Capabilities() systems.Capabilities {
+	var membership systems.Membership
+	if s.options.Groups <= 1 {
+		membership = s
+	}
 	return systems.Capabilities{
-		Status: s.Status, State: s.State, Clock: s.Clock, Membership: s, Artifacts: s.Artifacts, Checksums: true,
+		Status: s.Status, State: s.State, Clock: s.Clock, Membership: membership, Artifacts: s.Artifacts, Checksums: true,
 		// All releases read each other's data.
 		Downgrade: func(context.Context, clusters.Cluster) error { return nil },
 	}
