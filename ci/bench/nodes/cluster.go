@@ -10,14 +10,14 @@ import (
 	"time"
 )
 
-// nodes is the size of both clusters.
+// nodes is the size of each cluster.
 const nodes = 3
 
 // put writes a value, and returns when it is durable on a majority. Each client has its own, and does not
 // call it concurrently.
 type put func(ctx context.Context, key, value string) error
 
-// system is what differs between the two systems.
+// system is what differs between the systems.
 type system interface {
 	name() string
 	// command returns the command line of the node members[self], with its data in dir.
@@ -28,6 +28,12 @@ type system interface {
 	// connect returns a put function for each client. The clients are distributed over the addresses. If
 	// clients share connections, it opens that number of connections to each address.
 	connect(ctx context.Context, addresses []string, clients, connections int) (puts []put, disconnect func(), err error)
+}
+
+// grouped is a system that can have several Raft groups, of which one put reaches only one.
+type grouped interface {
+	// ready returns an error until all groups on the node members[self] serve.
+	ready(ctx context.Context, members []member, self int) error
 }
 
 // member is a node of a cluster.
@@ -45,7 +51,7 @@ type cluster struct {
 }
 
 const (
-	readyTimeout = 30 * time.Second
+	readyTimeout = time.Minute
 	retryPause   = 50 * time.Millisecond
 	askTimeout   = time.Second
 )
@@ -90,6 +96,11 @@ func startCluster(ctx context.Context, s system, dir string) (_ *cluster, err er
 // answers waits until a node answers a put.
 func (c *cluster) answers(ctx context.Context, node int) error {
 	return c.until(ctx, func(ctx context.Context) error {
+		if groups, has := c.system.(grouped); has {
+			if err := groups.ready(ctx, c.members, node); err != nil {
+				return err
+			}
+		}
 		puts, disconnect, err := c.connect(ctx, []string{c.members[node].client}, 1, 1)
 		if err != nil {
 			return err

@@ -7,9 +7,10 @@ import (
 
 // idleUse is what an idle node uses.
 type idleUse struct {
-	system string
-	memory memory  // of the largest node
-	cpu    float64 // average share of one core, per node
+	system  string
+	memory  memory  // of the largest node
+	cpu     float64 // average share of one core, per node
+	packets float64 // that a reference node sends in a second, on average
 }
 
 // measureIdle lets new clusters idle, so that garbage of their start can be collected, and then measures

@@ -25,10 +25,14 @@ const (
 // variant is a system with a number of connections.
 type variant struct {
 	cluster     *cluster
-	connections int // shared by the clients; 0: one for each client
+	connections int  // shared by the clients; 0: one for each client
+	spread      bool // its clients use all nodes in turn, whatever the options say
 }
 
 func (v variant) String() string {
+	if v.spread {
+		return v.cluster.name() + ", all nodes"
+	}
 	switch v.connections {
 	case 0:
 		return v.cluster.name()
@@ -75,9 +79,14 @@ func measureLoad(ctx context.Context, o options, theirs, ours *cluster, progress
 	for i, clients := range o.clients {
 		results[i] = result{clients: clients, ours: series{variant: variant{cluster: ours}}}
 		for _, connections := range capped(o.connections, clients) {
-			results[i].theirs = append(results[i].theirs, series{variant: variant{theirs, connections}})
+			results[i].theirs = append(results[i].theirs, series{variant: variant{cluster: theirs, connections: connections}})
 		}
 	}
+	return results, measureRounds(ctx, o, results, progress)
+}
+
+// measureRounds adds the measurements of all rounds to the series of the results.
+func measureRounds(ctx context.Context, o options, results []result, progress io.Writer) error {
 	for round := range o.rounds {
 		for i := range results {
 			r := &results[i]
@@ -85,7 +94,7 @@ func measureLoad(ctx context.Context, o options, theirs, ours *cluster, progress
 			for _, s := range r.turn(round) {
 				m, repeats, err := s.variant.measureUnderOneLeader(ctx, o, r.clients)
 				if err != nil {
-					return nil, fmt.Errorf("%s with %d clients: %w", s.variant, r.clients, err)
+					return fmt.Errorf("%s with %d clients: %w", s.variant, r.clients, err)
 				}
 				s.rounds = append(s.rounds, m)
 				r.repeats += repeats
@@ -94,7 +103,7 @@ func measureLoad(ctx context.Context, o options, theirs, ours *cluster, progress
 			fmt.Fprintln(progress, strings.Join(line, " "))
 		}
 	}
-	return results, nil
+	return nil
 }
 
 // capped returns the numbers in ascending order, limited to most.
@@ -148,7 +157,7 @@ func (v variant) measureUnderOneLeader(ctx context.Context, o options, clients i
 // window.
 func (v variant) measure(ctx context.Context, o options, clients, leader int) (measurement, error) {
 	addresses := []string{v.cluster.members[leader].client}
-	if o.spread {
+	if o.spread || v.spread {
 		addresses = addresses[:0]
 		for _, m := range v.cluster.members {
 			addresses = append(addresses, m.client)

@@ -4,6 +4,7 @@
 //
 //	go -C ci/bench/nodes run .          # under four minutes
 //	go -C ci/bench/nodes run . -quick   # a quick look, under 40 seconds
+//	go -C ci/bench/nodes run . -groups 64   # many Raft groups instead of etcd, about three minutes
 //
 // The first run also builds etcd, which takes a minute.
 //
@@ -74,19 +75,13 @@ func run(ctx context.Context, o options, out, progress io.Writer) (err error) {
 		return err
 	}
 
-	systems := []system{etcd{o.etcd}, raftnode{o.raftnode, o.trace}}
-	clusters := make([]*cluster, 0, len(systems))
-	defer func() {
-		for _, c := range clusters {
-			c.stop()
-		}
-	}()
-	for _, s := range systems {
-		c, err := startCluster(ctx, s, filepath.Join(dir, s.name()))
-		if err != nil {
-			return err
-		}
-		clusters = append(clusters, c)
+	if o.groups > 0 {
+		return compareGroups(ctx, report{options: o, sync: sync}, dir, out, progress)
+	}
+	clusters, stop, err := startClusters(ctx, dir, etcd{o.etcd}, raftnode{program: o.raftnode, trace: o.trace})
+	defer stop()
+	if err != nil {
+		return err
 	}
 	idle, err := measureIdle(ctx, clusters, o.idle)
 	if err != nil {
@@ -107,6 +102,23 @@ func run(ctx context.Context, o options, out, progress io.Writer) (err error) {
 	})
 }
 
+// startClusters starts a cluster of each system. The caller must call stop, also after an error.
+func startClusters(ctx context.Context, dir string, systems ...system) (clusters []*cluster, stop func(), err error) {
+	stop = func() {
+		for _, c := range clusters {
+			c.stop()
+		}
+	}
+	for _, s := range systems {
+		c, err := startCluster(ctx, s, filepath.Join(dir, s.name()))
+		if err != nil {
+			return clusters, stop, err
+		}
+		clusters = append(clusters, c)
+	}
+	return clusters, stop, nil
+}
+
 // build builds the programs that the options do not name, in dir.
 func build(ctx context.Context, o *options, dir string, progress io.Writer) error {
 	mod, err := exec.CommandContext(ctx, "go", "env", "GOMOD").Output()
@@ -114,19 +126,22 @@ func build(ctx context.Context, o *options, dir string, progress io.Writer) erro
 		return fmt.Errorf("find this module: %w", err)
 	}
 	here := filepath.Dir(strings.TrimSpace(string(mod)))
+	root := filepath.Join(here, "../../..")
 	for _, p := range []struct {
 		path    *string
 		name    string
 		in, pkg string
+		needed  bool
 	}{
-		{&o.etcd, "etcd", here, "go.etcd.io/etcd/server/v3"},
-		{&o.raftnode, "raftnode", filepath.Join(here, "../../.."), "github.com/capsize-raft/capsize/cmd/raftnode"},
+		{&o.etcd, "etcd", here, "go.etcd.io/etcd/server/v3", o.groups == 0},
+		{&o.raftnode, "raftnode", root, "./cmd/raftnode", true},
+		{&o.dragonboat, "dragonboat", filepath.Join(root, "systems/dragonboat/node"), ".", o.groups > 0},
 	} {
-		if *p.path != "" {
+		if *p.path != "" || !p.needed {
 			continue
 		}
 		*p.path = filepath.Join(dir, p.name+".bin")
-		fmt.Fprintf(progress, "building %s\n", p.pkg)
+		fmt.Fprintf(progress, "building %s\n", p.name)
 		compile := exec.CommandContext(ctx, "go", "build", "-o", *p.path, p.pkg)
 		compile.Dir = p.in
 		if text, err := compile.CombinedOutput(); err != nil {

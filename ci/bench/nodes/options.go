@@ -26,10 +26,17 @@ type options struct {
 	dir         string
 	etcd        string // path of the program; empty: build it
 	raftnode    string // path of the program; empty: build it
+
+	groups     int    // of Raft; 0: compare one with etcd
+	idleGroups int    // on the nodes whose idle use is measured, if groups is set
+	dragonboat string // path of the program; empty: build it
 }
 
-// maxValueBytes is the limit of the reference node.
-const maxValueBytes = 64 << 10
+// The limits of the reference node.
+const (
+	maxValueBytes = 64 << 10
+	maxGroups     = 10_000
+)
 
 // parse parses the command line. It prints errors to out.
 func parse(args []string, out io.Writer) (options, error) {
@@ -52,12 +59,14 @@ func parse(args []string, out io.Writer) (options, error) {
 	flags.StringVar(&o.dir, "dir", os.TempDir(), "`directory` for temporary files, on the disk to measure")
 	flags.StringVar(&o.etcd, "etcd", "", "etcd `program`; empty: build the version in go.mod")
 	flags.StringVar(&o.raftnode, "raftnode", "", "raftnode `program`; empty: build it from this source tree")
+	flags.IntVar(&o.groups, "groups", 0,
+		"instead of etcd, compare this `number` of Raft groups with dragonboat and with one group, in 3 rounds of 2s")
+	flags.IntVar(&o.idleGroups, "idle-groups", 1000, "with -groups: `number` of groups on the idle nodes")
+	flags.StringVar(&o.dragonboat, "dragonboat", "", "`program` of systems/dragonboat/node; empty: build it")
 	if err := flags.Parse(args); err != nil {
 		return o, err
 	}
-	if *quick {
-		o.shorten(flags)
-	}
+	o.shorten(flags, *quick)
 	o.spread = *to == "all"
 	err := func() (err error) {
 		if flags.NArg() > 0 {
@@ -81,11 +90,17 @@ func parse(args []string, out io.Writer) (options, error) {
 }
 
 // shorten reduces the settings that the command line does not set.
-func (o *options) shorten(flags *flag.FlagSet) {
+func (o *options) shorten(flags *flag.FlagSet, quick bool) {
 	fixed := map[string]bool{}
 	flags.Visit(func(f *flag.Flag) { fixed[f.Name] = true })
-	if !fixed["rounds"] {
+	if !fixed["rounds"] && (quick || o.groups > 0) {
 		o.rounds = 3
+	}
+	if !fixed["window"] && o.groups > 0 {
+		o.window = 2 * time.Second
+	}
+	if !quick {
+		return
 	}
 	if !fixed["window"] {
 		o.window = 500 * time.Millisecond
@@ -108,6 +123,10 @@ func (o *options) validate() error {
 		return fmt.Errorf("-warmup %s: want 0s to 1m", o.warmup)
 	case o.idle < 0 || o.idle > 5*time.Minute:
 		return fmt.Errorf("-idle %s: want 0s to 5m", o.idle)
+	case o.groups < 0 || o.groups == 1 || o.groups > maxGroups:
+		return fmt.Errorf("-groups %d: want 2 to %d", o.groups, maxGroups)
+	case o.idleGroups < 2 || o.idleGroups > maxGroups:
+		return fmt.Errorf("-idle-groups %d: want 2 to %d", o.idleGroups, maxGroups)
 	case o.valueBytes < 1 || o.valueBytes > maxValueBytes:
 		return fmt.Errorf("-value-bytes %d: want 1 to %d, the limit of the reference node", o.valueBytes, maxValueBytes)
 	}

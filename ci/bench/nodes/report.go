@@ -93,8 +93,7 @@ func (r report) writeRatios(b *strings.Builder) {
 	fmt.Fprintf(b, "raftnode (trace %s) compared with etcd %s: three local processes each, fsync, values of %d bytes, "+
 		"clients use %s\n",
 		trace, r.etcd, o.valueBytes, to)
-	fmt.Fprintf(b, "median of %d rounds of %s (least–most); a write with fsync takes this disk %s; load average %s\n\n",
-		o.rounds, o.window, r.sync.Round(time.Microsecond), r.load)
+	r.writeConditions(b)
 	table := newTable(b)
 	fmt.Fprintln(table, "clients\tthroughput ÷ etcd's\tp99 ÷ etcd's\t")
 	for _, result := range r.results {
@@ -102,6 +101,11 @@ func (r report) writeRatios(b *strings.Builder) {
 		fmt.Fprintf(table, "%d\t%s\t%s\t%s\n", result.clients, c.throughput.format("%.2f"), c.p99.format("%.2f"), c.verdict())
 	}
 	flush(table)
+}
+
+func (r report) writeConditions(b *strings.Builder) {
+	fmt.Fprintf(b, "median of %d rounds of %s (least–most); a write with fsync takes this disk %s; load average %s\n\n",
+		r.options.rounds, r.options.window, r.sync.Round(time.Microsecond), r.load)
 }
 
 func (r report) writeNumbers(b *strings.Builder) {
@@ -112,7 +116,7 @@ func (r report) writeNumbers(b *strings.Builder) {
 		better := result.compare().better.variant
 		for _, s := range append(result.theirs, result.ours) {
 			name := s.variant.String()
-			if s.variant == better && len(result.theirs) > 1 {
+			if s.variant == better && len(result.theirs) > 1 && r.options.groups == 0 {
 				name += " (compared)"
 			}
 			fmt.Fprintf(table, "%d\t%s\t%s\t%s\t%s\t%s\t%s\n", result.clients, name,

@@ -9,7 +9,7 @@ import (
 
 // measured returns a series with one round for each throughput, in puts per second, and a fixed p99 in ms.
 func measured(connections int, p99 time.Duration, perSecond ...int) series {
-	s := series{variant: variant{&cluster{system: etcd{}}, connections}}
+	s := series{variant: variant{cluster: &cluster{system: etcd{}}, connections: connections}}
 	if connections == 0 {
 		s.variant.cluster = &cluster{system: raftnode{}}
 	}
@@ -58,7 +58,7 @@ func TestTheReportBeginsWithTheRatios(t *testing.T) {
 	var out bytes.Buffer
 	err := writeReport(&out, report{
 		options: o, etcd: "3.7.3", sync: 212345 * time.Nanosecond, load: "1.0 2.0 3.0",
-		idle:    []idleUse{{"etcd", memory{32 << 20, 8 << 20}, 0.015}, {"raftnode", memory{9 << 20, 2 << 20}, 0.008}},
+		idle:    []idleUse{{"etcd", memory{32 << 20, 8 << 20}, 0.015, 0}, {"raftnode", memory{9 << 20, 2 << 20}, 0.008, 0}},
 		results: []result{{clients: 16, theirs: []series{measured(1, 20, 1000, 1100), measured(8, 10, 900, 900)}, ours: measured(0, 10, 1500, 1100), repeats: 2}},
 	})
 	if err != nil {

@@ -29,7 +29,7 @@ func TestEtcdHasNoFlagsButAddressesAndDirectory(t *testing.T) {
 
 func TestOurNodeWritesATraceOnlyWhenAsked(t *testing.T) {
 	for _, trace := range []bool{false, true} {
-		argv := raftnode{"/bin/raftnode", trace}.command(three, 0, "/d")
+		argv := raftnode{program: "/bin/raftnode", trace: trace}.command(three, 0, "/d")
 		if got := slices.Contains(argv, "--trace"); got != trace {
 			t.Errorf("trace %t: %q", trace, argv)
 		}
