@@ -1,6 +1,9 @@
 package reference
 
 import (
+	"context"
+	"errors"
+	"maps"
 	"slices"
 	"strconv"
 	"time"
@@ -16,7 +19,7 @@ type Groups struct {
 	Count int
 	Main  string                    // the group of the steps that name none
 	Of    func(workloads.Op) string // returns the group of an operation
-	Keys  map[string]string         // a key of each group, for the write at the end
+	Keys  map[string]string         // a key of each group, which is written at the start and at the end
 }
 
 func (g Groups) several() bool { return g.Count > 1 }
@@ -71,36 +74,70 @@ func (p *process) state() *histories.State {
 	return state
 }
 
-// writePause is the time between two tries of a final write.
+// writePause is the time between two tries of a write to a group.
 const writePause = 50 * time.Millisecond
 
-// writeFinal writes to each of several groups, through one node after the other, until it succeeds or until a time.
-func (c *clients) writeFinal(until time.Duration) {
+// writeTimeout is that of a write to a group, which must not fail because of a slow disk.
+func (c *cluster) writeTimeout() time.Duration { return max(c.options.OpTimeout, 2*maxSync) }
+
+// askGroups tries something with the key of each of several groups, through one node after the other, until it succeeds
+// or until a time. done gets the last error.
+func (c *clients) askGroups(
+	until time.Duration, try func(ctx context.Context, client *connection, group string) error,
+	done func(group string, err error),
+) {
 	cluster, o := c.cluster, &c.cluster.options
-	for group := range o.Groups.Count {
-		name := strconv.Itoa(group)
-		key, known := o.Groups.Keys[name]
-		if !known {
-			continue
-		}
+	for i, group := range slices.SortedFunc(maps.Keys(o.Groups.Keys), histories.CompareGroups) {
 		c.start(func(t *thread) error {
-			probe := histories.Event{Process: histories.Observer, Type: histories.Info, F: histories.Probed,
-				Key: histories.WriteHealed, Group: name, Since: cluster.now}
-			for try := group; ; try++ {
-				client := newClient(t, o.Nodes[try%len(o.Nodes)], true)
-				_, err := client.Put(cluster.withDeadline(cluster.now+max(o.OpTimeout, 2*maxSync)), key, 1)
-				if err != nil && cluster.now < until {
-					t.sleepUntil(cluster.now + writePause)
-					continue
+			for node := i; ; node++ {
+				client := newClient(t, o.Nodes[node%len(o.Nodes)], true)
+				err := try(cluster.withDeadline(cluster.now+cluster.writeTimeout()), client, group)
+				if err == nil || cluster.now >= until {
+					done(group, err)
+					return nil
 				}
-				if err != nil {
-					probe.Error = err.Error()
-				}
-				cluster.record(probe)
-				return nil
+				t.sleepUntil(cluster.now + writePause)
 			}
 		})
 	}
+}
+
+// writeFirst writes to each group before the clients start, and returns the groups that have accepted that so far.
+func (c *clients) writeFirst() (written map[string]bool) {
+	written = make(map[string]bool)
+	c.askGroups(0, func(ctx context.Context, client *connection, group string) error {
+		_, err := client.Put(ctx, c.cluster.options.Groups.Keys[group], 1)
+		return err
+	}, func(group string, err error) { written[group] = err == nil })
+	return written
+}
+
+var errMissingValue = errors.New("it answers that the key does not exist")
+
+// writeLast demands of each group that it still has its first write, and that it accepts another one.
+func (c *clients) writeLast(written map[string]bool, until time.Duration) {
+	since := c.cluster.now
+	c.askGroups(until, func(ctx context.Context, client *connection, group string) error {
+		key := c.cluster.options.Groups.Keys[group]
+		reply, err := client.Get(ctx, key)
+		if err == nil && written[group] && reply.Value.IsNil() {
+			return errMissingValue
+		}
+		if err == nil {
+			_, err = client.Put(ctx, key, 1)
+		}
+		return err
+	}, func(group string, err error) {
+		probe := histories.Event{Process: histories.Observer, Type: histories.Info, F: histories.Probed,
+			Key: histories.WriteHealed, Group: group, Since: since}
+		if err != nil {
+			probe.Error = err.Error()
+		}
+		if errors.Is(err, errMissingValue) {
+			probe.Key = histories.WriteKept
+		}
+		c.cluster.record(probe)
+	})
 }
 
 // appliedAlike reports whether the running nodes have applied the same entries of each group.

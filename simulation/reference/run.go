@@ -63,8 +63,13 @@ func Run(ctx context.Context, o Options) Result {
 	defer c.stop()
 	never := func() bool { return ctx.Err() != nil }
 	c.poll()
-	c.runUntil(0, never)
 	all := newClients(c)
+	var written map[string]bool
+	if o.Groups.several() {
+		c.runUntil(-settle/2, never)
+		written = all.writeFirst()
+	}
+	c.runUntil(0, never)
 	c.scheduleNemesis()
 	all.run()
 	c.runUntil(o.TimeLimit, never)
@@ -79,8 +84,8 @@ func Run(ctx context.Context, o Options) Result {
 	c.runUntil(c.now+o.RecoveryLimit+2*o.OpTimeout, ended)
 	c.recordStates(c.now + o.RecoveryLimit)
 	if o.Groups.several() && c.broken == "" {
-		all.writeFinal(c.now + o.RecoveryLimit)
-		c.runUntil(c.now+o.RecoveryLimit+2*max(o.OpTimeout, 2*maxSync), ended)
+		all.writeLast(written, c.now+o.RecoveryLimit)
+		c.runUntil(c.now+o.RecoveryLimit+2*c.writeTimeout(), ended)
 	}
 	return Result{
 		Events: c.events, Broken: c.broken, Invariants: c.invariants.Finish(), Traced: c.traced, Lasted: max(c.now, 0),
