@@ -122,7 +122,7 @@ func TestEveryMutantCompiles(t *testing.T) {
 	}
 	node := newCompiler(t, root)
 	layers := []string{"consensus", "log", "snapshot", "transport", "storage", "server", "state machine", "sessions",
-		"membership", "reads"}
+		"membership", "reads", "groups"}
 	for _, mutant := range corpus {
 		t.Run(mutant.Name, func(t *testing.T) {
 			if !slices.Contains(layers, mutant.Layer) {

@@ -41,6 +41,9 @@ func (m Mutant) Hunt(
 func (m *Mutant) search(ctx context.Context, e hunt.Exploration) (hunt.Found, error) {
 	if m.Workload != "" {
 		e.Plan.Workload, e.Plan.Nemesis, e.Plan.Schedule = m.Workload, m.Nemesis, m.Schedule
+		if e.Plan.Groups == 0 && e.Plan.SystemFile == "" {
+			e.Plan.Groups = max(m.Groups, 1)
+		}
 		changed := search.ChangedKeys(e.Plan)
 		e.IsSet = func(key string) bool { return key == "workload" || key == "nemesis" || changed(key) }
 	}

@@ -14,6 +14,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/capsize-raft/capsize/harness/internal/corpus"
@@ -31,6 +32,7 @@ type Mutant struct {
 	Workload string
 	Nemesis  []string // faults that reveal it
 	Schedule string   // file in the same directory, if random faults do not reveal it
+	Groups   int      // the number of Raft groups that reveals it; 0: one
 	Needs    string   // what detection requires, if CaughtBy is empty
 	Patch    []byte
 }
@@ -114,11 +116,16 @@ func (m *Mutant) set(key, value string) error {
 		m.Nemesis = list(value)
 	case "Schedule":
 		m.Schedule = value
+	case "Groups":
+		var err error
+		if m.Groups, err = strconv.Atoi(value); err != nil || m.Groups < 1 {
+			return fmt.Errorf("header key Groups: %q: want a number from 1", value)
+		}
 	case "Needs":
 		m.Needs = value
 	default:
 		return fmt.Errorf("header key %q: want Breaks, Correct, Layer, Source, Visible-to, Caught-by, Workload, "+
-			"Nemesis, Schedule or Needs", key)
+			"Nemesis, Schedule, Groups or Needs", key)
 	}
 	return nil
 }

@@ -57,7 +57,7 @@ func (p *Power) Run(ctx context.Context) (*reports.Power, error) {
 	}
 	if p.Blind {
 		p.Corpus = lists.Map(p.Corpus, func(m Mutant) Mutant {
-			m.Workload, m.Nemesis, m.Schedule = "", nil, ""
+			m.Workload, m.Nemesis, m.Schedule, m.Groups = "", nil, "", 0
 			return m
 		})
 	}
@@ -156,13 +156,14 @@ func (m *Mutant) realOnly() bool {
 // arguments returns the flags of checker simulate for a mutant.
 func (m *Mutant) arguments(seed uint64) []string {
 	arguments := []string{"simulate", "--seed=" + strconv.FormatUint(seed, 10)}
-	switch {
-	case m.Workload == "": // the search is blind
+	if m.Workload == "" { // the search is blind
 		return arguments
-	case m.Schedule != "":
-		return append(arguments, "--workload="+m.Workload, "--schedule="+m.Schedule)
 	}
-	return append(arguments, "--workload="+m.Workload, "--nemesis="+strings.Join(m.Nemesis, ","))
+	arguments = append(arguments, "--workload="+m.Workload, "--groups="+strconv.Itoa(max(m.Groups, 1)))
+	if m.Schedule != "" {
+		return append(arguments, "--schedule="+m.Schedule)
+	}
+	return append(arguments, "--nemesis="+strings.Join(m.Nemesis, ","))
 }
 
 // command returns the command line that repeats a simulation.
