@@ -27,6 +27,7 @@ type Simulation struct {
 	workload workloads.Workload
 	schedule nemesis.Schedule
 	options  verdict.Options
+	groups   reference.Groups
 	drawn    bool   // the plan does not determine the schedule
 	replaced string // the headline of the undecided drawn test that this one replaces
 }
@@ -46,6 +47,9 @@ func NewSimulation(plan Plan) (*Simulation, error) {
 			fmt.Sprintf("at least %s in a simulation, since the network of some seeds is slow", minVirtualOpTimeout))
 	}
 	s := &Simulation{plan: plan}
+	if placed := plan.placement(); placed != nil {
+		s.groups = reference.Groups{Count: plan.Groups, Main: placed.Main, Of: placed.GroupOf, Keys: placed.Keys}
+	}
 	var err error
 	if s.workload, err = plan.makeWorkload(); err != nil {
 		return nil, err
@@ -62,15 +66,14 @@ func NewSimulation(plan Plan) (*Simulation, error) {
 			"a step waits for a line of a log, which simulated nodes do not have: wait for a state or an event of a trace"}
 	}
 	for i, step := range planned.Steps {
-		if !simulates(step) {
-			return nil, &UsageError{"schedule", plan.Schedule,
-				fmt.Sprintf("step %d: the fault %s cannot be simulated with these parameters", i+1, step.Fault)}
+		if err := s.checkStep(step); err != nil {
+			return nil, &UsageError{"schedule", plan.Schedule, fmt.Sprintf("step %d: %v", i+1, err)}
 		}
 	}
 	s.schedule = planned.Expand(schedule.Circumstances{Nodes: plan.nodeNames(), TimeLimit: plan.TimeLimit,
-		Works: reference.Works})
+		Works: s.groups.Works})
 	for _, step := range s.schedule.Steps {
-		if step.Lane == 0 && !simulates(step) {
+		if step.Lane == 0 && s.checkStep(step) != nil {
 			return nil, &UsageError{"nemesis", step.Entry, "this scenario cannot be simulated: use checker run"}
 		}
 	}
@@ -119,10 +122,16 @@ func simulatedSpace(plan *Plan) (explore.System, error) {
 	return space, err
 }
 
-// simulates reports whether virtual time has the fault of a valid step.
-func simulates(step schedule.Step) bool {
+// checkStep returns an error unless virtual time has the fault of a valid step.
+func (s *Simulation) checkStep(step schedule.Step) error {
 	fault, _ := schedule.Named(step.Fault)
-	return reference.Works(fault, fault.About().WithDefaults(step.Params))
+	switch params := fault.About().WithDefaults(step.Params); {
+	case !reference.Works(fault, params):
+		return fmt.Errorf("the fault %s cannot be simulated with these parameters", step.Fault)
+	case !s.groups.Works(fault, params):
+		return fmt.Errorf("the fault %s changes the members, which are fixed with several groups", step.Fault)
+	}
+	return nil
 }
 
 // run simulates the plan. trace is as in [reference.Options].
@@ -132,12 +141,14 @@ func (s *Simulation) run(ctx context.Context, trace func(node string) io.WriteCl
 		Seed: p.Seed, Nodes: p.nodeNames(), Workload: s.workload, Clients: p.Concurrency,
 		Generator: p.paced(s.workload.NewGenerator(p.Seed, p.Concurrency)),
 		TimeLimit: p.TimeLimit, OpTimeout: p.OpTimeout, RecoveryLimit: p.RecoveryLimit, Trace: trace, Schedule: s.schedule,
+		Groups: s.groups,
 	})
 }
 
 // record returns the run of a result. facts has what depends on where and when it ran.
 func (s *Simulation) record(dir Directory, facts Facts, result *reference.Result) *rundir.Run {
 	facts.Nodes, facts.Planned, facts.States, facts.Virtual = s.plan.nodeNames(), len(s.schedule.Steps), true, true
+	facts.Groups = s.groups.Count
 	header := histories.Header{Run: facts.ID, Started: reference.Epoch}
 	return &rundir.Run{
 		Dir: dir, Facts: facts, Schedule: s.schedule, History: &histories.History{Header: header, Events: result.Events},

@@ -41,7 +41,8 @@ const slowElection = 30 * time.Second
 var systemsByName = newRegistry("system", map[string]System{
 	"raftnode": {
 		Client: referenceClient, New: referenceNode, Arguments: true, ServeWithin: 15 * time.Second, AnyQuorum: true,
-		Vary: varyFlags(referenceSettings),
+		Vary:   varyFlags(referenceSettings),
+		Groups: func(p *Plan) (systems.Groups, error) { return raftnode.Groups(p.Groups), nil },
 	},
 
 	// Databases.
@@ -124,7 +125,7 @@ func referenceNode(_ context.Context, p *Plan) (systems.System, error) {
 		return nil, err
 	}
 	return raftnode.New(raftnode.Options{
-		Binary: node.Path, Arguments: node.Args, Flags: p.flags(), Seed: p.Seed, Retries: 1,
+		Binary: node.Path, Arguments: node.Args, Flags: p.flags(), Seed: p.Seed, Retries: 1, Groups: p.Groups,
 	})
 }
 

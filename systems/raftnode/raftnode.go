@@ -32,7 +32,7 @@ type Options struct {
 
 // Groups describes that number of Raft groups. The name of a group is its number.
 func Groups(count int) systems.Groups {
-	groups := systems.Groups{Max: kv.MaxGroups}
+	groups := systems.Groups{Max: kv.MaxGroups, FixedMembers: count > 1}
 	if count > 1 {
 		for i := range count {
 			groups.Names = append(groups.Names, strconv.Itoa(i))
