@@ -77,5 +77,9 @@ func (p *Plan) validateGroups() error {
 	case p.Groups > groups.Max:
 		return InvalidValue("groups", p.Groups, fmt.Sprintf("at most %d for %s", groups.Max, p.systemTitle()))
 	}
+	if i := slices.IndexFunc(p.Nemesis, explore.AsksForMembers); i >= 0 && groups.FixedMembers {
+		return InvalidValue("nemesis", p.Nemesis[i],
+			"faults that do not change the members: those of "+p.systemTitle()+" are fixed with several Raft groups")
+	}
 	return nil
 }

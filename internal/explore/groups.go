@@ -21,7 +21,7 @@ func (t *Test) drawGroups(d dice, system *System) []string {
 	}
 	if count := min(pick(d, []int{2, 3, 3, 4, 4, 6, 8, 16, 64}), system.MaxGroups); d.chance(1, 3) && count > 1 {
 		g := system.Groups(count, t.Workload)
-		if t.Groups == 0 && !g.Refused && !(g.FixedMembers && slices.ContainsFunc(t.Nemesis, asksForMembers)) {
+		if t.Groups == 0 && !g.Refused && !(g.FixedMembers && slices.ContainsFunc(t.Nemesis, AsksForMembers)) {
 			t.Groups = count
 		}
 	}
@@ -32,8 +32,8 @@ func (t *Test) drawGroups(d dice, system *System) []string {
 	return g.Names
 }
 
-// asksForMembers reports whether an entry of Test.Nemesis names a fault that needs to change the members.
-func asksForMembers(entry string) bool {
+// AsksForMembers reports whether an entry of Test.Nemesis names a fault that needs to change the members.
+func AsksForMembers(entry string) bool {
 	return entry != schedule.AllGroups && slices.ContainsFunc(schedule.FaultsIn(entry), func(name string) bool {
 		fault, _ := schedule.Named(name)
 		return fault.About().ChangesMembers()

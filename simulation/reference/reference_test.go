@@ -17,6 +17,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/testenv"
 	_ "github.com/capsize-raft/capsize/nemesis" // registers the faults
 	"github.com/capsize-raft/capsize/nemesis/schedule"
+	"github.com/capsize-raft/capsize/raftnode/kv"
 	"github.com/capsize-raft/capsize/raftnode/raft"
 	"github.com/capsize-raft/capsize/raftnode/replica"
 	"github.com/capsize-raft/capsize/workloads"
@@ -111,6 +112,44 @@ func TestACorrectNodeSurvivesEveryFault(t *testing.T) {
 	for _, invariant := range invariants.All() {
 		if tested[invariant] == 0 {
 			t.Errorf("%s, %s, was not tested", invariant, invariant.Name())
+		}
+	}
+}
+
+func TestSeveralGroupsSurviveEveryFault(t *testing.T) {
+	testenv.Slow(t)
+	const count = 4
+	groups := Groups{Count: count, Main: "0", Keys: make(map[string]string)}
+	groupOf := func(key string) string { return fmt.Sprint(kv.GroupOf(key, count)) }
+	groups.Of = func(op workloads.Op) string { return groupOf(op.Key) }
+	for i := 0; len(groups.Keys) < count; i++ {
+		groups.Keys[groupOf(fmt.Sprint("last", i))] = fmt.Sprint("last", i)
+	}
+	run := func(seed uint64) (Options, Result) {
+		o := simulated(seed, registers(t, register.Usual), 10*time.Second)
+		random := []schedule.RandomSteps{{From: []string{schedule.AllGroups}, Interval: time.Second, Overlap: 2}}
+		o.Groups, o.Schedule = groups, schedule.Schedule{Seed: seed, OutageLimit: 10 * time.Second, Random: random}.
+			Expand(schedule.Circumstances{Nodes: o.Nodes, TimeLimit: o.TimeLimit, Works: groups.Works})
+		return o, Run(t.Context(), o)
+	}
+	for seed := range uint64(4) {
+		o, r := run(seed)
+		if wrong := judge(t, &o, &r); wrong != "" {
+			t.Fatalf("seed %d: %s", seed, wrong)
+		}
+		written := 0
+		for _, e := range r.Events {
+			if e.F == histories.Probed && e.Error == "" {
+				written++
+			}
+		}
+		if written != count {
+			t.Errorf("seed %d: %d groups accepted the last write, want %d", seed, written, count)
+		}
+		if seed == 0 {
+			if _, again := run(seed); !reflect.DeepEqual(r.Events, again.Events) {
+				t.Error("two simulations with the same seed differ")
+			}
 		}
 	}
 }
