@@ -15,14 +15,14 @@ import (
 	"github.com/capsize-raft/capsize/systems"
 )
 
-// byHash is the value of group-of-key that spreads the keys evenly over all groups.
+// byHash is the value of group-by that spreads the keys evenly over all groups.
 const byHash = "hash"
 
 const maxGroups = 10_000
 
 var usesGroup = regexp.MustCompile(`\{\{[^}]*\.Group\b`)
 
-// keyView is the data of the template group-of-key.
+// keyView is the data of the template group-by.
 type keyView struct {
 	Key    string
 	Groups int // their number
@@ -35,7 +35,7 @@ func (s *Spec) Layout() systems.Groups {
 	if len(s.names) < 2 {
 		return layout
 	}
-	if layout.Names = s.names; s.GroupOfKey != "" {
+	if layout.Names = s.names; s.GroupBy != "" {
 		layout.Of = func(key string) string {
 			name, _ := s.groupOf(key) // the client reports the error
 			return name
@@ -76,13 +76,13 @@ func (s *Spec) compileGroups() (err error) {
 	}
 	s.names = s.GroupNames[:min(count, len(s.GroupNames))]
 	perGroup := s.Status != nil && s.Status.PerGroup || s.State != nil && s.State.PerGroup
-	if len(s.names) == 0 && (s.GroupOfKey != "" || perGroup) {
+	if len(s.names) == 0 && (s.GroupBy != "" || perGroup) {
 		s.names = make([]string, count)
 		for i := range s.names {
 			s.names[i] = strconv.Itoa(i)
 		}
 	}
-	if s.groupOfKey, err = parseTemplate("group-of-key", s.GroupOfKey); err != nil {
+	if s.groupBy, err = parseTemplate("group-by", s.GroupBy); err != nil {
 		return err
 	}
 	for i := range 100 { // several keys, because each can take another branch of the template
@@ -112,28 +112,28 @@ func (s *Spec) compilePort() (err error) {
 	for _, ofWorkload := range c.Operations {
 		requests = slices.AppendSeq(requests, maps.Values(ofWorkload))
 	}
-	if s.GroupOfKey == "" && slices.ContainsFunc(requests, func(r *Request) bool {
+	if s.GroupBy == "" && slices.ContainsFunc(requests, func(r *Request) bool {
 		return r != nil && usesGroup.MatchString(c.Port+r.Path+r.Body)
 	}) {
-		return errors.New("group-of-key: want hash or a template, because the client's requests use .Group")
+		return errors.New("group-by: want hash or a template, because the client's requests use .Group")
 	}
 	return nil
 }
 
 // groupOf returns the name of the group that holds a key; "" if the file does not say.
 func (s *Spec) groupOf(key string) (string, error) {
-	switch s.GroupOfKey {
+	switch s.GroupBy {
 	case "":
 		return "", nil
 	case byHash:
 		return s.names[crc32.ChecksumIEEE([]byte(key))%uint32(len(s.names))], nil
 	}
-	name, err := s.groupOfKey.fill(keyView{key, len(s.names)})
+	name, err := s.groupBy.fill(keyView{key, len(s.names)})
 	if err != nil {
-		return "", fmt.Errorf("group-of-key: %w", explainTemplateError(err))
+		return "", fmt.Errorf("group-by: %w", explainTemplateError(err))
 	}
 	if name = strings.TrimSpace(name); !slices.Contains(s.names, name) {
-		return "", fmt.Errorf("group-of-key: %q for the key %s: want hash, or a template that gives the name of a group; "+
+		return "", fmt.Errorf("group-by: %q for the key %s: want hash, or a template that gives the name of a group; "+
 			"%.200s", name, key, mistakes.ThereAre(s.names))
 	}
 	return name, nil

@@ -98,7 +98,7 @@ name: mine
 ports: {client: {number: 1}, second: {number: 2}}
 start: [node]
 group-names: [low, high]
-group-of-key: '{{if lt .Key "m"}}low{{else}}high{{end}}'
+group-by: '{{if lt .Key "m"}}low{{else}}high{{end}}'
 client:
   port: '{{if eq .Group "low"}}client{{else}}second{{end}}'
   get: {method: GET, path: "/{{.Group}}/{{.Key}}", answers: [{status: 200, means: ok, value: t}]}
@@ -140,10 +140,10 @@ state: {method: GET, path: "/{{.Group}}/state", per-group: true, at: t, parts: {
 
 func TestTheFileSaysWhichGroupHoldsAKey(t *testing.T) {
 	for keys, want := range map[string]string{
-		"groups: 5\ngroup-of-key: hash":                            "2", // the CRC-32 of the key is 0xCBF43926
-		"groups: 5\ngroup-of-key: '{{mod (crc32 .Key) .Groups}}'":  "2",
-		"groups: 7\ngroup-of-key: '{{mod (fnv32a .Key) .Groups}}'": fmt.Sprint(0xBB86B11C % 7),
-		"group-names: [a, b, c, d, e]\ngroup-of-key: hash":         "c",
+		"groups: 5\ngroup-by: hash":                            "2", // the CRC-32 of the key is 0xCBF43926
+		"groups: 5\ngroup-by: '{{mod (crc32 .Key) .Groups}}'":  "2",
+		"groups: 7\ngroup-by: '{{mod (fnv32a .Key) .Groups}}'": fmt.Sprint(0xBB86B11C % 7),
+		"group-names: [a, b, c, d, e]\ngroup-by: hash":         "c",
 	} {
 		if got := loaded(t, smallest+keys).Layout().Of("123456789"); got != want {
 			t.Errorf("%s: %q, want %q", keys, got, want)
@@ -156,7 +156,7 @@ func TestTheFileSaysWhichGroupHoldsAKey(t *testing.T) {
 
 func TestTheNumberOfGroupsIsChosenAndSaved(t *testing.T) {
 	spec := loaded(t, strings.Replace(smallest, "--id={{.Index}}", "--groups={{.Groups}}", 1)+
-		"max-groups: 8\ngroup-of-key: hash")
+		"max-groups: 8\ngroup-by: hash")
 	if layout := spec.Layout(); layout.Max != 8 || layout.Names != nil {
 		t.Errorf("one group: %+v", layout)
 	}
@@ -177,19 +177,19 @@ func TestTheNumberOfGroupsIsChosenAndSaved(t *testing.T) {
 func TestMistakesAboutGroupsAreNamed(t *testing.T) {
 	inClient := func(keys string) string { return strings.Replace(smallest, "client:\n", "client:\n  "+keys+"\n", 1) }
 	for text, want := range map[string]string{
-		smallest + "groups: 3\ngroup-names: [a, b]":                    "a name for each of 3 groups",
-		smallest + "group-names: [a, a]":                               `"a": want different names`,
-		smallest + "group-names: [a, 'b#1']":                           `"b#1": want different names`,
-		smallest + "groups: 3\nmax-groups: 2":                          "want at most max-groups",
-		smallest + "groups: 2\ngroup-of-key: hsah":                     `"hsah" for the key k0: want hash`,
-		smallest + "groups: 2\ngroup-of-key: '{{.Name}}'":              "unknown name .Name; there are .Groups, .Key",
-		smallest + "groups: 2\ngroup-of-key: '{{mod (crc32 .Key) 3}}'": `"2" for the key`,
-		strings.Replace(smallest, "/kv/", "/{{.Group}}/", 1):           "the client's requests use .Group",
-		inClient("port: peer"):                                         "want the name of a port without peer",
-		withStatus("per-group: true"):                                  "a command must print all groups",
-		withStatus("group: id"):                                        "status.group: want either each",
-		withStatus("members: voters"):                                  "status.members: want per-group",
-		smallest + "state: {program: true}":                            "want client.program too",
+		smallest + "groups: 3\ngroup-names: [a, b]":                "a name for each of 3 groups",
+		smallest + "group-names: [a, a]":                           `"a": want different names`,
+		smallest + "group-names: [a, 'b#1']":                       `"b#1": want different names`,
+		smallest + "groups: 3\nmax-groups: 2":                      "want at most max-groups",
+		smallest + "groups: 2\ngroup-by: hsah":                     `"hsah" for the key k0: want hash`,
+		smallest + "groups: 2\ngroup-by: '{{.Name}}'":              "unknown name .Name; there are .Groups, .Key",
+		smallest + "groups: 2\ngroup-by: '{{mod (crc32 .Key) 3}}'": `"2" for the key`,
+		strings.Replace(smallest, "/kv/", "/{{.Group}}/", 1):       "the client's requests use .Group",
+		inClient("port: peer"):                                     "want the name of a port without peer",
+		withStatus("per-group: true"):                              "a command must print all groups",
+		withStatus("group: id"):                                    "status.group: want either each",
+		withStatus("members: voters"):                              "status.members: want per-group",
+		smallest + "state: {program: true}":                        "want client.program too",
 	} {
 		if _, err := load(t, text); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%v, want %s", err, want)
@@ -204,7 +204,7 @@ name: mine
 ports: {client: {number: 1}}
 start: [node]
 group-names: [a, b, c, d, e]
-group-of-key: hash
+group-by: hash
 status: {program: true}
 state: {program: true}
 client:

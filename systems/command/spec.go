@@ -87,9 +87,9 @@ type Spec struct {
 	MaxGroups int `yaml:"max-groups,omitempty"`
 	// GroupNames are the names of the groups. The default is 0, 1, 2 …
 	GroupNames []string `yaml:"group-names,omitempty"`
-	// GroupOfKey is a template that gives the name of the group that holds .Key, or "hash" for the CRC-32 of the key
+	// GroupBy is a template that gives the name of the group that holds .Key, or "hash" for the CRC-32 of the key
 	// modulo the number of groups. Requests get the name as .Group.
-	GroupOfKey string `yaml:"group-of-key,omitempty"`
+	GroupBy string `yaml:"group-by,omitempty"`
 	// SpanGroups is true if a transaction may have keys of several groups.
 	SpanGroups bool `yaml:"span-groups,omitempty"`
 	// Expected matches the errors that the system documents; if empty, no error is unexpected.
@@ -111,7 +111,7 @@ type Spec struct {
 	start, env []textTemplate
 	settings   settings
 	names      []string // of the groups of this run; nil: unknown
-	groupOfKey textTemplate
+	groupBy    textTemplate
 }
 
 // File is a file or a directory that a node needs.
