@@ -164,7 +164,7 @@ func resolve(cmd *cobra.Command) (harness.Plan, error) {
 	if err := plan.Validate(); err != nil {
 		return harness.Plan{}, from.withOrigin(err)
 	}
-	if !cmd.Flags().Lookup("cluster").Hidden && cmd.Name() != "config" { // the command starts nodes
+	if !cmd.Flags().Lookup("cluster").Hidden && cmd.Name() != "config" && !hasWorkers(cmd) { // it starts nodes here
 		return plan, checkPlatform(cmd, plan.Cluster)
 	}
 	return plan, nil

@@ -1,11 +1,13 @@
 package cli
 
 import (
+	"cmp"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/capsize-raft/capsize/cli/internal/jobs"
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/harness/hunt"
 	"github.com/capsize-raft/capsize/harness/nightly"
@@ -67,6 +69,7 @@ wrong usage.`,
 	addPlanFlags(cmd)
 	showOnly(cmd, systemFlags, clusterFlags, "seed", "name", "runs", "workload", "consistency", "rate", "nemesis",
 		"upgrade-to", "recovery-limit", "serve-within", "log-pattern", "log-ignore")
+	addWorkerFlags(cmd)
 	return cmd
 }
 
@@ -79,8 +82,8 @@ func explore(
 	}
 	options.Out = progressTo(cmd, options.Out)
 	options.Terminal = isTerminal(options.Out)
-	result, err := hunt.Explore(cmd.Context(), options)
-	if err != nil {
+	result, err := runExploration(cmd, options)
+	if err != nil || result == nil {
 		return err
 	}
 	*status = harness.Status(result.Status)
@@ -100,14 +103,34 @@ func explore(
 	return printWrapped(cmd.OutOrStdout(), text.String())
 }
 
+// runExploration runs a search here or on workers. With --dry-run it returns nil.
+func runExploration(cmd *cobra.Command, o hunt.Exploration) (*reports.Exploration, error) {
+	if !hasWorkers(cmd) {
+		o.Progress = func(tests, failures int) {
+			jobs.WorkerOf(cmd.Context()).Report(jobs.Progress{Done: tests, Findings: failures})
+		}
+		return hunt.Explore(cmd.Context(), o)
+	}
+	return onWorkers(cmd, division{
+		unit: "test", units: uint64(o.Tests), seed: cmp.Or(o.Plan.Seed, harness.NewSeed()), budget: o.Budget + o.Shrink,
+		runs: o.Plan.Runs, out: o.Out, plans: []harness.Plan{o.Plan},
+	}, func(r *jobs.Results) (*reports.Exploration, error) { return r.Exploration(cmd.Context().Err() != nil) })
+}
+
+// shardOf returns the part that --shard selects. Without the flag that is the only one.
+func shardOf(cmd *cobra.Command) (nightly.Shard, error) {
+	text, _ := cmd.Flags().GetString("shard") // the flag exists
+	shard, err := nightly.ParseShard(cmp.Or(text, "1/1"))
+	if err != nil {
+		return shard, harness.InvalidValue("--shard", text, "a part of the tests, such as 3/10 for the third of ten")
+	}
+	return shard, nil
+}
+
 // completeExploration validates the flags of explore, and adds the plan to the options.
 func completeExploration(cmd *cobra.Command, o *hunt.Exploration) (err error) {
-	text, _ := cmd.Flags().GetString("shard") // the flag exists
-	shard, err := nightly.ParseShard(text)
-	if err != nil {
-		return harness.InvalidValue("--shard", text, "a part of the tests, such as 3/10 for the third of ten")
-	}
-	if err := validateExploration(o); err != nil {
+	shard, err := shardOf(cmd)
+	if err = cmp.Or(err, validateExploration(o)); err != nil {
 		return err
 	}
 	if !cmd.Flags().Changed("shrink") {

@@ -118,6 +118,7 @@ func addCommands(root *cobra.Command, status *harness.Status) {
 		newConfig(),
 		newSchema(),
 		newManual(),
+		newWorker(status),
 		newClean(),
 		newVersion(),
 	)

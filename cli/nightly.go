@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -15,8 +16,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/capsize-raft/capsize/cli/internal/jobs"
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/harness/nightly"
+	"github.com/capsize-raft/capsize/internal/lists"
 	"github.com/capsize-raft/capsize/reports"
 	"github.com/capsize-raft/capsize/workloads/register"
 )
@@ -32,6 +35,7 @@ type nightFlags struct {
 	only     []string
 	resume   bool
 	list     bool
+	collect  bool
 	shard    string
 	system   string
 }
@@ -75,7 +79,7 @@ are ignored.`,
 					matrix.Budget)
 			}
 			night, dir, err := runNight(cmd, matrix, flags)
-			if err != nil {
+			if err != nil || night == nil {
 				return err
 			}
 			notifyNight(cmd, to, night)
@@ -99,6 +103,8 @@ are ignored.`,
 	f.StringVar(&flags.shard, "shard", "", "run only a part of the tests, such as 3/10 for the third of ten")
 	f.BoolVar(&flags.resume, "resume", false, "resume the last nightly run, which was interrupted")
 	f.BoolVar(&flags.list, "list", false, "print the tests and exit")
+	addWorkerFlags(cmd)
+	f.BoolVar(&flags.collect, "collect", false, "with --workers: run all tests, also after one has failed")
 	addQuietFlag(cmd)
 	addNotifyFlag(cmd)
 	cmd.AddCommand(newMerge(status))
@@ -199,12 +205,18 @@ func (f nightFlags) seedOf() uint64 {
 	return uint64(year*10000 + int(month)*100 + day)
 }
 
+// runNight runs a matrix here or on workers. With --dry-run it returns nil.
 func runNight(cmd *cobra.Command, matrix *nightly.Matrix, flags nightFlags) (*reports.Night, string, error) {
+	if hasWorkers(cmd) {
+		return nightOnWorkers(cmd, matrix, flags)
+	}
 	program, err := os.Executable()
 	if err != nil {
 		return nil, "", fmt.Errorf("find the program of the checker: %w", err)
 	}
-	return nightly.Run(cmd.Context(), nightly.Options{
+	ctx, stop := context.WithCancel(cmd.Context())
+	defer stop()
+	return nightly.Run(ctx, nightly.Options{
 		Matrix: matrix, Runs: flags.runs, Only: flags.only, Seed: flags.seedOf(), Parallel: flags.parallel,
 		Resume: flags.resume, Checker: program,
 		Command: rerunNightly(cmd, flags), Run: nightly.Process(program), Out: progressTo(cmd, cmd.OutOrStdout()),
@@ -212,7 +224,35 @@ func runNight(cmd *cobra.Command, matrix *nightly.Matrix, flags nightFlags) (*re
 			_, err := harness.TraitsOf(ctx, plan)
 			return err
 		},
+		Progress: func(night *reports.Night) {
+			failed := len(lists.Filter(night.Tests, func(t reports.NightTest) bool { return t.Red() }))
+			worker := jobs.WorkerOf(ctx)
+			if worker.Report(jobs.Progress{Done: night.Ran(), Findings: failed}); worker != nil && failed > 0 && !flags.collect {
+				stop()
+			}
+		},
 	})
+}
+
+func nightOnWorkers(cmd *cobra.Command, matrix *nightly.Matrix, flags nightFlags) (*reports.Night, string, error) {
+	flags.seed = flags.seedOf() // the date may change meanwhile
+	tests, _, err := nightly.Tests(matrix, flags.only, flags.seed)
+	all, _, allErr := matrix.Expand()
+	if err = cmp.Or(err, allErr); err != nil {
+		return nil, "", err
+	}
+	plan := func(t nightly.Test) harness.Plan { return t.Plan }
+	d := division{
+		unit: "test", units: uint64(len(tests)), seed: flags.seed, budget: matrix.Budget, runs: flags.runs,
+		out: cmd.OutOrStdout(), plans: lists.Map(tests, plan), unused: lists.Map(all, plan),
+	}
+	d.matrix, d.bugs = matrix.Files()
+	var dir string
+	night, err := onWorkers(cmd, d, func(r *jobs.Results) (night *reports.Night, err error) {
+		night, dir, err = r.Night(rerunNightly(cmd, flags))
+		return night, err
+	})
+	return night, dir, err
 }
 
 // rerunNightly returns the command line that repeats the nightly run.

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"os"
@@ -13,6 +14,7 @@ import (
 	"github.com/spf13/pflag"
 	"github.com/spf13/viper"
 
+	"github.com/capsize-raft/capsize/cli/internal/jobs"
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/reports"
 )
@@ -63,7 +65,7 @@ several seeds the worst, in the order 1, 3, 2, 0.`,
 				return simulateProgram(cmd, status)
 			}
 			for _, key := range slices.Concat(realOnly, []string{"budget", "shrink", "parallel"}) {
-				if cmd.Flags().Changed(key) {
+				if cmd.Flags().Changed(key) && !(hasWorkers(cmd) && slices.Contains(clusterKeys, key)) {
 					return &harness.UsageError{Reason: "--" + key + " has no effect in a simulation: omit it"}
 				}
 			}
@@ -78,7 +80,7 @@ several seeds the worst, in the order 1, 3, 2, 0.`,
 			switch {
 			case asJSON:
 				return sweepJSON(cmd, all, status)
-			case seeds == 1:
+			case seeds == 1 && !hasWorkers(cmd) && !cmd.Flags().Changed("shard"):
 				return simulateOne(cmd, all, status)
 			default:
 				return sweep(cmd, all, status)
@@ -88,10 +90,12 @@ several seeds the worst, in the order 1, 3, 2, 0.`,
 	cmd.Flags().Uint64Var(&seeds, "seeds", 1, "number of seeds to simulate, from --seed on")
 	cmd.Flags().BoolVar(&collect, "collect", false, "simulate all seeds, also after one that is invalid")
 	cmd.Flags().BoolVar(&asJSON, "json", false, "print the findings as JSON")
+	cmd.Flags().String("shard", "", "simulate only a part of the seeds, such as 3/10 for every tenth from the third on")
 	addPlanFlags(cmd)
 	addQuietFlag(cmd)
 	hideFlags(cmd, append([]string{"ssh-config"}, realOnly...)...)
 	addProgramFlags(cmd)
+	addWorkerFlags(cmd)
 	for key, value := range map[string]string{"rate": "100", "nemesis-interval": "2s", "nemesis-overlap": "1"} {
 		flag := cmd.Flags().Lookup(key)
 		flag.DefValue = value
@@ -120,12 +124,53 @@ const maxDirectories = 10
 // garbage is the setting of the garbage collector for simulations, which allocate much and keep little.
 const garbage = 400
 
+// runSweep simulates the seeds of a shard here, or all seeds on workers, whose progress goes to out. With --dry-run it
+// returns nil.
+func runSweep(
+	cmd *cobra.Command, s *harness.Sweep, out io.Writer, progress func(harness.SweepResult),
+) (*harness.SweepResult, error) {
+	shard, err := shardOf(cmd)
+	if err != nil {
+		return nil, err
+	}
+	if shard.Of > 1 && s.Plan.Seed == 0 && jobs.WorkerOf(cmd.Context()) == nil {
+		return nil, &harness.UsageError{Reason: "--shard needs --seed, so that all parts divide the same seeds"}
+	}
+	if s.Plan.Seed = cmp.Or(s.Plan.Seed, harness.NewSeed()); hasWorkers(cmd) {
+		if _, err := harness.NewSimulation(s.Plan); err != nil {
+			return nil, err
+		}
+		plan := s.Plan
+		plan.Cluster = "local" // capsize.yaml may have that of real runs
+		return onWorkers(cmd, division{
+			unit: "seed", units: s.Seeds, seed: plan.Seed, runs: plan.Runs, out: out, plans: []harness.Plan{plan},
+		}, (*jobs.Results).Sweep)
+	}
+	worker := jobs.WorkerOf(cmd.Context())
+	s.Nth = func(n uint64) (uint64, bool) {
+		offset := n*uint64(shard.Of) + uint64(shard.Nth-1)
+		return offset, !worker.Skips(s.Plan.Seed + offset)
+	}
+	var state jobs.Progress
+	seen := 0 // findings, to which each seed adds at most one
+	s.Progress = func(r harness.SweepResult) {
+		for state.Done++; seen < len(r.Findings); seen++ {
+			if f := r.Findings[seen]; jobs.IsFinding(f) {
+				state.Findings, state.Seed = state.Findings+1, min(f.Seed, cmp.Or(state.Seed, f.Seed))
+			}
+		}
+		worker.Report(state)
+		progress(r)
+	}
+	result, err := s.Run(cmd.Context())
+	return &result, err
+}
+
 // sweepJSON simulates many seeds, and prints a [harness.SweepResult].
 func sweepJSON(cmd *cobra.Command, s *harness.Sweep, status *harness.Status) error {
 	defer debug.SetGCPercent(debug.SetGCPercent(garbage))
-	s.Progress = func(harness.SweepResult) {}
-	result, err := s.Run(cmd.Context())
-	if err != nil {
+	result, err := runSweep(cmd, s, cmd.ErrOrStderr(), func(harness.SweepResult) {})
+	if err != nil || result == nil {
 		return err
 	}
 	*status = result.Status()
@@ -140,20 +185,19 @@ func sweep(cmd *cobra.Command, s *harness.Sweep, status *harness.Status) error {
 	out, began := cmd.OutOrStdout(), time.Now()
 	defer debug.SetGCPercent(debug.SetGCPercent(garbage))
 	var shown time.Time
-	s.Progress = func(r harness.SweepResult) {
+	result, err := runSweep(cmd, s, out, func(r harness.SweepResult) {
 		if progressTo(cmd, out) == out && isTerminal(out) && time.Since(shown) > time.Second/4 {
 			shown = time.Now()
 			fmt.Fprintf(out, "\r\033[K%.*s", columns()-1, describe(r, time.Since(began)))
 		}
-	}
-	result, err := s.Run(cmd.Context())
-	if err != nil {
+	})
+	if err != nil || result == nil {
 		return err
 	}
 	if isTerminal(out) {
 		fmt.Fprint(out, "\r\033[K")
 	}
-	fmt.Fprintln(out, describe(result, time.Since(began)))
+	fmt.Fprintln(out, strings.Join(append(result.Lost, describe(*result, time.Since(began))), "\n"))
 	if result.Replaced > 0 {
 		fmt.Fprintf(out, "%s ran the test with the defaults, because the drawn test was undecided\n",
 			reports.Plural(int(result.Replaced), "seed"))
@@ -195,8 +239,9 @@ func describe(r harness.SweepResult, took time.Duration) string {
 func showFinding(cmd *cobra.Command, out io.Writer, s *harness.Sweep, finding harness.Finding, write bool) error {
 	repeat := fmt.Sprintf("%s simulate --seed %d", reports.Program(), finding.Seed)
 	cmd.Flags().Visit(func(flag *pflag.Flag) {
-		if flag.Name != "seed" && flag.Name != "seeds" && flag.Name != "collect" {
-			repeat += " --" + flag.Name + "=" + reports.ShellWord(strings.Trim(flag.Value.String(), "[]"))
+		ofWorker := flag.Name == "runs" && jobs.WorkerOf(cmd.Context()) != nil
+		if !ofWorker && !slices.Contains(append([]string{"seed", "seeds", "collect"}, workerKeys...), flag.Name) {
+			repeat += " --" + flag.Name + "=" + reports.ShellWord(flagText(flag))
 		}
 	})
 	if finding.Status == harness.StatusInvalid { // the title of another verdict lacks the reason

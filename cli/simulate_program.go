@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"math"
@@ -33,20 +34,22 @@ func addProgramFlags(cmd *cobra.Command) {
 func simulateProgram(cmd *cobra.Command, status *harness.Status) error {
 	f := cmd.Flags()
 	for _, key := range realOnly {
-		if f.Changed(key) && !slices.Contains(programKeys, key) {
+		if f.Changed(key) && !slices.Contains(programKeys, key) && !(hasWorkers(cmd) && slices.Contains(clusterKeys, key)) {
 			return &harness.UsageError{Reason: "--" + key + " has no effect in a simulation: omit it"}
 		}
 	}
 	plan, from, err := configure(cmd)
-	if err != nil {
+	shard, shardErr := shardOf(cmd)
+	if err = cmp.Or(err, shardErr); err != nil {
 		return err
 	}
-	repeats := plan.Cluster == program.Cluster && plan.Seed != 0 && !f.Changed("seeds") && !f.Changed("budget")
+	repeats := plan.Cluster == program.Cluster && plan.Seed != 0 &&
+		!slices.ContainsFunc([]string{"seeds", "budget", "shard", "workers"}, f.Changed)
 	plan.Cluster, plan.Hosts, plan.BasePort = program.Cluster, nil, 0 // capsize.yaml may have those of real runs
 	if err := plan.Validate(); err != nil {
 		return from.withOrigin(err)
 	}
-	o := hunt.Exploration{Plan: plan, IsSet: userSet(cmd)}
+	o := hunt.Exploration{Plan: plan, IsSet: userSet(cmd), Shard: shard.Nth, Shards: shard.Of}
 	// The flags exist.
 	o.Budget, _ = f.GetDuration("budget")
 	o.Shrink, _ = f.GetDuration("shrink")
@@ -59,8 +62,10 @@ func simulateProgram(cmd *cobra.Command, status *harness.Status) error {
 		return repeatProgram(cmd, plan, asJSON, status)
 	case seeds == 0 || seeds > math.MaxInt32:
 		return harness.InvalidValue("seeds", seeds, "1 or more")
+	case f.Changed("seeds") && int(seeds) < shard.Nth:
+		return harness.InvalidValue("seeds", seeds, "at least one for each part of --shard")
 	case f.Changed("seeds"):
-		if o.Tests = int(seeds); !f.Changed("budget") {
+		if o.Tests = (int(seeds)-shard.Nth)/shard.Of + 1; !f.Changed("budget") {
 			o.Budget = 1000 * time.Hour
 		}
 	}

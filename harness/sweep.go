@@ -21,6 +21,9 @@ type Sweep struct {
 	// varies, such as the workload, the nodes and the faults. A drawn test can be too extreme to be decided, and then
 	// its seed runs the plan as it is. Nil: all keys are set.
 	IsSet func(key string) bool
+	// Nth returns the distance of the nth seed, from 0, to the first one, and whether the sweep continues with it. The
+	// distances must increase; those from Seeds on end the sweep. Nil: the seeds are consecutive.
+	Nth func(n uint64) (offset uint64, more bool)
 	// Progress is called after each seed, not concurrently.
 	Progress func(SweepResult)
 }
@@ -31,6 +34,7 @@ type SweepResult struct {
 	Findings []Finding         `json:"findings"`           // by seed
 	Virtual  time.Duration     `json:"virtual"`            // that all simulations lasted, in nanoseconds
 	Replaced uint64            `json:"replaced,omitempty"` // seeds whose drawn test was undecided: see [Sweep].IsSet
+	Lost     []string          `json:"lost,omitempty"`     // why workers have not returned the results of their seeds
 }
 
 // Finding is a seed whose simulation was not valid.
@@ -45,6 +49,9 @@ type Finding struct {
 // Status returns the worst status of all seeds.
 func (r *SweepResult) Status() Status {
 	worst := StatusValid
+	if len(r.Lost) > 0 {
+		worst = StatusUnknown
+	}
 	for _, f := range r.Findings {
 		worst = worst.Worse(f.Status)
 	}
@@ -66,11 +73,15 @@ func (s *Sweep) Run(ctx context.Context) (SweepResult, error) {
 	take := func() (seed uint64, more bool) {
 		mu.Lock()
 		defer mu.Unlock()
-		if next == s.Seeds || ctx.Err() != nil || failed != nil || stopped {
+		offset, more := next, true
+		if s.Nth != nil {
+			offset, more = s.Nth(next)
+		}
+		if !more || offset >= s.Seeds || ctx.Err() != nil || failed != nil || stopped {
 			return 0, false
 		}
 		next++
-		return s.Plan.Seed + next - 1, true
+		return s.Plan.Seed + offset, true
 	}
 	var workers sync.WaitGroup
 	for range runtime.GOMAXPROCS(0) {

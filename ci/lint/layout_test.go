@@ -29,7 +29,7 @@ var mayImport = map[string][]string{
 	"internal/testenv":         {},
 	"cmd/checker":              {"cli"},
 	"capsizetest":              {"internal/program", "harness", "reports", "checkers", "systems"},
-	"cli":                      {"internal/program", "internal/build", "internal/schema", "internal/mask", "programs", "harness", "mistakes", "reports", "checkers", "workloads", "nemesis", "systems", "clusters", "histories", "internal/kubernetes"},
+	"cli":                      {"internal/kubernetes", "internal/rundir", "internal/program", "internal/build", "internal/schema", "internal/mask", "programs", "harness", "mistakes", "reports", "checkers", "workloads", "nemesis", "systems", "clusters", "histories"},
 	"cmd/raftnode":             {"programs"},
 	"cmd/agent":                {"programs"},
 	"cmd/maelstrom-bridge":     {"programs"},

@@ -27,6 +27,7 @@ var notSet = map[string]bool{
 	"harness/internal/search.Options.Collect":  true,
 	"harness/internal/search.Options.Out":      true,
 	"harness/internal/search.Options.Terminal": true,
+	"harness/internal/search.Options.Progress": true,
 	// The simulations of the reference node have one clock for all nodes.
 	"checkers/invariants.Options.OneClock": true,
 	// Tests compare the core with etcd-raft, which has these options.

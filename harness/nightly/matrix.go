@@ -136,6 +136,9 @@ func Parse(file string, data []byte) (*Matrix, error) {
 	return m, m.Validate()
 }
 
+// Files returns the paths of the matrix and of its directory of known bugs, which is empty if it has none.
+func (m *Matrix) Files() (matrix, knownBugs string) { return m.path, m.relative(m.KnownBugs) }
+
 // Validate returns a [harness.UsageError] for the first invalid value outside of the tests.
 func (m *Matrix) Validate() error {
 	switch {

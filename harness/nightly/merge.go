@@ -249,7 +249,8 @@ func join(parts []part) *reports.Night {
 		night.Made = append(night.Made, p.Made...)
 		night.Removed = append(night.Removed, p.Removed...)
 		night.Worse = append(night.Worse, p.Worse...)
-		night.Notes = append(night.Notes, p.Notes...)
+		night.Notes = append(night.Notes,
+			lists.Filter(p.Notes, func(note string) bool { return !slices.Contains(night.Notes, note) })...)
 		for _, a := range p.Assertions {
 			addAssertion(&night, a)
 		}

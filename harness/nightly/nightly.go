@@ -35,6 +35,8 @@ type Options struct {
 	Run     Runner
 	Checker string    // the program that runs the searches of entries with explore
 	Out     io.Writer // gets a line for each completed test
+	// Progress is called after each test, not concurrently, and must not keep the record. It may be nil.
+	Progress func(*reports.Night)
 }
 
 // job is a nightly run in progress.
@@ -272,6 +274,9 @@ func (j *job) finish(i int, r result) error {
 		return fmt.Errorf("print the result of %s: %w", t.Title(), err)
 	}
 	j.record.Status = int(statusOf(j.record, false))
+	if j.Progress != nil {
+		j.Progress(j.record)
+	}
 	return errors.Join(j.cleaner.afterTest(j.record), j.save())
 }
 

@@ -126,5 +126,10 @@ func WithInstalled(ctx context.Context) context.Context {
 	return context.WithValue(ctx, installedKey{}, true)
 }
 
-// IsInstalled reports whether ctx derives from [WithInstalled].
-func IsInstalled(ctx context.Context) bool { return ctx.Value(installedKey{}) != nil }
+// InstalledVariable is set in the workers of a Job, which receive what the install commands have made.
+const InstalledVariable = "_CAPSIZE_INSTALLED"
+
+// IsInstalled reports whether ctx derives from [WithInstalled], or [InstalledVariable] is set.
+func IsInstalled(ctx context.Context) bool {
+	return ctx.Value(installedKey{}) != nil || os.Getenv(InstalledVariable) != ""
+}

@@ -35,6 +35,15 @@ func WithProgress(ctx context.Context, out io.Writer) context.Context {
 	return context.WithValue(ctx, progressKey{}, out)
 }
 
+// The workers of a Job have no compiler, so these variables have the path and the limits of the program that they run.
+const (
+	BuiltVariable  = "_CAPSIZE_PROGRAM"
+	LimitsVariable = "_CAPSIZE_PROGRAM_LIMITS" // one in each line
+)
+
+// Path returns the file of the program.
+func (p *Program) Path() string { return p.path }
+
 // Build returns the simulation of the main package that a pattern names in a directory.
 func Build(ctx context.Context, dir, pattern string) (*Program, error) {
 	if runtime.GOOS != "linux" || runtime.GOARCH != "amd64" && runtime.GOARCH != "arm64" {
@@ -53,6 +62,11 @@ func Build(ctx context.Context, dir, pattern string) (*Program, error) {
 	key := [2]string{dir, pattern}
 	if p := built.programs[key]; p != nil {
 		return p, nil
+	}
+	if path := os.Getenv(BuiltVariable); path != "" {
+		limits := strings.FieldsFunc(os.Getenv(LimitsVariable), func(r rune) bool { return r == '\n' })
+		built.programs[key] = &Program{path: path, Limits: limits}
+		return built.programs[key], nil
 	}
 	cache := filepath.Join(scratch.CacheDir(), "simulations")
 	if err := os.MkdirAll(cache, 0o755); err != nil {

@@ -61,6 +61,9 @@ func read(dir, source, name string) (value string, err error) {
 		}
 		return value, nil
 	case "file":
+		if value = os.Getenv(variableOf(source, name)); value != "" {
+			return value, nil
+		}
 		path := absolute(dir, name)
 		if resolved.files[path] == "" {
 			if value, err = readFile(path); err != nil {
@@ -71,6 +74,35 @@ func read(dir, source, name string) (value string, err error) {
 		return resolved.files[path], nil
 	}
 	return "", errors.New("want secret(env:NAME) or secret(file:PATH)")
+}
+
+// variableOf returns the environment variable that has a secret on a machine that lacks its file.
+func variableOf(source, name string) string {
+	if source == "env" {
+		return name
+	}
+	return "_CAPSIZE_SECRET_" + unusual.ReplaceAllString(filepath.Base(name), "_")
+}
+
+var unusual = regexp.MustCompile(`\W`)
+
+// Export resolves the secrets that data names, and adds the variables from which [Resolve] reads them on another
+// machine. After an error, the variables of missing secrets are empty.
+func Export(variables map[string]string, dir string, data any) error {
+	err := Resolve(dir, data)
+	resolved.RLock()
+	defer resolved.RUnlock()
+	Rewrite(data, func(text string) string {
+		for _, found := range reference.FindAllStringSubmatch(text, -1) {
+			name, value := variableOf(found[1], found[2]), resolved.values[found[0]]
+			if other, taken := variables[name]; taken && other != value {
+				err = fmt.Errorf("%s: another secret has a file of the same name: rename one of them", found[0])
+			}
+			variables[name] = value
+		}
+		return text
+	})
+	return err
 }
 
 // readFile returns the text of a file without the byte order mark and the last line end, which editors add.

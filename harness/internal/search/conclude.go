@@ -1,13 +1,9 @@
 package search
 
 import (
-	"bytes"
 	"cmp"
 	"context"
-	"encoding/json"
-	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"os"
 	"path/filepath"
@@ -194,17 +190,5 @@ func (s *search) save() error {
 	if r.Latest = s.lastRun; len(r.Failures) > 0 {
 		r.Latest = r.Failures[0].Run.Dir
 	}
-	if r.Latest != "" {
-		rundir.LinkLatest(s.Plan.Runs, r.Latest)
-	}
-	for name, write := range map[string]func(io.Writer) error{
-		"junit.xml": r.WriteJUnit, "summary.md": r.WriteSummary,
-		"explore.json": func(w io.Writer) error { return json.NewEncoder(w).Encode(r) },
-	} {
-		var text bytes.Buffer
-		if err := errors.Join(write(&text), rundir.WriteFile(filepath.Join(r.Dir, name), text.Bytes())); err != nil {
-			return err
-		}
-	}
-	return nil
+	return rundir.SaveExploration(s.Plan.Runs, r)
 }

@@ -143,6 +143,7 @@ func (s *search) record(o *outcome, drawn bool) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.result.Tests++
+	s.reportProgress()
 	if o.stalled {
 		s.result.Overloaded++
 	}
@@ -210,6 +211,7 @@ func (s *search) addFailure(o *outcome, violation *checkers.Result) bool {
 	}
 	describe(&failure, o)
 	s.result.Failures = append(failures, failure)
+	s.reportProgress()
 	s.progress.say("found after %s: %s", reports.Duration(failure.After), failure.Title)
 	if !s.Collect || len(s.result.Failures) >= maxKept {
 		s.stop()

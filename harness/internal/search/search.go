@@ -53,6 +53,8 @@ type Options struct {
 
 	Out      io.Writer // for progress; nil: none
 	Terminal bool      // Out can replace a line
+	// Progress gets the numbers of tests and of kinds of failure when they change, not concurrently. It may be nil.
+	Progress func(tests, failures int)
 }
 
 // search is a search in progress.
@@ -312,6 +314,12 @@ func (s *search) narrow(o *outcome) {
 	case o.began() && plan.ValueSize > s.worked.ValueSize && !s.IsSet("value-size"):
 		s.system.MaxValueSize = min(s.system.MaxValueSize, int64(max(plan.ValueSize/4, s.worked.ValueSize)))
 		s.note("a test with values of %s was not decided, so later tests had smaller ones", plan.ValueSize)
+	}
+}
+
+func (s *search) reportProgress() {
+	if s.Progress != nil {
+		s.Progress(s.result.Tests, len(s.result.Failures))
 	}
 }
 

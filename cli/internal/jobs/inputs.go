@@ -1,0 +1,196 @@
+package jobs
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strings"
+
+	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/files"
+	"github.com/capsize-raft/capsize/internal/program"
+	"github.com/capsize-raft/capsize/internal/secrets"
+	"github.com/capsize-raft/capsize/systems/command"
+)
+
+// Task is what every worker receives. It keeps the local files below one directory by their absolute paths, the mirror,
+// so that relative paths keep their meaning, and removing a prefix makes the paths in its results local again.
+type Task struct {
+	Args    []string          `json:"args"` // of the checker, without --shard and --runs
+	Env     map[string]string `json:"env,omitempty"`
+	Workers int               `json:"workers"`
+	Collect bool              `json:"collect,omitempty"`
+	Dir     string            `json:"dir"` // the local working directory
+
+	Absolute  []string `json:"absolute,omitempty"`  // paths that Args, Env and Documents may have as values
+	Documents []string `json:"documents,omitempty"` // YAML files that name other files
+	Path      []string `json:"path,omitempty"`      // directories of programs that were found in $PATH
+	InImage   []string `json:"inImage,omitempty"`   // files that the image has below imageDir
+
+	Attached bool              `json:"attached,omitempty"` // a checker outside the cluster fetches the results
+	Secrets  map[string]string `json:"secrets,omitempty"`  // variables; never in a manifest
+}
+
+// absolute returns the path of a local file from the root.
+func (j *Job) absolute(path string) string {
+	if !filepath.IsAbs(path) {
+		path = filepath.Join(j.Task.Dir, path)
+	}
+	return filepath.ToSlash(filepath.Clean(path))
+}
+
+// addName lets the workers translate a path that the user may have written.
+func (j *Job) addName(path string) {
+	if filepath.IsAbs(path) && filepath.Dir(path) != path && !slices.Contains(j.Task.Absolute, path) {
+		j.Task.Absolute = append(j.Task.Absolute, path)
+	}
+}
+
+// AddDocument adds a YAML file, such as a configuration file or a matrix, unless it does not exist.
+func (j *Job) AddDocument(ctx context.Context, path string) error {
+	if !files.Exists(path) || slices.Contains(j.Task.Documents, j.absolute(path)) {
+		return nil
+	}
+	j.Task.Documents = append(j.Task.Documents, j.absolute(path))
+	return j.AddFiles(ctx, "", path)
+}
+
+// AddFiles adds the files and directories that exist among some paths, which are relative to dir.
+func (j *Job) AddFiles(ctx context.Context, dir string, paths ...string) error {
+	list := &command.Spec{Name: "workers", Directory: dir}
+	for _, path := range paths {
+		if path != "" && (files.Exists(path) && filepath.IsAbs(path) || files.Exists(filepath.Join(dir, path))) {
+			list.Files = append(list.Files, command.File{From: path})
+		}
+	}
+	return j.install(ctx, list)
+}
+
+// install runs the install command of a system file, because the workers have no compiler, and adds its files.
+func (j *Job) install(ctx context.Context, spec *command.Spec) error {
+	system, err := command.New(ctx,
+		&command.Spec{Name: spec.Name, Directory: spec.Directory, Install: spec.Install, Files: spec.Files})
+	if err != nil {
+		return err
+	}
+	found, err := system.Files(ctx)
+	if j.files == nil {
+		j.files = make(map[string]bool)
+	}
+	for _, file := range found {
+		j.files[j.absolute(file.Local)] = true
+	}
+	for _, file := range spec.Files {
+		j.addName(file.From)
+		if path, err := exec.LookPath(file.From); err == nil && filepath.Base(file.From) == file.From && j.files[path] {
+			j.Task.Path = append(j.Task.Path, filepath.Dir(path))
+		}
+	}
+	return err
+}
+
+// AddPlans adds the files and the secrets that plans name. The workers only validate the unused ones.
+func (j *Job) AddPlans(ctx context.Context, used, unused []harness.Plan) error {
+	added := make(map[string]bool)
+	for i, plan := range slices.Concat(used, unused) {
+		key := fmt.Sprintf("%q", []any{
+			plan.System, plan.SystemVersion, plan.SystemFile, plan.Schedule, plan.NodeBinary, plan.AgentBinary, plan.UpgradeTo,
+			plan.NodeEnv, plan.NodeArgs,
+		})
+		if added[key] {
+			continue
+		}
+		added[key] = true
+		err := cmp.Or(j.AddDocument(ctx, plan.SystemFile), j.AddDocument(ctx, plan.Schedule))
+		if err == nil && i < len(used) {
+			err = j.addPrograms(ctx, &plan)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (j *Job) addPrograms(ctx context.Context, plan *harness.Plan) error {
+	if err := cmp.Or(j.AddFiles(ctx, "", plan.NodeBinary, plan.AgentBinary, plan.UpgradeTo),
+		j.addSecrets("", [][]string{plan.NodeEnv, plan.NodeArgs})); err != nil {
+		return err
+	}
+	if plan.SystemFile == "" {
+		if _, err := exec.LookPath(plan.System); err != nil || plan.System == "raftnode" || runtime.GOOS != "linux" ||
+			plan.NodeBinary != "" || plan.SystemVersion != "" {
+			return nil
+		}
+		return j.install(ctx, &command.Spec{Files: []command.File{{From: plan.System}}}) // the installed one, such as etcd
+	}
+	spec, err := command.Load(plan.SystemFile)
+	if err != nil {
+		return err
+	}
+	j.addName(spec.Directory)
+	if err := j.addSecrets(spec.Directory, spec); err != nil {
+		return err
+	}
+	if plan.Cluster == program.Cluster {
+		built, err := program.Build(program.WithProgress(ctx, j.Out), spec.Directory, spec.Package)
+		if err != nil {
+			return err
+		}
+		j.Task.Env[program.BuiltVariable], j.Task.Env[program.LimitsVariable] = built.Path(), strings.Join(built.Limits, "\n")
+		return j.AddFiles(ctx, "", built.Path())
+	}
+	if err := j.install(ctx, spec); err != nil {
+		return err
+	}
+	for _, name := range slices.Sorted(maps.Keys(spec.Releases)) {
+		if release, err := spec.InRelease(name); err == nil && (name == plan.UpgradeTo || plan.Schedule != "") {
+			if err := j.install(ctx, release); err != nil {
+				return err
+			}
+		}
+	}
+	return j.AddFiles(ctx, spec.Directory, slices.DeleteFunc(spec.Client.Program, func(word string) bool {
+		if !filepath.IsAbs(word) {
+			word = filepath.Join(spec.Directory, word)
+		}
+		info, err := os.Stat(word) // the image has its own interpreters
+		return err != nil || !info.Mode().IsRegular() || strings.HasPrefix(word, "/usr/bin/") || filepath.Dir(word) == "/bin"
+	})...)
+}
+
+func (j *Job) addSecrets(dir string, data any) error {
+	if j.secrets == nil {
+		j.secrets = make(map[string]string)
+	}
+	if err := secrets.Export(j.secrets, dir, data); err != nil && j.Task.Attached {
+		return &harness.UsageError{Reason: err.Error()}
+	}
+	return nil
+}
+
+// inputs returns the files that a worker waits for, by name.
+func (j *Job) inputs() (map[string][]byte, error) {
+	named, size := make(map[string]string), harness.Bytes(0)
+	for path := range j.files {
+		if info, err := os.Stat(path); err == nil && !slices.Contains(j.Task.InImage, path) {
+			named[strings.TrimPrefix(path, "/")], size = path, size+harness.Bytes(info.Size())
+		}
+	}
+	if size > inputLimits.bytes || len(named) > inputLimits.files {
+		return nil, &harness.UsageError{Reason: fmt.Sprintf("workers receive at most %s in %d files, but the tests need %d "+
+			"bytes in %d: name fewer files in the system file", inputLimits.bytes, inputLimits.files, size, len(named))}
+	}
+	var archive bytes.Buffer
+	task, err := json.MarshalIndent(j.Task, "", "  ")
+	err = cmp.Or(err, pack(&archive, named))
+	return map[string][]byte{taskFile: task, filesFile: archive.Bytes()}, err
+}

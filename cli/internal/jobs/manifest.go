@@ -1,0 +1,172 @@
+package jobs
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"encoding/base64"
+	"fmt"
+	"io"
+	"maps"
+	"math"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/kubernetes/kubectl"
+	"github.com/capsize-raft/capsize/internal/mask"
+	"github.com/capsize-raft/capsize/internal/secrets"
+)
+
+type object = kubectl.Object
+
+const (
+	container  = "worker"
+	secretName = "capsize"      // of the Secret that the user creates for printed manifests
+	imageDir   = "/opt/capsize" // where an image has the files that are too large for a ConfigMap
+
+	maxConfigBytes = 700 << 10                            // a ConfigMap has at most 1 MiB
+	ownDir         = "$(JOB_NAME)/$(" + podVariable + ")" // of the results, in case the user chooses a shared volume
+	keepLogs       = 7 * 24 * time.Hour                   // after the end of a Job that no checker follows
+)
+
+// spec returns the specification of the Job, and the parts of it that its callers complete.
+func (j *Job) spec(name, image, checker string, control object) (job, pod, worker object) {
+	variable := func(name, field string) object {
+		return object{"name": name, "valueFrom": object{"fieldRef": object{"fieldPath": field}}}
+	}
+	worker = kubectl.Container(container, image, checker, Command, "run", kubectl.Dir)
+	worker["env"] = []object{
+		variable(podVariable, "metadata.name"), variable("JOB_NAME", "metadata.labels['batch.kubernetes.io/job-name']"),
+		{"name": "GOMAXPROCS", "value": fmt.Sprint(math.Ceil(j.CPUs))},
+	}
+	// There is no limit, because a throttled node misses its timeouts.
+	worker["resources"] = object{"requests": object{
+		"cpu": fmt.Sprintf("%.0fm", 1000*j.CPUs), "memory": fmt.Sprintf("%.0fMi", 1024*j.CPUs),
+	}}
+	worker["volumeMounts"] = append(worker["volumeMounts"].([]object),
+		object{"name": controlDir, "mountPath": kubectl.Dir + "/" + controlDir},
+		object{"name": runsDir, "mountPath": kubectl.Dir + "/" + runsDir, "subPathExpr": ownDir})
+	control["name"] = controlDir
+	pod = object{
+		"restartPolicy": "Never", "terminationGracePeriodSeconds": 10, "automountServiceAccountToken": false,
+		"enableServiceLinks": false, "nodeSelector": object{"kubernetes.io/os": "linux"},
+		"securityContext":       object{"fsGroup": kubectl.User},
+		"containers":            []object{worker},
+		"volumes":               []object{kubectl.Volume(), control, {"name": runsDir, "emptyDir": object{}}},
+		"shareProcessNamespace": true, // so the first process of the pod reaps orphans, and the worker gets all signals
+	}
+	return object{
+		"completionMode": "Indexed", "completions": j.Task.Workers, "parallelism": j.Task.Workers,
+		"backoffLimitPerIndex": maxAttempts - 1,
+		"template":             object{"metadata": object{"labels": kubectl.Labels(name)}, "spec": pod},
+	}, pod, worker
+}
+
+// attachedJob returns the Job of [Job.Run]. It says nothing about the task, which may have secrets, and which stays in
+// the memory of the pods.
+func (j *Job) attachedJob(name, image string) object {
+	job, pod, worker := j.spec(name, image, kubectl.Checker, object{"emptyDir": object{"medium": "Memory"}})
+	loader := kubectl.Loader(image, time.Hour) // the lease ends it earlier
+	loader["resources"], pod["initContainers"] = worker["resources"], []object{loader}
+	job["activeDeadlineSeconds"], job["ttlSecondsAfterFinished"] = int(lease.Seconds()), 0
+	return object{"apiVersion": "batch/v1", "kind": "Job", "metadata": kubectl.Metadata(name, name), "spec": job}
+}
+
+// Print writes a ConfigMap with the task, and a Job or, with a schedule, a CronJob. Their workers print their results,
+// and Kubernetes stops them at the first finding or after the timeout. The variables come from a Secret.
+func (j *Job) Print(out io.Writer, schedule string, timeout time.Duration, variables ...string) error {
+	if err := j.fitConfigMap(); err != nil {
+		return err
+	}
+	inputs, err := j.inputs()
+	if err != nil {
+		return err
+	}
+	digest := sha256.Sum256(slices.Concat(inputs[taskFile], inputs[filesFile]))
+	name := fmt.Sprintf("capsize-%s-%.4x", j.Task.Args[0], digest)
+	metadata := object{"name": name, "labels": kubectl.Labels(name)}
+	if j.Client.Namespace != "" {
+		metadata["namespace"] = j.Client.Namespace
+	}
+	job, _, worker := j.spec(name, j.Image, "checker", object{"configMap": object{"name": name}})
+	fmt.Fprintf(out, "# For kubectl create -f. The image %q (--image) must have checker in its PATH.\n", j.Image)
+	for _, path := range j.Task.InImage {
+		fmt.Fprintf(out, "# It must have a copy of %q at %q.\n", path, imageDir+path)
+	}
+	for _, variable := range append(slices.Sorted(maps.Keys(j.secrets)), variables...) {
+		fmt.Fprintf(out, "# The Secret %s must have the key %q.\n", secretName, variable)
+		worker["env"] = append(worker["env"].([]object), object{
+			"name": variable, "valueFrom": object{"secretKeyRef": object{"name": secretName, "key": variable}},
+		})
+	}
+	rule := func(action string, statuses ...harness.Status) object {
+		return object{"action": action, "onExitCodes": object{"operator": "In", "values": statuses}}
+	}
+	// A verdict is not retried, because the next attempt could miss the violation.
+	job["podFailurePolicy"] = object{"rules": []object{
+		rule(map[bool]string{false: "FailJob", true: "FailIndex"}[j.Task.Collect], harness.StatusInvalid),
+		rule("FailIndex", harness.StatusUnknown, harness.StatusUsage),
+	}}
+	job["activeDeadlineSeconds"], job["ttlSecondsAfterFinished"] = int(timeout.Seconds()), int(keepLogs.Seconds())
+	manifest := object{"apiVersion": "batch/v1", "kind": "Job", "metadata": metadata, "spec": job}
+	if schedule != "" {
+		manifest["kind"], manifest["spec"] = "CronJob", object{
+			"schedule": schedule, "concurrencyPolicy": "Forbid", "failedJobsHistoryLimit": 7,
+			"jobTemplate": object{"metadata": object{"labels": kubectl.Labels(name)}, "spec": job},
+		}
+	}
+	encoder := yaml.NewEncoder(out)
+	encoder.SetIndent(2)
+	if err := encoder.Encode(object{
+		"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata, "data": object{taskFile: string(inputs[taskFile])},
+		"binaryData": object{filesFile: base64.StdEncoding.EncodeToString(inputs[filesFile])},
+	}); err != nil {
+		return err
+	}
+	return encoder.Encode(manifest)
+}
+
+// fitConfigMap leaves the files that do not fit to the image, and refuses a task or a file with a secret.
+func (j *Job) fitConfigMap() error {
+	refuse := func(where string, text []byte, isYAML bool) error {
+		var names []string
+		if isYAML {
+			_, names = new(mask.Mask).YAML(string(text))
+		}
+		if len(names) == 0 && secrets.Hide(string(text)) == string(text) &&
+			!bytes.Contains(text, []byte("PRIVATE KEY-----")) {
+			return nil
+		}
+		return &harness.UsageError{Reason: strings.TrimSpace(fmt.Sprintf("a manifest must not contain secrets, but %s has "+
+			"one: refer to it as secret(env:NAME) or secret(file:PATH) (docs/secrets.md) %s", where, strings.Join(names, ", ")))}
+	}
+	var values []string // a flag or a variable can be a list of NAME=VALUE
+	for _, text := range slices.Concat(j.Task.Args, slices.Collect(maps.Values(j.Task.Env))) {
+		_, value, _ := strings.Cut(text, "=")
+		values = slices.Concat(values, strings.Split(text, ","), strings.Split(value, ","))
+	}
+	text, _ := yaml.Marshal(values) // only strings
+	if err := refuse("a flag or a variable", text, true); err != nil {
+		return err
+	}
+	left := maxConfigBytes
+	for _, path := range slices.Concat(j.Task.Documents, slices.Sorted(maps.Keys(j.files))) {
+		text, err := os.ReadFile(path)
+		if err != nil {
+			return err
+		}
+		isDocument := slices.Contains(j.Task.Documents, path)
+		if !isDocument && len(text) > left {
+			j.Task.InImage = append(j.Task.InImage, path)
+		} else if err := refuse(path, text, isDocument); err != nil {
+			return err
+		} else {
+			left -= len(text)
+		}
+	}
+	return nil
+}

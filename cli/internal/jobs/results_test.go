@@ -1,0 +1,71 @@
+package jobs
+
+import (
+	"encoding/json"
+	"strings"
+	"testing"
+
+	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/reports"
+)
+
+func ended(t *testing.T, output any) worker {
+	data, err := json.Marshal(output)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return worker{part: &part{result: result{Output: data, Mirror: "/capsize/mirror"}, dir: t.TempDir()}}
+}
+
+func resultsOf(t *testing.T, workers ...worker) *Results {
+	return (&run{Job: &Job{Runs: t.TempDir()}, workers: workers}).results()
+}
+
+func TestASearchIsValidOnlyIfEveryWorkerSaysSo(t *testing.T) {
+	valid := reports.Exploration{Tests: 3, Coverage: reports.Coverage{Faults: map[string]int{"kill": 2}}}
+	forgetful, broken := ended(t, valid), ended(t, nil)
+	forgetful.found, broken.part.Error = true, "open /capsize/mirror/node: denied"
+	for headline, c := range map[string]struct {
+		second worker
+		want   harness.Status
+	}{
+		"No violation in 6 tests with 4 faults": {ended(t, valid), harness.StatusValid},
+		"worker 2 has no result: evicted":       {worker{problem: "evicted"}, harness.StatusUnknown},
+		"lost with a finding":                   {forgetful, harness.StatusUnknown},
+		"open /node: denied":                    {broken, harness.StatusUnknown},
+		"Part 2/2: no start": {
+			ended(t, reports.Exploration{Status: 3, Shard: "2/2", Headline: "no start"}), harness.StatusFailed,
+		},
+	} {
+		all, err := resultsOf(t, ended(t, valid), c.second).Exploration(false)
+		if err != nil || all.Status != int(c.want) || !strings.Contains(all.Headline, headline) {
+			t.Errorf("want %s, %q: %+v, %v", c.want, headline, all, err)
+		}
+	}
+}
+
+func TestAWorkerCannotNameARunOutsideItsResults(t *testing.T) {
+	for _, report := range []string{"../20260101T000000Z/report.html", "/etc/passwd", ""} {
+		one := reports.Exploration{Status: 1, Failures: []reports.Failure{{Report: report}}}
+		if _, err := resultsOf(t, ended(t, one)).Exploration(false); err == nil || !strings.Contains(err.Error(), "as a run") {
+			t.Errorf("%q: %v", report, err)
+		}
+	}
+}
+
+func TestOnlyTheWorkersWithoutAFindingAreStopped(t *testing.T) {
+	r := &run{Job: new(Job), pods: map[string]*pod{"a": {}, "b": {}}}
+	check := func(what string, w worker, wantUntil uint64, wantStop bool) {
+		if until, stop := r.stopOf(&w); until != wantUntil || stop != wantStop {
+			t.Errorf("%s: %d, %t", what, until, stop)
+		}
+	}
+	check("without a finding", worker{}, 0, false)
+	r.pods["a"].progress = Progress{Findings: 1}
+	check("another one of a search", worker{}, 0, true)
+	check("the one that shrinks it", worker{found: true}, 0, false)
+	r.pods["a"].progress, r.pods["b"].progress = Progress{Findings: 1, Seed: 9}, Progress{Findings: 1, Seed: 4}
+	check("of a sweep", worker{found: true}, 4, true)
+	r.Task.Collect = true
+	check("with --collect", worker{}, 0, false)
+}
