@@ -122,8 +122,8 @@ func (c *Cluster) securityContext() kubectl.Object {
 	case Privileged:
 		root["privileged"] = true
 		return root
-	case Network: // the last two let the agent hook and limit processes of the image's user
-		root["capabilities"] = kubectl.Object{"add": []string{"NET_ADMIN", "NET_RAW", "SYS_PTRACE", "SYS_RESOURCE"}}
+	case Network: // the agent traces processes of the image's user for clock faults
+		root["capabilities"] = kubectl.Object{"add": []string{"NET_ADMIN", "NET_RAW", "SYS_PTRACE"}}
 		return root
 	}
 	// Kubernetes takes only numbers, and a restricted pod must not run as root.
