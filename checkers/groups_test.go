@@ -182,3 +182,15 @@ func TestAViolationThatAFaultExcusesDoesNotHideThatOfAnotherGroup(t *testing.T) 
 		t.Error(got)
 	}
 }
+
+func TestANodeMustAnswerTheFinalReadsOfEachOfItsGroups(t *testing.T) {
+	for members, violated := range map[string]string{"n1 n2": "b", "n1": ""} {
+		o := &outageOf{nodes: []string{"n1", "n2"}}
+		o.reports(0, "n1", "b", "leader", 1, strings.Fields(members)...)
+		o.inGroup("a", func() { o.asks("n1", 1, 1.1, histories.OK, true); o.asks("n2", 1.1, 1.2, histories.OK, true) })
+		o.inGroup("b", func() { o.asks("n1", 1.2, 1.3, histories.OK, true); o.asks("n2", 1.3, 11, histories.Info, true) })
+		o.at(12, histories.Event{Process: histories.Observer, F: histories.Probed, Key: histories.WriteHealed, Group: "b"})
+		result := (&Liveness{Bound: 10 * time.Second}).Check(t.Context(), &Run{Nodes: o.nodes, History: o.events})
+		wantGroup(t, members, result, violated)
+	}
+}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/lists"
 )
 
 // Liveness checks that the cluster recovers after everything is healed: each node must complete some operation with ok
@@ -29,8 +30,26 @@ type Liveness struct {
 func (*Liveness) Name() string { return "liveness" }
 
 // Check measures the time of each node's first answer after the last heal, or without faults after the first of the
-// final reads.
+// final reads. A node must also answer the final reads of each Raft group of which it is a member.
 func (l *Liveness) Check(_ context.Context, run *Run) Result {
+	whole := l.check(run)
+	if !slices.ContainsFunc(run.History, func(e histories.Event) bool {
+		return e.F == histories.Probed && e.Group != "" && e.Key == histories.WriteHealed && e.Error == ""
+	}) {
+		return whole // there is one group, or none of them serves
+	}
+	// Only the final reads ask a group without pauses. They ask one after the other, so a later group may be undecided.
+	isFinal := func(e histories.Event) bool { return e.Process >= 0 && e.Final }
+	final := *run
+	final.History = lists.Filter(run.History, func(e histories.Event) bool { return e.Process < 0 || e.Final })
+	part := eachGroup(&final, isFinal, func(run *Run, _ *histories.Split, _ string) Result { return l.check(run) })
+	if part.Verdict == Invalid && part.Group != "" {
+		return part
+	}
+	return whole
+}
+
+func (l *Liveness) check(run *Run) Result {
 	healed, why := lastHeal(run.History)
 	evidence := &LivenessEvidence{HealedAt: healed, Bound: l.Bound, Answered: make(map[string]time.Duration)}
 	if why != "" {

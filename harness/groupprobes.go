@@ -48,6 +48,7 @@ func (r *run) prepareGroups(ctx context.Context, d *deployment) *groupProber {
 
 // demand makes the second writes, and records their results.
 func (g *groupProber) demand(ctx context.Context, limit time.Duration) {
+	var undecided sync.Once
 	g.each(ctx, limit, func(group string, ask func(attempt) error) bool {
 		since, key := g.run.recorder.Elapsed(), g.keys[group]
 		_, written := g.written.Load(group)
@@ -65,6 +66,9 @@ func (g *groupProber) demand(ctx context.Context, limit time.Duration) {
 			_, err := client.Put(ctx, key, 1)
 			return err
 		})
+		if errors.Is(err, errUndecided) && ctx.Err() == nil {
+			undecided.Do(func() { g.run.note("it is unknown whether every group accepts writes: %s", shortText(err)) })
+		}
 		if err != nil && missing.Load() {
 			return g.recordGroupProbe(histories.WriteKept, "", group, since, err)
 		}

@@ -73,7 +73,8 @@ func (p *Plan) validateGroups() error {
 	case err != nil:
 		return err
 	case p.Groups > 0 && groups.Max == 0:
-		return InvalidValue("groups", p.Groups, "none: "+p.systemTitle()+" has a fixed number of Raft groups (docs/groups.md)")
+		return InvalidValue("groups", p.Groups,
+			"none: "+p.systemTitle()+" has a fixed number of Raft groups (docs/groups.md)")
 	case p.Groups > groups.Max:
 		return InvalidValue("groups", p.Groups, fmt.Sprintf("at most %d for %s", groups.Max, p.systemTitle()))
 	}

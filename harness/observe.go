@@ -50,7 +50,8 @@ var (
 )
 
 const (
-	clockLimit = 400 * time.Millisecond // for an answer
+	clockLimit   = 400 * time.Millisecond // for an answer
+	timePerGroup = 2 * time.Millisecond   // is added to the limit of a poll
 
 	clockInterval    = 500 * time.Millisecond
 	maxClockInterval = 5 * time.Second      // between two records of a clock, if it does not change
@@ -70,6 +71,9 @@ func newObserver(d *deployment) *observer {
 			o.clients[node] = &clients.Clients{System: d.system, Cluster: d.cluster, Pinned: true}
 		}
 	}
+	// After a timeout the status of every group is recorded again, so a node with many of them gets more time.
+	groups, _ := d.run.plan.groups()
+	o.rate.limit += time.Duration(len(groups.Names)) * timePerGroup
 	o.applied = d.run.plan.appliedTerms()
 	o.clock = d.clock()
 	return o

@@ -129,8 +129,8 @@ type Event struct {
 	// Since, if F is [Lost], is the last time at which the lost part worked, on the clock of Time; 0:
 	// unknown. It is before Time: the harness detects a frozen host only after seconds.
 	Since time.Duration
-	// Group, on Invoke and if F is [Probed], is the name of the Raft group that holds the keys. Empty: the system has one
-	// group, or it is unknown.
+	// Group, of an operation or if F is [Probed], is the name of the Raft group that holds the keys. Empty: the system
+	// has one group, or it is unknown.
 	Group string
 }
 

@@ -41,11 +41,11 @@ func SplitGroups(events []Event) *Split {
 	open := make(map[int]*groupEvents) // by process
 	for i := range events {
 		switch e := &events[i]; {
-		case e.Group != "":
-			open[e.Process] = s.add(e.Group, part{position: i})
 		case e.Process >= 0 && open[e.Process] != nil:
 			open[e.Process].parts = append(open[e.Process].parts, part{position: i})
 			delete(open, e.Process)
+		case e.Group != "":
+			open[e.Process] = s.add(e.Group, part{position: i})
 		case e.Status != nil && e.Status.Up:
 			for j := range e.Status.EachGroup() {
 				s.addStatus(i, &(*e.Status.Groups)[j])

@@ -88,11 +88,12 @@ func (l Leaders) newest() (node string, term uint64) {
 }
 
 // aim returns the name of a step's group, and its leader. For the target [Busiest] it returns the node that leads the
-// most groups, among those that are not down. A random step whose group has never been reported takes the main one.
+// most groups, among those that are not down. A random step takes the main group if its own has no leader, because an
+// idle group may not elect one.
 func (l *Leadership) aim(step Step, view View) (group, leader string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if step.IsRandom() && l.groups[step.Group] == nil {
+	if step.IsRandom() && len(l.groups[step.Group]) == 0 {
 		step.Group = ""
 	}
 	if len(l.groups) == 0 && step.Group == "" {
