@@ -15,6 +15,7 @@ func (r *Run) Cause() causes.Cause {
 	if r.Verdict != string(checkers.Invalid) {
 		return causes.Cause{}
 	}
+	r = r.inGroup(r.shownGroup(r.deciding()))
 	return (&causes.Run{
 		Results: r.Results, Violations: violationsOf(r.Results), History: r.History, Faults: r.Faults,
 		Nodes: r.Nodes, TimeOf: newWallClock(r).ofViolation,

@@ -12,6 +12,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/lists"
 )
 
 // Section is what the evidence of a checker adds to the page of a report. The tables of an invalid result explain it at
@@ -95,21 +96,26 @@ func invariantsSection(e *checkers.InvariantsEvidence) (s Section) {
 }
 
 func leadersSection(e *checkers.LeadersEvidence) (s Section) {
-	table := func(title, text string, claims []checkers.Leadership) {
-		t := checkers.Table{Title: title, Text: text, Columns: []string{"term", "leader", "source"}}
-		for _, claim := range claims {
-			t.Rows = append(t.Rows, []string{fmt.Sprint(claim.Term), claim.Node, claim.Source})
+	const conflictsOfGroups = 5 // a bug that all groups share would otherwise add a table for each
+	columns := []string{"term", "leader", "source"}
+	for i, conflict := range e.Conflicts {
+		if conflict.Group == "" || i < conflictsOfGroups {
+			s.Tables = append(s.Tables, checkers.Table{
+				Title: fmt.Sprintf("Term %d%s had %d leaders", conflict.Term, ofGroup(conflict.Group), len(conflict.Claims)),
+				Text:  "Election safety is violated.", Columns: columns, Rows: lists.Map(conflict.Claims, rowOf),
+			})
 		}
-		s.Tables = append(s.Tables, t)
 	}
-	for _, conflict := range e.Conflicts {
-		table(fmt.Sprintf("Term %d had %d leaders", conflict.Term, len(conflict.Claims)), "Election safety is violated.",
-			conflict.Claims)
+	all := checkers.Table{Columns: columns, Rows: lists.Map(e.Terms, rowOf)}
+	if slices.ContainsFunc(e.Terms, func(claim checkers.Leadership) bool { return claim.Group != "" }) {
+		all = leadersOfGroups(e)
 	}
-	if len(e.Terms) > 0 {
-		table("Leaders by term", "Sources: "+strings.Join(e.Sources, ", ")+".", e.Terms)
-	}
-	return s
+	all.Title, all.Text = "Leaders by term", strings.TrimSpace("Sources: "+strings.Join(e.Sources, ", ")+". "+all.Text)
+	return tablesWithRows(append(s.Tables, all)...)
+}
+
+func rowOf(claim checkers.Leadership) []string {
+	return []string{fmt.Sprint(claim.Term), claim.Node, claim.Source}
 }
 
 func logsSection(e *checkers.LogsEvidence) Section {

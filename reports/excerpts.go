@@ -31,6 +31,7 @@ type excerptView struct {
 	Cut      time.Duration // when the proof began, if that is before From; otherwise 0
 	Nodes    []excerptNode
 	Rows     []excerptRow
+	group    string // the Raft group whose part of the traces is shown; empty: all
 }
 
 // Traced reports whether any node has a trace.
@@ -130,12 +131,12 @@ func (f *nodeFiles) link(path string) string {
 
 // around returns the excerpts of the time of a violation, in which its operations and events are marked.
 func (f *nodeFiles) around(
-	from, to time.Duration, core []histories.Operation, events []happening, faults []faultView,
+	from, to time.Duration, group string, core []histories.Operation, events []happening, faults []faultView,
 ) *excerptView {
 	if f.run.Started.IsZero() || len(f.run.Traces)+len(f.run.Logs) == 0 {
 		return nil
 	}
-	v := &excerptView{From: from, To: to}
+	v := &excerptView{From: from, To: to, group: group}
 	if to-from > maxExcerpt {
 		v.From, v.Cut = to-maxExcerpt, from
 	}
@@ -193,7 +194,7 @@ func (f *nodeFiles) read(head *excerptNode, path, kind string, v *excerptView, e
 		}
 	}
 	if kind == "trace" {
-		shown = v.summarized(shown)
+		shown = v.summarized(excerpt.OfGroup(shown, v.group))
 	}
 	entries := func(lines []excerpt.Line) []entry {
 		var list []entry

@@ -92,7 +92,7 @@ type sectionView struct {
 	Excerpt          *excerptView
 	Picture          *sequence
 	Stacks           []stacksView
-	evidence         checkers.Evidence
+	result           checkers.Result
 }
 
 const (
@@ -123,6 +123,9 @@ func WriteHTML(w io.Writer, r *Run) error {
 	var err error
 	if data.Timeline, err = timelineOf(r, operations, data.Faults, files); err != nil {
 		return err
+	}
+	if t := data.Timeline; t != nil && len(t.groups) > 0 {
+		data.Others = []sectionView{{Heading: "Raft groups", Tables: viewTables([]checkers.Table{groupsTable(t.groups)})}}
 	}
 	data.gather()
 	data.prove(files)
@@ -189,7 +192,7 @@ func (d *pageData) gather() {
 		switch {
 		case result.Verdict == checkers.Invalid && !hasProof(result):
 			d.Broken = append(d.Broken, sectionView{
-				Heading: result.Checker, Summary: result.Summary, Tables: tables, evidence: result.Evidence,
+				Heading: result.Checker, Summary: result.Summary, Tables: tables, result: result,
 				First: d.isDeciding(result),
 			})
 		case section.Heading == faultsHeading:

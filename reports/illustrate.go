@@ -21,7 +21,7 @@ type stacksView struct {
 // that led to it, the logs of that time, and the stacks of silent nodes.
 func (d *pageData) illustrate(s *sectionView, files *nodeFiles) {
 	const stacksShown = 40
-	if e, is := s.evidence.(*checkers.LivenessEvidence); is {
+	if e, is := s.result.Evidence.(*checkers.LivenessEvidence); is {
 		for _, node := range e.Silent {
 			if file, _ := files.file(d.Logs[node]); file != nil {
 				if stacks, more := limited(file.Stacks(), stacksShown); len(stacks) > 0 {
@@ -30,11 +30,12 @@ func (d *pageData) illustrate(s *sectionView, files *nodeFiles) {
 			}
 		}
 	}
-	events, at := d.failedEvents(s.evidence), d.end()
+	group := d.shownGroup(&s.result)
+	events, at, history := d.failedEvents(s.result.Evidence), d.end(), d.inGroup(group).History
 	if len(events) > 0 {
 		at, events[0].First = events[0].At, true
-		for i := range d.History {
-			if e := &d.History[i]; e.Time < at {
+		for i := range history {
+			if e := &history[i]; e.Time < at {
 				events = append(events, backgroundOf(e)...)
 			}
 		}
@@ -43,9 +44,9 @@ func (d *pageData) illustrate(s *sectionView, files *nodeFiles) {
 			return a.Node == b.Node && a.Text == b.Text
 		}))
 		const earlier = 2 * time.Second // a fault that was just healed matters too
-		s.Situation = checkers.SituationOf(&checkers.Run{History: d.History}, max(0, at-earlier), at)
+		s.Situation = checkers.SituationOf(&checkers.Run{History: history}, max(0, at-earlier), at)
 	}
-	s.Excerpt = files.around(at-maxExcerpt, at, nil, nil, d.Faults)
+	s.Excerpt = files.around(at-maxExcerpt, at, group, nil, nil, d.Faults)
 }
 
 // failedEvents returns the events that evidence about nodes accuses.
@@ -70,7 +71,7 @@ func (r *Run) failedEvents(evidence checkers.Evidence) (events []happening) {
 		}
 	case *checkers.LeadersEvidence:
 		for _, conflict := range e.Conflicts[:min(len(e.Conflicts), 1)] {
-			for _, claim := range slices.Backward(claimsOf(r)[conflict.Term]) {
+			for _, claim := range slices.Backward(claimsOf(r)[conflict.Group][conflict.Term]) {
 				add(claim.node, min(claim.at, r.end()), "leads"+histories.InTerm(" term %d", conflict.Term))
 			}
 		}

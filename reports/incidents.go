@@ -22,7 +22,7 @@ type incident struct {
 }
 
 // incidentsOf returns all violations in order of time, and the number of those without a known time.
-func incidentsOf(r *Run, claims leaderClaims) (list []incident, timeless int) {
+func incidentsOf(r *Run, claims map[string]leaderClaims) (list []incident, timeless int) {
 	for _, v := range violationsOf(r.Results) {
 		text := "violation at " + clock(v.At)
 		if v.Key != "" {
@@ -48,26 +48,30 @@ func incidentsOf(r *Run, claims leaderClaims) (list []incident, timeless int) {
 		at, known := wall.ofEvents(v.Events)
 		switch {
 		// added below, with names
-		case v.Invariant == invariants.ElectionSafety && len(v.Events) > 0 && len(claims[v.Events[0].Term]) > 1:
+		case v.Invariant == invariants.ElectionSafety && len(v.Events) > 0 && len(claims[v.Group][v.Events[0].Term]) > 1:
 		case known:
-			list = append(list, incident{at, true, fmt.Sprintf("%s, %s: %s", v.Invariant, v.Name, clock(at))})
+			text := fmt.Sprintf("%s, %s%s: %s", v.Invariant, v.Name, ofGroup(v.Group), clock(at))
+			list = append(list, incident{at, true, text})
 		default:
 			timeless++
 		}
 	}
-	for term, all := range claims {
-		if len(all) < 2 {
-			continue
+	for group, terms := range claims {
+		for term, all := range terms {
+			if len(all) < 2 {
+				continue
+			}
+			at := all[0].at
+			if all[1].at != unknownTime {
+				at = all[1].at
+			}
+			if at == unknownTime {
+				timeless++
+				continue
+			}
+			text := fmt.Sprintf("%d leaders in term %d%s: %s", len(all), term, ofGroup(group), namesOf(all))
+			list = append(list, incident{at, true, text})
 		}
-		at := all[0].at
-		if all[1].at != unknownTime {
-			at = all[1].at
-		}
-		if at == unknownTime {
-			timeless++
-			continue
-		}
-		list = append(list, incident{at, true, fmt.Sprintf("%d leaders in term %d: %s", len(all), term, namesOf(all))})
 	}
 	slices.SortStableFunc(list, func(a, b incident) int {
 		return cmp.Or(cmp.Compare(a.At, b.At), strings.Compare(a.Text, b.Text))
@@ -85,12 +89,23 @@ type leaderClaim struct {
 
 const unknownTime = time.Duration(math.MaxInt64)
 
-// claimsOf gathers the leaders from the nodes' status, and where a term had two also from traces and logs.
-func claimsOf(r *Run) leaderClaims {
-	claims := make(leaderClaims)
+// claimsOf gathers the leaders from the nodes' status, and where a term had two also from traces and logs. The key is
+// the Raft group, which is "" if there is only one.
+func claimsOf(r *Run) map[string]leaderClaims {
+	claims := make(map[string]leaderClaims)
+	add := func(group string, term uint64, node string, at time.Duration) {
+		if claims[group] == nil {
+			claims[group] = make(leaderClaims)
+		}
+		claims[group].add(term, node, at)
+	}
 	for i := range r.History {
-		if e := &r.History[i]; e.Status != nil && e.Status.Up && e.Status.Role == "leader" && !e.Status.Loose {
-			claims.add(e.Status.Term, e.Node, e.Time)
+		if e := &r.History[i]; e.Status != nil {
+			for _, s := range append(slices.Clip(e.Status.EachGroup()), histories.GroupStatus{Status: *e.Status}) {
+				if s.Up && s.Role == "leader" && !s.Loose {
+					add(s.Group, s.Term, e.Node, e.Time)
+				}
+			}
 		}
 	}
 	wall := newWallClock(r)
@@ -98,7 +113,7 @@ func claimsOf(r *Run) leaderClaims {
 		for j := range v.Events {
 			if e := &v.Events[j]; v.Invariant == invariants.ElectionSafety && e.Kind == invariants.Leader && e.Time != 0 {
 				if at, known := wall.at(tracedNode(e), time.Unix(0, e.Time)); known {
-					claims.add(e.Term, tracedNode(e), at)
+					add(v.Group, e.Term, tracedNode(e), at)
 				}
 			}
 		}
@@ -106,7 +121,7 @@ func claimsOf(r *Run) leaderClaims {
 	if leaders := checkers.Find[*checkers.LeadersEvidence](r.Results...); leaders != nil {
 		for _, conflict := range leaders.Conflicts {
 			for _, claim := range conflict.Claims {
-				claims.add(conflict.Term, claim.Node, unknownTime)
+				add(conflict.Group, conflict.Term, claim.Node, unknownTime)
 			}
 		}
 	}

@@ -135,7 +135,7 @@ func (v invariantView) PreVotes() bool {
 }
 
 // situationOf returns the faults and leaders at the time of a violation.
-func (f *nodeFiles) situationOf(events []happening) (from, to time.Duration, s *checkers.Situation) {
+func (f *nodeFiles) situationOf(group string, events []happening) (from, to time.Duration, s *checkers.Situation) {
 	if from, to = spanOf(events); from > to || len(f.run.History) == 0 {
 		return 0, 0, nil
 	}
@@ -146,7 +146,7 @@ func (f *nodeFiles) situationOf(events []happening) (from, to time.Duration, s *
 			}
 		}
 	}
-	s = checkers.SituationOf(&checkers.Run{History: f.changes}, from, to)
+	s = checkers.SituationOf(&checkers.Run{History: (&Run{History: f.changes}).inGroup(group).History}, from, to)
 	s.Leaders = append(s.Leaders, elected(events, s.Leaders)...)
 	return from, to, s
 }

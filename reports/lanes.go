@@ -9,6 +9,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/reports/internal/leadcount"
 	"github.com/capsize-raft/capsize/reports/pictures"
 )
 
@@ -19,6 +20,7 @@ type stay struct {
 	From, To time.Duration
 	Cause    string   // of a silent node: the names of the active faults on it
 	Rivals   []string // of a leader: other leaders of its term
+	Led      int      // of a node with several Raft groups: how many it leads
 	state    pictures.State
 }
 
@@ -28,16 +30,21 @@ func staysOf(
 ) []stay {
 	var stays []stay
 	last := make(map[string]int)
+	var led leadcount.Nodes
 	for i := range events {
 		e := &events[i]
 		if e.Status == nil {
 			continue
 		}
+		led.Observe(e.Node, e.Status)
 		if at, known := last[e.Node]; known {
+			if stays[at].Status.Groups != nil && e.Status.Groups != nil && stays[at].Led == led.By(e.Node) {
+				continue
+			}
 			stays[at].To = e.Time
 		}
 		last[e.Node] = len(stays)
-		stays = append(stays, stay{Node: e.Node, Status: *e.Status, From: e.Time, To: end})
+		stays = append(stays, stay{Node: e.Node, Status: *e.Status, From: e.Time, To: end, Led: led.By(e.Node)})
 	}
 	for i := range stays {
 		stays[i].judge(claims, faults, effects)
@@ -53,6 +60,8 @@ func (s *stay) judge(claims leaderClaims, faults []faultView, effects histories.
 	case !s.Status.Up:
 		s.state = pictures.Silent
 		s.silencedBy(faults, effects)
+	case s.Led > 0:
+		s.state = pictures.Leader
 	case s.leads():
 		s.state = pictures.Leader
 		for _, claim := range claims[s.Status.Term] {
@@ -60,7 +69,7 @@ func (s *stay) judge(claims leaderClaims, faults []faultView, effects histories.
 				s.state, s.Rivals = pictures.Rival, append(s.Rivals, claim.node)
 			}
 		}
-	case s.Status.Role == "follower" && s.Status.Leader != "":
+	case s.Status.Role == "follower" && s.Status.Leader != "" || s.Status.Groups != nil:
 		s.state = pictures.Following
 	default:
 		s.state = pictures.Seeking
@@ -89,6 +98,9 @@ func (s *stay) silencedBy(faults []faultView, effects histories.FaultEffects) {
 
 // Text describes the state.
 func (s *stay) Text() string {
+	if s.Status.Groups != nil {
+		return "leader of " + plural(s.Led, "group")
+	}
 	switch s.state {
 	case pictures.Rival:
 		return fmt.Sprintf("leader of term %d, at the same time as %s", s.Status.Term, strings.Join(s.Rivals, " and "))
@@ -119,6 +131,9 @@ func (s *stay) names() []string {
 			"leader, " + term + ", like " + safeLine(strings.Join(s.Rivals, ", "), 20), term, fmt.Sprint(s.Status.Term),
 		}
 	case pictures.Leader:
+		if s.Led > 0 {
+			return []string{s.Text(), plural(s.Led, "group"), grouped(s.Led)}
+		}
 		if s.Status.Term == 0 {
 			return []string{"leader"}
 		}

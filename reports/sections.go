@@ -22,7 +22,7 @@ func (d *pageData) prove(files *nodeFiles) {
 		view.Number, view.First = i+1, i == 0
 		if i < excerptsDrawn && len(v.Core) > 0 {
 			core := slices.SortedStableFunc(slices.Values(v.Core), byCall)
-			view.Excerpt = files.around(core[0].Call, max(v.At, core[0].Call), core, nil, d.Faults)
+			view.Excerpt = files.around(core[0].Call, max(v.At, core[0].Call), core[0].Group, core, nil, d.Faults)
 		}
 		if view.First {
 			view.Messages = files.exchanged(v.Core)
@@ -39,10 +39,10 @@ func (d *pageData) prove(files *nodeFiles) {
 		}
 		for _, view := range files.invariantsOf(e.Report) {
 			var from, to time.Duration
-			from, to, view.Situation = files.situationOf(view.Events)
+			from, to, view.Situation = files.situationOf(view.Group, view.Events)
 			first := len(d.Invariants) == 0
 			if (first || len(d.Invariants)+len(d.Violations) < excerptsDrawn) && view.Situation != nil {
-				view.Excerpt = files.around(from, to, nil, view.Events, d.Faults)
+				view.Excerpt = files.around(from, to, view.Group, nil, view.Events, d.Faults)
 			}
 			view.Number, view.First = len(d.Invariants)+1, len(d.Violations)+len(d.Invariants) == 0
 			d.Invariants = append(d.Invariants, view)

@@ -29,6 +29,7 @@ type timeline struct {
 	Script     packedScene
 	Tables     []tableView
 	Violations []incident
+	groups     []groupView // empty: the system has one
 
 	// What has no place on the axis.
 	Unmatched      int // operations of proofs that the history does not have
@@ -81,15 +82,25 @@ func Pictures(r *Run) ([]pictures.File, error) {
 
 func gather(r *Run, operations []histories.Operation, faults []faultView) *timeline {
 	claims := claimsOf(r)
-	stays := staysOf(r.History, r.end(), faults, r.Faults, claims)
+	failed := r.shownGroup(r.deciding())
+	groups := groupsOf(r, failed)
+	title, shown, history := "", "", r.History // of the lanes of the nodes
+	if len(groups) > 0 && len(groups[0].tenures) > 0 {
+		title = "Nodes, and the leader of each Raft group"
+		if histories.GroupName(groups[0].name) == histories.GroupName(failed) {
+			shown, history = groups[0].name, r.inGroup(groups[0].name).History
+			title = safeLine("Nodes"+ofGroup(shown)+", and the leader of each Raft group", 100)
+		}
+	}
+	stays := staysOf(history, r.end(), faults, r.Faults, claims[shown])
 	signs, timelessErrors := signsOf(r)
 	incidents, timeless := incidentsOf(r, claims)
-	t := &timeline{Violations: incidents, Timeless: timeless, TimelessErrors: timelessErrors}
+	t := &timeline{Violations: incidents, Timeless: timeless, TimelessErrors: timelessErrors, groups: groups}
 	begin, end := axisOf(r.History, operations, incidents)
 	t.Timeline = &pictures.Timeline{
 		Title:    safeLine(fmt.Sprintf("%s: %s, seed %d", strings.ToUpper(r.Verdict), cmp.Or(r.System, r.Name), r.Seed), 200),
 		Headline: safeLine(r.heading(), 400), Invalid: r.Verdict == string(checkers.Invalid),
-		Begin: pictures.Micros(begin), End: pictures.Micros(end), Zero: r.zero(),
+		Begin: pictures.Micros(begin), End: pictures.Micros(end), Zero: r.zero(), LanesTitle: title,
 		Clocks: movedClocks(checkers.Find[*checkers.ClocksEvidence](r.Results...)),
 	}
 	t.Operations, t.Unmatched = drawnOperations(r, operations)
@@ -99,6 +110,7 @@ func gather(r *Run, operations []histories.Operation, faults []faultView) *timel
 	}
 	t.Arrange()
 	t.lanes(r.Nodes, stays, signs)
+	t.groupLanes(groups, claims)
 	for _, list := range [][]incident{incidents, turnsOf(r.Results, operations)} {
 		for _, m := range list[:min(len(list), incidentsDrawn)] {
 			t.Incidents = append(t.Incidents, pictures.Incident{

@@ -68,7 +68,7 @@ func binsOf(t *pictures.Timeline, operations []histories.Operation, faults []fau
 		from := first + time.Duration(i)*width
 		row := []string{
 			clock(from), grouped(n[pictures.OK]), grouped(n[pictures.Fail]), grouped(n[pictures.Info]), "–", "–",
-			faultsIn(faults, from, from+width), leadersIn(stays, from, from+width),
+			faultsIn(faults, from, from+width), leadersIn(stays, from, from+width, end),
 		}
 		if len(latencies[i]) > 0 {
 			row[4], row[5] = duration(middle(latencies[i])), duration(slices.Max(latencies[i]))
@@ -98,10 +98,16 @@ func faultsIn(faults []faultView, from, to time.Duration) string {
 	return listed(names)
 }
 
-func leadersIn(stays []stay, from, to time.Duration) string {
+func leadersIn(stays []stay, from, to, end time.Duration) string {
 	leaders := lists.Filter(stays, func(s stay) bool { return s.leads() && s.From < to && s.To > from })
 	slices.SortStableFunc(leaders, func(a, b stay) int { return cmp.Compare(a.Status.Term, b.Status.Term) })
 	var names []string
+	for i := range stays { // of nodes with several groups, each as it was at the end of the time
+		if s := &stays[i]; s.Led > 0 && s.From < to && s.To > from && s.To >= min(to, end) {
+			names = append(names, s.Node+" ("+plural(s.Led, "group")+")")
+		}
+	}
+	slices.Sort(names)
 	for _, s := range leaders {
 		if name := s.Node + histories.InTerm(" (term %d)", s.Status.Term); !slices.Contains(names, name) {
 			names = append(names, name)

@@ -31,8 +31,8 @@ func TitleOf(r *Run) (title, kind string) {
 		return safeLine(undecidedTitle(result), maxTitle), "undecided-" + slug(result.Checker)
 	}
 	f := r.failureOf(result)
-	if result.Group != "" {
-		f.place = " in group " + result.Group + f.place
+	if group := r.groupOf(result); group != "" {
+		f.place = " in group " + histories.GroupName(group) + f.place
 	}
 	when := r.circumstance(f)
 	if result.Beyond != "" {

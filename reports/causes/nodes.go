@@ -18,6 +18,9 @@ type node struct {
 	restarted bool // a fault has ended its process since
 }
 
+// hasGroups reports whether the status is that of several Raft groups, so that the node has no single role.
+func (n node) hasGroups() bool { return n.Groups != nil }
+
 func (r *Run) nodesAt(until time.Duration) map[string]node {
 	nodes := make(map[string]node)
 	for i := 0; i < len(r.History) && r.History[i].Time <= until; i++ {
@@ -115,7 +118,7 @@ func (r *Run) stall() Cause {
 		return Cause{}
 	}
 	before, after := r.nodesAt(from), r.nodesAt(c.At)
-	if len(after) == 0 {
+	if len(after) == 0 || slices.ContainsFunc(slices.Collect(maps.Values(after)), node.hasGroups) {
 		return Cause{}
 	}
 	text, p := leadership(before, after, silent)

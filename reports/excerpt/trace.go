@@ -9,6 +9,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers/invariants"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/lists"
 )
 
 // Step is an event of a Raft trace.
@@ -135,7 +136,7 @@ func Summarize(lines []Line) []Line {
 	var made *work
 	flush := func() {
 		if made != nil {
-			list[made.place].Text, made = made.String(), nil
+			list[made.place].Text, made = inGroup(made.group)+made.String(), nil
 		}
 	}
 	elected := false
@@ -145,8 +146,9 @@ func Summarize(lines []Line) []Line {
 		switch {
 		case ok && slices.Contains(omitted, kind):
 		case ok && slices.Contains(routine, kind) && !(elected && kind == invariants.Persist): // which persists a vote
-			if made == nil {
-				made = &work{place: len(list)}
+			if made == nil || made.group != step.Event.Group {
+				flush()
+				made = &work{place: len(list), group: step.Event.Group}
 				list = append(list, line)
 			}
 			made.add(step.Event)
@@ -154,7 +156,7 @@ func Summarize(lines []Line) []Line {
 			flush()
 			elected = ok && slices.Contains(elections, kind)
 			if ok {
-				line.Text = step.Text
+				line.Text = inGroup(step.Event.Group) + step.Text
 			}
 			list = append(list, line)
 		}
@@ -163,9 +165,29 @@ func Summarize(lines []Line) []Line {
 	return list
 }
 
+// inGroup returns the beginning of a line about one of several Raft groups.
+func inGroup(group string) string {
+	if group == "" {
+		return ""
+	}
+	return "group " + group + ": "
+}
+
+// OfGroup omits the events of other Raft groups from the lines of a trace. With the group "" it omits none.
+func OfGroup(lines []Line, group string) []Line {
+	if group == "" {
+		return lines
+	}
+	return lists.Filter(lines, func(line Line) bool {
+		step, _ := stepOf(line)
+		return step.Event.Group == "" || histories.GroupName(step.Event.Group) == histories.GroupName(group)
+	})
+}
+
 // work combines the events of operations.
 type work struct {
 	place       int
+	group       string
 	first, last [invariants.ReadServe + 1]invariants.Event
 }
 
@@ -203,7 +225,7 @@ const (
 // entry, and the latest change of leadership. If the trace does not have the event, Led returns it alone.
 func (f *File) Led(e invariants.Event) []Step {
 	known := Step{Line: Line{At: time.Unix(0, e.Time).Sub(f.clock.began), Timed: true}, Event: e, Text: Describe(e)}
-	steps := f.stepsUntil(known.At)
+	steps := f.stepsUntil(known.At, e.Group)
 	at := slices.IndexFunc(steps, func(s Step) bool { return Same(s.Event, e) })
 	if at < 0 {
 		return []Step{known}
@@ -228,12 +250,12 @@ var superseded = []invariants.Kind{invariants.ConfApply, invariants.Progress, in
 
 // Same reports whether two events of a trace are one. A node that joins again counts its starts and events anew.
 func Same(a, b invariants.Event) bool {
-	return a.Seq == b.Seq && a.Incarnation == b.Incarnation && a.Time == b.Time
+	return a.Seq == b.Seq && a.Incarnation == b.Incarnation && a.Time == b.Time && a.Group == b.Group
 }
 
-func (f *File) stepsUntil(at time.Duration) (steps []Step) {
+func (f *File) stepsUntil(at time.Duration, group string) (steps []Step) {
 	for _, line := range f.Until(at, causesRoom) {
-		if step, ok := stepOf(line); ok {
+		if step, ok := stepOf(line); ok && step.Event.Group == group {
 			steps = append(steps, step)
 		}
 	}
@@ -243,7 +265,7 @@ func (f *File) stepsUntil(at time.Duration) (steps []Step) {
 // Contributed returns the events of this trace that bear on the event of another node which violated an invariant: the
 // last answers to a leader without a quorum, and the last election since the conflict began.
 func (f *File) Contributed(broken invariants.Invariant, to Step, since time.Duration) (list []Step) {
-	for _, step := range slices.Backward(f.stepsUntil(to.At)) {
+	for _, step := range slices.Backward(f.stepsUntil(to.At, to.Event.Group)) {
 		e, bears := step.Event, false
 		uncounted := broken == invariants.VoteQuorum && e.To == to.Event.Node && !slices.Contains(to.Event.Voters, e.Node)
 		switch e.Kind {

@@ -66,3 +66,20 @@ func TestEveryKindOfEventHasItsWords(t *testing.T) {
 		}
 	}
 }
+
+func TestTheEventsOfGroupsAreKeptApart(t *testing.T) {
+	const entry = `"ev":"append","t":2,"h":"0000000000000001",`
+	f := open(t, trace(`"group":"a","ev":"campaign","t":4`, `"group":"b","ev":"term","t":4`, entry+`"group":"a","i":7`,
+		entry+`"group":"b","i":90`, `"group":"a","ev":"leader","t":4,"voters":["n1#1"]`))
+	lines := f.Around(0, 20_000_000).Lines
+	if got := says(Summarize(lines)); len(got) != 5 || got[2] != "3 group a: appends 7, term 2" {
+		t.Errorf("%q", got)
+	}
+	if got := says(Summarize(OfGroup(lines, "b"))); !slices.Equal(got, []string{"2 group b: enters term 4", "4 group b: appends 90, term 2"}) {
+		t.Errorf("%q", got)
+	}
+	led := f.Led(invariants.Event{Group: "a", Seq: 5, Incarnation: 1, Time: began.UnixNano() + 5e6})
+	if len(led) != 2 || led[0].Text != "requests votes in term 4" {
+		t.Errorf("%+v", led)
+	}
+}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/reports/internal/leadcount"
 )
 
 // Span is the time of which a State keeps single seconds.
@@ -35,6 +36,7 @@ type State struct {
 	Problems     []Note
 	ProblemCount int
 
+	led     leadcount.Nodes
 	seconds [int(Span / time.Second)]Second
 	open    map[int]time.Duration // when the operation of a process was called
 	leader  string
@@ -141,6 +143,7 @@ func (s *State) observed(e *histories.Event) {
 		return
 	}
 	s.Nodes[e.Node] = *e.Status
+	s.led.Observe(e.Node, e.Status)
 	if e.Status.Role == "leader" && (e.Node != s.leader || e.Status.Term != s.term) && e.Status.Term >= s.term {
 		s.leader, s.term = e.Node, e.Status.Term
 		s.note(e.Time, s.leader+" is leader"+histories.InTerm(" of term %d", s.term))
@@ -160,6 +163,13 @@ func (s *State) Leaders() (nodes []string, term uint64) {
 	}
 	return nodes, term
 }
+
+// Groups returns how many Raft groups the nodes have reported, and how many of them have a leader. Both are 0 for a
+// system with one group.
+func (s *State) Groups() (all, led int) { return s.led.Groups() }
+
+// GroupsLedBy returns how many of several Raft groups a node leads.
+func (s *State) GroupsLedBy(node string) int { return s.led.By(node) }
 
 func (s *State) fault(e *histories.Event) {
 	what := histories.FaultTitle(e.Fault.Name)

@@ -387,7 +387,7 @@ class Picture {
       for (const offset of new Set([clocks.low, clocks.high])) scale((offset < 0 ? "−" : "") + span(Math.abs(offset)), y(offset));
       if (y(0) < clocks.bottom - 10 && y(0) > clocks.top + 10) scale("0 s", y(0));
     }
-    title("Nodes", lanes);
+    title(this.scene.lanesTitle || "Nodes", lanes);
     lanes.nodes.forEach((node, lane) => scale(node.length > 10 ? node.slice(0, 9) + "…" : node, lanes.top + (lane + 0.5) * lanes.height));
   }
 }

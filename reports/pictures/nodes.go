@@ -1,6 +1,7 @@
 package pictures
 
 import (
+	"cmp"
 	"slices"
 
 	"gonum.org/v1/plot/vg"
@@ -50,7 +51,8 @@ func hatched(sheet *sheet, x, y, width, lean pt) {
 // leadership draws a lane for each node: what it was, which term it led, and its signs.
 func (s *scene) leadership() panel {
 	p := panel{
-		name: "timeline", caption: "Leadership and state of the nodes over time", height: max(2, pt(len(s.Nodes)))*lane + 4,
+		name: "timeline", caption: cmp.Or(s.LanesTitle, "Leadership and state of the nodes over time"),
+		height: max(2, pt(len(s.Nodes)))*lane + 4,
 	}
 	for _, look := range slices.Backward(looks) {
 		if slices.ContainsFunc(s.Stays, func(stay Stay) bool { return stay.State == look.state }) {

@@ -20,11 +20,13 @@ type Timeline struct {
 	End       Micros     `json:"end"`
 	Latency   Scale      `json:"latency"`
 	Faults    []Fault    `json:"faults"` // in order of injection
-	Nodes     []string   `json:"nodes"`
-	Stays     []Stay     `json:"stays"` // in order of their beginning
+	Nodes     []string   `json:"nodes"`  // the lanes: nodes, and then Raft groups if there are several
+	Stays     []Stay     `json:"stays"`  // those of each lane in order of their beginning
 	Signs     []Sign     `json:"signs"`
 	Clocks    []Clock    `json:"clocks"`    // that were off
 	Incidents []Incident `json:"incidents"` // violations first
+
+	LanesTitle string `json:"lanesTitle,omitempty"` // empty: the lanes are only the nodes
 }
 
 // Micros is a time since the run began. The script counts whole microseconds.

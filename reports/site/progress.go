@@ -81,9 +81,11 @@ func (p *Progress) InForce() []live.Fault {
 // Leader returns the leader and its term. Two leaders of one term are a violation.
 func (p *Progress) Leader() string {
 	leaders, term := p.State.Leaders()
-	switch {
+	switch all, led := p.State.Groups(); {
 	case len(p.State.Nodes) == 0:
 		return "not reported"
+	case all > 0:
+		return fmt.Sprintf("in %d of %d groups", led, all)
 	case term == 0: // some systems report no terms: two leaders are no violation then
 		return cmp.Or(strings.Join(leaders, ", "), "none")
 	case len(leaders) == 0:
@@ -98,13 +100,14 @@ func (p *Progress) Leader() string {
 type nodeView struct {
 	Name string
 	histories.Status
+	Led int // of several Raft groups
 }
 
 // Nodes returns the last status of each node, by name.
 func (p *Progress) Nodes() []nodeView {
 	var list []nodeView
 	for _, name := range slices.Sorted(maps.Keys(p.State.Nodes)) {
-		list = append(list, nodeView{name, p.State.Nodes[name]})
+		list = append(list, nodeView{name, p.State.Nodes[name], p.State.GroupsLedBy(name)})
 	}
 	return list
 }

@@ -1,0 +1,96 @@
+package reports
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/checkers/invariants"
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/lists"
+)
+
+// A failure of a system with several Raft groups is explained as if the system had only the group that failed.
+
+// groupOf returns the Raft group of the first violation of a result; "" if it is about no single one of several.
+func (r *Run) groupOf(result *checkers.Result) string {
+	if e, is := result.Evidence.(*checkers.InvariantsEvidence); is && len(e.Report.Violations) > 0 {
+		return newWallClock(r).inOrder(e.Report.Violations)[0].Group
+	}
+	return result.Group
+}
+
+// shownGroup returns the group whose leaders explain a result, which may be nil. For a node that does not serve, that
+// is the group of its last operation.
+func (r *Run) shownGroup(result *checkers.Result) string {
+	if result == nil {
+		return ""
+	}
+	if e, is := result.Evidence.(*checkers.LivenessEvidence); is && result.Group == "" && len(e.Silent) > 0 {
+		for i := range slices.Backward(r.History) {
+			if event := &r.History[i]; event.Type == histories.Invoke && event.Node == e.Silent[0] {
+				return event.Group
+			}
+		}
+	}
+	return r.groupOf(result)
+}
+
+// inGroup returns the run with the history, the members and the findings of one group. A system with one group, and the
+// group "", leave the run as it is.
+func (r *Run) inGroup(group string) *Run {
+	if group == "" {
+		return r
+	}
+	own := *r
+	if split := histories.SplitGroups(r.History); len(split.Names()) > 0 {
+		own.History = split.Events(group)
+		if members, _ := split.Voters(group); len(members) > 0 {
+			own.Nodes = members
+		}
+	}
+	isOwn := func(other string) bool {
+		return other == "" || histories.GroupName(other) == histories.GroupName(group)
+	}
+	own.Results = nil
+	for _, result := range r.Results {
+		switch e := result.Evidence.(type) {
+		case *checkers.InvariantsEvidence:
+			part := *e
+			part.Report.Violations = lists.Filter(e.Report.Violations, func(v invariants.Violation) bool { return isOwn(v.Group) })
+			result.Evidence = &part
+		case *checkers.LeadersEvidence:
+			part := *e
+			part.Conflicts = lists.Filter(e.Conflicts, func(c checkers.LeaderConflict) bool { return isOwn(c.Group) })
+			result.Evidence = &part
+		default:
+			if result.Verdict != checkers.Valid && !isOwn(result.Group) {
+				continue
+			}
+		}
+		own.Results = append(own.Results, result)
+	}
+	return &own
+}
+
+// ofGroup returns the end of a sentence about a group, if there are several.
+func ofGroup(group string) string {
+	if group == "" {
+		return ""
+	}
+	return " of group " + short(group, 40)
+}
+
+// leadersOfGroups lists the leaders of a system with several groups by group, those with two leaders first.
+func leadersOfGroups(e *checkers.LeadersEvidence) checkers.Table {
+	const most = 100
+	broken := lists.Set(lists.Map(e.Conflicts, func(c checkers.LeaderConflict) string { return c.Group }))
+	t := checkers.Table{Columns: []string{"group", "term", "leader", "source"}}
+	for _, claim := range slices.SortedStableFunc(slices.Values(e.Terms), func(a, b checkers.Leadership) int {
+		return cmp.Or(lists.TrueFirst(broken[a.Group], broken[b.Group]), histories.CompareGroups(a.Group, b.Group))
+	}) {
+		t.Rows = append(t.Rows, append([]string{cmp.Or(claim.Group, "–")}, rowOf(claim)...))
+	}
+	truncate(&t, most, "verdict.json")
+	return t
+}
