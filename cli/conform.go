@@ -46,8 +46,12 @@ be tested, 64 wrong usage.`,
 			if asJSON {
 				return printJSON(cmd.OutOrStdout(), "the findings", findings)
 			}
-			_, err = fmt.Fprintf(cmd.OutOrStdout(), "\n%d guarantees kept, %d broken, %d untested\n", count[conform.Kept],
-				count[conform.Broken], count[conform.Untested])
+			warnings := ""
+			if n := count[conform.Warning]; n > 0 {
+				warnings = fmt.Sprintf(", %d with a warning", n)
+			}
+			_, err = fmt.Fprintf(cmd.OutOrStdout(), "\n%d guarantees kept, %d broken, %d untested%s\n", count[conform.Kept],
+				count[conform.Broken], count[conform.Untested], warnings)
 			return err
 		},
 	}
@@ -62,7 +66,7 @@ be tested, 64 wrong usage.`,
 // writeFinding prints a finding, and for a broken guarantee what it requires.
 func writeFinding(cmd *cobra.Command, f conform.Finding) {
 	outcome := string(f.Outcome)
-	if f.Outcome == conform.Broken {
+	if f.Outcome == conform.Broken || f.Outcome == conform.Warning {
 		outcome = strings.ToUpper(outcome)
 	}
 	text := fmt.Sprintf("%-8s  %-21s  %s\n", outcome, f.Guarantee, f.Seen)

@@ -32,11 +32,16 @@ func Conform(
 	if err != nil {
 		return nil, err
 	}
+	groups, err := r.plan.groups()
+	if err != nil {
+		return nil, err
+	}
 	hide := r.progress.mask.Text
 	findings, err = conform.Check(ctx, conform.Target{
 		System: d.system, Cluster: d.cluster, Serves: d.serves, Status: observer.status, Linked: d.controller.Linked,
 		Limit:     r.plan.ReadyLimit,
-		Workloads: described,
+		Workloads: described, Groups: groups,
+		Log: func(ctx context.Context, node string, each func(string)) { d.logReader(node)(ctx, each) },
 		Block: func(ctx context.Context, pairs []agent.Pair) error {
 			_, err := d.controller.Block(ctx, pairs)
 			return err

@@ -101,18 +101,9 @@ const (
 func (l *inferredLeader) followLogs(ctx context.Context, d *deployment) (follow func(context.Context)) {
 	var readers []func(ctx context.Context, old bool)
 	for _, node := range d.cluster.Nodes() {
-		request := agent.Lines{Process: d.process(node).Name}
+		read := d.logReader(node)
 		readers = append(readers, func(ctx context.Context, old bool) {
-			for more := true; more; {
-				reply, err := control.Call(ctx, d.controller, node, request)
-				if err != nil {
-					return // the controller reports a lost agent
-				}
-				for _, line := range reply.Lines {
-					l.readLine(&d.can, node, line, old)
-				}
-				request.From, more = reply.Next, reply.Size > reply.Next
-			}
+			read(ctx, func(line string) { l.readLine(&d.can, node, line, old) })
 		})
 	}
 	ctx, cancel := context.WithTimeout(ctx, oldLogTimeout)
@@ -130,5 +121,22 @@ func (l *inferredLeader) followLogs(ctx context.Context, d *deployment) (follow 
 			})
 		}
 		reading.Wait()
+	}
+}
+
+// logReader returns a function that reads the lines which a node has logged since the previous call.
+func (d *deployment) logReader(node string) func(ctx context.Context, each func(line string)) {
+	request := agent.Lines{Process: d.process(node).Name}
+	return func(ctx context.Context, each func(string)) {
+		for more := true; more; {
+			reply, err := control.Call(ctx, d.controller, node, request)
+			if err != nil {
+				return // the controller reports a lost agent
+			}
+			for _, line := range reply.Lines {
+				each(line)
+			}
+			request.From, more = reply.Next, reply.Size > reply.Next
+		}
 	}
 }

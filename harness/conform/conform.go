@@ -36,6 +36,10 @@ type Target struct {
 	Limit  time.Duration // for a node to serve requests after its start
 	// Workloads are those whose operations the adapter describes, besides reads, writes and compare-and-swaps.
 	Workloads []workloads.Workload
+	// Groups are the Raft groups that the adapter declares.
+	Groups systems.Groups
+	// Log calls each with the lines of a node's log, as far as they can be read. Nil: there are no logs.
+	Log func(ctx context.Context, node string, each func(line string))
 }
 
 // Outcome is the result of testing a guarantee.
@@ -46,6 +50,7 @@ const (
 	Kept     Outcome = "kept"
 	Broken   Outcome = "broken"
 	Untested Outcome = "untested" // the system or its client does not have the feature
+	Warning  Outcome = "warning"  // it appears to be broken, but that is not proven
 )
 
 // Finding is the result of one guarantee.
@@ -93,6 +98,7 @@ var withFaults = []guarantee{
 	{"restart", "a killed node serves requests after a restart", restart},
 	{"data-stays", "acknowledged writes survive a kill and restart of all nodes", dataStays},
 	{"orderly-end", "a node exits within 5 s of SIGTERM", orderlyEnd},
+	{"groups-are-declared", "the adapter describes every Raft group of a node", groupsAreDeclared},
 }
 
 // Check tests every guarantee and calls report with each finding.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -130,13 +131,14 @@ func newLeader(ctx context.Context, b *bench) (Outcome, string) {
 		return Untested, "a cluster of fewer than three nodes has no quorum after the loss of one"
 	}
 	return retry(ctx, func() (Outcome, string, error) {
-		old, term, err := b.leader(ctx)
+		leaders, err := b.leaders(ctx)
 		if err != nil {
 			return "", "", err // the fault before this one may have caused an election
 		}
+		old, term := leaders[0].node, leaders[0].term
 		outcome, seen := b.whileDown(ctx, []string{old}, func() (Outcome, string) {
 			killed := time.Now()
-			if node := b.awaitLeader(ctx, old, term, b.Limit); node != "" {
+			if node := b.awaitLeader(ctx, leaders[0], b.Limit); node != "" {
 				return result(Kept, "%s led %s after the leader %s was killed", node,
 					time.Since(killed).Round(10*time.Millisecond), old)
 			}
@@ -147,18 +149,20 @@ func newLeader(ctx context.Context, b *bench) (Outcome, string) {
 	})
 }
 
-// awaitLeader waits until another node than old reports that it leads, in a later term, and returns it; empty: none did
-// within the limit.
-func (b *bench) awaitLeader(ctx context.Context, old string, term uint64, limit time.Duration) string {
+// awaitLeader waits until another node than old reports that it leads its group, in a later term, and returns it;
+// empty: none did within the limit.
+func (b *bench) awaitLeader(ctx context.Context, old leadership, limit time.Duration) string {
 	for end := time.Now().Add(limit); time.Now().Before(end) && ctx.Err() == nil; control.Sleep(ctx, retryInterval) {
 		for _, node := range b.Cluster.Nodes() {
-			if node == old {
+			if node == old.node {
 				continue
 			}
 			askCtx, cancel := context.WithTimeout(ctx, operationLimit)
 			status, err := b.Status(askCtx, node)
 			cancel()
-			if err == nil && status.Role == "leader" && (term == 0 || status.Term > term) {
+			if err == nil && slices.ContainsFunc(eachGroup(status), func(g histories.GroupStatus) bool {
+				return g.Group == old.group && g.Role == "leader" && (old.term == 0 || g.Term > old.term)
+			}) {
 				return node
 			}
 		}

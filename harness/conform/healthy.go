@@ -174,24 +174,34 @@ func statesAgree(ctx context.Context, b *bench) (Outcome, string) {
 		return Untested, "nodes do not report their state, so replicas are compared only by reads"
 	}
 	return retry(ctx, func() (Outcome, string, error) {
-		var first histories.State
-		for i, node := range b.Cluster.Nodes() {
+		first, firstNode := make(map[string]histories.State), make(map[string]string) // by group
+		for _, node := range b.Cluster.Nodes() {
 			askCtx, cancel := context.WithTimeout(ctx, operationLimit)
-			state, err := ask(askCtx, b.Cluster, node)
+			whole, err := ask(askCtx, b.Cluster, node)
 			cancel()
-			switch {
-			case err != nil:
+			if err != nil {
 				return "", "", err
-			case i == 0:
-				first = state
-			case state.At != first.At:
-				return "", "", fmt.Errorf("%s has applied %d, %s %d", b.Cluster.Nodes()[0], first.At, node, state.At)
-			case !maps.Equal(state.Parts, first.Parts):
-				return Broken, fmt.Sprintf("after change %d %s reports %v, but %s reports %v", state.At, b.Cluster.Nodes()[0],
-					first.Parts, node, state.Parts), nil
+			}
+			if whole.Groups == nil {
+				whole.Groups = map[string]histories.State{"": whole}
+			}
+			for group, state := range whole.Groups {
+				switch other, known := first[group]; {
+				case !known:
+					first[group], firstNode[group] = state, node
+				case state.At != other.At:
+					return "", "", fmt.Errorf("%s%s has applied %d, %s %d", inGroup(group), firstNode[group], other.At, node, state.At)
+				case !maps.Equal(state.Parts, other.Parts):
+					return Broken, fmt.Sprintf("%safter change %d %s reports %v, but %s reports %v", inGroup(group), state.At,
+						firstNode[group], other.Parts, node, state.Parts), nil
+				}
 			}
 		}
-		return Kept, fmt.Sprintf("%s, after change %d", strings.Join(slices.Sorted(maps.Keys(first.Parts)), ", "), first.At),
+		only, single := first[""]
+		if !single {
+			return Kept, fmt.Sprintf("in %d groups", len(first)), nil
+		}
+		return Kept, fmt.Sprintf("%s, after change %d", strings.Join(slices.Sorted(maps.Keys(only.Parts)), ", "), only.At),
 			nil
 	})
 }
@@ -201,38 +211,57 @@ func leaderAndTerm(ctx context.Context, b *bench) (Outcome, string) {
 		return Untested, "nodes have no status, so faults must infer the leader or try each node"
 	}
 	return retry(ctx, func() (Outcome, string, error) {
-		_, term, err := b.leader(ctx)
-		if err != nil {
+		leaders, err := b.leaders(ctx)
+		switch {
+		case err != nil:
 			return "", "", err
-		}
-		if term == 0 {
+		case leaders[0].group != "":
+			return Kept, fmt.Sprintf("one leader in each of %d groups", len(leaders)), nil
+		case leaders[0].term == 0:
 			return Kept, "one leader, without a term", nil
 		}
-		return Kept, fmt.Sprintf("one leader, in term %d", term), nil
+		return Kept, fmt.Sprintf("one leader, in term %d", leaders[0].term), nil
 	})
 }
 
-// leader returns the leader and its term. Exactly one node must report that it leads.
-func (b *bench) leader(ctx context.Context) (leader string, term uint64, err error) {
+// leadership is the leader of a Raft group.
+type leadership struct {
+	group, node string
+	term        uint64
+}
+
+// leaders returns the leader of each group, of which there is at least one. Exactly one node must report that it leads.
+func (b *bench) leaders(ctx context.Context) ([]leadership, error) {
 	ctx, cancel := context.WithTimeout(ctx, operationLimit)
 	defer cancel()
+	byGroup := make(map[string]leadership)
 	for _, node := range b.Cluster.Nodes() {
 		status, err := b.Status(ctx, node)
 		if err != nil {
-			return "", 0, err
+			return nil, err
 		}
-		if status.Role != "leader" {
-			continue
+		for _, g := range eachGroup(status) {
+			switch known := byGroup[g.Group]; {
+			case g.Role != "leader":
+				byGroup[g.Group] = known
+			case known.node != "":
+				return nil, fmt.Errorf("%s%s and %s both report that they lead", inGroup(g.Group), known.node, node)
+			default:
+				byGroup[g.Group] = leadership{g.Group, node, g.Term}
+			}
 		}
-		if leader != "" {
-			return "", 0, fmt.Errorf("%s and %s both report that they lead", leader, node)
-		}
-		leader, term = node, status.Term
 	}
-	if leader == "" {
-		return "", 0, errors.New("no node reports that it leads")
+	var leaders []leadership
+	for _, group := range slices.SortedFunc(maps.Keys(byGroup), histories.CompareGroups) {
+		if byGroup[group].node == "" {
+			return nil, fmt.Errorf("%sno node reports that it leads", inGroup(group))
+		}
+		leaders = append(leaders, byGroup[group])
 	}
-	return leader, term, nil
+	if len(leaders) == 0 {
+		return nil, errors.New("no node reports a group")
+	}
+	return leaders, nil
 }
 
 // oneRequest drops the answer to a write and checks what the client reports.

@@ -13,20 +13,21 @@ import (
 // the operation is sent to another one, as in a run.
 type leaderClient struct {
 	*clients.Clients
-	last clients.Client // the client that was asked last
+	last   clients.Client // the client that was asked last
+	served string         // its node
 }
 
 // openLeaderClient opens a client of node, which must not fail.
 func openLeaderClient(system systems.System, cluster clusters.Cluster, node string) (*leaderClient, error) {
 	c := &clients.Clients{System: system, Cluster: cluster, Home: node}
 	first, err := c.Of(node)
-	return &leaderClient{c, first}, err
+	return &leaderClient{c, first, node}, err
 }
 
 func (c *leaderClient) ask(
 	ctx context.Context, perform func(systems.KV) (histories.Reply, error),
 ) (reply histories.Reply, err error) {
-	_, c.last, err = c.Ask(ctx, c.Cluster.Nodes(), c.Home, false, func(kv systems.KV) (err error) {
+	c.served, c.last, err = c.Ask(ctx, c.Cluster.Nodes(), c.Home, false, func(kv systems.KV) (err error) {
 		reply, err = perform(kv)
 		return err
 	})

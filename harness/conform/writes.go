@@ -87,11 +87,11 @@ type write struct {
 
 // writeWhile writes through every node while the leader is disturbed, until another one leads.
 func (b *bench) writeWhile(ctx context.Context, d disturbance) (Outcome, string) {
-	leader, term := b.Cluster.Nodes()[0], uint64(0)
-	reported := false
+	leader := b.Cluster.Nodes()[0]
+	var reported []leadership
 	if b.Status != nil {
-		if node, in, err := b.leader(ctx); err == nil {
-			leader, term, reported = node, in, true
+		if reported, _ = b.leaders(ctx); reported != nil {
+			leader = reported[0].node
 		}
 	}
 	stop := make(chan struct{})
@@ -101,8 +101,8 @@ func (b *bench) writeWhile(ctx context.Context, d disturbance) (Outcome, string)
 	err := d.inject(ctx, b, leader)
 	if err == nil {
 		control.Sleep(ctx, disturbedTime)
-		if reported && len(b.Cluster.Nodes()) > 2 {
-			b.awaitLeader(ctx, leader, term, electionLimit)
+		if reported != nil && len(b.Cluster.Nodes()) > 2 {
+			b.awaitLeader(ctx, reported[0], electionLimit)
 		}
 	}
 	healed := d.heal(ctx, b, leader)
