@@ -16,6 +16,15 @@ tests:
 - {systems: [raftnode, etcd], workloads: *workloads, faults: [membership]}
 - {systems: [etcd], workloads: *workloads, faults: [maintenance]}
 
+# Several Raft groups on each node.
+- {name: groups, systems: [raftnode, dragonboat], workloads: &keyed [register, stale-reads], faults: *faults, plan: {groups: 16}}
+- {name: groups, systems: [dragonboat], faults: [membership, maintenance], plan: {groups: 16}}
+- name: groups
+  systems: [nats]
+  workloads: *keyed
+  faults: *faults
+  plan: {groups: 4, node-env: [NATS_SYNC_INTERVAL=always], recovery-limit: 30s}
+
 # Faults that last long enough to judge whether a connected quorum serves.
 - name: long
   systems: [raftnode, etcd, etcd-raft, hashicorp-raft, dragonboat, ovsdb, rqlite, nats]

@@ -51,7 +51,7 @@ func TestMatrixIsValid(t *testing.T) {
 		t.Fatal(err)
 	}
 	tests, leftOut, err := nightly.Tests(m, nil, 1)
-	if err != nil || len(tests) != 35 || leftOut > 0 {
+	if err != nil || len(tests) != 39 || leftOut > 0 {
 		t.Errorf("%d tests, %d left out, %v", len(tests), leftOut, err)
 	}
 }

@@ -13,6 +13,11 @@ tests:
 - {name: overlap-2, systems: [dragonboat], faults: &steady [[partition, packet, pause, kill, resource, disk]], plan: {nemesis-overlap: 2}}
 - {name: overlap-3, systems: [dragonboat], faults: *steady, plan: {nemesis-overlap: 3}}
 - {name: three-nodes, systems: [dragonboat], faults: *steady, plan: {nemesis-overlap: 2, nodes: 3}}
+# Several Raft groups on each node.
+- {name: groups-4, systems: [raftnode], faults: [all], plan: {nemesis-overlap: 2, groups: 4}}
+- {name: groups-64, systems: [raftnode], faults: [all], plan: {nemesis-overlap: 2, nodes: 3, groups: 64}}
+- {name: groups-4, systems: [dragonboat], faults: *steady, plan: {nemesis-overlap: 2, groups: 4}}
+- {name: groups-64, systems: [dragonboat], faults: *steady, plan: {nemesis-overlap: 2, nodes: 3, groups: 64}}
 # Scenarios, on a network with latency. etcd runs in network namespaces, which neither cut clients nor reset connections.
 - name: scenarios
   systems: [raftnode, etcd-raft, hashicorp-raft, dragonboat]
