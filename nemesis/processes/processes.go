@@ -48,7 +48,7 @@ type process struct {
 	pausedBy map[int]bool // steps
 	downBy   int          // the step that ended it and has not restarted it; 0 for none
 	alsoDown map[int]bool // further steps that keep it down
-	unsure   bool         // the kill failed: the process may still run
+	unsure   bool         // a kill or a start failed: the process may run
 	silent   bool         // restarted, and has not answered since
 	readyBy  time.Time    // when the limit for serving ends, after the last restart
 }
@@ -97,7 +97,7 @@ func (l *Locked) MarkEnded(step int, unsure bool) {
 	l.all.config.Ended(l.node)
 }
 
-// ConfirmEnded kills the process again if an earlier kill may have failed.
+// ConfirmEnded kills the process again if it may run, because an earlier kill or start failed.
 func (l *Locked) ConfirmEnded(ctx context.Context) error {
 	if !l.unsure {
 		return nil
@@ -260,7 +260,9 @@ func (p *Processes) Restart(ctx context.Context, node string, step int) error {
 	if err := l.ConfirmEnded(ctx); err != nil {
 		return err
 	}
-	if err := p.config.Controller.Start(ctx, node, p.config.Command(ctx, node)); err != nil {
+	// The agent starts the process even if ctx ends before its answer, so the answer is awaited regardless.
+	if err := p.config.Controller.Start(context.WithoutCancel(ctx), node, p.config.Command(ctx, node)); err != nil {
+		l.unsure = true
 		return err
 	}
 	l.downBy, l.silent, l.readyBy = 0, true, time.Now().Add(p.config.ReadyLimit)

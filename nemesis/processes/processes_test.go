@@ -28,6 +28,7 @@ type state struct {
 	dying        bool // its log has the beginning of a crash
 	crashLoop    bool // it exits at each start
 	failKill     bool // the next kill fails
+	startTakes   time.Duration
 	starts       int
 	excusedBy    int
 }
@@ -68,6 +69,9 @@ func (a attached) Attach(context.Context, []string) (io.ReadWriteCloser, error) 
 			}
 			reply := agent.Reply{ID: request.ID}
 			a.host.change(func(s *state) { reply.Answer, _ = json.Marshal(s.answer(request.Do, request.With.Signal, &reply)) })
+			if request.Do == "start" {
+				time.Sleep(a.host.now().startTakes)
+			}
 			if out.Encode(reply) != nil || request.Do == "bye" {
 				return
 			}
@@ -192,6 +196,25 @@ func TestOnlyTheStepThatTookAProcessOverRestartsIt(t *testing.T) {
 			t.Error("the second step has not restarted it")
 		}
 	})
+}
+
+func TestARestartWhoseAnswerIsLateCanBeRepeated(t *testing.T) {
+	const limit = time.Second
+	// The first answer comes after the step's limit, the second after the limit of every request to an agent.
+	for takes, starts := range map[time.Duration]int{2 * limit: 1, 6 * limit: 2} {
+		withProcesses(t, func(t *testing.T, p *Processes, h *fakeHost) {
+			must := succeeds(t)
+			must(p.End(t.Context(), node, 1, "kill"))
+			h.change(func(s *state) { s.startTakes = takes })
+			limited, cancel := context.WithTimeout(t.Context(), limit)
+			defer cancel()
+			_ = p.Restart(limited, node, 1)
+			h.change(func(s *state) { s.startTakes = 0 })
+			if must(p.Restore(t.Context(), node, 1)); !h.now().runs || h.now().starts != starts || p.DownBy(node) != 0 {
+				t.Errorf("after a start of %s: %+v, down by step %d", takes, h.now(), p.DownBy(node))
+			}
+		})
+	}
 }
 
 func TestAFailedKillIsRepeatedBeforeTheRestart(t *testing.T) {
