@@ -66,7 +66,9 @@ const (
 func (r *run) deploy(ctx context.Context, planned nemesis.Schedule) (*deployment, error) {
 	started := time.Now()
 	disks := planned.Needs(agent.Disks)
-	d, survey, err := r.install(ctx, needs{disks: disks, probes: r.plan.needsProbes(planned)})
+	d, survey, err := r.install(ctx, needs{
+		disks: disks, probes: r.plan.needsProbes(planned), names: planned.Needs(schedule.NewAddresses),
+	})
 	if err != nil {
 		return d, err
 	}
@@ -123,6 +125,8 @@ func (r *run) install(ctx context.Context, need needs) (*deployment, schedule.Su
 	if err := d.listFiles(ctx); err != nil {
 		return nil, nil, err
 	}
+	// A system file may use the names in any run. Other systems do without them, and their clients without tunnels.
+	need.names = d.can.PeersByName && (need.names || r.plan.SystemFile != "")
 	cluster, err := d.makeCluster(ctx, need)
 	if err != nil {
 		return nil, nil, err
@@ -208,7 +212,7 @@ func (d *deployment) makeCluster(ctx context.Context, need needs) (clusters.Clus
 	default:
 		return local.New(local.Options{
 			Run: r.facts.ID, Dir: r.dir.Cluster(), Nodes: r.plan.Nodes, Ports: system.Ports(), BasePort: r.plan.BasePort,
-			Keep:       r.plan.KeepData,
+			Keep: r.plan.KeepData, Names: need.names,
 			Namespaces: r.plan.Cluster == "netns" || systems.CapabilitiesOf(system).OneAddress,
 		})
 	}

@@ -31,7 +31,7 @@ func Describe(ctx context.Context, plan Plan) (_ Description, err error) {
 	if err != nil {
 		return Description{}, err
 	}
-	d, survey, err := r.install(ctx, needs{disks: true, probes: !plan.Faultless()})
+	d, survey, err := r.install(ctx, needs{disks: true, names: true, probes: !plan.Faultless()})
 	defer func() { err = errors.Join(err, r.discard(ctx, d)) }()
 	if err == nil && plan.UpgradeTo != "" {
 		_, err = plan.makeRelease(ctx, plan.UpgradeTo)

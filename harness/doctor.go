@@ -32,7 +32,7 @@ func Doctor(ctx context.Context, plan Plan, out io.Writer) (survey schedule.Surv
 	if err != nil {
 		return nil, err
 	}
-	d, survey, err := r.install(ctx, needs{allFaults: true, disks: true, probes: plan.needsProbes(planned)})
+	d, survey, err := r.install(ctx, needs{allFaults: true, disks: true, names: true, probes: plan.needsProbes(planned)})
 	defer func() { err = errors.Join(err, r.discard(ctx, d)) }()
 	if err != nil {
 		return nil, err

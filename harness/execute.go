@@ -254,6 +254,7 @@ func (r *run) nemesisConfig(d *deployment, observer *observer) nemesis.Config {
 		Seed:       r.plan.Seed,
 		Nodes:      d.cluster.Nodes(),
 		Processes:  processes,
+		Process:    d.process,
 		Leader: func(context.Context) (string, bool) {
 			node, _, ok := observer.Leader()
 			return node, ok

@@ -54,8 +54,14 @@ func (d *deployment) addMembership(survey schedule.Survey) {
 		failpoints.How, failpoints.Why = "", d.system.Name()+" has no failpoints here"
 	}
 	upgrades := agent.Ability{Name: schedule.Upgrades, How: "another program"}
+	addresses := agent.Ability{Name: schedule.NewAddresses, How: "host names"}
+	if !d.can.PeersByName {
+		addresses.How, addresses.Why = "", d.system.Name()+" does not find its peers by name (peers-by-name in a system file)"
+	} else if clusters.HostName(d.cluster, d.cluster.Nodes()[0]) == "" {
+		addresses.How, addresses.Why = "", "addresses cannot change on this cluster: use --cluster netns or docker"
+	}
 	for node := range survey {
-		survey[node] = append(survey[node], ability, joint, demotion, maintenance, failpoints, upgrades)
+		survey[node] = append(survey[node], ability, joint, demotion, maintenance, failpoints, upgrades, addresses)
 	}
 }
 

@@ -53,6 +53,7 @@ func init() {
 		maintain{},
 		upgrade{}, failpoint{},
 		hold{},
+		readdress{},
 	} {
 		schedule.Extend(fault)
 	}

@@ -16,6 +16,12 @@ import (
 // healLimit returns how long a fault may take to be healed. Each restart has the whole limit for a node to serve.
 func (n *Nemesis) healLimit(planned Planned) time.Duration {
 	restart := commandLimit + n.config.ReadyLimit
+	if n.config.Schedule.Uses(catalog.ReaddressName) { // no request reaches a node while it moves
+		restart += control.MoveLimit
+	}
+	if planned.Fault == catalog.ReaddressName {
+		restart += planned.Params.Duration("ttl")
+	}
 	switch {
 	case planned.About().Upgrades(): // the nodes return one after the other
 		return restart * time.Duration(len(planned.Nodes)+1)

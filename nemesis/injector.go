@@ -23,7 +23,8 @@ import (
 // that healing one does not undo another.
 type Injector struct {
 	controller  *control.Controller
-	specs       map[string]clusters.Process // the system's process of each node
+	specs       map[string]clusters.Process        // the system's process of each node
+	process     func(node string) clusters.Process // nil: as in specs
 	processes   *processes.Processes
 	network     *network.Network
 	members     *membership.Members
@@ -54,7 +55,7 @@ func newInjector(c Config, active func() []Planned) *Injector {
 	i := &Injector{
 		controller: c.Controller, specs: c.Processes, network: network.New(c.Controller, c.Nodes),
 		active: active, clock: c.Clock, maintain: c.Maintain, readyLimit: c.ReadyLimit, releases: c.Releases,
-		failpoints: c.Failpoints, writeSize: c.WriteSize,
+		failpoints: c.Failpoints, writeSize: c.WriteSize, process: c.Process,
 	}
 	i.processes = processes.New(processes.Config{
 		Controller: c.Controller, Nodes: c.Nodes, Processes: c.Processes, Ready: c.Ready, ReadyLimit: c.ReadyLimit,
@@ -90,6 +91,9 @@ func (i *Injector) command(ctx context.Context, node string) clusters.Process {
 	}
 	if i.releases != nil {
 		return i.releases.Process(node)
+	}
+	if i.process != nil {
+		return i.process(node)
 	}
 	return i.specs[node]
 }

@@ -28,6 +28,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/lists"
 	"github.com/capsize-raft/capsize/internal/wait"
 	"github.com/capsize-raft/capsize/nemesis/control"
+	"github.com/capsize-raft/capsize/nemesis/internal/catalog"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
@@ -39,6 +40,8 @@ type Config struct {
 	Seed      uint64
 	Nodes     []string
 	Processes map[string]clusters.Process // the system's process of each node
+	// Process returns the process of a node for a restart, with the addresses that the nodes have then. Nil: Processes.
+	Process func(node string) clusters.Process
 	// Leader returns the present leader, and whether one is known.
 	Leader func(ctx context.Context) (node string, known bool)
 	// Groups has the leaders of all Raft groups. Nil: there is one.
@@ -242,6 +245,9 @@ func (n *Nemesis) runStep(ctx context.Context, id int, step Step) {
 func (n *Nemesis) injectLimit(planned Planned) time.Duration {
 	if planned.About().ChangesMembers() || planned.About().Upgrades() {
 		return commandLimit + n.config.ReadyLimit
+	}
+	if planned.Fault == catalog.ReaddressName { // one node moves at a time
+		return commandLimit + control.MoveLimit*time.Duration(len(planned.Nodes))
 	}
 	return commandLimit
 }

@@ -121,7 +121,30 @@ func TestEtcdInAnImageWithoutAShellIsValid(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()
 	runSteps(t, 0, []string{
-		"at: 500ms, duration: 1s, fault: kill, target: n1, lane: 1",
-		"at: 2s, duration: 1s, fault: partition, target: n2, lane: 1",
-	}, "--system="+etcdImageFile(t), "--time-limit=10s")
+		"at: 200ms, duration: 100ms, fault: readdress, target: n1",
+		"at: 3s, duration: 1s, fault: partition, target: n1",
+	}, "--system="+etcdImageFile(t), "--time-limit=6s")
+}
+
+// The agent needs no tool of the image, and reaches the processes and files of another user.
+func TestEveryKindOfFaultWorksInAnImageWithoutAShell(t *testing.T) {
+	testenv.Nightly(t)
+	file := etcdImageFile(t)
+	var steps []string
+	for i, step := range []string{
+		"partition, params: {kind: clients}", "packet, params: {kind: duplicate}", "hold", "pause", "term",
+		"clock, params: {kind: jump, by: 1h}", `cpu, params: {tighten: "yes"}`, "memory, params: {room: 1MiB}",
+		"files, params: {room: 1}", "disk, params: {kind: slow}", "power-failure", "kill-at", "readdress",
+	} {
+		steps = append(steps, fmt.Sprintf("at: %ds, duration: 2s, lane: 1, target: n%d, fault: %s", 1+3*i, 1+i%3, step))
+	}
+	runSteps(t, 0, steps, "--system="+file, "--time-limit=70s")
+	// Clients reach the nodes directly if no address can change.
+	direct := textFile(t, "direct.yaml", strings.Replace(textOf(t, file), "peers-by-name: true", "", 1))
+	runSteps(t, 0, steps[:1], "--system="+direct, "--time-limit=5s")
+	for _, command := range []string{"doctor", "conform"} {
+		if c := newChecker(t, command, "--system="+file); c.run(t) != 0 {
+			t.Errorf("checker %s fails:\n%s", command, c.out.String())
+		}
+	}
 }

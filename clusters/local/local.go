@@ -17,6 +17,7 @@ import (
 	"sync"
 
 	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/clusters/internal/tunnel"
 )
 
 // Options configure a cluster.
@@ -30,6 +31,8 @@ type Options struct {
 	// Namespaces gives each node its own address instead of proxies, and uses the ports' own
 	// numbers. That needs root.
 	Namespaces bool
+	// Names makes a cluster with namespaces a [clusters.Readdresser].
+	Names bool
 }
 
 // Cluster is a cluster on this machine.
@@ -37,12 +40,15 @@ type Cluster struct {
 	options Options
 	nodes   []string
 	hosts   map[string]*host
-	listen  map[endpoint]string
 	links   map[string][]clusters.Link
 	dial    map[link]string
 	release func()   // releases the reserved ports
 	network *network // nil without namespaces
 	made    []string // created directories, outermost first
+	tunnels []*tunnel.Tunnel
+
+	mu     sync.RWMutex // guards listen and the addresses of network, which Readdress changes
+	listen map[endpoint]string
 }
 
 type endpoint struct{ node, port string }
@@ -73,6 +79,9 @@ func New(options Options) (*Cluster, error) {
 	if err == nil {
 		err = c.makeDirs()
 	}
+	if err == nil && c.HostName(c.nodes[0]) != "" {
+		err = c.assignNames()
+	}
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("local cluster: %w", err), c.releaseNetwork(), c.removeDirs())
 	}
@@ -85,16 +94,23 @@ func (c *Cluster) assignAddresses() (err error) {
 	if err != nil {
 		return err
 	}
+	c.listenAtAddresses()
+	return nil
+}
+
+func (c *Cluster) listenAtAddresses() {
 	for _, port := range c.options.Ports {
 		for i, node := range c.nodes {
-			c.listen[endpoint{node, port.Name}] = net.JoinHostPort(c.network.address(i), strconv.Itoa(port.Number))
+			c.listen[endpoint{node, port.Name}] = net.JoinHostPort(c.network.addresses[i], strconv.Itoa(port.Number))
 		}
 	}
-	return nil
 }
 
 // releaseNetwork releases the ports or removes the namespaces.
 func (c *Cluster) releaseNetwork() error {
+	for _, t := range c.tunnels {
+		t.Close()
+	}
 	if c.release != nil {
 		c.release()
 	}
@@ -202,6 +218,8 @@ func (c *Cluster) Host(node string) clusters.Host {
 
 // Listen returns the address that a node's process binds.
 func (c *Cluster) Listen(node, port string) string {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
 	address, ok := c.listen[endpoint{node, port}]
 	if !ok {
 		panic("local cluster: no port " + port + " of node " + node)

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"hash/fnv"
+	"net/netip"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -26,6 +27,9 @@ type network struct {
 	prefix string // of the names of the namespaces
 	subnet string // the first three bytes of the addresses
 	nodes  []string
+
+	addresses []string   // of the nodes
+	newest    netip.Addr // the address that a node has moved to last
 }
 
 const (
@@ -58,6 +62,9 @@ func newNetwork(run string, nodes []string) (*network, error) {
 	}
 	// The name includes the process ID, by which Clean recognizes namespaces without an owner.
 	s := &network{prefix: fmt.Sprintf("%s%d-%s-", namespacePrefix, os.Getpid(), run), subnet: subnet, nodes: nodes}
+	for i := range nodes {
+		s.addresses = append(s.addresses, subnet+"."+strconv.Itoa(i+1))
+	}
 	return s, s.create(fmt.Sprintf("cz%08x", hash.Sum32()))
 }
 
@@ -85,7 +92,7 @@ func (s *network) create(outside string) error {
 	for i, node := range s.nodes {
 		if err == nil {
 			err = ip(ctx, []string{"-n", s.prefix + node}, []string{
-				"link set dev lo up", fmt.Sprintf("addr add %s/24 dev eth0", s.address(i)), "link set dev eth0 up",
+				"link set dev lo up", fmt.Sprintf("addr add %s/24 dev eth0", s.addresses[i]), "link set dev eth0 up",
 			})
 		}
 		if err == nil {
@@ -97,9 +104,6 @@ func (s *network) create(outside string) error {
 	}
 	return nil
 }
-
-// address returns the address of the i-th node.
-func (s *network) address(i int) string { return s.subnet + "." + strconv.Itoa(i+1) }
 
 // file returns the path of a node's namespace.
 func (s *network) file(node string) string { return filepath.Join(netnsDir, s.prefix+node) }

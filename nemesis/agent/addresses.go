@@ -1,12 +1,14 @@
 package agent
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"maps"
 	"net"
 	"net/netip"
 	"slices"
+	"time"
 )
 
 // maxAddresses is the number of addresses that a host reports. Partitions drop packets from further addresses at the
@@ -43,17 +45,58 @@ func (r Addresses) handle(a *agent, _ uint64) (AddressesReply, error) {
 	maps.DeleteFunc(r.Aliases, func(alias netip.Addr, node string) bool {
 		return alias == controllerAddress() || node != a.hello.Node && slices.Contains(own, alias)
 	})
-	for _, peer := range a.hello.Peers {
-		delete(r.Aliases, peer.address())
-	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
+	for _, peer := range a.peers {
+		delete(r.Aliases, peer.address())
+	}
 	if f, ok := a.barrier.(kernelBarrier); ok && a.ctx.Err() == nil && !maps.Equal(r.Aliases, a.aliases) {
 		if err = errors.Join(f.alias(r.Aliases), a.packets.alias(r.Aliases)); err == nil {
 			a.aliases = r.Aliases
 		}
 	}
 	return AddressesReply{own[:min(len(own), maxAddresses)]}, err
+}
+
+// Moved tells the agent that another node has a new address. Faults of the network apply to it after the next Block and
+// Shape.
+type Moved struct {
+	Node string `json:"node"`
+	Peer Peer   `json:"peer"`
+}
+
+func (m Moved) handle(a *agent, _ uint64) (struct{}, error) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if _, known := a.peers[m.Node]; !known || m.Node == a.hello.Node || !m.Peer.address().IsValid() {
+		return struct{}{}, fmt.Errorf("move %q to %q: want another node, and an IP address", m.Node, m.Peer.Address)
+	}
+	a.peers = maps.Clone(a.peers)
+	a.peers[m.Node] = m.Peer
+	err := a.packets.move(m.Node, m.Peer.address(), a.aliases)
+	if f, ok := a.barrier.(kernelBarrier); ok {
+		err = errors.Join(err, f.move(m.Node, m.Peer.address()))
+	}
+	return struct{}{}, err
+}
+
+// Resolve looks up a host name as a program on this host would.
+type Resolve struct {
+	Name string `json:"name"`
+}
+
+// ResolveReply answers Resolve.
+type ResolveReply struct {
+	Addresses []string `json:"addresses"`
+}
+
+const resolveTimeout = 3 * time.Second
+
+func (r Resolve) handle(a *agent, _ uint64) (ResolveReply, error) {
+	ctx, cancel := context.WithTimeout(a.ctx, resolveTimeout)
+	defer cancel()
+	addresses, err := net.DefaultResolver.LookupHost(ctx, r.Name)
+	return ResolveReply{addresses}, err
 }
 
 // address returns the peer's address as packets have it; the zero address if there is none.

@@ -108,6 +108,7 @@ type agent struct {
 	barrier   barrier
 	lastBlock uint64
 	aliases   map[netip.Addr]string
+	peers     map[string]Peer // with their present addresses; a change replaces the map
 }
 
 // read turns the input into lines, until it ends or a line is too long.

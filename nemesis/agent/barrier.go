@@ -31,6 +31,8 @@ type barrier interface {
 type kernelBarrier interface {
 	// alias replaces the aliases of all nodes: see [Addresses].
 	alias(aliases map[netip.Addr]string) error
+	// move replaces the address of a peer: see [Moved].
+	move(node string, address netip.Addr) error
 	// knocked returns how many probes over TCP have ever arrived from each peer.
 	knocked() (map[string]uint64, error)
 	// renew keeps the cut from expiring. It must be called once in each lease.

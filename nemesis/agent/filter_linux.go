@@ -166,6 +166,21 @@ func (f *filter) alias(aliases map[netip.Addr]string) error {
 	return nil
 }
 
+func (f *filter) move(node string, address netip.Addr) error {
+	if err := f.prepare(); err != nil {
+		return err
+	}
+	f.peers[node] = address
+	for _, s := range setsOf(knocks) {
+		if elements := s.family.elements([]netip.Addr{address}); len(elements) > 0 {
+			if err := f.conn.SetAddElements(f.set(s), elements); err != nil {
+				return f.abandon(err)
+			}
+		}
+	}
+	return f.flush()
+}
+
 func (f *filter) renew() error {
 	if f.owned && f.made {
 		return nil

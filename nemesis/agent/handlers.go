@@ -22,6 +22,7 @@ var kinds = byName(
 	kind[Damage, DamageReply]{}, kind[Aside, AsideReply]{},
 	kind[Block, BlockReply]{}, kind[Shape, ShapeReply]{}, kind[Linked, LinkedReply]{},
 	kind[Probe, struct{}]{}, kind[Arrived, ArrivedReply]{}, kind[Addresses, AddressesReply]{},
+	kind[Moved, struct{}]{}, kind[Resolve, ResolveReply]{},
 )
 
 func byName(kinds ...decoder) map[string]decoder {
@@ -115,7 +116,7 @@ func (h Hello) handle(a *agent, _ uint64) (HelloReply, error) {
 			return HelloReply{}, errors.Join(err, barrier.close())
 		}
 	}
-	a.hello, a.arrived, a.barrier = &h, arrived, barrier
+	a.hello, a.arrived, a.barrier, a.peers = &h, arrived, barrier, h.Peers
 	a.partitions, a.clients = Ability{Name: Partitions, How: mechanism}, Ability{Name: Clients, How: mechanism}
 	if why, none := strings.CutPrefix(mechanism, "none: "); none {
 		a.partitions = Ability{Name: Partitions, Why: why}
@@ -236,7 +237,10 @@ func (b Block) handle(a *agent, id uint64) (BlockReply, error) {
 }
 
 func (p Probe) handle(a *agent, _ uint64) (struct{}, error) {
-	err := p.send(a.hello.Node, a.hello.Peers)
+	a.mu.Lock()
+	peers := a.peers
+	a.mu.Unlock()
+	err := p.send(a.hello.Node, peers)
 	if p.Client != "" {
 		a.mu.Lock()
 		defer a.mu.Unlock()

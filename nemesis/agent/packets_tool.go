@@ -177,6 +177,14 @@ func (p *packetTool) shapePackets(pairs []ShapedPair) (ShapeReply, error) {
 	return reply, err
 }
 
+// move replaces the address of a peer, whose counts begin anew: see [Moved].
+func (p *packetTool) move(node string, address netip.Addr, aliases map[netip.Addr]string) error {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.peers[node] = address
+	return p.alias(aliases)
+}
+
 // alias replaces the aliases of all nodes: see [Addresses].
 func (p *packetTool) alias(aliases map[netip.Addr]string) error {
 	if p.shaper == nil {

@@ -16,6 +16,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/sync/semaphore"
+
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/wait"
 	"github.com/capsize-raft/capsize/nemesis/agent"
@@ -29,7 +31,8 @@ import (
 type Controller struct {
 	cluster   clusters.Cluster
 	options   Options
-	sessions  map[string]*session
+	agents    map[string]*slot
+	lifetime  context.Context    // of the attached sessions
 	cancel    context.CancelFunc // ends the attached sessions
 	blocking  sync.Mutex         // Blocks and Shapes follow one another on all nodes
 	cut       []agent.Pair       // of the last Block; guarded by blocking
@@ -37,6 +40,14 @@ type Controller struct {
 	tcp       bool               // probes also use TCP
 	following sync.WaitGroup     // see followAddresses
 }
+
+// slot has the session of a node, which [Controller.Readdress] replaces.
+type slot struct {
+	atomic.Pointer[session]
+	turn *semaphore.Weighted // a request holds 1, and a replacement all of it
+}
+
+const wholeTurn = 1 << 20
 
 // ProbePort is the default port of probes, for UDP and TCP.
 const ProbePort = 47983
@@ -90,31 +101,31 @@ func (o Options) withDefaults() Options {
 // Connect starts an agent on every node of the cluster, in parallel. After an error none is left. The agents run until
 // Close, also if ctx ends after Connect has returned.
 func Connect(ctx context.Context, cluster clusters.Cluster, options Options) (*Controller, error) {
-	c := &Controller{cluster: cluster, options: options.withDefaults(), sessions: make(map[string]*session)}
-	var lifetime context.Context
-	lifetime, c.cancel = context.WithCancel(context.WithoutCancel(ctx))
+	c := &Controller{cluster: cluster, options: options.withDefaults(), agents: make(map[string]*slot)}
+	c.lifetime, c.cancel = context.WithCancel(context.WithoutCancel(ctx))
 	release := context.AfterFunc(ctx, c.cancel)
 	var mu sync.Mutex
 	err := c.everywhere(func(node string) error {
-		s, err := c.attach(ctx, lifetime, node)
+		s, err := c.attach(ctx, node)
 		if err != nil {
 			return fmt.Errorf("start the agent on %s: %w", node, err)
 		}
 		mu.Lock()
 		defer mu.Unlock()
-		c.sessions[node] = s
+		c.agents[node] = &slot{turn: semaphore.NewWeighted(wholeTurn)}
+		c.agents[node].Store(s)
 		return nil
 	})
 	if err == nil && !slices.ContainsFunc(c.Nodes(), func(node string) bool { return c.Mechanism(node) != "nftables" }) {
-		err = c.followAddresses(ctx, lifetime)
+		err = c.followAddresses(ctx, c.lifetime)
 		c.tcp = err == nil && !c.udpArrives(ctx)
 	}
 	if !release() && err == nil {
 		err = fmt.Errorf("start the agents: %w", context.Cause(ctx))
 	}
 	if err != nil {
-		for _, s := range c.sessions {
-			err = errors.Join(err, c.giveUp(s))
+		for _, s := range c.agents {
+			err = errors.Join(err, c.giveUp(s.Load()))
 		}
 		c.cancel()
 		c.following.Wait()
@@ -124,7 +135,7 @@ func Connect(ctx context.Context, cluster clusters.Cluster, options Options) (*C
 }
 
 // attach starts one agent and sends the first request. ctx bounds only that, not the session.
-func (c *Controller) attach(ctx, lifetime context.Context, node string) (*session, error) {
+func (c *Controller) attach(ctx context.Context, node string) (*session, error) {
 	ctx, cancel := context.WithTimeout(ctx, agent.StartLimit)
 	defer cancel()
 	hello, err := c.hello(ctx, node)
@@ -132,7 +143,7 @@ func (c *Controller) attach(ctx, lifetime context.Context, node string) (*sessio
 		return nil, err
 	}
 	// The context of Attach can end the session later, so it is not ctx. A timer bounds Attach instead.
-	attaching, giveUp := context.WithCancel(lifetime)
+	attaching, giveUp := context.WithCancel(c.lifetime)
 	late := time.AfterFunc(agent.StartLimit, giveUp)
 	stream, err := c.cluster.Host(node).Attach(attaching, c.options.Argv(node))
 	if !late.Stop() && err == nil {
@@ -257,7 +268,7 @@ func addressOf(ctx context.Context, address string) (string, error) {
 func (c *Controller) Nodes() []string { return c.cluster.Nodes() }
 
 // Mechanism returns how partitions are made on a node: "nftables", "proxy", or "none: why".
-func (c *Controller) Mechanism(node string) string { return c.sessions[node].mechanism }
+func (c *Controller) Mechanism(node string) string { return c.agents[node].Load().mechanism }
 
 // Survey returns the abilities of each node.
 func (c *Controller) Survey(ctx context.Context) (map[string][]agent.Ability, error) {
@@ -289,7 +300,7 @@ func (c *Controller) Signal(ctx context.Context, node, process, signal string) (
 	if end, bounded := ctx.Deadline(); bounded { // so that the agent can report why it took too long
 		request.Limit = max(time.Until(end)-answerTime, time.Millisecond)
 	}
-	return call(ctx, c.sessions[node], request)
+	return callWithin(ctx, c, node, request, 0)
 }
 
 // Run runs a command on a node, in the directory of a process that was started there, and returns its exit status and
@@ -299,7 +310,7 @@ func (c *Controller) Run(ctx context.Context, node, process string, argv []strin
 	if end, bounded := ctx.Deadline(); bounded {
 		limit = max(min(limit, time.Until(end)-answerTime), time.Millisecond)
 	}
-	return call(ctx, c.sessions[node], agent.Run{Process: process, Argv: argv, Limit: limit})
+	return callWithin(ctx, c, node, agent.Run{Process: process, Argv: argv, Limit: limit}, 0)
 }
 
 // Block cuts exactly these pairs, on all nodes in parallel. It returns what the cut before has dropped of each pair, in
@@ -376,7 +387,7 @@ func add(sum map[agent.Pair]uint64, dropped []agent.Dropped) {
 // or when ctx ends.
 func (c *Controller) Close(ctx context.Context) error {
 	err := c.everywhere(func(node string) error {
-		s := c.sessions[node]
+		s := c.agents[node].Load()
 		return errors.Join(s.bye(ctx, func(err *LostError) { c.options.OnLost(node, err) }), s.abandon(ctx))
 	})
 	c.cancel()
@@ -386,9 +397,25 @@ func (c *Controller) Close(ctx context.Context) error {
 
 // Call sends a request that is answered within [requestLimit].
 func Call[A any](ctx context.Context, c *Controller, node string, r agent.Request[A]) (A, error) {
-	ctx, cancel := context.WithTimeout(ctx, requestLimit)
-	defer cancel()
-	return call(ctx, c.sessions[node], r)
+	return callWithin(ctx, c, node, r, requestLimit)
+}
+
+// callWithin sends a request, and waits for the answer for a limit, unless that is 0. While the node's agent is being
+// replaced, it first waits for the new one.
+func callWithin[A any](
+	ctx context.Context, c *Controller, node string, r agent.Request[A], limit time.Duration,
+) (answer A, err error) {
+	s := c.agents[node]
+	if err := s.turn.Acquire(ctx, 1); err != nil {
+		return answer, AgentError{fmt.Errorf("agent on %s: no answer: %w", node, err)}
+	}
+	defer s.turn.Release(1)
+	if limit > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, limit)
+		defer cancel()
+	}
+	return call(ctx, s.Load(), r)
 }
 
 // everywhere calls do for all nodes in parallel.

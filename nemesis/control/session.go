@@ -199,6 +199,13 @@ func (s *session) isLeaving() bool {
 	return s.leaving
 }
 
+// isBroken reports whether the loss of the agent was reported.
+func (s *session) isBroken() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.reported
+}
+
 // answered records that the agent still worked when a request was sent.
 func (s *session) answered(sent time.Time) {
 	s.mu.Lock()

@@ -7,6 +7,7 @@
 package network
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -19,6 +20,7 @@ import (
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/lists"
 	"github.com/capsize-raft/capsize/nemesis/agent"
+	"github.com/capsize-raft/capsize/nemesis/agent/packets"
 	"github.com/capsize-raft/capsize/nemesis/control"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
@@ -34,6 +36,8 @@ type Network struct {
 	dropped map[int]map[agent.Pair]uint64 // what each step has dropped, until the cuts last changed
 	clients bool                          // some step has cut clients, so their links are verified too
 	shapes  map[int]shaping               // by step
+	// carried is what was counted of the pairs of a node before it moved, because the agents count from 0 then.
+	carried map[agent.Pair]packets.Count
 }
 
 // New returns a network without faults.
@@ -41,6 +45,7 @@ func New(controller *control.Controller, nodes []string) *Network {
 	return &Network{
 		controller: controller, nodes: nodes,
 		cuts: make(map[int][]agent.Pair), dropped: make(map[int]map[agent.Pair]uint64), shapes: make(map[int]shaping),
+		carried: make(map[agent.Pair]packets.Count),
 	}
 }
 
@@ -82,6 +87,27 @@ func (n *Network) Flap(ctx context.Context, step int, pairs []agent.Pair, open b
 		return fmt.Errorf("%s: %w", what, err)
 	}
 	return nil
+}
+
+// Move calls move, which gives a node another address, and applies the active faults to that address. It returns the
+// evidence that all links are as before.
+func (n *Network) Move(ctx context.Context, node string, move func() error) ([]string, error) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	counts, err := n.applyShapes(ctx)
+	if err != nil {
+		return nil, err
+	}
+	moved := move() // the agent may be new even after an error
+	for pair, count := range counts {
+		if pair.From == node || pair.To == node {
+			n.carried[pair] = count
+		}
+	}
+	ctx = context.WithoutCancel(ctx) // each request has a limit, and no fault may be missing afterwards
+	_, err = n.applyShapes(ctx)
+	_, lines, unverified := n.change(ctx)
+	return lines, cmp.Or(moved, err, unverified)
 }
 
 // ProveWhole ends everything that steps have left, and verifies that all pairs reach each other. shaped: some step has

@@ -53,7 +53,11 @@ func (n *Network) applyShapes(ctx context.Context) (map[agent.Pair]packets.Count
 	for pair, shape := range n.shapePairs() {
 		all = append(all, agent.ShapedPair{Pair: pair, Shape: shape})
 	}
-	return n.controller.Shape(ctx, all)
+	counts, err := n.controller.Shape(ctx, all)
+	for pair, count := range n.carried {
+		counts[pair] = counts[pair].Add(count)
+	}
+	return counts, err
 }
 
 // Degrade degrades links for a step. It returns how long that took, and the evidence.

@@ -71,6 +71,7 @@ const (
 	Maintenance     = "maintenance"   // run a node's own maintenance
 	Upgrades        = "upgrades"      // run in another release, which is installed
 	Failpoints      = "failpoints"    // act at named places of its code
+	NewAddresses    = "new addresses" // find a peer by its name, on a cluster that can change addresses
 )
 
 // GroupName returns the group of the fault.

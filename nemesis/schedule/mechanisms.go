@@ -36,6 +36,11 @@ var mechanisms = map[string][3]mechanism{
 	Demotion:        everywhere("the system's own interface", ""),
 	Upgrades:        everywhere("another program", "a release to upgrade to"),
 	Failpoints:      everywhere("gofail", "etcd with --system-version, or a system file"),
+	NewAddresses: {
+		{"none", "`netns` changes the address and /etc/hosts"},
+		{"the engine's network and DNS", "peers-by-name"},
+		{"none", "the hosts own their addresses"},
+	},
 	faultspec.Clocks: {
 		{"vDSO hook, amd64 and arm64", "permission to trace its own child processes"},
 		{"vDSO hook, amd64 and arm64", ""},

@@ -19,10 +19,10 @@ import (
 // Joining returns the command line of a node that was added without data. It can join through every other
 // node, since any of them may be down.
 func (s *System) Joining(c clusters.Cluster, node, through string) clusters.Process {
-	addresses := []string{c.Listen(through, clientPort)}
+	addresses := []string{announced(c, through, clientPort)}
 	for _, other := range c.Nodes() {
 		if other != node && other != through {
-			addresses = append(addresses, c.Listen(other, clientPort))
+			addresses = append(addresses, announced(c, other, clientPort))
 		}
 	}
 	return s.process(c, node, "--join", strings.Join(addresses, ","))
@@ -78,7 +78,7 @@ func (s *System) Change(ctx context.Context, c clusters.Cluster, changes ...syst
 	for _, wanted := range changes {
 		one := change{Op: wanted.Op, Name: wanted.Node}
 		if wanted.Op == systems.AddVoter || wanted.Op == systems.AddLearner {
-			one.Address = c.Listen(wanted.Node, peerPort)
+			one.Address = announced(c, wanted.Node, peerPort)
 		}
 		body.Changes = append(body.Changes, one)
 	}

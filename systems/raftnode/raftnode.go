@@ -90,8 +90,13 @@ func (s *System) Files(context.Context) ([]clusters.File, error) {
 
 // Process returns the command line of a node.
 func (s *System) Process(c clusters.Cluster, node string) clusters.Process {
-	peers := lists.Join(c.Nodes(), ",", func(peer string) string { return peer + "=" + c.Listen(peer, peerPort) })
+	peers := lists.Join(c.Nodes(), ",", func(peer string) string { return peer + "=" + announced(c, peer, peerPort) })
 	return s.process(c, node, "--peers", peers)
+}
+
+// announced returns the address under which the other nodes know a port of a node.
+func announced(c clusters.Cluster, node, port string) string {
+	return clusters.ByName(c, node, c.Listen(node, port))
 }
 
 // process returns the command line of a node that finds the other nodes by the flag origin.
@@ -101,7 +106,8 @@ func (s *System) process(c clusters.Cluster, node, origin, others string) cluste
 	// address on each node.
 	var dial []string
 	for _, peer := range c.Nodes() {
-		if address := c.Dial(node, peer, peerPort); peer != node && address != c.Listen(peer, peerPort) {
+		address := clusters.ByName(c, peer, c.Dial(node, peer, peerPort))
+		if peer != node && address != announced(c, peer, peerPort) {
 			dial = append(dial, peer+"="+address)
 		}
 	}
@@ -227,6 +233,7 @@ func (s *System) Capabilities() systems.Capabilities {
 	}
 	return systems.Capabilities{
 		Status: s.Status, State: s.State, Clock: s.Clock, Membership: membership, Artifacts: s.Artifacts, Checksums: true,
+		PeersByName: true,
 		// All releases read each other's data.
 		Downgrade: func(context.Context, clusters.Cluster) error { return nil },
 	}

@@ -42,6 +42,7 @@ func init() {
 		Maintain{},
 		Upgrade{}, Failpoint{},
 		Hold{},
+		Readdress{},
 	} {
 		schedule.Register(fault)
 	}

@@ -1,0 +1,105 @@
+package control
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/nemesis/agent"
+)
+
+// MoveLimit is the time for a node to get another address, and again for its name to follow. Kubernetes replaces a pod
+// for that, and its DNS server keeps an answer for half a minute.
+const MoveLimit = time.Minute
+
+const resolvePoll = 100 * time.Millisecond
+
+// Readdress gives a node another IP address, and returns the former and the new one. The node's process must be down.
+// The node gets a new agent without any fault, because a session may not survive the change; requests wait for it. A
+// change that has begun is completed, and if that fails the node is lost.
+func (c *Controller) Readdress(ctx context.Context, node string, process clusters.Process) (from, to string, err error) {
+	if clusters.HostName(c.cluster, node) == "" {
+		return "", "", futileError{errors.New("the nodes of this cluster have no host names")}
+	}
+	before, err := c.hello(ctx, node)
+	if err == nil {
+		err = c.agents[node].turn.Acquire(ctx, wholeTurn)
+	}
+	if err != nil {
+		return "", "", fmt.Errorf("move %s: %w", node, err)
+	}
+	defer c.agents[node].turn.Release(wholeTurn)
+	began := time.Now()
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), MoveLimit)
+	defer cancel()
+	peer, err := c.move(ctx, node, process)
+	if from = before.Peers[node].Address; err == nil && peer.Address == from {
+		return "", "", fmt.Errorf("%s has got its address %s again", node, from)
+	}
+	if err != nil {
+		c.options.OnLost(node, &LostError{What: "the host, while its address changed,", Worked: began, Err: err})
+		return "", "", AgentError{fmt.Errorf("move %s: %w", node, err)}
+	}
+	return from, peer.Address, nil
+}
+
+// move changes the address between the end of the node's agent and the start of the next one, and tells the others.
+func (c *Controller) move(ctx context.Context, node string, process clusters.Process) (agent.Peer, error) {
+	s := c.agents[node].Load()
+	err := s.failure() // a lost agent must stay lost
+	if err == nil {
+		err = errors.Join(s.bye(ctx, func(err *LostError) { c.options.OnLost(node, err) }), s.abandon(ctx))
+	}
+	if err == nil {
+		err = c.cluster.(clusters.Readdresser).Readdress(ctx, node)
+	}
+	if err == nil {
+		s, err = c.attach(ctx, node)
+	}
+	if err != nil {
+		return agent.Peer{}, err
+	}
+	c.agents[node].Store(s)
+	// Other faults may ask about the process before its restart. An idle program is started and killed in its place, so
+	// that the new agent answers them as it would for any process that is down.
+	process.Argv, process.MarkRestarts = append(c.options.Argv(node), "idle"), false
+	if _, err = call(ctx, s, agent.Start{Process: process}); err == nil {
+		_, err = call(ctx, s, agent.Signal{Process: process.Name, Signal: "kill"})
+	}
+	hello, unknown := c.hello(ctx, node)
+	if err := errors.Join(err, unknown); err != nil {
+		return agent.Peer{}, err
+	}
+	others := slices.DeleteFunc(slices.Clone(c.Nodes()), func(other string) bool { return other == node })
+	return hello.Peers[node], Parallel(others, func(other string) error {
+		_, err := Call(ctx, c, other, agent.Moved{Node: node, Peer: hello.Peers[node]})
+		return err
+	})
+}
+
+// AwaitName waits until a node's host name has only its present address on every node, and returns the name. If that
+// does not happen, the node is lost: no system could find it.
+func (c *Controller) AwaitName(ctx context.Context, node string) (string, error) {
+	name, began := clusters.HostName(c.cluster, node), time.Now()
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), MoveLimit)
+	defer cancel()
+	err := c.everywhere(func(asked string) error {
+		for {
+			reply, err := Call(ctx, c, asked, agent.Resolve{Name: name})
+			want, _ := addressOf(ctx, c.cluster.Listen(node, c.options.Port)) // another step may have changed it again
+			if err == nil && !slices.Equal(slices.Compact(reply.Addresses), []string{want}) {
+				err = fmt.Errorf("on %s it has the addresses %v instead of %s", asked, reply.Addresses, want)
+			}
+			if err == nil || c.agents[asked].Load().isBroken() || !Sleep(ctx, resolvePoll) {
+				return err
+			}
+		}
+	})
+	if err != nil {
+		c.options.OnLost(node, &LostError{What: "the host name " + name, Worked: began, Answers: true, Err: err})
+	}
+	return name, err
+}

@@ -1,0 +1,44 @@
+package catalog
+
+import "github.com/capsize-raft/capsize/nemesis/schedule"
+
+// ReaddressName is the name of [Readdress].
+const ReaddressName = "readdress"
+
+type Readdress struct{}
+
+// LosesVolume reports whether a step of [Readdress] removes the data of its nodes.
+func LosesVolume(p Params) bool { return p.Is("volume", "lost") }
+
+func (Readdress) About() About {
+	return About{
+		Name: ReaddressName, Group: "address", Effect: staysDown,
+		Meaning: "kills the process, gives the node another IP address under the same host name, and restarts it at the " +
+			"end, like a pod that was replaced",
+		Params: []schedule.Param{{
+			Name: "volume", Default: "kept", Allowed: []string{"kept", "lost"},
+			Meaning: "lost: the node also returns without its data, as after amnesia",
+		}, {
+			Name: "ttl", Kind: Duration, Default: "30s", Least: "0s", Most: "10m",
+			Meaning: "how long peers may cache the former address, as Java does; healing waits up to that long for all " +
+				"nodes to serve",
+		}},
+		Target: schedule.Always(One), Needs: schedule.Always([]string{schedule.NewAddresses}),
+		MayEnd: LosesVolume,
+		Beyond: func(p Params) schedule.Beyond {
+			if LosesVolume(p) {
+				return schedule.Beyond{Why: "as for amnesia, a node that comes back under its old name remembers its state"}
+			}
+			return schedule.Beyond{}
+		},
+		Cards: []schedule.Card{card(Leader, nil, 1, 1), card(One, nil, 3, 1), card(Minority, nil, 3, 3), card(All, nil, 3, 1)},
+	}
+}
+
+func (Readdress) Plan(scene Scene) (Planned, error) {
+	planned, err := planDown(scene)
+	if LosesVolume(scene.Params) {
+		planned.Detail += " without its volume"
+	}
+	return planned, err
+}
