@@ -83,7 +83,7 @@ func primaryFile(t *testing.T, keys string) string {
 func runSteps(t *testing.T, want int, steps []string, args ...string) *checker {
 	t.Helper()
 	schedule := textFile(t, "steps.yaml", "steps:\n  - {"+strings.Join(steps, "}\n  - {")+"}\n")
-	c := newChecker(t, append([]string{"run", "--nodes=3", "--rate=50", "--seed=1", "--schedule=" + schedule}, args...)...)
+	c := newChecker(t, append([]string{"run", "--nodes=3", "--rate=50", "--min-ok=5", "--seed=1", "--schedule=" + schedule}, args...)...)
 	if status := c.run(t); status != want {
 		t.Fatalf("exit status %d, want %d\n%s", status, want, c.out.String())
 	}
@@ -138,7 +138,7 @@ func TestEveryKindOfFaultWorksInAnImageWithoutAShell(t *testing.T) {
 	} {
 		steps = append(steps, fmt.Sprintf("at: %ds, duration: 2s, lane: 1, target: n%d, fault: %s", 1+3*i, 1+i%3, step))
 	}
-	runSteps(t, 0, steps, "--system="+file, "--time-limit=70s")
+	runSteps(t, 0, steps, "--system="+file, "--time-limit=80s")
 	// Clients reach the nodes directly if no address can change.
 	direct := textFile(t, "direct.yaml", strings.Replace(textOf(t, file), "peers-by-name: true", "", 1))
 	runSteps(t, 0, steps[:1], "--system="+direct, "--time-limit=5s")

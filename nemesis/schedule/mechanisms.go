@@ -37,8 +37,8 @@ var mechanisms = map[string][3]mechanism{
 	Upgrades:        everywhere("another program", "a release to upgrade to"),
 	Failpoints:      everywhere("gofail", "etcd with --system-version, or a system file"),
 	NewAddresses: {
-		{"none", "`netns` changes the address and /etc/hosts"},
-		{"the engine's network and DNS", "peers-by-name"},
+		{"only on `netns`", "`peers-by-name`"},
+		{"the engine's network", "`peers-by-name`"},
 		{"none", "the hosts own their addresses"},
 	},
 	faultspec.Clocks: {

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -29,7 +30,7 @@ var rlimits = map[Resource]struct {
 func lower(life Life, resource Resource, more uint64, record func(Previous) error) (string, error) {
 	number := rlimits[resource].number
 	var was unix.Rlimit
-	if err := unix.Prlimit(life.Pid, number, nil, &was); err != nil {
+	if err := prlimit(life.Pid, number, nil, &was); err != nil {
 		return "", fmt.Errorf("read %s of pid %d: %w", rlimits[resource].name, life.Pid, err)
 	}
 	has, err := held(life.Pid, resource, more)
@@ -46,16 +47,40 @@ func lower(life Life, resource Resource, more uint64, record func(Previous) erro
 	if !life.runs() {
 		return "", fmt.Errorf("pid %d has ended: %w", life.Pid, os.ErrNotExist)
 	}
-	if err := unix.Prlimit(life.Pid, number, &unix.Rlimit{Cur: has, Max: was.Max}, nil); err != nil {
+	if err := prlimit(life.Pid, number, &unix.Rlimit{Cur: has, Max: was.Max}, nil); err != nil {
 		return "", fmt.Errorf("set %s of pid %d to %d: %w", rlimits[resource].name, life.Pid, has, err)
 	}
 	return fmt.Sprintf("%s of pid %d is %s", rlimits[resource].name, life.Pid, limitOf(life.Pid, number)), nil
 }
 
+// prlimit is prlimit(2). For a process of another user that takes CAP_SYS_RESOURCE, which root lacks in a container, or
+// the same real IDs. So the thread takes those of the process for the call.
+func prlimit(pid, resource int, limit, old *unix.Rlimit) error {
+	err := unix.Prlimit(pid, resource, limit, old)
+	if !errors.Is(err, unix.EPERM) || os.Geteuid() != 0 {
+		return err
+	}
+	var user, group uintptr // they stay 0 if the process has ended
+	_, _ = fmt.Sscan(tree.StatusField(pid, "Uid"), &user)
+	_, _ = fmt.Sscan(tree.StatusField(pid, "Gid"), &group)
+	runtime.LockOSThread()
+	defer runtime.UnlockOSThread()
+	defer setRealIDs(uintptr(os.Getuid()), uintptr(os.Getgid()))
+	setRealIDs(user, group)
+	return unix.Prlimit(pid, resource, limit, old)
+}
+
+// setRealIDs changes only this thread, unlike the functions of package unix. If it fails, so does prlimit.
+func setRealIDs(user, group uintptr) {
+	const unchanged = ^uintptr(0)
+	_, _, _ = unix.RawSyscall(unix.SYS_SETRESGID, group, unchanged, unchanged)
+	_, _, _ = unix.RawSyscall(unix.SYS_SETRESUID, user, unchanged, unchanged)
+}
+
 // limitOf reads a soft limit back.
 func limitOf(pid, number int) string {
 	var now unix.Rlimit
-	if err := unix.Prlimit(pid, number, nil, &now); err != nil {
+	if err := prlimit(pid, number, nil, &now); err != nil {
 		return "not known: " + err.Error()
 	}
 	return strconv.FormatUint(now.Cur, 10)
@@ -189,7 +214,7 @@ func restore(member Life, number int, all []Previous) error {
 		return nil
 	}
 	var now unix.Rlimit
-	if err := unix.Prlimit(member.Pid, number, nil, &now); err != nil {
+	if err := prlimit(member.Pid, number, nil, &now); err != nil {
 		return fmt.Errorf("read a limit of pid %d: %w", member.Pid, err)
 	}
 	// Its own record is the best; else that of whom it inherited from.
@@ -203,7 +228,7 @@ func restore(member Life, number int, all []Previous) error {
 		return nil
 	}
 	back := unix.Rlimit{Cur: min(all[i].Was, now.Max), Max: now.Max}
-	if err := unix.Prlimit(member.Pid, number, &back, nil); err != nil {
+	if err := prlimit(member.Pid, number, &back, nil); err != nil {
 		return fmt.Errorf("restore a limit of pid %d to %d: %w", member.Pid, back.Cur, err)
 	}
 	return nil

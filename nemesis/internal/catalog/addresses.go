@@ -27,7 +27,7 @@ func (Readdress) About() About {
 		MayEnd: LosesVolume,
 		Beyond: func(p Params) schedule.Beyond {
 			if LosesVolume(p) {
-				return schedule.Beyond{Why: "as for amnesia, a node that comes back under its old name remembers its state"}
+				return schedule.Beyond{Why: "a node that comes back under its old name still has its volume, as for amnesia"}
 			}
 			return schedule.Beyond{}
 		},
