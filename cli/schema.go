@@ -64,7 +64,8 @@ func schemaOf(kind string) []byte {
 		"nightly.entry":   refineEntry,
 	})
 	if kind == "system" {
-		s.Type, s.Required = []string{"object"}, []string{"name", "ports", "start", "client"}
+		s.Type, s.Required = []string{"object"}, []string{"name", "ports", "client"}
+		s.AnyOf = []*schema.Schema{{Required: []string{"start"}}, {Required: []string{"image"}}}
 	}
 	data, _ := json.MarshalIndent(s, "", "  ") // only strings, numbers and booleans
 	return append(data, '\n')

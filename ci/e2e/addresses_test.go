@@ -9,7 +9,7 @@ import (
 
 func primaryInNamespaces(t *testing.T) []string {
 	needInstalled(t, "unshare")
-	file := primaryFile(t, "files: [{from: "+buildPrimary(t)+"}]\nstart: [./primary, "+primaryArguments+"]\n")
+	file := primaryFile(t, "files: [{from: "+buildPrimary(t)+"}]\nstart:\n  - ./primary")
 	return []string{"--system=" + file, "--cluster=netns", "--time-limit=2s"}
 }
 

@@ -71,11 +71,10 @@ func buildPrimary(t *testing.T) string {
 	return program
 }
 
-const primaryArguments = `'--listen={{.Listen "client"}}', '--peer={{.Listen "peer"}}', '--data={{.Dir}}/data',
-  '{{if .Index}}--first={{(index .Peers 0).Dial "peer"}}{{end}}'`
-
+// primaryFile returns the system file of that store, with other keys in the place of image and args.
 func primaryFile(t *testing.T, keys string) string {
-	return textFile(t, "primary.yaml", textOf(t, "testdata/primary/primary.yaml")+keys)
+	text := textOf(t, "testdata/primary/primary.yaml")
+	return textFile(t, "primary.yaml", strings.Replace(text, "image: primary:latest\nargs:", keys, 1))
 }
 
 // runSteps runs a schedule of steps in YAML on three nodes, and expects an exit status. A valid run must have injected
@@ -104,7 +103,7 @@ func TestABrokenStoreInAnImageIsInvalid(t *testing.T) {
 		Entrypoint: []string{"./primary"}, Cmd: []string{"--replaced"}, Env: []string{"BUG=forget"},
 		User: "store", WorkingDir: "/opt/store",
 	})
-	file := primaryFile(t, "image: "+image+"\nargs: ["+primaryArguments+"]\n")
+	file := primaryFile(t, "image: "+image+"\nargs:")
 	c := runSteps(t, 1, []string{"at: 1s, duration: 100ms, fault: kill, target: n1"}, "--system="+file, "--time-limit=20s")
 	if log := textOf(t, c.runDir(t), "nodes/n1/db.log"); !strings.Contains(log, "user 1234:2345 in /opt/store, home /home/store") {
 		t.Errorf("the program does not run as the image says:\n%s", log)

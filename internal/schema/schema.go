@@ -35,6 +35,7 @@ type Schema struct {
 	Required             []string           `json:"required,omitempty"`
 
 	AllOf []*Schema `json:"allOf,omitempty"`
+	AnyOf []*Schema `json:"anyOf,omitempty"`
 	If    *Schema   `json:"if,omitempty"`
 	Then  *Schema   `json:"then,omitempty"`
 

@@ -1,5 +1,10 @@
-# The tests append image, or files and start.
 name: primary
+image: primary:latest
+args:
+  - --listen={{.Listen "client"}}
+  - --peer={{.Listen "peer"}}
+  - --data={{.Dir}}/data
+  - '{{if .Index}}--first={{(index .Peers 0).Dial "peer"}}{{end}}'
 ports:
   client: {number: 8080}
   peer: {number: 8090, peer: true}
