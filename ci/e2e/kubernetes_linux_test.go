@@ -135,7 +135,7 @@ func TestKubernetesFindsABrokenStore(t *testing.T) {
 		Env: []string{"BUG=forget"}, User: "1234:2345", WorkingDir: "/opt/store",
 	})
 	k.importImage(image)
-	file := primaryFile(t, "image: "+image+"\nargs: ["+primaryArguments+"]\n")
+	file := primaryFile(t, "image: "+image+"\nargs:")
 	c := runSteps(t, 1, []string{"at: 3s, duration: 100ms, fault: kill, target: n1"}, k.flags("--system="+file, "--time-limit=20s")...)
 	if log := textOf(t, c.runDir(t), "nodes/n1/db.log"); !strings.Contains(log, "user 1234:2345 in /opt/store") {
 		t.Errorf("the program does not run as the image says:\n%s", log)

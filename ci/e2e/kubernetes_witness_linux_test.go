@@ -84,7 +84,7 @@ func TestKubernetesFaultsAreWitnessedFromAnotherPod(t *testing.T) {
 			for i, fault := range faults {
 				steps += fmt.Sprintf("  - {at: %ds, duration: 8s, fault: %s, target: n1, params: {%s}, lane: 1}\n", 10+13*i, fault.name, fault.params)
 			}
-			file := primaryFile(t, "files: [{from: "+buildPrimary(t)+"}]\nstart: [./primary, "+primaryArguments+"]\n")
+			file := primaryFile(t, "files: [{from: "+buildPrimary(t)+"}]\nstart:\n  - ./primary")
 			c := k.start(hasRecorded(`"type":"ok"`), "--system="+file, "--nodes=2", "--rate=5", "--time-limit=130s",
 				"--schedule="+textFile(t, "steps.yaml", steps))
 			seen, _ := k.command("exec", "--container=node", k.pod(c, "n2"), "--", "bash", "-c", witnessScript).Output() // ends with the pod
