@@ -17,6 +17,7 @@ import (
 
 	"github.com/capsize-raft/capsize/cli/internal/jobs"
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/build"
 	"github.com/capsize-raft/capsize/internal/kubernetes/kubectl"
 	"github.com/capsize-raft/capsize/internal/lists"
 	"github.com/capsize-raft/capsize/internal/program"
@@ -152,6 +153,9 @@ func newJob(cmd *cobra.Command, d division, dryRun bool) (*jobs.Job, error) {
 		task.Dir, err = filepath.EvalSymlinks(task.Dir) // so that ".." means the same in the workers
 	}
 	task.Args = append(task.Args, forwardedFlags(f, dryRun, d.seed)...)
+	if d.matrix == "" && d.plans[0].Cluster == "kubernetes" { // a pod has no contexts, and knows its namespace
+		task.Args = append(task.Args, "--image="+plan.Image, "--kube-context=", "--kube-namespace=")
+	}
 	config := ""
 	if _, missing := os.Stat(from.file); missing == nil && d.matrix == "" {
 		dir, _ := filepath.EvalSymlinks(filepath.Dir(from.file)) // as in sources.dir
@@ -203,15 +207,22 @@ func flagText(flag *pflag.Flag) string {
 // checkWorkerClusters refuses a command of which no test can run in a restricted pod, and warns of single tests.
 func checkWorkerClusters(cmd *cobra.Command, plans []harness.Plan) error {
 	others := lists.Filter(plans, func(p harness.Plan) bool {
-		return p.Cluster != "local" && p.Cluster != program.Cluster
+		return !slices.Contains([]string{"local", "kubernetes", program.Cluster}, p.Cluster)
 	})
-	if len(others) == 0 {
-		return nil
+	reason := "a worker can use only the clusters local and kubernetes"
+	first := &plans[0]
+	if !slices.ContainsFunc(plans, func(p harness.Plan) bool {
+		return p.Cluster != "local" || p.System != first.System || p.SystemFile != first.SystemFile
+	}) {
+		// The workers report a system that cannot be made.
+		if traits, _ := harness.TraitsOf(build.WithInstalled(cmd.Context()), first); traits.OneAddress {
+			others, reason = plans, "each node of this system needs its own address, so workers need the cluster kubernetes"
+		}
 	}
-	reason := "a worker runs its nodes as processes in its own pod, not on the cluster " + others[0].Cluster
 	if len(others) == len(plans) {
-		return &harness.UsageError{Reason: reason + ": use the cluster local, or --parallel instead of --workers"}
+		return &harness.UsageError{Reason: reason}
+	} else if len(others) > 0 {
+		fmt.Fprintf(cmd.ErrOrStderr(), "note: the harness will fail in %d of the tests, because %s\n", len(others), reason)
 	}
-	fmt.Fprintf(cmd.ErrOrStderr(), "note: the harness will fail in %d of the tests, because %s\n", len(others), reason)
 	return nil
 }

@@ -27,7 +27,8 @@ func inProject(t *testing.T, old, new string) {
 func TestManifestsAreRestrictedLabelledAndWithoutSecrets(t *testing.T) {
 	inProject(t, "\ndata:", "\nenv: ['A=secret(env:WORKER_TOKEN)', 'B=secret(file:token)', 'C=secret(env:UNSET)']\ndata:")
 	for line, wants := range map[string][]string{
-		"simulate --seeds 9": {"kind: Job", "action: FailJob"},
+		"simulate --seeds 9":           {"kind: Job", "action: FailJob", "automountServiceAccountToken: false"},
+		"explore --cluster kubernetes": {"serviceAccountName: capsize"},
 		"nightly --collect --system mine.yaml --notify https://example.test/token-of-a-hook --cron @daily": {
 			"kind: CronJob", "key: CAPSIZE_NOTIFY", "key: UNSET",
 		},
@@ -61,7 +62,8 @@ func TestMistakesWithWorkersAreWrongUsage(t *testing.T) {
 		{"explore --workers 2 --cron @daily", "", "and --dry-run"},
 		{"explore --workers 2 --dry-run --cron tonight", "", "a schedule"},
 		{"explore --workers 2 --shard 1/2", "", "omit them"},
-		{"explore --workers 2 --cluster docker", "", "in its own pod"},
+		{"explore --workers 2 --cluster docker", "", "only the clusters"},
+		{"explore --workers 2 --system mine.yaml", "one-address: true", "its own address"},
 		{"nightly --workers 2 --resume", "", "omit them"},
 		{"nightly --workers 999 --system raftnode", "", "one for each test"},
 		{"simulate --workers 3 --seeds 2", "", "one for each seed"},

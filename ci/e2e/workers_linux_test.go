@@ -25,42 +25,35 @@ import (
 
 // workerUser runs commands of the checker in one directory, on the stand-in or on the cluster of ci/kubernetes.
 type workerUser struct {
-	t   *testing.T
-	dir string
-	env []string
+	t      *testing.T
+	dir    string
+	env    []string
+	tenant tenant // of a real cluster
 }
 
 func onStandIn(t *testing.T) (workerUser, *jobCluster) {
 	c := newJobCluster(t)
-	return workerUser{t, t.TempDir(), c.env}, c
+	return workerUser{t: t, dir: t.TempDir(), env: c.env}, c
 }
 
 const workerJobs = "--selector=capsize=true,batch.kubernetes.io/job-name"
 
 func onRealCluster(t *testing.T) workerUser {
-	testenv.Kubernetes(t)
-	u := workerUser{t, t.TempDir(), []string{"CAPSIZE_KUBE_NAMESPACE=restricted"}}
+	k := newTenant(t, "restricted")
 	t.Cleanup(func() {
-		if left := u.remains(); left != "" {
+		if left := k.remains(); left != "" {
 			t.Errorf("these remain:\n%s", left)
 		}
 	})
-	return u
+	return workerUser{t, t.TempDir(), []string{"CAPSIZE_KUBE_CONTEXT=tenant", "CAPSIZE_KUBE_NAMESPACE=" + k.namespace}, k}
 }
 
+// kubectl returns the output of a command, which may fail while the pods start.
 func (u workerUser) kubectl(input string, args ...string) string {
-	u.t.Helper()
-	call := exec.Command("kubectl", append([]string{"--namespace=restricted"}, args...)...)
+	call := u.tenant.command(args...)
 	call.Stdin = strings.NewReader(input)
-	out, err := call.CombinedOutput()
-	if err != nil {
-		u.t.Logf("kubectl %s: %v: %s", args, err, out)
-	}
+	out, _ := call.CombinedOutput()
 	return string(out)
-}
-
-func (u workerUser) remains() string {
-	return u.kubectl("", "get", "jobs", "--output=name") + u.kubectl("", "get", "pods", workerJobs, "--output=name")
 }
 
 func (u workerUser) command(line string) (*checker, *bytes.Buffer) {
@@ -68,6 +61,10 @@ func (u workerUser) command(line string) (*checker, *bytes.Buffer) {
 		line += " --worker-cpus=0.1"
 	}
 	c, out := newChecker(u.t, strings.Fields(line)...), new(bytes.Buffer)
+	if u.tenant.namespace != "" { // a busy cluster can take longer than callLimit
+		c.Cmd = exec.CommandContext(u.t.Context(), c.Path, c.Args[1:]...)
+		c.Stderr = &c.out
+	}
 	c.Dir, c.Env, c.Stdout = u.dir, append(os.Environ(), u.env...), out
 	return c, out
 }
@@ -222,9 +219,7 @@ func TestKubernetesWorkersExpireWhenTheCheckerIsKilled(t *testing.T) {
 			strings.Contains(u.kubectl("", "logs", workerJobs), `"done"`)
 	})
 	_ = errors.Join(c.Process.Kill(), c.Wait())
-	for deadline := time.Now().Add(10 * time.Minute); u.remains() != "" && time.Now().Before(deadline); {
-		time.Sleep(10 * time.Second)
-	}
+	u.tenant.expectNothing()
 }
 
 const workerToken = "a-token-4711"
@@ -327,6 +322,17 @@ func TestWorkersRunAMatrix(t *testing.T) {
 }
 
 func TestKubernetesWorkersRunAMatrix(t *testing.T) { runsAMatrix(onRealCluster(t)) }
+
+func TestKubernetesWorkersStartPodsOfTheirOwn(t *testing.T) {
+	u := onRealCluster(t)
+	text := u.run(1, "explore --workers=1 --cluster=kubernetes --workload=local-reads --nodes=3 --keys=1 --rate=200 "+
+		"--ready-limit=2m --budget=1h --shrink=0")
+	u.checkRuns()
+	plan, err := harness.LoadPlan(filepath.Join(u.dir, "runs/latest/plan.yaml"))
+	if err != nil || plan.Cluster != "kubernetes" || plan.KubeContext != "tenant" || plan.KubeNamespace != u.tenant.namespace {
+		t.Errorf("%+v, %v\n%s", plan, err, text)
+	}
+}
 
 func TestKubernetesWorkersSimulateAProgram(t *testing.T) {
 	u := onRealCluster(t)

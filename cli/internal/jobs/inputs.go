@@ -33,6 +33,7 @@ type Task struct {
 	Absolute  []string `json:"absolute,omitempty"`  // paths that Args, Env and Documents may have as values
 	Documents []string `json:"documents,omitempty"` // YAML files that name other files
 	Path      []string `json:"path,omitempty"`      // directories of programs that were found in $PATH
+	Kubectl   string   `json:"kubectl,omitempty"`   // the local one, for an image that has none
 	InImage   []string `json:"inImage,omitempty"`   // files that the image has below imageDir
 
 	Attached bool              `json:"attached,omitempty"` // a checker outside the cluster fetches the results
@@ -103,7 +104,7 @@ func (j *Job) AddPlans(ctx context.Context, used, unused []harness.Plan) error {
 	for i, plan := range slices.Concat(used, unused) {
 		key := fmt.Sprintf("%q", []any{
 			plan.System, plan.SystemVersion, plan.SystemFile, plan.Schedule, plan.NodeBinary, plan.AgentBinary, plan.UpgradeTo,
-			plan.NodeEnv, plan.NodeArgs,
+			plan.NodeEnv, plan.NodeArgs, plan.Cluster,
 		})
 		if added[key] {
 			continue
@@ -121,7 +122,11 @@ func (j *Job) AddPlans(ctx context.Context, used, unused []harness.Plan) error {
 }
 
 func (j *Job) addPrograms(ctx context.Context, plan *harness.Plan) error {
-	if err := cmp.Or(j.AddFiles(ctx, "", plan.NodeBinary, plan.AgentBinary, plan.UpgradeTo),
+	j.makesPods = j.makesPods || plan.Cluster == "kubernetes"
+	if j.makesPods && j.Task.Attached && runtime.GOOS == "linux" {
+		j.Task.Kubectl, _ = exec.LookPath("kubectl") // Run reports a missing one
+	}
+	if err := cmp.Or(j.AddFiles(ctx, "", plan.NodeBinary, plan.AgentBinary, plan.UpgradeTo, j.Task.Kubectl),
 		j.addSecrets("", [][]string{plan.NodeEnv, plan.NodeArgs})); err != nil {
 		return err
 	}

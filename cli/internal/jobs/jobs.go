@@ -40,8 +40,9 @@ type Job struct {
 	Out      io.Writer
 	Terminal bool // Out can replace a line
 
-	files   map[string]bool   // local paths of what the workers need
-	secrets map[string]string // values by the workers' variables; empty if this machine lacks one
+	makesPods bool              // the nodes of the workers are pods too
+	files     map[string]bool   // local paths of what the workers need
+	secrets   map[string]string // values by the workers' variables; empty if this machine lacks one
 }
 
 const (

@@ -25,6 +25,7 @@ type object = kubectl.Object
 
 const (
 	container  = "worker"
+	account    = "capsize"      // the service account of docs/examples/kubernetes-role.yaml
 	secretName = "capsize"      // of the Secret that the user creates for printed manifests
 	imageDir   = "/opt/capsize" // where an image has the files that are too large for a ConfigMap
 
@@ -58,6 +59,9 @@ func (j *Job) spec(name, image, checker string, control object) (job, pod, worke
 		"containers":            []object{worker},
 		"volumes":               []object{kubectl.Volume(), control, {"name": runsDir, "emptyDir": object{}}},
 		"shareProcessNamespace": true, // so the first process of the pod reaps orphans, and the worker gets all signals
+	}
+	if j.makesPods {
+		pod["serviceAccountName"], pod["automountServiceAccountToken"] = account, true
 	}
 	return object{
 		"completionMode": "Indexed", "completions": j.Task.Workers, "parallelism": j.Task.Workers,
@@ -94,6 +98,9 @@ func (j *Job) Print(out io.Writer, schedule string, timeout time.Duration, varia
 	}
 	job, _, worker := j.spec(name, j.Image, "checker", object{"configMap": object{"name": name}})
 	fmt.Fprintf(out, "# For kubectl create -f. The image %q (--image) must have checker in its PATH.\n", j.Image)
+	if j.makesPods {
+		fmt.Fprintf(out, "# It must have kubectl too, and the namespace needs the service account %s.\n", account)
+	}
 	for _, path := range j.Task.InImage {
 		fmt.Fprintf(out, "# It must have a copy of %q at %q.\n", path, imageDir+path)
 	}

@@ -30,6 +30,7 @@ import (
 // Results are what the workers of a Job have returned. Its methods join them to the result of one command.
 type Results struct {
 	runs    string
+	client  kubectl.Client
 	collect bool
 	parts   []*part  // at least one
 	lost    []string // why the other workers have none
@@ -71,7 +72,7 @@ func (r *run) fetch(ctx context.Context, from *pod) (p *part, err error) {
 }
 
 func (r *run) results() *Results {
-	results := &Results{runs: r.Runs, collect: r.Task.Collect}
+	results := &Results{runs: r.Runs, client: r.Client, collect: r.Task.Collect}
 	for i, w := range r.workers {
 		switch {
 		case w.part == nil:
@@ -165,6 +166,8 @@ func (r *Results) relocate(dir harness.Directory) (*reports.Run, error) {
 	}
 	plan, facts = secrets.Rewrite(plan, local), secrets.Rewrite(facts, local)
 	plan.Runs, facts.Job = r.runs, reports.JobOf(os.Getenv, string(dir))
+	plan.KubeContext = cmp.Or(plan.KubeContext, r.client.Context)
+	plan.KubeNamespace = cmp.Or(plan.KubeNamespace, r.client.Namespace)
 	if p := facts.Program; p != nil {
 		p.Real = rundir.PlanCommand(dir.Plan(), false) + p.Real[max(0, strings.LastIndex(p.Real, " --cluster ")):]
 	}

@@ -214,6 +214,11 @@ func (t *Task) enter(root string) error {
 	}
 	archive, err := os.ReadFile(filepath.Join(root, controlDir, filesFile))
 	problems := []error{err, unpack(bytes.NewReader(archive), mirror, inputLimits)}
+	if t.Attached { // these files take memory, and have the secrets
+		for _, name := range []string{filesFile, taskFile} {
+			problems = append(problems, os.Remove(filepath.Join(root, controlDir, name)))
+		}
+	}
 	for _, path := range t.InImage {
 		link := filepath.Join(mirror, path)
 		_, err := os.Stat(imageDir + path)
@@ -231,6 +236,9 @@ func (t *Task) enter(root string) error {
 	env := map[string]string{"HOME": root, "PATH": os.Getenv("PATH"), build.InstalledVariable: "true"}
 	for _, dir := range slices.Compact(t.Path) {
 		env["PATH"] = filepath.Join(mirror, dir) + ":" + env["PATH"]
+	}
+	if t.Kubectl != "" {
+		env["PATH"] += ":" + filepath.Join(mirror, filepath.Dir(t.Kubectl))
 	}
 	for name, value := range t.Env {
 		env[name] = translate(value)
