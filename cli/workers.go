@@ -21,6 +21,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/kubernetes/kubectl"
 	"github.com/capsize-raft/capsize/internal/lists"
 	"github.com/capsize-raft/capsize/internal/program"
+	"github.com/capsize-raft/capsize/reports"
 )
 
 // clusterKeys are the keys of a plan that say where the workers run.
@@ -166,6 +167,9 @@ func newJob(cmd *cobra.Command, d division, dryRun bool) (*jobs.Job, error) {
 		if from.origin(field.key) == byVariable && d.matrix == "" && !slices.Contains(workerKeys, field.key) {
 			task.Env[variableOf(field.key)] = os.Getenv(variableOf(field.key))
 		}
+	}
+	if mutant := os.Getenv(reports.MutantVariable); mutant != "" {
+		task.Env[reports.MutantVariable] = mutant
 	}
 	if d.matrix != "" && !f.Changed("system") && !f.Changed("system-file") {
 		task.Args = append(task.Args, "--", d.matrix)

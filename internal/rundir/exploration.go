@@ -13,7 +13,7 @@ import (
 // SaveExploration writes the files of a search to its directory, and points runs/latest to its latest run.
 func SaveExploration(runs string, e *reports.Exploration) error {
 	if e.Latest != "" {
-		LinkLatest(runs, e.Latest)
+		linkLatest(runs, e.Latest)
 	}
 	for name, write := range map[string]func(io.Writer) error{
 		"junit.xml": e.WriteJUnit, "summary.md": e.WriteSummary,

@@ -57,7 +57,7 @@ const (
 func Create(runs, name string, now time.Time) (Directory, error) {
 	dir, err := NewTimeDirectory(runs, name, now)
 	if err == nil {
-		LinkLatest(runs, dir)
+		linkLatest(runs, dir)
 	}
 	return Directory(dir), err
 }
@@ -96,8 +96,8 @@ func NewTimeDirectory(runs, name string, now time.Time) (string, error) {
 	return "", fmt.Errorf("create the run directory: %s already has 100 runs of this second", parent)
 }
 
-// LinkLatest points the link runs/latest to a run. On a file system without symbolic links it does nothing.
-func LinkLatest(runs, dir string) {
+// linkLatest points the link runs/latest to a run. On a file system without symbolic links it does nothing.
+func linkLatest(runs, dir string) {
 	link := filepath.Join(runs, "latest")
 	if info, err := os.Lstat(link); err == nil && info.Mode()&fs.ModeSymlink == 0 {
 		return

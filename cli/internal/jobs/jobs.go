@@ -363,12 +363,12 @@ func (r *run) lose(p *pod, why string) {
 
 // giveUp ends the wait for workers that are not needed any more, or from which nothing can be expected.
 func (r *run) giveUp() {
-	hopeless := r.expired != "" || time.Since(r.lastNews) > stallTimeout ||
-		!r.interrupted.IsZero() && time.Since(r.interrupted) > stopTimeout
-	active := make(map[int]bool)
+	active, stalled := make(map[int]bool), time.Since(r.lastNews) > stallTimeout
 	for _, p := range r.pods {
 		active[p.index] = active[p.index] || !p.lost && (p.started || p.busy && p.loaded)
+		stalled = stalled && !p.busy // a transfer has its own timeout
 	}
+	hopeless := r.expired != "" || stalled || !r.interrupted.IsZero() && time.Since(r.interrupted) > stopTimeout
 	for i := range r.workers {
 		switch w := &r.workers[i]; {
 		case w.over:

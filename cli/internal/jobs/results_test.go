@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/reports"
@@ -68,4 +69,13 @@ func TestOnlyTheWorkersWithoutAFindingAreStopped(t *testing.T) {
 	check("of a sweep", worker{found: true}, 4, true)
 	r.Task.Collect = true
 	check("with --collect", worker{}, 0, false)
+}
+
+func TestWorkersAreGivenUpOnlyWithoutNews(t *testing.T) {
+	for silence, want := range map[time.Duration]string{0: "", 2 * stallTimeout: "Unschedulable"} {
+		r := &run{Job: new(Job), lastNews: time.Now().Add(-silence), workers: []worker{{problem: "Unschedulable"}}}
+		if r.giveUp(); r.workers[0].over != (want != "") || !strings.Contains(r.results().lost[0], want) {
+			t.Errorf("after %s: %+v", silence, r.workers)
+		}
+	}
 }
