@@ -38,6 +38,7 @@ type group struct {
 	name    string // in a trace
 	touched bool
 	applied uint64 // as of its last output
+	sent    []sent // like Groups.peers
 	sleep   sleep
 	balance balance
 }
@@ -51,14 +52,14 @@ type groupWrite struct {
 // NewGroups combines new replicas, of which there must be at least one. Several must have the same Config.Members.
 func NewGroups(replicas []*Replica) *Groups {
 	s := &Groups{config: replicas[0].config, all: make([]group, len(replicas))}
-	for i, r := range replicas {
-		s.all[i] = group{Replica: r, index: i, name: strconv.Itoa(i)}
-		s.touch(&s.all[i])
-	}
 	for _, m := range s.config.Members {
 		if !s.single() {
 			s.peers = append(s.peers, peer{id: m.ID})
 		}
+	}
+	for i, r := range replicas {
+		s.all[i] = group{Replica: r, index: i, name: strconv.Itoa(i), sent: make([]sent, len(s.peers))}
+		s.touch(&s.all[i])
 	}
 	return s
 }

@@ -48,6 +48,7 @@ func (c *trio) settle() {
 				for _, w := range out.Writes {
 					node.Persisted(w.Number)
 				}
+				node.Recycle(out)
 			}
 			err := node.Err()
 			for _, p := range node.Packets() {
@@ -152,6 +153,25 @@ func TestSleepingGroupsReplaceALeaderAndCatchUpWhenItReturns(t *testing.T) {
 	c.want("asleep are", sleeps, 30, 30, 30)
 }
 
+func TestOnlyTheNodeOfTheClientLearnsOfACommitAtOnce(t *testing.T) {
+	c := newTrio(t, 3)
+	c.wait(12)
+	leader := kv.GroupOf("x", 3)
+	asked, other := (leader+1)%3, (leader+2)%3
+	c.packets = nil
+	c.nodes[asked].Request(Request{Command: kv.Command{Op: kv.Put, Key: "x"}, Ticks: 10})
+	c.settle()
+	if len(c.replies) != 1 || len(c.packets) != 6 {
+		t.Errorf("%d replies after %d packets, want a proposal, two appends, their acknowledgements and a commit",
+			len(c.replies), len(c.packets))
+	}
+	c.replies = nil
+	c.nodes[other].Request(Request{Kind: Read, Command: kv.Command{Op: kv.Get, Key: "x"}, Ticks: 10})
+	if c.settle(); len(c.replies) != 1 || !c.replies[0].Result.Present {
+		t.Errorf("a read on the third node without a tick: %+v", c.replies)
+	}
+}
+
 func TestARequestToASleepingGroupEndsAtItsDeadline(t *testing.T) {
 	c := newTrio(t, 3)
 	c.wait(12)
@@ -170,6 +190,22 @@ func TestSeveralGroupsRefuseWhatNoSingleOneCanDo(t *testing.T) {
 	} {
 		if reply := c.ask(0, q); reply.Outcome != Refused || !errors.Is(reply.Err, want) {
 			t.Errorf("%+v, want %v", reply, want)
+		}
+	}
+}
+
+// BenchmarkPutsInManyGroups measures the work of three nodes for a put, with about one put in each group at a time.
+func BenchmarkPutsInManyGroups(b *testing.B) {
+	const groups = 64
+	c := newTrio(b, groups)
+	c.wait(12)
+	b.ReportAllocs()
+	for i := 0; b.Loop(); i++ {
+		put := kv.Command{Op: kv.Put, Key: strconv.Itoa(i % 10_000), Value: "0123456789abcdef"}
+		c.nodes[i%3].Request(Request{Command: put, Ticks: 100})
+		if i%groups == 0 {
+			c.settle()
+			c.packets, c.replies = c.packets[:0], c.replies[:0]
 		}
 	}
 }

@@ -58,7 +58,7 @@ func (s *Groups) peer(id uint64) *peer {
 // send adds a message to the next packet for its receiver.
 func (s *Groups) send(g *group, m *raft.Message) {
 	p := s.peer(m.To)
-	if p == nil {
+	if p == nil || g.sent[p.id-1].redundant(m, s.now) {
 		return
 	}
 	if m.Type == raft.MsgHeartbeat && len(m.Context) == 0 {

@@ -145,7 +145,7 @@ func (v variant) measureUnderOneLeader(ctx context.Context, o options, clients i
 		switch {
 		case after == leader && failed == nil:
 			return m, repeats, nil
-		case after == leader:
+		case after == leader && o.groups == 0: // with many groups, the leader of another one may have changed
 			return measurement{}, 0, failed
 		case repeats == maxRepeats:
 			return measurement{}, 0, errors.Join(failed, fmt.Errorf("the leader changed in each of %d measurements", repeats+1))
