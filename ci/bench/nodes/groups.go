@@ -42,9 +42,10 @@ func compareGroups(ctx context.Context, r report, dir string, out, progress io.W
 	return err
 }
 
-// measureIdleGroups measures idle reference nodes with one group, and with many.
+// measureIdleGroups measures idle reference nodes with one group, with one for each node to lead, and with many.
 func measureIdleGroups(ctx context.Context, o options, dir string) ([]idleUse, error) {
 	clusters, stop, err := startClusters(ctx, dir, raftnode{program: o.raftnode, ownTick: true, groups: 1},
+		raftnode{program: o.raftnode, ownTick: true, groups: nodes},
 		raftnode{program: o.raftnode, ownTick: true, groups: o.idleGroups})
 	defer stop()
 	if err == nil {
@@ -109,8 +110,9 @@ func (r report) writeGroups(b *strings.Builder) {
 
 func (r report) writeIdleGroups(b *strings.Builder) {
 	r.writeIdle(b)
-	one, many := r.idle[0], r.idle[1]
-	fmt.Fprintf(b, "each further group takes %.1f KiB; a node sends %.0f packets a second, and %.0f with one group\n",
-		(float64(many.memory.residentBytes)-float64(one.memory.residentBytes))/1024/float64(r.options.idleGroups-1),
-		many.packets, one.packets)
+	one, few, many := r.idle[0], r.idle[1], r.idle[2]
+	fmt.Fprintf(b, "each further group takes %.1f KiB\n",
+		(float64(many.memory.residentBytes)-float64(one.memory.residentBytes))/1024/float64(r.options.idleGroups-1))
+	fmt.Fprintf(b, "packets a second from a node: %.0f with %d groups, %.0f with %d, and %.0f with one\n",
+		many.packets, r.options.idleGroups, few.packets, nodes, one.packets)
 }

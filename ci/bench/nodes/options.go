@@ -125,8 +125,8 @@ func (o *options) validate() error {
 		return fmt.Errorf("-idle %s: want 0s to 5m", o.idle)
 	case o.groups < 0 || o.groups == 1 || o.groups > maxGroups:
 		return fmt.Errorf("-groups %d: want 2 to %d", o.groups, maxGroups)
-	case o.idleGroups < 2 || o.idleGroups > maxGroups:
-		return fmt.Errorf("-idle-groups %d: want 2 to %d", o.idleGroups, maxGroups)
+	case o.idleGroups <= nodes || o.idleGroups > maxGroups:
+		return fmt.Errorf("-idle-groups %d: want %d to %d", o.idleGroups, nodes+1, maxGroups)
 	case o.valueBytes < 1 || o.valueBytes > maxValueBytes:
 		return fmt.Errorf("-value-bytes %d: want 1 to %d, the limit of the reference node", o.valueBytes, maxValueBytes)
 	}
