@@ -160,6 +160,8 @@ func newCluster(o Options) *cluster {
 	c.conditions.encodes = o.Seed%4 == 1
 	if o.Groups.several() {
 		c.polled, c.conditions.probes = &schedule.Leadership{Main: o.Groups.Main}, 0 // a packet is opaque
+		// A vote waits for the syncs of other groups. With a slower disk in the majority, elections would rarely end.
+		c.conditions.slowSync = min(c.conditions.slowSync, time.Duration(c.conditions.election)*tick/4)
 	}
 	if c.now = c.calm; c.conditions.leaderChurn {
 		c.now -= disturbance
