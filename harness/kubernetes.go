@@ -23,8 +23,7 @@ func (d *deployment) makePods(ctx context.Context, need needs) (clusters.Cluster
 		Client: kubectl.Client{Context: plan.KubeContext, Namespace: plan.KubeNamespace},
 		Run:    r.facts.ID, Nodes: plan.Nodes, Ports: d.system.Ports(), Image: plan.Image, SystemImage: d.can.Image,
 		StorageClass: plan.KubeStorageClass, Privileges: kubernetes.Network, AgentArgs: d.agentArgs, Say: r.progress.Say,
-		// Links are bound to addresses, so a run that changes addresses has them only if it needs them too.
-		Links:    !d.can.OneAddress && (need.probes || !need.names),
+		Links:    !d.can.OneAddress,
 		Lifetime: plan.TimeLimit + plan.Hold + time.Duration(plan.Nodes+1)*(plan.ReadyLimit+plan.RecoveryLimit) + time.Hour,
 		Agent: func(ctx context.Context, platform clusters.Platform) (string, error) {
 			return build.Static(ctx, d.files[len(d.files)-1].Local, platform)

@@ -11,10 +11,6 @@ import (
 // firstLinkPort is below the ports that Linux chooses for outgoing connections.
 const firstLinkPort = 23100
 
-// hasLinks reports whether nodes reach each other through the agents' proxies, because they have no packet filter.
-// Clients have no links, because the probes of a link are datagrams, which no stream carries.
-func (c *Cluster) hasLinks() bool { return c.options.Links && c.options.Privileges == Restricted }
-
 // Links returns the proxies in the pod of a node: one for each other node and each port at which nodes connect.
 func (c *Cluster) Links(to string) []clusters.Link {
 	var links []clusters.Link
@@ -28,14 +24,15 @@ func (c *Cluster) Links(to string) []clusters.Link {
 	return links
 }
 
-// Dial returns the address of the link between two nodes, if there is one.
+// Dial returns the address of the link between two nodes if they have no packet filter. Clients have no links, because
+// the probes of a link are datagrams, which no stream carries.
 func (c *Cluster) Dial(from, to, port string) string {
 	linked := lists.Filter(c.options.Ports, func(p clusters.Port) bool { return p.Peer })
 	if len(linked) == 0 {
 		linked = c.options.Ports
 	}
 	at := slices.IndexFunc(linked, func(p clusters.Port) bool { return p.Name == port })
-	if !c.hasLinks() || at < 0 || from == to || from == clusters.Client {
+	if !c.options.Links || c.options.Privileges != Restricted || at < 0 || from == to || from == clusters.Client {
 		return c.Cluster.Dial(from, to, port)
 	}
 	number, count := firstLinkPort, len(linked)*len(c.Nodes())

@@ -68,7 +68,8 @@ type Moved struct {
 func (m Moved) handle(a *agent, _ uint64) (struct{}, error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if _, known := a.peers[m.Node]; !known || m.Node == a.hello.Node || !m.Peer.address().IsValid() {
+	_, known := a.peers[m.Node]
+	if linked := len(a.hello.Links) > 0; !known || m.Node == a.hello.Node || !linked && !m.Peer.address().IsValid() {
 		return struct{}{}, fmt.Errorf("move %q to %q: want another node, and an IP address", m.Node, m.Peer.Address)
 	}
 	a.peers = maps.Clone(a.peers)

@@ -12,8 +12,8 @@ import (
 )
 
 // MoveLimit is the time for a node to get another address, and again for its name to follow. Kubernetes replaces a pod
-// for that, and its DNS server keeps an answer for half a minute.
-const MoveLimit = time.Minute
+// for that, which may have to pull its image.
+const MoveLimit = 3 * time.Minute
 
 const resolvePoll = 100 * time.Millisecond
 
@@ -24,7 +24,7 @@ func (c *Controller) Readdress(ctx context.Context, node string, process cluster
 	if clusters.HostName(c.cluster, node) == "" {
 		return "", "", futileError{errors.New("the nodes of this cluster have no host names")}
 	}
-	before, err := c.hello(ctx, node)
+	from, err = addressOf(ctx, c.cluster.Listen(node, c.options.Port))
 	if err == nil {
 		err = c.agents[node].turn.Acquire(ctx, wholeTurn)
 	}
@@ -35,19 +35,21 @@ func (c *Controller) Readdress(ctx context.Context, node string, process cluster
 	began := time.Now()
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), MoveLimit)
 	defer cancel()
-	peer, err := c.move(ctx, node, process)
-	if from = before.Peers[node].Address; err == nil && peer.Address == from {
+	if err = c.move(ctx, node, process); err == nil {
+		to, err = addressOf(ctx, c.cluster.Listen(node, c.options.Port))
+	}
+	if err == nil && to == from {
 		return "", "", fmt.Errorf("%s has got its address %s again", node, from)
 	}
 	if err != nil {
 		c.options.OnLost(node, &LostError{What: "the host, while its address changed,", Worked: began, Err: err})
 		return "", "", AgentError{fmt.Errorf("move %s: %w", node, err)}
 	}
-	return from, peer.Address, nil
+	return from, to, nil
 }
 
 // move changes the address between the end of the node's agent and the start of the next one, and tells the others.
-func (c *Controller) move(ctx context.Context, node string, process clusters.Process) (agent.Peer, error) {
+func (c *Controller) move(ctx context.Context, node string, process clusters.Process) error {
 	s := c.agents[node].Load()
 	err := s.failure() // a lost agent must stay lost
 	if err == nil {
@@ -60,7 +62,7 @@ func (c *Controller) move(ctx context.Context, node string, process clusters.Pro
 		s, err = c.attach(ctx, node)
 	}
 	if err != nil {
-		return agent.Peer{}, err
+		return err
 	}
 	c.agents[node].Store(s)
 	// Other faults may ask about the process before its restart. An idle program is started and killed in its place, so
@@ -69,13 +71,15 @@ func (c *Controller) move(ctx context.Context, node string, process clusters.Pro
 	if _, err = call(ctx, s, agent.Start{Process: process}); err == nil {
 		_, err = call(ctx, s, agent.Signal{Process: process.Name, Signal: "kill"})
 	}
-	hello, unknown := c.hello(ctx, node)
-	if err := errors.Join(err, unknown); err != nil {
-		return agent.Peer{}, err
+	if err != nil {
+		return err
 	}
 	others := slices.DeleteFunc(slices.Clone(c.Nodes()), func(other string) bool { return other == node })
-	return hello.Peers[node], Parallel(others, func(other string) error {
-		_, err := Call(ctx, c, other, agent.Moved{Node: node, Peer: hello.Peers[node]})
+	return Parallel(others, func(other string) error {
+		hello, err := c.hello(ctx, other) // with links, each node has an address of its own for the moved one
+		if err == nil {
+			_, err = Call(ctx, c, other, agent.Moved{Node: node, Peer: hello.Peers[node]})
+		}
 		return err
 	})
 }
