@@ -89,7 +89,7 @@ func Temporary() (removed []string, err error) {
 		{filepath.Join(cache, "releases"), build.DirPrefix}, {filepath.Join(cache, "source"), build.DirPrefix},
 		{filepath.Join(cache, "files"), "new-"},
 		{os.TempDir(), TemporaryRunPrefix}, {os.TempDir(), "capsize-mutant-"}, {os.TempDir(), "capsize-nightly-"},
-		{os.TempDir(), TracesPrefix},
+		{os.TempDir(), TracesPrefix}, {os.TempDir(), "capsize-volume-"},
 		// Build directories of earlier versions.
 		{filepath.Join(cache, "bin"), "raftnode-"}, {filepath.Join(cache, "bin"), "agent-"},
 		{filepath.Join(cache, "bin"), "maelstrom-bridge-"},

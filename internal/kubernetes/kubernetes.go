@@ -78,7 +78,7 @@ func (c *Cluster) create(ctx context.Context) error {
 		for i := range c.options.Nodes {
 			pods = append(pods, c.newPod(fmt.Sprintf("n%d", i+1)))
 		}
-		return c.start(ctx, pods, lease, c.load)
+		return c.start(ctx, pods, c.findAgent)
 	})
 	if err != nil {
 		return err
@@ -97,13 +97,11 @@ func (c *Cluster) create(ctx context.Context) error {
 	return c.writeHosts(ctx)
 }
 
-// load copies the agent into a pod.
-func (c *Cluster) load(ctx context.Context, p *pod) error {
-	return c.options.Client.Load(ctx, p.name, func(platform clusters.Platform) (_ string, err error) {
-		p.platform = platform
-		p.agent, err = c.options.Agent(ctx, platform)
-		return p.agent, err
-	})
+// findAgent returns the agent for a pod.
+func (c *Cluster) findAgent(ctx context.Context, p *pod, platform clusters.Platform) (_ string, err error) {
+	p.platform = platform
+	p.agent, err = c.options.Agent(ctx, platform)
+	return p.agent, err
 }
 
 func (c *Cluster) pod(node string) *pod {

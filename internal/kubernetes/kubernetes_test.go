@@ -48,7 +48,7 @@ func TestManifestsAreTheValidatedOnes(t *testing.T) {
 		if c.options.Privileges = Privileges(privileges); name != "network" {
 			c.options.SystemImage, c.options.Config.User, c.options.StorageClass = "store:1", "1234:root", "fast"
 		}
-		job := c.job(c.newPod("n1"), lease)
+		job := c.job(c.newPod("n1"))
 		job["metadata"].(kubectl.Object)["annotations"] = kubectl.Object{kubectl.AnnotationChecker: "host/1/1"}
 		got, err := json.MarshalIndent(job, "", " ")
 		must(t, err)

@@ -42,16 +42,20 @@ const (
 	keepJob = 10 * time.Second // after its pod has ended, so that the checker can read why
 )
 
-// prepareScript runs in the volume when the agent has arrived. A pod that replaces another has its files already.
-const prepareScript = "mkdir -p " + nodeDir + " && cat /etc/hosts > " + hostsFile +
-	" && { [ -e " + nodeDir + "/" + agentLink + " ] || ln " + kubectl.Checker + " " + nodeDir + "/" + agentLink + "; }"
+// The loader runs prepareScript in the volume when it has received its file, and then one of the other two.
+const (
+	prepareScript = "set -e; mkdir " + nodeDir + "; cat /etc/hosts > " + hostsFile
+	linkScript    = "ln " + kubectl.Checker + " " + nodeDir + "/" + agentLink
+	unpackScript  = "tar -xzpf " + kubectl.Checker + " -C " + nodeDir + "; ln -f " + nodeDir + "/" + agentLink + " " +
+		kubectl.Checker
+)
 
 // negotiate lowers the privileges until the namespace admits a pod. It asks for a pod in a dry run, because the API
 // server accepts a Job whose pods it will refuse.
 func (c *Cluster) negotiate(ctx context.Context) error {
 	var refusal error
 	for wanted := c.options.Privileges; ; c.options.Privileges-- {
-		trial := c.template(&pod{node: "n1", job: "capsize-" + c.options.Run}, lease)
+		trial := c.template(&pod{node: "n1", job: "capsize-" + c.options.Run})
 		maps.Copy(trial, kubectl.Object{"apiVersion": "v1", "kind": "Pod"})
 		trial["metadata"].(kubectl.Object)["name"] = "capsize-" + c.options.Run
 		err := c.options.Client.Try(ctx, trial)
@@ -69,14 +73,14 @@ func (c *Cluster) negotiate(ctx context.Context) error {
 }
 
 // job returns the Job of a pod. It never starts a second pod, which would be a node that lost its data unnoticed.
-func (c *Cluster) job(p *pod, loadTimeout time.Duration) kubectl.Object {
+func (c *Cluster) job(p *pod) kubectl.Object {
 	metadata := kubectl.Metadata(p.job, c.options.Run)
 	metadata["labels"] = c.labels(p)
 	return kubectl.Object{
 		"apiVersion": "batch/v1", "kind": "Job", "metadata": metadata,
 		"spec": kubectl.Object{
 			"backoffLimit": 0, "ttlSecondsAfterFinished": int(keepJob.Seconds()),
-			"activeDeadlineSeconds": int(c.options.Lifetime.Seconds()), "template": c.template(p, loadTimeout),
+			"activeDeadlineSeconds": int(c.options.Lifetime.Seconds()), "template": c.template(p),
 		},
 	}
 }
@@ -87,8 +91,12 @@ func (c *Cluster) labels(p *pod) kubectl.Object {
 	return labels
 }
 
-func (c *Cluster) template(p *pod, loadTimeout time.Duration) kubectl.Object {
-	loader := kubectl.Loader(c.options.Image, loadTimeout, prepareScript)
+func (c *Cluster) template(p *pod) kubectl.Object {
+	script := linkScript
+	if p.isCopy {
+		script = unpackScript
+	}
+	loader := kubectl.Loader(c.options.Image, lease, prepareScript, script)
 	node := kubectl.Container(nodeContainer, cmp.Or(c.options.SystemImage, c.options.Image),
 		c.agent("idle", lease.String())...)
 	loader["securityContext"], node["securityContext"] = c.securityContext(), c.securityContext()

@@ -27,6 +27,7 @@ const (
 // pod is the pod of a node. It does not change after it has started.
 type pod struct {
 	node, job string
+	isCopy    bool   // of an earlier pod: it receives an archive of the volume instead of the agent
 	seen      bool   // the cluster has reported it
 	name      string // empty until its loader runs
 	platform  clusters.Platform
@@ -57,19 +58,20 @@ func (p *pod) disconnect() {
 	}
 }
 
-// start creates pods, calls fill for each when its loader runs, and returns when all have a stream. Each gets its stream
-// as soon as it runs, so that it does not expire while it waits for the others.
+// start creates pods, copies a local file into each, and returns when all have a stream. Each gets its stream as soon as
+// it runs, so that it does not expire while it waits for the others.
 func (c *Cluster) start(
-	ctx context.Context, pods []*pod, fillTimeout time.Duration, fill func(context.Context, *pod) error,
+	ctx context.Context, pods []*pod, fileFor func(context.Context, *pod, clusters.Platform) (string, error),
 ) error {
-	jobs := lists.Map(pods, func(p *pod) kubectl.Object { return c.job(p, fillTimeout) })
-	if err := c.options.Client.Create(ctx, jobs...); err != nil {
+	if err := c.options.Client.Create(ctx, lists.Map(pods, c.job)...); err != nil {
 		return err
 	}
 	group, ctx := errgroup.WithContext(ctx)
-	group.Go(func() error {
-		return c.watch(ctx, pods, func(p *pod) { group.Go(func() error { return fill(ctx, p) }) })
-	})
+	load := func(p *pod) {
+		file := func(platform clusters.Platform) (string, error) { return fileFor(ctx, p, platform) }
+		group.Go(func() error { return c.options.Client.Load(ctx, p.name, file) })
+	}
+	group.Go(func() error { return c.watch(ctx, pods, load) })
 	err := group.Wait()
 	if err != nil {
 		for _, p := range pods {
@@ -79,7 +81,7 @@ func (c *Cluster) start(
 	return err
 }
 
-func (c *Cluster) watch(ctx context.Context, pods []*pod, fill func(*pod)) error {
+func (c *Cluster) watch(ctx context.Context, pods []*pod, load func(*pod)) error {
 	for began, reported := time.Now(), time.Now(); ; {
 		found, err := c.options.Client.Pods(ctx, kubectl.Selector(c.options.Run))
 		if err != nil {
@@ -87,7 +89,7 @@ func (c *Cluster) watch(ctx context.Context, pods []*pod, fill func(*pod)) error
 		}
 		var waiting string
 		for _, p := range pods {
-			state, err := c.advance(p, found, fill)
+			state, err := c.advance(p, found, load)
 			if err != nil {
 				return fmt.Errorf("start %s: %w", p.node, err)
 			}
@@ -111,7 +113,7 @@ func (c *Cluster) watch(ctx context.Context, pods []*pod, fill func(*pod)) error
 }
 
 // advance takes the next step for a pod, by what the cluster reports, and returns its state.
-func (c *Cluster) advance(p *pod, found []kubectl.Pod, fill func(*pod)) (state string, err error) {
+func (c *Cluster) advance(p *pod, found []kubectl.Pod, load func(*pod)) (state string, err error) {
 	at := slices.IndexFunc(found, func(f kubectl.Pod) bool { return f.Metadata.Labels[labelJob] == p.job })
 	switch {
 	case at < 0 && p.seen:
@@ -126,7 +128,7 @@ func (c *Cluster) advance(p *pod, found []kubectl.Pod, fill func(*pod)) (state s
 		return "", now.Err()
 	case p.name == "" && now.Runs(kubectl.LoaderName):
 		p.name = now.Metadata.Name
-		fill(p)
+		load(p)
 	case p.stream == nil && now.Runs(nodeContainer) && now.Status.PodIP != "":
 		if p.address, err = netip.ParseAddr(now.Status.PodIP); err == nil {
 			p.stream, err = c.options.Client.Exec(p.name, nodeContainer, c.agent("host")...)

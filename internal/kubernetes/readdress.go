@@ -6,11 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"strings"
+	"os"
+	"path/filepath"
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/capsize-raft/capsize/internal/kubernetes/kubectl"
+	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/clusters/scratch"
 )
 
 // HostName implements [clusters.Readdresser]. Each pod has the names of all nodes in /etc/hosts, so they need no Service
@@ -26,14 +28,7 @@ func (c *Cluster) writeHosts(ctx context.Context) error {
 	}
 	var group errgroup.Group
 	for _, node := range c.Nodes() {
-		group.Go(func() error {
-			program, err := c.Host(node).Attach(ctx, c.agent("overwrite", "/etc/hosts", text))
-			if err != nil {
-				return err
-			}
-			_, err = io.Copy(io.Discard, program)
-			return cmp.Or(err, program.Close())
-		})
+		group.Go(func() error { return c.runAgent(ctx, node, io.Discard, "overwrite", "/etc/hosts", text) })
 	}
 	if err := group.Wait(); err != nil {
 		return fmt.Errorf("write /etc/hosts: %w", err)
@@ -45,9 +40,15 @@ func (c *Cluster) writeHosts(ctx context.Context) error {
 // cannot get the same address.
 func (c *Cluster) Readdress(ctx context.Context, node string) error {
 	old, fresh := c.pod(node), c.newPod(node)
-	fresh.platform, fresh.agent = old.platform, old.agent
-	err := c.start(ctx, []*pod{fresh}, startTimeout, func(ctx context.Context, p *pod) error {
-		return c.copyVolume(ctx, old, p)
+	fresh.platform, fresh.agent, fresh.isCopy = old.platform, old.agent, true
+	work, err := scratch.New(os.TempDir(), "capsize-volume-")
+	if err != nil {
+		return err
+	}
+	defer func() { _ = work.Remove() }() // checker clean removes what remains
+	archive := filepath.Join(work.Path, "volume.tar.gz")
+	err = c.start(ctx, []*pod{fresh}, func(ctx context.Context, _ *pod, _ clusters.Platform) (string, error) {
+		return archive, c.saveVolume(ctx, node, archive)
 	})
 	if err == nil {
 		err = c.Reconnect(ctx, fresh.machine())
@@ -62,22 +63,23 @@ func (c *Cluster) Readdress(ctx context.Context, node string) error {
 	return errors.Join(c.writeHosts(ctx), c.options.Client.Delete(ctx, kinds, old.selector()))
 }
 
-// unpackScript ends the loader by its last command, which may break the stream, so it reports its success before.
-const unpackScript = "mkdir " + nodeDir + " && cd " + nodeDir + " && tar -xzpf - && echo unpacked && ln " +
-	agentLink + " " + kubectl.Checker
-
-func (c *Cluster) copyVolume(ctx context.Context, from, to *pod) error {
-	client := c.options.Client
-	archive, err := client.Exec(from.name, nodeContainer, c.agent("pack", nodeDir)...)
+// saveVolume writes the files of a node to an archive, which the loader of the next pod unpacks. It uses the node's
+// stream, because a kubectl exec of its own can lose the end of the output when the program exits.
+func (c *Cluster) saveVolume(ctx context.Context, node, archive string) error {
+	file, err := os.Create(archive)
 	if err != nil {
 		return err
 	}
-	defer func() { _ = archive.Close() }() // it cannot fail
-	var answer strings.Builder
-	err = client.Run(ctx, archive, &answer, "exec", "--stdin", "--container="+kubectl.LoaderName, to.name, "--",
-		"sh", "-c", unpackScript)
-	if answer.Len() == 0 {
-		return fmt.Errorf("copy the volume: %w", cmp.Or(err, errors.New("the stream ended early")))
+	return errors.Join(c.runAgent(ctx, node, file, "pack", nodeDir), file.Close())
+}
+
+// runAgent runs the agent's program in the pod of a node. The program has failed if it wrote to its standard error.
+func (c *Cluster) runAgent(ctx context.Context, node string, out io.Writer, args ...string) error {
+	program, err := c.Host(node).Attach(ctx, c.agent(args...))
+	if err != nil {
+		return err
 	}
-	return nil
+	defer context.AfterFunc(ctx, func() { _ = program.Close() })() // the next Close returns the same error
+	_, err = io.Copy(out, program)
+	return cmp.Or(context.Cause(ctx), err, program.Close())
 }

@@ -96,12 +96,17 @@ func send(stream io.ReadWriter, program func(clusters.Platform) (string, error))
 	if err != nil {
 		return err
 	}
-	content, err := os.ReadFile(path)
+	file, err := os.Open(path)
 	if err != nil {
 		return err
 	}
-	_, _ = fmt.Fprintln(stream, len(content)) // if a write fails, the read has the reason
-	_, _ = stream.Write(content)
+	defer func() { _ = file.Close() }() // only read
+	info, err := file.Stat()
+	if err != nil {
+		return err
+	}
+	_, _ = fmt.Fprintln(stream, info.Size()) // if a write fails, the read has the reason
+	_, _ = io.Copy(stream, file)
 	if _, err := answers.ReadString('\n'); err != nil {
 		return err
 	}
