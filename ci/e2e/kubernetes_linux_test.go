@@ -145,10 +145,8 @@ func TestKubernetesFindsABrokenStore(t *testing.T) {
 func TestKubernetesReplacesThePodsOfTheReferenceNode(t *testing.T) {
 	t.Run("restricted", func(t *testing.T) {
 		runSteps(t, 0, []string{
-			"at: 1s, duration: 100ms, fault: readdress, target: leader, lane: 1",
-			"at: 2s, duration: 1s, fault: partition, target: leader, lane: 1",
-			"at: 4s, duration: 100ms, fault: readdress, target: n2, params: {volume: lost}, lane: 1",
-		}, newTenant(t, "restricted").flags("--time-limit=1m", "--rate=10")...)
+			"at: 1s, duration: 5s, fault: partition, target: n3", "at: 2s, duration: 100ms, fault: readdress, target: n2",
+		}, newTenant(t, "restricted").flags("--time-limit=8s")...)
 	})
 	t.Run("storage class", func(t *testing.T) {
 		k := newTenant(t, "privileged")
@@ -158,7 +156,7 @@ func TestKubernetesReplacesThePodsOfTheReferenceNode(t *testing.T) {
 capacity: {storage: 4Gi}, accessModes: [ReadWriteOnce], hostPath: {path: %q}}}`, name, k.namespace, t.TempDir()))
 			t.Cleanup(func() { k.kubectl("delete", "persistentvolume", name, "--wait=false") })
 		}
-		runSteps(t, 0, []string{"at: 1s, duration: 100ms, fault: readdress, target: leader"},
+		runSteps(t, 0, []string{"at: 1s, duration: 100ms, fault: readdress, target: follower, params: {volume: lost}"},
 			k.flags("--time-limit=5s", "--kube-storage-class="+k.namespace)...)
 		k.expectNothing()
 		if used := k.kubectl("get", "persistentvolumes"); strings.Count(used, k.namespace+"/capsize-") != 4 {

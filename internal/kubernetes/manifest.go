@@ -42,9 +42,10 @@ const (
 	keepJob = 10 * time.Second // after its pod has ended, so that the checker can read why
 )
 
-// The loader runs prepareScript in the volume when it has received its file, and then one of the other two.
+// The loader runs prepareScript in the volume when it has received its file, and then one of the other two. The
+// image's user, who may not be the agent's, creates the data in nodeDir.
 const (
-	prepareScript = "set -e; mkdir " + nodeDir + "; cat /etc/hosts > " + hostsFile
+	prepareScript = "set -e; mkdir -m 777 " + nodeDir + "; cat /etc/hosts > " + hostsFile
 	linkScript    = "ln " + kubectl.Checker + " " + nodeDir + "/" + agentLink
 	unpackScript  = "tar -xzpf " + kubectl.Checker + " -C " + nodeDir + "; ln -f " + nodeDir + "/" + agentLink + " " +
 		kubectl.Checker
