@@ -15,6 +15,7 @@ type faultView struct {
 	ID                           int
 	Kind                         string // its name in schedules
 	Name, Target, Detail         string
+	Group                        string // the Raft group of the target, if there are several
 	Nodes, Cut                   []string
 	Inject, Landed, Heal, Healed time.Duration
 	HasLanded, HasHeal, HasEnded bool // HasEnded: Healed is known
@@ -61,6 +62,7 @@ func (f *faultView) note(e *histories.Event) {
 	if len(fault.Cut) > 0 {
 		f.Cut = fault.Cut
 	}
+	f.Group = cmp.Or(fault.Group, f.Group)
 	f.Detail = cmp.Or(fault.Detail, f.Detail)
 	for _, line := range fault.Proof {
 		f.Proof = append(f.Proof, string(fault.Phase)+": "+short(line, 500))
@@ -95,6 +97,8 @@ func (f *faultView) Whom() string {
 		return f.Target
 	case f.Target == "":
 		return nodes
+	case f.Target == "leader" || f.Target == "follower":
+		return f.Target + " " + nodes + ofGroup(f.Group)
 	default:
 		return f.Target + " " + nodes
 	}

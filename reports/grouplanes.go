@@ -38,7 +38,7 @@ type tenure struct {
 }
 
 // groupsOf returns the groups of a run. The first is the one with this name, if any. If not all can be drawn, those
-// that lacked a leader longest follow.
+// without a leader at the end follow, then those with operations, and then those that lacked a leader longest.
 func groupsOf(r *Run, first string) []groupView {
 	split := histories.SplitGroups(r.History)
 	groups := lists.Map(split.Names(), func(name string) groupView {
@@ -64,14 +64,21 @@ func groupsOf(r *Run, first string) []groupView {
 		}
 	}
 	slices.SortFunc(groups, func(a, b groupView) int {
-		longest := 0
+		rank := 0
 		if len(groups) > groupsDrawn {
-			longest = cmp.Compare(b.leaderless, a.leaderless)
+			rank = cmp.Or(lists.TrueFirst(a.endsLeaderless(), b.endsLeaderless()), lists.TrueFirst(!a.isIdle(), !b.isIdle()),
+				cmp.Compare(b.leaderless, a.leaderless))
 		}
-		return cmp.Or(lists.TrueFirst(a.name == first, b.name == first), longest,
+		return cmp.Or(lists.TrueFirst(a.name == first, b.name == first), rank,
 			histories.CompareGroups(histories.GroupName(a.name), histories.GroupName(b.name)), cmp.Compare(a.began(), b.began()))
 	})
 	return groups
+}
+
+func (g *groupView) isIdle() bool { return g.ok+g.others == 0 }
+
+func (g *groupView) endsLeaderless() bool {
+	return len(g.tenures) > 0 && len(g.tenures[len(g.tenures)-1].nodes) == 0
 }
 
 func (g *groupView) began() time.Duration {
@@ -209,7 +216,7 @@ func groupsTable(groups []groupView) checkers.Table {
 			row[2], row[3], row[4] = last.String(), grouped(g.leaders), clock(g.leaderless)
 			led[cmp.Or(strings.Join(last.nodes, " and "), "nobody")]++
 		}
-		if g.ok+g.others == 0 {
+		if g.isIdle() {
 			idle++
 		}
 		if i < len(listed) {
@@ -223,7 +230,7 @@ func groupsTable(groups []groupView) checkers.Table {
 	if len(led) > 0 {
 		t.Text += " At the end " + lists.Join(slices.Sorted(maps.Keys(led)), ", ", func(node string) string {
 			return node + " led " + grouped(led[node])
-		}) + ". Leaders are those that polls of the status have seen."
+		}) + ". A leader counts only while it answers the polls of its status."
 	}
 	if more > 0 {
 		t.Text += " The last row has the sums of the other groups, and the longest time that one of them had no leader."

@@ -70,6 +70,7 @@ type pageData struct {
 	Facts      []fact
 	Contents   []Field // headings and their anchors
 	Timeline   *timeline
+	Groups     []tableView // empty: the system has one Raft group
 	Violations []violationView
 	Further    []checkers.Violation // listed without pictures
 	LeftOut    int                  // violations beyond those
@@ -125,7 +126,7 @@ func WriteHTML(w io.Writer, r *Run) error {
 		return err
 	}
 	if t := data.Timeline; t != nil && len(t.groups) > 0 {
-		data.Others = []sectionView{{Heading: "Raft groups", Tables: viewTables([]checkers.Table{groupsTable(t.groups)})}}
+		data.Groups = viewTables([]checkers.Table{groupsTable(t.groups)})
 	}
 	data.gather()
 	data.prove(files)

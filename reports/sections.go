@@ -156,6 +156,7 @@ func (d *pageData) contents() []Field {
 	unchecked := len(d.Unchecked) > 0
 	add(unchecked && !d.Decided(), "Not checked", "unchecked")
 	add(d.Timeline != nil, "Timeline", "timeline")
+	add(len(d.Groups) > 0, "Raft groups", "groups")
 	add(d.HasFurther(), "Further violations", "further")
 	add(true, "Checkers", "checkers")
 	add(unchecked && d.Decided(), "Not checked", "unchecked")

@@ -45,6 +45,8 @@ type Part struct {
 // File is a text file of a node. It is for one goroutine.
 type File struct {
 	Mask *mask.Mask // of the lines; nil masks only what is secret by its name
+	// Group restricts [File.Milestones] to one of several Raft groups. Empty: it returns those of all.
+	Group string
 
 	file    *tracefile.Text
 	size    int64

@@ -180,8 +180,13 @@ func OfGroup(lines []Line, group string) []Line {
 	}
 	return lists.Filter(lines, func(line Line) bool {
 		step, _ := stepOf(line)
-		return step.Event.Group == "" || histories.GroupName(step.Event.Group) == histories.GroupName(group)
+		return step.isOf(group)
 	})
+}
+
+// isOf reports whether the step can be of a group, or of another incarnation of it. "" stands for any group.
+func (s Step) isOf(group string) bool {
+	return group == "" || s.Event.Group == "" || histories.GroupName(s.Event.Group) == histories.GroupName(group)
 }
 
 // work combines the events of operations.
