@@ -61,6 +61,9 @@ func TestLikelyCausesNameTheLayerOfEachMutant(t *testing.T) {
 		}
 	}
 	t.Logf("\n| | failures | right | right, first layer | wrong | absent |\n| with traces | %s |\n| without traces | %s |", traced, untraced)
+	if 100*untraced.wrong >= 3*untraced.all {
+		t.Error("without traces, want fewer than 3 % wrong")
+	}
 	if 100*traced.right < 75*traced.all || 100*traced.wrong >= 3*traced.all {
 		t.Error("with traces, want at least 75 % right and fewer than 3 % wrong")
 	}

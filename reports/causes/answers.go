@@ -175,6 +175,17 @@ func (r *Run) oldValue() Cause {
 		"acknowledged before its commit", reads, server))
 }
 
+// diverged: nodes gave different answers until the end, which no lag explains.
+func (r *Run) diverged() Cause {
+	if len(r.Violations) == 0 || r.Violations[0].Anomaly != checkers.DivergedReplica || r.tracesAreCorrect() {
+		return Cause{}
+	}
+	return Cause{
+		Text: "the nodes have applied different entries.", At: r.Violations[0].At,
+		Certainty: "likely: they still answered differently after all faults had ended",
+	}.in(part("how entries are compared, replaced and committed, and what a snapshot replaces", replication, snapshot))
+}
+
 // catchesUp reports whether the node of a stale read has later observed a value that had overwritten the stale one.
 func (r *Run) catchesUp(stale histories.Operation) bool {
 	old, _ := observed(stale)

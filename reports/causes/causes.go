@@ -83,7 +83,7 @@ func (r *Run) Likely() Cause {
 		first.Certainty = "possible: this happened after the first wrong answer, and may be another symptom"
 		return first
 	}
-	for _, pattern := range []func() Cause{r.differentStates, r.oldValue, r.wrongResult, r.oneNode, r.stall} {
+	for _, pattern := range []func() Cause{r.differentStates, r.diverged, r.oldValue, r.wrongResult, r.oneNode, r.stall} {
 		if c := pattern(); c.Text != "" {
 			return c
 		}
@@ -138,7 +138,7 @@ func (r *Run) findings(result checkers.Result) (found []Cause) {
 	case *checkers.ExitsEvidence:
 		for _, end := range e.Ends {
 			if end.Excused == "" {
-				found = append(found, exit(end))
+				found = append(found, r.exit(end))
 			}
 		}
 	case *checkers.Table:
@@ -177,7 +177,7 @@ func (r *Run) twoLeaders(conflict checkers.LeaderConflict) Cause {
 }
 
 // exit names a process with the line of its log that explains the exit: the very last line is often a stack frame.
-func exit(end checkers.ProcessEnd) Cause {
+func (r *Run) exit(end checkers.ProcessEnd) Cause {
 	text, _, _ := strings.Cut(end.Text, "\n")
 	if end.Exit != nil {
 		if line, _ := checkers.CauseOf(end.Exit.Tail); !strings.Contains(text, line) {
@@ -190,7 +190,7 @@ func exit(end checkers.ProcessEnd) Cause {
 	return Cause{
 		Text: "at " + checkers.Clock(end.Time) + " " + text, At: end.Time,
 		Certainty: "likely: the first exit that no fault explains",
-	}.in(placeOfExit(text))
+	}.in(r.placeOfExit(text))
 }
 
 // violated returns the evidence of a type, and its checker, if the checker's verdict is invalid.

@@ -124,3 +124,41 @@ func TestEachInvariantHasAPlaceToLookAt(t *testing.T) {
 		}
 	}
 }
+
+func TestExitsAndStallsNameALayerOnlyIfTheirEvidenceDoes(t *testing.T) {
+	exit := func(line string) Run {
+		return Run{
+			Results: invalid(&checkers.ExitsEvidence{Ends: []checkers.ProcessEnd{{Node: "n1", Time: time.Minute, Text: line}}}),
+		}
+	}
+	stall := func(leader, silent uint64) Run {
+		return Run{
+			Results: invalid(&checkers.LivenessEvidence{Bound: time.Second, Silent: []string{"n2"}}),
+			History: []histories.Event{
+				status(0, "n1", "leader", 2), status(0, "n2", "follower", 2),
+				{Node: "n1", State: &histories.State{At: leader}}, {Node: "n2", State: &histories.State{At: silent}},
+			},
+		}
+	}
+	const lost = "tocommit(9) is out of range [lastIndex(4)]. Was the raft log corrupted, truncated, or lost?"
+	for name, c := range map[string]struct {
+		run  Run
+		want [2]string
+	}{
+		"entries are lost":                 {exit(lost), [2]string{storage, replication}},
+		"a committed entry is replaced":    {exit("entry 7 conflict with committed entry"), [2]string{replication, consensus}},
+		"a snapshot cannot be restored":    {exit("failed to restore snapshot"), [2]string{snapshot, stateMachine}},
+		"another panic":                    {exit("index out of range [3]"), [2]string{}},
+		"the silent node is behind":        {stall(9, 4), [2]string{replication, snapshot}},
+		"the silent node has caught up":    {stall(9, 9), [2]string{reads, server}},
+		"the leader is behind":             {stall(4, 9), [2]string{}},
+		"the silent node reported nothing": {stall(9, 0), [2]string{}},
+		"replicas diverge": {
+			Run{Violations: []checkers.Violation{{Anomaly: checkers.DivergedReplica}}}, [2]string{replication, snapshot},
+		},
+	} {
+		if got := c.run.Likely(); got.Text == "" || got.Layers != c.want {
+			t.Errorf("%s: %+v", name, got)
+		}
+	}
+}

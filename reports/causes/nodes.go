@@ -121,7 +121,7 @@ func (r *Run) stall() Cause {
 	if len(after) == 0 || slices.ContainsFunc(slices.Collect(maps.Values(after)), node.hasGroups) {
 		return Cause{}
 	}
-	text, p := leadership(before, after, silent)
+	text, p := r.leadership(before, after, silent)
 	c = c.in(p)
 	c.Text = fmt.Sprintf("from %s to %s %s.", checkers.Clock(from), checkers.Clock(c.At), text)
 	c.Text += r.lastSuccesses(silent, c.At)
@@ -132,7 +132,7 @@ func (r *Run) stall() Cause {
 }
 
 // leadership compares the nodes at the beginning and the end of a stall.
-func leadership(before, after map[string]node, silent []string) (string, place) {
+func (r *Run) leadership(before, after map[string]node, silent []string) (string, place) {
 	var first, last uint64
 	var leader string
 	var roles []string
@@ -158,12 +158,29 @@ func leadership(before, after map[string]node, silent []string) (string, place) 
 			part("why votes are rejected, and what makes a leader step down or a follower campaign", consensus)
 	case leader == "":
 		return "the nodes ended without a leader" + who, part("why nodes do not campaign, or reject votes")
-	case 2*len(silent) > len(after) && !slices.ContainsFunc(silent, func(name string) bool { return !after[name].Up }):
-		return leader + " was the leader, but most nodes did not serve" + who,
-			part("what a request waits for: the confirmation of a read, or a commit", reads, replication)
 	}
-	return leader + " was the leader, but nodes did not serve" + who,
-		part("how a follower that is behind catches up: probes, snapshots and their connections")
+	return leader + " was the leader, but nodes did not serve" + who, r.placeOfSilence(leader, silent)
+}
+
+// placeOfSilence compares how much the leader and the silent nodes had applied at the end of the run.
+func (r *Run) placeOfSilence(leader string, silent []string) place {
+	applied := make(map[string]uint64)
+	for i := range r.History {
+		if e := &r.History[i]; e.State != nil && e.State.Groups == nil {
+			applied[e.Node] = e.State.At
+		}
+	}
+	const catchUp = "how a follower that is behind catches up: probes, snapshots and their connections"
+	known := !slices.ContainsFunc(append([]string{leader}, silent...), func(node string) bool { return applied[node] == 0 })
+	switch {
+	case !known || slices.Max(slices.Collect(maps.Values(applied))) > applied[leader]:
+		return part(catchUp + ", and what a request waits for")
+	case slices.ContainsFunc(silent, func(node string) bool { return applied[node] < applied[leader] }):
+		return part(catchUp, replication, snapshot)
+	case slices.Contains(silent, leader):
+		return part("what a request waits for: the confirmation of a read, or a commit")
+	}
+	return part("how a follower passes on a request, and what it does if no answer comes", reads, server)
 }
 
 // lastSuccesses says when each kind of operation last succeeded on some nodes: often one kind stalls first.

@@ -76,17 +76,30 @@ func (r *Run) placeOf(v invariants.Violation) place {
 	return p
 }
 
+// The errors of the reference node, etcd-raft and hashicorp/raft, and of the Rafts that are derived from them.
 var (
-	fileError     = regexp.MustCompile(`(?i)corrupt|checksum|\bcrc|no such file|does not exist|unexpected EOF|\bwal\b`)
-	snapshotError = regexp.MustCompile(`(?i)snapshot`)
+	fileError      = regexp.MustCompile(`(?i)corrupt|checksum|\bcrc|no such file|does not exist|unexpected EOF|\bwal\b`)
+	restoreError   = regexp.MustCompile(`(?i)restore\b.*\bsnapshot`)
+	snapshotError  = regexp.MustCompile(`(?i)snapshot`)
+	missingEntries = regexp.MustCompile(
+		`tocommit\(\d+\) is out of range|committed, but the log ends|log not found|entry not in storage`)
+	replacedEntry = regexp.MustCompile(`conflict with committed entry|is committed with term`)
 )
 
-// placeOfExit concludes a place from the error with which a node exited. Most failed assertions have none, because they
-// only reveal damage that any layer can have done.
-func placeOfExit(message string) place {
+// placeOfExit concludes a place from the error with which a node exited. Other failed assertions have none, because
+// they only reveal damage that any layer can have done.
+func (r *Run) placeOfExit(message string) place {
 	switch {
+	case missingEntries.MatchString(message):
+		return part("which entries a follower acknowledges, and whether it keeps them", storage, replication)
+	case replacedEntry.MatchString(message) && r.changesMembers():
+		return part("which majorities commit and elect while the members change", replication, membership)
+	case replacedEntry.MatchString(message):
+		return part("when an entry counts as committed, and how voters compare logs", replication, consensus)
 	case fileError.MatchString(message):
 		return part("what is synced or removed before a crash, and what a start reads", storage)
+	case restoreError.MatchString(message):
+		return part("what a snapshot contains, and how it is restored", snapshot, stateMachine)
 	case snapshotError.MatchString(message):
 		return part("what a snapshot contains, and how it is restored")
 	}
