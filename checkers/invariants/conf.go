@@ -15,11 +15,14 @@ type Conf struct {
 	AutoLeave bool     `json:"auto,omitempty"`
 }
 
-// String lists the voters; of a joint configuration, both sets.
+// String lists the voters, of a joint configuration both sets, and the learners.
 func (c *Conf) String() string {
 	text := strings.Join(c.Voters, " ")
 	if c.joint() {
 		text += " and " + strings.Join(c.Outgoing, " ")
+	}
+	if len(c.Learners) > 0 {
+		text += "; learners: " + strings.Join(c.Learners, " ")
 	}
 	return "{" + text + "}"
 }
