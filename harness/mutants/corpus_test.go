@@ -120,10 +120,14 @@ func TestEveryMutantCompiles(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	unseen, err := Load(filepath.Join(root, "ci", "mutants", "unseen"), nil)
+	if err != nil {
+		t.Fatal(err)
+	}
 	node := newCompiler(t, root)
 	layers := []string{"consensus", "log", "snapshot", "transport", "storage", "server", "state machine", "sessions",
 		"membership", "reads", "groups"}
-	for _, mutant := range corpus {
+	for _, mutant := range append(corpus, unseen...) {
 		t.Run(mutant.Name, func(t *testing.T) {
 			if !slices.Contains(layers, mutant.Layer) {
 				t.Errorf("layer %q: want one of %q", mutant.Layer, layers)
