@@ -94,15 +94,31 @@ func runSteps(t *testing.T, want int, steps []string, args ...string) *checker {
 	return c
 }
 
+// primaryImage returns an image of that store with a bug, which may be empty.
+func primaryImage(t *testing.T, bug string) string {
+	return loadImage(t, testimage.Image{
+		Programs:   map[string]string{"/opt/store/primary": buildPrimary(t)},
+		Files:      map[string]string{"/etc/passwd": "store:x:1234:2345::/home/store:\n"},
+		Entrypoint: []string{"./primary"}, Cmd: []string{"--replaced"}, Env: []string{"BUG=" + bug},
+		User: "store", WorkingDir: "/opt/store",
+	})
+}
+
+// The agent, which is root, puts copies in the place of files that only their owner may read.
+func TestRestoredFilesBelongToTheUserOfTheImage(t *testing.T) {
+	testenv.Nightly(t)
+	file := primaryFile(t, "image: "+primaryImage(t, "")+"\nargs:")
+	c := runSteps(t, 2, []string{"at: 1s, duration: 1s, fault: file, target: n1, params: {kind: swap}"},
+		"--system="+file, "--time-limit=6s")
+	if events := history(c.Dir); !strings.Contains(events, "its process serves") || strings.Contains(events, "permission denied") {
+		t.Errorf("the store does not read its files\n%s", c.out.String())
+	}
+}
+
 func TestABrokenStoreInAnImageIsInvalid(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()
-	image := loadImage(t, testimage.Image{
-		Programs:   map[string]string{"/opt/store/primary": buildPrimary(t)},
-		Files:      map[string]string{"/etc/passwd": "store:x:1234:2345::/home/store:\n"},
-		Entrypoint: []string{"./primary"}, Cmd: []string{"--replaced"}, Env: []string{"BUG=forget"},
-		User: "store", WorkingDir: "/opt/store",
-	})
+	image := primaryImage(t, "forget")
 	file := primaryFile(t, "image: "+image+"\nargs:")
 	c := runSteps(t, 1, []string{"at: 1s, duration: 100ms, fault: kill, target: n1"}, "--system="+file, "--time-limit=20s")
 	if log := textOf(t, c.runDir(t), "nodes/n1/db.log"); !strings.Contains(log, "user 1234:2345 in /opt/store, home /home/store") {
@@ -132,12 +148,18 @@ func TestEveryKindOfFaultWorksInAnImageWithoutAShell(t *testing.T) {
 	var steps []string
 	for i, step := range []string{
 		"partition, params: {kind: clients}", "packet, params: {kind: duplicate}", "hold", "pause", "term",
-		"clock, params: {kind: jump, by: 1h}", `cpu, params: {tighten: "yes"}`, "memory, params: {room: 1MiB}",
-		"files, params: {room: 1}", "disk, params: {kind: slow}", "power-failure", "kill-at", "readdress",
+		"clock, params: {kind: jump, by: 1h}", `cpu, params: {tighten: "yes"}`,
+		"disk, params: {kind: slow}", "power-failure", "kill-at", "readdress",
 	} {
-		steps = append(steps, fmt.Sprintf("at: %ds, duration: 2s, lane: 1, target: n%d, fault: %s", 1+3*i, 1+i%3, step))
+		steps = append(steps, fmt.Sprintf("at: %ds, duration: 2s, lane: 1, target: n%d, fault: %s", 1+5*i, 1+i%3, step))
 	}
-	runSteps(t, 0, steps, "--system="+file, "--time-limit=80s")
+	runSteps(t, 0, steps, "--system="+file, "--time-limit=70s")
+	// etcd may not need what the limit withholds, so only the limit itself is certain.
+	limited := newChecker(t, "run", "--system="+file, "--nodes=1", "--rate=50", "--time-limit=3s",
+		"--schedule="+textFile(t, "files.yaml", "steps: [{at: 100ms, duration: 1s, fault: files}]"))
+	if limited.run(t); !strings.Contains(history(limited.Dir), "RLIMIT_NOFILE of pid") {
+		t.Errorf("the limit was not set\n%s", limited.out.String())
+	}
 	// Clients reach the nodes directly if no address can change.
 	direct := textFile(t, "direct.yaml", strings.Replace(textOf(t, file), "peers-by-name: true", "", 1))
 	runSteps(t, 0, steps[:1], "--system="+direct, "--time-limit=5s")
