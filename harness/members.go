@@ -56,7 +56,7 @@ func (d *deployment) addMembership(survey schedule.Survey) {
 	upgrades := agent.Ability{Name: schedule.Upgrades, How: "another program"}
 	addresses := agent.Ability{Name: schedule.NewAddresses, How: "host names"}
 	if !d.can.PeersByName {
-		addresses.How, addresses.Why = "", d.system.Name()+" does not find its peers by name (peers-by-name in a system file)"
+		addresses.How, addresses.Why = "", d.system.Name()+" does not find its peers by name (peers-by-name)"
 	} else if clusters.HostName(d.cluster, d.cluster.Nodes()[0]) == "" {
 		addresses.How, addresses.Why = "", "addresses cannot change on this cluster: use --cluster netns, docker or kubernetes"
 	}

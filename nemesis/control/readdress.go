@@ -20,7 +20,9 @@ const resolvePoll = 100 * time.Millisecond
 // Readdress gives a node another IP address, and returns the former and the new one. The node's process must be down.
 // The node gets a new agent without any fault, because a session may not survive the change; requests wait for it. A
 // change that has begun is completed, and if that fails the node is lost.
-func (c *Controller) Readdress(ctx context.Context, node string, process clusters.Process) (from, to string, err error) {
+func (c *Controller) Readdress(
+	ctx context.Context, node string, process clusters.Process,
+) (from, to string, err error) {
 	if clusters.HostName(c.cluster, node) == "" {
 		return "", "", futileError{errors.New("the nodes of this cluster have no host names")}
 	}

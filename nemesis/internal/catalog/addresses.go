@@ -31,7 +31,9 @@ func (Readdress) About() About {
 			}
 			return schedule.Beyond{}
 		},
-		Cards: []schedule.Card{card(Leader, nil, 1, 1), card(One, nil, 3, 1), card(Minority, nil, 3, 3), card(All, nil, 3, 1)},
+		Cards: []schedule.Card{
+			card(Leader, nil, 1, 1), card(One, nil, 3, 1), card(Minority, nil, 3, 3), card(All, nil, 3, 1),
+		},
 	}
 }
 

@@ -53,7 +53,8 @@ func forwardTo(address string) http.Handler {
 		address = resolved.String()
 	}
 	proxy := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: address})
-	proxy.Transport = &http.Transport{DialContext: (&net.Dialer{Timeout: time.Second}).DialContext, DisableKeepAlives: true}
+	dialer := &net.Dialer{Timeout: time.Second}
+	proxy.Transport = &http.Transport{DialContext: dialer.DialContext, DisableKeepAlives: true}
 	proxy.ErrorLog = log.New(io.Discard, "", 0)
 	return proxy
 }
