@@ -98,7 +98,12 @@ func writeCommand(page *strings.Builder, cmd, run *cobra.Command) {
 		}
 	})
 	if len(described) > 0 {
-		fmt.Fprintf(page, "\nCommon flags: %s.\n", strings.Join(described, ", "))
+		line := "Common flags: " + strings.Join(described, ", ") + "."
+		if len(line) > maxWidth {
+			at := strings.LastIndex(line[:maxWidth], " ")
+			line = line[:at] + "\n" + line[at+1:]
+		}
+		fmt.Fprintf(page, "\n%s\n", line)
 	}
 	if len(own) > 0 {
 		page.WriteString("\n")

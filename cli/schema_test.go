@@ -55,7 +55,7 @@ func kindOf(text []byte) string {
 	_ = yaml.Unmarshal(text, &keys) // the validation reports it
 	for key, kind := range map[string]string{
 		"ports": "system", "steps": "schedule", "draw": "schedule", "tests": "matrix", "about": "known-bug",
-		"services": "", "jobs": "", "inputs": "", "fuzz": "", // Compose, GitHub and GitLab
+		"services": "", "jobs": "", "inputs": "", "fuzz": "", "apiVersion": "", // Compose, CI and Kubernetes
 	} {
 		if _, has := keys[key]; has {
 			return kind

@@ -8,7 +8,6 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/clusters/docker"
-	"github.com/capsize-raft/capsize/internal/build"
 	"github.com/capsize-raft/capsize/internal/kubernetes"
 	"github.com/capsize-raft/capsize/internal/kubernetes/kubectl"
 )
@@ -26,7 +25,8 @@ func (d *deployment) makePods(ctx context.Context, need needs) (clusters.Cluster
 		Links:    !d.can.OneAddress,
 		Lifetime: plan.TimeLimit + plan.Hold + time.Duration(plan.Nodes+1)*(plan.ReadyLimit+plan.RecoveryLimit) + time.Hour,
 		Agent: func(ctx context.Context, platform clusters.Platform) (string, error) {
-			return build.Static(ctx, d.files[len(d.files)-1].Local, platform)
+			argv, err := d.staticAgent(ctx, platform)
+			return argv[0], err
 		},
 	}
 	if need.disks {

@@ -58,7 +58,7 @@ func (d *deployment) addMembership(survey schedule.Survey) {
 	if !d.can.PeersByName {
 		addresses.How, addresses.Why = "", d.system.Name()+" does not find its peers by name (peers-by-name)"
 	} else if clusters.HostName(d.cluster, d.cluster.Nodes()[0]) == "" {
-		addresses.How, addresses.Why = "", "addresses cannot change on this cluster: use --cluster netns, docker or kubernetes"
+		addresses.How, addresses.Why = "", "addresses cannot change here: use --cluster netns, docker or kubernetes"
 	}
 	for node := range survey {
 		survey[node] = append(survey[node], ability, joint, demotion, maintenance, failpoints, upgrades, addresses)

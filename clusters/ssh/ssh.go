@@ -126,9 +126,6 @@ func (c *Cluster) openTunnels() error {
 		for _, port := range c.options.Ports {
 			t, err := tunnel.Open(func(ctx context.Context) (net.Conn, error) {
 				h := c.host(node)
-				if stream := h.machine.Stream; stream != nil && stream.Targets[port.Name] != "" {
-					return h.forward(ctx, stream.Targets[port.Name])
-				}
 				return h.forward(ctx, joinPort(h.bound, port.Number))
 			})
 			if err != nil {

@@ -21,8 +21,6 @@ type Stream struct {
 	Open     func(ctx context.Context) (io.ReadWriteCloser, error)
 	Platform clusters.Platform
 	Direct   bool // this machine reaches the node, so clients need no tunnels
-	// Targets has addresses in the container, by the name of a port, to which tunnels lead instead of that port.
-	Targets map[string]string
 }
 
 func (s *Stream) open(ctx context.Context) (net.Conn, error) {

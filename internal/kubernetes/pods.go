@@ -58,8 +58,8 @@ func (p *pod) disconnect() {
 	}
 }
 
-// start creates pods, copies a local file into each, and returns when all have a stream. Each gets its stream as soon as
-// it runs, so that it does not expire while it waits for the others.
+// start creates pods, copies a local file into each, and returns when all have a stream. Each gets its stream as soon
+// as it runs, so that it does not expire while it waits for the others.
 func (c *Cluster) start(
 	ctx context.Context, pods []*pod, fileFor func(context.Context, *pod, clusters.Platform) (string, error),
 ) error {

@@ -15,8 +15,8 @@ import (
 	"github.com/capsize-raft/capsize/clusters/scratch"
 )
 
-// HostName implements [clusters.Readdresser]. Each pod has the names of all nodes in /etc/hosts, so they need no Service
-// and no cache of the cluster's DNS delays a change.
+// HostName implements [clusters.Readdresser]. Each pod has the names of all nodes in /etc/hosts, so they need no
+// Service, and no cache of the cluster's DNS delays a change.
 func (c *Cluster) HostName(node string) string { return node }
 
 // writeHosts gives all pods the present addresses. The lines have a fixed length, so that a reader of a file that is

@@ -31,19 +31,19 @@ const (
 	interruptGrace = 15 * time.Second
 )
 
-// Error is a failure of kubectl, of the cluster, or of a command in a pod. It is never evidence against a system.
-type Error struct {
+// commandError is a failure of kubectl, of the cluster, or of a command in a pod.
+type commandError struct {
 	Verb   string // of kubectl
 	Reason string // the API server's, such as Forbidden or NotFound; empty if it gave none
 	Err    error  // with kubectl's standard error
 }
 
-func (e *Error) Error() string { return fmt.Sprintf("kubectl %s: %v", e.Verb, e.Err) }
-func (e *Error) Unwrap() error { return e.Err }
+func (e *commandError) Error() string { return fmt.Sprintf("kubectl %s: %v", e.Verb, e.Err) }
+func (e *commandError) Unwrap() error { return e.Err }
 
-// Reason returns the Reason of an [Error], and "" for other errors.
+// Reason returns the reason for which the API server refused a request, such as Forbidden, and "" for other errors.
 func Reason(err error) string {
-	if failure, ok := errors.AsType[*Error](err); ok {
+	if failure, ok := errors.AsType[*commandError](err); ok {
 		return failure.Reason
 	}
 	return ""
@@ -57,7 +57,7 @@ func newError(ctx context.Context, verb string, err error, stderr string) error 
 	} else if ctx.Err() != nil {
 		err = context.Cause(ctx)
 	}
-	failure := &Error{Verb: verb, Err: clusters.WithStderr(err, stderr)}
+	failure := &commandError{Verb: verb, Err: clusters.WithStderr(err, stderr)}
 	if match := reasonPattern.FindStringSubmatch(stderr); match != nil {
 		failure.Reason = match[1]
 	}
@@ -122,7 +122,7 @@ func (c Client) Get(ctx context.Context, result any, args ...string) error {
 		return err
 	}
 	if err := json.Unmarshal(out.Bytes(), result); err != nil {
-		return &Error{Verb: "get", Err: fmt.Errorf("read its output: %w", err)}
+		return &commandError{Verb: "get", Err: fmt.Errorf("read its output: %w", err)}
 	}
 	return nil
 }
@@ -136,7 +136,7 @@ func (c Client) Delete(ctx context.Context, kinds, selector string) error {
 }
 
 // Exec starts a program in a container, and returns its standard input and output. At the end of the output Read
-// returns io.EOF if the program has succeeded, and otherwise an [Error]. The stream lasts until it is closed.
+// returns io.EOF if the program has succeeded, and otherwise why it failed. The stream lasts until it is closed.
 func (c Client) Exec(pod, container string, argv ...string) (io.ReadWriteCloser, error) {
 	ctx, kill := context.WithCancel(context.Background())
 	command, stderr := c.command(ctx, append([]string{"exec", "--stdin", "--container=" + container, pod, "--"}, argv...))

@@ -20,7 +20,7 @@ func FuzzPod(f *testing.F) {
 		if json.Unmarshal([]byte(text), &pod) != nil {
 			return
 		}
-		if pod.State(); pod.Metadata.DeletionTimestamp != "" && !errors.As(pod.Err(), new(*LostError)) {
+		if pod.State(); pod.Metadata.DeletionTimestamp != "" && !errors.As(pod.Err(), new(*lostError)) {
 			t.Errorf("a deleted pod is not lost: %v", pod.Err())
 		}
 	})

@@ -38,8 +38,8 @@ func Restricted() Object {
 	}
 }
 
-// Literal protects the command of a container from the kubelet, which expands $(NAME) and $$ in it.
-func Literal(argv ...string) []string {
+// literal protects the command of a container from the kubelet, which expands $(NAME) and $$ in it.
+func literal(argv ...string) []string {
 	escaped := make([]string, len(argv))
 	for i, word := range argv {
 		escaped[i] = strings.ReplaceAll(word, "$", "$$")
@@ -54,7 +54,7 @@ func Container(name, image string, argv ...string) Object {
 		pull = "Never"
 	}
 	return Object{
-		"name": name, "image": image, "imagePullPolicy": pull, "command": Literal(argv...),
+		"name": name, "image": image, "imagePullPolicy": pull, "command": literal(argv...),
 		"securityContext": Restricted(), "terminationMessagePolicy": "FallbackToLogsOnError",
 		"volumeMounts": []Object{{"name": volumeName, "mountPath": Dir}},
 	}

@@ -51,10 +51,10 @@ func (p Pod) Runs(container string) bool {
 	})
 }
 
-// LostError reports that a pod has failed, was evicted or is being deleted.
-type LostError struct{ Pod, Why string }
+// lostError reports that a pod has failed, was evicted or is being deleted.
+type lostError struct{ Pod, Why string }
 
-func (e *LostError) Error() string { return "pod " + e.Pod + " " + e.Why }
+func (e *lostError) Error() string { return "pod " + e.Pod + " " + e.Why }
 
 // ImageError reports that a pod cannot start because the cluster cannot get an image.
 type ImageError struct{ Image, Why string }
@@ -66,10 +66,10 @@ func (e *ImageError) Error() string {
 
 var imageFailures = []string{"ErrImagePull", "ImagePullBackOff", "ErrImageNeverPull", "InvalidImageName"}
 
-// Err returns a [LostError] or an [ImageError], or nil for a pod that is starting, runs or has succeeded.
+// Err returns why the pod is lost, or an [ImageError], or nil for a pod that is starting, runs or has succeeded.
 func (p Pod) Err() error {
 	lost := func(format string, args ...any) error {
-		return &LostError{p.Metadata.Name, strings.TrimRight(fmt.Sprintf(format, args...), ": \n")}
+		return &lostError{p.Metadata.Name, strings.TrimRight(fmt.Sprintf(format, args...), ": \n")}
 	}
 	for _, condition := range p.Status.Conditions {
 		if condition.Type == "DisruptionTarget" && condition.Status == "True" {
