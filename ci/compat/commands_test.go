@@ -82,7 +82,7 @@ func flagsIn(command, help string) (lines []string) {
 func acceptedFlagsOfRun(t *testing.T, command string) (lines []string) {
 	argv := append(strings.Fields(command), "--help")
 	for field := range reflect.TypeFor[harness.Plan]().Fields() {
-		flag := "--" + field.Tag.Get("yaml")
+		flag, _, _ := strings.Cut("--"+field.Tag.Get("yaml"), ",")
 		if field.Type.Kind() == reflect.Bool {
 			argv, lines = append(argv, flag), append(lines, command+" "+flag)
 		} else {
