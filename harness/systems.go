@@ -73,7 +73,9 @@ var systemsByName = newRegistry("system", map[string]System{
 	"hashicorp-raft": librarySystem(hashicorp.Library),
 
 	// Systems of the user.
-	"command":   {Client: specClient, New: makeFromSpec, Vary: varyOfFile, ServeWithin: slowElection, Groups: groupsOfFile},
+	"command": {
+		Client: specClient, New: makeFromSpec, Vary: varyOfFile, ServeWithin: slowElection, Groups: groupsOfFile,
+	},
 	"example":   {Client: exampleClient, New: makeExample},
 	"maelstrom": {Client: maelstromClient, New: makeMaelstrom, Arguments: true},
 })

@@ -235,7 +235,8 @@ func groupsTable(groups []groupView) checkers.Table {
 	if more > 0 {
 		t.Text += " The last row has the sums of the other groups, and the longest time that one of them had no leader."
 		t.Rows = append(t.Rows, []string{
-			grouped(more) + " more", "", "", grouped(rest.leaders), clock(rest.leaderless), grouped(rest.ok), grouped(rest.others),
+			grouped(more) + " more", "", "", grouped(rest.leaders), clock(rest.leaderless),
+			grouped(rest.ok), grouped(rest.others),
 		})
 	}
 	return t

@@ -57,7 +57,9 @@ func (r *Run) inGroup(group string) *Run {
 		switch e := result.Evidence.(type) {
 		case *checkers.InvariantsEvidence:
 			part := *e
-			part.Report.Violations = lists.Filter(e.Report.Violations, func(v invariants.Violation) bool { return isOwn(v.Group) })
+			part.Report.Violations = lists.Filter(e.Report.Violations, func(v invariants.Violation) bool {
+				return isOwn(v.Group)
+			})
 			result.Evidence = &part
 		case *checkers.LeadersEvidence:
 			part := *e

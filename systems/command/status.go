@@ -304,7 +304,9 @@ func (s *System) askGroups(
 }
 
 // ask sends a request about the node itself or one of its groups, not about a key.
-func (s *System) ask(ctx context.Context, c clusters.Cluster, node string, r *Request, group string) (httpAnswer, error) {
+func (s *System) ask(
+	ctx context.Context, c clusters.Cluster, node string, r *Request, group string,
+) (httpAnswer, error) {
 	requester, about := &client{spec: s.spec, web: s.web, dial: dialer(c, node)}, operation{Group: group}
 	response, data, err := requester.send(ctx, r, about)
 	if err != nil {

@@ -121,7 +121,9 @@ func (s *System) bucketGroups(ctx context.Context, c clusters.Cluster, node stri
 		s.findBuckets(groups)
 	}
 	groups = slices.DeleteFunc(groups, func(g group) bool { return g.bucket == "" }) // its stream is not running yet
-	slices.SortStableFunc(groups, func(a, b group) int { return histories.CompareGroups(a.bucket.group(), b.bucket.group()) })
+	slices.SortStableFunc(groups, func(a, b group) int {
+		return histories.CompareGroups(a.bucket.group(), b.bucket.group())
+	})
 	return groups, nil
 }
 

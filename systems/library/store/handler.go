@@ -48,8 +48,8 @@ const maxCommandBytes = 1 << 20
 // operator's interface.
 func Handler(s *Store, n Node) http.Handler { return GroupsHandler([]Group{{s, n}}) }
 
-// GroupsHandler is the [Handler] of a node with one or more Raft groups. A key is in the group whose index is its CRC-32
-// modulo their number. The first group gets the operator's requests.
+// GroupsHandler is the [Handler] of a node with one or more Raft groups. A key is in the group whose index is its
+// CRC-32 modulo their number. The first group gets the operator's requests.
 func GroupsHandler(list []Group) http.Handler {
 	mux, all := http.NewServeMux(), groups(list)
 	mux.HandleFunc("POST /do", all.do)
