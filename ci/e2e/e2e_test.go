@@ -54,7 +54,7 @@ type checker struct {
 	out bytes.Buffer // standard output and error
 }
 
-const callLimit = 4 * time.Minute
+var callLimit = 4 * time.Minute
 
 func newChecker(t *testing.T, args ...string) *checker {
 	t.Helper()

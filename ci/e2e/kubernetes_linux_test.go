@@ -27,6 +27,7 @@ type tenant struct {
 // newTenant creates a namespace that enforces a Pod Security Standard.
 func newTenant(t *testing.T, policy string) tenant {
 	testenv.Kubernetes(t)
+	callLimit = 10 * time.Minute // a busy machine needs more than a minute to start a pod
 	k := tenant{t, "test-" + strings.ToLower(rand.Text()[:8]), os.Getenv("KUBECONFIG")}
 	k.create(fmt.Sprintf("{apiVersion: v1, kind: Namespace, metadata: {name: %s, labels: {pod-security.kubernetes.io/enforce: %s}}}",
 		k.namespace, policy))
@@ -196,7 +197,7 @@ containers: [{name: checker, image: "capsize-node:1", workingDir: /tmp,
   volumeMounts: [{name: checker, mountPath: /usr/bin/checker, readOnly: true}, {name: kubectl, mountPath: /usr/bin/kubectl, readOnly: true}]}]}}`,
 		filepath.Join(dir, "checker"), kubectl))
 	var status string
-	eventually(t, 2*callLimit, "the checker has exited", func() bool {
+	eventually(t, callLimit, "the checker has exited", func() bool {
 		time.Sleep(2 * time.Second)
 		status = k.kubectl("get", "pod", "checker", "--output=jsonpath={..terminated.exitCode}")
 		return status != ""

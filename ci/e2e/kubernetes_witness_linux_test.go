@@ -62,7 +62,6 @@ func phaseTimes(c *checker) map[string]time.Time {
 // The witness knows nothing of the agents, so it would notice a fault that they only claim.
 func TestKubernetesFaultsAreWitnessedFromAnotherPod(t *testing.T) {
 	has := func(status string) func(sighting) bool { return func(s sighting) bool { return s.status == status } }
-	var firstAddress string
 	faults := []struct {
 		name, params string
 		shows        func(sighting) bool
@@ -73,26 +72,26 @@ func TestKubernetesFaultsAreWitnessedFromAnotherPod(t *testing.T) {
 		{"packet", "kind: delay, by: 500ms", func(s sighting) bool { return s.ended.Sub(s.began) >= 500*time.Millisecond }},
 		{"clock", "kind: jump, by: 1h", func(s sighting) bool { return s.date.Sub(s.began) > 59*time.Minute }},
 		{"disk", "kind: full", has("500")},
-		{"readdress", "", func(s sighting) bool { return s.address != firstAddress && s.status == "refused" }},
 	}
 	for _, policy := range []string{"restricted", "privileged"} {
 		t.Run(policy, func(t *testing.T) {
 			k, faults, steps := newTenant(t, policy), slices.Clone(faults), "steps:\n"
 			if policy == "restricted" {
-				faults = slices.Delete(faults, 5, 6)
+				faults = faults[:len(faults)-1]
 			}
 			for i, fault := range faults {
 				steps += fmt.Sprintf("  - {at: %ds, duration: 8s, fault: %s, target: n1, params: {%s}, lane: 1}\n", 10+13*i, fault.name, fault.params)
 			}
+			last := 10 + 13*len(faults)
+			steps += fmt.Sprintf("  - {at: %ds, duration: 1s, fault: readdress, target: n1, lane: 1}\n", last)
 			file := primaryFile(t, "files: [{from: "+buildPrimary(t)+"}]\nstart:\n  - ./primary")
-			c := k.start(hasRecorded(`"type":"ok"`), "--system="+file, "--nodes=2", "--rate=5", "--time-limit=130s",
+			c := k.start(hasRecorded(`"type":"ok"`), "--system="+file, "--nodes=2", "--rate=5", fmt.Sprintf("--time-limit=%ds", last+20),
 				"--schedule="+textFile(t, "steps.yaml", steps))
 			seen, _ := k.command("exec", "--container=node", k.pod(c, "n2"), "--", "bash", "-c", witnessScript).Output() // ends with the pod
 			sightings := parseSightings(string(seen))
 			if status := c.status(t); status != 0 || len(sightings) == 0 {
 				t.Fatalf("exit status %d, %d sightings\n%s", status, len(sightings), c.out.String())
 			}
-			firstAddress = sightings[0].address
 			times := phaseTimes(c)
 			between := func(from, to time.Time) []sighting {
 				return slices.DeleteFunc(slices.Clone(sightings), func(s sighting) bool { return s.began.Before(from) || s.ended.After(to) })
@@ -102,7 +101,7 @@ func TestKubernetesFaultsAreWitnessedFromAnotherPod(t *testing.T) {
 				if len(during) == 0 || slices.ContainsFunc(during, func(s sighting) bool { return !fault.shows(s) }) {
 					t.Errorf("during %s the witness saw %+v", fault.name, during)
 				}
-				next := time.Now()
+				next := times["readdress inject"]
 				if i+1 < len(faults) {
 					next = times[faults[i+1].name+" inject"]
 				}
@@ -111,6 +110,11 @@ func TestKubernetesFaultsAreWitnessedFromAnotherPod(t *testing.T) {
 				}) {
 					t.Errorf("after %s the witness saw %+v", fault.name, after)
 				}
+			}
+			moved := between(times["readdress landed"], time.Now())
+			if !slices.ContainsFunc(moved, sighting.isHealthy) ||
+				slices.ContainsFunc(moved, func(s sighting) bool { return s.address == sightings[0].address }) {
+				t.Errorf("after n1 had left %s the witness saw %+v", sightings[0].address, moved)
 			}
 		})
 	}
