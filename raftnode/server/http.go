@@ -47,9 +47,15 @@ type errorBody struct {
 
 // statusBody is the response to GET /v1/status.
 type statusBody struct {
-	ID        uint64 `json:"id"`
-	Name      string `json:"name"`
-	groupBody        // of group 0
+	ID   uint64 `json:"id"`
+	Name string `json:"name"`
+	// The fields from Term to Snapshot are those of group 0.
+	Term     uint64 `json:"term"`
+	Role     string `json:"role"`
+	Leader   string `json:"leader"` // empty if unknown
+	Commit   uint64 `json:"commit"`
+	Applied  uint64 `json:"applied"`
+	Snapshot uint64 `json:"snapshot"` // index of the latest durable one; 0: none
 	// Time is the node's wall clock in UTC, in RFC 3339 format with nanoseconds. It is not a
 	// time.Time, which cannot be encoded after the year 9999, and a fault may set a clock that far.
 	Time   string      `json:"time"`
@@ -182,18 +188,20 @@ func (s *Server) newWeb() *fasthttp.Server {
 // groups is read on demand. It reads the clocks now, so that the response shows the effect of clock
 // faults on the node.
 func (s *Server) serveStatus(c *exchange) {
-	body := statusBody{ID: s.id, Name: s.config.Name, groupBody: s.groupOf(*s.status.Load())}
+	first, groups := s.groupOf(*s.status.Load()), []groupBody(nil)
 	if s.config.Groups > 1 {
 		all, err := s.statuses(context.Background())
 		if err != nil {
 			respondError(c, http.StatusServiceUnavailable, true, err.Error())
 			return
 		}
-		body.Groups = lists.Map(all, s.groupOf)
-		body.groupBody = body.Groups[0]
+		first, groups = s.groupOf(all[0]), lists.Map(all, s.groupOf)
 	}
-	body.Time, body.Uptime = time.Now().UTC().Format(time.RFC3339Nano), time.Since(s.began).Seconds()
-	respond(c, http.StatusOK, body)
+	respond(c, http.StatusOK, statusBody{
+		ID: s.id, Name: s.config.Name, Term: first.Term, Role: first.Role, Leader: first.Leader, Commit: first.Commit,
+		Applied: first.Applied, Snapshot: first.Snapshot, Groups: groups,
+		Time: time.Now().UTC().Format(time.RFC3339Nano), Uptime: time.Since(s.began).Seconds(),
+	})
 }
 
 func (s *Server) groupOf(status replica.Status) groupBody {

@@ -67,7 +67,7 @@ type Server struct {
 	requests   chan request
 	calls      chan func()                    // functions to be run by the loop
 	stopped    chan struct{}                  // closed when the loop has ended
-	removed    chan struct{}                  // closed some time after the node learned that it was removed from the cluster
+	removed    chan struct{}                  // closed some time after the node learned that it was removed
 	leave      func()                         // closes removed after a delay
 	status     atomic.Pointer[replica.Status] // of group 0
 	saving     chan struct{}                  // has a token for each snapshot that is being written
