@@ -270,7 +270,11 @@ func TestMembersLeaveAndJoinAgain(t *testing.T) {
 	if wrong := judge(t, &o, &r); wrong != "" {
 		t.Error(wrong)
 	}
-	if last := r.Events[len(r.Events)-1].State; strings.Count(last.Parts["members"], "voter") != 5 {
+	if e := r.Events[len(r.Events)-1]; e.F != histories.Probed || e.Error != "" {
+		t.Errorf("the last event is %+v, want an accepted write", e)
+	}
+	at := slices.IndexFunc(r.Events, func(e histories.Event) bool { return e.State != nil })
+	if last := r.Events[at+len(o.Nodes)-1].State; strings.Count(last.Parts["members"], "voter") != 5 {
 		t.Errorf("members at the end: %v", last)
 	}
 }

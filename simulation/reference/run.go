@@ -83,7 +83,7 @@ func Run(ctx context.Context, o Options) Result {
 	all.readFinal(c.now + o.RecoveryLimit)
 	c.runUntil(c.now+o.RecoveryLimit+2*o.OpTimeout, ended)
 	c.recordStates(c.now + o.RecoveryLimit)
-	if o.Groups.several() && c.broken == "" {
+	if c.broken == "" && ctx.Err() == nil {
 		all.writeLast(written, c.now+o.RecoveryLimit)
 		c.runUntil(c.now+o.RecoveryLimit+2*c.writeTimeout(), ended)
 	}
