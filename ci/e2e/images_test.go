@@ -164,7 +164,7 @@ func TestEveryKindOfFaultWorksInAnImageWithoutAShell(t *testing.T) {
 	direct := textFile(t, "direct.yaml", strings.Replace(textOf(t, file), "peers-by-name: true", "", 1))
 	runSteps(t, 0, steps[:1], "--system="+direct, "--time-limit=5s")
 	for _, command := range []string{"doctor", "conform"} {
-		if c := newChecker(t, command, "--system="+file); c.run(t) != 0 {
+		if c := newChecker(t, command, "--system="+file, "--nodes=3"); c.run(t) != 0 {
 			t.Errorf("checker %s fails:\n%s", command, c.out.String())
 		}
 	}
