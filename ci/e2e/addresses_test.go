@@ -51,7 +51,7 @@ func TestFaultsOutlastAChangeOfAddress(t *testing.T) {
 			}
 			c := runSteps(t, 0, []string{
 				"at: 500ms, duration: 20s, fault: partition, target: n3",
-				"at: 500ms, duration: 20s, fault: packet, target: n2, params: {kind: delay, delay: 5ms}",
+				"at: 500ms, duration: 20s, fault: packet, target: n2, params: {kind: delay, by: 5ms}",
 				"at: 500ms, duration: 20s, fault: clock, target: n2",
 				"at: 500ms, duration: 20s, fault: disk, target: n2, params: {kind: slow, delay: 5ms}",
 				"at: 3s, duration: 500ms, fault: readdress, target: n2",
