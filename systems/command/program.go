@@ -42,12 +42,8 @@ type answer struct {
 	Revision int64            `json:"revision"`
 	Attempts int              `json:"attempts"`
 	Error    string           `json:"error"`
-	replica
-	Groups []replica `json:"groups"` // instead of replica, if the node has several Raft groups
-}
 
-// replica is what the answers to the operations status and state say about a node in one Raft group.
-type replica struct {
+	// The rest describes a node, in answers to the operations status and state.
 	Leader string `json:"leader"` // its name or address; also with not-leader
 	Role   string `json:"role"`
 	Term   uint64 `json:"term"`
@@ -58,6 +54,7 @@ type replica struct {
 	Group       label    `json:"group"`
 	Incarnation label    `json:"incarnation"`
 	Members     []string `json:"members"`
+	Groups      []answer `json:"groups"` // instead, if the node has several Raft groups
 }
 
 // label is a JSON string or number.
@@ -71,7 +68,7 @@ func (l *label) UnmarshalJSON(data []byte) error {
 	return json.Unmarshal(data, (*string)(l))
 }
 
-func (r replica) group() string { return incarnationOf(string(r.Group), string(r.Incarnation)) }
+func (a answer) group() string { return incarnationOf(string(a.Group), string(a.Incarnation)) }
 
 const (
 	greeting    = "ready"                // first line of the program's output
@@ -157,7 +154,7 @@ func (c *programClient) status(ctx context.Context) (histories.Status, error) {
 		return histories.Status{}, err
 	}
 	if c.last.Groups == nil {
-		return c.statusOf(c.last.replica), nil
+		return c.statusOf(c.last), nil
 	}
 	groups := make([]histories.GroupStatus, len(c.last.Groups))
 	for i, r := range c.last.Groups {
@@ -166,7 +163,7 @@ func (c *programClient) status(ctx context.Context) (histories.Status, error) {
 	return histories.Status{Up: true, Groups: &groups}, nil
 }
 
-func (c *programClient) statusOf(r replica) histories.Status {
+func (c *programClient) statusOf(r answer) histories.Status {
 	status := histories.Status{
 		Up: true, Loose: !c.spec.Status.Consistent, Term: r.Term, Role: cmp.Or(strings.ToLower(r.Role), "follower"),
 		Leader: c.nodeAt(r.Leader),
@@ -268,7 +265,7 @@ func (c *programClient) read(r request, line []byte) (histories.Reply, error) {
 	if a.ID == nil || *a.ID != r.ID {
 		return histories.Reply{}, fmt.Errorf("%w: %s: want the id of the operation, %d", errAnswer, excerpt(line), r.ID)
 	}
-	if slices.ContainsFunc(a.Groups, func(r replica) bool { return r.Group == "" }) {
+	if slices.ContainsFunc(a.Groups, func(r answer) bool { return r.Group == "" }) {
 		return histories.Reply{}, fmt.Errorf("%w: %s: want the name of each group in group", errAnswer, excerpt(line))
 	}
 	if c.last = a; a.Attempts > 0 {
