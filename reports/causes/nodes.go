@@ -171,9 +171,10 @@ func (r *Run) placeOfSilence(leader string, silent []string) place {
 		}
 	}
 	const catchUp = "how a follower that is behind catches up: probes, snapshots and their connections"
-	known := !slices.ContainsFunc(append([]string{leader}, silent...), func(node string) bool { return applied[node] == 0 })
+	unknown := func(node string) bool { return applied[node] == 0 }
 	switch {
-	case !known || slices.Max(slices.Collect(maps.Values(applied))) > applied[leader]:
+	case unknown(leader) || slices.ContainsFunc(silent, unknown) ||
+		slices.Max(slices.Collect(maps.Values(applied))) > applied[leader]:
 		return part(catchUp + ", and what a request waits for")
 	case slices.ContainsFunc(silent, func(node string) bool { return applied[node] < applied[leader] }):
 		return part(catchUp, replication, snapshot)
