@@ -82,26 +82,13 @@ func TestKubernetesFaultsAreWitnessedFromAnotherPod(t *testing.T) {
 			for i, fault := range faults {
 				steps += fmt.Sprintf("  - {at: %ds, duration: 8s, fault: %s, target: n1, params: {%s}, lane: 1}\n", 10+13*i, fault.name, fault.params)
 			}
-			last := 10 + 13*len(faults)
-			steps += fmt.Sprintf("  - {at: %ds, duration: 1s, fault: readdress, target: n1, lane: 1}\n", last)
-			file := primaryFile(t, "files: [{from: "+buildPrimary(t)+"}]\nstart:\n  - ./primary")
-			c := k.start(hasRecorded(`"type":"ok"`), "--system="+file, "--nodes=2", "--rate=5", fmt.Sprintf("--time-limit=%ds", last+20),
-				"--schedule="+textFile(t, "steps.yaml", steps))
-			seen, _ := k.command("exec", "--container=node", k.pod(c, "n2"), "--", "bash", "-c", witnessScript).Output() // ends with the pod
-			sightings := parseSightings(string(seen))
-			if status := c.status(t); status != 0 || len(sightings) == 0 {
-				t.Fatalf("exit status %d, %d sightings\n%s", status, len(sightings), c.out.String())
-			}
-			times := phaseTimes(c)
-			between := func(from, to time.Time) []sighting {
-				return slices.DeleteFunc(slices.Clone(sightings), func(s sighting) bool { return s.began.Before(from) || s.ended.After(to) })
-			}
+			between, times := witness(k, steps, 10+13*len(faults))
 			for i, fault := range faults {
 				during := between(times[fault.name+" landed"], times[fault.name+" heal"])
 				if len(during) == 0 || slices.ContainsFunc(during, func(s sighting) bool { return !fault.shows(s) }) {
 					t.Errorf("during %s the witness saw %+v", fault.name, during)
 				}
-				next := times["readdress inject"]
+				next := time.Now()
 				if i+1 < len(faults) {
 					next = times[faults[i+1].name+" inject"]
 				}
@@ -111,11 +98,30 @@ func TestKubernetesFaultsAreWitnessedFromAnotherPod(t *testing.T) {
 					t.Errorf("after %s the witness saw %+v", fault.name, after)
 				}
 			}
-			moved := between(times["readdress landed"], time.Now())
-			if !slices.ContainsFunc(moved, sighting.isHealthy) ||
-				slices.ContainsFunc(moved, func(s sighting) bool { return s.address == sightings[0].address }) {
-				t.Errorf("after n1 had left %s the witness saw %+v", sightings[0].address, moved)
-			}
 		})
 	}
+}
+
+func TestKubernetesNewAddressIsWitnessedFromAnotherPod(t *testing.T) {
+	between, times := witness(newTenant(t, "restricted"), "steps: [{at: 10s, duration: 1s, fault: readdress, target: n1}]", 30)
+	before, after := between(time.Time{}, times["readdress healed"]), between(times["readdress landed"], time.Now())
+	if len(before) == 0 || !slices.ContainsFunc(after, sighting.isHealthy) ||
+		slices.ContainsFunc(after, func(s sighting) bool { return s.address == before[0].address }) {
+		t.Errorf("the witness saw %+v, and after the change %+v", before, after)
+	}
+}
+
+// witness runs a schedule, and returns what n2 saw of n1 between two times, and the result of phaseTimes.
+func witness(k tenant, steps string, seconds int) (func(from, to time.Time) []sighting, map[string]time.Time) {
+	t := k.t
+	file := primaryFile(t, "files: [{from: "+buildPrimary(t)+"}]\nstart:\n  - ./primary")
+	c := k.start(hasRecorded(`"type":"ok"`), "--system="+file, "--nodes=2", "--rate=5", fmt.Sprintf("--time-limit=%ds", seconds),
+		"--schedule="+textFile(t, "steps.yaml", steps))
+	seen, _ := k.command("exec", "--container=node", k.pod(c, "n2"), "--", "bash", "-c", witnessScript).Output() // ends with the pod
+	if status := c.status(t); status != 0 {
+		t.Fatalf("exit status %d\n%s", status, c.out.String())
+	}
+	return func(from, to time.Time) []sighting {
+		return slices.DeleteFunc(parseSightings(string(seen)), func(s sighting) bool { return s.began.Before(from) || s.ended.After(to) })
+	}, phaseTimes(c)
 }
