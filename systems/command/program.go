@@ -57,6 +57,17 @@ type answer struct {
 	Groups      []answer `json:"groups"` // instead, if the node has several Raft groups
 }
 
+// operationAnswer ignores the fields of states and groups, since a program may use those names for its own purposes.
+type operationAnswer struct {
+	*answer
+	At          any `json:"at"`
+	Parts       any `json:"parts"`
+	Group       any `json:"group"`
+	Incarnation any `json:"incarnation"`
+	Members     any `json:"members"`
+	Groups      any `json:"groups"`
+}
+
 // label is a JSON string or number.
 type label string
 
@@ -259,7 +270,11 @@ var errAnswer = errors.New("the client program printed no valid answer")
 
 func (c *programClient) read(r request, line []byte) (histories.Reply, error) {
 	var a answer
-	if err := json.Unmarshal(line, &a); err != nil {
+	var decoded any = &operationAnswer{answer: &a}
+	if r.F == "status" || r.F == "state" {
+		decoded = &a
+	}
+	if err := json.Unmarshal(line, decoded); err != nil {
 		return histories.Reply{}, fmt.Errorf("%w: %s: %w (print other text to standard error)", errAnswer, excerpt(line), err)
 	}
 	if a.ID == nil || *a.ID != r.ID {

@@ -162,3 +162,13 @@ func TestAProgramReportsTheStatusOfItsNode(t *testing.T) {
 		_ = client.Close()
 	}
 }
+
+func TestOnlyAStatusOrStateMustHaveTheTypesOfItsFields(t *testing.T) {
+	line := []byte(`{"id":1,"type":"ok","revision":7,"at":"noon","members":3,"groups":{}}`)
+	if reply, err := new(programClient).read(request{ID: 1, F: "write"}, line); err != nil || reply.Revision != 7 {
+		t.Errorf("a write: %+v, %v", reply, err)
+	}
+	if _, err := new(programClient).read(request{ID: 1, F: "state"}, line); err == nil {
+		t.Error("a state at noon was accepted")
+	}
+}
