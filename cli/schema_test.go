@@ -66,14 +66,15 @@ func kindOf(text []byte) string {
 
 func TestEveryYAMLFileOfTheRepositoryFitsItsSchema(t *testing.T) {
 	validate, checkout, seen := validators(t), os.DirFS(".."), make(map[string]int)
-	const shared = "systems/library/store.yaml" // the second half of the file of each library
+	const shared = "systems/library/store.yaml"      // the second half of the file of each library
+	const partial = "systems/dragonboat/groups.yaml" // replaces some keys of a file
 	err := fs.WalkDir(checkout, ".", func(name string, entry fs.DirEntry, err error) error {
 		switch {
 		case err != nil:
 			return err
 		case entry.IsDir() && (entry.Name() == "runs" || name != "." && entry.Name()[0] == '.'):
 			return fs.SkipDir
-		case path.Ext(name) != ".yaml" && path.Ext(name) != ".yml" || name == shared:
+		case path.Ext(name) != ".yaml" && path.Ext(name) != ".yml" || name == shared || name == partial:
 			return nil
 		}
 		text, err := fs.ReadFile(checkout, name)
