@@ -115,11 +115,20 @@ func (s System) Transfer(
 	return nil
 }
 
-// leadsAll reports whether the leader of the first Raft group leads all others too.
+// leadsAll reports whether the leader of the first Raft group leads all others too. Any node can tell that there is
+// only one group, which is needed while the leader is being removed and cannot be asked.
 func (s System) leadsAll(ctx context.Context, c clusters.Cluster, leader string) bool {
-	status, err := s.Status(ctx, c, leader)
-	return err == nil &&
-		!slices.ContainsFunc(status.EachGroup(), func(g histories.GroupStatus) bool { return g.Role != "leader" })
+	follows := func(g histories.GroupStatus) bool { return g.Role != "leader" }
+	for _, node := range c.Nodes() {
+		switch status, err := s.Status(ctx, c, node); {
+		case err != nil:
+		case status.Groups == nil:
+			return true
+		case node == leader:
+			return !slices.ContainsFunc(status.EachGroup(), follows)
+		}
+	}
+	return false
 }
 
 // askLeader calls ask with the current leader until it succeeds or ctx ends. The cause of a refusal can be
