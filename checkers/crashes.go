@@ -20,6 +20,9 @@ type crash struct {
 
 const failedAssertion = "failed assertion"
 
+// fatalLevel matches the level of zap and logrus with which a program ends on purpose.
+var fatalLevel = regexp.MustCompile(`"level":"fatal"|\slevel=fatal msg=`)
+
 var crashes = []crash{
 	// Go's race detector and clang's.
 	{"data race", []string{"WARNING: "}, regexp.MustCompile(`^WARNING: (DATA RACE|ThreadSanitizer: data race)`), false},
@@ -48,7 +51,7 @@ var crashes = []crash{
 	}, regexp.MustCompile(
 		`^(fatal error: |unexpected fault address |terminate called |libc\+\+abi: terminating|pure virtual method called|fatal runtime error: |Fatal Python error: |Unhandled [Ee]xception[.:] ` +
 			`|# A fatal error has been detected by the Java Runtime|(Terminating|Aborting) due to java\.lang\.OutOfMemoryError|(\{")?Kernel pid terminated|init terminating in do_boot|Crash dump is being written to)` +
-			`|"level":"fatal"|\slevel=fatal msg=`), true},
+			`|` + fatalLevel.String()), true},
 	// Go, and what a shell says of a program that it ran.
 	{"fatal signal", []string{"SIG", " fault", "Bus error", "Illegal instruction", "Floating point", "Aborted"},
 		regexp.MustCompile(

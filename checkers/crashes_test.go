@@ -110,6 +110,8 @@ func TestAnAbortAtTheStartIsJudgedByItsLastWords(t *testing.T) {
 		{histories.Exit{Code: 1}, "Exception in thread \"main\" java.net.BindException: Address already in use", Valid, ""},
 		{histories.Exit{Code: 2}, "flag provided but not defined: -lisen\nUsage of node:\n  -listen string", Valid, ""},
 		{histories.Exit{Code: 1}, `{"level":"fatal","msg":"the flag --name is missing"}`, Valid, "arguments or environment"},
+		{histories.Exit{Code: 1}, `{"level":"fatal","msg":"data: read-only file system"}`, Valid, "refused to start"},
+		{histories.Exit{Code: 2}, `{"level":"panic","msg":"hole in the log"}`, Invalid, "hole in the log"},
 		{histories.Exit{Signal: "SIGKILL"}, "starting", Valid, ""},
 	} {
 		run := logged(t, c.log)

@@ -50,6 +50,8 @@ func (x *logExcuses) apply(line *LogLine, number int) {
 	case line.Ended != "" &&
 		(c.kind != failedAssertion && configErrorPattern.MatchString(text) || arguments.MatchString(text)):
 		line.Excused = "an error about the process's arguments or environment"
+	case line.Ended != "" && fatalLevel.MatchString(line.Text):
+		line.Excused = "the process refused to start"
 	case (c.kind == "uncaught exception" || otherThread) && disconnected.MatchString(text):
 		line.Excused = "a thread ended with its connection"
 	case number < len(x.logged):
