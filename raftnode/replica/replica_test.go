@@ -145,6 +145,25 @@ func TestAWriteThatTimesOutBeforeItIsRejectedHasOneAnswer(t *testing.T) {
 	b.wantReplies(Reply{ID: 7, Outcome: Unknown, Err: ErrTimeout})
 }
 
+func TestAWriteThatIsRefusedWasNeverProposed(t *testing.T) {
+	b := newBench(t, 1)
+	b.follow(2, 5)
+	q := put
+	q.Command.Session, q.Command.Sequence, q.Ticks = "s", 1, 1000
+	b.Request(q)
+	for i := range 100 { // the write stays in the queue while its repetition is due, and then the leader is lost
+		if i < 50 {
+			b.Receive(raft.Message{Type: raft.MsgHeartbeat, From: 2, To: 1, Term: 5})
+		}
+		b.Tick()
+	}
+	b.processOutput(true)
+	b.wantReplies(Reply{ID: 7, Outcome: Refused, Err: ErrNoLeader})
+	if sent := b.sent(raft.MsgProp); len(sent) > 0 {
+		t.Errorf("the refused write was sent to the leader: %v", sent)
+	}
+}
+
 func TestAForwardedChangeThatIsNotAppliedInTimeIsUnknown(t *testing.T) {
 	b := newBench(t, 1)
 	b.follow(2, 5)

@@ -138,11 +138,13 @@ func (r *Replica) expireWrites() {
 	r.retryProposals(func(w *write) bool { return r.now-w.proposed >= r.config.ElectionTick })
 }
 
-// retryProposals proposes the selected writes again, if they are repeatable.
+// retryProposals proposes the selected writes again, if they are repeatable. It leaves out those in the
+// queue, because proposeQueued takes a rejection for proof that a write has no effect.
 func (r *Replica) retryProposals(needed func(*write) bool) {
 	var batch [][]byte
+	lastProposed := r.writes.last - uint64(len(r.writes.queue))
 	for _, w := range r.writes.order {
-		if !w.replied && w.repeatable && needed(w) {
+		if !w.replied && w.repeatable && w.number <= lastProposed && needed(w) {
 			w.proposed = r.now
 			batch = append(batch, w.data)
 		}
