@@ -10,6 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math/rand/v2"
 	"net"
 	"os"
 	"os/exec"
@@ -205,10 +206,12 @@ func newTestCluster(dir string, n int) (*testCluster, error) {
 	for i := range n {
 		c.nodes = append(c.nodes, fmt.Sprintf("n%d", i+1))
 	}
-	// All ports are held at once, so that none is given out twice.
+	// All ports are held at once, so that none is given out twice. The cluster has a loopback address of its own,
+	// because other tests could otherwise take a port while its node is down.
+	address := fmt.Sprintf("127.%d.%d.1:0", 1+rand.IntN(250), rand.IntN(250))
 	var held []io.Closer
 	free := func() (string, error) {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
+		l, err := net.Listen("tcp", address)
 		if err != nil {
 			return "", err
 		}
