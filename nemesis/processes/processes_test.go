@@ -69,8 +69,9 @@ func (a attached) Attach(context.Context, []string) (io.ReadWriteCloser, error) 
 			}
 			reply := agent.Reply{ID: request.ID}
 			a.host.change(func(s *state) { reply.Answer, _ = json.Marshal(s.answer(request.Do, request.With.Signal, &reply)) })
-			if request.Do == "start" {
-				time.Sleep(a.host.now().startTakes)
+			if takes := a.host.now().startTakes; request.Do == "start" && takes > 0 { // pings are answered meanwhile
+				time.AfterFunc(takes, func() { _ = json.NewEncoder(own).Encode(reply) })
+				continue
 			}
 			if out.Encode(reply) != nil || request.Do == "bye" {
 				return
