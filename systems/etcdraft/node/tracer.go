@@ -236,8 +236,15 @@ func (t *tracer) applied(e entry, conf *conf) {
 	index := indexOf(e)
 	t.file.add(event{Ev: "apply", Index: index, Term: entryTerm(e), Hash: digits(t.hash(index))})
 	if conf != nil {
-		t.file.add(event{Ev: "confApply", Index: index, Conf: conf})
+		t.file.add(event{Ev: "confApply", Index: index, Conf: conf.after(index)})
 	}
+}
+
+// after returns the configuration that the log has after an entry. The first entries add one voter each. Bootstrap
+// activates all of them at once, whereas a member that joins later applies them one by one.
+func (c conf) after(index uint64) *conf {
+	c.Voters = c.Voters[:min(index, uint64(len(c.Voters)))]
+	return &c
 }
 
 // compacted traces a durable snapshot that replaced the log up to its entry.
