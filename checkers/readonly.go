@@ -15,18 +15,6 @@ const (
 	minReadOnlyTime  = 3 * time.Second
 )
 
-// updates are the operations that change a system. A transaction is one only if it has a step that does.
-var updates = []string{
-	"write", "cas", "put", "delete", "add", "add-and-get", "append", "w", "transfer", "enqueue", "send",
-	"broadcast", "acquire",
-}
-
-func isUpdate(f string, argument histories.Value) bool {
-	steps, _ := argument.Micros()
-	return slices.Contains(updates, f) ||
-		slices.ContainsFunc(steps, func(step histories.Micro) bool { return slices.Contains(updates, step.F) })
-}
-
 // readOnly describes a system that answers nothing but reads, in the whole run or since its last fault. Reads of a
 // state that does not change are trivially consistent, so such a run has tested little. The result is empty for other
 // runs.
@@ -41,7 +29,7 @@ func readOnly(events []histories.Event, operations []histories.Operation) string
 	succeeded := false
 	for i := range operations {
 		switch op := &operations[i]; {
-		case !isUpdate(op.F, op.Input) || op.Refused:
+		case !histories.IsUpdate(op.F, op.Input) || op.Refused:
 		case op.Type == histories.OK:
 			succeeded, quiet = true, max(quiet, op.Returned)
 		default:

@@ -15,7 +15,8 @@ import (
 // nodes, an operation must succeed within Bound. Bound begins anew with each fault that may cost another election.
 //
 // The result is invalid only for operations that were sent after Bound, when none had succeeded since its beginning,
-// and all nodes had been asked. A success on any node counts, since a client may have tried several.
+// and all nodes had been asked. A success on any node counts, since a client may have tried several. Once an update has
+// succeeded, the same is demanded of the updates alone, because a cluster that commits nothing can still answer reads.
 type QuorumServes struct {
 	Bound  time.Duration // 0: nothing is judged
 	Copies int           // how many nodes hold a copy of the data; 0: all
@@ -40,6 +41,7 @@ type Silence struct {
 	From      time.Duration `json:"from"`  // when clients sent the first operation without success
 	To        time.Duration `json:"to"`    // when the last of them failed
 	Failed    int           `json:"failed"`
+	Updates   bool          `json:"updates,omitempty"` // only the updates failed
 	Situation *Situation    `json:"situation"`
 	// Operations are the first that were sent after the bound.
 	Operations []histories.Operation `json:"operations"`
@@ -73,9 +75,21 @@ func (s *QuorumServes) Check(_ context.Context, run *Run) Result {
 
 // check judges one group. If it is one of several, the clients may leave it alone for a long time.
 func (s *QuorumServes) check(run *Run, copies int, sparse bool) Result {
-	evidence := &ServingEvidence{Bound: s.Bound}
+	evidence := s.watch(run, copies, &quorumWatch{sparse: sparse})
+	if len(evidence.Silent) == 0 && evidence.Longest > s.Bound {
+		evidence.Silent = s.watch(run, copies, &quorumWatch{sparse: true, updates: true}).Silent
+	}
+	for i := range evidence.Silent {
+		silence := &evidence.Silent[i]
+		silence.Situation = SituationOf(run, silence.From, silence.To)
+	}
+	return evidence.judge(len(run.Nodes))
+}
+
+// watch passes the history to a new watch, and returns its evidence.
+func (s *QuorumServes) watch(run *Run, copies int, watch *quorumWatch) *ServingEvidence {
+	watch.evidence, watch.sent = &ServingEvidence{Bound: s.Bound}, make(map[int]*histories.Event)
 	losses := Losses(run.History)
-	watch := &quorumWatch{evidence: evidence, sent: make(map[int]*histories.Event), sparse: sparse}
 	quorums := newQuorums(run, copies, s.Partial)
 	for i := range run.History {
 		e := &run.History[i]
@@ -95,11 +109,7 @@ func (s *QuorumServes) check(run *Run, copies int, sparse bool) Result {
 		watch.now = e.Time
 	}
 	watch.begin(serving{}, watch.now)
-	for i := range evidence.Silent {
-		silence := &evidence.Silent[i]
-		silence.Situation = SituationOf(run, silence.From, silence.To)
-	}
-	return evidence.judge(len(run.Nodes))
+	return watch.evidence
 }
 
 func (e *ServingEvidence) judge(nodes int) Result {
@@ -107,9 +117,13 @@ func (e *ServingEvidence) judge(nodes int) Result {
 	switch {
 	case len(e.Silent) > 0:
 		s := slices.MaxFunc(e.Silent, func(a, b Silence) int { return int(a.To - a.From - b.To + b.From) })
+		missing := "operation"
+		if s.Updates {
+			missing = "update"
+		}
 		result.Verdict = Invalid
-		result.Summary = fmt.Sprintf("%s of %d nodes were running and connected, but no operation succeeded for %s (%s to "+
-			"%s); the limit is %s", lists.And(s.Quorum), nodes, seconds(s.To-s.From), Clock(s.From), Clock(s.To), e.Bound)
+		result.Summary = fmt.Sprintf("%s of %d nodes were running and connected, but no %s succeeded for %s (%s to %s); "+
+			"the limit is %s", lists.And(s.Quorum), nodes, missing, seconds(s.To-s.From), Clock(s.From), Clock(s.To), e.Bound)
 	case e.Judged > 0:
 		result.Summary = fmt.Sprintf("every connected quorum served within %s; the limit is %s", seconds(e.Slowest), e.Bound)
 	case e.Longest > e.Bound:
@@ -127,8 +141,10 @@ type quorumWatch struct {
 	sent     map[int]*histories.Event // the operations without a completion, by process
 	began    bool                     // the clients have
 	now      time.Duration
-	sparse   bool          // the operations are those of one group among several
+	sparse   bool          // the operations are only a part of all, such as those of one group
 	answered time.Duration // when the last of them ended
+	updates  bool          // only the updates count
+	updated  bool          // one of them has succeeded, so the clients send them correctly
 
 	quorum serving
 	since  time.Duration // the quorum is the same
@@ -164,6 +180,9 @@ func (w *quorumWatch) forget() {
 
 func (w *quorumWatch) operation(e *histories.Event) {
 	if e.Type == histories.Invoke {
+		if w.updates && !histories.IsUpdate(e.F, e.Value) {
+			return
+		}
 		// Two failures with a long pause between them do not show that the group was silent meanwhile.
 		if w.sparse && len(w.sent) == 0 && e.Time-w.answered > w.evidence.Bound/4 {
 			w.forget()
@@ -178,9 +197,12 @@ func (w *quorumWatch) operation(e *histories.Event) {
 		return
 	}
 	invoke := w.sent[e.Process]
+	if invoke == nil {
+		return
+	}
 	delete(w.sent, e.Process)
-	w.answered = e.Time
-	if invoke == nil || invoke.Stale || w.quorum.members == nil {
+	w.answered, w.updated = e.Time, w.updated || e.Type == histories.OK
+	if invoke.Stale || w.quorum.members == nil {
 		return
 	}
 	if e.Type == histories.OK || e.Refused || e.Cut {
@@ -199,12 +221,13 @@ func (w *quorumWatch) operation(e *histories.Event) {
 // fail notes an operation without success. It is evidence if it was sent after the bound, and every node was asked.
 func (w *quorumWatch) fail(invoke, done *histories.Event) {
 	w.failed++
-	if invoke.Time < w.from+w.evidence.Bound || len(w.asked) < len(w.quorum.asked) {
+	if invoke.Time < w.from+w.evidence.Bound || len(w.asked) < len(w.quorum.asked) || w.updates && !w.updated {
 		return
 	}
 	if !w.silent {
 		w.silent = true
-		w.evidence.Silent = append(w.evidence.Silent, Silence{Quorum: w.quorum.members, Since: w.since, From: w.from})
+		w.evidence.Silent = append(w.evidence.Silent,
+			Silence{Quorum: w.quorum.members, Since: w.since, From: w.from, Updates: w.updates})
 	}
 	silence := &w.evidence.Silent[len(w.evidence.Silent)-1]
 	silence.To, silence.Failed = done.Time, w.failed

@@ -186,3 +186,36 @@ func TestAMajorityOfTheNodesMayLackAMajorityOfTheCopies(t *testing.T) {
 		}
 	}
 }
+
+func TestAQuorumThatAnswersOnlyReadsDoesNotServe(t *testing.T) {
+	for name, c := range map[string]struct {
+		succeeds func(second float64) bool
+		want     Verdict
+	}{
+		"updates succeed until the fault":  {func(second float64) bool { return second < 2 }, Invalid},
+		"an update succeeds now and then":  {func(second float64) bool { return int(second)%8 == 0 }, Valid},
+		"the client's updates never do so": {func(float64) bool { return false }, Valid},
+	} {
+		o := &outageOf{nodes: []string{"n1", "n2", "n3"}}
+		o.lands(2, 1, "pause", "", "n3")
+		for at := range 30 {
+			for _, node := range o.nodes {
+				ends := histories.Info
+				if c.succeeds(float64(at)) {
+					ends = histories.OK
+				}
+				o.asks(node, float64(at), float64(at)+0.9, ends, false)
+			}
+		}
+		for i := range o.events {
+			if o.events[i].Process >= 0 {
+				o.events[i].F = "write"
+			}
+		}
+		o.clients(0, 30, "n1", "n2")
+		result, _ := o.judged(t, &QuorumServes{Bound: 10 * time.Second})
+		if result.Verdict != c.want || c.want == Invalid && !strings.Contains(result.Summary, "no update succeeded") {
+			t.Errorf("%s: %s: %s", name, result.Verdict, result.Summary)
+		}
+	}
+}
