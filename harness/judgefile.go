@@ -91,7 +91,7 @@ func (o FileOptions) JudgeRun(ctx context.Context, dir Directory) (*Judgement, *
 	if err := rundir.SaveJudgement(dir, judgement); err != nil {
 		return nil, nil, err
 	}
-	if !rundir.WantsReports(ctx, judgement) {
+	if !rundir.WantsReports(ctx) {
 		return judgement, run.Report(judgement), nil
 	}
 	return run.writeReports(judgement)

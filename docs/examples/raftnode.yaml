@@ -8,6 +8,7 @@ ports:
   client: {number: 7080}
   peer: {number: 7070, peer: true}
 data: data
+env: {GOGC: "100"} # otherwise each start allocates 64 MiB, which takes longer than the rest of a simulation
 trace: trace.jsonl
 vary:
   snapshot-entries: [200, 2, 8, 20]

@@ -17,6 +17,7 @@ type goroutine struct {
 	state      string // such as "sync.Mutex.Lock (durable)"
 	node       string // such as "node n1" or "killed node n1"
 	stack      string // with its first line
+	rank       int    // see rankOf
 }
 
 var header = regexp.MustCompile(
@@ -31,7 +32,9 @@ func goroutinesIn(dump string) []goroutine {
 		if found := header.FindStringSubmatch(first); found != nil {
 			id, _ := strconv.ParseUint(found[1], 10, 64)     // it has only digits
 			bubble, _ := strconv.ParseUint(found[3], 10, 64) // likewise
-			all, newest = append(all, goroutine{id, bubble, found[2], found[4], strings.TrimSpace(stack)}), max(newest, bubble)
+			g := goroutine{id: id, bubble: bubble, state: found[2], node: found[4], stack: strings.TrimSpace(stack)}
+			g.rank = rankOf(g)
+			all, newest = append(all, g), max(newest, bubble)
 		}
 	}
 	return slices.DeleteFunc(all, func(g goroutine) bool {
@@ -62,8 +65,8 @@ func (g goroutine) place() string {
 	return place.String()
 }
 
-// rank orders goroutines by how likely they are the reason why nothing happens.
-func (g goroutine) rank() int {
+// rankOf orders goroutines by how likely they are the reason why nothing happens.
+func rankOf(g goroutine) int {
 	switch {
 	case g.stopsTime():
 		return 0
@@ -77,7 +80,7 @@ func (g goroutine) rank() int {
 	return 4
 }
 
-func byRank(a, b goroutine) int { return cmp.Or(a.rank()-b.rank(), cmp.Compare(a.id, b.id)) }
+func byRank(a, b goroutine) int { return cmp.Or(a.rank-b.rank, cmp.Compare(a.id, b.id)) }
 
 // format returns the stacks by rank. Of several goroutines at the same place it shows one.
 func format(goroutines []goroutine) string {

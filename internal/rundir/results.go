@@ -114,16 +114,14 @@ func (r *Run) Report(j *Judgement) *reports.Run {
 
 type withoutReportsKey struct{}
 
-// WithoutReports returns a context in which only invalid runs get their reports, because drawing them takes longer than
-// a simulation.
+// WithoutReports returns a context in which runs get no reports, because drawing them takes longer than a simulation.
+// The caller draws those of the runs that it keeps.
 func WithoutReports(ctx context.Context) context.Context {
 	return context.WithValue(ctx, withoutReportsKey{}, true)
 }
 
 // WantsReports reports whether a judged run gets its reports: see [WithoutReports].
-func WantsReports(ctx context.Context, j *Judgement) bool {
-	return j.Status == StatusInvalid || ctx.Value(withoutReportsKey{}) == nil
-}
+func WantsReports(ctx context.Context) bool { return ctx.Value(withoutReportsKey{}) == nil }
 
 // SaveReports writes the inventory, the digest, the pages and the pictures of a judged run. digest has what the plan
 // says.

@@ -127,12 +127,13 @@ func parse(args []string, out io.Writer) (server.Config, error) {
 // times a second, and its slowest requests would take longer. The memory is never written to, so it
 // only uses address space. Go has no setting for that: a higher GC percentage would also apply to a
 // large store, and with a memory limit instead the collector would run continuously once the store
-// exceeds it.
+// exceeds it. If GOGC is set, it alone decides.
 const ballastBytes = 64 << 20
 
 func run(config server.Config) error {
-	ballast := make([]byte, ballastBytes)
-	defer runtime.KeepAlive(ballast)
+	if os.Getenv("GOGC") == "" {
+		defer runtime.KeepAlive(make([]byte, ballastBytes))
+	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	context.AfterFunc(ctx, stop) // a second signal kills the process

@@ -287,7 +287,10 @@ const nodesChecked = 25
 
 // Try executes the templates of each node of a cluster of that size, and returns the first error. Once a node
 // is started it is too late for that.
-func (s *Spec) Try(nodes int) error {
+func (s *Spec) Try(nodes int) error { return s.try(nodes, nodes) }
+
+// try is [Spec.Try] for the first nodes of the cluster.
+func (s *Spec) try(first, nodes int) error {
 	templates := slices.Concat(s.start, s.env)
 	if s.Stop != nil {
 		templates = append(templates, s.Stop.command...)
@@ -315,7 +318,7 @@ func (s *Spec) Try(nodes int) error {
 			return err
 		}
 	}
-	for view.Index, view.Node = range view.all {
+	for view.Index, view.Node = range view.all[:first] {
 		for _, t := range templates {
 			if err := t.try(&view); err != nil {
 				return err

@@ -175,17 +175,22 @@ func (s *search) record(o *outcome, drawn bool) bool {
 	if violation == nil && drawn {
 		s.narrow(o)
 	}
-	if keep {
-		s.lastRun = o.run.Dir
-		if o.judgement.Status != harness.StatusInvalid { // only an invalid run has its reports already
-			if _, _, err := harness.Redraw(harness.Directory(o.run.Dir)); err != nil {
-				s.note("a report was not written: %v", err)
-			}
-		}
-	} else {
+	if !keep {
 		discard(o.run.Dir)
+	} else if s.lastRun != o.run.Dir { // that of a failure is kept already
+		s.keep(o)
 	}
 	return decided
+}
+
+// keep writes the reports of a run that a person may want to read.
+func (s *search) keep(o *outcome) {
+	s.lastRun = o.run.Dir
+	if _, run, err := harness.Redraw(harness.Directory(o.run.Dir)); err != nil {
+		s.note("a report was not written: %v", err)
+	} else {
+		o.run = run
+	}
 }
 
 // discard removes a run directory, and that of its test if it was the only run. What remains only takes space.
@@ -209,6 +214,7 @@ func (s *search) addFailure(o *outcome, violation *checkers.Result) bool {
 		failures[i].Tests++
 		return false
 	}
+	s.keep(o)
 	describe(&failure, o)
 	s.result.Failures = append(failures, failure)
 	s.reportProgress()
