@@ -61,7 +61,7 @@ wrong usage.`,
 	f.BoolVar(&options.Collect, "collect", false, "continue after a violation, and report each kind of failure")
 	f.DurationVar(&options.Shrink, "shrink", 0,
 		"time for repeating and shrinking failures after that; 0 for none (default: the budget, at most 5m)")
-	f.IntVar(&options.Parallel, "parallel", 0, "number of concurrent tests; 0 for one for each processor")
+	f.IntVar(&options.Parallel, "parallel", 0, "number of concurrent tests; 0 for as many as keep the processors busy")
 	f.String("shard", "", "run only a part of the tests of a seed, such as 3/10 for the third of ten machines")
 	f.BoolVar(&asJSON, "json", false, "print the result as JSON")
 	addQuietFlag(cmd)

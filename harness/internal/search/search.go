@@ -15,7 +15,6 @@ import (
 	"math/rand/v2"
 	"os"
 	"reflect"
-	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -27,7 +26,6 @@ import (
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/build"
 	"github.com/capsize-raft/capsize/internal/explore"
-	"github.com/capsize-raft/capsize/internal/files"
 	"github.com/capsize-raft/capsize/internal/program"
 	"github.com/capsize-raft/capsize/internal/rundir"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
@@ -43,7 +41,7 @@ type Options struct {
 
 	Budget   time.Duration // for the calibration and the tests; building the system does not count
 	Shrink   time.Duration // for repeating and shrinking all failures, after the budget; 0: they are only reported
-	Parallel int           // concurrent tests; 0: one for each processor
+	Parallel int           // concurrent tests; 0: one for each processor, and more while these have time left
 	Tests    int           // after the calibration; 0: as many as the budget allows
 	Collect  bool          // continue after a violation
 	By       []string      // checkers whose violations count; empty: all
@@ -60,6 +58,7 @@ type Options struct {
 // search is a search in progress.
 type search struct {
 	Options
+	most      int // concurrent tests while the processors have time left
 	described harness.Description
 	started   time.Time
 	stalls    *stallMeter
@@ -114,14 +113,22 @@ func open(ctx context.Context, o Options) (s *search, err error) {
 		o.IsSet = ChangedKeys(o.Plan)
 	}
 	o.Plan.Seed, o.Shard, o.Shards = cmp.Or(o.Plan.Seed, harness.NewSeed()), max(1, o.Shard), max(1, o.Shards)
-	if o.Parallel = cmp.Or(o.Parallel, processors()); o.Plan.Cluster == "ssh" || o.Plan.BasePort != 0 {
-		o.Parallel = 1 // the tests share the hosts or the ports
+	most := o.Parallel
+	switch {
+	case o.Plan.Cluster == "ssh" || o.Plan.BasePort != 0:
+		o.Parallel, most = 1, 1 // the tests share the hosts or the ports
+	case o.Parallel > 0:
+	case o.Plan.Cluster == "kubernetes" || o.Plan.Cluster == program.Cluster: // the nodes are elsewhere, or never wait
+		o.Parallel = concurrentTests(1)
+	default:
+		o.Parallel, most = concurrentTests(1), concurrentTests(maxPerProcessor)
 	}
+	most = max(most, o.Parallel)
 	if !o.IsSet("check-memory") { // the limit is that of the whole process
-		o.Plan.CheckMemory = max(o.Plan.CheckMemory, harness.Bytes(o.Parallel)*memoryPerTest/2)
+		o.Plan.CheckMemory = max(o.Plan.CheckMemory, harness.Bytes(most)*memoryPerTest/2)
 	}
 	s = &search{
-		Options: o, stalls: new(stallMeter), coverage: newCoverage(),
+		Options: o, most: most, stalls: new(stallMeter), coverage: newCoverage(),
 		progress: &progress{out: cmp.Or[io.Writer](o.Out, io.Discard), terminal: o.Terminal},
 	}
 	if s.described, err = harness.Describe(ctx, o.Plan); err != nil {
@@ -143,18 +150,6 @@ func open(ctx context.Context, o Options) (s *search, err error) {
 	return s, err
 }
 
-// memoryPerTest is an estimate for seven nodes, their agents, and the history of a short test.
-const memoryPerTest = 1 << 30
-
-// processors returns how many tests this machine can run at the same time.
-func processors() int {
-	var kib int64
-	if _, err := fmt.Sscanf(files.ReadField("/proc/meminfo", "MemAvailable", ":"), "%d kB", &kib); err != nil {
-		return runtime.GOMAXPROCS(0)
-	}
-	return max(1, min(runtime.GOMAXPROCS(0), int(kib<<10/memoryPerTest)))
-}
-
 // ChangedKeys returns a function that reports whether a key of the plan has another value than by default.
 func ChangedKeys(plan harness.Plan) func(key string) bool {
 	changed, usual := make(map[string]bool), reflect.ValueOf(harness.DefaultPlan())
@@ -167,8 +162,11 @@ func ChangedKeys(plan harness.Plan) func(key string) bool {
 
 // search calibrates, and runs tests until the budget is used up. A test that is active then ends early, and is judged.
 func (s *search) search(ctx context.Context) error {
-	s.progress.say("exploring %s for %s, seed %d, %s at a time", s.described.Name, s.limit(), s.Plan.Seed,
-		reports.Plural(s.Parallel, "test"))
+	concurrent := reports.Plural(s.most, "test")
+	if s.most > s.Parallel {
+		concurrent = fmt.Sprintf("%d to %s", s.Parallel, concurrent)
+	}
+	s.progress.say("exploring %s for %s, seed %d, %s at a time", s.described.Name, s.limit(), s.Plan.Seed, concurrent)
 	ctx, s.stop = context.WithCancel(ctx)
 	defer s.stop()
 	if err := s.calibrate(ctx); err != nil {
@@ -177,9 +175,16 @@ func (s *search) search(ctx context.Context) error {
 	defer time.AfterFunc(s.left(), s.stop).Stop()
 	var begun atomic.Int64
 	workers, ctx := errgroup.WithContext(ctx)
-	for range s.Parallel {
+	admitting, stopAdmitting := context.WithCancel(ctx)
+	defer stopAdmitting()
+	spare := &spareTime{busy: machineBusy}
+	for worker := range s.most {
 		workers.Go(func() error {
-			for ctx.Err() == nil && s.left() > s.meanOutside()+time.Second && (s.Tests == 0 || begun.Add(1) <= int64(s.Tests)) {
+			if worker < s.Parallel {
+				defer stopAdmitting() // no test is left
+			}
+			for (worker < s.Parallel || spare.await(admitting)) && ctx.Err() == nil &&
+				s.left() > s.meanOutside()+time.Second && (s.Tests == 0 || begun.Add(1) <= int64(s.Tests)) {
 				plan, faults, err := s.draw()
 				if err != nil {
 					return err

@@ -7,9 +7,11 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
@@ -354,4 +356,22 @@ func TestAStateHasNoNamesAndNoAbsoluteTerms(t *testing.T) {
 	if first != state("n2", "n1", 9, 0, "n2") || first == state("n1", "n2", 5, 1, "n1") || first == state("n1", "n2", 5, 0, "n2") {
 		t.Error(first)
 	}
+}
+
+func TestAFurtherTestBeginsOnlyWhenTheProcessorsHaveTimeLeft(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const busyFor = time.Minute
+		began := time.Now()
+		spare := &spareTime{busy: func() (time.Duration, error) {
+			return time.Duration(runtime.GOMAXPROCS(0)) * min(time.Since(began), busyFor), nil
+		}}
+		short, cancel := context.WithTimeout(t.Context(), busyFor/2)
+		defer cancel()
+		if spare.await(short) {
+			t.Error("a test began on a busy machine")
+		}
+		if !spare.await(t.Context()) || time.Since(began) < busyFor {
+			t.Errorf("the wait ended after %s", time.Since(began))
+		}
+	})
 }
