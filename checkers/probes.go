@@ -21,8 +21,9 @@ var probeKinds = map[string]struct{ checker, met, unmet string }{
 	histories.MembersChanged: {
 		membersChecker, "each change of NODE had the requested result", "a change of NODE had the wrong result",
 	},
-	histories.MembersHealed:  {membersChecker, "the final members were right on NODE", "the members on NODE are wrong"},
-	histories.LearnerCatchUp: {membersChecker, "the learner NODE caught up", "the learner NODE does not catch up"},
+	histories.MembersHealed:   {membersChecker, "the final members were right on NODE", "the members on NODE are wrong"},
+	histories.MembersRestored: {membersChecker, "", "the members could not be changed to make NODE a voter again"},
+	histories.LearnerCatchUp:  {membersChecker, "the learner NODE caught up", "the learner NODE does not catch up"},
 }
 
 const (
@@ -81,7 +82,8 @@ func (p probes) Check(_ context.Context, run *Run) Result {
 
 func excusesForProbe(run *Run, e *histories.Event) []string {
 	excuses := lists.Map(Losses(run.History), func(l Loss) string { return "the harness has lost " + l.String() })
-	if e.Key == histories.MembersChanged { // nodes have answered it, which no fault explains
+	// Nodes have answered a change, which no fault explains. A fault that is not healed is itself what was demanded.
+	if e.Key == histories.MembersChanged || e.Key == histories.MembersRestored {
 		return excuses
 	}
 	if e.Key == histories.GroupLed {

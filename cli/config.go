@@ -40,6 +40,7 @@ var usageOf = map[string]string{
 	"name":            "name of the test, and of its directory in --runs (default <system>-<workload>)",
 	"seed":            "random seed; 0 chooses one",
 	"time-limit":      "how long the clients run",
+	"overtime":        "how long the clients continue after the time limit while no write succeeds",
 	"runs":            "directory for the results",
 	"cluster":         "where the nodes run: local (processes), netns (network namespaces), docker, ssh or kubernetes",
 	"nodes":           "number of nodes; with ssh the number of hosts",

@@ -34,7 +34,7 @@ var flagGroups = []struct {
 	heading string
 	keys    []string
 }{
-	{runFlags, []string{"time-limit", "seed", "name", "runs", "keep-data", "config"}},
+	{runFlags, []string{"time-limit", "overtime", "seed", "name", "runs", "keep-data", "config"}},
 	{systemFlags, []string{"system", "system-version", "system-file", "settings", "node-binary", "node-args", "node-env",
 		"groups"}},
 	{

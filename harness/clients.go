@@ -3,9 +3,6 @@ package harness
 import (
 	"cmp"
 	"context"
-	"errors"
-	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -13,6 +10,7 @@ import (
 	"github.com/capsize-raft/capsize/harness/clients"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/clientloop"
+	"github.com/capsize-raft/capsize/internal/leaders"
 	"github.com/capsize-raft/capsize/internal/wait"
 	"github.com/capsize-raft/capsize/systems"
 	"github.com/capsize-raft/capsize/workloads"
@@ -28,9 +26,8 @@ type clientPool struct {
 	clock clientloop.GoClock
 	tally struct{ ok, fail, refused, info atomic.Int64 } // of the outcomes, for the progress line
 
-	leader       *inferredLeader
+	router       *leaders.Router
 	awaitRelease func(ctx context.Context, node string) // see [nemesis.Nemesis.AwaitRelease]
-	writeAt      sync.Map                               // where each home's writes go, if followers are ambiguous
 }
 
 func newClientPool(d *deployment) *clientPool {
@@ -116,46 +113,16 @@ func (c processClient) Ready(node string) error {
 	return cmp.Or(c.d.run.recorder.Err(), err)
 }
 
-// errTryNext sends a read to the next node. That is safe after any error, because a read has no effect.
-var errTryNext = new(histories.NotLeader)
-
-func (c processClient) Perform(ctx context.Context, op workloads.Op) (answer clientloop.Answer) {
-	nodes, first, began := c.d.cluster.Nodes(), cmp.Or(op.Node, c.conns.Home), time.Now()
-	reads := op.F == "read"
-	moves := !reads && op.Node == "" && c.d.followers.ambiguous.Load()
-	if op.Node != "" {
-		nodes = nil // the operation tests this node
-	} else if node, moved := c.writeAt.Load(first); moved && moves {
-		first = node.(string)
-	}
-	var named string // the leader according to the last refusal
-	var ambiguous error
-	perform := func(kv systems.KV) (err error) {
-		answer.Reply, err = workloads.PerformWith(ctx, c.d.run.workload, kv, op)
-		if refusal, ok := errors.AsType[*histories.NotLeader](err); ok {
-			named = refusal.Leader
-		} else if reads && c.d.followers.ambiguousReads.Load() && isAnswer(err) {
-			ambiguous = err
-			return errTryNext
-		}
-		return err
-	}
+func (c processClient) Perform(ctx context.Context, op workloads.Op) clientloop.Answer {
 	var asked clients.Client
-	// A stale read, like a final one, tests the node of its client.
-	answer.Node, asked, answer.Err = c.conns.Ask(ctx, nodes, first, op.Stale, perform)
-	if errors.Is(answer.Err, errTryNext) {
-		answer.Err = ambiguous
+	ask := func(others []string, first string, perform func(systems.KV) error) (node string, err error) {
+		// A stale read, like a final one, tests the node of its client.
+		node, asked, err = c.conns.Ask(ctx, others, first, op.Stale, perform)
+		return node, err
 	}
-	if answer.Err == nil && (answer.Node == named || !reads && c.d.firstLeader != "") {
-		c.leader.answered(answer.Node, began)
-	}
-	if moves {
-		next := answer.Node
-		if answer.Err != nil && !errors.As(answer.Err, new(*histories.Refusal)) {
-			next = nodes[(slices.Index(nodes, next)+1)%len(nodes)]
-		}
-		c.writeAt.Store(c.conns.Home, next)
-	}
+	answer := c.router.Perform(op, c.conns.Home, ask, func(kv systems.KV) (histories.Reply, error) {
+		return workloads.PerformWith(ctx, c.d.run.workload, kv, op)
+	})
 	if asked.Can.Attempts != nil {
 		answer.Attempts = asked.Can.Attempts()
 	}

@@ -114,10 +114,10 @@ func (p Plan) Draw(seed uint64, s explore.System, isSet func(key string) bool) (
 		"rate": keyOf(&p.Rate, &t.Rate), "keys": keyOf(&p.Keys, &t.Keys), "idle": keyOf(&p.Idle, &t.Idle),
 		"key-distribution": keyOf(&p.KeyDistribution, &t.KeyDistribution), "value-size": keyOf(&valueSize, &t.ValueSize),
 		"link-delay": keyOf(&p.LinkDelay, &t.LinkDelay), "op-timeout": keyOf(&p.OpTimeout, &t.OpTimeout),
-		"groups": keyOf(&p.Groups, &t.Groups),
+		"groups": keyOf(&p.Groups, &t.Groups), "overtime": keyOf(&p.Overtime, &t.Overtime),
 	}
 	for name, key := range keys {
-		if isSet(name) || ownFaults && (name == "nodes" || name == "time-limit") {
+		if isSet(name) || ownFaults && (name == "nodes" || name == "time-limit" || name == "overtime") {
 			key.fix()
 			delete(keys, name)
 		}
@@ -127,6 +127,12 @@ func (p Plan) Draw(seed uint64, s explore.System, isSet func(key string) bool) (
 	}
 	if isSet("nemesis") {
 		t.Nemesis = p.randomFaults()
+	}
+	if !isSet("recovery-limit") {
+		p.RecoveryLimit = max(p.RecoveryLimit, 10*s.Election.Round(time.Second/10))
+	}
+	if serves := p.quorumServes(); !isSet("overtime") || p.Overtime > 0 {
+		s.ServeWithin, s.AnyQuorum = serves.Bound, serves.Partial
 	}
 	works := s.Works
 	s.Works = func(fault schedule.Fault, params schedule.Params) bool {
@@ -143,9 +149,6 @@ func (p Plan) Draw(seed uint64, s explore.System, isSet func(key string) bool) (
 	}
 	if !isSet("min-ok") {
 		p.MinOK = min(p.MinOK, minDrawnOK)
-	}
-	if !isSet("recovery-limit") {
-		p.RecoveryLimit = max(p.RecoveryLimit, 10*s.Election.Round(time.Second/10))
 	}
 	if !isSet("strict-names") && p.System == "raftnode" { // it promises to work on any POSIX file system
 		p.StrictNames = true

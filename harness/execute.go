@@ -25,7 +25,7 @@ func (r *run) test(ctx context.Context, d *deployment) error {
 	groups := r.prepareGroups(ctx, d)
 	r.recorder.Begin()
 	clients := newClientPool(d)
-	clients.leader, clients.awaitRelease = &observer.inferred, injector.AwaitRelease
+	clients.router, clients.awaitRelease = d.newRouter(&observer.inferred), injector.AwaitRelease
 	if err := injector.DelayLinks(ctx, r.plan.LinkDelay); err != nil {
 		return fmt.Errorf("--link-delay: %w", err)
 	}
@@ -62,7 +62,7 @@ var errNotHealed = errors.New("the nemesis did not heal its faults in time")
 func (r *run) injectFaults(
 	ctx context.Context, d *deployment, clients *clientPool, injector *nemesis.Nemesis, observer *observer,
 ) error {
-	timed, cancel := context.WithTimeout(ctx, r.plan.TimeLimit)
+	timed, cancel := context.WithTimeout(ctx, r.plan.pace().End())
 	defer cancel()
 	nemesisCtx, stopNemesis := context.WithCancel(ctx) // outlasts the clients if the run pauses for inspection
 	defer stopNemesis()

@@ -9,27 +9,22 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/answers"
+	"github.com/capsize-raft/capsize/internal/leaders"
 	"github.com/capsize-raft/capsize/systems"
 )
 
 // followers has what the start of a cluster has shown about the answers of its followers.
 type followers struct {
-	// ambiguous: they answer writes with an error that does not say whether the write took effect. ambiguousReads: reads
-	// too.
-	ambiguous, ambiguousReads atomic.Bool
+	ambiguous, ambiguousReads atomic.Bool // see [leaders.Followers]
 
 	mu                sync.Mutex
 	servers, refusers []string // the nodes that have served and refused a write; the latest is last
 	started           bool     // the lists are complete
 }
 
-// How long a follower that refuses requests is asked again, once another node serves requests. Most such nodes never
-// serve them. An ambiguous error may also be that of a node which is still starting.
-const (
-	refusalGrace   = time.Second
-	ambiguousGrace = 2 * time.Second
-)
+// refusalGrace is how long a follower that refuses requests is asked again, once another node serves requests. Most
+// such nodes never serve them.
+const refusalGrace = time.Second
 
 // grace returns how long a node must answer with this error to count as a follower; 0 if it does not count. An
 // ambiguous error counts only where followers do not serve, as most nodes would otherwise have served by now.
@@ -40,15 +35,13 @@ func (d *deployment) grace(err error) time.Duration {
 	switch {
 	case !d.served.Load():
 		return 0
-	case errors.As(err, new(*histories.NotLeader)), isAnswer(err) && f.ambiguous.Load():
+	case errors.As(err, new(*histories.NotLeader)), leaders.IsAnswer(err) && f.ambiguous.Load():
 		return refusalGrace
-	case isAnswer(err) && !f.started && 2*len(f.servers) <= d.run.plan.Nodes:
-		return ambiguousGrace
+	case leaders.IsAnswer(err) && !f.started && 2*len(f.servers) <= d.run.plan.Nodes:
+		return leaders.AmbiguousGrace
 	}
 	return 0
 }
-
-func isAnswer(err error) bool { return errors.As(err, new(answers.Error)) }
 
 // noteReady records that a node has served a write if err is nil, and otherwise that it keeps refusing with err.
 func (d *deployment) noteReady(ctx context.Context, node string, client systems.KV, err error) {
@@ -62,7 +55,7 @@ func (d *deployment) noteReady(ctx context.Context, node string, client systems.
 		*list = append(slices.DeleteFunc(*list, func(other string) bool { return other == node }), node)
 	}
 	f.mu.Unlock()
-	if started || !isAnswer(err) || f.ambiguous.Swap(true) {
+	if started || !leaders.IsAnswer(err) || f.ambiguous.Swap(true) {
 		return
 	}
 	d.run.note("%s answers writes with an error while another node serves them (%s), so it is taken for a follower. "+
@@ -71,7 +64,7 @@ func (d *deployment) noteReady(ctx context.Context, node string, client systems.
 	ctx, cancel := context.WithTimeout(ctx, maxAnswerLimit)
 	defer cancel()
 	_, err = client.Get(ctx, readyKey)
-	f.ambiguousReads.Store(isAnswer(err))
+	f.ambiguousReads.Store(leaders.IsAnswer(err))
 }
 
 // finish ends the start. It returns the node that served last if only the leader serves writes, and otherwise "".
@@ -82,4 +75,12 @@ func (f *followers) finish() (leader string) {
 		return ""
 	}
 	return f.servers[len(f.servers)-1]
+}
+
+// newRouter returns the router for the clients of a cluster that has started.
+func (d *deployment) newRouter(leader *leaders.Inferred) *leaders.Router {
+	return &leaders.Router{Nodes: d.cluster.Nodes(), Leader: leader, Followers: leaders.Followers{
+		Refuse: d.firstLeader != "", Ambiguous: d.followers.ambiguous.Load(),
+		AmbiguousReads: d.followers.ambiguousReads.Load(),
+	}}
 }

@@ -5,7 +5,6 @@ import (
 	"hash/crc32"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strconv"
 	"strings"
 	"sync"
@@ -131,18 +130,5 @@ func TestAPlanThatDoesNotFitTheGroupsIsRejected(t *testing.T) {
 		if (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%v: %v", c, err)
 		}
-	}
-}
-
-func TestTheLeadersOfGroupsAreInferredFromLogs(t *testing.T) {
-	l := &inferredLeader{event: func(schedule.Event) {}, groups: &schedule.Leadership{Main: "b"}}
-	can := &systems.Capabilities{LeaderLine: regexp.MustCompile(`leads (?P<group>\w+) in (?P<term>\d+)`)}
-	l.readLine(can, "n1", "leads b in 5", true)
-	l.readLine(can, "n2", "leads b in 4", true)
-	l.readLine(can, "n2", "leads a in 9", true)
-	l.readLine(can, "n3", "leads a in 1", false) // all nodes have lost their terms
-	main, _, _ := l.get()
-	if other, _ := l.groups.Leader("a"); main != "n1" || other != "n3" {
-		t.Errorf("%s leads b, and %s leads a", main, other)
 	}
 }

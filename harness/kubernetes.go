@@ -22,8 +22,9 @@ func (d *deployment) makePods(ctx context.Context, need needs) (clusters.Cluster
 		Client: kubectl.Client{Context: plan.KubeContext, Namespace: plan.KubeNamespace},
 		Run:    r.facts.ID, Nodes: plan.Nodes, Ports: d.system.Ports(), Image: plan.Image, SystemImage: d.can.Image,
 		StorageClass: plan.KubeStorageClass, Privileges: kubernetes.Network, AgentArgs: d.agentArgs, Say: r.progress.Say,
-		Links:    !d.can.OneAddress,
-		Lifetime: plan.TimeLimit + plan.Hold + time.Duration(plan.Nodes+1)*(plan.ReadyLimit+plan.RecoveryLimit) + time.Hour,
+		Links: !d.can.OneAddress,
+		Lifetime: plan.pace().End() + plan.Hold + time.Hour +
+			time.Duration(plan.Nodes+1)*(plan.ReadyLimit+plan.RecoveryLimit),
 		Agent: func(ctx context.Context, platform clusters.Platform) (string, error) {
 			argv, err := d.staticAgent(ctx, platform)
 			return argv[0], err

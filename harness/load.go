@@ -22,6 +22,9 @@ func (p *Plan) validateLoad() error {
 	if p.Idle < 0 || p.Idle > time.Hour {
 		return InvalidValue("idle", p.Idle, "a duration up to 1h, or 0 for no pauses")
 	}
+	if p.Overtime < 0 || p.Overtime > time.Hour {
+		return InvalidValue("overtime", p.Overtime, "a duration up to 1h, or 0 to end at the time limit")
+	}
 	if p.ValueSize > 0 && p.ValueSize > Bytes(p.maxValueSize()) {
 		return InvalidValue("value-size", p.ValueSize, "at most "+Bytes(p.maxValueSize()).String()+
 			", the largest value of "+p.systemTitle()+" (max-value-size in a system file)")
@@ -31,7 +34,9 @@ func (p *Plan) validateLoad() error {
 
 // pace returns the rate and the load profile of the plan.
 func (p *Plan) pace() load.Pace {
-	return load.Pace{Seed: p.Seed, Rate: p.Rate, Profile: p.Load, TimeLimit: p.TimeLimit, Idle: p.Idle}
+	return load.Pace{
+		Seed: p.Seed, Rate: p.Rate, Profile: p.Load, TimeLimit: p.TimeLimit, Idle: p.Idle, Overtime: p.Overtime,
+	}
 }
 
 func (p *Plan) paced(of workloads.Generator) workloads.Generator { return p.pace().Of(of) }

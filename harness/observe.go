@@ -12,6 +12,7 @@ import (
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/harness/clients"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/leaders"
 	"github.com/capsize-raft/capsize/nemesis/control"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
@@ -29,7 +30,7 @@ type observer struct {
 	event func(schedule.Event) // called when a node begins or ceases to lead
 
 	leaders  schedule.Leadership
-	inferred inferredLeader              // if there is no status
+	inferred leaders.Inferred            // if there is no status
 	readLogs func(context.Context)       // for inferred; nil if the logs are not needed
 	clients  map[string]*clients.Clients // for the status, if clients ask for it
 
@@ -60,7 +61,7 @@ const (
 
 func newObserver(d *deployment) *observer {
 	o := &observer{cluster: d.cluster, recorder: d.run.recorder, last: make(map[string]histories.Status)}
-	o.inferred.groups = &o.leaders
+	o.inferred.Groups = &o.leaders
 	if placed := d.run.plan.placement(); placed != nil {
 		o.leaders.Main = placed.Main
 	}
@@ -96,16 +97,16 @@ func (o *observer) close() {
 
 // connect passes changes of the leader to event. Without a status it finds the first leader in other ways.
 func (o *observer) connect(ctx context.Context, d *deployment, event func(schedule.Event)) {
-	o.event, o.inferred.event = event, event
+	o.event, o.inferred.Event = event, event
 	if o.status != nil {
-		o.inferred.event = func(schedule.Event) {}
+		o.inferred.Event = func(schedule.Event) {}
 		return
 	}
 	if d.firstLeader != "" {
-		o.inferred.answered(d.firstLeader, time.Now())
+		o.inferred.Answered(d.firstLeader, time.Now())
 	}
 	if d.can.LeaderLine != nil || d.can.RoleLine != nil {
-		o.readLogs = o.inferred.followLogs(ctx, d)
+		o.readLogs = d.followLogs(ctx, &o.inferred)
 	}
 	if o.isBlind() && d.schedule.NeedingLeader() > 0 && len(d.cluster.Nodes()) > 1 {
 		d.run.note("no status, log line or answer has revealed the leader, so faults take each node for it in turn")
@@ -114,7 +115,7 @@ func (o *observer) connect(ctx context.Context, d *deployment, event func(schedu
 
 // isBlind reports whether nothing has revealed a leader so far, and no status will.
 func (o *observer) isBlind() bool {
-	_, _, known := o.inferred.get()
+	_, _, known := o.inferred.Get()
 	return o.status == nil && !known
 }
 
@@ -280,7 +281,7 @@ func (o *observer) groupNames() (names []string) {
 // Leader returns the node that most recently reported to lead the main group, in the highest term.
 func (o *observer) Leader() (node string, term uint64, ok bool) {
 	if o.status == nil {
-		node, term, _ = o.inferred.get()
+		node, term, _ = o.inferred.Get()
 		return node, term, node != ""
 	}
 	node, term = o.leaders.Leader("")

@@ -30,7 +30,9 @@ type Plan struct {
 	Name      string        `yaml:"name"`
 	Seed      uint64        `yaml:"seed"`
 	TimeLimit time.Duration `yaml:"time-limit"`
-	Runs      string        `yaml:"runs"`
+	// Overtime is how long the clients continue after TimeLimit while no update succeeds. Faults may last until its end.
+	Overtime time.Duration `yaml:"overtime,omitempty"`
+	Runs     string        `yaml:"runs"`
 
 	Cluster       string   `yaml:"cluster"`
 	Nodes         int      `yaml:"nodes"`

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"maps"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -17,6 +16,7 @@ import (
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/answers"
+	"github.com/capsize-raft/capsize/internal/leaders"
 	"github.com/capsize-raft/capsize/nemesis"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/systems"
@@ -185,32 +185,15 @@ func TestFollowersWithAmbiguousErrors(t *testing.T) {
 			t.Fatalf("the leader is %q", d.firstLeader)
 		}
 		_ = d.members().Transfer(t.Context(), "n3")
-		pool := &clientPool{d: d, leader: &inferredLeader{event: func(schedule.Event) {}}}
+		pool := &clientPool{d: d, router: d.newRouter(&leaders.Inferred{Event: func(schedule.Event) {}})}
 		var got []string
 		for range 4 {
 			answer := pool.open("n1", false).Perform(t.Context(), workloads.Op{F: "write"})
 			got = append(got, answer.Node+" "+histories.Outcome(answer.Err).String())
 		}
-		if leader, _, _ := pool.leader.get(); strings.Join(got, ", ") != "n1 info, n2 info, n3 ok, n3 ok" || leader != "n3" {
+		leader, _, _ := pool.router.Leader.Get()
+		if strings.Join(got, ", ") != "n1 info, n2 info, n3 ok, n3 ok" || leader != "n3" {
 			t.Errorf("%q, and the leader is %q", got, leader)
 		}
 	})
-}
-
-func TestTheLeaderIsInferredFromAnswersAndLogs(t *testing.T) {
-	var events []string
-	l := &inferredLeader{event: func(e schedule.Event) { events = append(events, e.Node+" "+e.State) }}
-	can := &systems.Capabilities{RoleLine: regexp.MustCompile(`(?P<role>\w+) (?P<term>\d+)`)}
-	now := time.Now()
-	l.answered("n1", now)
-	l.answered("n2", now.Add(-time.Second)) // a late answer of a former leader
-	l.readLine(can, "n3", "leader 5", true)
-	l.readLine(can, "n2", "leader 4", true)
-	l.answered("n1", now.Add(time.Second)) // logs know better
-	l.readLine(can, "n2", "follower 6", false)
-	l.readLine(can, "n3", "follower 6", false)
-	l.readLine(can, "n2", "leader 1", false) // all nodes have lost their terms
-	if got := strings.Join(events, ", "); got != "n1 elected, n3 elected, n3 leaderless, n2 elected" {
-		t.Error(got)
-	}
 }

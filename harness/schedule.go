@@ -29,7 +29,7 @@ func (p *Plan) faults() (nemesis.Schedule, error) {
 	}
 	planned, err := p.withUpgrades(planned)
 	if err == nil {
-		err = planned.Validate(p.nodeNames(), p.TimeLimit)
+		err = planned.Validate(p.nodeNames(), p.pace().End())
 	}
 	if err == nil {
 		err = p.checkStepGroups(planned)

@@ -85,10 +85,10 @@ const drawnRecoveryLimit = time.Minute
 
 // drawSimulation returns the simulation of a seed, with drawn values for the keys of the plan that are not set.
 func drawSimulation(plan Plan, space explore.System, isSet func(key string) bool) (*Simulation, error) {
-	plan, faults := plan.Draw(plan.Seed, space, isSet)
 	if !isSet("recovery-limit") {
 		plan.RecoveryLimit = drawnRecoveryLimit
 	}
+	plan, faults := plan.Draw(plan.Seed, space, isSet)
 	plan.ProbeEachNode, plan.StrictNames = false, false // only real runs use them
 	nemesis := plan.Nemesis
 	if len(faults.Steps) > 0 {
@@ -141,7 +141,7 @@ func (s *Simulation) run(ctx context.Context, trace func(node string) io.WriteCl
 		Seed: p.Seed, Nodes: p.nodeNames(), Workload: s.workload, Clients: p.Concurrency,
 		Generator: p.paced(s.workload.NewGenerator(p.Seed, p.Concurrency)),
 		TimeLimit: p.TimeLimit, OpTimeout: p.OpTimeout, RecoveryLimit: p.RecoveryLimit, Trace: trace, Schedule: s.schedule,
-		Groups: s.groups,
+		Groups: s.groups, Overtime: p.Overtime,
 	})
 }
 

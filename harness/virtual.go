@@ -83,7 +83,7 @@ func (p *Plan) describeVirtual(ctx context.Context) (Description, error) {
 	if err != nil {
 		return Description{}, err
 	}
-	traits := Traits{ReportsLeader: can.Status != nil}
+	traits := Traits{ReportsLeader: can.ReportsLeader()}
 	return Description{Traits: traits, Name: p.systemName(), Durable: spec.Data != ""}, nil
 }
 
@@ -107,14 +107,15 @@ func (r *run) simulate(ctx context.Context) error {
 		facts.Limits = append(facts.Limits, "status.command is a child process, which cannot be simulated")
 	}
 	r.update(func(f *Facts) { f.Virtual, f.Program = true, facts })
-	if err := r.planVirtualFaults(can.Status == nil); err != nil {
+	if err := r.planVirtualFaults(); err != nil {
 		return err
 	}
 	job := program.Job{
 		ID: r.facts.ID, System: r.dir.System(), Settings: p.Settings, NodeEnv: p.NodeEnv, Schedule: r.dir.Schedule(),
 		Workload: p.Workload, Load: p.loadOptions(), Pace: p.pace(), Clients: p.Concurrency, OpTimeout: p.OpTimeout,
 		ReadyLimit: p.ReadyLimit, RecoveryLimit: p.RecoveryLimit, LinkDelay: p.LinkDelay, History: r.dir.History(),
-		NodeDir: make(map[string]string),
+		NodeDir: make(map[string]string), ProbeLimit: p.probeLimit(),
+		ProbeEachNode: p.ProbeEachNode && p.Nodes > 2 && p.quorumServes().Bound > 0,
 	}
 	for _, node := range p.nodeNames() {
 		job.NodeDir[node] = r.dir.Node(node)
@@ -140,13 +141,13 @@ func (r *run) simulate(ctx context.Context) error {
 }
 
 // planVirtualFaults saves the schedule of a simulated program.
-func (r *run) planVirtualFaults(leaderless bool) error {
+func (r *run) planVirtualFaults() error {
 	planned, err := r.plan.faults()
 	if err != nil {
 		return err
 	}
 	complete := planned.Expand(schedule.Circumstances{
-		Nodes: r.plan.nodeNames(), TimeLimit: r.plan.TimeLimit, Works: program.Simulates, Leaderless: leaderless,
+		Nodes: r.plan.nodeNames(), TimeLimit: r.plan.TimeLimit, Works: program.Simulates,
 	})
 	for i, step := range complete.Steps {
 		if fault, _ := schedule.Named(step.Fault); !program.Simulates(fault, fault.About().WithDefaults(step.Params)) {

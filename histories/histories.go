@@ -88,14 +88,15 @@ const (
 
 // The values of Key in a [Probed] event.
 const (
-	WriteHealed    = "write-healed"    // the cluster accepts a write after healing
-	WriteLeading   = "write-leading"   // likewise after Node became the leader
-	WriteStopped   = "write-stopped"   // likewise while Node is stopped
-	WriteKept      = "write-kept"      // Group still has the value that was written before the faults
-	GroupLed       = "group-led"       // Group, of which no key is known, has a leader after healing
-	MembersChanged = "members-changed" // some node lists the requested members after a change of Node
-	MembersHealed  = "members-healed"  // Node lists them after healing
-	LearnerCatchUp = "learner"         // the learner Node applies what the other nodes have applied
+	WriteHealed     = "write-healed"     // the cluster accepts a write after healing
+	WriteLeading    = "write-leading"    // likewise after Node became the leader
+	WriteStopped    = "write-stopped"    // likewise while Node is stopped
+	WriteKept       = "write-kept"       // Group still has the value that was written before the faults
+	GroupLed        = "group-led"        // Group, of which no key is known, has a leader after healing
+	MembersChanged  = "members-changed"  // some node lists the requested members after a change of Node
+	MembersHealed   = "members-healed"   // Node lists them after healing
+	MembersRestored = "members-restored" // Node is a voter again after healing; only a simulation demands that
+	LearnerCatchUp  = "learner"          // the learner Node applies what the other nodes have applied
 )
 
 // Event is one line of a history.

@@ -321,11 +321,7 @@ func (n *Nemesis) resolveNow(id int, leader, origin string, end context.CancelCa
 	view := View{Nodes: n.config.Nodes, Leader: leader, Origin: origin, Active: n.activeSteps(), Groups: n.config.Groups}
 	planned, err := n.config.Schedule.Plan(id, view)
 	if leader == "" && n.config.InTurn != nil && n.config.InTurn() {
-		for tries := len(view.Nodes); tries > 0 && errors.Is(err, schedule.ErrNoLeader); tries-- { // some may be down
-			view.Leader, n.turn = view.Nodes[n.turn%len(view.Nodes)], n.turn+1
-			planned, err = n.config.Schedule.Plan(id, view)
-			planned.Leader = "" // the history must not claim a guess
-		}
+		planned, err = n.config.Schedule.PlanInTurn(id, view, &n.turn)
 	}
 	if err == nil {
 		n.activate(planned, end)

@@ -41,7 +41,7 @@ func Process(checker string) Runner {
 			return reports.NightRun{}, fmt.Errorf("write the plan of %s: %w", plan.Name, err)
 		}
 		// An interruption ends the run early, with a verdict. Only a run that hangs is killed.
-		limited, cancel := context.WithTimeout(ctx, plan.ReadyLimit+plan.TimeLimit+plan.Hold+endLimit(plan))
+		limited, cancel := context.WithTimeout(ctx, plan.ReadyLimit+plan.TimeLimit+plan.Overtime+plan.Hold+endLimit(plan))
 		defer cancel()
 		run := command(limited, plan, checker, "run", "--config", file)
 		output, err := unnamedFile()

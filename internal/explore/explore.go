@@ -34,8 +34,12 @@ type System struct {
 	Works      func(schedule.Fault, schedule.Params) bool
 	Leaderless bool // no step can target the leader or a follower
 	Checksums  bool // the system promises to detect changed bits in its files and messages
-	Settings   []Setting
-	Events     []Event
+	// ServeWithin is the time in which a connected quorum must serve; 0: that is not judged. With AnyQuorum it must do so
+	// even if other nodes reach a part of it.
+	ServeWithin time.Duration
+	AnyQuorum   bool
+	Settings    []Setting
+	Events      []Event
 
 	MaxGroups int // the largest number of Raft groups that can be asked for; 0: their number is fixed
 	// Groups describes the system when a number of groups is asked for; 0 is its default. Nil: it has one group.
@@ -69,9 +73,10 @@ type Test struct {
 	LinkDelay       time.Duration
 	OpTimeout       time.Duration
 	TimeLimit       time.Duration
-	ProbeEachNode   bool     // after healing, a write must succeed with each node as the leader, and without it
-	Nemesis         []string // the groups, faults and scenarios that the schedule is drawn from; empty: all
-	Settings        []string // NAME=VALUE, in the order of System.Settings
+	Overtime        time.Duration // for which the last fault may continue after TimeLimit, until a write succeeds
+	ProbeEachNode   bool          // after healing, a write must succeed with each node as the leader, and without it
+	Nemesis         []string      // the groups, faults and scenarios that the schedule is drawn from; empty: all
+	Settings        []string      // NAME=VALUE, in the order of System.Settings
 	Schedule        schedule.Schedule
 }
 
@@ -112,6 +117,13 @@ func Draw(seed uint64, system System, fixed Test) Test {
 	t.Clients = cmp.Or(fixed.Clients, max(t.Clients, t.Nodes)) // or the leader may have none
 	t.Schedule = faults.schedule(seed, NodeNames(t.Nodes))
 	t.ProbeEachNode = t.ProbeEachNode || d.chance(1, 4)
+	faults.dice = dice{rand.New(rand.NewPCG(seed, 0x656e64))}
+	switch ending := faults.IntN(8); {
+	case ending == 0: // clients that still wait when their node leads again can get the answer to another request
+		t.OpTimeout = cmp.Or(fixed.OpTimeout, min(max(t.OpTimeout, faults.duration(4*election, 16*election)), time.Minute))
+	case ending <= 4 && system.ServeWithin > 0:
+		faults.addLasting(&t, cmp.Or(t.Overtime, system.ServeWithin*5/4+2*t.OpTimeout))
+	}
 	if len(groups) > 1 && !system.Leaderless {
 		aim(forGroups, t.Schedule.Steps, groups)
 	}

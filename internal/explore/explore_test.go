@@ -140,3 +140,31 @@ func TestASystemWithChecksumsHasSomeTestsWithOnlyCorruptions(t *testing.T) {
 		t.Errorf("%v", seen)
 	}
 }
+
+func TestSomeTestsEndWithAFaultThatLeavesAQuorumThroughTheirOvertime(t *testing.T) {
+	for _, anyQuorum := range []bool{false, true} {
+		system, seen := described, make(map[string]bool)
+		system.ServeWithin, system.AnyQuorum = 30*time.Second, anyQuorum
+		for _, test := range drawn(system, Test{}) {
+			if err := test.Schedule.Validate(NodeNames(test.Nodes), test.TimeLimit+test.Overtime); err != nil {
+				t.Fatal(err)
+			}
+			at := slices.IndexFunc(test.Schedule.Steps, func(s schedule.Step) bool { return s.At+s.Duration > test.TimeLimit })
+			if (at >= 0) != (test.Overtime > system.ServeWithin) {
+				t.Fatalf("seed %d has an overtime of %s, and step %d lasts into it", test.Schedule.Seed, test.Overtime, at+1)
+			}
+			if at < 0 {
+				continue
+			}
+			nodes := NodeNames(test.Nodes)
+			planned, err := test.Schedule.Plan(at+1, schedule.View{Nodes: nodes, Leader: "n2"})
+			if err != nil || !schedule.MajorityWorks(nodes, []schedule.Planned{planned}) {
+				t.Fatalf("seed %d: %s leaves no quorum: %v", test.Schedule.Seed, planned, err)
+			}
+			seen[planned.Fault], seen[planned.Params["kind"]] = true, true
+		}
+		if !seen["kill"] || !seen["pause"] || !seen["isolate-leader"] || (seen["bridge"] || seen["one-way"]) != anyQuorum {
+			t.Errorf("any quorum: %t: %v", anyQuorum, seen)
+		}
+	}
+}

@@ -3,15 +3,12 @@
 package load
 
 import (
-	"time"
-
 	"github.com/capsize-raft/capsize/workloads"
 	"github.com/capsize-raft/capsize/workloads/bank"
 	"github.com/capsize-raft/capsize/workloads/collections"
 	"github.com/capsize-raft/capsize/workloads/echo"
 	"github.com/capsize-raft/capsize/workloads/eventual"
 	"github.com/capsize-raft/capsize/workloads/example"
-	"github.com/capsize-raft/capsize/workloads/generators"
 	"github.com/capsize-raft/capsize/workloads/kafka"
 	"github.com/capsize-raft/capsize/workloads/locks"
 	"github.com/capsize-raft/capsize/workloads/queue"
@@ -95,34 +92,3 @@ const (
 	Ramp   = "ramp"   // from 10 % to 100 % of the rate within the run
 	Bursts = "bursts" // one second at the rate, one second idle
 )
-
-const (
-	rampFactor = 10 // first interval between operations / last interval
-	burstOn    = time.Second
-	burstOff   = time.Second
-)
-
-// Pace is when the clients perform their operations.
-type Pace struct {
-	Seed            uint64
-	Rate            float64 // operations per second; 0: the next one follows at once
-	Profile         string
-	TimeLimit, Idle time.Duration
-}
-
-// Of limits a generator to the pace.
-func (p Pace) Of(of workloads.Generator) workloads.Generator {
-	var every time.Duration
-	if p.Rate > 0 {
-		every = time.Duration(float64(time.Second) / p.Rate)
-	}
-	switch p.Profile {
-	case Ramp:
-		of = generators.Ramp(rampFactor*every, every, p.TimeLimit, of)
-	case Bursts:
-		of = generators.Burst(burstOn, burstOff, generators.Stagger(every, of))
-	default:
-		of = generators.Stagger(every, of)
-	}
-	return generators.Idle(p.Seed, p.Idle, of)
-}

@@ -3,6 +3,7 @@
 package minimize
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -94,15 +95,23 @@ func shorter(c Case) (cases []Case) {
 }
 
 // Until returns the case with an earlier time limit. Steps that would begin later go, and others end earlier.
+// A step that lasts beyond the time limit, into the overtime, moves with the limit.
 func Until(c Case, limit time.Duration) Case {
 	smaller := c
 	smaller.TimeLimit, smaller.Steps = limit, nil
 	for _, step := range c.Steps {
+		if over := step.At + step.Duration - c.TimeLimit; over > 0 {
+			step.At = max(0, step.At-(c.TimeLimit-limit))
+			step.Duration = limit + over - step.At
+			smaller.Steps = append(smaller.Steps, step)
+			continue
+		}
 		kept := min(step.Duration, minStep) // a step that was always shorter stays
 		if step.Duration = min(step.Duration, limit-step.At); step.Duration >= kept {
 			smaller.Steps = append(smaller.Steps, step)
 		}
 	}
+	slices.SortStableFunc(smaller.Steps, func(a, b schedule.Step) int { return cmp.Compare(a.At, b.At) })
 	return smaller
 }
 

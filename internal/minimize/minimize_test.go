@@ -91,3 +91,13 @@ func TestStepsThatNameNodesSurviveFewerNodes(t *testing.T) {
 		t.Errorf("the first case was changed: %+v", c.Steps)
 	}
 }
+
+func TestAStepThatLastsIntoTheOvertimeMovesWithTheTimeLimit(t *testing.T) {
+	c := Case{TimeLimit: 10 * time.Second, Steps: []schedule.Step{
+		{At: 4 * time.Second, Duration: 4 * time.Second}, {At: 8 * time.Second, Duration: 32 * time.Second},
+	}}
+	got := Until(c, 5*time.Second).Steps
+	if len(got) != 2 || got[0].At != 3*time.Second || got[0].Duration != 32*time.Second || got[1].Duration != time.Second {
+		t.Errorf("%+v", got)
+	}
+}

@@ -33,6 +33,9 @@ type Job struct {
 	// Convergence is the time after which the final reads are repeated; 0: they are not.
 	Convergence                                     time.Duration
 	OpTimeout, ReadyLimit, RecoveryLimit, LinkDelay time.Duration
+	// ProbeLimit is the time for each write after healing. With ProbeEachNode there is one with each node paused.
+	ProbeLimit    time.Duration
+	ProbeEachNode bool
 
 	History string            // the file that gets the history
 	NodeDir map[string]string // by node: the directory that gets its log and its trace

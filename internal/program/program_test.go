@@ -3,9 +3,12 @@
 package program_test
 
 import (
+	"errors"
 	"io"
 	"os"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -13,6 +16,7 @@ import (
 	"github.com/capsize-raft/capsize/capsizetest"
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/harness/hunt"
+	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/program"
 	"github.com/capsize-raft/capsize/internal/program/worker"
 	"github.com/capsize-raft/capsize/internal/testenv"
@@ -123,6 +127,49 @@ func TestTheExampleIsValidOnlyIfItSyncs(t *testing.T) {
 	if f := result.Failures[0]; !strings.Contains(f.Repeated, " of 10 repetitions") ||
 		!strings.Contains(f.Real, " run --config ") || !strings.Contains(f.Command, " simulate --config ") {
 		t.Errorf("%+v", f)
+	}
+}
+
+// Most public Rafts have no status, and some followers answer with an error that has other meanings too.
+func TestTheLeaderIsFoundWithoutAStatus(t *testing.T) {
+	testenv.Long(t)
+	text, err := os.ReadFile(example)
+	dir, absErr := filepath.Abs(filepath.Dir(example))
+	if err = errors.Join(err, absErr); err != nil {
+		t.Fatal(err)
+	}
+	for source, without := range map[string]string{
+		"a line of the log": `(?m)^status:.*`, "refusals": `(?m)^(status|leader-line):.*`,
+		"ambiguous errors": `(?m)^(status|leader-line):.*|.*not-leader.*`,
+	} {
+		plan := virtualPlan(t, filepath.Join(t.TempDir(), "store.yaml"))
+		plan.Nodes, plan.Rate, plan.TimeLimit, plan.MinOK, plan.ProbeEachNode = 3, 50, 15*time.Second, 10, true
+		plan.Schedule, plan.RecoveryLimit = filepath.Join(t.TempDir(), "schedule.yaml"), time.Minute
+		steps := []schedule.Step{
+			{At: time.Second, Duration: 4 * time.Second, Fault: "kill", Target: schedule.Leader},
+			{At: 8 * time.Second, Duration: 4 * time.Second, Fault: "kill", Target: schedule.Leader},
+		}
+		changed := regexp.MustCompile(without).ReplaceAllString(string(text), "") + "directory: " + dir
+		if err := errors.Join(os.WriteFile(plan.SystemFile, []byte(changed), 0o644),
+			schedule.Schedule{Steps: steps}.Save(plan.Schedule)); err != nil {
+			t.Fatal(err)
+		}
+		judgement, report, err := harness.Run(t.Context(), plan, io.Discard, false)
+		if err != nil || judgement.Status != harness.StatusValid {
+			t.Fatalf("%s: %+v, %v", source, judgement, err)
+		}
+		var leaders []string
+		probes := 0
+		for _, e := range report.History {
+			if e.Fault != nil && e.Fault.Phase == histories.Landed && e.Fault.Leader != "" {
+				leaders = append(leaders, e.Fault.Leader)
+			} else if e.F == histories.Probed {
+				probes++
+			}
+		}
+		if len(slices.Compact(leaders)) != 2 || probes != 1+plan.Nodes {
+			t.Errorf("%s: the leaders %q were killed, and %d writes were demanded after healing", source, leaders, probes)
+		}
 	}
 }
 

@@ -212,6 +212,18 @@ func (s Step) validate(nodes []string, timeLimit, before time.Duration) *Error {
 	return nil
 }
 
+// PlanInTurn is [Schedule.Plan] where nothing reveals the leader. A step that needs one takes the next node for it that
+// is not down. turn counts the nodes that were taken so far.
+func (s Schedule) PlanInTurn(id int, view View, turn *int) (Planned, error) {
+	planned, err := s.Plan(id, view)
+	for tries := len(view.Nodes); tries > 0 && errors.Is(err, ErrNoLeader); tries-- {
+		view.Leader, *turn = view.Nodes[*turn%len(view.Nodes)], *turn+1
+		planned, err = s.Plan(id, view)
+		planned.Leader = "" // the history must not claim a guess
+	}
+	return planned, err
+}
+
 // Plan returns what step number id, from 1, does if it begins now. It is a function of its arguments and the schedule.
 // Each step has a source of random numbers of its own, so a step that is added or removed does not change the others.
 func (s Schedule) Plan(id int, view View) (Planned, error) {

@@ -24,6 +24,9 @@ type Cluster struct {
 	Nodes []string
 	// Leader returns the node that leads the highest term, or nothing.
 	Leader func() string
+	// InTurn reports whether nothing reveals the leader. The steps that need one then take each node for it in turn.
+	// Nil: they wait for Leader.
+	InTurn func() bool
 	// Groups has the leaders of several Raft groups; nil: there is one. Leader is that of the main group then.
 	Groups *schedule.Leadership
 	// Cut drops or holds what is sent over exactly these directed pairs. clusters.Client stands for all clients.
@@ -66,6 +69,7 @@ type Nemesis struct {
 	now      time.Duration
 	state    state
 	outage   time.Duration // since when no majority works; negative: one does
+	turn     int           // see [schedule.Schedule.PlanInTurn]
 	claims   int           // number of the latest claim
 	ending   bool          // HealAll was called, at endedAt
 	endedAt  time.Duration
@@ -219,6 +223,9 @@ func (n *Nemesis) choose(s *step) {
 	view := schedule.View{Nodes: n.cluster.Nodes, Leader: n.cluster.Leader(), Origin: s.origin, Active: n.unhealed()}
 	view.Groups = n.cluster.Groups
 	planned, err := n.schedule.Plan(s.id, view)
+	if view.Leader == "" && n.cluster.InTurn != nil && n.cluster.InTurn() {
+		planned, err = n.schedule.PlanInTurn(s.id, view, &n.turn)
+	}
 	s.planned = planned
 	transient := schedule.IsTransient(err)
 	if err == nil && changesMembers(planned.Fault) && n.cluster.Want != nil {

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/faultspec"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/raftnode/replica"
@@ -46,9 +47,9 @@ func (c *cluster) faults() faults.Cluster {
 func (c *cluster) scheduleNemesis() {
 	c.turn++
 	turn := c.turn
-	if at, more := c.nemesis.Next(); more && at < c.options.TimeLimit {
+	if at, more := c.nemesis.Next(); more && at < c.clientsEnd {
 		c.at(at, func() {
-			if c.turn == turn && c.now < c.options.TimeLimit {
+			if c.turn == turn && c.now < c.clientsEnd {
 				c.nemesis.Run(c.now)
 				c.scheduleNemesis()
 			}
@@ -61,10 +62,28 @@ func (c *cluster) restoreMembers(ended func() bool) {
 	for c.broken == "" && !ended() {
 		at, more := c.nemesis.Next()
 		if !more {
+			c.demandMembers()
 			return
 		}
 		c.runUntil(at, ended)
 		c.nemesis.Run(c.now)
+	}
+}
+
+// demandMembers records a violation if a node is no voter again. In a real run the adapter may be the cause, but here
+// only the nodes can be, unless the schedule allows too few voters.
+func (c *cluster) demandMembers() {
+	if slices.ContainsFunc(c.options.Schedule.Steps, func(s schedule.Step) bool { return s.Params["voters"] != "" }) ||
+		len(c.hosts) <= leastVoters {
+		return
+	}
+	for _, h := range c.hosts {
+		if c.isMember(h.name) == "" {
+			c.record(histories.Event{
+				Process: histories.Observer, Type: histories.Info, F: histories.Probed, Key: histories.MembersRestored,
+				Node: h.name, Since: c.clientsEnd, Error: "no leader has made the change, although no other fault was active",
+			})
+		}
 	}
 }
 
@@ -156,7 +175,7 @@ func (c *cluster) observe(host string, e *trace.Event) {
 func (c *cluster) trigger(events ...schedule.Event) {
 	for _, e := range events {
 		c.after(0, func() {
-			if c.now >= 0 && c.now < c.options.TimeLimit {
+			if c.now >= 0 && c.now < c.clientsEnd {
 				c.nemesis.Observe(c.now, e)
 				c.scheduleNemesis()
 			}

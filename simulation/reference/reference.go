@@ -28,6 +28,7 @@ type cluster struct {
 	random     *rand.Rand
 	now        time.Duration // since the start of the clients; before it, negative
 	calm       time.Duration // the end of the disturbances before the start of the clients
+	clientsEnd time.Duration // the latest end of the clients, after which the schedule does not continue
 	timeline   timeline
 	hosts      []*host
 	first      []replica.Member
@@ -154,7 +155,7 @@ func newCluster(o Options) *cluster {
 	random := rand.New(rand.NewPCG(o.Seed, 1))
 	c := &cluster{
 		options: o, random: random, conditions: newConditions(random, len(o.Nodes)), links: make(map[link]*wire),
-		byMember: make(map[uint64]*host),
+		byMember: make(map[uint64]*host), clientsEnd: o.TimeLimit + o.Overtime,
 		observer: newObserver(&o), invariants: invariants.New(invariants.Options{OneClock: true}), calm: -settle,
 	}
 	c.conditions.encodes = o.Seed%4 == 1

@@ -22,6 +22,7 @@ type Options struct {
 	Generator workloads.Generator // of the workload, at the rate that the clients need
 	Clients   int
 	TimeLimit time.Duration // how long the clients run
+	Overtime  time.Duration // how long they may continue after that, unless Generator ends
 	OpTimeout time.Duration
 	// RecoveryLimit is the maximum time until every node has answered the final reads.
 	RecoveryLimit time.Duration
@@ -74,7 +75,8 @@ func Run(ctx context.Context, o Options) Result {
 	all.run()
 	c.runUntil(o.TimeLimit, never)
 	ended := func() bool { return all.running == 0 || ctx.Err() != nil }
-	c.runUntil(o.TimeLimit+2*o.OpTimeout, ended)
+	c.runUntil(c.clientsEnd+2*o.OpTimeout, ended)
+	c.clientsEnd = min(c.clientsEnd, c.now)
 	if c.broken == "" {
 		c.nemesis.HealAll(c.now)
 	}

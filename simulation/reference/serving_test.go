@@ -6,6 +6,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
+	"github.com/capsize-raft/capsize/simulation/faults"
 	"github.com/capsize-raft/capsize/workloads/generators"
 	"github.com/capsize-raft/capsize/workloads/register"
 )
@@ -35,6 +36,27 @@ func TestANodeServesBesideAnyFaultThatLeavesAQuorum(t *testing.T) {
 		judged := checkers.Find[*checkers.ServingEvidence](result).Judged
 		if result.Verdict != checkers.Valid || judged < time.Duration(len(steps))*(lasts-time.Second) {
 			t.Errorf("seed %d: %s: %s; judged: %s", seed, result.Verdict, result.Summary, judged)
+		}
+	}
+}
+
+func TestMembersThatCannotBeChangedBackAreAViolation(t *testing.T) {
+	for _, stuck := range []bool{false, true} {
+		c := newCluster(simulated(1, registers(t, register.Usual), time.Second))
+		c.poll()
+		never := func() bool { return false }
+		c.runUntil(0, never)
+		for _, h := range c.hosts {
+			h.pause(stuck)
+		}
+		c.want("n2", faults.Member{})
+		c.runUntil(10*time.Second, never)
+		c.demandMembers()
+		c.stop()
+		probes := checkers.Probes(c.events)
+		run := &checkers.Run{History: c.events}
+		if stuck != (len(probes) == 1 && probes[0].Check(t.Context(), run).Verdict == checkers.Invalid) {
+			t.Errorf("stuck: %t: %v", stuck, probes)
 		}
 	}
 }

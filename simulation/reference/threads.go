@@ -103,7 +103,7 @@ func newClients(c *cluster) *clients {
 
 // run starts the clients. They end with the generator, or at the time limit.
 func (c *clients) run() {
-	ctx := c.cluster.withDeadline(c.cluster.options.TimeLimit)
+	ctx := c.cluster.withDeadline(c.cluster.clientsEnd)
 	for number := range c.loop.Threads {
 		c.start(func(t *thread) error { return c.loop.RunThread(ctx, t, t.open, number) })
 	}

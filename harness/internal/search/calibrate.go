@@ -36,7 +36,7 @@ const minPause, maxPause = 1500 * time.Millisecond, 30 * time.Second
 // calibrate measures the system, and derives the limits of the tests from that. If the system cannot be tested, or
 // fails already, it stops the search.
 func (s *search) calibrate(ctx context.Context) error {
-	s.system.Works, s.system.Leaderless = s.works, s.isVirtual() && !s.described.ReportsLeader
+	s.system.Works = s.works
 	s.system.Checksums = s.described.Checksums && s.described.Durable
 	plan := s.calibrationPlan()
 	calm, err := s.test(ctx, plan, schedule.Schedule{})
@@ -64,7 +64,9 @@ func (s *search) calibrate(ctx context.Context) error {
 		Throughput: float64(operations.OK) / plan.TimeLimit.Seconds(), Durable: s.described.Durable,
 	}
 	plan.OpTimeout = min(max(5*operations.P99, 200*time.Millisecond), plan.OpTimeout)
-	plan.Rate = max(1, min(measured.Throughput/2, modestRate))
+	if !s.IsSet("rate") {
+		plan.Rate = max(1, min(measured.Throughput/2, modestRate))
+	}
 	if measured.Election, err = s.measureElection(ctx, plan, measured.Start); err != nil || ctx.Err() != nil {
 		return err
 	}
@@ -101,7 +103,7 @@ func (s *search) measureElection(ctx context.Context, plan harness.Plan, start t
 		return 0, nil
 	}
 	targets := []string{schedule.Leader}
-	if !s.described.ReportsLeader && (s.isVirtual() || s.coverage.Elections == 0) { // nor do the logs name it
+	if !s.described.ReportsLeader && s.coverage.Elections == 0 { // nor do the logs name it
 		targets = explore.NodeNames(plan.Nodes)
 	}
 	first := min(max(minPause, 3*start/2), 3*minPause).Round(time.Millisecond)

@@ -7,13 +7,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
-	"slices"
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/answers"
 	"github.com/capsize-raft/capsize/internal/clientloop"
+	"github.com/capsize-raft/capsize/internal/leaders"
 	"github.com/capsize-raft/capsize/internal/wait"
 	"github.com/capsize-raft/capsize/systems"
 	"github.com/capsize-raft/capsize/workloads"
@@ -24,25 +22,34 @@ const (
 	answerLimit = 2 * time.Second        // for a request that is no operation of the workload
 )
 
+// readyKey is written before and after the workload, which does not use it.
+const readyKey = "capsize-ready"
+
 // serves waits until a node has served a write and a read, or has answered with an error after another node has, as
-// followers do. served is shared by the nodes.
-func (t *test) serves(ctx context.Context, node string, served *bool) error {
-	const key = "capsize-ready" // no workload uses it
+// followers do.
+func (t *test) serves(ctx context.Context, node string) error {
 	client, err := t.system.Open(t, node)
 	if err != nil {
 		return err
 	}
 	defer func() { _ = client.Close() }() // nothing is lost with a connection
 	var last error
+	alone := time.Now() // until when no other node has served
 	for more := true; more; more = wait.Sleep(ctx, pollEvery/2) {
-		try, cancel := context.WithTimeout(ctx, answerLimit)
-		if _, err = client.Put(try, key, 1); err == nil {
-			_, err = client.Get(try, key)
+		served := t.firstToServe() != ""
+		if !served {
+			alone = time.Now()
 		}
-		cancel()
+		try, cancel := context.WithTimeout(ctx, answerLimit)
+		_, err := client.Put(try, readyKey, 1)
 		_, refuses := errors.AsType[*histories.NotLeader](err)
-		if _, answered := errors.AsType[answers.Error](err); err == nil || *served && (refuses || answered) {
-			*served = true
+		follows := served && (refuses || leaders.IsAnswer(err) && time.Since(alone) > leaders.AmbiguousGrace)
+		if err == nil || follows {
+			_, readErr := client.Get(try, readyKey)
+			t.noteServes(node, err, readErr)
+			err = readErr
+		}
+		if cancel(); err == nil || follows {
 			return nil
 		}
 		if last == nil || ctx.Err() == nil {
@@ -51,6 +58,26 @@ func (t *test) serves(ctx context.Context, node string, served *bool) error {
 	}
 	return &nodeError{node, fmt.Errorf("the cluster did not serve requests within %s of virtual time: %s: %w%s",
 		t.ReadyLimit, node, last, t.nodes[node].lastLines())}
+}
+
+// firstToServe returns the first node that has served a write, or nothing.
+func (t *test) firstToServe() string {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.firstServer
+}
+
+// noteServes tells the router how a node has answered a write and a read at the start.
+func (t *test) noteServes(node string, write, read error) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if write == nil {
+		t.firstServer = cmp.Or(t.firstServer, node)
+		return
+	}
+	f := &t.router.Followers
+	f.Refuse, f.Ambiguous = true, f.Ambiguous || leaders.IsAnswer(write)
+	f.AmbiguousReads = f.AmbiguousReads || leaders.IsAnswer(read)
 }
 
 // clients perform the operations of the workload.
@@ -68,7 +95,7 @@ func (t *test) newClients() clients {
 }
 
 func (c clients) work() {
-	ctx, cancel := context.WithTimeout(context.Background(), c.Pace.TimeLimit)
+	ctx, cancel := context.WithTimeout(context.Background(), c.Pace.End())
 	defer cancel()
 	_ = c.loop.Run(ctx, clientloop.GoClock{Start: c.began}, c.open) // these clients are always ready
 }
@@ -101,20 +128,19 @@ type client struct {
 
 func (c *client) Ready(string) error { return nil }
 
-func (c *client) Perform(ctx context.Context, op workloads.Op) (answer clientloop.Answer) {
-	t, others := c.test, c.test.Nodes()
-	if op.Node != "" {
-		others = nil
-	}
-	answer.Node, answer.Err = systems.AskLeader(ctx, others, cmp.Or(op.Node, c.home), op.Stale || c.pinned,
-		func(node string) (err error) {
+func (c *client) Perform(ctx context.Context, op workloads.Op) clientloop.Answer {
+	t := c.test
+	ask := func(others []string, first string, perform func(systems.KV) error) (string, error) {
+		return systems.AskLeader(ctx, others, first, op.Stale || c.pinned, func(node string) error {
 			if c.open[node] == nil {
 				c.open[node], _ = t.system.Open(t, node) // only a client program can fail here
 			}
-			answer.Reply, err = workloads.PerformWith(ctx, t.workload, c.open[node], op)
-			return err
+			return perform(c.open[node])
 		})
-	return answer
+	}
+	return t.router.Perform(op, c.home, ask, func(kv systems.KV) (histories.Reply, error) {
+		return workloads.PerformWith(ctx, t.workload, kv, op)
+	})
 }
 
 func (c *client) Close() (err error) {
@@ -123,87 +149,4 @@ func (c *client) Close() (err error) {
 	}
 	clear(c.open)
 	return err
-}
-
-// writeToGroups demands a write of each Raft group, until one does not accept it.
-func (t *test) writeToGroups() {
-	if t.Load.Placement == nil {
-		return
-	}
-	keys, nodes := t.Load.Placement.Keys, t.Nodes()
-	for _, group := range slices.SortedFunc(maps.Keys(keys), histories.CompareGroups) {
-		since, end := time.Since(t.began), time.Now().Add(t.RecoveryLimit)
-		err := t.put(nodes[0], keys[group])
-		for try, late := 1, 0; err != nil && late < len(nodes); try++ { // each node has a try after the limit
-			if time.Sleep(pollEvery); time.Now().After(end) {
-				late++
-			}
-			err = t.put(nodes[try%len(nodes)], keys[group])
-		}
-		e := histories.Event{F: histories.Probed, Key: histories.WriteHealed, Group: group, Since: since}
-		if err != nil {
-			e.Error = fmt.Sprintf("%.200s", err)
-		}
-		if t.observed(e); err != nil {
-			return
-		}
-	}
-}
-
-func (t *test) put(node, key string) error {
-	client, _ := t.system.Open(t, node)   // only a client program can fail here
-	defer func() { _ = client.Close() }() // nothing is lost with a connection
-	ctx, cancel := context.WithTimeout(context.Background(), answerLimit)
-	defer cancel()
-	_, err := client.Put(ctx, key, 1)
-	return err
-}
-
-// observe records the changes of a node's status, and tells the nemesis who leads.
-func (t *test) observe(ctx context.Context, node string) {
-	var changes histories.StatusChanges
-	for more := t.can.Status != nil; more; more = wait.Sleep(ctx, pollEvery) {
-		status, err := t.can.Status(ctx, t, node)
-		if ctx.Err() != nil {
-			return
-		}
-		status.Up, status.AppliedTerm = err == nil, err == nil && t.spec.Status.AppliedTerm
-		status, changed := changes.Of(status)
-		if !changed {
-			continue
-		}
-		t.observed(histories.Event{F: "status", Node: node, Status: &status})
-		for _, e := range t.leaders.Observe(node, status) {
-			t.happened(e)
-		}
-	}
-}
-
-// recordStates records the states of the nodes once all have applied the same changes, or at the end of the limit.
-func (t *test) recordStates() {
-	if t.can.State == nil {
-		return
-	}
-	for end := time.Now().Add(t.RecoveryLimit); ; time.Sleep(pollEvery) {
-		var events []histories.Event
-		var states []histories.State
-		for _, node := range t.Nodes() {
-			ctx, cancel := context.WithTimeout(context.Background(), answerLimit)
-			state, err := t.can.State(ctx, t, node)
-			cancel()
-			e := histories.Event{F: "state", Node: node, State: &state}
-			if err != nil {
-				e.State, e.Error = nil, err.Error()
-			} else {
-				states = append(states, state)
-			}
-			events = append(events, e)
-		}
-		if len(states) == len(events) && histories.SameChange(states) || time.Now().After(end) {
-			for _, e := range events {
-				t.observed(e)
-			}
-			return
-		}
-	}
 }

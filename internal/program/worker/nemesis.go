@@ -66,7 +66,7 @@ func (t *test) inject(ctx context.Context) {
 func (t *test) forFaults() faults.Cluster {
 	return faults.Cluster{
 		Nodes: t.Nodes(), Leader: t.leader, Cut: t.links.Cut, Shape: t.shape, Start: t.start, Kill: t.kill,
-		Groups: &t.leaders,
+		Groups: &t.leaders, InTurn: t.isBlind,
 		Pause:  func(node string) { t.nodes[node].host.Pause() },
 		Resume: func(node string) { t.nodes[node].host.Resume() },
 		Rate:   func(node string, rate float64) { t.nodes[node].host.SetRate(rate) },
@@ -83,7 +83,23 @@ func (t *test) kill(node, lost string) {
 // leader returns the node that leads the highest term, or nothing.
 func (t *test) leader() string {
 	leader, _ := t.leaders.Leader("")
+	if t.can.Status == nil {
+		leader, _, _ = t.inferred.Get()
+	}
 	return leader
+}
+
+// isBlind reports whether nothing has revealed a leader so far, and no status will.
+func (t *test) isBlind() bool {
+	_, _, known := t.inferred.Get()
+	return t.can.Status == nil && !known
+}
+
+// inferredEvent passes on a change of the inferred leader. It must not wait, because the nemesis asks for that leader.
+func (t *test) inferredEvent(e schedule.Event) {
+	if t.can.Status == nil {
+		outside(func() { go t.happened(e) })
+	}
 }
 
 // shape adds the delay of all links between nodes to the shapes of the faults.

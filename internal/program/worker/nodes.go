@@ -153,6 +153,9 @@ func (t *test) start(name string) {
 		Variables: t.variables, Main: t.main,
 		Output: func(line string) {
 			n.print(line)
+			if t.can.Status == nil {
+				t.inferred.ReadLine(&t.can, name, line, !t.hasBegun())
+			}
 			t.happened(schedule.Event{Node: name, Log: line})
 		},
 		Exited: func(code int, refused string) { t.exited(n, code, refused) },

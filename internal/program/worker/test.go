@@ -16,6 +16,7 @@ import (
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/hooks"
+	"github.com/capsize-raft/capsize/internal/leaders"
 	"github.com/capsize-raft/capsize/internal/load"
 	"github.com/capsize-raft/capsize/internal/program"
 	"github.com/capsize-raft/capsize/internal/program/kernel"
@@ -45,15 +46,18 @@ type test struct {
 	network    *kernel.Network
 	nodes      map[string]*node
 	leaders    schedule.Leadership
+	inferred   leaders.Inferred // the leader, if the nodes have no status
+	router     leaders.Router
 
 	abort  context.CancelCauseFunc // ends the start of the cluster
 	events chan happening          // that a step of the schedule waits for
 	healed chan struct{}           // closed when the nemesis takes no more events
 
-	mu      sync.Mutex // guards the rest; never held while time passes
-	began   time.Time  // when the clients did; zero before
-	history []histories.Event
-	result  program.Result
+	mu          sync.Mutex // guards the rest; never held while time passes
+	began       time.Time  // when the clients did; zero before
+	firstServer string
+	history     []histories.Event
+	result      program.Result
 }
 
 // prepare does what needs no virtual time.
@@ -81,6 +85,8 @@ func (t *test) prepare() (err error) {
 	t.can, t.ports, t.fixedPorts = systems.CapabilitiesOf(t.system), t.system.Ports(), make(map[string]int)
 	t.links, t.nodes = network.New(t.Pace.Seed), make(map[string]*node)
 	t.network = kernel.NewNetwork(t.links, append(slices.Clip(t.Nodes()), clusters.Client))
+	t.router.Nodes, t.router.Leader = t.Nodes(), &t.inferred
+	t.inferred.Groups, t.inferred.Event = &t.leaders, t.inferredEvent
 	data := ""
 	if t.schedule.Uses("power-failure") {
 		data = cmp.Or(t.spec.Data, ".")
@@ -133,6 +139,9 @@ func (t *test) drive() error {
 	if err := t.deploy(); err != nil {
 		return err
 	}
+	if t.router.Refuse {
+		t.inferred.Answered(t.firstToServe(), time.Now())
+	}
 	t.mu.Lock()
 	t.began = time.Now().Round(0)
 	t.mu.Unlock()
@@ -148,11 +157,15 @@ func (t *test) drive() error {
 	clients.work()
 	heal()
 	<-t.healed
-	if !clients.readFinal() {
+	read := clients.readFinal()
+	if !read {
 		outside(func() { t.result.Stacks = strings.ReplaceAll(hooks.Stacks(), rewrite.Prefix, "") })
 	}
-	t.writeToGroups()
+	written := t.writeToGroups() // before the states, because the followers of an idle group may lag until then
 	t.recordStates()
+	if read && written && (len(t.schedule.Steps) > 0 || t.ProbeEachNode) {
+		t.probe()
+	}
 	return nil
 }
 
@@ -214,14 +227,13 @@ func (t *test) deploy() (err error) {
 		}
 	}()
 	outside(func() { t.shape(nil) })
-	served := false
 	for i, name := range t.Nodes() {
 		if pause, _ := time.ParseDuration(t.can.StartAfter); i > 0 { // it is 0 unless that is a duration
 			time.Sleep(pause)
 		}
 		outside(func() { t.start(name) })
 		if t.can.StartAfter == systems.Serving {
-			if err := t.serves(limited, name, &served); err != nil {
+			if err := t.serves(limited, name); err != nil {
 				return err
 			}
 		}
@@ -233,7 +245,7 @@ func (t *test) deploy() (err error) {
 	}
 	failures := make(chan error, len(t.nodes))
 	for _, name := range t.Nodes() {
-		go func() { failures <- t.serves(limited, name, &served) }()
+		go func() { failures <- t.serves(limited, name) }()
 	}
 	for range t.nodes {
 		err = cmp.Or(err, <-failures)

@@ -1,0 +1,54 @@
+package explore
+
+import (
+	"slices"
+	"time"
+
+	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/internal/faultspec"
+	"github.com/capsize-raft/capsize/internal/lists"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
+)
+
+// addLasting adds a fault that begins among the last faults of a test, and lasts through its overtime. The quorum that
+// it leaves must serve, in whatever state the other faults have left its members. Healing everything would hide a
+// quorum that is stuck, because any further node can release it.
+func (f *faults) addLasting(t *Test, overtime time.Duration) {
+	cards := lists.Filter(f.cards, f.leavesQuorum)
+	if len(cards) == 0 || f.corrupts {
+		return
+	}
+	// Partitions have more cards than the other faults together.
+	stops := lists.Filter(cards, func(c card) bool { return c.about.Name != "partition" })
+	if len(stops) > 0 && f.chance(1, 2) {
+		cards = stops
+	}
+	step := pick(f.dice, cards).step()
+	step.At = max(0, f.until-f.duration(f.election/4, min(6*f.election, f.timeLimit/2)))
+	step.Duration, step.Entry, step.Lane = f.timeLimit+overtime-step.At, f.entry, maxTimedLanes+f.triggeredLanes+1
+	t.Overtime, t.Schedule.Steps = overtime, append(t.Schedule.Steps, step)
+	t.Schedule = t.Schedule.Expand(schedule.Circumstances{}) // sorts the steps
+}
+
+// lastingFaults are the faults during which it is certain what the nodes can do.
+var lastingFaults = []string{"kill", "pause", "partition"}
+
+// leavesQuorum reports whether the step of a card leaves a quorum that the system claims to serve with.
+func (f *faults) leavesQuorum(c card) bool {
+	if !slices.Contains(lastingFaults, c.about.Name) || c.Least > len(f.nodes) {
+		return false
+	}
+	step := c.step()
+	step.Duration = time.Second
+	view := schedule.View{Nodes: f.nodes, Leader: f.nodes[0]}
+	planned, err := schedule.Schedule{Steps: []schedule.Step{step}}.Plan(1, view)
+	flaps := planned.Params.Duration("period") > 0
+	if err != nil || flaps || !schedule.MajorityWorks(f.nodes, []schedule.Planned{planned}) {
+		return false
+	}
+	isCut := func(from, to string) bool { return slices.Contains(planned.Pairs, faultspec.Pair{From: from, To: to}) }
+	return !slices.ContainsFunc(planned.Pairs, func(p faultspec.Pair) bool {
+		partial := slices.ContainsFunc(f.nodes, func(via string) bool { return !isCut(p.To, via) && !isCut(via, p.From) })
+		return p.From == clusters.Client || p.To == clusters.Client || partial && !f.system.AnyQuorum
+	})
+}

@@ -1,0 +1,93 @@
+package load
+
+import (
+	"time"
+
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/workloads"
+	"github.com/capsize-raft/capsize/workloads/generators"
+)
+
+const (
+	rampFactor = 10 // first interval between operations / last interval
+	burstOn    = time.Second
+	burstOff   = time.Second
+)
+
+// Pace is when the clients perform their operations.
+type Pace struct {
+	Seed            uint64
+	Rate            float64 // operations per second; 0: the next one follows at once
+	Profile         string
+	TimeLimit, Idle time.Duration
+	// Overtime is how long the clients continue after TimeLimit while no update succeeds.
+	Overtime time.Duration
+}
+
+// End returns when the clients end at the latest.
+func (p Pace) End() time.Duration { return p.TimeLimit + p.Overtime }
+
+// Of limits a generator to the pace.
+func (p Pace) Of(of workloads.Generator) workloads.Generator {
+	if p.Overtime == 0 {
+		return p.regular(of)
+	}
+	return &overtime{
+		Generator: generators.TimeLimit(p.TimeLimit, p.regular(of)), slow: generators.Stagger(overtimeEvery, of),
+		from: p.TimeLimit, late: make(map[int]bool),
+	}
+}
+
+// regular returns the generator for the time before the time limit.
+func (p Pace) regular(of workloads.Generator) workloads.Generator {
+	var every time.Duration
+	if p.Rate > 0 {
+		every = time.Duration(float64(time.Second) / p.Rate)
+	}
+	switch p.Profile {
+	case Ramp:
+		of = generators.Ramp(rampFactor*every, every, p.TimeLimit, of)
+	case Bursts:
+		of = generators.Burst(burstOn, burstOff, generators.Stagger(every, of))
+	default:
+		of = generators.Stagger(every, of)
+	}
+	return generators.Idle(p.Seed, p.Idle, of)
+}
+
+// overtimeEvery is the interval between two operations after the time limit. It is long, so that a backlog cannot delay
+// the update, and so that a cluster that is stuck does not fill the history.
+const overtimeEvery = 50 * time.Millisecond
+
+// overtime continues slowly after the time limit, until an update that began after it is answered. A fault can thus
+// last long enough to show that a quorum is stuck, without making the test of a correct system any longer.
+type overtime struct {
+	workloads.Generator                     // before from
+	slow                workloads.Generator // the same operations, from then on
+	from                time.Duration
+	late                map[int]bool // the processes whose present operation began after from
+	updates             bool         // the workload has known updates; otherwise any operation counts
+	served              bool
+}
+
+func (o *overtime) Next(now workloads.Moment) workloads.Step {
+	if now.Now < o.from {
+		return o.Generator.Next(now)
+	}
+	if o.served {
+		return workloads.End()
+	}
+	step := o.slow.Next(now)
+	if until, named := step.Until(); named {
+		return workloads.WaitAtMost(until) // the next completion may end the thread
+	}
+	o.late[now.Process] = true
+	return step
+}
+
+func (o *overtime) Completed(op histories.Operation) {
+	o.Generator.Completed(op)
+	update := histories.IsUpdate(op.F, op.Input)
+	o.updates = o.updates || update
+	o.served = o.served || o.late[op.Process] && (update || !o.updates) && (op.Type == histories.OK || op.Refused)
+}
