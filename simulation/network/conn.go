@@ -78,10 +78,24 @@ func (s *stream) send(now time.Time, one segment) {
 
 // arrival returns when data arrives that is sent now: never before what was sent earlier.
 func (s *stream) arrival(now time.Time, size int) time.Time {
-	if at := now.Add(s.link.latency(now, size, s.random)); at.After(s.last) {
+	if at := now.Add(s.link.latency(now, size, s.random) + s.link.resending(size, s.random)); at.After(s.last) {
 		s.last = at
 	}
 	return s.last
+}
+
+// hasten lets everything that is on its way arrive by a time.
+func (s *stream) hasten(due time.Time) {
+	if !s.last.After(due) {
+		return
+	}
+	s.last = due
+	for i := range s.queue {
+		if s.queue[i].at.After(due) {
+			s.queue[i].at = due
+		}
+	}
+	s.changed()
 }
 
 // changed wakes the receiver, and a sender that a reset may concern.

@@ -86,17 +86,29 @@ func (n *Network) Cut(cut []faultspec.Pair) {
 	}
 }
 
-// Shape gives exactly these links a shape, and removes that of all others. What is in flight keeps its time. Since a
-// stream has one order, packets are neither duplicated nor reordered.
+// Shape gives exactly these links a shape, and removes that of all others. What is in flight keeps its delay, but the
+// loss and the rate of a former shape no longer hold it up. Since a stream has one order, packets are neither
+// duplicated nor reordered.
 func (n *Network) Shape(shaped []faultspec.ShapedPair) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	for _, l := range n.links {
-		l.shape = faultspec.Shape{}
-	}
+	want := make(map[faultspec.Pair]faultspec.Shape)
 	for _, one := range shaped {
-		l := n.link(one.Pair)
-		l.shape, l.began = one.Shape, time.Now()
+		want[one.Pair] = one.Shape
+		n.link(one.Pair)
+	}
+	now := time.Now()
+	for at, l := range n.links {
+		if was := l.shape; was != want[at] {
+			// The pauses between attempts double, so the next one is at most as far away as the first one is past.
+			due := now.Add(now.Sub(l.began) + resendTime + was.Delay + was.Jitter + maxLatency)
+			for _, s := range l.streams {
+				if was.Loss > 0 || was.Corrupt > 0 || was.Rate > 0 {
+					s.hasten(due)
+				}
+			}
+			l.shape, l.began, l.free = want[at], now, now
+		}
 	}
 }
 
@@ -110,7 +122,7 @@ func (n *Network) link(at faultspec.Pair) *link {
 	return l
 }
 
-// latency returns how long a number of bytes takes on the link if it is not cut. The caller holds the network's lock.
+// latency returns how long a number of bytes takes on the link if none is lost. The caller holds the network's lock.
 func (l *link) latency(now time.Time, size int, random *rand.Rand) time.Duration {
 	took := minLatency + time.Duration(random.Int64N(int64(maxLatency-minLatency)))
 	s := l.shape
@@ -124,10 +136,19 @@ func (l *link) latency(now time.Time, size int, random *rand.Rand) time.Duration
 		l.free = l.free.Add(time.Duration(float64(size) / float64(s.Rate) * float64(time.Second)))
 		took += l.free.Sub(now)
 	}
-	took += s.Delay + l.jitter.Next(now.Sub(l.began), s.Jitter, random.Float64())
-	lost := 1 - (1-s.Loss)*(1-s.Corrupt)
-	for sent := size/packetSize + 1; sent > 0 && lost > 0; sent-- {
-		for again := resendTime; again < maxResend && random.Float64() < lost; again *= 2 {
+	return took + s.Delay + l.jitter.Next(now.Sub(l.began), s.Jitter, random.Float64())
+}
+
+// loses reports whether the link loses a packet.
+func (l *link) loses(random *rand.Rand) bool {
+	share := 1 - (1-l.shape.Loss)*(1-l.shape.Corrupt)
+	return share > 0 && random.Float64() < share
+}
+
+// resending returns how long it takes to send the lost packets of a number of bytes again.
+func (l *link) resending(size int, random *rand.Rand) (took time.Duration) {
+	for range size/packetSize + 1 {
+		for again := resendTime; again < maxResend && l.loses(random); again *= 2 {
 			took += again
 		}
 	}

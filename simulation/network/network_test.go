@@ -281,6 +281,32 @@ func TestAShapeDelaysALinkInOneDirection(t *testing.T) {
 	}
 }
 
+func TestLossAndALimitedRateEndWithTheirShape(t *testing.T) {
+	for _, shape := range []packets.Shape{{Loss: 0.999}, {Rate: 1}} {
+		synctest.Test(t, func(t *testing.T) {
+			const lasts = time.Second
+			n := New(1)
+			from, _, client, server := connected(t, n)
+			n.Shape([]agent.ShapedPair{{Pair: both[0], Shape: shape}})
+			time.AfterFunc(lasts, func() { n.Shape(nil) })
+			dialled := make(chan error)
+			go func() {
+				_, err := from.DialTimeout("n2", 4*lasts)
+				dialled <- err
+			}()
+			text := string(bytes.Repeat([]byte("x"), 8<<10))
+			time.Sleep(time.Millisecond)
+			write(t, client, text)
+			if took := receive(t, server, text); took < lasts || took > 3*lasts {
+				t.Errorf("%+v: it took %s", shape, took)
+			}
+			if err := <-dialled; err != nil {
+				t.Errorf("%+v: %v", shape, err)
+			}
+		})
+	}
+}
+
 func TestAPausedProcessNeitherReadsNorWritesNorAccepts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		from, to, client, server := connected(t, New(1))

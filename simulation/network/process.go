@@ -208,7 +208,7 @@ func (p *Process) connect(address string) (*endpoint, time.Duration, error) {
 		l = n.listeners[host]
 	}
 	switch {
-	case there.cut || back.cut || n.off[host]:
+	case there.cut || back.cut || n.off[host] || there.loses(random) || back.loses(random):
 		return nil, 0, nil
 	case l == nil:
 		return nil, took, os.NewSyscallError("connect", syscall.ECONNREFUSED)
