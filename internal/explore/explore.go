@@ -23,7 +23,9 @@ type System struct {
 	Election   time.Duration
 	Latency    time.Duration // of an operation without faults
 	Throughput float64       // operations per second that one test may use; default 200
-	Length     time.Duration // about how long the clients of a test run; default 20 elections
+	// MinOperations is how many operations the rate of each test allows within its time limit; default 300.
+	MinOperations int
+	Length        time.Duration // about how long the clients of a test run; default 20 elections
 
 	MinNodes, MaxNodes int           // default 1 and 7
 	Workloads          []string      // default register
@@ -80,10 +82,7 @@ type Test struct {
 	Schedule        schedule.Schedule
 }
 
-const (
-	maxBytesPerSecond = 4 << 20 // of large values: a test must not fill the disk
-	minOperations     = 300     // that the rate allows within the time limit
-)
+const maxBytesPerSecond = 4 << 20 // of large values: a test must not fill the disk
 
 // Draw returns the test of a seed. The fields of fixed that are not zero stay, except for Settings and Schedule.
 func Draw(seed uint64, system System, fixed Test) Test {
@@ -118,10 +117,10 @@ func Draw(seed uint64, system System, fixed Test) Test {
 	t.Schedule = faults.schedule(seed, NodeNames(t.Nodes))
 	t.ProbeEachNode = t.ProbeEachNode || d.chance(1, 4)
 	faults.dice = dice{rand.New(rand.NewPCG(seed, 0x656e64))}
-	switch ending := faults.IntN(8); {
-	case ending == 0: // clients that still wait when their node leads again can get the answer to another request
-		t.OpTimeout = cmp.Or(fixed.OpTimeout, min(max(t.OpTimeout, faults.duration(4*election, 16*election)), time.Minute))
-	case ending <= 4 && system.ServeWithin > 0:
+	switch kind := faults.IntN(8); {
+	case kind == 0:
+		faults.deposeLeaders(&t, fixed)
+	case kind <= 4 && system.ServeWithin > 0:
 		faults.addLasting(&t, cmp.Or(t.Overtime, system.ServeWithin*5/4+2*t.OpTimeout))
 	}
 	if len(groups) > 1 && !system.Leaderless {
@@ -145,7 +144,7 @@ func (t *Test) drawClients(d dice, system *System, election time.Duration) {
 
 	most := int64(cmp.Or(system.Throughput, 200))
 	rate := most >> pick(d, []int{0, 0, 0, 1, 1, 2, 3, 5})
-	rate = max(rate, min(most, int64(minOperations*time.Second/t.TimeLimit)))
+	rate = max(rate, min(most, int64(time.Duration(cmp.Or(system.MinOperations, 300))*time.Second/t.TimeLimit)))
 	t.Rate = cmp.Or(t.Rate, float64(max(1, min(rate, 2*maxBytesPerSecond/max(1, t.ValueSize))))) // half of them read
 }
 

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/capsize-raft/capsize/internal/lists"
 	_ "github.com/capsize-raft/capsize/nemesis/builtin"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
@@ -166,5 +167,15 @@ func TestSomeTestsEndWithAFaultThatLeavesAQuorumThroughTheirOvertime(t *testing.
 		if !seen["kill"] || !seen["pause"] || !seen["isolate-leader"] || (seen["bridge"] || seen["one-way"]) != anyQuorum {
 			t.Errorf("any quorum: %t: %v", anyQuorum, seen)
 		}
+	}
+}
+
+func TestInSomeTestsClientsWaitWhileLeadersComeAndGo(t *testing.T) {
+	waiting := lists.Filter(drawn(described, Test{}), func(test Test) bool {
+		return test.OpTimeout >= 6*time.Second &&
+			!slices.ContainsFunc(test.Schedule.Steps, func(s schedule.Step) bool { return s.Target != schedule.Leader })
+	})
+	if len(waiting) < 10 || len(waiting) > 40 {
+		t.Errorf("%d of 200 tests", len(waiting))
 	}
 }

@@ -1,6 +1,7 @@
 package explore
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -10,18 +11,44 @@ import (
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
+// deposeLeaders lets many clients wait through several elections. A node that has lost its leadership, and perhaps
+// regained it, must not give them the answer to another request, or execute theirs again. Unless the user has named
+// faults, the schedule then only takes one leader after the other away.
+func (f *faults) deposeLeaders(t *Test, fixed Test) {
+	const clients, keys = 16, 3 // at least
+	t.OpTimeout = cmp.Or(fixed.OpTimeout, min(max(t.OpTimeout, f.duration(6*f.election, 16*f.election)), time.Minute))
+	t.Clients, t.Keys = cmp.Or(fixed.Clients, max(t.Clients, clients)), cmp.Or(fixed.Keys, max(t.Keys, keys))
+	cards := lists.Filter(f.cards, func(c card) bool { // a kill would end the requests
+		return c.Target == schedule.Leader && c.about.Name != "kill" && f.leavesQuorum(c)
+	})
+	if len(cards) == 0 || len(f.named) > 0 || f.corrupts {
+		return
+	}
+	t.Schedule.Steps = nil
+	for at := min(f.election, f.timeLimit/10); at < f.until && len(t.Schedule.Steps) < maxTimedSteps; {
+		step := pick(f.dice, cards).step()
+		step.At, step.Duration = at, min(f.duration(f.election, 2*f.election), f.until-at)
+		step.Entry, step.Lane = f.entry, 1
+		t.Schedule.Steps = append(t.Schedule.Steps, step)
+		at += step.Duration + f.duration(f.election/8, f.election)
+	}
+}
+
 // addLasting adds a fault that begins among the last faults of a test, and lasts through its overtime. The quorum that
 // it leaves must serve, in whatever state the other faults have left its members. Healing everything would hide a
 // quorum that is stuck, because any further node can release it.
 func (f *faults) addLasting(t *Test, overtime time.Duration) {
 	cards := lists.Filter(f.cards, f.leavesQuorum)
+	// Partitions have more cards than the other faults together, and with fewer voters they may leave no quorum.
+	changesMembers := slices.ContainsFunc(t.Schedule.Steps, func(s schedule.Step) bool {
+		fault, _ := schedule.Named(s.Fault)
+		return fault.About().ChangesMembers()
+	})
+	if changesMembers || f.chance(1, 2) {
+		cards = lists.Filter(cards, func(c card) bool { return c.about.Name != "partition" })
+	}
 	if len(cards) == 0 || f.corrupts {
 		return
-	}
-	// Partitions have more cards than the other faults together.
-	stops := lists.Filter(cards, func(c card) bool { return c.about.Name != "partition" })
-	if len(stops) > 0 && f.chance(1, 2) {
-		cards = stops
 	}
 	step := pick(f.dice, cards).step()
 	step.At = max(0, f.until-f.duration(f.election/4, min(6*f.election, f.timeLimit/2)))

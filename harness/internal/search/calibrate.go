@@ -181,7 +181,7 @@ func (s *search) apply(measured reports.Calibration) {
 	s.system.Throughput = min(max(share, min(measured.Throughput, modestRate)), maxRate)
 	limit := max(10*time.Second, 15*election, 50*measured.LatencyP99, 3*measured.Start).Round(time.Second)
 	if s.isVirtual() {
-		limit *= virtualPatience
+		limit, s.system.MinOperations = limit*virtualPatience, virtualOperations
 	}
 	if !s.IsSet("recovery-limit") {
 		s.Plan.RecoveryLimit = limit

@@ -14,6 +14,9 @@ const (
 	// virtualRate bounds the operations per second in virtual time. There a system is never too slow, but each operation
 	// takes the processor from further faults.
 	virtualRate = 50
+	// virtualOperations is the least number of operations of a test. It is low for the same reason, and because logs that
+	// differ in only a few entries have bugs of their own.
+	virtualOperations = 50
 	// virtualPatience multiplies the limit for a recovery. TCP doubles its pauses during a partition, so a connection can
 	// stay silent for as long again after it. The proxies of a local cluster deliver at once.
 	virtualPatience = 3
