@@ -93,7 +93,8 @@ func (s *silences) noteAnswer(e *histories.Event) {
 	silenced := func(node string) bool { return len(s.open[node]) > 0 && s.open[node][0].from < began }
 	// A client may answer a read from a cache, and a workload may have operations that send nothing. The invocation says
 	// what is an update, because the result of a watch lists the updates of others.
-	if !known || !silenced(e.Node) || !histories.IsUpdate(e.F, s.run.History[began].Value) && (!s.direct || e.F != "read") {
+	if !known || !silenced(e.Node) ||
+		!histories.IsUpdate(e.F, s.run.History[began].Value) && (!s.direct || e.F != "read") {
 		return
 	}
 	// Other clients may have followed a redirect or tried another address, unless no node was left to answer.

@@ -31,7 +31,7 @@ type clientPool struct {
 }
 
 func newClientPool(d *deployment) *clientPool {
-	p, plan := &clientPool{d: d}, &d.run.plan
+	p, plan := &clientPool{d: d, router: d.newRouter()}, &d.run.plan
 	p.loop = &clientloop.Loop{
 		Generator: plan.paced(d.run.workload.NewGenerator(plan.Seed, plan.Concurrency)),
 		Nodes:     d.cluster.Nodes(), Threads: plan.Concurrency, Record: p.record,

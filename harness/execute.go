@@ -25,7 +25,7 @@ func (r *run) test(ctx context.Context, d *deployment) error {
 	groups := r.prepareGroups(ctx, d)
 	r.recorder.Begin()
 	clients := newClientPool(d)
-	clients.router, clients.awaitRelease = d.newRouter(&observer.inferred), injector.AwaitRelease
+	clients.router.Leader, clients.awaitRelease = &observer.inferred, injector.AwaitRelease
 	if err := injector.DelayLinks(ctx, r.plan.LinkDelay); err != nil {
 		return fmt.Errorf("--link-delay: %w", err)
 	}

@@ -78,8 +78,8 @@ func (f *followers) finish() (leader string) {
 }
 
 // newRouter returns the router for the clients of a cluster that has started.
-func (d *deployment) newRouter(leader *leaders.Inferred) *leaders.Router {
-	return &leaders.Router{Nodes: d.cluster.Nodes(), Leader: leader, Followers: leaders.Followers{
+func (d *deployment) newRouter() *leaders.Router {
+	return &leaders.Router{Nodes: d.cluster.Nodes(), Followers: leaders.Followers{
 		Refuse: d.firstLeader != "", Ambiguous: d.followers.ambiguous.Load(),
 		AmbiguousReads: d.followers.ambiguousReads.Load(),
 	}}

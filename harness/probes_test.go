@@ -185,7 +185,8 @@ func TestFollowersWithAmbiguousErrors(t *testing.T) {
 			t.Fatalf("the leader is %q", d.firstLeader)
 		}
 		_ = d.members().Transfer(t.Context(), "n3")
-		pool := &clientPool{d: d, router: d.newRouter(&leaders.Inferred{Event: func(schedule.Event) {}})}
+		pool := &clientPool{d: d, router: d.newRouter()}
+		pool.router.Leader = &leaders.Inferred{Event: func(schedule.Event) {}}
 		var got []string
 		for range 4 {
 			answer := pool.open("n1", false).Perform(t.Context(), workloads.Op{F: "write"})
