@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"bytes"
 	"errors"
 	"os"
 	"strings"
@@ -14,6 +15,7 @@ import (
 // inProject changes to a directory with a system file, in which it replaces a text. No test can find a kubectl there.
 func inProject(t *testing.T, old, new string) {
 	text, err := os.ReadFile("../docs/examples/raftnode.yaml")
+	text = bytes.Replace(text, []byte("\nenv:"), []byte("\n# env:"), 1) // the tests have their own
 	t.Chdir(t.TempDir())
 	t.Setenv("PATH", t.TempDir())
 	t.Setenv("WORKER_TOKEN", "token-of-a-variable")

@@ -236,8 +236,8 @@ func (u *workerUser) writeStore(reads string) {
 	}
 	u.write("store/store.yaml", strings.NewReplacer(
 		"files: [{from: raftnode}]", "install: [cp, start.sh, installed.sh]\n"+
-			"env: ['A=secret(env:STORE_TOKEN)', 'B=secret(file:../token)']\n"+
 			"files: [{from: installed.sh}, {from: conf}, {from: "+filepath.Join(programsDir, "raftnode")+"}]",
+		`env: {GOGC: "100"}`, "env: ['A=secret(env:STORE_TOKEN)', 'B=secret(file:../token)']",
 		"- ./raftnode", "- ./installed.sh", "GET\n    path: /v1/kv/{{path .Key}}", "GET\n    path: /v1/kv/{{path .Key}}"+reads,
 	).Replace(string(text)))
 	u.write("store/start.sh", "#!/bin/sh\necho $A\n[ ${#A} = 12 -a $A-2 = $B -a -e conf/a/b ] && exec ./raftnode \"$@\"\n")

@@ -508,7 +508,7 @@ func TestWhatDiesWithTheAgentDiesEvenWithAKilledAgent(t *testing.T) {
 
 func TestOnExpiryLocalProcessesEnd(t *testing.T) {
 	s := newSession(t)
-	s.hello(func(h *Hello) { h.Lease = 200 * time.Millisecond })
+	s.hello(func(h *Hello) { h.Lease = 2 * time.Second }) // it must not end between the requests on a busy machine
 	pid := s.start(s.node())
 	_ = s.signal("stop")
 	eventually(t, "the process is gone", func() bool { return gone(pid) })
