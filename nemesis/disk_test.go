@@ -203,6 +203,21 @@ func TestAProcessThatHangsAfterItsDiskFailedIsRestarted(t *testing.T) {
 	}
 }
 
+func TestARandomDiskFaultThatNobodyMeetsAfterTheClientsIsLate(t *testing.T) {
+	testenv.Slow(t)
+	needDisks(t)
+	f := newFixture(t, 1, keepData, func(c *testCluster) { c.idle = map[string]bool{"n1": true} })
+	n := f.nemesis(Step{Fault: "disk", Target: "n1", Duration: short, Entry: "disk"})
+	ctx, endClients := context.WithTimeout(t.Context(), time.Second) // before its patience does
+	defer endClients()
+	if err := n.Run(ctx); err != nil {
+		t.Fatal(err)
+	}
+	if missed := f.recorded.phase(t, 1, histories.Missed); !missed.Fault.Late {
+		t.Errorf("it missed because of %q", missed.Error)
+	}
+}
+
 func TestADiskFaultThatNobodyMeetsHasMissedUnlessAnotherFaultExplainsIt(t *testing.T) {
 	testenv.Slow(t)
 	needDisks(t)

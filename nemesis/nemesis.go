@@ -201,6 +201,7 @@ func (n *Nemesis) runStep(ctx context.Context, id int, step Step) {
 		n.failed(Planned{ID: id, Fault: step.Fault, Target: step.Target}, err)
 		return
 	}
+	clientsEnded := ctx.Done()
 	ctx, end := context.WithCancelCause(ctx)
 	defer end(nil)
 	planned, err := n.resolve(ctx, id, origin, end)
@@ -219,6 +220,9 @@ func (n *Nemesis) runStep(ctx context.Context, id int, step Step) {
 	proof, err := fault.Inject(commandCtx, n.injector, planned)
 	cancel()
 	if err != nil {
+		if step.IsRandom() && wait.Closed(clientsEnded) { // without their requests, a fault of the disk meets nothing
+			err = fmt.Errorf("%w, %w", err, errClientsEnded)
+		}
 		n.failed(planned, err)
 		_ = n.heal(context.WithoutCancel(ctx), planned, nil) // a part of it may be active; the log has the error
 		return
