@@ -115,7 +115,7 @@ func (s *search) measureElection(ctx context.Context, plan harness.Plan, start t
 			step := schedule.Step{At: plan.TimeLimit, Duration: pause, Fault: "pause", Target: target}
 			faults.Steps, plan.TimeLimit = append(faults.Steps, step), plan.TimeLimit+pause+300*time.Millisecond
 		}
-		if pause > first && plan.TimeLimit > s.left()/2 {
+		if pause > first && plan.TimeLimit > s.left()/2 && !s.isVirtual() {
 			s.note("no other node served within %s of a pause, and the budget was too short to wait longer", pause/3)
 			return 0, nil
 		}
