@@ -37,6 +37,7 @@ func TestFinalReadsDoNotFailOver(t *testing.T) {
 	}
 	system := new(staying)
 	p := &clientPool{d: &deployment{system: system, cluster: alone{}, run: &run{workload: answering{}, recorder: recorder}}}
+	p.router = p.d.newRouter()
 	loop := &clientloop.Loop{Record: p.record, OpTimeout: time.Second}
 	err = loop.ReadFinalFrom(t.Context(), p.clock, p.open, "n1", []workloads.Op{{F: "read", Final: true}})
 	if err := errors.Join(err, recorder.Close()); err != nil {
@@ -77,6 +78,7 @@ func TestTheNextNodeIsAskedOnlyIfTheOperationDoesNotTestItsOwn(t *testing.T) {
 	}
 	defer func() { _ = recorder.Close() }() // the test does not read it
 	p := &clientPool{d: &deployment{system: firstDown{}, cluster: two{}, run: &run{workload: putting{}, recorder: recorder}}}
+	p.router = p.d.newRouter()
 	for name, c := range map[string]struct {
 		op       workloads.Op
 		pinned   bool
