@@ -146,6 +146,10 @@ func open(pid int, m machine) (*Clock, []byte, error) {
 	image := make([]byte, to-from)
 	if _, err := memory.ReadAt(image, c.start); err != nil {
 		_ = memory.Close()
+		now, _ := os.ReadFile(fmt.Sprintf("/proc/%d/maps", pid)) // empty if the process has ended
+		if moved, _, _ := findVDSO(string(now)); moved != from {
+			return nil, nil, fmt.Errorf("pid %d has executed another program meanwhile: %w", pid, ErrNoVDSO)
+		}
 		return nil, nil, fmt.Errorf("read the vDSO of pid %d: %w", pid, refusal(err))
 	}
 	ours, err1 := os.Readlink("/proc/self/ns/time")
