@@ -72,10 +72,10 @@ func TestBrokenSystemsThatDodgeTheTesterAreNotValid(t *testing.T) {
 		"a panic in a flood of lines": {
 			script: directly, bug: "flood", steps: limitFiles, verdict: "invalid", says: "buried in a flood",
 		},
-		"nothing but reads": {script: directly, bug: "read-only", steps: pauseAndKill, verdict: "invalid", says: "no write was accepted"},
+		"nothing but reads": {script: directly, bug: "read-only", steps: pauseAndKill, verdict: "unknown", says: "only reads"},
 		"nothing but reads after a restart": {
 			script: directly, bug: "read-only-after-restart", steps: "[{at: 1s, duration: 500ms, fault: kill, target: n1}]",
-			verdict: "invalid", says: "no write was accepted",
+			verdict: "unknown", says: "only reads",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
