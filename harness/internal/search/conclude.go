@@ -114,10 +114,9 @@ func (s *search) advice() (advice []string) {
 	add(described && !s.IsSet("workload") && len(lists.Filter(s.system.Workloads, isTransactional)) == 0,
 		"`operations` in the system file, for workloads with lists, queues and transactions")
 	for _, need := range slices.Sorted(maps.Keys(s.coverage.needs)) {
-		add(described && need != "" && s.coverage.needs[need] == r.Tests && need != checkers.NeedAssertions &&
-			need != checkers.NeedLongerFaults, // a search lets a fault last for as long as the system does not serve
-
-			"for further checks, "+need.Advice())
+		// A search itself lets a fault last for as long as the system does not serve.
+		useful := need != "" && need != checkers.NeedAssertions && need != checkers.NeedLongerFaults
+		add(described && useful && s.coverage.needs[need] == r.Tests, "for further checks, "+need.Advice())
 	}
 	for _, group := range []string{"clock", "disk"} { // the others work on every cluster, or depend on the system
 		fault, _ := schedule.Named(group)

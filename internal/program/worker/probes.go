@@ -22,9 +22,12 @@ func (t *test) writeToGroups() (met bool) {
 		return true
 	}
 	keys := t.Load.Placement.Keys
-	return !slices.ContainsFunc(slices.SortedFunc(maps.Keys(keys), histories.CompareGroups), func(group string) bool {
-		return !t.demandWrite(histories.Event{Key: histories.WriteHealed, Group: group}, keys[group], t.Nodes())
-	})
+	for _, group := range slices.SortedFunc(maps.Keys(keys), histories.CompareGroups) {
+		if !t.demandWrite(histories.Event{Key: histories.WriteHealed, Group: group}, keys[group], t.Nodes()) {
+			return false
+		}
+	}
+	return true
 }
 
 // probe demands a write of the healed cluster, and then one with each node paused if the job asks for that.
