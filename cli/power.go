@@ -86,7 +86,8 @@ valid, 1 otherwise, 2 a search had no verdict, 3 a mutant could not be tested.`,
 	f.Uint64Var(&flags.seeds, "seeds", 100, "maximum number of seeds for a mutant in virtual time; 500 with --blind")
 	f.Uint64Var(&flags.seed, "seed", 1, "first seed")
 	f.DurationVar(&flags.budget, "budget", 5*time.Minute, "maximum time for a mutant in virtual time, and in real runs")
-	f.IntVar(&flags.parallel, "parallel", 0, "number of concurrent searches; 0 for one on each processor")
+	f.IntVar(&flags.parallel, "parallel", 0,
+		"number of concurrent searches; 0: one on each processor in virtual time, and one on all of them in real runs")
 	f.StringVar(&flags.runs, "runs", "runs", "directory for the results")
 	f.BoolVar(&flags.asJSON, "json", false, "print the table as JSON")
 	f.BoolVar(&flags.markdown, "markdown", false, "print the table as Markdown")
@@ -129,12 +130,15 @@ func (f *powerFlags) power(cmd *cobra.Command, names []string) (*mutants.Power, 
 		return nil, err
 	}
 	longest := time.Duration(len(corpus)) * f.budget / time.Duration(cmp.Or(f.parallel, runtime.GOMAXPROCS(0)))
+	if f.real || f.blackBox {
+		longest += time.Duration(len(corpus)) * f.budget / time.Duration(max(1, f.parallel))
+	}
 	announceWork(cmd, len(corpus), "mutant", max(longest, f.budget))
 	progress := progressTo(cmd, cmd.ErrOrStderr())
 	power := &mutants.Power{
 		Corpus: corpus, Root: root, Runs: f.runs, Seed: f.seed, Seeds: f.seeds, Budget: f.budget,
 		Real: f.real || f.blackBox, Blind: f.blind, BlackBox: f.blackBox,
-		Parallel: cmp.Or(f.parallel, runtime.GOMAXPROCS(0)), Out: io.Discard,
+		Parallel: f.parallel, Out: io.Discard,
 		Progress: func(done int, m reports.Mutant) {
 			if isTerminal(progress) {
 				fmt.Fprintf(progress, "\r\033[K%d of %d: %s", done, len(corpus), m.Name)

@@ -27,11 +27,42 @@ var (
 		"apply-bytes":       {"0", "1", "1024"},
 		"uncommitted-bytes": {"0", "0", "0", "262144"},
 	}
-	etcdSettings = map[string][]string{"election-timeout": {"1000", "500"}, "snapshot-count": {"100000", "100", "10"}}
-
-	// paces has the factor by which each value of a setting changes the time of an election.
-	paces = map[[2]string][]float64{{"raftnode", "tick"}: {1, 0.4, 0.2, 0.2, 0.2}, {"etcd", "election-timeout"}: {1, 0.5}}
+	etcdSettings = map[string][]string{
+		"election-timeout": {"1000", "200", "200", "200", "200", "500"}, "snapshot-count": {"100000", "100", "10"},
+	}
 )
+
+// paceNames begin the names of settings to which the time of an election is proportional, the likeliest first.
+var paceNames = []string{"election-timeout", "tick"}
+
+// addPace gives the first such setting the factor by which each of its values changes the time of an election.
+func addPace(settings []explore.Setting) {
+	for _, name := range paceNames {
+		for i, s := range settings {
+			if pace := ratios(s.Values); strings.HasPrefix(s.Name, name) && pace != nil {
+				settings[i].Pace = pace
+				return
+			}
+		}
+	}
+}
+
+// ratios returns each value divided by the first; nil unless all are positive numbers, or all are positive durations.
+func ratios(values []string) (ratios []float64) {
+	unit := ""
+	if _, err := time.ParseDuration(values[0]); err != nil {
+		unit = "ms"
+	}
+	first, _ := time.ParseDuration(values[0] + unit)
+	for _, value := range values {
+		d, err := time.ParseDuration(value + unit)
+		if err != nil || d <= 0 || first <= 0 {
+			return nil
+		}
+		ratios = append(ratios, float64(d)/float64(first))
+	}
+	return ratios
+}
 
 // varyFlags returns the System.Vary of settings that are flags. It omits those that the user passes to the nodes.
 func varyFlags(settings map[string][]string) func(*Plan) (map[string][]string, error) {
@@ -40,6 +71,9 @@ func varyFlags(settings map[string][]string) func(*Plan) (map[string][]string, e
 		for _, argument := range p.NodeArgs {
 			name, _, _ := strings.Cut(strings.TrimLeft(argument, "-"), "=")
 			delete(left, name)
+			if name == "heartbeat-interval" { // etcd rejects an election timeout of less than five of these
+				delete(left, "election-timeout")
+			}
 		}
 		return left, nil
 	}
@@ -69,10 +103,10 @@ func (p *Plan) Space() (explore.System, error) {
 	for _, name := range slices.Sorted(maps.Keys(settings)) {
 		given := slices.ContainsFunc(p.Settings, func(setting string) bool { return strings.HasPrefix(setting, name+"=") })
 		if !given && p.UpgradeTo == "" { // another release may not have the setting
-			s.Settings = append(s.Settings,
-				explore.Setting{Name: name, Values: settings[name], Pace: paces[[2]string{p.System, name}]})
+			s.Settings = append(s.Settings, explore.Setting{Name: name, Values: settings[name]})
 		}
 	}
+	addPace(s.Settings)
 	groups, err := p.groups()
 	if err != nil {
 		return s, err

@@ -263,7 +263,7 @@ func (r *run) nemesisConfig(d *deployment, observer *observer) nemesis.Config {
 		InTurn:    observer.isBlind,
 		WriteSize: 4<<10 + int64(r.plan.Concurrency)*(512+2*int64(r.plan.ValueSize)), // a record for each client
 		Clock:     d.clock(),
-		Ready:     d.unlessBroken(d.serves), ReadyLimit: r.plan.ReadyLimit,
+		Ready:     d.unlessBroken(d.serves), ReadyLimit: r.plan.ReadyLimit, CatchUp: d.catchUp,
 		Members: d.members(), Maintain: d.maintain(), Releases: d.releases.forNemesis(), Failpoints: d.failpoints(),
 		Log: r.recorder,
 		Say: r.progress.Say,

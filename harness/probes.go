@@ -50,17 +50,25 @@ func (p prober) probe(ctx context.Context, healed, read bool) {
 	if !stops {
 		p.run.note("no node was stopped for --probe-each-node: that takes three nodes, and a limit in --serve-within")
 	}
-	for _, node := range nodes {
-		if p.transfer(ctx, node) {
-			met = p.demandWrite(ctx, histories.WriteLeading, node, nodes)
-		}
-		if met && stops {
-			met = p.demandWriteWithout(ctx, node)
-		}
-		if !met {
+	// A new leader would repair a follower to which the present one no longer replicates, so the followers come first.
+	for _, node := range slices.Backward(p.leaderFirst(nodes)) {
+		if stops && !p.demandWriteWithout(ctx, node) {
 			return
 		}
 	}
+	for _, node := range nodes {
+		if p.transfer(ctx, node) && !p.demandWrite(ctx, histories.WriteLeading, node, nodes) {
+			return
+		}
+	}
+}
+
+// leaderFirst returns the nodes, beginning with the leader if that is known and among them.
+func (p prober) leaderFirst(nodes []string) []string {
+	if leader, _, _ := p.observer.Leader(); slices.Contains(nodes, leader) {
+		return append([]string{leader}, schedule.Without(nodes, []string{leader})...)
+	}
+	return nodes
 }
 
 // probeLimit returns the time that a healed cluster has for each demand.
@@ -93,11 +101,8 @@ func (p prober) demandWriteWithout(ctx context.Context, node string) (met bool) 
 
 // demandWrite reports whether one of the nodes accepts a write.
 func (p prober) demandWrite(ctx context.Context, key, subject string, nodes []string) bool {
-	if leader, _, _ := p.observer.Leader(); slices.Contains(nodes, leader) {
-		nodes = append([]string{leader}, schedule.Without(nodes, []string{leader})...)
-	}
 	since := p.run.recorder.Elapsed()
-	err := p.write(ctx, nodes, p.limit, anyWrite)
+	err := p.write(ctx, p.leaderFirst(nodes), p.limit, anyWrite)
 	if errors.Is(err, errUndecided) && ctx.Err() == nil {
 		p.run.note("it is unknown whether the healed cluster accepts writes: %s", shortText(err))
 	}

@@ -57,6 +57,24 @@ func (d *deployment) recordStates(ctx context.Context, recorder *histories.Recor
 	}
 }
 
+// catchUp returns when no node reports a state before the newest of the first answers, or when ctx ends.
+func (d *deployment) catchUp(ctx context.Context) {
+	if d.can.State == nil {
+		return
+	}
+	var goal uint64
+	for first := true; ; first = false {
+		var reached []uint64
+		d.readStates(ctx, func(_ string, state histories.State) { reached = append(reached, state.At) })
+		if first && len(reached) > 0 {
+			goal = slices.Max(reached)
+		}
+		if len(reached) == 0 || slices.Min(reached) >= goal || !control.Sleep(ctx, requestRate.interval) {
+			return
+		}
+	}
+}
+
 // readStates asks all nodes concurrently and calls report with each state. It returns the errors by node.
 func (d *deployment) readStates(ctx context.Context, report func(string, histories.State)) map[string]error {
 	var mu sync.Mutex

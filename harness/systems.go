@@ -7,6 +7,8 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -133,6 +135,11 @@ func referenceNode(_ context.Context, p *Plan) (systems.System, error) {
 
 func makeEtcd(ctx context.Context, p *Plan) (systems.System, error) {
 	options := etcd.Options{Binary: p.NodeBinary, Version: p.SystemVersion, Arguments: p.flags()}
+	for _, setting := range p.Settings { // etcd rejects an election timeout below five of its default heartbeats
+		if ms, err := strconv.Atoi(strings.TrimPrefix(setting, "election-timeout=")); err == nil && ms < 500 {
+			options.Arguments = slices.Insert(options.Arguments, 0, fmt.Sprint("--heartbeat-interval=", ms/10))
+		}
+	}
 	if p.Schedule != "" {
 		planned, err := nemesis.LoadSchedule(p.Schedule)
 		if err != nil {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"time"
 )
 
@@ -49,4 +50,17 @@ func (n *Nemesis) awaitTurn(ctx context.Context, before <-chan struct{}) bool {
 		}
 	}
 	return ctx.Err() == nil && !n.isKept()
+}
+
+// awaitRecovery returns when every node serves and has caught up, or when ctx ends. It has no limit, because a further
+// fault could repair a node that is stuck, and so hide it from the checks at the end of the run.
+func (n *Nemesis) awaitRecovery(ctx context.Context) {
+	var nodes sync.WaitGroup
+	for _, node := range n.config.Nodes {
+		nodes.Go(func() { _ = n.config.Ready(ctx, node) }) // those checks report the error
+	}
+	nodes.Wait()
+	if n.config.CatchUp != nil {
+		n.config.CatchUp(ctx)
+	}
 }

@@ -57,6 +57,8 @@ type Config struct {
 	// Ready returns when the node serves again, or with an error when ctx ends before.
 	Ready      func(ctx context.Context, node string) error
 	ReadyLimit time.Duration // for a restarted node to serve again; 0 means 20 s
+	// CatchUp returns when every node has applied what any node has applied by now, or when ctx ends. It may be nil.
+	CatchUp func(ctx context.Context)
 	// Members changes the members of the cluster; nil if the system has no interface for that.
 	Members Members
 	// Maintain runs a node's own maintenance; nil likewise.
@@ -144,8 +146,14 @@ func (n *Nemesis) Run(ctx context.Context) error {
 	var steps sync.WaitGroup // at most as many as the schedule has
 	defer steps.Wait()
 	inLanes := make(lanes)
+	var postponed time.Duration
 	for i, step := range n.config.Schedule.Steps {
-		if !control.Sleep(ctx, time.Until(start.Add(step.At))) || n.isKept() {
+		if step.AfterRecovery {
+			steps.Wait()
+			n.awaitRecovery(ctx)
+			postponed = max(postponed, time.Since(start)-step.At)
+		}
+		if !control.Sleep(ctx, time.Until(start.Add(step.At+postponed))) || n.isKept() {
 			n.recordLate(i, time.Since(start))
 			return nil
 		}

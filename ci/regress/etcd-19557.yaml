@@ -9,6 +9,7 @@ control: {system-version: v3.5.24}
 plan:
   system: etcd
   system-version: v3.5.17
+  upgrade-to: v3.6.0
   seed: 1
   nodes: 3
   schedule: schedules/replaced-members.yaml

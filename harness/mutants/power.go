@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -37,7 +38,9 @@ type Power struct {
 	Blind    bool          // ignore the workload and the faults that each mutant names
 	BlackBox bool          // in real runs a system file describes the node, without traces and states
 	Budget   time.Duration // maximum elapsed time of a search, each for virtual time and real runs
-	Parallel int           // searches at a time
+	// Parallel is the number of searches at a time, each with one test. With 0 each processor simulates a mutant, and
+	// one search of real runs has the whole machine.
+	Parallel int
 	Progress func(done int, m reports.Mutant)
 	Out      io.Writer // for the progress of real runs
 }
@@ -64,7 +67,7 @@ func (p *Power) Run(ctx context.Context) (*reports.Power, error) {
 	var mu sync.Mutex
 	var workers sync.WaitGroup
 	waiting := make(chan *Mutant)
-	for range p.Parallel {
+	for range cmp.Or(p.Parallel, runtime.GOMAXPROCS(0)) {
 		workers.Go(func() {
 			for m := range waiting {
 				row := p.simulated(ctx, built, m)

@@ -11,6 +11,7 @@ checksums: true
 any-quorum: true
 serve-within: 15s
 max-value-size: 65536
+max-groups: 8
 vary:
   snapshot-entries: [1000, 200, 20, 8, 2, 1]
   keep-entries: [500, 100, 10, 3, 1]
@@ -24,6 +25,7 @@ start:
   - --listen-peer={{.Listen "peer"}}
   - --peers={{range .Peers}}{{if .Index}},{{end}}{{.Node}}={{.Listen "peer"}}{{end}}
   - --dial={{range $i, $peer := .Others}}{{if $i}},{{end}}{{.Node}}={{.Dial "peer"}}{{end}}
+  - --groups={{.Groups}}
   - --tick=5ms
   - --snapshot-entries={{.Setting "snapshot-entries"}}
   - --keep-entries={{.Setting "keep-entries"}}

@@ -18,7 +18,7 @@ import (
 // runAll searches in real runs, for the mutants that clients can see and in the correct variants.
 func (p *Power) runAll(ctx context.Context, built *builds, result *reports.Power) error {
 	searches, ctx := errgroup.WithContext(ctx)
-	searches.SetLimit(p.Parallel)
+	searches.SetLimit(max(1, p.Parallel))
 	var printing sync.Mutex
 	for i := range result.Mutants {
 		row := &result.Mutants[i]
@@ -64,7 +64,7 @@ func (p *Power) search(ctx context.Context, built *builds, m *Mutant, out io.Wri
 	if m.Correct != "" {
 		budget = min(budget, correctBudget)
 	}
-	found, err := m.search(ctx, hunt.Exploration{Plan: plan, Budget: budget, Parallel: 1, Out: out})
+	found, err := m.search(ctx, hunt.Exploration{Plan: plan, Budget: budget, Parallel: min(p.Parallel, 1), Out: out})
 	return reports.Detection{
 		Checker: found.By, Finding: found.Headline, Seeds: uint64(found.Runs), Undecided: uint64(found.Undecided),
 		Seconds: found.Took.Seconds(),

@@ -127,6 +127,7 @@ func (c Case) Explore(ctx context.Context, e hunt.Exploration) (hunt.Found, erro
 	plan.Name, plan.Seed, plan.Runs, plan.Cluster = c.Plan.Name, e.Plan.Seed, e.Plan.Runs, c.Plan.Cluster
 	plan.System, plan.SystemVersion, plan.SystemFile = c.Plan.System, c.Plan.SystemVersion, c.Plan.SystemFile
 	plan.NodeBinary, plan.NodeArgs, plan.NodeEnv = c.Plan.NodeBinary, c.Plan.NodeArgs, c.Plan.NodeEnv
+	plan.UpgradeTo = c.Plan.UpgradeTo
 	e.Plan, e.By = plan, c.By
 	return hunt.Blind(ctx, e)
 }

@@ -36,6 +36,8 @@ type System struct {
 	Works      func(schedule.Fault, schedule.Params) bool
 	Leaderless bool // no step can target the leader or a follower
 	Checksums  bool // the system promises to detect changed bits in its files and messages
+	// AwaitsRecovery says that the nemesis obeys [schedule.Step].AfterRecovery.
+	AwaitsRecovery bool
 	// ServeWithin is the time in which a connected quorum must serve; 0: that is not judged. With AnyQuorum it must do so
 	// even if other nodes reach a part of it.
 	ServeWithin time.Duration
@@ -82,7 +84,10 @@ type Test struct {
 	Schedule        schedule.Schedule
 }
 
-const maxBytesPerSecond = 4 << 20 // of large values: a test must not fill the disk
+const (
+	maxNodes          = 7
+	maxBytesPerSecond = 4 << 20 // of large values: a test must not fill the disk
+)
 
 // Draw returns the test of a seed. The fields of fixed that are not zero stay, except for Settings and Schedule.
 func Draw(seed uint64, system System, fixed Test) Test {
@@ -112,21 +117,31 @@ func Draw(seed uint64, system System, fixed Test) Test {
 	}
 
 	faults := newFaults(d, &system, election, &t)
-	t.Nodes = faults.chooseNodes(cmp.Or(t.Nodes, system.MinNodes), cmp.Or(t.Nodes, system.MaxNodes, 7))
-	t.Clients = cmp.Or(fixed.Clients, max(t.Clients, t.Nodes)) // or the leader may have none
-	t.Schedule = faults.schedule(seed, NodeNames(t.Nodes))
-	t.ProbeEachNode = t.ProbeEachNode || d.chance(1, 4)
-	faults.dice = dice{rand.New(rand.NewPCG(seed, 0x656e64))}
-	switch kind := faults.IntN(8); {
-	case kind == 0:
-		faults.deposeLeaders(&t, fixed)
-	case kind <= 4 && system.ServeWithin > 0:
-		faults.addLasting(&t, cmp.Or(t.Overtime, system.ServeWithin*5/4+2*t.OpTimeout))
+	inRounds := dice{rand.New(rand.NewPCG(seed, 0x726f756e6473))}.chance(1, 2)
+	if inRounds && system.AwaitsRecovery && len(t.Nemesis) == 0 && !faults.corrupts {
+		faults.drawRounds(&t, fixed, seed)
+	} else {
+		faults.drawLanes(&t, fixed, seed)
 	}
 	if len(groups) > 1 && !system.Leaderless {
 		aim(forGroups, t.Schedule.Steps, groups)
 	}
 	return t
+}
+
+// drawLanes gives a test the faults of [faults.schedule]. Some tests also have waiting clients or a lasting fault.
+func (f *faults) drawLanes(t *Test, fixed Test, seed uint64) {
+	t.Nodes = f.chooseNodes(cmp.Or(t.Nodes, f.system.MinNodes), cmp.Or(t.Nodes, f.system.MaxNodes, maxNodes))
+	t.Clients = cmp.Or(fixed.Clients, max(t.Clients, t.Nodes)) // or the leader may have none
+	t.Schedule = f.schedule(seed, NodeNames(t.Nodes))
+	t.ProbeEachNode = t.ProbeEachNode || f.chance(1, 4)
+	f.dice = dice{rand.New(rand.NewPCG(seed, 0x656e64))}
+	switch kind := f.IntN(8); {
+	case kind == 0:
+		f.deposeLeaders(t, fixed)
+	case kind <= 4 && f.system.ServeWithin > 0:
+		f.addLasting(t, cmp.Or(t.Overtime, f.system.ServeWithin*5/4+2*t.OpTimeout))
+	}
 }
 
 func (t *Test) drawClients(d dice, system *System, election time.Duration) {

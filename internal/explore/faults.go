@@ -171,11 +171,8 @@ func (f *faults) phase(last bool) (steps []schedule.Step) {
 	return steps
 }
 
-// chooseFaults chooses the faults of a phase, for a cluster of at most that many nodes: some of the groups, and some
-// faults of each. Partitions and crashes are the faults that Raft is made for, and most of its code runs only after
-// them, so they are omitted less often. It returns how many nodes these faults need.
-func (f *faults) chooseFaults(most int) (least int) {
-	var groups []group
+// groupsFor returns the cards that are possible in a cluster of at most that many nodes.
+func (f *faults) groupsFor(most int) (groups []group) {
 	for _, c := range lists.Filter(f.cards, func(c card) bool { return c.Least <= most }) {
 		g := slices.IndexFunc(groups, func(g group) bool { return g[0][0].about.GroupName() == c.about.GroupName() })
 		if g < 0 {
@@ -186,10 +183,23 @@ func (f *faults) chooseFaults(most int) (least int) {
 			groups[g] = append(groups[g], []card{c})
 		}
 	}
+	return groups
+}
+
+// isCommon reports whether a group is drawn twice as often as the others. Partitions and crashes are the faults that
+// Raft is made for, and most of its code runs only after them.
+func (g group) isCommon() bool {
+	name := g[0][0].about.GroupName()
+	return name == "partition" || name == "kill"
+}
+
+// chooseFaults chooses the faults of a phase, for a cluster of at most that many nodes: some of the groups, and some
+// faults of each. It returns how many nodes these faults need.
+func (f *faults) chooseFaults(most int) (least int) {
+	groups := f.groupsFor(most)
 	for f.groups = nil; len(f.groups) == 0 && len(groups) > 0; {
 		for _, i := range f.Perm(len(groups)) {
-			name := groups[i][0][0].about.GroupName()
-			if f.chance(1, 3) || (name == "partition" || name == "kill") && f.chance(1, 2) {
+			if f.chance(1, 3) || groups[i].isCommon() && f.chance(1, 2) {
 				f.groups = append(f.groups, some(f.dice, groups[i]))
 			}
 		}
@@ -206,18 +216,25 @@ func (f *faults) scenario(name string) []schedule.Step {
 		return nil
 	}
 	s := schedule.Schedule{Seed: f.Uint64(), Random: []schedule.RandomSteps{
-		{From: []string{name}, Interval: f.duration(3*f.election/2, 3*f.election), At: f.from, Duration: f.until - f.from},
+		{From: []string{name}, Interval: f.scenarioInterval(), At: f.from, Duration: f.until - f.from},
 	}}.Expand(schedule.Circumstances{Nodes: f.nodes, TimeLimit: f.timeLimit})
-	for _, step := range s.Steps {
+	if !f.takes(name, s.Steps) {
+		return nil
+	}
+	return s.Steps
+}
+
+func (f *faults) scenarioInterval() time.Duration { return f.duration(3*f.election/2, 3*f.election) }
+
+// takes reports whether the system can take all steps of a scenario.
+func (f *faults) takes(scenario string, steps []schedule.Step) bool {
+	return !slices.ContainsFunc(steps, func(step schedule.Step) bool {
 		fault, _ := schedule.Named(step.Fault)
 		about := fault.About()
 		// A demoted leader can leave the other one of two voters without a quorum for ever, if a further fault comes.
-		twoVoters := about.ChangesMembers() && len(f.nodes) < 4 && !slices.Contains(f.named, name)
-		if twoVoters || !f.works(card{schedule.Card{Target: step.Target, Params: step.Params}, fault, &about}) {
-			return nil
-		}
-	}
-	return s.Steps
+		twoVoters := about.ChangesMembers() && len(f.nodes) < 4 && !slices.Contains(f.named, scenario)
+		return twoVoters || !f.works(card{schedule.Card{Target: step.Target, Params: step.Params}, fault, &about})
+	})
 }
 
 // lane returns steps that follow one another. They repeat a few cards at a pace of their own, since a bug that needs a
@@ -252,13 +269,7 @@ func (f *faults) lane(number int, main group) (steps []schedule.Step) {
 	for at := f.from + f.duration(time.Millisecond, min(gap, (f.until-f.from)/4)); at < f.until && len(steps) < limit; {
 		c := pick(f.dice, cards)
 		step := c.step()
-		step.At, step.Duration, step.When, step.Until = at, about(lasts), when, until
-		if c.about.Effect.Process != histories.ProcessRuns && !c.about.ChangesMembers() && f.chance(1, 3) {
-			step.Duration = f.duration(time.Millisecond, f.election) // the node is back before it is missed
-		}
-		if step.Fault == "hold" { // it ends by itself at the next election, which needs its time
-			step.Duration = max(step.Duration, 3*f.election)
-		}
+		step.At, step.Duration, step.When, step.Until = at, f.adapt(c, about(lasts)), when, until
 		if triggered && f.chance(1, 2) {
 			step.Delay = f.duration(time.Millisecond, f.election/2)
 		}
@@ -267,6 +278,17 @@ func (f *faults) lane(number int, main group) (steps []schedule.Step) {
 		at += step.Duration + about(gap)
 	}
 	return steps
+}
+
+// adapt returns the duration of a card's step, given the usual one.
+func (f *faults) adapt(c card, usual time.Duration) time.Duration {
+	switch {
+	case c.about.Effect.Process != histories.ProcessRuns && !c.about.ChangesMembers() && f.chance(1, 3):
+		return f.duration(time.Millisecond, f.election) // the node is back before it is missed
+	case c.about.Name == "hold": // it ends by itself at the next election, which needs its time
+		return max(usual, 3*f.election)
+	}
+	return usual
 }
 
 func (c card) step() schedule.Step {
@@ -280,9 +302,7 @@ var freeParams = []string{"direction", "clients", "lost", "up", "down"}
 // instead of one. It omits the changes that the fault or the system rejects.
 func (f *faults) vary(c card, when *schedule.Trigger) card {
 	try := func(changed card) {
-		step := changed.step()
-		step.Duration, step.When = time.Second, when
-		if f.works(changed) && (schedule.Schedule{Steps: []schedule.Step{step}}).Validate(f.nodes, 0) == nil {
+		if f.allows(changed, when) {
 			c = changed
 		}
 	}
@@ -308,6 +328,13 @@ func (f *faults) vary(c card, when *schedule.Trigger) card {
 	}
 	try(changed)
 	return c
+}
+
+// allows reports whether the fault and the system accept the step of a card.
+func (f *faults) allows(c card, when *schedule.Trigger) bool {
+	step := c.step()
+	step.Duration, step.When = time.Second, when
+	return f.works(c) && (schedule.Schedule{Steps: []schedule.Step{step}}).Validate(f.nodes, 0) == nil
 }
 
 // event returns the trigger of an event. Its probability falls with the square of the number of digits of its count.

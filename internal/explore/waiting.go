@@ -11,13 +11,18 @@ import (
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
-// deposeLeaders lets many clients wait through several elections. A node that has lost its leadership, and perhaps
-// regained it, must not give them the answer to another request, or execute theirs again. Unless the user has named
-// faults, the schedule then only takes one leader after the other away.
-func (f *faults) deposeLeaders(t *Test, fixed Test) {
+// letClientsWait lets many clients wait through several elections. A node that has lost its leadership, and perhaps
+// regained it, must not give them the answer to another request, or execute theirs again.
+func (f *faults) letClientsWait(t *Test, fixed Test) {
 	const clients, keys = 16, 3 // at least
 	t.OpTimeout = cmp.Or(fixed.OpTimeout, min(max(t.OpTimeout, f.duration(6*f.election, 16*f.election)), time.Minute))
 	t.Clients, t.Keys = cmp.Or(fixed.Clients, max(t.Clients, clients)), cmp.Or(fixed.Keys, max(t.Keys, keys))
+}
+
+// deposeLeaders lets the clients wait. Unless the user has named faults, the schedule then only takes one leader after
+// the other away.
+func (f *faults) deposeLeaders(t *Test, fixed Test) {
+	f.letClientsWait(t, fixed)
 	cards := lists.Filter(f.cards, func(c card) bool { // a kill would end the requests
 		return c.Target == schedule.Leader && c.about.Name != "kill" && f.leavesQuorum(c)
 	})

@@ -164,8 +164,8 @@ func TestRestrictedPodsHaveLinksNamesAndVolumesThatOutliveThem(t *testing.T) {
 	server, err := net.Listen("tcp", c.Listen("n1", "client"))
 	must(t, err)
 	client, err := c.DialClient(t.Context(), tunnel)
-	must(t, errors.Join(err, server.Close()))
-	must(t, client.Close())
+	must(t, err)
+	must(t, errors.Join(client.Close(), server.Close())) // in the other order, the client may find its channel closed
 
 	must(t, s.write("evicted", "status"))
 	if got := c.Condition(t.Context(), "n2"); !strings.HasPrefix(got, "its pod capsize-run-n2-4 was evicted") {

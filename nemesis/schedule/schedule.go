@@ -55,6 +55,9 @@ type Step struct {
 	When   *Trigger          `yaml:"when,omitempty"`
 	Until  *Trigger          `yaml:"until,omitempty"`
 	Delay  time.Duration     `yaml:"delay,omitempty"` // from the event of When to the injection
+	// AfterRecovery postpones this step and all later ones until the earlier steps have ended, and every node serves and
+	// has caught up. Clusters in virtual time keep to At.
+	AfterRecovery bool `yaml:"after-recovery,omitempty"`
 	// Entry is set for random steps alone: the entry of [RandomSteps].From for which the step was chosen, or all
 	// entries in a swarm. A random step may be skipped because of other active faults, a step that a person wrote may
 	// not.

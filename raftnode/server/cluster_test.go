@@ -237,7 +237,11 @@ func (l *load) finish(name string) {
 	l.stop.Store(true)
 	l.ended.Wait()
 	for key := range l.acked {
-		got := call(l.c.t, "GET", l.c.url(name, "/v1/kv/"+key), "")
+		var got reply
+		eventually(l.c.t, "a leader for "+key, func() bool { // a node that has just started may not know it yet
+			got = call(l.c.t, "GET", l.c.url(name, "/v1/kv/"+key), "")
+			return got.code != fasthttp.StatusServiceUnavailable
+		})
 		if !strings.HasPrefix(got.body, `{"value":"v"`) {
 			l.c.t.Fatalf("%s was acknowledged, and %s says %+v", key, name, got)
 		}

@@ -3,6 +3,7 @@ package hashicorp
 
 import (
 	_ "embed"
+	"regexp"
 
 	"github.com/capsize-raft/capsize/systems/library"
 )
@@ -14,4 +15,5 @@ var file []byte
 var Library = library.Library{
 	Name: "hashicorp-raft", Module: "github.com/hashicorp/raft", Node: "systems/hashicorp/node", File: file,
 	SingleChanges: true, Demotes: true,
+	WithoutLeaderLine: regexp.MustCompile(`^v1\.([0-2]\.\d+|3\.\d)$`), // the term is in the line since v1.3.10
 }

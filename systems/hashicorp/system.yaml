@@ -7,7 +7,7 @@ ports:
 data: data
 vary:
   snapshot-every: [0, 10, 100]
-  election-timeout: [1s, 300ms]
+  election-timeout: [1s, 200ms, 200ms, 200ms]
 start:
   - "{{.Dir}}/node"
   - -id={{add .Index 1}}

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -31,6 +32,8 @@ type Library struct {
 	GroupsFile []byte
 	// SingleChanges and Demotes: see [systems.Capabilities].
 	SingleChanges, Demotes bool
+	// WithoutLeaderLine matches the versions that do not log the leader-line of File. It may be nil.
+	WithoutLeaderLine *regexp.Regexp
 }
 
 //go:embed store.yaml
@@ -107,5 +110,7 @@ func (l Library) New(ctx context.Context, options Options) (systems.System, erro
 	if err != nil {
 		return nil, err
 	}
-	return &system{System: described, library: l, web: web.New(), joined: make(map[string]addition)}, nil
+	return &system{
+		System: described, library: l, version: options.Version, web: web.New(), joined: make(map[string]addition),
+	}, nil
 }

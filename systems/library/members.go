@@ -24,6 +24,7 @@ import (
 type system struct {
 	systems.System // as the file describes it
 	library        Library
+	version        string // of the library; empty: the default
 	web            *web.Client
 
 	mu     sync.Mutex
@@ -48,6 +49,9 @@ func (s *system) Capabilities() systems.Capabilities {
 	can := systems.CapabilitiesOf(s.System)
 	can.Membership, can.Maintain = s, s.Maintain
 	can.SingleChanges, can.Demotes = s.library.SingleChanges, s.library.Demotes
+	if old := s.library.WithoutLeaderLine; old != nil && old.MatchString(s.version) {
+		can.LeaderLine = nil
+	}
 	return can
 }
 

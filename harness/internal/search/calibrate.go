@@ -36,7 +36,7 @@ const minPause, maxPause = 1500 * time.Millisecond, 30 * time.Second
 // calibrate measures the system, and derives the limits of the tests from that. If the system cannot be tested, or
 // fails already, it stops the search.
 func (s *search) calibrate(ctx context.Context) error {
-	s.system.Works = s.works
+	s.system.Works, s.system.AwaitsRecovery = s.works, !s.isVirtual()
 	s.system.Checksums = s.described.Checksums && s.described.Durable
 	plan := s.calibrationPlan()
 	calm, err := s.test(ctx, plan, schedule.Schedule{})
@@ -179,7 +179,7 @@ func (s *search) apply(measured reports.Calibration) {
 	s.system.Election, s.system.Latency = election, measured.Latency
 	share := measured.Throughput / float64(2*s.Parallel)
 	s.system.Throughput = min(max(share, min(measured.Throughput, modestRate)), maxRate)
-	limit := max(10*time.Second, 15*election, 50*measured.LatencyP99, 3*measured.Start).Round(time.Second)
+	limit := max(10*time.Second, 20*election, 50*measured.LatencyP99, 3*measured.Start).Round(time.Second)
 	if s.isVirtual() {
 		limit, s.system.MinOperations = limit*virtualPatience, virtualOperations
 	}

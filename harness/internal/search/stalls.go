@@ -16,8 +16,9 @@ type stallMeter struct{ late atomic.Int64 }
 const (
 	stallInterval  = 10 * time.Millisecond
 	stallTolerance = 3 * time.Millisecond // what the timers of an idle virtual machine may be late
-	// overloadedShare is the part of the time that stalls take on an overloaded machine.
-	overloadedShare = 0.1
+	// overloadedShare is the part of the time that stalls take on an overloaded machine. The limits of a search leave
+	// room for less than that, since its own tests keep the processors busy.
+	overloadedShare = 1.0 / 3
 )
 
 // start measures until stop is called.

@@ -14,9 +14,11 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/clusters/scratch"
+	"github.com/capsize-raft/capsize/internal/build"
 	"github.com/capsize-raft/capsize/internal/files"
 )
 
@@ -159,7 +161,24 @@ type Node struct {
 // BuildNode builds a node as a static binary with a version of its library, and returns the path of the
 // program. If nothing has changed, Go's build cache makes that cheap. The first two numbers of the version
 // are a build tag, such as v3.6, so that the node can have a file for a release with another API.
-func BuildNode(ctx context.Context, n Node) (path string, err error) {
+//
+// Even a build without changes takes a second, so the tests of a search share the program: see [build.WithInstalled].
+func BuildNode(ctx context.Context, n Node) (string, error) {
+	key := fmt.Sprint(n, targetSuffix(ctx))
+	if path, known := builtNodes.Load(key); known && build.IsInstalled(ctx) {
+		return path.(string), nil
+	}
+	path, err := n.build(ctx)
+	if err == nil {
+		builtNodes.Store(key, path)
+	}
+	return path, err
+}
+
+// builtNodes has the paths of the programs that this process has built, by node and platform.
+var builtNodes sync.Map
+
+func (n Node) build(ctx context.Context) (path string, err error) {
 	dir := filepath.Join(scratch.CacheDir(), "nodes")
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return "", err
