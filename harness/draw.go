@@ -28,7 +28,7 @@ var (
 		"uncommitted-bytes": {"0", "0", "0", "262144"},
 	}
 	etcdSettings = map[string][]string{
-		"election-timeout": {"1000", "200", "200", "200", "200", "500"}, "snapshot-count": {"100000", "100", "10"},
+		"election-timeout": {"1000", "500", "200", "200", "200"}, "snapshot-count": {"100000", "100", "10"},
 	}
 )
 

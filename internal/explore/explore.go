@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"math/bits"
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"github.com/capsize-raft/capsize/nemesis/schedule"
@@ -57,6 +58,22 @@ type Setting struct {
 	Pace   []float64 // for each value, the factor by which it changes System.Election; nil: none does
 }
 
+// ByTime repeats the faster values of a setting, so that the tests with each listed value take about the same time.
+// Otherwise a few slow tests would take most of it.
+func (s Setting) ByTime() Setting {
+	const maxCopies = 20
+	if s.Pace == nil {
+		return s
+	}
+	repeated, slowest := Setting{Name: s.Name}, slices.Max(s.Pace)
+	for i, pace := range s.Pace {
+		for range int(min(slowest/pace+0.5, maxCopies)) {
+			repeated.Values, repeated.Pace = append(repeated.Values, s.Values[i]), append(repeated.Pace, pace)
+		}
+	}
+	return repeated
+}
+
 // Event is an event at which a fault can begin or end.
 type Event struct {
 	schedule.Trigger
@@ -91,18 +108,10 @@ const (
 
 // Draw returns the test of a seed. The fields of fixed that are not zero stay, except for Settings and Schedule.
 func Draw(seed uint64, system System, fixed Test) Test {
-	d := dice{rand.New(rand.NewPCG(seed, 0x6578706c6f7265))}
+	d := mainDice(seed)
 	t := fixed
-	election := cmp.Or(system.Election, time.Second)
-	t.Settings = nil
-	for _, setting := range system.Settings {
-		i := d.IntN(len(setting.Values))
-		t.Settings = append(t.Settings, setting.Name+"="+setting.Values[i])
-		if setting.Pace != nil {
-			election = time.Duration(float64(election) * setting.Pace[i])
-		}
-	}
-	election = max(election, 20*time.Millisecond)
+	var election time.Duration
+	t.Settings, election = d.settings(&system)
 	length := cmp.Or(system.Length, 20*election)
 	t.TimeLimit = cmp.Or(t.TimeLimit, d.duration(length/2, 3*length/2))
 	t.Workload = cmp.Or(t.Workload, inTurn(seed, system.Workloads), "register")
@@ -117,8 +126,7 @@ func Draw(seed uint64, system System, fixed Test) Test {
 	}
 
 	faults := newFaults(d, &system, election, &t)
-	inRounds := dice{rand.New(rand.NewPCG(seed, 0x726f756e6473))}.chance(1, 2)
-	if inRounds && system.AwaitsRecovery && len(t.Nemesis) == 0 && !faults.corrupts {
+	if inTurn(seed, []bool{false, true}) && system.AwaitsRecovery && len(t.Nemesis) == 0 && !faults.corrupts {
 		faults.drawRounds(&t, fixed, seed)
 	} else {
 		faults.drawLanes(&t, fixed, seed)
@@ -127,6 +135,27 @@ func Draw(seed uint64, system System, fixed Test) Test {
 		aim(forGroups, t.Schedule.Steps, groups)
 	}
 	return t
+}
+
+func mainDice(seed uint64) dice { return dice{rand.New(rand.NewPCG(seed, 0x6578706c6f7265))} }
+
+// ElectionOf returns the time of an election with the settings of a seed's test.
+func (s *System) ElectionOf(seed uint64) time.Duration {
+	_, election := mainDice(seed).settings(s)
+	return election
+}
+
+// settings returns a value for each setting of a system, and the time of an election with them.
+func (d dice) settings(system *System) (settings []string, election time.Duration) {
+	election = cmp.Or(system.Election, time.Second)
+	for _, setting := range system.Settings {
+		i := d.IntN(len(setting.Values))
+		settings = append(settings, setting.Name+"="+setting.Values[i])
+		if setting.Pace != nil {
+			election = time.Duration(float64(election) * setting.Pace[i])
+		}
+	}
+	return settings, max(election, 20*time.Millisecond)
 }
 
 // drawLanes gives a test the faults of [faults.schedule]. Some tests also have waiting clients or a lasting fault.
@@ -156,19 +185,22 @@ func (t *Test) drawClients(d dice, system *System, election time.Duration) {
 	}
 	least := max(election/2, 10*(system.Latency+2*t.LinkDelay))
 	t.OpTimeout = cmp.Or(t.OpTimeout, min(d.duration(least, max(least, 4*election)), time.Minute))
+	t.Rate = cmp.Or(t.Rate, t.rate(system, pick(d, []int{0, 0, 0, 1, 1, 2, 3, 5})))
+}
 
+// rate returns the throughput of a system, halved that often, but enough for its least number of operations.
+func (t *Test) rate(system *System, halvings int) float64 {
 	most := int64(cmp.Or(system.Throughput, 200))
-	rate := most >> pick(d, []int{0, 0, 0, 1, 1, 2, 3, 5})
-	rate = max(rate, min(most, int64(time.Duration(cmp.Or(system.MinOperations, 300))*time.Second/t.TimeLimit)))
-	t.Rate = cmp.Or(t.Rate, float64(max(1, min(rate, 2*maxBytesPerSecond/max(1, t.ValueSize))))) // half of them read
+	rate := max(most>>halvings, min(most, int64(time.Duration(cmp.Or(system.MinOperations, 300))*time.Second/t.TimeLimit)))
+	return float64(max(1, min(rate, 2*maxBytesPerSecond/max(1, t.ValueSize)))) // half of them read
 }
 
 // inTurn returns each choice once for as many consecutive seeds, so that a short search misses none. The order changes
 // from round to round, because a shard takes only every nth seed.
-func inTurn(seed uint64, choices []string) string {
+func inTurn[T any](seed uint64, choices []T) (choice T) {
 	n := uint64(len(choices))
 	if n == 0 {
-		return ""
+		return choice
 	}
 	return choices[rand.New(rand.NewPCG(seed/n, n)).Perm(len(choices))[seed%n]]
 }

@@ -21,11 +21,17 @@ func (f *faults) drawRounds(t *Test, fixed Test, seed uint64) {
 	}
 	t.Nodes = cmp.Or(fixed.Nodes, min(max(pick(f.dice, sizes), f.system.MinNodes), cmp.Or(f.system.MaxNodes, maxNodes)))
 	t.Clients, t.ProbeEachNode = cmp.Or(fixed.Clients, max(t.Clients, 2*t.Nodes)), true
+	// Requests take most of the processor time, which further tests can use for more rounds. But a crash loses a write
+	// only if one is under way.
+	halvings := pick(f.dice, []int{0, 1, 2, 3, 3, 4})
+	if t.Nodes == 1 {
+		halvings = 0
+	}
+	t.Rate = cmp.Or(fixed.Rate, t.rate(f.system, halvings))
 	if f.chance(1, 3) {
 		f.letClientsWait(t, fixed)
 	}
-	f.nodes, f.groups = NodeNames(t.Nodes), f.groupsFor(t.Nodes)
-	f.groups = append(f.groups, lists.Filter(f.groups, group.isCommon)...)
+	f.nodes, f.groups = NodeNames(t.Nodes), weighted(f.groupsFor(t.Nodes))
 
 	t.Schedule = schedule.Schedule{Seed: seed}
 	for at := min(f.election, f.timeLimit/10); at < f.timeLimit && len(f.groups) > 0; {
@@ -40,9 +46,24 @@ func (f *faults) drawRounds(t *Test, fixed Test, seed uint64) {
 				t.Schedule.Steps = append(t.Schedule.Steps, step)
 			}
 		}
-		at = end + f.duration(f.election/4, f.election)
+		at = end + f.duration(f.election/8, f.election/2)
 	}
 	t.Schedule = t.Schedule.Expand(schedule.Circumstances{}) // limits the number of steps
+}
+
+// weighted lists some groups again, so that they are drawn more often: the common ones, power failures, and the requests
+// of operators, which most systems are tested with only on a healthy cluster.
+func weighted(groups []group) []group {
+	more := slices.Clone(groups)
+	for _, g := range groups {
+		about := g[0][0].about
+		if g.isCommon() || about.ChangesMembers() || slices.Contains(about.Abilities(), schedule.Maintenance) {
+			more = append(more, g)
+		} else if crashes := lists.Filter(g, func(cards []card) bool { return cards[0].endsProcess() }); len(crashes) > 0 {
+			more = append(more, crashes)
+		}
+	}
+	return more
 }
 
 // round returns the steps of a round, with times from its start: those of a scenario, or one to three faults of which
@@ -66,7 +87,7 @@ func (f *faults) round() (steps []schedule.Step) {
 			}
 		}
 		step := c.step()
-		step.At, step.Duration = at, f.adapt(c, f.duration(f.election/2, 4*f.election))
+		step.At, step.Duration = at, f.adapt(c, f.duration(f.election/3, 3*f.election))
 		step.Entry, step.Lane = f.entry, lane+1
 		steps = append(steps, step)
 		at += time.Duration(1+f.Int64N(step.Duration.Milliseconds()*9/8+1)) * time.Millisecond

@@ -37,6 +37,9 @@ const minPause, maxPause = 1500 * time.Millisecond, 30 * time.Second
 // fails already, it stops the search.
 func (s *search) calibrate(ctx context.Context) error {
 	s.system.Works, s.system.AwaitsRecovery = s.works, !s.isVirtual()
+	if !s.isVirtual() {
+		s.system.Settings = lists.Map(s.system.Settings, explore.Setting.ByTime)
+	}
 	s.system.Checksums = s.described.Checksums && s.described.Durable
 	plan := s.calibrationPlan()
 	calm, err := s.test(ctx, plan, schedule.Schedule{})

@@ -242,7 +242,7 @@ func (s *search) draw() (plan harness.Plan, faults schedule.Schedule, err error)
 		system.Length = 0 // it depends on the drawn settings
 		plan, faults = s.Plan.Draw(seed, system, s.IsSet)
 		if s.next%basicEvery == 1 && !slices.ContainsFunc(faultKeys, s.IsSet) {
-			plan, faults = s.basic(seed, min(max(20*system.Election, shortest), longest))
+			plan, faults = s.basic(seed, min(max(20*system.ElectionOf(seed), shortest), longest))
 		} else if plan.TimeLimit < shortest || plan.TimeLimit > longest {
 			system.Length = min(max(plan.TimeLimit, shortest), max(shortest, 2*longest/3))
 			plan, faults = s.Plan.Draw(seed, system, s.IsSet)
@@ -265,7 +265,7 @@ func (s *search) draw() (plan harness.Plan, faults schedule.Schedule, err error)
 }
 
 // basicEvery says how many tests there are for each basic one, which comes first.
-const basicEvery = 4
+const basicEvery = 8
 
 // faultKeys are the keys of a plan with which a user chooses the faults.
 var faultKeys = []string{"nemesis", "schedule", "nemesis-interval", "nemesis-overlap", "swarm"}
@@ -273,7 +273,7 @@ var faultKeys = []string{"nemesis", "schedule", "nemesis-interval", "nemesis-ove
 // basic returns the test of checker run without flags, at the pace of the system. Most bugs need no more than that, and
 // a short search has too few tests to leave it to chance whether one of them isolates a leader that has clients.
 func (s *search) basic(seed uint64, length time.Duration) (harness.Plan, schedule.Schedule) {
-	plan, election := s.Plan, s.system.Election
+	plan, election := s.Plan, s.system.ElectionOf(seed).Round(time.Millisecond)
 	plan.NemesisInterval, plan.NemesisOverlap = 3*election, 1
 	if !s.IsSet("nodes") {
 		plan.Nodes = s.calibrationPlan().Nodes
