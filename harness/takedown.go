@@ -18,6 +18,10 @@ import (
 // removeLimit is how long the removal of a cluster may take after the context has ended.
 const removeLimit = 10 * time.Second
 
+// searchStopLimit replaces stopLimit in the short tests of a search, unless a trace must be completed. Many leaders wait
+// for seconds to hand over to a node that is stopping too.
+const searchStopLimit = 500 * time.Millisecond
+
 // takeDown stops the system, collects logs and traces, stops the agents and removes the cluster.
 func (d *deployment) takeDown(ctx context.Context) error {
 	var problems []error
@@ -41,9 +45,13 @@ func (d *deployment) stop(ctx context.Context) {
 	d.stopping = true
 	d.mu.Unlock()
 	d.dumpStacks(ctx)
+	limit := stopLimit
+	if !rundir.WantsReports(ctx) && d.can.Artifacts == nil && d.can.Messages == "" {
+		limit = searchStopLimit
+	}
 	_ = d.everyNode(ctx, func(ctx context.Context, node string) error {
 		name := d.process(node).Name
-		graceful, cancel := context.WithTimeout(ctx, stopLimit)
+		graceful, cancel := context.WithTimeout(ctx, limit)
 		defer cancel()
 		if _, err := d.controller.Signal(graceful, node, name, "term"); err != nil {
 			_, _ = d.controller.Signal(ctx, node, name, "kill")

@@ -21,7 +21,7 @@ const (
 	// spareWindow is how long the processors must have been less busy than spareShare for a further test to begin. It is
 	// as long as most clusters take to start, so that the load of one test is known before the next one begins.
 	spareWindow = time.Second
-	spareShare  = 0.7
+	spareShare  = 0.6
 )
 
 // concurrentTests returns how many tests this machine has the memory for, up to a number for each processor.
