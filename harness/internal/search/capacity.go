@@ -17,10 +17,10 @@ const (
 	// memoryPerTest is an estimate for seven nodes, their agents, and the history of a short test.
 	memoryPerTest = 1 << 30
 	// maxPerProcessor bounds the concurrent tests of a system that mostly waits for its timers.
-	maxPerProcessor = 6
+	maxPerProcessor = 4
 	// spareWindow is how long the processors must have been less busy than spareShare for a further test to begin. It is
-	// as long as most clusters take to start, so that the load of one test is known before the next one begins.
-	spareWindow = time.Second
+	// longer than most clusters take to start, so that the load of one test is known before the next one begins.
+	spareWindow = 2 * time.Second
 	spareShare  = 0.6
 )
 

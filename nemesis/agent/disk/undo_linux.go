@@ -2,6 +2,7 @@ package disk
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"math"
 	"slices"
@@ -127,8 +128,7 @@ func (l *undoLog) record(fd int, shape func(size int64) change, do func() (int, 
 	}
 	defer l.release(f)
 	if destroyed > 0 {
-		c.old = make([]byte, destroyed)
-		if _, err := unix.Pread(fd, c.old, c.off); err != nil {
+		if c.old, err = readSparse(fd, c.off, destroyed); err != nil {
 			return 0, err
 		}
 	}
@@ -144,6 +144,22 @@ func (l *undoLog) record(fd int, shape func(size int64) change, do func() (int, 
 		l.add(f, &c)
 	}
 	return done, nil
+}
+
+// readSparse returns n bytes of a file, without reading a hole at its end. etcd cuts off and allocates again the unused
+// 64 MB of its log at each start.
+func readSparse(fd int, off, n int64) ([]byte, error) {
+	const large = 1 << 20
+	data, end := make([]byte, n), off+n
+	if n >= large {
+		if hole, err := unix.Seek(fd, off, unix.SEEK_HOLE); err == nil {
+			if _, err := unix.Seek(fd, hole, unix.SEEK_DATA); errors.Is(err, unix.ENXIO) {
+				end = min(end, hole)
+			}
+		}
+	}
+	_, err := unix.Pread(fd, data[:end-off], off)
+	return data, err
 }
 
 func (l *undoLog) add(f *file, c *change) {
