@@ -79,7 +79,10 @@ func (f *faults) round() (steps []schedule.Step) {
 	node := pick(f.dice, []string{"", pick(f.dice, f.nodes)})
 	var at time.Duration
 	for lane := range pick(f.dice, []int{1, 2, 2, 2, 3}) {
-		of := lists.Filter(pick(f.dice, pick(f.dice, f.groups)), func(c card) bool { return c.Least <= len(f.nodes) })
+		of := pick(f.dice, pick(f.dice, f.groups))
+		if lane == 0 && f.chance(1, 2) { // a fault with many kinds needs more rounds
+			of = lists.Filter(f.cards, func(c card) bool { return c.Least <= len(f.nodes) })
+		}
 		c := f.vary(pick(f.dice, of), nil)
 		if aimed := c; node != "" && c.Target != schedule.All && !c.about.Effect.Rejoins && c.Least <= 3 {
 			if aimed.Target = node; f.allows(aimed, nil) {
