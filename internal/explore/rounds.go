@@ -16,7 +16,7 @@ import (
 func (f *faults) drawRounds(t *Test, fixed Test, seed uint64) {
 	// A single node is fast, and no other node hides what it loses in a crash.
 	sizes := []int{1, 1, 3, 3, 3, 3, 3, 3, 3, 4, 4, 5}
-	if !slices.ContainsFunc(f.cards, func(c card) bool { return c.endsProcess() }) {
+	if !slices.ContainsFunc(f.cards, card.endsProcess) {
 		sizes = lists.Filter(sizes, func(size int) bool { return size > 1 })
 	}
 	t.Nodes = cmp.Or(fixed.Nodes, min(max(pick(f.dice, sizes), f.system.MinNodes), cmp.Or(f.system.MaxNodes, maxNodes)))
@@ -51,23 +51,41 @@ func (f *faults) drawRounds(t *Test, fixed Test, seed uint64) {
 	t.Schedule = t.Schedule.Expand(schedule.Circumstances{}) // limits the number of steps
 }
 
-// weighted lists some groups again, so that they are drawn more often: the common ones, power failures, and the requests
-// of operators, which most systems are tested with only on a healthy cluster.
+// weighted lists the common groups and the power failures again, so that they are drawn more often.
 func weighted(groups []group) []group {
-	more := slices.Clone(groups)
+	more, endProcess := slices.Clone(groups), func(cards []card) bool { return cards[0].endsProcess() }
 	for _, g := range groups {
-		about := g[0][0].about
-		if g.isCommon() || about.ChangesMembers() || slices.Contains(about.Abilities(), schedule.Maintenance) {
+		if g.isCommon() {
 			more = append(more, g)
-		} else if crashes := lists.Filter(g, func(cards []card) bool { return cards[0].endsProcess() }); len(crashes) > 0 {
+		} else if crashes := lists.Filter(g, endProcess); len(crashes) > 0 && !g.isRequest() {
 			more = append(more, crashes)
 		}
 	}
 	return more
 }
 
+// isRequest reports whether the steps of a group are requests of an operator.
+func (g group) isRequest() bool {
+	about := g[0][0].about
+	return about.ChangesMembers() || about.Upgrades() || slices.Contains(about.Abilities(), schedule.Maintenance)
+}
+
+// cardAt returns the card for a position in a round. Half of the first cards are drawn from all cards, because a fault
+// with many kinds needs more rounds. A third of the later ones are requests of an operator, which most systems are
+// tested with only on a healthy cluster.
+func (f *faults) cardAt(position int) card {
+	groups := f.groups
+	if position == 0 && f.chance(1, 2) {
+		return pick(f.dice, lists.Filter(f.cards, func(c card) bool { return c.Least <= len(f.nodes) }))
+	}
+	if requests := lists.Filter(groups, group.isRequest); position > 0 && len(requests) > 0 && f.chance(1, 3) {
+		groups = requests
+	}
+	return pick(f.dice, pick(f.dice, pick(f.dice, groups)))
+}
+
 // round returns the steps of a round, with times from its start: those of a scenario, or one to three faults of which
-// each begins during the one before or just after it. In half of the rounds these hit the same node.
+// each begins during the one before or just after it. In two thirds of the rounds they hit the same node.
 func (f *faults) round() (steps []schedule.Step) {
 	if len(f.scenarios) > 0 && len(f.nodes) >= 3 && f.chance(1, 5) {
 		s := pick(f.dice, f.scenarios)
@@ -76,15 +94,11 @@ func (f *faults) round() (steps []schedule.Step) {
 			return lists.Map(own, func(step schedule.Step) schedule.Step { step.Entry = s.Name; return step })
 		}
 	}
-	node := pick(f.dice, []string{"", pick(f.dice, f.nodes)})
+	node, sameNode := pick(f.dice, f.nodes), f.chance(2, 3)
 	var at time.Duration
 	for lane := range pick(f.dice, []int{1, 2, 2, 2, 3}) {
-		of := pick(f.dice, pick(f.dice, f.groups))
-		if lane == 0 && f.chance(1, 2) { // a fault with many kinds needs more rounds
-			of = lists.Filter(f.cards, func(c card) bool { return c.Least <= len(f.nodes) })
-		}
-		c := f.vary(pick(f.dice, of), nil)
-		if aimed := c; node != "" && c.Target != schedule.All && !c.about.Effect.Rejoins && c.Least <= 3 {
+		c := f.vary(f.cardAt(lane), nil)
+		if aimed := c; sameNode && c.Target != schedule.All && !c.about.Effect.Rejoins && c.Least <= 3 {
 			if aimed.Target = node; f.allows(aimed, nil) {
 				c = aimed
 			}
