@@ -202,6 +202,9 @@ func (r *run) recover(
 		groups.demandLeaders(ctx, observer, r.plan.probeLimit())
 	}
 	if ended && err == nil {
+		if r.readsTimedOut.Load() { // a node that has not answered for that long is not about to catch up
+			limit = min(limit, stateTimeout)
+		}
 		comparing, cancel := r.phase(ctx, readDeadline, limit+closeLimit)
 		defer cancel()
 		ended, _ = await(comparing, begin(func() error { d.recordStates(comparing, r.recorder, limit); return nil }))

@@ -30,6 +30,9 @@ const (
 	modestRate, maxRate = 200, 5000
 )
 
+// minLimit is the least time that a node has to start or to recover.
+const minLimit = 10 * time.Second
+
 // Bounds of the time that the calibration waits for an election.
 const minPause, maxPause = 1500 * time.Millisecond, 30 * time.Second
 
@@ -182,7 +185,7 @@ func (s *search) apply(measured reports.Calibration) {
 	s.system.Election, s.system.Latency = election, measured.Latency
 	share := measured.Throughput / float64(2*s.Parallel)
 	s.system.Throughput = min(max(share, min(measured.Throughput, modestRate)), maxRate)
-	limit := max(10*time.Second, 20*election, 50*measured.LatencyP99, 3*measured.Start).Round(time.Second)
+	limit := max(minLimit, 20*election, 50*measured.LatencyP99, 3*measured.Start).Round(time.Second)
 	if s.isVirtual() {
 		limit, s.system.MinOperations = limit*virtualPatience, virtualOperations
 	}
@@ -193,6 +196,19 @@ func (s *search) apply(measured reports.Calibration) {
 		s.Plan.ReadyLimit = limit
 	}
 	s.progress.say("calibrated: %s", measured)
+}
+
+// scaleLimits adapts the limits of a test to the time of an election with its settings. The longer a stuck cluster is
+// given, the likelier a chance election repairs it. But not all timers of a system become shorter with its elections.
+func (s *search) scaleLimits(plan *harness.Plan, seed uint64) {
+	const leastFactor = 0.4
+	factor := max(float64(s.system.ElectionOf(seed))/float64(s.system.Election), leastFactor)
+	limits := map[string]*time.Duration{"recovery-limit": &plan.RecoveryLimit, "ready-limit": &plan.ReadyLimit}
+	for key, limit := range limits {
+		if !s.IsSet(key) && !s.isVirtual() {
+			*limit = max(minLimit, time.Duration(factor*float64(*limit))).Round(time.Second)
+		}
+	}
 }
 
 // works reports whether the cluster has a fault, and the system claims to survive it.

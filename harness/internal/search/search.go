@@ -247,6 +247,7 @@ func (s *search) draw() (plan harness.Plan, faults schedule.Schedule, err error)
 			system.Length = min(max(plan.TimeLimit, shortest), max(shortest, 2*longest/3))
 			plan, faults = s.Plan.Draw(seed, system, s.IsSet)
 		}
+		s.scaleLimits(&plan, seed)
 		if !s.IsSet("check-timeout") { // one history must not take the rest of the budget, or exceed it by much
 			plan.CheckTimeout = min(plan.CheckTimeout, max(minCheck, s.left()/8).Round(time.Second))
 		}
