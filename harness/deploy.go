@@ -42,6 +42,7 @@ type deployment struct {
 	agentArgs []string
 
 	served      atomic.Bool // a node has served a write and a read
+	unexcused   atomic.Bool // a process has failed, and no fault excuses that
 	followers   followers
 	firstLeader string // the node that served at the start, if only the leader serves writes
 	requested   requestedMembers
@@ -367,6 +368,9 @@ func (d *deployment) exited(node string, exit agent.Exited) {
 	}
 	event := d.run.recorder.Record(d.exitEvent(node, exit))
 	if serving {
+		if event.Exit.Excuse == "" && exit.Code > 0 { // a signal may come from the machine
+			d.unexcused.Store(true)
+		}
 		d.run.note("%s", event.Error)
 		return
 	}

@@ -220,13 +220,13 @@ func (r *run) recover(
 // diedReadLimit is how long the final reads, or a restart, may take in a broken cluster.
 const diedReadLimit = time.Second
 
-// isBroken reports whether a violation has stopped the run, and a node has died. The verdict is known then, and the
-// other nodes may never serve again.
+// isBroken reports whether a node has died, and that or another violation stops the run. The verdict is known then, and
+// the other nodes may never serve again.
 func (d *deployment) isBroken() bool {
 	d.run.mu.Lock()
 	stopped := d.run.facts.Alarm != nil
 	d.run.mu.Unlock()
-	return stopped && d.crashed()
+	return stopped && d.crashed() || d.run.plan.StopOnViolation && d.unexcused.Load()
 }
 
 // unlessBroken returns a function like wait that gives up soon after the cluster is broken.

@@ -187,11 +187,15 @@ func TestAHistoryRaisesNoAlarmAfterAFaultThatExplainsIt(t *testing.T) {
 func TestOnlyABrokenClusterEndsTheWaitForARestart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for _, c := range []struct {
-			alarm *checkers.Alarm
-			exits int
-			ends  bool
-		}{{new(checkers.Alarm), 1, true}, {new(checkers.Alarm), 0, false}, {nil, 1, false}} {
-			d := &deployment{run: &run{facts: Facts{Alarm: c.alarm}}, exits: c.exits}
+			alarm           *checkers.Alarm
+			exits           int
+			unexcused, ends bool
+		}{
+			{new(checkers.Alarm), 1, false, true}, {new(checkers.Alarm), 0, false, false}, {nil, 1, false, false},
+			{nil, 1, true, true},
+		} {
+			d := &deployment{run: &run{plan: Plan{StopOnViolation: true}, facts: Facts{Alarm: c.alarm}}, exits: c.exits}
+			d.unexcused.Store(c.unexcused)
 			err := d.unlessBroken(func(ctx context.Context, _ string) error {
 				time.Sleep(time.Minute)
 				return ctx.Err()

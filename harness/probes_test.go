@@ -198,3 +198,19 @@ func TestFollowersWithAmbiguousErrors(t *testing.T) {
 		}
 	})
 }
+
+func TestAFurtherFaultWaitsForANodeThatLags(t *testing.T) {
+	for bug, want := range map[string]time.Duration{"": 0, "slow learners": 1000 * time.Second, "learners get nothing": time.Hour} {
+		synctest.Test(t, func(t *testing.T) {
+			d, _ := deployToy(t, bug)
+			_ = d.members().Change(t.Context(), clusters.MemberChange{Op: clusters.DemoteMember, Node: "n3"})
+			ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
+			defer cancel()
+			began := time.Now()
+			d.catchUp(ctx)
+			if waited := time.Since(began); (waited - want).Abs() > 5*time.Second {
+				t.Errorf("%q: waited for %s, want %s", bug, waited, want)
+			}
+		})
+	}
+}

@@ -195,6 +195,7 @@ func librarySystem(l library.Library) System {
 		New: func(ctx context.Context, p *Plan) (systems.System, error) {
 			options := library.Options{
 				Binary: p.NodeBinary, Version: p.SystemVersion, Settings: strings.Join(p.Settings, " "), Groups: p.Groups,
+				Reuse: build.IsInstalled(ctx), // as in the tests of a search
 			}
 			if options.Binary == "" {
 				var err error

@@ -18,8 +18,8 @@ import (
 // removeLimit is how long the removal of a cluster may take after the context has ended.
 const removeLimit = 10 * time.Second
 
-// searchStopLimit replaces stopLimit in the short tests of a search, unless a trace must be completed. Many leaders wait
-// for seconds to hand over to a node that is stopping too.
+// searchStopLimit replaces stopLimit in the short tests of a search, unless a trace must be completed. Many leaders
+// wait for seconds to hand over to a node that is stopping too.
 const searchStopLimit = 500 * time.Millisecond
 
 // takeDown stops the system, collects logs and traces, stops the agents and removes the cluster.

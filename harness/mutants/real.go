@@ -56,6 +56,7 @@ func (p *Power) search(ctx context.Context, built *builds, m *Mutant, out io.Wri
 	plan.NodeBinary, plan.NodeEnv = built.node(m.Name), []string{environment(m.Name)}
 	if p.BlackBox {
 		plan.System, plan.SystemFile, plan.NodeBinary = "command", built.systemFile(m.Name), ""
+		plan.StrictNames = true // the node promises to work on any POSIX file system
 		if !slices.Contains([]string{"", "list-append", "contention"}, m.Workload) {
 			m.Workload = plan.Workload // the file describes no other
 		}

@@ -47,6 +47,8 @@ type Options struct {
 	// Settings are NAME=VALUE, separated by spaces, for the key vary of the system's file.
 	Settings string
 	Groups   int // the number of Raft groups, if the library has a GroupsFile; 0 means 1
+	// Reuse takes the node that this process has built before, because even a build without changes takes a second.
+	Reuse bool
 }
 
 // Spec returns the description of the system.
@@ -100,7 +102,7 @@ func (l Library) New(ctx context.Context, options Options) (systems.System, erro
 		path, err = release.BuildNode(ctx, release.Node{
 			Name: l.Name, Dir: filepath.Join(options.Source, filepath.FromSlash(l.Node)),
 			Module: l.Module, Version: options.Version,
-		})
+		}, options.Reuse)
 		if err != nil {
 			return nil, err
 		}

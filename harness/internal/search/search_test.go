@@ -375,3 +375,16 @@ func TestAFurtherTestBeginsOnlyWhenTheProcessorsHaveTimeLeft(t *testing.T) {
 		}
 	})
 }
+
+func TestTheLimitsFollowTheElectionTimeout(t *testing.T) {
+	for pace, want := range map[float64]time.Duration{0.1: 24 * time.Second, 1: time.Minute, 2: 2 * time.Minute} {
+		plan := harness.DefaultPlan()
+		plan.ReadyLimit = time.Second // set by the user
+		s := calibrated(t, plan)
+		s.system.Settings = []explore.Setting{{Name: "tick", Values: []string{"1"}, Pace: []float64{pace}}}
+		plan.RecoveryLimit = time.Minute
+		if s.scaleLimits(&plan, 1); plan.RecoveryLimit != want || plan.ReadyLimit != time.Second {
+			t.Errorf("at a pace of %g the limits are %s and %s", pace, plan.RecoveryLimit, plan.ReadyLimit)
+		}
+	}
+}

@@ -18,7 +18,6 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/clusters/scratch"
-	"github.com/capsize-raft/capsize/internal/build"
 	"github.com/capsize-raft/capsize/internal/files"
 )
 
@@ -162,10 +161,10 @@ type Node struct {
 // program. If nothing has changed, Go's build cache makes that cheap. The first two numbers of the version
 // are a build tag, such as v3.6, so that the node can have a file for a release with another API.
 //
-// Even a build without changes takes a second, so the tests of a search share the program: see [build.WithInstalled].
-func BuildNode(ctx context.Context, n Node) (string, error) {
+// With reuse, a program that this process has built is not built again.
+func BuildNode(ctx context.Context, n Node, reuse bool) (string, error) {
 	key := fmt.Sprint(n, targetSuffix(ctx))
-	if path, known := builtNodes.Load(key); known && build.IsInstalled(ctx) {
+	if path, known := builtNodes.Load(key); known && reuse {
 		return path.(string), nil
 	}
 	path, err := n.build(ctx)

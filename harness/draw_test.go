@@ -1,0 +1,30 @@
+package harness
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/capsize-raft/capsize/internal/explore"
+	"github.com/capsize-raft/capsize/internal/lists"
+)
+
+func TestTheElectionTimeoutSetsThePace(t *testing.T) {
+	setting := func(name string, values ...string) explore.Setting {
+		return explore.Setting{Name: name, Values: values}
+	}
+	for _, c := range []struct {
+		settings []explore.Setting
+		want     string
+	}{
+		{[]explore.Setting{setting("election-timeout", "1s", "250ms")}, "[[1 0.25]]"},
+		{[]explore.Setting{setting("snapshot", "8", "2"), setting("tick-milliseconds", "50", "100")}, "[[] [1 2]]"},
+		{[]explore.Setting{setting("election-timeout-max", "4", "2"), setting("election-timeout-min", "2", "1")}, "[[1 0.5] []]"},
+		{[]explore.Setting{setting("election-timeout", "1s", "250"), setting("tick", "", "5")}, "[[] []]"},
+		{[]explore.Setting{setting("election-timeout", "0", "5s"), setting("tick", "5", "-1")}, "[[] []]"},
+	} {
+		addPace(c.settings)
+		if got := fmt.Sprint(lists.Map(c.settings, func(s explore.Setting) []float64 { return s.Pace })); got != c.want {
+			t.Errorf("%v: want %s", c.settings, c.want)
+		}
+	}
+}
