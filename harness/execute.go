@@ -202,7 +202,7 @@ func (r *run) recover(
 		groups.demandLeaders(ctx, observer, r.plan.probeLimit())
 	}
 	if ended && err == nil {
-		if r.readsTimedOut.Load() { // a node that has not answered for that long is not about to catch up
+		if r.readsTimedOut.Load() || r.facts.Alarm != nil { // the verdict does not depend on a node that lags
 			limit = min(limit, stateTimeout)
 		}
 		comparing, cancel := r.phase(ctx, readDeadline, limit+closeLimit)
