@@ -71,9 +71,6 @@ func varyFlags(settings map[string][]string) func(*Plan) (map[string][]string, e
 		for _, argument := range p.NodeArgs {
 			name, _, _ := strings.Cut(strings.TrimLeft(argument, "-"), "=")
 			delete(left, name)
-			if name == "heartbeat-interval" { // etcd rejects an election timeout of less than five of these
-				delete(left, "election-timeout")
-			}
 		}
 		return left, nil
 	}
@@ -99,6 +96,10 @@ func (p *Plan) Space() (explore.System, error) {
 	settings, err := p.vary()
 	if err != nil {
 		return s, err
+	}
+	setsHeartbeat := func(argument string) bool { return strings.Contains(argument, "-heartbeat-interval") }
+	if p.System == "etcd" && slices.ContainsFunc(p.NodeArgs, setsHeartbeat) {
+		delete(settings, "election-timeout") // etcd rejects one of less than five heartbeats
 	}
 	for _, name := range slices.Sorted(maps.Keys(settings)) {
 		given := slices.ContainsFunc(p.Settings, func(setting string) bool { return strings.HasPrefix(setting, name+"=") })

@@ -28,3 +28,15 @@ func TestTheElectionTimeoutSetsThePace(t *testing.T) {
 		}
 	}
 }
+
+func TestWithItsOwnHeartbeatTheElectionTimeoutOfEtcdCanBeSetButIsNotDrawn(t *testing.T) {
+	plan := DefaultPlan()
+	plan.System, plan.NodeArgs = "etcd", []string{"--heartbeat-interval=100"}
+	if space, err := plan.Space(); err != nil || len(space.Settings) != 1 || space.Settings[0].Name != "snapshot-count" {
+		t.Errorf("%v, %v", space.Settings, err)
+	}
+	plan.Settings = []string{"election-timeout=2000"}
+	if err := plan.validateSettings(); err != nil {
+		t.Error(err)
+	}
+}
