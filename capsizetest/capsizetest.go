@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/harness"
-	"github.com/capsize-raft/capsize/internal/files"
+	"github.com/capsize-raft/capsize/internal/base/files"
 )
 
 const (

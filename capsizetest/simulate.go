@@ -9,7 +9,7 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/harness/hunt"
-	"github.com/capsize-raft/capsize/internal/program"
+	"github.com/capsize-raft/capsize/internal/virtual"
 )
 
 // Simulate is "checker simulate --system path": it builds the Go package that a system file names, and searches for
@@ -24,7 +24,7 @@ func Simulate(t *testing.T, path string, budget time.Duration, change ...func(*h
 		t.Skip("skipped in short mode: the test builds a program for virtual time")
 	}
 	plan := harness.DefaultPlan()
-	plan.System, plan.SystemFile, plan.Cluster = "command", path, program.Cluster
+	plan.System, plan.SystemFile, plan.Cluster = "command", path, virtual.Cluster
 	plan.Runs = filepath.Join(os.TempDir(), "capsize-runs")
 	configure(t, &plan, change)
 	if err := plan.Validate(); err != nil {

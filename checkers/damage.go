@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/capsize-raft/capsize/internal/lists"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 )
 
 // Damage describes a file of a run that is no longer what the run recorded.

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/lists"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 )
 
 // eachGroup applies a check of one Raft group to every group that has an event for it, and returns the worst result.

@@ -11,8 +11,8 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/lists"
-	"github.com/capsize-raft/capsize/internal/loglines"
+	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/loglines"
 )
 
 // Leaders checks election safety: at most one leader in a term (Raft paper, figure 3). Its sources are the nodes'

@@ -9,9 +9,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/capsize-raft/capsize/internal/files"
-	"github.com/capsize-raft/capsize/internal/lists"
-	"github.com/capsize-raft/capsize/internal/loglines"
+	"github.com/capsize-raft/capsize/internal/base/files"
+	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/loglines"
 )
 
 // Votes checks in the nodes' logs that a node votes for at most one candidate in a term (Raft paper, section 5.2).

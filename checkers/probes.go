@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/lists"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 )
 
 // probeKinds describes each Key of a [histories.Probed] event. NODE stands for the node of the event.

@@ -13,8 +13,8 @@ import (
 	"github.com/capsize-raft/capsize/clusters/ssh"
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/harness/nightly"
-	"github.com/capsize-raft/capsize/internal/kubernetes"
-	"github.com/capsize-raft/capsize/internal/kubernetes/kubectl"
+	"github.com/capsize-raft/capsize/internal/deploy/kubernetes"
+	"github.com/capsize-raft/capsize/internal/deploy/kubernetes/kubectl"
 )
 
 func newClean() *cobra.Command {

@@ -12,9 +12,9 @@ import (
 
 	"github.com/capsize-raft/capsize/cli/internal/jobs"
 	"github.com/capsize-raft/capsize/harness"
-	"github.com/capsize-raft/capsize/internal/build"
-	"github.com/capsize-raft/capsize/internal/platform"
-	"github.com/capsize-raft/capsize/internal/secrets"
+	"github.com/capsize-raft/capsize/internal/base/platform"
+	"github.com/capsize-raft/capsize/internal/base/secrets"
+	"github.com/capsize-raft/capsize/internal/deploy/build"
 	"github.com/capsize-raft/capsize/programs/namespace"
 	"github.com/capsize-raft/capsize/reports"
 )

@@ -13,7 +13,7 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/harness/hunt"
-	"github.com/capsize-raft/capsize/internal/program"
+	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -43,9 +43,9 @@ func simulateProgram(cmd *cobra.Command, status *harness.Status) error {
 	if err = cmp.Or(err, shardErr); err != nil {
 		return err
 	}
-	repeats := plan.Cluster == program.Cluster && plan.Seed != 0 &&
+	repeats := plan.Cluster == virtual.Cluster && plan.Seed != 0 &&
 		!slices.ContainsFunc([]string{"seeds", "budget", "shard", "workers"}, f.Changed)
-	plan.Cluster, plan.Hosts, plan.BasePort = program.Cluster, nil, 0 // capsize.yaml may have those of real runs
+	plan.Cluster, plan.Hosts, plan.BasePort = virtual.Cluster, nil, 0 // capsize.yaml may have those of real runs
 	if err := plan.Validate(); err != nil {
 		return from.withOrigin(err)
 	}
@@ -81,7 +81,7 @@ const maxRepetitions = 20
 // repeatProgram runs the plan of a run directory until it is invalid.
 func repeatProgram(cmd *cobra.Command, plan harness.Plan, asJSON bool, status *harness.Status) error {
 	progress := progressTo(cmd, cmd.ErrOrStderr())
-	ctx := program.WithProgress(cmd.Context(), progress)
+	ctx := virtual.WithProgress(cmd.Context(), progress)
 	for run := 1; ; run++ {
 		judgement, report, err := harness.Run(ctx, plan, io.Discard, false)
 		if err != nil {

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/capsize-raft/capsize/harness"
-	"github.com/capsize-raft/capsize/internal/testenv"
+	"github.com/capsize-raft/capsize/internal/base/testenv"
 )
 
 func TestASweepPrintsTheCommandThatRepeatsAFinding(t *testing.T) {

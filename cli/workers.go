@@ -17,10 +17,10 @@ import (
 
 	"github.com/capsize-raft/capsize/cli/internal/jobs"
 	"github.com/capsize-raft/capsize/harness"
-	"github.com/capsize-raft/capsize/internal/build"
-	"github.com/capsize-raft/capsize/internal/kubernetes/kubectl"
-	"github.com/capsize-raft/capsize/internal/lists"
-	"github.com/capsize-raft/capsize/internal/program"
+	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/deploy/build"
+	"github.com/capsize-raft/capsize/internal/deploy/kubernetes/kubectl"
+	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -211,7 +211,7 @@ func flagText(flag *pflag.Flag) string {
 // checkWorkerClusters refuses a command of which no test can run in a restricted pod, and warns of single tests.
 func checkWorkerClusters(cmd *cobra.Command, plans []harness.Plan) error {
 	others := lists.Filter(plans, func(p harness.Plan) bool {
-		return !slices.Contains([]string{"local", "kubernetes", program.Cluster}, p.Cluster)
+		return !slices.Contains([]string{"local", "kubernetes", virtual.Cluster}, p.Cluster)
 	})
 	reason := "a worker can use only the clusters local and kubernetes"
 	first := &plans[0]

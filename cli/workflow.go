@@ -19,8 +19,8 @@ import (
 
 	"github.com/capsize-raft/capsize"
 	"github.com/capsize-raft/capsize/harness"
-	"github.com/capsize-raft/capsize/internal/files"
-	"github.com/capsize-raft/capsize/internal/self"
+	"github.com/capsize-raft/capsize/internal/base/files"
+	"github.com/capsize-raft/capsize/internal/base/self"
 )
 
 //go:embed templates

@@ -6,7 +6,7 @@ import (
 	"io"
 
 	"github.com/capsize-raft/capsize/harness/conform"
-	"github.com/capsize-raft/capsize/internal/secrets"
+	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/nemesis"
 	"github.com/capsize-raft/capsize/nemesis/agent"
 )

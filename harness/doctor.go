@@ -8,7 +8,7 @@ import (
 	"os"
 
 	"github.com/capsize-raft/capsize/clusters/scratch"
-	"github.com/capsize-raft/capsize/internal/cleanup"
+	"github.com/capsize-raft/capsize/internal/deploy/cleanup"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/capsize-raft/capsize/internal/explore"
-	"github.com/capsize-raft/capsize/internal/lists"
+	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/search/explore"
 )
 
 func TestTheElectionTimeoutSetsThePace(t *testing.T) {

@@ -4,10 +4,10 @@ import (
 	"context"
 	"time"
 
-	"github.com/capsize-raft/capsize/internal/build"
-	"github.com/capsize-raft/capsize/internal/cleanup"
-	"github.com/capsize-raft/capsize/internal/rundir"
-	"github.com/capsize-raft/capsize/internal/self"
+	"github.com/capsize-raft/capsize/internal/base/self"
+	"github.com/capsize-raft/capsize/internal/deploy/build"
+	"github.com/capsize-raft/capsize/internal/deploy/cleanup"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
 // The run directory and the other jobs around a run are implemented in internal packages, because simulations share

@@ -4,7 +4,7 @@ import (
 	"path"
 
 	"github.com/capsize-raft/capsize/clusters"
-	"github.com/capsize-raft/capsize/internal/rundir"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
 // withFsyncs lets the disk layer record the fsyncs of a process, if their times can be compared with the trace.

@@ -8,8 +8,8 @@ import (
 	"regexp"
 
 	"github.com/capsize-raft/capsize/checkers"
-	"github.com/capsize-raft/capsize/internal/rundir"
-	"github.com/capsize-raft/capsize/internal/verdict"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/internal/run/verdict"
 	"github.com/capsize-raft/capsize/reports"
 )
 

@@ -8,8 +8,8 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/clusters/docker"
-	"github.com/capsize-raft/capsize/internal/kubernetes"
-	"github.com/capsize-raft/capsize/internal/kubernetes/kubectl"
+	"github.com/capsize-raft/capsize/internal/deploy/kubernetes"
+	"github.com/capsize-raft/capsize/internal/deploy/kubernetes/kubectl"
 )
 
 // kubePrivileges are the values of Plan.KubePrivileges, in the order of [kubernetes.Privileges].

@@ -8,7 +8,7 @@ import (
 	"sync"
 
 	"github.com/capsize-raft/capsize/clusters/ssh/openssh"
-	"github.com/capsize-raft/capsize/internal/rundir"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/reports"
 )
 

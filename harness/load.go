@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/capsize-raft/capsize/internal/load"
+	"github.com/capsize-raft/capsize/internal/run/load"
 	"github.com/capsize-raft/capsize/workloads"
 )
 

@@ -10,8 +10,8 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/capsize-raft/capsize/internal/mask"
-	"github.com/capsize-raft/capsize/internal/secrets"
+	"github.com/capsize-raft/capsize/internal/base/mask"
+	"github.com/capsize-raft/capsize/internal/base/secrets"
 )
 
 // resolveSecrets reads the secrets that the plan and its system file name. Validate does not, because a run can be

@@ -6,7 +6,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/verdict"
+	"github.com/capsize-raft/capsize/internal/run/verdict"
 )
 
 // dumpStacks asks the nodes that did not recover to write their stacks to their logs, where the report finds them. A Go

@@ -11,8 +11,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/capsize-raft/capsize/internal/answers"
-	"github.com/capsize-raft/capsize/internal/secrets"
+	"github.com/capsize-raft/capsize/internal/base/answers"
+	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/nemesis/control"
 )
 

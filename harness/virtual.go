@@ -9,16 +9,16 @@ import (
 	"slices"
 
 	"github.com/capsize-raft/capsize/checkers/consistency"
-	"github.com/capsize-raft/capsize/internal/load"
-	"github.com/capsize-raft/capsize/internal/program"
-	"github.com/capsize-raft/capsize/internal/rundir"
+	"github.com/capsize-raft/capsize/internal/run/load"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/systems"
 	"github.com/capsize-raft/capsize/systems/command"
 )
 
 // isVirtual reports whether the nodes are a Go program in virtual time.
-func (p *Plan) isVirtual() bool { return p.Cluster == program.Cluster }
+func (p *Plan) isVirtual() bool { return p.Cluster == virtual.Cluster }
 
 // wrappers are programs that start the real one, which a simulation would take for its command line.
 var wrappers = []string{"sh", "bash", "env", "go", "nice", "taskset"}
@@ -58,7 +58,7 @@ func (p *Plan) validateVirtual() error {
 }
 
 // buildVirtual builds the program of a valid plan, and returns what its system can do in virtual time.
-func (p *Plan) buildVirtual(ctx context.Context) (*program.Program, *command.Spec, systems.Capabilities, error) {
+func (p *Plan) buildVirtual(ctx context.Context) (*virtual.Program, *command.Spec, systems.Capabilities, error) {
 	spec, err := p.systemSpec()
 	if err != nil {
 		return nil, nil, systems.Capabilities{}, err
@@ -70,7 +70,7 @@ func (p *Plan) buildVirtual(ctx context.Context) (*program.Program, *command.Spe
 	}
 	can := systems.CapabilitiesOf(system)
 	can.StatusCommand = nil // it would be a child process
-	built, err := program.Build(ctx, spec.Directory, spec.Package)
+	built, err := virtual.Build(ctx, spec.Directory, spec.Package)
 	if err != nil && ctx.Err() == nil {
 		err = &UsageError{"system-file", p.SystemFile, fmt.Sprintf("package %s: %v", spec.Package, err)}
 	}
@@ -110,7 +110,7 @@ func (r *run) simulate(ctx context.Context) error {
 	if err := r.planVirtualFaults(); err != nil {
 		return err
 	}
-	job := program.Job{
+	job := virtual.Job{
 		ID: r.facts.ID, System: r.dir.System(), Settings: p.Settings, NodeEnv: p.NodeEnv, Schedule: r.dir.Schedule(),
 		Workload: p.Workload, Load: p.loadOptions(), Pace: p.pace(), Clients: p.Concurrency, OpTimeout: p.OpTimeout,
 		ReadyLimit: p.ReadyLimit, RecoveryLimit: p.RecoveryLimit, LinkDelay: p.LinkDelay, History: r.dir.History(),
@@ -147,10 +147,10 @@ func (r *run) planVirtualFaults() error {
 		return err
 	}
 	complete := planned.Expand(schedule.Circumstances{
-		Nodes: r.plan.nodeNames(), TimeLimit: r.plan.TimeLimit, Works: program.Simulates,
+		Nodes: r.plan.nodeNames(), TimeLimit: r.plan.TimeLimit, Works: virtual.Simulates,
 	})
 	for i, step := range complete.Steps {
-		if fault, _ := schedule.Named(step.Fault); !program.Simulates(fault, fault.About().WithDefaults(step.Params)) {
+		if fault, _ := schedule.Named(step.Fault); !virtual.Simulates(fault, fault.About().WithDefaults(step.Params)) {
 			return fmt.Errorf("step %d: the fault %s cannot be simulated with these parameters: use checker run", i+1,
 				cmp.Or(step.Entry, step.Fault))
 		}

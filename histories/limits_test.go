@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/capsize-raft/capsize/internal/answers"
+	"github.com/capsize-raft/capsize/internal/base/answers"
 )
 
 func TestACompletionIsSmallWhateverAClientReturns(t *testing.T) {

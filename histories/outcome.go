@@ -4,8 +4,8 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/capsize-raft/capsize/internal/answers"
-	"github.com/capsize-raft/capsize/internal/secrets"
+	"github.com/capsize-raft/capsize/internal/base/answers"
+	"github.com/capsize-raft/capsize/internal/base/secrets"
 )
 
 // Reply is the response to a successful operation.

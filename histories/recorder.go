@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/capsize-raft/capsize/internal/secrets"
+	"github.com/capsize-raft/capsize/internal/base/secrets"
 )
 
 // Recorder writes the history of a run as it happens.

@@ -6,7 +6,7 @@ package programs
 import (
 	"os"
 
-	"github.com/capsize-raft/capsize/internal/self"
+	"github.com/capsize-raft/capsize/internal/base/self"
 	"github.com/capsize-raft/capsize/programs/agent"
 	"github.com/capsize-raft/capsize/programs/bridge"
 	"github.com/capsize-raft/capsize/programs/namespace"

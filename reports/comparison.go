@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
-	"github.com/capsize-raft/capsize/internal/lists"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 )
 
 // Comparison compares systems under the same seeds, clients and faults.

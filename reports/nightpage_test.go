@@ -8,7 +8,7 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"github.com/capsize-raft/capsize/ci/browser"
-	"github.com/capsize-raft/capsize/internal/testenv"
+	"github.com/capsize-raft/capsize/internal/base/testenv"
 )
 
 // TestTheFirstScreenOfANight opens the page from the disk as a person does, on a desk and on a phone.

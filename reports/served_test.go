@@ -9,7 +9,7 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"github.com/capsize-raft/capsize/ci/browser"
-	"github.com/capsize-raft/capsize/internal/testenv"
+	"github.com/capsize-raft/capsize/internal/base/testenv"
 )
 
 // serve serves a run's report as a CI server does that forbids what is in the page itself: style, scripts and frames.

@@ -9,7 +9,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/mask"
+	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/reports/excerpt"
 )
 

@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"github.com/capsize-raft/capsize/checkers"
-	"github.com/capsize-raft/capsize/internal/testenv"
+	"github.com/capsize-raft/capsize/internal/base/testenv"
 )
 
 // CI runs this test without the race detector only: it compiles the tests again.

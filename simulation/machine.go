@@ -22,7 +22,7 @@ import (
 	"github.com/tetratelabs/wazero/imports/wasi_snapshot_preview1"
 	"github.com/tetratelabs/wazero/sys"
 
-	"github.com/capsize-raft/capsize/internal/overlay"
+	"github.com/capsize-raft/capsize/internal/base/overlay"
 )
 
 // machine runs the test as WebAssembly. Its clock is virtual and its random numbers follow from the seed, so a seed

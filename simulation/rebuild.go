@@ -13,8 +13,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/capsize-raft/capsize/internal/hooks"
-	"github.com/capsize-raft/capsize/internal/overlay"
+	"github.com/capsize-raft/capsize/internal/base/hooks"
+	"github.com/capsize-raft/capsize/internal/base/overlay"
 )
 
 // startDirectory is that of the package, whichever directory a test has changed to.

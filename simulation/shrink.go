@@ -8,7 +8,7 @@ import (
 	"os"
 	"time"
 
-	"github.com/capsize-raft/capsize/internal/minimize"
+	"github.com/capsize-raft/capsize/internal/search/minimize"
 )
 
 const (

@@ -15,8 +15,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/capsize-raft/capsize/internal/hooks"
-	"github.com/capsize-raft/capsize/internal/minimize"
+	"github.com/capsize-raft/capsize/internal/base/hooks"
+	"github.com/capsize-raft/capsize/internal/search/minimize"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 

@@ -13,7 +13,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/capsize-raft/capsize/internal/lists"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 )
 
 // Model is a consistency model by its name. The empty Model is the strictest that a workload can have.

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/capsize-raft/capsize/internal/lists"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 )
 
 // Terms, votes and leaders: I1 to I5, I10, and the votes of I13.

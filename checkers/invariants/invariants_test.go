@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/capsize-raft/capsize/internal/testenv"
+	"github.com/capsize-raft/capsize/internal/base/testenv"
 )
 
 var stories = map[string]string{"story": story, "snapshots": snapshotStory, "membership": membershipStory, "reads": readStory, "a quorum's reads": quorumReadStory, "succession": succession}

@@ -16,7 +16,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers/internal/soak"
 	"github.com/capsize-raft/capsize/checkers/internal/written"
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/testenv"
+	"github.com/capsize-raft/capsize/internal/base/testenv"
 )
 
 // revise gives answers the revisions of a counter of completions, and a few that lie.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers/linearizability/search"
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/lists"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 )
 
 // shrinker reduces a violated history to what a reader can follow. Each step leaves out only operations

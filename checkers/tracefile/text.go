@@ -10,7 +10,7 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
-	"github.com/capsize-raft/capsize/internal/zstdframe"
+	"github.com/capsize-raft/capsize/internal/base/zstdframe"
 )
 
 const (

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/capsize-raft/capsize/internal/testenv"
+	"github.com/capsize-raft/capsize/internal/base/testenv"
 )
 
 var raftLibrary = regexp.MustCompile(`(?im)^\s*(?:require )?(\S*(?:raft|dragonboat|go\.etcd\.io/etcd|nats-server)\S*) v\d`)

@@ -85,7 +85,7 @@ func namedVariables(t *testing.T) (lines []string) {
 	} {
 		inspect(t, below, func(dir string, node ast.Node) {
 			match := variableName.FindStringSubmatch(literal(node))
-			if match != nil && dir != "internal/testenv" && !notForUsers.MatchString(match[1]) {
+			if match != nil && dir != "internal/base/testenv" && !notForUsers.MatchString(match[1]) {
 				lines = append(lines, match[1])
 			}
 		})

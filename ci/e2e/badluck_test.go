@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/capsize-raft/capsize/internal/testenv"
+	"github.com/capsize-raft/capsize/internal/base/testenv"
 )
 
 // fails runs the checker, which must exit with that status and print all of the words.

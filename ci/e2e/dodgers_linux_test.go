@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/capsize-raft/capsize/internal/testenv"
+	"github.com/capsize-raft/capsize/internal/base/testenv"
 )
 
 // dodgerFile describes testdata/dodger. Its start script gets the program as $0 and its arguments as $@.

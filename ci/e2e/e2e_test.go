@@ -17,7 +17,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/capsize-raft/capsize/internal/testenv"
+	"github.com/capsize-raft/capsize/internal/base/testenv"
 )
 
 // programsDir is the directory of the built programs, or "" if no test has needed them.

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/capsize-raft/capsize/internal/testenv"
+	"github.com/capsize-raft/capsize/internal/base/testenv"
 )
 
 // everyFault has a step for each fault that works in containers, executed one after the other, and the

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/capsize-raft/capsize/internal/testenv"
+	"github.com/capsize-raft/capsize/internal/base/testenv"
 )
 
 // twoEtcds returns the path of the example with two groups, after replacements in its files.

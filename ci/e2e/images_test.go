@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"github.com/capsize-raft/capsize/ci/internal/testimage"
-	"github.com/capsize-raft/capsize/internal/testenv"
+	"github.com/capsize-raft/capsize/internal/base/testenv"
 )
 
 // loadImage gives the engine an image for the time of a test, and returns its name.

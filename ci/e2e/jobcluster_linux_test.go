@@ -19,7 +19,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/capsize-raft/capsize/internal/kubernetes/kubectl"
+	"github.com/capsize-raft/capsize/internal/deploy/kubernetes/kubectl"
 )
 
 // jobCluster stands in for kubectl and a cluster that runs one Indexed Job. Its pods are local processes, each with a

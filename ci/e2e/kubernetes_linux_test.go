@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/ci/internal/testimage"
-	"github.com/capsize-raft/capsize/internal/testenv"
+	"github.com/capsize-raft/capsize/internal/base/testenv"
 )
 
 // tenant is a namespace in the cluster of ci/kubernetes. The checkers of its test have only the documented role.
@@ -297,7 +297,7 @@ func TestKubernetesKnowsEveryFieldOfTheManifests(t *testing.T) {
 	for _, file := range []struct{ name, policy string }{{"restricted", "restricted"}, {"network", "privileged"}, {"privileged", "privileged"}} {
 		t.Run(file.name, func(t *testing.T) {
 			newTenant(t, file.policy).kubectl("create", "--dry-run=server", "--validate=strict", "--warnings-as-errors",
-				"--filename=../../internal/kubernetes/testdata/job-"+file.name+".json")
+				"--filename=../../internal/deploy/kubernetes/testdata/job-"+file.name+".json")
 		})
 	}
 }

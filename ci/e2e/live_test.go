@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/capsize-raft/capsize/internal/testenv"
+	"github.com/capsize-raft/capsize/internal/base/testenv"
 )
 
 // A run of an hour must end soon after a node dies, with the verdict and the evidence of a complete run.

@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/capsize-raft/capsize/internal/testenv"
+	"github.com/capsize-raft/capsize/internal/base/testenv"
 )
 
 // Another user runs nodes that each need their own IP address.

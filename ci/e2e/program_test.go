@@ -3,7 +3,7 @@ package e2e
 import (
 	"testing"
 
-	"github.com/capsize-raft/capsize/internal/testenv"
+	"github.com/capsize-raft/capsize/internal/base/testenv"
 )
 
 // A store with a protocol of its own is tested through a client program in Python.

@@ -13,7 +13,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/capsize-raft/capsize/internal/testenv"
+	"github.com/capsize-raft/capsize/internal/base/testenv"
 )
 
 // talkativeStore is the store of the examples behind a script that logs its secrets, and refuses to start without them.

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/capsize-raft/capsize/internal/testenv"
+	"github.com/capsize-raft/capsize/internal/base/testenv"
 )
 
 // The store answers nothing while one of three nodes is isolated. Otherwise it is correct.

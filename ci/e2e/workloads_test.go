@@ -3,7 +3,7 @@ package e2e
 import (
 	"testing"
 
-	"github.com/capsize-raft/capsize/internal/testenv"
+	"github.com/capsize-raft/capsize/internal/base/testenv"
 )
 
 // Every workload runs against the reference node, on loopback and with faults, and its checker has something

@@ -13,7 +13,7 @@ import (
 	"testing"
 
 	"github.com/capsize-raft/capsize/checkers/invariants"
-	"github.com/capsize-raft/capsize/internal/testenv"
+	"github.com/capsize-raft/capsize/internal/base/testenv"
 )
 
 var tlaSeeds = flag.String("tla-seeds", "12", "number of correct clusters on etcd-raft")

@@ -25,73 +25,70 @@ import (
 // mayImport is the layout: a directory, and the directories below it that it may import.
 // The longest matching prefix counts. A directory may import its own subdirectories.
 var mayImport = map[string][]string{
-	"mistakes":                 {},
-	"internal/testenv":         {},
-	"cmd/checker":              {"cli"},
-	"capsizetest":              {"internal/program", "harness", "reports", "checkers", "systems"},
-	"cli":                      {"internal/kubernetes", "internal/rundir", "internal/program", "internal/build", "internal/schema", "internal/mask", "programs", "harness", "mistakes", "reports", "checkers", "workloads", "nemesis", "systems", "clusters", "histories"},
-	"cmd/raftnode":             {"programs"},
-	"cmd/agent":                {"programs"},
-	"cmd/maelstrom-bridge":     {"programs"},
-	"programs":                 {"nemesis/agent", "raftnode", "systems/maelstrom/bridge"},
-	"harness":                  {"internal/leaders", "internal/load", "internal/program", "internal/mask", "simulation/reference", "internal/explore", "raftnode/kv", "internal/verdict", "internal/rundir", "internal/clientloop", "internal/minimize", "internal/build", "internal/cleanup", "internal/historyfile", "internal/export", "mistakes", "reports", "programs", "checkers", "workloads", "nemesis", "systems", "clusters", "histories", "internal/kubernetes"},
-	"simulation":               {"internal/overlay", "internal/verdict", "internal/rundir", "internal/clientloop", "internal/explore", "internal/minimize", "raftnode", "reports", "checkers", "workloads", "nemesis/builtin", "nemesis/schedule", "systems", "clusters", "histories"},
-	"simulation/faults":        {"nemesis/builtin", "nemesis/schedule", "clusters", "histories"},
-	"simulation/reference":     {"simulation/faults", "internal/clientloop", "internal/refclient", "raftnode", "checkers", "workloads", "nemesis/builtin", "nemesis/schedule", "clusters", "histories"},
-	"internal/verdict":         {"internal/rundir", "reports", "checkers", "nemesis/schedule", "histories"},
-	"internal/historyfile":     {"internal/verdict", "internal/rundir", "internal/stores", "workloads", "checkers", "nemesis/schedule", "histories"},
-	"internal/stores":          {"checkers", "histories"},
-	"internal/export":          {"checkers", "histories"},
-	"internal/rundir":          {"reports", "checkers", "nemesis/schedule", "histories"},
-	"internal/leaders":         {"histories", "internal/clientloop", "nemesis/schedule", "systems", "workloads"},
-	"internal/clientloop":      {"workloads", "histories"},
-	"internal/explore":         {"clusters", "nemesis/schedule", "histories"},
-	"internal/load":            {"histories", "systems", "workloads"},
-	"internal/program":         {"checkers", "clusters", "histories", "internal/build", "internal/clientloop", "internal/leaders", "internal/load", "internal/overlay", "nemesis/schedule", "simulation/faults", "simulation/network", "systems", "workloads"},
-	"internal/minimize":        {"internal/explore", "nemesis/schedule"},
-	"internal/build":           {"systems", "clusters"},
-	"internal/kubernetes":      {"clusters"},
-	"internal/cleanup":         {"internal/build", "internal/rundir", "clusters"},
-	"internal/refclient":       {"raftnode/kv", "histories"},
-	"internal/overlay":         {},
-	"internal/schema":          {},
-	"internal/mask":            {},
-	"reports":                  {"internal/mask", "checkers", "histories"},
-	"checkers":                 {"histories"},
-	"workloads":                {"checkers", "histories"},
-	"nemesis":                  {"clusters", "mistakes", "histories"},
-	"nemesis/network":          {"nemesis/control", "nemesis/schedule", "nemesis/agent", "clusters"},
-	"nemesis/membership":       {"nemesis/control", "clusters", "histories"},
-	"nemesis/processes":        {"nemesis/control", "nemesis/agent", "clusters"},
-	"nemesis/control":          {"nemesis/agent", "clusters"},
-	"nemesis/internal/catalog": {"nemesis/schedule", "clusters", "histories"},
-	"nemesis/builtin":          {"nemesis/internal/catalog"},
-	"nemesis/schedule":         {"mistakes", "histories"},
-	"nemesis/agent":            {"clusters"},
-	"systems":                  {"internal/refclient", "raftnode/kv", "clusters", "mistakes", "histories"},
-	"clusters":                 {},
-	"histories":                {},
-	"raftnode":                 {},
-	"raftnode/raft":            {},
-	"raftnode/wal":             {"raftnode/files"},
-	"raftnode/kv":              {},
-	"raftnode/files":           {},
-	"raftnode/snap":            {"raftnode/files"},
-	"raftnode/internal/varint": {},
-	"raftnode/disk":            {"raftnode/files", "raftnode/internal/varint", "raftnode/raft", "raftnode/snap", "raftnode/wal"},
-	"ci":                       {"internal/testenv"},
-	"ci/internal/image":        {"clusters/docker"},
-	"ci/soak":                  {"harness", "reports"},
-	"ci/bench/faults":          {"ci/bench/internal", "nemesis", "clusters", "histories"},
-	"ci/bench/linearizability": {"ci/bench/internal", "checkers", "histories"},
-	"ci/bench/simulate":        {"harness", "internal/program"},
-	"ci/bench/report":          {"ci/bench/internal", "ci/browser", "histories"},
-	"ci/bench/histories":       {"ci/bench/internal", "histories"},
-	"ci/bench/internal":        {"histories"},
+	"internal/base":                {},
+	"mistakes":                     {},
+	"cmd/checker":                  {"cli"},
+	"capsizetest":                  {"internal/virtual", "harness", "reports", "checkers", "systems"},
+	"cli":                          {"internal/deploy/kubernetes", "internal/run/rundir", "internal/virtual", "internal/deploy/build", "programs", "harness", "mistakes", "reports", "checkers", "workloads", "nemesis", "systems", "clusters", "histories"},
+	"cmd/raftnode":                 {"programs"},
+	"cmd/agent":                    {"programs"},
+	"cmd/maelstrom-bridge":         {"programs"},
+	"programs":                     {"nemesis/agent", "raftnode", "systems/maelstrom/bridge"},
+	"harness":                      {"internal/run/leaders", "internal/run/load", "internal/virtual", "simulation/reference", "internal/search/explore", "raftnode/kv", "internal/run/verdict", "internal/run/rundir", "internal/run/clientloop", "internal/search/minimize", "internal/deploy/build", "internal/deploy/cleanup", "internal/foreign/historyfile", "internal/foreign/export", "mistakes", "reports", "programs", "checkers", "workloads", "nemesis", "systems", "clusters", "histories", "internal/deploy/kubernetes"},
+	"simulation":                   {"internal/run/verdict", "internal/run/rundir", "internal/run/clientloop", "internal/search/explore", "internal/search/minimize", "raftnode", "reports", "checkers", "workloads", "nemesis/builtin", "nemesis/schedule", "systems", "clusters", "histories"},
+	"simulation/faults":            {"nemesis/builtin", "nemesis/schedule", "clusters", "histories"},
+	"simulation/reference":         {"simulation/faults", "internal/run/clientloop", "internal/adapters/refclient", "raftnode", "checkers", "workloads", "nemesis/builtin", "nemesis/schedule", "clusters", "histories"},
+	"internal/run/verdict":         {"internal/run/rundir", "reports", "checkers", "nemesis/schedule", "histories"},
+	"internal/foreign/historyfile": {"internal/run/verdict", "internal/run/rundir", "internal/foreign/stores", "workloads", "checkers", "nemesis/schedule", "histories"},
+	"internal/foreign/stores":      {"checkers", "histories"},
+	"internal/foreign/export":      {"checkers", "histories"},
+	"internal/run/rundir":          {"reports", "checkers", "nemesis/schedule", "histories"},
+	"internal/run/leaders":         {"histories", "internal/run/clientloop", "nemesis/schedule", "systems", "workloads"},
+	"internal/run/clientloop":      {"workloads", "histories"},
+	"internal/search/explore":      {"clusters", "nemesis/schedule", "histories"},
+	"internal/run/load":            {"histories", "systems", "workloads"},
+	"internal/virtual":             {"checkers", "clusters", "histories", "internal/deploy/build", "internal/run/clientloop", "internal/run/leaders", "internal/run/load", "nemesis/schedule", "simulation/faults", "simulation/network", "systems", "workloads"},
+	"internal/search/minimize":     {"internal/search/explore", "nemesis/schedule"},
+	"internal/deploy/build":        {"systems", "clusters"},
+	"internal/deploy/kubernetes":   {"clusters"},
+	"internal/deploy/cleanup":      {"internal/deploy/build", "internal/run/rundir", "clusters"},
+	"internal/adapters/refclient":  {"raftnode/kv", "histories"},
+	"reports":                      {"checkers", "histories"},
+	"checkers":                     {"histories"},
+	"workloads":                    {"checkers", "histories"},
+	"nemesis":                      {"clusters", "mistakes", "histories"},
+	"nemesis/network":              {"nemesis/control", "nemesis/schedule", "nemesis/agent", "clusters"},
+	"nemesis/membership":           {"nemesis/control", "clusters", "histories"},
+	"nemesis/processes":            {"nemesis/control", "nemesis/agent", "clusters"},
+	"nemesis/control":              {"nemesis/agent", "clusters"},
+	"nemesis/internal/catalog":     {"nemesis/schedule", "clusters", "histories"},
+	"nemesis/builtin":              {"nemesis/internal/catalog"},
+	"nemesis/schedule":             {"mistakes", "histories"},
+	"nemesis/agent":                {"clusters"},
+	"systems":                      {"internal/adapters/refclient", "raftnode/kv", "clusters", "mistakes", "histories"},
+	"clusters":                     {},
+	"histories":                    {},
+	"raftnode":                     {},
+	"raftnode/raft":                {},
+	"raftnode/wal":                 {"raftnode/files"},
+	"raftnode/kv":                  {},
+	"raftnode/files":               {},
+	"raftnode/snap":                {"raftnode/files"},
+	"raftnode/internal/varint":     {},
+	"raftnode/disk":                {"raftnode/files", "raftnode/internal/varint", "raftnode/raft", "raftnode/snap", "raftnode/wal"},
+	"ci":                           {},
+	"ci/internal/image":            {"clusters/docker"},
+	"ci/soak":                      {"harness", "reports"},
+	"ci/bench/faults":              {"ci/bench/internal", "nemesis", "clusters", "histories"},
+	"ci/bench/linearizability":     {"ci/bench/internal", "checkers", "histories"},
+	"ci/bench/simulate":            {"harness", "internal/virtual"},
+	"ci/bench/report":              {"ci/bench/internal", "ci/browser", "histories"},
+	"ci/bench/histories":           {"ci/bench/internal", "histories"},
+	"ci/bench/internal":            {"histories"},
 }
 
-// leaves are packages that import nothing of Capsize, and that every directory may import.
-var leaves = []string{"internal/answers", "internal/secrets", "internal/faultspec", "internal/files", "internal/hooks", "internal/lists", "internal/loglines", "internal/owner", "internal/payload", "internal/platform", "internal/procstat", "internal/self", "internal/wait", "internal/zstdframe"}
+// base has the packages that import nothing of Capsize but each other. Every directory may import them.
+const base = "internal/base"
 
 const module = "github.com/capsize-raft/capsize/"
 
@@ -130,7 +127,7 @@ func TestImportsGoOnlyDownward(t *testing.T) {
 	}
 }
 
-// folderOf returns the top-level folder of a package. Each directory in internal counts as a folder of its own.
+// folderOf returns the top-level folder of a package. Each group in internal counts as a folder of its own.
 func folderOf(dir string) string {
 	parts := strings.Split(dir, "/")
 	if parts[0] == "internal" {
@@ -175,7 +172,7 @@ func TestNoTopLevelFoldersImportEachOther(t *testing.T) {
 	if cycle := folderCycle(mayImport); cycle != nil {
 		t.Errorf("the layout allows %s", strings.Join(cycle, " to import "))
 	}
-	for from, to := range map[string]string{"simulation": "harness", "nemesis/agent": "programs/self", "histories": "internal/rundir"} {
+	for from, to := range map[string]string{"simulation": "harness", "nemesis/agent": "programs/self", "histories": "internal/run/rundir"} {
 		wrong := maps.Clone(mayImport)
 		wrong[from] = []string{to}
 		if folderCycle(wrong) == nil {
@@ -212,7 +209,7 @@ func TestTheLayoutRefusesUpwardImports(t *testing.T) {
 }
 
 func allowed(from, to string) bool {
-	if slices.Contains(leaves, to) {
+	if within(to, base) {
 		return true
 	}
 	room := ""

@@ -14,7 +14,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/capsize-raft/capsize/internal/testenv"
+	"github.com/capsize-raft/capsize/internal/base/testenv"
 )
 
 // Checking types takes seconds, whereas compiling for another platform takes minutes with a cold cache. The step
@@ -23,7 +23,7 @@ func TestTheCheckerAndTheLibrariesHaveNoTypeErrorOnMacOSAndWindows(t *testing.T)
 	testenv.Slow(t)
 	for _, goos := range []string{"darwin", "windows"} {
 		for _, err := range typeErrors(t, "../..", goos, "./cmd/...", "./simulation/...", "./capsizetest") {
-			t.Errorf("%s: %v; package internal/platform has the system calls that differ", goos, err)
+			t.Errorf("%s: %v; package internal/base/platform has the system calls that differ", goos, err)
 		}
 	}
 }

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/capsize-raft/capsize/internal/procstat"
+	"github.com/capsize-raft/capsize/internal/base/procstat"
 )
 
 // limit is for a busy machine: no test measures speed.

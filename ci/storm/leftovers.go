@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/capsize-raft/capsize/internal/files"
+	"github.com/capsize-raft/capsize/internal/base/files"
 )
 
 // processLimit is how long processes of a killed checker may continue: agents heal and stop their nodes

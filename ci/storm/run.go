@@ -14,7 +14,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/capsize-raft/capsize/internal/files"
+	"github.com/capsize-raft/capsize/internal/base/files"
 )
 
 const (

@@ -12,7 +12,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/capsize-raft/capsize/internal/files"
+	"github.com/capsize-raft/capsize/internal/base/files"
 )
 
 // killWhenPresent kills the victim and returns its name. It waits until the victim exists, and returns "" if

@@ -10,7 +10,7 @@ import (
 	"github.com/docker/docker/api/types/network"
 
 	"github.com/capsize-raft/capsize/clusters/internal/subnets"
-	"github.com/capsize-raft/capsize/internal/lists"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 )
 
 // subnetTries is how often a subnet is chosen, because another run may take it while it is free.

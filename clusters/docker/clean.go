@@ -15,8 +15,8 @@ import (
 	"github.com/docker/docker/api/types/network"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/capsize-raft/capsize/internal/owner"
-	"github.com/capsize-raft/capsize/internal/wait"
+	"github.com/capsize-raft/capsize/internal/base/owner"
+	"github.com/capsize-raft/capsize/internal/base/wait"
 )
 
 // CleanOptions configure Clean.

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/capsize-raft/capsize/internal/owner"
+	"github.com/capsize-raft/capsize/internal/base/owner"
 )
 
 func TestCleanRemovesADeadRunAndLeavesALiveOneAndForeignOnes(t *testing.T) {

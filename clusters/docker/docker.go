@@ -23,7 +23,7 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	hosts "github.com/capsize-raft/capsize/clusters/ssh"
-	"github.com/capsize-raft/capsize/internal/owner"
+	"github.com/capsize-raft/capsize/internal/base/owner"
 )
 
 // Options configure a cluster.

@@ -24,7 +24,7 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	hosts "github.com/capsize-raft/capsize/clusters/ssh"
-	"github.com/capsize-raft/capsize/internal/testenv"
+	"github.com/capsize-raft/capsize/internal/base/testenv"
 )
 
 func needEngine(t testing.TB) *engine {

@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"github.com/capsize-raft/capsize/clusters"
-	"github.com/capsize-raft/capsize/internal/testenv"
+	"github.com/capsize-raft/capsize/internal/base/testenv"
 )
 
 func withoutContexts(t *testing.T) {

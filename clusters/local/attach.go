@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/clusters"
-	"github.com/capsize-raft/capsize/internal/files"
-	"github.com/capsize-raft/capsize/internal/platform"
+	"github.com/capsize-raft/capsize/internal/base/files"
+	"github.com/capsize-raft/capsize/internal/base/platform"
 )
 
 // Attach runs a program as a child process with pipes. The program has its own process group: Ctrl-C in the terminal

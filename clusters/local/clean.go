@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/capsize-raft/capsize/internal/platform"
+	"github.com/capsize-raft/capsize/internal/base/platform"
 )
 
 // Clean removes the network namespaces of runs whose checker has ended, or with force those of all

@@ -18,7 +18,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/clusters"
-	"github.com/capsize-raft/capsize/internal/testenv"
+	"github.com/capsize-raft/capsize/internal/base/testenv"
 )
 
 var peerAndClient = []clusters.Port{{Name: "peer", Peer: true}, {Name: "client"}}

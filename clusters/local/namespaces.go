@@ -15,7 +15,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/capsize-raft/capsize/internal/platform"
+	"github.com/capsize-raft/capsize/internal/base/platform"
 )
 
 // network is the network of a cluster in which each node has its own address. Each node has a

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/clusters"
-	"github.com/capsize-raft/capsize/internal/testenv"
+	"github.com/capsize-raft/capsize/internal/base/testenv"
 )
 
 // spaced creates a cluster in namespaces if this machine supports that.

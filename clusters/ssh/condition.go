@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/capsize-raft/capsize/internal/wait"
+	"github.com/capsize-raft/capsize/internal/base/wait"
 )
 
 const conditionLimit = 2 * time.Second

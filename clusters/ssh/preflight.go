@@ -14,7 +14,7 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/clusters/remains"
-	"github.com/capsize-raft/capsize/internal/lists"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 )
 
 // Preflight describes what a run needs of its hosts. The hosts are checked in parallel, before

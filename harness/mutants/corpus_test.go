@@ -18,7 +18,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/capsize-raft/capsize/internal/testenv"
+	"github.com/capsize-raft/capsize/internal/base/testenv"
 )
 
 // compiler type-checks packages of the node against the compiled packages that they import. That takes

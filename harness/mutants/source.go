@@ -8,7 +8,7 @@ import (
 	"go/token"
 	"strings"
 
-	"github.com/capsize-raft/capsize/internal/lists"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 )
 
 // source is a parsed file of the node.

@@ -6,7 +6,7 @@ import (
 	"runtime"
 
 	"github.com/capsize-raft/capsize/harness"
-	"github.com/capsize-raft/capsize/internal/files"
+	"github.com/capsize-raft/capsize/internal/base/files"
 )
 
 // Resources of one run. At 400 operations per second five nodes with their clients used 0.9 processors, and the default

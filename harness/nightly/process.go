@@ -14,8 +14,8 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters/scratch"
 	"github.com/capsize-raft/capsize/harness"
-	"github.com/capsize-raft/capsize/internal/files"
-	"github.com/capsize-raft/capsize/internal/platform"
+	"github.com/capsize-raft/capsize/internal/base/files"
+	"github.com/capsize-raft/capsize/internal/base/platform"
 	"github.com/capsize-raft/capsize/reports"
 )
 

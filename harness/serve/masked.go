@@ -5,8 +5,8 @@ import (
 	"path"
 	"strings"
 
-	"github.com/capsize-raft/capsize/internal/mask"
-	"github.com/capsize-raft/capsize/internal/secrets"
+	"github.com/capsize-raft/capsize/internal/base/mask"
+	"github.com/capsize-raft/capsize/internal/base/secrets"
 )
 
 // maskOf returns the mask for the secrets in the plan and the system file of a run.

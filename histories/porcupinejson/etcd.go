@@ -12,7 +12,7 @@ import (
 )
 
 // The robustness tests of etcd store each request with its response (tests/robustness/model in etcd's repository). Each
-// becomes one operation on the whole store, with the micro-operations that package internal/stores documents.
+// becomes one operation on the whole store, with the micro-operations that package internal/foreign/stores documents.
 
 // etcdFields are the fields of requests and responses, at any depth.
 var etcdFields = strings.Fields(`Type LeaseGrant LeaseRevoke Range Txn Defragment Compact LeaseID Start End Limit

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/clusters"
-	"github.com/capsize-raft/capsize/internal/platform"
+	"github.com/capsize-raft/capsize/internal/base/platform"
 	"github.com/capsize-raft/capsize/nemesis/agent/internal/tree"
 )
 

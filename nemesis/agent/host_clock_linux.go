@@ -13,7 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/capsize-raft/capsize/internal/files"
+	"github.com/capsize-raft/capsize/internal/base/files"
 )
 
 // capSysTime is the capability to set the clock (capabilities(7)).

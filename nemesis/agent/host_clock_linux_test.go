@@ -15,7 +15,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/capsize-raft/capsize/internal/testenv"
+	"github.com/capsize-raft/capsize/internal/base/testenv"
 )
 
 // pretendClock is a machine's clock that no machine has: time passes on it when it is told.

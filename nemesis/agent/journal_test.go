@@ -13,7 +13,7 @@ import (
 	"testing"
 
 	"github.com/capsize-raft/capsize/clusters"
-	"github.com/capsize-raft/capsize/internal/testenv"
+	"github.com/capsize-raft/capsize/internal/base/testenv"
 )
 
 func resume(pid int) Undo { return Undo{Resume: &Life{Pid: pid}} }

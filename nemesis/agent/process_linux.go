@@ -7,7 +7,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/capsize-raft/capsize/internal/procstat"
+	"github.com/capsize-raft/capsize/internal/base/procstat"
 )
 
 // ownGroup is for a command that ends with the agent, and can be killed with what it started.

@@ -18,9 +18,9 @@ import (
 	"unicode/utf8"
 
 	"github.com/capsize-raft/capsize/clusters"
-	"github.com/capsize-raft/capsize/internal/files"
-	"github.com/capsize-raft/capsize/internal/loglines"
-	"github.com/capsize-raft/capsize/internal/wait"
+	"github.com/capsize-raft/capsize/internal/base/files"
+	"github.com/capsize-raft/capsize/internal/base/loglines"
+	"github.com/capsize-raft/capsize/internal/base/wait"
 	"github.com/capsize-raft/capsize/nemesis/agent/internal/logfile"
 	"github.com/capsize-raft/capsize/nemesis/agent/internal/tree"
 )

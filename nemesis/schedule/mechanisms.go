@@ -1,6 +1,6 @@
 package schedule
 
-import "github.com/capsize-raft/capsize/internal/faultspec"
+import "github.com/capsize-raft/capsize/internal/base/faultspec"
 
 // mechanism provides an ability on one kind of cluster.
 type mechanism struct {

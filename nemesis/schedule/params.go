@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/capsize-raft/capsize/internal/lists"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 )
 
 // Params are the parameters of a step, by name. In a [Scene] and in [Planned] all parameters of the fault are present

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/capsize-raft/capsize/internal/lists"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 )
 
 // RandomSteps is a part of a schedule that is chosen at random: faults of these groups, about one in each interval.

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/capsize-raft/capsize/internal/lists"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 )
 
 // Scenario generates steps that depend on each other, for a state that independent random steps rarely reach. Its name

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/capsize-raft/capsize/internal/faultspec"
+	"github.com/capsize-raft/capsize/internal/base/faultspec"
 )
 
 // Survey has the abilities of each node, as its agent reported them.

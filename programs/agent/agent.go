@@ -15,7 +15,7 @@ import (
 
 	"golang.org/x/term"
 
-	"github.com/capsize-raft/capsize/internal/self"
+	"github.com/capsize-raft/capsize/internal/base/self"
 	"github.com/capsize-raft/capsize/nemesis/agent"
 	"github.com/capsize-raft/capsize/programs/internal/container"
 )

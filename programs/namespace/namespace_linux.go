@@ -13,8 +13,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/capsize-raft/capsize/internal/platform"
-	"github.com/capsize-raft/capsize/internal/self"
+	"github.com/capsize-raft/capsize/internal/base/platform"
+	"github.com/capsize-raft/capsize/internal/base/self"
 )
 
 // Name is the name of this program.

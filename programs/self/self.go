@@ -1,7 +1,7 @@
 // Package self lets one executable contain several programs: the first argument selects the program.
 package self
 
-import "github.com/capsize-raft/capsize/internal/self"
+import "github.com/capsize-raft/capsize/internal/base/self"
 
 // Argument returns the first argument that selects the program with that name.
 func Argument(name string) string { return self.Argument(name) }

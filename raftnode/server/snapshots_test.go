@@ -4,7 +4,7 @@ import (
 	"context"
 	"testing"
 
-	"github.com/capsize-raft/capsize/internal/testenv"
+	"github.com/capsize-raft/capsize/internal/base/testenv"
 )
 
 // Until the leader learns that a snapshot did not arrive, it sends nothing else to that node.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
-	"github.com/capsize-raft/capsize/internal/zstdframe"
+	"github.com/capsize-raft/capsize/internal/base/zstdframe"
 )
 
 // A trace is evidence, not state: it is not synced, so a power failure can take its end or leave zeros there. The

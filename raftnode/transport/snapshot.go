@@ -9,7 +9,7 @@ import (
 	"net"
 	"time"
 
-	"github.com/capsize-raft/capsize/internal/wait"
+	"github.com/capsize-raft/capsize/internal/base/wait"
 )
 
 // A snapshot has its own connection: the hello, a frame with the message, the content in frames of

@@ -9,7 +9,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers/invariants"
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/lists"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 )
 
 // Step is an event of a Raft trace.

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/capsize-raft/capsize/internal/lists"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 )
 
 // Query selects and orders the runs of a list. It is the query of the page's address, so that people can share links.

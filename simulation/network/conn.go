@@ -11,7 +11,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/capsize-raft/capsize/internal/hooks"
+	"github.com/capsize-raft/capsize/internal/base/hooks"
 )
 
 // stream is one direction of a connection. The network's lock guards it.

@@ -13,8 +13,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/capsize-raft/capsize/internal/faultspec"
-	"github.com/capsize-raft/capsize/internal/hooks"
+	"github.com/capsize-raft/capsize/internal/base/faultspec"
+	"github.com/capsize-raft/capsize/internal/base/hooks"
 )
 
 // Process is a program that runs on a host, from its start until [Process.Kill]. Its methods can be called

@@ -3,7 +3,7 @@ package reference
 import (
 	"time"
 
-	"github.com/capsize-raft/capsize/internal/faultspec"
+	"github.com/capsize-raft/capsize/internal/base/faultspec"
 	"github.com/capsize-raft/capsize/raftnode/raft"
 )
 

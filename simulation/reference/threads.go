@@ -6,7 +6,7 @@ import (
 	"iter"
 	"time"
 
-	"github.com/capsize-raft/capsize/internal/clientloop"
+	"github.com/capsize-raft/capsize/internal/run/clientloop"
 )
 
 // clients perform the operations of a workload, each in a coroutine: the code of workloads runs as in real

@@ -12,7 +12,7 @@ import (
 	"unicode"
 
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/payload"
+	"github.com/capsize-raft/capsize/internal/base/payload"
 )
 
 // httpAnswer is an answer, with the data that selectors and conditions can refer to.

@@ -16,7 +16,7 @@ import (
 	"text/template"
 
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/secrets"
+	"github.com/capsize-raft/capsize/internal/base/secrets"
 )
 
 // textTemplate is the template of an argument, a path or a body.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/clusters"
-	"github.com/capsize-raft/capsize/internal/wait"
+	"github.com/capsize-raft/capsize/internal/base/wait"
 )
 
 // versions is a node's answer about releases.

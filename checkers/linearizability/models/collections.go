@@ -9,7 +9,7 @@ import (
 	"github.com/anishathalye/porcupine"
 
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/lists"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 )
 
 // The states of these models are text: the elements of a list in order of time, those of a set in ascending

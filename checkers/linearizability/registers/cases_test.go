@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/capsize-raft/capsize/internal/testenv"
+	"github.com/capsize-raft/capsize/internal/base/testenv"
 )
 
 func read(value, call, ret int64) Op  { return Op{Kind: Read, Value: value, Call: call, Return: ret} }

@@ -15,7 +15,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers/internal/soak"
 	"github.com/capsize-raft/capsize/checkers/linearizability/registers"
-	"github.com/capsize-raft/capsize/internal/testenv"
+	"github.com/capsize-raft/capsize/internal/base/testenv"
 )
 
 // call is an operation of the models below.

@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/capsize-raft/capsize/internal/lists"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 )
 
 // experiment measures one target, or a few related ones.

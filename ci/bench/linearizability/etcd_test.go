@@ -7,7 +7,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers/linearizability/registers"
 	"github.com/capsize-raft/capsize/checkers/linearizability/search"
-	"github.com/capsize-raft/capsize/internal/testenv"
+	"github.com/capsize-raft/capsize/internal/base/testenv"
 )
 
 // The histories that Jepsen recorded of etcd, which are also Porcupine's own test data. Each applicable

@@ -18,7 +18,7 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/harness/hunt"
-	"github.com/capsize-raft/capsize/internal/program"
+	"github.com/capsize-raft/capsize/internal/virtual"
 )
 
 const target = 50
@@ -47,7 +47,7 @@ func main() {
 // measure runs the default search, which continues after violations.
 func measure(path string, budget time.Duration) (speed float64, err error) {
 	plan := harness.DefaultPlan()
-	plan.System, plan.SystemFile, plan.Cluster, plan.Seed = "command", path, program.Cluster, 1
+	plan.System, plan.SystemFile, plan.Cluster, plan.Seed = "command", path, virtual.Cluster, 1
 	if plan.Runs, err = os.MkdirTemp("", "capsize-bench-"); err != nil {
 		return 0, err
 	}

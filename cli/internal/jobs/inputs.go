@@ -15,9 +15,9 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/harness"
-	"github.com/capsize-raft/capsize/internal/files"
-	"github.com/capsize-raft/capsize/internal/program"
-	"github.com/capsize-raft/capsize/internal/secrets"
+	"github.com/capsize-raft/capsize/internal/base/files"
+	"github.com/capsize-raft/capsize/internal/base/secrets"
+	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/systems/command"
 )
 
@@ -145,12 +145,12 @@ func (j *Job) addPrograms(ctx context.Context, plan *harness.Plan) error {
 	if err := j.addSecrets(spec.Directory, spec); err != nil {
 		return err
 	}
-	if plan.Cluster == program.Cluster {
-		built, err := program.Build(program.WithProgress(ctx, j.Out), spec.Directory, spec.Package)
+	if plan.Cluster == virtual.Cluster {
+		built, err := virtual.Build(virtual.WithProgress(ctx, j.Out), spec.Directory, spec.Package)
 		if err != nil {
 			return err
 		}
-		j.Task.Env[program.BuiltVariable], j.Task.Env[program.LimitsVariable] = built.Path(), strings.Join(built.Limits, "\n")
+		j.Task.Env[virtual.BuiltVariable], j.Task.Env[virtual.LimitsVariable] = built.Path(), strings.Join(built.Limits, "\n")
 		return j.AddFiles(ctx, "", built.Path())
 	}
 	if err := j.install(ctx, spec); err != nil {

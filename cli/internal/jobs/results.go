@@ -19,11 +19,11 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/harness/nightly"
-	"github.com/capsize-raft/capsize/internal/files"
-	"github.com/capsize-raft/capsize/internal/kubernetes/kubectl"
-	"github.com/capsize-raft/capsize/internal/lists"
-	"github.com/capsize-raft/capsize/internal/rundir"
-	"github.com/capsize-raft/capsize/internal/secrets"
+	"github.com/capsize-raft/capsize/internal/base/files"
+	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/secrets"
+	"github.com/capsize-raft/capsize/internal/deploy/kubernetes/kubectl"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/reports"
 )
 

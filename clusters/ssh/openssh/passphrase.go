@@ -14,7 +14,7 @@ import (
 	"golang.org/x/crypto/ssh"
 	"golang.org/x/term"
 
-	"github.com/capsize-raft/capsize/internal/platform"
+	"github.com/capsize-raft/capsize/internal/base/platform"
 )
 
 const passphraseAttempts = 3

@@ -8,9 +8,9 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/explore"
-	"github.com/capsize-raft/capsize/internal/lists"
-	"github.com/capsize-raft/capsize/internal/program"
+	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/search/explore"
+	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/nemesis/agent"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/reports"
@@ -217,7 +217,7 @@ func (s *search) works(fault schedule.Fault, params schedule.Params) bool {
 	if disk, _ := schedule.Named("disk"); survey.Works(disk, disk.About().WithDefaults(nil)) {
 		survey = survey.Without(agent.LimitIO, "") // it has no effect beside the faults of the disk, which include it
 	}
-	return survey.Works(fault, params) && s.claims(&about, params) && (!s.isVirtual() || program.Simulates(fault, params))
+	return survey.Works(fault, params) && s.claims(&about, params) && (!s.isVirtual() || virtual.Simulates(fault, params))
 }
 
 // claims reports whether the system claims to survive a fault. A system without durable data makes no claim about the

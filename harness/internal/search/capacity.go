@@ -9,8 +9,8 @@ import (
 
 	"github.com/prometheus/procfs"
 
-	"github.com/capsize-raft/capsize/internal/files"
-	"github.com/capsize-raft/capsize/internal/wait"
+	"github.com/capsize-raft/capsize/internal/base/files"
+	"github.com/capsize-raft/capsize/internal/base/wait"
 )
 
 const (

@@ -24,10 +24,10 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/capsize-raft/capsize/harness"
-	"github.com/capsize-raft/capsize/internal/build"
-	"github.com/capsize-raft/capsize/internal/explore"
-	"github.com/capsize-raft/capsize/internal/program"
-	"github.com/capsize-raft/capsize/internal/rundir"
+	"github.com/capsize-raft/capsize/internal/deploy/build"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/internal/search/explore"
+	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/reports"
 )
@@ -82,7 +82,7 @@ type search struct {
 // Run searches until a violation is found, the budget is used up or ctx ends, and writes the result to a new directory
 // in <runs>/explore. An error means that the search could not begin or could not be recorded.
 func Run(ctx context.Context, o Options) (*reports.Exploration, error) {
-	s, err := open(program.WithProgress(ctx, o.Out), o)
+	s, err := open(virtual.WithProgress(ctx, o.Out), o)
 	if err != nil {
 		return nil, err
 	}
@@ -118,7 +118,7 @@ func open(ctx context.Context, o Options) (s *search, err error) {
 	case o.Plan.Cluster == "ssh" || o.Plan.BasePort != 0:
 		o.Parallel, most = 1, 1 // the tests share the hosts or the ports
 	case o.Parallel > 0:
-	case o.Plan.Cluster == "kubernetes" || o.Plan.Cluster == program.Cluster: // the nodes are elsewhere, or never wait
+	case o.Plan.Cluster == "kubernetes" || o.Plan.Cluster == virtual.Cluster: // the nodes are elsewhere, or never wait
 		o.Parallel = concurrentTests(1)
 	default:
 		o.Parallel, most = concurrentTests(1), concurrentTests(maxPerProcessor)

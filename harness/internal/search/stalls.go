@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/capsize-raft/capsize/internal/wait"
+	"github.com/capsize-raft/capsize/internal/base/wait"
 )
 
 // stallMeter measures how late this machine wakes a sleeping goroutine. Nodes mostly sleep too, so their timers and

@@ -6,7 +6,7 @@ import (
 	"io"
 
 	"github.com/capsize-raft/capsize/harness"
-	"github.com/capsize-raft/capsize/internal/program"
+	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -25,7 +25,7 @@ const (
 )
 
 // isVirtual reports whether the nodes are a Go program in virtual time.
-func (s *search) isVirtual() bool { return s.Plan.Cluster == program.Cluster }
+func (s *search) isVirtual() bool { return s.Plan.Cluster == virtual.Cluster }
 
 // countRepetitions says how often the test of a failure fails again. Its seed determines operations, faults and delays,
 // but not the order of goroutines.

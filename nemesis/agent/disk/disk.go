@@ -26,7 +26,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/capsize-raft/capsize/internal/faultspec"
+	"github.com/capsize-raft/capsize/internal/base/faultspec"
 )
 
 // Operations a fault can be on.

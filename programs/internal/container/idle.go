@@ -11,7 +11,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/capsize-raft/capsize/internal/wait"
+	"github.com/capsize-raft/capsize/internal/base/wait"
 )
 
 // IdleCommand is the argument with which the agent's program calls Idle.

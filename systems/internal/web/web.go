@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/answers"
-	"github.com/capsize-raft/capsize/internal/payload"
+	"github.com/capsize-raft/capsize/internal/base/answers"
+	"github.com/capsize-raft/capsize/internal/base/payload"
 )
 
 const dialLimit = time.Second

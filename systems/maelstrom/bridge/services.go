@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/capsize-raft/capsize/internal/wait"
+	"github.com/capsize-raft/capsize/internal/base/wait"
 )
 
 // ServicesPath is where the checker exchanges the messages between a node and Maelstrom's services, which run in the

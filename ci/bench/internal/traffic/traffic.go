@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/files"
+	"github.com/capsize-raft/capsize/internal/base/files"
 )
 
 // Store is a correct system together with the requests of its clients.

@@ -11,7 +11,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/capsize-raft/capsize/internal/procstat"
+	"github.com/capsize-raft/capsize/internal/base/procstat"
 )
 
 // server is a process without which the program has ended.

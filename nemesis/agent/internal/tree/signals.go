@@ -12,7 +12,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/capsize-raft/capsize/internal/platform"
+	"github.com/capsize-raft/capsize/internal/base/platform"
 )
 
 const (

@@ -14,8 +14,8 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/capsize-raft/capsize/internal/files"
-	"github.com/capsize-raft/capsize/internal/procstat"
+	"github.com/capsize-raft/capsize/internal/base/files"
+	"github.com/capsize-raft/capsize/internal/base/procstat"
 )
 
 // KeeperName is the name of a keeper in lists of processes. The kernel keeps 15 bytes of it.

@@ -1,0 +1,297 @@
+package hooks
+
+import (
+	"context"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/capsize-raft/capsize/internal/base/overlay"
+	"github.com/capsize-raft/capsize/internal/base/testenv"
+)
+
+// TestWithTheOverlay runs the tests whose names begin with TestHooked in a program that has the hooks.
+func TestWithTheOverlay(t *testing.T) {
+	testenv.Slow(t)
+	if SelfTest() == nil {
+		t.Error("the self-test passes without the hooks")
+	}
+	o, err := overlay.Generate(t.Context(), ".")
+	if err != nil {
+		t.Fatal(err)
+	}
+	program := filepath.Join(t.TempDir(), "hooks.test")
+	build := overlay.Command{Args: []string{"test", "-c", "-vet=off", "-o", program}, Progress: os.Stderr}
+	if err := o.Go(t.Context(), build); err != nil {
+		t.Fatal(err)
+	}
+	out, err := exec.Command(program, "-test.run=^TestHooked", "-test.v", "-test.timeout=5m").CombinedOutput()
+	if err != nil || strings.Contains(string(out), "SKIP") {
+		t.Errorf("%v", err)
+	}
+	t.Logf("%s", out)
+}
+
+// hooked runs a test in a bubble with two processes.
+func hooked(t *testing.T, test func(p, other *Process)) {
+	t.Helper()
+	if !Installed() {
+		t.Skip("another test runs this one")
+	}
+	Run(func() {
+		p, other := NewProcess("n1", nil), NewProcess("n2", nil)
+		defer p.Kill()
+		defer other.Kill()
+		test(p, other)
+	})
+}
+
+func TestHookedSelfTestPasses(t *testing.T) {
+	hooked(t, func(_, _ *Process) {})
+	if err := SelfTest(); err != nil {
+		t.Error(err)
+	}
+}
+
+func TestHookedBusyLoopsLetTimePassAndStopWithTheirProcess(t *testing.T) {
+	var lock sync.RWMutex
+	for name, wait := range map[string]func(ctx context.Context, done *atomic.Bool){
+		"lock": func(_ context.Context, done *atomic.Bool) {
+			for over := false; !over; lock.RUnlock() {
+				lock.RLock()
+				over = done.Load()
+			}
+		},
+		"select": func(ctx context.Context, _ *atomic.Bool) {
+			for {
+				select {
+				case <-ctx.Done():
+					return
+				default:
+					continue
+				}
+			}
+		},
+		"yield": func(_ context.Context, done *atomic.Bool) {
+			for !done.Load() {
+				runtime.Gosched()
+			}
+		},
+		"atomic": func(_ context.Context, done *atomic.Bool) {
+			for !done.Load() {
+				continue
+			}
+		},
+		"context": func(ctx context.Context, _ *atomic.Bool) {
+			for ctx.Err() == nil {
+				continue
+			}
+		},
+	} {
+		began := time.Now()
+		hooked(t, func(p, killed *Process) {
+			var done, ended, survived atomic.Bool
+			ctx, cancel := context.WithCancel(context.Background())
+			p.Go(func() { wait(ctx, &done); ended.Store(true) })
+			killed.Go(func() { wait(ctx, &done); survived.Store(true) })
+			time.Sleep(time.Second)
+			p.Pause()
+			killed.Kill()
+			done.Store(true)
+			cancel()
+			time.Sleep(time.Second)
+			early := ended.Load()
+			p.Resume()
+			time.Sleep(time.Second)
+			if early || !ended.Load() || survived.Load() {
+				t.Errorf("%s: ended in the pause: %t, after it: %t, after a kill: %t", name, early, ended.Load(), survived.Load())
+			}
+		})
+		t.Log(name, time.Since(began))
+	}
+}
+
+func TestHookedKillEndsEveryKindOfWait(t *testing.T) {
+	for _, kill := range []bool{true, false} {
+		hooked(t, func(_, _ *Process) {
+			p := NewProcess("waiting", nil)
+			defer p.Kill()
+			var woke atomic.Int32
+			var lock, condLock sync.Mutex
+			var group sync.WaitGroup
+			cond, closed, sent := sync.NewCond(&condLock), make(chan int), make(chan int)
+			lock.Lock()
+			group.Add(1)
+			waits := []func(){
+				func() { time.Sleep(2 * time.Second) }, func() { <-closed }, func() { sent <- 1 }, group.Wait, lock.Lock,
+				func() { condLock.Lock(); cond.Wait() },
+				func() { time.AfterFunc(2*time.Second, func() { woke.Add(1) }); select {} },
+				func() {
+					select {
+					case <-closed:
+					case <-time.After(time.Hour):
+					}
+				},
+			}
+			for _, wait := range waits {
+				p.Go(func() { defer woke.Add(1); wait() })
+			}
+			time.Sleep(time.Second)
+			want := len(waits)
+			if kill {
+				p.Kill()
+				want = 0
+			}
+			time.Sleep(time.Millisecond)
+			if kill && strings.Count(dump(), "killed node waiting") != 1 { // a lock of another goroutine wakes it later
+				t.Errorf("goroutines remain: %s", dump())
+			}
+			close(closed)
+			select {
+			case <-sent:
+			default:
+			}
+			group.Done()
+			lock.Unlock()
+			cond.Signal()
+			time.Sleep(time.Minute)
+			if int(woke.Load()) != want {
+				t.Errorf("killed: %t: %d goroutines continued, want %d", kill, woke.Load(), want)
+			}
+		})
+	}
+}
+
+func TestHookedKillReleasesSharedLocks(t *testing.T) {
+	hooked(t, func(p, other *Process) {
+		var plain sync.Mutex
+		var read, written sync.RWMutex
+		var got atomic.Bool
+		p.Go(func() { plain.Lock(); read.RLock(); written.Lock(); time.Sleep(time.Hour) })
+		time.Sleep(time.Second)
+		p.Go(read.Lock)
+		other.Go(func() { plain.Lock(); read.Lock(); written.RLock(); got.Store(true) })
+		time.Sleep(time.Second)
+		early := got.Load()
+		p.Kill()
+		time.Sleep(time.Second)
+		if early || !got.Load() {
+			t.Errorf("another process has the locks before the kill: %t, after it: %t", early, got.Load())
+		}
+	})
+}
+
+func TestHookedOnlyACycleOfLocksIsADeadlock(t *testing.T) {
+	both := func(first, second *sync.Mutex) func() {
+		return func() { first.Lock(); time.Sleep(time.Second); second.Lock() }
+	}
+	for name, c := range map[string]struct {
+		start  func(p *Process, a, b *sync.Mutex)
+		stacks int
+	}{
+		"opposite orders": {func(p *Process, a, b *sync.Mutex) { p.Go(both(a, b)); p.Go(func() { both(b, a)() }) }, 2},
+		"no unlock":       {func(p *Process, a, _ *sync.Mutex) { p.Go(a.Lock); p.Go(a.Lock) }, 1},
+		"a slow holder": {func(p *Process, a, _ *sync.Mutex) {
+			p.Go(func() { a.Lock(); p.Go(a.Lock); time.Sleep(time.Hour) })
+		}, 0},
+		"a child unlocks": {func(p *Process, a, _ *sync.Mutex) {
+			p.Go(func() { a.Lock(); go func() { time.Sleep(time.Hour); a.Unlock() }(); a.Lock() })
+		}, 0},
+	} {
+		hooked(t, func(p, _ *Process) {
+			c.start(p, new(sync.Mutex), new(sync.Mutex))
+			time.Sleep(time.Minute)
+			if stacks := p.Deadlock(); strings.Count(stacks, ", node n1]") != c.stacks {
+				t.Errorf("%s: want %d stacks:\n%s", name, c.stacks, stacks)
+			}
+		})
+	}
+}
+
+func TestHookedTimersFollowAClockThatStopsAndContinues(t *testing.T) {
+	hooked(t, func(p, other *Process) {
+		var ticks, otherTicks atomic.Int32
+		for process, count := range map[*Process]*atomic.Int32{p: &ticks, other: &otherTicks} {
+			process.Go(func() {
+				for range time.Tick(time.Second) {
+					count.Add(1)
+				}
+			})
+		}
+		time.Sleep(2500 * time.Millisecond)
+		p.SetClock(Clock{WallRate: 1, WallOffset: -time.Hour})
+		time.Sleep(10 * time.Second)
+		wall := make(chan time.Time)
+		p.Go(func() { wall <- time.Now() })
+		if behind := time.Since(<-wall); behind != time.Hour {
+			t.Errorf("the wall clock is %s behind", behind)
+		}
+		p.SetClock(Clock{Rate: 1, WallRate: 1})
+		time.Sleep(3 * time.Second)
+		if ticks.Load() != 5 || otherTicks.Load() != 15 {
+			t.Errorf("%d and %d ticks, want 5 and 15", ticks.Load(), otherTicks.Load())
+		}
+	})
+}
+
+func TestHookedTimersAndMessagesRaceAfterAPause(t *testing.T) {
+	won := make(map[string]int)
+	for range 64 {
+		hooked(t, func(p, _ *Process) {
+			message, handled, first := make(chan string), make(chan string), make(chan string, 1)
+			p.Go(func() { handled <- <-message })
+			p.Go(func() {
+				select {
+				case what := <-handled:
+					first <- what
+				case <-time.After(2 * time.Second):
+					first <- "timer"
+				}
+			})
+			p.Pause()
+			message <- "message"
+			time.Sleep(time.Minute)
+			p.Resume()
+			won[<-first]++
+		})
+	}
+	if len(won) != 2 {
+		t.Error(won)
+	}
+}
+
+type panics chan any
+
+func (p panics) CapsizePanic(cause any) { p <- cause; select {} }
+
+func TestHookedValueGetsThePanicOfItsProcess(t *testing.T) {
+	hooked(t, func(_, _ *Process) {
+		caught := make(panics)
+		NewProcess("n3", caught).Go(func() { panic("the cause") })
+		if cause := <-caught; cause != "the cause" {
+			t.Error(cause)
+		}
+	})
+}
+
+func TestResponsibleGoroutinesComeFirst(t *testing.T) {
+	got := Responsible(strings.Join([]string{
+		"goroutine 1 [chan receive]:\nmain.outside()",
+		"goroutine 2 [IO wait, synctest bubble 1]:\nmain.earlier()",
+		"goroutine 3 [sleep (durable), synctest bubble 2, node n1]:\nmain.harmless(0x1)",
+		"goroutine 4 [sleep (durable), synctest bubble 2, node n1]:\nmain.harmless(0x2)",
+		"goroutine 5 [select (durable), synctest bubble 2, killed node n2]:\nmain.killed()",
+		"goroutine 6 gp=0x1 m=nil [IO wait, 2 minutes, synctest bubble 2, node n3]:\nmain.accept()",
+	}, "\n\n"))
+	want := "goroutine 6 gp=0x1 m=nil [IO wait, 2 minutes, synctest bubble 2, node n3]:\nmain.accept()\n\n" +
+		"goroutine 3 [sleep (durable), synctest bubble 2, node n1]:\nmain.harmless(0x1)\n(and 1 more at this place)"
+	if got != want {
+		t.Error(got)
+	}
+}

@@ -1,0 +1,193 @@
+// Package mask removes from reports what is obviously secret, although the user did not name it as a secret: the values
+// of names such as password, token and authorization, the passwords of URLs, and bearer tokens. These are guesses, so
+// they change only what people read, never the files from which a run is judged or repeated.
+//
+// A [Mask] learns such values from the plan and the system file of a run, and then finds them without their names too,
+// as in a log line that echoes one. It also hides the secrets that package secrets has resolved.
+package mask
+
+import (
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/capsize-raft/capsize/internal/base/secrets"
+)
+
+// Mask masks the texts of one run. The zero value, and nil, know no values but still recognize names.
+type Mask struct {
+	values secrets.Values
+}
+
+// Of returns the mask that has learnt from YAML files. It skips those that it cannot read.
+func Of(paths ...string) *Mask {
+	m := new(Mask)
+	for _, path := range paths {
+		if text, err := os.ReadFile(path); err == nil {
+			m.YAML(string(text))
+		}
+	}
+	return m
+}
+
+// Text masks any text.
+func (m *Mask) Text(text string) string {
+	text = secrets.Hide(text)
+	if m != nil {
+		text = m.values.Hide(text)
+	}
+	return replaceInText(text, false, func(_, _ string) {})
+}
+
+// YAML masks a plan or a system file, learns the values, and returns the names that they had. A text without obvious
+// secrets is returned as it is. YAML must not be called concurrently with other methods.
+func (m *Mask) YAML(text string) (masked string, names []string) {
+	found := func(name, value string) {
+		if len(value) >= secrets.MinDistinctBytes { // masking every "1" or "admin" would make reports unreadable
+			m.values.Add(value)
+		}
+		if !slices.Contains(names, name) {
+			names = append(names, name)
+		}
+	}
+	var document yaml.Node
+	if yaml.Unmarshal([]byte(text), &document) != nil {
+		return replaceInText(text, true, found), names
+	}
+	if replaceInNode(&document, found); len(names) == 0 {
+		return text, nil
+	}
+	data, err := yaml.Marshal(&document)
+	if err != nil {
+		return secrets.Redacted, names
+	}
+	return string(data), names
+}
+
+var (
+	assignment = regexp.MustCompile(`(?s)^(-{0,2}\w[\w.-]*)=(.+)$`)
+	flagName   = regexp.MustCompile(`^--?\w[\w.-]*$`)
+	plainName  = regexp.MustCompile(`^[\w.-]+$`)
+	scheme     = regexp.MustCompile(`(?i)^(bearer|basic|token|apikey) +`)
+)
+
+// replaceInNode masks the scalars below a node. The structure tells where a value ends, even if it has spaces.
+func replaceInNode(node *yaml.Node, found func(name, value string)) {
+	for i, child := range node.Content {
+		if child.Kind != yaml.ScalarNode {
+			replaceInNode(child, found)
+			continue
+		}
+		name, value := "", child.Value
+		if parts := assignment.FindStringSubmatch(value); parts != nil && isSecretName(parts[1], true) &&
+			node.Kind == yaml.SequenceNode {
+			name, value = parts[1], parts[2]
+		} else if node.Kind == yaml.MappingNode && i%2 == 1 ||
+			i > 0 && flagName.MatchString(node.Content[i-1].Value) && !strings.HasPrefix(value, "-") {
+			name = node.Content[i-1].Value
+		}
+		value = scheme.ReplaceAllString(value, "")
+		var masked string
+		if plainName.MatchString(name) && isSecretName(name, true) && isSecretValue(name, value, true) {
+			found(name, value)
+			masked = strings.TrimSuffix(child.Value, value) + secrets.Redacted
+		} else {
+			masked = replaceInText(child.Value, true, found)
+		}
+		if masked != child.Value {
+			child.SetString(masked)
+		}
+	}
+}
+
+// valuePattern matches a value in a text: a quoted one, or one that ends at a space or a separator.
+const valuePattern = `(\\"[^"\\\n]*\\"|"(?:[^"\\\n]|\\.)*"|'[^'\n]*'|[^\s"'\\,;&]+)`
+
+const (
+	secretWords = `pass(?:word|wd|phrase)?|pwd?|secret|token|credentials?|authorization|auth|cookie|key`
+	namePattern = `([\w.-]*(?:` + secretWords + `))`
+)
+
+// inText match a secret in a text. The groups are its name and its value.
+var inText = []*regexp.Regexp{
+	regexp.MustCompile(`(://)[^\s/:@"']*:([^\s/"']+)@`),
+	regexp.MustCompile(`(--user)[= ][^\s:"']+:` + valuePattern), // of etcdctl and curl
+	regexp.MustCompile(`(?i)` + namePattern + `\\?["']?[ \t]*[=:][ \t]*\[?(?:(?:bearer|basic|token) +)?` + valuePattern),
+	regexp.MustCompile(`(?i)(?:^|[\s"'\[,])(--?[\w.-]*(?:` + secretWords + `))["']?(?:, ?| +)` + valuePattern),
+	regexp.MustCompile(`\b([Bb]earer) +([\w.~+/=-]{8,})`),
+}
+
+// prose matches a sentence that goes on after a colon, as in "lock without a token: process 3 acquired it".
+var prose = regexp.MustCompile(`^(token|secret|credentials?|authorization|cookie): [a-z]+$`)
+
+// hints are in every text that inText matches. Looking for them is much faster.
+var hints = []string{"pass", "pw", "secret", "token", "credential", "auth", "cookie", "key", "bearer", "--user", "@"}
+
+// replaceInText masks the values that follow the name of a secret, and reports each.
+func replaceInText(text string, isConfig bool, found func(name, value string)) string {
+	lower := strings.ReplaceAll(strings.ToLower(text), `"key"`, "") // which every line of a history has
+	if !slices.ContainsFunc(hints, func(hint string) bool { return strings.Contains(lower, hint) }) {
+		return text
+	}
+	for _, pattern := range inText {
+		var masked strings.Builder
+		copied := 0
+		for _, at := range pattern.FindAllStringSubmatchIndex(text, -1) {
+			name, quoted := text[at[2]:at[3]], text[at[4]:at[5]]
+			value := scheme.ReplaceAllString(strings.Trim(quoted, `"'\`), "")
+			if name == "://" {
+				name = "the password of a URL"
+			} else if name != "--user" && !strings.EqualFold(name, "bearer") && !isSecretName(name, isConfig) {
+				continue
+			}
+			isNextFlag := strings.HasPrefix(name, "-") && strings.HasPrefix(value, "-") && text[at[3]] != '='
+			if isNextFlag || prose.MatchString(text[at[2]:at[5]]) || !isSecretValue(name, value, isConfig) {
+				continue
+			}
+			found(name, value)
+			start := at[4] + strings.LastIndex(quoted, value)
+			masked.WriteString(text[copied:start] + secrets.Redacted)
+			copied = start + len(value)
+		}
+		text = masked.String() + text[copied:]
+	}
+	return text
+}
+
+var (
+	// secretName matches a name by its last word.
+	secretName = regexp.MustCompile(`(?i)(pass(word|wd|phrase)|secret|token|credentials?|authorization|cookie|` +
+		`[_.-](pass|pwd?|auth)|(require|store)pass|masterauth|` +
+		`(api|access|secret|private|auth|encrypt(ion)?|signing|licen[cs]e|master|shared|account|app)[_.-]?key)$`)
+	// configName matches further names in a plan or a system file. In a log or an error, a key is mostly one of the store.
+	configName   = regexp.MustCompile(`^(KEY|PASS|PW)$|^--?key$|[_.-](?i:key)$|[a-z]Key$|(?i:password|secret|token)`)
+	variableName = regexp.MustCompile(`^[A-Z][A-Z0-9_]*_KEY$`)
+	// harmlessName matches names that only look secret: keys of a plan, the name of an etcd cluster, and settings.
+	harmlessName = regexp.MustCompile(`(?i)(per.key|ssh.key|public.?key|cluster.token|fencing.?token|` +
+		`file|path|dir|ttl|timeout|name|type|length|size|tokens)$`)
+	// harmlessValue matches switches, templates, variables of a shell, and what is masked already.
+	harmlessValue = regexp.MustCompile(`^(?i:true|false|yes|no|on|off|none|null|nil|simple|)$|^\{\{|^[{\[]$|^\$[{(A-Z]|` +
+		secrets.Redacted)
+	// A key or a token may be the path of the file that has it, or a fencing token.
+	keyFile      = regexp.MustCompile(`^(\.{0,2}/[a-z0-9_./-]*|[\w./-]+\.(pem|key))$`)
+	fencingToken = regexp.MustCompile(`^\d+\W*$`)
+	keyOrToken   = regexp.MustCompile(`(?i)(key|token)$`)
+)
+
+func isSecretName(name string, isConfig bool) bool {
+	return (secretName.MatchString(name) || variableName.MatchString(name) || isConfig && configName.MatchString(name)) &&
+		!harmlessName.MatchString(name)
+}
+
+func isSecretValue(name, value string, isConfig bool) bool {
+	if harmlessValue.MatchString(value) || strings.Contains(value, "secret(") {
+		return false
+	}
+	if isConfig {
+		return !keyOrToken.MatchString(name) || !keyFile.MatchString(value)
+	}
+	return !keyOrToken.MatchString(name) || !keyFile.MatchString(value) && !fencingToken.MatchString(value)
+}

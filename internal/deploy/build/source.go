@@ -1,0 +1,119 @@
+package build
+
+import (
+	"archive/zip"
+	"bytes"
+	"crypto/sha256"
+	_ "embed"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/capsize-raft/capsize"
+	"github.com/capsize-raft/capsize/clusters/scratch"
+	"github.com/capsize-raft/capsize/internal/base/self"
+)
+
+// nestedModules is a copy of the modules below systems/, because neither go install nor go:embed reaches into a
+// directory with a go.mod of its own. A test compares it with the originals, and writes it with -update.
+//
+//go:embed modules.zip
+var nestedModules []byte
+
+// SourceRoot returns a directory with Capsize's source: the checkout that contains the working directory, or else the
+// source that this program carries, which is unpacked into the cache once and must not be changed.
+func SourceRoot() (string, error) {
+	if dir, err := os.Getwd(); err == nil {
+		if root, found := checkoutOf(dir); found {
+			return root, nil
+		}
+	}
+	root, err := unpackSource(filepath.Join(scratch.CacheDir(), "source"))
+	if err != nil {
+		return "", fmt.Errorf("unpack the source of Capsize: %w", err)
+	}
+	return root, nil
+}
+
+// checkoutOf returns the checkout of Capsize that contains a directory. The copy in Go's module cache is none, because
+// it lacks the nested modules.
+func checkoutOf(dir string) (root string, found bool) {
+	for ; ; dir = filepath.Dir(dir) {
+		mod, _ := os.ReadFile(filepath.Join(dir, "go.mod")) // most directories have none
+		if words := strings.Fields(string(mod)); len(words) > 1 && words[1] == self.Module {
+			_, err := os.Stat(filepath.Join(dir, "systems", "library", "store", "go.mod"))
+			return dir, err == nil
+		}
+		if dir == filepath.Dir(dir) {
+			return "", false
+		}
+	}
+}
+
+// unpackSource writes the embedded source to a directory in parent that is named after its content. The directory
+// appears by a rename, so concurrent checkers never see a part of it.
+func unpackSource(parent string) (root string, err error) {
+	files, err := embeddedSource()
+	if err != nil {
+		return "", err
+	}
+	digest := sha256.New()
+	for _, name := range slices.Sorted(maps.Keys(files)) {
+		fmt.Fprintf(digest, "%s %x\n", name, sha256.Sum256(files[name]))
+	}
+	root = filepath.Join(parent, fmt.Sprintf("%.8x", digest.Sum(nil)))
+	if _, err := os.Stat(root); err == nil {
+		return root, nil
+	}
+	if err := os.MkdirAll(parent, 0o755); err != nil {
+		return "", err
+	}
+	work, err := scratch.New(parent, DirPrefix)
+	if err != nil {
+		return "", err
+	}
+	defer func() { _ = work.Remove() }() // the next build removes what remains
+	fresh := filepath.Join(work.Path, "source")
+	for name, data := range files {
+		path := filepath.Join(fresh, filepath.FromSlash(name))
+		if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o755), os.WriteFile(path, data, 0o644)); err != nil {
+			return "", err
+		}
+	}
+	if err := os.Rename(fresh, root); err != nil {
+		if _, missing := os.Stat(root); missing != nil { // otherwise another checker was faster
+			return "", err
+		}
+	}
+	return root, nil
+}
+
+// embeddedSource returns the files that this program carries, by their paths in a checkout.
+func embeddedSource() (map[string][]byte, error) {
+	nested, err := zip.NewReader(bytes.NewReader(nestedModules), int64(len(nestedModules)))
+	if err != nil {
+		return nil, err
+	}
+	files := make(map[string][]byte)
+	return files, errors.Join(readSource(capsize.Source, ".", files), readSource(nested, ".", files))
+}
+
+// readSource adds the files below a directory to files, without tests and their data.
+func readSource(tree fs.FS, dir string, files map[string][]byte) error {
+	return fs.WalkDir(tree, dir, func(name string, entry fs.DirEntry, err error) error {
+		switch {
+		case err != nil:
+			return err
+		case entry.IsDir() && entry.Name() == "testdata":
+			return fs.SkipDir
+		case !entry.IsDir() && !strings.HasSuffix(name, "_test.go"):
+			files[name], err = fs.ReadFile(tree, name)
+		}
+		return err
+	})
+}

@@ -1,0 +1,161 @@
+package historyfile
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/checkers/elements"
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/histories/reading"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/internal/run/verdict"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
+)
+
+// Judge runs the checkers.
+func (h *History) Judge(ctx context.Context) (*rundir.Judgement, error) {
+	j := &rundir.Judgement{Notes: h.describe(), Reading: &h.report}
+	run := &checkers.Run{History: h.events, Faults: schedule.FaultEffects()}
+	if h.path != "" {
+		run.History = h.others
+	}
+	var failed error
+	all := h.applicable()
+	for i, c := range all {
+		if reader, reads := c.(checkers.FileChecker); reads && h.path != "" && (h.content.revised || !needsRevisions(c)) {
+			all[i] = &fromFile{Checker: c, reader: reader, path: h.path, failed: &failed}
+		}
+	}
+	if j.Results = checkers.JudgeAll(ctx, run, all); failed != nil {
+		return nil, failed
+	}
+	if !slices.ContainsFunc(h.events, func(e histories.Event) bool { return e.Final }) {
+		// Tests of other tools may have no final reads. The other checkers then decide.
+		name := new(elements.Checker).Name()
+		undecided := func(r checkers.Result) bool { return r.Checker == name && r.Verdict == checkers.Unknown }
+		if slices.ContainsFunc(j.Results, undecided) {
+			j.Results = slices.DeleteFunc(j.Results, undecided)
+			j.Notes = append(j.Notes, "the history has no final reads, so the checker "+name+" was skipped")
+		}
+	}
+	if h.report.Truncated != "" {
+		j.Notes = append(j.Notes, "the file ends in the middle of a line, which was ignored: "+h.report.Truncated)
+	}
+	verdict.Conclude(j)
+	verdict.SetTitle(j, run)
+	return j, nil
+}
+
+// applicable returns the checkers that can judge the history.
+func (h *History) applicable() []checkers.Checker {
+	all := slices.Clone(h.checkers)
+	if names := h.unknownOperations(); len(names) > 0 {
+		all = []checkers.Checker{unknownOperations(names)}
+	}
+	if h.completions.misleads {
+		all = nil
+	}
+	if h.completions.count > 0 {
+		all = slices.Insert(all, 0, checkers.Checker(&h.completions))
+	}
+	if slices.ContainsFunc(h.others, reportsTerm) {
+		all = append(all, &checkers.Leaders{}, &checkers.Invariants{})
+	}
+	if h.report.Workload != "" {
+		all = append(all, &checkers.Stats{MinimumOK: 1})
+	}
+	// Sessions do not apply to another tool's history, since the versions of other systems count the changes of one key,
+	// not of the store.
+	return slices.DeleteFunc(all, func(c checkers.Checker) bool {
+		_, sessions := c.(*checkers.Sessions)
+		return h.foreign && (sessions || needsRevisions(c) && !h.content.revised)
+	})
+}
+
+// needsRevisions reports whether a checker has nothing to judge without revisions or fencing tokens.
+func needsRevisions(c checkers.Checker) bool {
+	switch c.(type) {
+	case *checkers.Sessions, *checkers.Revisions:
+		return true
+	}
+	return c.Name() == "fencing"
+}
+
+// reportsTerm reports whether an event has the current term of a node, which must not decrease.
+func reportsTerm(e histories.Event) bool {
+	current := func(s histories.GroupStatus) bool { return s.Term > 0 && !s.AppliedTerm }
+	return e.Status != nil && current(histories.GroupStatus{Status: *e.Status}) ||
+		slices.ContainsFunc(e.Status.EachGroup(), current)
+}
+
+// fromFile is a checker that reads a file instead of the history of the run.
+type fromFile struct {
+	checkers.Checker
+	reader checkers.FileChecker
+	path   string
+	failed *error // is set if the file could not be read
+}
+
+// Check reads the file.
+func (f *fromFile) Check(ctx context.Context, run *checkers.Run) checkers.Result {
+	result, err := f.reader.CheckFile(ctx, run, f.path)
+	if err != nil {
+		*f.failed = err
+	}
+	return result
+}
+
+// unknownOperations takes the place of the checkers of a workload that does not have these operations.
+type unknownOperations []string
+
+// Name is "operations".
+func (unknownOperations) Name() string { return "operations" }
+
+// Check is always undecided.
+func (u unknownOperations) Check(context.Context, *checkers.Run) checkers.Result {
+	return checkers.Result{
+		Verdict: checkers.Unknown,
+		Summary: "the workload does not know the operation " + strings.Join(u, ", ") + "; --mapping gives it a meaning",
+	}
+}
+
+// describe says how the file was read.
+func (h *History) describe() []string {
+	notes := []string{"checked the terms that nodes reported; the history has no operations of clients"}
+	if h.report.Workload != "" {
+		notes[0] = fmt.Sprintf("checked as a history of the workload %s; nodes, faults and traces are unknown",
+			h.report.Workload)
+	}
+	notes = append(notes, "format: "+h.report.Format)
+	if !h.foreign {
+		h.report.Operations = make(map[string]string)
+		for _, op := range h.content.operations {
+			h.report.Operations[op.name] = op.name
+		}
+	}
+	for _, s := range h.report.Sections() {
+		var known, ignored []string
+		for _, name := range slices.Sorted(maps.Keys(s.Meanings)) {
+			switch meaning := s.Meanings[name]; meaning {
+			case reading.Ignore:
+				ignored = append(ignored, name)
+			case name:
+				known = append(known, name)
+			default:
+				known = append(known, name+" → "+meaning)
+			}
+		}
+		text := strings.Join(known, ", ")
+		if len(ignored) > 0 {
+			text = strings.TrimPrefix(text+"; ignored: "+strings.Join(ignored, ", "), "; ")
+		}
+		if text != "" {
+			notes = append(notes, s.Name+": "+text)
+		}
+	}
+	return append(notes, h.report.Notes...)
+}

@@ -1,0 +1,60 @@
+package rundir
+
+import (
+	"fmt"
+	"os"
+	"runtime"
+	"strconv"
+	"strings"
+
+	"github.com/capsize-raft/capsize/internal/base/files"
+	"github.com/capsize-raft/capsize/reports"
+)
+
+// Environment describes the machine of the checker, on which local nodes and containers run too.
+type Environment struct {
+	OS         string `json:"os"` // "Debian GNU/Linux 12 (bookworm), linux/amd64"
+	Kernel     string `json:"kernel,omitempty"`
+	Processors int    `json:"processors"`
+	Processor  string `json:"processor,omitempty"` // its model
+	Memory     Bytes  `json:"memory,omitempty"`
+	Go         string `json:"go"`
+	Engine     string `json:"engine,omitempty"` // Docker
+}
+
+// environment describes this machine. Unknown values are empty.
+func environment() Environment {
+	kernel, _ := os.ReadFile("/proc/sys/kernel/osrelease") // only Linux has these files
+	e := Environment{
+		OS: runtime.GOOS + "/" + runtime.GOARCH, Processors: runtime.NumCPU(), Go: runtime.Version(),
+		Kernel:    strings.TrimSpace(string(kernel)),
+		Processor: files.ReadField("/proc/cpuinfo", "model name", ":"),
+	}
+	if name := strings.Trim(files.ReadField("/etc/os-release", "PRETTY_NAME", "="), `"`); name != "" {
+		e.OS = name + ", " + e.OS
+	}
+	total := strings.TrimSuffix(files.ReadField("/proc/meminfo", "MemTotal", ":"), " kB")
+	if kilobytes, err := strconv.ParseUint(total, 10, 53); err == nil {
+		e.Memory = Bytes(kilobytes << 10)
+	}
+	return e
+}
+
+// fields returns what reports show.
+func (e Environment) fields() []reports.Field {
+	if e.OS == "" {
+		return nil
+	}
+	var fields []reports.Field
+	for _, f := range []reports.Field{
+		{Key: "system", Value: e.OS}, {Key: "kernel", Value: e.Kernel},
+		{Key: "processors", Value: strings.TrimSpace(fmt.Sprintf("%d  %s", e.Processors, e.Processor))},
+		{Key: "memory", Value: fmt.Sprintf("%.1f GiB", float64(e.Memory)/(1<<30))}, {Key: "Go", Value: e.Go},
+		{Key: "containers", Value: e.Engine},
+	} {
+		if f.Value != "" && (f.Key != "memory" || e.Memory > 0) {
+			fields = append(fields, f)
+		}
+	}
+	return fields
+}

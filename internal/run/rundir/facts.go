@@ -1,0 +1,135 @@
+package rundir
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"time"
+
+	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/internal/base/secrets"
+	"github.com/capsize-raft/capsize/internal/base/self"
+	"github.com/capsize-raft/capsize/reports"
+)
+
+// Facts is run.json: what the harness observed during the run. It is written when the run starts and
+// again when it ends, so that a run whose checker was killed is recognized.
+type Facts struct {
+	ID      string    `json:"id"`
+	Started time.Time `json:"started"`
+	Ended   time.Time `json:"ended,omitzero"` // zero: the checker was killed
+	Nodes   []string  `json:"nodes"`
+	Version string    `json:"version"`           // of Capsize
+	Release string    `json:"release,omitempty"` // of the system, as its program reports it
+	// Job is the CI job that made the run.
+	Job reports.Job `json:"job,omitzero"`
+	// Environment describes the machine of the checker. Runs of earlier versions do not have it.
+	Environment Environment `json:"environment,omitzero"`
+	Problems    []string    `json:"problems,omitempty"` // failures of the harness, not of the system
+	Notes       []string    `json:"notes,omitempty"`    // for readers of the report
+	Planned     int         `json:"planned"`            // faults in the schedule
+	States      bool        `json:"states,omitempty"`   // nodes report their state
+	Virtual     bool        `json:"virtual,omitempty"`  // the run was simulated in virtual time
+	// SharedClock: the times in all traces are of one clock, which was not set until Ended.
+	SharedClock bool `json:"sharedClock,omitempty"`
+	// LinksUnused: no node connected to another through a link, so partitions had no effect.
+	LinksUnused bool `json:"unlinked,omitempty"`
+	// DirectClients: each answer in the history comes from the node that its event names.
+	DirectClients bool `json:"directClients,omitempty"`
+	// LeaderUnreported: no status, trace or log says which node leads a term.
+	LeaderUnreported bool `json:"untold,omitempty"`
+	Interrupted      bool `json:"stopped,omitempty"` // Ctrl-C or SIGTERM ended the run early
+	// LeaderLine matches the log line of a node that becomes leader; the first group is the term. Empty: the
+	// system logs none.
+	LeaderLine string `json:"leaderLine,omitempty"`
+	// RoleLine, VoteLine, ApplyLine, VoteLineAfterSync, Groups and Checksums are those of systems.Capabilities.
+	RoleLine          string `json:"roleLine,omitempty"`
+	VoteLine          string `json:"voteLine,omitempty"`
+	ApplyLine         string `json:"applyLine,omitempty"`
+	VoteLineAfterSync bool   `json:"voteLineAfterSync,omitempty"`
+	Groups            int    `json:"groups,omitempty"`
+	Checksums         bool   `json:"checksums,omitempty"`
+	// JoinErrors is the pattern of systems.Capabilities.JoinErrors. Empty: the system has none.
+	JoinErrors string `json:"joinErrors,omitempty"`
+	// Command repeats the run. Empty: the plan does, with "checker run".
+	Command string `json:"command,omitempty"`
+	// Alarm is the violation that the live check found; it ended the run.
+	Alarm *checkers.Alarm `json:"alarm,omitempty"`
+	// Failures has the kind and the node of each of Problems, in the same order.
+	Failures []Problem `json:"failures,omitempty"`
+	// GoTest is set if the nodes ran inside the process of a Go test, as in package simulation.
+	GoTest *GoTest `json:"goTest,omitempty"`
+	// Program is set if the nodes were an unchanged Go program in virtual time.
+	Program *Program `json:"program,omitempty"`
+}
+
+// Program is what only the simulation of a whole program records.
+type Program struct {
+	Real    string        `json:"real"`             // the command that runs the same test with real processes
+	Virtual time.Duration `json:"virtual"`          // the time that was simulated
+	Limits  []string      `json:"limits,omitempty"` // what the program did that is not simulated
+}
+
+// GoTest is what only a simulation inside a Go test observes.
+type GoTest struct {
+	Stuck       []string      `json:"stuck,omitempty"`      // the nodes whose Close did not return
+	StopTimeout time.Duration `json:"stopTimeout"`          // the virtual time that they had for it
+	Goroutines  string        `json:"goroutines,omitempty"` // the stacks of the goroutines that remained
+	// Deadlocked is a node whose goroutines waited for each other's locks.
+	Deadlocked string `json:"deadlocked,omitempty"`
+}
+
+// Problem is something that kept the harness from completing a run.
+type Problem struct {
+	Kind ProblemKind `json:"kind"`
+	Node string      `json:"node,omitempty"` // empty if it concerns no single node
+	Text string      `json:"text"`           // for people; no decision depends on it
+}
+
+// ProblemKind says what has failed, which decides whether the harness or the system is to blame.
+type ProblemKind string
+
+// The kinds of problems.
+const (
+	HarnessFailed ProblemKind = "harness" // any failure that has no other kind
+	NodeFailed    ProblemKind = "node"    // a node exited or did not serve requests when the harness needed it
+	NemesisFailed ProblemKind = "nemesis" // a fault could not be injected or healed
+	HostLost      ProblemKind = "lost"    // the harness lost a host, its agent or a helper of the agent
+	CheckerBug    ProblemKind = "checker" // two checks of the same history contradict each other
+)
+
+// NewFacts returns the facts of a run that starts now on this machine.
+func NewFacts(d Directory, id string, now time.Time, nodes []string) Facts {
+	return Facts{
+		ID: id, Started: now, Nodes: nodes, Version: self.Version(), Environment: environment(),
+		Job: reports.JobOf(os.Getenv, string(d)),
+	}
+}
+
+// Save writes the facts to the run directory.
+func (f Facts) Save(d Directory) error { return writeJSON(d.Facts(), secrets.Rewrite(f, secrets.Hide)) }
+
+// LoadFacts reads the facts of a run directory.
+func LoadFacts(d Directory) (Facts, error) {
+	var f Facts
+	err := readJSON(d.Facts(), &f)
+	if errors.Is(err, fs.ErrNotExist) {
+		return f, fmt.Errorf("%s is not a run directory: it has no run.json", d)
+	}
+	return f, err
+}
+
+// Command returns the command line that repeats the run in a directory.
+func Command(d Directory, f *Facts) string {
+	return cmp.Or(f.Command, PlanCommand(d.Plan(), f.Virtual))
+}
+
+// PlanCommand returns the command line that runs the plan in a file, in real or in virtual time.
+func PlanCommand(plan string, virtual bool) string {
+	if virtual {
+		return reports.Program() + " simulate --config " + ShellPath(plan)
+	}
+	return reports.Program() + " run --config " + ShellPath(plan)
+}

@@ -1,0 +1,166 @@
+package verdict
+
+import (
+	"context"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
+)
+
+// Options are what the plan of a run and its system promise. Everything else that the checkers need is in the run.
+type Options struct {
+	Workload     []checkers.Checker // the checkers of the workload
+	Registered   []checkers.Checker // those that the user has added
+	QuorumServes *checkers.QuorumServes
+	// Invariants is the evidence of a simulation that checked Raft's invariants as it ran, and wrote no traces.
+	Invariants *checkers.InvariantsEvidence
+
+	AppliedTerms          bool                   // see [checkers.Invariants]
+	Documented            func(text string) bool // see [checkers.Errors]
+	LogPattern, LogIgnore *regexp.Regexp         // see [checkers.Logs]
+	LeaderLine, RoleLine  *regexp.Regexp         // see [checkers.Leaders]
+	VoteLine, ApplyLine   *regexp.Regexp         // see [checkers.Votes] and [checkers.AppliedEntries]
+	JoinErrors            *regexp.Regexp         // see [checkers.Run]
+	RecoveryLimit         time.Duration
+	MinOK                 int
+}
+
+// Checkers returns the checkers of a run, in the order of their results. Checkers of files that few systems write are
+// listed only if the run has such files, because they would otherwise add a line to every report.
+func Checkers(run *rundir.Run, o Options) []checkers.Checker {
+	facts := &run.Facts
+	all := slices.Clone(o.Workload)
+	add := func(applies bool, more ...checkers.Checker) {
+		if applies {
+			all = append(all, more...)
+		}
+	}
+	add(true, &checkers.Leaders{
+		LogLine: o.LeaderLine, RoleLine: o.RoleLine, Groups: facts.Groups, NotReported: facts.LeaderUnreported,
+	})
+	add(o.VoteLine != nil, &checkers.Votes{Line: o.VoteLine, AfterSync: facts.VoteLineAfterSync, Groups: facts.Groups})
+	add(o.ApplyLine != nil, &checkers.AppliedEntries{Line: o.ApplyLine, Groups: facts.Groups})
+	add(true,
+		&checkers.Invariants{
+			AppliedTerms: o.AppliedTerms,
+			// The nodes of a program have clocks of their own, and many of their events have the same time.
+			OneClock: facts.Virtual && facts.Program == nil, Evidence: o.Invariants,
+			SharedClock: facts.SharedClock && !facts.Ended.IsZero(),
+		},
+		&checkers.Agreement{Promised: facts.States},
+		&checkers.Exits{NoSetup: facts.Virtual},
+		&checkers.Errors{Documented: o.Documented})
+	// Inside a Go test a panic ends the test itself, so the logs cannot show one.
+	add(facts.GoTest == nil, &checkers.Logs{Pattern: o.LogPattern, Ignore: o.LogIgnore})
+	var liveness checkers.Checker = &checkers.Liveness{Bound: o.RecoveryLimit}
+	if facts.GoTest != nil && facts.GoTest.Deadlocked != "" {
+		liveness = deadlock{liveness, facts.GoTest.Deadlocked}
+	}
+	add(true, liveness)
+	if run.History != nil {
+		add(true, checkers.Probes(run.History.Events)...)
+	}
+	add(true, o.QuorumServes, &checkers.Availability{}, &checkers.Clocks{})
+	add(facts.GoTest == nil,
+		&checkers.Faults{
+			Planned: facts.Planned, Stopped: facts.Alarm != nil, Unlinked: facts.LinksUnused, DirectClients: facts.DirectClients,
+		})
+	add(true, &checkers.Coverage{Demands: demands(run.Schedule)}, &checkers.Stats{MinimumOK: o.MinOK})
+	add(facts.GoTest != nil, stops{facts.GoTest}, injections{facts.Planned})
+	add(len(run.Fsyncs) > 0 && facts.SharedClock, &checkers.Fsyncs{Records: run.Fsyncs})
+	add(len(run.Messages) > 0, checkers.Messages{})
+	add(len(run.Assertions) > 0, &checkers.Assertions{})
+	add(len(run.Damaged) > 0, checkers.Integrity{})
+	return append(all, o.Registered...)
+}
+
+// input returns a run as the checkers read it.
+func input(run *rundir.Run, o Options) *checkers.Run {
+	return WithFaults(&checkers.Run{
+		Nodes: run.Facts.Nodes, History: run.History.Events, Traces: run.Traces, Logs: run.Logs, Messages: run.Messages,
+		Assertions: run.Assertions, Started: run.History.Header.Started, Unfinished: run.Facts.Ended.IsZero(),
+		JoinErrors: o.JoinErrors, Damaged: run.Damaged, HistoryCut: run.HistoryCut(), Checksums: run.Facts.Checksums,
+		Groups: run.Facts.Groups,
+	})
+}
+
+// WithFaults adds what the faults in the history of a run can do to a correct system.
+func WithFaults(run *checkers.Run) *checkers.Run {
+	run.Faults = schedule.FaultEffects()
+	for _, breach := range schedule.Breaches(run.History) {
+		run.Breaches = append(run.Breaches, checkers.Breach(breach))
+	}
+	return run
+}
+
+// demands returns the coverage that a schedule demands.
+func demands(planned schedule.Schedule) (all []checkers.Demand) {
+	for _, d := range planned.Coverage {
+		demand := checkers.Demand{
+			What: d.String(), Params: d.Params, Leader: d.Leader, Times: d.Times, InForce: d.InForce, Operations: d.Operations,
+		}
+		if d.Fault != "" {
+			demand.Faults = schedule.FaultsIn(d.Fault)
+		}
+		all = append(all, demand)
+	}
+	return all
+}
+
+// deadlock is the checker of liveness for a run in which the simulation has seen a deadlock. That is a violation even
+// if a kill has ended it before the clients noticed.
+type deadlock struct {
+	checkers.Checker
+	node string
+}
+
+func (d deadlock) Check(context.Context, *checkers.Run) checkers.Result {
+	return checkers.Result{
+		Verdict: checkers.Invalid, Title: "Deadlock on " + d.node,
+		Summary: d.node + " has a deadlock: its goroutines wait for locks that only they or ended goroutines hold",
+	}
+}
+
+// stops checks that each node stops when it is asked to.
+type stops struct{ *rundir.GoTest }
+
+func (stops) Name() string { return "stops" }
+
+func (s stops) Check(context.Context, *checkers.Run) checkers.Result {
+	if len(s.Stuck) == 0 {
+		return checkers.Result{Verdict: checkers.Valid, Summary: "every node stopped"}
+	}
+	return checkers.Result{
+		Verdict: checkers.Invalid, Title: strings.Join(s.Stuck, ", ") + " did not stop",
+		Summary: fmt.Sprintf("%s did not stop: Close did not return within %s of virtual time. These goroutines remain:\n%s",
+			strings.Join(s.Stuck, ", "), s.StopTimeout, s.Goroutines),
+	}
+}
+
+// injections checks that a fault took effect, if the schedule has any. It demands less than [checkers.Faults], because
+// a Go test tries many seeds, and a step that waits for an event does not begin in all of them.
+type injections struct{ planned int }
+
+func (injections) Name() string { return "injections" }
+
+func (i injections) Check(_ context.Context, run *checkers.Run) checkers.Result {
+	landed := 0
+	for _, e := range run.History {
+		if e.Fault != nil && e.Fault.Phase == histories.Landed {
+			landed++
+		}
+	}
+	summary := fmt.Sprintf("%d of %d faults took effect", landed, i.planned)
+	result := checkers.Result{Verdict: checkers.Valid, Summary: summary}
+	if landed == 0 && i.planned > 0 {
+		result.Verdict = checkers.Unknown
+	}
+	return result
+}

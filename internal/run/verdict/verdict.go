@@ -1,0 +1,219 @@
+// Package verdict decides what a run has shown. [Checkers] is the one list of checkers, and [Judge] combines their
+// results with the problems of the harness. Real runs, both simulators and checker check all use it, so the verdict of
+// a saved run is the one that was printed.
+package verdict
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/reports"
+)
+
+// Judge runs all checkers on a run.
+func Judge(ctx context.Context, run *rundir.Run, o Options) *rundir.Judgement {
+	facts, events := &run.Facts, run.History.Events
+	evidence := input(run, o)
+	j := &rundir.Judgement{Results: checkers.JudgeAll(ctx, evidence, Checkers(run, o))}
+	j.Notes = notes(run, j.Results)
+	losses := describeLosses(checkers.Losses(events), facts.Failures)
+	j.Failures = lossesFirst(losses, facts.Failures)
+	if facts.Ended.IsZero() {
+		j.Failures = append(j.Failures, rundir.Problem{
+			Kind: rundir.HarnessFailed,
+			Text: "the checker was killed during the run: the verdict covers what was recorded until then",
+		})
+	}
+	if alarm := facts.Alarm; alarm != nil && len(losses) == 0 && isRefuted(alarm, j.Results, evidence.Breaches) {
+		j.Failures = append(j.Failures, rundir.Problem{
+			Kind: rundir.CheckerBug,
+			Text: fmt.Sprintf("the live check of %s reported a violation that the check of the complete history does not "+
+				"confirm, which is a bug in the checker: %s", alarm.Checker, alarm.Why),
+		})
+	}
+	if checkers.Overall(j.Results) == checkers.Invalid && len(losses) == 0 {
+		demoteConsequences(j, events)
+	}
+	Conclude(j)
+	SetTitle(j, evidence)
+	switch {
+	case j.Status == rundir.StatusUnknown && facts.Interrupted:
+		j.Headline = "Stopped early: " + j.Headline
+		j.Title, j.Kind = "Stopped early: the run is too incomplete for a verdict", "interrupted"
+	case j.Status == rundir.StatusFailed && len(losses) > 0:
+		j.Headline = "The harness lost " + joinLosses(losses) + ", so there is no verdict on the system"
+	}
+	return j
+}
+
+// Conclude completes a judgement that has its results and failures: it sets the status, the verdict and the headline.
+func Conclude(j *rundir.Judgement) {
+	j.Notes = append(j.Notes, modelNotes(j.Results)...)
+	j.Failures = append(defects(j.Results), j.Failures...)
+	for _, problem := range j.Failures {
+		j.Problems = append(j.Problems, problem.Text)
+	}
+	j.Status = statusOf(checkers.Overall(j.Results), len(j.Failures) > 0)
+	j.Verdict = j.Status.String()
+	if note := UncheckedNote(j.Results); note != "" && j.Status == rundir.StatusValid {
+		j.Notes = append(j.Notes, note)
+	}
+	switch {
+	case j.Status != rundir.StatusFailed:
+		j.Headline = reports.Headline(j.Verdict, j.Results)
+	case j.Failures[0].Kind == rundir.NodeFailed: // the node may be faulty, or have a wrong configuration
+		j.Headline = "A node did not work, so the system could not be tested: " + j.Failures[0].Text
+	default:
+		j.Headline = "The harness failed, so there is no verdict on the system: " + j.Failures[0].Text
+	}
+}
+
+// statusOf combines the verdict of the checkers with a failure of the harness. A violation counts
+// in spite of a failure; every other verdict does not.
+func statusOf(verdict checkers.Verdict, harnessFailed bool) rundir.Status {
+	switch {
+	case verdict == checkers.Invalid:
+		return rundir.StatusInvalid
+	case harnessFailed:
+		return rundir.StatusFailed
+	case verdict == checkers.Unknown:
+		return rundir.StatusUnknown
+	default:
+		return rundir.StatusValid
+	}
+}
+
+// notes returns what a reader must know to interpret the results.
+func notes(run *rundir.Run, results []checkers.Result) []string {
+	notes := slices.Clone(run.Facts.Notes)
+	if run.Facts.Virtual {
+		notes = append(notes, "the nodes, their network and their disks were simulated in virtual time")
+	}
+	if run.History.Truncated != "" {
+		notes = append(notes, "history.jsonl ends in the middle of a line, which was ignored: "+run.History.Truncated)
+	}
+	for _, result := range results {
+		if coverage := checkers.Find[*checkers.CoverageEvidence](result); coverage != nil {
+			for _, beyond := range coverage.Beyond {
+				notes = append(notes, "faults of this run that a correct system may not survive: "+beyond)
+			}
+		}
+	}
+	return notes
+}
+
+// modelNotes names the consistency models that a history has and lacks, if it is not linearizable.
+func modelNotes(results []checkers.Result) (notes []string) {
+	for _, result := range results {
+		if e := checkers.Find[*checkers.LinearizabilityEvidence](result); e != nil && len(e.Violated) > 0 &&
+			len(e.Satisfied) > 0 {
+			notes = append(notes, fmt.Sprintf("the history is %s, but not %s", strings.Join(e.Satisfied, " and "),
+				strings.Join(e.Violated, " or ")))
+		}
+	}
+	return notes
+}
+
+// defects returns a problem for each checker that an independent method, such as Porcupine, has contradicted.
+func defects(results []checkers.Result) (problems []rundir.Problem) {
+	for _, result := range results {
+		if result.Defect != "" {
+			problems = append(problems, rundir.Problem{Kind: rundir.CheckerBug, Text: fmt.Sprintf(
+				"the checker %s has a bug: %s. Please report it to the maintainers of Capsize, with the history",
+				result.Checker, strings.TrimSuffix(result.Defect, "."))})
+		}
+	}
+	return problems
+}
+
+// UncheckedNote says in one line which checkers were skipped, wholly or in part, and what would enable them. It returns
+// "" if every checker had its input.
+func UncheckedNote(results []checkers.Result) string {
+	var needs []checkers.Need // in the order of the results
+	names := make(map[checkers.Need][]string)
+	for _, result := range results {
+		name := result.Checker
+		if !result.Skipped() {
+			if result.Needs == "" {
+				continue
+			}
+			name = "part of " + name
+		}
+		if names[result.Needs] == nil {
+			needs = append(needs, result.Needs)
+		}
+		names[result.Needs] = append(names[result.Needs], name)
+	}
+	if len(needs) == 0 {
+		return ""
+	}
+	parts := make([]string, len(needs))
+	for i, need := range needs {
+		parts[i] = strings.Join(names[need], ", ")
+		if need != "" {
+			parts[i] += ", which would need " + need.Advice()
+		}
+	}
+	return checkers.NotChecked + strings.Join(parts, "; ")
+}
+
+// isRefuted reports whether the check of the complete history contradicts an alarm of the live check. It need not
+// confirm the alarm if a fault that a correct system may not survive began afterwards, because it takes that fault into
+// account.
+func isRefuted(alarm *checkers.Alarm, results []checkers.Result, breaches []checkers.Breach) bool {
+	confirms := func(r checkers.Result) bool { return r.Checker == alarm.Checker && r.Verdict == checkers.Invalid }
+	isLater := func(b checkers.Breach) bool { return b.At >= alarm.At }
+	return !slices.ContainsFunc(results, confirms) && !slices.ContainsFunc(breaches, isLater)
+}
+
+// describeLosses replaces the reason of each loss with that of its problem, which also has the state of the host, for
+// example that its container is paused.
+func describeLosses(losses []checkers.Loss, problems []rundir.Problem) []checkers.Loss {
+	for i, loss := range losses {
+		for _, problem := range problems {
+			if problem.Kind == rundir.HostLost && problem.Node == loss.Node {
+				losses[i].Why = problem.Text
+			}
+		}
+	}
+	return losses
+}
+
+// lossesFirst lists the losses before the other problems, which may be their consequences.
+func lossesFirst(losses []checkers.Loss, problems []rundir.Problem) (all []rundir.Problem) {
+	for _, loss := range losses {
+		all = append(all, rundir.Problem{Kind: rundir.HostLost, Node: loss.Node, Text: "the harness lost " + loss.String()})
+	}
+	for _, problem := range problems {
+		sameNode := func(l checkers.Loss) bool { return l.Node == problem.Node }
+		if problem.Kind != rundir.HostLost || !slices.ContainsFunc(losses, sameNode) {
+			all = append(all, problem)
+		}
+	}
+	return all
+}
+
+func joinLosses(losses []checkers.Loss) string {
+	return lists.Join(losses, ", ", checkers.Loss.String)
+}
+
+// demoteConsequences turns those problems of an invalid run into notes that a faulty system explains: it can keep the
+// harness from starting a node or from healing a fault.
+func demoteConsequences(j *rundir.Judgement, history []histories.Event) {
+	unhealed := slices.ContainsFunc(history, func(e histories.Event) bool {
+		return e.Fault != nil && e.Fault.Phase == histories.Stuck
+	})
+	j.Failures = slices.DeleteFunc(j.Failures, func(problem rundir.Problem) bool {
+		explained := problem.Kind == rundir.NodeFailed || problem.Kind == rundir.NemesisFailed && unhealed
+		if explained {
+			j.Notes = append(j.Notes, "the run is incomplete: "+problem.Text)
+		}
+		return explained
+	})
+}

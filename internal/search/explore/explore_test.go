@@ -1,0 +1,181 @@
+package explore
+
+import (
+	"fmt"
+	"reflect"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/capsize-raft/capsize/internal/base/lists"
+	_ "github.com/capsize-raft/capsize/nemesis/builtin"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
+)
+
+var described = System{
+	Workloads: []string{"register", "set", "bank"}, MaxValueSize: 4 << 20, MaxLinkDelay: 25 * time.Millisecond,
+	Settings: []Setting{{Name: "snapshot", Values: []string{"1", "100"}}},
+	Events:   []Event{{schedule.Trigger{Log: "rare"}, 1}, {schedule.Trigger{Log: "common"}, 5000}},
+}
+
+func drawn(system System, fixed Test) (tests []Test) {
+	for seed := range uint64(200) {
+		tests = append(tests, Draw(seed+1, system, fixed))
+	}
+	return tests
+}
+
+func TestDrawnTestsAreValidAndDiffer(t *testing.T) {
+	seen, triggers := make(map[string]bool), make(map[string]int)
+	for _, test := range drawn(described, Test{}) {
+		if err := test.Schedule.Validate(NodeNames(test.Nodes), test.TimeLimit); err != nil {
+			t.Fatalf("seed %d: %v", test.Schedule.Seed, err)
+		}
+		if len(test.Schedule.Steps) == 0 {
+			t.Errorf("seed %d has no faults", test.Schedule.Seed)
+		}
+		for _, feature := range []string{
+			fmt.Sprint(test.Nodes, " nodes"), test.Workload, test.KeyDistribution, test.Settings[0],
+			fmt.Sprint("megabytes ", test.ValueSize > 1<<20), fmt.Sprint("idle ", test.Idle > 0),
+			fmt.Sprint("delay ", test.LinkDelay > 0),
+		} {
+			seen[feature] = true
+		}
+		for _, step := range test.Schedule.Steps {
+			fault, _ := schedule.Named(step.Fault)
+			if about := fault.About(); about.Beyond != nil && about.Beyond(about.WithDefaults(step.Params)).Why != "" {
+				t.Fatalf("seed %d: a correct system may not survive %+v", test.Schedule.Seed, step)
+			}
+			seen[step.Fault], seen[step.Entry] = true, true
+			seen["short"] = seen["short"] || step.Duration < 10*time.Millisecond
+			seen["long"] = seen["long"] || step.Duration > 8*time.Second
+			if step.When != nil {
+				triggers[step.When.Log]++
+			}
+		}
+	}
+	for _, want := range append(schedule.ScenarioNames(), "1 nodes", "2 nodes", "7 nodes", "set", "bank", "zipfian",
+		"uniform", "snapshot=1", "snapshot=100", "megabytes true", "megabytes false", "idle true", "idle false",
+		"delay true", "delay false", "clock", "power-failure", "demote", "short", "long") {
+		if !seen[want] {
+			t.Errorf("no test has %s", want)
+		}
+	}
+	if triggers["common"] == 0 || triggers["rare"] < 10*triggers["common"] {
+		t.Errorf("steps by their events: %v", triggers)
+	}
+}
+
+func TestASeedDeterminesItsTest(t *testing.T) {
+	if a, b := Draw(7, described, Test{}), Draw(7, described, Test{}); !reflect.DeepEqual(a, b) {
+		t.Errorf("%+v\n%+v", a, b)
+	}
+}
+
+func TestAnyTimeLimitGivesAValidSchedule(t *testing.T) {
+	for _, limit := range []time.Duration{time.Millisecond, 50 * time.Millisecond, 2 * time.Minute, time.Hour} {
+		for seed := range uint64(3) {
+			test := Draw(seed, described, Test{TimeLimit: limit})
+			steps := test.Schedule.Steps
+			if err := test.Schedule.Validate(NodeNames(test.Nodes), limit); err != nil {
+				t.Errorf("%s, seed %d: %v", limit, seed, err)
+			}
+			if limit == 2*time.Minute && steps[len(steps)-1].At < limit*2/3 {
+				t.Errorf("seed %d: the last fault of %s begins at %s", seed, limit, steps[len(steps)-1].At)
+			}
+		}
+	}
+}
+
+func TestFixedValuesStay(t *testing.T) {
+	fixed := Test{
+		Nodes: 4, Workload: "queue", Rate: 7, TimeLimit: 3 * time.Second, Nemesis: []string{"pause", "idle-election"},
+	}
+	for _, test := range drawn(described, fixed) {
+		if test.Nodes != 4 || test.Workload != "queue" || test.Rate != 7 || test.TimeLimit != 3*time.Second {
+			t.Fatalf("%+v", test)
+		}
+		if err := test.Schedule.Validate(NodeNames(4), test.TimeLimit); err != nil {
+			t.Fatal(err)
+		}
+		for _, step := range test.Schedule.Steps {
+			if !slices.Contains(schedule.FaultsIn("pause"), step.Fault) && step.Entry != "idle-election" {
+				t.Fatalf("%+v", step)
+			}
+		}
+	}
+}
+
+func TestNoStepNeedsWhatTheSystemLacks(t *testing.T) {
+	system := System{Leaderless: true, MinNodes: 3, MaxNodes: 5, Works: func(f schedule.Fault, p schedule.Params) bool {
+		return f.About().GroupName() != "kill" && !p.Is("clients", "only")
+	}}
+	for _, test := range drawn(system, Test{}) {
+		if test.Nodes < 3 || test.Nodes > 5 || test.ValueSize > 0 || test.LinkDelay > 0 || test.Schedule.NeedingLeader() > 0 {
+			t.Fatalf("%+v", test)
+		}
+		for _, step := range test.Schedule.Steps {
+			if slices.Contains(schedule.FaultsIn("kill"), step.Fault) || step.Params["clients"] == "only" || step.When != nil {
+				t.Fatalf("%+v", step)
+			}
+		}
+	}
+}
+
+func TestASystemWithChecksumsHasSomeTestsWithOnlyCorruptions(t *testing.T) {
+	system, seen := described, make(map[string]int)
+	system.Checksums = true
+	for _, test := range drawn(system, Test{}) {
+		if err := test.Schedule.Validate(NodeNames(test.Nodes), test.TimeLimit); err != nil {
+			t.Fatal(err)
+		}
+		corrupts := func(s schedule.Step) bool { return s.Fault == "file" || s.Params["kind"] == "garble" }
+		for _, step := range test.Schedule.Steps {
+			if corrupts(step) != corrupts(test.Schedule.Steps[0]) || corrupts(step) && step.Lane != 1 {
+				t.Fatalf("seed %d mixes a corruption with %+v", test.Schedule.Seed, step)
+			}
+			seen[step.Params["kind"]]++
+		}
+	}
+	if seen["flip"] == 0 || seen["garble"] == 0 {
+		t.Errorf("%v", seen)
+	}
+}
+
+func TestSomeTestsEndWithAFaultThatLeavesAQuorumThroughTheirOvertime(t *testing.T) {
+	for _, anyQuorum := range []bool{false, true} {
+		system, seen := described, make(map[string]bool)
+		system.ServeWithin, system.AnyQuorum = 30*time.Second, anyQuorum
+		for _, test := range drawn(system, Test{}) {
+			if err := test.Schedule.Validate(NodeNames(test.Nodes), test.TimeLimit+test.Overtime); err != nil {
+				t.Fatal(err)
+			}
+			at := slices.IndexFunc(test.Schedule.Steps, func(s schedule.Step) bool { return s.At+s.Duration > test.TimeLimit })
+			if (at >= 0) != (test.Overtime > system.ServeWithin) {
+				t.Fatalf("seed %d has an overtime of %s, and step %d lasts into it", test.Schedule.Seed, test.Overtime, at+1)
+			}
+			if at < 0 {
+				continue
+			}
+			nodes := NodeNames(test.Nodes)
+			planned, err := test.Schedule.Plan(at+1, schedule.View{Nodes: nodes, Leader: "n2"})
+			if err != nil || !schedule.MajorityWorks(nodes, []schedule.Planned{planned}) {
+				t.Fatalf("seed %d: %s leaves no quorum: %v", test.Schedule.Seed, planned, err)
+			}
+			seen[planned.Fault], seen[planned.Params["kind"]] = true, true
+		}
+		if !seen["kill"] || !seen["pause"] || !seen["isolate-leader"] || (seen["bridge"] || seen["one-way"]) != anyQuorum {
+			t.Errorf("any quorum: %t: %v", anyQuorum, seen)
+		}
+	}
+}
+
+func TestInSomeTestsClientsWaitWhileLeadersComeAndGo(t *testing.T) {
+	waiting := lists.Filter(drawn(described, Test{}), func(test Test) bool {
+		return test.OpTimeout >= 6*time.Second &&
+			!slices.ContainsFunc(test.Schedule.Steps, func(s schedule.Step) bool { return s.Target != schedule.Leader })
+	})
+	if len(waiting) < 10 || len(waiting) > 40 {
+		t.Errorf("%d of 200 tests", len(waiting))
+	}
+}

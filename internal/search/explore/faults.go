@@ -1,0 +1,348 @@
+package explore
+
+import (
+	"cmp"
+	"maps"
+	"math/bits"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
+)
+
+const (
+	phaseElections = 16 // the least length of a phase
+	maxPhases      = 16
+	maxTimedLanes  = 3
+	// Bounds of the steps of a lane in a phase. More would only wait for their turn.
+	maxTimedSteps     = 100
+	maxTriggeredSteps = 24
+)
+
+// faults draws the schedule of a test: lanes of independent steps, of which some begin or end at events, and scenarios.
+type faults struct {
+	dice
+	system    *System
+	election  time.Duration
+	timeLimit time.Duration
+	named     []string // the groups, faults and scenarios that the user has named
+	entry     string   // of the steps in lanes
+	cards     []card
+	corrupts  bool    // the cards are the corruptions
+	groups    []group // those of the present phase
+	scenarios []schedule.Scenario
+	nodes     []string
+
+	from, until    time.Duration // of the present phase
+	triggeredLanes int           // so far
+}
+
+// group has the cards of a group of faults, by fault.
+type group [][]card
+
+// card is a step without its time.
+type card struct {
+	schedule.Card
+	fault schedule.Fault
+	about *schedule.About
+}
+
+func newFaults(d dice, system *System, election time.Duration, t *Test) *faults {
+	f := &faults{dice: d, system: system, election: election, timeLimit: t.TimeLimit, named: t.Nemesis}
+	var names, entries []string
+	for _, entry := range t.Nemesis {
+		if !slices.Contains(schedule.ScenarioNames(), entry) {
+			names, entries = append(names, schedule.FaultsIn(entry)...), append(entries, entry)
+		}
+	}
+	if f.entry = strings.Join(entries, ","); len(f.named) == 0 {
+		f.entry, names = schedule.AllGroups, schedule.FaultNames()
+	}
+	f.scenarios = lists.Filter(schedule.Scenarios(), func(s schedule.Scenario) bool {
+		return slices.Contains(f.named, s.Name) || len(schedule.Without(s.Faults, names)) == 0
+	})
+	f.cards = f.cardsOf(names, func(about *schedule.About) []schedule.Card { return about.Cards })
+	if system.Checksums && len(f.named) == 0 && d.chance(1, 8) {
+		own := f.cardsOf(names, func(about *schedule.About) []schedule.Card { return corruptions[about.Name] })
+		if len(own) > 0 {
+			f.cards, f.scenarios, f.corrupts = own, nil, true
+		}
+	}
+	return f
+}
+
+// corruptions are the steps that checksums must detect, by fault. They excuse a node that crashes or does not serve,
+// which would hide what other faults cause, so a test has either these or the others.
+var corruptions = map[string][]schedule.Card{
+	"file":   {{Target: schedule.One, Params: map[string]string{"kind": "flip"}, Least: 3}},
+	"packet": {{Target: schedule.One, Params: map[string]string{"kind": "garble", "share": "0.05"}, Least: 3}},
+}
+
+// cardsOf returns the cards of the named faults that the system can take.
+func (f *faults) cardsOf(names []string, of func(*schedule.About) []schedule.Card) (cards []card) {
+	for _, fault := range schedule.Faults() {
+		about := fault.About()
+		for _, c := range of(&about) {
+			if c := (card{c, fault, &about}); slices.Contains(names, about.Name) && f.works(c) {
+				cards = append(cards, c)
+			}
+		}
+	}
+	return cards
+}
+
+// works reports whether the system can take the step of a card.
+func (f *faults) works(c card) bool {
+	params := c.about.WithDefaults(c.Params)
+	target := cmp.Or(c.Target, c.about.Target(params))
+	if f.system.Leaderless && (target == schedule.Leader || target == schedule.Follower) {
+		return false
+	}
+	return f.system.Works == nil || f.system.Works(c.fault, params)
+}
+
+// chooseNodes returns the number of nodes, after it has chosen faults that are possible with them. It prefers 3 and 5:
+// small clusters are fast and lose their quorum easily.
+func (f *faults) chooseNodes(least, most int) int {
+	if len(schedule.Without(f.named, schedule.ScenarioNames())) < len(f.named) {
+		least = max(least, 3)
+	}
+	nodes := pick(f.dice, []int{1, 2, 3, 3, 3, 3, 3, 3, 3, 3, 3, 3, 4, 4, 5, 5, 5, 5, 6, 7})
+	if nodes < 3 && nodes >= least && len(f.named) == 0 && !f.corrupts { // few faults are possible
+		most = min(most, nodes)
+	}
+	if needed := f.chooseFaults(most); nodes < needed {
+		nodes = needed + f.IntN(3)
+	}
+	return min(max(nodes, least), most)
+}
+
+// schedule returns the faults of a test. A long test has several phases, each with other faults.
+func (f *faults) schedule(seed uint64, nodes []string) schedule.Schedule {
+	f.nodes = nodes
+	s := schedule.Schedule{Seed: seed}
+	// The clients begin without faults, and in some tests they also end without them.
+	begin := f.duration(min(f.timeLimit/20, f.election), min(f.timeLimit/10, 2*f.election))
+	end := f.timeLimit - f.duration(time.Millisecond, f.timeLimit/10)
+	phases := min(max(1, f.timeLimit/(phaseElections*f.election)), maxPhases)
+	length := ((end - begin) / phases).Truncate(time.Millisecond)
+	for phase := range phases {
+		if phase > 0 {
+			f.chooseFaults(len(nodes))
+		}
+		f.from, f.until = begin+phase*length, begin+(phase+1)*length
+		s.Steps = append(s.Steps, f.phase(phase == phases-1)...)
+	}
+	return s.Expand(schedule.Circumstances{}) // sorts the steps, and limits their number
+}
+
+// phase returns the steps of a phase. It has one scenario or none, besides one that ends the test.
+func (f *faults) phase(last bool) (steps []schedule.Step) {
+	timed, triggered := min(max(len(f.groups), 1+f.IntN(2)), maxTimedLanes), f.IntN(4)
+	for _, i := range f.Perm(len(f.scenarios)) {
+		scenario := f.scenarios[i]
+		named := slices.Contains(f.named, scenario.Name)
+		if scenario.Last && !last || !named && (!f.chance(1, len(f.scenarios)*2) || len(steps) > 0 && !scenario.Last) {
+			continue
+		}
+		own := f.scenario(scenario.Name)
+		if steps = append(steps, own...); len(own) > 0 && !scenario.Last && !named {
+			timed, triggered = f.IntN(3)/2, f.IntN(2) // more faults would disturb it
+		}
+	}
+	if len(f.system.Events) == 0 {
+		triggered = 0
+	}
+	if f.corrupts { // one step must not restore a file over the damage of another
+		timed, triggered = 1, 0
+	}
+	for i := 0; i < timed+triggered && len(f.groups) > 0; i++ {
+		lane := i + 1
+		if i >= timed { // a step that waits for its event must not hold up those of the next phase
+			f.triggeredLanes++
+			lane = maxTimedLanes + f.triggeredLanes
+		}
+		// Each group has a lane, so that their faults overlap.
+		steps = append(steps, f.lane(lane, f.groups[i%len(f.groups)])...)
+	}
+	return steps
+}
+
+// groupsFor returns the cards that are possible in a cluster of at most that many nodes.
+func (f *faults) groupsFor(most int) (groups []group) {
+	for _, c := range lists.Filter(f.cards, func(c card) bool { return c.Least <= most }) {
+		g := slices.IndexFunc(groups, func(g group) bool { return g[0][0].about.GroupName() == c.about.GroupName() })
+		if g < 0 {
+			groups = append(groups, group{{c}})
+		} else if last := len(groups[g]) - 1; groups[g][last][0].about == c.about {
+			groups[g][last] = append(groups[g][last], c)
+		} else {
+			groups[g] = append(groups[g], []card{c})
+		}
+	}
+	return groups
+}
+
+// isCommon reports whether a group is drawn twice as often as the others. Partitions and crashes are the faults that
+// Raft is made for, and most of its code runs only after them.
+func (g group) isCommon() bool {
+	name := g[0][0].about.GroupName()
+	return name == "partition" || name == "kill"
+}
+
+// chooseFaults chooses the faults of a phase, for a cluster of at most that many nodes: some of the groups, and some
+// faults of each. It returns how many nodes these faults need.
+func (f *faults) chooseFaults(most int) (least int) {
+	groups := f.groupsFor(most)
+	for f.groups = nil; len(f.groups) == 0 && len(groups) > 0; {
+		for _, i := range f.Perm(len(groups)) {
+			if f.chance(1, 3) || groups[i].isCommon() && f.chance(1, 2) {
+				f.groups = append(f.groups, some(f.dice, groups[i]))
+			}
+		}
+	}
+	for _, cards := range slices.Concat(f.groups...) {
+		least = max(least, slices.MinFunc(cards, func(a, b card) int { return a.Least - b.Least }).Least)
+	}
+	return least
+}
+
+// scenario returns the steps of a scenario; none if the system cannot take all of them.
+func (f *faults) scenario(name string) []schedule.Step {
+	if len(f.nodes) < 3 {
+		return nil
+	}
+	s := schedule.Schedule{Seed: f.Uint64(), Random: []schedule.RandomSteps{
+		{From: []string{name}, Interval: f.scenarioInterval(), At: f.from, Duration: f.until - f.from},
+	}}.Expand(schedule.Circumstances{Nodes: f.nodes, TimeLimit: f.timeLimit})
+	if !f.takes(name, s.Steps) {
+		return nil
+	}
+	return s.Steps
+}
+
+func (f *faults) scenarioInterval() time.Duration { return f.duration(3*f.election/2, 3*f.election) }
+
+// takes reports whether the system can take all steps of a scenario.
+func (f *faults) takes(scenario string, steps []schedule.Step) bool {
+	return !slices.ContainsFunc(steps, func(step schedule.Step) bool {
+		fault, _ := schedule.Named(step.Fault)
+		about := fault.About()
+		// A demoted leader can leave the other one of two voters without a quorum for ever, if a further fault comes.
+		twoVoters := about.ChangesMembers() && len(f.nodes) < 4 && !slices.Contains(f.named, scenario)
+		return twoVoters || !f.works(card{schedule.Card{Target: step.Target, Params: step.Params}, fault, &about})
+	})
+}
+
+// lane returns steps that follow one another. They repeat a few cards at a pace of their own, since a bug that needs a
+// fault at the right moment needs many attempts. One time in five has any order of magnitude.
+func (f *faults) lane(number int, main group) (steps []schedule.Step) {
+	var when, until *schedule.Trigger
+	limit, triggered := maxTimedSteps, number > maxTimedLanes
+	if triggered {
+		when, limit = f.event(), maxTriggeredSteps
+	}
+	if f.chance(1, 5) && len(f.system.Events) > 0 {
+		until = f.event()
+	}
+	var cards []card
+	for i := range 1 + f.IntN(3) {
+		g := main
+		if i > 0 && f.chance(1, 2) {
+			g = pick(f.dice, f.groups)
+		}
+		of := lists.Filter(pick(f.dice, g), func(c card) bool { return c.Least <= len(f.nodes) })
+		for range 1 + f.IntN(2) {
+			cards = append(cards, f.vary(pick(f.dice, of), when))
+		}
+	}
+	lasts, gap := f.duration(f.election/4, 4*f.election), f.duration(f.election/16, 2*f.election)
+	about := func(usual time.Duration) time.Duration {
+		if f.chance(1, 5) {
+			return f.duration(time.Millisecond, min(16*f.election, f.timeLimit/2))
+		}
+		return f.duration(usual/2, 2*usual)
+	}
+	for at := f.from + f.duration(time.Millisecond, min(gap, (f.until-f.from)/4)); at < f.until && len(steps) < limit; {
+		c := pick(f.dice, cards)
+		step := c.step()
+		step.At, step.Duration, step.When, step.Until = at, f.adapt(c, about(lasts)), when, until
+		if triggered && f.chance(1, 2) {
+			step.Delay = f.duration(time.Millisecond, f.election/2)
+		}
+		step.Duration, step.Entry, step.Lane = min(step.Duration, f.until-at), f.entry, number
+		steps = append(steps, step)
+		at += step.Duration + about(gap)
+	}
+	return steps
+}
+
+// adapt returns the duration of a card's step, given the usual one.
+func (f *faults) adapt(c card, usual time.Duration) time.Duration {
+	switch {
+	case c.about.Effect.Process != histories.ProcessRuns && !c.about.ChangesMembers() && f.chance(1, 3):
+		return f.duration(time.Millisecond, f.election) // the node is back before it is missed
+	case c.about.Name == "hold": // it ends by itself at the next election, which needs its time
+		return max(usual, 3*f.election)
+	}
+	return usual
+}
+
+func (c card) step() schedule.Step {
+	return schedule.Step{Fault: c.about.Name, Target: c.Target, Params: maps.Clone(c.Params)}
+}
+
+// freeParams are the parameters of faults with which a correct system is correct whatever their values are.
+var freeParams = []string{"direction", "clients", "lost", "up", "down"}
+
+// vary returns a card with some other parameters, and possibly another target: that of the event when, or several nodes
+// instead of one. It omits the changes that the fault or the system rejects.
+func (f *faults) vary(c card, when *schedule.Trigger) card {
+	try := func(changed card) {
+		if f.allows(changed, when) {
+			c = changed
+		}
+	}
+	for _, param := range c.about.Params {
+		if !slices.Contains(freeParams, param.Name) || !f.chance(1, 3) {
+			continue
+		}
+		changed := c
+		changed.Params = map[string]string{}
+		maps.Copy(changed.Params, c.Params)
+		if changed.Params[param.Name] = f.duration(f.election/16, 2*f.election).String(); param.Kind == schedule.Choice {
+			changed.Params[param.Name] = pick(f.dice, param.Allowed)
+		}
+		try(changed)
+	}
+	changed := c
+	switch single := []string{schedule.One, schedule.Leader, schedule.Follower, schedule.Spare}; {
+	case c.about.Effect.Rejoins || f.corrupts: // several nodes that lose their data may have had the only copies
+	case when != nil && c.Target != schedule.All && f.chance(3, 4):
+		changed.Target = schedule.Origin
+	case slices.Contains(single, c.Target) && f.chance(1, 3):
+		changed.Target = schedule.Minority
+	}
+	try(changed)
+	return c
+}
+
+// allows reports whether the fault and the system accept the step of a card.
+func (f *faults) allows(c card, when *schedule.Trigger) bool {
+	step := c.step()
+	step.Duration, step.When = time.Second, when
+	return f.works(c) && (schedule.Schedule{Steps: []schedule.Step{step}}).Validate(f.nodes, 0) == nil
+}
+
+// event returns the trigger of an event. Its probability falls with the square of the number of digits of its count.
+func (f *faults) event() *schedule.Trigger {
+	for {
+		event := pick(f.dice, f.system.Events)
+		if digits := bits.Len(uint(max(event.Count, 1))) + 1; f.chance(4, digits*digits) {
+			return &event.Trigger
+		}
+	}
+}

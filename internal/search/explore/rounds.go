@@ -1,0 +1,115 @@
+package explore
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
+)
+
+// drawRounds gives a test rounds of a few overlapping faults, each of which begins when the cluster has recovered from
+// the one before. Lanes repeat a few faults, and the next election or restart repairs a node that they have left stuck.
+// Rounds try many combinations, and end the faults at the first one from which a node does not recover.
+func (f *faults) drawRounds(t *Test, fixed Test, seed uint64) {
+	// A single node is fast, and no other node hides what it loses in a crash.
+	sizes := []int{1, 1, 3, 3, 3, 3, 3, 3, 3, 4, 4, 5}
+	if !slices.ContainsFunc(f.cards, card.endsProcess) {
+		sizes = lists.Filter(sizes, func(size int) bool { return size > 1 })
+	}
+	t.Nodes = cmp.Or(fixed.Nodes, min(max(pick(f.dice, sizes), f.system.MinNodes), cmp.Or(f.system.MaxNodes, maxNodes)))
+	t.Clients, t.ProbeEachNode = cmp.Or(fixed.Clients, max(t.Clients, 2*t.Nodes)), true
+	// Requests take most of the processor time, which further tests can use for more rounds. But a crash loses a write
+	// only if one is under way.
+	halvings := pick(f.dice, []int{0, 1, 2, 3, 3, 4})
+	if t.Nodes == 1 {
+		halvings = 0
+	}
+	t.Rate = cmp.Or(fixed.Rate, t.rate(f.system, halvings))
+	if f.chance(1, 3) {
+		f.letClientsWait(t, fixed)
+	}
+	f.nodes, f.groups = NodeNames(t.Nodes), weighted(f.groupsFor(t.Nodes))
+
+	t.Schedule = schedule.Schedule{Seed: seed}
+	for at := min(f.election, f.timeLimit/10); at < f.timeLimit && len(f.groups) > 0; {
+		round := f.round()
+		slices.SortStableFunc(round, func(a, b schedule.Step) int { return cmp.Compare(a.At, b.At) })
+		round[0].AfterRecovery = len(t.Schedule.Steps) > 0
+		end := at
+		for _, step := range round {
+			step.At += at
+			end = max(end, step.At+step.Duration)
+			if step.Duration = min(step.Duration, f.timeLimit-step.At); step.Duration > 0 {
+				t.Schedule.Steps = append(t.Schedule.Steps, step)
+			}
+		}
+		at = end + f.duration(f.election/8, f.election/2)
+	}
+	t.Schedule = t.Schedule.Expand(schedule.Circumstances{}) // limits the number of steps
+}
+
+// weighted lists the common groups and the power failures again, so that they are drawn more often.
+func weighted(groups []group) []group {
+	more, endProcess := slices.Clone(groups), func(cards []card) bool { return cards[0].endsProcess() }
+	for _, g := range groups {
+		if g.isCommon() {
+			more = append(more, g)
+		} else if crashes := lists.Filter(g, endProcess); len(crashes) > 0 && !g.isRequest() {
+			more = append(more, crashes)
+		}
+	}
+	return more
+}
+
+// isRequest reports whether the steps of a group are requests of an operator.
+func (g group) isRequest() bool {
+	about := g[0][0].about
+	return about.ChangesMembers() || about.Upgrades() || slices.Contains(about.Abilities(), schedule.Maintenance)
+}
+
+// cardAt returns the card for a position in a round. Half of the first cards are drawn from all cards, because a fault
+// with many kinds needs more rounds. A third of the later ones are requests of an operator, which most systems are
+// tested with only on a healthy cluster.
+func (f *faults) cardAt(position int) card {
+	groups := f.groups
+	if position == 0 && f.chance(1, 2) {
+		return pick(f.dice, lists.Filter(f.cards, func(c card) bool { return c.Least <= len(f.nodes) }))
+	}
+	if requests := lists.Filter(groups, group.isRequest); position > 0 && len(requests) > 0 && f.chance(1, 3) {
+		groups = requests
+	}
+	return pick(f.dice, pick(f.dice, pick(f.dice, groups)))
+}
+
+// round returns the steps of a round, with times from its start: those of a scenario, or one to three faults of which
+// each begins during the one before or just after it. In two thirds of the rounds they hit the same node.
+func (f *faults) round() (steps []schedule.Step) {
+	if len(f.scenarios) > 0 && len(f.nodes) >= 3 && f.chance(1, 5) {
+		s := pick(f.dice, f.scenarios)
+		own, _ := s.Round(schedule.Round{Nodes: f.nodes, Interval: f.scenarioInterval(), Random: f.Rand})
+		if !s.Last && len(own) > 0 && f.takes(s.Name, own) {
+			return lists.Map(own, func(step schedule.Step) schedule.Step { step.Entry = s.Name; return step })
+		}
+	}
+	node, sameNode := pick(f.dice, f.nodes), f.chance(2, 3)
+	var at time.Duration
+	for lane := range pick(f.dice, []int{1, 2, 2, 2, 3}) {
+		c := f.vary(f.cardAt(lane), nil)
+		if aimed := c; sameNode && c.Target != schedule.All && !c.about.Effect.Rejoins && c.Least <= 3 {
+			if aimed.Target = node; f.allows(aimed, nil) {
+				c = aimed
+			}
+		}
+		step := c.step()
+		step.At, step.Duration = at, f.adapt(c, f.duration(f.election/3, 3*f.election))
+		step.Entry, step.Lane = f.entry, lane+1
+		steps = append(steps, step)
+		at += time.Duration(1+f.Int64N(step.Duration.Milliseconds()*9/8+1)) * time.Millisecond
+	}
+	return steps
+}
+
+func (c card) endsProcess() bool { return c.about.Effect.Process == histories.ProcessEnded }

@@ -1,0 +1,71 @@
+package explore
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+
+	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
+)
+
+func hasRounds(test Test) bool {
+	return slices.ContainsFunc(test.Schedule.Steps, func(s schedule.Step) bool { return s.AfterRecovery })
+}
+
+func TestHalfOfTheTestsHaveRoundsIfTheNemesisCanWait(t *testing.T) {
+	system, seen := described, make(map[string]bool)
+	system.AwaitsRecovery = true
+	tests := lists.Filter(drawn(system, Test{}), hasRounds)
+	if len(tests) < 80 || len(tests) > 100 {
+		t.Errorf("%d of 200 tests", len(tests))
+	}
+	for _, test := range tests {
+		if err := test.Schedule.Validate(NodeNames(test.Nodes), test.TimeLimit); err != nil || !test.ProbeEachNode {
+			t.Fatalf("seed %d: %v; probes: %t", test.Schedule.Seed, err, test.ProbeEachNode)
+		}
+		seen[fmt.Sprint(test.Nodes, " nodes")] = true
+		for i, step := range test.Schedule.Steps[1:] {
+			before := test.Schedule.Steps[i]
+			if step.AfterRecovery && step.At < before.At+before.Duration || step.When != nil {
+				t.Fatalf("seed %d: %+v follows %+v", test.Schedule.Seed, step, before)
+			}
+			seen[step.Entry] = true
+			if !step.AfterRecovery && step.Target == before.Target && step.Target != schedule.All {
+				seen[step.Fault+" of a node with a fault"] = true
+			}
+		}
+	}
+	for _, want := range []string{
+		"1 nodes", "3 nodes", "5 nodes", "stale-leader", "transfer of a node with a fault", "kill of a node with a fault",
+	} {
+		if !seen[want] {
+			t.Errorf("no test has %s", want)
+		}
+	}
+	if slices.ContainsFunc(slices.Concat(drawn(described, Test{}), drawn(system, Test{Nemesis: []string{"kill"}})), hasRounds) {
+		t.Error("a test has rounds although its nemesis cannot wait, or its faults were named")
+	}
+}
+
+func TestRoundsKeepToWhatIsSetAndToWhatTheSystemHas(t *testing.T) {
+	system := System{AwaitsRecovery: true, Leaderless: true, Works: func(f schedule.Fault, _ schedule.Params) bool {
+		return f.About().GroupName() != "kill"
+	}}
+	for _, test := range drawn(system, Test{Nodes: 2, Rate: 7}) {
+		if test.Nodes != 2 || test.Rate != 7 || test.Schedule.NeedingLeader() > 0 || test.Schedule.Uses("kill") {
+			t.Fatalf("%+v", test)
+		}
+	}
+}
+
+func TestEachValueOfASettingGetsTheSameTime(t *testing.T) {
+	got := Setting{Values: []string{"1s", "250ms", "2s"}, Pace: []float64{1, 0.25, 2}}.ByTime()
+	times := make(map[string]float64)
+	for i, value := range got.Values {
+		times[value] += got.Pace[i]
+	}
+	if len(times) != 3 || times["1s"] != 2 || times["250ms"] != 2 || times["2s"] != 2 {
+		t.Error(times)
+	}
+}

@@ -1,0 +1,86 @@
+package explore
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/internal/base/faultspec"
+	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
+)
+
+// letClientsWait lets many clients wait through several elections. A node that has lost its leadership, and perhaps
+// regained it, must not give them the answer to another request, or execute theirs again.
+func (f *faults) letClientsWait(t *Test, fixed Test) {
+	const clients, keys = 16, 3 // at least
+	t.OpTimeout = cmp.Or(fixed.OpTimeout, min(max(t.OpTimeout, f.duration(6*f.election, 16*f.election)), time.Minute))
+	t.Clients, t.Keys = cmp.Or(fixed.Clients, max(t.Clients, clients)), cmp.Or(fixed.Keys, max(t.Keys, keys))
+}
+
+// deposeLeaders lets the clients wait. Unless the user has named faults, the schedule then only takes one leader after
+// the other away.
+func (f *faults) deposeLeaders(t *Test, fixed Test) {
+	f.letClientsWait(t, fixed)
+	cards := lists.Filter(f.cards, func(c card) bool { // a kill would end the requests
+		return c.Target == schedule.Leader && c.about.Name != "kill" && f.leavesQuorum(c)
+	})
+	if len(cards) == 0 || len(f.named) > 0 || f.corrupts {
+		return
+	}
+	t.Schedule.Steps = nil
+	for at := min(f.election, f.timeLimit/10); at < f.until && len(t.Schedule.Steps) < maxTimedSteps; {
+		step := pick(f.dice, cards).step()
+		step.At, step.Duration = at, min(f.duration(f.election, 2*f.election), f.until-at)
+		step.Entry, step.Lane = f.entry, 1
+		t.Schedule.Steps = append(t.Schedule.Steps, step)
+		at += step.Duration + f.duration(f.election/8, f.election)
+	}
+}
+
+// addLasting adds a fault that begins among the last faults of a test, and lasts through its overtime. The quorum that
+// it leaves must serve, in whatever state the other faults have left its members. Healing everything would hide a
+// quorum that is stuck, because any further node can release it.
+func (f *faults) addLasting(t *Test, overtime time.Duration) {
+	cards := lists.Filter(f.cards, f.leavesQuorum)
+	// Partitions have more cards than the other faults together, and with fewer voters they may leave no quorum.
+	changesMembers := slices.ContainsFunc(t.Schedule.Steps, func(s schedule.Step) bool {
+		fault, _ := schedule.Named(s.Fault)
+		return fault.About().ChangesMembers()
+	})
+	if changesMembers || f.chance(1, 2) {
+		cards = lists.Filter(cards, func(c card) bool { return c.about.Name != "partition" })
+	}
+	if len(cards) == 0 || f.corrupts {
+		return
+	}
+	step := pick(f.dice, cards).step()
+	step.At = max(0, f.until-f.duration(f.election/4, min(6*f.election, f.timeLimit/2)))
+	step.Duration, step.Entry, step.Lane = f.timeLimit+overtime-step.At, f.entry, maxTimedLanes+f.triggeredLanes+1
+	t.Overtime, t.Schedule.Steps = overtime, append(t.Schedule.Steps, step)
+	t.Schedule = t.Schedule.Expand(schedule.Circumstances{}) // sorts the steps
+}
+
+// lastingFaults are the faults during which it is certain what the nodes can do.
+var lastingFaults = []string{"kill", "pause", "partition"}
+
+// leavesQuorum reports whether the step of a card leaves a quorum that the system claims to serve with.
+func (f *faults) leavesQuorum(c card) bool {
+	if !slices.Contains(lastingFaults, c.about.Name) || c.Least > len(f.nodes) {
+		return false
+	}
+	step := c.step()
+	step.Duration = time.Second
+	view := schedule.View{Nodes: f.nodes, Leader: f.nodes[0]}
+	planned, err := schedule.Schedule{Steps: []schedule.Step{step}}.Plan(1, view)
+	flaps := planned.Params.Duration("period") > 0
+	if err != nil || flaps || !schedule.MajorityWorks(f.nodes, []schedule.Planned{planned}) {
+		return false
+	}
+	isCut := func(from, to string) bool { return slices.Contains(planned.Pairs, faultspec.Pair{From: from, To: to}) }
+	return !slices.ContainsFunc(planned.Pairs, func(p faultspec.Pair) bool {
+		partial := slices.ContainsFunc(f.nodes, func(via string) bool { return !isCut(p.To, via) && !isCut(via, p.From) })
+		return p.From == clusters.Client || p.To == clusters.Client || partial && !f.system.AnyQuorum
+	})
+}

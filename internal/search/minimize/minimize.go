@@ -1,0 +1,252 @@
+// Package minimize reduces a failing test to a smaller one that fails in the same way. It only chooses the cases to
+// try; the caller runs them, in real or in virtual time.
+package minimize
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"math"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/search/explore"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
+)
+
+// Case holds the parameters of a test that can be reduced.
+type Case struct {
+	Steps       []schedule.Step
+	TimeLimit   time.Duration // of the clients
+	Nodes       int
+	Concurrency int
+	Keys        int
+	Rate        float64 // operations per second
+}
+
+// Bounds of a case. With less time or load than this a run tests nothing.
+const (
+	minTime = 100 * time.Millisecond
+	minStep = 10 * time.Millisecond
+	minRate = 1
+)
+
+// Minimize returns the smallest case that it finds to fail like the first one. It tries one change after the other, and
+// repeats all of them until none helps (Zeller and Hildebrandt, Simplifying and Isolating Failure-Inducing Input,
+// 2002). After an error, such as the end of ctx, the case is the smallest so far.
+func Minimize(
+	ctx context.Context, c Case, fails func(ctx context.Context, c Case) (bool, error),
+) (Case, error) {
+	for {
+		before := c.size()
+		for _, pass := range []func(Case) []Case{
+			shorter, withoutSteps, shorterSteps, fewerClients, fewerKeys, slower, fewerNodes,
+		} {
+			for at := 0; ; {
+				candidates := pass(c)
+				if at >= len(candidates) {
+					break
+				}
+				smaller := candidates[at]
+				failed, err := fails(ctx, smaller)
+				switch {
+				case err != nil:
+					return c, err
+				case failed:
+					c, at = smaller, min(at, max(0, len(pass(smaller))-1)) // what did not help before does not help now
+				default:
+					at++
+				}
+			}
+		}
+		if c.size() == before {
+			return c, nil
+		}
+	}
+}
+
+// size is what a change must reduce: the sum of everything, in units that a reader of the case would count.
+func (c Case) size() float64 {
+	size := c.TimeLimit.Seconds() + c.Rate + float64(10*c.Nodes+c.Concurrency+c.Keys)
+	for _, step := range c.Steps {
+		size += 100 + step.Duration.Seconds()
+	}
+	return size
+}
+
+func (c Case) String() string {
+	return fmt.Sprintf("faults: %d, nodes: %d, clients: %d, keys: %d, operations per second: %g, time: %s",
+		len(c.Steps), c.Nodes, c.Concurrency, c.Keys, c.Rate, c.TimeLimit)
+}
+
+// shorter returns the case with less time.
+func shorter(c Case) (cases []Case) {
+	for _, part := range []float64{0.25, 0.5, 0.75, 0.9} {
+		limit := time.Duration(part * float64(c.TimeLimit)).Round(time.Millisecond)
+		if limit >= minTime {
+			cases = append(cases, Until(c, limit))
+		}
+	}
+	return cases
+}
+
+// Until returns the case with an earlier time limit. Steps that would begin later go, and others end earlier.
+// A step that lasts beyond the time limit, into the overtime, moves with the limit.
+func Until(c Case, limit time.Duration) Case {
+	smaller := c
+	smaller.TimeLimit, smaller.Steps = limit, nil
+	for _, step := range c.Steps {
+		if over := step.At + step.Duration - c.TimeLimit; over > 0 {
+			step.At = max(0, step.At-(c.TimeLimit-limit))
+			step.Duration = limit + over - step.At
+			smaller.Steps = append(smaller.Steps, step)
+			continue
+		}
+		kept := min(step.Duration, minStep) // a step that was always shorter stays
+		if step.Duration = min(step.Duration, limit-step.At); step.Duration >= kept {
+			smaller.Steps = append(smaller.Steps, step)
+		}
+	}
+	slices.SortStableFunc(smaller.Steps, func(a, b schedule.Step) int { return cmp.Compare(a.At, b.At) })
+	return smaller
+}
+
+// withoutSteps returns the case without half of the steps, without a quarter, and so on, down to single steps.
+func withoutSteps(c Case) (cases []Case) {
+	for size := (len(c.Steps) + 1) / 2; size > 0; size /= 2 {
+		for from := 0; from < len(c.Steps); from += size {
+			smaller := c
+			smaller.Steps = slices.Delete(slices.Clone(c.Steps), from, min(from+size, len(c.Steps)))
+			cases = append(cases, smaller)
+		}
+	}
+	return cases
+}
+
+// shorterSteps returns the case with one fault that is active for half of the time.
+func shorterSteps(c Case) (cases []Case) {
+	for i, step := range c.Steps {
+		if half := (step.Duration / 2).Round(time.Millisecond); half >= minStep {
+			smaller := c
+			smaller.Steps = slices.Clone(c.Steps)
+			smaller.Steps[i].Duration = half
+			cases = append(cases, smaller)
+		}
+	}
+	return cases
+}
+
+func fewerClients(c Case) []Case {
+	return fewer(c, c.Concurrency, func(smaller *Case, n int) { smaller.Concurrency = n })
+}
+
+func fewerKeys(c Case) []Case {
+	return fewer(c, c.Keys, func(smaller *Case, n int) { smaller.Keys = n })
+}
+
+// fewer returns the case with smaller numbers than the present one, the smallest first.
+func fewer(c Case, present int, set func(smaller *Case, n int)) (cases []Case) {
+	for _, n := range []int{1, 2, present / 2, present - 1} {
+		if n >= 1 && n < present {
+			smaller := c
+			set(&smaller, n)
+			cases = append(cases, smaller)
+		}
+	}
+	return cases
+}
+
+func slower(c Case) (cases []Case) {
+	for _, part := range []float64{0.1, 0.5, 0.8} {
+		if rate := part * c.Rate; rate >= minRate {
+			smaller := c
+			smaller.Rate = rate
+			cases = append(cases, smaller)
+		}
+	}
+	return cases
+}
+
+// fewerNodes returns the case with fewer nodes, the fewest first. Many systems do not start with fewer than three, so
+// only a case with three gets fewer. The steps keep as many of the nodes that they name as there are left, and a step
+// that is no longer possible goes.
+func fewerNodes(c Case) (cases []Case) {
+	var named []string // in the order of their first use
+	for _, step := range c.Steps {
+		for _, text := range []string{step.Target, step.Params["pairs"], step.Params["chain"]} {
+			for _, node := range nodeName.FindAllString(text, -1) {
+				if !slices.Contains(named, node) {
+					named = append(named, node)
+				}
+			}
+		}
+	}
+	least := usualNodes
+	if c.Nodes <= usualNodes {
+		least = 1
+	}
+	for n := least; n < c.Nodes; n++ {
+		nodes := explore.NodeNames(n)
+		// Nodes that remain keep their names, and the others take the names that no step uses.
+		names, unused := make(map[string]string), schedule.Without(nodes, named)
+		for _, node := range named {
+			if slices.Contains(nodes, node) {
+				names[node] = node
+			} else if len(unused) > 0 {
+				names[node], unused = unused[0], unused[1:]
+			}
+		}
+		smaller := c
+		smaller.Nodes, smaller.Steps = n, nil
+		for _, step := range c.Steps {
+			if step, possible := renamed(step, names, nodes); possible {
+				smaller.Steps = append(smaller.Steps, step)
+			}
+		}
+		cases = append(cases, smaller)
+	}
+	return cases
+}
+
+const usualNodes = 3
+
+var nodeName = regexp.MustCompile(`\bn\d+\b`)
+
+// renamed returns a step with other names of its nodes, and whether that is possible. Its lists lose the items with a
+// node that has no new name.
+func renamed(step schedule.Step, names map[string]string, nodes []string) (_ schedule.Step, possible bool) {
+	possible = true
+	rename := func(list string) string {
+		kept := lists.Filter(strings.Split(list, ","), func(item string) bool {
+			return !slices.ContainsFunc(nodeName.FindAllString(item, -1), func(node string) bool { return names[node] == "" })
+		})
+		possible = possible && len(kept) > 0
+		return nodeName.ReplaceAllStringFunc(strings.Join(kept, ","), func(node string) string { return names[node] })
+	}
+	step.Target, step.Params = rename(step.Target), maps.Clone(step.Params)
+	for _, name := range []string{"pairs", "chain"} {
+		if list, has := step.Params[name]; has {
+			step.Params[name] = rename(list)
+		}
+	}
+	return step, possible && schedule.Schedule{Steps: []schedule.Step{step}}.Validate(nodes, 0) == nil
+}
+
+// maxRepetitions bounds how often one case is repeated, however rarely the test fails.
+const maxRepetitions = 20
+
+// Repetitions returns how often a case must pass until it counts as one that does not fail: if it failed as often as
+// the smallest case so far, at least one of these runs would fail with the wanted confidence. That case ran runs times
+// until it failed; 0: none has run.
+func Repetitions(runs int, confidence float64) int {
+	if runs == 0 {
+		return maxRepetitions
+	}
+	// Laplace's estimate, since a case that failed in each of two runs does not always fail.
+	rate := 2 / float64(runs+2)
+	return min(maxRepetitions, int(math.Ceil(math.Log(1-confidence)/math.Log(1-rate))))
+}

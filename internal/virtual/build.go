@@ -1,0 +1,158 @@
+package virtual
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"runtime"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/capsize-raft/capsize/clusters/scratch"
+	"github.com/capsize-raft/capsize/internal/base/overlay"
+	"github.com/capsize-raft/capsize/internal/base/self"
+	"github.com/capsize-raft/capsize/internal/deploy/build"
+	"github.com/capsize-raft/capsize/internal/virtual/rewrite"
+)
+
+// built has the programs that this process has built, by directory and package. A search tests one version of the
+// source, even if the user edits it meanwhile.
+var built = struct {
+	sync.Mutex
+	programs map[[2]string]*Program
+}{programs: make(map[[2]string]*Program)}
+
+type progressKey struct{}
+
+// WithProgress returns a context in which [Build] tells a person what it does.
+func WithProgress(ctx context.Context, out io.Writer) context.Context {
+	return context.WithValue(ctx, progressKey{}, out)
+}
+
+// The workers of a Job have no compiler, so these variables have the path and the limits of the program that they run.
+const (
+	BuiltVariable  = "_CAPSIZE_PROGRAM"
+	LimitsVariable = "_CAPSIZE_PROGRAM_LIMITS" // one in each line
+)
+
+// Path returns the file of the program.
+func (p *Program) Path() string { return p.path }
+
+// Build returns the simulation of the main package that a pattern names in a directory.
+func Build(ctx context.Context, dir, pattern string) (*Program, error) {
+	if runtime.GOOS != "linux" || runtime.GOARCH != "amd64" && runtime.GOARCH != "arm64" {
+		return nil, fmt.Errorf("whole programs run in virtual time only on Linux for amd64 and arm64, not on %s for %s",
+			runtime.GOOS, runtime.GOARCH)
+	}
+	path := filepath.Join(dir, pattern)
+	if filepath.IsAbs(pattern) {
+		path = pattern
+	}
+	if info, err := os.Stat(path); err == nil && info.IsDir() {
+		dir, pattern = path, "." // it can be in another module than dir
+	}
+	built.Lock()
+	defer built.Unlock()
+	key := [2]string{dir, pattern}
+	if p := built.programs[key]; p != nil {
+		return p, nil
+	}
+	if path := os.Getenv(BuiltVariable); path != "" {
+		limits := strings.FieldsFunc(os.Getenv(LimitsVariable), func(r rune) bool { return r == '\n' })
+		built.programs[key] = &Program{path: path, Limits: limits}
+		return built.programs[key], nil
+	}
+	cache := filepath.Join(scratch.CacheDir(), "simulations")
+	if err := os.MkdirAll(cache, 0o755); err != nil {
+		return nil, err
+	}
+	work, err := scratch.New(cache, build.DirPrefix)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = work.Remove() }() // the next build removes what remains
+	p := &Program{path: filepath.Join(cache, fmt.Sprintf("%.8x", sha256.Sum256(fmt.Append(nil, key))))}
+	progress, _ := ctx.Value(progressKey{}).(io.Writer)
+	if err := p.build(ctx, dir, pattern, work.Path, cmp.Or(progress, io.Discard)); err != nil {
+		return nil, errors.Join(ctx.Err(), err)
+	}
+	built.programs[key] = p
+	return p, nil
+}
+
+// build compiles the worker, unless the cache has that of the same source and the same checker.
+func (p *Program) build(ctx context.Context, dir, pattern, work string, progress io.Writer) error {
+	hooks, err := overlay.Generate(ctx, dir)
+	if err != nil {
+		return err
+	}
+	source, err := rewrite.Load(ctx, dir, pattern, work)
+	if err != nil {
+		return err
+	}
+	for _, pkg := range source.Cgo {
+		p.Limits = append(p.Limits, "cgo cannot be simulated, so "+pkg+" was built without it")
+	}
+	stamp, err := stampOf(source)
+	if err != nil {
+		return err
+	}
+	if before, _ := os.ReadFile(p.path + ".stamp"); string(before) == stamp {
+		if _, err := os.Stat(p.path); err == nil {
+			return nil
+		}
+	}
+	began := time.Now()
+	fmt.Fprintf(progress, "building %s for virtual time\n", filepath.Join(dir, pattern))
+	main, err := source.Write(work, rewrite.Options{
+		Worker: self.Module + "/internal/virtual/simulator", Standard: overlay.ProcessVariables,
+	})
+	if err == nil {
+		err = writeWorkspace(work)
+	}
+	if err != nil {
+		return err
+	}
+	fresh := filepath.Join(work, "capsize.worker")
+	if err := hooks.Go(ctx, overlay.Command{
+		Dir: work, Progress: progress,
+		Env:  []string{"CGO_ENABLED=0", "GOFLAGS=-trimpath -buildvcs=false", "GOWORK=" + filepath.Join(work, "go.work")},
+		Args: []string{"build", "-ldflags=-s -w -X runtime.capsizeCopies=" + rewrite.Prefix, "-o", fresh, main},
+	}); err != nil {
+		return errors.New(strings.ReplaceAll(err.Error(), rewrite.Prefix, ""))
+	}
+	fmt.Fprintf(progress, "built in %s\n", time.Since(began).Round(time.Second/10))
+	return errors.Join(os.Rename(fresh, p.path), os.WriteFile(p.path+".stamp", []byte(stamp), 0o644))
+}
+
+// stampOf identifies the source of a program, and the checker, which stands for the source of the worker.
+func stampOf(source *rewrite.Program) (string, error) {
+	checker, err := os.Executable()
+	if err != nil {
+		return "", err
+	}
+	info, err := os.Stat(checker)
+	if err != nil {
+		return "", err
+	}
+	digest, err := source.Digest()
+	return fmt.Sprintln(digest, info.Size(), info.ModTime().UnixNano()), err
+}
+
+// writeWorkspace makes the copies in a directory a module, which finds Capsize's source beside it.
+func writeWorkspace(dir string) error {
+	root, err := build.SourceRoot()
+	if err != nil {
+		return err
+	}
+	const language = "go 1.26.0\n"
+	module := "module " + strings.TrimSuffix(rewrite.Prefix, "/") + "\n\n" + language
+	return errors.Join(os.WriteFile(filepath.Join(dir, "go.mod"), []byte(module), 0o644),
+		os.WriteFile(filepath.Join(dir, "go.work"), fmt.Appendf(nil, "%s\nuse .\nuse %q\n", language, root), 0o644))
+}

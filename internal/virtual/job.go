@@ -1,0 +1,62 @@
+// Package virtual runs an unchanged Go program as a cluster in virtual time.
+//
+// [Build] links the main package that a system file names with package simulator. The result is a worker: a process that
+// performs one [Job] after the other, and writes the history and the logs that a real run would have. [Program.Run]
+// gives a job to an idle worker. Package rewrite separates the variables of the nodes, and package kernel is their
+// operating system.
+package virtual
+
+import (
+	"time"
+
+	"github.com/capsize-raft/capsize/internal/base/faultspec"
+	"github.com/capsize-raft/capsize/internal/run/load"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
+	"github.com/capsize-raft/capsize/simulation/faults"
+)
+
+// Cluster is the kind of cluster in the plan of a simulated program.
+const Cluster = "virtual"
+
+// Job is one run. Its times are virtual, and its paths are absolute.
+type Job struct {
+	ID       string   // of the run
+	System   string   // the system file
+	Settings []string // for that file
+	NodeEnv  []string
+	Schedule string // a file without random steps
+
+	Workload string
+	Load     load.Options
+	Pace     load.Pace // with the seed of the run
+	Clients  int
+	// Convergence is the time after which the final reads are repeated; 0: they are not.
+	Convergence                                     time.Duration
+	OpTimeout, ReadyLimit, RecoveryLimit, LinkDelay time.Duration
+	// ProbeLimit is the time for each write after healing. With ProbeEachNode there is one with each node paused.
+	ProbeLimit    time.Duration
+	ProbeEachNode bool
+
+	History string            // the file that gets the history
+	NodeDir map[string]string // by node: the directory that gets its log and its trace
+	Scratch string            // an empty directory for the files of the nodes
+}
+
+// Result is what a job reports besides its files.
+type Result struct {
+	// Problem is why the run is incomplete. Node is set if that node did not start or serve.
+	Problem, Node string
+	Limits        []string      // what the program did that is not simulated
+	Stacks        string        // of the nodes' goroutines, if a node did not answer its final reads
+	Virtual       time.Duration // that the run took
+	Last          bool          // the worker exits after this job
+}
+
+// Simulates reports whether a program has a fault in virtual time. No signal reaches it, so it is never stopped
+// gracefully.
+func Simulates(fault schedule.Fault, params schedule.Params) bool {
+	abilities := faults.Cluster{
+		Shape: func([]faultspec.ShapedPair) {}, Rate: func(string, float64) {}, Wall: func(string, faultspec.ClockShift) {},
+	}
+	return fault.About().Name != "term" && abilities.Supports(fault.About().Name, params)
+}

@@ -1,0 +1,82 @@
+package rewrite
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/capsize-raft/capsize/internal/base/testenv"
+)
+
+// copyOf writes a module, and returns the copy of its main.go.
+func copyOf(t *testing.T, files map[string]string) (*Program, string, error) {
+	t.Helper()
+	testenv.Slow(t)
+	dir, out := t.TempDir(), t.TempDir()
+	for name, text := range files {
+		if err := writeFile(filepath.Join(dir, name), []byte(text)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	t.Setenv("GOPROXY", "off")
+	p, err := Load(t.Context(), dir, ".", t.TempDir())
+	if err == nil {
+		_, err = p.Write(out, Options{Worker: "worker"})
+	}
+	for name, text := range files {
+		if now, _ := os.ReadFile(filepath.Join(dir, name)); string(now) != text {
+			t.Errorf("%s was changed: %s", name, now)
+		}
+	}
+	text, _ := os.ReadFile(filepath.Join(out, "m", "main.go"))
+	return p, string(text), err
+}
+
+const module = "module m\n\ngo 1.23\n"
+
+func TestOnlyUsesOfPackageVariablesAreReplaced(t *testing.T) {
+	source := "\uFEFF//go:build !never\r\n\r\npackage main\r\n\r\nimport \"other\"\r\n\r\nvar x, a = 1, [2]int{}\r\n" +
+		"func main() {\r\n_ = struct{ x int }{x: x}\r\n_ = map[int]int{x: len(a)}\r\nx := other.V\r\n_ = x\r\n}"
+	_, text, err := copyOf(t, map[string]string{
+		"go.mod": module + "replace other => ./other\n", "main.go": source, // Go must add the requirement
+		"other/go.mod": "module other\n", "other/other.go": "package other\nvar V int\n",
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	const x = "(*_capsize.CapsizeVar(&x, 5))"
+	for _, want := range []string{
+		"//go:build go1.23\n", "main.go:1\n//", `import "` + Prefix + `other"`, "var x, a = 1, [2]int{}", "{x: " + x + "}",
+		"{" + x + ": len(a)}", "x := (*_capsize.CapsizeVar(&other.V, 2))\r\n_ = x\r\n", "{ " + x + " = 1 }",
+	} {
+		if !strings.Contains(text, want) {
+			t.Errorf("no %q in:\n%s", want, text)
+		}
+	}
+}
+
+func TestCgoIsNamed(t *testing.T) {
+	files := map[string]string{
+		"go.mod": module, "main.go": "package main\nfunc main() { f() }\n", "c.go": "package main\nimport \"C\"\nfunc f() {}\n",
+	}
+	if _, _, err := copyOf(t, files); err == nil || !strings.Contains(err.Error(), "cgo cannot be simulated") {
+		t.Errorf("a program that needs cgo: %v", err)
+	}
+	files["pure.go"] = "//go:build !cgo\n\npackage main\nfunc f() {}\n"
+	if p, _, err := copyOf(t, files); err != nil || len(p.Cgo) != 1 {
+		t.Errorf("a program that can do without: %v, %v", p, err)
+	}
+}
+
+func TestMistakesInTheProgramAreNamed(t *testing.T) {
+	for source, want := range map[string]string{
+		"package library\n":                     "is not a main package",
+		"package main\n\nfunc main() { f() }\n": "main.go:3:15: undefined: f",
+	} {
+		if _, _, err := copyOf(t, map[string]string{"go.mod": module, "main.go": source}); err == nil ||
+			!strings.Contains(err.Error(), want) {
+			t.Errorf("%q: %v, want %q", source, err, want)
+		}
+	}
+}

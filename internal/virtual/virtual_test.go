@@ -1,0 +1,200 @@
+//go:build linux
+
+package virtual_test
+
+import (
+	"errors"
+	"io"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/capsize-raft/capsize/capsizetest"
+	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/harness/hunt"
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/testenv"
+	"github.com/capsize-raft/capsize/internal/virtual"
+	"github.com/capsize-raft/capsize/internal/virtual/simulator"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
+)
+
+// Only generated code calls Main, so this checks its type.
+var _ func(variables int, run func()) = simulator.Main
+
+const example = "../../docs/examples/unchanged/store.yaml"
+
+func virtualPlan(t *testing.T, system string) harness.Plan {
+	plan := harness.DefaultPlan()
+	plan.System, plan.SystemFile, plan.Cluster, plan.Runs = "command", system, virtual.Cluster, t.TempDir()
+	return plan
+}
+
+// probe runs testdata/probe. It returns the status, and what a person reads of the run.
+func probe(t *testing.T, nodes int, then string, steps ...schedule.Step) (harness.Status, string) {
+	t.Helper()
+	plan, outside := virtualPlan(t, "testdata/probe/probe.yaml"), filepath.Join(t.TempDir(), "owner")
+	plan.Nodes, plan.Rate, plan.TimeLimit, plan.MinOK, plan.Nemesis = nodes, 50, 4*time.Second, 1, []string{"none"}
+	plan.Settings = []string{"then=" + then, "outside=" + outside}
+	if len(steps) > 0 {
+		plan.Schedule = filepath.Join(t.TempDir(), "schedule.yaml")
+		if err := (schedule.Schedule{Steps: steps}).Save(plan.Schedule); err != nil {
+			t.Fatal(err)
+		}
+	}
+	judgement, report, err := harness.Run(t.Context(), plan, io.Discard, false)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := os.Stat(outside); err == nil {
+		t.Error("a node has written a file of this machine")
+	}
+	text := judgement.Headline + "\n" + strings.Join(judgement.Notes, "\n")
+	for _, result := range judgement.Results {
+		text += "\n" + result.Checker + ": " + result.Summary
+	}
+	for _, name := range []string{"nodes/n1/db.log", "goroutines.txt"} {
+		content, _ := os.ReadFile(filepath.Join(report.Dir, name))
+		text += "\n" + string(content)
+	}
+	return judgement.Status, text
+}
+
+func TestEveryProcessBeginsAsARealOneWould(t *testing.T) {
+	testenv.Long(t)
+	step := func(at time.Duration, fault string) schedule.Step {
+		return schedule.Step{At: at * time.Second / 2, Duration: time.Second / 4, Fault: fault, Target: "n1"}
+	}
+	status, text := probe(t, 1, "", step(1, "kill"), step(3, "power-failure"), step(5, "pause"))
+	if status != harness.StatusValid || strings.Count(text, "started n1 2000\n") != 3 {
+		t.Errorf("after restarts: %s: %s", status, text)
+	}
+	// Three nodes of this store share nothing, so clients see different values, but no process notices another.
+	if status, text = probe(t, 3, ""); status != harness.StatusInvalid || !strings.Contains(text, "exits: no process") {
+		t.Errorf("with three nodes: %s: %s", status, text)
+	}
+	jump := schedule.Step{Duration: 2 * time.Second, Fault: "clock", Target: "n1", Params: schedule.Params{"by": "1h"}}
+	if _, text = probe(t, 1, "clock", jump); !strings.Contains(text, "the hour is 1\n") {
+		t.Errorf("after a jump of the clock: %s", text)
+	}
+}
+
+func TestTheEndOfAProcessAndWhatIsNotSimulatedAreNamed(t *testing.T) {
+	testenv.Long(t)
+	for then, want := range map[string]struct {
+		status harness.Status
+		texts  []string
+	}{
+		"exit":     {harness.StatusInvalid, []string{"n1 exited unexpectedly: exit status 7"}},
+		"panic":    {harness.StatusInvalid, []string{"exit status 2: panic: on purpose", "testdata/probe/main.go:"}},
+		"fatal":    {harness.StatusInvalid, []string{"exit status 2: fatal error: sync: unlock of unlocked mutex"}},
+		"deadlock": {harness.StatusInvalid, []string{"goroutines.txt has", "main.misbehave"}},
+		"child":    {harness.StatusFailed, []string{"a child process in os/exec.(*Cmd).Run ("}},
+		"limits": {harness.StatusValid, []string{
+			"in syscall.Socket (", "a socket of the network udp in net.ListenPacket", "writing through mmap in syscall.Mmap",
+		}},
+	} {
+		status, text := probe(t, 1, then)
+		for _, part := range want.texts {
+			if status != want.status || !strings.Contains(text, part) {
+				t.Errorf("%s: %s, want %s with %q:\n%s", then, status, want.status, part, text)
+			}
+		}
+	}
+}
+
+func TestTheExampleIsValidOnlyIfItSyncs(t *testing.T) {
+	testenv.Long(t)
+	plan := virtualPlan(t, example)
+	plan.Nodes, plan.Rate, plan.TimeLimit, plan.MinOK = 3, 50, 30*time.Second, 10
+	plan.Nemesis, plan.RecoveryLimit = []string{"partition", "packet", "pause", "kill", "power-failure"}, time.Minute
+	plan.ServeWithin = "none"
+	judgement, _, err := harness.Run(t.Context(), plan, io.Discard, false)
+	if err != nil || judgement.Status == harness.StatusInvalid || judgement.Status == harness.StatusFailed {
+		t.Fatalf("%+v, %v", judgement, err)
+	}
+
+	plan = virtualPlan(t, example)
+	plan.Settings, plan.Nemesis, plan.Nodes = []string{"sync=false"}, []string{"power-failure"}, 3
+	result, err := hunt.Explore(t.Context(), hunt.Exploration{Plan: plan, Budget: time.Hour, Tests: 50, Shrink: 2 * time.Second})
+	if err != nil || len(result.Failures) == 0 {
+		t.Fatalf("without syncs: %+v, %v", result, err)
+	}
+	if f := result.Failures[0]; !strings.Contains(f.Repeated, " of 10 repetitions") ||
+		!strings.Contains(f.Real, " run --config ") || !strings.Contains(f.Command, " simulate --config ") {
+		t.Errorf("%+v", f)
+	}
+}
+
+// Most public Rafts have no status, and some followers answer with an error that has other meanings too.
+func TestTheLeaderIsFoundWithoutAStatus(t *testing.T) {
+	testenv.Long(t)
+	text, err := os.ReadFile(example)
+	dir, absErr := filepath.Abs(filepath.Dir(example))
+	if err = errors.Join(err, absErr); err != nil {
+		t.Fatal(err)
+	}
+	for source, without := range map[string]string{
+		"a line of the log": `(?m)^status:.*`, "refusals": `(?m)^(status|leader-line):.*`,
+		"ambiguous errors": `(?m)^(status|leader-line):.*|.*not-leader.*`,
+	} {
+		plan := virtualPlan(t, filepath.Join(t.TempDir(), "store.yaml"))
+		plan.Nodes, plan.Rate, plan.TimeLimit, plan.MinOK, plan.ProbeEachNode = 3, 50, 15*time.Second, 10, true
+		plan.Schedule, plan.RecoveryLimit = filepath.Join(t.TempDir(), "schedule.yaml"), time.Minute
+		steps := []schedule.Step{
+			{At: time.Second, Duration: 4 * time.Second, Fault: "kill", Target: schedule.Leader},
+			{At: 8 * time.Second, Duration: 4 * time.Second, Fault: "kill", Target: schedule.Leader},
+		}
+		changed := regexp.MustCompile(without).ReplaceAllString(string(text), "") + "directory: " + dir
+		if err := errors.Join(os.WriteFile(plan.SystemFile, []byte(changed), 0o644),
+			schedule.Schedule{Steps: steps}.Save(plan.Schedule)); err != nil {
+			t.Fatal(err)
+		}
+		judgement, report, err := harness.Run(t.Context(), plan, io.Discard, false)
+		if err != nil || judgement.Status != harness.StatusValid {
+			t.Fatalf("%s: %+v, %v", source, judgement, err)
+		}
+		var leaders []string
+		probes := 0
+		for _, e := range report.History {
+			if e.Fault != nil && e.Fault.Phase == histories.Landed && e.Fault.Leader != "" {
+				leaders = append(leaders, e.Fault.Leader)
+			} else if e.F == histories.Probed {
+				probes++
+			}
+		}
+		if len(slices.Compact(leaders)) != 2 || probes != 1+plan.Nodes {
+			t.Errorf("%s: the leaders %q were killed, and %d writes were demanded after healing", source, leaders, probes)
+		}
+	}
+}
+
+func TestTheExampleFromAGoTest(t *testing.T) {
+	testenv.Nightly(t)
+	capsizetest.Simulate(t, example, time.Minute)
+}
+
+func TestWhatCannotBeSimulatedIsRejectedBeforeABuild(t *testing.T) {
+	const requests = "client: {get: {method: GET, path: /, answers: [{means: fail}]}, " +
+		"put: {method: PUT, path: /, answers: [{means: ok}]}}\n"
+	for text, want := range map[string]string{
+		"start: [./a]\n" + requests:                                       "the key package is missing",
+		"package: .\nstart: [/bin/sh, -c, a]\n" + requests:                "not of /bin/sh",
+		"package: .\nstart: [./a]\nclient: {program: [a]}":                "client.program is a process in real time",
+		"package: .\nstart: [./a]\nform: [{command: [./a]}]\n" + requests: "a command of form",
+		"package: .\nstart: [./a]\n" + requests:                           "",
+	} {
+		path := filepath.Join(t.TempDir(), "a.yaml")
+		if err := os.WriteFile(path, []byte("name: a\nports: {client: {number: 80}}\n"+text), 0o644); err != nil {
+			t.Fatal(err)
+		}
+		plan := virtualPlan(t, path)
+		if err := plan.Validate(); (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: %v, want %q", text, err, want)
+		}
+	}
+}
