@@ -29,7 +29,7 @@ func LoadDigest(d Directory) (reports.Digest, error) {
 		facts = Facts{ID: filepath.Base(string(d))}
 		facts.Started, _ = DirectoryTime(facts.ID) // zero: the list shows the run last
 	}
-	digest = rundir.Digest(plan.digest(), &facts)
+	digest = facts.Summarize(plan.digest())
 	digest.Damaged = damaged
 	judgement, err := rundir.LoadJudgement(d)
 	if err != nil {

@@ -8,6 +8,7 @@ import (
 	"regexp"
 
 	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/internal/publish"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/run/verdict"
 	"github.com/capsize-raft/capsize/reports"
@@ -109,12 +110,12 @@ func (r *recorded) judge(ctx context.Context) *Judgement { return verdict.Judge(
 
 // writeReports writes the digest and the reports of a judged run.
 func (r *recorded) writeReports(j *Judgement) (*Judgement, *reports.Run, error) {
-	report := r.Report(j)
+	report := publish.Report(r.Run, j)
 	report.Name, report.System, report.Seed = r.plan.Name, r.plan.systemName(), r.plan.Seed
-	report.Plan, report.Limits = rundir.PlanFields(r.plan), limitsOf(&r.plan, r.Dir)
+	report.Plan, report.Limits = publish.PlanFields(r.plan), limitsOf(&r.plan, r.Dir)
 	r.addInputs(report)
 	if j.Status == StatusInvalid {
-		report.Past = rundir.Past(r.Dir, r.plan.Name, r.Facts.Started, LoadDigest)
+		report.Past = publish.Past(r.Dir, r.plan.Name, r.Facts.Started, LoadDigest)
 	}
-	return j, report, r.SaveReports(report, r.plan.digest())
+	return j, report, publish.Run(r.Run, report, r.plan.digest())
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/publish"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/run/verdict"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
@@ -110,7 +111,7 @@ func TestALossIsNamedFirstAndDoesNotHideAWrongAnswer(t *testing.T) {
 // Checkers and reports know faults by the registry alone, so that a fault of a user's own program counts too.
 func TestFaultsAreJudgedByTheRegistry(t *testing.T) {
 	run := &rundir.Run{History: &histories.History{}}
-	for _, effects := range []histories.FaultEffects{verdict.WithFaults(new(checkers.Run)).Faults, run.Report(&Judgement{}).Faults} {
+	for _, effects := range []histories.FaultEffects{verdict.WithFaults(new(checkers.Run)).Faults, publish.Report(run, &Judgement{}).Faults} {
 		for _, name := range schedule.FaultNames() {
 			if _, known := effects[name]; !known {
 				t.Errorf("%s is not known", name)

@@ -16,6 +16,7 @@ import (
 	"github.com/capsize-raft/capsize/histories/reading"
 	"github.com/capsize-raft/capsize/internal/foreign/export"
 	"github.com/capsize-raft/capsize/internal/foreign/historyfile"
+	"github.com/capsize-raft/capsize/internal/publish"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/run/verdict"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
@@ -92,7 +93,7 @@ func (o FileOptions) JudgeRun(ctx context.Context, dir Directory) (*Judgement, *
 		return nil, nil, err
 	}
 	if !rundir.WantsReports(ctx) {
-		return judgement, run.Report(judgement), nil
+		return judgement, publish.Report(run.Run, judgement), nil
 	}
 	return run.writeReports(judgement)
 }

@@ -16,6 +16,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/capsize-raft/capsize/internal/publish"
 	"github.com/capsize-raft/capsize/internal/run/load"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/search/explore"
@@ -208,5 +209,5 @@ func PlanFields(d Directory) ([]reports.Field, error) {
 	if err != nil {
 		return nil, err
 	}
-	return rundir.PlanFields(plan), nil
+	return publish.PlanFields(plan), nil
 }

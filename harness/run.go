@@ -130,7 +130,7 @@ func (r *run) open() error {
 	if err := r.facts.Save(dir); err != nil {
 		return err
 	}
-	if err := rundir.SaveDigest(dir, rundir.Digest(r.plan.digest(), &r.facts)); err != nil {
+	if err := rundir.SaveDigest(dir, r.facts.Summarize(r.plan.digest())); err != nil {
 		return err
 	}
 	// its clock starts with the clients

@@ -17,6 +17,7 @@ import (
 
 	"github.com/capsize-raft/capsize/harness/conform"
 	"github.com/capsize-raft/capsize/internal/deploy/cleanup"
+	"github.com/capsize-raft/capsize/internal/publish"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/systems"
 	"github.com/capsize-raft/capsize/systems/raftnode"
@@ -49,7 +50,7 @@ func TestPlansOfEarlierVersionsKeepTheirMeaning(t *testing.T) {
 			continue
 		}
 		defaults := DefaultPlan()
-		for _, field := range rundir.PlanFields(defaults) {
+		for _, field := range publish.PlanFields(defaults) {
 			if value, has := old[field.Key]; has && fmt.Sprint(value) == field.Value {
 				t.Errorf("%s: %s has its default, so the test cannot tell whether it is read", path, field.Key)
 			}

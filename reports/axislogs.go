@@ -39,7 +39,7 @@ func (f *nodeFiles) logsOf(around time.Duration) (logs []logScene) {
 			log.Missing = "only a part is in this page"
 		}
 		for _, line := range lines {
-			at, _ := wall.at(node, f.run.Started.Add(line.At)) // the script lists times outside of the run at its ends
+			at, _ := wall.At(node, f.run.Started.Add(line.At)) // the script lists times outside of the run at its ends
 			log.Times, log.Timed = append(log.Times, pictures.Micros(at)), append(log.Timed, line.Timed)
 			log.Numbers = append(log.Numbers, line.Number)
 			log.Texts = append(log.Texts, safeLine(excerpt.Untimed(line.Text), 2*lineText))

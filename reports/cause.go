@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/reports/causes"
 )
 
@@ -17,8 +18,8 @@ func (r *Run) Cause() causes.Cause {
 	}
 	r = r.inGroup(r.shownGroup(r.deciding()))
 	return (&causes.Run{
-		Results: r.Results, Violations: violationsOf(r.Results), History: r.History, Faults: r.Faults,
-		Nodes: r.Nodes, TimeOf: newWallClock(r).ofViolation,
+		Results: r.Results, Violations: evidence.Violations(r.Results), History: r.History, Faults: r.Faults,
+		Nodes: r.Nodes, TimeOf: newWallClock(r).OfViolation,
 	}).Likely()
 }
 

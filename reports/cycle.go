@@ -8,6 +8,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/run/evidence"
 )
 
 // cycle is a diagram of a cycle of dependencies: the transactions below each other, an arrow down for each dependency,
@@ -86,20 +87,14 @@ func drawCycle(core []histories.Operation, order []checkers.Precedence) *cycle {
 	return c
 }
 
-// commonly has the common names of Adya's phenomena.
-var commonly = map[string]string{
-	"G0": "a dirty write", "G1a": "an aborted read", "G1b": "an intermediate read", "G1c": "circular information flow",
-	"G-single": "a read skew", "G-nonadjacent": "a long fork", "G2-item": "a write skew",
-}
-
 // meaning returns the common name of an anomaly, "" if it has none.
 func meaning(kind string) string {
 	for suffix, which := range map[string]string{"-process": ", by process order", "-realtime": ", by real-time order"} {
-		if plain, is := strings.CutSuffix(kind, suffix); is && commonly[plain] != "" {
-			return commonly[plain] + which
+		if plain, is := strings.CutSuffix(kind, suffix); is && evidence.CommonName(plain) != "" {
+			return evidence.CommonName(plain) + which
 		}
 	}
-	return commonly[kind]
+	return evidence.CommonName(kind)
 }
 
 // edge describes a dependency: its kind in Adya's terms, the key and the values.

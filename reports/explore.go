@@ -278,7 +278,7 @@ func (e *Exploration) WriteJUnit(w io.Writer) error {
 	}
 	suite.Cases = []testcase{whole}
 	for _, f := range e.Failures {
-		details := fmt.Sprintf("%s\n\nrerun: %s\n\nreport: %s", f.Headline, f.Command, f.Run.Job.where(f.Report))
+		details := fmt.Sprintf("%s\n\nrerun: %s\n\nreport: %s", f.Headline, f.Command, whereIn(f.Run.Job, f.Report))
 		suite.Cases = append(suite.Cases, testcase{
 			Class: class, Name: xmlToken(f.Kind + " " + f.Cause), Time: xmlSeconds(f.After),
 			Failure: &trouble{xmlToken(f.Title), e.Verdict, xmlText(details)},

@@ -1,92 +1,27 @@
 package reports
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/run/evidence"
 )
 
-// faultView is the life of one fault.
-type faultView struct {
-	ID                           int
-	Kind                         string // its name in schedules
-	Name, Target, Detail         string
-	Group                        string // the Raft group of the target, if there are several
-	Nodes, Cut                   []string
-	Inject, Landed, Heal, Healed time.Duration
-	HasLanded, HasHeal, HasEnded bool // HasEnded: Healed is known
-	LandTook, HealTook           time.Duration
-	Canceled                     bool // the clients ended before it could take effect
-	Proof                        []string
-	Trouble                      string // why it did not take effect, or was not healed
-}
+// faultView is a fault with the texts that reports show.
+type faultView struct{ evidence.Fault }
 
-// faultViews follows each fault through its phases, in order of injection.
+// faultViews returns the faults in order of injection.
 func faultViews(events []histories.Event) []faultView {
-	at := make(map[int]int)
-	var views []faultView
-	for i := range events {
-		fault := events[i].Fault
-		if fault == nil {
-			continue
-		}
-		index, known := at[fault.ID]
-		if !known {
-			index = len(views)
-			at[fault.ID] = index
-			views = append(views, faultView{
-				ID: fault.ID, Kind: fault.Name, Name: histories.FaultTitle(fault.Name), Target: fault.Target,
-				Inject: events[i].Time,
-			})
-		}
-		views[index].note(&events[i])
-	}
-	return views
+	return lists.Map(evidence.Faults(events), func(f evidence.Fault) faultView { return faultView{f} })
 }
 
 // shownFaults omits the steps that the end of the run has canceled, as when it stops at a violation. If such a step
 // keeps the run from being valid, the checker of the faults reports it.
 func (r *Run) shownFaults() []faultView {
 	return slices.DeleteFunc(faultViews(r.History), func(f faultView) bool { return f.Canceled })
-}
-
-func (f *faultView) note(e *histories.Event) {
-	fault := e.Fault
-	if len(fault.Nodes) > 0 {
-		f.Nodes = fault.Nodes
-	}
-	if len(fault.Cut) > 0 {
-		f.Cut = fault.Cut
-	}
-	f.Group = cmp.Or(fault.Group, f.Group)
-	f.Detail = cmp.Or(fault.Detail, f.Detail)
-	for _, line := range fault.Proof {
-		f.Proof = append(f.Proof, string(fault.Phase)+": "+short(line, 500))
-	}
-	switch fault.Phase {
-	case histories.Landed:
-		f.Landed, f.HasLanded, f.LandTook = e.Time, true, fault.Took
-	case histories.Heal:
-		f.Heal, f.HasHeal = e.Time, true
-	case histories.Healed:
-		f.Healed, f.HasEnded, f.HealTook = e.Time, true, fault.Took
-	case histories.Missed:
-		f.Trouble, f.Canceled = histories.MissedText(short(e.Error, 500)), fault.Late && !f.HasLanded
-	case histories.Stuck:
-		f.Trouble = "not healed: " + short(e.Error, 500)
-	}
-}
-
-// end returns when the fault was healed, or limit.
-func (f *faultView) end(limit time.Duration) time.Duration {
-	if f.HasEnded {
-		return f.Healed
-	}
-	return limit
 }
 
 // Whom returns the target of the fault as planned, and its nodes.

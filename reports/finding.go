@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/internal/run/evidence"
 )
 
 // maxCoreText is the size of the largest proof that a text shows.
@@ -22,12 +23,15 @@ func (r *Run) explanation() string {
 		return ""
 	}
 	if result := r.deciding(); result != nil && result.EffectiveVerdict() == checkers.Invalid {
-		if all := violationsOf([]checkers.Result{*result}); len(all) > 0 && len(reasons(all[0])) > 0 {
+		if all := evidence.Violations([]checkers.Result{*result}); len(all) > 0 && len(reasons(all[0])) > 0 {
 			return ""
 		}
 	}
 	return oneLine(strings.TrimPrefix(r.Headline, r.Title+": "))
 }
+
+// deciding returns the result that the headline is about; nil if the run is valid, or if its harness failed.
+func (r *Run) deciding() *checkers.Result { return evidence.Deciding(r.Verdict, r.Results) }
 
 func (r *Run) isDeciding(result checkers.Result) bool {
 	deciding := r.deciding()
@@ -39,7 +43,7 @@ func (r *Run) summaryOf(result checkers.Result) string {
 	if r.Title == "" || !r.isDeciding(result) {
 		return result.Summary
 	}
-	if all := violationsOf([]checkers.Result{result}); len(all) > 1 {
+	if all := evidence.Violations([]checkers.Result{result}); len(all) > 1 {
 		return r.Title + " (and " + plural(len(all)-1, "more violation") + ")"
 	}
 	return r.Title
@@ -88,7 +92,7 @@ func (p precedence) Reason() string {
 
 // proofOf lists the conflicting operations of the first violation that has few enough; nothing where there is none.
 func proofOf(results []checkers.Result) string {
-	all := violationsOf(results)
+	all := evidence.Violations(results)
 	at := slices.IndexFunc(all, func(v checkers.Violation) bool { return len(v.Core) > 0 && len(v.Core) <= maxCoreText })
 	if at < 0 {
 		return ""

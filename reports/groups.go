@@ -12,14 +12,6 @@ import (
 
 // A failure of a system with several Raft groups is explained as if the system had only the group that failed.
 
-// groupOf returns the Raft group of the first violation of a result; "" if it is about no single one of several.
-func (r *Run) groupOf(result *checkers.Result) string {
-	if e, is := result.Evidence.(*checkers.InvariantsEvidence); is && len(e.Report.Violations) > 0 {
-		return newWallClock(r).inOrder(e.Report.Violations)[0].Group
-	}
-	return result.Group
-}
-
 // shownGroup returns the group whose leaders explain a result, which may be nil. For a node that does not serve, that
 // is the group of its last operation.
 func (r *Run) shownGroup(result *checkers.Result) string {
@@ -33,7 +25,7 @@ func (r *Run) shownGroup(result *checkers.Result) string {
 			}
 		}
 	}
-	return r.groupOf(result)
+	return newWallClock(r).GroupOf(result)
 }
 
 // inGroup returns the run with the history, the members and the findings of one group. A system with one group, and the

@@ -14,6 +14,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
 //go:embed page
@@ -105,7 +106,7 @@ const (
 
 // StyleFile is the name of a file beside each page with the page's style: some servers, such as Jenkins, forbid the
 // style in the page itself.
-const StyleFile = "style.css"
+const StyleFile = rundir.StyleFile
 
 // PageStyle returns the content of [StyleFile].
 func PageStyle() []byte { return []byte(pageStyle) }

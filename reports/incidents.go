@@ -12,6 +12,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers/invariants"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/run/evidence"
 )
 
 // incident is a violation, or another event of the whole cluster that helps to read the timeline.
@@ -23,7 +24,7 @@ type incident struct {
 
 // incidentsOf returns all violations in order of time, and the number of those without a known time.
 func incidentsOf(r *Run, claims map[string]leaderClaims) (list []incident, timeless int) {
-	for _, v := range violationsOf(r.Results) {
+	for _, v := range evidence.Violations(r.Results) {
 		text := "violation at " + clock(v.At)
 		if v.Key != "" {
 			text = "key " + short(v.Key, 16) + ": " + text
@@ -45,7 +46,7 @@ func incidentsOf(r *Run, claims map[string]leaderClaims) (list []incident, timel
 		list = append(list, incident{last.Time, true, "nodes have different states"})
 	}
 	for _, v := range brokenInvariants(r.Results) {
-		at, known := wall.ofEvents(v.Events)
+		at, known := wall.OfEvents(v.Events)
 		switch {
 		// added below, with names
 		case v.Invariant == invariants.ElectionSafety && len(v.Events) > 0 && len(claims[v.Group][v.Events[0].Term]) > 1:
@@ -112,8 +113,8 @@ func claimsOf(r *Run) map[string]leaderClaims {
 	for _, v := range brokenInvariants(r.Results) {
 		for j := range v.Events {
 			if e := &v.Events[j]; v.Invariant == invariants.ElectionSafety && e.Kind == invariants.Leader && e.Time != 0 {
-				if at, known := wall.at(tracedNode(e), time.Unix(0, e.Time)); known {
-					add(v.Group, e.Term, tracedNode(e), at)
+				if at, known := wall.At(evidence.TracedNode(e), time.Unix(0, e.Time)); known {
+					add(v.Group, e.Term, evidence.TracedNode(e), at)
 				}
 			}
 		}
@@ -151,15 +152,6 @@ func (c leaderClaims) add(term uint64, node string, at time.Duration) {
 
 func namesOf(claims []leaderClaim) string {
 	return lists.Join(claims, " and ", func(claim leaderClaim) string { return short(claim.node, 20) })
-}
-
-// tracedNode returns the node of an event in a trace.
-func tracedNode(e *invariants.Event) string {
-	if e.Owner != "" {
-		return e.Owner
-	}
-	node, _, _ := strings.Cut(e.Node, "#") // without its incarnation
-	return node
 }
 
 // turnsOf returns when everything was healed, and when the final reads began.

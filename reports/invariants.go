@@ -51,7 +51,7 @@ func (h happening) When() string {
 // invariantsOf returns the first violation of each invariant, with the others of the same invariant, in order of time.
 func (f *nodeFiles) invariantsOf(report invariants.Report) []invariantView {
 	var views []invariantView
-	for _, v := range newWallClock(f.run).inOrder(report.Violations) {
+	for _, v := range newWallClock(f.run).InOrder(report.Violations) {
 		at := slices.IndexFunc(views, func(p invariantView) bool { return p.Invariant == v.Invariant })
 		if at >= 0 {
 			views[at].Others = append(views[at].Others, v)

@@ -1,70 +1,21 @@
 package reports
 
 import (
-	"cmp"
-	"net/url"
 	"path/filepath"
 	"strings"
+
+	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
 // Job is the CI job that made a run.
-type Job struct {
-	Link   string `json:"link,omitempty"`   // address of the job's page
-	Files  string `json:"files,omitempty"`  // address of the run's directory among the job's artifacts; empty: it has none
-	Commit string `json:"commit,omitempty"` // under test
-}
+type Job = rundir.Job
 
 // JobOf returns the job that the variables of GitHub Actions, GitLab or Jenkins describe. GitLab and Jenkins have an
 // address for each archived file: that of dir is right if the job archives dir.
-func JobOf(variable func(string) string, dir string) Job {
-	if absolute, err := filepath.Abs(dir); err == nil {
-		dir = absolute
-	}
-	// below returns the address of dir, if it is in the job's workspace.
-	below := func(root, artifacts string) string {
-		path, err := filepath.Rel(root, dir)
-		if root == "" || err != nil || !filepath.IsLocal(path) {
-			return ""
-		}
-		return artifacts + (&url.URL{Path: filepath.ToSlash(path)}).EscapedPath()
-	}
-	var j Job
-	switch {
-	case variable("GITHUB_RUN_ID") != "":
-		j.Link = cmp.Or(variable("GITHUB_SERVER_URL"), "https://github.com") + "/" + variable("GITHUB_REPOSITORY") +
-			"/actions/runs/" + variable("GITHUB_RUN_ID")
-		j.Commit = variable("GITHUB_SHA")
-	case variable("CI_JOB_URL") != "":
-		j.Link, j.Commit = variable("CI_JOB_URL"), variable("CI_COMMIT_SHA")
-		j.Files = below(variable("CI_PROJECT_DIR"), j.Link+"/artifacts/file/")
-	case variable("BUILD_URL") != "":
-		j.Link, j.Commit = variable("BUILD_URL"), variable("GIT_COMMIT")
-		j.Files = below(variable("WORKSPACE"), strings.TrimSuffix(j.Link, "/")+"/artifact/")
-	}
-	if !plainLink.MatchString(j.Link) || j.Files != "" && !plainLink.MatchString(j.Files) {
-		return Job{Commit: j.Commit}
-	}
-	return j
-}
+func JobOf(variable func(string) string, dir string) Job { return rundir.JobOf(variable, dir) }
 
-// File returns the address of a file of the run, or that of the job. It is empty outside of CI.
-func (j Job) File(name string) string {
-	if j.Files == "" {
-		return j.Link
-	}
-	return j.Files + "/" + name
-}
-
-// Beside returns the job with the address of another directory, which is relative to that of Files.
-func (j Job) Beside(dir string) Job {
-	if j.Files != "" {
-		j.Files, _ = url.JoinPath(j.Files, (&url.URL{Path: dir}).EscapedPath()) // empty: the job's page remains
-	}
-	return j
-}
-
-// where names a file with a local path: by its address, or by the path and the job that archives the file.
-func (j Job) where(path string) string {
+// whereIn names a file with a local path: by its address, or by the path and the job that archives the file.
+func whereIn(j Job, path string) string {
 	switch {
 	case j.Files != "":
 		return j.File(filepath.Base(path))
@@ -74,28 +25,28 @@ func (j Job) where(path string) string {
 	return path
 }
 
-// markdown is where for Markdown.
-func (j Job) markdown(path string) string {
+// whereInMarkdown is whereIn for Markdown.
+func whereInMarkdown(j Job, path string) string {
 	switch {
 	case j.Files != "":
-		return strings.TrimSpace(markdownLink(j.where(path)))
+		return strings.TrimSpace(markdownLink(whereIn(j, path)))
 	case j.Link != "":
 		return codeSpan(path) + " in the artifacts of" + markdownLink(j.Link)
 	}
 	return codeSpan(path)
 }
 
-// sentence returns the Markdown that names a report and the commit.
-func (j Job) sentence(path string) string {
-	text := " Report: " + j.markdown(path) + "."
+// reportSentence returns the Markdown that names a report and the commit.
+func reportSentence(j Job, path string) string {
+	text := " Report: " + whereInMarkdown(j, path) + "."
 	if j.Commit != "" {
 		text += " Commit: " + codeSpan(j.Commit) + "."
 	}
 	return text
 }
 
-// properties returns those of a JUnit suite.
-func (j Job) properties(page string) []property {
+// jobProperties returns those of a JUnit suite.
+func jobProperties(j Job, page string) []property {
 	var list []property
 	for _, p := range []property{{"report", j.File(page)}, {"job", j.Link}, {"commit", j.Commit}} {
 		if p.Value != "" {

@@ -73,7 +73,7 @@ func WriteJUnit(w io.Writer, r *Run) error {
 		Properties: append([]property{
 			{"verdict", xmlText(r.Verdict)}, {"system", xmlText(r.System)}, {"seed", fmt.Sprint(r.Seed)},
 			{"again", xmlText(r.Command)}, {"run", xmlText(r.Dir)}, {"capsize", xmlText(r.Version)},
-		}, r.Job.properties("report.html")...),
+		}, jobProperties(r.Job, "report.html")...),
 	}
 	var took time.Duration
 	for _, result := range r.Results {
@@ -127,7 +127,7 @@ func (s *testsuite) add(r *Run, result checkers.Result) {
 	}
 	text = append(text, "rerun: "+r.Command)
 	if r.Dir != "" {
-		text = append(text, "report: "+r.Job.where(r.reportFile()))
+		text = append(text, "report: "+whereIn(r.Job, r.reportFile()))
 	}
 	what := &trouble{
 		xmlText(oneLine(message)), xmlText(string(result.Verdict)), xmlText(strings.Join(text, "\n\n")),
@@ -154,13 +154,3 @@ func xmlSeconds(d time.Duration) string { return fmt.Sprintf("%.3f", d.Seconds()
 
 // xmlToken returns a name on one line that is not empty.
 func xmlToken(s string) string { return cmp.Or(xmlText(oneLine(s)), "unnamed") }
-
-// xmlText removes the characters that XML 1.0 forbids, escaped or not (§2.2, Char).
-func xmlText(s string) string {
-	return strings.Map(func(r rune) rune {
-		if r == '\t' || r == '\n' || r >= ' ' && r <= 0xd7ff || r >= 0xe000 && r <= 0xfffd || r >= 0x10000 {
-			return r
-		}
-		return -1
-	}, s)
-}

@@ -81,7 +81,7 @@ func (s *stay) silencedBy(faults []faultView, effects histories.FaultEffects) {
 	var names []string
 	for i := range faults {
 		f := &faults[i]
-		if !f.HasLanded || !slices.Contains(f.Nodes, s.Node) || f.Landed >= s.To || f.end(s.To) <= s.From ||
+		if !f.HasLanded || !slices.Contains(f.Nodes, s.Node) || f.Landed >= s.To || f.End(s.To) <= s.From ||
 			slices.Contains(names, f.Name) {
 			continue
 		}
@@ -166,7 +166,7 @@ func signsOf(r *Run) (signs []laneSign, timeless int) {
 	if logs := checkers.Find[*checkers.LogsEvidence](r.Results...); logs != nil {
 		timeless = logs.More
 		for _, line := range logs.Found {
-			at, known := wall.ofLine(line.Node, line.Text)
+			at, known := r.timeOfLine(wall, line.Node, line.Text)
 			if !known {
 				timeless++
 				continue

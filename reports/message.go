@@ -23,7 +23,7 @@ func WriteMessage(w io.Writer, r *Run) error {
 		lines = append(lines, chatText("Likely cause: "+cause))
 	}
 	if r.Dir != "" || r.Command != "" { // a run that could not start has neither
-		lines = append(lines, "Report: "+r.Job.where(r.reportFile()), "Reproduce: "+r.Command)
+		lines = append(lines, "Report: "+whereIn(r.Job, r.reportFile()), "Reproduce: "+r.Command)
 	}
 	return writeMessage(w, lines)
 }

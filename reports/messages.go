@@ -97,7 +97,7 @@ func (f *nodeFiles) traffic(core []histories.Operation) (all []*passed, names ma
 			if !m.Received {
 				node[m.Src] = owner
 			}
-			at, known := wall.at(owner, time.Unix(0, m.Time))
+			at, known := wall.At(owner, time.Unix(0, m.Time))
 			if !known || at < from || at > to && !(m.Repeated && at < to+lossLimit) {
 				return
 			}

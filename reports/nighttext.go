@@ -4,9 +4,10 @@ import (
 	"fmt"
 	"io"
 	"path"
-	"regexp"
 	"strings"
 	"time"
+
+	"github.com/capsize-raft/capsize/internal/base/words"
 )
 
 // mark returns the symbol of an outcome.
@@ -152,15 +153,12 @@ func titles(tests []*NightTest, most int) string {
 	return strings.Join(names, ", ")
 }
 
-// plainLink is an address without markup.
-var plainLink = regexp.MustCompile(`^https?://[A-Za-z0-9./#?=&%~_:+,@()\[\]-]+$`)
-
 // markdownLink links to an issue. It is from the matrix, and so trusted.
 func markdownLink(to string) string {
 	switch {
 	case to == "":
 		return ""
-	case plainLink.MatchString(to):
+	case words.IsPlainLink(to):
 		return " <" + to + ">"
 	default:
 		return " " + markdown(to, 200)
@@ -186,7 +184,7 @@ func WriteNightSummary(w io.Writer, n *Night) error {
 		}
 		report := ""
 		if job, file := n.reportOf(g.First); job.Files != "" {
-			report = strings.TrimSpace(markdownLink(job.where(file)))
+			report = strings.TrimSpace(markdownLink(whereIn(job, file)))
 		} else if file != "" {
 			report = markdown(file, 300) + markdownLink(job.Link) // a code span cannot have every text within a table
 		}
@@ -208,7 +206,7 @@ func WriteNightSummary(w io.Writer, n *Night) error {
 	if n.Compared != "" {
 		fmt.Fprintf(&b, "- %s\n", markdown(n.Compared, 500))
 	}
-	fmt.Fprintf(&b, "\nSeed %d.%s Reproduce: %s\n", n.Seed, n.Job.sentence("index.html"), codeSpan(n.Command))
+	fmt.Fprintf(&b, "\nSeed %d.%s Reproduce: %s\n", n.Seed, reportSentence(n.Job, "index.html"), codeSpan(n.Command))
 	_, err := io.WriteString(w, b.String())
 	return err
 }
@@ -225,7 +223,7 @@ func WriteNightJUnit(w io.Writer, n *Night) error {
 			Timestamp: n.Started.UTC().Format("2006-01-02T15:04:05"),
 			Properties: append([]property{
 				{"seed", fmt.Sprint(n.Seed)}, {"again", xmlText(n.Command)}, {"capsize", xmlText(n.Capsize)},
-			}, n.Job.properties("index.html")...),
+			}, jobProperties(n.Job, "index.html")...),
 		}
 		var took time.Duration
 		for _, t := range system.Tests {
@@ -249,7 +247,7 @@ func (s *testsuite) addTest(n *Night, t *NightTest) {
 			"rerun: " + t.command(n.Runs)}, "\n\n")),
 	}
 	if job, file := n.reportOf(t); file != "" {
-		what.Text += xmlText("\n\nreport: " + job.where(file))
+		what.Text += xmlText("\n\nreport: " + whereIn(job, file))
 	}
 	switch {
 	case t.Outcome == NotRun:

@@ -57,30 +57,3 @@ type Field struct{ Key, Value string }
 
 // harnessFailed is the verdict of a run that is no evidence about the system.
 const harnessFailed = "harness failed"
-
-// Headline returns the reason for a verdict in one sentence: the violation, what could not be decided, or what was
-// tested.
-func Headline(verdict string, results []checkers.Result) string {
-	for _, r := range results {
-		if r.Beyond != "" && string(r.EffectiveVerdict()) == verdict {
-			return "After " + r.Beyond + ", which a correct system may not survive: " + oneLine(r.Summary)
-		}
-	}
-	for _, r := range results {
-		if string(r.Verdict) == verdict && r.Verdict != checkers.Valid {
-			return oneLine(r.Summary)
-		}
-	}
-	switch {
-	case verdict == harnessFailed:
-		return "The harness failed: this run is no evidence about the system."
-	case verdict != string(checkers.Valid):
-		return "The run is " + verdict + ", and no checker gives a reason."
-	}
-	for _, r := range results {
-		if checkers.Find[*checkers.LinearizabilityEvidence](r) != nil || checkers.Find[*checkers.FindingsEvidence](r) != nil {
-			return "No violation found: " + oneLine(r.Summary) + "."
-		}
-	}
-	return "No violation found."
-}

@@ -9,11 +9,12 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/run/evidence"
 )
 
 // prove adds the explanations of the violations: the first ones with diagrams and logs, the others as a list.
 func (d *pageData) prove(files *nodeFiles) {
-	all := violationsOf(d.Results)
+	all := evidence.Violations(d.Results)
 	for i, v := range all[:min(len(all), violationsDrawn)] {
 		if i == 0 {
 			v = withHiddenWrite(v, d.History)
@@ -59,7 +60,7 @@ func (d *pageData) When() string {
 }
 
 // Decided reports whether the verdict is valid or invalid. For the others the page explains first what was not checked.
-func (d *pageData) Decided() bool { return decided(d.Verdict) }
+func (d *pageData) Decided() bool { return Digest{Verdict: d.Verdict}.Decided() }
 
 // Proves reports whether the page has a violation, which then precedes the details of the run.
 func (d *pageData) Proves() bool { return len(d.Violations)+len(d.Invariants)+len(d.Broken) > 0 }

@@ -47,7 +47,7 @@ func WriteSummary(w io.Writer, r *Run) error {
 	fmt.Fprintf(&b, "\nSystem: %s, %s, seed %d.", markdown(cmp.Or(r.System, "unknown"), 60), plural(len(r.Nodes), "node"),
 		r.Seed)
 	if r.Dir != "" {
-		b.WriteString(r.Job.sentence(r.reportFile()))
+		b.WriteString(reportSentence(r.Job, r.reportFile()))
 	}
 	b.WriteString("\n")
 	_, err := io.WriteString(w, b.String())
@@ -61,7 +61,7 @@ func faultsInWords(r *Run) string {
 	views := slices.DeleteFunc(faultViews(r.History), func(f faultView) bool { return !f.HasLanded })
 	for _, f := range views[:min(len(views), most)] {
 		list = append(list, fmt.Sprintf("%s (%s to %s)", markdown(f.Name+" "+f.Whom(), 60),
-			clock(f.Landed), clock(f.end(r.end()))))
+			clock(f.Landed), clock(f.End(r.end()))))
 	}
 	switch more := len(views) - most; {
 	case len(views) == 0:

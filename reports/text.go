@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/internal/run/evidence"
 )
 
 // Colours of the terminal.
@@ -60,7 +61,7 @@ func WriteText(w io.Writer, r *Run, colour bool) error {
 	for _, note := range r.Notes {
 		t.item("note", note)
 	}
-	if all := violationsOf(r.Results); len(all) > 0 && r.wall(0) != "" {
+	if all := evidence.Violations(r.Results); len(all) > 0 && r.wall(0) != "" {
 		t.item("time", r.moment(all[0].At))
 	}
 	if r.Seed != 0 {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/reports/pictures"
 )
 
@@ -148,7 +149,7 @@ func axisOf(
 // drawnOperations returns the operations as they are drawn, and how many of the proofs' are not among them.
 func drawnOperations(r *Run, operations []histories.Operation) (drawn []pictures.Operation, unmatched int) {
 	proof := make(map[int]bool) // by the index of their invoke
-	for _, v := range violationsOf(r.Results) {
+	for _, v := range evidence.Violations(r.Results) {
 		for _, op := range v.Core {
 			proof[op.Invoked] = true
 		}
@@ -199,7 +200,7 @@ func (f *faultView) drawn(end time.Duration) pictures.Fault {
 	d := pictures.Fault{
 		Name: safeLine(f.Label(), 40), Text: safeLine(f.title(), 1000), Nodes: f.Nodes, Inject: pictures.Micros(f.Inject),
 		Landed: at(f.HasLanded, f.Landed), Heal: at(f.HasHeal, f.Heal), Healed: at(f.HasEnded, f.Healed),
-		Over: pictures.Micros(f.end(end)),
+		Over: pictures.Micros(f.End(end)),
 	}
 	if !f.HasLanded && !f.HasEnded {
 		d.Over = d.Inject
@@ -262,18 +263,4 @@ func movedClocks(e *checkers.ClocksEvidence) []pictures.Clock {
 	}
 	slices.SortStableFunc(clocks, func(a, b pictures.Clock) int { return cmp.Compare(reach[b.Node], reach[a.Node]) })
 	return clocks[:min(len(clocks), maxClocks)]
-}
-
-// violationsOf gathers the violations of all checkers.
-func violationsOf(results []checkers.Result) []checkers.Violation {
-	var all []checkers.Violation
-	for _, result := range results {
-		switch e := result.Evidence.(type) {
-		case *checkers.LinearizabilityEvidence:
-			all = append(all, e.Violations...)
-		case *checkers.FindingsEvidence:
-			all = append(all, e.Violations...)
-		}
-	}
-	return all
 }

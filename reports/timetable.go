@@ -10,6 +10,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/reports/pictures"
 )
 
@@ -71,7 +72,7 @@ func binsOf(t *pictures.Timeline, operations []histories.Operation, faults []fau
 			faultsIn(faults, from, from+width), leadersIn(stays, from, from+width, end),
 		}
 		if len(latencies[i]) > 0 {
-			row[4], row[5] = duration(middle(latencies[i])), duration(slices.Max(latencies[i]))
+			row[4], row[5] = duration(rundir.Median(latencies[i])), duration(slices.Max(latencies[i]))
 		}
 		table.Rows = append(table.Rows, row)
 	}
@@ -91,7 +92,7 @@ func listed(names []string) string {
 func faultsIn(faults []faultView, from, to time.Duration) string {
 	var names []string
 	for i := range faults {
-		if f := &faults[i]; f.HasLanded && f.Landed < to && f.end(to) >= from {
+		if f := &faults[i]; f.HasLanded && f.Landed < to && f.End(to) >= from {
 			names = append(names, fmt.Sprintf("%d %s %s", f.ID, f.Name, f.Whom()))
 		}
 	}

@@ -3,42 +3,16 @@ package reports
 import (
 	"fmt"
 	"strconv"
-	"strings"
 	"time"
-	"unicode"
-	"unicode/utf8"
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/mask"
+	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/reports/excerpt"
 )
 
 // clock writes a time of the run as the checkers' explanations do.
 func clock(d time.Duration) string { return fmt.Sprintf("%.3f s", d.Seconds()) }
-
-// duration writes a duration with two or three digits: 12.41 s, 3.2 ms, 312 µs.
-func duration(d time.Duration) string {
-	switch {
-	case d < 0:
-		return "−" + duration(-d)
-	case d >= time.Hour:
-		d = d.Round(time.Minute)
-		return fmt.Sprintf("%d h %d min", d/time.Hour, d%time.Hour/time.Minute)
-	case d >= 2*time.Minute:
-		d = d.Round(time.Second)
-		return fmt.Sprintf("%d min %d s", d/time.Minute, d%time.Minute/time.Second)
-	case d >= 999500*time.Microsecond:
-		return fmt.Sprintf("%.2f s", d.Seconds())
-	case d >= 99950*time.Microsecond:
-		return fmt.Sprintf("%.0f ms", float64(d)/1e6)
-	case d >= 999500*time.Nanosecond:
-		return fmt.Sprintf("%.1f ms", float64(d)/1e6)
-	case d >= time.Microsecond:
-		return fmt.Sprintf("%.0f µs", float64(d)/1e3)
-	default:
-		return fmt.Sprintf("%d ns", d.Nanoseconds())
-	}
-}
 
 // grouped writes a count with separators: 1,204,331.
 func grouped(n int) string {
@@ -114,35 +88,6 @@ func took(op histories.Operation) string {
 	return duration(op.Return - op.Call)
 }
 
-// short truncates a text to that number of characters.
-func short(s string, most int) string {
-	if utf8.RuneCountInString(s) <= most {
-		return s
-	}
-	return string([]rune(s)[:most-1]) + "…"
-}
-
-// oneLine joins the lines of a text.
-func oneLine(s string) string { return strings.Join(strings.Fields(s), " ") }
-
-// printable replaces control characters, and those that turn the direction of writing, by question marks. It keeps line
-// ends.
-func printable(s string) string {
-	return strings.Map(func(r rune) rune {
-		if r == '\n' || !unicode.IsControl(r) && !unicode.Is(unicode.Bidi_Control, r) && r != utf8.RuneError {
-			return r
-		}
-		if r == '\t' {
-			return ' '
-		}
-		return '?'
-	}, s)
-}
-
-// safeLine makes text of a run safe to show as text, in a picture or on a terminal: on one line, of at most that number
-// of characters, without control characters and without those that turn the direction of writing.
-func safeLine(s string, most int) string { return short(xmlText(printable(oneLine(s))), most) }
-
 // Lines makes text of a run safe to print on a terminal. It keeps the line ends, and masks obvious secrets.
 func Lines(s string) string { return printable(new(mask.Mask).Text(excerpt.Plain(s))) }
 
@@ -153,3 +98,14 @@ func plainDuration(d time.Duration) string {
 	}
 	return fmt.Sprintf("%d ms", d/time.Millisecond)
 }
+
+// Nearly every writer uses these, so they have short names.
+var (
+	capitalized = words.Capitalized
+	duration    = words.Duration
+	oneLine     = words.OneLine
+	printable   = words.Printable
+	safeLine    = words.SafeLine
+	short       = words.Short
+	xmlText     = words.XML
+)

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/capsize-raft/capsize/internal/publish"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/run/verdict"
 	"github.com/capsize-raft/capsize/reports"
@@ -91,11 +92,11 @@ func (o *outcome) save(ctx context.Context, run *rundir.Run, plan *Plan, name st
 	if again := verdict.Judge(ctx, run, plan.judgeOptions(dir)); decisionOf(again).String() == decisionOf(j).String() {
 		j = again
 	}
-	report := run.Report(j)
+	report := publish.Report(run, j)
 	report.Name, report.System, report.Seed = name, name, o.Seed
-	report.Plan, report.Limits = rundir.PlanFields(saved), checkLimits(dir)
-	report.Past = rundir.Past(dir, name, run.Facts.Started, rundir.LoadDigest)
-	return errors.Join(rundir.SaveJudgement(dir, j), run.SaveReports(report, reports.Digest{
+	report.Plan, report.Limits = publish.PlanFields(saved), checkLimits(dir)
+	report.Past = publish.Past(dir, name, run.Facts.Started, rundir.LoadDigest)
+	return errors.Join(rundir.SaveJudgement(dir, j), publish.Run(run, report, reports.Digest{
 		Name: name, System: name, Cluster: saved.Cluster, Workload: saved.Workload, Nemesis: plan.Nemesis, Seed: o.Seed,
 	}))
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
+	"github.com/capsize-raft/capsize/internal/publish"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/reports"
 )
@@ -113,7 +114,7 @@ func savedFailures(t *testing.T, runs string) (all []*reports.Run) {
 		if err := cmp.Or(err, judgementErr); err != nil {
 			t.Fatal(err)
 		}
-		all = append(all, run.Report(judgement))
+		all = append(all, publish.Report(run, judgement))
 	}
 	return all
 }

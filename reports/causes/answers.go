@@ -9,6 +9,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/run/evidence"
 )
 
 // HiddenWrite returns a write that definitely failed, and the index of the operation of a violation's core that
@@ -108,7 +109,7 @@ func (r *Run) minorityWrite() Cause {
 		return Cause{}
 	}
 	v, cuts := r.Violations[0], r.cuts()
-	wrong, _ := Subject(v)
+	wrong, _ := evidence.Subject(v)
 	alone := r.isolated(cuts, wrong)
 	for i, op := range slices.Concat(v.Core, histories.Operations(r.History)) {
 		if op.Type != histories.OK || op.Return > v.At || !slices.Contains(updates, op.F) || !r.isolated(cuts, op) {
@@ -132,7 +133,7 @@ func (r *Run) staleRead() (op histories.Operation, is bool) {
 		return op, false
 	}
 	v := r.Violations[0]
-	op, is = Subject(v)
+	op, is = evidence.Subject(v)
 	unreported := v.Anomaly == "" && v.Kind == "" && op.Refused // it does not say what it found
 	return op, is && (v.Anomaly == checkers.StaleRead || unreported && r.isolated(r.cuts(), op))
 }
@@ -219,7 +220,7 @@ func (r *Run) wrongResult() Cause {
 	default:
 		return Cause{}
 	}
-	if op, _ := Subject(v); v.Anomaly == checkers.WrongRevision && r.restarted(op.Node, v.At) {
+	if op, _ := evidence.Subject(v); v.Anomaly == checkers.WrongRevision && r.restarted(op.Node, v.At) {
 		return c.in(part("what a start restores, and how an answer is matched with its request"))
 	}
 	if r.retried() {
@@ -269,7 +270,7 @@ func (r *Run) oneNode() Cause {
 	nodes := make(map[string]bool)
 	var last histories.Operation
 	for _, v := range r.Violations {
-		last, _ = Subject(v)
+		last, _ = evidence.Subject(v)
 		keys[v.Key], nodes[last.Node] = true, true
 	}
 	e, _ := violated[*checkers.FindingsEvidence](r)

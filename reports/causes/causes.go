@@ -6,7 +6,6 @@ package causes
 import (
 	"cmp"
 	"fmt"
-	"math"
 	"slices"
 	"strings"
 	"time"
@@ -15,6 +14,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers/invariants"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/run/evidence"
 )
 
 // Cause is the likely cause of a run's violations.
@@ -54,7 +54,7 @@ func (c Cause) Advice() string {
 }
 
 // Untimed is the time of a finding without one.
-const Untimed = time.Duration(math.MaxInt64)
+const Untimed = evidence.Untimed
 
 // Run is what a cause is concluded from.
 type Run struct {

@@ -10,6 +10,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/run/evidence"
 )
 
 // node is the last status that a node reported; Up is that of the last poll.
@@ -80,7 +81,7 @@ func (r *Run) isolated(cuts []cut, op histories.Operation) bool {
 			links = append(links, c.links...)
 		}
 	}
-	return len(links) > 0 && op.Attempts <= 1 && Isolates(links, r.Nodes, op.Node)
+	return len(links) > 0 && op.Attempts <= 1 && evidence.Isolates(links, r.Nodes, op.Node)
 }
 
 // differentStates: nodes that have applied the same changes differ.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
-	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/internal/publish"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -57,7 +57,7 @@ func (r *Results) Exploration(interrupted bool) (all *reports.Exploration, err e
 	if all.Dir, err = harness.NewTimeDirectory(r.runs, "explore", all.Started); err != nil {
 		return nil, err
 	}
-	return all, rundir.SaveExploration(r.runs, all)
+	return all, publish.Exploration(r.runs, all)
 }
 
 // addExploration adds the numbers and the remarks of one worker.

@@ -15,7 +15,7 @@ import (
 	"github.com/capsize-raft/capsize/harness/shrink"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/wait"
-	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/internal/publish"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/reports"
 )
@@ -191,5 +191,5 @@ func (s *search) save() error {
 	if r.Latest = s.lastRun; len(r.Failures) > 0 {
 		r.Latest = r.Failures[0].Run.Dir
 	}
-	return rundir.SaveExploration(s.Plan.Runs, r)
+	return publish.Exploration(s.Plan.Runs, r)
 }

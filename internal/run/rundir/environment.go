@@ -1,14 +1,12 @@
 package rundir
 
 import (
-	"fmt"
 	"os"
 	"runtime"
 	"strconv"
 	"strings"
 
 	"github.com/capsize-raft/capsize/internal/base/files"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 // Environment describes the machine of the checker, on which local nodes and containers run too.
@@ -38,23 +36,4 @@ func environment() Environment {
 		e.Memory = Bytes(kilobytes << 10)
 	}
 	return e
-}
-
-// fields returns what reports show.
-func (e Environment) fields() []reports.Field {
-	if e.OS == "" {
-		return nil
-	}
-	var fields []reports.Field
-	for _, f := range []reports.Field{
-		{Key: "system", Value: e.OS}, {Key: "kernel", Value: e.Kernel},
-		{Key: "processors", Value: strings.TrimSpace(fmt.Sprintf("%d  %s", e.Processors, e.Processor))},
-		{Key: "memory", Value: fmt.Sprintf("%.1f GiB", float64(e.Memory)/(1<<30))}, {Key: "Go", Value: e.Go},
-		{Key: "containers", Value: e.Engine},
-	} {
-		if f.Value != "" && (f.Key != "memory" || e.Memory > 0) {
-			fields = append(fields, f)
-		}
-	}
-	return fields
 }

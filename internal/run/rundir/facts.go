@@ -11,7 +11,6 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/internal/base/self"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 // Facts is run.json: what the harness observed during the run. It is written when the run starts and
@@ -24,7 +23,7 @@ type Facts struct {
 	Version string    `json:"version"`           // of Capsize
 	Release string    `json:"release,omitempty"` // of the system, as its program reports it
 	// Job is the CI job that made the run.
-	Job reports.Job `json:"job,omitzero"`
+	Job Job `json:"job,omitzero"`
 	// Environment describes the machine of the checker. Runs of earlier versions do not have it.
 	Environment Environment `json:"environment,omitzero"`
 	Problems    []string    `json:"problems,omitempty"` // failures of the harness, not of the system
@@ -104,7 +103,7 @@ const (
 func NewFacts(d Directory, id string, now time.Time, nodes []string) Facts {
 	return Facts{
 		ID: id, Started: now, Nodes: nodes, Version: self.Version(), Environment: environment(),
-		Job: reports.JobOf(os.Getenv, string(d)),
+		Job: JobOf(os.Getenv, string(d)),
 	}
 }
 
@@ -129,7 +128,7 @@ func Command(d Directory, f *Facts) string {
 // PlanCommand returns the command line that runs the plan in a file, in real or in virtual time.
 func PlanCommand(plan string, virtual bool) string {
 	if virtual {
-		return reports.Program() + " simulate --config " + ShellPath(plan)
+		return self.Command() + " simulate --config " + ShellPath(plan)
 	}
-	return reports.Program() + " run --config " + ShellPath(plan)
+	return self.Command() + " run --config " + ShellPath(plan)
 }

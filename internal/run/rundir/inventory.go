@@ -65,8 +65,8 @@ func (r *Run) evidenceFiles() map[string]evidenceFile {
 	return files
 }
 
-// saveInventory writes the inventory of a run that has ended, unless it has one.
-func (r *Run) saveInventory() error {
+// SaveInventory writes the inventory of a run that has ended, unless it has one.
+func (r *Run) SaveInventory() error {
 	path := filepath.Join(string(r.Dir), inventoryFile)
 	if _, err := os.Stat(path); err == nil || r.Facts.Ended.IsZero() {
 		return nil

@@ -6,7 +6,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"reflect"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
@@ -16,7 +15,6 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/histories/messages"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 // Run is the evidence in a run directory, from which a verdict follows. A simulation builds one in memory, and saves it
@@ -112,23 +110,6 @@ func SavePlan(path string, plan any, command string) error {
 	}
 	head := "# The resolved configuration of a run. To repeat it: " + command + "\n"
 	return WriteFile(path, append([]byte(head), data...))
-}
-
-// PlanFields returns the YAML keys and the values of a struct, in order, as reports show a plan.
-func PlanFields(plan any) []reports.Field {
-	var fields []reports.Field
-	for field, value := range reflect.ValueOf(plan).Fields() {
-		key, optional := strings.CutSuffix(field.Tag.Get("yaml"), ",omitempty")
-		if optional && value.IsZero() {
-			continue
-		}
-		text := fmt.Sprint(value.Interface())
-		if list, ok := value.Interface().([]string); ok {
-			text = strings.Join(list, ",")
-		}
-		fields = append(fields, reports.Field{Key: key, Value: text})
-	}
-	return fields
 }
 
 // AssertionFiles returns the files with assertions in a run directory, by node, in the order of the processes.

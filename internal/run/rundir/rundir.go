@@ -13,7 +13,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/capsize-raft/capsize/reports"
+	"github.com/capsize-raft/capsize/internal/base/words"
 )
 
 // Directory is a run directory: everything that is known about one run.
@@ -29,10 +29,13 @@ func (d Directory) Facts() string    { return filepath.Join(string(d), "run.json
 func (d Directory) Verdict() string  { return filepath.Join(string(d), "verdict.json") }
 func (d Directory) Digest() string   { return filepath.Join(string(d), "digest.json") }
 func (d Directory) Report() string   { return filepath.Join(string(d), "report.html") }
-func (d Directory) Style() string    { return filepath.Join(string(d), reports.StyleFile) }
+func (d Directory) Style() string    { return filepath.Join(string(d), StyleFile) }
 func (d Directory) JUnit() string    { return filepath.Join(string(d), "junit.xml") }
 func (d Directory) Summary() string  { return filepath.Join(string(d), "summary.md") }
 func (d Directory) Pictures() string { return filepath.Join(string(d), "pictures") }
+
+// StyleFile is the name of the style sheet beside each page.
+const StyleFile = "style.css"
 
 // Node returns the directory with the logs and traces of a node.
 func (d Directory) Node(node string) string { return filepath.Join(string(d), "nodes", node) }
@@ -57,7 +60,7 @@ const (
 func Create(runs, name string, now time.Time) (Directory, error) {
 	dir, err := NewTimeDirectory(runs, name, now)
 	if err == nil {
-		linkLatest(runs, dir)
+		LinkLatest(runs, dir)
 	}
 	return Directory(dir), err
 }
@@ -96,8 +99,8 @@ func NewTimeDirectory(runs, name string, now time.Time) (string, error) {
 	return "", fmt.Errorf("create the run directory: %s already has 100 runs of this second", parent)
 }
 
-// linkLatest points the link runs/latest to a run. On a file system without symbolic links it does nothing.
-func linkLatest(runs, dir string) {
+// LinkLatest points the link runs/latest to a run. On a file system without symbolic links it does nothing.
+func LinkLatest(runs, dir string) {
 	link := filepath.Join(runs, "latest")
 	if info, err := os.Lstat(link); err == nil && info.Mode()&fs.ModeSymlink == 0 {
 		return
@@ -153,5 +156,5 @@ func ShellPath(path string) string {
 	if absolute, err := filepath.Abs(path); err == nil {
 		path = absolute
 	}
-	return reports.ShellWord(path)
+	return words.Shell(path)
 }

@@ -1,18 +1,19 @@
 package verdict
 
 import (
+	"unicode/utf8"
+
 	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/words"
+	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 // SetTitle gives a concluded judgement its title and its kind.
 func SetTitle(j *rundir.Judgement, run *checkers.Run) {
 	if j.Status != rundir.StatusFailed {
-		j.Title, j.Kind = reports.TitleOf(&reports.Run{
-			Verdict: j.Verdict, Results: j.Results, Started: run.Started, Nodes: run.Nodes, History: run.History,
-			Faults: run.Faults,
-		})
+		j.Title, j.Kind = TitleOf(j.Verdict, j.Results, run)
 		return
 	}
 	problem := j.Failures[0]
@@ -23,4 +24,72 @@ func SetTitle(j *rundir.Judgement, run *checkers.Run) {
 	case rundir.HostLost:
 		j.Title = "The harness lost a host, so there is no verdict on the system"
 	}
+}
+
+// maxTitle is the number of characters of the longest title.
+const maxTitle = 80
+
+// TitleOf names the failure of a run in at most 80 characters, such as "Stale read on n1 while it was partitioned". The
+// kind, such as "stale-read", is the same wherever and whenever the anomaly occurs, so failures can be grouped by it.
+// Both are empty unless a checker has made the run invalid or unknown.
+func TitleOf(verdict string, results []checkers.Result, run *checkers.Run) (title, kind string) {
+	result := evidence.Deciding(verdict, results)
+	switch {
+	case result == nil:
+		return "", ""
+	case result.Verdict != checkers.Invalid:
+		return words.SafeLine(undecidedTitle(result), maxTitle), "undecided-" + slug(result.Checker)
+	}
+	wall := evidence.NewWallClock(run.Started, run.History, results)
+	f := failureOf(result, wall)
+	if group := wall.GroupOf(result); group != "" {
+		f.place = " in group " + histories.GroupName(group) + f.place
+	}
+	when := circumstance(run, f)
+	if result.Beyond != "" {
+		when = " after a fault beyond Raft's assumptions"
+	}
+	for _, title = range []string{f.name + f.place + when, f.name + f.place, f.name} {
+		if utf8.RuneCountInString(title) <= maxTitle {
+			break
+		}
+	}
+	return words.SafeLine(title, maxTitle), f.kind
+}
+
+func undecidedTitle(result *checkers.Result) string {
+	switch result.Evidence.(type) {
+	case *checkers.FaultsEvidence, *checkers.CoverageEvidence:
+		return "The faults did not take effect as planned"
+	case *checkers.Statistics:
+		return "Too few operations succeeded for a verdict"
+	}
+	return "The check " + result.Checker + " could not decide"
+}
+
+// Headline returns the reason for a verdict in one sentence: the violation, what could not be decided, or what was
+// tested.
+func Headline(verdict string, results []checkers.Result) string {
+	for _, r := range results {
+		if r.Beyond != "" && string(r.EffectiveVerdict()) == verdict {
+			return "After " + r.Beyond + ", which a correct system may not survive: " + words.OneLine(r.Summary)
+		}
+	}
+	for _, r := range results {
+		if string(r.Verdict) == verdict && r.Verdict != checkers.Valid {
+			return words.OneLine(r.Summary)
+		}
+	}
+	switch {
+	case verdict == rundir.StatusFailed.String():
+		return "The harness failed: this run is no evidence about the system."
+	case verdict != string(checkers.Valid):
+		return "The run is " + verdict + ", and no checker gives a reason."
+	}
+	for _, r := range results {
+		if checkers.Find[*checkers.LinearizabilityEvidence](r) != nil || checkers.Find[*checkers.FindingsEvidence](r) != nil {
+			return "No violation found: " + words.OneLine(r.Summary) + "."
+		}
+	}
+	return "No violation found."
 }

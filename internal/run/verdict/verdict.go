@@ -13,7 +13,6 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 // Judge runs all checkers on a run.
@@ -66,7 +65,7 @@ func Conclude(j *rundir.Judgement) {
 	}
 	switch {
 	case j.Status != rundir.StatusFailed:
-		j.Headline = reports.Headline(j.Verdict, j.Results)
+		j.Headline = Headline(j.Verdict, j.Results)
 	case j.Failures[0].Kind == rundir.NodeFailed: // the node may be faulty, or have a wrong configuration
 		j.Headline = "A node did not work, so the system could not be tested: " + j.Failures[0].Text
 	default:

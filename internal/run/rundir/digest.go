@@ -1,6 +1,8 @@
-package reports
+package rundir
 
 import (
+	"encoding/json"
+	"fmt"
 	"strings"
 	"time"
 
@@ -24,7 +26,7 @@ type Digest struct {
 	Seed     uint64         `json:"seed"`
 	Capsize  string         `json:"capsize"`           // its version
 	Verdict  string         `json:"verdict,omitempty"` // empty: not judged
-	Title    string         `json:"title,omitempty"`   // of a failure; see [TitleOf]
+	Title    string         `json:"title,omitempty"`   // of a failure
 	Kind     string         `json:"kind,omitempty"`
 	Headline string         `json:"headline,omitempty"`
 	By       []string       `json:"by,omitempty"` // the checkers that returned the verdict, where it is not valid
@@ -47,10 +49,8 @@ func (d Digest) Finding() string {
 }
 
 // Decided reports whether the verdict is valid or invalid.
-func (d Digest) Decided() bool { return decided(d.Verdict) }
-
-func decided(verdict string) bool {
-	return verdict == string(checkers.Valid) || verdict == string(checkers.Invalid)
+func (d Digest) Decided() bool {
+	return d.Verdict == string(checkers.Valid) || d.Verdict == string(checkers.Invalid)
 }
 
 // Judged returns the digest with the verdict and the results.
@@ -69,4 +69,29 @@ func (d Digest) Judged(verdict, headline string, results []checkers.Result) Dige
 		d.OK = statistics.Operations[""].OK
 	}
 	return d
+}
+
+// Summarize adds the facts of a run to a digest that has what the plan says.
+func (f *Facts) Summarize(d Digest) Digest {
+	d.ID = f.ID
+	d.Started, d.Ended = f.Started, f.Ended
+	d.Capsize = f.Version
+	d.Nodes = len(f.Nodes)
+	d.Job = f.Job
+	return d
+}
+
+// SaveDigest writes the summary that lists of runs show.
+func SaveDigest(dir Directory, digest Digest) error {
+	data, err := json.Marshal(digest)
+	if err != nil {
+		return fmt.Errorf("write %s: %w", dir.Digest(), err)
+	}
+	return WriteFile(dir.Digest(), append(data, '\n'))
+}
+
+// LoadDigest reads the file that SaveDigest wrote.
+func LoadDigest(dir Directory) (digest Digest, err error) {
+	err = readJSON(dir.Digest(), &digest)
+	return digest, err
 }

@@ -1,22 +1,22 @@
-package reports
+package self
 
 import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
-	"runtime"
 	"runtime/debug"
 	"strings"
 	"sync"
+
+	"github.com/capsize-raft/capsize/internal/base/words"
 )
 
 // MutantVariable selects a mutant of the reference node, in a program that was built with several.
 const MutantVariable = "RAFTNODE_MUTANT"
 
-// Program returns the command that starts this program from any directory. For "go run" it works in a directory of the
+// Command returns the command that starts this program from any directory. For "go run" it works in a directory of the
 // module only.
-var Program = sync.OnceValue(func() string {
+var Command = sync.OnceValue(func() string {
 	file, err := os.Executable()
 	if err != nil {
 		return "checker"
@@ -24,7 +24,7 @@ var Program = sync.OnceValue(func() string {
 	info, _ := debug.ReadBuildInfo()
 	command := invocation(file, info, exec.LookPath)
 	if mutant := os.Getenv(MutantVariable); mutant != "" {
-		return MutantVariable + "=" + ShellWord(mutant) + " " + command
+		return MutantVariable + "=" + words.Shell(mutant) + " " + command
 	}
 	return command
 })
@@ -40,7 +40,7 @@ func invocation(file string, info *debug.BuildInfo, lookPath func(string) (strin
 	if found, err := lookPath(name); err == nil && sameFile(found, file) {
 		return name
 	}
-	return ShellWord(file)
+	return words.Shell(file)
 }
 
 func sameFile(a, b string) bool {
@@ -51,19 +51,3 @@ func sameFile(a, b string) bool {
 	second, err := os.Stat(b)
 	return err == nil && os.SameFile(first, second)
 }
-
-// ShellWord quotes a text for a shell where necessary.
-func ShellWord(text string) string {
-	if plainWord.MatchString(text) {
-		return text
-	}
-	if runtime.GOOS == "windows" { // its shells have no use for backslashes, and cmd.exe none for single quotes
-		if plainWord.MatchString(strings.ReplaceAll(text, `\`, "/")) {
-			return text
-		}
-		return `"` + strings.ReplaceAll(text, `"`, `""`) + `"`
-	}
-	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
-}
-
-var plainWord = regexp.MustCompile(`^[A-Za-z0-9_./:@%+,=-]+$`)

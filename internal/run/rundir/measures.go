@@ -1,4 +1,4 @@
-package reports
+package rundir
 
 import (
 	"fmt"
@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/internal/base/words"
 )
 
 // Measures are the performance figures of one run, or of several runs of one system. A run that was stopped at a
@@ -64,7 +65,7 @@ func Measure(results ...[]checkers.Result) Measures {
 	if calmFor > 0 {
 		m.PerSec = float64(calm) / calmFor.Seconds()
 	}
-	m.P50, m.P99 = middle(p50), middle(p99)
+	m.P50, m.P99 = Median(p50), Median(p99)
 	for _, fault := range slices.Sorted(maps.Keys(under)) {
 		m.Under = append(m.Under, together(fault, under[fault]))
 	}
@@ -95,7 +96,7 @@ func (r *Recoveries) add(took time.Duration) {
 func (r *Recoveries) finish() {
 	slices.Sort(r.Times)
 	if len(r.Times) > 0 {
-		r.Median, r.Most = middle(r.Times), r.Times[len(r.Times)-1]
+		r.Median, r.Most = Median(r.Times), r.Times[len(r.Times)-1]
 	}
 }
 
@@ -107,9 +108,9 @@ func (r Recoveries) String() string {
 	if len(r.Times) == 0 {
 		return fmt.Sprintf("never (%d×)", r.Never)
 	}
-	text := duration(r.Median)
+	text := words.Duration(r.Median)
 	if r.Most != r.Median {
-		text += ", max " + duration(r.Most)
+		text += ", max " + words.Duration(r.Most)
 	}
 	if r.Never > 0 {
 		text += fmt.Sprintf(", never %d×", r.Never)
@@ -117,8 +118,8 @@ func (r Recoveries) String() string {
 	return text
 }
 
-// middle returns the median, the lower of two; 0 for none.
-func middle(times []time.Duration) time.Duration {
+// Median returns the median, the lower of two; 0 for none.
+func Median(times []time.Duration) time.Duration {
 	if len(times) == 0 {
 		return 0
 	}
@@ -140,7 +141,7 @@ func together(fault string, rates []checkers.FaultRate) checkers.FaultRate {
 	if sum.For > 0 {
 		sum.PerSec = float64(sum.OK) / sum.For.Seconds()
 	}
-	sum.P50, sum.P99 = middle(p50), middle(p99)
+	sum.P50, sum.P99 = Median(p50), Median(p99)
 	return sum
 }
 

@@ -1,4 +1,4 @@
-package reports
+package verdict
 
 import (
 	"cmp"
@@ -7,70 +7,14 @@ import (
 	"slices"
 	"strings"
 	"time"
-	"unicode/utf8"
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/checkers/invariants"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/reports/causes"
+	"github.com/capsize-raft/capsize/internal/base/words"
+	"github.com/capsize-raft/capsize/internal/run/evidence"
 )
-
-// maxTitle is the number of characters of the longest title.
-const maxTitle = 80
-
-// TitleOf names the failure of a run in at most 80 characters, such as "Stale read on n1 while it was partitioned". The
-// kind, such as "stale-read", is the same wherever and whenever the anomaly occurs, so failures can be grouped by it.
-// Both are empty unless a checker has made the run invalid or unknown.
-func TitleOf(r *Run) (title, kind string) {
-	result := r.deciding()
-	switch {
-	case result == nil:
-		return "", ""
-	case result.Verdict != checkers.Invalid:
-		return safeLine(undecidedTitle(result), maxTitle), "undecided-" + slug(result.Checker)
-	}
-	f := r.failureOf(result)
-	if group := r.groupOf(result); group != "" {
-		f.place = " in group " + histories.GroupName(group) + f.place
-	}
-	when := r.circumstance(f)
-	if result.Beyond != "" {
-		when = " after a fault beyond Raft's assumptions"
-	}
-	for _, title = range []string{f.name + f.place + when, f.name + f.place, f.name} {
-		if utf8.RuneCountInString(title) <= maxTitle {
-			break
-		}
-	}
-	return safeLine(title, maxTitle), f.kind
-}
-
-// deciding returns the result that the headline is about; nil if the run is valid, or if its harness failed.
-func (r *Run) deciding() *checkers.Result {
-	at := slices.IndexFunc(r.Results, func(result checkers.Result) bool {
-		return result.Beyond != "" && string(result.EffectiveVerdict()) == r.Verdict
-	})
-	if at < 0 {
-		at = slices.IndexFunc(r.Results, func(result checkers.Result) bool {
-			return result.Verdict != checkers.Valid && string(result.EffectiveVerdict()) == r.Verdict
-		})
-	}
-	if at < 0 {
-		return nil
-	}
-	return &r.Results[at]
-}
-
-func undecidedTitle(result *checkers.Result) string {
-	switch result.Evidence.(type) {
-	case *checkers.FaultsEvidence, *checkers.CoverageEvidence:
-		return "The faults did not take effect as planned"
-	case *checkers.Statistics:
-		return "Too few operations succeeded for a verdict"
-	}
-	return "The check " + result.Checker + " could not decide"
-}
 
 // failure is the first violation of a result. Its texts never quote the system, because a title is truncated before its
 // secrets could be masked.
@@ -82,29 +26,31 @@ type failure struct {
 }
 
 func (f failure) on(node string, from, to time.Duration) failure {
-	if f.node, f.from, f.to = node, from, to; node != "" {
+	f.node = node
+	f.from, f.to = from, to
+	if node != "" {
 		f.place = " on " + node
 	}
 	return f
 }
 
 // failureOf describes an invalid result by its evidence.
-func (r *Run) failureOf(result *checkers.Result) failure {
+func failureOf(result *checkers.Result, wall *evidence.WallClock) failure {
 	if result.Title != "" {
 		return failure{kind: slug(result.Checker), name: result.Title}
 	}
-	if all := violationsOf([]checkers.Result{*result}); len(all) > 0 {
+	if all := evidence.Violations([]checkers.Result{*result}); len(all) > 0 {
 		return operationsFailure(all[0])
 	}
-	if f := r.nodesFailure(result.Evidence); f.name != "" {
+	if f := nodesFailure(result, wall); f.name != "" {
 		return f
 	}
 	return failure{kind: slug(result.Checker), name: "The check " + result.Checker + " failed"}
 }
 
 // nodesFailure describes evidence about nodes, as opposed to operations.
-func (r *Run) nodesFailure(evidence checkers.Evidence) failure {
-	switch e := evidence.(type) {
+func nodesFailure(result *checkers.Result, wall *evidence.WallClock) failure {
+	switch e := result.Evidence.(type) {
 	case *checkers.LeadersEvidence:
 		for _, conflict := range e.Conflicts {
 			nodes := lists.Map(conflict.Claims, func(claim checkers.Leadership) string { return claim.Node })
@@ -113,9 +59,8 @@ func (r *Run) nodesFailure(evidence checkers.Evidence) failure {
 			}
 		}
 	case *checkers.InvariantsEvidence:
-		wall := newWallClock(r)
-		for _, v := range wall.inOrder(e.Report.Violations) {
-			return invariantFailure(v, wall.ofViolation(v))
+		for _, v := range wall.InOrder(e.Report.Violations) {
+			return invariantFailure(v, wall.OfViolation(v))
 		}
 	case *checkers.AgreementEvidence:
 		for _, difference := range e.Differences {
@@ -133,7 +78,7 @@ func (r *Run) nodesFailure(evidence checkers.Evidence) failure {
 	case *checkers.LogsEvidence:
 		for _, line := range e.Found {
 			if line.Excused == "" {
-				return failure{kind: slug(line.Kind), name: capitalized(line.Kind)}.on(line.Node, 0, 0)
+				return failure{kind: slug(line.Kind), name: words.Capitalized(line.Kind)}.on(line.Node, 0, 0)
 			}
 		}
 	case *checkers.LivenessEvidence:
@@ -171,9 +116,9 @@ func invariantFailure(v invariants.Violation, at time.Duration) failure {
 	}
 	node := v.Node
 	if len(v.Events) > 0 {
-		node = tracedNode(&v.Events[0])
+		node = evidence.TracedNode(&v.Events[0])
 	}
-	if at == causes.Untimed {
+	if at == evidence.Untimed {
 		at = 0
 	}
 	return f.on(node, at, at)
@@ -201,14 +146,14 @@ var anomalyTitles = map[string]string{
 
 // operationsFailure describes a conflict between operations.
 func operationsFailure(v checkers.Violation) failure {
-	op, known := causes.Subject(v)
+	op, known := evidence.Subject(v)
 	f := failure{kind: slug(cmp.Or(string(v.Anomaly), v.Kind, "not linearizable"))}
-	f.name = cmp.Or(anomalyTitles[f.kind], capitalized(strings.ReplaceAll(f.kind, "-", " ")))
+	f.name = cmp.Or(anomalyTitles[f.kind], words.Capitalized(strings.ReplaceAll(f.kind, "-", " ")))
 	phenomenon := strings.TrimSuffix(strings.TrimSuffix(v.Kind, "-realtime"), "-process")
 	switch {
-	case commonly[phenomenon] != "":
-		common := strings.TrimPrefix(strings.TrimPrefix(commonly[phenomenon], "a "), "an ")
-		f.kind, f.name = slug(phenomenon), capitalized(common)+" ("+v.Kind+")"
+	case evidence.CommonName(phenomenon) != "":
+		common := strings.TrimPrefix(strings.TrimPrefix(evidence.CommonName(phenomenon), "a "), "an ")
+		f.kind, f.name = slug(phenomenon), words.Capitalized(common)+" ("+v.Kind+")"
 	case v.Anomaly == "" && v.Kind == "":
 		f.name = "Non-linearizable " + cmp.Or(strings.Replace(op.F, "cas", "compare-and-swap", 1), "history")
 	case (f.kind == "lost-element" || f.kind == "lost-elements") && len(v.Core) > 0:
@@ -221,7 +166,8 @@ func operationsFailure(v checkers.Violation) failure {
 	if v.Anomaly == checkers.AppliedTwice { // every node applies it, at an unknown time
 		op, preposition = histories.Operation{Key: op.Key}, " to key "
 	}
-	if f = f.on(op.Node, op.Call, min(op.Return, v.At)); op.Node == "" && plainWord.MatchString(op.Key) {
+	f = f.on(op.Node, op.Call, min(op.Return, v.At))
+	if op.Node == "" && words.IsPlain(op.Key) {
 		f.place = preposition + op.Key
 	}
 	return f
@@ -229,21 +175,22 @@ func operationsFailure(v checkers.Violation) failure {
 
 // circumstance names the fault that matters most to a failure: one on its node, which was active or had just ended, or
 // else one that was active elsewhere.
-func (r *Run) circumstance(f failure) string {
+func circumstance(r *checkers.Run, f failure) string {
 	const recently = 5 * time.Second
 	if f.to <= 0 {
 		return ""
 	}
 	var recent, elsewhere string
-	for _, fault := range slices.Backward(faultViews(r.History)) {
-		end := fault.end(histories.Forever)
+	for _, fault := range slices.Backward(evidence.Faults(r.History)) {
+		end := fault.End(histories.Forever)
 		if !fault.HasLanded || fault.Landed > f.to || end < f.from-recently {
 			continue
 		}
-		state, active := r.stateUnder(&fault), end >= f.from
+		state := stateUnder(r, &fault)
+		active := end >= f.from
 		own := slices.Contains(fault.Nodes, f.node)
 		if len(fault.Cut) > 0 {
-			own = causes.Isolates(fault.Cut, r.Nodes, f.node)
+			own = evidence.Isolates(fault.Cut, r.Nodes, f.node)
 		}
 		switch {
 		case own && state == "down": // the node has answered, so it was running again
@@ -267,7 +214,7 @@ func (r *Run) circumstance(f failure) string {
 }
 
 // stateUnder returns what a fault makes of its nodes; "" if no word says it.
-func (r *Run) stateUnder(fault *faultView) string {
+func stateUnder(r *checkers.Run, fault *evidence.Fault) string {
 	switch process := r.Faults.Of(fault.Kind).Process; {
 	case len(fault.Cut) > 0 || fault.Kind == "partition":
 		return "partitioned"
@@ -280,8 +227,3 @@ func (r *Run) stateUnder(fault *faultView) string {
 }
 
 func slug(s string) string { return strings.ToLower(strings.Join(strings.Fields(s), "-")) }
-
-func capitalized(s string) string {
-	_, size := utf8.DecodeRuneInString(s)
-	return strings.ToUpper(s[:size]) + s[size:]
-}

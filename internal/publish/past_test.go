@@ -1,4 +1,4 @@
-package rundir
+package publish
 
 import (
 	"encoding/json"
@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -13,13 +14,13 @@ func TestThePastOfATestIsReadFromRunsAndFromRecordsOfNights(t *testing.T) {
 	day := func(n int) time.Time { return time.Date(2026, 12, n, 1, 0, 0, 0, time.UTC) }
 	for _, kept := range []string{"runs", "nights", "both"} {
 		root := t.TempDir()
-		save := func(name, file string, at time.Time, content any) Directory {
-			dir, err := NewTimeDirectory(root, name, at)
+		save := func(name, file string, at time.Time, content any) rundir.Directory {
+			dir, err := rundir.NewTimeDirectory(root, name, at)
 			data, _ := json.Marshal(content)
-			if err != nil || WriteFile(filepath.Join(dir, file), data) != nil {
+			if err != nil || rundir.WriteFile(filepath.Join(dir, file), data) != nil {
 				t.Fatal(dir, err)
 			}
-			return Directory(dir)
+			return rundir.Directory(dir)
 		}
 		for n, verdict := range map[int]string{1: "invalid", 2: "valid", 3: "invalid", 4: "harness failed", 5: "invalid", 7: "valid"} {
 			d := reports.Digest{Name: "test", Started: day(n), Verdict: verdict}
@@ -34,10 +35,10 @@ func TestThePastOfATestIsReadFromRunsAndFromRecordsOfNights(t *testing.T) {
 		if kept == "nights" {
 			link = "https://ci/valid"
 		}
-		if p := Past(dir, "test", day(6), LoadDigest); p.Invalid != 3 || !p.Since.Equal(day(3)) || p.LastValid == nil || p.LastValid.Link() != link {
+		if p := Past(dir, "test", day(6), rundir.LoadDigest); p.Invalid != 3 || !p.Since.Equal(day(3)) || p.LastValid == nil || p.LastValid.Link() != link {
 			t.Errorf("%s: %+v, %+v", kept, p, p.LastValid)
 		}
-		if p := Past(dir, "another", day(6), LoadDigest); p.Invalid != 1 || p.LastValid != nil {
+		if p := Past(dir, "another", day(6), rundir.LoadDigest); p.Invalid != 1 || p.LastValid != nil {
 			t.Errorf("%s, another test: %+v", kept, p)
 		}
 	}

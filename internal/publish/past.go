@@ -1,4 +1,4 @@
-package rundir
+package publish
 
 import (
 	"bytes"
@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -20,7 +21,9 @@ type earlierRun struct {
 
 // Past returns since when the test of an invalid run has been failing. It reads the earlier runs with load, and skips
 // those that are unreadable.
-func Past(dir Directory, name string, started time.Time, load func(Directory) (reports.Digest, error)) reports.Past {
+func Past(
+	dir rundir.Directory, name string, started time.Time, load func(rundir.Directory) (reports.Digest, error),
+) reports.Past {
 	past := reports.Past{Invalid: 1, Since: started}
 	path, err := filepath.Abs(string(dir))
 	if err == nil {
@@ -49,7 +52,7 @@ func Past(dir Directory, name string, started time.Time, load func(Directory) (r
 type pastSearch struct {
 	name   string
 	before time.Time
-	load   func(Directory) (reports.Digest, error)
+	load   func(rundir.Directory) (reports.Digest, error)
 	found  []earlierRun
 }
 
@@ -58,7 +61,7 @@ func (s *pastSearch) add(d reports.Digest, report string) bool {
 	if d.Name != s.name || !d.Started.Before(s.before) || !d.Decided() {
 		return false
 	}
-	valid := d.Verdict == StatusValid.String()
+	valid := d.Verdict == rundir.StatusValid.String()
 	s.found = append(s.found, earlierRun{reports.EarlierRun{Started: d.Started, Job: d.Job, Report: report}, valid})
 	return valid
 }
@@ -66,10 +69,10 @@ func (s *pastSearch) add(d reports.Digest, report string) bool {
 func (s *pastSearch) inDirectories(parent string) {
 	entries, _ := os.ReadDir(parent) // sorted by name, and so by time
 	for _, entry := range slices.Backward(entries) {
-		if _, err := DirectoryTime(entry.Name()); err != nil {
+		if _, err := rundir.DirectoryTime(entry.Name()); err != nil {
 			continue
 		}
-		digest, err := s.load(Directory(filepath.Join(parent, entry.Name())))
+		digest, err := s.load(rundir.Directory(filepath.Join(parent, entry.Name())))
 		if err == nil && s.add(digest, "../"+url.PathEscape(entry.Name())+"/report.html") {
 			return
 		}

@@ -1,0 +1,106 @@
+// Package words prepares untrusted text for people: it shortens it, quotes it, and removes what could control a
+// terminal.
+package words
+
+import (
+	"fmt"
+	"regexp"
+	"runtime"
+	"strings"
+	"time"
+	"unicode"
+	"unicode/utf8"
+)
+
+// Duration writes a duration with two or three digits: 12.41 s, 3.2 ms, 312 µs.
+func Duration(d time.Duration) string {
+	switch {
+	case d < 0:
+		return "−" + Duration(-d)
+	case d >= time.Hour:
+		d = d.Round(time.Minute)
+		return fmt.Sprintf("%d h %d min", d/time.Hour, d%time.Hour/time.Minute)
+	case d >= 2*time.Minute:
+		d = d.Round(time.Second)
+		return fmt.Sprintf("%d min %d s", d/time.Minute, d%time.Minute/time.Second)
+	case d >= 999500*time.Microsecond:
+		return fmt.Sprintf("%.2f s", d.Seconds())
+	case d >= 99950*time.Microsecond:
+		return fmt.Sprintf("%.0f ms", float64(d)/1e6)
+	case d >= 999500*time.Nanosecond:
+		return fmt.Sprintf("%.1f ms", float64(d)/1e6)
+	case d >= time.Microsecond:
+		return fmt.Sprintf("%.0f µs", float64(d)/1e3)
+	default:
+		return fmt.Sprintf("%d ns", d.Nanoseconds())
+	}
+}
+
+// Short truncates a text to that number of characters.
+func Short(s string, most int) string {
+	if utf8.RuneCountInString(s) <= most {
+		return s
+	}
+	return string([]rune(s)[:most-1]) + "…"
+}
+
+// OneLine joins the lines of a text.
+func OneLine(s string) string { return strings.Join(strings.Fields(s), " ") }
+
+// Printable replaces control characters, and those that turn the direction of writing, by question marks. It keeps line
+// ends.
+func Printable(s string) string {
+	return strings.Map(func(r rune) rune {
+		if r == '\n' || !unicode.IsControl(r) && !unicode.Is(unicode.Bidi_Control, r) && r != utf8.RuneError {
+			return r
+		}
+		if r == '\t' {
+			return ' '
+		}
+		return '?'
+	}, s)
+}
+
+// SafeLine makes text of a run safe to show as text, in a picture or on a terminal: on one line, of at most that number
+// of characters, without control characters and without those that turn the direction of writing.
+func SafeLine(s string, most int) string { return Short(XML(Printable(OneLine(s))), most) }
+
+// XML removes the characters that XML 1.0 forbids, escaped or not (§2.2, Char).
+func XML(s string) string {
+	return strings.Map(func(r rune) rune {
+		if r == '\t' || r == '\n' || r >= ' ' && r <= 0xd7ff || r >= 0xe000 && r <= 0xfffd || r >= 0x10000 {
+			return r
+		}
+		return -1
+	}, s)
+}
+
+// Capitalized makes the first letter a capital.
+func Capitalized(s string) string {
+	_, size := utf8.DecodeRuneInString(s)
+	return strings.ToUpper(s[:size]) + s[size:]
+}
+
+// Shell quotes a text for a shell where necessary.
+func Shell(text string) string {
+	if plainWord.MatchString(text) {
+		return text
+	}
+	if runtime.GOOS == "windows" { // its shells have no use for backslashes, and cmd.exe none for single quotes
+		if plainWord.MatchString(strings.ReplaceAll(text, `\`, "/")) {
+			return text
+		}
+		return `"` + strings.ReplaceAll(text, `"`, `""`) + `"`
+	}
+	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
+}
+
+// IsPlain reports whether a text is one word that needs no quotes.
+func IsPlain(text string) bool { return plainWord.MatchString(text) }
+
+var plainWord = regexp.MustCompile(`^[A-Za-z0-9_./:@%+,=-]+$`)
+
+// IsPlainLink reports whether a text is a web address without markup.
+func IsPlainLink(text string) bool { return plainLink.MatchString(text) }
+
+var plainLink = regexp.MustCompile(`^https?://[A-Za-z0-9./#?=&%~_:+,@()\[\]-]+$`)

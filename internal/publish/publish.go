@@ -1,0 +1,114 @@
+// Package publish writes the reports of a run or a search into its directory. It joins package rundir, which knows the
+// files, with package reports, which knows how to present them, so that judging a run needs no reports.
+package publish
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"reflect"
+	"strings"
+
+	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
+	"github.com/capsize-raft/capsize/reports"
+)
+
+// Report returns the input of the reports of a judged run. The caller adds what only the plan knows.
+func Report(r *rundir.Run, j *rundir.Judgement) *reports.Run {
+	f := &r.Facts
+	report := &reports.Run{
+		ID: f.ID, Started: r.History.Header.Started, Ended: f.Ended, Dir: string(r.Dir),
+		Command: rundir.Command(r.Dir, f),
+		Virtual: f.Virtual, Release: f.Release, Version: f.Version, Job: f.Job,
+		Environment: environmentFields(f.Environment),
+		Verdict:     j.Verdict, Title: j.Title, Headline: j.Headline, Harness: j.Problems, Notes: j.Notes, Results: j.Results,
+		Nodes: f.Nodes, History: r.History.Events, Faults: schedule.FaultEffects(),
+		Traces: r.Traces, Logs: r.Logs, Messages: r.Messages, Kind: j.Kind,
+	}
+	if j.Title == "" { // the verdict of an earlier release
+		report.Title, report.Kind = reports.TitleOf(report)
+	}
+	return report
+}
+
+// Run writes the inventory, the digest, the pages and the pictures of a judged run. digest has what the plan
+// says.
+func Run(r *rundir.Run, report *reports.Run, digest reports.Digest) error {
+	dir := r.Dir
+	digest = r.Facts.Summarize(digest).Judged(report.Verdict, report.Headline, report.Results)
+	digest.Title, digest.Kind = report.Title, report.Kind
+	if err := errors.Join(
+		r.SaveInventory(), rundir.SaveDigest(dir, digest), rundir.WriteFile(dir.Style(), reports.PageStyle()),
+	); err != nil {
+		return err
+	}
+	for _, file := range []struct {
+		path  string
+		write func(io.Writer, *reports.Run) error
+	}{{dir.Report(), reports.WriteHTML}, {dir.JUnit(), reports.WriteJUnit}, {dir.Summary(), reports.WriteSummary}} {
+		var b bytes.Buffer
+		if err := file.write(&b, report); err != nil {
+			return fmt.Errorf("write %s: %w", file.path, err)
+		}
+		if err := rundir.WriteFile(file.path, b.Bytes()); err != nil {
+			return err
+		}
+	}
+	return writePictures(dir, report)
+}
+
+func writePictures(dir rundir.Directory, report *reports.Run) error {
+	files, err := reports.Pictures(report)
+	if err != nil || len(files) == 0 {
+		return err
+	}
+	if err := os.MkdirAll(dir.Pictures(), 0o755); err != nil {
+		return fmt.Errorf("make %s: %w", dir.Pictures(), err)
+	}
+	for _, file := range files {
+		if err := rundir.WriteFile(filepath.Join(dir.Pictures(), file.Name), file.Data); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// PlanFields returns the YAML keys and the values of a struct, in order, as reports show a plan.
+func PlanFields(plan any) []reports.Field {
+	var fields []reports.Field
+	for field, value := range reflect.ValueOf(plan).Fields() {
+		key, optional := strings.CutSuffix(field.Tag.Get("yaml"), ",omitempty")
+		if optional && value.IsZero() {
+			continue
+		}
+		text := fmt.Sprint(value.Interface())
+		if list, ok := value.Interface().([]string); ok {
+			text = strings.Join(list, ",")
+		}
+		fields = append(fields, reports.Field{Key: key, Value: text})
+	}
+	return fields
+}
+
+// environmentFields returns what reports show of a machine.
+func environmentFields(e rundir.Environment) []reports.Field {
+	if e.OS == "" {
+		return nil
+	}
+	var fields []reports.Field
+	for _, f := range []reports.Field{
+		{Key: "system", Value: e.OS}, {Key: "kernel", Value: e.Kernel},
+		{Key: "processors", Value: strings.TrimSpace(fmt.Sprintf("%d  %s", e.Processors, e.Processor))},
+		{Key: "memory", Value: fmt.Sprintf("%.1f GiB", float64(e.Memory)/(1<<30))}, {Key: "Go", Value: e.Go},
+		{Key: "containers", Value: e.Engine},
+	} {
+		if f.Value != "" && (f.Key != "memory" || e.Memory > 0) {
+			fields = append(fields, f)
+		}
+	}
+	return fields
+}

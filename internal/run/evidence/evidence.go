@@ -1,0 +1,89 @@
+// Package evidence answers the questions about the results of a run that both its verdict and its reports ask: which
+// result decides, which operation and which group it is about, and when it happened. So a title and the report below it
+// speak of the same violation.
+package evidence
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/checkers/invariants"
+	"github.com/capsize-raft/capsize/histories"
+)
+
+// Violations returns the conflicts between operations that the results have.
+func Violations(results []checkers.Result) []checkers.Violation {
+	var all []checkers.Violation
+	for _, result := range results {
+		switch e := result.Evidence.(type) {
+		case *checkers.LinearizabilityEvidence:
+			all = append(all, e.Violations...)
+		case *checkers.FindingsEvidence:
+			all = append(all, e.Violations...)
+		}
+	}
+	return all
+}
+
+// Deciding returns the result that the headline is about; nil if the run is valid, or if its harness failed.
+func Deciding(verdict string, results []checkers.Result) *checkers.Result {
+	at := slices.IndexFunc(results, func(result checkers.Result) bool {
+		return result.Beyond != "" && string(result.EffectiveVerdict()) == verdict
+	})
+	if at < 0 {
+		at = slices.IndexFunc(results, func(result checkers.Result) bool {
+			return result.Verdict != checkers.Valid && string(result.EffectiveVerdict()) == verdict
+		})
+	}
+	if at < 0 {
+		return nil
+	}
+	return &results[at]
+}
+
+// Subject returns the operation that a violation is about: the one that its checker names, or else the one whose answer
+// completed the violation.
+func Subject(v checkers.Violation) (op histories.Operation, known bool) {
+	i := slices.IndexFunc(v.Core, func(op histories.Operation) bool { return op.Return == v.At })
+	if v.Subject != nil {
+		i = *v.Subject
+	}
+	if i < 0 || i >= len(v.Core) {
+		return op, false
+	}
+	return v.Core[i], true
+}
+
+// Isolates reports whether cut links, as in [histories.Fault].Cut, keep a node from exchanging messages with a majority
+// of the nodes, even through other nodes.
+func Isolates(cut, nodes []string, node string) bool {
+	reached := []string{node}
+	for i := 0; i < len(reached); i++ {
+		for _, other := range nodes {
+			if !slices.Contains(reached, other) && !slices.Contains(cut, reached[i]+">"+other) &&
+				!slices.Contains(cut, other+">"+reached[i]) {
+				reached = append(reached, other)
+			}
+		}
+	}
+	return slices.Contains(nodes, node) && 2*len(reached) <= len(nodes)
+}
+
+// commonNames has the common names of Adya's phenomena.
+var commonNames = map[string]string{
+	"G0": "a dirty write", "G1a": "an aborted read", "G1b": "an intermediate read", "G1c": "circular information flow",
+	"G-single": "a read skew", "G-nonadjacent": "a long fork", "G2-item": "a write skew",
+}
+
+// TracedNode returns the node of an event in a trace.
+func TracedNode(e *invariants.Event) string {
+	if e.Owner != "" {
+		return e.Owner
+	}
+	node, _, _ := strings.Cut(e.Node, "#") // without its incarnation
+	return node
+}
+
+// CommonName returns the common name of one of Adya's phenomena, such as "a write skew"; "" if it has none.
+func CommonName(phenomenon string) string { return commonNames[phenomenon] }

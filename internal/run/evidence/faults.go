@@ -1,0 +1,82 @@
+package evidence
+
+import (
+	"cmp"
+	"time"
+
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/words"
+)
+
+// Fault is the life of one fault.
+type Fault struct {
+	ID                           int
+	Kind                         string // its name in schedules
+	Name, Target, Detail         string
+	Group                        string // the Raft group of the target, if there are several
+	Nodes, Cut                   []string
+	Inject, Landed, Heal, Healed time.Duration
+	HasLanded, HasHeal, HasEnded bool // HasEnded: Healed is known
+	LandTook, HealTook           time.Duration
+	Canceled                     bool // the clients ended before it could take effect
+	Proof                        []string
+	Trouble                      string // why it did not take effect, or was not healed
+}
+
+// Faults follows each fault through its phases, in order of injection.
+func Faults(events []histories.Event) []Fault {
+	at := make(map[int]int)
+	var faults []Fault
+	for i := range events {
+		fault := events[i].Fault
+		if fault == nil {
+			continue
+		}
+		index, known := at[fault.ID]
+		if !known {
+			index = len(faults)
+			at[fault.ID] = index
+			faults = append(faults, Fault{
+				ID: fault.ID, Kind: fault.Name, Name: histories.FaultTitle(fault.Name), Target: fault.Target,
+				Inject: events[i].Time,
+			})
+		}
+		faults[index].note(&events[i])
+	}
+	return faults
+}
+
+func (f *Fault) note(e *histories.Event) {
+	fault := e.Fault
+	if len(fault.Nodes) > 0 {
+		f.Nodes = fault.Nodes
+	}
+	if len(fault.Cut) > 0 {
+		f.Cut = fault.Cut
+	}
+	f.Group = cmp.Or(fault.Group, f.Group)
+	f.Detail = cmp.Or(fault.Detail, f.Detail)
+	for _, line := range fault.Proof {
+		f.Proof = append(f.Proof, string(fault.Phase)+": "+words.Short(line, 500))
+	}
+	switch fault.Phase {
+	case histories.Landed:
+		f.Landed, f.HasLanded, f.LandTook = e.Time, true, fault.Took
+	case histories.Heal:
+		f.Heal, f.HasHeal = e.Time, true
+	case histories.Healed:
+		f.Healed, f.HasEnded, f.HealTook = e.Time, true, fault.Took
+	case histories.Missed:
+		f.Trouble, f.Canceled = histories.MissedText(words.Short(e.Error, 500)), fault.Late && !f.HasLanded
+	case histories.Stuck:
+		f.Trouble = "not healed: " + words.Short(e.Error, 500)
+	}
+}
+
+// End returns when the fault was healed, or limit.
+func (f *Fault) End(limit time.Duration) time.Duration {
+	if f.HasEnded {
+		return f.Healed
+	}
+	return limit
+}

@@ -1,0 +1,100 @@
+package evidence
+
+import (
+	"cmp"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/checkers/invariants"
+	"github.com/capsize-raft/capsize/histories"
+)
+
+// Untimed is the time of a finding whose time is unknown.
+const Untimed = time.Duration(math.MaxInt64)
+
+// WallClock converts the timestamps of nodes to times of the run, by the recorded offsets of their clocks.
+type WallClock struct {
+	started time.Time
+	length  time.Duration
+	clocks  checkers.ClocksEvidence
+}
+
+// NewWallClock returns the clock of a run that started at the given time.
+func NewWallClock(started time.Time, history []histories.Event, results []checkers.Result) *WallClock {
+	w := &WallClock{started: started}
+	if len(history) > 0 {
+		w.length = history[len(history)-1].Time
+	}
+	if e := checkers.Find[*checkers.ClocksEvidence](results...); e != nil {
+		w.clocks = *e
+	}
+	return w
+}
+
+// wallMargin is how far outside of the recording a time may be: nodes start before it and end after it.
+const wallMargin = time.Minute
+
+// At converts a time of a node's clock. The result is unknown where the start of the run is, or where it would be far
+// outside of the run.
+func (w *WallClock) At(node string, shown time.Time) (time.Duration, bool) {
+	if w.started.IsZero() || shown.IsZero() {
+		return 0, false
+	}
+	at := w.clocks.Moment(node, shown, w.started)
+	return at, at > -wallMargin && at < w.length+wallMargin
+}
+
+// OfEvents returns the time of the first event that has one.
+func (w *WallClock) OfEvents(events []invariants.Event) (time.Duration, bool) {
+	for i := range events {
+		if events[i].Time != 0 {
+			return w.At(TracedNode(&events[i]), time.Unix(0, events[i].Time))
+		}
+	}
+	return 0, false
+}
+
+// OfViolation returns the time of the last of the conflicting events, or [Untimed].
+func (w *WallClock) OfViolation(v invariants.Violation) time.Duration {
+	if v.Node != "" {
+		return v.At
+	}
+	last := Untimed
+	for i := range v.Events {
+		if at, known := w.OfEvents(v.Events[i : i+1]); known && (last == Untimed || at > last) {
+			last = at
+		}
+	}
+	return last
+}
+
+// InOrder returns violations of invariants in order of time.
+func (w *WallClock) InOrder(all []invariants.Violation) []invariants.Violation {
+	return slices.SortedStableFunc(slices.Values(all), func(a, b invariants.Violation) int {
+		return cmp.Compare(w.OfViolation(a), w.OfViolation(b))
+	})
+}
+
+// AtInAnyZone converts a time without a zone. It is in UTC, or else in the only zone in which it is within the run.
+func (w *WallClock) AtInAnyZone(node string, shown time.Time) (time.Duration, bool) {
+	const step = 15 * time.Minute // zones differ by multiples of it
+	if at, known := w.At(node, shown); known || w.length+2*wallMargin > step {
+		return at, known
+	}
+	for zone := -14 * time.Hour; zone <= 14*time.Hour; zone += step {
+		if at, known := w.At(node, shown.Add(zone)); known {
+			return at, true
+		}
+	}
+	return 0, false
+}
+
+// GroupOf returns the Raft group of the first violation of a result; "" if it is about no single one of several.
+func (w *WallClock) GroupOf(result *checkers.Result) string {
+	if e, is := result.Evidence.(*checkers.InvariantsEvidence); is && len(e.Report.Violations) > 0 {
+		return w.InOrder(e.Report.Violations)[0].Group
+	}
+	return result.Group
+}
