@@ -25,6 +25,8 @@ import (
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/platform"
+	"github.com/capsize-raft/capsize/nemesis"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -165,10 +167,33 @@ func resolve(cmd *cobra.Command) (harness.Plan, error) {
 	if err := plan.Validate(); err != nil {
 		return harness.Plan{}, from.withOrigin(err)
 	}
+	// A file may be a saved plan, which lists the default faults although nobody has asked for them.
+	if from.origin("nemesis") > byFile && (cmd.Name() == "run" || cmd.Name() == "doctor") {
+		plan.RequireFaults()
+	}
 	if !cmd.Flags().Lookup("cluster").Hidden && cmd.Name() != "config" && !hasWorkers(cmd) { // it starts nodes here
 		return plan, checkPlatform(cmd, plan.Cluster)
 	}
 	return plan, nil
+}
+
+// checkScheduleHas rejects an entry of --nemesis that would not happen, because a schedule replaces that flag.
+func checkScheduleHas(plan *harness.Plan) error {
+	if plan.Schedule == "" {
+		return nil
+	}
+	written, err := nemesis.LoadSchedule(plan.Schedule)
+	if err != nil {
+		return &harness.UsageError{Key: "schedule", Value: plan.Schedule, Reason: err.Error()}
+	}
+	has := func(fault string) bool { return written.Uses(fault) || slices.Contains(written.RandomFaults(), fault) }
+	for _, entry := range plan.Nemesis {
+		if entry != "none" && !slices.ContainsFunc(schedule.FaultsIn(entry), has) {
+			return harness.InvalidValue("nemesis", entry,
+				"a fault of "+plan.Schedule+`, because a schedule replaces --nemesis; --schedule "" removes it`)
+		}
+	}
+	return nil
 }
 
 // checkPlatform refuses a command whose cluster this operating system cannot start, before anything is built.
@@ -225,6 +250,9 @@ func configure(cmd *cobra.Command) (harness.Plan, *sources, error) {
 	}
 	if plan.Cluster == "ssh" && len(plan.Hosts) > 0 {
 		plan.Nodes = len(plan.Hosts)
+	}
+	if from.origin("nemesis") == byFlag {
+		return plan, from, checkScheduleHas(&plan)
 	}
 	return plan, from, nil
 }

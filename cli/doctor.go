@@ -24,8 +24,8 @@ the mechanism behind each, and remove the cluster. It starts at most three
 containers or pods. With --cluster ssh a preflight first reports what each host
 lacks. It accepts all flags of "checker run".
 
-Exit status: 0 a run with these flags works, 2 it works, but with none of its
-faults, 3 it does not work; the last line has the reason.`,
+Exit status: 0 a run with these flags works, 2 it would lack all its faults or
+one that the flags name, 3 it does not work; the last line has the reason.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			plan, err := resolve(cmd)
@@ -49,7 +49,7 @@ faults, 3 it does not work; the last line has the reason.`,
 			if err != nil {
 				return err
 			}
-			if fit.Faultless {
+			if fit.Faultless || len(fit.Refused) > 0 {
 				*status = harness.StatusUnknown
 			}
 			if !asJSON {
@@ -69,6 +69,9 @@ faults, 3 it does not work; the last line has the reason.`,
 func conclusion(fit harness.Fit) string {
 	without := strings.Join(fit.Without, "\n  ")
 	switch {
+	case len(fit.Refused) > 0:
+		return "A run with these flags does not start, because a fault that was asked for cannot happen:\n  " +
+			strings.Join(fit.Refused, "\n  ")
 	case fit.Faultless:
 		return "A run with these flags works, but without faults. Not supported:\n  " + without
 	case len(fit.Without) > 0:

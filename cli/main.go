@@ -24,6 +24,7 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/reports"
 	"github.com/capsize-raft/capsize/systems/maelstrom"
 )
@@ -58,6 +59,9 @@ func execute(args []string) harness.Status {
 	fmt.Fprintln(errOut, "checker:", reports.Lines(err.Error()))
 	if errors.As(err, new(*harness.UsageError)) {
 		return harness.StatusUsage
+	}
+	if errors.As(err, new(*schedule.Refusal)) {
+		return harness.StatusUnknown
 	}
 	return harness.StatusFailed
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"errors"
+	"os"
 	"regexp"
 	"strings"
 	"testing"
@@ -48,5 +49,23 @@ func TestASweepNeedsASeed(t *testing.T) {
 	root.SetArgs([]string{"simulate", "--seeds", "0", "--runs", t.TempDir()})
 	if err := root.ExecuteContext(t.Context()); !errors.As(err, new(*harness.UsageError)) {
 		t.Errorf("no seeds: %s, %v", status, err)
+	}
+}
+
+func TestANamedFaultThatCannotBeSimulatedIsRefused(t *testing.T) {
+	t.Chdir(t.TempDir())
+	if err := os.WriteFile("kill.yaml", []byte("steps: [{at: 1s, duration: 1s, fault: kill}]\n"), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	for args, want := range map[string]harness.Status{
+		"--nemesis=kill,cpu":                   harness.StatusUnknown,
+		"--nemesis=kill,cpu --seeds=3":         harness.StatusUnknown,
+		"--nemesis=pause --schedule=kill.yaml": harness.StatusUsage,
+		"--nemesis=kill --schedule=kill.yaml":  harness.StatusValid,
+	} {
+		common := []string{"simulate", "--seed=1", "--time-limit=5s", "--nodes=3", "--rate=50", "--workload=register"}
+		if got := execute(append(common, strings.Fields(args)...)); got != want {
+			t.Errorf("%s: status %s, want %s", args, got, want)
+		}
 	}
 }

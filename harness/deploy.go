@@ -73,11 +73,6 @@ func (r *run) deploy(ctx context.Context, planned nemesis.Schedule) (*deployment
 	if err != nil {
 		return d, err
 	}
-	if disks {
-		survey = survey.Without(agent.LimitIO,
-			"in this run another process writes for the system, so I/O limits have no effect: use the fault disk with "+
-				"kind=slow, or no disk faults")
-	}
 	if d.schedule, err = r.makeSchedule(planned, survey); err != nil {
 		return d, err
 	}

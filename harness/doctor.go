@@ -44,6 +44,7 @@ func Doctor(ctx context.Context, plan Plan, out io.Writer) (survey schedule.Surv
 type Fit struct {
 	Without   []string // faults that a run skips, with the reasons
 	Faultless bool     // it skips all faults of the plan
+	Refused   []string // faults that the plan names and that cannot happen, with the reasons: a run does not start
 }
 
 // Fit compares the plan with the survey of its cluster. An error names a step of the schedule that is not supported: a
@@ -53,11 +54,15 @@ func (p *Plan) Fit(survey schedule.Survey) (Fit, error) {
 	if err != nil {
 		return Fit{}, err
 	}
-	without := survey.Missing(planned)
-	return Fit{
-		Without: without, Faultless: len(without) > 0 && len(without) == len(planned.RandomFaults()) &&
-			len(planned.Steps) == 0,
-	}, survey.Check(planned)
+	survey = surveyFor(planned, survey)
+	fit := Fit{Without: survey.Missing(planned)}
+	fit.Faultless = len(fit.Without) > 0 && len(fit.Without) == len(planned.RandomFaults()) && len(planned.Steps) == 0
+	_, err = p.expandOn(survey, planned)
+	if refusal, refused := errors.AsType[*schedule.Refusal](err); refused {
+		fit.Refused = refusal.Reasons
+		return fit, nil
+	}
+	return fit, err
 }
 
 // newTemporaryRun returns a run in a temporary directory, which discard removes.

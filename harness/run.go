@@ -15,6 +15,7 @@ import (
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/reports"
 	"github.com/capsize-raft/capsize/workloads"
 )
@@ -53,7 +54,9 @@ func Run(ctx context.Context, plan Plan, out io.Writer, terminal bool) (*Judgeme
 			r.note("interrupted before the clients started: nothing was recorded")
 		}
 	}
-	if err != nil && !errors.Is(err, context.Canceled) {
+	if refusal, refused := errors.AsType[*schedule.Refusal](err); refused {
+		r.update(func(f *Facts) { f.Refusal = refusal.Error() })
+	} else if err != nil && !errors.Is(err, context.Canceled) {
 		r.addProblem(err) // the verdict shows it
 	}
 	if err := r.close(); err != nil {

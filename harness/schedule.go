@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/nemesis"
+	"github.com/capsize-raft/capsize/nemesis/agent"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
@@ -93,21 +94,73 @@ func skippedFaults(planned nemesis.Schedule, survey schedule.Survey) string {
 	return strings.Join(names, ", ") + "; checker doctor gives the reasons"
 }
 
+// RequireFaults makes a run demand each entry of Nemesis, also if these are the default ones. A run may leave out
+// default faults, and it recognizes them by their list, so the method changes the order.
+func (p *Plan) RequireFaults() {
+	if p.hasDefaultFaults() {
+		p.Nemesis = slices.Sorted(slices.Values(p.Nemesis))
+	}
+}
+
+func (p *Plan) hasDefaultFaults() bool {
+	return p.Schedule == "" && slices.Equal(p.Nemesis, DefaultPlan().Nemesis)
+}
+
+// circumstances returns what the random steps of the plan depend on, if works says which steps are possible.
+func (p *Plan) circumstances(works func(schedule.Fault, schedule.Params) bool) schedule.Circumstances {
+	c := schedule.Circumstances{Nodes: p.nodeNames(), TimeLimit: p.TimeLimit, Works: works}
+	if p.hasDefaultFaults() {
+		c.Optional = p.Nemesis
+	}
+	return c
+}
+
+// CheckFaults returns a [*schedule.Refusal] if the plan names a fault of which works accepts no step. The survey has
+// the reasons; it is nil for a simulation.
+func (p *Plan) CheckFaults(works func(schedule.Fault, schedule.Params) bool, survey schedule.Survey) error {
+	planned, err := p.faults()
+	if err != nil {
+		return err
+	}
+	c := p.circumstances(works)
+	c.Survey = survey
+	return planned.CheckNamed(c)
+}
+
+// expandOn replaces the random parts of a schedule with steps that the surveyed cluster supports.
+func (p *Plan) expandOn(survey schedule.Survey, planned nemesis.Schedule) (nemesis.Schedule, error) {
+	c := p.circumstances(func(fault schedule.Fault, params schedule.Params) bool {
+		return survey.Works(fault, params) && (p.UpgradeTo != "" || !fault.About().Upgrades())
+	})
+	c.Survey = survey
+	complete, err := planned.ExpandNamed(c)
+	if err != nil {
+		return complete, err
+	}
+	return complete, survey.Check(complete)
+}
+
+// surveyFor returns what a cluster supports in a run of a schedule, in which some faults exclude others.
+func surveyFor(planned nemesis.Schedule, survey schedule.Survey) schedule.Survey {
+	if !planned.Needs(agent.Disks) {
+		return survey
+	}
+	return survey.Without(agent.LimitIO,
+		"in this run another process writes for the system, so I/O limits have no effect: use the fault disk with "+
+			"kind=slow, or no disk faults")
+}
+
 // makeSchedule generates the random steps from the faults that the cluster supports, and saves the result.
 func (r *run) makeSchedule(planned nemesis.Schedule, survey schedule.Survey) (nemesis.Schedule, error) {
+	survey = surveyFor(planned, survey)
+	complete, err := r.plan.expandOn(survey, planned)
+	if err != nil {
+		return complete, err
+	}
 	if skipped := skippedFaults(planned, survey); skipped != "" { // not printed now, because the verdict shows it
 		r.update(func(f *Facts) { f.Notes = append(f.Notes, "skipped, not supported on this cluster: "+skipped) })
 	}
-	works := func(fault schedule.Fault, params schedule.Params) bool {
-		return survey.Works(fault, params) && (r.plan.UpgradeTo != "" || !fault.About().Upgrades())
-	}
-	complete := planned.Expand(schedule.Circumstances{
-		Nodes: r.plan.nodeNames(), TimeLimit: r.plan.TimeLimit, Works: works,
-	})
-	if err := survey.Check(complete); err != nil {
-		return complete, err
-	}
-	complete, err := r.plan.withUpgrades(complete)
+	complete, err = r.plan.withUpgrades(complete)
 	if err != nil {
 		return complete, err
 	}

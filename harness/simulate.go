@@ -35,7 +35,8 @@ type Simulation struct {
 // minVirtualOpTimeout: some seeds have a network or a disk with which no operation is faster.
 const minVirtualOpTimeout = 500 * time.Millisecond
 
-// NewSimulation returns the simulation of a valid plan. It returns a [UsageError] for what cannot be simulated.
+// NewSimulation returns the simulation of a valid plan. It returns a [UsageError] for what cannot be simulated,
+// and a [*schedule.Refusal] for such an entry of Nemesis.
 func NewSimulation(plan Plan) (*Simulation, error) {
 	plan.applyDefaults()
 	if plan.System != "raftnode" || plan.NodeBinary != "" || len(plan.NodeArgs) > 0 {
@@ -70,8 +71,9 @@ func NewSimulation(plan Plan) (*Simulation, error) {
 			return nil, &UsageError{"schedule", plan.Schedule, fmt.Sprintf("step %d: %v", i+1, err)}
 		}
 	}
-	s.schedule = planned.Expand(schedule.Circumstances{Nodes: plan.nodeNames(), TimeLimit: plan.TimeLimit,
-		Works: s.groups.Works})
+	if s.schedule, err = planned.ExpandNamed(plan.circumstances(s.groups.Works)); err != nil {
+		return nil, err
+	}
 	for _, step := range s.schedule.Steps {
 		if step.Lane == 0 && s.checkStep(step) != nil {
 			return nil, &UsageError{"nemesis", step.Entry, "this scenario cannot be simulated: use checker run"}

@@ -146,9 +146,10 @@ func (r *run) planVirtualFaults() error {
 	if err != nil {
 		return err
 	}
-	complete := planned.Expand(schedule.Circumstances{
-		Nodes: r.plan.nodeNames(), TimeLimit: r.plan.TimeLimit, Works: virtual.Simulates,
-	})
+	complete, err := planned.ExpandNamed(r.plan.circumstances(virtual.Simulates))
+	if err != nil {
+		return err
+	}
 	for i, step := range complete.Steps {
 		if fault, _ := schedule.Named(step.Fault); !virtual.Simulates(fault, fault.About().WithDefaults(step.Params)) {
 			return fmt.Errorf("step %d: the fault %s cannot be simulated with these parameters: use checker run", i+1,

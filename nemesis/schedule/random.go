@@ -71,6 +71,10 @@ type Circumstances struct {
 	Works func(fault Fault, params Params) bool
 	// Leaderless: no leader is reported, so no step can target the leader or a follower.
 	Leaderless bool
+	// Survey says why Works is false for a step. Nil: the cluster is simulated.
+	Survey Survey
+	// Optional are the entries of the random parts that nobody has asked for by name, so they may be left out.
+	Optional []string
 }
 
 // Expand returns the schedule with its random parts replaced by steps: the same for the same seed and circumstances. A

@@ -211,13 +211,36 @@ func (s *search) scaleLimits(plan *harness.Plan, seed uint64) {
 	}
 }
 
-// works reports whether the cluster has a fault, and the system claims to survive it.
-func (s *search) works(fault schedule.Fault, params schedule.Params) bool {
-	about, survey := fault.About(), s.described.Survey
-	if disk, _ := schedule.Named("disk"); survey.Works(disk, disk.About().WithDefaults(nil)) {
-		survey = survey.Without(agent.LimitIO, "") // it has no effect beside the faults of the disk, which include it
+// checkFaults refuses a search in which a fault that the user has named could never happen.
+func (s *search) checkFaults() error {
+	plan := s.Plan
+	if s.IsSet("nemesis") {
+		plan.RequireFaults()
 	}
-	return survey.Works(fault, params) && s.claims(&about, params) && (!s.isVirtual() || virtual.Simulates(fault, params))
+	if plan.Schedule != "" { // its faults are asked for, whatever the system claims
+		return plan.CheckFaults(s.supports, s.described.Survey)
+	}
+	return plan.CheckFaults(s.works, s.survey())
+}
+
+// survey returns what the cluster supports in drawn tests.
+func (s *search) survey() schedule.Survey {
+	survey := s.described.Survey
+	if disk, _ := schedule.Named("disk"); survey.Works(disk, disk.About().WithDefaults(nil)) && !s.isVirtual() {
+		return survey.Without(agent.LimitIO, "a search slows the disk with the fault disk instead")
+	}
+	return survey
+}
+
+// supports reports whether the cluster has a fault.
+func (s *search) supports(fault schedule.Fault, params schedule.Params) bool {
+	return s.described.Survey.Works(fault, params) && (!s.isVirtual() || virtual.Simulates(fault, params))
+}
+
+// works reports whether drawn tests can have a fault, and the system claims to survive it.
+func (s *search) works(fault schedule.Fault, params schedule.Params) bool {
+	about := fault.About()
+	return s.survey().Works(fault, params) && s.supports(fault, params) && s.claims(&about, params)
 }
 
 // claims reports whether the system claims to survive a fault. A system without durable data makes no claim about the
@@ -231,7 +254,8 @@ func (s *search) claims(about *schedule.About, params schedule.Params) bool {
 	return s.described.Durable || !ends || asked
 }
 
-// survivable returns the entries of --nemesis without those that have a random step of which the system makes no claim.
+// survivable returns the entries of --nemesis without those that have a random step of which the system makes no claim,
+// and without those that the cluster lacks, because a run demands each entry that it gets.
 func (s *search) survivable(entries []string) []string {
 	if slices.Contains(entries, schedule.AllGroups) {
 		entries = slices.Concat(schedule.Without(entries, []string{schedule.AllGroups}),
@@ -245,6 +269,9 @@ func (s *search) survivable(entries []string) []string {
 		})
 	}
 	return lists.Filter(entries, func(entry string) bool {
-		return !slices.ContainsFunc(schedule.FaultsIn(entry), unclaimed)
+		alone := schedule.Schedule{Random: []schedule.RandomSteps{{From: []string{entry}}}}
+		lacking := alone.CheckNamed(schedule.Circumstances{Nodes: explore.NodeNames(s.Plan.Nodes), Works: s.supports})
+		needsRelease := slices.Contains(schedule.FaultsIn(entry), "upgrade") && s.Plan.UpgradeTo == ""
+		return lacking == nil && !needsRelease && !slices.ContainsFunc(schedule.FaultsIn(entry), unclaimed)
 	})
 }

@@ -134,6 +134,9 @@ func open(ctx context.Context, o Options) (s *search, err error) {
 	if s.described, err = harness.Describe(ctx, o.Plan); err != nil {
 		return nil, err
 	}
+	if err := s.checkFaults(); err != nil {
+		return nil, err
+	}
 	if s.system, err = o.Plan.Space(); err != nil {
 		return nil, err
 	}

@@ -54,6 +54,8 @@ type Facts struct {
 	JoinErrors string `json:"joinErrors,omitempty"`
 	// Command repeats the run. Empty: the plan does, with "checker run".
 	Command string `json:"command,omitempty"`
+	// Refusal says why the run did not start: a fault that was asked for cannot happen.
+	Refusal string `json:"refusal,omitempty"`
 	// Alarm is the violation that the live check found; it ended the run.
 	Alarm *checkers.Alarm `json:"alarm,omitempty"`
 	// Failures has the kind and the node of each of Problems, in the same order.

@@ -42,6 +42,9 @@ func Judge(ctx context.Context, run *rundir.Run, o Options) *rundir.Judgement {
 	Conclude(j)
 	SetTitle(j, evidence)
 	switch {
+	case j.Status == rundir.StatusUnknown && facts.Refusal != "":
+		j.Headline = "The run did not start, because " + facts.Refusal
+		j.Title, j.Kind = "Not started: a fault that was asked for cannot happen", "refused"
 	case j.Status == rundir.StatusUnknown && facts.Interrupted:
 		j.Headline = "Stopped early: " + j.Headline
 		j.Title, j.Kind = "Stopped early: the run is too incomplete for a verdict", "interrupted"
