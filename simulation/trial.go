@@ -52,6 +52,7 @@ func play(t *testing.T, plan *Plan, seed uint64, start func(*Node) (Server, erro
 		defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	}
 	hooks.Reset()
+	hooks.Seed(seed)
 	beat, stop := watch()
 	defer stop()
 	one := &trial{plan: plan, outcome: outcome{Seed: seed, Nodes: plan.nodeNames()}}

@@ -3,6 +3,7 @@
 package virtual_test
 
 import (
+	"encoding/json"
 	"errors"
 	"io"
 	"os"
@@ -104,6 +105,32 @@ func TestTheEndOfAProcessAndWhatIsNotSimulatedAreNamed(t *testing.T) {
 				t.Errorf("%s: %s, want %s with %q:\n%s", then, status, want.status, part, text)
 			}
 		}
+	}
+}
+
+// This is the first test of the example, so its first run has a new process.
+func TestASeedGivesTheSameHistoryInNewAndReusedProcesses(t *testing.T) {
+	testenv.Long(t)
+	history := func(seed uint64) string {
+		plan := virtualPlan(t, example)
+		plan.Seed, plan.Nodes, plan.Rate, plan.TimeLimit, plan.MinOK = seed, 3, 50, 15*time.Second, 1
+		plan.Nemesis, plan.NemesisInterval = []string{"partition", "packet", "pause", "kill", "power-failure"}, time.Second
+		_, report, err := harness.Run(t.Context(), plan, io.Discard, false)
+		if err != nil || len(report.History) < 100 {
+			t.Fatalf("seed %d: %+v, %v", seed, report, err)
+		}
+		text, err := json.Marshal(report.History)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return string(text)
+	}
+	first, other := history(1), history(2)
+	if history(1) != first {
+		t.Error("seed 1 gave another history in a process that had run other tests")
+	}
+	if other == first {
+		t.Error("two seeds gave the same history")
 	}
 }
 

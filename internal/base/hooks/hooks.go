@@ -26,6 +26,7 @@ var patched, _ = any(new(runtime.Frames)).(interface {
 	CapsizeRun(f func())
 	CapsizeWait()
 	CapsizeReset()
+	CapsizeSeed(seed uint64)
 })
 
 // Installed reports whether the program was built with the overlay.
@@ -40,6 +41,14 @@ func Reset() {
 	}
 	runtime.GC()
 	runtime.GC() // a pool keeps its values for one more cycle
+}
+
+// Seed determines the order of goroutines, the choices of selects, the order of maps and all random numbers in the
+// bubbles that begin on one processor from now on. Code that depends on nothing else then does the same in each of them.
+func Seed(seed uint64) {
+	if Installed() {
+		patched.CapsizeSeed(seed)
+	}
 }
 
 // Run runs a function in a new bubble, on one processor. It needs the hooks, but no test. Goroutines can remain, but f

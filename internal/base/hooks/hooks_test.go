@@ -2,10 +2,16 @@ package hooks
 
 import (
 	"context"
+	cryptorand "crypto/rand"
+	"fmt"
+	"maps"
+	"math/rand/v2"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"runtime"
+	"runtime/debug"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -242,7 +248,8 @@ func TestHookedTimersFollowAClockThatStopsAndContinues(t *testing.T) {
 
 func TestHookedTimersAndMessagesRaceAfterAPause(t *testing.T) {
 	won := make(map[string]int)
-	for range 64 {
+	for seed := range uint64(64) {
+		Seed(seed)
 		hooked(t, func(p, _ *Process) {
 			message, handled, first := make(chan string), make(chan string), make(chan string, 1)
 			p.Go(func() { handled <- <-message })
@@ -263,6 +270,55 @@ func TestHookedTimersAndMessagesRaceAfterAPause(t *testing.T) {
 	}
 	if len(won) != 2 {
 		t.Error(won)
+	}
+}
+
+// choices returns what a program can notice of the runtime's choices, by kind.
+func choices(t *testing.T, seed uint64) map[string]string {
+	var mu sync.Mutex
+	seen := make(map[string]string)
+	note := func(kind string, value any) {
+		mu.Lock()
+		defer mu.Unlock()
+		seen[kind] += fmt.Sprint(value, " ")
+	}
+	Seed(seed)
+	hooked(t, func(p, _ *Process) {
+		closed := make(chan int)
+		close(closed)
+		numbers := make(map[int]bool)
+		for i := range 32 {
+			numbers[i] = true
+			p.Go(func() {
+				note("goroutines", i)
+				time.AfterFunc(time.Second, func() { note("timers", i) })
+				select {
+				case <-closed:
+					note("selects", "first")
+				case <-closed:
+					note("selects", "second")
+				}
+			})
+		}
+		time.Sleep(time.Minute)
+		note("maps", slices.Collect(maps.Keys(numbers)))
+		note("math/rand", rand.Uint64())
+		note("crypto/rand", cryptorand.Text())
+	})
+	return seen
+}
+
+func TestHookedSeedDeterminesEveryChoiceOfTheRuntime(t *testing.T) {
+	first, other := choices(t, 1), choices(t, 2)
+	defer debug.SetGCPercent(debug.SetGCPercent(1)) // collections must change nothing
+	again := choices(t, 1)
+	if len(first) != 6 || !maps.Equal(first, again) {
+		t.Errorf("one seed gave\n%v\nand\n%v", first, again)
+	}
+	for kind := range first {
+		if first[kind] == other[kind] {
+			t.Errorf("%s: two seeds gave %s", kind, first[kind])
+		}
 	}
 }
 

@@ -35,7 +35,7 @@ const release = "go1.26"
 //go:embed all:_std
 var added embed.FS
 
-var edits = slices.Concat(processEdits, programEdits)
+var edits = slices.Concat(processEdits, turnEdits, programEdits)
 
 // edit replaces a text in a file of the standard library. It adds no line, so that stacks match the installed source.
 type edit struct {

@@ -78,6 +78,7 @@ var systemEdits = []edit{
 		`if capsizeRefuses("a child process") { return 0, ENOSYS }`),
 	first("os/exec.go", "StartProcess(name string, argv []string, attr *ProcAttr) (*Process, error)",
 		inProgram+"return nil, capsizeRefuseProcess(name) }"),
+	after("os/exec.go", "func Getpid() int {", inProgram+"return 1000 };"), // the same in every run
 	first("os/proc.go", "Exit(code int)", inProcess+"p.Exit(code) }"),
 	first("os/file_posix.go", "(f *File) write(b []byte) (n int, err error)",
 		"if f.capsizeIsOutput() { return syscall.Write(f.pfd.Sysfd, b) }"),

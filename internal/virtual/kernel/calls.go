@@ -93,10 +93,11 @@ func (p *Process) perform(c *call) (uintptr, error) {
 	}
 	switch c.trap {
 	case unix.SYS_GETCWD:
-		if len(p.cwd) >= int(c.args[1]) {
+		cwd := p.host.Shown(p.cwd)
+		if len(cwd) >= int(c.args[1]) {
 			return 0, syscall.ERANGE
 		}
-		return uintptr(copy(c.bytes(0, c.args[1]), p.cwd+"\x00")), nil
+		return uintptr(copy(c.bytes(0, c.args[1]), cwd+"\x00")), nil
 	case unix.SYS_UNAME:
 		_, err := c.execute()
 		copy((*unix.Utsname)(c.pointer(0)).Nodename[:], p.host.name+"\x00")

@@ -52,7 +52,9 @@ func (p *Process) resolve(dir int, path string, changes bool) string {
 	} else if dir != unix.AT_FDCWD {
 		base, _ = os.Readlink("/proc/self/fd/" + strconv.Itoa(dir)) // a wrong descriptor gives a path that does not exist
 	}
-	path = filepath.Join("/", base, path)
+	if path = filepath.Join("/", base, path); isBelow(p.host.shownRoot(), path) {
+		path = p.host.root + strings.TrimPrefix(path, p.host.shownRoot())
+	}
 	if isBelow(p.host.root, path) || slices.Contains([]string{"/dev/null", "/dev/stdout", "/dev/stderr"}, path) {
 		return path
 	}

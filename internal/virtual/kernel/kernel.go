@@ -15,6 +15,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"regexp"
 	"runtime/debug"
 	"slices"
 	"strings"
@@ -59,6 +60,11 @@ func (n *Network) NewHost(name, root, data string, seed uint64) (*Host, error) {
 
 // Dir returns the working directory of the host's processes.
 func (h *Host) Dir() string { return filepath.Join(h.root, "node") }
+
+// Shown returns a real path as the host's processes see it, which is the same in every run.
+func (h *Host) Shown(path string) string { return strings.Replace(path, h.root, h.shownRoot(), 1) }
+
+func (h *Host) shownRoot() string { return "/capsize-" + h.name }
 
 // Limits describes what the host's processes did that is not simulated.
 func (h *Host) Limits() []string {
@@ -200,9 +206,12 @@ func (p *Process) CapsizePanic(cause any) { p.crash(fmt.Sprint("panic: ", cause)
 // CapsizeFatal ends the process as the runtime does after the misuse of a lock or a map.
 func (p *Process) CapsizeFatal(cause string) { p.crash("fatal error: "+cause, ".fatal(") }
 
+// accidental matches what differs in the stacks of two runs of a seed: the numbers of goroutines, and arguments.
+var accidental = regexp.MustCompile(`(?m), synctest bubble \d+| in goroutine \d+$|(^goroutine) \d+|(\()[^()\n]*0x[^()\n]*`)
+
 // crash prints a cause, and the stack from the line on that has the name of the runtime's function.
 func (p *Process) crash(cause, function string) {
-	head, stack, _ := strings.Cut(string(debug.Stack()), "\n")
+	head, stack, _ := strings.Cut(accidental.ReplaceAllString(string(debug.Stack()), "$1$2"), "\n")
 	if at := strings.Index(stack, function); at >= 0 {
 		stack = stack[strings.LastIndexByte(stack[:at], '\n')+1:]
 	}

@@ -47,7 +47,7 @@ const (
 	shown   = 20       // lines of an exit in the history
 )
 
-func (n *node) Dir() string { return n.host.Dir() }
+func (n *node) Dir() string { return n.host.Shown(n.host.Dir()) }
 
 func (n *node) print(line string) {
 	n.mu.Lock()
@@ -93,8 +93,8 @@ func (n *node) lastLines() string {
 func (n *node) save(trace string) error {
 	err := errors.Join(n.log.Flush(), n.file.Close())
 	if trace != "" {
-		if failed := copyFile(filepath.Join(n.Dir(), trace), filepath.Join(n.results, "trace.jsonl"), 0o644); !errors.Is(
-			failed, fs.ErrNotExist) {
+		failed := copyFile(filepath.Join(n.host.Dir(), trace), filepath.Join(n.results, "trace.jsonl"), 0o644)
+		if !errors.Is(failed, fs.ErrNotExist) {
 			err = errors.Join(err, failed)
 		}
 	}
@@ -133,7 +133,7 @@ func (t *test) install() error {
 	files, err := t.system.Files(context.Background())
 	for _, file := range files {
 		for _, n := range t.nodes {
-			err = errors.Join(err, copyFile(file.Local, filepath.Join(n.Dir(), file.Name), file.Mode))
+			err = errors.Join(err, copyFile(file.Local, filepath.Join(n.host.Dir(), file.Name), file.Mode))
 		}
 	}
 	return err
@@ -184,7 +184,7 @@ func (t *test) Listen(node, port string) string {
 func (t *test) findFixedPorts() {
 	first := t.Nodes()[0]
 	process := t.system.Process(t, first)
-	told := strings.ReplaceAll(strings.Join(slices.Concat(process.Argv, process.Env), " "), t.Scratch, "")
+	told := strings.Join(slices.Concat(process.Argv, process.Env), " ")
 	for _, port := range t.ports {
 		if _, number, _ := net.SplitHostPort(t.Listen(first, port.Name)); !strings.Contains(told, number) {
 			t.fixedPorts[port.Name] = port.Number

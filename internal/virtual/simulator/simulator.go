@@ -5,18 +5,14 @@
 package simulator
 
 import (
-	cryptorand "crypto/rand"
-	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"io"
-	"math/rand/v2"
 	"os"
 	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
 	"strings"
-	"sync"
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/files"
@@ -60,7 +56,7 @@ func Main(variables int, run func()) {
 		t := &test{Job: job, variables: variables, main: run}
 		err := t.prepare()
 		if err == nil {
-			cryptorand.Reader = newSeededReader(job.Pace.Seed) // etcd-raft draws its timeouts from it
+			hooks.Seed(job.Pace.Seed)
 			stop := watchdog.Watch(stalled)
 			hooks.Run(func() {
 				hooks.Heartbeat(watchdog.Beat)
@@ -77,25 +73,6 @@ func Main(variables int, run func()) {
 		t.result.Last = live[0].Value.Uint64() > maxLiveHeap || runtime.NumGoroutine() > maxGoroutines
 		report(t.result)
 	}
-}
-
-// seededReader replaces the source of package crypto/rand.
-type seededReader struct {
-	mu     sync.Mutex
-	source *rand.ChaCha8
-}
-
-func newSeededReader(seed uint64) *seededReader {
-	var key [32]byte
-	binary.LittleEndian.PutUint64(key[:], seed)
-	return &seededReader{source: rand.NewChaCha8(key)}
-}
-
-func (r *seededReader) Read(p []byte) (int, error) {
-	defer hooks.Leave().Enter()
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.source.Read(p)
 }
 
 // save writes the history, and completes the files of the nodes.

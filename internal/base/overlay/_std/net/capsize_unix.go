@@ -41,7 +41,9 @@ func capsizeOpen(ctx context.Context, network string, family int, local, remote 
 }
 
 func capsizeFD(socket capsizeSocket, network string, family int) *netFD {
-	fd, _ := newFD(-1, family, syscall.SOCK_STREAM, network) // it returns no error
+	// The results of newFD differ between the releases of Go.
+	fd := &netFD{family: family, sotype: syscall.SOCK_STREAM, net: network}
+	fd.pfd.Sysfd = -1
 	switch socket := socket.(type) {
 	case Conn:
 		fd.laddr, fd.raddr, fd.isConnected = socket.LocalAddr(), socket.RemoteAddr(), true

@@ -73,7 +73,8 @@ func (*Frames) CapsizeProcess(name string, value any) any {
 
 func (*Frames) CapsizeSetOutside(outside bool) (before bool) {
 	s := &getg().capsize
-	before, s.outside = s.outside, outside
+	before = s.outside
+	s.outside = outside
 	CapsizeStep()
 	return before
 }
@@ -82,7 +83,10 @@ func (*Frames) CapsizeReset() {
 	stopped := stopTheWorld(stwUnknown)
 	poolcleanup()
 	poolcleanup() // the first call keeps the values for one more cycle
-	capsize.held, capsize.timers, capsize.spinning = nil, nil, false
+	capsize.held = nil
+	capsize.timers = nil
+	capsize.handedOver = false
+	capsize.spinning = false
 	startTheWorld(stopped)
 }
 
@@ -113,11 +117,11 @@ func (p *capsizeProcess) Kill() {
 	mp := acquirem()
 	p.killed = true
 	p.Resume()
-	forEachGRace(func(gp *g) {
-		if gp.capsize.current() == p && readgstatus(gp) == _Gwaiting {
+	for _, gp := range p.goroutines() {
+		if readgstatus(gp) == _Gwaiting {
 			capsizeInterrupt(gp)
 		}
-	})
+	}
 	releasem(mp)
 	for i := 0; i < len(capsize.held); i++ {
 		if held := capsize.held[i]; held.process == p {
@@ -126,6 +130,20 @@ func (p *capsizeProcess) Kill() {
 			i = -1
 		}
 	}
+}
+
+// goroutines returns the oldest first. The order of the runtime's list depends on which goroutines it has reused.
+func (p *capsizeProcess) goroutines() (sorted []*g) {
+	forEachGRace(func(gp *g) {
+		if gp.capsize.current() != p {
+			return
+		}
+		sorted = append(sorted, gp)
+		for i := len(sorted) - 1; i > 0 && sorted[i-1].goid > gp.goid; i-- {
+			sorted[i-1], sorted[i] = gp, sorted[i-1]
+		}
+	})
+	return sorted
 }
 
 // capsizeInterrupt wakes a goroutine of a killed process, so that it ends and no longer keeps the memory of its node.
@@ -187,7 +205,7 @@ func capsizeHold(gp *g, process unsafe.Pointer) bool {
 	p := (*capsizeProcess)(process)
 	switch {
 	case !p.paused:
-	case cheaprandn(2) == 0:
+	case capsizeTurns.order.below(2) == 0:
 		p.waiting.push(gp)
 	default:
 		p.waiting.pushBack(gp)
@@ -209,7 +227,8 @@ func chanrecv(c *hchan, ep unsafe.Pointer, block bool) (selected, received bool)
 
 // capsizeInherit is called for each go statement.
 func capsizeInherit(child, parent *g) {
-	if child.capsize.process = parent.capsize.current(); child.capsize.process == nil || parent.capsize.locks == 0 {
+	child.capsize.process = parent.capsize.current()
+	if child.capsize.process == nil || parent.capsize.locks == 0 {
 		return
 	}
 	for i := range capsize.held {

@@ -29,8 +29,10 @@ func (p *capsizeProcess) now() (sec int64, nsec int32, mono int64) {
 // SetClock needs a rate above 0.
 func (p *capsizeProcess) SetClock(rate, wallRate float64, wallOffset int64) {
 	mp := acquirem()
-	now, factor := getg().bubble.now, p.mono.rate/rate
-	p.wall, p.mono = capsizeClock{now, now + wallOffset, wallRate}, capsizeClock{now, p.mono.at(now), rate}
+	now := getg().bubble.now
+	factor := p.mono.rate / rate
+	p.wall = capsizeClock{now, now + wallOffset, wallRate}
+	p.mono = capsizeClock{now, p.mono.at(now), rate}
 	for _, t := range capsize.timers {
 		if t.capsize.process != p || factor == 1 {
 			continue
@@ -47,7 +49,8 @@ func (p *capsizeProcess) SetClock(rate, wallRate float64, wallOffset int64) {
 
 // capsizeMove changes the time of a locked timer. Unlike modify, it leaves the channel as it is.
 func (t *timer) capsizeMove(when int64) {
-	if t.when = when; t.state&timerHeaped != 0 {
+	t.when = when
+	if t.state&timerHeaped != 0 {
 		t.state |= timerModified
 		t.astate.Store(t.state)
 		t.ts.updateMinWhenModified(when)
@@ -58,10 +61,11 @@ func (t *timer) capsizeMove(when int64) {
 // it. In a real process the timers that expire during a pause race with the messages that arrive during it. A timer
 // that fires now wins that race, since it decides a select, so half of them wait until the messages have been handled.
 func (t *timer) capsizePostpone() bool {
-	if p := t.capsize.process; p == nil || !p.paused || cheaprandn(2) == 0 {
+	if p := t.capsize.process; p == nil || !p.paused || capsizeTurns.order.below(2) == 0 {
 		return false
 	}
-	t.capsize.postponed, t.when = true, maxWhen
+	t.capsize.postponed = true
+	t.when = maxWhen
 	t.state |= timerModified
 	t.updateHeap()
 	t.unlock()
@@ -73,7 +77,8 @@ func (p *capsizeProcess) firePostponed() {
 	for _, t := range capsize.timers {
 		if t.capsize.process == p && t.capsize.postponed {
 			t.lock()
-			if t.capsize.postponed = false; t.when > 0 {
+			t.capsize.postponed = false
+			if t.when > 0 {
 				t.capsizeMove(getg().bubble.now)
 			}
 			t.unlock()
@@ -96,7 +101,9 @@ func (t *timer) capsizeSet(when, period int64) (int64, int64) {
 	}
 	gp := getg()
 	p := gp.capsize.current()
-	if t.capsize.process, t.capsize.postponed = p, false; p == nil {
+	t.capsize.process = p
+	t.capsize.postponed = false
+	if p == nil {
 		return when, period
 	}
 	now := gp.bubble.now
@@ -105,7 +112,8 @@ func (t *timer) capsizeSet(when, period int64) (int64, int64) {
 		if len(capsize.timers) == cap(capsize.timers) {
 			capsizeDropExpired(now)
 		}
-		t.capsize.listed, capsize.timers = true, append(capsize.timers, t)
+		t.capsize.listed = true
+		capsize.timers = append(capsize.timers, t)
 		releasem(mp)
 	}
 	return now + capsizeScale(when-now, 1/p.mono.rate), capsizeScale(period, 1/p.mono.rate)
@@ -116,7 +124,8 @@ func capsizeDropExpired(now int64) {
 	pending := capsize.timers[:0]
 	for _, t := range capsize.timers {
 		p := t.capsize.process
-		if t.capsize.listed = p != nil && !p.killed && (t.when > now || t.when > 0 && t.period > 0); t.capsize.listed {
+		t.capsize.listed = p != nil && !p.killed && (t.when > now || t.when > 0 && t.period > 0)
+		if t.capsize.listed {
 			pending = append(pending, t)
 		}
 	}

@@ -21,7 +21,8 @@ type capsizeHeld struct {
 func CapsizeLocking(l CapsizeLock) {
 	if gp := getg(); gp.capsize.current() != nil && gp.bubble != nil {
 		capsizeStep(gp)
-		gp.capsize.wants, gp.capsize.wantsSince = l, gp.bubble.now
+		gp.capsize.wants = l
+		gp.capsize.wantsSince = gp.bubble.now
 	}
 }
 
@@ -60,17 +61,18 @@ func CapsizeUnlocking(l CapsizeLock) {
 		return
 	}
 	mp := acquirem()
-	found, goid := -1, gp.goid
+	found := -1
 	for i := len(capsize.held) - 1; i >= 0; i-- {
 		if held := &capsize.held[i]; capsizeWords(&held.lock) == capsizeWords(&l) {
-			if found = i; held.goid == goid {
+			found = i
+			if held.goid == gp.goid {
 				gp.capsize.locks--
 				break
 			}
 		}
 	}
 	if found >= 0 {
-		capsize.handedOver = capsize.handedOver || capsize.held[found].goid != goid
+		capsize.handedOver = capsize.handedOver || capsize.held[found].goid != gp.goid
 		capsizeForget(found)
 	}
 	releasem(mp)

@@ -12,9 +12,12 @@ type capsizeSpin struct {
 	instant int64 // of the bubble, at which the steps were taken
 	steps   int64
 	sleeps  int64 // in a row
+	// waitedForLock describes its last wait. The garbage collector overwrites waitreason.
+	waitedForLock bool
 
 	// These describe the time since the last step.
 	preemptions int
+	repeats     int        // preemptions that found an earlier state
 	states      [8]uintptr // hashes of the stack at the last preemptions
 	busySince   int64      // in real time
 	slept       int64
@@ -26,6 +29,10 @@ const (
 	// library. So a goroutine with a lock sleeps much later.
 	capsizeFreeStepsLocked = 20000
 	capsizeStepsPerSleep   = 32
+	// Ordinary code must never sleep for a preemption, or its seed would not repeat. On a busy machine it can be
+	// preempted twice at one place, and any real time can pass between two of its instructions.
+	capsizeFreeRepeats     = 3
+	capsizeFreePreemptions = 100
 )
 
 // capsizeCount counts a step. Each sleep is a little longer than the one before, up to a millisecond, so that a long
@@ -35,18 +42,39 @@ func capsizeCount(gp *g) {
 	s.preemptions = 0
 	if s.instant != gp.bubble.now {
 		// A loop that has only waited for a lock is still busy. To find that out again would take thousands of steps.
-		if s.instant = gp.bubble.now; s.sleeps == 0 || !gp.waitreason.isMutexWait() {
+		if s.sleeps == 0 || !s.waitedForLock {
 			s.steps, s.sleeps = 0, 0
 		}
+		s.instant = gp.bubble.now
 	}
-	if s.steps++; s.steps < capsizeFreeSteps || s.steps < capsizeFreeStepsLocked && capsizeHoldsLock(gp) {
+	s.steps++
+	if s.steps < capsizeFreeSteps || s.steps < capsizeFreeStepsLocked && capsizeHoldsLock(gp) {
 		return
 	}
 	s.sleeps++
 	s.outside = true // so the sleep is no step, and does not depend on the clock of the process
 	timeSleep(min(s.sleeps*250, 1e6))
 	s.outside = false
-	s.instant, s.steps = gp.bubble.now, s.steps-capsizeStepsPerSleep
+	s.instant = gp.bubble.now
+	s.steps -= capsizeStepsPerSleep
+}
+
+// CapsizeSteps returns the argument of CapsizeForgetSteps.
+func CapsizeSteps() (now int64, before capsizeSpin) {
+	if gp := getg(); gp.bubble != nil {
+		return gp.bubble.now, gp.capsize.capsizeSpin
+	}
+	return 0, before
+}
+
+// CapsizeForgetSteps takes back the steps of a sync.Once. In the standard library only the first bubble takes them.
+func CapsizeForgetSteps(now int64, before capsizeSpin) {
+	if gp := getg(); gp.bubble != nil && gp.bubble.now == now {
+		s := &gp.capsize
+		s.instant = before.instant
+		s.steps = before.steps
+		s.sleeps = before.sleeps
+	}
 }
 
 // capsizePreempted does not return if it lets the goroutine sleep.
@@ -64,35 +92,48 @@ func capsizePreempted(gp *g) {
 	if duration == 0 {
 		return
 	}
-	t, g0 := new(timer), getg()
+	t := new(timer)
 	t.init(capsizeWake, gp)
-	t.isFake, g0.bubble = true, gp.bubble
+	t.isFake = true
+	g0 := getg()
+	g0.bubble = gp.bubble
 	t.reset(gp.bubble.now+duration, 0)
 	g0.bubble = nil
-	gp.waitreason, g0.m.waitTraceBlockReason, g0.m.waitTraceSkip = waitReasonSleep, traceBlockSleep, 0
+	gp.waitreason = waitReasonSleep
+	g0.m.waitTraceBlockReason = traceBlockSleep
+	g0.m.waitTraceSkip = 0
 	park_m(gp)
 }
 
 // sleepAfterPreemption tells a loop that waits from a calculation: the former comes back to the same stack. After an
 // asynchronous preemption the stack also has the registers, which makes the result almost certain.
 func (s *capsizeSpin) sleepAfterPreemption(gp *g) int64 {
-	if s.preemptions++; s.preemptions == 1 {
-		s.states, s.busySince, s.slept = [len(s.states)]uintptr{}, nanotime(), 0
+	s.preemptions++
+	if s.preemptions == 1 {
+		s.states = [len(s.states)]uintptr{}
+		s.repeats = 0
+		s.busySince = nanotime()
+		s.slept = 0
 	}
 	state := memhash(unsafe.Pointer(gp.sched.sp), gp.sched.pc, gp.stack.hi-gp.sched.sp)
 	for _, before := range s.states {
 		if before == state {
+			s.repeats++
+			if s.repeats <= capsizeFreeRepeats {
+				return 0
+			}
 			longest := int64(10e6)
 			if gp.asyncSafePoint {
 				longest = 250e6
 			}
 			duration := min(max(s.slept/2, 200e3), longest)
-			capsize.spinning, s.slept = true, s.slept+duration
+			capsize.spinning = true
+			s.slept += duration
 			return duration
 		}
 	}
 	s.states[s.preemptions%len(s.states)] = state
-	if nanotime()-s.busySince < 100e6 {
+	if s.preemptions <= capsizeFreePreemptions || nanotime()-s.busySince < 1e9 {
 		return 0
 	}
 	s.busySince += 10e6 // a long calculation takes about as much virtual time as real time

@@ -12,8 +12,15 @@ type (
 
 // A program can overwrite a lock that it holds, so each release makes sure that there is something to release.
 
-func (h *heldMutex) CapsizeRelease()  { (*Mutex)(h).tryLock(); (*Mutex)(h).unlock() }
-func (h *heldWriter) CapsizeRelease() { (*RWMutex)(h).tryLock(); (*RWMutex)(h).unlock() }
+func (h *heldMutex) CapsizeRelease() {
+	(*Mutex)(h).tryLock()
+	(*Mutex)(h).unlock()
+}
+
+func (h *heldWriter) CapsizeRelease() {
+	(*RWMutex)(h).tryLock()
+	(*RWMutex)(h).unlock()
+}
 
 func (h *heldReader) CapsizeRelease() {
 	if rw := (*RWMutex)(h); rw.tryLock() {
@@ -24,29 +31,35 @@ func (h *heldReader) CapsizeRelease() {
 }
 
 func (m *Mutex) Lock() {
-	for ; ; m.unlock() {
+	for {
 		runtime.CapsizeLocking((*heldMutex)(m))
-		if m.lock(); runtime.CapsizeLocked((*heldMutex)(m)) {
+		m.lock()
+		if runtime.CapsizeLocked((*heldMutex)(m)) {
 			return
 		}
+		m.unlock()
 	}
 }
 
 func (rw *RWMutex) Lock() {
-	for ; ; rw.unlock() {
+	for {
 		runtime.CapsizeLocking((*heldWriter)(rw))
-		if rw.lock(); runtime.CapsizeLocked((*heldWriter)(rw)) {
+		rw.lock()
+		if runtime.CapsizeLocked((*heldWriter)(rw)) {
 			return
 		}
+		rw.unlock()
 	}
 }
 
 func (rw *RWMutex) RLock() {
-	for ; ; rw.rUnlock() {
+	for {
 		runtime.CapsizeLocking((*heldReader)(rw))
-		if rw.rLock(); runtime.CapsizeLocked((*heldReader)(rw)) {
+		rw.rLock()
+		if runtime.CapsizeLocked((*heldReader)(rw)) {
 			return
 		}
+		rw.rUnlock()
 	}
 }
 
@@ -63,6 +76,17 @@ func capsizeTry(l runtime.CapsizeLock, try func() bool) bool {
 	return locked
 }
 
-func (m *Mutex) Unlock()     { runtime.CapsizeUnlocking((*heldMutex)(m)); m.unlock() }
-func (rw *RWMutex) Unlock()  { runtime.CapsizeUnlocking((*heldWriter)(rw)); rw.unlock() }
-func (rw *RWMutex) RUnlock() { runtime.CapsizeUnlocking((*heldReader)(rw)); rw.rUnlock() }
+func (m *Mutex) Unlock() {
+	runtime.CapsizeUnlocking((*heldMutex)(m))
+	m.unlock()
+}
+
+func (rw *RWMutex) Unlock() {
+	runtime.CapsizeUnlocking((*heldWriter)(rw))
+	rw.unlock()
+}
+
+func (rw *RWMutex) RUnlock() {
+	runtime.CapsizeUnlocking((*heldReader)(rw))
+	rw.rUnlock()
+}

@@ -1,0 +1,44 @@
+package overlay
+
+// turnEdits make a bubble on one P repeatable. _std/runtime/capsize_turns.go describes how.
+var turnEdits = []edit{
+	// The order of goroutines.
+	before("runtime/synctest.go", "\t// This is newproc,", "capsizeBeginTurns(gp); defer capsizeEndTurns(gp)"),
+	first("runtime/proc.go", "runqput(pp *p, gp *g, next bool)", "if capsizeAwaitsTurn(gp) { return }"),
+	before("runtime/proc.go", "\tif bubble != nil {\n\t\tbubble.decActive()\n\t}\n\n\tschedule()", "capsizeParked(gp);"),
+	first("runtime/proc.go", "goexit0(gp *g)", "capsizePassTurn(gp)"),
+	first("runtime/proc.go", "gosched_m(gp *g)", "capsizeYield(gp)"),
+	after("runtime/coro.go", "setGNoWB(&mp.curg, gnext)", "; capsizeSwitch(gp, gnext)"),
+	// The lock of a file is no semaphore of the runtime, so a goroutine that waits for it must pass the turn on.
+	first("runtime/sema.go", "poll_runtime_Semacquire(addr *uint32)",
+		"semacquire1(addr, false, semaBlockProfile, 0, waitReasonSyncMutexLock); return"),
+	{file: "runtime/select.go", old: "cheaprandn(", new: "capsizeChoose("},
+	// A select would add its timers to the heap in the order of their addresses.
+	before("runtime/select.go", "\t\tif c.timer != nil {\n\t\t\tblockTimerChan(c)",
+		"}; for _, casei := range pollorder { c = scases[casei].c;"),
+	{file: "runtime/time.go", old: "t.rand = cheaprand()", new: "t.rand = capsizeChoose(1<<32 - 1)"},
+
+	// What depends on real time, on the garbage collector or on earlier bubbles.
+	first("runtime/sema.go", "internal_sync_nanotime() int64",
+		"if gp := getg(); capsizeTakesTurns(gp) { return gp.bubble.now }"),
+	first("runtime/mgc.go", "GC()", "if capsizeTakesTurns(getg()) { return }"),
+	after("runtime/mgc.go", "if poolcleanup != nil", " && capsizeTurns.bubble == nil"),
+	first("sync/once.go", "(o *Once) doSlow(f func())", "defer runtime.CapsizeForgetSteps(runtime.CapsizeSteps())"),
+	after("sync/once.go", "\nimport (", `"runtime"`),
+
+	// Random numbers.
+	after("runtime/rand.go", "\nfunc rand() uint64 {", " return capsizeTurns.salt }; func capsizeTrueRand() uint64 {"),
+	first("runtime/rand.go", "legacy_fastrand() uint32", "return uint32(capsizeRand())"),
+	first("runtime/rand.go", "legacy_fastrandn(n uint32) uint32", "return uint32(capsizeRand() >> 32 * uint64(n) >> 32)"),
+	first("runtime/rand.go", "legacy_fastrand64() uint64", "return capsizeRand()"),
+	{file: "runtime/alg.go", old: "bootstrapRand()", new: "uint64(i+1) * 0x9e3779b97f4a7c15", times: 2},
+	streamIn("math/rand/rand.go"), streamIn("math/rand/v2/rand.go"), streamIn("os/tempfile.go"),
+	streamIn("hash/maphash/maphash_runtime.go"), streamIn("net/dnsclient.go"),
+	first("crypto/internal/sysrand/rand.go", "Read(b []byte)", "if runtime.CapsizeRandom(b) { return }"),
+	after("crypto/internal/sysrand/rand.go", "\nimport (", `"runtime"`),
+}
+
+// streamIn lets a package draw from the seeded stream.
+func streamIn(file string) edit {
+	return edit{file: file, old: "runtime_rand runtime.rand\n", new: "runtime_rand runtime.capsizeRand\n"}
+}
