@@ -28,17 +28,27 @@ type Exploration struct {
 	Dir      string        `json:"dir"`      // of its files
 	Latest   string        `json:"latest"`   // directory of the first failure's run, or of another run
 
-	Tests      int     `json:"tests"`      // with those of the calibration
-	Decided    int     `json:"decided"`    // of them: valid or invalid
-	Overloaded int     `json:"overloaded"` // of them: while the machine was overloaded
-	Outside    float64 `json:"outside"`    // share of their time for starting, stopping and judging
+	Tests      int     `json:"tests"`            // with those of the calibration
+	Decided    int     `json:"decided"`          // of them: valid or invalid
+	Calm       int     `json:"calm,omitempty"`   // of the valid ones: a calibration, or no fault took effect
+	Failed     int     `json:"failed,omitempty"` // of the undecided ones: the harness failed or lost nodes
+	Overloaded int     `json:"overloaded"`       // of all: while the machine was overloaded
+	Outside    float64 `json:"outside"`          // share of their time for starting, stopping and judging
 
 	Calibration *Calibration `json:"calibration,omitempty"` // nil: the search ended before that
 	Failures    []Failure    `json:"failures,omitempty"`
 	Undecided   []Undecided  `json:"undecided,omitempty"`
 	Coverage    Coverage     `json:"coverage"`
 	Notes       []string     `json:"notes,omitempty"`
-	Advice      []string     `json:"advice,omitempty"` // what the user could add to search deeper
+	Advice      []string     `json:"advice,omitempty"`  // what the user could add to search deeper
+	LeftOut     []string     `json:"leftOut,omitempty"` // the kinds of tests that the search has avoided
+	Obstacle    Obstacle     `json:"obstacle,omitzero"`
+}
+
+// Obstacle is why an exploration cannot be valid, however many tests pass: an error, for example, or an interruption.
+type Obstacle struct {
+	Status int    `json:"status"` // the exit status, unless a test has a worse one
+	Reason string `json:"reason"`
 }
 
 // Calibration is what an exploration has measured before its tests.
@@ -147,7 +157,7 @@ func (e *Exploration) covered() []Field {
 	if e.Virtual > 0 {
 		fields[0].Value = fmt.Sprintf("%d in %s, %d decided; %s of virtual time, %.0f times real time for each of %s",
 			e.Tests, duration(e.Spent), e.Decided, duration(e.Virtual),
-			e.Virtual.Seconds()/e.Spent.Seconds()/float64(e.Parallel), plural(e.Parallel, "worker"))
+			e.Virtual.Seconds()/e.Spent.Seconds()/float64(e.Parallel), plural(e.Parallel, "simulator"))
 	}
 	if e.Calibration != nil {
 		var growth []string

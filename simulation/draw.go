@@ -15,17 +15,24 @@ var assumed = explore.System{
 	Workloads: []string{register.Usual, register.Usual, register.Contention},
 }
 
-// drawn returns a plan of the user whose seeds draw their tests, unless it says when faults happen.
-func (p Plan) drawn() Plan {
-	if p.Schedule == nil && p.NemesisInterval == 0 && !slices.Equal(p.Nemesis, []string{"none"}) {
-		p.given = new(p)
-	}
-	return p
+// canExplore reports whether a plan of [Test] leaves it open when faults happen.
+func (p *Plan) canExplore() bool {
+	g := p.given
+	return g != nil && g.Schedule == nil && g.NemesisInterval == 0 && !slices.Equal(g.Nemesis, []string{"none"})
 }
 
-// of returns the plan of a seed, with drawn values for the fields that the user has left zero.
+// draws reports whether each seed draws its test.
+func (p *Plan) draws() bool { return p.Explore && p.canExplore() }
+
+// exploring returns the plan with drawn tests.
+func (p Plan) exploring() *Plan {
+	p.Explore = true
+	return &p
+}
+
+// of returns the plan of a seed. If the seeds draw, it has drawn values for the fields that the user has left zero.
 func (p *Plan) of(seed uint64) *Plan {
-	if p.given == nil {
+	if !p.draws() {
 		return p
 	}
 	g := p.given
@@ -34,11 +41,19 @@ func (p *Plan) of(seed uint64) *Plan {
 		Nemesis: g.Nemesis,
 	}
 	if p.reduced {
-		fixed.Nodes, fixed.TimeLimit, fixed.Clients, fixed.Rate = p.Nodes, p.TimeLimit, p.Concurrency, p.Rate
+		fixed.Nodes = p.Nodes
+		fixed.TimeLimit = p.TimeLimit
+		fixed.Clients = p.Concurrency
+		fixed.Rate = p.Rate
 	}
-	test, drawn := explore.Draw(seed, assumed, fixed), *p
-	drawn.Nodes, drawn.Concurrency, drawn.Rate = test.Nodes, test.Clients, test.Rate
-	drawn.TimeLimit, drawn.OpTimeout, drawn.idle = test.TimeLimit, test.OpTimeout, test.Idle
+	test := explore.Draw(seed, assumed, fixed)
+	drawn := *p
+	drawn.Nodes = test.Nodes
+	drawn.Concurrency = test.Clients
+	drawn.Rate = test.Rate
+	drawn.TimeLimit = test.TimeLimit
+	drawn.OpTimeout = test.OpTimeout
+	drawn.idle = test.Idle
 	if g.Nemesis == nil && !p.reduced {
 		drawn.Nemesis = []string{schedule.AllGroups}
 	}

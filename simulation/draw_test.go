@@ -1,29 +1,114 @@
+//go:build !wasip1
+
 package simulation
 
 import (
+	"os"
+	"os/exec"
+	"slices"
+	"strings"
 	"testing"
 	"time"
+
+	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/internal/base/testenv"
+	"github.com/capsize-raft/capsize/raftnode/files"
 )
 
-func TestSeedsDrawWhatThePlanLeavesOpen(t *testing.T) {
+func searched(t *testing.T, given Plan) *Plan {
+	t.Helper()
+	plan, err := given.forTest()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return &plan
+}
+
+func TestSeedsDrawWhatAnExploringPlanLeavesOpen(t *testing.T) {
 	for _, c := range []struct {
 		given  Plan
 		varies bool // the number of nodes
-	}{{Plan{Rate: 7}, true}, {Plan{Rate: 7, Nodes: 4}, false}, {Plan{Rate: 7, NemesisInterval: time.Second}, false}} {
-		plan, err := c.given.drawn().withDefaults()
-		if err != nil {
-			t.Fatal(err)
-		}
+	}{{Plan{Rate: 7, Explore: true}, true}, {Plan{Rate: 7, Nodes: 4, Explore: true}, false}, {Plan{Rate: 7}, false}} {
+		plan := searched(t, c.given)
 		nodes, clients := make(map[int]bool), make(map[int]bool)
 		for seed := range uint64(20) {
 			drawn := plan.of(seed + 1)
 			nodes[drawn.Nodes], clients[drawn.Concurrency] = true, true
-			if drawn.Rate != 7 {
-				t.Errorf("seed %d has the rate %g", seed+1, drawn.Rate)
+			if drawn.Rate != 7 || slices.Contains(drawn.Nemesis, "all") != c.given.Explore {
+				t.Errorf("seed %d has the rate %g and the faults %q", seed+1, drawn.Rate, drawn.Nemesis)
 			}
 		}
-		if len(nodes) > 1 != c.varies || len(clients) > 1 != (c.given.NemesisInterval == 0) {
+		if len(nodes) > 1 != c.varies || len(clients) > 1 != c.given.Explore {
 			t.Errorf("%+v: nodes %v, clients %v", c.given, nodes, clients)
 		}
+	}
+}
+
+func TestAPlanThatSaysWhenFaultsHappenCannotExplore(t *testing.T) {
+	for _, plan := range []Plan{{NemesisInterval: time.Second}, {Nemesis: []string{"none"}}} {
+		searched(t, plan)
+		plan.Explore = true
+		if _, err := plan.forTest(); err == nil {
+			t.Errorf("%+v is accepted", plan)
+		}
+	}
+}
+
+func TestThePrintedSeedSaysWhetherItsTestWasDrawn(t *testing.T) {
+	plain, exploring := searched(t, Plan{}), searched(t, Plan{Explore: true})
+	for _, c := range []struct {
+		given, tried *Plan
+		want         string
+	}{{plain, plain, "3"}, {plain, plain.exploring(), "explore:3"}, {exploring, exploring, "3"}} {
+		text := c.tried.textOf(3)
+		plan, seed, err := c.given.at(text)
+		if text != c.want || err != nil || seed != 3 || plan.draws() != c.tried.draws() {
+			t.Errorf("%q, want %q: seed %d, %v", text, c.want, seed, err)
+		}
+	}
+}
+
+// lazyDisk does not sync files, which only a power failure reveals.
+type lazyDisk struct{ files.FS }
+
+type lazyFile struct{ files.File }
+
+func (lazyFile) Sync() error { return nil }
+
+func (d lazyDisk) Create(path string) (files.File, error) {
+	file, err := d.FS.Create(path)
+	return lazyFile{file}, err
+}
+
+func openLazily(n *Node) (Server, error) {
+	n.Disk = lazyDisk{n.Disk}
+	return open("")(n)
+}
+
+func TestTheDefaultFaultsSpareUnsyncedWrites(t *testing.T) {
+	testenv.Slow(t)
+	Test(t, Plan{Nodes: 1, Seeds: 10, TimeLimit: 20 * second, Rate: 20}, openLazily)
+}
+
+func TestAnExpectedViolationIsAlsoSearchedInDrawnTests(t *testing.T) {
+	testenv.Slow(t)
+	t.Setenv("TMPDIR", t.TempDir())
+	plan := Plan{Nodes: 1, Seeds: 20, TimeLimit: 20 * second, Rate: 20, Expect: "linearizability"}
+	Test(t, plan, openLazily)
+}
+
+func TestASearchWithFewDecidedSeedsFails(t *testing.T) {
+	testenv.Slow(t)
+	const inner = "CAPSIZE_SIMULATION_UNDECIDED"
+	if os.Getenv(inner) != "" {
+		workload := &undecidable{Workload: brief(t).Workload, later: checkers.Valid}
+		Test(t, Plan{Seeds: 6, TimeLimit: time.Second, Nemesis: []string{"none"}, Workload: workload}, open(""))
+		return
+	}
+	command := exec.Command(os.Args[0], "-test.run="+pattern(t))
+	command.Env = append(os.Environ(), inner+"=1")
+	out, err := command.CombinedOutput()
+	if err == nil || !strings.Contains(string(out), "Too few tests were decided: 2 of 6") {
+		t.Errorf("%v\n%s", err, out)
 	}
 }

@@ -75,7 +75,8 @@ func (s *searching) findAgain(native failed) (failed, error) {
 	}
 	switch {
 	case again.Failure == "":
-		return native, fmt.Errorf("none of %d seeds failed as WebAssembly; %s=10m tries more", exact.tried, shrinkVariable)
+		return native, fmt.Errorf("none of %d seeds failed as WebAssembly; %s=10m tries more", exact.tally.Tests(),
+			shrinkVariable)
 	case again.Checker != native.Checker || panicOf(again) != panicOf(native.message):
 		return native, fmt.Errorf("the test does not run as WebAssembly: %s", cmp.Or(panicOf(again), again.Why))
 	}

@@ -282,8 +282,8 @@ func TestSeedsThatAreNotFinishedAreReported(t *testing.T) {
 	behave(t, os.Args[0], "exit", false, `ended the process: exit status 0`)
 	s := &searching{}
 	s.count(message{Seed: 7})
-	if s.count(message{Seed: 8, Done: true}); s.tried != 1 || !slices.Equal(s.unfinished, []uint64{7}) {
-		t.Errorf("%d tried, unfinished: %d", s.tried, s.unfinished)
+	if s.count(message{Seed: 8, Done: true}); s.tally.Tests() != 1 || !slices.Equal(s.unfinished, []uint64{7}) {
+		t.Errorf("%d tried, unfinished: %d", s.tally.Tests(), s.unfinished)
 	}
 }
 

@@ -47,7 +47,8 @@ func TestTheSavedVerdictIsThePrintedOne(t *testing.T) {
 // undecidable is a workload whose checker cannot decide the first four seeds, and rejects the others.
 type undecidable struct {
 	workloads.Workload
-	seed uint64 // of the latest generator
+	seed  uint64           // of the latest generator
+	later checkers.Verdict // from seed 5 on
 }
 
 func (u *undecidable) NewGenerator(seed uint64, threads int) workloads.Generator {
@@ -61,13 +62,13 @@ func (u *undecidable) Check(context.Context, *checkers.Run) checkers.Result {
 	if u.seed < 5 {
 		return checkers.Result{Verdict: checkers.Unknown, Summary: "undecided"}
 	}
-	return checkers.Result{Verdict: checkers.Invalid, Summary: "found"}
+	return checkers.Result{Verdict: u.later, Summary: "decided"}
 }
 
 func TestASearchContinuesAfterUndecidedSeeds(t *testing.T) {
 	testenv.Slow(t)
 	t.Setenv("TMPDIR", t.TempDir())
-	workload := &undecidable{Workload: brief(t).Workload}
+	workload := &undecidable{Workload: brief(t).Workload, later: checkers.Invalid}
 	Test(t, Plan{Seeds: 5, TimeLimit: time.Second, Nemesis: []string{"none"}, Workload: workload, Expect: workload.Name()}, open(""))
 }
 

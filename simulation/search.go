@@ -14,13 +14,15 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/internal/search/tally"
 )
 
 const (
 	// tries is how often a single seed is tried: the order of goroutines differs each time.
 	tries = 20
 	// margin is the time between the end of a search and the deadline of the test, and lastMargin that between the end
-	// of a worker that hangs and the deadline.
+	// of a simulator that hangs and the deadline.
 	margin     = 5 * time.Second
 	lastMargin = 2 * time.Second
 )
@@ -97,8 +99,8 @@ func (s *searching) repeat(seed uint64, start func(*Node) (Server, error)) {
 type searching struct {
 	t            *testing.T
 	plan         *Plan
-	test, call   string // with which a worker finds this call of Test
-	program      string // of the workers
+	test, call   string // with which a simulator finds this call of Test
+	program      string // of the simulators
 	hooked       bool   // it has the hooks
 	alone        atomic.Bool
 	run          runner
@@ -106,9 +108,9 @@ type searching struct {
 	began        time.Time
 
 	mu         sync.Mutex
-	tried      int
+	tally      tally.Tally
 	virtual    time.Duration
-	undecided  []message
+	undecided  message // the first such seed
 	unfinished []uint64
 	unchecked  string // the shortest note on the checkers that had no input
 }
@@ -121,9 +123,22 @@ func (s *searching) until(limit time.Duration) (context.Context, context.CancelF
 // all tries the seeds of the plan, and decides the test.
 func (s *searching) all() {
 	s.t.Helper()
-	ctx, cancel := s.until(s.plan.Budget)
+	failure := s.withinBudget(s.plan)
+	// An expected bug may need a fault that only drawn tests have. These cannot fail a test that would pass without them.
+	if s.plan.Expect != "" && failure.Checker != s.plan.Expect && !s.plan.Explore && s.plan.canExplore() {
+		drawn := s.withinBudget(s.plan.exploring())
+		if drawn.Checker == s.plan.Expect {
+			failure = drawn
+		}
+	}
+	s.finish(failure)
+}
+
+// withinBudget is [searching.sweep] for the budget of a plan.
+func (s *searching) withinBudget(plan *Plan) message {
+	ctx, cancel := s.until(plan.Budget)
 	defer cancel()
-	s.finish(s.sweep(ctx, s.plan, wanted{Report: true}))
+	return s.sweep(ctx, plan, wanted{Report: true})
 }
 
 // sweep tries the seeds of a plan until one fails, and returns its message. Each core has a runner, since a bubble does
@@ -131,14 +146,14 @@ func (s *searching) all() {
 func (s *searching) sweep(ctx context.Context, plan *Plan, want wanted) (failure message) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	workers := min(runtime.GOMAXPROCS(0), plan.Seeds)
+	simulators := min(runtime.GOMAXPROCS(0), plan.Seeds)
 	var all sync.WaitGroup
 	var failed sync.Once
-	for worker := range workers {
+	for i := range simulators {
 		all.Go(func() {
 			last := s.run(ctx, share{
-				Call: s.call, Seed: plan.textOf(uint64(1 + worker)), Step: uint64(workers),
-				Runs: (plan.Seeds-1-worker)/workers + 1, Each: 1, wanted: want,
+				Call: s.call, Seed: plan.textOf(uint64(1 + i)), Step: uint64(simulators),
+				Runs: (plan.Seeds-1-i)/simulators + 1, Each: 1, wanted: want,
 			}, s.count)
 			if last.Failure != "" {
 				failed.Do(func() { failure = last })
@@ -158,13 +173,22 @@ func (s *searching) count(m message) {
 		s.unfinished = append(s.unfinished, m.Seed)
 		return
 	}
-	if m.Verdict == checkers.Valid && (s.tried == len(s.undecided) || len(m.Unchecked) < len(s.unchecked)) {
-		s.unchecked = m.Unchecked
-	}
-	s.tried++
 	s.virtual += m.Virtual
-	if m.Verdict == checkers.Unknown {
-		s.undecided = append(s.undecided, m)
+	switch m.Verdict {
+	case checkers.Valid:
+		if s.tally.Count(tally.Passed) == 0 || len(m.Unchecked) < len(s.unchecked) {
+			s.unchecked = m.Unchecked
+		}
+		s.tally.Add(tally.Passed, 1)
+	case checkers.Invalid:
+		s.tally.Add(tally.Violation, 1)
+	case checkers.Unknown:
+		if s.tally.Count(tally.Undecided) == 0 {
+			s.undecided = m
+		}
+		s.tally.Add(tally.Undecided, 1)
+	default:
+		s.tally.Add(tally.Failed, 1)
 	}
 }
 
@@ -172,11 +196,8 @@ func (s *searching) count(m message) {
 func (s *searching) finish(failure message) {
 	s.t.Helper()
 	took := time.Since(s.began)
-	tried := fmt.Sprintf("%d of %d seeds, %s of virtual time in %s, %.0f times as fast",
-		s.tried, s.plan.Seeds, s.virtual.Round(time.Second), took.Round(time.Second/10), s.virtual.Seconds()/took.Seconds())
-	if len(s.unfinished) > 0 {
-		tried += fmt.Sprintf("; unfinished when the time ended, and not judged: seeds %d", s.unfinished)
-	}
+	tried := s.describe(took)
+	verdict := s.tally.Verdict()
 	switch {
 	case s.plan.Expect != "" && failure.Checker == s.plan.Expect:
 		s.t.Logf("as expected:\n%s", failure.Failure)
@@ -184,15 +205,27 @@ func (s *searching) finish(failure message) {
 		s.t.Fatalf("%s found no violation, but was expected to (%s)", s.plan.Expect, tried)
 	case failure.Failure != "":
 		s.t.Fatalf("%s\n(%s)", s.explain(failure), tried)
-	case s.tried == 0:
+	case s.tally.Tests() == 0:
 		s.t.Fatalf("no seed was completed within %s: raise -timeout or Budget (%s)", took.Round(time.Second), tried)
-	case len(s.undecided) == s.tried:
-		s.t.Fatalf("no seed was decided: %s", s.undecided[0].Why)
-	case len(s.undecided) > 0:
-		s.t.Logf("%d undecided: seed %d: %s", len(s.undecided), s.undecided[0].Seed, s.undecided[0].Why)
+	case verdict.Status != rundir.StatusValid:
+		s.t.Fatalf("%s (%s)", verdict.Reason, tried)
 	}
 	s.t.Log(tried)
 	if s.unchecked != "" && failure.Failure == "" {
 		s.t.Log(s.unchecked)
 	}
+}
+
+// describe says what was tried, and which seeds have no result.
+func (s *searching) describe(took time.Duration) string {
+	tests := s.tally.Tests()
+	text := fmt.Sprintf("%d of %d seeds, %s of virtual time in %s, %.0f times as fast", tests, max(s.plan.Seeds, tests),
+		s.virtual.Round(time.Second), took.Round(time.Second/10), s.virtual.Seconds()/took.Seconds())
+	if len(s.unfinished) > 0 {
+		text += fmt.Sprintf("; unfinished when the time ended, and not judged: seeds %d", s.unfinished)
+	}
+	if undecided := s.tally.Count(tally.Undecided); undecided > 0 {
+		text += fmt.Sprintf("; %d undecided: seed %d: %s", undecided, s.undecided.Seed, s.undecided.Why)
+	}
+	return text
 }

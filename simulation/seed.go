@@ -22,8 +22,14 @@ type smaller struct {
 	Faults  []schedule.Step `yaml:"faults"`
 }
 
+// explorePrefix begins the value of CAPSIZE_SEED for a drawn test of a plan that does not set Explore.
+const explorePrefix = "explore:"
+
 // at returns the plan and the seed that a value of CAPSIZE_SEED names.
 func (p *Plan) at(text string) (*Plan, uint64, error) {
+	if rest, found := strings.CutPrefix(text, explorePrefix); found && p.canExplore() {
+		return p.exploring().at(rest)
+	}
 	if seed, err := strconv.ParseUint(text, 10, 64); err == nil && seed > 0 {
 		return p, seed, nil
 	}
@@ -54,6 +60,11 @@ func (p *Plan) reduce(s smaller) (*Plan, error) {
 
 // textOf returns the value of CAPSIZE_SEED for a seed of the plan.
 func (p *Plan) textOf(seed uint64) string {
+	if p.draws() && !p.given.Explore {
+		plain := *p
+		plain.Explore = false
+		return explorePrefix + plain.textOf(seed)
+	}
 	if !p.reduced {
 		return fmt.Sprint(seed)
 	}

@@ -3,7 +3,8 @@
 // reports are those of real runs.
 //
 //	func TestStore(t *testing.T) {
-//		simulation.Test(t, simulation.Plan{}, func(n *simulation.Node) (simulation.Server, error) { return Open(n) })
+//		plan := simulation.Plan{Explore: true}
+//		simulation.Test(t, plan, func(n *simulation.Node) (simulation.Server, error) { return Open(n) })
 //	}
 //
 // The system under test must leave its process only through the [Node]: a goroutine that waits for a real socket, or
@@ -18,6 +19,7 @@ package simulation
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -32,17 +34,17 @@ import (
 	"github.com/capsize-raft/capsize/workloads/register"
 )
 
-// Plan is the configuration of a test. All times except Budget are virtual.
-//
-// Each seed of [Test] draws the nodes, the time limit, the register workload, the clients, their rate and timeout, and
-// the faults, unless their fields are set. The defaults below apply to [Fuzz], and to a plan with a Schedule, with a
-// NemesisInterval or without faults.
+// Plan is the configuration of a test. Zero fields have their defaults. All times except Budget are virtual.
 type Plan struct {
 	Nodes int // default 3
 	// Seeds is how many seeds are tried, from 1 on; default 100. Each is a cluster with operations and faults of its own.
 	Seeds int
 	// Budget ends the test after this real time, whatever the number of seeds; 0: only the test's deadline does.
 	Budget time.Duration
+	// Explore makes each seed of [Test] another test, which finds more bugs. The seed then draws the nodes, the time
+	// limit, the register workload, the clients, their rate and timeout, and the faults, unless their fields are set. The
+	// faults include power failures and clocks. It cannot be combined with Schedule, NemesisInterval or "none".
+	Explore bool
 
 	TimeLimit     time.Duration // of the clients; default 1 minute
 	Workload      workloads.Workload
@@ -62,10 +64,11 @@ type Plan struct {
 	Schedule *schedule.Schedule
 
 	// Expect is the checker that must find a violation, such as linearizability: the test passes when a seed fails, and
-	// only then. With it a node that has a bug on purpose shows that the test can fail.
+	// only then. With it a node that has a bug on purpose shows that the test can fail. If the seeds do not find
+	// it, they are tried again with Explore, for another Budget.
 	Expect string
 
-	given   *Plan                 // as the user wrote it; nil: nothing is drawn
+	given   *Plan                 // as the user passed it to Test, without defaults
 	idle    time.Duration         // the longest pause of the clients
 	reduced bool                  // it is a smaller test of a plan
 	exact   bool                  // the test runs as WebAssembly
@@ -98,11 +101,24 @@ type Transferer interface {
 
 const minOK = 10 // operations that must succeed, or the seed has tested nothing
 
+// forTest returns the plan that [Test] searches.
+func (p Plan) forTest() (Plan, error) {
+	p.given = new(p)
+	if p.Explore && !p.canExplore() {
+		return p, errors.New(`with Explore each seed draws its faults: want no Schedule, no NemesisInterval and not "none"`)
+	}
+	return p.withDefaults()
+}
+
 func (p Plan) withDefaults() (Plan, error) {
-	p.Nodes, p.Seeds = cmp.Or(p.Nodes, 3), cmp.Or(p.Seeds, 100)
-	p.TimeLimit, p.OpTimeout = cmp.Or(p.TimeLimit, time.Minute), cmp.Or(p.OpTimeout, 2*time.Second)
-	p.Concurrency, p.Rate = cmp.Or(p.Concurrency, 5), cmp.Or(p.Rate, 100)
-	p.RecoveryLimit, p.NemesisInterval = cmp.Or(p.RecoveryLimit, 30*time.Second), cmp.Or(p.NemesisInterval, 5*time.Second)
+	p.Nodes = cmp.Or(p.Nodes, 3)
+	p.Seeds = cmp.Or(p.Seeds, 100)
+	p.TimeLimit = cmp.Or(p.TimeLimit, time.Minute)
+	p.OpTimeout = cmp.Or(p.OpTimeout, 2*time.Second)
+	p.Concurrency = cmp.Or(p.Concurrency, 5)
+	p.Rate = cmp.Or(p.Rate, 100)
+	p.RecoveryLimit = cmp.Or(p.RecoveryLimit, 30*time.Second)
+	p.NemesisInterval = cmp.Or(p.NemesisInterval, 5*time.Second)
 	p.ServeWithin = cmp.Or(p.ServeWithin, 30*time.Second)
 	if p.Workload == nil {
 		var err error
@@ -145,7 +161,7 @@ func (p *Plan) expanded(seed uint64, cluster faults.Cluster, leaderless bool) sc
 			return cluster.Supports(fault.About().Name, params)
 		},
 	}
-	if p.given != nil && !p.reduced {
+	if p.draws() && !p.reduced {
 		return p.drawFaults(seed, c)
 	}
 	return p.schedule(seed).Expand(c)
@@ -179,7 +195,7 @@ func (p *Plan) nodeNames() []string {
 }
 
 // Test tries the plan with many seeds, on all cores, and fails at the first violation. start starts a node from its
-// disk; it is called again after a kill.
+// disk; it is called again after a kill. The test also fails unless more than half of its seeds are decided.
 //
 // The seeds run in other processes, which have the flags of the test. Their program is this test, built again with
 // hooks in the runtime; the first such build compiles the standard library. If the build is not possible, as on another
@@ -191,7 +207,7 @@ func (p *Plan) nodeNames() []string {
 // command that repeats the smallest test. The test must not be parallel to others.
 func Test(t *testing.T, plan Plan, start func(n *Node) (Server, error)) {
 	t.Helper()
-	plan, err := plan.drawn().withDefaults()
+	plan, err := plan.forTest()
 	if err != nil {
 		t.Fatalf("simulation: %v", err)
 	}

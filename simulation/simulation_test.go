@@ -397,7 +397,9 @@ func TestSearch(t *testing.T) {
 	if bug == "" {
 		bug = "none"
 	}
-	plan := Plan{Seeds: 4, TimeLimit: 10 * second, Nemesis: []string{"power-failure"}, Expect: os.Getenv(expected)}
+	plan := Plan{
+		Explore: true, Seeds: 4, TimeLimit: 10 * second, Nemesis: []string{"power-failure"}, Expect: os.Getenv(expected),
+	}
 	Test(t, plan, func(n *Node) (Server, error) {
 		if bug == "a node panics" {
 			time.AfterFunc(second, func() { panic("index out of range") })
@@ -412,7 +414,7 @@ func TestUnsynced(t *testing.T) {
 	if flag.Lookup("test.run").Value.String() != pattern(t) {
 		t.Skip("another test runs this one")
 	}
-	Test(t, Plan{Seeds: 4, TimeLimit: 10 * second, Nemesis: []string{"power-failure"}}, open("writes are not synced"))
+	Test(t, Plan{Explore: true, Seeds: 4, TimeLimit: 10 * second, Nemesis: []string{"power-failure"}}, open("writes are not synced"))
 }
 
 func TestASearchFindsASubtestWithAnyName(t *testing.T) {

@@ -10,7 +10,8 @@ import (
 )
 
 func TestStore(t *testing.T) {
-	simulation.Test(t, simulation.Plan{}, func(n *simulation.Node) (simulation.Server, error) { return Open(n) })
+	plan := simulation.Plan{Explore: true}
+	simulation.Test(t, plan, func(n *simulation.Node) (simulation.Server, error) { return Open(n) })
 }
 
 func open(n *simulation.Node) (simulation.Server, error) { return Open(n) }

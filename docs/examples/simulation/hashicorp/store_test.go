@@ -12,20 +12,20 @@ import (
 )
 
 // TestStore fails: two nodes have different entries at one index and term, the open issue 695 of hashicorp/raft.
-// Without the interval each seed would draw from all faults, and the test could end at its open issue 696 instead.
+// With Explore each seed would draw from all faults, and the test could end at its open issue 696 instead.
 func TestStore(t *testing.T) {
-	simulation.Test(t, simulation.Plan{Seeds: 1000, Budget: 5 * time.Minute, NemesisInterval: 5 * time.Second}, open)
+	simulation.Test(t, simulation.Plan{Seeds: 1000, Budget: 5 * time.Minute}, open)
 }
 
 // TestCrashes passes: no leader continues after it was replaced.
 func TestCrashes(t *testing.T) {
-	simulation.Test(t, simulation.Plan{Seeds: 40, Nemesis: []string{"kill", "power-failure"}}, open)
+	simulation.Test(t, simulation.Plan{Explore: true, Seeds: 40, Nemesis: []string{"kill", "power-failure"}}, open)
 }
 
 // TestPipeline passes while hashicorp/raft has the bug of its open issue 612: with its default configuration Shutdown
 // can wait for ever.
 func TestPipeline(t *testing.T) {
-	plan := simulation.Plan{Nemesis: []string{"partition"}, Expect: "stops"}
+	plan := simulation.Plan{Explore: true, Nemesis: []string{"partition"}, Expect: "stops"}
 	simulation.Test(t, plan, func(n *simulation.Node) (simulation.Server, error) {
 		return start(n, raft.DefaultMaxRPCsInFlight)
 	})

@@ -1,0 +1,41 @@
+package tally
+
+import (
+	"fmt"
+
+	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/reports"
+)
+
+// Conclude writes the numbers and the verdict to an exploration, which has its failures and its coverage already.
+func (t *Tally) Conclude(e *reports.Exploration) {
+	e.Tests, e.Decided = t.Tests(), t.decided()
+	e.Calm, e.Failed = t.counts[Calm], t.counts[Failed]
+	e.Obstacle = reports.Obstacle{Status: int(t.obstacle.Status), Reason: reports.Lines(t.obstacle.Reason)}
+	e.LeftOut = t.leftOut
+
+	verdict := t.decide()
+	switch verdict.Status {
+	case rundir.StatusInvalid:
+		verdict.Reason = fmt.Sprintf("%s in %s", reports.Plural(len(e.Failures), "failure"), reports.Plural(e.Tests, "test"))
+	case rundir.StatusValid:
+		verdict.Reason += " with " + reports.Plural(e.Coverage.Landed(), "fault")
+	}
+	e.Status, e.Verdict = int(verdict.Status), verdict.Status.String()
+	e.Headline = reports.Lines(t.withLeftOut(verdict).Reason)
+}
+
+// Of returns the tally with which an exploration was concluded.
+func Of(e *reports.Exploration) Tally {
+	var t Tally
+	for _, failure := range e.Failures {
+		t.Add(Violation, failure.Tests)
+	}
+	t.Add(Passed, e.Decided-e.Calm-t.counts[Violation])
+	t.Add(Calm, e.Calm)
+	t.Add(Undecided, e.Tests-e.Decided-e.Failed)
+	t.Add(Failed, e.Failed)
+	t.Obstruct(rundir.Status(e.Obstacle.Status), e.Obstacle.Reason)
+	t.LeaveOut(e.LeftOut...)
+	return t
+}

@@ -1,0 +1,125 @@
+// Package tally counts the tests of a search, and has the one rule for its verdict. checker explore, checker simulate,
+// simulation.Test and nightly runs add their tests to a [Tally], and the tallies of workers are merged.
+//
+// A violation makes a search invalid, whatever else has happened. Without one, a search is valid only if more than half
+// of its tests were decided, the harness has failed in none of them, and nothing else stands in the way. The verdict
+// does not depend on the order of the tests, or on how they were divided among workers.
+package tally
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/reports"
+)
+
+// Outcome is what a test means for its search.
+type Outcome int
+
+// The outcomes of a test. The first three are decided.
+const (
+	Passed    Outcome = iota
+	Calm              // it passed, but shows nothing about faults: it was a calibration, or none of its faults took effect
+	Violation         // a checker has found one
+	Undecided         // too little was tested, or a checker gave up
+	Failed            // the harness failed or lost a node, which may have hidden a violation
+	outcomes
+)
+
+// OutcomeOf returns the outcome of a run with a status.
+func OutcomeOf(status rundir.Status) Outcome {
+	switch status {
+	case rundir.StatusValid:
+		return Passed
+	case rundir.StatusInvalid:
+		return Violation
+	case rundir.StatusUnknown:
+		return Undecided
+	}
+	return Failed
+}
+
+// Verdict is the status of a search, with a sentence that gives the reason.
+type Verdict struct {
+	Status rundir.Status
+	Reason string
+}
+
+// Tally is what the verdict of a search depends on. The zero value has no tests. It is not safe for concurrent use.
+type Tally struct {
+	counts   [outcomes]int
+	obstacle Verdict  // the first one with the worst status; valid if there is none
+	leftOut  []string // sorted
+}
+
+// Add counts tests with an outcome.
+func (t *Tally) Add(outcome Outcome, tests int) { t.counts[outcome] += tests }
+
+// Obstruct records why the search cannot be valid, however many tests pass. The status is unknown or failed.
+func (t *Tally) Obstruct(status rundir.Status, reason string) {
+	if t.obstacle.Status.Worse(status) != t.obstacle.Status {
+		t.obstacle = Verdict{status, reason}
+	}
+}
+
+// Interrupt records that the search was stopped before its end.
+func (t *Tally) Interrupt() {
+	t.Obstruct(rundir.StatusUnknown, "Stopped early, without a violation in "+reports.Plural(t.Tests(), "test"))
+}
+
+// LeaveOut records kinds of tests that the search has avoided, such as "clusters of 1 node". They do not change the
+// status, but the reason of the verdict names them.
+func (t *Tally) LeaveOut(what ...string) {
+	all := slices.Concat(t.leftOut, what)
+	slices.Sort(all)
+	t.leftOut = slices.Compact(all)
+}
+
+// Merge adds the tally of another part of the same search.
+func (t *Tally) Merge(other Tally) {
+	for outcome, tests := range other.counts {
+		t.Add(Outcome(outcome), tests)
+	}
+	t.Obstruct(other.obstacle.Status, other.obstacle.Reason)
+	t.LeaveOut(other.leftOut...)
+}
+
+// Count returns the number of tests with an outcome.
+func (t *Tally) Count(outcome Outcome) int { return t.counts[outcome] }
+
+// Tests returns the number of all tests.
+func (t *Tally) Tests() int { return t.decided() + t.counts[Undecided] + t.counts[Failed] }
+
+func (t *Tally) decided() int { return t.counts[Passed] + t.counts[Calm] + t.counts[Violation] }
+
+// Verdict decides the search.
+func (t *Tally) Verdict() Verdict { return t.withLeftOut(t.decide()) }
+
+func (t *Tally) decide() Verdict {
+	tests := reports.Plural(t.Tests(), "test")
+	switch {
+	case t.counts[Violation] > 0:
+		return Verdict{rundir.StatusInvalid, fmt.Sprintf("A violation in %d of %s", t.counts[Violation], tests)}
+	case t.obstacle.Status == rundir.StatusFailed:
+		return t.obstacle
+	case t.counts[Failed] > 0:
+		return Verdict{rundir.StatusFailed, fmt.Sprintf("The harness failed or lost nodes in %d of %s, which may have "+
+			"hidden a violation", t.counts[Failed], tests)}
+	case t.obstacle.Status != rundir.StatusValid:
+		return t.obstacle
+	case 2*t.decided() <= t.Tests():
+		return Verdict{rundir.StatusUnknown, fmt.Sprintf("Too few tests were decided: %d of %d", t.decided(), t.Tests())}
+	case t.counts[Passed] == 0:
+		return Verdict{rundir.StatusUnknown, "Too little was tested: no test with a fault was decided"}
+	}
+	return Verdict{rundir.StatusValid, "No violation in " + tests}
+}
+
+func (t *Tally) withLeftOut(v Verdict) Verdict {
+	if len(t.leftOut) > 0 && v.Status != rundir.StatusInvalid {
+		v.Reason += "; left out: " + strings.Join(t.leftOut, "; ")
+	}
+	return v
+}
