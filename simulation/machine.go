@@ -52,7 +52,7 @@ var errStalled = errors.New("virtual time stands still as WebAssembly, where Go 
 // newMachine builds the test of a search, with the hooks if its workers have them.
 func newMachine(ctx context.Context, s *searching) (*machine, error) {
 	m := &machine{s, filepath.Join(s.t.TempDir(), "test.wasm"), make(chan *child, runtime.NumCPU())}
-	build := overlay.Test{Dir: startDirectory, Output: m.file, Hooks: s.hooked, Wasm: true, Progress: os.Stderr}
+	build := overlay.Test{Dir: startDirectory, Output: m.file, Wasm: true, Progress: os.Stderr}
 	if err := build.Build(ctx); err != nil {
 		return nil, fmt.Errorf("build the test as WebAssembly: %s", excerpt(err.Error()))
 	}

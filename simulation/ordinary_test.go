@@ -51,7 +51,7 @@ func hookedProgram(t *testing.T) string {
 	b := &hookedBuild
 	b.Do(func() {
 		if b.dir, b.err = os.MkdirTemp("", "capsize-hooked-*"); b.err == nil {
-			b.err = overlay.Test{Dir: startDirectory, Output: filepath.Join(b.dir, "test"), Hooks: true}.Build(t.Context())
+			b.err = overlay.Test{Dir: startDirectory, Output: filepath.Join(b.dir, "test")}.Build(t.Context())
 		}
 	})
 	if b.err != nil {

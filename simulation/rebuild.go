@@ -63,7 +63,7 @@ func (s *searching) rebuild() ([]byte, error) {
 	ctx, cancel := s.until(limit)
 	defer cancel()
 	err := overlay.Test{
-		Dir: startDirectory, Output: s.program, Hooks: true, Cover: testing.CoverMode(), Progress: os.Stderr,
+		Dir: startDirectory, Output: s.program, Cover: testing.CoverMode(), Progress: os.Stderr,
 	}.Build(ctx)
 	if err != nil && ctx.Err() != nil {
 		return nil, errors.New("their first build needs a longer -timeout; the next run continues it")

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"maps"
 	"os"
@@ -18,6 +17,7 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters/scratch"
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/base/child"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -92,13 +92,13 @@ func exploreIn(ctx context.Context, checker string, t Test) (found reports.Explo
 	budget := t.Plan.TimeLimit
 	limited, cancel := context.WithTimeout(ctx, 2*budget+2*endLimit(t.Plan))
 	defer cancel()
-	run := command(limited, t.Plan, checker, "explore", "--config", file, "--json", "--quiet", "--budget", budget.String(),
+	run := command(t.Plan, checker, "explore", "--config", file, "--json", "--quiet", "--budget", budget.String(),
 		"--shrink", min(budget/4, 5*time.Minute).String(), "--parallel", fmt.Sprint(processorsPerRun))
-	var output, problems bytes.Buffer // with --quiet it writes only at its end, so a closed pipe does not disturb it
-	run.Stdout, run.Stderr = &output, &problems
-	if err := run.Run(); json.Unmarshal(output.Bytes(), &found) != nil {
-		return found, fmt.Errorf("checker explore returned no verdict (%w): %.*s", errors.Join(err, limited.Err()), maxTail,
-			strings.TrimSpace(problems.String()))
+	var printed bytes.Buffer // with --quiet it writes only at its end, so a closed pipe does not disturb it
+	run.Stdout = &printed
+	problems, exit := child.Run(limited, run, maxTail)
+	if err := json.Unmarshal(printed.Bytes(), &found); err != nil {
+		return found, noVerdict(limited, "explore", exit, problems)
 	}
 	return found, nil
 }
@@ -110,12 +110,16 @@ func saveKeys(file string, plan harness.Plan, keys []string) error {
 	}
 	var values map[string]yaml.Node
 	data, err := yaml.Marshal(plan)
-	if err = errors.Join(err, yaml.Unmarshal(data, &values)); err != nil {
-		return err
+	if err != nil {
+		return fmt.Errorf("encode the plan: %w", err)
+	}
+	if err := yaml.Unmarshal(data, &values); err != nil {
+		return fmt.Errorf("list the keys of the plan: %w", err)
 	}
 	maps.DeleteFunc(values, func(key string, _ yaml.Node) bool { return !slices.Contains(keys, key) })
-	if data, err = yaml.Marshal(values); err != nil {
-		return err
+	data, err = yaml.Marshal(values)
+	if err != nil {
+		return fmt.Errorf("encode the keys of the plan: %w", err)
 	}
 	return harness.WriteFile(file, data)
 }

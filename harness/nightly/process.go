@@ -1,12 +1,10 @@
 package nightly
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -14,8 +12,7 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters/scratch"
 	"github.com/capsize-raft/capsize/harness"
-	"github.com/capsize-raft/capsize/internal/base/files"
-	"github.com/capsize-raft/capsize/internal/base/platform"
+	"github.com/capsize-raft/capsize/internal/base/child"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -37,39 +34,34 @@ func Process(checker string) Runner {
 		}
 		defer func() { _ = work.Remove() }()
 		file := filepath.Join(work.Path, "plan.yaml")
-		if err := errors.Join(makeAbsolute(&plan), plan.Save(file)); err != nil {
+		if err := savePlan(file, plan); err != nil {
 			return reports.NightRun{}, fmt.Errorf("write the plan of %s: %w", plan.Name, err)
 		}
 		// An interruption ends the run early, with a verdict. Only a run that hangs is killed.
 		limited, cancel := context.WithTimeout(ctx, plan.ReadyLimit+plan.TimeLimit+plan.Overtime+plan.Hold+endLimit(plan))
 		defer cancel()
-		run := command(limited, plan, checker, "run", "--config", file)
-		output, err := unnamedFile()
-		if err != nil {
-			return reports.NightRun{}, fmt.Errorf("run %s: %w", plan.Name, err)
-		}
-		defer func() { _ = output.Close() }() // deletes it
-		run.Stdout, run.Stderr = output, output
 		started := time.Now()
-		err = run.Run()
+		output, err := child.Run(limited, command(plan, checker, "run", "--config", file), maxTail)
 		result, found := find(plan.Runs, plan.Name, plan.Seed, started)
 		if !found || result.Verdict == "" {
-			why := cmp.Or(errors.Join(err, limited.Err()), errors.New("exit status 0"))
-			tail, err := files.TailOf(output, 0, maxTail)
-			return result, errors.Join(fmt.Errorf("checker run returned no verdict (%w): %s", why, strings.TrimSpace(tail)), err)
+			return result, noVerdict(limited, "run", err, output)
 		}
 		return result, nil
 	}
 }
 
-// command returns a command of the checker for a plan. The end of ctx interrupts it, as Ctrl-C does.
-func command(ctx context.Context, plan harness.Plan, checker string, args ...string) *exec.Cmd {
-	run := exec.CommandContext(ctx, checker, args...)
-	run.Env = environment()
-	run.SysProcAttr = platform.OwnGroup() // Ctrl-C on a terminal must not reach it before Cancel does
-	run.Cancel = func() error { return run.Process.Signal(os.Interrupt) }
-	run.WaitDelay = endLimit(plan)
-	return run
+// command returns a command of the checker for a plan. The end of its context interrupts it, as Ctrl-C does.
+func command(plan harness.Plan, checker string, args ...string) child.Command {
+	return child.Command{Path: checker, Args: args, Env: environment(), Stop: os.Interrupt, Grace: endLimit(plan)}
+}
+
+// noVerdict returns the error about a command of the checker that has ended without a verdict.
+func noVerdict(ctx context.Context, name string, exit error, output string) error {
+	why := errors.Join(exit, ctx.Err())
+	if why == nil {
+		why = errors.New("exit status 0")
+	}
+	return fmt.Errorf("checker %s returned no verdict (%w): %s", name, why, strings.TrimSpace(output))
 }
 
 // endLimit is how long a run may take after its clients have ended: to heal all faults, with the ready limit for each
@@ -78,24 +70,26 @@ func endLimit(plan harness.Plan) time.Duration {
 	return time.Duration(2*plan.Nodes+10)*plan.ReadyLimit + 2*plan.RecoveryLimit + plan.CheckTimeout + slack
 }
 
-// unnamedFile returns a file that is deleted when it is closed. With a pipe instead, a run would be killed by SIGPIPE
-// if this process is killed. So it can heal its faults, judge and remove its cluster.
-func unnamedFile() (*os.File, error) {
-	file, err := os.CreateTemp("", "capsize-nightly-*.log")
-	if err != nil {
-		return nil, err
+func savePlan(file string, plan harness.Plan) error {
+	if err := makeAbsolute(&plan); err != nil {
+		return err
 	}
-	return file, os.Remove(file.Name())
+	return plan.Save(file)
 }
 
 // makeAbsolute is for the files of a plan that is saved elsewhere.
-func makeAbsolute(plan *harness.Plan) (err error) {
+func makeAbsolute(plan *harness.Plan) error {
 	for _, file := range []*string{&plan.Schedule, &plan.SystemFile} {
-		if *file != "" && err == nil {
-			*file, err = filepath.Abs(*file)
+		if *file == "" {
+			continue
 		}
+		absolute, err := filepath.Abs(*file)
+		if err != nil {
+			return fmt.Errorf("find %s: %w", *file, err)
+		}
+		*file = absolute
 	}
-	return err
+	return nil
 }
 
 // environment returns the environment without variables that would change the plan, or let the run

@@ -6,6 +6,7 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"go/version"
 	"io"
 	"os"
 	"path/filepath"
@@ -35,14 +36,11 @@ func WithProgress(ctx context.Context, out io.Writer) context.Context {
 	return context.WithValue(ctx, progressKey{}, out)
 }
 
-// The workers of a Job have no compiler, so these variables have the path and the limits of the program that they run.
+// The pods of --workers have no compiler, so these variables have the path and the limits of the program that they run.
 const (
 	BuiltVariable  = "_CAPSIZE_PROGRAM"
 	LimitsVariable = "_CAPSIZE_PROGRAM_LIMITS" // one in each line
 )
-
-// Path returns the file of the program.
-func (p *Program) Path() string { return p.path }
 
 // Build returns the simulation of the main package that a pattern names in a directory.
 func Build(ctx context.Context, dir, pattern string) (*Program, error) {
@@ -70,11 +68,11 @@ func Build(ctx context.Context, dir, pattern string) (*Program, error) {
 	}
 	cache := filepath.Join(scratch.CacheDir(), "simulations")
 	if err := os.MkdirAll(cache, 0o755); err != nil {
-		return nil, err
+		return nil, fmt.Errorf("make the cache of simulations: %w", err)
 	}
 	work, err := scratch.New(cache, build.DirPrefix)
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("make a directory for the build: %w", err)
 	}
 	defer func() { _ = work.Remove() }() // the next build removes what remains
 	p := &Program{path: filepath.Join(cache, fmt.Sprintf("%.8x", sha256.Sum256(fmt.Append(nil, key))))}
@@ -86,53 +84,74 @@ func Build(ctx context.Context, dir, pattern string) (*Program, error) {
 	return p, nil
 }
 
-// build compiles the worker, unless the cache has that of the same source and the same checker.
+// build compiles the simulator, unless the cache has that of the same source and the same checker.
 func (p *Program) build(ctx context.Context, dir, pattern, work string, progress io.Writer) error {
 	hooks, err := overlay.Generate(ctx, dir)
 	if err != nil {
 		return err
 	}
-	source, err := rewrite.Load(ctx, dir, pattern, work)
+	source, err := rewrite.Load(ctx, dir, pattern, work, hooks.ListEnv()...)
 	if err != nil {
 		return err
 	}
 	for _, pkg := range source.Cgo {
 		p.Limits = append(p.Limits, "cgo cannot be simulated, so "+pkg+" was built without it")
 	}
-	stamp, err := stampOf(source)
+	stamp, err := stampOf(source, hooks.Version)
 	if err != nil {
-		return err
+		return fmt.Errorf("identify the source: %w", err)
 	}
-	if before, _ := os.ReadFile(p.path + ".stamp"); string(before) == stamp {
-		if _, err := os.Stat(p.path); err == nil {
-			return nil
-		}
+	if p.hasStamp(stamp) {
+		return nil
 	}
 	began := time.Now()
 	fmt.Fprintf(progress, "building %s for virtual time\n", filepath.Join(dir, pattern))
 	main, err := source.Write(work, rewrite.Options{
-		Worker: self.Module + "/internal/virtual/simulator", Standard: overlay.ProcessVariables,
+		Simulator: self.Module + "/internal/virtual/simulator", Standard: overlay.ProcessVariables,
 	})
-	if err == nil {
-		err = writeWorkspace(work)
-	}
 	if err != nil {
-		return err
+		return blameOlderGo(err, hooks.Version)
 	}
-	fresh := filepath.Join(work, "capsize.worker")
-	if err := hooks.Go(ctx, overlay.Command{
+	if err := writeWorkspace(work, hooks.Version); err != nil {
+		return fmt.Errorf("write the workspace of the build: %w", err)
+	}
+	fresh := filepath.Join(work, "capsize.simulator")
+	err = hooks.Go(ctx, overlay.Command{
 		Dir: work, Progress: progress,
 		Env:  []string{"CGO_ENABLED=0", "GOFLAGS=-trimpath -buildvcs=false", "GOWORK=" + filepath.Join(work, "go.work")},
 		Args: []string{"build", "-ldflags=-s -w -X runtime.capsizeCopies=" + rewrite.Prefix, "-o", fresh, main},
-	}); err != nil {
+	})
+	if err != nil {
 		return errors.New(strings.ReplaceAll(err.Error(), rewrite.Prefix, ""))
 	}
 	fmt.Fprintf(progress, "built in %s\n", time.Since(began).Round(time.Second/10))
-	return errors.Join(os.Rename(fresh, p.path), os.WriteFile(p.path+".stamp", []byte(stamp), 0o644))
+	if err := os.Rename(fresh, p.path); err != nil {
+		return fmt.Errorf("keep the simulator: %w", err)
+	}
+	if err := os.WriteFile(p.path+".stamp", []byte(stamp), 0o644); err != nil {
+		return fmt.Errorf("note the source of the simulator: %w", err)
+	}
+	return nil
 }
 
-// stampOf identifies the source of a program, and the checker, which stands for the source of the worker.
-func stampOf(source *rewrite.Program) (string, error) {
+// blameOlderGo adds the likely cause to an error in source that the toolchain may understand, but not this program.
+func blameOlderGo(err error, toolchain string) error {
+	own := version.Lang(runtime.Version())
+	if own == "" || version.Compare(version.Lang(toolchain), own) <= 0 {
+		return err
+	}
+	return fmt.Errorf("%w; Capsize was built with %s, so build it with %s if the program uses newer syntax",
+		err, own, toolchain)
+}
+
+func (p *Program) hasStamp(stamp string) bool {
+	before, _ := os.ReadFile(p.path + ".stamp") // without it there is no program either
+	_, err := os.Stat(p.path)
+	return err == nil && string(before) == stamp
+}
+
+// stampOf identifies the source of a program, the toolchain, and the checker, which stands for Capsize's own source.
+func stampOf(source *rewrite.Program, toolchain string) (string, error) {
 	checker, err := os.Executable()
 	if err != nil {
 		return "", err
@@ -142,17 +161,20 @@ func stampOf(source *rewrite.Program) (string, error) {
 		return "", err
 	}
 	digest, err := source.Digest()
-	return fmt.Sprintln(digest, info.Size(), info.ModTime().UnixNano()), err
+	return fmt.Sprintln(digest, toolchain, info.Size(), info.ModTime().UnixNano()), err
 }
 
-// writeWorkspace makes the copies in a directory a module, which finds Capsize's source beside it.
-func writeWorkspace(dir string) error {
+// writeWorkspace makes the copies in a directory a module, which finds Capsize's source beside it. Its go line is that
+// of the toolchain, because go list has named the program's GODEBUG settings as differences from that.
+func writeWorkspace(dir, toolchain string) error {
 	root, err := build.SourceRoot()
 	if err != nil {
 		return err
 	}
-	const language = "go 1.26.0\n"
+	language := "go " + strings.TrimPrefix(toolchain, "go") + "\n"
 	module := "module " + strings.TrimSuffix(rewrite.Prefix, "/") + "\n\n" + language
-	return errors.Join(os.WriteFile(filepath.Join(dir, "go.mod"), []byte(module), 0o644),
-		os.WriteFile(filepath.Join(dir, "go.work"), fmt.Appendf(nil, "%s\nuse .\nuse %q\n", language, root), 0o644))
+	if err := os.WriteFile(filepath.Join(dir, "go.mod"), []byte(module), 0o644); err != nil {
+		return err
+	}
+	return os.WriteFile(filepath.Join(dir, "go.work"), fmt.Appendf(nil, "%s\nuse .\nuse %q\n", language, root), 0o644)
 }

@@ -1,9 +1,9 @@
 // Package virtual runs an unchanged Go program as a cluster in virtual time.
 //
-// [Build] links the main package that a system file names with package simulator. The result is a worker: a process that
-// performs one [Job] after the other, and writes the history and the logs that a real run would have. [Program.Run]
-// gives a job to an idle worker. Package rewrite separates the variables of the nodes, and package kernel is their
-// operating system.
+// [Build] links the main package that a system file names with package simulator. A process of the result is a
+// simulator: it performs one [Job] after the other, and writes the history and the logs that a real run would have.
+// [Program.Run] gives a job to an idle simulator. Package rewrite separates the variables of the nodes, and package
+// kernel is their operating system.
 package virtual
 
 import (
@@ -49,7 +49,7 @@ type Result struct {
 	Limits        []string      // what the program did that is not simulated
 	Stacks        string        // of the nodes' goroutines, if a node did not answer its final reads
 	Virtual       time.Duration // that the run took
-	Last          bool          // the worker exits after this job
+	Last          bool          // the simulator exits after this job
 }
 
 // Simulates reports whether a program has a fault in virtual time. No signal reaches it, so it is never stopped

@@ -28,7 +28,7 @@ func main() {
 	if flag.Parse(); flag.NArg() == 0 {
 		log.Fatal("want system files with the key package")
 	}
-	runtime.GOMAXPROCS(1) // the checker and its only worker take turns
+	runtime.GOMAXPROCS(1) // the checker and its only simulator take turns
 	var speeds []float64
 	for _, path := range flag.Args() {
 		speed, err := measure(path, *budget)

@@ -52,7 +52,8 @@ func (r *Reader) Read(p []byte) (int, error) {
 		return 0, ErrTooLong
 	}
 	n, err := r.from.Read(p[:min(len(p), MaxBytes+1-r.read)])
-	if r.read += n; r.read > MaxBytes {
+	r.read += n
+	if r.read > MaxBytes {
 		return n - 1, ErrTooLong
 	}
 	return n, err

@@ -49,7 +49,7 @@ type Pair struct {
 	To   string `json:"to"`
 }
 
-// ShapedPair is one direction between two nodes, with what happens to its
+// ShapedPair is one direction between two nodes, with what happens to its packets.
 type ShapedPair struct {
 	Pair
 	Shape Shape `json:"shape"`

@@ -128,7 +128,8 @@ type Jitter struct {
 // Next returns the jitter of a packet that is sent at a time, not earlier than the packet before. chance is a random
 // number from 0 to 1.
 func (j *Jitter) Next(at, most time.Duration, chance float64) time.Duration {
-	gap, round := max(0, at-j.last), 4*most
+	gap := max(0, at-j.last)
+	round := 4 * most
 	switch {
 	case !j.begun || gap >= 2*most:
 		j.phase = time.Duration(chance * float64(round))
@@ -138,6 +139,7 @@ func (j *Jitter) Next(at, most time.Duration, chance float64) time.Duration {
 		}
 		j.phase = (j.phase + time.Duration(jitterSpeed*float64(gap))) % round
 	}
-	j.begun, j.last = true, max(j.last, at)
+	j.begun = true
+	j.last = max(j.last, at)
 	return most - (j.phase - 2*most).Abs()
 }

@@ -16,6 +16,7 @@ func SelfTest() (err error) {
 	}
 	for name, works := range map[string]func(*Process) bool{
 		"inheritance": inherits, "locks": waitsForLocks, "busy loops": spins, "pauses and kills": stops, "clocks": drifts,
+		"turns": takesTurns,
 	} {
 		Run(func() {
 			p := NewProcess("self-test", "value")
@@ -37,7 +38,10 @@ func inherits(p *Process) bool {
 // waitsForLocks also needs the kill to release the lock.
 func waitsForLocks(p *Process) bool {
 	var lock sync.Mutex
-	p.Go(func() { lock.Lock(); lock.Lock() })
+	p.Go(func() {
+		lock.Lock()
+		lock.Lock()
+	})
 	time.Sleep(2 * deadlockAge)
 	found := p.Deadlock() != ""
 	p.Kill()
@@ -72,9 +76,29 @@ func stops(p *Process) bool {
 	return after(p.Resume, 15) == 1 && after(p.Pause, 10) == 1 && after(p.Resume, 2) == 2 && after(p.Kill, 60) == 2
 }
 
+// takesTurns needs goroutines to run in a random order. Go's own begins with the last one, and continues with the first.
+func takesTurns(p *Process) bool {
+	const count = 32
+	ran := make(chan int, count)
+	for i := range count {
+		p.Go(func() { ran <- i })
+	}
+	time.Sleep(time.Second)
+	descents := 0
+	for before := <-ran; len(ran) > 0; {
+		next := <-ran
+		if next < before {
+			descents++
+		}
+		before = next
+	}
+	return descents > count/8
+}
+
 // drifts halves the rate in the middle of a sleep.
 func drifts(p *Process) bool {
-	began, measured := time.Now(), make(chan time.Duration)
+	began := time.Now()
+	measured := make(chan time.Duration)
 	p.Go(func() {
 		began := time.Now()
 		time.Sleep(2 * time.Second)

@@ -34,7 +34,8 @@ func goroutinesIn(dump string) []goroutine {
 			bubble, _ := strconv.ParseUint(found[3], 10, 64) // likewise
 			g := goroutine{id: id, bubble: bubble, state: found[2], node: found[4], stack: strings.TrimSpace(stack)}
 			g.rank = rankOf(g)
-			all, newest = append(all, g), max(newest, bubble)
+			all = append(all, g)
+			newest = max(newest, bubble)
 		}
 	}
 	return slices.DeleteFunc(all, func(g goroutine) bool {
@@ -93,7 +94,9 @@ func format(goroutines []goroutine) string {
 		if i, seen := places[place]; seen {
 			others[i]++
 		} else {
-			places[place], stacks, others = len(stacks), append(stacks, g.stack), append(others, 0)
+			places[place] = len(stacks)
+			stacks = append(stacks, g.stack)
+			others = append(others, 0)
 		}
 	}
 	for i, count := range others {

@@ -61,15 +61,21 @@ func (w *Watchdog) Watch(stalled func(explanation string)) (stop func()) {
 			}
 		}
 	}()
-	return func() { close(stopped); w.Beat() }
+	return func() {
+		close(stopped)
+		w.Beat()
+	}
 }
 
 func (g goroutine) isBusy() bool { return strings.HasPrefix(g.state, "run") || g.state == "syscall" }
 
 // cause explains the state of the goroutine that is shown first.
 func cause(goroutines []goroutine) string {
-	slices.SortFunc(goroutines, byRank)
-	switch first := append(goroutines, goroutine{})[0]; {
+	var first goroutine
+	if len(goroutines) > 0 {
+		first = slices.MinFunc(goroutines, byRank)
+	}
+	switch {
 	case strings.Contains(first.state, "Mutex") && !Installed():
 		return "a goroutine waits for a lock, which needs the hooks for virtual time if its holder is paused or waits"
 	case first.state == "IO wait" || first.state == "syscall":

@@ -15,10 +15,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"go/version"
 	"io"
 	"io/fs"
-	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -27,10 +25,8 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/base/files"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 )
-
-// release is the release of Go whose runtime the edits were written for.
-const release = "go1.26"
 
 //go:embed all:_std
 var added embed.FS
@@ -49,54 +45,54 @@ const anyNumber = -1
 func before(file, anchor, code string) edit { return edit{file: file, old: anchor, new: code + anchor} }
 func after(file, anchor, code string) edit  { return edit{file: file, old: anchor, new: anchor + code} }
 
-// Overlay is a set of files that replace or add to those of a build.
+// Overlay is a set of files that replace or add to those of a toolchain.
 type Overlay struct {
-	cache   string
-	root    string // GOROOT, as the go command must see it; empty: the overlay leaves it alone
-	replace map[string]string
+	// Version is that of the toolchain, such as go1.26.8.
+	Version string
+
+	toolchain *toolchain
+	cache     string
+	root      string // GOROOT, as the go command must see it
+	replace   map[string]string
 }
 
-// Generate returns the overlay for the toolchain that the go command uses in a directory. If that is not supported, the
-// error is a sentence for the user.
+// Generate returns the overlay for the toolchain that the go command uses in a directory, or for another one if that is
+// not supported. If there is none, the error tells the user what to set.
 func Generate(ctx context.Context, dir string) (*Overlay, error) {
-	command := exec.CommandContext(ctx, "go", "env", "-json", "GOROOT", "GOVERSION", "GOMODCACHE")
-	command.Dir = dir
-	var env struct{ GOROOT, GOVERSION, GOMODCACHE string }
-	out, err := command.Output()
-	if err == nil {
-		err = json.Unmarshal(out, &env)
-	}
-	if err != nil {
-		return nil, fmt.Errorf("the go command does not run: %w", err)
-	}
-	texts, err := edited(os.DirFS(filepath.Join(env.GOROOT, "src")), env.GOVERSION)
+	t, err := findToolchain(ctx, dir)
 	if err != nil {
 		return nil, err
 	}
-	o := &Overlay{root: env.GOROOT, replace: make(map[string]string)}
-	if o.cache, err = cacheDirectory(); err != nil {
-		return nil, err
+	cache, err := cacheDirectory()
+	if err != nil {
+		return nil, fmt.Errorf("the hooks for virtual time need a cache directory: %w", err)
+	}
+	o := &Overlay{
+		Version: versionOf(t.GOVERSION), toolchain: t, cache: cache, root: t.GOROOT, replace: make(map[string]string),
 	}
 	// The go command replaces no file below GOMODCACHE, where it keeps the toolchains that it has downloaded.
-	if strings.HasPrefix(env.GOROOT, filepath.Clean(env.GOMODCACHE)+string(filepath.Separator)) {
-		o.root = filepath.Join(o.cache, "goroot-"+digest([]byte(env.GOROOT)))
-		if err := os.Symlink(env.GOROOT, o.root); err != nil && !errors.Is(err, fs.ErrExist) {
-			return nil, err
+	if strings.HasPrefix(t.GOROOT, filepath.Clean(t.GOMODCACHE)+string(filepath.Separator)) {
+		o.root = filepath.Join(cache, "goroot-"+digest([]byte(t.GOROOT)))
+		if err := os.Symlink(t.GOROOT, o.root); err != nil && !errors.Is(err, fs.ErrExist) {
+			return nil, fmt.Errorf("link to the downloaded toolchain: %w", err)
 		}
 	}
-	for name, text := range texts {
-		if o.replace[filepath.Join(o.root, "src", name)], err = o.store(filepath.Base(name), text); err != nil {
+	for name, text := range t.texts {
+		stored, err := o.store(filepath.Base(name), text)
+		if err != nil {
 			return nil, err
 		}
+		o.replace[filepath.Join(o.root, "src", name)] = stored
 	}
 	return o, nil
 }
 
 // edited returns the files of the overlay by their path in the standard library.
 func edited(source fs.FS, goVersion string) (map[string][]byte, error) {
-	name, _, _ := strings.Cut(goVersion, " ") // experiments follow
-	if version.Lang(name) != release {
-		return nil, fmt.Errorf("the hooks for virtual time support %s, not %s", release, goVersion)
+	releases := lists.Map(tested, releaseOf)
+	release := releaseOf(goVersion)
+	if !slices.Contains(releases, release) {
+		return nil, fmt.Errorf("the hooks for virtual time support %s, not %s", lists.And(releases), goVersion)
 	}
 	texts := make(map[string][]byte)
 	for _, e := range edits {
@@ -104,24 +100,33 @@ func edited(source fs.FS, goVersion string) (map[string][]byte, error) {
 		if !read {
 			text, _ = fs.ReadFile(source, e.file) // a missing file lacks the text, too
 		}
-		if count := bytes.Count(text, []byte(e.old)); count == 0 || e.times != anyNumber && count != cmp.Or(e.times, 1) {
+		if !e.fits(text) {
 			return nil, fmt.Errorf("the hooks for virtual time do not support this %s, whose %s is not that of %s",
 				goVersion, e.file, release)
 		}
 		texts[e.file] = bytes.ReplaceAll(text, []byte(e.old), []byte(e.new))
 	}
-	return texts, fs.WalkDir(added, "_std", func(path string, entry fs.DirEntry, err error) error {
+	err := fs.WalkDir(added, "_std", func(path string, entry fs.DirEntry, err error) error {
 		if err == nil && !entry.IsDir() {
 			texts[strings.TrimPrefix(path, "_std/")], err = added.ReadFile(path)
 		}
 		return err
 	})
+	return texts, err
+}
+
+func (e edit) fits(text []byte) bool {
+	count := bytes.Count(text, []byte(e.old))
+	if e.times == anyNumber {
+		return count > 0
+	}
+	return count == cmp.Or(e.times, 1)
 }
 
 func cacheDirectory() (string, error) {
 	dir, err := os.UserCacheDir()
 	if err != nil {
-		return "", fmt.Errorf("the hooks for virtual time need a cache directory: %w", err)
+		return "", err
 	}
 	dir = filepath.Join(dir, "capsize", "overlay")
 	return dir, os.MkdirAll(dir, 0o755)
@@ -135,22 +140,40 @@ func (o *Overlay) store(name string, text []byte) (string, error) {
 	if present, err := os.ReadFile(path); err == nil && bytes.Equal(present, text) {
 		return path, nil
 	}
-	return path, files.Replace(path, 0o644, func(w io.Writer) error {
+	err := files.Replace(path, 0o644, func(w io.Writer) error {
 		_, err := w.Write(text)
 		return err
 	})
+	if err != nil {
+		return "", fmt.Errorf("store the hooks for virtual time: %w", err)
+	}
+	return path, nil
 }
 
-// Add adds replacements, from the absolute path that the build sees to the file with its content.
-func (o *Overlay) Add(replace map[string]string) { maps.Copy(o.replace, replace) }
-
-// file returns the argument of -overlay.
-func (o *Overlay) file() (string, error) {
+// Flag returns the flag with which the go command builds with the overlay. It stays valid, since it names the cache.
+func (o *Overlay) Flag() (string, error) {
 	text, err := json.Marshal(struct{ Replace map[string]string }{o.replace})
 	if err != nil {
-		return "", err
+		return "", fmt.Errorf("list the files of the overlay: %w", err)
 	}
-	return o.store("overlay.json", text)
+	file, err := o.store("overlay.json", text)
+	return "-overlay=" + file, err
+}
+
+// OwnRoot returns the GOROOT whose go command must get [Overlay.Flag]. It is empty if that in PATH can.
+func (o *Overlay) OwnRoot() string {
+	if o.root == o.toolchain.GOROOT && !o.toolchain.selected {
+		return ""
+	}
+	return o.root
+}
+
+// ListEnv returns the variables with which the go command in PATH lists the packages that [Overlay.Go] builds.
+func (o *Overlay) ListEnv() []string {
+	if !o.toolchain.selected {
+		return nil
+	}
+	return []string{"GOTOOLCHAIN=" + o.toolchain.GOTOOLCHAIN}
 }
 
 // Command is a run of go build or go test -c.
@@ -166,29 +189,28 @@ const progressEvery = 10 * time.Second
 
 // Go runs the go command with the overlay. Its error has the messages of the compiler.
 func (o *Overlay) Go(ctx context.Context, c Command) error {
-	file, err := o.file()
+	flag, err := o.Flag()
 	if err != nil {
 		return err
 	}
-	command := func(flags ...string) *exec.Cmd {
-		arguments := slices.Concat(c.Args[:1], flags, []string{"-overlay=" + file}, c.Args[1:])
-		program, env := "go", c.Env
-		if o.root != "" {
-			program = filepath.Join(o.root, "bin", "go")
-			env = slices.Concat(env, []string{"GOROOT=" + o.root, "GOTOOLCHAIN=local"})
-		}
-		command := exec.CommandContext(ctx, program, arguments...)
-		command.Dir, command.WaitDelay = c.Dir, time.Second
-		command.Env = append(command.Environ(), env...)
-		return command
-	}
-	if err := showProgress(command("-x"), cmp.Or(c.Progress, io.Discard)); err == nil || ctx.Err() != nil {
+	err = showProgress(o.command(ctx, c, flag, "-x"), cmp.Or(c.Progress, io.Discard))
+	if err == nil || ctx.Err() != nil {
 		return ctx.Err()
 	}
-	if out, err := command().CombinedOutput(); err != nil { // again, for the messages without the commands of -x
+	out, err := o.command(ctx, c, flag).CombinedOutput() // again, for the messages without the commands of -x
+	if err != nil {
 		return fmt.Errorf("go %s: %w\n%s", c.Args[0], err, bytes.TrimSpace(out))
 	}
 	return nil
+}
+
+func (o *Overlay) command(ctx context.Context, c Command, flags ...string) *exec.Cmd {
+	arguments := slices.Concat(c.Args[:1], flags, c.Args[1:])
+	command := exec.CommandContext(ctx, filepath.Join(o.root, "bin", "go"), arguments...)
+	command.Dir = c.Dir
+	command.Env = slices.Concat(command.Environ(), c.Env, []string{"GOROOT=" + o.root, "GOTOOLCHAIN=local"})
+	command.WaitDelay = time.Second
+	return command
 }
 
 // showProgress runs a go command that prints its own commands, and counts those of the compiler.
@@ -200,17 +222,23 @@ func showProgress(command *exec.Cmd, progress io.Writer) error {
 	if err := command.Start(); err != nil {
 		return err
 	}
-	began, shown, compiled := time.Now(), time.Now(), 0
-	for lines := bufio.NewReader(out); err == nil; {
-		var line string
-		if line, err = lines.ReadString('\n'); !strings.Contains(line, "/compile -o ") {
+	began := time.Now()
+	shown := began
+	compiled := 0
+	lines := bufio.NewReader(out)
+	for {
+		line, err := lines.ReadString('\n')
+		if err != nil {
+			return command.Wait()
+		}
+		if !strings.Contains(line, "/compile -o ") {
 			continue
 		}
-		if compiled++; time.Since(shown) >= progressEvery {
+		compiled++
+		if time.Since(shown) >= progressEvery {
 			shown = time.Now()
 			fmt.Fprintf(progress, "compiling with the hooks for virtual time, which Go caches: %d packages in %s\n",
 				compiled, time.Since(began).Round(time.Second))
 		}
 	}
-	return command.Wait()
 }

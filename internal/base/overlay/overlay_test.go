@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"testing/fstest"
@@ -56,13 +57,57 @@ func TestFilesAreStableAndKeepTheirLines(t *testing.T) {
 
 func TestAnUnsupportedGoIsNamedInOneSentence(t *testing.T) {
 	for version, want := range map[string]string{
-		"go1.27.0":            "the hooks for virtual time support go1.26, not go1.27.0",
+		"go1.28.0":            "the hooks for virtual time support go1.26 and go1.27, not go1.28.0",
 		"devel go1.28-abcdef": "not devel go1.28-abcdef",
 		"go1.26.9 X:jsonv2":   "do not support this go1.26.9 X:jsonv2, whose runtime/runtime2.go is not that of go1.26",
 	} {
 		changed := fstest.MapFS{"runtime/runtime2.go": {Data: []byte("package runtime")}}
 		if _, err := edited(changed, version); err == nil || !strings.HasSuffix(err.Error(), want) {
 			t.Errorf("%s: %v", version, err)
+		}
+	}
+}
+
+// otherGo stands for a go command of another release. It answers for the real one if GOTOOLCHAIN names a tested release.
+const otherGo = `#!/bin/sh
+case "$1 $GOTOOLCHAIN" in
+"list "*) echo "$REQUIRED" ;;
+"env go1.2"[67].*)
+	[ -z "$OFFLINE" ] || { echo "download failed" >&2; exit 1; }
+	echo "{\"GOROOT\": \"$REAL_ROOT\", \"GOVERSION\": \"$REAL_VERSION\", \"GOTOOLCHAIN\": \"$GOTOOLCHAIN\"}" ;;
+*) echo "{\"GOVERSION\": \"$INSTALLED\", \"GOTOOLCHAIN\": \"$GOTOOLCHAIN\"}" ;;
+esac
+`
+
+func TestAnotherReleaseOfGoSelectsAToolchainOrSaysWhatToSet(t *testing.T) {
+	ownCache(t)
+	real := generate(t).toolchain
+	bin := t.TempDir()
+	if err := os.WriteFile(filepath.Join(bin, "go"), []byte(otherGo), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	t.Setenv("PATH", bin)
+	t.Setenv("REAL_ROOT", real.GOROOT)
+	t.Setenv("REAL_VERSION", real.GOVERSION)
+	for _, c := range []struct{ installed, required, policy, offline, selects, advice string }{
+		{installed: "go1.25.3", required: "go1.24", policy: "auto", selects: "go1.26.8"},
+		{installed: "go1.28.1", required: "go1.26.0", policy: "auto", selects: "go1.27.5"},
+		{installed: "devel go1.29-abc", required: "go", policy: "auto", selects: "go1.27.5"},
+		{installed: "go1.26.99", required: "go1.26.99", policy: "auto", selects: "go1.27.5"}, // its runtime differs
+		{installed: "go1.28.1", required: "go1.28", policy: "auto", advice: "requires go1.28: lower the go line"},
+		{installed: "go1.25.3", required: "go1.24", policy: "local", advice: "set GOTOOLCHAIN=go1.26.8"},
+		{installed: "go1.28.1", required: "go1.24", policy: "auto", offline: "yes", advice: "download failed"},
+	} {
+		t.Setenv("INSTALLED", c.installed)
+		t.Setenv("REQUIRED", c.required)
+		t.Setenv("GOTOOLCHAIN", c.policy)
+		t.Setenv("OFFLINE", c.offline)
+		o, err := Generate(t.Context(), ".")
+		switch {
+		case err != nil && (c.advice == "" || !strings.Contains(err.Error(), c.advice)):
+			t.Errorf("%+v: %v", c, err)
+		case err == nil && (!slices.Equal(o.ListEnv(), []string{"GOTOOLCHAIN=" + c.selects}) || o.OwnRoot() == ""):
+			t.Errorf("%+v: %q in %q", c, o.ListEnv(), o.OwnRoot())
 		}
 	}
 }

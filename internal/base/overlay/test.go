@@ -8,18 +8,16 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"runtime/debug"
 	"slices"
 	"strings"
 )
 
-// Test says how to build the running test again.
+// Test says how to build the running test again, with the hooks.
 type Test struct {
 	Dir      string // in which the test has started
 	Output   string
-	Hooks    bool
 	Wasm     bool
 	Cover    string // the mode, or empty
 	Progress io.Writer
@@ -37,20 +35,17 @@ func (t Test) Build(ctx context.Context) error {
 	if packages[0] == "command-line-arguments" {
 		packages = slices.DeleteFunc(slices.Clone(arguments), func(a string) bool { return !strings.HasSuffix(a, ".go") })
 	}
-	o := &Overlay{cache: filepath.Dir(t.Output), replace: make(map[string]string)}
-	if t.Hooks {
-		var err error
-		if o, err = Generate(ctx, dir); err != nil {
-			return err
-		}
+	o, err := Generate(ctx, dir)
+	if err != nil {
+		return err
 	}
-	flags, err := o.takeOverlay(dir, flags)
+	flags, err = o.takeOverlay(dir, flags)
 	if err != nil {
 		return err
 	}
 	// go test has just built the test, but a program of go test -c can be older than its source.
 	if byGo := flag.Lookup("test.paniconexit0"); byGo == nil || byGo.Value.String() != "true" {
-		if err := checkSource(ctx, dir, slices.Concat(flags, packages)); err != nil {
+		if err := o.checkSource(ctx, dir, slices.Concat(flags, packages)); err != nil {
 			return err
 		}
 	}
@@ -140,19 +135,17 @@ func (o *Overlay) takeOverlay(dir string, flags []string) (others []string, err 
 }
 
 // checkSource fails if a build would not be that of the running program, because a file is missing or newer.
-func checkSource(ctx context.Context, dir string, arguments []string) error {
+func (o *Overlay) checkSource(ctx context.Context, dir string, arguments []string) error {
 	program, err := os.Executable()
 	if err != nil {
-		return err
+		return fmt.Errorf("find the program of the test: %w", err)
 	}
 	built, err := os.Stat(program)
 	if err != nil {
-		return err
+		return fmt.Errorf("find when the test was built: %w", err)
 	}
 	const sources = `-f={{if not .Standard}}{{range .GoFiles}}{{$.Dir}}/{{.}}{{"\n"}}{{end}}{{end}}`
-	list := exec.CommandContext(ctx, "go", slices.Concat([]string{"list", "-deps", "-test", sources}, arguments)...)
-	list.Dir = dir
-	out, err := list.Output()
+	out, err := goOutput(ctx, dir, o.ListEnv(), slices.Concat([]string{"list", "-deps", "-test", sources}, arguments)...)
 	if err != nil {
 		return fmt.Errorf("the go command does not find the source of the test from %s: %w", dir, err)
 	}

@@ -44,7 +44,8 @@ func Encode(ctx context.Context, value int64) string {
 
 // letters do not repeat within the window of a fast compression.
 var letters = sync.OnceValue(func() string {
-	random, all := rand.New(rand.NewPCG(0, 0)), make([]byte, 100_003)
+	random := rand.New(rand.NewPCG(0, 0))
+	all := make([]byte, 100_003)
 	for i := range all {
 		all[i] = 'a' + byte(random.IntN(26))
 	}

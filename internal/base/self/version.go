@@ -49,7 +49,8 @@ func originIn(info *debug.BuildInfo) (version, commit, changes string) {
 	}
 	for _, dependency := range info.Deps {
 		if dependency.Path == Module { // the other values are those of the importing program
-			version, commit, changes = dependency.Version, "", ""
+			version = dependency.Version
+			commit, changes = "", ""
 			if dependency.Replace != nil {
 				version = dependency.Replace.Version
 			}
@@ -57,13 +58,15 @@ func originIn(info *debug.BuildInfo) (version, commit, changes string) {
 	}
 	version = cmp.Or(release, strings.TrimSuffix(version, "+dirty"))
 	if match := untagged.FindStringSubmatch(version); match != nil {
-		version, commit = "", match[1]
+		version = ""
+		commit = match[1]
 	}
 	return version, commit, changes
 }
 
 func versionIn(info *debug.BuildInfo) string {
-	switch version, commit, changes := originIn(info); {
+	version, commit, changes := originIn(info)
+	switch {
 	case commit == "" && version == "":
 		return "unknown"
 	case commit == "":

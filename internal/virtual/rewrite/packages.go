@@ -2,7 +2,6 @@ package rewrite
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"go/ast"
 	"go/parser"
@@ -18,9 +17,9 @@ import (
 
 // Options connect the copy with the simulation.
 type Options struct {
-	// Worker is the import path of the package whose function Main(variables int, run func()) is the new main. run
+	// Simulator is the import path of the package whose function Main(variables int, run func()) is the new main. run
 	// initializes the program and calls its main; variables is the number of variables that a process needs.
-	Worker string
+	Simulator string
 	// Standard has the variables of the standard library of which each process has its own, such as "os.Args". The
 	// function os.CapsizeArgs returns its address. They have the first numbers.
 	Standard []string
@@ -76,7 +75,8 @@ func (i importer) Import(path string) (*types.Package, error) { return i(path) }
 
 // check parses a package and resolves its names. Of a standard package only the declarations are needed.
 func (c *copier) check(pkg *listed) (*checked, error) {
-	result, mode := &checked{listed: pkg}, parser.SkipObjectResolution
+	result := &checked{listed: pkg}
+	mode := parser.SkipObjectResolution
 	config := types.Config{Sizes: c.sizes, IgnoreFuncBodies: pkg.Standard}
 	config.Importer = importer(func(path string) (*types.Package, error) {
 		return c.types[cmp.Or(pkg.ImportMap[path], path)], nil // go list has put it before
@@ -101,12 +101,16 @@ func (c *copier) check(pkg *listed) (*checked, error) {
 		if err != nil && (!pkg.Standard || file == nil) {
 			return nil, err
 		}
-		files = append(files, file)
+		// The type checker would refuse a file for a newer release of Go than its own, whatever the file contains.
+		anyRelease := *file
+		anyRelease.GoVersion = ""
+		files = append(files, &anyRelease)
 		result.sources = append(result.sources, &source{copier: c, info: result.info, path: path, text: text, file: file})
 	}
-	var err error
-	if c.types[pkg.ImportPath], err = config.Check(pkg.ImportPath, c.files, files, result.info); pkg.Standard {
-		err = nil
+	declared, err := config.Check(pkg.ImportPath, c.files, files, result.info)
+	c.types[pkg.ImportPath] = declared
+	if pkg.Standard {
+		return result, nil
 	}
 	return result, err
 }
@@ -161,7 +165,9 @@ func (c *copier) numberVariables(pkg *checked) error {
 
 // copy writes the copy of a package to a directory.
 func (c *copier) copy(pkg *checked, dir string) error {
-	err := c.numberVariables(pkg)
+	if err := c.numberVariables(pkg); err != nil {
+		return err
+	}
 	own := c.number(pkg.listed)
 	c.inits[pkg.ImportPath] = own
 	var imports, calls strings.Builder
@@ -181,22 +187,27 @@ func (c *copier) copy(pkg *checked, dir string) error {
 		for _, name := range s.renameInits(i) {
 			fmt.Fprintf(&calls, "\t%s()\n", name)
 		}
-		err = errors.Join(err, writeFile(filepath.Join(dir, filepath.Base(s.path)), s.rewritten(pkg.listed)))
+		if err := writeFile(filepath.Join(dir, filepath.Base(s.path)), s.rewritten(pkg.listed)); err != nil {
+			return err
+		}
 	}
 	for _, name := range slices.Concat(pkg.SFiles, pkg.HFiles, pkg.EmbedFiles) {
-		if !slices.Contains(pkg.GoFiles, name) {
-			err = errors.Join(err, copyFile(filepath.Join(pkg.Dir, name), filepath.Join(dir, name)))
+		if slices.Contains(pkg.GoFiles, name) {
+			continue
+		}
+		if err := copyFile(filepath.Join(pkg.Dir, name), filepath.Join(dir, name)); err != nil {
+			return err
 		}
 	}
 	head, tail := "", ""
 	if pkg.Name == "main" {
-		fmt.Fprintf(&imports, "import _capsizeWorker %q\n", c.Worker)
+		fmt.Fprintf(&imports, "import _capsizeSimulator %q\n", c.Simulator)
 		head = debugDirectives(pkg.DefaultGODEBUG)
-		tail = fmt.Sprintf("func main() { _capsizeWorker.Main(%d, func() { CapsizeInit%d(); %s() }) }\n",
+		tail = fmt.Sprintf("func main() { _capsizeSimulator.Main(%d, func() { CapsizeInit%d(); %s() }) }\n",
 			2*max(c.counts[0], c.counts[1])+2, own, renamedMain)
 	}
 	text := fmt.Sprintf(initFile, head, pkg.Name, &imports, own, &calls, tail)
-	return errors.Join(err, writeFile(filepath.Join(dir, "capsize.init.go"), []byte(text)))
+	return writeFile(filepath.Join(dir, "capsize.init.go"), []byte(text))
 }
 
 // initFile initializes a package once for each process. The function has a number in its name because of dot imports.

@@ -28,7 +28,7 @@ import (
 )
 
 // Prefix precedes the import paths of the copies. It is below Capsize's module, so that the main package may import the
-// worker.
+// simulator.
 const Prefix = "github.com/capsize-raft/capsize/simulated/"
 
 // Program is a main package with all packages that it imports.
@@ -50,17 +50,19 @@ type listed struct {
 	Error                                         *struct{ Pos, Err string }
 }
 
-// Load lists the main package that a pattern names in a directory. scratch is a directory for temporary files.
-func Load(ctx context.Context, dir, pattern, scratch string) (*Program, error) {
+// Load lists the main package that a pattern names in a directory. scratch is a directory for temporary files, and
+// env has additional variables for the go command.
+func Load(ctx context.Context, dir, pattern, scratch string, env ...string) (*Program, error) {
 	var flags []string
-	withCgo, err := list(ctx, dir, pattern, "1")
+	withCgo, err := list(ctx, dir, pattern, "1", env)
 	if err != nil {
 		// Many examples lack a line in go.mod or go.sum. Go may add it to copies of these files.
-		if flags = copyModuleFiles(ctx, dir, scratch); flags == nil {
+		flags = copyModuleFiles(ctx, dir, scratch)
+		if flags == nil {
 			return nil, err
 		}
 		var again error
-		if withCgo, again = list(ctx, dir, pattern, "1", flags...); again != nil {
+		if withCgo, again = list(ctx, dir, pattern, "1", env, flags...); again != nil {
 			return nil, err
 		}
 	}
@@ -70,7 +72,7 @@ func Load(ctx context.Context, dir, pattern, scratch string) (*Program, error) {
 			p.Cgo = append(p.Cgo, pkg.ImportPath)
 		}
 	}
-	if p.packages, err = list(ctx, dir, pattern, "0", flags...); err != nil {
+	if p.packages, err = list(ctx, dir, pattern, "0", env, flags...); err != nil {
 		return nil, p.blameCgo(err)
 	}
 	if len(p.packages) == 0 || p.main().Name != "main" {
@@ -91,13 +93,14 @@ func (p *Program) blameCgo(err error) error {
 }
 
 // list returns a package after all that it imports. cgo is the value of CGO_ENABLED.
-func list(ctx context.Context, dir, pattern, cgo string, flags ...string) ([]*listed, error) {
+func list(ctx context.Context, dir, pattern, cgo string, env []string, flags ...string) ([]*listed, error) {
 	const fields = "ImportPath,Name,Dir,DefaultGODEBUG,Standard,GoFiles,CgoFiles,SFiles,HFiles,EmbedFiles,Imports," +
 		"ImportMap,Module,Error"
 	args := slices.Concat([]string{"list", "-e", "-deps", "-buildvcs=false", "-json=" + fields}, flags)
 	command := exec.CommandContext(ctx, "go", append(args, "--", pattern)...)
 	readOnly := strings.ReplaceAll(os.Getenv("GOFLAGS"), "-mod=mod", "-mod=readonly")
-	command.Dir, command.Env = dir, append(os.Environ(), "CGO_ENABLED="+cgo, "GOFLAGS="+readOnly, "PWD="+dir)
+	command.Dir = dir
+	command.Env = slices.Concat(os.Environ(), env, []string{"CGO_ENABLED=" + cgo, "GOFLAGS=" + readOnly, "PWD=" + dir})
 	var stderr bytes.Buffer
 	command.Stderr = &stderr
 	out, err := command.Output()
@@ -125,7 +128,8 @@ func copyModuleFiles(ctx context.Context, dir, scratch string) (flags []string) 
 	command := exec.CommandContext(ctx, "go", "env", "GOMOD")
 	command.Dir = dir
 	out, _ := command.Output() // the file cannot be read then
-	original, copied := strings.TrimSpace(string(out)), filepath.Join(scratch, "program")
+	original := strings.TrimSpace(string(out))
+	copied := filepath.Join(scratch, "program")
 	if filepath.Ext(original) != ".mod" || copyFile(original, copied+".mod") != nil {
 		return nil
 	}
@@ -142,7 +146,10 @@ func copyFile(from, to string) error {
 }
 
 func writeFile(path string, data []byte) error {
-	return errors.Join(os.MkdirAll(filepath.Dir(path), 0o755), os.WriteFile(path, data, 0o644))
+	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+		return err
+	}
+	return os.WriteFile(path, data, 0o644)
 }
 
 // Digest changes if a file of the program does.

@@ -22,7 +22,7 @@ func copyOf(t *testing.T, files map[string]string) (*Program, string, error) {
 	t.Setenv("GOPROXY", "off")
 	p, err := Load(t.Context(), dir, ".", t.TempDir())
 	if err == nil {
-		_, err = p.Write(out, Options{Worker: "worker"})
+		_, err = p.Write(out, Options{Simulator: "simulator"})
 	}
 	for name, text := range files {
 		if now, _ := os.ReadFile(filepath.Join(dir, name)); string(now) != text {
@@ -53,6 +53,16 @@ func TestOnlyUsesOfPackageVariablesAreReplaced(t *testing.T) {
 		if !strings.Contains(text, want) {
 			t.Errorf("no %q in:\n%s", want, text)
 		}
+	}
+}
+
+// Such a file is built if the installed Go is newer than the one that has built the checker.
+func TestAFileForANewerReleaseOfGoIsCopied(t *testing.T) {
+	t.Setenv("GOFLAGS", "-tags=go1.99")
+	source := "//go:build go1.99\n\npackage main\n\nvar x int\n\nfunc main() { x++ }\n"
+	_, text, err := copyOf(t, map[string]string{"go.mod": module, "main.go": source})
+	if err != nil || !strings.HasPrefix(text, "//go:build go1.99\n") || !strings.Contains(text, "CapsizeVar(&x, ") {
+		t.Errorf("%v:\n%s", err, text)
 	}
 }
 

@@ -50,7 +50,8 @@ func (s *source) variables(yield func(*ast.ValueSpec, *ast.CommentGroup) bool) {
 						before.List = append(before.List, comments.List...)
 					}
 				}
-				if after = spec.End(); !yield(spec.(*ast.ValueSpec), before) {
+				after = spec.End()
+				if !yield(spec.(*ast.ValueSpec), before) {
 					return
 				}
 			}

@@ -1,12 +1,12 @@
 //go:build linux
 
-// Package simulator is the main program of a simulation that package virtual has built. It reads jobs from its standard
-// input, runs each as a cluster in a bubble of its own, and writes the results to its standard output.
+// Package simulator is the main program of a simulation that package virtual has built. It receives jobs from the
+// checker, runs each as a cluster in a bubble of its own, and sends the results back.
 package simulator
 
 import (
-	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"os"
 	"runtime"
@@ -15,64 +15,94 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/child"
 	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/base/hooks"
 	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/internal/virtual/rewrite"
 )
 
-// Goroutines of a killed node that wait for ever keep their memory, so a worker ends when it has this much.
+// Goroutines of a killed node that wait for ever keep their memory, so a simulator ends when it has this much.
 const (
 	maxLiveHeap   = 256 << 20
 	maxGoroutines = 5000
 )
 
-// Main performs jobs until the input ends. run is the program, and variables the number of its package variables.
+// process is the state of a simulator between its jobs.
+type process struct {
+	checker  *child.Pipes
+	watchdog hooks.Watchdog
+}
+
+// Main performs jobs until the checker sends no more. run is the program, and variables the number of its package
+// variables.
 func Main(variables int, run func()) {
+	checker, err := child.Parent()
+	if err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		os.Exit(1)
+	}
 	runtime.GOMAXPROCS(1)
 	debug.SetGCPercent(400) // a run allocates much and keeps little
 	debug.SetMemoryLimit(4 * maxLiveHeap)
-	results := json.NewEncoder(os.Stdout)
-	report := func(result virtual.Result) {
-		if results.Encode(result) != nil || result.Last {
-			os.Exit(0) // the checker has ended, or expects this
-		}
-	}
-	var watchdog hooks.Watchdog
-	stalled := func(explanation string) {
-		report(virtual.Result{Problem: strings.ReplaceAll(explanation, rewrite.Prefix, ""), Last: true})
-	}
-	stop := watchdog.Watch(stalled)
+
+	p := &process{checker: checker}
+	stop := p.watch()
 	broken := hooks.SelfTest()
 	stop()
-	for jobs := json.NewDecoder(os.Stdin); ; {
+	for {
 		var job virtual.Job
-		if jobs.Decode(&job) != nil {
+		if checker.Receive(&job) != nil {
 			return
 		}
 		if broken != nil {
-			report(virtual.Result{Problem: broken.Error(), Last: true})
+			p.report(virtual.Result{Problem: broken.Error(), Last: true})
 		}
 		t := &test{Job: job, variables: variables, main: run}
-		err := t.prepare()
-		if err == nil {
-			hooks.Seed(job.Pace.Seed)
-			stop := watchdog.Watch(stalled)
-			hooks.Run(func() {
-				hooks.Heartbeat(watchdog.Beat)
-				err = t.run()
-			})
-			stop()
-			err = errors.Join(err, t.save())
-		}
-		if err != nil {
+		if err := p.perform(t); err != nil {
 			t.result.Problem = err.Error()
 		}
-		live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
-		metrics.Read(live)
-		t.result.Last = live[0].Value.Uint64() > maxLiveHeap || runtime.NumGoroutine() > maxGoroutines
-		report(t.result)
+		t.result.Last = keepsTooMuch()
+		p.report(t.result)
 	}
+}
+
+// perform runs a test, and saves its files even if it is incomplete.
+func (p *process) perform(t *test) error {
+	if err := t.prepare(); err != nil {
+		return err
+	}
+	var incomplete error
+	hooks.Seed(t.Pace.Seed)
+	stop := p.watch()
+	hooks.Run(func() {
+		hooks.Heartbeat(p.watchdog.Beat)
+		incomplete = t.run()
+	})
+	stop()
+	unsaved := t.save()
+	return errors.Join(incomplete, unsaved)
+}
+
+// watch ends the process if virtual time stands still, until stop is called.
+func (p *process) watch() (stop func()) {
+	return p.watchdog.Watch(func(explanation string) {
+		p.report(virtual.Result{Problem: strings.ReplaceAll(explanation, rewrite.Prefix, ""), Last: true})
+	})
+}
+
+// report does not return after the last result.
+func (p *process) report(result virtual.Result) {
+	err := p.checker.Send(result)
+	if err != nil || result.Last {
+		os.Exit(0) // the checker has ended, or expects this
+	}
+}
+
+func keepsTooMuch() bool {
+	live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
+	metrics.Read(live)
+	return live[0].Value.Uint64() > maxLiveHeap || runtime.NumGoroutine() > maxGoroutines
 }
 
 // save writes the history, and completes the files of the nodes.

@@ -1,0 +1,116 @@
+package virtual
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"os"
+	"regexp"
+	"strings"
+	"sync"
+
+	"github.com/capsize-raft/capsize/internal/base/child"
+	"github.com/capsize-raft/capsize/internal/virtual/rewrite"
+)
+
+// Program is a Go program that was built for virtual time. It is safe for concurrent use.
+type Program struct {
+	// Limits describes what the build has left out.
+	Limits []string
+
+	path string
+	mu   sync.Mutex
+	idle []*simulator // each exits when this process does, because no more jobs can follow
+}
+
+// simulator is a running process of a program.
+type simulator struct {
+	*child.Process
+	printed crashOutput
+}
+
+// Path returns the file of the program.
+func (p *Program) Path() string { return p.path }
+
+// Run performs a job in a simulator of its own. An error means that the simulator has ended instead.
+func (p *Program) Run(ctx context.Context, job Job) (result Result, err error) {
+	job.Scratch, err = os.MkdirTemp("", "capsize-simulation-")
+	if err != nil {
+		return result, fmt.Errorf("make a directory for the simulated nodes: %w", err)
+	}
+	defer func() { _ = os.RemoveAll(job.Scratch) }() // it is in the directory for temporary files
+	s, err := p.take(ctx)
+	if err != nil {
+		return result, err
+	}
+	spare := context.AfterFunc(ctx, s.Kill)
+	err = s.Send(job)
+	if err == nil {
+		err = s.Receive(&result)
+	}
+	alive := spare()
+	if alive && err == nil && !result.Last {
+		p.put(s)
+		return result, nil
+	}
+	exit := s.end()
+	switch {
+	case err == nil:
+		return result, nil
+	case ctx.Err() != nil:
+		return result, ctx.Err()
+	}
+	return result, fmt.Errorf("the process of the simulation ended: %w\n%s", cmp.Or(exit, err), &s.printed)
+}
+
+// take returns an idle simulator, or starts one.
+func (p *Program) take(ctx context.Context) (*simulator, error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if last := len(p.idle) - 1; last >= 0 {
+		s := p.idle[last]
+		p.idle = p.idle[:last]
+		return s, nil
+	}
+	s := new(simulator)
+	command := child.Command{Path: p.path, Stdout: &s.printed, Stderr: &s.printed}
+	var err error
+	s.Process, err = child.Start(context.WithoutCancel(ctx), command) // it outlives this job
+	return s, err
+}
+
+func (p *Program) put(s *simulator) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.idle = append(p.idle, s)
+}
+
+// end waits until a simulator without a job has exited.
+func (s *simulator) end() error {
+	defer s.Close()
+	s.CloseSend()
+	_, err := s.Wait()
+	return err
+}
+
+// crashOutput keeps the beginning of what the runtime prints at a crash. It drops what comes before, which is the
+// output of the function println.
+type crashOutput struct{ text []byte }
+
+var crashLine = regexp.MustCompile(`(?m)^(fatal error|panic|runtime|unexpected fault address)\b`)
+
+const maxCrashOutput = 4 << 10
+
+func (c *crashOutput) Write(p []byte) (int, error) {
+	c.text = append(c.text, p...)
+	if at := crashLine.FindIndex(c.text); at != nil {
+		c.text = c.text[at[0]:min(len(c.text), at[0]+maxCrashOutput)]
+	} else {
+		c.text = c.text[max(0, len(c.text)-maxCrashOutput/16):]
+	}
+	return len(p), nil
+}
+
+func (c *crashOutput) String() string {
+	return strings.ReplaceAll(strings.TrimSpace(string(c.text)), rewrite.Prefix, "")
+}
