@@ -63,7 +63,7 @@ func execute(args []string) harness.Status {
 	if errors.As(err, new(*schedule.Refusal)) {
 		return harness.StatusUnknown
 	}
-	return harness.StatusFailed
+	return status.Worse(harness.StatusFailed) // a violation counts in spite of a later error
 }
 
 // setArguments passes a command line to the root command. It may have been written for Maelstrom.

@@ -3,13 +3,18 @@ package harness
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"runtime"
 	"slices"
 	"sync"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/internal/search/explore"
+	"github.com/capsize-raft/capsize/internal/search/tally"
+	"github.com/capsize-raft/capsize/reports"
 )
 
 // Sweep simulates a plan with many seeds, on all processors.
@@ -30,11 +35,13 @@ type Sweep struct {
 
 // SweepResult is the result of a sweep so far.
 type SweepResult struct {
-	Judged   map[Status]uint64 `json:"judged"`             // number of seeds, by exit status of the verdict
-	Findings []Finding         `json:"findings"`           // by seed
-	Virtual  time.Duration     `json:"virtual"`            // that all simulations lasted, in nanoseconds
-	Replaced uint64            `json:"replaced,omitempty"` // seeds whose drawn test was undecided: see [Sweep].IsSet
-	Lost     []string          `json:"lost,omitempty"`     // why workers have not returned the results of their seeds
+	Judged      map[Status]uint64 `json:"judged"`                // number of seeds, by exit status of the verdict
+	Findings    []Finding         `json:"findings"`              // by seed
+	Virtual     time.Duration     `json:"virtual"`               // that all simulations lasted, in nanoseconds
+	Replaced    uint64            `json:"replaced,omitempty"`    // seeds whose drawn test was undecided: see [Sweep].IsSet
+	Lost        []string          `json:"lost,omitempty"`        // why workers have not returned the results of their seeds
+	Error       string            `json:"error,omitempty"`       // that ended the sweep early
+	Interrupted bool              `json:"interrupted,omitempty"` // its context ended before all seeds were judged
 }
 
 // Finding is a seed whose simulation was not valid.
@@ -46,71 +53,136 @@ type Finding struct {
 	Headline string `json:"headline"`
 }
 
-// Status returns the worst status of all seeds.
-func (r *SweepResult) Status() Status {
-	worst := StatusValid
-	if len(r.Lost) > 0 {
-		worst = StatusUnknown
+// Status returns the status of the sweep as a whole. It is valid if more than half of the seeds are valid, and the
+// others undecided.
+func (r *SweepResult) Status() Status { return r.verdict().Status }
+
+// Headline gives the reason for the status.
+func (r *SweepResult) Headline() string { return r.verdict().Reason }
+
+func (r *SweepResult) verdict() tally.Verdict {
+	var t tally.Tally
+	judged := make(map[Status]uint64)
+	for _, f := range r.Findings { // in a result that a caller has put together they may not be counted
+		judged[f.Status]++
 	}
-	for _, f := range r.Findings {
-		worst = worst.Worse(f.Status)
+	for status, seeds := range r.Judged {
+		judged[status] = max(judged[status], seeds)
 	}
-	return worst
+	for status, seeds := range judged {
+		t.Add(tally.OutcomeOf(status), int(seeds))
+	}
+	for _, why := range r.Lost {
+		t.Obstruct(StatusUnknown, why)
+	}
+	if r.Error != "" {
+		t.Obstruct(StatusFailed, r.Error)
+	}
+	if r.Interrupted {
+		t.Interrupt()
+	}
+	if r.Replaced > 0 {
+		t.LeaveOut("the drawn tests of " + reports.Plural(int(r.Replaced), "seed") + ", which were undecided, so the test " +
+			"with the defaults ran instead")
+	}
+	return t.Verdict()
+}
+
+// Trim sorts the findings, and unless all are collected removes those after the one that ends the sweep. That is the
+// first violation, or else the first failure of the harness. Later seeds were judged only because they ran at the same
+// time.
+func (r *SweepResult) Trim(collect bool) {
+	slices.SortFunc(r.Findings, func(a, b Finding) int { return cmp.Compare(a.Seed, b.Seed) })
+	for _, status := range []Status{StatusInvalid, StatusFailed} {
+		last := slices.IndexFunc(r.Findings, func(f Finding) bool { return f.Status == status })
+		if last >= 0 && !collect {
+			r.Findings = r.Findings[:last+1]
+			return
+		}
+	}
 }
 
 // Run returns when all seeds are judged, when ctx ends, or after the first seed that is invalid or for which the
-// harness failed. That seed is the same each time, the lowest, and it is the last finding. An undecided seed is a
-// finding too, but the sweep continues after it.
+// harness failed. That seed is the lowest, and it is the last finding. An undecided seed is a finding too, but the
+// sweep continues after it. With an error, the result has the seeds that were judged until then.
 func (s *Sweep) Run(ctx context.Context) (SweepResult, error) {
 	space, err := s.prepare()
 	if err != nil {
 		return SweepResult{}, err
 	}
-	var mu sync.Mutex
-	var failed error
-	result := SweepResult{Judged: make(map[Status]uint64)}
-	next, stopped := uint64(0), false
-	take := func() (seed uint64, more bool) {
-		mu.Lock()
-		defer mu.Unlock()
-		offset, more := next, true
-		if s.Nth != nil {
-			offset, more = s.Nth(next)
-		}
-		if !more || offset >= s.Seeds || ctx.Err() != nil || failed != nil || stopped {
-			return 0, false
-		}
-		next++
-		return s.Plan.Seed + offset, true
-	}
-	var workers sync.WaitGroup
+	state := &sweeping{Sweep: s, result: SweepResult{Judged: make(map[Status]uint64)}}
+	var simulators errgroup.Group
 	for range runtime.GOMAXPROCS(0) {
-		workers.Go(func() {
-			for seed, more := take(); more; seed, more = take() {
-				simulation, judgement, lasted, err := s.judge(ctx, space, seed)
-				mu.Lock()
-				if err != nil {
-					failed = cmp.Or(failed, err)
-				} else if ctx.Err() == nil { // otherwise the simulation was not complete
-					result.add(simulation, judgement, lasted)
-					stopped = stopped || s.stopsAt(judgement.Status)
-					s.Progress(result)
-				}
-				mu.Unlock()
-			}
-		})
+		simulators.Go(func() error { return state.judgeSeeds(ctx, space) })
 	}
-	workers.Wait()
-	slices.SortFunc(result.Findings, func(a, b Finding) int { return cmp.Compare(a.Seed, b.Seed) })
-	if last := slices.IndexFunc(result.Findings, func(f Finding) bool { return s.stopsAt(f.Status) }); last >= 0 {
-		result.Findings = result.Findings[:last+1] // other workers may have judged later seeds meanwhile
+	err = simulators.Wait()
+	result := state.result
+	result.Trim(s.Collect)
+	result.Interrupted = ctx.Err() != nil
+	if err != nil {
+		result.Error = err.Error()
 	}
-	return result, failed
+	return result, err
 }
 
-// stopsAt reports whether a seed with this status ends the sweep.
-func (s *Sweep) stopsAt(status Status) bool {
-	return !s.Collect && (status == StatusInvalid || status == StatusFailed)
+// sweeping is a sweep in progress.
+type sweeping struct {
+	*Sweep
+
+	mu      sync.Mutex // guards the fields below
+	result  SweepResult
+	taken   uint64 // seeds
+	stopped bool
+}
+
+// judgeSeeds judges one seed after the other, until none is left.
+func (s *sweeping) judgeSeeds(ctx context.Context, space *explore.System) error {
+	defer s.stop()
+	for ctx.Err() == nil {
+		seed, more := s.take()
+		if !more {
+			return nil
+		}
+		simulation, judgement, lasted, err := s.judge(ctx, space, seed)
+		if err != nil {
+			return fmt.Errorf("simulate seed %d: %w", seed, err)
+		}
+		if ctx.Err() == nil { // otherwise the simulation was not complete
+			s.add(simulation, judgement, lasted)
+		}
+	}
+	return nil
+}
+
+// take returns the next seed.
+func (s *sweeping) take() (seed uint64, more bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	offset, more := s.taken, true
+	if s.Nth != nil {
+		offset, more = s.Nth(s.taken)
+	}
+	if !more || offset >= s.Seeds || s.stopped {
+		return 0, false
+	}
+	s.taken++
+	return s.Plan.Seed + offset, true
+}
+
+func (s *sweeping) stop() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.stopped = true
+}
+
+func (s *sweeping) add(simulation *Simulation, j *Judgement, lasted time.Duration) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.result.add(simulation, j, lasted)
+	if !s.Collect && (j.Status == StatusInvalid || j.Status == StatusFailed) {
+		s.stopped = true
+	}
+	s.Progress(s.result)
 }
 
 // Simulation returns the simulation that counts for one seed; 0 is the first one.
@@ -120,7 +192,8 @@ func (s *Sweep) Simulation(ctx context.Context, seed uint64) (*Simulation, error
 		return nil, err
 	}
 	plan := s.Plan
-	if plan.Seed = cmp.Or(seed, plan.Seed); space == nil {
+	plan.Seed = cmp.Or(seed, plan.Seed)
+	if space == nil {
 		return NewSimulation(plan)
 	}
 	simulation, _, _, err := s.judge(ctx, space, plan.Seed)
@@ -148,7 +221,8 @@ func (s *Sweep) judge(
 	ctx context.Context, space *explore.System, seed uint64,
 ) (simulation *Simulation, j *Judgement, lasted time.Duration, err error) {
 	plan, replaced := s.Plan, ""
-	if plan.Seed = seed; space != nil {
+	plan.Seed = seed
+	if space != nil {
 		if simulation, err = drawSimulation(plan, *space, s.IsSet); err != nil {
 			return nil, nil, 0, err
 		}
@@ -157,11 +231,12 @@ func (s *Sweep) judge(
 		}
 		replaced = j.Headline
 	}
-	if simulation, err = NewSimulation(plan); err == nil {
-		simulation.replaced = replaced
-		j, lasted = simulation.Judge(ctx)
+	if simulation, err = NewSimulation(plan); err != nil {
+		return nil, nil, 0, err
 	}
-	return simulation, j, lasted, err
+	simulation.replaced = replaced
+	j, lasted = simulation.Judge(ctx)
+	return simulation, j, lasted, nil
 }
 
 func (r *SweepResult) add(s *Simulation, j *Judgement, lasted time.Duration) {

@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/search/tally"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -295,26 +296,29 @@ func (j *job) close(interrupted bool) error {
 	return errors.Join(j.cleaner.clean(r), j.save())
 }
 
-// statusOf returns the exit status: that of the worst test without quarantine.
+// statusOf returns the exit status. A test in quarantine counts as passed, whatever its outcome.
 func statusOf(n *reports.Night, interrupted bool) harness.Status {
-	worst := harness.StatusValid
-	tested := func(t reports.NightTest) bool { return t.Outcome != reports.NotRun && t.Outcome != reports.Calm }
-	if interrupted || !slices.ContainsFunc(n.Tests, tested) {
-		worst = harness.StatusUnknown // it must not look like success
-	}
+	var all tally.Tally
 	for i := range n.Tests {
-		t := &n.Tests[i]
-		if t.Quarantined() {
-			continue
-		}
-		switch t.Outcome {
-		case reports.Invalid, reports.Missed:
-			worst = worst.Worse(harness.StatusInvalid)
-		case reports.Failed:
-			worst = worst.Worse(harness.StatusFailed)
-		case reports.Unknown:
-			worst = worst.Worse(harness.StatusUnknown)
+		switch t := &n.Tests[i]; {
+		case t.Outcome == reports.NotRun:
+		case t.Outcome == reports.Calm:
+			all.Add(tally.Calm, 1)
+		case t.Quarantined():
+			all.Add(tally.Passed, 1)
+		case t.Red():
+			all.Add(tally.Violation, 1)
+		case t.Outcome == reports.Failed:
+			all.Add(tally.Failed, 1)
+		case t.Outcome == reports.Unknown: // the user has asked for this very test, so no other one makes up for it
+			all.Add(tally.Undecided, 1)
+			all.Obstruct(harness.StatusUnknown, t.Title()+" is undecided")
+		default:
+			all.Add(tally.Passed, 1)
 		}
 	}
-	return worst
+	if interrupted {
+		all.Interrupt()
+	}
+	return all.Verdict().Status
 }
