@@ -110,7 +110,10 @@ type Result struct {
 	Beyond string `json:"beyond,omitempty"`
 	// Defect describes a bug of the checker that the checker itself detected: an independent method accepts operations
 	// that it rejected. The verdict is unknown then, and the run counts as a failure of the harness.
-	Defect   string   `json:"defect,omitempty"`
+	Defect string `json:"defect,omitempty"`
+	// Timed is set if the checker demands that something happens in time, so that an overloaded machine can cause its
+	// violation. A checker says so with a method Timed() bool.
+	Timed    bool     `json:"timed,omitempty"`
 	Evidence Evidence `json:"-"` // nil: none
 }
 

@@ -21,6 +21,9 @@ func JudgeAll(ctx context.Context, run *Run, all []Checker) []Result {
 		nameGroup(run, &result)
 		result.Checker, result.Took = checker.Name(), time.Since(start)
 		result.Beyond, result.Skip = beyond(run, &result), result.Skipped()
+		if timed, ok := checker.(interface{ Timed() bool }); ok {
+			result.Timed = timed.Timed()
+		}
 		results = append(results, result)
 	}
 	return results

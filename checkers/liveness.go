@@ -29,6 +29,9 @@ type Liveness struct {
 // Name is "liveness".
 func (*Liveness) Name() string { return "liveness" }
 
+// Timed is true: see [Result].
+func (*Liveness) Timed() bool { return true }
+
 // Check measures the time of each node's first answer after the last heal, or without faults after the first of the
 // final reads. A node must also answer the final reads of each Raft group of which it is a member.
 func (l *Liveness) Check(_ context.Context, run *Run) Result {

@@ -47,6 +47,9 @@ type probes string
 
 func (p probes) Name() string { return string(p) }
 
+// Timed is true: see [Result].
+func (probes) Timed() bool { return true }
+
 func (p probes) eventsIn(events []histories.Event) (own []*histories.Event) {
 	for i := range events {
 		if e := &events[i]; e.Process == histories.Observer && e.F == histories.Probed &&

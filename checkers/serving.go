@@ -53,6 +53,9 @@ const maxSilentOperations = 10
 // Name is "quorum-serves".
 func (*QuorumServes) Name() string { return "quorum-serves" }
 
+// Timed is true: see [Result].
+func (*QuorumServes) Timed() bool { return true }
+
 // Check reads the history until the final reads, which the checker liveness judges, or until the harness lost a host.
 func (s *QuorumServes) Check(_ context.Context, run *Run) Result {
 	if s.Bound == 0 {

@@ -190,6 +190,9 @@ type presence struct{}
 // Name is "eventual-presence".
 func (presence) Name() string { return "eventual-presence" }
 
+// Timed is true: see [checkers.Result].
+func (presence) Timed() bool { return true }
+
 // Check reads the history once.
 func (presence) Check(_ context.Context, run *checkers.Run) checkers.Result {
 	found := checkers.NewFindings(run, "elements in the last reads")

@@ -20,6 +20,9 @@ type totals struct{}
 // Name is "eventual-total".
 func (totals) Name() string { return "eventual-total" }
 
+// Timed is true: see [checkers.Result].
+func (totals) Timed() bool { return true }
+
 // steady is the time for which two nodes must return different totals without a change before they count as different
 // for ever: until then, an indeterminate addition may be on its way.
 const steady = 3 * time.Second
