@@ -112,11 +112,14 @@ func (p *Plan) Space() (explore.System, error) {
 	if err != nil {
 		return s, err
 	}
-	if s.Groups = p.groupsToAimAt; p.UpgradeTo == "" && p.Schedule == "" { // its steps may name groups
+	s.Groups = p.groupsToAimAt
+	if p.UpgradeTo == "" && p.Schedule == "" { // its steps may name groups
 		s.MaxGroups = groups.Max
 	}
 	if p.Cluster == "ssh" {
 		s.MinNodes, s.MaxNodes = p.Nodes, p.Nodes
+	} else if spec, err := p.systemSpec(); err == nil {
+		s.Sizes = slices.Compact(slices.Sorted(slices.Values(spec.ClusterSizes)))
 	}
 	client, err := systemsByName.get(p.System).Client(p)
 	if err != nil {
@@ -177,7 +180,8 @@ func (p Plan) Draw(seed uint64, s explore.System, isSet func(key string) bool) (
 	for _, key := range keys {
 		key.take()
 	}
-	p.Seed, p.ValueSize = seed, Bytes(valueSize)
+	p.Seed = seed
+	p.ValueSize = Bytes(valueSize)
 	p.Settings = slices.Concat(p.Settings, t.Settings)
 	if !isSet("probe-each-node") {
 		p.ProbeEachNode = t.ProbeEachNode

@@ -42,7 +42,9 @@ type Exploration struct {
 	Notes       []string     `json:"notes,omitempty"`
 	Advice      []string     `json:"advice,omitempty"`  // what the user could add to search deeper
 	LeftOut     []string     `json:"leftOut,omitempty"` // the kinds of tests that the search has avoided
-	Obstacle    Obstacle     `json:"obstacle,omitzero"`
+	// Named has the faults that the user has named, and whether each took effect.
+	Named    map[string]bool `json:"named,omitempty"`
+	Obstacle Obstacle        `json:"obstacle,omitzero"`
 }
 
 // Obstacle is why an exploration cannot be valid, however many tests pass: an error, for example, or an interruption.

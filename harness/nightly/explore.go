@@ -44,7 +44,8 @@ func (j *job) explore(ctx context.Context, t Test) (r result) {
 	found, err := exploreIn(ctx, j.Checker, t)
 	if ctx.Err() != nil && len(found.Failures) == 0 {
 		return r.interrupted()
-	} else if err != nil {
+	}
+	if err != nil {
 		return result{outcome: reports.Failed, why: err.Error()}
 	}
 	kept := []string{harness.Directory(found.Latest).Report()}
@@ -62,13 +63,18 @@ func (j *job) explore(ctx context.Context, t Test) (r result) {
 			j.completeRun(*r.run)
 		}
 	}
-	if r.outcome, r.why = reports.Outcome(found.Verdict), found.Headline; r.run == nil {
+	r.outcome, r.why = reports.Outcome(found.Verdict), found.Headline
+	if r.run == nil {
 		return r
 	}
 	r.run.Measures = reports.Measures{} // tests of different nights cannot be compared
 	if len(found.Failures) == 0 {
-		r.run.Verdict, r.run.Headline, r.run.Title, r.run.Faults = found.Verdict, found.Headline, "", found.Coverage.Faults
+		r.run.Headline, r.run.Title = found.Headline, ""
+		r.run.Faults = found.Coverage.Faults
+	} else if r.run.Verdict != found.Verdict { // a cluster that does not start is a violation only for a search
+		r.run.Headline, r.run.Title = found.Failures[0].Headline, found.Failures[0].Title
 	}
+	r.run.Verdict = found.Verdict
 	switch {
 	case t.Expect != reports.ExpectValid && r.outcome == reports.Invalid:
 		r.outcome = reports.Foreseen

@@ -52,6 +52,9 @@ type Spec struct {
 	// Vary has the system's own settings by name, each with the values to test. The first value is the default.
 	// Templates get the value of a run from .Setting: see [Spec.Set].
 	Vary map[string][]string `yaml:"vary,omitempty"`
+	// ClusterSizes are the numbers of nodes that the system supports. A search tests these and no others, and reports a
+	// size with which the system does not start. Empty: a search tries 1 to 7 nodes, and leaves out those that fail.
+	ClusterSizes []int `yaml:"cluster-sizes,omitempty"`
 	// StartAfter makes the nodes start one after the other: see [systems.Capabilities].
 	StartAfter string `yaml:"start-after,omitempty"`
 	// Form are the steps that form a cluster of the started nodes. It is empty if the nodes do that on their
@@ -356,6 +359,11 @@ func (s *Spec) compile() (err error) {
 	for name, port := range s.Ports {
 		if port.Number < 1 || port.Number > 65535 {
 			return fmt.Errorf("ports: %s: number %d: want 1 to 65535", name, port.Number)
+		}
+	}
+	for _, size := range s.ClusterSizes {
+		if size < 1 {
+			return fmt.Errorf("cluster-sizes: %d: want numbers of nodes, such as [1, 3, 5]", size)
 		}
 	}
 	if _, known := s.Ports[s.Failpoints]; s.Failpoints != "" && !known {

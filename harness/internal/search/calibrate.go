@@ -10,8 +10,6 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/search/explore"
-	"github.com/capsize-raft/capsize/internal/virtual"
-	"github.com/capsize-raft/capsize/nemesis/agent"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/reports"
 )
@@ -39,31 +37,28 @@ const minPause, maxPause = 1500 * time.Millisecond, 30 * time.Second
 // calibrate measures the system, and derives the limits of the tests from that. If the system cannot be tested, or
 // fails already, it stops the search.
 func (s *search) calibrate(ctx context.Context) error {
-	s.system.Works, s.system.AwaitsRecovery = s.works, !s.isVirtual()
-	if !s.isVirtual() {
+	s.system.Works = s.works
+	s.system.AwaitsRecovery = s.timing.awaitsRecovery
+	s.system.MinOperations = s.timing.minOperations
+	s.system.Checksums = s.described.Checksums && s.described.Durable
+	if s.timing.wallClock {
 		s.system.Settings = lists.Map(s.system.Settings, explore.Setting.ByTime)
 	}
-	s.system.Checksums = s.described.Checksums && s.described.Durable
-	plan := s.calibrationPlan()
-	calm, err := s.test(ctx, plan, schedule.Schedule{})
-	if err == nil && calm.began() && calm.operations().OK < minMeasured && len(calm.judgement.Failures) == 0 &&
-		calm.violation(nil) == nil && ctx.Err() == nil { // client programs can take most of the time to start
-		discard(calm.run.Dir)
-		plan.TimeLimit *= 4
-		calm, err = s.test(ctx, plan, schedule.Schedule{})
-	}
+	calm, err := s.runCalm(ctx)
 	if err != nil {
 		return err
 	}
-	if !s.record(calm, false) && (calm.operations().OK == 0 || len(calm.judgement.Failures) > 0) && ctx.Err() == nil {
-		s.status, s.result.Headline = max(calm.judgement.Status, harness.StatusUnknown), calm.judgement.Headline
+	decided := s.record(calm)
+	if !decided && (calm.operations().OK == 0 || len(calm.judgement.Failures) > 0) && ctx.Err() == nil {
+		s.tally.Obstruct(max(calm.judgement.Status, harness.StatusUnknown), calm.judgement.Headline)
 		s.stop()
 	}
 	if ctx.Err() != nil {
 		return nil
 	}
 	defer time.AfterFunc(s.left(), s.stop).Stop()
-	s.worked.Nodes = plan.Nodes
+	plan := calm.plan
+	count(s.reach.sizes, plan.Nodes, true) // it serves, even if this run was too short for a verdict
 	operations := calm.operations()
 	measured := reports.Calibration{
 		Start: max(0, calm.took-lengthOf(calm.run.History)), Latency: operations.P50, LatencyP99: operations.P99,
@@ -80,22 +75,48 @@ func (s *search) calibrate(ctx context.Context) error {
 	return nil
 }
 
+// runCalm runs the plan of the calibration, and a longer one if too few operations have succeeded. Client programs can
+// take most of the time to start.
+func (s *search) runCalm(ctx context.Context) (*outcome, error) {
+	t := test{plan: s.calibrationPlan(), role: calibration}
+	calm, err := s.runWithRetry(ctx, t)
+	if err != nil {
+		return nil, err
+	}
+	healthy := calm.began() && len(calm.judgement.Failures) == 0 && calm.violation(nil) == nil
+	if !healthy || calm.operations().OK >= minMeasured || calm.interrupted {
+		return calm, nil
+	}
+	discard(calm.run.Dir)
+	t.plan.TimeLimit *= 4
+	return s.runWithRetry(ctx, t)
+}
+
 // calibrationPlan returns a short run without faults, as fast as the system can unless the user has set a rate.
 func (s *search) calibrationPlan() harness.Plan {
 	plan := s.Plan
-	plan.Nemesis, plan.Schedule, plan.UpgradeTo = []string{"none"}, "", ""
-	plan.TimeLimit, plan.Load, plan.Idle, plan.MinOK = 1500*time.Millisecond, harness.DefaultPlan().Load, 0, 1
+	plan.Nemesis = []string{"none"}
+	plan.Schedule = ""
+	plan.UpgradeTo = ""
+	plan.TimeLimit = 1500 * time.Millisecond
+	plan.Load = harness.DefaultPlan().Load
+	plan.Idle = 0
+	plan.MinOK = 1
 	if !s.IsSet("rate") {
-		plan.Rate = 0
-		if s.isVirtual() {
-			plan.Rate = virtualRate
-		}
+		plan.Rate = s.timing.calibrationRate
 	}
 	if !s.IsSet("concurrency") {
 		plan.Concurrency = calibrationClients
 	}
 	small := plan
-	if small.Nodes = calibrationNodes; !s.IsSet("nodes") && plan.Cluster != "ssh" && small.Validate() == nil {
+	small.Nodes = calibrationNodes
+	for _, size := range s.system.Sizes { // the smallest one that can lose a node, or else the largest
+		small.Nodes = size
+		if size >= calibrationNodes {
+			break
+		}
+	}
+	if !s.IsSet("nodes") && plan.Cluster != "ssh" && small.Validate() == nil {
 		return small
 	}
 	return plan
@@ -119,17 +140,18 @@ func (s *search) measureElection(ctx context.Context, plan harness.Plan, start t
 		plan.TimeLimit = 500 * time.Millisecond
 		for _, target := range targets {
 			step := schedule.Step{At: plan.TimeLimit, Duration: pause, Fault: "pause", Target: target}
-			faults.Steps, plan.TimeLimit = append(faults.Steps, step), plan.TimeLimit+pause+300*time.Millisecond
+			faults.Steps = append(faults.Steps, step)
+			plan.TimeLimit += pause + 300*time.Millisecond
 		}
-		if pause > first && plan.TimeLimit > s.left()/2 && !s.isVirtual() {
+		if pause > first && plan.TimeLimit > s.left()/2 && s.timing.wallClock {
 			s.note("no other node served within %s of a pause, and the budget was too short to wait longer", pause/3)
 			return 0, nil
 		}
-		paused, err := s.test(ctx, plan, faults)
+		paused, err := s.runWithRetry(ctx, test{plan: plan, faults: faults, role: calibration})
 		if err != nil {
 			return 0, err
 		}
-		s.record(paused, false)
+		s.record(paused)
 		if election, recovered := longestOutage(aimedAt(paused.run.History)); recovered || ctx.Err() != nil {
 			return election, nil
 		}
@@ -169,7 +191,8 @@ func longestOutage(history []histories.Event) (longest time.Duration, recovered 
 			served = e.Type == histories.OK && e.F != "read" && invoked[e.Process] > fault.Time
 		}
 		if served {
-			longest, fault = max(longest, e.Time-fault.Time), nil
+			longest = max(longest, e.Time-fault.Time)
+			fault = nil
 		}
 	}
 	return longest, fault == nil
@@ -182,13 +205,12 @@ func (s *search) apply(measured reports.Calibration) {
 	defer s.mu.Unlock()
 	s.result.Calibration = &measured
 	election := max(cmp.Or(measured.Election, max(assumedElection, measured.Start)), minElection).Round(time.Millisecond)
-	s.system.Election, s.system.Latency = election, measured.Latency
+	s.system.Election = election
+	s.system.Latency = measured.Latency
 	share := measured.Throughput / float64(2*s.Parallel)
 	s.system.Throughput = min(max(share, min(measured.Throughput, modestRate)), maxRate)
 	limit := max(minLimit, 20*election, 50*measured.LatencyP99, 3*measured.Start).Round(time.Second)
-	if s.isVirtual() {
-		limit, s.system.MinOperations = limit*virtualPatience, virtualOperations
-	}
+	limit *= s.timing.patience
 	if !s.IsSet("recovery-limit") {
 		s.Plan.RecoveryLimit = limit
 	}
@@ -205,73 +227,8 @@ func (s *search) scaleLimits(plan *harness.Plan, seed uint64) {
 	factor := max(float64(s.system.ElectionOf(seed))/float64(s.system.Election), leastFactor)
 	limits := map[string]*time.Duration{"recovery-limit": &plan.RecoveryLimit, "ready-limit": &plan.ReadyLimit}
 	for key, limit := range limits {
-		if !s.IsSet(key) && !s.isVirtual() {
+		if !s.IsSet(key) && s.timing.wallClock {
 			*limit = max(minLimit, time.Duration(factor*float64(*limit))).Round(time.Second)
 		}
 	}
-}
-
-// checkFaults refuses a search in which a fault that the user has named could never happen.
-func (s *search) checkFaults() error {
-	plan := s.Plan
-	if s.IsSet("nemesis") {
-		plan.RequireFaults()
-	}
-	if plan.Schedule != "" { // its faults are asked for, whatever the system claims
-		return plan.CheckFaults(s.supports, s.described.Survey)
-	}
-	return plan.CheckFaults(s.works, s.survey())
-}
-
-// survey returns what the cluster supports in drawn tests.
-func (s *search) survey() schedule.Survey {
-	survey := s.described.Survey
-	if disk, _ := schedule.Named("disk"); survey.Works(disk, disk.About().WithDefaults(nil)) && !s.isVirtual() {
-		return survey.Without(agent.LimitIO, "a search slows the disk with the fault disk instead")
-	}
-	return survey
-}
-
-// supports reports whether the cluster has a fault.
-func (s *search) supports(fault schedule.Fault, params schedule.Params) bool {
-	return s.described.Survey.Works(fault, params) && (!s.isVirtual() || virtual.Simulates(fault, params))
-}
-
-// works reports whether drawn tests can have a fault, and the system claims to survive it.
-func (s *search) works(fault schedule.Fault, params schedule.Params) bool {
-	about := fault.About()
-	return s.survey().Works(fault, params) && s.supports(fault, params) && s.claims(&about, params)
-}
-
-// claims reports whether the system claims to survive a fault. A system without durable data makes no claim about the
-// end of a process, unless the user asks for such a fault by its name or its group.
-func (s *search) claims(about *schedule.About, params schedule.Params) bool {
-	ends := about.Effect.Process == histories.ProcessEnded || about.MayEnd != nil && about.MayEnd(params) ||
-		slices.Contains(about.Abilities(), agent.Disks) || slices.Contains(about.Abilities(), agent.LimitIO)
-	asked := s.IsSet("nemesis") && slices.ContainsFunc(s.Plan.Nemesis, func(entry string) bool {
-		return entry != schedule.AllGroups && slices.Contains(schedule.FaultsIn(entry), about.Name)
-	})
-	return s.described.Durable || !ends || asked
-}
-
-// survivable returns the entries of --nemesis without those that have a random step of which the system makes no claim,
-// and without those that the cluster lacks, because a run demands each entry that it gets.
-func (s *search) survivable(entries []string) []string {
-	if slices.Contains(entries, schedule.AllGroups) {
-		entries = slices.Concat(schedule.Without(entries, []string{schedule.AllGroups}),
-			schedule.Without(schedule.Groups(), slices.Concat(entries, []string{schedule.AllGroups})))
-	}
-	unclaimed := func(name string) bool {
-		fault, _ := schedule.Named(name)
-		about := fault.About()
-		return slices.ContainsFunc(about.Cards, func(c schedule.Card) bool {
-			return !s.claims(&about, about.WithDefaults(c.Params))
-		})
-	}
-	return lists.Filter(entries, func(entry string) bool {
-		alone := schedule.Schedule{Random: []schedule.RandomSteps{{From: []string{entry}}}}
-		lacking := alone.CheckNamed(schedule.Circumstances{Nodes: explore.NodeNames(s.Plan.Nodes), Works: s.supports})
-		needsRelease := slices.Contains(schedule.FaultsIn(entry), "upgrade") && s.Plan.UpgradeTo == ""
-		return lacking == nil && !needsRelease && !slices.ContainsFunc(schedule.FaultsIn(entry), unclaimed)
-	})
 }

@@ -44,15 +44,20 @@ type spareTime struct {
 func (s *spareTime) await(ctx context.Context) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for before, err := s.busy(); err == nil && wait.Sleep(ctx, spareWindow); {
-		var now time.Duration
-		if now, err = s.busy(); err == nil &&
-			(now-before).Seconds() < spareShare*float64(runtime.GOMAXPROCS(0))*spareWindow.Seconds() {
+	spare := spareShare * float64(runtime.GOMAXPROCS(0)) * spareWindow.Seconds()
+	for {
+		before, err := s.busy()
+		if err != nil || !wait.Sleep(ctx, spareWindow) {
+			return false
+		}
+		after, err := s.busy()
+		if err != nil {
+			return false
+		}
+		if (after - before).Seconds() < spare {
 			return true
 		}
-		before = now
 	}
-	return false
 }
 
 // machineBusy counts the work of other programs too, and the time that a hypervisor has taken away.

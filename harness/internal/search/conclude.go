@@ -16,6 +16,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/wait"
 	"github.com/capsize-raft/capsize/internal/publish"
+	"github.com/capsize-raft/capsize/internal/search/tally"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/reports"
 )
@@ -27,39 +28,55 @@ const confirmations = 2
 // overloaded. Otherwise its test is undecided, and so is the search unless a repetition has passed.
 func (s *search) confirm(ctx context.Context) error {
 	for _, suspect := range s.suspects {
-		confirmed, passed := false, false
-		for range confirmations {
-			if confirmed || !s.Collect && len(s.result.Failures) > 0 {
-				break
-			}
-			if overloaded := s.stalls.watch(); !wait.Sleep(ctx, time.Second) || overloaded() { // even without a test
-				continue
-			}
-			s.progress.say("repeating alone: %s", suspect.title())
-			again, err := s.test(ctx, suspect.plan, suspect.faults)
-			if err != nil {
-				return err
-			}
-			violation := again.violation(s.By)
-			confirmed, passed = violation != nil && (!isTimed(violation) || !again.stalled), passed || again.decided()
-			if !confirmed || !s.addFailure(again, violation) {
-				discard(again.run.Dir)
-			}
+		again, err := s.repeatAlone(ctx, suspect)
+		if err != nil {
+			return err
 		}
-		if confirmed {
-			s.result.Decided++
+		if again == tally.Violation {
 			discard(suspect.run.Dir)
 			continue
 		}
+		s.tally.Add(tally.Undecided, 1)
 		s.result.Undecided = append(s.result.Undecided, reports.Undecided{
 			Reason: "overloaded machine", Tests: 1, Example: suspect.title(), Report: suspect.report(),
 		})
-		if !passed && s.status == harness.StatusValid {
-			s.status = harness.StatusUnknown
-			s.result.Headline = "The system did not answer in time, but the machine was overloaded, which may be the cause"
+		if again != tally.Passed {
+			s.tally.Obstruct(harness.StatusUnknown,
+				"The system did not answer in time, but the machine was overloaded, which may be the cause")
 		}
 	}
 	return nil
+}
+
+// repeatAlone repeats a suspect, and records its violation if that happens again.
+func (s *search) repeatAlone(ctx context.Context, suspect *outcome) (tally.Outcome, error) {
+	result := tally.Undecided
+	for range confirmations {
+		if !s.Collect && len(s.result.Failures) > 0 {
+			break
+		}
+		overloaded := s.stalls.watch()
+		if !wait.Sleep(ctx, time.Second) || overloaded() { // even without a test
+			continue
+		}
+		s.progress.say("repeating alone: %s", suspect.title())
+		again, err := s.run(ctx, suspect.test)
+		if err != nil {
+			return result, err
+		}
+		if violation := again.violation(s.By); violation != nil && !again.suspect(violation) {
+			first := s.addFailure(again, violation)
+			if !first {
+				discard(again.run.Dir)
+			}
+			return tally.Violation, nil
+		}
+		if again.decided() {
+			result = tally.Passed
+		}
+		discard(again.run.Dir)
+	}
+	return result, nil
 }
 
 // conclude completes the result.
@@ -69,29 +86,16 @@ func (s *search) conclude(interrupted bool) {
 	if total := s.testing + s.outside; total > 0 {
 		r.Outside = float64(s.outside) / float64(total)
 	}
-	status, headline := s.verdict(interrupted)
-	r.Status, r.Verdict, r.Headline = int(status), status.String(), reports.Lines(headline)
-	if status != harness.StatusInvalid && r.Calibration != nil {
+	if interrupted {
+		s.tally.Interrupt()
+	}
+	if r.Calibration != nil {
+		s.nameUndecidedValues()
+	}
+	s.tally.Conclude(r)
+	if len(r.Failures) == 0 && r.Calibration != nil {
 		r.Advice = s.advice()
 	}
-}
-
-func (s *search) verdict(interrupted bool) (harness.Status, string) {
-	r := &s.result
-	tests := reports.Plural(r.Tests, "test")
-	switch {
-	case len(r.Failures) > 0:
-		return harness.StatusInvalid, fmt.Sprintf("%s in %s", reports.Plural(len(r.Failures), "failure"), tests)
-	case s.status != harness.StatusValid:
-		return s.status, r.Headline
-	case interrupted:
-		return harness.StatusUnknown, "Stopped early, without a violation in " + tests
-	case 2*r.Decided <= r.Tests:
-		return harness.StatusUnknown, fmt.Sprintf("Too few tests were decided: %d of %d", r.Decided, r.Tests)
-	case s.faulty == 0:
-		return harness.StatusUnknown, "Too little was tested: after the calibration, no test with a fault was decided"
-	}
-	return harness.StatusValid, "No violation in " + tests + " with " + reports.Plural(r.Coverage.Landed(), "fault")
 }
 
 // advice returns what the user could add to search deeper.
@@ -101,9 +105,13 @@ func (s *search) advice() (advice []string) {
 			advice = append(advice, text)
 		}
 	}
-	r, described := &s.result, s.Plan.SystemFile != ""
-	add(s.faulty == 0 || 10*r.Coverage.StatesBy(r.Spent*3/4) < 9*r.Coverage.States,
+	r := &s.result
+	described := s.Plan.SystemFile != ""
+	add(s.tally.Count(tally.Passed) == 0 || slices.Contains(slices.Collect(maps.Values(r.Named)), false) ||
+		10*r.Coverage.StatesBy(r.Spent*3/4) < 9*r.Coverage.States,
 		"a longer --budget, because the last tests still reached new states")
+	add(described && len(s.system.Sizes) == 0 && s.system.MinNodes+s.system.MaxNodes > 0 && s.Plan.Cluster != "ssh",
+		"`cluster-sizes` in the system file, so that a supported size that does not start is a failure")
 	add(!s.described.Durable && described, "`data` in the system file, if the nodes keep their data: without it no "+
 		"process is killed and no disk fails")
 	add(!s.described.Durable && !described, "--nemesis with kill, if the nodes keep their data: no process was killed")
@@ -143,16 +151,19 @@ func (s *search) shrinkAll(ctx context.Context) {
 		if budget <= 0 || ctx.Err() != nil {
 			return
 		}
+		if f.Checker == startChecker { // its run has neither faults nor clients
+			continue
+		}
 		s.progress.say("repeating and shrinking for up to %s: %s", budget.Round(time.Second), f.Title)
 		options := shrink.Options{
 			Confidence: shrinkConfidence, Budget: budget, Runs: s.Plan.Runs, Checker: f.Checker, Parallel: s.Parallel,
 		}
-		if slices.Contains(timedCheckers, f.Checker) && !s.isVirtual() {
+		if s.timed[f.Checker] && s.timing.wallClock {
 			options.Parallel = 1 // the load of other runs could make a smaller test fail
 		}
 		first := f.Run.Dir
 		f.Repeated = s.shrink(ctx, f, options)
-		if s.isVirtual() {
+		if !s.timing.wallClock {
 			f.Repeated = cmp.Or(s.countRepetitions(ctx, f), f.Repeated)
 		}
 		others, _ := os.ReadDir(filepath.Dir(first)) // what remains only takes space
@@ -176,7 +187,11 @@ func (s *search) shrink(ctx context.Context, f *reports.Failure, options shrink.
 		return reports.Lines(err.Error())
 	}
 	var o outcome
-	if o.judgement, o.run, err = harness.Redraw(harness.Directory(filepath.Dir(smallest.Report))); err != nil {
+	dir := harness.Directory(filepath.Dir(smallest.Report))
+	if o.judgement, o.run, err = harness.Redraw(dir); err != nil {
+		return reports.Lines(err.Error())
+	}
+	if o.facts, err = harness.LoadFacts(dir); err != nil {
 		return reports.Lines(err.Error())
 	}
 	describe(f, &o)
@@ -188,7 +203,8 @@ func (s *search) shrink(ctx context.Context, f *reports.Failure, options shrink.
 // save writes the files of the search, and points runs/latest to the run that a person will look at first.
 func (s *search) save() error {
 	r := &s.result
-	if r.Latest = s.lastRun; len(r.Failures) > 0 {
+	r.Latest = s.lastRun
+	if len(r.Failures) > 0 {
 		r.Latest = r.Failures[0].Run.Dir
 	}
 	return publish.Exploration(s.Plan.Runs, r)

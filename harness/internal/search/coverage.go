@@ -77,7 +77,8 @@ func observe(o *outcome) observation {
 		case e.Fault == nil:
 			continue
 		case e.Fault.Phase == histories.Landed:
-			state.faults[e.Fault.ID], seen.began[e.Fault.ID] = e.Fault, true
+			state.faults[e.Fault.ID] = e.Fault
+			seen.began[e.Fault.ID] = true
 		default:
 			delete(state.faults, e.Fault.ID)
 			seen.began[e.Fault.ID] = seen.began[e.Fault.ID] || e.Fault.Phase == histories.Inject
@@ -129,7 +130,7 @@ func (c cluster) abstract() string {
 }
 
 // add adds a test that ended at a time of the search.
-func (c *coverage) add(o *outcome, seen observation, drawn bool, at time.Duration) {
+func (c *coverage) add(o *outcome, seen observation, at time.Duration) {
 	c.Operations += o.operations().OK
 	if o.began() {
 		c.Workloads[o.plan.Workload]++
@@ -159,10 +160,11 @@ func (c *coverage) add(o *outcome, seen observation, drawn bool, at time.Duratio
 	if before < maxStates {
 		maps.Copy(c.states, seen.states)
 	}
-	if c.States = len(c.states); c.States > before {
+	c.States = len(c.states)
+	if c.States > before {
 		c.Growth = append(c.Growth, reports.StatesAt{At: at.Round(time.Millisecond), States: c.States})
 	}
-	c.addEvents(o, seen, !drawn && len(o.faults.Steps) == 0)
+	c.addEvents(o, seen, o.role != drawn && len(o.faults.Steps) == 0)
 }
 
 func (c *coverage) addEvents(o *outcome, seen observation, routine bool) {

@@ -18,37 +18,124 @@ import (
 	"github.com/capsize-raft/capsize/reports"
 )
 
+// role is why a test runs.
+type role int
+
+const (
+	drawn       role = iota // to find a bug
+	calibration             // to measure the system
+	probe                   // to see whether the system starts with values that it promises to support
+)
+
+// test is a plan, with faults that replace its own if there are any.
+type test struct {
+	plan   harness.Plan
+	faults schedule.Schedule
+	role   role
+}
+
 // outcome is a test that has run.
 type outcome struct {
-	plan        harness.Plan
-	faults      schedule.Schedule
+	test
 	judgement   *harness.Judgement
 	run         *reports.Run
+	facts       harness.Facts
 	took        time.Duration
 	stalled     bool // the machine was overloaded meanwhile
 	interrupted bool // the search ended it early
-	facts       harness.Facts
+	explained   bool // it did not start, and neither did a probe with its promised values
 }
 
-// test runs a plan, with these faults if there are any.
-func (s *search) test(ctx context.Context, plan harness.Plan, faults schedule.Schedule) (o *outcome, err error) {
+// run runs a test.
+func (s *search) run(ctx context.Context, t test) (o *outcome, err error) {
 	// With a name of its own, a report does not take other tests for earlier runs of the same one.
-	plan.Name = fmt.Sprintf("%.80s-%d", s.Plan.Name, plan.Seed)
-	o = &outcome{plan: plan, faults: faults}
-	if len(faults.Steps) > 0 {
+	t.plan.Name = fmt.Sprintf("%.80s-%d", s.Plan.Name, t.plan.Seed)
+	o = &outcome{test: t}
+	plan := t.plan
+	if len(t.faults.Steps) > 0 {
 		plan.Schedule = filepath.Join(s.result.Dir, fmt.Sprintf("schedule-%d.yaml", plan.Seed))
-		if err := faults.Save(plan.Schedule); err != nil {
+		if err := t.faults.Save(plan.Schedule); err != nil {
 			return nil, err
 		}
 		defer func() { _ = os.Remove(plan.Schedule) }() // the run has a copy
 	}
-	began, overloaded := time.Now(), s.stalls.watch()
+	began := time.Now()
+	overloaded := s.stalls.watch()
 	o.judgement, o.run, err = harness.Run(ctx, plan, io.Discard, false)
-	o.took, o.stalled, o.interrupted = time.Since(began), overloaded() && !s.isVirtual(), ctx.Err() != nil
-	if err == nil {
-		o.facts, err = harness.LoadFacts(harness.Directory(o.run.Dir))
+	if err != nil {
+		return nil, fmt.Errorf("run the test with the seed %d: %w", plan.Seed, err)
 	}
-	return o, err
+	o.facts, _ = harness.LoadFacts(harness.Directory(o.run.Dir)) // the verdict was made of them
+	o.took = time.Since(began)
+	o.stalled = s.timing.wallClock && overloaded()
+	o.interrupted = ctx.Err() != nil
+	if t.role == probe && o.nodeDidNotStart() && !o.interrupted {
+		o.accuseOfNoStart()
+	}
+	return o, nil
+}
+
+// runWithRetry runs a test, and in real time once more after an accident such as a lost host. One such accident then
+// does not spoil a long search, and yet no test remains without a result because of it.
+func (s *search) runWithRetry(ctx context.Context, t test) (*outcome, error) {
+	first, err := s.run(ctx, t)
+	if err != nil || !s.timing.wallClock || !first.mayBeAccident() || first.interrupted {
+		return first, err
+	}
+	second, err := s.run(ctx, t)
+	if err != nil {
+		return nil, err
+	}
+	if second.interrupted && !second.decided() && second.violation(nil) == nil {
+		discard(second.run.Dir)
+		return first, nil
+	}
+	if !second.mayBeAccident() {
+		s.mu.Lock()
+		s.note("a test ran again after: %s", first.title())
+		s.mu.Unlock()
+	}
+	discard(first.run.Dir)
+	return second, nil
+}
+
+// mayBeAccident reports whether the test has failed for a reason that another run need not have.
+func (o *outcome) mayBeAccident() bool {
+	if o.role == probe && o.nodeDidNotStart() { // another program may have had its port
+		return true
+	}
+	return o.harnessFailed() && !o.has(rundir.CheckerBug) && o.violation(nil) == nil
+}
+
+func (o *outcome) has(kind rundir.ProblemKind) bool {
+	return slices.ContainsFunc(o.judgement.Failures, func(p rundir.Problem) bool { return p.Kind == kind })
+}
+
+func (o *outcome) lost() bool { return o.has(rundir.HostLost) }
+
+// harnessFailed reports whether the run has a problem that the system does not explain. A system can keep a node from
+// starting, or a fault from being healed.
+func (o *outcome) harnessFailed() bool {
+	return o.has(rundir.HarnessFailed) || o.lost() || o.has(rundir.CheckerBug)
+}
+
+// nodeDidNotStart reports whether a node exited or did not serve before the clients began.
+func (o *outcome) nodeDidNotStart() bool {
+	return !o.began() && o.has(rundir.NodeFailed) && !o.harnessFailed()
+}
+
+// startChecker names the check of a probe. A run has none, because it cannot know that the system works otherwise.
+const startChecker = "start"
+
+// accuseOfNoStart makes a violation of a cluster that did not start.
+func (o *outcome) accuseOfNoStart() {
+	j := o.judgement
+	j.Kind = "no-start"
+	j.Title = "The system does not start with " + valuesOf(&o.plan)
+	j.Headline = j.Title + ", which it claims to support: " + j.Failures[0].Text
+	j.Results = append(j.Results, checkers.Result{
+		Checker: startChecker, Verdict: checkers.Invalid, Summary: j.Headline, Timed: true,
+	})
 }
 
 // began reports whether the cluster started and the clients ran.
@@ -67,6 +154,11 @@ func (o *outcome) landed() map[string]int {
 		return faults.ByName
 	}
 	return nil
+}
+
+// landedOneOf reports whether a fault of a group or a scenario took effect.
+func (o *outcome) landedOneOf(entry string) bool {
+	return slices.ContainsFunc(schedule.FaultsIn(entry), func(fault string) bool { return o.landed()[fault] > 0 })
 }
 
 // bypassesLinks reports whether network faults were injected into links that no node uses.
@@ -94,24 +186,22 @@ func (o *outcome) obstacle() *checkers.Result {
 // decided reports whether the test has shown the absence of a violation.
 func (o *outcome) decided() bool { return len(o.judgement.Failures) == 0 && o.obstacle() == nil }
 
-// timedCheckers find that something did not happen in time, which an overloaded machine can cause.
-var timedCheckers = []string{
-	"liveness", "quorum-serves", "eventual-presence", "eventual-total", "writes-after-healing", "membership",
-}
-
 // violation returns a violation that one of these checkers found, or any. It prefers one that does not depend on time,
 // and returns nil if there is none.
 func (o *outcome) violation(by []string) (found *checkers.Result) {
 	for i, result := range o.judgement.Results {
 		if result.EffectiveVerdict() == checkers.Invalid && (len(by) == 0 || slices.Contains(by, result.Checker)) &&
-			(found == nil || isTimed(found) && !isTimed(&result)) {
+			(found == nil || found.Timed && !result.Timed) {
 			found = &o.judgement.Results[i]
 		}
 	}
 	return found
 }
 
-func isTimed(result *checkers.Result) bool { return slices.Contains(timedCheckers, result.Checker) }
+// suspect reports whether the load of the machine may explain a violation of the test, which may be nil.
+func (o *outcome) suspect(violation *checkers.Result) bool {
+	return violation != nil && violation.Timed && o.stalled
+}
 
 // exitCause returns the words with which the first unexpected exit of a node gives its reason, so that two different
 // crashes are two failures. It returns "" if there is none.
@@ -130,142 +220,3 @@ func (o *outcome) title() string {
 }
 
 func (o *outcome) report() string { return harness.Directory(o.run.Dir).Report() }
-
-// record adds a test to the result, and removes its directory unless it is the first of its kind. It reports whether
-// the test was decided or found a violation. drawn is false for the runs of the calibration.
-func (s *search) record(o *outcome, drawn bool) bool {
-	violation := o.violation(s.By)
-	if o.interrupted && violation == nil && !o.decided() { // it had no chance
-		discard(o.run.Dir)
-		return false
-	}
-	seen := observe(o)
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.result.Tests++
-	s.reportProgress()
-	if o.stalled {
-		s.result.Overloaded++
-	}
-	if simulated := o.facts.Program; simulated != nil {
-		s.result.Virtual += simulated.Virtual
-		for _, limit := range simulated.Limits {
-			s.note("%s", reports.Lines(limit))
-		}
-	}
-	s.coverage.add(o, seen, drawn, time.Since(s.started))
-	s.testing, s.outside = s.testing+seen.length, s.outside+max(0, o.took-seen.length)
-	keep, decided := false, true
-	switch {
-	case violation != nil && isTimed(violation) && o.stalled:
-		keep, decided = s.addSuspect(o), false
-	case violation != nil:
-		keep = s.addFailure(o, violation)
-	case o.decided():
-		keep = s.lastRun == "" // as an example
-		if drawn && (len(o.landed()) > 0 || s.Plan.Faultless()) {
-			s.faulty++
-		}
-	default:
-		keep, decided = s.addUndecided(o), false
-	}
-	if decided {
-		s.result.Decided++
-	}
-	if violation == nil && drawn {
-		s.narrow(o)
-	}
-	if !keep {
-		discard(o.run.Dir)
-	} else if s.lastRun != o.run.Dir { // that of a failure is kept already
-		s.keep(o)
-	}
-	return decided
-}
-
-// keep writes the reports of a run that a person may want to read.
-func (s *search) keep(o *outcome) {
-	s.lastRun = o.run.Dir
-	if _, run, err := harness.Redraw(harness.Directory(o.run.Dir)); err != nil {
-		s.note("a report was not written: %v", err)
-	} else {
-		o.run = run
-	}
-}
-
-// discard removes a run directory, and that of its test if it was the only run. What remains only takes space.
-func discard(dir string) {
-	_ = os.RemoveAll(dir)
-	_ = os.Remove(filepath.Dir(dir))
-}
-
-// maxKept bounds the failures, and the undecided tests, whose runs are kept.
-const maxKept = 20
-
-// addFailure counts a violation, and reports whether it is the first with its kind and cause.
-func (s *search) addFailure(o *outcome, violation *checkers.Result) bool {
-	failures := s.result.Failures
-	failure := reports.Failure{
-		Kind: cmp.Or(o.judgement.Kind, violation.Checker), Cause: o.exitCause(), Checker: violation.Checker, Tests: 1,
-		After: time.Since(s.started), First: o.report(),
-	}
-	same := func(f reports.Failure) bool { return f.Kind == failure.Kind && f.Cause == failure.Cause }
-	if i := slices.IndexFunc(failures, same); i >= 0 {
-		failures[i].Tests++
-		return false
-	}
-	s.keep(o)
-	describe(&failure, o)
-	s.result.Failures = append(failures, failure)
-	s.reportProgress()
-	s.progress.say("found after %s: %s", reports.Duration(failure.After), failure.Title)
-	if !s.Collect || len(s.result.Failures) >= maxKept {
-		s.stop()
-	}
-	return true
-}
-
-// describe makes a run the one that shows a failure.
-func describe(f *reports.Failure, o *outcome) {
-	f.Title, f.Headline = o.title(), reports.Lines(o.judgement.Headline)
-	f.Run, f.Report, f.Command = o.run, o.report(), o.run.Command
-	if facts, err := harness.LoadFacts(harness.Directory(o.run.Dir)); err == nil && facts.Program != nil {
-		f.Real = facts.Program.Real
-	}
-}
-
-// addSuspect keeps a violation for [search.confirm], and reports whether it is the first of its kind.
-func (s *search) addSuspect(o *outcome) bool {
-	if slices.ContainsFunc(s.suspects, func(other *outcome) bool { return other.judgement.Kind == o.judgement.Kind }) {
-		return false
-	}
-	s.progress.say("to be repeated alone, because the machine was overloaded: %s", o.title())
-	s.suspects = append(s.suspects, o)
-	return true
-}
-
-// addUndecided counts a test without a result, and reports whether it is the first with its reason.
-func (s *search) addUndecided(o *outcome) bool {
-	group := reports.Undecided{Tests: 1, Report: o.report()}
-	if failures := o.judgement.Failures; len(failures) > 0 {
-		group.Reason, group.Example = "harness: "+string(failures[0].Kind), reports.Lines(failures[0].Text)
-		if failures[0].Kind == rundir.CheckerBug {
-			s.status = harness.StatusFailed
-			s.result.Headline = "Two checks of the same history contradict each other, which is a bug in Capsize"
-		}
-	} else {
-		group.Reason, group.Example = o.obstacle().Checker, reports.Lines(o.obstacle().Summary)
-	}
-	if o.bypassesLinks() && s.status == harness.StatusValid {
-		s.status = harness.StatusUnknown
-		s.result.Headline = "Network faults have no effect, because no node connects to another over the link between " +
-			"them: configure the addresses of peers by .Dial (in Go, Cluster.Dial), not by .Listen"
-	}
-	groups := s.result.Undecided
-	if i := slices.IndexFunc(groups, func(u reports.Undecided) bool { return u.Reason == group.Reason }); i >= 0 {
-		groups[i].Tests++
-		return false
-	}
-	s.result.Undecided = append(groups, group)
-	return len(groups) < maxKept
-}

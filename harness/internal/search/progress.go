@@ -77,7 +77,7 @@ func (s *search) state() string {
 	if r.Calibration == nil {
 		return line + "calibrating"
 	}
-	return line + fmt.Sprintf("%s, %s, %s, %s, %s", reports.Plural(r.Tests, "test"), reports.Plural(c.Landed(), "fault"),
-		reports.Plural(c.Elections, "election"), reports.Plural(c.States, "state"),
+	return line + fmt.Sprintf("%s, %s, %s, %s, %s", reports.Plural(s.tally.Tests(), "test"),
+		reports.Plural(c.Landed(), "fault"), reports.Plural(c.Elections, "election"), reports.Plural(c.States, "state"),
 		reports.Plural(len(r.Failures), "failure"))
 }

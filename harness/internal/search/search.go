@@ -1,18 +1,16 @@
 // Package search looks for bugs in real runs without being told where they are. [Run] measures the system, runs the
 // tests that package explore draws for it, several at a time, and repeats and shrinks those that fail.
 //
-// The result is invalid only with a run that is invalid for a reason that the load of the machine does not explain, and
-// valid only if most tests were decided and a fault took effect. Only runs that a person may want to read are kept.
+// The result is invalid only with a run that is invalid for a reason that the load of the machine does not explain, or
+// with a system that does not start as its file promises. Package tally has the rule for the other verdicts. Only runs
+// that a person may want to read are kept.
 package search
 
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
-	"math"
-	"math/rand/v2"
 	"os"
 	"reflect"
 	"slices"
@@ -27,8 +25,8 @@ import (
 	"github.com/capsize-raft/capsize/internal/deploy/build"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/search/explore"
+	"github.com/capsize-raft/capsize/internal/search/tally"
 	"github.com/capsize-raft/capsize/internal/virtual"
-	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -59,6 +57,7 @@ type Options struct {
 type search struct {
 	Options
 	most      int // concurrent tests while the processors have time left
+	timing    timing
 	described harness.Description
 	started   time.Time
 	stalls    *stallMeter
@@ -67,20 +66,21 @@ type search struct {
 
 	mu       sync.Mutex // guards the fields below
 	result   reports.Exploration
+	tally    tally.Tally
 	system   explore.System
 	next     uint64 // number of tests that were drawn
 	coverage *coverage
-	suspects []*outcome    // violations that the load of the machine may explain, one of each kind
-	testing  time.Duration // of all tests: from the first operation to the last final read
-	outside  time.Duration // the rest of their time: starting, stopping and judging
-	faulty   int           // decided tests after the calibration in which a fault took effect, or none was wanted
-	status   harness.Status
-	worked   harness.Plan // the largest values with which a test was decided
-	lastRun  string       // directory of the last run that was kept
+	reach    reach
+	suspects []*outcome      // violations that the load of the machine may explain, one of each kind
+	timed    map[string]bool // the checkers of failures that depend on time
+	testing  time.Duration   // of all tests: from the first operation to the last final read
+	outside  time.Duration   // the rest of their time: starting, stopping and judging
+	lastRun  string          // directory of the last run that was kept
 }
 
 // Run searches until a violation is found, the budget is used up or ctx ends, and writes the result to a new directory
-// in <runs>/explore. An error means that the search could not begin or could not be recorded.
+// in <runs>/explore. An error means that the search could not begin, continue or be recorded. After a violation such an
+// error is only a note of the result, because the violation counts.
 func Run(ctx context.Context, o Options) (*reports.Exploration, error) {
 	s, err := open(virtual.WithProgress(ctx, o.Out), o)
 	if err != nil {
@@ -88,7 +88,8 @@ func Run(ctx context.Context, o Options) (*reports.Exploration, error) {
 	}
 	ctx = build.WithInstalled(ctx) // Describe has run the install command, which concurrent runs must not repeat
 	ctx = rundir.WithoutReports(ctx)
-	defer s.stalls.start()()
+	stopMeasuring := s.stalls.start()
+	defer stopMeasuring()
 	stopProgress := s.progress.start(s.state)
 	err = s.search(ctx)
 	stopProgress()
@@ -96,61 +97,94 @@ func Run(ctx context.Context, o Options) (*reports.Exploration, error) {
 	if err == nil {
 		err = s.confirm(ctx)
 	}
-	if err != nil {
-		return nil, errors.Join(err, os.RemoveAll(s.result.Dir))
+	return s.finish(ctx, err)
+}
+
+// finish concludes and saves a search, whose tests have ended with an error or with nil.
+func (s *search) finish(ctx context.Context, ended error) (*reports.Exploration, error) {
+	if err := s.unlessFound(ended); err != nil {
+		_ = os.RemoveAll(s.result.Dir) // it has no result
+		return nil, err
 	}
 	s.conclude(ctx.Err() != nil)
-	if err := s.save(); err != nil { // before shrinking, which a CI job may not wait for
+	if err := s.unlessFound(s.save()); err != nil { // before shrinking, which a CI job may not wait for
 		return nil, err
 	}
 	s.shrinkAll(ctx)
-	return &s.result, s.save()
+	return &s.result, s.unlessFound(s.save())
+}
+
+// unlessFound returns an error as it is, unless the search has found a violation. It then makes a note of it.
+func (s *search) unlessFound(err error) error {
+	if err == nil || len(s.result.Failures) == 0 {
+		return err
+	}
+	s.note("the search or its results are incomplete: %s", reports.Lines(err.Error()))
+	return nil
+}
+
+// newSearch returns a search whose options have their defaults.
+func newSearch(o Options) *search {
+	if o.IsSet == nil {
+		o.IsSet = ChangedKeys(o.Plan)
+	}
+	o.Plan.Seed = cmp.Or(o.Plan.Seed, harness.NewSeed())
+	o.Shard, o.Shards = max(1, o.Shard), max(1, o.Shards)
+	s := &search{
+		Options: o, timing: timingOf(o.Plan.Cluster), stalls: new(stallMeter), coverage: newCoverage(), reach: newReach(),
+		timed:    make(map[string]bool),
+		progress: &progress{out: cmp.Or[io.Writer](o.Out, io.Discard), terminal: o.Terminal},
+	}
+	s.Parallel, s.most = s.concurrency()
+	if !s.IsSet("check-memory") { // the limit is that of the whole process
+		s.Plan.CheckMemory = max(s.Plan.CheckMemory, harness.Bytes(s.most)*memoryPerTest/2)
+	}
+	return s
+}
+
+// concurrency returns how many tests run at a time in any case, and while the processors have time left.
+func (s *search) concurrency() (least, most int) {
+	switch {
+	case s.Plan.Cluster == "ssh" || s.Plan.BasePort != 0: // the tests share the hosts or the ports
+		return 1, 1
+	case s.Parallel > 0:
+		return s.Parallel, s.Parallel
+	}
+	least = concurrentTests(1)
+	if s.Plan.Cluster == "kubernetes" || !s.timing.wallClock { // the nodes are elsewhere, or never wait
+		return least, least
+	}
+	return least, max(least, concurrentTests(maxPerProcessor))
 }
 
 // open builds the system and creates the directory of the search.
 func open(ctx context.Context, o Options) (s *search, err error) {
-	if o.IsSet == nil {
-		o.IsSet = ChangedKeys(o.Plan)
+	s = newSearch(o)
+	if s.described, err = harness.Describe(ctx, s.Plan); err != nil {
+		return nil, err
 	}
-	o.Plan.Seed, o.Shard, o.Shards = cmp.Or(o.Plan.Seed, harness.NewSeed()), max(1, o.Shard), max(1, o.Shards)
-	most := o.Parallel
-	switch {
-	case o.Plan.Cluster == "ssh" || o.Plan.BasePort != 0:
-		o.Parallel, most = 1, 1 // the tests share the hosts or the ports
-	case o.Parallel > 0:
-	case o.Plan.Cluster == "kubernetes" || o.Plan.Cluster == virtual.Cluster: // the nodes are elsewhere, or never wait
-		o.Parallel = concurrentTests(1)
-	default:
-		o.Parallel, most = concurrentTests(1), concurrentTests(maxPerProcessor)
+	if s.system, err = s.Plan.Space(); err != nil {
+		return nil, err
 	}
-	most = max(most, o.Parallel)
-	if !o.IsSet("check-memory") { // the limit is that of the whole process
-		o.Plan.CheckMemory = max(o.Plan.CheckMemory, harness.Bytes(most)*memoryPerTest/2)
-	}
-	s = &search{
-		Options: o, most: most, stalls: new(stallMeter), coverage: newCoverage(),
-		progress: &progress{out: cmp.Or[io.Writer](o.Out, io.Discard), terminal: o.Terminal},
-	}
-	if s.described, err = harness.Describe(ctx, o.Plan); err != nil {
+	if err := s.useDeclaredSizes(); err != nil {
 		return nil, err
 	}
 	if err := s.checkFaults(); err != nil {
 		return nil, err
 	}
-	if s.system, err = o.Plan.Space(); err != nil {
-		return nil, err
-	}
-	s.Plan.Name = cmp.Or(o.Plan.Name, "explore-"+s.described.Name)
+	s.Plan.Name = cmp.Or(s.Plan.Name, "explore-"+s.described.Name)
 	s.started = time.Now()
 	s.result = reports.Exploration{
-		Name: s.Plan.Name, System: s.described.Name, Started: s.started, Seed: o.Plan.Seed, Budget: o.Budget,
-		Parallel: o.Parallel,
+		Name: s.Plan.Name, System: s.described.Name, Started: s.started, Seed: s.Plan.Seed, Budget: s.Budget,
+		Parallel: s.Parallel,
 	}
-	if o.Shards > 1 {
-		s.result.Shard = fmt.Sprintf("%d/%d", o.Shard, o.Shards)
+	if s.Shards > 1 {
+		s.result.Shard = fmt.Sprintf("%d/%d", s.Shard, s.Shards)
 	}
-	s.result.Dir, err = harness.NewTimeDirectory(o.Plan.Runs, "explore", s.started)
-	return s, err
+	if s.result.Dir, err = harness.NewTimeDirectory(s.Plan.Runs, "explore", s.started); err != nil {
+		return nil, fmt.Errorf("create the directory of the search: %w", err)
+	}
+	return s, nil
 }
 
 // ChangedKeys returns a function that reports whether a key of the plan has another value than by default.
@@ -170,38 +204,63 @@ func (s *search) search(ctx context.Context) error {
 		concurrent = fmt.Sprintf("%d to %s", s.Parallel, concurrent)
 	}
 	s.progress.say("exploring %s for %s, seed %d, %s at a time", s.described.Name, s.limit(), s.Plan.Seed, concurrent)
-	ctx, s.stop = context.WithCancel(ctx)
-	defer s.stop()
-	if err := s.calibrate(ctx); err != nil {
+	budget, stop := context.WithCancel(ctx)
+	defer stop()
+	s.stop = stop
+	if err := s.calibrate(budget); err != nil {
 		return err
 	}
-	defer time.AfterFunc(s.left(), s.stop).Stop()
-	var begun atomic.Int64
-	workers, ctx := errgroup.WithContext(ctx)
-	admitting, stopAdmitting := context.WithCancel(ctx)
-	defer stopAdmitting()
-	spare := &spareTime{busy: machineBusy}
-	for worker := range s.most {
-		workers.Go(func() error {
-			if worker < s.Parallel {
-				defer stopAdmitting() // no test is left
-			}
-			for (worker < s.Parallel || spare.await(admitting)) && ctx.Err() == nil &&
-				s.left() > s.meanOutside()+time.Second && (s.Tests == 0 || begun.Add(1) <= int64(s.Tests)) {
-				plan, faults, err := s.draw()
-				if err != nil {
-					return err
-				}
-				tested, err := s.test(ctx, plan, faults)
-				if err != nil {
-					return err
-				}
-				s.record(tested, true)
-			}
-			return nil
-		})
+	if err := s.probeSizes(ctx); err != nil {
+		return err
 	}
-	return workers.Wait()
+	defer time.AfterFunc(s.left(), stop).Stop()
+
+	var testers errgroup.Group
+	var begun atomic.Int64
+	admitting, stopAdmitting := context.WithCancel(budget)
+	defer stopAdmitting()
+	// testWhile runs one test after the other.
+	testWhile := func(admitted func() bool) error {
+		defer stopAdmitting() // no test is left
+		for admitted() && budget.Err() == nil && s.left() > s.meanOutside()+time.Second {
+			if number := begun.Add(1); s.Tests > 0 && number > int64(s.Tests) {
+				break
+			}
+			if err := s.testNext(ctx, budget); err != nil {
+				stop()
+				return err
+			}
+		}
+		return nil
+	}
+	for range s.Parallel {
+		testers.Go(func() error { return testWhile(func() bool { return true }) })
+	}
+	spare := &spareTime{busy: machineBusy}
+	for range s.most - s.Parallel {
+		testers.Go(func() error { return testWhile(func() bool { return spare.await(admitting) }) })
+	}
+	return testers.Wait()
+}
+
+// testNext draws, runs and records a test, which ends early with the budget. The probe of a cluster that did not start
+// ends only with ctx, because without it a bug would pass as an undecided test.
+func (s *search) testNext(ctx, budget context.Context) error {
+	next, err := s.draw()
+	if err != nil {
+		return fmt.Errorf("draw a test: %w", err)
+	}
+	o, err := s.runWithRetry(budget, next)
+	if err != nil {
+		return err
+	}
+	if o.nodeDidNotStart() && !o.interrupted {
+		if err := s.probeValuesOf(ctx, o); err != nil {
+			return err
+		}
+	}
+	s.record(o)
+	return nil
 }
 
 // limit describes when the search ends at the latest.
@@ -218,117 +277,12 @@ func (s *search) left() time.Duration { return s.Budget - time.Since(s.started) 
 func (s *search) meanOutside() time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.outside / time.Duration(max(1, s.result.Tests))
-}
-
-const (
-	minLength = 5 * time.Second  // of a test, so that it has several faults
-	minCheck  = 10 * time.Second // for each checker of a test
-	// maxRejected is how many drawn plans in a row may be invalid, as are those with more nodes than a system file has.
-	maxRejected = 100
-)
-
-// draw returns the next test of this shard.
-func (s *search) draw() (plan harness.Plan, faults schedule.Schedule, err error) {
-	outside := s.meanOutside()
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	system := s.system
-	system.Events = s.coverage.events()
-	// Many short tests find more than a few long ones, but starting and judging must stay below a quarter of the time.
-	// The last ones end with the budget.
-	left := max(s.left()-outside, minLength)
-	shortest := min(max(7*outside/2, minLength), left)
-	longest := min(max(shortest, s.Budget/4, 6*system.Election), left)
-	for range maxRejected {
-		seed := s.nextSeed()
-		system.Length = 0 // it depends on the drawn settings
-		plan, faults = s.Plan.Draw(seed, system, s.IsSet)
-		if s.next%basicEvery == 1 && !slices.ContainsFunc(faultKeys, s.IsSet) {
-			plan, faults = s.basic(seed, min(max(20*system.ElectionOf(seed), shortest), longest))
-		} else if plan.TimeLimit < shortest || plan.TimeLimit > longest {
-			system.Length = min(max(plan.TimeLimit, shortest), max(shortest, 2*longest/3))
-			plan, faults = s.Plan.Draw(seed, system, s.IsSet)
-		}
-		s.scaleLimits(&plan, seed)
-		if !s.IsSet("check-timeout") { // one history must not take the rest of the budget, or exceed it by much
-			plan.CheckTimeout = min(plan.CheckTimeout, max(minCheck, s.left()/8).Round(time.Second))
-		}
-		if len(faults.Steps) == 0 && plan.Schedule == "" && !s.described.Durable { // the run draws the faults itself
-			plan.Nemesis = s.survivable(plan.Nemesis)
-		}
-		checked := plan
-		if len(faults.Steps) > 0 { // they are not in a file yet
-			checked.Nemesis, checked.UpgradeTo = []string{"none"}, ""
-		}
-		if err = checked.Validate(); err == nil {
-			break
-		}
-	}
-	return plan, faults, err
-}
-
-// basicEvery says how many tests there are for each basic one, which comes first.
-const basicEvery = 8
-
-// faultKeys are the keys of a plan with which a user chooses the faults.
-var faultKeys = []string{"nemesis", "schedule", "nemesis-interval", "nemesis-overlap", "swarm"}
-
-// basic returns the test of checker run without flags, at the pace of the system. Most bugs need no more than that, and
-// a short search has too few tests to leave it to chance whether one of them isolates a leader that has clients.
-func (s *search) basic(seed uint64, length time.Duration) (harness.Plan, schedule.Schedule) {
-	plan, election := s.Plan, s.system.ElectionOf(seed).Round(time.Millisecond)
-	plan.NemesisInterval, plan.NemesisOverlap = 3*election, 1
-	if !s.IsSet("nodes") {
-		plan.Nodes = s.calibrationPlan().Nodes
-	}
-	if !s.IsSet("time-limit") {
-		plan.TimeLimit = length.Round(time.Millisecond)
-	}
-	if !s.IsSet("rate") {
-		plan.Rate = max(1, math.Round(s.system.Throughput))
-	}
-	if !s.IsSet("op-timeout") { // clients must not wait for a deposed leader until it has noticed
-		plan.OpTimeout = min(max(election/4, 10*s.system.Latency), plan.OpTimeout).Round(time.Millisecond)
-	}
-	return plan.Draw(seed, s.system, func(key string) bool { return key != "min-ok" || s.IsSet(key) })
-}
-
-// nextSeed returns the seed of the next test of this shard. The seeds of a search are consecutive, and begin at a
-// random number so that searches with similar seeds share no tests.
-func (s *search) nextSeed() uint64 {
-	s.next++
-	return rand.New(rand.NewPCG(s.Plan.Seed, 0)).Uint64N(1<<31) + s.next*uint64(s.Shards) + uint64(s.Shard)
-}
-
-// narrow keeps later tests from using a value with which the system did not work at all, if that is beyond the values
-// with which it has worked. Many systems cannot run as a single node, or refuse large requests.
-func (s *search) narrow(o *outcome) {
-	plan := &o.plan
-	switch {
-	case o.decided():
-		s.worked.Nodes, s.worked.ValueSize = max(s.worked.Nodes, plan.Nodes), max(s.worked.ValueSize, plan.ValueSize)
-		s.worked.Groups = max(s.worked.Groups, plan.Groups)
-	case o.stalled || o.interrupted:
-	case !o.began() && plan.Groups > s.worked.Groups && plan.Nodes >= calibrationNodes && plan.Nodes <= s.worked.Nodes &&
-		!s.IsSet("groups"):
-		s.system.MaxGroups = min(s.system.MaxGroups, plan.Groups-1)
-		s.note("the system did not start with %d Raft groups, so later tests had fewer", plan.Groups)
-	case !o.began() && plan.Nodes < calibrationNodes && !s.IsSet("nodes"):
-		s.system.MinNodes = max(s.system.MinNodes, plan.Nodes+1)
-		s.note("the system did not start with %s, so later tests had more", reports.Plural(plan.Nodes, "node"))
-	case !o.began() && plan.Nodes > s.worked.Nodes && !s.IsSet("nodes"):
-		s.system.MaxNodes = min(cmp.Or(s.system.MaxNodes, plan.Nodes), plan.Nodes-1)
-		s.note("the system did not start with %d nodes, so later tests had fewer", plan.Nodes)
-	case o.began() && plan.ValueSize > s.worked.ValueSize && !s.IsSet("value-size"):
-		s.system.MaxValueSize = min(s.system.MaxValueSize, int64(max(plan.ValueSize/4, s.worked.ValueSize)))
-		s.note("a test with values of %s was not decided, so later tests had smaller ones", plan.ValueSize)
-	}
+	return s.outside / time.Duration(max(1, s.tally.Tests()))
 }
 
 func (s *search) reportProgress() {
 	if s.Progress != nil {
-		s.Progress(s.result.Tests, len(s.result.Failures))
+		s.Progress(s.tally.Tests(), len(s.result.Failures))
 	}
 }
 

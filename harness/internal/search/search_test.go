@@ -2,7 +2,7 @@ package search
 
 import (
 	"context"
-	"io"
+	"errors"
 	"maps"
 	"os"
 	"path/filepath"
@@ -40,12 +40,12 @@ func calibratedWith(t *testing.T, plan harness.Plan, durable bool) *search {
 			abilities = append(abilities, faultspec.Ability{Name: name, How: "somehow"})
 		}
 	}
-	s := &search{
-		Options:   Options{Plan: plan, IsSet: ChangedKeys(plan), Budget: time.Hour, Parallel: 1, Shard: 1, Shards: 1},
-		described: harness.Description{Survey: schedule.Survey{"n1": abilities}, Durable: durable},
-		started:   time.Now(), coverage: newCoverage(), progress: &progress{out: io.Discard}, stop: func() {},
-	}
-	s.system.Works, s.worked.Nodes = s.works, calibrationNodes
+	s := newSearch(Options{Plan: plan, Budget: time.Hour, Parallel: 1})
+	s.described = harness.Description{Survey: schedule.Survey{"n1": abilities}, Durable: durable}
+	s.started = time.Now()
+	s.stop = func() {}
+	s.system.Works = s.works
+	count(s.reach.sizes, calibrationNodes, true)
 	s.apply(reports.Calibration{Election: 300 * time.Millisecond, Latency: time.Millisecond, Throughput: 1000})
 	return s
 }
@@ -54,7 +54,7 @@ func calibratedWith(t *testing.T, plan harness.Plan, durable bool) *search {
 func ran(t *testing.T, kind string, findings ...checkers.Result) *outcome {
 	t.Helper()
 	return &outcome{
-		plan: harness.DefaultPlan(), run: &reports.Run{Dir: t.TempDir()},
+		test: test{plan: harness.DefaultPlan()}, run: &reports.Run{Dir: t.TempDir()},
 		judgement: &harness.Judgement{Kind: kind, Title: kind, Results: append(findings,
 			checkers.Result{Verdict: checkers.Unknown, Evidence: &checkers.FaultsEvidence{ByName: map[string]int{"kill": 1}}},
 			checkers.Result{Verdict: checkers.Valid, Evidence: &checkers.Statistics{
@@ -64,7 +64,7 @@ func ran(t *testing.T, kind string, findings ...checkers.Result) *outcome {
 }
 
 func invalid(checker string) checkers.Result {
-	return checkers.Result{Checker: checker, Verdict: checkers.Invalid}
+	return checkers.Result{Checker: checker, Verdict: checkers.Invalid, Timed: checker == "liveness"}
 }
 
 func TestTheVerdictOfASearch(t *testing.T) {
@@ -78,6 +78,11 @@ func TestTheVerdictOfASearch(t *testing.T) {
 		o := ran(t, "")
 		o.facts.LinksUnused, o.run.Faults = true, schedule.FaultEffects()
 		o.landed()[fault]++
+		return o
+	}
+	failed := func(kind rundir.ProblemKind) *outcome {
+		o := ran(t, "")
+		o.judgement.Failures = []rundir.Problem{{Kind: kind}}
 		return o
 	}
 	excused := invalid("linearizability")
@@ -94,17 +99,20 @@ func TestTheVerdictOfASearch(t *testing.T) {
 		"mostly undecided tests":        {tests: []*outcome{ran(t, ""), undecided(), undecided()}, want: harness.StatusUnknown},
 		"an interruption":               {tests: []*outcome{ran(t, "")}, interrupted: true, want: harness.StatusUnknown},
 		"a bug of a checker":            {tests: []*outcome{ran(t, ""), ran(t, ""), defective}, want: harness.StatusFailed},
+		"a lost host":                   {tests: []*outcome{ran(t, ""), ran(t, ""), failed(rundir.HostLost)}, want: harness.StatusFailed},
+		"a failure of the harness":      {tests: []*outcome{ran(t, ""), ran(t, ""), failed(rundir.HarnessFailed)}, want: harness.StatusFailed},
+		"a node that failed":            {tests: []*outcome{ran(t, ""), ran(t, ""), failed(rundir.NodeFailed)}, want: harness.StatusValid},
+		"a violation and a lost host":   {tests: []*outcome{failed(rundir.HostLost), ran(t, "crash", invalid("exits"))}, want: harness.StatusInvalid},
 		"an excused violation":          {tests: []*outcome{ran(t, "stale-read", excused)}, want: harness.StatusUnknown},
 		"no recovery":                   {tests: []*outcome{ran(t, "no-recovery", invalid("liveness"))}, want: harness.StatusInvalid},
 		"no recovery under overload":    {tests: []*outcome{stalled(ran(t, "no-recovery", invalid("liveness")))}, want: harness.StatusUnknown},
-		"no write under overload":       {tests: []*outcome{stalled(ran(t, "no-write", invalid("writes-after-healing")))}, want: harness.StatusUnknown},
 		"a partition of unused links":   {tests: []*outcome{ran(t, ""), ran(t, ""), unlinked("partition")}, want: harness.StatusUnknown},
 		"a pause beside unused links":   {tests: []*outcome{unlinked("pause")}, want: harness.StatusValid},
 		"a crash beside it, overloaded": {tests: []*outcome{stalled(ran(t, "crash", invalid("liveness"), invalid("exits")))}, want: harness.StatusInvalid},
 	} {
 		s := calibrated(t, harness.DefaultPlan())
 		for _, o := range c.tests {
-			s.record(o, true)
+			s.record(o)
 		}
 		if s.conclude(c.interrupted); s.result.Status != int(c.want) {
 			t.Errorf("%s: %s (%s), want %s", name, s.result.Verdict, s.result.Headline, c.want)
@@ -114,15 +122,44 @@ func TestTheVerdictOfASearch(t *testing.T) {
 
 func TestAnUnconfirmedTimeoutMakesAnOtherwiseValidSearchUnknown(t *testing.T) {
 	s, suspect := calibrated(t, harness.DefaultPlan()), ran(t, "no-recovery", invalid("liveness"))
-	s.stalls, suspect.stalled = new(stallMeter), true
+	suspect.stalled = true
 	for _, o := range []*outcome{ran(t, ""), ran(t, ""), suspect} {
-		s.record(o, true)
+		s.record(o)
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel() // so that it is not repeated
 	err := s.confirm(ctx)
 	if s.conclude(false); err != nil || s.result.Status != int(harness.StatusUnknown) || !files.Exists(suspect.run.Dir) {
 		t.Errorf("%+v, %v", s.result, err)
+	}
+}
+
+func TestAViolationCountsInSpiteOfALaterError(t *testing.T) {
+	for _, ended := range []error{nil, errors.New("the disk is full")} {
+		s := calibrated(t, harness.DefaultPlan())
+		s.Plan.Runs = t.TempDir()
+		s.result.Dir = filepath.Join(s.Plan.Runs, "gone", "away") // so that the result cannot be saved either
+		s.record(ran(t, ""))
+		if result, err := s.finish(t.Context(), ended); err == nil {
+			t.Errorf("without a violation: %+v", result)
+		}
+		s.record(ran(t, "crash", invalid("exits")))
+		result, err := s.finish(t.Context(), ended)
+		if err != nil || result.Status != int(harness.StatusInvalid) || len(result.Notes) == 0 {
+			t.Errorf("after %v: %+v, %v", ended, result, err)
+		}
+	}
+}
+
+func TestANamedFaultMustTakeEffect(t *testing.T) {
+	for named, want := range map[string]harness.Status{"kill": harness.StatusValid, "kill,clock": harness.StatusUnknown} {
+		plan := harness.DefaultPlan()
+		plan.Nemesis = strings.Split(named, ",")
+		s := calibrated(t, plan)
+		s.record(ran(t, ""))
+		if s.conclude(false); s.result.Status != int(want) {
+			t.Errorf("%s: %s", named, s.result.Headline)
+		}
 	}
 }
 
@@ -134,14 +171,14 @@ func TestOnlyTheFirstRunOfEachKindIsKept(t *testing.T) {
 		ran(t, ""), ran(t, ""), ran(t, "stale-read", invalid("linearizability")), ran(t, "crash", invalid("exits")),
 		ran(t, "stale-read", invalid("sessions")),
 	} {
-		s.record(o, true)
+		s.record(o)
 		kept = append(kept, files.Exists(o.run.Dir))
 	}
 	if f := s.result.Failures; !slices.Equal(kept, []bool{true, false, true, true, false}) || len(f) != 2 || f[0].Tests != 2 || stops > 0 {
 		t.Errorf("kept %v, %d stops, failures %+v", kept, stops, f)
 	}
 	s.Collect = false
-	if s.record(ran(t, "lost-write", invalid("linearizability")), true); stops != 1 {
+	if s.record(ran(t, "lost-write", invalid("linearizability"))); stops != 1 {
 		t.Error("the search continues after a violation")
 	}
 }
@@ -151,7 +188,7 @@ func TestCrashesWithDifferentMessagesAreDifferentFailures(t *testing.T) {
 	for _, line := range []string{"panic: index 7 is compacted", "panic: index 12 is compacted", "panic: term 3 went back"} {
 		o := ran(t, "crash", invalid("exits"))
 		o.run.History = []histories.Event{{Exit: &histories.Exit{Tail: []string{line}}}}
-		s.record(o, true)
+		s.record(o)
 	}
 	if f := s.result.Failures; len(f) != 2 || f[0].Tests != 2 {
 		t.Errorf("%+v", f)
@@ -161,8 +198,8 @@ func TestCrashesWithDifferentMessagesAreDifferentFailures(t *testing.T) {
 func TestOnlyTheNamedCheckersCount(t *testing.T) {
 	s := calibrated(t, harness.DefaultPlan())
 	s.By = []string{"watch"}
-	s.record(ran(t, "crash", invalid("exits")), true)
-	s.record(ran(t, "watch", invalid("exits"), invalid("watch")), true)
+	s.record(ran(t, "crash", invalid("exits")))
+	s.record(ran(t, "watch", invalid("exits"), invalid("watch")))
 	if f := s.result.Failures; len(f) != 1 || f[0].Checker != "watch" {
 		t.Errorf("%+v", f)
 	}
@@ -173,7 +210,8 @@ func drawnFaults(t *testing.T, s *search) map[string]bool {
 	t.Helper()
 	drawn := make(map[string]bool)
 	for range 30 {
-		plan, faults, err := s.draw()
+		next, err := s.draw()
+		plan, faults := next.plan, next.faults
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -215,15 +253,16 @@ func TestASystemWithoutDataIsNotKilledUnlessTheUserAsks(t *testing.T) {
 }
 
 func TestTheFirstTestIsTheUsualOneUnlessTheUserChoosesTheFaults(t *testing.T) {
-	plan, faults, err := calibrated(t, harness.DefaultPlan()).draw()
+	first, err := calibrated(t, harness.DefaultPlan()).draw()
+	plan, faults := first.plan, first.faults
 	if err != nil || len(faults.Steps) > 0 || plan.NemesisInterval != 900*time.Millisecond || plan.Nodes != 3 ||
 		!slices.Equal(plan.Nemesis, harness.DefaultPlan().Nemesis) {
 		t.Errorf("%+v, %v", plan, err)
 	}
 	chosen := harness.DefaultPlan()
 	chosen.Nemesis = []string{"clock"}
-	if _, faults, err := calibrated(t, chosen).draw(); err != nil || !faults.Uses("clock") {
-		t.Errorf("%+v, %v", faults, err)
+	if first, err := calibrated(t, chosen).draw(); err != nil || !first.faults.Uses("clock") {
+		t.Errorf("%+v, %v", first.faults, err)
 	}
 }
 
@@ -237,17 +276,6 @@ func TestShardsShareNoTest(t *testing.T) {
 	}
 	if len(seen) != 30 {
 		t.Errorf("%d different seeds of 30", len(seen))
-	}
-}
-
-func TestAClusterSizeThatDoesNotStartIsAvoidedUnlessTheMachineWasOverloaded(t *testing.T) {
-	for _, stalled := range []bool{false, true} {
-		s, o := calibrated(t, harness.DefaultPlan()), ran(t, "")
-		o.plan.Nodes, o.stalled = 1, stalled
-		o.judgement = &harness.Judgement{Failures: []rundir.Problem{{Kind: rundir.NodeFailed}}}
-		if s.record(o, true); (s.system.MinNodes == 2) == stalled {
-			t.Errorf("stalled %t: at least %d nodes", stalled, s.system.MinNodes)
-		}
 	}
 }
 
@@ -329,7 +357,7 @@ func TestRareLinesAreTriggersAndSecretsAreNot(t *testing.T) {
 		t.Fatal(err)
 	}
 	o.run.Logs = map[string]string{"n1": log}
-	c.add(o, observe(o), true, time.Second)
+	c.add(o, observe(o), time.Second)
 	rare := schedule.Trigger{Log: "installing.+snapshot"}
 	want := []explore.Event{{Trigger: rare, Count: 1}, {Trigger: schedule.Trigger{Log: "sent.+heartbeat"}, Count: 50}}
 	if got := c.events(); !slices.Equal(got, want) || c.Snapshots != 1 {
@@ -338,7 +366,7 @@ func TestRareLinesAreTriggersAndSecretsAreNot(t *testing.T) {
 
 	o.run.Logs, o.faults.Steps = nil, []schedule.Step{{When: &rare}}
 	o.run.History = []histories.Event{{Fault: &histories.Fault{ID: 1, Phase: histories.Missed}}}
-	if c.add(o, observe(o), true, time.Second); c.events()[0].Count <= 1 {
+	if c.add(o, observe(o), time.Second); c.events()[0].Count <= 1 {
 		t.Error("an event that did not happen is still as attractive")
 	}
 }

@@ -28,7 +28,8 @@ func wordsOf(line string) (words []string) {
 			!strings.ContainsFunc(word, unicode.IsLetter) {
 			continue
 		}
-		if words = append(words, word); len(words) == maxWords {
+		words = append(words, word)
+		if len(words) == maxWords {
 			break
 		}
 	}

@@ -29,6 +29,7 @@ type System struct {
 	Length        time.Duration // about how long the clients of a test run; default 20 elections
 
 	MinNodes, MaxNodes int           // default 1 and 7
+	Sizes              []int         // if not empty, the only numbers of nodes, in increasing order
 	Workloads          []string      // default register
 	MaxValueSize       int64         // bytes; 0: the clients write only integers
 	MaxLinkDelay       time.Duration // 0: the links cannot be delayed
@@ -108,6 +109,18 @@ const (
 
 // Draw returns the test of a seed. The fields of fixed that are not zero stay, except for Settings and Schedule.
 func Draw(seed uint64, system System, fixed Test) Test {
+	if len(system.Sizes) == 0 || fixed.Nodes != 0 {
+		return draw(seed, system, fixed)
+	}
+	fixed.Nodes = inTurn(seed/2, system.Sizes) // two seeds each, of which one has rounds
+	if t := draw(seed, system, fixed); len(t.Schedule.Steps) > 0 {
+		return t
+	}
+	fixed.Nodes = slices.Max(system.Sizes) // the faults need more nodes
+	return draw(seed, system, fixed)
+}
+
+func draw(seed uint64, system System, fixed Test) Test {
 	d := mainDice(seed)
 	t := fixed
 	var election time.Duration

@@ -13,6 +13,7 @@ func (t *Tally) Conclude(e *reports.Exploration) {
 	e.Calm, e.Failed = t.counts[Calm], t.counts[Failed]
 	e.Obstacle = reports.Obstacle{Status: int(t.obstacle.Status), Reason: reports.Lines(t.obstacle.Reason)}
 	e.LeftOut = t.leftOut
+	e.Named = t.named
 
 	verdict := t.decide()
 	switch verdict.Status {
@@ -37,5 +38,8 @@ func Of(e *reports.Exploration) Tally {
 	t.Add(Failed, e.Failed)
 	t.Obstruct(rundir.Status(e.Obstacle.Status), e.Obstacle.Reason)
 	t.LeaveOut(e.LeftOut...)
+	for name, landed := range e.Named {
+		t.AddNamed(name, landed)
+	}
 	return t
 }

@@ -8,9 +8,11 @@ package tally
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
+	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/reports"
 )
@@ -50,8 +52,9 @@ type Verdict struct {
 // Tally is what the verdict of a search depends on. The zero value has no tests. It is not safe for concurrent use.
 type Tally struct {
 	counts   [outcomes]int
-	obstacle Verdict  // the first one with the worst status; valid if there is none
-	leftOut  []string // sorted
+	obstacle Verdict         // the first one with the worst status; valid if there is none
+	leftOut  []string        // sorted
+	named    map[string]bool // for each fault or group that the user has named: whether it took effect
 }
 
 // Add counts tests with an outcome.
@@ -77,6 +80,15 @@ func (t *Tally) LeaveOut(what ...string) {
 	t.leftOut = slices.Compact(all)
 }
 
+// AddNamed records a fault, or a group of them, that the user has named, and whether it took effect in a test. The
+// search is not valid until it has.
+func (t *Tally) AddNamed(name string, landed bool) {
+	if t.named == nil {
+		t.named = make(map[string]bool)
+	}
+	t.named[name] = t.named[name] || landed
+}
+
 // Merge adds the tally of another part of the same search.
 func (t *Tally) Merge(other Tally) {
 	for outcome, tests := range other.counts {
@@ -84,6 +96,9 @@ func (t *Tally) Merge(other Tally) {
 	}
 	t.Obstruct(other.obstacle.Status, other.obstacle.Reason)
 	t.LeaveOut(other.leftOut...)
+	for name, landed := range other.named {
+		t.AddNamed(name, landed)
+	}
 }
 
 // Count returns the number of tests with an outcome.
@@ -99,6 +114,7 @@ func (t *Tally) Verdict() Verdict { return t.withLeftOut(t.decide()) }
 
 func (t *Tally) decide() Verdict {
 	tests := reports.Plural(t.Tests(), "test")
+	missed := lists.Filter(slices.Sorted(maps.Keys(t.named)), func(name string) bool { return !t.named[name] })
 	switch {
 	case t.counts[Violation] > 0:
 		return Verdict{rundir.StatusInvalid, fmt.Sprintf("A violation in %d of %s", t.counts[Violation], tests)}
@@ -113,6 +129,9 @@ func (t *Tally) decide() Verdict {
 		return Verdict{rundir.StatusUnknown, fmt.Sprintf("Too few tests were decided: %d of %d", t.decided(), t.Tests())}
 	case t.counts[Passed] == 0:
 		return Verdict{rundir.StatusUnknown, "Too little was tested: no test with a fault was decided"}
+	case len(missed) > 0:
+		return Verdict{rundir.StatusUnknown, fmt.Sprintf("Too little was tested: %s took effect in none of %s",
+			strings.Join(missed, ", "), tests)}
 	}
 	return Verdict{rundir.StatusValid, "No violation in " + tests}
 }

@@ -55,6 +55,20 @@ func TestTheVerdictNamesWhatWasLeftOutOnce(t *testing.T) {
 	}
 }
 
+func TestANamedFaultMustTakeEffectInSomeTest(t *testing.T) {
+	var tally Tally
+	tally.Add(Passed, 3)
+	tally.AddNamed("kill", false)
+	if got := tally.Verdict(); got.Status != rundir.StatusUnknown || !strings.Contains(got.Reason, "kill") {
+		t.Errorf("%+v", got)
+	}
+	tally.AddNamed("kill", true)
+	tally.AddNamed("kill", false)
+	if got := tally.Verdict(); got.Status != rundir.StatusValid {
+		t.Errorf("%+v", got)
+	}
+}
+
 // throughJSON returns the tally that is read from the result of a worker.
 func throughJSON(t *testing.T, part Tally) Tally {
 	t.Helper()
@@ -80,7 +94,7 @@ func TestTheVerdictDoesNotDependOnTheDivisionAmongWorkers(t *testing.T) {
 		var whole, merged Tally
 		parts := make([]Tally, 1+random.IntN(4))
 		for range random.IntN(8) {
-			event := random.IntN(int(outcomes) + 3)
+			event := random.IntN(int(outcomes) + 5)
 			for _, tally := range []*Tally{&whole, &parts[random.IntN(len(parts))]} {
 				switch event - int(outcomes) {
 				case 0:
@@ -89,6 +103,8 @@ func TestTheVerdictDoesNotDependOnTheDivisionAmongWorkers(t *testing.T) {
 					tally.Obstruct(rundir.StatusFailed, "an error")
 				case 2:
 					tally.LeaveOut("1 node")
+				case 3, 4:
+					tally.AddNamed("kill", event%2 == 0)
 				default:
 					tally.Add(Outcome(event), 1)
 				}

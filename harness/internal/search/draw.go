@@ -1,0 +1,101 @@
+package search
+
+import (
+	"math"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
+)
+
+const (
+	minLength = 5 * time.Second  // of a test, so that it has several faults
+	minCheck  = 10 * time.Second // for each checker of a test
+	// maxRejected is how many drawn plans in a row may be invalid, as are those with more nodes than a system file has.
+	maxRejected = 100
+)
+
+// draw returns the next test of this shard.
+func (s *search) draw() (next test, err error) {
+	outside := s.meanOutside()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for range maxRejected {
+		next = s.drawSeed(s.nextSeed(), outside)
+		checked := next.plan
+		if len(next.faults.Steps) > 0 { // they replace those of the plan
+			checked.Nemesis = []string{"none"}
+			checked.UpgradeTo = ""
+		}
+		if err = checked.Validate(); err == nil {
+			return next, nil
+		}
+		if s.withNodes(checked.Nodes).Validate() != nil {
+			s.tally.LeaveOut(clustersOf(checked.Nodes) + ", which the description of the system does not allow")
+		}
+	}
+	return test{}, err
+}
+
+// drawSeed returns the test of a seed. outside is how long it takes to start, stop and judge a test.
+func (s *search) drawSeed(seed uint64, outside time.Duration) test {
+	system := s.system
+	system.Events = s.coverage.events()
+	// Many short tests find more than a few long ones, but starting and judging must stay below a quarter of the time.
+	// The last ones end with the budget.
+	left := max(s.left()-outside, minLength)
+	shortest := min(max(7*outside/2, minLength), left)
+	longest := min(max(shortest, s.Budget/4, 6*system.Election), left)
+	plan, faults := s.Plan.Draw(seed, system, s.IsSet)
+	if s.next%basicEvery == 1 && !slices.ContainsFunc(faultKeys, s.IsSet) {
+		plan, faults = s.basic(seed, min(max(20*system.ElectionOf(seed), shortest), longest))
+	} else if plan.TimeLimit < shortest || plan.TimeLimit > longest {
+		system.Length = min(max(plan.TimeLimit, shortest), max(shortest, 2*longest/3))
+		plan, faults = s.Plan.Draw(seed, system, s.IsSet)
+	}
+	s.scaleLimits(&plan, seed)
+	if !s.IsSet("check-timeout") { // one history must not take the rest of the budget, or exceed it by much
+		plan.CheckTimeout = min(plan.CheckTimeout, max(minCheck, s.left()/8).Round(time.Second))
+	}
+	if len(faults.Steps) == 0 && plan.Schedule == "" && !s.described.Durable { // the run draws the faults itself
+		plan.Nemesis = s.survivable(plan.Nemesis)
+	}
+	return test{plan: plan, faults: faults, role: drawn}
+}
+
+// basicEvery says how many tests there are for each basic one, which comes first.
+const basicEvery = 8
+
+// faultKeys are the keys of a plan with which a user chooses the faults.
+var faultKeys = []string{"nemesis", "schedule", "nemesis-interval", "nemesis-overlap", "swarm"}
+
+// basic returns the test of checker run without flags, at the pace of the system. Most bugs need no more than that, and
+// a short search has too few tests to leave it to chance whether one of them isolates a leader that has clients.
+func (s *search) basic(seed uint64, length time.Duration) (harness.Plan, schedule.Schedule) {
+	election := s.system.ElectionOf(seed).Round(time.Millisecond)
+	plan := s.Plan
+	plan.NemesisInterval = 3 * election
+	plan.NemesisOverlap = 1
+	if !s.IsSet("nodes") {
+		plan.Nodes = s.calibrationPlan().Nodes
+	}
+	if !s.IsSet("time-limit") {
+		plan.TimeLimit = length.Round(time.Millisecond)
+	}
+	if !s.IsSet("rate") {
+		plan.Rate = max(1, math.Round(s.system.Throughput))
+	}
+	if !s.IsSet("op-timeout") { // clients must not wait for a deposed leader until it has noticed
+		plan.OpTimeout = min(max(election/4, 10*s.system.Latency), plan.OpTimeout).Round(time.Millisecond)
+	}
+	return plan.Draw(seed, s.system, func(key string) bool { return key != "min-ok" || s.IsSet(key) })
+}
+
+// nextSeed returns the seed of the next test of this shard. The seeds of a search are consecutive, and begin at a
+// random number so that searches with similar seeds share no tests.
+func (s *search) nextSeed() uint64 {
+	s.next++
+	return rand.New(rand.NewPCG(s.Plan.Seed, 0)).Uint64N(1<<31) + s.next*uint64(s.Shards) + uint64(s.Shard)
+}

@@ -1,0 +1,84 @@
+package search
+
+import (
+	"slices"
+
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/search/explore"
+	"github.com/capsize-raft/capsize/nemesis/agent"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
+)
+
+// namedFaults returns the faults, groups and scenarios that the user has asked for.
+func (s *search) namedFaults() []string {
+	if !s.IsSet("nemesis") || s.Plan.Schedule != "" {
+		return nil
+	}
+	return schedule.Without(s.Plan.Nemesis, []string{schedule.AllGroups, "none"})
+}
+
+// checkFaults refuses a search in which a fault that the user has named could never happen.
+func (s *search) checkFaults() error {
+	plan := s.Plan
+	if s.IsSet("nemesis") {
+		plan.RequireFaults()
+	}
+	if plan.Schedule != "" { // its faults are asked for, whatever the system claims
+		return plan.CheckFaults(s.supports, s.described.Survey)
+	}
+	return plan.CheckFaults(s.works, s.survey())
+}
+
+// survey returns what the cluster supports in drawn tests.
+func (s *search) survey() schedule.Survey {
+	survey := s.described.Survey
+	if disk, _ := schedule.Named("disk"); survey.Works(disk, disk.About().WithDefaults(nil)) && s.timing.wallClock {
+		return survey.Without(agent.LimitIO, "a search slows the disk with the fault disk instead")
+	}
+	return survey
+}
+
+// supports reports whether the cluster has a fault.
+func (s *search) supports(fault schedule.Fault, params schedule.Params) bool {
+	return s.described.Survey.Works(fault, params) && s.timing.has(fault, params)
+}
+
+// works reports whether drawn tests can have a fault, and the system claims to survive it.
+func (s *search) works(fault schedule.Fault, params schedule.Params) bool {
+	about := fault.About()
+	return s.survey().Works(fault, params) && s.supports(fault, params) && s.claims(&about, params)
+}
+
+// claims reports whether the system claims to survive a fault. A system without durable data makes no claim about the
+// end of a process, unless the user asks for such a fault by its name or its group.
+func (s *search) claims(about *schedule.About, params schedule.Params) bool {
+	ends := about.Effect.Process == histories.ProcessEnded || about.MayEnd != nil && about.MayEnd(params) ||
+		slices.Contains(about.Abilities(), agent.Disks) || slices.Contains(about.Abilities(), agent.LimitIO)
+	asked := s.IsSet("nemesis") && slices.ContainsFunc(s.Plan.Nemesis, func(entry string) bool {
+		return entry != schedule.AllGroups && slices.Contains(schedule.FaultsIn(entry), about.Name)
+	})
+	return s.described.Durable || !ends || asked
+}
+
+// survivable returns the entries of --nemesis without those that have a random step of which the system makes no claim,
+// and without those that the cluster lacks, because a run demands each entry that it gets.
+func (s *search) survivable(entries []string) []string {
+	if slices.Contains(entries, schedule.AllGroups) {
+		entries = slices.Concat(schedule.Without(entries, []string{schedule.AllGroups}),
+			schedule.Without(schedule.Groups(), slices.Concat(entries, []string{schedule.AllGroups})))
+	}
+	unclaimed := func(name string) bool {
+		fault, _ := schedule.Named(name)
+		about := fault.About()
+		return slices.ContainsFunc(about.Cards, func(c schedule.Card) bool {
+			return !s.claims(&about, about.WithDefaults(c.Params))
+		})
+	}
+	return lists.Filter(entries, func(entry string) bool {
+		alone := schedule.Schedule{Random: []schedule.RandomSteps{{From: []string{entry}}}}
+		lacking := alone.CheckNamed(schedule.Circumstances{Nodes: explore.NodeNames(s.Plan.Nodes), Works: s.supports})
+		needsRelease := slices.Contains(schedule.FaultsIn(entry), "upgrade") && s.Plan.UpgradeTo == ""
+		return lacking == nil && !needsRelease && !slices.ContainsFunc(schedule.FaultsIn(entry), unclaimed)
+	})
+}

@@ -1,0 +1,227 @@
+package search
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/reports"
+)
+
+// This file keeps a search from walking around a bug. What a system promises, its cluster sizes and the values of its
+// settings, must work. Anything else that does not work is left out of later tests, and the verdict names it.
+
+// reach says with which values the system has worked.
+type reach struct {
+	sizes     map[int]*attempts
+	settings  map[string]*attempts // by NAME=VALUE
+	valueSize harness.Bytes        // the largest of a decided test
+	groups    int                  // likewise
+	probed    map[string]bool      // by the description of the values
+}
+
+// attempts counts the tests with a value.
+type attempts struct{ tests, decided int }
+
+func newReach() reach {
+	return reach{sizes: make(map[int]*attempts), settings: make(map[string]*attempts), probed: make(map[string]bool)}
+}
+
+func count[K comparable](all map[K]*attempts, value K, decided bool) {
+	if all[value] == nil {
+		all[value] = new(attempts)
+	}
+	all[value].tests++
+	if decided {
+		all[value].decided++
+	}
+}
+
+// add counts a test without a violation. A probe shows only that the system starts.
+func (r *reach) add(o *outcome) {
+	if o.role == probe {
+		return
+	}
+	count(r.sizes, o.plan.Nodes, o.decided())
+	for _, setting := range o.plan.Settings {
+		count(r.settings, setting, o.decided())
+	}
+	if o.decided() {
+		r.valueSize = max(r.valueSize, o.plan.ValueSize)
+		r.groups = max(r.groups, o.plan.Groups)
+	}
+}
+
+func (r *reach) worksWith(nodes int) bool { return r.sizes[nodes] != nil && r.sizes[nodes].decided > 0 }
+
+func clustersOf(nodes int) string { return "clusters of " + reports.Plural(nodes, "node") }
+
+// valuesOf describes the size and the settings of a plan.
+func valuesOf(plan *harness.Plan) string {
+	return strings.Join(append([]string{reports.Plural(plan.Nodes, "node")}, plan.Settings...), ", ")
+}
+
+// withNodes returns the plan of the calibration for a number of nodes.
+func (s *search) withNodes(nodes int) *harness.Plan {
+	plan := s.calibrationPlan()
+	plan.Nodes = nodes
+	return &plan
+}
+
+// useDeclaredSizes rejects a declared size that cannot be run. A number of nodes that the user has set, or for which
+// the user has chosen the faults, replaces the declared ones.
+func (s *search) useDeclaredSizes() error {
+	if s.IsSet("nodes") || s.Plan.Schedule != "" {
+		s.system.Sizes = nil
+	}
+	for _, size := range s.system.Sizes {
+		if err := s.withNodes(size).Validate(); err != nil {
+			return fmt.Errorf("cluster-sizes has %d: %w", size, err)
+		}
+	}
+	if len(s.system.Sizes) > 0 && !slices.Contains(s.system.Sizes, s.Plan.Nodes) {
+		s.Plan.Nodes = slices.Max(s.system.Sizes)
+	}
+	return nil
+}
+
+// probeSizes starts a cluster of each declared size, so that even a short search misses none.
+func (s *search) probeSizes(ctx context.Context) error {
+	for _, size := range s.system.Sizes {
+		if s.result.Calibration == nil || ctx.Err() != nil || len(s.result.Failures) > 0 && !s.Collect {
+			break
+		}
+		if s.reach.worksWith(size) {
+			continue
+		}
+		if _, err := s.probe(ctx, *s.withNodes(size)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// probeValuesOf finds out whether a promised value explains why the cluster of a test did not start.
+func (s *search) probeValuesOf(ctx context.Context, o *outcome) error {
+	s.mu.Lock()
+	plan := s.calibrationPlan()
+	if slices.Contains(s.system.Sizes, o.plan.Nodes) || s.reach.worksWith(o.plan.Nodes) {
+		plan.Nodes = o.plan.Nodes
+	}
+	s.mu.Unlock()
+	plan.Seed = o.plan.Seed
+	plan.Settings = o.plan.Settings
+	plan.ReadyLimit = o.plan.ReadyLimit
+	if len(s.system.Settings) == 0 && len(s.system.Sizes) == 0 {
+		return nil // nothing is promised
+	}
+	starts, err := s.probe(ctx, plan)
+	o.explained = !starts
+	return err
+}
+
+// probePatience multiplies the time that a cluster has to start, because a probe that fails accuses the system.
+const probePatience = 2
+
+// probe reports whether a cluster starts without faults, and records a failure if it does not start twice. The same
+// values are probed only once.
+func (s *search) probe(ctx context.Context, plan harness.Plan) (starts bool, err error) {
+	values := valuesOf(&plan)
+	s.mu.Lock()
+	starts, known := s.reach.probed[values]
+	s.mu.Unlock()
+	if known {
+		return starts, nil
+	}
+	first := test{plan: plan, role: probe}
+	if !s.IsSet("ready-limit") {
+		first.plan.ReadyLimit *= probePatience
+	}
+	o, err := s.runWithRetry(ctx, first)
+	if err != nil {
+		return false, err
+	}
+	starts = !o.nodeDidNotStart()
+	s.mu.Lock()
+	s.reach.probed[values] = starts
+	s.mu.Unlock()
+	if o.violation(s.By) != nil || o.harnessFailed() {
+		s.record(o)
+	} else {
+		discard(o.run.Dir) // it would count as a decided test
+	}
+	return starts, nil
+}
+
+// narrow keeps later tests from using a value that the system does not promise, and with which this undecided test did
+// not work. It reports whether it has found such a value. Many systems cannot run as a single node, for example.
+func (s *search) narrow(o *outcome) bool {
+	if o.stalled || o.explained || o.role != drawn || o.harnessFailed() && (o.began() || !s.timing.wallClock) || o.lost() {
+		return false
+	}
+	plan := &o.plan
+	open := !s.IsSet("nodes") && len(s.system.Sizes) == 0 && !s.reach.worksWith(plan.Nodes)
+	switch {
+	case o.began():
+		return s.narrowValueSize(plan.ValueSize)
+	case plan.Groups > max(1, s.reach.groups) && !s.IsSet("groups") && (!open || plan.Nodes >= calibrationNodes):
+		s.system.MaxGroups = min(s.system.MaxGroups, plan.Groups-1)
+		s.tally.LeaveOut(fmt.Sprintf("%d or more Raft groups, which did not start", plan.Groups))
+	case open && plan.Nodes < calibrationNodes:
+		s.system.MinNodes = max(s.system.MinNodes, plan.Nodes+1)
+		s.tally.LeaveOut(clustersOf(plan.Nodes) + strings.Repeat(" or fewer", plan.Nodes-1) + ", which did not start")
+	case open && !slices.ContainsFunc(s.sizesAbove(plan.Nodes), s.reach.worksWith):
+		s.system.MaxNodes = min(cmp.Or(s.system.MaxNodes, plan.Nodes), plan.Nodes-1)
+		s.tally.LeaveOut(clustersOf(plan.Nodes) + " or more, which did not start")
+	default:
+		return false
+	}
+	if open {
+		s.reach.sizes[plan.Nodes] = new(attempts) // the verdict names the cause already
+	}
+	return true
+}
+
+func (s *search) sizesAbove(nodes int) []int {
+	return lists.Filter(slices.Collect(maps.Keys(s.reach.sizes)), func(size int) bool { return size > nodes })
+}
+
+// narrowValueSize lowers the size of values after an undecided test that had larger ones than any decided test.
+func (s *search) narrowValueSize(size harness.Bytes) bool {
+	if size <= s.reach.valueSize || s.IsSet("value-size") {
+		return false
+	}
+	s.system.MaxValueSize = min(s.system.MaxValueSize, int64(max(size/4, s.reach.valueSize)))
+	s.tally.LeaveOut(fmt.Sprintf("values above %s, after a test with %s was not decided",
+		harness.Bytes(s.system.MaxValueSize), size))
+	return true
+}
+
+// maxUndecided is the number of tests with a promised value of which one must be decided.
+const maxUndecided = 3
+
+// nameUndecidedValues adds the sizes and settings to the tally with which tests ran, but none was decided.
+func (s *search) nameUndecidedValues() {
+	name := func(value string, a *attempts, promised bool) {
+		switch {
+		case a.decided > 0 || a.tests == 0:
+		case promised && a.tests >= maxUndecided:
+			s.tally.Obstruct(harness.StatusUnknown, fmt.Sprintf("None of the %d tests with %s was decided", a.tests, value))
+		default:
+			s.tally.LeaveOut(value + ", with which no test was decided")
+		}
+	}
+	for _, size := range slices.Sorted(maps.Keys(s.reach.sizes)) {
+		name(clustersOf(size), s.reach.sizes[size], slices.Contains(s.system.Sizes, size))
+	}
+	for _, setting := range slices.Sorted(maps.Keys(s.reach.settings)) {
+		if !slices.Contains(s.Plan.Settings, setting) { // otherwise all tests have it
+			name(setting, s.reach.settings[setting], true)
+		}
+	}
+}

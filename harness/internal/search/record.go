@@ -1,0 +1,177 @@
+package search
+
+import (
+	"cmp"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/internal/search/tally"
+	"github.com/capsize-raft/capsize/reports"
+)
+
+// record adds a test to the result, and removes its directory unless it is the first of its kind. It reports whether
+// the test was decided or found a violation.
+func (s *search) record(o *outcome) bool {
+	violation := o.violation(s.By)
+	if o.interrupted && violation == nil && !o.decided() { // it had no chance
+		discard(o.run.Dir)
+		return false
+	}
+	seen := observe(o)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.measure(o, seen)
+	if violation == nil {
+		s.reach.add(o)
+	}
+	var wanted bool // its run directory
+	switch {
+	case o.suspect(violation):
+		wanted = s.addSuspect(o)
+	case violation != nil:
+		wanted = s.addFailure(o, violation)
+	case o.decided():
+		wanted = s.addPassed(o)
+	default:
+		wanted = s.addUndecided(o)
+	}
+	s.reportProgress()
+	if !wanted {
+		discard(o.run.Dir)
+	} else if s.lastRun != o.run.Dir { // that of a failure is kept already
+		s.keep(o)
+	}
+	return o.decided() || violation != nil && !o.suspect(violation)
+}
+
+// measure adds the times and the coverage of a test.
+func (s *search) measure(o *outcome, seen observation) {
+	if o.stalled {
+		s.result.Overloaded++
+	}
+	if simulated := o.facts.Program; simulated != nil {
+		s.result.Virtual += simulated.Virtual
+		for _, limit := range simulated.Limits {
+			s.note("%s", reports.Lines(limit))
+		}
+	}
+	s.coverage.add(o, seen, time.Since(s.started))
+	s.testing += seen.length
+	s.outside += max(0, o.took-seen.length)
+}
+
+// keep writes the reports of a run that a person may want to read.
+func (s *search) keep(o *outcome) {
+	s.lastRun = o.run.Dir
+	if _, run, err := harness.Redraw(harness.Directory(o.run.Dir)); err != nil {
+		s.note("a report was not written: %v", err)
+	} else {
+		o.run = run
+	}
+}
+
+// discard removes a run directory, and that of its test if it was the only run. What remains only takes space.
+func discard(dir string) {
+	_ = os.RemoveAll(dir)
+	_ = os.Remove(filepath.Dir(dir))
+}
+
+// maxKept bounds the failures, and the undecided tests, whose runs are kept.
+const maxKept = 20
+
+// addPassed counts a valid test, and reports whether it is the first run that is kept, as an example.
+func (s *search) addPassed(o *outcome) bool {
+	if o.role == drawn && (len(o.landed()) > 0 || s.Plan.Faultless()) {
+		s.tally.Add(tally.Passed, 1)
+	} else {
+		s.tally.Add(tally.Calm, 1)
+	}
+	for _, entry := range s.namedFaults() {
+		s.tally.AddNamed(entry, o.role == drawn && o.landedOneOf(entry))
+	}
+	return s.lastRun == ""
+}
+
+// addFailure counts a violation, and reports whether it is the first with its kind and cause.
+func (s *search) addFailure(o *outcome, violation *checkers.Result) bool {
+	s.tally.Add(tally.Violation, 1)
+	s.timed[violation.Checker] = violation.Timed
+	failures := s.result.Failures
+	failure := reports.Failure{
+		Kind: cmp.Or(o.judgement.Kind, violation.Checker), Cause: o.exitCause(), Checker: violation.Checker, Tests: 1,
+		After: time.Since(s.started), First: o.report(),
+	}
+	same := func(f reports.Failure) bool { return f.Kind == failure.Kind && f.Cause == failure.Cause }
+	if i := slices.IndexFunc(failures, same); i >= 0 {
+		failures[i].Tests++
+		return false
+	}
+	s.keep(o)
+	describe(&failure, o)
+	s.result.Failures = append(failures, failure)
+	s.reportProgress() // other workers can stop now
+	s.progress.say("found after %s: %s", reports.Duration(failure.After), failure.Title)
+	if !s.Collect || len(s.result.Failures) >= maxKept {
+		s.stop()
+	}
+	return true
+}
+
+// describe makes a run the one that shows a failure.
+func describe(f *reports.Failure, o *outcome) {
+	f.Title = o.title()
+	f.Headline = reports.Lines(o.judgement.Headline)
+	f.Run = o.run
+	f.Report = o.report()
+	f.Command = o.run.Command
+	if o.facts.Program != nil {
+		f.Real = o.facts.Program.Real
+	}
+}
+
+// addSuspect keeps a violation for [search.confirm], which counts it, and reports whether it is the first of its kind.
+func (s *search) addSuspect(o *outcome) bool {
+	if slices.ContainsFunc(s.suspects, func(other *outcome) bool { return other.judgement.Kind == o.judgement.Kind }) {
+		s.tally.Add(tally.Undecided, 1)
+		return false
+	}
+	s.progress.say("to be repeated alone, because the machine was overloaded: %s", o.title())
+	s.suspects = append(s.suspects, o)
+	return true
+}
+
+// addUndecided counts a test without a result, and reports whether it is the first with its reason.
+func (s *search) addUndecided(o *outcome) bool {
+	narrowed := s.narrow(o)
+	if o.harnessFailed() && !narrowed {
+		s.tally.Add(tally.Failed, 1)
+	} else {
+		s.tally.Add(tally.Undecided, 1)
+	}
+	if o.has(rundir.CheckerBug) {
+		s.tally.Obstruct(harness.StatusFailed,
+			"Two checks of the same history contradict each other, which is a bug in Capsize")
+	}
+	if o.bypassesLinks() {
+		s.tally.Obstruct(harness.StatusUnknown, "Network faults have no effect, because no node connects to another over "+
+			"the link between them: configure the addresses of peers by .Dial (in Go, Cluster.Dial), not by .Listen")
+	}
+	group := reports.Undecided{Tests: 1, Report: o.report()}
+	if failures := o.judgement.Failures; len(failures) > 0 {
+		group.Reason, group.Example = "harness: "+string(failures[0].Kind), reports.Lines(failures[0].Text)
+	} else {
+		group.Reason, group.Example = o.obstacle().Checker, reports.Lines(o.obstacle().Summary)
+	}
+	groups := s.result.Undecided
+	if i := slices.IndexFunc(groups, func(u reports.Undecided) bool { return u.Reason == group.Reason }); i >= 0 {
+		groups[i].Tests++
+		return false
+	}
+	s.result.Undecided = append(groups, group)
+	return len(groups) < maxKept
+}

@@ -1,0 +1,71 @@
+package search
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/virtual"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
+	"github.com/capsize-raft/capsize/reports"
+)
+
+// timing has all in which a search in virtual time differs from one in real time.
+type timing struct {
+	// wallClock says that a test lasts as long as its time limit, and that the machine can disturb it.
+	wallClock       bool
+	awaitsRecovery  bool          // see [explore.System]
+	calibrationRate float64       // operations per second; 0: as many as the system can
+	minOperations   int           // of a test; 0: the default
+	patience        time.Duration // multiplies the limits for a start and a recovery
+	has             func(schedule.Fault, schedule.Params) bool
+}
+
+var realTime = timing{
+	wallClock: true, awaitsRecovery: true, patience: 1, has: func(schedule.Fault, schedule.Params) bool { return true },
+}
+
+var virtualTime = timing{
+	// A system is never too slow, but each operation takes the processor from further faults.
+	calibrationRate: 50,
+	// This is low for the same reason, and because logs that differ in only a few entries have bugs of their own.
+	minOperations: 50,
+	// TCP doubles its pauses during a partition, so a connection can stay silent for as long again after it. The proxies
+	// of a local cluster deliver at once.
+	patience: 3,
+	has:      virtual.Simulates,
+}
+
+func timingOf(cluster string) timing {
+	if cluster == virtual.Cluster {
+		return virtualTime
+	}
+	return realTime
+}
+
+// repetitions is how often the smallest test of a simulated failure runs again.
+const repetitions = 10
+
+// countRepetitions says how often the test of a failure fails again. Its seed determines operations, faults and delays,
+// but not the order of goroutines.
+func (s *search) countRepetitions(ctx context.Context, f *reports.Failure) string {
+	dir := harness.Directory(f.Run.Dir)
+	plan, err := harness.LoadPlan(dir.Plan())
+	plan.SystemFile, plan.Schedule = dir.System(), dir.Schedule()
+	failed := 0
+	for run := 0; run < repetitions && err == nil; run++ {
+		var o outcome
+		if o.judgement, o.run, err = harness.Run(ctx, plan, io.Discard, false); err == nil {
+			if o.violation([]string{f.Checker}) != nil {
+				failed++
+			}
+			discard(o.run.Dir)
+		}
+	}
+	if err != nil || ctx.Err() != nil {
+		return ""
+	}
+	return fmt.Sprintf("the test failed in %d of %d repetitions", failed, repetitions)
+}
