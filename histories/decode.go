@@ -85,6 +85,7 @@ func decodeEvent(line []byte, e *Event) error {
 		Attempts int
 		Final    bool
 		Cut      bool
+		Harness  bool
 		Fault    *Fault
 		Status   *Status
 		State    *State
@@ -107,7 +108,7 @@ func decodeEvent(line []byte, e *Event) error {
 	*e = Event{
 		Index: *raw.Index, Time: *raw.Time, Process: int(*raw.Process), Type: *raw.Type, F: *raw.F,
 		Key: raw.Key, Value: raw.Value, Revision: raw.Revision, Stale: raw.Stale, Refused: raw.Refused, Node: raw.Node,
-		Error: raw.Error, Attempts: raw.Attempts, Cut: raw.Cut,
+		Error: raw.Error, Attempts: raw.Attempts, Cut: raw.Cut, Harness: raw.Harness,
 		Final: raw.Final, Fault: raw.Fault, Status: raw.Status, State: raw.State, Clock: raw.Clock, Since: raw.Since,
 		Exit: raw.Exit, Group: raw.Group,
 	}

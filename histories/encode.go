@@ -1,6 +1,7 @@
 package histories
 
 import (
+	"encoding/json"
 	"maps"
 	"slices"
 	"strconv"
@@ -65,6 +66,9 @@ func (e *Event) AppendJSON(b []byte) []byte {
 	if e.Cut {
 		b = append(b, `,"cut":true`...)
 	}
+	if e.Harness {
+		b = append(b, `,"harness":true`...)
+	}
 	if e.Fault != nil {
 		b = e.Fault.appendJSON(append(b, `,"fault":`...))
 	}
@@ -116,6 +120,9 @@ func (f *Fault) appendJSON(b []byte) []byte {
 	b = appendText(b, `,"group":`, f.Group)
 	b = appendText(b, `,"side":`, f.Side)
 	b = appendText(b, `,"beyond":`, f.Beyond)
+	if f.LosesData {
+		b = append(b, `,"losesData":true`...)
+	}
 	if f.MayEnd {
 		b = append(b, `,"mayEnd":true`...)
 	}
@@ -131,6 +138,10 @@ func (f *Fault) appendJSON(b []byte) []byte {
 		b = append(b, `,"stalled":true`...)
 	}
 	b = appendTexts(b, `,"pending":`, f.Pending)
+	if len(f.Storage) > 0 {
+		storage, _ := json.Marshal(f.Storage) // it has only strings and booleans
+		b = append(append(b, `,"storage":`...), storage...)
+	}
 	return append(b, '}')
 }
 

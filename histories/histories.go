@@ -113,6 +113,8 @@ type Event struct {
 	Refused bool
 	// Cut: the node answered, but the answer exceeded the limit for answers and was not used.
 	Cut bool
+	// Harness: the operation failed inside Capsize, with a [HarnessError], so it says nothing about the system.
+	Harness bool
 	// the operation: "read", "write", "cas" …; for the nemesis the fault's name; for the observer "status", "state",
 	// "clock", [Exited], [CrashLogged], [LogRead], [Probed] or [Lost]
 	F        string
@@ -192,6 +194,8 @@ type Fault struct {
 	// Pending, with Stalled, lists the nodes on which a part of the fault may be left. The fault is undone
 	// on all other nodes.
 	Pending []string `json:"pending,omitempty"`
+	// Storage, on Healed of a fault of the disk, has where each of Nodes had written.
+	Storage []Storage `json:"storage,omitempty"`
 }
 
 // Exit is how a process has ended.

@@ -3,6 +3,7 @@ package histories
 import (
 	"errors"
 	"fmt"
+	"syscall"
 
 	"github.com/capsize-raft/capsize/internal/base/answers"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
@@ -28,6 +29,25 @@ func Definite(err error) error {
 		return nil
 	}
 	return definite{err}
+}
+
+// HarnessError is the error of an operation that was not sent, because Capsize or the description of the system could
+// not make its request. It completes as Fail, and the run has no verdict but "harness failed" or a violation, since the
+// system was tested with less than was asked for.
+type HarnessError struct{ Err error }
+
+func (e *HarnessError) Error() string { return e.Err.Error() }
+
+// Unwrap returns Err, marked as [Definite].
+func (e *HarnessError) Unwrap() error { return Definite(e.Err) }
+
+// InHarness returns err as a [HarnessError].
+func InHarness(err error) error { return &HarnessError{err} }
+
+// failedInHarness reports whether an operation failed on the checker's side. Only the checker's own calls can lack
+// descriptors, because the errors of a node arrive as text.
+func failedInHarness(err error) bool {
+	return errors.As(err, new(*HarnessError)) || errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE)
 }
 
 // ErrNotSent means that no connection to the node could be made: the operation had no effect, and a client may send
@@ -96,6 +116,7 @@ func Completion(invoke Event, reply Reply, err error) Event {
 	if err != nil {
 		// Secrets are hidden first, because a cut could leave a part of one.
 		done.Error, done.Cut = answers.Shorten(secrets.Hide(done.Error)), errors.Is(err, answers.ErrTooLong)
+		done.Harness = failedInHarness(err)
 	}
 	return done
 }

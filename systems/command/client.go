@@ -90,15 +90,15 @@ func (c *client) Close() error {
 func (c *client) send(ctx context.Context, r *Request, o operation) (*http.Response, []byte, error) {
 	target, err := r.path.fill(o)
 	if err != nil {
-		return nil, nil, histories.Definite(err)
+		return nil, nil, histories.InHarness(err)
 	}
 	body, err := r.body.fill(o)
 	if err != nil {
-		return nil, nil, histories.Definite(err)
+		return nil, nil, histories.InHarness(err)
 	}
 	port, err := c.spec.portOf(o)
 	if err != nil {
-		return nil, nil, histories.Definite(err)
+		return nil, nil, histories.InHarness(err)
 	}
 	return c.exchange(ctx, r.Method, port, target, body)
 }
@@ -107,7 +107,7 @@ func (c *client) send(ctx context.Context, r *Request, o operation) (*http.Respo
 func (c *client) exchange(ctx context.Context, method, port, target, body string) (*http.Response, []byte, error) {
 	request, err := http.NewRequestWithContext(ctx, method, "http://"+c.dial(port)+target, strings.NewReader(body))
 	if err != nil {
-		return nil, nil, histories.Definite(err)
+		return nil, nil, histories.InHarness(err)
 	}
 	for name, value := range c.spec.Client.Headers {
 		request.Header.Set(name, secrets.Expand(value))
@@ -123,7 +123,7 @@ func (c *client) perform(ctx context.Context, r *Request, o operation) (historie
 	}
 	var err error
 	if o.Group, err = c.spec.groupOf(o.firstKey()); err != nil {
-		return histories.Reply{}, histories.Definite(err)
+		return histories.Reply{}, histories.InHarness(err)
 	}
 	response, data, err := c.send(ctx, r, o)
 	if err != nil {

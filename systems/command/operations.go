@@ -70,7 +70,7 @@ func (c *client) PerformByName(
 	r := c.spec.Client.Operations[workload][f]
 	if r == nil {
 		err := fmt.Errorf("the file of %s has no request for %s of the workload %s", c.spec.Name, f, workload)
-		return histories.Reply{}, histories.Definite(err)
+		return histories.Reply{}, histories.InHarness(err)
 	}
 	o := operation{Key: key}
 	if micros, ok := value.Micros(); ok {

@@ -216,13 +216,13 @@ func (c *programClient) perform(ctx context.Context, r request) (histories.Reply
 	if key := (operation{Key: r.Key, Value: transaction(steps)}).firstKey(); key != "" {
 		group, err := c.spec.groupOf(key)
 		if err != nil {
-			return histories.Reply{}, histories.Definite(err)
+			return histories.Reply{}, histories.InHarness(err)
 		}
 		r.Group = group
 	}
 	line, err := json.Marshal(r)
 	if err != nil {
-		return histories.Reply{}, histories.Definite(err)
+		return histories.Reply{}, histories.InHarness(err)
 	}
 	said, err := c.process.ask(ctx, append(line, '\n'))
 	var reply histories.Reply
@@ -241,7 +241,7 @@ func (c *programClient) start(ctx context.Context) error {
 	if c.process == nil {
 		process, err := startClient(c.spec.Directory, c.argv)
 		if err != nil {
-			return fmt.Errorf("start the client program: %w", err)
+			return histories.InHarness(fmt.Errorf("start the client program: %w", err))
 		}
 		c.process = process
 	}

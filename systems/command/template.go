@@ -111,11 +111,20 @@ func parseTemplates(where string, list []string) ([]textTemplate, error) {
 	return parsed, nil
 }
 
-const maxTemplateBytes = 1 << 16 // output of one template
+// The output of a template has at most maxTemplateBytes, besides valueCopies times the values of its operation. That
+// leaves room for values that are encoded, or appear several times.
+const (
+	maxTemplateBytes = 1 << 16
+	valueCopies      = 8
+)
 
 func (t textTemplate) fill(with any) (string, error) {
 	var b strings.Builder
-	if err := t.parsed.Execute(&limitedWriter{&b, maxTemplateBytes}, with); err != nil {
+	limited := &limitedWriter{w: &b, limit: maxTemplateBytes}
+	if o, ok := with.(interface{ valueBytes() int }); ok {
+		limited.limit += valueCopies * o.valueBytes()
+	}
+	if err := t.parsed.Execute(limited, with); err != nil {
 		return "", err
 	}
 	return secrets.Expand(b.String()), nil
@@ -131,13 +140,14 @@ func (t textTemplate) try(with any) error {
 
 // limitedWriter returns an error once the limit is exceeded.
 type limitedWriter struct {
-	w    io.Writer
-	left int
+	w              io.Writer
+	written, limit int
 }
 
 func (b *limitedWriter) Write(p []byte) (int, error) {
-	if b.left -= len(p); b.left < 0 {
-		return 0, fmt.Errorf("the output exceeds %d bytes", maxTemplateBytes)
+	b.written += len(p)
+	if b.written > b.limit {
+		return 0, fmt.Errorf("the output exceeds %d bytes", b.limit)
 	}
 	return b.w.Write(p)
 }
@@ -242,6 +252,13 @@ type operation struct {
 	Value    any    // what is written: an int64, its text in a run with large values, or a transaction
 	Expected any    // of cas
 	Request  int64  // a unique number of the request in the run
+}
+
+// valueBytes returns the size of the operation's large values.
+func (o operation) valueBytes() int {
+	value, _ := o.Value.(string)
+	expected, _ := o.Expected.(string)
+	return len(value) + len(expected)
 }
 
 // firstKey returns the key, which in a transaction is that of the first step.

@@ -186,7 +186,7 @@ func (c *client) Close() error {
 func (c *client) call(ctx context.Context, path string, body, into any) error {
 	request, err := web.NewRequest(ctx, http.MethodPost, c.base+path, body)
 	if err != nil {
-		return histories.Definite(err)
+		return histories.InHarness(err)
 	}
 	response, data, err := c.web.Exchange(request)
 	if err != nil {

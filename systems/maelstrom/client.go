@@ -66,11 +66,11 @@ func (c *client) ask(ctx context.Context, kind string, fields map[string]any) (*
 	maps.Copy(body, fields)
 	line, err := json.Marshal(map[string]any{"src": c.name, "dest": c.node, "body": body})
 	if err != nil {
-		return nil, histories.Definite(err)
+		return nil, histories.InHarness(err)
 	}
 	request, err := http.NewRequestWithContext(ctx, http.MethodPost, c.url, bytes.NewReader(line))
 	if err != nil {
-		return nil, histories.Definite(err)
+		return nil, histories.InHarness(err)
 	}
 	response, data, err := c.web.Exchange(request)
 	if err != nil {

@@ -239,7 +239,7 @@ func (c *client) try(ctx context.Context, attempt int, method, path string, body
 	address := c.addresses[attempt%len(c.addresses)]
 	request, err := c.request(ctx, address, method, path, body, nodeTimeout)
 	if err != nil {
-		return answer{}, histories.Definite(err)
+		return answer{}, histories.InHarness(err)
 	}
 	response, data, err := c.web.Exchange(request)
 	if !errors.Is(err, histories.ErrNotSent) {

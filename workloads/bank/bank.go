@@ -73,7 +73,7 @@ func (w *Workload) Fits(client any) error {
 func (w *Workload) Perform(ctx context.Context, client any, op workloads.Op) (histories.Reply, error) {
 	store, ok := client.(Store)
 	if !ok {
-		return histories.Reply{}, histories.Definite(w.Fits(client))
+		return histories.Reply{}, histories.InHarness(w.Fits(client))
 	}
 	switch list, _ := op.Value.Ints(); {
 	case op.F == Read:
@@ -81,7 +81,7 @@ func (w *Workload) Perform(ctx context.Context, client any, op workloads.Op) (hi
 	case op.F == Transfer && len(list) == 3:
 		return transfer(ctx, store, op.Key, list[0], list[1], list[2])
 	}
-	return histories.Reply{}, histories.Definite(fmt.Errorf("%s %s %s: not an operation of the bank workload",
+	return histories.Reply{}, histories.InHarness(fmt.Errorf("%s %s %s: not an operation of the bank workload",
 		op.F, op.Key, op.Value))
 }
 

@@ -169,11 +169,11 @@ func (w *Workload) Fits(client any) error {
 // Perform performs one operation once.
 func (w *Workload) Perform(ctx context.Context, client any, op workloads.Op) (histories.Reply, error) {
 	if err := w.Fits(client); err != nil {
-		return histories.Reply{}, histories.Definite(err)
+		return histories.Reply{}, histories.InHarness(err)
 	}
 	value, given := op.Value.Int()
 	if op.F != Read && (!given || !w.has(op.F)) {
-		return histories.Reply{}, histories.Definite(fmt.Errorf("%s %s %s: not an operation of the %s workload",
+		return histories.Reply{}, histories.InHarness(fmt.Errorf("%s %s %s: not an operation of the %s workload",
 			op.F, op.Key, op.Value, w.kind.name))
 	}
 	return w.kind.do(ctx, client, op, value)

@@ -40,7 +40,7 @@ func (Workload) Perform(ctx context.Context, client any, op workloads.Op) (histo
 	c, fits := client.(Client)
 	number, ok := op.Value.Int()
 	if !fits || !ok || op.F != Echo {
-		return histories.Reply{}, histories.Definite(fmt.Errorf("%s by a %T: not an operation of the echo workload", op.F,
+		return histories.Reply{}, histories.InHarness(fmt.Errorf("%s by a %T: not an operation of the echo workload", op.F,
 			client))
 	}
 	return c.Echo(ctx, number)

@@ -66,7 +66,7 @@ func (w *Counters) Perform(ctx context.Context, client any, op workloads.Op) (hi
 	case fits && op.F == Add && hasDelta:
 		return counter.AddToTotal(ctx, delta)
 	case !fits || op.F != Read:
-		return histories.Reply{}, histories.Definite(fmt.Errorf("%s by a %T: not an operation of the %s workload", op.F,
+		return histories.Reply{}, histories.InHarness(fmt.Errorf("%s by a %T: not an operation of the %s workload", op.F,
 			client, w.name))
 	}
 	return readFinal(ctx, op, w.pause, w.complete, counter.ReadTotal)

@@ -41,7 +41,7 @@ func (Workload) Fits(client any) error {
 func (w Workload) Perform(ctx context.Context, client any, op workloads.Op) (histories.Reply, error) {
 	identifiers, ok := client.(Identifiers)
 	if !ok || op.F != Generate {
-		return histories.Reply{}, histories.Definite(fmt.Errorf("%s by a %T: not an operation of the unique-ids workload",
+		return histories.Reply{}, histories.InHarness(fmt.Errorf("%s by a %T: not an operation of the unique-ids workload",
 			op.F, client))
 	}
 	return identifiers.NextID(ctx)

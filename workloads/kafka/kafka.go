@@ -73,8 +73,8 @@ func (w *Workload) Perform(ctx context.Context, client any, op workloads.Op) (hi
 	logs, fits := client.(Logs)
 	micros, ok := op.Value.Micros()
 	if !fits || !ok || len(micros) == 0 {
-		return histories.Reply{}, histories.Definite(fmt.Errorf("%s %s by a %T: not an operation of the kafka workload", op.F,
-			op.Value, client))
+		return histories.Reply{}, histories.InHarness(fmt.Errorf("%s %s by a %T: not an operation of the kafka workload",
+			op.F, op.Value, client))
 	}
 	offsets := make(map[string]int64)
 	for _, m := range micros {
@@ -98,7 +98,7 @@ func (w *Workload) Perform(ctx context.Context, client any, op workloads.Op) (hi
 	case kafka.Assign:
 		micros, err = assign(ctx, logs, micros)
 	default:
-		err = histories.Definite(fmt.Errorf("%s: not an operation of the kafka workload", op.F))
+		err = histories.InHarness(fmt.Errorf("%s: not an operation of the kafka workload", op.F))
 	}
 	return histories.Reply{Value: histories.Micros(micros...)}, err
 }

@@ -98,7 +98,7 @@ func protected(key string) bool { return strings.HasPrefix(key, registerPrefix) 
 func (w *Workload) Perform(ctx context.Context, client any, op workloads.Op) (histories.Reply, error) {
 	locks, ok := client.(Locks)
 	if !ok {
-		return histories.Reply{}, histories.Definite(w.Fits(client))
+		return histories.Reply{}, histories.InHarness(w.Fits(client))
 	}
 	single, isSingle := op.Value.Int()
 	pair, _ := op.Value.Ints()
@@ -116,7 +116,7 @@ func (w *Workload) Perform(ctx context.Context, client any, op workloads.Op) (hi
 	case op.F == CAS && len(pair) == 2:
 		return locks.PutUnder(ctx, lockOf(op.Key), op.Key, pair[1])
 	}
-	return histories.Reply{}, histories.Definite(fmt.Errorf("%s %s %s: not an operation of the lock workload",
+	return histories.Reply{}, histories.InHarness(fmt.Errorf("%s %s %s: not an operation of the lock workload",
 		op.F, op.Key, op.Value))
 }
 

@@ -77,7 +77,7 @@ func (w *Workload) Fits(client any) error {
 func (w *Workload) Perform(ctx context.Context, client any, op workloads.Op) (histories.Reply, error) {
 	queues, ok := client.(Queues)
 	if !ok {
-		return histories.Reply{}, histories.Definite(w.Fits(client))
+		return histories.Reply{}, histories.InHarness(w.Fits(client))
 	}
 	switch element, given := op.Value.Int(); {
 	case op.F == Enqueue && given:
@@ -87,7 +87,7 @@ func (w *Workload) Perform(ctx context.Context, client any, op workloads.Op) (hi
 	case op.F == Read:
 		return queues.Queued(ctx, op.Key)
 	}
-	return histories.Reply{}, histories.Definite(fmt.Errorf("%s %s %s: not an operation of the queue workload",
+	return histories.Reply{}, histories.InHarness(fmt.Errorf("%s %s %s: not an operation of the queue workload",
 		op.F, op.Key, op.Value))
 }
 

@@ -96,7 +96,7 @@ func (w *Workload) Fits(client any) error {
 // Perform performs one operation once.
 func (w *Workload) Perform(ctx context.Context, client any, op workloads.Op) (histories.Reply, error) {
 	if err := w.Fits(client); err != nil {
-		return histories.Reply{}, histories.Definite(err)
+		return histories.Reply{}, histories.InHarness(err)
 	}
 	spaces := client.(Spaces)
 	one, single := op.Value.Int()
@@ -114,7 +114,7 @@ func (w *Workload) Perform(ctx context.Context, client any, op workloads.Op) (hi
 	case op.F == Watch && single && w.watched:
 		return client.(Watchers).Watch(ctx, op.Key, one)
 	}
-	return histories.Reply{}, histories.Definite(fmt.Errorf("%s %s %s: not an operation of the %s workload",
+	return histories.Reply{}, histories.InHarness(fmt.Errorf("%s %s %s: not an operation of the %s workload",
 		op.F, op.Key, op.Value, w.Name()))
 }
 

@@ -179,7 +179,7 @@ func (w *Workload) Fits(client any) error {
 func (w *Workload) Perform(ctx context.Context, client any, op workloads.Op) (histories.Reply, error) {
 	store, ok := client.(Store)
 	if !ok {
-		return histories.Reply{}, histories.Definite(w.Fits(client))
+		return histories.Reply{}, histories.InHarness(w.Fits(client))
 	}
 	ctx = payload.WithSize(ctx, w.options.ValueSize)
 	switch op.F {
@@ -197,7 +197,7 @@ func (w *Workload) Perform(ctx context.Context, client any, op workloads.Op) (hi
 			return store.CompareAndSwap(ctx, op.Key, pair[0], pair[1])
 		}
 	}
-	return histories.Reply{}, histories.Definite(fmt.Errorf("%s %s %s: not an operation of the register workload",
+	return histories.Reply{}, histories.InHarness(fmt.Errorf("%s %s %s: not an operation of the register workload",
 		op.F, op.Key, op.Value))
 }
 

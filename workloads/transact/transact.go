@@ -99,14 +99,14 @@ func (w *Workload) Fits(client any) error {
 // Perform performs one transaction once.
 func (w *Workload) Perform(ctx context.Context, client any, op workloads.Op) (histories.Reply, error) {
 	if err := w.Fits(client); err != nil {
-		return histories.Reply{}, histories.Definite(err)
+		return histories.Reply{}, histories.InHarness(err)
 	}
 	micros, ok := op.Value.Micros()
 	for _, m := range micros {
 		ok = ok && (m.F == Read || m.F == w.write)
 	}
 	if op.F != checkers.Txn || !ok {
-		return histories.Reply{}, histories.Definite(fmt.Errorf("%s %s: not an operation of the %s workload",
+		return histories.Reply{}, histories.InHarness(fmt.Errorf("%s %s: not an operation of the %s workload",
 			op.F, op.Value, w.name))
 	}
 	return w.do(ctx, client, micros)

@@ -23,6 +23,7 @@ func Judge(ctx context.Context, run *rundir.Run, o Options) *rundir.Judgement {
 	j.Notes = notes(run, j.Results)
 	losses := describeLosses(checkers.Losses(events), facts.Failures)
 	j.Failures = lossesFirst(losses, facts.Failures)
+	j.Failures = append(j.Failures, failedOperations(events)...)
 	if facts.Ended.IsZero() {
 		j.Failures = append(j.Failures, rundir.Problem{
 			Kind: rundir.HarnessFailed,

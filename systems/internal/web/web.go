@@ -35,6 +35,8 @@ func New() *Client {
 		MaxIdleConnsPerHost: 4,
 		IdleConnTimeout:     time.Minute,
 		DisableCompression:  true,
+		// A header may have the largest value, in base64.
+		MaxResponseHeaderBytes: 2 * payload.MaxSize,
 	}}
 }
 

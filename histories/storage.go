@@ -1,0 +1,34 @@
+package histories
+
+import (
+	"fmt"
+	"strings"
+)
+
+// Storage is where a node had written when a fault of its disk was healed. Such a fault reaches only the directory Data.
+type Storage struct {
+	Node string `json:"node"`
+	Data string `json:"data"`
+	// Used reports that Data has held more than a pid file or a lock file at some time.
+	Used bool `json:"used,omitempty"`
+	// Elsewhere are some files outside of Data that the node has written. They are listed only if Used is false.
+	Elsewhere []string `json:"elsewhere,omitempty"`
+	// ReadBack are the files outside of Data that have a key of the clients, and that the node read after a restart. So
+	// they are a part of its state, and no log for people.
+	ReadBack []string `json:"readBack,omitempty"`
+}
+
+// Problem says why disk faults miss the node's state; "" if nothing suggests that.
+func (s Storage) Problem() string {
+	switch {
+	case len(s.ReadBack) > 0:
+		return fmt.Sprintf("%s keeps its state in %s, outside of its data directory %s", s.Node,
+			strings.Join(s.ReadBack, ", "), s.Data)
+	case s.Used:
+		return ""
+	case len(s.Elsewhere) > 0:
+		return fmt.Sprintf("%s has stored nothing in its data directory %s, but it wrote %s", s.Node, s.Data,
+			strings.Join(s.Elsewhere, ", "))
+	}
+	return fmt.Sprintf("%s has stored nothing in its data directory %s, and no other file of it was found", s.Node, s.Data)
+}
