@@ -59,6 +59,7 @@ func (f *Faults) Check(_ context.Context, run *Run) Result {
 		evidence.add(lives[id])
 	}
 	evidence.Problems = append(evidence.Problems, withoutEffect(lives)...)
+	evidence.Problems = append(evidence.Problems, missedData(run.History)...)
 	began := len(lives) - evidence.Late
 	if began+evidence.Late < f.Planned && (!f.Stopped || began == 0) {
 		evidence.Problems = append(evidence.Problems,

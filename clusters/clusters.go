@@ -134,6 +134,8 @@ type Process struct {
 	// Rotate is a file that the process may truncate when it starts. Before each start an existing
 	// one is renamed to the first free name of Rotate.1, Rotate.2, and so on. Empty: none.
 	Rotate string `json:"rotate,omitempty"`
+	// Trace is a file that the process writes for the checker, and that is no part of its state. Empty: none.
+	Trace string `json:"trace,omitempty"`
 	// Data is the directory on the host with all of the process's durable data, the only one that
 	// disk faults affect. It is empty if the process has none.
 	Data string `json:"data,omitempty"`

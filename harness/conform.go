@@ -6,6 +6,7 @@ import (
 	"io"
 
 	"github.com/capsize-raft/capsize/harness/conform"
+	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/nemesis"
 	"github.com/capsize-raft/capsize/nemesis/agent"
@@ -36,11 +37,17 @@ func Conform(
 	if err != nil {
 		return nil, err
 	}
+	var storage func(context.Context, string) (histories.Storage, error)
+	if process := d.process(d.cluster.Nodes()[0]); process.Data != "" && plan.System != "maelstrom" {
+		storage = func(ctx context.Context, node string) (histories.Storage, error) {
+			return nemesis.Storage(ctx, d.controller, node, process.Name)
+		}
+	}
 	hide := r.progress.mask.Text
 	findings, err = conform.Check(ctx, conform.Target{
 		System: d.system, Cluster: d.cluster, Serves: d.serves, Status: observer.status, Linked: d.controller.Linked,
 		Limit:     r.plan.ReadyLimit,
-		Workloads: described, Groups: groups,
+		Workloads: described, Groups: groups, Storage: storage,
 		Log: func(ctx context.Context, node string, each func(string)) { d.logReader(node)(ctx, each) },
 		Block: func(ctx context.Context, pairs []agent.Pair) error {
 			_, err := d.controller.Block(ctx, pairs)

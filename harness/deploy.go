@@ -145,6 +145,10 @@ func (r *run) install(ctx context.Context, need needs) (*deployment, schedule.Su
 	}
 	survey := schedule.Survey(abilities)
 	d.addMembership(survey)
+	if system.Process(cluster, cluster.Nodes()[0]).Data == "" {
+		why := system.Name() + " names no data directory (data in a system file)"
+		survey = survey.Without(agent.Disks, why).Without(agent.DataFiles, why)
+	}
 	return d, survey, nil
 }
 

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
@@ -31,7 +32,9 @@ type Proof struct {
 	Took  time.Duration // from the first command to the effect on the last node
 	Lines []string
 
-	losesData bool // see [histories.Fault]
+	// See [histories.Fault].
+	losesData bool
+	storage   []histories.Storage
 }
 
 // errNoEffect: a fault was active, and made no difference to the process under test.

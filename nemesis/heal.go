@@ -51,6 +51,9 @@ func (n *Nemesis) heal(ctx context.Context, planned Planned, lines []string) err
 	ctx, cancel := context.WithTimeout(ctx, n.healLimit(planned))
 	defer cancel()
 	proof, err := faultOf(planned).Heal(ctx, n.injector, planned)
+	if err == nil {
+		proof.storage, err = n.injector.storageOf(ctx, planned)
+	}
 	if err != nil {
 		n.notHealed(planned, err)
 		return fmt.Errorf("step %d, %s, is not healed: %w", planned.ID, planned, err)

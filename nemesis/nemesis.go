@@ -379,7 +379,10 @@ func (n *Nemesis) deactivate(planned Planned) {
 
 func (n *Nemesis) record(planned Planned, phase histories.Phase, proof Proof, err error) {
 	event := n.config.Schedule.Event(planned, phase, n.config.Nodes)
-	event.Fault.Took, event.Fault.Proof, event.Fault.LosesData = proof.Took, proof.Lines, proof.losesData
+	event.Fault.Took = proof.Took
+	event.Fault.Proof = proof.Lines
+	event.Fault.LosesData = proof.losesData
+	event.Fault.Storage = proof.storage
 	if err != nil {
 		event.Error = err.Error()
 	}

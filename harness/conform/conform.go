@@ -40,6 +40,8 @@ type Target struct {
 	Groups systems.Groups
 	// Log calls each with the lines of a node's log, as far as they can be read. Nil: there are no logs.
 	Log func(ctx context.Context, node string, each func(line string))
+	// Storage reports where a node has written. Nil: the nodes have no data directory.
+	Storage func(ctx context.Context, node string) (histories.Storage, error)
 }
 
 // Outcome is the result of testing a guarantee.
@@ -97,6 +99,7 @@ var withFaults = []guarantee{
 	{"new-leader", "after the leader is killed, another node reports that it leads", newLeader},
 	{"restart", "a killed node serves requests after a restart", restart},
 	{"data-stays", "acknowledged writes survive a kill and restart of all nodes", dataStays},
+	{"data-is-reached", "a node keeps its state in the directory that disk faults reach", dataIsReached},
 	{"orderly-end", "a node exits within 5 s of SIGTERM", orderlyEnd},
 	{"groups-are-declared", "the adapter describes every Raft group of a node", groupsAreDeclared},
 }

@@ -45,6 +45,7 @@ func Serve(ctx context.Context, in io.Reader, out, notes io.Writer) error {
 		replies: make(chan Reply, maxReplies), gone: make(chan struct{}), slots: make(chan struct{}, maxRequests),
 	}
 	a.ctx, a.cancel = context.WithCancelCause(context.Background())
+	defer a.trackers.close()
 	lines := make(chan []byte)
 	go a.read(in, lines)
 	written := make(chan struct{})
@@ -99,6 +100,7 @@ type agent struct {
 	clocks     *clockTool
 	disks      *diskTool
 	hostClock  *hostClockTool
+	trackers   trackers
 	tools      []tool
 	packets    *packetTool // one of tools
 	journal    *journal

@@ -19,7 +19,7 @@ var kinds = byName(
 	kind[Lines, LinesReply]{}, kind[Dying, DyingReply]{}, kind[Serving, struct{}]{}, kind[LogCut, LogCutReply]{},
 	kind[Limits, LimitsReply]{}, kind[Clock, ClockReply]{}, kind[HostClocks, HostClocksReply]{},
 	kind[Disk, DiskReply]{}, kind[PowerFail, PowerFailReply]{}, kind[KillAt, KillAtReply]{},
-	kind[Damage, DamageReply]{}, kind[Aside, AsideReply]{},
+	kind[Damage, DamageReply]{}, kind[Aside, AsideReply]{}, kind[Storage, StorageReply]{},
 	kind[Block, BlockReply]{}, kind[Shape, ShapeReply]{}, kind[Linked, LinkedReply]{},
 	kind[Probe, struct{}]{}, kind[Arrived, ArrivedReply]{}, kind[Addresses, AddressesReply]{},
 	kind[Moved, struct{}]{}, kind[Resolve, ResolveReply]{},
@@ -159,6 +159,7 @@ func (Survey) handle(a *agent, _ uint64) (SurveyReply, error) {
 
 // The process starts with the faults that are active for it.
 func (s Start) handle(a *agent, _ uint64) (StartReply, error) {
+	a.trackers.starting(a.hello.Dir, s.Process)
 	if err := a.disks.starting(a.ctx, s.Process); err != nil {
 		return StartReply{}, err
 	}
@@ -179,6 +180,7 @@ func (s Signal) handle(a *agent, _ uint64) (SignalReply, error) {
 }
 
 func (p PowerFail) handle(a *agent, _ uint64) (reply PowerFailReply, err error) {
+	a.trackers.measure(p.Process)
 	err = a.supervisor.whileDown(a.ctx, p.Process, func() (err error) {
 		reply, err = a.disks.powerFail(a.ctx, p)
 		return err
@@ -187,6 +189,7 @@ func (p PowerFail) handle(a *agent, _ uint64) (reply PowerFailReply, err error) 
 }
 
 func (k KillAt) handle(a *agent, _ uint64) (KillAtReply, error) {
+	a.trackers.measure(k.Process)
 	return a.disks.killAt(a.ctx, k, func() (SignalReply, error) {
 		return a.supervisor.signal(a.ctx, Signal{Process: k.Process, Signal: "kill"})
 	})
@@ -213,6 +216,7 @@ func (d Aside) handle(a *agent, _ uint64) (reply AsideReply, err error) {
 
 // bared calls do while a process does not run and no layer covers its data.
 func (a *agent) bared(process string, do func() error) error {
+	a.trackers.measure(process)
 	return a.supervisor.whileDown(a.ctx, process, func() error { return a.disks.bared(a.ctx, process, do) })
 }
 

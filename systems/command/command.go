@@ -113,6 +113,9 @@ func (s *System) Process(c clusters.Cluster, node string) clusters.Process {
 	if s.spec.Data != "" {
 		process.Data = path.Join(dir, s.spec.Data)
 	}
+	if s.spec.Trace != "" {
+		process.Trace = path.Join(dir, s.spec.Trace)
+	}
 	return process
 }
 

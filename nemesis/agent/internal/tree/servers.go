@@ -117,6 +117,14 @@ func (p *Program) ForeignPort() int {
 	return p.foreignPort
 }
 
+// OpenFiles returns what the processes of the program have open: paths, and names such as socket:[4711].
+func (p *Program) OpenFiles() (links []string) {
+	for _, member := range p.Root.Members() {
+		links = append(links, member.descriptors()...)
+	}
+	return links
+}
+
 // descriptors returns what the process has open; nothing if it has ended, or belongs to another user.
 func (p Process) descriptors() (links []string) {
 	for _, fd := range numbersIn(procPath(p.Pid, "fd")) {

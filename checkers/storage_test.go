@@ -1,0 +1,38 @@
+package checkers
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/capsize-raft/capsize/histories"
+)
+
+func TestADiskFaultCountsOnlyIfItReachedTheData(t *testing.T) {
+	used := histories.Storage{Node: "n1", Data: "/n1/data", Used: true}
+	unused := histories.Storage{Node: "n1", Data: "/n1/data", Elsewhere: []string{"/n1/state/wal"}}
+	split := histories.Storage{Node: "n1", Data: "/n1/data", Used: true, ReadBack: []string{"/wal/1"}}
+	for name, c := range map[string]struct {
+		records []histories.Storage // one for each fault
+		want    Verdict
+		says    string
+	}{
+		"state in data":       {[]histories.Storage{used}, Valid, ""},
+		"state only later":    {[]histories.Storage{unused, used}, Valid, ""},
+		"nothing in data":     {[]histories.Storage{unused}, Unknown, "it wrote /n1/state/wal"},
+		"a part of the state": {[]histories.Storage{split}, Unknown, "keeps its state in /wal/1"},
+	} {
+		run := new(Run)
+		for i, storage := range c.records {
+			fault := histories.Fault{ID: i + 1, Name: "power-failure", Nodes: []string{"n1"}, Proof: []string{"done"}}
+			landed, healed := fault, fault
+			landed.Phase = histories.Landed
+			healed.Phase, healed.Storage = histories.Healed, []histories.Storage{storage}
+			run.History = append(run.History,
+				histories.Event{Process: histories.Nemesis, Fault: &landed}, histories.Event{Process: histories.Nemesis, Fault: &healed})
+		}
+		got := (&Faults{Planned: len(c.records)}).Check(t.Context(), run)
+		if got.Verdict != c.want || !strings.Contains(got.Summary, c.says) {
+			t.Errorf("%s: %s: %s", name, got.Verdict, got.Summary)
+		}
+	}
+}

@@ -1,0 +1,220 @@
+// Package storage finds out whether a process keeps its state in its data directory, and where else it writes.
+//
+// Names do not tell a Raft log from a log for people, and both may have the keys of the clients. But a process reads
+// only the former again. So a [Tracker] watches the files with such a key across a restart.
+package storage
+
+import (
+	"cmp"
+	"io"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/internal/base/durable"
+)
+
+const (
+	maxEntries  = 50_000   // that a search visits below one directory
+	maxFiles    = 256      // outside of the data that are remembered
+	maxListed   = 5        // in a report
+	maxKeyBytes = 16 << 20 // at the beginning of a file, in which the key is looked for
+)
+
+// Report is where a process has written.
+type Report struct {
+	Data      string   `json:"data"`
+	Used      bool     `json:"used,omitempty"`      // Data has held more than a pid file or a lock file
+	Elsewhere []string `json:"elsewhere,omitempty"` // if it has not: the largest other files that the process wrote
+	ReadBack  []string `json:"readBack,omitempty"`  // files outside of Data from which it restored its state
+}
+
+// Tracker follows one process through its restarts. It can be used concurrently.
+type Tracker struct {
+	data   string
+	own    []string // files that the agent or the checker reads or writes, each with those that extend its name
+	places []string // directories in which the process may write
+	since  time.Time
+
+	mu       sync.Mutex
+	used     bool
+	searched bool
+	written  map[string]int64 // sizes of the files outside of data
+	reads    readWatch
+}
+
+// New returns the tracker of a process that is about to start for the first time. root is the directory of its node.
+func New(root string, spec clusters.Process) *Tracker {
+	root = resolve(root)
+	t := &Tracker{
+		data: resolve(spec.Data), places: placesOf(root, spec), since: time.Now(), written: make(map[string]int64),
+	}
+	for _, file := range []string{spec.Log, spec.Rotate, spec.Fsyncs, spec.Trace} {
+		if file != "" {
+			t.own = append(t.own, resolve(file))
+		}
+	}
+	for _, copied := range []string{".kept-", ".original-", ".aside-"} { // by faults
+		t.own = append(t.own, t.data+copied)
+	}
+	return t
+}
+
+// resolve returns a path without symbolic links, as the kernel reports it. Its end need not exist.
+func resolve(path string) string {
+	if resolved, err := filepath.EvalSymlinks(path); err == nil {
+		return resolved
+	}
+	if parent := filepath.Dir(path); parent != path {
+		return filepath.Join(resolve(parent), filepath.Base(path))
+	}
+	return path
+}
+
+// absolutePath matches a path in an argument or a variable, but not in a URL.
+var absolutePath = regexp.MustCompile(`(?:^|[=\s"'])(/[^\s"',:;]+)`)
+
+// placesOf returns where to look for the files of a process.
+func placesOf(root string, spec clusters.Process) []string {
+	places := []string{root}
+	if dir := resolve(spec.Dir); !isBelow(dir, root) { // only an image chooses its directory, and it has the whole container
+		return append(places, dir, "/")
+	}
+	for _, word := range slices.Concat(spec.Argv, spec.Env) {
+		for _, match := range absolutePath.FindAllStringSubmatch(word, -1) {
+			// A directory above the node's may have the files of other nodes.
+			if path := resolve(match[1]); !isBelow(root, path) && !isBelow(path, filepath.Dir(root)) {
+				places = append(places, path)
+			}
+		}
+	}
+	return places
+}
+
+func isBelow(path, dir string) bool {
+	return path == dir || strings.HasPrefix(path, strings.TrimSuffix(dir, "/")+"/")
+}
+
+// Measure notes whether the data directory is in use. It must be called before a fault removes something there.
+func (t *Tracker) Measure() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.measure()
+}
+
+func (t *Tracker) measure() {
+	var size int64
+	_ = filepath.WalkDir(t.data, func(path string, entry fs.DirEntry, err error) error { // what is unreadable is not counted
+		if t.used {
+			return fs.SkipAll
+		}
+		if err != nil || !entry.Type().IsRegular() {
+			return nil
+		}
+		if info, err := entry.Info(); err == nil {
+			size += info.Size() + int64(len(entry.Name()))
+		}
+		t.used = size >= durable.MinBytes || durable.HasReadyKey([]byte(entry.Name())) || hasReadyKey(path)
+		return nil
+	})
+}
+
+// Restarting begins to watch the files from which the process may restore its state. The process must not run.
+func (t *Tracker) Restarting() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.search()
+	t.reads.forget()
+	for path := range t.written {
+		if hasReadyKey(path) {
+			t.reads.add(path)
+		}
+	}
+}
+
+// Report returns what is known so far. open are the files that the process has open.
+func (t *Tracker) Report(open []string) Report {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.measure()
+	for _, path := range open {
+		t.note(path)
+	}
+	report := Report{Data: t.data, Used: t.used, ReadBack: t.largest(t.reads.read())}
+	if !t.used {
+		t.search()
+		report.Elsewhere = t.largest(slices.Collect(maps.Keys(t.written)))
+	}
+	return report
+}
+
+// Close ends the watches.
+func (t *Tracker) Close() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.reads.close()
+}
+
+func (t *Tracker) largest(paths []string) []string {
+	slices.SortFunc(paths, func(a, b string) int {
+		return cmp.Or(cmp.Compare(t.written[b], t.written[a]), strings.Compare(a, b))
+	})
+	return paths[:min(len(paths), maxListed)]
+}
+
+// search looks for the files that the process has written. It does so once, because it delays a restart.
+func (t *Tracker) search() {
+	if t.searched {
+		return
+	}
+	t.searched = true
+	for _, place := range t.places {
+		visited := 0
+		_ = filepath.WalkDir(place, func(path string, entry fs.DirEntry, err error) error { // what is unreadable is skipped
+			visited++
+			switch {
+			case visited > maxEntries:
+				return fs.SkipAll
+			case err != nil:
+			case entry.IsDir() && t.ignores(path):
+				return fs.SkipDir
+			case entry.Type().IsRegular():
+				t.note(path)
+			}
+			return nil
+		})
+	}
+}
+
+func (t *Tracker) ignores(path string) bool {
+	return isBelow(path, t.data) || isBelow(path, "/proc") || isBelow(path, "/sys") ||
+		slices.ContainsFunc(t.own, func(file string) bool { return strings.HasPrefix(path, file) })
+}
+
+// note remembers a file if it has changed since the first start.
+func (t *Tracker) note(path string) {
+	if !filepath.IsAbs(path) || t.ignores(path) || len(t.written) >= maxFiles {
+		return
+	}
+	info, err := os.Lstat(path)
+	if err == nil && info.Mode().IsRegular() && info.ModTime().After(t.since) {
+		t.written[path] = info.Size()
+	}
+}
+
+func hasReadyKey(path string) bool {
+	file, err := os.Open(path)
+	if err != nil {
+		return false
+	}
+	defer func() { _ = file.Close() }()                         // it was only read
+	content, _ := io.ReadAll(io.LimitReader(file, maxKeyBytes)) // a part is searched too
+	return durable.HasReadyKey(content)
+}
