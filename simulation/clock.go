@@ -20,7 +20,8 @@ func (c *clock) setRate(rate float64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	close(c.changed)
-	c.rate, c.changed = rate, make(chan struct{})
+	c.rate = rate
+	c.changed = make(chan struct{})
 }
 
 func (c *clock) present() (rate float64, changed <-chan struct{}) {

@@ -1,77 +1,96 @@
-//go:build !wasip1 && !race
-
 package simulation
 
 import (
-	"encoding/json"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
-	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
+	"github.com/capsize-raft/capsize/internal/search/replay"
 )
 
-// CI runs this test without the race detector only: it compiles the tests again.
-func TestASeedRepeatsExactlyAsWebAssembly(t *testing.T) {
-	testenv.Slow(t)
-	m, err := newMachine(t.Context(), &searching{
-		t: t, program: os.Args[0], hooked: true, test: "^TestSearch$", call: "TestSearch#1",
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	plan := brief(t)
-	run := func(seed uint64) string {
-		t.Helper()
-		one, output, err := m.play(t.Context(), plan, seed)
-		if err != nil {
-			t.Fatal(err, output)
+func TestASeedGivesTheSameHistoryInNewAndReusedSimulators(t *testing.T) {
+	for _, name := range []string{"locks", "rpc"} {
+		before := os.Args
+		os.Args = []string{before[0], "-behaviour", name} // simulators get the flags of their test
+		s := &searching{t: t, plan: brief(t), program: hookedProgram(t), test: "^TestBehaviour$", call: "TestBehaviour#1"}
+		histories := func(first string, runs int) (all []replay.Record) {
+			seeds := share{Call: s.call, Seed: first, Step: 1, Runs: runs, Each: 1, wanted: wanted{History: true}}
+			last := s.run(t.Context(), seeds, func(m message) { all = append(all, m.History) })
+			if last.Failure != "" || len(all) != runs {
+				t.Fatalf("%s: %d seeds: %s", name, len(all), last.Failure)
+			}
+			return all
 		}
-		if v := one.judge(t.Context(), plan); v.Verdict != checkers.Valid {
-			t.Errorf("seed %d: %s", seed, v)
+		reused, fresh := histories("1", 3), histories("3", 1)
+		os.Args = before
+		if comparison := replay.Compare(reused[2], fresh[0], true); !comparison.Exact || len(fresh[0]) < 100 {
+			t.Errorf("%s: %d events: %s", name, len(fresh[0]), comparison.Text)
 		}
-		text, err := json.Marshal(one)
-		if err != nil {
-			t.Fatal(err)
+		if slices.Equal(reused[0], reused[1]) {
+			t.Errorf("%s: two seeds gave the same history", name)
 		}
-		return string(text)
-	}
-	first := run(1)
-	if run(1) != first {
-		t.Error("seed 1 gave something else the second time")
-	}
-	if run(2) == first {
-		t.Error("seed 2 gave the same as seed 1")
-	}
-	small := share{Seed: "{seed: 3, nodes: 3, clients: 1, rate: 10, time: 2s, faults: []}", Step: 1, Runs: 4, Each: 2}
-	one := m.runner(plan)(t.Context(), small, func(message) {})
-	if one.Failure != "" || one.Seed != 4 || one.Operations < 10 || one.Operations > 25 {
-		t.Errorf("a smaller test: %+v", one)
 	}
 }
 
-func TestAFailureIsFoundAgainAsWebAssembly(t *testing.T) {
-	testenv.Slow(t)
-	failure := regexp.MustCompile(`(INVALID: linearizability: .*)\n.*\n *repeat: CAPSIZE_EXACT=1 CAPSIZE_SEED='(\{.*})' go`)
-	run := func(environment ...string) (finding, seed string) {
-		t.Helper()
-		command := exec.Command(hookedProgram(t), "-test.run=^TestUnsynced$")
-		command.Env = append(append(os.Environ(), "TMPDIR="+t.TempDir()), environment...)
-		out, err := command.CombinedOutput()
-		found := failure.FindStringSubmatch(string(out))
-		if err == nil || found == nil {
-			t.Fatalf("%v\n%s", err, out)
+// failUnsynced runs a command that ends in TestUnsynced, which must fail.
+func failUnsynced(t *testing.T, command *exec.Cmd, environment ...string) string {
+	t.Helper()
+	command.Env = slices.Concat(os.Environ(), []string{"TMPDIR=" + t.TempDir(), overlayVariable + "=1"}, environment)
+	out, err := command.CombinedOutput()
+	if err == nil {
+		t.Fatalf("the test passes:\n%s", out)
+	}
+	return string(out)
+}
+
+// standInForDelve checks that it is asked for the hooks, and runs a program that has them.
+const standInForDelve = `#!/bin/sh
+test "$1" = test && test -s "${2##*-overlay=}" && test "$3" = -- || exit 64
+shift 3
+exec "$HOOKED" "$@"
+`
+
+func TestThePrintedCommandsRepeatAFailureExactly(t *testing.T) {
+	failure := regexp.MustCompile(`(INVALID: linearizability: .*)\n.*\n *repeat: CAPSIZE_SEED='(\{.*})' go test.*\n` +
+		`(?: *output: .*\n)? *debug: (.*)\n *again: a new process gave the same history\n`)
+	test := func() *exec.Cmd { return exec.Command(hookedProgram(t), "-test.run=^TestUnsynced$") }
+	out := failUnsynced(t, test())
+	found := failure.FindStringSubmatch(out)
+	if found == nil || strings.Count(found[2], "fault: ") != 1 {
+		t.Fatalf("no small test: %s", out)
+	}
+	finding, seed, debug := found[1], seedVariable+"="+found[2], found[3]
+
+	bin := t.TempDir()
+	if err := os.WriteFile(filepath.Join(bin, "dlv"), []byte(standInForDelve), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	path := "PATH=" + bin + string(os.PathListSeparator) + os.Getenv("PATH")
+	for name, c := range map[string]struct {
+		out   string
+		warns bool
+	}{
+		"repeat":             {failUnsynced(t, test(), seed), false},
+		"debug":              {failUnsynced(t, exec.Command("sh", "-c", debug), path, "HOOKED="+hookedProgram(t)), false},
+		"an earlier version": {failUnsynced(t, test(), seed, exactVariable+"=1"), true},
+	} {
+		if !strings.Contains(c.out, "try 1: "+finding) || strings.Contains(c.out, "history may differ") != c.warns {
+			t.Errorf("%s: want %s in\n%s", name, finding, c.out)
 		}
-		return found[1], found[2]
 	}
-	finding, seed := run()
-	if strings.Count(seed, "fault: ") != 1 {
-		t.Errorf("the test is not small: %s", seed)
-	}
-	if again, _ := run(exactVariable+"=1", seedVariable+"="+seed); again != finding {
-		t.Errorf("the command found\n%s\ninstead of\n%s", again, finding)
-	}
+}
+
+func TestAFailureWhoseHistoryDoesNotRepeatShowsTheFirstDifference(t *testing.T) {
+	behave(t, hookedProgram(t), "process id", false,
+		`INVALID: state-agreement.*again: a new process gave another history and failed too.*first: \{.*again: \{`)
+}
+
+func TestASeedThatPassesIsNotTriedAgainAndAgain(t *testing.T) {
+	testenv.Slow(t)
+	behave(t, hookedProgram(t), "pool", true, "gave the same history twice", seedVariable+"=2", overlayVariable+"=1")
 }

@@ -4,10 +4,16 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"path/filepath"
 	"regexp"
 	"runtime/debug"
+	"slices"
 	"strings"
 	"testing"
+
+	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/overlay"
+	"github.com/capsize-raft/capsize/internal/base/words"
 )
 
 // pattern matches the name of the test alone.
@@ -29,32 +35,65 @@ func ownArguments(all []string) (own []string) {
 	return own
 }
 
+// buildFlags returns the flags of this test's build that change what it does.
+func buildFlags() (flags []string) {
+	info, known := debug.ReadBuildInfo()
+	if !known {
+		return nil
+	}
+	for _, s := range info.Settings {
+		if s.Key == "-tags" || s.Key == "-race" {
+			flags = append(flags, s.Key+"="+s.Value)
+		}
+	}
+	return flags
+}
+
 // repeatLine returns the command that tries a seed of a plan again.
 func repeatLine(t *testing.T, plan *Plan, seed uint64) string {
-	words := []string{"go test -run '" + pattern(t) + "'"}
-	if info, known := debug.ReadBuildInfo(); known {
-		for _, s := range info.Settings {
-			if s.Key == "-tags" || s.Key == "-race" {
-				words = append(words, s.Key+"="+s.Value)
-			}
-		}
-	}
+	command := slices.Concat([]string{"go", "test", "-run", pattern(t)}, buildFlags())
 	if testing.Short() {
-		words = append(words, "-short")
+		command = append(command, "-short")
 	}
-	for i, argument := range ownArguments(os.Args[1:]) {
-		if i == 0 {
-			words = append(words, "-args")
-		}
-		words = append(words, quoted(argument))
+	if own := ownArguments(os.Args[1:]); len(own) > 0 {
+		command = slices.Concat(command, []string{"-args"}, own)
 	}
-	command := strings.Join(words, " ")
+	line := lists.Join(command, " ", quoted)
 	if strings.HasPrefix(t.Name(), "Fuzz") { // its input has seed and faults
-		return command
+		return line
 	}
-	command = fmt.Sprintf("%s=%s %s", seedVariable, quoted(plan.textOf(seed)), command)
-	if plan.exact {
-		return exactVariable + "=1 " + command
+	return fmt.Sprintf("%s=%s %s", seedVariable, quoted(plan.textOf(seed)), line)
+}
+
+// debugLine returns the command with which Delve builds the test with the hooks, and runs a seed in that process.
+func debugLine(t *testing.T, plan *Plan, seed uint64) string {
+	hooks, err := overlay.Generate(t.Context(), startDirectory)
+	if err != nil {
+		return "none: " + err.Error()
 	}
-	return command
+	overlayFlag, err := hooks.Flag()
+	if err != nil {
+		return "none: " + err.Error()
+	}
+	variables := fmt.Sprintf("%s=%s %s=0 %s=%s", overlayVariable, never, shrinkVariable, seedVariable,
+		quoted(plan.textOf(seed)))
+	if root := hooks.OwnRoot(); root != "" {
+		variables += fmt.Sprintf(` GOTOOLCHAIN=local GOROOT=%s PATH=%s:"$PATH"`, quoted(root),
+			quoted(filepath.Join(root, "bin")))
+	}
+	// Delve splits its build flags as a shell does.
+	build := lists.Join(append(buildFlags(), overlayFlag), " ", quoted)
+	command := []string{"dlv", "test", "--build-flags=" + build, "--", "-test.run", pattern(t)}
+	if testing.Short() {
+		command = append(command, "-test.short")
+	}
+	return variables + " " + lists.Join(append(command, ownArguments(os.Args[1:])...), " ", quoted)
+}
+
+// quoted returns a text as one word of a POSIX shell, which the variables before a command need on every system.
+func quoted(text string) string {
+	if words.IsPlain(text) {
+		return text
+	}
+	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
 }

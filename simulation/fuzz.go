@@ -1,5 +1,3 @@
-//go:build !wasip1
-
 package simulation
 
 import (
@@ -92,7 +90,8 @@ func faultsOf(cards []schedule.Step, input []byte, limit time.Duration) (steps [
 	for ; len(input) >= fuzzStep; input = input[fuzzStep:] {
 		step := cards[int(input[0])%len(cards)]
 		at += time.Duration(input[1]) * fuzzUnit
-		step.At, step.Duration = at, time.Duration(max(input[2], 1))*fuzzUnit
+		step.At = at
+		step.Duration = time.Duration(max(input[2], 1)) * fuzzUnit
 		if step.At+step.Duration <= limit {
 			steps = append(steps, step)
 		}

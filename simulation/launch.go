@@ -1,5 +1,3 @@
-//go:build !wasip1
-
 package simulation
 
 import (
@@ -9,10 +7,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
-	"io"
 	"os"
-	"os/exec"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -20,80 +15,21 @@ import (
 	"testing"
 	"time"
 
+	"github.com/capsize-raft/capsize/internal/base/child"
 	"github.com/capsize-raft/capsize/internal/base/hooks"
-	"github.com/capsize-raft/capsize/internal/base/platform"
 )
 
-// child is a process that runs this call of Test with a share.
-type child struct {
-	*exec.Cmd
-	input   io.WriteCloser
-	report  *os.File
-	dir     string // with its output and the files of its nodes
-	overdue context.Context
-	cancel  context.CancelFunc
-}
-
-// testArguments returns the arguments with which another process runs a test as this one does.
-func testArguments(test string, more ...string) []string {
-	always := []string{"-test.run=" + test, "-test.timeout=0", fmt.Sprintf("-test.short=%t", testing.Short())}
-	return slices.Concat(always, more, ownArguments(os.Args[1:]))
-}
-
-// launch starts a child. If it still runs just before the deadline of the test, it prints its stacks and ends.
-func (s *searching) launch(share share) (*child, error) {
-	c := &child{dir: s.t.TempDir()}
-	output, err := os.Create(filepath.Join(c.dir, "output"))
-	if err != nil {
-		return nil, err
-	}
-	defer func() { _ = output.Close() }() // the process has its own
-	var write *os.File
-	if c.report, write, err = os.Pipe(); err != nil {
-		return nil, err
-	}
-	defer func() { _ = write.Close() }() // likewise
-	c.overdue, c.cancel = s.before(lastMargin, 0)
-	c.Cmd = exec.CommandContext(c.overdue, s.program, testArguments(s.test, fmt.Sprintf("-test.v=%t", testing.Verbose()),
-		"-test.gocoverdir="+flag.Lookup("test.gocoverdir").Value.String())...)
-	c.Cancel, c.WaitDelay = func() error { return c.Process.Signal(syscall.SIGQUIT) }, lastMargin/2
-	c.Dir, c.Stdout, c.Stderr = startDirectory, output, output
-	share.Descriptor = platform.Inherit(c.Cmd, write)
-	text, err := json.Marshal(share)
-	c.Env = append(c.Environ(), workerVariable+"="+string(text), filesVariable+"="+c.dir)
-	if err == nil {
-		c.input, err = c.StdinPipe()
-	}
-	if err == nil {
-		err = c.Start()
-	}
-	if err != nil {
-		c.cancel()
-		return nil, errors.Join(err, c.report.Close())
-	}
-	return c, nil
-}
-
-func (c *child) kill() { _ = c.Process.Kill() } // it may have ended
-
-// end waits for the process. It returns the output if the process has failed, or if that is wanted.
-func (c *child) end(wanted bool) (output string, err error) {
-	if err = c.Wait(); err != nil || wanted {
-		text, _ := os.ReadFile(filepath.Join(c.dir, "output")) // a failure is shown without it
-		output = string(text)
-	}
-	c.cancel()
-	_ = c.report.Close()    // it was only read
-	_ = os.RemoveAll(c.dir) // the test removes it too
-	return output, err
-}
+// maxOutput bounds the bytes that are read of the output of a simulator that has failed.
+const maxOutput = 256 << 20
 
 // otherBubble matches how the runtime ends a program that has kept a channel, a timer or the like from an earlier seed.
 var otherBubble = regexp.MustCompile(`fatal error: .*(outside bubble|synctest bubbles?)\n`)
 
-// worker is the runner of native processes. It starts the next one when one has used much memory. If a seed cannot run
-// after another one, each gets a process of its own.
-func (s *searching) worker(ctx context.Context, share share, each func(message)) message {
+// run tries a share in a new simulator, and starts the next one when that has used much memory. If a seed cannot run
+// after another one, each gets a simulator of its own.
+//
+// It calls each for every result and for a seed that the end of ctx leaves unfinished, and returns the last message.
+func (s *searching) run(ctx context.Context, share share, each func(message)) message {
 	for {
 		share.Alone = s.alone.Load()
 		last, output := s.supervise(ctx, share, each)
@@ -112,35 +48,39 @@ func (s *searching) worker(ctx context.Context, share share, each func(message))
 	}
 }
 
-// supervise runs one worker. When the time of ctx ends, the worker is only asked to stop, so that a seed which hangs
-// still fails the test.
+// supervise runs one simulator. When the time of ctx ends, the simulator is only asked to stop, so that a seed which
+// hangs still fails the test. If it runs until just before the deadline of the test, it prints its stacks and ends.
 func (s *searching) supervise(ctx context.Context, share share, each func(message)) (last message, output string) {
 	plan, _, err := s.plan.at(share.Seed)
 	if err != nil {
 		return message{Failure: err.Error()}, ""
 	}
-	c, err := s.launch(share)
+	files := s.t.TempDir()
+	defer func() { _ = os.RemoveAll(files) }() // the test removes it too
+	deadline, cancel := s.before(lastMargin, 0)
+	defer cancel()
+	simulator, err := s.launch(deadline, share, files)
 	if err != nil {
 		return message{Failure: err.Error()}, ""
 	}
-	defer context.AfterFunc(ctx, func() {
-		if _ = c.input.Close(); errors.Is(ctx.Err(), context.Canceled) { // the process may have ended
-			c.kill()
+	defer simulator.Close()
+	forget := context.AfterFunc(ctx, func() {
+		simulator.CloseSend()
+		if errors.Is(ctx.Err(), context.Canceled) {
+			simulator.Kill()
 		}
-	})()
-	for decoder := json.NewDecoder(c.report); ; {
-		var m message
-		if decoder.Decode(&m) != nil {
-			break
-		}
-		if last = m; m.Done {
-			each(m)
-		}
+	})
+	defer forget()
+
+	last = receiveAll(simulator, each)
+	overdue := deadline.Err() != nil
+	status, exit := simulator.Wait()
+	if last.Failure == "" && last.Done && exit == nil {
+		return last, ""
 	}
-	overdue := c.overdue.Err() != nil
-	output, err = c.end(last.Failure != "" || !last.Done)
-	switch status := c.ProcessState.ExitCode(); {
-	case last.Failure != "" || last.Done && err == nil || errors.Is(ctx.Err(), context.Canceled):
+	output = simulator.Output(maxOutput)
+	switch {
+	case last.Failure != "" || errors.Is(ctx.Err(), context.Canceled):
 	case status == abandonedStatus && ctx.Err() != nil:
 		if !last.Done && last.Seed != 0 {
 			each(last)
@@ -150,12 +90,49 @@ func (s *searching) supervise(ctx context.Context, share share, each func(messag
 	case overdue:
 		last = stall(s.t, plan, last, "it has not ended by the deadline of the test\n\n"+hooks.Responsible(output))
 	case last.Seed == 0:
-		last.Failure = fmt.Sprintf("a worker process ended before this call of simulation.Test, which must be the same "+
-			"in each run of the test: %v\n%s", c.ProcessState, causeFirst(output))
+		last.Failure = fmt.Sprintf("a simulator ended before this call of simulation.Test, which must be the same "+
+			"in each run of the test: %v\n%s", cmp.Or(exit, errNoFailure), causeFirst(output))
 	default:
-		last = crash(s.t, plan, last, cmp.Or(err, errors.New("exit status 0")), output)
+		last = crash(s.t, plan, last, cmp.Or(exit, errNoFailure), output)
 	}
 	return last, output
+}
+
+// errNoFailure describes the end of a simulator that has exited too early, but with success.
+var errNoFailure = errors.New("exit status 0")
+
+// launch starts a simulator, which runs the test with the flags of this process. Its nodes keep their files in dir.
+func (s *searching) launch(ctx context.Context, share share, dir string) (*child.Process, error) {
+	text, err := json.Marshal(share)
+	if err != nil {
+		return nil, fmt.Errorf("describe the seeds of a simulator: %w", err)
+	}
+	flags := []string{
+		"-test.run=" + s.test,
+		"-test.timeout=0",
+		fmt.Sprintf("-test.short=%t", testing.Short()),
+		fmt.Sprintf("-test.v=%t", testing.Verbose()),
+		"-test.gocoverdir=" + flag.Lookup("test.gocoverdir").Value.String(), // package testing has no function for it
+	}
+	return child.Start(ctx, child.Command{
+		Path: s.program, Args: slices.Concat(flags, ownArguments(os.Args[1:])), Dir: startDirectory,
+		Env:  append(os.Environ(), simulatorVariable+"="+string(text), filesVariable+"="+dir),
+		Stop: syscall.SIGQUIT, Grace: lastMargin / 2,
+	})
+}
+
+// receiveAll calls each for the results of a simulator until that ends, and returns its last message.
+func receiveAll(simulator *child.Process, each func(message)) (last message) {
+	for {
+		var m message
+		if simulator.Receive(&m) != nil {
+			return last
+		}
+		last = m
+		if m.Done {
+			each(m)
+		}
+	}
 }
 
 // before returns a context that ends after a time, or a margin before the deadline of the test. 0 sets no time.

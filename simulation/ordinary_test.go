@@ -1,5 +1,3 @@
-//go:build !wasip1
-
 package simulation
 
 import (
@@ -16,6 +14,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -190,7 +189,9 @@ var behaviours = map[string]func(n *Node, b *behaving){
 		}
 		panic("the cause")
 	},
-	"exit": func(*Node, *behaving) { os.Exit(0) },
+	// The nodes disagree, in a way that the seed does not determine.
+	"process id": func(n *Node, _ *behaving) { n.Applied(7, []byte(n.Name+strconv.Itoa(os.Getpid()))) },
+	"exit":       func(*Node, *behaving) { os.Exit(0) },
 }
 
 // TestBehaviour is run by tests that set the flag.

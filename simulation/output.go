@@ -1,5 +1,3 @@
-//go:build !wasip1
-
 package simulation
 
 import (
@@ -40,11 +38,13 @@ func causeFirst(output string) string {
 	for _, pattern := range causes {
 		if found := pattern.FindAllStringIndex(output, -1); found != nil {
 			at := found[len(found)-1][0]
-			output, cause = output[:at], excerpt(output[at:])
+			cause = excerpt(output[at:])
+			output = output[:at]
 			break
 		}
 	}
-	if output = strings.TrimSpace(output); output == "" {
+	output = strings.TrimSpace(output)
+	if output == "" {
 		return cause
 	}
 	lines := strings.Split(output, "\n")
@@ -60,6 +60,7 @@ const ended = "process"
 
 // crash returns the message about a seed that has ended its process.
 func crash(t *testing.T, plan *Plan, last message, err error, output string) message {
+	last.History = nil // a crash has none
 	last.decision = decision{Checker: ended, Why: err.Error(), Failed: true}
 	last.Failure = fmt.Sprintf("seed %d ended the process: %v\n%s\nrepeat: %s",
 		last.Seed, err, causeFirst(output), repeatLine(t, plan, last.Seed))
@@ -81,17 +82,21 @@ func runsDirectory() string { return filepath.Join(os.TempDir(), "capsize-runs")
 
 // saveOutput saves what a process has printed, and returns the line that says where.
 func saveOutput(t *testing.T, output string) string {
-	err := os.MkdirAll(runsDirectory(), 0o755)
+	path, err := writeOutput(t, output)
 	if err != nil {
 		return "\noutput: not saved: " + err.Error()
+	}
+	return "\noutput: " + path
+}
+
+func writeOutput(t *testing.T, output string) (path string, err error) {
+	if err := os.MkdirAll(runsDirectory(), 0o755); err != nil {
+		return "", err
 	}
 	file, err := os.CreateTemp(runsDirectory(), files.SafeName(t.Name(), "_", '-')+"-*.log")
-	if err == nil {
-		_, err = file.WriteString(output)
-		err = errors.Join(err, file.Close())
-	}
 	if err != nil {
-		return "\noutput: not saved: " + err.Error()
+		return "", err
 	}
-	return "\noutput: " + file.Name()
+	_, err = file.WriteString(output)
+	return file.Name(), errors.Join(err, file.Close())
 }

@@ -1,5 +1,3 @@
-//go:build !wasip1
-
 package simulation
 
 import (
@@ -27,31 +25,38 @@ var rebuilt struct {
 	program []byte // nil: there are no hooks
 }
 
-// chooseProgram chooses the program of the workers: this test with the hooks if that is possible, else as it is.
-func (s *searching) chooseProgram() (err error) {
-	if s.program, err = os.Executable(); err != nil {
-		return err
+// chooseProgram chooses the program of the simulators: this test with the hooks if that is possible, else as it is.
+func (s *searching) chooseProgram() error {
+	own, err := os.Executable()
+	if err != nil {
+		return fmt.Errorf("find the program of the test: %w", err)
 	}
-	if s.hooked = hooks.Installed(); s.hooked {
+	s.program = own
+	if hooks.Installed() {
+		s.hooked = true
 		return s.selfTest()
 	}
 	if os.Getenv(overlayVariable) == never {
 		return nil
 	}
-	own, path := s.program, filepath.Join(s.t.TempDir(), filepath.Base(s.program))
-	s.program = path
+	s.program = filepath.Join(s.t.TempDir(), filepath.Base(own))
 	rebuilt.Do(func() {
 		var err error
-		if rebuilt.program, err = s.rebuild(); err != nil {
-			fmt.Fprintf(os.Stderr, "simulation: this test runs without hooks, so a lock or a busy loop can stop "+
-				"virtual time, and killed nodes must be closed: %v\n", err)
+		rebuilt.program, err = s.rebuild()
+		if err != nil {
+			fmt.Fprintf(os.Stderr, "simulation: this test runs without hooks, so a seed does not repeat exactly, a lock "+
+				"or a busy loop can stop virtual time, and killed nodes must be closed: %v\n", err)
 		}
 	})
-	if s.hooked = rebuilt.program != nil; !s.hooked {
+	if rebuilt.program == nil {
 		s.program = own
 		return nil
 	}
-	return os.WriteFile(path, rebuilt.program, 0o700)
+	s.hooked = true
+	if err := os.WriteFile(s.program, rebuilt.program, 0o700); err != nil {
+		return fmt.Errorf("write the test with the hooks: %w", err)
+	}
+	return nil
 }
 
 // rebuild builds s.program, proves its hooks, and returns its content.
@@ -62,16 +67,15 @@ func (s *searching) rebuild() ([]byte, error) {
 	}
 	ctx, cancel := s.until(limit)
 	defer cancel()
-	err := overlay.Test{
-		Dir: startDirectory, Output: s.program, Cover: testing.CoverMode(), Progress: os.Stderr,
-	}.Build(ctx)
+	test := overlay.Test{Dir: startDirectory, Output: s.program, Cover: testing.CoverMode(), Progress: os.Stderr}
+	err := test.Build(ctx)
 	if err != nil && ctx.Err() != nil {
 		return nil, errors.New("their first build needs a longer -timeout; the next run continues it")
 	}
-	if err == nil {
-		err = s.selfTest()
-	}
 	if err != nil {
+		return nil, err
+	}
+	if err := s.selfTest(); err != nil {
 		return nil, err
 	}
 	return os.ReadFile(s.program)
@@ -82,7 +86,7 @@ const selfTestLimit = time.Minute
 func (s *searching) selfTest() error {
 	ctx, cancel := context.WithTimeout(s.t.Context(), selfTestLimit)
 	defer cancel()
-	m := s.worker(ctx, share{Call: s.call, Seed: "1", SelfTest: true}, func(message) {})
+	m := s.run(ctx, share{Call: s.call, Seed: "1", SelfTest: true}, func(message) {})
 	if m.Failure != "" || !m.Done {
 		return fmt.Errorf("the self-test has failed: %s", cmp.Or(m.Failure, "it does not end"))
 	}

@@ -1,5 +1,3 @@
-//go:build !wasip1
-
 package simulation
 
 import (
@@ -19,8 +17,6 @@ import (
 )
 
 const (
-	// tries is how often a single seed is tried: the order of goroutines differs each time.
-	tries = 20
 	// margin is the time between the end of a search and the deadline of the test, and lastMargin that between the end
 	// of a simulator that hangs and the deadline.
 	margin     = 5 * time.Second
@@ -31,67 +27,40 @@ const (
 func search(t *testing.T, plan *Plan, start func(*Node) (Server, error)) {
 	t.Helper()
 	call := callOf(t)
-	if text := os.Getenv(workerVariable); text != "" {
+	if text := os.Getenv(simulatorVariable); text != "" {
 		var s share
 		if err := json.Unmarshal([]byte(text), &s); err != nil {
-			t.Fatalf("%s=%s: %v", workerVariable, text, err)
+			t.Fatalf("%s=%s: %v", simulatorVariable, text, err)
 		}
 		if call == s.Call {
-			work(t, plan, s, start)
+			simulate(t, plan, s, start)
 		}
 		return
 	}
 	var seed uint64
 	var err error
 	if text := os.Getenv(seedVariable); text != "" {
-		if plan, seed, err = plan.at(text); err != nil {
+		plan, seed, err = plan.at(text)
+		if err != nil {
 			t.Fatal(err)
+		}
+		if warning := versionWarning(plan); warning != "" {
+			fmt.Fprintln(os.Stderr, "simulation: "+warning)
 		}
 	}
 	s := &searching{t: t, plan: plan, test: pattern(t), call: call}
-	if s.shrinkBudget, err = shrinkBudget(plan); err != nil {
+	s.shrinkBudget, err = shrinkBudget(plan)
+	if err != nil {
 		t.Fatal(err)
 	}
 	if err := s.chooseProgram(); err != nil {
 		t.Fatal(err)
 	}
-	s.run, s.began = s.worker, time.Now()
-	if mode := os.Getenv(exactVariable); mode != "" && mode != never {
-		if s, err = s.exactly(); err != nil {
-			t.Fatal(err)
-		}
-	}
+	s.began = time.Now()
 	if seed == 0 {
 		s.all()
 	} else {
 		s.repeat(seed, start)
-	}
-}
-
-// repeat tries one seed until it fails.
-func (s *searching) repeat(seed uint64, start func(*Node) (Server, error)) {
-	s.t.Helper()
-	ctx, cancel := s.until(0)
-	defer cancel()
-	one := share{Call: s.call, Seed: s.plan.textOf(seed), Runs: tries, Each: tries, wanted: wanted{Report: true}}
-	var m message
-	if os.Getenv(overlayVariable) == never && !s.plan.exact { // in this process, where a debugger sees it
-		one.try(s.t, s.plan, start, func(told message) { m = told }, func() bool { return ctx.Err() != nil })
-	} else {
-		m = s.run(ctx, one, func(message) {})
-	}
-	switch {
-	case m.Failure != "" && s.plan.exact:
-		s.t.Fatal(s.explain(m))
-	case m.Failure != "":
-		s.t.Fatalf("try %d: %s", m.Runs, s.explain(m))
-	case !m.Done:
-		s.t.Fatalf("seed %d was not finished: raise -timeout", seed)
-	case s.plan.exact:
-		s.t.Logf("seed %d: %s", seed, m.decision)
-	default:
-		s.t.Logf("seed %d did not fail in %d tries: it determines operations, faults and delays, not the order of "+
-			"goroutines", seed, m.Runs)
 	}
 }
 
@@ -103,7 +72,6 @@ type searching struct {
 	program      string // of the simulators
 	hooked       bool   // it has the hooks
 	alone        atomic.Bool
-	run          runner
 	shrinkBudget time.Duration
 	began        time.Time
 
@@ -141,8 +109,8 @@ func (s *searching) withinBudget(plan *Plan) message {
 	return s.sweep(ctx, plan, wanted{Report: true})
 }
 
-// sweep tries the seeds of a plan until one fails, and returns its message. Each core has a runner, since a bubble does
-// not profit from a second core.
+// sweep tries the seeds of a plan until one fails, and returns its message. Each core has a simulator, since a bubble
+// does not profit from a second core.
 func (s *searching) sweep(ctx context.Context, plan *Plan, want wanted) (failure message) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()

@@ -9,6 +9,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/capsize-raft/capsize/internal/base/self"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
@@ -20,6 +21,7 @@ type smaller struct {
 	Rate    float64         `yaml:"rate"` // operations per second
 	Time    time.Duration   `yaml:"time"` // of the clients
 	Faults  []schedule.Step `yaml:"faults"`
+	Version string          `yaml:"capsize,omitempty"` // that has printed it
 }
 
 // explorePrefix begins the value of CAPSIZE_SEED for a drawn test of a plan that does not set Explore.
@@ -49,6 +51,7 @@ func (p *Plan) at(text string) (*Plan, uint64, error) {
 
 func (p *Plan) reduce(s smaller) (*Plan, error) {
 	reduced := *p
+	reduced.version = s.Version
 	reduced.reduced, reduced.Nemesis = true, []string{"none"}
 	reduced.Nodes, reduced.Concurrency, reduced.Rate, reduced.TimeLimit = s.Nodes, s.Clients, s.Rate, s.Time
 	reduced.Schedule = &schedule.Schedule{Steps: s.Faults}
@@ -69,7 +72,10 @@ func (p *Plan) textOf(seed uint64) string {
 		return fmt.Sprint(seed)
 	}
 	var node yaml.Node
-	err := node.Encode(smaller{seed, p.Nodes, p.Concurrency, p.Rate, p.TimeLimit, p.Schedule.Steps})
+	err := node.Encode(smaller{
+		Seed: seed, Nodes: p.Nodes, Clients: p.Concurrency, Rate: p.Rate, Time: p.TimeLimit, Faults: p.Schedule.Steps,
+		Version: self.Revision(),
+	})
 	if err != nil {
 		panic(err) // all of it has a form in YAML
 	}
@@ -79,12 +85,4 @@ func (p *Plan) textOf(seed uint64) string {
 		panic(err)
 	}
 	return string(bytes.TrimSpace(text))
-}
-
-// quoted returns a text as one word of a shell.
-func quoted(text string) string {
-	if text != "" && !strings.ContainsAny(text, " \t\n{}()[]<>|&;$`\\\"'*?#~!") {
-		return text
-	}
-	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
 }

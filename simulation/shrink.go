@@ -1,5 +1,3 @@
-//go:build !wasip1
-
 package simulation
 
 import (
@@ -9,6 +7,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/search/minimize"
+	"github.com/capsize-raft/capsize/internal/search/replay"
 )
 
 const (
@@ -45,81 +44,116 @@ func (s *searching) attempt(ctx context.Context, plan *Plan, seed uint64, runs, 
 type failed struct {
 	plan *Plan
 	message
+	again replay.Comparison // with another run of it in a new process
 }
 
-// explain returns the text of a failure. The test is made smaller natively, where that is fast. Then the failure is
-// found again as WebAssembly, and the test is made smaller there.
-func (s *searching) explain(first message) string {
+// explain returns the text of a failure, after it has repeated the test and made it smaller.
+func (s *searching) explain(m message) string {
 	s.t.Helper()
-	if s.shrinkBudget == 0 || first.Checker == "" {
-		return first.Failure
+	if m.Checker == "" { // it hangs or cannot run
+		return m.Failure
 	}
-	// The log of a test is lost if something ends its process.
-	fmt.Fprintf(os.Stderr, "%s: seed %d has failed, and is now made smaller:\n%s\n", s.t.Name(), first.Seed, first.Failure)
-	smallest, inexact := s.shrink(failed{s.plan, first}), error(nil)
-	if !s.plan.exact && os.Getenv(exactVariable) != never {
-		smallest, inexact = s.findAgain(smallest)
+	if s.shrinkBudget > 0 { // the log of a test is lost if something ends its process
+		fmt.Fprintf(os.Stderr, "%s: seed %d has failed, and is now made smaller:\n%s\n", s.t.Name(), m.Seed, m.Failure)
 	}
-	text := smallest.Failure
-	if smallest.plan.reduced {
-		text += fmt.Sprintf("\nsmaller than %s=%d: faults: %d instead of %d, operations: %d instead of %d",
-			seedVariable, first.Seed, len(smallest.Faults), len(first.Faults), smallest.Operations, first.Operations)
-	} else {
-		text += "\n(not made smaller: no smaller test failed; " + shrinkVariable + "=10m tries more of them)"
-	}
-	if inexact != nil {
-		text += fmt.Sprintf("\n(the command may need several tries: %v)", inexact)
-	}
-	return text
-}
-
-// shrink returns the smallest test that it finds to fail like the first one.
-func (s *searching) shrink(first failed) failed {
-	s.t.Helper()
-	ctx, cancel := s.until(s.shrinkBudget)
+	ctx, cancel := s.until(0)
 	defer cancel()
-	smallest, last := (*Plan)(nil), message{Seed: first.Seed}
-	want := wanted{Checker: first.Checker}
-	fails := func(ctx context.Context, c minimize.Case) (bool, error) {
-		plan, err := s.plan.reduce(smaller{last.Seed, c.Nodes, c.Concurrency, c.Rate, c.TimeLimit, c.Steps})
-		if err != nil {
-			return false, nil // such as a fault on a node that is gone
-		}
-		runs := minimize.Repetitions(last.Runs, confidence)
-		each := runs // the whole test has failed with this seed, and a smaller one may need another
-		if want.Twice = smallest != nil; want.Twice {
-			each = 2
-		}
-		m := s.attempt(ctx, plan, last.Seed, runs, each, want)
-		if ctx.Err() != nil || m.Failure == "" || m.Checker != first.Checker {
-			return false, ctx.Err()
-		}
-		smallest, last = plan, m
-		return true, nil
+	first := failed{plan: s.plan, message: m}
+	first.again = s.compareAgain(ctx, first)
+	if s.shrinkBudget == 0 {
+		return s.describeFailure(first)
 	}
-	drawn := first.plan.of(first.Seed)
+	smallest, found := s.shrink(ctx, first)
+	if !found {
+		return s.describeFailure(first) +
+			"\n(not made smaller: no smaller test failed; " + shrinkVariable + "=10m tries more of them)"
+	}
+	return s.describeFailure(smallest) +
+		fmt.Sprintf("\nsmaller than %s=%d: faults: %d instead of %d, operations: %d instead of %d",
+			seedVariable, first.Seed, len(smallest.Faults), len(first.Faults), smallest.Operations, first.Operations)
+}
+
+func (s *searching) describeFailure(f failed) string {
+	text := f.Failure
+	if s.hooked {
+		text += "\ndebug: " + debugLine(s.t, f.plan, f.Seed)
+	}
+	return text + "\nagain: " + f.again.Text
+}
+
+// shrink returns the smallest test that it finds to fail like the first one, with its report.
+func (s *searching) shrink(ctx context.Context, first failed) (smallest failed, found bool) {
+	s.t.Helper()
+	limited, cancel := s.until(s.shrinkBudget)
+	defer cancel()
+	k := &shrinking{searching: s, first: first, smallest: failed{message: message{Seed: first.Seed}}}
+	whole := caseOf(first)
+	if again, _ := k.fails(limited, whole); !again { // the error is that of the context
+		return first, false
+	}
+	before := k.smallest.plan
+	_, _ = minimize.Minimize(limited, whole, k.fails) // likewise
+	if k.smallest.plan == before {
+		return first, false
+	}
+	report := s.attempt(ctx, k.smallest.plan, k.smallest.Seed, tries, tries, wanted{Checker: first.Checker, Report: true})
+	if report.Failure == "" || report.Checker != first.Checker {
+		return first, false
+	}
+	smallest = failed{plan: k.smallest.plan, message: report}
+	smallest.again = s.compareAgain(ctx, smallest)
+	return smallest, true
+}
+
+// caseOf returns the whole test of a failure.
+func caseOf(f failed) minimize.Case {
+	drawn := f.plan.of(f.Seed)
 	whole := minimize.Case{
 		TimeLimit: drawn.TimeLimit, Nodes: drawn.Nodes, Concurrency: drawn.Concurrency, Keys: 1, Rate: drawn.Rate,
 	}
-	for _, step := range first.Faults {
+	for _, step := range f.Faults {
 		if step.When == nil { // without their lane, all steps of an event would begin at the first one
-			step.Lane, step.Entry = 0, ""
+			step.Lane = 0
+			step.Entry = ""
 		}
 		whole.Steps = append(whole.Steps, step)
 	}
-	if again, _ := fails(ctx, whole); !again { // the error is that of ctx
-		return first
+	return whole
+}
+
+// shrinking is the state of [searching.shrink].
+type shrinking struct {
+	*searching
+	first    failed
+	smallest failed // it has no plan until the whole test has failed again
+}
+
+// fails tries a case with the seed of the smallest test, and then with the next ones, because a change of the test
+// also changes the order of goroutines. Each seed runs once, unless the first failure did not repeat exactly.
+func (k *shrinking) fails(ctx context.Context, c minimize.Case) (bool, error) {
+	seed := k.smallest.Seed
+	plan, err := k.plan.reduce(smaller{
+		Seed: seed, Nodes: c.Nodes, Clients: c.Concurrency, Rate: c.Rate, Time: c.TimeLimit, Faults: c.Steps,
+	})
+	if err != nil {
+		return false, nil // such as a fault on a node that is gone
 	}
-	before := smallest
-	_, _ = minimize.Minimize(ctx, whole, fails) // likewise
-	if smallest == before {
-		return first
+	runs := minimize.Repetitions(k.smallest.Runs, confidence)
+	want := wanted{Checker: k.first.Checker}
+	var each int
+	switch {
+	case k.first.again.Exact:
+		each = 1
+	case k.smallest.plan == nil:
+		each = runs // the whole test has failed with this seed
+	default:
+		each = 2
+		want.Twice = true
 	}
-	final, end := s.until(0)
-	defer end()
-	report := s.attempt(final, smallest, last.Seed, tries, tries, wanted{Checker: first.Checker, Report: true})
-	if report.Failure == "" || report.Checker != first.Checker {
-		return first
+	m := k.attempt(ctx, plan, seed, runs, each, want)
+	if ctx.Err() != nil || m.Failure == "" || m.Checker != k.first.Checker {
+		return false, ctx.Err()
 	}
-	return failed{smallest, report}
+	k.smallest = failed{plan: plan, message: m}
+	return true, nil
 }

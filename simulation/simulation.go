@@ -71,7 +71,7 @@ type Plan struct {
 	given   *Plan                 // as the user passed it to Test, without defaults
 	idle    time.Duration         // the longest pause of the clients
 	reduced bool                  // it is a smaller test of a plan
-	exact   bool                  // the test runs as WebAssembly
+	version string                // of the Capsize that has printed the smaller test; empty: it is not known
 	planned func([]schedule.Step) // if not nil, gets the faults of each seed before they begin
 }
 
@@ -198,13 +198,13 @@ func (p *Plan) nodeNames() []string {
 // disk; it is called again after a kill. The test also fails unless more than half of its seeds are decided.
 //
 // The seeds run in other processes, which have the flags of the test. Their program is this test, built again with
-// hooks in the runtime; the first such build compiles the standard library. If the build is not possible, as on another
-// release of Go, Test says so and continues without the hooks.
+// hooks in the runtime; the first such build compiles the standard library. With the hooks a seed also chooses the
+// order of goroutines, so it always gives the same history. If the build is not possible, Test says so and continues
+// without them.
 //
-// A failed seed is made smaller: fewer and shorter faults, fewer clients and operations, as long as the same check
-// fails. A seed does not determine the order in which the Go runtime runs goroutines, so Test then finds the failure
-// again as WebAssembly, where the order is fixed. The failure has the explanation, the path of the report, and a
-// command that repeats the smallest test. The test must not be parallel to others.
+// A failed seed is repeated in a new process, and then made smaller: fewer and shorter faults, fewer clients and
+// operations, as long as the same check fails. The failure has the explanation, the path of the report, and commands
+// that repeat the smallest test, also under Delve. The test must not be parallel to others.
 func Test(t *testing.T, plan Plan, start func(n *Node) (Server, error)) {
 	t.Helper()
 	plan, err := plan.forTest()
@@ -218,18 +218,17 @@ func Test(t *testing.T, plan Plan, start func(n *Node) (Server, error)) {
 const (
 	seedVariable    = "CAPSIZE_SEED"    // the only seed to try, or a smaller test
 	shrinkVariable  = "CAPSIZE_SHRINK"  // the real time for making a failed seed smaller
-	exactVariable   = "CAPSIZE_EXACT"   // 1: search as WebAssembly, where a seed repeats exactly; 0: never use it
-	overlayVariable = "CAPSIZE_OVERLAY" // 0: do not build the test again with the hooks
+	overlayVariable = "CAPSIZE_OVERLAY" // never: do not build the test again with the hooks
+	exactVariable   = "CAPSIZE_EXACT"   // 1: an earlier version, which ran seeds in another way, has printed the command
 
-	callVariable = "CAPSIZE_SIMULATION_CALL" // which call of Test the WebAssembly runs
-	// workerVariable is set for the processes of a search. It has their share.
-	workerVariable = "CAPSIZE_SIMULATION_WORKER"
+	// simulatorVariable is set for the processes of a search. It has their share.
+	simulatorVariable = "CAPSIZE_SIMULATION_WORKER"
 	// filesVariable has the directory for the files of nodes, which a search removes after it has ended its processes.
 	filesVariable = "CAPSIZE_SIMULATION_FILES"
 )
 
-// outcomePrefix begins the line with the outcome of a seed.
-const outcomePrefix = "capsize-outcome "
+// never is the value of CAPSIZE_OVERLAY that turns the build off.
+const never = "0"
 
 // calls counts the calls of Test by each test.
 var calls sync.Map

@@ -408,8 +408,7 @@ func TestSearch(t *testing.T) {
 	})
 }
 
-// TestUnsynced fails on purpose. WebAssembly does not get the variables of the environment, which would change its
-// memory; so this test has its bug in the code, and runs only if the pattern is its name.
+// TestUnsynced fails on purpose, so it runs only if the pattern is its name.
 func TestUnsynced(t *testing.T) {
 	if flag.Lookup("test.run").Value.String() != pattern(t) {
 		t.Skip("another test runs this one")
@@ -424,7 +423,7 @@ func TestASearchFindsASubtestWithAnyName(t *testing.T) {
 }
 
 func TestASearchIsAsShortAsItsTest(t *testing.T) {
-	if os.Getenv(workerVariable) == "" {
+	if os.Getenv(simulatorVariable) == "" {
 		before := flag.Lookup("test.short").Value.String()
 		t.Cleanup(func() { _ = flag.Set("test.short", before) }) // it was valid
 		if err := flag.Set("test.short", "true"); err != nil {
@@ -508,7 +507,7 @@ func TestAFailedSeedIsMadeSmaller(t *testing.T) {
 		"writes are not synced": {1, "INVALID: linearizability: "},
 		"a node panics":         {0, "index out of range"},
 	} {
-		out := runSearch(t, bug, shrinkVariable+"=10m", exactVariable+"=0")
+		out := runSearch(t, bug, shrinkVariable+"=10m")
 		found := line.FindStringSubmatch(out)
 		if found == nil {
 			t.Fatalf("%s: no smaller test: %s", bug, out)

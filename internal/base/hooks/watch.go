@@ -26,8 +26,12 @@ func Heartbeat(beat func()) {
 
 // Watchdog notices when virtual time stands still. The zero value is ready for use.
 type Watchdog struct {
-	missed atomic.Int64 // looks since the last beat
+	missed   atomic.Int64 // looks since the last beat
+	disabled atomic.Bool
 }
+
+// Disable lets virtual time stand still for any time from now on, as it does under a debugger.
+func (w *Watchdog) Disable() { w.disabled.Store(true) }
 
 // Beat is the argument of [Heartbeat].
 func (w *Watchdog) Beat() { w.missed.Store(0) }
@@ -50,7 +54,7 @@ func (w *Watchdog) Watch(stalled func(explanation string)) (stop func()) {
 			case <-looks.C:
 			}
 			standing := time.Duration(w.missed.Add(1)) * beatEvery
-			if standing != blockedLimit && standing != busyLimit {
+			if w.disabled.Load() || standing != blockedLimit && standing != busyLimit {
 				continue
 			}
 			goroutines := goroutinesIn(dump())

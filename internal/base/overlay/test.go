@@ -18,7 +18,6 @@ import (
 type Test struct {
 	Dir      string // in which the test has started
 	Output   string
-	Wasm     bool
 	Cover    string // the mode, or empty
 	Progress io.Writer
 }
@@ -96,10 +95,6 @@ func (t Test) settings(recorded []debug.BuildSetting, arguments []string) (flags
 	}
 	if t.Cover != "" {
 		flags = append(flags, "-covermode="+t.Cover)
-	}
-	if t.Wasm { // without paths, so that it is the same program on every machine
-		flags = append(flags, "-trimpath", "-race=false", "-msan=false", "-asan=false")
-		env = append(env, "GOOS=wasip1", "GOARCH=wasm", "CGO_ENABLED=0")
 	}
 	return flags, env
 }

@@ -1,12 +1,7 @@
-//go:build !wasip1
-
 package simulation
 
 import (
-	"context"
-	"encoding/json"
 	"fmt"
-	"io"
 	"os"
 	"runtime"
 	"runtime/debug"
@@ -15,25 +10,25 @@ import (
 	"testing"
 	"time"
 
+	"github.com/capsize-raft/capsize/internal/base/child"
 	"github.com/capsize-raft/capsize/internal/base/hooks"
 	"github.com/capsize-raft/capsize/internal/search/minimize"
+	"github.com/capsize-raft/capsize/internal/search/replay"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
-// share is what a worker tries, until a seed fails. A worker is a process, since a node can end it.
+// share is what a simulator tries, until a seed fails. A simulator is a process, since a node can end it.
 type share struct {
 	Call string // of Test
 	Seed string // the first, as in CAPSIZE_SEED
 	Step uint64 // to the next seed
 	Runs int
-	Each int // runs of a seed, since the order of goroutines differs each time
+	Each int // runs of a seed; more than one is of use only if they differ
 	wanted
 
-	Done       int     // runs that earlier workers have made
-	Alone      bool    // the worker makes only one run
-	SelfTest   bool    // it proves the hooks instead
-	Machine    string  // it runs this WebAssembly instead
-	Descriptor uintptr // of the pipe to which it reports
+	Done     int  // runs that earlier simulators have made
+	Alone    bool // the simulator makes only one run
+	SelfTest bool // it proves the hooks instead
 }
 
 // wanted is the failure that a person or a search wants of a seed.
@@ -41,9 +36,10 @@ type wanted struct {
 	Checker string // that must find the violation; empty: any
 	Twice   bool   // the seed must fail again: a failure that does not come back with its seed is of no use
 	Report  bool   // the failure has a report
+	History bool   // the result has the history, even without a failure
 }
 
-// message is what a worker reports of a seed: that it begins, then the faults, then the result.
+// message is what a simulator reports of a seed: that it begins, then the faults, then the result.
 type message struct {
 	Seed       uint64
 	Runs       int // so far, with this one
@@ -53,19 +49,16 @@ type message struct {
 	Operations int
 	decision
 	Failure string // for people; empty: the seed did not fail
+	History replay.Record
 }
-
-// runner tries a share, natively or as WebAssembly. It calls each for every result and for a seed that the end of ctx
-// leaves unfinished, and returns the last message.
-type runner func(ctx context.Context, share share, each func(message)) message
 
 const (
 	stalledStatus   = 70 // of a process whose virtual time stands still
 	stalledPrefix   = "\nfatal error: simulation: "
-	abandonedStatus = 71 // of a worker that was asked to stop, and did not finish its seed within stopDelay
+	abandonedStatus = 71 // of a simulator that was asked to stop, and did not finish its seed within stopDelay
 	stopDelay       = time.Second
 
-	// maxKept bounds the bytes that a worker keeps of its seeds: a goroutine that never ends keeps those of its node.
+	// maxKept bounds the bytes that a simulator keeps of its seeds: a goroutine that never ends keeps those of its node.
 	maxKept = 64 << 20
 )
 
@@ -80,27 +73,25 @@ func watch() (beat, stop func()) {
 	})
 }
 
-// work is the life of a worker. The end of its input asks it to stop.
-func work(t *testing.T, plan *Plan, s share, start func(*Node) (Server, error)) {
+// simulate is the life of a simulator. The search asks it to stop by closing its pipe.
+func simulate(t *testing.T, plan *Plan, s share, start func(*Node) (Server, error)) {
 	t.Helper()
-	report := os.NewFile(s.Descriptor, "report")
-	if s.Machine != "" {
-		if err := serveMachine(t.Context(), s, pattern(t), report); err != nil {
-			t.Fatal(err)
-		}
-		return
+	search, err := child.Parent()
+	if err != nil {
+		t.Fatal(err)
 	}
 	var stopping atomic.Bool
 	go func() {
-		_, _ = io.Copy(io.Discard, os.Stdin) // an error ends it too
+		_ = search.Receive(new(any)) // nothing is sent
 		stopping.Store(true)
-		for time.Sleep(stopDelay); watchdog.Standing() > stopDelay/4; {
+		time.Sleep(stopDelay)
+		for watchdog.Standing() > stopDelay/4 {
 			time.Sleep(stopDelay / 4) // until the time moves again, or the watchdog ends the process
 		}
 		os.Exit(abandonedStatus)
 	}()
 	tell := func(m message) {
-		if err := json.NewEncoder(report).Encode(m); err != nil {
+		if err := search.Send(m); err != nil {
 			t.Fatalf("report a seed: %v", err) // the search has ended
 		}
 	}
@@ -139,21 +130,27 @@ func (s share) try(
 		tell(message{Seed: seed, Runs: run})
 		try := func() message { return s.message(t, plan, play(t, plan, seed, start)) }
 		m := try()
-		for left := minimize.Repetitions(run, confidence); s.Twice && !s.Alone && m.Failure != ""; left-- {
-			if left == 0 {
-				m.Failure = ""
-			} else if try().Failure != "" {
-				break
-			}
+		if s.Twice && !s.Alone && m.Failure != "" && !failsWithin(minimize.Repetitions(run, confidence), try) {
+			m.Failure = ""
 		}
 		if t.Failed() { // by a data race, or by a node that has the test
 			t.FailNow()
 		}
 		m.Runs = run
-		if tell(m); m.Failure != "" || enough() {
+		tell(m)
+		if m.Failure != "" || enough() {
 			return
 		}
 	}
+}
+
+func failsWithin(runs int, try func() message) bool {
+	for range runs {
+		if try().Failure != "" {
+			return true
+		}
+	}
+	return false
 }
 
 // message judges a seed that was tried.
@@ -167,6 +164,9 @@ func (w wanted) message(t *testing.T, plan *Plan, one *outcome) message {
 		if w.Report && m.judgement != nil {
 			m.Failure = one.report(t, plan, m.judgement)
 		}
+	}
+	if m.Failure != "" || w.History {
+		m.History = replay.RecordOf(one.History)
 	}
 	return m
 }

@@ -1,0 +1,102 @@
+// Package replay checks the promise that a seed gives the same history in virtual time. A program can break it, for
+// example with a map whose keys are pointers, so a search repeats each failure in a new process and reports the result.
+package replay
+
+import (
+	"encoding/json"
+	"fmt"
+
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/words"
+)
+
+// Record has one line for each event of a history. It is empty if the process of the run has crashed.
+type Record []string
+
+// RecordOf returns the record of a history.
+func RecordOf(events []histories.Event) Record {
+	record := make(Record, len(events))
+	for i := range events {
+		line, err := json.Marshal(&events[i])
+		if err != nil {
+			line = fmt.Appendf(nil, "(the event cannot be written: %v)", err)
+		}
+		record[i] = string(line)
+	}
+	return record
+}
+
+// Comparison is the result of repeating a failed test.
+type Comparison struct {
+	Exact bool   // the test has failed again, with the same history
+	Text  string // for people; its further lines are indented
+}
+
+// Compare compares a failed run with its repetition in a new process.
+func Compare(first, again Record, failedAgain bool) Comparison {
+	at := firstDifference(first, again)
+	switch {
+	case len(first) == 0 && failedAgain:
+		return Comparison{Exact: true, Text: "a new process crashed too, so there are no histories to compare"}
+	case len(first) == 0:
+		return Comparison{Text: "a new process did not crash, so the command may need several tries"}
+	case at < 0 && failedAgain:
+		return Comparison{Exact: true, Text: "a new process gave the same history"}
+	case at < 0:
+		return Comparison{Text: "a new process gave the same history, but not the same verdict"}
+	}
+	outcome := "did not fail"
+	if failedAgain {
+		outcome = "failed too"
+	}
+	before, after := around(first.line(at), again.line(at))
+	return Comparison{Text: fmt.Sprintf("a new process gave another history and %s, so the command may need several "+
+		"tries; they differ from event %d on:\n  first: %s\n  again: %s", outcome, at, before, after)}
+}
+
+// firstDifference returns -1 for equal records.
+func firstDifference(a, b Record) int {
+	for i := range max(len(a), len(b)) {
+		if a.line(i) != b.line(i) {
+			return i
+		}
+	}
+	return -1
+}
+
+func (r Record) line(i int) string {
+	if i >= len(r) {
+		return "(the history has ended)"
+	}
+	return r[i]
+}
+
+// maxShown is the number of characters that are shown of an event.
+const maxShown = 300
+
+// around shortens two lines so that their first difference remains.
+func around(a, b string) (string, string) {
+	x, y := []rune(a), []rune(b)
+	common := 0
+	for common < min(len(x), len(y)) && x[common] == y[common] {
+		common++
+	}
+	if from := common - maxShown*2/3; from > 0 {
+		a, b = "…"+string(x[from:]), "…"+string(y[from:])
+	}
+	return words.Printable(words.Short(a, maxShown)), words.Printable(words.Short(b, maxShown))
+}
+
+// VersionWarning returns the warning about a test that another version of Capsize has written, or nothing. An empty
+// version is one that did not name itself.
+func VersionWarning(written, own string) string {
+	const consequence = "so its history may differ, and a failure may need another seed"
+	switch written {
+	case own:
+		return ""
+	case "":
+		return "warning: this test is from an earlier version of Capsize, " + consequence
+	}
+	return fmt.Sprintf("warning: this test is from Capsize %s and not from %s, %s",
+		words.Printable(written), own, consequence)
+}
