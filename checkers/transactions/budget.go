@@ -29,13 +29,18 @@ func (b *budget) step(n int) bool {
 		if b.limit.Time > 0 && time.Since(b.started) >= b.limit.Time {
 			b.spent = fmt.Sprintf("the time limit of %s ended", b.limit.Time)
 		}
-		select {
-		case <-b.limit.Interrupted:
-			b.spent = "the check was interrupted"
-		default:
-		}
+		b.pollInterruption()
 	}
 	return b.spent == ""
+}
+
+// pollInterruption ends the check if it was interrupted.
+func (b *budget) pollInterruption() {
+	select {
+	case <-b.limit.Interrupted:
+		b.spent = "the check was interrupted"
+	default:
+	}
 }
 
 // take counts bytes before their allocation and reports whether the check may continue.

@@ -18,9 +18,16 @@ var searched = [...]Model{
 	Serializable, SnapshotIsolation, StrongSessionReadCommitted, ReadCommitted,
 }
 
+// The limits of the search for each model.
 const (
-	maxSearched    = 200_000     // transactions; with more, the search needs more memory than all the rest
-	maxSearchSteps = 300_000_000 // for each model: one or two seconds
+	maxSearchSteps    = 300_000_000 // one or two seconds
+	searchStepsPerTxn = 4000        // in addition; the histories of most correct stores need a fraction of that
+)
+
+// The estimated sizes of the input of the search in bytes, with the copies of its parts.
+const (
+	searchBytesPerTxn   = 200
+	searchBytesPerMicro = 48
 )
 
 // decide tries to prove or to refute the model of the options, unless a cycle has refuted it.
@@ -30,7 +37,7 @@ func (c *check) decide() {
 		return
 	}
 	c.proveByCycles()
-	if c.proved(model) || len(c.txns) > maxSearched {
+	if c.proved(model) || c.limit.Memory > 0 && c.searchMemory() <= 0 {
 		return
 	}
 	history, positions := c.polygraph()
@@ -41,7 +48,7 @@ func (c *check) decide() {
 		if c.violated(m) || c.proved(m) || !m.Implies(model) && !model.Implies(m) {
 			continue
 		}
-		switch result := polygraph.Check(history, c.searchOptions(m)); {
+		switch result := polygraph.CheckParts(history, c.searchOptions(m)); {
 		case result.Outcome == polygraph.Legal && complete:
 			c.proven = append(c.proven, m)
 		case result.Outcome == polygraph.Illegal:
@@ -53,6 +60,9 @@ func (c *check) decide() {
 		if c.proved(model) {
 			break
 		}
+	}
+	if !c.proved(model) {
+		c.pollInterruption()
 	}
 	if weakest != 0 {
 		c.report(NoOrder, weakest, func() Anomaly { return c.explainNoOrder(refutation, positions) })
@@ -84,7 +94,8 @@ func (c *check) proved(m Model) bool {
 // searchOptions returns the options for a model. The search has a copy of the budget, because the result of the cycle
 // search stands if it ends.
 func (c *check) searchOptions(m Model) polygraph.Options {
-	rest, forbids := c.budget, models[m].forbids
+	rest := c.budget
+	forbids := models[m].forbids
 	options := polygraph.Options{
 		Isolation: map[uint8]polygraph.Isolation{
 			readCycle: polygraph.Committed, snapshotCycle: polygraph.Snapshot, anyCycle: polygraph.Serial,
@@ -92,13 +103,19 @@ func (c *check) searchOptions(m Model) polygraph.Options {
 		Order: map[uint8]polygraph.Order{
 			byDependency: polygraph.AnyOrder, byProcess: polygraph.ProcessOrder, byRealtime: polygraph.RealTime,
 		}[forbids.order],
-		MaxSteps: maxSearchSteps,
-		Stopped:  func() bool { return !rest.step(stepsPerCheck) },
+		MaxSteps:    maxSearchSteps,
+		StepsPerTxn: searchStepsPerTxn,
+		Stopped:     func() bool { return !rest.step(stepsPerCheck) },
 	}
 	if c.limit.Memory > 0 {
-		options.MaxMemory = max(1, c.limit.Memory-c.used)
+		options.MaxMemory = c.searchMemory()
 	}
 	return options
+}
+
+// searchMemory returns the bytes that the limit leaves for the search itself.
+func (c *check) searchMemory() int64 {
+	return c.limit.Memory - c.used - searchBytesPerTxn*int64(len(c.txns)) - searchBytesPerMicro*int64(len(c.of))
 }
 
 // polygraph returns the transactions that may have taken effect, and the position of each. A list becomes a register
@@ -108,7 +125,8 @@ func (c *check) polygraph() (history *polygraph.History, positions []int32) {
 	numbers := make([]int32, len(c.txns))
 	for t := range int32(len(c.txns)) {
 		if txn := &c.txns[t]; txn.Type != Fail {
-			numbers[t], positions = int32(len(positions)), append(positions, t)
+			numbers[t] = int32(len(positions))
+			positions = append(positions, t)
 			history.Txns = append(history.Txns, polygraph.Txn{Process: txn.Process, Call: txn.Call, Return: c.returned(t)})
 		}
 	}

@@ -19,7 +19,8 @@
 //
 // Time and memory are linear in the size of the history (including the lists that were read), except for
 // the order of register versions by real time, which takes that times the number of concurrent
-// transactions, and for the search, which takes some seconds at most. [Options.Limit] bounds both.
+// transactions, and for the search, which gives up after some seconds plus a fixed time for each
+// transaction. [Options.Limit] bounds both.
 package transactions
 
 import (

@@ -12,8 +12,9 @@ type arc struct{ from, to int32 }
 type edge struct {
 	arc
 	premise Kind   // of a fact; none if the fact only connects the nodes of the encoding
-	level   int32  // the number of the last guess that it depends on; 0: none
 	detail  int32  // of a fact: the position of the read in its transaction, or the key of a known precedence
+	number  int64  // of a consequence or a guess: from 1, in the order in which they were added
+	level   int64  // the number of the last guess that it depends on; 0: none
 	reason  *proof // of a consequence
 }
 
@@ -30,6 +31,7 @@ type graph struct {
 	options       Options
 	steps, polled int64
 	bytes         int64
+	maxSteps      int64 // 0: no limit
 	stopped       bool
 }
 
@@ -38,19 +40,22 @@ func (g *graph) spend(steps int) bool {
 	const pollEvery = 1 << 16
 	g.steps += int64(steps)
 	o := &g.options
-	if o.MaxSteps > 0 && g.steps > o.MaxSteps || o.MaxMemory > 0 && g.bytes > o.MaxMemory {
+	if g.maxSteps > 0 && g.steps > g.maxSteps || o.MaxMemory > 0 && g.bytes > o.MaxMemory {
 		g.stopped = true
 	}
 	if g.steps-g.polled >= pollEvery && o.Stopped != nil && !g.stopped {
-		g.polled, g.stopped = g.steps, o.Stopped()
+		g.polled = g.steps
+		g.stopped = o.Stopped()
 	}
 	return !g.stopped
 }
 
 // link makes the graph of the facts.
 func (g *graph) link(nodes int, facts []edge) {
-	g.into, g.by = make([][]*edge, nodes), make([]*edge, nodes)
-	g.order, g.position = make([]int32, nodes), make([]int32, nodes)
+	g.into = make([][]*edge, nodes)
+	g.by = make([]*edge, nodes)
+	g.order = make([]int32, nodes)
+	g.position = make([]int32, nodes)
 	degree := make([]int32, nodes)
 	for i := range facts {
 		degree[facts[i].to]++
@@ -87,7 +92,8 @@ func (g *graph) sortByTime(times []int64) (cycle []*edge) {
 		v := heap.Pop(ready).(int32)
 		g.order[at], g.position[v] = v, int32(at)
 		for _, e := range g.into[v] {
-			if successors[e.from]--; successors[e.from] == 0 {
+			successors[e.from]--
+			if successors[e.from] == 0 {
 				heap.Push(ready, e.from)
 			}
 		}
@@ -98,7 +104,8 @@ func (g *graph) sortByTime(times []int64) (cycle []*edge) {
 // cycleAmong returns a cycle among the nodes that still have successors. Its first edge is none of a process or of real
 // time, so that consecutive edges of these kinds stay together.
 func (g *graph) cycleAmong(successors []int32) []*edge {
-	next, visited := make([]*edge, len(successors)), make([]bool, len(successors))
+	next := make([]*edge, len(successors))
+	visited := make([]bool, len(successors))
 	var v int32
 	for to, n := range successors {
 		if n > 0 {
@@ -152,13 +159,15 @@ func (g *graph) leads(from, to int32) bool {
 	for _, v := range g.reached {
 		g.by[v] = nil
 	}
-	g.reached, g.by[to] = append(g.reached[:0], to), origin
+	g.reached = append(g.reached[:0], to)
+	g.by[to] = origin
 	for i := 0; i < len(g.reached) && g.by[from] == nil; i++ {
 		edges := g.into[g.reached[i]]
 		g.steps += int64(1 + len(edges))
 		for _, e := range edges {
 			if g.position[e.from] >= g.position[from] && g.by[e.from] == nil {
-				g.reached, g.by[e.from] = append(g.reached, e.from), e
+				g.reached = append(g.reached, e.from)
+				g.by[e.from] = e
 			}
 		}
 	}

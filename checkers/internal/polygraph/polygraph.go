@@ -72,11 +72,12 @@ const (
 
 // Options select the model and limit the search.
 type Options struct {
-	Isolation Isolation
-	Order     Order
-	MaxSteps  int64       // a step takes some nanoseconds; 0: no limit
-	MaxMemory int64       // estimated bytes; 0: no limit
-	Stopped   func() bool // is called regularly, and ends the search; nil: never
+	Isolation   Isolation
+	Order       Order
+	MaxSteps    int64       // a step takes some nanoseconds; 0: no limit
+	StepsPerTxn int64       // in addition to MaxSteps, so that a history is not undecided only because it is long
+	MaxMemory   int64       // estimated bytes; 0: no limit
+	Stopped     func() bool // is called regularly, and ends the search; nil: never
 }
 
 // Outcome is the decision on a history.
@@ -96,7 +97,10 @@ type Result struct {
 
 // Check searches for an order of the transactions. It is deterministic, apart from Options.Stopped.
 func Check(history *History, options Options) Result {
-	p := newProblem(history, options)
+	return newProblem(history, options).solve()
+}
+
+func (p *problem) solve() Result {
 	if !p.build() {
 		return Result{}
 	}

@@ -63,12 +63,14 @@ func (p *problem) cite(path []*edge, to *proof) {
 // premises returns the facts on which a refutation rests, each once.
 func (pr *proof) premises() (all []Premise) {
 	for open := []*proof{pr}; len(open) > 0; {
-		pr, open = open[len(open)-1], open[:len(open)-1]
+		pr = open[len(open)-1]
+		open = open[:len(open)-1]
 		if pr.visited {
 			continue
 		}
 		pr.visited = true
-		all, open = append(all, pr.facts...), append(open, pr.lemmas...)
+		all = append(all, pr.facts...)
+		open = append(open, pr.lemmas...)
 		for _, e := range pr.needs {
 			if e.level == 0 { // the others were assumed, or their reasons are among the lemmas
 				open = append(open, e.reason)
@@ -120,7 +122,8 @@ func (p Premise) explain(words Words) string {
 	if more := len(p.Writers) - maxNamed; more > 0 {
 		names = append(names, fmt.Sprintf("one of %d others", more))
 	}
-	txn, writers := words.Txn(p.Txn), strings.Join(names, " or ")
+	txn := words.Txn(p.Txn)
+	writers := strings.Join(names, " or ")
 	switch {
 	case p.Kind == InProcess:
 		return fmt.Sprintf("%s precedes %s in their process", words.Txn(p.Other), txn)

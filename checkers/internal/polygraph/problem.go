@@ -22,13 +22,22 @@ type problem struct {
 	times    []int64 // by node: when it probably took effect
 	rank     []int32 // by node: its position in the first order
 
-	trail   []*edge // the consequences and guesses, in the order in which they were added
-	guesses []int   // their positions in trail
-	learned []*choice
+	versions [][]version // by key, in the last replay
+
+	assumed    int64             // the number of the last consequence or guess
+	guesses    map[int64]*edge   // those in the graph, by number
+	dependents map[*edge][]*edge // the consequences whose reasons need an edge that may be undone
+	learned    []*choice
 }
 
 func newProblem(history *History, options Options) *problem {
-	p := &problem{graph: graph{options: options}, History: history, width: 1}
+	p := &problem{
+		graph: graph{options: options}, History: history, width: 1,
+		guesses: make(map[int64]*edge), dependents: make(map[*edge][]*edge),
+	}
+	if options.MaxSteps > 0 {
+		p.maxSteps = options.MaxSteps + options.StepsPerTxn*int64(len(history.Txns))
+	}
 	if options.Isolation == Snapshot {
 		p.width = 2
 	}
@@ -54,19 +63,25 @@ func (p *problem) build() bool {
 	if !p.spend(16 * facts) {
 		return false
 	}
-	p.facts, p.times = make([]edge, 0, facts), make([]int64, p.end+1)
-	p.writers, p.sources = make([][]int32, p.Keys), make(map[Access][]int32)
+	p.facts = make([]edge, 0, facts)
+	p.times = make([]int64, p.end+1)
+	p.writers = make([][]int32, p.Keys)
+	p.versions = make([][]version, p.Keys)
+	p.sources = make(map[Access][]int32)
 	p.times[p.end] = Never - 1
 	for t := range int32(len(p.Txns)) {
 		txn := &p.Txns[t]
 		for _, w := range txn.Writes {
-			p.writers[w.Key], p.sources[w] = append(p.writers[w.Key], t), append(p.sources[w], t)
+			p.writers[w.Key] = append(p.writers[w.Key], t)
+			p.sources[w] = append(p.sources[w], t)
 		}
-		if p.times[p.start(t)] = Never; !p.optional(t) {
+		p.times[p.start(t)] = Never
+		if !p.optional(t) {
 			p.times[p.start(t)] = txn.Call
 			p.fact(p.commit(t), p.end, internal, 0)
 		}
-		if p.times[p.commit(t)] = txn.Return; p.width > 1 {
+		p.times[p.commit(t)] = txn.Return
+		if p.width > 1 {
 			p.fact(p.start(t), p.commit(t), internal, 0)
 		}
 	}
@@ -118,12 +133,14 @@ func (p *problem) orderFacts() {
 			}
 		}
 	case RealTime:
-		returns, now := slices.Clone(calls), none
+		now := none
+		returns := slices.Clone(calls)
 		slices.SortFunc(returns, func(a, b int32) int { return cmp.Compare(p.Txns[a].Return, p.Txns[b].Return) })
 		for _, t := range calls {
 			for before := now; len(returns) > 0 && p.Txns[returns[0]].Return < p.Txns[t].Call; returns = returns[1:] {
 				if now == before {
-					now, p.times = int32(len(p.times)), append(p.times, p.Txns[t].Call)
+					now = int32(len(p.times))
+					p.times = append(p.times, p.Txns[t].Call)
 					if before != none {
 						p.fact(before, now, InRealTime, 0)
 					}
@@ -164,12 +181,16 @@ type version struct {
 // replay runs the transactions in the current order and returns what is wrong with it.
 func (p *problem) replay() (violated []violation) {
 	for _, c := range p.learned {
-		if p.steps += 4; !slices.ContainsFunc(c.alternatives, p.satisfies) {
+		p.steps += 4
+		if !slices.ContainsFunc(c.alternatives, p.satisfies) {
 			violated = append(violated, violation{learned: c})
 		}
 	}
 	learned := len(violated)
-	versions := make([][]version, p.Keys)
+	versions := p.versions
+	for key := range versions {
+		versions[key] = versions[key][:0]
+	}
 	for _, v := range p.order[:p.position[p.end]] {
 		if v > p.end {
 			continue
@@ -203,7 +224,8 @@ func (p *problem) replay() (violated []violation) {
 // is the first one that probably followed the version that was read, because a read that moves before it has passed all
 // later ones as well.
 func (p *problem) culprit(t int32, read Access, versions []version) (other int32, wrong bool) {
-	n, initial := len(versions), read.accepts(Access{Nil: true})
+	n := len(versions)
+	initial := read.accepts(Access{Nil: true})
 	if n == 0 || read.accepts(versions[n-1].Access) {
 		return none, n == 0 && !initial
 	}
@@ -219,7 +241,8 @@ func (p *problem) culprit(t int32, read Access, versions []version) (other int32
 		return versions[0].txn, true
 	}
 	for _, v := range versions[source+1:] {
-		if other = v.txn; p.rank[p.commit(other)] > p.rank[p.commit(versions[source].txn)] {
+		other = v.txn
+		if p.rank[p.commit(other)] > p.rank[p.commit(versions[source].txn)] {
 			break
 		}
 	}

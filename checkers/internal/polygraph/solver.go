@@ -1,6 +1,9 @@
 package polygraph
 
-import "slices"
+import (
+	"cmp"
+	"slices"
+)
 
 // choice is a set of alternatives of which every legal order satisfies one. The most promising one is first.
 type choice struct {
@@ -23,7 +26,7 @@ type proof struct {
 }
 
 // level returns the number of the last guess that a proof depends on.
-func (pr *proof) level() (level int32) {
+func (pr *proof) level() (level int64) {
 	for _, e := range pr.needs {
 		level = max(level, e.level)
 	}
@@ -33,7 +36,7 @@ func (pr *proof) level() (level int32) {
 // The estimated sizes in bytes.
 const (
 	bytesPerNode    = 80
-	bytesPerEdge    = 56
+	bytesPerEdge    = 64
 	bytesPerAccess  = 64
 	bytesPerPremise = 64
 )
@@ -71,8 +74,7 @@ func (p *problem) satisfy(c *choice, mayGuess bool) (refutation *proof) {
 			if !mayGuess {
 				return nil
 			}
-			p.guesses = append(p.guesses, len(p.trail))
-			p.assume(&edge{arc: p.missing(open[0]), level: int32(len(p.guesses))})
+			p.guess(p.missing(open[0]))
 			continue
 		}
 		if c.premise != nil {
@@ -81,7 +83,7 @@ func (p *problem) satisfy(c *choice, mayGuess bool) (refutation *proof) {
 			reason.lemmas = append(reason.lemmas, c.learned)
 		}
 		if len(open) == 1 {
-			p.assume(&edge{arc: p.missing(open[0]), level: reason.level(), reason: reason})
+			p.conclude(p.missing(open[0]), reason)
 		} else if refutation = p.resolve(reason); refutation != nil {
 			return refutation
 		}
@@ -106,19 +108,38 @@ func (p *problem) refute(a arc, to *proof) bool {
 	return true
 }
 
-// assume adds a consequence or a guess.
+// guess adds an edge that may have to be undone.
+func (p *problem) guess(a arc) {
+	e := &edge{arc: a}
+	p.assume(e)
+	e.level = e.number
+	p.guesses[e.number] = e
+}
+
+// conclude adds a consequence.
+func (p *problem) conclude(a arc, reason *proof) {
+	e := &edge{arc: a, level: reason.level(), reason: reason}
+	p.assume(e)
+	for _, needed := range reason.needs {
+		if needed.level > 0 {
+			p.dependents[needed] = append(p.dependents[needed], e)
+		}
+	}
+}
+
 func (p *problem) assume(e *edge) {
+	p.assumed++
+	e.number = p.assumed
 	p.add(e)
-	p.trail = append(p.trail, e)
 	p.bytes += e.bytes()
 }
 
 // bytes estimates the size of an edge with its reason.
 func (e *edge) bytes() int64 {
 	if e.reason == nil {
-		return bytesPerEdge
+		return 2 * bytesPerEdge
 	}
-	return 3*bytesPerEdge + bytesPerPremise*int64(cap(e.reason.facts)) + 8*int64(cap(e.reason.needs))
+	return 3*bytesPerEdge + bytesPerPremise*int64(cap(e.reason.facts)) + 24*int64(cap(e.reason.needs))
 }
 
 // resolve undoes the guesses that led to a conflict, and adds the opposite of one of its edges. It returns a refutation
@@ -126,68 +147,98 @@ func (e *edge) bytes() int64 {
 func (p *problem) resolve(conflict *proof) (refutation *proof) {
 	for conflict.level() > 0 {
 		last, lemma := p.analyze(conflict)
-		c := &choice{learned: lemma, alternatives: []alternative{{{last.to, last.from}}}}
+		opposite := arc{last.to, last.from}
+		c := &choice{learned: lemma, alternatives: []alternative{{opposite}}}
 		for _, e := range lemma.needs {
 			c.alternatives = append(c.alternatives, alternative{{e.to, e.from}})
 		}
 		p.learned = append(p.learned, c)
-		p.backtrack(lemma.level())
-		conflict = &proof{needs: slices.Clone(lemma.needs), lemmas: []*proof{lemma}}
-		if opposite := (arc{last.to, last.from}); !p.refute(opposite, conflict) {
-			p.assume(&edge{arc: opposite, level: lemma.level(), reason: conflict})
+		p.undo(last.level)
+		conflict = p.enforce(opposite, lemma)
+		if conflict == nil {
 			return nil
 		}
 	}
 	return conflict
 }
 
-// analyze replaces the edges of a conflict that depend on its last guess by their reasons, until only one is left: the
-// first unique implication point of SAT solvers. That edge and those that the lemma needs contradict each other.
-func (p *problem) analyze(conflict *proof) (last *edge, lemma *proof) {
-	level, lemma := conflict.level(), new(proof)
-	seen, pending := make(map[*edge]bool), 0
-	use := func(pr *proof) {
-		lemma.lemmas = append(lemma.lemmas, pr)
-		p.steps += 16 * int64(len(pr.needs))
-		for _, e := range pr.needs {
-			switch {
-			case seen[e] || e.level == 0:
-			case e.level == level:
-				seen[e] = true
-				pending++
-			default:
-				seen[e] = true
-				lemma.needs = append(lemma.needs, e)
-			}
+// enforce adds an arc that follows from a lemma, or returns the conflict that prevents it.
+//
+// A SAT solver would first undo all guesses after those that the lemma needs. In a long history nearly all of them are
+// about other transactions, and to make them again after each conflict takes quadratic time. So only those are undone
+// that are in the way. The search still ends, because it gains an edge of a lower level than all that it loses.
+func (p *problem) enforce(a arc, lemma *proof) (conflict *proof) {
+	for {
+		reason := &proof{needs: slices.Clone(lemma.needs), lemmas: []*proof{lemma}}
+		if !p.refute(a, reason) {
+			p.conclude(a, reason)
+			return nil
 		}
-	}
-	use(conflict)
-	for at := len(p.trail) - 1; ; at-- {
-		p.steps++
-		if last = p.trail[at]; last.level != level || !seen[last] {
-			continue
+		if reason.level() == lemma.level() {
+			return reason
 		}
-		if pending--; pending == 0 {
-			p.bytes += 4*bytesPerEdge + 32*int64(len(lemma.needs)) + 4*bytesPerEdge*int64(len(lemma.lemmas))
-			return last, lemma
-		}
-		use(last.reason)
+		p.undo(reason.level())
 	}
 }
 
-// backtrack removes the edges that depend on guesses after the one with a number.
-func (p *problem) backtrack(level int32) {
-	kept := p.guesses[level]
-	p.steps += 8 * int64(len(p.trail)-kept)
-	for _, e := range p.trail[kept:] {
-		if e.level > level {
-			p.remove(e)
-			p.bytes -= e.bytes()
-		} else {
-			p.trail[kept] = e
-			kept++
+// analyze replaces the edges of a conflict that depend on its last guess by their reasons, until only one is left: the
+// first unique implication point of SAT solvers. That edge and those that the lemma needs contradict each other.
+func (p *problem) analyze(conflict *proof) (last *edge, lemma *proof) {
+	level := conflict.level()
+	lemma = new(proof)
+	seen := make(map[*edge]bool)
+	var pending []*edge // sorted by number
+	for next := conflict; ; next = last.reason {
+		lemma.lemmas = append(lemma.lemmas, next)
+		p.steps += 16 * int64(len(next.needs))
+		for _, e := range next.needs {
+			switch {
+			case seen[e] || e.level == 0:
+			case e.level == level:
+				at, _ := slices.BinarySearchFunc(pending, e, func(a, b *edge) int { return cmp.Compare(a.number, b.number) })
+				pending = slices.Insert(pending, at, e)
+			default:
+				lemma.needs = append(lemma.needs, e)
+			}
+			seen[e] = true
+		}
+		last = pending[len(pending)-1]
+		pending = pending[:len(pending)-1]
+		if len(pending) == 0 {
+			p.bytes += 4*bytesPerEdge + 32*int64(len(lemma.needs)) + 4*bytesPerEdge*int64(len(lemma.lemmas))
+			return last, lemma
 		}
 	}
-	clear(p.trail[kept:])
-	p.trail, p.guesses = p.trail[:kept], p.guesses[:level]
+}
+
+// undo removes a guess and all that follows from it.
+func (p *problem) undo(guess int64) {
+	stack := []*edge{p.guesses[guess]}
+	delete(p.guesses, guess)
+	for len(stack) > 0 {
+		e := stack[len(stack)-1]
+		if dependents := p.dependents[e]; len(dependents) > 0 {
+			stack = append(stack, dependents[len(dependents)-1])
+			continue
+		}
+		stack = stack[:len(stack)-1]
+		p.retract(e)
+	}
+}
+
+// retract removes an edge on which no other one depends.
+func (p *problem) retract(e *edge) {
+	p.remove(e)
+	p.bytes -= e.bytes()
+	p.steps += 16
+	delete(p.dependents, e)
+	if e.reason == nil {
+		return
+	}
+	for _, needed := range e.reason.needs {
+		if needed.level > 0 {
+			p.steps += 8 + int64(len(p.dependents[needed]))/4
+			p.dependents[needed] = slices.DeleteFunc(p.dependents[needed], func(other *edge) bool { return other == e })
+		}
+	}
 }
