@@ -60,6 +60,22 @@ type Limits struct {
 	Timeout time.Duration // 0: none
 	Memory  uint64        // resident bytes of the whole process; 0: no limit
 	Dir     string        // the run directory; empty: no pictures
+	// RequireComplete makes a result unknown that would be valid but incomplete: see [Result.Incomplete].
+	RequireComplete bool
+}
+
+// MarkIncomplete returns a result whose checker looked only for some violations of its property. It changes only a
+// valid result.
+func (l Limits) MarkIncomplete(result Result) Result {
+	if result.Verdict != Valid {
+		return result
+	}
+	result.Incomplete = true
+	if l.RequireComplete {
+		result.Verdict = Unknown
+		result.Summary = "the check is incomplete, but a complete one is required: " + result.Summary
+	}
+	return result
 }
 
 // Checker decides one property.
@@ -105,6 +121,9 @@ type Result struct {
 	Skip bool `json:"skipped,omitempty"`
 	// Needs is what would enable the check. It is also set if the checker could only check a part of its property.
 	Needs Need `json:"needs,omitempty"`
+	// Incomplete is set if the checker found none of the anomalies that it knows, but has not proven the promised model.
+	// That is as much as Elle's cycle search shows.
+	Incomplete bool `json:"incomplete,omitempty"`
 	// Beyond names the faults that excuse the violation, because they are beyond what a correct system must survive.
 	// If it is not empty, the run is unknown instead of invalid.
 	Beyond string `json:"beyond,omitempty"`

@@ -217,6 +217,9 @@ func (t *Transactions) result(
 			if len(checked.Violated) > 0 {
 				result.Summary += though + checked.Violated[0].String()
 			}
+			if !checked.Proven {
+				result = t.Limits.MarkIncomplete(result)
+			}
 		}
 	}
 	return result

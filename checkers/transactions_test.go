@@ -30,8 +30,18 @@ func TestASummaryNamesOnlyAProvenModel(t *testing.T) {
 		t.Errorf("%s: %s", r.Verdict, r.Summary)
 	}
 	r := checker.result(&Run{}, nil, true, transactions.Result{Verdict: transactions.Valid, Txns: 3})
-	if r.Verdict != Valid || !strings.HasPrefix(r.Summary, "no anomaly of these kinds was found") {
+	if r.Verdict != Valid || !r.Incomplete || !strings.HasPrefix(r.Summary, "no anomaly of these kinds was found") {
 		t.Errorf("without a proof: %s: %s", r.Verdict, r.Summary)
+	}
+}
+
+func TestOnlyAProofIsValidIfACompleteCheckIsRequired(t *testing.T) {
+	checker := &Transactions{Limits: Limits{RequireComplete: true}}
+	for proven, want := range map[bool]Verdict{true: Valid, false: Unknown} {
+		r := checker.result(&Run{}, nil, true, transactions.Result{Verdict: transactions.Valid, Txns: 3, Proven: proven})
+		if r.Verdict != want || r.Incomplete == proven {
+			t.Errorf("proven %v: %+v", proven, r)
+		}
 	}
 }
 

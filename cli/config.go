@@ -99,11 +99,12 @@ var usageOf = map[string]string{
 	"recovery-limit":    "maximum time until every node serves requests after all faults are healed",
 	"serve-within": "maximum time until an operation succeeds while faults leave a connected quorum; none turns the " +
 		"check off (default: the system's)",
-	"min-ok":        "minimum number of successful operations; with fewer the verdict is unknown",
-	"log-pattern":   "regular expression of log lines that make a run invalid, in addition to panics",
-	"log-ignore":    "regular expression of log lines to ignore",
-	"check-timeout": "time limit of the checkers",
-	"check-memory":  "memory limit of the checkers",
+	"min-ok":           "minimum number of successful operations; with fewer the verdict is unknown",
+	"log-pattern":      "regular expression of log lines that make a run invalid, in addition to panics",
+	"log-ignore":       "regular expression of log lines to ignore",
+	"check-timeout":    "time limit of the checkers",
+	"check-memory":     "memory limit of the checkers",
+	"require-complete": "make the verdict unknown if no anomaly was found in transactions, but their model is not proven",
 }
 
 // addPlanFlags adds a flag for every key of the plan, with its default. A command accepts all of them, so that the

@@ -51,7 +51,7 @@ var flagGroups = []struct {
 	{
 		checkFlags, []string{
 			"stop-on-violation", "hold", "recovery-limit", "serve-within", "min-ok", "log-pattern", "log-ignore",
-			"probe-each-node", "check-timeout", "check-memory",
+			"probe-each-node", "check-timeout", "check-memory", "require-complete",
 		},
 	},
 }

@@ -96,7 +96,8 @@ written then. The output says how the file was read. If the verdict depends on a
 name whose meaning is not certain, it prints a mapping to complete and to pass
 back with --mapping.`,
 		func(cmd *cobra.Command, path string) (*harness.Judgement, *reports.Run, error) {
-			if err := options.CheckMemory.UnmarshalText([]byte(memory)); err != nil && memory != "" {
+			err := options.CheckMemory.UnmarshalText([]byte(memory))
+			if err != nil && memory != "" {
 				return nil, nil, harness.InvalidValue("--check-memory", memory, "a size with a unit, such as 512MiB or 2GiB")
 			}
 			if orders != "" {
@@ -128,6 +129,7 @@ back with --mapping.`,
 		"time limit of the checkers (default: that of the run, or 1m)")
 	cmd.Flags().StringVar(&memory, "check-memory", "",
 		"memory limit of the checkers, and of a history FILE (default: that of the run, or 2GiB)")
+	cmd.Flags().BoolVar(&options.RequireComplete, "require-complete", false, usageOf["require-complete"])
 	return cmd
 }
 

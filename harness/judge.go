@@ -103,7 +103,9 @@ func (p *Plan) judgeOptions(dir Directory) (o verdict.Options, err error) {
 }
 
 func limitsOf(plan *Plan, dir Directory) checkers.Limits {
-	return checkers.Limits{Timeout: plan.CheckTimeout, Memory: uint64(plan.CheckMemory), Dir: string(dir)}
+	return checkers.Limits{
+		Timeout: plan.CheckTimeout, Memory: uint64(plan.CheckMemory), Dir: string(dir), RequireComplete: plan.RequireComplete,
+	}
 }
 
 func (r *recorded) judge(ctx context.Context) *Judgement { return verdict.Judge(ctx, r.Run, r.options) }

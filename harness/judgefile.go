@@ -35,6 +35,8 @@ type FileOptions struct {
 	// The limits of the checkers, as in a [Plan]; 0: the default. The history itself must fit into CheckMemory, too.
 	CheckTimeout time.Duration
 	CheckMemory  Bytes
+	// RequireComplete makes the verdict unknown if the check is incomplete, as in a [Plan].
+	RequireComplete bool
 }
 
 // JudgeFile judges a history in a file, as [FileOptions.Judge] does, with a workload or without.
@@ -71,7 +73,7 @@ func (o FileOptions) judge(ctx context.Context, path string, maxEvents int) (*Ju
 // JudgeRun is [Judge] with the limits of the options instead of those of the run's plan. The plan decides the rest, so
 // other options are an error.
 func (o FileOptions) JudgeRun(ctx context.Context, dir Directory) (*Judgement, *reports.Run, error) {
-	if o != (FileOptions{CheckTimeout: o.CheckTimeout, CheckMemory: o.CheckMemory}) {
+	if o != (FileOptions{CheckTimeout: o.CheckTimeout, CheckMemory: o.CheckMemory, RequireComplete: o.RequireComplete}) {
 		return nil, nil, InvalidValue("DIR", dir, "a history FILE with these flags; a run directory has its plan")
 	}
 	run, err := loadRun(dir)
@@ -102,6 +104,7 @@ func (o FileOptions) JudgeRun(ctx context.Context, dir Directory) (*Judgement, *
 func (o FileOptions) withLimits(plan *Plan) error {
 	plan.CheckTimeout = cmp.Or(o.CheckTimeout, plan.CheckTimeout)
 	plan.CheckMemory = cmp.Or(o.CheckMemory, plan.CheckMemory)
+	plan.RequireComplete = plan.RequireComplete || o.RequireComplete
 	return plan.validateChecks()
 }
 
@@ -167,6 +170,9 @@ func (o FileOptions) command(path, workload string) string {
 	}
 	if o.NegativeBalances {
 		command += " --allow-negative-balances"
+	}
+	if o.RequireComplete {
+		command += " --require-complete"
 	}
 	if o.CheckTimeout != 0 {
 		command += " --check-timeout " + o.CheckTimeout.String()

@@ -98,6 +98,8 @@ type Plan struct {
 	LogIgnore     string        `yaml:"log-ignore"`
 	CheckTimeout  time.Duration `yaml:"check-timeout"`
 	CheckMemory   Bytes         `yaml:"check-memory"`
+	// RequireComplete makes a run unknown whose check is incomplete: see [Judgement.Incomplete].
+	RequireComplete bool `yaml:"require-complete"`
 }
 
 // DefaultPlan is the plan of `checker run` without flags: five reference nodes on loopback, the register

@@ -59,13 +59,15 @@ func (c *Checker) eventual(operations []histories.Operation, end ending) standin
 // lastReads returns the position of a key's last read, or -1. Late has the last final read of each node, if it began
 // long enough after the first final read.
 func lastReads(operations []histories.Operation, end ending) (last int, late map[int]bool) {
-	first, last, byNode := -1, -1, make(map[string]int)
+	first, last := -1, -1
+	byNode := make(map[string]int)
 	for i := range operations { // they are in order of invoke
 		op := &operations[i]
 		if op.F != "read" || op.Type != histories.OK || end.finalReads && !op.Final {
 			continue
 		}
-		if last = i; first < 0 && op.Final {
+		last = i
+		if first < 0 && op.Final {
 			first = i
 		}
 		if op.Final && op.Call-operations[first].Call >= consistency.Convergence {

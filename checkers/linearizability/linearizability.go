@@ -114,16 +114,12 @@ func result(e *checkers.LinearizabilityEvidence, informative int) checkers.Resul
 		if more := len(e.Violations) - 1; more > 0 {
 			result.Summary += fmt.Sprintf(" (and %d more of %d keys are not linearizable)", more, e.Keys)
 		}
-	case len(e.Undecided) > 0 && len(e.Undecided) == e.Methods[string(ByBounds)]:
-		result.Verdict = checkers.Valid
-		result.Summary = fmt.Sprintf("%d operations on %d keys were only checked for the bounds that Jepsen's checkers use; "+
-			"it is undecided whether they are linearizable: %s", e.Operations, e.Keys, undecided(e.Undecided))
 	case len(e.Undecided) > 0:
 		result.Verdict = checkers.Unknown
 		result.Summary = fmt.Sprintf("%d of %d keys could not be decided: %s",
 			len(e.Undecided), e.Keys, undecided(e.Undecided))
 	case e.Operations == 0:
-		result.Verdict, result.Summary = checkers.Unknown, "nothing to check: the history has no operations"
+		result.Verdict, result.Summary = checkers.Unknown, "nothing to check: no operation succeeded or has an unknown result"
 	case informative == 0:
 		result.Verdict = checkers.Unknown
 		result.Summary = fmt.Sprintf("nothing to check: none of %d operations returned a result that could be wrong",

@@ -20,14 +20,15 @@ import (
 
 // effort bounds the two searches for a sequential order. The steps end them at the same place on every machine.
 type effort struct {
-	graphSteps int64 // of package polygraph
-	model      search.Limits
+	graphSteps        int64 // of package polygraph
+	stepsPerOperation int64 // in addition
+	model             search.Limits
 }
 
 var (
-	unaskedEffort = effort{20_000_000, search.Limits{Memory: 2 << 20, Steps: 1_000_000}}
+	unaskedEffort = effort{graphSteps: 20_000_000, model: search.Limits{Memory: 2 << 20, Steps: 1_000_000}}
 	oneKeyEffort  = effort{graphSteps: 2_000_000_000}
-	allKeysEffort = effort{600_000_000, search.Limits{Steps: 20_000_000}}
+	allKeysEffort = effort{graphSteps: 600_000_000, stepsPerOperation: 4000, model: search.Limits{Steps: 20_000_000}}
 )
 
 // sequential decides whether the operations of some keys have one order that agrees with the order of each process.
@@ -41,10 +42,11 @@ func (c *Checker) sequential(b *budget, e effort, keys ...*key) standing {
 		if g.repeats {
 			e.graphSteps = min(e.graphSteps, allKeysEffort.graphSteps/4) // the search by the model often suits them better
 		}
-		switch result := polygraph.Check(&g.History, polygraph.Options{
-			Order: polygraph.ProcessOrder, MaxSteps: e.graphSteps, MaxMemory: b.limit.Room(),
-			Stopped: func() bool { return ctx.Err() != nil },
-		}); result.Outcome {
+		result := polygraph.Check(&g.History, polygraph.Options{
+			Order: polygraph.ProcessOrder, MaxSteps: e.graphSteps, StepsPerTxn: e.stepsPerOperation,
+			MaxMemory: b.limit.Room(), Stopped: func() bool { return ctx.Err() != nil },
+		})
+		switch result.Outcome {
 		case polygraph.Legal:
 			return standing{outcome: search.Linearizable}
 		case polygraph.Illegal:
@@ -55,7 +57,8 @@ func (c *Checker) sequential(b *budget, e effort, keys ...*key) standing {
 	for part, k := range keys {
 		for _, op := range forPorcupine(k.operations) {
 			operation := op.Input.(histories.Operation)
-			op.ClientId, op.Input = sessionOf(&operation), partInput{part, op.Input}
+			op.ClientId = sessionOf(&operation)
+			op.Input = partInput{part, op.Input}
 			history = append(history, op)
 		}
 	}
@@ -154,8 +157,9 @@ func (g *operationGraph) add(op *histories.Operation, reads, writes []polygraph.
 
 func (g *operationGraph) addRegister(operations []histories.Operation) bool {
 	ops, at, ok := translate(operations, registerOp)
-	register, written := int32(g.Keys), make(map[int64]bool)
+	register := int32(g.Keys)
 	g.Keys++
+	written := make(map[int64]bool)
 	access := func(value int64, not bool) []polygraph.Access {
 		if value == registers.Nothing {
 			return []polygraph.Access{{Key: register, Nil: true, Not: not}}
@@ -174,7 +178,9 @@ func (g *operationGraph) addRegister(operations []histories.Operation) bool {
 			reads = access(o.Expected, o.Kind == registers.Refused)
 		}
 		if o.Kind == registers.Write || o.Kind == registers.Swap {
-			writes, g.repeats, written[o.Value] = access(o.Value, false), g.repeats || written[o.Value], true
+			writes = access(o.Value, false)
+			g.repeats = g.repeats || written[o.Value]
+			written[o.Value] = true
 		}
 		g.add(&operations[at[i]], reads, writes)
 	}
@@ -240,14 +246,16 @@ type alikeReads struct {
 
 func (c *collectionGraph) register(element int64) int32 {
 	if _, known := c.registers[element]; !known {
-		c.registers[element], c.elements = int32(c.Keys), append(c.elements, element)
+		c.registers[element] = int32(c.Keys)
+		c.elements = append(c.elements, element)
 		c.Keys++
 	}
 	return c.registers[element]
 }
 
 func (c *collectionGraph) found(txns []int32, read polygraph.Access) {
-	if c.reads += len(txns); c.reads <= maxElementReads {
+	c.reads += len(txns)
+	if c.reads <= maxElementReads {
 		for _, t := range txns {
 			c.Txns[t].Reads = append(c.Txns[t].Reads, read)
 		}

@@ -266,17 +266,16 @@ func TestKeysThatAreSequentialAloneMayNotBeTogether(t *testing.T) {
 	}
 }
 
-func TestASummarySaysThatKeysWereCheckedSeparately(t *testing.T) {
+func TestKeysThatAreOnlyKnownToBeSequentialEachAreUndecided(t *testing.T) {
 	c := &Checker{Object: Register, Promised: consistency.Sequential}
 	keys := c.completed().byKey(histories.Operations(replicas{
 		object: Register, operations: 3000, processes: 5, keys: 3, lag: 20,
 	}.run(rand.New(rand.NewPCG(1, 42)))))
 	b := newBudget(t.Context(), checkers.Limits{})
 	defer b.close()
-	s := c.completed().sequential(b, effort{1, search.Limits{Steps: 1}}, keys...)
-	s.separately = s.outcome == search.Unknown
+	s := c.completed().together(b, effort{graphSteps: 1, model: search.Limits{Steps: 1}}, keys)
 	r := c.byPromise(checkers.Result{}, &checkers.LinearizabilityEvidence{}, s)
-	if r.Verdict != checkers.Valid || !strings.Contains(r.Summary, "for each key separately") {
+	if r.Verdict != checkers.Unknown || !strings.Contains(r.Summary, "each key has an order") {
 		t.Errorf("%s: %s", r.Verdict, r.Summary)
 	}
 }

@@ -11,8 +11,8 @@ import (
 const (
 	// BySums: a search for the additions that each result includes (package search).
 	BySums Method = "sums"
-	// ByBounds: that search reached its limits, so each result was only compared with the completed and the begun
-	// additions, as Jepsen's checkers do.
+	// ByBounds: that search reached its limits, so the key is undecided. Each result was only compared with the completed
+	// and the begun additions, as Jepsen's checkers do.
 	ByBounds Method = "bounds"
 )
 
@@ -69,6 +69,9 @@ func (c *Checker) decideSums(ctx context.Context, operations []histories.Operati
 		d.last = at[result.Last]
 	case result.Outcome == search.Unknown && ctx.Err() == nil:
 		d.method = ByBounds
+		if c.Object == Counter {
+			d.reason += "; --consistency regular checks only the bounds of each result, as Jepsen does"
+		}
 		if core, _ := irregular(c.Object, operations, allReads); core != nil {
 			wrong := core[len(core)-1].Invoked
 			d.outcome, d.method = search.Illegal, BySums

@@ -1,10 +1,12 @@
 package linearizability
 
 import (
+	"math/rand/v2"
 	"strings"
 	"testing"
 
 	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/checkers/consistency"
 	"github.com/capsize-raft/capsize/histories"
 )
 
@@ -44,13 +46,25 @@ func TestCountersWithManyIndeterminateAdditionsAreDecided(t *testing.T) {
 	}
 }
 
-func TestOnlyTheBoundsOfAnUndecidedCounterCount(t *testing.T) {
-	for method, want := range map[Method]checkers.Verdict{ByBounds: checkers.Valid, BySearch: checkers.Unknown} {
-		e := &checkers.LinearizabilityEvidence{
-			Keys: 2, Operations: 9, Methods: map[string]int{string(method): 1}, Undecided: []checkers.Undecided{{Key: "k"}},
-		}
-		if got := result(e, 9); got.Verdict != want || (want == checkers.Valid) != strings.Contains(got.Summary, "bounds") {
-			t.Errorf("%s: %s: %s", method, got.Verdict, got.Summary)
+// Only one sum in a thousand can be made of these additions, and the read is none of them.
+func TestACounterWhoseSumsAreTooManyToSearchIsNotValid(t *testing.T) {
+	random := rand.New(rand.NewPCG(8, 8))
+	var l log
+	total := int64(0)
+	for process := range 70 {
+		amount := 1000 * (1 + random.Int64N(1<<30))
+		total += amount
+		l.add(histories.Event{Process: 1 + process, F: "add", Value: histories.Int(amount)})
+		l.add(histories.Event{Process: 1 + process, F: "add", Type: histories.Info})
+	}
+	l.add(histories.Event{F: "read"})
+	l.add(histories.Event{F: "read", Value: histories.Int(total/2 + 1), Type: histories.OK})
+	for promised, want := range map[consistency.Model]checkers.Verdict{
+		consistency.Linearizable: checkers.Unknown, consistency.Regular: checkers.Valid,
+	} {
+		got := (&Checker{Object: Counter, Promised: promised}).Check(t.Context(), &checkers.Run{History: l.events})
+		if got.Verdict != want {
+			t.Errorf("%s: %s, want %s: %s", promised, got.Verdict, want, got.Summary)
 		}
 	}
 }

@@ -50,8 +50,6 @@ type standing struct {
 	outcome search.Outcome
 	why     string // Illegal: with the key; Unknown: the limit
 	core    []histories.Operation
-	// separately: each key satisfies the model, but it is undecided whether all do together, for the reason why.
-	separately bool
 }
 
 // judgeWeaker decides the models below linearizability. The open keys are those that are not known to be linearizable.
@@ -84,12 +82,20 @@ func (c *Checker) judgeWeaker(
 			return standingOf(irregular(c.Object, k.operations, allReads))
 		})
 		if model == consistency.Sequential && all.outcome == search.Linearizable && len(keys) > 1 {
-			all = c.sequential(b, allKeys, keys...)
-			all.separately = all.outcome == search.Unknown
+			all = c.together(b, allKeys, keys)
 		}
 		standings[model] = all
 	}
 	return standings
+}
+
+// together decides whether keys that are each sequential have one order.
+func (c *Checker) together(b *budget, e effort, keys []*key) standing {
+	all := c.sequential(b, e, keys...)
+	if all.outcome == search.Unknown {
+		all.why = "each key has an order, but the search for one order of all keys gave up: " + all.why
+	}
+	return all
 }
 
 // worstOf returns the standing of the first key that violates a model, or else of one that is undecided.
@@ -162,11 +168,11 @@ func (c *Checker) byPromise(
 	if len(e.Violations) > 0 {
 		strict = "though not linearizable: " + e.Violations[0].Explanation
 	}
-	switch {
-	case promised.outcome == search.Linearizable || promised.separately:
-		result.Verdict, result.Summary = checkers.Valid, c.claim(e, promised)+"; "+strict
+	switch promised.outcome {
+	case search.Linearizable:
+		result.Verdict, result.Summary = checkers.Valid, c.claim(e)+"; "+strict
 		e.Violations, e.Undecided = nil, nil
-	case promised.outcome == search.Illegal:
+	case search.Illegal:
 		result.Verdict = checkers.Invalid
 		result.Summary = fmt.Sprintf("not %s: %s", c.Promised, promised.why)
 		if len(promised.core) > 0 {
@@ -195,13 +201,10 @@ func (s standing) violation(model consistency.Model) checkers.Violation {
 }
 
 // claim says what the check of the promised model has shown, if it found no violation.
-func (c *Checker) claim(e *checkers.LinearizabilityEvidence, promised standing) string {
+func (c *Checker) claim(e *checkers.LinearizabilityEvidence) string {
 	checked := fmt.Sprintf("%d operations on %d keys", e.Operations, e.Keys)
 	none := "no anomaly of these kinds was found in " + checked + ": "
 	switch {
-	case promised.separately:
-		return fmt.Sprintf("%s were checked for each key separately, and each key is sequential; it is undecided whether "+
-			"all keys have one order (%s)", checked, promised.why)
 	case c.Promised == consistency.Sequential:
 	case c.Object == Counter:
 		return none + "a read beyond the bounds that " + string(c.Promised) + " allows"

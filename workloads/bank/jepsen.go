@@ -49,7 +49,7 @@ func (i *Imported) Promise(model consistency.Model) error {
 func (i *Imported) Checkers(limits checkers.Limits) []checkers.Checker {
 	total := &steady{i.Overdrafts, i.Total}
 	if i.snapshots {
-		return []checkers.Checker{total}
+		return []checkers.Checker{onlyTotals{total, limits}}
 	}
 	events := i.Events
 	ended := make(map[string]int) // by key: the end of the first read
@@ -122,6 +122,17 @@ func trimmed(balances []int64) []int64 {
 		n--
 	}
 	return append(make([]int64, 0, n), balances[:n]...)
+}
+
+// onlyTotals is the checker of the totals where no other one looks for an order of the transfers.
+type onlyTotals struct {
+	*steady
+	limits checkers.Limits
+}
+
+// Check marks a valid result as incomplete.
+func (o onlyTotals) Check(ctx context.Context, run *checkers.Run) checkers.Result {
+	return o.limits.MarkIncomplete(o.steady.Check(ctx, run))
 }
 
 // steady checks that all reads of a bank have the same total.

@@ -58,6 +58,8 @@ type Judgement struct {
 	Results  []checkers.Result `json:"results"`
 	// Failures has the kind and the node of each of Problems, in the same order.
 	Failures []Problem `json:"failures,omitempty"`
+	// Incomplete is set if a checker found no anomaly but has not proven the model: see [checkers.Result.Incomplete].
+	Incomplete bool `json:"incomplete,omitempty"`
 	// Reading says how a history in a file was read; nil for a run.
 	Reading *reading.Report `json:"reading,omitempty"`
 }

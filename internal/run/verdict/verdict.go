@@ -64,6 +64,11 @@ func Conclude(j *rundir.Judgement) {
 	}
 	j.Status = statusOf(checkers.Overall(j.Results), len(j.Failures) > 0)
 	j.Verdict = j.Status.String()
+	j.Incomplete = slices.ContainsFunc(j.Results, func(r checkers.Result) bool { return r.Incomplete })
+	if j.Incomplete && j.Status == rundir.StatusValid {
+		j.Notes = append(j.Notes, "the check is incomplete, so the promised model is not proven; with --require-complete "+
+			"the verdict is unknown")
+	}
 	if note := UncheckedNote(j.Results); note != "" && j.Status == rundir.StatusValid {
 		j.Notes = append(j.Notes, note)
 	}
