@@ -24,12 +24,15 @@ func Simulate(t *testing.T, path string, budget time.Duration, change ...func(*h
 		t.Skip("skipped in short mode: the test builds a program for virtual time")
 	}
 	plan := harness.DefaultPlan()
-	plan.System, plan.SystemFile, plan.Cluster = "command", path, virtual.Cluster
+	plan.System = "command"
+	plan.SystemFile = path
+	plan.Cluster = virtual.Cluster
 	plan.Runs = filepath.Join(os.TempDir(), "capsize-runs")
 	configure(t, &plan, change)
 	if err := plan.Validate(); err != nil {
 		t.Fatal(err)
 	}
+	defer virtual.EndSimulators()
 	result, err := hunt.Explore(t.Context(), hunt.Exploration{Plan: plan, Budget: budget, Shrink: budget, Out: t.Output()})
 	var text strings.Builder
 	if err == nil {

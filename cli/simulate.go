@@ -61,10 +61,13 @@ several seeds the worst, in the order 1, 3, 2, 0.`,
   checker simulate --seeds 10000`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if plan, _, err := configure(cmd); err == nil && plan.SystemFile != "" {
-				return simulateProgram(cmd, status)
+			if plan, from, err := configure(cmd); err == nil {
+				warnOfOtherVersion(cmd, from.file)
+				if plan.SystemFile != "" {
+					return simulateProgram(cmd, status)
+				}
 			}
-			for _, key := range slices.Concat(realOnly, []string{"budget", "shrink", "parallel"}) {
+			for _, key := range slices.Concat(realOnly, []string{"budget", "shrink", "parallel", "debug"}) {
 				if cmd.Flags().Changed(key) && !(hasWorkers(cmd) && slices.Contains(clusterKeys, key)) {
 					return &harness.UsageError{Reason: "--" + key + " has no effect in a simulation: omit it"}
 				}

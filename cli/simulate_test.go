@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"errors"
+	"io"
 	"os"
 	"regexp"
 	"strings"
@@ -66,6 +67,41 @@ func TestANamedFaultThatCannotBeSimulatedIsRefused(t *testing.T) {
 		common := []string{"simulate", "--seed=1", "--time-limit=5s", "--nodes=3", "--rate=50", "--workload=register"}
 		if got := execute(append(common, strings.Fields(args)...)); got != want {
 			t.Errorf("%s: status %s, want %s", args, got, want)
+		}
+	}
+}
+
+func TestAPlanOfAnotherVersionRunsWithAWarning(t *testing.T) {
+	t.Chdir(t.TempDir())
+	simulate := func(args ...string) (warning string) {
+		var complaints bytes.Buffer
+		root := newRoot(new(harness.Status))
+		root.SetOut(io.Discard)
+		root.SetErr(&complaints)
+		root.SetArgs(append([]string{"simulate"}, args...))
+		if err := root.ExecuteContext(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		return regexp.MustCompile(`warning: .*`).FindString(complaints.String())
+	}
+	simulate("--seed", "1", "--time-limit", "1s", "--rate", "30", "--nodes", "1", "--nemesis", "none")
+	saved, err := os.ReadFile("runs/latest/plan.yaml")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range []struct{ old, new, want string }{
+		{`^$`, "", ""},
+		{`(?m)^#.*`, "", ""}, // a person has written it
+		{`version: .*\nname`, "version: v0.0.1\r\nname", "from Capsize v0.0.1 and not"},
+		{`# capsize-version.*`, "", "from an earlier version"},
+	} {
+		changed := regexp.MustCompile(c.old).ReplaceAll(saved, []byte(c.new))
+		if err := os.WriteFile("plan.yaml", changed, 0o644); err != nil {
+			t.Fatal(err)
+		}
+		got := simulate("--config", "plan.yaml", "--schedule=")
+		if (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
+			t.Errorf("%s: %q, want %q", c.old, got, c.want)
 		}
 	}
 }

@@ -204,7 +204,7 @@ func (f *Failure) details() []Field {
 		fields = append(fields, Field{"again", f.Repeated})
 	}
 	if f.Real != "" {
-		fields = append(fields, Field{"real", f.Real})
+		fields = append(fields, Field{"real", f.Real}, Field{"debug", f.Command + " --debug"})
 	}
 	return fields
 }

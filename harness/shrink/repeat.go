@@ -62,24 +62,24 @@ func (s *search) failsWithin(ctx context.Context, c Case, wanted int) (bool, err
 	if err := ctx.Err(); err != nil {
 		return false, err
 	}
-	parallel := max(1, s.options.Parallel)
-	if s.virtual {
-		parallel = 1
-	}
 	for runs := 0; runs < wanted; {
+		parallel := max(1, s.options.Parallel)
+		if s.virtual || s.seeded && runs == 0 { // the seed that has failed so far comes first
+			parallel = 1
+		}
 		report, passed, err := s.runUntilFailure(ctx, plan, min(parallel, wanted-runs))
 		runs, s.result.Trials = runs+passed, s.result.Trials+passed
 		if report == nil {
 			if err = cmp.Or(ctx.Err(), err); err != nil {
 				return false, err
 			}
-			if s.virtual {
-				plan.Seed++ // the same seed would give the same run
+			if s.seeded {
+				plan.Seed += uint64(passed) // the same seeds would give the same runs
 			}
 			continue
 		}
 		s.result.Trials++
-		s.plan.Seed = plan.Seed // with which smaller cases are more likely to fail
+		s.plan.Seed = report.Seed // with which smaller cases are more likely to fail
 		s.result.Runs, s.result.Report, s.result.Command = runs+1, harness.Directory(report.Dir).Report(), report.Command
 		_, _ = fmt.Fprintf(s.progress, "fails in run %d: %s\n", runs+1, c) // progress is for people alone
 		return true, nil
@@ -96,7 +96,11 @@ func (s *search) runUntilFailure(
 	defer cancel()
 	var mu sync.Mutex
 	var runs sync.WaitGroup
-	for range times {
+	for nth := range times {
+		plan := plan
+		if s.seeded {
+			plan.Seed += uint64(nth)
+		}
 		runs.Go(func() {
 			judgement, report, runErr := s.run(ctx, plan)
 			mu.Lock()

@@ -48,6 +48,7 @@ var ErrNotAgain = errors.New("the test did not fail again")
 type search struct {
 	plan     harness.Plan
 	virtual  bool   // the run simulated reference nodes, so its seed determines it
+	seeded   bool   // it was in virtual time, so a repetition needs another seed
 	targets  uint64 // seed of the faults' random targets
 	options  Options
 	work     string // directory for schedules
@@ -124,13 +125,14 @@ func open(dir harness.Directory, options Options, progress io.Writer) (*search, 
 		plan.SystemFile = filepath.Join(string(dir), plan.SystemFile)
 	}
 	s := &search{plan: plan, virtual: facts.Virtual && facts.Program == nil, options: options, progress: progress}
+	s.seeded = facts.Virtual
 	s.result.Checker = cmp.Or(options.Checker, digest.By[0])
 	if !slices.Contains(digest.By, s.result.Checker) {
 		return nil, Case{}, harness.InvalidValue("checker", s.result.Checker, "one that found a violation: "+
 			strings.Join(digest.By, ", "))
 	}
 	faults, err := schedule.Load(dir.Resolved())
-	if errors.Is(err, fs.ErrNotExist) {
+	if errors.Is(err, fs.ErrNotExist) || facts.Program != nil { // a program repeats exactly with the planned steps
 		faults, err = schedule.Load(dir.Schedule())
 	}
 	if errors.Is(err, fs.ErrNotExist) {

@@ -11,6 +11,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -27,6 +28,7 @@ import (
 var built = struct {
 	sync.Mutex
 	programs map[[2]string]*Program
+	delve    string // see UseDelve
 }{programs: make(map[[2]string]*Program)}
 
 type progressKey struct{}
@@ -75,7 +77,8 @@ func Build(ctx context.Context, dir, pattern string) (*Program, error) {
 		return nil, fmt.Errorf("make a directory for the build: %w", err)
 	}
 	defer func() { _ = work.Remove() }() // the next build removes what remains
-	p := &Program{path: filepath.Join(cache, fmt.Sprintf("%.8x", sha256.Sum256(fmt.Append(nil, key))))}
+	name := fmt.Sprintf("%.8x", sha256.Sum256(fmt.Append(nil, key, built.delve)))
+	p := &Program{path: filepath.Join(cache, name), delve: built.delve}
 	progress, _ := ctx.Value(progressKey{}).(io.Writer)
 	if err := p.build(ctx, dir, pattern, work.Path, cmp.Or(progress, io.Discard)); err != nil {
 		return nil, errors.Join(ctx.Err(), err)
@@ -119,7 +122,7 @@ func (p *Program) build(ctx context.Context, dir, pattern, work string, progress
 	err = hooks.Go(ctx, overlay.Command{
 		Dir: work, Progress: progress,
 		Env:  []string{"CGO_ENABLED=0", "GOFLAGS=-trimpath -buildvcs=false", "GOWORK=" + filepath.Join(work, "go.work")},
-		Args: []string{"build", "-ldflags=-s -w -X runtime.capsizeCopies=" + rewrite.Prefix, "-o", fresh, main},
+		Args: slices.Concat([]string{"build", "-o", fresh}, p.compilerFlags(), []string{main}),
 	})
 	if err != nil {
 		return errors.New(strings.ReplaceAll(err.Error(), rewrite.Prefix, ""))

@@ -18,9 +18,10 @@ type Program struct {
 	// Limits describes what the build has left out.
 	Limits []string
 
-	path string
-	mu   sync.Mutex
-	idle []*simulator // each exits when this process does, because no more jobs can follow
+	path  string
+	delve string // the program under which it runs, if any
+	mu    sync.Mutex
+	idle  []*simulator // each exits when this process does, because no more jobs can follow
 }
 
 // simulator is a running process of a program.
@@ -39,15 +40,15 @@ func (p *Program) Run(ctx context.Context, job Job) (result Result, err error) {
 		return result, fmt.Errorf("make a directory for the simulated nodes: %w", err)
 	}
 	defer func() { _ = os.RemoveAll(job.Scratch) }() // it is in the directory for temporary files
+	if p.delve != "" {
+		return p.debug(ctx, job)
+	}
 	s, err := p.take(ctx)
 	if err != nil {
 		return result, err
 	}
 	spare := context.AfterFunc(ctx, s.Kill)
-	err = s.Send(job)
-	if err == nil {
-		err = s.Receive(&result)
-	}
+	result, err = s.perform(job)
 	alive := spare()
 	if alive && err == nil && !result.Last {
 		p.put(s)
@@ -83,6 +84,32 @@ func (p *Program) put(s *simulator) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.idle = append(p.idle, s)
+}
+
+// EndSimulators ends the idle simulators of all programs, so that the next job runs in a new process.
+func EndSimulators() {
+	built.Lock()
+	defer built.Unlock()
+	for _, p := range built.programs {
+		p.endIdle()
+	}
+}
+
+func (p *Program) endIdle() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, s := range p.idle {
+		_ = s.end() // it has reported all of its jobs
+	}
+	p.idle = nil
+}
+
+func (s *simulator) perform(job Job) (result Result, err error) {
+	if err := s.Send(job); err != nil {
+		return result, err
+	}
+	err = s.Receive(&result)
+	return result, err
 }
 
 // end waits until a simulator without a job has exited.

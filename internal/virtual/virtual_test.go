@@ -108,7 +108,6 @@ func TestTheEndOfAProcessAndWhatIsNotSimulatedAreNamed(t *testing.T) {
 	}
 }
 
-// This is the first test of the example, so its first run has a new process.
 func TestASeedGivesTheSameHistoryInNewAndReusedProcesses(t *testing.T) {
 	testenv.Long(t)
 	history := func(seed uint64) string {
@@ -125,6 +124,7 @@ func TestASeedGivesTheSameHistoryInNewAndReusedProcesses(t *testing.T) {
 		}
 		return string(text)
 	}
+	virtual.EndSimulators()
 	first, other := history(1), history(2)
 	if history(1) != first {
 		t.Error("seed 1 gave another history in a process that had run other tests")
@@ -151,9 +151,23 @@ func TestTheExampleIsValidOnlyIfItSyncs(t *testing.T) {
 	if err != nil || len(result.Failures) == 0 {
 		t.Fatalf("without syncs: %+v, %v", result, err)
 	}
-	if f := result.Failures[0]; !strings.Contains(f.Repeated, " of 10 repetitions") ||
+	if f := result.Failures[0]; f.Repeated != "a new process gave the same history" ||
 		!strings.Contains(f.Real, " run --config ") || !strings.Contains(f.Command, " simulate --config ") {
 		t.Errorf("%+v", f)
+	}
+}
+
+func TestAFailureThatDependsOnAnAddressShowsItsFirstDifference(t *testing.T) {
+	testenv.Long(t)
+	plan := virtualPlan(t, "testdata/probe/probe.yaml")
+	plan.Nodes, plan.Nemesis, plan.Settings = 1, []string{"none"}, []string{"then=address"}
+	result, err := hunt.Explore(t.Context(), hunt.Exploration{Plan: plan, Budget: time.Hour, Tests: 5})
+	if err != nil || len(result.Failures) == 0 {
+		t.Fatalf("%+v, %v", result, err)
+	}
+	want := regexp.MustCompile(`another history and failed too.*\n.*first: .*stopped at 0x.*\n.*again: .*stopped at 0x`)
+	if got := result.Failures[0].Repeated; !want.MatchString(got) {
+		t.Error(got)
 	}
 }
 

@@ -1,7 +1,6 @@
 package search
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -163,9 +162,6 @@ func (s *search) shrinkAll(ctx context.Context) {
 		}
 		first := f.Run.Dir
 		f.Repeated = s.shrink(ctx, f, options)
-		if !s.timing.wallClock {
-			f.Repeated = cmp.Or(s.countRepetitions(ctx, f), f.Repeated)
-		}
 		others, _ := os.ReadDir(filepath.Dir(first)) // what remains only takes space
 		for _, other := range others {
 			dir := filepath.Join(filepath.Dir(first), other.Name())

@@ -111,6 +111,7 @@ func (s *search) finish(ctx context.Context, ended error) (*reports.Exploration,
 		return nil, err
 	}
 	s.shrinkAll(ctx)
+	s.replayAll(ctx)
 	return &s.result, s.unlessFound(s.save())
 }
 

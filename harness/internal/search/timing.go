@@ -1,15 +1,10 @@
 package search
 
 import (
-	"context"
-	"fmt"
-	"io"
 	"time"
 
-	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 // timing has all in which a search in virtual time differs from one in real time.
@@ -43,29 +38,4 @@ func timingOf(cluster string) timing {
 		return virtualTime
 	}
 	return realTime
-}
-
-// repetitions is how often the smallest test of a simulated failure runs again.
-const repetitions = 10
-
-// countRepetitions says how often the test of a failure fails again. Its seed determines operations, faults and delays,
-// but not the order of goroutines.
-func (s *search) countRepetitions(ctx context.Context, f *reports.Failure) string {
-	dir := harness.Directory(f.Run.Dir)
-	plan, err := harness.LoadPlan(dir.Plan())
-	plan.SystemFile, plan.Schedule = dir.System(), dir.Schedule()
-	failed := 0
-	for run := 0; run < repetitions && err == nil; run++ {
-		var o outcome
-		if o.judgement, o.run, err = harness.Run(ctx, plan, io.Discard, false); err == nil {
-			if o.violation([]string{f.Checker}) != nil {
-				failed++
-			}
-			discard(o.run.Dir)
-		}
-	}
-	if err != nil || ctx.Err() != nil {
-		return ""
-	}
-	return fmt.Sprintf("the test failed in %d of %d repetitions", failed, repetitions)
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers/tracefile"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/histories/messages"
+	"github.com/capsize-raft/capsize/internal/base/self"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
@@ -102,14 +103,33 @@ func (r *Run) saveHistory() error {
 	return nil
 }
 
-// SavePlan writes a plan as YAML, below a comment with the command that repeats the run.
+// The comments at the top of a saved plan. They are no keys, because earlier versions would reject the file.
+const (
+	planMark    = "# The resolved configuration of a run."
+	versionMark = "# capsize-version: "
+)
+
+// SavePlan writes a plan as YAML, below comments with the command that repeats the run and with Capsize's version.
 func SavePlan(path string, plan any, command string) error {
 	data, err := yaml.Marshal(plan)
 	if err != nil {
 		return fmt.Errorf("save plan: %w", err)
 	}
-	head := "# The resolved configuration of a run. To repeat it: " + command + "\n"
+	head := planMark + " To repeat it: " + command + "\n" + versionMark + self.Version() + "\n"
 	return WriteFile(path, append([]byte(head), data...))
+}
+
+// PlanVersion returns the version of Capsize that has saved a plan, which is empty for those that did not record it.
+// saved is false if a person has written the file, or if it cannot be read.
+func PlanVersion(path string) (version string, saved bool) {
+	text, _ := os.ReadFile(path)
+	for line := range strings.Lines(strings.TrimPrefix(string(text), "\uFEFF")) {
+		if version, found := strings.CutPrefix(line, versionMark); found {
+			return strings.TrimSpace(version), true
+		}
+		saved = saved || strings.HasPrefix(line, planMark)
+	}
+	return "", saved
 }
 
 // AssertionFiles returns the files with assertions in a run directory, by node, in the order of the processes.

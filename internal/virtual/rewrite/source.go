@@ -124,7 +124,8 @@ func (s *source) addInitializer(name string, initializer *types.Initializer) {
 	for _, v := range initializer.Lhs {
 		targets = append(targets, cmp.Or(s.own(v, v.Name()), v.Name()))
 	}
-	left, value := strings.Join(targets, ", "), initializer.Rhs
+	left := strings.Join(targets, ", ")
+	value := initializer.Rhs
 	if left == "_" { // the value may need the declared type, as nil does
 		for spec := range s.variables {
 			if spec.Type != nil && slices.Contains(spec.Values, value) {

@@ -12,6 +12,7 @@ import (
 	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
+	"slices"
 	"strings"
 
 	"github.com/capsize-raft/capsize/histories"
@@ -47,6 +48,9 @@ func Main(variables int, run func()) {
 	debug.SetMemoryLimit(4 * maxLiveHeap)
 
 	p := &process{checker: checker}
+	if slices.Contains(os.Args[1:], virtual.DebuggedArgument) {
+		p.watchdog.Disable()
+	}
 	stop := p.watch()
 	broken := hooks.SelfTest()
 	stop()

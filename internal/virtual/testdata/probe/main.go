@@ -77,6 +77,8 @@ func misbehave() {
 		os.Exit(7)
 	case "panic":
 		panic("on purpose")
+	case "address": // Go places its heap at random
+		log.Fatalf("stopped at %p", new(int))
 	case "fatal":
 		mu.Unlock()
 	case "child":

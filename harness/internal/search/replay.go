@@ -1,0 +1,70 @@
+package search
+
+import (
+	"context"
+	"fmt"
+	"io"
+
+	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/search/replay"
+	"github.com/capsize-raft/capsize/internal/virtual"
+	"github.com/capsize-raft/capsize/reports"
+)
+
+// replayAll says of each failure in virtual time whether its test gives the same history in a new process.
+func (s *search) replayAll(ctx context.Context) {
+	if s.timing.wallClock {
+		return
+	}
+	for i := range s.result.Failures {
+		f := &s.result.Failures[i]
+		if f.Checker == startChecker { // its run has no history
+			continue
+		}
+		comparison, err := replayFailure(ctx, f)
+		switch {
+		case ctx.Err() != nil:
+			return
+		case err != nil:
+			f.Repeated = reports.Lines("the test could not be repeated: " + err.Error())
+		default:
+			f.Repeated = comparison.Text
+		}
+	}
+}
+
+// replayFailure runs the saved plan of a failure, as its printed command does.
+func replayFailure(ctx context.Context, f *reports.Failure) (replay.Comparison, error) {
+	dir := harness.Directory(f.Run.Dir)
+	plan, err := harness.LoadPlan(dir.Plan())
+	if err != nil {
+		return replay.Comparison{}, err
+	}
+	plan.SystemFile = dir.System()
+	plan.Schedule = dir.Schedule()
+	virtual.EndSimulators()
+	var again outcome
+	again.judgement, again.run, err = harness.Run(ctx, plan, io.Discard, false)
+	if err != nil {
+		return replay.Comparison{}, err
+	}
+	defer discard(again.run.Dir)
+	first, err := recordIn(dir)
+	if err != nil {
+		return replay.Comparison{}, err
+	}
+	second, err := recordIn(harness.Directory(again.run.Dir))
+	if err != nil {
+		return replay.Comparison{}, err
+	}
+	return replay.Compare(first, second, again.violation([]string{f.Checker}) != nil), nil
+}
+
+func recordIn(dir harness.Directory) (replay.Record, error) {
+	history, err := histories.ReadFile(dir.History())
+	if err != nil {
+		return nil, fmt.Errorf("read the history of a run: %w", err)
+	}
+	return replay.RecordOf(history.Events), nil
+}
