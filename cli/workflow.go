@@ -23,7 +23,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/self"
 )
 
-//go:embed templates
+//go:embed templates/*.tmpl
 var workflowTemplates embed.FS
 
 // workflow has the values of a template for CI.

@@ -17,7 +17,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
-//go:embed page
+//go:embed page/*.css page/*.js page/*.tmpl
 var pageFiles embed.FS
 
 // pageFile returns an embedded file.

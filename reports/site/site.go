@@ -56,7 +56,7 @@ type Page struct {
 	Lives bool   // browsers without scripts reload it
 }
 
-//go:embed page
+//go:embed page/*.css page/*.js page/*.tmpl
 var files embed.FS
 
 // file returns an embedded file.

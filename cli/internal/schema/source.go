@@ -33,9 +33,6 @@ func readSource(importPath string) *source {
 	}
 	names, _ := fs.Glob(capsize.Source, dir+"/*.go") // the pattern is valid
 	for _, name := range names {
-		if strings.HasSuffix(name, "_test.go") {
-			continue
-		}
 		text, _ := capsize.Source.ReadFile(name) // it is embedded
 		file, err := parser.ParseFile(token.NewFileSet(), name, text, parser.ParseComments|parser.SkipObjectResolution)
 		if err != nil {

@@ -1,16 +1,14 @@
 package build
 
 import (
-	"archive/zip"
-	"bytes"
 	"crypto/sha256"
 	_ "embed"
-	"errors"
 	"fmt"
 	"io/fs"
 	"maps"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -21,9 +19,10 @@ import (
 
 // nestedModules is a copy of the modules below systems/, because neither go install nor go:embed reaches into a
 // directory with a go.mod of its own. A test compares it with the originals, and writes it with -update.
+// It is text in the format of txtar, so that a change can be reviewed and merged.
 //
-//go:embed modules.zip
-var nestedModules []byte
+//go:embed modules.txtar
+var nestedModules string
 
 // SourceRoot returns a directory with Capsize's source: the checkout that contains the working directory, or else the
 // source that this program carries, which is unpacked into the cache once and must not be changed.
@@ -81,7 +80,10 @@ func unpackSource(parent string) (root string, err error) {
 	fresh := filepath.Join(work.Path, "source")
 	for name, data := range files {
 		path := filepath.Join(fresh, filepath.FromSlash(name))
-		if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o755), os.WriteFile(path, data, 0o644)); err != nil {
+		if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+			return "", err
+		}
+		if err := os.WriteFile(path, data, 0o644); err != nil {
 			return "", err
 		}
 	}
@@ -95,25 +97,25 @@ func unpackSource(parent string) (root string, err error) {
 
 // embeddedSource returns the files that this program carries, by their paths in a checkout.
 func embeddedSource() (map[string][]byte, error) {
-	nested, err := zip.NewReader(bytes.NewReader(nestedModules), int64(len(nestedModules)))
-	if err != nil {
-		return nil, err
-	}
-	files := make(map[string][]byte)
-	return files, errors.Join(readSource(capsize.Source, ".", files), readSource(nested, ".", files))
-}
-
-// readSource adds the files below a directory to files, without tests and their data.
-func readSource(tree fs.FS, dir string, files map[string][]byte) error {
-	return fs.WalkDir(tree, dir, func(name string, entry fs.DirEntry, err error) error {
-		switch {
-		case err != nil:
-			return err
-		case entry.IsDir() && entry.Name() == "testdata":
-			return fs.SkipDir
-		case !entry.IsDir() && !strings.HasSuffix(name, "_test.go"):
-			files[name], err = fs.ReadFile(tree, name)
+	files := splitArchive(nestedModules)
+	err := fs.WalkDir(capsize.Source, ".", func(name string, entry fs.DirEntry, err error) error {
+		if err == nil && !entry.IsDir() {
+			files[name], err = capsize.Source.ReadFile(name)
 		}
 		return err
 	})
+	return files, err
+}
+
+// archiveHeading matches the line that precedes each file of an archive. Git may have converted its end.
+var archiveHeading = regexp.MustCompile(`(?m)^-- (\S+) --\r?\n`)
+
+// splitArchive returns the files of a text archive, by their names.
+func splitArchive(archive string) map[string][]byte {
+	files := make(map[string][]byte)
+	contents := archiveHeading.Split(archive, -1)[1:] // a comment precedes the first heading
+	for i, heading := range archiveHeading.FindAllStringSubmatch(archive, -1) {
+		files[heading[1]] = []byte(contents[i])
+	}
+	return files
 }

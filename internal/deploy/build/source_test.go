@@ -1,7 +1,6 @@
 package build
 
 import (
-	"archive/zip"
 	"bytes"
 	"errors"
 	"flag"
@@ -11,60 +10,141 @@ import (
 	"os/exec"
 	"path"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
 
 	"golang.org/x/sync/errgroup"
+
+	"github.com/capsize-raft/capsize/internal/base/self"
 )
 
-var update = flag.Bool("update", false, "write modules.zip")
+var update = flag.Bool("update", false, "write modules.txtar")
 
 func TestTheCopyOfTheNestedModulesIsCurrent(t *testing.T) {
-	checkout, want := os.DirFS("../../.."), make(map[string][]byte)
-	err := fs.WalkDir(checkout, "systems", func(name string, entry fs.DirEntry, err error) error {
-		if err != nil || entry.Name() != "go.mod" || strings.Contains(name, "/testdata/") {
-			return err
-		}
-		return readSource(checkout, path.Dir(name), want)
-	})
-	if err != nil || want["systems/etcdraft/node/main.go"] == nil {
-		t.Fatalf("%d files in the nested modules: %v", len(want), err)
-	}
-	archive := nestedModules
-	if *update {
-		archive = zipped(t, want)
-		if err := os.WriteFile("modules.zip", archive, 0o644); err != nil {
-			t.Fatal(err)
-		}
-	}
-	copied, err := zip.NewReader(bytes.NewReader(archive), int64(len(archive)))
-	if err != nil {
-		t.Fatal(err)
-	}
-	got := make(map[string][]byte)
-	if err := readSource(copied, ".", got); err != nil || !maps.EqualFunc(got, want, bytes.Equal) {
-		t.Errorf("modules.zip differs from the modules below systems/ (%v): run go test ./internal/deploy/build -update", err)
-	}
-}
-
-func zipped(t *testing.T, files map[string][]byte) []byte {
-	t.Helper()
-	var data bytes.Buffer
-	archive := zip.NewWriter(&data)
-	for _, name := range slices.Sorted(maps.Keys(files)) {
-		file, err := archive.Create(name)
-		if err == nil {
-			_, err = file.Write(files[name])
-		}
+	want := make(map[string][]byte)
+	modules, _ := fs.Glob(os.DirFS(checkout), "systems/*/*/go.mod")
+	for _, module := range modules {
+		entries, err := os.ReadDir(filepath.Join(checkout, path.Dir(module)))
 		if err != nil {
 			t.Fatal(err)
 		}
+		for _, entry := range entries {
+			name := path.Join(path.Dir(module), entry.Name())
+			if entry.IsDir() && entry.Name() != "testdata" {
+				t.Errorf("%s would not be copied: keep a nested module in one directory", name)
+			}
+			if !isProductCode(name) && entry.Name() != "go.mod" && entry.Name() != "go.sum" {
+				continue
+			}
+			if want[name], err = os.ReadFile(filepath.Join(checkout, name)); err != nil {
+				t.Fatal(err)
+			}
+		}
 	}
-	if err := archive.Close(); err != nil {
+	if want["systems/etcdraft/node/main.go"] == nil {
+		t.Fatalf("only %d files in the nested modules", len(want))
+	}
+	archive := nestedModules
+	if *update {
+		archive = "A copy of the modules below systems/. Do not edit it, but run: go test ./internal/deploy/build -update\n"
+		for _, name := range slices.Sorted(maps.Keys(want)) {
+			archive += "-- " + name + " --\n" + string(want[name])
+		}
+		if err := os.WriteFile("modules.txtar", []byte(archive), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if !maps.EqualFunc(splitArchive(archive), want, bytes.Equal) {
+		t.Error("modules.txtar differs from the modules below systems/: run go test ./internal/deploy/build -update")
+	}
+}
+
+func FuzzAnArchiveHasNoMoreThanItsText(f *testing.F) {
+	for _, seed := range []string{"", "-- a --\n", "comment\n-- a --\r\nx\r\n-- b --\n-- c --\ny"} {
+		f.Add(seed)
+	}
+	f.Fuzz(func(t *testing.T, archive string) {
+		for name, content := range splitArchive(archive) {
+			if !strings.Contains(archive, name) || !strings.Contains(archive, string(content)) {
+				t.Errorf("%q has %q", name, content)
+			}
+		}
+	})
+}
+
+const checkout = "../../.."
+
+// builtFromSource are the packages that an installed checker builds from the source that it carries.
+var builtFromSource = []string{"./cmd/...", "./simulation/...", "./internal/virtual/..."}
+
+func isProductCode(name string) bool {
+	return strings.HasSuffix(name, ".go") && !strings.HasSuffix(name, "_test.go") && !strings.Contains(name, "/testdata/")
+}
+
+// neededFiles returns the files of the checkout from which those packages are built, on any platform.
+func neededFiles(t *testing.T) map[string]bool {
+	const format = `{{if and .Module .Module.Main}}{{$dir := .ImportPath}}
+		{{range .GoFiles}} {{$dir}}/{{.}} {{end}}{{range .IgnoredGoFiles}} {{$dir}}/{{.}} {{end}}
+		{{range .SFiles}} {{$dir}}/{{.}} {{end}}
+		{{if ne $dir .Module.Path}}{{range .EmbedFiles}} {{$dir}}/{{.}} {{end}}{{end}}{{end}}`
+	list := exec.Command("go", append([]string{"list", "-deps", "-f", format}, builtFromSource...)...)
+	list.Dir = checkout
+	list.Stderr = os.Stderr
+	out, err := list.Output()
+	if err != nil {
 		t.Fatal(err)
 	}
-	return data.Bytes()
+	needed := make(map[string]bool)
+	for name := range strings.FieldsSeq(string(out)) {
+		if !strings.HasSuffix(name, "_test.go") {
+			needed[strings.TrimPrefix(name, self.Module+"/")] = true
+		}
+	}
+	return needed
+}
+
+func TestTheCheckerCarriesWhatItNeedsAndNothingElse(t *testing.T) {
+	carried, err := embeddedSource()
+	if err != nil {
+		t.Fatal(err)
+	}
+	needed := neededFiles(t)
+	for name := range needed {
+		if _, has := carried[name]; has {
+			continue
+		}
+		patterns := name
+		if dir := path.Dir(name); isProductCode(name) {
+			patterns = dir + "/*[^_]????.go " + dir + "/*[^e]??.go " + dir + "/*[^s]?.go (or the name of the file)"
+		}
+		t.Errorf("%s is not embedded: add this line to source.go in the root directory: //go:embed %s", name, patterns)
+	}
+	isRead := regexp.MustCompile(`^(LICENSE|action\.yml|ci/nightly\.yaml|ci/mutants/.*|ci/regress/.*|(.*/)?go\.(mod|sum))$`)
+	for name := range carried {
+		if !needed[name] && !isProductCode(name) && !isRead.MatchString(name) {
+			t.Errorf("%s is embedded, but not needed: narrow its pattern in source.go in the root directory", name)
+		}
+	}
+}
+
+func TestNoPatternEmbedsAWholeDirectory(t *testing.T) {
+	text, err := os.ReadFile(filepath.Join(checkout, "source.go"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for line := range strings.Lines(string(text)) {
+		patterns, is := strings.CutPrefix(line, "//go:embed ")
+		if !is {
+			continue
+		}
+		for pattern := range strings.FieldsSeq(patterns) {
+			if extension := path.Ext(pattern); pattern != "LICENSE" && (extension == "" || strings.Contains(extension, "*")) {
+				t.Errorf("%s would also embed stray files: name the files or their extension", pattern)
+			}
+		}
+	}
 }
 
 func TestOutsideACheckoutTheSourceIsComplete(t *testing.T) {
@@ -79,7 +159,7 @@ func TestOutsideACheckoutTheSourceIsComplete(t *testing.T) {
 		t.Fatalf("concurrent checkers unpack to %q and leave %v: %v", roots, left, err)
 	}
 	// The go command fails if an imported package or an embedded file is missing.
-	list := exec.Command("go", "list", "-deps", "./cmd/...", "./simulation/...")
+	list := exec.Command("go", append([]string{"list", "-deps", "-f", "{{/* only errors */}}"}, builtFromSource...)...)
 	list.Dir = roots[0]
 	if out, err := list.CombinedOutput(); err != nil {
 		t.Errorf("%v: add what is missing to source.go in the root directory\n%s", err, out)
