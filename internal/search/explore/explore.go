@@ -66,10 +66,12 @@ func (s Setting) ByTime() Setting {
 	if s.Pace == nil {
 		return s
 	}
-	repeated, slowest := Setting{Name: s.Name}, slices.Max(s.Pace)
+	repeated := Setting{Name: s.Name}
+	slowest := slices.Max(s.Pace)
 	for i, pace := range s.Pace {
 		for range int(min(slowest/pace+0.5, maxCopies)) {
-			repeated.Values, repeated.Pace = append(repeated.Values, s.Values[i]), append(repeated.Pace, pace)
+			repeated.Values = append(repeated.Values, s.Values[i])
+			repeated.Pace = append(repeated.Pace, pace)
 		}
 	}
 	return repeated
@@ -108,6 +110,7 @@ const (
 )
 
 // Draw returns the test of a seed. The fields of fixed that are not zero stay, except for Settings and Schedule.
+// Values are drawn for them too, so that they do not change the rest of the test.
 func Draw(seed uint64, system System, fixed Test) Test {
 	if len(system.Sizes) == 0 || fixed.Nodes != 0 {
 		return draw(seed, system, fixed)
@@ -128,8 +131,9 @@ func draw(seed uint64, system System, fixed Test) Test {
 	length := cmp.Or(system.Length, 20*election)
 	t.TimeLimit = cmp.Or(t.TimeLimit, d.duration(length/2, 3*length/2))
 	t.Workload = cmp.Or(t.Workload, inTurn(seed, system.Workloads), "register")
-	if limit := min(system.MaxLinkDelay, election/25); d.chance(2, 3) && limit >= time.Millisecond {
-		t.LinkDelay = cmp.Or(t.LinkDelay, d.duration(time.Millisecond, limit))
+	longestDelay := min(system.MaxLinkDelay, election/25)
+	if d.chance(weights.linkDelay) && longestDelay >= time.Millisecond {
+		t.LinkDelay = cmp.Or(t.LinkDelay, d.duration(time.Millisecond, longestDelay))
 	}
 	t.drawClients(d, &system, election)
 	forGroups := dice{rand.New(rand.NewPCG(seed, 0x67726f757073))} // a test with one group does not depend on it
@@ -176,29 +180,29 @@ func (f *faults) drawLanes(t *Test, fixed Test, seed uint64) {
 	t.Nodes = f.chooseNodes(cmp.Or(t.Nodes, f.system.MinNodes), cmp.Or(t.Nodes, f.system.MaxNodes, maxNodes))
 	t.Clients = cmp.Or(fixed.Clients, max(t.Clients, t.Nodes)) // or the leader may have none
 	t.Schedule = f.schedule(seed, NodeNames(t.Nodes))
-	t.ProbeEachNode = t.ProbeEachNode || f.chance(1, 4)
+	t.ProbeEachNode = t.ProbeEachNode || f.chance(weights.probeEachNode)
 	f.dice = dice{rand.New(rand.NewPCG(seed, 0x656e64))}
-	switch kind := f.IntN(8); {
-	case kind == 0:
+	switch kind := f.IntN(weights.endings); {
+	case kind < weights.deposing:
 		f.deposeLeaders(t, fixed)
-	case kind <= 4 && f.system.ServeWithin > 0:
+	case kind < weights.deposing+weights.lasting && f.system.ServeWithin > 0:
 		f.addLasting(t, cmp.Or(t.Overtime, f.system.ServeWithin*5/4+2*t.OpTimeout))
 	}
 }
 
 func (t *Test) drawClients(d dice, system *System, election time.Duration) {
-	t.Clients = cmp.Or(t.Clients, pick(d, []int{2, 4, 6, 6, 8, 10, 12, 16, 24, 32}))
+	t.Clients = cmp.Or(t.Clients, pick(d, weights.clients))
 	t.Keys = cmp.Or(t.Keys, int(d.magnitude(int64(1+t.Clients/8), 32))) // many clients on a key are slow to check
 	t.KeyDistribution = cmp.Or(t.KeyDistribution, pick(d, []string{"uniform", "zipfian"}))
-	if d.chance(1, 3) && system.MaxValueSize > 0 {
-		t.ValueSize = cmp.Or(t.ValueSize, max(1, system.MaxValueSize>>pick(d, []int{0, 0, 1, 2, 4, 6, 8})))
+	if d.chance(weights.largeValues) && system.MaxValueSize > 0 {
+		t.ValueSize = cmp.Or(t.ValueSize, max(1, system.MaxValueSize>>pick(d, weights.valueHalvings)))
 	}
-	if d.chance(1, 3) {
+	if d.chance(weights.idleClients) {
 		t.Idle = cmp.Or(t.Idle, d.duration(election, 8*election))
 	}
 	least := max(election/2, 10*(system.Latency+2*t.LinkDelay))
 	t.OpTimeout = cmp.Or(t.OpTimeout, min(d.duration(least, max(least, 4*election)), time.Minute))
-	t.Rate = cmp.Or(t.Rate, t.rate(system, pick(d, []int{0, 0, 0, 1, 1, 2, 3, 5})))
+	t.Rate = cmp.Or(t.Rate, t.rate(system, pick(d, weights.rateHalvings)))
 }
 
 // rate returns the throughput of a system, halved that often, but enough for its least number of operations.
@@ -230,8 +234,8 @@ func NodeNames(n int) []string {
 // dice draws without floating-point functions, whose results differ between processors.
 type dice struct{ *rand.Rand }
 
-// chance reports true in n of m cases.
-func (d dice) chance(n, m int) bool { return d.IntN(m) < n }
+// chance reports true with these odds.
+func (d dice) chance(o odds) bool { return d.IntN(o.m) < o.n }
 
 // magnitude returns a number from least to most, at least 1. Each doubling has the same probability.
 func (d dice) magnitude(least, most int64) int64 {
@@ -254,7 +258,7 @@ func pick[T any](d dice, choices []T) T { return choices[d.IntN(len(choices))] }
 func some[T any](d dice, choices []T) (chosen []T) {
 	sure := d.IntN(len(choices))
 	for i, choice := range choices {
-		if d.chance(1, 2) || i == sure {
+		if d.chance(weights.halfOfAGroup) || i == sure {
 			chosen = append(chosen, choice)
 		}
 	}

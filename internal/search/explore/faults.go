@@ -55,20 +55,25 @@ func newFaults(d dice, system *System, election time.Duration, t *Test) *faults 
 	var names, entries []string
 	for _, entry := range t.Nemesis {
 		if !slices.Contains(schedule.ScenarioNames(), entry) {
-			names, entries = append(names, schedule.FaultsIn(entry)...), append(entries, entry)
+			names = append(names, schedule.FaultsIn(entry)...)
+			entries = append(entries, entry)
 		}
 	}
-	if f.entry = strings.Join(entries, ","); len(f.named) == 0 {
-		f.entry, names = schedule.AllGroups, schedule.FaultNames()
+	f.entry = strings.Join(entries, ",")
+	if len(f.named) == 0 {
+		f.entry = schedule.AllGroups
+		names = schedule.FaultNames()
 	}
 	f.scenarios = lists.Filter(schedule.Scenarios(), func(s schedule.Scenario) bool {
 		return slices.Contains(f.named, s.Name) || len(schedule.Without(s.Faults, names)) == 0
 	})
 	f.cards = f.cardsOf(names, func(about *schedule.About) []schedule.Card { return about.Cards })
-	if system.Checksums && len(f.named) == 0 && d.chance(1, 8) {
+	if system.Checksums && len(f.named) == 0 && d.chance(weights.corruptions) {
 		own := f.cardsOf(names, func(about *schedule.About) []schedule.Card { return corruptions[about.Name] })
 		if len(own) > 0 {
-			f.cards, f.scenarios, f.corrupts = own, nil, true
+			f.cards = own
+			f.scenarios = nil
+			f.corrupts = true
 		}
 	}
 	return f
@@ -104,17 +109,17 @@ func (f *faults) works(c card) bool {
 	return f.system.Works == nil || f.system.Works(c.fault, params)
 }
 
-// chooseNodes returns the number of nodes, after it has chosen faults that are possible with them. It prefers 3 and 5:
-// small clusters are fast and lose their quorum easily.
+// chooseNodes returns the number of nodes, after it has chosen faults that are possible with them.
 func (f *faults) chooseNodes(least, most int) int {
 	if len(schedule.Without(f.named, schedule.ScenarioNames())) < len(f.named) {
 		least = max(least, 3)
 	}
-	nodes := pick(f.dice, []int{1, 2, 3, 3, 3, 3, 3, 3, 3, 3, 3, 3, 4, 4, 5, 5, 5, 5, 6, 7})
+	nodes := pick(f.dice, weights.nodes)
 	if nodes < 3 && nodes >= least && len(f.named) == 0 && !f.corrupts { // few faults are possible
 		most = min(most, nodes)
 	}
-	if needed := f.chooseFaults(most); nodes < needed {
+	needed := f.chooseFaults(most)
+	if nodes < needed {
 		nodes = needed + f.IntN(3)
 	}
 	return min(max(nodes, least), most)
@@ -141,16 +146,22 @@ func (f *faults) schedule(seed uint64, nodes []string) schedule.Schedule {
 
 // phase returns the steps of a phase. It has one scenario or none, besides one that ends the test.
 func (f *faults) phase(last bool) (steps []schedule.Step) {
-	timed, triggered := min(max(len(f.groups), 1+f.IntN(2)), maxTimedLanes), f.IntN(4)
+	timed := min(max(len(f.groups), 1+f.IntN(2)), maxTimedLanes)
+	triggered := f.IntN(weights.triggeredLanes)
 	for _, i := range f.Perm(len(f.scenarios)) {
 		scenario := f.scenarios[i]
 		named := slices.Contains(f.named, scenario.Name)
-		if scenario.Last && !last || !named && (!f.chance(1, len(f.scenarios)*2) || len(steps) > 0 && !scenario.Last) {
+		if scenario.Last && !last {
+			continue
+		}
+		if !named && (!f.chance(odds{1, len(f.scenarios) * weights.scenarioRarity}) || len(steps) > 0 && !scenario.Last) {
 			continue
 		}
 		own := f.scenario(scenario.Name)
-		if steps = append(steps, own...); len(own) > 0 && !scenario.Last && !named {
-			timed, triggered = f.IntN(3)/2, f.IntN(2) // more faults would disturb it
+		steps = append(steps, own...)
+		if len(own) > 0 && !scenario.Last && !named { // more faults would disturb it
+			timed = f.IntN(3) / 2
+			triggered = f.IntN(2)
 		}
 	}
 	if len(f.system.Events) == 0 {
@@ -186,8 +197,7 @@ func (f *faults) groupsFor(most int) (groups []group) {
 	return groups
 }
 
-// isCommon reports whether a group is drawn twice as often as the others. Partitions and crashes are the faults that
-// Raft is made for, and most of its code runs only after them.
+// isCommon reports whether a group is drawn twice as often as the others.
 func (g group) isCommon() bool {
 	name := g[0][0].about.GroupName()
 	return name == "partition" || name == "kill"
@@ -197,9 +207,10 @@ func (g group) isCommon() bool {
 // faults of each. It returns how many nodes these faults need.
 func (f *faults) chooseFaults(most int) (least int) {
 	groups := f.groupsFor(most)
-	for f.groups = nil; len(f.groups) == 0 && len(groups) > 0; {
+	f.groups = nil
+	for len(f.groups) == 0 && len(groups) > 0 {
 		for _, i := range f.Perm(len(groups)) {
-			if f.chance(1, 3) || groups[i].isCommon() && f.chance(1, 2) {
+			if f.chance(weights.group) || groups[i].isCommon() && f.chance(weights.commonGroup) {
 				f.groups = append(f.groups, some(f.dice, groups[i]))
 			}
 		}
@@ -238,20 +249,22 @@ func (f *faults) takes(scenario string, steps []schedule.Step) bool {
 }
 
 // lane returns steps that follow one another. They repeat a few cards at a pace of their own, since a bug that needs a
-// fault at the right moment needs many attempts. One time in five has any order of magnitude.
+// fault at the right moment needs many attempts.
 func (f *faults) lane(number int, main group) (steps []schedule.Step) {
 	var when, until *schedule.Trigger
-	limit, triggered := maxTimedSteps, number > maxTimedLanes
+	limit := maxTimedSteps
+	triggered := number > maxTimedLanes
 	if triggered {
-		when, limit = f.event(), maxTriggeredSteps
+		when = f.event()
+		limit = maxTriggeredSteps
 	}
-	if f.chance(1, 5) && len(f.system.Events) > 0 {
+	if f.chance(weights.endAtEvent) && len(f.system.Events) > 0 {
 		until = f.event()
 	}
 	var cards []card
 	for i := range 1 + f.IntN(3) {
 		g := main
-		if i > 0 && f.chance(1, 2) {
+		if i > 0 && f.chance(weights.otherGroup) {
 			g = pick(f.dice, f.groups)
 		}
 		of := lists.Filter(pick(f.dice, g), func(c card) bool { return c.Least <= len(f.nodes) })
@@ -259,9 +272,10 @@ func (f *faults) lane(number int, main group) (steps []schedule.Step) {
 			cards = append(cards, f.vary(pick(f.dice, of), when))
 		}
 	}
-	lasts, gap := f.duration(f.election/4, 4*f.election), f.duration(f.election/16, 2*f.election)
+	lasts := f.duration(f.election/4, 4*f.election)
+	gap := f.duration(f.election/16, 2*f.election)
 	about := func(usual time.Duration) time.Duration {
-		if f.chance(1, 5) {
+		if f.chance(weights.unusualTime) {
 			return f.duration(time.Millisecond, min(16*f.election, f.timeLimit/2))
 		}
 		return f.duration(usual/2, 2*usual)
@@ -269,11 +283,13 @@ func (f *faults) lane(number int, main group) (steps []schedule.Step) {
 	for at := f.from + f.duration(time.Millisecond, min(gap, (f.until-f.from)/4)); at < f.until && len(steps) < limit; {
 		c := pick(f.dice, cards)
 		step := c.step()
-		step.At, step.Duration, step.When, step.Until = at, f.adapt(c, about(lasts)), when, until
-		if triggered && f.chance(1, 2) {
+		step.At = at
+		step.Duration = min(f.adapt(c, about(lasts)), f.until-at)
+		step.When, step.Until = when, until
+		if triggered && f.chance(weights.delayAfterEvent) {
 			step.Delay = f.duration(time.Millisecond, f.election/2)
 		}
-		step.Duration, step.Entry, step.Lane = min(step.Duration, f.until-at), f.entry, number
+		step.Entry, step.Lane = f.entry, number
 		steps = append(steps, step)
 		at += step.Duration + about(gap)
 	}
@@ -283,8 +299,8 @@ func (f *faults) lane(number int, main group) (steps []schedule.Step) {
 // adapt returns the duration of a card's step, given the usual one.
 func (f *faults) adapt(c card, usual time.Duration) time.Duration {
 	switch {
-	case c.about.Effect.Process != histories.ProcessRuns && !c.about.ChangesMembers() && f.chance(1, 3):
-		return f.duration(time.Millisecond, f.election) // the node is back before it is missed
+	case c.about.Effect.Process != histories.ProcessRuns && !c.about.ChangesMembers() && f.chance(weights.quickRestart):
+		return f.duration(time.Millisecond, f.election)
 	case c.about.Name == "hold": // it ends by itself at the next election, which needs its time
 		return max(usual, 3*f.election)
 	}
@@ -307,13 +323,14 @@ func (f *faults) vary(c card, when *schedule.Trigger) card {
 		}
 	}
 	for _, param := range c.about.Params {
-		if !slices.Contains(freeParams, param.Name) || !f.chance(1, 3) {
+		if !slices.Contains(freeParams, param.Name) || !f.chance(weights.otherParameter) {
 			continue
 		}
 		changed := c
 		changed.Params = map[string]string{}
 		maps.Copy(changed.Params, c.Params)
-		if changed.Params[param.Name] = f.duration(f.election/16, 2*f.election).String(); param.Kind == schedule.Choice {
+		changed.Params[param.Name] = f.duration(f.election/16, 2*f.election).String()
+		if param.Kind == schedule.Choice {
 			changed.Params[param.Name] = pick(f.dice, param.Allowed)
 		}
 		try(changed)
@@ -321,9 +338,9 @@ func (f *faults) vary(c card, when *schedule.Trigger) card {
 	changed := c
 	switch single := []string{schedule.One, schedule.Leader, schedule.Follower, schedule.Spare}; {
 	case c.about.Effect.Rejoins || f.corrupts: // several nodes that lose their data may have had the only copies
-	case when != nil && c.Target != schedule.All && f.chance(3, 4):
+	case when != nil && c.Target != schedule.All && f.chance(weights.atOrigin):
 		changed.Target = schedule.Origin
-	case slices.Contains(single, c.Target) && f.chance(1, 3):
+	case slices.Contains(single, c.Target) && f.chance(weights.atMinority):
 		changed.Target = schedule.Minority
 	}
 	try(changed)
@@ -333,7 +350,8 @@ func (f *faults) vary(c card, when *schedule.Trigger) card {
 // allows reports whether the fault and the system accept the step of a card.
 func (f *faults) allows(c card, when *schedule.Trigger) bool {
 	step := c.step()
-	step.Duration, step.When = time.Second, when
+	step.Duration = time.Second
+	step.When = when
 	return f.works(c) && (schedule.Schedule{Steps: []schedule.Step{step}}).Validate(f.nodes, 0) == nil
 }
 
@@ -341,7 +359,8 @@ func (f *faults) allows(c card, when *schedule.Trigger) bool {
 func (f *faults) event() *schedule.Trigger {
 	for {
 		event := pick(f.dice, f.system.Events)
-		if digits := bits.Len(uint(max(event.Count, 1))) + 1; f.chance(4, digits*digits) {
+		digits := bits.Len(uint(max(event.Count, 1))) + 1
+		if f.chance(odds{weights.rarestEvent, digits * digits}) {
 			return &event.Trigger
 		}
 	}

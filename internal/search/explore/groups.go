@@ -13,19 +13,21 @@ type Groups struct {
 	FixedMembers bool     // the members and the leaders cannot be changed
 }
 
-// drawGroups gives a third of the tests several Raft groups, removes the faults that the system does not have then, and
-// returns the names. Most of these tests have few groups, since each group then has more operations.
+// drawGroups gives some tests several Raft groups, removes the faults that the system does not have then, and returns
+// the names.
 func (t *Test) drawGroups(d dice, system *System) []string {
 	if system.Groups == nil {
 		return nil
 	}
-	if count := min(pick(d, []int{2, 3, 3, 4, 4, 6, 8, 16, 64}), system.MaxGroups); d.chance(1, 3) && count > 1 {
+	count := min(pick(d, weights.groups), system.MaxGroups)
+	if d.chance(weights.severalGroups) && count > 1 {
 		g := system.Groups(count, t.Workload)
 		if t.Groups == 0 && !g.Refused && !(g.FixedMembers && slices.ContainsFunc(t.Nemesis, AsksForMembers)) {
 			t.Groups = count
 		}
 	}
-	g, works := system.Groups(t.Groups, t.Workload), system.Works
+	g := system.Groups(t.Groups, t.Workload)
+	works := system.Works
 	system.Works = func(fault schedule.Fault, params schedule.Params) bool {
 		return !(g.FixedMembers && fault.About().ChangesMembers()) && (works == nil || works(fault, params))
 	}
@@ -49,7 +51,7 @@ func aim(d dice, steps []schedule.Step, groups []string) {
 			lanes[step.Lane] = pick(d, []string{"", pick(d, groups)})
 		}
 		step.Group = lanes[step.Lane]
-		if step.Lane != 0 && step.Target == schedule.Leader && d.chance(1, 4) {
+		if step.Lane != 0 && step.Target == schedule.Leader && d.chance(weights.atBusiest) {
 			step.Target = schedule.Busiest
 		}
 	}

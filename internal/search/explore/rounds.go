@@ -14,24 +14,23 @@ import (
 // the one before. Lanes repeat a few faults, and the next election or restart repairs a node that they have left stuck.
 // Rounds try many combinations, and end the faults at the first one from which a node does not recover.
 func (f *faults) drawRounds(t *Test, fixed Test, seed uint64) {
-	// A single node is fast, and no other node hides what it loses in a crash.
-	sizes := []int{1, 1, 3, 3, 3, 3, 3, 3, 3, 4, 4, 5}
+	sizes := weights.nodesOfRounds
 	if !slices.ContainsFunc(f.cards, card.endsProcess) {
 		sizes = lists.Filter(sizes, func(size int) bool { return size > 1 })
 	}
 	t.Nodes = cmp.Or(fixed.Nodes, min(max(pick(f.dice, sizes), f.system.MinNodes), cmp.Or(f.system.MaxNodes, maxNodes)))
-	t.Clients, t.ProbeEachNode = cmp.Or(fixed.Clients, max(t.Clients, 2*t.Nodes)), true
-	// Requests take most of the processor time, which further tests can use for more rounds. But a crash loses a write
-	// only if one is under way.
-	halvings := pick(f.dice, []int{0, 1, 2, 3, 3, 4})
-	if t.Nodes == 1 {
+	t.Clients = cmp.Or(fixed.Clients, max(t.Clients, 2*t.Nodes))
+	t.ProbeEachNode = true
+	halvings := pick(f.dice, weights.halvingsOfRounds)
+	if t.Nodes == 1 { // a crash loses a write only if one is under way
 		halvings = 0
 	}
 	t.Rate = cmp.Or(fixed.Rate, t.rate(f.system, halvings))
-	if f.chance(1, 3) {
+	if f.chance(weights.waitingInRounds) {
 		f.letClientsWait(t, fixed)
 	}
-	f.nodes, f.groups = NodeNames(t.Nodes), weighted(f.groupsFor(t.Nodes))
+	f.nodes = NodeNames(t.Nodes)
+	f.groups = weighted(f.groupsFor(t.Nodes))
 
 	t.Schedule = schedule.Schedule{Seed: seed}
 	for at := min(f.election, f.timeLimit/10); at < f.timeLimit && len(f.groups) > 0; {
@@ -42,7 +41,8 @@ func (f *faults) drawRounds(t *Test, fixed Test, seed uint64) {
 		for _, step := range round {
 			step.At += at
 			end = max(end, step.At+step.Duration)
-			if step.Duration = min(step.Duration, f.timeLimit-step.At); step.Duration > 0 {
+			step.Duration = min(step.Duration, f.timeLimit-step.At)
+			if step.Duration > 0 {
 				t.Schedule.Steps = append(t.Schedule.Steps, step)
 			}
 		}
@@ -53,7 +53,8 @@ func (f *faults) drawRounds(t *Test, fixed Test, seed uint64) {
 
 // weighted lists the common groups and the power failures again, so that they are drawn more often.
 func weighted(groups []group) []group {
-	more, endProcess := slices.Clone(groups), func(cards []card) bool { return cards[0].endsProcess() }
+	more := slices.Clone(groups)
+	endProcess := func(cards []card) bool { return cards[0].endsProcess() }
 	for _, g := range groups {
 		if g.isCommon() {
 			more = append(more, g)
@@ -70,41 +71,44 @@ func (g group) isRequest() bool {
 	return about.ChangesMembers() || about.Upgrades() || slices.Contains(about.Abilities(), schedule.Maintenance)
 }
 
-// cardAt returns the card for a position in a round. Half of the first cards are drawn from all cards, because a fault
-// with many kinds needs more rounds. A third of the later ones are requests of an operator, which most systems are
-// tested with only on a healthy cluster.
+// cardAt returns the card for a position in a round.
 func (f *faults) cardAt(position int) card {
 	groups := f.groups
-	if position == 0 && f.chance(1, 2) {
+	if position == 0 && f.chance(weights.anyCard) {
 		return pick(f.dice, lists.Filter(f.cards, func(c card) bool { return c.Least <= len(f.nodes) }))
 	}
-	if requests := lists.Filter(groups, group.isRequest); position > 0 && len(requests) > 0 && f.chance(1, 3) {
+	requests := lists.Filter(groups, group.isRequest)
+	if position > 0 && len(requests) > 0 && f.chance(weights.asOperator) {
 		groups = requests
 	}
 	return pick(f.dice, pick(f.dice, pick(f.dice, groups)))
 }
 
 // round returns the steps of a round, with times from its start: those of a scenario, or one to three faults of which
-// each begins during the one before or just after it. In two thirds of the rounds they hit the same node.
+// each begins during the one before or just after it. They often hit the same node.
 func (f *faults) round() (steps []schedule.Step) {
-	if len(f.scenarios) > 0 && len(f.nodes) >= 3 && f.chance(1, 5) {
+	if len(f.scenarios) > 0 && len(f.nodes) >= 3 && f.chance(weights.scenarioAsRound) {
 		s := pick(f.dice, f.scenarios)
 		own, _ := s.Round(schedule.Round{Nodes: f.nodes, Interval: f.scenarioInterval(), Random: f.Rand})
 		if !s.Last && len(own) > 0 && f.takes(s.Name, own) {
 			return lists.Map(own, func(step schedule.Step) schedule.Step { step.Entry = s.Name; return step })
 		}
 	}
-	node, sameNode := pick(f.dice, f.nodes), f.chance(2, 3)
+	node := pick(f.dice, f.nodes)
+	sameNode := f.chance(weights.sameNode)
 	var at time.Duration
-	for lane := range pick(f.dice, []int{1, 2, 2, 2, 3}) {
+	for lane := range pick(f.dice, weights.faultsOfRound) {
 		c := f.vary(f.cardAt(lane), nil)
-		if aimed := c; sameNode && c.Target != schedule.All && !c.about.Effect.Rejoins && c.Least <= 3 {
-			if aimed.Target = node; f.allows(aimed, nil) {
+		if sameNode && c.Target != schedule.All && !c.about.Effect.Rejoins && c.Least <= 3 {
+			aimed := c
+			aimed.Target = node
+			if f.allows(aimed, nil) {
 				c = aimed
 			}
 		}
 		step := c.step()
-		step.At, step.Duration = at, f.adapt(c, f.duration(f.election/3, 3*f.election))
+		step.At = at
+		step.Duration = f.adapt(c, f.duration(f.election/3, 3*f.election))
 		step.Entry, step.Lane = f.entry, lane+1
 		steps = append(steps, step)
 		at += time.Duration(1+f.Int64N(step.Duration.Milliseconds()*9/8+1)) * time.Millisecond

@@ -16,7 +16,8 @@ import (
 func (f *faults) letClientsWait(t *Test, fixed Test) {
 	const clients, keys = 16, 3 // at least
 	t.OpTimeout = cmp.Or(fixed.OpTimeout, min(max(t.OpTimeout, f.duration(6*f.election, 16*f.election)), time.Minute))
-	t.Clients, t.Keys = cmp.Or(fixed.Clients, max(t.Clients, clients)), cmp.Or(fixed.Keys, max(t.Keys, keys))
+	t.Clients = cmp.Or(fixed.Clients, max(t.Clients, clients))
+	t.Keys = cmp.Or(fixed.Keys, max(t.Keys, keys))
 }
 
 // deposeLeaders lets the clients wait. Unless the user has named faults, the schedule then only takes one leader after
@@ -32,7 +33,8 @@ func (f *faults) deposeLeaders(t *Test, fixed Test) {
 	t.Schedule.Steps = nil
 	for at := min(f.election, f.timeLimit/10); at < f.until && len(t.Schedule.Steps) < maxTimedSteps; {
 		step := pick(f.dice, cards).step()
-		step.At, step.Duration = at, min(f.duration(f.election, 2*f.election), f.until-at)
+		step.At = at
+		step.Duration = min(f.duration(f.election, 2*f.election), f.until-at)
 		step.Entry, step.Lane = f.entry, 1
 		t.Schedule.Steps = append(t.Schedule.Steps, step)
 		at += step.Duration + f.duration(f.election/8, f.election)
@@ -44,12 +46,12 @@ func (f *faults) deposeLeaders(t *Test, fixed Test) {
 // quorum that is stuck, because any further node can release it.
 func (f *faults) addLasting(t *Test, overtime time.Duration) {
 	cards := lists.Filter(f.cards, f.leavesQuorum)
-	// Partitions have more cards than the other faults together, and with fewer voters they may leave no quorum.
+	// With fewer voters a partition may leave no quorum.
 	changesMembers := slices.ContainsFunc(t.Schedule.Steps, func(s schedule.Step) bool {
 		fault, _ := schedule.Named(s.Fault)
 		return fault.About().ChangesMembers()
 	})
-	if changesMembers || f.chance(1, 2) {
+	if changesMembers || f.chance(weights.lastingWithoutPartition) {
 		cards = lists.Filter(cards, func(c card) bool { return c.about.Name != "partition" })
 	}
 	if len(cards) == 0 || f.corrupts {
@@ -57,8 +59,10 @@ func (f *faults) addLasting(t *Test, overtime time.Duration) {
 	}
 	step := pick(f.dice, cards).step()
 	step.At = max(0, f.until-f.duration(f.election/4, min(6*f.election, f.timeLimit/2)))
-	step.Duration, step.Entry, step.Lane = f.timeLimit+overtime-step.At, f.entry, maxTimedLanes+f.triggeredLanes+1
-	t.Overtime, t.Schedule.Steps = overtime, append(t.Schedule.Steps, step)
+	step.Duration = f.timeLimit + overtime - step.At
+	step.Entry, step.Lane = f.entry, maxTimedLanes+f.triggeredLanes+1
+	t.Overtime = overtime
+	t.Schedule.Steps = append(t.Schedule.Steps, step)
 	t.Schedule = t.Schedule.Expand(schedule.Circumstances{}) // sorts the steps
 }
 

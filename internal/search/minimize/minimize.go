@@ -57,7 +57,8 @@ func Minimize(
 				case err != nil:
 					return c, err
 				case failed:
-					c, at = smaller, min(at, max(0, len(pass(smaller))-1)) // what did not help before does not help now
+					c = smaller
+					at = min(at, max(0, len(pass(smaller))-1)) // what did not help before does not help now
 				default:
 					at++
 				}
@@ -98,7 +99,8 @@ func shorter(c Case) (cases []Case) {
 // A step that lasts beyond the time limit, into the overtime, moves with the limit.
 func Until(c Case, limit time.Duration) Case {
 	smaller := c
-	smaller.TimeLimit, smaller.Steps = limit, nil
+	smaller.TimeLimit = limit
+	smaller.Steps = nil
 	for _, step := range c.Steps {
 		if over := step.At + step.Duration - c.TimeLimit; over > 0 {
 			step.At = max(0, step.At-(c.TimeLimit-limit))
@@ -107,7 +109,8 @@ func Until(c Case, limit time.Duration) Case {
 			continue
 		}
 		kept := min(step.Duration, minStep) // a step that was always shorter stays
-		if step.Duration = min(step.Duration, limit-step.At); step.Duration >= kept {
+		step.Duration = min(step.Duration, limit-step.At)
+		if step.Duration >= kept {
 			smaller.Steps = append(smaller.Steps, step)
 		}
 	}
@@ -201,7 +204,8 @@ func fewerNodes(c Case) (cases []Case) {
 			}
 		}
 		smaller := c
-		smaller.Nodes, smaller.Steps = n, nil
+		smaller.Nodes = n
+		smaller.Steps = nil
 		for _, step := range c.Steps {
 			if step, possible := renamed(step, names, nodes); possible {
 				smaller.Steps = append(smaller.Steps, step)
@@ -227,7 +231,8 @@ func renamed(step schedule.Step, names map[string]string, nodes []string) (_ sch
 		possible = possible && len(kept) > 0
 		return nodeName.ReplaceAllStringFunc(strings.Join(kept, ","), func(node string) string { return names[node] })
 	}
-	step.Target, step.Params = rename(step.Target), maps.Clone(step.Params)
+	step.Target = rename(step.Target)
+	step.Params = maps.Clone(step.Params)
 	for _, name := range []string{"pairs", "chain"} {
 		if list, has := step.Params[name]; has {
 			step.Params[name] = rename(list)

@@ -1,0 +1,105 @@
+package explore
+
+// odds are a probability: n in m cases.
+type odds struct{ n, m int }
+
+// weights has all probabilities of a search. In a list, a value that stands twice is drawn twice as often. Any change
+// gives most seeds another test, so measure it with checker power --blind.
+var weights = struct {
+	nodes, nodesOfRounds, groups            []int
+	severalGroups, linkDelay                odds
+	clients, rateHalvings, halvingsOfRounds []int
+	valueHalvings                           []int
+	largeValues, idleClients                odds
+	waitingInRounds, probeEachNode          odds
+
+	corruptions, group, commonGroup, halfOfAGroup odds
+	scenarioRarity                                int
+	triggeredLanes                                int
+	otherGroup, endAtEvent, delayAfterEvent       odds
+	unusualTime, quickRestart                     odds
+	otherParameter, atOrigin, atMinority          odds
+	atBusiest                                     odds
+	rarestEvent                                   int
+
+	endings, deposing, lasting int
+	lastingWithoutPartition    odds
+
+	faultsOfRound                                  []int
+	scenarioAsRound, sameNode, anyCard, asOperator odds
+}{
+	// The cluster. Small ones are fast and lose their quorum easily, so 3 and 5 nodes are preferred.
+	nodes: []int{1, 2, 3, 3, 3, 3, 3, 3, 3, 3, 3, 3, 4, 4, 5, 5, 5, 5, 6, 7},
+	// A single node is fast, and no other node hides what it loses in a crash.
+	nodesOfRounds: []int{1, 1, 3, 3, 3, 3, 3, 3, 3, 4, 4, 5},
+	// Most tests with several Raft groups have few, since each group then has more operations.
+	groups:        []int{2, 3, 3, 4, 4, 6, 8, 16, 64},
+	severalGroups: odds{1, 3},
+	// Without a delay, hardly a message is under way when a fault begins.
+	linkDelay: odds{2, 3},
+
+	// The clients. Many of them reveal races, but their history is slow to check.
+	clients: []int{2, 4, 6, 6, 8, 10, 12, 16, 24, 32},
+	// How often the throughput is halved. A full load fills queues and logs, and a low one leaves logs almost equal.
+	rateHalvings: []int{0, 0, 0, 1, 1, 2, 3, 5},
+	// Requests take most of the processor time, which further tests can use for more rounds.
+	halvingsOfRounds: []int{0, 1, 2, 3, 3, 4},
+	// How often the largest size of a value is halved. The limit itself is the likeliest to be mishandled.
+	valueHalvings: []int{0, 0, 1, 2, 4, 6, 8},
+	// Large values and pauses both lower the number of operations, so most tests have neither.
+	largeValues: odds{1, 3},
+	idleClients: odds{1, 3},
+	// Clients that wait through elections can get the answer to another request, but send few requests.
+	waitingInRounds: odds{1, 3},
+	// A write with each node as the leader, and without it, takes several elections after the test.
+	probeEachNode: odds{1, 4},
+
+	// The faults of a test. Flipped bits excuse crashes, which would hide what other faults cause.
+	corruptions: odds{1, 8},
+	// Each phase omits most groups of faults, because one fault can hide the effect of another. Partitions and crashes
+	// get a second chance: Raft is made for them, and most of its code runs only after them.
+	group:        odds{1, 3},
+	commonGroup:  odds{1, 2},
+	halfOfAGroup: odds{1, 2},
+	// Each of n scenarios is tried in one of n times this many phases, which leaves most phases to the lanes.
+	scenarioRarity: 2,
+	// A phase has fewer lanes than this that wait for events. More would disturb each other.
+	triggeredLanes: 4,
+
+	// The steps of a lane. A lane that mixes groups lets one kind of fault follow another at once.
+	otherGroup: odds{1, 2},
+	// Some bugs need a fault that ends at an event, or begins a little after it.
+	endAtEvent:      odds{1, 5},
+	delayAfterEvent: odds{1, 2},
+	// A duration or a gap has any order of magnitude, in case the system has a timer that the calibration has not seen.
+	unusualTime: odds{1, 5},
+	// The node is back before it is missed, so the others still have their old view of it.
+	quickRestart: odds{1, 3},
+	// The cards of a fault have its most useful parameters and targets, so most steps keep them.
+	otherParameter: odds{1, 3},
+	atMinority:     odds{1, 3},
+	// The node at which an event happens is the one in the middle of something.
+	atOrigin: odds{3, 4},
+	// A fault on the node that leads the most Raft groups causes the most elections at once.
+	atBusiest: odds{1, 4},
+	// An event is accepted in this many of d² cases, where d is one more than the number of binary digits of its count.
+	// Rare events mark code that seldom runs.
+	rarestEvent: 4,
+
+	// How a test with lanes ends. Of this many, some only depose leaders, and some have a last fault that lasts until a
+	// write succeeds, which costs time only if the system is stuck.
+	endings:  8,
+	deposing: 1,
+	lasting:  4,
+	// Partitions have more cards than the other faults together.
+	lastingWithoutPartition: odds{1, 2},
+
+	// Rounds. Most bugs need two faults, and many need both on one node.
+	faultsOfRound:   []int{1, 2, 2, 2, 3},
+	sameNode:        odds{2, 3},
+	scenarioAsRound: odds{1, 5},
+	// The first fault is drawn from all cards instead of by its group, because a fault with many kinds needs more rounds.
+	anyCard: odds{1, 2},
+	// A later fault is a request of an operator, which most systems are tested with only on a healthy cluster.
+	asOperator: odds{1, 3},
+}
