@@ -95,20 +95,28 @@ func acceptedFlagsOfRun(t *testing.T, command string) (lines []string) {
 	return lines
 }
 
-// flags returns the commands and flags of all programs.
-func flags(t *testing.T) (lines []string) {
+// helpTexts returns the help of each program and of each of its commands.
+func helpTexts(t *testing.T) map[string]string {
+	texts := make(map[string]string)
 	for queue := []string{"checker", "raftnode", "agent", "maelstrom-bridge"}; len(queue) > 0; queue = queue[1:] {
 		command := queue[0]
-		help, _ := execute(t, nil, append(strings.Fields(command), "--help")...)
-		lines = append(append(lines, command), flagsIn(command, help)...)
-		if strings.Contains(help, "-c, --config") {
-			lines = append(lines, acceptedFlagsOfRun(t, command)...)
-		}
-		_, usage, _ := strings.Cut(help, "\nUsage:\n")
+		texts[command], _ = execute(t, nil, append(strings.Fields(command), "--help")...)
+		_, usage, _ := strings.Cut(texts[command], "\nUsage:\n")
 		for _, match := range commandLine.FindAllStringSubmatch(usage, -1) {
 			if match[1] != "checker" && strings.Contains(usage, command+" [command]") {
 				queue = append(queue, command+" "+match[1])
 			}
+		}
+	}
+	return texts
+}
+
+// flags returns the commands and flags of all programs.
+func flags(t *testing.T) (lines []string) {
+	for command, help := range helpTexts(t) {
+		lines = append(append(lines, command), flagsIn(command, help)...)
+		if strings.Contains(help, "-c, --config") {
+			lines = append(lines, acceptedFlagsOfRun(t, command)...)
 		}
 	}
 	// The names that Maelstrom has for some flags are translated, so no help text lists them.

@@ -80,7 +80,7 @@ func jsonFields(t *testing.T) []string {
 		fieldsOf[histories.Event](t, "history.jsonl"), fieldsOf[invariants.Event](t, "trace.jsonl"),
 		fieldsOf[messages.Message](t, "messages.jsonl"), fieldsOf[checkers.Order](t, "check --orders"),
 		fieldsOf[harness.SweepResult](t, "simulate --json"), fieldsOf[[]conform.Finding](t, "conform --json"),
-		fieldsOf[[]schedule.FaultSupport](t, "doctor --json"),
+		fieldsOf[[]schedule.FaultSupport](t, "doctor --json"), fieldsOf[reports.Exploration](t, "explore.json"),
 		taggedFields(t, "raftnode/server"), taggedFields(t, "systems/command"))
 	for _, evidence := range []checkers.Evidence{
 		new(checkers.Table), new(checkers.LinearizabilityEvidence), new(checkers.LeadersEvidence),

@@ -12,7 +12,7 @@ import (
 // surfaces are what users rely on besides the Go API. Each function returns the lines of one golden file.
 var surfaces = map[string]func(*testing.T) []string{
 	"flags": flags, "variables": variables, "keys": configurationKeys, "routes": routes, "statuses": exitStatuses,
-	"fields": jsonFields,
+	"fields": jsonFields, "defaults": defaults, "simulation": simulationDefaults,
 }
 
 func TestEverythingThatWasReleasedStillExists(t *testing.T) {
@@ -21,17 +21,25 @@ func TestEverythingThatWasReleasedStillExists(t *testing.T) {
 			t.Parallel()
 			path, present := filepath.Join("testdata", name+".txt"), surface(t)
 			if *update {
-				write(t, path, strings.Join(slices.Compact(slices.Sorted(slices.Values(present))), "\n")+"\n")
+				extend(t, path, present)
 			}
 			golden := read(t, path)
 			if strings.Count(golden, "\n") < 10 {
 				t.Errorf("%s is almost empty", path)
 			}
 			for _, line := range missing(golden, present) {
-				t.Errorf("%q was released, and no longer exists", line)
+				t.Errorf("%q was released, and is gone or has changed", line)
 			}
 		})
 	}
+}
+
+// extend adds lines to a golden file. It removes none, so the file has those of all releases.
+func extend(t *testing.T, path string, lines []string) {
+	before, _ := os.ReadFile(path) // a new surface has no file
+	lines = slices.AppendSeq(slices.Clone(lines), strings.FieldsFuncSeq(string(before), func(r rune) bool { return r == '\n' }))
+	slices.Sort(lines)
+	write(t, path, strings.Join(slices.Compact(lines), "\n")+"\n")
 }
 
 // missing returns the lines of a golden file that are not present.

@@ -9,6 +9,7 @@ import (
 	"go/types"
 	"maps"
 	"os"
+	"path"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -16,6 +17,7 @@ import (
 
 	"golang.org/x/exp/apidiff"
 	"golang.org/x/tools/go/packages"
+	"golang.org/x/tools/txtar"
 )
 
 var update = flag.Bool("update", false, "make the present API the baseline")
@@ -29,7 +31,7 @@ func TestTheAPIIsCompatibleWithTheBaseline(t *testing.T) {
 	}
 	data, err := os.ReadFile(baseline)
 	must(t, err)
-	released := decode(t, data, "../..")
+	released := decode(t, followMoves(data, present), "../..")
 	if *update {
 		// The changes in the other direction are what the baseline has lost.
 		for _, change := range incompatible(load(t, "../..", "./..."), decode(t, data, "../..")) {
@@ -49,6 +51,8 @@ func TestOnlyIncompatibleChangesAreReported(t *testing.T) {
 		"a/a.go":          "package a; const C = 1; type T struct{ N int }; type I interface{ M() }; func F() {}",
 		"b/b.go":          `package b; import "example.org/m/a"; func G(a.T) {}`,
 		"internal/c/c.go": "package c; func H() {}",
+		"internal/e/e.go": "package e; type V int",
+		"f/f.go":          `package f; import "example.org/m/internal/e"; var W e.V`,
 		"cmd/d/d.go":      "package main; func K() {}; func main() {}",
 	}
 	a := func(from, to string) string { return strings.Replace(released["a/a.go"], from, to, 1) }
@@ -68,6 +72,13 @@ func TestOnlyIncompatibleChangesAreReported(t *testing.T) {
 		"a moved type that loses a field": {map[string]string{
 			"a/a.go": moved, "internal/c/c.go": "package c; type U struct{}",
 		}, "T.N: removed"},
+		"a moved internal package": {map[string]string{
+			"internal/e/e.go": "", "internal/g/e/e.go": "package e; type V int",
+			"f/f.go": `package f; import "example.org/m/internal/g/e"; var W e.V`,
+		}, ""},
+		"another internal type": {map[string]string{
+			"internal/e/e.go": "package e; type X int", "f/f.go": `package f; import "example.org/m/internal/e"; var W e.X`,
+		}, "W: changed"},
 		"a removed function":       {map[string]string{"a/a.go": a("; func F() {}", "")}, "example.org/m/a: F: removed"},
 		"a removed package":        {map[string]string{"b/b.go": ""}, "example.org/m/b: removed"},
 		"another constant":         {map[string]string{"a/a.go": a("C = 1", "C = 2")}, "C: value changed"},
@@ -76,7 +87,8 @@ func TestOnlyIncompatibleChangesAreReported(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir := module(t, released, c.files)
-			got := strings.Join(incompatible(decode(t, data, dir), load(t, dir, "./...")), "\n")
+			present := load(t, dir, "./...")
+			got := strings.Join(incompatible(decode(t, followMoves(data, present), dir), present), "\n")
 			if !strings.Contains(got, c.want) || c.want == "" && got != "" {
 				t.Errorf("the changes are %q, want %q", got, c.want)
 			}
@@ -108,6 +120,23 @@ func load(t *testing.T, dir string, patterns ...string) api {
 }
 
 func isInternal(path string) bool { return slices.Contains(strings.Split(path, "/"), "internal") }
+
+// followMoves gives each internal package of a baseline that has moved its present path. No user can name such a
+// package, but apidiff would take its types for others.
+func followMoves(baseline []byte, present api) []byte {
+	text := string(baseline)
+	for _, old := range txtar.Parse(baseline).Files {
+		if !isInternal(old.Name) || present[old.Name] != nil {
+			continue
+		}
+		for _, now := range slices.Sorted(maps.Keys(present)) {
+			if isInternal(now) && path.Base(now) == path.Base(old.Name) {
+				text = strings.NewReplacer(`"`+old.Name+`"`, `"`+now+`"`, "-- "+old.Name+" --", "-- "+now+" --").Replace(text)
+			}
+		}
+	}
+	return []byte(text)
+}
 
 // incompatible returns the changes that can break a user of the released API. It modifies both.
 func incompatible(released, present api) (changes []string) {
