@@ -12,6 +12,7 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/harness/mutants"
+	"github.com/capsize-raft/capsize/internal/base/progress"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -23,6 +24,7 @@ type powerFlags struct {
 	budget                   time.Duration
 	parallel                 int
 	asJSON, markdown, detail bool
+	plan                     *harness.Plan // of checker mutants: see [mutants.Power]
 }
 
 func newPower(status *harness.Status) *cobra.Command {
@@ -49,26 +51,16 @@ valid, 1 otherwise, 2 a search had no verdict, 3 a mutant could not be tested.`,
   checker power --patches my-mutants`,
 		Args: cobra.ArbitraryArgs,
 		RunE: func(cmd *cobra.Command, names []string) error {
-			power, err := flags.power(cmd, names)
-			if err != nil {
+			if err := flags.validate(cmd); err != nil {
 				return err
 			}
-			table, err := power.Run(cmd.Context())
+			table, err := flags.measure(cmd, names, status)
 			if err != nil {
 				return err
-			}
-			table.Command = rerunCommand(cmd, names, "json", "markdown", "verbose")
-			*status = statusOfPower(table)
-			if cmd.Context().Err() != nil {
-				fmt.Fprintln(cmd.ErrOrStderr(), "interrupted before all mutants were tested")
-				*status = status.Worse(harness.StatusUnknown)
 			}
 			defer addToJob(flags.asJSON || flags.markdown, func(io.Writer) error { return nil }, func(w io.Writer) error {
 				return reports.WritePowerMarkdown(w, table)
 			})
-			if err := flags.print(cmd.OutOrStdout(), table); err != nil {
-				return err
-			}
 			page, err := mutants.Save(flags.runs, table)
 			if err != nil || flags.asJSON || flags.markdown {
 				return err
@@ -99,23 +91,50 @@ valid, 1 otherwise, 2 a search had no verdict, 3 a mutant could not be tested.`,
 // blindSeeds is higher than the default, since only some blind tests have the workload and the faults that a bug needs.
 const blindSeeds = 500
 
-// power returns the measurement that the flags describe.
-func (f *powerFlags) power(cmd *cobra.Command, names []string) (*mutants.Power, error) {
+// validate rejects wrong flags of power, and completes the others.
+func (f *powerFlags) validate(cmd *cobra.Command) error {
 	switch {
 	case f.seed == 0:
-		return nil, harness.InvalidValue("--seed", f.seed, "1 or more")
+		return harness.InvalidValue("--seed", f.seed, "1 or more")
 	case f.seeds == 0 || f.seeds > 1_000_000:
-		return nil, harness.InvalidValue("--seeds", f.seeds, "1 to 1000000")
+		return harness.InvalidValue("--seeds", f.seeds, "1 to 1000000")
 	case f.budget <= 0:
-		return nil, harness.InvalidValue("--budget", f.budget, "more than 0, such as 2m")
+		return harness.InvalidValue("--budget", f.budget, "more than 0, such as 2m")
 	case f.parallel < 0 || f.parallel > 1000:
-		return nil, harness.InvalidValue("--parallel", f.parallel, "0 to 1000")
+		return harness.InvalidValue("--parallel", f.parallel, "0 to 1000")
 	case f.asJSON && f.markdown:
-		return nil, &harness.UsageError{Reason: "--json and --markdown exclude each other: omit one"}
+		return &harness.UsageError{Reason: "--json and --markdown exclude each other: omit one"}
 	}
 	if f.blind && !cmd.Flags().Changed("seeds") {
 		f.seeds = blindSeeds
 	}
+	return nil
+}
+
+// measure tests the mutants, prints the table and sets the status.
+func (f *powerFlags) measure(cmd *cobra.Command, names []string, status *harness.Status) (*reports.Power, error) {
+	out := progressTo(cmd, cmd.ErrOrStderr())
+	line := &progress.Line{Out: out, Terminal: isTerminal(out)}
+	power, err := f.power(cmd, names, line)
+	if err != nil {
+		return nil, err
+	}
+	table, err := power.Run(cmd.Context())
+	line.Erase()
+	if err != nil {
+		return nil, err
+	}
+	table.Command = rerunCommand(cmd, names, "json", "markdown", "verbose")
+	*status = statusOfPower(table)
+	if cmd.Context().Err() != nil {
+		fmt.Fprintln(cmd.ErrOrStderr(), "interrupted before all mutants were tested")
+		*status = status.Worse(harness.StatusUnknown)
+	}
+	return table, f.print(cmd.OutOrStdout(), table)
+}
+
+// power returns the measurement that the flags describe.
+func (f *powerFlags) power(cmd *cobra.Command, names []string, line *progress.Line) (*mutants.Power, error) {
 	root, err := harness.SourceRoot()
 	if err != nil {
 		return nil, fmt.Errorf("build the mutants: %w", err)
@@ -129,26 +148,29 @@ func (f *powerFlags) power(cmd *cobra.Command, names []string) (*mutants.Power, 
 	if err != nil {
 		return nil, err
 	}
-	longest := time.Duration(len(corpus)) * f.budget / time.Duration(cmp.Or(f.parallel, runtime.GOMAXPROCS(0)))
-	if f.real || f.blackBox {
-		longest += time.Duration(len(corpus)) * f.budget / time.Duration(max(1, f.parallel))
+	var longest time.Duration
+	all := time.Duration(len(corpus)) * f.budget
+	if f.plan == nil {
+		longest += all / time.Duration(cmp.Or(f.parallel, runtime.GOMAXPROCS(0)))
+	}
+	if f.real || f.blackBox || f.plan != nil {
+		longest += all / time.Duration(max(1, f.parallel))
 	}
 	announceWork(cmd, len(corpus), "mutant", max(longest, f.budget))
-	progress := progressTo(cmd, cmd.ErrOrStderr())
 	power := &mutants.Power{
 		Corpus: corpus, Root: root, Runs: f.runs, Seed: f.seed, Seeds: f.seeds, Budget: f.budget,
-		Real: f.real || f.blackBox, Blind: f.blind, BlackBox: f.blackBox,
+		Real: f.real || f.blackBox, Blind: f.blind, BlackBox: f.blackBox, Plan: f.plan,
 		Parallel: f.parallel, Out: io.Discard,
 		Progress: func(done int, m reports.Mutant) {
-			if isTerminal(progress) {
-				fmt.Fprintf(progress, "\r\033[K%d of %d: %s", done, len(corpus), m.Name)
-			} else if f.detail {
-				fmt.Fprintf(progress, "%d of %d: %s\n", done, len(corpus), m.String())
+			if f.detail {
+				line.Say(fmt.Sprintf("%d of %d: %s", done, len(corpus), m.String()))
+			} else if line.Terminal {
+				line.Show(fmt.Sprintf("%d of %d: %s", done, len(corpus), m.Name))
 			}
 		},
 	}
 	if f.detail {
-		power.Out = progress
+		power.Out = line.Out
 	}
 	return power, nil
 }

@@ -110,6 +110,9 @@ func (p *Power) Summary() []string {
 	if n := len(slices.DeleteFunc(slices.Clone(p.Mutants), func(m Mutant) bool { return !m.RealOnly })); n > 0 {
 		lines[0] += fmt.Sprintf("; %d not simulated (only --real runs the server and the transport)", n)
 	}
+	if p.Seeds == 0 && p.ran() { // nothing was to be simulated
+		lines = nil
+	}
 	if p.ran() {
 		lines = append(lines, p.summary(real, "elapsed time", func(m *Mutant) Detection { return m.Real }))
 	}

@@ -43,12 +43,17 @@ type Power struct {
 	Parallel int
 	Progress func(done int, m reports.Mutant)
 	Out      io.Writer // for the progress of real runs
+	// Plan, if not nil, replaces both kinds of search by [Mutant.Hunt] with this plan, for one mutant after the other.
+	Plan *harness.Plan
 }
 
 // Run builds the mutants and tests each of them. If ctx ends, the table has those that were tested until then.
 func (p *Power) Run(ctx context.Context) (*reports.Power, error) {
 	result := &reports.Power{
 		Started: time.Now(), Capsize: harness.Version(), Seeds: p.Seeds, Blind: p.Blind, BlackBox: p.BlackBox,
+	}
+	if p.Plan != nil {
+		return result, p.huntAll(ctx, result)
 	}
 	dir, err := filepath.Abs(filepath.Join(p.Runs, historyDir, "programs"))
 	if err != nil {
@@ -65,10 +70,10 @@ func (p *Power) Run(ctx context.Context) (*reports.Power, error) {
 		})
 	}
 	var mu sync.Mutex
-	var workers sync.WaitGroup
+	var simulators sync.WaitGroup
 	waiting := make(chan *Mutant)
 	for range cmp.Or(p.Parallel, runtime.GOMAXPROCS(0)) {
-		workers.Go(func() {
+		simulators.Go(func() {
 			for m := range waiting {
 				row := p.simulated(ctx, built, m)
 				if ctx.Err() != nil {
@@ -85,7 +90,7 @@ func (p *Power) Run(ctx context.Context) (*reports.Power, error) {
 		waiting <- &p.Corpus[i]
 	}
 	close(waiting)
-	workers.Wait()
+	simulators.Wait()
 	slices.SortFunc(result.Mutants, func(a, b reports.Mutant) int {
 		return cmp.Or(strings.Compare(a.Layer, b.Layer), strings.Compare(a.Name, b.Name))
 	})
@@ -95,19 +100,26 @@ func (p *Power) Run(ctx context.Context) (*reports.Power, error) {
 	return result, err
 }
 
-// simulated searches for the mutant in virtual time.
-func (p *Power) simulated(ctx context.Context, built *builds, m *Mutant) reports.Mutant {
+// row returns the row of the mutant in a table, without results.
+func (m *Mutant) row() reports.Mutant {
 	row := reports.Mutant{
 		Name: m.Name, About: cmp.Or(m.Breaks, m.Correct), Layer: m.Layer, Visible: m.Visible, Correct: m.Correct != "",
 	}
 	if !row.Correct && !m.Expected() {
 		row.Needs = m.Needs
 	}
+	return row
+}
+
+// simulated searches for the mutant in virtual time.
+func (p *Power) simulated(ctx context.Context, built *builds, m *Mutant) reports.Mutant {
+	row := m.row()
 	if err := built.rejected[m.Name]; err != nil {
 		row.Problem = err.Error()
 		return row
 	}
-	if row.RealOnly = m.realOnly(); row.RealOnly {
+	row.RealOnly = m.realOnly()
+	if row.RealOnly {
 		return row
 	}
 	ctx, cancel := context.WithTimeout(ctx, p.Budget)

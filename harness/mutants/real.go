@@ -66,9 +66,34 @@ func (p *Power) search(ctx context.Context, built *builds, m *Mutant, out io.Wri
 		budget = min(budget, correctBudget)
 	}
 	found, err := m.search(ctx, hunt.Exploration{Plan: plan, Budget: budget, Parallel: min(p.Parallel, 1), Out: out})
+	return detectionOf(found), err
+}
+
+// huntAll searches for each mutant with the plan of the measurement.
+func (p *Power) huntAll(ctx context.Context, result *reports.Power) error {
+	for _, m := range p.Corpus {
+		hunted, err := m.Hunt(ctx, *p.Plan, p.Budget, p.Root, p.Out)
+		if ctx.Err() != nil {
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+		row := m.row()
+		row.Real = detectionOf(hunted.Found)
+		if hunted.Status == harness.StatusFailed {
+			row.Problem = hunted.Headline
+		}
+		result.Mutants = append(result.Mutants, row)
+		p.Progress(len(result.Mutants), row)
+	}
+	return nil
+}
+
+func detectionOf(found hunt.Found) reports.Detection {
 	return reports.Detection{
 		Checker: found.By, Finding: found.Headline, Seeds: uint64(found.Runs), Undecided: uint64(found.Undecided),
 		Seconds: found.Took.Seconds(),
 		Repeat:  reports.Program() + " run --config " + reports.ShellWord(harness.Directory(found.Dir).Plan()),
-	}, err
+	}
 }
