@@ -20,6 +20,7 @@ const maxShrink = 5 * time.Minute
 func newExplore(status *harness.Status) *cobra.Command {
 	var options hunt.Exploration
 	var asJSON bool
+	var shard string
 	cmd := &cobra.Command{
 		Use:   "explore",
 		Short: "Search for bugs with many different tests",
@@ -43,7 +44,7 @@ wrong usage.`,
   checker explore --system etcd --budget 1h --collect --seed 7 --shard 2/4`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if err := completeExploration(cmd, &options); err != nil {
+			if err := completeExploration(cmd, &options, shard); err != nil {
 				return err
 			}
 			to, err := webhook(cmd)
@@ -62,7 +63,7 @@ wrong usage.`,
 	f.DurationVar(&options.Shrink, "shrink", 0,
 		"time for repeating and shrinking failures after that; 0 for none (default: the budget, at most 5m)")
 	f.IntVar(&options.Parallel, "parallel", 0, "number of concurrent tests; 0 for as many as keep the processors busy")
-	f.String("shard", "", "run only a part of the tests of a seed, such as 3/10 for the third of ten machines")
+	f.StringVar(&shard, "shard", "", "run only a part of the tests of a seed, such as 3/10 for the third of ten machines")
 	f.BoolVar(&asJSON, "json", false, "print the result as JSON")
 	addQuietFlag(cmd)
 	addNotifyFlag(cmd)
@@ -77,7 +78,8 @@ wrong usage.`,
 func explore(
 	cmd *cobra.Command, options hunt.Exploration, asJSON bool, notify func(*reports.Run), status *harness.Status,
 ) error {
-	if options.Out = cmd.OutOrStdout(); asJSON { // standard output has only the result then
+	options.Out = cmd.OutOrStdout()
+	if asJSON { // standard output has only the result then
 		options.Out = cmd.ErrOrStderr()
 	}
 	options.Out = progressTo(cmd, options.Out)
@@ -118,8 +120,7 @@ func runExploration(cmd *cobra.Command, o hunt.Exploration) (*reports.Exploratio
 }
 
 // shardOf returns the part that --shard selects. Without the flag that is the only one.
-func shardOf(cmd *cobra.Command) (nightly.Shard, error) {
-	text, _ := cmd.Flags().GetString("shard") // the flag exists
+func shardOf(text string) (nightly.Shard, error) {
 	shard, err := nightly.ParseShard(cmp.Or(text, "1/1"))
 	if err != nil {
 		return shard, harness.InvalidValue("--shard", text, "a part of the tests, such as 3/10 for the third of ten")
@@ -128,18 +129,23 @@ func shardOf(cmd *cobra.Command) (nightly.Shard, error) {
 }
 
 // completeExploration validates the flags of explore, and adds the plan to the options.
-func completeExploration(cmd *cobra.Command, o *hunt.Exploration) (err error) {
-	shard, err := shardOf(cmd)
-	if err = cmp.Or(err, validateExploration(o)); err != nil {
+func completeExploration(cmd *cobra.Command, o *hunt.Exploration, shardFlag string) error {
+	shard, err := shardOf(shardFlag)
+	if err != nil {
+		return err
+	}
+	if err := validateExploration(o); err != nil {
 		return err
 	}
 	if !cmd.Flags().Changed("shrink") {
 		o.Shrink = min(o.Budget, maxShrink)
 	}
 	o.Shard, o.Shards = shard.Nth, shard.Of
-	o.Plan, err = resolve(cmd)
+	if o.Plan, err = resolve(cmd); err != nil {
+		return err
+	}
 	o.IsSet = userSet(cmd)
-	return err
+	return nil
 }
 
 func validateExploration(o *hunt.Exploration) error {

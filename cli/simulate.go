@@ -16,6 +16,8 @@ import (
 
 	"github.com/capsize-raft/capsize/cli/internal/jobs"
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/harness/nightly"
+	"github.com/capsize-raft/capsize/internal/base/progress"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -28,9 +30,20 @@ var realOnly = []string{
 	"kube-namespace", "kube-privileges", "kube-storage-class",
 }
 
+// simulateFlags are the flags of simulate that are no keys of a plan.
+type simulateFlags struct {
+	seeds           uint64
+	collect, asJSON bool
+	shard           string
+
+	// These are only for the program of a system file.
+	budget, shrink time.Duration
+	parallel       int
+	debug          bool
+}
+
 func newSimulate(status *harness.Status) *cobra.Command {
-	var seeds uint64
-	var collect, asJSON bool
+	var flags simulateFlags
 	cmd := &cobra.Command{
 		Use:   "simulate",
 		Short: "Test a Go program or the reference node in virtual time",
@@ -49,8 +62,8 @@ unchanged as the nodes. The search is that of checker explore: it ends after
 --budget or --seeds tests, and repeats and shrinks a failure. See
 docs/virtual-time.md.
 
-Exit status: 0 valid, 1 invalid, 2 unknown, 3 harness failed, 64 wrong usage; of
-several seeds the worst, in the order 1, 3, 2, 0.`,
+Exit status: 0 valid, 1 invalid, 2 unknown, 3 harness failed, 64 wrong usage.
+Several seeds are valid if more than half are, and the others are undecided.`,
 		Example: `  # Search your own Go program for a minute
   checker simulate --system mine.yaml
 
@@ -61,43 +74,26 @@ several seeds the worst, in the order 1, 3, 2, 0.`,
   checker simulate --seeds 10000`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if plan, from, err := configure(cmd); err == nil {
-				warnOfOtherVersion(cmd, from.file)
-				if plan.SystemFile != "" {
-					return simulateProgram(cmd, status)
-				}
-			}
-			for _, key := range slices.Concat(realOnly, []string{"budget", "shrink", "parallel", "debug"}) {
-				if cmd.Flags().Changed(key) && !(hasWorkers(cmd) && slices.Contains(clusterKeys, key)) {
-					return &harness.UsageError{Reason: "--" + key + " has no effect in a simulation: omit it"}
-				}
-			}
-			if seeds == 0 {
-				return harness.InvalidValue("seeds", seeds, "1 or more")
-			}
-			plan, err := resolve(cmd)
+			plan, from, err := configure(cmd)
 			if err != nil {
-				return err
+				return flags.simulateReference(cmd, status) // it explains the error
 			}
-			all := &harness.Sweep{Plan: plan, Seeds: seeds, Collect: collect, IsSet: userSet(cmd)}
-			switch {
-			case asJSON:
-				return sweepJSON(cmd, all, status)
-			case seeds == 1 && !hasWorkers(cmd) && !cmd.Flags().Changed("shard"):
-				return simulateOne(cmd, all, status)
-			default:
-				return sweep(cmd, all, status)
+			warnOfOtherVersion(cmd, from.file)
+			if plan.SystemFile != "" {
+				return flags.simulateProgram(cmd, status)
 			}
+			return flags.simulateReference(cmd, status)
 		},
 	}
-	cmd.Flags().Uint64Var(&seeds, "seeds", 1, "number of seeds to simulate, from --seed on")
-	cmd.Flags().BoolVar(&collect, "collect", false, "simulate all seeds, also after one that is invalid")
-	cmd.Flags().BoolVar(&asJSON, "json", false, "print the findings as JSON")
-	cmd.Flags().String("shard", "", "simulate only a part of the seeds, such as 3/10 for every tenth from the third on")
+	cmd.Flags().Uint64Var(&flags.seeds, "seeds", 1, "number of seeds to simulate, from --seed on")
+	cmd.Flags().BoolVar(&flags.collect, "collect", false, "simulate all seeds, also after one that is invalid")
+	cmd.Flags().BoolVar(&flags.asJSON, "json", false, "print the findings as JSON")
+	cmd.Flags().StringVar(&flags.shard, "shard", "",
+		"simulate only a part of the seeds, such as 3/10 for every tenth from the third on")
 	addPlanFlags(cmd)
 	addQuietFlag(cmd)
 	hideFlags(cmd, append([]string{"ssh-config"}, realOnly...)...)
-	addProgramFlags(cmd)
+	flags.addForProgram(cmd)
 	addWorkerFlags(cmd)
 	for key, value := range map[string]string{"rate": "100", "nemesis-interval": "2s", "nemesis-overlap": "1"} {
 		flag := cmd.Flags().Lookup(key)
@@ -105,6 +101,43 @@ several seeds the worst, in the order 1, 3, 2, 0.`,
 		_ = flag.Value.Set(value) // it is valid
 	}
 	return cmd
+}
+
+// simulateReference simulates the reference node.
+func (f *simulateFlags) simulateReference(cmd *cobra.Command, status *harness.Status) error {
+	if err := rejectUnused(cmd, slices.Concat(realOnly, []string{"budget", "shrink", "parallel", "debug"})); err != nil {
+		return err
+	}
+	if f.seeds == 0 {
+		return harness.InvalidValue("seeds", f.seeds, "1 or more")
+	}
+	plan, err := resolve(cmd)
+	if err != nil {
+		return err
+	}
+	all := &harness.Sweep{Plan: plan, Seeds: f.seeds, Collect: f.collect, IsSet: userSet(cmd)}
+	if f.seeds == 1 && !f.asJSON && !hasWorkers(cmd) && f.shard == "" {
+		return simulateOne(cmd, all, status)
+	}
+	shard, err := shardOf(f.shard)
+	if err != nil {
+		return err
+	}
+	defer debug.SetGCPercent(debug.SetGCPercent(garbage))
+	if f.asJSON {
+		return sweepJSON(cmd, all, shard, status)
+	}
+	return sweep(cmd, all, shard, status)
+}
+
+// rejectUnused returns an error if the user has passed one of these flags, unless it is for the pods of workers.
+func rejectUnused(cmd *cobra.Command, names []string) error {
+	for _, name := range names {
+		if cmd.Flags().Changed(name) && !(hasWorkers(cmd) && slices.Contains(clusterKeys, name)) {
+			return &harness.UsageError{Reason: "--" + name + " has no effect in a simulation: omit it"}
+		}
+	}
+	return nil
 }
 
 // simulateOne simulates the first seed, and shows its verdict.
@@ -127,19 +160,16 @@ const maxDirectories = 10
 // garbage is the setting of the garbage collector for simulations, which allocate much and keep little.
 const garbage = 400
 
-// runSweep simulates the seeds of a shard here, or all seeds on workers, whose progress goes to out. With --dry-run it
-// returns nil.
+// runSweep simulates the seeds of a shard here, or all seeds on workers, whose progress goes to out. It returns nil with
+// --dry-run, and if the sweep could not begin. A later error is a part of the result.
 func runSweep(
-	cmd *cobra.Command, s *harness.Sweep, out io.Writer, progress func(harness.SweepResult),
+	cmd *cobra.Command, s *harness.Sweep, shard nightly.Shard, out io.Writer, show func(harness.SweepResult),
 ) (*harness.SweepResult, error) {
-	shard, err := shardOf(cmd)
-	if err != nil {
-		return nil, err
-	}
 	if shard.Of > 1 && s.Plan.Seed == 0 && jobs.WorkerOf(cmd.Context()) == nil {
 		return nil, &harness.UsageError{Reason: "--shard needs --seed, so that all parts divide the same seeds"}
 	}
-	if s.Plan.Seed = cmp.Or(s.Plan.Seed, harness.NewSeed()); hasWorkers(cmd) {
+	s.Plan.Seed = cmp.Or(s.Plan.Seed, harness.NewSeed())
+	if hasWorkers(cmd) {
 		if _, err := harness.NewSimulation(s.Plan); err != nil {
 			return nil, err
 		}
@@ -157,72 +187,80 @@ func runSweep(
 	var state jobs.Progress
 	seen := 0 // findings, to which each seed adds at most one
 	s.Progress = func(r harness.SweepResult) {
-		for state.Done++; seen < len(r.Findings); seen++ {
-			if f := r.Findings[seen]; jobs.IsFinding(f) {
-				state.Findings, state.Seed = state.Findings+1, min(f.Seed, cmp.Or(state.Seed, f.Seed))
+		state.Done++
+		for _, f := range r.Findings[seen:] {
+			if jobs.IsFinding(f) {
+				state.Findings++
+				state.Seed = min(f.Seed, cmp.Or(state.Seed, f.Seed))
 			}
 		}
+		seen = len(r.Findings)
 		worker.Report(state)
-		progress(r)
+		show(r)
 	}
 	result, err := s.Run(cmd.Context())
-	return &result, err
+	if err != nil && result.Status() != harness.StatusInvalid {
+		return nil, err
+	}
+	return &result, nil
 }
 
 // sweepJSON simulates many seeds, and prints a [harness.SweepResult].
-func sweepJSON(cmd *cobra.Command, s *harness.Sweep, status *harness.Status) error {
-	defer debug.SetGCPercent(debug.SetGCPercent(garbage))
-	result, err := runSweep(cmd, s, cmd.ErrOrStderr(), func(harness.SweepResult) {})
+func sweepJSON(cmd *cobra.Command, s *harness.Sweep, shard nightly.Shard, status *harness.Status) error {
+	result, err := runSweep(cmd, s, shard, cmd.ErrOrStderr(), func(harness.SweepResult) {})
 	if err != nil || result == nil {
 		return err
 	}
+	result.Interrupted = cmd.Context().Err() != nil
 	*status = result.Status()
-	if cmd.Context().Err() != nil {
-		*status = status.Worse(harness.StatusUnknown)
-	}
 	return printJSON(cmd.OutOrStdout(), "the findings", result)
 }
 
 // sweep simulates many seeds, lists those that are not valid, and writes run directories for the first of them.
-func sweep(cmd *cobra.Command, s *harness.Sweep, status *harness.Status) error {
-	out, began := cmd.OutOrStdout(), time.Now()
-	defer debug.SetGCPercent(debug.SetGCPercent(garbage))
+func sweep(cmd *cobra.Command, s *harness.Sweep, shard nightly.Shard, status *harness.Status) error {
+	out := cmd.OutOrStdout()
+	line := progress.Line{Out: out, Terminal: isTerminal(progressTo(cmd, out))}
+	began := time.Now()
 	var shown time.Time
-	result, err := runSweep(cmd, s, out, func(r harness.SweepResult) {
-		if progressTo(cmd, out) == out && isTerminal(out) && time.Since(shown) > time.Second/4 {
+	result, err := runSweep(cmd, s, shard, out, func(r harness.SweepResult) {
+		if line.Terminal && time.Since(shown) > line.Interval(0) {
 			shown = time.Now()
-			fmt.Fprintf(out, "\r\033[K%.*s", columns()-1, describe(r, time.Since(began)))
+			line.Show(describe(r, time.Since(began)))
 		}
 	})
+	line.Erase()
 	if err != nil || result == nil {
 		return err
 	}
-	if isTerminal(out) {
-		fmt.Fprint(out, "\r\033[K")
-	}
-	fmt.Fprintln(out, strings.Join(append(result.Lost, describe(*result, time.Since(began))), "\n"))
-	if result.Replaced > 0 {
-		fmt.Fprintf(out, "%s ran the test with the defaults, because the drawn test was undecided\n",
-			reports.Plural(int(result.Replaced), "seed"))
-	}
+	result.Interrupted = cmd.Context().Err() != nil
 	*status = result.Status()
-	if cmd.Context().Err() != nil {
-		fmt.Fprintln(out, "interrupted before all seeds were simulated")
-		*status = status.Worse(harness.StatusUnknown)
+	for _, why := range result.Lost {
+		fmt.Fprintln(out, why)
 	}
+	if result.Error != "" {
+		fmt.Fprintln(out, reports.Lines(result.Error))
+	}
+	fmt.Fprintln(out, describe(*result, time.Since(began)))
+	fmt.Fprintf(out, "%s  %s\n", strings.ToUpper(status.String()), reports.Lines(result.Headline()))
+	return showFindings(cmd, s, result.Findings)
+}
+
+// showFindings prints the seeds that are not valid, and writes run directories for the first of them.
+func showFindings(cmd *cobra.Command, s *harness.Sweep, findings []harness.Finding) error {
+	var unwritten error
 	seen := make(map[harness.Status]int) // by status, so that undecided seeds leave a directory for a violation
-	for _, finding := range result.Findings {
+	for _, finding := range findings {
 		seen[finding.Status]++
 		many := seen[finding.Status] > maxDirectories
 		if finding.Status == harness.StatusUnknown && !s.Collect && many {
 			continue // they are counted above
 		}
-		write := !many && cmd.Context().Err() == nil
-		if err := showFinding(cmd, out, s, finding, write); err != nil {
-			return err
+		showFinding(cmd, finding)
+		if !many && cmd.Context().Err() == nil && unwritten == nil { // after an error the findings are still listed
+			unwritten = saveSeed(cmd, s, finding.Seed)
 		}
 	}
-	return nil
+	return unwritten
 }
 
 // describe returns the number of seeds by verdict, and how long they lasted.
@@ -239,7 +277,7 @@ func describe(r harness.SweepResult, took time.Duration) string {
 }
 
 // showFinding prints a seed that is not valid, with the command that repeats it.
-func showFinding(cmd *cobra.Command, out io.Writer, s *harness.Sweep, finding harness.Finding, write bool) error {
+func showFinding(cmd *cobra.Command, finding harness.Finding) {
 	repeat := fmt.Sprintf("%s simulate --seed %d", reports.Program(), finding.Seed)
 	cmd.Flags().Visit(func(flag *pflag.Flag) {
 		ofWorker := flag.Name == "runs" && jobs.WorkerOf(cmd.Context()) != nil
@@ -250,25 +288,29 @@ func showFinding(cmd *cobra.Command, out io.Writer, s *harness.Sweep, finding ha
 	if finding.Status == harness.StatusInvalid { // the title of another verdict lacks the reason
 		finding.Headline = finding.Title
 	}
-	fmt.Fprintf(out, "\nseed %d: %s: %s\n  repeat: %s\n", finding.Seed, finding.Status, finding.Headline, repeat)
-	if !write {
-		return nil
-	}
-	simulation, err := s.Simulation(cmd.Context(), finding.Seed)
+	fmt.Fprintf(cmd.OutOrStdout(), "\nseed %d: %s: %s\n  repeat: %s\n", finding.Seed, finding.Status, finding.Headline,
+		repeat)
+}
+
+// saveSeed simulates a seed again with a run directory, and prints the path of its report.
+func saveSeed(cmd *cobra.Command, s *harness.Sweep, seed uint64) error {
+	simulation, err := s.Simulation(cmd.Context(), seed)
 	if err != nil {
-		return err
+		return fmt.Errorf("repeat seed %d: %w", seed, err)
 	}
 	_, report, err := simulation.Run(cmd.Context())
-	if err == nil {
-		fmt.Fprintf(out, "  report: %s\n", harness.Directory(report.Dir).Report())
+	if err != nil {
+		return fmt.Errorf("save seed %d: %w", seed, err)
 	}
-	return err
+	fmt.Fprintf(cmd.OutOrStdout(), "  report: %s\n", harness.Directory(report.Dir).Report())
+	return nil
 }
 
 // userSet returns whether the user has set a key of the plan by a flag, a variable or the configuration file. resolve
 // has accepted all of them.
 func userSet(cmd *cobra.Command) func(key string) bool {
-	v, keys := viper.New(), make(map[string]bool)
+	v := viper.New()
+	keys := make(map[string]bool)
 	for _, field := range planFields(harness.DefaultPlan()) {
 		keys[field.key] = true
 	}

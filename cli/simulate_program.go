@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"cmp"
 	"fmt"
 	"io"
 	"math"
@@ -13,6 +12,7 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/harness/hunt"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/self"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/search/replay"
@@ -25,63 +25,70 @@ var programKeys = []string{
 	"system", "system-file", "node-env", "ready-limit", "log-pattern", "log-ignore", "link-delay", "settings",
 }
 
-func addProgramFlags(cmd *cobra.Command) {
-	f := cmd.Flags()
-	f.Duration("budget", time.Minute, "with --system: real time for the tests; no limit if only --seeds is set")
-	f.Duration("shrink", 30*time.Second, "with --system: real time for shrinking a failure after that; 0 for none")
-	f.Int("parallel", 0, "with --system: number of concurrent tests; 0 for one for each processor")
-	f.Bool("debug", false, "with the --config of a program's run: repeat it under the debugger Delve")
-	f.Lookup("system").Hidden = false
+// addForProgram adds the flags that only the simulation of a Go program has.
+func (f *simulateFlags) addForProgram(cmd *cobra.Command) {
+	all := cmd.Flags()
+	all.DurationVar(&f.budget, "budget", time.Minute,
+		"with --system: real time for the tests; no limit if only --seeds is set")
+	all.DurationVar(&f.shrink, "shrink", 30*time.Second,
+		"with --system: real time for shrinking a failure after that; 0 for none")
+	all.IntVar(&f.parallel, "parallel", 0, "with --system: number of concurrent tests; 0 for one for each processor")
+	all.BoolVar(&f.debug, "debug", false, "with the --config of a program's run: repeat it under the debugger Delve")
+	all.Lookup("system").Hidden = false
 }
 
+// noBudget is the budget of a search that only --seeds ends.
+const noBudget = 1000 * time.Hour
+
 // simulateProgram searches the Go program of a system file in virtual time, or repeats a run of it.
-func simulateProgram(cmd *cobra.Command, status *harness.Status) error {
-	f := cmd.Flags()
-	for _, key := range realOnly {
-		if f.Changed(key) && !slices.Contains(programKeys, key) && !(hasWorkers(cmd) && slices.Contains(clusterKeys, key)) {
-			return &harness.UsageError{Reason: "--" + key + " has no effect in a simulation: omit it"}
-		}
-	}
-	plan, from, err := configure(cmd)
-	shard, shardErr := shardOf(cmd)
-	if err = cmp.Or(err, shardErr); err != nil {
+func (f *simulateFlags) simulateProgram(cmd *cobra.Command, status *harness.Status) error {
+	unused := lists.Filter(realOnly, func(key string) bool { return !slices.Contains(programKeys, key) })
+	if err := rejectUnused(cmd, unused); err != nil {
 		return err
 	}
+	plan, from, err := configure(cmd)
+	if err != nil {
+		return err
+	}
+	shard, err := shardOf(f.shard)
+	if err != nil {
+		return err
+	}
+	isSet := cmd.Flags().Changed
 	repeats := plan.Cluster == virtual.Cluster && plan.Seed != 0 &&
-		!slices.ContainsFunc([]string{"seeds", "budget", "shard", "workers"}, f.Changed)
-	plan.Cluster, plan.Hosts, plan.BasePort = virtual.Cluster, nil, 0 // capsize.yaml may have those of real runs
+		!slices.ContainsFunc([]string{"seeds", "budget", "shard", "workers"}, isSet)
+	// capsize.yaml may have the cluster of real runs.
+	plan.Cluster = virtual.Cluster
+	plan.Hosts = nil
+	plan.BasePort = 0
 	if err := plan.Validate(); err != nil {
 		return from.withOrigin(err)
 	}
-	o := hunt.Exploration{Plan: plan, IsSet: userSet(cmd), Shard: shard.Nth, Shards: shard.Of}
-	// The flags exist.
-	o.Budget, _ = f.GetDuration("budget")
-	o.Shrink, _ = f.GetDuration("shrink")
-	o.Parallel, _ = f.GetInt("parallel")
-	o.Collect, _ = f.GetBool("collect")
-	asJSON, _ := f.GetBool("json")
-	seeds, _ := f.GetUint64("seeds")
-	debugs, _ := f.GetBool("debug")
+	o := hunt.Exploration{
+		Plan: plan, IsSet: userSet(cmd), Shard: shard.Nth, Shards: shard.Of, Budget: f.budget, Shrink: f.shrink,
+		Parallel: f.parallel, Collect: f.collect,
+	}
 	switch {
-	case debugs && !repeats:
+	case f.debug && !repeats:
 		return &harness.UsageError{Reason: "--debug repeats one run: pass only its plan.yaml with --config"}
-	case debugs:
-		return debugProgram(cmd, plan, asJSON, status)
+	case f.debug:
+		return debugProgram(cmd, plan, f.asJSON, status)
 	case repeats:
-		return repeatProgram(cmd, plan, asJSON, status)
-	case seeds == 0 || seeds > math.MaxInt32:
-		return harness.InvalidValue("seeds", seeds, "1 or more")
-	case f.Changed("seeds") && int(seeds) < shard.Nth:
-		return harness.InvalidValue("seeds", seeds, "at least one for each part of --shard")
-	case f.Changed("seeds"):
-		if o.Tests = (int(seeds)-shard.Nth)/shard.Of + 1; !f.Changed("budget") {
-			o.Budget = 1000 * time.Hour
+		return repeatProgram(cmd, plan, f.asJSON, status)
+	case f.seeds == 0 || f.seeds > math.MaxInt32:
+		return harness.InvalidValue("seeds", f.seeds, "1 or more")
+	case isSet("seeds") && int(f.seeds) < shard.Nth:
+		return harness.InvalidValue("seeds", f.seeds, "at least one for each part of --shard")
+	case isSet("seeds"):
+		o.Tests = (int(f.seeds)-shard.Nth)/shard.Of + 1
+		if !isSet("budget") {
+			o.Budget = noBudget
 		}
 	}
 	if err := validateExploration(&o); err != nil {
 		return err
 	}
-	return explore(cmd, o, asJSON, func(*reports.Run) {}, status)
+	return explore(cmd, o, f.asJSON, func(*reports.Run) {}, status)
 }
 
 // maxRepetitions is how often a saved plan runs at most, if its history differs each time.

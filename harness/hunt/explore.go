@@ -29,7 +29,9 @@ func Blind(ctx context.Context, e Exploration) (Found, error) {
 	}
 	if len(result.Failures) > 0 {
 		first := result.Failures[0]
-		found.Detected, found.By, found.Took = true, first.Checker, first.After
+		found.Detected = true
+		found.By = first.Checker
+		found.Took = first.After
 		found.Title, found.Headline = first.Title, first.Headline
 	}
 	return found, ctx.Err()

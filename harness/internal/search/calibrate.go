@@ -217,7 +217,7 @@ func (s *search) apply(measured reports.Calibration) {
 	if !s.IsSet("ready-limit") {
 		s.Plan.ReadyLimit = limit
 	}
-	s.progress.say("calibrated: %s", measured)
+	s.say("calibrated: %s", measured)
 }
 
 // scaleLimits adapts the limits of a test to the time of an election with its settings. The longer a stuck cluster is

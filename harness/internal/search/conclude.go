@@ -58,7 +58,7 @@ func (s *search) repeatAlone(ctx context.Context, suspect *outcome) (tally.Outco
 		if !wait.Sleep(ctx, time.Second) || overloaded() { // even without a test
 			continue
 		}
-		s.progress.say("repeating alone: %s", suspect.title())
+		s.say("repeating alone: %s", suspect.title())
 		again, err := s.run(ctx, suspect.test)
 		if err != nil {
 			return result, err
@@ -153,7 +153,7 @@ func (s *search) shrinkAll(ctx context.Context) {
 		if f.Checker == startChecker { // its run has neither faults nor clients
 			continue
 		}
-		s.progress.say("repeating and shrinking for up to %s: %s", budget.Round(time.Second), f.Title)
+		s.say("repeating and shrinking for up to %s: %s", budget.Round(time.Second), f.Title)
 		options := shrink.Options{
 			Confidence: shrinkConfidence, Budget: budget, Runs: s.Plan.Runs, Checker: f.Checker, Parallel: s.Parallel,
 		}
@@ -175,7 +175,7 @@ func (s *search) shrinkAll(ctx context.Context) {
 
 // shrink replaces the run of a failure by the smallest one that fails, and says how the repetitions went.
 func (s *search) shrink(ctx context.Context, f *reports.Failure, options shrink.Options) string {
-	smallest, err := shrink.Run(ctx, harness.Directory(f.Run.Dir), options, s.progress)
+	smallest, err := shrink.Run(ctx, harness.Directory(f.Run.Dir), options, indented{s.line})
 	if smallest == nil && ctx.Err() != nil {
 		return ""
 	}

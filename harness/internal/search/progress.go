@@ -3,40 +3,27 @@ package search
 import (
 	"context"
 	"fmt"
-	"io"
+	"strings"
 	"sync"
 	"time"
 
+	"github.com/capsize-raft/capsize/internal/base/progress"
 	"github.com/capsize-raft/capsize/internal/base/wait"
 	"github.com/capsize-raft/capsize/reports"
 )
 
-// progress prints the state of a search: on a terminal in one line that is replaced, elsewhere every few seconds.
-type progress struct {
-	out      io.Writer
-	terminal bool
+// logInterval is the time between two lines with the state of a search, unless they replace each other.
+const logInterval = 10 * time.Second
 
-	mu    sync.Mutex
-	shown bool // the terminal has a line to replace
-}
-
-// start prints the state until stop is called.
-func (p *progress) start(state func() string) (stop func()) {
-	interval := 10 * time.Second
-	if p.terminal {
-		interval = 250 * time.Millisecond
-	}
+// showProgress prints the state until stop is called.
+func (s *search) showProgress() (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var showing sync.WaitGroup
 	showing.Go(func() {
-		for wait.Sleep(ctx, interval) {
-			if line := state(); p.terminal {
-				p.print(fmt.Sprintf("%.79s", line), true)
-			} else {
-				p.say("%s", line)
-			}
+		for wait.Sleep(ctx, s.line.Interval(logInterval)) {
+			s.line.Show(s.state())
 		}
-		p.print("", false)
+		s.line.Erase()
 	})
 	return func() {
 		cancel()
@@ -45,31 +32,24 @@ func (p *progress) start(state func() string) (stop func()) {
 }
 
 // say prints a permanent line.
-func (p *progress) say(format string, args ...any) {
-	p.print(reports.Lines(fmt.Sprintf(format, args...))+"\n", false)
+func (s *search) say(format string, args ...any) {
+	s.line.Say(reports.Lines(fmt.Sprintf(format, args...)))
 }
 
-// Write prints permanent lines of another package.
-func (p *progress) Write(text []byte) (int, error) {
-	p.print("  "+string(text), false)
+// indented prints the permanent lines of another package.
+type indented struct{ line *progress.Line }
+
+func (i indented) Write(text []byte) (int, error) {
+	i.line.Say("  " + strings.TrimSuffix(string(text), "\n"))
 	return len(text), nil
-}
-
-func (p *progress) print(text string, replaceable bool) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.shown {
-		text = "\r\x1b[K" + text
-	}
-	fmt.Fprint(p.out, text)
-	p.shown = replaceable
 }
 
 // state returns the line of progress.
 func (s *search) state() string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	r, c := &s.result, s.coverage
+	r := &s.result
+	c := s.coverage
 	line := fmt.Sprintf("%s of %s  ", time.Since(s.started).Truncate(time.Second), s.limit())
 	if s.left() < 0 {
 		return line + "waiting for the last tests"

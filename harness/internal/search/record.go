@@ -115,7 +115,7 @@ func (s *search) addFailure(o *outcome, violation *checkers.Result) bool {
 	describe(&failure, o)
 	s.result.Failures = append(failures, failure)
 	s.reportProgress() // other workers can stop now
-	s.progress.say("found after %s: %s", reports.Duration(failure.After), failure.Title)
+	s.say("found after %s: %s", reports.Duration(failure.After), failure.Title)
 	if !s.Collect || len(s.result.Failures) >= maxKept {
 		s.stop()
 	}
@@ -140,7 +140,7 @@ func (s *search) addSuspect(o *outcome) bool {
 		s.tally.Add(tally.Undecided, 1)
 		return false
 	}
-	s.progress.say("to be repeated alone, because the machine was overloaded: %s", o.title())
+	s.say("to be repeated alone, because the machine was overloaded: %s", o.title())
 	s.suspects = append(s.suspects, o)
 	return true
 }

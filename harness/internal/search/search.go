@@ -22,6 +22,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/base/progress"
 	"github.com/capsize-raft/capsize/internal/deploy/build"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/search/explore"
@@ -61,7 +62,7 @@ type search struct {
 	described harness.Description
 	started   time.Time
 	stalls    *stallMeter
-	progress  *progress
+	line      *progress.Line
 	stop      context.CancelFunc // ends the tests
 
 	mu       sync.Mutex // guards the fields below
@@ -90,7 +91,7 @@ func Run(ctx context.Context, o Options) (*reports.Exploration, error) {
 	ctx = rundir.WithoutReports(ctx)
 	stopMeasuring := s.stalls.start()
 	defer stopMeasuring()
-	stopProgress := s.progress.start(s.state)
+	stopProgress := s.showProgress()
 	err = s.search(ctx)
 	stopProgress()
 	s.result.Spent = time.Since(s.started)
@@ -133,8 +134,8 @@ func newSearch(o Options) *search {
 	o.Shard, o.Shards = max(1, o.Shard), max(1, o.Shards)
 	s := &search{
 		Options: o, timing: timingOf(o.Plan.Cluster), stalls: new(stallMeter), coverage: newCoverage(), reach: newReach(),
-		timed:    make(map[string]bool),
-		progress: &progress{out: cmp.Or[io.Writer](o.Out, io.Discard), terminal: o.Terminal},
+		timed: make(map[string]bool),
+		line:  &progress.Line{Out: cmp.Or[io.Writer](o.Out, io.Discard), Terminal: o.Terminal},
 	}
 	s.Parallel, s.most = s.concurrency()
 	if !s.IsSet("check-memory") { // the limit is that of the whole process
@@ -190,7 +191,8 @@ func open(ctx context.Context, o Options) (s *search, err error) {
 
 // ChangedKeys returns a function that reports whether a key of the plan has another value than by default.
 func ChangedKeys(plan harness.Plan) func(key string) bool {
-	changed, usual := make(map[string]bool), reflect.ValueOf(harness.DefaultPlan())
+	changed := make(map[string]bool)
+	usual := reflect.ValueOf(harness.DefaultPlan())
 	for field, value := range reflect.ValueOf(plan).Fields() {
 		key, _, _ := strings.Cut(field.Tag.Get("yaml"), ",")
 		changed[key] = fmt.Sprint(value) != fmt.Sprint(usual.FieldByIndex(field.Index))
@@ -204,7 +206,7 @@ func (s *search) search(ctx context.Context) error {
 	if s.most > s.Parallel {
 		concurrent = fmt.Sprintf("%d to %s", s.Parallel, concurrent)
 	}
-	s.progress.say("exploring %s for %s, seed %d, %s at a time", s.described.Name, s.limit(), s.Plan.Seed, concurrent)
+	s.say("exploring %s for %s, seed %d, %s at a time", s.described.Name, s.limit(), s.Plan.Seed, concurrent)
 	budget, stop := context.WithCancel(ctx)
 	defer stop()
 	s.stop = stop

@@ -38,6 +38,7 @@ func (m *stallMeter) start() (stop func()) {
 
 // watch returns a function that reports whether the machine has been overloaded since this call.
 func (m *stallMeter) watch() (overloaded func() bool) {
-	began, before := time.Now(), m.late.Load()
+	began := time.Now()
+	before := m.late.Load()
 	return func() bool { return float64(m.late.Load()-before) > overloadedShare*float64(time.Since(began)) }
 }
