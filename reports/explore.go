@@ -231,25 +231,21 @@ func (e *Exploration) WriteText(w io.Writer, colour bool) error {
 // WriteSummary writes the result in Markdown, with the summary of each failure's run.
 func (e *Exploration) WriteSummary(w io.Writer) error {
 	var b strings.Builder
-	list := func(fields []Field) {
-		for _, field := range fields {
-			fmt.Fprintf(&b, "- %s: %s\n", field.Key, markdown(field.Value, 1000))
-		}
-		b.WriteString("\n")
-	}
-	fmt.Fprintf(&b, "## %s %s: %s\n\n**%s**\n\n", sign(e.Verdict), strings.ToUpper(e.Verdict), markdown(e.Name, 100),
-		markdown(e.Headline, 1000))
+	writeHeading(&b, e.Verdict, e.Name, e.Headline)
+	b.WriteString("\n")
 	for i, f := range e.Failures {
 		fmt.Fprintf(&b, "%d. **%s**\n", i+1, markdown(f.Title, 200))
 	}
 	b.WriteString("\n")
-	list(e.covered())
+	writeList(&b, e.covered(), 1000)
+	b.WriteString("\n")
 	for _, f := range e.Failures {
 		if err := WriteSummary(&b, f.Run); err != nil {
 			return err
 		}
 		b.WriteString("\n")
-		list(f.details())
+		writeList(&b, f.details(), 1000)
+		b.WriteString("\n")
 	}
 	_, err := io.WriteString(w, b.String())
 	return err
@@ -275,26 +271,21 @@ func (e *Exploration) WriteJUnit(w io.Writer) error {
 	if err := e.WriteText(&text, false); err != nil {
 		return err
 	}
-	suite := testsuite{
-		Package: "capsize", Name: xmlToken(e.Name), Host: "localhost", Time: xmlSeconds(e.Spent),
-		Timestamp: e.Started.UTC().Format("2006-01-02T15:04:05"), Out: xmlText(text.String()),
-		Properties: []property{{"verdict", e.Verdict}, {"system", xmlText(e.System)}, {"seed", fmt.Sprint(e.Seed)}},
-		Tests:      1 + len(e.Failures),
+	suite := newSuite(e.Name, e.Started,
+		[]property{{"verdict", e.Verdict}, {"system", e.System}, {"seed", fmt.Sprint(e.Seed)}})
+	suite.Time = xmlSeconds(e.Spent)
+	suite.Out = xmlText(text.String())
+	var whole testcase
+	switch {
+	case len(e.Failures) > 0:
+		whole.Failure = newTrouble(e.Headline, e.Verdict, text.String())
+	case e.Status != 0:
+		whole.Error = newTrouble(e.Headline, e.Verdict, text.String())
 	}
-	class := "capsize." + strings.ReplaceAll(suite.Name, ".", "_")
-	whole := testcase{Class: class, Name: "explore", Time: suite.Time}
-	if what := (&trouble{xmlToken(e.Headline), e.Verdict, suite.Out}); len(e.Failures) > 0 {
-		whole.Failure, suite.Failures = what, suite.Tests
-	} else if e.Status != 0 {
-		whole.Error, suite.Errors = what, 1
-	}
-	suite.Cases = []testcase{whole}
+	suite.add("explore", e.Spent, whole)
 	for _, f := range e.Failures {
-		details := fmt.Sprintf("%s\n\nrerun: %s\n\nreport: %s", f.Headline, f.Command, whereIn(f.Run.Job, f.Report))
-		suite.Cases = append(suite.Cases, testcase{
-			Class: class, Name: xmlToken(f.Kind + " " + f.Cause), Time: xmlSeconds(f.After),
-			Failure: &trouble{xmlToken(f.Title), e.Verdict, xmlText(details)},
-		})
+		what := newTrouble(f.Title, e.Verdict, f.Headline, "rerun: "+f.Command, "report: "+whereIn(f.Run.Job, f.Report))
+		suite.add(f.Kind+" "+f.Cause, f.After, testcase{Failure: what})
 	}
 	return writeSuites(w, []testsuite{suite})
 }

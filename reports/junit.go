@@ -67,32 +67,62 @@ type trouble struct {
 // between runs is in the suite's properties.
 func WriteJUnit(w io.Writer, r *Run) error {
 	r = r.masked()
-	suite := testsuite{
-		Package: "capsize", Name: xmlToken(cmp.Or(r.Name, "run")), Host: "localhost",
-		Timestamp: r.Started.UTC().Format("2006-01-02T15:04:05"),
-		Properties: append([]property{
-			{"verdict", xmlText(r.Verdict)}, {"system", xmlText(r.System)}, {"seed", fmt.Sprint(r.Seed)},
-			{"again", xmlText(r.Command)}, {"run", xmlText(r.Dir)}, {"capsize", xmlText(r.Version)},
-		}, jobProperties(r.Job, "report.html")...),
-	}
+	suite := newSuite(cmp.Or(r.Name, "run"), r.Started, append([]property{
+		{"verdict", r.Verdict}, {"system", r.System}, {"seed", fmt.Sprint(r.Seed)},
+		{"again", r.Command}, {"run", r.Dir}, {"capsize", r.Version},
+	}, jobProperties(r.Job, "report.html")...))
 	var took time.Duration
 	for _, result := range r.Results {
-		suite.add(r, result)
+		suite.addResult(r, result)
 		took += result.Took
 	}
 	if len(r.Harness) > 0 {
-		suite.add(r, checkers.Result{Checker: "harness", Verdict: harnessFailed, Summary: strings.Join(r.Harness, "\n")})
+		suite.addResult(r, checkers.Result{Checker: "harness", Verdict: harnessFailed, Summary: strings.Join(r.Harness, "\n")})
 	}
 	if r.Verdict != string(checkers.Valid) && suite.Failures+suite.Errors == 0 {
-		suite.add(r, checkers.Result{Checker: "verdict", Verdict: checkers.Verdict(r.Verdict), Summary: r.Headline})
+		suite.addResult(r, checkers.Result{Checker: "verdict", Verdict: checkers.Verdict(r.Verdict), Summary: r.Headline})
 	}
-	suite.Tests, suite.Time = len(suite.Cases), xmlSeconds(took)
+	suite.Time = xmlSeconds(took)
 	var out strings.Builder
 	if err := WriteText(&out, r, false); err != nil {
 		return err
 	}
 	suite.Out = xmlText(out.String())
 	return writeSuites(w, []testsuite{suite})
+}
+
+// newSuite returns a suite without cases. Runs, searches and nightly runs all fill it with [testsuite.add].
+func newSuite(name string, started time.Time, properties []property) testsuite {
+	for i := range properties {
+		properties[i].Value = xmlText(properties[i].Value)
+	}
+	return testsuite{
+		Package: "capsize", Name: xmlToken(name), Host: "localhost", Properties: properties,
+		Timestamp: started.UTC().Format("2006-01-02T15:04:05"),
+	}
+}
+
+// add names a case, and adds and counts it. Jenkins reads the part before the last dot of a class name as a package, so
+// the suite's name has none there.
+func (s *testsuite) add(name string, took time.Duration, c testcase) {
+	c.Class = "capsize." + strings.ReplaceAll(s.Name, ".", "_")
+	c.Name = xmlToken(name)
+	c.Time = xmlSeconds(took)
+	switch {
+	case c.Skipped != nil:
+		s.Skipped++
+	case c.Failure != nil:
+		s.Failures++
+	case c.Error != nil:
+		s.Errors++
+	}
+	s.Tests++
+	s.Cases = append(s.Cases, c)
+}
+
+// newTrouble returns a failure or an error. GitLab shows its text and not its message, so the paragraphs are complete.
+func newTrouble(message, verdict string, paragraphs ...string) *trouble {
+	return &trouble{xmlText(oneLine(message)), xmlText(verdict), xmlText(strings.Join(paragraphs, "\n\n"))}
 }
 
 func writeSuites(w io.Writer, suites []testsuite) error {
@@ -108,13 +138,8 @@ func writeSuites(w io.Writer, suites []testsuite) error {
 	return err
 }
 
-// add adds a checker's test case. Jenkins reads the part before the last dot of a class name as a package, so the run's
-// name has none. GitLab shows the text of a failure and not its message, so the text is complete.
-func (s *testsuite) add(r *Run, result checkers.Result) {
-	c := testcase{
-		Class: "capsize." + strings.ReplaceAll(s.Name, ".", "_"), Name: xmlToken(cmp.Or(result.Checker, "checker")),
-		Time: xmlSeconds(result.Took),
-	}
+// addResult adds a checker's test case.
+func (s *testsuite) addResult(r *Run, result checkers.Result) {
 	message, text := result.Summary, []string{result.Summary}
 	if r.Title != "" && (result.Verdict == harnessFailed && r.Verdict == harnessFailed || r.isDeciding(result)) {
 		message, text = r.Title, []string{r.Title, result.Summary}
@@ -129,25 +154,21 @@ func (s *testsuite) add(r *Run, result checkers.Result) {
 	if r.Dir != "" {
 		text = append(text, "report: "+whereIn(r.Job, r.reportFile()))
 	}
-	what := &trouble{
-		xmlText(oneLine(message)), xmlText(string(result.Verdict)), xmlText(strings.Join(text, "\n\n")),
-	}
+	what := newTrouble(message, string(result.Verdict), text...)
+	var c testcase
 	switch {
 	case result.Skipped():
 		c.Skipped = &skipped{Message: xmlText(oneLine(result.Summary))}
 		if result.Needs != "" {
 			c.Skipped.Text = xmlText("The check needs " + result.Needs.Advice() + ".")
 		}
-		s.Skipped++
 	case result.Verdict == checkers.Valid:
 	case result.EffectiveVerdict() == checkers.Invalid:
 		c.Failure = what
-		s.Failures++
 	default:
 		c.Error = what
-		s.Errors++
 	}
-	s.Cases = append(s.Cases, c)
+	s.add(cmp.Or(result.Checker, "checker"), result.Took, c)
 }
 
 func xmlSeconds(d time.Duration) string { return fmt.Sprintf("%.3f", d.Seconds()) }

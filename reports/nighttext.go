@@ -218,34 +218,26 @@ func WriteNightJUnit(w io.Writer, n *Night) error {
 	n = n.masked()
 	var suites []testsuite
 	for i, system := range n.systems() {
-		suite := testsuite{
-			Package: "capsize", ID: i, Name: xmlToken(system.Name), Host: "localhost",
-			Timestamp: n.Started.UTC().Format("2006-01-02T15:04:05"),
-			Properties: append([]property{
-				{"seed", fmt.Sprint(n.Seed)}, {"again", xmlText(n.Command)}, {"capsize", xmlText(n.Capsize)},
-			}, jobProperties(n.Job, "index.html")...),
-		}
+		suite := newSuite(system.Name, n.Started, append([]property{
+			{"seed", fmt.Sprint(n.Seed)}, {"again", n.Command}, {"capsize", n.Capsize},
+		}, jobProperties(n.Job, "index.html")...))
+		suite.ID = i
 		var took time.Duration
 		for _, t := range system.Tests {
 			suite.addTest(n, t)
 			took += t.Took
 		}
-		suite.Tests, suite.Time = len(suite.Cases), xmlSeconds(took)
+		suite.Time = xmlSeconds(took)
 		suites = append(suites, suite)
 	}
 	return writeSuites(w, suites)
 }
 
 func (s *testsuite) addTest(n *Night, t *NightTest) {
-	c := testcase{
-		Class: "capsize." + strings.ReplaceAll(s.Name, ".", "_"), Name: xmlToken(t.Title()), Time: xmlSeconds(t.Took),
-	}
 	seen := oneLine(t.what())
-	what := &trouble{
-		xmlText(seen), xmlText(string(t.Outcome)),
-		xmlText(strings.Join([]string{strings.TrimSpace(seen + "\n" + t.reason()), t.detail(),
-			"rerun: " + t.command(n.Runs)}, "\n\n")),
-	}
+	what := newTrouble(seen, string(t.Outcome), strings.TrimSpace(seen+"\n"+t.reason()), t.detail(),
+		"rerun: "+t.command(n.Runs))
+	var c testcase
 	if job, file := n.reportOf(t); file != "" {
 		what.Text += xmlText("\n\nreport: " + whereIn(job, file))
 	}
@@ -257,10 +249,8 @@ func (s *testsuite) addTest(n *Night, t *NightTest) {
 			fmt.Sprintf("quarantined until %s (%s), %s: %s", t.Quarantine.Until, t.Quarantine.Issue, t.Outcome, seen))}
 	case t.bad():
 		c.Failure = what
-		s.Failures++
 	case t.Outcome == Unknown || t.Outcome == Failed:
 		c.Error = what
-		s.Errors++
 	}
-	s.Cases = append(s.Cases, c)
+	s.add(t.Title(), t.Took, c)
 }

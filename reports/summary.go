@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 )
 
 // WriteSummary writes a short Markdown text for a pull request or a job's page: the verdict, its reason, the active
@@ -16,8 +17,7 @@ import (
 func WriteSummary(w io.Writer, r *Run) error {
 	r = r.masked()
 	var b strings.Builder
-	fmt.Fprintf(&b, "## %s %s: %s\n\n**%s**\n", sign(r.Verdict), markdown(strings.ToUpper(r.Verdict), 40),
-		markdown(r.Name, 100), markdown(cmp.Or(safeLine(r.heading(), 1000), "No reason is recorded."), 1000))
+	writeHeading(&b, r.Verdict, r.Name, r.heading())
 	if proof := proofOf(r.Results); proof != "" {
 		b.WriteString("\n" + codeBlock("text", proof))
 	}
@@ -33,12 +33,8 @@ func WriteSummary(w io.Writer, r *Run) error {
 	if len(r.Harness)+len(r.Notes) > 0 {
 		b.WriteString("\n")
 	}
-	for _, problem := range r.Harness {
-		fmt.Fprintf(&b, "- harness: %s\n", markdown(problem, 500))
-	}
-	for _, note := range r.Notes {
-		fmt.Fprintf(&b, "- note: %s\n", markdown(note, 500))
-	}
+	writeList(&b, lists.Map(r.Harness, func(problem string) Field { return Field{"harness", problem} }), 500)
+	writeList(&b, lists.Map(r.Notes, func(note string) Field { return Field{"note", note} }), 500)
 	if r.wall(0) != "" {
 		fmt.Fprintf(&b, "\nTimes begin at %s.\n", codeSpan(r.zero().Format("2006-01-02 ")+r.wall(0)))
 	}
@@ -52,6 +48,19 @@ func WriteSummary(w io.Writer, r *Run) error {
 	b.WriteString("\n")
 	_, err := io.WriteString(w, b.String())
 	return err
+}
+
+// writeHeading begins the summary of a run or a search.
+func writeHeading(b *strings.Builder, verdict, name, reason string) {
+	fmt.Fprintf(b, "## %s %s: %s\n\n**%s**\n", sign(verdict), markdown(strings.ToUpper(verdict), 40), markdown(name, 100),
+		markdown(cmp.Or(safeLine(reason, 1000), "No reason is recorded."), 1000))
+}
+
+// writeList writes an item for each field, with at most so many characters of its value.
+func writeList(b *strings.Builder, fields []Field, most int) {
+	for _, field := range fields {
+		fmt.Fprintf(b, "- %s: %s\n", field.Key, markdown(field.Value, most))
+	}
 }
 
 // faultsInWords lists the faults that took effect, and when.
