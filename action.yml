@@ -11,10 +11,10 @@ inputs:
     description: Tag, branch or commit of that repository
     default: HEAD
   system:
-    description: System file, or the name of a built-in system
-    required: true
+    description: System file, or the name of a built-in system. The command regress needs none
+    default: ""
   command:
-    description: run for one test, or explore for a search
+    description: run for one test, explore for a search, or regress for the saved regression tests
     default: run
   arguments:
     description: Further flags of the command, separated by white space. Quotes have no meaning
@@ -82,7 +82,11 @@ runs:
       echo "$BIN" >> "$GITHUB_PATH"
       export PATH="$BIN:$PATH"
       read -r -d '' -a arguments <<< "$ARGUMENTS" || true
-      checker=(checker "$COMMAND" --system "$SYSTEM" --runs capsize-runs "${arguments[@]}")
+      if [ "$COMMAND" != regress ]; then
+        [ -n "$SYSTEM" ] || { echo "::error::The input system is missing: name your system file"; exit 64; }
+        arguments=(--system "$SYSTEM" "${arguments[@]}")
+      fi
+      checker=(checker "$COMMAND" --runs capsize-runs "${arguments[@]}")
       [ "$SUDO" = true ] || exec "${checker[@]}"
       # The upload must be able to read the results. The variables are named because sudo-rs ignores -E.
       mkdir -p capsize-runs

@@ -29,7 +29,7 @@ func printed(t *testing.T, line string) string {
 }
 
 func TestTheHelpHasGroupsAndNoEmptyHeading(t *testing.T) {
-	order := regexp.MustCompile(`(?s)\nTest:\n.*\nInspect:\n.*\nSet up:\n.*\nDevelop Capsize:\n  mutants .*  regress [^\n]*\n\nFlags:`)
+	order := regexp.MustCompile(`(?s)\nTest:\n.*\nInspect:\n.*\nSet up:\n.*\nDevelop Capsize:\n  mutants .*  power [^\n]*\n\nFlags:`)
 	if help := printed(t, "--help"); !order.MatchString(help) {
 		t.Errorf("the groups are not in order:\n%s", help)
 	}

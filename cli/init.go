@@ -29,8 +29,8 @@ editors. The file describes how to start a node of your system, and the requests
 of a client. An existing file is never changed.
 
 With --ci, also create a workflow in the root of your git repository. It builds
-Capsize from --repository, runs a short test for each pull request, and runs
-checker explore every night.
+Capsize from --repository, runs a short test and checker regress for each pull
+request, and runs checker explore every night.
 
 With --node, send the requests of the file to a running node, and print how the
 file interprets each answer.`,

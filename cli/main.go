@@ -104,6 +104,7 @@ func addCommands(root *cobra.Command, status *harness.Status) {
 		newNightly(status),
 		newCompare(status),
 		newShrink(status),
+		newRegress(status),
 	)
 	group("Inspect",
 		newCheck(status),
@@ -129,7 +130,6 @@ func addCommands(root *cobra.Command, status *harness.Status) {
 	group("Develop Capsize",
 		newMutants(status),
 		newPower(status),
-		newRegress(status),
 	)
 	root.SetCompletionCommandGroupID(setUp)
 	root.SetHelpCommandGroupID(setUp)

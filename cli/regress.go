@@ -13,11 +13,13 @@ import (
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/harness/hunt"
 	"github.com/capsize-raft/capsize/harness/regress"
+	"github.com/capsize-raft/capsize/internal/base/files"
 )
 
 // regressFlags are the flags of regress.
 type regressFlags struct {
-	corpus            string
+	corpus, save      string
+	repeat            int
 	verbose, controls bool
 	explore           hunt.Exploration // without a budget the plans of the bugs are run
 }
@@ -26,49 +28,70 @@ func newRegress(status *harness.Status) *cobra.Command {
 	var flags regressFlags
 	cmd := &cobra.Command{
 		Use:   "regress [NAME …]",
-		Short: "Test whether known bugs in released systems are detected",
-		Long: `Test a release with each known bug until a checker detects the bug or the budget
-is used up. Then test a control once, a release or a setting without the bug,
-which must be valid. Releases are downloaded or built once.
+		Short: "Save a failure as a regression test, or run all such tests",
+		Long: `With --save, turn a failed run into the small directory ` + savedTests + `/NAME in
+the root of your repository. It has relative paths and no secrets, so commit it.
+Without --save, run these tests on the checkout that they are in. Each must be
+valid, and is repeated because the timing of a run varies.
 
-With --explore, search for each bug as checker explore does: with the release
-and the settings of its nodes, but without its workload, faults and schedule. No
-controls are tested then.
+If there is no such directory, test Capsize itself: run released systems with
+known bugs until a checker detects each bug, and then a control without the bug,
+which must be valid. With --explore, search for each bug as checker explore
+does, without its workload, faults and schedule.
 
-Exit status: 0 all bugs were detected and all controls are valid, 1 otherwise, 3
-the harness failed.`,
+Exit status of saved tests: 0 valid, 1 invalid, 2 unknown, 3 the harness failed.
+Of known bugs: 0 all were detected and all controls are valid, 1 otherwise.`,
+		Example: `  checker regress --save runs/latest lost-write
+  checker regress`,
 		Args: cobra.ArbitraryArgs,
 		RunE: func(cmd *cobra.Command, names []string) error {
-			if flags.explore.Budget < 0 {
+			own := filepath.Join(repositoryRoot(), savedTests)
+			switch {
+			case flags.explore.Budget < 0:
 				return harness.InvalidValue("--explore", flags.explore.Budget, "a duration such as 10m")
+			case flags.repeat < 1:
+				return harness.InvalidValue("--repeat", flags.repeat, "1 or more")
+			case flags.save != "":
+				return saveTest(cmd, names, flags)
+			case flags.corpus == "" && files.Exists(own):
+				flags.corpus = own
 			}
-			if flags.corpus == "" {
-				root, err := harness.SourceRoot()
-				if err != nil {
-					return fmt.Errorf("find ci/regress: %w; --corpus selects another directory", err)
-				}
-				flags.corpus = filepath.Join(root, "ci", "regress")
+			if regress.HasSaved(flags.corpus) {
+				return runSavedTests(cmd, names, flags, status)
 			}
-			cases, err := regress.Load(flags.corpus, names)
-			if err != nil {
-				return err
-			}
-			var longest time.Duration
-			for _, c := range cases {
-				longest += cmp.Or(flags.explore.Budget, c.Budget)
-			}
-			announceWork(cmd, len(cases), "known bug", longest)
-			return testKnownBugs(cmd, cases, flags, status)
+			return runKnownBugs(cmd, names, flags, status)
 		},
 	}
 	f := cmd.Flags()
-	f.StringVar(&flags.corpus, "corpus", "", "directory of the known bugs (default ci/regress in the source tree)")
+	f.StringVar(&flags.save, "save", "", "directory of a failed run, to save as the test NAME")
+	f.IntVar(&flags.repeat, "repeat", 3, "number of runs of each saved test")
+	f.StringVar(&flags.corpus, "corpus", "", "directory of the tests (default "+savedTests+", or Capsize's ci/regress)")
 	f.StringVar(&flags.explore.Plan.Runs, "runs", "runs", "directory for the results")
-	f.BoolVar(&flags.controls, "controls", true, "also test the controls")
-	f.DurationVar(&flags.explore.Budget, "explore", 0, "search for each bug for this long, without its plan")
+	f.BoolVar(&flags.controls, "controls", true, "also test the controls of known bugs")
+	f.DurationVar(&flags.explore.Budget, "explore", 0, "search for each known bug for this long, without its plan")
 	f.Uint64Var(&flags.explore.Plan.Seed, "seed", 0, "random seed of --explore; 0 chooses one")
 	f.BoolVarP(&flags.verbose, "verbose", "v", false, "print the progress of each run")
 	return cmd
+}
+
+func runKnownBugs(cmd *cobra.Command, names []string, flags regressFlags, status *harness.Status) error {
+	if flags.corpus == "" {
+		root, err := harness.SourceRoot()
+		if err != nil {
+			return fmt.Errorf("find ci/regress: %w; --corpus selects another directory", err)
+		}
+		flags.corpus = filepath.Join(root, "ci", "regress")
+	}
+	cases, err := regress.Load(flags.corpus, names)
+	if err != nil {
+		return err
+	}
+	var longest time.Duration
+	for _, c := range cases {
+		longest += cmp.Or(flags.explore.Budget, c.Budget)
+	}
+	announceWork(cmd, len(cases), "known bug", longest)
+	return testKnownBugs(cmd, cases, flags, status)
 }
 
 // testKnownBugs prints a row for each bug and each control as soon as it has its result.
@@ -77,7 +100,8 @@ func testKnownBugs(cmd *cobra.Command, cases []regress.Case, flags regressFlags,
 	if flags.verbose {
 		progress = cmd.ErrOrStderr()
 	}
-	flags.explore.Out, *status = progress, harness.StatusValid
+	flags.explore.Out = progress
+	*status = harness.StatusValid
 	table := tabwriter.NewWriter(cmd.OutOrStdout(), 0, 4, 2, ' ', 0)
 	defer func() { _ = table.Flush() }() // an error of standard output cannot be reported
 	fmt.Fprintln(table, "BUG\tRELEASE\tRESULT\tTIME\tRUNS\tCHECKER\tFINDING")
@@ -94,7 +118,8 @@ func testKnownBugs(cmd *cobra.Command, cases []regress.Case, flags regressFlags,
 		}
 		result := "detected"
 		if !found.Detected {
-			result, *status = "MISSED", harness.StatusInvalid
+			result = "MISSED"
+			*status = harness.StatusInvalid
 		}
 		fmt.Fprintf(table, "%s\t%s\t%s\t%.0fs\t%d\t%s\t%s\n", c.Name, c.Plan.SystemVersion, result, found.Took.Seconds(),
 			found.Runs, found.By, cmp.Or(found.Title, found.Headline))

@@ -120,12 +120,12 @@ func (w workflow) filesFor(system string) ([]projectFile, error) {
 // repositoryRoot returns the relative path of the git repository that contains the working directory, or else ".".
 func repositoryRoot() string {
 	dir, _ := os.Getwd() // without one, no file can be written either
-	for root := "."; dir != filepath.Dir(dir); root, dir = filepath.Join(root, ".."), filepath.Dir(dir) {
-		if files.Exists(filepath.Join(dir, ".git")) {
-			return root
-		}
+	root, found := files.Checkout(dir)
+	if !found {
+		return "."
 	}
-	return "."
+	relative, _ := filepath.Rel(dir, root) // both are absolute
+	return relative
 }
 
 // testStage returns a stage that the project's pipeline has, because a job in any other one breaks the whole pipeline.

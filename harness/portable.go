@@ -4,6 +4,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
@@ -56,6 +57,11 @@ func portable(text []byte) (_ []byte, needs []string) {
 		return text, nil
 	}
 	root := document.Content[0]
+	for i := 0; i+1 < len(root.Content); i += 2 {
+		if root.Content[i].Value == "copy-of" { // a file of this machine
+			root.Content = slices.Delete(root.Content, i, i+2)
+		}
+	}
 	for pairs := root.Content; len(pairs) >= 2; pairs = pairs[2:] {
 		key, value := pairs[0], pairs[1]
 		key.HeadComment = "" // the command for this machine

@@ -130,6 +130,9 @@ func (r *run) open() error {
 		return err
 	}
 	r.noteClearSecrets()
+	for _, note := range r.plan.notesOnCopy() {
+		r.note("%s", note)
+	}
 	if err := r.facts.Save(dir); err != nil {
 		return err
 	}

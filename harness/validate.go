@@ -25,7 +25,7 @@ func (p *Plan) Validate() error {
 	for _, validate := range []func() error{
 		p.validateSystem, p.validateCluster, p.validateSettings, p.validateGroups,
 		p.validateClients, p.validateNemesis, p.validateLimits, p.validateChecks,
-		p.validateLoad, p.validateVirtual, p.validateImage,
+		p.validateLoad, p.validateVirtual, p.validateImage, p.validateCopy,
 	} {
 		if err := validate(); err != nil {
 			return err

@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// Storage is where a node had written when a fault of its disk was healed. Such a fault reaches only the directory Data.
+// Storage is where a node had written when a fault of its disk was healed. Such a fault reaches only Data.
 type Storage struct {
 	Node string `json:"node"`
 	Data string `json:"data"`

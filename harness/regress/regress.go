@@ -1,6 +1,10 @@
-// Package regress tests whether Capsize still detects known bugs in released systems. Each case is
-// a YAML file in ci/regress: a plan, the checkers that must find a violation, and a system without
-// the bug, for which the same plan must be valid.
+// Package regress repeats tests that have found a bug.
+//
+// [Save] turns a user's failed run into a directory that can be committed, and [LoadSaved] reads such tests for the
+// checkout that they are in.
+//
+// A [Case] tests whether Capsize still detects a known bug in a released system. It is a YAML file in ci/regress: a
+// plan, the checkers that must find a violation, and a system without the bug, for which the same plan must be valid.
 package regress
 
 import (

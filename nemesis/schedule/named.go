@@ -81,7 +81,7 @@ func (s Schedule) entriesWithoutStep(steps []Step, c Circumstances) []string {
 	return missing
 }
 
-// whyImpossible returns why an entry can have no step; "" if it can. A group needs one fault that works, a scenario all.
+// whyImpossible returns why an entry can have no step; "" if it can. A group needs one fault, a scenario all.
 func (c Circumstances) whyImpossible(entry string) string {
 	if scenario, known := scenarioNamed(entry); known {
 		steps, _ := scenario.Round(Round{Nodes: c.Nodes, Interval: time.Second, Random: rand.New(rand.NewPCG(0, 0))})

@@ -107,6 +107,10 @@ type Spec struct {
 	Failpoints string `yaml:"failpoints,omitempty"`
 	// Directory is the base of relative paths; empty means the directory of the file.
 	Directory string `yaml:"directory"`
+	// CopyOf is set only in the copy that a run saves.
+	CopyOf *Origin `yaml:"copy-of,omitempty"`
+
+	origin *Origin // of the copies of this file; nil if it was not read from one
 
 	leaderLine, roleLine, voteLine, applyLine *regexp.Regexp
 
@@ -257,7 +261,12 @@ func Load(path string) (*Spec, error) {
 	if err != nil {
 		return nil, err
 	}
-	return Parse(path, data, filepath.Dir(path))
+	s, err := Parse(path, data, filepath.Dir(path))
+	if err != nil {
+		return nil, err
+	}
+	s.origin, err = originOf(path, data)
+	return s, err
 }
 
 // Parse reads and validates the text of a file. Relative paths in it begin at directory, unless the file
@@ -329,15 +338,6 @@ func (s *Spec) try(first, nodes int) error {
 		}
 	}
 	return nil
-}
-
-// Save writes the file to another directory. Relative paths keep their meaning.
-func (s *Spec) Save(path string) error {
-	data, err := yaml.Marshal(s)
-	if err != nil {
-		return fmt.Errorf("save %s: %w", path, err)
-	}
-	return os.WriteFile(path, data, 0o644)
 }
 
 var plainName = regexp.MustCompile(`^[a-zA-Z0-9][a-zA-Z0-9._-]{0,60}$`)

@@ -84,7 +84,8 @@ var absolutePath = regexp.MustCompile(`(?:^|[=\s"'])(/[^\s"',:;]+)`)
 // placesOf returns where to look for the files of a process.
 func placesOf(root string, spec clusters.Process) []string {
 	places := []string{root}
-	if dir := resolve(spec.Dir); !isBelow(dir, root) { // only an image chooses its directory, and it has the whole container
+	// Only an image chooses its directory, and it has the whole container.
+	if dir := resolve(spec.Dir); !isBelow(dir, root) {
 		return append(places, dir, "/")
 	}
 	for _, word := range slices.Concat(spec.Argv, spec.Env) {
@@ -111,7 +112,7 @@ func (t *Tracker) Measure() {
 
 func (t *Tracker) measure() {
 	var size int64
-	_ = filepath.WalkDir(t.data, func(path string, entry fs.DirEntry, err error) error { // what is unreadable is not counted
+	_ = filepath.WalkDir(t.data, func(path string, entry fs.DirEntry, err error) error { // errors are skipped
 		if t.used {
 			return fs.SkipAll
 		}

@@ -1,0 +1,154 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"text/tabwriter"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/harness/regress"
+	"github.com/capsize-raft/capsize/internal/base/child"
+	"github.com/capsize-raft/capsize/internal/base/files"
+	"github.com/capsize-raft/capsize/internal/search/tally"
+	"github.com/capsize-raft/capsize/internal/virtual"
+	"github.com/capsize-raft/capsize/reports"
+)
+
+// savedTests is the directory of a project's regression tests, in the root of its repository.
+const savedTests = "capsize-regress"
+
+// saveTest turns a failed run into a regression test.
+func saveTest(cmd *cobra.Command, names []string, flags regressFlags) error {
+	path := flags.save
+	if filepath.Base(path) == harness.Directory("").Plan() { // as the command that repeats a run names it
+		path = filepath.Dir(path)
+	}
+	run, err := runDirectory(cmd, []string{path})
+	if err != nil {
+		return err
+	}
+	if len(names) != 1 || names[0] != files.SafeName(names[0], "._-", '_') || strings.HasPrefix(names[0], ".") {
+		return harness.InvalidValue("NAME", strings.Join(names, " "),
+			"one name for the test, of letters, digits and dashes, such as lost-write")
+	}
+	dir := filepath.Join(cmp.Or(flags.corpus, filepath.Join(repositoryRoot(), savedTests)), names[0])
+	variables, err := regress.Save(run, dir)
+	if err != nil {
+		return err
+	}
+	fmt.Fprintf(cmd.OutOrStdout(), "created %s: commit it, and run it with %s regress\n", dir, reports.Program())
+	if len(variables) > 0 {
+		fmt.Fprintf(cmd.OutOrStdout(), "secrets were left out: set %s for the test\n", strings.Join(variables, ", "))
+	}
+	return nil
+}
+
+// runSavedTests runs each saved test, and then prints a row for each.
+func runSavedTests(cmd *cobra.Command, names []string, flags regressFlags, status *harness.Status) error {
+	if flags.explore.Budget > 0 {
+		return &harness.UsageError{Reason: "--explore is for known bugs: use checker explore for your own system"}
+	}
+	tests, err := regress.LoadSaved(flags.corpus, names)
+	if err != nil {
+		return err
+	}
+	var text strings.Builder
+	table := tabwriter.NewWriter(&text, 0, 4, 2, ' ', 0)
+	fmt.Fprintln(table, "\nTEST\tRESULT\tREASON")
+	*status = harness.StatusValid
+	for _, test := range tests {
+		verdict, err := repeatSavedTest(cmd, test, flags)
+		if err != nil {
+			verdict = tally.Verdict{Status: harness.StatusFailed, Reason: err.Error()}
+		}
+		*status = status.Worse(verdict.Status)
+		fmt.Fprintf(table, "%s\t%s\t%s\n", test.Name, verdict.Status, verdict.Reason)
+	}
+	if err := table.Flush(); err != nil {
+		return err
+	}
+	return printWrapped(cmd.OutOrStdout(), text.String())
+}
+
+// repeatSavedTest runs a test until it finds a violation, at most as often as the flags say.
+func repeatSavedTest(cmd *cobra.Command, test regress.Saved, flags regressFlags) (tally.Verdict, error) {
+	var counted tally.Tally
+	plan := test.Plan
+	plan.Runs = flags.explore.Plan.Runs
+	for run := 1; run <= flags.repeat && counted.Count(tally.Violation) == 0; run++ {
+		if cmd.Context().Err() != nil {
+			counted.Interrupt()
+			break
+		}
+		fmt.Fprintf(cmd.OutOrStdout(), "\n%s, run %d of %d:\n", test.Name, run, flags.repeat)
+		status, err := runInChild(cmd.Context(), plan, flags.verbose, cmd.OutOrStdout())
+		if err != nil {
+			return tally.Verdict{}, err
+		}
+		counted.Add(tally.OutcomeOf(status), 1)
+		if plan.Cluster == virtual.Cluster { // the same seed would give the same run
+			plan.Seed++
+		}
+	}
+	return counted.Verdict(), nil
+}
+
+// childGrace is how long an interrupted run may take to heal its faults and remove its cluster.
+const childGrace = 3 * time.Minute
+
+// runInChild runs a plan as checker run or checker simulate does, in a process that can enter a user namespace of its
+// own. No variable changes the plan, because the test would then be another one.
+func runInChild(ctx context.Context, plan harness.Plan, verbose bool, out io.Writer) (harness.Status, error) {
+	program, err := os.Executable()
+	if err != nil {
+		return 0, fmt.Errorf("find this program: %w", err)
+	}
+	work, err := os.MkdirTemp("", "capsize-regress-")
+	if err != nil {
+		return 0, fmt.Errorf("write the plan: %w", err)
+	}
+	defer func() { _ = os.RemoveAll(work) }() // the run directory has a copy of the plan
+	config := harness.Directory(work).Plan()
+	if err := plan.Save(config); err != nil {
+		return 0, err
+	}
+	args := []string{"run", "--config", config}
+	if plan.Cluster == virtual.Cluster {
+		args[0] = "simulate"
+	}
+	if !verbose {
+		args = append(args, "--quiet")
+	}
+	if onGitHub() {
+		out = os.Stdout // the child escapes what it prints, except for its own annotations
+	}
+	_, err = child.Run(ctx, child.Command{
+		Path: program, Args: args, Env: slices.DeleteFunc(os.Environ(), changesPlan), Stop: os.Interrupt, Grace: childGrace,
+		Stdout: out, Stderr: out,
+	}, 0)
+	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
+		return harness.Status(exit.ExitCode()), nil
+	}
+	return harness.StatusValid, err
+}
+
+// machineKeys are the keys of a plan that say how a machine reaches its cluster. A saved test does not have them.
+var machineKeys = []string{"agent-binary", "ssh-key", "ssh-known-hosts", "ssh-config", "kube-context", "keep-data"}
+
+// changesPlan reports whether an entry of the environment sets a key of a test.
+func changesPlan(entry string) bool {
+	return slices.ContainsFunc(planFields(harness.DefaultPlan()), func(field planField) bool {
+		return strings.HasPrefix(entry, variableOf(field.key)+"=") && !slices.Contains(machineKeys, field.key)
+	})
+}

@@ -1,0 +1,48 @@
+package harness
+
+import (
+	"fmt"
+	"path/filepath"
+
+	"github.com/capsize-raft/capsize/internal/base/files"
+	"github.com/capsize-raft/capsize/reports"
+)
+
+// validateCopy rejects the system file of a run that somebody has moved into another checkout, where it would still
+// test the program of the first.
+func (p *Plan) validateCopy() error {
+	spec, err := p.systemSpec()
+	if err != nil || spec.CopyOf == nil || spec.CopyOf.Checkout == "" {
+		return nil // another check reports an error in the file
+	}
+	dir, err := filepath.Abs(filepath.Dir(p.SystemFile))
+	if err != nil {
+		return fmt.Errorf("find %s: %w", p.SystemFile, err)
+	}
+	own, inCheckout := files.Checkout(dir)
+	tested, _ := files.Checkout(spec.Directory)
+	if !inCheckout || tested != spec.CopyOf.Checkout || files.Same(own, tested) || files.Exists(Directory(dir).Facts()) {
+		return nil
+	}
+	return &UsageError{"system-file", p.SystemFile, fmt.Sprintf("this copy from a run would test the program in %s, not "+
+		"that of this checkout: add --system with your own file, or make a regression test with checker regress --save",
+		spec.Directory)}
+}
+
+// notesOnCopy returns what a user must know who repeats a run with its copy of the system file.
+func (p *Plan) notesOnCopy() (notes []string) {
+	spec, err := p.systemSpec()
+	if err != nil || spec.CopyOf == nil {
+		return nil
+	}
+	if spec.CopyOf.HasChanged() {
+		notes = append(notes, fmt.Sprintf("%s has changed since the first run, but this run uses the saved copy: add "+
+			"--system %s to use the present file", spec.CopyOf.File, reports.ShellWord(spec.CopyOf.File)))
+	}
+	working, _ := filepath.Abs(".") // without one there is no checkout either
+	tested, _ := files.Checkout(spec.Directory)
+	if own, found := files.Checkout(working); found && tested != "" && !files.Same(own, tested) {
+		notes = append(notes, "this run tests the program in "+spec.Directory+", not that of the checkout "+own)
+	}
+	return notes
+}

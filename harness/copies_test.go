@@ -1,0 +1,36 @@
+package harness
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/capsize-raft/capsize/systems/command"
+)
+
+func TestARepetitionSaysThatTheSystemFileHasChanged(t *testing.T) {
+	original := filepath.Join(t.TempDir(), "mine.yaml")
+	text := command.Starter(original)
+	if err := os.WriteFile(original, []byte(text), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	plan := DefaultPlan()
+	plan.SystemFile = original
+	for range 2 { // the copy of a copy knows the original too
+		run := Directory(t.TempDir())
+		if err := plan.copySystemFile(run); err != nil {
+			t.Fatal(err)
+		}
+		plan.SystemFile = run.System()
+	}
+	if notes := plan.notesOnCopy(); len(notes) > 0 {
+		t.Errorf("before the change: %q", notes)
+	}
+	if err := os.WriteFile(original, []byte(text+"checksums: true\n"), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	if notes := plan.notesOnCopy(); len(notes) != 1 || !strings.Contains(notes[0], original+" has changed") {
+		t.Errorf("after the change: %q", notes)
+	}
+}

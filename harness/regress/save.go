@@ -1,0 +1,220 @@
+package regress
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/base/files"
+	"github.com/capsize-raft/capsize/internal/base/mask"
+	"github.com/capsize-raft/capsize/internal/base/secrets"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/systems/command"
+)
+
+// Save writes the test of a failed run to dir, which must not exist. The test refers to the system file and the
+// programs of the working tree that dir is in, or else of the working directory. Save returns the variables from which
+// the test reads the secrets that the run had in clear text.
+func Save(run harness.Directory, dir string) (variables []string, err error) {
+	title, err := titleOfFailure(run)
+	if err != nil {
+		return nil, err
+	}
+	plan, err := harness.LoadPlan(run.Plan())
+	if err != nil {
+		return nil, err
+	}
+	if files.Exists(dir) {
+		return nil, &harness.UsageError{Reason: dir + " exists: choose another NAME, or remove it"}
+	}
+	place, err := placeOf(dir)
+	if err != nil {
+		return nil, err
+	}
+	if err := place.adopt(&plan, run); err != nil {
+		return nil, err
+	}
+	variables, err = referToSecrets(&plan)
+	if err != nil {
+		return nil, err
+	}
+	return variables, write(dir, title, plan, run)
+}
+
+// titleOfFailure returns what went wrong in a run, or why the run cannot become a regression test.
+func titleOfFailure(run harness.Directory) (string, error) {
+	facts, err := rundir.LoadFacts(run)
+	if err != nil {
+		return "", err
+	}
+	judgement, err := rundir.LoadJudgement(run)
+	switch {
+	case err != nil || judgement.Status != harness.StatusInvalid:
+		return "", harness.InvalidValue("--save", run, "a run with the verdict invalid")
+	case facts.Command != "":
+		return "", harness.InvalidValue("--save", run, "a run of the checker; this one is repeated by "+facts.Command)
+	case facts.Virtual && facts.Program == nil:
+		return "", harness.InvalidValue("--save", run, "a run of your system, not a simulation of the reference node")
+	}
+	return judgement.Title, nil
+}
+
+// place is where a test is saved. Its paths are absolute.
+type place struct{ dir, checkout string }
+
+func placeOf(dir string) (place, error) {
+	working, err := os.Getwd()
+	if err != nil {
+		return place{}, fmt.Errorf("find %s: %w", dir, err)
+	}
+	if !filepath.IsAbs(dir) {
+		dir = filepath.Join(working, dir)
+	}
+	checkout, found := files.Checkout(dir)
+	if !found {
+		checkout = working
+	}
+	return place{dir, checkout}, nil
+}
+
+// adopt removes from the plan of a run what belongs to its machine, and makes the paths in the checkout relative.
+func (p place) adopt(plan *harness.Plan, run harness.Directory) error {
+	usual := harness.DefaultPlan()
+	plan.Name = ""
+	plan.Runs = usual.Runs
+	plan.BasePort = 0
+	plan.Hold = 0
+	plan.KeepData = false
+	plan.AgentBinary = ""
+	plan.SSHKey, plan.SSHKnownHosts, plan.SSHConfig = "", "", ""
+	plan.KubeContext = ""
+
+	checkouts := []string{p.checkout}
+	if plan.SystemFile != "" {
+		spec, err := command.Load(run.System())
+		if err != nil {
+			return fmt.Errorf("read the system file of the run: %w", err)
+		}
+		if plan.SystemFile, err = p.systemFile(spec.CopyOf); err != nil {
+			return err
+		}
+		if spec.CopyOf.Checkout != "" {
+			checkouts = append(checkouts, spec.CopyOf.Checkout)
+		}
+	}
+	for _, program := range []*string{&plan.NodeBinary, &plan.UpgradeTo} {
+		if strings.Contains(*program, "/") || program == &plan.NodeBinary && *program != "" {
+			*program, _ = filepath.Abs(*program) // placeOf has found the working directory
+		}
+	}
+	root := here + "/" + p.relative(p.checkout)
+	for _, checkout := range checkouts {
+		inCheckout := regexp.MustCompile(`(^|[^\w./-])` + regexp.QuoteMeta(checkout) + `($|[^\w.-])`)
+		*plan = secrets.Rewrite(*plan, func(text string) string {
+			return inCheckout.ReplaceAllString(text, "${1}"+strings.ReplaceAll(root, "$", "$$")+"${2}")
+		})
+	}
+	return nil
+}
+
+// relative returns an absolute path as seen from the directory of the test.
+func (p place) relative(path string) string {
+	relative, _ := filepath.Rel(p.dir, path) // both are absolute
+	return filepath.ToSlash(relative)
+}
+
+// systemFile returns the relative path of the user's own system file. The run may come from another working tree, such
+// as that of a CI job.
+func (p place) systemFile(origin *command.Origin) (string, error) {
+	if origin == nil {
+		return "", &harness.UsageError{Reason: "the run does not name your system file, because an earlier release made " +
+			"it: repeat it with --system FILE, and save that run"}
+	}
+	path := origin.File
+	if inner, err := filepath.Rel(origin.Checkout, path); err == nil && !isBelow(path, p.checkout) {
+		path = filepath.Join(p.checkout, inner)
+	}
+	text, err := os.ReadFile(path)
+	if err != nil || !isBelow(path, p.checkout) {
+		return "", &harness.UsageError{Reason: fmt.Sprintf("the system file of the run, %s, is not in %s: save the test "+
+			"in the repository of that file", origin.File, p.checkout)}
+	}
+	if strings.Contains(string(text), p.checkout+"/") || strings.Contains(string(text), p.checkout+"\n") {
+		return "", &harness.UsageError{Reason: fmt.Sprintf("%s has the path %s, so other checkouts would test this one: "+
+			"make its paths relative", path, p.checkout)}
+	}
+	return p.relative(path), nil
+}
+
+func isBelow(path, dir string) bool {
+	inner, err := filepath.Rel(dir, path)
+	return err == nil && filepath.IsLocal(inner)
+}
+
+var notInVariable = regexp.MustCompile(`[^A-Z0-9]+`)
+
+// referToSecrets replaces the obvious secrets of a plan with references to variables, and returns their names.
+func referToSecrets(plan *harness.Plan) (variables []string, err error) {
+	for _, list := range []*[]string{&plan.NodeEnv, &plan.NodeArgs, &plan.Settings} {
+		text, err := yaml.Marshal(*list)
+		if err != nil {
+			return nil, fmt.Errorf("look for secrets: %w", err)
+		}
+		masked, _ := new(mask.Mask).YAML(string(text))
+		var words []string
+		if err := yaml.Unmarshal([]byte(masked), &words); err != nil {
+			return nil, fmt.Errorf("look for secrets: %w", err)
+		}
+		for i, word := range words {
+			if word == (*list)[i] {
+				continue
+			}
+			name, _, assigns := strings.Cut(word, "=")
+			if !assigns && i > 0 {
+				name = words[i-1] // the flag whose value it is
+			}
+			name = strings.Trim(notInVariable.ReplaceAllString(strings.ToUpper(name), "_"), "_")
+			words[i] = strings.ReplaceAll(word, secrets.Redacted, "secret(env:"+name+")")
+			variables = append(variables, name)
+		}
+		*list = words
+	}
+	slices.Sort(variables)
+	return slices.Compact(variables), nil
+}
+
+// write creates the directory of a test. It leaves none after an error.
+func write(dir, title string, plan harness.Plan, run harness.Directory) (err error) {
+	test := harness.Directory(dir)
+	if err := os.MkdirAll(dir, 0o755); err != nil {
+		return fmt.Errorf("save the test: %w", err)
+	}
+	defer func() {
+		if err != nil {
+			err = errors.Join(fmt.Errorf("save the test: %w", err), os.RemoveAll(dir))
+		}
+	}()
+	if !plan.Faultless() { // the random faults of a seed depend on the machine, so the test has its steps
+		steps, err := os.ReadFile(run.Schedule())
+		if err != nil {
+			return err
+		}
+		if err := os.WriteFile(test.Schedule(), steps, 0o644); err != nil {
+			return err
+		}
+		plan.Schedule = filepath.Base(test.Schedule())
+	}
+	text, err := yaml.Marshal(plan)
+	if err != nil {
+		return err
+	}
+	head := "# A regression test for checker regress. It found: " + strings.Join(strings.Fields(title), " ") + "\n"
+	return os.WriteFile(test.Plan(), append([]byte(head), text...), 0o644)
+}

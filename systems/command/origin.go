@@ -1,0 +1,50 @@
+package command
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/capsize-raft/capsize/internal/base/files"
+)
+
+// Origin is the user's file from which a run has made its copy.
+type Origin struct {
+	File     string `yaml:"file"`               // its absolute path
+	Checkout string `yaml:"checkout,omitempty"` // the root of its git working tree, if it has one
+	SHA256   string `yaml:"sha256"`             // of its text at that time
+}
+
+// originOf returns the origin that copies of a file get.
+func originOf(path string, text []byte) (*Origin, error) {
+	absolute, err := filepath.Abs(path)
+	if err != nil {
+		return nil, fmt.Errorf("find %s: %w", path, err)
+	}
+	checkout, _ := files.Checkout(filepath.Dir(absolute))
+	return &Origin{File: absolute, Checkout: checkout, SHA256: digestOf(text)}, nil
+}
+
+func digestOf(text []byte) string { return fmt.Sprintf("%x", sha256.Sum256(text)) }
+
+// HasChanged reports whether the file exists with another text than when it was copied.
+func (o *Origin) HasChanged() bool {
+	text, err := os.ReadFile(o.File)
+	return err == nil && digestOf(text) != o.SHA256
+}
+
+// Save writes a copy of the file that names its origin. Relative paths keep their meaning.
+func (s *Spec) Save(path string) error {
+	copied := *s
+	if copied.CopyOf == nil {
+		copied.CopyOf = s.origin
+	}
+	data, err := yaml.Marshal(&copied)
+	if err != nil {
+		return fmt.Errorf("save %s: %w", path, err)
+	}
+	return os.WriteFile(path, data, 0o644)
+}
