@@ -34,8 +34,8 @@ func (p picky) search(t *testing.T, dir string) {
 	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	c := newChecker(t, "explore", "--system", file, "--json", "--quiet", "--seed=1", "--budget=90s", "--parallel=4", "--rate=50",
-		"--workload=register", "--nemesis=pause", "--time-limit=4s", "--ready-limit=5s")
+	c := newChecker(t, "explore", "--system", file, "--json", "--quiet", "--seed=1", "--budget=60s", "--parallel=4", "--rate=50",
+		"--workload=register", "--nemesis=pause", "--time-limit=5s", "--ready-limit=5s")
 	status := c.run(t)
 	var result struct {
 		Headline string
