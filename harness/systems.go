@@ -317,7 +317,7 @@ func (p *Plan) lacksCAS() bool {
 		return false
 	}
 	spec, err := p.systemSpec()
-	return err == nil && spec.Client.CAS == nil // Validate reports an invalid file
+	return err == nil && !spec.Swaps() // Validate reports an invalid file
 }
 
 // systemName returns the name of the system, with its release if the plan has one.

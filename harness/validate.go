@@ -147,6 +147,9 @@ func (p *Plan) validateClients() error {
 	if err != nil {
 		return err
 	}
+	if err := p.validateSystemFile(); err != nil {
+		return err
+	}
 	if err := workloads.Fits(workload, client); err != nil {
 		return &UsageError{"workload", p.Workload, p.unsupported(client, err)}
 	}

@@ -50,7 +50,7 @@ func (s *System) Capabilities() systems.Capabilities {
 		OneAddress: s.spec.OneAddress, StartAfter: s.spec.StartAfter, Checksums: s.spec.Checksums,
 		LeaderLine: s.spec.leaderLine, RoleLine: s.spec.roleLine, VoteLine: s.spec.voteLine, ApplyLine: s.spec.applyLine,
 		VoteLineAfterSync: s.spec.VoteLineAfterSync, Groups: cmp.Or(s.spec.Groups, len(s.spec.GroupNames)),
-		Image: s.spec.Image, PeersByName: s.spec.PeersByName,
+		Image: s.spec.Image, PeersByName: s.spec.PeersByName, Notes: s.spec.notes,
 	}
 	c.DirectClients = len(s.spec.Client.Program) == 0 // a program may ask any node
 	switch status := s.spec.Status; {

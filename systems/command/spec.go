@@ -143,6 +143,8 @@ type Requests struct {
 	// Workloads are the workloads that the program supports besides those with reads, writes and
 	// compare-and-swaps of registers.
 	Workloads []string `yaml:"workloads"`
+	// Swaps says whether the program performs compare-and-swaps. Nil: it gets none, and a run says so.
+	Swaps *bool `yaml:"swaps,omitempty"`
 
 	program []textTemplate
 	port    textTemplate
@@ -277,6 +279,12 @@ func Parse(path string, data []byte, directory string) (*Spec, error) {
 	decoder.KnownFields(true)
 	if err := decoder.Decode(&document{s}); err != nil {
 		return nil, fmt.Errorf("%s: %w", path, mistakes.InYAML(err, reflect.TypeFor[Spec]()))
+	}
+	for next := new(yaml.Node); decoder.Decode(next) == nil; {
+		if content := next.Content[0]; content.Tag != "!!null" {
+			return nil, fmt.Errorf("%s: line %d begins a second YAML document, which would be ignored: remove the --- "+
+				"before it", path, content.Line)
+		}
 	}
 	err := s.compile()
 	if err == nil {
@@ -444,6 +452,8 @@ func (s *Spec) compileRequests() (err error) {
 	case len(s.Client.Program) == 0 && len(s.Client.Workloads) > 0:
 		return errors.New("client.workloads: only a program has this key; client.operations has the requests of other " +
 			"workloads")
+	case len(s.Client.Program) == 0 && s.Client.Swaps != nil:
+		return errors.New("client.swaps: only a program has this key; client.cas is the request of a compare-and-swap")
 	case len(s.Client.Program) == 0 && s.Status != nil && s.Status.Program:
 		return errors.New("status.program: want client.program too")
 	case len(s.Client.Program) == 0 && s.State != nil && s.State.Program:

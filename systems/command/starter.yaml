@@ -78,6 +78,7 @@ client:
 # Or your own client program, for any protocol: see "A client in any language" in docs/system-file.md.
 # client:
 #   program: [python3, client.py, '{{.Dial "client"}}']
+#   swaps: true
 
 # How a node reports its role: faults then find the leader at once, and terms are checked.
 # status:

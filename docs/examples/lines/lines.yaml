@@ -17,3 +17,4 @@ start:
   - '{{range .Peers}}{{arg}}{{.Node}}={{.Dial "client"}}{{end}}'
 client:
   program: [python3, client.py, '{{.Dial "client"}}']
+  swaps: true

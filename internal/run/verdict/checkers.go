@@ -30,6 +30,7 @@ type Options struct {
 	JoinErrors            *regexp.Regexp         // see [checkers.Run]
 	RecoveryLimit         time.Duration
 	MinOK                 int
+	Declared              Declared
 }
 
 // Checkers returns the checkers of a run, in the order of their results. Checkers of files that few systems write are
@@ -77,6 +78,8 @@ func Checkers(run *rundir.Run, o Options) []checkers.Checker {
 	add(len(run.Fsyncs) > 0 && facts.SharedClock, &checkers.Fsyncs{Records: run.Fsyncs})
 	add(len(run.Messages) > 0, checkers.Messages{})
 	add(len(run.Assertions) > 0, &checkers.Assertions{})
+	unmet := o.Declared.unmet(run)
+	add(unmet != "", systemFile{unmet})
 	add(len(run.Damaged) > 0, checkers.Integrity{})
 	return append(all, o.Registered...)
 }

@@ -26,6 +26,7 @@ form:
     answers: [{status: 200, means: ok}]
 client:
   program: [python3, client.py, '{{.Dial "client"}}']
+  swaps: false
 status:
   method: GET
   path: /status

@@ -27,4 +27,5 @@ form:
       - '{{range .Peers}}{{if .Index}}{{arg}}{{end}}{{.Listen "client"}}{{end}}'
 client:
   program: [python3, client.py, '{{.Dial "client"}}']
+  swaps: true
 leader-line: 'Now leader for term (\d+)'

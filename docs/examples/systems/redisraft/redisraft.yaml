@@ -43,6 +43,7 @@ form:
       - '{{(index .Peers 0).Listen "client"}}'
 client:
   program: [python3, client.py, '{{.Dial "client"}}']
+  swaps: true
 status:
   command: [redis-cli, -e, -h, '{{host (.Listen "client")}}', -p, '{{port (.Listen "client")}}', info, raft]
   match: 'raft_current_term:(\d+)'

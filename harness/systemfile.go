@@ -5,8 +5,30 @@ import (
 	"path/filepath"
 
 	"github.com/capsize-raft/capsize/internal/base/files"
+	"github.com/capsize-raft/capsize/internal/run/verdict"
 	"github.com/capsize-raft/capsize/reports"
 )
+
+// validateSystemFile rejects a system file that would test less than it says.
+func (p *Plan) validateSystemFile() error {
+	spec, err := p.systemSpec()
+	if err != nil {
+		return nil // there is none, or another check reports the error
+	}
+	if err := spec.Check(Workloads()); err != nil {
+		return &UsageError{"system-file", p.SystemFile, err.Error()}
+	}
+	return nil
+}
+
+// declared returns the optional checks that the system file asks for.
+func (p *Plan) declared() verdict.Declared {
+	spec, err := p.systemSpec()
+	if err != nil {
+		return verdict.Declared{}
+	}
+	return verdict.Declared{Revisions: spec.HasRevisions(), Trace: spec.Trace != "", Swaps: spec.Swaps()}
+}
 
 // validateCopy rejects the system file of a run that somebody has moved into another checkout, where it would still
 // test the program of the first.

@@ -1,0 +1,50 @@
+package verdict
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
+)
+
+func TestADeclaredCheckMustGetItsInput(t *testing.T) {
+	all := Declared{Revisions: true, Trace: true, Swaps: true}
+	swapped := histories.Event{Type: histories.OK, Value: histories.Ints(1, 2)}
+	for name, c := range map[string]struct {
+		declared Declared
+		revision int64
+		traces   map[string]string
+		swap     histories.Event // the completion of each
+		want     string
+	}{
+		"all is there":        {all, 7, map[string]string{"n1": "trace"}, swapped, ""},
+		"nothing is declared": {Declared{}, 0, nil, histories.Event{Type: histories.Info}, ""},
+		"no revision":         {Declared{Revisions: true}, 0, nil, swapped, "`revision` selected nothing"},
+		"no trace":            {all, 7, nil, swapped, "`trace`"},
+		"no swap is answered": {Declared{Swaps: true}, 0, nil, histories.Event{Type: histories.Info}, "none of 30"},
+		"others are faster": {
+			Declared{Swaps: true}, 0, nil, histories.Event{Type: histories.Fail, Refused: true, Value: histories.Int(9)}, "",
+		},
+		"swaps never match": {
+			Declared{Swaps: true}, 0, nil, histories.Event{Type: histories.Fail, Refused: true, Value: histories.Int(1)},
+			".Expected",
+		},
+	} {
+		var events []histories.Event
+		for process := range 30 {
+			c.swap.F, c.swap.Process = "cas", process
+			events = append(events,
+				histories.Event{Process: process, Type: histories.Invoke, F: "write"},
+				histories.Event{Process: process, Type: histories.OK, F: "write", Revision: c.revision},
+				histories.Event{Process: process, Type: histories.Invoke, F: "cas", Value: histories.Ints(1, 2)}, c.swap)
+		}
+		for i := range events {
+			events[i].Index = i
+		}
+		got := c.declared.unmet(&rundir.Run{History: &histories.History{Events: events}, Traces: c.traces})
+		if (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
+			t.Errorf("%s: %q, want %q", name, got, c.want)
+		}
+	}
+}

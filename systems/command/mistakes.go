@@ -1,0 +1,74 @@
+package command
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/capsize-raft/capsize/internal/base/secrets"
+	"github.com/capsize-raft/capsize/mistakes"
+)
+
+// Check returns the first mistake with which the file could be run, but would test less than it says. workloads are the
+// names of all workloads. [Parse] accepts such files, so that their recorded runs can still be judged.
+func (s *Spec) Check(workloads []string) error {
+	for _, name := range slices.Sorted(maps.Keys(s.Vary)) {
+		if !s.usesSetting(name) {
+			return fmt.Errorf(`vary.%s: no template has {{.Setting %[1]q}}, so its values would have no effect`, name)
+		}
+	}
+	for _, name := range s.Client.Workloads {
+		if !slices.Contains(workloads, name) {
+			return fmt.Errorf("client.workloads: unknown workload %q; %s", name, mistakes.ThereAre(workloads))
+		}
+	}
+	if s.expectsAllByAccident() {
+		return fmt.Errorf("expected-errors: %q matches every error, because it matches an empty text: remove the bar "+
+			"or the ? that allows that", s.Expected)
+	}
+	if state := s.State; state != nil && !state.Program &&
+		!slices.ContainsFunc(slices.Collect(maps.Values(state.Parts)), func(part string) bool { return part != state.At }) {
+		return fmt.Errorf("state.parts: %q is the index at which nodes are compared, so they could not differ: select a "+
+			"digest of the data", state.At)
+	}
+	return nil
+}
+
+// usesSetting reports whether some template of the file may ask for a setting.
+func (s *Spec) usesSetting(name string) (used bool) {
+	secrets.Rewrite(s, func(text string) string { // it visits every string
+		used = used || strings.Contains(text, ".Setting") && strings.Contains(text, name)
+		return text
+	})
+	return used
+}
+
+// expectsAllByAccident reports whether expected-errors matches the empty beginning of every text. The pattern .* is
+// meant to match all.
+func (s *Spec) expectsAllByAccident() bool {
+	if s.expected == nil {
+		return false
+	}
+	match := s.expected.FindStringIndex("\x00")
+	return match != nil && match[0] == match[1]
+}
+
+// Swaps reports whether clients can compare and swap.
+func (s *Spec) Swaps() bool { return s.Client.CAS != nil || s.Client.Swaps != nil && *s.Client.Swaps }
+
+// HasRevisions reports whether the file selects a revision in every answer to a successful write.
+func (s *Spec) HasRevisions() bool {
+	return s.Client.Put != nil && !slices.ContainsFunc(s.Client.Put.Answers, func(a Answer) bool {
+		return a.Revision == "" && (a.Means == meansOK || a.Means == meansNotFound)
+	})
+}
+
+// notes returns what a run leaves out although the user may expect it.
+func (s *Spec) notes() []string {
+	if len(s.Client.Program) == 0 || s.Client.Swaps != nil {
+		return nil
+	}
+	return []string{"compare-and-swap is not tested: add `swaps: true` to `client` if the program performs it, or else " +
+		"`swaps: false`"}
+}
