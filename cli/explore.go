@@ -10,17 +10,16 @@ import (
 	"github.com/capsize-raft/capsize/cli/internal/jobs"
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/harness/hunt"
-	"github.com/capsize-raft/capsize/harness/nightly"
 	"github.com/capsize-raft/capsize/reports"
 )
 
 // maxShrink bounds the default of --shrink.
 const maxShrink = 5 * time.Minute
 
-func newExplore(status *harness.Status) *cobra.Command {
+func newExplore(pod *jobs.Worker, status *harness.Status) *cobra.Command {
 	var options hunt.Exploration
 	var asJSON bool
-	var shard string
+	workers := &workerOptions{pod: pod}
 	cmd := &cobra.Command{
 		Use:   "explore",
 		Short: "Search for bugs with many different tests",
@@ -44,17 +43,20 @@ wrong usage.`,
   checker explore --system etcd --budget 1h --collect --seed 7 --shard 2/4`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if err := completeExploration(cmd, &options, shard); err != nil {
+			if err := completeExploration(cmd, workers, &options); err != nil {
 				return err
 			}
 			to, err := webhook(cmd)
 			if err != nil {
 				return err
 			}
-			if done, err := inNamespace(cmd, &options.Plan, to, status); done || err != nil {
-				return err
+			if workers.count == 0 && pod == nil {
+				done, err := inNamespace(cmd, &options.Plan, to, status)
+				if done || err != nil {
+					return err
+				}
 			}
-			return explore(cmd, options, asJSON, func(message *reports.Run) { notifyRun(cmd, to, message) }, status)
+			return explore(cmd, workers, options, asJSON, func(message *reports.Run) { notifyRun(cmd, to, message) }, status)
 		},
 	}
 	f := cmd.Flags()
@@ -63,20 +65,22 @@ wrong usage.`,
 	f.DurationVar(&options.Shrink, "shrink", 0,
 		"time for repeating and shrinking failures after that; 0 for none (default: the budget, at most 5m)")
 	f.IntVar(&options.Parallel, "parallel", 0, "number of concurrent tests; 0 for as many as keep the processors busy")
-	f.StringVar(&shard, "shard", "", "run only a part of the tests of a seed, such as 3/10 for the third of ten machines")
+	f.StringVar(&workers.shard, "shard", "",
+		"run only a part of the tests of a seed, such as 3/10 for the third of ten machines")
 	f.BoolVar(&asJSON, "json", false, "print the result as JSON")
 	addQuietFlag(cmd)
 	addNotifyFlag(cmd)
 	addPlanFlags(cmd)
 	showOnly(cmd, systemFlags, clusterFlags, "seed", "name", "runs", "workload", "consistency", "rate", "nemesis",
 		"upgrade-to", "recovery-limit", "serve-within", "log-pattern", "log-ignore")
-	addWorkerFlags(cmd)
+	addWorkerFlags(cmd, workers)
 	return cmd
 }
 
 // explore runs a search, and shows its result.
 func explore(
-	cmd *cobra.Command, options hunt.Exploration, asJSON bool, notify func(*reports.Run), status *harness.Status,
+	cmd *cobra.Command, workers *workerOptions, options hunt.Exploration, asJSON bool, notify func(*reports.Run),
+	status *harness.Status,
 ) error {
 	options.Out = cmd.OutOrStdout()
 	if asJSON { // standard output has only the result then
@@ -84,7 +88,7 @@ func explore(
 	}
 	options.Out = progressTo(cmd, options.Out)
 	options.Terminal = isTerminal(options.Out)
-	result, err := runExploration(cmd, options)
+	result, err := runExploration(cmd, workers, options)
 	if err != nil || result == nil {
 		return err
 	}
@@ -106,31 +110,22 @@ func explore(
 }
 
 // runExploration runs a search here or on workers. With --dry-run it returns nil.
-func runExploration(cmd *cobra.Command, o hunt.Exploration) (*reports.Exploration, error) {
-	if !hasWorkers(cmd) {
+func runExploration(cmd *cobra.Command, workers *workerOptions, o hunt.Exploration) (*reports.Exploration, error) {
+	if workers.count == 0 {
 		o.Progress = func(tests, failures int) {
-			jobs.WorkerOf(cmd.Context()).Report(jobs.Progress{Done: tests, Findings: failures})
+			workers.pod.Report(jobs.Progress{Done: tests, Findings: failures})
 		}
 		return hunt.Explore(cmd.Context(), o)
 	}
-	return onWorkers(cmd, division{
+	return onWorkers(cmd, workers, division{
 		unit: "test", units: uint64(o.Tests), seed: cmp.Or(o.Plan.Seed, harness.NewSeed()), budget: o.Budget + o.Shrink,
-		runs: o.Plan.Runs, out: o.Out, plans: []harness.Plan{o.Plan},
+		collect: o.Collect, runs: o.Plan.Runs, out: o.Out, plans: []harness.Plan{o.Plan},
 	}, func(r *jobs.Results) (*reports.Exploration, error) { return r.Exploration(cmd.Context().Err() != nil) })
 }
 
-// shardOf returns the part that --shard selects. Without the flag that is the only one.
-func shardOf(text string) (nightly.Shard, error) {
-	shard, err := nightly.ParseShard(cmp.Or(text, "1/1"))
-	if err != nil {
-		return shard, harness.InvalidValue("--shard", text, "a part of the tests, such as 3/10 for the third of ten")
-	}
-	return shard, nil
-}
-
 // completeExploration validates the flags of explore, and adds the plan to the options.
-func completeExploration(cmd *cobra.Command, o *hunt.Exploration, shardFlag string) error {
-	shard, err := shardOf(shardFlag)
+func completeExploration(cmd *cobra.Command, workers *workerOptions, o *hunt.Exploration) error {
+	shard, err := workers.part()
 	if err != nil {
 		return err
 	}

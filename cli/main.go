@@ -22,6 +22,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/capsize-raft/capsize/cli/internal/jobs"
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
@@ -89,7 +90,7 @@ func contextOf(cmd *cobra.Command) (context.Context, func()) {
 func init() { cobra.EnableCommandSorting = false }
 
 // addCommands adds all commands, in the groups of the help.
-func addCommands(root *cobra.Command, status *harness.Status) {
+func addCommands(root *cobra.Command, pod *jobs.Worker, status *harness.Status) {
 	group := func(title string, commands ...*cobra.Command) {
 		root.AddGroup(&cobra.Group{ID: title, Title: title})
 		for _, cmd := range commands {
@@ -98,10 +99,10 @@ func addCommands(root *cobra.Command, status *harness.Status) {
 		}
 	}
 	group("Test",
-		newExplore(status),
+		newExplore(pod, status),
 		newRun(status),
-		newSimulate(status),
-		newNightly(status),
+		newSimulate(pod, status),
+		newNightly(pod, status),
 		newCompare(status),
 		newShrink(status),
 		newRegress(status),
@@ -138,7 +139,10 @@ func addCommands(root *cobra.Command, status *harness.Status) {
 
 const setUp = "Set up"
 
-func newRoot(status *harness.Status) *cobra.Command {
+func newRoot(status *harness.Status) *cobra.Command { return newRootIn(nil, status) }
+
+// newRootIn returns the commands of a process that may be a worker.
+func newRootIn(pod *jobs.Worker, status *harness.Status) *cobra.Command {
 	root := &cobra.Command{
 		Use:   "checker",
 		Short: "Test the consistency of Raft clusters",
@@ -171,7 +175,7 @@ fault did not take effect), 3 the harness failed, 64 wrong usage.`,
 	root.Flags().Bool("version", false, "print the version")
 	root.PersistentFlags().BoolP("quiet", "q", false, "") // every command accepts it; see addQuietFlag
 	root.PersistentFlags().Lookup("quiet").Hidden = true
-	addCommands(root, status)
+	addCommands(root, pod, status)
 	for _, cmd := range root.Commands() {
 		if cmd.Name() == "help" {
 			cmd.Args = func(_ *cobra.Command, args []string) error {

@@ -10,7 +10,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/capsize-raft/capsize/cli/internal/jobs"
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/platform"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
@@ -51,8 +50,7 @@ func inNamespace(cmd *cobra.Command, plan *harness.Plan, to *url.URL, status *ha
 		cmd.SetContext(build.WithInstalled(cmd.Context()))
 		return false, nil
 	}
-	if os.Geteuid() == 0 || hasWorkers(cmd) || jobs.WorkerOf(cmd.Context()) != nil ||
-		plan.Cluster != "local" && plan.Cluster != "netns" {
+	if os.Geteuid() == 0 || plan.Cluster != "local" && plan.Cluster != "netns" {
 		return false, nil
 	}
 	needsAddresses, err := harness.BuildForNamespace(cmd.Context(), plan)

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -36,12 +35,12 @@ type nightFlags struct {
 	resume   bool
 	list     bool
 	collect  bool
-	shard    string
 	system   string
+	workers  workerOptions
 }
 
-func newNightly(status *harness.Status) *cobra.Command {
-	var flags nightFlags
+func newNightly(pod *jobs.Worker, status *harness.Status) *cobra.Command {
+	flags := nightFlags{workers: workerOptions{pod: pod}}
 	cmd := &cobra.Command{
 		Use:   "nightly [MATRIX]",
 		Short: "Run a matrix of tests within a time budget",
@@ -100,10 +99,10 @@ are ignored.`,
 	f.StringVar(&flags.runs, "runs", "runs", "directory for the results")
 	f.IntVar(&flags.keepDays, "keep-days", 0,
 		"days until a valid run is reduced to its reports; 0 for at the end (default that of the matrix)")
-	f.StringVar(&flags.shard, "shard", "", "run only a part of the tests, such as 3/10 for the third of ten")
+	f.StringVar(&flags.workers.shard, "shard", "", "run only a part of the tests, such as 3/10 for the third of ten")
 	f.BoolVar(&flags.resume, "resume", false, "resume the last nightly run, which was interrupted")
 	f.BoolVar(&flags.list, "list", false, "print the tests and exit")
-	addWorkerFlags(cmd)
+	addWorkerFlags(cmd, &flags.workers)
 	f.BoolVar(&flags.collect, "collect", false, "with --workers: run all tests, also after one has failed")
 	addQuietFlag(cmd)
 	addNotifyFlag(cmd)
@@ -181,7 +180,7 @@ func loadMatrix(cmd *cobra.Command, args []string, flags nightFlags) (*nightly.M
 	if cmd.Flags().Changed("budget") {
 		matrix.Budget = flags.budget
 	}
-	if matrix.Shard, err = nightly.ParseShard(flags.shard); err != nil {
+	if matrix.Shard, err = nightly.ParseShard(flags.workers.shard); err != nil {
 		return nil, err
 	}
 	if cmd.Flags().Changed("repeat") {
@@ -207,7 +206,7 @@ func (f nightFlags) seedOf() uint64 {
 
 // runNight runs a matrix here or on workers. With --dry-run it returns nil.
 func runNight(cmd *cobra.Command, matrix *nightly.Matrix, flags nightFlags) (*reports.Night, string, error) {
-	if hasWorkers(cmd) {
+	if flags.workers.count > 0 {
 		return nightOnWorkers(cmd, matrix, flags)
 	}
 	program, err := os.Executable()
@@ -226,8 +225,8 @@ func runNight(cmd *cobra.Command, matrix *nightly.Matrix, flags nightFlags) (*re
 		},
 		Progress: func(night *reports.Night) {
 			failed := len(lists.Filter(night.Tests, func(t reports.NightTest) bool { return t.Red() }))
-			worker := jobs.WorkerOf(ctx)
-			if worker.Report(jobs.Progress{Done: night.Ran(), Findings: failed}); worker != nil && failed > 0 && !flags.collect {
+			flags.workers.pod.Report(jobs.Progress{Done: night.Ran(), Findings: failed})
+			if flags.workers.pod != nil && failed > 0 && !flags.collect {
 				stop()
 			}
 		},
@@ -237,18 +236,25 @@ func runNight(cmd *cobra.Command, matrix *nightly.Matrix, flags nightFlags) (*re
 func nightOnWorkers(cmd *cobra.Command, matrix *nightly.Matrix, flags nightFlags) (*reports.Night, string, error) {
 	flags.seed = flags.seedOf() // the date may change meanwhile
 	tests, _, err := nightly.Tests(matrix, flags.only, flags.seed)
-	all, _, allErr := matrix.Expand()
-	if err = cmp.Or(err, allErr); err != nil {
+	if err != nil {
+		return nil, "", err
+	}
+	all, _, err := matrix.Expand()
+	if err != nil {
 		return nil, "", err
 	}
 	plan := func(t nightly.Test) harness.Plan { return t.Plan }
 	d := division{
 		unit: "test", units: uint64(len(tests)), seed: flags.seed, budget: matrix.Budget, runs: flags.runs,
 		out: cmd.OutOrStdout(), plans: lists.Map(tests, plan), unused: lists.Map(all, plan),
+		nightly: true, collect: flags.collect,
 	}
 	d.matrix, d.bugs = matrix.Files()
+	if flags.system == "" {
+		d.arguments = []string{d.matrix}
+	}
 	var dir string
-	night, err := onWorkers(cmd, d, func(r *jobs.Results) (night *reports.Night, err error) {
+	night, err := onWorkers(cmd, &flags.workers, d, func(r *jobs.Results) (night *reports.Night, err error) {
 		night, dir, err = r.Night(rerunNightly(cmd, flags))
 		return night, err
 	})
@@ -264,8 +270,8 @@ func rerunNightly(cmd *cobra.Command, flags nightFlags) string {
 	if flags.system != "" {
 		words = append(words, "--system="+reports.ShellWord(flags.system))
 	}
-	if flags.shard != "" {
-		words = append(words, "--shard="+flags.shard)
+	if flags.workers.shard != "" {
+		words = append(words, "--shard="+flags.workers.shard)
 	}
 	return strings.Join(append(words, "--seed="+strconv.FormatUint(flags.seedOf(), 10)), " ")
 }

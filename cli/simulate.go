@@ -16,7 +16,6 @@ import (
 
 	"github.com/capsize-raft/capsize/cli/internal/jobs"
 	"github.com/capsize-raft/capsize/harness"
-	"github.com/capsize-raft/capsize/harness/nightly"
 	"github.com/capsize-raft/capsize/internal/base/progress"
 	"github.com/capsize-raft/capsize/reports"
 )
@@ -34,7 +33,7 @@ var realOnly = []string{
 type simulateFlags struct {
 	seeds           uint64
 	collect, asJSON bool
-	shard           string
+	workers         workerOptions
 
 	// These are only for the program of a system file.
 	budget, shrink time.Duration
@@ -42,8 +41,8 @@ type simulateFlags struct {
 	debug          bool
 }
 
-func newSimulate(status *harness.Status) *cobra.Command {
-	var flags simulateFlags
+func newSimulate(pod *jobs.Worker, status *harness.Status) *cobra.Command {
+	flags := simulateFlags{workers: workerOptions{pod: pod}}
 	cmd := &cobra.Command{
 		Use:   "simulate",
 		Short: "Test a Go program or the reference node in virtual time",
@@ -88,13 +87,13 @@ Several seeds are valid if more than half are, and the others are undecided.`,
 	cmd.Flags().Uint64Var(&flags.seeds, "seeds", 1, "number of seeds to simulate, from --seed on")
 	cmd.Flags().BoolVar(&flags.collect, "collect", false, "simulate all seeds, also after one that is invalid")
 	cmd.Flags().BoolVar(&flags.asJSON, "json", false, "print the findings as JSON")
-	cmd.Flags().StringVar(&flags.shard, "shard", "",
+	cmd.Flags().StringVar(&flags.workers.shard, "shard", "",
 		"simulate only a part of the seeds, such as 3/10 for every tenth from the third on")
 	addPlanFlags(cmd)
 	addQuietFlag(cmd)
 	hideFlags(cmd, append([]string{"ssh-config"}, realOnly...)...)
 	flags.addForProgram(cmd)
-	addWorkerFlags(cmd)
+	addWorkerFlags(cmd, &flags.workers)
 	for key, value := range map[string]string{"rate": "100", "nemesis-interval": "2s", "nemesis-overlap": "1"} {
 		flag := cmd.Flags().Lookup(key)
 		flag.DefValue = value
@@ -116,18 +115,14 @@ func (f *simulateFlags) simulateReference(cmd *cobra.Command, status *harness.St
 		return err
 	}
 	all := &harness.Sweep{Plan: plan, Seeds: f.seeds, Collect: f.collect, IsSet: userSet(cmd)}
-	if f.seeds == 1 && !f.asJSON && !hasWorkers(cmd) && f.shard == "" {
+	if f.seeds == 1 && !f.asJSON && f.workers.count == 0 && f.workers.shard == "" {
 		return simulateOne(cmd, all, status)
-	}
-	shard, err := shardOf(f.shard)
-	if err != nil {
-		return err
 	}
 	defer debug.SetGCPercent(debug.SetGCPercent(garbage))
 	if f.asJSON {
-		return sweepJSON(cmd, all, shard, status)
+		return sweepJSON(cmd, all, &f.workers, status)
 	}
-	return sweep(cmd, all, shard, status)
+	return sweep(cmd, all, &f.workers, status)
 }
 
 // rejectUnused returns an error if the user has passed one of these flags, unless it is for the pods of workers.
@@ -163,26 +158,30 @@ const garbage = 400
 // runSweep simulates the seeds of a shard here, or all seeds on workers, whose progress goes to out. It returns nil with
 // --dry-run, and if the sweep could not begin. A later error is a part of the result.
 func runSweep(
-	cmd *cobra.Command, s *harness.Sweep, shard nightly.Shard, out io.Writer, show func(harness.SweepResult),
+	cmd *cobra.Command, s *harness.Sweep, workers *workerOptions, out io.Writer, show func(harness.SweepResult),
 ) (*harness.SweepResult, error) {
-	if shard.Of > 1 && s.Plan.Seed == 0 && jobs.WorkerOf(cmd.Context()) == nil {
+	shard, err := workers.part()
+	if err != nil {
+		return nil, err
+	}
+	if shard.Of > 1 && s.Plan.Seed == 0 && workers.pod == nil {
 		return nil, &harness.UsageError{Reason: "--shard needs --seed, so that all parts divide the same seeds"}
 	}
 	s.Plan.Seed = cmp.Or(s.Plan.Seed, harness.NewSeed())
-	if hasWorkers(cmd) {
+	if workers.count > 0 {
 		if _, err := harness.NewSimulation(s.Plan); err != nil {
 			return nil, err
 		}
 		plan := s.Plan
 		plan.Cluster = "local" // capsize.yaml may have that of real runs
-		return onWorkers(cmd, division{
-			unit: "seed", units: s.Seeds, seed: plan.Seed, runs: plan.Runs, out: out, plans: []harness.Plan{plan},
+		return onWorkers(cmd, workers, division{
+			unit: "seed", units: s.Seeds, seed: plan.Seed, collect: s.Collect, runs: plan.Runs, out: out,
+			plans: []harness.Plan{plan},
 		}, (*jobs.Results).Sweep)
 	}
-	worker := jobs.WorkerOf(cmd.Context())
 	s.Nth = func(n uint64) (uint64, bool) {
 		offset := n*uint64(shard.Of) + uint64(shard.Nth-1)
-		return offset, !worker.Skips(s.Plan.Seed + offset)
+		return offset, !workers.pod.Skips(s.Plan.Seed + offset)
 	}
 	var state jobs.Progress
 	seen := 0 // findings, to which each seed adds at most one
@@ -195,7 +194,7 @@ func runSweep(
 			}
 		}
 		seen = len(r.Findings)
-		worker.Report(state)
+		workers.pod.Report(state)
 		show(r)
 	}
 	result, err := s.Run(cmd.Context())
@@ -206,8 +205,8 @@ func runSweep(
 }
 
 // sweepJSON simulates many seeds, and prints a [harness.SweepResult].
-func sweepJSON(cmd *cobra.Command, s *harness.Sweep, shard nightly.Shard, status *harness.Status) error {
-	result, err := runSweep(cmd, s, shard, cmd.ErrOrStderr(), func(harness.SweepResult) {})
+func sweepJSON(cmd *cobra.Command, s *harness.Sweep, workers *workerOptions, status *harness.Status) error {
+	result, err := runSweep(cmd, s, workers, cmd.ErrOrStderr(), func(harness.SweepResult) {})
 	if err != nil || result == nil {
 		return err
 	}
@@ -217,12 +216,12 @@ func sweepJSON(cmd *cobra.Command, s *harness.Sweep, shard nightly.Shard, status
 }
 
 // sweep simulates many seeds, lists those that are not valid, and writes run directories for the first of them.
-func sweep(cmd *cobra.Command, s *harness.Sweep, shard nightly.Shard, status *harness.Status) error {
+func sweep(cmd *cobra.Command, s *harness.Sweep, workers *workerOptions, status *harness.Status) error {
 	out := cmd.OutOrStdout()
 	line := progress.Line{Out: out, Terminal: isTerminal(progressTo(cmd, out))}
 	began := time.Now()
 	var shown time.Time
-	result, err := runSweep(cmd, s, shard, out, func(r harness.SweepResult) {
+	result, err := runSweep(cmd, s, workers, out, func(r harness.SweepResult) {
 		if line.Terminal && time.Since(shown) > line.Interval(0) {
 			shown = time.Now()
 			line.Show(describe(r, time.Since(began)))
@@ -242,11 +241,11 @@ func sweep(cmd *cobra.Command, s *harness.Sweep, shard nightly.Shard, status *ha
 	}
 	fmt.Fprintln(out, describe(*result, time.Since(began)))
 	fmt.Fprintf(out, "%s  %s\n", strings.ToUpper(status.String()), reports.Lines(result.Headline()))
-	return showFindings(cmd, s, result.Findings)
+	return showFindings(cmd, workers, s, result.Findings)
 }
 
 // showFindings prints the seeds that are not valid, and writes run directories for the first of them.
-func showFindings(cmd *cobra.Command, s *harness.Sweep, findings []harness.Finding) error {
+func showFindings(cmd *cobra.Command, workers *workerOptions, s *harness.Sweep, findings []harness.Finding) error {
 	var unwritten error
 	seen := make(map[harness.Status]int) // by status, so that undecided seeds leave a directory for a violation
 	for _, finding := range findings {
@@ -255,7 +254,7 @@ func showFindings(cmd *cobra.Command, s *harness.Sweep, findings []harness.Findi
 		if finding.Status == harness.StatusUnknown && !s.Collect && many {
 			continue // they are counted above
 		}
-		showFinding(cmd, finding)
+		showFinding(cmd, workers, finding)
 		if !many && cmd.Context().Err() == nil && unwritten == nil { // after an error the findings are still listed
 			unwritten = saveSeed(cmd, s, finding.Seed)
 		}
@@ -277,10 +276,10 @@ func describe(r harness.SweepResult, took time.Duration) string {
 }
 
 // showFinding prints a seed that is not valid, with the command that repeats it.
-func showFinding(cmd *cobra.Command, finding harness.Finding) {
+func showFinding(cmd *cobra.Command, workers *workerOptions, finding harness.Finding) {
 	repeat := fmt.Sprintf("%s simulate --seed %d", reports.Program(), finding.Seed)
 	cmd.Flags().Visit(func(flag *pflag.Flag) {
-		ofWorker := flag.Name == "runs" && jobs.WorkerOf(cmd.Context()) != nil
+		ofWorker := flag.Name == "runs" && workers.pod != nil
 		if !ofWorker && !slices.Contains(append([]string{"seed", "seeds", "collect"}, workerKeys...), flag.Name) {
 			repeat += " --" + flag.Name + "=" + reports.ShellWord(flagText(flag))
 		}

@@ -50,7 +50,7 @@ func (f *simulateFlags) simulateProgram(cmd *cobra.Command, status *harness.Stat
 	if err != nil {
 		return err
 	}
-	shard, err := shardOf(f.shard)
+	shard, err := f.workers.part()
 	if err != nil {
 		return err
 	}
@@ -88,7 +88,7 @@ func (f *simulateFlags) simulateProgram(cmd *cobra.Command, status *harness.Stat
 	if err := validateExploration(&o); err != nil {
 		return err
 	}
-	return explore(cmd, o, f.asJSON, func(*reports.Run) {}, status)
+	return explore(cmd, &f.workers, o, f.asJSON, func(*reports.Run) {}, status)
 }
 
 // maxRepetitions is how often a saved plan runs at most, if its history differs each time.

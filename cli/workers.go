@@ -17,6 +17,8 @@ import (
 
 	"github.com/capsize-raft/capsize/cli/internal/jobs"
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/harness/nightly"
+	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/deploy/build"
 	"github.com/capsize-raft/capsize/internal/deploy/kubernetes/kubectl"
@@ -34,36 +36,61 @@ const maxWorkers = 1000
 
 var cronSchedule = regexp.MustCompile(`^(@\w+|[\w*?/,-]+( +[\w*?/,-]+){4})$`)
 
-func addWorkerFlags(cmd *cobra.Command) {
-	f := cmd.Flags()
-	workers := f.Int("workers", 0, "divide the work among this many pods of a Kubernetes Job")
-	cpus := f.Float64("worker-cpus", 1, "processors that each worker requests, with 1 GiB of memory for each")
-	dryRun := f.Bool("dry-run", false, "print manifests that need no checker outside the cluster")
-	cron := f.String("cron", "", "with --dry-run: print a CronJob with this schedule, such as @daily")
-	for _, key := range clusterKeys {
-		if f.Lookup(key) == nil {
-			f.String(key, "", usageOf[key])
-		}
-		f.Lookup(key).Hidden = false
-	}
-	cmd.PreRunE = func(*cobra.Command, []string) error {
-		switch {
-		case f.Changed("workers") && (*workers < 1 || *workers > maxWorkers):
-			return harness.InvalidValue("--workers", *workers, fmt.Sprint("1 to ", maxWorkers))
-		case !(*cpus >= 0.01 && *cpus <= 1000):
-			return harness.InvalidValue("--worker-cpus", *cpus, "0.01 to 1000")
-		case f.Changed("cron") && (!*dryRun || !cronSchedule.MatchString(*cron)):
-			return harness.InvalidValue("--cron", *cron, "a schedule such as '0 2 * * *' or @daily, and --dry-run")
-		case *workers == 0 && (*dryRun || f.Changed("worker-cpus")):
-			return &harness.UsageError{Reason: "--dry-run and --worker-cpus have no effect without --workers"}
-		case *workers > 0 && (f.Changed("shard") || f.Changed("resume")):
-			return &harness.UsageError{Reason: "--shard and --resume do not work with --workers: omit them"}
-		}
-		return nil
-	}
+// workerOptions say how a command is divided among machines, and whether this process is one of the parts.
+type workerOptions struct {
+	count  int // of workers; 0: the command runs here
+	cpus   float64
+	dryRun bool
+	cron   string
+	shard  string
+	// cluster has the values of clusterKeys for a command without the flags of a plan.
+	cluster map[string]*string
+
+	pod *jobs.Worker // in which this command runs; nil outside of a Job
 }
 
-func hasWorkers(cmd *cobra.Command) bool { return cmd.Flags().Changed("workers") }
+// addWorkerFlags adds the flags of the options, except for --shard, whose help differs between commands.
+func addWorkerFlags(cmd *cobra.Command, o *workerOptions) {
+	f := cmd.Flags()
+	f.IntVar(&o.count, "workers", 0, "divide the work among this many pods of a Kubernetes Job")
+	f.Float64Var(&o.cpus, "worker-cpus", 1, "processors that each worker requests, with 1 GiB of memory for each")
+	f.BoolVar(&o.dryRun, "dry-run", false, "print manifests that need no checker outside the cluster")
+	f.StringVar(&o.cron, "cron", "", "with --dry-run: print a CronJob with this schedule, such as @daily")
+	o.cluster = make(map[string]*string)
+	for _, key := range clusterKeys {
+		if ofPlan := f.Lookup(key); ofPlan != nil {
+			ofPlan.Hidden = false
+		} else {
+			o.cluster[key] = f.String(key, "", usageOf[key])
+		}
+	}
+	cmd.PreRunE = func(*cobra.Command, []string) error { return o.validate(f.Changed) }
+}
+
+func (o *workerOptions) validate(isSet func(flag string) bool) error {
+	switch {
+	case isSet("workers") && (o.count < 1 || o.count > maxWorkers):
+		return harness.InvalidValue("--workers", o.count, fmt.Sprint("1 to ", maxWorkers))
+	case !(o.cpus >= 0.01 && o.cpus <= 1000):
+		return harness.InvalidValue("--worker-cpus", o.cpus, "0.01 to 1000")
+	case isSet("cron") && (!o.dryRun || !cronSchedule.MatchString(o.cron)):
+		return harness.InvalidValue("--cron", o.cron, "a schedule such as '0 2 * * *' or @daily, and --dry-run")
+	case o.count == 0 && (o.dryRun || isSet("worker-cpus")):
+		return &harness.UsageError{Reason: "--dry-run and --worker-cpus have no effect without --workers"}
+	case o.count > 0 && (isSet("shard") || isSet("resume")):
+		return &harness.UsageError{Reason: "--shard and --resume do not work with --workers: omit them"}
+	}
+	return nil
+}
+
+// part returns the part that --shard selects. Without the flag that is the only one.
+func (o *workerOptions) part() (nightly.Shard, error) {
+	shard, err := nightly.ParseShard(cmp.Or(o.shard, "1/1"))
+	if err != nil {
+		return shard, harness.InvalidValue("--shard", o.shard, "a part of the tests, such as 3/10 for the third of ten")
+	}
+	return shard, nil
+}
 
 // newWorker returns the command that the pods of a Job run.
 func newWorker(status *harness.Status) *cobra.Command {
@@ -71,49 +98,64 @@ func newWorker(status *harness.Status) *cobra.Command {
 		Use: jobs.Command + " ACTION DIR [FILE]", Short: "Run inside a pod of --workers", Hidden: true,
 		Args: cobra.RangeArgs(2, 3),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
-			*status, err = jobs.Work(cmd.Context(), args, cmd.InOrStdin(), cmd.OutOrStdout(),
-				func(ctx context.Context, args []string, out io.Writer) (verdict harness.Status, err error) {
-					root := newRoot(&verdict)
-					root.SetArgs(args)
-					root.SetOut(out)
-					err = root.ExecuteContext(ctx)
-					return verdict, err
-				})
+			*status, err = jobs.Work(cmd.Context(), args, cmd.InOrStdin(), cmd.OutOrStdout(), executeIn)
 			return err
 		},
 	}
 }
 
+// executeIn runs a command line in a worker.
+func executeIn(ctx context.Context, pod *jobs.Worker, args []string, out io.Writer) (harness.Status, error) {
+	var status harness.Status
+	root := newRootIn(pod, &status)
+	root.SetArgs(args)
+	root.SetOut(out)
+	err := root.ExecuteContext(ctx)
+	return status, err
+}
+
+// hasWorkers is for code that all commands share, including those without [workerOptions].
+func hasWorkers(cmd *cobra.Command) bool { return cmd.Flags().Changed("workers") }
+
 // division is what differs between the commands that run on workers.
 type division struct {
-	unit   string        // what the progress counts
-	units  uint64        // how many of them there are to divide; 0: any number
-	seed   uint64        // that all workers share
-	budget time.Duration // of a worker; 0: none
-	runs   string
-	out    io.Writer // for the progress
+	unit    string        // what the progress counts
+	units   uint64        // how many of them there are to divide; 0: any number
+	seed    uint64        // that all workers share
+	budget  time.Duration // of a worker; 0: none
+	collect bool          // the workers continue after a finding
+	runs    string
+	out     io.Writer // for the progress
 
 	plans, unused []harness.Plan // unused ones are only validated
 	matrix, bugs  string         // paths of a matrix and of its known bugs
+	nightly       bool           // the command is checker nightly, which has no plan of its own
+	arguments     []string       // that follow the flags
 }
 
 // onWorkers runs a command as a Job, and returns what join makes of its results. With --dry-run it returns nil.
-func onWorkers[R any](cmd *cobra.Command, d division, join func(*jobs.Results) (*R, error)) (joined *R, err error) {
-	dryRun, _ := cmd.Flags().GetBool("dry-run") // the flags exist
-	if dryRun {
+func onWorkers[R any](
+	cmd *cobra.Command, o *workerOptions, d division, join func(*jobs.Results) (*R, error),
+) (*R, error) {
+	if o.dryRun {
 		d.out = cmd.ErrOrStderr()
 	}
-	job, err := newJob(cmd, d, dryRun)
+	job, err := newJob(cmd, o, d)
 	if err != nil {
 		return nil, err
 	}
-	if !dryRun {
-		err = job.Run(cmd.Context(), func(results *jobs.Results) (err error) {
-			joined, err = join(results)
-			return err
-		})
-		return joined, err
+	if o.dryRun {
+		return nil, printManifests(cmd, job, o.cron, d.budget)
 	}
+	var joined *R
+	err = job.Run(cmd.Context(), func(results *jobs.Results) (err error) {
+		joined, err = join(results)
+		return err
+	})
+	return joined, err
+}
+
+func printManifests(cmd *cobra.Command, job *jobs.Job, cron string, budget time.Duration) error {
 	if job.Image == harness.DefaultPlan().Image { // it has no checker
 		job.Image = "capsize"
 	}
@@ -121,70 +163,98 @@ func onWorkers[R any](cmd *cobra.Command, d division, join func(*jobs.Results) (
 	if to, _ := webhook(cmd); to != nil { // the command has validated it, or has no such flag
 		variables = append(variables, notifyVariable)
 	}
-	schedule, _ := cmd.Flags().GetString("cron")
 	// The time allows for retries, and for workers that wait for room in the cluster.
-	return nil, job.Print(cmd.OutOrStdout(), schedule, 3*cmp.Or(d.budget, 8*time.Hour)+time.Hour, variables...)
+	timeout := 3*cmp.Or(budget, 8*time.Hour) + time.Hour
+	return job.Print(cmd.OutOrStdout(), cron, timeout, variables...)
 }
 
-func newJob(cmd *cobra.Command, d division, dryRun bool) (*jobs.Job, error) {
-	f, ctx := cmd.Flags(), cmd.Context()
-	task := jobs.Task{Args: []string{cmd.Name()}, Env: make(map[string]string), Attached: !dryRun}
-	task.Workers, _ = f.GetInt("workers")
-	task.Collect, _ = f.GetBool("collect")
-	if d.units > 0 && uint64(task.Workers) > d.units {
-		return nil, harness.InvalidValue("--workers", task.Workers,
-			fmt.Sprintf("at most %d, one for each %s", d.units, d.unit))
+func newJob(cmd *cobra.Command, o *workerOptions, d division) (*jobs.Job, error) {
+	if d.units > 0 && uint64(o.count) > d.units {
+		return nil, harness.InvalidValue("--workers", o.count, fmt.Sprintf("at most %d, one for each %s", d.units, d.unit))
 	}
 	if err := checkWorkerClusters(cmd, d.plans); err != nil {
 		return nil, err
 	}
-	configured := cmd
-	if d.matrix != "" { // checker nightly has no plan of its own, but these keys come from the usual places
-		configured = new(cobra.Command)
-		addPlanFlags(configured)
-		for _, key := range lists.Filter(clusterKeys, f.Changed) {
-			_ = configured.Flags().Set(key, f.Lookup(key).Value.String()) // any text is valid
-		}
+	dir, err := realWorkingDirectory()
+	if err != nil {
+		return nil, fmt.Errorf("find the working directory: %w", err)
 	}
-	plan, from, err := configure(configured)
+	task := jobs.Task{
+		Args: append([]string{cmd.Name()}, forwardedFlags(cmd.Flags(), o.dryRun, d)...), Env: make(map[string]string),
+		Workers: o.count, Collect: d.collect, Dir: dir, Attached: !o.dryRun,
+	}
+	plan, from, err := configure(o.withPlanFlags(cmd, d))
 	if err != nil {
 		return nil, err
 	}
-	if task.Dir, err = os.Getwd(); err == nil {
-		task.Dir, err = filepath.EvalSymlinks(task.Dir) // so that ".." means the same in the workers
-	}
-	task.Args = append(task.Args, forwardedFlags(f, dryRun, d.seed)...)
-	if d.matrix == "" && d.plans[0].Cluster == "kubernetes" { // a pod has no contexts, and knows its namespace
-		task.Args = append(task.Args, "--image="+plan.Image, "--kube-context=", "--kube-namespace=")
-	}
 	config := ""
-	if _, missing := os.Stat(from.file); missing == nil && d.matrix == "" {
-		dir, _ := filepath.EvalSymlinks(filepath.Dir(from.file)) // as in sources.dir
-		config = filepath.Join(dir, filepath.Base(from.file))
-		task.Args = append(task.Args, "--config="+config)
-	}
-	for _, field := range planFields(plan) {
-		if from.origin(field.key) == byVariable && d.matrix == "" && !slices.Contains(workerKeys, field.key) {
-			task.Env[variableOf(field.key)] = os.Getenv(variableOf(field.key))
+	if !d.nightly {
+		if d.plans[0].Cluster == "kubernetes" { // a pod has no contexts, and knows its namespace
+			task.Args = append(task.Args, "--image="+plan.Image, "--kube-context=", "--kube-namespace=")
 		}
+		config = forwardConfiguration(&task, plan, from)
 	}
 	if mutant := os.Getenv(reports.MutantVariable); mutant != "" {
 		task.Env[reports.MutantVariable] = mutant
 	}
-	if d.matrix != "" && !f.Changed("system") && !f.Changed("system-file") {
-		task.Args = append(task.Args, "--", d.matrix)
+	if len(d.arguments) > 0 {
+		task.Args = slices.Concat(task.Args, []string{"--"}, d.arguments)
 	}
+	out := progressTo(cmd, d.out)
 	job := &jobs.Job{
 		Task: task, Client: kubectl.Client{Context: plan.KubeContext, Namespace: plan.KubeNamespace}, Image: plan.Image,
-		Runs: d.runs, Unit: d.unit, Out: progressTo(cmd, d.out), Terminal: isTerminal(progressTo(cmd, d.out)),
+		CPUs: o.cpus, Runs: d.runs, Unit: d.unit, Out: out, Terminal: isTerminal(out),
 	}
-	job.CPUs, _ = f.GetFloat64("worker-cpus")
-	return job, cmp.Or(err, job.AddDocument(ctx, config), job.AddDocument(ctx, d.matrix), job.AddFiles(ctx, "", d.bugs),
-		job.AddPlans(ctx, d.plans, d.unused))
+	if err := job.AddDocuments(cmd.Context(), config, d.matrix); err != nil {
+		return nil, err
+	}
+	if err := job.AddFiles(cmd.Context(), "", d.bugs); err != nil {
+		return nil, err
+	}
+	return job, job.AddPlans(cmd.Context(), d.plans, d.unused)
+}
+
+// realWorkingDirectory resolves links, so that ".." means the same in the workers.
+func realWorkingDirectory() (string, error) {
+	dir, err := os.Getwd()
+	if err != nil {
+		return "", err
+	}
+	return filepath.EvalSymlinks(dir)
+}
+
+// withPlanFlags returns a command that has the flags of a plan, so that clusterKeys come from the usual places.
+func (o *workerOptions) withPlanFlags(cmd *cobra.Command, d division) *cobra.Command {
+	if !d.nightly {
+		return cmd
+	}
+	configured := new(cobra.Command)
+	addPlanFlags(configured)
+	for _, key := range lists.Filter(clusterKeys, cmd.Flags().Changed) {
+		_ = configured.Flags().Set(key, *o.cluster[key]) // any text is valid
+	}
+	return configured
+}
+
+// forwardConfiguration gives a task the variables and the configuration file of a plan. It returns the path of that
+// file; "" if there is none.
+func forwardConfiguration(task *jobs.Task, plan harness.Plan, from *sources) (config string) {
+	for _, field := range planFields(plan) {
+		if from.origin(field.key) == byVariable && !slices.Contains(workerKeys, field.key) {
+			task.Env[variableOf(field.key)] = os.Getenv(variableOf(field.key))
+		}
+	}
+	if !files.Exists(from.file) {
+		return ""
+	}
+	dir, _ := filepath.EvalSymlinks(filepath.Dir(from.file)) // as in sources.dir
+	config = filepath.Join(dir, filepath.Base(from.file))
+	task.Args = append(task.Args, "--config="+config)
+	return config
 }
 
 // forwardedFlags returns the flags for the workers. Those of a CronJob choose other seeds each time.
-func forwardedFlags(f *pflag.FlagSet, dryRun bool, seed uint64) (args []string) {
+func forwardedFlags(f *pflag.FlagSet, dryRun bool, d division) (args []string) {
 	local := append([]string{"runs", "config", "notify"}, workerKeys...)
 	f.Visit(func(flag *pflag.Flag) {
 		if !slices.Contains(local, flag.Name) {
@@ -194,10 +264,10 @@ func forwardedFlags(f *pflag.FlagSet, dryRun bool, seed uint64) (args []string) 
 	if dryRun {
 		return args
 	}
-	if f.Lookup("json") != nil {
+	if !d.nightly { // which returns its result in a file
 		args = append(args, "--json")
 	}
-	return append(args, "--quiet", fmt.Sprint("--seed=", seed))
+	return append(args, "--quiet", fmt.Sprint("--seed=", d.seed))
 }
 
 // flagText returns the value of a flag as it is written on a command line.
@@ -220,12 +290,14 @@ func checkWorkerClusters(cmd *cobra.Command, plans []harness.Plan) error {
 	}) {
 		// The workers report a system that cannot be made.
 		if traits, _ := harness.TraitsOf(build.WithInstalled(cmd.Context()), first); traits.OneAddress {
-			others, reason = plans, "each node of this system needs its own address, so workers need the cluster kubernetes"
+			others = plans
+			reason = "each node of this system needs its own address, so workers need the cluster kubernetes"
 		}
 	}
 	if len(others) == len(plans) {
 		return &harness.UsageError{Reason: reason}
-	} else if len(others) > 0 {
+	}
+	if len(others) > 0 {
 		fmt.Fprintf(cmd.ErrOrStderr(), "note: the harness will fail in %d of the tests, because %s\n", len(others), reason)
 	}
 	return nil

@@ -100,9 +100,8 @@ func (r *run) simulate(ctx context.Context) error {
 	if spec.OneAddress && real == "local" {
 		real = "netns" // a local cluster could not be partitioned
 	}
-	facts := &rundir.Program{
-		Real: rundir.PlanCommand(r.dir.Plan(), false) + " --cluster " + real, Limits: slices.Clone(built.Limits),
-	}
+	facts := &rundir.Program{Limits: slices.Clone(built.Limits)}
+	facts.SetReal(r.dir, real)
 	if spec.Status != nil && can.Status == nil {
 		facts.Limits = append(facts.Limits, "status.command is a child process, which cannot be simulated")
 	}

@@ -139,7 +139,7 @@ func TestALostWorkerIsRetriedOrReported(t *testing.T) {
 		"killed once":   {fetch: kill, once: true},
 		"killed always": {fetch: kill, status: 2, lost: "worker 2 has no result: pod pod-1-2 lost its container"},
 		"cut off": {status: 2, lost: "unexpected EOF", fetch: func(p *jobPod) ([]string, error) {
-			return []string{"sh", "-c", `"$0/checker" worker get "$0" | head -c -4`, p.dir}, nil
+			return []string{"sh", "-c", `"$0/checker" worker get "$0" </dev/null | head -c -4`, p.dir}, nil
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -33,22 +33,31 @@ func pack(w io.Writer, files map[string]string) error {
 	compressed, _ := gzip.NewWriterLevel(w, gzip.BestSpeed) // the level is valid
 	archive := tar.NewWriter(compressed)
 	for _, name := range slices.Sorted(maps.Keys(files)) {
-		file, err := os.Open(files[name])
-		if err != nil {
-			return err
-		}
-		info, err := file.Stat()
-		if err == nil {
-			err = archive.WriteHeader(&tar.Header{Name: name, Size: info.Size(), Mode: int64(info.Mode().Perm())})
-		}
-		if err == nil {
-			_, err = io.CopyN(archive, file, info.Size())
-		}
-		if err = errors.Join(err, file.Close()); err != nil {
+		if err := packFile(archive, name, files[name]); err != nil {
 			return fmt.Errorf("pack %s: %w", files[name], err)
 		}
 	}
-	return errors.Join(archive.Close(), compressed.Close())
+	if err := errors.Join(archive.Close(), compressed.Close()); err != nil {
+		return fmt.Errorf("end the archive: %w", err)
+	}
+	return nil
+}
+
+func packFile(archive *tar.Writer, name, path string) error {
+	file, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = file.Close() }() // only read
+	info, err := file.Stat()
+	if err != nil {
+		return err
+	}
+	if err := archive.WriteHeader(&tar.Header{Name: name, Size: info.Size(), Mode: int64(info.Mode().Perm())}); err != nil {
+		return err
+	}
+	_, err = io.CopyN(archive, file, info.Size())
+	return err
 }
 
 // unpack creates the files of an archive in a directory that has no links. It accepts only new, regular files below
@@ -56,19 +65,18 @@ func pack(w io.Writer, files map[string]string) error {
 func unpack(r io.Reader, dir string, most limits) error {
 	compressed, err := gzip.NewReader(r)
 	if err != nil {
-		return err
+		return fmt.Errorf("read the archive: %w", err)
 	}
+	compressed.Multistream(false) // the sender may wait for the receiver before it closes the stream
+	archive := tar.NewReader(compressed)
 	left := int64(most.bytes)
-	for archive, count := tar.NewReader(compressed), 1; ; count++ {
+	for count := 1; ; count++ {
 		header, err := archive.Next()
 		switch {
-		case errors.Is(err, io.EOF): // the checksum follows
-			if _, err = io.CopyN(io.Discard, compressed, 1<<20); errors.Is(err, io.EOF) {
-				return nil
-			}
-			return errors.Join(errors.New("the archive does not end properly"), err)
+		case errors.Is(err, io.EOF):
+			return readChecksum(compressed)
 		case err != nil:
-			return err
+			return fmt.Errorf("read the archive: %w", err)
 		case header.Typeflag != tar.TypeReg || len(header.Name) > maxNameBytes || !fs.ValidPath(header.Name) ||
 			!filepath.IsLocal(header.Name):
 			return fmt.Errorf("%.100q is not a regular file below the directory of the archive", header.Name)
@@ -76,17 +84,30 @@ func unpack(r io.Reader, dir string, most limits) error {
 			return fmt.Errorf("the archive has more than %s or %d files", most.bytes, most.files)
 		}
 		left -= header.Size
-		path := filepath.Join(dir, header.Name)
-		if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
-			return err
-		}
-		file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, fs.FileMode(0o644|header.Mode&0o111))
-		if err != nil {
-			return err
-		}
-		_, err = io.Copy(file, archive)
-		if err = errors.Join(err, file.Close()); err != nil {
-			return err
+		if err := createFile(filepath.Join(dir, header.Name), fs.FileMode(0o644|header.Mode&0o111), archive); err != nil {
+			return fmt.Errorf("unpack %s: %w", header.Name, err)
 		}
 	}
+}
+
+// readChecksum reads what follows the last file, so that gzip verifies the archive.
+func readChecksum(compressed *gzip.Reader) error {
+	const maxPaddingBytes = 1 << 20
+	_, err := io.CopyN(io.Discard, compressed, maxPaddingBytes)
+	if errors.Is(err, io.EOF) {
+		return nil
+	}
+	return errors.Join(errors.New("the archive does not end properly"), err)
+}
+
+func createFile(path string, mode fs.FileMode, content io.Reader) error {
+	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+		return err
+	}
+	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
+	if err != nil {
+		return err
+	}
+	_, err = io.Copy(file, content)
+	return errors.Join(err, file.Close())
 }

@@ -17,7 +17,8 @@ import (
 
 // Exploration joins the results of checker explore --json, and writes its files. Of each kind of failure, and of each
 // reason for undecided tests, it keeps the runs of the first worker that has one.
-func (r *Results) Exploration(interrupted bool) (all *reports.Exploration, err error) {
+func (r *Results) Exploration(interrupted bool) (*reports.Exploration, error) {
+	var all *reports.Exploration
 	status, headline := harness.StatusValid, ""
 	if len(r.lost) > 0 {
 		status, headline = harness.StatusUnknown, r.lost[0]
@@ -27,7 +28,8 @@ func (r *Results) Exploration(interrupted bool) (all *reports.Exploration, err e
 		if err := json.Unmarshal(p.Output, &one); err != nil {
 			return nil, fmt.Errorf("read the result of a worker: %w", err)
 		}
-		if one = secrets.Rewrite(one, p.local); all == nil {
+		one = secrets.Rewrite(one, p.local)
+		if all == nil {
 			all = &reports.Exploration{
 				Name: one.Name, System: one.System, Seed: one.Seed, Started: one.Started, Budget: one.Budget, Notes: r.lost,
 				Coverage: reports.Coverage{Workloads: make(map[string]int), Faults: make(map[string]int)},
@@ -38,42 +40,60 @@ func (r *Results) Exploration(interrupted bool) (all *reports.Exploration, err e
 		}
 		addExploration(all, &one)
 		if err := r.addRuns(all, &one, p); err != nil {
-			return nil, err
+			return nil, fmt.Errorf("copy the runs of a worker: %w", err)
 		}
 	}
 	slices.SortStableFunc(all.Failures, func(a, b reports.Failure) int { return cmp.Compare(a.After, b.After) })
 	switch tests := reports.Plural(all.Tests, "test"); {
 	case len(all.Failures) > 0:
-		status, all.Advice, all.Latest = harness.StatusInvalid, nil, all.Failures[0].Run.Dir
+		all.Advice = nil
+		all.Latest = all.Failures[0].Run.Dir
+		status = harness.StatusInvalid
 		headline = reports.Plural(len(all.Failures), "failure") + " in " + tests
 	case interrupted:
 		status, headline = status.Worse(harness.StatusUnknown), "Stopped early, without a violation in "+tests
 	case status == harness.StatusValid:
 		headline = "No violation in " + tests + " with " + reports.Plural(all.Coverage.Landed(), "fault")
 	}
-	all.Status, all.Verdict, all.Headline = int(status), status.String(), headline
+	all.Status, all.Verdict = int(status), status.String()
+	all.Headline = headline
 	all.Notes = append(all.Notes, fmt.Sprintf("the results are from %s; states and kinds of log lines are the most that "+
 		"one of them reached", reports.Plural(len(r.parts), "worker")))
-	if all.Dir, err = harness.NewTimeDirectory(r.runs, "explore", all.Started); err != nil {
+	dir, err := harness.NewTimeDirectory(r.runs, "explore", all.Started)
+	if err != nil {
 		return nil, err
 	}
+	all.Dir = dir
 	return all, publish.Exploration(r.runs, all)
 }
 
 // addExploration adds the numbers and the remarks of one worker.
 func addExploration(all, one *reports.Exploration) {
-	all.Outside += (one.Outside - all.Outside) * float64(one.Tests) / float64(max(1, all.Tests+one.Tests))
-	all.Tests, all.Decided, all.Overloaded = all.Tests+one.Tests, all.Decided+one.Decided, all.Overloaded+one.Overloaded
-	all.Virtual, all.Parallel, all.Spent = all.Virtual+one.Virtual, all.Parallel+one.Parallel, max(all.Spent, one.Spent)
+	all.Tests += one.Tests
+	all.Outside += (one.Outside - all.Outside) * float64(one.Tests) / float64(max(1, all.Tests)) // a mean over the tests
+	all.Decided += one.Decided
+	all.Overloaded += one.Overloaded
+	all.Virtual += one.Virtual
+	all.Parallel += one.Parallel
+	all.Spent = max(all.Spent, one.Spent)
 	all.Calibration = cmp.Or(all.Calibration, one.Calibration)
-	all.Notes, all.Advice = union(all.Notes, one.Notes), union(all.Advice, one.Advice)
-	sum, c := &all.Coverage, one.Coverage
-	addCounts(sum.Workloads, c.Workloads)
-	addCounts(sum.Faults, c.Faults)
-	sum.Operations, sum.Triggered = sum.Operations+c.Operations, sum.Triggered+c.Triggered
-	sum.Elections, sum.Snapshots = sum.Elections+c.Elections, sum.Snapshots+c.Snapshots
-	if sum.Nodes, sum.Templates = union(sum.Nodes, c.Nodes), max(sum.Templates, c.Templates); c.States > sum.States {
-		sum.States, sum.Growth = c.States, c.Growth
+	all.Notes = union(all.Notes, one.Notes)
+	all.Advice = union(all.Advice, one.Advice)
+	addCoverage(&all.Coverage, one.Coverage)
+}
+
+func addCoverage(sum *reports.Coverage, one reports.Coverage) {
+	addCounts(sum.Workloads, one.Workloads)
+	addCounts(sum.Faults, one.Faults)
+	sum.Operations += one.Operations
+	sum.Triggered += one.Triggered
+	sum.Elections += one.Elections
+	sum.Snapshots += one.Snapshots
+	sum.Nodes = union(sum.Nodes, one.Nodes)
+	// Workers may have seen the same states and lines, so these cannot be added.
+	sum.Templates = max(sum.Templates, one.Templates)
+	if one.States > sum.States {
+		sum.States, sum.Growth = one.States, one.Growth
 	}
 }
 
@@ -82,36 +102,15 @@ func union[E cmp.Ordered](a, b []E) []E {
 }
 
 // addRuns adds the failures and the undecided tests of one worker, and copies the runs of those that are new.
-func (r *Results) addRuns(all, one *reports.Exploration, p *part) (err error) {
-	copied := make(map[string]*reports.Run)
-	// adopt returns the copy of a run, of whose path in the pod only the last two names count.
-	adopt := func(inPod string) *reports.Run {
-		name, stamp := path.Base(path.Dir(inPod)), path.Base(inPod)
-		started, problem := harness.DirectoryTime(stamp)
-		if problem != nil || !filepath.IsLocal(name) || !filepath.IsLocal(stamp) {
-			err = cmp.Or(err, fmt.Errorf("a worker names %.200q as a run", inPod))
-		} else if err == nil && copied[inPod] == nil {
-			var dir string
-			if dir, err = harness.NewTimeDirectory(r.runs, name, started); err == nil {
-				err = os.CopyFS(dir, os.DirFS(filepath.Join(p.dir, name, stamp)))
-			}
-			if err == nil {
-				copied[inPod], err = r.relocate(harness.Directory(dir))
-			}
-		}
-		return cmp.Or(copied[inPod], new(reports.Run))
-	}
-	report := func(inPod string) string { return harness.Directory(adopt(path.Dir(inPod)).Dir).Report() }
+func (r *Results) addRuns(all, one *reports.Exploration, p *part) error {
 	for _, f := range one.Failures {
 		same := func(known reports.Failure) bool { return known.Kind == f.Kind && known.Cause == f.Cause }
 		if i := slices.IndexFunc(all.Failures, same); i >= 0 {
 			all.Failures[i].Tests += f.Tests
 			continue
 		}
-		f.Run = adopt(path.Dir(f.Report))
-		f.First, f.Report, f.Command = report(f.First), report(f.Report), f.Run.Command
-		if facts, err := harness.LoadFacts(harness.Directory(f.Run.Dir)); err == nil && facts.Program != nil {
-			f.Real = facts.Program.Real
+		if err := r.adoptFailure(p, &f); err != nil {
+			return err
 		}
 		all.Failures = append(all.Failures, f)
 	}
@@ -119,12 +118,71 @@ func (r *Results) addRuns(all, one *reports.Exploration, p *part) (err error) {
 		same := func(known reports.Undecided) bool { return known.Reason == u.Reason }
 		if i := slices.IndexFunc(all.Undecided, same); i >= 0 {
 			all.Undecided[i].Tests += u.Tests
-		} else if u.Report = report(u.Report); err == nil {
-			all.Undecided = append(all.Undecided, u)
+			continue
 		}
+		run, err := r.adopt(p, path.Dir(u.Report))
+		if err != nil {
+			return err
+		}
+		u.Report = harness.Directory(run.Dir).Report()
+		all.Undecided = append(all.Undecided, u)
 	}
 	if all.Latest == "" && one.Latest != "" {
-		all.Latest = adopt(one.Latest).Dir
+		run, err := r.adopt(p, one.Latest)
+		if err != nil {
+			return err
+		}
+		all.Latest = run.Dir
 	}
-	return err
+	return nil
+}
+
+// adoptFailure copies the first and the smallest run of a failure, and lets the failure name the copies.
+func (r *Results) adoptFailure(p *part, f *reports.Failure) error {
+	smallest, err := r.adopt(p, path.Dir(f.Report))
+	if err != nil {
+		return err
+	}
+	first, err := r.adopt(p, path.Dir(f.First))
+	if err != nil {
+		return err
+	}
+	dir := harness.Directory(smallest.Dir)
+	facts, err := harness.LoadFacts(dir)
+	if err != nil {
+		return err
+	}
+	f.Run = smallest
+	f.Report = dir.Report()
+	f.First = harness.Directory(first.Dir).Report()
+	f.Command = smallest.Command
+	if facts.Program != nil {
+		f.Real = facts.Program.Real
+	}
+	return nil
+}
+
+// adopt returns the local copy of a worker's run, of whose path in the pod only the last two names count.
+func (r *Results) adopt(p *part, inPod string) (*reports.Run, error) {
+	if run := p.adopted[inPod]; run != nil {
+		return run, nil
+	}
+	name, stamp := path.Base(path.Dir(inPod)), path.Base(inPod)
+	started, err := harness.DirectoryTime(stamp)
+	if err != nil || !filepath.IsLocal(name) || !filepath.IsLocal(stamp) {
+		return nil, fmt.Errorf("a worker names %.200q as a run", inPod)
+	}
+	dir, err := harness.NewTimeDirectory(r.runs, name, started)
+	if err != nil {
+		return nil, err
+	}
+	if err := os.CopyFS(dir, os.DirFS(filepath.Join(p.dir, name, stamp))); err != nil {
+		return nil, fmt.Errorf("copy the run %s: %w", inPod, err)
+	}
+	run, err := r.relocate(harness.Directory(dir))
+	if err != nil {
+		return nil, err
+	}
+	p.adopted[inPod] = run
+	return run, nil
 }

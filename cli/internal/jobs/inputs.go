@@ -2,7 +2,6 @@ package jobs
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -55,13 +54,14 @@ func (j *Job) addName(path string) {
 	}
 }
 
-// AddDocument adds a YAML file, such as a configuration file or a matrix, unless it does not exist.
-func (j *Job) AddDocument(ctx context.Context, path string) error {
-	if !files.Exists(path) || slices.Contains(j.Task.Documents, j.absolute(path)) {
-		return nil
+// AddDocuments adds YAML files, such as a configuration file or a matrix, except for those that do not exist.
+func (j *Job) AddDocuments(ctx context.Context, paths ...string) error {
+	for _, path := range paths {
+		if files.Exists(path) && !slices.Contains(j.Task.Documents, j.absolute(path)) {
+			j.Task.Documents = append(j.Task.Documents, j.absolute(path))
+		}
 	}
-	j.Task.Documents = append(j.Task.Documents, j.absolute(path))
-	return j.AddFiles(ctx, "", path)
+	return j.AddFiles(ctx, "", paths...)
 }
 
 // AddFiles adds the files and directories that exist among some paths, which are relative to dir.
@@ -80,9 +80,12 @@ func (j *Job) install(ctx context.Context, spec *command.Spec) error {
 	system, err := command.New(ctx,
 		&command.Spec{Name: spec.Name, Directory: spec.Directory, Install: spec.Install, Files: spec.Files})
 	if err != nil {
-		return err
+		return fmt.Errorf("prepare the files for the workers: %w", err)
 	}
 	found, err := system.Files(ctx)
+	if err != nil {
+		return fmt.Errorf("list the files for the workers: %w", err)
+	}
 	if j.files == nil {
 		j.files = make(map[string]bool)
 	}
@@ -95,7 +98,7 @@ func (j *Job) install(ctx context.Context, spec *command.Spec) error {
 			j.Task.Path = append(j.Task.Path, filepath.Dir(path))
 		}
 	}
-	return err
+	return nil
 }
 
 // AddPlans adds the files and the secrets that plans name. The workers only validate the unused ones.
@@ -110,11 +113,13 @@ func (j *Job) AddPlans(ctx context.Context, used, unused []harness.Plan) error {
 			continue
 		}
 		added[key] = true
-		err := cmp.Or(j.AddDocument(ctx, plan.SystemFile), j.AddDocument(ctx, plan.Schedule))
-		if err == nil && i < len(used) {
-			err = j.addPrograms(ctx, &plan)
+		if err := j.AddDocuments(ctx, plan.SystemFile, plan.Schedule); err != nil {
+			return err
 		}
-		if err != nil {
+		if i >= len(used) {
+			continue
+		}
+		if err := j.addPrograms(ctx, &plan); err != nil {
 			return err
 		}
 	}
@@ -126,17 +131,32 @@ func (j *Job) addPrograms(ctx context.Context, plan *harness.Plan) error {
 	if j.makesPods && j.Task.Attached && runtime.GOOS == "linux" {
 		j.Task.Kubectl, _ = exec.LookPath("kubectl") // Run reports a missing one
 	}
-	if err := cmp.Or(j.AddFiles(ctx, "", plan.NodeBinary, plan.AgentBinary, plan.UpgradeTo, j.Task.Kubectl),
-		j.addSecrets("", [][]string{plan.NodeEnv, plan.NodeArgs})); err != nil {
+	if err := j.AddFiles(ctx, "", plan.NodeBinary, plan.AgentBinary, plan.UpgradeTo, j.Task.Kubectl); err != nil {
 		return err
 	}
-	if plan.SystemFile == "" {
-		if _, err := exec.LookPath(plan.System); err != nil || plan.System == "raftnode" || runtime.GOOS != "linux" ||
-			plan.NodeBinary != "" || plan.SystemVersion != "" {
-			return nil
-		}
-		return j.install(ctx, &command.Spec{Files: []command.File{{From: plan.System}}}) // the installed one, such as etcd
+	if err := j.addSecrets("", [][]string{plan.NodeEnv, plan.NodeArgs}); err != nil {
+		return err
 	}
+	if plan.SystemFile != "" {
+		return j.addSystemFile(ctx, plan)
+	}
+	if usesInstalledProgram(plan) {
+		return j.install(ctx, &command.Spec{Files: []command.File{{From: plan.System}}})
+	}
+	return nil
+}
+
+// usesInstalledProgram reports whether a built-in system, such as etcd, would run a program from the local $PATH.
+func usesInstalledProgram(plan *harness.Plan) bool {
+	if plan.System == "raftnode" || runtime.GOOS != "linux" || plan.NodeBinary != "" || plan.SystemVersion != "" {
+		return false
+	}
+	_, err := exec.LookPath(plan.System)
+	return err == nil
+}
+
+// addSystemFile adds what the system file of a plan names.
+func (j *Job) addSystemFile(ctx context.Context, plan *harness.Plan) error {
 	spec, err := command.Load(plan.SystemFile)
 	if err != nil {
 		return err
@@ -150,7 +170,8 @@ func (j *Job) addPrograms(ctx context.Context, plan *harness.Plan) error {
 		if err != nil {
 			return err
 		}
-		j.Task.Env[virtual.BuiltVariable], j.Task.Env[virtual.LimitsVariable] = built.Path(), strings.Join(built.Limits, "\n")
+		j.Task.Env[virtual.BuiltVariable] = built.Path()
+		j.Task.Env[virtual.LimitsVariable] = strings.Join(built.Limits, "\n")
 		return j.AddFiles(ctx, "", built.Path())
 	}
 	if err := j.install(ctx, spec); err != nil {
@@ -184,18 +205,25 @@ func (j *Job) addSecrets(dir string, data any) error {
 
 // inputs returns the files that a worker waits for, by name.
 func (j *Job) inputs() (map[string][]byte, error) {
-	named, size := make(map[string]string), harness.Bytes(0)
+	named := make(map[string]string)
+	var size harness.Bytes
 	for path := range j.files {
 		if info, err := os.Stat(path); err == nil && !slices.Contains(j.Task.InImage, path) {
-			named[strings.TrimPrefix(path, "/")], size = path, size+harness.Bytes(info.Size())
+			named[strings.TrimPrefix(path, "/")] = path
+			size += harness.Bytes(info.Size())
 		}
 	}
 	if size > inputLimits.bytes || len(named) > inputLimits.files {
 		return nil, &harness.UsageError{Reason: fmt.Sprintf("workers receive at most %s in %d files, but the tests need %d "+
 			"bytes in %d: name fewer files in the system file", inputLimits.bytes, inputLimits.files, size, len(named))}
 	}
-	var archive bytes.Buffer
 	task, err := json.MarshalIndent(j.Task, "", "  ")
-	err = cmp.Or(err, pack(&archive, named))
-	return map[string][]byte{taskFile: task, filesFile: archive.Bytes()}, err
+	if err != nil {
+		return nil, fmt.Errorf("encode the task: %w", err)
+	}
+	var archive bytes.Buffer
+	if err := pack(&archive, named); err != nil {
+		return nil, err
+	}
+	return map[string][]byte{taskFile: task, filesFile: archive.Bytes()}, nil
 }

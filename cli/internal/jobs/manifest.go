@@ -1,23 +1,18 @@
 package jobs
 
 import (
-	"bytes"
 	"crypto/sha256"
 	"encoding/base64"
 	"fmt"
 	"io"
 	"maps"
 	"math"
-	"os"
 	"slices"
-	"strings"
 	"time"
 
 	"go.yaml.in/yaml/v3"
 
 	"github.com/capsize-raft/capsize/harness"
-	"github.com/capsize-raft/capsize/internal/base/mask"
-	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/internal/deploy/kubernetes/kubectl"
 )
 
@@ -27,11 +22,10 @@ const (
 	container  = "worker"
 	account    = "capsize"      // the service account of docs/examples/kubernetes-role.yaml
 	secretName = "capsize"      // of the Secret that the user creates for printed manifests
-	imageDir   = "/opt/capsize" // where an image has the files that are too large for a ConfigMap
+	imageDir   = "/opt/capsize" // where an image has the files that a ConfigMap cannot have
 
-	maxConfigBytes = 700 << 10                            // a ConfigMap has at most 1 MiB
-	ownDir         = "$(JOB_NAME)/$(" + podVariable + ")" // of the results, in case the user chooses a shared volume
-	keepLogs       = 7 * 24 * time.Hour                   // after the end of a Job that no checker follows
+	ownDir   = "$(JOB_NAME)/$(" + podVariable + ")" // of the results, in case the user chooses a shared volume
+	keepLogs = 7 * 24 * time.Hour                   // after the end of a Job that no checker follows
 )
 
 // spec returns the specification of the Job, and the parts of it that its callers complete.
@@ -61,7 +55,8 @@ func (j *Job) spec(name, image, checker string, control object) (job, pod, worke
 		"shareProcessNamespace": true, // so the first process of the pod reaps orphans, and the worker gets all signals
 	}
 	if j.makesPods {
-		pod["serviceAccountName"], pod["automountServiceAccountToken"] = account, true
+		pod["serviceAccountName"] = account
+		pod["automountServiceAccountToken"] = true
 	}
 	return object{
 		"completionMode": "Indexed", "completions": j.Task.Workers, "parallelism": j.Task.Workers,
@@ -75,8 +70,10 @@ func (j *Job) spec(name, image, checker string, control object) (job, pod, worke
 func (j *Job) attachedJob(name, image string) object {
 	job, pod, worker := j.spec(name, image, kubectl.Checker, object{"emptyDir": object{"medium": "Memory"}})
 	loader := kubectl.Loader(image, time.Hour) // the lease ends it earlier
-	loader["resources"], pod["initContainers"] = worker["resources"], []object{loader}
-	job["activeDeadlineSeconds"], job["ttlSecondsAfterFinished"] = int(lease.Seconds()), 0
+	loader["resources"] = worker["resources"]
+	pod["initContainers"] = []object{loader}
+	job["activeDeadlineSeconds"] = int(lease.Seconds())
+	job["ttlSecondsAfterFinished"] = 0
 	return object{"apiVersion": "batch/v1", "kind": "Job", "metadata": kubectl.Metadata(name, name), "spec": job}
 }
 
@@ -101,8 +98,13 @@ func (j *Job) Print(out io.Writer, schedule string, timeout time.Duration, varia
 	if j.makesPods {
 		fmt.Fprintf(out, "# It must have kubectl too, and the namespace needs the service account %s.\n", account)
 	}
+	for _, path := range slices.Sorted(maps.Keys(j.files)) {
+		if !slices.Contains(j.Task.InImage, path) {
+			fmt.Fprintf(out, "# The ConfigMap has a copy of %q.\n", path)
+		}
+	}
 	for _, path := range j.Task.InImage {
-		fmt.Fprintf(out, "# It must have a copy of %q at %q.\n", path, imageDir+path)
+		fmt.Fprintf(out, "# The image must have a copy of %q at %q.\n", path, imageDir+path)
 	}
 	for _, variable := range append(slices.Sorted(maps.Keys(j.secrets)), variables...) {
 		fmt.Fprintf(out, "# The Secret %s must have the key %q.\n", secretName, variable)
@@ -110,70 +112,41 @@ func (j *Job) Print(out io.Writer, schedule string, timeout time.Duration, varia
 			"name": variable, "valueFrom": object{"secretKeyRef": object{"name": secretName, "key": variable}},
 		})
 	}
-	rule := func(action string, statuses ...harness.Status) object {
-		return object{"action": action, "onExitCodes": object{"operator": "In", "values": statuses}}
-	}
-	// A verdict is not retried, because the next attempt could miss the violation.
-	job["podFailurePolicy"] = object{"rules": []object{
-		rule(map[bool]string{false: "FailJob", true: "FailIndex"}[j.Task.Collect], harness.StatusInvalid),
-		rule("FailIndex", harness.StatusUnknown, harness.StatusUsage),
-	}}
-	job["activeDeadlineSeconds"], job["ttlSecondsAfterFinished"] = int(timeout.Seconds()), int(keepLogs.Seconds())
+	job["podFailurePolicy"] = j.failurePolicy()
+	job["activeDeadlineSeconds"] = int(timeout.Seconds())
+	job["ttlSecondsAfterFinished"] = int(keepLogs.Seconds())
 	manifest := object{"apiVersion": "batch/v1", "kind": "Job", "metadata": metadata, "spec": job}
 	if schedule != "" {
-		manifest["kind"], manifest["spec"] = "CronJob", object{
+		manifest["kind"] = "CronJob"
+		manifest["spec"] = object{
 			"schedule": schedule, "concurrencyPolicy": "Forbid", "failedJobsHistoryLimit": 7,
 			"jobTemplate": object{"metadata": object{"labels": kubectl.Labels(name)}, "spec": job},
 		}
 	}
-	encoder := yaml.NewEncoder(out)
-	encoder.SetIndent(2)
-	if err := encoder.Encode(object{
+	configMap := object{
 		"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata, "data": object{taskFile: string(inputs[taskFile])},
 		"binaryData": object{filesFile: base64.StdEncoding.EncodeToString(inputs[filesFile])},
-	}); err != nil {
-		return err
 	}
-	return encoder.Encode(manifest)
-}
-
-// fitConfigMap leaves the files that do not fit to the image, and refuses a task or a file with a secret.
-func (j *Job) fitConfigMap() error {
-	refuse := func(where string, text []byte, isYAML bool) error {
-		var names []string
-		if isYAML {
-			_, names = new(mask.Mask).YAML(string(text))
-		}
-		if len(names) == 0 && secrets.Hide(string(text)) == string(text) &&
-			!bytes.Contains(text, []byte("PRIVATE KEY-----")) {
-			return nil
-		}
-		return &harness.UsageError{Reason: strings.TrimSpace(fmt.Sprintf("a manifest must not contain secrets, but %s has "+
-			"one: refer to it as secret(env:NAME) or secret(file:PATH) (docs/secrets.md) %s", where, strings.Join(names, ", ")))}
-	}
-	var values []string // a flag or a variable can be a list of NAME=VALUE
-	for _, text := range slices.Concat(j.Task.Args, slices.Collect(maps.Values(j.Task.Env))) {
-		_, value, _ := strings.Cut(text, "=")
-		values = slices.Concat(values, strings.Split(text, ","), strings.Split(value, ","))
-	}
-	text, _ := yaml.Marshal(values) // only strings
-	if err := refuse("a flag or a variable", text, true); err != nil {
-		return err
-	}
-	left := maxConfigBytes
-	for _, path := range slices.Concat(j.Task.Documents, slices.Sorted(maps.Keys(j.files))) {
-		text, err := os.ReadFile(path)
-		if err != nil {
-			return err
-		}
-		isDocument := slices.Contains(j.Task.Documents, path)
-		if !isDocument && len(text) > left {
-			j.Task.InImage = append(j.Task.InImage, path)
-		} else if err := refuse(path, text, isDocument); err != nil {
-			return err
-		} else {
-			left -= len(text)
+	encoder := yaml.NewEncoder(out)
+	encoder.SetIndent(2)
+	for _, document := range []object{configMap, manifest} {
+		if err := encoder.Encode(document); err != nil {
+			return fmt.Errorf("print the manifests: %w", err)
 		}
 	}
 	return nil
+}
+
+// failurePolicy keeps Kubernetes from retrying a verdict, because the next attempt could miss the violation.
+func (j *Job) failurePolicy() object {
+	rule := func(action string, statuses ...harness.Status) object {
+		return object{"action": action, "onExitCodes": object{"operator": "In", "values": statuses}}
+	}
+	onViolation := "FailJob"
+	if j.Task.Collect {
+		onViolation = "FailIndex"
+	}
+	return object{"rules": []object{
+		rule(onViolation, harness.StatusInvalid), rule("FailIndex", harness.StatusUnknown, harness.StatusUsage),
+	}}
 }

@@ -2,11 +2,9 @@ package jobs
 
 import (
 	"cmp"
-	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"os"
 	"path"
@@ -39,7 +37,8 @@ type Results struct {
 // part is the directory of runs of one worker, on this machine.
 type part struct {
 	result
-	dir string
+	dir     string
+	adopted map[string]*reports.Run // the runs that were copied from it, by their paths in the pod
 }
 
 // local returns a text without the worker's prefix of paths.
@@ -47,28 +46,15 @@ func (p *part) local(text string) string {
 	return strings.NewReplacer(p.Mirror+"/", "/", p.Mirror, "/").Replace(text)
 }
 
-// fetch copies the results of a pod.
-func (r *run) fetch(ctx context.Context, from *pod) (p *part, err error) {
-	p = new(part)
-	if p.dir, err = os.MkdirTemp(r.dir, ""); err != nil {
-		return nil, err
+// readResult reads what the worker has said about its command.
+func (p *part) readResult() error {
+	if err := readJSON(filepath.Join(p.dir, resultFile), &p.result); err != nil {
+		return fmt.Errorf("read %s: %w", resultFile, err)
 	}
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	archive, sink := io.Pipe()
-	r.steps.Go(func() {
-		_ = sink.CloseWithError(r.Client.Run(ctx, nil, sink, "exec", "--container="+container, from.name, "--",
-			kubectl.Checker, Command, "get", kubectl.Dir)) // always nil
-	})
-	err = cmp.Or(unpack(archive, p.dir, resultLimits), archive.Close(),
-		readJSON(filepath.Join(p.dir, resultFile), &p.result))
-	if err == nil && !path.IsAbs(p.Mirror) {
-		err = errors.New("they are not those of a worker")
+	if !path.IsAbs(p.Mirror) {
+		return errors.New("they are not those of a worker")
 	}
-	if err != nil {
-		return nil, errors.Join(fmt.Errorf("fetch the results of pod %s: %w", from.name, err), os.RemoveAll(p.dir))
-	}
-	return p, nil
+	return nil
 }
 
 func (r *run) results() *Results {
@@ -99,7 +85,8 @@ func (r *Results) Sweep() (*harness.SweepResult, error) {
 		}
 		addCounts(all.Judged, one.Judged)
 		all.Findings = append(all.Findings, secrets.Rewrite(one.Findings, reports.Lines)...)
-		all.Virtual, all.Replaced = all.Virtual+one.Virtual, all.Replaced+one.Replaced
+		all.Virtual += one.Virtual
+		all.Replaced += one.Replaced
 	}
 	slices.SortFunc(all.Findings, func(a, b harness.Finding) int { return cmp.Compare(a.Seed, b.Seed) })
 	if last := slices.IndexFunc(all.Findings, IsFinding); last >= 0 && !r.collect {
@@ -119,64 +106,102 @@ func addCounts[K comparable, N int | uint64](sum, counts map[K]N) {
 
 // Night joins the results of checker nightly, as checker nightly merge does. The command repeats the whole of it.
 func (r *Results) Night(command string) (*reports.Night, string, error) {
-	for i, p := range r.parts {
-		records, _ := fs.Glob(os.DirFS(p.dir), "nightly/*/nightly.json") // the pattern is valid
-		for _, record := range records {
-			record = filepath.Join(p.dir, record)
-			var night reports.Night
-			err := readJSON(record, &night)
-			if night.Command, night.Matrix = command, p.local(night.Matrix); i == 0 {
-				night.Notes = append(night.Notes, r.lost...)
-			}
-			data, _ := json.Marshal(night) // it was JSON
-			if err = cmp.Or(err, os.WriteFile(record, data, 0o644)); err != nil {
-				return nil, "", fmt.Errorf("read the result of a worker: %w", err)
-			}
+	notes := r.lost
+	for _, p := range r.parts {
+		if err := p.amendNights(command, notes); err != nil {
+			return nil, "", fmt.Errorf("read the result of a worker: %w", err)
 		}
+		notes = nil // the first part has them
 	}
 	night, dir, err := nightly.Merge(r.runs, lists.Map(r.parts, func(p *part) string { return p.dir }))
 	if err != nil {
-		return nil, "", err
+		return nil, "", fmt.Errorf("join the results of the workers: %w", err)
 	}
 	var drawing errgroup.Group
 	drawing.SetLimit(runtime.GOMAXPROCS(0))
 	for path := range lists.Set(lists.Map(night.Made, func(m reports.Made) string { return m.Path })) {
-		if run := harness.Directory(filepath.Join(r.runs, path)); filepath.IsLocal(path) && files.Exists(run.Verdict()) &&
-			files.Exists(run.History()) {
-			drawing.Go(func() error { _, err := r.relocate(run); return err })
+		run := harness.Directory(filepath.Join(r.runs, path))
+		if !filepath.IsLocal(path) || !files.Exists(run.Verdict()) || !files.Exists(run.History()) {
+			continue
 		}
+		drawing.Go(func() error {
+			_, err := r.relocate(run)
+			return err
+		})
 	}
 	return night, dir, drawing.Wait()
 }
 
+// amendNights gives the records of a worker the command and the matrix of this machine, and further notes.
+func (p *part) amendNights(command string, notes []string) error {
+	records, _ := fs.Glob(os.DirFS(p.dir), "nightly/*/nightly.json") // the pattern is valid
+	for _, record := range records {
+		path := filepath.Join(p.dir, record)
+		var night reports.Night
+		if err := readJSON(path, &night); err != nil {
+			return err
+		}
+		night.Command = command
+		night.Matrix = p.local(night.Matrix)
+		night.Notes = append(night.Notes, notes...)
+		if err := writeJSON(path, night); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // relocate makes the plan and the reports of a worker's run those of a run of this machine.
 func (r *Results) relocate(dir harness.Directory) (*reports.Run, error) {
-	local := func(text string) string {
-		for _, p := range r.parts {
-			if strings.Contains(text, p.Mirror) {
-				return p.local(text)
-			}
-		}
-		return text
+	if err := r.relocatePlan(dir); err != nil {
+		return nil, fmt.Errorf("adopt the plan of a worker: %w", err)
 	}
-	plan, err := harness.LoadPlan(dir.Plan())
-	facts, factsErr := harness.LoadFacts(dir)
-	if err = cmp.Or(err, factsErr); err != nil {
-		return nil, err
-	}
-	plan, facts = secrets.Rewrite(plan, local), secrets.Rewrite(facts, local)
-	plan.Runs, facts.Job = r.runs, reports.JobOf(os.Getenv, string(dir))
-	plan.KubeContext = cmp.Or(plan.KubeContext, r.client.Context)
-	plan.KubeNamespace = cmp.Or(plan.KubeNamespace, r.client.Namespace)
-	if p := facts.Program; p != nil {
-		p.Real = rundir.PlanCommand(dir.Plan(), false) + p.Real[max(0, strings.LastIndex(p.Real, " --cluster ")):]
-	}
-	if plan.SystemFile != "" {
-		err = rewriteYAML(dir.System(), local)
-	}
-	if err = cmp.Or(err, plan.Save(dir.Plan()), facts.Save(dir)); err != nil {
-		return nil, err
+	if err := r.relocateFacts(dir); err != nil {
+		return nil, fmt.Errorf("adopt the run of a worker: %w", err)
 	}
 	_, run, err := harness.Redraw(dir)
-	return run, err
+	if err != nil {
+		return nil, fmt.Errorf("write the reports of a worker's run: %w", err)
+	}
+	return run, nil
+}
+
+func (r *Results) relocatePlan(dir harness.Directory) error {
+	plan, err := harness.LoadPlan(dir.Plan())
+	if err != nil {
+		return err
+	}
+	plan = secrets.Rewrite(plan, r.local)
+	plan.Runs = r.runs
+	plan.KubeContext = cmp.Or(plan.KubeContext, r.client.Context)
+	plan.KubeNamespace = cmp.Or(plan.KubeNamespace, r.client.Namespace)
+	if plan.SystemFile != "" {
+		if err := rewriteYAML(dir.System(), r.local); err != nil {
+			return err
+		}
+	}
+	return plan.Save(dir.Plan())
+}
+
+func (r *Results) relocateFacts(dir harness.Directory) error {
+	facts, err := harness.LoadFacts(dir)
+	if err != nil {
+		return err
+	}
+	facts = secrets.Rewrite(facts, r.local)
+	facts.Job = rundir.JobOf(os.Getenv, string(dir))
+	if facts.Program != nil {
+		facts.Program.SetReal(dir, facts.Program.RealCluster)
+	}
+	return facts.Save(dir)
+}
+
+// local returns a text without the prefix of paths of whichever worker wrote it.
+func (r *Results) local(text string) string {
+	for _, p := range r.parts {
+		if strings.Contains(text, p.Mirror) {
+			return p.local(text)
+		}
+	}
+	return text
 }

@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/reports"
@@ -50,32 +49,6 @@ func TestAWorkerCannotNameARunOutsideItsResults(t *testing.T) {
 		one := reports.Exploration{Status: 1, Failures: []reports.Failure{{Report: report}}}
 		if _, err := resultsOf(t, ended(t, one)).Exploration(false); err == nil || !strings.Contains(err.Error(), "as a run") {
 			t.Errorf("%q: %v", report, err)
-		}
-	}
-}
-
-func TestOnlyTheWorkersWithoutAFindingAreStopped(t *testing.T) {
-	r := &run{Job: new(Job), pods: map[string]*pod{"a": {}, "b": {}}}
-	check := func(what string, w worker, wantUntil uint64, wantStop bool) {
-		if until, stop := r.stopOf(&w); until != wantUntil || stop != wantStop {
-			t.Errorf("%s: %d, %t", what, until, stop)
-		}
-	}
-	check("without a finding", worker{}, 0, false)
-	r.pods["a"].progress = Progress{Findings: 1}
-	check("another one of a search", worker{}, 0, true)
-	check("the one that shrinks it", worker{found: true}, 0, false)
-	r.pods["a"].progress, r.pods["b"].progress = Progress{Findings: 1, Seed: 9}, Progress{Findings: 1, Seed: 4}
-	check("of a sweep", worker{found: true}, 4, true)
-	r.Task.Collect = true
-	check("with --collect", worker{}, 0, false)
-}
-
-func TestWorkersAreGivenUpOnlyWithoutNews(t *testing.T) {
-	for silence, want := range map[time.Duration]string{0: "", 2 * stallTimeout: "Unschedulable"} {
-		r := &run{Job: new(Job), lastNews: time.Now().Add(-silence), workers: []worker{{problem: "Unschedulable"}}}
-		if r.giveUp(); r.workers[0].over != (want != "") || !strings.Contains(r.results().lost[0], want) {
-			t.Errorf("after %s: %+v", silence, r.workers)
 		}
 	}
 }

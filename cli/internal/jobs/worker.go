@@ -2,14 +2,12 @@ package jobs
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
-	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -18,12 +16,10 @@ import (
 	"sync"
 	"time"
 
-	"go.yaml.in/yaml/v3"
-
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/base/wait"
-	"github.com/capsize-raft/capsize/internal/deploy/build"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
 // Command is the hidden command of the checker that calls [Work].
@@ -44,8 +40,10 @@ const (
 )
 
 const (
-	podVariable  = "POD_NAME"
-	pollInterval = 100 * time.Millisecond
+	podVariable   = "POD_NAME"
+	pollInterval  = 100 * time.Millisecond
+	lingerTimeout = time.Minute // after which the sender of the results ends without an answer
+	maxPrinted    = 10          // invalid runs whose files a worker prints
 )
 
 // Progress is a line in the log of a worker.
@@ -71,15 +69,7 @@ type result struct {
 type Worker struct {
 	mu       sync.Mutex
 	progress Progress
-	until    uint64
-}
-
-type workerKey struct{}
-
-// WorkerOf returns the worker in which a command runs, or nil.
-func WorkerOf(ctx context.Context) *Worker {
-	w, _ := ctx.Value(workerKey{}).(*Worker)
-	return w
+	until    uint64 // the last seed to simulate; 0: no limit
 }
 
 // Report sets the progress.
@@ -101,183 +91,176 @@ func (w *Worker) Skips(seed uint64) bool {
 	return w.until > 0 && seed > w.until
 }
 
-// Execute runs a command line of the checker.
-type Execute func(ctx context.Context, args []string, out io.Writer) (harness.Status, error)
+// Execute runs a command line of the checker in a worker.
+type Execute func(ctx context.Context, w *Worker, args []string, out io.Writer) (harness.Status, error)
 
 // Work performs "run DIR" as the process of a pod, and "put DIR FILE" and "get DIR" for the checker that follows it.
 func Work(ctx context.Context, args []string, in io.Reader, out io.Writer, execute Execute) (harness.Status, error) {
-	var err error
-	switch root := args[1]; {
-	case args[0] == "run":
+	action, root := args[0], args[1]
+	switch {
+	case action == "run":
 		return work(ctx, root, out, execute)
-	case args[0] == "put" && len(args) == 3:
-		err = files.Replace(filepath.Join(root, controlDir, args[2]), 0o600, func(w io.Writer) error {
-			_, err := io.Copy(w, in)
-			return err
-		})
-	case args[0] == "get":
-		runs, found := filepath.Join(root, runsDir), make(map[string]string)
-		err = fs.WalkDir(os.DirFS(runs), ".", func(name string, entry fs.DirEntry, err error) error {
-			if err == nil && entry.Type().IsRegular() {
-				found[name] = filepath.Join(runs, name)
-			}
-			return err
-		})
-		err = cmp.Or(err, pack(out, found))
-	default:
-		err = fmt.Errorf("unknown action of a worker: %q", args)
+	case action == "put" && len(args) == 3:
+		return harness.StatusValid, receiveFile(filepath.Join(root, controlDir, args[2]), in)
+	case action == "get":
+		return harness.StatusValid, sendRuns(filepath.Join(root, runsDir), in, out)
 	}
-	return harness.StatusValid, err
+	return harness.StatusValid, fmt.Errorf("unknown action of a worker: %q", args)
 }
 
-func work(ctx context.Context, root string, out io.Writer, execute Execute) (harness.Status, error) {
-	control, mirror, runs := filepath.Join(root, controlDir), filepath.Join(root, mirrorDir), filepath.Join(root, runsDir)
-	for !files.Exists(filepath.Join(control, taskFile)) {
-		if !wait.Sleep(ctx, pollInterval) {
-			return 0, ctx.Err()
-		}
+func receiveFile(path string, in io.Reader) error {
+	err := files.Replace(path, 0o600, func(w io.Writer) error {
+		_, err := io.Copy(w, in)
+		return err
+	})
+	if err != nil {
+		return fmt.Errorf("receive %s: %w", filepath.Base(path), err)
 	}
-	var task Task
-	if err := readJSON(filepath.Join(control, taskFile), &task); err != nil {
+	return nil
+}
+
+// sendRuns writes an archive of the runs, and waits until the receiver closes in. It must not exit earlier, because
+// Kubernetes may then drop the unread end of the output, and still report success (kubernetes/kubernetes#124571).
+func sendRuns(runs string, in io.Reader, out io.Writer) error {
+	found := make(map[string]string)
+	err := fs.WalkDir(os.DirFS(runs), ".", func(name string, entry fs.DirEntry, err error) error {
+		if err == nil && entry.Type().IsRegular() {
+			found[name] = filepath.Join(runs, name)
+		}
+		return err
+	})
+	if err != nil {
+		return fmt.Errorf("list the runs: %w", err)
+	}
+	if err := pack(out, found); err != nil {
+		return err
+	}
+	closed := make(chan struct{})
+	go func() { // it ends with the process at the latest
+		_, _ = io.Copy(io.Discard, in) // an error ends the input too
+		close(closed)
+	}()
+	select {
+	case <-closed:
+	case <-time.After(lingerTimeout):
+	}
+	return nil
+}
+
+// work waits for the task, and runs this pod's part of it.
+func work(ctx context.Context, root string, out io.Writer, execute Execute) (harness.Status, error) {
+	task, err := awaitTask(ctx, root)
+	if err != nil {
 		return 0, err
 	}
 	index, err := strconv.Atoi(os.Getenv("JOB_COMPLETION_INDEX"))
-	if err = cmp.Or(err, task.enter(root)); err != nil {
+	if err != nil {
+		return 0, fmt.Errorf("read the index of the worker: %w", err)
+	}
+	if err := task.enter(root); err != nil {
 		return 0, fmt.Errorf("prepare the worker: %w", err)
 	}
+	runs := filepath.Join(root, runsDir)
+	mirror := filepath.Join(root, mirrorDir)
 	args := slices.Insert(task.Args, 1, fmt.Sprintf("--shard=%d/%d", index+1, task.Workers), "--runs="+runs)
 	w := new(Worker)
-	working, stop := context.WithCancel(context.WithValue(ctx, workerKey{}, w))
-	defer stop()
-	_ = readJSON(filepath.Join(control, stopFile), &w.until) // it exists if another worker had a finding before
+	w.readStop(root) // the file exists if another worker had a finding before
 	if !task.Attached {
-		status, err := execute(working, args, out)
-		if printFailures(out, runs, mirror); status != harness.StatusInvalid {
-			err = cmp.Or(err, ctx.Err()) // so that an evicted worker is retried
+		status, err := execute(ctx, w, args, out)
+		printFailures(out, runs, mirror)
+		if err == nil && status != harness.StatusInvalid {
+			err = ctx.Err() // so that an evicted worker is retried
 		}
 		return status, err
 	}
+	working, stop := context.WithCancel(ctx)
+	defer stop()
 	ended := make(chan error, 1)
 	go func() {
 		var output bytes.Buffer
 		r := result{Mirror: mirror}
-		if _, err := execute(working, args, &output); err != nil {
+		if _, err := execute(working, w, args, &output); err != nil {
 			r.Error = err.Error()
 		}
-		r.Output, r.Progress = output.Bytes(), w.progress // nothing reports any more
-		data, err := json.Marshal(r)
-		ended <- cmp.Or(err, os.WriteFile(filepath.Join(runs, resultFile), data, 0o644))
+		r.Output = output.Bytes()
+		r.Progress = w.current()
+		ended <- writeJSON(filepath.Join(runs, resultFile), r)
 	}()
-	return harness.StatusValid, w.publish(ctx, control, out, stop, ended)
+	return harness.StatusValid, w.publish(ctx, root, out, stop, ended)
+}
+
+func awaitTask(ctx context.Context, root string) (*Task, error) {
+	path := filepath.Join(root, controlDir, taskFile)
+	for !files.Exists(path) {
+		if !wait.Sleep(ctx, pollInterval) {
+			return nil, fmt.Errorf("wait for the task: %w", ctx.Err())
+		}
+	}
+	task := new(Task)
+	if err := readJSON(path, task); err != nil {
+		return nil, fmt.Errorf("read the task: %w", err)
+	}
+	return task, nil
+}
+
+func (w *Worker) current() Progress {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.progress
+}
+
+// readStop reads the checker's request to stop, if there is one, and reports whether the command must stop at once.
+func (w *Worker) readStop(root string) (atOnce bool) {
+	var until uint64
+	if err := readJSON(filepath.Join(root, controlDir, stopFile), &until); err != nil {
+		return false
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.until = until
+	return until == 0
 }
 
 // publish prints the progress and obeys the files of the checker, until that has fetched the results. A worker that is
 // evicted before then fails, so that Kubernetes retries it.
-func (w *Worker) publish(ctx context.Context, control string, out io.Writer, stop func(), ended <-chan error) error {
-	var last Progress
-	for began := time.Now(); !files.Exists(filepath.Join(control, releaseFile)); {
-		hasEnded := last.Ended
+func (w *Worker) publish(ctx context.Context, root string, out io.Writer, stop func(), ended <-chan error) error {
+	began := time.Now()
+	hasEnded := false
+	var printed *Progress
+	for !files.Exists(filepath.Join(root, controlDir, releaseFile)) {
 		select {
 		case err := <-ended:
-			if hasEnded = true; err != nil {
+			if err != nil {
 				return err
 			}
+			hasEnded = true
 		case <-time.After(pollInterval):
 		}
 		if ctx.Err() != nil {
 			return errors.New("the worker was terminated")
 		}
-		w.mu.Lock()
-		if readJSON(filepath.Join(control, stopFile), &w.until) == nil && w.until == 0 {
+		if w.readStop(root) {
 			stop()
 		}
-		now := w.progress
-		w.mu.Unlock()
-		now.Pod, now.Seconds, now.Ended = os.Getenv(podVariable), int(time.Since(began).Seconds()), hasEnded
-		if now.Seconds != last.Seconds || now.Findings != last.Findings || now.Ended != last.Ended || last.Pod == "" {
-			if last = now; json.NewEncoder(out).Encode(now) != nil {
-				return errors.New("the worker cannot write its log")
-			}
+		now := w.current()
+		now.Pod = os.Getenv(podVariable)
+		now.Seconds = int(time.Since(began).Seconds())
+		now.Ended = hasEnded
+		if printed != nil && now.Seconds == printed.Seconds && now.Findings == printed.Findings && now.Ended == printed.Ended {
+			continue
 		}
+		if err := json.NewEncoder(out).Encode(now); err != nil {
+			return fmt.Errorf("write the log of the worker: %w", err)
+		}
+		printed = &now
 	}
 	return nil
 }
 
-// enter unpacks the files, and gives this process the working directory and the environment of the task.
-func (t *Task) enter(root string) error {
-	mirror := filepath.Join(root, mirrorDir)
-	translate := func(value string) string {
-		if slices.Contains(t.Absolute, value) {
-			return filepath.Join(mirror, value)
-		}
-		return value
-	}
-	archive, err := os.ReadFile(filepath.Join(root, controlDir, filesFile))
-	problems := []error{err, unpack(bytes.NewReader(archive), mirror, inputLimits)}
-	if t.Attached { // these files take memory, and have the secrets
-		for _, name := range []string{filesFile, taskFile} {
-			problems = append(problems, os.Remove(filepath.Join(root, controlDir, name)))
-		}
-	}
-	for _, path := range t.InImage {
-		link := filepath.Join(mirror, path)
-		_, err := os.Stat(imageDir + path)
-		problems = append(problems, err, os.MkdirAll(filepath.Dir(link), 0o755), os.Symlink(imageDir+path, link))
-	}
-	for _, path := range t.Documents {
-		problems = append(problems, rewriteYAML(filepath.Join(mirror, path), translate))
-	}
-	for i, arg := range t.Args {
-		flag, value, _ := strings.Cut(arg, "=")
-		if t.Args[i] = translate(arg); strings.HasPrefix(arg, "--") && value != "" {
-			t.Args[i] = flag + "=" + translate(value)
-		}
-	}
-	env := map[string]string{"HOME": root, "PATH": os.Getenv("PATH"), build.InstalledVariable: "true"}
-	for _, dir := range slices.Compact(t.Path) {
-		env["PATH"] = filepath.Join(mirror, dir) + ":" + env["PATH"]
-	}
-	if t.Kubectl != "" {
-		env["PATH"] += ":" + filepath.Join(mirror, filepath.Dir(t.Kubectl))
-	}
-	for name, value := range t.Env {
-		env[name] = translate(value)
-	}
-	maps.Copy(env, t.Secrets)
-	for name, value := range env {
-		problems = append(problems, os.Setenv(name, value))
-	}
-	dir := filepath.Join(mirror, t.Dir)
-	return cmp.Or(append(problems, os.MkdirAll(dir, 0o755), os.Chdir(dir))...)
-}
-
-// rewriteYAML replaces values in a file, except for the paths of HTTP requests.
-func rewriteYAML(path string, replace func(string) string) error {
-	var document yaml.Node
-	text, err := os.ReadFile(path)
-	if err = cmp.Or(err, yaml.Unmarshal(text, &document)); err != nil {
-		return err
-	}
-	changed := false
-	for nodes := []*yaml.Node{&document}; len(nodes) > 0; nodes = nodes[1:] {
-		for i, node := range nodes[0].Content {
-			isRequest := nodes[0].Kind == yaml.MappingNode && i%2 == 1 && nodes[0].Content[i-1].Value == "path"
-			if nodes = append(nodes, node); !isRequest && replace(node.Value) != node.Value {
-				node.SetString(replace(node.Value))
-				changed = true
-			}
-		}
-	}
-	if !changed {
-		return nil
-	}
-	text, err = yaml.Marshal(&document)
-	return cmp.Or(err, os.WriteFile(path, text, 0o644))
-}
-
 // printFailures prints the files that repeat the first invalid runs, because only the log outlives the pod.
 func printFailures(out io.Writer, runs, mirror string) {
-	left, local := 10, strings.NewReplacer(mirror, "", "runs: "+runs, "runs: runs")
+	left := maxPrinted
+	local := strings.NewReplacer(mirror, "", "runs: "+runs, "runs: runs")
 	found, _ := fs.Glob(os.DirFS(runs), "*/*/"+harness.Directory("").Digest()) // the pattern is valid
 	for _, file := range found {
 		dir := harness.Directory(filepath.Join(runs, filepath.Dir(file)))
@@ -303,4 +286,12 @@ func readJSON(path string, value any) error {
 	}
 	defer func() { _ = file.Close() }() // only read
 	return json.NewDecoder(io.LimitReader(file, maxJSONBytes)).Decode(value)
+}
+
+func writeJSON(path string, value any) error {
+	data, err := json.Marshal(value)
+	if err != nil {
+		return fmt.Errorf("write %s: %w", path, err)
+	}
+	return rundir.WriteFile(path, data)
 }

@@ -67,6 +67,28 @@ func (m *Mask) YAML(text string) (masked string, names []string) {
 	return string(data), names
 }
 
+// InConfig returns the names of the secrets in a file with settings, of any format. It includes comments.
+func InConfig(text string) []string {
+	_, names := new(Mask).YAML(text)
+	return namesIn(text, true, names)
+}
+
+// InProgram returns the names of the secrets in a program, where a key or a token is often an ordinary variable.
+func InProgram(text string) []string { return namesIn(text, false, nil) }
+
+// namesIn adds the names of the secrets in a text to a list.
+func namesIn(text string, isConfig bool, names []string) []string {
+	replaceInText(text, isConfig, func(name, _ string) { names = append(names, name) })
+	if secrets.Hide(text) != text {
+		names = append(names, "the value of a reference")
+	}
+	if strings.Contains(text, "PRIVATE KEY-----") {
+		names = append(names, "a private key")
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
 var (
 	assignment = regexp.MustCompile(`(?s)^(-{0,2}\w[\w.-]*)=(.+)$`)
 	flagName   = regexp.MustCompile(`^--?\w[\w.-]*$`)

@@ -71,6 +71,14 @@ type Program struct {
 	Real    string        `json:"real"`             // the command that runs the same test with real processes
 	Virtual time.Duration `json:"virtual"`          // the time that was simulated
 	Limits  []string      `json:"limits,omitempty"` // what the program did that is not simulated
+	// RealCluster is the cluster in Real. Runs of earlier releases do not have it.
+	RealCluster string `json:"realCluster,omitempty"`
+}
+
+// SetReal records how the plan of a run directory runs with real processes on a cluster.
+func (p *Program) SetReal(d Directory, cluster string) {
+	p.RealCluster = cluster
+	p.Real = PlanCommand(d.Plan(), false) + " --cluster " + cluster
 }
 
 // GoTest is what only a simulation inside a Go test observes.
