@@ -3,7 +3,6 @@
 package virtual_test
 
 import (
-	"encoding/json"
 	"errors"
 	"io"
 	"os"
@@ -19,6 +18,7 @@ import (
 	"github.com/capsize-raft/capsize/harness/hunt"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
+	"github.com/capsize-raft/capsize/internal/search/replay"
 	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/internal/virtual/simulator"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
@@ -108,30 +108,42 @@ func TestTheEndOfAProcessAndWhatIsNotSimulatedAreNamed(t *testing.T) {
 	}
 }
 
-func TestASeedGivesTheSameHistoryInNewAndReusedProcesses(t *testing.T) {
-	testenv.Long(t)
-	history := func(seed uint64) string {
-		plan := virtualPlan(t, example)
-		plan.Seed, plan.Nodes, plan.Rate, plan.TimeLimit, plan.MinOK = seed, 3, 50, 15*time.Second, 1
+// repeats runs seeds under faults, each in a new simulator, and then all of them in one, in the opposite order.
+func repeats(t *testing.T, system string, seeds uint64) {
+	t.Helper()
+	history := func(seed uint64) replay.Record {
+		plan := virtualPlan(t, system)
+		plan.Seed, plan.Nodes, plan.Rate, plan.TimeLimit, plan.MinOK = seed, 3, 50, 20*time.Second, 1
 		plan.Nemesis, plan.NemesisInterval = []string{"partition", "packet", "pause", "kill", "power-failure"}, time.Second
 		_, report, err := harness.Run(t.Context(), plan, io.Discard, false)
 		if err != nil || len(report.History) < 100 {
 			t.Fatalf("seed %d: %+v, %v", seed, report, err)
 		}
-		text, err := json.Marshal(report.History)
-		if err != nil {
-			t.Fatal(err)
+		return replay.RecordOf(report.History)
+	}
+	first := make(map[uint64]replay.Record)
+	for seed := uint64(1); seed <= seeds; seed++ {
+		virtual.EndSimulators()
+		first[seed] = history(seed)
+		if slices.Equal(first[seed], first[seed-1]) {
+			t.Errorf("seed %d gave the history of the one before", seed)
 		}
-		return string(text)
 	}
-	virtual.EndSimulators()
-	first, other := history(1), history(2)
-	if history(1) != first {
-		t.Error("seed 1 gave another history in a process that had run other tests")
+	for seed := seeds; seed > 0; seed-- {
+		if comparison := replay.Compare(first[seed], history(seed), true); !comparison.Exact {
+			t.Errorf("seed %d: %s", seed, comparison.Text)
+		}
 	}
-	if other == first {
-		t.Error("two seeds gave the same history")
-	}
+}
+
+func TestASeedGivesTheSameHistoryInNewAndReusedProcesses(t *testing.T) {
+	testenv.Long(t)
+	repeats(t, example, 2)
+}
+
+func TestTwentySeedsOfTheReferenceNodeRepeat(t *testing.T) {
+	testenv.Nightly(t)
+	repeats(t, "../../docs/examples/raftnode.yaml", 20)
 }
 
 func TestTheExampleIsValidOnlyIfItSyncs(t *testing.T) {

@@ -322,6 +322,23 @@ func TestHookedSeedDeterminesEveryChoiceOfTheRuntime(t *testing.T) {
 	}
 }
 
+func TestHookedSeedDoesNotDependOnTheMachineOrItsTemporaryFiles(t *testing.T) {
+	dir := t.TempDir()
+	draw := func() (drawn uint64) {
+		Seed(1)
+		hooked(t, func(_, _ *Process) {
+			if _, err := os.MkdirTemp(dir, ""); err != nil || runtime.NumCPU() != 2 {
+				t.Errorf("%v, with %d processors", err, runtime.NumCPU())
+			}
+			drawn = rand.Uint64()
+		})
+		return drawn
+	}
+	if first, again := draw(), draw(); first != again {
+		t.Errorf("the directory of the first run has changed %d to %d", first, again)
+	}
+}
+
 type panics chan any
 
 func (p panics) CapsizePanic(cause any) { p <- cause; select {} }

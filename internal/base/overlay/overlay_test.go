@@ -5,11 +5,14 @@ import (
 	"maps"
 	"os"
 	"os/exec"
+	"path"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 	"testing/fstest"
+
+	"github.com/capsize-raft/capsize/internal/base/testenv"
 )
 
 func generate(t *testing.T) *Overlay {
@@ -109,6 +112,28 @@ func TestAnotherReleaseOfGoSelectsAToolchainOrSaysWhatToSet(t *testing.T) {
 		case err == nil && (!slices.Equal(o.ListEnv(), []string{"GOTOOLCHAIN=" + c.selects}) || o.OwnRoot() == ""):
 			t.Errorf("%+v: %q in %q", c, o.ListEnv(), o.OwnRoot())
 		}
+	}
+}
+
+// This downloads each toolchain, and compiles its standard library.
+func TestTheHooksWorkWithEachTestedToolchain(t *testing.T) {
+	testenv.Nightly(t)
+	for _, name := range tested {
+		t.Run(name, func(t *testing.T) {
+			t.Setenv("GOTOOLCHAIN", name)
+			o := generate(t)
+			packages := []string{"build"}
+			for _, e := range edits {
+				packages = append(packages, path.Dir(e.file))
+			}
+			if err := o.Go(t.Context(), Command{Args: packages}); err != nil || o.Version != name {
+				t.Fatalf("%s: %v", o.Version, err)
+			}
+			hooked := Command{Args: []string{"test", "-vet=off", "-count=1", "-run=^TestHooked", "../hooks"}}
+			if err := o.Go(t.Context(), hooked); err != nil {
+				t.Error(err)
+			}
+		})
 	}
 }
 

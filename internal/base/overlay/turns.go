@@ -18,7 +18,8 @@ var turnEdits = []edit{
 		"}; for _, casei := range pollorder { c = scases[casei].c;"),
 	{file: "runtime/time.go", old: "t.rand = cheaprand()", new: "t.rand = capsizeChoose(1<<32 - 1)"},
 
-	// What depends on real time, on the garbage collector or on earlier bubbles.
+	// What depends on real time, on the machine, on the garbage collector or on earlier bubbles.
+	first("runtime/debug.go", "NumCPU() int", "if capsizeTakesTurns(getg()) { return capsizeProcessors }"),
 	first("runtime/sema.go", "internal_sync_nanotime() int64",
 		"if gp := getg(); capsizeTakesTurns(gp) { return gp.bubble.now }"),
 	first("runtime/mgc.go", "GC()", "if capsizeTakesTurns(getg()) { return }"),
@@ -32,8 +33,9 @@ var turnEdits = []edit{
 	first("runtime/rand.go", "legacy_fastrandn(n uint32) uint32", "return uint32(capsizeRand() >> 32 * uint64(n) >> 32)"),
 	first("runtime/rand.go", "legacy_fastrand64() uint64", "return capsizeRand()"),
 	{file: "runtime/alg.go", old: "bootstrapRand()", new: "uint64(i+1) * 0x9e3779b97f4a7c15", times: 2},
-	streamIn("math/rand/rand.go"), streamIn("math/rand/v2/rand.go"), streamIn("os/tempfile.go"),
+	streamIn("math/rand/rand.go"), streamIn("math/rand/v2/rand.go"),
 	streamIn("hash/maphash/maphash_runtime.go"), streamIn("net/dnsclient.go"),
+	{file: "os/tempfile.go", old: "runtime_rand runtime.rand\n", new: "runtime_rand runtime.capsizeNameRand\n"},
 	first("crypto/internal/sysrand/rand.go", "Read(b []byte)", "if runtime.CapsizeRandom(b) { return }"),
 	after("crypto/internal/sysrand/rand.go", "\nimport (", `"runtime"`),
 }

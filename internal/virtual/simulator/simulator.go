@@ -14,6 +14,7 @@ import (
 	"runtime/metrics"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/child"
@@ -43,6 +44,7 @@ func Main(variables int, run func()) {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}
+	time.Local = time.UTC // the same on every machine
 	runtime.GOMAXPROCS(1)
 	debug.SetGCPercent(400) // a run allocates much and keeps little
 	debug.SetMemoryLimit(4 * maxLiveHeap)

@@ -136,6 +136,20 @@ func capsizeRand() uint64 {
 	return capsizeTrueRand()
 }
 
+// capsizeNameRand chooses the names of temporary files. Only a whole program has a directory of its own for them.
+// Elsewhere a seeded name could exist from an earlier run, and the second attempt would shift the stream.
+//
+//go:linkname capsizeNameRand
+func capsizeNameRand() uint64 {
+	if CapsizeInProgram() {
+		return capsizeRand()
+	}
+	return capsizeTrueRand()
+}
+
+// capsizeProcessors is the result of NumCPU, which must not depend on the machine, since it sizes pools of goroutines.
+const capsizeProcessors = 2
+
 // CapsizeRandom replaces the random bytes of the operating system. It reports whether it has done so.
 func CapsizeRandom(b []byte) bool {
 	if !capsizeTakesTurns(getg()) {
