@@ -55,10 +55,12 @@ func (l *lineLimit) Read(p []byte) (int, error) {
 	n, err := l.Reader.Read(p)
 	length := 0
 	for line := range bytes.Lines(p[:n]) {
-		if length += len(line); line[len(line)-1] == '\n' {
-			if l.lines--; l.lines == 0 {
-				return length, nil
-			}
+		length += len(line)
+		if line[len(line)-1] == '\n' {
+			l.lines--
+		}
+		if l.lines == 0 {
+			return length, nil
 		}
 	}
 	return n, err

@@ -77,7 +77,8 @@ func stepExcuses(run *Run) (list excuses) {
 	var order []int
 	for i := range run.History {
 		if f := run.History[i].Fault; f != nil {
-			if steps[f.ID] = append(steps[f.ID], i); len(steps[f.ID]) == 1 {
+			steps[f.ID] = append(steps[f.ID], i)
+			if len(steps[f.ID]) == 1 {
 				order = append(order, f.ID)
 			}
 		}
@@ -160,7 +161,8 @@ func joinExcuses(run *Run) (list excuses) {
 		case e.Fault != nil && run.Faults.Of(e.Fault.Name).Rejoins:
 			for _, node := range e.Fault.Nodes {
 				begin(node, e.Fault, i)
-				if active[node] = e.Fault; e.Fault.Phase == histories.Healed || e.Fault.Phase == histories.Missed {
+				active[node] = e.Fault
+				if e.Fault.Phase == histories.Healed || e.Fault.Phase == histories.Missed {
 					delete(active, node)
 				}
 			}

@@ -21,14 +21,17 @@ func eachGroup(
 	checked := 0
 	for _, group := range split.Names() {
 		own := *run
-		if own.History = split.Events(group); !slices.ContainsFunc(own.History, needs) {
+		own.History = split.Events(group)
+		if !slices.ContainsFunc(own.History, needs) {
 			continue
 		}
 		own.Nodes = among(run.Nodes, split.Members(group))
 		result := check(&own, split, group)
-		result.Group, result.Beyond = group, beyond(&own, &result)
+		result.Beyond = beyond(&own, &result)
+		result.Group = group
 		counts[severity(result)]++
-		if checked++; checked == 1 || severity(result) > severity(worst) {
+		checked++
+		if checked == 1 || severity(result) > severity(worst) {
 			worst = result
 		}
 	}

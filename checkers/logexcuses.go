@@ -85,7 +85,8 @@ func (x *logExcuses) between(text string, from, to moment) string {
 func (x *logExcuses) atUnknownTime(line, text string) (excuse string, undecided bool) {
 	crashed := false
 	for _, exit := range x.exits {
-		if crashed = crashed || exit.verdict == Invalid; exit.verdict == Invalid && slices.Contains(tailOf(exit.Exit), line) {
+		crashed = crashed || exit.verdict == Invalid
+		if exit.verdict == Invalid && slices.Contains(tailOf(exit.Exit), line) {
 			return "", false
 		}
 	}

@@ -94,7 +94,8 @@ func readRecords(
 	ctx context.Context, run *Run, pattern *regexp.Regexp, number, value string,
 ) (all []logRecord, unread []string) {
 	for _, node := range slices.Sorted(maps.Keys(run.Logs)) {
-		restarts, file := 0, filepath.Base(run.Logs[node])
+		restarts := 0
+		file := filepath.Base(run.Logs[node])
 		err := run.eachWholeLine(ctx, run.Logs[node], func(line int, text string) {
 			if strings.HasSuffix(text, loglines.Restart) {
 				restarts++
@@ -116,7 +117,8 @@ func (r *Run) eachWholeLine(ctx context.Context, path string, do func(number int
 	if err != nil {
 		return err
 	}
-	number, text, intact := 0, "", r.intactLines(path)
+	intact := r.intactLines(path)
+	number, text := 0, ""
 	flush := func() {
 		if number > 0 && number <= intact {
 			do(number, text)

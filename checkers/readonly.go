@@ -31,7 +31,8 @@ func readOnly(events []histories.Event, operations []histories.Operation) string
 		switch op := &operations[i]; {
 		case !histories.IsUpdate(op.F, op.Input) || op.Refused:
 		case op.Type == histories.OK:
-			succeeded, quiet = true, max(quiet, op.Returned)
+			succeeded = true
+			quiet = max(quiet, op.Returned)
 		default:
 			failed = append(failed, op)
 		}

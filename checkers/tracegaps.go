@@ -29,19 +29,22 @@ func withoutGaps(ctx context.Context, run *Run, first tracePass) *InvariantsEvid
 			recorded += int64(run.History[len(run.History)-1].Time)
 		}
 	}
-	pass, complete := first, recorded
+	pass := first
 	if len(run.Damaged) > 0 {
 		pass = checkTraces(ctx, run, first.ordered, gaps)
 	}
+	complete := recorded
 	for node := range gaps {
 		complete = min(complete, pass.completeUntil(node))
 	}
-	if keepUntil(&pass.evidence.Report, complete); len(pass.evidence.Report.Violations) > 0 {
+	keepUntil(&pass.evidence.Report, complete)
+	if len(pass.evidence.Report.Violations) > 0 {
 		return pass.evidence
 	}
 	// Without the order, the checker leaves undecided whatever depends on an incomplete trace.
 	evidence := checkTraces(ctx, run, false, gaps).evidence
-	if keepUntil(&evidence.Report, recorded); len(evidence.Report.Incomplete)+len(evidence.Untraced) == 0 {
+	keepUntil(&evidence.Report, recorded)
+	if len(evidence.Report.Incomplete)+len(evidence.Untraced) == 0 {
 		evidence.Report.Incomplete = map[string]string{"history": "it ends before the traces do"}
 	}
 	return evidence

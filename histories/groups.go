@@ -50,7 +50,8 @@ func (c *StatusChanges) Of(polled Status) (record Status, changed bool) {
 		record = Status{Up: polled.Up}
 	}
 	changed = !c.known || record.withoutIndexes() != c.last.withoutIndexes()
-	c.known, c.last = true, record
+	c.known = true
+	c.last = record
 	if !polled.Up || polled.Groups == nil && len(c.groups) == 0 {
 		c.groups = nil
 		return record, changed
@@ -58,7 +59,10 @@ func (c *StatusChanges) Of(polled Status) (record Status, changed bool) {
 	var changes []GroupStatus
 	now := make(map[string]GroupStatus, len(c.groups))
 	for _, g := range polled.EachGroup() {
-		g.Up, g.Groups, g.Loose, g.AppliedTerm = true, nil, g.Loose || polled.Loose, polled.AppliedTerm
+		g.Up = true
+		g.Groups = nil
+		g.Loose = g.Loose || polled.Loose
+		g.AppliedTerm = polled.AppliedTerm
 		before := c.groups[g.Group]
 		if g.withoutIndexes() != before.withoutIndexes() || !slices.Equal(g.Members, before.Members) {
 			changes = append(changes, g)
@@ -69,7 +73,8 @@ func (c *StatusChanges) Of(polled Status) (record Status, changed bool) {
 	for _, gone := range slices.Sorted(maps.Keys(c.groups)) {
 		changes = append(changes, GroupStatus{Group: gone})
 	}
-	c.groups, record.Groups = now, &changes
+	c.groups = now
+	record.Groups = &changes
 	return record, changed || len(changes) > 0
 }
 

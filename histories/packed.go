@@ -81,7 +81,8 @@ func (p *Packer) operation(e *Event) {
 	if failed {
 		b = binary.AppendUvarint(packText(b, e.Error), uint64(e.Attempts))
 	}
-	p.block, p.last = b, e.Time
+	p.block = b
+	p.last = e.Time
 }
 
 func flag(set bool, bit byte) byte {
@@ -101,7 +102,8 @@ func (p *Packer) name(b []byte, name string) []byte {
 	for i := range len(name) {
 		at = at*31 + uint64(name[i])
 	}
-	if at %= uint64(len(p.names)); p.names[at] == name {
+	at %= uint64(len(p.names))
+	if p.names[at] == name {
 		return binary.AppendUvarint(b, 2*at)
 	}
 	p.names[at] = name
@@ -155,20 +157,29 @@ func (u *unpacker) next(e *Event) error {
 	}
 	u.last += time.Duration(u.number())
 	*e = Event{}
-	e.Index, e.Time, e.Type, e.Process = u.index, u.last, Type(flags&3), int(u.number())
-	e.Stale, e.Final, e.Refused = flags&packedStale != 0, flags&packedFinal != 0, flags&packedRefused != 0
-	e.F, e.Key, e.Node = u.name(), u.name(), u.name()
+	e.Index = u.index
+	e.Time = u.last
+	e.Type = Type(flags & 3)
+	e.Stale = flags&packedStale != 0
+	e.Final = flags&packedFinal != 0
+	e.Refused = flags&packedRefused != 0
+	e.Process = int(u.number())
+	e.F = u.name()
+	e.Key = u.name()
+	e.Node = u.name()
 	u.value(&e.Value)
 	e.Revision = u.number()
 	if flags&packedError != 0 {
-		e.Error, e.Attempts = u.text(), int(u.number())
+		e.Error = u.text()
+		e.Attempts = int(u.number())
 	}
 	u.index++
 	return nil
 }
 
 func (u *unpacker) fill() error {
-	u.lines.number, u.lines.end = u.index, u.lines.end+int64(len(u.block))
+	u.lines.number = u.index
+	u.lines.end += int64(len(u.block))
 	var head [4]byte
 	_, err := io.ReadFull(u.lines.r, head[:])
 	if err != nil {
@@ -178,7 +189,8 @@ func (u *unpacker) fill() error {
 	if cap(u.block) < size {
 		u.block = make([]byte, 2*size)
 	}
-	u.block, u.at = u.block[:size], 0
+	u.block = u.block[:size]
+	u.at = 0
 	if _, err = io.ReadFull(u.lines.r, u.block); errors.Is(err, io.EOF) {
 		return fmt.Errorf("a block is missing: %w", io.ErrUnexpectedEOF)
 	}
@@ -190,7 +202,8 @@ func (u *unpacker) number() int64 {
 	for shift := 0; ; shift += 7 {
 		b := u.block[u.at]
 		u.at++
-		if n |= uint64(b&0x7f) << (shift & 63); b < 0x80 {
+		n |= uint64(b&0x7f) << (shift & 63)
+		if b < 0x80 {
 			return int64(n)
 		}
 	}

@@ -78,7 +78,8 @@ func (s *Split) addStatus(position int, status *GroupStatus) {
 	g := s.add(status.Group, part{position: position, status: &status.Status})
 	g.replicas[s.events[position].Node] = status.Up
 	if n := len(status.Members); n > 0 && status.Role == "leader" { // the list of a follower may be incomplete
-		g.members, g.fewest = status.Members, min(n, cmp.Or(g.fewest, n))
+		g.members = status.Members
+		g.fewest = min(n, cmp.Or(g.fewest, n))
 		g.voters = slices.Compact(slices.Sorted(slices.Values(append(g.voters, status.Members...))))
 	}
 }
@@ -95,7 +96,8 @@ func (s *Split) Names() []string { return slices.SortedFunc(maps.Keys(s.groups),
 // states, the faults, and what happened to the nodes that have it. The events keep their indexes.
 func (s *Split) Events(group string) []Event {
 	g := s.find(group)
-	events, shared := make([]Event, 0, len(g.parts)+len(s.shared)), s.shared
+	events := make([]Event, 0, len(g.parts)+len(s.shared))
+	shared := s.shared
 	addShared := func(before int) {
 		for ; len(shared) > 0 && shared[0] < before; shared = shared[1:] {
 			e := &s.events[shared[0]]

@@ -14,7 +14,8 @@ func (c *Checker) checkerOf(group string) *Checker {
 	own := c.groups[group]
 	if own == nil {
 		own = New(c.options)
-		own.group, own.dataLost = group, c.dataLost
+		own.group = group
+		own.dataLost = c.dataLost
 		maps.Copy(own.holes, c.holes)
 		maps.Copy(own.voters, c.voters)
 		c.groups[group] = own

@@ -25,7 +25,8 @@ func Orders(ctx context.Context, orderers []checkers.Orderer, run *checkers.Run,
 		return fmt.Errorf("write orders: %w", err)
 	}
 	defer func() { err = errors.Join(err, file.Close()) }()
-	lines, recorded := json.NewEncoder(file), histories.Recorded(run.History)
+	lines := json.NewEncoder(file)
+	recorded := histories.Recorded(run.History)
 	write := func(o checkers.Order) error {
 		var invoked []int // in the file: without the writes of initial values
 		for _, event := range o.Invoked {
@@ -49,7 +50,7 @@ func Orders(ctx context.Context, orderers []checkers.Orderer, run *checkers.Run,
 func History(from, to string) error {
 	history, err := histories.ReadFile(from)
 	if err != nil {
-		return err
+		return fmt.Errorf("export the history: %w", err)
 	}
 	if !strings.HasSuffix(to, "/") {
 		return exportTo(to, from, history.Events)
@@ -82,5 +83,10 @@ func exportTo(to, from string, events []histories.Event) error {
 	if filepath.Ext(to) == ".json" {
 		write = porcupinejson.Write
 	}
-	return errors.Join(write(file, events), file.Close())
+	err = write(file, events)
+	closeErr := file.Close()
+	if err := errors.Join(err, closeErr); err != nil {
+		return fmt.Errorf("export %s: %w", from, err)
+	}
+	return nil
 }
