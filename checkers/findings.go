@@ -77,8 +77,10 @@ type Findings struct {
 	e    FindingsEvidence
 }
 
-// maxFindings bounds the violations that are explained.
-const maxFindings = 20
+const (
+	maxFindings  = 20   // violations that are explained
+	maxCollected = 1000 // violations in memory; each element of one read can be a violation
+)
 
 // NewFindings begins a check of a run. tested names the count of checked elements: if it stays 0, the result is
 // unknown.
@@ -107,6 +109,18 @@ func (f *Findings) AddOrder(kind string, core []histories.Operation, order []Pre
 		}
 	}
 	f.e.Violations = append(f.e.Violations, v)
+	if len(f.e.Violations) == maxCollected {
+		f.e.keepEarliest()
+	}
+}
+
+// keepEarliest sorts the violations by time, and only counts those beyond maxFindings.
+func (e *FindingsEvidence) keepEarliest() {
+	slices.SortStableFunc(e.Violations, func(a, b Violation) int { return cmp.Compare(a.At, b.At) })
+	if more := len(e.Violations) - maxFindings; more > 0 {
+		e.Violations = e.Violations[:maxFindings]
+		e.More += more
+	}
 }
 
 // recount sets the count of a kind, including violations without explanation.
@@ -129,10 +143,7 @@ func NodeOf(op histories.Operation) string { return cmp.Or(op.Node, "a node") }
 // Result returns the result, with the violations in order of time.
 func (f *Findings) Result() Result {
 	e := &f.e
-	slices.SortStableFunc(e.Violations, func(a, b Violation) int { return cmp.Compare(a.At, b.At) })
-	if more := len(e.Violations) - maxFindings; more > 0 {
-		e.Violations, e.More = e.Violations[:maxFindings], more
-	}
+	e.keepEarliest()
 	for i := range e.Violations {
 		v := &e.Violations[i]
 		from := v.At

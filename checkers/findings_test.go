@@ -50,3 +50,18 @@ func TestARewordedCountHasBothKeysInJSONAndOneInTheSummary(t *testing.T) {
 		t.Errorf("the counts are %v, and the summary is %q", counts, result.Summary)
 	}
 }
+
+func TestOnlyTheEarliestOfManyViolationsAreKept(t *testing.T) {
+	const many = 5 * maxCollected
+	found := NewFindings(&Run{}, "reads")
+	for i := range many {
+		found.Add("wrong", []histories.Operation{{Call: time.Duration(many - i)}}, "read %d", many-i)
+		if kept := len(found.e.Violations); kept > maxCollected {
+			t.Fatalf("%d violations are in memory", kept)
+		}
+	}
+	e := Find[*FindingsEvidence](found.Result())
+	if len(e.Violations)+e.More != many || e.Violations[0].Explanation != "read 1" {
+		t.Errorf("%d and %d more, the first is %q", len(e.Violations), e.More, e.Violations[0].Explanation)
+	}
+}

@@ -10,9 +10,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/capsize-raft/capsize/checkers/internal/memory"
 	"github.com/capsize-raft/capsize/checkers/transactions"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/memory"
 )
 
 // Transactions checks the isolation of transactions by the cycles of their dependencies, and by a search for their

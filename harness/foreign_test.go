@@ -93,7 +93,7 @@ func TestForeignHistoriesGetTheVerdictOfWhatTheyMean(t *testing.T) {
 		"a delete of a string":   {text: ednOf(`append "a"`, "delete nil", `append "b"`, "read nil => %"), valid: `"b"`, invalid: `"ab"`},
 		"each final total":       {text: ednOf("add 2", "add 3", "read nil => 2", "read "+final+"%, :final? true", "read "+final+"5"), valid: "5", invalid: "3"},
 		"each final set":         {text: ednOf("broadcast 2", "read "+final+"%", "read "+final+"[2]"), valid: "[2]", invalid: "[]"},
-		"unmarked final reads":   {text: ednOf("broadcast 2", "read nil => []", "read nil => %"), valid: "[2]", invalid: "[]"},
+		"unmarked final reads":   {text: logOf("0 broadcast 2", "1 read nil => []", "1 read nil => %"), valid: "[2]", invalid: "[]"},
 		"a field as the key": {
 			text:  strings.NewReplacer(":process 0", ":process 0, :row 1", ":process 1", ":process 1, :row %").Replace(ednOf("write 7", "read nil")),
 			valid: "2", invalid: "1", options: FileOptions{Mapping: fileWith(t, "input: {row: key}")},

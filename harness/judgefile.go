@@ -61,7 +61,7 @@ func (o FileOptions) judge(ctx context.Context, path string, maxEvents int) (*Ju
 	defer h.Close()
 	j, err := h.Judge(ctx)
 	if err != nil {
-		return nil, nil, err
+		return nil, nil, asUsageError(err)
 	}
 	return j, &reports.Run{
 		Name: filepath.Base(path), Command: o.command(path, h.Workload()),
@@ -139,10 +139,15 @@ func (o FileOptions) open(ctx context.Context, path string, maxEvents int) (*his
 		return nil, &UsageError{"--mapping", o.Mapping, err.Error()}
 	}
 	h, err := historyfile.Open(ctx, path, options)
+	return h, asUsageError(err)
+}
+
+// asUsageError turns the refusal of a file into a [UsageError], and returns any other error as it is.
+func asUsageError(err error) error {
 	if refusal, is := errors.AsType[*historyfile.Refusal](err); is {
-		return nil, &UsageError{refusal.Key, refusal.Value, refusal.Reason}
+		return &UsageError{refusal.Key, refusal.Value, refusal.Reason}
 	}
-	return h, err
+	return err
 }
 
 func readMapping(path string) (reading.Mapping, error) {

@@ -51,6 +51,9 @@ func Beginning(value int64, yield func(*Event) error) func(*Event) error {
 	}
 }
 
+// IsInitial reports whether the operation is a write that [Beginning] added, which no client has performed.
+func (o Operation) IsInitial() bool { return o.Process == firstProcess }
+
 // Recorded returns the position that each event had before [Beginning] added writes; -1 for an event of such a write.
 func Recorded(events []Event) []int {
 	positions := make([]int, len(events))

@@ -108,7 +108,11 @@ func proofOf(results []checkers.Result) string {
 		if v.Key == "" && op.Key != "" {
 			did = op.Key + ": " + did
 		}
-		t.line("  %2d  %12s – %-12s  process %-4d %-6s %s", i+1, clock(op.Call), returned(op), op.Process,
+		who := fmt.Sprintf("process %d", op.Process)
+		if op.IsInitial() {
+			who = "initial value"
+		}
+		t.line("  %2d  %12s – %-12s  %-12s %-6s %s", i+1, clock(op.Call), returned(op), who,
 			printable(oneLine(op.Node)), printable(oneLine(did)))
 	}
 	t.list("why", reasons(v))

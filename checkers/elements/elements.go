@@ -119,7 +119,9 @@ func (k *key) checkRead(found *checkers.Findings, read histories.Operation) {
 				"a read of %s%s returned element %d twice", keyName(read.Key), checkers.On(read), element)
 			return
 		}
-		k.checkElement(found, element, read)
+		if !k.checkElement(found, element, read) {
+			return // each violation has the whole read, which may be long
+		}
 		if takes := k.taken[element]; len(takes) > 0 && takes[0].Returned < read.Invoked {
 			found.Add("element still there", []histories.Operation{takes[0], read},
 				"element %d of %s was removed by process %d, but a later read%s still contains it",
@@ -129,7 +131,7 @@ func (k *key) checkRead(found *checkers.Findings, read histories.Operation) {
 }
 
 // checkElement checks that an element which an operation returned had been added.
-func (k *key) checkElement(found *checkers.Findings, element int64, op histories.Operation) {
+func (k *key) checkElement(found *checkers.Findings, element int64, op histories.Operation) (added bool) {
 	add, known := k.added[element]
 	switch {
 	case !known:
@@ -144,7 +146,10 @@ func (k *key) checkElement(found *checkers.Findings, element int64, op histories
 		found.Add("unexpected element", []histories.Operation{op, add},
 			"%s of process %d%s returned element %d of %s, which was only added later",
 			op.F, op.Process, checkers.On(op), element, keyName(op.Key))
+	default:
+		return true
 	}
+	return false
 }
 
 // checkLost looks for the acknowledged elements in each final read. Each indeterminate take may have

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
-	"github.com/capsize-raft/capsize/checkers/internal/memory"
+	"github.com/capsize-raft/capsize/internal/base/memory"
 )
 
 // budget limits the time and memory of searches. Deciding linearizability is NP-complete in general, so

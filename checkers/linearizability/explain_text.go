@@ -314,6 +314,8 @@ func clause(op histories.Operation) string {
 	who := fmt.Sprintf("at %s by process %s", checkers.Clock(op.Call), formatProcess(op))
 	expected, swap := expectedValue(op)
 	switch {
+	case op.IsInitial():
+		return fmt.Sprintf("the initial value %s", op.Input)
 	case op.Refused:
 		pair, _ := op.Input.Ints()
 		return fmt.Sprintf("compare-and-swap %s from %d was refused because it found %s",
@@ -321,7 +323,7 @@ func clause(op histories.Operation) string {
 	case op.F == "read" && op.Output.IsNil():
 		return fmt.Sprintf("read %s returned nothing, as if never written", who)
 	case op.F == "read":
-		return fmt.Sprintf("read %s returned %s", who, op.Output)
+		return fmt.Sprintf("read %s returned %s", who, formatValue(op.Output))
 	case swap:
 		replacement, _ := writtenValue(op)
 		return fmt.Sprintf("compare-and-swap %s replaced %d by %d", who, expected, replacement)
@@ -375,7 +377,15 @@ func formatFound(found histories.Value) string {
 
 // formatValue writes a value, and of a long list both ends.
 func formatValue(v histories.Value) string {
-	const shown = 3 // at either end
+	const shown = 3     // at either end
+	const maxText = 200 // characters
+	if _, single := v.Int(); single {
+		text := v.String()
+		if start := fmt.Sprintf("%.*s", maxText, text); start != text {
+			return start + "…"
+		}
+		return text
+	}
 	list, _ := v.Ints()
 	if len(list) <= 3*shown {
 		return v.String()
@@ -386,6 +396,9 @@ func formatValue(v histories.Value) string {
 
 // formatContext writes the process, the node and the time of an operation.
 func formatContext(op histories.Operation) string {
+	if op.IsInitial() {
+		return "the initial value"
+	}
 	text := fmt.Sprintf("process %s, %s", formatProcess(op), formatInterval(op))
 	if op.Type == histories.Info {
 		text += ", indeterminate"

@@ -30,6 +30,7 @@ func Scan(path string, yield func(*histories.Event) error) (truncated string, er
 // Reader has what a user can say about the reading of a file.
 type Reader struct {
 	Mapping reading.Mapping
+	Sorted  bool // as in [jepsen.Reader]
 	// Progress is called after every few MiB of text. An error ends the scan. Nil: none.
 	Progress func() error
 }
@@ -64,7 +65,8 @@ func (r Reader) Scan(path string, yield func(*histories.Event) error) (report re
 	watched := &watcher{text: text, progress: r.Progress}
 	switch formatOf(head) {
 	case capsize:
-		if report.Format = OwnFormat; len(r.Mapping.Operations) > 0 {
+		report.Format = OwnFormat
+		if len(r.Mapping.Operations) > 0 {
 			return report, errors.New("a mapping applies only to the histories of other tools")
 		}
 		report.Truncated, err = scanOwn(watched, yield)
@@ -72,11 +74,11 @@ func (r Reader) Scan(path string, yield func(*histories.Event) error) (report re
 	case porcupine:
 		return porcupinejson.Reader{Mapping: r.Mapping, AllClients: paths[0] != path}.Scan(watched, yield)
 	case jepsenJSON:
-		return jepsen.Reader{Syntax: jepsen.JSON, Mapping: r.Mapping}.Scan(watched, yield)
+		return jepsen.Reader{Syntax: jepsen.JSON, Mapping: r.Mapping, Sorted: r.Sorted}.Scan(watched, yield)
 	case jepsenLog:
 		return jepsen.Reader{Syntax: jepsen.Log, Mapping: r.Mapping}.Scan(watched, yield)
 	}
-	return jepsen.Reader{Mapping: r.Mapping}.Scan(watched, yield)
+	return jepsen.Reader{Mapping: r.Mapping, Sorted: r.Sorted}.Scan(watched, yield)
 }
 
 // Plain reports whether a file is a history.jsonl as a run writes it, which [histories.Scan] reads.

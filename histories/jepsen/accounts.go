@@ -38,6 +38,9 @@ func (c *converter) balances(v *edn.Value) (histories.Value, error) {
 		if err != nil {
 			return histories.Nil, fmt.Errorf("%.100s: %w", v, err)
 		}
+		if v.Items[i+1].Kind == edn.Number {
+			return histories.Nil, fmt.Errorf("balance %.100s: want an integer of 64 bits", &v.Items[i+1])
+		}
 		for int64(len(list)) <= account {
 			list = append(list, 0)
 		}

@@ -18,22 +18,27 @@ const maxProcess = 1 << 30
 // converter turns operations into events. It keeps the open operations and the processes that it renumbered.
 type converter struct {
 	meanings
-	layout   layout
-	yield    func(*histories.Event) error
-	event    histories.Event
-	count    int
-	last     time.Duration
-	open     map[int]*invocation // by process, as in the file
-	idle     []*invocation       // to be used again
-	unnamed  []*invocation       // open, without :process
-	retired  map[int]bool        // processes, as in the file, with an indeterminate operation
-	fresh    int
-	accounts map[string]int64
+	layout    layout
+	yield     func(*histories.Event) error
+	event     histories.Event
+	count     int
+	last      time.Duration
+	open      map[int]*invocation // by process, as in the file
+	idle      []*invocation       // to be used again
+	unnamed   []*invocation       // open, without :process
+	retired   map[int]bool        // processes, as in the file, with an indeterminate operation
+	fresh     int
+	accounts  map[string]int64
+	keys      forms.Keys
+	microKeys forms.Keys // within transactions
+	order     orderWatch
+	uninvoked bool // the history has only completions
 }
 
 // invocation is an open operation.
 type invocation struct {
-	process int // in the history
+	process int   // in the history
+	index   int64 // in the file
 	f, key  string
 	value   histories.Value
 }
@@ -45,27 +50,29 @@ func newConverter(h Reader, yield func(*histories.Event) error) *converter {
 	}
 }
 
-// begin sets the layout from the first operations, and converts them. Registers that were not empty at the beginning
-// get a write of their value.
-func (c *converter) begin(first []op) (err error) {
-	c.store = slices.ContainsFunc(first, func(o op) bool { return o.F == "get" || o.Key != "" })
-	for i := range first {
-		c.rename(&first[i])
-	}
-	switch c.layout = layoutOf(first); {
+// begin sets the layout from a sample of the operations. Registers that were not empty at the beginning get a write of
+// their value.
+func (c *converter) begin(sample []op) {
+	c.store = slices.ContainsFunc(sample, func(o op) bool { return o.F == "get" || o.Key != "" })
+	c.layout = layoutOf(func(yield func(*op) bool) {
+		for _, o := range sample {
+			o.F = c.function(&o)
+			if !yield(&o) {
+				return
+			}
+		}
+	})
+	switch {
 	case c.layout.nothing:
 		c.yield = histories.Beginning(histories.Word("nil"), c.yield)
 	case c.layout.zero:
 		c.yield = histories.Beginning(0, c.yield)
 	}
-	for i := 0; i < len(first) && err == nil; i++ {
-		err = c.add(&first[i])
-	}
-	return err
 }
 
 // add converts an operation and yields its event.
 func (c *converter) add(o *op) error {
+	c.interpret(o)
 	if o.F == reading.Ignore && o.Process >= 0 {
 		return c.noteOperation(o.name, o.F)
 	}
@@ -77,12 +84,23 @@ func (c *converter) add(o *op) error {
 	e.Index = c.count
 	e.Time = max(e.Time, c.last)
 	if e.Process >= 0 {
+		c.watchOrder(o)
 		if err := c.operation(o, e); err != nil {
 			return fmt.Errorf("read a Jepsen history: line %d: %w", o.line, err)
 		}
 	}
 	c.count, c.last = c.count+1, e.Time
 	return c.yield(e)
+}
+
+// watchOrder ignores a completion that repeats the index of its invocation, since that index numbers operations.
+func (c *converter) watchOrder(o *op) {
+	if o.index < c.order.last.index && o.index != noIndex {
+		if begun := c.open[o.Process]; begun != nil && begun.index == o.index {
+			return
+		}
+	}
+	c.order.add(o)
 }
 
 func (c *converter) operation(o *op, e *histories.Event) error {
@@ -112,6 +130,7 @@ func (c *converter) operation(o *op, e *histories.Event) error {
 		e.Error = reason
 	}
 	e.F, e.Key, e.Value, e.Revision = begun.f, begun.key, begun.value, 0
+	e.Refused = o.mismatch
 	return nil
 }
 
@@ -144,7 +163,7 @@ func (c *converter) invoke(o *op, e *histories.Event) error {
 	} else {
 		begun = new(invocation)
 	}
-	*begun = invocation{process: process, f: e.F, key: e.Key, value: e.Value}
+	*begun = invocation{process: process, index: o.index, f: e.F, key: e.Key, value: e.Value}
 	if e.Process = process; o.anonymous {
 		c.unnamed = append(c.unnamed, begun)
 	} else {
@@ -186,10 +205,11 @@ func (c *converter) convert(o *op, e *histories.Event, begun *invocation) (err e
 	if c.layout.keyed {
 		switch _, decides := hasKey(o); {
 		case pair(value) && (decides || !transaction(o.F, value)):
-			e.Key, value = forms.Name(&value.Items[0]), &value.Items[1]
+			e.Key = c.keys.Name(&value.Items[0])
+			value = &value.Items[1]
 		case !decides:
 		case o.F == "delete" && begun == nil && value.Kind != edn.Nil:
-			e.Key = forms.Name(value)
+			e.Key = c.keys.Name(value)
 		case begun != nil:
 			e.Key = begun.key // some tests leave it out of the result
 		default:
@@ -318,7 +338,12 @@ func (c *converter) transaction(steps []edn.Value, space string) (histories.Valu
 		if !step.Sequence() || len(step.Items) < 2 || len(step.Items) > 4 || step.Items[0].Text == "" {
 			return histories.Nil, fmt.Errorf("%.100s: want [f key value]", step)
 		}
-		m := histories.Micro{F: step.Items[0].Text, Key: forms.Name(&step.Items[1])}
+		m := histories.Micro{F: step.Items[0].Text}
+		if m.F == "send" || m.F == "poll" { // the name of a log is also a key of maps, which is a string in JSON
+			m.Key = forms.Name(&step.Items[1])
+		} else {
+			m.Key = c.microKeys.Name(&step.Items[1])
+		}
 		if known, other := microNames[m.F]; other {
 			m.F = known
 		}

@@ -4,10 +4,12 @@
 //
 // Tests write down the same thing in many ways. So the first operations decide what the values of all are: see
 // [layout].
+//
+// A process that is no integer is no client. A history without any invocations is read as if each process had invoked
+// an operation as soon as its previous one had completed.
 package jepsen
 
 import (
-	"errors"
 	"fmt"
 	"io"
 	"strconv"
@@ -47,6 +49,9 @@ const (
 type Reader struct {
 	Syntax  Syntax
 	Mapping reading.Mapping // what the user says that names mean
+	// Sorted orders the operations by :index, or by :time if some have no index, instead of by their lines. That needs
+	// all of them in memory.
+	Sorted bool
 }
 
 func (h Reader) all(r io.Reader) ([]histories.Event, error) {
@@ -57,50 +62,11 @@ func (h Reader) all(r io.Reader) ([]histories.Event, error) {
 	return WithoutDrains(events), nil
 }
 
-// The layout is decided by the first operations, which are kept in memory until then.
-const (
-	previewed     = 10_000
-	previewedSize = 1 << 19 // forms within them
-)
-
 // Scan is like the function [Scan], and also reports how it read the history.
 func (h Reader) Scan(r io.Reader, yield func(*histories.Event) error) (reading.Report, error) {
 	c := newConverter(h, yield)
-	source := edn.NewReader(r)
-	if h.Syntax == JSON {
-		source = edn.NewJSONReader(r)
-	}
-	next := func(o *op) error { return c.next(source, o) }
-	if h.Syntax == Log {
-		next = newLogReader(r, source, h.Mapping).next
-	} else if _, err := source.Enter(); err != nil {
-		return reading.Report{}, fmt.Errorf("read a Jepsen history: %w", err)
-	}
-	var first []op
-	var o op // one for all, since a history has many
-	var err error
-	for size := 0; len(first) < previewed && size < previewedSize; size += o.size {
-		if err = next(&o); err != nil {
-			break
-		}
-		o.value, o.offsets = o.value.Clone(), o.offsets.Clone() // the source reuses its memory
-		first = append(first, o)
-	}
-	if err == nil || errors.Is(err, io.EOF) {
-		if err := c.begin(first); err != nil {
-			return reading.Report{}, err
-		}
-	}
-	for err == nil {
-		if err = next(&o); err == nil {
-			c.rename(&o)
-			if err := c.add(&o); err != nil {
-				return reading.Report{}, err
-			}
-		}
-	}
-	if !errors.Is(err, io.EOF) {
-		return reading.Report{}, fmt.Errorf("read a Jepsen history: %w", err)
+	if err := c.scan(r); err != nil {
+		return reading.Report{}, err
 	}
 	return c.report(), nil
 }
@@ -111,23 +77,30 @@ func (c *converter) next(source *edn.Reader, o *op) error {
 	if err != nil {
 		return err
 	}
-	*o = op{line: source.Line(), size: source.Size(), anonymous: true}
+	*o = op{line: source.Line(), size: source.Size(), anonymous: true, index: noIndex}
 	if err := c.fill(o, &form); err != nil {
 		return fmt.Errorf("line %d: %w", o.line, err)
 	}
 	return nil
 }
 
+const noIndex = -1
+
 // op is an operation with its unconverted value.
 type op struct {
 	histories.Event
-	value     edn.Value
-	offsets   edn.Value
-	anonymous bool   // it has no :process
-	logged    bool   // it is from a log, which may begin in the middle
-	name      string // its :f in the file
-	line      int
-	size      int // forms within it
+	value       edn.Value
+	offsets     edn.Value
+	anonymous   bool   // it has no :process
+	logged      bool   // it is from a log, which may begin in the middle
+	name        string // its :f in the file
+	processName string // of a process that is no client
+	errorKind   string // the first element of its error, as in [:timeout "n1"]
+	index       int64  // its :index in the file
+	timed       bool   // it has a :time
+	mismatch    bool   // the mapping says that it is a compare-and-swap that found another value
+	line        int
+	size        int // forms within it
 }
 
 // fill sets the fields of an operation from its map.
@@ -152,17 +125,23 @@ func (c *converter) fill(o *op, form *edn.Value) (err error) {
 		case "operation":
 			o.F = value.Text
 		case "process":
-			o.anonymous, err = false, o.setProcess(value)
+			o.anonymous = false
+			err = o.setProcess(value)
 		case "time":
 			if value.Kind == edn.Int {
 				o.Time = time.Duration(value.Int)
+				o.timed = true
+			}
+		case "index":
+			if value.Kind == edn.Int {
+				o.index = value.Int
 			}
 		case "error":
-			o.Error = forms.Text(value)
+			o.setError(value)
 		case "node":
 			o.Node = value.Text
 		case "key":
-			o.Key = forms.Name(value)
+			o.Key = c.keys.Name(value)
 		case "stale":
 			o.Stale = value.Kind == edn.Bool && value.Int == 1
 		case "final":
@@ -199,22 +178,40 @@ func (o *op) setType(v *edn.Value) (err error) {
 	return nil
 }
 
+func (o *op) setError(v *edn.Value) {
+	o.Error = forms.Text(v)
+	if v.Sequence() && len(v.Items) > 0 {
+		o.errorKind = v.Items[0].Text
+	}
+}
+
+// clone returns a copy that stays valid when the source reads the next operation.
+func (o *op) clone() op {
+	kept := *o
+	kept.value = o.value.Clone()
+	kept.offsets = o.offsets.Clone()
+	return kept
+}
+
 // setProcess reads the number of a client. Jepsen's other processes, such as :nemesis, have names.
 func (o *op) setProcess(v *edn.Value) error {
 	number := v.Int
+	isName := false
 	if v.Kind != edn.Int { // some programs write all JSON values as strings
 		var err error
 		if number, err = strconv.ParseInt(v.Text, 10, 64); err != nil {
 			number = -1
+			isName = v.Kind != edn.Number && v.Kind != edn.Nil
 		}
 	}
 	switch {
 	case number >= 0 && number < maxProcess:
 		o.Process = int(number)
-	case v.Text == "nemesis":
+	case isName:
 		o.Process = histories.Nemesis
+		o.processName = forms.Name(v)
 	default:
-		return fmt.Errorf(":process %.100s: want a number from 0, or :nemesis", v)
+		return fmt.Errorf(":process %.100s: want a number from 0, or a name such as :nemesis", v)
 	}
 	return nil
 }

@@ -272,7 +272,7 @@ func TestInvalidHistoriesAreErrorsWithALine(t *testing.T) {
 	for text, says := range map[string]string{
 		good + "7": "line 2: integer where an operation should be",
 		good + "{:type :began, :f :read, :process 0}":              "line 2: :type :began: want :invoke",
-		good + "{:type :ok, :f :read, :process :someone}":          "line 2: :process :someone",
+		good + "{:type :ok, :f :read, :process -4}":                "line 2: :process -4",
 		good + "{:f :read, :process 0}":                            "line 2: {:f :read, :process 0} has no :type",
 		good + "{:type :ok, :f :txn, :process 0, :value [[:r 1]]}": "want what the invocation has",
 		good + "{:type :ok, :f :read, :process 1, :value 1}":       "line 2: process 1 completes :read, but has not invoked it",

@@ -1,6 +1,7 @@
 package jepsen
 
 import (
+	"iter"
 	"slices"
 
 	"github.com/capsize-raft/capsize/histories"
@@ -37,29 +38,10 @@ func (l *layout) noteChange(f string, value *edn.Value) {
 }
 
 // layoutOf returns what most invocations have.
-func layoutOf(ops []op) layout {
-	var l layout
-	yes, no, keyedReads, plainReads := 0, 0, 0, 0
-	for i := range ops {
-		if o := &ops[i]; o.Type == histories.Invoke && o.Process >= 0 {
-			switch is, decides := hasKey(o); {
-			case !decides:
-			case is && o.F == "read":
-				keyedReads++
-			case is:
-				yes++
-			case o.F == "read":
-				plainReads++
-			default:
-				no++
-			}
-		}
-	}
-	// If no read names a key, a pair that is written is a value.
-	l.keyed = yes+keyedReads > no+plainReads && (keyedReads > 0 || plainReads == 0)
+func layoutOf(ops iter.Seq[*op]) layout {
+	l := layout{keyed: haveKeys(ops)}
 	versions := 0
-	for i := range ops {
-		o := &ops[i]
+	for o := range ops {
 		l.nothing = l.nothing || o.F == "insert"
 		if o.Type != histories.Invoke || o.Process < 0 || !ofRegister(o.F) || transaction(o.F, &o.value) {
 			continue
@@ -83,6 +65,47 @@ func layoutOf(ops []op) layout {
 	return l
 }
 
+// haveKeys reports whether most invocations have a key. If no read names a key, a pair that is written is a value. A
+// pair that begins with a vector is also a common value, so it has a key only if the reads say so.
+func haveKeys(ops iter.Seq[*op]) bool {
+	var yes, no, compound, keyedReads, plainReads int
+	for o := range ops {
+		if o.Type != histories.Invoke || o.Process < 0 {
+			continue
+		}
+		is, decides := hasKey(o)
+		switch {
+		case !decides:
+		case is && (o.F == "read" || asksForKey(&o.value)):
+			keyedReads++
+		case is && hasCompoundKey(&o.value) && !transaction(o.F, &o.value.Items[1]):
+			compound++
+		case is:
+			yes++
+		case o.F == "read":
+			plainReads++
+		default:
+			no++
+		}
+	}
+	if keyedReads > 0 {
+		return yes+compound+keyedReads > no+plainReads
+	}
+	return yes > no+compound && plainReads == 0
+}
+
+// hasCompoundKey reports whether v is a pair that begins with a vector, such as [[:table 2] 5].
+func hasCompoundKey(v *edn.Value) bool { return pair(v) && v.Items[0].Sequence() }
+
+// asksForKey reports whether v is a compound key without a value, as in the invocation of a read or a dequeue.
+func asksForKey(v *edn.Value) bool {
+	if !hasCompoundKey(v) {
+		return false
+	}
+	value := &v.Items[1]
+	return value.Kind == edn.Nil || pair(value) && value.Items[0].Kind == edn.Nil && value.Items[1].Kind == edn.Nil
+}
+
 func ofRegister(f string) bool {
 	return f == "read" || f == "write" || f == "cas" || f == "read-init"
 }
@@ -92,7 +115,7 @@ func pair(v *edn.Value) bool { return v.Sequence() && len(v.Items) == 2 }
 
 // hasKey reports whether the value of an invocation is [key value], and whether the operation can show it.
 func hasKey(o *op) (is, decides bool) {
-	two := pair(&o.value) && !o.value.Items[0].Sequence() && o.value.Items[0].Kind != edn.Nil
+	two := pair(&o.value) && o.value.Items[0].Kind != edn.Nil
 	switch {
 	case two && transaction(o.F, &o.value.Items[1]):
 		return true, true
@@ -121,11 +144,25 @@ func transaction(f string, v *edn.Value) bool {
 	if !v.Sequence() || len(v.Items) == 0 {
 		return false
 	}
-	first := &v.Items[0]
-	if !first.Sequence() || len(first.Items) == 0 {
+	name, is := microName(&v.Items[0])
+	if !is || ofRegister(f) && !slices.Contains([]string{"r", "w", "read", "write", "append"}, name) {
 		return false
 	}
-	step := &first.Items[0]
-	return (step.Kind == edn.Keyword || step.Kind == edn.String) &&
-		(!ofRegister(f) || slices.Contains([]string{"r", "w", "read", "write", "append"}, step.Text))
+	if !pair(v) {
+		return true
+	}
+	if _, is := microName(&v.Items[1]); is {
+		return true
+	}
+	// The first of the two is a key such as [:table 2], unless this can only be a transaction with a wrong step.
+	return (f == checkTxn || f == "") && !transaction(f, &v.Items[1])
+}
+
+// microName returns the f of a value that looks like a micro-operation.
+func microName(v *edn.Value) (name string, is bool) {
+	if !v.Sequence() || len(v.Items) == 0 {
+		return "", false
+	}
+	f := &v.Items[0]
+	return f.Text, f.Kind == edn.Keyword || f.Kind == edn.String
 }

@@ -10,32 +10,25 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/histories/internal/forms"
 	"github.com/capsize-raft/capsize/histories/jepsen/edn"
-	"github.com/capsize-raft/capsize/histories/reading"
 )
 
 // ReadLog reads the operations in a console log of Jepsen, or in its history.txt. It ignores other lines and
-// completions without an invoke. Each line counts as a millisecond. A compare-and-swap that failed without another
-// reason was refused because of the register's value.
+// completions without an invoke. Each line counts as a millisecond.
 func ReadLog(r io.Reader) ([]histories.Event, error) { return Reader{Syntax: Log}.all(r) }
-
-// failedSwap is the name in a mapping of a compare-and-swap that failed without a reason.
-const failedSwap = "cas type=fail"
 
 const maxLine = 16 << 20
 
 // logReader reads the operations in a console log of any age ("INFO  jepsen.util - 4 :invoke :cas [1 2]"), in
 // jepsen.log, and in history.txt: process, type, function, then value and error in EDN.
 type logReader struct {
-	lines    *bufio.Scanner
-	forms    *edn.Reader
-	number   int  // of the last line
-	refusals bool // a failed compare-and-swap found another value
+	lines  *bufio.Scanner
+	forms  *edn.Reader
+	number int // of the last line
 }
 
-func newLogReader(r io.Reader, forms *edn.Reader, m reading.Mapping) *logReader {
-	l := &logReader{lines: bufio.NewScanner(r), forms: forms, refusals: m.Outcomes[failedSwap] != "fail"}
+func newLogReader(r io.Reader, forms *edn.Reader) *logReader {
+	l := &logReader{lines: bufio.NewScanner(r), forms: forms}
 	l.lines.Buffer(make([]byte, 1<<16), maxLine)
 	return l
 }
@@ -45,7 +38,7 @@ func (l *logReader) next(o *op) error {
 	for l.lines.Scan() {
 		l.number++
 		if line := operationIn(l.lines.Bytes()); line != nil && l.lines.Err() == nil {
-			*o = op{logged: true, line: l.number}
+			*o = op{logged: true, line: l.number, index: noIndex}
 			o.Time = time.Duration(l.number) * time.Millisecond
 			return l.fill(o, line)
 		}
@@ -110,11 +103,15 @@ func (l *logReader) fill(o *op, line []byte) (err error) {
 	if err := errors.Join(o.setProcess(&parts[0]), o.setType(&parts[1])); err != nil {
 		return fmt.Errorf("line %d: %w", l.number, err)
 	}
+	if o.processName != "" && o.processName != "nemesis" { // any word may stand in front of :invoke
+		return fmt.Errorf("line %d: :process %.100s: want a number from 0, or a keyword", l.number, &parts[0])
+	}
 	o.F, o.value, o.size = parts[2].Text, parts[3], l.forms.Size()
 	if rest := bytes.TrimSpace(l.forms.Rest()); len(rest) > 0 {
 		o.value = o.value.Clone() // the next form reuses its memory
 		reason, err := l.forms.Next()
-		switch o.Error = forms.Text(&reason); {
+		o.setError(&reason)
+		switch {
 		case err == nil && reason.Kind != edn.Symbol, errors.Is(err, io.EOF):
 		case err != nil && (o.Type == histories.Invoke || o.Type == histories.OK):
 			return err
@@ -122,6 +119,5 @@ func (l *logReader) fill(o *op, line []byte) (err error) {
 			o.Error = string(rest)
 		}
 	}
-	o.Refused = l.refusals && o.Type == histories.Fail && o.F == "cas" && o.Error == "" && o.value.Kind != edn.Keyword
 	return nil
 }

@@ -3,7 +3,10 @@ package jepsen
 import (
 	"cmp"
 	"maps"
+	"slices"
+	"strings"
 
+	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/histories/internal/forms"
 	"github.com/capsize-raft/capsize/histories/jepsen/edn"
 	"github.com/capsize-raft/capsize/histories/reading"
@@ -16,6 +19,8 @@ type meanings struct {
 	operations map[string]string
 	fields     map[string]string
 	output     map[string]string // fields of a result that is a map
+	outcomes   map[string]string // the entries of the mapping that matched
+	processes  map[string]bool   // the names of those that are neither clients nor the nemesis
 	// lastFields are by position, since most operations have the fields of the one before.
 	lastFields [16]struct{ name, meaning string }
 }
@@ -23,26 +28,97 @@ type meanings struct {
 func newMeanings(h Reader) meanings {
 	return meanings{
 		reader: h, operations: make(map[string]string), fields: make(map[string]string), output: make(map[string]string),
+		outcomes: make(map[string]string), processes: make(map[string]bool),
 	}
 }
 
-// rename gives an operation the name that the user chose, and gives the operations of a key-value store the names of
+// function returns the name that the user chose for an operation. The operations of a key-value store get the names of
 // those of a register. A put alone may belong to ranges.
-func (m *meanings) rename(o *op) {
-	o.name = o.F
+func (m *meanings) function(o *op) string {
 	switch given := m.reader.Mapping.Operations[o.F]; {
 	case o.Process < 0:
 	case given != "":
-		o.F = given
+		return given
 	case m.store && o.F == "get":
-		o.F = "read"
+		return "read"
 	case m.store && o.F == "put":
-		o.F = "write"
+		return "write"
+	}
+	return o.F
+}
+
+// maxProcessNames bounds the names of processes that a report lists.
+const maxProcessNames = 10
+
+// interpret gives an operation its function and its outcome.
+func (m *meanings) interpret(o *op) {
+	o.name = o.F
+	o.F = m.function(o)
+	switch {
+	case o.Process < 0:
+		if m.reader.Mapping.Operations[o.name] == reading.Ignore {
+			m.operations[o.name] = reading.Ignore
+		}
+		if o.processName != "nemesis" && len(m.processes) < maxProcessNames {
+			m.processes[o.processName] = true
+		}
+	case o.Type != histories.Invoke && len(m.reader.Mapping.Outcomes) > 0:
+		o.setOutcome(m.outcome(o))
+	}
+}
+
+// outcome returns what the mapping says about a completion, or nothing. The most specific entry wins.
+func (m *meanings) outcome(o *op) (outcome string) {
+	reason := o.Error
+	if reason == "" && o.Type != histories.OK && o.value.Kind == edn.Keyword {
+		reason = o.value.Text
+	}
+	var conditions []string
+	if reason != "" {
+		conditions = []string{"error=" + reason, "error=:" + reason, "error=" + o.errorKind, "error=*"}
+	}
+	for _, condition := range append(conditions, "type="+o.Type.String()) {
+		for _, f := range []string{o.name, o.F} {
+			entry := f + " " + condition
+			if meaning, given := m.reader.Mapping.Outcomes[entry]; given {
+				m.outcomes[entry] = meaning
+				outcome = cmp.Or(outcome, meaning)
+			}
+		}
+	}
+	return outcome
+}
+
+// setOutcome changes a completion by a meaning of a mapping.
+func (o *op) setOutcome(outcome string) {
+	switch {
+	case outcome == "":
+	case outcome == "unknown" || outcome == "maybe":
+		o.Type = histories.Info
+		o.Refused = false
+	case outcome == "ok":
+		if o.Type != histories.OK && o.Error == "" && o.value.Kind == edn.Keyword { // that is the reason
+			o.value = edn.Value{}
+		}
+		o.Type = histories.OK
+		o.Refused = false
+	case outcome == "absent" && (o.F == "read" || o.F == "dequeue"):
+		o.Type = histories.OK
+		o.value = edn.Value{}
+	case outcome == "absent" && o.F == "cas":
+		o.Type = histories.Fail
+		o.Refused = true
+		o.value = edn.Value{}
+	default:
+		o.Type = histories.Fail
+		o.Refused = false
+		o.mismatch = outcome == "refused" && o.F == "cas"
 	}
 }
 
 func (m *meanings) noteOperation(name, meaning string) error {
-	if name = cmp.Or(name, meaning); m.operations[name] == "" {
+	name = cmp.Or(name, meaning)
+	if m.operations[name] == "" {
 		if len(m.operations) == reading.MaxNames {
 			return reading.ErrTooManyNames
 		}
@@ -55,14 +131,15 @@ func (m *meanings) noteOperation(name, meaning string) error {
 var fieldMeanings = map[string]string{
 	"type": "outcome", "f": "operation", "process": "process", "time": "time", "error": "error", "node": "node",
 	"key": "key", "stale": "stale", "final": "final", "final?": "final", "refused": "refused", "revision": "revision",
-	"value": "value", "offsets": "offsets",
+	"value": "value", "offsets": "offsets", "index": "index",
 }
 
 // field returns the meaning of a field at a position in its operation.
 func (m *meanings) field(position int, name string) string {
 	last := &m.lastFields[position%len(m.lastFields)]
 	if last.name != name {
-		last.name, last.meaning = name, cmp.Or(m.reader.Mapping.Input[name], fieldMeanings[name], reading.Ignore)
+		last.name = name
+		last.meaning = cmp.Or(m.reader.Mapping.Input[name], fieldMeanings[name], reading.Ignore)
 		if len(m.fields) < reading.MaxNames {
 			m.fields[name] = last.meaning
 		}
@@ -73,19 +150,29 @@ func (m *meanings) field(position int, name string) string {
 // resultOf returns the value in a map that a read of a register returned although no map was written. Only the user
 // knows which field that is.
 func (m *meanings) resultOf(result *edn.Value) (edn.Value, error) {
+	var value edn.Value // if the field is missing, the register is empty
 	open := make(map[string]string)
 	for i := 0; i+1 < len(result.Items); i += 2 {
 		field := forms.Name(&result.Items[i])
-		if m.reader.Mapping.Output[field] == "value" {
+		switch m.reader.Mapping.Output[field] {
+		case "value":
 			m.output[field] = "value"
-			return result.Items[i+1], nil
+			value = result.Items[i+1]
+		case "":
+		default:
+			m.output[field] = reading.Ignore
 		}
 		if len(open) < reading.MaxNames {
 			open[field] = reading.Open
 		}
 	}
-	if len(open) == 0 || len(m.output) > 0 { // the register is empty
-		return edn.Value{}, nil
+	for _, meaning := range m.output {
+		if meaning == "value" {
+			return value, nil
+		}
+	}
+	if len(open) == 0 {
+		return value, nil
 	}
 	return edn.Value{}, &reading.Uncertain{Mapping: reading.Mapping{Operations: m.operations, Output: open}}
 }
@@ -93,20 +180,21 @@ func (m *meanings) resultOf(result *edn.Value) (edn.Value, error) {
 // report says how the history was read.
 func (c *converter) report() reading.Report {
 	r := reading.Report{
-		Format:  [...]string{EDN: "Jepsen's EDN", JSON: "Jepsen's JSON", Log: "Jepsen's log"}[c.reader.Syntax],
-		Mapping: reading.Mapping{Operations: c.operations, Input: c.fields, Output: c.output},
+		Format:   [...]string{EDN: "Jepsen's EDN", JSON: "Jepsen's JSON", Log: "Jepsen's log"}[c.reader.Syntax],
+		Mapping:  reading.Mapping{Operations: c.operations, Input: c.fields, Output: c.output, Outcomes: c.outcomes},
+		Disorder: c.order.disorder, Jepsen: true, Uninvoked: c.uninvoked,
 	}
 	if c.reader.Syntax == Log {
 		r.Notes = append(r.Notes, "an operation is a line that ends with process, type, function, value and error")
-		if _, swaps := c.operations["cas"]; swaps {
-			r.Outcomes = map[string]string{failedSwap: "refused"}
-			maps.Copy(r.Outcomes, c.reader.Mapping.Outcomes)
-		}
 	}
 	for _, note := range []struct {
 		applies bool
 		text    string
 	}{
+		{len(c.processes) > 0, "these processes have no number, so they are no clients and their operations are ignored: " +
+			strings.Join(slices.Sorted(maps.Keys(c.processes)), ", ")},
+		{c.uninvoked, "the history has no invocations, so each operation may have begun as soon as the previous one of " +
+			"its process had completed"},
 		{c.layout.keyed, "values are [key value], as in jepsen.independent"},
 		{c.layout.versioned, "the value of a register is [version value]"},
 		{c.layout.records, "a map or a vector is one value of a register"},

@@ -72,7 +72,8 @@ type use struct {
 }
 
 func (f *file) uses() map[string]*use {
-	uses, byRequest := make(map[string]*use), make([]*use, len(f.requests.all))
+	uses := make(map[string]*use)
+	byRequest := make([]*use, len(f.requests.all))
 	for i, r := range f.requests.all {
 		if uses[r.name] == nil {
 			uses[r.name] = &use{outcomes: make(map[string]bool)}
@@ -87,7 +88,8 @@ func (f *file) uses() map[string]*use {
 		u.results = u.results || !op.isZero(result)
 		for _, k := range [...]kind{op.kinds[argument], op.kinds[result]} {
 			isText := k == text || k == emptyText
-			u.texts, u.numbers = u.texts || isText, u.numbers || !isText && k != missing
+			u.texts = u.texts || isText
+			u.numbers = u.numbers || !isText && k != missing
 		}
 		if pair := [2]int32{op.request, op.answer}; op.returned && !met[pair] {
 			met[pair] = true

@@ -66,20 +66,43 @@ func (f *file) ofEtcd(op *operation, input, output *edn.Value) error {
 		results = append(results, resultsOf(get(*input, "Txn"), get(*output, "Txn"))...)
 	case "leaseRevoke":
 		steps = []histories.Micro{{F: "revoke", Value: histories.Int(get(*input, "LeaseRevoke", "LeaseID").Int)}}
+	case "compact":
+		steps = []histories.Micro{{F: "compact", Revision: get(*input, "Compact", "Revision").Int}}
+		results = nil // the revision in its response is not linearizable
 	}
 	r := response{own: true, outcome: histories.OK}
-	if r.err = cmp.Or(get(*output, "Error").Text, get(*output, "ClientError").Text); r.err != "" ||
-		get(*output, "Persisted").Int == 1 {
-		r.outcome, results = histories.Info, steps
-		if name == "range" {
-			r.outcome = histories.Fail
-		}
+	r.err = cmp.Or(get(*output, "Error").Text, get(*output, "ClientError").Text)
+	refusal, refused := refusalOf(output)
+	switch {
+	case refused && (name == "range" || name == "compact"):
+		results = []histories.Micro{refusal}
+	case r.err == "" && get(*output, "Persisted").Int != 1:
+	case name == "range":
+		r.outcome = histories.Fail
+		results = steps
+	default:
+		r.outcome = histories.Info
+		results = steps
 	}
 	f.keepList(op, argument, histories.Micros(steps...))
 	f.keepList(op, result, histories.Micros(results...))
 	op.request, op.answer = f.requests.number(request{name: "etcd-" + name, own: true}), f.responses.number(r)
 	op.key = f.keys.number("")
 	return nil
+}
+
+// refusalOf returns the result of a request whose revision etcd does not have.
+func refusalOf(output *edn.Value) (result histories.Micro, refused bool) {
+	const compacted, future = "required revision has been compacted", "required revision is a future revision"
+	switch answer := get(*output, "ClientError").Text; {
+	case strings.Contains(answer, compacted):
+		return histories.Micro{F: "compacted"}, true
+	case strings.Contains(answer, future):
+		return histories.Micro{F: "future"}, true
+	case strings.Contains(get(*output, "Error").Text, compacted):
+		return histories.Micro{F: "compacted-error"}, true
+	}
+	return result, false
 }
 
 func rangeOf(r edn.Value) []histories.Micro {
@@ -181,14 +204,14 @@ func (f *file) hasSeveralClients() bool {
 func (m *meanings) describeEtcd() {
 	for _, r := range m.requests.all {
 		switch r.name {
-		case "etcd-range", "etcd-txn", "etcd-leaseRevoke":
-		case "etcd-leaseGrant", "etcd-compact", "etcd-defragment":
+		case "etcd-range", "etcd-txn", "etcd-leaseRevoke", "etcd-compact":
+		case "etcd-leaseGrant", "etcd-defragment":
 			m.report.Operations[r.name] = reading.Ignore
 		default:
 			m.report.Operations[r.name] = reading.Open
 		}
 	}
 	m.report.Format = "the operations of etcd's robustness tests"
-	m.report.Notes = append(m.report.Notes, "ranges, conditions and revisions are checked on the whole store, which "+
-		"begins empty; a change with an error is indeterminate; watches are not checked")
+	m.report.Notes = append(m.report.Notes, "ranges, conditions, revisions and compactions are checked on the whole "+
+		"store, which begins empty; a change with an error is indeterminate; watches are not checked")
 }

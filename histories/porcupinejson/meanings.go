@@ -58,6 +58,7 @@ func (f *file) interpret() (*meanings, error) {
 		}
 	}
 	m.interpretZero()
+	m.noteGivenOutcomes()
 	if len(m.report.Undecided()) > 0 {
 		return nil, &reading.Uncertain{Mapping: m.report.Mapping}
 	}
@@ -68,6 +69,37 @@ func (f *file) interpret() (*meanings, error) {
 		m.report.Notes = append(m.report.Notes, m.structs.note)
 	}
 	return m, nil
+}
+
+// noteGivenOutcomes adds the user's outcomes that match the file to the report, also if another one took precedence.
+func (m *meanings) noteGivenOutcomes() {
+	for entry, meaning := range m.given.Outcomes {
+		for name, u := range m.uses {
+			f := m.report.Operations[name]
+			outcome, matches := strings.CutPrefix(entry, f+" ")
+			if !matches {
+				outcome, matches = strings.CutPrefix(entry, name+" ")
+			}
+			if matches && m.occurs(outcome, u) {
+				m.report.Outcomes[entry] = meaning
+			}
+		}
+	}
+}
+
+// occurs reports whether an operation may have an outcome such as Err=timeout. That cannot be known for a field that
+// the user ignores, or for a result.
+func (m *meanings) occurs(outcome string, u *use) bool {
+	field, value, _ := strings.Cut(outcome, "=")
+	switch {
+	case u.outcomes[outcome], m.outputs[field] == reading.Ignore && m.given.Output[field] != "":
+		return true
+	case field == "value":
+		return value == "*" || value == "false" || value == "0"
+	case value == "false": // omitempty leaves it out
+		return u.outcomes[field+"=true"]
+	}
+	return value == "*" && m.outputs[field] == "outcome"
 }
 
 // interpretFields asks for the fields whose names say enough only in a known struct.
@@ -96,7 +128,8 @@ func (m *meanings) interpretOperations() {
 			f = "versioned-put"
 		}
 		m.collections = m.collections || f == "add" || f == "append" || f == "broadcast" || f == "transfer"
-		m.functions, m.report.Operations[r.name] = append(m.functions, f), f
+		m.functions = append(m.functions, f)
+		m.report.Operations[r.name] = f
 	}
 }
 
@@ -183,13 +216,15 @@ func (m *meanings) decide(name, f string, r *response, returned string) string {
 	if f == reading.Open {
 		f = name
 	}
-	combined, entries := "ok", make(map[string]string)
+	combined := "ok"
+	entries := make(map[string]string)
 	for _, outcome := range found {
 		field, value, _ := strings.Cut(outcome, "=")
 		exact, others := f+" "+outcome, f+" "+field+"=*"
-		meaning := cmp.Or(m.given.Outcomes[exact], m.certain(f, field, normal(value)))
-		if meaning == "" && (m.given.Outcomes[others] != "" || len(m.report.Outcomes) > maxQuestions) {
-			exact, meaning = others, m.given.Outcomes[others]
+		meaning := cmp.Or(m.given.Outcomes[exact], m.given.Outcomes[name+" "+outcome], m.certain(f, field, normal(value)))
+		forOthers := cmp.Or(m.given.Outcomes[others], m.given.Outcomes[name+" "+field+"=*"])
+		if meaning == "" && (forOthers != "" || len(m.report.Outcomes) > maxQuestions) {
+			exact, meaning = others, forOthers
 		}
 		entries[exact] = cmp.Or(meaning, reading.Open)
 		if slices.Index(byPrecedence, entries[exact]) > slices.Index(byPrecedence, combined) {
@@ -248,11 +283,13 @@ func (m *meanings) certain(f, field, value string) string {
 
 // success interprets a field such as Ok. If only compare-and-swaps ever have true in it, it says whether they swapped.
 func (m *meanings) success(f, field, value string) string {
-	swaps, others := normal(field) == "swapped" || m.structs == swapRegister, false
+	swaps := normal(field) == "swapped" || m.structs == swapRegister
+	others := false
 	for name, u := range m.uses {
 		if u.outcomes[field+"=true"] {
 			isSwap := m.report.Operations[name] == "cas"
-			swaps, others = swaps || isSwap, others || !isSwap && m.structs != swapRegister
+			swaps = swaps || isSwap
+			others = others || !isSwap && m.structs != swapRegister
 		}
 	}
 	switch {
@@ -296,7 +333,8 @@ func (m *meanings) invocation(op *operation, e *histories.Event) {
 		if m.structs == swapRegister {
 			slot = condition
 		}
-		if e.Value = histories.Int(m.single(op, slot)); e.Value.Equal(histories.Int(nilWord)) {
+		e.Value = histories.Int(m.single(op, slot))
+		if e.Value.Equal(histories.Int(nilWord)) {
 			e.F, e.Value = "delete", histories.Nil
 		}
 	case e.F == "cas" && (op.kinds[argument] != list || op.kinds[condition] != missing):
@@ -320,9 +358,15 @@ func (m *meanings) text(op *operation, slot int) int64 {
 func (m *meanings) completion(op *operation, e *histories.Event) {
 	m.invocation(op, e)
 	r := &m.responses.all[op.answer]
-	e.Stale, e.Time, e.Error, e.Attempts = false, op.ended, r.err, r.attempts
+	e.Stale = false
+	e.Time = op.ended
+	e.Error = r.err
+	e.Attempts = r.attempts
 	if r.own {
-		e.Type, e.Value, e.Revision, e.Refused = r.outcome, m.value(op, result), op.revision, r.refused
+		e.Type = r.outcome
+		e.Value = m.value(op, result)
+		e.Revision = op.revision
+		e.Refused = r.refused
 		return
 	}
 	conditional := e.F == "cas" || e.F == "versioned-put"
@@ -335,14 +379,18 @@ func (m *meanings) completion(op *operation, e *histories.Event) {
 		e.Type = histories.OK
 		return
 	case outcome == "maybe" && e.F == "versioned-put":
-		e.Type, e.Value = histories.OK, histories.Int(histories.Word("maybe"))
+		e.Type = histories.OK
+		e.Value = histories.Int(histories.Word("maybe"))
 		return
 	case outcome == "absent" && conditional:
-		e.Type, e.Refused, e.Value = histories.Fail, true, histories.Nil
+		e.Type = histories.Fail
+		e.Refused = true
+		e.Value = histories.Nil
 	case outcome == "unknown" || outcome == "maybe":
 		e.Type = histories.Info
 	default:
-		e.Type, e.Refused = histories.Fail, conditional && outcome == "refused"
+		e.Type = histories.Fail
+		e.Refused = conditional && outcome == "refused"
 	}
 	e.Error = cmp.Or(r.err, strings.Join(r.split(), ", "))
 }

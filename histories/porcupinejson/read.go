@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/histories/internal/forms"
 	"github.com/capsize-raft/capsize/histories/jepsen/edn"
 	"github.com/capsize-raft/capsize/histories/reading"
 )
@@ -16,7 +17,10 @@ import (
 // Read reads Porcupine's events or operations, as an array or one after the other. Inputs and outputs can also be those
 // of other tests of key-value stores, with fields such as Op, Key and Value, and those of etcd's robustness tests.
 func Read(r io.Reader) (events []histories.Event, err error) {
-	_, err = Reader{}.Scan(r, func(e *histories.Event) error { events = append(events, *e); return nil })
+	_, err = Reader{}.Scan(r, func(e *histories.Event) error {
+		events = append(events, *e)
+		return nil
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -59,6 +63,7 @@ type file struct {
 	etcd            bool                 // it is of etcd's robustness tests
 	called          map[int64]*operation // events without a return yet, by Id
 
+	keyNames  forms.Keys
 	keys      table[string]
 	requests  table[request]
 	responses table[response]
@@ -92,7 +97,8 @@ func (t *table[T]) number(v T) int32 {
 			t.numbers = make(map[T]int32)
 		}
 		n = int32(len(t.all))
-		t.all, t.numbers[v] = append(t.all, v), n
+		t.all = append(t.all, v)
+		t.numbers[v] = n
 	}
 	return n
 }
@@ -172,7 +178,8 @@ func (e *entry) set(name string, value *edn.Value) (known bool) {
 func (f *file) element(position int, e *entry) error {
 	isEvent := e.kind.Kind == edn.Bool
 	if position == 0 {
-		f.events, f.etcd = isEvent, isEtcd(&e.input)
+		f.events = isEvent
+		f.etcd = isEtcd(&e.input)
 	}
 	switch {
 	case e.client.Kind != edn.Int && e.client.Kind != edn.Nil:
@@ -187,7 +194,8 @@ func (f *file) element(position int, e *entry) error {
 		return fmt.Errorf("its Return %d is before Call %d", e.end.Int, e.call.Int)
 	}
 	op := f.add(e.client.Int)
-	op.call, op.end, op.returned = e.call.Int, e.end.Int, true
+	op.call, op.end = e.call.Int, e.end.Int
+	op.returned = true
 	if f.etcd {
 		return f.ofEtcd(op, &e.input, &e.output)
 	}
@@ -204,13 +212,15 @@ func (f *file) event(position int64, e *entry) error {
 		return fmt.Errorf("a return of Id %d without a call", e.id.Int)
 	case isReturn:
 		delete(f.called, e.id.Int)
-		op.end, op.returned = position, true
+		op.end = position
+		op.returned = true
 		return f.output(op, &e.value, e.others)
 	case op != nil:
 		return fmt.Errorf("the Id %d has two calls", e.id.Int)
 	}
 	op = f.add(e.client.Int)
-	op.call, f.called[e.id.Int] = position, op
+	op.call = position
+	f.called[e.id.Int] = op
 	return f.input(op, &e.value)
 }
 
@@ -220,7 +230,8 @@ func (f *file) add(client int64) *operation {
 	}
 	op := f.at(f.count)
 	f.count++
-	if op.process = int32(client); client < 0 || client >= maxClient { // the tests of MIT 6.5840 have the client -1
+	op.process = int32(client)
+	if client < 0 || client >= maxClient { // the tests of MIT 6.5840 have the client -1
 		op.process = maxClient + f.clients.number(client)
 	}
 	return op
@@ -238,7 +249,8 @@ func (f *file) moments(m *meanings) []moment {
 	all := make([]moment, 0, 2*f.count)
 	for i := range f.count {
 		if op := f.at(i); m.functions[op.request] != reading.Ignore {
-			if all = append(all, moment{op.call, int32(i), 0}); op.returned {
+			all = append(all, moment{op.call, int32(i), 0})
+			if op.returned {
 				all = append(all, moment{op.end, int32(i), 1})
 			}
 		}
@@ -260,10 +272,13 @@ func (f *file) assemble(m *meanings, yield func(*histories.Event) error) error {
 	}
 	var indeterminate []*operation
 	var e histories.Event
-	index, last := 0, time.Duration(0)
+	var index int
+	var last time.Duration
 	next := func(op *operation) error {
 		last = max(last, e.Time)
-		e.Index, e.Time, e.Process = index, last, int(op.process)
+		e.Index = index
+		e.Time = last
+		e.Process = int(op.process)
 		index++
 		return yield(&e)
 	}
@@ -275,15 +290,18 @@ func (f *file) assemble(m *meanings, yield func(*histories.Event) error) error {
 				op.process = other
 			}
 			if busy[op.process] {
-				op.process, processes[client] = fresh, fresh
+				op.process = fresh
+				processes[client] = fresh
 				fresh++
 			}
 			busy[op.process] = true
 			m.invocation(op, &e)
-		} else if m.completion(op, &e); e.Type == histories.Info {
-			indeterminate = append(indeterminate, op)
-			continue
 		} else {
+			m.completion(op, &e)
+			if e.Type == histories.Info {
+				indeterminate = append(indeterminate, op)
+				continue
+			}
 			delete(busy, op.process)
 		}
 		if err := next(op); err != nil {

@@ -159,7 +159,9 @@ func (f *file) input(op *operation, input *edn.Value) (err error) {
 		case "operation":
 			r.name = cmp.Or(forms.Text(value), nameless)
 		case "key":
-			key = forms.Text(value)
+			if value.Kind != edn.Nil {
+				key = f.keyNames.Name(value)
+			}
 		case "value":
 			err = f.keep(op, argument, value, own)
 		case "expected", "version":

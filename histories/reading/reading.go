@@ -23,6 +23,12 @@ type Report struct {
 	Notes []string `json:"notes,omitempty"`
 	// Truncated describes an incomplete last line, which was ignored.
 	Truncated string `json:"truncated,omitempty"`
+	// Disorder describes the first operation whose index or time contradicts the order of the lines, which was used.
+	Disorder string `json:"disorder,omitempty"`
+	// Uninvoked is set if the file has only completions, so that it does not show when operations began.
+	Uninvoked bool `json:"uninvoked,omitempty"`
+	// Jepsen is set for all of Jepsen's formats, which Maelstrom writes as well.
+	Jepsen bool `json:"-"`
 }
 
 // Mapping has the meanings of names in a file. A meaning that the user gives replaces the one that a reader would
@@ -71,7 +77,8 @@ const maxMapping = 1 << 20
 func ParseMapping(r io.Reader) (m Mapping, err error) {
 	source := yaml.NewDecoder(io.LimitReader(r, maxMapping))
 	source.KnownFields(true)
-	if err := source.Decode(&m); err != nil && !errors.Is(err, io.EOF) {
+	err = source.Decode(&m)
+	if err != nil && !errors.Is(err, io.EOF) {
 		return m, fmt.Errorf("want the sections operations, input, output and outcomes: %w", err)
 	}
 	for _, s := range m.Sections() {
@@ -106,6 +113,20 @@ func (m Mapping) Undecided() (names []string) {
 	for _, s := range m.Sections() {
 		for _, name := range slices.Sorted(maps.Keys(s.Meanings)) {
 			if s.Meanings[name] == Open {
+				names = append(names, fmt.Sprintf("%q (%s)", name, s.Name))
+			}
+		}
+	}
+	return names
+}
+
+// Unmatched returns the entries of a mapping that the report of a file does not have, each with its section. Such an
+// entry had no effect, probably because it is misspelt.
+func (m Mapping) Unmatched(report Mapping) (names []string) {
+	found := report.Sections()
+	for i, s := range m.Sections() {
+		for _, name := range slices.Sorted(maps.Keys(s.Meanings)) {
+			if _, matched := found[i].Meanings[name]; !matched {
 				names = append(names, fmt.Sprintf("%q (%s)", name, s.Name))
 			}
 		}

@@ -174,6 +174,10 @@ func (w *Workload) Checkers(checkers.Limits) []checkers.Checker {
 	return []checkers.Checker{presence{}}
 }
 
+// ImportedCheckers returns the checkers for the history of another tool. It has all additions, whereas that of a run
+// lacks those of the readiness probe.
+func ImportedCheckers() []checkers.Checker { return []checkers.Checker{presence{allAdditions: true}} }
+
 // copyOf names the copy that a final read shows. A node is read repeatedly until it has converged, so only its last
 // read counts. A read without a node may be the only one of its copy, so each such read counts.
 func copyOf(read histories.Operation) string {
@@ -185,7 +189,9 @@ func copyOf(read histories.Operation) string {
 
 // presence checks that the last read of each node returned each element that was acknowledged, or read before the final
 // reads.
-type presence struct{}
+type presence struct {
+	allAdditions bool // the history has all of them, so a read may return no other element
+}
 
 // Name is "eventual-presence".
 func (presence) Name() string { return "eventual-presence" }
@@ -194,7 +200,7 @@ func (presence) Name() string { return "eventual-presence" }
 func (presence) Timed() bool { return true }
 
 // Check reads the history once.
-func (presence) Check(_ context.Context, run *checkers.Run) checkers.Result {
+func (p presence) Check(_ context.Context, run *checkers.Run) checkers.Result {
 	found := checkers.NewFindings(run, "elements in the last reads")
 	adds, known := make(map[int64]histories.Operation), make(map[int64]histories.Operation)
 	last := make(map[string]histories.Operation) // by node
@@ -243,8 +249,25 @@ func (presence) Check(_ context.Context, run *checkers.Run) checkers.Result {
 			}
 		}
 	}
+	if p.allAdditions {
+		findUnexpected(found, adds, reads)
+	}
 	found.Measure("elements were in every read", delays(known, reads))
 	return found.Result()
+}
+
+// findUnexpected adds a violation for each read with an element that no operation has tried to add.
+func findUnexpected(found *checkers.Findings, adds map[int64]histories.Operation, reads []histories.Operation) {
+	for _, read := range reads {
+		elements, _ := read.Output.Elements()
+		for _, element := range elements {
+			if _, added := adds[element]; !added {
+				found.Add("unexpected element", []histories.Operation{read}, "a read%s returned %d, which was never added",
+					checkers.On(read), element)
+				break
+			}
+		}
+	}
 }
 
 // delays returns for each element the time from the operation that proved it to the last read without it, as the

@@ -39,6 +39,27 @@ func Name(key *edn.Value) string {
 	return key.Canonical().String()
 }
 
+// Keys names the keys of one history, so that 1, "1" and :1 stay three keys. Those of the same kind as the first key
+// have their [Name], and others have their EDN.
+type Keys struct{ usual edn.Kind }
+
+// Name returns the name of a key.
+func (k *Keys) Name(key *edn.Value) string {
+	if key.Kind != edn.Int && key.Kind != edn.String && key.Kind != edn.Keyword {
+		return Name(key)
+	}
+	if k.usual == edn.Nil {
+		k.usual = key.Kind
+	}
+	switch key.Kind {
+	case k.usual:
+		return Name(key)
+	case edn.Int: // its EDN may be the name of another key
+		return Name(key) + " (integer)"
+	}
+	return key.String()
+}
+
 // Text returns the text of a keyword or a string, the EDN of another value, and nothing for nil.
 func Text(v *edn.Value) string {
 	switch v.Kind {

@@ -9,6 +9,7 @@ package edn
 
 import (
 	"math"
+	"math/big"
 	"slices"
 	"strconv"
 	"strings"
@@ -100,6 +101,9 @@ func (v Value) Canonical() Value {
 		v.Kind = Vector
 	case Map:
 		width = 2
+	}
+	if v.Kind == Vector && !slices.ContainsFunc(v.Items, func(item Value) bool { return item.Kind >= List }) {
+		return v // which may be long
 	}
 	type entry struct {
 		key   string
@@ -246,6 +250,26 @@ func number(token string) (Value, bool) {
 		return Value{}, false
 	}
 	return Value{Kind: Number, Text: token}, true
+}
+
+// byValue returns the same Value for all notations of a number.
+func byValue(number Value) Value {
+	const maxDigits, maxExponent = 100, len("-308") // beyond them, the conversion is slow
+	text := strings.ToLower(strings.TrimRight(number.Text, "MN"))
+	if _, exponent, _ := strings.Cut(text, "e"); len(text) > maxDigits || len(exponent) > maxExponent {
+		return number
+	}
+	exact, ok := new(big.Rat).SetString(text)
+	if !ok {
+		return number
+	}
+	if exact.IsInt() && exact.Num().IsInt64() {
+		return Integer(exact.Num().Int64())
+	}
+	if digits, finite := exact.FloatPrec(); finite {
+		return Value{Kind: Number, Text: exact.FloatString(digits)}
+	}
+	return Value{Kind: Number, Text: exact.RatString()}
 }
 
 func decimal(s string) bool {

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math"
+	"slices"
 	"strconv"
 	"strings"
 	"unicode/utf8"
@@ -18,8 +18,16 @@ const (
 	maxItems = 1 << 21  // forms within a form from Next
 )
 
+// maxCopied is the number of items beyond which a form keeps the memory in which they were collected, because a copy
+// would double the memory that a long list needs.
+const maxCopied = 1 << 14
+
 // Reader reads forms from a stream. It must not be used by several goroutines at once.
 type Reader struct {
+	// ByValue reads numbers by their values instead of their notation: 3.0, 3M and 6/2 are the integer 3, and 1.50M is
+	// the number 1.5. [NewJSONReader] sets it, because some programs write each number with a point.
+	ByValue bool
+
 	in       input
 	json     bool
 	start    int    // line at which the last form from Next starts
@@ -42,6 +50,7 @@ func NewReader(r io.Reader) *Reader {
 func NewJSONReader(r io.Reader) *Reader {
 	reader := NewReader(r)
 	reader.json = true
+	reader.ByValue = true
 	return reader
 }
 
@@ -235,7 +244,10 @@ func (r *Reader) items(kind Kind, end byte, depth int) (Value, error) {
 			r.unended = append(r.unended, item)
 		}
 	}
-	if items := r.unended[first:]; len(items) > 0 {
+	if items := r.unended[first:]; len(items) > maxCopied {
+		v.Items = slices.Clip(items)
+		r.unended = slices.Clone(r.unended[:first])
+	} else if len(items) > 0 {
 		if cap(r.finished)-len(r.finished) < len(items) { // earlier forms keep the old memory
 			r.finished = make([]Value, 0, max(64, 2*cap(r.finished), len(items)))
 		}
@@ -466,10 +478,8 @@ func (r *Reader) atom() (Value, error) {
 		if !is {
 			return Value{}, fmt.Errorf("%.60q is not a number", token)
 		}
-		if r.json && v.Kind == Number { // some programs write each number with a point
-			if f, err := strconv.ParseFloat(v.Text, 64); err == nil && f == math.Trunc(f) && math.Abs(f) < 1<<53 {
-				v = Integer(int64(f))
-			}
+		if r.ByValue && v.Kind == Number {
+			v = byValue(v)
 		}
 		return v, nil
 	}

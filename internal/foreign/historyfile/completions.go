@@ -58,7 +58,8 @@ func (c *completions) add(e *histories.Event) {
 		return
 	}
 	c.misleads = c.misleads || e.F != "txn"
-	if c.count++; c.count == 1 {
+	c.count++
+	if c.count == 1 {
 		c.first = fmt.Sprintf("process %d invoked %s of %.200s, but its completion (event %d) has %.200s",
 			e.Process, e.F, invoked, e.Index, e.Value)
 	}
@@ -78,7 +79,8 @@ func contradicts(f string, invoked, completed histories.Value) bool {
 	}
 	n, isSingle := completed.Int()
 	word, _ := histories.TextOf(n)
-	switch word = strings.ToLower(strings.TrimPrefix(word, ":")); {
+	word = strings.ToLower(strings.TrimPrefix(word, ":"))
+	switch {
 	case word == "false":
 		return true
 	case word == "ok" || word == "true" || word == "nil" || word == "" && kindOf(completed) == text,

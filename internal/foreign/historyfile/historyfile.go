@@ -6,7 +6,6 @@
 package historyfile
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -24,6 +23,7 @@ import (
 	"github.com/capsize-raft/capsize/histories/files"
 	"github.com/capsize-raft/capsize/histories/jepsen"
 	"github.com/capsize-raft/capsize/histories/reading"
+	"github.com/capsize-raft/capsize/internal/base/memory"
 	"github.com/capsize-raft/capsize/internal/foreign/stores"
 	"github.com/capsize-raft/capsize/workloads/bank"
 	"github.com/capsize-raft/capsize/workloads/eventual"
@@ -74,6 +74,7 @@ type History struct {
 	content     *content
 	completions completions
 	checkers    []checkers.Checker
+	sorted      bool // its operations are in the order of their indices or times, not of their lines
 }
 
 // largeFile is the size from which a history moves to the temporary file at once, because it would do so anyway.
@@ -84,11 +85,19 @@ func Open(ctx context.Context, path string, o Options) (*History, error) {
 	if o.Workload != "" && !slices.Contains(o.Workloads, o.Workload) && !slices.Contains(imported, o.Workload) {
 		return nil, invalid("workload", o.Workload, "one of "+o.workloads())
 	}
-	h := &History{spool: spool{max: o.MaxEvents}, source: path, options: o, content: newContent()}
-	if info, err := os.Stat(path); err == nil && info.Size() > largeFile {
+	collector := memory.Begin(o.Limits.Memory) // so that garbage does not double what reading needs
+	defer collector.End()
+	return open(ctx, &History{source: path, options: o})
+}
+
+// open reads a history that has only its source and its options.
+func open(ctx context.Context, h *History) (*History, error) {
+	h.max = h.options.MaxEvents
+	h.content = newContent()
+	if info, err := os.Stat(h.source); err == nil && info.Size() > largeFile {
 		h.max = min(h.max, keptEvents)
 	}
-	limit := newMemoryLimit(ctx, o.Limits.Memory)
+	limit := newMemoryLimit(ctx, h.options.Limits.Memory)
 	err := h.read(limit)
 	if err == nil {
 		err = h.chooseWorkload()
@@ -119,7 +128,7 @@ func (h *History) note(text string) { h.report.Notes = append(h.report.Notes, te
 
 func (h *History) read(limit *memoryLimit) (err error) {
 	keep := h.add
-	reader := files.Reader{Mapping: h.options.Mapping, Progress: limit.check}
+	reader := files.Reader{Mapping: h.options.Mapping, Sorted: h.sorted, Progress: limit.check}
 	if initial := h.options.Initial; initial != "" {
 		keep = histories.Beginning(valueOf(initial), keep)
 		reader.Mapping.Outcomes = map[string]string{reading.ZeroRead: "ok"} // the user has said what 0 is
@@ -136,13 +145,26 @@ func (h *History) read(limit *memoryLimit) (err error) {
 	})
 	h.content.written = nil
 	h.foreign = h.report.Format != files.OwnFormat
-	switch err = cmp.Or(err, h.end()); {
-	case err == nil || errors.Is(err, errTemporary) || limit.ctx.Err() != nil:
+	if err == nil {
+		err = h.end()
+	}
+	switch {
+	case err == nil:
+		return h.checkMapping()
+	case errors.Is(err, errTemporary) || limit.ctx.Err() != nil:
 		return err
-	case files.Plain(h.source) && !errors.As(err, new(*Refusal)): // a run wrote it, not the user
-		return fmt.Errorf("read history %s: %w", h.source, err)
 	}
 	return &Refusal{Reason: fmt.Sprintf("%s: %v", h.source, err)}
+}
+
+// checkMapping refuses a mapping with an entry that had no effect, because the user expects one.
+func (h *History) checkMapping() error {
+	unmatched := h.options.Mapping.Unmatched(h.report.Mapping)
+	if len(unmatched) == 0 {
+		return nil
+	}
+	return &Refusal{Reason: fmt.Sprintf("%s: nothing in the history matches %s of the mapping: correct or remove that",
+		h.source, strings.Join(unmatched, ", "))}
 }
 
 // valueOf returns the value that a user means: an integer, or a text.
@@ -154,7 +176,8 @@ func valueOf(text string) int64 {
 }
 
 func (h *History) chooseWorkload() (err error) {
-	if h.report.Workload = h.options.Workload; h.report.Workload == "" {
+	h.report.Workload = h.options.Workload
+	if h.report.Workload == "" {
 		if h.report.Workload, err = h.infer(); err != nil {
 			return err
 		}
@@ -169,6 +192,10 @@ func (h *History) chooseWorkload() (err error) {
 	if h.options.Total != nil && h.report.Workload != accounts {
 		return invalid("--total", fmt.Sprint(*h.options.Total), "the history of another tool's bank, not the workload "+
 			h.report.Workload)
+	}
+	if n := h.content.noInteger; n != "" && isCounter(h.report.Workload) {
+		return &Refusal{Reason: fmt.Sprintf("%s: %s: want integers of 64 bits for the workload %s", h.source, n,
+			h.report.Workload)}
 	}
 	return nil
 }
@@ -204,17 +231,18 @@ func (h *History) prepare(limit *memoryLimit) (err error) {
 		return &Refusal{Reason: "the history has more than a million different strings, which is the limit with appends " +
 			"or versions"}
 	}
+	if err := limit.allows(uint64(h.count+2*h.content.drained) * bytesInMemory); err != nil {
+		return err
+	}
 	h.events = histories.Emptied(jepsen.WithoutDrains(h.events))
 	h.rename()
-	if !h.content.final {
-		converges := slices.Contains([]string{eventual.Broadcast, eventual.GSet, eventual.GCounter, eventual.PNCounter},
-			workload)
-		if markFinal(h.events, converges); converges {
-			h.note("no read is marked as final, so the last read and those that overlap it count as final")
-		}
+	if h.checkers, err = h.checkersOf(workload); err != nil {
+		return err
 	}
-	h.checkers, err = h.checkersOf(workload)
-	return err
+	if !h.content.final {
+		h.markFinalReads()
+	}
+	return nil
 }
 
 // streams reports whether the checkers can read the history from a file and gain by that.
@@ -244,6 +272,10 @@ func (h *History) checkersOf(workload string) ([]checkers.Checker, error) {
 		return stores.KeyValueCheckers(o.Limits), o.Promise(nil, workload)
 	case etcd:
 		return stores.EtcdCheckers(h.events, o.Limits), o.Promise(nil, workload)
+	case eventual.Broadcast, eventual.GSet:
+		if h.foreign {
+			return eventual.ImportedCheckers(), o.Promise(nil, workload)
+		}
 	case multiRegister:
 		if o.Consistency == "" || o.Consistency == string(consistency.StrictSerializable) {
 			return register.TransactionCheckers(o.Limits), nil

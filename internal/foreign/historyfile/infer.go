@@ -6,6 +6,7 @@ import (
 	"hash/maphash"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/capsize-raft/capsize/histories"
@@ -42,13 +43,17 @@ type content struct {
 	final     bool // an event is marked as final
 	keyed     bool // an operation has a key
 	otherBank bool // a transfer is not of Capsize's own banks, whose keys begin with bank-
+
+	drained   int    // elements that drains returned
+	noInteger string // describes the first addition or sum that a counter cannot have
 }
 
 // operation is what the operations of one name returned.
 type operation struct {
 	name     string
 	returned kind
-	tried    int // invocations that did not fail
+	listed   bool // one of them returned a list
+	tried    int  // invocations that did not fail
 }
 
 // kind is a kind of value.
@@ -88,34 +93,56 @@ func (c *content) add(e *histories.Event) error {
 		c.operations = append(c.operations, operation{name: e.F})
 		op = c.find(e.F)
 	}
-	c.revised, c.final, c.keyed = c.revised || e.Revision != 0, c.final || e.Final, c.keyed || e.Key != ""
+	c.revised = c.revised || e.Revision != 0
+	c.final = c.final || e.Final
+	c.keyed = c.keyed || e.Key != ""
 	switch {
 	case e.Type == histories.Invoke:
 		op.tried++
 		c.invoked(e)
 	case e.Type == histories.Fail && !e.Refused:
 		op.tried--
-	case e.Type == histories.OK && op.returned != mixed:
-		if now := kindOf(e.Value); op.returned == nothing || now == nothing {
-			op.returned = max(op.returned, now)
-		} else if op.returned != now {
-			op.returned = mixed
-		}
+	case e.Type == histories.OK:
+		c.succeeded(op, e)
 	}
 	return nil
 }
 
+func (c *content) succeeded(op *operation, e *histories.Event) {
+	now := kindOf(e.Value)
+	op.listed = op.listed || now == list
+	if op.returned == nothing || now == nothing {
+		op.returned = max(op.returned, now)
+	} else if op.returned != now {
+		op.returned = mixed
+	}
+	if elements, is := e.Value.Ints(); is && e.F == "drain" {
+		c.drained += len(elements)
+	}
+	if now == text && c.noInteger == "" && (e.F == "read" || e.F == "add-and-get") {
+		word, _ := e.Value.Int()
+		spelling, _ := histories.TextOf(word)
+		if _, err := strconv.ParseInt(spelling, 10, 64); err == nil { // any other text is a wrong sum
+			c.noInteger = fmt.Sprintf("process %d reads the string %s", e.Process, e.Value)
+		}
+	}
+}
+
 func (c *content) invoked(e *histories.Event) {
 	switch e.F {
-	case "add":
+	case "add", "add-and-get":
 		c.write(e.Key, e.Value)
+		if kindOf(e.Value) == text && c.noInteger == "" {
+			c.noInteger = fmt.Sprintf("process %d adds %.100s", e.Process, e.Value)
+		}
 	case "txn":
 		steps, _ := e.Value.Micros()
 		for i := range steps {
-			if m := &steps[i]; !c.micros[m.F] && len(c.micros) < reading.MaxNames {
+			m := &steps[i]
+			if !c.micros[m.F] && len(c.micros) < reading.MaxNames {
 				c.micros[m.F] = true
 			}
-			if m := &steps[i]; m.F == "w" {
+			if m.F == "w" {
 				c.write(m.Key, m.Value)
 			}
 		}
@@ -132,7 +159,8 @@ func (c *content) invoked(e *histories.Event) {
 func (c *content) write(key string, v histories.Value) {
 	if value, is := v.Int(); is && !c.repeats {
 		hash := maphash.String(c.seed, key) + uint64(value)
-		c.repeats, c.written[hash] = c.written[hash], true
+		c.repeats = c.written[hash]
+		c.written[hash] = true
 	}
 }
 
@@ -199,7 +227,7 @@ func (c *content) workload() string {
 		return accounts
 	case c.has("transfer"):
 		return "bank"
-	case c.has("add-and-get"), c.has("add") && reads == number:
+	case c.has("add-and-get"), c.has("add") && reads != nothing && !c.find("read").listed:
 		return "counter"
 	case c.has("add") && reads != nothing:
 		return "set"
@@ -213,7 +241,11 @@ func (c *content) workload() string {
 func (h *History) infer() (string, error) {
 	c := h.content
 	_, maelstrom := h.report.Input["final?"]
-	switch workload := c.workload(); {
+	workload := c.workload()
+	switch named := h.maelstromWorkload(workload); {
+	case named != "":
+		h.note("the directory is named after Maelstrom's workload " + named + ", whose copies only have to converge")
+		return named, nil
 	case workload == "counter" && maelstrom && !c.keyed && !c.has("add-and-get") && h.options.Consistency == "":
 		h.note("final reads are marked as Maelstrom marks them, whose counters only converge; --workload counter checks " +
 			"linearizability")
@@ -226,8 +258,7 @@ func (h *History) infer() (string, error) {
 	case len(c.operations) == 0 && slices.ContainsFunc(h.others, reportsTerm):
 		return "", nil
 	case len(c.operations) == 0:
-		return "", invalid("FILE", h.source,
-			"a history with operations of clients; to check traces and logs, name the run directory")
+		return "", h.withoutClients()
 	case c.has("add"):
 		return "", invalid("--workload", "",
 			"set or counter, since both have the operation add, and no read returned anything")
@@ -238,15 +269,33 @@ func (h *History) infer() (string, error) {
 	slices.Sort(names)
 	want := fmt.Sprintf("one of %s, since the operations (%s) do not imply it", h.options.workloads(),
 		strings.Join(names, ", "))
-	if names = slices.DeleteFunc(names, func(name string) bool { return name == "read" }); h.foreign && len(names) > 0 {
+	names = slices.DeleteFunc(names, func(name string) bool { return name == "read" })
+	if h.foreign && len(names) > 0 {
 		want += "; " + h.uncertain(names).Error()
 	}
 	return "", invalid("--workload", "", want)
 }
 
+// withoutClients returns the refusal of a history that has no operations of clients.
+func (h *History) withoutClients() error {
+	switch {
+	case h.count == 0 && len(h.report.Operations) == 0:
+		return &Refusal{Reason: h.source + " has no events: want a history with operations of clients"}
+	case h.foreign:
+		return &Refusal{Reason: h.source + " has only operations that are ignored: want some of clients, whose processes " +
+			"are integers"}
+	}
+	return &Refusal{Reason: h.source + " has no operations of clients; to check traces and logs, name the run directory"}
+}
+
+func isCounter(workload string) bool {
+	return workload == "counter" || workload == eventual.GCounter || workload == eventual.PNCounter
+}
+
 // readsPairs reports whether each read returned two elements, and one of them an element that was not written.
 func (h *History) readsPairs() bool {
-	written, pairs, strange := make(map[int64]bool), true, false
+	written := make(map[int64]bool)
+	pairs, strange := true, false
 	_ = h.each(func(e *histories.Event) error { // an error occurs again when the history is loaded
 		if n, is := e.Value.Int(); is && e.F == "write" {
 			written[n] = true
@@ -317,7 +366,8 @@ func (h *History) rename() {
 // withoutDeletes turns each delete into a write of a value that stands for none. Strings are empty then. For registers
 // it is noValue, which they also have at the beginning, and which a read of nothing returns.
 func (h *History) withoutDeletes() error {
-	empty, registers := histories.Int(histories.Word("")), h.report.Workload != texts && h.report.Workload != keyValue
+	empty := histories.Int(histories.Word(""))
+	registers := h.report.Workload != texts && h.report.Workload != keyValue
 	if registers {
 		empty = histories.Int(noValue)
 	}
@@ -337,28 +387,4 @@ func (h *History) withoutDeletes() error {
 			return yield(e)
 		}
 	})
-}
-
-// markFinal marks the final reads of a history that does not mark them: those that were invoked after the last other
-// operation. If copies only have to converge, it cannot be known which of these reads waited for that, so of those that
-// name no node only the last one counts, with those that overlap it.
-func markFinal(events []histories.Event, converges bool) {
-	change, read := 0, 0 // the last event of a change, and the last invoke
-	for i := range events {
-		if e := &events[i]; e.Process >= 0 && e.F != "read" {
-			change = i
-		} else if e.Process >= 0 && e.Type == histories.Invoke {
-			read = i
-		}
-	}
-	invoked := make(map[int]int) // by process: its last invoke
-	for i := change + 1; i < len(events); i++ {
-		e := &events[i]
-		if e.Process >= 0 && e.Type == histories.Invoke {
-			invoked[e.Process] = i
-		}
-		if at, is := invoked[e.Process]; is && (!converges || e.Node != "" || i >= read) {
-			e.Final, events[at].Final = true, true
-		}
-	}
 }

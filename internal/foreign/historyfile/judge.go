@@ -2,22 +2,72 @@ package historyfile
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
 
 	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/checkers/consistency"
 	"github.com/capsize-raft/capsize/checkers/elements"
+	"github.com/capsize-raft/capsize/checkers/linearizability"
+	"github.com/capsize-raft/capsize/checkers/transactions"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/histories/reading"
+	"github.com/capsize-raft/capsize/internal/base/memory"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/run/verdict"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
-// Judge runs the checkers.
+// Judge runs the checkers. It returns a [Refusal] if the verdict turns out to depend on a guess.
 func (h *History) Judge(ctx context.Context) (*rundir.Judgement, error) {
+	collector := memory.Begin(h.options.Limits.Memory) // some checkers have no limits of their own
+	defer collector.End()
+	j, err := h.judge(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if h.report.Disorder != "" {
+		if err := h.refuseIfOrderMatters(ctx, j.Status); err != nil {
+			return nil, err
+		}
+	}
+	if j.Status == rundir.StatusInvalid {
+		if err := h.refuseIfConvergent(ctx); err != nil {
+			return nil, err
+		}
+	}
+	return j, nil
+}
+
+// refuseIfOrderMatters judges the operations again in the order of their indices or times, and returns a refusal unless
+// that agrees with the status of the lines on whether there is a violation.
+func (h *History) refuseIfOrderMatters(ctx context.Context, byLines rundir.Status) error {
+	refusal := func(consequence string) error {
+		return &Refusal{Reason: fmt.Sprintf("%s: %s, and %s: sort the lines, or if their order is right, pass a --mapping "+
+			"whose input ignores the fields that contradict it", h.source, h.report.Disorder, consequence)}
+	}
+	sorted, err := open(ctx, &History{source: h.source, options: h.options, sorted: true})
+	if errors.As(err, new(*Refusal)) {
+		return refusal(fmt.Sprintf("the sorted operations cannot be checked (%v)", err))
+	}
+	if err != nil {
+		return err
+	}
+	defer sorted.Close()
+	j, err := sorted.judge(ctx)
+	if err != nil {
+		return err
+	}
+	if (j.Status == rundir.StatusInvalid) != (byLines == rundir.StatusInvalid) {
+		return refusal(fmt.Sprintf("the history is %s in the order of its lines but %s if it is sorted", byLines, j.Status))
+	}
+	return nil
+}
+
+func (h *History) judge(ctx context.Context) (*rundir.Judgement, error) {
 	j := &rundir.Judgement{Notes: h.describe(), Reading: &h.report}
 	run := &checkers.Run{History: h.events, Faults: schedule.FaultEffects()}
 	if h.path != "" {
@@ -30,7 +80,8 @@ func (h *History) Judge(ctx context.Context) (*rundir.Judgement, error) {
 			all[i] = &fromFile{Checker: c, reader: reader, path: h.path, failed: &failed}
 		}
 	}
-	if j.Results = checkers.JudgeAll(ctx, run, all); failed != nil {
+	j.Results = checkers.JudgeAll(ctx, run, all)
+	if failed != nil {
 		return nil, failed
 	}
 	if !slices.ContainsFunc(h.events, func(e histories.Event) bool { return e.Final }) {
@@ -45,6 +96,9 @@ func (h *History) Judge(ctx context.Context) (*rundir.Judgement, error) {
 	if h.report.Truncated != "" {
 		j.Notes = append(j.Notes, "the file ends in the middle of a line, which was ignored: "+h.report.Truncated)
 	}
+	if h.report.Disorder != "" {
+		j.Notes = append(j.Notes, "the order of the lines was used, although "+h.report.Disorder)
+	}
 	verdict.Conclude(j)
 	verdict.SetTitle(j, run)
 	return j, nil
@@ -54,7 +108,17 @@ func (h *History) Judge(ctx context.Context) (*rundir.Judgement, error) {
 func (h *History) applicable() []checkers.Checker {
 	all := slices.Clone(h.checkers)
 	if names := h.unknownOperations(); len(names) > 0 {
-		all = []checkers.Checker{unknownOperations(names)}
+		all = []checkers.Checker{undecidable{
+			name: "operations",
+			why:  "the workload does not know the operation " + strings.Join(names, ", ") + "; --mapping gives it a meaning",
+		}}
+	}
+	if h.report.Uninvoked && slices.ContainsFunc(all, needsRealTime) {
+		all = append(all, undecidable{
+			name: "invocations",
+			why: "the history has no invocations, so their order in real time cannot be checked; --consistency names a " +
+				"model without it, such as serializable or sequential",
+		})
 	}
 	if h.completions.misleads {
 		all = nil
@@ -74,6 +138,17 @@ func (h *History) applicable() []checkers.Checker {
 		_, sessions := c.(*checkers.Sessions)
 		return h.foreign && (sessions || needsRevisions(c) && !h.content.revised)
 	})
+}
+
+// needsRealTime reports whether the model of a checker depends on when operations began.
+func needsRealTime(c checkers.Checker) bool {
+	switch c := c.(type) {
+	case *checkers.Transactions:
+		return c.Model == 0 || c.Model.Implies(transactions.StrongSnapshotIsolation)
+	case *linearizability.Checker:
+		return c.Promised != consistency.Sequential && c.Promised != consistency.Eventual
+	}
+	return false
 }
 
 // needsRevisions reports whether a checker has nothing to judge without revisions or fencing tokens.
@@ -109,18 +184,15 @@ func (f *fromFile) Check(ctx context.Context, run *checkers.Run) checkers.Result
 	return result
 }
 
-// unknownOperations takes the place of the checkers of a workload that does not have these operations.
-type unknownOperations []string
+// undecidable stands for a check for which the file lacks something.
+type undecidable struct{ name, why string }
 
-// Name is "operations".
-func (unknownOperations) Name() string { return "operations" }
+// Name says what is lacking.
+func (u undecidable) Name() string { return u.name }
 
 // Check is always undecided.
-func (u unknownOperations) Check(context.Context, *checkers.Run) checkers.Result {
-	return checkers.Result{
-		Verdict: checkers.Unknown,
-		Summary: "the workload does not know the operation " + strings.Join(u, ", ") + "; --mapping gives it a meaning",
-	}
+func (u undecidable) Check(context.Context, *checkers.Run) checkers.Result {
+	return checkers.Result{Verdict: checkers.Unknown, Summary: u.why}
 }
 
 // describe says how the file was read.

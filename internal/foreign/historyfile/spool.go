@@ -34,7 +34,8 @@ var errTemporary = errors.New("keep the history in a temporary file")
 const keptEvents = 1000
 
 func (s *spool) add(e *histories.Event) error {
-	if s.count++; e.Process < 0 {
+	s.count++
+	if e.Process < 0 {
 		s.others = append(s.others, *e)
 	}
 	if s.packer != nil {
@@ -43,7 +44,8 @@ func (s *spool) add(e *histories.Event) error {
 	if len(s.events) == cap(s.events) {
 		s.events = slices.Grow(s.events, len(s.events)+1) // append grows by a quarter, and would copy more
 	}
-	if s.events = append(s.events, *e); len(s.events) > s.max {
+	s.events = append(s.events, *e)
+	if len(s.events) > s.max {
 		return written(s.move())
 	}
 	return nil
@@ -76,7 +78,10 @@ func (s *spool) end() error {
 	if s.packer == nil {
 		return nil
 	}
-	return written(errors.Join(s.packer.Flush(), s.file.Close()))
+	if err := s.packer.Flush(); err != nil {
+		return written(err)
+	}
+	return written(s.file.Close())
 }
 
 // each yields all events. Yield may change the event.
@@ -107,21 +112,27 @@ func (s *spool) rewrite(stage func(yield func(*histories.Event) error) func(*his
 	old := *s
 	defer old.remove()
 	*s = spool{max: s.max}
-	return errors.Join(old.each(stage(s.add)), s.end())
+	if err := old.each(stage(s.add)); err != nil {
+		return err
+	}
+	return s.end()
 }
+
+// bytesInMemory is the size of an event with its share of an operation, into which the checkers pair the events.
+const bytesInMemory = uint64(unsafe.Sizeof(histories.Event{})) * 3 / 2
 
 // load moves all events to memory.
 func (s *spool) load(limit *memoryLimit) error {
 	if s.path == "" {
 		return nil
 	}
-	// The checkers pair the events into operations, which need half as much again.
-	if err := limit.allows(uint64(s.count) * uint64(unsafe.Sizeof(histories.Event{})) * 3 / 2); err != nil {
+	if err := limit.allows(uint64(s.count) * bytesInMemory); err != nil {
 		return err
 	}
 	all := make([]histories.Event, 0, s.count)
 	err := s.each(func(e *histories.Event) error {
-		if all = append(all, *e); len(all)%keptEvents == 0 {
+		all = append(all, *e)
+		if len(all)%keptEvents == 0 {
 			return limit.check()
 		}
 		return nil

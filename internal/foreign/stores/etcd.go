@@ -21,16 +21,19 @@ import (
 //	range, keys              a read from the key on, with or without values, limited to the value; until has its end
 //	else                     what follows applies if a condition is false
 //	revoke                   deletes the keys of a lease
+//	compact                  discards the revisions before its own
 //
 // The response has the revision of the store, else if a condition was false, deleted for each delete, and for each
 // read its entries, as [value, revision, version], followed by their count. Nothing and 0 mean "not reported".
-var EtcdOperations = []string{"etcd-range", "etcd-txn", "etcd-leaseRevoke"}
+// A read or a compaction may instead have only the result compacted or future, if the store lacks its revision. The
+// result compacted-error is the same as compacted, but was recorded as a failure of the request.
+var EtcdOperations = []string{"etcd-range", "etcd-txn", "etcd-leaseRevoke", "etcd-compact"}
 
 // EtcdCheckers returns the checkers for a history of requests to etcd.
 func EtcdCheckers(events []histories.Event, limits checkers.Limits) []checkers.Checker {
 	e := etcdOf(histories.Operations(events))
 	model := porcupine.Model{
-		Init: func() any { return &store{revision: e.first} },
+		Init: func() any { return &store{revision: e.first, compacted: notCompacted} },
 		Step: func(s, input, _ any) (bool, any) { return e.step(s.(*store), input.(histories.Operation)) },
 
 		Equal:             func(a, b any) bool { return e.equal(a.(*store), b.(*store)) },
@@ -39,17 +42,20 @@ func EtcdCheckers(events []histories.Event, limits checkers.Limits) []checkers.C
 	}
 	reads := func(op histories.Operation) bool {
 		steps, _ := op.Input.Micros()
-		return !has(steps, "put") && !has(steps, "delete") && !has(steps, "revoke")
+		return !has(steps, "compact") && !has(steps, "put") && !has(steps, "delete") && !has(steps, "revoke")
 	}
 	return []checkers.Checker{&linearizability.Checker{Model: model, Reads: reads, Optional: true, Limits: limits}}
 }
 
 // store is the state of etcd at one revision. It never changes.
 type store struct {
-	revision int64
-	entries  []entry // sorted by key
-	previous *store  // only if the history reads old revisions
+	revision  int64
+	compacted int64   // the revision of the last compaction
+	entries   []entry // sorted by key
+	previous  *store  // only if the history reads old revisions
 }
+
+const notCompacted = -1
 
 type entry struct {
 	key                             string
@@ -59,6 +65,9 @@ type entry struct {
 // String lists the entries.
 func (s *store) String() string {
 	text := fmt.Sprintf("revision %d", s.revision)
+	if s.compacted != notCompacted {
+		text += fmt.Sprintf(", compacted at %d", s.compacted)
+	}
 	for _, e := range s.entries {
 		text += fmt.Sprintf(", %s = %s since %d", e.key, histories.Int(e.value), e.revision)
 	}
@@ -73,22 +82,28 @@ type etcd struct {
 	makers    map[int64]int   // by revision: the invoke of the put that was acknowledged with it
 	seen      map[int64]entry // by revision: an entry that a read returned
 	readsPast bool
+	compacts  bool // the history has compactions; older tests made some without recording them
 }
 
 func etcdOf(operations []histories.Operation) *etcd {
 	e := &etcd{first: math.MaxInt64, makers: make(map[int64]int), seen: make(map[int64]entry)}
 	for i := range operations {
 		op := &operations[i]
+		steps, _ := op.Input.Micros()
+		results, _ := op.Output.Micros()
+		if has(steps, "compact") {
+			e.compacts = true
+			continue
+		}
 		if op.Type == histories.Info {
 			e.first = 1 // it may have made the first revision
 		}
-		if op.Type != histories.OK {
+		if op.Type != histories.OK || refusalOf(op) != "" {
 			continue
 		}
-		steps, _ := op.Input.Micros()
-		results, _ := op.Output.Micros()
 		revision := revisionOf(op)
-		if e.last = max(e.last, revision); revision == 0 {
+		e.last = max(e.last, revision)
+		if revision == 0 {
 			e.last = math.MaxInt64
 		}
 		if has(branch(steps, has(results, "else")), "put") {
@@ -118,6 +133,15 @@ func revisionOf(op *histories.Operation) (revision int64) {
 	return revision
 }
 
+// refusalOf returns the result that says why the store lacked the revision of a request, or nothing.
+func refusalOf(op *histories.Operation) string {
+	results, _ := op.Output.Micros()
+	if len(results) == 1 && slices.Contains([]string{"compacted", "compacted-error", "future"}, results[0].F) {
+		return results[0].F
+	}
+	return ""
+}
+
 // branch returns the steps that apply if the conditions hold, or if they fail.
 func branch(steps []histories.Micro, failed bool) []histories.Micro {
 	at := slices.IndexFunc(steps, func(m histories.Micro) bool { return m.F == "else" })
@@ -131,6 +155,9 @@ func branch(steps []histories.Micro, failed bool) []histories.Micro {
 }
 
 func (e *etcd) equal(a, b *store) bool {
+	if a.compacted != b.compacted {
+		return false
+	}
 	for ; a != b; a, b = a.previous, b.previous {
 		if a == nil || b == nil || a.revision != b.revision || !slices.Equal(a.entries, b.entries) {
 			return false
@@ -143,6 +170,19 @@ func (e *etcd) step(s *store, op histories.Operation) (bool, *store) {
 	steps, ok := op.Input.Micros()
 	if !ok || !slices.Contains(EtcdOperations, op.F) {
 		return false, s
+	}
+	refusal := s.refusal(steps)
+	switch answer := refusalOf(&op); {
+	case answer == "compacted-error":
+		return refusal == "compacted" || !e.compacts, s
+	case answer != "":
+		return answer == refusal, s
+	case refusal != "":
+		return op.Type != histories.OK, s
+	case has(steps, "compact"):
+		next := *s
+		next.compacted = steps[0].Revision
+		return true, &next
 	}
 	reported := revisionOf(&op)
 	if reported > 0 && (reported < s.revision || reported > s.revision+1) {
@@ -163,6 +203,23 @@ func (e *etcd) step(s *store, op histories.Operation) (bool, *store) {
 		results = results[1:]
 	}
 	return (reported == 0 || reported == next.revision) && slices.EqualFunc(results, expected, matches), next
+}
+
+// refusal returns why the store refuses a read of an old revision or a compaction, or nothing.
+func (s *store) refusal(steps []histories.Micro) string {
+	if len(steps) == 0 {
+		return ""
+	}
+	request := steps[0]
+	readsPast := request.Revision > 0 && (request.F == "get" || request.F == "range" || request.F == "keys")
+	compacts := request.F == "compact"
+	switch {
+	case readsPast && request.Revision < s.compacted, compacts && request.Revision <= s.compacted:
+		return "compacted"
+	case (readsPast || compacts) && request.Revision > s.revision:
+		return "future"
+	}
+	return ""
 }
 
 // mayMake reports whether the responses allow that an indeterminate request led to a state.
@@ -210,10 +267,11 @@ func (s *store) apply(steps []histories.Micro) (next *store, results []histories
 	if failed {
 		results = append(results, histories.Micro{F: "else"})
 	}
-	next, steps = s, branch(steps, failed)
+	next = s
+	steps = branch(steps, failed)
 	change := func() []entry { // all changes of a request have one revision
 		if next == s {
-			next = &store{revision: s.revision + 1, entries: slices.Clone(s.entries)}
+			next = &store{revision: s.revision + 1, compacted: s.compacted, entries: slices.Clone(s.entries)}
 		}
 		return next.entries
 	}
@@ -232,7 +290,8 @@ func (s *store) apply(steps []histories.Micro) (next *store, results []histories
 			deleted := int64(0)
 			if found {
 				entries := change()
-				next.entries, deleted = slices.Delete(entries, at, at+1), 1
+				next.entries = slices.Delete(entries, at, at+1)
+				deleted = 1
 			}
 			results = append(results, histories.Micro{F: "deleted", Key: m.Key, Value: histories.Int(deleted)})
 		case m.F == "revoke" && n != 0 && slices.ContainsFunc(next.entries, leased):
@@ -247,7 +306,7 @@ func (s *store) apply(steps []histories.Micro) (next *store, results []histories
 	return next, results
 }
 
-// read adds the results of a read. A read of a future revision has none, so no response matches it.
+// read adds the results of a read. A read before the first revision has none, so no response matches it.
 func (s *store) read(m histories.Micro, end string, results []histories.Micro) []histories.Micro {
 	for m.Revision > 0 && s != nil && s.revision != m.Revision {
 		s = s.previous
@@ -262,7 +321,8 @@ func (s *store) read(m histories.Micro, end string, results []histories.Micro) [
 		if m.F == "keys" {
 			e.value = histories.Word("")
 		}
-		if count++; limit == 0 || count <= limit {
+		count++
+		if limit == 0 || count <= limit {
 			results = append(results,
 				histories.Micro{F: "entry", Key: e.key, Value: histories.Ints(e.value, e.revision, e.version)})
 		}

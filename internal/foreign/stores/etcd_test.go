@@ -72,6 +72,55 @@ func TestResponsesOfEtcdAreChecked(t *testing.T) {
 	}
 }
 
+// Each request follows puts at the revisions 2, 3 and 4, and a compaction at 3.
+func TestCompactionsOfEtcdAreChecked(t *testing.T) {
+	compact := func(revision int) string {
+		return fmt.Sprintf(`{"Type":"compact","Compact":{"Revision":%d}}`, revision)
+	}
+	get := func(revision int) string {
+		return fmt.Sprintf(`{"Type":"range","Range":{"Start":"k","Revision":%d}}`, revision)
+	}
+	found := func(revision int) string { return listed(4, 1, kv("k", fmt.Sprint(revision), revision)) }
+	const (
+		done, timeout = `{"Compact":{},"Revision":-1}`, `{"Error":"context deadline exceeded"}`
+		gone, failed  = `{"ClientError":"mvcc: required revision has been compacted"}`, `{"Error":"etcdserver: mvcc: required revision has been compacted"}`
+		future        = `{"ClientError":"mvcc: required revision is a future revision"}`
+	)
+	puts := ""
+	for revision := 2; revision <= 4; revision++ {
+		puts += line(revision%2, 2*revision, 2*revision+1, txn("", put("k", fmt.Sprint(revision), 0), ""), fmt.Sprintf(`{"Revision":%d}`, revision))
+	}
+	for name, c := range map[string]struct {
+		compaction, request, response string // an empty compaction: none
+		want                          checkers.Verdict
+	}{
+		"a read below":                     {done, get(2), found(2), checkers.Invalid},
+		"a refused read below":             {done, get(2), gone, checkers.Valid},
+		"a failed read below":              {done, get(2), failed, checkers.Valid},
+		"a read at the compaction":         {done, get(3), found(3), checkers.Valid},
+		"a refused read at the compaction": {done, get(3), gone, checkers.Invalid},
+		"a failed read at the compaction":  {done, get(3), failed, checkers.Invalid},
+		"the same compaction":              {done, compact(3), done, checkers.Invalid},
+		"the same one, refused":            {done, compact(3), gone, checkers.Valid},
+		"a later one":                      {done, compact(4), done, checkers.Valid},
+		"a later one, refused":             {done, compact(4), gone, checkers.Invalid},
+		"one of the future":                {done, compact(5), done, checkers.Invalid},
+		"one of the future, refused":       {done, compact(5), future, checkers.Valid},
+		"a read after a timeout":           {timeout, get(2), found(2), checkers.Valid},
+		"a refused read after a timeout":   {timeout, get(2), gone, checkers.Valid},
+		"a refusal without a compaction":   {"", get(2), gone, checkers.Invalid},
+		"a failure without a compaction":   {"", get(2), failed, checkers.Valid},
+	} {
+		text := puts
+		if c.compaction != "" {
+			text += line(2, 20, 21, compact(3), c.compaction)
+		}
+		if got := judge(t, text+line(0, 30, 31, c.request, c.response)); got.Verdict != c.want {
+			t.Errorf("%s: %s, want %s: %s", name, got.Verdict, c.want, got.Summary)
+		}
+	}
+}
+
 // A fifth of the puts time out, and half of those take effect. The last range returns all keys, or lacks one.
 func TestManyIndeterminatePutsToEtcdAreDecided(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 1))

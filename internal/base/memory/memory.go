@@ -37,7 +37,8 @@ func Begin(bytes uint64) Limit {
 	if bytes == 0 {
 		return Limit{}
 	}
-	limit, used := int64(min(bytes, 1<<62)), inUse()
+	limit := int64(min(bytes, 1<<62))
+	used := inUse()
 	if used > limit/2 {
 		debug.FreeOSMemory()
 		used = inUse()
@@ -46,7 +47,8 @@ func Begin(bytes uint64) Limit {
 	l := Limit{ceiling: used + room, room: room}
 	collector.mu.Lock()
 	defer collector.mu.Unlock()
-	if collector.limits++; collector.limits == 1 {
+	collector.limits++
+	if collector.limits == 1 {
 		collector.before = debug.SetMemoryLimit(-1)
 		debug.SetMemoryLimit(min(collector.before, l.ceiling-program))
 	}
@@ -60,7 +62,8 @@ func (l Limit) End() {
 	}
 	collector.mu.Lock()
 	defer collector.mu.Unlock()
-	if collector.limits--; collector.limits == 0 {
+	collector.limits--
+	if collector.limits == 0 {
 		debug.SetMemoryLimit(collector.before)
 	}
 }
