@@ -3,75 +3,88 @@ package jobs
 import (
 	"cmp"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	"path"
 	"path/filepath"
 	"slices"
+	"time"
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/internal/publish"
+	"github.com/capsize-raft/capsize/internal/search/tally"
 	"github.com/capsize-raft/capsize/reports"
 )
 
 // Exploration joins the results of checker explore --json, and writes its files. Of each kind of failure, and of each
-// reason for undecided tests, it keeps the runs of the first worker that has one.
+// reason for undecided tests, it keeps the runs of the first worker that has one. An error does not discard a violation:
+// it becomes a note.
 func (r *Results) Exploration(interrupted bool) (*reports.Exploration, error) {
-	var all *reports.Exploration
-	status, headline := harness.StatusValid, ""
-	if len(r.lost) > 0 {
-		status, headline = harness.StatusUnknown, r.lost[0]
+	all := &reports.Exploration{
+		Started: time.Now(), Notes: r.lost,
+		Coverage: reports.Coverage{Workloads: make(map[string]int), Faults: make(map[string]int)},
 	}
+	var sum tally.Tally
+	for _, why := range r.lost {
+		sum.Obstruct(harness.StatusUnknown, why)
+	}
+	var problems []error
 	for _, p := range r.parts {
-		var one reports.Exploration
-		if err := json.Unmarshal(p.Output, &one); err != nil {
-			return nil, fmt.Errorf("read the result of a worker: %w", err)
-		}
-		one = secrets.Rewrite(one, p.local)
-		if all == nil {
-			all = &reports.Exploration{
-				Name: one.Name, System: one.System, Seed: one.Seed, Started: one.Started, Budget: one.Budget, Notes: r.lost,
-				Coverage: reports.Coverage{Workloads: make(map[string]int), Faults: make(map[string]int)},
-			}
-		}
-		if worse := status.Worse(harness.Status(one.Status)); worse != status {
-			status, headline = worse, "Part "+one.Shard+": "+one.Headline
-		}
-		addExploration(all, &one)
-		if err := r.addRuns(all, &one, p); err != nil {
-			return nil, fmt.Errorf("copy the runs of a worker: %w", err)
-		}
+		problems = append(problems, r.addPart(all, &sum, p))
 	}
-	slices.SortStableFunc(all.Failures, func(a, b reports.Failure) int { return cmp.Compare(a.After, b.After) })
-	switch tests := reports.Plural(all.Tests, "test"); {
-	case len(all.Failures) > 0:
-		all.Advice = nil
-		all.Latest = all.Failures[0].Run.Dir
-		status = harness.StatusInvalid
-		headline = reports.Plural(len(all.Failures), "failure") + " in " + tests
-	case interrupted:
-		status, headline = status.Worse(harness.StatusUnknown), "Stopped early, without a violation in "+tests
-	case status == harness.StatusValid:
-		headline = "No violation in " + tests + " with " + reports.Plural(all.Coverage.Landed(), "fault")
-	}
-	all.Status, all.Verdict = int(status), status.String()
-	all.Headline = headline
-	all.Notes = append(all.Notes, fmt.Sprintf("the results are from %s; states and kinds of log lines are the most that "+
-		"one of them reached", reports.Plural(len(r.parts), "worker")))
-	dir, err := harness.NewTimeDirectory(r.runs, "explore", all.Started)
-	if err != nil {
+	if err := sum.Absorb(all, errors.Join(problems...)); err != nil {
 		return nil, err
 	}
-	all.Dir = dir
-	return all, publish.Exploration(r.runs, all)
+	if interrupted {
+		sum.Interrupt()
+	}
+	slices.SortStableFunc(all.Failures, func(a, b reports.Failure) int { return cmp.Compare(a.After, b.After) })
+	if len(all.Failures) > 0 {
+		all.Advice = nil
+		all.Latest = all.Failures[0].Run.Dir
+	}
+	sum.Conclude(all)
+	all.Notes = append(all.Notes, fmt.Sprintf("the results are from %s; states and kinds of log lines are the most that "+
+		"one of them reached", reports.Plural(len(r.parts), "worker")))
+	return all, sum.Absorb(all, r.save(all))
+}
+
+func (r *Results) save(all *reports.Exploration) (err error) {
+	if all.Dir, err = harness.NewTimeDirectory(r.runs, "explore", all.Started); err != nil {
+		return fmt.Errorf("create the directory of the search: %w", err)
+	}
+	return publish.Exploration(r.runs, all)
+}
+
+// addPart adds the result of one worker.
+func (r *Results) addPart(all *reports.Exploration, sum *tally.Tally, p *part) error {
+	var one reports.Exploration
+	if err := json.Unmarshal(p.Output, &one); err != nil {
+		return fmt.Errorf("read the result of a worker: %w", err)
+	}
+	one = secrets.Rewrite(one, p.local)
+	one.Obstacle.Reason = "Part " + one.Shard + ": " + one.Obstacle.Reason
+	sum.Merge(tally.Of(&one))
+	addExploration(all, &one)
+	if err := r.addRuns(all, &one, p); err != nil {
+		return fmt.Errorf("copy the runs of a worker: %w", err)
+	}
+	return nil
 }
 
 // addExploration adds the numbers and the remarks of one worker.
 func addExploration(all, one *reports.Exploration) {
+	if all.Name == "" { // all workers have the same, and begin at about the same time
+		all.Name = one.Name
+		all.System = one.System
+		all.Seed = one.Seed
+		all.Started = one.Started
+		all.Budget = one.Budget
+	}
 	all.Tests += one.Tests
 	all.Outside += (one.Outside - all.Outside) * float64(one.Tests) / float64(max(1, all.Tests)) // a mean over the tests
-	all.Decided += one.Decided
 	all.Overloaded += one.Overloaded
 	all.Virtual += one.Virtual
 	all.Parallel += one.Parallel
@@ -103,16 +116,22 @@ func union[E cmp.Ordered](a, b []E) []E {
 
 // addRuns adds the failures and the undecided tests of one worker, and copies the runs of those that are new.
 func (r *Results) addRuns(all, one *reports.Exploration, p *part) error {
+	var uncopied error
 	for _, f := range one.Failures {
 		same := func(known reports.Failure) bool { return known.Kind == f.Kind && known.Cause == f.Cause }
 		if i := slices.IndexFunc(all.Failures, same); i >= 0 {
 			all.Failures[i].Tests += f.Tests
 			continue
 		}
-		if err := r.adoptFailure(p, &f); err != nil {
-			return err
+		if err := r.adoptFailure(p, &f); err != nil { // the violation counts without its run
+			uncopied = err
+			f.Run = new(reports.Run)
+			f.First, f.Report = "", ""
 		}
 		all.Failures = append(all.Failures, f)
+	}
+	if uncopied != nil {
+		return uncopied
 	}
 	for _, u := range one.Undecided {
 		same := func(known reports.Undecided) bool { return known.Reason == u.Reason }

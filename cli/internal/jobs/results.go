@@ -10,7 +10,6 @@ import (
 	"path"
 	"path/filepath"
 	"runtime"
-	"slices"
 	"strings"
 
 	"golang.org/x/sync/errgroup"
@@ -81,17 +80,16 @@ func (r *Results) Sweep() (*harness.SweepResult, error) {
 	for _, p := range r.parts {
 		var one harness.SweepResult
 		if err := json.Unmarshal(p.Output, &one); err != nil {
-			return nil, fmt.Errorf("read the result of a worker: %w", err)
+			all.Error = "read the result of a worker: " + err.Error() // the findings of the others count
+			continue
 		}
+		all.Error = cmp.Or(all.Error, reports.Lines(one.Error))
 		addCounts(all.Judged, one.Judged)
 		all.Findings = append(all.Findings, secrets.Rewrite(one.Findings, reports.Lines)...)
 		all.Virtual += one.Virtual
 		all.Replaced += one.Replaced
 	}
-	slices.SortFunc(all.Findings, func(a, b harness.Finding) int { return cmp.Compare(a.Seed, b.Seed) })
-	if last := slices.IndexFunc(all.Findings, IsFinding); last >= 0 && !r.collect {
-		all.Findings = all.Findings[:last+1]
-	}
+	all.Trim(r.collect)
 	return all, nil
 }
 

@@ -21,8 +21,8 @@ func resultsOf(t *testing.T, workers ...worker) *Results {
 	return (&run{Job: &Job{Runs: t.TempDir()}, workers: workers}).results()
 }
 
-func TestASearchIsValidOnlyIfEveryWorkerSaysSo(t *testing.T) {
-	valid := reports.Exploration{Tests: 3, Coverage: reports.Coverage{Faults: map[string]int{"kill": 2}}}
+func TestTheTestsOfAllWorkersDecideASearch(t *testing.T) {
+	valid := reports.Exploration{Tests: 3, Decided: 3, Coverage: reports.Coverage{Faults: map[string]int{"kill": 2}}}
 	forgetful, broken := ended(t, valid), ended(t, nil)
 	forgetful.found, broken.part.Error = true, "open /capsize/mirror/node: denied"
 	for headline, c := range map[string]struct {
@@ -34,8 +34,13 @@ func TestASearchIsValidOnlyIfEveryWorkerSaysSo(t *testing.T) {
 		"lost with a finding":                   {forgetful, harness.StatusUnknown},
 		"open /node: denied":                    {broken, harness.StatusUnknown},
 		"Part 2/2: no start": {
-			ended(t, reports.Exploration{Status: 3, Shard: "2/2", Headline: "no start"}), harness.StatusFailed,
+			ended(t, reports.Exploration{Shard: "2/2", Obstacle: reports.Obstacle{Status: 3, Reason: "no start"}}),
+			harness.StatusFailed,
 		},
+		"No violation in 4 tests": {ended(t, reports.Exploration{Status: 2, Tests: 1}), harness.StatusValid},
+		"decided: 3 of 9":         {ended(t, reports.Exploration{Status: 2, Tests: 6}), harness.StatusUnknown},
+		"lost nodes in 1 of 4":    {ended(t, reports.Exploration{Status: 3, Tests: 1, Failed: 1}), harness.StatusFailed},
+		"left out: one node":      {ended(t, reports.Exploration{LeftOut: []string{"one node"}}), harness.StatusValid},
 	} {
 		all, err := resultsOf(t, ended(t, valid), c.second).Exploration(false)
 		if err != nil || all.Status != int(c.want) || !strings.Contains(all.Headline, headline) {
@@ -46,9 +51,11 @@ func TestASearchIsValidOnlyIfEveryWorkerSaysSo(t *testing.T) {
 
 func TestAWorkerCannotNameARunOutsideItsResults(t *testing.T) {
 	for _, report := range []string{"../20260101T000000Z/report.html", "/etc/passwd", ""} {
-		one := reports.Exploration{Status: 1, Failures: []reports.Failure{{Report: report}}}
-		if _, err := resultsOf(t, ended(t, one)).Exploration(false); err == nil || !strings.Contains(err.Error(), "as a run") {
-			t.Errorf("%q: %v", report, err)
+		one := reports.Exploration{Status: 1, Tests: 1, Decided: 1, Failures: []reports.Failure{{Report: report, Tests: 1}}}
+		all, err := resultsOf(t, ended(t, one)).Exploration(false)
+		if err != nil || all.Status != int(harness.StatusInvalid) || all.Failures[0].Report != "" ||
+			!strings.Contains(all.Notes[0], "as a run") {
+			t.Errorf("%q: %+v, %v", report, all, err)
 		}
 	}
 }

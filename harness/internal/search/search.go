@@ -103,26 +103,17 @@ func Run(ctx context.Context, o Options) (*reports.Exploration, error) {
 
 // finish concludes and saves a search, whose tests have ended with an error or with nil.
 func (s *search) finish(ctx context.Context, ended error) (*reports.Exploration, error) {
-	if err := s.unlessFound(ended); err != nil {
+	if err := s.tally.Absorb(&s.result, ended); err != nil {
 		_ = os.RemoveAll(s.result.Dir) // it has no result
 		return nil, err
 	}
 	s.conclude(ctx.Err() != nil)
-	if err := s.unlessFound(s.save()); err != nil { // before shrinking, which a CI job may not wait for
+	if err := s.tally.Absorb(&s.result, s.save()); err != nil { // before shrinking, which a CI job may not wait for
 		return nil, err
 	}
 	s.shrinkAll(ctx)
 	s.replayAll(ctx)
-	return &s.result, s.unlessFound(s.save())
-}
-
-// unlessFound returns an error as it is, unless the search has found a violation. It then makes a note of it.
-func (s *search) unlessFound(err error) error {
-	if err == nil || len(s.result.Failures) == 0 {
-		return err
-	}
-	s.note("the search or its results are incomplete: %s", reports.Lines(err.Error()))
-	return nil
+	return &s.result, s.tally.Absorb(&s.result, s.save())
 }
 
 // newSearch returns a search whose options have their defaults.

@@ -26,6 +26,16 @@ func (t *Tally) Conclude(e *reports.Exploration) {
 	e.Headline = reports.Lines(t.withLeftOut(verdict).Reason)
 }
 
+// Absorb returns an error as it is, unless a test has found a violation. The error then becomes a note of the
+// exploration, because the violation counts in spite of it.
+func (t *Tally) Absorb(e *reports.Exploration, err error) error {
+	if err == nil || t.counts[Violation] == 0 {
+		return err
+	}
+	e.Notes = append(e.Notes, "the search or its results are incomplete: "+reports.Lines(err.Error()))
+	return nil
+}
+
 // Of returns the tally with which an exploration was concluded.
 func Of(e *reports.Exploration) Tally {
 	var t Tally
