@@ -161,12 +161,9 @@ func (r *run) readProgress(ctx context.Context) {
 
 // show prints the combined progress: on a terminal in one line that is replaced, elsewhere every ten seconds.
 func (r *run) show() {
-	line := r.progressLine()
-	if r.Terminal {
-		fmt.Fprintf(r.Out, "\r\x1b[K%.79s", line)
-	} else if time.Since(cmp.Or(r.shown, r.began)) >= 10*time.Second {
+	if r.Terminal || time.Since(cmp.Or(r.shown, r.began)) >= 10*time.Second {
 		r.shown = time.Now()
-		r.say("%s", line)
+		r.line.Show(r.progressLine())
 	}
 }
 
@@ -193,12 +190,7 @@ func (r *run) progressLine() string {
 	return line
 }
 
-// say prints a permanent line, or only erases that of the progress if the text is empty.
+// say prints a permanent line.
 func (r *run) say(format string, args ...any) {
-	if r.Terminal {
-		fmt.Fprint(r.Out, "\r\x1b[K")
-	}
-	if format != "" {
-		fmt.Fprintln(r.Out, reports.Lines(fmt.Sprintf(format, args...)))
-	}
+	r.line.Say(reports.Lines(fmt.Sprintf(format, args...)))
 }

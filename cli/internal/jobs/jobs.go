@@ -87,7 +87,7 @@ func (r *run) execute(ctx context.Context, image string) error {
 	}
 	r.say("Job %s: %s", r.name, reports.Plural(len(r.workers), "worker"))
 	followErr := r.follow(ctx)
-	r.say("")
+	r.line.Erase()
 	if err := r.remove(ctx); err != nil {
 		r.say("the Job %s expires by itself, since it could not be removed: %v", r.name, err)
 	}

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/capsize-raft/capsize/internal/base/progress"
 )
 
 // This file has what the checker knows of a Job, and the decisions that follow from it. None of them calls Kubernetes.
@@ -28,6 +30,7 @@ type run struct {
 
 	began       time.Time
 	lastNews    time.Time // from any worker
+	line        progress.Line
 	shown       time.Time // when the progress was last printed
 	interrupted time.Time // zero until Ctrl-C
 	problem     string    // the latest one of the Job as a whole
@@ -37,7 +40,8 @@ type run struct {
 
 func newRun(j *Job, dir string, inputs map[string][]byte) *run {
 	return &run{
-		Job: j, name: "capsize-" + j.Task.Args[0] + "-" + strings.ToLower(rand.Text()[:8]), dir: dir, inputs: inputs,
+		line: progress.Line{Out: j.Out, Terminal: j.Terminal},
+		Job:  j, name: "capsize-" + j.Task.Args[0] + "-" + strings.ToLower(rand.Text()[:8]), dir: dir, inputs: inputs,
 		workers: make([]worker, j.Task.Workers), pods: make(map[string]*pod),
 		slots: make(chan struct{}, maxTransfers), done: make(chan func()),
 		began: time.Now(), lastNews: time.Now(),
