@@ -89,8 +89,11 @@ func explore(
 	options.Out = progressTo(cmd, options.Out)
 	options.Terminal = isTerminal(options.Out)
 	result, err := runExploration(cmd, workers, options)
-	if err != nil || result == nil {
+	if result == nil || err != nil && len(result.Failures) == 0 {
 		return err
+	}
+	if err != nil { // such as a Job that could not be removed
+		result.Notes = append(result.Notes, reports.Lines(err.Error()))
 	}
 	*status = harness.Status(result.Status)
 	message := &reports.Run{Verdict: result.Verdict, Name: result.Name, Headline: result.Headline}

@@ -79,7 +79,7 @@ are ignored.`,
 			}
 			night, dir, err := runNight(cmd, matrix, flags)
 			if err != nil || night == nil {
-				return err
+				return incompleteNight(cmd, night, err, status)
 			}
 			notifyNight(cmd, to, night)
 			return reportNight(cmd, night, dir, status)
@@ -128,7 +128,7 @@ Exit status: as for checker nightly; at least 2 if a part is missing.`,
 			}
 			night, dir, err := nightly.Merge(runs, args)
 			if err != nil {
-				return err
+				return incompleteNight(cmd, night, err, status)
 			}
 			notifyNight(cmd, to, night)
 			return reportNight(cmd, night, dir, status)
@@ -137,6 +137,16 @@ Exit status: as for checker nightly; at least 2 if a part is missing.`,
 	cmd.Flags().StringVar(&runs, "runs", "runs", "directory for the results")
 	addNotifyFlag(cmd)
 	return cmd
+}
+
+// incompleteNight returns the error that has ended a nightly run, whose record may be nil. If a test had failed before,
+// it shows that, and keeps its status.
+func incompleteNight(cmd *cobra.Command, night *reports.Night, err error, status *harness.Status) error {
+	if night != nil && harness.Status(night.Status) == harness.StatusInvalid {
+		*status = harness.StatusInvalid
+		_ = reports.WriteNightText(cmd.OutOrStdout(), night, "none", false) // the first error is the one to report
+	}
+	return err
 }
 
 func reportNight(cmd *cobra.Command, night *reports.Night, dir string, status *harness.Status) error {

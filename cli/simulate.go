@@ -174,10 +174,10 @@ func runSweep(
 		}
 		plan := s.Plan
 		plan.Cluster = "local" // capsize.yaml may have that of real runs
-		return onWorkers(cmd, workers, division{
+		return unlessInvalid(onWorkers(cmd, workers, division{
 			unit: "seed", units: s.Seeds, seed: plan.Seed, collect: s.Collect, runs: plan.Runs, out: out,
 			plans: []harness.Plan{plan},
-		}, (*jobs.Results).Sweep)
+		}, (*jobs.Results).Sweep))
 	}
 	s.Nth = func(n uint64) (uint64, bool) {
 		offset := n*uint64(shard.Of) + uint64(shard.Nth-1)
@@ -198,10 +198,19 @@ func runSweep(
 		show(r)
 	}
 	result, err := s.Run(cmd.Context())
-	if err != nil && result.Status() != harness.StatusInvalid {
+	return unlessInvalid(&result, err)
+}
+
+// unlessInvalid returns the error of a sweep, unless its result has a violation. The error is then a part of the result.
+func unlessInvalid(result *harness.SweepResult, err error) (*harness.SweepResult, error) {
+	if err == nil {
+		return result, nil
+	}
+	if result == nil || result.Status() != harness.StatusInvalid {
 		return nil, err
 	}
-	return &result, nil
+	result.Error = err.Error()
+	return result, nil
 }
 
 // sweepJSON simulates many seeds, and prints a [harness.SweepResult].

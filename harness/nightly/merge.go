@@ -26,6 +26,8 @@ type part struct {
 // Merge joins the nightly runs of all shards into one in the store runs, and copies the directories of their runs. Each
 // of the directories from is a store, a directory that contains one as runs, that of a nightly run, or the parent of
 // such directories. Of a store, the latest nightly run counts. It returns the record and its directory.
+//
+// If the joined run cannot be saved, its record comes with the error, because a violation in it counts.
 func Merge(runs string, from []string) (*reports.Night, string, error) {
 	var parts []part
 	for _, dir := range from {
@@ -63,12 +65,12 @@ func Merge(runs string, from []string) (*reports.Night, string, error) {
 	night.Status = int(statusOf(night, interrupted || len(missing) > 0))
 	earlier, err := load(runs)
 	if err != nil {
-		return nil, "", err
+		return night, "", err
 	}
 	addPast(night, earlier)
 	dir, err := harness.NewTimeDirectory(runs, nightsDir, night.Started)
 	if err != nil {
-		return nil, "", err
+		return night, "", err
 	}
 	night.Job = reports.JobOf(os.Getenv, dir)
 	for i := range night.Tests {

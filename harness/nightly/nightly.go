@@ -59,7 +59,8 @@ type job struct {
 }
 
 // Run executes a nightly run, and returns its record and its directory. If ctx ends early, active
-// runs stop early, and the result covers what has run. All files are written after each test.
+// runs stop early, and the result covers what has run. All files are written after each test. If that fails, the
+// record so far comes with the error, because a violation in it counts.
 func Run(ctx context.Context, o Options) (*reports.Night, string, error) {
 	j, err := open(o)
 	if err != nil {
@@ -70,10 +71,10 @@ func Run(ctx context.Context, o Options) (*reports.Night, string, error) {
 	if err := j.cleaner.clean(j.record); err != nil {
 		return nil, "", err
 	}
-	// A worker only fails if it cannot write the record. That stops the others too.
-	workers, working := errgroup.WithContext(ctx)
+	// A tester only fails if it cannot write the record. That stops the others too.
+	testers, working := errgroup.WithContext(ctx)
 	for range j.record.Parallel {
-		workers.Go(func() error {
+		testers.Go(func() error {
 			for working.Err() == nil {
 				i, more := j.take()
 				if !more {
@@ -86,8 +87,8 @@ func Run(ctx context.Context, o Options) (*reports.Night, string, error) {
 			return nil
 		})
 	}
-	if err := workers.Wait(); err != nil {
-		return nil, "", err
+	if err := testers.Wait(); err != nil {
+		return j.record, j.dir, err
 	}
 	return j.record, j.dir, j.close(ctx.Err() != nil)
 }
@@ -271,10 +272,10 @@ func (j *job) finish(i int, r result) error {
 	defer j.mu.Unlock()
 	t := &j.record.Tests[i]
 	t.Outcome, t.Why, t.Run, t.Again, t.Failed, t.Took = r.outcome, r.why, r.run, r.again, r.failed, r.took
+	j.record.Status = int(statusOf(j.record, false))
 	if err := reports.WriteNightLine(j.Out, j.record, t); err != nil {
 		return fmt.Errorf("print the result of %s: %w", t.Title(), err)
 	}
-	j.record.Status = int(statusOf(j.record, false))
 	if j.Progress != nil {
 		j.Progress(j.record)
 	}

@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -93,6 +94,31 @@ func (w *world) night(ctx context.Context, text string, change ...func(*Options)
 		w.t.Fatal(err)
 	}
 	return night, dir
+}
+
+// fullOutput fails when the result of a test is written to it.
+type fullOutput struct{ full *atomic.Bool }
+
+func (f fullOutput) Write(text []byte) (int, error) {
+	if f.full.Load() {
+		return 0, errors.New("the disk is full")
+	}
+	return len(text), nil
+}
+
+func TestAViolationCountsInSpiteOfALaterError(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var full atomic.Bool
+		w := newWorld(t, func(harness.Plan, int) string {
+			full.Store(true)
+			return "invalid"
+		})
+		o := Options{Matrix: parsed(t, "tests: [{faults: [kill]}]"), Runs: w.runs, Parallel: 1, Run: w.run, Out: fullOutput{&full}}
+		night, _, err := Run(t.Context(), o)
+		if err == nil || night == nil || night.Status != int(harness.StatusInvalid) {
+			t.Errorf("%+v, %v", night, err)
+		}
+	})
 }
 
 func parsed(t *testing.T, text string) *Matrix {

@@ -113,7 +113,7 @@ func (r *Results) Night(command string) (*reports.Night, string, error) {
 	}
 	night, dir, err := nightly.Merge(r.runs, lists.Map(r.parts, func(p *part) string { return p.dir }))
 	if err != nil {
-		return nil, "", fmt.Errorf("join the results of the workers: %w", err)
+		return night, "", fmt.Errorf("join the results of the workers: %w", err)
 	}
 	var drawing errgroup.Group
 	drawing.SetLimit(runtime.GOMAXPROCS(0))
