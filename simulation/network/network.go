@@ -5,8 +5,10 @@
 // net. Its addresses are the name of the host, alone or with a port: "n2", "n2:8080".
 //
 // Each direction of a link can be cut and shaped. What a program sends over a cut link arrives after the link is
-// restored, at the time of TCP's next retransmission; lost packets of a stream arrive late, too. All delays follow
-// from the seed. The package reads no clock but that of package time, which is virtual in a bubble.
+// restored, at the time of TCP's next retransmission; lost packets of a stream arrive late, too. A read returns all
+// that has arrived, which can be several writes or a part of one. Connections send keepalive probes as those of package
+// net do by default. All delays follow from the seed. The package reads no clock but that of package time, which is
+// virtual in a bubble.
 package network
 
 import (
@@ -52,6 +54,9 @@ type link struct {
 	free    time.Time // when the limited rate has carried everything so far
 	dialled uint64    // connections so far
 	streams []*stream // that are in use
+
+	datagrams    *rand.Rand
+	lastDatagram time.Time // when the newest one arrives
 }
 
 // New returns a network. The seed determines all delays.
@@ -74,15 +79,18 @@ func (n *Network) Cut(cut []faultspec.Pair) {
 	for at, l := range n.links {
 		switch {
 		case want[at] && !l.cut:
+			l.cut = true
 			for _, s := range l.streams {
 				s.hold(now)
+				s.sender.startProbes()
+				s.reverse.sender.startProbes()
 			}
 		case !want[at] && l.cut:
+			l.cut = false
 			for _, s := range l.streams {
 				s.release(now)
 			}
 		}
-		l.cut = want[at]
 	}
 }
 
@@ -107,9 +115,40 @@ func (n *Network) Shape(shaped []faultspec.ShapedPair) {
 					s.hasten(due)
 				}
 			}
-			l.shape, l.began, l.free = want[at], now, now
+			l.shape = want[at]
+			l.began = now
+			l.free = now
 		}
 	}
+}
+
+// Datagram decides what happens to a datagram that is sent now. It returns the time that each copy takes, so it returns
+// none if the datagram is lost, and two if it is duplicated. The caller delivers them.
+func (n *Network) Datagram(from, to string, size int) []time.Duration {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	l := n.link(faultspec.Pair{From: from, To: to})
+	if l.datagrams == nil {
+		l.datagrams = rand.New(rand.NewPCG(n.seed^hash(from+">"+to), 0))
+	}
+	random := l.datagrams
+	if l.cut || n.off[to] || l.loses(random) {
+		return nil
+	}
+	now := time.Now()
+	took := l.latency(now, size, random)
+	if random.Float64() < l.shape.Reorder {
+		took = minLatency
+	}
+	// Only the shape reorders datagrams, as on a network with one route.
+	if behind := l.lastDatagram.Sub(now); l.shape.Reorder == 0 && took <= behind {
+		took = behind + time.Nanosecond
+	}
+	l.lastDatagram = now.Add(took)
+	if random.Float64() < l.shape.Duplicate {
+		return []time.Duration{took, took}
+	}
+	return []time.Duration{took}
 }
 
 // link returns the state of a link. The caller holds n.mu.

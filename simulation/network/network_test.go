@@ -5,8 +5,10 @@ import (
 	"context"
 	"errors"
 	"io"
+	"maps"
 	"net"
 	"os"
+	"slices"
 	"syscall"
 	"testing"
 	"testing/synctest"
@@ -97,7 +99,7 @@ func TestWhatArrivedBeforeACutCanBeRead(t *testing.T) {
 		n.Cut(both)
 		write(t, client, "after")
 		receive(t, server, "before")
-		_ = server.SetReadDeadline(time.Now().Add(time.Hour))
+		_ = server.SetReadDeadline(time.Now().Add(time.Minute))
 		if _, err := server.Read(make([]byte, 9)); !errors.Is(err, os.ErrDeadlineExceeded) {
 			t.Errorf("%v, want a time-out", err)
 		}
@@ -341,4 +343,123 @@ func TestASeedDeterminesAllDelays(t *testing.T) {
 	if a, b, c := times(1), times(1), times(2); a != b || a == c {
 		t.Errorf("seed 1: %v and %v; seed 2: %v", a, b, c)
 	}
+}
+
+func TestConcurrentWritesAreNotMixed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, _, client, server := connected(t, New(1))
+		const size, each = 300_000, 10
+		for _, letter := range []byte("abc") {
+			go func() {
+				for range each {
+					_, _ = client.Write(bytes.Repeat([]byte{letter}, size))
+				}
+			}()
+		}
+		message := make([]byte, size)
+		for range 3 * each {
+			for part := range slices.Chunk(message, size/7) {
+				time.Sleep(10 * time.Millisecond)
+				if _, err := io.ReadFull(server, part); err != nil {
+					t.Fatal(err)
+				}
+			}
+			if same := bytes.Count(message, message[:1]); same != size {
+				t.Errorf("a message has %d bytes of another one", size-same)
+			}
+		}
+	})
+}
+
+func TestReadsJoinWritesAndSplitThemAtPackets(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, _, client, server := connected(t, New(1))
+		for _, word := range []string{"one", "two", "three"} {
+			write(t, client, word)
+		}
+		time.Sleep(time.Second)
+		buffer := make([]byte, 4*packetSize)
+		if n, err := server.Read(buffer); string(buffer[:n]) != "onetwothree" {
+			t.Errorf("%q, %v", buffer[:n], err)
+		}
+		sizes := make(map[int]bool)
+		for range 100 {
+			write(t, client, string(buffer))
+			n, _ := server.Read(buffer)
+			sizes[n] = true
+			_, _ = io.ReadFull(server, buffer[n:])
+		}
+		want := []int{packetSize, 2 * packetSize, 3 * packetSize, 4 * packetSize}
+		if got := slices.Sorted(maps.Keys(sizes)); !slices.Equal(got, want) {
+			t.Errorf("the first reads have the sizes %v", got)
+		}
+	})
+}
+
+func TestAnEmptyReadAndOneAfterCloseReadDoNotWait(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, _, client, _ := connected(t, New(1))
+		if n, err := client.Read(nil); n != 0 || err != nil {
+			t.Errorf("an empty read: %d, %v", n, err)
+		}
+		_ = client.(*endpoint).CloseRead()
+		if _, err := client.Read(make([]byte, 1)); !errors.Is(err, io.EOF) {
+			t.Errorf("after CloseRead: %v", err)
+		}
+	})
+}
+
+func TestKeepAliveEndsAConnectionWhoseOtherSideIsGone(t *testing.T) {
+	for name, c := range map[string]struct {
+		fault func(n *Network, to *Process, client *endpoint)
+		want  error
+		after time.Duration
+	}{
+		"a restart": {func(n *Network, to *Process, _ *endpoint) {
+			to.PowerOff()
+			n.Process("n2")
+		}, syscall.ECONNRESET, 15 * time.Second},
+		"no power":   {func(_ *Network, to *Process, _ *endpoint) { to.PowerOff() }, syscall.ETIMEDOUT, 150 * time.Second},
+		"a long cut": {func(n *Network, _ *Process, _ *endpoint) { n.Cut(both) }, syscall.ETIMEDOUT, 150 * time.Second},
+		"a short cut": {func(n *Network, _ *Process, _ *endpoint) {
+			n.Cut(both)
+			time.AfterFunc(time.Minute, func() { n.Cut(nil) })
+		}, os.ErrDeadlineExceeded, time.Hour},
+		"no keepalive": {func(n *Network, to *Process, client *endpoint) {
+			_ = client.SetKeepAliveConfig(net.KeepAliveConfig{})
+			to.PowerOff()
+			n.Process("n2")
+		}, os.ErrDeadlineExceeded, time.Hour},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			n := New(1)
+			_, to, client, _ := connected(t, n)
+			c.fault(n, to, client.(*endpoint))
+			began := time.Now()
+			_ = client.SetReadDeadline(began.Add(time.Hour))
+			_, err := client.Read(make([]byte, 1))
+			if took := time.Since(began).Truncate(time.Second); !errors.Is(err, c.want) || took != c.after {
+				t.Errorf("%s: %v after %s", name, err, took)
+			}
+		})
+	}
+}
+
+func TestDatagramsAreLostAndDuplicatedButNotSentAgain(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := New(1)
+		first := n.Datagram("n1", "n2", 100)
+		second := n.Datagram("n1", "n2", 100)
+		if len(first) != 1 || len(second) != 1 || second[0] <= first[0] {
+			t.Errorf("two datagrams take %v and %v", first, second)
+		}
+		n.Shape([]agent.ShapedPair{{Pair: both[0], Shape: packets.Shape{Duplicate: 1}}})
+		if copies := n.Datagram("n1", "n2", 100); len(copies) != 2 {
+			t.Errorf("duplicated: %v", copies)
+		}
+		n.Cut(both[:1])
+		if copies := n.Datagram("n1", "n2", 100); len(copies) != 0 {
+			t.Errorf("over a cut link: %v", copies)
+		}
+	})
 }

@@ -91,11 +91,14 @@ func (p *Process) Kill() {
 }
 
 // PowerOff is [Process.Kill] for a host that loses its power: it sends nothing more, so that others see silence until
-// the next process starts on it.
+// the next process starts on it, and answers their data or their keepalive probes with a reset.
 func (p *Process) PowerOff() {
 	p.network.mu.Lock()
 	defer p.network.mu.Unlock()
 	p.network.off[p.host] = true
+	for _, c := range p.conns {
+		c.in.sender.startProbes()
+	}
 	p.kill()
 }
 
@@ -198,7 +201,8 @@ func (p *Process) connect(address string) (*endpoint, time.Duration, error) {
 		return nil, redialTime, net.ErrClosed
 	}
 	host, _, _ := strings.Cut(address, ":")
-	there, back := n.link(faultspec.Pair{From: p.host, To: host}), n.link(faultspec.Pair{From: host, To: p.host})
+	there := n.link(faultspec.Pair{From: p.host, To: host})
+	back := n.link(faultspec.Pair{From: host, To: p.host})
 	there.dialled++
 	random := rand.New(rand.NewPCG(n.seed^hash(p.host+">"+host), there.dialled))
 	now := time.Now()
@@ -216,17 +220,21 @@ func (p *Process) connect(address string) (*endpoint, time.Duration, error) {
 		return nil, 0, nil
 	}
 	own := hostPort(fmt.Sprintf("%s:from-%d", p.host, there.dialled))
-	out, in := n.stream(there, host, random), n.stream(back, p.host, rand.New(rand.NewPCG(random.Uint64(), 0)))
-	out.reverse, in.reverse = in, out
+	out := n.stream(there, host, random)
+	in := n.stream(back, p.host, rand.New(rand.NewPCG(random.Uint64(), 0)))
+	out.reverse = in
+	in.reverse = out
 	local := p.open(&endpoint{local: own, remote: l.address, in: in, out: out})
 	l.waiting = append(l.waiting, l.process.open(&endpoint{local: l.address, remote: own, in: out, out: in}))
-	l.moved.Signal()
+	l.moved.wake()
 	return local, took, nil
 }
 
 // open adds a connection. The caller holds the network's lock.
 func (p *Process) open(c *endpoint) *endpoint {
 	c.process = p
+	c.out.sender = c
+	c.keepAlive = defaultKeepAlive
 	p.conns = append(p.conns, c)
 	return c
 }
@@ -251,89 +259,3 @@ type hostPort string
 func (hostPort) Network() string { return "tcp" }
 
 func (a hostPort) String() string { return string(a) }
-
-// maxBacklog is the number of connections that wait for Accept (SOMAXCONN was 128 for long). More are not answered.
-const maxBacklog = 128
-
-// Listener accepts the connections to an address.
-type Listener struct {
-	process *Process
-	address hostPort
-	moved   waiter    // on the network's lock, which guards the rest
-	limit   time.Time // the deadline; zero: none
-	waiting []*endpoint
-	closed  bool
-}
-
-var _ net.Listener = (*Listener)(nil)
-
-// Accept returns the next connection.
-func (l *Listener) Accept() (net.Conn, error) {
-	defer hooks.Leave().Enter()
-	conn, killed, err := l.next()
-	l.process.Pass()
-	if killed {
-		time.Sleep(redialTime)
-	}
-	if err != nil {
-		return nil, err
-	}
-	return conn, nil
-}
-
-func (l *Listener) next() (conn *endpoint, killed bool, err error) {
-	l.process.network.mu.Lock()
-	defer l.process.network.mu.Unlock()
-	for len(l.waiting) == 0 && !l.closed {
-		now := time.Now()
-		if !l.limit.IsZero() && !l.limit.After(now) {
-			return nil, false, l.failed("accept", os.ErrDeadlineExceeded)
-		}
-		l.moved.until(now, l.limit)
-	}
-	if l.closed {
-		return nil, l.process.killed, l.failed("accept", net.ErrClosed)
-	}
-	conn = l.waiting[0]
-	l.waiting = l.waiting[1:]
-	return conn, false, nil
-}
-
-// SetDeadline sets the time after which Accept fails; zero: never.
-func (l *Listener) SetDeadline(t time.Time) error {
-	t = hooks.TrueTime(t)
-	defer hooks.Leave().Enter()
-	l.process.network.mu.Lock()
-	defer l.process.network.mu.Unlock()
-	l.limit = t
-	l.moved.Broadcast()
-	return nil
-}
-
-// Close stops listening, and closes the connections that were not accepted.
-func (l *Listener) Close() error {
-	defer hooks.Leave().Enter()
-	l.process.network.mu.Lock()
-	defer l.process.network.mu.Unlock()
-	l.close()
-	return nil
-}
-
-func (l *Listener) close() {
-	if l.closed {
-		return
-	}
-	l.closed = true
-	delete(l.process.network.listeners, string(l.address))
-	for _, conn := range l.waiting {
-		conn.close()
-	}
-	l.moved.Broadcast()
-}
-
-// Addr returns the address at which the listener can be dialled.
-func (l *Listener) Addr() net.Addr { return l.address }
-
-func (l *Listener) failed(op string, err error) error {
-	return &net.OpError{Op: op, Net: "tcp", Addr: l.address, Err: err}
-}
