@@ -96,8 +96,11 @@ func TestTheEndOfAProcessAndWhatIsNotSimulatedAreNamed(t *testing.T) {
 		"deadlock": {harness.StatusInvalid, []string{"goroutines.txt has", "main.misbehave"}},
 		"child":    {harness.StatusFailed, []string{"a child process in os/exec.(*Cmd).Run ("}},
 		"limits": {harness.StatusValid, []string{
-			"in syscall.Socket (", "a socket of the network udp in net.ListenPacket", "writing through mmap in syscall.Mmap",
+			"a socket of family 16, type 3 and protocol 0 in syscall.Socket (", "the file /proc/diskstats in os.ReadFile (",
 		}},
+		"refused":  {harness.StatusFailed, []string{"inotify_init1 in syscall.InotifyInit1 (", "2: panic: no watches"}},
+		"survived": {harness.StatusInvalid, []string{"n1 exited unexpectedly: exit status 7"}},
+		"quoted":   {harness.StatusFailed, []string{"inotify_init1 in syscall.InotifyInit1 (", "exit status 1"}},
 	} {
 		status, text := probe(t, 1, then)
 		for _, part := range want.texts {

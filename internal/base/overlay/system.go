@@ -1,9 +1,6 @@
 package overlay
 
-import (
-	"runtime"
-	"slices"
-)
+import "slices"
 
 // ProcessVariables are the exported variables of the standard library of which each process of a simulated program has
 // its own. For os.Args the function os.CapsizeArgs returns its address, and so on.
@@ -14,14 +11,7 @@ var ProcessVariables = []string{
 
 // programEdits give the processes of a simulated program their own variables, system calls and network. They have no
 // effect in other binaries.
-var programEdits = programEditsFor(runtime.GOOS)
-
-func programEditsFor(goos string) []edit {
-	if goos == "windows" { // its package net has other internals, and only Linux simulates whole programs
-		return slices.Concat(variableEdits, systemEdits)
-	}
-	return slices.Concat(variableEdits, systemEdits, networkEdits)
-}
+var programEdits = slices.Concat(variableEdits, systemEdits, signalEdits, pollEdits, networkEdits)
 
 // first puts a statement at the beginning of a function.
 func first(file, function, statement string) edit {
@@ -82,41 +72,58 @@ var systemEdits = []edit{
 	first("os/proc.go", "Exit(code int)", inProcess+"p.Exit(code) }"),
 	first("os/file_posix.go", "(f *File) write(b []byte) (n int, err error)",
 		"if f.capsizeIsOutput() { return syscall.Write(f.pfd.Sysfd, b) }"),
-	// No signal reaches a simulated process.
-	first("os/signal/signal.go", "Notify(c chan<- os.Signal, sig ...os.Signal)", inProgram+"return }"),
-	first("os/signal/signal.go", "cancel(sigs []os.Signal, action func(int))", inProgram+"return }"),
-	{file: "os/signal/signal.go", old: "\nimport (\n", new: "\nimport (\"runtime\"\n"},
+	first("os/file_unix.go", "(file *file) close() error", // all nodes share os.Stdout and os.Stderr
+		"if file != nil && file.stdoutOrErr && runtime.CapsizeInProgram() { return nil }"),
+	// These bypass the functions above.
+	every("syscall/zsyscall_linux_amd64.go", "rawSyscallNoError(", "capsizeCallNoError("),
+	every("syscall/zsyscall_linux_arm64.go", "rawSyscallNoError(", "capsizeCallNoError("),
+	every("syscall/syscall_linux_amd64.go", ":= gettimeofday(", ":= capsizeGettimeofday("),
+	first("internal/syscall/unix/fcntl_unix.go", "Fcntl(fd int, cmd int, arg int) (int, error)",
+		inProgram+"return syscall.CapsizeFcntl(fd, cmd, arg) }"),
+	after("internal/syscall/unix/fcntl_unix.go", "\nimport (", `"runtime"`),
+}
+
+const withSignals = "if p := capsizeProcess(); p != nil { "
+
+var signalEdits = []edit{
+	first("os/signal/signal.go", "Notify(c chan<- os.Signal, sig ...os.Signal)",
+		withSignals+"p.NotifySignals(c, sig); return }"),
+	first("os/signal/signal.go", "Stop(c chan<- os.Signal)", withSignals+"p.StopSignals(c); return }"),
+	first("os/signal/signal.go", "Ignore(sig ...os.Signal)", withSignals+"p.IgnoreSignals(sig); return }"),
+	first("os/signal/signal.go", "Reset(sig ...os.Signal)", withSignals+"p.ResetSignals(sig); return }"),
+	first("os/signal/signal.go", "Ignored(sig os.Signal) bool", withSignals+"return p.IgnoresSignal(sig) }"),
 }
 
 const (
-	simulated = "if fd.capsize != nil { return "
-	unhandled = "if c.capsize != nil { return 0, nil, false }"
-	copied    = ") (written int64, err error, handled bool)"
+	pollFile  = "internal/poll/fd_poll_runtime.go"
+	simulated = "if pd.capsize != nil { "
 )
 
+// pollEdits replace the runtime's poller. Packages net and os are unchanged above it, and make their system calls.
+var pollEdits = []edit{
+	after(pollFile, "\ntype pollDesc struct {", " capsize capsizePoller"),
+	first(pollFile, "(pd *pollDesc) init(fd *FD) error", "if capsizeInProgram() { return pd.capsizeInit(fd) }"),
+	first(pollFile, "(pd *pollDesc) close()", simulated+"pd.runtimeCtx = 0; return }"),
+	first(pollFile, "(pd *pollDesc) evict()", simulated+"pd.capsize.Evict(); return }"),
+	first(pollFile, "(pd *pollDesc) prepare(mode int, isFile bool) error",
+		simulated+"return convertErr(pd.capsize.Prepare(mode), isFile) }"),
+	first(pollFile, "(pd *pollDesc) wait(mode int, isFile bool) error",
+		simulated+"return convertErr(pd.capsize.Wait(mode), isFile) }"),
+	before(pollFile, "runtime_pollSetDeadline(fd.pd.runtimeCtx, d, mode)",
+		"if fd.pd.capsize != nil { fd.pd.capsize.SetDeadline(d, mode); return nil };"),
+	// Its pool of pipes would pass descriptors from one node to another.
+	first("internal/poll/splice_linux.go", "Splice(dst, src *FD, remain int64) (written int64, handled bool, err error)",
+		"if capsizeInProgram() { return 0, false, nil }"),
+}
+
+// networkEdits answer the questions about the network for which package net would ask the real machine.
 var networkEdits = []edit{
-	{file: "net/fd_posix.go", old: "\ntype netFD struct {\n", new: "\ntype netFD struct { capsize capsizeSocket\n"},
-	{
-		file: "net/sock_posix.go", old: "\ts, err := sysSocket(",
-		new: "\tif capsizeInProgram() { return capsizeOpen(ctx, net, family, laddr, raddr) }; s, err := sysSocket(",
-	},
-	first("net/fd_posix.go", "(fd *netFD) Close() error", simulated+"fd.capsize.Close() }"),
-	first("net/fd_posix.go", "(fd *netFD) shutdown(how int) error", simulated+"fd.capsizeShutdown(how) }"),
-	first("net/fd_posix.go", "(fd *netFD) Read(p []byte) (n int, err error)",
-		simulated+"capsizeCount(fd.capsizeConn().Read(p)) }"),
-	first("net/fd_posix.go", "(fd *netFD) Write(p []byte) (nn int, err error)",
-		simulated+"capsizeCount(fd.capsizeConn().Write(p)) }"),
-	first("net/fd_posix.go", "(fd *netFD) SetDeadline(t time.Time) error",
-		simulated+"capsizeCause(fd.capsize.SetDeadline(t)) }"),
-	first("net/fd_posix.go", "(fd *netFD) SetReadDeadline(t time.Time) error",
-		simulated+"capsizeCause(fd.capsizeConn().SetReadDeadline(t)) }"),
-	first("net/fd_posix.go", "(fd *netFD) SetWriteDeadline(t time.Time) error",
-		simulated+"capsizeCause(fd.capsizeConn().SetWriteDeadline(t)) }"),
-	first("net/fd_unix.go", "(fd *netFD) accept() (netfd *netFD, err error)", simulated+"fd.capsizeAccept() }"),
-	first("net/writev_unix.go", "(fd *netFD) writeBuffers(v *Buffers) (n int64, err error)",
-		simulated+"fd.capsizeWriteBuffers(v) }"),
-	first("net/splice_linux.go", "spliceFrom(c *netFD, r io.Reader"+copied, unhandled),
-	first("net/sendfile.go", "sendFile(c *netFD, r io.Reader"+copied, unhandled),
+	first("net/interface_linux.go", "interfaceTable(ifindex int) ([]Interface, error)",
+		"if capsizeInProgram() { return capsizeSystem().Interfaces(ifindex), nil }"),
+	first("net/interface_linux.go", "interfaceAddrTable(ifi *Interface) ([]Addr, error)",
+		"if capsizeInProgram() { return capsizeSystem().InterfaceAddrs(ifi), nil }"),
+	first("net/interface_linux.go", "interfaceMulticastAddrTable(ifi *Interface) ([]Addr, error)",
+		"if capsizeInProgram() { return nil, nil }"),
 	first("net/mptcpsock_linux.go", "supportsMultipathTCP() bool", "if capsizeInProgram() { return false }"),
 	first("net/ipsock_posix.go", "(p *ipStackCapabilities) probe()",
 		"if capsizeInProgram() { p.ipv4Enabled, p.ipv6Enabled, p.ipv4MappedIPv6Enabled = true, true, true; return }"),

@@ -3,148 +3,249 @@
 package kernel
 
 import (
+	"bytes"
 	"errors"
-	"io/fs"
-	"math/rand/v2"
-	"os"
-	"path/filepath"
+	"math"
 	"slices"
-	"strconv"
 	"syscall"
+	"time"
 
+	"golang.org/x/sys/unix"
+
+	"github.com/capsize-raft/capsize/internal/base/diskrules"
 	"github.com/capsize-raft/capsize/internal/base/faultspec"
 )
 
 // disk remembers how to undo what was not synced. The files themselves are real, so that mmap, locks and everything
 // that reads behave as on Linux. As on ext4, an fsync makes the data of its file durable, and all names.
 type disk struct {
-	data  string // the directory that a power failure affects; empty: the power never fails
+	data  string // the real directory that the faults affect; empty: there are none
 	trash string // keeps removed files until their removal is durable
 
-	writes map[uint64][]write // by inode, the oldest first
-	names  []func() error     // each undoes the change of a name, the oldest first
-	kept   []string           // files in the trash
+	inodes  map[identity]*inode
+	created uint64       // inodes so far
+	serial  uint64       // of the latest change of a file or a name
+	names   []nameChange // that are not synced, the oldest first
+	buffer  []byte       // for readPages
+	failure error        // of recording a change, where no system call could return it
+
+	rules        diskrules.Set
+	rulesChanged event
+	usage        usage
 }
 
-// write is a change of a file, with what it replaced.
-type write struct {
+// change is a write to a file or a change of its size, with what it replaced.
+type change struct {
+	serial  uint64
+	oldSize int64
+	resizes bool
+	parts   []part // a write has one
+}
+
+// part is a range of a file with its former content.
+type part struct {
 	offset, length int64
-	old            []byte // from offset on; shorter than length where the file ended
-	oldSize        int64
+	old            []byte // from offset on; zeros follow
 }
 
 const (
 	pageSize   = 4096
-	sectorSize = 512
+	sectorSize = diskrules.SectorSize
+	// maxSyncTime is the virtual time that an fsync of a healthy disk takes at most.
+	maxSyncTime = 2 * time.Millisecond
 )
 
-func (d *disk) covers(path string) bool { return d.data != "" && isBelow(d.data, path) }
+var zeroPage [pageSize]byte
 
-// willWrite records a part of an open file before it changes. A negative offset means the end of the file.
-func (d *disk) willWrite(fd int, offset, length int64) error {
-	var stat syscall.Stat_t
-	if err := syscall.Fstat(fd, &stat); err != nil {
+func (d *disk) covers(realPath string) bool { return d.data != "" && isBelow(d.data, realPath) }
+
+// record saves the bytes between two offsets of an open file before a change.
+func (d *disk) record(f *file, c change, from, to int64) error {
+	if err := f.inode.view.collect(from, to); err != nil {
 		return err
 	}
-	if offset < 0 {
-		offset = stat.Size
-	}
-	w := write{offset, length, make([]byte, max(0, min(length, stat.Size-offset))), stat.Size}
-	if len(w.old) > 0 {
-		if _, err := syscall.Pread(fd, w.old, offset); err != nil {
-			return err
+	var err error
+	if c.resizes { // the range can be gigabytes of holes
+		err = d.readPages(f.fd, from, to, func(offset int64, page []byte) {
+			begin := max(from, offset)
+			old := page[begin-offset : min(to-offset, pageSize)]
+			if !bytes.Equal(old, zeroPage[:len(old)]) {
+				c.parts = append(c.parts, part{begin, int64(len(old)), slices.Clone(old)})
+			}
+		})
+	} else {
+		old := make([]byte, max(0, min(to, f.inode.size)-from))
+		if len(old) > 0 {
+			_, err = unix.Pread(f.fd, old, from)
 		}
+		c.parts = []part{{from, to - from, old}}
 	}
-	d.writes[stat.Ino] = append(d.writes[stat.Ino], w)
+	if err != nil {
+		return err
+	}
+	d.add(f.inode, c)
 	return nil
 }
 
-// keep prepares for the removal of a name, and returns how to bring it back.
-func (d *disk) keep(path string) (restore func() error) {
-	info, err := os.Lstat(path)
-	switch {
-	case err != nil:
-		return func() error { return nil } // there is nothing to remove
-	case info.IsDir():
-		return func() error { return os.Mkdir(path, info.Mode().Perm()) }
-	}
-	kept := filepath.Join(d.trash, strconv.Itoa(len(d.kept)))
-	d.kept = append(d.kept, kept)
-	err = os.Link(path, kept)
-	return func() error { return errors.Join(err, os.Link(kept, path)) }
+func (d *disk) add(node *inode, c change) {
+	d.serial++
+	c.serial = d.serial
+	c.oldSize = node.size
+	node.unsynced = append(node.unsynced, c)
 }
 
-// sync makes the data of a file durable, and all names.
-func (d *disk) sync(inode uint64) {
-	delete(d.writes, inode)
-	for _, path := range d.kept {
-		_ = os.Remove(path) // it is missing if keep has failed
+// readPages calls a function for the pages of a real file that reach between two offsets, except for those in holes.
+// The last page is filled with zeros.
+func (d *disk) readPages(fd int, from, to int64, visit func(offset int64, page []byte)) error {
+	const pagesAtOnce = 64
+	if d.buffer == nil {
+		d.buffer = make([]byte, pagesAtOnce*pageSize)
 	}
-	d.names, d.kept = nil, nil
-}
-
-// losePower undoes what was not synced. lost says how much of it, as in a schedule.
-func (d *disk) losePower(lost string, random *rand.Rand) (err error) {
-	survivors := 0
-	if lost != faultspec.PowerAll {
-		survivors = random.IntN(len(d.names) + 1)
-	}
-	for _, undo := range slices.Backward(d.names[survivors:]) {
-		err = errors.Join(err, undo())
-	}
-	walked := filepath.WalkDir(d.data, func(path string, entry fs.DirEntry, err error) error {
-		var stat syscall.Stat_t
-		if err != nil || !entry.Type().IsRegular() || syscall.Stat(path, &stat) != nil || d.writes[stat.Ino] == nil {
+	for at := from / pageSize * pageSize; max(at, from) < to; {
+		begin, err := unix.Seek(fd, at, unix.SEEK_DATA)
+		if errors.Is(err, syscall.ENXIO) || err == nil && begin >= to {
+			return nil
+		}
+		if err != nil {
 			return err
 		}
-		defer delete(d.writes, stat.Ino) // the file may have another name
-		return loseWrites(path, &stat, d.writes[stat.Ino], lost, random)
-	})
-	if !errors.Is(walked, fs.ErrNotExist) {
-		err = errors.Join(err, walked)
+		end, err := unix.Seek(fd, begin, unix.SEEK_HOLE)
+		if err != nil {
+			return err
+		}
+		at = begin / pageSize * pageSize
+		pages := min((min(end, to)-at+pageSize-1)/pageSize, pagesAtOnce)
+		chunk := d.buffer[:pages*pageSize]
+		n, err := unix.Pread(fd, chunk, at)
+		if err != nil {
+			return err
+		}
+		clear(chunk[n:])
+		for page := range slices.Chunk(chunk, pageSize) {
+			visit(at, page)
+			at += pageSize
+		}
 	}
-	d.sync(0)
-	clear(d.writes)
-	return err
+	return nil
 }
 
-// loseWrites undoes writes of a file.
-func loseWrites(path string, stat *syscall.Stat_t, writes []write, lost string, random *rand.Rand) (err error) {
-	err = os.Chmod(path, 0o600)
-	file, openErr := os.OpenFile(path, os.O_WRONLY, 0)
-	if openErr != nil {
-		return errors.Join(err, openErr)
+func (f *file) sync() error {
+	var name func() string
+	if f.covered {
+		name = f.realPath
 	}
-	size, isLost := writes[0].oldSize, func(int64) bool { return true }
-	switch lost {
-	case faultspec.PowerPrefix:
-		if writes = writes[random.IntN(len(writes)+1):]; len(writes) == 0 {
-			size = stat.Size
-			break
-		}
-		torn := &writes[0] // the sectors at its beginning survive
-		survives := max(0, (torn.offset+random.Int64N(torn.length+1))/sectorSize*sectorSize-torn.offset)
-		if size = torn.oldSize; survives > 0 {
-			size = max(size, torn.offset+survives)
-		}
-		torn.offset, torn.length = torn.offset+survives, torn.length-survives
-		torn.old = torn.old[min(survives, int64(len(torn.old))):]
-	case faultspec.PowerPages:
-		if random.IntN(2) == 0 {
-			size = stat.Size
-		}
-		seed := random.Uint64()
-		isLost = func(page int64) bool { return rand.NewPCG(seed, uint64(page)).Uint64()%2 == 0 }
+	return f.process.syncRange(f.inode, 0, math.MaxInt64, name)
+}
+
+// syncRange makes the bytes between two offsets of a file durable, and its size and all names. That takes time, and
+// what is written meanwhile is not saved. realPath is nil if the faults of the disk do not affect the file.
+func (p *Process) syncRange(node *inode, from, to int64, realPath func() string) error {
+	d := &p.host.disk
+	if err := node.view.collect(from, to); err != nil {
+		return err
 	}
-	for _, w := range slices.Backward(writes) {
-		for at, end := w.offset, min(w.offset+w.length, size); at < end; at += pageSize - at%pageSize {
-			if isLost(at / pageSize) {
-				part := make([]byte, min(end-at, pageSize-at%pageSize))
-				copy(part, w.old[min(at-w.offset, int64(len(w.old))):])
-				_, writeErr := file.WriteAt(part, at)
-				err = errors.Join(err, writeErr)
-			}
+	began := syncPoint{serial: d.serial, size: node.size, from: from, to: to}
+	var verdict diskrules.Verdict
+	var err error
+	if realPath != nil {
+		verdict, err = p.meetRules(diskrules.Operation{On: faultspec.OnFsync}, realPath)
+	}
+	if verdict.Lose {
+		node.dropUnsynced(began)
+	}
+	if err != nil {
+		return err
+	}
+	if err := p.sleep(p.host.syncTime()); err != nil {
+		return err
+	}
+	node.save(began)
+	d.saveNames(began.serial)
+	return nil
+}
+
+func (h *Host) syncTime() time.Duration {
+	return maxSyncTime/10 + time.Duration(h.random.Int64N(int64(maxSyncTime*9/10)))
+}
+
+// syncAll makes the system call sync.
+func (p *Process) syncAll() error {
+	d := &p.host.disk
+	began := make(map[*inode]syncPoint)
+	for _, node := range d.inodes {
+		if err := node.view.collect(0, node.size); err != nil {
+			return err
+		}
+		began[node] = syncPoint{serial: d.serial, size: node.size, to: math.MaxInt64}
+	}
+	serial := d.serial
+	if err := p.sleep(p.host.syncTime()); err != nil {
+		return err
+	}
+	for node, point := range began {
+		node.save(point)
+	}
+	d.saveNames(serial)
+	return nil
+}
+
+// syncPoint is what an fsync covers: the changes up to a serial number between two offsets, and the size at that time.
+type syncPoint struct {
+	serial         uint64
+	size, from, to int64
+}
+
+// save forgets how to undo what an fsync has made durable.
+func (n *inode) save(point syncPoint) {
+	var remaining []change
+	for _, c := range n.unsynced {
+		switch {
+		case c.serial > point.serial:
+			remaining = append(remaining, c)
+		case c.resizes && len(c.parts) > 0: // undoing earlier writes would bring back what it has removed
+			remaining = nil
+			n.neverSaved = slices.DeleteFunc(n.neverSaved, func(p part) bool { return p.offset >= c.parts[0].offset })
+		case c.resizes:
+		case c.parts[0].overlaps(point.from, point.to):
+			// Linux writes whole pages, and with them what a failed fsync had dropped.
+			n.neverSaved = slices.DeleteFunc(n.neverSaved, func(p part) bool {
+				page := p.offset / pageSize * pageSize
+				return c.parts[0].overlaps(page, page+pageSize)
+			})
+		default:
+			c.oldSize = point.size
+			remaining = append(remaining, c)
 		}
 	}
-	return errors.Join(err, file.Truncate(size), file.Chmod(fs.FileMode(stat.Mode).Perm()), file.Close())
+	n.unsynced = remaining
+}
+
+// dropUnsynced marks the writes that a failed fsync covers as clean, as Linux does. They can still be read, but no
+// later fsync saves them.
+func (n *inode) dropUnsynced(point syncPoint) {
+	for i := range n.unsynced {
+		c := &n.unsynced[i]
+		if c.serial <= point.serial && !c.resizes {
+			n.neverSaved = append(n.neverSaved, c.parts[0].pages()...)
+			c.resizes = true // only its effect on the size remains to be saved
+			c.parts = nil
+		}
+	}
+}
+
+func (p part) overlaps(from, to int64) bool { return p.offset < to && from < p.offset+p.length }
+
+// from returns the rest of the part after a number of bytes.
+func (p part) from(skipped int64) part {
+	return part{p.offset + skipped, p.length - skipped, p.old[min(skipped, int64(len(p.old))):]}
+}
+
+// pages splits the part at the boundaries of pages.
+func (p part) pages() (pieces []part) {
+	for p.length > 0 {
+		length := min(p.length, pageSize-p.offset%pageSize)
+		pieces = append(pieces, part{p.offset, length, p.old})
+		p = p.from(length)
+	}
+	return pieces
 }

@@ -5,233 +5,408 @@ package kernel
 import (
 	"errors"
 	"io"
-	"math"
-	"os"
-	"path/filepath"
-	"slices"
-	"strconv"
-	"strings"
 	"syscall"
+	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/capsize-raft/capsize/internal/base/diskrules"
+	"github.com/capsize-raft/capsize/internal/base/faultspec"
 )
 
-// file is a file that a process has open.
+// file is a real file or directory that a process has open.
 type file struct {
-	inode   uint64
-	covered bool // a power failure affects it
-	appends bool
-	syncs   bool // each write is also an fsync
+	process     *Process
+	description *description
+	fd          int // the real one
+	inode       *inode
+	isDirectory bool
+	covered     bool // the faults of the disk affect it
+	private     bool // the host may change it
+
+	position int64
+	entries  []string // of a directory, when its first entry was read
 }
 
-// pathArguments are the arguments of a system call that name a file.
-type pathArguments struct {
-	dir, path int // their positions; dir is -1 if the path is relative to the working directory
-	changes   bool
-}
-
-// pathCalls are the system calls with paths. Go and golang.org/x/sys make all others through them.
-var pathCalls = map[uintptr][]pathArguments{
-	unix.SYS_OPENAT: {{0, 1, false}}, unix.SYS_NEWFSTATAT: {{0, 1, false}}, unix.SYS_STATX: {{0, 1, false}},
-	unix.SYS_READLINKAT: {{0, 1, false}}, unix.SYS_FACCESSAT: {{0, 1, false}}, unix.SYS_FACCESSAT2: {{0, 1, false}},
-	unix.SYS_STATFS: {{-1, 0, false}}, unix.SYS_CHDIR: {{-1, 0, false}}, unix.SYS_TRUNCATE: {{-1, 0, true}},
-	unix.SYS_MKDIRAT: {{0, 1, true}}, unix.SYS_UNLINKAT: {{0, 1, true}}, unix.SYS_SYMLINKAT: {{1, 2, true}},
-	unix.SYS_FCHMODAT: {{0, 1, true}}, unix.SYS_FCHMODAT2: {{0, 1, true}}, unix.SYS_FCHOWNAT: {{0, 1, true}},
-	unix.SYS_UTIMENSAT: {{0, 1, true}}, unix.SYS_RENAMEAT: {{0, 1, true}, {2, 3, true}},
-	unix.SYS_LINKAT: {{0, 1, true}, {2, 3, true}},
-}
-
-func isBelow(dir, path string) bool { return strings.HasPrefix(path+"/", dir+"/") }
-
-// resolve returns where the file of a path is. A host keeps what it writes outside of its directory to itself, so
-// that nodes do not share a fixed path, and that the simulation changes no file of this machine.
-func (p *Process) resolve(dir int, path string, changes bool) string {
-	base := p.cwd
-	if filepath.IsAbs(path) {
-		base = "/"
-	} else if dir != unix.AT_FDCWD {
-		base, _ = os.Readlink("/proc/self/fd/" + strconv.Itoa(dir)) // a wrong descriptor gives a path that does not exist
-	}
-	if path = filepath.Join("/", base, path); isBelow(p.host.shownRoot(), path) {
-		path = p.host.root + strings.TrimPrefix(path, p.host.shownRoot())
-	}
-	if isBelow(p.host.root, path) || slices.Contains([]string{"/dev/null", "/dev/stdout", "/dev/stderr"}, path) {
-		return path
-	}
-	private := filepath.Join(p.host.root, "outside", path)
-	if changes {
-		if _, err := os.Stat(filepath.Dir(path)); err == nil {
-			_ = os.MkdirAll(filepath.Dir(private), 0o755) // the call fails then
-		}
-		return private
-	}
-	if _, err := os.Lstat(private); err == nil {
-		return private
-	}
-	return path
-}
-
-// callWithPaths makes a system call with the files that its paths mean on this host.
-func (p *Process) callWithPaths(c *call, arguments []pathArguments) (uintptr, error) {
-	writes := c.trap == unix.SYS_OPENAT && c.args[2]&(unix.O_ACCMODE|unix.O_CREAT|unix.O_TRUNC) != 0
-	var paths []string
-	for _, a := range arguments {
-		dir, path := unix.AT_FDCWD, c.text(a.path)
-		if a.dir >= 0 {
-			dir = int(int32(c.args[a.dir]))
-		}
-		if path == "" {
-			return c.execute() // it means the descriptor, or is an error
-		}
-		paths = append(paths, p.resolve(dir, path, a.changes || writes))
-		c.setText(a.path, paths[len(paths)-1])
-	}
-	from, to, d := paths[0], paths[len(paths)-1], &p.host.disk
-	var undo func() error
-	switch c.trap {
-	case unix.SYS_OPENAT:
-		return p.open(to, int(c.args[2]), uint32(c.args[3]))
-	case unix.SYS_TRUNCATE:
-		fd, err := p.open(to, unix.O_WRONLY, 0)
-		if err != nil {
-			return 0, err
-		}
-		return 0, errors.Join(p.truncate(int(fd), int64(c.args[1])), p.close(int(fd)))
-	case unix.SYS_CHDIR:
-		_, err := os.Stat(to + "/")
-		if err == nil {
-			p.cwd = to
-		}
-		return 0, err
-	case unix.SYS_MKDIRAT, unix.SYS_SYMLINKAT, unix.SYS_LINKAT:
-		undo = func() error { return os.RemoveAll(to) }
-	case unix.SYS_UNLINKAT, unix.SYS_RENAMEAT:
-		if !d.covers(to) {
-			break
-		}
-		restore := d.keep(to)
-		if undo = restore; from != to {
-			undo = func() error { return errors.Join(syscall.Rename(to, from), restore()) }
-		}
-	}
-	result, err := c.execute()
-	if err == nil && undo != nil && d.covers(to) && (c.trap != unix.SYS_RENAMEAT || from != to) {
-		d.names = append(d.names, undo)
-	}
-	return result, err
-}
-
-func (p *Process) open(path string, flags int, mode uint32) (uintptr, error) {
-	switch path {
-	case "/dev/stdout", "/dev/stderr":
-		return uintptr(syscall.Stderr), nil
-	}
-	d := &p.host.disk
-	f := &file{covered: d.covers(path), appends: flags&unix.O_APPEND != 0, syncs: flags&unix.O_DSYNC != 0}
-	var stat syscall.Stat_t
-	creates := flags&unix.O_CREAT != 0 && syscall.Lstat(path, &stat) != nil
-	changed := flags &^ (unix.O_SYNC | unix.O_DIRECT | unix.O_TRUNC)
-	if f.covered && flags&unix.O_ACCMODE == unix.O_WRONLY {
-		changed = changed&^unix.O_WRONLY | unix.O_RDWR // the disk reads what a write replaces
-	}
-	fd, err := syscall.Open(path, changed|unix.O_CLOEXEC, mode)
+func (p *Process) open(dir int, name string, flags int, mode uint32) (int, error) {
+	const exclusive = unix.O_CREAT | unix.O_EXCL
+	path, err := p.resolve(dir, name, flags&unix.O_NOFOLLOW == 0 && flags&exclusive != exclusive)
 	if err != nil {
 		return 0, err
 	}
-	p.files[fd] = f
-	err = syscall.Fstat(fd, &stat)
-	if f.inode = stat.Ino; creates && f.covered {
-		delete(d.writes, f.inode) // those of a removed file with the same number
-		d.names = append(d.names, func() error { return os.RemoveAll(path) })
+	if o := p.device(path); o != nil {
+		return p.install(newDescription(o, flags))
 	}
-	if err == nil && flags&unix.O_TRUNC != 0 && stat.Size > 0 {
-		err = p.truncate(fd, 0)
+	if flags&unix.O_TMPFILE == unix.O_TMPFILE {
+		return 0, syscall.EOPNOTSUPP // as some file systems answer
 	}
-	return uintptr(fd), err
+	f, created, err := p.openFile(path, flags, mode)
+	if err != nil {
+		return 0, err
+	}
+	if flags&unix.O_TRUNC != 0 && !created && f.description.canWrite() {
+		if err := f.truncate(0); err != nil {
+			f.close()
+			return 0, err
+		}
+	}
+	return p.install(f.description)
 }
 
-func (p *Process) close(fd int) error {
-	delete(p.files, fd)
-	return syscall.Close(fd)
+func (p *Process) openFile(path string, flags int, mode uint32) (f *file, created bool, err error) {
+	h := p.host
+	realPath := h.forReading(path)
+	if flags&(unix.O_ACCMODE|unix.O_CREAT) != 0 {
+		realPath, err = h.forChanging(path)
+	} else if realPath == path {
+		err = p.refuseSpecial(path)
+	}
+	if err != nil {
+		return nil, false, err
+	}
+	f = &file{process: p, covered: h.disk.covers(realPath), private: realPath != path}
+	// The kernel has followed the links, and simulates the other flags.
+	realFlags := flags&(unix.O_ACCMODE|unix.O_CREAT|unix.O_EXCL|unix.O_DIRECTORY|unix.O_PATH) |
+		unix.O_NOFOLLOW | unix.O_CLOEXEC
+	if f.covered && flags&unix.O_ACCMODE == unix.O_WRONLY {
+		realFlags = realFlags&^unix.O_WRONLY | unix.O_RDWR // the disk reads what a write replaces
+	}
+	open := func(realPath string) (err error) {
+		f.fd, err = unix.Open(realPath, realFlags, mode&^p.umask)
+		return err
+	}
+	if flags&unix.O_CREAT != 0 {
+		_, err = p.create(path, realPath, open)
+		created = err == nil
+	}
+	if flags&unix.O_CREAT == 0 || errors.Is(err, syscall.EEXIST) {
+		err = open(realPath)
+	}
+	if err != nil {
+		return nil, false, err
+	}
+	var stat unix.Stat_t
+	if err := unix.Fstat(f.fd, &stat); err != nil {
+		f.close()
+		return nil, false, err
+	}
+	f.inode = h.disk.inodeOf(&stat, path)
+	f.inode.size = stat.Size
+	f.isDirectory = stat.Mode&unix.S_IFMT == unix.S_IFDIR
+	f.description = newDescription(f, flags)
+	return f, created, nil
 }
 
-func (p *Process) truncate(fd int, size int64) error {
-	var stat syscall.Stat_t
-	err := syscall.Fstat(fd, &stat)
-	if err == nil && p.files[fd].covered && size != stat.Size && size >= 0 {
-		err = p.host.disk.willWrite(fd, min(size, stat.Size), max(0, stat.Size-size))
+// refuseSpecial refuses the devices and pipes of this machine, because they are outside of the simulation.
+func (p *Process) refuseSpecial(path string) error {
+	var stat unix.Stat_t
+	if err := unix.Lstat(path, &stat); err != nil {
+		return err
 	}
+	switch stat.Mode & unix.S_IFMT {
+	case unix.S_IFREG, unix.S_IFDIR, unix.S_IFLNK:
+		return nil
+	}
+	return p.refuse("the special file " + path)
+}
+
+func (f *file) close() { _ = unix.Close(f.fd) } // nothing is written to a real disk here
+
+func (f *file) realPath() string { return realPathOf(f.fd) }
+
+// path returns the present name of the file.
+func (f *file) path() string { return f.process.host.Shown(f.realPath()) }
+
+func isFileCall(trap uintptr) bool {
+	switch trap {
+	case unix.SYS_PREAD64, unix.SYS_PWRITE64, unix.SYS_PREADV, unix.SYS_PWRITEV, unix.SYS_LSEEK, unix.SYS_GETDENTS64,
+		unix.SYS_FSYNC, unix.SYS_FDATASYNC, unix.SYS_SYNCFS, unix.SYS_SYNC_FILE_RANGE, unix.SYS_FADVISE64,
+		unix.SYS_READAHEAD, unix.SYS_FTRUNCATE, unix.SYS_FALLOCATE, unix.SYS_FLOCK, unix.SYS_FCHMOD, unix.SYS_FCHOWN,
+		unix.SYS_FCHDIR:
+		return true
+	}
+	return false
+}
+
+// fileCallError returns the result of such a call for an object that is no file.
+func fileCallError(trap uintptr, o object) error {
+	switch trap {
+	case unix.SYS_PREAD64, unix.SYS_PWRITE64, unix.SYS_PREADV, unix.SYS_PWRITEV, unix.SYS_LSEEK:
+		if _, isDevice := o.(device); isDevice && trap == unix.SYS_LSEEK {
+			return nil
+		}
+		return syscall.ESPIPE
+	case unix.SYS_GETDENTS64, unix.SYS_FCHDIR:
+		return syscall.ENOTDIR
+	case unix.SYS_FSYNC, unix.SYS_FDATASYNC:
+		if _, isOutput := o.(output); isOutput { // loggers sync it, and in a real run it is a file
+			return nil
+		}
+	case unix.SYS_FCHMOD, unix.SYS_FCHOWN, unix.SYS_FLOCK:
+		return nil
+	}
+	return syscall.EINVAL
+}
+
+func (f *file) perform(c *call) (int, error) {
+	switch c.trap {
+	case unix.SYS_PREAD64:
+		return f.readAt(c.buffer(1), int64(c.args[3]))
+	case unix.SYS_PREADV:
+		all := gather(c.vector(1))
+		n, err := f.readAt(all, int64(c.args[3]))
+		scatter(c.vector(1), all[:n])
+		return n, err
+	case unix.SYS_PWRITE64:
+		return f.writeAt(c.buffer(1), int64(c.args[3]))
+	case unix.SYS_PWRITEV:
+		return f.writeAt(gather(c.vector(1)), int64(c.args[3]))
+	case unix.SYS_LSEEK:
+		return f.seek(int64(c.args[1]), c.int(2))
+	case unix.SYS_GETDENTS64:
+		return f.readDirectory(c.buffer(1))
+	case unix.SYS_FSYNC, unix.SYS_FDATASYNC:
+		return 0, f.sync()
+	case unix.SYS_SYNCFS:
+		return 0, f.process.syncAll()
+	case unix.SYS_FTRUNCATE:
+		return 0, f.truncate(int64(c.args[1]))
+	case unix.SYS_FALLOCATE:
+		return 0, f.allocate(c.int(1), int64(c.args[2]), int64(c.args[3]))
+	case unix.SYS_FLOCK:
+		how := c.int(1)
+		return 0, f.lock(how&unix.LOCK_NB == 0, func() error { return unix.Flock(f.fd, how|unix.LOCK_NB) })
+	case unix.SYS_FCHMOD, unix.SYS_FCHOWN:
+		return 0, f.changeAttributes(c)
+	case unix.SYS_FCHDIR:
+		return 0, f.process.changeDirectory(f.path())
+	}
+	return 0, nil // advice, and sync_file_range, which promises nothing about a power failure
+}
+
+func (f *file) changeAttributes(c *call) error {
+	if !f.private {
+		return f.process.refuseWith(syscall.EROFS, "changing an open file of this machine")
+	}
+	f.inode.changed = f.process.now()
+	if c.trap == unix.SYS_FCHMOD {
+		return unix.Fchmod(f.fd, uint32(c.args[1]))
+	}
+	return unix.Fchown(f.fd, c.int(1), c.int(2))
+}
+
+// meetRules applies the faults of the disk to an operation on the file.
+func (f *file) meetRules(o diskrules.Operation) (diskrules.Verdict, error) {
+	if !f.covered {
+		return diskrules.Verdict{}, nil
+	}
+	return f.process.meetRules(o, f.realPath)
+}
+
+func (f *file) receive(b []byte) (int, error) {
+	n, err := f.readAt(b, f.position)
+	f.position += int64(n)
+	return n, err
+}
+
+func (f *file) readAt(b []byte, offset int64) (int, error) {
+	if !f.description.canRead() {
+		return 0, syscall.EBADF
+	}
+	size := min(int64(len(b)), f.inode.size-offset)
+	var verdict diskrules.Verdict
+	var err error
+	if size > 0 && !f.isDirectory {
+		verdict, err = f.meetRules(diskrules.Operation{On: faultspec.OnRead, Offset: offset, Size: size, Data: true})
+	}
+	if err != nil {
+		return 0, err
+	}
+	n, err := unix.Pread(f.fd, b, offset)
+	if err != nil {
+		return 0, err
+	}
+	f.noteRead()
+	if verdict.Flip && n > 0 {
+		bit := int(verdict.Cut * float64(8*n))
+		b[bit/8] ^= 1 << (bit % 8)
+	}
+	return n, nil
+}
+
+func (f *file) send(b []byte) (int, error) {
+	n, end, err := f.write(b, f.position)
+	if n > 0 {
+		f.position = end
+	}
+	return n, err
+}
+
+func (f *file) writeAt(b []byte, offset int64) (int, error) {
+	n, _, err := f.write(b, offset)
+	return n, err
+}
+
+// write also returns the offset after the data. With O_APPEND Linux ignores the given one, even for pwrite.
+func (f *file) write(b []byte, offset int64) (n int, end int64, err error) {
+	switch {
+	case offset < 0:
+		return 0, 0, syscall.EINVAL
+	case !f.description.canWrite():
+		return 0, 0, syscall.EBADF
+	case len(b) == 0:
+		return 0, offset, nil
+	}
+	appends := f.description.flags&unix.O_APPEND != 0
+	if appends {
+		offset = f.inode.size
+	}
+	verdict, err := f.meetRules(diskrules.Operation{On: faultspec.OnWrite, Offset: offset, Size: int64(len(b)), Data: true})
+	if err != nil {
+		return 0, 0, err
+	}
+	if appends {
+		offset = f.inode.size // it may have grown during a delay
+	}
+	if verdict.Keep > 0 {
+		b = b[:verdict.Keep]
+	}
+	end = offset + int64(len(b))
+	err = f.change(change{}, offset, end, func() error {
+		_, err := unix.Pwrite(f.fd, b, offset)
+		return err
+	})
+	if err != nil {
+		return 0, 0, err
+	}
+	f.inode.size = max(f.inode.size, end)
+	if verdict.Torn {
+		return 0, 0, syscall.EIO
+	}
+	if f.description.flags&unix.O_DSYNC != 0 {
+		if err := f.sync(); err != nil {
+			return 0, 0, err
+		}
+	}
+	return len(b), end, nil
+}
+
+func (f *file) truncate(size int64) error {
+	if size < 0 || !f.description.canWrite() {
+		return syscall.EINVAL
+	}
+	if size > f.inode.size {
+		if _, err := f.meetRules(diskrules.Operation{On: faultspec.OnWrite, Offset: size}); err != nil {
+			return err
+		}
+	}
+	kept := min(size, f.inode.size)
+	err := f.change(change{resizes: true}, kept, f.inode.size, func() error { return unix.Ftruncate(f.fd, size) })
 	if err != nil {
 		return err
 	}
-	return syscall.Ftruncate(fd, size)
+	f.inode.size = size
+	return nil
 }
 
-// write makes the system call write or pwrite.
-func (p *Process) write(c *call, fd int, f *file) (written uintptr, err error) {
+// change calls a function that changes the bytes between two offsets, and records how to undo it.
+func (f *file) change(c change, from, to int64, apply func() error) error {
+	d := &f.process.host.disk
+	f.noteWritten(to - from)
 	if f.covered {
-		offset := int64(c.args[3])
-		if f.appends {
-			offset = -1
-		} else if c.trap == unix.SYS_WRITE {
-			offset, err = syscall.Seek(fd, 0, io.SeekCurrent)
-		}
-		if err = errors.Join(err, p.host.disk.willWrite(fd, offset, int64(c.args[2]))); err != nil {
-			return 0, err
+		if err := d.record(f, c, from, to); err != nil {
+			return err
 		}
 	}
-	if written, err = c.execute(); err == nil && f.syncs {
-		p.sync(f)
+	if err := apply(); err != nil {
+		return err
 	}
-	return written, err
+	f.inode.touch(f.process.now())
+	return f.inode.view.refresh(from, to)
 }
 
 // allocate makes the system call fallocate. It reserves no space, because logs of 64 MiB are common.
-func (p *Process) allocate(fd int, mode uintptr, end int64) error {
-	var stat syscall.Stat_t
-	switch err := syscall.Fstat(fd, &stat); {
+func (f *file) allocate(mode int, offset, length int64) error {
+	switch {
+	case offset < 0 || length <= 0:
+		return syscall.EINVAL
+	case !f.description.canWrite():
+		return syscall.EBADF
 	case mode&^unix.FALLOC_FL_KEEP_SIZE != 0:
 		return syscall.EOPNOTSUPP // as some file systems answer
-	case err != nil || mode != 0 || end <= stat.Size:
-		return err
+	case mode != 0 || offset+length <= f.inode.size:
+		return nil
 	}
-	return p.truncate(fd, end)
+	return f.truncate(offset + length)
 }
 
-// callWithFile makes a system call whose first argument is an open file. It reports whether it knows the call.
-func (p *Process) callWithFile(c *call) (result uintptr, known bool, err error) {
-	fd := int(int32(c.args[0]))
-	f := p.files[fd]
-	switch c.trap {
-	case unix.SYS_READ, unix.SYS_PREAD64, unix.SYS_LSEEK, unix.SYS_FSTAT, unix.SYS_FSTATFS, unix.SYS_GETDENTS64,
-		unix.SYS_FCNTL, unix.SYS_FLOCK, unix.SYS_FCHMOD, unix.SYS_FCHOWN, unix.SYS_IOCTL, unix.SYS_FADVISE64:
-		if f == nil && (fd < 0 || fd > syscall.Stderr) {
-			return 0, true, syscall.EBADF
+// seek finds no holes, as Linux allows, because they depend on the real file system.
+func (f *file) seek(offset int64, whence int) (int, error) {
+	switch whence {
+	case io.SeekStart:
+	case io.SeekCurrent:
+		offset += f.position
+	case io.SeekEnd:
+		offset += f.inode.size
+	case unix.SEEK_DATA, unix.SEEK_HOLE:
+		if offset >= f.inode.size {
+			return 0, syscall.ENXIO
 		}
-		if fd == syscall.Stdin && c.trap == unix.SYS_READ {
-			return 0, true, nil // the input of a node is empty, and that of this process has its next job
+		if whence == unix.SEEK_HOLE {
+			offset = f.inode.size
 		}
-		result, err = c.execute()
-		return result, true, err
-	case unix.SYS_WRITE, unix.SYS_PWRITE64, unix.SYS_FSYNC, unix.SYS_FDATASYNC, unix.SYS_FTRUNCATE, unix.SYS_FALLOCATE,
-		unix.SYS_CLOSE:
 	default:
-		return 0, false, nil
+		return 0, syscall.EINVAL
 	}
-	switch {
-	case f == nil && (fd < 0 || fd > syscall.Stderr):
-		err = syscall.EBADF
-	case f == nil: // standard output is neither synced nor closed
-	case c.trap == unix.SYS_WRITE, c.trap == unix.SYS_PWRITE64:
-		result, err = p.write(c, fd, f)
-	case c.trap == unix.SYS_FTRUNCATE:
-		err = p.truncate(fd, int64(c.args[1]))
-	case c.trap == unix.SYS_FALLOCATE:
-		err = p.allocate(fd, c.args[1], int64(min(c.args[2]+c.args[3], math.MaxInt64)))
-	case c.trap == unix.SYS_CLOSE:
-		err = p.close(fd)
+	if offset < 0 {
+		return 0, syscall.EINVAL
+	}
+	f.position = offset
+	return int(offset), nil
+}
+
+// lockRetryTime is the time between two attempts to get a lock. The real call must not wait, because only another
+// goroutine of the same process can have the lock.
+const lockRetryTime = time.Millisecond
+
+func (f *file) lock(waits bool, attempt func() error) error {
+	for {
+		err := attempt()
+		if !waits || !errors.Is(err, syscall.EAGAIN) {
+			return err
+		}
+		if err := f.process.sleep(lockRetryTime); err != nil {
+			return err
+		}
+	}
+}
+
+// lockRange makes the calls of fcntl that are about locks.
+func (f *file) lockRange(command int, given *unix.Flock_t) error {
+	lock := *given
+	if lock.Whence == io.SeekCurrent {
+		lock.Whence = io.SeekStart
+		lock.Start += f.position
+	}
+	waits := true
+	switch command {
+	case unix.F_SETLKW:
+		command = unix.F_SETLK
+	case unix.F_OFD_SETLKW:
+		command = unix.F_OFD_SETLK
 	default:
-		p.sync(f)
+		waits = false
 	}
-	return result, true, err
+	err := f.lock(waits, func() error { return unix.FcntlFlock(uintptr(f.fd), command, &lock) })
+	if command == unix.F_GETLK || command == unix.F_OFD_GETLK {
+		lock.Pid = min(lock.Pid, processID)
+		*given = lock
+	}
+	return err
+}
+
+// unlock releases the locks of the description. Closing it does not, as long as the file is mapped.
+func (f *file) unlock() {
+	_ = unix.Flock(f.fd, unix.LOCK_UN) // it may have none
+	_ = unix.FcntlFlock(uintptr(f.fd), unix.F_OFD_SETLK, &unix.Flock_t{Type: unix.F_UNLCK})
 }

@@ -3,17 +3,13 @@
 package kernel
 
 import (
-	"context"
 	"net"
-	"os"
+	"net/netip"
 	"slices"
 	"strconv"
 	"strings"
 	"sync"
-	"syscall"
-	"time"
 
-	"github.com/capsize-raft/capsize/internal/base/hooks"
 	"github.com/capsize-raft/capsize/simulation/network"
 )
 
@@ -22,69 +18,106 @@ import (
 // Programs are told where their peers are by an address, or only by a port on localhost. Both work: each host has an
 // address of its own, and localhost means the host that has the port.
 type Network struct {
-	links *network.Network
-	hosts []string
+	links    *network.Network
+	names    []string
+	survived sync.Map // the texts of the refusals that a process has survived
 
 	mu        sync.Mutex
-	owners    map[int]string // by port: the host that has listened at it last
-	listened  map[string]bool
-	ephemeral int
+	hosts     map[string]*Host
+	users     map[binding][]string // the hosts that have bound a port, the latest last
+	ephemeral int                  // ports that were chosen so far
 }
+
+// The ports of sockets that ask for any, and of those that dial.
+const (
+	firstEphemeral = 40000
+	firstOutgoing  = 50000
+	outgoingPorts  = 15000
+)
+
+var loopback = netip.AddrFrom4([4]byte{127, 0, 0, 1})
 
 // NewNetwork returns the network of the named hosts.
 func NewNetwork(links *network.Network, hosts []string) *Network {
-	const firstEphemeral = 40000
-	return &Network{
-		links: links, hosts: hosts, owners: make(map[int]string), listened: make(map[string]bool), ephemeral: firstEphemeral,
-	}
+	return &Network{links: links, names: hosts, hosts: make(map[string]*Host), users: make(map[binding][]string)}
+}
+
+func (n *Network) add(h *Host) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.hosts[h.name] = h
+}
+
+func (n *Network) host(name string) *Host {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.hosts[name]
 }
 
 // IP returns the address of a host, or nil for an unknown name.
 func (n *Network) IP(host string) net.IP {
-	if at := slices.Index(n.hosts, host); at >= 0 {
-		return net.IPv4(127, 0, 1, byte(at+1))
+	if ip := n.address(host); ip.IsValid() {
+		return net.IP(ip.AsSlice()).To16()
 	}
 	return nil
 }
 
-// route returns the host that another one reaches at an address, or "".
-func (n *Network) route(from string, to *net.TCPAddr) string {
-	if at := slices.IndexFunc(n.hosts, func(host string) bool { return n.IP(host).Equal(to.IP) }); at >= 0 {
-		return n.hosts[at]
+func (n *Network) address(host string) netip.Addr {
+	at := slices.Index(n.names, host)
+	if at < 0 {
+		return netip.Addr{}
 	}
-	if to.IP != nil && !to.IP.IsLoopback() && !to.IP.IsUnspecified() {
+	return netip.AddrFrom4([4]byte{127, 0, 1, byte(at + 1)})
+}
+
+// route returns the host that another one reaches at an address with a kind of socket, or "".
+func (n *Network) route(from string, kind int, to netip.AddrPort) string {
+	if at := slices.IndexFunc(n.names, func(host string) bool { return n.address(host) == to.Addr() }); at >= 0 {
+		return n.names[at]
+	}
+	if !to.Addr().IsLoopback() && !to.Addr().IsUnspecified() {
 		return ""
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if owner, taken := n.owners[to.Port]; taken && !n.listened[from+":"+strconv.Itoa(to.Port)] {
-		return owner
+	users := n.users[binding{kind: kind, port: to.Port()}]
+	if len(users) == 0 || slices.Contains(users, from) {
+		return from
 	}
-	return from
+	return users[len(users)-1]
 }
 
-// port returns the port that a host gets if it asks for one, or for any by 0.
-func (n *Network) port(host string, port int) int {
+// source returns the IP address that a host has for another one.
+func (n *Network) source(from, to string) netip.Addr {
+	if from == to {
+		return loopback
+	}
+	return n.address(from)
+}
+
+// anyPort returns another port each time, so that localhost can mean its host.
+func (n *Network) anyPort() uint16 {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if port == 0 {
-		port = n.ephemeral
-		n.ephemeral++
-	}
-	n.owners[port], n.listened[host+":"+strconv.Itoa(port)] = host, true
-	return port
+	port := firstEphemeral + n.ephemeral%(firstOutgoing-firstEphemeral)
+	n.ephemeral++
+	return uint16(port)
 }
 
-// address converts an address of the simulated network, in which the dialling side has the number of the connection.
-func (n *Network) address(simulated net.Addr) net.Addr {
-	const firstOutgoing, outgoing = 50000, 15000
-	host, port, _ := strings.Cut(simulated.String(), ":")
-	digits, dials := strings.CutPrefix(port, "from-")
-	number, _ := strconv.Atoi(digits) // Listen has chosen it
-	if dials {
-		number = firstOutgoing + number%outgoing
-	}
-	return &net.TCPAddr{IP: n.IP(host), Port: number}
+// noteUser notes that a host has bound a port.
+func (n *Network) noteUser(host string, b binding) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	others := slices.DeleteFunc(n.users[b], func(user string) bool { return user == host })
+	n.users[b] = append(others, host)
+}
+
+// dialler returns the host and the port of the side of a connection that has dialled. Its address in the simulated
+// network has the number of the connection.
+func dialler(simulated net.Addr) (host string, port uint16) {
+	host, digits, _ := strings.Cut(simulated.String(), ":from-")
+	number, _ := strconv.Atoi(digits) // package network has written it
+	return host, uint16(firstOutgoing + number%outgoingPorts)
 }
 
 // Lookup resolves localhost and the names of the hosts. It returns nil for other names.
@@ -95,64 +128,32 @@ func (p *Process) Lookup(host string) net.IP {
 	return p.host.network.IP(host)
 }
 
-// Dial connects to an address.
-func (p *Process) Dial(ctx context.Context, to *net.TCPAddr) (net.Conn, error) {
-	left := hooks.Leave()
-	host := p.host.network.route(p.host.name, to)
-	left.Enter()
-	if host == "" {
-		p.Refuse("a connection to " + to.IP.String() + ", which is no node,")
-		return nil, os.NewSyscallError("connect", syscall.ENETUNREACH)
+// The numbers of a host's interfaces.
+const (
+	loopbackIndex = 1
+	ethernetIndex = 2
+)
+
+// Interfaces returns the network interface with an index, or all for 0.
+func (p *Process) Interfaces(index int) []net.Interface {
+	const up = net.FlagUp | net.FlagRunning
+	all := []net.Interface{
+		{Index: loopbackIndex, MTU: 65536, Name: "lo", Flags: up | net.FlagLoopback},
+		{
+			Index: ethernetIndex, MTU: 1500, Name: "eth0", Flags: up | net.FlagBroadcast | net.FlagMulticast,
+			HardwareAddr: append(net.HardwareAddr{2, 0}, p.host.network.IP(p.host.name).To4()...),
+		},
 	}
-	c, err := p.sockets.DialContext(ctx, "tcp", host+":"+strconv.Itoa(to.Port))
-	if err != nil {
-		return nil, err
+	return slices.DeleteFunc(all, func(one net.Interface) bool { return index != 0 && one.Index != index })
+}
+
+// InterfaceAddrs returns the addresses of an interface, or of all for nil.
+func (p *Process) InterfaceAddrs(of *net.Interface) (addresses []net.Addr) {
+	if of == nil || of.Index == loopbackIndex {
+		addresses = append(addresses, &net.IPNet{IP: net.IPv4(127, 0, 0, 1), Mask: net.CIDRMask(8, 32)})
 	}
-	return conn{c.(stream), p.host.network.address(c.LocalAddr()), to}, nil
-}
-
-// Listen listens at a port of the host, whichever IP address the program names.
-func (p *Process) Listen(at *net.TCPAddr) (net.Listener, error) {
-	defer hooks.Leave().Enter()
-	bound := &net.TCPAddr{IP: at.IP, Port: p.host.network.port(p.host.name, at.Port)}
-	if bound.IP == nil {
-		bound.IP = net.IPv6unspecified
+	if of == nil || of.Index == ethernetIndex {
+		addresses = append(addresses, &net.IPNet{IP: p.host.network.IP(p.host.name), Mask: net.CIDRMask(24, 32)})
 	}
-	l, err := p.sockets.Listen(strconv.Itoa(bound.Port))
-	if err != nil {
-		return nil, err
-	}
-	return listener{l, p.host.network, bound}, nil
+	return addresses
 }
-
-type listener struct {
-	*network.Listener
-	network *Network
-	address net.Addr
-}
-
-func (l listener) Addr() net.Addr { return l.address }
-
-func (l listener) Accept() (net.Conn, error) {
-	c, err := l.Listener.Accept()
-	if err != nil {
-		return nil, err
-	}
-	return conn{c.(stream), l.network.address(c.LocalAddr()), l.network.address(c.RemoteAddr())}, nil
-}
-
-var _ interface{ SetDeadline(time.Time) error } = listener{} // the overlay needs it
-
-type stream interface {
-	net.Conn
-	CloseWrite() error
-}
-
-// conn is a connection with IP addresses.
-type conn struct {
-	stream
-	local, remote net.Addr
-}
-
-func (c conn) LocalAddr() net.Addr  { return c.local }
-func (c conn) RemoteAddr() net.Addr { return c.remote }

@@ -199,7 +199,12 @@ func (c *copier) copy(pkg *checked, dir string) error {
 			return err
 		}
 	}
-	head, tail := "", ""
+	if pkg.ImportPath == unixPackage {
+		if err := writeFile(filepath.Join(dir, "capsize.calls.go"), []byte(unixCalls)); err != nil {
+			return err
+		}
+	}
+	var head, tail string
 	if pkg.Name == "main" {
 		fmt.Fprintf(&imports, "import _capsizeSimulator %q\n", c.Simulator)
 		head = debugDirectives(pkg.DefaultGODEBUG)

@@ -90,3 +90,34 @@ func TestMistakesInTheProgramAreNamed(t *testing.T) {
 		}
 	}
 }
+
+func TestLinksToTheRealClockAndRawCallsAreReplaced(t *testing.T) {
+	source := `package main
+
+import (
+	_ "unsafe"
+
+	"golang.org/x/sys/unix"
+)
+
+//go:linkname now runtime.nanotime
+func now() int64
+
+//go:linkname random runtime.fastrand
+func random() uint32
+
+func main() { unix.RawSyscallNoError(); unix.Syscall() }
+`
+	_, text, err := copyOf(t, map[string]string{
+		"go.mod": module + "replace golang.org/x/sys => ./sys\n", "main.go": source, "sys/go.mod": "module golang.org/x/sys\n",
+		"sys/unix/unix.go": "package unix\nfunc RawSyscallNoError() {}\nfunc Syscall() {}\n",
+	})
+	for _, want := range []string{
+		"linkname now runtime.capsizeNanotime\n", "linkname random runtime.fastrand\n",
+		"unix.CapsizeSyscallNoError(); unix.Syscall()",
+	} {
+		if err != nil || !strings.Contains(text, want) {
+			t.Errorf("%v; no %q in:\n%s", err, want, text)
+		}
+	}
+}

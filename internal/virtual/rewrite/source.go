@@ -93,7 +93,7 @@ func (s *source) uses(root ast.Node) (edits []edit) {
 		var own string
 		switch n := n.(type) {
 		case *ast.Ident:
-			own = s.own(s.info.Uses[n], n.Name)
+			own = cmp.Or(s.own(s.info.Uses[n], n.Name), simulatedCall(s.info.Uses[n]))
 		case *ast.SelectorExpr:
 			if pkg, ok := n.X.(*ast.Ident); ok {
 				own = s.own(s.info.Uses[n.Sel], pkg.Name+"."+n.Sel.Name)
@@ -170,6 +170,9 @@ func (s *source) rewritten(pkg *listed) []byte {
 			if c.End() < s.file.Package && slices.ContainsFunc([]string{"//go:build", "// +build", "//go:debug"},
 				func(directive string) bool { return strings.HasPrefix(c.Text, directive) }) {
 				s.edits = append(s.edits, edit{c.Pos(), c.End(), "//"})
+			}
+			if link := simulatedLink(c.Text); link != "" {
+				s.edits = append(s.edits, edit{c.Pos(), c.End(), link})
 			}
 		}
 	}

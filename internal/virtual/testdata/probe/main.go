@@ -18,6 +18,7 @@ import (
 	"syscall"
 	"time"
 
+	"probe/compare"
 	. "probe/counter"
 )
 
@@ -37,6 +38,12 @@ func want(got, wanted any) {
 
 func main() {
 	flag.Parse()
+	if *then == "compare" {
+		compare.Run(filepath.Dir(*outside))
+	}
+	if *port == "" { // it runs on the real kernel
+		return
+	}
 	host, _ := os.Hostname()
 	dir, _ := os.Getwd()
 	Starts++
@@ -86,11 +93,21 @@ func misbehave() {
 	case "deadlock":
 		mu.Lock()
 		mu.Lock()
+	case "refused":
+		if _, err := syscall.InotifyInit1(0); err != nil {
+			panic("no watches")
+		}
+	case "survived":
+		_, _ = syscall.InotifyInit1(0)
+		time.Sleep(2 * time.Second)
+		os.Exit(7)
+	case "quoted":
+		_, err := syscall.InotifyInit1(0)
+		time.Sleep(2 * time.Second)
+		log.Fatal(err)
 	case "limits":
-		_, _ = syscall.Socket(syscall.AF_UNIX, syscall.SOCK_STREAM, 0)
-		_, _ = net.ListenPacket("udp", ":0")
-		file, _ := os.Create("mapped")
-		_, _ = syscall.Mmap(int(file.Fd()), 0, 4096, syscall.PROT_WRITE, syscall.MAP_SHARED)
+		_, _ = syscall.Socket(syscall.AF_NETLINK, syscall.SOCK_RAW, 0)
+		_, _ = os.ReadFile("/proc/diskstats")
 	case "clock":
 		fmt.Println("the hour is", time.Now().UTC().Hour())
 	}

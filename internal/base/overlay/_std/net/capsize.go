@@ -1,17 +1,18 @@
 package net
 
 import (
-	"context"
 	"net/netip"
 	"runtime"
 )
 
 // capsizeNetwork is the network of a simulated program's process.
 type capsizeNetwork interface {
-	Dial(ctx context.Context, to *TCPAddr) (Conn, error)
-	Listen(at *TCPAddr) (Listener, error)
 	Lookup(host string) IP
+	Interfaces(index int) []Interface
+	InterfaceAddrs(of *Interface) []Addr
 }
+
+func capsizeSystem() capsizeNetwork { return runtime.CapsizeValue().(capsizeNetwork) }
 
 // capsizeIsName reports whether a simulated program asks for something else than an IP address.
 func capsizeIsName(host string) bool {
@@ -27,7 +28,7 @@ func capsizeInProgram() bool { return runtime.CapsizeInProgram() }
 func capsizeNoSuchHost(host string) error { return newDNSError(errNoSuchHost, host, "") }
 
 func capsizeLookup(host string) ([]IPAddr, error) {
-	if ip := runtime.CapsizeValue().(capsizeNetwork).Lookup(host); ip != nil {
+	if ip := capsizeSystem().Lookup(host); ip != nil {
 		return []IPAddr{{IP: ip}}, nil
 	}
 	return nil, capsizeNoSuchHost(host)

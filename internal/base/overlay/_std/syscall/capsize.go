@@ -10,7 +10,8 @@ func capsizeDefines(variable, key string) bool {
 func capsizeGetenv(p runtime.CapsizeProgram, key string) (value string, found bool) {
 	for _, variable := range p.Environ() {
 		if capsizeDefines(variable, key) {
-			value, found = variable[len(key)+1:], true
+			value = variable[len(key)+1:]
+			found = true
 		}
 	}
 	return value, found

@@ -12,7 +12,8 @@ import (
 //go:norace
 //go:nocheckptr
 func capsizeCall(trap, a1, a2, a3, a4, a5, a6 uintptr) (r1, r2 uintptr, err Errno) {
-	args, pointers := [6]uintptr{a1, a2, a3, a4, a5, a6}, [6]unsafe.Pointer{}
+	args := [6]uintptr{a1, a2, a3, a4, a5, a6}
+	var pointers [6]unsafe.Pointer
 	for i := range args {
 		if runtime.CapsizeOnStack(args[i]) {
 			pointers[i] = unsafe.Pointer(args[i])
@@ -25,4 +26,15 @@ func capsizeCall(trap, a1, a2, a3, a4, a5, a6 uintptr) (r1, r2 uintptr, err Errn
 func capsizeDispatch(trap uintptr, args *[6]uintptr, pointers *[6]unsafe.Pointer) (r1, r2 uintptr, err Errno) {
 	result, errno := runtime.CapsizeCurrent().Syscall(trap, *args, *pointers)
 	return result, 0, Errno(errno)
+}
+
+// capsizeCallNoError replaces rawSyscallNoError, whose arguments are never pointers.
+//
+//go:nosplit
+func capsizeCallNoError(trap, a1, a2, a3 uintptr) (r1, r2 uintptr) {
+	if !runtime.CapsizeInProgram() {
+		return rawSyscallNoError(trap, a1, a2, a3)
+	}
+	r1, r2, _ = capsizeCall(trap, a1, a2, a3, 0, 0, 0)
+	return r1, r2
 }

@@ -1,0 +1,177 @@
+// Package diskrules decides what the rules of a faulty disk do to an operation. The disk layer of real runs and the
+// kernel of simulated programs apply the same decisions.
+package diskrules
+
+import (
+	"math/rand/v2"
+	"path"
+	"slices"
+	"syscall"
+	"time"
+
+	"github.com/capsize-raft/capsize/internal/base/faultspec"
+	"github.com/capsize-raft/capsize/internal/base/lists"
+)
+
+// SectorSize is the number of bytes that a disk writes completely or not at all.
+const SectorSize = 512
+
+// Set has the rules that are active. It is not safe for concurrent use.
+type Set []*Active
+
+// Active is a rule with what it has met so far.
+type Active struct {
+	faultspec.Rule
+	Matched, Fired int64
+	Path           string // of the file on which it has fired last
+
+	bytes int64
+	free  time.Time // when the throttle lets the next byte pass
+}
+
+// Operation is an operation of the program.
+type Operation struct {
+	On, File string
+	Offset   int64
+	Size     int64 // bytes that it moves
+	Data     bool  // they are the program's, and could be torn or flipped
+}
+
+// Verdict is what happens to an operation.
+type Verdict struct {
+	Errno  syscall.Errno
+	Lose   bool
+	Torn   bool
+	Keep   int64 // bytes of a write to write; zero is all
+	Flip   bool
+	Cut    float64 // random, from 0 to 1: which bit flips
+	Biter  *Active // the rule of Torn, Keep and Flip
+	Stalls []*Active
+	Slows  []*Active
+	Delay  time.Duration
+}
+
+// Replace returns the set of other rules. Those that stay the same keep their counts.
+func (s Set) Replace(rules []faultspec.Rule) Set {
+	var next Set
+	for _, rule := range rules {
+		if at := slices.IndexFunc(s, func(old *Active) bool { return old.Rule == rule }); at >= 0 {
+			next = append(next, s[at])
+		} else {
+			next = append(next, &Active{Rule: rule})
+		}
+	}
+	return next
+}
+
+// HasAny reports whether one of the rules is still active.
+func (s Set) HasAny(rules []*Active) bool {
+	return slices.ContainsFunc(rules, func(a *Active) bool { return slices.Contains(s, a) })
+}
+
+// Judge asks every rule. What waits comes first, then an error; where there is none, what spoils data, if this
+// operation has some that it can spoil.
+func (s Set) Judge(o Operation, random *rand.Rand) Verdict {
+	v := Verdict{Cut: random.Float64()}
+	met := lists.Filter(s, func(a *Active) bool { return a.meets(o) })
+	for _, a := range met {
+		switch {
+		case a.Effect == faultspec.EffectStall && a.fires(o, random):
+			v.Stalls = append(v.Stalls, a)
+		case a.Effect == faultspec.EffectDelay && a.fires(o, random):
+			v.Slows = append(v.Slows, a)
+			v.Delay += a.delay(o.Size)
+		}
+	}
+	for _, a := range met {
+		if (a.Effect == faultspec.EffectError || a.Effect == faultspec.EffectLose) && a.fires(o, random) {
+			v.Errno = faultspec.Errnos[a.Errno]
+			v.Lose = a.Effect == faultspec.EffectLose
+			return v
+		}
+	}
+	for _, a := range met {
+		if v.Biter == nil && o.bitten(a.Effect) && a.fires(o, random) {
+			a.bite(&v, o, random)
+		}
+	}
+	return v
+}
+
+// meets counts an operation that a rule is on.
+func (a *Active) meets(o Operation) bool {
+	if a.On != o.On || !a.matches(o.File) {
+		return false
+	}
+	a.Matched++
+	a.bytes += o.Size
+	return true
+}
+
+func (a *Active) fires(o Operation, random *rand.Rand) bool {
+	if a.Matched <= a.After || a.AfterBytes > 0 && a.bytes <= a.AfterBytes || a.Count > 0 && a.Fired >= a.Count {
+		return false
+	}
+	if a.Probability > 0 && a.Probability < 1 && random.Float64() >= a.Probability {
+		return false
+	}
+	a.Fired++
+	a.Path = o.File
+	return true
+}
+
+func (a *Active) matches(file string) bool {
+	if a.Files == "" {
+		return true
+	}
+	whole, _ := path.Match(a.Files, file) // the pattern was validated
+	name, _ := path.Match(a.Files, path.Base(file))
+	return whole || name
+}
+
+// delay returns how much longer an operation on that number of bytes takes.
+func (a *Active) delay(size int64) time.Duration {
+	d := a.Delay
+	if a.Rate > 0 {
+		now := time.Now()
+		if a.free.Before(now) {
+			a.free = now
+		}
+		a.free = a.free.Add(time.Duration(float64(size) / float64(a.Rate) * float64(time.Second)))
+		d += min(a.free.Sub(now), faultspec.MaxDiskDelay)
+	}
+	return d
+}
+
+// bitten reports whether an effect can apply to an operation: a sector is written completely or not at all, a single
+// byte cannot be written in part, and without a byte there is no bit to flip.
+func (o Operation) bitten(effect string) bool {
+	switch effect {
+	case faultspec.EffectTorn:
+		return o.Data && sectorsIn(o.Offset, o.Size) > 0
+	case faultspec.EffectShort:
+		return o.Data && o.Size > 1
+	case faultspec.EffectFlip:
+		return o.Data && o.Size > 0
+	default:
+		return false
+	}
+}
+
+func (a *Active) bite(v *Verdict, o Operation, random *rand.Rand) {
+	v.Biter = a
+	switch a.Effect {
+	case faultspec.EffectTorn:
+		v.Torn = true
+		v.Keep = (o.Offset/SectorSize+1+random.Int64N(sectorsIn(o.Offset, o.Size)))*SectorSize - o.Offset
+	case faultspec.EffectShort:
+		v.Keep = 1 + random.Int64N(o.Size-1)
+	case faultspec.EffectFlip:
+		v.Flip = true
+	}
+}
+
+// sectorsIn counts the ends of sectors inside a range: where a write of it can be torn.
+func sectorsIn(offset, n int64) int64 {
+	return max(0, (offset+n-1)/SectorSize-offset/SectorSize)
+}

@@ -1,0 +1,160 @@
+//go:build linux
+
+package kernel
+
+import (
+	"os"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+	"unsafe"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/capsize-raft/capsize/internal/base/durable"
+	"github.com/capsize-raft/capsize/simulation/network"
+)
+
+// testProcess is a process without a program, whose system calls a test makes.
+type testProcess struct {
+	*Process
+	t *testing.T
+}
+
+// onHost calls a function in a bubble. The host's directory is reached through a symbolic link, as TMPDIR can be.
+func onHost(t *testing.T, data string, seed uint64, f func(p testProcess)) {
+	t.Helper()
+	root := filepath.Join(t.TempDir(), "link")
+	if err := os.Symlink(t.TempDir(), root); err != nil {
+		t.Fatal(err)
+	}
+	h, err := NewNetwork(network.New(seed), []string{"n1"}).NewHost("n1", root, data, seed)
+	if err != nil {
+		t.Fatal(err)
+	}
+	synctest.Test(t, func(t *testing.T) {
+		f(testProcess{h.newProcess(Command{Output: func(string) {}}), t})
+		if err := h.Close(); err != nil {
+			t.Error(err)
+		}
+	})
+}
+
+func (p testProcess) kill(lost string) {
+	p.t.Helper()
+	if err := p.host.Kill(lost); err != nil {
+		p.t.Fatal(err)
+	}
+}
+
+func (p testProcess) restart() testProcess {
+	p.kill("")
+	return testProcess{p.host.newProcess(p.command), p.t}
+}
+
+// try makes a system call. The arguments are numbers, texts and pointers.
+func (p testProcess) try(trap uintptr, arguments ...any) (int, unix.Errno) {
+	var args [6]uintptr
+	var pointers [6]unsafe.Pointer
+	for i, argument := range arguments {
+		switch argument := argument.(type) {
+		case string:
+			pointers[i] = unsafe.Pointer(unsafe.StringData(argument + "\x00"))
+		case unsafe.Pointer:
+			pointers[i] = argument
+		default:
+			args[i] = uintptr(argument.(int))
+		}
+	}
+	result, errno := p.Syscall(trap, args, pointers)
+	runtime.KeepAlive(pointers)
+	return int(result), unix.Errno(errno)
+}
+
+// call makes a system call that must succeed.
+func (p testProcess) call(trap uintptr, arguments ...any) int {
+	p.t.Helper()
+	result, errno := p.try(trap, arguments...)
+	if errno != 0 {
+		p.t.Fatalf("the system call %d with %.40v: %v", trap, arguments, errno)
+	}
+	return result
+}
+
+func (p testProcess) create(name, content string, flags int) int {
+	p.t.Helper()
+	fd := p.call(unix.SYS_OPENAT, unix.AT_FDCWD, name, unix.O_CREAT|unix.O_WRONLY|flags, 0o644)
+	p.call(unix.SYS_WRITE, fd, content, len(content))
+	return fd
+}
+
+func TestOnlyARefusalThatNoProcessHasSurvivedIsSuspected(t *testing.T) {
+	onHost(t, "", 1, func(p testProcess) {
+		want := func(suspected bool, when string) {
+			t.Helper()
+			if got := p.suspectedRefusal(); strings.Contains(got, "inotify_init1") != suspected {
+				t.Errorf("%s: %q", when, got)
+			}
+		}
+		want(false, "without a refusal")
+		p.try(unix.SYS_INOTIFY_INIT1)
+		want(true, "at once")
+		p = p.restart()
+		time.Sleep(2 * survivalTime)
+		p.try(unix.SYS_INOTIFY_INIT1)
+		want(true, "after a process that was killed too early")
+		time.Sleep(2 * survivalTime)
+		want(false, "later")
+		p = p.restart()
+		p.try(unix.SYS_INOTIFY_INIT1)
+		want(false, "at once, after a process that has survived it")
+		p.print([]byte("watch: function not implemented\n"))
+		want(true, "if the output ends with the error")
+		p.print([]byte("the log is corrupt\n"))
+		want(false, "if other output follows")
+	})
+}
+
+func TestAHostKnowsWhereItHasWritten(t *testing.T) {
+	onHost(t, "data", 1, func(p testProcess) {
+		p.call(unix.SYS_MKDIRAT, unix.AT_FDCWD, "data", 0o755)
+		p.create("data/pid", "1000", 0)
+		p.create("state", durable.ReadyKey, 0)
+		p.create("config", "no key", 0)
+		state := "/capsize-n1/node/state"
+		if s := p.host.Storage(); s.Used || !slices.Contains(s.Elsewhere, state) || len(s.ReadBack) > 0 {
+			t.Errorf("with a pid file: %+v", s)
+		}
+		p = p.restart()
+		p.create("data/log", strings.Repeat("x", durable.MinBytes), 0)
+		for _, name := range []string{"state", "config"} {
+			fd := p.call(unix.SYS_OPENAT, unix.AT_FDCWD, name, unix.O_RDONLY)
+			p.call(unix.SYS_READ, fd, unsafe.Pointer(new([8]byte)), 8)
+		}
+		if s := p.host.Storage(); !s.Used || len(s.Elsewhere) > 0 || !slices.Equal(s.ReadBack, []string{state}) {
+			t.Errorf("after a restart: %+v", s)
+		}
+	})
+}
+
+func TestTheClocksOfTheKernelFollowThoseOfTheHost(t *testing.T) {
+	onHost(t, "", 1, func(p testProcess) {
+		read := func(id int) time.Duration {
+			var now unix.Timespec
+			p.call(unix.SYS_CLOCK_GETTIME, id, unsafe.Pointer(&now))
+			return time.Duration(now.Nano() - bootTime.UnixNano())
+		}
+		time.Sleep(time.Second)
+		p.host.SetRate(2)
+		p.host.SetWall(time.Hour, 1)
+		time.Sleep(time.Second)
+		if wall, mono := read(unix.CLOCK_REALTIME), read(unix.CLOCK_MONOTONIC_RAW); wall != time.Hour+2*time.Second ||
+			mono != 3*time.Second {
+			t.Errorf("the wall clock shows %s, and the monotonic one %s", wall, mono)
+		}
+	})
+}

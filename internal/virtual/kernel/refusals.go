@@ -1,0 +1,98 @@
+//go:build linux
+
+package kernel
+
+import (
+	"bytes"
+	"fmt"
+	"runtime"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/capsize-raft/capsize/internal/virtual/rewrite"
+)
+
+// refusal is a call that has failed because it cannot be simulated.
+type refusal struct {
+	text  string // names the call and the line that made it
+	errno syscall.Errno
+}
+
+// survivalTime is how long a process must run after a refusal to show that the program does not need the call.
+const survivalTime = time.Second
+
+// Refuse records that the process has tried something that fails because it cannot be simulated.
+func (p *Process) Refuse(what string) {
+	defer p.leave(p.enter())
+	_ = p.refuse(what) // the caller returns the same error
+}
+
+// refuse records a refusal, and returns its error.
+func (p *Process) refuse(what string) error { return p.refuseWith(syscall.ENOSYS, what) }
+
+func (p *Process) refuseWith(errno syscall.Errno, what string) error {
+	r := refusal{what + " in " + caller() + " cannot be simulated, so it failed", errno}
+	if slices.Contains(p.refusals, r) {
+		return errno
+	}
+	p.refusals = append(p.refusals, r)
+	p.host.limits[r.text] = true
+	time.AfterFunc(survivalTime, func() {
+		p.host.mu.Lock()
+		defer p.host.mu.Unlock()
+		if !p.ended {
+			p.host.network.survived.Store(r.text, true)
+		}
+	})
+	return errno
+}
+
+// suspectedRefusal returns the refusal that may have ended the process, or "". A refusal that a process of the cluster
+// has survived is none, unless the last output quotes its error. ENOENT is too common to mean the refusal.
+func (p *Process) suspectedRefusal() string {
+	p.host.mu.Lock()
+	defer p.host.mu.Unlock()
+	for _, r := range slices.Backward(p.refusals) {
+		_, survived := p.host.network.survived.Load(r.text)
+		quoted := r.errno != syscall.ENOENT && bytes.Contains(p.lastWrite, []byte(r.errno.Error()))
+		if quoted || !survived {
+			return r.text
+		}
+	}
+	return ""
+}
+
+// caller returns the function of the program that makes a system call, with the function that it called for that.
+func caller() string {
+	var counters [64]uintptr
+	frames := runtime.CallersFrames(counters[:runtime.Callers(0, counters[:])])
+	called := ""
+	for frame, more := frames.Next(); more; frame, more = frames.Next() {
+		name, copied := strings.CutPrefix(frame.Function, rewrite.Prefix)
+		if (copied || strings.HasPrefix(name, "main.")) && !strings.HasPrefix(name, "golang.org/x/sys/") {
+			return fmt.Sprintf("%s (%s:%d)", called, frame.File, frame.Line)
+		}
+		called = name
+	}
+	return called
+}
+
+// refusedCalls names the refused system calls that Go programs are known to make.
+var refusedCalls = map[uintptr]string{
+	unix.SYS_EPOLL_CREATE1: "epoll_create1", unix.SYS_EVENTFD2: "eventfd2", unix.SYS_INOTIFY_INIT1: "inotify_init1",
+	unix.SYS_IO_URING_SETUP: "io_uring_setup", unix.SYS_IO_SETUP: "io_setup", unix.SYS_PPOLL: "ppoll",
+	unix.SYS_PSELECT6: "pselect6", unix.SYS_TIMERFD_CREATE: "timerfd_create", unix.SYS_MEMFD_CREATE: "memfd_create",
+	unix.SYS_MKNODAT: "mknodat", unix.SYS_EXECVE: "execve", unix.SYS_PRCTL: "prctl", unix.SYS_SENDMMSG: "sendmmsg",
+	unix.SYS_RECVMMSG: "recvmmsg",
+}
+
+func describeCall(trap uintptr) string {
+	if name, known := refusedCalls[trap]; known {
+		return "the system call " + name
+	}
+	return fmt.Sprintf("the system call %d", trap)
+}

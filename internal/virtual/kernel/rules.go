@@ -1,0 +1,59 @@
+//go:build linux
+
+package kernel
+
+import (
+	"strings"
+	"time"
+
+	"github.com/capsize-raft/capsize/internal/base/diskrules"
+	"github.com/capsize-raft/capsize/internal/base/faultspec"
+)
+
+// SetDiskRules replaces the faults of the operations on the files in the host's data directory.
+func (h *Host) SetDiskRules(rules []faultspec.Rule) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.disk.rules = h.disk.rules.Replace(rules)
+	h.disk.rulesChanged.happen()
+}
+
+// RuleFired reports whether an active rule has affected an operation.
+func (h *Host) RuleFired(rule faultspec.Rule) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for _, active := range h.disk.rules {
+		if active.Rule == rule {
+			return active.Fired > 0
+		}
+	}
+	return false
+}
+
+// meetRules decides what happens to an operation on a file of the data, and waits as long as that takes. The error is
+// that of the operation.
+func (p *Process) meetRules(o diskrules.Operation, realPath func() string) (diskrules.Verdict, error) {
+	d := &p.host.disk
+	if len(d.rules) == 0 {
+		return diskrules.Verdict{}, nil
+	}
+	o.File = strings.TrimPrefix(realPath(), d.data+"/")
+	verdict := d.rules.Judge(o, p.host.random)
+	delayed := time.Now().Add(verdict.Delay)
+	err := p.waitUntil(&d.rulesChanged, func(now time.Time) time.Time {
+		switch {
+		case d.rules.HasAny(verdict.Stalls):
+			return time.Time{}
+		case d.rules.HasAny(verdict.Slows):
+			return delayed
+		}
+		return now
+	})
+	if err != nil {
+		return diskrules.Verdict{}, err
+	}
+	if verdict.Errno != 0 {
+		return verdict, verdict.Errno
+	}
+	return verdict, nil
+}

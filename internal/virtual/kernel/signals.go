@@ -1,0 +1,121 @@
+//go:build linux
+
+package kernel
+
+import (
+	"os"
+	"slices"
+	"syscall"
+)
+
+// signalSet has a bit for each signal.
+type signalSet uint64
+
+// setOf returns the set of some signals. As in package os/signal, an empty list means all.
+func setOf(signals []os.Signal) (set signalSet) {
+	if len(signals) == 0 {
+		return ^signalSet(0)
+	}
+	for _, signal := range signals {
+		if number, known := signal.(syscall.Signal); known && number > 0 {
+			set |= 1 << (number - 1)
+		}
+	}
+	return set
+}
+
+// endingSignals end a Go program that does not handle them. The runtime ignores the others (see package os/signal).
+var endingSignals = setOf([]os.Signal{
+	syscall.SIGHUP, syscall.SIGINT, syscall.SIGTERM, syscall.SIGKILL, syscall.SIGQUIT, syscall.SIGILL, syscall.SIGTRAP,
+	syscall.SIGABRT, syscall.SIGSTKFLT, syscall.SIGSYS, syscall.SIGSEGV, syscall.SIGBUS, syscall.SIGFPE,
+})
+
+// signalHandlers is the state of package os/signal for one process.
+type signalHandlers struct {
+	handlers []signalHandler
+	ignored  signalSet
+}
+
+type signalHandler struct {
+	channel chan<- os.Signal
+	wanted  signalSet
+}
+
+// NotifySignals is signal.Notify.
+func (p *Process) NotifySignals(c chan<- os.Signal, signals []os.Signal) {
+	defer p.leave(p.enter())
+	s := &p.signals
+	s.ignored &^= setOf(signals)
+	if at := slices.IndexFunc(s.handlers, func(h signalHandler) bool { return h.channel == c }); at >= 0 {
+		s.handlers[at].wanted |= setOf(signals)
+		return
+	}
+	s.handlers = append(s.handlers, signalHandler{c, setOf(signals)})
+}
+
+// StopSignals is signal.Stop.
+func (p *Process) StopSignals(c chan<- os.Signal) {
+	defer p.leave(p.enter())
+	p.signals.handlers = slices.DeleteFunc(p.signals.handlers, func(h signalHandler) bool { return h.channel == c })
+}
+
+// ResetSignals is signal.Reset.
+func (p *Process) ResetSignals(signals []os.Signal) {
+	defer p.leave(p.enter())
+	for i := range p.signals.handlers {
+		p.signals.handlers[i].wanted &^= setOf(signals)
+	}
+}
+
+// IgnoreSignals is signal.Ignore.
+func (p *Process) IgnoreSignals(signals []os.Signal) {
+	p.ResetSignals(signals)
+	defer p.leave(p.enter())
+	p.signals.ignored |= setOf(signals)
+}
+
+// IgnoresSignal is signal.Ignored.
+func (p *Process) IgnoresSignal(signal os.Signal) bool {
+	defer p.leave(p.enter())
+	return p.signals.ignored&setOf([]os.Signal{signal}) != 0
+}
+
+// Signal sends a signal to the host's process.
+func (h *Host) Signal(signal syscall.Signal) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.process.signal(signal)
+}
+
+// signal delivers a signal. The caller holds the host's lock, and does not wait for the end of the process.
+func (p *Process) signal(signal syscall.Signal) {
+	set := setOf([]os.Signal{signal})
+	handled := p.signals.ignored&set != 0
+	for _, h := range p.signals.handlers {
+		if h.wanted&set == 0 || signal == syscall.SIGKILL {
+			continue
+		}
+		handled = true
+		select {
+		case h.channel <- signal:
+		default: // package os/signal does not wait either
+		}
+	}
+	if signal == syscall.SIGKILL || !handled && endingSignals&set != 0 {
+		const bySignal = 128 // as a shell reports it
+		go p.Exit(bySignal + int(signal))
+	}
+}
+
+// kill makes the system call kill. The process sees no other one.
+func (p *Process) kill(pid int, signal syscall.Signal) error {
+	switch {
+	case pid != processID && pid != -processID && pid != 0:
+		return syscall.ESRCH
+	case signal == syscall.SIGSTOP:
+		return p.refuse("the signal SIGSTOP")
+	case signal != 0:
+		p.signal(signal)
+	}
+	return nil
+}

@@ -1,0 +1,79 @@
+//go:build linux
+
+package kernel
+
+import (
+	"io"
+	"os"
+	"slices"
+
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/durable"
+	"github.com/capsize-raft/capsize/internal/base/lists"
+)
+
+// usage is where the processes of a host have written. It survives power failures.
+type usage struct {
+	dataBytes int64    // written to the data, with the names that were created there
+	elsewhere []string // other files that were written
+	readBack  []string // other files that one process has written and a later one has read
+}
+
+const (
+	maxUsagePaths = 8       // in each list
+	maxSearched   = 8 << 20 // bytes of a file in which a key of the clients is looked for
+)
+
+// Storage returns where the host's processes have written. The host must have a data directory.
+func (h *Host) Storage() histories.Storage {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	u := &h.disk.usage
+	storage := histories.Storage{
+		Node: h.name, Data: h.Shown(h.disk.data), Used: u.dataBytes >= durable.MinBytes,
+		ReadBack: lists.Filter(u.readBack, h.hasReadyKey),
+	}
+	if !storage.Used {
+		storage.Elsewhere = slices.Clone(u.elsewhere)
+	}
+	return storage
+}
+
+func (h *Host) hasReadyKey(path string) bool {
+	file, err := os.Open(h.private(path))
+	if err != nil {
+		return false // it was removed or renamed
+	}
+	defer func() { _ = file.Close() }() // it is only read
+	content, _ := io.ReadAll(io.LimitReader(file, maxSearched))
+	return durable.HasReadyKey(content)
+}
+
+func (f *file) noteWritten(size int64) {
+	d := &f.process.host.disk
+	switch {
+	case f.covered:
+		d.usage.dataBytes += size
+	case d.data != "" && f.inode.writer == nil:
+		f.inode.writer = f.process
+		d.usage.elsewhere = f.addTo(d.usage.elsewhere)
+	}
+}
+
+func (f *file) noteRead() {
+	if writer := f.inode.writer; writer != nil && writer != f.process && !f.covered {
+		u := &f.process.host.disk.usage
+		u.readBack = f.addTo(u.readBack)
+	}
+}
+
+func (f *file) addTo(paths []string) []string {
+	if len(paths) == maxUsagePaths {
+		return paths
+	}
+	path := f.path()
+	if slices.Contains(paths, path) {
+		return paths
+	}
+	return append(paths, path)
+}
