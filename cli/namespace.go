@@ -47,7 +47,9 @@ var fromParent = sync.OnceValue(func() *handover {
 // do.
 func inNamespace(cmd *cobra.Command, plan *harness.Plan, to *url.URL, status *harness.Status) (bool, error) {
 	if fromParent() != nil {
-		cmd.SetContext(build.WithInstalled(cmd.Context()))
+		if err := os.Setenv(build.InstalledVariable, "1"); err != nil {
+			return false, err
+		}
 		return false, nil
 	}
 	if os.Geteuid() == 0 || plan.Cluster != "local" && plan.Cluster != "netns" {

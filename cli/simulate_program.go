@@ -2,7 +2,6 @@ package cli
 
 import (
 	"fmt"
-	"io"
 	"math"
 	"os"
 	"slices"
@@ -97,10 +96,10 @@ const maxRepetitions = 20
 // repeatProgram runs the plan of a run directory until it fails, or until two runs have the same history.
 func repeatProgram(cmd *cobra.Command, plan harness.Plan, asJSON bool, status *harness.Status) error {
 	progress := progressTo(cmd, cmd.ErrOrStderr())
-	ctx := virtual.WithProgress(cmd.Context(), progress)
+	ctx := cmd.Context()
 	var before replay.Record
 	for run := 1; ; run++ {
-		judgement, report, err := harness.Run(ctx, plan, io.Discard, false)
+		judgement, report, err := harness.Run(ctx, plan, progress, false)
 		if err != nil {
 			return err
 		}
@@ -129,8 +128,7 @@ func debugProgram(cmd *cobra.Command, plan harness.Plan, asJSON bool, status *ha
 	if err := virtual.UseDelve(); err != nil {
 		return err
 	}
-	ctx := virtual.WithProgress(cmd.Context(), progressTo(cmd, cmd.ErrOrStderr()))
-	judgement, report, err := harness.Run(ctx, plan, io.Discard, false)
+	judgement, report, err := harness.Run(cmd.Context(), plan, progressTo(cmd, cmd.ErrOrStderr()), false)
 	if err != nil {
 		return err
 	}

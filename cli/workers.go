@@ -20,7 +20,6 @@ import (
 	"github.com/capsize-raft/capsize/harness/nightly"
 	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/internal/deploy/build"
 	"github.com/capsize-raft/capsize/internal/deploy/kubernetes/kubectl"
 	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/reports"
@@ -289,7 +288,7 @@ func checkWorkerClusters(cmd *cobra.Command, plans []harness.Plan) error {
 		return p.Cluster != "local" || p.System != first.System || p.SystemFile != first.SystemFile
 	}) {
 		// The workers report a system that cannot be made.
-		if traits, _ := harness.TraitsOf(build.WithInstalled(cmd.Context()), first); traits.OneAddress {
+		if traits, _ := (harness.RunOptions{Installed: true}).TraitsOf(cmd.Context(), first); traits.OneAddress {
 			others = plans
 			reason = "each node of this system needs its own address, so workers need the cluster kubernetes"
 		}

@@ -9,13 +9,13 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/run/phases"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
-	"github.com/capsize-raft/capsize/nemesis/agent"
 )
 
 // Problems are judged by their kind, whatever their text says. Those of earlier releases have only a text.
 func TestWhatANodeDidIsNoFailureOfTheHarness(t *testing.T) {
-	exit := errors.New(describeExit("n1", agent.Exited{Status: "exit status 2"}, "panic"))
+	exit := phases.ExitedAtStart("n1", "exit status 2", "panic", nil)
 	stuck := func(r *recording) {
 		r.at(2, histories.Event{
 			Process: histories.Nemesis, Type: histories.Info, F: "add", Error: "add n3: no leader",
@@ -28,18 +28,18 @@ func TestWhatANodeDidIsNoFailureOfTheHarness(t *testing.T) {
 		node      string
 		typedOnly bool
 	}{
-		{err: withKind(rundir.NodeFailed, "n1", exit), kind: rundir.NodeFailed, node: "n1"},
-		{err: fmt.Errorf("start: %w", &notServing{"n2", errors.New("timeout")}), kind: rundir.NodeFailed, node: "n2"},
-		{err: withKind(rundir.NemesisFailed, "", errors.New("heal: add n3: no leader")), kind: rundir.NemesisFailed},
+		{err: exit, kind: rundir.NodeFailed, node: "n1"},
+		{err: fmt.Errorf("start: %w", &phases.NodeError{Node: "n2", Err: errors.New("n2 does not serve requests: timeout")}), kind: rundir.NodeFailed, node: "n2"},
+		{err: rundir.WithKind(rundir.NemesisFailed, errors.New("heal: add n3: no leader")), kind: rundir.NemesisFailed},
 		{err: errors.New("write history.jsonl: no space left on device"), kind: rundir.HarnessFailed},
 		{err: errors.New("the container exited unexpectedly"), kind: rundir.HarnessFailed, typedOnly: true},
-		{err: withKind(rundir.NodeFailed, "n3", errors.New("reworded")), kind: rundir.NodeFailed, node: "n3", typedOnly: true},
+		{err: &phases.NodeError{Node: "n3", Err: errors.New("reworded")}, kind: rundir.NodeFailed, node: "n3", typedOnly: true},
 	} {
-		r := &run{facts: Facts{Ended: time.Now()}}
-		r.addProblem(c.err)
-		all := []Facts{r.facts}
+		r := rundir.NewActive("", Facts{Ended: time.Now()}, nil)
+		r.AddProblem(blame(c.err))
+		all := []Facts{r.Facts()}
 		if !c.typedOnly {
-			all = append(all, Facts{Ended: time.Now(), Problems: r.facts.Problems})
+			all = append(all, Facts{Ended: time.Now(), Problems: r.Facts().Problems})
 		}
 		for _, facts := range all {
 			j := answered(stuck, 7).judgement(t, facts)

@@ -2,12 +2,12 @@ package harness
 
 import (
 	"context"
-	"errors"
 	"io"
 
 	"github.com/capsize-raft/capsize/harness/conform"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
+	"github.com/capsize-raft/capsize/internal/deploy"
 	"github.com/capsize-raft/capsize/nemesis"
 	"github.com/capsize-raft/capsize/nemesis/agent"
 )
@@ -18,17 +18,22 @@ func Conform(
 	ctx context.Context, plan Plan, out io.Writer, report func(conform.Finding),
 ) (findings []conform.Finding, err error) {
 	plan.Nemesis, plan.Schedule = []string{"none"}, ""
-	r, err := newTemporaryRun(plan, out)
-	if err != nil {
-		return nil, err
-	}
-	d, err := r.deploy(ctx, nemesis.Schedule{Seed: r.plan.Seed})
-	defer func() { err = errors.Join(err, r.discard(ctx, d)) }()
-	if err != nil {
-		return nil, err
-	}
-	observer := newObserver(d)
-	defer observer.close()
+	err = RunOptions{Out: out}.withDeployment(ctx, plan, func(r *run, d *deploy.Deployment) (err error) {
+		if err := r.deploy(ctx, d, nemesis.Schedule{Seed: r.plan.Seed}); err != nil {
+			return err
+		}
+		findings, err = r.conform(ctx, d, report)
+		return err
+	})
+	return findings, err
+}
+
+// conform tests the adapter of a system that serves.
+func (r *run) conform(
+	ctx context.Context, d *deploy.Deployment, report func(conform.Finding),
+) ([]conform.Finding, error) {
+	status, release := d.Phases.Status()
+	defer release()
 	described, err := r.plan.describedWorkloads()
 	if err != nil {
 		return nil, err
@@ -38,26 +43,26 @@ func Conform(
 		return nil, err
 	}
 	var storage func(context.Context, string) (histories.Storage, error)
-	if process := d.process(d.cluster.Nodes()[0]); process.Data != "" && plan.System != "maelstrom" {
+	if process := d.Process(d.Cluster.Nodes()[0]); process.Data != "" && r.plan.System != "maelstrom" {
 		storage = func(ctx context.Context, node string) (histories.Storage, error) {
-			return nemesis.Storage(ctx, d.controller, node, process.Name)
+			return nemesis.Storage(ctx, d.Controller, node, process.Name)
 		}
 	}
 	hide := r.progress.mask.Text
-	findings, err = conform.Check(ctx, conform.Target{
-		System: d.system, Cluster: d.cluster, Serves: d.serves, Status: observer.status, Linked: d.controller.Linked,
+	findings, err := conform.Check(ctx, conform.Target{
+		System: d.System, Cluster: d.Cluster, Serves: d.Phases.Serves, Status: status, Linked: d.Controller.Linked,
 		Limit:     r.plan.ReadyLimit,
 		Workloads: described, Groups: groups, Storage: storage,
-		Log: func(ctx context.Context, node string, each func(string)) { d.logReader(node)(ctx, each) },
+		Log: func(ctx context.Context, node string, each func(string)) { d.LogReader(node)(ctx, each) },
 		Block: func(ctx context.Context, pairs []agent.Pair) error {
-			_, err := d.controller.Block(ctx, pairs)
+			_, err := d.Controller.Block(ctx, pairs)
 			return err
 		},
 		Signal: func(ctx context.Context, node, signal string) error {
-			_, err := d.controller.Signal(ctx, node, d.process(node).Name, signal)
+			_, err := d.Controller.Signal(ctx, node, d.Process(node).Name, signal)
 			return err
 		},
-		Start: func(ctx context.Context, node string) error { return d.controller.Start(ctx, node, d.process(node)) },
+		Start: func(ctx context.Context, node string) error { return d.Controller.Start(ctx, node, d.Process(node)) },
 	}, func(f conform.Finding) { report(secrets.Rewrite(f, hide)) })
 	return secrets.Rewrite(findings, hide), err
 }

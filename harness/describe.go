@@ -2,10 +2,9 @@ package harness
 
 import (
 	"context"
-	"errors"
-	"io"
 
 	"github.com/capsize-raft/capsize/nemesis/schedule"
+	"github.com/capsize-raft/capsize/systems"
 )
 
 // Description is what is known of a system on its cluster before a node has started.
@@ -20,29 +19,36 @@ type Description struct {
 
 // Describe builds the system of a plan, creates its cluster, asks the agents which faults they support, and removes
 // the cluster again.
-func Describe(ctx context.Context, plan Plan) (_ Description, err error) {
+func Describe(ctx context.Context, plan Plan) (Description, error) {
+	return RunOptions{}.Describe(ctx, plan)
+}
+
+// Describe is like the function [Describe]. It announces a build for virtual time on Out.
+func (o RunOptions) Describe(ctx context.Context, plan Plan) (Description, error) {
 	if err := plan.resolveSecrets(); err != nil {
 		return Description{}, err
 	}
-	if plan.isVirtual() {
-		return plan.describeVirtual(ctx)
-	}
-	r, err := newTemporaryRun(plan, io.Discard)
+	return plan.runner().describe(ctx, &plan, o)
+}
+
+// Traits are the properties of a system that decide how it can be compared with others.
+type Traits struct {
+	OneAddress    bool // each node needs its own address
+	ReportsLeader bool // the nodes have a status
+}
+
+func traitsOf(can systems.Capabilities) Traits {
+	return Traits{OneAddress: can.OneAddress, ReportsLeader: can.ReportsLeader()}
+}
+
+// TraitsOf returns the traits of a plan's system. It may build the system's program.
+func TraitsOf(ctx context.Context, p *Plan) (Traits, error) { return RunOptions{}.TraitsOf(ctx, p) }
+
+// TraitsOf is like the function [TraitsOf].
+func (o RunOptions) TraitsOf(ctx context.Context, p *Plan) (Traits, error) {
+	system, err := p.makeSystem(ctx, o.Installed)
 	if err != nil {
-		return Description{}, err
+		return Traits{}, err
 	}
-	d, survey, err := r.install(ctx, needs{disks: true, names: true, probes: !plan.Faultless()})
-	defer func() { err = errors.Join(err, r.discard(ctx, d)) }()
-	if err == nil && plan.UpgradeTo != "" {
-		_, err = plan.makeRelease(ctx, plan.UpgradeTo)
-	}
-	if err != nil {
-		return Description{}, err
-	}
-	return Description{
-		Traits: Traits{OneAddress: d.can.OneAddress, ReportsLeader: d.can.ReportsLeader()},
-		Name:   plan.systemName(), Survey: survey, Checksums: d.can.Checksums,
-		// Every node of Maelstrom has a working directory, but Maelstrom never ends a node, so its programs claim nothing.
-		Durable: plan.System != "maelstrom" && d.system.Process(d.cluster, d.cluster.Nodes()[0]).Data != "",
-	}, nil
+	return traitsOf(systems.CapabilitiesOf(system)), nil
 }

@@ -3,12 +3,10 @@ package harness
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
-	"os"
 
-	"github.com/capsize-raft/capsize/clusters/scratch"
-	"github.com/capsize-raft/capsize/internal/deploy/cleanup"
+	"github.com/capsize-raft/capsize/internal/deploy"
+	"github.com/capsize-raft/capsize/nemesis"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
@@ -28,16 +26,16 @@ func Doctor(ctx context.Context, plan Plan, out io.Writer) (survey schedule.Surv
 	if plan.Cluster == "docker" || plan.Cluster == "kubernetes" {
 		plan.Nodes = min(plan.Nodes, doctorContainers)
 	}
-	r, err := newTemporaryRun(plan, out)
-	if err != nil {
-		return nil, err
-	}
-	d, survey, err := r.install(ctx, needs{allFaults: true, disks: true, names: true, probes: plan.needsProbes(planned)})
-	defer func() { err = errors.Join(err, r.discard(ctx, d)) }()
-	if err != nil {
-		return nil, err
-	}
-	return survey, d.start(ctx)
+	err = RunOptions{Out: out}.withDeployment(ctx, plan, func(_ *run, d *deploy.Deployment) (err error) {
+		survey, err = d.Install(ctx, deploy.Needs{
+			AllFaults: true, Disks: true, Names: true, Probes: plan.needsProbes(planned),
+		})
+		if err != nil {
+			return err
+		}
+		return d.Start(ctx, nemesis.Schedule{})
+	})
+	return survey, err
 }
 
 // Fit describes how much of a plan works on a cluster.
@@ -63,38 +61,4 @@ func (p *Plan) Fit(survey schedule.Survey) (Fit, error) {
 		return fit, nil
 	}
 	return fit, err
-}
-
-// newTemporaryRun returns a run in a temporary directory, which discard removes.
-func newTemporaryRun(plan Plan, out io.Writer) (*run, error) {
-	if err := plan.Validate(); err != nil {
-		return nil, err
-	}
-	dir, err := scratch.New(os.TempDir(), cleanup.TemporaryRunPrefix)
-	if err != nil {
-		return nil, fmt.Errorf("create a temporary run directory: %w", err)
-	}
-	plan.Runs = dir.Path
-	plan.applyDefaults()
-	r := newRun(plan, &progress{out: out})
-	if err := r.open(); err != nil {
-		r.release()
-		return nil, errors.Join(err, dir.Remove())
-	}
-	unlock := r.release
-	r.release = func() { unlock(); _ = dir.Remove() } // checker clean removes what remains
-	return r, nil
-}
-
-// discard removes the cluster of a temporary run, if there is one, and the run directory.
-func (r *run) discard(ctx context.Context, d *deployment) error {
-	defer r.release()
-	defer r.clearLeftovers()
-	var err error
-	if d != nil {
-		downCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), takeDownLimit)
-		defer cancel()
-		err = d.takeDown(downCtx)
-	}
-	return errors.Join(err, r.recorder.Close())
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/base/self"
+	"github.com/capsize-raft/capsize/internal/deploy"
 	"github.com/capsize-raft/capsize/internal/deploy/build"
 	"github.com/capsize-raft/capsize/internal/deploy/cleanup"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
@@ -72,3 +73,7 @@ func CleanRuns(ctx context.Context, runs string, force bool) (removed []string, 
 
 // CleanTemporary removes the temporary directories of killed checkers on this machine, and returns their paths.
 func CleanTemporary() (removed []string, err error) { return cleanup.Temporary() }
+
+// Leftovers returns a line for each active run of this process: what would remain if the process ended now, and the
+// command that removes it.
+func Leftovers() []string { return deploy.Leftovers() }

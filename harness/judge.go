@@ -111,6 +111,12 @@ func limitsOf(plan *Plan, dir Directory) checkers.Limits {
 
 func (r *recorded) judge(ctx context.Context) *Judgement { return verdict.Judge(ctx, r.Run, r.options) }
 
+// saveJudgement judges the run, and writes verdict.json.
+func (r *recorded) saveJudgement(ctx context.Context) (*Judgement, error) {
+	judgement := masked(r.Dir, r.judge(ctx))
+	return judgement, rundir.SaveJudgement(r.Dir, judgement)
+}
+
 // writeReports writes the digest and the reports of a judged run.
 func (r *recorded) writeReports(j *Judgement) (*Judgement, *reports.Run, error) {
 	report := publish.Report(r.Run, j)

@@ -16,7 +16,6 @@ import (
 	"github.com/capsize-raft/capsize/histories/reading"
 	"github.com/capsize-raft/capsize/internal/foreign/export"
 	"github.com/capsize-raft/capsize/internal/foreign/historyfile"
-	"github.com/capsize-raft/capsize/internal/publish"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/run/verdict"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
@@ -90,12 +89,9 @@ func (o FileOptions) JudgeRun(ctx context.Context, dir Directory) (*Judgement, *
 		}
 		run.options.Workload = workload.Checkers(limitsOf(&plan, dir))
 	}
-	judgement := masked(dir, run.judge(ctx))
-	if err := rundir.SaveJudgement(dir, judgement); err != nil {
+	judgement, err := run.saveJudgement(ctx)
+	if err != nil {
 		return nil, nil, err
-	}
-	if !rundir.WantsReports(ctx) {
-		return judgement, publish.Report(run.Run, judgement), nil
 	}
 	return run.writeReports(judgement)
 }

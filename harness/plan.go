@@ -187,7 +187,7 @@ func (p *Plan) Faultless() bool {
 
 // Save writes the plan as YAML.
 func (p *Plan) Save(path string) error {
-	return rundir.SavePlan(path, p, rundir.PlanCommand(path, p.isVirtual()))
+	return rundir.SavePlan(path, p, p.runner().command(path))
 }
 
 // LoadPlan reads a plan that Save wrote. Keys that were added since have their defaults.

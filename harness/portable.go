@@ -1,11 +1,14 @@
 package harness
 
 import (
+	"context"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"go.yaml.in/yaml/v3"
 
@@ -95,4 +98,19 @@ func installCommand(version string) string {
 		return ""
 	}
 	return "go install " + self.Module + "/cmd/checker@" + match[1]
+}
+
+const gitTimeout = 2 * time.Second
+
+// systemCommit returns the commit of the Git repository with the files of a system file; "" if there is none.
+func (p *Plan) systemCommit() string {
+	spec, err := p.systemSpec()
+	if err != nil {
+		return ""
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), gitTimeout)
+	defer cancel()
+	out, _ := exec.CommandContext(ctx, "git", "-C", spec.Directory, "describe", "--always", "--abbrev=12", "--exclude=*",
+		"--dirty= with changes").Output() // empty without Git or a repository
+	return strings.TrimSpace(string(out))
 }

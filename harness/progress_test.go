@@ -4,47 +4,15 @@ import (
 	"bytes"
 	"strings"
 	"testing"
-	"time"
-	"unicode/utf8"
+
+	"github.com/capsize-raft/capsize/internal/base/progress"
 )
 
 func TestTextOfTheSystemCannotControlTheTerminal(t *testing.T) {
 	var out bytes.Buffer
-	p := &progress{out: &out}
+	p := &runProgress{line: progress.Line{Out: &out}}
 	p.Say("harness failure: %s", "its log:\n\x1b[2Jgone")
-	p.Show(snapshot{leader: "\x1b]0;title\a"})
 	if text := out.String(); strings.ContainsAny(text, "\x1b\a") || !strings.HasPrefix(text, "harness failure: its log:\ngone\n") {
 		t.Errorf("it prints %q", text)
-	}
-}
-
-func TestTheProgressLineShowsTheLeader(t *testing.T) {
-	for want, now := range map[string]snapshot{
-		"  no leader  ":         {},
-		"  leader n2, term 7  ": {leader: "n2", term: 7},
-		"  leader unknown  ":    {leaderUnreported: true},
-	} {
-		if line := now.String(); !strings.Contains(line, want) {
-			t.Errorf("%q, want %q", line, want)
-		}
-	}
-}
-
-func TestTheProgressLineFitsTheTerminal(t *testing.T) {
-	now := snapshot{
-		elapsed: 29 * time.Second, limit: 30 * time.Second, perSecond: 1000, ok: 29876, fail: 1234, refused: 1200, info: 56, leader: "n3", term: 12,
-		faults: []string{"partition n1 | n2 n3 n4 n5", "kill n4 (leader)"},
-	}
-	for _, width := range []int{1, 20, 80, 100, 300} {
-		line := now.fit(width)
-		if characters := utf8.RuneCountInString(line); characters > width {
-			t.Errorf("%d characters on a terminal of %d: %q", characters, width, line)
-		}
-		if width >= 80 && !strings.Contains(line, "leader n3  partition") && !strings.Contains(line, "term 12  partition") {
-			t.Errorf("%d columns: want leader and fault: %q", width, line)
-		}
-		if width == 300 && (line != now.String() || !strings.Contains(line, "fail 1234 (1200 refused)")) {
-			t.Errorf("a wide terminal lacks a part: %q", line)
-		}
 	}
 }

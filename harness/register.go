@@ -39,6 +39,9 @@ type System struct {
 	Copies int
 	// Groups returns the Raft groups that the system has with Plan.Groups, which is 0 for its default. Nil: it has one.
 	Groups func(p *Plan) (systems.Groups, error)
+
+	// reuse is like New, but uses what an earlier call has built. Nil: New builds nothing twice.
+	reuse func(ctx context.Context, p *Plan) (systems.System, error)
 }
 
 // Adapter returns a System for an adapter that does not depend on the plan.

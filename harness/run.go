@@ -6,141 +6,199 @@ import (
 	"crypto/rand"
 	"encoding/hex"
 	"errors"
-	"fmt"
 	"io"
 	"path/filepath"
-	"sync"
-	"sync/atomic"
 	"time"
 
+	"github.com/capsize-raft/capsize/checkers/consistency"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/progress"
+	"github.com/capsize-raft/capsize/internal/publish"
+	"github.com/capsize-raft/capsize/internal/run/clientloop"
+	"github.com/capsize-raft/capsize/internal/run/clock"
+	"github.com/capsize-raft/capsize/internal/run/phases"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/internal/virtual"
+	"github.com/capsize-raft/capsize/nemesis"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/reports"
-	"github.com/capsize-raft/capsize/workloads"
 )
 
 // Run executes one plan and judges the result. It writes progress to out, which may be a terminal. If ctx ends
 // early, the run heals its faults and judges what it has recorded. An error means that the run could not be
 // recorded; all other failures, those of the harness included, are in the judgement and in the run directory.
 func Run(ctx context.Context, plan Plan, out io.Writer, terminal bool) (*Judgement, *reports.Run, error) {
-	if err := plan.Validate(); err != nil {
-		return nil, nil, err
+	result, err := RunOptions{Out: out, Terminal: terminal}.Run(ctx, plan)
+	return result.Judgement, result.Report, err
+}
+
+// RunOptions are what a run can be given besides its plan. They are for callers that make many runs, such as a search.
+type RunOptions struct {
+	Out      io.Writer // gets the progress; nil: nothing does
+	Terminal bool      // Out is a terminal
+	// Faults, if not nil, replaces the faults of the plan.
+	Faults *schedule.Schedule
+	// Installed is true if an earlier run has built the system, so that its install command is not run again.
+	Installed bool
+	// OmitReports leaves out the pages and pictures, which take longer than a simulation, and stops the nodes quickly.
+	// [Redraw] writes them later.
+	OmitReports bool
+}
+
+// RunResult is a run that was judged.
+type RunResult struct {
+	Judgement *Judgement
+	Report    *reports.Run
+	Facts     Facts
+}
+
+// runner is a way to run a plan: with real processes, or as a program in virtual time.
+type runner interface {
+	// validate returns a [UsageError] for what a plan cannot have in this way.
+	validate(*Plan) error
+	// command returns the command line that repeats a saved plan.
+	command(path string) string
+	describe(context.Context, *Plan, RunOptions) (Description, error)
+	// execute runs the plan of a run, and records it.
+	execute(ctx context.Context, r *run, planned nemesis.Schedule) error
+}
+
+func (p *Plan) runner() runner {
+	if p.Cluster == virtual.Cluster {
+		return virtualTime{}
 	}
-	if err := cmp.Or(plan.checkPlatform(), plan.checkTriggers()); err != nil {
-		return nil, nil, err
+	return realTime{}
+}
+
+// Run is like the function [Run].
+func (o RunOptions) Run(ctx context.Context, plan Plan) (RunResult, error) {
+	plan.applyDefaults()
+	planned, err := o.validate(&plan)
+	if err != nil {
+		return RunResult{}, err
 	}
 	if err := plan.resolveSecrets(); err != nil {
-		return nil, nil, err
+		return RunResult{}, err
 	}
-	plan.applyDefaults()
-	r := newRun(plan, &progress{out: out, terminal: terminal})
-	defer func() { r.release() }()
-	defer r.clearLeftovers()
-	if err := r.open(); err != nil {
-		return nil, nil, err
+	r, err := o.open(plan)
+	if err != nil {
+		return RunResult{}, err
 	}
-	defer context.AfterFunc(ctx, func() {
-		r.mu.Lock()
-		defer r.mu.Unlock()
-		r.interrupted = time.Now()
-	})()
-	err := r.execute(ctx)
-	if ctx.Err() != nil {
-		r.update(func(f *Facts) { f.Interrupted = true })
-		if elapsed := r.recorder.Elapsed(); elapsed > 0 {
-			r.note("interrupted after %.1f s: the verdict covers what was recorded until then", elapsed.Seconds())
-		} else {
-			r.note("interrupted before the clients started: nothing was recorded")
-		}
-	}
-	if refusal, refused := errors.AsType[*schedule.Refusal](err); refused {
-		r.update(func(f *Facts) { f.Refusal = refusal.Error() })
-	} else if err != nil && !errors.Is(err, context.Canceled) {
-		r.addProblem(err) // the verdict shows it
-	}
+	defer r.release()
+	defer r.interruption.Watch(ctx)()
+	err = plan.runner().execute(ctx, r, planned)
+	r.recordEnd(ctx, err)
 	if err := r.close(); err != nil {
-		return nil, nil, err
+		return RunResult{}, err
 	}
-	// An interrupted run has a verdict too.
-	judging, cancel := r.phase(ctx, judgeDeadline, judgeLimit)
+	judging, cancel := r.interruption.Phase(ctx, phases.JudgeDeadline, judgeLimit) // an interrupted run has a verdict too
 	defer cancel()
-	return Judge(judging, r.dir)
+	return o.judge(judging, r.Dir)
 }
 
 // judgeLimit is for all checkers together. Each has its own budget.
 const judgeLimit = 24 * time.Hour
 
+// validate validates a plan with these options, and returns its faults.
+func (o RunOptions) validate(plan *Plan) (planned nemesis.Schedule, err error) {
+	if o.Faults == nil {
+		if err := plan.Validate(); err != nil {
+			return planned, err
+		}
+		planned, err = plan.faults()
+	} else {
+		err = plan.validateWith(func() (err error) {
+			planned, err = plan.givenFaults(*o.Faults)
+			return err
+		})
+	}
+	if err != nil {
+		return planned, err
+	}
+	if err := plan.checkPlatform(); err != nil {
+		return planned, err
+	}
+	return planned, plan.checkTriggers(planned)
+}
+
+// judge judges a run that has ended.
+func (o RunOptions) judge(ctx context.Context, dir Directory) (RunResult, error) {
+	run, err := loadRun(dir)
+	if err != nil {
+		return RunResult{}, err
+	}
+	judgement, err := run.saveJudgement(ctx)
+	if err != nil {
+		return RunResult{}, err
+	}
+	result := RunResult{Judgement: judgement, Facts: run.Facts}
+	if o.OmitReports {
+		result.Report = publish.Report(run.Run, judgement)
+		return result, nil
+	}
+	_, result.Report, err = run.writeReports(judgement)
+	return result, err
+}
+
 // run is an active run.
 type run struct {
-	plan     Plan
-	dir      Directory
-	release  func() // unlocks the directory
-	progress *progress
-	recorder *histories.Recorder
-	workload workloads.Workload
-	clock    *clockWatch
-
-	mu          sync.Mutex // guards the fields below; facts that are set before the clients start need no lock
-	facts       Facts
-	interrupted time.Time                // zero: not interrupted
-	lost        map[string]time.Duration // time since which the harness has no connection to a node's host or agent
-
-	stopped  chan struct{} // closed when a failure of the harness ends the run
-	stopOnce sync.Once
-
-	readsTimedOut atomic.Bool // a node did not answer all final reads
+	*rundir.Active
+	plan         Plan
+	options      RunOptions
+	progress     *runProgress
+	interruption *phases.Interruption
+	release      func() // unlocks the directory
 }
 
-func newRun(plan Plan, progress *progress) *run {
-	progress.mask = plan.mask()
-	return &run{
-		plan: plan, progress: progress, clock: newClockWatch(machineClocks()), stopped: make(chan struct{}),
-		release: func() {},
-	}
-}
-
-// open creates the run directory and an empty history.
-func (r *run) open() error {
+// open creates the directory of a run, with an empty history. The caller must call release.
+func (o RunOptions) open(plan Plan) (*run, error) {
 	now := time.Now()
-	dir, err := rundir.Create(r.plan.Runs, r.plan.Name, now)
+	dir, err := rundir.Create(plan.Runs, plan.Name, now)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	r.dir, r.facts = dir, rundir.NewFacts(dir, newID(now), now, r.plan.nodeNames())
-	if r.release, err = rundir.Lock(dir); err != nil {
-		r.note("checker clean would take this run for a dead one and remove its nodes: %v", err)
+	r := &run{
+		plan: plan, options: o, interruption: &phases.Interruption{Clock: clock.Goroutines{Origin: now}},
+		progress: &runProgress{line: progress.Line{Out: cmp.Or(o.Out, io.Discard), Terminal: o.Terminal}, mask: plan.mask()},
 	}
-	if r.workload, err = r.plan.makeWorkload(); err != nil {
-		return err
+	r.Active = rundir.NewActive(dir, rundir.NewFacts(dir, newID(now), now, plan.nodeNames()), r.progress.Say)
+	r.release, err = rundir.Lock(dir)
+	if err != nil {
+		r.Note("checker clean would take this run for a dead one and remove its nodes: %v", err)
 	}
+	if err := r.saveInputs(); err != nil {
+		r.release()
+		return nil, err
+	}
+	return r, nil
+}
+
+// saveInputs writes the plan and the first facts, and creates the history, whose clock starts with the clients.
+func (r *run) saveInputs() (err error) {
 	saved := r.plan
-	if saved.Schedule != "" {
-		saved.Schedule = filepath.Base(dir.Schedule()) // the copy in the run directory
+	if saved.Schedule != "" || r.options.Faults != nil {
+		saved.Schedule = filepath.Base(r.Dir.Schedule()) // the copy in the run directory
 	}
 	if saved.SystemFile != "" {
-		if r.facts.Job.Commit == "" && !r.plan.isVirtual() { // git would take longer than some simulations
-			r.facts.Job.Commit = r.plan.systemCommit()
-		}
-		if err := saved.copySystemFile(dir); err != nil {
+		if err := saved.copySystemFile(r.Dir); err != nil {
 			return err
 		}
 	}
-	if err := saved.Save(dir.Plan()); err != nil {
+	if err := saved.Save(r.Dir.Plan()); err != nil {
 		return err
 	}
 	r.noteClearSecrets()
 	for _, note := range r.plan.notesOnCopy() {
-		r.note("%s", note)
+		r.Note("%s", note)
 	}
-	if err := r.facts.Save(dir); err != nil {
+	facts := r.Facts()
+	if err := facts.Save(r.Dir); err != nil {
 		return err
 	}
-	if err := rundir.SaveDigest(dir, r.facts.Summarize(r.plan.digest())); err != nil {
+	if err := rundir.SaveDigest(r.Dir, facts.Summarize(r.plan.digest())); err != nil {
 		return err
 	}
-	// its clock starts with the clients
-	r.recorder, err = histories.Create(dir.History(), histories.Header{Run: r.facts.ID})
+	r.Recorder, err = histories.Create(r.Dir.History(), histories.Header{Run: r.ID})
 	return err
 }
 
@@ -154,96 +212,65 @@ func (p *Plan) copySystemFile(dir Directory) error {
 	return spec.Save(dir.System())
 }
 
-// execute deploys the system, tests it and removes the cluster.
-func (r *run) execute(ctx context.Context) (err error) {
-	if r.plan.isVirtual() {
-		return r.simulate(ctx)
+// recordEnd records why a run has ended early, if it has. err is the error of its runner.
+func (r *run) recordEnd(ctx context.Context, err error) {
+	if ctx.Err() != nil {
+		r.Update(func(f *Facts) { f.Interrupted = true })
+		if elapsed := r.Recorder.Elapsed(); elapsed > 0 {
+			r.Note("interrupted after %.1f s: the verdict covers what was recorded until then", elapsed.Seconds())
+		} else {
+			r.Note("interrupted before the clients started: nothing was recorded")
+		}
 	}
-	planned, err := r.plan.faults()
-	if err != nil {
-		return err
+	if refusal, refused := errors.AsType[*schedule.Refusal](err); refused {
+		r.Update(func(f *Facts) { f.Refusal = refusal.Error() })
+	} else if err != nil && !errors.Is(err, context.Canceled) {
+		r.AddProblem(blame(err)) // the verdict shows it
 	}
-	r.progress.Say("run %s  seed %d  %s", r.facts.ID, r.plan.Seed, r.dir)
-	d, err := r.deploy(ctx, planned)
-	if d != nil {
-		defer func() {
-			// An interrupted or failed run removes its cluster too.
-			downCtx, cancel := r.phase(ctx, stopDeadline, takeDownLimit)
-			defer cancel()
-			if err := d.takeDown(downCtx); err != nil {
-				r.reportProblem(err)
-			}
-		}()
+}
+
+// blame marks the error of a node that did not start or serve, because that is no failure of the harness.
+func blame(err error) error {
+	if failed, ofNode := errors.AsType[*phases.NodeError](err); ofNode {
+		return &rundir.ProblemError{Kind: rundir.NodeFailed, Node: failed.Node, Err: err}
 	}
-	if err != nil {
-		return err
-	}
-	r.update(func(f *Facts) { f.SharedClock = d.sharesClock() })
-	defer d.addSystemNotes()
-	return r.test(ctx, d)
+	return err
 }
 
 // close closes the history and records the end of the run in run.json.
 func (r *run) close() error {
-	if err := errors.Join(r.recorder.Close(), r.noteRemainingNodes(), r.hideSecretsOfNodes()); err != nil {
-		r.reportProblem(err)
-	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.facts.Ended = time.Now()
-	r.facts.SharedClock = r.facts.SharedClock && r.clock.steady()
-	return r.facts.Save(r.dir)
+	r.reportProblem(r.Recorder.Close())
+	r.reportProblem(r.hideSecretsOfNodes())
+	r.Update(func(f *Facts) { f.Ended = time.Now() })
+	facts := r.Facts()
+	return facts.Save(r.Dir)
 }
 
-// reportProblem prints and records a failure of the harness.
+// reportProblem prints and records a failure of the harness, unless err is nil.
 func (r *run) reportProblem(err error) {
-	r.progress.Say("harness failure: %v", err)
-	r.addProblem(err)
-}
-
-// addProblem records a failure of the harness, with the kind that the type of the error gives it.
-func (r *run) addProblem(err error) {
-	problem := Problem{Kind: rundir.HarnessFailed, Text: err.Error()}
-	if silent, ok := errors.AsType[*notServing](err); ok {
-		problem.Kind, problem.Node = rundir.NodeFailed, silent.node
-	} else if typed, ok := errors.AsType[*problemError](err); ok {
-		problem.Kind, problem.Node = typed.kind, typed.node
+	if err != nil {
+		r.progress.Say("harness failure: %v", err)
+		r.AddProblem(err)
 	}
-	r.update(func(f *Facts) { f.Problems, f.Failures = append(f.Problems, problem.Text), append(f.Failures, problem) })
 }
 
-// problemError gives an error the kind and the node that it will have as a [Problem].
-type problemError struct {
-	error
-	kind rundir.ProblemKind
-	node string
-}
-
-func (e *problemError) Unwrap() error { return e.error }
-
-// withKind returns err as a problem of a kind, or nil if err is nil.
-func withKind(kind rundir.ProblemKind, node string, err error) error {
-	if err == nil {
-		return nil
+// phasesPlan returns the values of the plan that the phases of a run need.
+func (p *Plan) phasesPlan() phases.Plan {
+	plan := phases.Plan{
+		Nodes: p.nodeNames(), Clients: p.Concurrency, End: p.pace().End(),
+		OpTimeout: p.OpTimeout, MinFinalTimeout: minFinalTimeout, Backoff: clientloop.DefaultBackoff,
+		ReadyLimit: p.ReadyLimit, RecoveryLimit: p.RecoveryLimit, ServeWithin: p.quorumServes().Bound,
+		ProbeEachNode: p.ProbeEachNode, AppliedTerms: p.appliedTerms(),
+		NodeEnv: p.NodeEnv, LogPattern: p.LogPattern, LogIgnore: p.LogIgnore,
 	}
-	return &problemError{err, kind, node}
+	if p.promisesEventual() {
+		plan.Convergence = consistency.Convergence
+	}
+	return plan
 }
 
-// note prints a remark and records it for readers of the report.
-func (r *run) note(format string, args ...any) {
-	text := fmt.Sprintf(format, args...)
-	r.progress.Say("%s", text)
-	r.update(func(f *Facts) { f.Notes = append(f.Notes, text) })
-}
-
-func (r *run) update(change func(f *Facts)) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	change(&r.facts)
-}
-
-// stop ends the run early after a failure of the harness.
-func (r *run) stop() { r.stopOnce.Do(func() { close(r.stopped) }) }
+// minFinalTimeout keeps a short --op-timeout from making a slow node look like one that does not recover.
+const minFinalTimeout = time.Second
 
 // newID returns a short identifier for containers and networks: the time and three random bytes.
 func newID(now time.Time) string {

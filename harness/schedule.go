@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/capsize-raft/capsize/internal/deploy"
 	"github.com/capsize-raft/capsize/nemesis"
 	"github.com/capsize-raft/capsize/nemesis/agent"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
@@ -13,48 +14,61 @@ import (
 
 // faults returns the schedule that the plan asks for: the steps of a file, or random steps to generate.
 func (p *Plan) faults() (nemesis.Schedule, error) {
-	planned := nemesis.Schedule{Seed: p.Seed, OutageLimit: p.OutageLimit}
-	switch {
-	case p.Schedule != "":
+	var asked nemesis.Schedule
+	if p.Schedule != "" {
 		loaded, err := nemesis.LoadSchedule(p.Schedule)
 		if err != nil {
-			return planned, &UsageError{"schedule", p.Schedule, err.Error()}
+			return loaded, &UsageError{"schedule", p.Schedule, err.Error()}
 		}
-		planned = loaded
-		planned.Seed = cmp.Or(planned.Seed, p.Seed)
-		planned.OutageLimit = cmp.Or(planned.OutageLimit, p.OutageLimit)
-	case !p.Faultless():
-		planned.Random = []nemesis.RandomSteps{
+		asked = loaded
+	} else if !p.Faultless() {
+		asked.Random = []nemesis.RandomSteps{
 			{From: p.randomFaults(), Interval: p.NemesisInterval, Overlap: p.NemesisOverlap, Swarm: p.Swarm},
 		}
 	}
-	planned, err := p.withUpgrades(planned)
-	if err == nil {
-		err = planned.Validate(p.nodeNames(), p.pace().End())
+	planned, err := p.completeFaults(asked)
+	switch {
+	case err == nil:
+		return planned, nil
+	case p.Schedule == "":
+		return planned, &UsageError{"nemesis", strings.Join(p.Nemesis, ","), err.Error()}
 	}
-	if err == nil {
-		err = p.checkStepGroups(planned)
-	}
+	return planned, &UsageError{"schedule", p.Schedule, err.Error()}
+}
+
+// givenFaults is like faults, for a schedule that replaces those of the plan.
+func (p *Plan) givenFaults(given nemesis.Schedule) (nemesis.Schedule, error) {
+	planned, err := p.completeFaults(given)
 	if err != nil {
-		if p.Schedule == "" {
-			return planned, &UsageError{"nemesis", strings.Join(p.Nemesis, ","), err.Error()}
-		}
-		return planned, &UsageError{"schedule", p.Schedule, err.Error()}
+		return planned, &UsageError{Reason: "invalid schedule: " + err.Error()}
 	}
 	return planned, nil
 }
 
+// completeFaults adds the values of the plan that a schedule lacks, and validates the result.
+func (p *Plan) completeFaults(planned nemesis.Schedule) (nemesis.Schedule, error) {
+	planned.Seed = cmp.Or(planned.Seed, p.Seed)
+	planned.OutageLimit = cmp.Or(planned.OutageLimit, p.OutageLimit)
+	planned, err := p.withUpgrades(planned)
+	if err != nil {
+		return planned, err
+	}
+	if err := planned.Validate(p.nodeNames(), p.pace().End()); err != nil {
+		return planned, err
+	}
+	return planned, p.checkStepGroups(planned)
+}
+
 // checkTriggers rejects a step that waits for what a run in real time does not have.
-func (p *Plan) checkTriggers() error {
-	planned, err := p.faults()
-	if step := planned.NeedingTrace(); err == nil && step > 0 {
-		err = &UsageError{
+func (p *Plan) checkTriggers(planned nemesis.Schedule) error {
+	if step := planned.NeedingTrace(); step > 0 {
+		return &UsageError{
 			"schedule", p.Schedule,
 			fmt.Sprintf("step %d waits for an event of a trace, which only clusters in virtual time have: wait for a log or "+
 				"a state", step),
 		}
 	}
-	return err
+	return nil
 }
 
 // skippedFaults names the random faults of a schedule that the cluster does not support; "" if there are none. It omits
@@ -158,18 +172,25 @@ func (r *run) makeSchedule(planned nemesis.Schedule, survey schedule.Survey) (ne
 		return complete, err
 	}
 	if skipped := skippedFaults(planned, survey); skipped != "" { // not printed now, because the verdict shows it
-		r.update(func(f *Facts) { f.Notes = append(f.Notes, "skipped, not supported on this cluster: "+skipped) })
+		r.Update(func(f *Facts) { f.Notes = append(f.Notes, "skipped, not supported on this cluster: "+skipped) })
 	}
 	complete, err = r.plan.withUpgrades(complete)
 	if err != nil {
 		return complete, err
 	}
-	if r.plan.UpgradeTo != "" && !r.plan.Faultless() && !complete.Uses(upgradeFault) {
-		r.note("no node is upgraded to %s: the schedule has no step of the fault %s", r.plan.UpgradeTo, upgradeFault)
+	if r.plan.UpgradeTo != "" && !r.plan.Faultless() && !complete.Uses(deploy.UpgradeFault) {
+		r.Note("no node is upgraded to %s: the schedule has no step of the fault %s", r.plan.UpgradeTo, deploy.UpgradeFault)
 	}
-	r.update(func(f *Facts) { f.Planned = len(complete.Steps) })
+	r.Update(func(f *Facts) { f.Planned = len(complete.Steps) })
 	if len(complete.Steps) > 0 {
 		r.progress.Say("%d faults planned", len(complete.Steps))
 	}
-	return complete, complete.Save(r.dir.Schedule())
+	return complete, complete.Save(r.Dir.Schedule())
+}
+
+// needsProbes reports whether the agents must reach each other, to verify the faults of the network.
+func (p *Plan) needsProbes(planned nemesis.Schedule) bool {
+	return p.LinkDelay > 0 || slices.ContainsFunc([]string{"partition", "packet", "hold"}, func(fault string) bool {
+		return planned.Uses(fault) || slices.Contains(planned.RandomFaults(), fault)
+	})
 }

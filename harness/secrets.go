@@ -45,10 +45,10 @@ func (p *Plan) mask() *mask.Mask {
 
 // noteClearSecrets warns of obvious secrets in the saved plan and system file.
 func (r *run) noteClearSecrets() {
-	for _, path := range []string{r.dir.Plan(), r.dir.System()} {
+	for _, path := range []string{r.Dir.Plan(), r.Dir.System()} {
 		text, _ := os.ReadFile(path) // not every run has a system file
 		if _, names := new(mask.Mask).YAML(string(text)); len(names) > 0 {
-			r.note("%s in the run directory has secrets in clear text (%s). Reports mask them, but the saved files do not. "+
+			r.Note("%s in the run directory has secrets in clear text (%s). Reports mask them, but the saved files do not. "+
 				"Write secret(env:NAME) or secret(file:PATH) in their place, and they are never saved",
 				filepath.Base(path), strings.Join(names, ", "))
 		}
@@ -62,7 +62,7 @@ func (r *run) hideSecretsOfNodes() error {
 		return nil
 	}
 	var problems []error
-	for _, dir := range []string{r.dir.Node(""), r.dir.Cluster()} {
+	for _, dir := range []string{r.Dir.Node(""), r.Dir.Cluster()} {
 		_ = filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
 			var info fs.FileInfo
 			if err == nil {

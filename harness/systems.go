@@ -76,19 +76,25 @@ var systemsByName = newRegistry("system", map[string]System{
 
 	// Systems of the user.
 	"command": {
-		Client: specClient, New: makeFromSpec, Vary: varyOfFile, ServeWithin: slowElection, Groups: groupsOfFile,
+		Client: specClient, New: makeFromSpec(false), reuse: makeFromSpec(true), Vary: varyOfFile,
+		ServeWithin: slowElection, Groups: groupsOfFile,
 	},
 	"example":   {Client: exampleClient, New: makeExample},
 	"maelstrom": {Client: maelstromClient, New: makeMaelstrom, Arguments: true},
 })
 
-// makeSystem returns the system of the plan. It may build its program.
-func (p *Plan) makeSystem(ctx context.Context) (systems.System, error) {
+// makeSystem returns the system of the plan. It may build its program, unless that is installed.
+func (p *Plan) makeSystem(ctx context.Context, installed bool) (systems.System, error) {
 	resolved := *p // hosts of several platforms make the system concurrently
 	if err := resolved.resolveSecrets(); err != nil {
 		return nil, err
 	}
-	system, err := systemsByName.get(p.System).New(ctx, p)
+	registered := systemsByName.get(p.System)
+	create := registered.New
+	if registered.reuse != nil && (installed || build.IsInstalled()) {
+		create = registered.reuse
+	}
+	system, err := create(ctx, p)
 	return system, build.ExplainMissingGo(err)
 }
 
@@ -192,19 +198,23 @@ func librarySystem(l library.Library) System {
 		Version: anyVersion,
 		Module:  l.Module, ServeWithin: slowElection, Vary: varyOfSpec(l.Spec),
 		Groups: func(p *Plan) (systems.Groups, error) { return l.Groups(p.Groups), nil },
-		New: func(ctx context.Context, p *Plan) (systems.System, error) {
-			options := library.Options{
-				Binary: p.NodeBinary, Version: p.SystemVersion, Settings: strings.Join(p.Settings, " "), Groups: p.Groups,
-				Reuse: build.IsInstalled(ctx), // as in the tests of a search
+		New:    makeLibrary(l, false), reuse: makeLibrary(l, true),
+	}
+}
+
+func makeLibrary(l library.Library, installed bool) func(context.Context, *Plan) (systems.System, error) {
+	return func(ctx context.Context, p *Plan) (systems.System, error) {
+		options := library.Options{
+			Binary: p.NodeBinary, Version: p.SystemVersion, Settings: strings.Join(p.Settings, " "), Groups: p.Groups,
+			Reuse: installed,
+		}
+		if options.Binary == "" {
+			var err error
+			if options.Source, err = SourceRoot(); err != nil {
+				return nil, fmt.Errorf("build the node of %s: %w", l.Name, err)
 			}
-			if options.Binary == "" {
-				var err error
-				if options.Source, err = SourceRoot(); err != nil {
-					return nil, fmt.Errorf("build the node of %s: %w", l.Name, err)
-				}
-			}
-			return l.New(ctx, options)
-		},
+		}
+		return l.New(ctx, options)
 	}
 }
 
@@ -226,17 +236,19 @@ func anyVersion(version string) error {
 
 var semver = regexp.MustCompile(`^v\d+\.\d+\.\d+(-[0-9A-Za-z.-]+)?$`)
 
-func makeFromSpec(ctx context.Context, p *Plan) (systems.System, error) {
-	spec, err := p.systemSpec()
-	if err != nil {
-		return nil, err
+func makeFromSpec(installed bool) func(context.Context, *Plan) (systems.System, error) {
+	return func(ctx context.Context, p *Plan) (systems.System, error) {
+		spec, err := p.systemSpec()
+		if err != nil {
+			return nil, err
+		}
+		return newCommandSystem(ctx, spec, installed)
 	}
-	return newCommandSystem(ctx, spec)
 }
 
-// newCommandSystem returns the system of a file, after its install command unless a parent process has run that.
-func newCommandSystem(ctx context.Context, spec *command.Spec) (systems.System, error) {
-	if build.IsInstalled(ctx) {
+// newCommandSystem returns the system of a file, after its install command unless that has run before.
+func newCommandSystem(ctx context.Context, spec *command.Spec, installed bool) (systems.System, error) {
+	if installed || build.IsInstalled() {
 		spec.Install = nil
 	}
 	return command.New(ctx, spec)
@@ -352,21 +364,15 @@ func (p *Plan) documentedErrors() func(text string) bool {
 	return systems.ClientCapabilitiesOf(client).Documented
 }
 
-// Traits are the properties of a system that decide how it can be compared with others.
-type Traits struct {
-	OneAddress    bool // each node needs its own address
-	ReportsLeader bool // the nodes have a status
-}
-
-// TraitsOf returns the traits of a plan's system. It may build the system's program.
-func TraitsOf(ctx context.Context, p *Plan) (Traits, error) {
-	system, err := p.makeSystem(ctx)
-	if err != nil {
-		return Traits{}, err
-	}
-	can := systems.CapabilitiesOf(system)
-	return Traits{OneAddress: can.OneAddress, ReportsLeader: can.ReportsLeader()}, nil
-}
-
 // Systems returns the values of Plan.System.
 func Systems() []string { return systemsByName.names() }
+
+// appliedTerms reports whether the status of a node has the term of the last change that it
+// applied, instead of its current term.
+func (p *Plan) appliedTerms() bool {
+	if p.SystemFile != "" {
+		spec, err := p.systemSpec()
+		return err == nil && spec.Status != nil && spec.Status.AppliedTerm
+	}
+	return systemsByName.get(p.System).AppliedTerm
+}

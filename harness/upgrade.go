@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/capsize-raft/capsize/internal/deploy"
 	"github.com/capsize-raft/capsize/internal/deploy/build"
 	"github.com/capsize-raft/capsize/nemesis"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
@@ -17,15 +18,12 @@ import (
 	"github.com/capsize-raft/capsize/systems"
 )
 
-// upgradeFault is the fault that needs the releases of this file.
-const upgradeFault = "upgrade"
-
 // withUpgrades adds the plan's release to upgrades without one. It returns an error if there is none, or if the system
 // has no such release.
 func (p *Plan) withUpgrades(planned nemesis.Schedule) (nemesis.Schedule, error) {
 	planned.Steps = slices.Clone(planned.Steps)
 	for i, step := range planned.Steps {
-		if step.Fault != upgradeFault {
+		if step.Fault != deploy.UpgradeFault {
 			continue
 		}
 		if step.Params["to"] == "" {
@@ -46,17 +44,17 @@ func (p *Plan) withUpgrades(planned nemesis.Schedule) (nemesis.Schedule, error) 
 // randomFaults returns what random schedules choose from. A release to upgrade to adds the fault upgrade.
 func (p *Plan) randomFaults() []string {
 	if p.UpgradeTo == "" || slices.ContainsFunc(p.Nemesis, func(name string) bool {
-		return slices.Contains(schedule.FaultsIn(name), upgradeFault)
+		return slices.Contains(schedule.FaultsIn(name), deploy.UpgradeFault)
 	}) {
 		return p.Nemesis
 	}
-	return append(slices.Clone(p.Nemesis), upgradeFault)
+	return append(slices.Clone(p.Nemesis), deploy.UpgradeFault)
 }
 
 // validateUpgrade returns an error if the plan upgrades to an unknown release, or upgrades to none.
 func (p *Plan) validateUpgrade() error {
 	if p.UpgradeTo == "" {
-		if p.Schedule == "" && slices.Contains(p.Nemesis, upgradeFault) {
+		if p.Schedule == "" && slices.Contains(p.Nemesis, deploy.UpgradeFault) {
 			return InvalidValue("nemesis", strings.Join(p.Nemesis, ","), "--upgrade-to with the fault upgrade")
 		}
 		return nil
@@ -103,20 +101,10 @@ func (p *Plan) validateRelease(release string) error {
 	return system.Version(release)
 }
 
-// releasesIn returns the releases to which the steps of a schedule upgrade the nodes.
-func releasesIn(planned nemesis.Schedule) (names []string) {
-	for _, step := range planned.Steps {
-		if to := step.Params["to"]; step.Fault == upgradeFault && !slices.Contains(names, to) {
-			names = append(names, to)
-		}
-	}
-	return names
-}
-
 // BuildForNamespace reports whether each node of a plan needs its own address on this machine. If so, it builds every
 // release that the run may start, because without root such a run takes place in a namespace that has no network.
 func BuildForNamespace(ctx context.Context, p *Plan) (needsAddresses bool, err error) {
-	system, err := p.makeSystem(ctx)
+	system, err := p.makeSystem(ctx, false)
 	needsAddresses = p.Cluster == "netns" || err == nil && systems.CapabilitiesOf(system).OneAddress
 	if err != nil || !needsAddresses {
 		return needsAddresses, err
@@ -128,12 +116,12 @@ func BuildForNamespace(ctx context.Context, p *Plan) (needsAddresses bool, err e
 	if err != nil {
 		return true, err
 	}
-	names := releasesIn(planned)
+	names := deploy.ReleasesIn(planned)
 	if p.UpgradeTo != "" && !slices.Contains(names, p.UpgradeTo) { // for random steps
 		names = append(names, p.UpgradeTo)
 	}
 	for _, name := range names {
-		if system, err = p.makeRelease(ctx, name); err == nil {
+		if system, err = p.makeRelease(ctx, name, false); err == nil {
 			_, err = system.Files(ctx)
 		}
 		if err != nil {
@@ -144,7 +132,7 @@ func BuildForNamespace(ctx context.Context, p *Plan) (needsAddresses bool, err e
 }
 
 // makeRelease returns the system in another release: the plan's, except for its program. It may build that.
-func (p *Plan) makeRelease(ctx context.Context, release string) (systems.System, error) {
+func (p *Plan) makeRelease(ctx context.Context, release string, installed bool) (systems.System, error) {
 	if p.System == "command" {
 		spec, err := p.systemSpec()
 		if err != nil {
@@ -153,7 +141,7 @@ func (p *Plan) makeRelease(ctx context.Context, release string) (systems.System,
 		if spec, err = spec.InRelease(release); err != nil {
 			return nil, err
 		}
-		return newCommandSystem(ctx, spec)
+		return newCommandSystem(ctx, spec, installed)
 	}
 	other := *p
 	other.NodeBinary, other.SystemVersion = "", release
@@ -166,5 +154,5 @@ func (p *Plan) makeRelease(ctx context.Context, release string) (systems.System,
 		}
 		other.SystemVersion = ""
 	}
-	return other.makeSystem(ctx)
+	return other.makeSystem(ctx, installed)
 }

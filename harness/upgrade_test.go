@@ -7,32 +7,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/internal/deploy"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
-
-func TestAProcessUsesTheFilesOfItsRelease(t *testing.T) {
-	in := &installedRelease{dir: "releases/1", names: []string{"node", "node.jar", "lib"}}
-	for before, want := range map[string]string{
-		"/h/n1/node":                    "/h/n1/releases/1/node",
-		"x /h/n1/node":                  "x /h/n1/releases/1/node",
-		"x --path=/h/n1/lib:/usr":       "x --path=/h/n1/releases/1/lib:/usr",
-		"java -jar node.jar":            "java -jar /h/n1/releases/1/node.jar",
-		"x ./node":                      "x /h/n1/releases/1/node",
-		"x --name node":                 "x --name node",
-		"x --data /h/n1/node-data":      "x --data /h/n1/node-data",
-		"x --data /h/n1/data":           "x --data /h/n1/data",
-		"x --log /h/n1/library/a.log":   "x --log /h/n1/library/a.log",
-		"x --other /h/n12/node":         "x --other /h/n12/node",
-		"x http://node.example.org/lib": "x http://node.example.org/lib",
-	} {
-		process := clusters.Process{Argv: strings.Fields(before), Env: []string{"A=/h/n1/lib"}}
-		got := in.relocate(process, "/h/n1")
-		if text := strings.Join(got.Argv, " "); text != want || got.Env[0] != "A=/h/n1/releases/1/lib" {
-			t.Errorf("%s: %s, want %s; %s", before, text, want, got.Env)
-		}
-	}
-}
 
 func TestAPlanUpgradesToAReleaseThatTheSystemHas(t *testing.T) {
 	program := filepath.Join(t.TempDir(), "node")
@@ -90,7 +67,7 @@ func TestRandomSchedulesUpgradeOnlyToANamedRelease(t *testing.T) {
 		if planned, err = plan.withUpgrades(planned); err != nil {
 			t.Fatal(err)
 		}
-		at := slices.IndexFunc(planned.Steps, func(s schedule.Step) bool { return s.Fault == upgradeFault })
+		at := slices.IndexFunc(planned.Steps, func(s schedule.Step) bool { return s.Fault == deploy.UpgradeFault })
 		if (at >= 0) != c.want || at >= 0 && planned.Steps[at].Params["to"] != c.to {
 			t.Errorf("%+v: step %d of %+v", c, at, planned.Steps)
 		}

@@ -13,6 +13,7 @@ import (
 	"github.com/capsize-raft/capsize/clusters/ssh/openssh"
 	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/base/platform"
+	"github.com/capsize-raft/capsize/internal/deploy"
 	"github.com/capsize-raft/capsize/internal/run/load"
 	"github.com/capsize-raft/capsize/mistakes"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
@@ -21,11 +22,14 @@ import (
 )
 
 // Validate returns a [UsageError] for the first value of the plan that no run can use.
-func (p *Plan) Validate() error {
+func (p *Plan) Validate() error { return p.validateWith(p.validateNemesis) }
+
+// validateWith is Validate with another check of the faults, because a run can be given other ones.
+func (p *Plan) validateWith(validateFaults func() error) error {
 	for _, validate := range []func() error{
-		p.validateSystem, p.validateCluster, p.validateSettings, p.validateGroups,
-		p.validateClients, p.validateNemesis, p.validateLimits, p.validateChecks,
-		p.validateLoad, p.validateVirtual, p.validateImage, p.validateCopy,
+		p.validateSystem, p.validateCluster, p.validateRunner, p.validateSettings, p.validateGroups,
+		p.validateClients, validateFaults, p.validateLimits, p.validateChecks, p.validateLoad, p.validateImage,
+		p.validateCopy,
 	} {
 		if err := validate(); err != nil {
 			return err
@@ -72,10 +76,9 @@ func (p *Plan) validateSystem() error {
 
 const maxNodes = 25
 
+func (p *Plan) validateRunner() error { return p.runner().validate(p) }
+
 func (p *Plan) validateCluster() error {
-	if err := oneOf("cluster", p.Cluster, clusterKinds); err != nil && !p.isVirtual() {
-		return err
-	}
 	if p.Name != "" && !validName(p.Name) {
 		return InvalidValue("name", p.Name,
 			"letters, digits, dots, dashes and underscores, without a dot at the start (it becomes a directory)")
@@ -89,7 +92,7 @@ func (p *Plan) validateCluster() error {
 	if p.ProbePort != 0 && (p.ProbePort < 1024 || p.ProbePort > 65535) {
 		return InvalidValue("probe-port", p.ProbePort, "a port from 1024 to 65535")
 	}
-	if err := oneOf("kube-privileges", p.KubePrivileges, kubePrivileges); err != nil && p.KubePrivileges != "" {
+	if err := oneOf("kube-privileges", p.KubePrivileges, deploy.KubePrivileges); err != nil && p.KubePrivileges != "" {
 		return err
 	}
 	if p.Cluster != "ssh" && len(p.Hosts) > 0 {

@@ -5,29 +5,31 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"path/filepath"
 	"slices"
 
-	"github.com/capsize-raft/capsize/checkers/consistency"
+	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/internal/run/load"
+	"github.com/capsize-raft/capsize/internal/run/phases"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/virtual"
+	"github.com/capsize-raft/capsize/nemesis"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/systems"
 	"github.com/capsize-raft/capsize/systems/command"
 )
 
-// isVirtual reports whether the nodes are a Go program in virtual time.
-func (p *Plan) isVirtual() bool { return p.Cluster == virtual.Cluster }
+// virtualTime is the [runner] of a Go program in virtual time.
+type virtualTime struct{}
+
+func (virtualTime) command(path string) string { return rundir.PlanCommand(path, true) }
 
 // wrappers are programs that start the real one, which a simulation would take for its command line.
 var wrappers = []string{"sh", "bash", "env", "go", "nice", "taskset"}
 
-// validateVirtual rejects what a program cannot do in virtual time.
-func (p *Plan) validateVirtual() error {
-	if !p.isVirtual() {
-		return nil
-	}
+// validate rejects what a program cannot do in virtual time.
+func (virtualTime) validate(p *Plan) error {
 	if p.SystemFile == "" {
 		return InvalidValue("system", p.System, "a system file with the key package, to simulate a Go program")
 	}
@@ -58,7 +60,9 @@ func (p *Plan) validateVirtual() error {
 }
 
 // buildVirtual builds the program of a valid plan, and returns what its system can do in virtual time.
-func (p *Plan) buildVirtual(ctx context.Context) (*virtual.Program, *command.Spec, systems.Capabilities, error) {
+func (p *Plan) buildVirtual(
+	ctx context.Context, progress io.Writer,
+) (*virtual.Program, *command.Spec, systems.Capabilities, error) {
 	spec, err := p.systemSpec()
 	if err != nil {
 		return nil, nil, systems.Capabilities{}, err
@@ -70,16 +74,15 @@ func (p *Plan) buildVirtual(ctx context.Context) (*virtual.Program, *command.Spe
 	}
 	can := systems.CapabilitiesOf(system)
 	can.StatusCommand = nil // it would be a child process
-	built, err := virtual.Build(ctx, spec.Directory, spec.Package)
+	built, err := virtual.Build(ctx, spec.Directory, spec.Package, virtual.BuildOptions{Progress: progress})
 	if err != nil && ctx.Err() == nil {
 		err = &UsageError{"system-file", p.SystemFile, fmt.Sprintf("package %s: %v", spec.Package, err)}
 	}
 	return built, spec, can, err
 }
 
-// describeVirtual is [Describe] for a program in virtual time.
-func (p *Plan) describeVirtual(ctx context.Context) (Description, error) {
-	_, spec, can, err := p.buildVirtual(ctx)
+func (virtualTime) describe(ctx context.Context, p *Plan, o RunOptions) (Description, error) {
+	_, spec, can, err := p.buildVirtual(ctx, o.Out)
 	if err != nil {
 		return Description{}, err
 	}
@@ -87,74 +90,76 @@ func (p *Plan) describeVirtual(ctx context.Context) (Description, error) {
 	return Description{Traits: traits, Name: p.systemName(), Durable: spec.Data != ""}, nil
 }
 
-// simulate is [run.execute] in virtual time.
-func (r *run) simulate(ctx context.Context) error {
+// execute lets a simulator run the plan. It asks Git for no commit, which would take longer than some simulations.
+func (virtualTime) execute(ctx context.Context, r *run, planned nemesis.Schedule) error {
 	p := &r.plan
-	built, spec, can, err := p.buildVirtual(ctx)
+	built, spec, can, err := p.buildVirtual(ctx, r.options.Out)
 	if err != nil {
 		return err
 	}
-	can.Groups = max(can.Groups, len(spec.Layout().Names))
-	r.recordCapabilities(can)
+	r.DescribeSystem(can, len(spec.Layout().Names))
 	real := p.DefaultCluster()
 	if spec.OneAddress && real == "local" {
 		real = "netns" // a local cluster could not be partitioned
 	}
 	facts := &rundir.Program{Limits: slices.Clone(built.Limits)}
-	facts.SetReal(r.dir, real)
+	facts.SetReal(r.Dir, real)
 	if spec.Status != nil && can.Status == nil {
 		facts.Limits = append(facts.Limits, "status.command is a child process, which cannot be simulated")
 	}
-	r.update(func(f *Facts) { f.Virtual, f.Program = true, facts })
-	if err := r.planVirtualFaults(); err != nil {
+	r.Update(func(f *Facts) {
+		f.Virtual = true
+		f.Program = facts
+	})
+	complete, err := r.planVirtualFaults(planned)
+	if err != nil {
 		return err
 	}
-	job := virtual.Job{
-		ID: r.facts.ID, System: r.dir.System(), Settings: p.Settings, NodeEnv: p.NodeEnv, Schedule: r.dir.Schedule(),
-		Workload: p.Workload, Load: p.loadOptions(), Pace: p.pace(), Clients: p.Concurrency, OpTimeout: p.OpTimeout,
-		ReadyLimit: p.ReadyLimit, RecoveryLimit: p.RecoveryLimit, LinkDelay: p.LinkDelay, History: r.dir.History(),
-		NodeDir: make(map[string]string), ProbeLimit: p.probeLimit(),
-		ProbeEachNode: p.ProbeEachNode && p.Nodes > 2 && p.quorumServes().Bound > 0,
-	}
-	for _, node := range p.nodeNames() {
-		job.NodeDir[node] = r.dir.Node(node)
-	}
-	if p.promisesEventual() {
-		job.Convergence = consistency.Convergence
-	}
-	result, err := built.Run(ctx, job)
-	facts.Virtual, facts.Limits = result.Virtual, append(facts.Limits, result.Limits...)
-	r.update(func(f *Facts) { f.Notes = append(f.Notes, facts.Limits...) })
+	result, err := built.Run(ctx, r.virtualJob(complete))
+	facts.Virtual = result.Virtual
+	facts.Limits = append(facts.Limits, result.Limits...)
+	r.Update(func(f *Facts) { f.Notes = slices.Concat(f.Notes, result.Notes, facts.Limits) })
 	if result.Stacks != "" {
 		const name = "goroutines.txt"
-		r.note("a node did not answer its final reads: %s has the stacks of all nodes", name)
-		err = errors.Join(err, rundir.WriteFile(filepath.Join(string(r.dir), name), []byte(result.Stacks)))
+		r.Note("a node did not answer its final reads: %s has the stacks of all nodes", name)
+		r.reportProblem(rundir.WriteFile(filepath.Join(string(r.Dir), name), []byte(result.Stacks)))
 	}
 	switch {
 	case result.Node != "":
-		return withKind(rundir.NodeFailed, result.Node, errors.New(result.Problem))
+		return &phases.NodeError{Node: result.Node, Err: errors.New(result.Problem)}
 	case result.Problem != "":
 		return errors.New(result.Problem)
 	}
 	return err
 }
 
-// planVirtualFaults saves the schedule of a simulated program.
-func (r *run) planVirtualFaults() error {
-	planned, err := r.plan.faults()
-	if err != nil {
-		return err
+// virtualJob returns the job of a run whose schedule has no random parts.
+func (r *run) virtualJob(complete nemesis.Schedule) virtual.Job {
+	p := &r.plan
+	job := virtual.Job{
+		Plan: p.phasesPlan(), System: r.Dir.System(), Settings: p.Settings, SecretFiles: secrets.Files(),
+		Schedule: complete, LinkDelay: p.LinkDelay, Workload: p.Workload, Load: p.loadOptions(), Pace: p.pace(),
+		History: r.Dir.History(), NodeDir: make(map[string]string),
 	}
+	job.Disturbed = len(complete.Steps) > 0
+	for _, node := range job.Nodes {
+		job.NodeDir[node] = r.Dir.Node(node)
+	}
+	return job
+}
+
+// planVirtualFaults generates the random steps of a simulated program, and saves the result.
+func (r *run) planVirtualFaults(planned nemesis.Schedule) (nemesis.Schedule, error) {
 	complete, err := planned.ExpandNamed(r.plan.circumstances(virtual.Simulates))
 	if err != nil {
-		return err
+		return complete, err
 	}
 	for i, step := range complete.Steps {
 		if fault, _ := schedule.Named(step.Fault); !virtual.Simulates(fault, fault.About().WithDefaults(step.Params)) {
-			return fmt.Errorf("step %d: the fault %s cannot be simulated with these parameters: use checker run", i+1,
-				cmp.Or(step.Entry, step.Fault))
+			return complete, fmt.Errorf("step %d: the fault %s cannot be simulated with these parameters: use checker run",
+				i+1, cmp.Or(step.Entry, step.Fault))
 		}
 	}
-	r.update(func(f *Facts) { f.Planned = len(complete.Steps) })
-	return complete.Save(r.dir.Schedule())
+	r.Update(func(f *Facts) { f.Planned = len(complete.Steps) })
+	return complete, complete.Save(r.Dir.Schedule())
 }

@@ -104,3 +104,8 @@ func (p *Plan) fitting(fits func(workloads.Workload) bool) (found []workloads.Wo
 
 // Workloads returns the values of Plan.Workload.
 func Workloads() []string { return workloadsByName.names() }
+
+func (p *Plan) promisesEventual() bool {
+	model, err := consistency.Parse(p.Consistency)
+	return err == nil && model == consistency.Eventual
+}

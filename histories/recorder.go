@@ -121,8 +121,8 @@ func (r *Recorder) Elapsed() time.Duration {
 // Record assigns the next index and the current time to e, records it, and returns it. [Recorder.Err]
 // returns an error of the disk; after one, nothing more is recorded.
 func (r *Recorder) Record(e Event) Event {
-	if e.Process < 0 && secrets.InUse() { // Completion has done this for the errors of clients
-		e = secrets.Rewrite(e, secrets.Hide)
+	if e.Process < 0 { // Completion has done this for the errors of clients
+		e = secrets.HideIn(e)
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()

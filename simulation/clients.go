@@ -23,30 +23,26 @@ type clients struct {
 	*cluster
 	process *network.Process
 
-	loop *clientloop.Loop
-
 	mu     sync.Mutex // guards the rest; never held while a goroutine waits for time
 	calls  map[uint64]*call
 	called uint64
+	update update // the best one to repeat after healing
 }
 
+// serverCall is what a client asks of a server.
+type serverCall func(context.Context, Server) (histories.Reply, error)
+
 type call struct {
-	op    workloads.Op
-	reply histories.Reply
-	err   error
+	request serverCall
+	reply   histories.Reply
+	err     error
 }
 
 // retryAfter is the pause of a client after an operation that did not succeed.
 const retryAfter = 20 * time.Millisecond
 
-func newClients(c *cluster, generator workloads.Generator) *clients {
-	return &clients{
-		cluster: c, process: c.network.Process(clientHost), calls: make(map[uint64]*call),
-		loop: &clientloop.Loop{
-			Generator: generator, Nodes: c.names, Threads: c.plan.Concurrency, Record: c.record, OpTimeout: c.plan.OpTimeout,
-			Backoff: clientloop.Backoff{Min: retryAfter, Max: retryAfter},
-		},
-	}
+func newClients(c *cluster) *clients {
+	return &clients{cluster: c, process: c.network.Process(clientHost), calls: make(map[uint64]*call)}
 }
 
 // requests is the port at which a node serves the clients.
@@ -82,7 +78,7 @@ func (n *Node) answer(conn net.Conn, server Server) {
 		}
 		call := n.cluster.clients.take(binary.LittleEndian.Uint64(id[:]))
 		ctx, cancel := context.WithTimeout(n.alive, n.cluster.plan.OpTimeout)
-		call.reply, call.err = workloads.PerformWith(ctx, n.cluster.plan.Workload, server, call.op)
+		call.reply, call.err = call.request(ctx, server)
 		cancel()
 		if _, err := conn.Write(id[:]); err != nil {
 			return
@@ -109,7 +105,7 @@ func (c *clients) connect(home string, _ bool) clientloop.Client {
 	return &processClient{clients: c, home: home, open: make(map[string]net.Conn)}
 }
 
-func (c *processClient) Ready(string) error { return nil }
+func (c *processClient) Ready(context.Context, string) error { return nil }
 
 func (c *processClient) Perform(ctx context.Context, op workloads.Op) (answer clientloop.Answer) {
 	nodes := c.names
@@ -117,11 +113,19 @@ func (c *processClient) Perform(ctx context.Context, op workloads.Op) (answer cl
 		nodes = nil // the operation tests this node
 	}
 	ask := func(node string) (err error) {
-		answer.Reply, err = c.request(ctx, node, op)
+		answer.Reply, err = c.send(ctx, node, c.perform(op))
 		return err
 	}
 	answer.Node, answer.Err = systems.AskLeader(ctx, nodes, cmp.Or(op.Node, c.home), op.Stale || op.Final, ask)
+	c.noteUpdate(op, answer.Err == nil)
 	return answer
+}
+
+// perform returns the request for an operation of the workload.
+func (c *clients) perform(op workloads.Op) serverCall {
+	return func(ctx context.Context, server Server) (histories.Reply, error) {
+		return workloads.PerformWith(ctx, c.plan.Workload, server, op)
+	}
 }
 
 func (c *processClient) Close() error {
@@ -132,8 +136,8 @@ func (c *processClient) Close() error {
 	return nil
 }
 
-// request lets a node perform an operation, once.
-func (c *processClient) request(ctx context.Context, node string, op workloads.Op) (histories.Reply, error) {
+// send lets a node perform a request, once.
+func (c *processClient) send(ctx context.Context, node string, r serverCall) (histories.Reply, error) {
 	conn := c.open[node]
 	if conn == nil {
 		var err error
@@ -142,11 +146,11 @@ func (c *processClient) request(ctx context.Context, node string, op workloads.O
 		}
 		c.open[node] = conn
 	}
-	request := &call{op: op}
+	sent := &call{request: r}
 	c.mu.Lock()
 	c.called++
 	id := binary.LittleEndian.AppendUint64(nil, c.called)
-	c.calls[c.called] = request
+	c.calls[c.called] = sent
 	c.mu.Unlock()
 	limit, _ := ctx.Deadline()
 	err := conn.SetDeadline(limit)
@@ -161,5 +165,5 @@ func (c *processClient) request(ctx context.Context, node string, op workloads.O
 		delete(c.open, node)
 		return histories.Reply{}, err
 	}
-	return request.reply, request.err
+	return sent.reply, sent.err
 }

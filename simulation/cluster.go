@@ -2,9 +2,11 @@ package simulation
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"slices"
+	"strings"
 	"sync"
 	"testing/synctest"
 	"time"
@@ -12,6 +14,8 @@ import (
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/hooks"
+	runclock "github.com/capsize-raft/capsize/internal/run/clock"
+	"github.com/capsize-raft/capsize/internal/run/phases"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/raftnode/files/crashfs"
 	"github.com/capsize-raft/capsize/simulation/faults"
@@ -20,76 +24,66 @@ import (
 
 // cluster has the nodes of one seed.
 type cluster struct {
-	plan    *Plan
-	names   []string
-	start   func(*Node) (Server, error)
-	network *network.Network
-	hosts   map[string]*host
-	entries *entries
-	began   time.Time
-	clients *clients
-	closing sync.WaitGroup // Close of the processes that were killed
-	// events are those that a step of the schedule waits for. The nemesis answers each by closing its channel.
-	events chan happening
-	healed chan struct{} // closed when the nemesis takes no more events
+	plan     *Plan
+	names    []string
+	start    func(*Node) (Server, error)
+	network  *network.Network
+	hosts    map[string]*host
+	logs     map[string]*nodeLog
+	entries  *entries
+	clock    runclock.Clock
+	history  *phases.Memory
+	observer *phases.Observer
+	nemesis  *phases.Simulated
+	clients  *clients
+	closing  sync.WaitGroup // Close of the processes that were killed
 
-	mu        sync.Mutex // guards the rest; never held while a goroutine waits for time
-	triggers  []schedule.Trigger
-	history   []histories.Event
-	logs      map[string][]string
-	nodes     map[string]*Node // the running ones
-	all       []*Node
-	reporters map[string]bool // the nodes that have reported a status
-	leaders   schedule.Leadership
-	problems  []string
+	mu       sync.Mutex       // guards the rest; never held while a goroutine waits for time
+	nodes    map[string]*Node // the running ones
+	all      []*Node
+	problems []string
 	// deadlocked is the first node with a deadlock, and deadlock has the stacks.
 	deadlocked, deadlock string
 }
 
-type happening struct {
-	schedule.Event
-	handled chan struct{}
+// nodeLog is what the processes of a node have logged.
+type nodeLog struct {
+	*phases.Log
+	text strings.Builder
 }
 
+// newCluster returns a cluster whose history begins now, before its nodes start.
 func newCluster(
 	plan *Plan, seed uint64, directory func() (string, error), start func(*Node) (Server, error),
 ) *cluster {
 	c := &cluster{
 		plan: plan, names: plan.nodeNames(), start: start, network: network.New(seed), hosts: make(map[string]*host),
-		began: time.Now(), events: make(chan happening), healed: make(chan struct{}), logs: make(map[string][]string),
-		nodes: make(map[string]*Node), reporters: make(map[string]bool),
+		clock: runclock.Goroutines{Origin: time.Now()}, logs: make(map[string]*nodeLog), nodes: make(map[string]*Node),
 	}
-	// Growing the history would copy it several times.
-	c.history = make([]histories.Event, 0, int(min(2.1*plan.Rate*plan.TimeLimit.Seconds(), 1<<15)))
+	c.history = phases.NewMemory(c.clock)
+	c.history.BeginAt(0)
+	c.observer = phases.NewObserver(c.history, plan.groups(seed).Main)
+	c.nemesis = phases.NewSimulated(c.history, c.pause, c.resume)
 	c.entries = &entries{record: c.observed, first: make(map[position]claim)}
+	c.clients = newClients(c)
 	for i, name := range c.names {
 		c.hosts[name] = &host{name: name, root: directory, disk: crashfs.New(seed<<8 + uint64(i)), clock: newClock()}
+		log := new(nodeLog)
+		log.Log = phases.NewLog(&log.text)
+		c.logs[name] = log
 	}
 	return c
 }
 
-// record adds an event to the history, with the next index and the time.
-func (c *cluster) record(e histories.Event) histories.Event {
-	defer hooks.Leave().Enter()
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	e.Index, e.Time = len(c.history), time.Since(c.began)
-	c.history = append(c.history, e)
-	return e
-}
+func (c *cluster) observed(e histories.Event) { phases.Observed(c.history, e) }
 
-// observed adds an event of the observer.
-func (c *cluster) observed(e histories.Event) {
-	e.Process, e.Type = histories.Observer, histories.Info
-	c.record(e)
-}
-
+// log adds a line to the log of a node, and lets the nemesis act on it before the node continues.
 func (c *cluster) log(node string, level slog.Level, line string) {
-	defer hooks.Leave().Enter()
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.logs[node] = append(c.logs[node], fmt.Sprintf("%12.6f %-5s %s", time.Since(c.began).Seconds(), level, line))
+	c.logs[node].Print(fmt.Sprintf("%12.6f %-5s %s", c.history.Elapsed().Seconds(), level, line))
+	c.happened(schedule.Event{Node: node, Log: line})
 }
+
+func (c *cluster) happened(e schedule.Event) { c.nemesis.Happened(e) }
 
 // boot starts a process on a node's host. It does not wait for it.
 func (c *cluster) boot(name string) <-chan error {
@@ -99,10 +93,13 @@ func (c *cluster) boot(name string) <-chan error {
 		process: c.network.Process(name), boot: h.boots(), life: hooks.NewProcess(name, nil),
 	}
 	n.followClock()
-	n.Disk, n.Logger = disk{h.disk, n}, slog.New(handler{node: n})
+	n.Disk = disk{h.disk, n}
+	n.Logger = slog.New(handler{node: n})
+	_ = c.logs[name].Begin(clusters.Process{}) // only a rule can be invalid, and no checker reads these logs
 	n.alive, n.end = context.WithCancel(context.Background())
 	c.mu.Lock()
-	c.nodes[name], c.all = n, append(c.all, n)
+	c.nodes[name] = n
+	c.all = append(c.all, n)
 	c.mu.Unlock()
 	done := make(chan error, 1)
 	n.life.Go(func() { done <- c.run(n) })
@@ -146,7 +143,9 @@ func (c *cluster) kill(name, lost string) {
 		} else {
 			n.process.PowerOff()
 		}
-		c.report(name, histories.Status{})
+		if c.observer.WasUp(name) {
+			c.observer.Report(name, histories.Status{})
+		}
 	}
 	if !hooks.Installed() && c.hosts[name].isUsed() {
 		synctest.Wait() // no write is under way
@@ -174,7 +173,8 @@ func (c *cluster) findDeadlock(n *Node) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if stacks != "" && c.deadlocked == "" {
-		c.deadlocked, c.deadlock = n.Name, stacks
+		c.deadlocked = n.Name
+		c.deadlock = stacks
 	}
 }
 
@@ -215,10 +215,9 @@ func (c *cluster) server(name string) Server {
 // forFaults returns the cluster as the nemesis sees it.
 func (c *cluster) forFaults() faults.Cluster {
 	all := faults.Cluster{
-		Nodes: c.names, Leader: c.leads, Groups: &c.leaders, Cut: c.network.Cut, Shape: c.network.Shape,
+		Nodes: c.names, Leader: c.leads, Groups: &c.observer.Leaders, Cut: c.network.Cut, Shape: c.network.Shape,
 		Kill: c.kill, Start: func(node string) { c.boot(node) },
-		Pause:  func(node string) { c.running(node).pausable().Pause() },
-		Resume: func(node string) { c.running(node).pausable().Resume() },
+		Pause: c.pause, Resume: c.resume,
 		Rate: func(node string, rate float64) {
 			c.hosts[node].clock.setRate(rate)
 			if n := c.running(node); n != nil {
@@ -237,57 +236,21 @@ func (c *cluster) forFaults() faults.Cluster {
 	return all
 }
 
-// inject runs the schedule until ctx ends, and then heals everything.
-func (c *cluster) inject(ctx context.Context, s schedule.Schedule) {
-	defer close(c.healed)
-	c.mu.Lock()
-	for _, step := range s.Steps {
-		for _, trigger := range []*schedule.Trigger{step.When, step.Until} {
-			if trigger != nil {
-				c.triggers = append(c.triggers, *trigger)
-			}
-		}
-	}
-	c.mu.Unlock()
-	nemesis := faults.New(s, c.forFaults(), func(e histories.Event) {
-		if e.Fault.Phase == histories.Landed || e.Fault.Phase == histories.Healed {
-			e.Fault.Proof = []string{"the simulation did it"}
-		}
-		c.record(e)
-	})
-	for {
-		due := make(<-chan time.Time)
-		if at, more := nemesis.Next(); more {
-			timer := time.NewTimer(at - time.Since(c.began))
-			defer timer.Stop()
-			due = timer.C
-		}
-		select {
-		case <-ctx.Done():
-			nemesis.HealAll(time.Since(c.began))
-			return
-		case <-due:
-			nemesis.Run(time.Since(c.began))
-		case e := <-c.events:
-			nemesis.Observe(time.Since(c.began), e.Event)
-			close(e.handled)
-		}
-	}
-}
+func (c *cluster) pause(node string)  { c.running(node).pausable().Pause() }
+func (c *cluster) resume(node string) { c.running(node).pausable().Resume() }
 
-// happened lets the nemesis act on an event before its node continues.
-func (c *cluster) happened(e schedule.Event) {
-	c.mu.Lock()
-	triggers := c.triggers
-	c.mu.Unlock()
-	if !slices.ContainsFunc(triggers, func(t schedule.Trigger) bool { return t.Matches(e) }) {
-		return
+// state asks the server of a node for its state.
+func (c *cluster) state(ctx context.Context, _ clusters.Cluster, node string) (histories.State, error) {
+	stater, runs := c.server(node).(Stater)
+	if !runs {
+		return histories.State{}, errors.New("it did not start again")
 	}
-	h := happening{e, make(chan struct{})}
+	var state histories.State
 	select {
-	case c.events <- h:
-		<-h.handled
-	case <-c.healed:
+	case <-c.running(node).call(func() { state = stater.State() }):
+		return state, nil
+	case <-ctx.Done():
+		return histories.State{}, ctx.Err()
 	}
 }
 
@@ -300,7 +263,7 @@ func (c *cluster) observe(n *Node, server Reporter) {
 		defer hooks.Leave().Enter() // the clock of the node can stand still
 		time.Sleep(pollEvery)
 	}
-	for changes := new(histories.StatusChanges); n.alive.Err() == nil; wait() {
+	for ; n.alive.Err() == nil; wait() {
 		// Role and term are of the same time if both are the same in two answers.
 		n.Pass()
 		status, again := server.Status(), server.Status()
@@ -310,35 +273,14 @@ func (c *cluster) observe(n *Node, server Reporter) {
 		if _, differs := between.Of(again); differs {
 			continue
 		}
-		if status, changed := changes.Of(status); changed && n.alive.Err() == nil {
-			c.report(n.Name, status)
-		}
-	}
-}
-
-// report records the status of a node that has changed, and passes the events that follow to the nemesis.
-func (c *cluster) report(name string, status histories.Status) {
-	c.mu.Lock()
-	reports := c.reporters[name] || status.Up
-	if reports {
-		c.reporters[name] = true
-	}
-	c.mu.Unlock()
-	if !reports {
-		return
-	}
-	c.observed(histories.Event{F: "status", Node: name, Status: &status})
-	for _, e := range c.leaders.Observe(name, status) {
-		if status.Up {
-			c.happened(e)
-		} else { // the nemesis does that itself, and takes no event meanwhile
-			go c.happened(e)
+		if n.alive.Err() == nil {
+			c.observer.Report(n.Name, status)
 		}
 	}
 }
 
 func (c *cluster) leads() string {
-	leader, _ := c.leaders.Leader("")
+	leader, _ := c.observer.Leader()
 	return leader
 }
 

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/base/hooks"
-	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/raftnode/files"
 	"github.com/capsize-raft/capsize/simulation/network"
 )
@@ -173,7 +172,6 @@ func (h handler) Handle(_ context.Context, r slog.Record) error {
 	})
 	if !h.node.dead.Load() {
 		h.node.cluster.log(h.node.Name, r.Level, line.String())
-		h.node.cluster.happened(schedule.Event{Node: h.node.Name, Log: line.String()})
 	}
 	h.node.Pass()
 	return nil

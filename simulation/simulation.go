@@ -30,6 +30,7 @@ import (
 	_ "github.com/capsize-raft/capsize/nemesis/builtin" // registers the faults
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/simulation/faults"
+	"github.com/capsize-raft/capsize/systems"
 	"github.com/capsize-raft/capsize/workloads"
 	"github.com/capsize-raft/capsize/workloads/register"
 )
@@ -62,6 +63,10 @@ type Plan struct {
 	NemesisInterval time.Duration
 	// Schedule, if not nil, replaces Nemesis.
 	Schedule *schedule.Schedule
+
+	// Groups describes the Raft groups of a server that has several. Each gets one write before the clients begin, and
+	// must still have that value after healing. The server needs the methods of the register workload for that.
+	Groups systems.Groups
 
 	// Expect is the checker that must find a violation, such as linearizability: the test passes when a seed fails, and
 	// only then. With it a node that has a bug on purpose shows that the test can fail. If the seeds do not find

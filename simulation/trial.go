@@ -2,7 +2,6 @@ package simulation
 
 import (
 	"context"
-	"maps"
 	mathrand "math/rand"
 	"os"
 	"runtime"
@@ -17,7 +16,10 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/hooks"
 	"github.com/capsize-raft/capsize/internal/run/clientloop"
+	"github.com/capsize-raft/capsize/internal/run/load"
+	"github.com/capsize-raft/capsize/internal/run/phases"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
+	"github.com/capsize-raft/capsize/simulation/faults"
 	"github.com/capsize-raft/capsize/workloads"
 	"github.com/capsize-raft/capsize/workloads/generators"
 )
@@ -97,9 +99,6 @@ const (
 // run runs the seed in the bubble.
 func (o *trial) run() {
 	c, p := o.cluster, o.plan
-	every := time.Duration(float64(time.Second) / p.Rate)
-	paced := generators.Stagger(every, p.Workload.NewGenerator(o.Seed, p.Concurrency))
-	c.clients = newClients(c, generators.Idle(o.Seed, p.idle, paced))
 	defer c.haltAll()
 	defer o.collect()
 	if !o.start() {
@@ -114,23 +113,47 @@ func (o *trial) run() {
 	if p.planned != nil {
 		p.planned(o.Schedule.Steps)
 	}
-	injecting, heal := context.WithCancel(context.Background())
-	go c.inject(injecting, o.Schedule)
-
-	working, cancel := context.WithTimeout(context.Background(), p.TimeLimit)
-	defer cancel()
-	clock := clientloop.GoClock{Start: c.began}
-	_ = c.clients.loop.Run(working, clock, c.clients.connect) // these clients are always ready, so there is no error
-	heal()
-	<-c.healed
-	healed := time.Now()
-	_ = c.clients.loop.ReadFinal(context.Background(), clock, c.clients.connect, p.RecoveryLimit) // likewise
-	if time.Since(healed) > p.RecoveryLimit/2 {
-		o.Blocked = hooks.Stacks()
+	c.nemesis.Use(faults.New(o.Schedule, c.forFaults(), c.nemesis.RecordFault), o.Schedule.Steps)
+	if err := phases.New(o.phases()).Test(context.Background()); err != nil {
+		c.problem("%v", err)
 	}
-	o.compareStates()
-	o.Virtual = time.Since(c.began)
+	o.Virtual = c.history.Elapsed()
 	o.stop()
+}
+
+// phases returns the run of a cluster whose nodes have started. The clients do not wait until the nodes serve, so that
+// the first election is tested too.
+func (o *trial) phases() phases.Config {
+	c, p := o.cluster, o.plan
+	every := time.Duration(float64(time.Second) / p.Rate)
+	paced := generators.Stagger(every, p.Workload.NewGenerator(o.Seed, p.Concurrency))
+	config := phases.Config{
+		Plan: phases.Plan{
+			Nodes: c.names, Clients: p.Concurrency, End: c.history.Elapsed() + p.TimeLimit,
+			Disturbed: len(o.Schedule.Steps) > 0, Backoff: clientloop.Backoff{Min: retryAfter, Max: retryAfter},
+			OpTimeout: p.OpTimeout, AnswerTimeout: p.OpTimeout,
+			ReadyLimit: p.RecoveryLimit, RecoveryLimit: p.RecoveryLimit, ServeWithin: max(0, p.ServeWithin),
+		},
+		System: phases.System{
+			Adapter: phases.AdapterOf(c.clients.openProbe), Groups: p.groups(o.Seed), Client: c.clients.connect,
+			Workload: p.Workload, Generator: generators.Idle(o.Seed, p.idle, paced),
+		},
+		Hooks: phases.Hooks{AfterFinalReads: func(took time.Duration, _ bool) {
+			if took > p.RecoveryLimit/2 {
+				o.Blocked = hooks.Stacks()
+			}
+		}},
+		Clock: c.clock, History: c.history, Observer: c.observer, Cluster: c.nemesis,
+	}
+	if _, reports := c.server(c.names[0]).(Stater); reports {
+		config.Can.State = c.state
+	}
+	return config
+}
+
+// groups returns the Raft groups of a seed.
+func (p *Plan) groups(seed uint64) phases.Groups {
+	return phases.GroupsOf(p.Groups, load.NewPlacement(p.Groups, seed, p.Workload.Name(), 0))
 }
 
 // operations returns how many operations the clients have begun, without the final ones.
@@ -148,9 +171,19 @@ func (o *trial) collect() {
 	c := o.cluster
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	o.History, o.Logs, o.Problems, o.Reports = c.history, c.logs, c.problems, len(c.reporters) > 0
+	o.History = c.history.Events()
+	o.Problems = c.problems
+	o.Reports = slices.ContainsFunc(c.names, c.observer.WasUp)
+	o.Logs = make(map[string][]string)
+	for name, log := range c.logs {
+		log.Finish()
+		if text := log.text.String(); text != "" {
+			o.Logs[name] = strings.Split(strings.TrimSuffix(text, "\n"), "\n")
+		}
+	}
 	if c.deadlocked != "" {
-		o.Deadlocked, o.Blocked = c.deadlocked, c.deadlock
+		o.Deadlocked = c.deadlocked
+		o.Blocked = c.deadlock
 	}
 }
 
@@ -179,35 +212,6 @@ func (o *trial) start() bool {
 		return false
 	}
 	return true
-}
-
-// compareStates records the states of the nodes when all have applied the same changes, or at the end of the limit.
-func (o *trial) compareStates() {
-	c := o.cluster
-	for end := time.Now().Add(o.plan.RecoveryLimit); ; time.Sleep(retryAfter) {
-		states := make(map[string]histories.State)
-		for _, name := range c.names {
-			stater, reports := c.server(name).(Stater)
-			if !reports {
-				return // or it did not start again, which the checkers know
-			}
-			var state histories.State
-			select {
-			case <-c.running(name).call(func() { state = stater.State() }):
-			case <-time.After(o.plan.RecoveryLimit):
-				return // it is blocked, like its clients
-			}
-			states[name] = state
-		}
-		if !histories.SameChange(slices.Collect(maps.Values(states))) && time.Now().Before(end) {
-			continue
-		}
-		for _, name := range slices.Sorted(maps.Keys(states)) {
-			state := states[name]
-			c.observed(histories.Event{F: "state", Node: name, State: &state})
-		}
-		return
-	}
 }
 
 // stop stops all nodes in an orderly way, and then ends what remains of them.

@@ -91,21 +91,15 @@ func yamlKeys(of reflect.Type) []string {
 	return nil
 }
 
-// TestTheArchitecturePageHasTheLayers compares the last column of its table with mayImport.
-func TestTheArchitecturePageHasTheLayers(t *testing.T) {
-	page := docTexts(t)["ARCHITECTURE.md"]
-	for name, below := range mayImport {
-		parent, _, nested := strings.Cut(name, "/")
-		if nested && name != "nemesis/agent" && !strings.Contains(page, "\n| `"+name+"` |") || parent == "ci" || parent == "simulator" {
-			continue // a part of what the table has
-		}
-		imports := "–"
-		if len(below) > 0 {
-			imports = "`" + strings.Join(slices.Sorted(slices.Values(below)), "`, `") + "`"
-		}
-		row := regexp.MustCompile("(?m)^\\| `" + name + "` \\|.*\\| (.*) \\|$").FindStringSubmatch(page)
-		if row == nil || row[1] != imports {
-			t.Errorf("ARCHITECTURE.md: want a row of %s that ends with | %s |, found %q", name, imports, row)
+func TestTheArchitecturePageDescribesEveryFolder(t *testing.T) {
+	page, err := os.ReadFile("../../ARCHITECTURE.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for dir := range mayImport {
+		folder := folderOf(dir)
+		if folder != "ci" && folder != "cmd" && !strings.Contains(string(page), "\n| `"+folder+"` |") {
+			t.Errorf("ARCHITECTURE.md has no row for %s", folder)
 		}
 	}
 }

@@ -31,11 +31,9 @@ var built = struct {
 	delve    string // see UseDelve
 }{programs: make(map[[2]string]*Program)}
 
-type progressKey struct{}
-
-// WithProgress returns a context in which [Build] tells a person what it does.
-func WithProgress(ctx context.Context, out io.Writer) context.Context {
-	return context.WithValue(ctx, progressKey{}, out)
+// BuildOptions change how a program is built.
+type BuildOptions struct {
+	Progress io.Writer // tells a person what the build does; nil: nothing does
 }
 
 // The pods of --workers have no compiler, so these variables have the path and the limits of the program that they run.
@@ -45,7 +43,7 @@ const (
 )
 
 // Build returns the simulation of the main package that a pattern names in a directory.
-func Build(ctx context.Context, dir, pattern string) (*Program, error) {
+func Build(ctx context.Context, dir, pattern string, options BuildOptions) (*Program, error) {
 	if runtime.GOOS != "linux" || runtime.GOARCH != "amd64" && runtime.GOARCH != "arm64" {
 		return nil, fmt.Errorf("whole programs run in virtual time only on Linux for amd64 and arm64, not on %s for %s",
 			runtime.GOOS, runtime.GOARCH)
@@ -79,8 +77,7 @@ func Build(ctx context.Context, dir, pattern string) (*Program, error) {
 	defer func() { _ = work.Remove() }() // the next build removes what remains
 	name := fmt.Sprintf("%.8x", sha256.Sum256(fmt.Append(nil, key, built.delve)))
 	p := &Program{path: filepath.Join(cache, name), delve: built.delve}
-	progress, _ := ctx.Value(progressKey{}).(io.Writer)
-	if err := p.build(ctx, dir, pattern, work.Path, cmp.Or(progress, io.Discard)); err != nil {
+	if err := p.build(ctx, dir, pattern, work.Path, cmp.Or(options.Progress, io.Discard)); err != nil {
 		return nil, errors.Join(ctx.Err(), err)
 	}
 	built.programs[key] = p

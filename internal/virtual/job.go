@@ -11,6 +11,7 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/base/faultspec"
 	"github.com/capsize-raft/capsize/internal/run/load"
+	"github.com/capsize-raft/capsize/internal/run/phases"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/simulation/faults"
 )
@@ -20,22 +21,17 @@ const Cluster = "virtual"
 
 // Job is one run. Its times are virtual, and its paths are absolute.
 type Job struct {
-	ID       string   // of the run
+	phases.Plan
 	System   string   // the system file
 	Settings []string // for that file
-	NodeEnv  []string
-	Schedule string // a file without random steps
+	// SecretFiles has the secrets that the checker has read from files, because a pipe can be read only once.
+	SecretFiles map[string]string
+	Schedule    schedule.Schedule // without random steps
+	LinkDelay   time.Duration
 
 	Workload string
 	Load     load.Options
 	Pace     load.Pace // with the seed of the run
-	Clients  int
-	// Convergence is the time after which the final reads are repeated; 0: they are not.
-	Convergence                                     time.Duration
-	OpTimeout, ReadyLimit, RecoveryLimit, LinkDelay time.Duration
-	// ProbeLimit is the time for each write after healing. With ProbeEachNode there is one with each node paused.
-	ProbeLimit    time.Duration
-	ProbeEachNode bool
 
 	History string            // the file that gets the history
 	NodeDir map[string]string // by node: the directory that gets its log and its trace
@@ -47,6 +43,7 @@ type Result struct {
 	// Problem is why the run is incomplete. Node is set if that node did not start or serve.
 	Problem, Node string
 	Limits        []string      // what the program did that is not simulated
+	Notes         []string      // for the readers of the report
 	Stacks        string        // of the nodes' goroutines, if a node did not answer its final reads
 	Virtual       time.Duration // that the run took
 	Last          bool          // the simulator exits after this job

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/clusters"
-	"github.com/capsize-raft/capsize/nemesis/agent/internal/logfile"
+	"github.com/capsize-raft/capsize/internal/base/logfile"
 	"github.com/capsize-raft/capsize/nemesis/agent/limits"
 )
 

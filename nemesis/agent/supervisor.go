@@ -19,9 +19,9 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/base/files"
+	"github.com/capsize-raft/capsize/internal/base/logfile"
 	"github.com/capsize-raft/capsize/internal/base/loglines"
 	"github.com/capsize-raft/capsize/internal/base/wait"
-	"github.com/capsize-raft/capsize/nemesis/agent/internal/logfile"
 	"github.com/capsize-raft/capsize/nemesis/agent/internal/tree"
 )
 
@@ -199,7 +199,7 @@ func (s *supervisor) reap(p *process, l *life) {
 		_ = Life(l.First).kill() // what is left of it cannot be found
 	}
 	p.mu.Lock()
-	p.cut = logfile.Cut{Bytes: p.cut.Bytes + result.Cut.Bytes, Matches: p.cut.Matches || result.Cut.Matches}
+	p.cut = p.cut.And(result.Cut)
 	explained, spec := l.explained(), p.spec
 	close(l.ended)
 	p.mu.Unlock()

@@ -17,10 +17,10 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/internal/base/logfile"
 	"github.com/capsize-raft/capsize/internal/base/procstat"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
 	"github.com/capsize-raft/capsize/nemesis/agent/clock"
-	"github.com/capsize-raft/capsize/nemesis/agent/internal/logfile"
 	"github.com/capsize-raft/capsize/nemesis/agent/internal/tree"
 	"github.com/capsize-raft/capsize/nemesis/agent/limits"
 )

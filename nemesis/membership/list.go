@@ -10,6 +10,8 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/faultspec"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/nemesis/control"
 )
 
@@ -33,15 +35,9 @@ func votersIn(list []clusters.Member) int {
 
 // Describe lists members for people.
 func Describe(list []clusters.Member) string {
-	var each []string
-	for _, m := range list {
-		one := fmt.Sprintf("%s (%d)", m.Node, m.ID)
-		if !m.Voter {
-			one += " learner"
-		}
-		each = append(each, one)
-	}
-	return strings.Join(each, ", ")
+	return lists.Join(list, ", ", func(m clusters.Member) string {
+		return faultspec.DescribeMember(m.Node, m.ID, m.Voter)
+	})
 }
 
 // condition is what a list must show.

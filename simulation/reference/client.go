@@ -37,7 +37,7 @@ func newClient(t *thread, home string, pinned bool) *connection {
 }
 
 // Ready implements [clientloop.Client].
-func (c *connection) Ready(string) error { return nil }
+func (c *connection) Ready(context.Context, string) error { return nil }
 
 // Perform implements [clientloop.Client].
 func (c *connection) Perform(ctx context.Context, op workloads.Op) clientloop.Answer {

@@ -57,7 +57,7 @@ func (h *host) exit(reason error) {
 	if h.process != nil {
 		h.process.end()
 	}
-	h.cluster.record(histories.Event{
+	h.cluster.history.Record(histories.Event{
 		Process: histories.Observer, Type: histories.Info, F: "exit", Node: h.name,
 		Error:  h.name + " exited: " + reason.Error(),
 		Status: &histories.Status{},

@@ -79,7 +79,7 @@ func (c *cluster) demandMembers() {
 	}
 	for _, h := range c.hosts {
 		if c.isMember(h.name) == "" {
-			c.record(histories.Event{
+			c.history.Record(histories.Event{
 				Process: histories.Observer, Type: histories.Info, F: histories.Probed, Key: histories.MembersRestored,
 				Node: h.name, Since: c.clientsEnd, Error: "no leader has made the change, although no other fault was active",
 			})

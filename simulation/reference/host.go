@@ -32,7 +32,6 @@ type host struct {
 	log     *journal
 	place   place            // in the cluster
 	status  histories.Status // as last observed
-	shown   histories.StatusChanges
 }
 
 // The node's own defaults, as of package programs/raftnode.
@@ -49,7 +48,6 @@ func newHost(c *cluster, number int, member replica.Member) *host {
 		disk: &badDisk{FS: crashfs.New(c.random.Uint64()), cluster: c},
 		sync: c.conditions.sync, log: newJournal(c, member.Name),
 	}
-	h.shown.Of(h.status) // a node that is down from the start has no event
 	if number == c.conditions.slow {
 		h.sync = c.conditions.slowSync
 	}

@@ -9,13 +9,14 @@
 package reference
 
 import (
+	"context"
 	"fmt"
 	"math/rand/v2"
-	"slices"
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers/invariants"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/run/phases"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/raftnode/replica"
 	"github.com/capsize-raft/capsize/simulation/faults"
@@ -44,9 +45,12 @@ type cluster struct {
 	operating  bool   // the members change
 	wants      int    // how often the nemesis has wanted a change of the members
 
-	events   []histories.Event
-	threads  []*thread
-	sessions int // of clients, used so far
+	interrupted context.Context // ends the simulation early
+	history     *phases.Memory
+	statuses    *phases.Observer
+	threads     []*thread
+	running     *thread // nil while the timeline runs
+	sessions    int     // of clients, used so far
 
 	delivered  []*delivery // to use again
 	duplicates bool        // a fault has duplicated messages: a delivery may be on its way twice
@@ -158,13 +162,19 @@ func newCluster(o Options) *cluster {
 		byMember: make(map[uint64]*host), clientsEnd: o.TimeLimit + o.Overtime,
 		observer: newObserver(&o), invariants: invariants.New(invariants.Options{OneClock: true}), calm: -settle,
 	}
+	c.interrupted = context.Background()
+	c.history = phases.NewMemory(timelineClock{c})
+	c.history.BeginAt(0)
+	c.statuses = phases.NewObserver(c.history, o.Groups.Main)
 	c.conditions.encodes = o.Seed%4 == 1
 	if o.Groups.several() {
-		c.polled, c.conditions.probes = &schedule.Leadership{Main: o.Groups.Main}, 0 // a packet is opaque
+		c.polled = &c.statuses.Leaders
+		c.conditions.probes = 0 // a packet is opaque
 		// A vote waits for the syncs of other groups. With a slower disk in the majority, elections would rarely end.
 		c.conditions.slowSync = min(c.conditions.slowSync, time.Duration(c.conditions.election)*tick/4)
 	}
-	if c.now = c.calm; c.conditions.leaderChurn {
+	c.now = c.calm
+	if c.conditions.leaderChurn {
 		c.now -= disturbance
 	}
 	for i, name := range o.Nodes {
@@ -179,7 +189,7 @@ func newCluster(o Options) *cluster {
 		if (e.Fault.Phase == histories.Landed || e.Fault.Phase == histories.Healed) && len(e.Fault.Proof) == 0 {
 			e.Fault.Proof = []string{"the simulation does what the schedule demands"}
 		}
-		c.record(e)
+		c.history.Record(e)
 	})
 	for _, h := range c.hosts {
 		if c.conditions.leaderChurn { // until the nodes have to elect a leader for the clients
@@ -221,16 +231,6 @@ func (c *cluster) around(average time.Duration) time.Duration {
 
 // chance reports true in one of n cases.
 func (c *cluster) chance(n int) bool { return c.random.IntN(n) == 0 }
-
-// record records an event of the history, now.
-func (c *cluster) record(e histories.Event) histories.Event {
-	if len(c.events) == cap(c.events) {
-		c.events = slices.Grow(c.events, max(len(c.events), 1024)) // append would copy them more often
-	}
-	e.Index, e.Time = len(c.events), max(c.now, 0)
-	c.events = append(c.events, e)
-	return e
-}
 
 // fail ends the simulation: a node broke in a way that no fault explains.
 func (c *cluster) fail(node string, problem any) {

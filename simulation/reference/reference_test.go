@@ -170,7 +170,7 @@ func TestAPanicOfANodeIsAnExit(t *testing.T) {
 	c.runUntil(time.Second, func() bool { return false })
 	c.hosts[0].process.input(func() error { panic("index out of range") })
 	c.runUntil(2*time.Second, func() bool { return false })
-	exits := (&checkers.Exits{NoSetup: true}).Check(t.Context(), &checkers.Run{Nodes: o.Nodes, History: c.events})
+	exits := (&checkers.Exits{NoSetup: true}).Check(t.Context(), &checkers.Run{Nodes: o.Nodes, History: c.history.Events()})
 	if exits.Verdict != checkers.Invalid || !strings.Contains(exits.Summary, "panic: index out of range") {
 		t.Errorf("%s: %s", exits.Verdict, exits.Summary)
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers/invariants"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/run/phases"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/raftnode/replica"
 	"github.com/capsize-raft/capsize/workloads"
@@ -62,37 +63,21 @@ const stateInterval = 100 * time.Millisecond
 func Run(ctx context.Context, o Options) Result {
 	c := newCluster(o)
 	defer c.stop()
-	never := func() bool { return ctx.Err() != nil }
+	c.interrupted = ctx
 	c.poll()
-	all := newClients(c)
-	var written map[string]bool
 	if o.Groups.several() {
-		c.runUntil(-settle/2, never)
-		written = all.writeFirst()
+		c.runUntil(-settle/2, c.isInterrupted)
 	}
-	c.runUntil(0, never)
-	c.scheduleNemesis()
-	all.run()
-	c.runUntil(o.TimeLimit, never)
-	ended := func() bool { return all.running == 0 || ctx.Err() != nil }
-	c.runUntil(c.clientsEnd+2*o.OpTimeout, ended)
-	c.clientsEnd = min(c.clientsEnd, c.now)
-	if c.broken == "" {
-		c.nemesis.HealAll(c.now)
-	}
-	c.restoreMembers(never)
-	c.succeed(never)
-	all.readFinal(c.now + o.RecoveryLimit)
-	c.runUntil(c.now+o.RecoveryLimit+2*o.OpTimeout, ended)
-	c.recordStates(c.now + o.RecoveryLimit)
-	if c.broken == "" && ctx.Err() == nil {
-		all.writeLast(written, c.now+o.RecoveryLimit)
-		c.runUntil(c.now+o.RecoveryLimit+2*c.writeTimeout(), ended)
-	}
+	simulated, cancel := timelineClock{c}.WithCancel(context.Background())
+	defer cancel()
+	_ = phases.New(c.phases()).Test(simulated) // neither these clients nor this cluster can fail
 	return Result{
-		Events: c.events, Broken: c.broken, Invariants: c.invariants.Finish(), Traced: c.traced, Lasted: max(c.now, 0),
+		Events: c.history.Events(), Broken: c.broken, Invariants: c.invariants.Finish(), Traced: c.traced,
+		Lasted: max(c.now, 0),
 	}
 }
+
+func (c *cluster) isInterrupted() bool { return c.interrupted.Err() != nil }
 
 // succeed lets another node lead, in some simulations. After that clients only read: the new leader gets no entry from
 // them that could commit those of earlier terms.
@@ -115,22 +100,18 @@ func (c *cluster) stop() {
 	}
 }
 
-// poll records the leader and the term of each node when they change, as the observer of a real run does.
+// poll passes the status of each node to the observer, as often as a real run asks for it.
 func (c *cluster) poll() {
 	for _, h := range c.hosts {
 		h.status = histories.Status{}
 		if p := h.process; p != nil && !h.paused {
 			h.status = p.status()
 		}
-		if c.polled != nil {
-			c.polled.Observe(h.name, h.status)
-		}
-		if c.now < 0 {
-			continue
-		}
-		if status, changed := h.shown.Of(h.status); changed {
-			c.record(histories.Event{Process: histories.Observer, Type: histories.Info, F: "status", Node: h.name,
-				Status: new(status)})
+		switch {
+		case c.now < 0:
+			c.statuses.Leaders.Observe(h.name, h.status)
+		case h.status.Up || c.statuses.WasUp(h.name): // a node that is down from the start has no event
+			c.statuses.Report(h.name, h.status)
 		}
 	}
 	c.after(stateInterval, c.poll)
@@ -141,20 +122,6 @@ func (c *cluster) nameOf(id uint64) string {
 		return h.name
 	}
 	return ""
-}
-
-// recordStates records the states of the nodes when all have applied the same entries, or at a time.
-func (c *cluster) recordStates(limit time.Duration) {
-	c.runUntil(limit, c.appliedAlike)
-	for _, h := range c.hosts {
-		e := histories.Event{Process: histories.Observer, Type: histories.Info, F: "state", Node: h.name}
-		if h.process == nil {
-			e.Error = errRefused.Error()
-		} else {
-			e.State = h.process.state()
-		}
-		c.record(e)
-	}
 }
 
 // stateOf returns what a replica has applied.

@@ -53,8 +53,8 @@ func TestMembersThatCannotBeChangedBackAreAViolation(t *testing.T) {
 		c.runUntil(10*time.Second, never)
 		c.demandMembers()
 		c.stop()
-		probes := checkers.Probes(c.events)
-		run := &checkers.Run{History: c.events}
+		probes := checkers.Probes(c.history.Events())
+		run := &checkers.Run{History: c.history.Events()}
 		if stuck != (len(probes) == 1 && probes[0].Check(t.Context(), run).Verdict == checkers.Invalid) {
 			t.Errorf("stuck: %t: %v", stuck, probes)
 		}

@@ -166,7 +166,7 @@ func (j *Job) addSystemFile(ctx context.Context, plan *harness.Plan) error {
 		return err
 	}
 	if plan.Cluster == virtual.Cluster {
-		built, err := virtual.Build(virtual.WithProgress(ctx, j.Out), spec.Directory, spec.Package)
+		built, err := virtual.Build(ctx, spec.Directory, spec.Package, virtual.BuildOptions{Progress: j.Out})
 		if err != nil {
 			return err
 		}

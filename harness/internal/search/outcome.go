@@ -4,9 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"io"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -46,26 +43,28 @@ type outcome struct {
 	explained   bool // it did not start, and neither did a probe with its promised values
 }
 
+// testOptions are those of every test. Describe has run the install command, which concurrent runs must not repeat, and
+// the search draws the reports of the runs that it keeps.
+var testOptions = harness.RunOptions{Installed: true, OmitReports: true}
+
 // run runs a test.
 func (s *search) run(ctx context.Context, t test) (o *outcome, err error) {
 	// With a name of its own, a report does not take other tests for earlier runs of the same one.
 	t.plan.Name = fmt.Sprintf("%.80s-%d", s.Plan.Name, t.plan.Seed)
 	o = &outcome{test: t}
-	plan := t.plan
+	options := testOptions
 	if len(t.faults.Steps) > 0 {
-		plan.Schedule = filepath.Join(s.result.Dir, fmt.Sprintf("schedule-%d.yaml", plan.Seed))
-		if err := t.faults.Save(plan.Schedule); err != nil {
-			return nil, err
-		}
-		defer func() { _ = os.Remove(plan.Schedule) }() // the run has a copy
+		options.Faults = &t.faults
 	}
 	began := time.Now()
 	overloaded := s.stalls.watch()
-	o.judgement, o.run, err = harness.Run(ctx, plan, io.Discard, false)
+	result, err := options.Run(ctx, t.plan)
 	if err != nil {
-		return nil, fmt.Errorf("run the test with the seed %d: %w", plan.Seed, err)
+		return nil, fmt.Errorf("run the test with the seed %d: %w", t.plan.Seed, err)
 	}
-	o.facts, _ = harness.LoadFacts(harness.Directory(o.run.Dir)) // the verdict was made of them
+	o.judgement = result.Judgement
+	o.run = result.Report
+	o.facts = result.Facts
 	o.took = time.Since(began)
 	o.stalled = s.timing.wallClock && overloaded()
 	o.interrupted = ctx.Err() != nil

@@ -3,7 +3,6 @@ package search
 import (
 	"context"
 	"fmt"
-	"io"
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/histories"
@@ -44,11 +43,11 @@ func replayFailure(ctx context.Context, f *reports.Failure) (replay.Comparison, 
 	plan.SystemFile = dir.System()
 	plan.Schedule = dir.Schedule()
 	virtual.EndSimulators()
-	var again outcome
-	again.judgement, again.run, err = harness.Run(ctx, plan, io.Discard, false)
+	result, err := testOptions.Run(ctx, plan)
 	if err != nil {
 		return replay.Comparison{}, err
 	}
+	again := outcome{judgement: result.Judgement, run: result.Report}
 	defer discard(again.run.Dir)
 	first, err := recordIn(dir)
 	if err != nil {

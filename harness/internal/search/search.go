@@ -23,11 +23,8 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/progress"
-	"github.com/capsize-raft/capsize/internal/deploy/build"
-	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/search/explore"
 	"github.com/capsize-raft/capsize/internal/search/tally"
-	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -83,12 +80,10 @@ type search struct {
 // in <runs>/explore. An error means that the search could not begin, continue or be recorded. After a violation such an
 // error is only a note of the result, because the violation counts.
 func Run(ctx context.Context, o Options) (*reports.Exploration, error) {
-	s, err := open(virtual.WithProgress(ctx, o.Out), o)
+	s, err := open(ctx, o)
 	if err != nil {
 		return nil, err
 	}
-	ctx = build.WithInstalled(ctx) // Describe has run the install command, which concurrent runs must not repeat
-	ctx = rundir.WithoutReports(ctx)
 	stopMeasuring := s.stalls.start()
 	defer stopMeasuring()
 	stopProgress := s.showProgress()
@@ -153,7 +148,7 @@ func (s *search) concurrency() (least, most int) {
 // open builds the system and creates the directory of the search.
 func open(ctx context.Context, o Options) (s *search, err error) {
 	s = newSearch(o)
-	if s.described, err = harness.Describe(ctx, s.Plan); err != nil {
+	if s.described, err = (harness.RunOptions{Out: s.Out}).Describe(ctx, s.Plan); err != nil {
 		return nil, err
 	}
 	if s.system, err = s.Plan.Space(); err != nil {

@@ -192,3 +192,11 @@ func validateRule(r Rule) error {
 	}
 	return nil
 }
+
+// DescribeMember returns how messages name a member of a cluster.
+func DescribeMember(node string, id uint64, voter bool) string {
+	if voter {
+		return fmt.Sprintf("%s (%d)", node, id)
+	}
+	return fmt.Sprintf("%s (%d) learner", node, id)
+}

@@ -76,3 +76,11 @@ func copyOnce(copied, v reflect.Value) reflect.Value {
 	}
 	return copied
 }
+
+// HideIn returns a copy of data in which the values of all resolved secrets are replaced by [Redacted].
+func HideIn[T any](data T) T {
+	if !InUse() {
+		return data
+	}
+	return Rewrite(data, Hide)
+}

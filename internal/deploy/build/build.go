@@ -118,18 +118,9 @@ func git(ctx context.Context, dir string, args ...string) (string, error) {
 	return strings.TrimSpace(string(out)), err
 }
 
-type installedKey struct{}
-
-// WithInstalled returns a context in which the install commands of system files are not run, because a parent process
-// has run them. Unlike the releases that Capsize builds, they have no cache and may need the network each time.
-func WithInstalled(ctx context.Context) context.Context {
-	return context.WithValue(ctx, installedKey{}, true)
-}
-
-// InstalledVariable is set in the workers of a Job, which receive what the install commands have made.
+// InstalledVariable is set in a process whose parent has run the install commands of the system files, such as a worker
+// of a Job. Unlike the releases that Capsize builds, these commands have no cache and may need the network each time.
 const InstalledVariable = "_CAPSIZE_INSTALLED"
 
-// IsInstalled reports whether ctx derives from [WithInstalled], or [InstalledVariable] is set.
-func IsInstalled(ctx context.Context) bool {
-	return ctx.Value(installedKey{}) != nil || os.Getenv(InstalledVariable) != ""
-}
+// IsInstalled reports whether [InstalledVariable] is set.
+func IsInstalled() bool { return os.Getenv(InstalledVariable) != "" }

@@ -1,5 +1,5 @@
-// Package clientloop drives the clients of a workload and records their operations. Real runs and both simulators use
-// it. They differ in their [Client], which delivers an operation, and in their [Clock].
+// Package clientloop drives the clients of a workload and records their operations. The kinds of run differ in
+// their [Client], which delivers an operation, and in their [clock.Clock].
 //
 // An invocation is recorded before the request is sent, and its completion after the answer was read. After an
 // indeterminate operation a thread continues as a new process with a new client, because the operation may still be in
@@ -10,13 +10,11 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"math"
 	"sync"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/run/clock"
 	"github.com/capsize-raft/capsize/workloads"
 )
 
@@ -25,6 +23,9 @@ type Loop struct {
 	Generator workloads.Generator
 	Nodes     []string
 	Threads   int
+	Open      Open
+	Clock     clock.Clock
+	Origin    time.Duration // the time of Clock from which the generator counts
 	// Record adds an event to the history, and returns it with its index and time.
 	Record func(histories.Event) histories.Event
 	// GroupOf returns the name of the Raft group of an operation. Nil: there is one group.
@@ -50,7 +51,7 @@ var DefaultBackoff = Backoff{Min: 5 * time.Millisecond, Max: 100 * time.Millisec
 type Client interface {
 	// Ready is called before an operation on a node is invoked. An error ends the thread: it is a failure of the harness,
 	// unless it is [ErrStop].
-	Ready(node string) error
+	Ready(ctx context.Context, node string) error
 	// Perform performs an operation within the deadline of ctx.
 	Perform(ctx context.Context, op workloads.Op) Answer
 	Close() error
@@ -71,45 +72,36 @@ type Answer struct {
 // each node.
 type Open func(home string, pinned bool) Client
 
-// Run runs each thread in a goroutine, until ctx ends or the generator has no more operations.
-func (l *Loop) Run(ctx context.Context, clock GoClock, open Open) error {
-	group, ctx := errgroup.WithContext(ctx)
+// Start starts the threads, which run until ctx ends or the generator has no more operations. They are spread over all
+// nodes, not only the leader.
+func (l *Loop) Start(ctx context.Context) *clock.Group {
+	threads := clock.NewGroup(ctx, l.Clock)
 	for number := range l.Threads {
-		group.Go(func() error { return l.RunThread(ctx, clock, open, number) })
+		threads.Go(func(ctx context.Context) error {
+			t := &thread{Loop: l, home: l.Nodes[number%len(l.Nodes)], process: number}
+			return t.run(ctx, func() (workloads.Op, bool) { return t.next(ctx, number) }, l.complete)
+		})
 	}
-	return group.Wait()
+	return threads
 }
 
-// RunThread performs the operations of one thread. Threads are spread over all nodes, not only the leader.
-func (l *Loop) RunThread(ctx context.Context, clock Clock, open Open, number int) error {
-	t := &thread{Loop: l, clock: clock, open: open, home: l.Nodes[number%len(l.Nodes)], process: number}
-	return t.run(func() (workloads.Op, bool) { return t.next(ctx, number) }, l.complete)
-}
-
-// FinalOps returns the final reads of the workload.
-func (l *Loop) FinalOps() []workloads.Op {
+// StartFinalReads starts the final reads of the workload on every node. They end when each is answered, or with ctx.
+func (l *Loop) StartFinalReads(ctx context.Context) *clock.Group {
 	l.mu.Lock() // a client that hangs may still complete its operation
-	defer l.mu.Unlock()
-	return l.Generator.Final()
-}
-
-// ReadFinal performs the final reads on all nodes, each in a goroutine, for at most timeout.
-func (l *Loop) ReadFinal(ctx context.Context, clock GoClock, open Open, timeout time.Duration) error {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	ops := l.FinalOps()
-	group, ctx := errgroup.WithContext(ctx)
+	ops := l.Generator.Final()
+	l.mu.Unlock()
+	readers := clock.NewGroup(ctx, l.Clock)
 	for _, node := range l.Nodes {
-		group.Go(func() error { return l.ReadFinalFrom(ctx, clock, open, node, ops) })
+		t := &thread{Loop: l, home: node, pinned: true, process: l.newProcess()}
+		readers.Go(func(ctx context.Context) error { return t.readAll(ctx, ops) })
 	}
-	return group.Wait()
+	return readers
 }
 
-// ReadFinalFrom performs reads on one node until each is answered or ctx ends. A read without an answer is repeated as
-// a new operation. The liveness checker uses the first answer of each node.
-func (l *Loop) ReadFinalFrom(ctx context.Context, clock Clock, open Open, node string, ops []workloads.Op) error {
-	t := &thread{Loop: l, clock: clock, open: open, home: node, pinned: true, process: l.newProcess()}
-	return t.run(func() (op workloads.Op, more bool) {
+// readAll performs reads until each is answered or ctx ends. A read without an answer is repeated as a new operation.
+// The liveness checker uses the first answer of each node.
+func (t *thread) readAll(ctx context.Context, ops []workloads.Op) error {
+	return t.run(ctx, func() (op workloads.Op, more bool) {
 		if len(ops) == 0 || ctx.Err() != nil {
 			return op, false
 		}
@@ -143,21 +135,19 @@ func (l *Loop) newProcess() int {
 // thread performs one operation after the other.
 type thread struct {
 	*Loop
-	clock   Clock
-	open    Open
 	home    string
 	pinned  bool
 	process int
 }
 
 // run performs the operations that next returns, and passes each completion to completed.
-func (t *thread) run(next func() (workloads.Op, bool), completed func(histories.Operation)) error {
-	client := t.open(t.home, t.pinned)
+func (t *thread) run(ctx context.Context, next func() (workloads.Op, bool), completed func(histories.Operation)) error {
+	client := t.Open(t.home, t.pinned)
 	defer func() { _ = client.Close() }() // nothing is lost with a connection
 	var pause time.Duration
 	for op, more := next(); more; op, more = next() {
 		node := cmp.Or(op.Node, t.home)
-		if err := client.Ready(node); errors.Is(err, ErrStop) {
+		if err := client.Ready(ctx, node); errors.Is(err, ErrStop) {
 			return nil
 		} else if err != nil {
 			return err
@@ -172,10 +162,10 @@ func (t *thread) run(next func() (workloads.Op, bool), completed func(histories.
 			_ = client.Close() // likewise
 		}
 		pause = min(max(2*pause, t.Backoff.Min), t.Backoff.Max)
-		_, wait := t.clock.NewWaiter()
-		wait(context.Background(), t.clock.Now()+pause)
+		clock.Sleep(context.Background(), t.Clock, pause)
 		if done.Type == histories.Info {
-			t.process, client = t.newProcess(), t.open(t.home, t.pinned)
+			t.process = t.newProcess()
+			client = t.Open(t.home, t.pinned)
 		}
 	}
 	return nil
@@ -185,19 +175,19 @@ func (t *thread) run(next func() (workloads.Op, bool), completed func(histories.
 func (t *thread) next(ctx context.Context, number int) (op workloads.Op, more bool) {
 	for ctx.Err() == nil {
 		t.mu.Lock()
-		step := t.Generator.Next(workloads.Moment{Now: t.clock.Now(), Thread: number, Process: t.process})
+		step := t.Generator.Next(workloads.Moment{Now: t.Clock.Now() - t.Origin, Thread: number, Process: t.process})
 		if op, perform := step.Op(); perform || step.Ends() {
 			t.mu.Unlock()
 			return op, perform
 		}
-		wake, wait := t.clock.NewWaiter()
+		wake, wait := t.Clock.NewWaiter()
 		if step.Waits() {
 			t.waiting = append(t.waiting, wake)
 		}
 		t.mu.Unlock()
-		until, named := step.Until()
-		if !named {
-			until = math.MaxInt64
+		until := clock.Never
+		if due, named := step.Until(); named {
+			until = t.Origin + min(due, clock.Never-t.Origin)
 		}
 		wait(ctx, until)
 	}
@@ -219,7 +209,7 @@ func (t *thread) perform(client Client, node string, op workloads.Op) histories.
 	if op.Final {
 		timeout = max(timeout, t.MinFinalTimeout)
 	}
-	ctx, cancel := t.clock.WithTimeout(timeout)
+	ctx, cancel := t.Clock.WithTimeout(context.Background(), timeout)
 	defer cancel()
 	answer := client.Perform(ctx, op)
 	done := histories.Completion(invoke, answer.Reply, answer.Err)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/run/clock"
 	"github.com/capsize-raft/capsize/workloads"
 )
 
@@ -20,8 +21,8 @@ type scripted struct {
 	events         []histories.Event
 }
 
-func (s *scripted) Ready(string) error { return s.notReady }
-func (s *scripted) Close() error       { s.closed++; return nil }
+func (s *scripted) Ready(context.Context, string) error { return s.notReady }
+func (s *scripted) Close() error                        { s.closed++; return nil }
 
 func (s *scripted) Perform(context.Context, workloads.Op) (answer Answer) {
 	if len(s.errs) > 0 {
@@ -33,14 +34,15 @@ func (s *scripted) Perform(context.Context, workloads.Op) (answer Answer) {
 // read performs a number of final reads in virtual time.
 func (s *scripted) read(t *testing.T, reads int) (err error) {
 	synctest.Test(t, func(t *testing.T) {
-		clock := GoClock{Start: time.Now()}
-		loop := &Loop{Threads: 3, Backoff: DefaultBackoff, Record: func(e histories.Event) histories.Event {
-			e.Time = clock.Now()
+		now := clock.Goroutines{Origin: time.Now()}
+		loop := &Loop{Threads: 3, Clock: now, Backoff: DefaultBackoff, Record: func(e histories.Event) histories.Event {
+			e.Time = now.Now()
 			s.events = append(s.events, e)
 			return e
 		}}
-		open := func(string, bool) Client { s.opened++; return s }
-		err = loop.ReadFinalFrom(t.Context(), clock, open, "n1", make([]workloads.Op, reads))
+		loop.Open = func(string, bool) Client { s.opened++; return s }
+		reader := &thread{Loop: loop, home: "n1", pinned: true, process: loop.newProcess()}
+		err = reader.readAll(t.Context(), make([]workloads.Op, reads))
 	})
 	return err
 }

@@ -1,7 +1,6 @@
 package rundir
 
 import (
-	"context"
 	"fmt"
 
 	"github.com/capsize-raft/capsize/checkers"
@@ -74,14 +73,3 @@ func LoadJudgement(dir Directory) (*Judgement, error) {
 	j.upgrade()
 	return j, err
 }
-
-type withoutReportsKey struct{}
-
-// WithoutReports returns a context in which runs get no reports, because drawing them takes longer than a simulation.
-// The caller draws those of the runs that it keeps.
-func WithoutReports(ctx context.Context) context.Context {
-	return context.WithValue(ctx, withoutReportsKey{}, true)
-}
-
-// WantsReports reports whether a judged run gets its reports: see [WithoutReports].
-func WantsReports(ctx context.Context) bool { return ctx.Value(withoutReportsKey{}) == nil }

@@ -7,7 +7,6 @@ package simulator
 import (
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"runtime"
 	"runtime/debug"
@@ -16,10 +15,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/child"
-	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/base/hooks"
+	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/internal/virtual/rewrite"
 )
@@ -66,7 +64,7 @@ func Main(variables int, run func()) {
 		}
 		t := &test{Job: job, variables: variables, main: run}
 		if err := p.perform(t); err != nil {
-			t.result.Problem = err.Error()
+			t.result.Problem = secrets.Hide(err.Error())
 		}
 		t.result.Last = keepsTooMuch()
 		p.report(t.result)
@@ -109,21 +107,4 @@ func keepsTooMuch() bool {
 	live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
 	metrics.Read(live)
 	return live[0].Value.Uint64() > maxLiveHeap || runtime.NumGoroutine() > maxGoroutines
-}
-
-// save writes the history, and completes the files of the nodes.
-func (t *test) save() (err error) {
-	for _, n := range t.nodes {
-		err = errors.Join(err, n.save(t.spec.Trace))
-	}
-	return errors.Join(err, files.Replace(t.History, 0o644, func(file io.Writer) error {
-		out, err := histories.NewWriter(file, histories.Header{Run: t.ID, Started: t.began})
-		for i := 0; i < len(t.history) && err == nil; i++ {
-			err = out.Write(&t.history[i])
-		}
-		if err != nil {
-			return err
-		}
-		return out.Flush()
-	}))
 }

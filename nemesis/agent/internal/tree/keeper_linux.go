@@ -14,9 +14,11 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/logfile"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/nemesis/agent/clock"
-	"github.com/capsize-raft/capsize/nemesis/agent/internal/logfile"
 )
 
 const (
@@ -47,7 +49,7 @@ func keep() {
 	unix.CloseOnExec(3)
 	err := json.NewDecoder(os.Stdin).Decode(&spec)
 	if err == nil {
-		log, err = logfile.New(os.NewFile(3, "log"), spec.Keep)
+		log, err = openLog(os.NewFile(3, "log"), spec.Keep)
 	}
 	if err == nil {
 		first, output, err = startFirst(spec)
@@ -172,3 +174,13 @@ func watchStatus(pid int) (status func() *syscall.WaitStatus, release func()) {
 func setName(name string) error { return os.WriteFile("/proc/self/comm", []byte(name), 0) }
 
 func killedStatus() *syscall.WaitStatus { return new(syscall.WaitStatus(syscall.SIGKILL)) }
+
+// openLog returns a writer for a log that is open for appending.
+func openLog(file *os.File, keep []clusters.LogRule) (*logfile.Writer, error) {
+	info, err := file.Stat()
+	if err != nil {
+		return nil, err
+	}
+	rules := lists.Map(keep, func(rule clusters.LogRule) logfile.Rule { return logfile.Rule(rule) })
+	return logfile.New(file, info.Size(), rules)
+}

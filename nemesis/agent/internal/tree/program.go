@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/internal/base/logfile"
 	"github.com/capsize-raft/capsize/internal/base/procstat"
-	"github.com/capsize-raft/capsize/nemesis/agent/internal/logfile"
 )
 
 const (

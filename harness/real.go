@@ -1,0 +1,152 @@
+package harness
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+
+	"github.com/capsize-raft/capsize/clusters/scratch"
+	"github.com/capsize-raft/capsize/internal/deploy"
+	"github.com/capsize-raft/capsize/internal/deploy/cleanup"
+	"github.com/capsize-raft/capsize/internal/run/phases"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/nemesis"
+	"github.com/capsize-raft/capsize/nemesis/agent"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
+	"github.com/capsize-raft/capsize/systems"
+)
+
+// realTime is the [runner] of real processes.
+type realTime struct{}
+
+func (realTime) validate(p *Plan) error { return oneOf("cluster", p.Cluster, clusterKinds) }
+
+func (realTime) command(path string) string { return rundir.PlanCommand(path, false) }
+
+// execute deploys the system, tests it and removes the cluster.
+func (realTime) execute(ctx context.Context, r *run, planned nemesis.Schedule) error {
+	if r.plan.SystemFile != "" && r.Facts().Job.Commit == "" {
+		commit := r.plan.systemCommit()
+		r.Update(func(f *Facts) { f.Job.Commit = commit })
+	}
+	r.progress.Say("run %s  seed %d  %s", r.ID, r.plan.Seed, r.Dir)
+	d, err := r.newDeployment()
+	if err != nil {
+		return err
+	}
+	defer func() { r.reportProblem(d.TakeDown(ctx)) }()
+	if err := r.deploy(ctx, d, planned); err != nil {
+		return err
+	}
+	return d.Test(ctx)
+}
+
+// deploy starts a cluster with the system, and waits until every node serves requests.
+func (r *run) deploy(ctx context.Context, d *deploy.Deployment, planned nemesis.Schedule) error {
+	survey, err := d.Install(ctx, deploy.Needs{
+		Disks: planned.Needs(agent.Disks), Probes: r.plan.needsProbes(planned), Names: planned.Needs(schedule.NewAddresses),
+	})
+	if err != nil {
+		return err
+	}
+	complete, err := r.makeSchedule(planned, survey)
+	if err != nil {
+		return err
+	}
+	if err := d.Start(ctx, complete); err != nil {
+		return err
+	}
+	d.SayReady()
+	return nil
+}
+
+// newDeployment returns the deployment of the run's plan.
+func (r *run) newDeployment() (*deploy.Deployment, error) {
+	p, installed := &r.plan, r.options.Installed
+	workload, err := p.makeWorkload()
+	if err != nil {
+		return nil, err
+	}
+	groups, err := p.groups()
+	if err != nil {
+		return nil, err
+	}
+	plan := deploy.Plan{
+		Plan: p.phasesPlan(),
+		System: phases.System{
+			Workload: workload, Generator: p.paced(workload.NewGenerator(p.Seed, p.Concurrency)),
+			Groups: phases.GroupsOf(groups, p.placement()),
+		},
+		MakeSystem: func(ctx context.Context) (systems.System, error) { return p.makeSystem(ctx, installed) },
+		MakeRelease: func(ctx context.Context, release string) (systems.System, error) {
+			return p.makeRelease(ctx, release, installed)
+		},
+		Module: systemsByName.get(p.System).Module, OrderedTraces: p.System == "raftnode" && p.SystemFile == "",
+		Hosts: deploy.Hosts{
+			Cluster: p.Cluster, BasePort: p.BasePort, ProbePort: p.ProbePort, Image: p.Image, KeepData: p.KeepData,
+			SSHHosts: p.Hosts, SSHKey: p.SSHKey, SSHKnownHosts: p.SSHKnownHosts, SSHConfig: p.SSHConfig,
+			KubeContext: p.KubeContext, KubeNamespace: p.KubeNamespace, KubePrivileges: p.KubePrivileges,
+			KubeStorageClass: p.KubeStorageClass,
+		},
+		Runs: p.Runs, AgentBinary: p.AgentBinary, Seed: p.Seed, TimeLimit: p.TimeLimit, LinkDelay: p.LinkDelay,
+		ValueSize: int64(p.ValueSize), StrictNames: p.StrictNames, Checkers: workload.Checkers(limitsOf(p, r.Dir)),
+		StopOnViolation: p.StopOnViolation, Hold: p.Hold, StopQuickly: r.options.OmitReports,
+	}
+	if p.SystemFile != "" {
+		if plan.Spec, err = p.systemSpec(); err != nil {
+			return nil, err
+		}
+	}
+	return deploy.New(plan, r.Active, r.progress, r.interruption), nil
+}
+
+// describe creates the cluster, asks the agents which faults they support, and removes the cluster again.
+func (realTime) describe(ctx context.Context, p *Plan, o RunOptions) (described Description, err error) {
+	o.Out = nil // the runs that follow say the same
+	err = o.withDeployment(ctx, *p, func(_ *run, d *deploy.Deployment) error {
+		survey, err := d.Install(ctx, deploy.Needs{Disks: true, Names: true, Probes: !p.Faultless()})
+		if err != nil {
+			return err
+		}
+		if p.UpgradeTo != "" {
+			if _, err := p.makeRelease(ctx, p.UpgradeTo, o.Installed); err != nil {
+				return err
+			}
+		}
+		described = Description{
+			Traits: traitsOf(d.Can), Name: p.systemName(), Survey: survey, Checksums: d.Can.Checksums,
+			// Every node of Maelstrom has a working directory, but Maelstrom never ends a node, so its programs claim nothing.
+			Durable: p.System != "maelstrom" && d.System.Process(d.Cluster, d.Cluster.Nodes()[0]).Data != "",
+		}
+		return nil
+	})
+	return described, err
+}
+
+// withDeployment calls use with a run in a temporary directory and its deployment, and removes both afterwards.
+func (o RunOptions) withDeployment(ctx context.Context, plan Plan, use func(*run, *deploy.Deployment) error) error {
+	if err := plan.Validate(); err != nil {
+		return err
+	}
+	dir, err := scratch.New(os.TempDir(), cleanup.TemporaryRunPrefix)
+	if err != nil {
+		return fmt.Errorf("create a temporary run directory: %w", err)
+	}
+	defer func() { _ = dir.Remove() }() // checker clean removes what remains
+	plan.Runs = dir.Path
+	plan.applyDefaults()
+	r, err := o.open(plan)
+	if err != nil {
+		return err
+	}
+	defer r.release()
+	defer func() { _ = r.Recorder.Close() }() // nobody reads this history
+	d, err := r.newDeployment()
+	if err != nil {
+		return err
+	}
+	err = use(r, d)
+	downErr := d.TakeDown(context.WithoutCancel(ctx))
+	return errors.Join(err, downErr)
+}

@@ -1,0 +1,86 @@
+package deploy
+
+import (
+	"context"
+
+	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/internal/run/phases"
+	"github.com/capsize-raft/capsize/nemesis/agent"
+	"github.com/capsize-raft/capsize/nemesis/membership"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
+)
+
+// members adapts a system's interface for membership changes to the nemesis.
+type members struct {
+	phases.Members
+	d *Deployment
+}
+
+// members returns nil if the system cannot change its members.
+func (d *Deployment) members() membership.System {
+	if d.Can.Membership == nil {
+		return nil
+	}
+	return members{d.Phases.Members(), d}
+}
+
+func (m members) Joining(node, through string) clusters.Process {
+	if m.d.releases != nil {
+		return m.d.releases.joining(node, through)
+	}
+	return m.d.prepare(m.d.Can.Membership.Joining(m.d.Cluster, node, through))
+}
+
+// addMembership adds the faults that use an interface of the system to what the agents support.
+func (d *Deployment) addMembership(survey schedule.Survey) {
+	ability := agent.Ability{Name: schedule.Membership, How: "the system's own interface"}
+	if d.Can.Membership == nil {
+		ability.How, ability.Why = "", d.System.Name()+" has no interface for membership changes"
+	}
+	joint := ability
+	joint.Name = schedule.JointMembership
+	if d.Can.SingleChanges {
+		joint.How, joint.Why = "", d.System.Name()+" changes one member at a time"
+	}
+	demotion := ability
+	demotion.Name = schedule.Demotion
+	if d.Can.SingleChanges && !d.Can.Demotes {
+		demotion.How, demotion.Why = "", d.System.Name()+" cannot demote a voter"
+	}
+	maintenance := ability
+	maintenance.Name, maintenance.How, maintenance.Why = schedule.Maintenance, "the system's own interface", ""
+	if d.Can.Maintain == nil {
+		maintenance.How, maintenance.Why = "", d.System.Name()+" has no interface for maintenance"
+	}
+	failpoints := ability
+	failpoints.Name, failpoints.How, failpoints.Why = schedule.Failpoints, "the system's own interface", ""
+	if d.Can.Failpoints == nil {
+		failpoints.How, failpoints.Why = "", d.System.Name()+" has no failpoints here"
+	}
+	upgrades := agent.Ability{Name: schedule.Upgrades, How: "another program"}
+	addresses := agent.Ability{Name: schedule.NewAddresses, How: "host names"}
+	if !d.Can.PeersByName {
+		addresses.How, addresses.Why = "", d.System.Name()+" does not find its peers by name (peers-by-name)"
+	} else if clusters.HostName(d.Cluster, d.Cluster.Nodes()[0]) == "" {
+		addresses.How, addresses.Why = "", "addresses cannot change here: use --cluster netns, docker or kubernetes"
+	}
+	for node := range survey {
+		survey[node] = append(survey[node], ability, joint, demotion, maintenance, failpoints, upgrades, addresses)
+	}
+}
+
+// maintain returns the system's maintenance function; nil if it has none.
+func (d *Deployment) maintain() func(ctx context.Context, node string) error {
+	if d.Can.Maintain == nil {
+		return nil
+	}
+	return func(ctx context.Context, node string) error { return d.Can.Maintain(ctx, d.Cluster, node) }
+}
+
+// failpoints returns where a node's failpoints can be set; nil if the system has none.
+func (d *Deployment) failpoints() func(node string) string {
+	if d.Can.Failpoints == nil {
+		return nil
+	}
+	return func(node string) string { return d.Can.Failpoints(d.Cluster, node) }
+}

@@ -1,0 +1,252 @@
+package deploy
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/internal/run/clock"
+	"github.com/capsize-raft/capsize/internal/run/phases"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/nemesis"
+	"github.com/capsize-raft/capsize/nemesis/control"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
+)
+
+// Test runs clients and nemesis on a cluster that serves requests, heals all faults, and records the recovery.
+func (d *Deployment) Test(ctx context.Context) error {
+	defer d.addSystemNotes()
+	d.record.Update(func(f *rundir.Facts) { f.SharedClock = d.sharesClock() })
+	d.injector = nemesis.New(d.nemesisConfig())
+	d.watchers = clock.NewGroup(context.WithoutCancel(ctx), d.interruption.Clock)
+	defer d.stopWatching(ctx)
+	err := d.Phases.Test(ctx)
+	saveErr := d.injector.Resolved().Save(d.record.Dir.Resolved())
+	return errors.Join(err, saveErr)
+}
+
+// watch calls f in the background until the test ends.
+func (d *Deployment) watch(f func(context.Context)) {
+	d.watchers.Go(func(ctx context.Context) error {
+		f(ctx)
+		return nil
+	})
+}
+
+func (d *Deployment) stopWatching(ctx context.Context) {
+	d.watchers.Stop()
+	ending, cancel := d.interruption.Phase(ctx, phases.ReadDeadline, phases.ReturnLimit)
+	defer cancel()
+	_, _ = d.watchers.Await(ending) // a read that hangs records nothing more
+}
+
+// phasesCluster is the [phases.Cluster] of a deployment.
+type phasesCluster struct{ *Deployment }
+
+func (d phasesCluster) Begin(ctx context.Context) error {
+	if d.Phases.ReadsLogs() {
+		d.watch(d.followLogs(ctx))
+	}
+	if d.Phases.Observer.IsBlind() && d.schedule.NeedingLeader() > 0 && len(d.Cluster.Nodes()) > 1 {
+		d.record.Note("no status, log line or answer has revealed the leader, so faults take each node for it in turn")
+	}
+	if err := d.injector.DelayLinks(ctx, d.plan.LinkDelay); err != nil {
+		return fmt.Errorf("--link-delay: %w", err)
+	}
+	d.record.Recorder.Begin()
+	d.watch(d.watchCrashes)
+	return nil
+}
+
+func (d phasesCluster) Observe(e schedule.Event) { d.injector.Observe(e) }
+
+func (d phasesCluster) WhilePaused(ctx context.Context, node string, do func()) error {
+	return d.injector.WhilePaused(ctx, node, do)
+}
+
+func (d phasesCluster) IsLost(node string) bool { return d.isLost(node) }
+
+// Inject runs the clients and the nemesis. Both stop at the time limit, at an interruption, if one of them fails, or at
+// an alarm of the live check.
+func (d phasesCluster) Inject(ctx context.Context, work func(context.Context) error) error {
+	working, cancel := context.WithTimeout(ctx, d.plan.End)
+	defer cancel()
+	go func() {
+		select {
+		case <-d.stopped:
+			cancel()
+		case <-working.Done():
+		}
+	}()
+	nodes := newNodeCheck(d.Deployment)
+	defer nodes.close()
+	live := newLiveCheck(d.plan.Checkers, nodes)
+	d.record.Recorder.OnEvent(live.add)
+	var others sync.WaitGroup
+	others.Go(func() { d.showProgress(working) })
+	others.Go(func() { d.stopAtAlarm(working, live, cancel) })
+	others.Go(func() { nodes.run(working, live.raise) })
+
+	// The nemesis outlasts the clients if the run pauses for inspection.
+	injecting := clock.Start(ctx, d.interruption.Clock, func(ctx context.Context) error {
+		err := d.injector.Run(ctx)
+		if err != nil {
+			cancel()
+		}
+		return err
+	})
+	err := work(working)
+	cancel() // the generator may end before the time limit
+	others.Wait()
+	if d.record.Facts().Alarm != nil {
+		d.pauseForInspection(ctx)
+	}
+	nemesisErr := d.stopNemesis(ctx, injecting)
+	d.record.Recorder.OnEvent(nodes.add) // the description of a later exit needs the faults, too
+	for _, skipped := range live.close() {
+		d.progress.Say("not checked during the run: %s", skipped)
+	}
+	return errors.Join(err, rundir.WithKind(rundir.NemesisFailed, nemesisErr))
+}
+
+// stopNemesis waits until the nemesis has returned. If it does not, the agents heal its faults when they exit.
+func (d *Deployment) stopNemesis(ctx context.Context, injecting *clock.Group) error {
+	injecting.Stop()
+	healing, cancel := d.interruption.Phase(ctx, phases.HealDeadline, max(takeDownLimit, d.injector.HealLimit()))
+	defer cancel()
+	returned, err := injecting.Await(healing)
+	if !returned {
+		return errors.Join(phases.ErrNotHealed, ctx.Err())
+	}
+	return err
+}
+
+// stopAtAlarm stops the clients at an alarm of the live check, if the plan says so.
+func (d *Deployment) stopAtAlarm(ctx context.Context, live *liveCheck, stop context.CancelFunc) {
+	alarm, raised := live.await(ctx)
+	if !raised {
+		return
+	}
+	delay := max(time.Millisecond, (d.record.Recorder.Elapsed() - alarm.At).Round(time.Millisecond))
+	d.progress.Say("violation detected after %s: %s", delay, alarm.Why)
+	if !d.plan.StopOnViolation {
+		return
+	}
+	d.record.Note("stopped at the first violation, at %s; it was detected within %s", checkers.Clock(alarm.At), delay)
+	d.record.Update(func(f *rundir.Facts) { f.Alarm = &alarm })
+	if d.plan.Hold > 0 {
+		d.injector.KeepActive()
+	}
+	stop()
+}
+
+// pauseForInspection keeps the cluster and its active faults for the time of --hold.
+func (d *Deployment) pauseForInspection(ctx context.Context) {
+	if d.plan.Hold == 0 {
+		return
+	}
+	active := cmp.Or(strings.Join(d.injector.Active(), ", "), "none")
+	d.progress.Say("holding the cluster for %s (active faults: %s); press Ctrl-C to continue", d.plan.Hold, active)
+	control.Sleep(ctx, d.plan.Hold)
+}
+
+// Heal heals all faults, also after an interruption.
+func (d phasesCluster) Heal(ctx context.Context) (healed bool, err error) {
+	limit := max(takeDownLimit, d.injector.HealLimit())
+	if d.isLost("") {
+		limit = lostHealLimit
+	}
+	healing, cancel := d.interruption.Phase(ctx, phases.HealDeadline, limit)
+	defer cancel()
+	healErr := d.injector.HealAll(healing)
+	if healErr != nil {
+		if _, stalled := control.Stalled(healErr); !stalled && !d.crashed() && !d.isLost("") {
+			return false, rundir.WithKind(rundir.NemesisFailed, healErr)
+		}
+		// A node that does not start or serve again is no failure of the harness: the final reads are the evidence. The
+		// other nodes can still answer, also if a host is lost.
+		d.record.Note("some faults could not be healed: %v", healErr)
+	}
+	if err := d.record.Recorder.Err(); err != nil {
+		return false, err
+	}
+	return healErr == nil, d.recordUseOfLinks(ctx)
+}
+
+// recordUseOfLinks records if the nodes bypass the links on which the faults of the network act.
+func (d *Deployment) recordUseOfLinks(ctx context.Context) error {
+	asking, cancel := d.interruption.Phase(ctx, phases.HealDeadline, askTimeout)
+	defer cancel()
+	linked, err := d.Controller.Linked(asking)
+	if err != nil && !d.isLost("") {
+		return fmt.Errorf("ask the agents whether nodes use their links: %w", err)
+	}
+	if err == nil && !linked {
+		d.record.Update(func(f *rundir.Facts) { f.LinksUnused = true })
+	}
+	return nil
+}
+
+func (d phasesCluster) Condition() phases.Condition { return d.condition() }
+
+func (d *Deployment) condition() phases.Condition {
+	alarmed := d.record.Facts().Alarm != nil
+	switch {
+	case alarmed && d.crashed(), d.plan.StopOnViolation && d.unexcused.Load():
+		return phases.Broken
+	case alarmed:
+		return phases.Violated
+	}
+	return phases.Open
+}
+
+// unlessBroken returns a function like wait that gives up soon after the cluster is broken.
+func (d *Deployment) unlessBroken(wait func(context.Context, string) error) func(context.Context, string) error {
+	return func(ctx context.Context, node string) error {
+		ctx, cancel := context.WithCancel(ctx)
+		defer cancel()
+		go func() {
+			for control.Sleep(ctx, phases.BrokenLimit) {
+				if d.condition() == phases.Broken {
+					cancel()
+				}
+			}
+		}()
+		return wait(ctx, node)
+	}
+}
+
+// nemesisConfig returns what the nemesis needs to run the schedule.
+func (d *Deployment) nemesisConfig() nemesis.Config {
+	observer := d.Phases.Observer
+	processes := make(map[string]clusters.Process)
+	for _, node := range d.Cluster.Nodes() {
+		processes[node] = d.Process(node)
+	}
+	return nemesis.Config{
+		Controller: d.Controller,
+		Schedule:   d.schedule,
+		Seed:       d.plan.Seed,
+		Nodes:      d.Cluster.Nodes(),
+		Processes:  processes,
+		Process:    d.Process,
+		Leader: func(context.Context) (string, bool) {
+			node, _ := observer.Leader()
+			return node, node != ""
+		},
+		Groups:    &observer.Leaders,
+		InTurn:    observer.IsBlind,
+		WriteSize: 4<<10 + int64(d.plan.Clients)*(512+2*d.plan.ValueSize), // a record for each client
+		Clock:     d.nodeClock(),
+		Ready:     d.unlessBroken(d.Phases.Serves), ReadyLimit: d.plan.ReadyLimit, CatchUp: d.Phases.CatchUp,
+		Members: d.members(), Maintain: d.maintain(), Releases: d.releases.forNemesis(), Failpoints: d.failpoints(),
+		Log: d.record.Recorder,
+		Say: d.progress.Say,
+	}
+}

@@ -1,0 +1,65 @@
+package deploy
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/capsize-raft/capsize/clusters/ssh/openssh"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/reports"
+)
+
+// leftovers describes what each active run of this process would leave behind if the process ended now, by run ID.
+var leftovers = struct {
+	sync.Mutex
+	of map[string]string
+}{of: make(map[string]string)}
+
+// Leftovers returns a line for each active run of this process: what would remain if the process ended now, and the
+// command that removes it.
+func Leftovers() []string {
+	leftovers.Lock()
+	defer leftovers.Unlock()
+	return slices.Sorted(maps.Values(leftovers.of))
+}
+
+// addLeftovers is called before the run creates its cluster.
+func (d *Deployment) addLeftovers() {
+	leftovers.Lock()
+	defer leftovers.Unlock()
+	leftovers.of[d.record.ID] = d.describeLeftovers()
+}
+
+// clearLeftovers is called when the run has removed its cluster.
+func (d *Deployment) clearLeftovers() {
+	leftovers.Lock()
+	defer leftovers.Unlock()
+	delete(leftovers.of, d.record.ID)
+}
+
+func (d *Deployment) describeLeftovers() string {
+	switch d.plan.Cluster {
+	case "docker":
+		return fmt.Sprintf("containers and network capsize-%s: %s clean", d.record.ID, reports.Program())
+	case "kubernetes":
+		return fmt.Sprintf("pods of run %s, which expire within two minutes", d.record.ID)
+	case "ssh":
+		command := reports.Program() + " clean --hosts " + reports.ShellWord(strings.Join(d.plan.SSHHosts, ","))
+		for _, flag := range [][2]string{
+			{"ssh-key", d.plan.SSHKey}, {"ssh-known-hosts", d.plan.SSHKnownHosts}, {"ssh-config", d.plan.SSHConfig},
+		} {
+			if flag == [2]string{"ssh-config", openssh.NoConfig} {
+				command += " --ssh-config none"
+			} else if flag[1] != "" {
+				command += " --" + flag[0] + " " + rundir.ShellPath(flag[1])
+			}
+		}
+		return fmt.Sprintf("directories of run %s on its hosts: %s", d.record.ID, command)
+	default:
+		return fmt.Sprintf("data of the nodes in %s: %s clean --runs %s", d.record.Dir.Cluster(),
+			reports.Program(), rundir.ShellPath(d.plan.Runs))
+	}
+}

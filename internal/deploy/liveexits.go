@@ -1,0 +1,135 @@
+package deploy
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/nemesis/agent"
+	"github.com/capsize-raft/capsize/nemesis/control"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
+)
+
+// exitEvent returns the event for an exit that happens now. Its text names the fault that caused the exit, if any, and
+// the line of the log that has the reason.
+func (d *Deployment) exitEvent(node string, report agent.Exited) histories.Event {
+	exit := &histories.Exit{Code: report.Code, Signal: report.Signal, Tail: report.Tail}
+	if nodes := d.nodeCheck.Load(); nodes != nil {
+		now := d.record.Recorder.Elapsed()
+		exit.Excuse = nodes.input(nil).ExcuseForExit(node, now, exit)
+		if breach := nodes.explains(now); exit.Excuse == "" && breach != "" {
+			exit.Excuse = "after " + breach + ", which a correct system may not survive"
+		}
+	}
+	text := fmt.Sprintf("%s exited %s: %s", node, cmp.Or(exit.Excuse, "unexpectedly"), report.Status)
+	release := d.releases.starting(node)
+	switch cause, crash := checkers.CauseOf(exit.Tail); {
+	case crash, release != "" && cause != "": // a program that does not start has logged little else
+		text += ": " + cause
+	case len(exit.Tail) > 0:
+		text += "; its log ends with: " + exit.Tail[len(exit.Tail)-1]
+	}
+	if release != "" && exit.Excuse == "" {
+		text = fmt.Sprintf("%s does not start in the release %s, to which it was upgraded: %s", node, release, text)
+	}
+	return histories.Event{
+		Process: histories.Observer, Type: histories.Info, F: histories.Exited, Node: node, Error: text, Exit: exit,
+		Status: &histories.Status{},
+	}
+}
+
+const (
+	crashPoll         = 200 * time.Millisecond
+	crashReadTimeout  = 500 * time.Millisecond // for the reads of one poll
+	maxReadsPerPoll   = 16                     // a log that grows faster gets less exact times
+	maxCrashesPerNode = 1000
+)
+
+// watchCrashes records when the nodes log crashes, until ctx ends. The checker of logs needs these times to tell
+// whether a fault excuses a crash, so nothing is read unless the schedule has such a fault.
+func (d *Deployment) watchCrashes(ctx context.Context) {
+	if !slices.ContainsFunc(d.schedule.Steps, func(step schedule.Step) bool {
+		fault, known := schedule.Named(step.Fault)
+		return known && (fault.About().MayEnd != nil || fault.About().Effect.Rejoins && d.Can.JoinErrors != nil)
+	}) {
+		return
+	}
+	_ = control.Parallel(d.Cluster.Nodes(), func(node string) error {
+		process := d.Process(node).Name
+		recordCrashes(ctx, d.record.Recorder, node, func(ctx context.Context, from int64) (agent.LinesReply, error) {
+			return control.Call(ctx, d.Controller, node, agent.Lines{Process: process, From: from})
+		})
+		return nil
+	})
+}
+
+// recordCrashes follows the log of one node. It reads once more after ctx has ended.
+func recordCrashes(
+	ctx context.Context, recorder *histories.Recorder, node string,
+	read func(ctx context.Context, from int64) (agent.LinesReply, error),
+) {
+	var next int64
+	var since time.Duration // every unread line was written after it
+	var sizes logSizes
+	record := func(f, line string) {
+		recorder.Record(histories.Event{
+			Process: histories.Observer, Type: histories.Info, F: f, Node: node, Error: line, Since: since,
+		})
+	}
+	for more, crashes := true, 0; more && crashes < maxCrashesPerNode; {
+		more = control.Sleep(ctx, crashPoll)
+		poll, cancel := context.WithTimeout(context.WithoutCancel(ctx), crashReadTimeout)
+		for reads := 0; reads < maxReadsPerPoll && crashes < maxCrashesPerNode; reads++ {
+			asked := recorder.Elapsed()
+			reply, err := read(poll, next)
+			if err != nil {
+				break // the controller reports a lost agent, and the next poll continues here
+			}
+			if reply.Next == next {
+				since = asked
+				break
+			}
+			offset := next
+			next = reply.Next
+			sizes.add(reply.Size, asked)
+			for _, line := range reply.Lines {
+				since = max(since, sizes.before(offset))
+				offset = min(offset+int64(len(line))+1, next)
+				if checkers.EndsProcess(line) {
+					crashes++
+					record(histories.CrashLogged, fmt.Sprintf("%.200s", line))
+				}
+			}
+		}
+		cancel()
+	}
+	record(histories.LogRead, "")
+}
+
+// logSizes records how a log has grown. It dates the lines of a log that grows faster than it is read, which would
+// otherwise be excused by a fault that was healed seconds before them.
+type logSizes []logSize
+
+// logSize means that everything from the offset size on was written after the time at.
+type logSize struct {
+	size int64
+	at   time.Duration
+}
+
+func (s *logSizes) add(size int64, at time.Duration) {
+	if size > 0 {
+		*s = append(*s, logSize{size, at})
+	}
+}
+
+// before returns a time before the line at an offset was written, or 0, and forgets what it has used for that.
+func (s *logSizes) before(offset int64) (at time.Duration) {
+	for len(*s) > 0 && (*s)[0].size <= offset {
+		at, *s = (*s)[0].at, (*s)[1:]
+	}
+	return at
+}

@@ -1,0 +1,97 @@
+package deploy
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+	"sync"
+	"time"
+
+	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/internal/base/logfile"
+	"github.com/capsize-raft/capsize/internal/base/secrets"
+	"github.com/capsize-raft/capsize/internal/run/phases"
+	"github.com/capsize-raft/capsize/nemesis/agent"
+	"github.com/capsize-raft/capsize/nemesis/control"
+)
+
+const (
+	leaderLogPoll = 50 * time.Millisecond
+	oldLogTimeout = 5 * time.Second
+)
+
+// followLogs reads what the nodes have logged so far, and returns a function that reads on until its context ends.
+func (d *Deployment) followLogs(ctx context.Context) (follow func(context.Context)) {
+	var readers []func(ctx context.Context, old bool)
+	for _, node := range d.Cluster.Nodes() {
+		read := d.LogReader(node)
+		readers = append(readers, func(ctx context.Context, old bool) {
+			read(ctx, func(line string) { d.Phases.Logged(node, line, old) })
+		})
+	}
+	ctx, cancel := context.WithTimeout(ctx, oldLogTimeout)
+	defer cancel()
+	for _, read := range readers {
+		read(ctx, true)
+	}
+	return func(ctx context.Context) {
+		var reading sync.WaitGroup
+		for _, read := range readers {
+			reading.Go(func() {
+				for control.Sleep(ctx, leaderLogPoll) {
+					read(ctx, false)
+				}
+			})
+		}
+		reading.Wait()
+	}
+}
+
+// LogReader returns a function that reads the lines which a node has logged since the previous call.
+func (d *Deployment) LogReader(node string) func(ctx context.Context, each func(line string)) {
+	request := agent.Lines{Process: d.Process(node).Name}
+	return func(ctx context.Context, each func(string)) {
+		for more := true; more; {
+			reply, err := control.Call(ctx, d.Controller, node, request)
+			if err != nil {
+				return // the controller reports a lost agent
+			}
+			for _, line := range reply.Lines {
+				each(line)
+			}
+			request.From, more = reply.Next, reply.Size > reply.Next
+		}
+	}
+}
+
+// fetchLog copies the log of a node to the run directory and returns its path. collect replaces the copy.
+func (d *Deployment) fetchLog(ctx context.Context, node string) (string, error) {
+	process, host := d.Process(node), d.Cluster.Host(node)
+	name, err := filepath.Rel(host.Dir(), process.Log)
+	if err != nil {
+		return "", err
+	}
+	local := filepath.Join(d.record.Dir.Node(node), process.Name+".log")
+	if err := host.Get(ctx, name, local); err != nil || !secrets.InUse() {
+		return local, err
+	}
+	return local, secrets.HideInFile(local)
+}
+
+// noteCutLog tells the reader if the agent has cut the log of a node that has stopped.
+func (d *Deployment) noteCutLog(ctx context.Context, node string) {
+	cut, err := control.Call(ctx, d.Controller, node, agent.LogCut{Process: d.Process(node).Name})
+	if err == nil && cut.Bytes > 0 { // the loss of an agent is reported elsewhere
+		d.record.Note("%s", phases.DescribeCut(node, logfile.Cut{Bytes: cut.Bytes, Matches: cut.Matches}))
+	}
+}
+
+// linkLog gives the log of a node on this machine a second name, so that it is stored once. It reports whether that was
+// possible.
+func linkLog(host clusters.Host, log, name string) bool {
+	if _, remote := host.(clusters.Remote); remote || os.MkdirAll(filepath.Dir(name), 0o755) != nil {
+		return false
+	}
+	_ = os.Remove(name) // there is an older copy only if the node was slow to start
+	return os.Link(log, name) == nil
+}

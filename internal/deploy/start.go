@@ -1,0 +1,154 @@
+package deploy
+
+import (
+	"context"
+	"errors"
+	"net"
+	"os"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/internal/run/phases"
+	"github.com/capsize-raft/capsize/nemesis"
+	"github.com/capsize-raft/capsize/nemesis/agent"
+	"github.com/capsize-raft/capsize/nemesis/control"
+)
+
+// askTimeout limits a request to an agent or a node whose answer only explains something.
+const askTimeout = 5 * time.Second
+
+// Start starts the system on every node, for a schedule without random parts, and waits until all serve requests.
+func (d *Deployment) Start(ctx context.Context, complete nemesis.Schedule) error {
+	d.schedule = complete
+	d.plan.Disturbed = len(complete.Steps) > 0
+	if err := d.installReleases(ctx); err != nil {
+		return err
+	}
+	d.Phases = d.newPhases()
+	if err := d.startNodes(ctx); err != nil {
+		return err
+	}
+	d.enter(serving)
+	if d.schedule.Uses("failpoint") {
+		return nemesis.CheckFailpoints(ctx, d.schedule, d.failpoints()(d.Cluster.Nodes()[0]))
+	}
+	return nil
+}
+
+// SayReady prints how long the build and the start have taken.
+func (d *Deployment) SayReady() {
+	d.progress.Say("%d nodes ready (%s cluster; built in %.1f s, started in %.1f s)",
+		len(d.Cluster.Nodes()), d.Cluster.Kind(), d.built.Sub(d.began).Seconds(), time.Since(d.built).Seconds())
+}
+
+func (d *Deployment) newPhases() *phases.Run {
+	system := d.plan.System
+	system.Adapter = d.System
+	system.Can = d.Can
+	system.Hosts = d.Cluster
+	return phases.New(phases.Config{
+		Plan: d.plan.Plan, System: system, Cluster: phasesCluster{d},
+		Clock: d.interruption.Clock, Interruption: d.interruption, History: d.record.Recorder,
+		Observer: phases.NewObserver(d.record.Recorder, system.Groups.Main),
+		Hooks: phases.Hooks{
+			Say: d.progress.Say, Note: d.record.Note, Output: d.output, AfterServing: d.watchServers,
+			AwaitRelease: func(ctx context.Context, node string) { d.injector.AwaitRelease(ctx, node) },
+			AfterFinalReads: func(_ time.Duration, timedOut bool) {
+				if timedOut {
+					d.readsTimedOut.Store(true)
+				}
+			},
+		},
+	})
+}
+
+// startNodes runs the phase of the start, which it ends early if a process exits or a host is lost.
+func (d *Deployment) startNodes(ctx context.Context) error {
+	starting, cancel := context.WithCancel(ctx)
+	defer cancel()
+	done := make(chan error, 1)
+	go func() { done <- d.Phases.Start(starting, launcher{d}) }()
+	select {
+	case err := <-done:
+		return err
+	case exit := <-d.died:
+		cancel()
+		<-done
+		return d.explainExit(context.WithoutCancel(ctx), exit)
+	case <-d.stopped:
+		cancel()
+		<-done
+		return errors.New("the cluster did not start: the harness lost a host or an agent")
+	}
+}
+
+// launcher is the [phases.Launcher] of a deployment.
+type launcher struct{ *Deployment }
+
+func (l launcher) Launch(ctx context.Context, node string) error {
+	return l.Controller.Start(ctx, node, l.Process(node))
+}
+
+func (l launcher) LastLines(ctx context.Context, node string) ([]string, error) {
+	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	defer cancel()
+	local, err := l.fetchLog(ctx, node)
+	if err != nil {
+		return nil, err
+	}
+	data, err := os.ReadFile(local)
+	text := strings.TrimSpace(string(data[max(0, len(data)-4096):]))
+	if err != nil || text == "" {
+		return nil, err
+	}
+	return strings.Split(text, "\n"), nil
+}
+
+// nodeExit is an unexpected exit of a node's process.
+type nodeExit struct {
+	node string
+	exit agent.Exited
+}
+
+// explainExit describes an exit before the cluster served requests. It reads the whole log: the last lines may be only
+// the end of a stack trace, or of a list of flags.
+func (d *Deployment) explainExit(ctx context.Context, e nodeExit) error {
+	if d.plan.Spec != nil && d.Can.StartAfter == "" && e.node != d.Cluster.Nodes()[0] {
+		d.record.Note("all nodes were started at once; if %s needs a running cluster to join, add start-after: serving "+
+			"to the system file", e.node)
+	}
+	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	defer cancel()
+	cause, crash := checkers.CauseOf(e.exit.Tail)
+	if !crash {
+		if whole, err := d.findCause(ctx, e.node); err == nil {
+			cause = whole
+		}
+	}
+	return phases.ExitedAtStart(e.node, e.exit.Status, cause, e.exit.Tail)
+}
+
+// findCause searches the log of a node for the cause of its exit.
+func (d *Deployment) findCause(ctx context.Context, node string) (string, error) {
+	local, err := d.fetchLog(ctx, node)
+	if err != nil {
+		return "", err
+	}
+	return checkers.CauseIn(ctx, local)
+}
+
+// watchServers tells the agent of a node that serves which ports it has. The agent then reports the exit of a server
+// even if a start script hides it. It must not look earlier, because a script may set up the data with a temporary
+// server.
+func (d *Deployment) watchServers(ctx context.Context, node string) {
+	request := agent.Serving{Process: d.Process(node).Name}
+	for _, port := range d.System.Ports() {
+		_, text, _ := net.SplitHostPort(d.Cluster.Listen(node, port.Name))
+		if number, err := strconv.Atoi(text); err == nil {
+			request.Ports = append(request.Ports, number)
+		}
+	}
+	_, _ = control.Call(ctx, d.Controller, node, request) // the loss of an agent is reported elsewhere
+}

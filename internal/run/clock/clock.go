@@ -1,0 +1,80 @@
+// Package clock lets one piece of code wait and run concurrently in every kind of time.
+//
+// Real runs and the bubbles of testing/synctest use [Goroutines]. The simulation of the reference node has a [Clock] of
+// its own, which runs coroutines on one timeline. Code that is to work there must not start a goroutine, wait on a
+// channel or use package time: it uses a [Group] and [Sleep] instead, and holds no lock while it waits.
+package clock
+
+import (
+	"context"
+	"math"
+	"time"
+
+	"github.com/capsize-raft/capsize/clusters"
+)
+
+// Clock is the time of a run, and the concurrency that goes with it.
+type Clock interface {
+	// Now returns the time since an origin that the clock has chosen.
+	Now() time.Duration
+	// NewWaiter returns a function that waits once: until a time, until ctx ends, or until wake is called. wake does not
+	// block, and may be called once, before or after the wait.
+	NewWaiter() (wake func(), wait func(ctx context.Context, until time.Duration))
+	// Go calls f concurrently.
+	Go(f func())
+
+	// WithCancel, WithTimeout and WithGrace are [context.WithCancel], [context.WithTimeout] and [clusters.WithGrace].
+	WithCancel(parent context.Context) (context.Context, context.CancelFunc)
+	WithTimeout(parent context.Context, timeout time.Duration) (context.Context, context.CancelFunc)
+	WithGrace(parent context.Context, grace, timeout time.Duration) (context.Context, context.CancelFunc)
+}
+
+// Never is a time that no clock reaches.
+const Never time.Duration = math.MaxInt64
+
+// Sleep waits for a duration, or until ctx ends. It reports whether ctx has not ended.
+func Sleep(ctx context.Context, c Clock, d time.Duration) bool {
+	_, wait := c.NewWaiter()
+	wait(ctx, c.Now()+d)
+	return ctx.Err() == nil
+}
+
+// Goroutines is the [Clock] of package time, so it is virtual inside a bubble of testing/synctest.
+type Goroutines struct{ Origin time.Time }
+
+// Now implements [Clock].
+func (c Goroutines) Now() time.Duration { return time.Since(c.Origin) }
+
+// NewWaiter implements [Clock].
+func (c Goroutines) NewWaiter() (wake func(), wait func(ctx context.Context, until time.Duration)) {
+	woken := make(chan struct{})
+	return func() { close(woken) }, func(ctx context.Context, until time.Duration) {
+		timer := time.NewTimer(until - c.Now())
+		defer timer.Stop()
+		select {
+		case <-ctx.Done():
+		case <-woken:
+		case <-timer.C:
+		}
+	}
+}
+
+// Go implements [Clock].
+func (Goroutines) Go(f func()) { go f() }
+
+// WithCancel implements [Clock].
+func (Goroutines) WithCancel(parent context.Context) (context.Context, context.CancelFunc) {
+	return context.WithCancel(parent)
+}
+
+// WithTimeout implements [Clock].
+func (Goroutines) WithTimeout(parent context.Context, timeout time.Duration) (context.Context, context.CancelFunc) {
+	return context.WithTimeout(parent, timeout)
+}
+
+// WithGrace implements [Clock].
+func (Goroutines) WithGrace(
+	parent context.Context, grace, timeout time.Duration,
+) (context.Context, context.CancelFunc) {
+	return clusters.WithGrace(parent, grace, timeout)
+}

@@ -1,0 +1,165 @@
+package phases
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/run/clientloop"
+	"github.com/capsize-raft/capsize/internal/run/clients"
+	"github.com/capsize-raft/capsize/internal/run/clock"
+	"github.com/capsize-raft/capsize/internal/run/leaders"
+	"github.com/capsize-raft/capsize/systems"
+	"github.com/capsize-raft/capsize/workloads"
+)
+
+// newLoop returns the loop of the clients. It is called when the history has begun.
+func (r *Run) newLoop() *clientloop.Loop {
+	return &clientloop.Loop{
+		Generator: r.Generator, Nodes: r.Nodes, Threads: r.Clients, Open: r.workloadClients(),
+		Clock: r.Clock, Origin: r.Clock.Now() - r.History.Elapsed(), Record: r.recordOperation, GroupOf: r.Groups.Of,
+		OpTimeout: r.OpTimeout, MinFinalTimeout: r.MinFinalTimeout, Backoff: r.Backoff,
+	}
+}
+
+// runClients runs the clients until their time is over or working ends, and then waits for their last operations.
+func (r *Run) runClients(ctx, working context.Context, loop *clientloop.Loop) error {
+	working, cancel := r.Clock.WithTimeout(working, r.End-r.History.Elapsed())
+	defer cancel()
+	threads := loop.Start(working)
+	if returned, err := threads.Await(working); returned {
+		return err
+	}
+	ending, stopWaiting := r.Interruption.Phase(ctx, clientsDeadline, r.OpTimeout+ReturnLimit)
+	defer stopWaiting()
+	returned, err := threads.Await(ending)
+	if !returned {
+		r.Note("some clients did not return within %s of their last operation's timeout", ReturnLimit)
+	}
+	return err
+}
+
+// readsOutcome is how the final reads have ended.
+type readsOutcome int
+
+const (
+	answered  readsOutcome = iota
+	timedOut               // a node did not answer all of them
+	abandoned              // a client did not return
+)
+
+// readFinal performs the final reads on every node that is not lost. If the store only promises to converge, the reads
+// are repeated after it had the time for that. The first ones show whether the nodes have recovered.
+func (r *Run) readFinal(ctx context.Context, loop *clientloop.Loop, limit time.Duration) (readsOutcome, error) {
+	allowed := 2 * (limit + r.OpTimeout + ReturnLimit)
+	if r.Convergence > 0 {
+		allowed += r.Convergence + limit + r.OpTimeout
+	}
+	reading, cancel := r.Interruption.Phase(ctx, ReadDeadline, allowed)
+	defer cancel()
+	outcome, err := r.readOnce(reading, loop, limit)
+	if outcome == abandoned || err != nil || r.Convergence == 0 || !clock.Sleep(reading, r.Clock, r.Convergence) {
+		return outcome, err
+	}
+	again, err := r.readOnce(reading, loop, limit)
+	return max(outcome, again), err
+}
+
+func (r *Run) readOnce(ctx context.Context, loop *clientloop.Loop, limit time.Duration) (readsOutcome, error) {
+	began := r.Clock.Now()
+	limited, cancel := r.Clock.WithTimeout(ctx, limit)
+	defer cancel()
+	returned, err := loop.StartFinalReads(limited).Await(ctx)
+	took := r.Clock.Now() - began
+	if r.AfterFinalReads != nil {
+		r.AfterFinalReads(took, took >= limit)
+	}
+	switch {
+	case !returned:
+		return abandoned, err
+	case took >= limit:
+		return timedOut, err
+	}
+	return answered, err
+}
+
+// Counts are the outcomes of the operations so far.
+type Counts struct {
+	OK, Fail, Info int64
+	Refused        int64 // among Fail: their condition was false
+}
+
+// Counts returns the outcomes so far. It is safe for concurrent use.
+func (r *Run) Counts() Counts {
+	return Counts{
+		OK: r.counts.ok.Load(), Fail: r.counts.fail.Load(), Info: r.counts.info.Load(), Refused: r.counts.refused.Load(),
+	}
+}
+
+func (r *Run) recordOperation(e histories.Event) histories.Event {
+	switch e.Type {
+	case histories.OK:
+		r.counts.ok.Add(1)
+	case histories.Fail:
+		r.counts.fail.Add(1)
+		if e.Refused {
+			r.counts.refused.Add(1)
+		}
+	case histories.Info:
+		r.counts.info.Add(1)
+	}
+	return r.History.Record(e)
+}
+
+// workloadClients returns how the clients of the workload are opened.
+func (r *Run) workloadClients() clientloop.Open {
+	if r.Client != nil {
+		return r.Client
+	}
+	followers, _ := r.followers.result()
+	router := &leaders.Router{Followers: followers, Nodes: r.Nodes, Leader: &r.Observer.inferred}
+	return func(home string, pinned bool) clientloop.Client {
+		open := &clients.Clients{System: r.Adapter, Cluster: r.Hosts, Home: home, Pinned: pinned}
+		return adapterClient{run: r, router: router, open: open}
+	}
+}
+
+// adapterClient is the [clientloop.Client] of a system with an adapter.
+type adapterClient struct {
+	run    *Run
+	router *leaders.Router
+	open   *clients.Clients
+}
+
+func (c adapterClient) Ready(ctx context.Context, node string) error {
+	if c.open.Pinned && c.run.Cluster.IsLost(c.open.Home) {
+		return clientloop.ErrStop
+	}
+	_, err := c.open.Of(node) // first, since it may start a program
+	if c.run.AwaitRelease != nil && !c.open.Pinned {
+		c.run.AwaitRelease(ctx, node)
+	}
+	return cmp.Or(c.run.History.Err(), err)
+}
+
+func (c adapterClient) Perform(ctx context.Context, op workloads.Op) clientloop.Answer {
+	var asked clients.Client
+	ask := func(others []string, first string, perform func(systems.KV) error) (node string, err error) {
+		// A stale read, like a final one, tests the node of its client.
+		node, asked, err = c.open.Ask(ctx, others, first, op.Stale, perform)
+		return node, err
+	}
+	answer := c.router.Perform(op, c.open.Home, ask, func(kv systems.KV) (histories.Reply, error) {
+		return workloads.PerformWith(ctx, c.run.Workload, kv, op)
+	})
+	if asked.Can.Attempts != nil {
+		answer.Attempts = asked.Can.Attempts()
+	}
+	return answer
+}
+
+func (c adapterClient) Close() error {
+	c.open.Close()
+	return nil
+}

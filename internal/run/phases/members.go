@@ -1,0 +1,209 @@
+package phases
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/answers"
+	"github.com/capsize-raft/capsize/internal/base/faultspec"
+	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/run/clock"
+)
+
+// Members changes the members of a system, and demands that each acknowledged change has its result. A nemesis calls
+// the adapter through it, so that the probes know which members were requested. It is safe for concurrent use.
+type Members struct{ run *Run }
+
+// Members returns the members of a system that has [systems.Capabilities].Membership.
+func (r *Run) Members() Members { return Members{r} }
+
+// List returns the members according to one node.
+func (m Members) List(ctx context.Context, node string) ([]clusters.Member, error) {
+	return m.run.Can.Membership.Members(ctx, m.run.Hosts, node)
+}
+
+// Change makes changes at once.
+func (m Members) Change(ctx context.Context, changes ...clusters.MemberChange) error {
+	r := m.run
+	began := r.Clock.Now()
+	watched, unanswered := answers.WatchMissing(ctx)
+	err := r.Can.Membership.Change(watched, r.Hosts, changes...)
+	r.requested.note(changes, err, unanswered() || r.Clock.Now()-began > slowChange)
+	if err == nil {
+		r.demandChange(ctx, changes)
+	}
+	return err
+}
+
+// Transfer makes a node the leader.
+func (m Members) Transfer(ctx context.Context, to string) error {
+	return m.run.Can.Membership.Transfer(ctx, m.run.Hosts, to)
+}
+
+// checkList compares the list of one node with the requests. Without an answer the error is errUndecided.
+func (r *Run) checkList(ctx context.Context, node string) error {
+	list, err := r.Members().List(ctx, node)
+	if err != nil {
+		return errUndecided
+	}
+	describe := func(m clusters.Member) string { return faultspec.DescribeMember(m.Node, m.ID, m.Voter) }
+	if err := r.requested.compare(r.Nodes, list); err != nil {
+		return fmt.Errorf("on %s %w (it lists %s)", node, err, lists.Join(list, ", ", describe))
+	}
+	return nil
+}
+
+// checkAnyList returns nil if any node lists the requested members. A node that the changes have added, or that is
+// removed, cannot lead, so it need not answer.
+func (r *Run) checkAnyList(ctx context.Context, changes []clusters.MemberChange) error {
+	ctx, cancel := r.Clock.WithCancel(ctx)
+	defer cancel()
+	nodes := r.Nodes
+	results := make([]error, len(nodes))
+	_ = clock.Each(ctx, r.Clock, nodes, func(ctx context.Context, node string) error {
+		err := r.checkList(ctx, node)
+		results[slices.Index(nodes, node)] = err
+		if err == nil {
+			cancel()
+		}
+		return nil
+	})
+	if slices.Contains(results, nil) {
+		return nil
+	}
+	mismatch := errUndecided
+	for i, node := range slices.Backward(nodes) {
+		added := slices.ContainsFunc(changes, func(c clusters.MemberChange) bool {
+			return c.Node == node && (c.Op == clusters.AddVoter || c.Op == clusters.AddLearner)
+		})
+		switch {
+		case added || r.requested.is(node, faultspec.Removed):
+		case errors.Is(results[i], errUndecided):
+			return errUndecided
+		default:
+			mismatch = results[i]
+		}
+	}
+	return mismatch
+}
+
+// demandChange checks an acknowledged change before the nemesis corrects its result. Any node may lag, but not a
+// leader that has committed a later write. That is tried twice, because a leader that restarts lags again.
+func (r *Run) demandChange(ctx context.Context, changes []clusters.MemberChange) {
+	since := r.History.Elapsed()
+	err := r.checkAnyList(ctx, changes)
+	end := r.Clock.Now() + changeGrace
+	for err != nil && r.Clock.Now() < end && clock.Sleep(ctx, r.Clock, probePause) {
+		err = r.checkAnyList(ctx, changes)
+	}
+	for try := 0; try < 2 && err != nil && !errors.Is(err, errUndecided); try++ {
+		err = errUndecided
+		if r.demandAnyWrite(ctx, r.Nodes, 0) == nil {
+			err = r.checkAnyList(ctx, changes)
+		}
+	}
+	nodes := slices.Compact(lists.Map(changes, func(c clusters.MemberChange) string { return c.Node }))
+	r.recordProbe(histories.Event{Key: histories.MembersChanged, Node: strings.Join(nodes, " and "), Since: since}, err)
+}
+
+// probeMembers demands that every node lists the requested members, and that a learner catches up. The learners of a
+// schedule are too short-lived for that, so it demotes a node of its own. It reports whether all nodes still vote.
+func (r *Run) probeMembers(ctx context.Context) bool {
+	nodes := r.Nodes
+	changed, hadLearner := r.requested.summary()
+	for _, node := range nodes {
+		check := func() error { return r.checkList(ctx, node) }
+		if len(changed) > 0 && !r.demandSoon(ctx, histories.MembersHealed, node, check) {
+			return false
+		}
+	}
+	demotes := r.Can.Membership != nil && (!r.Can.SingleChanges || r.Can.Demotes)
+	leader, _ := r.Observer.Leader()
+	at := slices.IndexFunc(nodes, func(node string) bool { return node != leader && r.requested.states(node) != nil })
+	if !demotes || !hadLearner && !r.ProbeEachNode || len(nodes) < 3 || at < 0 {
+		return true
+	}
+	change := func(op clusters.MemberOp) bool {
+		ctx, cancel := r.Clock.WithTimeout(ctx, r.probeLimit())
+		defer cancel()
+		return r.Members().Change(ctx, clusters.MemberChange{Op: op, Node: nodes[at]}) == nil
+	}
+	return change(clusters.DemoteMember) && r.demandWrite(ctx, histories.WriteHealed, "", nodes) &&
+		r.demandCatchUp(ctx, nodes[at]) && change(clusters.PromoteMember)
+}
+
+// demandCatchUp demands that a learner applies what the most advanced node has applied now. A learner that is slow
+// but makes progress is not accused.
+func (r *Run) demandCatchUp(ctx context.Context, learner string) bool {
+	for _, applied := range []func(context.Context, string) (uint64, error){r.appliedByStatus, r.appliedByState} {
+		var goal uint64
+		for _, node := range r.Nodes {
+			index, _ := applied(ctx, node) // 0 without an answer
+			goal = max(goal, index)
+		}
+		if goal == 0 {
+			continue
+		}
+		first, _ := applied(ctx, learner)
+		advanced := r.Clock.Now()
+		return r.demandSoon(ctx, histories.LearnerCatchUp, learner, func() error {
+			index, err := applied(ctx, learner)
+			if index > first {
+				first = index
+				advanced = r.Clock.Now()
+			}
+			switch {
+			case index >= goal:
+				return nil
+			case err != nil || r.Clock.Now()-advanced < r.probeLimit()/2:
+				return errUndecided
+			}
+			return fmt.Errorf("it stays at index %d, and other nodes have applied %d", index, goal)
+		})
+	}
+	return true
+}
+
+func (r *Run) appliedByStatus(ctx context.Context, node string) (uint64, error) {
+	if r.Can.Status == nil {
+		return 0, errUndecided
+	}
+	if status, err := r.poll(ctx, node); err == nil {
+		for _, g := range status.EachGroup() { // a group that lags keeps the sum below that of another node
+			status.Applied += g.Applied
+		}
+		return status.Applied, nil
+	}
+	return 0, errUndecided
+}
+
+func (r *Run) appliedByState(ctx context.Context, node string) (uint64, error) {
+	if r.Can.State == nil {
+		return 0, errUndecided
+	}
+	state, err := r.stateOf(ctx, node)
+	for _, g := range state.Groups {
+		state.At += g.At
+	}
+	return state.At, err
+}
+
+// demandSoon repeats a check until it succeeds or the limit is over, and records its last result.
+func (r *Run) demandSoon(ctx context.Context, key, node string, check func() error) bool {
+	demand := histories.Event{Key: key, Node: node, Since: r.History.Elapsed()}
+	end := r.Clock.Now() + r.probeLimit()
+	for {
+		last := r.Clock.Now() > end
+		if err := check(); err == nil || last {
+			return r.recordProbe(demand, err)
+		}
+		if !clock.Sleep(ctx, r.Clock, probePause) {
+			return false
+		}
+	}
+}

@@ -1,0 +1,113 @@
+package phases
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
+)
+
+// transferTimeout limits a transfer of the leadership.
+const transferTimeout = 5 * time.Second
+
+// probe makes the demands on a healed cluster that the final reads do not make, until one is not met. It records the
+// results for [checkers.Probes]. It writes, so it runs after the final reads and the states.
+//
+// healed: no fault is left. read: every node has answered its final reads; the verdict is known otherwise, unless that
+// is because a learner has not caught up.
+func (r *Run) probe(ctx context.Context, healed, read bool) {
+	learners := r.requested.learners()
+	if !r.Disturbed && !r.ProbeEachNode || !read && len(learners) == 0 {
+		return
+	}
+	met := r.demandWrite(ctx, histories.WriteHealed, "", r.Nodes)
+	for _, learner := range learners {
+		met = met && r.demandCatchUp(ctx, learner)
+	}
+	if met && healed && r.probeMembers(ctx) && r.ProbeEachNode && len(r.Nodes) > 1 {
+		r.probeEachNode(ctx)
+	}
+}
+
+// probeEachNode demands a write while each node in turn is stopped, and then while it leads.
+func (r *Run) probeEachNode(ctx context.Context) {
+	stops := len(r.Nodes) > 2 && r.ServeWithin > 0
+	if !stops {
+		r.Note("no node was stopped for --probe-each-node: that takes three nodes, and a limit in --serve-within")
+	}
+	// A new leader would repair a follower to which the present one no longer replicates, so the followers come first.
+	for _, node := range slices.Backward(r.leaderFirst(r.Nodes)) {
+		if stops && !r.demandWriteWithout(ctx, node) {
+			return
+		}
+	}
+	for _, node := range r.Nodes {
+		if r.transfer(ctx, node) && !r.demandWrite(ctx, histories.WriteLeading, node, r.Nodes) {
+			return
+		}
+	}
+}
+
+// leaderFirst returns the nodes, beginning with the leader if that is known and among them.
+func (r *Run) leaderFirst(nodes []string) []string {
+	if leader, _ := r.Observer.Leader(); slices.Contains(nodes, leader) {
+		return append([]string{leader}, schedule.Without(nodes, []string{leader})...)
+	}
+	return nodes
+}
+
+// probeLimit returns the time that a healed cluster has for each demand.
+func (r *Run) probeLimit() time.Duration { return max(r.RecoveryLimit, r.ServeWithin) }
+
+// transfer makes a node the leader, if the system can. A system may refuse that, so a failure is no violation.
+func (r *Run) transfer(ctx context.Context, node string) bool {
+	if r.Can.Membership == nil {
+		return false
+	}
+	limited, cancel := r.Clock.WithTimeout(ctx, transferTimeout)
+	defer cancel()
+	err := r.Members().Transfer(limited, node)
+	if err != nil && ctx.Err() == nil {
+		r.Note("--probe-each-node could not make %s the leader: %s", node, shortText(err))
+	}
+	return err == nil
+}
+
+// demandWriteWithout pauses the node. A kill would lose the data of a system without a disk.
+func (r *Run) demandWriteWithout(ctx context.Context, node string) (met bool) {
+	err := r.Cluster.WhilePaused(ctx, node, func() {
+		met = r.demandWrite(ctx, histories.WriteStopped, node, schedule.Without(r.Nodes, []string{node}))
+	})
+	if err != nil && ctx.Err() == nil {
+		r.Note("--probe-each-node ended at %s: %s", node, shortText(err))
+	}
+	return met && err == nil
+}
+
+// demandWrite reports whether one of the nodes accepts a write.
+func (r *Run) demandWrite(ctx context.Context, key, subject string, nodes []string) bool {
+	if followers, _ := r.followers.result(); followers.Refuse {
+		nodes = r.leaderFirst(nodes)
+	}
+	demand := histories.Event{Key: key, Node: subject, Since: r.History.Elapsed()}
+	err := r.demandAnyWrite(ctx, nodes, r.probeLimit())
+	if errors.Is(err, errUndecided) && ctx.Err() == nil {
+		r.Note("it is unknown whether the healed cluster accepts writes: %s", shortText(err))
+	}
+	return r.recordProbe(demand, err)
+}
+
+// recordProbe records the result of a demand, unless it has none, and reports whether the demand was met.
+func (r *Run) recordProbe(demand histories.Event, err error) bool {
+	demand.F = histories.Probed
+	if err != nil {
+		demand.Error = shortText(err)
+	}
+	if !errors.Is(err, errUndecided) {
+		Observed(r.History, demand)
+	}
+	return err == nil
+}

@@ -1,0 +1,106 @@
+package phases
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/faultspec"
+	"github.com/capsize-raft/capsize/internal/base/lists"
+)
+
+// requestedMembers has the members that the acknowledged changes have asked for.
+type requestedMembers struct {
+	mu   sync.Mutex
+	last map[string]clusters.MemberOp // the last acknowledged change of a node; without one it is a voter
+	// unsure has the nodes with a request that may have had no answer. It can take effect at any later time, so nothing
+	// is demanded of them.
+	unsure     map[string]bool
+	hadLearner bool
+}
+
+const (
+	slowChange  = time.Second     // a change that takes longer may have repeated a request after a timeout
+	changeGrace = 2 * time.Second // for any node to list an acknowledged change, before a write shows that one must
+)
+
+// statesAfter has what a node may be after a change. A new voter may begin as a learner, until it has caught up.
+var statesAfter = map[clusters.MemberOp][]faultspec.State{
+	clusters.AddVoter: {faultspec.Voter, faultspec.Learner}, clusters.PromoteMember: {faultspec.Voter},
+	clusters.AddLearner: {faultspec.Learner}, clusters.DemoteMember: {faultspec.Learner},
+	clusters.RemoveMember: {faultspec.Removed},
+}
+
+// note records the result of a change. repeated: it may have had a request without an answer.
+func (r *requestedMembers) note(changes []clusters.MemberChange, err error, repeated bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.last == nil {
+		r.last = make(map[string]clusters.MemberOp)
+		r.unsure = make(map[string]bool)
+	}
+	for _, change := range changes {
+		if err == nil {
+			r.last[change.Node] = change.Op
+			r.hadLearner = r.hadLearner || statesAfter[change.Op][0] == faultspec.Learner
+		}
+		if err == nil && repeated || err != nil && histories.Outcome(err) != histories.Fail {
+			r.unsure[change.Node] = true
+		}
+	}
+}
+
+// states returns what a node may be, the requested state first; nil if it may be anything.
+func (r *requestedMembers) states(node string) []faultspec.State {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	switch op, changed := r.last[node]; {
+	case r.unsure[node]:
+		return nil
+	case changed:
+		return statesAfter[op]
+	}
+	return statesAfter[clusters.PromoteMember]
+}
+
+// summary returns the nodes that were changed, and whether any was a learner at some time.
+func (r *requestedMembers) summary() (changed []string, hadLearner bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return slices.Sorted(maps.Keys(r.last)), r.hadLearner
+}
+
+func (r *requestedMembers) is(node string, state faultspec.State) bool {
+	return slices.Equal(r.states(node), []faultspec.State{state})
+}
+
+func (r *requestedMembers) learners() []string {
+	changed, _ := r.summary()
+	return lists.Filter(changed, func(node string) bool { return r.is(node, faultspec.Learner) })
+}
+
+// compare returns an error if a list contradicts the requests.
+func (r *requestedMembers) compare(nodes []string, list []clusters.Member) error {
+	for _, node := range nodes {
+		want := r.states(node)
+		is := faultspec.Removed
+		own := lists.Filter(list, func(m clusters.Member) bool { return m.Node == node })
+		if len(own) > 0 && own[0].Voter {
+			is = faultspec.Voter
+		} else if len(own) > 0 {
+			is = faultspec.Learner
+		}
+		switch {
+		case want == nil, slices.ContainsFunc(own, func(m clusters.Member) bool { return m.Joint }):
+		case len(own) > 1:
+			return fmt.Errorf("%s is %d members", node, len(own))
+		case !slices.Contains(want, is):
+			return fmt.Errorf("%s is %s, but should be %s", node, is, want[0])
+		}
+	}
+	return nil
+}

@@ -1,0 +1,182 @@
+package phases
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/hooks"
+	"github.com/capsize-raft/capsize/internal/base/wait"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
+)
+
+// Faults is a nemesis without goroutines, which acts when it is called. Package simulation/faults has it. Its times
+// are those of the history.
+type Faults interface {
+	// Next returns when Run must be called next.
+	Next() (at time.Duration, more bool)
+	Run(now time.Duration)
+	Observe(now time.Duration, e schedule.Event)
+	HealAll(now time.Duration)
+}
+
+// Simulated is the [Cluster] of nodes that run in a bubble of testing/synctest. One goroutine calls its [Faults], so
+// that the nodes are not changed concurrently.
+type Simulated struct {
+	history       *Memory
+	pause, resume func(node string)
+	faults        Faults
+	steps         []schedule.Step
+	arrived       chan struct{} // has a value if queue may have grown
+	healed        chan struct{} // is closed when the nemesis has ended
+
+	mu        sync.Mutex // is never held while time passes
+	injecting bool
+	queue     []happening
+}
+
+// happening is an event that a step waits for.
+type happening struct {
+	schedule.Event
+	handled chan struct{} // is closed when the nemesis has acted
+}
+
+// NewSimulated returns a cluster that pauses and resumes its nodes with these functions. Call it in the bubble.
+func NewSimulated(history *Memory, pause, resume func(node string)) *Simulated {
+	return &Simulated{
+		history: history, pause: pause, resume: resume, arrived: make(chan struct{}, 1), healed: make(chan struct{}),
+	}
+}
+
+// Use sets the nemesis and the steps of its schedule. It must be called before [Run.Test].
+func (s *Simulated) Use(faults Faults, steps []schedule.Step) {
+	s.faults = faults
+	s.steps = steps
+}
+
+// RecordFault records an event of the nemesis. A simulated fault cannot fail, so it needs no other proof.
+func (s *Simulated) RecordFault(e histories.Event) {
+	took := e.Fault.Phase == histories.Landed || e.Fault.Phase == histories.Healed
+	if took && len(e.Fault.Proof) == 0 {
+		e.Fault.Proof = []string{"simulated"}
+	}
+	s.history.Record(e)
+}
+
+// Begin implements [Cluster].
+func (s *Simulated) Begin(context.Context) error {
+	defer hooks.Leave().Enter()
+	if !s.history.HasBegun() {
+		s.history.BeginAt(s.history.clock.Now())
+	}
+	return nil
+}
+
+// Inject implements [Cluster].
+func (s *Simulated) Inject(ctx context.Context, work func(context.Context) error) error {
+	injecting, heal := context.WithCancel(ctx)
+	defer heal()
+	s.setInjecting(true)
+	left := hooks.Leave() // the nemesis belongs to no process
+	go s.inject(injecting)
+	left.Enter()
+	return work(ctx)
+}
+
+func (s *Simulated) setInjecting(injecting bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.injecting = injecting
+}
+
+// inject runs the schedule until ctx ends, and then heals everything.
+func (s *Simulated) inject(ctx context.Context) {
+	defer close(s.healed)
+	for s.awaitWork(ctx) {
+		s.mu.Lock()
+		queue := s.queue
+		s.queue = nil
+		s.mu.Unlock()
+		for _, h := range queue {
+			s.faults.Observe(s.history.Elapsed(), h.Event)
+			close(h.handled)
+		}
+		if at, more := s.faults.Next(); more && at <= s.history.Elapsed() {
+			s.faults.Run(s.history.Elapsed())
+		}
+	}
+	s.setInjecting(false)
+	s.faults.HealAll(s.history.Elapsed())
+}
+
+// awaitWork waits until a step is due or an event has arrived. It reports false if ctx ends first.
+func (s *Simulated) awaitWork(ctx context.Context) bool {
+	var due <-chan time.Time
+	if at, more := s.faults.Next(); more {
+		timer := time.NewTimer(at - s.history.Elapsed())
+		defer timer.Stop()
+		due = timer.C
+	}
+	select {
+	case <-due:
+	case <-s.arrived:
+	case <-ctx.Done():
+	}
+	return ctx.Err() == nil
+}
+
+// Observe implements [Cluster].
+func (s *Simulated) Observe(e schedule.Event) { s.enqueue(e) }
+
+// Happened is like Observe, but waits until the nemesis has acted, so that a fault hits a node at exactly this event.
+func (s *Simulated) Happened(e schedule.Event) {
+	handled := s.enqueue(e)
+	if handled == nil {
+		return
+	}
+	select {
+	case <-handled:
+	case <-s.healed:
+	}
+}
+
+// enqueue returns a channel that is closed when the nemesis has acted on an event; nil if no step waits for it.
+func (s *Simulated) enqueue(e schedule.Event) <-chan struct{} {
+	defer hooks.Leave().Enter()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	awaits := func(step schedule.Step) bool { return step.Awaits(step.When, e) || step.Awaits(step.Until, e) }
+	if !s.injecting || !slices.ContainsFunc(s.steps, awaits) {
+		return nil
+	}
+	h := happening{Event: e, handled: make(chan struct{})}
+	s.queue = append(s.queue, h)
+	wait.Notify(s.arrived)
+	return h.handled
+}
+
+// Heal implements [Cluster].
+func (s *Simulated) Heal(context.Context) (healed bool, err error) {
+	<-s.healed
+	return true, nil
+}
+
+// WhilePaused implements [Cluster].
+func (s *Simulated) WhilePaused(_ context.Context, node string, do func()) error {
+	outside := func(change func(string)) {
+		defer hooks.Leave().Enter()
+		change(node)
+	}
+	outside(s.pause)
+	defer outside(s.resume)
+	do()
+	return nil
+}
+
+// IsLost implements [Cluster]. A simulation can always reach its nodes.
+func (s *Simulated) IsLost(string) bool { return false }
+
+// Condition implements [Cluster]. A simulation is judged only when it has ended.
+func (s *Simulated) Condition() Condition { return Open }

@@ -1,0 +1,118 @@
+package phases
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/run/clock"
+)
+
+// stateTimeout limits one request: a node may have to read all its data.
+const stateTimeout = 5 * time.Second
+
+// compareStates records the states of the nodes, and reports whether all requests for them have returned.
+func (r *Run) compareStates(ctx context.Context, limit time.Duration) (returned bool) {
+	if r.Can.State == nil {
+		return true
+	}
+	comparing, cancel := r.Interruption.Phase(ctx, ReadDeadline, limit+ReturnLimit)
+	defer cancel()
+	returned, _ = clock.Start(comparing, r.Clock, func(ctx context.Context) error {
+		r.recordStates(ctx, limit)
+		return nil
+	}).Await(comparing)
+	return returned
+}
+
+// recordStates asks every node for its state and records the answers. It repeats that until all nodes have reported the
+// state after the same change, or the limit is over. No client may write meanwhile.
+func (r *Run) recordStates(ctx context.Context, limit time.Duration) {
+	ctx, cancel := r.Clock.WithTimeout(ctx, limit)
+	defer cancel()
+	reported := make(map[string]histories.State)
+	for {
+		errs := r.readStates(ctx, func(node string, state histories.State) {
+			before, known := reported[node]
+			reported[node] = state
+			state.Groups = changedGroups(before, state)
+			if !known || !sameState(before, state) || len(state.Groups) > 0 {
+				Observed(r.History, histories.Event{F: "state", Node: node, State: &state})
+			}
+		})
+		maps.DeleteFunc(reported, func(node string, _ histories.State) bool { return r.Cluster.IsLost(node) })
+		if len(errs) == 0 && histories.SameChange(slices.Collect(maps.Values(reported))) {
+			return
+		}
+		if clock.Sleep(ctx, r.Clock, requestRate.interval) {
+			continue
+		}
+		for _, node := range r.Nodes {
+			_, known := reported[node] // then the limit has canceled the request, and the earlier answer counts
+			if errs[node] != nil && !known {
+				Observed(r.History, histories.Event{F: "state", Node: node, Error: errs[node].Error()})
+			}
+		}
+		return
+	}
+}
+
+// changedGroups returns the states of the Raft groups that differ from those before.
+func changedGroups(before, now histories.State) map[string]histories.State {
+	changed := maps.Clone(now.Groups)
+	maps.DeleteFunc(changed, func(group string, state histories.State) bool {
+		earlier, has := before.Groups[group]
+		return has && sameState(earlier, state)
+	})
+	return changed
+}
+
+func sameState(a, b histories.State) bool { return a.At == b.At && maps.Equal(a.Parts, b.Parts) }
+
+// CatchUp returns when no node reports a state before the newest of the first answers, or when ctx ends. It is safe
+// for concurrent use.
+func (r *Run) CatchUp(ctx context.Context) {
+	if r.Can.State == nil {
+		return
+	}
+	var goal uint64
+	for first := true; ; first = false {
+		var reached []uint64
+		r.readStates(ctx, func(_ string, state histories.State) { reached = append(reached, state.At) })
+		if first && len(reached) > 0 {
+			goal = slices.Max(reached)
+		}
+		if len(reached) == 0 || slices.Min(reached) >= goal || !clock.Sleep(ctx, r.Clock, requestRate.interval) {
+			return
+		}
+	}
+}
+
+// readStates asks all nodes that are not lost concurrently, and calls report with each state. It returns the errors by
+// node.
+func (r *Run) readStates(ctx context.Context, report func(string, histories.State)) map[string]error {
+	var mu sync.Mutex
+	errs := make(map[string]error)
+	reachable := slices.DeleteFunc(slices.Clone(r.Nodes), r.Cluster.IsLost)
+	_ = clock.Each(ctx, r.Clock, reachable, func(ctx context.Context, node string) error {
+		state, err := r.stateOf(ctx, node)
+		mu.Lock()
+		defer mu.Unlock()
+		if err != nil {
+			errs[node] = err
+		} else {
+			report(node, state)
+		}
+		return nil
+	})
+	return errs
+}
+
+func (r *Run) stateOf(ctx context.Context, node string) (histories.State, error) {
+	ctx, cancel := r.Clock.WithTimeout(ctx, stateTimeout)
+	defer cancel()
+	return r.Can.State(ctx, r.Hosts, node)
+}

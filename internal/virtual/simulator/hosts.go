@@ -1,0 +1,59 @@
+//go:build linux
+
+package simulator
+
+import (
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/internal/virtual/kernel"
+	"github.com/capsize-raft/capsize/systems"
+)
+
+// hosts is the [clusters.Cluster] that the adapter of the system sees.
+type hosts struct {
+	clusters.Cluster // an adapter needs only the methods below
+	names            []string
+	nodes            map[string]*node
+	network          *kernel.Network
+	ports            []clusters.Port
+	fixedPorts       map[string]int // by name: the ports that the program does not learn from its adapter
+}
+
+func newHosts(names []string, ports []clusters.Port, network *kernel.Network) *hosts {
+	return &hosts{
+		names: names, ports: ports, network: network, nodes: make(map[string]*node), fixedPorts: make(map[string]int),
+	}
+}
+
+func (h *hosts) Nodes() []string                { return h.names }
+func (h *hosts) Host(node string) clusters.Host { return h.nodes[node] }
+func (h *hosts) Dial(_, to, port string) string { return h.Listen(to, port) }
+
+// Listen gives each node an address and ports of its own, so that programs which assume localhost work too. A port that
+// the command line does not name has the number of the file, because the program must then know it.
+func (h *hosts) Listen(node, port string) string {
+	const first, perNode = 21000, 100
+	number, fixed := h.fixedPorts[port]
+	if !fixed {
+		number = first + perNode*slices.Index(h.names, node) +
+			slices.IndexFunc(h.ports, func(p clusters.Port) bool { return p.Name == port })
+	}
+	return net.JoinHostPort(h.network.IP(node).String(), strconv.Itoa(number))
+}
+
+// findFixedPorts notes the ports that the program does not learn from its adapter.
+func (h *hosts) findFixedPorts(adapter systems.System) {
+	first := h.names[0]
+	process := adapter.Process(h, first)
+	told := strings.Join(slices.Concat(process.Argv, process.Env), " ")
+	for _, port := range h.ports {
+		_, number, _ := net.SplitHostPort(h.Listen(first, port.Name))
+		if !strings.Contains(told, number) {
+			h.fixedPorts[port.Name] = port.Number
+		}
+	}
+}

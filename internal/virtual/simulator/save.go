@@ -1,0 +1,56 @@
+//go:build linux
+
+package simulator
+
+import (
+	"errors"
+	"fmt"
+	"io"
+
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/files"
+	"github.com/capsize-raft/capsize/internal/run/phases"
+)
+
+// save writes the history, and completes the files of the nodes. It saves all that it can.
+func (t *test) save() error {
+	var problems []error
+	for _, name := range t.Nodes {
+		if err := t.saveNode(t.hosts.nodes[name]); err != nil {
+			problems = append(problems, fmt.Errorf("save the files of %s: %w", name, err))
+		}
+	}
+	if err := files.Replace(t.History, 0o644, t.writeHistory); err != nil {
+		problems = append(problems, fmt.Errorf("save the history: %w", err))
+	}
+	return errors.Join(problems...)
+}
+
+func (t *test) saveNode(n *node) error {
+	cut, err := n.closeLog()
+	if cut.Bytes > 0 {
+		t.note("%s", phases.DescribeCut(n.name, cut))
+	}
+	if err != nil || t.spec.Trace == "" {
+		return err
+	}
+	return n.saveTrace(t.spec.Trace)
+}
+
+func (t *test) writeHistory(file io.Writer) error {
+	header := histories.Header{Run: fmt.Sprintf("simulation-%d", t.Pace.Seed)} // so that the whole file repeats
+	if origin, begun := t.history.Origin(); begun {
+		header.Started = t.origin.Add(origin)
+	}
+	out, err := histories.NewWriter(file, header)
+	if err != nil {
+		return err
+	}
+	events := t.history.Events()
+	for i := range events {
+		if err := out.Write(&events[i]); err != nil {
+			return err
+		}
+	}
+	return out.Flush()
+}

@@ -1,0 +1,95 @@
+package simulation
+
+import (
+	"context"
+	"errors"
+	"net"
+
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/systems"
+	"github.com/capsize-raft/capsize/workloads"
+	"github.com/capsize-raft/capsize/workloads/register"
+)
+
+// update is an operation of the workload that changes the store.
+type update struct {
+	workloads.Op
+	rank int // how well it shows that the store accepts writes; 0: there is no update
+}
+
+// noteUpdate keeps the operation that is repeated after healing. That is the latest update, and if possible one that
+// has succeeded and has no condition.
+func (c *clients) noteUpdate(op workloads.Op, succeeded bool) {
+	if !histories.IsUpdate(op.F, op.Value) {
+		return
+	}
+	candidate := update{Op: op, rank: 1}
+	if succeeded {
+		candidate.rank += 2
+	}
+	if op.F != "cas" {
+		candidate.rank++
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if candidate.rank >= c.update.rank {
+		c.update = candidate
+	}
+}
+
+// probeClient is the client of one node for the requests outside of the workload.
+type probeClient struct{ *processClient }
+
+func (c *clients) openProbe(node string) systems.KV {
+	return probeClient{&processClient{clients: c, home: node, open: make(map[string]net.Conn)}}
+}
+
+// Capabilities implements [systems.CapableClient].
+func (p probeClient) Capabilities() systems.ClientCapabilities {
+	return systems.ClientCapabilities{Probe: p.repeatUpdate}
+}
+
+// repeatUpdate is the write after healing. A server has only the operations of its workload, and perhaps only its keys,
+// so the write is one of these. A refusal counts, because the condition of an update need not hold twice.
+func (p probeClient) repeatUpdate(ctx context.Context) error {
+	p.clients.mu.Lock()
+	last := p.update
+	p.clients.mu.Unlock()
+	if last.rank == 0 {
+		return errors.ErrUnsupported
+	}
+	_, err := p.send(ctx, p.home, p.perform(last.Op))
+	if _, refused := errors.AsType[*histories.Refusal](err); refused {
+		return nil
+	}
+	return err
+}
+
+func (p probeClient) Get(ctx context.Context, key string) (histories.Reply, error) {
+	return p.sendToStore(ctx, func(ctx context.Context, store register.Store) (histories.Reply, error) {
+		return store.Get(ctx, key)
+	})
+}
+
+func (p probeClient) Put(ctx context.Context, key string, value int64) (histories.Reply, error) {
+	return p.sendToStore(ctx, func(ctx context.Context, store register.Store) (histories.Reply, error) {
+		return store.Put(ctx, key, value)
+	})
+}
+
+func (p probeClient) CompareAndSwap(context.Context, string, int64, int64) (histories.Reply, error) {
+	return histories.Reply{}, errors.ErrUnsupported // no phase needs it
+}
+
+// sendToStore sends a request that needs the methods of the register workload.
+func (p probeClient) sendToStore(
+	ctx context.Context, do func(context.Context, register.Store) (histories.Reply, error),
+) (histories.Reply, error) {
+	return p.send(ctx, p.home, func(ctx context.Context, server Server) (histories.Reply, error) {
+		store, isStore := server.(register.Store)
+		if !isStore {
+			return histories.Reply{}, errors.ErrUnsupported
+		}
+		return do(ctx, store)
+	})
+}

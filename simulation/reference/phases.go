@@ -1,0 +1,112 @@
+package reference
+
+import (
+	"context"
+	"time"
+
+	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/run/clientloop"
+	"github.com/capsize-raft/capsize/internal/run/phases"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
+	"github.com/capsize-raft/capsize/systems"
+)
+
+// phases returns the run of the cluster. The clients begin at the time 0 whether or not the nodes serve, because any
+// request before that would disturb the elections that some seeds arrange.
+func (c *cluster) phases() phases.Config {
+	o := &c.options
+	config := phases.Config{
+		Plan: phases.Plan{
+			Nodes: o.Nodes, Clients: o.Clients, End: c.clientsEnd, Backoff: clientloop.DefaultBackoff,
+			Disturbed: true, // even without a schedule, the network loses and delays messages
+			OpTimeout: o.OpTimeout, RecoveryLimit: o.RecoveryLimit,
+			ReadyLimit: -c.now, ClientsWait: -c.now, GroupWriters: o.Groups.Count,
+			AnswerTimeout: max(o.OpTimeout, 2*maxSync), // a write must not fail because of a slow disk
+		},
+		System: phases.System{
+			Adapter:  phases.AdapterOf(func(node string) systems.KV { return probeClient{cluster: c, node: node} }),
+			Can:      systems.Capabilities{State: c.stateOfNode},
+			Workload: o.Workload, Generator: o.Generator,
+			Client: func(home string, pinned bool) clientloop.Client { return newClient(c.running, home, pinned) },
+		},
+		Hooks: phases.Hooks{AfterFinalReads: func(time.Duration, bool) {
+			c.runUntil(c.now+o.RecoveryLimit, c.appliedAlike) // the simulation sees that sooner than a poll
+		}},
+		Clock: timelineClock{c}, History: c.history, Observer: c.statuses, Cluster: phasesCluster{c},
+	}
+	if o.Groups.several() {
+		config.Groups = phases.Groups(o.Groups)
+	}
+	return config
+}
+
+func (c *cluster) stateOfNode(_ context.Context, _ clusters.Cluster, node string) (histories.State, error) {
+	p := c.host(node).process
+	if p == nil {
+		return histories.State{}, errRefused
+	}
+	return *p.state(), nil
+}
+
+// probeClient is the client for the requests outside of the workload. Each has a session of its own, so that one which
+// is still in flight cannot affect the next.
+type probeClient struct {
+	systems.KV // the phases need no compare-and-swap
+	cluster    *cluster
+	node       string
+}
+
+func (p probeClient) Get(ctx context.Context, key string) (histories.Reply, error) {
+	return newClient(p.cluster.running, p.node, true).Get(ctx, key)
+}
+
+func (p probeClient) Put(ctx context.Context, key string, value int64) (histories.Reply, error) {
+	return newClient(p.cluster.running, p.node, true).Put(ctx, key, value)
+}
+
+func (probeClient) Close() error { return nil }
+
+// phasesCluster is the [phases.Cluster] of a simulation.
+type phasesCluster struct{ *cluster }
+
+func (c phasesCluster) Begin(context.Context) error {
+	c.runUntil(0, c.isInterrupted)
+	return nil
+}
+
+func (c phasesCluster) Inject(ctx context.Context, work func(context.Context) error) error {
+	c.scheduleNemesis()
+	err := work(ctx)
+	c.runUntil(c.options.TimeLimit, c.isInterrupted) // the generator may have ended before
+	c.clientsEnd = min(c.clientsEnd, c.now)
+	return err
+}
+
+// Observe does nothing, because the nemesis gets each event from the trace when it happens.
+func (c phasesCluster) Observe(schedule.Event) {}
+
+func (c phasesCluster) Heal(context.Context) (healed bool, err error) {
+	if c.broken == "" {
+		c.nemesis.HealAll(c.now)
+	}
+	c.restoreMembers(c.isInterrupted)
+	c.succeed(c.isInterrupted)
+	return true, nil
+}
+
+func (c phasesCluster) WhilePaused(_ context.Context, node string, do func()) error {
+	c.host(node).pause(true)
+	defer c.host(node).pause(false)
+	do()
+	return nil
+}
+
+func (c phasesCluster) IsLost(string) bool { return false }
+
+func (c phasesCluster) Condition() phases.Condition {
+	if c.broken != "" {
+		return phases.Broken
+	}
+	return phases.Open
+}
