@@ -80,7 +80,8 @@ func (w workflow) filesFor(system string) ([]projectFile, error) {
 	if relative, err := filepath.Rel(absoluteRoot, absolute); err == nil {
 		w.System = "./" + filepath.ToSlash(relative) // a path, whatever its extension
 	}
-	w.platform, w.Ref = strings.ToLower(w.platform), cmp.Or(w.Ref, self.Revision(), "HEAD")
+	w.platform = strings.ToLower(w.platform)
+	w.Ref = cmp.Or(w.Ref, self.Revision(), "HEAD")
 	if err := w.validate(); err != nil {
 		return nil, err
 	}

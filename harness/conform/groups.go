@@ -24,8 +24,10 @@ var usualLeaderLine = regexp.MustCompile(`became leader at term (\d+)`)
 
 // groupsAreDeclared is the last test, so that the logs have the elections of all others.
 func groupsAreDeclared(ctx context.Context, b *bench) (Outcome, string) {
-	if sign := cmp.Or(b.groupsInStatus(ctx), b.groupsInLogs(ctx), b.groupsInAnswers(ctx)); sign != "" {
-		return Warning, sign + ". If a node has several Raft groups, describe them as docs/groups.md explains"
+	for _, look := range []func(context.Context) string{b.groupsInStatus, b.groupsInLogs, b.groupsInAnswers} {
+		if sign := look(ctx); sign != "" {
+			return Warning, sign + ". If a node has several Raft groups, describe them as docs/groups.md explains"
+		}
 	}
 	if names := b.Groups.Names; len(names) > 0 {
 		return result(Kept, "%d groups, and a key is known for %d of them", len(names), len(b.Groups.Keys()))
@@ -38,7 +40,8 @@ func (b *bench) groupsInStatus(ctx context.Context) string {
 	if b.Status == nil {
 		return ""
 	}
-	nodes, declared := b.Cluster.Nodes(), lists.Set(b.Groups.Names)
+	nodes := b.Cluster.Nodes()
+	declared := lists.Set(b.Groups.Names)
 	for _, node := range nodes {
 		askCtx, cancel := context.WithTimeout(ctx, operationLimit)
 		status, err := b.Status(askCtx, node)
@@ -109,8 +112,9 @@ func (b *bench) groupsInAnswers(ctx context.Context) string {
 	for range sampledKeys {
 		keys = append(keys, b.key())
 	}
-	last, first := make(map[string]answer), make(map[string]string) // by group; the node of each key's first write
-	moves := 0                                                      // between the same nodes in both rounds
+	last := make(map[string]answer)  // by group
+	first := make(map[string]string) // the node of each key's first write
+	moves := 0                       // between the same nodes in both rounds
 	for _, key := range slices.Concat(keys, keys) {
 		reply, err := client{c}.put(ctx, key, b.value())
 		if err != nil {
@@ -120,17 +124,20 @@ func (b *bench) groupsInAnswers(ctx context.Context) string {
 		if b.Groups.Of != nil {
 			group = b.Groups.Of(key)
 		}
-		before, now := last[group], answer{key, c.served, reply.Revision}
+		before := last[group]
+		now := answer{key, c.served, reply.Revision}
 		if now.revision != 0 && now.revision <= before.revision {
 			return fmt.Sprintf("a write to %s had the revision %d, and a later one to %s the revision %d, so they are not "+
 				"counted in one log", before.key, before.revision, key, now.revision)
 		}
 		if now.node != before.node && first[key] == now.node && first[before.key] == before.node {
-			if moves++; moves > 1 { // an election causes one
+			moves++
+			if moves > 1 { // an election causes one
 				return fmt.Sprintf("%s is the leader for the key %s, but %s for %s", before.node, before.key, now.node, key)
 			}
 		}
-		last[group], first[key] = now, cmp.Or(first[key], now.node)
+		last[group] = now
+		first[key] = cmp.Or(first[key], now.node)
 	}
 	return ""
 }

@@ -93,7 +93,9 @@ func (p place) adopt(plan *harness.Plan, run harness.Directory) error {
 	plan.Hold = 0
 	plan.KeepData = false
 	plan.AgentBinary = ""
-	plan.SSHKey, plan.SSHKnownHosts, plan.SSHConfig = "", "", ""
+	plan.SSHKey = ""
+	plan.SSHKnownHosts = ""
+	plan.SSHConfig = ""
 	plan.KubeContext = ""
 
 	checkouts := []string{p.checkout}

@@ -53,28 +53,31 @@ func (c *Controller) Readdress(
 // move changes the address between the end of the node's agent and the start of the next one, and tells the others.
 func (c *Controller) move(ctx context.Context, node string, process clusters.Process) error {
 	s := c.agents[node].Load()
-	err := s.failure() // a lost agent must stay lost
-	if err == nil {
-		err = errors.Join(s.bye(ctx, func(err *LostError) { c.options.OnLost(node, err) }), s.abandon(ctx))
+	if err := s.failure(); err != nil {
+		return err // a lost agent must stay lost
 	}
-	if err == nil {
-		err = c.cluster.(clusters.Readdresser).Readdress(ctx, node)
+	byeErr := s.bye(ctx, func(err *LostError) { c.options.OnLost(node, err) })
+	abandonErr := s.abandon(ctx) // also after an error, so that the session ends
+	if err := errors.Join(byeErr, abandonErr); err != nil {
+		return fmt.Errorf("end its agent: %w", err)
 	}
-	if err == nil {
-		s, err = c.attach(ctx, node)
+	if err := c.cluster.(clusters.Readdresser).Readdress(ctx, node); err != nil {
+		return fmt.Errorf("change its address: %w", err)
 	}
+	s, err := c.attach(ctx, node)
 	if err != nil {
-		return err
+		return fmt.Errorf("start its next agent: %w", err)
 	}
 	c.agents[node].Store(s)
 	// Other faults may ask about the process before its restart. An idle program is started and killed in its place, so
 	// that the new agent answers them as it would for any process that is down.
-	process.Argv, process.MarkRestarts = append(c.options.Argv(node), "idle"), false
-	if _, err = call(ctx, s, agent.Start{Process: process}); err == nil {
-		_, err = call(ctx, s, agent.Signal{Process: process.Name, Signal: "kill"})
+	process.Argv = append(c.options.Argv(node), "idle")
+	process.MarkRestarts = false
+	if _, err := call(ctx, s, agent.Start{Process: process}); err != nil {
+		return fmt.Errorf("start an idle program: %w", err)
 	}
-	if err != nil {
-		return err
+	if _, err := call(ctx, s, agent.Signal{Process: process.Name, Signal: "kill"}); err != nil {
+		return fmt.Errorf("kill the idle program: %w", err)
 	}
 	others := slices.DeleteFunc(slices.Clone(c.Nodes()), func(other string) bool { return other == node })
 	return Parallel(others, func(other string) error {
@@ -89,7 +92,8 @@ func (c *Controller) move(ctx context.Context, node string, process clusters.Pro
 // AwaitName waits until a node's host name has only its present address on every node, and returns the name. If that
 // does not happen, the node is lost: no system could find it.
 func (c *Controller) AwaitName(ctx context.Context, node string) (string, error) {
-	name, began := clusters.HostName(c.cluster, node), time.Now()
+	name := clusters.HostName(c.cluster, node)
+	began := time.Now()
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), MoveLimit)
 	defer cancel()
 	err := c.everywhere(func(asked string) error {

@@ -52,7 +52,8 @@ func (l *Leadership) Report(group, node string, leads bool, term uint64) []Event
 // report returns the events of the main group twice, with and without its name.
 func (l *Leadership) report(group, node string, leads bool, term uint64) []Event {
 	name := cmp.Or(histories.GroupName(group), l.Main)
-	if l.Main = cmp.Or(l.Main, name); l.groups == nil {
+	l.Main = cmp.Or(l.Main, name)
+	if l.groups == nil {
 		l.groups = make(map[string]Leaders)
 	}
 	if l.groups[name] == nil {
@@ -64,7 +65,8 @@ func (l *Leadership) report(group, node string, leads bool, term uint64) []Event
 		if name == l.Main {
 			events = append(events, e)
 		}
-		if e.Group = name; name != "" {
+		if name != "" {
+			e.Group = name
 			events = append(events, e)
 		}
 	}

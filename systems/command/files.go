@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -19,21 +18,7 @@ const maxFiles = 10_000
 func (s *System) Files(context.Context) ([]clusters.File, error) {
 	var files []clusters.File
 	for _, f := range s.spec.Files {
-		from := f.From
-		if !filepath.IsAbs(from) {
-			from = filepath.Join(s.spec.Directory, from)
-		}
-		to := cmp.Or(f.To, filepath.Base(f.From))
-		info, err := os.Stat(from)
-		if err != nil && filepath.Base(f.From) == f.From {
-			if found, missing := exec.LookPath(f.From); missing == nil {
-				from, err = found, nil
-			}
-		}
-		found := []clusters.File{{Local: from, Name: to, Mode: cmp.Or(os.FileMode(f.Mode), 0o755)}}
-		if info != nil && info.IsDir() {
-			found, err = filesBelow(from, to, os.FileMode(f.Mode))
-		}
+		found, err := f.find(s.spec.Directory)
 		if err != nil {
 			return nil, fmt.Errorf("%s: files: %w", s.spec.Name, err)
 		}
@@ -42,27 +27,53 @@ func (s *System) Files(context.Context) ([]clusters.File, error) {
 	return files, nil
 }
 
+// find returns the file, or those of the directory. A relative path begins at base.
+func (f File) find(base string) ([]clusters.File, error) {
+	from := f.From
+	if !filepath.IsAbs(from) {
+		from = filepath.Join(base, from)
+	}
+	to := cmp.Or(f.To, filepath.Base(f.From))
+	info, err := os.Stat(from)
+	switch {
+	case err == nil && info.IsDir():
+		return filesBelow(from, to, os.FileMode(f.Mode))
+	case err != nil:
+		program, missing := exec.LookPath(f.From)
+		if missing != nil || filepath.Base(f.From) != f.From {
+			return nil, err
+		}
+		from = program
+	}
+	return []clusters.File{{Local: from, Name: to, Mode: cmp.Or(os.FileMode(f.Mode), 0o755)}}, nil
+}
+
 // filesBelow returns the files of a directory and its subdirectories. It follows symbolic links, whose targets may not
-// exist on a node. If mode is 0, each file keeps its own.
+// exist on a node. If mode is 0, each file keeps its own. Its errors name the path.
 func filesBelow(from, to string, mode os.FileMode) (files []clusters.File, err error) {
 	entries, err := os.ReadDir(from)
+	if err != nil {
+		return nil, err
+	}
 	for _, entry := range entries {
-		local, name := filepath.Join(from, entry.Name()), filepath.Join(to, entry.Name())
-		var info fs.FileInfo
-		var below []clusters.File
-		switch info, err = os.Stat(local); { // fails at a loop of links, too
+		local := filepath.Join(from, entry.Name())
+		name := filepath.Join(to, entry.Name())
+		info, err := os.Stat(local) // fails at a loop of links, too
+		switch {
 		case err != nil:
+			return nil, err
 		case info.IsDir() && entry.Name() != ".git":
-			below, err = filesBelow(local, name, mode)
+			below, err := filesBelow(local, name, mode)
+			if err != nil {
+				return nil, err
+			}
+			files = append(files, below...)
 		case info.Mode().IsRegular():
-			below = []clusters.File{{Local: local, Name: name, Mode: cmp.Or(mode, info.Mode().Perm())}}
+			files = append(files, clusters.File{Local: local, Name: name, Mode: cmp.Or(mode, info.Mode().Perm())})
 		}
-		if files = append(files, below...); err == nil && len(files) > maxFiles {
-			err = fmt.Errorf("%s has more than %d files: name the parts that a node needs", from, maxFiles)
-		}
-		if err != nil {
-			break
+		if len(files) > maxFiles {
+			return nil, fmt.Errorf("%s has more than %d files: name the parts that a node needs", from, maxFiles)
 		}
 	}
-	return files, err
+	return files, nil
 }

@@ -35,7 +35,8 @@ func (s *Spec) Layout() systems.Groups {
 	if len(s.names) < 2 {
 		return layout
 	}
-	if layout.Names = s.names; s.GroupBy != "" {
+	layout.Names = s.names
+	if s.GroupBy != "" {
 		layout.Of = func(key string) string {
 			name, _ := s.groupOf(key) // the client reports the error
 			return name
@@ -47,8 +48,10 @@ func (s *Spec) Layout() systems.Groups {
 // SetGroups chooses the number of Raft groups, and validates again the keys that concern them.
 func (s *Spec) SetGroups(groups int) error {
 	s.Groups = groups
-	if err := cmp.Or(s.compileLines(), s.compileGroups(), s.compileRequests()); err != nil {
-		return err
+	for _, compile := range []func() error{s.compileLines, s.compileGroups, s.compileRequests} {
+		if err := compile(); err != nil {
+			return err
+		}
 	}
 	return s.Try(nodesChecked)
 }

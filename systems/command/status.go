@@ -43,7 +43,7 @@ type ByGroup struct {
 
 func (b *ByGroup) isSet() bool { return b.PerGroup || b.Each != "" || b.Group != "" }
 
-func (b *ByGroup) compile(where, match string) error {
+func (b *ByGroup) compile(where, match string) (err error) {
 	switch {
 	case b.PerGroup && b.Each+b.Group != "":
 		return fmt.Errorf("%s: want either per-group, or each and group", where)
@@ -52,11 +52,14 @@ func (b *ByGroup) compile(where, match string) error {
 	case b.Incarnation != "" && !b.isSet():
 		return fmt.Errorf("%s.incarnation: want per-group, each or group too", where)
 	}
-	var errs [3]error
-	b.each, errs[0] = parseSelector(where+".each", b.Each)
-	b.group, errs[1] = parseSelector(where+".group", b.Group)
-	b.incarnation, errs[2] = parseSelector(where+".incarnation", b.Incarnation)
-	return cmp.Or(errs[:]...)
+	if b.each, err = parseSelector(where+".each", b.Each); err != nil {
+		return err
+	}
+	if b.group, err = parseSelector(where+".group", b.Group); err != nil {
+		return err
+	}
+	b.incarnation, err = parseSelector(where+".incarnation", b.Incarnation)
+	return err
 }
 
 // split returns the part of the answers about each group, with the group's name and incarnation in to.Group.
@@ -212,7 +215,8 @@ func (s *Status) read(answer httpAnswer, node string) (histories.Status, error) 
 	answer = answer.matching(s.match)
 	leads, problem := s.leads(answer, node)
 	if leads {
-		status.Role, status.Leader = "leader", node
+		status.Role = "leader"
+		status.Leader = node
 	}
 	if s.term.steps != nil {
 		term, err := s.term.integer(answer)
@@ -307,7 +311,8 @@ func (s *System) askGroups(
 func (s *System) ask(
 	ctx context.Context, c clusters.Cluster, node string, r *Request, group string,
 ) (httpAnswer, error) {
-	requester, about := &client{spec: s.spec, web: s.web, dial: dialer(c, node)}, operation{Group: group}
+	requester := &client{spec: s.spec, web: s.web, dial: dialer(c, node)}
+	about := operation{Group: group}
 	response, data, err := requester.send(ctx, r, about)
 	if err != nil {
 		return httpAnswer{}, err

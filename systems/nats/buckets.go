@@ -61,14 +61,16 @@ func (n bucketCount) of(key string) bucket {
 
 // Groups returns the Raft groups of a system with [Options].Buckets: 0, 1, 2 … and meta.
 func Groups(buckets int) systems.Groups {
-	n, groups := bucketCount(buckets), systems.Groups{Max: maxBuckets}
+	n := bucketCount(buckets)
+	groups := systems.Groups{Max: maxBuckets}
 	if n == 0 {
 		return groups
 	}
 	for _, b := range n.all() {
 		groups.Names = append(groups.Names, b.group())
 	}
-	groups.Names, groups.Of = append(groups.Names, metaGroup), func(key string) string { return n.of(key).group() }
+	groups.Names = append(groups.Names, metaGroup)
+	groups.Of = func(key string) string { return n.of(key).group() }
 	return groups
 }
 
@@ -115,7 +117,7 @@ func (b bucket) create(ctx context.Context, conn *nats.Conn, replicas int) error
 		"allow_direct": true, "allow_rollup_hdrs": true, "deny_delete": true,
 	})
 	if err != nil {
-		return err
+		return fmt.Errorf("encode the stream %s: %w", b.stream(), err)
 	}
 	answer, err := ask(ctx, conn, &nats.Msg{Subject: b.api(makeRequest), Data: request})
 	if err != nil {
@@ -125,7 +127,7 @@ func (b bucket) create(ctx context.Context, conn *nats.Conn, replicas int) error
 		Error *apiError `json:"error"`
 	}
 	if err := json.Unmarshal(answer.Data, &created); err != nil {
-		return err
+		return fmt.Errorf("read the answer about the stream %s: %w", b.stream(), err)
 	}
 	if created.Error != nil {
 		return created.Error

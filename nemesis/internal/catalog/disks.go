@@ -153,25 +153,33 @@ func diskRules(id int, p Params) []faultspec.Rule {
 	ons := []string{rule.On}
 	switch p["kind"] {
 	case fsyncgate:
-		ons, rule.Effect = []string{faultspec.OnFsync}, faultspec.EffectLose
+		ons = []string{faultspec.OnFsync}
+		rule.Effect = faultspec.EffectLose
 		rule.Count = max(rule.Count, 1)
 	case diskFull:
-		ons, rule.Errno = []string{faultspec.OnWrite, faultspec.OnCreate}, "ENOSPC"
+		ons = []string{faultspec.OnWrite, faultspec.OnCreate}
+		rule.Errno = "ENOSPC"
 	case tornWrite:
-		ons, rule.Effect = []string{faultspec.OnWrite}, faultspec.EffectTorn
+		ons = []string{faultspec.OnWrite}
+		rule.Effect = faultspec.EffectTorn
 	case shortWrite:
-		ons, rule.Effect = []string{faultspec.OnWrite}, faultspec.EffectShort
+		ons = []string{faultspec.OnWrite}
+		rule.Effect = faultspec.EffectShort
 	case flippedBit:
-		ons, rule.Effect = []string{faultspec.OnRead}, faultspec.EffectFlip
+		ons = []string{faultspec.OnRead}
+		rule.Effect = faultspec.EffectFlip
 	case slowDisk:
-		rule.Effect, rule.Delay, rule.Rate = faultspec.EffectDelay, p.Duration("delay"), p.Size("rate")
+		rule.Effect = faultspec.EffectDelay
+		rule.Delay = p.Duration("delay")
+		rule.Rate = p.Size("rate")
 	case stallDisk:
 		rule.Effect = faultspec.EffectStall
 	}
 	rules := make([]faultspec.Rule, len(ons))
 	for i, on := range ons {
 		rules[i] = rule
-		rules[i].On, rules[i].ID = on, fmt.Sprintf("%d/%s", id, on)
+		rules[i].On = on
+		rules[i].ID = fmt.Sprintf("%d/%s", id, on)
 	}
 	return rules
 }

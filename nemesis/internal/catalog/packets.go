@@ -74,7 +74,8 @@ var PacketKinds = []packetKind{
 func (BadNetwork) About() About {
 	var names, meanings []string
 	for _, kind := range PacketKinds {
-		names, meanings = append(names, kind.Name), append(meanings, kind.Name+": "+kind.meaning)
+		names = append(names, kind.Name)
+		meanings = append(meanings, kind.Name+": "+kind.meaning)
 	}
 	return About{
 		Name: "packet", Group: "packet",
@@ -211,7 +212,8 @@ func describeLinks(scene Scene, pairs []faultspec.Pair) string {
 // linksOf returns the links of the target: to and from the other nodes, and among its own.
 func linksOf(scene Scene) []faultspec.Pair {
 	return slices.DeleteFunc(schedule.AllPairs(scene.Nodes), func(pair faultspec.Pair) bool {
-		sends, receives := slices.Contains(scene.Targets, pair.From), slices.Contains(scene.Targets, pair.To)
+		sends := slices.Contains(scene.Targets, pair.From)
+		receives := slices.Contains(scene.Targets, pair.To)
 		switch scene.Params["direction"] {
 		case outgoing:
 			return !sends

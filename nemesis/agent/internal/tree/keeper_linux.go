@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"os"
 	"os/exec"
@@ -62,7 +63,8 @@ func keep() {
 	if spec.Leash {
 		go killAfter(os.Stdin)
 	}
-	hiding, to := secrets.NewWriter(log, spec.Secrets), io.Writer(log)
+	hiding := secrets.NewWriter(log, spec.Secrets)
+	to := io.Writer(log)
 	if len(spec.Secrets) > 0 { // only then are incomplete lines held back
 		to = hiding
 	}
@@ -83,17 +85,23 @@ func keep() {
 // startFirst makes this process a keeper, and starts the program's first process. That gets a session of its own, so
 // that a script which signals its whole group does not reach the keeper.
 func startFirst(spec Spec) (first Process, output *os.File, err error) {
-	if err := errors.Join(unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0), setName(KeeperName)); err != nil {
-		return first, nil, err
+	if err := unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0); err != nil {
+		return first, nil, fmt.Errorf("adopt the orphans of the program: %w", err)
+	}
+	if err := setName(KeeperName); err != nil {
+		return first, nil, fmt.Errorf("name the keeper: %w", err)
 	}
 	output, theirs, err := os.Pipe()
 	if err != nil {
-		return first, nil, err
+		return first, nil, fmt.Errorf("make a pipe for the output: %w", err)
 	}
 	defer func() { _ = theirs.Close() }()                          // the program has its own copy
 	_, _ = unix.FcntlInt(theirs.Fd(), unix.F_SETPIPE_SZ, pipeSize) // the default size works too
 	command := exec.Command(spec.Argv[0], spec.Argv[1:]...)
-	command.Dir, command.Env, command.Stdout, command.Stderr = spec.Dir, append(os.Environ(), spec.Env...), theirs, theirs
+	command.Dir = spec.Dir
+	command.Env = append(os.Environ(), spec.Env...)
+	command.Stdout = theirs
+	command.Stderr = theirs
 	command.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Pdeathsig: syscall.SIGKILL}
 	if err := RunAs(command, spec.User); err != nil {
 		return first, nil, err

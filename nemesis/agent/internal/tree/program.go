@@ -69,9 +69,17 @@ type Program struct {
 	asked       bool                // to exit
 	signal      syscall.Signal      // with which it was asked; 0 if by other means
 	told        []Process           // have received that signal
-	killing     bool                // every member is killed
-	killed      bool                // by a call of Kill, before the program had ended
+	phase       phase
 }
+
+// phase says whether the members of a program are killed, and why. It changes at most once.
+type phase int
+
+const (
+	living phase = iota
+	over         // the program has ended on its own, and what is left of it is killed
+	killed       // by a call of Kill, before the program had ended
+)
 
 // Result describes the end of a program.
 type Result struct {
@@ -92,20 +100,24 @@ func Start(spec Spec, log *os.File) (*Program, error) {
 	keeper.ExtraFiles = []*os.File{log}
 	leash, err := keeper.StdinPipe() // stays open until Wait
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("connect to its keeper: %w", err)
 	}
 	out, err := keeper.StdoutPipe()
-	if err == nil {
-		err = keeper.Start()
-	}
 	if err != nil {
+		return nil, fmt.Errorf("connect to its keeper: %w", err)
+	}
+	if err := keeper.Start(); err != nil {
 		return nil, fmt.Errorf("start its keeper: %w", err)
 	}
 	p := &Program{ended: make(chan struct{})}
 	p.Root, _ = Find(keeper.Process.Pid) // it exists until Wait
 	reports := json.NewDecoder(out)
 	var started report
-	if err := errors.Join(json.NewEncoder(leash).Encode(spec), reports.Decode(&started)); err != nil {
+	err = json.NewEncoder(leash).Encode(spec)
+	if err == nil {
+		err = reports.Decode(&started)
+	}
+	if err != nil {
 		started.Error = fmt.Sprintf("its keeper does not answer: %v", err)
 	}
 	if started.Error != "" {
@@ -153,7 +165,10 @@ func (p *Program) follow(keeper *exec.Cmd, decoder *json.Decoder) {
 		s.release()
 		_ = signalEach(s.Members(), syscall.SIGKILL) // there are some only if the keeper was lost
 	}
-	p.servers, p.killing = nil, true
+	p.servers = nil
+	if p.phase == living {
+		p.phase = over
+	}
 	close(p.ended)
 }
 
@@ -165,7 +180,8 @@ func (p *Program) reaped(pid int, status syscall.WaitStatus) {
 	case p.first != nil:
 		p.orphan = &status
 	case pid == p.First.Pid:
-		p.first, p.firstEnded = &status, time.Now()
+		p.first = &status
+		p.firstEnded = time.Now()
 	}
 	for _, s := range p.servers {
 		if s.Pid == pid && s.status == nil {
@@ -179,7 +195,10 @@ func (p *Program) check() {
 	if time.Since(p.searched) > searchPeriod {
 		p.findServers()
 	}
-	if p.killing = p.killing || p.isOver(); p.killing {
+	if p.phase == living && p.isOver() {
+		p.phase = over
+	}
+	if p.phase != living {
 		_ = signalEach(p.Root.Members(), syscall.SIGKILL) // Kill reports what cannot be reached
 		return
 	}
@@ -196,9 +215,11 @@ func (p *Program) check() {
 
 // isOver reports whether the program has ended, although some of its processes may run.
 func (p *Program) isOver() bool {
-	running, last := 0, time.Time{}
+	running := 0
+	last := time.Time{}
 	for i, s := range p.servers {
-		if s.update(); s.ended.IsZero() {
+		s.update()
+		if s.ended.IsZero() {
 			running++
 			continue
 		}
@@ -235,11 +256,11 @@ func (p *Program) status() *syscall.WaitStatus {
 	switch {
 	case exited != nil && exited.exitStatus() != nil:
 		return exited.exitStatus()
-	case exited != nil && (p.killed || p.firstEnded.Sub(exited.ended).Abs() >= crashGrace):
+	case exited != nil && (p.phase == killed || p.firstEnded.Sub(exited.ended).Abs() >= crashGrace):
 		return nil // the status of the first process is not that of the server
 	case exited != nil, p.first == nil, p.orphan == nil, !isSuccess(*p.first):
 		return p.first
-	case p.killed:
+	case p.phase == killed:
 		return killedStatus()
 	}
 	return p.orphan
@@ -274,7 +295,9 @@ func (p *Program) Main() Process {
 func (p *Program) Ask(signal syscall.Signal) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.asked, p.signal, p.told = true, signal, p.Root.Members()
+	p.asked = true
+	p.signal = signal
+	p.told = p.Root.Members()
 	return signalEach(p.told, signal)
 }
 
@@ -282,16 +305,19 @@ func (p *Program) Ask(signal syscall.Signal) error {
 func (p *Program) HasCrashed() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return !p.asked && !p.killed && slices.ContainsFunc(p.servers, func(s *server) bool { return !s.Runs() })
+	return !p.asked && p.phase != killed && slices.ContainsFunc(p.servers, func(s *server) bool { return !s.Runs() })
 }
 
 // Kill kills all processes of the program, and waits for its end.
 func (p *Program) Kill(ctx context.Context) error {
 	p.mu.Lock()
-	if !p.killing && !p.isOver() {
-		p.killed = true
+	switch {
+	case p.phase != living:
+	case p.isOver():
+		p.phase = over
+	default:
+		p.phase = killed
 	}
-	p.killing = true
 	p.mu.Unlock()
 	if err := p.Root.Kill(ctx); err != nil {
 		return err

@@ -73,7 +73,7 @@ func (p *Program) FindServers(ports []int) {
 
 // findServers does nothing if the servers are known. The caller holds p.mu.
 func (p *Program) findServers() {
-	if len(p.servers) > 0 || len(p.ports) == 0 || p.killing {
+	if len(p.servers) > 0 || len(p.ports) == 0 || p.phase != living {
 		return
 	}
 	p.searched = time.Now()
@@ -100,7 +100,8 @@ func (p *Program) findServers() {
 			p.servers = append(p.servers, newServer(owner, owner.holds(all)))
 		}
 	}
-	if p.foreignPort = 0; len(p.servers) > 0 || len(members) == 0 {
+	p.foreignPort = 0
+	if len(p.servers) > 0 || len(members) == 0 {
 		return
 	}
 	hidden := slices.ContainsFunc(members, func(m Process) bool { return len(m.descriptors()) == 0 })

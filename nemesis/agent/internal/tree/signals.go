@@ -46,7 +46,8 @@ func signalEach(processes []Process, signal syscall.Signal) (problem error) {
 	var refused []Process
 	for _, p := range processes {
 		if err := p.Signal(signal); err != nil {
-			refused, problem = append(refused, p), err
+			refused = append(refused, p)
+			problem = err
 		}
 	}
 	if problem == nil {
@@ -115,7 +116,8 @@ func (p Process) stopAll(ctx context.Context, timeout time.Duration) (threads in
 			if done[member] {
 				continue
 			}
-			done[member], found = true, true
+			done[member] = true
+			found = true
 			if err := signalEach([]Process{member}, platform.SIGSTOP); err != nil {
 				return 0, err
 			}

@@ -59,7 +59,8 @@ func lookUp(text string) (_ *syscall.Credential, home string, err error) {
 	account, err := user.Lookup(name)
 	if _, isNumber := parseID(name); isNumber {
 		if account, err = user.LookupId(name); err != nil {
-			account, err = &user.User{Uid: name, Gid: "0", HomeDir: "/"}, nil
+			account = &user.User{Uid: name, Gid: "0", HomeDir: "/"}
+			err = nil
 		}
 	}
 	if err != nil {
