@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"os"
 	"os/exec"
@@ -11,6 +12,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/base/testenv"
+	"github.com/capsize-raft/capsize/nemesis/agent/disk"
 )
 
 // dodgerFile describes testdata/dodger. Its start script gets the program as $0 and its arguments as $@.
@@ -31,6 +33,11 @@ const (
 	outsourced = `echo "cd $PWD && exec $0 $*" > "$CUE.new.$1"; mv "$CUE.new.$1" "$CUE.$1"; `
 
 	pauseAndKill = "[{at: 1s, duration: 1s, fault: pause, target: all}, {at: 4s, duration: 500ms, fault: kill, target: n1}]"
+	inData       = `mkdir -p data; cd data; ` + directly
+	inState      = `mkdir -p state; cd state; ` + directly
+	dataKey      = "data: data\n"
+
+	powerFailure = "[{at: 3s, duration: 500ms, fault: power-failure, target: n1}]"
 	// A process may exit under this fault, but not after it.
 	limitFiles = "[{at: 1s, duration: 1s, fault: files, target: n2}]"
 )
@@ -40,6 +47,8 @@ type dodger struct {
 	script, bug, steps string
 	twinScript         string // if the correct twin differs by its start script instead of the bug
 	verdict, says      string
+	keys, mistake      string // further keys of the system file; the twin lacks those of the mistake
+	flags, twinFlags   string // if they differ
 }
 
 func TestBrokenSystemsThatDodgeTheTesterAreNotValid(t *testing.T) {
@@ -77,14 +86,46 @@ func TestBrokenSystemsThatDodgeTheTesterAreNotValid(t *testing.T) {
 			script: directly, bug: "read-only-after-restart", steps: "[{at: 1s, duration: 500ms, fault: kill, target: n1}]",
 			verdict: "unknown", says: "only reads",
 		},
+		"no fsync": {script: inData, bug: "no-fsync", keys: dataKey, steps: powerFailure, verdict: "invalid", says: "not linearizable"},
+		"no fsync in another directory than data": {
+			script: inState, twinScript: inData, bug: "no-fsync", keys: dataKey, steps: powerFailure,
+			verdict: "unknown", says: "n1/state/journal",
+		},
+		"no fsync and only a log for people in data": {
+			script: `mkdir -p data; exec 2>>data/app.log; export VERBOSE=1; ` + inState, bug: "no-fsync", keys: dataKey,
+			twinScript: `exec 2>>app.log; export VERBOSE=1; ` + inData, steps: powerFailure,
+			verdict: "unknown", says: "n1/state/journal",
+		},
+		"no fsync and no data directory": {
+			script: directly, bug: "no-fsync", flags: "--nemesis=power-failure", twinFlags: "--nemesis=kill",
+			verdict: "unknown", says: "names no data directory",
+		},
+		"no interface for the fault that was asked for": {
+			script: directly, flags: "--nemesis=kill,membership", twinFlags: "--nemesis=kill",
+			verdict: "unknown", says: "no interface for membership changes",
+		},
+		"a bug in large values": {
+			script: directly, bug: "cuts-values", keys: "max-value-size: 300000\n", flags: "--nemesis=none --value-size=200KiB",
+			verdict: "invalid", says: "not linearizable",
+		},
+		"requests that cannot be made": {
+			script: directly, flags: "--nemesis=none", verdict: "harness failed", says: "failed inside Capsize",
+			mistake: `  port: '{{if eq .Value 7}}{{.Nothing}}{{end}}client'` + "\n",
+		},
+		"a trace that nobody writes": {
+			script: directly, mistake: "trace: trace.jsonl\n", flags: "--nemesis=none", verdict: "unknown", says: "`trace`",
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
+			if _, err := disk.Supported(); err != nil && d.steps == powerFailure {
+				t.Skip(err)
+			}
 			if got, out := d.run(t, dir); got != d.verdict || !strings.Contains(out, d.says) {
 				t.Errorf("the broken system is %s, want %s with %q\n%s", got, d.verdict, d.says, out)
 			}
-			if d.bug = ""; d.twinScript != "" {
-				d.script = d.twinScript
-			}
+			d.bug, d.mistake = "", ""
+			d.script = cmp.Or(d.twinScript, d.script)
+			d.flags = cmp.Or(d.twinFlags, d.flags)
 			if got, out := d.run(t, dir); got != "valid" {
 				t.Errorf("its correct twin is %s\n%s", got, out)
 			}
@@ -96,13 +137,18 @@ func TestBrokenSystemsThatDodgeTheTesterAreNotValid(t *testing.T) {
 func (d dodger) run(t *testing.T, dir string) (verdict, output string) {
 	t.Helper()
 	system, schedule, cue := filepath.Join(dir, "system.yaml"), filepath.Join(dir, "steps.yaml"), filepath.Join(t.TempDir(), "cue")
-	for name, text := range map[string]string{system: fmt.Sprintf(dodgerFile, d.script), schedule: "steps: " + d.steps} {
+	file := fmt.Sprintf(dodgerFile, d.script) + d.mistake + d.keys
+	for name, text := range map[string]string{system: file, schedule: "steps: " + d.steps} {
 		if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
 	}
-	c := newChecker(t, "run", "--system=command", "--system-file="+system, "--schedule="+schedule, "--nodes=3", "--rate=50",
+	c := newChecker(t, "run", "--system=command", "--system-file="+system, "--nodes=3", "--rate=50",
 		"--concurrency=3", "--time-limit=10s", "--min-ok=20", "--recovery-limit=5s", "--node-env=BUG="+d.bug+",CUE="+cue)
+	c.Args = append(c.Args, strings.Fields(d.flags)...)
+	if d.steps != "" {
+		c.Args = append(c.Args, "--schedule="+schedule)
+	}
 	if err := c.Start(); err != nil {
 		t.Fatal(err)
 	}
@@ -137,4 +183,40 @@ func (d dodger) run(t *testing.T, dir string) (verdict, output string) {
 		}
 	}
 	return readVerdict(t, c.runDir(t)).Verdict, c.out.String()
+}
+
+// The checkouts differ in the bug, and the test is saved in the one that is fixed afterwards.
+func TestASavedRegressionTestFindsTheBugInAnotherCheckout(t *testing.T) {
+	testenv.Nightly(t)
+	first, second := t.TempDir(), filepath.Join(t.TempDir(), "second")
+	command(t, "", []string{"CGO_ENABLED=0"}, "go", "build", "-o", filepath.Join(first, "dodger"), "./testdata/dodger")
+	command(t, first, nil, "git", "init", "-q")
+	write(t, filepath.Join(first, "steps.yaml"), "steps: "+pauseAndKill)
+	write(t, filepath.Join(first, "dodger.yaml"), fmt.Sprintf(dodgerFile, "BUG=forgets-after-pause "+directly))
+	check := func(dir string, status int, says string, args ...string) {
+		t.Helper()
+		c := newChecker(t, args...)
+		c.Dir = dir
+		if got := c.run(t); got != status || !strings.Contains(c.out.String(), says) {
+			t.Fatalf("%s in %s: exit status %d, want %d with %q\n%s", args, dir, got, status, says, &c.out)
+		}
+	}
+	check(first, 1, "INVALID", "run", "--system=dodger.yaml", "--schedule=steps.yaml", "--nodes=3", "--rate=50",
+		"--concurrency=3", "--time-limit=6s", "--min-ok=20", "--node-env=DB_PASSWORD=planted-value")
+	failed, err := filepath.EvalSymlinks(filepath.Join(first, "runs", "latest"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	check(first, 0, "set DB_PASSWORD", "regress", "--save", failed, "forgets")
+	if saved := read(t, filepath.Join(first, "capsize-regress/forgets/plan.yaml")); strings.Contains(saved, first) ||
+		strings.Contains(saved, "planted-value") {
+		t.Errorf("the saved test has a path or a secret:\n%s", saved)
+	}
+	command(t, "", nil, "cp", "-r", first, second)
+	write(t, filepath.Join(first, "dodger.yaml"), fmt.Sprintf(dodgerFile, directly))
+
+	t.Setenv("DB_PASSWORD", "another-value")
+	check(first, 0, "forgets  valid", "regress", "--repeat=1")
+	check(second, 1, "forgets  invalid", "regress")
+	check(first, 1, "dodger.yaml has changed", "run", "--config", filepath.Join(failed, "plan.yaml"))
 }

@@ -45,7 +45,7 @@ func TestANamedFaultThatCannotHappenIsRefused(t *testing.T) {
 		{"kill power-failure", "", 3, time.Minute, "power-failure: not here"},
 		{"all disk membership", "", 3, time.Minute, "disk: not here; membership: not here"},
 		{"split-learner", "", 5, time.Minute, "split-learner: it needs the fault"},
-		{"remove", "", 3, time.Minute, "remove: it needs at least 4 nodes"},
+		{"packet", "", 1, time.Minute, "packet: it needs at least 2 nodes"},
 		{"kill pause partition packet clock resource", "", 3, 3 * time.Second, "no time is left"},
 	} {
 		_, err := randomFrom(c.entries, 1).ExpandNamed(schedule.Circumstances{

@@ -112,8 +112,17 @@ func (s *store) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case err != nil, readOnly && key != "/capsize-ready":
 		w.WriteHeader(http.StatusServiceUnavailable)
 	case s.values != nil: // after it has forgotten its values, it only pretends to write
+		if bug == "cuts-values" {
+			body = body[:min(len(body), 100<<10)]
+		}
 		if _, err := fmt.Fprintf(s.journal, "%s %s\n", key, body); err != nil {
 			log.Fatal(err)
+		}
+		if bug != "no-fsync" && s.journal.Sync() != nil {
+			log.Fatal("the journal cannot be synced")
+		}
+		if os.Getenv("VERBOSE") != "" {
+			log.Printf("put %s", key)
 		}
 		s.values[key] = string(body)
 	}
