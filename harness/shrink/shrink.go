@@ -65,7 +65,11 @@ func Run(ctx context.Context, dir harness.Directory, options Options, progress i
 	if options.Budget < 0 {
 		return nil, harness.InvalidValue("budget", options.Budget, "a duration such as 10m, or 0 for no limit")
 	}
-	s, first, err := open(dir, options, progress)
+	path, err := filepath.EvalSymlinks(string(dir)) // the first trial moves the link runs/latest
+	if err != nil {
+		return nil, fmt.Errorf("find the run to shrink: %w", err)
+	}
+	s, first, err := open(harness.Directory(path), options, progress)
 	if err != nil {
 		return nil, err
 	}
