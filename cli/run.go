@@ -17,7 +17,6 @@ import (
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/histories/files"
 	"github.com/capsize-raft/capsize/internal/base/mask"
-	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -255,7 +254,7 @@ func show(out io.Writer, judgement *harness.Judgement, report *reports.Run, asJS
 		}
 		return printWrapped(out, text.String())
 	}
-	return printJSON(out, "the verdict", secrets.Rewrite(judgement, new(mask.Mask).Text))
+	return printJSON(out, "the verdict", judgement)
 }
 
 // printWrapped wraps a text at words if out is a terminal. Continued lines are indented to their column.
@@ -276,9 +275,9 @@ func isTerminal(out io.Writer) bool {
 // coloured reports whether to use colours. Any value of NO_COLOR disables them (no-color.org).
 func coloured(out io.Writer) bool { return isTerminal(out) && os.Getenv("NO_COLOR") == "" }
 
-// printJSON prints a value as indented JSON. An error refers to the value as what.
+// printJSON prints a result as indented JSON, without its secrets. An error refers to the value as what.
 func printJSON(out io.Writer, what string, value any) error {
-	data, err := json.MarshalIndent(value, "", "  ")
+	data, err := json.MarshalIndent(mask.Record(value), "", "  ")
 	if err != nil {
 		return fmt.Errorf("print %s: %w", what, err)
 	}

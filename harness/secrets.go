@@ -19,6 +19,7 @@ import (
 func (p *Plan) resolveSecrets() error {
 	p.NodeEnv = secrets.Rewrite(p.NodeEnv, secrets.WithAbsolutePaths) // the saved plan is repeated in any directory
 	p.NodeArgs = secrets.Rewrite(p.NodeArgs, secrets.WithAbsolutePaths)
+	p.learnObviousSecrets()
 	if err := secrets.Resolve("", [][]string{p.NodeEnv, p.NodeArgs}); err != nil {
 		return &UsageError{Reason: err.Error()}
 	}
@@ -33,6 +34,15 @@ func (p *Plan) resolveSecrets() error {
 		return &UsageError{Reason: p.SystemFile + ": " + err.Error()}
 	}
 	return nil
+}
+
+// learnObviousSecrets keeps the secrets that the plan and its system file have in clear text out of all results.
+func (p *Plan) learnObviousSecrets() {
+	flags, _ := yaml.Marshal([][]string{p.NodeEnv, p.NodeArgs}) // only strings
+	mask.Learn(string(flags))
+	if text, err := os.ReadFile(p.SystemFile); err == nil { // not every plan has one
+		mask.Learn(string(text))
+	}
 }
 
 // mask returns the mask for the obvious secrets of the plan and its system file.

@@ -13,6 +13,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/mask"
 )
 
 // Comparison compares systems under the same seeds, clients and faults.
@@ -26,7 +27,7 @@ type Comparison struct {
 
 // Compared is one of the systems.
 type Compared struct {
-	System string        `json:"system"`
+	System string        `json:"system" mask:"-"`
 	Runs   []ComparedRun `json:"runs"` // one for each seed
 	Measures
 }
@@ -34,10 +35,10 @@ type Compared struct {
 // ComparedRun is one run of one system.
 type ComparedRun struct {
 	Seed     uint64 `json:"seed"`
-	Verdict  string `json:"verdict"`
+	Verdict  string `json:"verdict" mask:"-"`
 	Title    string `json:"title,omitempty"`
 	Headline string `json:"headline"`
-	Dir      string `json:"dir"`
+	Dir      string `json:"dir" mask:"-"`
 }
 
 // Verdicts counts the verdicts: "3 valid", "1 invalid, 2 valid".
@@ -64,7 +65,7 @@ func (c *Comparison) Faults() []string {
 
 // WriteComparisonText writes the comparison for a terminal: one line for each system.
 func WriteComparisonText(w io.Writer, c *Comparison) error {
-	c = c.masked()
+	c = mask.Record(c)
 	var b strings.Builder
 	table := tabwriter.NewWriter(&b, 0, 4, 2, ' ', 0)
 	head := "SYSTEM\tVERDICTS\tAVAILABLE\tAFTER LEADER LOSS\tAFTER PARTITION\tWITHOUT FAULTS"
@@ -136,7 +137,7 @@ type bar struct {
 
 // WriteComparisonHTML writes the comparison as one page that needs no network.
 func WriteComparisonHTML(w io.Writer, c *Comparison) error {
-	c = c.masked()
+	c = mask.Record(c)
 	return comparisonPage.Execute(w, struct {
 		*Comparison
 		Style    template.CSS

@@ -8,25 +8,27 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/capsize-raft/capsize/internal/base/mask"
 )
 
 // Exploration is the result of checker explore: explore.json, and the input of its other reports.
 type Exploration struct {
-	Verdict  string `json:"verdict"`
+	Verdict  string `json:"verdict" mask:"-"`
 	Status   int    `json:"status"` // exit status
 	Headline string `json:"headline"`
 
-	Name     string        `json:"name"`
-	System   string        `json:"system"`
+	Name     string        `json:"name" mask:"-"`
+	System   string        `json:"system" mask:"-"`
 	Seed     uint64        `json:"seed"`
 	Shard    string        `json:"shard,omitempty"` // "2/4"
 	Started  time.Time     `json:"started"`
 	Virtual  time.Duration `json:"virtual,omitempty"` // that all tests together simulated
 	Budget   time.Duration `json:"budget"`
-	Spent    time.Duration `json:"spent"`    // until the last test had ended
-	Parallel int           `json:"parallel"` // concurrent tests
-	Dir      string        `json:"dir"`      // of its files
-	Latest   string        `json:"latest"`   // directory of the first failure's run, or of another run
+	Spent    time.Duration `json:"spent"`           // until the last test had ended
+	Parallel int           `json:"parallel"`        // concurrent tests
+	Dir      string        `json:"dir" mask:"-"`    // of its files
+	Latest   string        `json:"latest" mask:"-"` // directory of the first failure's run, or of another run
 
 	Tests      int     `json:"tests"`            // with those of the calibration
 	Decided    int     `json:"decided"`          // of them: valid or invalid
@@ -77,29 +79,29 @@ func (c Calibration) String() string {
 
 // Failure is a kind of violation that an exploration has found, with the smallest run that shows it.
 type Failure struct {
-	Kind     string        `json:"kind"`
+	Kind     string        `json:"kind" mask:"-"`
 	Cause    string        `json:"cause,omitempty"` // the words of the log with which a node exited, without numbers
-	Checker  string        `json:"checker"`
+	Checker  string        `json:"checker" mask:"-"`
 	Title    string        `json:"title"`
 	Headline string        `json:"headline"`
-	Tests    int           `json:"tests"` // that failed in this way
-	After    time.Duration `json:"after"` // when the first of them had its verdict
-	First    string        `json:"first"` // its report
-	Report   string        `json:"report"`
-	Command  string        `json:"command"`            // that repeats the run of Report
-	Real     string        `json:"real,omitempty"`     // of a simulation: its command with real processes
-	Repeated string        `json:"repeated,omitempty"` // how the repetitions went; empty: there were none
-	Before   string        `json:"before,omitempty"`   // size of the first test; empty: it did not fail again
-	Shrunk   string        `json:"shrunk,omitempty"`   // size of the smallest test
-	Run      *Run          `json:"-"`
+	Tests    int           `json:"tests"`          // that failed in this way
+	After    time.Duration `json:"after"`          // when the first of them had its verdict
+	First    string        `json:"first" mask:"-"` // its report
+	Report   string        `json:"report" mask:"-"`
+	Command  string        `json:"command" mask:"-"`        // that repeats the run of Report
+	Real     string        `json:"real,omitempty" mask:"-"` // of a simulation: its command with real processes
+	Repeated string        `json:"repeated,omitempty"`      // how the repetitions went; empty: there were none
+	Before   string        `json:"before,omitempty"`        // size of the first test; empty: it did not fail again
+	Shrunk   string        `json:"shrunk,omitempty"`        // size of the smallest test
+	Run      *Run          `json:"-" mask:"-"`
 }
 
 // Undecided counts the tests of an exploration that have no result for the same reason.
 type Undecided struct {
 	Reason  string `json:"reason"` // a checker, or a kind of failure of the harness
 	Tests   int    `json:"tests"`
-	Example string `json:"example"` // what the first of them says
-	Report  string `json:"report"`  // of the first
+	Example string `json:"example"`         // what the first of them says
+	Report  string `json:"report" mask:"-"` // of the first
 }
 
 // Coverage is what the tests of an exploration have reached.
@@ -211,6 +213,7 @@ func (f *Failure) details() []Field {
 
 // WriteText writes the result for a terminal, what matters most last.
 func (e *Exploration) WriteText(w io.Writer, colour bool) error {
+	e = mask.Record(e)
 	t := &terminal{colour: colour}
 	items := func(fields []Field) {
 		for _, field := range fields {
@@ -230,6 +233,7 @@ func (e *Exploration) WriteText(w io.Writer, colour bool) error {
 
 // WriteSummary writes the result in Markdown, with the summary of each failure's run.
 func (e *Exploration) WriteSummary(w io.Writer) error {
+	e = mask.Record(e)
 	var b strings.Builder
 	writeHeading(&b, e.Verdict, e.Name, e.Headline)
 	b.WriteString("\n")
@@ -253,6 +257,7 @@ func (e *Exploration) WriteSummary(w io.Writer) error {
 
 // WriteAnnotations writes a workflow command of GitHub Actions for each failure, or for another result than valid.
 func (e *Exploration) WriteAnnotations(w io.Writer) error {
+	e = mask.Record(e)
 	var b annotations
 	for _, f := range e.Failures {
 		b.add("error", e.Name+": "+f.Title, f.Headline, "rerun: "+f.Command)
@@ -267,6 +272,7 @@ func (e *Exploration) WriteAnnotations(w io.Writer) error {
 // WriteJUnit writes one test suite. It has a case for the search as a whole, and one for each kind of failure, whose
 // name is the same in every search.
 func (e *Exploration) WriteJUnit(w io.Writer) error {
+	e = mask.Record(e)
 	var text strings.Builder
 	if err := e.WriteText(&text, false); err != nil {
 		return err

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/internal/base/mask"
 )
 
 // WriteAnnotations writes one workflow command of GitHub Actions for each result that is not valid and for each failure
@@ -56,7 +57,7 @@ func (a *annotations) add(level, title string, lines ...string) {
 // WriteNightAnnotations writes an error for each kind of failure of a nightly run, the most important first. GitHub
 // shows ten for each step.
 func WriteNightAnnotations(w io.Writer, n *Night) error {
-	n = n.masked()
+	n = mask.Record(n)
 	var b annotations
 	for _, g := range n.failures() {
 		b.add("error", g.First.Title(), g.First.what(), g.First.detail(), "rerun: "+g.First.command(n.Runs))

@@ -51,9 +51,3 @@ func (r *Run) masked() *Run {
 	}
 	return &shown
 }
-
-// masked returns the comparison without secrets.
-func (c *Comparison) masked() *Comparison { return secrets.Rewrite(c, new(mask.Mask).Text) }
-
-// masked returns the nightly run without secrets. The digests of its runs were masked with their plans already.
-func (n *Night) masked() *Night { return secrets.Rewrite(n, new(mask.Mask).Text) }

@@ -4,6 +4,8 @@ import (
 	"io"
 	"regexp"
 	"strings"
+
+	"github.com/capsize-raft/capsize/internal/base/mask"
 )
 
 // maxMessageLine is the number of characters of the longest line in a chat.
@@ -31,7 +33,7 @@ func WriteMessage(w io.Writer, r *Run) error {
 // WriteNightMessage writes the result of a nightly run as a few lines for a chat.
 func WriteNightMessage(w io.Writer, n *Night) error {
 	const most = 5
-	n = n.masked()
+	n = mask.Record(n)
 	lines := []string{sign(n.Verdict()) + " " + n.Headline()}
 	failures := n.failures()
 	for _, g := range failures[:min(most, len(failures))] {

@@ -15,12 +15,12 @@ import (
 // Night is a nightly run: nightly.json, the input of its page and its other reports.
 type Night struct {
 	Started  time.Time     `json:"started"`
-	Ended    time.Time     `json:"ended,omitzero"`  // zero: it is in progress, or was killed
-	Runs     string        `json:"runs"`            // the store
-	Matrix   string        `json:"matrix"`          // its file
-	Only     []string      `json:"only,omitempty"`  // patterns of the tests' names; empty: all
-	Shard    string        `json:"shard,omitempty"` // "3/10": the third of ten parts; empty: the whole matrix
-	Command  string        `json:"command"`         // that repeats it
+	Ended    time.Time     `json:"ended,omitzero"`          // zero: it is in progress, or was killed
+	Runs     string        `json:"runs" mask:"-"`           // the store
+	Matrix   string        `json:"matrix" mask:"-"`         // its file
+	Only     []string      `json:"only,omitempty" mask:"-"` // patterns of the tests' names; empty: all
+	Shard    string        `json:"shard,omitempty"`         // "3/10": the third of ten parts; empty: the whole matrix
+	Command  string        `json:"command" mask:"-"`        // that repeats it
 	Seed     uint64        `json:"seed"`
 	Budget   time.Duration `json:"budget"`
 	Spent    time.Duration `json:"spent"`
@@ -32,9 +32,9 @@ type Night struct {
 	LeftOut  int           `json:"leftOut,omitempty"` // combinations that no system supports
 	Tests    []NightTest   `json:"tests"`             // in the order in which they are run
 	Worse    []Worse       `json:"worse,omitempty"`
-	Compared string        `json:"compared,omitempty"` // with which nightly runs, or why with none
-	Made     []Made        `json:"made,omitempty"`     // all its runs, for cleaning up
-	Removed  []string      `json:"removed,omitempty"`  // runs that were deleted
+	Compared string        `json:"compared,omitempty"`         // with which nightly runs, or why with none
+	Made     []Made        `json:"made,omitempty"`             // all its runs, for cleaning up
+	Removed  []string      `json:"removed,omitempty" mask:"-"` // runs that were deleted
 	Notes    []string      `json:"notes,omitempty"`
 	// Assertions are those of the systems that some run must reach.
 	Assertions []NightAssertion `json:"assertions,omitempty"`
@@ -43,12 +43,12 @@ type Night struct {
 // Made is a run of a nightly run, also one that no test has as its result. Without a path it is in progress, or the
 // nightly run was killed.
 type Made struct {
-	Path    string    `json:"path,omitempty"`
-	ID      string    `json:"id,omitempty"`
-	Name    string    `json:"name"`
+	Path    string    `json:"path,omitempty" mask:"-"`
+	ID      string    `json:"id,omitempty" mask:"-"`
+	Name    string    `json:"name" mask:"-"`
 	Seed    uint64    `json:"seed"`
 	Started time.Time `json:"started"`
-	Verdict string    `json:"verdict,omitempty"`
+	Verdict string    `json:"verdict,omitempty" mask:"-"`
 }
 
 // Worse is a performance regression relative to earlier nightly runs.
@@ -86,12 +86,12 @@ const Again = "-again"
 
 // NightTest is a test of a nightly run.
 type NightTest struct {
-	Name     string `json:"name"`          // the same in every nightly run; also that of its runs
-	Nth      int    `json:"nth,omitempty"` // number of the repetition, from 1
-	System   string `json:"system"`        // with its release
-	Workload string `json:"workload"`
-	Faults   string `json:"faults"`
-	Cluster  string `json:"cluster"`
+	Name     string `json:"name" mask:"-"`   // the same in every nightly run; also that of its runs
+	Nth      int    `json:"nth,omitempty"`   // number of the repetition, from 1
+	System   string `json:"system" mask:"-"` // with its release
+	Workload string `json:"workload" mask:"-"`
+	Faults   string `json:"faults" mask:"-"`
+	Cluster  string `json:"cluster" mask:"-"`
 
 	Expect     Expected    `json:"expect,omitempty"`
 	Quarantine *Quarantine `json:"quarantine,omitempty"`
@@ -107,7 +107,7 @@ type NightTest struct {
 
 // NightRun is a run of a test.
 type NightRun struct {
-	Path string `json:"path,omitempty"` // below the store: <name>/<time>; empty: it has no directory
+	Path string `json:"path,omitempty" mask:"-"` // below the store: <name>/<time>; empty: it has no directory
 	Digest
 }
 

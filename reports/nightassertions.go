@@ -7,8 +7,8 @@ import (
 
 // NightAssertion is an assertion for Antithesis that some run of its system must reach.
 type NightAssertion struct {
-	System  string `json:"system"` // with its release, if the plans name one
-	Type    string `json:"type"`   // "Always", "Sometimes", "Reachable"
+	System  string `json:"system" mask:"-"` // with its release, if the plans name one
+	Type    string `json:"type"`            // "Always", "Sometimes", "Reachable"
 	Message string `json:"message"`
 	Place   string `json:"place,omitempty"` // in the source
 	Reached bool   `json:"reached,omitempty"`

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/capsize-raft/capsize/internal/base/mask"
 )
 
 var nightPage = template.Must(template.New("night").Funcs(template.FuncMap{
@@ -105,7 +107,7 @@ func (n *Night) systems() []system {
 // WriteNightHTML writes a nightly run as one page that needs no network. The page is in a directory of its own below
 // nightly/ in the store, and links to the reports of the runs there.
 func WriteNightHTML(w io.Writer, n *Night) error {
-	n = n.masked()
+	n = mask.Record(n)
 	data := struct {
 		*Night
 		Style    template.CSS

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/base/words"
 )
 
@@ -112,7 +113,7 @@ func WriteNightLine(w io.Writer, n *Night, t *NightTest) error {
 // WriteNightText writes the result of a nightly run for a terminal: the failures, the most important first, and the
 // verdict at the end, where a reader looks.
 func WriteNightText(w io.Writer, n *Night, page string, colour bool) error {
-	n = n.masked()
+	n = mask.Record(n)
 	t := &terminal{colour: colour}
 	for _, g := range n.failures() {
 		t.line("\n  %s  %s", t.paint(red, printable(g.First.Title())), printable(oneLine(g.First.what())))
@@ -170,7 +171,7 @@ const maxSummary = 20
 
 // WriteNightSummary writes a short Markdown text for a job's page.
 func WriteNightSummary(w io.Writer, n *Night) error {
-	n = n.masked()
+	n = mask.Record(n)
 	var b strings.Builder
 	fmt.Fprintf(&b, "## %s %s\n\n", sign(n.Verdict()), markdown(n.Headline(), 300))
 	failures := n.failures()
@@ -215,7 +216,7 @@ func WriteNightSummary(w io.Writer, n *Night) error {
 // are failures; unknown, and a failure of the harness, are errors; quarantined tests, and those that did not run, are
 // skipped.
 func WriteNightJUnit(w io.Writer, n *Night) error {
-	n = n.masked()
+	n = mask.Record(n)
 	var suites []testsuite
 	for i, system := range n.systems() {
 		suite := newSuite(system.Name, n.Started, append([]property{

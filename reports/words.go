@@ -89,7 +89,7 @@ func took(op histories.Operation) string {
 }
 
 // Lines makes text of a run safe to print on a terminal. It keeps the line ends, and masks obvious secrets.
-func Lines(s string) string { return printable(new(mask.Mask).Text(excerpt.Plain(s))) }
+func Lines(s string) string { return printable(mask.Text(excerpt.Plain(s))) }
 
 // plainDuration writes a round duration: 250 ms, 2 s.
 func plainDuration(d time.Duration) string {

@@ -6,7 +6,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
 	"io"
 	"os"
@@ -18,6 +17,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/files"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -139,9 +139,8 @@ func Save(runs string, c *reports.Comparison) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	data, err := json.MarshalIndent(c, "", "  ")
-	if err != nil {
-		return "", fmt.Errorf("write the comparison: %w", err)
+	if err := rundir.WriteJSON(filepath.Join(dir, "comparison.json"), c); err != nil {
+		return "", fmt.Errorf("save the comparison: %w", err)
 	}
 	var page bytes.Buffer
 	if err := reports.WriteComparisonHTML(&page, c); err != nil {
@@ -149,8 +148,7 @@ func Save(runs string, c *reports.Comparison) (string, error) {
 	}
 	path := filepath.Join(dir, "comparison.html")
 	for file, data := range map[string][]byte{
-		filepath.Join(dir, "comparison.json"): append(data, '\n'), path: page.Bytes(),
-		filepath.Join(dir, reports.StyleFile): reports.PageStyle(),
+		path: page.Bytes(), filepath.Join(dir, reports.StyleFile): reports.PageStyle(),
 	} {
 		if err := os.WriteFile(file, data, 0o644); err != nil {
 			return "", fmt.Errorf("save the comparison: %w", err)

@@ -14,6 +14,7 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/reports"
 	"github.com/capsize-raft/capsize/reports/trends"
 )
@@ -57,11 +58,7 @@ func (j *job) saveRecord() error {
 }
 
 func writeRecord(dir string, r *reports.Night) error {
-	data, err := json.Marshal(r)
-	if err != nil {
-		return fmt.Errorf("save the nightly run: %w", err)
-	}
-	return harness.WriteFile(filepath.Join(dir, recordFile), append(data, '\n'))
+	return rundir.WriteJSON(filepath.Join(dir, recordFile), r)
 }
 
 func (j *job) save() error {

@@ -1,10 +1,6 @@
 package publish
 
 import (
-	"bytes"
-	"encoding/json"
-	"errors"
-	"io"
 	"path/filepath"
 
 	"github.com/capsize-raft/capsize/internal/run/rundir"
@@ -16,14 +12,11 @@ func Exploration(runs string, e *reports.Exploration) error {
 	if e.Latest != "" {
 		rundir.LinkLatest(runs, e.Latest)
 	}
-	for name, write := range map[string]func(io.Writer) error{
-		"junit.xml": e.WriteJUnit, "summary.md": e.WriteSummary,
-		"explore.json": func(w io.Writer) error { return json.NewEncoder(w).Encode(e) },
-	} {
-		var text bytes.Buffer
-		if err := errors.Join(write(&text), rundir.WriteFile(filepath.Join(e.Dir, name), text.Bytes())); err != nil {
-			return err
-		}
+	if err := rundir.WriteJSON(filepath.Join(e.Dir, "explore.json"), e); err != nil {
+		return err
 	}
-	return nil
+	if err := writeReport(filepath.Join(e.Dir, "junit.xml"), e.WriteJUnit); err != nil {
+		return err
+	}
+	return writeReport(filepath.Join(e.Dir, "summary.md"), e.WriteSummary)
 }

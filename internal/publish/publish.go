@@ -4,7 +4,6 @@ package publish
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -35,30 +34,38 @@ func Report(r *rundir.Run, j *rundir.Judgement) *reports.Run {
 	return report
 }
 
-// Run writes the inventory, the digest, the pages and the pictures of a judged run. digest has what the plan
-// says.
+// Run writes the inventory, the digest, the pages and the pictures of a judged run. digest has what the plan says.
 func Run(r *rundir.Run, report *reports.Run, digest reports.Digest) error {
 	dir := r.Dir
+	if err := r.SaveInventory(); err != nil {
+		return err
+	}
 	digest = r.Facts.Summarize(digest).Judged(report.Verdict, report.Headline, report.Results)
 	digest.Title, digest.Kind = report.Title, report.Kind
-	if err := errors.Join(
-		r.SaveInventory(), rundir.SaveDigest(dir, digest), rundir.WriteFile(dir.Style(), reports.PageStyle()),
-	); err != nil {
+	if err := rundir.SaveDigest(dir, digest); err != nil {
+		return err
+	}
+	if err := rundir.WriteFile(dir.Style(), reports.PageStyle()); err != nil {
 		return err
 	}
 	for _, file := range []struct {
 		path  string
 		write func(io.Writer, *reports.Run) error
 	}{{dir.Report(), reports.WriteHTML}, {dir.JUnit(), reports.WriteJUnit}, {dir.Summary(), reports.WriteSummary}} {
-		var b bytes.Buffer
-		if err := file.write(&b, report); err != nil {
-			return fmt.Errorf("write %s: %w", file.path, err)
-		}
-		if err := rundir.WriteFile(file.path, b.Bytes()); err != nil {
+		if err := writeReport(file.path, func(w io.Writer) error { return file.write(w, report) }); err != nil {
 			return err
 		}
 	}
 	return writePictures(dir, report)
+}
+
+// writeReport replaces a file, unless its report cannot be made.
+func writeReport(path string, write func(io.Writer) error) error {
+	var text bytes.Buffer
+	if err := write(&text); err != nil {
+		return fmt.Errorf("write %s: %w", path, err)
+	}
+	return rundir.WriteFile(path, text.Bytes())
 }
 
 func writePictures(dir rundir.Directory, report *reports.Run) error {

@@ -57,7 +57,7 @@ func countTemplates(path string, counts map[string]int) {
 	for lines.Scan() {
 		template := templateOf(lines.Text())
 		if counts[template] > 0 ||
-			template != "" && len(counts) < maxTemplates && templateOf(new(mask.Mask).Text(lines.Text())) == template {
+			template != "" && len(counts) < maxTemplates && templateOf(mask.Text(lines.Text())) == template {
 			counts[template]++
 		}
 	}

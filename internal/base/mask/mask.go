@@ -2,8 +2,10 @@
 // of names such as password, token and authorization, the passwords of URLs, and bearer tokens. These are guesses, so
 // they change only what people read, never the files from which a run is judged or repeated.
 //
-// A [Mask] learns such values from the plan and the system file of a run, and then finds them without their names too,
-// as in a log line that echoes one. It also hides the secrets that package secrets has resolved.
+// Such values are learnt from the plan and the system file, and are then found without their names too, as in a log
+// line that echoes one. [Learn] does that for all that this process writes, and a [Mask] for one stored run. Both also
+// hide the secrets that package secrets has resolved. Whatever is printed or saved as a result goes through [Text] or
+// [Record], so a writer needs to know nothing about the run that a text came from.
 package mask
 
 import (
@@ -17,7 +19,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/secrets"
 )
 
-// Mask masks the texts of one run. The zero value, and nil, know no values but still recognize names.
+// Mask masks the texts of one run. The zero value, and nil, know only what the process has learnt.
 type Mask struct {
 	values secrets.Values
 }
@@ -35,7 +37,7 @@ func Of(paths ...string) *Mask {
 
 // Text masks any text.
 func (m *Mask) Text(text string) string {
-	text = secrets.Hide(text)
+	text = hideLearnt(secrets.Hide(text))
 	if m != nil {
 		text = m.values.Hide(text)
 	}
@@ -45,9 +47,14 @@ func (m *Mask) Text(text string) string {
 // YAML masks a plan or a system file, learns the values, and returns the names that they had. A text without obvious
 // secrets is returned as it is. YAML must not be called concurrently with other methods.
 func (m *Mask) YAML(text string) (masked string, names []string) {
+	return replaceInYAML(text, &m.values)
+}
+
+// replaceInYAML masks a plan or a system file, adds the values to a set, and returns the names that they had.
+func replaceInYAML(text string, values *secrets.Values) (masked string, names []string) {
 	found := func(name, value string) {
 		if len(value) >= secrets.MinDistinctBytes { // masking every "1" or "admin" would make reports unreadable
-			m.values.Add(value)
+			values.Add(value)
 		}
 		if !slices.Contains(names, name) {
 			names = append(names, name)

@@ -72,3 +72,21 @@ func FuzzMask(f *testing.F) {
 		m.Text(text)
 	})
 }
+
+func TestARecordLosesWhatTheProcessHasLearntButKeepsItsNames(t *testing.T) {
+	type failure struct {
+		Cause string
+		Path  string `mask:"-"`
+	}
+	result := &struct{ Failures []failure }{[]failure{{"login learnt-value was refused", "runs/learnt-value"}}}
+	if got := Record(result); got != result {
+		t.Errorf("before it is learnt: %+v", got)
+	}
+	Learn("start: [node, --password=learnt-value]")
+	if got := Record(result).Failures[0]; got != (failure{"login REDACTED was refused", "runs/learnt-value"}) {
+		t.Errorf("%+v", got)
+	}
+	if !strings.Contains(result.Failures[0].Cause, "learnt-value") {
+		t.Error("the original has changed")
+	}
+}

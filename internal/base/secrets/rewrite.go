@@ -6,49 +6,59 @@ import "reflect"
 // what it changes and shares the rest. Strings of a named type, such as verdicts, are constants and remain. The data
 // must have no cycle.
 func Rewrite[T any](data T, replace func(string) string) T {
-	if changed := rewrite(reflect.ValueOf(data), replace); changed.IsValid() {
+	return RewriteExcept(data, replace, nil)
+}
+
+// RewriteExcept is like [Rewrite], but leaves the fields for which keeps returns true.
+func RewriteExcept[T any](data T, replace func(string) string, keeps func(reflect.StructField) bool) T {
+	if changed := (rewriter{replace, keeps}).rewrite(reflect.ValueOf(data)); changed.IsValid() {
 		return changed.Interface().(T)
 	}
 	return data
 }
 
+type rewriter struct {
+	replace func(string) string
+	keeps   func(reflect.StructField) bool // may be nil
+}
+
 // rewrite returns the changed copy of v, or the zero Value if nothing in it changes.
-func rewrite(v reflect.Value, replace func(string) string) (copied reflect.Value) {
+func (r rewriter) rewrite(v reflect.Value) (copied reflect.Value) {
 	switch v.Kind() {
 	case reflect.String:
 		if v.Type() != reflect.TypeFor[string]() || v.Len() == 0 {
 			break
 		}
-		if text := replace(v.String()); text != v.String() {
+		if text := r.replace(v.String()); text != v.String() {
 			return reflect.ValueOf(text)
 		}
 	case reflect.Interface:
-		return rewrite(v.Elem(), replace)
+		return r.rewrite(v.Elem())
 	case reflect.Pointer:
-		if changed := rewrite(v.Elem(), replace); changed.IsValid() {
+		if changed := r.rewrite(v.Elem()); changed.IsValid() {
 			copied = reflect.New(changed.Type())
 			copied.Elem().Set(changed)
 		}
 	case reflect.Struct:
 		for i := range v.NumField() {
-			if !v.Field(i).CanInterface() {
+			if !v.Field(i).CanInterface() || r.keeps != nil && r.keeps(v.Type().Field(i)) {
 				continue
 			}
-			if changed := rewrite(v.Field(i), replace); changed.IsValid() {
+			if changed := r.rewrite(v.Field(i)); changed.IsValid() {
 				copied = copyOnce(copied, v)
 				copied.Field(i).Set(changed)
 			}
 		}
 	case reflect.Slice, reflect.Array:
 		for i := range v.Len() {
-			if changed := rewrite(v.Index(i), replace); changed.IsValid() {
+			if changed := r.rewrite(v.Index(i)); changed.IsValid() {
 				copied = copyOnce(copied, v)
 				copied.Index(i).Set(changed)
 			}
 		}
 	case reflect.Map:
 		for key, element := range v.Seq2() {
-			if changed := rewrite(element, replace); changed.IsValid() {
+			if changed := r.rewrite(element); changed.IsValid() {
 				copied = copyOnce(copied, v)
 				copied.SetMapIndex(key, changed)
 			}

@@ -1,8 +1,6 @@
 package rundir
 
 import (
-	"encoding/json"
-	"fmt"
 	"strings"
 	"time"
 
@@ -12,26 +10,26 @@ import (
 // Digest is the summary of a run in a few hundred bytes, for lists of runs, trends and comparisons. It is in each run
 // directory, so that they need not read histories.
 type Digest struct {
-	ID       string         `json:"id"`
-	Name     string         `json:"name"`
+	ID       string         `json:"id" mask:"-"`
+	Name     string         `json:"name" mask:"-"`
 	Started  time.Time      `json:"started"`
 	Ended    time.Time      `json:"ended,omitzero"` // zero: the run is in progress, or its checker was killed
-	System   string         `json:"system"`
+	System   string         `json:"system" mask:"-"`
 	Release  string         `json:"release,omitempty"` // of the system, if the plan names one
-	Cluster  string         `json:"cluster"`
+	Cluster  string         `json:"cluster" mask:"-"`
 	Nodes    int            `json:"nodes"`
-	Workload string         `json:"workload"`
+	Workload string         `json:"workload" mask:"-"`
 	Nemesis  []string       `json:"nemesis,omitempty"` // requested fault groups
 	Faults   map[string]int `json:"faults,omitempty"`  // that took effect, by name
 	Seed     uint64         `json:"seed"`
-	Capsize  string         `json:"capsize"`           // its version
-	Verdict  string         `json:"verdict,omitempty"` // empty: not judged
-	Title    string         `json:"title,omitempty"`   // of a failure
-	Kind     string         `json:"kind,omitempty"`
+	Capsize  string         `json:"capsize"`                    // its version
+	Verdict  string         `json:"verdict,omitempty" mask:"-"` // empty: not judged
+	Title    string         `json:"title,omitempty"`            // of a failure
+	Kind     string         `json:"kind,omitempty" mask:"-"`
 	Headline string         `json:"headline,omitempty"`
 	By       []string       `json:"by,omitempty"` // the checkers that returned the verdict, where it is not valid
 	OK       int            `json:"ok"`           // operations that succeeded
-	Job      Job            `json:"job,omitzero"`
+	Job      Job            `json:"job,omitzero" mask:"-"`
 	// Damaged: digest.json is incomplete, as after a full disk. The fields are from the run's other files.
 	Damaged bool `json:"-"`
 	Measures
@@ -82,13 +80,7 @@ func (f *Facts) Summarize(d Digest) Digest {
 }
 
 // SaveDigest writes the summary that lists of runs show.
-func SaveDigest(dir Directory, digest Digest) error {
-	data, err := json.Marshal(digest)
-	if err != nil {
-		return fmt.Errorf("write %s: %w", dir.Digest(), err)
-	}
-	return WriteFile(dir.Digest(), append(data, '\n'))
-}
+func SaveDigest(dir Directory, digest Digest) error { return WriteJSON(dir.Digest(), digest) }
 
 // LoadDigest reads the file that SaveDigest wrote.
 func LoadDigest(dir Directory) (digest Digest, err error) {

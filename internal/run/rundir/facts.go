@@ -9,21 +9,20 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
-	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/internal/base/self"
 )
 
 // Facts is run.json: what the harness observed during the run. It is written when the run starts and
 // again when it ends, so that a run whose checker was killed is recognized.
 type Facts struct {
-	ID      string    `json:"id"`
+	ID      string    `json:"id" mask:"-"`
 	Started time.Time `json:"started"`
 	Ended   time.Time `json:"ended,omitzero"` // zero: the checker was killed
-	Nodes   []string  `json:"nodes"`
+	Nodes   []string  `json:"nodes" mask:"-"`
 	Version string    `json:"version"`           // of Capsize
 	Release string    `json:"release,omitempty"` // of the system, as its program reports it
 	// Job is the CI job that made the run.
-	Job Job `json:"job,omitzero"`
+	Job Job `json:"job,omitzero" mask:"-"`
 	// Environment describes the machine of the checker. Runs of earlier versions do not have it.
 	Environment Environment `json:"environment,omitzero"`
 	Problems    []string    `json:"problems,omitempty"` // failures of the harness, not of the system
@@ -42,18 +41,18 @@ type Facts struct {
 	Interrupted      bool `json:"stopped,omitempty"` // Ctrl-C or SIGTERM ended the run early
 	// LeaderLine matches the log line of a node that becomes leader; the first group is the term. Empty: the
 	// system logs none.
-	LeaderLine string `json:"leaderLine,omitempty"`
+	LeaderLine string `json:"leaderLine,omitempty" mask:"-"`
 	// RoleLine, VoteLine, ApplyLine, VoteLineAfterSync, Groups and Checksums are those of systems.Capabilities.
-	RoleLine          string `json:"roleLine,omitempty"`
-	VoteLine          string `json:"voteLine,omitempty"`
-	ApplyLine         string `json:"applyLine,omitempty"`
+	RoleLine          string `json:"roleLine,omitempty" mask:"-"`
+	VoteLine          string `json:"voteLine,omitempty" mask:"-"`
+	ApplyLine         string `json:"applyLine,omitempty" mask:"-"`
 	VoteLineAfterSync bool   `json:"voteLineAfterSync,omitempty"`
 	Groups            int    `json:"groups,omitempty"`
 	Checksums         bool   `json:"checksums,omitempty"`
 	// JoinErrors is the pattern of systems.Capabilities.JoinErrors. Empty: the system has none.
-	JoinErrors string `json:"joinErrors,omitempty"`
+	JoinErrors string `json:"joinErrors,omitempty" mask:"-"`
 	// Command repeats the run. Empty: the plan does, with "checker run".
-	Command string `json:"command,omitempty"`
+	Command string `json:"command,omitempty" mask:"-"`
 	// Refusal says why the run did not start: a fault that was asked for cannot happen.
 	Refusal string `json:"refusal,omitempty"`
 	// Alarm is the violation that the live check found; it ended the run.
@@ -68,7 +67,7 @@ type Facts struct {
 
 // Program is what only the simulation of a whole program records.
 type Program struct {
-	Real    string        `json:"real"`             // the command that runs the same test with real processes
+	Real    string        `json:"real" mask:"-"`    // the command that runs the same test with real processes
 	Virtual time.Duration `json:"virtual"`          // the time that was simulated
 	Limits  []string      `json:"limits,omitempty"` // what the program did that is not simulated
 	// RealCluster is the cluster in Real. Runs of earlier releases do not have it.
@@ -118,7 +117,7 @@ func NewFacts(d Directory, id string, now time.Time, nodes []string) Facts {
 }
 
 // Save writes the facts to the run directory.
-func (f Facts) Save(d Directory) error { return writeJSON(d.Facts(), secrets.Rewrite(f, secrets.Hide)) }
+func (f Facts) Save(d Directory) error { return WriteJSON(d.Facts(), f) }
 
 // LoadFacts reads the facts of a run directory.
 func LoadFacts(d Directory) (Facts, error) {

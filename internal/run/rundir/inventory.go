@@ -31,7 +31,7 @@ const inventoryFile = "inventory.json"
 type inventory map[string]inventoryEntry
 
 type inventoryEntry struct {
-	Path  string `json:"path"` // in the run directory
+	Path  string `json:"path" mask:"-"` // in the run directory
 	Lines int    `json:"lines"`
 	// Checksums has a CRC-32 for each block of lines, so that the lines before a damaged block remain evidence.
 	Checksums []byte `json:"checksums,omitempty"`
@@ -77,7 +77,7 @@ func (r *Run) SaveInventory() error {
 		entry.Path, _ = filepath.Rel(string(r.Dir), file.path) // Load has joined the two
 		all[role] = entry
 	}
-	return writeJSON(path, all)
+	return WriteJSON(path, all)
 }
 
 // findDamage compares the files with the inventory, if there is one. Lines that were appended are no damage.

@@ -46,12 +46,12 @@ func (s Status) Worse(t Status) Status {
 
 // Judgement is verdict.json.
 type Judgement struct {
-	Verdict  string `json:"verdict"` // Status in words
+	Verdict  string `json:"verdict" mask:"-"` // Status in words
 	Status   Status `json:"status"`
 	Headline string `json:"headline"`
 	// Title and Kind name a failure, such as "Stale read on n1" and "stale-read". A valid run has neither.
 	Title    string            `json:"title,omitempty"`
-	Kind     string            `json:"kind,omitempty"`
+	Kind     string            `json:"kind,omitempty" mask:"-"`
 	Problems []string          `json:"problems,omitempty"` // of the harness
 	Notes    []string          `json:"notes,omitempty"`
 	Results  []checkers.Result `json:"results"`
@@ -64,7 +64,7 @@ type Judgement struct {
 }
 
 // SaveJudgement writes verdict.json.
-func SaveJudgement(dir Directory, j *Judgement) error { return writeJSON(dir.Verdict(), j) }
+func SaveJudgement(dir Directory, j *Judgement) error { return WriteJSON(dir.Verdict(), j) }
 
 // LoadJudgement reads verdict.json.
 func LoadJudgement(dir Directory) (*Judgement, error) {

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/base/words"
 )
 
@@ -129,9 +130,9 @@ func WriteFile(path string, data []byte) error {
 	return nil
 }
 
-// writeJSON replaces a file with the indented JSON of a value.
-func writeJSON(path string, value any) error {
-	data, err := json.MarshalIndent(value, "", "  ")
+// WriteJSON replaces a file with the indented JSON of a result, whose secrets it masks. All results are saved by it.
+func WriteJSON(path string, result any) error {
+	data, err := json.MarshalIndent(mask.Record(result), "", "  ")
 	if err != nil {
 		return fmt.Errorf("write %s: %w", path, err)
 	}
