@@ -155,8 +155,8 @@ const maxDirectories = 10
 // garbage is the setting of the garbage collector for simulations, which allocate much and keep little.
 const garbage = 400
 
-// runSweep simulates the seeds of a shard here, or all seeds on workers, whose progress goes to out. It returns nil with
-// --dry-run, and if the sweep could not begin. A later error is a part of the result.
+// runSweep simulates the seeds of a shard here, or all seeds on workers, whose progress goes to out. With --dry-run it
+// returns nil.
 func runSweep(
 	cmd *cobra.Command, s *harness.Sweep, workers *workerOptions, out io.Writer, show func(harness.SweepResult),
 ) (*harness.SweepResult, error) {
@@ -201,7 +201,7 @@ func runSweep(
 	return unlessInvalid(&result, err)
 }
 
-// unlessInvalid returns the error of a sweep, unless its result has a violation. The error is then a part of the result.
+// unlessInvalid returns the error of a sweep, unless its result has a violation. The result then has the error.
 func unlessInvalid(result *harness.SweepResult, err error) (*harness.SweepResult, error) {
 	if err == nil {
 		return result, nil

@@ -70,7 +70,7 @@ func (p *Plan) runner() runner {
 	return realTime{}
 }
 
-// Run is like the function [Run].
+// Run is like the function [Run]. If the run was judged but could not be saved, the result comes with the error.
 func (o RunOptions) Run(ctx context.Context, plan Plan) (RunResult, error) {
 	plan.applyDefaults()
 	planned, err := o.validate(&plan)
@@ -99,19 +99,31 @@ func (o RunOptions) Run(ctx context.Context, plan Plan) (RunResult, error) {
 // judgeLimit is for all checkers together. Each has its own budget.
 const judgeLimit = 24 * time.Hour
 
-// validate validates a plan with these options, and returns its faults.
-func (o RunOptions) validate(plan *Plan) (planned nemesis.Schedule, err error) {
+// Validate is like [Plan.Validate], with the faults of these options.
+func (o RunOptions) Validate(plan Plan) error {
 	if o.Faults == nil {
-		if err := plan.Validate(); err != nil {
-			return planned, err
-		}
-		planned, err = plan.faults()
-	} else {
-		err = plan.validateWith(func() (err error) {
-			planned, err = plan.givenFaults(*o.Faults)
-			return err
-		})
+		return plan.Validate()
 	}
+	return plan.validateWith(func() error {
+		_, err := o.faults(&plan)
+		return err
+	})
+}
+
+// faults returns the faults of a plan with these options.
+func (o RunOptions) faults(plan *Plan) (nemesis.Schedule, error) {
+	if o.Faults == nil {
+		return plan.faults()
+	}
+	return plan.givenFaults(*o.Faults)
+}
+
+// validate validates a plan for a run on this machine, and returns its faults.
+func (o RunOptions) validate(plan *Plan) (planned nemesis.Schedule, err error) {
+	if err := o.Validate(*plan); err != nil {
+		return planned, err
+	}
+	planned, err = o.faults(plan)
 	if err != nil {
 		return planned, err
 	}
@@ -128,13 +140,10 @@ func (o RunOptions) judge(ctx context.Context, dir Directory) (RunResult, error)
 		return RunResult{}, err
 	}
 	judgement, err := run.saveJudgement(ctx)
-	if err != nil {
-		return RunResult{}, err
-	}
 	result := RunResult{Judgement: judgement, Facts: run.Facts}
-	if o.OmitReports {
+	if o.OmitReports || err != nil {
 		result.Report = publish.Report(run.Run, judgement)
-		return result, nil
+		return result, err
 	}
 	_, result.Report, err = run.writeReports(judgement)
 	return result, err

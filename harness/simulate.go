@@ -37,7 +37,10 @@ const minVirtualOpTimeout = 500 * time.Millisecond
 
 // NewSimulation returns the simulation of a valid plan. It returns a [UsageError] for what cannot be simulated,
 // and a [*schedule.Refusal] for such an entry of Nemesis.
-func NewSimulation(plan Plan) (*Simulation, error) {
+func NewSimulation(plan Plan) (*Simulation, error) { return RunOptions{}.NewSimulation(plan) }
+
+// NewSimulation is like the function [NewSimulation]. Of the options it uses only the faults.
+func (o RunOptions) NewSimulation(plan Plan) (*Simulation, error) {
 	plan.applyDefaults()
 	if plan.System != "raftnode" || plan.NodeBinary != "" || len(plan.NodeArgs) > 0 {
 		return nil, InvalidValue("system", plan.System,
@@ -47,7 +50,7 @@ func NewSimulation(plan Plan) (*Simulation, error) {
 		return nil, InvalidValue("op-timeout", plan.OpTimeout,
 			fmt.Sprintf("at least %s in a simulation, since the network of some seeds is slow", minVirtualOpTimeout))
 	}
-	s := &Simulation{plan: plan}
+	s := &Simulation{plan: plan, drawn: o.Faults != nil}
 	if placed := plan.placement(); placed != nil {
 		s.groups = reference.Groups{Count: plan.Groups, Main: placed.Main, Of: placed.GroupOf, Keys: placed.Keys}
 	}
@@ -58,7 +61,7 @@ func NewSimulation(plan Plan) (*Simulation, error) {
 	if s.options, err = plan.judgeOptions(""); err != nil {
 		return nil, err
 	}
-	planned, err := plan.faults()
+	planned, err := o.faults(&plan)
 	if err != nil {
 		return nil, err
 	}

@@ -77,7 +77,8 @@ func WriteJUnit(w io.Writer, r *Run) error {
 		took += result.Took
 	}
 	if len(r.Harness) > 0 {
-		suite.addResult(r, checkers.Result{Checker: "harness", Verdict: harnessFailed, Summary: strings.Join(r.Harness, "\n")})
+		problems := strings.Join(r.Harness, "\n")
+		suite.addResult(r, checkers.Result{Checker: "harness", Verdict: harnessFailed, Summary: problems})
 	}
 	if r.Verdict != string(checkers.Valid) && suite.Failures+suite.Errors == 0 {
 		suite.addResult(r, checkers.Result{Checker: "verdict", Verdict: checkers.Verdict(r.Verdict), Summary: r.Headline})

@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"io"
-	"path/filepath"
 	"slices"
 	"sync"
 	"time"
@@ -52,11 +50,8 @@ func (s *search) fails(ctx context.Context, c Case) (bool, error) {
 }
 
 func (s *search) failsWithin(ctx context.Context, c Case, wanted int) (bool, error) {
-	plan, err := s.planOf(c)
-	if err != nil {
-		return false, err
-	}
-	if plan.Validate() != nil {
+	t := s.testOf(c)
+	if t.validate() != nil {
 		return false, nil // such as a fault on a node that is gone
 	}
 	if err := ctx.Err(); err != nil {
@@ -67,47 +62,49 @@ func (s *search) failsWithin(ctx context.Context, c Case, wanted int) (bool, err
 		if s.virtual || s.seeded && runs == 0 { // the seed that has failed so far comes first
 			parallel = 1
 		}
-		report, passed, err := s.runUntilFailure(ctx, plan, min(parallel, wanted-runs))
-		runs, s.result.Trials = runs+passed, s.result.Trials+passed
+		report, passed, err := s.runUntilFailure(ctx, t, min(parallel, wanted-runs))
+		runs += passed
+		s.result.Trials += passed
 		if report == nil {
 			if err = cmp.Or(ctx.Err(), err); err != nil {
 				return false, err
 			}
 			if s.seeded {
-				plan.Seed += uint64(passed) // the same seeds would give the same runs
+				t.plan.Seed += uint64(passed) // the same seeds would give the same runs
 			}
 			continue
 		}
 		s.result.Trials++
 		s.plan.Seed = report.Seed // with which smaller cases are more likely to fail
-		s.result.Runs, s.result.Report, s.result.Command = runs+1, harness.Directory(report.Dir).Report(), report.Command
+		s.result.Runs = runs + 1
+		s.result.Report = harness.Directory(report.Dir).Report()
+		s.result.Command = report.Command
 		_, _ = fmt.Fprintf(s.progress, "fails in run %d: %s\n", runs+1, c) // progress is for people alone
 		return true, nil
 	}
 	return false, nil
 }
 
-// runUntilFailure runs a plan several times at once. It returns the first run that fails like the original one, which
+// runUntilFailure runs a test several times at once. It returns the first run that fails like the original one, which
 // ends the others, and how many had passed before.
-func (s *search) runUntilFailure(
-	ctx context.Context, plan harness.Plan, times int,
-) (failed *reports.Run, passed int, err error) {
+func (s *search) runUntilFailure(ctx context.Context, t test, times int) (failed *reports.Run, passed int, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	var mu sync.Mutex
 	var runs sync.WaitGroup
 	for nth := range times {
-		plan := plan
+		t := t
 		if s.seeded {
-			plan.Seed += uint64(nth)
+			t.plan.Seed += uint64(nth)
 		}
 		runs.Go(func() {
-			judgement, report, runErr := s.run(ctx, plan)
+			judgement, report, runErr := s.run(ctx, t)
 			mu.Lock()
 			defer mu.Unlock()
 			switch {
 			case failed == nil && runErr == nil && s.isSame(judgement): // also if the end of the budget cut it short
 				failed = report
+				failed.Seed = t.plan.Seed // a run without reports lacks it
 				cancel()
 			case ctx.Err() != nil:
 			case runErr != nil:
@@ -121,12 +118,13 @@ func (s *search) runUntilFailure(
 	return failed, passed, err
 }
 
-// run runs a plan, in virtual time if the first run was simulated. A simulation has a run directory only if it fails.
-func (s *search) run(ctx context.Context, plan harness.Plan) (*harness.Judgement, *reports.Run, error) {
+// run runs a test, in virtual time if the first run was simulated. A simulation has a run directory only if it fails.
+func (s *search) run(ctx context.Context, t test) (*harness.Judgement, *reports.Run, error) {
 	if !s.virtual {
-		return harness.Run(ctx, plan, io.Discard, false)
+		result, err := t.options.Run(ctx, t.plan)
+		return result.Judgement, result.Report, err
 	}
-	simulation, err := harness.NewSimulation(plan)
+	simulation, err := t.options.NewSimulation(t.plan)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -143,16 +141,29 @@ func (s *search) isSame(judgement *harness.Judgement) bool {
 	})
 }
 
-// planOf returns the plan of a case. Its schedule is a file of the case's own.
-func (s *search) planOf(c Case) (harness.Plan, error) {
-	plan := s.plan
-	plan.TimeLimit, plan.Nodes, plan.Concurrency, plan.Keys, plan.Rate = c.TimeLimit, c.Nodes,
-		c.Concurrency, c.Keys, c.Rate
-	plan.Runs, plan.Nemesis, plan.Schedule = s.options.Runs, []string{"none"}, ""
-	plan.UpgradeTo = "" // the steps name their releases
-	if len(c.Steps) == 0 {
-		return plan, nil
+// test is what runs for a case.
+type test struct {
+	plan    harness.Plan
+	options harness.RunOptions // with the faults
+}
+
+func (t test) validate() error { return t.options.Validate(t.plan) }
+
+func (s *search) testOf(c Case) test {
+	t := test{plan: s.plan, options: s.options.Each}
+	t.plan.TimeLimit = c.TimeLimit
+	t.plan.Nodes = c.Nodes
+	t.plan.Concurrency = c.Concurrency
+	t.plan.Keys = c.Keys
+	t.plan.Rate = c.Rate
+	t.plan.Runs = s.options.Runs
+	t.plan.Nemesis = []string{"none"}
+	t.plan.UpgradeTo = "" // the steps name their releases
+	t.plan.Schedule = ""
+	t.options.Faults = nil
+	if len(c.Steps) > 0 {
+		t.plan.Schedule = s.schedule // it decides how some systems are built, such as etcd with failpoints
+		t.options.Faults = &schedule.Schedule{Seed: s.targets, OutageLimit: s.outageLimit, Steps: c.Steps}
 	}
-	plan.Schedule = filepath.Join(s.work, fmt.Sprintf("%d.yaml", s.result.Trials))
-	return plan, schedule.Schedule{Seed: s.targets, OutageLimit: s.outageLimit, Steps: c.Steps}.Save(plan.Schedule)
+	return t
 }

@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -29,6 +28,8 @@ type Options struct {
 	Runs       string        // directory for the runs
 	Checker    string        // that must find a violation; empty: the first one that did
 	Parallel   int           // real runs that repeat a test at the same time; 0: one
+	// Each are the options of each run, except for its faults. The zero value builds the system and writes reports.
+	Each harness.RunOptions
 }
 
 // Result is the smallest test that was found.
@@ -51,7 +52,7 @@ type search struct {
 	seeded   bool   // it was in virtual time, so a repetition needs another seed
 	targets  uint64 // seed of the faults' random targets
 	options  Options
-	work     string // directory for schedules
+	schedule string // the file with the faults of the first run
 	progress io.Writer
 	result   Result
 
@@ -73,19 +74,12 @@ func Run(ctx context.Context, dir harness.Directory, options Options, progress i
 	if err != nil {
 		return nil, err
 	}
-	s.work, err = os.MkdirTemp("", "capsize-shrink-")
-	if err != nil {
-		return nil, err
-	}
-	defer func() { _ = os.RemoveAll(s.work) }() // only schedules, which the run directories have too
 	if options.Budget > 0 {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, options.Budget)
 		defer cancel()
 	}
-	if plan, err := s.planOf(first); err != nil {
-		return nil, err
-	} else if err := plan.Validate(); err != nil { // such as a system that a Go program has registered
+	if err := s.testOf(first).validate(); err != nil { // such as a system that a Go program has registered
 		return nil, fmt.Errorf("%s cannot be repeated by this program: %w", dir, err)
 	}
 	s.result.Before = first
@@ -135,9 +129,11 @@ func open(dir harness.Directory, options Options, progress io.Writer) (*search, 
 		return nil, Case{}, harness.InvalidValue("checker", s.result.Checker, "one that found a violation: "+
 			strings.Join(digest.By, ", "))
 	}
-	faults, err := schedule.Load(dir.Resolved())
+	s.schedule = dir.Resolved()
+	faults, err := schedule.Load(s.schedule)
 	if errors.Is(err, fs.ErrNotExist) || facts.Program != nil { // a program repeats exactly with the planned steps
-		faults, err = schedule.Load(dir.Schedule())
+		s.schedule = dir.Schedule()
+		faults, err = schedule.Load(s.schedule)
 	}
 	if errors.Is(err, fs.ErrNotExist) {
 		err = nil

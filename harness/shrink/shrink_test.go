@@ -66,13 +66,8 @@ func TestFaultsKeepTheirSeed(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s.work = t.TempDir()
-	plan, err := s.planOf(first)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if saved, err := schedule.Load(plan.Schedule); err != nil || saved.Seed != 7 {
-		t.Errorf("seed %d, %v", saved.Seed, err)
+	if faults := s.testOf(first).options.Faults; faults.Seed != 7 {
+		t.Errorf("seed %d", faults.Seed)
 	}
 }
 

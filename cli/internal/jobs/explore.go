@@ -19,8 +19,8 @@ import (
 )
 
 // Exploration joins the results of checker explore --json, and writes its files. Of each kind of failure, and of each
-// reason for undecided tests, it keeps the runs of the first worker that has one. An error does not discard a violation:
-// it becomes a note.
+// reason for undecided tests, it keeps the runs of the first worker that has one. After a violation, an error is only a
+// note.
 func (r *Results) Exploration(interrupted bool) (*reports.Exploration, error) {
 	all := &reports.Exploration{
 		Started: time.Now(), Notes: r.lost,

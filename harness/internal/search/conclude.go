@@ -156,6 +156,7 @@ func (s *search) shrinkAll(ctx context.Context) {
 		s.say("repeating and shrinking for up to %s: %s", budget.Round(time.Second), f.Title)
 		options := shrink.Options{
 			Confidence: shrinkConfidence, Budget: budget, Runs: s.Plan.Runs, Checker: f.Checker, Parallel: s.Parallel,
+			Each: testOptions,
 		}
 		if s.timed[f.Checker] && s.timing.wallClock {
 			options.Parallel = 1 // the load of other runs could make a smaller test fail

@@ -24,16 +24,11 @@ func (s *search) draw() (next test, err error) {
 	defer s.mu.Unlock()
 	for range maxRejected {
 		next = s.drawSeed(s.nextSeed(), outside)
-		checked := next.plan
-		if len(next.faults.Steps) > 0 { // they replace those of the plan
-			checked.Nemesis = []string{"none"}
-			checked.UpgradeTo = ""
-		}
-		if err = checked.Validate(); err == nil {
+		if err = next.options().Validate(next.plan); err == nil {
 			return next, nil
 		}
-		if s.withNodes(checked.Nodes).Validate() != nil {
-			s.tally.LeaveOut(clustersOf(checked.Nodes) + ", which the description of the system does not allow")
+		if s.withNodes(next.plan.Nodes).Validate() != nil {
+			s.tally.LeaveOut(clustersOf(next.plan.Nodes) + ", which the description of the system does not allow")
 		}
 	}
 	return test{}, err

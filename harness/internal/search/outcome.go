@@ -47,19 +47,23 @@ type outcome struct {
 // the search draws the reports of the runs that it keeps.
 var testOptions = harness.RunOptions{Installed: true, OmitReports: true}
 
-// run runs a test.
-func (s *search) run(ctx context.Context, t test) (o *outcome, err error) {
-	// With a name of its own, a report does not take other tests for earlier runs of the same one.
-	t.plan.Name = fmt.Sprintf("%.80s-%d", s.Plan.Name, t.plan.Seed)
-	o = &outcome{test: t}
+func (t *test) options() harness.RunOptions {
 	options := testOptions
 	if len(t.faults.Steps) > 0 {
 		options.Faults = &t.faults
 	}
+	return options
+}
+
+// run runs a test. A violation counts even if its verdict could not be saved, which a note of [search.keep] then says.
+func (s *search) run(ctx context.Context, t test) (o *outcome, err error) {
+	// With a name of its own, a report does not take other tests for earlier runs of the same one.
+	t.plan.Name = fmt.Sprintf("%.80s-%d", s.Plan.Name, t.plan.Seed)
+	o = &outcome{test: t}
 	began := time.Now()
 	overloaded := s.stalls.watch()
-	result, err := options.Run(ctx, t.plan)
-	if err != nil {
+	result, err := t.options().Run(ctx, t.plan)
+	if err != nil && (result.Judgement == nil || result.Judgement.Status != harness.StatusInvalid) {
 		return nil, fmt.Errorf("run the test with the seed %d: %w", t.plan.Seed, err)
 	}
 	o.judgement = result.Judgement
