@@ -29,7 +29,7 @@ func (p *Plan) validateWith(validateFaults func() error) error {
 	for _, validate := range []func() error{
 		p.validateSystem, p.validateCluster, p.validateRunner, p.validateSettings, p.validateGroups,
 		p.validateClients, validateFaults, p.validateLimits, p.validateChecks, p.validateLoad, p.validateImage,
-		p.validateCopy,
+		p.validateSystemFile, p.validateCopy,
 	} {
 		if err := validate(); err != nil {
 			return err
@@ -148,9 +148,6 @@ func (p *Plan) validateClients() error {
 	}
 	client, err := systemsByName.get(p.System).Client(p)
 	if err != nil {
-		return err
-	}
-	if err := p.validateSystemFile(); err != nil {
 		return err
 	}
 	if err := workloads.Fits(workload, client); err != nil {

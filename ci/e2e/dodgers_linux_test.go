@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/capsize-raft/capsize/ci/internal/testimage"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
 	"github.com/capsize-raft/capsize/nemesis/agent/disk"
 )
@@ -219,4 +220,29 @@ func TestASavedRegressionTestFindsTheBugInAnotherCheckout(t *testing.T) {
 	check(first, 0, "forgets  valid", "regress", "--repeat=1")
 	check(second, 1, "forgets  invalid", "regress")
 	check(first, 1, "dodger.yaml has changed", "run", "--config", filepath.Join(failed, "plan.yaml"))
+}
+
+func TestAnImageThatKeepsItsStateElsewhereIsNotValid(t *testing.T) {
+	testenv.Nightly(t)
+	program := filepath.Join(t.TempDir(), "dodger")
+	command(t, "", []string{"CGO_ENABLED=0"}, "go", "build", "-o", program, "./testdata/dodger")
+	image := loadImage(t, testimage.Image{
+		Programs: map[string]string{"/dodger": program}, WorkingDir: "/srv", Volumes: map[string]struct{}{"/var/db": {}},
+	})
+	file := strings.NewReplacer(
+		"files: [{from: dodger}]", "image: "+image, `/bin/sh, -c, %q, "{{.Dir}}/dodger"`, "/dodger", "env: [", "env: [JOURNAL, ",
+	).Replace(dodgerFile + dataKey)
+	for journal, want := range map[string]struct {
+		status int
+		says   string
+	}{
+		"journal": {2, "/srv/journal"}, "/var/db/journal": {2, "/var/db/journal"}, "{{.Dir}}/data/journal": {0, "VALID"},
+	} {
+		system := textFile(t, "system.yaml", strings.Replace(file, "JOURNAL", "'JOURNAL="+journal+"'", 1))
+		c := newChecker(t, "run", "--system="+system, "--schedule="+textFile(t, "steps.yaml", "steps: "+powerFailure),
+			"--nodes=1", "--rate=50", "--concurrency=3", "--time-limit=6s", "--min-ok=20")
+		if status := c.run(t); status != want.status || !strings.Contains(c.out.String(), want.says) {
+			t.Errorf("%s: exit status %d, want %d with %q\n%s", journal, status, want.status, want.says, &c.out)
+		}
+	}
 }

@@ -25,6 +25,8 @@ type Image struct {
 
 	Entrypoint, Cmd, Env []string `json:",omitempty"`
 	User, WorkingDir     string   `json:",omitempty"`
+
+	Volumes map[string]struct{} `json:",omitempty"`
 }
 
 var libraryPattern = regexp.MustCompile(`(/\S+) \(0x`)

@@ -5,6 +5,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"log"
@@ -19,7 +20,10 @@ import (
 	"time"
 )
 
-var bug = os.Getenv("BUG")
+var (
+	bug     = os.Getenv("BUG")
+	journal = cmp.Or(os.Getenv("JOURNAL"), "journal")
+)
 
 func main() {
 	node, listen, first := os.Args[1], os.Args[2], os.Args[3]
@@ -75,13 +79,13 @@ type store struct {
 
 func open() *store {
 	s := &store{values: make(map[string]string)}
-	saved, _ := os.ReadFile("journal")
+	saved, _ := os.ReadFile(journal)
 	for line := range strings.Lines(string(saved)) {
 		key, value, _ := strings.Cut(strings.TrimSpace(line), " ")
 		s.values[key], s.restarted = value, true
 	}
 	var err error
-	if s.journal, err = os.OpenFile("journal", os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600); err != nil {
+	if s.journal, err = os.OpenFile(journal, os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600); err != nil {
 		log.Fatal(err)
 	}
 	if bug == "forgets-after-pause" {
