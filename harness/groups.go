@@ -51,11 +51,13 @@ func (p *Plan) checkStepGroups(planned schedule.Schedule) error {
 // kind, so it is listed more often.
 func (p Plan) groupsToAimAt(count int, workload string) explore.Groups {
 	var names []string
-	p.Groups, p.Workload = count, workload
+	p.Groups = count
+	p.Workload = workload
 	groups, err := p.groups()
 	placed := p.placement()
 	for _, name := range groups.Names {
-		if names = append(names, name); placed != nil && placed.Keys[name] == "" {
+		names = append(names, name)
+		if placed != nil && placed.Keys[name] == "" {
 			names = append(names, slices.Repeat([]string{name}, len(placed.Keys)/2)...)
 		}
 	}

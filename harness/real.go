@@ -63,7 +63,8 @@ func (r *run) deploy(ctx context.Context, d *deploy.Deployment, planned nemesis.
 
 // newDeployment returns the deployment of the run's plan.
 func (r *run) newDeployment() (*deploy.Deployment, error) {
-	p, installed := &r.plan, r.options.Installed
+	p := &r.plan
+	installed := r.options.Installed
 	workload, err := p.makeWorkload()
 	if err != nil {
 		return nil, err

@@ -89,7 +89,8 @@ func (d *Deployment) makeCluster(ctx context.Context, need Needs) (clusters.Clus
 			Preflight: ssh.Preflight{Programs: size}, Say: d.progress.Say, Names: need.Names,
 		}
 		if d.Can.Image != "" {
-			options.Image, options.Agent = d.Can.Image, d.staticAgent
+			options.Image = d.Can.Image
+			options.Agent = d.staticAgent
 			d.files = slices.DeleteFunc(d.files, func(f clusters.File) bool { return f.Name == programs.Agent })
 		}
 		return docker.New(ctx, options)

@@ -80,7 +80,8 @@ func recordCrashes(
 			Process: histories.Observer, Type: histories.Info, F: f, Node: node, Error: line, Since: since,
 		})
 	}
-	for more, crashes := true, 0; more && crashes < maxCrashesPerNode; {
+	crashes := 0
+	for more := true; more && crashes < maxCrashesPerNode; {
 		more = control.Sleep(ctx, crashPoll)
 		poll, cancel := context.WithTimeout(context.WithoutCancel(ctx), crashReadTimeout)
 		for reads := 0; reads < maxReadsPerPoll && crashes < maxCrashesPerNode; reads++ {
@@ -129,7 +130,8 @@ func (s *logSizes) add(size int64, at time.Duration) {
 // before returns a time before the line at an offset was written, or 0, and forgets what it has used for that.
 func (s *logSizes) before(offset int64) (at time.Duration) {
 	for len(*s) > 0 && (*s)[0].size <= offset {
-		at, *s = (*s)[0].at, (*s)[1:]
+		at = (*s)[0].at
+		*s = (*s)[1:]
 	}
 	return at
 }

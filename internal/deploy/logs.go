@@ -59,7 +59,8 @@ func (d *Deployment) LogReader(node string) func(ctx context.Context, each func(
 			for _, line := range reply.Lines {
 				each(line)
 			}
-			request.From, more = reply.Next, reply.Size > reply.Next
+			request.From = reply.Next
+			more = reply.Size > reply.Next
 		}
 	}
 }

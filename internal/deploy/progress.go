@@ -80,7 +80,8 @@ func (d *Deployment) showProgress(ctx context.Context) {
 	var before int64
 	beforeAt := started
 	for control.Sleep(ctx, d.progress.Interval()) {
-		counts, observer := d.Phases.Counts(), d.Phases.Observer
+		counts := d.Phases.Counts()
+		observer := d.Phases.Observer
 		now := Snapshot{
 			elapsed: time.Since(started), limit: d.plan.TimeLimit,
 			ok: counts.OK, fail: counts.Fail, info: counts.Info, refused: counts.Refused,

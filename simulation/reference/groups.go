@@ -28,10 +28,12 @@ func (g Groups) Works(fault schedule.Fault, params schedule.Params) bool {
 
 // sendPacket sends the messages of several groups to a member.
 func (h *host) sendPacket(packet replica.Packet) {
-	c, from := h.cluster, h.process
+	c := h.cluster
+	from := h.process
 	to := c.byMember[packet.To]
 	w := h.wires[to.number]
-	if c.stall(w); c.isBroken(w) {
+	c.stall(w)
+	if c.isBroken(w) {
 		return
 	}
 	c.transmit(w, func() {

@@ -64,13 +64,22 @@ func Run(ctx context.Context, o Options) Result {
 	c := newCluster(o)
 	defer c.stop()
 	c.interrupted = ctx
+	c.warmUp()
+	return c.test(c.phases())
+}
+
+// warmUp runs the nodes until the phases of the run begin.
+func (c *cluster) warmUp() {
 	c.poll()
-	if o.Groups.several() {
-		c.runUntil(-settle/2, c.isInterrupted)
+	if c.options.Groups.several() {
+		c.runUntil(-settle/2, c.isInterrupted) // their first writes must end before the clients start
 	}
+}
+
+func (c *cluster) test(config phases.Config) Result {
 	simulated, cancel := timelineClock{c}.WithCancel(context.Background())
 	defer cancel()
-	_ = phases.New(c.phases()).Test(simulated) // neither these clients nor this cluster can fail
+	_ = phases.New(config).Test(simulated) // neither these clients nor this cluster can fail
 	return Result{
 		Events: c.history.Events(), Broken: c.broken, Invariants: c.invariants.Finish(), Traced: c.traced,
 		Lasted: max(c.now, 0),

@@ -80,13 +80,18 @@ func (l *Inferred) readGroup(node string, record loglines.Record, leads, old boo
 		l.Event(e)
 	}
 	l.node, l.term = l.Groups.Leader("")
-	l.known, l.logged = l.known || leads, l.logged || leads
+	if leads {
+		l.known = true
+		l.logged = true
+	}
 }
 
 // set changes the leader. The caller holds l.mu.
 func (l *Inferred) set(node string, term uint64) {
 	if node != l.node || term != l.term {
-		l.node, l.term, l.known = node, term, true
+		l.node = node
+		l.term = term
+		l.known = true
 		l.Event(schedule.Event{Node: node, State: schedule.Elected})
 	}
 }

@@ -46,7 +46,9 @@ var errTryNext = new(histories.NotLeader)
 func (r *Router) Perform(
 	op workloads.Op, home string, ask Ask, send func(systems.KV) (histories.Reply, error),
 ) (answer clientloop.Answer) {
-	nodes, first, began := r.Nodes, cmp.Or(op.Node, home), time.Now()
+	began := time.Now()
+	nodes := r.Nodes
+	first := cmp.Or(op.Node, home)
 	reads := op.F == "read"
 	moves := !reads && op.Node == "" && r.Ambiguous
 	if op.Node != "" {

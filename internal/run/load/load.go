@@ -64,7 +64,9 @@ var Workloads = map[string]func(Options) (workloads.Workload, error){
 func registers(name string) func(Options) (workloads.Workload, error) {
 	return func(o Options) (workloads.Workload, error) {
 		options := register.OptionsOf(name, o.Keys, o.OpsPerKey, o.Nodes)
-		options.Swapless, options.Zipfian, options.ValueSize = o.Swapless, o.Zipfian, o.ValueSize
+		options.Swapless = o.Swapless
+		options.Zipfian = o.Zipfian
+		options.ValueSize = o.ValueSize
 		options.Chooser = o.Placement.chooser()
 		return register.New(options)
 	}

@@ -37,7 +37,8 @@ func NewPlacement(groups systems.Groups, seed uint64, workload string, keys int)
 	names := slices.Sorted(maps.Keys(p.Keys))
 	random := rand.New(rand.NewPCG(seed, 0x67726f757073))
 	random.Shuffle(len(names), func(i, j int) { names[i], names[j] = names[j], names[i] })
-	p.Main, p.busy = names[0], names[:len(names)-len(names)/3]
+	p.Main = names[0]
+	p.busy = names[:len(names)-len(names)/3]
 	p.scattered = len(names) > 1 && (slices.Contains(spanning, workload) ||
 		slices.Contains(nested, workload) && !p.keepsNestedKeys())
 	if !groups.Spanning && (workload == listTransactions || workload == registerTransactions) {

@@ -1,0 +1,64 @@
+package reference
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/run/load"
+	"github.com/capsize-raft/capsize/internal/run/phases"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
+	"github.com/capsize-raft/capsize/systems"
+	"github.com/capsize-raft/capsize/systems/raftnode"
+	"github.com/capsize-raft/capsize/workloads/register"
+)
+
+// brokenProbes is a client that hides values or refuses writes once the workload has begun.
+type brokenProbes struct {
+	probeClient
+	bug string
+}
+
+func (b brokenProbes) Get(ctx context.Context, key string) (histories.Reply, error) {
+	reply, err := b.probeClient.Get(ctx, key)
+	if b.bug == "forgets-idle-group" {
+		reply.Value = histories.Nil
+	}
+	return reply, err
+}
+
+func (b brokenProbes) Put(ctx context.Context, key string, value int64) (histories.Reply, error) {
+	if b.bug == "ends-read-only" && b.cluster.now > 0 {
+		return histories.Reply{}, histories.Definite(errors.New("read-only"))
+	}
+	return b.probeClient.Put(ctx, key, value)
+}
+
+// The bugs and their titles are those of the table in ci/kinds.
+func TestTheHealedClusterIsProbedAsInEveryKindOfRun(t *testing.T) {
+	groups := raftnode.Groups(3)
+	for bug, want := range map[string]string{
+		"none":               "",
+		"forgets-idle-group": "A write from before the faults was lost",
+		"ends-read-only":     "No write was accepted after healing",
+	} {
+		o := simulated(2, registers(t, register.Usual), 2*time.Second)
+		o.Schedule = schedule.Schedule{}
+		o.Groups = Groups(phases.GroupsOf(groups, load.NewPlacement(groups, o.Seed, "register", 5)))
+		c := newCluster(o)
+		c.warmUp()
+		config := c.phases()
+		config.Adapter = phases.AdapterOf(func(node string) systems.KV {
+			return brokenProbes{probeClient{cluster: c, node: node}, bug}
+		})
+		events := c.test(config).Events
+		c.stop()
+		result := checkers.Probes(events)[0].Check(t.Context(), &checkers.Run{History: events})
+		if result.Title != want || (result.Verdict == checkers.Valid) != (want == "") {
+			t.Errorf("%s: %s: %s", bug, result.Verdict, result.Summary)
+		}
+	}
+}
