@@ -77,7 +77,8 @@ func newWorkloads() *cobra.Command {
 			names := harness.Workloads()
 			if from.origin("system") == byFlag || from.origin("system-file") == byFlag {
 				names = slices.DeleteFunc(names, func(name string) bool {
-					plan.Workload, plan.Consistency = name, ""
+					plan.Workload = name
+					plan.Consistency = ""
 					invalid := plan.Validate()
 					if wrong, ok := errors.AsType[*harness.UsageError](invalid); !ok || wrong.Key != "workload" {
 						err = invalid

@@ -64,7 +64,8 @@ func schemaOf(kind string) []byte {
 		"nightly.entry":   refineEntry,
 	})
 	if kind == "system" {
-		s.Type, s.Required = []string{"object"}, []string{"name", "ports", "client"}
+		s.Type = []string{"object"}
+		s.Required = []string{"name", "ports", "client"}
 		s.AnyOf = []*schema.Schema{{Required: []string{"start"}}, {Required: []string{"image"}}}
 	}
 	data, _ := json.MarshalIndent(s, "", "  ") // only strings, numbers and booleans
@@ -101,7 +102,8 @@ func refinePlan(s *schema.Schema, _ func(reflect.Type) *schema.Schema) {
 // withEnv allows a map in the key env, which becomes a list before it is decoded.
 func withEnv(s *schema.Schema, _ func(reflect.Type) *schema.Schema) {
 	env := s.Properties["env"]
-	env.Type, env.AdditionalProperties = append(env.Type, "object"), schema.Text()
+	env.Type = append(env.Type, "object")
+	env.AdditionalProperties = schema.Text()
 }
 
 // refineStep allows the parameters of the step's fault.

@@ -97,7 +97,8 @@ func proofOf(results []checkers.Result) string {
 	if at < 0 {
 		return ""
 	}
-	v, t := all[at], &terminal{}
+	v := all[at]
+	t := &terminal{}
 	what := cmp.Or(printable(oneLine(v.Kind)), "these operations are not linearizable")
 	if v.Key != "" {
 		what += " (key " + printable(oneLine(v.Key)) + ")"

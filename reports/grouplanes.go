@@ -47,7 +47,8 @@ func groupsOf(r *Run, first string) []groupView {
 	slices.SortStableFunc(groups, func(a, b groupView) int { return cmp.Compare(b.began(), a.began()) })
 	replaced := make(map[string]time.Duration) // when the next incarnation of each name began
 	for i := range groups {
-		g, name := &groups[i], histories.GroupName(groups[i].name)
+		g := &groups[i]
+		name := histories.GroupName(groups[i].name)
 		if at, is := replaced[name]; is {
 			g.tenures = lists.Filter(g.tenures, func(t tenure) bool { return t.from < at })
 			if last := len(g.tenures) - 1; last >= 0 {
@@ -99,18 +100,22 @@ func newGroupView(name string, members []string, events []histories.Event, end t
 		case e.Process >= 0 && e.Type != histories.Invoke:
 			g.others++
 		case e.Status != nil && (e.Status.Up || len(g.tenures) > 0):
-			if delete(leads, e.Node); e.Status.Up && e.Status.Role == "leader" {
+			delete(leads, e.Node)
+			if e.Status.Up && e.Status.Role == "leader" {
 				leads[e.Node] = e.Status.Term
 			}
 			now := highest(leads)
-			if last := len(g.tenures) - 1; last >= 0 && now.equal(g.tenures[last]) {
-				continue
-			} else if last >= 0 {
+			if last := len(g.tenures) - 1; last >= 0 {
+				if now.equal(g.tenures[last]) {
+					continue
+				}
 				g.tenures[last].to = e.Time
 			}
 			now.from, now.to = e.Time, end
-			if g.tenures = append(g.tenures, now); len(now.nodes) > 0 && !now.equal(led) {
-				g.leaders, led = g.leaders+1, now
+			g.tenures = append(g.tenures, now)
+			if len(now.nodes) > 0 && !now.equal(led) {
+				g.leaders++
+				led = now
 			}
 		}
 	}
@@ -151,9 +156,11 @@ func (t *timeline) groupLanes(groups []groupView, claims map[string]leaderClaims
 		}
 		t.Nodes = append(t.Nodes, name)
 		for _, own := range g.tenures {
-			state, names := pictures.Leader, []string{own.String(), safeLine(strings.Join(own.nodes, " "), 20)}
+			state := pictures.Leader
+			names := []string{own.String(), safeLine(strings.Join(own.nodes, " "), 20)}
 			if len(own.nodes) == 0 {
-				state, names = pictures.Seeking, names[:1]
+				state = pictures.Seeking
+				names = names[:1]
 			} else if len(claims[g.name][own.term]) > 1 {
 				state = pictures.Rival
 			}
@@ -187,15 +194,19 @@ func (t *timeline) sharedLane(groups []groupView) {
 		}
 	}
 	times := append(slices.Sorted(maps.Keys(changes)), time.Duration(t.End))
-	from, lacking, most := times[0], 0, 0
+	from := times[0]
+	lacking := 0
+	most := 0
 	for i, at := range times {
-		if lacking += changes[at]; i > 0 && (lacking > 0) != (most > 0) || i == len(times)-1 {
+		lacking += changes[at]
+		if i > 0 && (lacking > 0) != (most > 0) || i == len(times)-1 {
 			if text := "up to " + grouped(most) + " without a leader"; most > 0 {
 				t.addStay(tenure{from: from, to: at}, pictures.Seeking, text, text, grouped(most))
 			} else if from < at {
 				t.addStay(tenure{from: from, to: at}, pictures.Leader, "each has a leader", "each has a leader")
 			}
-			from, most = at, 0
+			from = at
+			most = 0
 		}
 		most = max(most, lacking)
 	}
@@ -208,12 +219,15 @@ func groupsTable(groups []groupView) checkers.Table {
 	}}
 	listed, more := limited(groups, groupsListed)
 	var rest groupView
-	led, idle := make(map[string]int), 0
+	led := make(map[string]int)
+	idle := 0
 	for i, g := range groups {
 		row := []string{short(g.name, 40), strings.Join(g.members, " "), "not reported", "–", "–"}
 		if len(g.tenures) > 0 {
 			last := g.tenures[len(g.tenures)-1]
-			row[2], row[3], row[4] = last.String(), grouped(g.leaders), clock(g.leaderless)
+			row[2] = last.String()
+			row[3] = grouped(g.leaders)
+			row[4] = clock(g.leaderless)
 			led[cmp.Or(strings.Join(last.nodes, " and "), "nobody")]++
 		}
 		if g.isIdle() {
@@ -223,8 +237,10 @@ func groupsTable(groups []groupView) checkers.Table {
 			t.Rows = append(t.Rows, append(row, grouped(g.ok), grouped(g.others)))
 			continue
 		}
-		rest.leaders, rest.leaderless = rest.leaders+g.leaders, max(rest.leaderless, g.leaderless)
-		rest.ok, rest.others = rest.ok+g.ok, rest.others+g.others
+		rest.leaders += g.leaders
+		rest.leaderless = max(rest.leaderless, g.leaderless)
+		rest.ok += g.ok
+		rest.others += g.others
 	}
 	t.Text = fmt.Sprintf("%s, of which the workload left %s idle.", plural(len(groups), "group"), grouped(idle))
 	if len(led) > 0 {

@@ -31,9 +31,12 @@ func (d *pageData) illustrate(s *sectionView, files *nodeFiles) {
 		}
 	}
 	group := d.shownGroup(&s.result)
-	events, at, history := d.failedEvents(s.result.Evidence), d.end(), d.inGroup(group).History
+	events := d.failedEvents(s.result.Evidence)
+	at := d.end()
+	history := d.inGroup(group).History
 	if len(events) > 0 {
-		at, events[0].First = events[0].At, true
+		at = events[0].At
+		events[0].First = true
 		for i := range history {
 			if e := &history[i]; e.Time < at {
 				events = append(events, backgroundOf(e)...)

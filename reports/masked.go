@@ -28,12 +28,15 @@ func (r *Run) masked() *Run {
 		}
 	}
 	hide := func(text string) string { return shown.mask.Text(excerpt.Plain(text)) }
-	shown.Plan, shown.Release, shown.Headline = secrets.Rewrite(r.Plan, hide), hide(r.Release), hide(r.Headline)
+	shown.Plan = secrets.Rewrite(r.Plan, hide)
+	shown.Release = hide(r.Release)
+	shown.Headline = hide(r.Headline)
 	if shown.Title == "" {
 		shown.Title, _ = TitleOf(r)
 	}
 	shown.Title = hide(shown.Title)
-	shown.Harness, shown.Notes = secrets.Rewrite(r.Harness, hide), secrets.Rewrite(r.Notes, hide)
+	shown.Harness = secrets.Rewrite(r.Harness, hide)
+	shown.Notes = secrets.Rewrite(r.Notes, hide)
 	shown.Results = secrets.Rewrite(r.Results, hide)
 	copied := false
 	for i := range r.History {
@@ -41,10 +44,13 @@ func (r *Run) masked() *Run {
 		if e.Error == "" && e.Fault == nil && e.State == nil { // most events have no text of the system
 			continue
 		}
-		e.Error, e.Fault, e.State = hide(e.Error), secrets.Rewrite(e.Fault, hide), secrets.Rewrite(e.State, hide)
+		e.Error = hide(e.Error)
+		e.Fault = secrets.Rewrite(e.Fault, hide)
+		e.State = secrets.Rewrite(e.State, hide)
 		if was := &r.History[i]; e.Error != was.Error || e.Fault != was.Fault || e.State != was.State {
 			if !copied {
-				shown.History, copied = slices.Clone(r.History), true
+				shown.History = slices.Clone(r.History)
+				copied = true
 			}
 			shown.History[i] = e
 		}

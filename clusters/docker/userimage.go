@@ -76,7 +76,8 @@ func (c *Cluster) streamTo(n *node) *hosts.Stream {
 	}
 	// The agent learns the address of clients from the variable that sshd would set. This socket sends nothing.
 	if route, err := net.Dial("udp", net.JoinHostPort(n.address, "22")); err == nil {
-		if stream.Direct = !c.published; stream.Direct {
+		stream.Direct = !c.published
+		if stream.Direct {
 			options.Env = []string{fmt.Sprintf("SSH_CONNECTION=%s 0 %s 0", route.LocalAddr().(*net.UDPAddr).IP, n.address)}
 		}
 		_ = route.Close()

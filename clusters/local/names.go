@@ -31,7 +31,8 @@ func (c *Cluster) assignNames() error {
 			if err != nil {
 				return fmt.Errorf("open a tunnel to %s: %w", node, err)
 			}
-			c.tunnels, c.dial[link{clusters.Client, node, port.Name}] = append(c.tunnels, t), t.Near
+			c.tunnels = append(c.tunnels, t)
+			c.dial[link{clusters.Client, node, port.Name}] = t.Near
 		}
 	}
 	return c.writeNames()

@@ -32,7 +32,8 @@ func (s *Stream) open(ctx context.Context) (net.Conn, error) {
 }
 
 func (h *host) connectStream(ctx context.Context) (err error) {
-	h.platform, h.bound = h.machine.Stream.Platform, h.machine.Bound
+	h.platform = h.machine.Stream.Platform
+	h.bound = h.machine.Bound
 	if h.machine.Stream.Direct && !h.machine.Movable {
 		h.direct = h.bound
 	}

@@ -65,7 +65,8 @@ func (l *sharedLog) head() (records [][]byte) {
 
 // replay passes a record to its group.
 func (l *sharedLog) replay(segment uint64, record []byte) error {
-	in, group := varint.NewReader(record[1:]), uint64(0)
+	in := varint.NewReader(record[1:])
+	var group uint64
 	switch {
 	case record[0] == recordGroups:
 		return l.check(in.Next())
@@ -74,7 +75,9 @@ func (l *sharedLog) replay(segment uint64, record []byte) error {
 			return err
 		}
 	case record[0] == recordOfGroup:
-		if group, record = in.Next(), in.Rest(); in.Bad() || len(record) == 0 || group >= uint64(len(l.groups)) {
+		group = in.Next()
+		record = in.Rest()
+		if in.Bad() || len(record) == 0 || group >= uint64(len(l.groups)) {
 			return fmt.Errorf("%w: %w of group %d", wal.ErrCorrupt, errRecord, group)
 		}
 	}
@@ -83,7 +86,8 @@ func (l *sharedLog) replay(segment uint64, record []byte) error {
 
 // check returns an error unless the log was written by as many groups as there are now.
 func (l *sharedLog) check(stored uint64) error {
-	if l.checked = true; stored != uint64(len(l.groups)) {
+	l.checked = true
+	if stored != uint64(len(l.groups)) {
 		return fmt.Errorf("the data was written with --groups %d, not %d: the number cannot change, because it "+
 			"determines the group of each key", stored, len(l.groups))
 	}

@@ -46,7 +46,9 @@ func (c *Command) Group(groups int) (group int, err error) {
 			its, err = GroupOfRange(a.Key, a.End, groups)
 		}
 		if !seen {
-			first, group, seen = a.Key, its, true
+			first = a.Key
+			group = its
+			seen = true
 		} else if err == nil && its != group {
 			err = fmt.Errorf("%w: %q is in group %d, and %q in group %d: give them the same prefix before a slash",
 				ErrSpansGroups, first, group, a.Key, its)

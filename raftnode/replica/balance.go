@@ -19,7 +19,8 @@ const (
 
 // rebalance is called at each beat.
 func (s *Groups) rebalance(g *group) {
-	b, preferred := &g.balance, s.peers[g.index%len(s.peers)].id
+	b := &g.balance
+	preferred := s.peers[g.index%len(s.peers)].id
 	switch {
 	case g.sleep.leader == preferred:
 		*b = balance{}

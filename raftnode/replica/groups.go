@@ -17,6 +17,7 @@ import (
 // Output.Messages. An idle group sleeps, and each group prefers another node as its leader.
 type Groups struct {
 	config  Config
+	outlet  outlet
 	all     []group
 	peers   []peer // by ID, from 1; this node's element is unused
 	now     int    // ticks since the start
@@ -52,8 +53,11 @@ type groupWrite struct {
 // NewGroups combines new replicas, of which there must be at least one. Several must have the same Config.Members.
 func NewGroups(replicas []*Replica) *Groups {
 	s := &Groups{config: replicas[0].config, all: make([]group, len(replicas))}
-	for _, m := range s.config.Members {
-		if !s.single() {
+	if len(replicas) == 1 {
+		s.outlet = single{replicas[0]}
+	} else {
+		s.outlet = combined{s}
+		for _, m := range s.config.Members {
 			s.peers = append(s.peers, peer{id: m.ID})
 		}
 	}
@@ -66,8 +70,6 @@ func NewGroups(replicas []*Replica) *Groups {
 
 // Len returns the number of groups.
 func (s *Groups) Len() int { return len(s.all) }
-
-func (s *Groups) single() bool { return len(s.all) == 1 }
 
 // Replica returns the replica of a group for reading. Input must go through [Groups.Wake].
 func (s *Groups) Replica(group int) *Replica { return s.all[group].Replica }
@@ -95,26 +97,15 @@ func (s *Groups) Status(group int) Status {
 }
 
 // Applied returns a number that changes when any group has applied entries.
-func (s *Groups) Applied() uint64 {
-	if s.single() {
-		return s.all[0].store.Applied()
-	}
-	return s.applied
-}
+func (s *Groups) Applied() uint64 { return s.outlet.Applied() }
 
 // Err returns the error that stopped a replica, and with it the node.
-func (s *Groups) Err() error {
-	if s.single() {
-		return s.all[0].Err()
-	}
-	return s.failure
-}
+func (s *Groups) Err() error { return s.outlet.Err() }
 
 // Tick advances the clock by one tick.
 func (s *Groups) Tick() {
-	if s.now++; !s.single() && s.now%s.config.HeartbeatTick == 0 {
-		s.beat()
-	}
+	s.now++
+	s.outlet.ticked()
 	for i := range s.all {
 		if g := &s.all[i]; !g.sleep.asleep {
 			g.Tick()
@@ -127,9 +118,10 @@ var errFixedMembers = errors.New("the members of a cluster with several groups c
 
 // Request passes a client's request to the group of its keys, or to Request.Group if it has none.
 func (s *Groups) Request(q Request) {
-	group, err := q.Group, error(nil)
+	group := q.Group
+	var err error
 	switch {
-	case q.Kind == Reconfigure && !s.single():
+	case q.Kind == Reconfigure && len(s.all) > 1:
 		err = errFixedMembers
 	case q.Kind < Reconfigure:
 		group, err = q.Command.Group(len(s.all))
@@ -144,20 +136,7 @@ func (s *Groups) Request(q Request) {
 }
 
 // Persisted reports that a write is durable, like [Replica.Persisted].
-func (s *Groups) Persisted(number uint64) {
-	if s.single() {
-		s.all[0].Persisted(number)
-		return
-	}
-	if len(s.pending) == 0 || number != s.number-uint64(len(s.pending))+1 {
-		s.failure = fmt.Errorf("disk write %d finished out of order", number)
-		return
-	}
-	write := s.pending[0]
-	s.pending = s.pending[1:]
-	write.group.Persisted(write.number)
-	s.touch(write.group)
-}
+func (s *Groups) Persisted(number uint64) { s.outlet.Persisted(number) }
 
 // TakeSnapshots starts a snapshot of each of these groups, unless it has applied nothing since its last one.
 func (s *Groups) TakeSnapshots(groups []int) {
@@ -168,42 +147,10 @@ func (s *Groups) TakeSnapshots(groups []int) {
 }
 
 // HasOutput reports whether Output may have work to return.
-func (s *Groups) HasOutput() bool {
-	if s.single() {
-		return s.all[0].HasOutput()
-	}
-	return s.failure == nil && (len(s.touched) > 0 || slices.ContainsFunc(s.peers, peer.canStream))
-}
-
-// maxEvents limits the events of an Output while a long log is applied.
-const maxEvents = 4096
+func (s *Groups) HasOutput() bool { return s.outlet.HasOutput() }
 
 // Output returns the work of many groups, but the snapshots of only one.
-func (s *Groups) Output() Output {
-	if s.single() {
-		return s.all[0].Output()
-	}
-	out := s.spare
-	s.spare = Output{}
-	if len(s.touched) == 0 {
-		s.startStream(&out)
-	}
-	for len(s.touched) > 0 && out.SaveSnapshot == nil && len(out.Events) < maxEvents {
-		g := s.touched[len(s.touched)-1]
-		if g.HasOutput() {
-			more := g.Output()
-			s.collect(&out, g, &more)
-			g.Recycle(more)
-			continue
-		}
-		if err := g.Err(); err != nil {
-			s.failure = fmt.Errorf("group %d: %w", g.index, err)
-			return Output{}
-		}
-		g.touched, s.touched = false, s.touched[:len(s.touched)-1]
-	}
-	return out
-}
+func (s *Groups) Output() Output { return s.outlet.Output() }
 
 // collect adds the output of a group to that of the node. It drops Compact, because the disk decides for all groups
 // together which part of the log is needed.
@@ -216,7 +163,8 @@ func (s *Groups) collect(out *Output, g *group, more *Output) {
 		s.wake(g) // a heartbeat has changed its term or its commit index
 		s.pending = append(s.pending, groupWrite{g, w.Number})
 		s.number++
-		w.Group, w.Number = g.index, s.number
+		w.Group = g.index
+		w.Number = s.number
 		out.Writes = append(out.Writes, w)
 	}
 	for i := range more.Messages {
@@ -229,18 +177,14 @@ func (s *Groups) collect(out *Output, g *group, more *Output) {
 	if more.Members != nil && g.index == 0 {
 		out.Members = more.Members
 	}
-	out.Group, out.SaveSnapshot = g.index, more.SaveSnapshot
-	s.applied, g.applied = s.applied+g.store.Applied()-g.applied, g.store.Applied()
+	out.Group = g.index
+	out.SaveSnapshot = more.SaveSnapshot
+	s.applied += g.store.Applied() - g.applied
+	g.applied = g.store.Applied()
 }
 
 // Recycle lets the groups use the lists of a processed Output again, like [Replica.Recycle].
-func (s *Groups) Recycle(done Output) {
-	if s.single() {
-		s.all[0].Recycle(done)
-		return
-	}
-	s.spare = done.emptied()
-}
+func (s *Groups) Recycle(done Output) { s.outlet.Recycle(done) }
 
 // stream is a snapshot that waits to be sent. A peer receives one at a time.
 type stream struct {
@@ -271,13 +215,16 @@ func (s *Groups) startStream(out *Output) {
 	if latest, err := next.group.config.Storage.Snapshot(); err == nil {
 		next.Snapshot = latest
 	}
-	p.streaming, out.Group, out.SendSnapshots = true, next.group.index, []raft.Message{next.Message}
+	p.streaming = true
+	out.Group = next.group.index
+	out.SendSnapshots = []raft.Message{next.Message}
 }
 
 // SnapshotSent reports whether a snapshot in Output.SendSnapshots was delivered.
 func (s *Groups) SnapshotSent(group int, to uint64, delivered bool) {
 	if p := s.peer(to); p != nil {
-		p.streaming, p.refused = false, !delivered
+		p.streaming = false
+		p.refused = !delivered
 	}
 	s.Wake(group).SnapshotSent(to, delivered)
 }

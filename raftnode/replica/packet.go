@@ -86,7 +86,8 @@ func (s *Groups) finishPacket(p *peer) {
 	if len(p.records) > 0 {
 		s.packets = append(s.packets, Packet{p.id, bytes.Clone(p.records)})
 	}
-	p.records, p.heartbeats = p.records[:0], p.heartbeats[:0]
+	p.records = p.records[:0]
+	p.heartbeats = p.heartbeats[:0]
 }
 
 // Packets returns the messages of the Outputs since the last call, usually as one packet for each peer. The events of
@@ -129,7 +130,8 @@ func (s *Groups) Receive(from uint64, packet []byte) error {
 }
 
 func (s *Groups) receiveMessage(in *varint.Reader) error {
-	group, data := in.Next(), in.Bytes(len(in.Rest()))
+	group := in.Next()
+	data := in.Bytes(len(in.Rest()))
 	m, err := raft.DecodeMessage(data)
 	if err != nil || in.Bad() || group >= uint64(len(s.all)) {
 		return errors.Join(errPacket, err)

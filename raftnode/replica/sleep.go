@@ -36,13 +36,17 @@ func (s *Groups) hears(p *peer) bool {
 	return p != nil && p.sleeping != nil && s.now-p.heard <= s.idleTicks()
 }
 
-func (s *Groups) wake(g *group) { g.sleep.asleep, g.sleep.active = false, s.now }
+func (s *Groups) wake(g *group) {
+	g.sleep.asleep = false
+	g.sleep.active = s.now
+}
 
 func (s *Groups) receiveBeat(p *peer, sleeping bitmap) error {
 	if len(sleeping) != s.bitmapBytes() {
 		return errPacket
 	}
-	p.heard, p.sleeping = s.now, append(p.sleeping[:0], sleeping...)
+	p.heard = s.now
+	p.sleeping = append(p.sleeping[:0], sleeping...)
 	return nil
 }
 
@@ -69,7 +73,8 @@ func (s *Groups) beat() {
 	}
 	for i := range s.peers {
 		if p := &s.peers[i]; p.id != s.config.ID {
-			p.records, p.refused = appendBytes(append(p.records, recordBeat), bits[i]), false
+			p.records = appendBytes(append(p.records, recordBeat), bits[i])
+			p.refused = false
 		}
 	}
 }
@@ -78,7 +83,8 @@ func (s *Groups) beat() {
 func (g *group) review() {
 	status := g.node.BasicStatus()
 	last, err := g.config.Storage.LastIndex()
-	g.sleep.leader, g.sleep.lagging = status.Lead, 0
+	g.sleep.leader = status.Lead
+	g.sleep.lagging = 0
 	g.sleep.settled = err == nil && status.Applied == last && status.LeadTransferee == raft.None &&
 		len(g.pending)+g.waiting() == 0
 	if status.RaftState == raft.Leader {
@@ -101,7 +107,8 @@ func (s *Groups) leaderSleeps(g *group, bits []bitmap) bool {
 		if g.sleep.lagging>>i&1 == 1 {
 			return false
 		}
-		if heard++; p.sleeping.has(g.index) {
+		heard++
+		if p.sleeping.has(g.index) {
 			sleeping++
 		}
 	}

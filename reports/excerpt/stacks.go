@@ -47,7 +47,8 @@ func (f *File) Stacks() (stacks []Stack) {
 		if at, is := known[frames]; is {
 			stacks[at].Count++
 		} else if stackStart.MatchString(text) && strings.Contains(frames, "\n\t") {
-			known[frames], stacks = len(stacks), append(stacks, Stack{1, text})
+			known[frames] = len(stacks)
+			stacks = append(stacks, Stack{1, text})
 		}
 	}
 	slices.SortStableFunc(stacks, func(a, b Stack) int {

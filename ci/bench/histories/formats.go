@@ -61,9 +61,13 @@ func asPorcupine(out io.Writer) func(*histories.Event) {
 			calls[e.Process] = e.Index
 			return
 		}
-		op, input, output := 0, "", strings.TrimPrefix(e.Value.String(), "null")
+		op := 0
+		input := ""
+		output := strings.TrimPrefix(e.Value.String(), "null")
 		if e.F == "write" {
-			op, input, output = 1, output, ""
+			op = 1
+			input = output
+			output = ""
 		}
 		_, _ = fmt.Fprintf(out,
 			`{"ClientId":%d,"Input":{"Op":%d,"Key":%q,"Value":%q},"Call":%d,"Output":{"Value":%q},"Return":%d}`+"\n",

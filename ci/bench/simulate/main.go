@@ -25,7 +25,8 @@ const target = 50
 
 func main() {
 	budget := flag.Duration("budget", 30*time.Second, "real time for each system")
-	if flag.Parse(); flag.NArg() == 0 {
+	flag.Parse()
+	if flag.NArg() == 0 {
 		log.Fatal("want system files with the key package")
 	}
 	runtime.GOMAXPROCS(1) // the checker and its only simulator take turns
@@ -39,7 +40,8 @@ func main() {
 	}
 	slices.Sort(speeds)
 	median := (speeds[len(speeds)/2] + speeds[(len(speeds)-1)/2]) / 2
-	if fmt.Printf("median: %.0f times real time; the target is %d\n", median, target); median < target {
+	fmt.Printf("median: %.0f times real time; the target is %d\n", median, target)
+	if median < target {
 		os.Exit(1)
 	}
 }
@@ -47,7 +49,10 @@ func main() {
 // measure runs the default search, which continues after violations.
 func measure(path string, budget time.Duration) (speed float64, err error) {
 	plan := harness.DefaultPlan()
-	plan.System, plan.SystemFile, plan.Cluster, plan.Seed = "command", path, virtual.Cluster, 1
+	plan.System = "command"
+	plan.SystemFile = path
+	plan.Cluster = virtual.Cluster
+	plan.Seed = 1
 	if plan.Runs, err = os.MkdirTemp("", "capsize-bench-"); err != nil {
 		return 0, err
 	}

@@ -128,7 +128,8 @@ func (s *summary) printTotals() {
 			fmt.Fprintf(s.out, "%7.1f s  %s\n", s.seconds[pkg], pkg)
 		}
 	}
-	byReason, skipped := make(map[string][]string), 0
+	byReason := make(map[string][]string)
+	skipped := 0
 	for id, reason := range s.skipped {
 		if !s.passed[id] && !s.failed[id] {
 			byReason[reason] = append(byReason[reason], id.String())

@@ -33,7 +33,8 @@ var libraryPattern = regexp.MustCompile(`(/\S+) \(0x`)
 
 // Archive returns the image under a name such as "store:test", in the format that docker load and ctr import read.
 func (i Image) Archive(name string) ([]byte, error) {
-	local, files := maps.Clone(i.Programs), make(map[string][]byte)
+	local := maps.Clone(i.Programs)
+	files := make(map[string][]byte)
 	for _, program := range i.Programs {
 		listed, _ := exec.Command("ldd", program).Output() // it fails for a static program
 		for _, match := range libraryPattern.FindAllStringSubmatch(string(listed), -1) {

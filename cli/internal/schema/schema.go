@@ -74,7 +74,9 @@ type Refinements map[string]func(s *Schema, of func(reflect.Type) *Schema)
 func For(file reflect.Type, title string, refine Refinements) *Schema {
 	g := generator{refine: refine, definitions: make(map[string]*Schema), sources: make(map[string]*source)}
 	root := g.object(file)
-	root.Draft, root.Title, root.Definitions = "http://json-schema.org/draft-07/schema#", title, g.definitions
+	root.Draft = "http://json-schema.org/draft-07/schema#"
+	root.Title = title
+	root.Definitions = g.definitions
 	return root
 }
 
@@ -147,7 +149,9 @@ func (g generator) addFields(s *Schema, t reflect.Type) {
 			g.addFields(s, field.Type)
 		case field.IsExported() && key != "-":
 			key = cmp.Or(key, strings.ToLower(field.Name))
-			declared, name, value := g.source(t), t.Name()+"."+field.Name, g.of(field.Type)
+			declared := g.source(t)
+			name := t.Name() + "." + field.Name
+			value := g.of(field.Type)
 			if values := declared.values[name]; values != nil {
 				value = Text(values...)
 			}

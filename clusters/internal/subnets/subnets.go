@@ -19,7 +19,8 @@ func Next(subnet netip.Prefix, inUse []string, last *netip.Addr) (string, error)
 		}
 	}
 	for range len(inUse) + 1 {
-		if *last = last.Next(); !subnet.Contains(last.Next().Next()) {
+		*last = last.Next()
+		if !subnet.Contains(last.Next().Next()) {
 			*last = subnet.Addr().Next().Next()
 		}
 		if !slices.Contains(inUse, last.String()) {

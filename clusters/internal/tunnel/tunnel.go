@@ -64,7 +64,10 @@ func reserve(listener net.Listener) (release func(), err error) {
 	if err != nil {
 		return nil, errors.Join(err, out.Close())
 	}
-	return func() { _, _ = out.Close(), in.Close() }, nil
+	return func() {
+		_ = out.Close()
+		_ = in.Close()
+	}, nil
 }
 
 // serve listens whenever the node does, until ctx ends.

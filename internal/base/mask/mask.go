@@ -64,7 +64,8 @@ func replaceInYAML(text string, values *secrets.Values) (masked string, names []
 	if yaml.Unmarshal([]byte(text), &document) != nil {
 		return replaceInText(text, true, found), names
 	}
-	if replaceInNode(&document, found); len(names) == 0 {
+	replaceInNode(&document, found)
+	if len(names) == 0 {
 		return text, nil
 	}
 	data, err := yaml.Marshal(&document)
@@ -110,7 +111,8 @@ func replaceInNode(node *yaml.Node, found func(name, value string)) {
 			replaceInNode(child, found)
 			continue
 		}
-		name, value := "", child.Value
+		name := ""
+		value := child.Value
 		if parts := assignment.FindStringSubmatch(value); parts != nil && isSecretName(parts[1], true) &&
 			node.Kind == yaml.SequenceNode {
 			name, value = parts[1], parts[2]

@@ -43,8 +43,11 @@ var jsonString = regexp.MustCompile(`"(?:[^"\\]|\\.)*"`)
 // copy, and whether it differs. A file of JSON lines remains valid, because a secret that consists of digits must not
 // damage the numbers of a trace.
 func CopyLines(to io.Writer, from io.Reader, name string, replace func(string) string) (int64, bool, error) {
-	reader, writer, isJSON := bufio.NewReader(from), bufio.NewWriter(to), strings.Contains(name, ".jsonl")
-	size, changed := int64(0), false
+	reader := bufio.NewReader(from)
+	writer := bufio.NewWriter(to)
+	isJSON := strings.Contains(name, ".jsonl")
+	size := int64(0)
+	changed := false
 	for {
 		line, err := reader.ReadString('\n')
 		if err != nil && !errors.Is(err, io.EOF) {
@@ -54,7 +57,8 @@ func CopyLines(to io.Writer, from io.Reader, name string, replace func(string) s
 		if replaced != line && isJSON && json.Valid([]byte(line)) && !json.Valid([]byte(replaced)) {
 			replaced = jsonString.ReplaceAllStringFunc(line, replace)
 		}
-		size, changed = size+int64(len(replaced)), changed || replaced != line
+		size += int64(len(replaced))
+		changed = changed || replaced != line
 		if _, writeErr := writer.WriteString(replaced); writeErr != nil || err != nil {
 			return size, changed, writer.Flush() // which repeats the error
 		}

@@ -94,7 +94,8 @@ func Export(variables map[string]string, dir string, data any) error {
 	defer resolved.RUnlock()
 	Rewrite(data, func(text string) string {
 		for _, found := range reference.FindAllStringSubmatch(text, -1) {
-			name, value := variableOf(found[1], found[2]), resolved.values[found[0]]
+			name := variableOf(found[1], found[2])
+			value := resolved.values[found[0]]
 			if other, taken := variables[name]; taken && other != value {
 				err = fmt.Errorf("%s: another secret has a file of the same name: rename one of them", found[0])
 			}

@@ -74,7 +74,8 @@ func (c *Cluster) create(ctx context.Context) error {
 				return err
 			}
 		}
-		c.options.Image, pods = image, nil
+		c.options.Image = image
+		pods = nil
 		for i := range c.options.Nodes {
 			pods = append(pods, c.newPod(fmt.Sprintf("n%d", i+1)))
 		}
@@ -85,7 +86,8 @@ func (c *Cluster) create(ctx context.Context) error {
 	}
 	var machines []hosts.Machine
 	for _, p := range pods {
-		c.pods[p.node], machines = p, append(machines, p.machine())
+		c.pods[p.node] = p
+		machines = append(machines, p.machine())
 	}
 	c.Cluster, err = hosts.Connect(ctx, hosts.ConnectOptions{
 		Run: c.options.Run, Kind: "kubernetes", Machines: machines, Ports: c.options.Ports, Dir: nodeDir,

@@ -35,7 +35,8 @@ func (c *Cluster) Dial(from, to, port string) string {
 	if !c.options.Links || c.options.Privileges != Restricted || at < 0 || from == to || from == clusters.Client {
 		return c.Cluster.Dial(from, to, port)
 	}
-	number, count := firstLinkPort, len(linked)*len(c.Nodes())
+	number := firstLinkPort
+	count := len(linked) * len(c.Nodes())
 	for slices.ContainsFunc(c.options.Ports, func(p clusters.Port) bool {
 		return p.Number >= number && p.Number < number+count
 	}) {

@@ -100,7 +100,8 @@ func (c *Cluster) template(p *pod) kubectl.Object {
 	loader := kubectl.Loader(c.options.Image, lease, prepareScript, script)
 	node := kubectl.Container(nodeContainer, cmp.Or(c.options.SystemImage, c.options.Image),
 		c.agent("idle", lease.String())...)
-	loader["securityContext"], node["securityContext"] = c.securityContext(), c.securityContext()
+	loader["securityContext"] = c.securityContext()
+	node["securityContext"] = c.securityContext()
 	volume := c.volume(p)
 	node["volumeMounts"] = append(node["volumeMounts"].([]kubectl.Object),
 		kubectl.Object{"name": volume["name"], "subPath": hostsFile, "mountPath": "/etc/hosts"})

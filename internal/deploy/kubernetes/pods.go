@@ -82,7 +82,9 @@ func (c *Cluster) start(
 }
 
 func (c *Cluster) watch(ctx context.Context, pods []*pod, load func(*pod)) error {
-	for began, reported := time.Now(), time.Now(); ; {
+	began := time.Now()
+	reported := began
+	for {
 		found, err := c.options.Client.Pods(ctx, kubectl.Selector(c.options.Run))
 		if err != nil {
 			return err

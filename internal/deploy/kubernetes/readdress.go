@@ -40,7 +40,9 @@ func (c *Cluster) writeHosts(ctx context.Context) error {
 // cannot get the same address.
 func (c *Cluster) Readdress(ctx context.Context, node string) error {
 	old, fresh := c.pod(node), c.newPod(node)
-	fresh.platform, fresh.agent, fresh.isCopy = old.platform, old.agent, true
+	fresh.platform = old.platform
+	fresh.agent = old.agent
+	fresh.isCopy = true
 	work, err := scratch.New(os.TempDir(), "capsize-volume-")
 	if err != nil {
 		return err

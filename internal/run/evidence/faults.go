@@ -61,13 +61,18 @@ func (f *Fault) note(e *histories.Event) {
 	}
 	switch fault.Phase {
 	case histories.Landed:
-		f.Landed, f.HasLanded, f.LandTook = e.Time, true, fault.Took
+		f.Landed = e.Time
+		f.HasLanded = true
+		f.LandTook = fault.Took
 	case histories.Heal:
 		f.Heal, f.HasHeal = e.Time, true
 	case histories.Healed:
-		f.Healed, f.HasEnded, f.HealTook = e.Time, true, fault.Took
+		f.Healed = e.Time
+		f.HasEnded = true
+		f.HealTook = fault.Took
 	case histories.Missed:
-		f.Trouble, f.Canceled = histories.MissedText(words.Short(e.Error, 500)), fault.Late && !f.HasLanded
+		f.Trouble = histories.MissedText(words.Short(e.Error, 500))
+		f.Canceled = fault.Late && !f.HasLanded
 	case histories.Stuck:
 		f.Trouble = "not healed: " + words.Short(e.Error, 500)
 	}

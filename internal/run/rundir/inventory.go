@@ -142,10 +142,13 @@ func (f evidenceFile) measure(maxLines int) (entry inventoryEntry) {
 			break
 		}
 		// Line ends do not count, because a copy to another system may convert them.
-		if sum = crc32.Update(sum, crc32.IEEETable, bytes.TrimRight(part, "\r\n")); err != nil {
+		sum = crc32.Update(sum, crc32.IEEETable, bytes.TrimRight(part, "\r\n"))
+		if err != nil {
 			continue
 		}
-		if entry.Lines, ofCompleteLines = entry.Lines+1, sum; f.checksummed && entry.Lines%blockLines == 0 {
+		entry.Lines++
+		ofCompleteLines = sum
+		if f.checksummed && entry.Lines%blockLines == 0 {
 			entry.Checksums = binary.BigEndian.AppendUint32(entry.Checksums, sum)
 		}
 	}

@@ -77,12 +77,24 @@ func readHistory(dir Directory, facts *Facts) (*histories.History, error) {
 // Save writes the facts, the schedule and the history of a run that was recorded in memory, and text files with the
 // given lines, by their paths.
 func (r *Run) Save(files map[string][]string) error {
-	err := errors.Join(r.Facts.Save(r.Dir), r.Schedule.Save(r.Dir.Schedule()), r.saveHistory())
-	for path, lines := range files {
-		text := []byte(strings.Join(lines, "\n") + "\n")
-		err = errors.Join(err, os.MkdirAll(filepath.Dir(path), 0o755), WriteFile(path, text))
+	if err := r.Facts.Save(r.Dir); err != nil {
+		return err
 	}
-	return err
+	if err := r.Schedule.Save(r.Dir.Schedule()); err != nil {
+		return err
+	}
+	if err := r.saveHistory(); err != nil {
+		return err
+	}
+	for path, lines := range files {
+		if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+			return fmt.Errorf("write %s: %w", path, err)
+		}
+		if err := WriteFile(path, []byte(strings.Join(lines, "\n")+"\n")); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (r *Run) saveHistory() error {

@@ -41,7 +41,8 @@ func (r *Run) upgradeEvent(e *histories.Event) {
 		return
 	}
 	note := slices.Index(r.Facts.Notes, e.Error)
-	if e.Error, e.Exit = upgradeExit(e.Error); note >= 0 {
+	e.Error, e.Exit = upgradeExit(e.Error)
+	if note >= 0 {
 		r.Facts.Notes[note] = e.Error
 	}
 	r.Facts.JoinErrors = cmp.Or(r.Facts.JoinErrors, releasedJoinErrors)

@@ -153,18 +153,22 @@ func operationsFailure(v checkers.Violation) failure {
 	switch {
 	case evidence.CommonName(phenomenon) != "":
 		common := strings.TrimPrefix(strings.TrimPrefix(evidence.CommonName(phenomenon), "a "), "an ")
-		f.kind, f.name = slug(phenomenon), words.Capitalized(common)+" ("+v.Kind+")"
+		f.kind = slug(phenomenon)
+		f.name = words.Capitalized(common) + " (" + v.Kind + ")"
 	case v.Anomaly == "" && v.Kind == "":
 		f.name = "Non-linearizable " + cmp.Or(strings.Replace(op.F, "cas", "compare-and-swap", 1), "history")
 	case (f.kind == "lost-element" || f.kind == "lost-elements") && len(v.Core) > 0:
-		f.kind, op, known = "lost-element", v.Core[0], true // where it was added, not where it was missed
+		f.kind = "lost-element"
+		op = v.Core[0] // where it was added, not where it was missed
+		known = true
 	}
 	if !known {
 		return f.on("", v.At, v.At)
 	}
 	preposition := " of key "
 	if v.Anomaly == checkers.AppliedTwice { // every node applies it, at an unknown time
-		op, preposition = histories.Operation{Key: op.Key}, " to key "
+		op = histories.Operation{Key: op.Key}
+		preposition = " to key "
 	}
 	f = f.on(op.Node, op.Call, min(op.Return, v.At))
 	if op.Node == "" && words.IsPlain(op.Key) {

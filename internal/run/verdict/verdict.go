@@ -17,7 +17,8 @@ import (
 
 // Judge runs all checkers on a run.
 func Judge(ctx context.Context, run *rundir.Run, o Options) *rundir.Judgement {
-	facts, events := &run.Facts, run.History.Events
+	facts := &run.Facts
+	events := run.History.Events
 	evidence := input(run, o)
 	j := &rundir.Judgement{Results: checkers.JudgeAll(ctx, evidence, Checkers(run, o))}
 	j.Notes = notes(run, j.Results)

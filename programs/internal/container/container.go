@@ -135,8 +135,11 @@ func start(channel ssh.Channel, payload []byte) (*exec.Cmd, error) {
 		return nil, err
 	}
 	command := exec.Command(argv[0], argv[1:]...)
-	command.Dir, command.Stdout, command.Stderr = dir, channel, channel.Stderr()
-	command.SysProcAttr, command.WaitDelay = platform.OwnSession(), outputDelay
+	command.Dir = dir
+	command.Stdout = channel
+	command.Stderr = channel.Stderr()
+	command.SysProcAttr = platform.OwnSession()
+	command.WaitDelay = outputDelay
 	in, err := command.StdinPipe() // Wait would wait for the client if the channel were the input
 	if err == nil {
 		err = command.Start()

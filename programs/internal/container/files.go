@@ -24,7 +24,10 @@ func Overwrite(path, content string) error {
 		return err
 	}
 	_, err = file.WriteString(content)
-	return errors.Join(err, file.Truncate(int64(len(content))), file.Close())
+	if err == nil {
+		err = file.Truncate(int64(len(content)))
+	}
+	return errors.Join(err, file.Close())
 }
 
 // Pack writes the content of a directory as a compressed tar archive, with numeric owners and hard links. After an
@@ -70,7 +73,9 @@ func (p packer) add(path, name string) error {
 	}
 	alike := p.bySize[info.Size()]
 	if at := slices.IndexFunc(alike, func(other packed) bool { return os.SameFile(info, other.info) }); at >= 0 {
-		header.Typeflag, header.Linkname, header.Size = tar.TypeLink, alike[at].name, 0
+		header.Typeflag = tar.TypeLink
+		header.Linkname = alike[at].name
+		header.Size = 0
 		return p.archive.WriteHeader(header)
 	}
 	p.bySize[info.Size()] = append(alike, packed{name, info})

@@ -20,7 +20,8 @@ func (n *Nodes) Observe(node string, status *histories.Status) {
 		n.leads[node] = make(map[string]bool)
 	}
 	for _, g := range status.EachGroup() {
-		if delete(n.leads[node], g.Group); g.Up && len(n.leads[node]) < maxGroups {
+		delete(n.leads[node], g.Group)
+		if g.Up && len(n.leads[node]) < maxGroups {
 			n.leads[node][g.Group] = g.Role == "leader"
 		}
 	}

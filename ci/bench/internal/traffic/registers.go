@@ -43,7 +43,8 @@ type registers struct {
 }
 
 func (r *registers) Next() histories.Event {
-	if r.invoked++; r.invoked == r.Operations/2 {
+	r.invoked++
+	if r.invoked == r.Operations/2 {
 		r.old = r.values["k0"]
 	}
 	key := "k" + strconv.Itoa(r.g.Random.IntN(r.Keys))
@@ -60,13 +61,16 @@ func (r *registers) write(key string) histories.Event {
 
 func (r *registers) Apply(op *histories.Event) {
 	if r.g.Random.Float64() < r.Crashed {
-		if op.Type, op.Error = histories.Info, "timed out"; op.F == "write" && r.g.Random.IntN(2) == 0 {
+		op.Type = histories.Info
+		op.Error = "timed out"
+		if op.F == "write" && r.g.Random.IntN(2) == 0 {
 			r.late = append(r.late, *op)
 		}
 		return
 	}
 	if last := len(r.late) - 1; last >= 0 && r.g.Random.IntN(50) == 0 {
-		r.values[r.late[last].Key], r.late = r.late[last].Value, r.late[:last]
+		r.values[r.late[last].Key] = r.late[last].Value
+		r.late = r.late[:last]
 	}
 	if op.F == "write" {
 		r.values[op.Key] = op.Value

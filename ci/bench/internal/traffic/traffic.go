@@ -3,7 +3,6 @@
 package traffic
 
 import (
-	"cmp"
 	"io"
 	"math/rand/v2"
 	"time"
@@ -39,13 +38,16 @@ func New(seed uint64, sink func(*histories.Event)) *Generator {
 // Emit adds an event to the history, and sets its index and its time.
 func (g *Generator) Emit(e histories.Event) {
 	e.Index, e.Time = g.events, g.Now
-	g.event, g.events, g.Now = e, g.events+1, g.Now+g.Step
+	g.event = e
+	g.events++
+	g.Now += g.Step
 	g.sink(&g.event)
 }
 
 // Invoke adds the invocation of an operation by a new process, and returns it.
 func (g *Generator) Invoke(op histories.Event) histories.Event {
-	op.Type, op.Process = histories.Invoke, g.newProcess()
+	op.Type = histories.Invoke
+	op.Process = g.newProcess()
 	g.Emit(op)
 	return op
 }
@@ -53,7 +55,8 @@ func (g *Generator) Invoke(op histories.Event) histories.Event {
 // Complete adds an operation that overlaps with no other and returns result.
 func (g *Generator) Complete(op histories.Event, result histories.Value) {
 	op = g.Invoke(op)
-	op.Type, op.Value = histories.OK, result
+	op.Type = histories.OK
+	op.Value = result
 	g.Emit(op)
 }
 
@@ -65,7 +68,8 @@ func (g *Generator) newProcess() int {
 // Run adds the operations of concurrent clients. In each step a random client invokes an operation, lets it take
 // effect, or completes it. A client continues as a new process after an indeterminate operation.
 func (g *Generator) Run(store Store, clients, operations int) {
-	ops, busy := make([]histories.Event, clients), make([]bool, clients)
+	ops := make([]histories.Event, clients)
+	busy := make([]bool, clients)
 	for i := range ops {
 		ops[i].Process = g.newProcess()
 	}
@@ -76,19 +80,25 @@ func (g *Generator) Run(store Store, clients, operations int) {
 		case !busy[client] && invoked < operations:
 			process := op.Process
 			*op = store.Next()
-			op.Type, op.Process = histories.Invoke, process
-			busy[client], invoked = true, invoked+1
+			op.Type = histories.Invoke
+			op.Process = process
+			busy[client] = true
+			invoked++
 			g.Emit(*op)
 		case !busy[client]:
 		case op.Type == histories.Invoke:
 			op.Type = histories.OK
-			if store.Apply(op); op.Type == histories.Info {
+			store.Apply(op)
+			if op.Type == histories.Info {
 				g.Emit(*op)
-				busy[client], completed, op.Process = false, completed+1, g.newProcess()
+				busy[client] = false
+				completed++
+				op.Process = g.newProcess()
 			}
 		default:
 			g.Emit(*op)
-			busy[client], completed = false, completed+1
+			busy[client] = false
+			completed++
 		}
 	}
 }
@@ -100,7 +110,14 @@ func WriteFile(path string, started time.Time, generate func(sink func(*historie
 		if err != nil {
 			return err
 		}
-		generate(func(e *histories.Event) { err = cmp.Or(err, out.Write(e)) })
-		return cmp.Or(err, out.Flush())
+		generate(func(e *histories.Event) {
+			if err == nil {
+				err = out.Write(e)
+			}
+		})
+		if err != nil {
+			return err
+		}
+		return out.Flush()
 	})
 }

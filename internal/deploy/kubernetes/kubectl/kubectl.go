@@ -73,9 +73,11 @@ func (c Client) command(ctx context.Context, args []string) (*exec.Cmd, *cluster
 	if c.Namespace != "" {
 		scope = append(scope, "--namespace="+c.Namespace)
 	}
-	command, stderr := exec.CommandContext(ctx, "kubectl", slices.Concat(args[:1], scope, args[1:])...), new(clusters.Tail)
-	command.Stderr, command.WaitDelay = stderr, clusters.KillLimit // a login plugin may keep the pipes open
-	command.SysProcAttr = platform.OwnSession()                    // a run needs its streams after Ctrl-C
+	command := exec.CommandContext(ctx, "kubectl", slices.Concat(args[:1], scope, args[1:])...)
+	stderr := new(clusters.Tail)
+	command.Stderr = stderr
+	command.WaitDelay = clusters.KillLimit      // a login plugin may keep the pipes open
+	command.SysProcAttr = platform.OwnSession() // a run needs its streams after Ctrl-C
 	return command, stderr
 }
 
@@ -174,7 +176,8 @@ type stream struct {
 func (s *stream) Close() error {
 	defer s.kill()
 	defer time.AfterFunc(clusters.KillLimit, s.kill).Stop()
-	_, _ = s.WriteCloser.Close(), s.PipeReader.Close() // they fail only if kubectl has exited
+	_ = s.WriteCloser.Close() // they fail only if kubectl has exited
+	_ = s.PipeReader.Close()
 	<-s.exited
 	return nil
 }
