@@ -148,7 +148,7 @@ func (a *Active) delay(size int64) time.Duration {
 func (o Operation) bitten(effect string) bool {
 	switch effect {
 	case faultspec.EffectTorn:
-		return o.Data && sectorsIn(o.Offset, o.Size) > 0
+		return o.Data && SectorsIn(o.Offset, o.Size) > 0
 	case faultspec.EffectShort:
 		return o.Data && o.Size > 1
 	case faultspec.EffectFlip:
@@ -163,7 +163,7 @@ func (a *Active) bite(v *Verdict, o Operation, random *rand.Rand) {
 	switch a.Effect {
 	case faultspec.EffectTorn:
 		v.Torn = true
-		v.Keep = (o.Offset/SectorSize+1+random.Int64N(sectorsIn(o.Offset, o.Size)))*SectorSize - o.Offset
+		v.Keep = (o.Offset/SectorSize+1+random.Int64N(SectorsIn(o.Offset, o.Size)))*SectorSize - o.Offset
 	case faultspec.EffectShort:
 		v.Keep = 1 + random.Int64N(o.Size-1)
 	case faultspec.EffectFlip:
@@ -171,7 +171,7 @@ func (a *Active) bite(v *Verdict, o Operation, random *rand.Rand) {
 	}
 }
 
-// sectorsIn counts the ends of sectors inside a range: where a write of it can be torn.
-func sectorsIn(offset, n int64) int64 {
+// SectorsIn counts the ends of sectors inside a range: where a write of it can be torn.
+func SectorsIn(offset, n int64) int64 {
 	return max(0, (offset+n-1)/SectorSize-offset/SectorSize)
 }

@@ -58,7 +58,6 @@ const (
 )
 
 const (
-	maxDelay   = faultspec.MaxDiskDelay
 	sectorSize = 512
 	pageSize   = 4096
 )

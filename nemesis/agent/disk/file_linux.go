@@ -11,6 +11,8 @@ import (
 	"github.com/hanwen/go-fuse/v2/fs"
 	"github.com/hanwen/go-fuse/v2/fuse"
 	"golang.org/x/sys/unix"
+
+	"github.com/capsize-raft/capsize/internal/base/diskrules"
 )
 
 // openFile is an open file. Of its base it has what changes no content: every read and write
@@ -96,8 +98,8 @@ func (f *openFile) Setattr(ctx context.Context, in *fuse.SetAttrIn, out *fuse.At
 }
 
 func (f *openFile) truncate(ctx context.Context, to int64) syscall.Errno {
-	if v := f.n.l.rules.meet(ctx, operation{on: OnWrite, file: f.n.below()}); v.errno != 0 {
-		return v.errno
+	if v := f.n.l.rules.meet(ctx, diskrules.Operation{On: OnWrite, File: f.n.below()}); v.Errno != 0 {
+		return v.Errno
 	}
 	return errno(f.n.l.log.resize(f.fd, to, func() error { return unix.Ftruncate(f.fd, to) }))
 }
@@ -109,12 +111,13 @@ func (f *openFile) Writev(ctx context.Context, data [][]byte, off int64) (uint32
 
 func (f *openFile) Write(ctx context.Context, data []byte, off int64) (uint32, syscall.Errno) {
 	l := f.n.l
-	v := l.rules.meet(ctx, operation{on: OnWrite, file: f.n.below(), off: off, size: int64(len(data)), data: true})
-	if v.errno != 0 {
-		return 0, v.errno
+	o := diskrules.Operation{On: OnWrite, File: f.n.below(), Offset: off, Size: int64(len(data)), Data: true}
+	v := l.rules.meet(ctx, o)
+	if v.Errno != 0 {
+		return 0, v.Errno
 	}
-	if v.keep > 0 {
-		data = data[:v.keep]
+	if v.Keep > 0 {
+		data = data[:v.Keep]
 	}
 	l.writes.Add(1)
 	l.bytes.Add(int64(len(data)))
@@ -123,7 +126,7 @@ func (f *openFile) Write(ctx context.Context, data []byte, off int64) (uint32, s
 		l.rules.missed(v)
 		return uint32(max(n, 0)), errno(err)
 	}
-	if v.torn {
+	if v.Torn {
 		return 0, unix.EIO
 	}
 	if f.sync {
@@ -136,19 +139,19 @@ func (f *openFile) Write(ctx context.Context, data []byte, off int64) (uint32, s
 }
 
 func (f *openFile) Read(ctx context.Context, buffer []byte, off int64) (fuse.ReadResult, syscall.Errno) {
-	o := operation{on: OnRead, file: f.n.below(), off: off, data: true}
+	o := diskrules.Operation{On: OnRead, File: f.n.below(), Offset: off, Data: true}
 	if !f.n.l.rules.healthy.Load() {
 		_, size, err := inodeOf(f.fd)
 		if err != nil {
 			return nil, errno(err)
 		}
-		o.size = max(0, min(int64(len(buffer)), size-off))
+		o.Size = max(0, min(int64(len(buffer)), size-off))
 	}
 	v := f.n.l.rules.meet(ctx, o)
-	if v.errno != 0 {
-		return nil, v.errno
+	if v.Errno != 0 {
+		return nil, v.Errno
 	}
-	if !v.flip {
+	if !v.Flip {
 		return f.baseFile.Read(ctx, buffer, off)
 	}
 	n, err := unix.Pread(f.fd, buffer, off)
@@ -158,7 +161,7 @@ func (f *openFile) Read(ctx context.Context, buffer []byte, off int64) (fuse.Rea
 	if n == 0 { // cut off meanwhile
 		f.n.l.rules.missed(v)
 	} else {
-		bit := int(v.cut * float64(n*8))
+		bit := int(v.Cut * float64(n*8))
 		buffer[bit/8] ^= 1 << (bit % 8)
 	}
 	return fuse.ReadResultData(buffer[:n]), 0
@@ -168,8 +171,8 @@ func (f *openFile) Read(ctx context.Context, buffer []byte, off int64) (fuse.Rea
 // file longer a change of its size, and the rest changes nothing that could be lost.
 func (f *openFile) Allocate(ctx context.Context, off, size uint64, mode uint32) syscall.Errno {
 	l := f.n.l
-	if v := l.rules.meet(ctx, operation{on: OnWrite, file: f.n.below(), size: int64(size)}); v.errno != 0 {
-		return v.errno
+	if v := l.rules.meet(ctx, diskrules.Operation{On: OnWrite, File: f.n.below(), Size: int64(size)}); v.Errno != 0 {
+		return v.Errno
 	}
 	_, before, err := inodeOf(f.fd)
 	if err != nil {

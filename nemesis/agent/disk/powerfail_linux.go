@@ -7,6 +7,8 @@ import (
 	"slices"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/capsize-raft/capsize/internal/base/diskrules"
 )
 
 // powerFailure takes back what is not durable: newest first, so that each undo meets the
@@ -127,7 +129,7 @@ func (p *powerFailure) split(c *change, pages map[int64]bool) (gone, durable []*
 
 // tear chooses how far a write has come: not at all, or up to a sector in it.
 func (p *powerFailure) tear(c *change) int64 {
-	sectors := sectorsIn(c.off, c.n)
+	sectors := diskrules.SectorsIn(c.off, c.n)
 	if n := p.random.Int64N(sectors + 1); n > 0 {
 		return (c.off/sectorSize + n) * sectorSize
 	}

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/capsize-raft/capsize/ci/proctest"
+	"github.com/capsize-raft/capsize/internal/base/faultspec"
 )
 
 var eventually = proctest.Eventually
@@ -69,7 +70,7 @@ func TestASignalDoesNotEndAStall(t *testing.T) {
 func TestAKillEndsWhatWaits(t *testing.T) {
 	for name, s := range map[string]Setting{
 		"stall": {Rules: []Rule{{ID: "r", On: OnWrite, Effect: EffectStall}}},
-		"delay": {Rules: []Rule{{ID: "r", On: OnWrite, Effect: EffectDelay, Delay: maxDelay}}},
+		"delay": {Rules: []Rule{{ID: "r", On: OnWrite, Effect: EffectDelay, Delay: faultspec.MaxDiskDelay}}},
 		"trip":  {Trip: &Trip{Bytes: 2}},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -11,6 +11,8 @@ import (
 	"github.com/hanwen/go-fuse/v2/fs"
 	"github.com/hanwen/go-fuse/v2/fuse"
 	"golang.org/x/sys/unix"
+
+	"github.com/capsize-raft/capsize/internal/base/diskrules"
 )
 
 // layer is the file system: what its nodes and open files share.
@@ -74,7 +76,7 @@ func (n *node) change(ctx context.Context, name string) syscall.Errno {
 	if n.hides(name) {
 		return unix.EPERM
 	}
-	return n.l.rules.meet(ctx, operation{on: OnCreate, file: filepath.Join(n.below(), name)}).errno
+	return n.l.rules.meet(ctx, diskrules.Operation{On: OnCreate, File: filepath.Join(n.below(), name)}).Errno
 }
 
 // make makes an entry, which belongs to the caller.
@@ -245,11 +247,11 @@ func (n *node) fsync(ctx context.Context, fd int) syscall.Errno {
 	if err != nil {
 		return errno(err)
 	}
-	if v := l.rules.meet(ctx, operation{on: OnFsync, file: n.below()}); v.errno != 0 {
-		if v.lose {
+	if v := l.rules.meet(ctx, diskrules.Operation{On: OnFsync, File: n.below()}); v.Errno != 0 {
+		if v.Lose {
 			l.log.lose(mark, key)
 		}
-		return v.errno
+		return v.Errno
 	}
 	if !l.noSync {
 		if err := unix.Fsync(fd); err != nil {
