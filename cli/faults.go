@@ -9,8 +9,12 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
+
+// virtualTime is the place of the faults of checker simulate.
+var virtualTime = schedule.Place{Name: "virtual time", Works: virtual.Simulates}
 
 func newFaults() *cobra.Command {
 	var markdown bool
@@ -23,7 +27,7 @@ a cluster supports.`,
 		Args: cobra.ArbitraryArgs,
 		RunE: func(cmd *cobra.Command, names []string) error {
 			if markdown {
-				_, err := io.WriteString(cmd.OutOrStdout(), schedule.Reference())
+				_, err := io.WriteString(cmd.OutOrStdout(), schedule.ReferenceWith(virtualTime))
 				return err
 			}
 			if len(names) == 0 {
@@ -40,8 +44,8 @@ a cluster supports.`,
 			}
 			var text strings.Builder
 			for _, fault := range schedule.Faults() {
-				if about := fault.About(); slices.Contains(wanted, about.Name) {
-					writeFault(&text, about)
+				if slices.Contains(wanted, fault.About().Name) {
+					writeFault(&text, fault)
 				}
 			}
 			for _, s := range schedule.Scenarios() {
@@ -58,7 +62,7 @@ a cluster supports.`,
 
 // faultList returns the names of all faults by group, and of the scenarios.
 func faultList() string {
-	var groups []string
+	var groups, simulated []string
 	members := make(map[string][]string)
 	for _, fault := range schedule.Faults() {
 		about := fault.About()
@@ -67,14 +71,19 @@ func faultList() string {
 			groups = append(groups, group)
 		}
 		members[group] = append(members[group], about.Name)
+		if virtual.Simulates(fault, about.WithDefaults(nil)) {
+			simulated = append(simulated, about.Name)
+		}
 	}
 	text := twoColumns("GROUP", "FAULTS", groups, func(group string) string { return strings.Join(members[group], ", ") })
-	return text + "\nScenarios: " + strings.Join(schedule.ScenarioNames(), ", ") +
-		"\n\n--nemesis accepts each of these names, and checker faults NAME describes it.\n"
+	return text + "\nScenarios: " + strings.Join(schedule.ScenarioNames(), ", ") + "\n\nIn virtual time: " +
+		strings.Join(simulated, ", ") +
+		"\n\n--nemesis accepts each of these names, and checker faults NAME says what it does and where it works.\n"
 }
 
 // writeFault describes one fault.
-func writeFault(out io.Writer, about schedule.About) {
+func writeFault(out io.Writer, fault schedule.Fault) {
+	about := fault.About()
 	random := ""
 	if len(about.Cards) == 0 {
 		random = ", never at random"
@@ -82,6 +91,9 @@ func writeFault(out io.Writer, about schedule.About) {
 	fmt.Fprintf(out, "%s  (group %s%s)\n    %s\n", about.Name, about.GroupName(), random, about.Meaning)
 	for _, p := range about.Params {
 		fmt.Fprintf(out, "    %s=%s  %s: %s\n", p.Name, p.Default, p.Values(), p.Meaning)
+	}
+	for _, where := range schedule.Where(fault, virtualTime) {
+		fmt.Fprintf(out, "    %s: %s\n", where.Place, strings.ReplaceAll(where.How, "`", ""))
 	}
 	fmt.Fprintln(out)
 }

@@ -15,6 +15,13 @@ type Description struct {
 	// Durable reports whether the system claims that a node keeps its data when its process ends.
 	Durable   bool
 	Checksums bool // it promises to detect changed bits
+
+	simulates func(schedule.Fault, schedule.Params) bool // nil for a real cluster
+}
+
+// Works reports whether the system has a fault with these parameters on its cluster.
+func (d *Description) Works(fault schedule.Fault, params schedule.Params) bool {
+	return d.Survey.Works(fault, params) && (d.simulates == nil || d.simulates(fault, params))
 }
 
 // Describe builds the system of a plan, creates its cluster, asks the agents which faults they support, and removes

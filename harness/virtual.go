@@ -67,6 +67,7 @@ func (p *Plan) buildVirtual(
 	if err != nil {
 		return nil, nil, systems.Capabilities{}, err
 	}
+	options := virtual.BuildOptions{Progress: progress, Install: spec.Install}
 	spec.Install = nil // it builds the real program
 	system, err := command.New(ctx, spec)
 	if err != nil {
@@ -74,7 +75,7 @@ func (p *Plan) buildVirtual(
 	}
 	can := systems.CapabilitiesOf(system)
 	can.StatusCommand = nil // it would be a child process
-	built, err := virtual.Build(ctx, spec.Directory, spec.Package, virtual.BuildOptions{Progress: progress})
+	built, err := virtual.Build(ctx, spec.Directory, spec.Package, options)
 	if err != nil && ctx.Err() == nil {
 		err = &UsageError{"system-file", p.SystemFile, fmt.Sprintf("package %s: %v", spec.Package, err)}
 	}
@@ -87,7 +88,7 @@ func (virtualTime) describe(ctx context.Context, p *Plan, o RunOptions) (Descrip
 		return Description{}, err
 	}
 	traits := Traits{ReportsLeader: can.ReportsLeader()}
-	return Description{Traits: traits, Name: p.systemName(), Durable: spec.Data != ""}, nil
+	return Description{Traits: traits, Name: p.systemName(), Durable: spec.Data != "", simulates: virtual.FaultsOf(spec)}, nil
 }
 
 // execute lets a simulator run the plan. It asks Git for no commit, which would take longer than some simulations.
@@ -111,7 +112,7 @@ func (virtualTime) execute(ctx context.Context, r *run, planned nemesis.Schedule
 		f.Virtual = true
 		f.Program = facts
 	})
-	complete, err := r.planVirtualFaults(planned)
+	complete, err := r.planVirtualFaults(planned, virtual.FaultsOf(spec))
 	if err != nil {
 		return err
 	}
@@ -149,15 +150,17 @@ func (r *run) virtualJob(complete nemesis.Schedule) virtual.Job {
 }
 
 // planVirtualFaults generates the random steps of a simulated program, and saves the result.
-func (r *run) planVirtualFaults(planned nemesis.Schedule) (nemesis.Schedule, error) {
-	complete, err := planned.ExpandNamed(r.plan.circumstances(virtual.Simulates))
+func (r *run) planVirtualFaults(
+	planned nemesis.Schedule, works func(schedule.Fault, schedule.Params) bool,
+) (nemesis.Schedule, error) {
+	complete, err := planned.ExpandNamed(r.plan.circumstances(works))
 	if err != nil {
 		return complete, err
 	}
 	for i, step := range complete.Steps {
-		if fault, _ := schedule.Named(step.Fault); !virtual.Simulates(fault, fault.About().WithDefaults(step.Params)) {
-			return complete, fmt.Errorf("step %d: the fault %s cannot be simulated with these parameters: use checker run",
-				i+1, cmp.Or(step.Entry, step.Fault))
+		if fault, _ := schedule.Named(step.Fault); !works(fault, fault.About().WithDefaults(step.Params)) {
+			return complete, fmt.Errorf("step %d: the fault %s cannot be simulated with these parameters and this "+
+				"system file: use checker run", i+1, cmp.Or(step.Entry, step.Fault))
 		}
 	}
 	r.Update(func(f *Facts) { f.Planned = len(complete.Steps) })

@@ -8,7 +8,6 @@ import (
 
 	"github.com/capsize-raft/capsize/nemesis/agent"
 	"github.com/capsize-raft/capsize/nemesis/control"
-	"github.com/capsize-raft/capsize/nemesis/internal/catalog"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
@@ -75,9 +74,7 @@ var errUntil = errors.New("healed at the event")
 // endAtEvent ends a step at the event of its schedule, if it has one. The caller calls stop when the step has ended,
 // once or more.
 func (n *Nemesis) endAtEvent(ctx context.Context, step Step, end context.CancelCauseFunc) (stop func()) {
-	if step.Until == nil && step.Fault == catalog.HoldName {
-		step.Until = &schedule.Trigger{State: schedule.Elected}
-	}
+	step.Until = step.End()
 	if step.Until == nil {
 		return func() {}
 	}

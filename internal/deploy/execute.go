@@ -242,7 +242,7 @@ func (d *Deployment) nemesisConfig() nemesis.Config {
 		},
 		Groups:    &observer.Leaders,
 		InTurn:    observer.IsBlind,
-		WriteSize: 4<<10 + int64(d.plan.Clients)*(512+2*d.plan.ValueSize), // a record for each client
+		WriteSize: phases.WriteSize(d.plan.Clients, d.plan.ValueSize),
 		Clock:     d.nodeClock(),
 		Ready:     d.unlessBroken(d.Phases.Serves), ReadyLimit: d.plan.ReadyLimit, CatchUp: d.Phases.CatchUp,
 		Members: d.members(), Maintain: d.maintain(), Releases: d.releases.forNemesis(), Failpoints: d.failpoints(),

@@ -10,6 +10,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"regexp"
 	"runtime"
 	"slices"
 	"strings"
@@ -23,17 +24,18 @@ import (
 	"github.com/capsize-raft/capsize/internal/virtual/rewrite"
 )
 
-// built has the programs that this process has built, by directory and package. A search tests one version of the
+// built has the programs that this process has built, by directory, package and tags. A search tests one version of the
 // source, even if the user edits it meanwhile.
 var built = struct {
 	sync.Mutex
-	programs map[[2]string]*Program
+	programs map[[3]string]*Program
 	delve    string // see UseDelve
-}{programs: make(map[[2]string]*Program)}
+}{programs: make(map[[3]string]*Program)}
 
 // BuildOptions change how a program is built.
 type BuildOptions struct {
 	Progress io.Writer // tells a person what the build does; nil: nothing does
+	Install  []string  // the command that builds the real program; the simulation gets the same build tags
 }
 
 // The pods of --workers have no compiler, so these variables have the path and the limits of the program that they run.
@@ -57,7 +59,8 @@ func Build(ctx context.Context, dir, pattern string, options BuildOptions) (*Pro
 	}
 	built.Lock()
 	defer built.Unlock()
-	key := [2]string{dir, pattern}
+	tags := buildTags(options.Install)
+	key := [3]string{dir, pattern, tags}
 	if p := built.programs[key]; p != nil {
 		return p, nil
 	}
@@ -76,12 +79,24 @@ func Build(ctx context.Context, dir, pattern string, options BuildOptions) (*Pro
 	}
 	defer func() { _ = work.Remove() }() // the next build removes what remains
 	name := fmt.Sprintf("%.8x", sha256.Sum256(fmt.Append(nil, key, built.delve)))
-	p := &Program{path: filepath.Join(cache, name), delve: built.delve}
+	p := &Program{path: filepath.Join(cache, name), delve: built.delve, tags: tags}
 	if err := p.build(ctx, dir, pattern, work.Path, cmp.Or(options.Progress, io.Discard)); err != nil {
 		return nil, errors.Join(ctx.Err(), err)
 	}
 	built.programs[key] = p
 	return p, nil
+}
+
+// tagsFlag matches the flag -tags of the go command, also within the script of a shell. Arguments end with a zero byte.
+var tagsFlag = regexp.MustCompile(`[\x00\s=]--?tags(?:\x00([^\x00]*)|[= ]+(?:"([^"]*)"|'([^']*)'|([\w.,]*)))`)
+
+// buildTags returns the build tags that a command names, separated by commas.
+func buildTags(argv []string) string {
+	match := tagsFlag.FindStringSubmatch(strings.Join(argv, "\x00"))
+	if match == nil {
+		return ""
+	}
+	return strings.Join(strings.Fields(cmp.Or(match[1:]...)), ",")
 }
 
 // build compiles the simulator, unless the cache has that of the same source and the same checker.
@@ -90,7 +105,7 @@ func (p *Program) build(ctx context.Context, dir, pattern, work string, progress
 	if err != nil {
 		return err
 	}
-	source, err := rewrite.Load(ctx, dir, pattern, work, hooks.ListEnv()...)
+	source, err := rewrite.Load(ctx, dir, pattern, work, rewrite.Listing{Env: hooks.ListEnv(), Tags: p.tags})
 	if err != nil {
 		return err
 	}

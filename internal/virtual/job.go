@@ -9,11 +9,9 @@ package virtual
 import (
 	"time"
 
-	"github.com/capsize-raft/capsize/internal/base/faultspec"
 	"github.com/capsize-raft/capsize/internal/run/load"
 	"github.com/capsize-raft/capsize/internal/run/phases"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
-	"github.com/capsize-raft/capsize/simulation/faults"
 )
 
 // Cluster is the kind of cluster in the plan of a simulated program.
@@ -47,13 +45,4 @@ type Result struct {
 	Stacks        string        // of the nodes' goroutines, if a node did not answer its final reads
 	Virtual       time.Duration // that the run took
 	Last          bool          // the simulator exits after this job
-}
-
-// Simulates reports whether a program has a fault in virtual time. No signal reaches it, so it is never stopped
-// gracefully.
-func Simulates(fault schedule.Fault, params schedule.Params) bool {
-	abilities := faults.Cluster{
-		Shape: func([]faultspec.ShapedPair) {}, Rate: func(string, float64) {}, Wall: func(string, faultspec.ClockShift) {},
-	}
-	return fault.About().Name != "term" && abilities.Supports(fault.About().Name, params)
 }

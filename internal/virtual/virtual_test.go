@@ -98,7 +98,7 @@ func TestTheEndOfAProcessAndWhatIsNotSimulatedAreNamed(t *testing.T) {
 		"limits": {harness.StatusValid, []string{
 			"a socket of family 16, type 3 and protocol 0 in syscall.Socket (", "the file /proc/diskstats in os.ReadFile (",
 		}},
-		"refused":  {harness.StatusFailed, []string{"inotify_init1 in syscall.InotifyInit1 (", "2: panic: no watches"}},
+		"refused":  {harness.StatusFailed, []string{"inotify_init1 in syscall.InotifyInit1 (", "then ended with exit status 2: panic: no watches"}},
 		"survived": {harness.StatusInvalid, []string{"n1 exited unexpectedly: exit status 7"}},
 		"quoted":   {harness.StatusFailed, []string{"inotify_init1 in syscall.InotifyInit1 (", "exit status 1"}},
 	} {

@@ -120,6 +120,14 @@ func (l *Leadership) aim(step Step, view View) (group, leader string) {
 	return "", leader
 }
 
+// End returns the event at which the step ends early, or nil. A hold ends at the next election unless it names another.
+func (s Step) End() *Trigger {
+	if s.Until == nil && s.Fault == "hold" {
+		return &Trigger{State: Elected}
+	}
+	return s.Until
+}
+
 // Awaits reports whether an event is the one of a trigger of the step, which may be nil. A state must be that of the
 // step's group. An event of a trace must be of that group only if the step names one.
 func (s Step) Awaits(t *Trigger, e Event) bool {

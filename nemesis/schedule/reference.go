@@ -3,6 +3,7 @@ package schedule
 import (
 	_ "embed"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"text/template"
@@ -22,12 +23,13 @@ var referencePage = template.Must(template.New("faults.md").Funcs(template.FuncM
 
 // referenceData is the input of the template.
 type referenceData struct {
-	ClusterKinds [3]string
-	Groups       []groupReference
-	Mechanisms   []mechanismRow
-	Beyond       []beyondRow
-	MayEnd       []string // links to the faults under which a correct process may exit
-	Scenarios    []Scenario
+	Places     []string
+	others     []Place
+	Groups     []groupReference
+	Mechanisms []mechanismRow
+	Beyond     []beyondRow
+	MayEnd     []string // links to the faults under which a correct process may exit
+	Scenarios  []Scenario
 }
 
 // groupReference is a group with its faults.
@@ -52,14 +54,24 @@ type paramItem struct {
 // mechanismRow is faults that have the same mechanisms.
 type mechanismRow struct {
 	Faults []string // links
-	Cells  [3]string
+	Cells  []string
 }
 
 // Reference returns docs/faults.md: how to write a schedule, and every fault with its parameters and mechanisms.
-func Reference() string {
-	page := referenceData{ClusterKinds: clusterKinds, Scenarios: scenarios}
+// The table of mechanisms has a column for each kind of cluster.
+func Reference() string { return ReferenceWith() }
+
+// ReferenceWith is like [Reference], with columns for further places.
+func ReferenceWith(others ...Place) string {
+	page := referenceData{others: others, Scenarios: scenarios}
+	for _, kind := range clusterKinds {
+		page.Places = append(page.Places, code(kind))
+	}
+	for _, place := range others {
+		page.Places = append(page.Places, place.Name)
+	}
 	for _, fault := range registry {
-		page.add(fault.About())
+		page.add(fault)
 	}
 	for _, fault := range registry {
 		about := fault.About()
@@ -76,7 +88,8 @@ func Reference() string {
 }
 
 // add enters a fault in its group and in each table that concerns it.
-func (d *referenceData) add(about About) {
+func (d *referenceData) add(fault Fault) {
+	about := fault.About()
 	defaults := about.WithDefaults(nil)
 	f := faultReference{About: about, Target: about.Target(defaults)}
 	for _, p := range about.Params {
@@ -87,13 +100,14 @@ func (d *referenceData) add(about About) {
 	} else {
 		d.Groups[at].Faults = append(d.Groups[at].Faults, f)
 	}
-	var cells [3]string
-	for kind := range clusterKinds {
-		if cells[kind] = about.mechanisms(kind); kind > 0 && cells[kind] == cells[0] {
-			cells[kind] = "as " + code(clusterKinds[0])
+	var cells []string
+	for i, where := range Where(fault, d.others...) {
+		if i > 0 && i < len(clusterKinds) && where.How == cells[0] {
+			where.How = "as " + code(clusterKinds[0])
 		}
+		cells = append(cells, where.How)
 	}
-	if at := slices.IndexFunc(d.Mechanisms, func(r mechanismRow) bool { return r.Cells == cells }); at < 0 {
+	if at := slices.IndexFunc(d.Mechanisms, func(r mechanismRow) bool { return slices.Equal(r.Cells, cells) }); at < 0 {
 		d.Mechanisms = append(d.Mechanisms, mechanismRow{[]string{about.link()}, cells})
 	} else {
 		d.Mechanisms[at].Faults = append(d.Mechanisms[at].Faults, about.link())
@@ -145,6 +159,51 @@ func (p paramItem) Choices() []string {
 
 // link returns the name of the fault as a link to its section.
 func (a About) link() string { return fmt.Sprintf("[`%s`](#%[1]s)", a.Name) }
+
+// Place is where faults run besides the kinds of cluster, such as a simulation.
+type Place struct {
+	Name  string
+	Works func(Fault, Params) bool
+}
+
+// Availability says how a fault works in a place, or why it does not.
+type Availability struct{ Place, How string }
+
+// Where returns how a fault works on each kind of cluster, and in further places.
+func Where(fault Fault, others ...Place) []Availability {
+	var all []Availability
+	for kind, name := range clusterKinds {
+		all = append(all, Availability{name, fault.About().mechanisms(kind)})
+	}
+	for _, place := range others {
+		all = append(all, Availability{place.Name, place.describe(fault)})
+	}
+	return all
+}
+
+// describe says whether a fault works in the place, and names the choices of its parameters with which it never does.
+func (p Place) describe(fault Fault) string {
+	variants := fault.About().variants()
+	var exceptions []string
+	for _, v := range variants[1:] {
+		name, value, _ := strings.Cut(v.with, "=")
+		worksWith := func(other variant) bool {
+			params := maps.Clone(other.params)
+			params[name] = value
+			return p.Works(fault, params)
+		}
+		if !slices.ContainsFunc(variants, worksWith) {
+			exceptions = append(exceptions, code(v.with))
+		}
+	}
+	switch {
+	case !slices.ContainsFunc(variants, func(v variant) bool { return p.Works(fault, v.params) }):
+		return "no"
+	case len(exceptions) > 0:
+		return "yes, except with " + strings.Join(exceptions, ", ")
+	}
+	return "yes"
+}
 
 // mechanisms returns how the fault works on a kind of cluster, as a cell of a table.
 func (a About) mechanisms(kind int) string {

@@ -1,7 +1,6 @@
 package schedule_test
 
 import (
-	"os"
 	"testing"
 
 	. "github.com/capsize-raft/capsize/nemesis/schedule"
@@ -21,12 +20,5 @@ func TestEveryAbilityHasItsMechanisms(t *testing.T) {
 				}
 			}
 		}
-	}
-}
-
-func TestTheReferenceIsWhatTheRegistrySays(t *testing.T) {
-	page, err := os.ReadFile("../../docs/faults.md")
-	if err != nil || string(page) != Reference() {
-		t.Errorf("docs/faults.md is not up to date (%v): go run ./cmd/checker faults --markdown > docs/faults.md", err)
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/damage"
 	"github.com/capsize-raft/capsize/internal/base/faultspec"
 	_ "github.com/capsize-raft/capsize/nemesis/builtin" // registers the faults
 	"github.com/capsize-raft/capsize/nemesis/schedule"
@@ -45,6 +46,25 @@ type Cluster struct {
 	Wall func(node string, shift faultspec.ClockShift)
 	// Disk sets the rules for the operations on the node's disk.
 	Disk func(node string, rules []faultspec.Rule)
+	// Affected reports whether a rule that Disk has set has affected an operation. Nil: the rules take effect at once.
+	Affected func(node string, rule faultspec.Rule) bool
+	// Storage returns where a node has written.
+	Storage func(node string) histories.Storage
+	// Runs reports whether a node has a process. If it is set, the nemesis restarts the processes that may have exited
+	// under a fault. Stop and Damage need it.
+	Runs func(node string) bool
+	// Stop asks the process of a node to exit, if it has one. Nil: it is killed instead.
+	Stop func(node string)
+	// Damage changes the data files of a node, or restores them. The cluster chooses the directory and the seed.
+	Damage func(node string, request damage.Request) (damage.Reply, error)
+	// WriteSize is the largest number of bytes that a node appends between two fsyncs. Damage within them at the end of a
+	// file looks like an interrupted write.
+	WriteSize int64
+	// Hold holds the messages of exactly these pairs, and the requests of the clients to exactly these nodes. What is no
+	// longer held continues at once.
+	Hold func(pairs []faultspec.Pair, clientsOf []string)
+	// Readdress gives another IP address to a node that is down.
+	Readdress func(node string)
 	// Transfer asks the cluster to transfer leadership. The fault takes effect when Leader returns the node.
 	Transfer func(to string)
 	// Want sets what a node must be to the cluster, which then changes its members.
@@ -71,6 +91,7 @@ type Nemesis struct {
 	outage   time.Duration // since when no majority works; negative: one does
 	turn     int           // see [schedule.Schedule.PlanInTurn]
 	claims   int           // number of the latest claim
+	restarts []string      // nodes whose processes the next call of apply replaces
 	ending   bool          // HealAll was called, at endedAt
 	endedAt  time.Duration
 }
@@ -92,7 +113,7 @@ const (
 	choosing              // the target has no node yet
 	landing               // injected, and not in effect yet
 	active
-	restoring // the members change back
+	restoring // healing has begun, and takes time
 	over
 )
 
@@ -106,6 +127,8 @@ type step struct {
 	origin  string        // the node of the trigger
 	landed  bool          // it was active
 	overAt  time.Duration
+	// losesData is for the next event of a step that damages files; see [histories.Fault].
+	losesData bool
 
 	claimed   int           // number of the claim of a step that changes the members
 	turn      int           // of the fault churn: half the number of the node, which is removed if it is even
@@ -148,7 +171,7 @@ func (n *Nemesis) Observe(now time.Duration, e schedule.Event) {
 		switch {
 		case s.phase == waiting && s.next == never && s.Awaits(s.When, e) && n.isTurn(s):
 			s.origin, s.next, matched = e.Node, now+s.Delay, true
-		case s.phase == active && s.Awaits(s.Until, e):
+		case s.phase == active && s.Awaits(s.End(), e):
 			s.next, s.Duration, matched = now, 0, true
 		}
 	}
@@ -157,7 +180,7 @@ func (n *Nemesis) Observe(now time.Duration, e schedule.Event) {
 	}
 }
 
-// HealAll heals every active fault, and begins no other. As long as Next then returns a time, members change back.
+// HealAll heals every active fault, and begins no other. As long as Next then returns a time, healing continues.
 func (n *Nemesis) HealAll(now time.Duration) {
 	n.now, n.ending, n.endedAt = now, true, now
 	for i := range n.steps {
@@ -204,7 +227,7 @@ func (n *Nemesis) advance(s *step) {
 		}
 		s.next = n.now + min(s.since+s.Duration-n.now, changeAfter(s.planned, n.now-s.since))
 	case restoring:
-		n.restore(s)
+		n.continueHealing(s)
 	}
 }
 
@@ -250,8 +273,9 @@ func (n *Nemesis) choose(s *step) {
 		s.next = n.now + poll
 		return
 	}
-	if planned.Fault == "transfer" {
-		n.cluster.Transfer(planned.Nodes[0])
+	if err := n.inject(s); err != nil {
+		n.miss(s, err)
+		return
 	}
 	n.land(s)
 }
@@ -275,44 +299,18 @@ func (n *Nemesis) isDown(node string) bool {
 		return true
 	}
 	return slices.ContainsFunc(n.steps, func(s step) bool {
-		return s.phase == active && slices.Contains(effectOf(s.planned, n.now-s.since).down, node)
+		return slices.Contains(n.effectOf(&s).down, node)
 	})
-}
-
-// land makes a step active when its fault has taken effect.
-func (n *Nemesis) land(s *step) {
-	if changesMembers(s.planned.Fault) {
-		n.landMembers(s)
-		return
-	}
-	if s.planned.Fault == "transfer" && n.cluster.Leader() != s.planned.Nodes[0] {
-		if n.now-s.since >= transferLimit {
-			n.miss(s, fmt.Errorf("%s did not become the leader within %s", s.planned.Nodes[0], transferLimit))
-			return
-		}
-		s.next = n.now + poll
-		return
-	}
-	n.landed(s, nil)
 }
 
 // landed makes a step active. proof is the evidence, if there is any besides the word of the cluster.
 func (n *Nemesis) landed(s *step, proof []string) {
 	event := n.schedule.Event(s.planned, histories.Landed, n.cluster.Nodes)
 	event.Fault.Took, event.Fault.Proof = n.now-s.since, proof
+	event.Fault.LosesData = s.losesData
 	n.record(event)
 	s.phase, s.since, s.settledAt, s.landed = active, n.now, n.now, true
 	s.next = n.now + min(s.Duration, changeAfter(s.planned, 0))
-}
-
-func (n *Nemesis) heal(s *step) {
-	n.record(n.schedule.Event(s.planned, histories.Heal, n.cluster.Nodes))
-	if changesMembers(s.planned.Fault) {
-		s.phase, s.since, s.next = restoring, n.now, n.now+poll
-		return
-	}
-	n.end(s)
-	n.record(n.schedule.Event(s.planned, histories.Healed, n.cluster.Nodes))
 }
 
 // miss records that a fault did not take effect.
@@ -328,7 +326,11 @@ func (n *Nemesis) miss(s *step, err error) {
 			event.Fault.Beside = append(event.Fault.Beside, fmt.Sprintf("%s (step %d)", other.Fault, other.id))
 		}
 	}
+	event.Fault.NoEffect = errors.Is(err, errNoEffect)
 	n.record(event)
+	if s.phase == landing {
+		n.restartAffected(s)
+	}
 	if s.phase == landing && changesMembers(s.Fault) {
 		s.phase, s.since, s.next = restoring, n.now, n.now+poll
 		return

@@ -122,7 +122,8 @@ func (n *Nemesis) settled(nodes []string) (proof []string) {
 // isJoining reports whether a node is not yet what it must be after a step that took it out of the cluster.
 func (n *Nemesis) isJoining(node string) bool {
 	return slices.ContainsFunc(n.steps, func(s step) bool {
-		return s.phase == restoring && slices.Contains(s.planned.Nodes, node) && n.cluster.Member(node) == ""
+		return s.phase == restoring && changesMembers(s.planned.Fault) && slices.Contains(s.planned.Nodes, node) &&
+			n.cluster.Member(node) == ""
 	})
 }
 

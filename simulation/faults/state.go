@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/base/faultspec"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
@@ -16,19 +17,40 @@ type effect struct {
 	shape  faultspec.Shape
 	down   []string
 	lost   string // what a power failure loses; empty: the power does not fail
+	asked  bool   // the processes that are down were asked to exit, and may still run
 	paused []string
 	slow   []string // nodes whose clocks run at rate
 	rate   float64
 	wall   faultspec.ClockShift // of their wall clocks
 	disks  []string             // nodes whose disks follow the rules
 	rules  []faultspec.Rule
+
+	held        []faultspec.Pair
+	heldClients []string // the nodes to which no client sends
 }
 
 // servingTime is how long a rolling restart leaves a node alone before the next one.
 const servingTime = time.Second
 
-// effectOf returns what a step does, elapsed after it took effect.
-func effectOf(p schedule.Planned, elapsed time.Duration) effect {
+// effectOf returns what a step does now.
+func (n *Nemesis) effectOf(s *step) effect {
+	p := s.planned
+	elapsed := n.now - s.since
+	switch {
+	case s.phase == active, s.phase == landing && (p.Fault == "term" || p.Fault == "disk"):
+		return activeEffect(p, elapsed)
+	case s.phase == landing && p.Fault == "hold": // the nodes still send, so that the answers are among what is held
+		return effect{held: lists.Filter(p.Shaped, func(pair faultspec.Pair) bool { return slices.Contains(p.Nodes, pair.To) })}
+	case s.phase == restoring && p.Fault == "hold" && elapsed < p.Params.Duration("after"):
+		return activeEffect(p, elapsed)
+	case s.phase == restoring && p.Fault == "hold":
+		return effect{held: p.Shaped}
+	}
+	return effect{}
+}
+
+// activeEffect returns what a step does, elapsed after it took effect.
+func activeEffect(p schedule.Planned, elapsed time.Duration) effect {
 	switch p.Fault {
 	case "partition":
 		if period := p.Params.Duration("period"); period > 0 && elapsed%period >= period/2 {
@@ -39,8 +61,15 @@ func effectOf(p schedule.Planned, elapsed time.Duration) effect {
 		return effect{shaped: p.Shaped, shape: p.Shape}
 	case "pause":
 		return effect{paused: p.Nodes}
-	case "kill", "term":
+	case "hold":
+		if p.Params.Is("clients", "hold") {
+			return effect{held: p.Shaped, heldClients: p.Nodes}
+		}
+		return effect{held: p.Shaped}
+	case "kill", "readdress":
 		return effect{down: p.Nodes}
+	case "term":
+		return effect{down: p.Nodes, asked: true}
 	case "power-failure":
 		return effect{down: p.Nodes, lost: p.Params["lost"]}
 	case "crash-loop":
@@ -50,7 +79,7 @@ func effectOf(p schedule.Planned, elapsed time.Duration) effect {
 	case "rolling-restart":
 		down := p.Params.Duration("down")
 		if turn := elapsed / (down + servingTime); elapsed%(down+servingTime) < down {
-			return effect{down: p.Nodes[int(turn)%len(p.Nodes):][:1]}
+			return effect{down: p.Nodes[int(turn)%len(p.Nodes):][:1], asked: p.Params.Is("signal", "term")}
 		}
 	case "clock":
 		return effect{slow: p.Nodes, rate: p.Clock.Monotonic.Rate, wall: p.Clock.Realtime}
@@ -105,6 +134,12 @@ func (c Cluster) Supports(fault string, params schedule.Params) bool {
 		return c.Rate != nil && rated
 	case "disk":
 		return c.Disk != nil
+	case "file", "amnesia":
+		return c.Damage != nil
+	case "hold":
+		return c.Hold != nil
+	case "readdress":
+		return c.Readdress != nil && (c.Damage != nil || !params.Is("volume", "lost"))
 	case "transfer":
 		return c.Transfer != nil
 	}
@@ -115,6 +150,8 @@ func (c Cluster) Supports(fault string, params schedule.Params) bool {
 type state struct {
 	cut          []faultspec.Pair
 	shaped       []faultspec.ShapedPair
+	held         []faultspec.Pair
+	heldClients  []string
 	down, paused map[string]bool
 	killedBy     map[string][]int // the steps that keep a node down
 	rates        map[string]float64
@@ -134,16 +171,19 @@ func newState() state {
 // apply makes the cluster what the active steps want together, in the order links, clocks and disks, processes.
 func (n *Nemesis) apply() {
 	want := newState()
-	lost := make(map[string]string) // by nodes whose power fails now
+	endings := make(map[string]ending)
 	for _, node := range n.cluster.Nodes {
 		want.rates[node], want.walls[node] = 1, faultspec.ClockShift{Rate: 1}
 	}
-	for _, s := range n.steps {
-		if s.phase != active {
+	for i := range n.steps {
+		s := &n.steps[i]
+		if s.phase < landing || s.phase == over {
 			continue
 		}
-		e := effectOf(s.planned, n.now-s.since)
+		e := n.effectOf(s)
 		want.cut = append(want.cut, e.cut...)
+		want.held = append(want.held, e.held...)
+		want.heldClients = append(want.heldClients, e.heldClients...)
 		for _, pair := range e.shaped {
 			want.shape(pair, e.shape)
 		}
@@ -151,7 +191,7 @@ func (n *Nemesis) apply() {
 			want.down[node] = true
 			want.killedBy[node] = append(want.killedBy[node], s.id)
 			if !slices.Contains(n.state.killedBy[node], s.id) {
-				lost[node] = max(lost[node], e.lost) // any kind of loss rather than none
+				endings[node] = endings[node].and(e)
 			}
 		}
 		for _, node := range e.paused {
@@ -171,12 +211,28 @@ func (n *Nemesis) apply() {
 	want.members = n.members()
 	n.applyLinks(want)
 	for _, node := range n.cluster.Nodes {
-		n.applyNode(node, want, lost)
+		n.applyClocksAndDisk(node, want)
+		n.applyProcess(node, want, endings[node])
 		if as := want.members[node]; as != n.state.members[node] {
 			n.cluster.Want(node, as)
 		}
 	}
 	n.state = want
+	n.restarts = nil
+}
+
+// ending is how the process of a node ends now. The zero value means that it does not.
+type ending struct {
+	asked, killed bool
+	lost          string // see [effect]
+}
+
+// and adds the effect of a step that begins to keep the node down.
+func (x ending) and(e effect) ending {
+	return ending{
+		asked: x.asked || e.asked, killed: x.killed || !e.asked,
+		lost: max(x.lost, e.lost), // any kind of loss rather than none
+	}
 }
 
 // shape adds what a step does to the messages of a pair.
@@ -196,10 +252,12 @@ func (n *Nemesis) applyLinks(want state) {
 	if !slices.Equal(want.shaped, n.state.shaped) {
 		n.cluster.Shape(want.shaped)
 	}
+	if !slices.Equal(want.held, n.state.held) || !slices.Equal(want.heldClients, n.state.heldClients) {
+		n.cluster.Hold(want.held, want.heldClients)
+	}
 }
 
-// applyNode changes one node. A process that was paused when it was killed is paused again after its start.
-func (n *Nemesis) applyNode(node string, want state, lost map[string]string) {
+func (n *Nemesis) applyClocksAndDisk(node string, want state) {
 	before := n.state
 	if rate, known := before.rates[node]; want.rates[node] != rate && (known || want.rates[node] != 1) {
 		n.cluster.Rate(node, want.rates[node])
@@ -210,15 +268,24 @@ func (n *Nemesis) applyNode(node string, want state, lost map[string]string) {
 	if !slices.Equal(want.rules[node], before.rules[node]) {
 		n.cluster.Disk(node, want.rules[node])
 	}
-	loss, killed := lost[node]
-	started := before.down[node] && !want.down[node]
-	switch {
-	case killed:
-		n.cluster.Kill(node, loss)
-	case started:
-		n.cluster.Start(node)
-	}
+}
+
+// applyProcess changes the process of a node. One that was paused when it was killed is paused again after its start.
+func (n *Nemesis) applyProcess(node string, want state, end ending) {
+	before := n.state
 	pausedBefore := before.paused[node] && !before.down[node]
+	switch {
+	case end.killed, end.asked && (n.cluster.Stop == nil || pausedBefore):
+		n.cluster.Kill(node, end.lost)
+	case end.asked:
+		n.cluster.Stop(node)
+	case !want.down[node] && (before.down[node] || slices.Contains(n.restarts, node)):
+		if n.cluster.Runs != nil && n.cluster.Runs(node) {
+			n.cluster.Kill(node, "")
+		}
+		n.cluster.Start(node)
+		pausedBefore = false
+	}
 	pausedNow := want.paused[node] && !want.down[node]
 	switch {
 	case pausedNow && !pausedBefore:

@@ -13,6 +13,7 @@ package network
 
 import (
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"time"
 
@@ -47,7 +48,8 @@ type Network struct {
 
 // link is the state of a direction.
 type link struct {
-	cut     bool
+	cut     bool // by a partition, a hold, or both
+	causes  cutCauses
 	shape   faultspec.Shape
 	began   time.Time // of the shape
 	jitter  faultspec.Jitter
@@ -66,29 +68,46 @@ func New(seed uint64) *Network {
 	}
 }
 
+// cutCauses is a set of the reasons for which a link carries nothing.
+type cutCauses uint8
+
+const (
+	byPartition cutCauses = 1 << iota
+	byHold
+)
+
 // Cut cuts exactly these links, and restores all others.
-func (n *Network) Cut(cut []faultspec.Pair) {
+func (n *Network) Cut(cut []faultspec.Pair) { n.setCause(byPartition, cut) }
+
+// Hold is like [Network.Cut], but what the streams of a link have sent arrives as soon as its hold ends. Datagrams are
+// lost.
+func (n *Network) Hold(held []faultspec.Pair) { n.setCause(byHold, held) }
+
+func (n *Network) setCause(cause cutCauses, pairs []faultspec.Pair) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	want := make(map[faultspec.Pair]bool)
-	for _, l := range cut {
-		want[l] = true
-		n.link(l)
+	for _, pair := range pairs {
+		n.link(pair)
 	}
 	now := time.Now()
 	for at, l := range n.links {
-		switch {
-		case want[at] && !l.cut:
-			l.cut = true
-			for _, s := range l.streams {
+		l.causes &^= cause
+		if slices.Contains(pairs, at) {
+			l.causes |= cause
+		}
+		wasCut := l.cut
+		l.cut = l.causes != 0
+		for _, s := range l.streams {
+			switch {
+			case l.cut == wasCut:
+			case l.cut:
 				s.hold(now)
 				s.sender.startProbes()
 				s.reverse.sender.startProbes()
-			}
-		case !want[at] && l.cut:
-			l.cut = false
-			for _, s := range l.streams {
+			case cause == byHold:
 				s.release(now)
+			default:
+				s.release(s.nextAttempt(now))
 			}
 		}
 	}

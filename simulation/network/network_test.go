@@ -463,3 +463,22 @@ func TestDatagramsAreLostAndDuplicatedButNotSentAgain(t *testing.T) {
 		}
 	})
 }
+
+func TestAHeldLinkDeliversAtOnceUnlessItIsAlsoCut(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := New(1)
+		_, _, client, server := connected(t, n)
+		n.Hold(both)
+		n.Cut(both[1:])
+		write(t, client, "held")
+		write(t, server, "held and cut")
+		time.AfterFunc(5*time.Second, func() { n.Hold(nil) })
+		time.AfterFunc(10*time.Second, func() { n.Cut(nil) })
+		if took := receive(t, server, "held").Truncate(10 * time.Millisecond); took != 5*time.Second {
+			t.Errorf("the held link took %s", took)
+		}
+		if took := receive(t, client, "held and cut"); took < 5*time.Second {
+			t.Errorf("the cut link took only %s longer", took)
+		}
+	})
+}

@@ -169,12 +169,17 @@ func (s *stream) hold(now time.Time) {
 	}
 }
 
-// release sends again what the link has held, when TCP does: the times between two attempts double.
-func (s *stream) release(now time.Time) {
+// nextAttempt returns when TCP next sends what the link holds: the times between two attempts double.
+func (s *stream) nextAttempt(now time.Time) time.Time {
 	next := s.heldSince
 	for again := resendTime; !next.After(now); again = min(2*again, maxResend) {
 		next = next.Add(again)
 	}
+	return next
+}
+
+// release sends what the link has held, at a time.
+func (s *stream) release(next time.Time) {
 	for i := len(s.queue) - s.held; i < len(s.queue); i++ {
 		s.queue[i].at = s.arrival(next, len(s.queue[i].data))
 	}

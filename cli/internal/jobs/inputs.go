@@ -166,7 +166,8 @@ func (j *Job) addSystemFile(ctx context.Context, plan *harness.Plan) error {
 		return err
 	}
 	if plan.Cluster == virtual.Cluster {
-		built, err := virtual.Build(ctx, spec.Directory, spec.Package, virtual.BuildOptions{Progress: j.Out})
+		options := virtual.BuildOptions{Progress: j.Out, Install: spec.Install}
+		built, err := virtual.Build(ctx, spec.Directory, spec.Package, options)
 		if err != nil {
 			return err
 		}

@@ -41,7 +41,7 @@ func (s *search) survey() schedule.Survey {
 
 // supports reports whether the cluster has a fault.
 func (s *search) supports(fault schedule.Fault, params schedule.Params) bool {
-	return s.described.Survey.Works(fault, params) && s.timing.has(fault, params)
+	return s.described.Works(fault, params)
 }
 
 // works reports whether drawn tests can have a fault, and the system claims to survive it.

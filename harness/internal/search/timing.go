@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/virtual"
-	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
 // timing has all in which a search in virtual time differs from one in real time.
@@ -15,12 +14,9 @@ type timing struct {
 	calibrationRate float64       // operations per second; 0: as many as the system can
 	minOperations   int           // of a test; 0: the default
 	patience        time.Duration // multiplies the limits for a start and a recovery
-	has             func(schedule.Fault, schedule.Params) bool
 }
 
-var realTime = timing{
-	wallClock: true, awaitsRecovery: true, patience: 1, has: func(schedule.Fault, schedule.Params) bool { return true },
-}
+var realTime = timing{wallClock: true, awaitsRecovery: true, patience: 1}
 
 var virtualTime = timing{
 	// A system is never too slow, but each operation takes the processor from further faults.
@@ -30,7 +26,6 @@ var virtualTime = timing{
 	// TCP doubles its pauses during a partition, so a connection can stay silent for as long again after it. The proxies
 	// of a local cluster deliver at once.
 	patience: 3,
-	has:      virtual.Simulates,
 }
 
 func timingOf(cluster string) timing {

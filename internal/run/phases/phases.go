@@ -245,3 +245,6 @@ func (clientsOnly) Process(clusters.Cluster, string) clusters.Process { return c
 func (open clientsOnly) Open(_ clusters.Cluster, node string) (systems.KV, error) {
 	return open(node), nil
 }
+
+// WriteSize estimates the largest number of bytes that a node appends between two fsyncs: a record for each client.
+func WriteSize(clients int, valueSize int64) int64 { return 4<<10 + int64(clients)*(512+2*valueSize) }

@@ -109,6 +109,10 @@ func (s *Simulated) inject(ctx context.Context) {
 	}
 	s.setInjecting(false)
 	s.faults.HealAll(s.history.Elapsed())
+	for at, more := s.faults.Next(); more; at, more = s.faults.Next() {
+		time.Sleep(at - s.history.Elapsed())
+		s.faults.Run(s.history.Elapsed())
+	}
 }
 
 // awaitWork waits until a step is due or an event has arrived. It reports false if ctx ends first.
@@ -147,7 +151,7 @@ func (s *Simulated) enqueue(e schedule.Event) <-chan struct{} {
 	defer hooks.Leave().Enter()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	awaits := func(step schedule.Step) bool { return step.Awaits(step.When, e) || step.Awaits(step.Until, e) }
+	awaits := func(step schedule.Step) bool { return step.Awaits(step.When, e) || step.Awaits(step.End(), e) }
 	if !s.injecting || !slices.ContainsFunc(s.steps, awaits) {
 		return nil
 	}

@@ -111,9 +111,13 @@ func (s *socket) sendUDP(b []byte, to netip.AddrPort) error {
 		return err
 	}
 	h := s.process.host
-	peer := h.network.host(h.network.route(h.name, s.kind, to))
-	if peer == nil {
+	name := h.network.route(h.name, s.kind, to)
+	if name == "" {
 		return s.process.refuseWith(syscall.ENETUNREACH, "a datagram to "+to.Addr().String()+", which is no node,")
+	}
+	peer := h.network.host(name)
+	if peer == nil {
+		return nil
 	}
 	message := datagram{bytes.Clone(b), s.sourceFor(to)}
 	for _, took := range h.network.links.Datagram(h.name, peer.name, len(b)) {

@@ -78,6 +78,13 @@ func (h *Host) Pause() { h.current().life.Pause() }
 // Resume ends a pause.
 func (h *Host) Resume() { h.current().life.Resume() }
 
+// Runs reports whether the host has a process that has not ended.
+func (h *Host) Runs() bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.process != nil && !h.process.ended
+}
+
 func (h *Host) current() *Process {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/simulation/network"
 )
 
@@ -24,6 +25,7 @@ type Network struct {
 
 	mu        sync.Mutex
 	hosts     map[string]*Host
+	moves     map[string]byte      // by host: how often it has got another address, modulo 256
 	users     map[binding][]string // the hosts that have bound a port, the latest last
 	ephemeral int                  // ports that were chosen so far
 }
@@ -35,11 +37,18 @@ const (
 	outgoingPorts  = 15000
 )
 
+// nobody is the host at an address that a node has given up. It never answers.
+const nobody = "nobody"
+
 var loopback = netip.AddrFrom4([4]byte{127, 0, 0, 1})
 
 // NewNetwork returns the network of the named hosts.
 func NewNetwork(links *network.Network, hosts []string) *Network {
-	return &Network{links: links, names: hosts, hosts: make(map[string]*Host), users: make(map[binding][]string)}
+	links.Process(nobody).PowerOff()
+	return &Network{
+		links: links, names: hosts, hosts: make(map[string]*Host), moves: make(map[string]byte),
+		users: make(map[binding][]string),
+	}
 }
 
 func (n *Network) add(h *Host) {
@@ -67,16 +76,29 @@ func (n *Network) address(host string) netip.Addr {
 	if at < 0 {
 		return netip.Addr{}
 	}
-	return netip.AddrFrom4([4]byte{127, 0, 1, byte(at + 1)})
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return netip.AddrFrom4([4]byte{127, n.moves[host], 1, byte(at + 1)})
+}
+
+// Readdress gives a host another address. It must have no process. Only the host of the clients still reaches it at its
+// former addresses, as in a real run.
+func (n *Network) Readdress(host string) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.moves[host]++
 }
 
 // route returns the host that another one reaches at an address with a kind of socket, or "".
 func (n *Network) route(from string, kind int, to netip.AddrPort) string {
-	if at := slices.IndexFunc(n.names, func(host string) bool { return n.address(host) == to.Addr() }); at >= 0 {
-		return n.names[at]
-	}
 	if !to.Addr().IsLoopback() && !to.Addr().IsUnspecified() {
 		return ""
+	}
+	if ip := to.Addr().As16(); ip[14] == 1 && ip[15] >= 1 && int(ip[15]) <= len(n.names) {
+		if host := n.names[ip[15]-1]; n.address(host) == to.Addr() || from == clusters.Client {
+			return host
+		}
+		return nobody
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()

@@ -3,9 +3,11 @@
 package kernel
 
 import (
+	"errors"
 	"strings"
 	"time"
 
+	"github.com/capsize-raft/capsize/internal/base/damage"
 	"github.com/capsize-raft/capsize/internal/base/diskrules"
 	"github.com/capsize-raft/capsize/internal/base/faultspec"
 )
@@ -28,6 +30,25 @@ func (h *Host) RuleFired(rule faultspec.Rule) bool {
 		}
 	}
 	return false
+}
+
+// Damage changes the files in the host's data directory. Its process must have ended, except for [damage.Keep].
+func (h *Host) Damage(request damage.Request) (damage.Reply, error) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if request.Kind != damage.Keep {
+		// The damage is that of durable files, and it replaces some of them by others.
+		h.disk.saveAll()
+		clear(h.disk.inodes)
+	}
+	request.Process = h.name
+	request.Dir = h.disk.data
+	request.Seed = h.random.Uint64()
+	reply, err := damage.Apply(h.Dir(), request)
+	if err != nil { // the history must not have the real directory
+		return reply, errors.New(strings.ReplaceAll(err.Error(), h.root, h.shownRoot()))
+	}
+	return reply, nil
 }
 
 // meetRules decides what happens to an operation on a file of the data, and waits as long as that takes. The error is

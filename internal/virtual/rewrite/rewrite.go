@@ -50,11 +50,16 @@ type listed struct {
 	Error                                         *struct{ Pos, Err string }
 }
 
-// Load lists the main package that a pattern names in a directory. scratch is a directory for temporary files, and
-// env has additional variables for the go command.
-func Load(ctx context.Context, dir, pattern, scratch string, env ...string) (*Program, error) {
+// Listing says how the go command lists a program.
+type Listing struct {
+	Env  []string // additional variables
+	Tags string   // build tags, separated by commas; empty: those of GOFLAGS
+}
+
+// Load lists the main package that a pattern names in a directory. scratch is a directory for temporary files.
+func Load(ctx context.Context, dir, pattern, scratch string, how Listing) (*Program, error) {
 	var flags []string
-	withCgo, err := list(ctx, dir, pattern, "1", env)
+	withCgo, err := list(ctx, dir, pattern, "1", how)
 	if err != nil {
 		// Many examples lack a line in go.mod or go.sum. Go may add it to copies of these files.
 		flags = copyModuleFiles(ctx, dir, scratch)
@@ -62,7 +67,7 @@ func Load(ctx context.Context, dir, pattern, scratch string, env ...string) (*Pr
 			return nil, err
 		}
 		var again error
-		if withCgo, again = list(ctx, dir, pattern, "1", env, flags...); again != nil {
+		if withCgo, again = list(ctx, dir, pattern, "1", how, flags...); again != nil {
 			return nil, err
 		}
 	}
@@ -72,7 +77,7 @@ func Load(ctx context.Context, dir, pattern, scratch string, env ...string) (*Pr
 			p.Cgo = append(p.Cgo, pkg.ImportPath)
 		}
 	}
-	if p.packages, err = list(ctx, dir, pattern, "0", env, flags...); err != nil {
+	if p.packages, err = list(ctx, dir, pattern, "0", how, flags...); err != nil {
 		return nil, p.blameCgo(err)
 	}
 	if len(p.packages) == 0 || p.main().Name != "main" {
@@ -93,14 +98,17 @@ func (p *Program) blameCgo(err error) error {
 }
 
 // list returns a package after all that it imports. cgo is the value of CGO_ENABLED.
-func list(ctx context.Context, dir, pattern, cgo string, env []string, flags ...string) ([]*listed, error) {
+func list(ctx context.Context, dir, pattern, cgo string, how Listing, flags ...string) ([]*listed, error) {
 	const fields = "ImportPath,Name,Dir,DefaultGODEBUG,Standard,GoFiles,CgoFiles,SFiles,HFiles,EmbedFiles,Imports," +
 		"ImportMap,Module,Error"
 	args := slices.Concat([]string{"list", "-e", "-deps", "-buildvcs=false", "-json=" + fields}, flags)
+	if how.Tags != "" {
+		args = append(args, "-tags="+how.Tags)
+	}
 	command := exec.CommandContext(ctx, "go", append(args, "--", pattern)...)
 	readOnly := strings.ReplaceAll(os.Getenv("GOFLAGS"), "-mod=mod", "-mod=readonly")
 	command.Dir = dir
-	command.Env = slices.Concat(os.Environ(), env, []string{"CGO_ENABLED=" + cgo, "GOFLAGS=" + readOnly, "PWD=" + dir})
+	command.Env = slices.Concat(os.Environ(), how.Env, []string{"CGO_ENABLED=" + cgo, "GOFLAGS=" + readOnly, "PWD=" + dir})
 	var stderr bytes.Buffer
 	command.Stderr = &stderr
 	out, err := command.Output()

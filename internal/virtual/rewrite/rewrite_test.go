@@ -20,7 +20,7 @@ func copyOf(t *testing.T, files map[string]string) (*Program, string, error) {
 		}
 	}
 	t.Setenv("GOPROXY", "off")
-	p, err := Load(t.Context(), dir, ".", t.TempDir())
+	p, err := Load(t.Context(), dir, ".", t.TempDir(), Listing{Tags: "go1.99"})
 	if err == nil {
 		_, err = p.Write(out, Options{Simulator: "simulator"})
 	}
@@ -56,9 +56,9 @@ func TestOnlyUsesOfPackageVariablesAreReplaced(t *testing.T) {
 	}
 }
 
-// Such a file is built if the installed Go is newer than the one that has built the checker.
+// Such a file is built if the installed Go is newer than the one that has built the checker. Here the tag
+// of copyOf selects it.
 func TestAFileForANewerReleaseOfGoIsCopied(t *testing.T) {
-	t.Setenv("GOFLAGS", "-tags=go1.99")
 	source := "//go:build go1.99\n\npackage main\n\nvar x int\n\nfunc main() { x++ }\n"
 	_, text, err := copyOf(t, map[string]string{"go.mod": module, "main.go": source})
 	if err != nil || !strings.HasPrefix(text, "//go:build go1.99\n") || !strings.Contains(text, "CapsizeVar(&x, ") {

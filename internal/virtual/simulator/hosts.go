@@ -3,6 +3,7 @@
 package simulator
 
 import (
+	"context"
 	"net"
 	"slices"
 	"strconv"
@@ -21,6 +22,7 @@ type hosts struct {
 	network          *kernel.Network
 	ports            []clusters.Port
 	fixedPorts       map[string]int // by name: the ports that the program does not learn from its adapter
+	byName           bool           // the nodes know each other by their names
 }
 
 func newHosts(names []string, ports []clusters.Port, network *kernel.Network) *hosts {
@@ -32,6 +34,20 @@ func newHosts(names []string, ports []clusters.Port, network *kernel.Network) *h
 func (h *hosts) Nodes() []string                { return h.names }
 func (h *hosts) Host(node string) clusters.Host { return h.nodes[node] }
 func (h *hosts) Dial(_, to, port string) string { return h.Listen(to, port) }
+
+// HostName implements [clusters.Readdresser].
+func (h *hosts) HostName(node string) string {
+	if !h.byName {
+		return ""
+	}
+	return node
+}
+
+// Readdress implements [clusters.Readdresser].
+func (h *hosts) Readdress(_ context.Context, node string) error {
+	h.network.Readdress(node)
+	return nil
+}
 
 // Listen gives each node an address and ports of its own, so that programs which assume localhost work too. A port that
 // the command line does not name has the number of the file, because the program must then know it.

@@ -3,10 +3,16 @@
 package simulator
 
 import (
+	"context"
 	"slices"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/damage"
 	"github.com/capsize-raft/capsize/internal/base/faultspec"
+	"github.com/capsize-raft/capsize/internal/base/hooks"
+	"github.com/capsize-raft/capsize/internal/run/phases"
 	"github.com/capsize-raft/capsize/internal/virtual/kernel"
 	"github.com/capsize-raft/capsize/simulation/faults"
 )
@@ -14,15 +20,73 @@ import (
 func (t *test) forFaults() faults.Cluster {
 	observer := t.phases.Observer
 	host := func(node string) *kernel.Host { return t.hosts.nodes[node].host }
-	return faults.Cluster{
+	cluster := faults.Cluster{
 		Nodes: t.Nodes, Cut: t.links.Cut, Shape: t.shape, Start: t.start, Kill: t.kill, Pause: t.pause, Resume: t.resume,
 		Groups: &observer.Leaders, InTurn: observer.IsBlind,
 		Leader: func() string {
 			leader, _ := observer.Leader()
 			return leader
 		},
-		Rate: func(node string, rate float64) { host(node).SetRate(rate) },
-		Wall: func(node string, shift faultspec.ClockShift) { host(node).SetWall(shift.Jump, shift.Rate) },
+		Rate:      func(node string, rate float64) { host(node).SetRate(rate) },
+		Wall:      func(node string, shift faultspec.ClockShift) { host(node).SetWall(shift.Jump, shift.Rate) },
+		Disk:      func(node string, rules []faultspec.Rule) { host(node).SetDiskRules(rules) },
+		Affected:  func(node string, rule faultspec.Rule) bool { return host(node).RuleFired(rule) },
+		Runs:      func(node string) bool { return host(node).Runs() },
+		Damage:    func(node string, request damage.Request) (damage.Reply, error) { return host(node).Damage(request) },
+		WriteSize: phases.WriteSize(t.Clients, t.Load.ValueSize), Stop: t.stop, Hold: t.hold, Readdress: t.network.Readdress,
+	}
+	if t.spec.Data != "" {
+		cluster.Storage = func(node string) histories.Storage { return host(node).Storage() }
+	}
+	return cluster
+}
+
+// stop sends the signal with which the system is shut down.
+func (t *test) stop(node string) {
+	signal := unix.SIGTERM
+	if stop := t.spec.Stop; stop != nil {
+		signal = unix.SignalNum("SIG" + stop.Signal)
+	}
+	n := t.hosts.nodes[node]
+	n.mu.Lock()
+	n.asked = true
+	n.mu.Unlock()
+	n.host.Signal(signal)
+}
+
+// hold holds the messages of exactly these pairs, and the clients of exactly these nodes.
+func (t *test) hold(pairs []faultspec.Pair, clientsOf []string) {
+	t.links.Hold(pairs)
+	for _, name := range t.Nodes {
+		t.hosts.nodes[name].holdClients(slices.Contains(clientsOf, name))
+	}
+}
+
+func (n *node) holdClients(held bool) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	switch {
+	case held && n.released == nil:
+		n.released = make(chan struct{})
+	case !held && n.released != nil:
+		close(n.released)
+		n.released = nil
+	}
+}
+
+// awaitRelease waits while a fault holds the clients of a node.
+func (t *test) awaitRelease(ctx context.Context, node string) {
+	defer hooks.Leave().Enter()
+	n := t.hosts.nodes[node]
+	n.mu.Lock()
+	released := n.released
+	n.mu.Unlock()
+	if released == nil {
+		return
+	}
+	select {
+	case <-released:
+	case <-ctx.Done():
 	}
 }
 

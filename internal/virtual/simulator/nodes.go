@@ -36,8 +36,10 @@ type node struct {
 	buffer        *bufio.Writer // of file
 	log           *phases.Log
 
-	mu   sync.Mutex
-	tail []string // the last lines of the present process
+	mu       sync.Mutex    // guards the rest
+	tail     []string      // the last lines of the present process
+	asked    bool          // the present process was asked to exit
+	released chan struct{} // is closed when the clients may send again; nil unless a fault holds them
 }
 
 const (
@@ -66,6 +68,7 @@ func (n *node) beginLog(process clusters.Process) error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.tail = nil
+	n.asked = false
 	return n.log.Begin(process)
 }
 
@@ -73,6 +76,12 @@ func (n *node) print(line string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.tail = append(n.tail[max(0, len(n.tail)-maxTail):], n.log.Print(line))
+}
+
+func (n *node) wasAskedToStop() bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.asked
 }
 
 // exit describes the end of the node's process, and returns the line of the log that gives the reason. Of a crash it

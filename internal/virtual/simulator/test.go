@@ -23,6 +23,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/internal/virtual/kernel"
 	"github.com/capsize-raft/capsize/internal/virtual/rewrite"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/simulation/faults"
 	"github.com/capsize-raft/capsize/simulation/network"
 	"github.com/capsize-raft/capsize/systems"
@@ -60,9 +61,11 @@ func (t *test) prepare() error {
 	t.links = network.New(t.Pace.Seed)
 	t.network = kernel.NewNetwork(t.links, append(slices.Clip(t.Nodes), clusters.Client))
 	t.hosts = newHosts(t.Nodes, t.system.Adapter.Ports(), t.network)
+	t.hosts.byName = t.spec.PeersByName
 	t.system.Hosts = t.hosts
 	data := ""
-	if t.Schedule.Uses("power-failure") {
+	needsData := func(step schedule.Step) bool { return faults.NeedsData(step.Fault, step.Params) }
+	if slices.ContainsFunc(t.Schedule.Steps, needsData) {
 		data = cmp.Or(t.spec.Data, ".")
 	}
 	for _, name := range t.Nodes {
@@ -142,7 +145,7 @@ func (t *test) newPhases() *phases.Run {
 	return phases.New(phases.Config{
 		Plan: t.Plan, System: t.system, Clock: now, History: t.history, Cluster: t.nemesis,
 		Observer: phases.NewObserver(t.history, t.system.Groups.Main),
-		Hooks:    phases.Hooks{Note: t.note, AfterFinalReads: t.keepStacks},
+		Hooks:    phases.Hooks{Note: t.note, AfterFinalReads: t.keepStacks, AwaitRelease: t.awaitRelease},
 	})
 }
 
@@ -205,6 +208,9 @@ func (t *test) LastLines(_ context.Context, node string) ([]string, error) {
 // exited handles a process that has ended by itself. If it has tried something that cannot be simulated, that may be
 // the cause, so the exit is no evidence against the program.
 func (t *test) exited(n *node, code int, refused string) {
+	if n.wasAskedToStop() && refused == "" {
+		return
+	}
 	exit, cause := n.exit(code)
 	if !t.history.HasBegun() {
 		status := exit.String()
@@ -214,13 +220,15 @@ func (t *test) exited(n *node, code int, refused string) {
 		t.abort(phases.ExitedAtStart(n.name, status, cause, exit.Tail))
 		return
 	}
-	if refused != "" {
-		t.observed(histories.Event{F: histories.Lost, Node: n.name, Error: "its process: " + refused})
-	}
-	text := fmt.Sprintf("%s exited unexpectedly: %s", n.name, exit)
+	how := exit.String()
 	if cause != "" {
-		text += ": " + cause
+		how += ": " + cause
 	}
+	if refused != "" {
+		why := "its process: " + refused + ", and the process then ended with " + how
+		t.observed(histories.Event{F: histories.Lost, Node: n.name, Error: why})
+	}
+	text := n.name + " exited unexpectedly: " + how
 	t.observed(histories.Event{F: histories.Exited, Node: n.name, Error: text, Exit: exit})
 }
 

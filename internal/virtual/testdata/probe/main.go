@@ -38,6 +38,9 @@ func want(got, wanted any) {
 
 func main() {
 	flag.Parse()
+	dir, _ := os.Getwd()
+	want(os.MkdirAll("data", 0o755), nil)
+	want(os.Chdir("data"), nil)
 	if *then == "compare" {
 		compare.Run(filepath.Dir(*outside))
 	}
@@ -45,7 +48,6 @@ func main() {
 		return
 	}
 	host, _ := os.Hostname()
-	dir, _ := os.Getwd()
 	Starts++
 	Table[0]++
 	want(fmt.Sprint(Starts, Order, Table, Copy, assets.Text), "1 [ab c d] [2 2 3] [0 0 0]embedded")
@@ -64,7 +66,9 @@ func main() {
 	lock, err := os.Create("lock")
 	want(err, nil)
 	want(syscall.Flock(int(lock.Fd()), syscall.LOCK_EX|syscall.LOCK_NB), nil)
-	signal.Notify(make(chan os.Signal, 1), os.Interrupt)
+	signals := make(chan os.Signal, 1)
+	signal.Notify(signals, syscall.SIGTERM)
+	go stopAtSignal(signals)
 
 	listener, err := net.Listen("tcp", "localhost:"+*port)
 	want(err, nil)
@@ -76,6 +80,14 @@ func main() {
 	http.HandleFunc("/", serve)
 	fmt.Println("started", host, time.Now().Year())
 	log.Fatal(http.Serve(listener, nil))
+}
+
+func stopAtSignal(signals <-chan os.Signal) {
+	fmt.Println("got the signal", <-signals)
+	if *then != "deaf" {
+		time.Sleep(100 * time.Millisecond)
+		os.Exit(0)
+	}
 }
 
 func misbehave() {

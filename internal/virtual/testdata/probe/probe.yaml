@@ -1,7 +1,7 @@
 name: probe
 package: .
 ports: {client: {number: 8000}}
-data: .
+data: data
 vary: {then: [""], outside: [/var/capsize-probe]}
 env: {NAME: "{{.Node}}"}
 start: [./probe, '-port={{port (.Listen "client")}}', '-then={{.Setting "then"}}', '-outside={{.Setting "outside"}}']

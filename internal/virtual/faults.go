@@ -1,0 +1,41 @@
+package virtual
+
+import (
+	"github.com/capsize-raft/capsize/internal/base/damage"
+	"github.com/capsize-raft/capsize/internal/base/faultspec"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
+	"github.com/capsize-raft/capsize/simulation/faults"
+	"github.com/capsize-raft/capsize/systems/command"
+)
+
+// abilities has the optional functions that the cluster of package simulator has. They are never called.
+var abilities = faults.Cluster{
+	Shape:     func([]faultspec.ShapedPair) {},
+	Rate:      func(string, float64) {},
+	Wall:      func(string, faultspec.ClockShift) {},
+	Disk:      func(string, []faultspec.Rule) {},
+	Damage:    func(string, damage.Request) (damage.Reply, error) { return damage.Reply{}, nil },
+	Hold:      func([]faultspec.Pair, []string) {},
+	Readdress: func(string) {},
+}
+
+// Simulates reports whether a fault exists in virtual time, for a system that has what it needs.
+func Simulates(fault schedule.Fault, params schedule.Params) bool {
+	return abilities.Supports(fault.About().Name, params)
+}
+
+// FaultsOf returns the function that reports whether a system has a fault in virtual time.
+func FaultsOf(spec *command.Spec) func(schedule.Fault, schedule.Params) bool {
+	return func(fault schedule.Fault, params schedule.Params) bool {
+		name := fault.About().Name
+		switch {
+		case name == "readdress" && !spec.PeersByName:
+			return false
+		case spec.Stop != nil && spec.Stop.Signal == "" && (name == "term" || params.Is("signal", "term")):
+			return false // the command would be a child process
+		case spec.Data == "" && name != "power-failure" && faults.NeedsData(name, params):
+			return false // a power failure affects the whole directory of the node then
+		}
+		return abilities.Supports(name, params)
+	}
+}

@@ -1,0 +1,82 @@
+//go:build linux
+
+package virtual_test
+
+import (
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/testenv"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
+)
+
+func TestTheFaultsOfProcessesAndDisksReachTheProgram(t *testing.T) {
+	testenv.Long(t)
+	for _, c := range []struct {
+		then, fault string
+		params      schedule.Params
+		status      harness.Status
+		starts      int
+		text        string
+	}{
+		{"", "term", nil, harness.StatusValid, 2, "got the signal terminated"},
+		{"deaf", "term", schedule.Params{"patience": "1s"}, harness.StatusUnknown, 2, "did not exit within 1s"},
+		{"", "disk", nil, harness.StatusValid, 2, "sync next: input/output error"},
+		{"", "disk", schedule.Params{"kind": "full"}, harness.StatusValid, 2, "no space left on device"},
+		{"", "disk", schedule.Params{"kind": "slow"}, harness.StatusValid, 1, ""},
+		{"", "disk", schedule.Params{"files": "none", "patience": "1s"}, harness.StatusUnknown, 1, "no operation was affected"},
+		{"", "amnesia", nil, harness.StatusUnknown, 2, "remembers its votes"},
+		{"", "file", schedule.Params{"kind": "swap"}, harness.StatusUnknown, 2, "what was made durable stays durable"},
+	} {
+		step := schedule.Step{At: time.Second, Duration: time.Second, Fault: c.fault, Target: "n1", Params: c.params}
+		status, text := probe(t, 1, c.then, step)
+		if status != c.status || strings.Count(text, "started n1") != c.starts || !strings.Contains(text, c.text) {
+			t.Errorf("%s %v: %s, want %s with %d starts and %q:\n%s", c.fault, c.params, status, c.status, c.starts, c.text, text)
+		}
+	}
+}
+
+func TestAClusterSurvivesHeldMessagesAndNewAddresses(t *testing.T) {
+	testenv.Long(t)
+	text, err := os.ReadFile(example)
+	if err != nil {
+		t.Fatal(err)
+	}
+	dir, err := filepath.Abs(filepath.Dir(example))
+	if err != nil {
+		t.Fatal(err)
+	}
+	plan := virtualPlan(t, filepath.Join(t.TempDir(), "store.yaml"))
+	plan.Nodes = 3
+	plan.Rate = 50
+	plan.TimeLimit = 20 * time.Second
+	plan.Schedule = filepath.Join(t.TempDir(), "schedule.yaml")
+	steps := []schedule.Step{
+		{At: time.Second, Duration: 10 * time.Second, Fault: "hold", Target: schedule.Leader},
+		{At: 12 * time.Second, Duration: time.Second, Fault: "readdress", Target: schedule.All},
+	}
+	if err := (schedule.Schedule{Steps: steps}).Save(plan.Schedule); err != nil {
+		t.Fatal(err)
+	}
+	system := string(text) + "directory: " + dir + "\n"
+	for byName, want := range map[string]harness.Status{"true": harness.StatusValid, "false": harness.StatusFailed} {
+		if err := os.WriteFile(plan.SystemFile, []byte(system+"peers-by-name: "+byName), 0o644); err != nil {
+			t.Fatal(err)
+		}
+		judgement, report, err := harness.Run(t.Context(), plan, io.Discard, false)
+		if err != nil || judgement.Status != want {
+			t.Fatalf("peers-by-name %s: %+v, %v", byName, judgement, err)
+		}
+		for _, e := range report.History {
+			if e.Fault != nil && e.Fault.ID == 1 && e.Fault.Phase == histories.Healed && e.Time > 10*time.Second {
+				t.Errorf("the hold has not ended at an election, but after %s", e.Time)
+			}
+		}
+	}
+}

@@ -1,0 +1,212 @@
+package faults
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/damage"
+	"github.com/capsize-raft/capsize/internal/base/faultspec"
+	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
+)
+
+// Most faults begin and end in an instant. This file has those that wait for the cluster, or act once on its files.
+
+const (
+	// refusalTime is how long healing waits for a process to exit over damaged files, before it lets it keep them.
+	refusalTime = 2 * time.Second
+	// clientLead is the time for released requests to reach their node before the held messages do.
+	clientLead = 10 * time.Millisecond
+)
+
+var errNoEffect = errors.New("it made no difference to the process")
+
+// damageOf returns the kind of damage that a step does to the files of its nodes; "" for none.
+func damageOf(p schedule.Planned) string {
+	switch {
+	case p.Fault == "file":
+		return p.Params["kind"]
+	case p.Fault == "amnesia", p.Fault == "readdress" && p.Params.Is("volume", "lost"):
+		return damage.Wipe
+	}
+	return ""
+}
+
+// inject does what a step does once, when it begins.
+func (n *Nemesis) inject(s *step) error {
+	for _, node := range s.planned.Nodes {
+		switch {
+		case s.planned.Fault == "transfer":
+			n.cluster.Transfer(node)
+			return nil
+		case s.planned.Fault == "readdress":
+			n.cluster.Kill(node, "")
+			n.cluster.Readdress(node)
+		case damageOf(s.planned) == faultspec.DamageSwap:
+			if _, err := n.damage(s, node, damage.Keep); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// land makes a step active when its fault has taken effect.
+func (n *Nemesis) land(s *step) {
+	p := s.planned
+	switch {
+	case changesMembers(p.Fault):
+		n.landMembers(s)
+	case damageOf(p) != "":
+		n.landDamage(s)
+	case p.Fault == "transfer" && n.cluster.Leader() != p.Nodes[0]:
+		n.await(s, transferLimit, fmt.Errorf("%s did not become the leader within %s", p.Nodes[0], transferLimit))
+	case p.Fault == "term" && n.cluster.Stop != nil && slices.ContainsFunc(p.Nodes, n.cluster.Runs):
+		n.await(s, p.Params.Duration("patience"),
+			fmt.Errorf("a process did not exit within %s, so it was killed", p.Params["patience"]))
+	case p.Fault == "disk" && n.cluster.Affected != nil && len(n.affected(s)) < len(p.Nodes):
+		if n.now-s.since >= p.Params.Duration("patience") && len(n.active()) > 1 {
+			n.landed(s, nil) // under another fault the process may have no reason to use its disk
+			return
+		}
+		n.await(s, p.Params.Duration("patience"),
+			fmt.Errorf("no operation was affected within %s, so %w", p.Params["patience"], errNoEffect))
+	case p.Fault == "hold" && n.now-s.since < p.Params.Duration("stagger"):
+		s.next = s.since + p.Params.Duration("stagger")
+	default:
+		n.landed(s, nil)
+	}
+}
+
+// await lets a step land later, or records that it has not done so within a time.
+func (n *Nemesis) await(s *step, limit time.Duration, late error) {
+	if n.now-s.since >= limit {
+		n.miss(s, late)
+		return
+	}
+	s.next = n.now + poll
+}
+
+// affected returns the nodes on which the rules of a step have affected an operation.
+func (n *Nemesis) affected(s *step) []string {
+	return lists.Filter(s.planned.Nodes, func(node string) bool {
+		return slices.ContainsFunc(s.planned.Disk, func(rule faultspec.Rule) bool { return n.cluster.Affected(node, rule) })
+	})
+}
+
+// landDamage restarts the nodes of a step with damaged files.
+func (n *Nemesis) landDamage(s *step) {
+	kind := damageOf(s.planned)
+	if age := s.planned.Params.Duration("age"); kind == faultspec.DamageSwap && n.now-s.since < age {
+		s.next = s.since + age
+		return
+	}
+	var proof []string
+	for _, node := range s.planned.Nodes {
+		n.cluster.Kill(node, "")
+		n.restarts = append(n.restarts, node)
+		reply, err := n.damage(s, node, kind)
+		if err != nil {
+			n.miss(s, err)
+			return
+		}
+		proof = append(proof, node+": "+reply.What)
+		s.losesData = s.losesData || kind == faultspec.DamageFlip && reply.Following < n.cluster.WriteSize
+	}
+	n.landed(s, proof)
+}
+
+func (n *Nemesis) damage(s *step, node, kind string) (damage.Reply, error) {
+	params := s.planned.Params
+	request := damage.Request{Kind: kind, Mark: strconv.Itoa(s.id), Files: params["files"]}
+	if kind == faultspec.DamageTruncate {
+		request.Bytes = params.Size("bytes")
+	}
+	return n.cluster.Damage(node, request)
+}
+
+// heal ends the effect of an active step, or begins to.
+func (n *Nemesis) heal(s *step) {
+	n.record(n.schedule.Event(s.planned, histories.Heal, n.cluster.Nodes))
+	s.phase = restoring
+	s.since = n.now
+	s.losesData = false
+	switch {
+	case changesMembers(s.planned.Fault):
+		s.next = n.now + poll
+	case damageOf(s.planned) != "":
+		s.next = n.now + refusalTime
+	case s.planned.Fault == "hold":
+		s.next = n.now + s.planned.Params.Duration("after")
+	default:
+		n.restartAffected(s)
+		n.healed(s, nil)
+	}
+}
+
+// continueHealing is called when a step that heals is due.
+func (n *Nemesis) continueHealing(s *step) {
+	switch {
+	case changesMembers(s.planned.Fault):
+		n.restore(s)
+	case damageOf(s.planned) != "":
+		n.restoreFiles(s)
+	case n.now-s.since < s.planned.Params.Duration("after")+clientLead: // a hold has released only its clients
+		s.next = n.now + clientLead
+	default:
+		n.healed(s, nil)
+	}
+}
+
+// restartAffected restarts the processes that a failing disk has met. A correct one may have exited, or may refuse to
+// write until it is restarted.
+func (n *Nemesis) restartAffected(s *step) {
+	if n.cluster.Runs != nil && n.cluster.Affected != nil && s.planned.MayEnd() {
+		n.restarts = append(n.restarts, n.affected(s)...)
+	}
+}
+
+// restoreFiles gives the former files back to the nodes that do not run. The others have taken over the damaged ones.
+func (n *Nemesis) restoreFiles(s *step) {
+	var proof []string
+	for _, node := range s.planned.Nodes {
+		if n.cluster.Runs(node) {
+			proof = append(proof, node+": keeps running")
+			continue
+		}
+		n.restarts = append(n.restarts, node)
+		reply, err := n.damage(s, node, damage.Restore)
+		if err != nil {
+			event := n.schedule.Event(s.planned, histories.Stuck, n.cluster.Nodes)
+			event.Error = err.Error()
+			n.end(s)
+			n.record(event)
+			return
+		}
+		proof = append(proof, node+": "+reply.What)
+		s.losesData = s.losesData || reply.RolledBack
+	}
+	n.healed(s, proof)
+}
+
+// healed ends a step that was active.
+func (n *Nemesis) healed(s *step, proof []string) {
+	n.end(s)
+	event := n.schedule.Event(s.planned, histories.Healed, n.cluster.Nodes)
+	event.Fault.Took = n.now - s.since
+	event.Fault.Proof = proof
+	event.Fault.LosesData = s.losesData
+	if n.cluster.Storage != nil && NeedsData(s.planned.Fault, s.planned.Params) {
+		event.Fault.Storage = lists.Map(s.planned.Nodes, n.cluster.Storage)
+	}
+	n.record(event)
+}
+
+// NeedsData reports whether a fault acts on the data directories of its nodes.
+func NeedsData(fault string, params schedule.Params) bool {
+	return fault == "disk" || fault == "power-failure" || damageOf(schedule.Planned{Fault: fault, Params: params}) != ""
+}
