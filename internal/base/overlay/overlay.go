@@ -36,7 +36,19 @@ var edits = slices.Concat(processEdits, turnEdits, programEdits)
 // edit replaces a text in a file of the standard library. It adds no line, so that stacks match the installed source.
 type edit struct {
 	file, old, new string
-	times          int // that old must occur; 0: once
+	times          int    // that old must occur; 0: once
+	release        string // the only one that needs it, such as go1.26; empty: all
+}
+
+// editsFor returns the edits of a release of Go.
+func editsFor(release string) []edit {
+	return lists.Filter(edits, func(e edit) bool { return e.release == "" || e.release == release })
+}
+
+// only limits an edit to one release.
+func only(release string, e edit) edit {
+	e.release = release
+	return e
 }
 
 // anyNumber is the times of an edit whose text must occur at least once.
@@ -95,7 +107,7 @@ func edited(source fs.FS, goVersion string) (map[string][]byte, error) {
 		return nil, fmt.Errorf("the hooks for virtual time support %s, not %s", lists.And(releases), goVersion)
 	}
 	texts := make(map[string][]byte)
-	for _, e := range edits {
+	for _, e := range editsFor(release) {
 		text, read := texts[e.file]
 		if !read {
 			text, _ = fs.ReadFile(source, e.file) // a missing file lacks the text, too

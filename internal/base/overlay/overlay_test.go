@@ -35,7 +35,7 @@ func ownCache(t *testing.T) {
 func TestFilesAreStableAndKeepTheirLines(t *testing.T) {
 	ownCache(t)
 	o := generate(t)
-	for _, e := range edits {
+	for _, e := range editsFor(releaseOf(o.Version)) {
 		installed := filepath.Join(o.root, "src", e.file)
 		original, err := os.ReadFile(installed)
 		if err != nil {
@@ -123,7 +123,7 @@ func TestTheHooksWorkWithEachTestedToolchain(t *testing.T) {
 			t.Setenv("GOTOOLCHAIN", name)
 			o := generate(t)
 			packages := []string{"build"}
-			for _, e := range edits {
+			for _, e := range editsFor(releaseOf(o.Version)) {
 				packages = append(packages, path.Dir(e.file))
 			}
 			if err := o.Go(t.Context(), Command{Args: packages}); err != nil || o.Version != name {

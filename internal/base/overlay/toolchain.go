@@ -44,6 +44,9 @@ func findToolchain(ctx context.Context, dir string) (*toolchain, error) {
 		return nil, fmt.Errorf("%w, and the module requires %s: lower the go line of its go.mod, and set GOTOOLCHAIN=%s",
 			unsupported, required, newest)
 	}
+	if name == versionOf(usual.GOVERSION) {
+		return nil, fmt.Errorf("%w: install an unchanged %s", unsupported, name)
+	}
 	if usual.GOTOOLCHAIN == "local" || strings.HasSuffix(usual.GOTOOLCHAIN, "path") {
 		return nil, fmt.Errorf("%w, and GOTOOLCHAIN=%s forbids a download: set GOTOOLCHAIN=%s",
 			unsupported, usual.GOTOOLCHAIN, name)

@@ -32,12 +32,19 @@ var turnEdits = []edit{
 	first("runtime/rand.go", "legacy_fastrand() uint32", "return uint32(capsizeRand())"),
 	first("runtime/rand.go", "legacy_fastrandn(n uint32) uint32", "return uint32(capsizeRand() >> 32 * uint64(n) >> 32)"),
 	first("runtime/rand.go", "legacy_fastrand64() uint64", "return capsizeRand()"),
-	{file: "runtime/alg.go", old: "bootstrapRand()", new: "uint64(i+1) * 0x9e3779b97f4a7c15", times: 2},
-	streamIn("math/rand/rand.go"), streamIn("math/rand/v2/rand.go"),
-	streamIn("hash/maphash/maphash_runtime.go"), streamIn("net/dnsclient.go"),
+	only("go1.26", constantHashKeys("runtime/alg.go")),
+	only("go1.27", constantHashKeys("internal/runtime/maps/runtime_alg.go")),
+	only("go1.26", streamIn("hash/maphash/maphash_runtime.go")),
+	only("go1.27", streamIn("hash/maphash/maphash.go")),
+	streamIn("math/rand/rand.go"), streamIn("math/rand/v2/rand.go"), streamIn("net/dnsclient.go"),
 	{file: "os/tempfile.go", old: "runtime_rand runtime.rand\n", new: "runtime_rand runtime.capsizeNameRand\n"},
 	first("crypto/internal/sysrand/rand.go", "Read(b []byte)", "if runtime.CapsizeRandom(b) { return }"),
 	after("crypto/internal/sysrand/rand.go", "\nimport (", `"runtime"`),
+}
+
+// constantHashKeys gives a map the same order in every process.
+func constantHashKeys(file string) edit {
+	return edit{file: file, old: "bootstrapRand()", new: "uint64(i+1) * 0x9e3779b97f4a7c15", times: 2}
 }
 
 // streamIn lets a package draw from the seeded stream.

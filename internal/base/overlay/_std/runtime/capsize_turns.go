@@ -5,7 +5,7 @@ package runtime
 // works for the garbage collector, so nothing that depends on real time changes what runs next.
 
 import (
-	"internal/runtime/math"
+	"math/bits"
 	_ "unsafe" // for go:linkname
 )
 
@@ -28,7 +28,7 @@ type capsizeStream uint64
 
 func (s *capsizeStream) next() uint64 {
 	*s += 0xa0761d6478bd642f
-	hi, lo := math.Mul64(uint64(*s), uint64(*s)^0xe7037ed1a0b428db)
+	hi, lo := bits.Mul64(uint64(*s), uint64(*s)^0xe7037ed1a0b428db)
 	return hi ^ lo
 }
 
