@@ -556,7 +556,7 @@ func TestAControllerThatVanishesLeavesNothingBehind(t *testing.T) {
 	}
 }
 
-// How fast faults land and heal on loopback; ci/bench/faults measures containers beside the naive way.
+// How fast faults land and heal on loopback.
 func BenchmarkFaultsOnLoopback(b *testing.B) {
 	f := newFixture(b, 5)
 	n := f.nemesis(

@@ -72,7 +72,6 @@ var mayImport = map[string][]string{
 	"ci":                       {},
 	"ci/internal/image":        {"clusters/docker"},
 	"ci/soak":                  {"harness", "reports"},
-	"ci/bench/faults":          {"ci/bench/internal", "nemesis", "clusters", "histories"},
 	"ci/bench/linearizability": {"ci/bench/internal", "checkers", "histories"},
 	"ci/bench/simulate":        {"harness", "internal/virtual"},
 	"ci/bench/report":          {"ci/bench/internal", "ci/browser", "histories"},

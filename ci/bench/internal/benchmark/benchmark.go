@@ -40,7 +40,7 @@ func Main(name string, minOps int, run func(ctx context.Context, checker, dir st
 		os.Exit(64)
 	}
 	Run(name, "", func(ctx context.Context, dir string) (bool, error) {
-		checker, err := Build(ctx, dir, "checker")
+		checker, err := buildChecker(ctx, dir)
 		if err != nil {
 			return false, err
 		}
@@ -48,12 +48,12 @@ func Main(name string, minOps int, run func(ctx context.Context, checker, dir st
 	})
 }
 
-// Build builds a program of cmd in dir, and returns its path.
-func Build(ctx context.Context, dir, program string) (string, error) {
-	build := exec.CommandContext(ctx, "go", "build", "-o", dir, "./cmd/"+program)
+// buildChecker builds the checker in dir, and returns its path.
+func buildChecker(ctx context.Context, dir string) (string, error) {
+	build := exec.CommandContext(ctx, "go", "build", "-o", dir, "./cmd/checker")
 	build.Env = append(os.Environ(), "CGO_ENABLED=0")
 	if output, err := build.CombinedOutput(); err != nil {
-		return "", fmt.Errorf("build the %s (run this in the repository): %w: %s", program, err, output)
+		return "", fmt.Errorf("build the checker (run this in the repository): %w: %s", err, output)
 	}
-	return filepath.Join(dir, program), nil
+	return filepath.Join(dir, "checker"), nil
 }
