@@ -6,7 +6,7 @@ import (
 
 	"github.com/capsize-raft/capsize/harness/conform"
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/base/secrets"
+	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/deploy"
 	"github.com/capsize-raft/capsize/nemesis"
 	"github.com/capsize-raft/capsize/nemesis/agent"
@@ -48,7 +48,6 @@ func (r *run) conform(
 			return nemesis.Storage(ctx, d.Controller, node, process.Name)
 		}
 	}
-	hide := r.progress.mask.Text
 	findings, err := conform.Check(ctx, conform.Target{
 		System: d.System, Cluster: d.Cluster, Serves: d.Phases.Serves, Status: status, Linked: d.Controller.Linked,
 		Limit:     r.plan.ReadyLimit,
@@ -63,6 +62,6 @@ func (r *run) conform(
 			return err
 		},
 		Start: func(ctx context.Context, node string) error { return d.Controller.Start(ctx, node, d.Process(node)) },
-	}, func(f conform.Finding) { report(secrets.Rewrite(f, hide)) })
-	return secrets.Rewrite(findings, hide), err
+	}, func(f conform.Finding) { report(mask.Record(f)) })
+	return mask.Record(findings), err
 }

@@ -5,7 +5,6 @@ import (
 	"math"
 	"time"
 
-	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/base/progress"
 	"github.com/capsize-raft/capsize/internal/deploy"
 	"github.com/capsize-raft/capsize/reports"
@@ -15,7 +14,6 @@ import (
 // line every few seconds. It implements [deploy.Progress].
 type runProgress struct {
 	line progress.Line
-	mask *mask.Mask
 }
 
 // logInterval is the time between two states in a log.
@@ -23,9 +21,9 @@ const logInterval = 5 * time.Second
 
 func (p *runProgress) Interval() time.Duration { return p.line.Interval(logInterval) }
 
-// Say prints a permanent line. Control characters are replaced: the line may contain text of the system under test.
+// Say prints a permanent line. It may quote the system, so it loses its secrets and its control characters.
 func (p *runProgress) Say(format string, args ...any) {
-	text := reports.Lines(p.mask.Text(fmt.Sprintf(format, args...)))
+	text := reports.Lines(fmt.Sprintf(format, args...))
 	if p.line.Terminal {
 		text = reports.Wrap(text, p.line.Width())
 	}

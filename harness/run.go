@@ -168,7 +168,7 @@ func (o RunOptions) open(plan Plan) (*run, error) {
 	}
 	r := &run{
 		plan: plan, options: o, interruption: &phases.Interruption{Clock: clock.Goroutines{Origin: now}},
-		progress: &runProgress{line: progress.Line{Out: cmp.Or(o.Out, io.Discard), Terminal: o.Terminal}, mask: plan.mask()},
+		progress: &runProgress{line: progress.Line{Out: cmp.Or(o.Out, io.Discard), Terminal: o.Terminal}},
 	}
 	r.Active = rundir.NewActive(dir, rundir.NewFacts(dir, newID(now), now, plan.nodeNames()), r.progress.Say)
 	r.release, err = rundir.Lock(dir)

@@ -45,14 +45,6 @@ func (p *Plan) learnObviousSecrets() {
 	}
 }
 
-// mask returns the mask for the obvious secrets of the plan and its system file.
-func (p *Plan) mask() *mask.Mask {
-	m := mask.Of(p.SystemFile)
-	text, _ := yaml.Marshal([][]string{p.NodeEnv, p.NodeArgs}) // only strings
-	m.YAML(string(text))
-	return m
-}
-
 // noteClearSecrets warns of obvious secrets in the saved plan and system file.
 func (r *run) noteClearSecrets() {
 	for _, path := range []string{r.Dir.Plan(), r.Dir.System()} {
