@@ -43,7 +43,10 @@ func openLog() (err error) {
 			// A killed process may have left a record that is not durable yet.
 			return errors.Join(err, logFile.Truncate(int64(valid)), logFile.Sync())
 		}
-		term, vote, entries, valid = r.Term, r.Vote, append(entries[:r.From], r.Entries...), valid+len(first)+1
+		term = r.Term
+		vote = r.Vote
+		entries = append(entries[:r.From], r.Entries...)
+		valid += len(first) + 1
 	}
 }
 

@@ -61,8 +61,10 @@ func (Raft) Vote(m Message, reply *Reply) error {
 	observe(m.Term)
 	last := len(entries) - 1
 	current := m.LogTerm > entries[last].Term || m.LogTerm == entries[last].Term && m.Index >= last
-	if *reply = (Reply{term, m.Term == term && current && (vote == nobody || vote == m.From)}); reply.OK {
-		vote, heard = m.From, time.Now()
+	*reply = Reply{term, m.Term == term && current && (vote == nobody || vote == m.From)}
+	if reply.OK {
+		vote = m.From
+		heard = time.Now()
 		persist(len(entries))
 	}
 	return nil
@@ -72,10 +74,12 @@ func (Raft) Vote(m Message, reply *Reply) error {
 func (Raft) Append(m Message, reply *Reply) error {
 	mu.Lock()
 	defer mu.Unlock()
-	if observe(m.Term); m.Term == term {
+	observe(m.Term)
+	if m.Term == term {
 		heard = time.Now()
 	}
-	if *reply = (Reply{term, m.Term == term && m.Index < len(entries) && entries[m.Index].Term == m.LogTerm}); !reply.OK {
+	*reply = Reply{term, m.Term == term && m.Index < len(entries) && entries[m.Index].Term == m.LogTerm}
+	if !reply.OK {
 		return nil
 	}
 	for i, e := range m.Entries {
@@ -94,7 +98,9 @@ func observe(other int) {
 	if other <= term {
 		return
 	}
-	term, vote, leads = other, nobody, false
+	term = other
+	vote = nobody
+	leads = false
 	persist(len(entries))
 	for _, result := range waiting {
 		close(result)
@@ -161,9 +167,12 @@ func watchLeader() {
 }
 
 func campaign() {
-	term, vote, heard = term+1, *self, time.Now()
+	term++
+	vote = *self
+	heard = time.Now()
 	persist(len(entries))
-	m, votes := Message{Term: term, From: *self, Index: len(entries) - 1, LogTerm: entries[len(entries)-1].Term}, 0
+	m := Message{Term: term, From: *self, Index: len(entries) - 1, LogTerm: entries[len(entries)-1].Term}
+	votes := 0
 	for node := range peers {
 		go func() {
 			mu.Lock()
@@ -171,7 +180,8 @@ func campaign() {
 			if node != *self && !call(node, "Raft.Vote", m).OK || term != m.Term {
 				return
 			}
-			if votes++; votes == len(peers)/2+1 {
+			votes++
+			if votes == len(peers)/2+1 {
 				lead()
 			}
 		}()
@@ -180,7 +190,8 @@ func campaign() {
 
 func lead() {
 	log.Printf("leader of term %d", term)
-	leads, matched = true, make([]int, len(peers))
+	leads = true
+	matched = make([]int, len(peers))
 	for node := range peers {
 		if node != *self {
 			go replicate(node, term, len(entries))
