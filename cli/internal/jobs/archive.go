@@ -53,7 +53,8 @@ func packFile(archive *tar.Writer, name, path string) error {
 	if err != nil {
 		return err
 	}
-	if err := archive.WriteHeader(&tar.Header{Name: name, Size: info.Size(), Mode: int64(info.Mode().Perm())}); err != nil {
+	header := &tar.Header{Name: name, Size: info.Size(), Mode: int64(info.Mode().Perm())}
+	if err := archive.WriteHeader(header); err != nil {
 		return err
 	}
 	_, err = io.CopyN(archive, file, info.Size())

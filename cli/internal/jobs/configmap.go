@@ -21,8 +21,8 @@ import (
 // maxConfigBytes is the size of all files in a ConfigMap, which has at most 1 MiB.
 const maxConfigBytes = 700 << 10
 
-// fitConfigMap decides which files a ConfigMap gets, and leaves the others to the image. It refuses a task or a file with
-// a secret, because a manifest is meant to be committed, and its reviewer cannot read the compressed files.
+// fitConfigMap decides which files a ConfigMap gets, and leaves the others to the image. It refuses a task or a file
+// with a secret, because a manifest is meant to be committed, and its reviewer cannot read the compressed files.
 func (j *Job) fitConfigMap() error {
 	if names := mask.InConfig(j.Task.settings()); len(names) > 0 {
 		return secretInManifest("a flag or a variable", names)
@@ -74,7 +74,9 @@ func (t *Task) settings() string {
 }
 
 // programSuffixes are those of programs that need not begin with "#!".
-var programSuffixes = []string{".sh", ".bash", ".py", ".rb", ".pl", ".js", ".mjs", ".ts", ".lua", ".clj", ".exs", ".java"}
+var programSuffixes = []string{
+	".sh", ".bash", ".py", ".rb", ".pl", ".js", ".mjs", ".ts", ".lua", ".clj", ".exs", ".java",
+}
 
 func isProgram(path string, data []byte) bool {
 	return bytes.HasPrefix(data, []byte("#!")) || bytes.HasPrefix(data, []byte("\x7fELF")) ||

@@ -246,7 +246,8 @@ func (w *Worker) publish(ctx context.Context, root string, out io.Writer, stop f
 		now.Pod = os.Getenv(podVariable)
 		now.Seconds = int(time.Since(began).Seconds())
 		now.Ended = hasEnded
-		if printed != nil && now.Seconds == printed.Seconds && now.Findings == printed.Findings && now.Ended == printed.Ended {
+		if printed != nil && now.Seconds == printed.Seconds && now.Findings == printed.Findings &&
+			now.Ended == printed.Ended {
 			continue
 		}
 		if err := json.NewEncoder(out).Encode(now); err != nil {
