@@ -207,13 +207,14 @@ const maxUndecided = 3
 
 // nameUndecidedValues adds the sizes and settings to the tally with which tests ran, but none was decided.
 func (s *search) nameUndecidedValues() {
+	var undecided []string
 	name := func(value string, a *attempts, promised bool) {
 		switch {
 		case a.decided > 0 || a.tests == 0:
 		case promised && a.tests >= maxUndecided:
 			s.tally.Obstruct(harness.StatusUnknown, fmt.Sprintf("None of the %d tests with %s was decided", a.tests, value))
 		default:
-			s.tally.LeaveOut(value + ", with which no test was decided")
+			undecided = append(undecided, value)
 		}
 	}
 	for _, size := range slices.Sorted(maps.Keys(s.reach.sizes)) {
@@ -223,5 +224,8 @@ func (s *search) nameUndecidedValues() {
 		if !slices.Contains(s.Plan.Settings, setting) { // otherwise all tests have it
 			name(setting, s.reach.settings[setting], true)
 		}
+	}
+	if len(undecided) > 0 {
+		s.tally.LeaveOut(strings.Join(undecided, ", ") + ", with which no test was decided")
 	}
 }

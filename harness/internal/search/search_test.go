@@ -151,6 +151,19 @@ func TestAViolationCountsInSpiteOfALaterError(t *testing.T) {
 	}
 }
 
+func TestANodeThatASimulationHasLostCountsInAnInterruptedTest(t *testing.T) {
+	for cluster, want := range map[string]harness.Status{"local": harness.StatusValid, "virtual": harness.StatusFailed} {
+		plan := harness.DefaultPlan()
+		plan.Cluster = cluster
+		s, last := calibrated(t, plan), ran(t, "")
+		last.interrupted = true
+		last.judgement.Failures = []rundir.Problem{{Kind: rundir.HostLost}}
+		if status, headline := concluded(t, s, last); status != want {
+			t.Errorf("%s: %s", cluster, headline)
+		}
+	}
+}
+
 func TestANamedFaultMustTakeEffect(t *testing.T) {
 	for named, want := range map[string]harness.Status{"kill": harness.StatusValid, "kill,clock": harness.StatusUnknown} {
 		plan := harness.DefaultPlan()
