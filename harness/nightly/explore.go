@@ -4,9 +4,11 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"reflect"
 	"slices"
@@ -44,6 +46,10 @@ func (j *job) explore(ctx context.Context, t Test) (r result) {
 	found, err := exploreIn(ctx, j.Checker, t)
 	if ctx.Err() != nil && len(found.Failures) == 0 {
 		return r.interrupted()
+	}
+	if exit, ok := errors.AsType[*exec.ExitError](err); ok && exit.ExitCode() == int(harness.StatusUnknown) {
+		// The search has refused to start, because a fault of the entry cannot happen.
+		return result{outcome: reports.Outcome(harness.StatusUnknown.String()), why: err.Error()}
 	}
 	if err != nil {
 		return result{outcome: reports.Failed, why: err.Error()}
