@@ -19,12 +19,11 @@ func missedData(events []histories.Event) []string {
 			}
 		}
 	}
-	var problems []string
+	var nodes []histories.Storage
 	for _, node := range slices.Sorted(maps.Keys(latest)) {
-		if problem := latest[node].Problem(); problem != "" {
-			problems = append(problems, problem)
-		}
+		nodes = append(nodes, latest[node])
 	}
+	problems := histories.StorageProblems(nodes)
 	if len(problems) == 0 {
 		return nil
 	}

@@ -19,6 +19,9 @@ func TestADiskFaultCountsOnlyIfItReachedTheData(t *testing.T) {
 		"state in data":       {[]histories.Storage{used}, Valid, ""},
 		"state only later":    {[]histories.Storage{unused, used}, Valid, ""},
 		"nothing in data":     {[]histories.Storage{unused}, Unknown, "it wrote /n1/state/wal"},
+		"no file at all":      {[]histories.Storage{{Node: "n2"}}, Unknown, "no other file"},
+		"a proxy":             {[]histories.Storage{used, {Node: "n2"}}, Valid, ""},
+		"one of two":          {[]histories.Storage{unused, {Node: "n2", Used: true}}, Unknown, "n1 has stored nothing"},
 		"a part of the state": {[]histories.Storage{split}, Unknown, "keeps its state in /wal/1"},
 	} {
 		run := new(Run)

@@ -2,6 +2,7 @@ package histories
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 )
 
@@ -18,8 +19,19 @@ type Storage struct {
 	ReadBack []string `json:"readBack,omitempty"`
 }
 
-// Problem says why disk faults miss the node's state; "" if nothing suggests that.
-func (s Storage) Problem() string {
+// StorageProblems says for which of some nodes disk faults miss the state, and why. A node that writes no file at all
+// may be a proxy or a witness, so it has no problem if another node uses its data directory.
+func StorageProblems(nodes []Storage) (problems []string) {
+	someUsed := slices.ContainsFunc(nodes, func(s Storage) bool { return s.Used })
+	for _, s := range nodes {
+		if problem := s.problem(someUsed); problem != "" {
+			problems = append(problems, problem)
+		}
+	}
+	return problems
+}
+
+func (s Storage) problem(mayBeStateless bool) string {
 	switch {
 	case len(s.ReadBack) > 0:
 		return fmt.Sprintf("%s keeps its state in %s, outside of its data directory %s", s.Node,
@@ -29,6 +41,8 @@ func (s Storage) Problem() string {
 	case len(s.Elsewhere) > 0:
 		return fmt.Sprintf("%s has stored nothing in its data directory %s, but it wrote %s", s.Node, s.Data,
 			strings.Join(s.Elsewhere, ", "))
+	case mayBeStateless:
+		return ""
 	}
 	return fmt.Sprintf("%s has stored nothing in its data directory %s, and no other file of it was found", s.Node, s.Data)
 }

@@ -28,7 +28,7 @@ func (i *Injector) storageOf(ctx context.Context, p Planned) ([]histories.Storag
 	if !slices.Contains(needs, agent.Disks) && !slices.Contains(needs, agent.DataFiles) {
 		return nil, nil
 	}
-	nodes := lists.Filter(p.Nodes, func(node string) bool { return i.specs[node].Data != "" }) // the others have missed it
+	nodes := lists.Filter(p.Nodes, func(node string) bool { return i.specs[node].Data != "" })
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), commandLimit)               // healing may have used up its time
 	defer cancel()
 	all := make([]histories.Storage, len(nodes))
