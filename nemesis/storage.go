@@ -29,7 +29,7 @@ func (i *Injector) storageOf(ctx context.Context, p Planned) ([]histories.Storag
 		return nil, nil
 	}
 	nodes := lists.Filter(p.Nodes, func(node string) bool { return i.specs[node].Data != "" })
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), commandLimit)               // healing may have used up its time
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), commandLimit) // healing may have used up its time
 	defer cancel()
 	all := make([]histories.Storage, len(nodes))
 	err := control.Parallel(nodes, func(node string) (err error) {
