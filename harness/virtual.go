@@ -37,14 +37,17 @@ func (virtualTime) validate(p *Plan) error {
 	if err != nil {
 		return err
 	}
+	formStep := slices.IndexFunc(spec.Form, func(step command.Step) bool {
+		return len(step.Command) > 0 && !virtual.HasPackage(spec, step.Command)
+	})
 	var reason string
 	switch {
 	case spec.Package == "":
 		reason = `the key package is missing: name the Go main package of a node, such as "package: ./cmd/node"`
-	case len(spec.Client.Program) > 0:
-		reason = "client.program is a process in real time, which cannot reach simulated nodes: describe HTTP requests"
-	case slices.ContainsFunc(spec.Form, func(step command.Step) bool { return len(step.Command) > 0 }):
-		reason = "a command of form is a child process, which cannot be simulated: describe an HTTP request"
+	case len(spec.Client.Program) > 0 && !virtual.HasPackage(spec, spec.Client.Program):
+		reason = needsPackage("client.program", spec.Client.Program)
+	case formStep >= 0:
+		reason = needsPackage("a command of form", spec.Form[formStep].Command)
 	case len(spec.Start) == 0:
 		reason = "start must be the command line of the Go program, because a simulation does not read the image"
 	case slices.Contains(wrappers, filepath.Base(spec.Start[0])):
@@ -59,6 +62,12 @@ func (virtualTime) validate(p *Plan) error {
 	return &UsageError{"system-file", p.SystemFile, reason}
 }
 
+// needsPackage explains that a command line cannot be simulated as it is.
+func needsPackage(key string, argv []string) string {
+	return fmt.Sprintf("%s is a child process, which cannot be simulated: describe HTTP requests, or name its Go package, "+
+		`as in "packages: {%s: ./cmd/tool}"`, key, filepath.Base(argv[0]))
+}
+
 // buildVirtual builds the program of a valid plan, and returns what its system can do in virtual time.
 func (p *Plan) buildVirtual(
 	ctx context.Context, progress io.Writer,
@@ -67,14 +76,16 @@ func (p *Plan) buildVirtual(
 	if err != nil {
 		return nil, nil, systems.Capabilities{}, err
 	}
-	options := virtual.BuildOptions{Progress: progress, Install: spec.Install}
+	options := virtual.BuildOptions{Progress: progress, Install: spec.Install, Helpers: spec.Packages}
 	spec.Install = nil // it builds the real program
 	system, err := command.New(ctx, spec)
 	if err != nil {
 		return nil, nil, systems.Capabilities{}, err
 	}
 	can := systems.CapabilitiesOf(system)
-	can.StatusCommand = nil // it would be a child process
+	if can.StatusCommand != nil && !virtual.HasPackage(spec, spec.Status.Command) {
+		can.StatusCommand = nil
+	}
 	built, err := virtual.Build(ctx, spec.Directory, spec.Package, options)
 	if err != nil && ctx.Err() == nil {
 		err = &UsageError{"system-file", p.SystemFile, fmt.Sprintf("package %s: %v", spec.Package, err)}
@@ -105,8 +116,8 @@ func (virtualTime) execute(ctx context.Context, r *run, planned nemesis.Schedule
 	}
 	facts := &rundir.Program{Limits: slices.Clone(built.Limits)}
 	facts.SetReal(r.Dir, real)
-	if spec.Status != nil && can.Status == nil {
-		facts.Limits = append(facts.Limits, "status.command is a child process, which cannot be simulated")
+	if spec.Status != nil && !can.ReportsLeader() {
+		facts.Limits = append(facts.Limits, needsPackage("status.command", spec.Status.Command))
 	}
 	r.Update(func(f *Facts) {
 		f.Virtual = true

@@ -30,7 +30,7 @@ const (
 // caseVariable is the environment variable that identifies the processes of a case.
 const caseVariable = "STORM_CASE"
 
-// Parts of lines in the checker's output that mark the beginning of a phase (harness/deploy.go, harness/execute.go).
+// Parts of lines in the checker's output that mark the beginning of a phase.
 const (
 	nodesReady = " nodes ready ("
 	finalReads = "final reads on every node"

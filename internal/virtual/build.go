@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"go/version"
 	"io"
+	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -24,18 +25,20 @@ import (
 	"github.com/capsize-raft/capsize/internal/virtual/rewrite"
 )
 
-// built has the programs that this process has built, by directory, package and tags. A search tests one version of the
+// built has the programs that this process has built, by what they were built from. A search tests one version of the
 // source, even if the user edits it meanwhile.
 var built = struct {
 	sync.Mutex
-	programs map[[3]string]*Program
+	programs map[string]*Program
 	delve    string // see UseDelve
-}{programs: make(map[[3]string]*Program)}
+}{programs: make(map[string]*Program)}
 
 // BuildOptions change how a program is built.
 type BuildOptions struct {
 	Progress io.Writer // tells a person what the build does; nil: nothing does
 	Install  []string  // the command that builds the real program; the simulation gets the same build tags
+	// Helpers has the packages of the programs that run beside the nodes, by their names.
+	Helpers map[string]string
 }
 
 // The pods of --workers have no compiler, so these variables have the path and the limits of the program that they run.
@@ -50,17 +53,15 @@ func Build(ctx context.Context, dir, pattern string, options BuildOptions) (*Pro
 		return nil, fmt.Errorf("whole programs run in virtual time only on Linux for amd64 and arm64, not on %s for %s",
 			runtime.GOOS, runtime.GOARCH)
 	}
-	path := filepath.Join(dir, pattern)
-	if filepath.IsAbs(pattern) {
-		path = pattern
+	var mains []mainPackage
+	for _, name := range slices.Sorted(maps.Keys(options.Helpers)) {
+		mains = append(mains, locate(dir, options.Helpers[name], name))
 	}
-	if info, err := os.Stat(path); err == nil && info.IsDir() {
-		dir, pattern = path, "." // it can be in another module than dir
-	}
+	mains = append(mains, locate(dir, pattern, ""))
 	built.Lock()
 	defer built.Unlock()
 	tags := buildTags(options.Install)
-	key := [3]string{dir, pattern, tags}
+	key := fmt.Sprintf("%q %q", mains, tags)
 	if p := built.programs[key]; p != nil {
 		return p, nil
 	}
@@ -80,11 +81,29 @@ func Build(ctx context.Context, dir, pattern string, options BuildOptions) (*Pro
 	defer func() { _ = work.Remove() }() // the next build removes what remains
 	name := fmt.Sprintf("%.8x", sha256.Sum256(fmt.Append(nil, key, built.delve)))
 	p := &Program{path: filepath.Join(cache, name), delve: built.delve, tags: tags}
-	if err := p.build(ctx, dir, pattern, work.Path, cmp.Or(options.Progress, io.Discard)); err != nil {
+	if err := p.build(ctx, mains, work.Path, cmp.Or(options.Progress, io.Discard)); err != nil {
 		return nil, errors.Join(ctx.Err(), err)
 	}
 	built.programs[key] = p
 	return p, nil
+}
+
+// mainPackage is a program that becomes part of a simulator.
+type mainPackage struct {
+	dir, pattern string // for the go command
+	helper       string // the name of the program; empty for that of the nodes
+}
+
+// locate returns the package that a pattern names in a directory.
+func locate(dir, pattern, helper string) mainPackage {
+	path := filepath.Join(dir, pattern)
+	if filepath.IsAbs(pattern) {
+		path = pattern
+	}
+	if info, err := os.Stat(path); err == nil && info.IsDir() {
+		return mainPackage{dir: path, pattern: ".", helper: helper} // it can be in another module than dir
+	}
+	return mainPackage{dir: dir, pattern: pattern, helper: helper}
 }
 
 // tagsFlag matches the flag -tags of the go command, also within the script of a shell. Arguments end with a zero byte.
@@ -99,20 +118,19 @@ func buildTags(argv []string) string {
 	return strings.Join(strings.Fields(cmp.Or(match[1:]...)), ",")
 }
 
-// build compiles the simulator, unless the cache has that of the same source and the same checker.
-func (p *Program) build(ctx context.Context, dir, pattern, work string, progress io.Writer) error {
-	hooks, err := overlay.Generate(ctx, dir)
+// build compiles the simulator, unless the cache has that of the same source and the same checker. The program of the
+// nodes is the last of mains.
+func (p *Program) build(ctx context.Context, mains []mainPackage, work string, progress io.Writer) error {
+	node := mains[len(mains)-1]
+	hooks, err := overlay.Generate(ctx, node.dir)
 	if err != nil {
 		return err
 	}
-	source, err := rewrite.Load(ctx, dir, pattern, work, rewrite.Listing{Env: hooks.ListEnv(), Tags: p.tags})
+	sources, err := p.load(ctx, mains, work, rewrite.Listing{Env: hooks.ListEnv(), Tags: p.tags})
 	if err != nil {
 		return err
 	}
-	for _, pkg := range source.Cgo {
-		p.Limits = append(p.Limits, "cgo cannot be simulated, so "+pkg+" was built without it")
-	}
-	stamp, err := stampOf(source, hooks.Version)
+	stamp, err := stampOf(sources, hooks.Version)
 	if err != nil {
 		return fmt.Errorf("identify the source: %w", err)
 	}
@@ -120,10 +138,8 @@ func (p *Program) build(ctx context.Context, dir, pattern, work string, progress
 		return nil
 	}
 	began := time.Now()
-	fmt.Fprintf(progress, "building %s for virtual time\n", filepath.Join(dir, pattern))
-	main, err := source.Write(work, rewrite.Options{
-		Simulator: self.Module + "/internal/virtual/simulator", Standard: overlay.ProcessVariables,
-	})
+	fmt.Fprintf(progress, "building %s for virtual time\n", filepath.Join(node.dir, node.pattern))
+	main, err := writeCopies(work, mains, sources)
 	if err != nil {
 		return blameOlderGo(err, hooks.Version)
 	}
@@ -149,6 +165,46 @@ func (p *Program) build(ctx context.Context, dir, pattern, work string, progress
 	return nil
 }
 
+// load lists the packages of each program, and notes what the build leaves out of them.
+func (p *Program) load(
+	ctx context.Context, mains []mainPackage, work string, how rewrite.Listing,
+) (sources []*rewrite.Program, err error) {
+	for _, main := range mains {
+		source, err := rewrite.Load(ctx, main.dir, main.pattern, work, how)
+		if err != nil && main.helper != "" {
+			return nil, fmt.Errorf("packages.%s: %w", main.helper, err)
+		}
+		if err != nil {
+			return nil, err
+		}
+		for _, pkg := range source.Cgo {
+			p.Limits = append(p.Limits, "cgo cannot be simulated, so "+pkg+" was built without it")
+		}
+		sources = append(sources, source)
+	}
+	return sources, nil
+}
+
+// writeCopies writes the copies of all programs below a directory, and returns the main package that links them.
+func writeCopies(dir string, mains []mainPackage, sources []*rewrite.Program) (main string, err error) {
+	var helpers []string
+	for i, source := range sources {
+		options := rewrite.Options{
+			Simulator: self.Module + "/internal/virtual/simulator", Standard: overlay.ProcessVariables,
+			Helper: mains[i].helper,
+		}
+		if options.Helper == "" {
+			options.Helpers = helpers
+		}
+		main, err = source.Write(dir, options)
+		if err != nil {
+			return "", err
+		}
+		helpers = append(helpers, main)
+	}
+	return main, nil
+}
+
 // blameOlderGo adds the likely cause to an error in source that the toolchain may understand, but not this program.
 func blameOlderGo(err error, toolchain string) error {
 	own := version.Lang(runtime.Version())
@@ -165,8 +221,8 @@ func (p *Program) hasStamp(stamp string) bool {
 	return err == nil && string(before) == stamp
 }
 
-// stampOf identifies the source of a program, the toolchain, and the checker, which stands for Capsize's own source.
-func stampOf(source *rewrite.Program, toolchain string) (string, error) {
+// stampOf identifies the source of the programs, the toolchain, and the checker, which stands for Capsize's own source.
+func stampOf(sources []*rewrite.Program, toolchain string) (string, error) {
 	checker, err := os.Executable()
 	if err != nil {
 		return "", err
@@ -175,8 +231,15 @@ func stampOf(source *rewrite.Program, toolchain string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	digest, err := source.Digest()
-	return fmt.Sprintln(digest, toolchain, info.Size(), info.ModTime().UnixNano()), err
+	stamp := fmt.Sprintln(toolchain, info.Size(), info.ModTime().UnixNano())
+	for _, source := range sources {
+		digest, err := source.Digest()
+		if err != nil {
+			return "", err
+		}
+		stamp += digest + "\n"
+	}
+	return stamp, nil
 }
 
 // writeWorkspace makes the copies in a directory a module, which finds Capsize's source beside it. Its go line is that

@@ -26,13 +26,14 @@ func Simulates(fault schedule.Fault, params schedule.Params) bool {
 
 // FaultsOf returns the function that reports whether a system has a fault in virtual time.
 func FaultsOf(spec *command.Spec) func(schedule.Fault, schedule.Params) bool {
+	canStop := spec.Stop == nil || len(spec.Stop.Command) == 0 || HasPackage(spec, spec.Stop.Command)
 	return func(fault schedule.Fault, params schedule.Params) bool {
 		name := fault.About().Name
 		switch {
 		case name == "readdress" && !spec.PeersByName:
 			return false
-		case spec.Stop != nil && spec.Stop.Signal == "" && (name == "term" || params.Is("signal", "term")):
-			return false // the command would be a child process
+		case !canStop && (name == "term" || params.Is("signal", "term")):
+			return false
 		case spec.Data == "" && name != "power-failure" && faults.NeedsData(name, params):
 			return false // a power failure affects the whole directory of the node then
 		}

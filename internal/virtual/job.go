@@ -7,11 +7,13 @@
 package virtual
 
 import (
+	"path/filepath"
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/run/load"
 	"github.com/capsize-raft/capsize/internal/run/phases"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
+	"github.com/capsize-raft/capsize/systems/command"
 )
 
 // Cluster is the kind of cluster in the plan of a simulated program.
@@ -45,4 +47,10 @@ type Result struct {
 	Stacks        string        // of the nodes' goroutines, if a node did not answer its final reads
 	Virtual       time.Duration // that the run took
 	Last          bool          // the simulator exits after this job
+}
+
+// HasPackage reports whether a command line of a system file starts a Go program that the simulation has.
+func HasPackage(spec *command.Spec, argv []string) bool {
+	name := filepath.Base(argv[0])
+	return spec.Packages[name] != "" || len(spec.Start) > 0 && name == filepath.Base(spec.Start[0])
 }

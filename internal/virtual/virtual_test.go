@@ -238,11 +238,13 @@ func TestWhatCannotBeSimulatedIsRejectedBeforeABuild(t *testing.T) {
 	const requests = "client: {get: {method: GET, path: /, answers: [{means: fail}]}, " +
 		"put: {method: PUT, path: /, answers: [{means: ok}]}}\n"
 	for text, want := range map[string]string{
-		"start: [./a]\n" + requests:                                       "the key package is missing",
-		"package: .\nstart: [/bin/sh, -c, a]\n" + requests:                "not of /bin/sh",
-		"package: .\nstart: [./a]\nclient: {program: [a]}":                "client.program is a process in real time",
-		"package: .\nstart: [./a]\nform: [{command: [./a]}]\n" + requests: "a command of form",
-		"package: .\nstart: [./a]\n" + requests:                           "",
+		"start: [./a]\n" + requests:                                             "the key package is missing",
+		"package: .\nstart: [/bin/sh, -c, a]\n" + requests:                      "not of /bin/sh",
+		"package: .\nstart: [./a]\nclient: {program: [b]}":                      "client.program is a child process",
+		"package: .\npackages: {b: ./b}\nstart: [./a]\nclient: {program: [b]}":  "",
+		"package: .\nstart: [./a]\nform: [{command: [./a, join]}]\n" + requests: "",
+		"package: .\nstart: [./a]\nform: [{command: [./b]}]\n" + requests:       "a command of form",
+		"package: .\nstart: [./a]\n" + requests:                                 "",
 	} {
 		path := filepath.Join(t.TempDir(), "a.yaml")
 		if err := os.WriteFile(path, []byte("name: a\nports: {client: {number: 80}}\n"+text), 0o644); err != nil {

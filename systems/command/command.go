@@ -187,7 +187,9 @@ func (s *System) newProgram(c clusters.Cluster, node string) *programClient {
 		Node: node, Index: slices.Index(c.Nodes(), node), Groups: s.spec.groupCount(), settings: s.spec.settings,
 		ports: slices.Sorted(maps.Keys(s.spec.Ports)), dial: dialer(c, node),
 	}
-	return &programClient{spec: s.spec, node: node, argv: fillAll(s.spec.Client.program, view), nodeAt: s.nodeAt(c)}
+	return &programClient{
+		spec: s.spec, node: node, cluster: c, argv: fillAll(s.spec.Client.program, view), nodeAt: s.nodeAt(c),
+	}
 }
 
 // Client returns a client without a connection. A type assertion on it shows what the clients of Open can do.

@@ -8,18 +8,15 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
-	"os/exec"
 	"slices"
 	"strings"
 	"sync"
-	"syscall"
 	"time"
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/adapters/helper"
 	"github.com/capsize-raft/capsize/internal/base/answers"
-	"github.com/capsize-raft/capsize/internal/base/platform"
 	"github.com/capsize-raft/capsize/internal/base/wait"
 	"github.com/capsize-raft/capsize/systems"
 )
@@ -94,6 +91,7 @@ const (
 type programClient struct {
 	spec     *Spec
 	node     string
+	cluster  clusters.Cluster
 	argv     []string
 	nodeAt   func(leader string) string
 	process  *clientProcess
@@ -104,8 +102,8 @@ type programClient struct {
 
 // clientProcess is a running client program.
 type clientProcess struct {
-	command *exec.Cmd
-	input   io.WriteCloser
+	*helper.Process
+	status  string        // how it has exited; valid once ended is closed
 	answers chan []byte   // lines of output; closed when the program closes its output
 	ended   chan struct{} // closed when the process has exited
 	errors  *lastLines
@@ -239,7 +237,7 @@ func (c *programClient) perform(ctx context.Context, r request) (histories.Reply
 // start starts the program, if necessary, and waits until it is ready.
 func (c *programClient) start(ctx context.Context) error {
 	if c.process == nil {
-		process, err := startClient(c.spec.Directory, c.argv)
+		process, err := c.startProcess()
 		if err != nil {
 			return histories.InHarness(fmt.Errorf("start the client program: %w", err))
 		}
@@ -317,48 +315,34 @@ func (c *programClient) Close() error {
 	return nil
 }
 
-func startClient(directory string, argv []string) (*clientProcess, error) {
-	p := &clientProcess{
-		command: exec.Command(argv[0], argv[1:]...), answers: make(chan []byte), ended: make(chan struct{}),
-		errors: new(lastLines),
-	}
-	p.command.Dir = directory
-	p.command.Stderr = p.errors
-	// Ctrl-C must reach only the checker, which stops its clients
-	p.command.SysProcAttr = platform.OwnGroup()
-	p.command.WaitDelay = endGrace
-	var err error
-	if p.input, err = p.command.StdinPipe(); err != nil {
-		return nil, err
-	}
-	output, err := p.command.StdoutPipe()
+func (c *programClient) startProcess() (*clientProcess, error) {
+	stderr := new(lastLines)
+	process, err := helper.Start(c.cluster, helper.Command{Dir: c.spec.Directory, Argv: c.argv, Stderr: stderr})
 	if err != nil {
 		return nil, err
 	}
-	if err := p.command.Start(); err != nil {
-		return nil, err
-	}
-	go p.listen(output)
+	p := &clientProcess{Process: process, answers: make(chan []byte), ended: make(chan struct{}), errors: stderr}
+	go p.listen()
 	return p, nil
 }
 
 // listen passes on the program's lines until the process exits.
-func (p *clientProcess) listen(output io.Reader) {
+func (p *clientProcess) listen() {
 	defer close(p.ended)
-	lines := bufio.NewScanner(output)
+	lines := bufio.NewScanner(p.Stdout)
 	lines.Buffer(nil, answers.MaxBytes+len("\n"))
 	for lines.Scan() {
 		p.answers <- slices.Clone(lines.Bytes())
 	}
 	p.tooLong = errors.Is(lines.Err(), bufio.ErrTooLong)
 	close(p.answers)
-	_ = p.command.Wait() // the operation returns the error
+	p.status = p.Wait()
 }
 
 // ask sends a line and waits for the program's next line.
 func (p *clientProcess) ask(ctx context.Context, line []byte) ([]byte, error) {
 	written := make(chan error, 1)
-	go func() { _, err := p.input.Write(line); written <- err }()
+	go func() { _, err := p.Stdin.Write(line); written <- err }()
 	for {
 		select {
 		case <-ctx.Done():
@@ -382,12 +366,12 @@ func (p *clientProcess) exitError() error {
 	if p.kill(); p.tooLong {
 		return fmt.Errorf("read the client program's line: %w", answers.ErrTooLong)
 	}
-	return fmt.Errorf("the client program exited: %s%s", p.command.ProcessState, p.errors)
+	return fmt.Errorf("the client program exited: %s%s", p.status, p.errors)
 }
 
 // end closes the program's input, and kills the program if it does not exit.
 func (p *clientProcess) end() {
-	_ = p.input.Close() // may be closed already
+	_ = p.Stdin.Close() // may be closed already
 	select {
 	case <-p.ended:
 	case <-time.After(endGrace):
@@ -400,9 +384,9 @@ func (p *clientProcess) kill() {
 	if wait.Closed(p.ended) {
 		return // its ID may belong to another process by now
 	}
-	_ = p.input.Close()                                        // may be closed already
-	_ = platform.Kill(-p.command.Process.Pid, syscall.SIGKILL) // may have exited
-	for range p.answers {                                      // discard late lines
+	_ = p.Stdin.Close() // may be closed already
+	p.Kill()
+	for range p.answers { // discard late lines
 	}
 	<-p.ended
 }

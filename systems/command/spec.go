@@ -27,6 +27,9 @@ type Spec struct {
 	// Package is the Go package of the node's program, which checker simulate builds: a directory relative to the
 	// file, or an import path of the module there.
 	Package string `yaml:"package,omitempty"`
+	// Packages has the Go packages of the client program and of the commands, by the names of their programs. They are
+	// written like Package, and checker simulate runs them inside the simulation.
+	Packages map[string]string `yaml:"packages,omitempty"`
 	// Image is a container image with the node's program. It is started as the image says, unless Start or Args is set.
 	Image string `yaml:"image,omitempty"`
 	// Args replace the image's CMD, the arguments of its entry point. They are templates like Start.

@@ -166,7 +166,7 @@ func (j *Job) addSystemFile(ctx context.Context, plan *harness.Plan) error {
 		return err
 	}
 	if plan.Cluster == virtual.Cluster {
-		options := virtual.BuildOptions{Progress: j.Out, Install: spec.Install}
+		options := virtual.BuildOptions{Progress: j.Out, Install: spec.Install, Helpers: spec.Packages}
 		built, err := virtual.Build(ctx, spec.Directory, spec.Package, options)
 		if err != nil {
 			return err

@@ -62,12 +62,20 @@ const errEnded = syscall.EIO
 func (h *Host) Start(c Command) {
 	p := h.newProcess(c)
 	h.mu.Lock()
+	h.process = p
+	h.mu.Unlock()
+	p.start()
+}
+
+func (p *Process) start() {
+	h := p.host
+	h.mu.Lock()
 	defer h.mu.Unlock()
 	// Many programs seed their timeouts with the time, so no two may start at the same instant.
 	delay := time.Duration(h.random.Int64N(int64(maxStartTime)))
 	p.life.Go(func() {
 		time.Sleep(delay)
-		c.Main()
+		p.command.Main()
 		p.Exit(0)
 	})
 }
@@ -85,7 +93,6 @@ func (h *Host) newProcess(c Command) *Process {
 	p.descriptors[syscall.Stderr] = newDescription(output{p}, syscall.O_WRONLY)
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.process = p
 	p.setClock(h.clock)
 	return p
 }

@@ -13,6 +13,8 @@ import (
 	"runtime"
 	"slices"
 	"strings"
+
+	"github.com/capsize-raft/capsize/internal/base/files"
 )
 
 // Options connect the copy with the simulation.
@@ -23,6 +25,22 @@ type Options struct {
 	// Standard has the variables of the standard library of which each process has its own, such as "os.Args". The
 	// function os.CapsizeArgs returns its address. They have the first numbers.
 	Standard []string
+	// Helper is the name of a program that runs beside the nodes; empty for their own. Its main package becomes one that
+	// can be imported, and calls AddHelper(name string, variables int, run func()) of the simulator.
+	Helper string
+	// Helpers are the import paths of the helpers, which the program of the nodes links.
+	Helpers []string
+}
+
+// prefix precedes the import paths of the copies. Each helper has copies of its own, because its module can have other
+// versions of the same packages.
+func (o *Options) prefix() string { return Prefix + o.subdirectory() }
+
+func (o *Options) subdirectory() string {
+	if o.Helper == "" {
+		return ""
+	}
+	return "helper-" + files.SafeName(o.Helper, "-", '_') + "/"
 }
 
 // copier holds what the packages that were copied so far declare.
@@ -54,12 +72,12 @@ func (p *Program) Write(dir string, o Options) (main string, err error) {
 			return "", p.blameCgo(err)
 		}
 		if !pkg.Standard {
-			if err := c.copy(checked, filepath.Join(dir, pkg.ImportPath)); err != nil {
+			if err := c.copy(checked, filepath.Join(dir, o.subdirectory(), pkg.ImportPath)); err != nil {
 				return "", fmt.Errorf("copy %s: %w", pkg.ImportPath, err)
 			}
 		}
 	}
-	return Prefix + p.main().ImportPath, nil
+	return o.prefix() + p.main().ImportPath, nil
 }
 
 // checked is a package with its syntax and its types.
@@ -173,7 +191,7 @@ func (c *copier) copy(pkg *checked, dir string) error {
 	var imports, calls strings.Builder
 	for _, path := range slices.Sorted(slices.Values(pkg.Imports)) {
 		if number, copied := c.inits[path]; copied {
-			fmt.Fprintf(&imports, "import _capsize%d %q\n", number, Prefix+path)
+			fmt.Fprintf(&imports, "import _capsize%d %q\n", number, c.prefix()+path)
 			fmt.Fprintf(&calls, "\t_capsize%d.CapsizeInit%[1]d()\n", number)
 		}
 	}
@@ -207,12 +225,36 @@ func (c *copier) copy(pkg *checked, dir string) error {
 	var head, tail string
 	if pkg.Name == "main" {
 		fmt.Fprintf(&imports, "import _capsizeSimulator %q\n", c.Simulator)
-		head = debugDirectives(pkg.DefaultGODEBUG)
-		tail = fmt.Sprintf("func main() { _capsizeSimulator.Main(%d, func() { CapsizeInit%d(); %s() }) }\n",
-			2*max(c.counts[0], c.counts[1])+2, own, renamedMain)
+		for i, path := range c.Helpers {
+			fmt.Fprintf(&imports, "import _capsizeHelper%d %q\n", i, path)
+		}
+		head, tail = c.entryPoint(pkg.listed, own)
 	}
-	text := fmt.Sprintf(initFile, head, pkg.Name, &imports, own, &calls, tail)
+	text := fmt.Sprintf(initFile, head, c.nameOf(pkg.listed), &imports, own, &calls, tail)
 	return writeFile(filepath.Join(dir, "capsize.init.go"), []byte(text))
+}
+
+// entryPoint returns what a main package gets before and after the rest of its initFile. init is its number there.
+func (c *copier) entryPoint(pkg *listed, init int) (head, tail string) {
+	variables := 2*max(c.counts[0], c.counts[1]) + 2
+	arguments := fmt.Sprintf("%d, func() { CapsizeInit%d(); %s() }", variables, init, renamedMain)
+	if c.Helper != "" {
+		return "", fmt.Sprintf("func CapsizeAdd() { _capsizeSimulator.AddHelper(%q, %s) }\n", c.Helper, arguments)
+	}
+	var adds strings.Builder
+	for i := range c.Helpers {
+		fmt.Fprintf(&adds, "_capsizeHelper%d.CapsizeAdd(); ", i)
+	}
+	tail = fmt.Sprintf("func main() { %s_capsizeSimulator.Main(%s) }\n", &adds, arguments)
+	return debugDirectives(pkg.DefaultGODEBUG), tail
+}
+
+// nameOf returns the name of the copy of a package.
+func (c *copier) nameOf(pkg *listed) string {
+	if pkg.Name == "main" && c.Helper != "" {
+		return "helper"
+	}
+	return pkg.Name
 }
 
 // initFile initializes a package once for each process. The function has a number in its name because of dot imports.

@@ -161,7 +161,7 @@ func (s *source) rewritten(pkg *listed) []byte {
 	for _, spec := range s.file.Imports {
 		path, _ := strconv.Unquote(spec.Path.Value) // it was parsed
 		if _, copied := s.inits[path]; copied {
-			s.edits = append(s.edits, edit{spec.Path.Pos(), spec.Path.End(), strconv.Quote(Prefix + path)})
+			s.edits = append(s.edits, edit{spec.Path.Pos(), spec.Path.End(), strconv.Quote(s.prefix() + path)})
 		}
 	}
 	for _, comments := range s.file.Comments {
@@ -175,6 +175,9 @@ func (s *source) rewritten(pkg *listed) []byte {
 				s.edits = append(s.edits, edit{c.Pos(), c.End(), link})
 			}
 		}
+	}
+	if name := s.nameOf(pkg); name != pkg.Name {
+		s.edits = append(s.edits, edit{s.file.Name.Pos(), s.file.Name.End(), name})
 	}
 	if s.needsRuntime {
 		s.edits = append(s.edits, edit{s.file.Name.End(), s.file.Name.End(), `; import _capsize "runtime"`})

@@ -21,6 +21,7 @@ type hosts struct {
 	nodes            map[string]*node
 	network          *kernel.Network
 	ports            []clusters.Port
+	helpers          helpers
 	fixedPorts       map[string]int // by name: the ports that the program does not learn from its adapter
 	byName           bool           // the nodes know each other by their names
 }

@@ -3,6 +3,7 @@
 package simulator
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -41,17 +42,18 @@ func (t *test) forFaults() faults.Cluster {
 	return cluster
 }
 
-// stop sends the signal with which the system is shut down.
+// stop asks a node to shut down, with the command or the signal of its system. It does not wait.
 func (t *test) stop(node string) {
-	signal := unix.SIGTERM
-	if stop := t.spec.Stop; stop != nil {
-		signal = unix.SignalNum("SIG" + stop.Signal)
-	}
 	n := t.hosts.nodes[node]
 	n.mu.Lock()
 	n.asked = true
 	n.mu.Unlock()
-	n.host.Signal(signal)
+	how := t.system.Adapter.Process(t.hosts, node).Stop
+	if len(how.Argv) == 0 {
+		n.host.Signal(unix.SignalNum("SIG" + cmp.Or(how.Signal, "TERM")))
+		return
+	}
+	go func() { _, _ = t.hosts.output(context.Background(), node, how.Argv) }() // the nemesis sees whether the node exits
 }
 
 // hold holds the messages of exactly these pairs, and the clients of exactly these nodes.

@@ -145,13 +145,14 @@ func (t *test) addNode(name, data string) error {
 	return n.openLog()
 }
 
-// install copies the files of the system file to the nodes, except for the program, which need not exist.
+// install copies the files of the system file to the nodes, except for the Go programs, which need not exist.
 func (t *test) install() error {
 	first := t.Nodes[0]
 	argv := t.system.Adapter.Process(t.hosts, first).Argv
 	program, _ := filepath.Rel(t.hosts.nodes[first].Dir(), argv[0]) // or it is in $PATH
 	t.spec.Files = slices.DeleteFunc(t.spec.Files, func(f command.File) bool {
-		return filepath.Clean(cmp.Or(f.To, filepath.Base(f.From))) == program
+		name := filepath.Clean(cmp.Or(f.To, filepath.Base(f.From)))
+		return name == program || t.spec.Packages[filepath.Base(name)] != ""
 	})
 	files, err := t.system.Adapter.Files(context.Background())
 	if err != nil {

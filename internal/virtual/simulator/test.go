@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -62,6 +63,8 @@ func (t *test) prepare() error {
 	t.network = kernel.NewNetwork(t.links, append(slices.Clip(t.Nodes), clusters.Client))
 	t.hosts = newHosts(t.Nodes, t.system.Adapter.Ports(), t.network)
 	t.hosts.byName = t.spec.PeersByName
+	t.hosts.helpers.programs = maps.Clone(linkedHelpers)
+	t.hosts.helpers.programs[filepath.Base(t.spec.Start[0])] = goProgram{variables: t.variables, main: t.main}
 	t.system.Hosts = t.hosts
 	data := ""
 	needsData := func(step schedule.Step) bool { return faults.NeedsData(step.Fault, step.Params) }
@@ -101,8 +104,12 @@ func (t *test) loadSystem() (err error) {
 	if err != nil {
 		return err
 	}
+	can := systems.CapabilitiesOf(adapter)
+	if can.StatusCommand != nil && !virtual.HasPackage(t.spec, t.spec.Status.Command) {
+		can.StatusCommand = nil // the checker has noted that
+	}
 	t.system = phases.System{
-		Adapter: adapter, Can: systems.CapabilitiesOf(adapter), Groups: phases.GroupsOf(groups, t.Load.Placement),
+		Adapter: adapter, Can: can, Groups: phases.GroupsOf(groups, t.Load.Placement),
 		Workload: workload, Generator: t.Pace.Of(workload.NewGenerator(t.Pace.Seed, t.Clients)),
 	}
 	return nil
@@ -116,6 +123,7 @@ func (t *test) run() error {
 	if err != nil {
 		return err
 	}
+	t.hosts.helpers.clients = host
 	var output strings.Builder
 	done := make(chan int, 1)
 	host.Start(kernel.Command{
@@ -126,12 +134,13 @@ func (t *test) run() error {
 		err = fmt.Errorf("the clients failed: %s", &output)
 	}
 	t.result.Virtual = time.Since(t.origin)
-	problems := []error{err}
+	problems := []error{err, t.hosts.helpers.close()}
 	for _, name := range t.Nodes {
 		n := t.hosts.nodes[name]
 		problems = append(problems, n.host.Close())
 		t.result.Limits = append(t.result.Limits, n.host.Limits()...)
 	}
+	t.result.Limits = append(t.result.Limits, host.Limits()...)
 	slices.Sort(t.result.Limits)
 	t.result.Limits = slices.Compact(t.result.Limits)
 	problems = append(problems, host.Close())
@@ -145,7 +154,10 @@ func (t *test) newPhases() *phases.Run {
 	return phases.New(phases.Config{
 		Plan: t.Plan, System: t.system, Clock: now, History: t.history, Cluster: t.nemesis,
 		Observer: phases.NewObserver(t.history, t.system.Groups.Main),
-		Hooks:    phases.Hooks{Note: t.note, AfterFinalReads: t.keepStacks, AwaitRelease: t.awaitRelease},
+		Hooks: phases.Hooks{
+			Note: t.note, AfterFinalReads: t.keepStacks, AwaitRelease: t.awaitRelease,
+			Output: t.hosts.output,
+		},
 	})
 }
 

@@ -1,0 +1,71 @@
+package virtual_test
+
+import (
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/base/testenv"
+	"github.com/capsize-raft/capsize/internal/virtual"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
+)
+
+func TestHelpersInGoRunInsideTheSimulation(t *testing.T) {
+	testenv.Slow(t)
+	t.Cleanup(virtual.EndSimulators)
+	run := func(setting string) (*harness.Judgement, string) {
+		plan := virtualPlan(t, "testdata/lines/lines.yaml")
+		plan.Seed = 1
+		plan.Nodes = 1
+		plan.Rate = 100
+		plan.MinOK = 10
+		plan.TimeLimit = 5 * time.Second
+		plan.Nemesis = []string{"pause"}
+		plan.Settings = []string{setting}
+		judgement, report, err := harness.Run(t.Context(), plan, io.Discard, false)
+		if err != nil {
+			t.Fatal(err)
+		}
+		history, err := os.ReadFile(harness.Directory(report.Dir).History())
+		if err != nil {
+			t.Fatal(err)
+		}
+		return judgement, string(history)
+	}
+	valid, history := run("stale=false")
+	if valid.Status != harness.StatusValid || !strings.Contains(history, `"term":7`) {
+		t.Errorf("%s: %s; the status command has answered: %t", valid.Verdict, valid.Headline, strings.Contains(history, `"term":7`))
+	}
+	if _, again := run("stale=false"); again != history {
+		t.Error("the seed has given another history")
+	}
+	if stale, _ := run("stale=true"); stale.Status != harness.StatusInvalid {
+		t.Errorf("a server that ignores writes is %s: %s", stale.Verdict, stale.Headline)
+	}
+	forks, _ := run("client=fork")
+	if forks.Status != harness.StatusFailed || !strings.Contains(forks.Headline, "client: ") {
+		t.Errorf("with a client that cannot be simulated the run is %s: %s", forks.Verdict, forks.Headline)
+	}
+}
+
+func TestAStopCommandEndsASimulatedNode(t *testing.T) {
+	testenv.Slow(t)
+	t.Cleanup(virtual.EndSimulators)
+	plan := virtualPlan(t, "testdata/lines/lines.yaml")
+	plan.Nodes = 1
+	plan.Rate = 20
+	plan.TimeLimit = 3 * time.Second
+	faults := &schedule.Schedule{Steps: []schedule.Step{{At: time.Second, Duration: time.Second, Fault: "term", Target: "n1"}}}
+	result, err := harness.RunOptions{Faults: faults, OmitReports: true}.Run(t.Context(), plan)
+	if err != nil {
+		t.Fatal(err)
+	}
+	log, err := os.ReadFile(filepath.Join(harness.Directory(result.Report.Dir).Node("n1"), "db.log"))
+	if err != nil || !strings.Contains(string(log), "shutting down") {
+		t.Errorf("the log is %q: %v", log, err)
+	}
+}
