@@ -2,6 +2,7 @@ package histories
 
 import (
 	"encoding/binary"
+	"fmt"
 	"hash/fnv"
 	"math"
 	"regexp"
@@ -73,11 +74,16 @@ func TextOf(n int64) (text string, is bool) {
 // wordPattern matches each integer that may be a word: all of them have 19 digits.
 var wordPattern = regexp.MustCompile(`-\d{19}\b`)
 
-// Spell replaces the integers in a sentence by the texts for which they stand, in quotes.
+const maxSpelt = 1000 // characters
+
+// Spell replaces the integers in a sentence by the texts for which they stand, in quotes. It shortens a very long text.
 func Spell(sentence string) string {
 	return wordPattern.ReplaceAllStringFunc(sentence, func(digits string) string {
 		n, err := strconv.ParseInt(digits, 10, 64)
 		if text, is := TextOf(n); is && err == nil {
+			if start := fmt.Sprintf("%.*s", maxSpelt, text); start != text {
+				text = start + "…"
+			}
 			return string(appendString(nil, text))
 		}
 		return digits

@@ -280,7 +280,8 @@ func (h *History) infer() (string, error) {
 func (h *History) withoutClients() error {
 	switch {
 	case h.count == 0 && len(h.report.Operations) == 0:
-		return &Refusal{Reason: h.source + " has no events: want a history with operations of clients"}
+		return &Refusal{Reason: fmt.Sprintf("%s has no events if it is read as %s: want a history with operations of clients",
+			h.source, h.report.Format)}
 	case h.foreign:
 		return &Refusal{Reason: h.source + " has only operations that are ignored: want some of clients, whose processes " +
 			"are integers"}
