@@ -44,6 +44,7 @@ var (
 
 const (
 	maxSteps      = 1_000_000 // of a pass
+	stepsPerOp    = 100       // in addition, so that a history is not undecided only because it is long
 	maxAllSteps   = 6_000_000 // of the pass that tries everything
 	maxDifficult  = 2         // results for which fullBudget is used
 	nearDifficult = 60        // events around such a result
@@ -67,7 +68,7 @@ func CheckSums(ctx context.Context, object Sums, ops []SumOp) Result {
 	var difficult []int
 	steps := int64(0)
 	for len(difficult) <= maxDifficult && ctx.Err() == nil {
-		s := newSums(object, ops, quickBudget, maxSteps)
+		s := newSums(object, ops, quickBudget, maxSteps+stepsPerOp*len(ops))
 		s.difficult = difficult
 		result := s.run(ctx)
 		if steps += result.Steps; result.Outcome != Unknown {
