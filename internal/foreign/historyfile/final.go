@@ -59,7 +59,8 @@ func (h *History) ending() ending {
 			waited := end.timed && e.Time-h.events[max(0, change)].Time >= consistency.Convergence
 			end.paused = end.paused || waited
 			latest[e.Process] = len(end.reads)
-			end.reads = append(end.reads, endingRead{invoke: i, completion: i, namesNode: e.Node != "", last: true, waited: waited})
+			read := endingRead{invoke: i, completion: i, namesNode: e.Node != "", last: true, waited: waited}
+			end.reads = append(end.reads, read)
 		case hasRead:
 			end.reads[before].completion = i
 		}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"os"
 	"slices"
 	"strings"
 
@@ -48,6 +49,9 @@ func (h *History) refuseIfOrderMatters(ctx context.Context, byLines rundir.Statu
 	refusal := func(consequence string) error {
 		return &Refusal{Reason: fmt.Sprintf("%s: %s, and %s: sort the lines, or if their order is right, pass a --mapping "+
 			"whose input ignores the fields that contradict it", h.source, h.report.Disorder, consequence)}
+	}
+	if info, err := os.Stat(h.source); err != nil || !info.IsDir() && !info.Mode().IsRegular() {
+		return refusal("it cannot be read a second time to compare both orders")
 	}
 	sorted, err := open(ctx, &History{source: h.source, options: h.options, sorted: true})
 	if errors.As(err, new(*Refusal)) {
