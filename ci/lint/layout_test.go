@@ -38,7 +38,7 @@ var mayImport = map[string][]string{
 	"harness":                  {"internal/deploy", "internal/virtual", "simulation/reference", "internal/search", "internal/foreign", "internal/publish", "internal/run", "raftnode/kv", "mistakes", "reports", "programs", "checkers", "workloads", "nemesis", "systems", "clusters", "histories"},
 	"internal/deploy":          {"internal/run", "programs", "reports", "checkers", "nemesis", "systems", "clusters", "histories"},
 	"internal/deploy/build":    {"systems", "clusters"},
-	"internal/virtual":         {"internal/deploy/build", "simulation/faults", "simulation/network", "internal/run", "checkers", "workloads", "nemesis/schedule", "systems", "clusters", "histories"},
+	"internal/virtual":         {"internal/deploy/build", "internal/adapters", "simulation/faults", "simulation/network", "internal/run", "checkers", "workloads", "nemesis/schedule", "systems", "clusters", "histories"},
 	"simulation":               {"internal/search", "internal/publish", "internal/run", "raftnode", "reports", "checkers", "workloads", "nemesis/builtin", "nemesis/schedule", "systems", "clusters", "histories"},
 	"simulation/reference":     {"simulation/faults", "internal/run", "internal/adapters", "raftnode", "checkers", "workloads", "nemesis/builtin", "nemesis/schedule", "systems", "clusters", "histories"},
 	"internal/search":          {"internal/run/rundir", "reports", "nemesis/schedule", "clusters", "histories"},

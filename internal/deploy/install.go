@@ -107,8 +107,8 @@ func (d *Deployment) makeCluster(ctx context.Context, need Needs) (clusters.Clus
 		})
 	default:
 		return local.New(local.Options{
-			Run: d.record.ID, Dir: d.record.Dir.Cluster(), Nodes: len(d.plan.Nodes), Ports: system.Ports(), BasePort: d.plan.BasePort,
-			Keep: d.plan.KeepData, Names: need.Names,
+			Run: d.record.ID, Dir: d.record.Dir.Cluster(), Nodes: len(d.plan.Nodes), Ports: system.Ports(),
+			BasePort: d.plan.BasePort, Keep: d.plan.KeepData, Names: need.Names,
 			Namespaces: d.plan.Cluster == "netns" || systems.CapabilitiesOf(system).OneAddress,
 		})
 	}

@@ -68,18 +68,22 @@ func (d *Deployment) newPhases() *phases.Run {
 func (d *Deployment) startNodes(ctx context.Context) error {
 	starting, cancel := context.WithCancel(ctx)
 	defer cancel()
-	done := make(chan error, 1)
-	go func() { done <- d.Phases.Start(starting, launcher{d}) }()
+	var err error
+	returned := make(chan struct{})
+	go func() {
+		defer close(returned)
+		err = d.Phases.Start(starting, launcher{d})
+	}()
 	select {
-	case err := <-done:
+	case <-returned:
 		return err
 	case exit := <-d.died:
 		cancel()
-		<-done
+		<-returned
 		return d.explainExit(context.WithoutCancel(ctx), exit)
 	case <-d.stopped:
 		cancel()
-		<-done
+		<-returned
 		return errors.New("the cluster did not start: the harness lost a host or an agent")
 	}
 }

@@ -24,8 +24,11 @@ import (
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
-// Only generated code calls Main, so this checks its type.
-var _ func(variables int, run func()) = simulator.Main
+// Only generated code calls these functions, so this checks their types.
+var (
+	_ func(variables int, run func())              = simulator.Main
+	_ func(name string, variables int, run func()) = simulator.AddHelper
+)
 
 const example = "../../docs/examples/unchanged/store.yaml"
 

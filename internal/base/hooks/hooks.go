@@ -44,7 +44,7 @@ func Reset() {
 }
 
 // Seed determines the order of goroutines, the choices of selects, the order of maps and all random numbers in the
-// bubbles that begin on one processor from now on. Code that depends on nothing else then does the same in each of them.
+// bubbles that begin on one processor from now on. Code that depends on nothing else then does the same in each.
 func Seed(seed uint64) {
 	if Installed() {
 		patched.CapsizeSeed(seed)

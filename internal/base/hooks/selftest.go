@@ -76,7 +76,7 @@ func stops(p *Process) bool {
 	return after(p.Resume, 15) == 1 && after(p.Pause, 10) == 1 && after(p.Resume, 2) == 2 && after(p.Kill, 60) == 2
 }
 
-// takesTurns needs goroutines to run in a random order. Go's own begins with the last one, and continues with the first.
+// takesTurns needs goroutines to run in a random order. Go's own begins with the last one, and then takes the first.
 func takesTurns(p *Process) bool {
 	const count = 32
 	ran := make(chan int, count)

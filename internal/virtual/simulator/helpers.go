@@ -52,6 +52,8 @@ type runningHelper struct {
 // succeeded is the status of a helper that has exited with 0.
 const succeeded = "exit status 0"
 
+var _ helper.Starter = (*hosts)(nil) // the adapter finds the method by a type assertion
+
 // StartHelper implements [helper.Starter].
 func (h *hosts) StartHelper(c helper.Command) (*helper.Process, error) {
 	return h.helpers.start(h.helpers.clients, c)

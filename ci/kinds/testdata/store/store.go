@@ -83,7 +83,7 @@ func (s *Store) forgetIdleGroups() {
 	}
 }
 
-// voteTwice logs a second vote between two stretches of output, so that neither the head nor the tail of the log has it.
+// voteTwice logs a second vote in the middle of much output, so that neither the head nor the tail of the log has it.
 func (s *Store) voteTwice() {
 	mebibyte := strings.Repeat(strings.Repeat("x", 1023)+"\n", 1024)
 	for i := range 40 {
