@@ -82,7 +82,7 @@ func debugLine(t *testing.T, plan *Plan, seed uint64) string {
 			quoted(filepath.Join(root, "bin")))
 	}
 	// Delve splits its build flags as a shell does.
-	build := lists.Join(append(buildFlags(), overlayFlag), " ", quoted)
+	build := lists.Join(append(buildFlags(), overlay.Optimized, overlayFlag), " ", quoted)
 	command := []string{"dlv", "test", "--build-flags=" + build, "--", "-test.run", pattern(t)}
 	if testing.Short() {
 		command = append(command, "-test.short")

@@ -71,6 +71,15 @@ func TestAnUnsupportedGoIsNamedInOneSentence(t *testing.T) {
 	}
 }
 
+func TestOnlyABuildForADebuggerKeepsTheStandardLibraryOptimized(t *testing.T) {
+	for value, want := range map[string]bool{"all=-N -l": true, "all=-d=checkptr": false} {
+		flags, _ := Test{}.settings(nil, []string{"go", "test", "-gcflags", value})
+		if (flags[len(flags)-1] == Optimized) != want {
+			t.Errorf("%s: %q", value, flags)
+		}
+	}
+}
+
 // otherGo stands for a go command of another release. It answers for the real one if GOTOOLCHAIN names a tested release.
 const otherGo = `#!/bin/sh
 case "$1 $GOTOOLCHAIN" in

@@ -9,6 +9,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"regexp"
 	"runtime/debug"
 	"slices"
 	"strings"
@@ -72,6 +73,12 @@ func goCommand(otherwise string) (dir string, arguments []string) {
 // unrecorded are the flags of the go command that a program does not record, or not always or not completely.
 var unrecorded = []string{"asmflags", "coverpkg", "gcflags", "ldflags", "mod", "modfile", "overlay", "toolexec"}
 
+// Optimized must follow a flag that turns the optimizations off, as debuggers do. Without them the hooks for system
+// calls need more stack than the linker allows for functions that cannot grow it.
+const Optimized = "-gcflags=std="
+
+var unoptimized = regexp.MustCompile(`^-gcflags=.*-N\b`)
+
 // settings returns the flags and the environment of a build.
 func (t Test) settings(recorded []debug.BuildSetting, arguments []string) (flags, env []string) {
 	for _, s := range recorded {
@@ -95,6 +102,9 @@ func (t Test) settings(recorded []debug.BuildSetting, arguments []string) (flags
 	}
 	if t.Cover != "" {
 		flags = append(flags, "-covermode="+t.Cover)
+	}
+	if slices.ContainsFunc(flags, unoptimized.MatchString) {
+		flags = append(flags, Optimized)
 	}
 	return flags, env
 }
