@@ -1,5 +1,5 @@
 // Package load makes the built-in workloads, and paces their operations. It takes plain values instead of a plan, so
-// that the worker of a simulation does not have to link the harness.
+// that a simulator does not have to link the harness.
 package load
 
 import (
