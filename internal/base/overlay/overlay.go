@@ -28,7 +28,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lists"
 )
 
-//go:embed all:_std
+//go:embed _std/*/*.go _std/*/*/*.go _std/*/*/*/*.go
 var added embed.FS
 
 var edits = slices.Concat(processEdits, turnEdits, programEdits)
