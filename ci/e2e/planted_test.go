@@ -107,7 +107,7 @@ func (u indiscreetUser) run(line, want string) {
 	c.Env = append(os.Environ(), "PLANTED=planted-by-name", "GITHUB_ACTIONS=true",
 		"GITHUB_STEP_SUMMARY="+filepath.Join(u.dir, "step-summary.md"))
 	status := c.run(u.t)
-	if found := plantedIn([]byte(c.out.String())); len(found) > 0 || !strings.Contains(c.out.String(), want) {
+	if found := plantedIn(c.out.Bytes()); len(found) > 0 || !strings.Contains(c.out.String(), want) {
 		u.t.Errorf("checker %s: exit status %d; it shows %q, or lacks %q:\n%s", line, status, found, want, &c.out)
 	}
 }
