@@ -99,7 +99,9 @@ func (virtualTime) describe(ctx context.Context, p *Plan, o RunOptions) (Descrip
 		return Description{}, err
 	}
 	traits := Traits{ReportsLeader: can.ReportsLeader()}
-	return Description{Traits: traits, Name: p.systemName(), Durable: spec.Data != "", simulates: virtual.FaultsOf(spec)}, nil
+	return Description{
+		Traits: traits, Name: p.systemName(), Durable: spec.Data != "", simulates: virtual.FaultsOf(spec),
+	}, nil
 }
 
 // execute lets a simulator run the plan. It asks Git for no commit, which would take longer than some simulations.

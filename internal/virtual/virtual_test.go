@@ -87,6 +87,14 @@ func TestEveryProcessBeginsAsARealOneWould(t *testing.T) {
 	}
 }
 
+func TestARefusalAtEveryStartDoesNotExcuseAnExitAfterARestart(t *testing.T) {
+	testenv.Long(t)
+	kill := schedule.Step{At: time.Second / 10, Duration: time.Second / 10, Fault: "kill", Target: "n1"}
+	if status, text := probe(t, 1, "survived at the start", kill); status != harness.StatusInvalid {
+		t.Errorf("%s: %s", status, text)
+	}
+}
+
 func TestTheEndOfAProcessAndWhatIsNotSimulatedAreNamed(t *testing.T) {
 	testenv.Long(t)
 	for then, want := range map[string]struct {

@@ -57,11 +57,13 @@ type mechanismRow struct {
 	Cells  []string
 }
 
-// Reference returns docs/faults.md: how to write a schedule, and every fault with its parameters and mechanisms.
-// The table of mechanisms has a column for each kind of cluster.
+// Reference returns the page of [ReferenceWith] for the kinds of cluster alone.
+//
+// Deprecated: use [ReferenceWith].
 func Reference() string { return ReferenceWith() }
 
-// ReferenceWith is like [Reference], with columns for further places.
+// ReferenceWith returns docs/faults.md: how to write a schedule, and every fault with its parameters and mechanisms.
+// The table of mechanisms has a column for each kind of cluster, and for each of the other places.
 func ReferenceWith(others ...Place) string {
 	page := referenceData{others: others, Scenarios: scenarios}
 	for _, kind := range clusterKinds {

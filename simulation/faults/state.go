@@ -40,7 +40,8 @@ func (n *Nemesis) effectOf(s *step) effect {
 	case s.phase == active, s.phase == landing && (p.Fault == "term" || p.Fault == "disk"):
 		return activeEffect(p, elapsed)
 	case s.phase == landing && p.Fault == "hold": // the nodes still send, so that the answers are among what is held
-		return effect{held: lists.Filter(p.Shaped, func(pair faultspec.Pair) bool { return slices.Contains(p.Nodes, pair.To) })}
+		isReceived := func(pair faultspec.Pair) bool { return slices.Contains(p.Nodes, pair.To) }
+		return effect{held: lists.Filter(p.Shaped, isReceived)}
 	case s.phase == restoring && p.Fault == "hold" && elapsed < p.Params.Duration("after"):
 		return activeEffect(p, elapsed)
 	case s.phase == restoring && p.Fault == "hold":

@@ -66,7 +66,8 @@ func Apply(root string, d Request) (reply Reply, err error) {
 // apply changes the files as d asks, and describes the change in reply.
 func (f dataFiles) apply(d Request, reply *Reply) error {
 	what := &reply.What
-	kept, original := f.dir+".kept-"+d.Mark, f.dir+".original-"+d.Mark
+	kept := f.dir + ".kept-" + d.Mark
+	original := f.dir + ".original-" + d.Mark
 	switch d.Kind {
 	case Keep:
 		return f.save(what, kept)
@@ -128,7 +129,10 @@ func (f dataFiles) save(what *string, to string) error {
 	if err := f.replace(what, f.dir, part); err != nil {
 		return err
 	}
-	return errors.Join(f.root.RemoveAll(to), f.root.Rename(part, to))
+	if err := f.root.RemoveAll(to); err != nil {
+		return err
+	}
+	return f.root.Rename(part, to)
 }
 
 // list returns the relative paths of the matching regular files below a directory. It leaves out files that are removed
@@ -184,7 +188,8 @@ func (f dataFiles) replace(what *string, from, to string) error {
 		if err != nil {
 			return err
 		}
-		size, copied = size+n, copied+1
+		size += n
+		copied++
 	}
 	*what = fmt.Sprintf("%d files (%d bytes) of %s are in %s", copied, size, path.Base(from), path.Base(to))
 	return nil
@@ -273,7 +278,8 @@ func (f dataFiles) flip(random *rand.Rand, reply *Reply) error {
 	if err != nil {
 		return err
 	}
-	at, bit := random.Int64N(written), random.IntN(8)
+	at := random.Int64N(written)
+	bit := random.IntN(8)
 	return f.change(name, func(file *os.File) error {
 		one := make([]byte, 1)
 		if _, err := file.ReadAt(one, at); err != nil {

@@ -261,7 +261,8 @@ func (f *file) write(b []byte, offset int64) (n int, end int64, err error) {
 	if appends {
 		offset = f.inode.size
 	}
-	verdict, err := f.meetRules(diskrules.Operation{On: faultspec.OnWrite, Offset: offset, Size: int64(len(b)), Data: true})
+	operation := diskrules.Operation{On: faultspec.OnWrite, Offset: offset, Size: int64(len(b)), Data: true}
+	verdict, err := f.meetRules(operation)
 	if err != nil {
 		return 0, 0, err
 	}

@@ -25,6 +25,11 @@ type testProcess struct {
 	t *testing.T
 }
 
+func newTestProcess(t *testing.T, h *Host) testProcess {
+	h.process = h.newProcess(Command{Output: func(string) {}})
+	return testProcess{h.process, t}
+}
+
 // onHost calls a function in a bubble. The host's directory is reached through a symbolic link, as TMPDIR can be.
 func onHost(t *testing.T, data string, seed uint64, f func(p testProcess)) {
 	t.Helper()
@@ -37,7 +42,7 @@ func onHost(t *testing.T, data string, seed uint64, f func(p testProcess)) {
 		t.Fatal(err)
 	}
 	synctest.Test(t, func(t *testing.T) {
-		f(testProcess{h.newProcess(Command{Output: func(string) {}}), t})
+		f(newTestProcess(t, h))
 		if err := h.Close(); err != nil {
 			t.Error(err)
 		}
@@ -53,7 +58,7 @@ func (p testProcess) kill(lost string) {
 
 func (p testProcess) restart() testProcess {
 	p.kill("")
-	return testProcess{p.host.newProcess(p.command), p.t}
+	return newTestProcess(p.t, p.host)
 }
 
 // try makes a system call. The arguments are numbers, texts and pointers.
@@ -116,6 +121,13 @@ func TestOnlyARefusalThatNoProcessHasSurvivedIsSuspected(t *testing.T) {
 		want(true, "if the output ends with the error")
 		p.print([]byte("the log is corrupt\n"))
 		want(false, "if other output follows")
+	})
+	onHost(t, "", 1, func(p testProcess) {
+		p.try(unix.SYS_INOTIFY_INIT1)
+		p.host.NoteServing()
+		if got := p.suspectedRefusal(); got != "" {
+			t.Errorf("after the process has served: %q", got)
+		}
 	})
 }
 

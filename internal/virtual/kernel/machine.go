@@ -129,7 +129,7 @@ func (p *Process) generate(path string) error {
 	}
 	switch path {
 	case "/sys", "/sys/fs", "/sys/fs/cgroup", "/proc", "/proc/sys", "/proc/sys/kernel", "/proc/sys/kernel/random",
-		"/proc/sys/net", "/proc/sys/net/core", "/proc/sys/vm", ownProc:
+		"/proc/sys/net", "/proc/sys/net/core", "/proc/sys/vm", ownProc, ownProc + "/net":
 		return os.MkdirAll(private, 0o755)
 	case "/proc/self":
 		return replaceLink(ownProc, private)
@@ -212,6 +212,8 @@ func (p *Process) generatedContent(path string) (content string, simulated bool)
 		return "/dev/sda / ext4 rw 0 0\n", true
 	case ownProc + "/mountinfo":
 		return "1 0 8:0 / / rw - ext4 /dev/sda rw\n", true
+	case ownProc + "/net/netstat":
+		return "IpExt: InOctets OutOctets\nIpExt: 0 0\n", true
 	case ownProc + "/cgroup":
 		return "0::/\n", true
 	case "/sys/fs/cgroup/memory.max":

@@ -293,7 +293,8 @@ func (p *Process) changeAttributes(c *call) error {
 	case unix.SYS_FCHOWNAT:
 		flags = c.int(4)
 	}
-	dir, name := c.int(0), c.text(1)
+	dir := c.int(0)
+	name := c.text(1)
 	if c.pointer(1) == nil { // futimens
 		name = "."
 		if d := p.descriptors[dir]; d != nil {

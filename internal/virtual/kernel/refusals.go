@@ -51,6 +51,15 @@ func (p *Process) refuseWith(errno syscall.Errno, what string) error {
 	return errno
 }
 
+// NoteServing notes that the host's process serves requests, so it has survived its refusals so far.
+func (h *Host) NoteServing() {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for _, r := range h.process.refusals {
+		h.network.survived.Store(r.text, true)
+	}
+}
+
 // suspectedRefusal returns the refusal that may have ended the process, or "". A refusal that a process of the cluster
 // has survived is none, unless the last output quotes its error. ENOENT is too common to mean the refusal.
 func (p *Process) suspectedRefusal() string {

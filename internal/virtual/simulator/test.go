@@ -189,6 +189,9 @@ func (t *test) drive() error {
 		}
 		return err
 	}
+	for _, name := range t.Nodes {
+		outside(t.hosts.nodes[name].host.NoteServing)
+	}
 	t.nemesis.Use(faults.New(t.Schedule, t.forFaults(), t.nemesis.RecordFault), t.Schedule.Steps)
 	return t.phases.Test(context.Background())
 }

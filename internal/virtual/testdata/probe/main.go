@@ -47,6 +47,10 @@ func main() {
 	if *port == "" { // it runs on the real kernel
 		return
 	}
+	if *then == "survived at the start" {
+		_, _ = syscall.InotifyInit1(0)
+		want(os.Mkdir("started", 0o755), nil)
+	}
 	host, _ := os.Hostname()
 	Starts++
 	Table[0]++

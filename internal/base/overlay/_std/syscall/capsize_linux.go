@@ -25,7 +25,14 @@ func capsizeCall(trap, a1, a2, a3, a4, a5, a6 uintptr) (r1, r2 uintptr, err Errn
 //go:noinline
 func capsizeDispatch(trap uintptr, args *[6]uintptr, pointers *[6]unsafe.Pointer) (r1, r2 uintptr, err Errno) {
 	result, errno := runtime.CapsizeCurrent().Syscall(trap, *args, *pointers)
-	return result, 0, Errno(errno)
+	if errno != 0 {
+		return result, 0, Errno(errno)
+	}
+	// The second result is a register that the kernel leaves as it was. Badger takes it for the size after mremap.
+	if runtime.GOARCH == "amd64" {
+		return result, args[2], 0
+	}
+	return result, args[1], 0
 }
 
 // capsizeCallNoError replaces rawSyscallNoError, whose arguments are never pointers.

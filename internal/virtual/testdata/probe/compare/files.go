@@ -31,12 +31,12 @@ func mappedFiles() {
 	must(file.WriteAt([]byte("THROUGH"), 0))
 	say("msync", msync(memory), msync(memory[1:]), string(memory[:14]))
 	check(file.Truncate(3 * page))
-	address, _, errno := syscall.Syscall6(syscall.SYS_MREMAP, uintptr(unsafe.Pointer(&memory[0])), page, 3*page, mayMove,
-		0, 0)
+	address, register, errno := syscall.Syscall6(syscall.SYS_MREMAP, uintptr(unsafe.Pointer(&memory[0])), page, 3*page,
+		mayMove, 0, 0)
 	check(file.Close())
 	memory = unsafe.Slice(*(**byte)(unsafe.Pointer(&address)), 3*page)
 	copy(memory[2*page:], "later")
-	say("mremap", errno, msync(memory), crc32.ChecksumIEEE(must(os.ReadFile("mapped"))))
+	say("mremap", errno, register, msync(memory), crc32.ChecksumIEEE(must(os.ReadFile("mapped"))))
 	_, _, errno = syscall.Syscall(syscall.SYS_MUNMAP, address, 3*page, 0)
 	say("munmap", errno)
 }
@@ -53,7 +53,8 @@ func locks() {
 	say("the other lock", syscall.FcntlFlock(other.Fd(), getOpenFileLock, found), found.Type, found.Pid)
 	check(syscall.Flock(int(one.Fd()), syscall.LOCK_EX))
 	time.AfterFunc(10*time.Millisecond, func() { check(one.Close()) })
-	say("waiting", syscall.Flock(int(other.Fd()), syscall.LOCK_EX), syscall.FcntlFlock(other.Fd(), awaitOpenFileLock, whole()))
+	say("waiting", syscall.Flock(int(other.Fd()), syscall.LOCK_EX),
+		syscall.FcntlFlock(other.Fd(), awaitOpenFileLock, whole()))
 }
 
 func fileTimes() {
@@ -62,7 +63,8 @@ func fileTimes() {
 	old := time.Date(1990, 1, 2, 3, 4, 5, 0, time.UTC)
 	check(os.WriteFile("file", nil, 0o600))
 	say("a new file", isRecent("file"), isRecent("."))
-	say("set", os.Chtimes("file", old, old), os.Chtimes(".", time.Time{}, old), modified("file").UTC(), modified(".").UTC())
+	say("set", os.Chtimes("file", old, old), os.Chtimes(".", time.Time{}, old))
+	say("the times", modified("file").UTC(), modified(".").UTC())
 	say("renamed", os.Rename("file", "other"), isRecent("other"), isRecent("."))
 	say("written", os.WriteFile("other", []byte("x"), 0o600), isRecent("other"))
 	say("the same", os.Link("other", "third"), os.SameFile(must(os.Stat("other")), must(os.Stat("third"))),

@@ -65,7 +65,8 @@ func signals() {
 	<-ctx.Done()
 	stop()
 	signal.Ignore(syscall.SIGHUP)
-	say("ignored", syscall.Kill(os.Getpid(), syscall.SIGHUP), signal.Ignored(syscall.SIGHUP), signal.Ignored(syscall.SIGUSR1))
+	say("ignored", syscall.Kill(os.Getpid(), syscall.SIGHUP), signal.Ignored(syscall.SIGHUP),
+		signal.Ignored(syscall.SIGUSR1))
 	say("without a handler", syscall.Kill(os.Getpid(), syscall.SIGUSR2), syscall.Kill(os.Getpid(), 0))
 }
 
@@ -77,9 +78,11 @@ func machine() {
 	var info syscall.Sysinfo_t
 	var disk syscall.Statfs_t
 	var files syscall.Rlimit
-	say("memory", syscall.Sysinfo(&info), info.Totalram > 0, bytes.HasPrefix(must(os.ReadFile("/proc/meminfo")), []byte("MemTotal:")))
+	say("memory", syscall.Sysinfo(&info), info.Totalram > 0,
+		bytes.HasPrefix(must(os.ReadFile("/proc/meminfo")), []byte("MemTotal:")))
 	say("disk", syscall.Statfs(".", &disk), disk.Bavail > 0, syscall.Statfs("missing", &disk))
-	say("limits", syscall.Getrlimit(syscall.RLIMIT_NOFILE, &files), files.Cur > 100, syscall.Getrusage(0, new(syscall.Rusage)))
+	say("limits", syscall.Getrlimit(syscall.RLIMIT_NOFILE, &files), files.Cur > 100,
+		syscall.Getrusage(0, new(syscall.Rusage)))
 	pid := strconv.Itoa(os.Getpid())
 	fields := strings.Fields(string(must(os.ReadFile("/proc/" + pid + "/stat"))))
 	say("stat", fields[0] == pid, fields[1], len(fields) >= 52, filepath.Base(must(os.Executable())))
@@ -89,5 +92,6 @@ func machine() {
 		filepath.Base(must(os.Readlink("/proc/self/fd/"+strconv.Itoa(int(file.Fd()))))), file.Close())
 	random := make([]byte, 32)
 	must(must(os.Open("/dev/urandom")).Read(random))
-	say("devices", bytes.Count(random, random[:1]) < 32, os.WriteFile("/dev/null", random, 0), len(must(os.ReadFile("/dev/null"))))
+	say("devices", bytes.Count(random, random[:1]) < 32, os.WriteFile("/dev/null", random, 0),
+		len(must(os.ReadFile("/dev/null"))))
 }
