@@ -2,8 +2,6 @@ package checkers
 
 import (
 	"fmt"
-	"maps"
-	"slices"
 
 	"github.com/capsize-raft/capsize/histories"
 )
@@ -11,19 +9,7 @@ import (
 // missedData returns the problem of a run whose disk faults did not reach the state of some node. A store that never
 // syncs would pass such faults.
 func missedData(events []histories.Event) []string {
-	latest := make(map[string]histories.Storage) // an earlier record may be from before the node had any state
-	for i := range events {
-		if fault := events[i].Fault; fault != nil {
-			for _, storage := range fault.Storage {
-				latest[storage.Node] = storage
-			}
-		}
-	}
-	var nodes []histories.Storage
-	for _, node := range slices.Sorted(maps.Keys(latest)) {
-		nodes = append(nodes, latest[node])
-	}
-	problems := histories.StorageProblems(nodes)
+	problems := histories.StorageProblems(histories.StorageIn(events))
 	if len(problems) == 0 {
 		return nil
 	}

@@ -2,6 +2,7 @@ package histories
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 )
@@ -17,6 +18,23 @@ type Storage struct {
 	// ReadBack are the files outside of Data that have a key of the clients, and that the node read after a restart. So
 	// they are a part of its state, and no log for people.
 	ReadBack []string `json:"readBack,omitempty"`
+}
+
+// StorageIn returns the last Storage of each node in a history, by name. An earlier one may be from before the node had
+// any state.
+func StorageIn(events []Event) (nodes []Storage) {
+	latest := make(map[string]Storage)
+	for i := range events {
+		if fault := events[i].Fault; fault != nil {
+			for _, storage := range fault.Storage {
+				latest[storage.Node] = storage
+			}
+		}
+	}
+	for _, node := range slices.Sorted(maps.Keys(latest)) {
+		nodes = append(nodes, latest[node])
+	}
+	return nodes
 }
 
 // StorageProblems says for which of some nodes disk faults miss the state, and why. A node that writes no file at all

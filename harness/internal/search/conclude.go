@@ -80,6 +80,9 @@ func (s *search) repeatAlone(ctx context.Context, suspect *outcome) (tally.Outco
 
 // conclude completes the result.
 func (s *search) conclude(interrupted bool) {
+	if problem := s.storage.problem(); problem != "" {
+		s.tally.Obstruct(harness.StatusUnknown, problem)
+	}
 	r := &s.result
 	r.Coverage = s.coverage.Coverage
 	if total := s.testing + s.outside; total > 0 {

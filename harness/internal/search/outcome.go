@@ -179,7 +179,7 @@ func (o *outcome) bypassesLinks() bool {
 func (o *outcome) obstacle() *checkers.Result {
 	for i, result := range o.judgement.Results {
 		_, ofFaults := result.Evidence.(*checkers.FaultsEvidence)
-		if result.Verdict != checkers.Valid && (!ofFaults || o.bypassesLinks()) {
+		if result.Verdict != checkers.Valid && (!ofFaults || o.bypassesLinks() || o.missesData()) {
 			return &o.judgement.Results[i]
 		}
 	}

@@ -168,7 +168,7 @@ func (s *search) narrow(o *outcome) bool {
 	open := !s.IsSet("nodes") && len(s.system.Sizes) == 0 && !s.reach.worksWith(plan.Nodes)
 	switch {
 	case o.began():
-		return s.narrowValueSize(plan.ValueSize)
+		return !o.missesData() && s.narrowValueSize(plan.ValueSize)
 	case plan.Groups > max(1, s.reach.groups) && !s.IsSet("groups") && (!open || plan.Nodes >= calibrationNodes):
 		s.system.MaxGroups = min(s.system.MaxGroups, plan.Groups-1)
 		s.tally.LeaveOut(fmt.Sprintf("%d or more Raft groups, which did not start", plan.Groups))

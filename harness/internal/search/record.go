@@ -10,6 +10,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/internal/run/verdict"
 	"github.com/capsize-raft/capsize/internal/search/tally"
 	"github.com/capsize-raft/capsize/reports"
 )
@@ -29,6 +30,7 @@ func (s *search) record(o *outcome) bool {
 	s.measure(o, seen)
 	if violation == nil {
 		s.reach.add(o)
+		s.storage.add(o)
 	}
 	var wanted bool // its run directory
 	switch {
@@ -157,6 +159,11 @@ func (s *search) addUndecided(o *outcome) bool {
 	if o.has(rundir.CheckerBug) {
 		s.tally.Obstruct(harness.StatusFailed,
 			"Two checks of the same history contradict each other, which is a bug in Capsize")
+	}
+	for _, result := range o.judgement.Results {
+		if result.Checker == verdict.SystemFileChecker { // tests with other workloads would not show the mistake
+			s.tally.Obstruct(harness.StatusUnknown, "The system file tests less than it says: "+result.Summary)
+		}
 	}
 	if o.bypassesLinks() {
 		s.tally.Obstruct(harness.StatusUnknown, "Network faults have no effect, because no node connects to another over "+

@@ -69,6 +69,7 @@ type search struct {
 	next     uint64 // number of tests that were drawn
 	coverage *coverage
 	reach    reach
+	storage  storage
 	suspects []*outcome      // violations that the load of the machine may explain, one of each kind
 	timed    map[string]bool // the checkers of failures that depend on time
 	testing  time.Duration   // of all tests: from the first operation to the last final read
@@ -120,8 +121,9 @@ func newSearch(o Options) *search {
 	o.Shard, o.Shards = max(1, o.Shard), max(1, o.Shards)
 	s := &search{
 		Options: o, timing: timingOf(o.Plan.Cluster), stalls: new(stallMeter), coverage: newCoverage(), reach: newReach(),
-		timed: make(map[string]bool),
-		line:  &progress.Line{Out: cmp.Or[io.Writer](o.Out, io.Discard), Terminal: o.Terminal},
+		storage: make(storage),
+		timed:   make(map[string]bool),
+		line:    &progress.Line{Out: cmp.Or[io.Writer](o.Out, io.Discard), Terminal: o.Terminal},
 	}
 	s.Parallel, s.most = s.concurrency()
 	if !s.IsSet("check-memory") { // the limit is that of the whole process

@@ -85,6 +85,14 @@ func TestTheVerdictOfASearch(t *testing.T) {
 		o.judgement.Failures = []rundir.Problem{{Kind: kind}}
 		return o
 	}
+	stored := func(storage histories.Storage) *outcome {
+		o := ran(t, "")
+		o.run.History = []histories.Event{{Fault: &histories.Fault{Storage: []histories.Storage{storage}}}}
+		return o
+	}
+	inData, nowhere := histories.Storage{Node: "n1", Used: true}, histories.Storage{Node: "n2"}
+	outside := histories.Storage{Node: "n1", Used: true, ReadBack: []string{"/wal"}}
+	weakened := ran(t, "", checkers.Result{Checker: "system-file", Verdict: checkers.Unknown})
 	excused := invalid("linearizability")
 	excused.Beyond = "amnesia"
 	for name, c := range map[string]struct {
@@ -107,6 +115,10 @@ func TestTheVerdictOfASearch(t *testing.T) {
 		"no recovery":                   {tests: []*outcome{ran(t, "no-recovery", invalid("liveness"))}, want: harness.StatusInvalid},
 		"no recovery under overload":    {tests: []*outcome{stalled(ran(t, "no-recovery", invalid("liveness")))}, want: harness.StatusUnknown},
 		"a partition of unused links":   {tests: []*outcome{ran(t, ""), ran(t, ""), unlinked("partition")}, want: harness.StatusUnknown},
+		"state outside of the data":     {tests: []*outcome{stored(outside), stored(inData), ran(t, "")}, want: harness.StatusUnknown},
+		"no node with data":             {tests: []*outcome{ran(t, ""), ran(t, ""), stored(nowhere)}, want: harness.StatusUnknown},
+		"a proxy without data":          {tests: []*outcome{ran(t, ""), stored(inData), stored(nowhere)}, want: harness.StatusValid},
+		"a mistake in the system file":  {tests: []*outcome{ran(t, ""), ran(t, ""), weakened}, want: harness.StatusUnknown},
 		"a pause beside unused links":   {tests: []*outcome{unlinked("pause")}, want: harness.StatusValid},
 		"a crash beside it, overloaded": {tests: []*outcome{stalled(ran(t, "crash", invalid("liveness"), invalid("exits")))}, want: harness.StatusInvalid},
 	} {

@@ -64,10 +64,13 @@ func (d Declared) unmet(run *rundir.Run) string {
 	return ""
 }
 
+// SystemFileChecker is the name of the result of a run that lacks what its system file declares.
+const SystemFileChecker = "system-file"
+
 // systemFile reports what [Declared.unmet] has found.
 type systemFile struct{ problem string }
 
-func (systemFile) Name() string { return "system-file" }
+func (systemFile) Name() string { return SystemFileChecker }
 
 func (s systemFile) Check(context.Context, *checkers.Run) checkers.Result {
 	return checkers.Result{Verdict: checkers.Unknown, Summary: s.problem}

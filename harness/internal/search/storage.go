@@ -1,0 +1,38 @@
+package search
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/lists"
+)
+
+// missesData reports whether the disk faults of a test did not reach the state of the nodes.
+func (o *outcome) missesData() bool {
+	return len(histories.StorageProblems(histories.StorageIn(o.run.History))) > 0
+}
+
+// storage has where each node has written in the tests so far. One test may have hit only a node without state, or hit
+// it before its first write, so all tests together decide whether disk faults reach the data.
+type storage map[string]histories.Storage
+
+func (s storage) add(o *outcome) {
+	for _, next := range histories.StorageIn(o.run.History) {
+		known := s[next.Node]
+		if len(next.ReadBack) > 0 || len(known.ReadBack) == 0 && !known.Used {
+			s[next.Node] = next
+		}
+	}
+}
+
+// problem says why disk faults miss the data; "" if they do not.
+func (s storage) problem() string {
+	nodes := lists.Map(slices.Sorted(maps.Keys(s)), func(node string) histories.Storage { return s[node] })
+	problems := histories.StorageProblems(nodes)
+	if len(problems) == 0 {
+		return ""
+	}
+	return "Disk faults do not reach the data: " + problems[0] +
+		"; let the program store everything in the directory that `data` names (in Go, Process.Data)"
+}
