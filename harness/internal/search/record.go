@@ -19,7 +19,8 @@ import (
 // the test was decided or found a violation.
 func (s *search) record(o *outcome) bool {
 	violation := o.violation(s.By)
-	lostForCertain := o.lost() && !s.timing.wallClock                         // in real time, the interruption itself can break a connection
+	// In real time, the interruption itself can break a connection.
+	lostForCertain := o.lost() && !s.timing.wallClock
 	if o.interrupted && violation == nil && !o.decided() && !lostForCertain { // it had no chance
 		discard(o.run.Dir)
 		return false
