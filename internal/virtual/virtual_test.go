@@ -128,7 +128,7 @@ func repeats(t *testing.T, system string, seeds uint64) {
 	history := func(seed uint64) replay.Record {
 		plan := virtualPlan(t, system)
 		plan.Seed, plan.Nodes, plan.Rate, plan.TimeLimit, plan.MinOK = seed, 3, 50, 20*time.Second, 1
-		plan.Nemesis, plan.NemesisInterval = []string{"partition", "packet", "pause", "kill", "power-failure"}, time.Second
+		plan.Nemesis, plan.NemesisInterval = []string{"all"}, time.Second
 		_, report, err := harness.Run(t.Context(), plan, io.Discard, false)
 		if err != nil || len(report.History) < 100 {
 			t.Fatalf("seed %d: %+v, %v", seed, report, err)
