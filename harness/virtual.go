@@ -64,8 +64,8 @@ func (virtualTime) validate(p *Plan) error {
 
 // needsPackage explains that a command line cannot be simulated as it is.
 func needsPackage(key string, argv []string) string {
-	return fmt.Sprintf("%s is a child process, which cannot be simulated: describe HTTP requests, or name its Go package, "+
-		`as in "packages: {%s: ./cmd/tool}"`, key, filepath.Base(argv[0]))
+	return fmt.Sprintf("%s is a child process, which cannot be simulated: describe HTTP requests, or name its "+
+		`Go package, as in "packages: {%s: ./cmd/tool}"`, key, filepath.Base(argv[0]))
 }
 
 // buildVirtual builds the program of a valid plan, and returns what its system can do in virtual time.
