@@ -178,6 +178,12 @@ func readEtcd(path string) ([]registers.Op, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read %s: %w", path, err)
 	}
+	// In these logs a compare-and-swap that failed without a reason has found another value, as Porcupine reads them.
+	for i := range events {
+		if e := &events[i]; e.Type == histories.Fail && e.F == "cas" && e.Error == "" {
+			e.Refused = true
+		}
+	}
 	var ops []registers.Op
 	for _, op := range histories.Operations(events) {
 		if op.Type != histories.Fail || op.Refused {
