@@ -56,11 +56,11 @@ var _ helper.Starter = (*hosts)(nil) // the adapter finds the method by a type a
 
 // StartHelper implements [helper.Starter].
 func (h *hosts) StartHelper(c helper.Command) (*helper.Process, error) {
-	return h.helpers.start(h.helpers.clients, c)
+	return h.helpers.start(h.helpers.clients, c, os.Environ())
 }
 
 // start starts a helper on a host.
-func (h *helpers) start(host *kernel.Host, c helper.Command) (*helper.Process, error) {
+func (h *helpers) start(host *kernel.Host, c helper.Command, env []string) (*helper.Process, error) {
 	defer hooks.Leave().Enter()
 	name := filepath.Base(c.Argv[0])
 	program, linked := h.programs[name]
@@ -77,7 +77,7 @@ func (h *helpers) start(host *kernel.Host, c helper.Command) (*helper.Process, e
 	running.kill = host.StartHelper(kernel.Helper{
 		Dir: c.Dir, Stdin: running.stdin, Stdout: running.stdout,
 		Command: kernel.Command{
-			Args: c.Argv, Env: os.Environ(), Variables: program.variables, Main: program.main,
+			Args: c.Argv, Env: env, Variables: program.variables, Main: program.main,
 			Output: func(line string) { fmt.Fprintln(c.Stderr, line) },
 			Exited: func(code int, refused string) {
 				status := fmt.Sprint("exit status ", code)
@@ -133,7 +133,7 @@ func (h *helpers) close() error {
 // maxCommandOutput is how much of the output of a command is kept, as on a real node.
 const maxCommandOutput = 32 << 10
 
-// output runs a command on the host of a node, and returns its standard output.
+// output runs a command on the host of a node, with its environment, and returns its standard output.
 func (h *hosts) output(ctx context.Context, node string, argv []string) (string, error) {
 	defer hooks.Leave().Enter()
 	host := h.nodes[node].host
@@ -141,7 +141,7 @@ func (h *hosts) output(ctx context.Context, node string, argv []string) (string,
 		return "", fmt.Errorf("%s on %s: the node is down", argv[0], node)
 	}
 	var printed, complained commandOutput
-	process, err := h.helpers.start(host, helper.Command{Argv: argv, Stderr: &complained})
+	process, err := h.helpers.start(host, helper.Command{Argv: argv, Stderr: &complained}, h.nodes[node].env)
 	if err != nil {
 		return "", err
 	}

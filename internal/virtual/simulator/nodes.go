@@ -35,6 +35,7 @@ type node struct {
 	file          *os.File
 	buffer        *bufio.Writer // of file
 	log           *phases.Log
+	env           []string // of its latest process; commands get it too
 
 	mu       sync.Mutex    // guards the rest
 	tail     []string      // the last lines of the present process
@@ -175,8 +176,9 @@ func (t *test) start(name string) {
 	if err := n.beginLog(process); err != nil {
 		t.observed(histories.Event{F: histories.Lost, Node: name, Error: "its log: " + err.Error()})
 	}
+	n.env = slices.Concat(os.Environ(), []string{"PWD=" + n.Dir()}, process.Env)
 	n.host.Start(kernel.Command{
-		Args: process.Argv, Env: slices.Concat(os.Environ(), []string{"PWD=" + n.Dir()}, process.Env),
+		Args: process.Argv, Env: n.env,
 		Variables: t.variables, Main: t.main,
 		Output: func(line string) {
 			n.print(line)

@@ -9,7 +9,7 @@ import (
 )
 
 func main() {
-	answer, count, err := wire.Ask("unix", "admin.sock", os.Args[1])
+	answer, count, err := wire.Ask("unix", os.Getenv("ADMIN_SOCKET"), os.Args[1])
 	if err != nil || count != 1 {
 		log.Fatalf("request %d: %v", count, err)
 	}
