@@ -174,8 +174,7 @@ func TestALibraryInVirtualTime(t *testing.T) {
 			continue // a library reports through the methods of its server, and no checker reads its log
 		}
 		t.Run(r.bug, func(t *testing.T) {
-			saved := t.TempDir()
-			t.Setenv("TMPDIR", saved)
+			saved := saveInTempDir(t)
 			workload, err := load.Workloads["register"](load.Options{
 				Keys: 5, OpsPerKey: 120, Swapless: true, Placement: load.NewPlacement(groups, 1, "register", 5),
 			})
@@ -196,6 +195,18 @@ func TestALibraryInVirtualTime(t *testing.T) {
 			}
 		})
 	}
+}
+
+// saveInTempDir lets simulation.Test save its runs in a directory of the test, and returns that. A simulator runs this
+// test too, and must keep the directory of its parent, because it would remove one of its own when it ends.
+func saveInTempDir(t *testing.T) string {
+	const variable = "KINDS_RUNS"
+	if os.Getenv(variable) == "" {
+		dir := t.TempDir()
+		t.Setenv(variable, dir)
+		t.Setenv("TMPDIR", dir)
+	}
+	return os.Getenv(variable)
 }
 
 // server is the store as a library.
