@@ -94,11 +94,14 @@ type Nemesis struct {
 	restarts []string      // nodes whose processes the next call of apply replaces
 	ending   bool          // HealAll was called, at endedAt
 	endedAt  time.Duration
+
+	runsSince map[string]time.Duration // when the process of a node was last started or continued
 }
 
 // New returns a nemesis for a valid schedule without random parts. record gets the events for the history.
 func New(s schedule.Schedule, cluster Cluster, record func(histories.Event)) *Nemesis {
 	n := &Nemesis{schedule: s, cluster: cluster, record: record, state: newState(), outage: -1}
+	n.runsSince = make(map[string]time.Duration)
 	for i, given := range s.Steps {
 		n.steps = append(n.steps, step{Step: given, id: i + 1, next: given.At})
 	}

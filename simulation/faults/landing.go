@@ -172,6 +172,10 @@ func (n *Nemesis) restartAffected(s *step) {
 
 // restoreFiles gives the former files back to the nodes that do not run. The others have taken over the damaged ones.
 func (n *Nemesis) restoreFiles(s *step) {
+	if slices.ContainsFunc(s.planned.Nodes, n.mayStillRefuse) {
+		s.next = n.now + poll
+		return
+	}
 	var proof []string
 	for _, node := range s.planned.Nodes {
 		if n.cluster.Runs(node) {
@@ -191,6 +195,12 @@ func (n *Nemesis) restoreFiles(s *step) {
 		s.losesData = s.losesData || reply.RolledBack
 	}
 	n.healed(s, proof)
+}
+
+// mayStillRefuse reports whether a process has not had the time to read its files, because another fault has paused or
+// restarted it.
+func (n *Nemesis) mayStillRefuse(node string) bool {
+	return n.cluster.Runs(node) && (n.state.paused[node] || n.now-n.runsSince[node] < refusalTime)
 }
 
 // healed ends a step that was active.

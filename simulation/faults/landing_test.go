@@ -132,6 +132,22 @@ func TestAHoldEndsAtTheNextElection(t *testing.T) {
 	}
 }
 
+func TestAProcessThatHasJustStartedDoesNotKeepDamagedFiles(t *testing.T) {
+	p := newPrograms(t)
+	p.refuses = true
+	n := p.nemesis(schedule.Schedule{Steps: []schedule.Step{
+		{Duration: time.Second, Fault: "file", Target: "n1"},
+		{At: time.Second, Duration: time.Minute, Fault: "kill", Target: "n1"},
+	}})
+	p.until(n, refusalTime+time.Second-time.Millisecond)
+	p.now = refusalTime + time.Second // the files are due to be restored when the kill ends
+	n.HealAll(p.now)
+	p.until(n, time.Minute)
+	if !p.runs("n1") {
+		t.Errorf("n1 is not healed: %q", p.log)
+	}
+}
+
 func TestEveryProcessRunsAfterOverlappingFaults(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		p := newPrograms(t)

@@ -285,6 +285,7 @@ func (n *Nemesis) applyProcess(node string, want state, end ending) {
 			n.cluster.Kill(node, "")
 		}
 		n.cluster.Start(node)
+		n.runsSince[node] = n.now
 		pausedBefore = false
 	}
 	pausedNow := want.paused[node] && !want.down[node]
@@ -293,5 +294,6 @@ func (n *Nemesis) applyProcess(node string, want state, end ending) {
 		n.cluster.Pause(node)
 	case pausedBefore && !pausedNow && !want.down[node]:
 		n.cluster.Resume(node)
+		n.runsSince[node] = n.now
 	}
 }
