@@ -139,7 +139,7 @@ func TestSeveralGroupsSurviveEveryFault(t *testing.T) {
 		}
 		written := 0
 		for _, e := range r.Events {
-			if e.F == histories.Probed && e.Error == "" {
+			if e.F == histories.Probed && e.Group != "" && e.Error == "" {
 				written++
 			}
 		}
