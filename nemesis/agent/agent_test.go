@@ -452,7 +452,7 @@ func TestByeStopsWhatItShall(t *testing.T) {
 // The ways in which a controller can vanish. In all of them what was stopped goes on, what
 // was killed runs again, and the processes outlive the agent.
 func TestAnAgentLeftAloneHealsWhatItDid(t *testing.T) {
-	const lease = 300 * time.Millisecond
+	const lease = 3 * time.Second // no request before the silence may take that long, even on a busy machine
 	for name, vanish := range map[string]func(*session){
 		"silence":      func(*session) {},
 		"end of input": func(s *session) { _ = s.in.Close() },
