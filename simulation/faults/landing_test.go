@@ -143,6 +143,7 @@ func TestAProcessThatHasJustStartedDoesNotKeepDamagedFiles(t *testing.T) {
 	p.now = refusalTime + time.Second // the files are due to be restored when the kill ends
 	n.HealAll(p.now)
 	p.until(n, time.Minute)
+	p.now = time.Minute
 	if !p.runs("n1") {
 		t.Errorf("n1 is not healed: %q", p.log)
 	}
