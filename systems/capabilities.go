@@ -58,6 +58,10 @@ type Capabilities struct {
 		ctx context.Context, c clusters.Cluster, run func(ctx context.Context, node string, argv []string) error,
 	) error
 
+	// UseCommands is called before the nodes start, with the function by which the other capabilities can run a
+	// command on a node during this run.
+	UseCommands func(run RunCommand)
+
 	// Membership changes the members of the cluster while it serves.
 	Membership Membership
 	// SingleChanges is true for a Membership that makes one change at a time and cannot demote a voter.
@@ -107,6 +111,10 @@ type Capabilities struct {
 	// Notes returns what the user should know about the behaviour of the nodes. It is called at the end of a run.
 	Notes func() []string
 }
+
+// RunCommand runs a command on a node's host, in the directory and with the environment of its process, and returns the
+// standard output. If the command fails, the error ends with what it has printed.
+type RunCommand func(ctx context.Context, node string, argv []string) (string, error)
 
 // Serving is a value of [Capabilities].StartAfter.
 const Serving = "serving"

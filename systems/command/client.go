@@ -88,15 +88,20 @@ func (c *client) Close() error {
 }
 
 func (c *client) send(ctx context.Context, r *Request, o operation) (*http.Response, []byte, error) {
-	target, err := r.path.fill(o)
-	if err != nil {
-		return nil, nil, histories.InHarness(err)
-	}
-	body, err := r.body.fill(o)
-	if err != nil {
-		return nil, nil, histories.InHarness(err)
-	}
 	port, err := c.spec.portOf(o)
+	if err != nil {
+		return nil, nil, histories.InHarness(err)
+	}
+	return c.sendTo(ctx, port, r, o)
+}
+
+// sendTo executes the templates of a request with the data view, and sends it to a port.
+func (c *client) sendTo(ctx context.Context, port string, r *Request, view any) (*http.Response, []byte, error) {
+	target, err := r.path.fill(view)
+	if err != nil {
+		return nil, nil, histories.InHarness(err)
+	}
+	body, err := r.body.fill(view)
 	if err != nil {
 		return nil, nil, histories.InHarness(err)
 	}

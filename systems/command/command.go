@@ -25,6 +25,7 @@ type System struct {
 	requests atomic.Int64
 	// commandsRunIn is the cluster of the status command, whose output may name members by their addresses.
 	commandsRunIn atomic.Pointer[clusters.Cluster]
+	runCommand    atomic.Pointer[systems.RunCommand]
 }
 
 // New reads the secrets that the file names, runs its install command, and returns the system.
@@ -50,7 +51,7 @@ func (s *System) Capabilities() systems.Capabilities {
 		OneAddress: s.spec.OneAddress, StartAfter: s.spec.StartAfter, Checksums: s.spec.Checksums,
 		LeaderLine: s.spec.leaderLine, RoleLine: s.spec.roleLine, VoteLine: s.spec.voteLine, ApplyLine: s.spec.applyLine,
 		VoteLineAfterSync: s.spec.VoteLineAfterSync, Groups: cmp.Or(s.spec.Groups, len(s.spec.GroupNames)),
-		Image: s.spec.Image, PeersByName: s.spec.PeersByName, Notes: s.spec.notes,
+		Image: s.spec.Image, PeersByName: s.spec.PeersByName, Notes: s.spec.notes, UseCommands: s.useCommands,
 	}
 	c.DirectClients = len(s.spec.Client.Program) == 0 // a program may ask any node
 	switch status := s.spec.Status; {
@@ -94,7 +95,7 @@ func (s *System) Ports() []clusters.Port {
 func (s *System) Process(c clusters.Cluster, node string) clusters.Process {
 	dir, view := c.Host(node).Dir(), s.viewOf(c, node)
 	process := clusters.Process{
-		Name: "db", Dir: dir, Log: path.Join(dir, "db.log"), Argv: s.commandLine(s.spec.start, view),
+		Name: "db", Dir: dir, Log: path.Join(dir, "db.log"), Argv: s.commandLine(s.spec.start, view, dir),
 		Env: fillAll(s.spec.env, view),
 	}
 	if containers, ok := c.(clusters.Imager); ok && s.spec.Image != "" {
@@ -108,7 +109,7 @@ func (s *System) Process(c clusters.Cluster, node string) clusters.Process {
 		}
 	}
 	if stop := s.spec.Stop; stop != nil {
-		process.Stop = clusters.Stop{Signal: stop.Signal, Argv: s.commandLine(stop.command, view)}
+		process.Stop = clusters.Stop{Signal: stop.Signal, Argv: s.commandLine(stop.command, view, dir)}
 	}
 	if s.spec.Data != "" {
 		process.Data = path.Join(dir, s.spec.Data)
@@ -139,11 +140,11 @@ func (s *System) viewOf(c clusters.Cluster, node string) *nodeView {
 }
 
 // commandLine executes the templates of a command line. A program with a relative path is one below the
-// node's directory, or in an image one below its working directory.
-func (s *System) commandLine(list []textTemplate, view *nodeView) []string {
+// node's directory dir, or in an image one below its working directory.
+func (s *System) commandLine(list []textTemplate, view any, dir string) []string {
 	argv := fillAll(list, view)
 	if len(argv) > 0 && s.spec.Image == "" && !strings.HasPrefix(argv[0], "/") && strings.Contains(argv[0], "/") {
-		argv[0] = path.Join(view.Dir, argv[0])
+		argv[0] = path.Join(dir, argv[0])
 	}
 	return argv
 }

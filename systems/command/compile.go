@@ -61,7 +61,7 @@ func (s *Spec) compile() (err error) {
 		}
 	}
 	for i := range s.Form {
-		if err := s.Form[i].compile(fmt.Sprintf("form[%d]", i)); err != nil {
+		if err := s.Form[i].compile(s, fmt.Sprintf("form[%d]", i)); err != nil {
 			return err
 		}
 	}
@@ -149,12 +149,12 @@ func (s *Spec) compileRequests() (err error) {
 		return err
 	}
 	if s.Status != nil {
-		if err := s.Status.compile(); err != nil {
+		if err := s.Status.compile(s); err != nil {
 			return err
 		}
 	}
 	if s.State != nil {
-		return s.State.compile()
+		return s.State.compile(s)
 	}
 	return nil
 }
@@ -174,24 +174,22 @@ func (s *Stop) compile() (err error) {
 // (EtcdServer.setTerm).
 const etcdStatus = "/v3/maintenance/status"
 
-func (s *Status) compile() (err error) {
+func (s *Status) compile(spec *Spec) (err error) {
 	if s.Program {
 		if len(s.Command) > 0 || s.Method+s.Path+s.Body+s.Match+s.Leader+s.Term+s.Members+s.Incarnation != "" || s.isSet() {
 			return errors.New("status: want no request, command or selector with program: true")
 		}
 		return nil
 	}
+	if len(s.Command) > 0 && s.PerGroup {
+		return errors.New("status.per-group: a command must print all groups: use each or group")
+	}
+	s.call = Call{Request: s.Request, Command: s.Command}
+	sample := sampleOperation
 	if len(s.Command) > 0 {
-		if s.Method != "" || s.Path != "" || s.Body != "" {
-			return errors.New("status: want either a command or a request")
-		}
-		if s.PerGroup {
-			return errors.New("status.per-group: a command must print all groups: use each or group")
-		}
-		if s.command, err = parseTemplates("status.command", s.Command); err != nil {
-			return err
-		}
-	} else if err := s.Request.compile("status", parseRequestTemplate, nothing); err != nil {
+		sample = nil
+	}
+	if err := spec.compileCall("status", "status", &s.call, sample); err != nil {
 		return err
 	}
 	if s.match, err = expression("status.match", s.Match); err != nil {
@@ -215,14 +213,15 @@ func (s *Status) compile() (err error) {
 	return s.ByGroup.compile("status", s.Match)
 }
 
-func (s *State) compile() (err error) {
+func (s *State) compile(spec *Spec) (err error) {
 	if s.Program {
 		if s.Method+s.Path+s.Body+s.At+s.Incarnation != "" || len(s.Parts) > 0 || s.isSet() {
 			return errors.New("state: want no request or selector with program: true")
 		}
 		return nil
 	}
-	if err := s.Request.compile("state", parseRequestTemplate, nothing); err != nil {
+	s.call = Call{Request: s.Request}
+	if err := spec.compileCall("state", "state", &s.call, sampleOperation); err != nil {
 		return err
 	}
 	if err := s.ByGroup.compile("state", ""); err != nil {
@@ -273,6 +272,11 @@ func (r *Request) compile(
 	if r.body, err = template(name+".body", r.Body); err != nil {
 		return err
 	}
+	return r.compileAnswers(name)
+}
+
+func (r *Request) compileAnswers(name string) (err error) {
+	returns := r.returns
 	for i := range r.Answers {
 		a, where := &r.Answers[i], fmt.Sprintf("%s.answers[%d]", name, i)
 		switch a.Means {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/base/wait"
+	"github.com/capsize-raft/capsize/systems"
 )
 
 // Step is a step to form a cluster of running nodes: it initialises the first node, or adds another one. It
@@ -20,8 +21,10 @@ type Step struct {
 	// Request is an alternative to Command. It is sent to the first node. The data of its templates is the
 	// node of the step, as in start.
 	Request `yaml:",inline"`
+	// Program is true if the client program of the first node performs the operation "form" instead.
+	Program bool `yaml:"program,omitempty"`
 
-	command []textTemplate
+	call Call
 }
 
 const (
@@ -33,36 +36,23 @@ const (
 	stepLimit = 10 * time.Second // for one attempt
 )
 
-func (s *Step) compile(where string) (err error) {
+func (s *Step) compile(spec *Spec, where string) error {
 	s.For = cmp.Or(s.For, forFirst)
 	if !slices.Contains([]string{forFirst, forOthers, forAll}, s.For) {
 		return fmt.Errorf("%s.for: %q: want first, others or all", where, s.For)
 	}
-	if (len(s.Command) > 0) == (s.Method != "") {
-		return fmt.Errorf("%s: want either a command or a request", where)
-	}
-	if len(s.Command) > 0 {
-		s.command, err = parseTemplates(where+".command", s.Command)
-		return err
-	}
-	if len(s.Answers) == 0 {
-		return fmt.Errorf("%s.answers: want a rule for successful answers", where)
-	}
-	return s.Request.compile(where, parseTemplate, nothing)
-}
-
-// templates returns the templates with the data of a node.
-func (s *Step) templates() []textTemplate {
-	if len(s.command) > 0 {
-		return s.command
-	}
-	return []textTemplate{s.path, s.body}
+	s.call = Call{Request: s.Request, Command: s.Command, Program: s.Program}
+	return spec.compileCall(where, "form", &s.call, nil)
 }
 
 // form executes the file's steps. run executes a command on a node's host.
 func (s *System) form(
 	ctx context.Context, c clusters.Cluster, run func(ctx context.Context, node string, argv []string) error,
 ) error {
+	var withoutOutput systems.RunCommand = func(ctx context.Context, node string, argv []string) (string, error) {
+		return "", run(ctx, node, argv)
+	}
+	s.runCommand.CompareAndSwap(nil, &withoutOutput) // for a caller that has not called UseCommands
 	nodes := c.Nodes()
 	for i := range s.spec.Form {
 		step := &s.spec.Form[i]
@@ -74,7 +64,7 @@ func (s *System) form(
 			targets = nodes[1:]
 		}
 		for _, node := range targets {
-			if err := s.retry(ctx, func(ctx context.Context) error { return s.runStep(ctx, c, step, node, run) }); err != nil {
+			if err := s.retry(ctx, func(ctx context.Context) error { return s.runStep(ctx, c, step, node) }); err != nil {
 				return fmt.Errorf("step %d of form, for %s: %w", i+1, node, err)
 			}
 		}
@@ -97,33 +87,12 @@ func (s *System) retry(ctx context.Context, try func(context.Context) error) err
 	}
 }
 
-func (s *System) runStep(
-	ctx context.Context, c clusters.Cluster, step *Step, node string, run func(
-		ctx context.Context, node string, argv []string,
-	) error,
-) error {
-	view := s.viewOf(c, node)
-	if len(step.command) > 0 {
-		return run(ctx, node, s.commandLine(step.command, view))
+// runStep makes one attempt of a step for a node.
+func (s *System) runStep(ctx context.Context, c clusters.Cluster, step *Step, node string) error {
+	in := invocation{node: c.Nodes()[0], view: s.viewOf(c, node), args: map[string]any{"node": node}}
+	if len(step.Command) > 0 {
+		in.node = node
 	}
-	path, err := step.path.fill(view)
-	if err != nil {
-		return err
-	}
-	body, err := step.body.fill(view)
-	if err != nil {
-		return err
-	}
-	first := &client{
-		spec: s.spec, web: s.web, dial: dialer(c, c.Nodes()[0]),
-		nodeAt: func(string) string {
-			return ""
-		},
-	}
-	response, data, err := first.exchange(ctx, step.Method, "client", path, body)
-	if err != nil {
-		return err
-	}
-	_, err = first.applyRules(&step.Request, response, httpAnswer{data: data})
+	_, err := s.call(ctx, c, &step.call, in)
 	return err
 }

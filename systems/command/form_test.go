@@ -64,7 +64,7 @@ func TestAStepThatNeverSucceedsIsReported(t *testing.T) {
 		"{for: last, command: [a]}":              "form[0].for",
 		"{for: all}":                             "either a command or a request",
 		"{command: [a], method: GET, path: /}":   "either a command or a request",
-		"{method: GET, path: /}":                 "form[0].answers",
+		"{program: true}":                        "form[0].program",
 		`{command: ["{{.Listen \"nothing\"}}"]}`: `no port "nothing"`,
 	} {
 		if _, err := load(t, smallest+"form: ["+step+"]\n"); err == nil || !strings.Contains(err.Error(), want) {

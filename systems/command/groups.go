@@ -133,7 +133,7 @@ func (s *Spec) groupOf(key string) (string, error) {
 	}
 	name, err := s.groupBy.fill(keyView{key, len(s.names)})
 	if err != nil {
-		return "", fmt.Errorf("group-by: %w", explainTemplateError(err))
+		return "", fmt.Errorf("group-by: %w", explainTemplateError(err, keyView{}))
 	}
 	if name = strings.TrimSpace(name); !slices.Contains(s.names, name) {
 		return "", fmt.Errorf("group-by: %q for the key %s: want hash, or a template that gives the name of a group; "+

@@ -29,6 +29,7 @@ type request struct {
 	Group string          `json:"group,omitempty"` // the Raft group of the key
 	Value histories.Value `json:"value"`
 	Stale bool            `json:"stale,omitempty"` // a read that may return a stale value
+	Args  map[string]any  `json:"args,omitempty"`  // of a [Call]
 }
 
 // answer is the outcome, as a line of output of the program.
@@ -98,6 +99,7 @@ type programClient struct {
 	asked    int
 	attempts int
 	last     answer // to the last operation
+	lastLine []byte // that answer as it was printed
 }
 
 // clientProcess is a running client program.
@@ -267,6 +269,7 @@ func (c *programClient) start(ctx context.Context) error {
 var errAnswer = errors.New("the client program printed no valid answer")
 
 func (c *programClient) read(r request, line []byte) (histories.Reply, error) {
+	c.lastLine = line
 	var a answer
 	var decoded any = &operationAnswer{answer: &a}
 	if r.F == "status" || r.F == "state" {

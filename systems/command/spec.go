@@ -117,6 +117,7 @@ type Spec struct {
 	settings   settings
 	names      []string // of the groups of this run; nil: unknown
 	groupBy    textTemplate
+	calls      map[string]*Call // by their keys in the file
 }
 
 // File is a file or a directory that a node needs.
@@ -226,7 +227,7 @@ type Status struct {
 	// violation.
 	Consistent bool `yaml:"consistent"`
 
-	command       []textTemplate
+	call          Call
 	match         *regexp.Regexp
 	leader        textTemplate
 	term, members selector
@@ -241,6 +242,7 @@ type State struct {
 	At      string            `yaml:"at"`    // selects the index or revision of the last change
 	Parts   map[string]string `yaml:"parts"` // selectors of digests, by the name of what they cover
 
+	call  Call
 	at    selector
 	parts map[string]selector
 }
@@ -313,12 +315,6 @@ func (s *Spec) try(first, nodes int) error {
 	if s.Stop != nil {
 		templates = append(templates, s.Stop.command...)
 	}
-	for i := range s.Form {
-		templates = append(templates, s.Form[i].templates()...)
-	}
-	if s.Status != nil {
-		templates = append(templates, s.Status.command...)
-	}
 	view := nodeView{
 		Dir: "/", Groups: s.groupCount(), settings: s.settings, ports: slices.Sorted(maps.Keys(s.Ports)),
 		listen: func(string, string) string { return "127.0.0.1:1" },
@@ -339,6 +335,11 @@ func (s *Spec) try(first, nodes int) error {
 	for view.Index, view.Node = range view.all[:first] {
 		for _, t := range templates {
 			if err := t.try(&view); err != nil {
+				return err
+			}
+		}
+		for _, key := range slices.Sorted(maps.Keys(s.calls)) {
+			if err := s.calls[key].try(&view); err != nil {
 				return err
 			}
 		}

@@ -165,7 +165,7 @@ func (t *trying) reports(s *System, c clusters.Cluster) {
 	ctx, cancel := context.WithTimeout(t.ctx, trialLimit)
 	defer cancel()
 	if spec := s.spec.Status; spec != nil && spec.Method != "" {
-		answers, err := s.askGroups(ctx, c, "node", &spec.Request, spec.PerGroup)
+		answers, err := s.askGroups(ctx, c, "node", &spec.call, spec.PerGroup)
 		if err == nil {
 			answers, err = spec.split(answers, spec.match)
 		}

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"net/http"
 	"regexp"
 	"slices"
 	"strings"
@@ -140,7 +139,7 @@ func (s *System) status(ctx context.Context, c clusters.Cluster, node string) (h
 	ctx, cancel := context.WithTimeout(ctx, statusLimit)
 	defer cancel()
 	spec := s.spec.Status
-	answers, err := s.askGroups(ctx, c, node, &spec.Request, spec.PerGroup)
+	answers, err := s.askGroups(ctx, c, node, &spec.call, spec.PerGroup)
 	if err != nil {
 		return histories.Status{}, fmt.Errorf("status of %s: %w", node, err)
 	}
@@ -155,7 +154,7 @@ func (s *System) nodeAt(c clusters.Cluster) func(string) string {
 
 func (s *System) statusLine(c clusters.Cluster, node string) []string {
 	s.commandsRunIn.Store(&c)
-	return s.commandLine(s.spec.Status.command, s.viewOf(c, node))
+	return s.commandLine(s.spec.Status.call.command, s.viewOf(c, node), c.Host(node).Dir())
 }
 
 func (s *System) parseStatus(node, output string) (histories.Status, error) {
@@ -245,7 +244,7 @@ func (s *System) state(ctx context.Context, c clusters.Cluster, node string) (st
 	var answers []httpAnswer
 	if spec.Program {
 		state, err = s.stateByProgram(ctx, c, node)
-	} else if answers, err = s.askGroups(ctx, c, node, &spec.Request, spec.PerGroup); err == nil {
+	} else if answers, err = s.askGroups(ctx, c, node, &spec.call, spec.PerGroup); err == nil {
 		state, err = spec.readAll(answers)
 	}
 	if err != nil {
@@ -285,10 +284,10 @@ func (s *State) read(answer httpAnswer) (state histories.State, err error) {
 // askGroups sends a request once, or once for each group. It omits the groups that do not answer, because each may be a
 // process of its own, and returns an error only if none does.
 func (s *System) askGroups(
-	ctx context.Context, c clusters.Cluster, node string, r *Request, perGroup bool,
+	ctx context.Context, c clusters.Cluster, node string, call *Call, perGroup bool,
 ) ([]httpAnswer, error) {
 	if !perGroup {
-		answer, err := s.ask(ctx, c, node, r, "")
+		answer, err := s.ask(ctx, c, node, call, "")
 		return []httpAnswer{answer}, err
 	}
 	answers := make([]httpAnswer, len(s.spec.names))
@@ -296,7 +295,7 @@ func (s *System) askGroups(
 	asking.SetLimit(groupsAskedMax)
 	for i, group := range s.spec.names {
 		asking.Go(func() (err error) {
-			answers[i], err = s.ask(ctx, c, node, r, group)
+			answers[i], err = s.ask(ctx, c, node, call, group)
 			return err
 		})
 	}
@@ -307,20 +306,23 @@ func (s *System) askGroups(
 	return answers, nil
 }
 
+// sampleOperation returns data for the templates of the requests status and state, which have a .Group.
+func sampleOperation(*nodeView) any { return operation{Key: "k", Value: int64(1), Expected: int64(1)} }
+
 // ask sends a request about the node itself or one of its groups, not about a key.
 func (s *System) ask(
-	ctx context.Context, c clusters.Cluster, node string, r *Request, group string,
+	ctx context.Context, c clusters.Cluster, node string, call *Call, group string,
 ) (httpAnswer, error) {
-	requester := &client{spec: s.spec, web: s.web, dial: dialer(c, node)}
 	about := operation{Group: group}
-	response, data, err := requester.send(ctx, r, about)
+	port, err := s.spec.portOf(about)
+	if err != nil {
+		return httpAnswer{}, histories.InHarness(err)
+	}
+	answer, err := s.call(ctx, c, call, invocation{node: node, view: about, about: about, port: port})
 	if err != nil {
 		return httpAnswer{}, err
 	}
-	if response.StatusCode != http.StatusOK {
-		return httpAnswer{}, fmt.Errorf("answer %s", response.Status)
-	}
-	return httpAnswer{data: data, header: response.Header, to: about}, nil
+	return answer, nil
 }
 
 // dialer returns the addresses at which a client reaches the ports of a node.

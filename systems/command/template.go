@@ -133,7 +133,7 @@ func (t textTemplate) fill(with any) (string, error) {
 // try executes a template with this data and explains the error, if any.
 func (t textTemplate) try(with any) error {
 	if _, err := t.fill(with); err != nil {
-		return fmt.Errorf("%s: %w", t.parsed.Name(), explainTemplateError(err))
+		return fmt.Errorf("%s: %w", t.parsed.Name(), explainTemplateError(err, with))
 	}
 	return nil
 }

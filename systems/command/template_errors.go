@@ -15,25 +15,31 @@ import (
 // data.
 var unknownField = regexp.MustCompile(`can't evaluate field (\w+) in type \*?(?:command|histories)\.(\w+)`)
 
-// templateTypes are the types whose fields and methods are names in templates.
+// templateTypes are the types within the data of templates whose fields and methods are names in templates too.
 var templateTypes = map[string]reflect.Type{
-	"nodeView": reflect.TypeFor[nodeView](), "clientView": reflect.TypeFor[clientView](), "Peer": reflect.TypeFor[Peer](),
-	"operation": reflect.TypeFor[operation](), "Micro": reflect.TypeFor[histories.Micro](),
-	"keyView": reflect.TypeFor[keyView](),
+	"Peer": reflect.TypeFor[Peer](), "Micro": reflect.TypeFor[histories.Micro](),
 }
 
-// explainTemplateError returns the error of a template in terms of the YAML file.
-func explainTemplateError(err error) error {
+// explainTemplateError returns the error of a template with the data with, in terms of the YAML file.
+func explainTemplateError(err error, with any) error {
 	if port, ok := errors.AsType[*unknownPort](err); ok {
 		return port
 	}
 	if setting, ok := errors.AsType[*unknownSetting](err); ok {
 		return setting
 	}
-	if m := unknownField.FindStringSubmatch(err.Error()); m != nil && templateTypes[m[2]] != nil {
-		return fmt.Errorf("unknown name .%s; %s", m[1], mistakes.ThereAre(namesOf(templateTypes[m[2]])))
+	m := unknownField.FindStringSubmatch(err.Error())
+	if m == nil {
+		return err
 	}
-	return err
+	in := reflect.Indirect(reflect.ValueOf(with)).Type()
+	if in.Name() != m[2] {
+		in = templateTypes[m[2]]
+	}
+	if in == nil {
+		return err
+	}
+	return fmt.Errorf("unknown name .%s; %s", m[1], mistakes.ThereAre(namesOf(in)))
 }
 
 // unknownPort is the error of a template that names a port which the file does not define.
@@ -49,9 +55,9 @@ func (e *unknownPort) Error() string {
 // namesOf returns the names that a template can use with data of a type.
 func namesOf(t reflect.Type) []string {
 	var found []string
-	for i := range t.NumField() {
-		if t.Field(i).IsExported() {
-			found = append(found, "."+t.Field(i).Name)
+	for _, field := range reflect.VisibleFields(t) {
+		if field.IsExported() {
+			found = append(found, "."+field.Name)
 		}
 	}
 	for pointer, i := reflect.PointerTo(t), 0; i < pointer.NumMethod(); i++ {

@@ -30,6 +30,9 @@ func (e *NodeError) Unwrap() error { return e.Err }
 // Start starts the nodes, forms their cluster, and waits until each has served a write and a read. The caller ends ctx
 // when a process exits meanwhile, because waiting for the limit would be pointless.
 func (r *Run) Start(ctx context.Context, launcher Launcher) error {
+	if r.Can.UseCommands != nil && r.Output != nil {
+		r.Can.UseCommands(r.Output)
+	}
 	if err := r.launch(ctx, launcher); err != nil {
 		return err
 	}

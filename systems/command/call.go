@@ -1,0 +1,177 @@
+package command
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+
+	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/answers"
+	"github.com/capsize-raft/capsize/systems"
+)
+
+// Call is how a node is asked to do or report something apart from the operations of clients: with an HTTP request, a
+// command on its host, or an operation of the client program.
+//
+// The rules of Answers decide the outcome. A request without rules succeeds with a status of 2xx. The rules of a
+// command match its output, and without a matching rule it succeeds if it exits with 0.
+type Call struct {
+	Request `yaml:",inline"`
+	// Port is the name of the port to which the request is sent. Empty: "client".
+	Port string `yaml:"port,omitempty"`
+	// Command runs on the node, in its directory. Its arguments are templates as in start.
+	Command []string `yaml:"command,omitempty"`
+	// Program is true if the client program performs the operation.
+	Program bool `yaml:"program,omitempty"`
+
+	f       string // the name of the operation for the client program
+	sample  func(*nodeView) any
+	command []textTemplate
+}
+
+// invocation is one use of a [Call].
+type invocation struct {
+	node string // gets the request, runs the command, or is the node of the client program
+	// view is the data of the templates. It has the type that the call's sample returns. Nil: the view of node.
+	view  any
+	args  map[string]any // the field "args" of the operation for the client program
+	about operation      // the data of selectors and conditions
+	port  string         // replaces the port of the call
+}
+
+// compileCall validates the call at the key where. f names its operation for the client program. sample returns data
+// for its templates, usually a struct that embeds the view, with which [Spec.Try] executes them. If sample is nil, their
+// data is the view of a node.
+func (s *Spec) compileCall(where, f string, call *Call, sample func(*nodeView) any) (err error) {
+	call.f = f
+	call.sample = sample
+	if s.calls == nil {
+		s.calls = make(map[string]*Call)
+	}
+	s.calls[where] = call
+	isRequest := call.Method+call.Path+call.Body+call.Port != ""
+	isCommand := len(call.Command) > 0
+	switch {
+	case call.Program && (isRequest || isCommand || len(call.Answers) > 0):
+		return fmt.Errorf("%s: want no request, command or answers with program: true", where)
+	case call.Program && len(s.Client.Program) == 0:
+		return fmt.Errorf("%s.program: want client.program too", where)
+	case call.Program:
+		return nil
+	case isRequest == isCommand:
+		return fmt.Errorf("%s: want either a command or a request", where)
+	case isCommand:
+		return call.compileCommand(where)
+	}
+	if _, known := s.Ports[call.Port]; call.Port != "" && !known {
+		return fmt.Errorf("%s.port: %q: want the name of a port", where, call.Port)
+	}
+	return call.compile(where, parseTemplate, nothing)
+}
+
+func (c *Call) compileCommand(where string) (err error) {
+	if slices.ContainsFunc(c.Answers, func(a Answer) bool { return a.Status != 0 || a.Match+a.If == "" }) {
+		return fmt.Errorf("%s.answers: want match or if, and no status, in the rules of a command", where)
+	}
+	c.returns = nothing
+	c.command, err = parseTemplates(where+".command", c.Command)
+	if err != nil {
+		return err
+	}
+	return c.compileAnswers(where)
+}
+
+// try executes the templates of the call for a node.
+func (c *Call) try(view *nodeView) error {
+	var data any = view
+	if c.sample != nil {
+		data = c.sample(view)
+	}
+	templates := c.command
+	if c.Method != "" {
+		templates = []textTemplate{c.path, c.body}
+	}
+	for _, t := range templates {
+		if err := t.try(data); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// call makes a call once, and returns the answer: the body, the output of the command, or the line of the client
+// program. Its errors are classified like those of a [systems.KV].
+func (s *System) call(ctx context.Context, c clusters.Cluster, call *Call, in invocation) (httpAnswer, error) {
+	if in.view == nil {
+		in.view = s.viewOf(c, in.node)
+	}
+	switch {
+	case call.Program:
+		return s.callProgram(ctx, c, call, in)
+	case len(call.Command) > 0:
+		return s.callCommand(ctx, c, call, in)
+	}
+	return s.callHTTP(ctx, c, call, in)
+}
+
+func (s *System) callHTTP(ctx context.Context, c clusters.Cluster, call *Call, in invocation) (httpAnswer, error) {
+	requester := &client{spec: s.spec, web: s.web, dial: dialer(c, in.node), nodeAt: s.nodeAt(c)}
+	response, data, err := requester.sendTo(ctx, cmp.Or(in.port, call.Port, "client"), &call.Request, in.view)
+	if err != nil {
+		return httpAnswer{}, err
+	}
+	answer := httpAnswer{data: data, header: response.Header, to: in.about}
+	if len(call.Answers) == 0 && response.StatusCode/100 == 2 {
+		return answer, nil
+	}
+	_, err = requester.applyRules(&call.Request, response, answer)
+	return answer, err
+}
+
+func (s *System) callCommand(ctx context.Context, c clusters.Cluster, call *Call, in invocation) (httpAnswer, error) {
+	run := s.runCommand.Load()
+	if run == nil {
+		return httpAnswer{}, histories.InHarness(errors.New("this run cannot execute commands on the nodes"))
+	}
+	output, err := (*run)(ctx, in.node, s.commandLine(call.command, in.view, c.Host(in.node).Dir()))
+	answer := httpAnswer{data: []byte(output), to: in.about}
+	if err != nil {
+		answer.data = []byte(err.Error()) // it ends with what the command has printed
+	}
+	for i := range call.Answers {
+		rule := &call.Answers[i]
+		if rule.matches(0, &answer) {
+			return answer, rule.outcomeOfCommand(answer, s.nodeAt(c))
+		}
+	}
+	return answer, err
+}
+
+// outcomeOfCommand returns the error that the rule gives to a command with this output, or nil.
+func (a *Answer) outcomeOfCommand(answer httpAnswer, nodeAt func(string) string) error {
+	failure := answers.Error{Text: excerpt(answer.data)}
+	switch a.Means {
+	case meansOK, meansNotFound:
+		return nil
+	case meansNotLeader:
+		leader, _ := a.leader.find(answer) // absent during an election
+		return &histories.NotLeader{Leader: nodeAt(leader), Answer: failure.Text}
+	case meansFail, meansRefused:
+		return histories.Definite(failure)
+	}
+	return failure
+}
+
+func (s *System) callProgram(ctx context.Context, c clusters.Cluster, call *Call, in invocation) (httpAnswer, error) {
+	program := s.newProgram(c, in.node)
+	defer func() { _ = program.Close() }() // always nil
+	_, err := program.perform(ctx, request{F: call.f, Args: in.args})
+	return httpAnswer{data: program.lastLine, header: make(http.Header), to: in.about}, err
+}
+
+// useCommands is the capability UseCommands.
+func (s *System) useCommands(run systems.RunCommand) { s.runCommand.Store(&run) }
