@@ -302,17 +302,60 @@ func choices(t *testing.T, seed uint64) map[string]string {
 		}
 		time.Sleep(time.Minute)
 		note("maps", slices.Collect(maps.Keys(numbers)))
+		note("maps with pointers", orderOf(func(i *int) *int { return i }))
+		note("maps with interfaces", orderOf(func(i *int) any { return [2]any{"key", i} }))
+		note("maps with structures", orderOf(func(i *int) link { return link{"key", make(chan int), i} }))
+		note("sync.Map", orderOfSyncMap())
 		note("math/rand", rand.Uint64())
 		note("crypto/rand", cryptorand.Text())
 	})
 	return seen
 }
 
+type link struct {
+	name    string
+	channel chan int
+	number  *int
+}
+
+// orderOf returns the order of a map whose keys contain addresses, after it has grown and lost every third key.
+func orderOf[K comparable](keyOf func(*int) K) []int {
+	var keys []K
+	numbers := make(map[K]int)
+	for i := range 3000 {
+		keys = append(keys, keyOf(new(i)))
+		numbers[keys[i]] = i
+	}
+	for i, key := range keys {
+		if number, found := numbers[key]; !found || number != i {
+			panic(fmt.Sprint("the map has lost the key ", i))
+		}
+		if i%3 == 0 {
+			delete(numbers, key)
+		}
+	}
+	if len(numbers) != 2000 {
+		panic("the map has kept deleted keys")
+	}
+	return slices.Collect(maps.Values(numbers))[:32]
+}
+
+func orderOfSyncMap() (order []any) {
+	var numbers sync.Map
+	for i := range 32 {
+		numbers.Store(new([8]int), i)
+	}
+	for _, number := range numbers.Range {
+		order = append(order, number)
+	}
+	return order
+}
+
 func TestHookedSeedDeterminesEveryChoiceOfTheRuntime(t *testing.T) {
 	first, other := choices(t, 1), choices(t, 2)
 	defer debug.SetGCPercent(debug.SetGCPercent(1)) // collections must change nothing
 	again := choices(t, 1)
-	if len(first) != 6 || !maps.Equal(first, again) {
+	if len(first) != 10 || !maps.Equal(first, again) {
 		t.Errorf("one seed gave\n%v\nand\n%v", first, again)
 	}
 	for kind := range first {

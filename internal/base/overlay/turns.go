@@ -40,6 +40,26 @@ var turnEdits = []edit{
 	{file: "os/tempfile.go", old: "runtime_rand runtime.rand\n", new: "runtime_rand runtime.capsizeNameRand\n"},
 	first("crypto/internal/sysrand/rand.go", "Read(b []byte)", "if runtime.CapsizeRandom(b) { return }"),
 	after("crypto/internal/sysrand/rand.go", "\nimport (", `"runtime"`),
+
+	// Addresses in the keys of maps. _std/runtime/capsize_maps.go describes what replaces them.
+	hashIn("map.go"), hashIn("table.go"), hashIn("runtime.go"), only("go1.26", hashIn("runtime_fast64.go")),
+	only("go1.27", rehash("key", 2)), only("go1.27", rehash("uint64((uintptr)(key))", 1)),
+	{file: "internal/sync/hashtriemap.go", old: "ht.keyHash = mapType.Hasher",
+		new: "ht.keyHash = func(key unsafe.Pointer, seed uintptr) uintptr { return maps.CapsizeHash(mapType, key, seed) }"},
+	after("internal/sync/hashtriemap.go", "\nimport (", `"internal/runtime/maps"`),
+}
+
+// hashIn replaces the hash function in a file of Go's maps.
+func hashIn(file string) edit {
+	return edit{file: "internal/runtime/maps/" + file, old: "typ.Hasher(", new: "CapsizeHash(typ, ", times: anyNumber}
+}
+
+// rehash does so where the function is written out for a key of 64 bits.
+func rehash(key string, times int) edit {
+	e := after("internal/runtime/maps/runtime_fast64.go", "hash = memHash64Fallback("+key+", m.seed)\n\t}",
+		"; hash = capsizeRehash(typ, "+key+", m.seed, hash)")
+	e.times = times
+	return e
 }
 
 // constantHashKeys gives a map the same order in every process.

@@ -20,7 +20,8 @@ var capsizeTurns struct {
 	// salt is the result of rand, which seeds maps and their iteration. It is no stream, because the caches of the
 	// standard library use maps when they are filled, so a stream would depend on the earlier bubbles. It is 0
 	// between bubbles, so that a map in a package variable has the same order in every process.
-	salt uint64
+	salt    uint64
+	numbers capsizeStream // for the objects that become keys of maps during this turn
 }
 
 // capsizeStream is the generator wyrand.
@@ -86,6 +87,7 @@ func capsizePassTurn(gp *g) {
 	}
 	t.holder = 0
 	t.salt = t.order.next()
+	t.numbers = capsizeStream(t.salt)
 	if t.ready.empty() {
 		return
 	}
