@@ -35,7 +35,7 @@ type simulateFlags struct {
 	collect, asJSON bool
 	workers         workerOptions
 
-	// These are only for the program of a system file.
+	// These are only for a Go program.
 	budget, shrink time.Duration
 	parallel       int
 	debug          bool
@@ -57,14 +57,18 @@ is invalid, and write its run directory. An undecided seed is counted, and the
 search continues. With --json, write no run directory.
 
 With --system FILE, build the Go package that the file names, and run it
-unchanged as the nodes. The search is that of checker explore: it ends after
---budget or --seeds tests, and repeats and shrinks a failure. See
-docs/virtual-time.md.
+unchanged as the nodes. The built-in systems etcd, nats, etcd-raft,
+hashicorp-raft and dragonboat run like that too, in any --system-version. The
+search is that of checker explore: it ends after --budget or --seeds tests, and
+repeats and shrinks a failure. See docs/virtual-time.md.
 
 Exit status: 0 valid, 1 invalid, 2 unknown, 3 harness failed, 64 wrong usage.
 Several seeds are valid if more than half are, and the others are undecided.`,
 		Example: `  # Search your own Go program for a minute
   checker simulate --system mine.yaml
+
+  # Search a release of etcd
+  checker simulate --system etcd --system-version v3.6.7
 
   # Simulate one cluster of reference nodes, and write its run directory
   checker simulate
@@ -78,7 +82,7 @@ Several seeds are valid if more than half are, and the others are undecided.`,
 				return flags.simulateReference(cmd, status) // it explains the error
 			}
 			warnOfOtherVersion(cmd, from.file)
-			if plan.SystemFile != "" {
+			if namesProgram(cmd, &plan) {
 				return flags.simulateProgram(cmd, status)
 			}
 			return flags.simulateReference(cmd, status)
@@ -100,6 +104,13 @@ Several seeds are valid if more than half are, and the others are undecided.`,
 		_ = flag.Value.Set(value) // it is valid
 	}
 	return cmd
+}
+
+// namesProgram reports whether the user has chosen another system than the reference node. A configuration file may
+// have a system for real runs that cannot be simulated, which is no such choice.
+func namesProgram(cmd *cobra.Command, plan *harness.Plan) bool {
+	isFlag := cmd.Flags().Changed("system") && plan.System != harness.DefaultPlan().System
+	return plan.SystemFile != "" || plan.HasGoSource() || isFlag
 }
 
 // simulateReference simulates the reference node.

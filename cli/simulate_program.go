@@ -21,7 +21,8 @@ import (
 
 // programKeys are the keys among [realOnly] that the simulation of a Go program uses.
 var programKeys = []string{
-	"system", "system-file", "node-env", "ready-limit", "log-pattern", "log-ignore", "link-delay", "settings",
+	"system", "system-version", "system-file", "node-args", "node-env", "ready-limit", "log-pattern", "log-ignore",
+	"link-delay", "settings",
 }
 
 // addForProgram adds the flags that only the simulation of a Go program has.
@@ -34,12 +35,13 @@ func (f *simulateFlags) addForProgram(cmd *cobra.Command) {
 	all.IntVar(&f.parallel, "parallel", 0, "with --system: number of concurrent tests; 0 for one for each processor")
 	all.BoolVar(&f.debug, "debug", false, "with the --config of a program's run: repeat it under the debugger Delve")
 	all.Lookup("system").Hidden = false
+	all.Lookup("system-version").Hidden = false
 }
 
 // noBudget is the budget of a search that only --seeds ends.
 const noBudget = 1000 * time.Hour
 
-// simulateProgram searches the Go program of a system file in virtual time, or repeats a run of it.
+// simulateProgram searches a Go program in virtual time, or repeats a run of it.
 func (f *simulateFlags) simulateProgram(cmd *cobra.Command, status *harness.Status) error {
 	unused := lists.Filter(realOnly, func(key string) bool { return !slices.Contains(programKeys, key) })
 	if err := rejectUnused(cmd, unused); err != nil {

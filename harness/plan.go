@@ -20,6 +20,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/run/load"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/search/explore"
+	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/mistakes"
 	"github.com/capsize-raft/capsize/nemesis/control"
 	"github.com/capsize-raft/capsize/reports"
@@ -159,6 +160,9 @@ func isSystemFile(system string) bool {
 func (p *Plan) applyDefaults() {
 	if p.Seed == 0 {
 		p.Seed = NewSeed()
+	}
+	if p.Cluster == virtual.Cluster && p.SystemVersion == "" { // so that real processes run the same release
+		p.SystemVersion = systemsByName.get(p.System).simulatedVersion
 	}
 	if p.Name == "" {
 		p.Name = p.systemName() + "-" + p.Workload

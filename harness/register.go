@@ -39,7 +39,14 @@ type System struct {
 	Copies int
 	// Groups returns the Raft groups that the system has with Plan.Groups, which is 0 for its default. Nil: it has one.
 	Groups func(p *Plan) (systems.Groups, error)
+	// Source returns the Go program of a node in a release, or in the default one. With Simulated it lets the system run
+	// in virtual time. Nil: the system runs only as real processes.
+	Source func(ctx context.Context, version string) (systems.Source, error)
+	// Simulated is like New and Groups, for virtual time.
+	Simulated systems.Simulated
 
+	// simulatedVersion is the default release in virtual time, if that of real runs is an installed program.
+	simulatedVersion string
 	// reuse is like New, but uses what an earlier call has built. Nil: New builds nothing twice.
 	reuse func(ctx context.Context, p *Plan) (systems.System, error)
 }
@@ -47,6 +54,14 @@ type System struct {
 // Adapter returns a System for an adapter that does not depend on the plan.
 func Adapter(system systems.System, client systems.KV) System {
 	return System{Client: always(client), New: func(context.Context, *Plan) (systems.System, error) { return system, nil }}
+}
+
+// WithSource returns a copy of the system that also runs in virtual time. main is the import path of a node's program,
+// which the module of the working directory must provide.
+func (s System) WithSource(main string, simulated systems.Simulated) System {
+	s.Source = func(context.Context, string) (systems.Source, error) { return systems.Source{Package: main}, nil }
+	s.Simulated = simulated
+	return s
 }
 
 // RegisterSystem adds a value for Plan.System. It panics if the name is taken.

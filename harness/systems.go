@@ -7,8 +7,6 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -51,10 +49,12 @@ var systemsByName = newRegistry("system", map[string]System{
 	"etcd": {
 		Client: always(etcd.Client()), Version: etcd.ValidVersion, New: makeEtcd, Arguments: true, AppliedTerm: true,
 		ServeWithin: 15 * time.Second, Vary: varyFlags(etcdSettings),
+		Source: etcd.Source, Simulated: etcd.Simulated, simulatedVersion: etcd.Release,
 	},
 	"nats": {
 		Client: always(nats.Client()), Version: anyVersion, New: makeNATS, ServeWithin: slowElection,
 		Copies: nats.MaxReplicas, Groups: func(p *Plan) (systems.Groups, error) { return nats.Groups(p.Groups), nil },
+		Source: nats.Source, Simulated: nats.Simulated,
 	},
 	"ovsdb": {Client: always(ovsdb.Client()), New: makeOVSDB(ovsdb.Options{}), ServeWithin: slowElection},
 	"ovsdb-plain": {
@@ -70,9 +70,9 @@ var systemsByName = newRegistry("system", map[string]System{
 	},
 
 	// Raft libraries, each with a key-value store of Capsize.
-	"dragonboat":     librarySystem(dragonboat.Library),
-	"etcd-raft":      librarySystem(etcdraft.Library),
-	"hashicorp-raft": librarySystem(hashicorp.Library),
+	"dragonboat":     librarySystem(dragonboat.Library, dragonboat.Simulated),
+	"etcd-raft":      librarySystem(etcdraft.Library, etcdraft.Simulated),
+	"hashicorp-raft": librarySystem(hashicorp.Library, hashicorp.Simulated),
 
 	// Systems of the user.
 	"command": {
@@ -140,12 +140,7 @@ func referenceNode(_ context.Context, p *Plan) (systems.System, error) {
 }
 
 func makeEtcd(ctx context.Context, p *Plan) (systems.System, error) {
-	options := etcd.Options{Binary: p.NodeBinary, Version: p.SystemVersion, Arguments: p.flags()}
-	for _, setting := range p.Settings { // etcd rejects an election timeout below five of its default heartbeats
-		if ms, err := strconv.Atoi(strings.TrimPrefix(setting, "election-timeout=")); err == nil && ms < 500 {
-			options.Arguments = slices.Insert(options.Arguments, 0, fmt.Sprint("--heartbeat-interval=", ms/10))
-		}
-	}
+	options := etcd.Options{Binary: p.NodeBinary, Version: p.SystemVersion, Settings: p.Settings, Arguments: p.NodeArgs}
 	if p.Schedule != "" {
 		planned, err := nemesis.LoadSchedule(p.Schedule)
 		if err != nil {
@@ -192,13 +187,21 @@ func makeRedis(ctx context.Context, p *Plan) (systems.System, error) {
 }
 
 // librarySystem returns the system of a store on a Raft library, in any release.
-func librarySystem(l library.Library) System {
+func librarySystem(l library.Library, simulated systems.Simulated) System {
 	return System{
 		Client:  clientOfSpec(l.Spec),
 		Version: anyVersion,
 		Module:  l.Module, ServeWithin: slowElection, Vary: varyOfSpec(l.Spec),
 		Groups: func(p *Plan) (systems.Groups, error) { return l.Groups(p.Groups), nil },
 		New:    makeLibrary(l, false), reuse: makeLibrary(l, true),
+		Simulated: simulated,
+		Source: func(ctx context.Context, version string) (systems.Source, error) {
+			root, err := SourceRoot()
+			if err != nil {
+				return systems.Source{}, err
+			}
+			return l.Source(ctx, root, version)
+		},
 	}
 }
 

@@ -8,7 +8,9 @@ import (
 	"io"
 	"path/filepath"
 	"slices"
+	"strings"
 
+	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/internal/run/load"
 	"github.com/capsize-raft/capsize/internal/run/phases"
@@ -30,9 +32,42 @@ var wrappers = []string{"sh", "bash", "env", "go", "nice", "taskset"}
 
 // validate rejects what a program cannot do in virtual time.
 func (virtualTime) validate(p *Plan) error {
-	if p.SystemFile == "" {
-		return InvalidValue("system", p.System, "a system file with the key package, to simulate a Go program")
+	validateSource := p.validateVirtualAdapter
+	if p.SystemFile != "" {
+		validateSource = p.validateVirtualFile
 	}
+	if err := validateSource(); err != nil {
+		return err
+	}
+	switch {
+	case load.Workloads[p.Workload] == nil && slices.Contains(Workloads(), p.Workload):
+		return InvalidValue("workload", p.Workload, "a built-in one, since the clients of a simulation are another process")
+	case p.StrictNames || p.UpgradeTo != "":
+		return &UsageError{Reason: "strict-names and upgrade-to cannot be simulated: use checker run"}
+	}
+	return nil
+}
+
+func (p *Plan) validateVirtualAdapter() error {
+	switch {
+	case !p.HasGoSource():
+		simulated := lists.Filter(Systems(), func(name string) bool { return (&Plan{System: name}).HasGoSource() })
+		return &UsageError{"system", p.System, "only a Go program without cgo runs in virtual time, and only if Capsize " +
+			"knows its source: use checker run or checker explore, a system file with the key package, or one of " +
+			strings.Join(simulated, ", ")}
+	case p.NodeBinary != "":
+		return InvalidValue("node-binary", p.NodeBinary, "none, because a simulation is built from the source")
+	}
+	return nil
+}
+
+// HasGoSource reports whether the plan names an adapter whose system can run in virtual time: see [System].Source.
+func (p *Plan) HasGoSource() bool {
+	system := systemsByName.get(p.System)
+	return system.Source != nil && system.Simulated != nil
+}
+
+func (p *Plan) validateVirtualFile() error {
 	spec, err := p.systemSpec()
 	if err != nil {
 		return err
@@ -45,87 +80,104 @@ func (virtualTime) validate(p *Plan) error {
 	case spec.Package == "":
 		reason = `the key package is missing: name the Go main package of a node, such as "package: ./cmd/node"`
 	case len(spec.Client.Program) > 0 && !virtual.HasPackage(spec, spec.Client.Program):
-		reason = needsPackage("client.program", spec.Client.Program)
+		reason = virtual.NeedsPackage("client.program", spec.Client.Program)
 	case formStep >= 0:
-		reason = needsPackage("a command of form", spec.Form[formStep].Command)
+		reason = virtual.NeedsPackage("a command of form", spec.Form[formStep].Command)
 	case len(spec.Start) == 0:
 		reason = "start must be the command line of the Go program, because a simulation does not read the image"
 	case slices.Contains(wrappers, filepath.Base(spec.Start[0])):
 		reason = "start must be the command line of the Go program itself, not of " + spec.Start[0]
-	case load.Workloads[p.Workload] == nil && slices.Contains(Workloads(), p.Workload):
-		return InvalidValue("workload", p.Workload, "a built-in one, since the clients of a simulation are another process")
-	case p.StrictNames || p.UpgradeTo != "":
-		return &UsageError{Reason: "strict-names and upgrade-to cannot be simulated: use checker run"}
 	default:
 		return nil
 	}
 	return &UsageError{"system-file", p.SystemFile, reason}
 }
 
-// needsPackage explains that a command line cannot be simulated as it is.
-func needsPackage(key string, argv []string) string {
-	return fmt.Sprintf("%s is a child process, which cannot be simulated: describe HTTP requests, or name its "+
-		`Go package, as in "packages: {%s: ./cmd/tool}"`, key, filepath.Base(argv[0]))
+// setup returns what the plan says about its system.
+func (p *Plan) setup() systems.Setup {
+	return systems.Setup{Version: p.SystemVersion, Settings: p.Settings, Arguments: p.NodeArgs, Groups: p.Groups}
 }
 
-// buildVirtual builds the program of a valid plan, and returns what its system can do in virtual time.
-func (p *Plan) buildVirtual(
-	ctx context.Context, progress io.Writer,
-) (*virtual.Program, *command.Spec, systems.Capabilities, error) {
+// buildVirtual returns the system of a valid plan in virtual time, and builds its program.
+func (p *Plan) buildVirtual(ctx context.Context, progress io.Writer) (*virtual.System, *virtual.Program, error) {
+	if p.SystemFile != "" {
+		return p.buildVirtualFile(ctx, progress)
+	}
+	registered := systemsByName.get(p.System)
+	setup := p.setup()
+	setup.Version = cmp.Or(setup.Version, registered.simulatedVersion)
+	system, err := virtual.NewSystem(registered.Simulated, setup, p.nodeNames())
+	if err != nil {
+		return nil, nil, err
+	}
+	input := virtual.Input{
+		Name: p.System + " " + setup.Version, Adapter: registered.Simulated,
+		Source: func(ctx context.Context) (systems.Source, error) { return registered.Source(ctx, setup.Version) },
+	}
+	built, err := virtual.Build(ctx, input, progress)
+	if err != nil {
+		return nil, nil, fmt.Errorf("build %s for virtual time: %w", p.systemName(), err)
+	}
+	return system, built, nil
+}
+
+func (p *Plan) buildVirtualFile(ctx context.Context, progress io.Writer) (*virtual.System, *virtual.Program, error) {
 	spec, err := p.systemSpec()
 	if err != nil {
-		return nil, nil, systems.Capabilities{}, err
+		return nil, nil, err
 	}
-	options := virtual.BuildOptions{Progress: progress, Install: spec.Install, Helpers: spec.Packages}
-	spec.Install = nil // it builds the real program
-	system, err := command.New(ctx, spec)
+	input := virtual.InputOfFile(spec)
+	system, err := virtual.NewSystemOfFile(ctx, spec, p.nodeNames())
 	if err != nil {
-		return nil, nil, systems.Capabilities{}, err
+		return nil, nil, err
 	}
-	can := systems.CapabilitiesOf(system)
-	if can.StatusCommand != nil && !virtual.HasPackage(spec, spec.Status.Command) {
-		can.StatusCommand = nil
-	}
-	built, err := virtual.Build(ctx, spec.Directory, spec.Package, options)
+	built, err := virtual.Build(ctx, input, progress)
 	if err != nil && ctx.Err() == nil {
 		err = &UsageError{"system-file", p.SystemFile, fmt.Sprintf("package %s: %v", spec.Package, err)}
 	}
-	return built, spec, can, err
+	return system, built, err
+}
+
+// BuildSimulator builds the program that runs a valid plan in virtual time, for machines without a compiler. It returns
+// the file, and what the build has left out.
+func (o RunOptions) BuildSimulator(ctx context.Context, plan Plan) (path string, limits []string, err error) {
+	_, built, err := plan.buildVirtual(ctx, o.Out)
+	if err != nil {
+		return "", nil, err
+	}
+	return built.Path(), built.Limits, nil
 }
 
 func (virtualTime) describe(ctx context.Context, p *Plan, o RunOptions) (Description, error) {
-	_, spec, can, err := p.buildVirtual(ctx, o.Out)
+	system, _, err := p.buildVirtual(ctx, o.Out)
 	if err != nil {
 		return Description{}, err
 	}
-	traits := Traits{ReportsLeader: can.ReportsLeader()}
+	traits := Traits{ReportsLeader: system.Can.ReportsLeader()}
 	return Description{
-		Traits: traits, Name: p.systemName(), Durable: spec.Data != "", simulates: virtual.FaultsOf(spec),
+		Traits: traits, Name: p.systemName(), Durable: system.Data != "", simulates: virtual.FaultsOf(system),
 	}, nil
 }
 
 // execute lets a simulator run the plan. It asks Git for no commit, which would take longer than some simulations.
 func (virtualTime) execute(ctx context.Context, r *run, planned nemesis.Schedule) error {
 	p := &r.plan
-	built, spec, can, err := p.buildVirtual(ctx, r.options.Out)
+	system, built, err := p.buildVirtual(ctx, r.options.Out)
 	if err != nil {
 		return err
 	}
-	r.DescribeSystem(can, len(spec.Layout().Names))
+	r.DescribeSystem(system.Can, len(system.Groups.Names))
 	real := p.DefaultCluster()
-	if spec.OneAddress && real == "local" {
+	if system.Can.OneAddress && real == "local" {
 		real = "netns" // a local cluster could not be partitioned
 	}
-	facts := &rundir.Program{Limits: slices.Clone(built.Limits)}
+	facts := &rundir.Program{Limits: slices.Concat(built.Limits, system.Limits)}
 	facts.SetReal(r.Dir, real)
-	if spec.Status != nil && !can.ReportsLeader() {
-		facts.Limits = append(facts.Limits, needsPackage("status.command", spec.Status.Command))
-	}
 	r.Update(func(f *Facts) {
 		f.Virtual = true
 		f.Program = facts
 	})
-	complete, err := r.planVirtualFaults(planned, virtual.FaultsOf(spec))
+	complete, err := r.planVirtualFaults(planned, virtual.FaultsOf(system))
 	if err != nil {
 		return err
 	}
@@ -151,10 +203,14 @@ func (virtualTime) execute(ctx context.Context, r *run, planned nemesis.Schedule
 func (r *run) virtualJob(complete nemesis.Schedule) virtual.Job {
 	p := &r.plan
 	job := virtual.Job{
-		Plan: p.phasesPlan(), System: r.Dir.System(), Settings: p.Settings, SecretFiles: secrets.Files(),
+		Plan: p.phasesPlan(), Setup: p.setup(), SecretFiles: secrets.Files(),
 		Schedule: complete, LinkDelay: p.LinkDelay, Workload: p.Workload, Load: p.loadOptions(), Pace: p.pace(),
 		History: r.Dir.History(), NodeDir: make(map[string]string),
 	}
+	if p.SystemFile != "" {
+		job.System = r.Dir.System()
+	}
+	job.Load.Placement = nil
 	job.Disturbed = len(complete.Steps) > 0
 	for _, node := range job.Nodes {
 		job.NodeDir[node] = r.Dir.Node(node)

@@ -23,6 +23,8 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/self"
 	"github.com/capsize-raft/capsize/internal/deploy/build"
 	"github.com/capsize-raft/capsize/internal/virtual/rewrite"
+	"github.com/capsize-raft/capsize/systems"
+	"github.com/capsize-raft/capsize/systems/command"
 )
 
 // built has the programs that this process has built, by what they were built from. A search tests one version of the
@@ -33,13 +35,28 @@ var built = struct {
 	delve    string // see UseDelve
 }{programs: make(map[string]*Program)}
 
-// BuildOptions change how a program is built.
-type BuildOptions struct {
-	Progress io.Writer // tells a person what the build does; nil: nothing does
-	Install  []string  // the command that builds the real program; the simulation gets the same build tags
+// Input is what a simulation is built from.
+type Input struct {
+	// Name identifies the input in this process, which builds it once.
+	Name string
+	// Source returns the program of the nodes. It may download that.
+	Source func(context.Context) (systems.Source, error)
 	// Helpers has the packages of the programs that run beside the nodes, by their names.
 	Helpers map[string]string
+	// Adapter is nil for a system file, which the simulator reads itself.
+	Adapter systems.Simulated
 }
+
+// InputOfFile returns the input of a system file. The simulation gets the build tags of the real program.
+func InputOfFile(spec *command.Spec) Input {
+	source := systems.Source{Dir: spec.Directory, Package: spec.Package, Tags: buildTags(spec.Install)}
+	return Input{
+		Name: fmt.Sprintf("%q %q", source, spec.Packages), Helpers: spec.Packages,
+		Source: func(context.Context) (systems.Source, error) { return source, nil },
+	}
+}
+
+const simulatorPackage = self.Module + "/internal/virtual/simulator"
 
 // The pods of --workers have no compiler, so these variables have the path and the limits of the program that they run.
 const (
@@ -47,28 +64,25 @@ const (
 	LimitsVariable = "_CAPSIZE_PROGRAM_LIMITS" // one in each line
 )
 
-// Build returns the simulation of the main package that a pattern names in a directory.
-func Build(ctx context.Context, dir, pattern string, options BuildOptions) (*Program, error) {
+// Build returns the simulation of an input. It tells a person on progress what it does, unless that is nil.
+func Build(ctx context.Context, input Input, progress io.Writer) (*Program, error) {
 	if runtime.GOOS != "linux" || runtime.GOARCH != "amd64" && runtime.GOARCH != "arm64" {
 		return nil, fmt.Errorf("whole programs run in virtual time only on Linux for amd64 and arm64, not on %s for %s",
 			runtime.GOOS, runtime.GOARCH)
 	}
-	var mains []mainPackage
-	for _, name := range slices.Sorted(maps.Keys(options.Helpers)) {
-		mains = append(mains, locate(dir, options.Helpers[name], name))
-	}
-	mains = append(mains, locate(dir, pattern, ""))
 	built.Lock()
 	defer built.Unlock()
-	tags := buildTags(options.Install)
-	key := fmt.Sprintf("%q %q", mains, tags)
-	if p := built.programs[key]; p != nil {
+	if p := built.programs[input.Name]; p != nil {
 		return p, nil
 	}
 	if path := os.Getenv(BuiltVariable); path != "" {
 		limits := strings.FieldsFunc(os.Getenv(LimitsVariable), func(r rune) bool { return r == '\n' })
-		built.programs[key] = &Program{path: path, Limits: limits}
-		return built.programs[key], nil
+		built.programs[input.Name] = &Program{path: path, Limits: limits}
+		return built.programs[input.Name], nil
+	}
+	parts, err := input.resolve(ctx)
+	if err != nil {
+		return nil, errors.Join(ctx.Err(), err)
 	}
 	cache := filepath.Join(scratch.CacheDir(), "simulations")
 	if err := os.MkdirAll(cache, 0o755); err != nil {
@@ -79,19 +93,61 @@ func Build(ctx context.Context, dir, pattern string, options BuildOptions) (*Pro
 		return nil, fmt.Errorf("make a directory for the build: %w", err)
 	}
 	defer func() { _ = work.Remove() }() // the next build removes what remains
-	name := fmt.Sprintf("%.8x", sha256.Sum256(fmt.Append(nil, key, built.delve)))
-	p := &Program{path: filepath.Join(cache, name), delve: built.delve, tags: tags}
-	if err := p.build(ctx, mains, work.Path, cmp.Or(options.Progress, io.Discard)); err != nil {
+	name := fmt.Sprintf("%.8x", sha256.Sum256(fmt.Appendf(nil, "%q %q", parts, built.delve)))
+	p := &Program{path: filepath.Join(cache, name), delve: built.delve}
+	if err := p.build(ctx, parts, work.Path, cmp.Or(progress, io.Discard)); err != nil {
 		return nil, errors.Join(ctx.Err(), err)
 	}
-	built.programs[key] = p
+	built.programs[input.Name] = p
 	return p, nil
+}
+
+// parts is everything that a simulator links.
+type parts struct {
+	mains   []mainPackage   // the program of the nodes is the last
+	tags    string          // of all programs
+	adapter adapterFunction // zero for a system file
+	root    string          // of Capsize's source
+}
+
+func (in Input) resolve(ctx context.Context) (all parts, err error) {
+	if in.Adapter != nil {
+		all.adapter, err = nameOf(in.Adapter)
+		if err != nil {
+			return all, err
+		}
+	}
+	source, err := in.Source(ctx)
+	if err != nil {
+		return all, err
+	}
+	dir, err := filepath.Abs(source.Dir)
+	if err != nil {
+		return all, err
+	}
+	for _, name := range slices.Sorted(maps.Keys(in.Helpers)) {
+		all.mains = append(all.mains, locate(dir, in.Helpers[name], name))
+	}
+	node := locate(dir, source.Package, "")
+	node.modFile = source.ModFile
+	all.mains = append(all.mains, node)
+	all.tags = source.Tags
+	all.root, err = build.SourceRoot()
+	return all, err
 }
 
 // mainPackage is a program that becomes part of a simulator.
 type mainPackage struct {
 	dir, pattern string // for the go command
 	helper       string // the name of the program; empty for that of the nodes
+	modFile      string // replaces its go.mod, unless it is empty
+}
+
+func (m mainPackage) describe() string {
+	if m.pattern == "." || strings.HasPrefix(m.pattern, "./") {
+		return filepath.Join(m.dir, m.pattern)
+	}
+	return m.pattern
 }
 
 // locate returns the package that a pattern names in a directory.
@@ -118,15 +174,14 @@ func buildTags(argv []string) string {
 	return strings.Join(strings.Fields(cmp.Or(match[1:]...)), ",")
 }
 
-// build compiles the simulator, unless the cache has that of the same source and the same checker. The program of the
-// nodes is the last of mains.
-func (p *Program) build(ctx context.Context, mains []mainPackage, work string, progress io.Writer) error {
-	node := mains[len(mains)-1]
+// build compiles the simulator, unless the cache has that of the same source and the same checker.
+func (p *Program) build(ctx context.Context, all parts, work string, progress io.Writer) error {
+	node := all.mains[len(all.mains)-1]
 	hooks, err := overlay.Generate(ctx, node.dir)
 	if err != nil {
 		return err
 	}
-	sources, err := p.load(ctx, mains, work, rewrite.Listing{Env: hooks.ListEnv(), Tags: p.tags})
+	sources, err := p.load(ctx, all.mains, work, rewrite.Listing{Env: hooks.ListEnv(), Tags: all.tags})
 	if err != nil {
 		return err
 	}
@@ -138,12 +193,12 @@ func (p *Program) build(ctx context.Context, mains []mainPackage, work string, p
 		return nil
 	}
 	began := time.Now()
-	fmt.Fprintf(progress, "building %s for virtual time\n", filepath.Join(node.dir, node.pattern))
-	main, err := writeCopies(work, mains, sources)
+	fmt.Fprintf(progress, "building %s for virtual time\n", node.describe())
+	main, err := all.writeCopies(work, sources)
 	if err != nil {
 		return blameOlderGo(err, hooks.Version)
 	}
-	if err := writeWorkspace(work, hooks.Version); err != nil {
+	if err := all.writeWorkspace(ctx, work, hooks.Version); err != nil {
 		return fmt.Errorf("write the workspace of the build: %w", err)
 	}
 	fresh := filepath.Join(work, "capsize.simulator")
@@ -170,6 +225,7 @@ func (p *Program) load(
 	ctx context.Context, mains []mainPackage, work string, how rewrite.Listing,
 ) (sources []*rewrite.Program, err error) {
 	for _, main := range mains {
+		how.ModFile = main.modFile
 		source, err := rewrite.Load(ctx, main.dir, main.pattern, work, how)
 		if err != nil && main.helper != "" {
 			return nil, fmt.Errorf("packages.%s: %w", main.helper, err)
@@ -186,12 +242,18 @@ func (p *Program) load(
 }
 
 // writeCopies writes the copies of all programs below a directory, and returns the main package that links them.
-func writeCopies(dir string, mains []mainPackage, sources []*rewrite.Program) (main string, err error) {
+func (all parts) writeCopies(dir string, sources []*rewrite.Program) (main string, err error) {
 	var helpers []string
+	if all.adapter != (adapterFunction{}) {
+		link, err := all.adapter.write(dir)
+		if err != nil {
+			return "", err
+		}
+		helpers = append(helpers, link)
+	}
 	for i, source := range sources {
 		options := rewrite.Options{
-			Simulator: self.Module + "/internal/virtual/simulator", Standard: overlay.ProcessVariables,
-			Helper: mains[i].helper,
+			Simulator: simulatorPackage, Standard: overlay.ProcessVariables, Helper: all.mains[i].helper,
 		}
 		if options.Helper == "" {
 			options.Helpers = helpers
@@ -244,15 +306,23 @@ func stampOf(sources []*rewrite.Program, toolchain string) (string, error) {
 
 // writeWorkspace makes the copies in a directory a module, which finds Capsize's source beside it. Its go line is that
 // of the toolchain, because go list has named the program's GODEBUG settings as differences from that.
-func writeWorkspace(dir, toolchain string) error {
-	root, err := build.SourceRoot()
-	if err != nil {
-		return err
+func (all parts) writeWorkspace(ctx context.Context, dir, toolchain string) error {
+	modules := []string{".", all.root}
+	if all.adapter != (adapterFunction{}) {
+		more, err := all.adapter.modules(ctx, all.mains[len(all.mains)-1].dir)
+		if err != nil {
+			return err
+		}
+		modules = append(modules, more...)
 	}
 	language := "go " + strings.TrimPrefix(toolchain, "go") + "\n"
 	module := "module " + strings.TrimSuffix(rewrite.Prefix, "/") + "\n\n" + language
 	if err := os.WriteFile(filepath.Join(dir, "go.mod"), []byte(module), 0o644); err != nil {
 		return err
 	}
-	return os.WriteFile(filepath.Join(dir, "go.work"), fmt.Appendf(nil, "%s\nuse .\nuse %q\n", language, root), 0o644)
+	workspace := []byte(language)
+	for _, module := range modules {
+		workspace = fmt.Appendf(workspace, "use %q\n", module)
+	}
+	return os.WriteFile(filepath.Join(dir, "go.work"), workspace, 0o644)
 }

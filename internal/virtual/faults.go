@@ -5,7 +5,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/faultspec"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/simulation/faults"
-	"github.com/capsize-raft/capsize/systems/command"
 )
 
 // abilities has the optional functions that the cluster of package simulator has. They are never called.
@@ -25,16 +24,16 @@ func Simulates(fault schedule.Fault, params schedule.Params) bool {
 }
 
 // FaultsOf returns the function that reports whether a system has a fault in virtual time.
-func FaultsOf(spec *command.Spec) func(schedule.Fault, schedule.Params) bool {
-	canStop := spec.Stop == nil || len(spec.Stop.Command) == 0 || HasPackage(spec, spec.Stop.Command)
+func FaultsOf(s *System) func(schedule.Fault, schedule.Params) bool {
+	canStop := len(s.Stop) == 0 || s.HasPackage(s.Stop)
 	return func(fault schedule.Fault, params schedule.Params) bool {
 		name := fault.About().Name
 		switch {
-		case name == "readdress" && !spec.PeersByName:
+		case name == "readdress" && !s.Can.PeersByName:
 			return false
 		case !canStop && (name == "term" || params.Is("signal", "term")):
 			return false
-		case spec.Data == "" && name != "power-failure" && faults.NeedsData(name, params):
+		case s.Data == "" && name != "power-failure" && faults.NeedsData(name, params):
 			return false // a power failure affects the whole directory of the node then
 		}
 		return abilities.Supports(name, params)

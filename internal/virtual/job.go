@@ -1,9 +1,9 @@
 // Package virtual runs an unchanged Go program as a cluster in virtual time.
 //
-// [Build] links the main package that a system file names with package simulator. A process of the result is a
-// simulator: it performs one [Job] after the other, and writes the history and the logs that a real run would have.
-// [Program.Run] gives a job to an idle simulator. Package rewrite separates the variables of the nodes, and package
-// kernel is their operating system.
+// [Build] links the main package of a node with package simulator, and with its adapter unless a system file
+// describes it. A process of the result is a simulator: it performs one [Job] after the other, and writes the history
+// and the logs that a real run would have. [Program.Run] gives a job to an idle simulator. Package rewrite separates
+// the variables of the nodes, and package kernel is their operating system.
 package virtual
 
 import (
@@ -13,6 +13,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/run/load"
 	"github.com/capsize-raft/capsize/internal/run/phases"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
+	"github.com/capsize-raft/capsize/systems"
 	"github.com/capsize-raft/capsize/systems/command"
 )
 
@@ -22,16 +23,16 @@ const Cluster = "virtual"
 // Job is one run. Its times are virtual, and its paths are absolute.
 type Job struct {
 	phases.Plan
-	System   string   // the system file
-	Settings []string // for that file
+	System string // the system file; empty if the simulator was built with an adapter
+	Setup  systems.Setup
 	// SecretFiles has the secrets that the checker has read from files, because a pipe can be read only once.
 	SecretFiles map[string]string
 	Schedule    schedule.Schedule // without random steps
 	LinkDelay   time.Duration
 
 	Workload string
-	Load     load.Options
-	Pace     load.Pace // with the seed of the run
+	Load     load.Options // without the placement, which has a function of the adapter
+	Pace     load.Pace    // with the seed of the run
 
 	History string            // the file that gets the history
 	NodeDir map[string]string // by node: the directory that gets its log and its trace

@@ -20,7 +20,6 @@ type Program struct {
 
 	path  string
 	delve string // the program under which it runs, if any
-	tags  string // of the build
 	mu    sync.Mutex
 	idle  []*simulator // each exits when this process does, because no more jobs can follow
 }

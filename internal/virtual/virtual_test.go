@@ -22,12 +22,14 @@ import (
 	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/internal/virtual/simulator"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
+	"github.com/capsize-raft/capsize/systems"
 )
 
 // Only generated code calls these functions, so this checks their types.
 var (
 	_ func(variables int, run func())              = simulator.Main
 	_ func(name string, variables int, run func()) = simulator.AddHelper
+	_ func(systems.Simulated)                      = simulator.UseAdapter
 )
 
 const example = "../../docs/examples/unchanged/store.yaml"

@@ -4,6 +4,7 @@ package dragonboat
 import (
 	_ "embed"
 
+	"github.com/capsize-raft/capsize/systems"
 	"github.com/capsize-raft/capsize/systems/library"
 )
 
@@ -17,4 +18,9 @@ var groupsFile []byte
 var Library = library.Library{
 	Name: "dragonboat", Module: "github.com/lni/dragonboat/v4", Node: "systems/dragonboat/node", File: file,
 	GroupsFile: groupsFile, SingleChanges: true,
+}
+
+// Simulated is the [systems.Simulated] of [Library].
+func Simulated(setup systems.Setup) (systems.System, systems.Groups, error) {
+	return Library.Simulated(setup)
 }

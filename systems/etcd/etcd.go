@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"path"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -26,6 +27,8 @@ import (
 type Options struct {
 	Binary  string // path of the program; empty: build Version, or use the installed program
 	Version string // a release, such as v3.5.2
+	// Settings are NAME=VALUE, and become flags before Arguments.
+	Settings []string
 	// Arguments are appended to the command line, such as --snapshot-count=100.
 	Arguments []string
 	// Failpoints builds Version with its failpoints, and lets the nodes serve them.
@@ -54,9 +57,40 @@ func New(ctx context.Context, options Options) (*System, error) {
 	}
 	return &System{
 		hasFailpoints: options.Binary != "" || options.Version != "", servesFailpoints: options.Failpoints,
-		binary: binary, arguments: options.Arguments, web: web.New(), members: make(map[uint64]string),
+		binary: binary, arguments: options.flags(), web: web.New(), members: make(map[uint64]string),
 		leaving: make(map[string]bool),
 	}, nil
+}
+
+// Release is the default release in virtual time, where an installed program cannot run.
+const Release = "v3.7.5"
+
+// Source returns the source of a release, which it downloads.
+func Source(ctx context.Context, version string) (systems.Source, error) {
+	source, err := sourceOf(version)
+	if err != nil {
+		return systems.Source{}, err
+	}
+	return source.Download(ctx)
+}
+
+// Simulated is the [systems.Simulated] of etcd.
+func Simulated(setup systems.Setup) (systems.System, systems.Groups, error) {
+	options := Options{Binary: program, Settings: setup.Settings, Arguments: setup.Arguments}
+	system, err := New(context.Background(), options)
+	return system, systems.Groups{}, err
+}
+
+// flags returns the arguments that follow those of the adapter.
+func (o Options) flags() (flags []string) {
+	for _, setting := range o.Settings {
+		ms, err := strconv.Atoi(strings.TrimPrefix(setting, "election-timeout="))
+		if err == nil && ms < 500 { // etcd rejects an election timeout below five of its default heartbeats
+			flags = slices.Insert(flags, 0, fmt.Sprint("--heartbeat-interval=", ms/10))
+		}
+		flags = append(flags, "--"+setting)
+	}
+	return append(flags, o.Arguments...)
 }
 
 func programOf(ctx context.Context, options Options) (string, error) {

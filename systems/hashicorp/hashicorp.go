@@ -5,6 +5,7 @@ import (
 	_ "embed"
 	"regexp"
 
+	"github.com/capsize-raft/capsize/systems"
 	"github.com/capsize-raft/capsize/systems/library"
 )
 
@@ -16,4 +17,9 @@ var Library = library.Library{
 	Name: "hashicorp-raft", Module: "github.com/hashicorp/raft", Node: "systems/hashicorp/node", File: file,
 	SingleChanges: true, Demotes: true,
 	WithoutLeaderLine: regexp.MustCompile(`^v1\.([0-2]\.\d+|3\.\d)$`), // the term is in the line since v1.3.10
+}
+
+// Simulated is the [systems.Simulated] of [Library].
+func Simulated(setup systems.Setup) (systems.System, systems.Groups, error) {
+	return Library.Simulated(setup)
 }

@@ -90,29 +90,56 @@ func (l Library) specWithGroups(count int) (*command.Spec, error) {
 
 // New builds the node, unless options name one, and returns the system.
 func (l Library) New(ctx context.Context, options Options) (systems.System, error) {
-	spec, err := l.specWithGroups(options.Groups)
-	if err == nil {
-		err = spec.Set(strings.Fields(options.Settings))
-	}
+	spec, err := l.specOf(options.Groups, strings.Fields(options.Settings))
 	if err != nil {
 		return nil, err
 	}
 	path := options.Binary
 	if path == "" {
-		path, err = release.BuildNode(ctx, release.Node{
-			Name: l.Name, Dir: filepath.Join(options.Source, filepath.FromSlash(l.Node)),
-			Module: l.Module, Version: options.Version,
-		}, options.Reuse)
+		path, err = release.BuildNode(ctx, l.node(options.Source, options.Version), options.Reuse)
 		if err != nil {
 			return nil, err
 		}
 	}
 	spec.Files = []command.File{{From: path, To: "node"}}
+	return l.newSystem(ctx, spec, options.Version)
+}
+
+// Source returns the source of the node with a version of the library. root is the directory of Capsize's source tree.
+func (l Library) Source(ctx context.Context, root, version string) (systems.Source, error) {
+	return l.node(root, version).Source(ctx)
+}
+
+// Simulated returns the system in virtual time: see [systems.Simulated].
+func (l Library) Simulated(setup systems.Setup) (systems.System, systems.Groups, error) {
+	spec, err := l.specOf(setup.Groups, setup.Settings)
+	if err != nil {
+		return nil, systems.Groups{}, err
+	}
+	system, err := l.newSystem(context.Background(), spec, setup.Version)
+	return system, l.Groups(setup.Groups), err
+}
+
+func (l Library) node(root, version string) release.Node {
+	dir := filepath.Join(root, filepath.FromSlash(l.Node))
+	return release.Node{Name: l.Name, Dir: dir, Module: l.Module, Version: version}
+}
+
+// specOf returns the description of nodes with a number of groups and with settings.
+func (l Library) specOf(groups int, settings []string) (*command.Spec, error) {
+	spec, err := l.specWithGroups(groups)
+	if err != nil {
+		return nil, err
+	}
+	return spec, spec.Set(settings)
+}
+
+func (l Library) newSystem(ctx context.Context, spec *command.Spec, version string) (systems.System, error) {
 	described, err := command.New(ctx, spec)
 	if err != nil {
 		return nil, err
 	}
 	return &system{
-		System: described, library: l, version: options.Version, web: web.New(), joined: make(map[string]addition),
+		System: described, library: l, version: version, web: web.New(), joined: make(map[string]addition),
 	}, nil
 }

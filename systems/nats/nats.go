@@ -66,10 +66,7 @@ func New(ctx context.Context, options Options) (*System, error) {
 	}
 	binary := options.Binary
 	if binary == "" {
-		source := release.Source{
-			Name: program, Module: "github.com/nats-io/nats-server/v2", Version: cmp.Or(options.Version, Release),
-		}
-		if binary, err = release.Build(ctx, source); err != nil {
+		if binary, err = release.Build(ctx, sourceOf(options.Version)); err != nil {
 			return nil, fmt.Errorf("nats: %w", err)
 		}
 	}
@@ -77,6 +74,21 @@ func New(ctx context.Context, options Options) (*System, error) {
 		binary: binary, config: config, web: web.New(), buckets: bucketCount(options.Buckets),
 		joined: make(map[string]int), joining: make(map[string]bool),
 	}, nil
+}
+
+func sourceOf(version string) release.Source {
+	return release.Source{Name: program, Module: "github.com/nats-io/nats-server/v2", Version: cmp.Or(version, Release)}
+}
+
+// Source returns the source of a release, which it downloads.
+func Source(ctx context.Context, version string) (systems.Source, error) {
+	return sourceOf(version).Download(ctx)
+}
+
+// Simulated is the [systems.Simulated] of NATS.
+func Simulated(setup systems.Setup) (systems.System, systems.Groups, error) {
+	system, err := New(context.Background(), Options{Binary: program, Buckets: setup.Groups})
+	return system, Groups(setup.Groups), err
 }
 
 const (

@@ -140,10 +140,24 @@ func (j *Job) addPrograms(ctx context.Context, plan *harness.Plan) error {
 	if plan.SystemFile != "" {
 		return j.addSystemFile(ctx, plan)
 	}
+	if plan.Cluster == virtual.Cluster {
+		return j.addSimulator(ctx, plan)
+	}
 	if usesInstalledProgram(plan) {
 		return j.install(ctx, &command.Spec{Files: []command.File{{From: plan.System}}})
 	}
 	return nil
+}
+
+// addSimulator adds the program that runs a plan in virtual time, because the pods have no compiler.
+func (j *Job) addSimulator(ctx context.Context, plan *harness.Plan) error {
+	path, limits, err := harness.RunOptions{Out: j.Out}.BuildSimulator(ctx, *plan)
+	if err != nil {
+		return err
+	}
+	j.Task.Env[virtual.BuiltVariable] = path
+	j.Task.Env[virtual.LimitsVariable] = strings.Join(limits, "\n")
+	return j.AddFiles(ctx, "", path)
 }
 
 // usesInstalledProgram reports whether a built-in system, such as etcd, would run a program from the local $PATH.
@@ -166,14 +180,7 @@ func (j *Job) addSystemFile(ctx context.Context, plan *harness.Plan) error {
 		return err
 	}
 	if plan.Cluster == virtual.Cluster {
-		options := virtual.BuildOptions{Progress: j.Out, Install: spec.Install, Helpers: spec.Packages}
-		built, err := virtual.Build(ctx, spec.Directory, spec.Package, options)
-		if err != nil {
-			return err
-		}
-		j.Task.Env[virtual.BuiltVariable] = built.Path()
-		j.Task.Env[virtual.LimitsVariable] = strings.Join(built.Limits, "\n")
-		return j.AddFiles(ctx, "", built.Path())
+		return j.addSimulator(ctx, plan)
 	}
 	if err := j.install(ctx, spec); err != nil {
 		return err

@@ -15,7 +15,6 @@ import (
 // host's process do not hit it. Command.Output gets only its standard error.
 type Helper struct {
 	Command
-	Dir    string // as the process sees it; empty: that of the host
 	Stdin  io.Reader
 	Stdout io.Writer
 }
@@ -23,9 +22,6 @@ type Helper struct {
 // StartHelper starts a helper. After kill the caller must end any wait of the helper for its streams.
 func (h *Host) StartHelper(helper Helper) (kill func()) {
 	p := h.newProcess(helper.Command)
-	if helper.Dir != "" {
-		p.cwd = helper.Dir
-	}
 	streams := helperStreams{process: p, in: helper.Stdin, out: helper.Stdout}
 	p.descriptors[syscall.Stdin] = newDescription(streams, syscall.O_RDONLY)
 	p.descriptors[syscall.Stdout] = newDescription(streams, syscall.O_WRONLY)

@@ -4,6 +4,7 @@ package kernel
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"maps"
 	"regexp"
@@ -22,6 +23,7 @@ import (
 // Command describes a process. Its functions are called outside the process, and may let time pass.
 type Command struct {
 	Args, Env []string
+	Dir       string // the working directory as the process sees it; empty: that of the host
 	Variables int    // the number of the program's package variables
 	Main      func() // the process exits when it returns
 	Output    func(line string)
@@ -84,7 +86,7 @@ func (h *Host) newProcess(c Command) *Process {
 	now := time.Now()
 	p := &Process{
 		host: h, command: c, sockets: h.network.links.Process(h.name), variables: make([]unsafe.Pointer, c.Variables),
-		started: now, mono: clock{since: now, base: now}, cwd: h.Shown(h.Dir()), umask: 0o022,
+		started: now, mono: clock{since: now, base: now}, cwd: cmp.Or(c.Dir, h.Shown(h.Dir())), umask: 0o022,
 		descriptors: make(map[int]*description),
 	}
 	p.life = hooks.NewProcess(h.name, p)

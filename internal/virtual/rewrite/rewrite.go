@@ -52,8 +52,9 @@ type listed struct {
 
 // Listing says how the go command lists a program.
 type Listing struct {
-	Env  []string // additional variables
-	Tags string   // build tags, separated by commas; empty: those of GOFLAGS
+	Env     []string // additional variables
+	Tags    string   // build tags, separated by commas; empty: those of GOFLAGS
+	ModFile string   // replaces the module's go.mod; empty: nothing does
 }
 
 // Load lists the main package that a pattern names in a directory. scratch is a directory for temporary files.
@@ -102,6 +103,9 @@ func list(ctx context.Context, dir, pattern, cgo string, how Listing, flags ...s
 	const fields = "ImportPath,Name,Dir,DefaultGODEBUG,Standard,GoFiles,CgoFiles,SFiles,HFiles,EmbedFiles,Imports," +
 		"ImportMap,Module,Error"
 	args := slices.Concat([]string{"list", "-e", "-deps", "-buildvcs=false", "-json=" + fields}, flags)
+	if how.ModFile != "" {
+		args = append(args, "-modfile="+how.ModFile)
+	}
 	if how.Tags != "" {
 		args = append(args, "-tags="+how.Tags)
 	}

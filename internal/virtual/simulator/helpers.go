@@ -75,9 +75,9 @@ func (h *helpers) start(host *kernel.Host, c helper.Command, env []string) (*hel
 	defer h.mu.Unlock()
 	h.running = append(h.running, running)
 	running.kill = host.StartHelper(kernel.Helper{
-		Dir: c.Dir, Stdin: running.stdin, Stdout: running.stdout,
+		Stdin: running.stdin, Stdout: running.stdout,
 		Command: kernel.Command{
-			Args: c.Argv, Env: env, Variables: program.variables, Main: program.main,
+			Args: c.Argv, Env: env, Dir: c.Dir, Variables: program.variables, Main: program.main,
 			Output: func(line string) { fmt.Fprintln(c.Stderr, line) },
 			Exited: func(code int, refused string) {
 				status := fmt.Sprint("exit status ", code)

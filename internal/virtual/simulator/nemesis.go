@@ -36,7 +36,7 @@ func (t *test) forFaults() faults.Cluster {
 		Damage:    func(node string, request damage.Request) (damage.Reply, error) { return host(node).Damage(request) },
 		WriteSize: phases.WriteSize(t.Clients, t.Load.ValueSize), Stop: t.stop, Hold: t.hold, Readdress: t.network.Readdress,
 	}
-	if t.spec.Data != "" {
+	if t.described.Data != "" {
 		cluster.Storage = func(node string) histories.Storage { return host(node).Storage() }
 	}
 	return cluster

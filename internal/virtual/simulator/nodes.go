@@ -4,7 +4,6 @@ package simulator
 
 import (
 	"bufio"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -23,12 +22,11 @@ import (
 	"github.com/capsize-raft/capsize/internal/run/phases"
 	"github.com/capsize-raft/capsize/internal/virtual/kernel"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
-	"github.com/capsize-raft/capsize/systems/command"
 )
 
 // node is a host of the cluster, with the log of its processes.
 type node struct {
-	clusters.Host // an adapter needs only Dir
+	clusters.Host // an adapter needs only Name and Dir
 	name          string
 	host          *kernel.Host
 	results       string // the directory for its log and its trace
@@ -48,7 +46,17 @@ const (
 	shown   = 20  // lines of an exit in the history
 )
 
-func (n *node) Dir() string { return n.host.Shown(n.host.Dir()) }
+func (n *node) Name() string { return n.name }
+func (n *node) Dir() string  { return n.host.Shown(n.host.Dir()) }
+
+// makeWorkingDir creates the working directory of a process if it is missing, and returns it as the process sees it.
+func (n *node) makeWorkingDir(dir string) (string, error) {
+	below, isBelow := strings.CutPrefix(dir, n.Dir()+"/")
+	if !isBelow {
+		return n.Dir(), nil
+	}
+	return dir, os.MkdirAll(filepath.Join(n.host.Dir(), below), 0o755)
+}
 
 // openLog creates the file of the log.
 func (n *node) openLog() (err error) {
@@ -114,9 +122,9 @@ func (n *node) closeLog() (logfile.Cut, error) {
 	return cut, errors.Join(flushErr, closeErr)
 }
 
-// saveTrace copies a trace to the results, if the node has written one.
-func (n *node) saveTrace(trace string) error {
-	err := copyFile(filepath.Join(n.host.Dir(), trace), filepath.Join(n.results, "trace.jsonl"), 0o644)
+// saveArtifact copies a file such as a trace to the results, if the node has written it.
+func (n *node) saveArtifact(name, copied string) error {
+	err := copyFile(filepath.Join(n.host.Dir(), name), filepath.Join(n.results, copied), 0o644)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
@@ -146,16 +154,9 @@ func (t *test) addNode(name, data string) error {
 	return n.openLog()
 }
 
-// install copies the files of the system file to the nodes, except for the Go programs, which need not exist.
+// install copies the files of the system to the nodes.
 func (t *test) install() error {
-	first := t.Nodes[0]
-	argv := t.system.Adapter.Process(t.hosts, first).Argv
-	program, _ := filepath.Rel(t.hosts.nodes[first].Dir(), argv[0]) // or it is in $PATH
-	t.spec.Files = slices.DeleteFunc(t.spec.Files, func(f command.File) bool {
-		name := filepath.Clean(cmp.Or(f.To, filepath.Base(f.From)))
-		return name == program || t.spec.Packages[filepath.Base(name)] != ""
-	})
-	files, err := t.system.Adapter.Files(context.Background())
+	files, err := t.described.Files(context.Background())
 	if err != nil {
 		return err
 	}
@@ -176,9 +177,13 @@ func (t *test) start(name string) {
 	if err := n.beginLog(process); err != nil {
 		t.observed(histories.Event{F: histories.Lost, Node: name, Error: "its log: " + err.Error()})
 	}
-	n.env = slices.Concat(os.Environ(), []string{"PWD=" + n.Dir()}, process.Env)
+	dir, err := n.makeWorkingDir(process.Dir)
+	if err != nil {
+		t.observed(histories.Event{F: histories.Lost, Node: name, Error: "its working directory: " + err.Error()})
+	}
+	n.env = slices.Concat(os.Environ(), []string{"PWD=" + dir}, process.Env)
 	n.host.Start(kernel.Command{
-		Args: process.Argv, Env: n.env,
+		Args: process.Argv, Env: n.env, Dir: dir,
 		Variables: t.variables, Main: t.main,
 		Output: func(line string) {
 			n.print(line)

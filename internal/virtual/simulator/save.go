@@ -31,10 +31,15 @@ func (t *test) saveNode(n *node) error {
 	if cut.Bytes > 0 {
 		t.note("%s", phases.DescribeCut(n.name, cut))
 	}
-	if err != nil || t.spec.Trace == "" {
+	if err != nil || t.system.Can.Artifacts == nil {
 		return err
 	}
-	return n.saveTrace(t.spec.Trace)
+	for name, copied := range t.system.Can.Artifacts(n.name) {
+		if err := n.saveArtifact(name, copied); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (t *test) writeHistory(file io.Writer) error {

@@ -20,6 +20,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/internal/virtual/rewrite"
+	"github.com/capsize-raft/capsize/systems"
 )
 
 // Goroutines of a killed node that wait for ever keep their memory, so a simulator ends when it has this much.
@@ -33,6 +34,12 @@ type process struct {
 	checker  *child.Pipes
 	watchdog hooks.Watchdog
 }
+
+// linkedAdapter is nil in the simulator of a system file.
+var linkedAdapter systems.Simulated
+
+// UseAdapter is called by the generated code that links an adapter, before [Main].
+func UseAdapter(adapter systems.Simulated) { linkedAdapter = adapter }
 
 // Main performs jobs until the checker sends no more. run is the program, and variables the number of its package
 // variables.

@@ -27,7 +27,6 @@ import (
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/simulation/faults"
 	"github.com/capsize-raft/capsize/simulation/network"
-	"github.com/capsize-raft/capsize/systems"
 	"github.com/capsize-raft/capsize/systems/command"
 )
 
@@ -37,11 +36,11 @@ type test struct {
 	variables int
 	main      func()
 
-	spec    *command.Spec
-	system  phases.System
-	hosts   *hosts
-	links   *network.Network
-	network *kernel.Network
+	described *virtual.System
+	system    phases.System
+	hosts     *hosts
+	links     *network.Network
+	network   *kernel.Network
 
 	// These exist only in the bubble.
 	history *phases.Memory
@@ -62,14 +61,14 @@ func (t *test) prepare() error {
 	t.links = network.New(t.Pace.Seed)
 	t.network = kernel.NewNetwork(t.links, append(slices.Clip(t.Nodes), clusters.Client))
 	t.hosts = newHosts(t.Nodes, t.system.Adapter.Ports(), t.network)
-	t.hosts.byName = t.spec.PeersByName
+	t.hosts.byName = t.system.Can.PeersByName
 	t.hosts.helpers.programs = maps.Clone(linkedHelpers)
-	t.hosts.helpers.programs[filepath.Base(t.spec.Start[0])] = goProgram{variables: t.variables, main: t.main}
+	t.hosts.helpers.programs[filepath.Base(t.described.Program)] = goProgram{variables: t.variables, main: t.main}
 	t.system.Hosts = t.hosts
 	data := ""
 	needsData := func(step schedule.Step) bool { return faults.NeedsData(step.Fault, step.Params) }
 	if slices.ContainsFunc(t.Schedule.Steps, needsData) {
-		data = cmp.Or(t.spec.Data, ".")
+		data = cmp.Or(t.described.Data, ".")
 	}
 	for _, name := range t.Nodes {
 		if err := t.addNode(name, data); err != nil {
@@ -80,39 +79,42 @@ func (t *test) prepare() error {
 	return t.install()
 }
 
-// loadSystem makes the adapter of the system file, and the workload.
+// loadSystem makes the adapter and the workload.
 func (t *test) loadSystem() (err error) {
 	secrets.UseFiles(t.SecretFiles)
 	if err := secrets.Resolve("", t.NodeEnv); err != nil {
 		return err
 	}
-	t.spec, err = command.Load(t.System)
+	t.described, err = t.describe()
 	if err != nil {
 		return err
 	}
-	t.spec.Install = nil // it builds the real program
-	if err := t.spec.Set(t.Settings); err != nil {
-		return err
-	}
-	adapter, err := command.New(context.Background(), t.spec)
-	if err != nil {
-		return err
-	}
-	groups := t.spec.Layout()
+	groups := t.described.Groups
 	t.Load.Placement = load.NewPlacement(groups, t.Pace.Seed, t.Workload, t.Load.Keys)
 	workload, err := load.Workloads[t.Workload](t.Load)
 	if err != nil {
 		return err
 	}
-	can := systems.CapabilitiesOf(adapter)
-	if can.StatusCommand != nil && !virtual.HasPackage(t.spec, t.spec.Status.Command) {
-		can.StatusCommand = nil // the checker has noted that
-	}
 	t.system = phases.System{
-		Adapter: adapter, Can: can, Groups: phases.GroupsOf(groups, t.Load.Placement),
+		Adapter: t.described.Adapter, Can: t.described.Can, Groups: phases.GroupsOf(groups, t.Load.Placement),
 		Workload: workload, Generator: t.Pace.Of(workload.NewGenerator(t.Pace.Seed, t.Clients)),
 	}
 	return nil
+}
+
+// describe returns the system of the job's file, or else that of the linked adapter.
+func (t *test) describe() (*virtual.System, error) {
+	if t.System == "" {
+		return virtual.NewSystem(linkedAdapter, t.Setup, t.Nodes)
+	}
+	spec, err := command.Load(t.System)
+	if err != nil {
+		return nil, err
+	}
+	if err := spec.Set(t.Setup.Settings); err != nil {
+		return nil, err
+	}
+	return virtual.NewSystemOfFile(context.Background(), spec, t.Nodes)
 }
 
 // run runs the test in a bubble. The clients are a process too, so that their sockets are simulated.

@@ -88,25 +88,38 @@ func (s Source) build(ctx context.Context, dir, path string) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, work.Remove()) }()
-	if err := os.WriteFile(filepath.Join(work.Path, "go.mod"), []byte("module scratch\n"), 0o644); err != nil {
+	if err := s.require(ctx, work, work.Path); err != nil {
 		return err
 	}
-	program := cmp.Or(s.Package, s.Module)
+	built := filepath.Join(work.Path, "program")
+	build, env := []string{"build", "-trimpath", "-ldflags=-s -w", "-o", built, s.main()}, "CGO_ENABLED=0"
+	if s.C {
+		build[2], env = "-ldflags=-s -w -linkmode=external -extldflags=-static", "CGO_ENABLED=1"
+		build = slices.Insert(build, 1, "-tags=netgo,osusergo") // the parts of the C library that cannot be linked statically
+	}
+	if err := goSteps(ctx, work, work.Path, [][]string{build}, env); err != nil {
+		return err
+	}
+	return os.Rename(built, path)
+}
+
+// main returns the import path of the program.
+func (s Source) main() string { return cmp.Or(s.Package, s.Module) }
+
+// require makes a directory a module that requires the release.
+func (s Source) require(ctx context.Context, work *scratch.Dir, dir string) error {
+	if err := os.WriteFile(filepath.Join(dir, "go.mod"), []byte("module scratch\n"), 0o644); err != nil {
+		return err
+	}
 	var module struct{ GoMod, Dir string }
-	if err := goJSON(ctx, work.Path, &module, "mod", "download", "-json", s.Module+"@"+s.Version); err != nil {
+	if err := goJSON(ctx, dir, &module, "mod", "download", "-json", s.Module+"@"+s.Version); err != nil {
 		return err
 	}
 	replace, err := replacements(ctx, module.GoMod)
 	if err != nil {
 		return err
 	}
-	built := filepath.Join(work.Path, "program")
-	build, env := []string{"build", "-trimpath", "-ldflags=-s -w", "-o", built, program}, "CGO_ENABLED=0"
-	if s.C {
-		build[2], env = "-ldflags=-s -w -linkmode=external -extldflags=-static", "CGO_ENABLED=1"
-		build = slices.Insert(build, 1, "-tags=netgo,osusergo") // the parts of the C library that cannot be linked statically
-	}
-	steps := [][]string{{"get", s.Module + "@" + s.Version}, build}
+	steps := [][]string{{"get", s.Module + "@" + s.Version}}
 	if len(replace) > 0 {
 		steps = slices.Insert(steps, 0, append([]string{"mod", "edit"}, replace...))
 	}
@@ -117,10 +130,7 @@ func (s Source) build(ctx context.Context, dir, path string) (err error) {
 		}
 		steps = slices.Insert(steps, 0, enable...)
 	}
-	if err := goSteps(ctx, work, work.Path, steps, env); err != nil {
-		return err
-	}
-	return os.Rename(built, path)
+	return goSteps(ctx, work, dir, steps)
 }
 
 // replacements returns flags for "go mod edit" that repeat the replace directives of a go.mod, because Go
@@ -187,29 +197,44 @@ func (n Node) build(ctx context.Context) (path string, err error) {
 		return "", err
 	}
 	defer func() { err = errors.Join(err, work.Remove()) }()
-	for _, name := range []string{"go.mod", "go.sum"} { // copies, since go get changes them
-		data, err := os.ReadFile(filepath.Join(n.Dir, name))
-		if err != nil {
-			return "", fmt.Errorf("build %s: %w", n.Name, err)
-		}
-		if err := os.WriteFile(filepath.Join(work.Path, name), data, 0o644); err != nil {
-			return "", err
-		}
+	if err := n.require(ctx, work, work.Path); err != nil {
+		return "", fmt.Errorf("build %s: %w", n.title(), err)
 	}
-	modfile := "-modfile=" + filepath.Join(work.Path, "go.mod")
 	path = filepath.Join(dir, n.Name)
+	modfile := "-modfile=" + filepath.Join(work.Path, "go.mod")
 	build := []string{"build", modfile, "-trimpath", "-ldflags=-s -w", "-o", filepath.Join(work.Path, "program")}
-	var steps [][]string
 	if n.Version != "" {
 		path += "-" + n.Version
-		steps = [][]string{{"get", modfile, n.Module + "@" + n.Version}, {"mod", "tidy", modfile}}
 		build = append(build, "-tags="+minorOf(n.Version))
 	}
-	if err := goSteps(ctx, work, n.Dir, append(steps, append(build, "."))); err != nil {
-		return "", fmt.Errorf("build %s: %w", strings.TrimSpace(n.Name+" "+n.Version), err)
+	if err := goSteps(ctx, work, n.Dir, [][]string{append(build, ".")}); err != nil {
+		return "", fmt.Errorf("build %s: %w", n.title(), err)
 	}
 	path += targetSuffix(ctx)
 	return path, os.Rename(filepath.Join(work.Path, "program"), path)
+}
+
+func (n Node) title() string { return strings.TrimSpace(n.Name + " " + n.Version) }
+
+// moduleFiles are the files that say which versions a module requires.
+var moduleFiles = []string{"go.mod", "go.sum"}
+
+// require writes copies of the node's module files to a directory, which require the version of the library.
+func (n Node) require(ctx context.Context, work *scratch.Dir, dir string) error {
+	for _, name := range moduleFiles {
+		data, err := os.ReadFile(filepath.Join(n.Dir, name))
+		if err != nil {
+			return err
+		}
+		if err := os.WriteFile(filepath.Join(dir, name), data, 0o644); err != nil {
+			return err
+		}
+	}
+	if n.Version == "" {
+		return nil
+	}
+	modfile := "-modfile=" + filepath.Join(dir, "go.mod")
+	return goSteps(ctx, work, n.Dir, [][]string{{"get", modfile, n.Module + "@" + n.Version}, {"mod", "tidy", modfile}})
 }
 
 // targetSuffix distinguishes the programs for hosts of another platform in the cache.

@@ -1,0 +1,24 @@
+package systems
+
+// Source names the Go main package of a node, which "checker simulate" builds for virtual time.
+type Source struct {
+	Dir     string // a directory of the module; empty: the working directory
+	Package string // an import path, or a directory relative to Dir
+	ModFile string // replaces the module's go.mod, like the flag -modfile of the go command; empty: nothing does
+	Tags    string // build tags, separated by commas
+}
+
+// Setup is what a plan says about a system.
+type Setup struct {
+	Version   string   // the release; empty: the default
+	Settings  []string // NAME=VALUE
+	Arguments []string // further arguments of the program
+	Groups    int      // the number of Raft groups; 0: the default
+}
+
+// Simulated returns the adapter of a system in virtual time, and its Raft groups. It must be an exported function of a
+// package that can be imported, because the simulation is another program, which calls the function by its name.
+//
+// The function is called for each test, so it should be quick. The program of a node is part of the simulation, so
+// [System].Files need not build or list it.
+type Simulated func(Setup) (System, Groups, error)
