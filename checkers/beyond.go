@@ -160,7 +160,7 @@ func ledBy(events []histories.Event, conflict LeaderConflict) time.Duration {
 	leads := make(map[string]bool)
 	for i := range events {
 		e := &events[i]
-		if e.Status == nil || e.Status.Role != "leader" || e.Status.Term != conflict.Term || e.Status.Loose {
+		if !conflict.IsClaim(e.Status) || e.Status.Loose {
 			continue
 		}
 		if leads[e.Node] = true; len(leads) > 1 {

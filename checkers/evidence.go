@@ -117,6 +117,13 @@ type LeaderConflict struct {
 	Term   uint64       `json:"term"`
 	Claims []Leadership `json:"claims"`
 	Group  string       `json:"group,omitempty"`
+	// Generation is that of the cluster: see [histories.Status].
+	Generation uint64 `json:"generation,omitempty"`
+}
+
+// IsClaim reports whether a status claims the leadership of the conflict's term.
+func (c LeaderConflict) IsClaim(status *histories.Status) bool {
+	return status != nil && status.Role == "leader" && status.Term == c.Term && status.Generation == c.Generation
 }
 
 // InvariantsEvidence is the evidence of the check of Raft's invariants.

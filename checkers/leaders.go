@@ -90,13 +90,13 @@ func describeConflict(c LeaderConflict) string {
 	return fmt.Sprintf("%sterm %d had %d leaders: %s", inGroup(c.Group), c.Term, len(c.Claims), who)
 }
 
-// claims holds, by Raft group and term, the first claim of each node.
+// claims holds, by generation, Raft group and term, the first claim of each node.
 type claims struct {
 	byTerm map[slot]map[string]Leadership
 }
 
-func (c claims) add(l Leadership) {
-	term := slot{group: l.Group, number: l.Term}
+func (c claims) add(generation uint64, l Leadership) {
+	term := slot{generation: generation, group: l.Group, number: l.Term}
 	nodes := c.byTerm[term]
 	if nodes == nil {
 		nodes = make(map[string]Leadership)
@@ -108,14 +108,18 @@ func (c claims) add(l Leadership) {
 }
 
 func (c claims) judge(evidence *LeadersEvidence, allowed func(group string) int) {
-	inOrder := func(a, b slot) int { return cmp.Or(cmp.Compare(a.number, b.number), cmp.Compare(a.group, b.group)) }
+	inOrder := func(a, b slot) int {
+		return cmp.Or(cmp.Compare(a.generation, b.generation), cmp.Compare(a.number, b.number), cmp.Compare(a.group, b.group))
+	}
 	for _, term := range slices.SortedFunc(maps.Keys(c.byTerm), inOrder) {
 		all := slices.SortedFunc(maps.Values(c.byTerm[term]), func(a, b Leadership) int {
 			return cmp.Compare(a.Node, b.Node)
 		})
 		evidence.Terms = append(evidence.Terms, all...)
 		if len(all) > allowed(term.group) {
-			evidence.Conflicts = append(evidence.Conflicts, LeaderConflict{Term: term.number, Claims: all, Group: term.group})
+			evidence.Conflicts = append(evidence.Conflicts, LeaderConflict{
+				Term: term.number, Claims: all, Group: term.group, Generation: term.generation,
+			})
 		}
 	}
 }
@@ -135,7 +139,9 @@ func (c claims) readStatus(events []histories.Event) (answered, loose bool) {
 		for _, s := range statuses {
 			loose, answered = loose || s.Loose, answered || s.Up && !s.Loose
 			if s.Role == "leader" && !s.Loose {
-				c.add(Leadership{Term: s.Term, Node: e.Node, Source: "its status at " + Clock(e.Time), Group: s.Group})
+				c.add(e.Status.Generation, Leadership{
+					Term: s.Term, Node: e.Node, Source: "its status at " + Clock(e.Time), Group: s.Group,
+				})
 			}
 		}
 	}
@@ -145,16 +151,19 @@ func (c claims) readStatus(events []histories.Event) (answered, loose bool) {
 // readLog adds the leaderships in a node's log.
 func (c claims) readLog(ctx context.Context, run *Run, node string, l *Leaders) error {
 	path := run.Logs[node]
+	var generation uint64
 	return run.eachWholeLine(ctx, path, func(number int, text string) {
-		if r, leads, _ := loglines.ParseRole(l.LogLine, l.RoleLine, text); leads {
+		if next, begins := loglines.ParseGeneration(text); begins {
+			generation = next
+		} else if r, leads, _ := loglines.ParseRole(l.LogLine, l.RoleLine, text); leads {
 			source := fmt.Sprintf("%s/%s:%d", node, filepath.Base(path), number)
-			c.add(Leadership{Term: r.Number, Node: node, Source: source, Group: r.Group})
+			c.add(generation, Leadership{Term: r.Number, Node: node, Source: source, Group: r.Group})
 		}
 	})
 }
 
 // readTrace adds the leaderships in a node's trace. The leader is the node that the line names, if it is one of the
-// run's, or else the owner of the trace.
+// run's, or else the owner of the trace. Traces end with the first generation.
 func (c claims) readTrace(ctx context.Context, run *Run, owner string) error {
 	path := run.Traces[owner]
 	return readLeaderEvents(ctx, path, func(line int, event leaderEvent) {
@@ -166,6 +175,6 @@ func (c claims) readTrace(ctx context.Context, run *Run, owner string) error {
 			node = event.Node
 		}
 		source := fmt.Sprintf("%s/%s:%d", owner, filepath.Base(path), line)
-		c.add(Leadership{Term: event.Term, Node: node, Source: source, Group: event.Group})
+		c.add(0, Leadership{Term: event.Term, Node: node, Source: source, Group: event.Group})
 	})
 }

@@ -34,7 +34,7 @@ func (v *Votes) Check(ctx context.Context, run *Run) Result {
 		if v.AfterSync {
 			r.restarts = 0
 		}
-		return slot{r.node, r.restarts, r.Group, r.Number}
+		return slot{r.node, r.restarts, r.generation, r.Group, r.Number}
 	})
 	describe := func(c []logRecord) string {
 		return fmt.Sprintf("%s voted in term %d%s for %s", c[0].node, c[0].Number, ofGroup(c[0].Group),
@@ -43,7 +43,9 @@ func (v *Votes) Check(ctx context.Context, run *Run) Result {
 	if conflict != nil {
 		return conflictResult(conflict[0].node+" voted twice in a term", describe(conflict), conflict)
 	}
-	conflict = findConflict(all, allowed, func(r logRecord) slot { return slot{r.node, 0, r.Group, r.Number} })
+	conflict = findConflict(all, allowed, func(r logRecord) slot {
+		return slot{r.node, 0, r.generation, r.Group, r.Number}
+	})
 	switch {
 	case conflict != nil:
 		return Result{Verdict: Unknown, Summary: describe(conflict) + ", with a restart in between. That is a violation " +
@@ -68,7 +70,7 @@ func (*AppliedEntries) Name() string { return "state-machine-safety" }
 func (a *AppliedEntries) Check(ctx context.Context, run *Run) Result {
 	all, unread := readRecords(ctx, run, a.Line, "index", "digest")
 	c := findConflict(all, allowedValues(run, a.Groups), func(r logRecord) slot {
-		return slot{group: r.Group, number: r.Number}
+		return slot{generation: r.generation, group: r.Group, number: r.Number}
 	})
 	if c == nil {
 		return unrefuted(all, unread, "apply-line", plural(len(all), "logged digest")+", no two different ones at an index")
@@ -83,6 +85,7 @@ type logRecord struct {
 	loglines.Record
 	node, file     string
 	line, restarts int // the number of the line, and of the restarts before it
+	generation     uint64
 }
 
 func (r logRecord) String() string { return fmt.Sprintf("%.80s (%s)", r.Value, r.source()) }
@@ -95,12 +98,15 @@ func readRecords(
 ) (all []logRecord, unread []string) {
 	for _, node := range slices.Sorted(maps.Keys(run.Logs)) {
 		restarts := 0
+		var generation uint64
 		file := filepath.Base(run.Logs[node])
 		err := run.eachWholeLine(ctx, run.Logs[node], func(line int, text string) {
 			if strings.HasSuffix(text, loglines.Restart) {
 				restarts++
+			} else if next, begins := loglines.ParseGeneration(text); begins {
+				generation = next
 			} else if record, ok := loglines.Parse(pattern, text, number, value); ok {
-				all = append(all, logRecord{record, node, file, line, restarts})
+				all = append(all, logRecord{record, node, file, line, restarts, generation})
 			}
 		})
 		if err != nil {
@@ -136,10 +142,11 @@ func (r *Run) eachWholeLine(ctx context.Context, path string, do func(number int
 
 // slot is what must have only one value.
 type slot struct {
-	node     string
-	restarts int
-	group    string
-	number   uint64
+	node       string
+	restarts   int
+	generation uint64
+	group      string
+	number     uint64
 }
 
 // findConflict returns the first record of each value in the lowest slot that has too many values, or nil.

@@ -24,17 +24,30 @@ var probeKinds = map[string]struct{ checker, met, unmet string }{
 	histories.MembersHealed:   {membersChecker, "the final members were right on NODE", "the members on NODE are wrong"},
 	histories.MembersRestored: {membersChecker, "", "the members could not be changed to make NODE a voter again"},
 	histories.LearnerCatchUp:  {membersChecker, "the learner NODE caught up", "the learner NODE does not catch up"},
+	histories.RestoreServes: {
+		emergencyChecker, "the cluster served after each restore from a backup of NODE",
+		"the cluster did not serve after its restore from a backup of NODE",
+	},
+	histories.RestoreKept: {
+		emergencyChecker, "each restore kept the last write", "the restore from a backup of NODE lost a write",
+	},
+	histories.RebuildServes: {
+		emergencyChecker, "the cluster served after each rebuild from NODE",
+		"the cluster did not serve after its rebuild from NODE",
+	},
+	histories.RebuildKept: {emergencyChecker, "each rebuild kept the last write", "the rebuild from NODE lost a write"},
 }
 
 const (
-	writesChecker  = "writes-after-healing"
-	membersChecker = "membership"
+	writesChecker    = "writes-after-healing"
+	membersChecker   = "membership"
+	emergencyChecker = "restore-and-rebuild"
 )
 
-// Probes returns the checkers for the [histories.Probed] events of a history: "writes-after-healing" and "membership",
-// each only if it has any.
+// Probes returns the checkers for the [histories.Probed] events of a history: "restore-and-rebuild",
+// "writes-after-healing" and "membership", each only if it has any.
 func Probes(events []histories.Event) (all []Checker) {
-	for _, checker := range []probes{writesChecker, membersChecker} {
+	for _, checker := range []probes{emergencyChecker, writesChecker, membersChecker} {
 		if len(checker.eventsIn(events)) > 0 {
 			all = append(all, checker)
 		}
@@ -89,11 +102,15 @@ func excusesForProbe(run *Run, e *histories.Event) []string {
 	if e.Key == histories.MembersChanged || e.Key == histories.MembersRestored {
 		return excuses
 	}
+	if e.Key == histories.RestoreKept || e.Key == histories.RebuildKept {
+		return nil // a node has answered, and the source was known to have the write
+	}
 	if e.Key == histories.GroupLed {
 		excuses = append(excuses, "it may elect one only for a request, and no key of it is known")
 	}
 	stuck, pending := stuckFaults(run)
-	if len(stuck) > 0 || len(pending) > 0 && e.Key != histories.LearnerCatchUp {
+	alone := probeKinds[e.Key].checker == emergencyChecker // no other fault was active
+	if !alone && (len(stuck) > 0 || len(pending) > 0 && e.Key != histories.LearnerCatchUp) {
 		excuses = append(excuses, "not every fault was healed")
 	}
 	killed := endedFromOutside(run)

@@ -82,9 +82,10 @@ func termsOf(nodes map[string]*reportedTerms, node string) *reportedTerms {
 // The last term before an exit may be lost: etcd's library, for example, increments the term in memory first, and
 // persists it before the node answers in it. So a term counts when it is termStored old.
 type reportedTerms struct {
-	member  uint64       // the ID of the node as a member, where the system has such
-	reports []termReport // in order of increasing terms
-	unkept  bool         // the node may have lost persisted data, or its host is lost
+	member     uint64       // the ID of the node as a member, where the system has such
+	generation uint64       // of the cluster
+	reports    []termReport // in order of increasing terms
+	unkept     bool         // the node may have lost persisted data, or its host is lost
 }
 
 type termReport struct {
@@ -119,6 +120,10 @@ func (t *reportedTerms) observe(event *histories.Event, exempt bool) (before ter
 	}
 	if status.ID != 0 && status.ID != t.member {
 		t.member, t.reports = status.ID, nil
+	}
+	if status.Generation != t.generation {
+		t.generation = status.Generation
+		t.reports = nil
 	}
 	for _, r := range t.reports {
 		if r.term > status.Term && r.at <= event.Time-termStored {

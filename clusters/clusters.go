@@ -151,6 +151,8 @@ type Process struct {
 	KeepLines []LogRule `json:"keepLines,omitempty"`
 	// MarkRestarts adds a line to Log before each further start.
 	MarkRestarts bool `json:"markRestarts,omitempty"`
+	// Generation is how often the cluster has been restored or rebuilt. Unless it is 0, Log gets a line with it.
+	Generation uint64 `json:"generation,omitempty"`
 	// Secrets are values that the agent replaces in the output of the process before it writes Log.
 	Secrets []string `json:"secrets,omitempty"`
 }

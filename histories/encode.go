@@ -170,7 +170,7 @@ func (s *Status) appendFields(b []byte) []byte {
 	if s.Loose {
 		b = append(b, `,"loose":true`...)
 	}
-	return b
+	return appendNumber(b, `,"generation":`, s.Generation)
 }
 
 func (s *State) appendJSON(b []byte) []byte {

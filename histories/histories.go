@@ -97,6 +97,10 @@ const (
 	MembersHealed   = "members-healed"   // Node lists them after healing
 	MembersRestored = "members-restored" // Node is a voter again after healing; only a simulation demands that
 	LearnerCatchUp  = "learner"          // the learner Node applies what the other nodes have applied
+	RestoreServes   = "restore-serves"   // the cluster accepts a write after it was restored from a backup of Node
+	RestoreKept     = "restore-kept"     // it then has the last write before the backup
+	RebuildServes   = "rebuild-serves"   // the cluster accepts a write after it was rebuilt from the survivor Node
+	RebuildKept     = "rebuild-kept"     // it then has the last write before the loss of the quorum
 )
 
 // Event is one line of a history.
@@ -231,6 +235,9 @@ type Status struct {
 	Loose bool `json:"loose,omitempty"`
 	// AppliedTerm reports that Term is that of the last applied entry, which may decrease at a restart.
 	AppliedTerm bool `json:"appliedTerm,omitempty"`
+	// Generation is how often the cluster had been restored or rebuilt when the node answered. Terms, indexes and IDs may
+	// start again in each generation, so they can be compared only within one.
+	Generation uint64 `json:"generation,omitempty"`
 	// Groups is set by a node with several Raft groups, instead of the ID, the term, the role, the leader and the indexes.
 	// A node reports all of its groups, and a history has those that have changed: see [StatusChanges].
 	Groups *[]GroupStatus `json:"groups,omitempty"`

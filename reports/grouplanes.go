@@ -161,7 +161,7 @@ func (t *timeline) groupLanes(groups []groupView, claims map[string]leaderClaims
 			if len(own.nodes) == 0 {
 				state = pictures.Seeking
 				names = names[:1]
-			} else if len(claims[g.name][own.term]) > 1 {
+			} else if len(claims[g.name][termKey{term: own.term}]) > 1 {
 				state = pictures.Rival
 			}
 			t.addStay(own, state, safeLine(own.String()+ofGroup(g.name), 300), names...)

@@ -74,7 +74,7 @@ func (r *Run) failedEvents(evidence checkers.Evidence) (events []happening) {
 		}
 	case *checkers.LeadersEvidence:
 		for _, conflict := range e.Conflicts[:min(len(e.Conflicts), 1)] {
-			for _, claim := range slices.Backward(claimsOf(r)[conflict.Group][conflict.Term]) {
+			for _, claim := range slices.Backward(claimsOf(r)[conflict.Group][termKey{conflict.Generation, conflict.Term}]) {
 				add(claim.node, min(claim.at, r.end()), "leads"+histories.InTerm(" term %d", conflict.Term))
 			}
 		}

@@ -49,7 +49,8 @@ func incidentsOf(r *Run, claims map[string]leaderClaims) (list []incident, timel
 		at, known := wall.OfEvents(v.Events)
 		switch {
 		// added below, with names
-		case v.Invariant == invariants.ElectionSafety && len(v.Events) > 0 && len(claims[v.Group][v.Events[0].Term]) > 1:
+		case v.Invariant == invariants.ElectionSafety && len(v.Events) > 0 &&
+			len(claims[v.Group][termKey{term: v.Events[0].Term}]) > 1:
 		case known:
 			text := fmt.Sprintf("%s, %s%s: %s", v.Invariant, v.Name, ofGroup(v.Group), clock(at))
 			list = append(list, incident{at, true, text})
@@ -70,7 +71,7 @@ func incidentsOf(r *Run, claims map[string]leaderClaims) (list []incident, timel
 				timeless++
 				continue
 			}
-			text := fmt.Sprintf("%d leaders in term %d%s: %s", len(all), term, ofGroup(group), namesOf(all))
+			text := fmt.Sprintf("%d leaders in term %d%s: %s", len(all), term.term, ofGroup(group), namesOf(all))
 			list = append(list, incident{at, true, text})
 		}
 	}
@@ -81,7 +82,10 @@ func incidentsOf(r *Run, claims map[string]leaderClaims) (list []incident, timel
 }
 
 // leaderClaims are the leaders of each term, in order of their first known leadership.
-type leaderClaims map[uint64][]leaderClaim
+type leaderClaims map[termKey][]leaderClaim
+
+// termKey identifies a term, since terms may start again in each generation of the cluster. Traces end with the first.
+type termKey struct{ generation, term uint64 }
 
 type leaderClaim struct {
 	node string
@@ -94,7 +98,7 @@ const unknownTime = time.Duration(math.MaxInt64)
 // the Raft group, which is "" if there is only one.
 func claimsOf(r *Run) map[string]leaderClaims {
 	claims := make(map[string]leaderClaims)
-	add := func(group string, term uint64, node string, at time.Duration) {
+	add := func(group string, term termKey, node string, at time.Duration) {
 		if claims[group] == nil {
 			claims[group] = make(leaderClaims)
 		}
@@ -104,7 +108,7 @@ func claimsOf(r *Run) map[string]leaderClaims {
 		if e := &r.History[i]; e.Status != nil {
 			for _, s := range append(slices.Clip(e.Status.EachGroup()), histories.GroupStatus{Status: *e.Status}) {
 				if s.Up && s.Role == "leader" && !s.Loose {
-					add(s.Group, s.Term, e.Node, e.Time)
+					add(s.Group, termKey{e.Status.Generation, s.Term}, e.Node, e.Time)
 				}
 			}
 		}
@@ -114,7 +118,7 @@ func claimsOf(r *Run) map[string]leaderClaims {
 		for j := range v.Events {
 			if e := &v.Events[j]; v.Invariant == invariants.ElectionSafety && e.Kind == invariants.Leader && e.Time != 0 {
 				if at, known := wall.At(evidence.TracedNode(e), time.Unix(0, e.Time)); known {
-					add(v.Group, e.Term, evidence.TracedNode(e), at)
+					add(v.Group, termKey{term: e.Term}, evidence.TracedNode(e), at)
 				}
 			}
 		}
@@ -122,7 +126,7 @@ func claimsOf(r *Run) map[string]leaderClaims {
 	if leaders := checkers.Find[*checkers.LeadersEvidence](r.Results...); leaders != nil {
 		for _, conflict := range leaders.Conflicts {
 			for _, claim := range conflict.Claims {
-				add(conflict.Group, conflict.Term, claim.Node, unknownTime)
+				add(conflict.Group, termKey{conflict.Generation, conflict.Term}, claim.Node, unknownTime)
 			}
 		}
 	}
@@ -139,7 +143,7 @@ func brokenInvariants(results []checkers.Result) (all []invariants.Violation) {
 	return all
 }
 
-func (c leaderClaims) add(term uint64, node string, at time.Duration) {
+func (c leaderClaims) add(term termKey, node string, at time.Duration) {
 	all := c[term]
 	i := slices.IndexFunc(all, func(claim leaderClaim) bool { return claim.node == node })
 	if i < 0 {

@@ -64,7 +64,7 @@ func (s *stay) judge(claims leaderClaims, faults []faultView, effects histories.
 		s.state = pictures.Leader
 	case s.leads():
 		s.state = pictures.Leader
-		for _, claim := range claims[s.Status.Term] {
+		for _, claim := range claims[termKey{s.Status.Generation, s.Status.Term}] {
 			if claim.node != s.Node && !s.Status.Loose {
 				s.state, s.Rivals = pictures.Rival, append(s.Rivals, claim.node)
 			}

@@ -163,8 +163,9 @@ func startProgram(spec clusters.Process, leash bool) (program *tree.Program, log
 	if logFrom, err = out.Seek(0, io.SeekEnd); err != nil {
 		return nil, 0, err
 	}
-	if spec.MarkRestarts && logFrom > 0 {
-		written, _ := out.WriteString(loglines.Restart + "\n") // a full disk must not keep the process from starting
+	if logFrom > 0 || spec.Generation > 0 {
+		// A full disk must not keep the process from starting.
+		written, _ := out.WriteString(loglines.Preamble(spec.MarkRestarts, spec.Generation))
 		logFrom += int64(written)
 	}
 	program, err = tree.Start(tree.Spec{

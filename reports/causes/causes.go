@@ -166,7 +166,7 @@ func (r *Run) twoLeaders(conflict checkers.LeaderConflict) Cause {
 	}.in(r.placeOf(invariants.Violation{Invariant: invariants.ElectionSafety}))
 	first := ""
 	for i := range r.History {
-		if e := &r.History[i]; e.Status != nil && e.Status.Role == "leader" && e.Status.Term == conflict.Term {
+		if e := &r.History[i]; conflict.IsClaim(e.Status) {
 			if first = cmp.Or(first, e.Node); first != e.Node {
 				c.At = e.Time
 				break

@@ -41,6 +41,8 @@ type State struct {
 	open    map[int]time.Duration // when the operation of a process was called
 	leader  string
 	term    uint64
+	// generation is that of the cluster in which term is.
+	generation uint64
 }
 
 // Second counts the operations that ended within one second of the run.
@@ -141,6 +143,10 @@ func (s *State) observed(e *histories.Event) {
 	}
 	if _, known := s.Nodes[e.Node]; e.Status == nil || !known && len(s.Nodes) >= maxNodes {
 		return
+	}
+	if e.Status.Generation > s.generation { // the terms may start again
+		s.generation = e.Status.Generation
+		s.term = 0
 	}
 	s.Nodes[e.Node] = *e.Status
 	s.led.Observe(e.Node, e.Status)

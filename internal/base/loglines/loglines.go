@@ -12,6 +12,31 @@ import (
 // continues a line that the process did not complete.
 const Restart = "[capsize: the process is started again]"
 
+// generationPrefix begins the line that follows [Restart] once the cluster has been restored or rebuilt.
+const generationPrefix = "[capsize: the cluster was restored or rebuilt, generation "
+
+// Preamble returns the lines that precede the output of a process which is started again. generation is that of
+// histories.Status.
+func Preamble(markRestarts bool, generation uint64) string {
+	switch {
+	case generation > 0:
+		return Restart + "\n" + generationPrefix + strconv.FormatUint(generation, 10) + "]\n"
+	case markRestarts:
+		return Restart + "\n"
+	}
+	return ""
+}
+
+// ParseGeneration returns the generation that a line of a [Preamble] names.
+func ParseGeneration(line string) (generation uint64, ok bool) {
+	rest, ok := strings.CutPrefix(line, generationPrefix)
+	if !ok {
+		return 0, false
+	}
+	generation, err := strconv.ParseUint(strings.TrimSuffix(rest, "]"), 10, 64)
+	return generation, err == nil
+}
+
 // maxLine is the length from which a line may have been cut, so that a value at its end may be incomplete.
 const maxLine = 4000
 

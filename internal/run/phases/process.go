@@ -88,8 +88,8 @@ func (l *Log) Begin(process clusters.Process) (err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.endProcess()
-	if process.MarkRestarts && l.out.size > 0 {
-		fmt.Fprintln(&l.out, loglines.Restart)
+	if l.out.size > 0 || process.Generation > 0 {
+		fmt.Fprint(&l.out, loglines.Preamble(process.MarkRestarts, process.Generation))
 	}
 	rules := lists.Map(process.KeepLines, func(rule clusters.LogRule) logfile.Rule { return logfile.Rule(rule) })
 	l.process, err = logfile.New(&l.out, l.out.size, rules)

@@ -1,0 +1,55 @@
+package checkers
+
+import (
+	"regexp"
+	"testing"
+	"time"
+
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/loglines"
+)
+
+func TestLogsAreComparedWithinEachGeneration(t *testing.T) {
+	anew := loglines.Preamble(false, 1)
+	leaders := &Leaders{LogLine: regexp.MustCompile(`leads (\d+)`)}
+	votes := &Votes{Line: regexp.MustCompile(`vote (?P<term>\d+) (?P<candidate>\w+)`), AfterSync: true}
+	applied := &AppliedEntries{Line: regexp.MustCompile(`apply (?P<index>\d+) (?P<digest>\w+)`)}
+	for name, c := range map[string]struct {
+		checker Checker
+		n1, n2  string
+		want    Verdict
+	}{
+		"a leader in each":        {leaders, "leads 2\n", anew + "leads 2\n", Valid},
+		"a line that a kill cuts": {leaders, "leads 2\n", "leads 2" + anew + "leads 2\n", Valid},
+		"two in the second":       {leaders, anew + "leads 2\n", anew + anew + "leads 2\n", Invalid},
+		"a vote in each":          {votes, "vote 2 a\n" + anew + "vote 2 b\n", "", Valid},
+		"two votes in the second": {votes, anew + "vote 2 a\n" + anew + "vote 2 b\n", "", Invalid},
+		"an entry in each":        {applied, "apply 1 a\n", anew + "apply 1 b\n", Valid},
+		"two entries in one":      {applied, anew + "apply 1 a\n", anew + "apply 1 b\n", Invalid},
+	} {
+		run := &Run{Nodes: []string{"n1", "n2"}, Logs: traces(t, map[string]string{"n1": c.n1, "n2": c.n2})}
+		if got := c.checker.Check(t.Context(), run); got.Verdict != c.want {
+			t.Errorf("%s: %s: %s", name, got.Verdict, got.Summary)
+		}
+	}
+}
+
+func TestStatusesAreComparedWithinEachGeneration(t *testing.T) {
+	for name, c := range map[string]struct {
+		checker Checker
+		node    string
+		term    uint64
+	}{"another leader": {&Leaders{}, "n2", 5}, "a lower term": {&Invariants{}, "n1", 2}} {
+		for generation, want := range map[uint64]Verdict{1: Invalid, 2: Valid} {
+			before := says("n1", "leader", 5)
+			before.Status.Generation = 1
+			after := says(c.node, "leader", c.term)
+			after.Status.Generation = generation
+			after.Time = 5 * time.Second
+			run := &Run{Nodes: []string{"n1", "n2"}, History: []histories.Event{before, after}}
+			if got := c.checker.Check(t.Context(), run); got.Verdict != want {
+				t.Errorf("%s in generation %d: %s: %s", name, generation, got.Verdict, got.Summary)
+			}
+		}
+	}
+}
