@@ -57,8 +57,8 @@ type Anomaly string
 // The anomalies of histories that are not linearizable.
 const (
 	StaleRead       Anomaly = "stale-read"       // an operation observed a value that had been overwritten
-	LostWrite       Anomaly = "lost-write"       // every node returned the older value afterwards
-	DivergedReplica Anomaly = "diverged-replica" // nodes returned different values until the end
+	LostWrite       Anomaly = "lost-write"       // every node returned the older value, also after a wait
+	DivergedReplica Anomaly = "diverged-replica" // nodes returned different values, also after a wait
 	AppliedTwice    Anomaly = "applied-twice"    // revisions or a repeated element prove that a write took effect twice
 	AbortedRead     Anomaly = "aborted-read"     // an operation observed a write that definitely failed
 	UnwrittenValue  Anomaly = "unwritten-value"  // an operation observed a value that was not written, or not yet

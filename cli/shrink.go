@@ -17,9 +17,9 @@ func newShrink(status *harness.Status) *cobra.Command {
 		Use:   "shrink [DIR]",
 		Short: "Make a failed test smaller",
 		Long: `Repeat the test of an invalid run with fewer and shorter faults, fewer nodes,
-clients and operations, as long as the same checker finds a violation. Print the
-smallest test, with its report and the command that runs it. The default is the
-latest run.
+clients and operations, as long as the same checker finds the same kind of
+violation. Print the smallest test, with its report and the command that runs
+it. The default is the latest run.
 
 A test that fails only sometimes is repeated, until it fails or has passed so
 often that it would have failed with the probability --confidence.

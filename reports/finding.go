@@ -51,9 +51,9 @@ func (r *Run) summaryOf(result checkers.Result) string {
 
 // laterEvidence has what proves an anomaly besides the operations of its proof.
 var laterEvidence = map[checkers.Anomaly]string{
-	checkers.LostWrite:       "afterwards every node returned the older value",
+	checkers.LostWrite:       "after a wait, every node that answers reads still returned the older value",
 	checkers.AppliedTwice:    "the revisions show that the older value was written again",
-	checkers.DivergedReplica: "the nodes still returned different values at the end",
+	checkers.DivergedReplica: "after a wait, the nodes still returned different values",
 }
 
 // reasons explains by their numbers why the operations of a short proof are not linearizable. It returns nothing if the

@@ -57,6 +57,7 @@ func checkLimits(dir rundir.Directory) checkers.Limits {
 type decision struct {
 	Verdict      checkers.Verdict // empty: the simulation cannot run
 	Checker, Why string
+	Kind         string // of the failure, such as "stale-read"
 	Failed       bool
 	Unchecked    string            // names the checkers that had no input
 	judgement    *rundir.Judgement // nil if the simulation cannot run, or in another process than the one that judged
@@ -69,7 +70,7 @@ func decisionOf(j *rundir.Judgement) decision {
 	}
 	decides := func(r checkers.Result) bool { return r.EffectiveVerdict() == overall }
 	first := j.Results[slices.IndexFunc(j.Results, decides)]
-	return decision{overall, first.Checker, first.Summary, overall == checkers.Invalid, unchecked(j.Results), j}
+	return decision{overall, first.Checker, first.Summary, j.Kind, overall == checkers.Invalid, unchecked(j.Results), j}
 }
 
 // needsOfTests says how a Go test, which has neither flags nor a system file, gives a checker what it lacks.

@@ -96,7 +96,8 @@ func (s *searching) shrink(ctx context.Context, first failed) (smallest failed, 
 	if k.smallest.plan == before {
 		return first, false
 	}
-	report := s.attempt(ctx, k.smallest.plan, k.smallest.Seed, tries, tries, wanted{Checker: first.Checker, Report: true})
+	want := wanted{Checker: first.Checker, Kind: first.Kind, Report: true}
+	report := s.attempt(ctx, k.smallest.plan, k.smallest.Seed, tries, tries, want)
 	if report.Failure == "" || report.Checker != first.Checker {
 		return first, false
 	}
@@ -139,7 +140,7 @@ func (k *shrinking) fails(ctx context.Context, c minimize.Case) (bool, error) {
 		return false, nil // such as a fault on a node that is gone
 	}
 	runs := minimize.Repetitions(k.smallest.Runs, confidence)
-	want := wanted{Checker: k.first.Checker}
+	want := wanted{Checker: k.first.Checker, Kind: k.first.Kind}
 	var each int
 	switch {
 	case k.first.again.Exact:

@@ -34,6 +34,7 @@ type share struct {
 // wanted is the failure that a person or a search wants of a seed.
 type wanted struct {
 	Checker string // that must find the violation; empty: any
+	Kind    string // of the failure; empty: any
 	Twice   bool   // the seed must fail again: a failure that does not come back with its seed is of no use
 	Report  bool   // the failure has a report
 	History bool   // the result has the history, even without a failure
@@ -159,7 +160,7 @@ func (w wanted) message(t *testing.T, plan *Plan, one *outcome) message {
 		Seed: one.Seed, Runs: 1, Faults: one.Schedule.Steps, Done: true, Virtual: one.Virtual,
 		Operations: one.operations(), decision: one.judge(t.Context(), plan),
 	}
-	if m.Failed && (w.Checker == "" || w.Checker == m.Checker) {
+	if m.Failed && (w.Checker == "" || w.Checker == m.Checker) && (w.Kind == "" || w.Kind == m.Kind) {
 		m.Failure = m.String() + one.stacks(m.decision)
 		if w.Report && m.judgement != nil {
 			m.Failure = one.report(t, plan, m.judgement)

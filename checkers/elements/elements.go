@@ -11,6 +11,7 @@ import (
 	"slices"
 
 	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/checkers/internal/lag"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 )
@@ -44,7 +45,11 @@ func (c *Checker) Check(_ context.Context, run *checkers.Run) checkers.Result {
 		}
 		k.add(c, op)
 	}
+	limit := lag.LimitOf(run.History)
 	for _, k := range order {
+		if len(run.Nodes) > 0 { // another tool has waited before its final reads
+			k.lag = &limit
+		}
 		if !k.ignored {
 			k.check(found)
 		}
@@ -59,6 +64,7 @@ type key struct {
 	reads         []histories.Operation
 	indeterminate []histories.Operation // takes: each may have removed one element
 	ignored       bool                  // it has other operations, so its elements are unknown
+	lag           *lag.Limit            // nil: the first final read was late enough to prove a loss
 }
 
 func (k *key) add(c *Checker, op histories.Operation) {
@@ -188,6 +194,10 @@ func (k *key) checkLost(found *checkers.Findings, last []histories.Operation) {
 func (k *key) reportLost(found *checkers.Findings, read histories.Operation, missing []histories.Operation) {
 	const maxCore = 6
 	first, _ := missing[0].Input.Int()
+	kind := "lost element"
+	if k.lag != nil && !k.isStillMissing(first, read) {
+		kind = "missing element"
+	}
 	if len(k.indeterminate) == 0 {
 		also := ""
 		if more := len(missing) - 1; more > 0 {
@@ -204,15 +214,25 @@ func (k *key) reportLost(found *checkers.Findings, read histories.Operation, mis
 				text, checkers.On(read), checkers.On(k.reads[later]))
 			return
 		}
-		found.Add("lost element", []histories.Operation{missing[0], read}, "%sthe last read%s does not contain it", text,
+		found.Add(kind, []histories.Operation{missing[0], read}, "%sthe last read%s does not contain it", text,
 			checkers.On(read))
 		return
 	}
 	core := append(slices.Clone(missing[:min(len(missing), maxCore-1)]), read)
-	found.Add("lost elements", core,
+	found.Add(kind+"s", core,
 		"%d acknowledged elements of %s are missing from the last read%s, the first is %d; indeterminate operations can "+
 			"have removed only %d of them",
 		len(missing), keyName(read.Key), checkers.On(read), first, len(k.indeterminate))
+}
+
+// isStillMissing reports whether the node of a read did not return an element after a wait either.
+func (k *key) isStillMissing(element int64, read histories.Operation) bool {
+	for _, again := range slices.Backward(k.reads) {
+		if again.Node == read.Node {
+			return k.lag.IsExceeded(read, again) && !elementsOf(again)[element]
+		}
+	}
+	return false
 }
 
 // elementsOf returns the elements of a read.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
@@ -84,5 +85,16 @@ func TestExplanationsOmitMissingNames(t *testing.T) {
 		"element 1 was added to the object and acknowledged, and never removed, but the last read does not contain it"
 	if got := strings.Join(explanations, "; "); got != want {
 		t.Errorf("%s\nwant %s", got, want)
+	}
+}
+
+func TestAnElementOfARunIsLostOnlyIfItIsStillMissingAfterAWait(t *testing.T) {
+	for wait, want := range map[time.Duration]string{time.Second: "missing element", 5 * time.Second: "lost element"} {
+		events := script(t, "add 1 ok", "read. [] ok", "read. [] ok")
+		events[4].Time, events[5].Time = wait, wait
+		r := (&Checker{Add: "add", Read: "read"}).Check(t.Context(), &checkers.Run{Nodes: []string{"n1"}, History: events})
+		if kind := checkers.Find[*checkers.FindingsEvidence](r).Violations[0].Kind; kind != want {
+			t.Errorf("after %s: %s, want %s", wait, kind, want)
+		}
 	}
 }

@@ -24,7 +24,7 @@ func (c *Checker) anomalyOf(prefix illegalPrefix, core []histories.Operation) (_
 			return checkers.LockOverlap, nil
 		}
 	case c.Object == Register && len(core) <= smallCore:
-		v := &registerViolation{core: core, all: prefix.key.operations, nodes: prefix.key.nodes}
+		v := &registerViolation{core: core, all: prefix.key.operations, cluster: prefix.key.cluster}
 		v.text()
 		at := slices.IndexFunc(core, func(op histories.Operation) bool { return op.Invoked == v.subject.Invoked })
 		if v.anomaly != "" && at >= 0 {

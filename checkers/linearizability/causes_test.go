@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/checkers/consistency"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
 )
@@ -75,7 +76,7 @@ func (s *store) read(replica int) (histories.Value, int64) {
 	return histories.Int(s.log[at-1]), int64(at)
 }
 
-// use lets clients write and read, some at the same time, and then read from each replica twice.
+// use lets clients write and read, some at the same time, and then read from each replica before and after a wait.
 func (s *store) use(steps int) []histories.Event {
 	var l log
 	process := 0
@@ -119,6 +120,8 @@ func (s *store) use(steps int) []histories.Event {
 		for _, replica := range s.random.Perm(3) {
 			read(replica, true)()
 		}
+		l.waited += consistency.Convergence
+		s.applied = [3]int{len(s.log), len(s.log), len(s.log)}
 	}
 	return l.events
 }
@@ -129,12 +132,12 @@ func TestOnlyTheActualCauseIsReported(t *testing.T) {
 	words := []struct{ cause, sign string }{ // the first that fits counts
 		{"lost or twice", ", unless the write of"},
 		{"twice", "took effect twice"},
-		{"differ", "a replica lags or has diverged"},
+		{"differ", "a replica has diverged"},
 		{"stale", "a stale read"},
 		{"lost", "lost"},
 		{"", ""},
 	}
-	allowed := map[defect]string{lags: "stale, differ", loses: "lost, lost or twice", repeated: "twice, lost or twice", diverges: "stale, differ", hurries: "stale"}
+	allowed := map[defect]string{lags: "stale", loses: "lost, lost or twice", repeated: "twice, lost or twice", diverges: "stale, differ", hurries: "stale"}
 	announced := make(map[string]int)
 	for seed := range uint64(4000 / share) {
 		random := rand.New(rand.NewPCG(seed, 31))

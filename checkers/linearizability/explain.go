@@ -58,9 +58,9 @@ func (c *Checker) explainAll(
 	defer budget.close()
 	s := &shrinker{checker: c, budget: budget}
 	var prefixes []illegalPrefix
-	nodes := nodesOf(run)
+	cluster := clusterOf(run)
 	for _, k := range violated {
-		k.nodes = nodes
+		k.cluster = cluster
 		prefixes = append(prefixes, s.earliest(k))
 	}
 	slices.SortStableFunc(prefixes, func(a, b illegalPrefix) int { return cmp.Compare(a.last.Returned, b.last.Returned) })
@@ -142,7 +142,7 @@ func (s *shrinker) contradiction(c illegalPrefix) (core []histories.Operation, t
 		core = s.core(c)
 		if len(core) <= maxCore {
 			return core, (&registerViolation{
-				core: asRecorded(core, c.key.operations), all: c.key.operations, nodes: c.key.nodes,
+				core: asRecorded(core, c.key.operations), all: c.key.operations, cluster: c.key.cluster,
 			}).text()
 		}
 	}

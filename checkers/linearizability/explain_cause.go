@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/checkers/consistency"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 )
@@ -14,7 +15,7 @@ import (
 // That a read returned an older value than it must is a fact. The conflicting operations do not show the
 // cause: a replica may lag, a write may be lost or applied again, or the replicas may have diverged. What
 // later operations returned excludes some of these causes. The explanation names a cause only where one is
-// left.
+// left. Only a read after a wait excludes a replica that lags.
 
 // laterValues are the values that operations observed after an old value had been observed again, until
 // the next write started.
@@ -58,9 +59,10 @@ func (v *registerViolation) cause(c *conflict) string {
 	later := v.valuesAfter(c)
 	newer, there := v.newerValue(later)
 	switch {
-	case there && later.quiet && v.diverged(later, newer):
+	case there && later.quiet && v.diverged(later):
 		v.anomaly = checkers.DivergedReplica
-		return fmt.Sprintf("a replica lags or has diverged, because the last reads returned %s: %s", later.byNode(), fact)
+		return fmt.Sprintf("a replica has diverged, because the last reads, more than %s later, returned %s: %s",
+			consistency.Convergence, later.byNode(), fact)
 	case there:
 		overwritten := ""
 		if value := newer.Output.String(); value != c.new.name {
@@ -143,26 +145,16 @@ func (v *registerViolation) newer(c *conflict, value histories.Value) bool {
 	return end(*c.between) < write.Invoked // it was written after c.new
 }
 
-// diverged reports whether two nodes have different values as far as the history shows: one returned the
-// newer value before and after the last time that another returned an older one.
-func (v *registerViolation) diverged(later *laterValues, newer histories.Operation) bool {
-	last := later.last()
-	same := func(op histories.Operation) bool { return op.Output.Equal(newer.Output) }
-	for node, op := range last {
-		if node == "" || same(op) || v.newer(later.c, op.Output) {
-			continue
-		}
-		before := slices.ContainsFunc(v.all, func(o histories.Operation) bool {
-			return observes(o) && !o.Stale && same(o) && o.Returned < op.Invoked
-		})
-		after := slices.ContainsFunc(later.reads, func(o histories.Operation) bool {
-			return o.Node != "" && same(o) && o.Invoked > op.Returned && same(last[o.Node])
-		})
-		if before && after {
-			return true
+// diverged reports whether one node still returned the old value after a wait, and another one a newer value.
+func (v *registerViolation) diverged(later *laterValues) bool {
+	var old, newer bool
+	for node, op := range later.last() {
+		if node != "" && v.lag.IsExceeded(later.c.again, op) {
+			old = old || op.Output.String() == later.c.old.name
+			newer = newer || v.newer(later.c, op.Output)
 		}
 	}
-	return false
+	return old && newer
 }
 
 // last returns the last operation on each node.
@@ -202,15 +194,18 @@ func (v *registerViolation) describeLater(c *conflict) string {
 	return text
 }
 
-// everywhere reports whether all nodes of the cluster returned the old value and no other.
+// everywhere reports whether all nodes returned the old value and no other, also after a wait.
 func (v *registerViolation) everywhere(later *laterValues) bool {
-	if len(v.nodes) == 0 || slices.ContainsFunc(later.reads, func(op histories.Operation) bool {
+	if slices.ContainsFunc(later.reads, func(op histories.Operation) bool {
 		return op.Output.String() != later.c.old.name
 	}) {
 		return false
 	}
 	last := later.last()
-	return !slices.ContainsFunc(v.nodes, func(node string) bool { _, answered := last[node]; return !answered })
+	return v.each(func(node string) bool {
+		read, answered := last[node]
+		return answered && v.lag.IsExceeded(later.c.again, read)
+	})
 }
 
 // reverted: no node has the new value any more. It was lost, or the old one was written again: without
@@ -235,22 +230,4 @@ func (v *registerViolation) reverted(later *laterValues) string {
 		text += fmt.Sprintf(", unless %s took effect twice", describe(write))
 	}
 	return text
-}
-
-// nodesOf returns the nodes of a run: those that it names, else those of its clients' operations; none
-// if an operation does not name its node.
-func nodesOf(run *checkers.Run) []string {
-	if len(run.Nodes) > 0 {
-		return run.Nodes
-	}
-	nodes := make(map[string]bool)
-	for i := range run.History {
-		if e := &run.History[i]; e.Process >= 0 {
-			nodes[e.Node] = true
-		}
-	}
-	if nodes[""] || len(nodes) < 2 {
-		return nil
-	}
-	return slices.Sorted(maps.Keys(nodes))
 }

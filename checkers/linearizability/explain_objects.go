@@ -55,7 +55,7 @@ func (c *Checker) objectText(d decision, core []histories.Operation, k *key) str
 // element proves that the element was not lost.
 func missingText(element int64, added string, read histories.Operation, k *key) string {
 	fact := fmt.Sprintf("%s ended before %s started, which does not contain it", added, describe(read))
-	without := map[string]bool{read.Node: true} // nodes whose reads lack the element
+	without := make(map[string]bool) // nodes whose reads lack the element although they had the time to catch up
 	for _, op := range k.operations {
 		if op.F != "read" || op.Type != histories.OK || op.Stale || op.Invoked < read.Returned {
 			continue
@@ -63,11 +63,11 @@ func missingText(element int64, added string, read histories.Operation, k *key) 
 		if list, _ := op.Output.Elements(); slices.Contains(list, element) {
 			return fmt.Sprintf("a stale read: %s; a later read contains it, %s", fact, describe(op))
 		}
-		without[op.Node] = true
+		without[op.Node] = k.cluster.lag.IsExceeded(read, op)
 	}
-	if len(k.nodes) > 0 && !slices.ContainsFunc(k.nodes, func(node string) bool { return !without[node] }) {
+	if k.cluster.each(func(node string) bool { return without[node] }) {
 		return fmt.Sprintf("%d was lost: %s, nor does any later read, on %s",
-			element, fact, strings.Join(k.nodes, ", "))
+			element, fact, strings.Join(k.cluster.nodes, ", "))
 	}
 	return fmt.Sprintf("%d is missing: %s", element, fact)
 }

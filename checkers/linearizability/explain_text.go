@@ -14,9 +14,9 @@ import (
 // registerViolation explains in one sentence why a core of register operations has no linearization.
 // It recognises the common patterns. What it states follows from the core without another search.
 type registerViolation struct {
-	core  []histories.Operation // in order of invoke
-	all   []histories.Operation // of the key, failures included
-	nodes []string              // of the cluster; none: not known
+	core []histories.Operation // in order of invoke
+	all  []histories.Operation // of the key, failures included
+	cluster
 
 	// What text has recognised, and the operation that it is about.
 	anomaly checkers.Anomaly

@@ -158,7 +158,7 @@ func undecided(list []checkers.Undecided) string {
 type key struct {
 	name        string
 	operations  []histories.Operation // in order of invoke
-	nodes       []string              // of the cluster, set for explanations; none: not known
+	cluster     cluster               // set for explanations
 	counted     int                   // operations that a linearization contains
 	informative int                   // those of them whose results could be wrong
 	decided     decision

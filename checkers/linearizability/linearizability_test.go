@@ -23,6 +23,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/checkers/consistency"
 	"github.com/capsize-raft/capsize/checkers/internal/written"
 	"github.com/capsize-raft/capsize/checkers/linearizability/search"
 	"github.com/capsize-raft/capsize/histories"
@@ -283,6 +284,10 @@ func script(t testing.TB, lines string) []histories.Event {
 	open := make(map[int]histories.Event)
 	for line := range strings.SplitSeq(strings.TrimSpace(lines), "\n") {
 		words := strings.Fields(line)
+		if line == "wait" {
+			l.waited += consistency.Convergence
+			continue
+		}
 		var process int
 		if _, err := fmt.Sscanf(words[0], "p%d", &process); err != nil {
 			t.Fatalf("%q: %v", line, err)
@@ -375,11 +380,11 @@ func TestViolationsAreExplained(t *testing.T) {
 			[]string{"a stale read: read at 0.006 s by process 1 on n1 returned 20", "22 had been overwritten by 23, and a later read at 0.010 s by process 3 on n3 returned 23"},
 		},
 		"replicas that differ": {
-			"p1 n2 write 28\np1 ok\np2 n3 write 30\np2 ok\np3 n2 read\np3 ok 28\np4 n1 read\np4 ok 30\np5 n3 read\np5 ok 28\np6 n2 read\np6 ok 28\np4 n1 read\np4 ok 30", 3,
-			[]string{"a replica lags or has diverged, because the last reads returned 28 on n2, n3 and 30 on n1: "},
+			"p1 n2 write 28\np1 ok\np2 n3 write 30\np2 ok\np3 n2 read\np3 ok 28\np4 n1 read\np4 ok 30\nwait\np5 n3 read\np5 ok 28\np6 n2 read\np6 ok 28\np4 n1 read\np4 ok 30", 3,
+			[]string{"a replica has diverged, because the last reads, more than 5s later, returned 28 on n2, n3 and 30 on n1: "},
 		},
 		"an old value on all nodes": {
-			"p1 n1 write 1\np1 ok\np2 n2 write 2\np2 ok\np3 n1 read\np3 ok 2\np4 n1 read\np4 ok 1\np5 n2 read\np5 ok 1\np6 n3 read\np6 ok 1", 3,
+			"p1 n1 write 1\np1 ok\np2 n2 write 2\np2 ok\np3 n1 read\np3 ok 2\np4 n1 read\np4 ok 1\np5 n2 read\np5 ok 1\nwait\np4 n1 read\np4 ok 1\np5 n2 read\np5 ok 1\np6 n3 read\np6 ok 1", 3,
 			[]string{"read at 0.006 s by process 4 on n1 returned 1", "2 was lost", "unless the write of 1 (process 1 on n1, 0.000–0.001 s) took effect twice"},
 		},
 		"an old value on some nodes": {
@@ -387,12 +392,12 @@ func TestViolationsAreExplained(t *testing.T) {
 			[]string{"key k17: read at 0.006 s by process 4 on n1 returned 1, but ", "; later reads returned 1 on n1, n2"},
 		},
 		"a lost write": {
-			"p1 n1 write 1\np1 ok\np2 n2 write 2\np2 ok\np3 n1 read\np3 ok 1\np4 n2 read\np4 ok 1\np5 n3 read\np5 ok 1", 3,
-			[]string{"the write of 2 (process 2 on n2, 0.002–0.003 s) was acknowledged and then lost", "3 later reads, on n1, n2, n3, returned the older 1", "unless the write of 1 (process 1 on n1, 0.000–0.001 s) took effect twice"},
+			"p1 n1 write 1\np1 ok\np2 n2 write 2\np2 ok\np3 n1 read\np3 ok 1\np4 n2 read\np4 ok 1\nwait\np4 n1 read\np4 ok 1\np5 n2 read\np5 ok 1\np6 n3 read\np6 ok 1", 3,
+			[]string{"the write of 2 (process 2 on n2, 0.002–0.003 s) was acknowledged and then lost", "5 later reads, on n1, n2, n3, returned the older 1", "unless the write of 1 (process 1 on n1, 0.000–0.001 s) took effect twice"},
 		},
 		"a first write that is lost": {
-			"p2 n2 write 2\np2 ok\np3 n1 read\np3 ok\np4 n2 read\np4 ok\np5 n3 read\np5 ok", 2,
-			[]string{"the write of 2 (process 2 on n2, 0.000–0.001 s) was acknowledged and then lost: no read ever returned 2, and 3 later reads, on n1, n2, n3, returned nothing; the first"},
+			"p2 n2 write 2\np2 ok\np3 n1 read\np3 ok\np4 n2 read\np4 ok\nwait\np4 n1 read\np4 ok\np5 n2 read\np5 ok\np6 n3 read\np6 ok", 2,
+			[]string{"the write of 2 (process 2 on n2, 0.000–0.001 s) was acknowledged and then lost: no read ever returned 2, and 5 later reads, on n1, n2, n3, returned nothing; the first"},
 		},
 		"a write that was never read": {
 			"p1 n1 write 1\np1 ok\np2 n2 write 2\np2 ok\np3 n1 read\np3 ok 1\np3 n1 read\np3 ok 1", 3,
@@ -436,9 +441,9 @@ func TestRevisionsTellALostWriteFromOneThatTookEffectTwice(t *testing.T) {
 		3: "1 reappeared after it had been overwritten",
 		1: "the write of 2 (process 2 on n2, 0.002–0.003 s) was acknowledged and then lost",
 	} {
-		events := script(t, "p1 n1 write 1\np1 ok\np2 n2 write 2\np2 ok\np3 n1 read\np3 ok 1\np4 n2 read\np4 ok 1\np5 n3 read\np5 ok 1")
+		events := script(t, "p1 n1 write 1\np1 ok\np2 n2 write 2\np2 ok\np3 n1 read\np3 ok 1\nwait\np4 n1 read\np4 ok 1\np5 n2 read\np5 ok 1\np6 n3 read\np6 ok 1")
 		events[1].Revision, events[3].Revision = 1, 2
-		for _, i := range []int{5, 7, 9} {
+		for _, i := range []int{5, 7, 9, 11} {
 			events[i].Revision = revision
 		}
 		result := judged(t, ofRegisters(), events)

@@ -196,7 +196,7 @@ func TestViolationsOfObjectsAreExplained(t *testing.T) {
 		says    string
 	}{
 		"a lost append":                    {List, "p1 n1 append 1\np1 ok\np2 n2 append 2\np2 ok\np3 n3 read\np3 ok [1]", "key k17: 2 is missing: the append of 2 (process 2 on n2, 0.002–0.003 s)"},
-		"an append that all nodes lack":    {List, "p1 n1 append 1\np1 ok\np2 n2 append 2\np2 ok\np3 n3 read\np3 ok [1]\np3 n1 read\np3 ok [1]\np3 n2 read\np3 ok [1]", "2 was lost: the append of 2"},
+		"an append that all nodes lack":    {List, "p1 n1 append 1\np1 ok\np2 n2 append 2\np2 ok\np3 n3 read\np3 ok [1]\nwait\np3 n3 read\np3 ok [1]\np3 n1 read\np3 ok [1]\np3 n2 read\np3 ok [1]", "2 was lost: the append of 2"},
 		"a stale read of a set":            {Set, "p1 n1 add 1\np1 ok\np3 n3 read\np3 ok []\np3 n3 read\np3 ok [1]", "a stale read: the add of 1"},
 		"a list that forgets":              {List, "p1 n1 append 1\np3 n3 read\np3 ok [1]\np4 n2 read\np4 ok []\np1 ok", "1 was returned by the read of [1] (process 3 on n3, 0.001–0.002 s), but not by the read of []"},
 		"an element from nowhere":          {List, "p3 n3 read\np3 ok [7]", "contains 7, which no operation had added"},

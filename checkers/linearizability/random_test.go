@@ -39,10 +39,13 @@ func plainly(operations []histories.Operation) bool {
 }
 
 // log makes events with consecutive indices, a millisecond apart.
-type log struct{ events []histories.Event }
+type log struct {
+	events []histories.Event
+	waited time.Duration // besides the millisecond of each event
+}
 
 func (l *log) add(e histories.Event) int {
-	e.Index, e.Time = len(l.events), time.Duration(len(l.events))*time.Millisecond
+	e.Index, e.Time = len(l.events), time.Duration(len(l.events))*time.Millisecond+l.waited
 	l.events = append(l.events, e)
 	return e.Index
 }

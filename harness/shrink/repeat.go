@@ -4,12 +4,14 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"slices"
 	"sync"
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/run/evidence"
+	"github.com/capsize-raft/capsize/internal/run/verdict"
 	"github.com/capsize-raft/capsize/internal/search/minimize"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/reports"
@@ -111,6 +113,9 @@ func (s *search) runUntilFailure(ctx context.Context, t test, times int) (failed
 				err = runErr
 			default:
 				passed++
+				if judgement.Status == harness.StatusInvalid {
+					s.otherwise = judgement.Title
+				}
 			}
 		})
 	}
@@ -134,11 +139,26 @@ func (s *search) run(ctx context.Context, t test) (*harness.Judgement, *reports.
 	return simulation.Run(ctx)
 }
 
-// isSame reports whether the checker of the first run found a violation.
+// isSame reports whether a run has failed like the first one. Otherwise a stale read could become a lost write, which is
+// another bug, or none at all.
 func (s *search) isSame(judgement *harness.Judgement) bool {
-	return slices.ContainsFunc(judgement.Results, func(r checkers.Result) bool {
-		return r.EffectiveVerdict() == checkers.Invalid && r.Checker == s.result.Checker
+	kind := kindOf(judgement, s.result.Checker)
+	return kind != "" && kind == s.kind && (!s.decides || judgement.Kind == kind)
+}
+
+// kindOf returns the kind of the violation that a checker has found; "" if there is none.
+func kindOf(judgement *harness.Judgement, checker string) string {
+	results := lists.Filter(judgement.Results, func(r checkers.Result) bool {
+		return r.Checker == checker && r.EffectiveVerdict() == checkers.Invalid
 	})
+	if len(results) == 0 {
+		return ""
+	}
+	if evidence.Deciding(judgement.Verdict, judgement.Results).Checker == checker && judgement.Kind != "" {
+		return judgement.Kind
+	}
+	_, kind := verdict.TitleOf(judgement.Verdict, results, new(checkers.Run))
+	return kind
 }
 
 // test is what runs for a case.

@@ -1,5 +1,5 @@
 // Package shrink makes a failed test smaller: fewer and shorter faults, fewer nodes, clients and operations, as long as
-// the same checker finds a violation.
+// it fails in the same way: the same checker finds a violation of the same kind.
 package shrink
 
 import (
@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/reports"
 )
@@ -56,6 +57,10 @@ type search struct {
 	progress io.Writer
 	result   Result
 
+	kind      string // of the violation that the checker of the result must find
+	decides   bool   // that violation gives the run its title
+	otherwise string // the title of the last run that failed in another way
+
 	outageLimit time.Duration // of the schedule
 	stopped     time.Duration // when a violation stopped the real run; 0: none did
 }
@@ -89,6 +94,10 @@ func Run(ctx context.Context, dir harness.Directory, options Options, progress i
 	}
 	if !fails && s.result.Trials == 0 {
 		return nil, fmt.Errorf("%w before the time for that was over, which was too short for one run", ErrNotAgain)
+	}
+	if !fails && s.otherwise != "" {
+		return nil, fmt.Errorf("%w in the same way in %s, but it failed with: %s", ErrNotAgain,
+			reports.Plural(s.result.Trials, "run"), s.otherwise)
 	}
 	if !fails {
 		return nil, fmt.Errorf("%w in %s", ErrNotAgain, reports.Plural(s.result.Trials, "run"))
@@ -129,6 +138,9 @@ func open(dir harness.Directory, options Options, progress io.Writer) (*search, 
 		return nil, Case{}, harness.InvalidValue("checker", s.result.Checker, "one that found a violation: "+
 			strings.Join(digest.By, ", "))
 	}
+	if err := s.loadKind(dir); err != nil {
+		return nil, Case{}, err
+	}
 	s.schedule = dir.Resolved()
 	faults, err := schedule.Load(s.schedule)
 	if errors.Is(err, fs.ErrNotExist) || facts.Program != nil { // a program repeats exactly with the planned steps
@@ -149,6 +161,17 @@ func open(dir harness.Directory, options Options, progress io.Writer) (*search, 
 		Steps: faults.Steps, TimeLimit: plan.TimeLimit, Nodes: plan.Nodes, Concurrency: plan.Concurrency,
 		Keys: plan.Keys, Rate: plan.Rate,
 	}, err
+}
+
+// loadKind reads how the first run has failed.
+func (s *search) loadKind(dir harness.Directory) error {
+	judgement, err := rundir.LoadJudgement(dir)
+	if err != nil {
+		return err
+	}
+	s.kind = kindOf(judgement, s.result.Checker)
+	s.decides = s.kind == judgement.Kind
+	return nil
 }
 
 // restoreRoles lets steps that depend on the leader or on an event target their roles again, instead of the nodes that

@@ -9,8 +9,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/internal/run/verdict"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
@@ -112,5 +115,41 @@ func TestARealRunIsRepeatedWithTheRolesThatDependOnItsLeader(t *testing.T) {
 	restoreRoles(steps, dir)
 	if steps[0].Target != schedule.Leader || steps[1].Target != "n2" || steps[2].Target != schedule.Origin {
 		t.Errorf("%+v", steps)
+	}
+}
+
+func TestOnlyAFailureOfTheSameKindCounts(t *testing.T) {
+	judged := func(results ...checkers.Result) *harness.Judgement {
+		j := &harness.Judgement{Verdict: "invalid", Results: results}
+		j.Title, j.Kind = verdict.TitleOf(j.Verdict, results, new(checkers.Run))
+		return j
+	}
+	anomaly := func(a checkers.Anomaly) checkers.Result {
+		evidence := &checkers.LinearizabilityEvidence{Violations: []checkers.Violation{{Anomaly: a}}}
+		return checkers.Result{Checker: "linearizability", Verdict: checkers.Invalid, Evidence: evidence}
+	}
+	stale, lost := anomaly(checkers.StaleRead), anomaly(checkers.LostWrite)
+	crash := checkers.Result{
+		Checker: "exits", Verdict: checkers.Invalid, Evidence: &checkers.ExitsEvidence{Ends: []checkers.ProcessEnd{{}}},
+	}
+	for name, c := range map[string]struct {
+		first, again *harness.Judgement
+		same         bool
+	}{
+		"the same anomaly":            {judged(stale), judged(stale, crash), true},
+		"another anomaly":             {judged(stale), judged(lost), false},
+		"a crash comes first":         {judged(stale), judged(crash, stale), false},
+		"only a crash":                {judged(stale), judged(crash), false},
+		"a checker that came second":  {judged(crash, stale), judged(stale), true},
+		"another anomaly came second": {judged(crash, stale), judged(crash, lost), false},
+	} {
+		dir := harness.Directory(t.TempDir())
+		if err := rundir.SaveJudgement(dir, c.first); err != nil {
+			t.Fatal(err)
+		}
+		s := &search{result: Result{Checker: stale.Checker}}
+		if err := s.loadKind(dir); err != nil || s.isSame(c.again) != c.same {
+			t.Errorf("%s: want %t (%v)", name, c.same, err)
+		}
 	}
 }

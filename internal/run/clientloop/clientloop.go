@@ -28,6 +28,8 @@ type Loop struct {
 	Origin    time.Duration // the time of Clock from which the generator counts
 	// Record adds an event to the history, and returns it with its index and time.
 	Record func(histories.Event) histories.Event
+	// Completed is called with each operation when its completion is recorded. It may be nil.
+	Completed func(histories.Operation)
 	// GroupOf returns the name of the Raft group of an operation. Nil: there is one group.
 	GroupOf func(workloads.Op) string
 
@@ -85,11 +87,15 @@ func (l *Loop) Start(ctx context.Context) *clock.Group {
 	return threads
 }
 
-// StartFinalReads starts the final reads of the workload on every node. They end when each is answered, or with ctx.
-func (l *Loop) StartFinalReads(ctx context.Context) *clock.Group {
+// FinalReads returns the final reads of the workload.
+func (l *Loop) FinalReads() []workloads.Op {
 	l.mu.Lock() // a client that hangs may still complete its operation
-	ops := l.Generator.Final()
-	l.mu.Unlock()
+	defer l.mu.Unlock()
+	return l.Generator.Final()
+}
+
+// StartReads starts reads on every node. They end when each is answered, or with ctx.
+func (l *Loop) StartReads(ctx context.Context, ops []workloads.Op) *clock.Group {
 	readers := clock.NewGroup(ctx, l.Clock)
 	for _, node := range l.Nodes {
 		t := &thread{Loop: l, home: node, pinned: true, process: l.newProcess()}
@@ -153,6 +159,9 @@ func (t *thread) run(ctx context.Context, next func() (workloads.Op, bool), comp
 			return err
 		}
 		done := t.perform(client, node, op)
+		if t.Completed != nil {
+			t.Completed(done)
+		}
 		completed(done)
 		if done.Type == histories.OK {
 			pause = 0

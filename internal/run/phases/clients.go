@@ -3,9 +3,12 @@ package phases
 import (
 	"cmp"
 	"context"
+	"slices"
 	"time"
 
+	"github.com/capsize-raft/capsize/checkers/consistency"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/run/clientloop"
 	"github.com/capsize-raft/capsize/internal/run/clients"
 	"github.com/capsize-raft/capsize/internal/run/clock"
@@ -19,7 +22,7 @@ func (r *Run) newLoop() *clientloop.Loop {
 	return &clientloop.Loop{
 		Generator: r.Generator, Nodes: r.Nodes, Threads: r.Clients, Open: r.workloadClients(),
 		Clock: r.Clock, Origin: r.Clock.Now() - r.History.Elapsed(), Record: r.recordOperation, GroupOf: r.Groups.Of,
-		OpTimeout: r.OpTimeout, MinFinalTimeout: r.MinFinalTimeout, Backoff: r.Backoff,
+		OpTimeout: r.OpTimeout, MinFinalTimeout: r.MinFinalTimeout, Backoff: r.Backoff, Completed: r.outdated.observe,
 	}
 }
 
@@ -66,11 +69,46 @@ func (r *Run) readFinal(ctx context.Context, loop *clientloop.Loop, limit time.D
 	return max(outcome, again), err
 }
 
+// rereadPause is the time between two reads of a key whose final reads were outdated.
+const rereadPause = consistency.Convergence / 5
+
+// rereadOutdated repeats the final reads that missed an acknowledged write, until the nodes have caught up or had the
+// time to converge. Only then does the history show whether a replica lags, or has lost the write.
+func (r *Run) rereadOutdated(ctx context.Context, loop *clientloop.Loop, limit time.Duration) (readsOutcome, error) {
+	keys := r.outdated.take()
+	if len(keys) == 0 || r.Convergence > 0 || r.Cluster.Condition() == Broken {
+		return answered, nil
+	}
+	r.Say("final reads have missed a write; reading again for up to %s", consistency.Convergence)
+	reading, cancel := r.Interruption.Phase(ctx, ReadDeadline, consistency.Convergence+limit+r.OpTimeout+ReturnLimit)
+	defer cancel()
+	limited, stop := r.Clock.WithTimeout(reading, consistency.Convergence+limit)
+	defer stop()
+	converged := r.Clock.Now() + consistency.Convergence
+	for last := false; len(keys) > 0 && !last && ctx.Err() == nil; keys = r.outdated.take() {
+		if !clock.Sleep(limited, r.Clock, rereadPause) {
+			break
+		}
+		last = r.Clock.Now() >= converged
+		ops := lists.Filter(loop.FinalReads(), func(op workloads.Op) bool {
+			return op.F == "read" && slices.Contains(keys, op.Key)
+		})
+		returned, err := loop.StartReads(limited, ops).Await(reading)
+		if !returned {
+			return abandoned, err
+		}
+		if err != nil {
+			return answered, err
+		}
+	}
+	return answered, nil
+}
+
 func (r *Run) readOnce(ctx context.Context, loop *clientloop.Loop, limit time.Duration) (readsOutcome, error) {
 	began := r.Clock.Now()
 	limited, cancel := r.Clock.WithTimeout(ctx, limit)
 	defer cancel()
-	returned, err := loop.StartFinalReads(limited).Await(ctx)
+	returned, err := loop.StartReads(limited, loop.FinalReads()).Await(ctx)
 	took := r.Clock.Now() - began
 	if r.AfterFinalReads != nil {
 		r.AfterFinalReads(took, took >= limit)

@@ -32,6 +32,7 @@ type Run struct {
 	Config
 
 	followers   followers
+	outdated    outdatedReads
 	startErrors startErrors
 	requested   requestedMembers
 	status      statusSource
@@ -201,6 +202,9 @@ func (r *Run) recover(ctx context.Context, loop *clientloop.Loop, groups *groupP
 		limit = min(limit, BrokenLimit)
 	}
 	reads, err := r.readFinal(ctx, loop, limit)
+	if reads == answered && err == nil {
+		reads, err = r.rereadOutdated(ctx, loop, limit)
+	}
 	if reads == abandoned {
 		r.Note("the final reads were canceled: some clients did not return")
 	}

@@ -21,6 +21,7 @@ func Judge(ctx context.Context, run *rundir.Run, o Options) *rundir.Judgement {
 	events := run.History.Events
 	evidence := input(run, o)
 	j := &rundir.Judgement{Results: checkers.JudgeAll(ctx, evidence, Checkers(run, o))}
+	putEarlierCrashFirst(j.Results, evidence)
 	j.Notes = notes(run, j.Results)
 	losses := describeLosses(checkers.Losses(events), facts.Failures)
 	j.Failures = lossesFirst(losses, facts.Failures)

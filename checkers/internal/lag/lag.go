@@ -1,0 +1,40 @@
+// Package lag decides whether a replica that lags can still explain an outdated read. Until it cannot, the history
+// proves a stale read, but neither a lost write nor a diverged replica.
+package lag
+
+import (
+	"time"
+
+	"github.com/capsize-raft/capsize/checkers/consistency"
+	"github.com/capsize-raft/capsize/histories"
+)
+
+// Limit decides that for one history. Its zero value is that of a history without faults.
+type Limit struct {
+	healed time.Duration // when the last fault ended; [histories.Forever] if one did not
+}
+
+// LimitOf returns the limit of a history.
+func LimitOf(history []histories.Event) (l Limit) {
+	active := make(map[int]bool)
+	for i := range history {
+		switch e := &history[i]; {
+		case e.Fault == nil:
+		case e.Fault.Phase == histories.Landed:
+			active[e.Fault.ID] = true
+		case e.Fault.Phase == histories.Healed:
+			delete(active, e.Fault.ID)
+			l.healed = e.Time
+		}
+	}
+	if len(active) > 0 {
+		l.healed = histories.Forever
+	}
+	return l
+}
+
+// IsExceeded reports whether the replicas had [consistency.Convergence] without faults between the first outdated read
+// and another one.
+func (l Limit) IsExceeded(first, again histories.Operation) bool {
+	return again.Call-max(first.Call, l.healed) >= consistency.Convergence
+}
