@@ -32,7 +32,8 @@ you set by any flag of checker run, a variable or capsize.yaml is the same in
 all of them, and --nemesis limits the faults that they choose from. Other values
 vary, whatever their default is.
 
-The results are in <runs>/explore/<time>: explore.json, junit.xml, summary.md.
+The results are in <runs>/explore/<time>: the page index.html, explore.json,
+junit.xml and summary.md.
 
 Exit status: 0 valid, 1 invalid, 2 too little was tested, 3 harness failed, 64
 wrong usage.`,

@@ -46,21 +46,20 @@ func newSimulate(pod *jobs.Worker, status *harness.Status) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "simulate",
 		Short: "Test a Go program or the reference node in virtual time",
-		Long: `Run a cluster of reference nodes in virtual time, with a simulated network and
-simulated disks, and check the history like that of a real run. The same seed
-gives the same history on every machine. Each seed is another test: it draws the
-workload, the nodes, the load and the faults, except for those that you set. If
-that test is undecided, the seed runs the test with the defaults instead.
-
-With --seeds, simulate that many seeds on all processors. Stop at the first that
-is invalid, and write its run directory. An undecided seed is counted, and the
-search continues. With --json, write no run directory.
+		Long: `With --system, search a Go program for bugs in virtual time, as checker explore
+does in real time; without it, simulate seeds of Capsize's own reference node.
 
 With --system FILE, build the Go package that the file names, and run it
-unchanged as the nodes. The built-in systems etcd, nats, etcd-raft,
-hashicorp-raft and dragonboat run like that too, in any --system-version. The
-search is that of checker explore: it ends after --budget or --seeds tests, and
+unchanged as the nodes. The search ends after --budget or --seeds tests, and
 repeats and shrinks a failure. See docs/virtual-time.md.
+
+Without --system, simulate --seeds seeds on all processors, and stop at the
+first that is invalid. The same seed gives the same history on every machine.
+Each seed draws the workload, the nodes, the load and the faults, except for
+those that you set. If that test is undecided, the seed runs the test with the
+defaults instead. With --json, write no files. See docs/simulate.md.
+
+A search writes its page to <runs>/explore/<time>/index.html.
 
 Exit status: 0 valid, 1 invalid, 2 unknown, 3 harness failed, 64 wrong usage.
 Several seeds are valid if more than half are, and the others are undecided.`,
@@ -226,19 +225,24 @@ func unlessInvalid(result *harness.SweepResult, err error) (*harness.SweepResult
 
 // sweepJSON simulates many seeds, and prints a [harness.SweepResult].
 func sweepJSON(cmd *cobra.Command, s *harness.Sweep, workers *workerOptions, status *harness.Status) error {
+	s.Cover = workers.pod != nil // for the page of the whole search
 	result, err := runSweep(cmd, s, workers, cmd.ErrOrStderr(), func(harness.SweepResult) {})
 	if err != nil || result == nil {
 		return err
+	}
+	if !s.Cover {
+		result.Coverage = nil // the same seeds must give the same JSON, with any number of workers
 	}
 	result.Interrupted = cmd.Context().Err() != nil
 	*status = result.Status()
 	return printJSON(cmd.OutOrStdout(), "the findings", result)
 }
 
-// sweep simulates many seeds, lists those that are not valid, and writes run directories for the first of them.
+// sweep simulates many seeds, lists those that are not valid, and writes their page.
 func sweep(cmd *cobra.Command, s *harness.Sweep, workers *workerOptions, status *harness.Status) error {
 	out := cmd.OutOrStdout()
 	line := progress.Line{Out: out, Terminal: isTerminal(progressTo(cmd, out))}
+	s.Cover = true
 	began := time.Now()
 	var shown time.Time
 	result, err := runSweep(cmd, s, workers, out, func(r harness.SweepResult) {
@@ -259,27 +263,41 @@ func sweep(cmd *cobra.Command, s *harness.Sweep, workers *workerOptions, status 
 	if result.Error != "" {
 		fmt.Fprintln(out, reports.Lines(result.Error))
 	}
-	fmt.Fprintln(out, describe(*result, time.Since(began)))
+	spent := time.Since(began)
+	fmt.Fprintln(progressTo(cmd, out), describe(*result, spent))
 	fmt.Fprintf(out, "%s  %s\n", strings.ToUpper(status.String()), reports.Lines(result.Headline()))
-	return showFindings(cmd, workers, s, result.Findings)
+	findings, unwritten := showFindings(cmd, workers, s, result.Findings)
+	search := searchOf(s, result, findings, began, spent)
+	if err := saveSearch(s.Plan.Runs, search); err != nil { // the verdict stands without its page
+		fmt.Fprintln(cmd.ErrOrStderr(), "warning: the search has no page:", err)
+		return unwritten
+	}
+	fmt.Fprintf(out, "\npage: %s\n", search.Page())
+	addToJob(false, search.WriteAnnotations, search.WriteSummary)
+	return unwritten
 }
 
-// showFindings prints the seeds that are not valid, and writes run directories for the first of them.
-func showFindings(cmd *cobra.Command, workers *workerOptions, s *harness.Sweep, findings []harness.Finding) error {
-	var unwritten error
+// showFindings prints the seeds that are not valid. It writes run directories for the first of them, and for the first
+// of each kind.
+func showFindings(
+	cmd *cobra.Command, workers *workerOptions, s *harness.Sweep, findings []harness.Finding,
+) (saved []savedFinding, unwritten error) {
 	seen := make(map[harness.Status]int) // by status, so that undecided seeds leave a directory for a violation
+	kinds := make(map[string]bool)
 	for _, finding := range findings {
-		seen[finding.Status]++
-		many := seen[finding.Status] > maxDirectories
-		if finding.Status == harness.StatusUnknown && !s.Collect && many {
-			continue // they are counted above
+		f := savedFinding{Finding: finding, command: repeatCommand(cmd, workers, finding.Seed)}
+		seen[f.Status]++
+		many := seen[f.Status] > maxDirectories && kinds[f.Kind]
+		kinds[f.Kind] = true
+		if !many || f.Status != harness.StatusUnknown || s.Collect { // the others are only counted
+			showFinding(cmd.OutOrStdout(), f)
 		}
-		showFinding(cmd, workers, finding)
 		if !many && cmd.Context().Err() == nil && unwritten == nil { // after an error the findings are still listed
-			unwritten = saveSeed(cmd, s, finding.Seed)
+			f.run, unwritten = saveSeed(cmd, s, f.Seed)
 		}
+		saved = append(saved, f)
 	}
-	return unwritten
+	return saved, unwritten
 }
 
 // describe returns the number of seeds by verdict, and how long they lasted.
@@ -295,34 +313,38 @@ func describe(r harness.SweepResult, took time.Duration) string {
 		r.Virtual.Round(time.Second), took.Round(time.Second/10))
 }
 
-// showFinding prints a seed that is not valid, with the command that repeats it.
-func showFinding(cmd *cobra.Command, workers *workerOptions, finding harness.Finding) {
-	repeat := fmt.Sprintf("%s simulate --seed %d", reports.Program(), finding.Seed)
+// repeatCommand returns the command that simulates one seed of a sweep.
+func repeatCommand(cmd *cobra.Command, workers *workerOptions, seed uint64) string {
+	repeat := fmt.Sprintf("%s simulate --seed %d", reports.Program(), seed)
 	cmd.Flags().Visit(func(flag *pflag.Flag) {
 		ofWorker := flag.Name == "runs" && workers.pod != nil
 		if !ofWorker && !slices.Contains(append([]string{"seed", "seeds", "collect"}, workerKeys...), flag.Name) {
 			repeat += " --" + flag.Name + "=" + reports.ShellWord(flagText(flag))
 		}
 	})
-	if finding.Status == harness.StatusInvalid { // the title of another verdict lacks the reason
-		finding.Headline = finding.Title
+	return repeat
+}
+
+// showFinding prints a seed that is not valid, with the command that repeats it.
+func showFinding(out io.Writer, f savedFinding) {
+	if f.Status == harness.StatusInvalid { // the title of another verdict lacks the reason
+		f.Headline = f.Title
 	}
-	fmt.Fprintf(cmd.OutOrStdout(), "\nseed %d: %s: %s\n  repeat: %s\n", finding.Seed, finding.Status, finding.Headline,
-		repeat)
+	fmt.Fprintf(out, "\nseed %d: %s: %s\n  repeat: %s\n", f.Seed, f.Status, f.Headline, f.command)
 }
 
 // saveSeed simulates a seed again with a run directory, and prints the path of its report.
-func saveSeed(cmd *cobra.Command, s *harness.Sweep, seed uint64) error {
+func saveSeed(cmd *cobra.Command, s *harness.Sweep, seed uint64) (*reports.Run, error) {
 	simulation, err := s.Simulation(cmd.Context(), seed)
 	if err != nil {
-		return fmt.Errorf("repeat seed %d: %w", seed, err)
+		return nil, fmt.Errorf("repeat seed %d: %w", seed, err)
 	}
 	_, report, err := simulation.Run(cmd.Context())
 	if err != nil {
-		return fmt.Errorf("save seed %d: %w", seed, err)
+		return nil, fmt.Errorf("save seed %d: %w", seed, err)
 	}
 	fmt.Fprintf(cmd.OutOrStdout(), "  report: %s\n", harness.Directory(report.Dir).Report())
-	return nil
+	return report, nil
 }
 
 // userSet returns whether the user has set a key of the plan by a flag, a variable or the configuration file. resolve

@@ -33,6 +33,12 @@ func TestASweepPrintsTheCommandThatRepeatsAFinding(t *testing.T) {
 	if status != harness.StatusInvalid || repeat == nil {
 		t.Fatalf("%s: %s", status, text)
 	}
+	page, err := os.ReadFile(strings.TrimSpace(text[strings.LastIndex(text, "page: ")+len("page: "):]))
+	for _, want := range []string{`/report.html">`, "distinct states", `<th scope="row">local-reads</th>`, "not among the faults"} {
+		if !strings.Contains(string(page), want) {
+			t.Errorf("the page lacks %s: %v", want, err)
+		}
+	}
 	if status, text := simulate(strings.Fields(repeat[1])...); status != harness.StatusInvalid {
 		t.Errorf("simulate %s: %s: %s", repeat[1], status, text)
 	}

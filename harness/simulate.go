@@ -163,12 +163,25 @@ func (s *Simulation) record(dir Directory, facts Facts, result *reference.Result
 // Judge simulates the plan and judges it like a run, but writes nothing. It also returns how long the simulation
 // lasted in virtual time.
 func (s *Simulation) Judge(ctx context.Context) (*Judgement, time.Duration) {
+	j := s.judge(ctx)
+	return j.Judgement, j.lasted
+}
+
+// judged is a simulation that has run.
+type judged struct {
+	*Judgement
+	simulation *Simulation
+	lasted     time.Duration // in virtual time
+	history    []histories.Event
+}
+
+func (s *Simulation) judge(ctx context.Context) judged {
 	result := s.run(ctx, nil)
 	run, options := s.record("", Facts{Ended: reference.Epoch.Add(result.Lasted)}, &result), s.options
 	options.Invariants = &checkers.InvariantsEvidence{
 		Nodes: run.Facts.Nodes, Events: result.Traced, Report: result.Invariants,
 	}
-	return verdict.Judge(ctx, run, options), result.Lasted
+	return judged{verdict.Judge(ctx, run, options), s, result.Lasted, result.Events}
 }
 
 // Run simulates the plan, writes a run directory and judges it.

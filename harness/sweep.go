@@ -12,9 +12,12 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/internal/search/coverage"
 	"github.com/capsize-raft/capsize/internal/search/explore"
 	"github.com/capsize-raft/capsize/internal/search/tally"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/reports"
+	"github.com/capsize-raft/capsize/simulation/reference"
 )
 
 // Sweep simulates a plan with many seeds, on all processors.
@@ -29,6 +32,8 @@ type Sweep struct {
 	// Nth returns the distance of the nth seed, from 0, to the first one, and whether the sweep continues with it. The
 	// distances must increase; those from Seeds on end the sweep. Nil: the seeds are consecutive.
 	Nth func(n uint64) (offset uint64, more bool)
+	// Cover asks for [SweepResult].Coverage, which takes some time and depends on the speed of the machine.
+	Cover bool
 	// Progress is called after each seed, not concurrently.
 	Progress func(SweepResult)
 }
@@ -42,6 +47,8 @@ type SweepResult struct {
 	Lost        []string          `json:"lost,omitempty"`        // why workers have not returned the results of their seeds
 	Error       string            `json:"error,omitempty"`       // that ended the sweep early
 	Interrupted bool              `json:"interrupted,omitempty"` // its context ended before all seeds were judged
+	// Coverage is what the seeds have reached. Only the final result has it, and only with [Sweep].Cover.
+	Coverage *reports.Coverage `json:"coverage,omitempty"`
 }
 
 // Finding is a seed whose simulation was not valid.
@@ -49,6 +56,7 @@ type Finding struct {
 	Seed     uint64 `json:"seed"`
 	Status   Status `json:"status"`
 	Checker  string `json:"checker,omitempty"` // that found the violation
+	Kind     string `json:"kind,omitempty" mask:"-"`
 	Title    string `json:"title,omitempty"`
 	Headline string `json:"headline"`
 }
@@ -110,7 +118,9 @@ func (s *Sweep) Run(ctx context.Context) (SweepResult, error) {
 	if err != nil {
 		return SweepResult{}, err
 	}
-	state := &sweeping{Sweep: s, result: SweepResult{Judged: make(map[Status]uint64)}}
+	state := &sweeping{
+		Sweep: s, began: time.Now(), result: SweepResult{Judged: make(map[Status]uint64)}, covered: coverage.New(),
+	}
 	var simulators errgroup.Group
 	for range runtime.GOMAXPROCS(0) {
 		simulators.Go(func() error { return state.judgeSeeds(ctx, space) })
@@ -118,6 +128,9 @@ func (s *Sweep) Run(ctx context.Context) (SweepResult, error) {
 	err = simulators.Wait()
 	result := state.result
 	result.Trim(s.Collect)
+	if s.Cover {
+		result.Coverage = new(state.covered.Result(s.scope(space)))
+	}
 	result.Interrupted = ctx.Err() != nil
 	if err != nil {
 		result.Error = err.Error()
@@ -128,9 +141,11 @@ func (s *Sweep) Run(ctx context.Context) (SweepResult, error) {
 // sweeping is a sweep in progress.
 type sweeping struct {
 	*Sweep
+	began time.Time
 
 	mu      sync.Mutex // guards the fields below
 	result  SweepResult
+	covered *coverage.Counter
 	taken   uint64 // seeds
 	stopped bool
 }
@@ -143,12 +158,12 @@ func (s *sweeping) judgeSeeds(ctx context.Context, space *explore.System) error 
 		if !more {
 			return nil
 		}
-		simulation, judgement, lasted, err := s.judge(ctx, space, seed)
+		j, err := s.judge(ctx, space, seed)
 		if err != nil {
 			return fmt.Errorf("simulate seed %d: %w", seed, err)
 		}
 		if ctx.Err() == nil { // otherwise the simulation was not complete
-			s.add(simulation, judgement, lasted)
+			s.add(j)
 		}
 	}
 	return nil
@@ -175,10 +190,16 @@ func (s *sweeping) stop() {
 	s.stopped = true
 }
 
-func (s *sweeping) add(simulation *Simulation, j *Judgement, lasted time.Duration) {
+func (s *sweeping) add(j judged) {
+	plan := &j.simulation.plan
+	reached := coverage.Test{Workload: plan.Workload, Nodes: plan.Nodes, Results: j.Results}
+	if s.Cover {
+		reached.States = coverage.States(plan.nodeNames(), coverage.AimedAt(j.history))
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.result.add(simulation, j, lasted)
+	s.covered.Add(reached, time.Since(s.began))
+	s.result.add(j)
 	if !s.Collect && (j.Status == StatusInvalid || j.Status == StatusFailed) {
 		s.stopped = true
 	}
@@ -196,8 +217,29 @@ func (s *Sweep) Simulation(ctx context.Context, seed uint64) (*Simulation, error
 	if space == nil {
 		return NewSimulation(plan)
 	}
-	simulation, _, _, err := s.judge(ctx, space, plan.Seed)
-	return simulation, err
+	j, err := s.judge(ctx, space, plan.Seed)
+	return j.simulation, err
+}
+
+// scope returns what the seeds could have tested. space is nil if they draw nothing.
+func (s *Sweep) scope(space *explore.System) coverage.Scope {
+	scope := coverage.Scope{Scheduled: s.Plan.Schedule != ""}
+	scope.Obstacle = func(fault schedule.Fault, params schedule.Params) string {
+		if reference.Works(fault, params) {
+			return ""
+		}
+		return "not part of the simulation of reference nodes"
+	}
+	if space != nil {
+		scope.Workloads = space.Workloads
+	}
+	if space == nil || s.IsSet("workload") {
+		scope.Workload = s.Plan.Workload
+	}
+	if space == nil || s.IsSet("nemesis") || s.Plan.hasOwnFaults(s.IsSet) {
+		scope.Nemesis = s.Plan.Nemesis
+	}
+	return scope
 }
 
 // savedKeys are the drawn keys that every release has saved in the plan of a run. Such a plan must repeat its run, so
@@ -217,36 +259,36 @@ func (s *Sweep) prepare() (*explore.System, error) {
 }
 
 // judge simulates a seed, and returns the simulation that counts for it.
-func (s *Sweep) judge(
-	ctx context.Context, space *explore.System, seed uint64,
-) (simulation *Simulation, j *Judgement, lasted time.Duration, err error) {
+func (s *Sweep) judge(ctx context.Context, space *explore.System, seed uint64) (judged, error) {
 	plan, replaced := s.Plan, ""
 	plan.Seed = seed
 	if space != nil {
-		if simulation, err = drawSimulation(plan, *space, s.IsSet); err != nil {
-			return nil, nil, 0, err
+		simulation, err := drawSimulation(plan, *space, s.IsSet)
+		if err != nil {
+			return judged{}, err
 		}
-		if j, lasted = simulation.Judge(ctx); j.Status != StatusUnknown || ctx.Err() != nil {
-			return simulation, j, lasted, nil
+		j := simulation.judge(ctx)
+		if j.Status != StatusUnknown || ctx.Err() != nil {
+			return j, nil
 		}
 		replaced = j.Headline
 	}
-	if simulation, err = NewSimulation(plan); err != nil {
-		return nil, nil, 0, err
+	simulation, err := NewSimulation(plan)
+	if err != nil {
+		return judged{}, err
 	}
 	simulation.replaced = replaced
-	j, lasted = simulation.Judge(ctx)
-	return simulation, j, lasted, nil
+	return simulation.judge(ctx), nil
 }
 
-func (r *SweepResult) add(s *Simulation, j *Judgement, lasted time.Duration) {
-	if s.replaced != "" {
+func (r *SweepResult) add(j judged) {
+	if j.simulation.replaced != "" {
 		r.Replaced++
 	}
 	r.Judged[j.Status]++
-	r.Virtual += lasted
+	r.Virtual += j.lasted
 	if j.Status != StatusValid {
-		finding := Finding{Seed: s.plan.Seed, Status: j.Status, Title: j.Title, Headline: j.Headline}
+		finding := Finding{Seed: j.simulation.plan.Seed, Status: j.Status, Kind: j.Kind, Title: j.Title, Headline: j.Headline}
 		for _, result := range j.Results {
 			if result.EffectiveVerdict() == checkers.Invalid {
 				finding.Checker = result.Checker

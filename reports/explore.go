@@ -4,15 +4,15 @@ import (
 	"cmp"
 	"fmt"
 	"io"
-	"maps"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/base/mask"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
-// Exploration is the result of checker explore: explore.json, and the input of its other reports.
+// Exploration is the result of a search: explore.json, and the input of its other reports.
 type Exploration struct {
 	Verdict  string `json:"verdict" mask:"-"`
 	Status   int    `json:"status"` // exit status
@@ -47,6 +47,7 @@ type Exploration struct {
 	// Named has the faults that the user has named, and whether each took effect.
 	Named    map[string]bool `json:"named,omitempty"`
 	Obstacle Obstacle        `json:"obstacle,omitzero"`
+	Job      Job             `json:"job,omitzero" mask:"-"`
 }
 
 // Obstacle is why an exploration cannot be valid, however many tests pass: an error, for example, or an interruption.
@@ -116,6 +117,14 @@ type Coverage struct {
 	Templates  int            `json:"templates"` // kinds of log lines
 	States     int            `json:"states"`    // distinct abstract states of the cluster
 	Growth     []StatesAt     `json:"growth"`    // each time that their number grew
+	Untested   []Untested     `json:"untested,omitempty"`
+}
+
+// Untested is something that no test of an exploration has had.
+type Untested struct {
+	Kind string `json:"kind" mask:"-"` // "fault", "workload" or "check"
+	Name string `json:"name" mask:"-"`
+	Why  string `json:"why"`
 }
 
 // StatesAt is the number of distinct states at a time of an exploration.
@@ -142,11 +151,14 @@ func (c Coverage) StatesBy(at time.Duration) (states int) {
 	return states
 }
 
+// StillGrows reports whether the last quarter of the time has added more than a tenth of the states.
+func (e *Exploration) StillGrows() bool {
+	return 10*e.Coverage.StatesBy(e.Spent*3/4) < 9*e.Coverage.States
+}
+
 // byCount lists names with their counts, the largest first.
 func byCount(counts map[string]int) string {
-	names := slices.SortedFunc(maps.Keys(counts), func(a, b string) int {
-		return cmp.Or(counts[b]-counts[a], strings.Compare(a, b))
-	})
+	names := namesByCount(counts)
 	for i, name := range names {
 		names[i] = fmt.Sprintf("%s %d", name, counts[name])
 	}
@@ -156,13 +168,7 @@ func byCount(counts map[string]int) string {
 // covered returns what the tests have reached, why some have no result, and how to search deeper.
 func (e *Exploration) covered() []Field {
 	c := e.Coverage
-	fields := []Field{{"tests", fmt.Sprintf("%d in %s, %d decided; %.0f %% of their time was for starting, stopping and "+
-		"judging", e.Tests, duration(e.Spent), e.Decided, 100*e.Outside)}}
-	if e.Virtual > 0 {
-		fields[0].Value = fmt.Sprintf("%d in %s, %d decided; %s of virtual time, %.0f times real time for each of %s",
-			e.Tests, duration(e.Spent), e.Decided, duration(e.Virtual),
-			e.Virtual.Seconds()/e.Spent.Seconds()/float64(e.Parallel), plural(e.Parallel, "simulator"))
-	}
+	fields := []Field{{"tests", e.effort()}}
 	if e.Calibration != nil {
 		var growth []string
 		for quarter := range time.Duration(4) {
@@ -182,11 +188,7 @@ func (e *Exploration) covered() []Field {
 		fields = append(fields, Field{"unknown", fmt.Sprintf("%s (%s): %s\n%s", plural(u.Tests, "test"), u.Reason,
 			short(oneLine(u.Example), 300), u.Report)})
 	}
-	if 2*e.Overloaded > e.Tests {
-		fields = append(fields, Field{"note", fmt.Sprintf("the machine was overloaded during %s, which hides a system that "+
-			"stops serving; a lower --parallel or --rate may help", plural(e.Overloaded, "test"))})
-	}
-	for _, note := range e.Notes {
+	for _, note := range e.remarks() {
 		fields = append(fields, Field{"note", note})
 	}
 	for _, advice := range e.Advice {
@@ -195,10 +197,41 @@ func (e *Exploration) covered() []Field {
 	return append(fields, Field{"seed", strings.TrimSpace(fmt.Sprint(e.Seed, " ", e.Shard))})
 }
 
+// effort returns how many tests ran, and where their time went.
+func (e *Exploration) effort() string {
+	tests := fmt.Sprintf("%d in %s, %d decided; ", e.Tests, duration(e.Spent), e.Decided)
+	switch {
+	case e.Virtual == 0:
+		return tests + fmt.Sprintf("%.0f %% of their time was for starting, stopping and judging", 100*e.Outside)
+	case e.Parallel == 0:
+		return tests + duration(e.Virtual) + " of virtual time"
+	}
+	return tests + fmt.Sprintf("%s of virtual time, %.0f times real time for each of %s", duration(e.Virtual),
+		e.Virtual.Seconds()/e.Spent.Seconds()/float64(e.Parallel), plural(e.Parallel, "simulator"))
+}
+
+// remarks returns the notes, and a warning if the machine was too slow.
+func (e *Exploration) remarks() []string {
+	if 2*e.Overloaded <= e.Tests {
+		return e.Notes
+	}
+	warning := fmt.Sprintf("the machine was overloaded during %s, which hides a system that stops serving; a lower "+
+		"--parallel or --rate may help", plural(e.Overloaded, "test"))
+	return append([]string{warning}, e.Notes...)
+}
+
+// Found says when, by which checker and how often the failure was found.
+func (f Failure) Found() string {
+	found := fmt.Sprintf("by %s, in %s", f.Checker, plural(f.Tests, "test"))
+	if f.After == 0 { // seeds of reference nodes have no times
+		return found
+	}
+	return "after " + duration(f.After) + ", " + found
+}
+
 // details returns how a failure was found and shrunk.
 func (f *Failure) details() []Field {
-	found := fmt.Sprintf("after %s, by %s, in %s", duration(f.After), f.Checker, plural(f.Tests, "test"))
-	fields := []Field{{"found", found}}
+	fields := []Field{{"found", f.Found()}}
 	if f.Shrunk != "" {
 		fields = append(fields, Field{"before", f.Before}, Field{"after", f.Shrunk})
 	}
@@ -221,12 +254,14 @@ func (e *Exploration) WriteText(w io.Writer, colour bool) error {
 		}
 	}
 	t.line("")
-	items(append(e.covered(), Field{"results", e.Dir}))
+	items(e.covered())
 	t.line("\n%s  %s", t.paint(colourOf(e.Verdict), strings.ToUpper(e.Verdict)), printable(e.Headline))
 	for i, f := range e.Failures {
 		t.line("\n%d. %s", i+1, t.paint(red, printable(oneLine(f.Title))))
 		items(slices.Concat([]Field{{"what", f.Headline}}, f.details(), []Field{{"report", f.Report}, {"rerun", f.Command}}))
 	}
+	t.line("")
+	t.item("page", e.Page())
 	_, err := io.WriteString(w, t.String())
 	return err
 }
@@ -242,7 +277,7 @@ func (e *Exploration) WriteSummary(w io.Writer) error {
 	}
 	b.WriteString("\n")
 	writeList(&b, e.covered(), 1000)
-	b.WriteString("\n")
+	fmt.Fprintf(&b, "\nPage of the search: %s.\n\n", whereInMarkdown(e.Job, e.Page()))
 	for _, f := range e.Failures {
 		if err := WriteSummary(&b, f.Run); err != nil {
 			return err
@@ -277,8 +312,8 @@ func (e *Exploration) WriteJUnit(w io.Writer) error {
 	if err := e.WriteText(&text, false); err != nil {
 		return err
 	}
-	suite := newSuite(e.Name, e.Started,
-		[]property{{"verdict", e.Verdict}, {"system", e.System}, {"seed", fmt.Sprint(e.Seed)}})
+	properties := []property{{"verdict", e.Verdict}, {"system", e.System}, {"seed", fmt.Sprint(e.Seed)}}
+	suite := newSuite(e.Name, e.Started, append(properties, jobProperties(e.Job, rundir.SearchPage)...))
 	suite.Time = xmlSeconds(e.Spent)
 	suite.Out = xmlText(text.String())
 	var whole testcase

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"strings"
 	"testing"
+	"time"
 )
 
 func TestTheReportsOfASearchNameEachFailureAsText(t *testing.T) {
@@ -18,10 +19,10 @@ func TestTheReportsOfASearchNameEachFailureAsText(t *testing.T) {
 	}{
 		{failed, 2, 0}, {Exploration{Verdict: "unknown", Status: 2}, 0, 1}, {Exploration{Verdict: "valid"}, 0, 0},
 	} {
-		var text, summary, junit, annotations strings.Builder
+		var text, summary, junit, annotations, page strings.Builder
 		var parsed testsuites
 		if err := errors.Join(c.WriteText(&text, false), c.WriteSummary(&summary), c.WriteJUnit(&junit),
-			c.WriteAnnotations(&annotations), xml.Unmarshal([]byte(junit.String()), &parsed)); err != nil {
+			c.WriteAnnotations(&annotations), c.WriteHTML(&page), xml.Unmarshal([]byte(junit.String()), &parsed)); err != nil {
 			t.Fatal(err)
 		}
 		if suite := parsed.Suites[0]; suite.Failures != c.failures || suite.Errors != c.errors || suite.Tests != len(suite.Cases) {
@@ -36,5 +37,48 @@ func TestTheReportsOfASearchNameEachFailureAsText(t *testing.T) {
 		if strings.Contains(summary.String(), "[link](") {
 			t.Error(summary.String())
 		}
+		if strings.Contains(page.String(), "<b>[link]") || strings.Contains(page.String(), "Crash") != (c.failures > 0) {
+			t.Errorf("%s: %s", c.Verdict, page.String())
+		}
+	}
+}
+
+func TestThePageOfASearchHasItsFailuresCoverageAndGaps(t *testing.T) {
+	e := Exploration{
+		Verdict: "invalid", Dir: "/runs/explore/1", Spent: 100 * time.Second, Tests: 3, Decided: 2,
+		Failures: []Failure{{
+			Title: "Stale read on n2", After: 25 * time.Second, First: "/runs/a #1/2/report.html",
+			Report: "/runs/a #1/3/report.html", Run: new(Run), Headline: "login with password=correcthorse",
+		}},
+		Undecided: []Undecided{{Reason: "statistics", Tests: 1, Report: "/runs/b/4/report.html"}},
+		LeftOut:   []string{"clusters of 1 node"},
+		Advice:    []string{"`<data>` in the system file"},
+		Coverage: Coverage{
+			Faults: map[string]int{"kill": 4, "pause": 1}, States: 8,
+			Growth:   []StatesAt{{At: 10 * time.Second, States: 6}, {At: 90 * time.Second, States: 8}},
+			Untested: []Untested{{"fault", "clock", "needs root"}, {"fault", "disk", "needs root"}},
+		},
+		Job: Job{Link: "https://ci.example/7", Files: "https://ci.example/7/runs/explore/1"},
+	}
+	var page, summary, text strings.Builder
+	if err := errors.Join(e.WriteHTML(&page), e.WriteSummary(&summary), e.WriteText(&text, false)); err != nil {
+		t.Fatal(err)
+	}
+	for _, want := range []string{
+		`<a href="../../a%20%231/3/report.html">Stale read on n2</a>`, `href="../../a%20%231/2/report.html"`,
+		`href="../../b/4/report.html"`, `d="M0 100H10.00V25.00H90.00V0.00H100"`, `x1="25.00%"`, "2 new in the last quarter",
+		`<rect width="25%"`, `<span class="kind">clock</span> <span class="kind">disk</span>`, "clusters of 1 node",
+		"<code>&lt;data&gt;</code> in the system file",
+	} {
+		if !strings.Contains(page.String(), want) {
+			t.Errorf("the page lacks %s", want)
+		}
+	}
+	if strings.Contains(page.String(), "correcthorse") {
+		t.Error("the page has a password")
+	}
+	if !strings.Contains(summary.String(), "<https://ci.example/7/runs/explore/1/index.html>") ||
+		!strings.HasSuffix(text.String(), e.Page()+"\n") {
+		t.Errorf("the page is not named:\n%s\n%s", summary.String(), text.String())
 	}
 }

@@ -31,7 +31,7 @@ func pageFile(name string) string {
 
 var (
 	pageStyle = pageFile("report.css") + pageFile("timeline.css") + pageFile("proof.css") + pageFile("night.css") +
-		pageFile("comparison.css")
+		pageFile("comparison.css") + pageFile("search.css")
 	pageScript = pageFile("operations.js") + pageFile("pixels.js") + pageFile("picture.js") + pageFile("list.js") +
 		pageFile("logs.js") + pageFile("timeline.js") + pageFile("report.js") + pageFile("copy.js")
 	page = template.Must(template.New("report").Funcs(template.FuncMap{

@@ -103,6 +103,8 @@ type NightTest struct {
 	Again   []NightRun    `json:"again,omitempty"`  // repetitions of a failure
 	Failed  []NightRun    `json:"failed,omitempty"` // whose harness failed
 	Took    time.Duration `json:"took,omitempty"`   // of all runs
+	// Search is the directory of the test's search below the store, explore/<time>; empty if the test is one run.
+	Search string `json:"search,omitempty" mask:"-"`
 }
 
 // NightRun is a run of a test.
@@ -202,8 +204,10 @@ func (n *Night) Headline() string {
 		parts = append(parts, "No test ran")
 	case red > 0:
 		parts = append(parts, fmt.Sprintf("%d of %s failed, %d new", red, plural(ran, "test"), fresh))
+	case ran == count[Unknown]:
+		parts = append(parts, "No test passed")
 	default:
-		parts = append(parts, plural(ran, "test")+" passed")
+		parts = append(parts, plural(ran-count[Unknown], "test")+" passed")
 	}
 	if c := count[Unknown]; c > 0 {
 		parts = append(parts, fmt.Sprintf("%d undecided", c))

@@ -146,6 +146,14 @@ func TestAGreenNightAndOneWithoutTestsSayDifferentThings(t *testing.T) {
 	if got := n.Headline(); got != "1 test passed." {
 		t.Error(got)
 	}
+	undecided := ran("etcd", "set", "kill", Unknown, "too few operations")
+	for want, tests := range map[string][]NightTest{
+		"1 test passed; 1 undecided.": {n.Tests[0], undecided}, "No test passed; 2 undecided.": {undecided, undecided},
+	} {
+		if got := (&Night{Tests: tests}).Headline(); got != want {
+			t.Errorf("%q, want %q", got, want)
+		}
+	}
 	n.Tests[0] = NightTest{Name: "etcd-set-none"}
 	if got := n.Headline(); got != "No test ran." {
 		t.Error(got)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/base/mask"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
 var nightPage = template.Must(template.New("night").Funcs(template.FuncMap{
@@ -23,7 +24,8 @@ var nightPage = template.Must(template.New("night").Funcs(template.FuncMap{
 		}
 		return "../../" + r.Path + "/report.html" // from nightly/<time>/index.html
 	},
-	"short": func(system string, t *NightTest) string { return strings.TrimPrefix(t.Title(), system+"-") },
+	"search": func(t *NightTest) string { return "../../" + t.Search + "/" + rundir.SearchPage },
+	"short":  func(system string, t *NightTest) string { return strings.TrimPrefix(t.Title(), system+"-") },
 }).Parse(pageFile("night.html.tmpl")))
 
 // tone returns the class of an outcome in the page's style.

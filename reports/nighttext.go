@@ -9,6 +9,7 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/base/words"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
 // mark returns the symbol of an outcome.
@@ -197,6 +198,11 @@ func WriteNightSummary(w io.Writer, n *Night) error {
 	}
 	if len(failures) > 0 {
 		b.WriteString("\n")
+	}
+	searches := n.which(func(t *NightTest) bool { return t.Search != "" })
+	for _, t := range searches[:min(maxSummary, len(searches))] {
+		page := whereInMarkdown(n.Job.Beside("../../"+t.Search), path.Join(n.Runs, t.Search, rundir.SearchPage))
+		fmt.Fprintf(&b, "- Search %s, %s: %s\n", markdown(t.Title(), 120), t.Word(), page)
 	}
 	for _, notice := range n.notices() {
 		fmt.Fprintf(&b, "- %s%s\n", markdown(notice.Text, 500), markdownLink(notice.Link))

@@ -36,7 +36,7 @@ func TestExploreReportsAViolation(t *testing.T) {
 	if _, err := os.Stat(result.Failures[0].Report); err != nil {
 		t.Error(err)
 	}
-	for file, want := range map[string]string{"junit.xml": "<failure", "summary.md": "INVALID"} {
+	for file, want := range map[string]string{"junit.xml": "<failure", "summary.md": "INVALID", "index.html": `/report.html">`} {
 		if text, err := os.ReadFile(filepath.Join(result.Dir, file)); !strings.Contains(string(text), want) {
 			t.Errorf("%s: %v\n%s", file, err, text)
 		}
@@ -64,5 +64,14 @@ func TestANightlyMatrixCanExplore(t *testing.T) {
 	}
 	if status := c.run(t); status != 1 || !strings.Contains(c.out.String(), "maelstrom-explore") {
 		t.Errorf("exit status %d:\n%s", status, c.out.String())
+	}
+	searches, _ := filepath.Glob(filepath.Join(c.Dir, "runs/explore/*/index.html"))
+	nights, _ := filepath.Glob(filepath.Join(c.Dir, "runs/nightly/*/index.html"))
+	if len(searches) != 1 || len(nights) != 1 {
+		t.Fatalf("pages: %q, %q", searches, nights)
+	}
+	link, _ := filepath.Rel(filepath.Dir(nights[0]), searches[0])
+	if page, err := os.ReadFile(nights[0]); !strings.Contains(string(page), `href="`+link+`"`) {
+		t.Errorf("the nightly run has no link to %s: %v", link, err)
 	}
 }

@@ -41,7 +41,7 @@ var mayImport = map[string][]string{
 	"internal/virtual":         {"internal/deploy/build", "internal/adapters", "simulation/faults", "simulation/network", "internal/run", "checkers", "workloads", "nemesis/schedule", "systems", "clusters", "histories"},
 	"simulation":               {"internal/search", "internal/publish", "internal/run", "raftnode", "reports", "checkers", "workloads", "nemesis/builtin", "nemesis/schedule", "systems", "clusters", "histories"},
 	"simulation/reference":     {"simulation/faults", "internal/run", "internal/adapters", "raftnode", "checkers", "workloads", "nemesis/builtin", "nemesis/schedule", "systems", "clusters", "histories"},
-	"internal/search":          {"internal/run/rundir", "reports", "nemesis/schedule", "clusters", "histories"},
+	"internal/search":          {"internal/run/rundir", "reports", "checkers", "nemesis/schedule", "clusters", "histories"},
 	"internal/foreign":         {"internal/run/verdict", "internal/run/rundir", "workloads", "checkers", "nemesis/schedule", "histories"},
 	"reports":                  {"internal/run/evidence", "internal/run/rundir", "internal/run/verdict", "checkers", "histories"},
 	"internal/run":             {"workloads", "checkers", "nemesis/schedule", "systems", "clusters", "histories"},

@@ -115,6 +115,11 @@ func (k *cleaner) clean(n *reports.Night) error {
 	for len(k.nights) > k.keep.Nights {
 		name := k.nights[0].name
 		problems = append(problems, k.each(k.remove, n, func(r *storedRun) bool { return r.night == name }))
+		for _, t := range k.nights[0].Tests {
+			if isSearch(t.Search) && !files.Exists(filepath.Join(k.at(t.Search), keepFile)) {
+				problems = append(problems, k.delete(t.Search))
+			}
+		}
 		problems = append(problems, k.delete(nightsDir, name))
 		k.say(n, "removed the nightly run "+name)
 		k.nights = k.nights[1:]

@@ -20,6 +20,7 @@ import (
 	"github.com/capsize-raft/capsize/clusters/scratch"
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/child"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -69,6 +70,7 @@ func (j *job) explore(ctx context.Context, t Test) (r result) {
 			j.completeRun(*r.run)
 		}
 	}
+	r.search = rundir.SearchesName + "/" + filepath.Base(found.Dir)
 	r.outcome, r.why = reports.Outcome(found.Verdict), found.Headline
 	if r.run == nil {
 		return r

@@ -53,6 +53,7 @@ func Merge(runs string, from []string) (*reports.Night, string, error) {
 		if err := parts[i].copyRuns(runs); err != nil {
 			return nil, "", err
 		}
+		parts[i].copySearches(runs)
 	}
 	night := join(parts)
 	night.Runs = runs

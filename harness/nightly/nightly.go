@@ -272,6 +272,7 @@ func (j *job) finish(i int, r result) error {
 	defer j.mu.Unlock()
 	t := &j.record.Tests[i]
 	t.Outcome, t.Why, t.Run, t.Again, t.Failed, t.Took = r.outcome, r.why, r.run, r.again, r.failed, r.took
+	t.Search = r.search
 	j.record.Status = int(statusOf(j.record, false))
 	if err := reports.WriteNightLine(j.Out, j.record, t); err != nil {
 		return fmt.Errorf("print the result of %s: %w", t.Title(), err)

@@ -20,6 +20,7 @@ type result struct {
 	again   []reports.NightRun
 	failed  []reports.NightRun
 	took    time.Duration
+	search  string // the directory of its search, below the store
 }
 
 // runTest runs a test once, and again if the harness failed. A violation is repeated with the same

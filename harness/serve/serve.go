@@ -8,6 +8,7 @@ package serve
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
 	"io"
 	"net"
@@ -168,7 +169,7 @@ func (s *Server) list(w http.ResponseWriter, r *http.Request) {
 		nights, comparisons := s.pages("nightly", "index.html"), s.pages("comparison", "comparison.html")
 		show(w, http.StatusOK, (&site.List{
 			Query: site.ParseQuery(r.URL.Query()), Runs: runs, Nights: nights, Comparisons: comparisons,
-			Power: s.pages("power", "index.html"),
+			Power: s.pages("power", "index.html"), Searches: s.searches(),
 		}).Write)
 	}
 }
@@ -179,6 +180,17 @@ func (s *Server) pages(name, main string) []site.Directory {
 	var list []site.Directory
 	for _, page := range s.store.Pages(name, main, maxPages) {
 		list = append(list, site.Directory{Path: page.Path, Main: main, Made: page.Made})
+	}
+	return list
+}
+
+// searches lists the latest searches with their verdicts.
+func (s *Server) searches() []site.Search {
+	var list []site.Search
+	for _, page := range s.pages(rundir.SearchesName, rundir.SearchPage) {
+		search := site.Search{Directory: page}
+		_ = json.Unmarshal(s.read(page.Path+"/"+rundir.SearchRecord), &search.Result) // the link works without it
+		list = append(list, search)
 	}
 	return list
 }

@@ -245,6 +245,9 @@ func TestPagesLeadToEachOther(t *testing.T) {
 	root, run, get := serving(t)
 	other := writeRun(t, root, reports.Digest{ID: "2", Name: "demo", Started: time.Date(2026, 12, 2, 1, 0, 0, 0, time.UTC), Verdict: "invalid", Headline: "It broke."})
 	write(t, filepath.Join(root, "nightly", "20261203T010000Z", "index.html"), "<h1>A night</h1>")
+	write(t, filepath.Join(root, "explore", "20261206T010000Z", "index.html"), "<h1>A search</h1>")
+	write(t, filepath.Join(root, "explore", "20261206T010000Z", "explore.json"),
+		`{"name": "mine", "verdict": "invalid", "headline": "<2> failures"}`)
 	write(t, filepath.Join(root, "comparison", "20261204T010000Z", "comparison.html"), "<h1>Systems</h1>")
 	write(t, filepath.Join(root, "power", "20261205T010000Z", "index.html"), "<h1>Mutants</h1>")
 	for path, want := range map[string][]string{
@@ -252,6 +255,7 @@ func TestPagesLeadToEachOther(t *testing.T) {
 		"/?verdict=valid":                       {"1 run ", "All is well."},
 		"/trends":                               {", invalid since 2 Dec", "demo"},
 		"/runs/" + other + "/":                  {"It broke.", "/compare?run=demo%2f20261201T010000Z&amp;run=demo%2f20261202T010000Z", "plan.yaml", "checker run --config " + root},
+		"/?name=explore":                        {`<a href="/runs/explore/20261206T010000Z/index.html">mine: &lt;2&gt; failures</a>`},
 		"/runs/nightly/20261203T010000Z/":       {"index.html", "Open the page", "/archive/nightly/20261203T010000Z.tar.gz"},
 		"/compare?run=" + other + "&run=" + run: {"Two runs side by side", "All is well.", "It broke."},
 	} {

@@ -1,6 +1,9 @@
 package publish
 
 import (
+	"encoding/json"
+	"fmt"
+	"os"
 	"path/filepath"
 
 	"github.com/capsize-raft/capsize/internal/run/rundir"
@@ -12,11 +15,37 @@ func Exploration(runs string, e *reports.Exploration) error {
 	if e.Latest != "" {
 		rundir.LinkLatest(runs, e.Latest)
 	}
-	if err := rundir.WriteJSON(filepath.Join(e.Dir, "explore.json"), e); err != nil {
+	if err := SearchPage(e); err != nil {
 		return err
 	}
 	if err := writeReport(filepath.Join(e.Dir, "junit.xml"), e.WriteJUnit); err != nil {
 		return err
 	}
 	return writeReport(filepath.Join(e.Dir, "summary.md"), e.WriteSummary)
+}
+
+// SearchPage writes the record of a search, and the page that shows it. It needs no run of the search.
+func SearchPage(e *reports.Exploration) error {
+	e.Job = rundir.JobOf(os.Getenv, e.Dir)
+	if err := rundir.WriteJSON(filepath.Join(e.Dir, rundir.SearchRecord), e); err != nil {
+		return err
+	}
+	if err := rundir.WriteFile(filepath.Join(e.Dir, rundir.StyleFile), reports.PageStyle()); err != nil {
+		return err
+	}
+	return writeReport(e.Page(), e.WriteHTML)
+}
+
+// LoadSearch reads the record in the directory of a search.
+func LoadSearch(dir string) (*reports.Exploration, error) {
+	path := filepath.Join(dir, rundir.SearchRecord)
+	data, err := os.ReadFile(path)
+	if err != nil {
+		return nil, err
+	}
+	e := new(reports.Exploration)
+	if err := json.Unmarshal(data, e); err != nil {
+		return nil, fmt.Errorf("read %s: %w", path, err)
+	}
+	return e, nil
 }

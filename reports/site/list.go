@@ -166,6 +166,12 @@ type Directory struct {
 	Made time.Time
 }
 
+// Search is the page of a search among the runs.
+type Search struct {
+	Directory
+	Result struct{ Name, Verdict, Headline string } // from its explore.json
+}
+
 // List is the page with all runs.
 type List struct {
 	Page
@@ -174,6 +180,7 @@ type List struct {
 	Nights      []Directory // the newest first
 	Comparisons []Directory
 	Power       []Directory // measurements with mutants
+	Searches    []Search
 }
 
 const maxRows = 100

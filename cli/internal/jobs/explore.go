@@ -14,6 +14,8 @@ import (
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/internal/publish"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/internal/search/coverage"
 	"github.com/capsize-raft/capsize/internal/search/tally"
 	"github.com/capsize-raft/capsize/reports"
 )
@@ -22,18 +24,23 @@ import (
 // reason for undecided tests, it keeps the runs of the first worker that has one. After a violation, an error is only a
 // note.
 func (r *Results) Exploration(interrupted bool) (*reports.Exploration, error) {
-	all := &reports.Exploration{
-		Started: time.Now(), Notes: r.lost,
-		Coverage: reports.Coverage{Workloads: make(map[string]int), Faults: make(map[string]int)},
-	}
+	all := &reports.Exploration{Started: time.Now(), Notes: r.lost}
 	var sum tally.Tally
 	for _, why := range r.lost {
 		sum.Obstruct(harness.StatusUnknown, why)
 	}
 	var problems []error
+	var covered []reports.Coverage
 	for _, p := range r.parts {
-		problems = append(problems, r.addPart(all, &sum, p))
+		var one reports.Exploration
+		if err := json.Unmarshal(p.Output, &one); err != nil {
+			problems = append(problems, fmt.Errorf("read the result of a worker: %w", err))
+			continue
+		}
+		covered = append(covered, one.Coverage)
+		problems = append(problems, r.addPart(all, &sum, p, one))
 	}
+	all.Coverage = coverage.Merge(covered)
 	if err := sum.Absorb(all, errors.Join(problems...)); err != nil {
 		return nil, err
 	}
@@ -52,18 +59,14 @@ func (r *Results) Exploration(interrupted bool) (*reports.Exploration, error) {
 }
 
 func (r *Results) save(all *reports.Exploration) (err error) {
-	if all.Dir, err = harness.NewTimeDirectory(r.runs, "explore", all.Started); err != nil {
+	if all.Dir, err = harness.NewTimeDirectory(r.runs, rundir.SearchesName, all.Started); err != nil {
 		return fmt.Errorf("create the directory of the search: %w", err)
 	}
 	return publish.Exploration(r.runs, all)
 }
 
 // addPart adds the result of one worker.
-func (r *Results) addPart(all *reports.Exploration, sum *tally.Tally, p *part) error {
-	var one reports.Exploration
-	if err := json.Unmarshal(p.Output, &one); err != nil {
-		return fmt.Errorf("read the result of a worker: %w", err)
-	}
+func (r *Results) addPart(all *reports.Exploration, sum *tally.Tally, p *part, one reports.Exploration) error {
 	one = secrets.Rewrite(one, p.local)
 	one.Obstacle.Reason = "Part " + one.Shard + ": " + one.Obstacle.Reason
 	sum.Merge(tally.Of(&one))
@@ -92,22 +95,6 @@ func addExploration(all, one *reports.Exploration) {
 	all.Calibration = cmp.Or(all.Calibration, one.Calibration)
 	all.Notes = union(all.Notes, one.Notes)
 	all.Advice = union(all.Advice, one.Advice)
-	addCoverage(&all.Coverage, one.Coverage)
-}
-
-func addCoverage(sum *reports.Coverage, one reports.Coverage) {
-	addCounts(sum.Workloads, one.Workloads)
-	addCounts(sum.Faults, one.Faults)
-	sum.Operations += one.Operations
-	sum.Triggered += one.Triggered
-	sum.Elections += one.Elections
-	sum.Snapshots += one.Snapshots
-	sum.Nodes = union(sum.Nodes, one.Nodes)
-	// Workers may have seen the same states and lines, so these cannot be added.
-	sum.Templates = max(sum.Templates, one.Templates)
-	if one.States > sum.States {
-		sum.States, sum.Growth = one.States, one.Growth
-	}
 }
 
 func union[E cmp.Ordered](a, b []E) []E {

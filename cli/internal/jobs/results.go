@@ -21,6 +21,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/internal/deploy/kubernetes/kubectl"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/internal/search/coverage"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -77,6 +78,7 @@ func (r *run) results() *Results {
 // Sweep joins the results of checker simulate --json.
 func (r *Results) Sweep() (*harness.SweepResult, error) {
 	all := &harness.SweepResult{Judged: make(map[harness.Status]uint64), Lost: r.lost}
+	var covered []reports.Coverage
 	for _, p := range r.parts {
 		var one harness.SweepResult
 		if err := json.Unmarshal(p.Output, &one); err != nil {
@@ -88,7 +90,11 @@ func (r *Results) Sweep() (*harness.SweepResult, error) {
 		all.Findings = append(all.Findings, secrets.Rewrite(one.Findings, reports.Lines)...)
 		all.Virtual += one.Virtual
 		all.Replaced += one.Replaced
+		if one.Coverage != nil {
+			covered = append(covered, *one.Coverage)
+		}
 	}
+	all.Coverage = new(coverage.Merge(covered))
 	all.Trim(r.collect)
 	return all, nil
 }

@@ -3,12 +3,12 @@ package search
 import (
 	"cmp"
 	"context"
-	"slices"
 	"time"
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/search/coverage"
 	"github.com/capsize-raft/capsize/internal/search/explore"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/reports"
@@ -152,21 +152,11 @@ func (s *search) measureElection(ctx context.Context, plan harness.Plan, start t
 			return 0, err
 		}
 		s.record(paused)
-		if election, recovered := longestOutage(aimedAt(paused.run.History)); recovered || ctx.Err() != nil {
+		if election, recovered := longestOutage(coverage.AimedAt(paused.run.History)); recovered || ctx.Err() != nil {
 			return election, nil
 		}
 	}
 	return 0, nil
-}
-
-// aimedAt returns the history of the Raft group at whose leader the first fault was aimed, because the other groups may
-// serve without an election.
-func aimedAt(history []histories.Event) []histories.Event {
-	at := slices.IndexFunc(history, func(e histories.Event) bool { return e.Fault != nil && e.Fault.Group != "" })
-	if at >= 0 {
-		return histories.SplitGroups(history).Events(history[at].Fault.Group)
-	}
-	return history
 }
 
 // longestOutage returns the longest time from the beginning of a fault until another node led or a later write

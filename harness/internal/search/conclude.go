@@ -84,7 +84,7 @@ func (s *search) conclude(interrupted bool) {
 		s.tally.Obstruct(harness.StatusUnknown, problem)
 	}
 	r := &s.result
-	r.Coverage = s.coverage.Coverage
+	r.Coverage = s.coverage.Result(s.scope())
 	if total := s.testing + s.outside; total > 0 {
 		r.Outside = float64(s.outside) / float64(total)
 	}
@@ -109,8 +109,7 @@ func (s *search) advice() (advice []string) {
 	}
 	r := &s.result
 	described := s.Plan.SystemFile != ""
-	add(s.tally.Count(tally.Passed) == 0 || slices.Contains(slices.Collect(maps.Values(r.Named)), false) ||
-		10*r.Coverage.StatesBy(r.Spent*3/4) < 9*r.Coverage.States,
+	add(s.tally.Count(tally.Passed) == 0 || slices.Contains(slices.Collect(maps.Values(r.Named)), false) || r.StillGrows(),
 		"a longer --budget, because the last tests still reached new states")
 	add(described && len(s.system.Sizes) == 0 && s.system.MinNodes+s.system.MaxNodes > 0 && s.Plan.Cluster != "ssh",
 		"`cluster-sizes` in the system file, so that a supported size that does not start is a failure")

@@ -1,29 +1,23 @@
 package search
 
 import (
-	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/search/coverage"
 	"github.com/capsize-raft/capsize/internal/search/explore"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
-	"github.com/capsize-raft/capsize/reports"
 )
 
-// Bounds of what a search remembers. Further templates and states are not counted.
-const (
-	maxTemplates = 2000
-	maxStates    = 1_000_000
-)
+// maxTemplates bounds the kinds of log lines that a search remembers. Further ones are not counted.
+const maxTemplates = 2000
 
-// coverage is what the tests of a search have reached.
-type coverage struct {
-	reports.Coverage
-	states   map[string]bool
+// reached is what the tests of a search have reached.
+type reached struct {
+	*coverage.Counter
 	triggers map[schedule.Trigger]*frequency
 	needs    map[checkers.Need]int // number of tests with a check that lacked this input
 }
@@ -35,11 +29,9 @@ type frequency struct {
 	fired, missed int  // steps that waited for it
 }
 
-func newCoverage() *coverage {
-	return &coverage{
-		Coverage: reports.Coverage{Faults: make(map[string]int), Workloads: make(map[string]int)},
-		states:   make(map[string]bool), triggers: make(map[schedule.Trigger]*frequency),
-		needs: make(map[checkers.Need]int),
+func newReached() *reached {
+	return &reached{
+		Counter: coverage.New(), triggers: make(map[schedule.Trigger]*frequency), needs: make(map[checkers.Need]int),
 	}
 }
 
@@ -60,31 +52,21 @@ func lengthOf(history []histories.Event) time.Duration {
 
 // observe reads the history and the logs of a test.
 func observe(o *outcome) observation {
+	history := coverage.AimedAt(o.run.History)
 	seen := observation{
-		length: lengthOf(o.run.History), states: make(map[string]bool), events: make(map[schedule.Trigger]int),
-		began: make(map[int]bool),
+		length: lengthOf(o.run.History), states: coverage.States(o.run.Nodes, history),
+		events: make(map[schedule.Trigger]int), began: make(map[int]bool),
 	}
-	state := cluster{nodes: o.run.Nodes, status: make(map[string]histories.Status), faults: make(map[int]*histories.Fault)}
 	leaders := make(schedule.Leaders)
-	history := aimedAt(o.run.History)
 	for i := range history {
 		switch e := &history[i]; {
 		case e.Status != nil:
-			state.status[e.Node] = *e.Status
 			for _, event := range leaders.Report(e.Node, e.Status.Up && e.Status.Role == "leader", e.Status.Term) {
 				seen.events[schedule.Trigger{State: event.State}]++
 			}
-		case e.Fault == nil:
-			continue
-		case e.Fault.Phase == histories.Landed:
-			state.faults[e.Fault.ID] = e.Fault
-			seen.began[e.Fault.ID] = true
-		default:
-			delete(state.faults, e.Fault.ID)
-			seen.began[e.Fault.ID] = seen.began[e.Fault.ID] || e.Fault.Phase == histories.Inject
-		}
-		if len(state.status) == 0 || len(state.status) == len(state.nodes) { // not while the first answers arrive
-			seen.states[state.abstract()] = true
+		case e.Fault != nil:
+			began := e.Fault.Phase == histories.Inject || e.Fault.Phase == histories.Landed
+			seen.began[e.Fault.ID] = seen.began[e.Fault.ID] || began
 		}
 	}
 	templates := make(map[string]int)
@@ -97,57 +79,19 @@ func observe(o *outcome) observation {
 	return seen
 }
 
-// cluster is the state of a cluster as the history shows it.
-type cluster struct {
-	nodes  []string
-	status map[string]histories.Status
-	faults map[int]*histories.Fault // active, by step
-}
-
-// abstract returns the state without names and absolute numbers: for each node its role, whether it is none, one or
-// more terms behind, whether it knows a leader, and the faults on it.
-func (c cluster) abstract() string {
-	var newest uint64
-	for _, status := range c.status {
-		newest = max(newest, status.Term)
-	}
-	nodes := make([]string, len(c.nodes))
-	for i, node := range c.nodes {
-		var faults []string
-		for _, fault := range c.faults {
-			if slices.Contains(fault.Nodes, node) {
-				faults = append(faults, fault.Name)
-			}
-		}
-		slices.Sort(faults)
-		nodes[i] = fmt.Sprint(slices.Compact(faults))
-		if status := c.status[node]; status.Up {
-			nodes[i] += fmt.Sprint(status.Role, min(newest-status.Term, 2), status.Leader != "")
-		}
-	}
-	slices.Sort(nodes)
-	return strings.Join(nodes, " ")
-}
-
 // add adds a test that ended at a time of the search.
-func (c *coverage) add(o *outcome, seen observation, at time.Duration) {
-	c.Operations += o.operations().OK
+func (c *reached) add(o *outcome, seen observation, at time.Duration) {
+	elected := schedule.Trigger{State: schedule.Elected}
+	t := coverage.Test{
+		Nodes: o.plan.Nodes, Results: o.judgement.Results, States: seen.states, Elections: seen.events[elected],
+	}
 	if o.began() {
-		c.Workloads[o.plan.Workload]++
-		c.Nodes = append(c.Nodes, o.plan.Nodes)
-		slices.Sort(c.Nodes)
-		c.Nodes = slices.Compact(c.Nodes)
+		t.Workload = o.plan.Workload
 	}
-	for name, count := range o.landed() {
-		c.Faults[name] += count
-	}
-	elections := seen.events[schedule.Trigger{State: schedule.Elected}]
-	if leaders := checkers.Find[*checkers.LeadersEvidence](o.judgement.Results...); leaders != nil {
-		elections = max(elections, len(leaders.Terms))
-	}
-	c.Elections += elections
-	if elections > 0 { // they may be known from the logs alone
-		seen.events[schedule.Trigger{State: schedule.Elected}] = elections
+	before := c.Elections
+	c.Add(t, at)
+	if elections := c.Elections - before; elections > 0 { // they may be known from the logs alone
+		seen.events[elected] = elections
 	}
 	needs := make(map[checkers.Need]bool)
 	for _, result := range o.judgement.Results {
@@ -156,18 +100,10 @@ func (c *coverage) add(o *outcome, seen observation, at time.Duration) {
 	for need := range needs {
 		c.needs[need]++
 	}
-	before := len(c.states)
-	if before < maxStates {
-		maps.Copy(c.states, seen.states)
-	}
-	c.States = len(c.states)
-	if c.States > before {
-		c.Growth = append(c.Growth, reports.StatesAt{At: at.Round(time.Millisecond), States: c.States})
-	}
 	c.addEvents(o, seen, o.role != drawn && len(o.faults.Steps) == 0)
 }
 
-func (c *coverage) addEvents(o *outcome, seen observation, routine bool) {
+func (c *reached) addEvents(o *outcome, seen observation, routine bool) {
 	for trigger, count := range seen.events {
 		if c.triggers[trigger] == nil && (trigger.Log == "" || c.Templates < maxTemplates) {
 			c.triggers[trigger] = &frequency{routine: routine}
@@ -202,7 +138,7 @@ const routineWeight = 10
 
 // events returns the triggers with their frequencies, in a fixed order. An event for which steps have waited in vain
 // counts as more frequent each time, so that it is chosen less often.
-func (c *coverage) events() []explore.Event {
+func (c *reached) events() []explore.Event {
 	var events []explore.Event
 	for trigger, f := range c.triggers {
 		count := f.count << min(2*max(0, f.missed-f.fired), 10)

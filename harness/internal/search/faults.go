@@ -5,6 +5,7 @@ import (
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/search/coverage"
 	"github.com/capsize-raft/capsize/internal/search/explore"
 	"github.com/capsize-raft/capsize/nemesis/agent"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
@@ -48,6 +49,31 @@ func (s *search) supports(fault schedule.Fault, params schedule.Params) bool {
 func (s *search) works(fault schedule.Fault, params schedule.Params) bool {
 	about := fault.About()
 	return s.survey().Works(fault, params) && s.supports(fault, params) && s.claims(&about, params)
+}
+
+// scope returns what the tests could have tested.
+func (s *search) scope() coverage.Scope {
+	scope := coverage.Scope{Workloads: s.system.Workloads, Scheduled: s.Plan.Schedule != "", Obstacle: s.obstacleTo}
+	if s.IsSet("workload") {
+		scope.Workload = s.Plan.Workload
+	}
+	if s.IsSet("nemesis") {
+		scope.Nemesis = s.Plan.Nemesis
+	}
+	return scope
+}
+
+// obstacleTo returns why [search.works] is false for a fault, or "".
+func (s *search) obstacleTo(fault schedule.Fault, params schedule.Params) string {
+	switch support := s.survey().Support(fault.About(), params); {
+	case s.works(fault, params):
+		return ""
+	case !support.Works:
+		return support.Why
+	case !s.supports(fault, params):
+		return "not possible in virtual time"
+	}
+	return "the system does not claim to keep its data when a process ends (`data` in a system file)"
 }
 
 // claims reports whether the system claims to survive a fault. A system without durable data makes no claim about the

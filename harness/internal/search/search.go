@@ -23,6 +23,7 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/progress"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/search/explore"
 	"github.com/capsize-raft/capsize/internal/search/tally"
 	"github.com/capsize-raft/capsize/reports"
@@ -67,7 +68,7 @@ type search struct {
 	tally    tally.Tally
 	system   explore.System
 	next     uint64 // number of tests that were drawn
-	coverage *coverage
+	coverage *reached
 	reach    reach
 	storage  storage
 	suspects []*outcome      // violations that the load of the machine may explain, one of each kind
@@ -120,7 +121,7 @@ func newSearch(o Options) *search {
 	o.Plan.Seed = cmp.Or(o.Plan.Seed, harness.NewSeed())
 	o.Shard, o.Shards = max(1, o.Shard), max(1, o.Shards)
 	s := &search{
-		Options: o, timing: timingOf(o.Plan.Cluster), stalls: new(stallMeter), coverage: newCoverage(), reach: newReach(),
+		Options: o, timing: timingOf(o.Plan.Cluster), stalls: new(stallMeter), coverage: newReached(), reach: newReach(),
 		storage: make(storage),
 		timed:   make(map[string]bool),
 		line:    &progress.Line{Out: cmp.Or[io.Writer](o.Out, io.Discard), Terminal: o.Terminal},
@@ -171,7 +172,7 @@ func open(ctx context.Context, o Options) (s *search, err error) {
 	if s.Shards > 1 {
 		s.result.Shard = fmt.Sprintf("%d/%d", s.Shard, s.Shards)
 	}
-	if s.result.Dir, err = harness.NewTimeDirectory(s.Plan.Runs, "explore", s.started); err != nil {
+	if s.result.Dir, err = harness.NewTimeDirectory(s.Plan.Runs, rundir.SearchesName, s.started); err != nil {
 		return nil, fmt.Errorf("create the directory of the search: %w", err)
 	}
 	return s, nil

@@ -375,7 +375,7 @@ func FuzzATemplateMatchesItsLine(f *testing.F) {
 }
 
 func TestRareLinesAreTriggersAndSecretsAreNot(t *testing.T) {
-	o, c := ran(t, ""), newCoverage()
+	o, c := ran(t, ""), newReached()
 	log := filepath.Join(o.run.Dir, "db.log")
 	text := strings.Repeat("sent heartbeat 1\n", 50) + "installing snapshot 7\nlogin with password=correcthorse\n"
 	if err := os.WriteFile(log, []byte(text), 0o644); err != nil {
@@ -393,21 +393,6 @@ func TestRareLinesAreTriggersAndSecretsAreNot(t *testing.T) {
 	o.run.History = []histories.Event{{Fault: &histories.Fault{ID: 1, Phase: histories.Missed}}}
 	if c.add(o, observe(o), time.Second); c.events()[0].Count <= 1 {
 		t.Error("an event that did not happen is still as attractive")
-	}
-}
-
-func TestAStateHasNoNamesAndNoAbsoluteTerms(t *testing.T) {
-	state := func(leader, follower string, term, behind uint64, paused string) string {
-		return cluster{
-			nodes: []string{"n1", "n2"}, faults: map[int]*histories.Fault{1: {Name: "pause", Nodes: []string{paused}}},
-			status: map[string]histories.Status{
-				leader: {Up: true, Role: "leader", Term: term}, follower: {Up: true, Role: "follower", Term: term - behind},
-			},
-		}.abstract()
-	}
-	first := state("n1", "n2", 5, 0, "n1")
-	if first != state("n2", "n1", 9, 0, "n2") || first == state("n1", "n2", 5, 1, "n1") || first == state("n1", "n2", 5, 0, "n2") {
-		t.Error(first)
 	}
 }
 

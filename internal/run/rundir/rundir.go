@@ -38,6 +38,13 @@ func (d Directory) Pictures() string { return filepath.Join(string(d), "pictures
 // StyleFile is the name of the style sheet beside each page.
 const StyleFile = "style.css"
 
+// A search has the directory <runs>/explore/<time>, beside those of its runs.
+const (
+	SearchesName = "explore"
+	SearchPage   = "index.html"
+	SearchRecord = "explore.json"
+)
+
 // Node returns the directory with the logs and traces of a node.
 func (d Directory) Node(node string) string { return filepath.Join(string(d), "nodes", node) }
 

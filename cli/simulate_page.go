@@ -1,0 +1,103 @@
+package cli
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/publish"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/reports"
+)
+
+// savedFinding is a seed that is not valid, with what a person needs to look at it.
+type savedFinding struct {
+	harness.Finding
+	command string       // that repeats it
+	run     *reports.Run // nil if it has no run directory
+}
+
+func (f savedFinding) report() string {
+	if f.run == nil {
+		return ""
+	}
+	return harness.Directory(f.run.Dir).Report()
+}
+
+// searchOf returns a sweep in the form that all searches have, so that it gets the same page.
+func searchOf(
+	s *harness.Sweep, r *harness.SweepResult, findings []savedFinding, began time.Time, spent time.Duration,
+) *reports.Exploration {
+	status := r.Status()
+	e := &reports.Exploration{
+		Verdict: status.String(), Status: int(status), Headline: reports.Lines(r.Headline()),
+		Name: cmp.Or(s.Plan.Name, "simulate-"+s.Plan.System), System: s.Plan.System, Seed: s.Plan.Seed, Virtual: r.Virtual,
+		Decided: int(r.Judged[harness.StatusValid] + r.Judged[harness.StatusInvalid]),
+		Failed:  int(r.Judged[harness.StatusFailed]),
+		Started: began, Spent: spent, Notes: slices.Clone(r.Lost),
+	}
+	for _, seeds := range r.Judged {
+		e.Tests += int(seeds)
+	}
+	if r.Coverage != nil {
+		e.Coverage = *r.Coverage
+	}
+	if r.Error != "" {
+		e.Notes = append(e.Notes, reports.Lines(r.Error))
+	}
+	for _, f := range findings {
+		if f.Status == harness.StatusInvalid {
+			e.Failures = withFailure(e.Failures, f)
+		} else {
+			e.Undecided = withUndecided(e.Undecided, f)
+		}
+	}
+	if listed := countFailed(e.Failures); listed < int(r.Judged[harness.StatusInvalid]) {
+		e.Notes = append(e.Notes, "only the lowest invalid seed is shown, although later ones ran at the same time and "+
+			"failed too; --collect shows all")
+	}
+	if status == harness.StatusValid && e.StillGrows() {
+		e.Advice = []string{"more --seeds, because the last ones still reached new states"}
+	}
+	return e
+}
+
+func countFailed(failures []reports.Failure) (tests int) {
+	for _, f := range failures {
+		tests += f.Tests
+	}
+	return tests
+}
+
+func withFailure(failures []reports.Failure, f savedFinding) []reports.Failure {
+	kind := cmp.Or(f.Kind, f.Checker)
+	if i := slices.IndexFunc(failures, func(known reports.Failure) bool { return known.Kind == kind }); i >= 0 {
+		failures[i].Tests++
+		return failures
+	}
+	return append(failures, reports.Failure{
+		Kind: kind, Checker: f.Checker, Title: f.Title, Headline: reports.Lines(f.Headline), Tests: 1,
+		First: f.report(), Report: f.report(), Command: f.command, Run: cmp.Or(f.run, new(reports.Run)),
+	})
+}
+
+func withUndecided(groups []reports.Undecided, f savedFinding) []reports.Undecided {
+	reason := f.Status.String()
+	if i := slices.IndexFunc(groups, func(u reports.Undecided) bool { return u.Reason == reason }); i >= 0 {
+		groups[i].Tests++
+		return groups
+	}
+	example := fmt.Sprintf("Seed %d: %s", f.Seed, reports.Lines(f.Headline))
+	return append(groups, reports.Undecided{Reason: reason, Tests: 1, Example: example, Report: f.report()})
+}
+
+// saveSearch writes the files of a sweep to a new directory.
+func saveSearch(runs string, e *reports.Exploration) (err error) {
+	e.Dir, err = harness.NewTimeDirectory(runs, rundir.SearchesName, e.Started)
+	if err != nil {
+		return err
+	}
+	return publish.Exploration(runs, e)
+}

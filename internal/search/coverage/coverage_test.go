@@ -1,0 +1,93 @@
+package coverage
+
+import (
+	"slices"
+	"strconv"
+	"testing"
+	"time"
+
+	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/histories"
+	_ "github.com/capsize-raft/capsize/nemesis/builtin"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
+	"github.com/capsize-raft/capsize/reports"
+)
+
+func TestAStateHasNoNamesAndNoAbsoluteTerms(t *testing.T) {
+	state := func(leader, follower string, term, behind uint64, paused string) string {
+		return cluster{
+			nodes: []string{"n1", "n2"}, faults: map[int]*histories.Fault{1: {Name: "pause", Nodes: []string{paused}}},
+			status: map[string]histories.Status{
+				leader: {Up: true, Role: "leader", Term: term}, follower: {Up: true, Role: "follower", Term: term - behind},
+			},
+		}.abstract()
+	}
+	first := state("n1", "n2", 5, 0, "n1")
+	if first != state("n2", "n1", 9, 0, "n2") || first == state("n1", "n2", 5, 1, "n1") || first == state("n1", "n2", 5, 0, "n2") {
+		t.Error(first)
+	}
+}
+
+// covered returns the coverage of one test with a workload and a fault, which has skipped one of two checkers.
+func covered(workload, fault, skipped string) reports.Coverage {
+	results := []checkers.Result{{Evidence: &checkers.FaultsEvidence{ByName: map[string]int{fault: 2}}}}
+	for _, name := range []string{"traces", "states"} {
+		results = append(results,
+			checkers.Result{Checker: name, Verdict: checkers.Valid, Skip: name == skipped, Needs: checkers.Need(name)})
+	}
+	c := New()
+	c.Add(Test{Workload: workload, Nodes: 3, Results: results}, time.Second)
+	return c.Result(Scope{
+		Workloads: []string{"register", "set", "bank"}, Nemesis: []string{"kill", "pause", "clock"},
+		Obstacle: func(fault schedule.Fault, _ schedule.Params) string {
+			return map[string]string{"clock": "needs root"}[fault.About().Name]
+		},
+	})
+}
+
+func whyUntested(c reports.Coverage, name string) string {
+	if i := slices.IndexFunc(c.Untested, func(u reports.Untested) bool { return u.Name == name }); i >= 0 {
+		return c.Untested[i].Why
+	}
+	return ""
+}
+
+func TestWhatNoTestHasHadIsNamedWithItsReason(t *testing.T) {
+	c := covered("register", "kill", "traces")
+	for name, want := range map[string]string{
+		"kill": "", "register": "", "states": "",
+		"pause":     "supported, but not drawn, or without effect",
+		"clock":     "needs root",
+		"partition": "not among the faults of --nemesis",
+		"set":       "the search ended too early",
+		"traces":    "needs " + checkers.NeedTraces.Advice(),
+	} {
+		if got := whyUntested(c, name); got != want {
+			t.Errorf("%s: %q, want %q", name, got, want)
+		}
+	}
+}
+
+func TestWhatOneWorkerHasTestedIsTested(t *testing.T) {
+	sum := Merge([]reports.Coverage{covered("register", "kill", "traces"), covered("set", "pause", "states")})
+	for _, name := range []string{"register", "set", "kill", "pause", "traces", "states"} {
+		if why := whyUntested(sum, name); why != "" {
+			t.Errorf("%s: %s", name, why)
+		}
+	}
+	if whyUntested(sum, "bank") == "" || whyUntested(sum, "clock") == "" || sum.Landed() != 4 {
+		t.Errorf("%+v", sum)
+	}
+}
+
+func TestTheCurveOfALongSearchHasFewPoints(t *testing.T) {
+	const tests = 100_000
+	c := New()
+	for i := 1; i <= tests; i++ {
+		c.Add(Test{States: map[string]bool{strconv.Itoa(i): true}}, time.Duration(i)*time.Second)
+	}
+	half := c.StatesBy(tests / 2 * time.Second)
+	if len(c.Growth) > tests/10 || c.StatesBy(tests*time.Second) != tests || half > tests/2 || half < tests/2*99/100 {
+		t.Errorf("%d points, %d states after half of the time", len(c.Growth), half)
+	}
+}

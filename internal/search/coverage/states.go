@@ -1,0 +1,73 @@
+package coverage
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/capsize-raft/capsize/histories"
+)
+
+// States returns the distinct abstract states through which the cluster of a history has gone.
+func States(nodes []string, history []histories.Event) map[string]bool {
+	states := make(map[string]bool)
+	state := cluster{nodes: nodes, status: make(map[string]histories.Status), faults: make(map[int]*histories.Fault)}
+	for i := range history {
+		switch e := &history[i]; {
+		case e.Status != nil:
+			state.status[e.Node] = *e.Status
+		case e.Fault == nil:
+			continue
+		case e.Fault.Phase == histories.Landed:
+			state.faults[e.Fault.ID] = e.Fault
+		default:
+			delete(state.faults, e.Fault.ID)
+		}
+		if len(state.status) == 0 || len(state.status) == len(state.nodes) { // not while the first answers arrive
+			states[state.abstract()] = true
+		}
+	}
+	return states
+}
+
+// AimedAt returns the history of the Raft group at whose leader the first fault was aimed, because the other groups may
+// serve without an election.
+func AimedAt(history []histories.Event) []histories.Event {
+	at := slices.IndexFunc(history, func(e histories.Event) bool { return e.Fault != nil && e.Fault.Group != "" })
+	if at >= 0 {
+		return histories.SplitGroups(history).Events(history[at].Fault.Group)
+	}
+	return history
+}
+
+// cluster is the state of a cluster as the history shows it.
+type cluster struct {
+	nodes  []string
+	status map[string]histories.Status
+	faults map[int]*histories.Fault // active, by step
+}
+
+// abstract returns the state without names and absolute numbers: for each node its role, whether it is none, one or
+// more terms behind, whether it knows a leader, and the faults on it.
+func (c cluster) abstract() string {
+	var newest uint64
+	for _, status := range c.status {
+		newest = max(newest, status.Term)
+	}
+	nodes := make([]string, len(c.nodes))
+	for i, node := range c.nodes {
+		var faults []string
+		for _, fault := range c.faults {
+			if slices.Contains(fault.Nodes, node) {
+				faults = append(faults, fault.Name)
+			}
+		}
+		slices.Sort(faults)
+		nodes[i] = fmt.Sprint(slices.Compact(faults))
+		if status := c.status[node]; status.Up {
+			nodes[i] += fmt.Sprint(status.Role, min(newest-status.Term, 2), status.Leader != "")
+		}
+	}
+	slices.Sort(nodes)
+	return strings.Join(nodes, " ")
+}

@@ -1,0 +1,73 @@
+package coverage
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	"github.com/capsize-raft/capsize/nemesis/schedule"
+	"github.com/capsize-raft/capsize/reports"
+)
+
+// Scope is what the tests of a search could have tested.
+type Scope struct {
+	Workloads []string // that the system supports
+	Workload  string   // that the user has chosen for all tests; empty: they draw it
+	Nemesis   []string // the faults, groups and scenarios that the user has chosen; empty: all
+	Scheduled bool     // a schedule of the user has the faults of all tests
+	// Obstacle returns why no test can have a fault with these parameters, or "" if one can.
+	Obstacle func(schedule.Fault, schedule.Params) string
+}
+
+// Result returns the coverage, with the faults, workloads and checks that no test has had.
+func (c *Counter) Result(scope Scope) reports.Coverage {
+	result := c.Coverage
+	add := func(kind, name, why string) {
+		result.Untested = append(result.Untested, reports.Untested{Kind: kind, Name: name, Why: why})
+	}
+	for _, fault := range schedule.Faults() {
+		if name := fault.About().Name; c.Faults[name] == 0 {
+			add("fault", name, scope.whyNot(fault))
+		}
+	}
+	for _, name := range scope.Workloads {
+		switch {
+		case c.Workloads[name] > 0:
+		case scope.Workload != "" && scope.Workload != name:
+			add("workload", name, "all tests have the workload that you chose")
+		default:
+			add("workload", name, "the search ended too early")
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(c.skipped)) {
+		if !c.checked[name] {
+			add("check", name, "needs "+cmp.Or(c.skipped[name].Advice(), "input that no test had"))
+		}
+	}
+	return result
+}
+
+// whyNot returns why a fault has taken effect in no test.
+func (s *Scope) whyNot(fault schedule.Fault) string {
+	about := fault.About()
+	chosen := len(s.Nemesis) == 0 || slices.ContainsFunc(s.Nemesis, func(entry string) bool {
+		return slices.Contains(schedule.FaultsIn(entry), about.Name)
+	})
+	obstacle := s.Obstacle(fault, about.WithDefaults(nil))
+	possible := obstacle == "" || slices.ContainsFunc(about.Cards, func(c schedule.Card) bool {
+		return s.Obstacle(fault, about.WithDefaults(c.Params)) == ""
+	})
+	switch {
+	case s.Scheduled:
+		return "all tests have the faults of your schedule"
+	case !chosen:
+		return "not among the faults of --nemesis"
+	case !possible:
+		return obstacle
+	case len(about.Cards) == 0:
+		return "never drawn at random, so it needs a schedule"
+	case about.Upgrades():
+		return "needs --upgrade-to, and a test that draws it"
+	}
+	return "supported, but not drawn, or without effect"
+}

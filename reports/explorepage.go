@@ -1,0 +1,202 @@
+package reports
+
+import (
+	"cmp"
+	"fmt"
+	"html/template"
+	"io"
+	"maps"
+	"net/url"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/mask"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
+)
+
+var searchPage = template.Must(template.New("search").Funcs(template.FuncMap{
+	"brief":  func(s string) string { return short(oneLine(s), 500) },
+	"glance": func(s string) string { return short(oneLine(s), 220) },
+	"count":  grouped, "duration": duration, "plural": plural, "sign": sign, "tone": tone, "upper": strings.ToUpper,
+	"report": reportAddress,
+	"quoted": func(s string) []string { return strings.Split(s, "`") }, // every second part is code
+	"odd":    func(i int) bool { return i%2 == 1 },
+}).Parse(pageFile("search.html.tmpl")))
+
+// reportAddress returns the address of a report on the page of its search. Both are two directories below the runs, so
+// the address also works in a copy of these.
+func reportAddress(report string) string {
+	if report == "" {
+		return ""
+	}
+	run := filepath.Dir(report)
+	address := url.URL{Path: path.Join("../..", filepath.Base(filepath.Dir(run)), filepath.Base(run), "report.html")}
+	return address.EscapedPath()
+}
+
+// Page returns the path of the page that [Exploration.WriteHTML] writes.
+func (e *Exploration) Page() string { return filepath.Join(e.Dir, rundir.SearchPage) }
+
+// searchView is what the template sees.
+type searchView struct {
+	*Exploration
+	Style    template.CSS
+	Facts    []Field
+	Tables   []countTable
+	Curve    *statesCurve
+	Untested []untestedRow
+	Remarks  []string
+	Details  []Field
+}
+
+// WriteHTML writes the search as one page that needs neither a network nor a script. It uses only what explore.json
+// has, and links to the reports of the runs beside the search's directory.
+func (e *Exploration) WriteHTML(w io.Writer) error {
+	e = mask.Record(e)
+	view := searchView{
+		Exploration: e,
+		Style:       template.CSS(pageStyle), // the style is ours
+		Facts:       e.facts(),
+		Tables: []countTable{
+			newCountTable("fault", "took effect", e.Coverage.Faults),
+			newCountTable("workload", "tests", e.Coverage.Workloads),
+		},
+		Curve:    e.curve(),
+		Untested: e.untestedRows(),
+		Remarks:  e.remarks(),
+		Details:  e.details(),
+	}
+	var b strings.Builder
+	if err := searchPage.Execute(&b, view); err != nil {
+		return err
+	}
+	_, err := io.WriteString(w, strings.Map(upright, b.String()))
+	return err
+}
+
+// facts returns the numbers below the heading.
+func (e *Exploration) facts() []Field {
+	c := e.Coverage
+	facts := []Field{
+		{"decided tests", grouped(e.Decided) + " of " + grouped(e.Tests)},
+		{"duration", duration(e.Spent)},
+	}
+	if e.Virtual > 0 {
+		facts = append(facts, Field{"virtual time", duration(e.Virtual)})
+	}
+	return append(facts, []Field{
+		{"successful operations", grouped(c.Operations)},
+		{"faults", grouped(c.Landed())},
+		{"elections", grouped(c.Elections)},
+		{"cluster sizes", cmp.Or(lists.Join(c.Nodes, ", ", grouped), "none")},
+	}...)
+}
+
+// details returns the facts at the end of the page.
+func (e *Exploration) details() []Field {
+	details := []Field{
+		{"system", e.System},
+		{"started", e.Started.UTC().Format("2006-01-02 15:04 UTC")},
+		{"seed", fmt.Sprint(e.Seed)},
+		{"shard", e.Shard},
+		{"commit", e.Job.Commit},
+	}
+	if e.Calibration != nil {
+		details = append(details, Field{"calibration", e.Calibration.String()})
+	}
+	if c := e.Coverage; c.Templates > 0 {
+		details = append(details, Field{"log lines", fmt.Sprintf("%s, %s about snapshots", plural(c.Templates, "kind"),
+			plural(c.Snapshots, "line"))})
+	}
+	return lists.Filter(details, func(f Field) bool { return f.Value != "" })
+}
+
+// countTable shows names with their counts as bars.
+type countTable struct {
+	Name, Unit string // of its two columns
+	Rows       []countRow
+}
+
+type countRow struct {
+	Name    string
+	Count   int
+	Percent int // of the largest count
+}
+
+func newCountTable(name, unit string, counts map[string]int) countTable {
+	table := countTable{Name: name, Unit: unit}
+	names := namesByCount(counts)
+	for _, name := range names {
+		percent := 100 * counts[name] / max(1, counts[names[0]])
+		table.Rows = append(table.Rows, countRow{Name: name, Count: counts[name], Percent: max(1, percent)})
+	}
+	return table
+}
+
+// namesByCount returns the names of counts, that of the largest first.
+func namesByCount(counts map[string]int) []string {
+	return slices.SortedFunc(maps.Keys(counts), func(a, b string) int {
+		return cmp.Or(counts[b]-counts[a], strings.Compare(a, b))
+	})
+}
+
+// statesCurve shows the number of distinct states over time. Coordinates are percentages, from the upper left corner.
+type statesCurve struct {
+	Path     string
+	Failures []curveMark
+	Half     time.Duration // of the time
+	Late     int           // the states that were first reached in the last quarter of the time
+}
+
+// curveMark is the moment at which a failure was found.
+type curveMark struct {
+	X      string
+	Number int
+}
+
+// curve returns nil for a search without states.
+func (e *Exploration) curve() *statesCurve {
+	c := e.Coverage
+	if c.States == 0 || e.Spent <= 0 {
+		return nil
+	}
+	x := func(at time.Duration) string {
+		return fmt.Sprintf("%.2f", min(100, 100*at.Seconds()/e.Spent.Seconds()))
+	}
+	var line strings.Builder
+	line.WriteString("M0 100")
+	for _, point := range c.Growth {
+		fmt.Fprintf(&line, "H%sV%.2f", x(point.At), 100-100*float64(point.States)/float64(c.States))
+	}
+	line.WriteString("H100")
+	curve := &statesCurve{Path: line.String(), Half: e.Spent / 2, Late: c.States - c.StatesBy(e.Spent*3/4)}
+	for i, f := range e.Failures {
+		if f.After > 0 {
+			curve.Failures = append(curve.Failures, curveMark{X: x(f.After), Number: i + 1})
+		}
+	}
+	return curve
+}
+
+// untestedRow has the things of one kind that were not tested for the same reason.
+type untestedRow struct {
+	Kind, Why string
+	Names     []string
+}
+
+func (e *Exploration) untestedRows() []untestedRow {
+	var rows []untestedRow
+	for _, u := range e.Coverage.Untested {
+		i := slices.IndexFunc(rows, func(row untestedRow) bool { return row.Kind == u.Kind && row.Why == u.Why })
+		if i < 0 {
+			i = len(rows)
+			rows = append(rows, untestedRow{Kind: u.Kind, Why: u.Why})
+		}
+		rows[i].Names = append(rows[i].Names, u.Name)
+	}
+	return rows
+}
