@@ -7,6 +7,7 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/run/load"
 	"github.com/capsize-raft/capsize/workloads"
+	"github.com/capsize-raft/capsize/workloads/register"
 )
 
 var loads = []string{load.Steady, load.Ramp, load.Bursts}
@@ -40,3 +41,9 @@ func (p *Plan) pace() load.Pace {
 }
 
 func (p *Plan) paced(of workloads.Generator) workloads.Generator { return p.pace().Of(of) }
+
+// canDelete reports whether the clients of the system delete keys.
+func (p *Plan) canDelete() bool {
+	client, err := systemsByName.get(p.System).Client(p)
+	return err == nil && register.CanDelete(client) // Validate reports an error
+}

@@ -9,6 +9,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/run/load"
 	"github.com/capsize-raft/capsize/systems"
 	"github.com/capsize-raft/capsize/workloads"
+	"github.com/capsize-raft/capsize/workloads/ranges"
 	"github.com/capsize-raft/capsize/workloads/register"
 )
 
@@ -27,7 +28,19 @@ func (p *Plan) loadOptions() load.Options {
 	return load.Options{
 		Nodes: p.nodeNames(), Keys: p.Keys, OpsPerKey: p.OpsPerKey, Zipfian: p.KeyDistribution == zipfian,
 		Swapless: p.lacksCAS(), ValueSize: int64(p.ValueSize), Placement: p.placement(),
+		Watch: p.watchOptions(),
 	}
+}
+
+// watchOptions adapts the workload watch to the system. The reference node gets no watches of the future, because they
+// would change the events of its simulations.
+func (p *Plan) watchOptions() ranges.WatchOptions {
+	options := ranges.WatchOptions{Future: p.System != "raftnode"}
+	if spec, err := p.systemSpec(); err == nil && spec.Watches() {
+		options.SingleItems = true
+		options.NoDeletes = !spec.Deletes()
+	}
+	return options
 }
 
 // makeWorkload returns the workload of the plan, with the consistency that the system promises.

@@ -58,6 +58,32 @@ client:
         value: responses.0.response_range.kvs.0.value | base64
         revision: responses.0.response_range.kvs.0.mod_revision
       - {match: too many requests, means: fail}
+  delete:
+    method: POST
+    path: /v3/kv/deleterange
+    body: '{"key": "{{base64 .Key}}"}'
+    answers:
+      - {status: 200, match: '"deleted"', means: ok, revision: header.revision}
+      - {status: 200, means: not-found}
+      - {match: too many requests, means: fail}
+  watch:
+    method: POST
+    path: /v3/watch
+    body: >-
+      {"create_request": {"key": "{{base64 .Key}}", "range_end": "{{base64 .End}}", "start_revision": {{.From}},
+                          "progress_notify": true}}
+    answers:
+      - {match: '"compact_revision"', means: compacted, revision: result.compact_revision}
+      - {match: '"canceled"|"error"', means: fail}
+      - {status: 200, match: '"created"', means: ok}
+      # The header of a message with events has the revision of the store, whose events may still follow.
+      - {status: 200, match: '"events"', means: ok, value: result.events}
+      - {status: 200, means: ok, revision: result.header.revision}
+    change:
+      key: kv.key | base64
+      value: kv.value | base64
+      revision: kv.mod_revision
+      deleted: '{{eq .Change.type "DELETE"}}'
 status:
   method: POST
   path: /v3/maintenance/status

@@ -43,5 +43,17 @@ client:
     path: /v1/kv/{{path .Key}}/cas
     body: '{"expected": {"value": "{{.Expected}}"}, "value": "{{.Value}}"}'
     answers: [*ok, {status: 409, means: refused}, *definite, *indefinite]
+  delete:
+    method: DELETE
+    path: /v1/kv/{{path .Key}}
+    answers: [{status: 200, match: '"deleted":0', means: not-found}, *ok, *definite, *indefinite]
+  watch:
+    method: GET
+    path: /v1/watch?after={{.After}}&from={{query .Key}}&to={{query .End}}
+    answers:
+      - {status: 200, means: ok, value: changes, revision: revision}
+      - {status: 410, means: compacted, revision: since}
+      - *definite
+    change: {key: key, value: value, revision: revision, deleted: '{{not .Change.value}}'}
 status: {method: GET, path: /v1/status, term: term, leader: '{{eq .Answer.role "leader"}}', consistent: true}
 state: {method: GET, path: /v1/state, at: applied, parts: {log: log, digest: digest, content: content}}

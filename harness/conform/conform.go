@@ -36,6 +36,8 @@ type Target struct {
 	Limit  time.Duration // for a node to serve requests after its start
 	// Workloads are those whose operations the adapter describes, besides reads, writes and compare-and-swaps.
 	Workloads []workloads.Workload
+	// Deletes is true if the clients delete keys.
+	Deletes bool
 	// Groups are the Raft groups that the adapter declares.
 	Groups systems.Groups
 	// Log calls each with the lines of a node's log, as far as they can be read. Nil: there are no logs.
@@ -111,6 +113,9 @@ func Check(ctx context.Context, target Target, report func(Finding)) ([]Finding,
 	b := &bench{Target: target, relays: relays}
 	var findings []Finding
 	all := slices.Clone(withoutFaults)
+	if target.Deletes {
+		all = append(all, ofDeletes)
+	}
 	for _, w := range target.Workloads {
 		all = append(all, ofWorkload(w))
 	}

@@ -17,6 +17,9 @@ const workloadOperations = 60
 
 // ofWorkload is the guarantee for the operations of a workload.
 func ofWorkload(w workloads.Workload) guarantee {
+	if w.Name() == "watch" {
+		return ofWatches(w)
+	}
 	test := func(ctx context.Context, b *bench) (Outcome, string) { return b.performWorkload(ctx, w) }
 	return guarantee{w.Name(), "operations of the workload, one after the other, return what its checkers accept", test}
 }

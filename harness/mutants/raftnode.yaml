@@ -55,6 +55,18 @@ client:
       - {status: 409, match: '"value":null', means: refused}
       - {status: 409, means: refused, value: value, revision: modRevision}
       - *definite
+  delete:
+    method: DELETE
+    path: /v1/kv/{{path .Key}}
+    answers: [{status: 200, match: '"deleted":0', means: not-found}, *ok, *definite]
+  watch:
+    method: GET
+    path: /v1/watch?after={{.After}}&from={{query .Key}}&to={{query .End}}
+    answers:
+      - {status: 200, means: ok, value: changes, revision: revision}
+      - {status: 410, means: compacted, revision: since}
+      - *definite
+    change: {key: key, value: value, revision: revision, deleted: '{{not .Change.value}}'}
   operations:
     list-append:
       read: *get

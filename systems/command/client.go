@@ -25,6 +25,7 @@ type client struct {
 	dial     func(port string) string   // returns the address of a port of the node
 	requests *atomic.Int64              // sent by all clients of the system
 	nodeAt   func(leader string) string // returns the node that an answer names, or ""
+	stream   *stream                    // of the last watch; nil: none is open
 }
 
 // staleClient is the client of a system whose file describes stale reads.
@@ -83,6 +84,7 @@ func (c *client) CompareAndSwap(ctx context.Context, key string, expected, repla
 
 // Close closes the connections.
 func (c *client) Close() error {
+	c.endStream()
 	c.web.Close()
 	return nil
 }
@@ -97,37 +99,46 @@ func (c *client) send(ctx context.Context, r *Request, o operation) (*http.Respo
 
 // sendTo executes the templates of a request with the data view, and sends it to a port.
 func (c *client) sendTo(ctx context.Context, port string, r *Request, view any) (*http.Response, []byte, error) {
-	target, err := r.path.fill(view)
+	request, err := c.newRequest(ctx, port, r, view)
 	if err != nil {
 		return nil, nil, histories.InHarness(err)
+	}
+	return c.web.Exchange(request)
+}
+
+// newRequest returns the HTTP request for a port that the templates of r give with the data view.
+func (c *client) newRequest(ctx context.Context, port string, r *Request, view any) (*http.Request, error) {
+	target, err := r.path.fill(view)
+	if err != nil {
+		return nil, err
 	}
 	body, err := r.body.fill(view)
 	if err != nil {
-		return nil, nil, histories.InHarness(err)
+		return nil, err
 	}
-	return c.exchange(ctx, r.Method, port, target, body)
-}
-
-// exchange sends a request once.
-func (c *client) exchange(ctx context.Context, method, port, target, body string) (*http.Response, []byte, error) {
-	request, err := http.NewRequestWithContext(ctx, method, "http://"+c.dial(port)+target, strings.NewReader(body))
+	request, err := http.NewRequestWithContext(ctx, r.Method, "http://"+c.dial(port)+target, strings.NewReader(body))
 	if err != nil {
-		return nil, nil, histories.InHarness(err)
+		return nil, err
 	}
 	for name, value := range c.spec.Client.Headers {
 		request.Header.Set(name, secrets.Expand(value))
 	}
-	response, data, err := c.web.Exchange(request)
-	return response, data, err
+	return request, nil
+}
+
+// completed returns an operation with its number and its Raft group.
+func (c *client) completed(o operation) (_ operation, err error) {
+	if c.requests != nil {
+		o.Request = c.requests.Add(1)
+	}
+	o.Group, err = c.spec.groupOf(o.firstKey())
+	return o, err
 }
 
 // perform sends a request once and applies the answer rules.
 func (c *client) perform(ctx context.Context, r *Request, o operation) (histories.Reply, error) {
-	if c.requests != nil {
-		o.Request = c.requests.Add(1)
-	}
-	var err error
-	if o.Group, err = c.spec.groupOf(o.firstKey()); err != nil {
+	o, err := c.completed(o)
+	if err != nil {
 		return histories.Reply{}, histories.InHarness(err)
 	}
 	response, data, err := c.send(ctx, r, o)
@@ -182,7 +193,7 @@ func (a *Answer) matches(status int, answer *httpAnswer) bool {
 	if a.If == "" {
 		return true
 	}
-	text, err := a.condition.fill(conditionView{operation: answer.to, Answer: decode(answer.data)})
+	text, err := a.condition.fill(conditionView{operation: answer.to, Answer: decode(answer.data), Event: answer.event})
 	return err == nil && strings.TrimSpace(text) == "true"
 }
 

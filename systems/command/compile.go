@@ -111,7 +111,8 @@ func (s *Spec) compileNode() (err error) {
 
 func (s *Spec) compileRequests() (err error) {
 	c := &s.Client
-	requests := c.Get != nil || c.GetStale != nil || c.Put != nil || c.CAS != nil || c.Operations != nil
+	requests := c.Get != nil || c.GetStale != nil || c.Put != nil || c.CAS != nil || c.Operations != nil ||
+		c.Delete != nil || c.Watch != nil
 	switch {
 	case len(s.Client.Program) > 0 && requests:
 		return errors.New("client: want either a program or requests")
@@ -122,6 +123,8 @@ func (s *Spec) compileRequests() (err error) {
 			"workloads")
 	case len(s.Client.Program) == 0 && s.Client.Swaps != nil:
 		return errors.New("client.swaps: only a program has this key; client.cas is the request of a compare-and-swap")
+	case len(s.Client.Program) == 0 && (c.Deletes || c.Watches):
+		return errors.New("client: only a program has the keys deletes and watches; delete and watch are the requests")
 	case len(s.Client.Program) == 0 && s.Status != nil && s.Status.Program:
 		return errors.New("status.program: want client.program too")
 	case len(s.Client.Program) == 0 && s.State != nil && s.State.Program:
@@ -145,8 +148,10 @@ func (s *Spec) compileRequests() (err error) {
 			return err
 		}
 	}
-	if err := s.Client.compileOperations(); err != nil {
-		return err
+	for _, compile := range []func() error{c.compileOperations, c.compileDelete, s.compileWatch} {
+		if err := compile(); err != nil {
+			return err
+		}
 	}
 	if s.Status != nil {
 		if err := s.Status.compile(s); err != nil {
@@ -281,13 +286,17 @@ func (r *Request) compileAnswers(name string) (err error) {
 		a, where := &r.Answers[i], fmt.Sprintf("%s.answers[%d]", name, i)
 		switch a.Means {
 		case meansOK, meansNotFound, meansRefused, meansNotLeader, meansFail, meansUnknown:
+		case meansCompacted:
+			if returns != changes {
+				return fmt.Errorf("%s.means: only an answer to client.watch can mean %s", where, a.Means)
+			}
 		default:
 			return fmt.Errorf("%s.means: %q: want ok, not-found, refused, not-leader, fail or unknown", where, a.Means)
 		}
 		if a.Leader != "" && a.Means != meansNotLeader {
 			return fmt.Errorf("%s.leader: only a rule with means: not-leader can select the leader", where)
 		}
-		if a.Means == meansOK && returns != nothing && name != "client.cas" && a.Value == "" {
+		if a.Means == meansOK && returns != nothing && returns != changes && name != "client.cas" && a.Value == "" {
 			return fmt.Errorf("%s.value: want the path of the value in the answer", where)
 		}
 		if a.Value != "" && returns == nothing {

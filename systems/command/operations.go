@@ -18,6 +18,7 @@ const (
 	list           // of numbers
 	numbers        // a transaction: the result of each read is a number
 	lists          // a transaction: the result of each read is a list
+	changes        // of a watch
 	nothing
 )
 
@@ -61,12 +62,17 @@ func (c *Requests) compileOperations() error {
 }
 
 // PerformsAll reports whether the file describes the operations of a workload.
-func (c *client) PerformsAll(workload string) bool { return c.spec.Client.Operations[workload] != nil }
+func (c *client) PerformsAll(workload string) bool {
+	return c.spec.Client.Operations[workload] != nil || workload == watchWorkload && c.spec.Watches()
+}
 
 // PerformByName performs an operation of a workload with the request in the file.
 func (c *client) PerformByName(
 	ctx context.Context, workload, f, key string, value histories.Value,
 ) (histories.Reply, error) {
+	if workload == watchWorkload && c.spec.Watches() {
+		return performOnSpace(ctx, c, f, key, value)
+	}
 	r := c.spec.Client.Operations[workload][f]
 	if r == nil {
 		err := fmt.Errorf("the file of %s has no request for %s of the workload %s", c.spec.Name, f, workload)

@@ -137,13 +137,16 @@ func (c *programClient) CompareAndSwap(
 
 // PerformsAll reports whether the file lists the workload.
 func (c *programClient) PerformsAll(workload string) bool {
-	return slices.Contains(c.spec.Client.Workloads, workload)
+	return slices.Contains(c.spec.Client.Workloads, workload) || workload == watchWorkload && c.spec.Watches()
 }
 
 // PerformByName sends an operation to the program and returns its answer.
 func (c *programClient) PerformByName(
-	ctx context.Context, _, f, key string, value histories.Value,
+	ctx context.Context, workload, f, key string, value histories.Value,
 ) (histories.Reply, error) {
+	if workload == watchWorkload && c.spec.Watches() {
+		return performOnSpace(ctx, c, f, key, value)
+	}
 	return c.perform(ctx, request{F: f, Key: key, Value: value})
 }
 
@@ -300,6 +303,10 @@ func (c *programClient) read(r request, line []byte) (histories.Reply, error) {
 		return histories.Reply{}, &histories.Refusal{Found: value, Said: a.Value != nil, Revision: a.Revision}
 	case meansNotLeader:
 		return histories.Reply{}, &histories.NotLeader{Leader: c.nodeAt(a.Leader), Answer: a.Error}
+	case meansCompacted:
+		if r.F == "watch" {
+			return histories.Reply{}, compacted(a.Revision)
+		}
 	case "not-sent":
 		return histories.Reply{}, fmt.Errorf("%w: %w", histories.ErrNotSent, said)
 	case "info":

@@ -21,6 +21,7 @@ type httpAnswer struct {
 	header http.Header
 	groups [][]byte // matches of the rule's regular expression
 	to     operation
+	event  string // the type of a server-sent event
 	// element is the decoded part of an answer about one of several Raft groups. It replaces data.
 	element any
 }

@@ -144,6 +144,9 @@ type Requests struct {
 	Workloads []string `yaml:"workloads"`
 	// Swaps says whether the program performs compare-and-swaps. Nil: it gets none, and a run says so.
 	Swaps *bool `yaml:"swaps,omitempty"`
+	// Deletes and Watches are true if the program deletes keys, and if it watches them.
+	Deletes bool `yaml:"deletes,omitempty"`
+	Watches bool `yaml:"watches,omitempty"`
 
 	program []textTemplate
 	port    textTemplate
@@ -156,6 +159,10 @@ type Requests struct {
 	GetStale *Request `yaml:"get-stale"`
 	Put      *Request `yaml:"put"`
 	CAS      *Request `yaml:"cas"`
+	// Delete removes a key. Its answer means "not-found" if the key did not exist.
+	Delete *Request `yaml:"delete,omitempty"`
+	// Watch is the request of the workload "watch", which also uses Get, Put and Delete.
+	Watch *Watch `yaml:"watch,omitempty"`
 	// Operations are the requests for the operations of other workloads, by the names of the workload and of the
 	// operation in a history.
 	Operations map[string]map[string]*Request `yaml:"operations,omitempty"`
@@ -182,7 +189,7 @@ type Answer struct {
 	If string `yaml:"if"`
 	// Means is "ok", "not-found" (ok, the key has no value), "refused" (a compare-and-swap that found another
 	// value), "not-leader" (had no effect and never will, but another node can execute it), "fail" (had no
-	// effect and never will) or "unknown" (indeterminate).
+	// effect and never will) or "unknown" (indeterminate). A [Watch] also has "compacted".
 	Means string `yaml:"means"`
 	// Leader selects the leader in an answer that means not-leader: a node's name, its address or a URL. The
 	// default is the header Location.

@@ -223,7 +223,8 @@ func (p Peer) Dial(port string) (string, error) {
 // conditionView is the data of a rule's condition: the operation and its answer.
 type conditionView struct {
 	operation
-	Answer any // decoded JSON, or a string
+	Answer any    // decoded JSON, or a string
+	Event  string // the type of a server-sent event
 }
 
 // clientView is the data of the templates of a client program.

@@ -52,6 +52,17 @@ type Workload struct {
 	limits  rolling.Limits
 	watched bool
 	nodes   []string // between which watchers move
+	options WatchOptions
+}
+
+// WatchOptions adapt the workload "watch" to a system.
+type WatchOptions struct {
+	// Future lets some watches begin at a revision that no change has reached yet.
+	Future bool
+	// SingleItems is for a system without ranges of keys: a read has one item, and so has a delete.
+	SingleItems bool
+	// NoDeletes is for a system that cannot delete: puts replace the deletes.
+	NoDeletes bool
 }
 
 var _ workloads.Workload = (*Workload)(nil)
@@ -66,8 +77,13 @@ func New(limits rolling.Limits) (*Workload, error) {
 // changes. If a watcher gets no changes, every other thread continues at the next node; with nil nodes,
 // none does.
 func NewWatch(limits rolling.Limits, nodes []string) (*Workload, error) {
+	return NewWatchWith(limits, nodes, WatchOptions{})
+}
+
+// NewWatchWith is [NewWatch] with options.
+func NewWatchWith(limits rolling.Limits, nodes []string, options WatchOptions) (*Workload, error) {
 	return newWorkload(&Workload{
-		limits: limits.Or(rolling.Limits{Keys: 2, Ops: 1000, Unknown: 100}), watched: true, nodes: nodes,
+		limits: limits.Or(rolling.Limits{Keys: 2, Ops: 1000, Unknown: 100}), watched: true, nodes: nodes, options: options,
 	})
 }
 
@@ -148,6 +164,7 @@ type generator struct {
 	workload *Workload
 	dice     rolling.Dice
 	keys     *rolling.Keys
+	newest   position // of the last acknowledged change
 }
 
 // Next returns the thread's next operation. It never waits and never ends.
@@ -157,11 +174,15 @@ func (g *generator) Next(now workloads.Moment) workloads.Step {
 	k := g.keys.At(slot)
 	k.Use()
 	from, to := min(item, other), max(item, other)+1
+	options := g.workload.options
+	if options.SingleItems {
+		from, to = item, item+1
+	}
 	op := workloads.Op{Key: k.Name}
 	switch {
-	case dice < 45:
+	case dice < 45, dice < 58 && options.NoDeletes:
 		op.F, op.Value = Put, histories.Ints(item, k.Next())
-	case dice < 55:
+	case dice < 55, dice < 58 && options.SingleItems:
 		op.F, op.Value = Delete, histories.Int(item)
 	case dice < 58:
 		op.F, op.Value = DeleteRange, histories.Ints(from, to)
@@ -171,14 +192,22 @@ func (g *generator) Next(now workloads.Moment) workloads.Step {
 	return workloads.Perform(op)
 }
 
-// Completed counts indeterminate changes.
-func (g *generator) Completed(op histories.Operation) { g.keys.Completed(op, Range) }
+// Completed counts indeterminate changes, and notes the revision of an acknowledged put.
+func (g *generator) Completed(op histories.Operation) {
+	g.keys.Completed(op, Range)
+	if op.F == Put && op.Type == histories.OK {
+		g.newest = position{space: op.Key, revision: op.Revision}
+	}
+}
 
-// Final returns complete reads of the spaces in use and of the last replaced ones.
+// Final returns reads of the spaces in use and of the last replaced ones.
 func (g *generator) Final() []workloads.Op {
 	ops := g.keys.Final(Range)
 	for i := range ops {
 		ops[i].Value = histories.Ints(0, Items)
+		if item := int64(i % Items); g.workload.options.SingleItems {
+			ops[i].Value = histories.Ints(item, item+1)
+		}
 	}
 	return ops
 }
@@ -207,6 +236,13 @@ const maxIdle = 2
 // from the oldest one that is not compacted. Bugs in watches have occurred there.
 const restartEvery = 100
 
+// With [WatchOptions].Future, a moving thread skips up to maxSkipped revisions beyond the newest one, after skipEvery
+// watches on average. The node must then withhold the changes in between.
+const (
+	skipEvery  = 50
+	maxSkipped = 64
+)
+
 func (w *watcher) Next(now workloads.Moment) workloads.Step {
 	s := w.at[now.Thread]
 	if s != nil && s.idle >= maxIdle && w.spaces.keys.InUse(s.space) {
@@ -219,6 +255,11 @@ func (w *watcher) Next(now workloads.Moment) workloads.Step {
 		slot := random.IntN(w.spaces.keys.Slots())
 		s = &position{space: w.spaces.keys.At(slot).Name}
 		w.at[now.Thread] = s
+	}
+	skips := w.spaces.workload.options.Future && now.Thread%2 == 1 && random.IntN(skipEvery) == 0
+	if newest := w.spaces.newest; skips && newest.revision > 0 {
+		s.space = newest.space
+		s.revision = newest.revision + 1 + random.Int64N(maxSkipped)
 	}
 	w.doing[now.Process] = s
 	op := workloads.Op{F: Watch, Key: s.space, Value: histories.Int(s.revision)}

@@ -46,6 +46,8 @@ func (g *generator) op(thread int) workloads.Op {
 		return workloads.Op{F: CAS, Key: k.Name, Value: histories.Ints(k.Seen, k.Next())}
 	case dice >= o.Reads+o.CAS+o.Writes:
 		return workloads.Op{F: Read, Key: k.Name, Stale: true}
+	case o.Deletes && dice >= o.Reads+o.CAS+o.Writes-(o.Writes+3)/4:
+		return workloads.Op{F: Delete, Key: k.Name}
 	default:
 		return workloads.Op{F: Write, Key: k.Name, Value: histories.Int(k.Next())}
 	}
@@ -59,6 +61,7 @@ func (g *generator) Completed(op histories.Operation) {
 	case op.Type == histories.Info && op.F != Read:
 		k.Crash()
 	case op.Type != histories.OK || op.Stale:
+	case op.F == Delete: // a compare-and-swap still expects the deleted value, which it must not find
 	case op.F == CAS:
 		if pair, ok := op.Input.Ints(); ok && len(pair) == 2 {
 			k.Seen = pair[1]

@@ -24,9 +24,11 @@ import (
 
 // The operations.
 const (
-	Read  = "read"  // returns the value; Nil if it was never written
+	Read  = "read"  // returns the value; Nil if it was never written, or deleted
 	Write = "write" // takes the value
 	CAS   = "cas"   // takes [expected, replacement]
+	// Delete takes nothing, and leaves the register without a value. It has a revision only if there was one.
+	Delete = "delete"
 )
 
 // Names of the workload's variants.
@@ -54,6 +56,8 @@ type Options struct {
 	Reads, Writes, CAS int
 	// Swapless reports that the system has no compare-and-swap: writes replace it.
 	Swapless bool
+	// Deletes replaces a quarter of the writes by deletes. The clients must be [Deleter]s.
+	Deletes bool
 	// Stale is the share of reads that may be stale; default 0.
 	Stale int
 	// Local uses stale reads for all reads without marking them, which detects a system that does not
@@ -163,7 +167,21 @@ type StaleStore interface {
 	GetStale(ctx context.Context, key string) (histories.Reply, error)
 }
 
-// Fits checks that a client is a [Store], and a [StaleStore] if the workload has stale reads.
+// Deleter is the additional interface for deletes.
+type Deleter interface {
+	// CanDelete reports whether the system deletes keys. It is also called on clients without a connection.
+	CanDelete() bool
+	// Delete removes a key, and also succeeds if it does not exist. The reply then has no revision.
+	Delete(ctx context.Context, key string) (histories.Reply, error)
+}
+
+// CanDelete reports whether a client deletes keys.
+func CanDelete(client any) bool {
+	deleter, ok := client.(Deleter)
+	return ok && deleter.CanDelete()
+}
+
+// Fits checks that a client is a [Store], and a [StaleStore] and a [Deleter] if the workload needs them.
 func (w *Workload) Fits(client any) error {
 	if _, ok := client.(Store); !ok {
 		return fmt.Errorf("the register workload needs get, put and compare-and-swap, which a %T does not support",
@@ -171,6 +189,9 @@ func (w *Workload) Fits(client any) error {
 	}
 	if _, ok := client.(StaleStore); !ok && (w.options.Stale > 0 || w.options.Local) {
 		return fmt.Errorf("the %s workload needs stale reads, which a %T does not support", w.options.Name, client)
+	}
+	if w.options.Deletes && !CanDelete(client) {
+		return fmt.Errorf("the %s workload is to delete keys, which a %T does not support", w.options.Name, client)
 	}
 	return nil
 }
@@ -195,6 +216,10 @@ func (w *Workload) Perform(ctx context.Context, client any, op workloads.Op) (hi
 	case CAS:
 		if pair, ok := op.Value.Ints(); ok && len(pair) == 2 {
 			return store.CompareAndSwap(ctx, op.Key, pair[0], pair[1])
+		}
+	case Delete:
+		if deleter, ok := client.(Deleter); ok {
+			return deleter.Delete(ctx, op.Key)
 		}
 	}
 	return histories.Reply{}, histories.InHarness(fmt.Errorf("%s %s %s: not an operation of the register workload",

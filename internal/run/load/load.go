@@ -24,7 +24,9 @@ type Options struct {
 	Keys, OpsPerKey int
 	Zipfian         bool // a few keys get most operations
 	Swapless        bool // the system has no compare-and-swap
+	Deletes         bool // the register workloads delete keys too
 	ValueSize       int64
+	Watch           ranges.WatchOptions
 	Placement       *Placement `json:"-"` // nil: the system has one Raft group
 }
 
@@ -65,6 +67,7 @@ func registers(name string) func(Options) (workloads.Workload, error) {
 	return func(o Options) (workloads.Workload, error) {
 		options := register.OptionsOf(name, o.Keys, o.OpsPerKey, o.Nodes)
 		options.Swapless = o.Swapless
+		options.Deletes = o.Deletes
 		options.Zipfian = o.Zipfian
 		options.ValueSize = o.ValueSize
 		options.Chooser = o.Placement.chooser()
@@ -75,7 +78,7 @@ func registers(name string) func(Options) (workloads.Workload, error) {
 // newWatch uses each key space for many operations, so that a watch lasts longer than a fault.
 func newWatch(o Options) (workloads.Workload, error) {
 	ops := max(o.OpsPerKey, minWatchOps)
-	return ranges.NewWatch(rolling.Limits{Ops: ops, Unknown: ops / 10}, o.Nodes)
+	return ranges.NewWatchWith(rolling.Limits{Ops: ops, Unknown: ops / 10}, o.Nodes, o.Watch)
 }
 
 const minWatchOps = 1000
