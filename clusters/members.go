@@ -14,6 +14,17 @@ type MemberChange struct {
 	Node string
 }
 
+// MemberLimits are the changes that a system cannot make. The zero value has no limits.
+type MemberLimits struct {
+	NoRemoval  bool // a member can be removed only together with the addition of its replacement, if at all
+	NoLearners bool // a node is added only as a voter
+	NoDemotion bool // a voter cannot become a learner
+	NoTransfer bool // the leadership cannot be transferred
+	// JoinsByItself is true if a node without data asks the cluster to add it. It is then started before the change, which
+	// only waits until the node is a member.
+	JoinsByItself bool
+}
+
 // MemberOp is the kind of a change.
 type MemberOp string
 

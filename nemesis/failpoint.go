@@ -68,7 +68,7 @@ func (i *Injector) exits(ctx context.Context, node string, step int) bool {
 		if i.processes.AdoptExit(ctx, node, step) || i.processes.DownBy(node) != 0 {
 			return true
 		}
-		if !control.Sleep(ctx, freePoll) {
+		if !control.Sleep(ctx, leaderPoll) {
 			return false
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/nemesis/internal/catalog"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
@@ -52,8 +53,9 @@ func init() {
 		changeClock{}, hostClock{},
 		limitCPU, limitMemory, limitFiles, limitProcesses, limitIO,
 		failDisk{}, failPower{}, killAtWrite{}, damageFiles{},
-		remove{}, addMember{}, demote{}, promote{}, replace{}, transfer{}, churn{},
-		maintain{},
+		requested{catalog.Remove{}}, requested{catalog.RemoveRunning{}}, requested{catalog.AddMember{}},
+		requested{catalog.Demote{}}, requested{catalog.Promote{}}, requested{catalog.Replace{}},
+		requested{catalog.Transfer{}}, requested{catalog.Churn{}}, requested{catalog.Maintain{}},
 		upgrade{}, failpoint{},
 		hold{},
 		readdress{},

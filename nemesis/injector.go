@@ -14,9 +14,11 @@ import (
 	"github.com/capsize-raft/capsize/nemesis/agent/disk"
 	"github.com/capsize-raft/capsize/nemesis/agent/limits"
 	"github.com/capsize-raft/capsize/nemesis/control"
+	"github.com/capsize-raft/capsize/nemesis/internal/each"
 	"github.com/capsize-raft/capsize/nemesis/membership"
 	"github.com/capsize-raft/capsize/nemesis/network"
 	"github.com/capsize-raft/capsize/nemesis/processes"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
 // Injector applies faults. Several steps may act on the same node or link; the injector knows all that are active, so
@@ -41,7 +43,7 @@ type Injector struct {
 
 	active     func() []Planned // steps, of all faults
 	clock      func(ctx context.Context, node string) (time.Time, error)
-	maintain   func(ctx context.Context, node string) error // nil: the system has no such interface
+	procedures map[string]schedule.Procedure // by the names of their faults
 	readyLimit time.Duration
 	writeSize  int64
 }
@@ -54,7 +56,7 @@ type Effects = Injector
 func newInjector(c Config, active func() []Planned) *Injector {
 	i := &Injector{
 		controller: c.Controller, specs: c.Processes, network: network.New(c.Controller, c.Nodes),
-		active: active, clock: c.Clock, maintain: c.Maintain, readyLimit: c.ReadyLimit, releases: c.Releases,
+		active: active, clock: c.Clock, readyLimit: c.ReadyLimit, releases: c.Releases,
 		failpoints: c.Failpoints, writeSize: c.WriteSize, process: c.Process,
 	}
 	i.processes = processes.New(processes.Config{
@@ -64,6 +66,7 @@ func newInjector(c Config, active func() []Planned) *Injector {
 		Started: func(string) { i.members.NoteRestart() }, Ended: i.endLimits,
 	})
 	i.members = membership.New(c.Members, c.Nodes, i.processes, c.Ready)
+	i.procedures = i.newProcedures(c)
 	i.clocks = newLayers(c.Nodes, func(
 		ctx context.Context, node string, all []agent.ClockLayer,
 	) (agent.ClockReply, error) {
@@ -201,22 +204,8 @@ func (i *Injector) onEachUp(p Planned, do func(node string) (line string, err er
 // onEach calls do for several nodes at the same time. The proof has the lines in the order of the nodes.
 func onEach(nodes []string, do func(node string) (line string, err error)) (Proof, error) {
 	began := time.Now()
-	var mu sync.Mutex
-	lines := make(map[string]string)
-	err := control.Parallel(nodes, func(node string) error {
-		line, err := do(node)
-		mu.Lock()
-		defer mu.Unlock()
-		lines[node] = line
-		return err
-	})
-	proof := Proof{Took: time.Since(began)}
-	for _, node := range nodes {
-		if lines[node] != "" {
-			proof.Lines = append(proof.Lines, lines[node])
-		}
-	}
-	return proof, err
+	lines, err := each.Lines(nodes, do)
+	return Proof{Took: time.Since(began), Lines: lines}, err
 }
 
 // restore restarts what a step has ended, and adds that to the proof.

@@ -63,6 +63,8 @@ type Config struct {
 	Members Members
 	// Maintain runs a node's own maintenance; nil likewise.
 	Maintain func(ctx context.Context, node string) error
+	// Maintenance replaces Maintain for a system with several actions. It has them by name.
+	Maintenance map[string]func(ctx context.Context, node string) error
 	// Releases are for the fault upgrade; nil if only one is installed.
 	Releases Releases
 	// Failpoints returns the address of a node's failpoints, which it serves as gofail does. Nil: the system has none.

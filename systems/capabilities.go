@@ -69,6 +69,11 @@ type Capabilities struct {
 	SingleChanges bool
 	// Demotes is true for a Membership with SingleChanges that can demote a voter nevertheless.
 	Demotes bool
+	// MemberLimits are the other changes that Membership cannot make.
+	MemberLimits clusters.MemberLimits
+	// RemovedMayRun is true if a node that was removed may keep running with its data, so that the fault remove-running
+	// applies.
+	RemovedMayRun bool
 	// JoinErrors matches the log lines with which a correct node may exit while it joins the cluster, because the
 	// members that it was started with are outdated or do not answer. The node is then started again. Nil: none.
 	JoinErrors *regexp.Regexp
@@ -89,6 +94,8 @@ type Capabilities struct {
 	// Maintain runs a node's own maintenance, such as compaction or defragmentation, and returns when it has
 	// finished. Clients must not notice it.
 	Maintain func(ctx context.Context, c clusters.Cluster, node string) error
+	// Maintenance replaces Maintain for a system with several such actions. It has them by name.
+	Maintenance map[string]func(ctx context.Context, c clusters.Cluster, node string) error
 
 	// OneAddress is true for systems whose nodes advertise one address to all peers and clients, which rules
 	// out a proxy between two nodes. On a single machine each node then needs its own IP address.

@@ -1,7 +1,7 @@
 package deploy
 
 import (
-	"context"
+	"slices"
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/run/phases"
@@ -33,27 +33,8 @@ func (m members) Joining(node, through string) clusters.Process {
 
 // addMembership adds the faults that use an interface of the system to what the agents support.
 func (d *Deployment) addMembership(survey schedule.Survey) {
-	ability := agent.Ability{Name: schedule.Membership, How: "the system's own interface"}
-	if d.Can.Membership == nil {
-		ability.How, ability.Why = "", d.System.Name()+" has no interface for membership changes"
-	}
-	joint := ability
-	joint.Name = schedule.JointMembership
-	if d.Can.SingleChanges {
-		joint.How, joint.Why = "", d.System.Name()+" changes one member at a time"
-	}
-	demotion := ability
-	demotion.Name = schedule.Demotion
-	if d.Can.SingleChanges && !d.Can.Demotes {
-		demotion.How, demotion.Why = "", d.System.Name()+" cannot demote a voter"
-	}
-	maintenance := ability
-	maintenance.Name, maintenance.How, maintenance.Why = schedule.Maintenance, "the system's own interface", ""
-	if d.Can.Maintain == nil {
-		maintenance.How, maintenance.Why = "", d.System.Name()+" has no interface for maintenance"
-	}
-	failpoints := ability
-	failpoints.Name, failpoints.How, failpoints.Why = schedule.Failpoints, "the system's own interface", ""
+	own := phases.Abilities(d.System.Name(), &d.Can)
+	failpoints := agent.Ability{Name: schedule.Failpoints, How: "the system's own interface"}
 	if d.Can.Failpoints == nil {
 		failpoints.How, failpoints.Why = "", d.System.Name()+" has no failpoints here"
 	}
@@ -65,16 +46,8 @@ func (d *Deployment) addMembership(survey schedule.Survey) {
 		addresses.How, addresses.Why = "", "addresses cannot change here: use --cluster netns, docker or kubernetes"
 	}
 	for node := range survey {
-		survey[node] = append(survey[node], ability, joint, demotion, maintenance, failpoints, upgrades, addresses)
+		survey[node] = append(slices.Concat(survey[node], own), failpoints, upgrades, addresses)
 	}
-}
-
-// maintain returns the system's maintenance function; nil if it has none.
-func (d *Deployment) maintain() func(ctx context.Context, node string) error {
-	if d.Can.Maintain == nil {
-		return nil
-	}
-	return func(ctx context.Context, node string) error { return d.Can.Maintain(ctx, d.Cluster, node) }
 }
 
 // failpoints returns where a node's failpoints can be set; nil if the system has none.

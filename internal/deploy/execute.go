@@ -245,8 +245,9 @@ func (d *Deployment) nemesisConfig() nemesis.Config {
 		WriteSize: phases.WriteSize(d.plan.Clients, d.plan.ValueSize),
 		Clock:     d.nodeClock(),
 		Ready:     d.unlessBroken(d.Phases.Serves), ReadyLimit: d.plan.ReadyLimit, CatchUp: d.Phases.CatchUp,
-		Members: d.members(), Maintain: d.maintain(), Releases: d.releases.forNemesis(), Failpoints: d.failpoints(),
-		Log: d.record.Recorder,
-		Say: d.progress.Say,
+		Members: d.members(), Maintenance: d.Phases.Maintenance(), Releases: d.releases.forNemesis(),
+		Failpoints: d.failpoints(),
+		Log:        d.record.Recorder,
+		Say:        d.progress.Say,
 	}
 }

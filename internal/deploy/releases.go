@@ -71,6 +71,9 @@ func (d *Deployment) installReleases(ctx context.Context) error {
 			return fmt.Errorf("prepare the release %s: %w", name, err)
 		}
 		r.installed[name] = release
+		if release.can.UseCommands != nil {
+			release.can.UseCommands(d.output)
+		}
 		if d.Can.ExpectRelease != nil {
 			d.Can.ExpectRelease(release.version)
 		}

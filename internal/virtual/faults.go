@@ -1,8 +1,11 @@
 package virtual
 
 import (
+	"slices"
+
 	"github.com/capsize-raft/capsize/internal/base/damage"
 	"github.com/capsize-raft/capsize/internal/base/faultspec"
+	"github.com/capsize-raft/capsize/internal/run/phases"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/simulation/faults"
 )
@@ -20,15 +23,24 @@ var abilities = faults.Cluster{
 
 // Simulates reports whether a fault exists in virtual time, for a system that has what it needs.
 func Simulates(fault schedule.Fault, params schedule.Params) bool {
-	return abilities.Supports(fault.About().Name, params)
+	return isProcedure(fault.About()) || abilities.Supports(fault.About().Name, params)
+}
+
+// isProcedure reports whether package simulator performs a fault with requests to the system.
+func isProcedure(about schedule.About) bool {
+	return about.ChangesMembers() || slices.Contains(about.Abilities(), schedule.Maintenance)
 }
 
 // FaultsOf returns the function that reports whether a system has a fault in virtual time.
 func FaultsOf(s *System) func(schedule.Fault, schedule.Params) bool {
 	canStop := len(s.Stop) == 0 || s.HasPackage(s.Stop)
+	own := schedule.Survey{"": phases.Abilities(s.Adapter.Name(), &s.Can)}
 	return func(fault schedule.Fault, params schedule.Params) bool {
-		name := fault.About().Name
+		about := fault.About()
+		name := about.Name
 		switch {
+		case isProcedure(about):
+			return own.Support(about, params).Works && (s.Data != "" || !about.Effect.Rejoins)
 		case name == "readdress" && !s.Can.PeersByName:
 			return false
 		case !canStop && (name == "term" || params.Is("signal", "term")):

@@ -22,6 +22,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/wait"
 	"github.com/capsize-raft/capsize/nemesis/agent"
 	"github.com/capsize-raft/capsize/nemesis/agent/packets"
+	"github.com/capsize-raft/capsize/nemesis/internal/each"
 )
 
 // Controller has a session with the agent of each node. When it ends, by Close or because this program dies, the agents
@@ -423,15 +424,7 @@ func (c *Controller) everywhere(do func(node string) error) error { return Paral
 
 // Parallel calls do for several nodes at the same time, waits for all, and returns their errors in the order of the
 // nodes.
-func Parallel(nodes []string, do func(node string) error) error {
-	problems := make([]error, len(nodes))
-	var work sync.WaitGroup
-	for i, node := range nodes {
-		work.Go(func() { problems[i] = do(node) })
-	}
-	work.Wait()
-	return errors.Join(problems...)
-}
+func Parallel(nodes []string, do func(node string) error) error { return each.Do(nodes, do) }
 
 // Sleep waits for d, and reports whether ctx is still live.
 func Sleep(ctx context.Context, d time.Duration) bool { return wait.Sleep(ctx, d) }

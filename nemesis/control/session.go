@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/capsize-raft/capsize/internal/base/stall"
 	"github.com/capsize-raft/capsize/nemesis/agent"
 )
 
@@ -33,7 +34,7 @@ func (e *LostError) Error() string { return fmt.Sprintf("%s was lost: %v", e.Wha
 func (e *LostError) Unwrap() error { return e.Err }
 
 // ErrEnded: the process had already exited, so a signal had no effect.
-var ErrEnded = errors.New("the process has ended")
+var ErrEnded = stall.ErrEnded
 
 // ErrFutile matches the error of a fault that cannot take effect on a node as it is set up, whatever other faults are
 // active. For example, the node ignores the signal, or runs as a user whom the agent cannot reach.

@@ -12,7 +12,8 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/faultspec"
 	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/nemesis/control"
+	"github.com/capsize-raft/capsize/internal/base/wait"
+	"github.com/capsize-raft/capsize/nemesis/internal/each"
 )
 
 func memberOf(list []clusters.Member, node string) (clusters.Member, bool) {
@@ -83,7 +84,7 @@ func (m *Members) await(ctx context.Context, goal string, met condition) ([]clus
 				return view.list, nil
 			}
 		}
-		if !control.Sleep(ctx, poll) {
+		if !wait.Sleep(ctx, poll) {
 			return nil, fmt.Errorf("no majority of the voters lists %s (%w): %s", goal, ctx.Err(), strings.Join(views, "; "))
 		}
 	}
@@ -154,7 +155,7 @@ func (m *Members) anyReady(ctx context.Context) (string, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	ready := make(chan string, len(m.names))
-	err := control.Parallel(m.names, func(node string) error {
+	err := each.Do(m.names, func(node string) error {
 		err := m.ready(ctx, node)
 		if err == nil {
 			ready <- node

@@ -40,6 +40,11 @@ type System interface {
 	Joining(node, through string) clusters.Process
 }
 
+// Limited is a [System] that cannot make every change.
+type Limited interface {
+	Limits() clusters.MemberLimits
+}
+
 // Processes ends and restarts the nodes' processes. Each function is that of package processes.
 type Processes interface {
 	TakeOver(ctx context.Context, node string, step int) (string, error)
@@ -65,6 +70,7 @@ const (
 // Members are the members of the cluster, and what the active steps want them to be.
 type Members struct {
 	system    System // nil: there is none
+	limits    clusters.MemberLimits
 	processes Processes
 	names     []string
 	ready     func(ctx context.Context, node string) error
@@ -89,7 +95,9 @@ type node struct {
 	// to join, and must not run while the cluster lists it as that member: it would vote again in terms in which it has
 	// voted.
 	forgotten uint64
-	claims    []claim
+	// joining: it was started without data to ask the cluster to add it, and has not been removed since.
+	joining bool
+	claims  []claim
 }
 
 // claim is what an active step wants a node to be.
@@ -108,6 +116,9 @@ func New(
 ) *Members {
 	m := &Members{
 		system: system, processes: processes, names: nodes, ready: ready, turn: make(turn, 1), nodes: make(map[string]*node),
+	}
+	if limited, ok := system.(Limited); ok {
+		m.limits = limited.Limits()
 	}
 	for _, name := range nodes {
 		m.nodes[name] = new(node)

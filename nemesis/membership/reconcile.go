@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/clusters"
-	"github.com/capsize-raft/capsize/nemesis/control"
+	"github.com/capsize-raft/capsize/internal/base/wait"
 )
 
 // Request is a step that changes what nodes are.
@@ -16,13 +16,15 @@ type Request struct {
 	MinVoters int  // that must be left
 	AsVoter   bool // a removed node is added as a voter at once, instead of a learner
 	Replace   bool // a member that lost its data is removed and added in one change
+	// KeepRunning: the process of a removed node is not ended before the node is added again.
+	KeepRunning bool
 }
 
 // action is what brings a node closer to what it should be.
 type action uint8
 
 const (
-	wait          action = iota // a change of its vote is under way
+	awaitJoint    action = iota // a change of its vote is under way
 	remove                      // from the cluster, and end its process
 	add                         // to the cluster, without its data
 	replaceMember               // that the cluster still lists, but whose data was put aside
@@ -36,7 +38,7 @@ func (n *node) next(joint bool) action {
 	want, _ := n.wanted()
 	switch {
 	case joint:
-		return wait
+		return awaitJoint
 	case want == Removed:
 		return remove
 	case n.listed == Removed:
@@ -76,7 +78,7 @@ func (m *Members) reconcile(ctx context.Context, name string, r Request) (outcom
 		if err != nil && (last == nil || ctx.Err() == nil) {
 			last = err // the error of a try that ctx has ended is less useful than the one before
 		}
-		if !control.Sleep(ctx, poll) {
+		if !wait.Sleep(ctx, poll) {
 			return o, errors.Join(last, ctx.Err())
 		}
 	}
@@ -100,7 +102,7 @@ func (m *Members) reconcileOnce(ctx context.Context, name string, r Request, o *
 	}
 	o.list = list
 	switch action := state.next(o.after.Joint); action {
-	case wait:
+	case awaitJoint:
 		return false, fmt.Errorf("a change of the vote of %s is under way", name)
 	case remove:
 		return m.remove(ctx, name, r, o)
@@ -129,27 +131,50 @@ func (m *Members) remove(ctx context.Context, name string, r Request, o *outcome
 		m.note(name, list)
 		o.list, o.after = list, clusters.Member{}
 	}
+	m.node(name, func(n *node) { n.joining = false })
+	if r.KeepRunning && m.processes.DownBy(name) == 0 {
+		o.process = name + ": its process is left running, with its data"
+		return true, nil
+	}
 	o.process, err = m.processes.TakeOver(ctx, name, r.Step)
 	return err == nil, err
 }
 
 // add adds a node without its data. Its process is started when it is listed, as after a change without an answer.
 func (m *Members) add(ctx context.Context, name string, r Request) error {
-	if err := m.forget(ctx, name, r.Step); err != nil {
+	prepare := m.forget
+	if m.limits.JoinsByItself {
+		prepare = m.startJoining
+	}
+	if err := prepare(ctx, name, r.Step); err != nil {
 		return err
 	}
 	op := clusters.AddLearner
-	if r.AsVoter {
+	if r.AsVoter || m.limits.NoLearners {
 		op = clusters.AddVoter
 	}
 	_, err := m.change(ctx, name, listed(name), clusters.MemberChange{Op: op, Node: name})
 	return err
 }
 
+// startJoining starts a node without its data that asks the cluster itself to be added. It may be added at any moment
+// from then on, so a later attempt must leave its new data alone, and only starts it again if it has given up.
+func (m *Members) startJoining(ctx context.Context, name string, step int) error {
+	if m.stateOf(name).joining {
+		m.processes.AdoptExit(ctx, name, step)
+	} else if err := m.forget(ctx, name, step); err != nil {
+		return err
+	}
+	m.node(name, func(n *node) { n.joining = true })
+	m.unsure, m.changed = true, true
+	return m.processes.Restart(ctx, name, step)
+}
+
 // replace removes a member whose data was put aside, and adds a new one in the same change if the request says so.
 func (m *Members) replace(ctx context.Context, name string, forgotten uint64, r Request) error {
 	remove := clusters.MemberChange{Op: clusters.RemoveMember, Node: name}
-	if !r.Replace {
+	if !r.Replace && !m.limits.NoRemoval {
+		m.node(name, func(n *node) { n.joining = false })
 		_, err := m.change(ctx, "no "+name, notListed(name), remove)
 		return err
 	}

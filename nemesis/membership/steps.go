@@ -7,7 +7,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/capsize-raft/capsize/nemesis/control"
+	"github.com/capsize-raft/capsize/internal/base/stall"
+	"github.com/capsize-raft/capsize/internal/base/wait"
+	"github.com/capsize-raft/capsize/nemesis/internal/each"
 )
 
 // This file has what the faults call. Each function returns the evidence that the node is what the step wants.
@@ -60,7 +62,7 @@ func (m *Members) Release(ctx context.Context, name string, r Request) (string, 
 	for try := 1; ; try++ {
 		line, err := m.apply(ctx, name, r)
 		// The members may have changed since the process was started with them: etcd exits then.
-		if !errors.Is(err, control.ErrEnded) || try == joinTries || m.stateOf(name).forgotten == 0 ||
+		if !errors.Is(err, stall.ErrEnded) || try == joinTries || m.stateOf(name).forgotten == 0 ||
 			!m.processes.AdoptExit(ctx, name, r.Step) {
 			return line, stalled(err, name)
 		}
@@ -69,10 +71,10 @@ func (m *Members) Release(ctx context.Context, name string, r Request) (string, 
 
 // stalled attributes an error to the system, unless an agent has failed.
 func stalled(err error, pending ...string) error {
-	if err == nil || errors.As(err, new(control.AgentError)) {
+	if err == nil || errors.As(err, new(stall.HarnessError)) {
 		return err
 	}
-	return &control.StallError{Pending: pending, Err: err}
+	return &stall.Error{Pending: pending, Err: err}
 }
 
 // Add adds a node that another step has removed, as a voter or a learner.
@@ -122,7 +124,7 @@ func (m *Members) claimFrom(ctx context.Context, name string, step int, from, wa
 			return nil
 		case by != 0 && present == want:
 			return fmt.Errorf("%s is %s already, by step %d", name, want, by)
-		case !control.Sleep(ctx, poll):
+		case !wait.Sleep(ctx, poll):
 			return fmt.Errorf("%s is not %s", name, from)
 		}
 	}
@@ -234,7 +236,7 @@ func (m *Members) ProveVoters(ctx context.Context) error {
 	if !changed {
 		return nil
 	}
-	return control.Parallel(m.names, func(name string) error {
+	return each.Do(m.names, func(name string) error {
 		_, err := m.Release(ctx, name, Request{Step: afterAll})
 		if !m.NeedsRelease(name, afterAll) {
 			return stalled(err) // the node was a voter when its last step was healed

@@ -65,13 +65,18 @@ type Card struct {
 
 // Abilities of the system under test. No agent has them: the harness adds them to its [Survey].
 const (
-	Membership      = "members"       // change the members of the cluster
-	JointMembership = "joint members" // change several at once
-	Demotion        = "demotion"      // take the vote of a member
-	Maintenance     = "maintenance"   // run a node's own maintenance
-	Upgrades        = "upgrades"      // run in another release, which is installed
-	Failpoints      = "failpoints"    // act at named places of its code
-	NewAddresses    = "new addresses" // find a peer by its name, on a cluster that can change addresses
+	Membership      = "members"         // change the members of the cluster
+	JointMembership = "joint members"   // change several at once
+	Demotion        = "demotion"        // take the vote of a member
+	Removal         = "removal"         // remove a member, and add it again
+	RunningRemoved  = "running removed" // leave the process of a removed member running
+	Learners        = "learners"        // add a member without a vote
+	Promotion       = "promotion"       // give a vote to a member
+	Transfers       = "transfers"       // transfer the leadership
+	Maintenance     = "maintenance"     // run a node's own maintenance
+	Upgrades        = "upgrades"        // run in another release, which is installed
+	Failpoints      = "failpoints"      // act at named places of its code
+	NewAddresses    = "new addresses"   // find a peer by its name, on a cluster that can change addresses
 )
 
 // GroupName returns the group of the fault.

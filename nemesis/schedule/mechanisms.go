@@ -34,6 +34,11 @@ var mechanisms = map[string][3]mechanism{
 	Maintenance:     everywhere("the system's own interface", ""),
 	JointMembership: everywhere("the system's own interface", ""),
 	Demotion:        everywhere("the system's own interface", ""),
+	Removal:         everywhere("the system's own interface", ""),
+	RunningRemoved:  everywhere("the system's own interface", ""),
+	Learners:        everywhere("the system's own interface", ""),
+	Promotion:       everywhere("the system's own interface", ""),
+	Transfers:       everywhere("the system's own interface", ""),
 	Upgrades:        everywhere("another program", "a release to upgrade to"),
 	Failpoints:      everywhere("gofail", "etcd with --system-version, or a system file"),
 	NewAddresses: {

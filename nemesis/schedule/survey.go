@@ -69,11 +69,17 @@ func abridge(why []string) string {
 	return first
 }
 
+// partOf has the abilities that a survey need not list, each with the one that then includes it.
+var partOf = map[string]string{Removal: Membership, Learners: Membership, Transfers: Membership, Promotion: Demotion}
+
 func find(abilities []faultspec.Ability, name string) faultspec.Ability {
 	for _, ability := range abilities {
 		if ability.Name == name {
 			return ability
 		}
+	}
+	if whole, isPart := partOf[name]; isPart {
+		return find(abilities, whole)
 	}
 	return faultspec.Ability{Name: name, Why: fmt.Sprintf("its agent does not know the ability %q", name)}
 }

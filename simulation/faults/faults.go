@@ -71,6 +71,8 @@ type Cluster struct {
 	Want func(node string, want Member)
 	// Member returns the evidence that a node is what it must be; nothing as long as it is not.
 	Member func(node string) string
+	// Procedures take precedence over Transfer, Want and Member.
+	Procedures Procedures
 }
 
 // Limits in virtual time: how long a step waits for a node of its target, and a transfer for its effect.
@@ -132,6 +134,7 @@ type step struct {
 	overAt  time.Duration
 	// losesData is for the next event of a step that damages files; see [histories.Fault].
 	losesData bool
+	running   *running // nil unless the step has a procedure, and has begun
 
 	claimed   int           // number of the claim of a step that changes the members
 	turn      int           // of the fault churn: half the number of the node, which is removed if it is even
@@ -191,6 +194,8 @@ func (n *Nemesis) HealAll(now time.Duration) {
 		switch {
 		case s.phase == active:
 			n.heal(s)
+		case s.phase == landing && s.running != nil: // it is completed, so that it is known what to undo
+			continue
 		case s.phase == waiting && s.When != nil && s.origin == "" && s.At <= now && n.isTurn(s) && !s.IsRandom():
 			n.miss(s, fmt.Errorf("the event did not happen: %s", s.When))
 		case s.phase == landing, s.phase == choosing, s.phase == waiting && s.At <= now:
@@ -224,7 +229,7 @@ func (n *Nemesis) advance(s *step) {
 			n.heal(s)
 			return
 		}
-		if s.planned.Fault == "churn" {
+		if s.planned.Fault == "churn" && s.running == nil {
 			n.churn(s)
 			return
 		}
@@ -271,6 +276,11 @@ func (n *Nemesis) choose(s *step) {
 	}
 	n.record(n.schedule.Event(planned, histories.Inject, n.cluster.Nodes))
 	s.phase, s.since = landing, n.now
+	if procedure, has := n.cluster.Procedures.ByFault[planned.Fault]; has {
+		s.running = &running{Procedure: procedure}
+		n.start(s, n.cluster.Procedures.Limit, procedure.Inject)
+		return
+	}
 	if changesMembers(planned.Fault) {
 		n.claim(s)
 		s.next = n.now + poll
@@ -298,6 +308,9 @@ func (n *Nemesis) check(p schedule.Planned) error {
 
 // isDown reports whether an active step keeps a node down. One that ended just now does not.
 func (n *Nemesis) isDown(node string) bool {
+	if n.cluster.Procedures.IsDown != nil && n.cluster.Procedures.IsDown(node) {
+		return true
+	}
 	if n.members()[node].State == faultspec.Removed || n.isJoining(node) {
 		return true
 	}
@@ -316,8 +329,8 @@ func (n *Nemesis) landed(s *step, proof []string) {
 	s.next = n.now + min(s.Duration, changeAfter(s.planned, 0))
 }
 
-// miss records that a fault did not take effect.
-func (n *Nemesis) miss(s *step, err error) {
+// recordMiss records that a fault did not take effect.
+func (n *Nemesis) recordMiss(s *step, err error) {
 	s.planned.ID, s.planned.Fault = s.id, s.Fault
 	event := n.schedule.Event(s.planned, histories.Missed, n.cluster.Nodes)
 	event.Error, event.Fault.Late = err.Error(), errors.Is(err, errEnded)
@@ -331,6 +344,11 @@ func (n *Nemesis) miss(s *step, err error) {
 	}
 	event.Fault.NoEffect = errors.Is(err, errNoEffect)
 	n.record(event)
+}
+
+// miss ends a step whose fault did not take effect.
+func (n *Nemesis) miss(s *step, err error) {
+	n.recordMiss(s, err)
 	if s.phase == landing {
 		n.restartAffected(s)
 	}

@@ -59,6 +59,8 @@ func (n *Nemesis) inject(s *step) error {
 func (n *Nemesis) land(s *step) {
 	p := s.planned
 	switch {
+	case s.running != nil:
+		n.landProcedure(s)
 	case changesMembers(p.Fault):
 		n.landMembers(s)
 	case damageOf(p) != "":
@@ -136,6 +138,8 @@ func (n *Nemesis) heal(s *step) {
 	s.since = n.now
 	s.losesData = false
 	switch {
+	case s.running != nil:
+		n.healProcedure(s)
 	case changesMembers(s.planned.Fault):
 		s.next = n.now + poll
 	case damageOf(s.planned) != "":
@@ -151,6 +155,8 @@ func (n *Nemesis) heal(s *step) {
 // continueHealing is called when a step that heals is due.
 func (n *Nemesis) continueHealing(s *step) {
 	switch {
+	case s.running != nil:
+		n.healProcedure(s)
 	case changesMembers(s.planned.Fault):
 		n.restore(s)
 	case damageOf(s.planned) != "":

@@ -31,7 +31,7 @@ func changesMembers(fault string) bool {
 
 // claim returns what a step wants some nodes to be. Of several steps the latest one decides.
 func (s *step) claim() (nodes []string, want Member) {
-	if s.phase != landing && s.phase != active {
+	if s.phase != landing && s.phase != active || s.running != nil {
 		return nil, Member{}
 	}
 	switch p := s.planned; p.Fault {
@@ -122,8 +122,8 @@ func (n *Nemesis) settled(nodes []string) (proof []string) {
 // isJoining reports whether a node is not yet what it must be after a step that took it out of the cluster.
 func (n *Nemesis) isJoining(node string) bool {
 	return slices.ContainsFunc(n.steps, func(s step) bool {
-		return s.phase == restoring && changesMembers(s.planned.Fault) && slices.Contains(s.planned.Nodes, node) &&
-			n.cluster.Member(node) == ""
+		return s.phase == restoring && s.running == nil && changesMembers(s.planned.Fault) &&
+			slices.Contains(s.planned.Nodes, node) && n.cluster.Member(node) == ""
 	})
 }
 

@@ -122,6 +122,9 @@ func needsProcess(p schedule.Planned) bool {
 // Supports reports whether a fault with these parameters exists in the cluster. It is the filter of
 // [schedule.Circumstances].
 func (c Cluster) Supports(fault string, params schedule.Params) bool {
+	if _, has := c.Procedures.ByFault[fault]; has {
+		return true
+	}
 	switch fault {
 	case "partition", "pause", "kill", "term", "power-failure", "crash-loop", "rolling-restart":
 		return true
@@ -213,6 +216,7 @@ func (n *Nemesis) apply() {
 	n.applyLinks(want)
 	for _, node := range n.cluster.Nodes {
 		n.applyClocksAndDisk(node, want)
+		n.tellProcedures(node, want)
 		n.applyProcess(node, want, endings[node])
 		if as := want.members[node]; as != n.state.members[node] {
 			n.cluster.Want(node, as)

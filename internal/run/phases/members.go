@@ -40,6 +40,9 @@ func (m Members) Change(ctx context.Context, changes ...clusters.MemberChange) e
 	return err
 }
 
+// Limits returns the changes that the system cannot make.
+func (m Members) Limits() clusters.MemberLimits { return m.run.Can.MemberLimits }
+
 // Transfer makes a node the leader.
 func (m Members) Transfer(ctx context.Context, to string) error {
 	return m.run.Can.Membership.Transfer(ctx, m.run.Hosts, to)
@@ -122,7 +125,7 @@ func (r *Run) probeMembers(ctx context.Context) bool {
 			return false
 		}
 	}
-	demotes := r.Can.Membership != nil && (!r.Can.SingleChanges || r.Can.Demotes)
+	demotes := r.Can.Membership != nil && (!r.Can.SingleChanges || r.Can.Demotes) && !r.Can.MemberLimits.NoDemotion
 	leader, _ := r.Observer.Leader()
 	at := slices.IndexFunc(nodes, func(node string) bool { return node != leader && r.requested.states(node) != nil })
 	if !demotes || !hadLearner && !r.ProbeEachNode || len(nodes) < 3 || at < 0 {

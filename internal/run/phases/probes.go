@@ -64,7 +64,7 @@ func (r *Run) probeLimit() time.Duration { return max(r.RecoveryLimit, r.ServeWi
 
 // transfer makes a node the leader, if the system can. A system may refuse that, so a failure is no violation.
 func (r *Run) transfer(ctx context.Context, node string) bool {
-	if r.Can.Membership == nil {
+	if r.Can.Membership == nil || r.Can.MemberLimits.NoTransfer {
 		return false
 	}
 	limited, cancel := r.Clock.WithTimeout(ctx, transferTimeout)

@@ -4,6 +4,7 @@ package kernel
 
 import (
 	"errors"
+	"os"
 	"strings"
 	"time"
 
@@ -49,6 +50,18 @@ func (h *Host) Damage(request damage.Request) (damage.Reply, error) {
 		return reply, errors.New(strings.ReplaceAll(err.Error(), h.root, h.shownRoot()))
 	}
 	return reply, nil
+}
+
+// RemoveData removes the host's data directory. Its process must have ended.
+func (h *Host) RemoveData() error {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.disk.data == "" || h.disk.data == h.Dir() {
+		return errors.New("the data directory of the node is not known")
+	}
+	h.disk.saveAll()
+	clear(h.disk.inodes)
+	return os.RemoveAll(h.disk.data)
 }
 
 // meetRules decides what happens to an operation on a file of the data, and waits as long as that takes. The error is

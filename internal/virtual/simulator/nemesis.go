@@ -10,7 +10,6 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/base/damage"
 	"github.com/capsize-raft/capsize/internal/base/faultspec"
 	"github.com/capsize-raft/capsize/internal/base/hooks"
 	"github.com/capsize-raft/capsize/internal/run/phases"
@@ -22,7 +21,8 @@ func (t *test) forFaults() faults.Cluster {
 	observer := t.phases.Observer
 	host := func(node string) *kernel.Host { return t.hosts.nodes[node].host }
 	cluster := faults.Cluster{
-		Nodes: t.Nodes, Cut: t.links.Cut, Shape: t.shape, Start: t.start, Kill: t.kill, Pause: t.pause, Resume: t.resume,
+		Nodes: t.Nodes, Cut: t.links.Cut, Shape: t.shape, Kill: t.kill, Pause: t.pause, Resume: t.resume,
+		Start: t.processes.start, Procedures: t.procedures(),
 		Groups: &observer.Leaders, InTurn: observer.IsBlind,
 		Leader: func() string {
 			leader, _ := observer.Leader()
@@ -33,7 +33,7 @@ func (t *test) forFaults() faults.Cluster {
 		Disk:      func(node string, rules []faultspec.Rule) { host(node).SetDiskRules(rules) },
 		Affected:  func(node string, rule faultspec.Rule) bool { return host(node).RuleFired(rule) },
 		Runs:      func(node string) bool { return host(node).Runs() },
-		Damage:    func(node string, request damage.Request) (damage.Reply, error) { return host(node).Damage(request) },
+		Damage:    t.processes.damage,
 		WriteSize: phases.WriteSize(t.Clients, t.Load.ValueSize), Stop: t.stop, Hold: t.hold, Readdress: t.network.Readdress,
 	}
 	if t.described.Data != "" {

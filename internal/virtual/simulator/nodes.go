@@ -171,9 +171,9 @@ func (t *test) install() error {
 }
 
 // start starts a process on a node.
-func (t *test) start(name string) {
+func (t *test) start(name string, process clusters.Process) {
 	n := t.hosts.nodes[name]
-	process := t.Prepare(t.system.Adapter.Process(t.hosts, name), &t.system.Can, t.Schedule.Steps)
+	process = t.Prepare(process, &t.system.Can, t.Schedule.Steps)
 	if err := n.beginLog(process); err != nil {
 		t.observed(histories.Event{F: histories.Lost, Node: name, Error: "its log: " + err.Error()})
 	}

@@ -24,6 +24,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/internal/virtual/kernel"
 	"github.com/capsize-raft/capsize/internal/virtual/rewrite"
+	"github.com/capsize-raft/capsize/nemesis/membership"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/simulation/faults"
 	"github.com/capsize-raft/capsize/simulation/network"
@@ -43,14 +44,19 @@ type test struct {
 	network   *kernel.Network
 
 	// These exist only in the bubble.
-	history *phases.Memory
-	nemesis *phases.Simulated
-	phases  *phases.Run
-	abort   context.CancelCauseFunc // ends the start of the cluster
-	origin  time.Time               // of the clock of the phases
+	history   *phases.Memory
+	nemesis   *phases.Simulated
+	phases    *phases.Run
+	abort     context.CancelCauseFunc // ends the start of the cluster
+	processes *processes
+	members   *membership.Members
+	tested    chan struct{} // is closed when the phases have ended
+	origin    time.Time     // of the clock of the phases
 
-	mu     sync.Mutex // guards result; never held while time passes
-	result virtual.Result
+	mu         sync.Mutex // guards the rest; never held while time passes
+	result     virtual.Result
+	lastChange *histories.Event // the last one of a step that changes the members
+	stuck      bool             // such a step could not be healed
 }
 
 // prepare does what needs no virtual time.
@@ -66,7 +72,9 @@ func (t *test) prepare() error {
 	t.hosts.helpers.programs[filepath.Base(t.described.Program)] = goProgram{variables: t.variables, main: t.main}
 	t.system.Hosts = t.hosts
 	data := ""
-	needsData := func(step schedule.Step) bool { return faults.NeedsData(step.Fault, step.Params) }
+	needsData := func(step schedule.Step) bool {
+		return faults.NeedsData(step.Fault, step.Params) || schedule.Planned{Fault: step.Fault}.About().Effect.Rejoins
+	}
 	if slices.ContainsFunc(t.Schedule.Steps, needsData) {
 		data = cmp.Or(t.described.Data, ".")
 	}
@@ -154,7 +162,7 @@ func (t *test) newPhases() *phases.Run {
 	t.history = phases.NewMemory(now)
 	t.nemesis = phases.NewSimulated(t.history, t.pause, t.resume)
 	return phases.New(phases.Config{
-		Plan: t.Plan, System: t.system, Clock: now, History: t.history, Cluster: t.nemesis,
+		Plan: t.Plan, System: t.system, Clock: now, History: t.history, Cluster: operated{t.nemesis, t},
 		Observer: phases.NewObserver(t.history, t.system.Groups.Main),
 		Hooks: phases.Hooks{
 			Note: t.note, AfterFinalReads: t.keepStacks, AwaitRelease: t.awaitRelease,
@@ -194,7 +202,10 @@ func (t *test) drive() error {
 	for _, name := range t.Nodes {
 		outside(t.hosts.nodes[name].host.NoteServing)
 	}
-	t.nemesis.Use(faults.New(t.Schedule, t.forFaults(), t.nemesis.RecordFault), t.Schedule.Steps)
+	t.processes = newProcesses(t)
+	t.tested = make(chan struct{})
+	defer close(t.tested)
+	t.nemesis.Use(faults.New(t.Schedule, t.forFaults(), t.recordFault), t.Schedule.Steps)
 	return t.phases.Test(context.Background())
 }
 
@@ -213,7 +224,7 @@ func (t *test) startNodes() error {
 
 // Launch implements [phases.Launcher].
 func (t *test) Launch(_ context.Context, node string) error {
-	outside(func() { t.start(node) })
+	outside(func() { t.start(node, t.system.Adapter.Process(t.hosts, node)) })
 	return nil
 }
 

@@ -38,7 +38,7 @@ func init() {
 		ChangeClock{}, HostClock{},
 		LimitCPU, LimitMemory, LimitFiles, LimitProcesses, LimitIO,
 		FailDisk{}, FailPower{}, KillAtWrite{}, DamageFiles{},
-		Remove{}, AddMember{}, Demote{}, Promote{}, Replace{}, Transfer{}, Churn{},
+		Remove{}, RemoveRunning{}, AddMember{}, Demote{}, Promote{}, Replace{}, Transfer{}, Churn{},
 		Maintain{},
 		Upgrade{}, Failpoint{},
 		Hold{},

@@ -11,7 +11,7 @@ import (
 const members = "membership" // the group
 
 var (
-	needsMembers = schedule.Always([]string{schedule.Membership})
+	needsRemoval = schedule.Always([]string{schedule.Membership, schedule.Removal})
 	needsJoint   = schedule.Always([]string{schedule.Membership, schedule.JointMembership})
 	needsDemoted = schedule.Always([]string{schedule.Membership, schedule.Demotion})
 	minVoters    = schedule.Param{
@@ -40,10 +40,10 @@ func (Remove) About() About {
 		Name: "remove", Group: members,
 		Effect: histories.FaultEffect{Process: histories.ProcessEnded, TakesLeader: true, Rejoins: true, Silences: true},
 		Meaning: "removes the node from the cluster and ends its process. At the end the node joins without data, first " +
-			"as a learner, and becomes a voter again",
+			"as a learner if the system has them, and becomes a voter again",
 		Params: []schedule.Param{minVoters},
 		Target: schedule.Always(Spare),
-		Needs:  needsMembers,
+		Needs:  needsRemoval,
 		Cards:  []schedule.Card{card(Spare, nil, 1, 4), card(Leader, nil, 3, 4)},
 	}
 }
@@ -55,6 +55,21 @@ func (Remove) Plan(scene Scene) (Planned, error) {
 	planned, err := planDown(scene)
 	planned.Removed = scene.Targets
 	return planned, err
+}
+
+type RemoveRunning struct{ Remove }
+
+func (RemoveRunning) About() About {
+	return About{
+		Name: "remove-running", Group: members,
+		Effect: histories.FaultEffect{Process: histories.ProcessEnded, TakesLeader: true, Rejoins: true},
+		Meaning: "removes the node from the cluster, and leaves its process running with its old data, so that it still " +
+			"gets requests and sends messages. At the end it is killed, and joins as after the fault remove",
+		Params: []schedule.Param{minVoters},
+		Target: schedule.Always(Spare),
+		Needs:  schedule.Always([]string{schedule.Membership, schedule.RunningRemoved}),
+		Cards:  []schedule.Card{card(Spare, nil, 3, 4), card(Leader, nil, 3, 4)},
+	}
 }
 
 // What an added node joins as.
@@ -78,7 +93,12 @@ func (AddMember) About() About {
 			minVoters,
 		},
 		Target: schedule.Always(Removed),
-		Needs:  needsMembers,
+		Needs: func(p schedule.Params) []string {
+			if p["as"] == asLearner {
+				return []string{schedule.Membership, schedule.Learners}
+			}
+			return needsRemoval(p)
+		},
 	}
 }
 
@@ -119,7 +139,7 @@ func (Promote) About() About {
 			"the end it is a learner again, or stays a voter if that step has ended before",
 		Params: []schedule.Param{minVoters},
 		Target: schedule.Always(Learner),
-		Needs:  needsDemoted,
+		Needs:  schedule.Always([]string{schedule.Membership, schedule.Promotion}),
 	}
 }
 
@@ -156,7 +176,7 @@ func (Transfer) About() About {
 		Name: "transfer", Group: members,
 		Meaning: "transfers leadership to the target, through the system's own interface",
 		Target:  schedule.Always(Follower),
-		Needs:   needsMembers,
+		Needs:   schedule.Always([]string{schedule.Membership, schedule.Transfers}),
 		Cards:   []schedule.Card{card(Follower, nil, 3, 2)},
 	}
 }
@@ -180,7 +200,7 @@ func (Churn) About() About {
 			Meaning: "how long each node stays removed",
 		}},
 		Target: schedule.Always(All),
-		Needs:  needsMembers,
+		Needs:  needsRemoval,
 		Cards:  []schedule.Card{card(All, nil, 3, 4)},
 	}
 }
@@ -248,6 +268,9 @@ func (Maintain) About() About {
 			"the step lasts",
 		Params: []schedule.Param{{
 			Name: "pause", Kind: Duration, Default: "100ms", Least: "0s", Most: "10m", Meaning: "the time between repetitions",
+		}, {
+			Name: "action", Kind: Text,
+			Meaning: "the name of an action under maintenance in the system file. Default: all of them, in turn",
 		}},
 		Target: schedule.Always(All),
 		Needs:  schedule.Always([]string{schedule.Maintenance}),

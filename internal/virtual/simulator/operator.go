@@ -1,0 +1,108 @@
+//go:build linux
+
+package simulator
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/stall"
+	"github.com/capsize-raft/capsize/internal/run/phases"
+	"github.com/capsize-raft/capsize/nemesis/membership"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
+	"github.com/capsize-raft/capsize/simulation/faults"
+)
+
+// requestLimit is how long a procedure may take besides the time for a restarted node to serve, as in real runs.
+const requestLimit = 10 * time.Second
+
+// memberSystem is the [membership.System] of a test.
+type memberSystem struct {
+	phases.Members
+	t *test
+}
+
+func (m memberSystem) Joining(node, through string) clusters.Process {
+	return m.t.system.Can.Membership.Joining(m.t.hosts, node, through)
+}
+
+// procedures returns the faults that are requests to the system. They run in the process of the clients, which must
+// call it, and end with that process.
+func (t *test) procedures() faults.Procedures {
+	var system membership.System
+	if t.system.Can.Membership != nil {
+		system = memberSystem{t.phases.Members(), t}
+	}
+	t.members = membership.New(system, t.Nodes, t.processes, t.phases.Serves)
+	limit := requestLimit + t.ReadyLimit
+	byFault := t.members.Procedures(limit, func(string) bool { return t.described.Data != "" })
+	isDown := func(node string) bool { return t.processes.DownBy(node) != 0 }
+	byFault["maintain"] = t.phases.Maintenance().Procedure(isDown)
+	return faults.Procedures{
+		ByFault: byFault, Go: t.spawner(byFault), Limit: limit, IsDown: t.processes.isHeld, KeepDown: t.processes.keepDown,
+	}
+}
+
+// spawner returns a function that starts goroutines in the process of the caller; nil if no step needs one.
+func (t *test) spawner(procedures map[string]schedule.Procedure) func(func()) {
+	if !slices.ContainsFunc(t.Schedule.Steps, func(s schedule.Step) bool { return procedures[s.Fault].Inject != nil }) {
+		return nil
+	}
+	work := make(chan func(), len(t.Schedule.Steps)) // a step runs one function at a time
+	go func() {
+		for {
+			select {
+			case f := <-work:
+				go f()
+			case <-t.tested:
+				return
+			}
+		}
+	}()
+	return func(f func()) { work <- f }
+}
+
+// recordFault records an event of the nemesis, and keeps what [operated.Heal] needs.
+func (t *test) recordFault(e histories.Event) {
+	if fault, known := schedule.Named(e.Fault.Name); known && fault.About().ChangesMembers() {
+		t.mu.Lock()
+		t.lastChange = &e
+		t.stuck = t.stuck || e.Fault.Phase == histories.Stuck
+		t.mu.Unlock()
+	}
+	t.nemesis.RecordFault(e)
+}
+
+// operated is the cluster of a test.
+type operated struct {
+	*phases.Simulated
+	t *test
+}
+
+// Heal also makes every node a voter, because a change without an answer may have been made after its step had ended.
+func (o operated) Heal(ctx context.Context) (healed bool, err error) {
+	t := o.t
+	healed, err = o.Simulated.Heal(ctx)
+	if err != nil || t.lastChange == nil || t.stuck { // the nemesis has ended, so no lock is needed
+		return healed && !t.stuck, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, requestLimit+t.ReadyLimit)
+	defer cancel()
+	err = t.members.ProveVoters(ctx)
+	if err == nil {
+		return healed, nil
+	}
+	event := *t.lastChange
+	fault := *event.Fault
+	fault.Phase = histories.Stuck
+	fault.Proof = nil
+	fault.Pending, fault.Stalled = stall.Is(err)
+	event.Fault = &fault
+	event.Error = fmt.Sprint("not every node may be a voter: ", err)
+	t.nemesis.RecordFault(event)
+	return false, nil
+}
