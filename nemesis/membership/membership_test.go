@@ -95,7 +95,7 @@ func TestANodeIsBroughtToWhatTheLatestStepWants(t *testing.T) {
 		want  action
 	}{
 		{"a voter that nobody claims", node{listed: Voter, id: 5}, false, run},
-		{"a voter whose vote changes", node{listed: Voter, id: 5}, true, wait},
+		{"a voter whose vote changes", node{listed: Voter, id: 5}, true, awaitJoint},
 		{"a voter to remove", node{listed: Voter, id: 5, claims: []claim{{1, Removed}}}, false, remove},
 		{"a removed node to remove", node{listed: Removed, id: 5, claims: []claim{{1, Removed}}}, false, remove},
 		{"a voter to demote", node{listed: Voter, id: 5, claims: []claim{{1, Learner}}}, false, runAndNotVote},
