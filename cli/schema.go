@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/capsize-raft/capsize/checkers/consistency"
 	"github.com/capsize-raft/capsize/cli/internal/schema"
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/harness/nightly"
@@ -56,7 +57,7 @@ values. The rules that relate one key to another are checked by a run.`,
 // schemaOf returns the schema of one of the fileTypes as JSON.
 func schemaOf(kind string) []byte {
 	s := schema.For(fileTypes[kind], "A "+kind+" file of Capsize", schema.Refinements{
-		"command.Spec":    withEnv,
+		"command.Spec":    refineSystem,
 		"command.Release": withEnv,
 		"harness.Plan":    refinePlan,
 		"schedule.Step":   refineStep,
@@ -104,6 +105,14 @@ func withEnv(s *schema.Schema, _ func(reflect.Type) *schema.Schema) {
 	env := s.Properties["env"]
 	env.Type = append(env.Type, "object")
 	env.AdditionalProperties = schema.Text()
+}
+
+// refineSystem also allows a single consistency model instead of a list.
+func refineSystem(s *schema.Schema, of func(reflect.Type) *schema.Schema) {
+	withEnv(s, of)
+	models := s.Properties["consistency"]
+	models.Type = append(models.Type, "string")
+	models.Examples = consistency.Names()
 }
 
 // refineStep allows the parameters of the step's fault.

@@ -153,6 +153,8 @@ type Process struct {
 	MarkRestarts bool `json:"markRestarts,omitempty"`
 	// Generation is how often the cluster has been restored or rebuilt. Unless it is 0, Log gets a line with it.
 	Generation uint64 `json:"generation,omitempty"`
+	// Files are written before the process starts: see [TextFile.Update].
+	Files []TextFile `json:"files,omitempty"`
 	// Secrets are values that the agent replaces in the output of the process before it writes Log.
 	Secrets []string `json:"secrets,omitempty"`
 }
@@ -185,4 +187,6 @@ type Port struct {
 	// Peer: nodes connect to each other at this port. Clients connect to the other ports, and so do
 	// nodes if the system has no peer port.
 	Peer bool
+	// Shared: nodes connect to this port of the clients even if the system has a peer port.
+	Shared bool
 }

@@ -128,7 +128,9 @@ func (p *Plan) Space() (explore.System, error) {
 	s.Workloads = []string{p.Workload}
 	if p.System != "maelstrom" && p.Consistency == "" { // a Maelstrom program and a model are for one workload
 		s.Workloads = lists.Map(p.fitting(func(w workloads.Workload) bool {
-			return workloads.Fits(w, client) == nil && w.Name() != register.LocalReads // it demands more than is promised
+			_, unpromised := p.modelFor(w.Name())
+			demandsMore := unpromised != nil || w.Name() == register.LocalReads
+			return workloads.Fits(w, client) == nil && !demandsMore
 		}), workloads.Workload.Name)
 	}
 	return s, nil

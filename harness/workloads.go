@@ -53,7 +53,11 @@ func (p *Plan) makeWorkload() (workloads.Workload, error) {
 	if err = cmp.Or(err, p.placement().Check()); err != nil {
 		return nil, &UsageError{"workload", p.Workload, err.Error()}
 	}
-	if err := promise(workload, p.Workload, p.Consistency); err != nil {
+	model, err := p.modelFor(p.Workload)
+	if err != nil {
+		return nil, err
+	}
+	if err := promise(workload, p.Workload, model); err != nil {
 		return nil, err
 	}
 	return workload, nil
@@ -119,6 +123,5 @@ func (p *Plan) fitting(fits func(workloads.Workload) bool) (found []workloads.Wo
 func Workloads() []string { return workloadsByName.names() }
 
 func (p *Plan) promisesEventual() bool {
-	model, err := consistency.Parse(p.Consistency)
-	return err == nil && model == consistency.Eventual
+	return p.model() == consistency.Eventual
 }

@@ -52,6 +52,10 @@ type Capabilities struct {
 	// StartAfter makes the nodes start one after the other. With [Serving] each waits until the one before it serves
 	// requests, and with a duration such as "2s" for that long. Empty: all start at once. Restarts never wait.
 	StartAfter string
+	// Ready returns nil if a node has been ready for requests since its last start, and may ask it. The clients and the
+	// other capabilities must send nothing to a node before. Starting is called before each start of a node's process.
+	Ready    func(ctx context.Context, c clusters.Cluster, node string) error
+	Starting func(node string)
 	// Form forms a cluster of the started nodes, for systems whose nodes do not do that on their own. It
 	// retries until ctx ends. run executes a command on a node's host, in the directory of its process.
 	Form func(

@@ -139,7 +139,7 @@ func (c *Cluster) assignPorts() (err error) {
 			senders := []string{clusters.Client}
 			if port.Peer {
 				senders = c.nodes
-			} else if shared {
+			} else if shared || port.Shared {
 				senders = append(senders, c.nodes...)
 			}
 			for _, from := range senders {

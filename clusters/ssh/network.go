@@ -202,7 +202,8 @@ func (t *networkTest) judge(h *host, hosts []*host) {
 		if why := own[resultKey("bind", "TCP", port.Number)]; why != "" {
 			h.reject("the %s port, TCP %d, cannot be bound at %s (%s)", port.Name, port.Number, h.bound, why)
 		} else if from := failing(func(peer *host) string { return tcp(peer, port.Number) }); from != "" {
-			h.rejectIf(port.Peer || !hasPeerPort && i == 0, "the %s port, TCP %d at %s, cannot be reached from %s: open "+
+			needed := port.Peer || port.Shared || !hasPeerPort && i == 0
+			h.rejectIf(needed, "the %s port, TCP %d at %s, cannot be reached from %s: open "+
 				"the port in the firewall, or name another address with --hosts HOST=ADDRESS",
 				port.Name, port.Number, h.bound, from)
 		}

@@ -170,6 +170,7 @@ func (d *Deployment) connect(ctx context.Context) error {
 		StopOnExpiry: d.Cluster.Kind() != "docker",
 		OnExit:       d.exited,
 		OnLost:       d.recordLoss,
+		OnStart:      d.Can.Starting,
 	})
 	return err
 }

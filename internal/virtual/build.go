@@ -43,6 +43,8 @@ type Input struct {
 	Source func(context.Context) (systems.Source, error)
 	// Helpers has the packages of the programs that run beside the nodes, by their names.
 	Helpers map[string]string
+	// Flags are flags of the go command for all programs. They replace what Source says.
+	Flags []string
 	// Adapter is nil for a system file, which the simulator reads itself.
 	Adapter systems.Simulated
 }
@@ -51,7 +53,7 @@ type Input struct {
 func InputOfFile(spec *command.Spec) Input {
 	source := systems.Source{Dir: spec.Directory, Package: spec.Package, Tags: buildTags(spec.Install)}
 	return Input{
-		Name: fmt.Sprintf("%q %q", source, spec.Packages), Helpers: spec.Packages,
+		Name: fmt.Sprintf("%q %q %q", source, spec.Packages, spec.BuildFlags), Helpers: spec.Packages, Flags: spec.BuildFlags,
 		Source: func(context.Context) (systems.Source, error) { return source, nil },
 	}
 }
@@ -105,7 +107,7 @@ func Build(ctx context.Context, input Input, progress io.Writer) (*Program, erro
 // parts is everything that a simulator links.
 type parts struct {
 	mains   []mainPackage   // the program of the nodes is the last
-	tags    string          // of all programs
+	flags   buildFlags      // of all programs
 	adapter adapterFunction // zero for a system file
 	root    string          // of Capsize's source
 }
@@ -116,6 +118,10 @@ func (in Input) resolve(ctx context.Context) (all parts, err error) {
 		if err != nil {
 			return all, err
 		}
+	}
+	all.flags, err = parseBuildFlags(in.Flags)
+	if err != nil {
+		return all, err
 	}
 	source, err := in.Source(ctx)
 	if err != nil {
@@ -130,8 +136,13 @@ func (in Input) resolve(ctx context.Context) (all parts, err error) {
 	}
 	node := locate(dir, source.Package, "")
 	node.modFile = source.ModFile
+	if file := all.flags.modFile; filepath.IsAbs(file) {
+		node.modFile = file
+	} else if file != "" {
+		node.modFile = filepath.Join(dir, file)
+	}
 	all.mains = append(all.mains, node)
-	all.tags = source.Tags
+	all.flags.tags = cmp.Or(all.flags.tags, source.Tags)
 	all.root, err = build.SourceRoot()
 	return all, err
 }
@@ -181,7 +192,8 @@ func (p *Program) build(ctx context.Context, all parts, work string, progress io
 	if err != nil {
 		return err
 	}
-	sources, err := p.load(ctx, all.mains, work, rewrite.Listing{Env: hooks.ListEnv(), Tags: all.tags})
+	listing := rewrite.Listing{Env: hooks.ListEnv(), Tags: all.flags.tags, Mod: all.flags.mod}
+	sources, err := p.load(ctx, all.mains, work, listing)
 	if err != nil {
 		return err
 	}
@@ -205,7 +217,7 @@ func (p *Program) build(ctx context.Context, all parts, work string, progress io
 	err = hooks.Go(ctx, overlay.Command{
 		Dir: work, Progress: progress,
 		Env:  []string{"CGO_ENABLED=0", "GOFLAGS=-trimpath -buildvcs=false", "GOWORK=" + filepath.Join(work, "go.work")},
-		Args: slices.Concat([]string{"build", "-o", fresh}, p.compilerFlags(), []string{main}),
+		Args: slices.Concat([]string{"build", "-o", fresh}, p.compilerFlags(all.flags.linker), []string{main}),
 	})
 	if err != nil {
 		return errors.New(strings.ReplaceAll(err.Error(), rewrite.Prefix, ""))
@@ -254,6 +266,7 @@ func (all parts) writeCopies(dir string, sources []*rewrite.Program) (main strin
 	for i, source := range sources {
 		options := rewrite.Options{
 			Simulator: simulatorPackage, Standard: overlay.ProcessVariables, Helper: all.mains[i].helper,
+			Strings: all.flags.variables,
 		}
 		if options.Helper == "" {
 			options.Helpers = helpers

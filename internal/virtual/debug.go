@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"os/signal"
+	"strings"
 
 	"github.com/capsize-raft/capsize/internal/base/child"
 	"github.com/capsize-raft/capsize/internal/virtual/rewrite"
@@ -29,8 +30,8 @@ func UseDelve() error {
 
 // compilerFlags returns the flags that differ for Delve. Optimizations do not change a history, since the turns of
 // goroutines depend on their calls, and not on time.
-func (p *Program) compilerFlags() []string {
-	copies := "-X runtime.capsizeCopies=" + rewrite.Prefix
+func (p *Program) compilerFlags(linker []string) []string {
+	copies := strings.Join(append([]string{"-X", "runtime.capsizeCopies=" + rewrite.Prefix}, linker...), " ")
 	if p.delve == "" {
 		return []string{"-ldflags=-s -w " + copies}
 	}

@@ -97,6 +97,12 @@ func (s *supervisor) start(ctx context.Context, spec clusters.Process) (*tree.Pr
 	if l := p.current(); l != nil && !l.over() {
 		return nil, fmt.Errorf("start %s: it runs already, as pid %d", spec.Name, l.Main().Pid)
 	}
+	p.mu.Lock()
+	before := p.spec.Files
+	p.mu.Unlock()
+	if err := writeFiles(spec, before); err != nil {
+		return nil, fmt.Errorf("start %s: %w", spec.Name, err)
+	}
 	l, err := s.launch(spec)
 	if err != nil {
 		return nil, fmt.Errorf("start %s: %w", spec.Name, err)

@@ -66,6 +66,8 @@ type Options struct {
 	// itself is lost. Either may be nil.
 	OnExit func(node string, exit agent.Exited)
 	OnLost func(node string, err error)
+	// OnStart is called before a process is started on a node. It may be nil.
+	OnStart func(node string)
 
 	// Port is the name of the port at which nodes reach each other. On clusters without links their addresses follow
 	// from it. Empty means "peer".
@@ -287,6 +289,9 @@ func (c *Controller) Survey(ctx context.Context) (map[string][]agent.Ability, er
 
 // Start starts a process on a node, or restarts it after it has ended.
 func (c *Controller) Start(ctx context.Context, node string, process clusters.Process) error {
+	if c.options.OnStart != nil {
+		c.options.OnStart(node)
+	}
 	_, err := Call(ctx, c, node, agent.Start{Process: process})
 	return err
 }

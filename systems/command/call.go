@@ -53,7 +53,7 @@ func (s *Spec) compileCall(where, f string, call *Call, sample func(*nodeView) a
 		s.calls = make(map[string]*Call)
 	}
 	s.calls[where] = call
-	isRequest := call.Method+call.Path+call.Body+call.Port != ""
+	isRequest := call.Method+call.Path+call.Body+call.Port != "" || len(call.Headers) > 0
 	isCommand := len(call.Command) > 0
 	switch {
 	case call.Program && (isRequest || isCommand || len(call.Answers) > 0):
@@ -95,6 +95,9 @@ func (c *Call) try(view *nodeView) error {
 	if c.Method != "" {
 		templates = []textTemplate{c.path, c.body}
 	}
+	for _, h := range c.headers {
+		templates = append(templates, h.value)
+	}
 	for _, t := range templates {
 		if err := t.try(data); err != nil {
 			return err
@@ -106,6 +109,14 @@ func (c *Call) try(view *nodeView) error {
 // call makes a call once, and returns the answer: the body, the output of the command, or the line of the client
 // program. Its errors are classified like those of a [systems.KV].
 func (s *System) call(ctx context.Context, c clusters.Cluster, call *Call, in invocation) (httpAnswer, error) {
+	if err := s.ready(ctx, c, in.node); err != nil {
+		return httpAnswer{}, err
+	}
+	return s.callNow(ctx, c, call, in)
+}
+
+// callNow is like call, also for a node that is not ready.
+func (s *System) callNow(ctx context.Context, c clusters.Cluster, call *Call, in invocation) (httpAnswer, error) {
 	if in.view == nil {
 		in.view = s.viewOf(c, in.node)
 	}
@@ -168,6 +179,7 @@ func (a *Answer) outcomeOfCommand(answer httpAnswer, nodeAt func(string) string)
 
 func (s *System) callProgram(ctx context.Context, c clusters.Cluster, call *Call, in invocation) (httpAnswer, error) {
 	program := s.newProgram(c, in.node)
+	program.ready = nil                    // the caller has decided that
 	defer func() { _ = program.Close() }() // always nil
 	_, err := program.perform(ctx, request{F: call.f, Args: in.args})
 	return httpAnswer{data: program.lastLine, header: make(http.Header), to: in.about}, err

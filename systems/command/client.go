@@ -26,6 +26,8 @@ type client struct {
 	requests *atomic.Int64              // sent by all clients of the system
 	nodeAt   func(leader string) string // returns the node that an answer names, or ""
 	stream   *stream                    // of the last watch; nil: none is open
+	// ready returns an error unless the node is ready. It is nil if the owner of the client has checked that.
+	ready func(context.Context) error
 }
 
 // staleClient is the client of a system whose file describes stale reads.
@@ -39,11 +41,8 @@ func newClient(c *client) systems.KV {
 }
 
 // Capabilities returns what the file describes.
-func (c *client) Capabilities() (can systems.ClientCapabilities) {
-	if c.spec.expected != nil {
-		can.Documented = c.spec.expected.MatchString
-	}
-	return can
+func (c *client) Capabilities() systems.ClientCapabilities {
+	return systems.ClientCapabilities{Documented: c.spec.documented()}
 }
 
 // Get reads a key.
@@ -97,33 +96,37 @@ func (c *client) send(ctx context.Context, r *Request, o operation) (*http.Respo
 	return c.sendTo(ctx, port, r, o)
 }
 
-// sendTo executes the templates of a request with the data view, and sends it to a port.
+// sendTo executes the templates of a request with the data view, and sends it once to a port.
 func (c *client) sendTo(ctx context.Context, port string, r *Request, view any) (*http.Response, []byte, error) {
 	request, err := c.newRequest(ctx, port, r, view)
 	if err != nil {
-		return nil, nil, histories.InHarness(err)
+		return nil, nil, err
 	}
 	return c.web.Exchange(request)
 }
 
-// newRequest returns the HTTP request for a port that the templates of r give with the data view.
+// newRequest returns the request for a port, unless the node is not ready for it.
 func (c *client) newRequest(ctx context.Context, port string, r *Request, view any) (*http.Request, error) {
 	target, err := r.path.fill(view)
 	if err != nil {
-		return nil, err
+		return nil, histories.InHarness(err)
 	}
 	body, err := r.body.fill(view)
 	if err != nil {
-		return nil, err
+		return nil, histories.InHarness(err)
 	}
-	request, err := http.NewRequestWithContext(ctx, r.Method, "http://"+c.dial(port)+target, strings.NewReader(body))
+	url := c.spec.scheme(port) + c.dial(port) + target
+	request, err := http.NewRequestWithContext(ctx, r.Method, url, strings.NewReader(body))
 	if err != nil {
-		return nil, err
+		return nil, histories.InHarness(err)
 	}
-	for name, value := range c.spec.Client.Headers {
-		request.Header.Set(name, secrets.Expand(value))
+	if err := r.setHeaders(request, c.spec.Client.Headers, view); err != nil {
+		return nil, histories.InHarness(err)
 	}
-	return request, nil
+	if c.ready != nil {
+		err = c.ready(ctx)
+	}
+	return request, err
 }
 
 // completed returns an operation with its number and its Raft group.

@@ -23,6 +23,11 @@ type System struct {
 	spec     *Spec
 	web      *web.Client
 	requests atomic.Int64
+
+	tls       clientTLS
+	templates []fileTemplate
+	readiness readiness
+
 	// commandsRunIn is the cluster of the status command, whose output may name members by their addresses.
 	commandsRunIn atomic.Pointer[clusters.Cluster]
 	runCommand    atomic.Pointer[systems.RunCommand]
@@ -42,7 +47,28 @@ func New(ctx context.Context, spec *Spec) (systems.System, error) {
 				secrets.Hide(strings.TrimSpace(string(out))))
 		}
 	}
-	return &System{spec: spec, web: web.New()}, nil
+	system, err := newSystem(spec)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", spec.Name, err)
+	}
+	return system, nil
+}
+
+// newSystem reads the templates among the files, which the install command may have written.
+func newSystem(spec *Spec) (s *System, err error) {
+	s = &System{spec: spec}
+	s.templates, err = spec.readTemplates(2)
+	if err != nil {
+		return nil, err
+	}
+	for _, t := range s.templates {
+		if err := secrets.Resolve(spec.Directory, t.text); err != nil {
+			return nil, fmt.Errorf("files: %s: %w", t.Name, err)
+		}
+	}
+	s.tls, err = newClientTLS(spec)
+	s.web = web.NewTLS(s.tls.config)
+	return s, err
 }
 
 // Capabilities returns what the file describes.
@@ -66,6 +92,10 @@ func (s *System) Capabilities() systems.Capabilities {
 	if s.spec.State != nil {
 		c.State = s.state
 	}
+	if s.spec.Ready != nil {
+		c.Ready = s.ready
+		c.Starting = s.readiness.starting
+	}
 	if len(s.spec.Form) > 0 {
 		c.Form = s.form
 	}
@@ -85,7 +115,8 @@ func (s *System) Name() string { return s.spec.Name }
 func (s *System) Ports() []clusters.Port {
 	var ports []clusters.Port
 	for name, port := range s.spec.Ports {
-		ports = append(ports, clusters.Port{Name: name, Number: port.Number, Peer: port.Peer})
+		shared := port.Peer && name == "client"
+		ports = append(ports, clusters.Port{Name: name, Number: port.Number, Peer: port.Peer && !shared, Shared: shared})
 	}
 	slices.SortFunc(ports, func(a, b clusters.Port) int { return strings.Compare(a.Name, b.Name) })
 	return ports
@@ -96,7 +127,7 @@ func (s *System) Process(c clusters.Cluster, node string) clusters.Process {
 	dir, view := c.Host(node).Dir(), s.viewOf(c, node)
 	process := clusters.Process{
 		Name: "db", Dir: dir, Log: path.Join(dir, "db.log"), Argv: s.commandLine(s.spec.start, view, dir),
-		Env: fillAll(s.spec.env, view),
+		Env: fillAll(s.spec.env, view), Files: s.textFiles(c, view),
 	}
 	if containers, ok := c.(clusters.Imager); ok && s.spec.Image != "" {
 		image := containers.Image()
@@ -135,7 +166,7 @@ func (s *System) viewOf(c clusters.Cluster, node string) *nodeView {
 	return &nodeView{
 		Node: node, Index: slices.Index(c.Nodes(), node), Dir: c.Host(node).Dir(), Groups: s.spec.groupCount(),
 		settings: s.spec.settings, all: c.Nodes(), ports: slices.Sorted(maps.Keys(s.spec.Ports)),
-		listen: c.Listen, dial: dial,
+		listen: c.Listen, dial: dial, hasTLS: s.spec.usesTLS(),
 	}
 }
 
@@ -178,7 +209,8 @@ func (s *System) Open(c clusters.Cluster, node string) (systems.KV, error) {
 		return client, nil
 	}
 	return newClient(&client{
-		spec: s.spec, web: web.New(), dial: dialer(c, node), nodeAt: s.nodeAt(c), requests: &s.requests,
+		spec: s.spec, web: web.NewTLS(s.tls.config), dial: dialer(c, node), nodeAt: s.nodeAt(c), requests: &s.requests,
+		ready: s.readyAt(c, node),
 	}), nil
 }
 
@@ -188,8 +220,13 @@ func (s *System) newProgram(c clusters.Cluster, node string) *programClient {
 		Node: node, Index: slices.Index(c.Nodes(), node), Groups: s.spec.groupCount(), settings: s.spec.settings,
 		ports: slices.Sorted(maps.Keys(s.spec.Ports)), dial: dialer(c, node),
 	}
+	var err error
+	if s.spec.usesTLS() {
+		view.tlsDir, err = s.tls.write()
+	}
 	return &programClient{
 		spec: s.spec, node: node, cluster: c, argv: fillAll(s.spec.Client.program, view), nodeAt: s.nodeAt(c),
+		ready: s.readyAt(c, node), tlsDir: view.tlsDir, unusable: err,
 	}
 }
 

@@ -370,7 +370,7 @@ func TestErrorsInAFileAreReported(t *testing.T) {
 		"data":                        {"data: data", "data: /data"},
 		"missing closing )":           {"^busy", "(busy"},
 		"cluster-sizes: 0: want numbers of nodes":                                                 {"data: data", "cluster-sizes: [3, 0]"},
-		"line 8: unknown key \"typo\"; there are any-quorum, apply-line, args, checksums, ":       {"data: data", "typo: data"},
+		"line 8: unknown key \"typo\"; there are any-quorum, apply-line, args, ":       {"data: data", "typo: data"},
 		`unknown key "dat"; did you mean "data"?`:                                                 {"data: data", "dat: data"},
 		`unknown key "mean"; did you mean "means"?`:                                               {"means: fail", "mean: fail"},
 		`unknown key "pth"; did you mean "path"?`:                                                 {"data: data", "status: {method: GET, pth: /}"},

@@ -26,8 +26,8 @@ func (s *Spec) compile() (err error) {
 	if len(s.Args) > 0 && (s.Image == "" || len(s.Start) > 0) {
 		return errors.New("args: only the entry point of an image gets them; start is a whole command line")
 	}
-	if client, ok := s.Ports["client"]; !ok || client.Peer {
-		return errors.New(`ports: want one named "client", without peer: true`)
+	if _, ok := s.Ports["client"]; !ok {
+		return errors.New(`ports: want one named "client"; give it peer: true if the nodes connect to it too`)
 	}
 	for name, port := range s.Ports {
 		if port.Number < 1 || port.Number > 65535 {
@@ -55,6 +55,7 @@ func (s *Spec) compile() (err error) {
 	}
 	for _, compile := range []func() error{
 		s.compileSettings, s.compileNode, s.checkStartAfter, s.compileLines, s.compileGroups,
+		s.compileConsistency, s.compileReady,
 	} {
 		if err := compile(); err != nil {
 			return err
@@ -275,6 +276,9 @@ func (r *Request) compile(
 		return err
 	}
 	if r.body, err = template(name+".body", r.Body); err != nil {
+		return err
+	}
+	if err := r.compileHeaders(name, template); err != nil {
 		return err
 	}
 	return r.compileAnswers(name)

@@ -14,10 +14,14 @@ import (
 // maxFiles bounds a directory, because each file is copied to each node for each run.
 const maxFiles = 10_000
 
-// Files returns the files in the file, each looked up in the file's directory, then in $PATH.
+// Files returns the files in the file, each looked up in the file's directory, then in $PATH. Those that are templates
+// are a part of [System.Process] instead.
 func (s *System) Files(context.Context) ([]clusters.File, error) {
 	var files []clusters.File
 	for _, f := range s.spec.Files {
+		if f.Template {
+			continue
+		}
 		found, err := f.find(s.spec.Directory)
 		if err != nil {
 			return nil, fmt.Errorf("%s: files: %w", s.spec.Name, err)

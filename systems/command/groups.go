@@ -148,7 +148,7 @@ func (s *Spec) portOf(o operation) (string, error) {
 		return "client", nil
 	}
 	name, err := s.Client.port.fill(o)
-	if port, known := s.Ports[name]; err == nil && (!known || port.Peer) {
+	if port, known := s.Ports[name]; err == nil && (!known || port.Peer && name != "client") {
 		err = fmt.Errorf("client.port: %q for the group %q: want the name of a port without peer: true", name, o.Group)
 	}
 	return name, err

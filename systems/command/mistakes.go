@@ -1,7 +1,9 @@
 package command
 
 import (
+	"errors"
 	"fmt"
+	"io/fs"
 	"maps"
 	"slices"
 	"strings"
@@ -13,8 +15,17 @@ import (
 // Check returns the first mistake with which the file could be run, but would test less than it says. workloads are the
 // names of all workloads. [Parse] accepts such files, so that their recorded runs can still be judged.
 func (s *Spec) Check(workloads []string) error {
+	templates, err := s.readTemplates(2)
+	unwritten := errors.Is(err, fs.ErrNotExist) && len(s.Install) > 0 // that command may write it
+	if err != nil && !unwritten {
+		return err
+	}
+	texts := []any{s}
+	for _, t := range templates {
+		texts = append(texts, t.text)
+	}
 	for _, name := range slices.Sorted(maps.Keys(s.Vary)) {
-		if !s.usesSetting(name) {
+		if !unwritten && !usesSetting(texts, name) {
 			return fmt.Errorf(`vary.%s: no template has {{.Setting %[1]q}}, so its values would have no effect`, name)
 		}
 	}
@@ -35,9 +46,9 @@ func (s *Spec) Check(workloads []string) error {
 	return nil
 }
 
-// usesSetting reports whether some template of the file may ask for a setting.
-func (s *Spec) usesSetting(name string) (used bool) {
-	secrets.Rewrite(s, func(text string) string { // it visits every string
+// usesSetting reports whether some template within data may ask for a setting.
+func usesSetting(data any, name string) (used bool) {
+	secrets.Rewrite(data, func(text string) string { // it visits every string
 		used = used || strings.Contains(text, ".Setting") && strings.Contains(text, name)
 		return text
 	})

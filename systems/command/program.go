@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -95,6 +96,9 @@ type programClient struct {
 	cluster  clusters.Cluster
 	argv     []string
 	nodeAt   func(leader string) string
+	ready    func(context.Context) error // as in a [client]
+	tlsDir   string                      // has the files of .TLS until Close; empty: there are none
+	unusable error                       // why the program cannot be started
 	process  *clientProcess
 	asked    int
 	attempts int
@@ -152,10 +156,7 @@ func (c *programClient) PerformByName(
 
 // Capabilities returns what the file describes. The program reports its number of attempts.
 func (c *programClient) Capabilities() systems.ClientCapabilities {
-	can := systems.ClientCapabilities{Attempts: func() int { return c.attempts }}
-	if c.spec.expected != nil {
-		can.Documented = c.spec.expected.MatchString
-	}
+	can := systems.ClientCapabilities{Attempts: func() int { return c.attempts }, Documented: c.spec.documented()}
 	if c.spec.Status != nil && c.spec.Status.Program {
 		can.Status = c.status
 	}
@@ -212,6 +213,11 @@ func (c *programClient) perform(ctx context.Context, r request) (histories.Reply
 	c.attempts = 1
 	if err := c.start(ctx); err != nil {
 		return histories.Reply{}, histories.Definite(err)
+	}
+	if c.ready != nil {
+		if err := c.ready(ctx); err != nil {
+			return histories.Reply{}, err
+		}
 	}
 	c.asked++
 	r.ID = c.asked
@@ -322,10 +328,16 @@ func (c *programClient) Close() error {
 		c.process.end()
 		c.process = nil
 	}
+	if c.tlsDir != "" {
+		_ = os.RemoveAll(c.tlsDir) // it is in the directory for temporary files
+	}
 	return nil
 }
 
 func (c *programClient) startProcess() (*clientProcess, error) {
+	if c.unusable != nil {
+		return nil, c.unusable
+	}
 	stderr := new(lastLines)
 	process, err := helper.Start(c.cluster, helper.Command{Dir: c.spec.Directory, Argv: c.argv, Stderr: stderr})
 	if err != nil {

@@ -30,6 +30,8 @@ type Spec struct {
 	// Packages has the Go packages of the client program and of the commands, by the names of their programs. They are
 	// written like Package, and checker simulate runs them inside the simulation.
 	Packages map[string]string `yaml:"packages,omitempty"`
+	// BuildFlags are flags of the go command for Package and Packages. Without -tags among them, those of Install apply.
+	BuildFlags []string `yaml:"build-flags,omitempty"`
 	// Image is a container image with the node's program. It is started as the image says, unless Start or Args is set.
 	Image string `yaml:"image,omitempty"`
 	// Args replace the image's CMD, the arguments of its entry point. They are templates like Start.
@@ -55,6 +57,8 @@ type Spec struct {
 	ClusterSizes []int `yaml:"cluster-sizes,omitempty"`
 	// StartAfter makes the nodes start one after the other: see [systems.Capabilities].
 	StartAfter string `yaml:"start-after,omitempty"`
+	// Ready succeeds once a node that has started accepts requests. Until then nothing else is sent to it.
+	Ready *Call `yaml:"ready,omitempty"`
 	// Form are the steps that form a cluster of the started nodes. It is empty if the nodes do that on their
 	// own.
 	Form []Step `yaml:"form"`
@@ -65,6 +69,9 @@ type Spec struct {
 	// MaxValueSize is the size of the largest value that the system stores, in bytes. The requests of get, put and cas
 	// must then work with text as well as with integers. 0: values are integers.
 	MaxValueSize int64 `yaml:"max-value-size,omitempty"`
+	// Consistency has the models that the system promises. Each workload is checked for the first one that it has.
+	// Empty: each for its strictest.
+	Consistency Models `yaml:"consistency,omitempty"`
 	// Checksums is true if a node detects damaged files and messages: see [systems.Capabilities].
 	Checksums bool `yaml:"checksums,omitempty"`
 	// Trace is the file, below the node's directory, to which a node appends the events of the protocol in the format
@@ -125,12 +132,16 @@ type File struct {
 	From string `yaml:"from"` // relative to the YAML file's directory; a plain name is also looked up in $PATH
 	To   string `yaml:"to"`   // below the node's directory; empty: the base name of From
 	Mode uint32 `yaml:"mode"` // 0: 0755, and in a directory each file's own
+	// Template is true if the file, or each file of the directory, is a template like Start.
+	Template bool `yaml:"template,omitempty"`
 }
 
 // Port is a port of a node.
 type Port struct {
 	Number int  `yaml:"number"` // used if each node has its own IP address
-	Peer   bool `yaml:"peer"`   // for connections between nodes
+	Peer   bool `yaml:"peer"`   // for connections between nodes; those of clients too if the name is "client"
+	// TLS is true if the port has TLS. Nodes and clients then get certificates, and requests to it use HTTPS.
+	TLS bool `yaml:"tls,omitempty"`
 }
 
 // Requests are how clients read and write keys: with HTTP requests or with a program.
@@ -175,7 +186,10 @@ type Request struct {
 	Path    string   `yaml:"path"` // template
 	Body    string   `yaml:"body"` // template
 	Answers []Answer `yaml:"answers"`
+	// Headers are templates. They replace those of the same name that all requests have.
+	Headers map[string]string `yaml:"headers,omitempty"`
 
+	headers    []header
 	path, body textTemplate
 	returns    result
 }
@@ -322,17 +336,13 @@ func (s *Spec) try(first, nodes int) error {
 	if s.Stop != nil {
 		templates = append(templates, s.Stop.command...)
 	}
-	view := nodeView{
-		Dir: "/", Groups: s.groupCount(), settings: s.settings, ports: slices.Sorted(maps.Keys(s.Ports)),
-		listen: func(string, string) string { return "127.0.0.1:1" },
-		dial:   func(string, string, string) string { return "127.0.0.1:1" },
-	}
-	for i := range nodes {
-		view.all = append(view.all, fmt.Sprintf("n%d", i+1))
-	}
+	view := s.sampleView(nodes)
 	client := clientView{
 		Node: "n1", Groups: view.Groups, settings: s.settings, ports: view.ports,
 		dial: func(string) string { return "127.0.0.1:1" },
+	}
+	if view.hasTLS {
+		client.tlsDir = "/"
 	}
 	for _, t := range s.Client.program {
 		if err := t.try(&client); err != nil {
@@ -352,4 +362,18 @@ func (s *Spec) try(first, nodes int) error {
 		}
 	}
 	return nil
+}
+
+// sampleView returns data with which the templates of a node are tried. The caller chooses the node.
+func (s *Spec) sampleView(nodes int) nodeView {
+	view := nodeView{
+		Dir: "/", Groups: s.groupCount(), settings: s.settings, ports: slices.Sorted(maps.Keys(s.Ports)),
+		listen: func(string, string) string { return "127.0.0.1:1" },
+		dial:   func(string, string, string) string { return "127.0.0.1:1" },
+		hasTLS: s.usesTLS(),
+	}
+	for i := range nodes {
+		view.all = append(view.all, fmt.Sprintf("n%d", i+1))
+	}
+	return view
 }

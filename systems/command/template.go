@@ -164,6 +164,7 @@ type nodeView struct {
 	ports  []string // names in the file
 	listen func(node, port string) string
 	dial   func(from, to, port string) string
+	hasTLS bool
 }
 
 // Peer is a node in the templates of another node's command line.
@@ -234,8 +235,9 @@ type clientView struct {
 	Groups int
 	settings
 
-	ports []string
-	dial  func(port string) string
+	ports  []string
+	dial   func(port string) string
+	tlsDir string // empty: the system has no TLS
 }
 
 // Dial returns the address at which the client reaches a port of its node.

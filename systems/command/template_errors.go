@@ -18,12 +18,16 @@ var unknownField = regexp.MustCompile(`can't evaluate field (\w+) in type \*?(?:
 // templateTypes are the types within the data of templates whose fields and methods are names in templates too.
 var templateTypes = map[string]reflect.Type{
 	"Peer": reflect.TypeFor[Peer](), "Micro": reflect.TypeFor[histories.Micro](),
+	"tlsFiles": reflect.TypeFor[tlsFiles](),
 }
 
 // explainTemplateError returns the error of a template with the data with, in terms of the YAML file.
 func explainTemplateError(err error, with any) error {
 	if port, ok := errors.AsType[*unknownPort](err); ok {
 		return port
+	}
+	if errors.Is(err, errNoTLS) {
+		return errNoTLS
 	}
 	if setting, ok := errors.AsType[*unknownSetting](err); ok {
 		return setting

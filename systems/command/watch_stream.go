@@ -128,7 +128,7 @@ func (c *client) readStream(ctx context.Context, view watchView, updates chan<- 
 	}
 	request, err := c.newRequest(ctx, port, &c.spec.Client.Watch.Request, view)
 	if err != nil {
-		return histories.InHarness(err)
+		return err
 	}
 	response, err := c.web.Stream(request)
 	if err != nil {

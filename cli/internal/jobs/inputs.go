@@ -2,6 +2,7 @@ package jobs
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -15,6 +16,7 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/files"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/systems/command"
@@ -77,8 +79,12 @@ func (j *Job) AddFiles(ctx context.Context, dir string, paths ...string) error {
 
 // install runs the install command of a system file, because the workers have no compiler, and adds its files.
 func (j *Job) install(ctx context.Context, spec *command.Spec) error {
+	plain := lists.Map(spec.Files, func(f command.File) command.File { // the workers execute the templates
+		f.Template = false
+		return f
+	})
 	system, err := command.New(ctx,
-		&command.Spec{Name: spec.Name, Directory: spec.Directory, Install: spec.Install, Files: spec.Files})
+		&command.Spec{Name: spec.Name, Directory: spec.Directory, Install: spec.Install, Files: plain})
 	if err != nil {
 		return fmt.Errorf("prepare the files for the workers: %w", err)
 	}
@@ -180,6 +186,11 @@ func (j *Job) addSystemFile(ctx context.Context, plan *harness.Plan) error {
 		return err
 	}
 	if plan.Cluster == virtual.Cluster {
+		isData := func(f command.File) bool { return !virtual.HasPackage(spec, []string{cmp.Or(f.To, f.From)}) }
+		data := &command.Spec{Name: spec.Name, Directory: spec.Directory, Files: lists.Filter(spec.Files, isData)}
+		if err := j.install(ctx, data); err != nil {
+			return err
+		}
 		return j.addSimulator(ctx, plan)
 	}
 	if err := j.install(ctx, spec); err != nil {

@@ -53,6 +53,17 @@ func Resolve(dir string, data any) (err error) {
 	return err
 }
 
+// Add hides a value that the process has made itself, such as a private key. No reference stands for it. A name has
+// one value.
+func Add(name, value string) {
+	resolved.Lock()
+	defer resolved.Unlock()
+	if resolved.values[name] != value {
+		resolved.values[name] = value
+		resolved.hidden.Add(value)
+	}
+}
+
 func read(dir, source, name string) (value string, err error) {
 	switch source {
 	case "env":

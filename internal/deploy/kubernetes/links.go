@@ -27,10 +27,8 @@ func (c *Cluster) Links(to string) []clusters.Link {
 // Dial returns the address of the link between two nodes if they have no packet filter. Clients have no links, because
 // the probes of a link are datagrams, which no stream carries.
 func (c *Cluster) Dial(from, to, port string) string {
-	linked := lists.Filter(c.options.Ports, func(p clusters.Port) bool { return p.Peer })
-	if len(linked) == 0 {
-		linked = c.options.Ports
-	}
+	hasPeerPort := slices.ContainsFunc(c.options.Ports, func(p clusters.Port) bool { return p.Peer })
+	linked := lists.Filter(c.options.Ports, func(p clusters.Port) bool { return p.Peer || p.Shared || !hasPeerPort })
 	at := slices.IndexFunc(linked, func(p clusters.Port) bool { return p.Name == port })
 	if !c.options.Links || c.options.Privileges != Restricted || at < 0 || from == to || from == clusters.Client {
 		return c.Cluster.Dial(from, to, port)

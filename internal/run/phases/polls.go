@@ -61,6 +61,11 @@ func (r *Run) statusByRequest(ctx context.Context, node string) (histories.Statu
 }
 
 func (r *Run) statusByCommand(ctx context.Context, node string) (histories.Status, error) {
+	if r.Can.Ready != nil {
+		if err := r.Can.Ready(ctx, r.Hosts, node); err != nil {
+			return histories.Status{}, err
+		}
+	}
 	output, err := r.Output(ctx, node, r.Can.StatusCommand.Line(r.Hosts, node))
 	if err != nil {
 		return histories.Status{}, err

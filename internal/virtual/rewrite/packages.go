@@ -30,6 +30,8 @@ type Options struct {
 	Helper string
 	// Helpers are the import paths of the helpers, which the program of the nodes links.
 	Helpers []string
+	// Strings has the values that the linker's flag -X gives to variables, by "importpath.name".
+	Strings map[string]string
 }
 
 // prefix precedes the import paths of the copies. Each helper has copies of its own, because its module can have other
@@ -195,11 +197,14 @@ func (c *copier) copy(pkg *checked, dir string) error {
 			fmt.Fprintf(&calls, "\t_capsize%d.CapsizeInit%[1]d()\n", number)
 		}
 	}
+	linked := c.setStrings(pkg, &calls)
 	for i, initializer := range pkg.info.InitOrder {
 		at := slices.IndexFunc(pkg.sources, func(s *source) bool { return s.contains(initializer.Rhs) })
 		name := fmt.Sprintf("_capsizeVariable%d", i)
 		pkg.sources[at].addInitializer(name, initializer)
-		fmt.Fprintf(&calls, "\t%s()\n", name)
+		if !slices.Contains(linked, initializer.Lhs[0]) {
+			fmt.Fprintf(&calls, "\t%s()\n", name)
+		}
 	}
 	for i, s := range pkg.sources {
 		for _, name := range s.renameInits(i) {

@@ -54,6 +54,7 @@ type listed struct {
 type Listing struct {
 	Env     []string // additional variables
 	Tags    string   // build tags, separated by commas; empty: those of GOFLAGS
+	Mod     string   // the value of the flag -mod; empty: the default
 	ModFile string   // replaces the module's go.mod; empty: nothing does
 }
 
@@ -103,6 +104,9 @@ func list(ctx context.Context, dir, pattern, cgo string, how Listing, flags ...s
 	const fields = "ImportPath,Name,Dir,DefaultGODEBUG,Standard,GoFiles,CgoFiles,SFiles,HFiles,EmbedFiles,Imports," +
 		"ImportMap,Module,Error"
 	args := slices.Concat([]string{"list", "-e", "-deps", "-buildvcs=false", "-json=" + fields}, flags)
+	if how.Mod != "" && len(flags) == 0 {
+		args = append(args, "-mod="+how.Mod)
+	}
 	if how.ModFile != "" {
 		args = append(args, "-modfile="+how.ModFile)
 	}

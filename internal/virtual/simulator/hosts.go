@@ -69,6 +69,9 @@ func (h *hosts) findFixedPorts(adapter systems.System) {
 	first := h.names[0]
 	process := adapter.Process(h, first)
 	told := strings.Join(slices.Concat(process.Argv, process.Env), " ")
+	for _, file := range process.Files {
+		told += " " + file.Text
+	}
 	for _, port := range h.ports {
 		_, number, _ := net.SplitHostPort(h.Listen(first, port.Name))
 		if !strings.Contains(told, number) {

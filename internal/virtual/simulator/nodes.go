@@ -33,7 +33,8 @@ type node struct {
 	file          *os.File
 	buffer        *bufio.Writer // of file
 	log           *phases.Log
-	env           []string // of its latest process; commands get it too
+	env           []string            // of its latest process; commands get it too
+	files         []clusters.TextFile // that were written for that process
 
 	mu       sync.Mutex    // guards the rest
 	tail     []string      // the last lines of the present process
@@ -180,6 +181,12 @@ func (t *test) start(name string, process clusters.Process) {
 	dir, err := n.makeWorkingDir(process.Dir)
 	if err != nil {
 		t.observed(histories.Event{F: histories.Lost, Node: name, Error: "its working directory: " + err.Error()})
+	}
+	if err := n.writeFiles(process); err != nil {
+		t.observed(histories.Event{F: histories.Lost, Node: name, Error: "its files: " + err.Error()})
+	}
+	if t.system.Can.Starting != nil {
+		t.system.Can.Starting(name)
 	}
 	n.env = slices.Concat(os.Environ(), []string{"PWD=" + dir}, process.Env)
 	n.host.Start(kernel.Command{

@@ -15,6 +15,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/capsize-raft/capsize/internal/base/certs"
 	"github.com/capsize-raft/capsize/internal/base/child"
 	"github.com/capsize-raft/capsize/internal/base/hooks"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
@@ -50,6 +51,7 @@ func Main(variables int, run func()) {
 		os.Exit(1)
 	}
 	time.Local = time.UTC // the same on every machine
+	certs.UseConstantSecret()
 	runtime.GOMAXPROCS(1)
 	debug.SetGCPercent(400) // a run allocates much and keeps little
 	debug.SetMemoryLimit(4 * maxLiveHeap)

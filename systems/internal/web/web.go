@@ -5,6 +5,7 @@ package web
 import (
 	"bytes"
 	"context"
+	"crypto/tls"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -19,7 +20,10 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/payload"
 )
 
-const dialLimit = time.Second
+const (
+	dialLimit      = time.Second
+	handshakeLimit = 10 * time.Second // it continues after its request has ended
+)
 
 // errLost has a text that the errors checker recognises as a lost connection.
 var errLost = errors.New("connection closed before the server answered")
@@ -29,9 +33,14 @@ type Client struct{ transport *http.Transport }
 
 // New returns a client with its own connection pool. It does not follow redirects, because a server may have
 // executed the request that it redirects.
-func New() *Client {
+func New() *Client { return NewTLS(nil) }
+
+// NewTLS is like [New], with a configuration for HTTPS.
+func NewTLS(config *tls.Config) *Client {
 	return &Client{&http.Transport{
 		DialContext:         (&net.Dialer{Timeout: dialLimit}).DialContext,
+		TLSClientConfig:     config,
+		TLSHandshakeTimeout: handshakeLimit,
 		MaxIdleConnsPerHost: 4,
 		IdleConnTimeout:     time.Minute,
 		DisableCompression:  true,

@@ -1,0 +1,5 @@
+//go:build strict
+
+package main
+
+const isTagged = true

@@ -1,0 +1,105 @@
+package command
+
+import (
+	"fmt"
+	"os"
+	"path"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/capsize-raft/capsize/clusters"
+)
+
+// maxFileTemplateBytes bounds all templates among the files together, because they are a part of the request that
+// starts a node.
+const maxFileTemplateBytes = 256 << 10
+
+// fileTemplate is one of the files that is a template.
+type fileTemplate struct {
+	clusters.File
+	text     string
+	template textTemplate
+}
+
+// fileView is the data of a template in a file, whose output may be as long as the file.
+type fileView struct {
+	*nodeView
+	size int
+}
+
+func (v fileView) valueBytes() int { return v.size / valueCopies }
+
+// readTemplates reads the files that are templates, and executes them for the first nodes of a large cluster.
+func (s *Spec) readTemplates(first int) (templates []fileTemplate, err error) {
+	size := 0
+	for _, f := range s.Files {
+		if !f.Template {
+			continue
+		}
+		found, err := f.find(s.Directory)
+		if err != nil {
+			return nil, fmt.Errorf("files: %w", err)
+		}
+		for _, file := range found {
+			t, err := readTemplate(file, maxFileTemplateBytes-size)
+			if err != nil {
+				return nil, err
+			}
+			size += len(t.text)
+			templates = append(templates, t)
+		}
+	}
+	view := s.sampleView(nodesChecked)
+	for view.Index, view.Node = range view.all[:first] {
+		for _, t := range templates {
+			if err := t.template.try(fileView{&view, len(t.text)}); err != nil {
+				return nil, err
+			}
+		}
+	}
+	return templates, nil
+}
+
+// readTemplate reads a file of at most maxBytes.
+func readTemplate(file clusters.File, maxBytes int) (fileTemplate, error) {
+	where := "files: " + file.Name
+	info, err := os.Stat(file.Local)
+	if err != nil {
+		return fileTemplate{}, fmt.Errorf("%s: %w", where, err)
+	}
+	if info.Size() > int64(maxBytes) {
+		return fileTemplate{}, fmt.Errorf("%s: the templates may have %d KiB in all", where, maxFileTemplateBytes>>10)
+	}
+	data, err := os.ReadFile(file.Local)
+	if err != nil {
+		return fileTemplate{}, fmt.Errorf("%s: %w", where, err)
+	}
+	t := fileTemplate{File: file, text: string(data)}
+	if !utf8.ValidString(t.text) || strings.Contains(t.text, "\x00") {
+		return t, fmt.Errorf("%s: a template must be text in UTF-8: convert the file, or remove template: true", where)
+	}
+	t.template, err = parseTemplate(where, t.text)
+	return t, err
+}
+
+// textFiles returns the files that are written for a node before it starts: its templates and its certificates. After
+// an error, which is rare since the templates were tried, the program sees the error's text.
+func (s *System) textFiles(c clusters.Cluster, view *nodeView) (files []clusters.TextFile) {
+	for _, t := range s.templates {
+		text, err := t.template.fill(fileView{view, len(t.text)})
+		if err != nil {
+			text = fmt.Sprintf("(%v)", err)
+		}
+		files = append(files, clusters.TextFile{Path: path.Join(view.Dir, t.Name), Text: text, Mode: t.Mode})
+	}
+	if !s.spec.usesTLS() {
+		return files
+	}
+	certificates, err := s.certificatesOf(c, view.Node)
+	for i := range certificates {
+		if err != nil {
+			certificates[i].Text = fmt.Sprintf("(%v)", err)
+		}
+	}
+	return append(files, certificates...)
+}
