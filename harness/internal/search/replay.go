@@ -40,7 +40,9 @@ func replayFailure(ctx context.Context, f *reports.Failure) (replay.Comparison, 
 	if err != nil {
 		return replay.Comparison{}, err
 	}
-	plan.SystemFile = dir.System()
+	if plan.SystemFile != "" {
+		plan.SystemFile = dir.System()
+	}
 	plan.Schedule = dir.Schedule()
 	virtual.EndSimulators()
 	result, err := testOptions.Run(ctx, plan)

@@ -22,18 +22,28 @@ import (
 )
 
 // System is the store as a system under test.
-var System = harness.Adapter(store{}, &client{})
+var System = harness.Adapter(store{}, &client{}).WithSource(nodePackage, Simulated)
 
-type store struct{}
+const nodePackage = "example.org/store/node"
+
+// Simulated returns the adapter for virtual time. The store has one Raft group and no settings.
+func Simulated(systems.Setup) (systems.System, systems.Groups, error) {
+	return store{simulated: true}, systems.Groups{}, nil
+}
+
+type store struct{ simulated bool }
 
 func (store) Name() string { return "store" }
 
 func (store) Ports() []clusters.Port { return []clusters.Port{{Name: "client", Number: 7000}} }
 
-// Files builds the node's program, which is copied to each host.
-func (store) Files(ctx context.Context) ([]clusters.File, error) {
+// Files builds the node's program, which is copied to each host. A simulation contains it already.
+func (s store) Files(ctx context.Context) ([]clusters.File, error) {
+	if s.simulated {
+		return nil, nil
+	}
 	program := filepath.Join(os.TempDir(), "example-store-node")
-	build := exec.CommandContext(ctx, "go", "build", "-o", program, "example.org/store/node")
+	build := exec.CommandContext(ctx, "go", "build", "-o", program, nodePackage)
 	build.Env = append(os.Environ(), "CGO_ENABLED=0")
 	if out, err := build.CombinedOutput(); err != nil {
 		return nil, fmt.Errorf("build the node: %w: %s", err, out)

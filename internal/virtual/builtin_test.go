@@ -1,0 +1,99 @@
+//go:build linux
+
+package virtual_test
+
+import (
+	"bytes"
+	"errors"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/base/testenv"
+	"github.com/capsize-raft/capsize/internal/virtual"
+)
+
+func builtInPlan(t *testing.T, system string) harness.Plan {
+	plan := virtualPlan(t, "")
+	plan.System = system
+	plan.Seed = 1
+	plan.Nodes = 3
+	plan.Rate = 50
+	plan.TimeLimit = 10 * time.Second
+	return plan
+}
+
+// runTwice runs a plan in a new simulator, and again in the same one. Both must be valid, with the same history.
+func runTwice(t *testing.T, plan harness.Plan) {
+	t.Helper()
+	defer virtual.EndSimulators()
+	var histories [2][]byte
+	for i := range histories {
+		result, err := harness.RunOptions{Out: io.Discard, OmitReports: true}.Run(t.Context(), plan)
+		if err != nil || result.Judgement.Status != harness.StatusValid {
+			t.Fatalf("%+v, %v", result.Judgement, err)
+		}
+		if real := result.Facts.Program.Real; !strings.Contains(real, " run --config ") {
+			t.Errorf("the command for real processes is %q", real)
+		}
+		histories[i], err = os.ReadFile(filepath.Join(result.Report.Dir, "history.jsonl"))
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	if !bytes.Equal(histories[0], histories[1]) {
+		t.Error("the same seed has given another history")
+	}
+}
+
+func TestAReleaseOfABuiltInLibraryRepeatsItsSeed(t *testing.T) {
+	testenv.Long(t)
+	plan := builtInPlan(t, "hashicorp-raft")
+	plan.SystemVersion = "v1.7.3"
+	runTwice(t, plan)
+}
+
+func TestTheOtherBuiltInSystemsRepeatTheirSeeds(t *testing.T) {
+	testenv.Nightly(t)
+	for system, groups := range map[string]int{"etcd-raft": 0, "dragonboat": 3, "etcd": 0, "nats": 2} {
+		t.Run(system, func(t *testing.T) {
+			plan := builtInPlan(t, system)
+			plan.Groups = groups
+			runTwice(t, plan)
+		})
+	}
+}
+
+func TestTheAdapterOfAUserRunsInVirtualTime(t *testing.T) {
+	testenv.Nightly(t)
+	simulate := exec.CommandContext(t.Context(), "go", "run", ".", "simulate", "--system", "store", "--seed", "1",
+		"--seeds", "3", "--runs", t.TempDir())
+	simulate.Dir = "../../docs/examples/go"
+	out, err := simulate.CombinedOutput()
+	if err != nil || !strings.Contains(string(out), "of virtual time") {
+		t.Errorf("%v: %s", err, out)
+	}
+}
+
+func TestASystemWithoutGoSourceIsRefused(t *testing.T) {
+	for _, system := range []string{"zookeeper", "rqlite", "ovsdb"} {
+		plan := builtInPlan(t, system)
+		usage, refused := errors.AsType[*harness.UsageError](plan.Validate())
+		if !refused || !strings.Contains(usage.Error(), "dragonboat, etcd, etcd-raft, hashicorp-raft, nats") {
+			t.Errorf("%s: %v", system, plan.Validate())
+		}
+	}
+	plan := builtInPlan(t, "etcd")
+	if err := plan.Validate(); err != nil {
+		t.Error(err)
+	}
+	plan.NodeBinary = os.Args[0]
+	if err := plan.Validate(); err == nil {
+		t.Error("a program that was built before is accepted")
+	}
+}
