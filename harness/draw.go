@@ -120,6 +120,8 @@ func (p *Plan) Space() (explore.System, error) {
 		s.MinNodes, s.MaxNodes = p.Nodes, p.Nodes
 	} else if spec, err := p.systemSpec(); err == nil {
 		s.Sizes = slices.Compact(slices.Sorted(slices.Values(spec.ClusterSizes)))
+	} else {
+		s.Sizes = systemsByName.get(p.System).sizes
 	}
 	client, err := systemsByName.get(p.System).Client(p)
 	if err != nil {

@@ -45,6 +45,8 @@ type System struct {
 	// Simulated is like New and Groups, for virtual time.
 	Simulated systems.Simulated
 
+	// sizes are the only numbers of nodes that a search draws. Nil: it draws any.
+	sizes []int
 	// simulatedVersion is the default release in virtual time, if that of real runs is an installed program.
 	simulatedVersion string
 	// reuse is like New, but uses what an earlier call has built. Nil: New builds nothing twice.

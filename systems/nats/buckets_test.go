@@ -54,6 +54,11 @@ func TestANodeReportsEachBucketAndTheMetaGroup(t *testing.T) {
 	if state, err := s.State(t.Context(), c, "n1"); len(state.Groups) != 2 || state.Groups["1#aa"].At != 9 {
 		t.Errorf("%+v, %v", state, err)
 	}
+	pages["/raftz"] = strings.Replace(pages["/raftz"], `"term":3`, `"term":3,"paused":true`, 1)
+	state, err := s.State(t.Context(), c, "n1")
+	if catching, other := state.Groups["1#aa"], state.Groups["0#bb"]; catching.Parts != nil || other.Parts == nil {
+		t.Errorf("while one replica catches up: %+v, %v", state, err)
+	}
 	for joining, want := range map[bool]systems.Member{
 		true: {Node: "n3", ID: 3}, false: {Node: "n3", ID: 3, Voter: true, Joint: true},
 	} {

@@ -21,6 +21,9 @@ type group struct {
 	Term    uint64 `json:"term"`
 	Commit  uint64 `json:"committed"`
 	Applied uint64 `json:"applied"`
+	// Paused and CatchingUp are true while the replica fetches what it lacks.
+	Paused     bool `json:"paused"`
+	CatchingUp bool `json:"catching_up"`
 	// Peers are the other replicas by ID. A name is empty if the server does not know it.
 	Peers map[string]struct {
 		Name string `json:"name"`
@@ -163,22 +166,38 @@ func (s *System) groups(ctx context.Context, c clusters.Cluster, node, account, 
 
 // State asks a node for the last revision in each of its replicas, and for the number and size of its messages.
 // JetStream has no digest of the content, but all replicas delete the same messages.
+//
+// A replica that catches up from a snapshot first deletes the messages that later revisions have replaced, and only
+// then fetches these revisions. Meanwhile its messages are those of no revision, so they are not reported.
 func (s *System) State(ctx context.Context, c clusters.Cluster, node string) (histories.State, error) {
+	before := s.catchingUp(ctx, c, node)
 	replicas, err := s.replicas(ctx, c, node)
 	if err != nil {
 		return histories.State{}, err
 	}
+	incomplete := slices.Concat(before, s.catchingUp(ctx, c, node))
 	if s.buckets == 0 {
 		if found, has := replicas[onlyBucket]; has {
-			return found.state(), nil
+			return found.state(incomplete), nil
 		}
 		return histories.State{}, fmt.Errorf("%s has no replica of the bucket", node)
 	}
 	state := histories.State{Groups: make(map[string]histories.State)}
 	for b, found := range replicas {
-		state.Groups[b.reportedAs(found.Group)] = found.state()
+		state.Groups[b.reportedAs(found.Group)] = found.state(incomplete)
 	}
 	return state, nil
+}
+
+// catchingUp returns JetStream's names of the Raft groups in which a node fetches what it lacks.
+func (s *System) catchingUp(ctx context.Context, c clusters.Cluster, node string) (names []string) {
+	groups, _ := s.groups(ctx, c, node, "$G", "S-") // an old release does not have this page
+	for _, g := range groups {
+		if g.Paused || g.CatchingUp {
+			names = append(names, g.name)
+		}
+	}
+	return names
 }
 
 // replica is what a server reports about its replica of a bucket.
@@ -200,7 +219,11 @@ type follower struct {
 	Current bool   `json:"current"` // it has all messages
 }
 
-func (r replica) state() histories.State {
+// state omits the messages if the Raft group is among the incomplete ones.
+func (r replica) state(incomplete []string) histories.State {
+	if slices.Contains(incomplete, r.Group) {
+		return histories.State{At: r.State.Last}
+	}
 	return histories.State{At: r.State.Last, Parts: map[string]string{
 		"messages": strconv.FormatUint(r.State.Messages, 10), "bytes": strconv.FormatUint(r.State.Bytes, 10),
 	}}
