@@ -30,6 +30,8 @@ func TestSessionsThatGoBackAreFound(t *testing.T) {
 		"back":          {[]histories.Event{read(2, 5), read(1, 4)}, Invalid, "monotonic-reads"},
 		"own write":     {[]histories.Event{{F: "write", Key: "x", Value: histories.Int(3), Revision: 6}, read(2, 5)}, Invalid, "read-your-writes"},
 		"nothing there": {[]histories.Event{read(2, 5), {F: "read", Key: "x"}}, Invalid, "monotonic-reads"},
+		"deleted":       {[]histories.Event{read(2, 5), {F: "read", Key: "x"}, {F: "delete", Key: "x", Revision: 6}}, Valid, "guarantees hold"},
+		"own delete":    {[]histories.Event{{F: "delete", Key: "x", Revision: 6}, read(2, 5)}, Invalid, "read-your-writes"},
 		"stale":         {[]histories.Event{read(2, 5), {F: "read", Key: "x", Value: histories.Int(1), Revision: 4, Stale: true}, read(2, 5)}, Valid, "guarantees hold"},
 		"no revisions":  {[]histories.Event{read(2, 0), read(1, 0)}, Valid, "not checked"},
 		"one alone":     {[]histories.Event{read(2, 5)}, Unknown, "nothing was tested"},

@@ -28,14 +28,21 @@ func (s *Sessions) CheckFile(ctx context.Context, run *Run, path string) (Result
 	return s.judge(run, ofFile(ctx, path))
 }
 
-func (s *Sessions) judge(run *Run, all source) (Result, error) {
-	known := 0
+// compareSessions compares the operations of each process, and counts those with a revision. It adds each key that a
+// client may have deleted to deleted, and takes a read that finds nothing there for one without a revision.
+func compareSessions(run *Run, all source, deleted map[string]bool) (_ sessions.Result, known int, err error) {
 	checker := sessions.New(sessions.Options{OneOrder: true})
 	several := allowedValues(run, 0)("") > 1
-	err := all(func(op *histories.Operation) {
+	err = all(func(op *histories.Operation) {
+		if op.F == "delete" && op.Type != histories.Fail {
+			deleted[op.Key] = true
+		}
 		if guaranteed(op) {
 			known += int(min(op.Revision, 1))
 			version := seen(op)
+			if !version.Write && op.Output.IsNil() && deleted[op.Key] {
+				version.Version = sessions.Unknown
+			}
 			if version.Order = op.Group; several && op.Group == "" { // each Raft group counts its own revisions
 				version.Order = op.Key
 			}
@@ -45,13 +52,21 @@ func (s *Sessions) judge(run *Run, all source) (Result, error) {
 			checker.End(op.Process)
 		}
 	})
+	return checker.Result(), known, err
+}
+
+func (s *Sessions) judge(run *Run, all source) (Result, error) {
+	deleted := make(map[string]bool)
+	checked, known, err := compareSessions(run, all, deleted)
+	if err == nil && len(deleted) > 0 && len(checked.Violations) > 0 { // a read may come before the delete that it saw
+		checked, known, err = compareSessions(run, all, deleted)
+	}
 	if err != nil {
 		return Result{}, err
 	}
 	if known == 0 {
 		return skipped(NeedRevisions, "no answer came with a revision", nil), nil
 	}
-	checked := checker.Result()
 	operations, err := concerned(all, checked.Violations)
 	if err != nil {
 		return Result{}, err

@@ -45,7 +45,7 @@ var flagGroups = []struct {
 		},
 	},
 	{clientFlags, []string{"workload", "concurrency", "rate", "load", "keys", "ops-per-key", "op-timeout", "consistency",
-		"key-distribution", "value-size", "idle"}},
+		"key-distribution", "value-size", "deletes", "idle"}},
 	{faultFlags, []string{"nemesis", "nemesis-interval", "nemesis-overlap", "swarm", "outage-limit", "schedule",
 		"upgrade-to", "strict-names"}},
 	{

@@ -92,7 +92,7 @@ func (p *Plan) maxValueSize() int64 {
 
 // Space returns what a search can vary in the tests of a valid plan, as far as that is known without a run.
 func (p *Plan) Space() (explore.System, error) {
-	s := explore.System{MaxValueSize: p.maxValueSize(), MaxLinkDelay: maxLinkDelay}
+	s := explore.System{MaxValueSize: p.maxValueSize(), MaxLinkDelay: maxLinkDelay, Deletes: p.canDelete()}
 	settings, err := p.vary()
 	if err != nil {
 		return s, err
@@ -164,6 +164,9 @@ func (p Plan) Draw(seed uint64, s explore.System, isSet func(key string) bool) (
 			delete(keys, name)
 		}
 	}
+	if isSet("deletes") {
+		s.Deletes = false // it is not drawn
+	}
 	if isSet("groups") {
 		s.MaxGroups = 0
 	}
@@ -186,6 +189,7 @@ func (p Plan) Draw(seed uint64, s explore.System, isSet func(key string) bool) (
 	}
 	p.Seed = seed
 	p.ValueSize = Bytes(valueSize)
+	p.Deletes = p.Deletes || t.Deletes && p.hasRegisters()
 	p.Settings = slices.Concat(p.Settings, t.Settings)
 	if !isSet("probe-each-node") {
 		p.ProbeEachNode = t.ProbeEachNode

@@ -2,6 +2,7 @@ package harness
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
@@ -38,5 +39,33 @@ func TestWithItsOwnHeartbeatTheElectionTimeoutOfEtcdCanBeSetButIsNotDrawn(t *tes
 	plan.Settings = []string{"election-timeout=2000"}
 	if err := plan.validateSettings(); err != nil {
 		t.Error(err)
+	}
+}
+
+func TestASearchDrawsTheWatchesAndDeletesThatASystemHas(t *testing.T) {
+	for _, c := range []struct {
+		file string
+		set  []string
+		want string
+	}{
+		{"etcd.yaml", nil, "watches true, deletes true"},
+		{"etcd.yaml", []string{"deletes"}, "watches true, deletes false"},
+		{"bully/bully.yaml", nil, "watches false, deletes false"},
+	} {
+		plan := DefaultPlan()
+		plan.System, plan.SystemFile = "command", "../docs/examples/"+c.file
+		space, err := plan.Space()
+		if err != nil {
+			t.Fatal(err)
+		}
+		var watches, deletes bool
+		for seed := range uint64(20) {
+			drawn, _ := plan.Draw(seed, space, func(key string) bool { return slices.Contains(c.set, key) })
+			watches = watches || drawn.Workload == "watch"
+			deletes = deletes || drawn.Deletes
+		}
+		if got := fmt.Sprintf("watches %v, deletes %v", watches, deletes); got != c.want {
+			t.Errorf("%s with %v set: %s", c.file, c.set, got)
+		}
 	}
 }

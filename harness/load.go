@@ -47,3 +47,10 @@ func (p *Plan) canDelete() bool {
 	client, err := systemsByName.get(p.System).Client(p)
 	return err == nil && register.CanDelete(client) // Validate reports an error
 }
+
+// hasRegisters reports whether the workload is one of the register workloads.
+func (p *Plan) hasRegisters() bool {
+	workload, _ := p.makeWorkload() // Validate reports an error
+	_, is := workload.(*register.Workload)
+	return is
+}

@@ -76,6 +76,7 @@ type Plan struct {
 
 	KeyDistribution string        `yaml:"key-distribution"` // uniform or zipfian; empty: uniform
 	ValueSize       Bytes         `yaml:"value-size"`       // of the largest values of the register workloads; 0: integers
+	Deletes         bool          `yaml:"deletes"`          // the register workloads delete keys too
 	Idle            time.Duration `yaml:"idle"`             // the longest pause of all clients; 0: none
 
 	Nemesis         []string      `yaml:"nemesis"`

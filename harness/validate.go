@@ -150,6 +150,10 @@ func (p *Plan) validateClients() error {
 	if err != nil {
 		return err
 	}
+	if p.Deletes && !p.canDelete() {
+		return InvalidValue("deletes", p.Deletes, "false, because the clients of "+p.systemTitle()+
+			" do not delete keys (client.delete in a system file)")
+	}
 	if err := workloads.Fits(workload, client); err != nil {
 		return &UsageError{"workload", p.Workload, p.unsupported(client, err)}
 	}

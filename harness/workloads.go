@@ -28,7 +28,7 @@ func (p *Plan) loadOptions() load.Options {
 	return load.Options{
 		Nodes: p.nodeNames(), Keys: p.Keys, OpsPerKey: p.OpsPerKey, Zipfian: p.KeyDistribution == zipfian,
 		Swapless: p.lacksCAS(), ValueSize: int64(p.ValueSize), Placement: p.placement(),
-		Watch: p.watchOptions(),
+		Deletes: p.Deletes, Watch: p.watchOptions(),
 	}
 }
 

@@ -83,15 +83,15 @@ func (c *Checker) decideByResults(b *budget, operations []histories.Operation) d
 func decideRegister(b *budget, ops []registers.Op, at []int) decision {
 	verdict := registers.Check(ops)
 	if verdict.Outcome == registers.Ambiguous {
-		verdict = registers.CheckUnambiguousPart(ops)
+		verdict = checkRepeated(ops, verdict.Value)
 	}
 	switch verdict.Outcome {
 	case registers.Linearizable:
 		return decision{outcome: search.Linearizable, method: ByValues}
 	case registers.Violation:
-		core := make([]int, len(verdict.Core))
-		for i, position := range verdict.Core {
-			core[i] = at[position]
+		var core []int
+		for _, position := range verdict.Core {
+			core = append(core, at[position])
 		}
 		return decision{outcome: search.Illegal, method: ByValues, core: core}
 	}
@@ -99,6 +99,22 @@ func decideRegister(b *budget, ops []registers.Op, at []int) decision {
 	defer done()
 	result := search.CheckRegister(ctx, ops, search.Limits{Memory: int64(b.memory)})
 	return decision{outcome: result.Outcome, method: ByRegisterSearch, reason: reasonOf(result)}
+}
+
+// checkRepeated decides a register in which a value is written again, as far as that is possible without a search.
+func checkRepeated(ops []registers.Op, repeated int64) registers.Verdict {
+	outcome := registers.Ambiguous
+	if repeated == registers.Nothing {
+		outcome = registers.CheckDeletes(ops)
+	}
+	if outcome == registers.Linearizable {
+		return registers.Verdict{Outcome: outcome}
+	}
+	verdict := registers.CheckUnambiguousPart(ops) // its violations have a core
+	if outcome == registers.Violation {
+		verdict.Outcome = outcome
+	}
+	return verdict
 }
 
 // Porcupine decides most short histories quickly, and a few only in exponential time. So it comes first for

@@ -294,7 +294,8 @@ func (c *Checker) near(prefix illegalPrefix, core []histories.Operation) []histo
 			return !inCore[op.Invoked]
 		}), history[early:])
 	}
-	if c.Object != Register || valuesRepeat(history) || slices.ContainsFunc(history, foundUnreported) {
+	if c.Object != Register || valuesRepeat(history) || hasDeletes(history) ||
+		slices.ContainsFunc(history, foundUnreported) {
 		return core
 	}
 	kept := make(map[int64]bool)

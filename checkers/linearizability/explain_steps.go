@@ -99,7 +99,7 @@ func realTime(i, j int, a, b histories.Operation) *checkers.Precedence {
 func (p *precedences) derive() bool {
 	for i, op := range p.core {
 		value, observed := observedValue(op)
-		nothing := observes(op) && op.Output.IsNil()
+		nothing := findsNothing(op) && !hasDeletes(p.core) // or it need not have come first
 		if !observed && !nothing {
 			continue
 		}
@@ -112,9 +112,13 @@ func (p *precedences) derive() bool {
 			if !writes || j == i || j == source {
 				continue
 			}
+			name := "delete"
+			if !isDelete(write) {
+				name = fmt.Sprint(written)
+			}
 			if nothing || source >= 0 && p.leads[source][j] > 0 {
 				step := checkers.Precedence{
-					From: i, To: j, Kind: checkers.ReadWrite, Key: op.Key, Values: fmt.Sprintf("%d unseen", written),
+					From: i, To: j, Kind: checkers.ReadWrite, Key: op.Key, Values: name + " unseen",
 				}
 				step.Why = fmt.Sprintf("%s must precede %s, which replaced the observed value",
 					describe(op), describe(write))
@@ -124,7 +128,7 @@ func (p *precedences) derive() bool {
 			}
 			if source >= 0 && p.leads[j][i] > 0 {
 				step := checkers.Precedence{
-					From: j, To: source, Kind: checkers.WriteWrite, Key: op.Key, Values: fmt.Sprintf("%d, %d", written, value),
+					From: j, To: source, Kind: checkers.WriteWrite, Key: op.Key, Values: fmt.Sprintf("%s, %d", name, value),
 				}
 				step.Why = fmt.Sprintf("%s must precede the write of %d, which %s observed later",
 					describe(write), value, describe(op))

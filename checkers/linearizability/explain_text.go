@@ -25,6 +25,9 @@ type registerViolation struct {
 
 func (v *registerViolation) text() string {
 	patterns := []func() string{v.neverWritten, v.twoSwaps, v.wrongOrder}
+	if hasDeletes(v.core) {
+		patterns[2] = v.acrossDelete // the register may be empty more than once
+	}
 	if valuesRepeat(v.core) {
 		patterns = patterns[:1] // the others need to know which write a read observed
 	}
@@ -37,12 +40,12 @@ func (v *registerViolation) text() string {
 	return fmt.Sprintf("these %d operations have no linearization: %s", len(v.core), parts)
 }
 
-// valuesRepeat reports whether a value was written more than once.
+// valuesRepeat reports whether a value was written more than once. Deletes do not count.
 func valuesRepeat(operations []histories.Operation) bool {
 	written := make(map[int64]bool)
 	for _, op := range operations {
 		value, ok := writtenValue(op)
-		if ok && written[value] {
+		if ok && written[value] && !isDelete(op) {
 			return true
 		}
 		written[value] = written[value] || ok
@@ -324,6 +327,8 @@ func clause(op histories.Operation) string {
 		return fmt.Sprintf("read %s returned nothing, as if never written", who)
 	case op.F == "read":
 		return fmt.Sprintf("read %s returned %s", who, formatValue(op.Output))
+	case isDelete(op) && op.Input.IsNil():
+		return "delete " + who
 	case swap:
 		replacement, _ := writtenValue(op)
 		return fmt.Sprintf("compare-and-swap %s replaced %d by %d", who, expected, replacement)

@@ -144,8 +144,12 @@ func (c *Checker) newJudge() judge {
 	return &modelJudge{search: search.NewLive(c.model(), maxConfigurations)}
 }
 
-// registerJudge checks a register with unique values at each event.
-type registerJudge struct{ stream *registers.Stream }
+// registerJudge checks a register with unique values at each event. A delete counts as the write of a value that nobody
+// reads. After it, an operation that finds nothing does not name its write, so only the final check judges it.
+type registerJudge struct {
+	stream  *registers.Stream
+	deletes int64 // that have been invoked
+}
 
 func (r *registerJudge) event(e *histories.Event, op *liveOperation) (broken, gaveUp string) {
 	if e.Type != histories.Invoke {
@@ -170,6 +174,9 @@ func (r *registerJudge) begin(e *histories.Event) (registers.Handle, bool) {
 	switch {
 	case !ok:
 		return registers.NoHandle, false
+	case e.F == "delete":
+		r.deletes++
+		return r.stream.Write(registers.Nothing + r.deletes), true
 	case request.Kind == registers.Write:
 		return r.stream.Write(request.Value), true
 	case request.Kind == registers.Swap:
@@ -192,6 +199,9 @@ func (r *registerJudge) end(e *histories.Event, handle registers.Handle) *regist
 	found, reported := registerValue(e.Value)
 	if e.Type == histories.Fail && !reported {
 		return r.stream.Refused(handle)
+	}
+	if found == registers.Nothing && r.deletes > 0 {
+		return r.stream.Failed(handle)
 	}
 	return r.stream.Found(handle, found)
 }

@@ -9,7 +9,7 @@ const (
 	// Any is an object that only the model describes.
 	Any Object = ""
 	// Register: "read" returns an integer, or nothing; "write" takes an integer; "cas" takes [expected,
-	// replacement].
+	// replacement]; "delete" takes nothing, and leaves nothing.
 	Register Object = "register"
 	// List: "append" takes an integer; "read" returns all elements in order.
 	List Object = "list"

@@ -62,6 +62,7 @@ type simulation struct {
 	clients []client
 	late    []histories.Event // given up, not applied yet
 	next    int               // process number
+	deletes bool              // replace a third of the writes
 }
 
 type client struct {
@@ -126,6 +127,9 @@ func (s *simulation) generate() histories.Event {
 	case 0:
 		s.last[key]++
 		e.F, e.Value = "write", histories.Int(s.last[key])
+		if s.deletes && s.random.IntN(3) == 0 {
+			e.F, e.Value = "delete", histories.Nil
+		}
 	case 1:
 		expected := s.last[key]
 		if now, ok := s.values[key].Int(); ok && s.random.IntN(3) > 0 {
@@ -165,7 +169,7 @@ func corrupt(random *rand.Rand, events []histories.Event) {
 			e.Value = histories.Nil
 		case e.F == "read" && e.Type == histories.OK:
 			e.Value = histories.Int(1 + random.Int64N(6))
-		case e.F != "read" && e.Type == histories.Fail:
+		case e.F != "read" && e.Type == histories.Fail && !e.Refused:
 			e.Type = histories.OK
 		case e.F != "read" && e.Type == histories.OK && random.IntN(3) == 0:
 			e.Type = histories.Fail

@@ -14,6 +14,8 @@ func registerRequest(f string, argument histories.Value) (o registers.Op, ok boo
 	case "write":
 		o.Kind = registers.Write
 		o.Value, ok = argument.Int()
+	case "delete":
+		return registers.Op{Kind: registers.Write, Value: registers.Nothing}, argument.IsNil()
 	case "cas":
 		if pair, _ := argument.Ints(); len(pair) == 2 {
 			return registers.Op{Kind: registers.Swap, Expected: pair[0], Value: pair[1]}, true
@@ -48,7 +50,7 @@ func registerValue(v histories.Value) (value int64, ok bool) {
 	return v.Int()
 }
 
-// writtenValue returns the value that an operation writes if it takes effect.
+// writtenValue returns the value that an operation writes if it takes effect. A delete writes Nothing.
 func writtenValue(op histories.Operation) (value int64, writes bool) {
 	o, ok := registerRequest(op.F, op.Input)
 	return o.Value, ok && o.Kind != registers.Read && !op.Refused

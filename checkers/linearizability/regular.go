@@ -6,6 +6,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/capsize-raft/capsize/checkers/linearizability/registers"
 	"github.com/capsize-raft/capsize/histories"
 )
 
@@ -62,7 +63,10 @@ func irregularRegister(operations []histories.Operation, demanded demand) (core 
 				newest = ended[next]
 			}
 		}
-		if newest >= 0 && read.Output.IsNil() && demanded(i) {
+		mayBeSeen := func(w int) bool {
+			return operations[w].Invoked < read.Returned && end(operations[w]) > operations[newest].Invoked
+		}
+		if newest >= 0 && read.Output.IsNil() && demanded(i) && !slices.ContainsFunc(writers[registers.Nothing], mayBeSeen) {
 			return []histories.Operation{operations[newest], *read}, fmt.Sprintf("%s, although %s had completed before",
 				clause(*read), describe(operations[newest]))
 		}

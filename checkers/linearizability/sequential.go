@@ -159,7 +159,7 @@ func (g *operationGraph) addRegister(operations []histories.Operation) bool {
 	ops, at, ok := translate(operations, registerOp)
 	register := int32(g.Keys)
 	g.Keys++
-	written := make(map[int64]bool)
+	written := map[int64]bool{registers.Nothing: true}
 	access := func(value int64, not bool) []polygraph.Access {
 		if value == registers.Nothing {
 			return []polygraph.Access{{Key: register, Nil: true, Not: not}}

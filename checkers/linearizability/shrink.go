@@ -114,9 +114,11 @@ func prefixUntil(operations []histories.Operation, event int) []histories.Operat
 func (s *shrinker) core(c illegalPrefix) []histories.Operation {
 	core := at(c.operations, c.decided.core)
 	if c.decided.core == nil {
-		core = s.withoutValues(slices.DeleteFunc(slices.Clone(c.operations), func(op histories.Operation) bool {
-			return !inOrder(op)
-		}))
+		reduce := s.withoutValues
+		if hasDeletes(c.operations) {
+			reduce = s.withoutUnneeded
+		}
+		core = reduce(lists.Filter(c.operations, inOrder))
 	}
 	if slices.ContainsFunc(core, foundUnreported) {
 		return core // a refused compare-and-swap may have found the value of any write: none can be left out
@@ -134,7 +136,7 @@ func (s *shrinker) core(c illegalPrefix) []histories.Operation {
 func (s *shrinker) withoutValues(operations []histories.Operation) []histories.Operation {
 	var values []int64
 	for _, op := range operations {
-		if value, ok := writtenValue(op); ok {
+		if value, ok := writtenValue(op); ok && !isDelete(op) {
 			values = append(values, value)
 		}
 	}
@@ -198,6 +200,9 @@ func (s *shrinker) withoutSingles(operations []histories.Operation) []histories.
 
 // builtOn reports whether an operation wrote a value that another observed which had not ended before.
 func builtOn(operations []histories.Operation, write histories.Operation) bool {
+	if isDelete(write) {
+		return observableDeletes(operations)(write)
+	}
 	value, writes := writtenValue(write)
 	return writes && slices.ContainsFunc(operations, func(op histories.Operation) bool {
 		before, finds := observedValue(op)

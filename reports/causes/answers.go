@@ -100,7 +100,7 @@ func (r *Run) writtenTwice() Cause {
 }
 
 // updates are the operations that need a quorum whatever the state is.
-var updates = []string{"write", "cas", "put", "append", "add", "add-and-get", "enqueue", "send"}
+var updates = []string{"write", "cas", "put", "delete", "append", "add", "add-and-get", "enqueue", "send"}
 
 // minorityWrite: a node acknowledged a write while a partition kept it from every majority. A client may have
 // followed the redirect of a follower, so a follower counts only if it has also given the wrong answer in its minority.

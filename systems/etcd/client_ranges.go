@@ -33,6 +33,14 @@ func (c *client) PutItem(ctx context.Context, space string, item, value int64) (
 	return c.Put(ctx, itemKey(space, item), value)
 }
 
+// CanDelete returns true.
+func (c *client) CanDelete() bool { return true }
+
+// Delete deletes a key. The reply has a revision only if the key existed.
+func (c *client) Delete(ctx context.Context, key string) (histories.Reply, error) {
+	return c.remove(ctx, deleteRequest{Key: []byte(key)})
+}
+
 // DeleteItem deletes an item of a space. The reply has a revision only if the item existed.
 func (c *client) DeleteItem(ctx context.Context, space string, item int64) (histories.Reply, error) {
 	return c.remove(ctx, deleteRequest{Key: []byte(itemKey(space, item))})

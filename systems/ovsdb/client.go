@@ -104,6 +104,19 @@ func (c *client) Put(ctx context.Context, key string, value int64) (histories.Re
 	return histories.Reply{}, err
 }
 
+// CanDelete returns true.
+func (c *client) CanDelete() bool { return true }
+
+// Delete deletes the row of a key. It always writes, because a server answers a transaction without changes from its own
+// state, which may lack the row.
+func (c *client) Delete(ctx context.Context, key string) (histories.Reply, error) {
+	_, err := c.write(ctx, append([]operation{{Op: "delete", Table: "item", Where: keyIs(key)}}, orderingWrite...)...)
+	if errors.Is(err, errDone) {
+		err = nil // a delete has no other result
+	}
+	return histories.Reply{}, err
+}
+
 // CompareAndSwap replaces the value of a key if it is the expected one, and reads the resulting value. It
 // always writes, so that a refusal is linearizable like a read.
 func (c *client) CompareAndSwap(ctx context.Context, key string, expected, replacement int64) (histories.Reply, error) {

@@ -56,6 +56,15 @@ func (c *client) Put(ctx context.Context, key string, value int64) (histories.Re
 	return histories.Reply{}, err
 }
 
+// CanDelete returns true.
+func (c *client) CanDelete() bool { return true }
+
+// Delete deletes a key on the master.
+func (c *client) Delete(ctx context.Context, key string) (histories.Reply, error) {
+	_, err := c.do(ctx, "DEL", key)
+	return histories.Reply{}, err
+}
+
 // swap is executed atomically (https://redis.io/docs/latest/develop/programmability/eval-intro/). It returns
 // whether it swapped, and the value found, which is omitted if there was none.
 const swap = `local found = redis.call('GET', KEYS[1])

@@ -142,6 +142,7 @@ func TestOperationsAreMapped(t *testing.T) {
 		"a read":            {"GET", "$2\r\n45\r\n", get, histories.Int(45), nil},
 		"a read of nothing": {"GET", "$-1\r\n", get, histories.Nil, nil},
 		"a write":           {"SET", "+OK\r\n", func(ctx context.Context, c *client) (histories.Reply, error) { return c.Put(ctx, "x", 45) }, histories.Nil, nil},
+		"a delete":          {"DEL", ":0\r\n", func(ctx context.Context, c *client) (histories.Reply, error) { return c.Delete(ctx, "x") }, histories.Nil, nil},
 		"a swap":            {"EVAL", "*1\r\n:1\r\n", swap, histories.Nil, nil},
 		"a refused swap":    {"EVAL", "*2\r\n:0\r\n$2\r\n45\r\n", swap, histories.Nil, &histories.Refusal{Found: histories.Int(45), Said: true}},
 		"a swap of nothing": {"EVAL", "*2\r\n:0\r\n$-1\r\n", swap, histories.Nil, &histories.Refusal{Said: true}},

@@ -205,6 +205,35 @@ func TestSomeWatchersContinueAtAnotherNode(t *testing.T) {
 	}
 }
 
+func TestTheOptionsOfAWatchChangeItsOperations(t *testing.T) {
+	for options, want := range map[WatchOptions]string{
+		{}:                                   "[delete delete-range put range watch wide]",
+		{Future: true, SingleItems: true}:    "[delete future put range watch]",
+		{SingleItems: true, NoDeletes: true}: "[put range watch]",
+	} {
+		w, err := NewWatchWith(rolling.Limits{}, nil, options)
+		if err != nil {
+			t.Fatal(err)
+		}
+		generator := w.NewGenerator(1, 4)
+		var seen []string
+		for i := range 4000 {
+			op, _ := generator.Next(workloads.Moment{Thread: i % 4, Process: i % 4}).Op()
+			seen = append(seen, op.F)
+			if after, _ := op.Value.Int(); op.F == Watch && after > 7 {
+				seen = append(seen, "future")
+			}
+			if bounds, _ := op.Value.Ints(); op.F == Range && bounds[1] > bounds[0]+1 {
+				seen = append(seen, "wide")
+			}
+			generator.Completed(histories.Operation{Process: i % 4, Type: histories.OK, F: op.F, Key: op.Key, Revision: 7})
+		}
+		if got := fmt.Sprint(slices.Compact(slices.Sorted(slices.Values(seen)))); got != want {
+			t.Errorf("%+v: %s, want %s", options, got, want)
+		}
+	}
+}
+
 // A watch that tells nothing tests nothing.
 func TestAWatchOfNothingIsUnknown(t *testing.T) {
 	w, err := watched(rolling.Limits{})

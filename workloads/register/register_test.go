@@ -106,6 +106,19 @@ func next(g workloads.Generator, thread int) workloads.Op {
 	return op
 }
 
+func TestOnlyAWorkloadWithDeletesHasThemAndNeedsThem(t *testing.T) {
+	for _, deletes := range []bool{false, true} {
+		w := workload(t, Options{Deletes: deletes})
+		ops, _ := play(w, 1, 3, 200, nil)
+		if slices.ContainsFunc(ops, func(op histories.Operation) bool { return op.F == Delete }) != deletes {
+			t.Errorf("deletes %v: the operations differ", deletes)
+		}
+		if err := w.Fits(new(memory)); (err != nil) != deletes {
+			t.Errorf("deletes %v: a store without them: %v", deletes, err)
+		}
+	}
+}
+
 func TestTheSameSeedGivesTheSameOperations(t *testing.T) {
 	w := workload(t, Options{})
 	a, _ := play(w, 7, 3, 1000, nil)

@@ -11,7 +11,8 @@ import (
 )
 
 // Register is the model of a register: a read returns the last written value, a compare-and-swap
-// succeeds only if it finds the expected value. An indeterminate operation may have no effect.
+// succeeds only if it finds the expected value, and a delete leaves no value. An indeterminate operation may have no
+// effect.
 func Register() porcupine.Model {
 	return porcupine.Model{
 		Init: func() any { return register{} },
@@ -40,7 +41,7 @@ func (s register) hash() uint64 {
 
 func (s register) String() string {
 	if !s.written {
-		return "never written"
+		return "no value"
 	}
 	return fmt.Sprint(s.value)
 }
@@ -59,6 +60,8 @@ func stepRegister(s register, op histories.Operation) (bool, register) {
 	case "write":
 		value, ok := op.Input.Int()
 		return ok, register{true, value}
+	case "delete":
+		return op.Input.IsNil(), register{}
 	case "cas":
 		pair, ok := op.Input.Ints()
 		if !ok || len(pair) != 2 {
@@ -97,6 +100,8 @@ func describeRegister(op histories.Operation) string {
 	switch op.F {
 	case "read":
 		return "read → " + op.Output.String() + outcome
+	case "delete":
+		return op.F + outcome
 	case "cas":
 		if pair, ok := op.Input.Ints(); ok && len(pair) == 2 {
 			return fmt.Sprintf("cas %d → %d%s", pair[0], pair[1], outcome)

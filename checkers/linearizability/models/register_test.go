@@ -31,6 +31,7 @@ func TestTheModelIsARegister(t *testing.T) {
 		{six, unknown(read(histories.Nil)), true, six, "read → null (info)"},
 		{six, write, true, five, "write 5"},
 		{six, unknown(write), true, five, "write 5 (info)"},
+		{five, histories.Operation{F: "delete", Type: histories.OK}, true, empty, "delete"},
 		{five, cas, true, six, "cas 5 → 6"},
 		{six, cas, false, six, "cas 5 → 6"},
 		{empty, cas, false, empty, "cas 5 → 6"},
@@ -47,7 +48,7 @@ func TestTheModelIsARegister(t *testing.T) {
 			t.Errorf("%q, want %q", says, test.says)
 		}
 	}
-	if m.DescribeState(empty) != "never written" || m.DescribeState(five) != "5" {
+	if m.DescribeState(empty) != "no value" || m.DescribeState(five) != "5" {
 		t.Error("states are described wrongly")
 	}
 	states := []register{empty, {true, 0}, five, six, {true, -1}}

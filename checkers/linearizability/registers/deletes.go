@@ -18,15 +18,16 @@ import (
 // So if none of them is possible, no legal order exists.
 
 // CheckDeletes decides a history in which only Nothing is written more than once, in O(n log n) time. The outcome is
-// Ambiguous if another value is, and Undecided if refused swaps need a search. A Violation has no core.
+// Ambiguous if another value is or a swap has Nothing, and Undecided if refused swaps need a search. A Violation has no
+// core.
 func CheckDeletes(ops []Op) Outcome {
 	var values []Op // the operations on other values than Nothing, without refused swaps
 	q := new(queue)
 	for i := range ops {
 		switch op := &ops[i]; {
-		case op.Kind == Refused:
-		case op.Kind == Swap && (op.Value == Nothing || op.Expected == Nothing):
+		case op.Kind == Swap && op.Value == Nothing, (op.Kind == Swap || op.Kind == Refused) && op.Expected == Nothing:
 			return Ambiguous
+		case op.Kind == Refused:
 		case op.Value != Nothing:
 			values = append(values, *op)
 		case op.Kind == Write || op.Return != Never:

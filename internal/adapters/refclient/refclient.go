@@ -114,6 +114,14 @@ func (c *Client) Put(ctx context.Context, key string, value int64) (histories.Re
 	return c.change(ctx, kv.Command{Op: kv.Put, Key: key, Value: payload.Encode(ctx, value)})
 }
 
+// CanDelete returns true.
+func (c *Client) CanDelete() bool { return true }
+
+// Delete deletes a key. The reply has a revision only if the key existed.
+func (c *Client) Delete(ctx context.Context, key string) (histories.Reply, error) {
+	return c.remove(ctx, kv.Command{Op: kv.Delete, Key: key})
+}
+
 // CompareAndSwap replaces a key's value if it is the expected one.
 func (c *Client) CompareAndSwap(ctx context.Context, key string, expected, replacement int64) (histories.Reply, error) {
 	return c.change(ctx, kv.Command{Op: kv.CompareAndSwap, Key: key,

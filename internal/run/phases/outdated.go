@@ -38,7 +38,10 @@ type version struct {
 	overwritten int // by which a final read had returned a newer value
 }
 
-const never = math.MaxInt
+const (
+	never   = math.MaxInt
+	noValue = math.MinInt64 // is written by a delete
+)
 
 // observe is called with each operation when it has completed.
 func (o *outdatedReads) observe(op histories.Operation) {
@@ -88,6 +91,10 @@ func (k *followedKey) apply(op *histories.Operation) {
 	if pair, _ := op.Input.Ints(); op.F == "cas" && len(pair) == 2 {
 		input, isNumber = pair[1], true
 	}
+	deletes := op.F == "delete" && op.Input.IsNil()
+	if deletes {
+		input = noValue
+	}
 	output, hasOutput := op.Output.Int()
 	ok := op.Type == histories.OK
 	switch {
@@ -95,7 +102,7 @@ func (k *followedKey) apply(op *histories.Operation) {
 		if hasOutput {
 			k.show(output, op)
 		}
-	case isNumber && (op.F == "write" || op.F == "cas"):
+	case deletes, isNumber && (op.F == "write" || op.F == "cas"):
 		k.versions = append(k.versions, version{input, never, never})
 		if ok {
 			k.written = true
@@ -147,7 +154,10 @@ func (k *followedKey) isMissedBy(read *histories.Operation) bool {
 	}
 	if k.written {
 		value, hasValue := read.Output.Int()
-		return !hasValue || !slices.ContainsFunc(k.versions, func(v version) bool {
+		if !hasValue {
+			value = noValue
+		}
+		return !slices.ContainsFunc(k.versions, func(v version) bool {
 			return v.value == value && v.overwritten > read.Invoked
 		})
 	}

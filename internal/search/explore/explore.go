@@ -32,6 +32,7 @@ type System struct {
 	Sizes              []int         // if not empty, the only numbers of nodes, in increasing order
 	Workloads          []string      // default register
 	MaxValueSize       int64         // bytes; 0: the clients write only integers
+	Deletes            bool          // the clients can delete keys
 	MaxLinkDelay       time.Duration // 0: the links cannot be delayed
 
 	// Works reports whether the cluster has a fault, and the system claims to survive it. Nil: all faults work.
@@ -93,6 +94,7 @@ type Test struct {
 	Keys            int
 	KeyDistribution string
 	ValueSize       int64         // of the largest values, in bytes
+	Deletes         bool          // a register workload deletes keys
 	Idle            time.Duration // the longest pause of all clients
 	LinkDelay       time.Duration
 	OpTimeout       time.Duration
@@ -136,6 +138,8 @@ func draw(seed uint64, system System, fixed Test) Test {
 		t.LinkDelay = cmp.Or(t.LinkDelay, d.duration(time.Millisecond, longestDelay))
 	}
 	t.drawClients(d, &system, election)
+	forDeletes := dice{rand.New(rand.NewPCG(seed, 0x64656c657465))} // the rest of the test does not depend on it
+	t.Deletes = system.Deletes && forDeletes.chance(weights.deletes)
 	forGroups := dice{rand.New(rand.NewPCG(seed, 0x67726f757073))} // a test with one group does not depend on it
 	groups := t.drawGroups(forGroups, &system)
 	if len(groups) > 1 { // they can only be confused if several of them are busy

@@ -10,7 +10,7 @@ var weights = struct {
 	severalGroups, linkDelay                odds
 	clients, rateHalvings, halvingsOfRounds []int
 	valueHalvings                           []int
-	largeValues, idleClients                odds
+	largeValues, idleClients, deletes       odds
 	waitingInRounds, probeEachNode          odds
 
 	corruptions, group, commonGroup, halfOfAGroup odds
@@ -49,6 +49,8 @@ var weights = struct {
 	// Large values and pauses both lower the number of operations, so most tests have neither.
 	largeValues: odds{1, 3},
 	idleClients: odds{1, 3},
+	// A read that finds nothing does not name its delete, so deletes can hide a lost write.
+	deletes: odds{1, 3},
 	// Clients that wait through elections can get the answer to another request, but send few requests.
 	waitingInRounds: odds{1, 3},
 	// A write with each node as the leader, and without it, takes several elections after the test.
