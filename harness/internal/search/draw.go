@@ -43,12 +43,13 @@ func (s *search) drawSeed(seed uint64, outside time.Duration) test {
 	left := max(s.left()-outside, minLength)
 	shortest := min(max(7*outside/2, minLength), left)
 	longest := min(max(shortest, s.Budget/4, 6*system.Election), left)
-	plan, faults := s.Plan.Draw(seed, system, s.IsSet)
+	template, isSet := s.template()
+	plan, faults := template.Draw(seed, system, isSet)
 	if s.next%basicEvery == 1 && !slices.ContainsFunc(faultKeys, s.IsSet) {
 		plan, faults = s.basic(seed, min(max(20*system.ElectionOf(seed), shortest), longest))
 	} else if plan.TimeLimit < shortest || plan.TimeLimit > longest {
 		system.Length = min(max(plan.TimeLimit, shortest), max(shortest, 2*longest/3))
-		plan, faults = s.Plan.Draw(seed, system, s.IsSet)
+		plan, faults = template.Draw(seed, system, isSet)
 	}
 	s.scaleLimits(&plan, seed)
 	if !s.IsSet("check-timeout") { // one history must not take the rest of the budget, or exceed it by much
@@ -65,6 +66,19 @@ const basicEvery = 8
 
 // faultKeys are the keys of a plan with which a user chooses the faults.
 var faultKeys = []string{"nemesis", "schedule", "nemesis-interval", "nemesis-overlap", "swarm"}
+
+// template returns the plan from which the next test is drawn, and its keys that stay. The test after a basic one has
+// only the fault that [timing] singles out, unless the user has chosen the faults.
+func (s *search) template() (plan harness.Plan, isSet func(key string) bool) {
+	plan = s.Plan
+	fault, named := schedule.Named(s.timing.singleFault)
+	isDue := named && s.next%basicEvery == 2 && !slices.ContainsFunc(faultKeys, s.IsSet)
+	if !isDue || !s.system.Works(fault, fault.About().WithDefaults(nil)) {
+		return plan, s.IsSet
+	}
+	plan.Nemesis = []string{s.timing.singleFault}
+	return plan, func(key string) bool { return key == "nemesis" || s.IsSet(key) }
+}
 
 // basic returns the test of checker run without flags, at the pace of the system. Most bugs need no more than that, and
 // a short search has too few tests to leave it to chance whether one of them isolates a leader that has clients.

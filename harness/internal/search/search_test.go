@@ -291,6 +291,28 @@ func TestTheFirstTestIsTheUsualOneUnlessTheUserChoosesTheFaults(t *testing.T) {
 	}
 }
 
+func TestTheSecondTestInVirtualTimeHasOnlyPowerFailures(t *testing.T) {
+	onlyPowerFailures := func(kind timing, hasData bool) bool {
+		s := calibrated(t, harness.DefaultPlan())
+		s.timing = kind
+		s.system.Works = func(fault schedule.Fault, _ schedule.Params) bool {
+			return hasData || fault.About().GroupName() != "disk"
+		}
+		s.next = 1
+		second, err := s.draw()
+		if err != nil || len(second.faults.Steps) == 0 {
+			t.Fatalf("%+v, %v", second, err)
+		}
+		return !slices.ContainsFunc(second.faults.Steps, func(s schedule.Step) bool { return s.Fault != "power-failure" })
+	}
+	if !onlyPowerFailures(virtualTime, true) {
+		t.Error("it has other faults")
+	}
+	if onlyPowerFailures(virtualTime, false) || onlyPowerFailures(realTime, true) {
+		t.Error("so has that of a system without data, or that of a search in real time")
+	}
+}
+
 func TestShardsShareNoTest(t *testing.T) {
 	seen := make(map[uint64]bool)
 	for shard := 1; shard <= 3; shard++ {
