@@ -104,6 +104,7 @@ func TestTheEndOfAProcessAndWhatIsNotSimulatedAreNamed(t *testing.T) {
 		texts  []string
 	}{
 		"exit":     {harness.StatusInvalid, []string{"n1 exited unexpectedly: exit status 7"}},
+		"signal":   {harness.StatusInvalid, []string{"n1 exited unexpectedly: exit status 143"}},
 		"panic":    {harness.StatusInvalid, []string{"exit status 2: panic: on purpose", "testdata/probe/main.go:"}},
 		"fatal":    {harness.StatusInvalid, []string{"exit status 2: fatal error: sync: unlock of unlocked mutex"}},
 		"deadlock": {harness.StatusInvalid, []string{"goroutines.txt has", "main.misbehave"}},

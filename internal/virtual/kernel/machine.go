@@ -48,6 +48,12 @@ func (p *Process) callWithProcess(c *call) (int, error) {
 		return 0, p.kill(c.int(0), syscall.Signal(c.int(1)))
 	case unix.SYS_TGKILL:
 		return 0, p.kill(c.int(0), syscall.Signal(c.int(2)))
+	case unix.SYS_RT_SIGACTION:
+		before, err := p.setAction(syscall.Signal(c.int(0)), (*signalAction)(c.pointer(1)))
+		if err != nil {
+			return 0, err
+		}
+		store(c, 2, before)
 	case unix.SYS_PIDFD_OPEN:
 		return 0, syscall.ENOSYS // package os then uses kill
 	case unix.SYS_EXIT_GROUP:
@@ -129,7 +135,7 @@ func (p *Process) generate(path string) error {
 	}
 	switch path {
 	case "/sys", "/sys/fs", "/sys/fs/cgroup", "/proc", "/proc/sys", "/proc/sys/kernel", "/proc/sys/kernel/random",
-		"/proc/sys/net", "/proc/sys/net/core", "/proc/sys/vm", ownProc, ownProc + "/net":
+		"/proc/sys/net", "/proc/sys/net/core", "/proc/sys/vm", "/proc/sys/fs", ownProc, ownProc + "/net":
 		return os.MkdirAll(private, 0o755)
 	case "/proc/self":
 		return replaceLink(ownProc, private)
@@ -206,6 +212,8 @@ func (p *Process) generatedContent(path string) (content string, simulated bool)
 		return fmt.Sprintf("00000000-0000-4000-8000-%012x\n", hash(p.host.name)>>16), true
 	case "/proc/sys/net/core/somaxconn":
 		return fmt.Sprintln(maxBacklog), true
+	case "/proc/sys/fs/pipe-max-size":
+		return "1048576\n", true
 	case "/proc/sys/vm/max_map_count":
 		return "65530\n", true
 	case "/proc/mounts", ownProc + "/mounts":

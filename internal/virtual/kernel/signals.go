@@ -34,7 +34,20 @@ var endingSignals = setOf([]os.Signal{
 type signalHandlers struct {
 	handlers []signalHandler
 	ignored  signalSet
+	// actions has the signals that the program has taken from the runtime with rt_sigaction.
+	actions map[syscall.Signal]signalAction
 }
+
+// signalAction is the kernel's struct sigaction.
+type signalAction struct{ handler, flags, restorer, mask uint64 }
+
+// The handlers of a signalAction. runtimeHandler stands for the address of the runtime's.
+const defaultHandler, ignoringHandler, runtimeHandler = 0, 1, 0x400000
+
+// sparingSignals do not end a process that has their default action (see signal(7)).
+var sparingSignals = setOf([]os.Signal{
+	syscall.SIGCHLD, syscall.SIGCONT, syscall.SIGURG, syscall.SIGWINCH, syscall.SIGTSTP, syscall.SIGTTIN, syscall.SIGTTOU,
+})
 
 type signalHandler struct {
 	channel chan<- os.Signal
@@ -89,10 +102,21 @@ func (h *Host) Signal(signal syscall.Signal) {
 
 // signal delivers a signal. The caller holds the host's lock, and does not wait for the end of the process.
 func (p *Process) signal(signal syscall.Signal) {
+	if signal == syscall.SIGKILL || p.signals.deliver(signal) {
+		const bySignal = 128 // as a shell reports it
+		go p.Exit(bySignal + int(signal))
+	}
+}
+
+// deliver passes a signal to the channels that want it, and reports whether it ends the process instead.
+func (s *signalHandlers) deliver(signal syscall.Signal) (ends bool) {
 	set := setOf([]os.Signal{signal})
-	handled := p.signals.ignored&set != 0
-	for _, h := range p.signals.handlers {
-		if h.wanted&set == 0 || signal == syscall.SIGKILL {
+	if action, taken := s.actions[signal]; taken && action.handler != runtimeHandler {
+		return action.handler == defaultHandler && sparingSignals&set == 0
+	}
+	handled := s.ignored&set != 0
+	for _, h := range s.handlers {
+		if h.wanted&set == 0 {
 			continue
 		}
 		handled = true
@@ -101,10 +125,33 @@ func (p *Process) signal(signal syscall.Signal) {
 		default: // package os/signal does not wait either
 		}
 	}
-	if signal == syscall.SIGKILL || !handled && endingSignals&set != 0 {
-		const bySignal = 128 // as a shell reports it
-		go p.Exit(bySignal + int(signal))
+	return !handled && endingSignals&set != 0
+}
+
+// setAction makes the system call rt_sigaction, with which a program such as etcd lets its signal end it after a
+// shutdown. It returns the previous action. A nil action changes nothing.
+func (p *Process) setAction(signal syscall.Signal, action *signalAction) (before signalAction, err error) {
+	const lastSignal = 64
+	s := &p.signals
+	before, taken := s.actions[signal]
+	if !taken {
+		before.handler = runtimeHandler
 	}
+	switch {
+	case signal < 1 || signal > lastSignal:
+		return before, syscall.EINVAL
+	case action == nil:
+		return before, nil
+	case signal == syscall.SIGKILL || signal == syscall.SIGSTOP:
+		return before, syscall.EINVAL
+	case action.handler > ignoringHandler && action.handler != runtimeHandler:
+		return before, p.refuse("a signal handler in machine code")
+	}
+	if s.actions == nil {
+		s.actions = make(map[syscall.Signal]signalAction)
+	}
+	s.actions[signal] = *action
+	return before, nil
 }
 
 // kill makes the system call kill. The process sees no other one.

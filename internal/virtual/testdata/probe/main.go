@@ -100,6 +100,9 @@ func misbehave() {
 		os.Exit(7)
 	case "panic":
 		panic("on purpose")
+	case "signal": // although stopAtSignal waits for it
+		_, _ = compare.SetAction(syscall.SIGTERM, 0)
+		want(syscall.Kill(os.Getpid(), syscall.SIGTERM), nil)
 	case "address": // Go places its heap at random
 		log.Fatalf("stopped at %p", new(int))
 	case "fatal":

@@ -52,7 +52,7 @@ func Run(outside string) {
 	}
 	for _, program := range []func(){
 		mappedFiles, locks, fileTimes, pipes, clocks, signals, machine, streams, rawReads, resets, wholeWrites, datagrams,
-		func() { filesOfTheMachine(outside) },
+		signalActions, func() { filesOfTheMachine(outside) },
 	} {
 		in(home, program)
 	}

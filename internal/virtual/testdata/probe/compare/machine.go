@@ -70,6 +70,32 @@ func signals() {
 	say("without a handler", syscall.Kill(os.Getpid(), syscall.SIGUSR2), syscall.Kill(os.Getpid(), 0))
 }
 
+// SetAction gives a signal a handler, such as 0 for its default action, and returns the previous one.
+func SetAction(signal syscall.Signal, handler uint64) (before uint64, errno syscall.Errno) {
+	action, old := [4]uint64{handler}, [4]uint64{}
+	_, _, errno = syscall.Syscall6(syscall.SYS_RT_SIGACTION, uintptr(signal), uintptr(unsafe.Pointer(&action)),
+		uintptr(unsafe.Pointer(&old)), 8, 0, 0)
+	return min(old[0], 2), errno
+}
+
+func signalActions() {
+	const byDefault, ignore = 0, 1
+	got := make(chan os.Signal, 3)
+	signal.Notify(got, syscall.SIGWINCH, syscall.SIGINT, syscall.SIGUSR2)
+	for _, handler := range []uint64{ignore, byDefault, byDefault} {
+		before, errno := SetAction(syscall.SIGWINCH, handler)
+		say("the action was", before, errno, syscall.Kill(os.Getpid(), syscall.SIGWINCH))
+	}
+	_, errno := SetAction(syscall.SIGINT, ignore)
+	say("ignored by the kernel", errno, syscall.Kill(os.Getpid(), syscall.SIGINT))
+	check(syscall.Kill(os.Getpid(), syscall.SIGUSR2))
+	say("the runtime gets", <-got, len(got))
+	for _, fixed := range []syscall.Signal{0, syscall.SIGKILL, 65} {
+		_, errno := SetAction(fixed, ignore)
+		say("no action for", int(fixed), errno)
+	}
+}
+
 func machine() {
 	addresses, err := net.InterfaceAddrs()
 	say("addresses", err, slices.ContainsFunc(addresses, func(a net.Addr) bool { return a.String() == "127.0.0.1/8" }))
