@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
 	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
@@ -49,6 +50,32 @@ func TestHelpersInGoRunInsideTheSimulation(t *testing.T) {
 	forks, _ := run("client=fork")
 	if forks.Status != harness.StatusFailed || !strings.Contains(forks.Headline, "client: ") {
 		t.Errorf("with a client that cannot be simulated the run is %s: %s", forks.Verdict, forks.Headline)
+	}
+}
+
+func TestAClientProgramDoesNotWaitForTheInputOfAnother(t *testing.T) {
+	testenv.Slow(t)
+	t.Cleanup(virtual.EndSimulators)
+	plan := virtualPlan(t, "testdata/lines/lines.yaml")
+	plan.Seed = 1
+	plan.Nodes = 1
+	plan.Rate = 5
+	plan.TimeLimit = 10 * time.Second
+	plan.Nemesis = []string{"none"}
+	_, report, err := harness.Run(t.Context(), plan, io.Discard, false)
+	if err != nil {
+		t.Fatal(err)
+	}
+	invoked := make(map[int]time.Duration)
+	for _, e := range report.History {
+		if e.Type == histories.Invoke {
+			invoked[e.Process] = e.Time
+		} else if took := e.Time - invoked[e.Process]; e.Process >= 0 && took > 50*time.Millisecond {
+			t.Fatalf("without a fault, an operation took %s: %+v", took, e)
+		}
+	}
+	if len(invoked) < plan.Concurrency {
+		t.Errorf("only %d clients have sent an operation", len(invoked))
 	}
 }
 

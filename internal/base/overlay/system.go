@@ -72,8 +72,10 @@ var systemEdits = []edit{
 	first("os/proc.go", "Exit(code int)", inProcess+"p.Exit(code) }"),
 	first("os/file_posix.go", "(f *File) write(b []byte) (n int, err error)",
 		"if f.capsizeIsOutput() { return syscall.Write(f.pfd.Sysfd, b) }"),
-	first("os/file_unix.go", "(file *file) close() error", // all nodes share os.Stdout and os.Stderr
-		"if file != nil && file.stdoutOrErr && runtime.CapsizeInProgram() { return nil }"),
+	first("os/file_posix.go", "(f *File) read(b []byte) (n int, err error)",
+		"if f.capsizeIsInput() { return capsizeReadInput(b) }"),
+	first("os/file_unix.go", "(file *file) close() error", // all processes share os.Stdin, os.Stdout and os.Stderr
+		"if file != nil && (file.stdoutOrErr || file.pfd.Sysfd == syscall.Stdin) && runtime.CapsizeInProgram() { return nil }"),
 	// These bypass the functions above.
 	every("syscall/zsyscall_linux_amd64.go", "rawSyscallNoError(", "capsizeCallNoError("),
 	every("syscall/zsyscall_linux_arm64.go", "rawSyscallNoError(", "capsizeCallNoError("),

@@ -1,6 +1,7 @@
 package os
 
 import (
+	"io"
 	"runtime"
 	"syscall"
 )
@@ -14,6 +15,20 @@ func CapsizeArgs() *[]string {
 // files, because a paused node may hold it.
 func (f *File) capsizeIsOutput() bool {
 	return runtime.CapsizeInProgram() && (f.pfd.Sysfd == syscall.Stdout || f.pfd.Sysfd == syscall.Stderr)
+}
+
+// capsizeIsInput does the same for standard input. A client program waits there for its next operation, and would keep
+// the lock from all other clients, for ever if it is killed.
+func (f *File) capsizeIsInput() bool {
+	return runtime.CapsizeInProgram() && f.pfd.Sysfd == syscall.Stdin
+}
+
+func capsizeReadInput(b []byte) (int, error) {
+	n, err := syscall.Read(syscall.Stdin, b)
+	if n == 0 && len(b) > 0 {
+		return 0, io.EOF
+	}
+	return max(n, 0), err
 }
 
 func capsizeRefuseProcess(name string) error {
