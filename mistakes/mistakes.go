@@ -3,6 +3,7 @@
 package mistakes
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -34,7 +35,7 @@ func InYAML(err error, decoded reflect.Type) error {
 	for i, text := range typeError.Errors {
 		texts[i] = text
 		if m := unknownKey.FindStringSubmatch(text); m != nil && types[m[3]] != nil {
-			texts[i] = fmt.Sprintf("%sunknown key %q; %s", m[1], m[2], suggest(m[2], keys(types[m[3]])))
+			texts[i] = fmt.Sprintf("%sunknown key %q; %s", m[1], m[2], Suggest(m[2], keys(types[m[3]])))
 		}
 		if m := wrongValue.FindStringSubmatch(text); m != nil {
 			texts[i] = fmt.Sprintf("%s%s, want %s", m[1], describeValue(m[2], m[3]), describeType(m[4], types))
@@ -107,8 +108,8 @@ func keys(t reflect.Type) []string {
 	return found
 }
 
-// suggest returns the known name that was probably meant, or all of them if none is close.
-func suggest(name string, known []string) string {
+// Suggest returns the known name that was probably meant, or all of them if none is close.
+func Suggest(name string, known []string) string {
 	if meant, found := Nearest(name, known); found {
 		return fmt.Sprintf("did you mean %q?", meant)
 	}
@@ -124,27 +125,38 @@ func Nearest(name string, known []string) (string, bool) {
 	if len(known) == 0 {
 		return "", false
 	}
-	closest := slices.MinFunc(known, func(a, b string) int { return edits(name, a) - edits(name, b) })
-	return closest, edits(name, closest) <= max(1, len(closest)/3)
+	distance := func(to string) int { return edits(letters(name), letters(to)) }
+	closest := slices.MinFunc(known, func(a, b string) int {
+		return cmp.Or(distance(a)-distance(b), edits(name, a)-edits(name, b))
+	})
+	return closest, distance(closest) <= max(1, len(closest)/3)
 }
 
-// edits returns the number of letters to insert, delete or replace to turn one word into the other
-// (Levenshtein distance).
+// letters returns a name without what differs between conventions, as in time-limit, time_limit and timeLimit.
+func letters(name string) string {
+	return strings.NewReplacer("-", "", "_", "").Replace(strings.ToLower(name))
+}
+
+// edits returns the number of letters to insert, delete, replace or swap with their neighbour to turn one word into the
+// other (optimal string alignment distance).
 func edits(a, b string) int {
-	row := make([]int, len(b)+1) // distances from the current prefix of a to each prefix of b
+	// The distances from three prefixes of a, each one letter longer, to each prefix of b.
+	older, old, row := make([]int, len(b)+1), make([]int, len(b)+1), make([]int, len(b)+1)
 	for j := range row {
 		row[j] = j
 	}
 	for i := range len(a) {
-		diagonal := row[0]
+		older, old, row = old, row, older
 		row[0] = i + 1
 		for j := range len(b) {
-			replaced := diagonal
+			replaced := old[j]
 			if a[i] != b[j] {
 				replaced++
 			}
-			diagonal = row[j+1]
-			row[j+1] = min(replaced, row[j]+1, row[j+1]+1)
+			row[j+1] = min(replaced, row[j]+1, old[j+1]+1)
+			if i > 0 && j > 0 && a[i] == b[j-1] && a[i-1] == b[j] {
+				row[j+1] = min(row[j+1], older[j-1]+1)
+			}
 		}
 	}
 	return row[len(b)]

@@ -63,7 +63,8 @@ func TestAMistakeInAFileIsExplainedWithoutGoTypes(t *testing.T) {
 
 func TestTheNearestNameIsCloseOrNone(t *testing.T) {
 	known := []string{"time-limit", "run", "rate"}
-	for name, want := range map[string]string{"time-limt": "time-limit", "rn": "run", "Rate": "rate", "zebra": "", "": ""} {
+	for name, want := range map[string]string{"time-limt": "time-limit", "rn": "run", "Rate": "rate", "zebra": "", "": "",
+		"rtae": "rate", "TIME_LIMIT": "time-limit", "timeLimit": "time-limit", "nur": ""} {
 		got, found := Nearest(name, known)
 		if !found {
 			got = ""
@@ -74,5 +75,21 @@ func TestTheNearestNameIsCloseOrNone(t *testing.T) {
 	}
 	if _, found := Nearest("run", nil); found {
 		t.Error("a name of none")
+	}
+}
+
+func TestATemplateWithoutQuotesIsFoundInItsLine(t *testing.T) {
+	for text, want := range map[string]string{
+		"start:\n- node\n- {{.Dir}}/x\n":                              "line 3:",
+		"a: 1\r\ndata: {{.Dir}}\r\n":                                  "line 2:",
+		"a: '{{.Dir}}'\nstart: [node, --at={{.Listen \"peer\"}}]":     "line 2:",
+		"start:\n- --dir={{.Dir}}\n- '{{.Dir}}/x'\n- [\"{{.Node}}\"]": "",
+		"text: |\n  {{.Dir}}\n# {{.Dir}}\n":                           "",
+		"start: [":                                                    "",
+	} {
+		err := UnquotedTemplate([]byte(text))
+		if (err == nil) != (want == "") || err != nil && !strings.HasPrefix(err.Error(), want) {
+			t.Errorf("%q: %v, want %q", text, err, want)
+		}
 	}
 }

@@ -62,7 +62,7 @@ var mayImport = map[string][]string{
 	"nemesis/schedule":         {"mistakes", "histories"},
 	"nemesis/agent":            {"clusters"},
 	"clusters":                 {},
-	"histories":                {},
+	"histories":                {"mistakes"},
 	"raftnode":                 {},
 	"raftnode/raft":            {},
 	"raftnode/wal":             {"raftnode/files"},

@@ -215,7 +215,7 @@ func (m *Matrix) checkKeys(of string, node *yaml.Node, kind reflect.Type) error 
 		field, there := fields[key.Value]
 		if !there {
 			return m.reject(key.Line, &harness.UsageError{
-				Reason: fmt.Sprintf("unknown key %q: the keys here are %s", key.Value, strings.Join(names, ", ")),
+				Reason: fmt.Sprintf("unknown key %q; %s", key.Value, mistakes.Suggest(key.Value, names)),
 			})
 		}
 		if err := m.checkKeys(key.Value, node.Content[i+1], field); err != nil {

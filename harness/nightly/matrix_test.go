@@ -45,7 +45,7 @@ func TestAnInvalidMatrixIsReportedWithItsLine(t *testing.T) {
 	for text, want := range map[string]string{
 		"":                         "m.yaml: the file is empty",
 		"budget: 8h":               "missing tests",
-		"tests:\n- sytems: [etcd]": `m.yaml:2: unknown key "sytems": the keys here are name, systems`,
+		"tests:\n- sytems: [etcd]": `m.yaml:2: unknown key "sytems"; did you mean "systems"?`,
 		"tests:\n- systems: [raftnode]\n  plan: {time-limt: 3s}":                          `:3: unknown key "time-limt"`,
 		"tests:\n- systems: [raftnode]\n  plan: {time-limit: 30}":                         `:3: invalid value "30" for time-limit: want a duration`,
 		"tests:\n- systems: [raftnode]\n  plan:\n    rate: 5\n    concurrency: 0":         `:5: invalid value "0" for concurrency`,

@@ -8,10 +8,13 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"reflect"
 	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/capsize-raft/capsize/mistakes"
 )
 
 // Report says how a file was read.
@@ -79,7 +82,8 @@ func ParseMapping(r io.Reader) (m Mapping, err error) {
 	source.KnownFields(true)
 	err = source.Decode(&m)
 	if err != nil && !errors.Is(err, io.EOF) {
-		return m, fmt.Errorf("want the sections operations, input, output and outcomes: %w", err)
+		return m, fmt.Errorf("want the sections operations, input, output and outcomes: %w",
+			mistakes.InYAML(err, reflect.TypeFor[Mapping]()))
 	}
 	for _, s := range m.Sections() {
 		for _, name := range slices.Sorted(maps.Keys(s.Meanings)) {

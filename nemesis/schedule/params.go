@@ -179,7 +179,7 @@ func (a About) validate(given map[string]string) *Error {
 			allowed := "no parameters for this fault"
 			if len(a.Params) > 0 {
 				names := lists.Map(a.Params, func(p Param) string { return p.Name })
-				allowed = oneOf(names)
+				allowed = oneOfInstead(name, names)
 			}
 			return &Error{Key: "params", Value: name, Allowed: allowed}
 		}

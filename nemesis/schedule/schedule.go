@@ -178,7 +178,7 @@ func (s Step) validate(nodes []string, timeLimit, before time.Duration) *Error {
 	fault, known := Named(s.Fault)
 	switch {
 	case !known:
-		return &Error{Key: "fault", Value: s.Fault, Allowed: oneOf(FaultNames())}
+		return &Error{Key: "fault", Value: s.Fault, Allowed: oneOfInstead(s.Fault, FaultNames())}
 	case s.At < before:
 		return &Error{Key: "at", Value: s.At.String(), Allowed: fmt.Sprintf("%s or later: steps are ordered by time", before)}
 	case s.Duration <= 0:
@@ -313,3 +313,11 @@ func (s Schedule) Uses(fault string) bool {
 }
 
 func oneOf(allowed []string) string { return "one of " + strings.Join(allowed, ", ") }
+
+// oneOfInstead is like oneOf, and adds the name that was probably meant.
+func oneOfInstead(typed string, allowed []string) string {
+	if meant, found := mistakes.Nearest(typed, allowed); found {
+		return fmt.Sprintf("%s; did you mean %q?", oneOf(allowed), meant)
+	}
+	return oneOf(allowed)
+}

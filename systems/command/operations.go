@@ -41,11 +41,11 @@ func (c *Requests) compileOperations() error {
 		want, known := operations[workload]
 		if !known {
 			return fmt.Errorf("client.operations: unknown workload %q; %s",
-				workload, mistakes.ThereAre(slices.Sorted(maps.Keys(operations))))
+				workload, mistakes.Suggest(workload, slices.Sorted(maps.Keys(operations))))
 		}
 		for _, f := range slices.Sorted(maps.Keys(requests)) {
 			if _, known := want[f]; !known {
-				return fmt.Errorf("%s: unknown operation %q; %s", where, f, mistakes.ThereAre(slices.Sorted(maps.Keys(want))))
+				return fmt.Errorf("%s: unknown operation %q; %s", where, f, mistakes.Suggest(f, slices.Sorted(maps.Keys(want))))
 			}
 		}
 		for _, f := range slices.Sorted(maps.Keys(want)) {

@@ -98,7 +98,7 @@ func TestAClientPerformsTheWorkloadsInItsFile(t *testing.T) {
 func TestErrorsInOperationsAreReported(t *testing.T) {
 	const add, read = "add: {method: POST, path: /, answers: [{means: ok}]}", "read: {method: GET, path: /, answers: [{means: ok, value: body}]}"
 	for operations, want := range map[string]string{
-		"{sets: {" + add + "}}":                                                           `unknown workload "sets"; there are counter, `,
+		"{sets: {" + add + "}}":                                                           `unknown workload "sets"; did you mean "set"?`,
 		"{set: {" + read + "}}":                                                           "client.operations.set: want a request for add too",
 		"{set: {" + add + ", " + read + ", remove: {}}}":                                  `client.operations.set: unknown operation "remove"; there are add, read`,
 		"{set: {" + add + ", read: {method: GET, path: /}}}":                              "client.operations.set.read.answers: want at least one rule",
