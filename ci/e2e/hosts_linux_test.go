@@ -58,7 +58,7 @@ Host *
 	s.laptop.expect(t, agent+"checker run"+hosts+shortRun, 0, "VALID", "kill n2")
 
 	s.laptop.expect(t, agent+"flags='--cluster ssh --hosts inner=10.0.0.11'; "+killRun+
-		"until checker clean"+hosts+" | grep removed.*/var/lib/capsize; do sleep 0.1; done", 0, " on 10.0.0.11")
+		"until checker clean"+hosts+" | grep removed.*/var/lib/capsize; do sleep 0.1; done", 0, " on inner at 10.0.0.11")
 	for i, host := range s.hosts {
 		if left := host.sh(t, "ls /var/lib/capsize; nft list tables | grep capsize || true"); left != "" {
 			t.Errorf("left on n%d: %s", i+1, left)

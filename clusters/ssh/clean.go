@@ -124,7 +124,7 @@ func (h *host) clean(ctx context.Context, root string, force bool) (Cleaned, err
 		}
 		name := found.dir + " on " + h.machine.Address
 		if h.machine.Port != 22 && h.arrival() != h.reached { // forwarded ports share an address
-			name = found.dir + " on " + h.machine.endpoint()
+			name = found.dir + " on " + h.machine.title()
 		}
 		if reason := found.inUse(); reason != "" && !force {
 			cleaned.Left = append(cleaned.Left, name+": "+reason)

@@ -20,7 +20,7 @@ func (c *Cluster) Condition(ctx context.Context, node string) string {
 		}
 		return "the stream to it is open"
 	}
-	endpoint := machine.endpoint()
+	endpoint := machine.title()
 	ctx, cancel := context.WithTimeout(ctx, conditionLimit)
 	defer cancel()
 	conn, err := machine.open(ctx)

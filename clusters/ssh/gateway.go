@@ -53,7 +53,7 @@ func (g *Gateway) login(ctx context.Context) (*connection, error) {
 	}
 	client, err := dial(ctx, g.machine, nil)
 	if err != nil {
-		return nil, fmt.Errorf("log in at %s: %w", g.machine.endpoint(), err)
+		return nil, fmt.Errorf("log in at %s: %w", g.machine.title(), err)
 	}
 	return client, nil
 }
@@ -72,12 +72,12 @@ func (g *Gateway) Dial(ctx context.Context, network, address string) (net.Conn, 
 	}
 	_ = client.Close() // the first error is more useful
 	if prohibited(err) {
-		return nil, &finalError{fmt.Errorf("%s forbids forwarding to %s: %s", g.machine.endpoint(), address, allowForwarding)}
+		return nil, &finalError{fmt.Errorf("%s forbids forwarding to %s: %s", g.machine.title(), address, allowForwarding)}
 	}
 	if ctx.Err() != nil {
 		err = context.Cause(ctx)
 	}
-	return nil, fmt.Errorf("%s cannot reach %s: %w", g.machine.endpoint(), address, err)
+	return nil, fmt.Errorf("%s cannot reach %s: %w", g.machine.title(), address, err)
 }
 
 const allowForwarding = "set AllowTcpForwarding and PermitOpen in sshd_config, and remove no-port-forwarding or " +
@@ -104,7 +104,7 @@ func (g *Gateway) DialCommand(ctx context.Context, command string) (net.Conn, er
 	}
 	if err != nil {
 		hangUp()
-		return nil, fmt.Errorf("run %s on %s: %w", command, g.machine.endpoint(), err)
+		return nil, fmt.Errorf("run %s on %s: %w", command, g.machine.title(), err)
 	}
 	return newStream(s.out, s.in, &s.stderr, hangUp), nil
 }

@@ -60,7 +60,8 @@ func (h *host) login(ctx context.Context, key ssh.Signer, patience time.Duration
 	if _, err := h.output(ctx, removeLimit, trial, "true"); err != nil {
 		h.sudo.Store(false)
 		h.notRoot = fmt.Sprintf("the user %s is not root, and sudo -n answers %.200q: allow sudo without a password "+
-			"(NOPASSWD: ALL, no requiretty), or log in as root", h.machine.User, cmp.Or(trial.stderr.String(), err.Error()))
+			"(NOPASSWD and no requiretty in sudoers), or log in as root", h.machine.User,
+			cmp.Or(trial.stderr.String(), err.Error()))
 	}
 	return context.Cause(ctx)
 }
@@ -70,4 +71,4 @@ func (h *host) errorf(format string, args ...any) error {
 	return fmt.Errorf("%s: %w", h, fmt.Errorf(format, args...))
 }
 
-func (h *host) String() string { return h.machine.Node + " (" + h.machine.endpoint() + ")" }
+func (h *host) String() string { return h.machine.Node + " (" + h.machine.title() + ")" }

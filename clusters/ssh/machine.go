@@ -33,6 +33,7 @@ type Machine struct {
 	// Movable is true if the address may change: see [Cluster.Reconnect]. Clients then use tunnels, which follow it.
 	Movable bool
 
+	alias    string           // the name by which the user knows it; may be empty
 	settings openssh.Settings // the user's keys and proxy command
 }
 
@@ -41,6 +42,14 @@ func (m Machine) endpoint() string {
 		return m.Address
 	}
 	return net.JoinHostPort(m.Address, strconv.Itoa(int(m.Port)))
+}
+
+// title names the machine in messages: by the user's alias, if it has one, and by its endpoint.
+func (m Machine) title() string {
+	if m.alias == "" || strings.EqualFold(m.alias, m.Address) {
+		return m.endpoint()
+	}
+	return m.alias + " at " + m.endpoint()
 }
 
 // route identifies the machine: the same private address may exist behind two jump hosts.

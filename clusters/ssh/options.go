@@ -7,6 +7,8 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/clusters/ssh/openssh"
+	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/words"
 )
 
 // Options configure a cluster of existing hosts.
@@ -68,7 +70,7 @@ func (r *resolver) node(ctx context.Context, host string) (Machine, error) {
 	if r.KnownHosts != "" {
 		s.KnownHostsFiles = nil
 	}
-	m, err := r.machine(ctx, s, 0)
+	m, err := r.machine(ctx, destination, s, 0)
 	m.Bound = bound
 	return m, err
 }
@@ -94,7 +96,7 @@ func (r *resolver) gateway(ctx context.Context, chain []string, depth int) (*Gat
 	if last > 0 {
 		s.ProxyJump, s.ProxyCommand = chain[:last], ""
 	}
-	m, err := r.machine(ctx, s, depth)
+	m, err := r.machine(ctx, destination, s, depth)
 	if err != nil {
 		return nil, err
 	}
@@ -102,7 +104,27 @@ func (r *resolver) gateway(ctx context.Context, chain []string, depth int) (*Gat
 	return r.gateways[name], nil
 }
 
-func (r *resolver) machine(ctx context.Context, s openssh.Settings, depth int) (Machine, error) {
+// loginCommand returns the command with which the user reaches a destination as this program does.
+func (r *resolver) loginCommand(d openssh.Destination) string {
+	command := []string{"ssh"}
+	if r.Config != "" {
+		command = append(command, "-F", r.Config)
+	}
+	if r.KnownHosts != "" {
+		command = append(command, "-o", "UserKnownHostsFile="+r.KnownHosts)
+	}
+	if d.Port != 0 {
+		command = append(command, "-p", fmt.Sprint(d.Port))
+	}
+	command = append(command, strings.TrimPrefix(d.User+"@"+d.Host, "@"))
+	return lists.Join(command, " ", words.Shell)
+}
+
+// machine returns the machine with the settings of a destination that the user has named.
+func (r *resolver) machine(
+	ctx context.Context, named openssh.Destination, s openssh.Settings, depth int,
+) (Machine, error) {
+	s.Login = r.loginCommand(named)
 	if r.Key != "" {
 		s.IdentityFiles = append([]string{r.Key}, s.IdentityFiles...)
 	}
@@ -115,6 +137,7 @@ func (r *resolver) machine(ctx context.Context, s openssh.Settings, depth int) (
 	}
 	m := Machine{
 		Address: s.Host, Port: s.Port, User: s.User, HostKey: known.Check, KeyAlgorithms: known.Algorithms(), settings: s,
+		alias: named.Host,
 	}
 	if len(s.ProxyJump) > 0 {
 		m.Through, err = r.gateway(ctx, s.ProxyJump, depth+1)

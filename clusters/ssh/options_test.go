@@ -44,6 +44,14 @@ func TestAHostIsReachedThroughAChainOfJumpHosts(t *testing.T) {
 		_, err := New(t.Context(), o)
 		mentions(t, host, err, want)
 	}
+	o.KnownHosts = userFiles(t, private, line(first, public), line(second, public)).knownHosts
+	o.Hosts = []string{"db"}
+	_, err := New(t.Context(), o)
+	login := fmt.Sprintf("run ssh -F %s -o UserKnownHostsFile=%s db once", o.Config, o.KnownHosts)
+	mentions(t, "an unknown host", err, "n1 (db at "+target.listener.Addr().String()+")", login)
+	if strings.Contains(fmt.Sprint(err), "ssh-keyscan") {
+		t.Errorf("ssh-keyscan uses no jump host: %v", err)
+	}
 }
 
 func TestABrokenConfigurationIsSkippedOnlyIfTheOptionsSuffice(t *testing.T) {

@@ -17,6 +17,8 @@ import (
 
 	"golang.org/x/crypto/ssh"
 	"golang.org/x/crypto/ssh/knownhosts"
+
+	"github.com/capsize-raft/capsize/internal/base/lists"
 )
 
 const (
@@ -132,6 +134,10 @@ func (k *KnownHost) Algorithms() []string {
 			certificates = append(certificates, name)
 		}
 	}
+	// Like ssh, prefer Ed25519, so that an unknown host has the same fingerprint in both programs.
+	slices.SortStableFunc(plain, func(a, b string) int {
+		return lists.TrueFirst(a == ssh.KeyAlgoED25519, b == ssh.KeyAlgoED25519)
+	})
 	for _, e := range k.entries {
 		switch name := e.known.Key.Type(); {
 		case e.marker != "":
@@ -179,8 +185,18 @@ func (k *KnownHost) Check(_ string, _ net.Addr, key ssh.PublicKey) error {
 		skipped = " (" + k.skipped[0] + " cannot be parsed)"
 	}
 	return fmt.Errorf("the key is not in the known_hosts file %s%s, and host keys are always verified: if the key is "+
-		"correct, add the output of ssh-keyscan -p %d %s to a file for --ssh-known-hosts",
-		cmp.Or(k.settings.KnownHostsFiles...), skipped, k.settings.Port, k.settings.Host)
+		"correct, %s", cmp.Or(k.settings.KnownHostsFiles...), skipped, k.remedy())
+}
+
+// remedy says how the user can make the host known.
+func (k *KnownHost) remedy() string {
+	s := &k.settings
+	login := "run " + cmp.Or(s.Login, "ssh "+s.Host) + " once and accept it"
+	if len(s.ProxyJump) > 0 || s.ProxyCommand != "" || s.HostKeyAlias != "" { // ssh-keyscan knows none of these
+		return login
+	}
+	return fmt.Sprintf("%s, or add the output of ssh-keyscan -p %d %s to a file for --ssh-known-hosts", login, s.Port,
+		s.Host)
 }
 
 func (k *KnownHost) has(marker string, key ssh.PublicKey) bool {

@@ -43,6 +43,8 @@ type Settings struct {
 	Agent            string // the path of its socket; empty: none
 	ProxyJump        []string
 	ProxyCommand     string
+	// Login is the command with which the user logs in, for advice about an unknown key. Resolve leaves it empty.
+	Login string
 }
 
 // Resolve returns the settings of a destination. An empty file means the configuration of the user
