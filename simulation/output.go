@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/capsize-raft/capsize/internal/base/files"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
 const (
@@ -90,7 +91,7 @@ func saveOutput(t *testing.T, output string) string {
 }
 
 func writeOutput(t *testing.T, output string) (path string, err error) {
-	if err := os.MkdirAll(runsDirectory(), 0o755); err != nil {
+	if err := rundir.MakeRuns(runsDirectory()); err != nil {
 		return "", err
 	}
 	file, err := os.CreateTemp(runsDirectory(), files.SafeName(t.Name(), "_", '-')+"-*.log")

@@ -11,11 +11,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"time"
 
 	"github.com/capsize-raft/capsize/clusters/scratch"
 	"github.com/capsize-raft/capsize/internal/deploy/kubernetes/kubectl"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -54,7 +54,7 @@ func (j *Job) Run(ctx context.Context, join func(*Results) error) error {
 	if err != nil {
 		return err
 	}
-	if err := os.MkdirAll(j.Runs, 0o755); err != nil {
+	if err := rundir.MakeRuns(j.Runs); err != nil {
 		return fmt.Errorf("create the directory for the results: %w", err)
 	}
 	dir, err := scratch.New(j.Runs, ".workers-")

@@ -81,6 +81,20 @@ func DirectoryTime(name string) (time.Time, error) {
 	return time.Parse(directoryTime, stamp)
 }
 
+// MakeRuns creates the directory of all runs, with a file by which Git ignores it. A directory that exists is the
+// user's, and stays as it is.
+func MakeRuns(runs string) error {
+	runs = filepath.Clean(runs)
+	if err := os.MkdirAll(filepath.Dir(runs), 0o755); err != nil {
+		return err
+	}
+	err := os.Mkdir(runs, 0o755)
+	if err != nil {
+		return os.MkdirAll(runs, 0o755) // it succeeds if the directory exists
+	}
+	return os.WriteFile(filepath.Join(runs, ".gitignore"), []byte("# Capsize has made this directory.\n*\n"), 0o644)
+}
+
 // NewTimeDirectory creates the directory runs/<name>/<time>, with a suffix if that exists.
 func NewTimeDirectory(runs, name string, now time.Time) (string, error) {
 	stamp := now.UTC().Format(directoryTime)
@@ -88,7 +102,11 @@ func NewTimeDirectory(runs, name string, now time.Time) (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("create the run directory: %w", err)
 	}
-	if err := os.MkdirAll(parent, 0o755); err != nil {
+	err = MakeRuns(runs)
+	if err == nil {
+		err = os.MkdirAll(parent, 0o755)
+	}
+	if err != nil {
 		return "", fmt.Errorf("create the run directory: %w (--runs selects another parent directory)", err)
 	}
 	for try := 1; try <= 100; try++ {
