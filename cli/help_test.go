@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/base/announce"
 )
 
 // printed runs a command line, and returns its standard output and error.
@@ -133,6 +134,21 @@ func TestTheSameMistakeIsWrongUsageInEveryCommand(t *testing.T) {
 	for _, line := range lines {
 		if status := execute(strings.Fields(line)); status != harness.StatusUsage {
 			t.Errorf("checker %s: exit status %d", line, status)
+		}
+	}
+}
+
+func TestABuildIsAnnouncedUnlessTheCommandIsQuiet(t *testing.T) {
+	for flag, want := range map[string]string{"--quiet=false": "building a node\n", "--quiet": ""} {
+		var said strings.Builder
+		root := newRoot(new(harness.Status))
+		root.AddCommand(&cobra.Command{Use: "builds", Run: func(cmd *cobra.Command, _ []string) {
+			announce.Build(cmd.Context(), "a node")
+		}})
+		root.SetErr(&said)
+		root.SetArgs([]string{"builds", flag})
+		if err := root.ExecuteContext(t.Context()); err != nil || said.String() != want {
+			t.Errorf("%s: %q, %v", flag, said.String(), err)
 		}
 	}
 }

@@ -24,7 +24,9 @@ import (
 
 	"github.com/capsize-raft/capsize/cli/internal/jobs"
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/base/announce"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/progress"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/reports"
 	"github.com/capsize-raft/capsize/systems/maelstrom"
@@ -163,6 +165,7 @@ fault did not take effect), 3 the harness failed, 64 wrong usage.`,
 		Args:                       knownCommand,
 		RunE:                       func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
+	root.PersistentPreRun = announceBuilds
 	root.SetVersionTemplate("{{.Version}}\n")
 	root.SetUsageFunc(func(cmd *cobra.Command) error {
 		_, err := io.WriteString(cmd.OutOrStderr(), usageText(cmd, columns()))
@@ -215,6 +218,12 @@ func newVersion() *cobra.Command {
 			return err
 		},
 	}
+}
+
+// announceBuilds lets a command say on standard error what it builds, unless it has --quiet.
+func announceBuilds(cmd *cobra.Command, _ []string) {
+	line := &progress.Line{Out: progressTo(cmd, cmd.ErrOrStderr())}
+	cmd.SetContext(announce.To(cmd.Context(), func(text string) { line.Say(reports.Lines(text)) }))
 }
 
 // announceWork says how long a command may take before it starts, even with --quiet, if that is more than a few

@@ -97,7 +97,7 @@ func installCommand(version string) string {
 	if match == nil {
 		return ""
 	}
-	return "go install " + self.Module + "/cmd/checker@" + match[1]
+	return "CGO_ENABLED=0 go install " + self.Module + "/cmd/checker@" + match[1]
 }
 
 const gitTimeout = 2 * time.Second

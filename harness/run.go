@@ -12,6 +12,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers/consistency"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/announce"
 	"github.com/capsize-raft/capsize/internal/base/progress"
 	"github.com/capsize-raft/capsize/internal/publish"
 	"github.com/capsize-raft/capsize/internal/run/clientloop"
@@ -85,6 +86,9 @@ func (o RunOptions) Run(ctx context.Context, plan Plan) (RunResult, error) {
 		return RunResult{}, err
 	}
 	defer r.release()
+	if o.Out != nil {
+		ctx = announce.To(ctx, func(line string) { r.progress.Say("%s", line) })
+	}
 	defer r.interruption.Watch(ctx)()
 	err = plan.runner().execute(ctx, r, planned)
 	r.recordEnd(ctx, err)

@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 
 	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/internal/base/announce"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/systems"
 	"github.com/capsize-raft/capsize/systems/internal/web"
@@ -39,6 +40,7 @@ func New(ctx context.Context, spec *Spec) (systems.System, error) {
 		return nil, fmt.Errorf("%s: %w", spec.Name, err)
 	}
 	if len(spec.Install) > 0 {
+		announce.Build(ctx, "%s with its install command", spec.Name)
 		argv := secrets.Rewrite(spec.Install, secrets.Expand)
 		install := exec.CommandContext(ctx, argv[0], argv[1:]...)
 		install.Dir = spec.Directory

@@ -14,6 +14,7 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/clusters/scratch"
+	"github.com/capsize-raft/capsize/internal/base/announce"
 )
 
 // DirPrefix is the prefix of build directories.
@@ -29,6 +30,7 @@ func Command(ctx context.Context, root, name, path string, flags ...string) (str
 // compile builds a package, with additional flags and environment variables.
 func compile(ctx context.Context, root, pkg, path string, flags []string, env ...string) (string, error) {
 	name := filepath.Base(path)
+	announce.Build(ctx, "%s with Go", name)
 	work, err := scratch.New(filepath.Dir(path), DirPrefix)
 	if err != nil {
 		return "", fmt.Errorf("build %s: %w", name, err)
@@ -41,7 +43,9 @@ func compile(ctx context.Context, root, pkg, path string, flags []string, env ..
 	build.Env = slices.Concat(os.Environ(), []string{"CGO_ENABLED=0"}, env)
 	work.Lend(build)
 	if out, err := build.CombinedOutput(); err != nil {
-		err = ExplainMissingGo(err)
+		if errors.Is(err, exec.ErrNotFound) {
+			err = errNoGo
+		}
 		if ctx.Err() != nil { // instead of "signal: killed", which looks like a failure of the harness
 			err = ctx.Err()
 		}
@@ -52,6 +56,8 @@ func compile(ctx context.Context, root, pkg, path string, flags []string, env ..
 	}
 	return path, nil
 }
+
+var errNoGo = errors.New("the command go is missing: install Go (https://go.dev/dl)")
 
 // ExplainMissingGo adds what to do if the go command, which builds some systems, is missing.
 func ExplainMissingGo(err error) error {

@@ -61,8 +61,8 @@ func Static(ctx context.Context, program string, platform clusters.Platform) (st
 		err = errors.New("it needs shared libraries")
 	}
 	if err != nil {
-		return "", fmt.Errorf("an image needs a static agent for %s: build %s with CGO_ENABLED=0 (%w)", platform,
-			platformPath(program, platform), err)
+		return "", fmt.Errorf("an image needs a static agent for %s: build the checker with CGO_ENABLED=0, or put such a "+
+			"build at %s (%w)", platform, platformPath(program, platform), err)
 	}
 	return path, nil
 }

@@ -18,6 +18,7 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/clusters/scratch"
+	"github.com/capsize-raft/capsize/internal/base/announce"
 	"github.com/capsize-raft/capsize/internal/base/files"
 )
 
@@ -72,6 +73,7 @@ func Build(ctx context.Context, s Source) (string, error) {
 	if info, err := os.Stat(path); err == nil && info.Mode().IsRegular() {
 		return path, nil
 	}
+	announce.Build(ctx, "%s %s from source, which is needed once and may take minutes", s.Name, s.Version)
 	if err := s.build(ctx, dir, path); err != nil {
 		return "", fmt.Errorf("build %s %s: %w", s.Name, s.Version, err)
 	}
@@ -177,6 +179,7 @@ func BuildNode(ctx context.Context, n Node, reuse bool) (string, error) {
 	if path, known := builtNodes.Load(key); known && reuse {
 		return path.(string), nil
 	}
+	announce.Build(ctx, "a node of %s with Go", n.title())
 	path, err := n.build(ctx)
 	if err == nil {
 		builtNodes.Store(key, path)
