@@ -10,7 +10,8 @@ import (
 // LinearizabilityEvidence is the evidence of the linearizability checker.
 type LinearizabilityEvidence struct {
 	Keys       int `json:"keys"`
-	Operations int `json:"operations"` // checked, of all keys
+	Operations int `json:"operations"`       // checked, of all keys
+	Failed     int `json:"failed,omitempty"` // further operations, which definitely had no effect and so need no check
 	// Methods counts the keys by the method that decided them, such as "unique values".
 	Methods    map[string]int `json:"methods,omitempty"`
 	Undecided  []Undecided    `json:"undecided,omitempty"`

@@ -88,14 +88,14 @@ func (f *Faults) judge(e *FaultsEvidence, began int) Result {
 		result.Summary = "the run was stopped before the first of " + plural(f.Planned, "planned fault")
 	case early && len(e.Problems) > 0:
 		result.Verdict = Unknown
-		result.Summary = fmt.Sprintf("the run was stopped after %d of %d planned faults; %d took effect, %d healed: %s",
+		result.Summary = fmt.Sprintf("the run was stopped after %d of %d planned faults; %d injected, %d healed: %s",
 			began, f.Planned, e.Landed, e.Healed, strings.Join(e.Problems, "; "))
 	case early:
 		result.Summary = fmt.Sprintf("the run was stopped after %d of %d planned faults; each took effect and "+
 			"was healed, %s", began, f.Planned, e.OnLeaderText())
 	case len(e.Problems) > 0:
 		result.Verdict = Unknown
-		result.Summary = fmt.Sprintf("of %s %d took effect and %d healed: %s", plural(f.Planned, "planned fault"),
+		result.Summary = fmt.Sprintf("of %s, %d injected and %d healed: %s", plural(max(f.Planned, began), "planned fault"),
 			e.Landed, e.Healed, strings.Join(e.Problems, "; "))
 	case f.Planned == 0 && e.Landed == 0:
 		result.Summary = "no fault was planned"

@@ -106,8 +106,12 @@ func explore(
 	if asJSON {
 		return printJSON(cmd.OutOrStdout(), "the result", result)
 	}
+	write := result.WriteText
+	if isQuiet(cmd) {
+		write = result.WriteBrief
+	}
 	var text strings.Builder
-	if err := result.WriteText(&text, coloured(cmd.OutOrStdout())); err != nil {
+	if err := write(&text, coloured(cmd.OutOrStdout())); err != nil {
 		return err
 	}
 	return printWrapped(cmd.OutOrStdout(), text.String())

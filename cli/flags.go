@@ -119,15 +119,20 @@ func keysOf(names []string) []string {
 
 // addQuietFlag shows --quiet in the help of a command that prints its progress through [progressTo].
 func addQuietFlag(cmd *cobra.Command) {
-	cmd.Flags().BoolP("quiet", "q", false, "print no progress, only the result")
+	cmd.Flags().BoolP("quiet", "q", false, "print only the result, and where its details are")
 }
 
 // progressTo returns out, or a writer that discards the progress if the command line has --quiet.
 func progressTo(cmd *cobra.Command, out io.Writer) io.Writer {
-	if quiet, _ := cmd.Flags().GetBool("quiet"); quiet { // without the flag it is false
+	if isQuiet(cmd) {
 		return io.Discard
 	}
 	return out
+}
+
+func isQuiet(cmd *cobra.Command) bool {
+	quiet, _ := cmd.Flags().GetBool("quiet") // without the flag it is false
+	return quiet
 }
 
 // usageText returns the help of a command after its description.

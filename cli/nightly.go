@@ -154,7 +154,11 @@ func reportNight(cmd *cobra.Command, night *reports.Night, dir string, status *h
 	defer addToJob(false, func(w io.Writer) error {
 		return reports.WriteNightAnnotations(w, night)
 	}, func(w io.Writer) error { return reports.WriteNightSummary(w, night) })
-	return reports.WriteNightText(cmd.OutOrStdout(), night, filepath.Join(dir, "index.html"), coloured(cmd.OutOrStdout()))
+	write := reports.WriteNightText
+	if isQuiet(cmd) {
+		write = reports.WriteNightBrief
+	}
+	return write(cmd.OutOrStdout(), night, filepath.Join(dir, "index.html"), coloured(cmd.OutOrStdout()))
 }
 
 // readMatrix reads the matrix of the argument, makes one for a system, or reads that of the source tree.

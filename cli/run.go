@@ -71,7 +71,7 @@ Exit status: 0 valid, 1 invalid, 2 unknown, 3 harness failed, 64 wrong usage.`,
 			*status = judgement.Status
 			notifyRun(cmd, to, report)
 			defer reportToGitHub(report, asJSON)
-			return show(cmd.OutOrStdout(), judgement, report, asJSON)
+			return show(cmd, judgement, report, asJSON)
 		},
 	}
 	cmd.Flags().BoolVar(&asJSON, "json", false, "print the verdict as JSON")
@@ -202,7 +202,7 @@ func newDirCommand(
 			if judges {
 				defer reportToGitHub(report, asJSON)
 			}
-			return show(cmd.OutOrStdout(), judgement, report, asJSON)
+			return show(cmd, judgement, report, asJSON)
 		},
 	}
 	cmd.Flags().BoolVar(&asJSON, "json", false, "print the verdict as JSON")
@@ -246,15 +246,21 @@ func latestRun(runs string) string {
 	return filepath.Join(runs, filepath.Dir(newest))
 }
 
-func show(out io.Writer, judgement *harness.Judgement, report *reports.Run, asJSON bool) error {
-	if !asJSON {
-		var text strings.Builder
-		if err := reports.WriteText(&text, report, coloured(out)); err != nil {
-			return err
-		}
-		return printWrapped(out, text.String())
+// show prints the result of a run.
+func show(cmd *cobra.Command, judgement *harness.Judgement, report *reports.Run, asJSON bool) error {
+	out := cmd.OutOrStdout()
+	if asJSON {
+		return printJSON(out, "the verdict", judgement)
 	}
-	return printJSON(out, "the verdict", judgement)
+	write := reports.WriteText
+	if isQuiet(cmd) {
+		write = reports.WriteBrief
+	}
+	var text strings.Builder
+	if err := write(&text, report, coloured(out)); err != nil {
+		return err
+	}
+	return printWrapped(out, text.String())
 }
 
 // printWrapped wraps a text at words if out is a terminal. Continued lines are indented to their column.

@@ -39,7 +39,7 @@ comparisons of two runs, trends, and live progress. The pages are read-only.
 				return err
 			}
 			url, warning := serve.URL(listener)
-			fmt.Fprintf(cmd.OutOrStdout(), "serving the runs of %s at %s\n", runs, url)
+			fmt.Fprintf(cmd.OutOrStdout(), "serving the directory %s at %s\n", runs, url)
 			if warning != "" {
 				fmt.Fprintln(cmd.ErrOrStderr(), "warning:", warning)
 			}

@@ -156,7 +156,7 @@ func simulateOne(cmd *cobra.Command, s *harness.Sweep, status *harness.Status) e
 		return err
 	}
 	*status = judgement.Status
-	return show(cmd.OutOrStdout(), judgement, report, false)
+	return show(cmd, judgement, report, false)
 }
 
 // maxDirectories is the number of findings of a sweep with the same verdict for which a run directory is written.
@@ -272,7 +272,8 @@ func sweep(cmd *cobra.Command, s *harness.Sweep, workers *workerOptions, status 
 		fmt.Fprintln(cmd.ErrOrStderr(), "warning: the search has no page:", err)
 		return unwritten
 	}
-	fmt.Fprintf(out, "\npage: %s\n", search.Page())
+	fmt.Fprintln(progressTo(cmd, out))
+	fmt.Fprintln(out, "page:", search.Page())
 	addToJob(false, search.WriteAnnotations, search.WriteSummary)
 	return unwritten
 }
@@ -290,7 +291,7 @@ func showFindings(
 		many := seen[f.Status] > maxDirectories && kinds[f.Kind]
 		kinds[f.Kind] = true
 		if !many || f.Status != harness.StatusUnknown || s.Collect { // the others are only counted
-			showFinding(cmd.OutOrStdout(), f)
+			showFinding(progressTo(cmd, cmd.OutOrStdout()), f)
 		}
 		if !many && cmd.Context().Err() == nil && unwritten == nil { // after an error the findings are still listed
 			f.run, unwritten = saveSeed(cmd, s, f.Seed)
@@ -318,7 +319,7 @@ func repeatCommand(cmd *cobra.Command, workers *workerOptions, seed uint64) stri
 	repeat := fmt.Sprintf("%s simulate --seed %d", reports.Program(), seed)
 	cmd.Flags().Visit(func(flag *pflag.Flag) {
 		ofWorker := flag.Name == "runs" && workers.pod != nil
-		if !ofWorker && !slices.Contains(append([]string{"seed", "seeds", "collect"}, workerKeys...), flag.Name) {
+		if !ofWorker && !slices.Contains(append([]string{"seed", "seeds", "collect", "quiet"}, workerKeys...), flag.Name) {
 			repeat += " --" + flag.Name + "=" + reports.ShellWord(flagText(flag))
 		}
 	})
@@ -343,7 +344,7 @@ func saveSeed(cmd *cobra.Command, s *harness.Sweep, seed uint64) (*reports.Run, 
 	if err != nil {
 		return nil, fmt.Errorf("save seed %d: %w", seed, err)
 	}
-	fmt.Fprintf(cmd.OutOrStdout(), "  report: %s\n", harness.Directory(report.Dir).Report())
+	fmt.Fprintf(progressTo(cmd, cmd.OutOrStdout()), "  report: %s\n", harness.Directory(report.Dir).Report())
 	return report, nil
 }
 

@@ -116,7 +116,7 @@ func repeatProgram(cmd *cobra.Command, plan harness.Plan, asJSON bool, status *h
 		}
 		failed := *status == harness.StatusInvalid || *status == harness.StatusFailed
 		if failed || same || run == maxRepetitions || ctx.Err() != nil {
-			return show(cmd.OutOrStdout(), judgement, report, asJSON)
+			return show(cmd, judgement, report, asJSON)
 		}
 		if err := os.RemoveAll(report.Dir); err != nil {
 			return fmt.Errorf("remove a run that did not fail: %w", err)
@@ -135,7 +135,7 @@ func debugProgram(cmd *cobra.Command, plan harness.Plan, asJSON bool, status *ha
 		return err
 	}
 	*status = judgement.Status
-	return show(cmd.OutOrStdout(), judgement, report, asJSON)
+	return show(cmd, judgement, report, asJSON)
 }
 
 // warnOfOtherVersion warns if another version of Capsize has saved the configuration file of a simulation.

@@ -182,6 +182,10 @@ func (r *run) makeSchedule(planned nemesis.Schedule, survey schedule.Survey) (ne
 		r.Note("no node is upgraded to %s: the schedule has no step of the fault %s", r.plan.UpgradeTo, deploy.UpgradeFault)
 	}
 	r.Update(func(f *Facts) { f.Planned = len(complete.Steps) })
+	facts := r.Facts() // for checker check, if this process is killed
+	if err := facts.Save(r.Dir); err != nil {
+		return complete, err
+	}
 	if len(complete.Steps) > 0 {
 		r.progress.Say("%d faults planned", len(complete.Steps))
 	}

@@ -67,6 +67,16 @@ func (r *Run) inGroup(group string) *Run {
 	return &own
 }
 
+// groupsInWords says how many groups a run has, and how many of them the workload has used. It is empty for one group.
+func (r *Run) groupsInWords() string {
+	groups := groupsOf(r, "")
+	if len(groups) < 2 {
+		return ""
+	}
+	busy := lists.Filter(groups, func(g groupView) bool { return !g.isIdle() })
+	return plural(len(groups), "Raft group") + ", " + grouped(len(busy)) + " with operations of the workload"
+}
+
 // ofGroup returns the end of a sentence about a group, if there are several.
 func ofGroup(group string) string {
 	if group == "" {

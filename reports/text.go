@@ -42,8 +42,8 @@ func WriteText(w io.Writer, r *Run, colour bool) error {
 		t.checkers(r)
 		t.line("")
 	}
-	verdict := t.paint(colourOf(r.Verdict), strings.ToUpper(printable(r.Verdict)))
-	t.line("%s  %s\n", verdict, printable(oneLine(r.heading())))
+	t.verdict(r.Verdict, r.heading())
+	t.line("")
 	if proof := proofOf(r.Results); proof != "" {
 		t.line("%s\n", proof)
 	}
@@ -63,6 +63,9 @@ func WriteText(w io.Writer, r *Run, colour bool) error {
 	}
 	if all := evidence.Violations(r.Results); len(all) > 0 && r.wall(0) != "" {
 		t.item("time", r.moment(all[0].At))
+	}
+	if groups := r.groupsInWords(); groups != "" {
+		t.item("groups", groups)
 	}
 	if r.Seed != 0 {
 		t.item("seed", fmt.Sprint(r.Seed))

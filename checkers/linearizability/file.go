@@ -35,6 +35,7 @@ func (c *Checker) CheckFile(ctx context.Context, run *checkers.Run, path string)
 	slices.SortStableFunc(keys, func(a, b *fileKey) int { return cmp.Compare(a.counted, b.counted) })
 	for _, k := range keys {
 		evidence.Operations += k.counted
+		evidence.Failed += k.failed
 		informative += k.informative
 		until, d := k.undecided(ctx), decision{outcome: search.Linearizable, method: ByValues}
 		if until >= 0 {
@@ -158,6 +159,7 @@ type fileKey struct {
 	ops         []registers.Op // in order of completion
 	counted     int            // operations that a linearization contains
 	informative int            // those of them whose results could be wrong
+	failed      int            // the operations that no linearization contains
 	highest     int64          // revision of the operations that have ended
 	incomplete  bool           // ops is not enough to decide the key
 }
@@ -233,10 +235,11 @@ func (g *gatherer) end(e *histories.Event) {
 
 // add keeps the part of an operation that the decision needs.
 func (g *gatherer) add(u *openOperation, op *histories.Operation) {
+	k := u.key
 	if !inOrder(*op) {
+		k.failed++
 		return
 	}
-	k := u.key
 	k.counted++
 	k.informative += informative(op)
 	if op.Revision > 0 && op.Type != histories.Info {

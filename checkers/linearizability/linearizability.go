@@ -70,6 +70,7 @@ func (c *Checker) Check(ctx context.Context, run *checkers.Run) checkers.Result 
 	informative := 0
 	for _, k := range keys {
 		evidence.Operations += k.counted
+		evidence.Failed += len(k.operations) - k.counted
 		informative += k.informative
 	}
 	whole, cancel := withTimeout(ctx, c.Limits.Timeout)
@@ -127,6 +128,9 @@ func result(e *checkers.LinearizabilityEvidence, informative int) checkers.Resul
 	default:
 		result.Verdict = checkers.Valid
 		result.Summary = fmt.Sprintf("%d operations on %d keys are linearizable", e.Operations, e.Keys)
+		if e.Failed > 0 { // so that the numbers add up to those of the statistics
+			result.Summary += fmt.Sprintf(", and %d more failed without effect", e.Failed)
+		}
 	}
 	return result
 }

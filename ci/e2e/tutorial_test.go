@@ -85,6 +85,7 @@ var varying = []struct {
 	{regexp.MustCompile(`\b0 (test|key)s\b`), "0 $1"},
 	{regexp.MustCompile(`(?m)^(INVALID|0\.) [A-Z].*`), "$1 TITLE"}, // one bug has several symptoms
 	{regexp.MustCompile(`(?m)^( 0 0 s – .*\n)+`), "OPERATIONS\n"},
+	{regexp.MustCompile(`, and \S+ more failed without effect`), ""},
 	{regexp.MustCompile(`(?m)^ (why:|active faults:|leaders:) .*`), "$1"},
 }
 

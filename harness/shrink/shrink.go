@@ -93,7 +93,7 @@ func Run(ctx context.Context, dir harness.Directory, options Options, progress i
 		return nil, err
 	}
 	if !fails && s.result.Trials == 0 {
-		return nil, fmt.Errorf("%w before the time for that was over, which was too short for one run", ErrNotAgain)
+		return nil, fmt.Errorf("%w, because the time for shrinking ended before one repetition did", ErrNotAgain)
 	}
 	if !fails && s.otherwise != "" {
 		return nil, fmt.Errorf("%w in the same way in %s, but it failed with: %s", ErrNotAgain,

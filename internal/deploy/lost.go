@@ -32,8 +32,7 @@ func (d *Deployment) recordLoss(node string, err error) {
 	})
 	since = cmp.Or(since, e.Time)
 	if !d.markLost(node, since) {
-		d.progress.Say("%s: %v", node, err)
-		return // a consequence of the first loss
+		return // a consequence of the first loss, which only the history needs
 	}
 	why := err.Error()
 	if cluster, ok := d.Cluster.(interface {

@@ -30,6 +30,7 @@ type Snapshot struct {
 	leaderUnreported bool   // the system has no status
 	leader           string // empty: no node reports that it leads
 	term             uint64
+	group            string   // of the leader, if there are several
 	faults           []string // active
 }
 
@@ -60,6 +61,9 @@ func (s Snapshot) line(term string) string {
 	case s.leader != "":
 		leader = "leader " + s.leader + term
 	}
+	if s.group != "" {
+		leader = "group " + s.group + ": " + leader
+	}
 	faults := "no faults"
 	if len(s.faults) > 0 {
 		faults = strings.Join(s.faults, ", ")
@@ -88,6 +92,9 @@ func (d *Deployment) showProgress(ctx context.Context) {
 			faults: d.injector.Active(), leaderUnreported: observer.IsBlind(),
 		}
 		now.leader, now.term = observer.Leader()
+		if groups := d.plan.System.Groups; groups.Count > 1 {
+			now.group = groups.Main
+		}
 		now.perSecond = float64(now.ok-before) / time.Since(beforeAt).Seconds()
 		before = now.ok
 		beforeAt = time.Now()

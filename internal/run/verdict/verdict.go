@@ -71,7 +71,7 @@ func Conclude(j *rundir.Judgement) {
 		j.Notes = append(j.Notes, "the check is incomplete, so the promised model is not proven; with --require-complete "+
 			"the verdict is unknown")
 	}
-	if note := UncheckedNote(j.Results); note != "" && j.Status == rundir.StatusValid {
+	if note := UncheckedNote(lists.Filter(j.Results, lacksUserInput)); note != "" && j.Status == rundir.StatusValid {
 		j.Notes = append(j.Notes, note)
 	}
 	switch {
@@ -82,6 +82,13 @@ func Conclude(j *rundir.Judgement) {
 	default:
 		j.Headline = "The harness failed, so there is no verdict on the system: " + j.Failures[0].Text
 	}
+}
+
+// lacksUserInput reports whether a user can do something about a skipped checker. Whether random faults last long
+// enough to judge a quorum is chance, and logs are missing only where nodes write none. A note on most runs would teach
+// people to skip the others.
+func lacksUserInput(r checkers.Result) bool {
+	return r.Needs != checkers.NeedLongerFaults && r.Needs != checkers.NeedLogs
 }
 
 // statusOf combines the verdict of the checkers with a failure of the harness. A violation counts
@@ -123,8 +130,8 @@ func modelNotes(results []checkers.Result) (notes []string) {
 	for _, result := range results {
 		if e := checkers.Find[*checkers.LinearizabilityEvidence](result); e != nil && len(e.Violated) > 0 &&
 			len(e.Satisfied) > 0 {
-			notes = append(notes, fmt.Sprintf("the history is %s, but not %s", strings.Join(e.Satisfied, " and "),
-				strings.Join(e.Violated, " or ")))
+			notes = append(notes, fmt.Sprintf("consistency models that the history violates: %s; that it satisfies: %s",
+				strings.Join(e.Violated, ", "), strings.Join(e.Satisfied, ", ")))
 		}
 	}
 	return notes

@@ -37,7 +37,7 @@ func TestAValidRunSaysWhatItCouldNotCheck(t *testing.T) {
 		{Checker: "mine", Verdict: checkers.Valid, Summary: checkers.NotChecked + "no input"},
 	}
 	for want, results := range map[string][]checkers.Result{
-		"": {checked},
+		"": {checked, {Checker: "quorum-serves", Verdict: checkers.Valid, Skip: true, Needs: checkers.NeedLongerFaults}},
 		"not checked: sessions, revisions, which would need " + checkers.NeedRevisions.Advice() +
 			"; part of raft-invariants, which would need traces of mine; mine": incomplete,
 	} {

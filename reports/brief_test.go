@@ -1,0 +1,51 @@
+package reports
+
+import (
+	"errors"
+	"strings"
+	"testing"
+
+	"github.com/capsize-raft/capsize/histories"
+)
+
+func TestABriefResultHasTheVerdictAndWhereToLook(t *testing.T) {
+	for want, r := range map[string]*Run{
+		"VALID  Fine.\n  report   d/report.html\n":        {Verdict: "valid", Headline: "Fine.", Dir: "d", Notes: []string{"a"}},
+		"INVALID  Stale read\n  report   d/report.html\n": {Verdict: "invalid", Title: "Stale read", Headline: "k", Dir: "d"},
+		"INVALID  Stale read\n  reason   k\n":             {Verdict: "invalid", Title: "Stale read", Headline: "k"},
+		"UNKNOWN  Too little\n  reason   k\n  report   d/report.html\n": {
+			Verdict: "unknown", Title: "Too little", Headline: "k", Dir: "d",
+		},
+	} {
+		var text strings.Builder
+		if err := WriteBrief(&text, r, false); err != nil || text.String() != want {
+			t.Errorf("%q, want %q: %v", text.String(), want, err)
+		}
+	}
+	search := Exploration{Verdict: "invalid", Headline: "1 failure", Dir: "d", Failures: []Failure{{Title: "Crash"}}}
+	night := &Night{Status: 1, Tests: []NightTest{ran("etcd", "set", "kill", Invalid, "lost")}}
+	const want = "INVALID  1 failure\n  failure  Crash\n  page     d/index.html\n" +
+		"INVALID  1 of 1 test failed, 1 new.\n  failure  etcd-set-kill: lost\n  report   page\n"
+	var text strings.Builder
+	err := errors.Join(search.WriteBrief(&text, false), WriteNightBrief(&text, night, "page", false))
+	if err != nil || text.String() != want {
+		t.Errorf("%q: %v", text.String(), err)
+	}
+}
+
+func TestTheTerminalCountsTheGroupsIfThereAreSeveral(t *testing.T) {
+	status := &histories.Status{Up: true, Groups: &[]histories.GroupStatus{{Group: "a"}, {Group: "b"}, {Group: "c"}}}
+	several := []histories.Event{
+		{Process: histories.Observer, Type: histories.Info, Node: "n1", Status: status},
+		{Type: histories.Invoke, F: "read", Group: "a"}, {Type: histories.OK, F: "read", Group: "a"},
+	}
+	for _, history := range [][]histories.Event{several, nil} {
+		var text strings.Builder
+		if err := WriteText(&text, &Run{Verdict: "valid", History: history}, false); err != nil {
+			t.Fatal(err)
+		}
+		if strings.Contains(text.String(), "3 Raft groups, 1 with operations") != (history != nil) {
+			t.Error(text.String())
+		}
+	}
+}
