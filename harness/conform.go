@@ -51,7 +51,7 @@ func (r *run) conform(
 	findings, err := conform.Check(ctx, conform.Target{
 		System: d.System, Cluster: d.Cluster, Serves: d.Phases.Serves, Status: status, Linked: d.Controller.Linked,
 		Limit:     r.plan.ReadyLimit,
-		Workloads: described, Deletes: r.plan.canDelete(), Groups: groups, Storage: storage,
+		Workloads: described, Deletes: r.plan.canDelete(), Groups: groups, Storage: storage, Emergency: d.TryEmergency,
 		Log: func(ctx context.Context, node string, each func(string)) { d.LogReader(node)(ctx, each) },
 		Block: func(ctx context.Context, pairs []agent.Pair) error {
 			_, err := d.Controller.Block(ctx, pairs)

@@ -80,6 +80,7 @@ func (r *run) newDeployment() (*deploy.Deployment, error) {
 			Groups: phases.GroupsOf(groups, p.placement()),
 		},
 		MakeSystem: func(ctx context.Context) (systems.System, error) { return p.makeSystem(ctx, installed) },
+		Upgrades:   p.UpgradeTo != "",
 		MakeRelease: func(ctx context.Context, release string) (systems.System, error) {
 			return p.makeRelease(ctx, release, installed)
 		},

@@ -59,6 +59,7 @@ func init() {
 		upgrade{}, failpoint{},
 		hold{},
 		readdress{},
+		requested{catalog.Restore{}}, requested{catalog.Rebuild{}},
 	} {
 		schedule.Extend(fault)
 	}

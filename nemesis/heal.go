@@ -15,6 +15,9 @@ import (
 
 // healLimit returns how long a fault may take to be healed. Each restart has the whole limit for a node to serve.
 func (n *Nemesis) healLimit(planned Planned) time.Duration {
+	if limit := n.injector.procedures[planned.Fault].Limit; limit > 0 {
+		return limit
+	}
 	restart := commandLimit + n.config.ReadyLimit
 	if n.config.Schedule.Uses(catalog.ReaddressName) { // no request reaches a node while it moves
 		restart += control.MoveLimit

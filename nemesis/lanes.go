@@ -41,10 +41,12 @@ func (l lanes) follow(step Step) (before <-chan struct{}, over func()) {
 // awaitTurn waits until the step before has ended, for laneLimit at most. It reports whether the next one can begin:
 // not if ctx has ended, or after KeepActive.
 func (n *Nemesis) awaitTurn(ctx context.Context, before <-chan struct{}) bool {
-	if before != nil {
+	for waits := before != nil; waits; {
+		waits = false
 		select {
 		case <-before:
 		case <-time.After(laneLimit):
+			waits = n.awaitEmergency(ctx) // which has held up the step before
 		case <-n.kept:
 		case <-ctx.Done():
 		}

@@ -29,6 +29,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/wait"
 	"github.com/capsize-raft/capsize/nemesis/control"
 	"github.com/capsize-raft/capsize/nemesis/internal/catalog"
+	"github.com/capsize-raft/capsize/nemesis/membership"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
@@ -65,6 +66,8 @@ type Config struct {
 	Maintain func(ctx context.Context, node string) error
 	// Maintenance replaces Maintain for a system with several actions. It has them by name.
 	Maintenance map[string]func(ctx context.Context, node string) error
+	// Emergencies returns the procedures of the faults restore and rebuild, by name. Nil: there are none.
+	Emergencies func(operatorOf func(step int) *membership.Operator) map[string]schedule.Procedure
 	// Releases are for the fault upgrade; nil if only one is installed.
 	Releases Releases
 	// Failpoints returns the address of a node's failpoints, which it serves as gofail does. Nil: the system has none.
@@ -100,6 +103,8 @@ type Nemesis struct {
 	began  map[int]Planned    // every step that began, as it was resolved
 	beside map[int][]Planned  // for each step: the other steps that were active since it was first tried
 	outage outage
+	// emergency is the step that runs alone, or waits to; 0 for none.
+	emergency int
 
 	watchers map[*watcher]struct{} // of steps that wait for an event
 
@@ -155,7 +160,10 @@ func (n *Nemesis) Run(ctx context.Context) error {
 			n.awaitRecovery(ctx)
 			postponed = max(postponed, time.Since(start)-step.At)
 		}
-		if !control.Sleep(ctx, time.Until(start.Add(step.At+postponed))) || n.isKept() {
+		if control.Sleep(ctx, time.Until(start.Add(step.At+postponed))) && n.awaitEmergency(ctx) {
+			postponed = time.Since(start) - step.At
+		}
+		if ctx.Err() != nil || n.isKept() {
 			n.recordLate(i, time.Since(start))
 			return nil
 		}
@@ -214,6 +222,7 @@ func (n *Nemesis) runStep(ctx context.Context, id int, step Step) {
 	clientsEnded := ctx.Done()
 	ctx, end := context.WithCancelCause(ctx)
 	defer end(nil)
+	defer n.endEmergency(id)
 	planned, err := n.resolve(ctx, id, origin, end)
 	if err != nil {
 		if ctx.Err() == nil || step.IsRandom() {
@@ -257,6 +266,9 @@ func (n *Nemesis) runStep(ctx context.Context, id int, step Step) {
 // injectLimit returns how long a fault may take to take effect. Members change only while a majority serves, which
 // other faults may prevent for a while. An upgraded node must serve.
 func (n *Nemesis) injectLimit(planned Planned) time.Duration {
+	if limit := n.injector.procedures[planned.Fault].Limit; limit > 0 {
+		return limit
+	}
 	if planned.About().ChangesMembers() || planned.About().Upgrades() {
 		return commandLimit + n.config.ReadyLimit
 	}
@@ -308,7 +320,10 @@ func (n *Nemesis) resolve(ctx context.Context, id int, origin string, end contex
 			leader = ""
 		}
 		planned, err := n.resolveNow(id, leader, origin, end)
-		if !schedule.IsTransient(err) {
+		if errors.Is(err, errEmergency) {
+			n.awaitEmergency(ctx)
+			began = time.Now()
+		} else if !schedule.IsTransient(err) && !errors.Is(err, schedule.ErrNotAlone) {
 			return planned, err
 		}
 		limit := roleLimit
@@ -317,6 +332,8 @@ func (n *Nemesis) resolve(ctx context.Context, id int, origin string, end contex
 			limit = leaderLimit
 		case errors.Is(err, schedule.ErrNoSpare) && len(n.activeSteps()) > 0:
 			limit = spareLimit
+		case errors.Is(err, schedule.ErrNotAlone):
+			limit = schedule.AloneLimit
 		}
 		if time.Since(began) > limit {
 			return planned, fmt.Errorf("%w, for %s", err, limit)
@@ -332,6 +349,10 @@ func (n *Nemesis) resolve(ctx context.Context, id int, origin string, end contex
 func (n *Nemesis) resolveNow(id int, leader, origin string, end context.CancelCauseFunc) (Planned, error) {
 	n.resolving.Lock()
 	defer n.resolving.Unlock()
+	if err := n.admit(id); err != nil {
+		step := n.config.Schedule.Steps[id-1]
+		return Planned{ID: id, Fault: step.Fault, Target: step.Target}, err
+	}
 	view := View{Nodes: n.config.Nodes, Leader: leader, Origin: origin, Active: n.activeSteps(), Groups: n.config.Groups}
 	planned, err := n.config.Schedule.Plan(id, view)
 	if leader == "" && n.config.InTurn != nil && n.config.InTurn() {

@@ -2,6 +2,7 @@ package nemesis
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"time"
 
@@ -22,10 +23,29 @@ func (i *Injector) newProcedures(c Config) map[string]schedule.Procedure {
 		actions[""] = c.Maintain
 	}
 	procedures["maintain"] = actions.Procedure(func(node string) bool { return i.processes.DownBy(node) != 0 })
+	if c.Emergencies != nil {
+		maps.Copy(procedures, c.Emergencies(i.members.Operators(i.stopInOrder)))
+	}
 	return procedures
 }
 
+// stopInOrder asks the process of a node to exit, and kills it if it does not.
+func (i *Injector) stopInOrder(ctx context.Context, node string, step int) error {
+	patience, cancel := context.WithTimeout(ctx, commandLimit)
+	defer cancel()
+	_, _ = i.processes.End(patience, node, step, "term") // the rest deals with a process that runs, or had exited
+	if _, err := i.processes.TakeOver(ctx, node, step); err != nil {
+		return err
+	}
+	process := i.processes.Lock(node)
+	defer process.Unlock()
+	return process.ConfirmEnded(ctx)
+}
+
 func (requested) Inject(ctx context.Context, i *Injector, p Planned) (Proof, error) {
+	if i.procedures[p.Fault].Inject == nil {
+		return Proof{}, errors.New("the system has no interface for it")
+	}
 	began := time.Now()
 	lines, err := i.procedures[p.Fault].Inject(ctx, p)
 	return Proof{Took: time.Since(began), Lines: lines}, err
@@ -40,6 +60,9 @@ func (requested) Sustain(ctx context.Context, i *Injector, p Planned) ([]string,
 }
 
 func (requested) Heal(ctx context.Context, i *Injector, p Planned) (Proof, error) {
+	if i.procedures[p.Fault].Heal == nil {
+		return Proof{}, nil
+	}
 	began := time.Now()
 	lines, err := i.procedures[p.Fault].Heal(ctx, p)
 	return Proof{Took: time.Since(began), Lines: lines}, err

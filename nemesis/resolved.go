@@ -27,6 +27,7 @@ func (n *Nemesis) Resolved() Schedule {
 // pin returns a step with the nodes, or the links, that it was resolved to.
 func pin(step Step, p Planned) Step {
 	switch {
+	case step.IsEmergency(): // its target is all nodes, also in a smaller cluster
 	case len(p.Shaped) > 0 && p.Fault != catalog.HoldName: // which also acts on the clients of its target
 		params := make(map[string]string)
 		maps.Copy(params, step.Params)

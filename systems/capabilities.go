@@ -101,6 +101,11 @@ type Capabilities struct {
 	// Maintenance replaces Maintain for a system with several such actions. It has them by name.
 	Maintenance map[string]func(ctx context.Context, c clusters.Cluster, node string) error
 
+	// Restore and Rebuild are what operators do in an emergency. Both need a [clusters.Process].Data, a single Raft
+	// group, and a status or State, by which a node is known to have every write.
+	Restore *Restore
+	Rebuild *Rebuild
+
 	// OneAddress is true for systems whose nodes advertise one address to all peers and clients, which rules
 	// out a proxy between two nodes. On a single machine each node then needs its own IP address.
 	OneAddress bool

@@ -44,7 +44,7 @@ var mayImport = map[string][]string{
 	"internal/search":          {"internal/run/rundir", "reports", "checkers", "nemesis/schedule", "clusters", "histories"},
 	"internal/foreign":         {"internal/run/verdict", "internal/run/rundir", "workloads", "checkers", "nemesis/schedule", "histories"},
 	"reports":                  {"internal/run/evidence", "internal/run/rundir", "internal/run/verdict", "checkers", "histories"},
-	"internal/run":             {"workloads", "checkers", "nemesis/maintenance", "nemesis/schedule", "systems", "clusters", "histories"},
+	"internal/run":             {"workloads", "checkers", "nemesis/maintenance", "nemesis/membership", "nemesis/schedule", "systems", "clusters", "histories"},
 	"systems":                  {"internal/adapters", "raftnode/kv", "clusters", "mistakes", "histories"},
 	"internal/adapters":        {"raftnode/kv", "histories"},
 	"internal/publish":         {"reports", "internal/run/rundir", "nemesis/schedule"},

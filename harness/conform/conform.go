@@ -44,6 +44,9 @@ type Target struct {
 	Log func(ctx context.Context, node string, each func(line string))
 	// Storage reports where a node has written. Nil: the nodes have no data directory.
 	Storage func(ctx context.Context, node string) (histories.Storage, error)
+	// Emergency performs the fault restore or rebuild once, and returns the events that it has caused, or what the
+	// system lacks for it. Nil: the cluster has neither.
+	Emergency func(ctx context.Context, fault string) (events []histories.Event, lack string, err error)
 }
 
 // Outcome is the result of testing a guarantee.
@@ -119,7 +122,7 @@ func Check(ctx context.Context, target Target, report func(Finding)) ([]Finding,
 	for _, w := range target.Workloads {
 		all = append(all, ofWorkload(w))
 	}
-	for _, g := range append(all, withFaults...) {
+	for _, g := range slices.Concat(all, withFaults, emergenciesOf(&target)) {
 		outcome, seen := g.test(ctx, b)
 		if err := ctx.Err(); err != nil {
 			return findings, err

@@ -23,6 +23,7 @@ import (
 	"github.com/capsize-raft/capsize/nemesis"
 	"github.com/capsize-raft/capsize/nemesis/agent"
 	"github.com/capsize-raft/capsize/nemesis/control"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/systems"
 	"github.com/capsize-raft/capsize/systems/command"
 )
@@ -36,6 +37,7 @@ type Plan struct {
 	MakeSystem  func(context.Context) (systems.System, error)
 	MakeRelease func(ctx context.Context, release string) (systems.System, error)
 	Spec        *command.Spec // the system file; nil for any other system
+	Upgrades    bool          // random steps may upgrade the nodes
 	Module      string        // the Go module under test; empty: that of the program
 	// OrderedTraces is true if the times in the traces give the order of their events, as long as the nodes share a clock.
 	OrderedTraces bool
@@ -89,6 +91,7 @@ type Deployment struct {
 	files     []clusters.File  // for every host
 	installer *build.Installer // of the files
 	agentArgs []string
+	survey    schedule.Survey
 
 	schedule  nemesis.Schedule // complete, with its random steps
 	releases  *releases        // nil: no step upgrades the nodes
@@ -151,6 +154,7 @@ func (d *Deployment) prepare(process clusters.Process) clusters.Process {
 	process = d.plan.Prepare(process, &d.Can, d.schedule.Steps)
 	process.Clock = d.schedule.Needs(agent.Clocks)
 	process.Disk = d.schedule.Needs(agent.Disks)
+	process.Generation = d.generation()
 	process.StrictNames = d.plan.StrictNames
 	return d.withFsyncs(process)
 }

@@ -235,7 +235,7 @@ func (d *Deployment) nemesisConfig() nemesis.Config {
 		Seed:       d.plan.Seed,
 		Nodes:      d.Cluster.Nodes(),
 		Processes:  processes,
-		Process:    d.Process,
+		Process:    d.nextProcess,
 		Leader: func(context.Context) (string, bool) {
 			node, _ := observer.Leader()
 			return node, node != ""
@@ -246,8 +246,8 @@ func (d *Deployment) nemesisConfig() nemesis.Config {
 		Clock:     d.nodeClock(),
 		Ready:     d.unlessBroken(d.Phases.Serves), ReadyLimit: d.plan.ReadyLimit, CatchUp: d.Phases.CatchUp,
 		Members: d.members(), Maintenance: d.Phases.Maintenance(), Releases: d.releases.forNemesis(),
-		Failpoints: d.failpoints(),
-		Log:        d.record.Recorder,
-		Say:        d.progress.Say,
+		Failpoints: d.failpoints(), Emergencies: d.Phases.Emergencies,
+		Log: d.record.Recorder,
+		Say: d.progress.Say,
 	}
 }

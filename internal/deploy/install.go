@@ -71,7 +71,13 @@ func (d *Deployment) Install(ctx context.Context, need Needs) (schedule.Survey, 
 	if system.Process(cluster, cluster.Nodes()[0]).Data == "" {
 		why := system.Name() + " names no data directory (data in a system file)"
 		survey = survey.Without(agent.Disks, why).Without(agent.DataFiles, why)
+		survey = survey.Without(schedule.Restores, why).Without(schedule.Rebuilds, why)
 	}
+	if d.plan.Upgrades {
+		why := "it works only in the first release, and --upgrade-to names another"
+		survey = survey.Without(schedule.Restores, why).Without(schedule.Rebuilds, why)
+	}
+	d.survey = survey
 	return survey, nil
 }
 

@@ -150,6 +150,10 @@ func (n *nodeCheck) checkTraces(ctx context.Context) (alarm checkers.Alarm, foun
 		return alarm, false
 	}
 	err := n.traces.Read(traces)
+	if n.d.generation() > 0 { // the lines may be those of the next one
+		n.traces = nil
+		return alarm, false
+	}
 	run := n.input(traces) // with all faults that can have had an effect on the traces
 	var evidence *checkers.InvariantsEvidence
 	if err == nil {

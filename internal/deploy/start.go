@@ -26,6 +26,9 @@ func (d *Deployment) Start(ctx context.Context, complete nemesis.Schedule) error
 	if err := d.installReleases(ctx); err != nil {
 		return err
 	}
+	if err := d.installTools(ctx, complete); err != nil {
+		return err
+	}
 	d.Phases = d.newPhases()
 	if err := d.startNodes(ctx); err != nil {
 		return err
@@ -54,6 +57,7 @@ func (d *Deployment) newPhases() *phases.Run {
 		Observer: phases.NewObserver(d.record.Recorder, system.Groups.Main),
 		Hooks: phases.Hooks{
 			Say: d.progress.Say, Note: d.record.Note, Output: d.output, AfterServing: d.watchServers,
+			ReadFile: d.readFile, WriteFile: d.writeFile, EndTraces: d.endTraces,
 			AwaitRelease: func(ctx context.Context, node string) { d.injector.AwaitRelease(ctx, node) },
 			AfterFinalReads: func(_ time.Duration, timedOut bool) {
 				if timedOut {

@@ -90,7 +90,7 @@ func (d *Deployment) collect(ctx context.Context) error {
 func (d *Deployment) collectFrom(ctx context.Context, node string) error {
 	process, host := d.Process(node), d.Cluster.Host(node)
 	artifacts := map[string]string{}
-	if d.Can.Artifacts != nil {
+	if d.Can.Artifacts != nil && d.generation() == 0 { // see endTraces
 		maps.Copy(artifacts, d.Can.Artifacts(node))
 	}
 	logName := process.Name + ".log"
@@ -104,11 +104,19 @@ func (d *Deployment) collectFrom(ctx context.Context, node string) error {
 	if d.Can.Messages != "" {
 		artifacts[d.Can.Messages] = messages.File
 	}
+	if err := d.collectFiles(ctx, node, artifacts); err != nil {
+		return err
+	}
+	return collectAssertions(ctx, host, process, d.record.Dir.Node(node))
+}
+
+// collectFiles copies those files of a host that exist. artifacts has the name of each copy.
+func (d *Deployment) collectFiles(ctx context.Context, node string, artifacts map[string]string) error {
 	for name, as := range artifacts {
-		err := host.Get(ctx, name, filepath.Join(d.record.Dir.Node(node), as))
+		err := d.Cluster.Host(node).Get(ctx, name, filepath.Join(d.record.Dir.Node(node), as))
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return fmt.Errorf("collect %s from %s: %w", name, node, err)
 		}
 	}
-	return collectAssertions(ctx, host, process, d.record.Dir.Node(node))
+	return nil
 }

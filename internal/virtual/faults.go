@@ -28,7 +28,7 @@ func Simulates(fault schedule.Fault, params schedule.Params) bool {
 
 // isProcedure reports whether package simulator performs a fault with requests to the system.
 func isProcedure(about schedule.About) bool {
-	return about.ChangesMembers() || slices.Contains(about.Abilities(), schedule.Maintenance)
+	return about.ChangesMembers() || about.IsEmergency() || slices.Contains(about.Abilities(), schedule.Maintenance)
 }
 
 // FaultsOf returns the function that reports whether a system has a fault in virtual time.
@@ -40,7 +40,7 @@ func FaultsOf(s *System) func(schedule.Fault, schedule.Params) bool {
 		name := about.Name
 		switch {
 		case isProcedure(about):
-			return own.Support(about, params).Works && (s.Data != "" || !about.Effect.Rejoins)
+			return own.Support(about, params).Works && (s.Data != "" || !about.Effect.Rejoins && !about.IsEmergency())
 		case name == "readdress" && !s.Can.PeersByName:
 			return false
 		case !canStop && (name == "term" || params.Is("signal", "term")):

@@ -34,7 +34,11 @@ func NewSystem(simulated systems.Simulated, setup systems.Setup, nodes []string)
 	if err != nil {
 		return nil, err
 	}
-	return newSystem(adapter, groups, nodes, nil)
+	s, err := newSystem(adapter, groups, nodes, nil)
+	if err == nil && s.Can.Restore != nil && s.Can.Restore.Tools != nil { // they would be child processes
+		s.Can.Restore = nil
+	}
+	return s, err
 }
 
 // NewSystemOfFile returns the system of a file. It changes the fields of spec that are only for real processes.
@@ -87,6 +91,13 @@ func (s *System) Files(ctx context.Context) ([]clusters.File, error) {
 	files, err := s.Adapter.Files(ctx)
 	if err != nil {
 		return nil, err
+	}
+	if restore := s.Can.Restore; restore != nil && restore.Tools != nil && restore.Unavailable == nil {
+		tools, err := restore.Tools(ctx)
+		if err != nil {
+			return nil, err
+		}
+		files = slices.Concat(files, tools)
 	}
 	return slices.DeleteFunc(slices.Clone(files), func(f clusters.File) bool { return s.isProgram(f.Name) }), nil
 }

@@ -74,6 +74,9 @@ const (
 	Promotion       = "promotion"       // give a vote to a member
 	Transfers       = "transfers"       // transfer the leadership
 	Maintenance     = "maintenance"     // run a node's own maintenance
+	Restores        = "restores"        // restore the whole cluster from a backup
+	Rebuilds        = "rebuilds"        // rebuild the cluster from one survivor
+	AppliedStates   = "states"          // report how much a node has applied
 	Upgrades        = "upgrades"        // run in another release, which is installed
 	Failpoints      = "failpoints"      // act at named places of its code
 	NewAddresses    = "new addresses"   // find a peer by its name, on a cluster that can change addresses

@@ -18,7 +18,7 @@ func TestEveryFaultDeclaresWhatItDoesToProcesses(t *testing.T) {
 		if about.GroupName() == "kill" && effect.Process != histories.ProcessEnded || about.GroupName() == "pause" && effect.Process != histories.ProcessPaused {
 			t.Errorf("%s of %s: %+v", about.Name, about.GroupName(), effect)
 		}
-		if effect.Rejoins && !about.ChangesMembers() {
+		if effect.Rejoins && !about.ChangesMembers() && !about.IsEmergency() {
 			t.Errorf("%s: nodes cannot join without a change of the members", about.Name)
 		}
 	}

@@ -39,6 +39,9 @@ var mechanisms = map[string][3]mechanism{
 	Learners:        everywhere("the system's own interface", ""),
 	Promotion:       everywhere("the system's own interface", ""),
 	Transfers:       everywhere("the system's own interface", ""),
+	Restores:        everywhere("the system's own interface", ""),
+	Rebuilds:        everywhere("the system's own interface", ""),
+	AppliedStates:   everywhere("the system's own interface", ""),
 	Upgrades:        everywhere("another program", "a release to upgrade to"),
 	Failpoints:      everywhere("gofail", "etcd with --system-version, or a system file"),
 	NewAddresses: {

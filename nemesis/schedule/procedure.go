@@ -1,6 +1,9 @@
 package schedule
 
-import "context"
+import (
+	"context"
+	"time"
+)
 
 // Procedure performs a fault that consists of requests to the system under test and of restarts of its nodes. It needs
 // no agent, so real runs and virtual time use the same one. Its functions block, and return their evidence.
@@ -11,4 +14,6 @@ type Procedure struct {
 	Sustain func(context.Context, Planned) ([]string, error)
 	// Heal undoes what Inject did. It can be called again after an error.
 	Heal func(context.Context, Planned) ([]string, error)
+	// Limit is how long Inject or Heal may take, if that is more than for a change of the members.
+	Limit time.Duration
 }

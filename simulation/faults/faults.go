@@ -84,18 +84,20 @@ const (
 
 // Nemesis runs one schedule. It is not safe for concurrent use.
 type Nemesis struct {
-	schedule schedule.Schedule
-	cluster  Cluster
-	record   func(histories.Event)
-	steps    []step
-	now      time.Duration
-	state    state
-	outage   time.Duration // since when no majority works; negative: one does
-	turn     int           // see [schedule.Schedule.PlanInTurn]
-	claims   int           // number of the latest claim
-	restarts []string      // nodes whose processes the next call of apply replaces
-	ending   bool          // HealAll was called, at endedAt
-	endedAt  time.Duration
+	schedule    schedule.Schedule
+	cluster     Cluster
+	record      func(histories.Event)
+	steps       []step
+	now         time.Duration
+	state       state
+	outage      time.Duration // since when no majority works; negative: one does
+	turn        int           // see [schedule.Schedule.PlanInTurn]
+	claims      int           // number of the latest claim
+	restarts    []string      // nodes whose processes the next call of apply replaces
+	emergency   *step         // the latest one that has waited to run alone
+	postponedAt time.Duration // when it has last postponed the other steps
+	ending      bool          // HealAll was called, at endedAt
+	endedAt     time.Duration
 
 	runsSince map[string]time.Duration // when the process of a node was last started or continued
 }
@@ -134,6 +136,7 @@ type step struct {
 	overAt  time.Duration
 	// losesData is for the next event of a step that damages files; see [histories.Fault].
 	losesData bool
+	postponed bool     // it is due, and waits for the end of an emergency
 	running   *running // nil unless the step has a procedure, and has begun
 
 	claimed   int           // number of the claim of a step that changes the members
@@ -251,6 +254,9 @@ func (n *Nemesis) isTurn(s *step) bool {
 
 // choose resolves the target, and injects the fault. Without a node for the target it tries again.
 func (n *Nemesis) choose(s *step) {
+	if n.postpone(s) || n.awaitOthers(s) {
+		return
+	}
 	view := schedule.View{Nodes: n.cluster.Nodes, Leader: n.cluster.Leader(), Origin: s.origin, Active: n.unhealed()}
 	view.Groups = n.cluster.Groups
 	planned, err := n.schedule.Plan(s.id, view)
@@ -278,7 +284,7 @@ func (n *Nemesis) choose(s *step) {
 	s.phase, s.since = landing, n.now
 	if procedure, has := n.cluster.Procedures.ByFault[planned.Fault]; has {
 		s.running = &running{Procedure: procedure}
-		n.start(s, n.cluster.Procedures.Limit, procedure.Inject)
+		n.start(s, max(n.cluster.Procedures.Limit, procedure.Limit), procedure.Inject)
 		return
 	}
 	if changesMembers(planned.Fault) {

@@ -106,7 +106,7 @@ func (n *Nemesis) healProcedure(s *step) {
 	run := s.running
 	if run.result == nil {
 		run.isLast = n.ending
-		n.start(s, n.cluster.Procedures.Limit, run.Heal)
+		n.start(s, max(n.cluster.Procedures.Limit, run.Limit), run.Heal)
 		return
 	}
 	if run.sustains {

@@ -13,6 +13,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/capsize-raft/capsize/clusters"
@@ -38,10 +39,13 @@ type Options struct {
 // System is etcd as a system under test.
 type System struct {
 	binary    string
+	version   string // of binary if it was built; empty otherwise
 	arguments []string
 	web       *web.Client
 
 	hasFailpoints, servesFailpoints bool
+
+	runCommand atomic.Pointer[systems.RunCommand]
 
 	mu      sync.Mutex
 	members map[uint64]string           // node names by member ID
@@ -55,7 +59,11 @@ func New(ctx context.Context, options Options) (*System, error) {
 	if err != nil {
 		return nil, fmt.Errorf("etcd: %w", err)
 	}
+	if options.Binary != "" {
+		options.Version = ""
+	}
 	return &System{
+		version:       options.Version,
 		hasFailpoints: options.Binary != "" || options.Version != "", servesFailpoints: options.Failpoints,
 		binary: binary, arguments: options.flags(), web: web.New(), members: make(map[uint64]string),
 		leaving: make(map[string]bool),
@@ -178,6 +186,8 @@ func (s *System) Capabilities() systems.Capabilities {
 		Membership: s, SingleChanges: true, Maintain: s.Maintain, Release: s.release, Downgrade: s.downgrade,
 		JoinErrors:    joinErrors,
 		DirectClients: true,
+		UseCommands:   func(run systems.RunCommand) { s.runCommand.Store(&run) },
+		Restore:       s.restore(), Rebuild: &systems.Rebuild{Process: s.survivor, KeepsRevisions: true},
 	}
 	if s.hasFailpoints {
 		can.Failpoints = func(c clusters.Cluster, node string) string { return c.Dial(clusters.Client, node, failPort) }

@@ -11,6 +11,7 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
@@ -36,6 +37,10 @@ type Loop struct {
 	OpTimeout       time.Duration
 	MinFinalTimeout time.Duration // the timeout of a final read, if OpTimeout is shorter
 	Backoff         Backoff
+
+	paused    atomic.Bool
+	pauses    atomic.Int64 // that have ended
+	operating atomic.Int64 // threads between [thread.enter] and the completion of their operation
 
 	mu        sync.Mutex // guards Generator and the fields below; it is never held while a thread waits
 	waiting   []func()   // each wakes a thread at the next completion
@@ -144,6 +149,9 @@ type thread struct {
 	home    string
 	pinned  bool
 	process int
+
+	watched    bool  // it has performed a watch
+	lastPauses int64 // Loop.pauses before its last operation
 }
 
 // run performs the operations that next returns, and passes each completion to completed.
@@ -152,13 +160,21 @@ func (t *thread) run(ctx context.Context, next func() (workloads.Op, bool), comp
 	defer func() { _ = client.Close() }() // nothing is lost with a connection
 	var pause time.Duration
 	for op, more := next(); more; op, more = next() {
-		node := cmp.Or(op.Node, t.home)
-		if err := client.Ready(ctx, node); errors.Is(err, ErrStop) {
+		if !t.enter(ctx) {
+			return nil
+		}
+		if t.mayHaveSeenPause() {
+			_ = client.Close() // likewise
+			client = t.Open(t.home, t.pinned)
+		}
+		t.watched = t.watched || op.F == watch
+		done, err := t.performWhenReady(ctx, client, op)
+		t.operating.Add(-1)
+		if errors.Is(err, ErrStop) {
 			return nil
 		} else if err != nil {
 			return err
 		}
-		done := t.perform(client, node, op)
 		if t.Completed != nil {
 			t.Completed(done)
 		}
@@ -178,6 +194,15 @@ func (t *thread) run(ctx context.Context, next func() (workloads.Op, bool), comp
 		}
 	}
 	return nil
+}
+
+// performWhenReady performs an operation, unless its client returns an error before.
+func (t *thread) performWhenReady(ctx context.Context, client Client, op workloads.Op) (histories.Operation, error) {
+	node := cmp.Or(op.Node, t.home)
+	if err := client.Ready(ctx, node); err != nil {
+		return histories.Operation{}, err
+	}
+	return t.perform(client, node, op), nil
 }
 
 // next returns the thread's next operation when it is due, and reports whether there is one.

@@ -27,7 +27,13 @@ func Abilities(system string, can *systems.Capabilities) []faultspec.Ability {
 		}
 		return ability(name, has, lack)
 	}
+	emergency := func(name string) faultspec.Ability {
+		lack := whyNoEmergency(name, can)
+		return ability(name, lack == "", lack)
+	}
 	return []faultspec.Ability{
+		emergency(schedule.Restores), emergency(schedule.Rebuilds),
+		ability(schedule.AppliedStates, can.State != nil, "does not report its state (state in a system file)"),
 		ofMembers(schedule.Membership, true, ""),
 		ofMembers(schedule.JointMembership, !can.SingleChanges, "changes one member at a time"),
 		ofMembers(schedule.Demotion, demotes, "cannot demote a voter"),

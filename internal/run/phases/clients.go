@@ -136,6 +136,9 @@ func (r *Run) Counts() Counts {
 }
 
 func (r *Run) recordOperation(e histories.Event) histories.Event {
+	if r.generations.newRevisions.Load() {
+		e.Revision = 0
+	}
 	switch e.Type {
 	case histories.OK:
 		r.counts.ok.Add(1)

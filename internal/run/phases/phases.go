@@ -31,6 +31,8 @@ import (
 type Run struct {
 	Config
 
+	loop        *clientloop.Loop // of the clients; it has no threads before [Run.Test]
+	generations generations
 	followers   followers
 	outdated    outdatedReads
 	startErrors startErrors
@@ -104,6 +106,11 @@ type Hooks struct {
 	Say, Note func(format string, args ...any)
 	// Output runs a command on the host of a node, and returns what it has printed.
 	Output func(ctx context.Context, node string, argv []string) (string, error)
+	// ReadFile and WriteFile access a file below the directory of a node's host.
+	ReadFile  func(ctx context.Context, node, name string) ([]byte, error)
+	WriteFile func(ctx context.Context, node, name string, content []byte) error
+	// EndTraces keeps the traces as they are while all nodes are down, so that the checkers get nothing later.
+	EndTraces func(ctx context.Context) error
 	// AwaitRelease waits while a fault holds the requests to a node.
 	AwaitRelease func(ctx context.Context, node string)
 	// AfterServing is called when a node that has started serves requests.
@@ -163,7 +170,7 @@ func New(c Config) *Run {
 	if c.Interruption == nil {
 		c.Interruption = &Interruption{Clock: c.Clock}
 	}
-	r := &Run{Config: c}
+	r := &Run{Config: c, loop: new(clientloop.Loop)}
 	r.status = r.newStatusSource()
 	return r
 }
@@ -178,6 +185,7 @@ func (r *Run) Test(ctx context.Context) error {
 	stopObserving := r.observe(ctx) // the observer also records the recovery
 	defer stopObserving()
 	loop := r.newLoop()
+	r.loop = loop
 	err := r.Cluster.Inject(ctx, func(working context.Context) error { return r.runClients(ctx, working, loop) })
 	if errors.Is(err, ErrNotHealed) {
 		return err

@@ -75,7 +75,11 @@ func (r *Run) statusByCommand(ctx context.Context, node string) (histories.Statu
 
 // statusByClient must not be called concurrently for one node.
 func (r *Run) statusByClient(ctx context.Context, node string) (histories.Status, error) {
-	client, err := r.status.clients[node].Of(node)
+	return statusOf(ctx, r.status.clients[node], node)
+}
+
+func statusOf(ctx context.Context, open *clients.Clients, node string) (histories.Status, error) {
+	client, err := open.Of(node)
 	if err != nil {
 		return histories.Status{}, err
 	}
@@ -146,8 +150,15 @@ func (r *Run) watchStatus(ctx context.Context, node string, lastError *atomic.Po
 func (r *Run) poll(ctx context.Context, node string) (histories.Status, error) {
 	ctx, cancel := r.Clock.WithTimeout(ctx, r.status.rate.timeout)
 	defer cancel()
+	generation := r.Generation()
 	status, err := r.status.ask(ctx, node)
+	if r.Generation() != generation { // either one may have answered
+		return histories.Status{}, errors.New("the cluster was restored or rebuilt meanwhile")
+	}
 	status.Up = err == nil
+	if status.Up {
+		status.Generation = generation
+	}
 	status.AppliedTerm = status.Up && r.AppliedTerms
 	return status, err
 }

@@ -54,6 +54,13 @@ func (r *requestedMembers) note(changes []clusters.MemberChange, err error, repe
 	}
 }
 
+// startAgain makes every node a voter, as in a new cluster. A request without an answer may still reach that.
+func (r *requestedMembers) startAgain() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	clear(r.last)
+}
+
 // states returns what a node may be, the requested state first; nil if it may be anything.
 func (r *requestedMembers) states(node string) []faultspec.State {
 	r.mu.Lock()

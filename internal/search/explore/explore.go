@@ -152,6 +152,9 @@ func draw(seed uint64, system System, fixed Test) Test {
 	} else {
 		faults.drawLanes(&t, fixed, seed)
 	}
+	if len(groups) <= 1 {
+		faults.addEmergency(&t, fixed, seed)
+	}
 	if len(groups) > 1 && !system.Leaderless {
 		aim(forGroups, t.Schedule.Steps, groups)
 	}

@@ -25,16 +25,17 @@ const (
 // faults draws the schedule of a test: lanes of independent steps, of which some begin or end at events, and scenarios.
 type faults struct {
 	dice
-	system    *System
-	election  time.Duration
-	timeLimit time.Duration
-	named     []string // the groups, faults and scenarios that the user has named
-	entry     string   // of the steps in lanes
-	cards     []card
-	corrupts  bool    // the cards are the corruptions
-	groups    []group // those of the present phase
-	scenarios []schedule.Scenario
-	nodes     []string
+	system      *System
+	election    time.Duration
+	timeLimit   time.Duration
+	named       []string // the groups, faults and scenarios that the user has named
+	entry       string   // of the steps in lanes
+	cards       []card
+	emergencies []card  // are not among cards, because their steps run alone
+	corrupts    bool    // the cards are the corruptions
+	groups      []group // those of the present phase
+	scenarios   []schedule.Scenario
+	nodes       []string
 
 	from, until    time.Duration // of the present phase
 	triggeredLanes int           // so far
@@ -68,6 +69,9 @@ func newFaults(d dice, system *System, election time.Duration, t *Test) *faults 
 		return slices.Contains(f.named, s.Name) || len(schedule.Without(s.Faults, names)) == 0
 	})
 	f.cards = f.cardsOf(names, func(about *schedule.About) []schedule.Card { return about.Cards })
+	isEmergency := func(c card) bool { return c.about.IsEmergency() }
+	f.emergencies = lists.Filter(f.cards, isEmergency)
+	f.cards = slices.DeleteFunc(f.cards, isEmergency)
 	if system.Checksums && len(f.named) == 0 && d.chance(weights.corruptions) {
 		own := f.cardsOf(names, func(about *schedule.About) []schedule.Card { return corruptions[about.Name] })
 		if len(own) > 0 {

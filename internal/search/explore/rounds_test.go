@@ -25,6 +25,9 @@ func TestHalfOfTheTestsHaveRoundsIfTheNemesisCanWait(t *testing.T) {
 			t.Fatalf("seed %d: %v; probes: %t", test.Schedule.Seed, err, test.ProbeEachNode)
 		}
 		seen[fmt.Sprint(test.Nodes, " nodes")] = true
+		if slices.ContainsFunc(test.Schedule.Steps, schedule.Step.IsEmergency) {
+			continue // the nemesis postpones the rounds for it
+		}
 		for i, step := range test.Schedule.Steps[1:] {
 			before := test.Schedule.Steps[i]
 			if step.AfterRecovery && step.At < before.At+before.Duration || step.When != nil {

@@ -25,6 +25,8 @@ var weights = struct {
 	endings, deposing, lasting int
 	lastingWithoutPartition    odds
 
+	emergency, restartAfterEmergency odds
+
 	faultsOfRound                                  []int
 	scenarioAsRound, sameNode, anyCard, asOperator odds
 }{
@@ -95,6 +97,10 @@ var weights = struct {
 	lasting:  4,
 	// Partitions have more cards than the other faults together.
 	lastingWithoutPartition: odds{1, 2},
+
+	// A restore or a rebuild stops all other faults for many elections, so few tests have one.
+	emergency:             odds{1, 5},
+	restartAfterEmergency: odds{1, 2},
 
 	// Rounds. Most bugs need two faults, and many need both on one node.
 	faultsOfRound:   []int{1, 2, 2, 2, 3},

@@ -137,7 +137,7 @@ const maxCommandOutput = 32 << 10
 func (h *hosts) output(ctx context.Context, node string, argv []string) (string, error) {
 	defer hooks.Leave().Enter()
 	host := h.nodes[node].host
-	if !host.Runs() { // its power may be off
+	if !host.Runs() && !h.isOperated(node) { // its power may be off
 		return "", fmt.Errorf("%s on %s: the node is down", argv[0], node)
 	}
 	var printed, complained commandOutput

@@ -24,7 +24,9 @@ type hosts struct {
 	ports            []clusters.Port
 	helpers          helpers
 	fixedPorts       map[string]int // by name: the ports that the program does not learn from its adapter
-	byName           bool           // the nodes know each other by their names
+	// isOperated reports whether a procedure keeps a node down, so that commands can run without its process.
+	isOperated func(node string) bool
+	byName     bool // the nodes know each other by their names
 }
 
 func newHosts(names []string, ports []clusters.Port, network *kernel.Network) *hosts {

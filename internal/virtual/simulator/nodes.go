@@ -175,6 +175,7 @@ func (t *test) install() error {
 func (t *test) start(name string, process clusters.Process) {
 	n := t.hosts.nodes[name]
 	process = t.Prepare(process, &t.system.Can, t.Schedule.Steps)
+	process.Generation = t.phases.Generation()
 	if err := n.beginLog(process); err != nil {
 		t.observed(histories.Event{F: histories.Lost, Node: name, Error: "its log: " + err.Error()})
 	}

@@ -5,6 +5,7 @@ package simulator
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -42,6 +43,7 @@ func (t *test) procedures() faults.Procedures {
 	byFault := t.members.Procedures(limit, func(string) bool { return t.described.Data != "" })
 	isDown := func(node string) bool { return t.processes.DownBy(node) != 0 }
 	byFault["maintain"] = t.phases.Maintenance().Procedure(isDown)
+	maps.Copy(byFault, t.phases.Emergencies(t.members.Operators(t.stopInOrder)))
 	return faults.Procedures{
 		ByFault: byFault, Go: t.spawner(byFault), Limit: limit, IsDown: t.processes.isHeld, KeepDown: t.processes.keepDown,
 	}

@@ -74,6 +74,10 @@ func (p *processes) start(node string) {
 		return
 	}
 	p.t.members.NoteRestart()
+	if first, replaced := p.t.phases.FirstProcess(node); replaced {
+		p.t.start(node, first)
+		return
+	}
 	var joining *clusters.Process
 	p.with(node, func(s *processState) { joining = s.joining })
 	if joining == nil {

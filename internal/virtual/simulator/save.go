@@ -31,9 +31,13 @@ func (t *test) saveNode(n *node) error {
 	if cut.Bytes > 0 {
 		t.note("%s", phases.DescribeCut(n.name, cut))
 	}
-	if err != nil || t.system.Can.Artifacts == nil {
+	if err != nil || t.system.Can.Artifacts == nil || t.phases.Generation() > 0 { // see endTraces
 		return err
 	}
+	return t.saveArtifacts(n)
+}
+
+func (t *test) saveArtifacts(n *node) error {
 	for name, copied := range t.system.Can.Artifacts(n.name) {
 		if err := n.saveArtifact(name, copied); err != nil {
 			return err

@@ -70,10 +70,13 @@ func (t *test) prepare() error {
 	t.hosts.byName = t.system.Can.PeersByName
 	t.hosts.helpers.programs = maps.Clone(linkedHelpers)
 	t.hosts.helpers.programs[filepath.Base(t.described.Program)] = goProgram{variables: t.variables, main: t.main}
+	t.processes = newProcesses(t)
+	t.hosts.isOperated = t.processes.isHeld
 	t.system.Hosts = t.hosts
 	data := ""
 	needsData := func(step schedule.Step) bool {
-		return faults.NeedsData(step.Fault, step.Params) || schedule.Planned{Fault: step.Fault}.About().Effect.Rejoins
+		rejoins := schedule.Planned{Fault: step.Fault}.About().Effect.Rejoins
+		return faults.NeedsData(step.Fault, step.Params) || rejoins || step.IsEmergency()
 	}
 	if slices.ContainsFunc(t.Schedule.Steps, needsData) {
 		data = cmp.Or(t.described.Data, ".")
@@ -166,7 +169,7 @@ func (t *test) newPhases() *phases.Run {
 		Observer: phases.NewObserver(t.history, t.system.Groups.Main),
 		Hooks: phases.Hooks{
 			Note: t.note, AfterFinalReads: t.keepStacks, AwaitRelease: t.awaitRelease,
-			Output: t.hosts.output,
+			Output: t.hosts.output, ReadFile: t.readFile, WriteFile: t.writeFile, EndTraces: t.endTraces,
 		},
 	})
 }
@@ -202,7 +205,6 @@ func (t *test) drive() error {
 	for _, name := range t.Nodes {
 		outside(t.hosts.nodes[name].host.NoteServing)
 	}
-	t.processes = newProcesses(t)
 	t.tested = make(chan struct{})
 	defer close(t.tested)
 	t.nemesis.Use(faults.New(t.Schedule, t.forFaults(), t.recordFault), t.Schedule.Steps)

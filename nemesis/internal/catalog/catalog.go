@@ -43,6 +43,7 @@ func init() {
 		Upgrade{}, Failpoint{},
 		Hold{},
 		Readdress{},
+		Restore{}, Rebuild{},
 	} {
 		schedule.Register(fault)
 	}

@@ -1,0 +1,67 @@
+package explore
+
+import (
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
+)
+
+// The times that an emergency is expected to take, in elections: until the cluster serves, and for each node that joins
+// it afterwards.
+const (
+	emergencyElections = 5
+	joinElections      = 4
+)
+
+// addEmergency gives some tests a restore or a rebuild, and every test if the user has named one. It comes early, since
+// its bugs appear under the faults that follow. Those are postponed meanwhile, so the test gets more time.
+func (f *faults) addEmergency(t *Test, fixed Test, seed uint64) {
+	f.dice = dice{rand.New(rand.NewPCG(seed, 0x656d657267656e))} // the rest of the test does not depend on it
+	cards := lists.Filter(f.emergencies, func(c card) bool { return c.Least <= t.Nodes })
+	isNamed := len(f.named) > 0 && !slices.Contains(f.named, schedule.AllGroups)
+	if len(cards) == 0 || f.corrupts || !isNamed && !f.chance(weights.emergency) {
+		return
+	}
+	c := pick(f.dice, cards)
+	step := c.step()
+	step.At = f.duration(f.timeLimit/8, f.timeLimit/3)
+	step.Duration = min(f.duration(f.election/16, f.election), f.timeLimit-step.At)
+	step.Entry = f.entry
+	if fixed.TimeLimit == 0 {
+		elections := emergencyElections
+		if c.about.Effect.Rejoins {
+			elections += joinElections * (t.Nodes - 1)
+		}
+		t.extend(time.Duration(elections) * f.election)
+	}
+	t.Schedule.Steps = append(t.Schedule.Steps, step)
+	f.addRestart(t, step.At+step.Duration+f.duration(f.election/4, 2*f.election))
+	t.Schedule = t.Schedule.Expand(schedule.Circumstances{}) // sorts the steps
+}
+
+// addRestart restarts the whole cluster in some tests, because only then do the nodes read what an emergency has
+// written.
+func (f *faults) addRestart(t *Test, at time.Duration) {
+	i := slices.IndexFunc(f.cards, func(c card) bool { return c.about.Name == "kill" && c.Target == schedule.All })
+	if i < 0 || at >= f.timeLimit || !f.chance(weights.restartAfterEmergency) {
+		return
+	}
+	step := f.cards[i].step()
+	step.At = at
+	step.Duration = min(f.duration(time.Millisecond, f.election), f.timeLimit-at)
+	step.Entry = f.entry
+	t.Schedule.Steps = append(t.Schedule.Steps, step)
+}
+
+// extend makes a test longer. The steps that last until its end still do.
+func (t *Test) extend(by time.Duration) {
+	for i := range t.Schedule.Steps {
+		if step := &t.Schedule.Steps[i]; step.At+step.Duration >= t.TimeLimit {
+			step.Duration += by
+		}
+	}
+	t.TimeLimit += by
+}

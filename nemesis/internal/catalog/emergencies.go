@@ -1,0 +1,62 @@
+package catalog
+
+import (
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
+)
+
+// emergency describes a fault of the group emergency. source is what the parameter from chooses.
+func emergency(name, ability, source string) About {
+	return About{
+		Name: name, Group: schedule.EmergencyGroup,
+		Effect: histories.FaultEffect{Process: histories.ProcessEnded, TakesLeader: true},
+		Params: []schedule.Param{{
+			Name: "from", Default: Leader, Allowed: []string{Leader, Follower},
+			Meaning: source + ". Only the states of the nodes can show that a follower has every write",
+		}},
+		Target: schedule.Always(All),
+		Needs: func(p Params) []string {
+			if p.Is("from", Follower) {
+				return []string{ability, schedule.AppliedStates}
+			}
+			return []string{ability}
+		},
+		Cards: []schedule.Card{card(All, nil, 1, 1), card(All, map[string]string{"from": Follower}, 3, 2)},
+	}
+}
+
+func planEmergency(scene Scene) (Planned, error) {
+	if len(scene.Targets) != len(scene.Nodes) {
+		return Planned{}, &schedule.Error{Key: "target", Value: scene.Target, Allowed: "all: the whole cluster is affected"}
+	}
+	if !scene.Params.Is("from", Follower) {
+		return Planned{Nodes: scene.Nodes, Detail: "from the leader"}, nil
+	}
+	if len(scene.Nodes) == 1 {
+		return Planned{}, &schedule.Error{Key: "params.from", Value: Follower, Allowed: "leader: there is only one node"}
+	}
+	return Planned{Nodes: scene.Nodes, Detail: "from a follower"}, nil
+}
+
+type Restore struct{}
+
+func (Restore) About() About {
+	about := emergency("restore", schedule.Restores, "the node of which the backup is taken")
+	about.Meaning = "pauses the clients, takes a backup, and kills all nodes. At the end their data is removed, the " +
+		"cluster is restored from the backup, and the clients continue"
+	return about
+}
+
+func (Restore) Plan(scene Scene) (Planned, error) { return planEmergency(scene) }
+
+type Rebuild struct{}
+
+func (Rebuild) About() About {
+	about := emergency("rebuild", schedule.Rebuilds, "the survivor")
+	about.Effect.Rejoins = true
+	about.Meaning = "pauses the clients, and kills all nodes but one. At the end the survivor is restarted as the only " +
+		"member, the clients continue, and the other nodes join without data"
+	return about
+}
+
+func (Rebuild) Plan(scene Scene) (Planned, error) { return planEmergency(scene) }
