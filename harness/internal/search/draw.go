@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/base/faultspec"
+	"github.com/capsize-raft/capsize/internal/search/explore"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
@@ -43,13 +45,12 @@ func (s *search) drawSeed(seed uint64, outside time.Duration) test {
 	left := max(s.left()-outside, minLength)
 	shortest := min(max(7*outside/2, minLength), left)
 	longest := min(max(shortest, s.Budget/4, 6*system.Election), left)
-	template, isSet := s.template()
-	plan, faults := template.Draw(seed, system, isSet)
+	plan, faults := s.drawPlan(seed, system)
 	if s.next%basicEvery == 1 && !slices.ContainsFunc(faultKeys, s.IsSet) {
 		plan, faults = s.basic(seed, min(max(20*system.ElectionOf(seed), shortest), longest))
 	} else if plan.TimeLimit < shortest || plan.TimeLimit > longest {
 		system.Length = min(max(plan.TimeLimit, shortest), max(shortest, 2*longest/3))
-		plan, faults = template.Draw(seed, system, isSet)
+		plan, faults = s.drawPlan(seed, system)
 	}
 	s.scaleLimits(&plan, seed)
 	if !s.IsSet("check-timeout") { // one history must not take the rest of the budget, or exceed it by much
@@ -67,17 +68,31 @@ const basicEvery = 8
 // faultKeys are the keys of a plan with which a user chooses the faults.
 var faultKeys = []string{"nemesis", "schedule", "nemesis-interval", "nemesis-overlap", "swarm"}
 
-// template returns the plan from which the next test is drawn, and its keys that stay. The test after a basic one has
-// only the fault that [timing] singles out, unless the user has chosen the faults.
-func (s *search) template() (plan harness.Plan, isSet func(key string) bool) {
-	plan = s.Plan
-	fault, named := schedule.Named(s.timing.singleFault)
-	isDue := named && s.next%basicEvery == 2 && !slices.ContainsFunc(faultKeys, s.IsSet)
-	if !isDue || !s.system.Works(fault, fault.About().WithDefaults(nil)) {
-		return plan, s.IsSet
+const powerFailure = "power-failure"
+
+// hasOnlyPowerFailures reports whether the next test has no other fault. Such a test follows each basic one.
+func (s *search) hasOnlyPowerFailures() bool {
+	fault, _ := schedule.Named(powerFailure)
+	isDue := s.timing.testsPowerAlone && s.next%basicEvery == 2 && !slices.ContainsFunc(faultKeys, s.IsSet)
+	return isDue && s.system.Works(fault, fault.About().WithDefaults(nil))
+}
+
+// drawPlan draws the plan and the faults of the next test, unless that is a basic one.
+func (s *search) drawPlan(seed uint64, system explore.System) (harness.Plan, schedule.Schedule) {
+	if !s.hasOnlyPowerFailures() {
+		return s.Plan.Draw(seed, system, s.IsSet)
 	}
-	plan.Nemesis = []string{s.timing.singleFault}
-	return plan, func(key string) bool { return key == "nemesis" || s.IsSet(key) }
+	plan := s.Plan
+	plan.Nemesis = []string{powerFailure}
+	plan, faults := plan.Draw(seed, system, func(key string) bool { return key == "nemesis" || s.IsSet(key) })
+	// A file that a node writes only at its first start is durable after its first power failure. So that one hits all
+	// nodes, and loses pages, which leaves such a file empty on some nodes and full of zeros on others.
+	first := slices.IndexFunc(faults.Steps, func(step schedule.Step) bool { return step.When == nil })
+	if first >= 0 {
+		faults.Steps[first].Target = schedule.All
+		faults.Steps[first].Params = schedule.Params{"lost": faultspec.PowerPages}
+	}
+	return plan, faults
 }
 
 // basic returns the test of checker run without flags, at the pace of the system. Most bugs need no more than that, and

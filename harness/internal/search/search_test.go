@@ -303,10 +303,12 @@ func TestTheSecondTestInVirtualTimeHasOnlyPowerFailures(t *testing.T) {
 		if err != nil || len(second.faults.Steps) == 0 {
 			t.Fatalf("%+v, %v", second, err)
 		}
-		return !slices.ContainsFunc(second.faults.Steps, func(s schedule.Step) bool { return s.Fault != "power-failure" })
+		steps := second.faults.Steps
+		hasOthers := slices.ContainsFunc(steps, func(s schedule.Step) bool { return s.Fault != "power-failure" })
+		return !hasOthers && steps[0].Target == schedule.All && steps[0].Params["lost"] == faultspec.PowerPages
 	}
 	if !onlyPowerFailures(virtualTime, true) {
-		t.Error("it has other faults")
+		t.Error("it has other faults, or does not begin with lost pages on all nodes")
 	}
 	if onlyPowerFailures(virtualTime, false) || onlyPowerFailures(realTime, true) {
 		t.Error("so has that of a system without data, or that of a search in real time")

@@ -14,7 +14,7 @@ type timing struct {
 	calibrationRate float64       // operations per second; 0: as many as the system can
 	minOperations   int           // of a test; 0: the default
 	patience        time.Duration // multiplies the limits for a start and a recovery
-	singleFault     string        // if not empty, the only fault of the test after each basic one
+	testsPowerAlone bool          // some tests have only power failures
 }
 
 var realTime = timing{wallClock: true, awaitsRecovery: true, patience: 1}
@@ -29,7 +29,7 @@ var virtualTime = timing{
 	patience: 3,
 	// Nothing else reveals a missing fsync, and only one drawn fault in fifty is a power failure. In real time the rounds
 	// have more of them.
-	singleFault: "power-failure",
+	testsPowerAlone: true,
 }
 
 func timingOf(cluster string) timing {
