@@ -97,6 +97,15 @@ func TestARefusalAtEveryStartDoesNotExcuseAnExitAfterARestart(t *testing.T) {
 	}
 }
 
+func TestTheStackOfAPanicEndsWithTheMainOfTheProgram(t *testing.T) {
+	testenv.Long(t)
+	kill := schedule.Step{At: time.Second / 10, Duration: time.Second / 10, Fault: "kill", Target: "n1"}
+	_, text := probe(t, 1, "panic at a restart", kill)
+	if !regexp.MustCompile(`(?m)^main\.main\(\)\n\t.*probe/main\.go:.*\n(\n|\z)`).MatchString(text) {
+		t.Error(text)
+	}
+}
+
 func TestTheEndOfAProcessAndWhatIsNotSimulatedAreNamed(t *testing.T) {
 	testenv.Long(t)
 	for then, want := range map[string]struct {

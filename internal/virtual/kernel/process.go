@@ -142,13 +142,18 @@ func (p *Process) CapsizeFatal(cause string) { p.crash("fatal error: "+cause, ".
 var accidental = regexp.MustCompile(
 	`(?m), synctest bubble \d+| in goroutine \d+$|(^goroutine) \d+|(\()[^()\n]*0x[^()\n]*`)
 
+// ownFrames matches the frames through which the simulation has called the program.
+var ownFrames = regexp.MustCompile(
+	`(?m)^(.*\n\t.*/capsize\.init\.go:|.*/(kernel\.\(\*Process\)\.start|hooks\.\(\*Process\)\.Go).*\n).*\n`)
+
 // crash prints a cause, and the stack from the line on that has the name of the runtime's function.
 func (p *Process) crash(cause, function string) {
 	head, stack, _ := strings.Cut(accidental.ReplaceAllString(string(debug.Stack()), "$1$2"), "\n")
 	if at := strings.Index(stack, function); at >= 0 {
 		stack = stack[strings.LastIndexByte(stack[:at], '\n')+1:]
 	}
-	text := fmt.Sprintf("%s\n\n%s\n%s", cause, head, strings.ReplaceAll(stack, rewrite.Prefix, ""))
+	stack = rewrite.RestoreNames(ownFrames.ReplaceAllString(stack, ""))
+	text := fmt.Sprintf("%s\n\n%s\n%s", cause, head, stack)
 	left := hooks.Leave()
 	p.print([]byte(text))
 	left.Enter()

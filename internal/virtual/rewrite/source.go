@@ -34,6 +34,11 @@ type edit struct {
 
 const renamedMain = "_capsizeMain"
 
+// RestoreNames returns a stack of the copy with the names that packages and main have in the program.
+func RestoreNames(stack string) string {
+	return strings.NewReplacer(Prefix, "", "."+renamedMain, ".main").Replace(stack)
+}
+
 func (s *source) contains(n ast.Node) bool {
 	return s.file.FileStart <= n.Pos() && n.Pos() < s.file.FileEnd
 }

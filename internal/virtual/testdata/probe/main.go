@@ -51,6 +51,9 @@ func main() {
 		_, _ = syscall.InotifyInit1(0)
 		want(os.Mkdir("started", 0o755), nil)
 	}
+	if *then == "panic at a restart" && os.Mkdir("started", 0o755) != nil {
+		panic("on purpose")
+	}
 	host, _ := os.Hostname()
 	Starts++
 	Table[0]++
