@@ -831,7 +831,7 @@ func TestAModelWithAContextIsExplainedToo(t *testing.T) {
 func TestWhatTheModelDoesNotKnowIsNoViolation(t *testing.T) {
 	for _, c := range []*Checker{ofRegisters(), ofAnything()} {
 		var l log
-		for process, f := range []string{"write", "delete", "read"} {
+		for process, f := range []string{"write", "reset", "read"} {
 			value := histories.Nil
 			if f == "write" {
 				value = histories.Int(1)
@@ -839,7 +839,7 @@ func TestWhatTheModelDoesNotKnowIsNoViolation(t *testing.T) {
 			l.add(histories.Event{Process: process, F: f, Value: value})
 			l.add(histories.Event{Process: process, F: f, Value: value, Type: histories.OK})
 		}
-		if r := judged(t, c, l.events); r.Verdict != checkers.Unknown || !strings.Contains(r.Summary, "the model does not know the operation delete") {
+		if r := judged(t, c, l.events); r.Verdict != checkers.Unknown || !strings.Contains(r.Summary, "the model does not know the operation reset") {
 			t.Errorf("%s: %s", r.Verdict, r.Summary)
 		}
 	}
