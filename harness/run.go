@@ -14,6 +14,7 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/announce"
 	"github.com/capsize-raft/capsize/internal/base/progress"
+	"github.com/capsize-raft/capsize/internal/base/statements"
 	"github.com/capsize-raft/capsize/internal/publish"
 	"github.com/capsize-raft/capsize/internal/run/clientloop"
 	"github.com/capsize-raft/capsize/internal/run/clock"
@@ -51,6 +52,8 @@ type RunResult struct {
 	Judgement *Judgement
 	Report    *reports.Run
 	Facts     Facts
+	// Code is what a Go program in virtual time has run of its own packages. It is not saved.
+	Code statements.Profile
 }
 
 // runner is a way to run a plan: with real processes, or as a program in virtual time.
@@ -97,7 +100,9 @@ func (o RunOptions) Run(ctx context.Context, plan Plan) (RunResult, error) {
 	}
 	judging, cancel := r.interruption.Phase(ctx, phases.JudgeDeadline, judgeLimit) // an interrupted run has a verdict too
 	defer cancel()
-	return o.judge(judging, r.Dir)
+	result, err := o.judge(judging, r.Dir)
+	result.Code = r.code
+	return result, err
 }
 
 // judgeLimit is for all checkers together. Each has its own budget.
@@ -160,7 +165,8 @@ type run struct {
 	options      RunOptions
 	progress     *runProgress
 	interruption *phases.Interruption
-	release      func() // unlocks the directory
+	release      func()             // unlocks the directory
+	code         statements.Profile // see [RunResult]
 }
 
 // open creates the directory of a run, with an empty history. The caller must call release.

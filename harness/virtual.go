@@ -182,6 +182,7 @@ func (virtualTime) execute(ctx context.Context, r *run, planned nemesis.Schedule
 		return err
 	}
 	result, err := built.Run(ctx, r.virtualJob(complete))
+	r.code = result.Code
 	facts.Virtual = result.Virtual
 	facts.Limits = append(facts.Limits, result.Limits...)
 	r.Update(func(f *Facts) { f.Notes = slices.Concat(f.Notes, result.Notes, facts.Limits) })

@@ -118,6 +118,8 @@ type Coverage struct {
 	States     int            `json:"states"`    // distinct abstract states of the cluster
 	Growth     []StatesAt     `json:"growth"`    // each time that their number grew
 	Untested   []Untested     `json:"untested,omitempty"`
+	// Code has the program's own packages, if it is a Go program in virtual time.
+	Code []PackageCoverage `json:"code,omitempty" mask:"-"`
 }
 
 // Untested is something that no test of an exploration has had.
@@ -184,6 +186,7 @@ func (e *Exploration) covered() []Field {
 			{"states", "distinct states of the cluster after each quarter of the time: " + strings.Join(growth, ", ")},
 		}...)
 	}
+	fields = append(fields, c.codeFields()...)
 	for _, u := range e.Undecided {
 		fields = append(fields, Field{"unknown", fmt.Sprintf("%s (%s): %s\n%s", plural(u.Tests, "test"), u.Reason,
 			short(oneLine(u.Example), 300), u.Report)})

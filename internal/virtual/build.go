@@ -270,6 +270,7 @@ func (all parts) writeCopies(dir string, sources []*rewrite.Program) (main strin
 		}
 		if options.Helper == "" {
 			options.Helpers = helpers
+			options.Cover = true
 		}
 		main, err = source.Write(dir, options)
 		if err != nil {

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/capsize-raft/capsize/internal/base/statements"
 	"github.com/capsize-raft/capsize/internal/run/load"
 	"github.com/capsize-raft/capsize/internal/run/phases"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
@@ -48,6 +49,9 @@ type Result struct {
 	Stacks        string        // of the nodes' goroutines, if a node did not answer its final reads
 	Virtual       time.Duration // that the run took
 	Last          bool          // the simulator exits after this job
+
+	// Code is what the nodes have run of the program's own packages. A simulator sends the functions only once.
+	Code statements.Profile
 }
 
 // HasPackage reports whether a command line of a system file starts a Go program that the simulation has.

@@ -10,6 +10,7 @@ import (
 	"sync"
 
 	"github.com/capsize-raft/capsize/internal/base/child"
+	"github.com/capsize-raft/capsize/internal/base/statements"
 	"github.com/capsize-raft/capsize/internal/virtual/rewrite"
 )
 
@@ -27,7 +28,8 @@ type Program struct {
 // simulator is a running process of a program.
 type simulator struct {
 	*child.Process
-	printed crashOutput
+	printed   crashOutput
+	functions []statements.Function // of its first result
 }
 
 // Path returns the file of the program.
@@ -109,6 +111,10 @@ func (s *simulator) perform(job Job) (result Result, err error) {
 		return result, err
 	}
 	err = s.Receive(&result)
+	if result.Code.Functions != nil {
+		s.functions = result.Code.Functions
+	}
+	result.Code.Functions = s.functions
 	return result, err
 }
 

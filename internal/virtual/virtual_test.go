@@ -22,6 +22,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/internal/virtual/simulator"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
+	"github.com/capsize-raft/capsize/reports"
 	"github.com/capsize-raft/capsize/systems"
 )
 
@@ -30,6 +31,7 @@ var (
 	_ func(variables int, run func())              = simulator.Main
 	_ func(name string, variables int, run func()) = simulator.AddHelper
 	_ func(systems.Simulated)                      = simulator.UseAdapter
+	_ func(ran []byte, functions string)           = simulator.Cover
 )
 
 const example = "../../docs/examples/unchanged/store.yaml"
@@ -192,6 +194,11 @@ func TestTheExampleIsValidOnlyIfItSyncs(t *testing.T) {
 	if f := result.Failures[0]; f.Repeated != "a new process gave the same history" ||
 		!strings.Contains(f.Real, " run --config ") || !strings.Contains(f.Command, " simulate --config ") {
 		t.Errorf("%+v", f)
+	}
+	code := result.Coverage.Code
+	if len(code) != 1 || code[0].Ran == 0 || code[0].Ran == code[0].Statements ||
+		slices.ContainsFunc(code[0].NeverRan, func(f reports.UnusedFunction) bool { return f.Name == "main" }) {
+		t.Errorf("the coverage of its code: %+v", code)
 	}
 }
 

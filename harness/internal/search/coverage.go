@@ -84,6 +84,7 @@ func (c *reached) add(o *outcome, seen observation, at time.Duration) {
 	elected := schedule.Trigger{State: schedule.Elected}
 	t := coverage.Test{
 		Nodes: o.plan.Nodes, Results: o.judgement.Results, States: seen.states, Elections: seen.events[elected],
+		Code: o.code,
 	}
 	if o.began() {
 		t.Workload = o.plan.Workload

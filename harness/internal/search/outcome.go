@@ -10,6 +10,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/base/statements"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/reports"
@@ -37,6 +38,7 @@ type outcome struct {
 	judgement   *harness.Judgement
 	run         *reports.Run
 	facts       harness.Facts
+	code        statements.Profile
 	took        time.Duration
 	stalled     bool // the machine was overloaded meanwhile
 	interrupted bool // the search ended it early
@@ -69,6 +71,7 @@ func (s *search) run(ctx context.Context, t test) (o *outcome, err error) {
 	o.judgement = result.Judgement
 	o.run = result.Report
 	o.facts = result.Facts
+	o.code = result.Code
 	o.took = time.Since(began)
 	o.stalled = s.timing.wallClock && overloaded()
 	o.interrupted = ctx.Err() != nil

@@ -9,6 +9,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/statements"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -24,6 +25,7 @@ type Counter struct {
 	states  map[string]bool
 	checked map[string]bool          // the checkers that had their input in some test
 	skipped map[string]checkers.Need // what the checkers lacked in some test
+	code    statements.Profile
 }
 
 // New returns a counter without tests.
@@ -41,8 +43,9 @@ type Test struct {
 	Workload  string // empty if its clients never began
 	Nodes     int
 	Results   []checkers.Result
-	States    map[string]bool // see [States]
-	Elections int             // that are known without the results, which may show more
+	States    map[string]bool    // see [States]
+	Elections int                // that are known without the results, which may show more
+	Code      statements.Profile // of a Go program in virtual time
 }
 
 // Add counts a test that ended at a time of the search.
@@ -68,6 +71,7 @@ func (c *Counter) Add(t Test, at time.Duration) {
 			c.checked[result.Checker] = true
 		}
 	}
+	c.code.Add(t.Code)
 	c.addStates(t.States, at.Round(time.Millisecond))
 }
 
@@ -98,6 +102,7 @@ func Merge(parts []reports.Coverage) reports.Coverage {
 		sum.Snapshots += part.Snapshots
 		sum.Nodes = union(sum.Nodes, part.Nodes)
 		sum.Templates = max(sum.Templates, part.Templates)
+		sum.Code = mergeCode(sum.Code, part.Code)
 		if part.States > sum.States {
 			sum.States = part.States
 			sum.Growth = part.Growth

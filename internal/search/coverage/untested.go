@@ -22,6 +22,7 @@ type Scope struct {
 // Result returns the coverage, with the faults, workloads and checks that no test has had.
 func (c *Counter) Result(scope Scope) reports.Coverage {
 	result := c.Coverage
+	result.Code = packagesOf(&c.code)
 	add := func(kind, name, why string) {
 		result.Untested = append(result.Untested, reports.Untested{Kind: kind, Name: name, Why: why})
 	}

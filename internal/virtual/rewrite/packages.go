@@ -30,6 +30,9 @@ type Options struct {
 	Helper string
 	// Helpers are the import paths of the helpers, which the program of the nodes links.
 	Helpers []string
+	// Cover records which blocks of the program's own packages run. The new main first calls Cover(ran []byte, functions
+	// string) of the simulator.
+	Cover bool
 	// Strings has the values that the linker's flag -X gives to variables, by "importpath.name".
 	Strings map[string]string
 }
@@ -56,6 +59,7 @@ type copier struct {
 	// Packages of modules with a version get even numbers and the others odd ones. An edit of the user's code then does
 	// not change the copies of its dependencies, which stay in Go's build cache.
 	counts [2]int
+	covering
 }
 
 // Write writes the copies below a directory, as the module [Prefix]. It returns the import path of the main package.
@@ -73,13 +77,19 @@ func (p *Program) Write(dir string, o Options) (main string, err error) {
 		if err != nil {
 			return "", p.blameCgo(err)
 		}
+		if o.Cover && p.owns(pkg) {
+			c.cover(checked)
+		}
 		if !pkg.Standard {
 			if err := c.copy(checked, filepath.Join(dir, o.subdirectory(), pkg.ImportPath)); err != nil {
 				return "", fmt.Errorf("copy %s: %w", pkg.ImportPath, err)
 			}
 		}
 	}
-	return o.prefix() + p.main().ImportPath, nil
+	if o.Cover {
+		err = c.covering.write(dir)
+	}
+	return o.prefix() + p.main().ImportPath, err
 }
 
 // checked is a package with its syntax and its types.
@@ -233,6 +243,9 @@ func (c *copier) copy(pkg *checked, dir string) error {
 		for i, path := range c.Helpers {
 			fmt.Fprintf(&imports, "import _capsizeHelper%d %q\n", i, path)
 		}
+		if c.Cover {
+			fmt.Fprintf(&imports, "import _capsizeCover %q\n", Prefix+coverPackage)
+		}
 		head, tail = c.entryPoint(pkg.listed, own)
 	}
 	text := fmt.Sprintf(initFile, head, c.nameOf(pkg.listed), &imports, own, &calls, tail)
@@ -249,6 +262,9 @@ func (c *copier) entryPoint(pkg *listed, init int) (head, tail string) {
 	var adds strings.Builder
 	for i := range c.Helpers {
 		fmt.Fprintf(&adds, "_capsizeHelper%d.CapsizeAdd(); ", i)
+	}
+	if c.Cover {
+		adds.WriteString("_capsizeSimulator.Cover(_capsizeCover.Ran[:], _capsizeCover.Functions); ")
 	}
 	tail = fmt.Sprintf("func main() { %s_capsizeSimulator.Main(%s) }\n", &adds, arguments)
 	return debugDirectives(pkg.DefaultGODEBUG), tail

@@ -46,7 +46,7 @@ type listed struct {
 	GoFiles, CgoFiles, SFiles, HFiles, EmbedFiles []string
 	Imports                                       []string
 	ImportMap                                     map[string]string
-	Module                                        *struct{ Version, GoVersion string }
+	Module                                        *struct{ Path, Version, GoVersion string }
 	Error                                         *struct{ Pos, Err string }
 }
 

@@ -75,6 +75,7 @@ func Main(variables int, run func()) {
 		if err := p.perform(t); err != nil {
 			t.result.Problem = secrets.Hide(err.Error())
 		}
+		t.result.Code = takeProfile()
 		t.result.Last = keepsTooMuch()
 		p.report(t.result)
 	}

@@ -1,0 +1,49 @@
+package coverage
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/capsize-raft/capsize/internal/base/statements"
+	"github.com/capsize-raft/capsize/reports"
+)
+
+func TestTheFunctionsThatNoTestRanAreListed(t *testing.T) {
+	functions := []statements.Function{
+		{Package: "m/raft", Name: "Node.step", Blocks: []int{2, 3}},
+		{Package: "m/raft", Name: "Node.installSnapshot", File: "node.go", Line: 7, Blocks: []int{1}},
+		{Package: "m", Name: "<usage>", Blocks: []int{4}},
+	}
+	searched := func(tests ...[]byte) reports.Coverage {
+		c := New()
+		c.Add(Test{}, 0) // its simulator has crashed
+		for _, ran := range tests {
+			c.Add(Test{Code: statements.Profile{Functions: functions, Ran: ran}}, 0)
+		}
+		return reports.Coverage{Code: packagesOf(&c.code)}
+	}
+	one := searched([]byte{1, 0, 0, 0}, []byte{0, 1, 0, 0})
+	for _, c := range []struct {
+		coverage reports.Coverage
+		want     string
+	}{
+		{one, "50 % of 10 statements in 2 packages ran, and 2 functions never did: raft.Node.installSnapshot, m.<usage>"},
+		{Merge([]reports.Coverage{{}, one, searched([]byte{1, 0, 0, 1}), {}}), "90 % of 10 statements in 2 packages ran, " +
+			"and 1 function never did: raft.Node.installSnapshot"},
+		{searched([]byte{1, 1, 1, 1}), "100 % of 10 statements in 2 packages ran, and 0 functions never did seed"},
+		{searched(), "judging seed"},
+	} {
+		var text strings.Builder
+		if err := (&reports.Exploration{Coverage: c.coverage}).WriteText(&text, false); err != nil {
+			t.Fatal(err)
+		}
+		if got := strings.Join(strings.Fields(text.String()), " "); !strings.Contains(got, c.want) {
+			t.Errorf("%s, want %s", got, c.want)
+		}
+	}
+	var page strings.Builder
+	err := (&reports.Exploration{Coverage: one}).WriteHTML(&page)
+	if err != nil || !strings.Contains(page.String(), "node.go:7") || !strings.Contains(page.String(), "&lt;usage&gt;") {
+		t.Errorf("the page lacks the functions: %v", err)
+	}
+}

@@ -1,0 +1,139 @@
+package rewrite
+
+import (
+	"encoding/json"
+	"fmt"
+	"go/ast"
+	"go/types"
+	"path/filepath"
+	"strings"
+
+	"github.com/capsize-raft/capsize/internal/base/statements"
+)
+
+// With [Options].Cover, each block of the program's own packages begins with a store to an array that all processes
+// share. The store neither blocks nor allocates, so it does not change the order of goroutines. Go's flag -cover cannot
+// do this, because it registers its counters in init functions, which the runtime does not call for a copy.
+
+// coverPackage is the directory of the package that has the array, beside the copies.
+const coverPackage = "capsize.cover"
+
+// covering holds the functions whose blocks have been marked so far.
+type covering struct {
+	functions []statements.Function
+	blocks    int
+}
+
+// owns reports whether a package belongs to the program itself: to the module of its main package, or to one on this
+// machine that it names in go.mod or go.work.
+func (p *Program) owns(pkg *listed) bool {
+	main := p.main().Module
+	return !pkg.Standard && (pkg.Module == nil || pkg.Module.Version == "" || main != nil && pkg.Module.Path == main.Path)
+}
+
+// cover marks the blocks of a package, except in generated files.
+func (c *covering) cover(pkg *checked) {
+	for _, s := range pkg.sources {
+		if ast.IsGenerated(s.file) {
+			continue
+		}
+		before := c.blocks
+		for _, declaration := range s.file.Decls {
+			if f, ok := declaration.(*ast.FuncDecl); ok && f.Body != nil && len(f.Body.List) > 0 {
+				c.coverFunction(s, pkg.ImportPath, f)
+			}
+		}
+		if end := s.file.Name.End(); c.blocks > before {
+			s.edits = append(s.edits, edit{end, end, fmt.Sprintf("; import _capsizeCover %q", Prefix+coverPackage)})
+		}
+	}
+}
+
+func (c *covering) coverFunction(s *source, pkg string, declared *ast.FuncDecl) {
+	f := statements.Function{
+		Package: pkg, Name: functionName(declared), File: filepath.Base(s.path),
+		Line: s.files.PositionFor(declared.Pos(), false).Line,
+	}
+	ast.Inspect(declared.Body, func(n ast.Node) bool {
+		for _, block := range blocksOf(n) {
+			at := entryOf(block[0]).Pos()
+			s.edits = append(s.edits, edit{at, at, fmt.Sprintf("_capsizeCover.Ran[%d] = 1; ", c.blocks)})
+			f.Blocks = append(f.Blocks, len(block))
+			c.blocks++
+		}
+		return true
+	})
+	c.functions = append(c.functions, f)
+}
+
+// functionName returns the name of a function, after that of its receiver's type.
+func functionName(f *ast.FuncDecl) string {
+	if f.Recv == nil {
+		return f.Name.Name
+	}
+	receiver, _, _ := strings.Cut(types.ExprString(f.Recv.List[0].Type), "[")
+	return strings.Trim(receiver, "(*)") + "." + f.Name.Name
+}
+
+// blocksOf divides the statements that are directly in a node. A block begins at a label and ends with a branch.
+func blocksOf(n ast.Node) (blocks [][]ast.Stmt) {
+	var list []ast.Stmt
+	switch n := n.(type) {
+	case *ast.BlockStmt:
+		list = n.List
+	case *ast.CaseClause:
+		list = n.Body
+	case *ast.CommClause:
+		list = n.Body
+	}
+	ended := true
+	for _, statement := range list {
+		switch statement.(type) {
+		case *ast.CaseClause, *ast.CommClause, *ast.EmptyStmt:
+			continue
+		case *ast.LabeledStmt:
+			ended = true
+		}
+		if ended {
+			blocks = append(blocks, nil)
+		}
+		last := len(blocks) - 1
+		blocks[last] = append(blocks[last], statement)
+		ended = branches(statement)
+	}
+	return blocks
+}
+
+// branches reports whether the statement after this one may be skipped, other than by a panic or the end of the process.
+func branches(statement ast.Stmt) bool {
+	switch statement.(type) {
+	case *ast.IfStmt, *ast.ForStmt, *ast.RangeStmt, *ast.SwitchStmt, *ast.TypeSwitchStmt, *ast.SelectStmt, *ast.BlockStmt,
+		*ast.LabeledStmt, *ast.BranchStmt, *ast.ReturnStmt:
+		return true
+	}
+	return false
+}
+
+// entryOf returns the statement before which a block is marked. That is after a label, so that a goto counts, unless
+// break or continue may name the label, which must then stay at its statement.
+func entryOf(first ast.Stmt) ast.Stmt {
+	labeled, is := first.(*ast.LabeledStmt)
+	if !is {
+		return first
+	}
+	switch labeled.Stmt.(type) {
+	case *ast.ForStmt, *ast.RangeStmt, *ast.SwitchStmt, *ast.TypeSwitchStmt, *ast.SelectStmt, *ast.EmptyStmt:
+		return first
+	}
+	return labeled.Stmt
+}
+
+// write writes the package with the array. It also has the functions, so that a built simulator needs no other file.
+func (c *covering) write(dir string) error {
+	functions, err := json.Marshal(c.functions)
+	if err != nil {
+		return err
+	}
+	text := fmt.Appendf(nil, "package cover\n\nvar Ran [%d]byte\n\nconst Functions = %q\n", c.blocks, functions)
+	return writeFile(filepath.Join(dir, coverPackage, "cover.go"), text)
+}
