@@ -10,7 +10,9 @@ import (
 )
 
 // ofDeletes is the guarantee of clients that delete keys.
-var ofDeletes = guarantee{"delete", "a deleted key has no value, and the delete of a missing key has no revision", deletes}
+var ofDeletes = guarantee{
+	"delete", "a deleted key has no value, and the delete of a missing key has no revision", deletes,
+}
 
 func deletes(ctx context.Context, b *bench) (Outcome, string) {
 	return b.onFirstNode(ctx, func(c client, key string) (Outcome, string, error) {

@@ -47,7 +47,8 @@ func performOnSpace(ctx context.Context, c watcher, f, space string, value histo
 		item := histories.Micro{F: "r", Key: strconv.FormatInt(two[0], 10), Value: reply.Value, Revision: reply.Revision}
 		return histories.Reply{Value: histories.Micros(item)}, nil
 	}
-	return histories.Reply{}, histories.InHarness(fmt.Errorf("%s %s %s: a system file cannot describe it", f, space, value))
+	err := fmt.Errorf("%s %s %s: a system file cannot describe it", f, space, value)
+	return histories.Reply{}, histories.InHarness(err)
 }
 
 // watch asks the program for the next changes of the keys with a prefix.

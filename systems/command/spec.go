@@ -276,6 +276,7 @@ const (
 	meansNotLeader = "not-leader"
 	meansFail      = "fail"
 	meansUnknown   = "unknown"
+	meansCompacted = "compacted"
 )
 
 // Load reads and validates a file.

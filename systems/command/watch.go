@@ -65,8 +65,6 @@ type changeView struct {
 	Event  string
 }
 
-const meansCompacted = "compacted"
-
 // compileWatch validates the watch. Its checker compares the changes with the revisions that the writes returned.
 func (s *Spec) compileWatch() error {
 	w := s.Client.Watch
@@ -223,8 +221,8 @@ func (c *Change) read(answer httpAnswer) (histories.Micro, error) {
 	return changeOf(answer.to.Key, key, value, revision)
 }
 
-// changeOf returns the change of a key that a watch of a prefix has reported. The value of a deletion is nil. A node may
-// put the name of a directory or a bucket before the key, or leave out the prefix.
+// changeOf returns the change of a key that a watch of a prefix has reported. The value of a deletion is nil. A node
+// may put the name of a directory or a bucket before the key, or leave out the prefix.
 func changeOf(prefix, key string, value histories.Value, revision int64) (histories.Micro, error) {
 	_, item, hasPrefix := strings.Cut(key, prefix)
 	if !hasPrefix {

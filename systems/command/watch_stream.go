@@ -24,8 +24,8 @@ type stream struct {
 
 const maxUpdates = 16
 
-// watch returns the next changes of the keys with a prefix after a revision, or none when ctx is about to end. It begins
-// a new stream unless the last operation has ended at that revision.
+// watch returns the next changes of the keys with a prefix after a revision, or none when ctx is about to end. It
+// begins a new stream unless the last operation has ended at that revision.
 func (c *client) watch(ctx context.Context, prefix string, after int64) (histories.Reply, error) {
 	silence := time.NewTimer(watchTime(ctx))
 	defer silence.Stop()

@@ -107,8 +107,8 @@ func (c *client) Put(ctx context.Context, key string, value int64) (histories.Re
 // CanDelete returns true.
 func (c *client) CanDelete() bool { return true }
 
-// Delete deletes the row of a key. It always writes, because a server answers a transaction without changes from its own
-// state, which may lack the row.
+// Delete deletes the row of a key. It always writes, because a server answers a transaction without changes from its
+// own state, which may lack the row.
 func (c *client) Delete(ctx context.Context, key string) (histories.Reply, error) {
 	_, err := c.write(ctx, append([]operation{{Op: "delete", Table: "item", Where: keyIs(key)}}, orderingWrite...)...)
 	if errors.Is(err, errDone) {

@@ -6,9 +6,9 @@ import (
 	"slices"
 )
 
-// A delete is a write of Nothing, so a read of Nothing does not name its write. All other values are still written once,
-// and that is enough to build a legal order from its beginning without a search. Whenever the last chain is complete,
-// the order continues with the first of these that no remaining operation precedes:
+// A delete is a write of Nothing, so a read of Nothing does not name its write. All other values are still written
+// once, and that is enough to build a legal order from its beginning without a search. Whenever the last chain is
+// complete, the order continues with the first of these that no remaining operation precedes:
 //
 //  1. A read of Nothing, if that is the current value. It changes nothing, so it cannot harm later operations.
 //  2. A whole chain. If a legal order has it later, it can be moved here: a write follows it in both places, and that
@@ -79,8 +79,8 @@ type queue struct {
 	ready         [deleteUnit + 1][]int32 // the others by kind; the deletes by f
 }
 
-// nameDeletes builds the order. It returns the history with a value of its own for each delete, which the reads after it
-// return. It is not ok if there is no legal order.
+// nameDeletes builds the order. It returns the history with a value of its own for each delete, which the reads after
+// it return. It is not ok if there is no legal order.
 func (q *queue) nameDeletes(ops []Op) (named []Op, ok bool) {
 	q.sort()
 	named = slices.Clone(ops)

@@ -104,7 +104,7 @@ func blocksOf(n ast.Node) (blocks [][]ast.Stmt) {
 	return blocks
 }
 
-// branches reports whether the statement after this one may be skipped, other than by a panic or the end of the process.
+// branches reports whether the statement after this one may be skipped, other than by a panic or an exit.
 func branches(statement ast.Stmt) bool {
 	switch statement.(type) {
 	case *ast.IfStmt, *ast.ForStmt, *ast.RangeStmt, *ast.SwitchStmt, *ast.TypeSwitchStmt, *ast.SelectStmt, *ast.BlockStmt,
