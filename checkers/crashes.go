@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 )
 
 // crash is a kind of line that only a broken program prints. The patterns match the beginning of lines as runtimes
@@ -66,6 +67,7 @@ var harmless = regexp.MustCompile(`(?i)\b(no|not|0|zero|never|without|any) (\w+ 
 
 // crashIn returns the kind of crash that a line reports; nil for none.
 func crashIn(line string) *crash {
+	line = uncoloured(line)
 	for i := range crashes {
 		c := &crashes[i]
 		has := func(word string) bool { return strings.Contains(line, word) }
@@ -75,6 +77,16 @@ func crashIn(line string) *crash {
 		}
 	}
 	return nil
+}
+
+var colourCode = regexp.MustCompile(`\x1b\[[0-9;:]*[mK]`)
+
+// uncoloured returns a line without colour codes and without a carriage return at its end.
+func uncoloured(line string) string {
+	if strings.Contains(line, "\x1b") {
+		line = colourCode.ReplaceAllString(line, "")
+	}
+	return strings.TrimSuffix(line, "\r")
 }
 
 // EndsProcess reports whether a line of a log is one with which a process crashes, such as the first line of a panic.
@@ -107,6 +119,7 @@ var disconnected = regexp.MustCompile(lost.String() +
 // CauseOf returns the line with the reason of an exit among the last lines of a process; "" where it printed none.
 // crash reports whether the reason is a crash or an uncaught exception.
 func CauseOf(lines []string) (cause string, crash bool) {
+	lines = lists.Map(lines, uncoloured)
 	if i := slices.IndexFunc(lines, func(line string) bool { return crashIn(line) != nil }); i >= 0 {
 		return headed(lines[i:]), true
 	}

@@ -140,3 +140,13 @@ func TestTheCauseIsTheLineThatNamesIt(t *testing.T) {
 		}
 	}
 }
+
+func TestACrashIsRecognizedInColourAndWithCarriageReturns(t *testing.T) {
+	const report = "==7==ERROR: AddressSanitizer: heap-buffer-overflow"
+	if cause, crash := CauseOf([]string{"\x1b[1m\x1b[31m" + report + "\r", "bye"}); !crash || cause != report {
+		t.Errorf("%q, crash: %t", cause, crash)
+	}
+	if _, crash := CauseOf([]string{"\x1b[32mINFO\x1b[0m panic: is only a word here\r"}); crash {
+		t.Error("a coloured line of a logger is a crash")
+	}
+}

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 )
 
 // logExcuses decides which crashes in the log of one node a correct system may have printed.
@@ -86,7 +87,7 @@ func (x *logExcuses) atUnknownTime(line, text string) (excuse string, undecided 
 	crashed := false
 	for _, exit := range x.exits {
 		crashed = crashed || exit.verdict == Invalid
-		if exit.verdict == Invalid && slices.Contains(tailOf(exit.Exit), line) {
+		if exit.verdict == Invalid && slices.Contains(lists.Map(tailOf(exit.Exit), uncoloured), line) {
 			return "", false
 		}
 	}

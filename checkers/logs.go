@@ -88,12 +88,13 @@ func (l *Logs) read(ctx context.Context, e *LogsEvidence, x *logExcuses) error {
 	}
 	err := eachLine(ctx, x.run.Logs[x.node], func(number int, text string) {
 		e.Lines++
-		c := crashIn(text)
+		plain := uncoloured(text)
+		c := crashIn(plain)
 		if last != nil && number-last.Number <= logLinesAfter {
-			last.After = append(last.After, text) // the lines of a panic do not count as further ones
+			last.After = append(last.After, plain) // the lines of a panic do not count as further ones
 		} else if kind := l.wrong(text, c); kind != "" {
 			finish()
-			last, lastCrash = &LogLine{Node: x.node, Number: number, Text: text, Kind: kind}, crashes
+			last, lastCrash = &LogLine{Node: x.node, Number: number, Text: plain, Kind: kind}, crashes
 		}
 		if c != nil && c.ends {
 			crashes++

@@ -3,12 +3,14 @@ package cli
 import (
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/harness/shrink"
+	"github.com/capsize-raft/capsize/reports"
 )
 
 func newShrink(status *harness.Status) *cobra.Command {
@@ -47,9 +49,7 @@ Exit status: 0 the test fails again, 2 it does not, 3 the harness failed.`,
 				return err
 			}
 			*status = harness.StatusValid
-			_, err = fmt.Fprintf(cmd.OutOrStdout(),
-				"before  %s\nafter   %s\n        %s fails in run %d of this test, after %d runs in total\nreport  %s\nrerun   %s\n",
-				result.Before, result.After, result.Checker, result.Runs, result.Trials, result.Report, result.Command)
+			_, err = fmt.Fprint(cmd.OutOrStdout(), describeShrunk(result))
 			return err
 		},
 	}
@@ -61,4 +61,13 @@ Exit status: 0 the test fails again, 2 it does not, 3 the harness failed.`,
 	cmd.Flags().StringVar(&options.Runs, "runs", "runs", "directory for the results")
 	addQuietFlag(cmd)
 	return cmd
+}
+
+func describeShrunk(result *shrink.Result) string {
+	text := fmt.Sprintf("before  %s\nafter   %s\n        %s fails in run %d of this test, after %d runs in total\n",
+		result.Before, result.After, result.Checker, result.Runs, result.Trials)
+	if len(result.Needs) > 0 {
+		text += fmt.Sprintf("needs   %s\n", reports.Lines(strings.Join(result.Needs, ", ")))
+	}
+	return text + fmt.Sprintf("report  %s\nrerun   %s\n", result.Report, result.Command)
 }

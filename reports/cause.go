@@ -17,10 +17,18 @@ func (r *Run) Cause() causes.Cause {
 		return causes.Cause{}
 	}
 	r = r.inGroup(r.shownGroup(r.deciding()))
-	return (&causes.Run{
+	c := (&causes.Run{
 		Results: r.Results, Violations: evidence.Violations(r.Results), History: r.History, Faults: r.Faults,
 		Nodes: r.Nodes, TimeOf: newWallClock(r).OfViolation,
 	}).Likely()
+	at := slices.IndexFunc(r.Results, func(result checkers.Result) bool { return result.Checker == c.Checker })
+	if at < 0 {
+		return c
+	}
+	if crash := r.crashOf(&r.Results[at]); crash != nil && crash.Place() != "" {
+		c.LookAt = strings.TrimSuffix(crash.Place()+", and at "+c.LookAt, ", and at ")
+	}
+	return c
 }
 
 // furtherCause returns the likely cause on one line, with what to look at. It does not repeat the headline.
@@ -48,6 +56,9 @@ func (d *pageData) explain(files *nodeFiles) {
 		d.Cause = &causeView{Cause: c}
 		broken := slices.IndexFunc(d.Broken, func(s sectionView) bool { return s.Heading == c.Checker })
 		switch {
+		case d.endsWithCrash() && broken >= 0 && !d.Broken[broken].First, d.endsWithCrash() && broken < 0:
+			// The crash stays first, and the earlier finding is among the further violations.
+			d.Cause.Section = "further"
 		case broken >= 0:
 			d.Cause.Section, d.Broken[broken].First = fmt.Sprintf("broken-%d", broken), true
 		case c.Checker != "" && len(d.Invariants) > 0:
@@ -55,9 +66,22 @@ func (d *pageData) explain(files *nodeFiles) {
 			d.Cause.Section, first.First, first.Told = "invariant-1", true, c.Finding == first.Explanation
 		}
 	}
+	d.Conditions = d.conditions()
+	d.Crash = d.linked(d.decidingCrash(), files)
 	for i := range d.Broken {
+		if !d.isDeciding(d.Broken[i].result) {
+			d.Broken[i].Crash = d.linked(d.crashOf(&d.Broken[i].result), files)
+		}
 		if d.Broken[i].First {
 			d.illustrate(&d.Broken[i], files)
 		}
 	}
+}
+
+// linked adds the link to its log to a crash, which may be nil.
+func (d *pageData) linked(c *crash, files *nodeFiles) *crash {
+	if c != nil && d.Logs[c.Node] != "" {
+		c.Log = files.link(d.Logs[c.Node])
+	}
+	return c
 }

@@ -261,7 +261,16 @@ func (e *Exploration) WriteText(w io.Writer, colour bool) error {
 	t.line("\n%s  %s", t.paint(colourOf(e.Verdict), strings.ToUpper(e.Verdict)), printable(e.Headline))
 	for i, f := range e.Failures {
 		t.line("\n%d. %s", i+1, t.paint(red, printable(oneLine(f.Title))))
-		items(slices.Concat([]Field{{"what", f.Headline}}, f.details(), []Field{{"report", f.Report}, {"rerun", f.Command}}))
+		var conditions []Field
+		if f.Run != nil {
+			run := f.Run.masked()
+			conditions = run.conditions()
+			if c := run.decidingCrash(); c != nil {
+				t.line("\n%s\n", c.text())
+			}
+		}
+		items(slices.Concat([]Field{{"what", f.Headline}}, conditions, f.details()))
+		items([]Field{{"report", f.Report}, {"rerun", f.Command}})
 	}
 	t.line("")
 	t.item("page", e.Page())

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 )
 
@@ -27,7 +28,35 @@ func (r *Run) explanation() string {
 			return ""
 		}
 	}
-	return oneLine(strings.TrimPrefix(r.Headline, r.Title+": "))
+	headline := strings.TrimPrefix(r.Headline, r.Title+": ")
+	if r.Verdict == harnessFailed && r.decidingCrash() != nil { // which shows the further lines
+		headline = firstLine(headline)
+	}
+	return oneLine(headline)
+}
+
+// proof returns the text that proves the title: the output of a crash, or the operations that conflict.
+func (r *Run) proof() string {
+	if c := r.decidingCrash(); c != nil {
+		return c.text()
+	}
+	return proofOf(r.provingResults())
+}
+
+// provingResults returns the results whose operations may explain the title. Those after a crash do not.
+func (r *Run) provingResults() []checkers.Result {
+	if r.endsWithCrash() {
+		return nil
+	}
+	return r.Results
+}
+
+// furtherNotes returns the notes without the one about an exit that the headline describes.
+func (r *Run) furtherNotes() []string {
+	if !r.endsWithCrash() {
+		return r.Notes
+	}
+	return lists.Filter(r.Notes, func(note string) bool { return !strings.Contains(r.Headline, oneLine(note)) })
 }
 
 // deciding returns the result that the headline is about; nil if the run is valid, or if its harness failed.
@@ -40,6 +69,7 @@ func (r *Run) isDeciding(result checkers.Result) bool {
 
 // summaryOf returns the summary of a result for a list. The result that has the title is explained elsewhere.
 func (r *Run) summaryOf(result checkers.Result) string {
+	result = withoutOutput(result)
 	if r.Title == "" || !r.isDeciding(result) {
 		return result.Summary
 	}
@@ -62,7 +92,7 @@ func reasons(v checkers.Violation) (list []string) {
 	if v.Kind != "" || len(v.Core) > maxCoreText {
 		return nil
 	}
-	for _, step := range orderOf(v, slices.SortedStableFunc(slices.Values(v.Core), byCall)) {
+	for _, step := range orderOf(v, shownCore(v)) {
 		if step.Contradicts {
 			list = append(list, "but "+step.Reason())
 		} else {
@@ -84,6 +114,10 @@ func (p precedence) Reason() string {
 		checkers.WriteWrite: "%d must precede %d, whose value was observed later",
 		checkers.ByRevision: "the revision of %d is not after that of %d",
 	}[p.Kind]
+	if p.Kind == checkers.ByRevision && p.revisions[0] > 0 && p.revisions[1] > 0 {
+		return fmt.Sprintf("the revision of %d (%d) is not after that of %d (%d)", p.Before(), p.revisions[0], p.After(),
+			p.revisions[1])
+	}
 	if format == "" || p.Kind == checkers.WriteRead && p.Contradicts {
 		return fmt.Sprintf("%d before %d: %s", p.Before(), p.After(), p.Why)
 	}
@@ -104,8 +138,8 @@ func proofOf(results []checkers.Result) string {
 		what += " (key " + printable(oneLine(v.Key)) + ")"
 	}
 	t.line("  %s:", what)
-	for i, op := range slices.SortedStableFunc(slices.Values(v.Core), byCall) {
-		did := describe(op)
+	for i, op := range shownCore(v) {
+		did := describeWithRevision(op)
 		if v.Key == "" && op.Key != "" {
 			did = op.Key + ": " + did
 		}

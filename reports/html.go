@@ -14,6 +14,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
@@ -37,7 +38,7 @@ var (
 	page = template.Must(template.New("report").Funcs(template.FuncMap{
 		"clock":    clock,
 		"count":    grouped,
-		"describe": describe,
+		"describe": describeWithRevision,
 		"duration": duration,
 		"ink":      inkOf,
 		"textink":  textInkOf,
@@ -45,6 +46,7 @@ var (
 		"methods":  methodsOf,
 		"picture":  safePicture,
 		"lines":    func(s string) []string { return strings.Split(strings.TrimSpace(s), "\n") },
+		"first":    firstLine,
 		"outcome":  outcome,
 		"plural":   plural,
 		"brief":    func(s string) string { return short(oneLine(s), 500) },
@@ -68,6 +70,8 @@ type pageData struct {
 	Sentence   string // the heading
 	Rest       string
 	Cause      *causeView
+	Crash      *crash // that the title is about
+	Conditions []Field
 	Facts      []fact
 	Contents   []Field // headings and their anchors
 	Timeline   *timeline
@@ -94,7 +98,21 @@ type sectionView struct {
 	Excerpt          *excerptView
 	Picture          *sequence
 	Stacks           []stacksView
+	Crash            *crash // nil if the page begins with it
 	result           checkers.Result
+}
+
+// Why returns what the section is about, in words if the evidence is of a known type.
+func (s sectionView) Why() string {
+	switch e := s.result.Evidence.(type) {
+	case *checkers.ExitsEvidence:
+		return "a node exited, although no fault explains it"
+	case *checkers.LogsEvidence:
+		return "a node logged what a correct node does not"
+	case *checkers.LivenessEvidence:
+		return lists.And(e.Silent) + " did not serve after the faults"
+	}
+	return s.Heading
 }
 
 const (
@@ -181,6 +199,10 @@ func (d *pageData) gather() {
 			})
 			continue // its evidence is empty
 		}
+		if result.Verdict == checkers.Unknown && d.endsWithCrash() {
+			d.Unchecked = append(d.Unchecked, uncheckedView{result.Checker, "not decided, because a node had crashed"})
+			continue
+		}
 		if result.Verdict == checkers.Unknown {
 			d.Unchecked = append(d.Unchecked, uncheckedView{result.Checker, result.Summary})
 		}
@@ -194,7 +216,7 @@ func (d *pageData) gather() {
 		switch {
 		case result.Verdict == checkers.Invalid && !hasProof(result):
 			d.Broken = append(d.Broken, sectionView{
-				Heading: result.Checker, Summary: result.Summary, Tables: tables, result: result,
+				Heading: result.Checker, Summary: withoutOutput(result).Summary, Tables: tables, result: result,
 				First: d.isDeciding(result),
 			})
 		case section.Heading == faultsHeading:

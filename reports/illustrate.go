@@ -3,6 +3,7 @@ package reports
 import (
 	"cmp"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
@@ -39,7 +40,7 @@ func (d *pageData) illustrate(s *sectionView, files *nodeFiles) {
 		events[0].First = true
 		for i := range history {
 			if e := &history[i]; e.Time < at {
-				events = append(events, backgroundOf(e)...)
+				events = append(events, d.backgroundOf(e)...)
 			}
 		}
 		slices.SortStableFunc(events, func(a, b happening) int { return cmp.Compare(a.At, b.At) })
@@ -88,9 +89,11 @@ func (r *Run) failedEvents(evidence checkers.Evidence) (events []happening) {
 	return events
 }
 
-// backgroundOf returns an event of the history as context of a failure, if it is a fault or an election.
-func backgroundOf(e *histories.Event) []happening {
+// backgroundOf returns an event of the history as context of a failure, if it is a fault, a restart or an election.
+func (r *Run) backgroundOf(e *histories.Event) []happening {
 	switch f := e.Fault; {
+	case f != nil && f.Phase == histories.Heal && r.Faults[f.Name].Process == histories.ProcessEnded:
+		return []happening{happeningAt("nemesis", e.Time, safeLine("restart "+strings.Join(f.Nodes, " "), 50), false)}
 	case f != nil && (f.Phase == histories.Landed || f.Phase == histories.Healed):
 		text := histories.FaultTitle(f.Name) + " " + cmp.Or(f.Detail, f.Target)
 		if f.Phase == histories.Healed {

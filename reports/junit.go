@@ -151,6 +151,10 @@ func (s *testsuite) addResult(r *Run, result checkers.Result) {
 	if proof := proofOf([]checkers.Result{result}); proof != "" {
 		text = append(text, proof)
 	}
+	if c := r.crashOf(&result); c != nil {
+		text[len(text)-1] = firstLine(text[len(text)-1])
+		text = append(text, c.text())
+	}
 	text = append(text, "rerun: "+r.Command)
 	if r.Dir != "" {
 		text = append(text, "report: "+whereIn(r.Job, r.reportFile()))

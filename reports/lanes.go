@@ -9,6 +9,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/reports/internal/leadcount"
 	"github.com/capsize-raft/capsize/reports/pictures"
 )
@@ -49,7 +50,24 @@ func staysOf(
 	for i := range stays {
 		stays[i].judge(claims, faults, effects)
 	}
+	findFollowers(stays)
 	return stays
+}
+
+// findFollowers finds the followers of a system whose status only says whether a node leads: a node follows if another
+// one leads its term at the same time.
+func findFollowers(stays []stay) {
+	if slices.ContainsFunc(stays, func(s stay) bool { return !s.leads() && s.Status.Leader != "" }) {
+		return // the nodes say whom they follow
+	}
+	leaders := lists.Filter(stays, func(s stay) bool { return s.leads() })
+	for i := range stays {
+		s := &stays[i]
+		leadsIt := func(l stay) bool { return l.Status.Term == s.Status.Term && l.From < s.To && s.From < l.To }
+		if s.state == pictures.Seeking && s.Status.Role == "follower" && slices.ContainsFunc(leaders, leadsIt) {
+			s.state = pictures.Following
+		}
+	}
 }
 
 func (s *stay) leads() bool { return s.Status.Up && s.Status.Role == "leader" }
@@ -107,7 +125,8 @@ func (s *stay) Text() string {
 	case pictures.Leader:
 		return "leader" + histories.InTerm(" of term %d", s.Status.Term)
 	case pictures.Following:
-		return fmt.Sprintf("%s of %s%s", s.Status.Role, s.Status.Leader, histories.InTerm(" in term %d", s.Status.Term))
+		role := strings.TrimSuffix(s.Status.Role+" of "+s.Status.Leader, " of ")
+		return role + histories.InTerm(" in term %d", s.Status.Term)
 	case pictures.Seeking:
 		return fmt.Sprintf("%s%s, without a leader", s.Status.Role, histories.InTerm(" in term %d", s.Status.Term))
 	case pictures.Down:

@@ -43,8 +43,9 @@ func (v violationView) LaterEvidence() string { return capitalized(laterEvidence
 // calls.
 type precedence struct {
 	checkers.Precedence
-	Letter   string
-	from, to int
+	Letter    string
+	from, to  int
+	revisions [2]int64 // of these operations; 0: not reported
 }
 
 // Before and After are the numbers of the operations.
@@ -52,7 +53,7 @@ func (p precedence) Before() int { return p.from + 1 }
 func (p precedence) After() int  { return p.to + 1 }
 
 func viewViolation(v checkers.Violation) violationView {
-	core := slices.SortedStableFunc(slices.Values(v.Core), byCall)
+	core := shownCore(v)
 	view := violationView{Violation: v, Picture: safePicture(v.Picture), Order: orderOf(v, core)}
 	if isCycle(v) {
 		view.Cycle = drawCycle(v.Core, v.Order)
@@ -76,6 +77,21 @@ func viewViolation(v checkers.Violation) violationView {
 		view.Rows = append(view.Rows, rowView{op, number[op.Invoked]})
 	}
 	return view
+}
+
+// shownCore returns the operations of a proof in order of their calls. They keep their revisions only if the proof may
+// rest on them.
+func shownCore(v checkers.Violation) []histories.Operation {
+	core := slices.SortedStableFunc(slices.Values(v.Core), byCall)
+	byRevision := func(step checkers.Precedence) bool { return step.Kind == checkers.ByRevision }
+	if v.Kind != "" || v.Anomaly == checkers.WrongRevision || v.Anomaly == checkers.AppliedTwice ||
+		slices.ContainsFunc(v.Order, byRevision) {
+		return core
+	}
+	for i := range core {
+		core[i].Revision = 0
+	}
+	return core
 }
 
 // withHiddenWrite adds to a proof the write that definitely failed, although an operation observed its value.
@@ -103,10 +119,11 @@ func orderOf(v checkers.Violation, core []histories.Operation) []precedence {
 	}
 	var order []precedence
 	for i, step := range v.Order {
-		p := precedence{step, letter(i), at(step.From), at(step.To)}
+		p := precedence{Precedence: step, Letter: letter(i), from: at(step.From), to: at(step.To)}
 		if p.from < 0 || p.to < 0 {
 			return nil // the steps belong to another core
 		}
+		p.revisions = [2]int64{core[p.from].Revision, core[p.to].Revision}
 		order = append(order, p)
 	}
 	return order

@@ -12,6 +12,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/mask"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
 // Run is the input of every report.
@@ -36,11 +37,12 @@ type Run struct {
 	Environment []Field
 	Nodes       []string
 	Seed        uint64
-	Verdict     string   // "valid", "invalid", "unknown", "harness failed"
-	Title, Kind string   // of a failure; empty: those of [TitleOf]
-	Headline    string   // one sentence
-	Harness     []string // what failed in the harness itself
-	Notes       []string // warnings for the reader
+	Verdict     string      // "valid", "invalid", "unknown", "harness failed"
+	Title, Kind string      // of a failure; empty: those of [TitleOf]
+	Headline    string      // one sentence
+	Harness     []string    // what failed in the harness itself
+	Notes       []string    // warnings for the reader
+	Conditions  []Condition // of the plan, without which shrinking has tried the test
 	Results     []checkers.Result
 	Limits      checkers.Limits // of the checkers
 	History     []histories.Event
@@ -51,6 +53,9 @@ type Run struct {
 
 	mask *mask.Mask // for the lines of those files; nil until the run is masked
 }
+
+// Condition is a setting of the system or a link delay, without which shrinking has tried a failed test.
+type Condition = rundir.Condition
 
 // Field is one key of the plan.
 type Field struct{ Key, Value string }

@@ -20,7 +20,7 @@ func (d *pageData) prove(files *nodeFiles) {
 			v = withHiddenWrite(v, d.History)
 		}
 		view := viewViolation(v)
-		view.Number, view.First = i+1, i == 0
+		view.Number, view.First = i+1, i == 0 && !d.endsWithCrash()
 		if i < excerptsDrawn && len(v.Core) > 0 {
 			core := slices.SortedStableFunc(slices.Values(v.Core), byCall)
 			view.Excerpt = files.around(core[0].Call, max(v.At, core[0].Call), core[0].Group, core, nil, d.Faults)
@@ -45,7 +45,7 @@ func (d *pageData) prove(files *nodeFiles) {
 			if (first || len(d.Invariants)+len(d.Violations) < excerptsDrawn) && view.Situation != nil {
 				view.Excerpt = files.around(from, to, view.Group, nil, view.Events, d.Faults)
 			}
-			view.Number, view.First = len(d.Invariants)+1, len(d.Violations)+len(d.Invariants) == 0
+			view.Number, view.First = len(d.Invariants)+1, len(d.Violations)+len(d.Invariants) == 0 && !d.endsWithCrash()
 			d.Invariants = append(d.Invariants, view)
 		}
 	}
@@ -67,7 +67,8 @@ func (d *pageData) Proves() bool { return len(d.Violations)+len(d.Invariants)+le
 
 // ResultsThat returns the results that are valid, or the others.
 func (d *pageData) ResultsThat(passed bool) []checkers.Result {
-	return lists.Filter(d.Results, func(r checkers.Result) bool { return (r.Verdict == checkers.Valid) == passed })
+	results := lists.Filter(d.Results, func(r checkers.Result) bool { return (r.Verdict == checkers.Valid) == passed })
+	return lists.Map(results, withoutOutput)
 }
 
 // planned summarizes a plan on one line.
@@ -135,6 +136,7 @@ func fieldsOf(r *Run, operations int, d *pageData) []Field {
 // situation returns the faults and leaders at the time of the first violation.
 func (d *pageData) situation() *checkers.Situation {
 	switch {
+	case d.endsWithCrash():
 	case len(d.Violations) > 0:
 		return d.Violations[0].Situation
 	case len(d.Invariants) > 0:
@@ -151,6 +153,8 @@ func (d *pageData) contents() []Field {
 			list = append(list, Field{name, place})
 		}
 	}
+	add(d.Crash != nil, "Why", "crash")
+	add(d.endsWithCrash(), "Why", "broken-0")
 	add(len(d.Violations) > 0, "Why", "why-1")
 	add(len(d.Invariants) > 0, "Why", "invariant-1")
 	add(len(d.Broken) > 0, "Why", "broken-0")
@@ -169,7 +173,8 @@ func (d *pageData) contents() []Field {
 
 // HasFurther reports whether the page has violations that take a line each.
 func (d *pageData) HasFurther() bool {
-	return len(d.Violations) > 1 || slices.ContainsFunc(d.Invariants, func(v invariantView) bool { return !v.First }) ||
+	return slices.ContainsFunc(d.Violations, func(v violationView) bool { return !v.First }) ||
+		slices.ContainsFunc(d.Invariants, func(v invariantView) bool { return !v.First }) ||
 		slices.ContainsFunc(d.Broken, func(s sectionView) bool { return !s.First })
 }
 

@@ -18,7 +18,7 @@ func WriteSummary(w io.Writer, r *Run) error {
 	r = r.masked()
 	var b strings.Builder
 	writeHeading(&b, r.Verdict, r.Name, r.heading())
-	if proof := proofOf(r.Results); proof != "" {
+	if proof := r.proof(); proof != "" {
 		b.WriteString("\n" + codeBlock("text", proof))
 	}
 	if explanation := r.explanation(); explanation != "" {
@@ -27,6 +27,10 @@ func WriteSummary(w io.Writer, r *Run) error {
 	if cause := r.furtherCause(); cause != "" {
 		fmt.Fprintf(&b, "\nLikely cause: %s\n", markdown(cause, 1000))
 	}
+	if conditions := r.conditions(); len(conditions) > 0 {
+		b.WriteString("\n")
+		writeList(&b, conditions, 500)
+	}
 	if since := r.Past.since(); since != "" {
 		fmt.Fprintf(&b, "\nThe test is %s.\n", since)
 	}
@@ -34,7 +38,7 @@ func WriteSummary(w io.Writer, r *Run) error {
 		b.WriteString("\n")
 	}
 	writeList(&b, lists.Map(r.Harness, func(problem string) Field { return Field{"harness", problem} }), 500)
-	writeList(&b, lists.Map(r.Notes, func(note string) Field { return Field{"note", note} }), 500)
+	writeList(&b, lists.Map(r.furtherNotes(), func(note string) Field { return Field{"note", note} }), 500)
 	if r.wall(0) != "" {
 		fmt.Fprintf(&b, "\nTimes begin at %s.\n", codeSpan(r.zero().Format("2006-01-02 ")+r.wall(0)))
 	}
@@ -88,6 +92,7 @@ func summaryTable(b *strings.Builder, r *Run) {
 		row := fmt.Sprintf("| %s %s | %s | %s |\n", sign(result.Verdict), markdown(string(result.Verdict), 40),
 			markdown(result.Checker, 60), markdown(r.summaryOf(result), 400))
 		switch {
+		case result.Verdict == checkers.Unknown && r.endsWithCrash():
 		case result.Verdict != checkers.Valid:
 			wrong = append(wrong, row)
 		case result.Skipped():

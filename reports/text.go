@@ -44,7 +44,7 @@ func WriteText(w io.Writer, r *Run, colour bool) error {
 	}
 	t.verdict(r.Verdict, r.heading())
 	t.line("")
-	if proof := proofOf(r.Results); proof != "" {
+	if proof := r.proof(); proof != "" {
 		t.line("%s\n", proof)
 	}
 	if explanation := r.explanation(); explanation != "" {
@@ -53,15 +53,18 @@ func WriteText(w io.Writer, r *Run, colour bool) error {
 	if cause := r.furtherCause(); cause != "" {
 		t.item("cause", cause)
 	}
+	for _, condition := range r.conditions() {
+		t.item(condition.Key, condition.Value)
+	}
 	for _, problem := range r.Harness {
 		if !strings.Contains(r.Headline, problem) {
 			t.item("harness", problem)
 		}
 	}
-	for _, note := range r.Notes {
+	for _, note := range r.furtherNotes() {
 		t.item("note", note)
 	}
-	if all := evidence.Violations(r.Results); len(all) > 0 && r.wall(0) != "" {
+	if all := evidence.Violations(r.provingResults()); len(all) > 0 && r.wall(0) != "" {
 		t.item("time", r.moment(all[0].At))
 	}
 	if groups := r.groupsInWords(); groups != "" {
@@ -104,7 +107,7 @@ func (t *terminal) item(name, text string) {
 // checkers names the checkers without a finding in one line. The others have a line each, failed ones last.
 func (t *terminal) checkers(r *Run) {
 	var found []checkers.Result
-	var skipped, quiet []string
+	var skipped, quiet, cutShort []string
 	width := 0
 	for _, result := range r.Results {
 		switch {
@@ -112,6 +115,8 @@ func (t *terminal) checkers(r *Run) {
 			skipped = append(skipped, printable(oneLine(result.Checker)))
 		case result.Verdict == checkers.Valid && !hasFigures(result):
 			quiet = append(quiet, printable(oneLine(result.Checker)))
+		case result.Verdict == checkers.Unknown && r.endsWithCrash():
+			cutShort = append(cutShort, printable(oneLine(result.Checker)))
 		default:
 			found = append(found, result)
 			width = max(width, len(result.Checker))
@@ -120,7 +125,7 @@ func (t *terminal) checkers(r *Run) {
 	for _, row := range []struct {
 		colour, verdict string
 		names           []string
-	}{{dim, "– skipped", skipped}, {green, "✓ valid  ", quiet}} {
+	}{{dim, "– skipped", skipped}, {green, "✓ valid  ", quiet}, {yellow, "? unknown", cutShort}} {
 		if len(row.names) > 0 {
 			t.line("  %s  %s", t.paint(row.colour, row.verdict), strings.Join(row.names, ", "))
 		}

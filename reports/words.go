@@ -64,6 +64,14 @@ func describe(op histories.Operation) string {
 	return short(text, 80)
 }
 
+// describeWithRevision is describe with the revision of the answer, if it has one.
+func describeWithRevision(op histories.Operation) string {
+	if op.Revision == 0 {
+		return describe(op)
+	}
+	return fmt.Sprintf("%s, revision %d", describe(op), op.Revision)
+}
+
 // outcome returns the outcome of an operation. Reports write "indeterminate" for Jepsen's info.
 func outcome(t histories.Type) string {
 	if t == histories.OK || t == histories.Fail {

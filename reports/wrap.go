@@ -7,7 +7,7 @@ import (
 )
 
 // Wrap breaks the lines of [WriteText] at spaces to fit a terminal, and aligns what follows with the last column. It
-// keeps a command on one line, so that it can be copied.
+// keeps a command on one line, so that it can be copied, and the output of a node as it was written.
 func Wrap(text string, width int) string {
 	var wrapped strings.Builder
 	for line := range strings.Lines(text) {
@@ -27,7 +27,8 @@ var (
 
 func wrapLine(line string, width int) string {
 	plain := colours.ReplaceAllString(line, "")
-	if utf8.RuneCountInString(plain) <= width || strings.HasPrefix(plain, "  rerun ") {
+	isOutput := strings.HasPrefix(plain, outputMargin) || strings.HasPrefix(plain, frameMargin)
+	if utf8.RuneCountInString(plain) <= width || strings.HasPrefix(plain, "  rerun ") || isOutput {
 		return line
 	}
 	indent := utf8.RuneCountInString(lead.FindString(plain))

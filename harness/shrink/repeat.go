@@ -123,8 +123,9 @@ func (s *search) runUntilFailure(ctx context.Context, t test, times int) (failed
 	return failed, passed, err
 }
 
-// run runs a test, in virtual time if the first run was simulated. A simulation has a run directory only if it fails.
-func (s *search) run(ctx context.Context, t test) (*harness.Judgement, *reports.Run, error) {
+// runOnce runs a test, in virtual time if the first run was simulated.
+// A simulation has a run directory only if it fails.
+func (s *search) runOnce(ctx context.Context, t test) (*harness.Judgement, *reports.Run, error) {
 	if !s.virtual {
 		result, err := t.options.Run(ctx, t.plan)
 		return result.Judgement, result.Report, err
@@ -139,8 +140,8 @@ func (s *search) run(ctx context.Context, t test) (*harness.Judgement, *reports.
 	return simulation.Run(ctx)
 }
 
-// isSame reports whether a run has failed like the first one. Otherwise a stale read could become a lost write, which is
-// another bug, or none at all.
+// isSame reports whether a run has failed like the first one. Otherwise a stale read could become a lost write, which
+// is another bug, or none at all.
 func (s *search) isSame(judgement *harness.Judgement) bool {
 	kind := kindOf(judgement, s.result.Checker)
 	return kind != "" && kind == s.kind && (!s.decides || judgement.Kind == kind)

@@ -41,6 +41,8 @@ type Result struct {
 	Runs          int    // how often it ran until it failed
 	Trials        int    // runs of all cases
 	Checker       string // that finds a violation in each of them
+	// Needs names the settings and the link delay without which the smallest test did not fail in this way.
+	Needs []string
 }
 
 // ErrNotAgain: the test did not fail when it was repeated.
@@ -56,6 +58,7 @@ type search struct {
 	schedule string // the file with the faults of the first run
 	progress io.Writer
 	result   Result
+	run      func(context.Context, test) (*harness.Judgement, *reports.Run, error)
 
 	kind      string // of the violation that the checker of the result must find
 	decides   bool   // that violation gives the run its title
@@ -102,11 +105,13 @@ func Run(ctx context.Context, dir harness.Directory, options Options, progress i
 	if !fails {
 		return nil, fmt.Errorf("%w in %s", ErrNotAgain, reports.Plural(s.result.Trials, "run"))
 	}
-	s.result.After, err = Minimize(ctx, first, s.fails)
-	if ctx.Err() != nil {
-		err = nil
+	minimizing, cancel := s.beforeConditions(ctx)
+	defer cancel()
+	s.result.After, err = Minimize(minimizing, first, s.fails)
+	if err != nil && minimizing.Err() == nil {
+		return &s.result, err
 	}
-	return &s.result, err
+	return &s.result, s.recordConditions(s.tryConditions(ctx))
 }
 
 // open reads what a run directory says about its test.
@@ -133,6 +138,7 @@ func open(dir harness.Directory, options Options, progress io.Writer) (*search, 
 	}
 	s := &search{plan: plan, virtual: facts.Virtual && facts.Program == nil, options: options, progress: progress}
 	s.seeded = facts.Virtual
+	s.run = s.runOnce
 	s.result.Checker = cmp.Or(options.Checker, digest.By[0])
 	if !slices.Contains(digest.By, s.result.Checker) {
 		return nil, Case{}, harness.InvalidValue("checker", s.result.Checker, "one that found a violation: "+

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -15,6 +16,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/run/verdict"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
+	"github.com/capsize-raft/capsize/reports"
 )
 
 // simulated returns the directory of a simulated run, with a schedule that has a seed of its own.
@@ -151,5 +153,42 @@ func TestOnlyAFailureOfTheSameKindCounts(t *testing.T) {
 		if err := s.loadKind(dir); err != nil || s.isSame(c.again) != c.same {
 			t.Errorf("%s: want %t (%v)", name, c.same, err)
 		}
+	}
+}
+
+func TestTheSmallestTestIsTriedWithoutEachOfItsConditions(t *testing.T) {
+	_, dir := simulated(t, "local-reads")
+	s, first, err := open(dir, Options{Confidence: 0.9}, io.Discard)
+	if err != nil {
+		t.Fatal(err)
+	}
+	failure, err := rundir.LoadJudgement(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.result.After, s.result.Runs, s.result.Report = first, 1, dir.Report()
+	s.plan.LinkDelay = 20 * time.Millisecond
+	s.plan.Settings = []string{"snapshot-entries=20"}
+	s.run = func(_ context.Context, t test) (*harness.Judgement, *reports.Run, error) {
+		if t.plan.LinkDelay == 0 {
+			return new(harness.Judgement), nil, nil
+		}
+		return failure, new(reports.Run), nil
+	}
+	tried := s.tryConditions(t.Context())
+	want := []rundir.Condition{{Name: "a link delay of 20ms", Needed: true, Runs: 3}, {Name: "snapshot-entries=20", Runs: 1}}
+	if !slices.Equal(tried, want) || len(s.plan.Settings) != 1 || s.result.Report != dir.Report() {
+		t.Errorf("%+v", tried)
+	}
+	if err := s.recordConditions(tried); err != nil || !slices.Equal(s.result.Needs, []string{want[0].Name}) {
+		t.Errorf("it needs %q (%v)", s.result.Needs, err)
+	}
+	if _, report, err := harness.Redraw(dir); err != nil || !slices.Equal(report.Conditions, want) {
+		t.Errorf("the run directory does not keep them: %v", err)
+	}
+	ended, cancel := context.WithCancel(t.Context())
+	cancel()
+	if tried := s.tryConditions(ended); len(tried) > 0 {
+		t.Errorf("without time: %+v", tried)
 	}
 }

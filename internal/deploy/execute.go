@@ -171,7 +171,9 @@ func (d phasesCluster) Heal(ctx context.Context) (healed bool, err error) {
 		}
 		// A node that does not start or serve again is no failure of the harness: the final reads are the evidence. The
 		// other nodes can still answer, also if a host is lost.
-		d.record.Note("some faults could not be healed: %v", healErr)
+		if d.condition() != phases.Broken {
+			d.record.Note("some faults could not be healed: %v", healErr)
+		}
 	}
 	if err := d.record.Recorder.Err(); err != nil {
 		return false, err
@@ -218,7 +220,19 @@ func (d *Deployment) unlessBroken(wait func(context.Context, string) error) func
 				}
 			}
 		}()
-		return wait(ctx, node)
+		err := wait(ctx, node)
+		if err != nil && ctx.Err() != nil && d.condition() == phases.Broken {
+			return errors.New("the run was stopped after a crash")
+		}
+		return err
+	}
+}
+
+// sayUnlessBroken prints a line of progress. After a crash has stopped the run, the troubles of the nemesis only follow
+// from that, and the history has them.
+func (d *Deployment) sayUnlessBroken(format string, args ...any) {
+	if d.condition() != phases.Broken {
+		d.progress.Say(format, args...)
 	}
 }
 
@@ -248,6 +262,6 @@ func (d *Deployment) nemesisConfig() nemesis.Config {
 		Members: d.members(), Maintenance: d.Phases.Maintenance(), Releases: d.releases.forNemesis(),
 		Failpoints: d.failpoints(), Emergencies: d.Phases.Emergencies,
 		Log: d.record.Recorder,
-		Say: d.progress.Say,
+		Say: d.sayUnlessBroken,
 	}
 }

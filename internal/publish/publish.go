@@ -26,7 +26,7 @@ func Report(r *rundir.Run, j *rundir.Judgement) *reports.Run {
 		Environment: environmentFields(f.Environment),
 		Verdict:     j.Verdict, Title: j.Title, Headline: j.Headline, Harness: j.Problems, Notes: j.Notes, Results: j.Results,
 		Nodes: f.Nodes, History: r.History.Events, Faults: schedule.FaultEffects(),
-		Traces: r.Traces, Logs: r.Logs, Messages: r.Messages, Kind: j.Kind,
+		Traces: r.Traces, Logs: r.Logs, Messages: r.Messages, Kind: j.Kind, Conditions: f.Conditions,
 	}
 	if j.Title == "" { // the verdict of an earlier release
 		report.Title, report.Kind = reports.TitleOf(report)

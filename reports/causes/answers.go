@@ -117,11 +117,15 @@ func (r *Run) minorityWrite() Cause {
 		}
 		role := r.nodesAt(op.Call)[op.Node].Role
 		if role == "leader" || i < len(v.Core) && role != "follower" || alone && op.Node == wrong.Node {
+			outside := ""
+			if i >= len(v.Core) {
+				outside = ", which is not part of the proof"
+			}
 			return Cause{
 				Text: fmt.Sprintf("%s acknowledged a write without a majority: it was cut off from most nodes when it "+
-					"answered the %s at %s.", op.Node, op.F, checkers.Clock(op.Return)),
+					"answered the %s at %s%s.", op.Node, op.F, checkers.Clock(op.Return), outside),
 				Certainty: "likely: the partition was active for the whole operation", At: op.Return,
-			}.in(part("whether a write waits for a majority before it is acknowledged", server, replication))
+			}.in(part(majorityFirst, server, replication))
 		}
 	}
 	return Cause{}
@@ -263,7 +267,8 @@ func (r *Run) tracesAreCorrect() bool {
 	})
 }
 
-// oneNode: all violations end with an answer of the same node, although clients also used others.
+// oneNode: all violations end with an answer of the same node, although others served at the same time. The newest
+// leader is never meant: if it differs from the others, it is they who are wrong.
 func (r *Run) oneNode() Cause {
 	const fewest = 3              // with five nodes, chance agrees in one case of 25
 	keys := make(map[string]bool) // the violations of one key are not independent
@@ -275,13 +280,35 @@ func (r *Run) oneNode() Cause {
 	}
 	e, _ := violated[*checkers.FindingsEvidence](r)
 	if len(keys) < fewest || len(nodes) > 1 || last.Node == "" || e != nil && e.More > 0 ||
-		!slices.ContainsFunc(r.History, func(e histories.Event) bool {
-			return e.Process >= 0 && e.Type == histories.OK && e.Node != last.Node
-		}) {
+		r.isNewestLeader(last.Node) || !r.othersServeBeside(last.Node) {
 		return Cause{}
 	}
 	return Cause{
 		Text: last.Node + " answers differently from the other nodes.", At: r.Violations[0].At,
 		Certainty: fmt.Sprintf("likely: all %d violations end with an answer of this node", len(r.Violations)),
 	}
+}
+
+// isNewestLeader reports whether a node led the highest term during the violations. A poll may show that a moment late.
+func (r *Run) isNewestLeader(name string) bool {
+	return slices.ContainsFunc([]time.Duration{0, time.Second}, func(delay time.Duration) bool {
+		nodes := r.nodesAt(r.Violations[0].At + delay)
+		isNewer := func(other node) bool { return other.Term > nodes[name].Term && other.Role == "leader" }
+		return nodes[name].Role == "leader" && !slices.ContainsFunc(slices.Collect(maps.Values(nodes)), isNewer)
+	})
+}
+
+// othersServeBeside reports whether, after the first violation, another node has answered and then this one again.
+// Otherwise it may be the only node that serves, and so the only one that can show what the cluster has lost.
+func (r *Run) othersServeBeside(name string) bool {
+	other := false
+	for i := range r.History {
+		if e := &r.History[i]; e.Process >= 0 && e.Type == histories.OK && e.Time >= r.Violations[0].At {
+			if other && e.Node == name {
+				return true
+			}
+			other = other || e.Node != name
+		}
+	}
+	return false
 }

@@ -71,10 +71,12 @@ type Run struct {
 func (r *Run) Likely() Cause {
 	first := r.firstFinding()
 	late := len(r.Violations) > 0 && first.At != Untimed && first.At > r.Violations[0].At
-	if first.Text != "" && !late {
+	if first.Text != "" && !late && !r.isSymptomOfLoss(first) {
 		return first
 	}
-	for _, pattern := range []func() Cause{r.failedWrite, r.writtenTwice, r.minorityWrite, r.deposedLeader} {
+	for _, pattern := range []func() Cause{
+		r.failedWrite, r.writtenTwice, r.minorityWrite, r.deposedLeader, r.deposedWriter, r.unsynced,
+	} {
 		if c := pattern(); c.Text != "" {
 			return c
 		}
@@ -83,7 +85,9 @@ func (r *Run) Likely() Cause {
 		first.Certainty = "possible: this happened after the first wrong answer, and may be another symptom"
 		return first
 	}
-	for _, pattern := range []func() Cause{r.differentStates, r.diverged, r.oldValue, r.wrongResult, r.oneNode, r.stall} {
+	for _, pattern := range []func() Cause{
+		r.differentStates, r.diverged, r.oldValue, r.wrongResult, r.lostInElection, r.oneNode, r.stall,
+	} {
 		if c := pattern(); c.Text != "" {
 			return c
 		}

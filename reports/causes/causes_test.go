@@ -38,7 +38,7 @@ func TestTheLikelyCause(t *testing.T) {
 			Exit: &histories.Exit{Code: 2, Tail: []string{"panic: no entry", "  main.go:7"}},
 		}}})
 	}
-	others := events{{Type: histories.OK, Node: "n2"}}
+	others := events{{Time: time.Minute, Type: histories.OK, Node: "n2"}, {Time: time.Minute, Type: histories.OK, Node: "n1"}}
 	silent := invalid(&checkers.LivenessEvidence{HealedAt: time.Second, Bound: 10 * time.Second, Silent: []string{"n1"}})
 	killed := histories.Event{Time: time.Second, Fault: &histories.Fault{Name: "kill", Phase: histories.Landed, Nodes: []string{"n1"}}}
 	for name, c := range map[string]struct {
@@ -62,6 +62,8 @@ func TestTheLikelyCause(t *testing.T) {
 		}, "", ""},
 		"a stale read under one leader": {Run{Violations: stale("n2"), History: events{status(0, "n1", "leader", 2)}}, "n2 answered before it had applied", "likely"},
 		"one node behind":               {Run{Violations: stale("n1", "n1", "n1"), History: others}, "n1 answers differently", "likely"},
+		"the new leader differs":        {Run{Violations: stale("n1", "n1", "n1"), History: append(events{status(0, "n2", "leader", 1), status(9, "n1", "leader", 2)}, others...)}, "", ""},
+		"the others served before":      {Run{Violations: stale("n1", "n1", "n1"), History: append(events{{Type: histories.OK, Node: "n2"}}, others[1])}, "", ""},
 		"one key on one node":           {Run{Violations: slices.Repeat(stale("n1"), 3), History: others}, "", ""},
 		"a write took effect twice":     {Run{Violations: []checkers.Violation{{Anomaly: checkers.AppliedTwice}}}, "executed twice", "proven"},
 		"a value with those words":      {Run{Violations: []checkers.Violation{{Explanation: `a stale read of "it took effect twice: no"`}}}, "", ""},

@@ -1,6 +1,7 @@
 package causes
 
 import (
+	"cmp"
 	"regexp"
 
 	"github.com/capsize-raft/capsize/checkers"
@@ -48,6 +49,10 @@ func (r *Run) placeOf(v invariants.Violation) place {
 	var revealing, other invariants.Event
 	if n := len(v.Events); n > 0 {
 		revealing, other = v.Events[0], v.Events[n-1]
+	}
+	ofTerms := v.Invariant == invariants.TermMonotone || v.Invariant == invariants.ElectionSafety
+	if ofTerms && len(v.Events) == 0 && len(r.powerFailures(0, cmp.Or(v.At, Untimed))) > 0 {
+		p.lookAt += ", and for a missing fsync of the term and the vote"
 	}
 	switch v.Invariant {
 	case invariants.ElectionSafety, invariants.VoteQuorum, invariants.CommitRule:

@@ -59,6 +59,8 @@ type Facts struct {
 	Alarm *checkers.Alarm `json:"alarm,omitempty"`
 	// Failures has the kind and the node of each of Problems, in the same order.
 	Failures []Problem `json:"failures,omitempty"`
+	// Conditions are those without which shrinking has tried this test.
+	Conditions []Condition `json:"conditions,omitempty"`
 	// GoTest is set if the nodes ran inside the process of a Go test, as in package simulation.
 	GoTest *GoTest `json:"goTest,omitempty"`
 	// Program is set if the nodes were an unchanged Go program in virtual time.

@@ -1,6 +1,7 @@
 package verdict
 
 import (
+	"strings"
 	"unicode/utf8"
 
 	"github.com/capsize-raft/capsize/checkers"
@@ -72,12 +73,12 @@ func undecidedTitle(result *checkers.Result) string {
 func Headline(verdict string, results []checkers.Result) string {
 	for _, r := range results {
 		if r.Beyond != "" && string(r.EffectiveVerdict()) == verdict {
-			return "After " + r.Beyond + ", which a correct system may not survive: " + words.OneLine(r.Summary)
+			return "After " + r.Beyond + ", which a correct system may not survive: " + sentenceOf(r)
 		}
 	}
 	for _, r := range results {
 		if string(r.Verdict) == verdict && r.Verdict != checkers.Valid {
-			return words.OneLine(r.Summary)
+			return sentenceOf(r)
 		}
 	}
 	switch {
@@ -92,4 +93,12 @@ func Headline(verdict string, results []checkers.Result) string {
 		}
 	}
 	return "No violation found."
+}
+
+// sentenceOf returns the summary of a result on one line, without the output of a process that has exited.
+func sentenceOf(r checkers.Result) string {
+	if _, isExit := r.Evidence.(*checkers.ExitsEvidence); isExit {
+		r.Summary, _, _ = strings.Cut(r.Summary, "\n")
+	}
+	return words.OneLine(r.Summary)
 }

@@ -22,6 +22,7 @@ func Judge(ctx context.Context, run *rundir.Run, o Options) *rundir.Judgement {
 	evidence := input(run, o)
 	j := &rundir.Judgement{Results: checkers.JudgeAll(ctx, evidence, Checkers(run, o))}
 	putEarlierCrashFirst(j.Results, evidence)
+	addAnsweringLeaders(j.Results, events)
 	j.Notes = notes(run, j.Results)
 	losses := describeLosses(checkers.Losses(events), facts.Failures)
 	j.Failures = lossesFirst(losses, facts.Failures)

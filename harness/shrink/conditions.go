@@ -1,0 +1,82 @@
+package shrink
+
+import (
+	"context"
+	"io"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
+)
+
+// variant is a plan without one of its conditions.
+type variant struct {
+	without string // the name of the condition
+	plan    harness.Plan
+}
+
+// variantsOf returns a plan without its link delay, and without each of its settings.
+func variantsOf(plan harness.Plan) (variants []variant) {
+	if plan.LinkDelay > 0 {
+		v := variant{rundir.LinkDelayCondition(plan.LinkDelay), plan}
+		v.plan.LinkDelay = 0
+		variants = append(variants, v)
+	}
+	for i, setting := range plan.Settings {
+		v := variant{setting, plan}
+		v.plan.Settings = slices.Delete(slices.Clone(plan.Settings), i, i+1)
+		variants = append(variants, v)
+	}
+	return variants
+}
+
+// beforeConditions returns a context that ends early enough to try the conditions afterwards.
+func (s *search) beforeConditions(ctx context.Context) (context.Context, context.CancelFunc) {
+	deadline, limited := ctx.Deadline()
+	if !limited || len(variantsOf(s.plan)) == 0 {
+		return context.WithCancel(ctx)
+	}
+	return context.WithTimeout(ctx, time.Until(deadline)*2/3)
+}
+
+// tryConditions runs the smallest test without each of its conditions, as far as the time allows. The test keeps those
+// that it does not need, because a setting that the user gave may be what makes the system promise anything.
+func (s *search) tryConditions(ctx context.Context) (tried []rundir.Condition) {
+	for _, v := range variantsOf(s.plan) {
+		trial := *s
+		trial.plan = v.plan
+		trial.progress = io.Discard
+		trial.result.Trials = 0
+		fails, err := trial.fails(ctx, s.result.After)
+		s.result.Trials += trial.result.Trials
+		if err == nil && trial.result.Trials > 0 { // otherwise nothing is known
+			tried = append(tried, rundir.Condition{Name: v.without, Needed: !fails, Runs: trial.result.Trials})
+		}
+	}
+	return tried
+}
+
+// recordConditions adds the conditions to the run of the smallest test, and to its reports.
+func (s *search) recordConditions(tried []rundir.Condition) error {
+	if len(tried) == 0 {
+		return nil
+	}
+	dir := harness.Directory(filepath.Dir(s.result.Report))
+	facts, err := rundir.LoadFacts(dir)
+	if err != nil {
+		return err
+	}
+	facts.Conditions = tried
+	if err := facts.Save(dir); err != nil {
+		return err
+	}
+	for _, condition := range tried {
+		if condition.Needed {
+			s.result.Needs = append(s.result.Needs, condition.Name)
+		}
+	}
+	_, _, err = harness.Redraw(dir)
+	return err
+}

@@ -1,0 +1,84 @@
+package verdict
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/run/evidence"
+)
+
+// addAnsweringLeaders completes the leaders of each violation. They come from polls of the status, but a new leader
+// often answers its first operation before the next poll.
+func addAnsweringLeaders(results []checkers.Result, history []histories.Event) {
+	known := checkers.Find[*checkers.LeadersEvidence](results...)
+	if known == nil {
+		return
+	}
+	const explained = 20 // violations; each takes a few passes over the history
+	violations := evidence.Violations(results)
+	for _, v := range violations[:min(len(violations), explained)] {
+		if v.Situation == nil {
+			continue
+		}
+		for _, op := range v.Core {
+			for _, claim := range unpolledTerms(op, v.Situation.To, known.Terms, history) {
+				leader := fmt.Sprintf("%s in term %d (%s)", claim.Node, claim.Term, claim.Source)
+				if !slices.Contains(v.Situation.Leaders, leader) {
+					v.Situation.Leaders = append(v.Situation.Leaders, leader)
+				}
+			}
+		}
+	}
+}
+
+// pollDelay is how long the polls may take to notice that a node has become the leader.
+const pollDelay = 2 * time.Second
+
+// unpolledTerms returns the terms in which the node of an operation may have answered it as the leader, although no
+// poll until the end of the proof has shown that.
+func unpolledTerms(
+	op histories.Operation, end time.Duration, claims []checkers.Leadership, history []histories.Event,
+) (terms []checkers.Leadership) {
+	if op.Type != histories.OK && !op.Refused || op.Group != "" {
+		return nil
+	}
+	least, most := uint64(0), uint64(math.MaxUint64)
+	polled := make(map[uint64]bool) // the terms in which a poll has shown it as the leader
+	unchanged := false              // the polls went on, and show the node as it was before the operation
+	for i := range history {
+		e := &history[i]
+		if e.Status == nil || e.Node != op.Node {
+			continue
+		}
+		if e.Time <= end && e.Status.Role == "leader" {
+			polled[e.Status.Term] = true
+		}
+		if e.Time <= op.Return {
+			least = max(least, e.Status.Term)
+			unchanged = e.Status.Up
+			continue
+		}
+		unchanged = unchanged && e.Time > op.Return+pollDelay
+		if e.Status.Term > 0 && (e.Status.Role == "leader" || e.Time > op.Return+pollDelay || e.Status.Term > least) {
+			most = e.Status.Term
+			break
+		}
+	}
+	if unchanged {
+		return nil
+	}
+	for _, claim := range claims {
+		if claim.Node == op.Node && claim.Group == "" && least <= claim.Term && claim.Term <= most && !polled[claim.Term] {
+			terms = append(terms, claim)
+		}
+	}
+	const ambiguous = 3 // without polls, the log does not say in which of its terms the node answered
+	if len(terms) >= ambiguous {
+		return nil
+	}
+	return terms
+}

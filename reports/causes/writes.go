@@ -1,0 +1,160 @@
+package causes
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/run/evidence"
+)
+
+const majorityFirst = "whether a write waits for a majority before it is acknowledged"
+
+// acknowledgedWrites returns the updates of the first proof that have succeeded.
+func (r *Run) acknowledgedWrites() (writes []histories.Operation) {
+	if len(r.Violations) == 0 {
+		return nil
+	}
+	for _, op := range r.Violations[0].Core {
+		if op.Type == histories.OK && slices.Contains(updates, op.F) {
+			writes = append(writes, op)
+		}
+	}
+	return writes
+}
+
+// deposedWriter: a leader acknowledged a write that it had received after a later term had another leader, so no
+// majority can have accepted it.
+func (r *Run) deposedWriter() Cause {
+	for _, write := range r.acknowledgedWrites() {
+		own, nodes := r.nodesAt(write.Return)[write.Node], r.nodesAt(write.Call)
+		if !own.Up || own.Role != "leader" || own.restarted || write.Attempts > 1 {
+			continue
+		}
+		for _, name := range slices.Sorted(maps.Keys(nodes)) {
+			if other := nodes[name]; name != write.Node && other.Role == "leader" && other.Term > own.Term {
+				return Cause{
+					Text: fmt.Sprintf("%s acknowledged a write as the leader of term %d, while %s led term %d.", write.Node,
+						own.Term, name, other.Term),
+					Certainty: "likely: the roles are from polls of the nodes' status", At: write.Return,
+				}.in(part(majorityFirst, server, replication))
+			}
+		}
+	}
+	return Cause{}
+}
+
+// lostInElection: the answer of a new leader contradicts a write that an earlier leader had acknowledged. The new
+// leader may be right, because a write that no majority has can be replaced.
+func (r *Run) lostInElection() Cause {
+	for _, write := range r.acknowledgedWrites() {
+		wrong := r.lastAnswer()
+		before, after := r.nodesAt(write.Call)[write.Node], r.nodesAt(wrong.Return)[wrong.Node]
+		if before.Role == "leader" && after.Role == "leader" && wrong.Node != write.Node && after.Term > before.Term &&
+			r.hasVanished(write, wrong.Call) {
+			return Cause{
+				Text: fmt.Sprintf("%s acknowledged a write in term %d that %s, the leader of term %d, does not have.",
+					write.Node, before.Term, wrong.Node, after.Term),
+				Certainty: "possible: no later operation returned its value", At: wrong.Return,
+			}.in(part(majorityFirst + ", and how voters compare logs"))
+		}
+	}
+	return Cause{}
+}
+
+// lastAnswer returns the operation whose answer completed the first violation.
+func (r *Run) lastAnswer() histories.Operation {
+	v := r.Violations[0]
+	v.Subject = nil
+	op, _ := evidence.Subject(v)
+	return op
+}
+
+// hasVanished reports whether no operation that began after a time has observed the value of a write.
+func (r *Run) hasVanished(write histories.Operation, since time.Duration) bool {
+	value, isValue := written(write)
+	if !isValue {
+		value, isValue = write.Input.Int() // an element
+	}
+	return !isValue || !slices.ContainsFunc(histories.Operations(r.History), func(op histories.Operation) bool {
+		seen, observes := observed(op)
+		elements, _ := op.Output.Ints()
+		return op.Key == write.Key && op.Call >= since &&
+			(observes && seen == value || op.F == "read" && slices.Contains(elements, value))
+	})
+}
+
+// powerFailures returns the events at which faults discarded what nodes had not synced, between two times.
+func (r *Run) powerFailures(from, to time.Duration) (failures []histories.Event) {
+	for i := range r.History {
+		e := &r.History[i]
+		if e.Fault == nil || e.Fault.Phase != histories.Landed || e.Time < from || e.Time > to {
+			continue
+		}
+		if f := e.Fault; f.Name == "power-failure" || f.Name == "kill-at" && f.Params["lost"] != "none" {
+			failures = append(failures, *e)
+		}
+	}
+	return failures
+}
+
+// unsynced: what was acknowledged before a power failure is missing after it.
+func (r *Run) unsynced() Cause {
+	failures := r.lossesOfData()
+	if len(failures) == 0 || r.tracesAreCorrect() { // traces show what a restart has lost
+		return Cause{}
+	}
+	var nodes []string
+	for _, e := range failures {
+		nodes = append(nodes, e.Fault.Nodes...)
+	}
+	nodes = slices.Compact(slices.Sorted(slices.Values(nodes)))
+	c := Cause{
+		Text: fmt.Sprintf("an fsync is missing: a write that was acknowledged before the power failure of %s at %s is gone "+
+			"after it.", strings.Join(nodes, " "), checkers.Clock(failures[0].Time)),
+		Certainty: "possible: most nodes kept their power", At: failures[0].Time,
+	}
+	if 2*len(nodes) > len(r.Nodes) {
+		c.Certainty = "likely: a power failure discards only what was not synced"
+	}
+	return c.in(part("whether the log, and the directory of a new file, are synced before a node acknowledges an entry",
+		storage))
+}
+
+// lossesOfData returns the power failures between an acknowledged write and the answer that shows its loss.
+func (r *Run) lossesOfData() []histories.Event {
+	for _, write := range r.acknowledgedWrites() {
+		failures := r.powerFailures(write.Call, r.lastAnswer().Return)
+		if len(failures) > 0 && write.Call < r.lastAnswer().Call && r.hasVanished(write, failures[len(failures)-1].Time) {
+			return failures
+		}
+	}
+	lost := slices.IndexFunc(r.History, func(e histories.Event) bool {
+		return e.F == histories.Probed && e.Key == histories.WriteKept && e.Error != ""
+	})
+	if lost >= 0 && len(r.Violations) == 0 {
+		return r.powerFailures(0, r.History[lost].Time)
+	}
+	return nil
+}
+
+// isSymptomOfLoss reports whether a finding may only show that a power failure has taken more than writes, such as the
+// term. Traces, exits and records of fsyncs say more than the loss does.
+func (r *Run) isSymptomOfLoss(finding Cause) bool {
+	at := slices.IndexFunc(r.Results, func(result checkers.Result) bool { return result.Checker == finding.Checker })
+	switch e := r.Results[at].Evidence.(type) {
+	case *checkers.InvariantsEvidence:
+		if len(e.Nodes) > 0 {
+			return false
+		}
+	case *checkers.LeadersEvidence:
+	default:
+		return false
+	}
+	loss := r.unsynced()
+	return loss.Text != "" && loss.At <= finding.At
+}

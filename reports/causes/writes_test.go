@@ -1,0 +1,106 @@
+package causes
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/checkers/invariants"
+	"github.com/capsize-raft/capsize/histories"
+)
+
+// missed returns a run in which n1 acknowledges a write of 7 at 5 s, which a read on n2 misses at 10 s.
+func missed(history ...histories.Event) *Run {
+	violations := stale("n2")
+	violations[0].Core[0] = histories.Operation{
+		F: "write", Node: "n1", Type: histories.OK, Input: histories.Int(7), Call: 4 * time.Second, Return: 5 * time.Second,
+	}
+	return &Run{
+		Nodes: []string{"n1", "n2", "n3"}, Violations: violations, History: history,
+		TimeOf: func(v invariants.Violation) time.Duration { return v.At },
+	}
+}
+
+// readOfSeven is a later read that returns the value of that write.
+var readOfSeven = []histories.Event{
+	{Time: 11 * time.Second, Type: histories.Invoke, F: "read", Node: "n3"},
+	{Time: 11 * time.Second, Type: histories.OK, F: "read", Node: "n3", Value: histories.Int(7)},
+}
+
+func fault(second time.Duration, name, lost string, nodes ...string) histories.Event {
+	f := &histories.Fault{Name: name, Phase: histories.Landed, Nodes: nodes}
+	if lost != "" {
+		f.Params = map[string]string{"lost": lost}
+	}
+	return histories.Event{Time: second * time.Second, Process: histories.Nemesis, Fault: f}
+}
+
+func TestAMissingFsyncIsSuggestedIfAWriteVanishesInAPowerFailure(t *testing.T) {
+	failure := fault(6, "power-failure", "", "n1", "n2", "n3")
+	with := func(r *Run, e checkers.Evidence) *Run {
+		r.Results = invalid(e)
+		return r
+	}
+	termFell := func(second time.Duration, traced ...string) checkers.Evidence {
+		return &checkers.InvariantsEvidence{Nodes: traced, Report: invariants.Report{Violations: []invariants.Violation{
+			{Invariant: invariants.TermMonotone, Node: "n1", At: second * time.Second},
+		}}}
+	}
+	probe := histories.Event{
+		Time: time.Minute, Process: histories.Observer, F: histories.Probed, Key: histories.WriteKept, Error: "missing",
+	}
+	for name, c := range map[string]struct {
+		run  *Run
+		sure string // empty: the cause is another one
+	}{
+		"all nodes lost power":      {missed(failure), "likely"},
+		"one node lost power":       {missed(fault(6, "kill-at", "", "n1")), "possible"},
+		"the terms were lost too":   {with(missed(failure), termFell(7)), "likely"},
+		"two leaders afterwards":    {with(missed(failure), &checkers.LeadersEvidence{Conflicts: []checkers.LeaderConflict{{}}}), "likely"},
+		"the first write is gone":   {&Run{Nodes: []string{"n1"}, History: []histories.Event{failure, probe}}, "likely"},
+		"only a kill":               {missed(fault(6, "kill", "", "n1", "n2", "n3")), ""},
+		"a kill that loses nothing": {missed(fault(6, "kill-at", "none", "n1")), ""},
+		"before the write":          {missed(fault(2, "power-failure", "", "n1", "n2", "n3")), ""},
+		"after the read":            {missed(fault(12, "power-failure", "", "n1", "n2", "n3")), ""},
+		"the value is read later":   {missed(append([]histories.Event{failure}, readOfSeven...)...), ""},
+		"a term fell before":        {with(missed(failure), termFell(3)), ""},
+		"the traces know more":      {with(missed(failure), termFell(7, "n1")), ""},
+	} {
+		got := c.run.Likely()
+		if strings.HasPrefix(got.Text, "an fsync is missing") != (c.sure != "") || !strings.HasPrefix(got.Certainty, c.sure) {
+			t.Errorf("%s: %+v", name, got)
+		}
+	}
+	for second, suggested := range map[time.Duration]bool{7: true, 3: false} {
+		r := with(missed(failure), termFell(second))
+		r.Violations = nil
+		if got := r.Likely(); strings.Contains(got.LookAt, "fsync") != suggested {
+			t.Errorf("a term that falls at %d s: %+v", second, got)
+		}
+	}
+}
+
+func TestTheLeaderThatAcknowledgedAWriteIsBlamedInsteadOfItsSuccessor(t *testing.T) {
+	old := status(1, "n1", "leader", 1)
+	const deposed, replaced = "n1 acknowledged a write as the leader of term 1", "n1 acknowledged a write in term 1 that n2"
+	for name, c := range map[string]struct {
+		history []histories.Event
+		text    string
+	}{
+		"after the next election":  {[]histories.Event{old, status(3, "n2", "leader", 2)}, deposed},
+		"before the next election": {[]histories.Event{old, fault(5, "pause", "", "n1"), status(7, "n2", "leader", 2)}, replaced},
+		"it had stepped down": {
+			[]histories.Event{old, fault(2, "pause", "", "n1"), status(3, "n2", "leader", 2), status(3, "n1", "follower", 2)}, "",
+		},
+		"the write was not lost": {
+			slices.Concat([]histories.Event{old, fault(5, "pause", "", "n1"), status(7, "n2", "leader", 2)}, readOfSeven), "",
+		},
+	} {
+		got := missed(c.history...).Likely()
+		if !strings.HasPrefix(got.Text, c.text) || c.text == "" && strings.Contains(got.Text, "acknowledged") {
+			t.Errorf("%s: %+v", name, got)
+		}
+	}
+}

@@ -1,0 +1,47 @@
+package reports
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
+)
+
+// conditions returns the link delay and the settings of an invalid run, which its history does not show: those that
+// shrinking has found to be needed, and those that nothing has tried to leave out.
+func (r *Run) conditions() (fields []Field) {
+	if r.Verdict != string(checkers.Invalid) {
+		return nil
+	}
+	var untried []string
+	for _, name := range conditionsOf(r.Plan) {
+		at := slices.IndexFunc(r.Conditions, func(c Condition) bool { return c.Name == name })
+		switch {
+		case at < 0:
+			untried = append(untried, name)
+		case r.Conditions[at].Needed:
+			fields = append(fields, Field{"needs", fmt.Sprintf("%s: without it, this failure did not occur in %s", name,
+				plural(r.Conditions[at].Runs, "run"))})
+		}
+	}
+	if len(untried) > 0 {
+		fields = append(fields, Field{"with", strings.Join(untried, ", ")})
+	}
+	return fields
+}
+
+// conditionsOf returns the names of the conditions that a plan has.
+func conditionsOf(plan []Field) (names []string) {
+	for _, field := range plan {
+		switch delay, _ := time.ParseDuration(field.Value); {
+		case field.Key == "link-delay" && delay > 0:
+			names = append(names, rundir.LinkDelayCondition(delay))
+		case field.Key == "settings" && field.Value != "":
+			names = append(names, strings.Split(field.Value, ",")...)
+		}
+	}
+	return names
+}

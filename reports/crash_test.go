@@ -1,0 +1,112 @@
+package reports
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/run/verdict"
+	"github.com/capsize-raft/capsize/reports/pictures"
+)
+
+var pythonCrash = slices.Concat(
+	[]string{
+		"Traceback (most recent call last):",
+		`  File "/runs/1/cluster/n2/raft.py", line 81, in replay`,
+		`    entry = json.loads(line)  # <b>password=swordfish`,
+	},
+	slices.Repeat([]string{`  File "/usr/lib/python3.11/json/decoder.py", line 337, in decode`, "    decode(s)"}, 10),
+	[]string{"ValueError: the log has a gap"},
+)
+
+// crashedRun returns a run with a stale read, in which n2 has crashed before or after it.
+func crashedRun(t *testing.T, first bool) *Run {
+	r := withFiles(t, invalidRun(100), map[string]string{"n2": strings.Join(pythonCrash, "\r\n") + "\r\n"}, nil)
+	const sentence = "n2 exited unexpectedly: exit status 1"
+	tail := pythonCrash[len(pythonCrash)-15:]
+	text := sentence + "\nIts last log lines:\n    " + strings.Join(tail, "\n    ")
+	exits := checkers.Result{Checker: "exits", Verdict: checkers.Invalid, Summary: text, Evidence: &checkers.ExitsEvidence{
+		Ends: []checkers.ProcessEnd{{Node: "n2", Time: 13 * time.Second, Text: text, Exit: &histories.Exit{Code: 1, Tail: tail}}},
+	}}
+	r.Results = append(r.Results, checkers.Result{Checker: "mine", Verdict: checkers.Unknown, Summary: "context canceled"})
+	if first {
+		r.Results = slices.Insert(r.Results, 0, exits)
+	} else {
+		r.Results = append(r.Results, exits)
+	}
+	r.Headline = verdict.Headline(r.Verdict, r.Results)
+	r.Notes = []string{sentence}
+	return r
+}
+
+func TestACrashIsShownAsItWasWrittenWithTheOwnFrameFirst(t *testing.T) {
+	r := crashedRun(t, true)
+	block := "  ValueError: the log has a gap\n  at replay (raft.py:81)\n\n  | " + pythonCrash[0] + "\n  > " + pythonCrash[1] + "\n"
+	for _, text := range []string{Wrap(written(t, plainText, r), 50), written(t, WriteSummary, r)} {
+		wants(t, text, block, "  | "+pythonCrash[3]+"\n")
+		lacks(t, text, "Its last log lines", "context canceled", "not linearizable (key", "swordfish", "note")
+	}
+	wants(t, written(t, WriteJUnit, r), "at replay (raft.py:81)")
+	page := written(t, WriteHTML, r)
+	above, _, _ := strings.Cut(page, `id="timeline"`)
+	wants(t, above, "Look at replay (raft.py:81)", `<pre class="output scroll" tabindex="0">Traceback`, "<mark>  File", "&lt;b&gt;")
+	lacks(t, above, "context canceled", "is not linearizable")
+	lacks(t, page, "swordfish", "Its last log lines:\n    ")
+	wants(t, page, "Further violations", "is not linearizable")
+}
+
+func TestACrashAfterAWrongAnswerLeavesThatItsProof(t *testing.T) {
+	r := crashedRun(t, false)
+	text := written(t, plainText, r)
+	wants(t, text, "not linearizable (key", "context canceled")
+	lacks(t, text, "Traceback", "Its last log lines")
+	wants(t, written(t, WriteHTML, r), "<mark>  File")
+}
+
+func TestAProofShowsRevisionsIfItRestsOnThem(t *testing.T) {
+	r := invalidRun(100)
+	v := &checkers.Find[*checkers.LinearizabilityEvidence](r.Results...).Violations[0]
+	v.Core[0].Revision, v.Core[1].Revision = 429, 427
+	lacks(t, written(t, plainText, r), "revision 429")
+	v.Order = []checkers.Precedence{{From: 1, To: 0, Kind: checkers.ByRevision, Contradicts: true}}
+	picture, _, _ := strings.Cut(written(t, WriteHTML, r), "<figcaption>")
+	wants(t, picture, "revision 429", "revision 427")
+	wants(t, written(t, plainText, r), "revision 429", "revision 427", "the revision of 2 (427) is not after that of 1 (429)")
+}
+
+func TestAFailureNamesTheConditionsThatItNeeds(t *testing.T) {
+	r := invalidRun(100)
+	r.Plan = []Field{{"link-delay", "25ms"}, {"settings", "batch=1,lease=on,tick=5"}}
+	r.Conditions = []Condition{{Name: "a link delay of 25ms", Needed: true, Runs: 5}, {Name: "batch=1", Runs: 1}}
+	page, _, _ := strings.Cut(written(t, WriteHTML, r), "</header>")
+	for _, text := range []string{written(t, plainText, r), written(t, WriteSummary, r), page} {
+		wants(t, text, "a link delay of 25ms: without it, this failure did not occur in 5 runs", " lease=on, tick=5")
+		lacks(t, text, "batch=1")
+	}
+	valid := validRun(100)
+	valid.Plan = r.Plan
+	lacks(t, written(t, plainText, valid), "link delay")
+}
+
+func TestANodeThatDoesNotNameItsLeaderFollowsTheLeaderOfItsTerm(t *testing.T) {
+	status := func(node, role string, term uint64, leader string) histories.Event {
+		return histories.Event{Node: node, Status: &histories.Status{Up: true, Role: role, Term: term, Leader: leader}}
+	}
+	leader, unnamed := status("n1", "leader", 2, "n1"), status("n2", "follower", 2, "")
+	for name, c := range map[string]struct {
+		history []histories.Event
+		want    pictures.State
+	}{
+		"its term has a leader":    {[]histories.Event{unnamed, leader}, pictures.Following},
+		"it is in a later term":    {[]histories.Event{status("n2", "follower", 3, ""), leader}, pictures.Seeking},
+		"no node leads":            {[]histories.Event{unnamed}, pictures.Seeking},
+		"others name their leader": {[]histories.Event{unnamed, leader, status("n3", "follower", 2, "n1")}, pictures.Seeking},
+	} {
+		if got := staysOf(c.history, time.Second, nil, nil, nil)[0]; got.state != c.want {
+			t.Errorf("%s: %s", name, got.Text())
+		}
+	}
+}

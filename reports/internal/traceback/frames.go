@@ -1,0 +1,144 @@
+package traceback
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// Frame is a place in the code of a program. One of its fields may be empty.
+type Frame struct {
+	Function string
+	File     string // with the line: "raft.py:81"
+}
+
+func (f Frame) String() string {
+	if f.File == "" || f.Function == "" {
+		return f.File + f.Function
+	}
+	return f.Function + " (" + f.File + ")"
+}
+
+// located is a frame with its lines, from first to before end.
+type located struct {
+	Frame
+	first, end int
+}
+
+// framePatterns match a frame of one line. Each has some of the groups "function", "file" and "line".
+var framePatterns = []*regexp.Regexp{
+	// Python
+	regexp.MustCompile(`^[ |]+File "(?P<file>[^"]+)", line (?P<line>\d+),? in (?P<function>.+)`),
+	// Java
+	regexp.MustCompile(`^\s+at (?:\S*/)?(?P<function>[^\s(/]+)\((?:(?P<file>[^:)]+):(?P<line>\d+)|[^)]*)\)`),
+	// Rust
+	regexp.MustCompile(`^thread '.* panicked at (?:'.*', )?(?P<file>[^\s:]+):(?P<line>\d+):\d+:?$`),
+	// Sanitizers, with and without debugging information
+	regexp.MustCompile(`^\s*#\d+ (?:0x\w+ in )?(?P<function>.+?) (?P<file>[^\s(]+?):(?P<line>\d+)(?::\d+)?(?: \(.*\))?$`),
+	regexp.MustCompile(`^\s*#\d+ 0x\w+ in (?P<function>.+?) \(.*\+0x\w+\)`),
+	regexp.MustCompile(`^(?P<file>\S+?):(?P<line>\d+):\d+: runtime error: `),
+	// The assertions of glibc, of musl and BSD, and of glog
+	regexp.MustCompile(`(?P<file>\S+):(?P<line>\d+): (?P<function>.+): Assertion .*' failed`),
+	regexp.MustCompile(`^Assertion failed: .* \((?P<file>\S+): (?P<function>\S+): (?P<line>\d+)\)$`),
+	regexp.MustCompile(`^F\d{4,8} [^\]]* (?P<file>[^\s\]]+):(?P<line>\d+)\] `),
+}
+
+// Go and Rust print the function on one line, and its file on the next.
+var (
+	goFunction   = regexp.MustCompile(`^\s*(\S+)\([^()]*\)$`)
+	goFile       = regexp.MustCompile(`^\s+(\S.*\.(?:go|s):\d+)(?: |$)`)
+	rustFunction = regexp.MustCompile(`^\s+\d+: +(?:0x\w+ - )?(.+?)(?:::h[0-9a-f]{16})?$`)
+	rustFile     = regexp.MustCompile(`^\s+at (\S+?:\d+)(?::\d+)?$`)
+)
+
+// frameAt returns the frame that begins at a line.
+func frameAt(lines []string, at int) (frame located, is bool) {
+	next := ""
+	if at+1 < len(lines) {
+		next = lines[at+1]
+	}
+	if function, file := goFunction.FindStringSubmatch(lines[at]), goFile.FindStringSubmatch(next); function != nil &&
+		file != nil {
+		return located{Frame{function[1], file[1]}, at, at + 2}, true
+	}
+	if function := rustFunction.FindStringSubmatch(lines[at]); function != nil {
+		if file := rustFile.FindStringSubmatch(next); file != nil {
+			return located{Frame{function[1], file[1]}, at, at + 2}, true
+		}
+		return located{Frame{Function: function[1]}, at, at + 1}, true
+	}
+	for _, pattern := range framePatterns {
+		match := pattern.FindStringSubmatch(lines[at])
+		if match == nil {
+			continue
+		}
+		group := func(name string) string {
+			if i := pattern.SubexpIndex(name); i >= 0 {
+				return match[i]
+			}
+			return ""
+		}
+		file := strings.TrimSuffix(group("file")+":"+group("line"), ":")
+		return located{Frame{group("function"), file}, at, at + 1}, true
+	}
+	return frame, false
+}
+
+var (
+	// runtimeFile matches the files of standard libraries, of sanitizers, and of Capsize's own virtual time.
+	runtimeFile = regexp.MustCompile(`/lib(64)?/python[\d.]+/|^<|^/rustc/|(^|/)library/(std|core|alloc)/|libsanitizer/|` +
+		`compiler-rt/|^/usr/include/|/include/c\+\+/|(^|/)(sysdeps|csu|nptl|stdlib)/[\w/.-]+\.[chS]:|` +
+		`capsize[^/]*/internal/(virtual|base/hooks)/`)
+	runtimeFunction = regexp.MustCompile(`^(<*(std|core|alloc)(\[\w+\])?::|<\S+ as (std|core|alloc)\b|__rust|rust_|` +
+		`<unknown>|__(interceptor|[a-z]*san|sanitizer|libc|GI_|gnu_cxx|cxa|assert)|_start$|operator (new|delete)|` +
+		`(java|javax|jdk|sun|kotlin|scala|clojure)\.[\w.$]+\.[\w$<>]+$|panic$)`)
+	// goLibrary matches a function of Go's standard library. A module need not have a dot in its name, so they are listed.
+	goLibrary = regexp.MustCompile(`^(archive|bufio|bytes|cmp|compress|container|context|crypto|database|encoding|errors|` +
+		`flag|fmt|hash|internal|io|iter|log|maps|math|net|os|path|reflect|regexp|runtime|slices|sort|strconv|strings|sync|` +
+		`syscall|testing|text|time|unicode|vendor)[./]`)
+	// reporter matches a function that only reports the failure of its caller, such as that of a logger.
+	reporter = regexp.MustCompile(`^(go\.uber\.org/zap|github\.com/(sirupsen/logrus|rs/zerolog))|` +
+		`(?i:(^|[.:])_?((panic|fatal)(f|ln|w)?|assert(f|_?true|_?equals?|_?eq)?|check(state|argument|notnull)))$`)
+	dependencyFile = regexp.MustCompile(`(site|dist)-packages/|@v\d|/\.cargo/(registry|git)/|(^|/)(vendor|third_party)/`)
+	// dependencyFunction matches common libraries of Java, whose frames have no path.
+	dependencyFunction = regexp.MustCompile(`^(io\.(netty|grpc)|com\.google\.(common|protobuf)|org\.(slf4j|rocksdb|` +
+		`springframework|apache\.(commons|logging)))\.`)
+)
+
+func (f Frame) isDependency() bool {
+	return dependencyFile.MatchString(f.File) || dependencyFunction.MatchString(f.Function)
+}
+
+func (f Frame) isRuntime() bool {
+	ofGo := strings.Contains(f.File, ".go:") || strings.Contains(f.File, ".s:")
+	return runtimeFile.MatchString(f.File) && !strings.Contains(f.File, "-packages/") ||
+		runtimeFunction.MatchString(f.Function) || ofGo && goLibrary.MatchString(f.Function) ||
+		reporter.MatchString(f.Function)
+}
+
+// ownFrame returns the innermost frame of the system's own code, or else of a dependency.
+func (b block) ownFrame(lines []string) located {
+	var frames, outer []located // innermost first
+	for at, line := range lines {
+		if b.format == java && strings.HasPrefix(line, "Caused by: ") {
+			outer = slices.Concat(frames, outer)
+			frames = nil
+		}
+		if frame, is := frameAt(lines, at); is && !frame.isRuntime() {
+			frames = append(frames, frame)
+		}
+	}
+	frames = append(frames, outer...)
+	if b.format == python {
+		slices.Reverse(frames)
+	}
+	if len(frames) == 0 {
+		return located{}
+	}
+	own := max(0, slices.IndexFunc(frames, func(f located) bool { return !f.isDependency() }))
+	if next := own + 1; next < len(frames) && frames[own].Function == "" &&
+		strings.HasSuffix(frames[next].File, frames[own].File) {
+		own = next // the backtrace repeats the place of the message, with its function
+	}
+	return frames[own]
+}
