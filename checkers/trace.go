@@ -11,6 +11,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers/invariants"
 	"github.com/capsize-raft/capsize/checkers/tracefile"
+	"github.com/capsize-raft/capsize/internal/base/linereader"
 )
 
 // A trace has one JSON line for each protocol event, with the event's name in "ev". It can have hundreds of megabytes
@@ -49,13 +50,13 @@ func readLeaderEvents(ctx context.Context, path string, yield func(line int, eve
 }
 
 func scanLeaderEvents(ctx context.Context, path string, r io.Reader, yield func(line int, event leaderEvent)) error {
-	lines := bufio.NewReaderSize(r, maxTraceLine)
+	lines := linereader.New(r, maxTraceLine)
 	var bad error // of the line before: an error only if another follows
 	for number := 1; ; number++ {
-		line, err := lines.ReadSlice('\n')
+		line, err := lines.Next()
 		long := errors.Is(err, bufio.ErrBufferFull)
 		for errors.Is(err, bufio.ErrBufferFull) {
-			_, err = lines.ReadSlice('\n') // the beginning is tested, the rest skipped
+			_, err = lines.Next() // the beginning is tested, the rest skipped
 		}
 		switch {
 		case errors.Is(err, io.EOF):

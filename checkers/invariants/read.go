@@ -1,7 +1,6 @@
 package invariants
 
 import (
-	"bufio"
 	"bytes"
 	"context"
 	"errors"
@@ -11,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/checkers/tracefile"
+	"github.com/capsize-raft/capsize/internal/base/linereader"
 )
 
 const (
@@ -35,10 +35,10 @@ func Read(ctx context.Context, path, node string, yield func(Event)) error {
 
 // ReadFrom is [Read] for lines of the trace file with that path.
 func ReadFrom(ctx context.Context, r io.Reader, path, node string, yield func(Event)) error {
-	lines := bufio.NewReaderSize(r, maxLine)
+	lines := linereader.New(r, maxLine)
 	var bad error // of the previous line: an error only if another line follows
 	for number := 1; ; number++ {
-		line, err := lines.ReadSlice('\n')
+		line, err := lines.Next()
 		switch {
 		case errors.Is(err, io.EOF):
 			return nil // the rest is an incomplete line

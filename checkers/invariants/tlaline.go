@@ -1,7 +1,6 @@
 package invariants
 
 import (
-	"bufio"
 	"bytes"
 	"context"
 	"encoding/json"
@@ -12,6 +11,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers/tracefile"
+	"github.com/capsize-raft/capsize/internal/base/linereader"
 )
 
 // tlaLine is a TracingEvent of etcd-raft (state_trace.go). Its state is the one in memory.
@@ -157,10 +157,10 @@ func readTLA(ctx context.Context, path string, yield func(*tlaLine) error) error
 		return err
 	}
 	defer func() { _ = file.Close() }() // only read
-	lines := bufio.NewReaderSize(file, maxLine)
+	lines := linereader.New(file, maxLine)
 	for number := 1; ; number++ {
 		var l *tlaLine
-		text, err := lines.ReadSlice('\n')
+		text, err := lines.Next()
 		if errors.Is(err, io.EOF) && !json.Valid(text) {
 			return nil
 		}

@@ -1,0 +1,35 @@
+package linereader
+
+import (
+	"bufio"
+	"errors"
+	"io"
+	"strings"
+	"testing"
+
+	"pgregory.net/rapid"
+)
+
+func TestLinesAreThoseOfABufferAsLargeAsTheLimit(t *testing.T) {
+	const limit = 4 * bufferSize
+	lengths := rapid.SampledFrom([]int{0, 1, bufferSize - 1, bufferSize, 2*bufferSize + 1, limit - 1, limit, 2*limit + 1})
+	rapid.Check(t, func(t *rapid.T) {
+		var lines []string
+		for _, length := range rapid.SliceOfN(lengths, 0, 4).Draw(t, "lengths") {
+			lines = append(lines, strings.Repeat("x", length))
+		}
+		text := strings.Join(lines, "\n")
+		r := New(strings.NewReader(text), limit)
+		large := bufio.NewReaderSize(strings.NewReader(text), limit)
+		for {
+			got, err := r.Next()
+			want, wantErr := large.ReadSlice('\n')
+			if string(got) != string(want) || !errors.Is(err, wantErr) {
+				t.Fatalf("got %d bytes and %v, want %d and %v", len(got), err, len(want), wantErr)
+			}
+			if errors.Is(err, io.EOF) {
+				return
+			}
+		}
+	})
+}
