@@ -53,7 +53,7 @@ func (s *Spec) SetGroups(groups int) error {
 			return err
 		}
 	}
-	return s.Try(nodesChecked)
+	return s.tryFirstNodes()
 }
 
 // groupCount returns the number of Raft groups on a node.

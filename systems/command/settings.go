@@ -51,7 +51,7 @@ func (s *Spec) Set(choices []string) error {
 		}
 		s.settings[name] = value
 	}
-	return s.try(2, nodesChecked) // a search sets values for each test, and all nodes would take longer than a simulation
+	return s.tryFirstNodes()
 }
 
 // settings are the chosen values, by name.

@@ -310,9 +310,9 @@ func Parse(path string, data []byte, directory string) (*Spec, error) {
 	}
 	err := s.compile()
 	if err == nil {
-		err = s.Try(nodesChecked)
+		err = s.tryFirstNodes()
 	}
-	if err == nil {
+	if err == nil && s.CopyOf == nil { // the original of a copy has passed this
 		err = s.trySettings()
 	}
 	if err == nil && s.Directory == "" {
@@ -330,6 +330,10 @@ const nodesChecked = 25
 // Try executes the templates of each node of a cluster of that size, and returns the first error. Once a node
 // is started it is too late for that.
 func (s *Spec) Try(nodes int) error { return s.try(nodes, nodes) }
+
+// tryFirstNodes is [Spec.Try] while the size of the cluster is unknown. A search reads the file for each test, and all
+// nodes would take longer than a simulation.
+func (s *Spec) tryFirstNodes() error { return s.try(2, nodesChecked) }
 
 // try is [Spec.Try] for the first nodes of the cluster.
 func (s *Spec) try(first, nodes int) error {
