@@ -31,6 +31,7 @@ var variableEdits = []edit{
 	every("log/log.go", "\tstd.", "\tcapsizeStd()."),
 	every("log/log.go", "return std", "return capsizeStd()"),
 	every("log/slog/logger.go", "defaultLogger.", "capsizeDefault()."),
+	every("regexp/regexp.go", "return compile(expr, syntax.Perl, false)", "return capsizeCompile(expr)"),
 	every("expvar/expvar.go", "vars.", "capsizeVars()."),
 	every("net/http/server.go", "\tDefaultServeMux.", "\t(*CapsizeDefaultServeMux())."),
 	every("net/http/server.go", "handler = DefaultServeMux", "handler = *CapsizeDefaultServeMux()"),

@@ -19,6 +19,7 @@ var capsize struct {
 type capsizeProcess struct {
 	name           string
 	value          any
+	variables      []unsafe.Pointer // of a simulated program, by their numbers
 	paused, killed bool
 	waiting        gQueue // for the end of the pause
 	wall, mono     capsizeClock
@@ -68,7 +69,11 @@ func (*Frames) CapsizeProcess(name string, value any) any {
 		panic("a simulated process needs GOMAXPROCS=1")
 	}
 	now := getg().bubble.now
-	return &capsizeProcess{name: name, value: value, wall: capsizeClock{now, now, 1}, mono: capsizeClock{now, now, 1}}
+	p := &capsizeProcess{name: name, value: value, wall: capsizeClock{now, now, 1}, mono: capsizeClock{now, now, 1}}
+	if program, ok := value.(CapsizeProgram); ok {
+		p.variables = program.Variables()
+	}
+	return p
 }
 
 func (*Frames) CapsizeSetOutside(outside bool) (before bool) {

@@ -9,6 +9,9 @@ import (
 // capsizeCopies is set by the linker to the beginning of the import paths of a program's copied packages.
 var capsizeCopies string
 
+// CapsizeIsSimulator reports whether the binary has the copy of a program.
+func CapsizeIsSimulator() bool { return capsizeCopies != "" }
+
 // capsizeIsCopy reports whether a task initializes a package of a simulated program. Each process does that itself.
 func capsizeIsCopy(t *initTask) bool {
 	if capsizeCopies == "" || t.nfns == 0 {
@@ -21,8 +24,8 @@ func capsizeIsCopy(t *initTask) bool {
 
 // capsizeSlot returns where the calling goroutine's process keeps the address of a variable, or nil.
 func capsizeSlot(number int) *unsafe.Pointer {
-	if p, ok := CapsizeValue().(interface{ Variables() []unsafe.Pointer }); ok {
-		return &p.Variables()[number]
+	if p := getg().capsize.current(); p != nil && p.variables != nil {
+		return &p.variables[number]
 	}
 	return nil
 }
