@@ -185,8 +185,9 @@ func (c *copier) numberVariables(pkg *checked) error {
 		}
 	}
 	scope := c.types[pkg.ImportPath].Scope()
+	tables := constantTables(pkg)
 	for _, name := range scope.Names() {
-		if v, ok := scope.Lookup(name).(*types.Var); ok && !fixed[name] && c.sizes.Sizeof(v.Type()) > 0 {
+		if v, ok := scope.Lookup(name).(*types.Var); ok && !fixed[name] && !tables[v] && c.sizes.Sizeof(v.Type()) > 0 {
 			c.numbers[v] = c.number(pkg.listed)
 		}
 	}

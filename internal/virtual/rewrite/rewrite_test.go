@@ -45,7 +45,7 @@ func TestOnlyUsesOfPackageVariablesAreReplaced(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	const x = "(*_capsize.CapsizeVar(&x, 5))"
+	const x = "(*_capsize.CapsizeVar(&x, 3))"
 	for _, want := range []string{
 		"//go:build go1.23\n", "main.go:1\n//", `import "` + Prefix + `other"`, "var x, a = 1, [2]int{}", "{x: " + x + "}",
 		"{" + x + ": len(a)}", "x := (*_capsize.CapsizeVar(&other.V, 2))\r\n_ = x\r\n", "{ " + x + " = 1 }",
@@ -118,6 +118,46 @@ func main() { unix.RawSyscallNoError(); unix.Syscall() }
 	} {
 		if err != nil || !strings.Contains(text, want) {
 			t.Errorf("%v; no %q in:\n%s", err, want, text)
+		}
+	}
+}
+
+func TestOnlyTablesThatCannotChangeAreShared(t *testing.T) {
+	source := `package main
+
+type number int
+
+func (n *number) add() { *n++ }
+
+var (
+	read                                  = [2][1]int{{1}, 1: {2}}
+	assigned, counted, sliced, ranged, at = [1]int{1}, [1]int{1}, [1]int{1}, [1]int{1}, [1]int{1}
+	called                                = [1]number{1}
+	computed                              = [1]int{read[0][0]}
+	nested                                = [1][]int{{1}}
+	pointed                               = [1]*[1]int{{1}}
+	Exported                              = [1]int{1}
+)
+
+func main() {
+	for _, row := range read {
+		(assigned)[read[0][0]-1] = row[0] + computed[0] + nested[0][0] + pointed[0][0] + Exported[0]
+	}
+	counted[0]++
+	clear(sliced[:])
+	for ranged[0] = range 2 {
+	}
+	_ = &at[0]
+	called[0].add()
+}
+`
+	_, text, err := copyOf(t, map[string]string{"go.mod": module, "main.go": source})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name := range strings.FieldsSeq("read assigned counted sliced ranged at called computed nested pointed Exported") {
+		if isShared := !strings.Contains(text, "CapsizeVar(&"+name+","); isShared != (name == "read") {
+			t.Errorf("%s is shared: %v", name, isShared)
 		}
 	}
 }
