@@ -192,8 +192,10 @@ func (r *Recorder) Close() error {
 	for r.writing || r.written < r.count && r.err == nil {
 		r.turn.Wait()
 	}
-	if err := r.file.Sync(); err != nil && r.err == nil {
-		r.err = r.failed(err)
+	if r.count > 0 { // a simulation records nothing here, and would wait for the disk after each test
+		if err := r.file.Sync(); err != nil && r.err == nil {
+			r.err = r.failed(err)
+		}
 	}
 	if err := r.file.Close(); err != nil && r.err == nil {
 		r.err = r.failed(err)

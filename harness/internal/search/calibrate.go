@@ -37,7 +37,7 @@ const minPause, maxPause = 1500 * time.Millisecond, 30 * time.Second
 // calibrate measures the system, and derives the limits of the tests from that. If the system cannot be tested, or
 // fails already, it stops the search.
 func (s *search) calibrate(ctx context.Context) error {
-	s.system.Works = s.works
+	s.system.Works = s.worksOnce
 	s.system.AwaitsRecovery = s.timing.awaitsRecovery
 	s.system.MinOperations = s.timing.minOperations
 	s.system.Checksums = s.described.Checksums && s.described.Durable

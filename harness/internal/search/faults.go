@@ -1,6 +1,7 @@
 package search
 
 import (
+	"fmt"
 	"slices"
 
 	"github.com/capsize-raft/capsize/histories"
@@ -74,6 +75,17 @@ func (s *search) obstacleTo(fault schedule.Fault, params schedule.Params) string
 		return "not possible in virtual time"
 	}
 	return "the system does not claim to keep its data when a process ends (`data` in a system file)"
+}
+
+// worksOnce is works with answers that it keeps, because each draw asks about hundreds of steps.
+func (s *search) worksOnce(fault schedule.Fault, params schedule.Params) bool {
+	question := fmt.Sprint(fault.About().Name, params)
+	answer, known := s.answers.Load(question)
+	if !known {
+		answer = s.works(fault, params)
+		s.answers.Store(question, answer)
+	}
+	return answer.(bool)
 }
 
 // claims reports whether the system claims to survive a fault. A system without durable data makes no claim about the

@@ -12,6 +12,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"runtime/debug"
 	"reflect"
 	"slices"
 	"strings"
@@ -62,6 +63,7 @@ type search struct {
 	stalls    *stallMeter
 	line      *progress.Line
 	stop      context.CancelFunc // ends the tests
+	answers   sync.Map           // see [search.worksOnce]
 
 	mu       sync.Mutex // guards the fields below
 	result   reports.Exploration
@@ -85,6 +87,10 @@ func Run(ctx context.Context, o Options) (*reports.Exploration, error) {
 	s, err := open(ctx, o)
 	if err != nil {
 		return nil, err
+	}
+	if !s.timing.wallClock {
+		before := debug.SetGCPercent(400) // judging many short tests allocates much and keeps little
+		defer debug.SetGCPercent(before)
 	}
 	stopMeasuring := s.stalls.start()
 	defer stopMeasuring()
