@@ -37,7 +37,7 @@ func (p *Program) Path() string { return p.path }
 
 // Run performs a job in a simulator of its own. An error means that the simulator has ended instead.
 func (p *Program) Run(ctx context.Context, job Job) (result Result, err error) {
-	job.Scratch, err = os.MkdirTemp("", "capsize-simulation-")
+	job.Scratch, err = os.MkdirTemp(scratchParent(), "capsize-simulation-")
 	if err != nil {
 		return result, fmt.Errorf("make a directory for the simulated nodes: %w", err)
 	}

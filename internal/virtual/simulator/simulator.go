@@ -56,6 +56,8 @@ func Main(variables int, run func()) {
 	debug.SetGCPercent(400) // a run allocates much and keeps little
 	debug.SetMemoryLimit(4 * maxLiveHeap)
 
+	useHugePages()
+
 	p := &process{checker: checker}
 	if slices.Contains(os.Args[1:], virtual.DebuggedArgument) {
 		p.watchdog.Disable()

@@ -1,0 +1,7 @@
+//go:build !linux
+
+package virtual
+
+import "os"
+
+func scratchParent() string { return os.TempDir() }
