@@ -24,6 +24,7 @@ start:
   - --initial-cluster={{range .Peers}}{{if .Index}},{{end}}{{.Node}}=http://{{.Listen "peer"}}{{end}}
   - --logger=zap
   - --log-outputs=stderr
+  - '{{if .Survivor}}--force-new-cluster{{end}}'
 client:
   get:
     method: POST
@@ -91,5 +92,21 @@ status:
   term: raftTerm
   applied-term: true # term of the last applied entry, not the node's current term
   leader: '{{eq .Answer.leader .Answer.header.member_id}}'
+restore:
+  files: [{from: etcdctl}, {from: etcdutl, or: etcdctl}] # without them the other faults still work
+  backup:
+    command: [./etcdctl, '--endpoints=http://{{.Listen "client"}}', snapshot, save, '{{.Backup}}']
+  prepare:
+    command:
+      - ./etcdutl
+      - snapshot
+      - restore
+      - '{{.Backup}}'
+      - --name={{.Node}}
+      - --data-dir={{.Dir}}/data
+      - --initial-advertise-peer-urls=http://{{.Listen "peer"}}
+      - --initial-cluster={{range .Peers}}{{if .Index}},{{end}}{{.Node}}=http://{{.Listen "peer"}}{{end}}
+  keeps-revisions: true
+rebuild: {keeps-revisions: true}
 leader-line: 'became leader at term (\d+)'
 expected-errors: 'etcdserver: '

@@ -56,6 +56,7 @@ func NewSystemOfFile(ctx context.Context, spec *command.Spec, nodes []string) (*
 	spec.Files = slices.DeleteFunc(slices.Clone(spec.Files), func(f command.File) bool {
 		return s.isProgram(cmp.Or(f.To, filepath.Base(f.From)))
 	})
+	s.limitEmergencies(spec)
 	return s, nil
 }
 

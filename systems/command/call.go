@@ -1,10 +1,12 @@
 package command
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"slices"
 
@@ -40,6 +42,7 @@ type invocation struct {
 	view  any
 	args  map[string]any // the field "args" of the operation for the client program
 	about operation      // the data of selectors and conditions
+	body  []byte         // replaces the body of the request unless it is nil
 	port  string         // replaces the port of the call
 }
 
@@ -131,7 +134,16 @@ func (s *System) callNow(ctx context.Context, c clusters.Cluster, call *Call, in
 
 func (s *System) callHTTP(ctx context.Context, c clusters.Cluster, call *Call, in invocation) (httpAnswer, error) {
 	requester := &client{spec: s.spec, web: s.web, dial: dialer(c, in.node), nodeAt: s.nodeAt(c)}
-	response, data, err := requester.sendTo(ctx, cmp.Or(in.port, call.Port, "client"), &call.Request, in.view)
+	request, err := requester.newRequest(ctx, cmp.Or(in.port, call.Port, "client"), &call.Request, in.view)
+	if err != nil {
+		return httpAnswer{}, err
+	}
+	if in.body != nil {
+		request.Body = io.NopCloser(bytes.NewReader(in.body))
+		request.ContentLength = int64(len(in.body))
+		request.GetBody = nil
+	}
+	response, data, err := s.web.Exchange(request)
 	if err != nil {
 		return httpAnswer{}, err
 	}

@@ -93,12 +93,7 @@ func (c *client) send(ctx context.Context, r *Request, o operation) (*http.Respo
 	if err != nil {
 		return nil, nil, histories.InHarness(err)
 	}
-	return c.sendTo(ctx, port, r, o)
-}
-
-// sendTo executes the templates of a request with the data view, and sends it once to a port.
-func (c *client) sendTo(ctx context.Context, port string, r *Request, view any) (*http.Response, []byte, error) {
-	request, err := c.newRequest(ctx, port, r, view)
+	request, err := c.newRequest(ctx, port, r, o)
 	if err != nil {
 		return nil, nil, err
 	}

@@ -91,6 +91,12 @@ func (s *System) Capabilities() systems.Capabilities {
 	default:
 		c.Status = s.status
 	}
+	if s.spec.Restore != nil {
+		c.Restore = s.restore()
+	}
+	if s.spec.Rebuild != nil {
+		c.Rebuild = s.rebuild()
+	}
 	if s.spec.State != nil {
 		c.State = s.state
 	}
@@ -126,7 +132,11 @@ func (s *System) Ports() []clusters.Port {
 
 // Process returns the command line of a node. Its templates were executed when the file was read.
 func (s *System) Process(c clusters.Cluster, node string) clusters.Process {
-	dir, view := c.Host(node).Dir(), s.viewOf(c, node)
+	return s.process(c, s.viewOf(c, node))
+}
+
+func (s *System) process(c clusters.Cluster, view *nodeView) clusters.Process {
+	dir := view.Dir
 	process := clusters.Process{
 		Name: "db", Dir: dir, Log: path.Join(dir, "db.log"), Argv: s.commandLine(s.spec.start, view, dir),
 		Env: fillAll(s.spec.env, view), Files: s.textFiles(c, view),

@@ -45,11 +45,23 @@ func (f File) find(base string) ([]clusters.File, error) {
 	case err != nil:
 		program, missing := exec.LookPath(f.From)
 		if missing != nil || filepath.Base(f.From) != f.From {
-			return nil, err
+			return f.findOther(base, to, err)
 		}
 		from = program
 	}
 	return []clusters.File{{Local: from, Name: to, Mode: cmp.Or(os.FileMode(f.Mode), 0o755)}}, nil
+}
+
+// findOther returns the file Or, if there is one, under the name to. missing is the error for From.
+func (f File) findOther(base, to string, missing error) ([]clusters.File, error) {
+	if f.Or == "" {
+		return nil, missing
+	}
+	found, err := File{From: f.Or, To: to, Mode: f.Mode}.find(base)
+	if err != nil {
+		return nil, fmt.Errorf("%w; %w", missing, err)
+	}
+	return found, nil
 }
 
 // filesBelow returns the files of a directory and its subdirectories. It follows symbolic links, whose targets may not

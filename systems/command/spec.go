@@ -4,6 +4,7 @@
 package command
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"os"
@@ -106,6 +107,9 @@ type Spec struct {
 	ServeWithin string `yaml:"serve-within"`
 	// AnyQuorum is true if it serves even when other nodes reach a part of the quorum.
 	AnyQuorum bool `yaml:"any-quorum"`
+	// Restore and Rebuild are what operators do in an emergency, for the faults of these names.
+	Restore *Restore `yaml:"restore,omitempty"`
+	Rebuild *Rebuild `yaml:"rebuild,omitempty"`
 	// Releases are other releases of the system, by name, for the fault upgrade.
 	Releases map[string]Release `yaml:"releases,omitempty"`
 	// Failpoints is the name of the port at which a node serves its failpoints as gofail does; empty: it has none.
@@ -132,6 +136,8 @@ type File struct {
 	From string `yaml:"from"` // relative to the YAML file's directory; a plain name is also looked up in $PATH
 	To   string `yaml:"to"`   // below the node's directory; empty: the base name of From
 	Mode uint32 `yaml:"mode"` // 0: 0755, and in a directory each file's own
+	// Or replaces From if that does not exist, as for a tool that has another name in older releases.
+	Or string `yaml:"or,omitempty"`
 	// Template is true if the file, or each file of the directory, is a template like Start.
 	Template bool `yaml:"template,omitempty"`
 }
@@ -356,7 +362,7 @@ func (s *Spec) try(first, nodes int) error {
 	}
 	for view.Index, view.Node = range view.all[:first] {
 		for _, t := range templates {
-			if err := t.try(&view); err != nil {
+			if err := cmp.Or(t.try(&view), t.try(view.inEmergency())); err != nil {
 				return err
 			}
 		}

@@ -158,6 +158,10 @@ type nodeView struct {
 	Index  int    // its number, from 0
 	Dir    string // its directory
 	Groups int    // the number of Raft groups
+	// Backup is the path of the backup in the calls of a restore, and at the first start after it. Otherwise it is empty.
+	Backup string
+	// Survivor is true at the first start of the node from which the cluster is rebuilt.
+	Survivor bool
 	settings
 
 	all    []string
