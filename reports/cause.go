@@ -68,8 +68,13 @@ func (d *pageData) explain(files *nodeFiles) {
 	}
 	d.Conditions = d.conditions()
 	d.Crash = d.linked(d.decidingCrash(), files)
+	if d.Crash != nil && d.Cause != nil && d.Cause.Checker == d.deciding().Checker {
+		d.Cause.Section = "crash"
+	}
 	for i := range d.Broken {
-		if !d.isDeciding(d.Broken[i].result) {
+		if d.isDeciding(d.Broken[i].result) {
+			d.Broken[i].BelowCrash = d.Crash != nil
+		} else {
 			d.Broken[i].Crash = d.linked(d.crashOf(&d.Broken[i].result), files)
 		}
 		if d.Broken[i].First {

@@ -109,4 +109,9 @@ func TestANodeThatDoesNotNameItsLeaderFollowsTheLeaderOfItsTerm(t *testing.T) {
 			t.Errorf("%s: %s", name, got.Text())
 		}
 	}
+	gone := histories.Event{Time: time.Second, Node: "n1", Status: &histories.Status{}}
+	stays := staysOf([]histories.Event{unnamed, leader, gone}, time.Minute, nil, nil, nil)
+	if last := stays[len(stays)-1]; stays[0].To != gone.Time || last.Node != "n2" || last.state != pictures.Seeking {
+		t.Errorf("after the leader is gone: %+v", stays)
+	}
 }

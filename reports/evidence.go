@@ -130,14 +130,14 @@ func logsSection(e *checkers.LogsEvidence) Section {
 func livenessSection(e *checkers.LivenessEvidence) Section {
 	t := checkers.Table{
 		Title: "Recovery of each node after the last heal", Columns: []string{"node", "first ok answer after"},
-		Text: fmt.Sprintf("Healed at %s. Limit: %s. –: no answer within the limit.", clock(e.HealedAt), duration(e.Bound)),
+		Text: fmt.Sprintf("Everything was healed at %s, and each node then had %s to answer.", clock(e.HealedAt), duration(e.Bound)),
 	}
 	for _, node := range slices.Sorted(maps.Keys(e.Answered)) {
 		t.Rows = append(t.Rows, []string{node, duration(e.Answered[node])})
 	}
 	for _, node := range e.Silent {
 		if _, late := e.Answered[node]; !late {
-			t.Rows = append(t.Rows, []string{node, "–"})
+			t.Rows = append(t.Rows, []string{node, "no answer"})
 		}
 	}
 	return tablesWithRows(t)

@@ -99,6 +99,7 @@ type sectionView struct {
 	Picture          *sequence
 	Stacks           []stacksView
 	Crash            *crash // nil if the page begins with it
+	BelowCrash       bool   // the page begins with its crash
 	result           checkers.Result
 }
 
@@ -110,7 +111,7 @@ func (s sectionView) Why() string {
 	case *checkers.LogsEvidence:
 		return "a node logged what a correct node does not"
 	case *checkers.LivenessEvidence:
-		return lists.And(e.Silent) + " did not serve after the faults"
+		return lists.And(e.Silent) + " did not serve in time"
 	}
 	return s.Heading
 }

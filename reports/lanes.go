@@ -9,7 +9,6 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/reports/internal/leadcount"
 	"github.com/capsize-raft/capsize/reports/pictures"
 )
@@ -50,24 +49,43 @@ func staysOf(
 	for i := range stays {
 		stays[i].judge(claims, faults, effects)
 	}
-	findFollowers(stays)
-	return stays
+	return withFollowers(stays)
 }
 
-// findFollowers finds the followers of a system whose status only says whether a node leads: a node follows if another
-// one leads its term at the same time.
-func findFollowers(stays []stay) {
+// withFollowers finds the followers of a system whose status only says whether a node leads: a node follows for as long
+// as another one leads its term.
+func withFollowers(stays []stay) []stay {
 	if slices.ContainsFunc(stays, func(s stay) bool { return !s.leads() && s.Status.Leader != "" }) {
-		return // the nodes say whom they follow
+		return stays // the nodes say whom they follow
 	}
-	leaders := lists.Filter(stays, func(s stay) bool { return s.leads() })
-	for i := range stays {
-		s := &stays[i]
-		leadsIt := func(l stay) bool { return l.Status.Term == s.Status.Term && l.From < s.To && s.From < l.To }
-		if s.state == pictures.Seeking && s.Status.Role == "follower" && slices.ContainsFunc(leaders, leadsIt) {
-			s.state = pictures.Following
+	led := make(map[termKey][]stay)
+	for _, s := range stays {
+		if s.leads() {
+			term := termKey{s.Status.Generation, s.Status.Term}
+			led[term] = append(led[term], s)
 		}
 	}
+	var rests []stay // in which the leader is gone
+	for i := range stays {
+		s := &stays[i]
+		if s.state != pictures.Seeking || s.Status.Role != "follower" {
+			continue
+		}
+		rest := *s
+		for _, leader := range led[termKey{s.Status.Generation, s.Status.Term}] {
+			if leader.From < s.To && s.From < leader.To {
+				s.state = pictures.Following
+				rest.From = max(rest.From, leader.To)
+			}
+		}
+		if s.state == pictures.Following && rest.From < s.To {
+			s.To = rest.From
+			rests = append(rests, rest)
+		}
+	}
+	stays = append(stays, rests...)
+	slices.SortStableFunc(stays, func(a, b stay) int { return cmp.Compare(a.From, b.From) })
+	return stays
 }
 
 func (s *stay) leads() bool { return s.Status.Up && s.Status.Role == "leader" }

@@ -110,6 +110,9 @@ func fieldsOf(r *Run, operations int, d *pageData) []Field {
 	if len(r.Nodes) > 0 {
 		system += " on " + strings.Join(r.Nodes, " ")
 	}
+	if r.Virtual {
+		system += ", in virtual time"
+	}
 	facts := []Field{{"system", system}, {"seed", fmt.Sprint(r.Seed)}}
 	if plan := planned(r.Plan); plan != "" {
 		facts = append(facts, Field{"plan", plan})

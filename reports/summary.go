@@ -46,6 +46,9 @@ func WriteSummary(w io.Writer, r *Run) error {
 	summaryTable(&b, r)
 	fmt.Fprintf(&b, "\nSystem: %s, %s, seed %d.", markdown(cmp.Or(r.System, "unknown"), 60), plural(len(r.Nodes), "node"),
 		r.Seed)
+	if r.Virtual {
+		b.WriteString(" It ran in virtual time.")
+	}
 	if r.Dir != "" {
 		b.WriteString(reportSentence(r.Job, r.reportFile()))
 	}

@@ -110,9 +110,6 @@ func statusOf(verdict checkers.Verdict, harnessFailed bool) rundir.Status {
 // notes returns what a reader must know to interpret the results.
 func notes(run *rundir.Run, results []checkers.Result) []string {
 	notes := slices.Clone(run.Facts.Notes)
-	if run.Facts.Virtual {
-		notes = append(notes, "the nodes, their network and their disks were simulated in virtual time")
-	}
 	if run.History.Truncated != "" {
 		notes = append(notes, "history.jsonl ends in the middle of a line, which was ignored: "+run.History.Truncated)
 	}
