@@ -21,7 +21,8 @@ start:
   - --advertise-client-urls=http://{{.Listen "client"}}
   - --listen-peer-urls=http://{{.Listen "peer"}}
   - --initial-advertise-peer-urls=http://{{.Listen "peer"}}
-  - --initial-cluster={{range .Peers}}{{if .Index}},{{end}}{{.Node}}=http://{{.Listen "peer"}}{{end}}
+  - --initial-cluster={{range $i, $_ := .Members}}{{if $i}},{{end}}{{.Node}}=http://{{.Listen "peer"}}{{end}}
+  - --initial-cluster-state={{if .Joins}}existing{{else}}new{{end}}
   - --logger=zap
   - --log-outputs=stderr
   - '{{if .Survivor}}--force-new-cluster{{end}}'
@@ -108,5 +109,40 @@ restore:
       - --initial-cluster={{range .Peers}}{{if .Index}},{{end}}{{.Node}}=http://{{.Listen "peer"}}{{end}}
   keeps-revisions: true
 rebuild: {keeps-revisions: true}
+members:
+  list:
+    method: POST
+    path: /v3/cluster/member/list
+    body: '{}'
+    each: members
+    id: ID
+    node: peerURLs.0 # a member has no name until it has joined
+    learner: '{{.Answer.isLearner}}'
+  add:
+    method: POST
+    path: /v3/cluster/member/add
+    body: '{"peerURLs": ["http://{{.Listen "peer"}}"]}'
+    answers: &change
+      - {status: 200, means: ok}
+      - {match: 'unhealthy cluster|not enough started members|in sync with leader|too many learner', means: fail}
+  add-learner:
+    method: POST
+    path: /v3/cluster/member/add
+    body: '{"peerURLs": ["http://{{.Listen "peer"}}"], "isLearner": true}'
+    answers: *change
+  promote: {method: POST, path: /v3/cluster/member/promote, body: '{"ID": "{{.ID}}"}', answers: *change}
+  remove: {method: POST, path: /v3/cluster/member/remove, body: '{"ID": "{{.ID}}"}', answers: *change}
+  # A node exits if the members have changed since its command line was made, or do not answer.
+  exits: "error validating peerURLs|member count is unequal|unmatched member|couldn't find local name|\
+    has already been bootstrapped|could not retrieve cluster information|cannot fetch cluster info"
+  no-status-when-removed: true # the request makes etcd panic: https://github.com/etcd-io/etcd/issues/21966
+transfer: {method: POST, path: /v3/maintenance/transfer-leadership, body: '{"targetID": "{{.ID}}"}'}
+maintenance:
+  defragment: {method: POST, path: /v3/maintenance/defragment, body: '{}'}
+  compact:
+    first: {method: POST, path: /v3/maintenance/status, body: '{}'}
+    method: POST
+    path: /v3/kv/compaction
+    body: '{"revision": "{{.Answer.header.revision}}"}'
 leader-line: 'became leader at term (\d+)'
-expected-errors: 'etcdserver: '
+expected-errors: 'etcdserver: |raft: stopped|raft proposal dropped'

@@ -20,7 +20,8 @@ start:
   - --trace=trace.jsonl
   - --listen-client={{.Listen "client"}}
   - --listen-peer={{.Listen "peer"}}
-  - --peers={{range .Peers}}{{if .Index}},{{end}}{{.Node}}={{.Listen "peer"}}{{end}}
+  - '{{if not .Joins}}--peers={{range .Peers}}{{if .Index}},{{end}}{{.Node}}={{.Listen "peer"}}{{end}}{{end}}'
+  - '{{if .Joins}}--join={{range $i, $_ := .Others}}{{if $i}},{{end}}{{.Listen "client"}}{{end}}{{end}}'
   - --dial={{range $i, $_ := .Others}}{{if $i}},{{end}}{{.Node}}={{.Dial "peer"}}{{end}}
   - --snapshot-entries={{.Setting "snapshot-entries"}}
   - --keep-entries={{.Setting "keep-entries"}}
@@ -57,3 +58,27 @@ client:
     change: {key: key, value: value, revision: revision, deleted: '{{not .Change.value}}'}
 status: {method: GET, path: /v1/status, term: term, leader: '{{eq .Answer.role "leader"}}', consistent: true}
 state: {method: GET, path: /v1/state, at: applied, parts: {log: log, digest: digest, content: content}}
+members:
+  list:
+    method: GET
+    path: /v1/members
+    each: members
+    id: id
+    node: name
+    learner: '{{not .Answer.voter}}'
+    joint: '{{.Answer.joint}}'
+  add:
+    <<: &change {method: POST, path: /v1/members, answers: [{status: 200, means: ok}, *definite]}
+    body: '{"changes": [{"op": "add", "name": "{{.Node}}", "address": "{{.Dial "peer"}}"}]}'
+  add-learner:
+    <<: *change
+    body: '{"changes": [{"op": "add-learner", "name": "{{.Node}}", "address": "{{.Dial "peer"}}"}]}'
+  promote: {<<: *change, body: '{"changes": [{"op": "promote", "name": "{{.Node}}"}]}'}
+  demote: {<<: *change, body: '{"changes": [{"op": "demote", "name": "{{.Node}}"}]}'}
+  remove: {<<: *change, body: '{"changes": [{"op": "remove", "name": "{{.Node}}"}]}'}
+  replace:
+    <<: *change
+    body: >-
+      {"changes": [{"op": "remove", "name": "{{.Node}}"},
+                   {"op": "add", "name": "{{.Node}}", "address": "{{.Dial "peer"}}"}]}
+transfer: {<<: *change, path: /v1/leader, body: '{"to": "{{.Node}}"}'}

@@ -1,5 +1,5 @@
 # The reference node as a user would describe a system: requests over HTTP and a status, but no trace, no digest of its
-# state, no sessions and no changes of the members. checker power --black-box copies this file beside a mutant's program.
+# state and no sessions. checker power --black-box copies this file beside a mutant's program.
 name: raftnode-by-file
 files:
   - {from: ./raftnode, to: raftnode}
@@ -23,7 +23,8 @@ start:
   - --data={{.Dir}}/data
   - --listen-client={{.Listen "client"}}
   - --listen-peer={{.Listen "peer"}}
-  - --peers={{range .Peers}}{{if .Index}},{{end}}{{.Node}}={{.Listen "peer"}}{{end}}
+  - '{{if not .Joins}}--peers={{range .Peers}}{{if .Index}},{{end}}{{.Node}}={{.Listen "peer"}}{{end}}{{end}}'
+  - '{{if .Joins}}--join={{range $i, $_ := .Others}}{{if $i}},{{end}}{{.Listen "client"}}{{end}}{{end}}'
   - --dial={{range $i, $peer := .Others}}{{if $i}},{{end}}{{.Node}}={{.Dial "peer"}}{{end}}
   - --groups={{.Groups}}
   - --tick=5ms
@@ -81,3 +82,27 @@ status:
   term: term
   leader: '{{eq .Answer.role "leader"}}'
   consistent: true
+members:
+  list:
+    method: GET
+    path: /v1/members
+    each: members
+    id: id
+    node: name
+    learner: '{{not .Answer.voter}}'
+    joint: '{{.Answer.joint}}'
+  add:
+    <<: &change {method: POST, path: /v1/members, answers: [{status: 200, means: ok}, *definite]}
+    body: '{"changes": [{"op": "add", "name": "{{.Node}}", "address": "{{.Dial "peer"}}"}]}'
+  add-learner:
+    <<: *change
+    body: '{"changes": [{"op": "add-learner", "name": "{{.Node}}", "address": "{{.Dial "peer"}}"}]}'
+  promote: {<<: *change, body: '{"changes": [{"op": "promote", "name": "{{.Node}}"}]}'}
+  demote: {<<: *change, body: '{"changes": [{"op": "demote", "name": "{{.Node}}"}]}'}
+  remove: {<<: *change, body: '{"changes": [{"op": "remove", "name": "{{.Node}}"}]}'}
+  replace:
+    <<: *change
+    body: >-
+      {"changes": [{"op": "remove", "name": "{{.Node}}"},
+                   {"op": "add", "name": "{{.Node}}", "address": "{{.Dial "peer"}}"}]}
+transfer: {<<: *change, path: /v1/leader, body: '{"to": "{{.Node}}"}'}

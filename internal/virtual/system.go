@@ -52,6 +52,17 @@ func NewSystemOfFile(ctx context.Context, spec *command.Spec, nodes []string) (*
 	if err != nil {
 		return nil, err
 	}
+	dropped := spec.DropCommands(s.HasPackage)
+	if len(dropped) > 0 {
+		s, err = newSystem(adapter, spec.Layout(), nodes, s.helpers)
+		if err != nil {
+			return nil, err
+		}
+	}
+	delete(dropped, "status.command") // newSystem has noted it
+	for _, key := range slices.Sorted(maps.Keys(dropped)) {
+		s.Limits = append(s.Limits, NeedsPackage(key, dropped[key]))
+	}
 	// The adapter would look for the programs, which need not exist.
 	spec.Files = slices.DeleteFunc(slices.Clone(spec.Files), func(f command.File) bool {
 		return s.isProgram(cmp.Or(f.To, filepath.Base(f.From)))

@@ -31,6 +31,7 @@ type System struct {
 
 	// commandsRunIn is the cluster of the status command, whose output may name members by their addresses.
 	commandsRunIn atomic.Pointer[clusters.Cluster]
+	roster        roster
 	runCommand    atomic.Pointer[systems.RunCommand]
 }
 
@@ -97,6 +98,8 @@ func (s *System) Capabilities() systems.Capabilities {
 	if s.spec.Rebuild != nil {
 		c.Rebuild = s.rebuild()
 	}
+	s.addMembership(&c)
+	s.addMaintenance(&c)
 	if s.spec.State != nil {
 		c.State = s.state
 	}
@@ -178,7 +181,7 @@ func (s *System) viewOf(c clusters.Cluster, node string) *nodeView {
 	return &nodeView{
 		Node: node, Index: slices.Index(c.Nodes(), node), Dir: c.Host(node).Dir(), Groups: s.spec.groupCount(),
 		settings: s.spec.settings, all: c.Nodes(), ports: slices.Sorted(maps.Keys(s.spec.Ports)),
-		listen: c.Listen, dial: dial, hasTLS: s.spec.usesTLS(),
+		Incarnation: s.roster.incarnationOf(node), listen: c.Listen, dial: dial, hasTLS: s.spec.usesTLS(),
 	}
 }
 

@@ -111,6 +111,12 @@ func (s *Spec) compileNode() (err error) {
 }
 
 func (s *Spec) compileRequests() (err error) {
+	if err := s.compileMembers(); err != nil {
+		return err
+	}
+	if err := s.compileMaintenance(); err != nil {
+		return err
+	}
 	c := &s.Client
 	requests := c.Get != nil || c.GetStale != nil || c.Put != nil || c.CAS != nil || c.Operations != nil ||
 		c.Delete != nil || c.Watch != nil

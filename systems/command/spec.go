@@ -81,6 +81,12 @@ type Spec struct {
 	Client Requests `yaml:"client"`
 	Status *Status  `yaml:"status"`
 	State  *State   `yaml:"state"`
+	// Members is how the members are listed and changed, for the faults of the group membership.
+	Members *Members `yaml:"members,omitempty"`
+	// Transfer makes the node of its templates the leader.
+	Transfer *MemberCall `yaml:"transfer,omitempty"`
+	// Maintenance has the actions of the fault maintain, by name.
+	Maintenance map[string]*Action `yaml:"maintenance,omitempty"`
 	// LeaderLine matches the log line of a node that becomes the leader. Its first group is the term.
 	LeaderLine string `yaml:"leader-line"`
 	// RoleLine, VoteLine and ApplyLine match the log lines of a node that takes a role, grants a vote and applies an
@@ -365,6 +371,9 @@ func (s *Spec) try(first, nodes int) error {
 			if err := cmp.Or(t.try(&view), t.try(view.inEmergency())); err != nil {
 				return err
 			}
+		}
+		if err := s.tryJoining(view); err != nil {
+			return err
 		}
 		for _, key := range slices.Sorted(maps.Keys(s.calls)) {
 			if err := s.calls[key].try(&view); err != nil {

@@ -138,6 +138,9 @@ func (a httpAnswer) matching(match *regexp.Regexp) httpAnswer {
 func (s *System) status(ctx context.Context, c clusters.Cluster, node string) (histories.Status, error) {
 	ctx, cancel := context.WithTimeout(ctx, statusLimit)
 	defer cancel()
+	if s.withholdsStatus(ctx, c, node) {
+		return histories.Status{}, fmt.Errorf("status of %s: not requested, since the node is being removed", node)
+	}
 	spec := s.spec.Status
 	answers, err := s.askGroups(ctx, c, node, &spec.call, spec.PerGroup)
 	if err != nil {

@@ -162,13 +162,19 @@ type nodeView struct {
 	Backup string
 	// Survivor is true at the first start of the node from which the cluster is rebuilt.
 	Survivor bool
+	// Joins is true for a node that was removed and joins again without data, also at its later restarts.
+	Joins       bool
+	Incarnation int    // how often it has done that
+	ID          string // of its member, as the system lists it; only if it joins or is changed
 	settings
 
-	all    []string
-	ports  []string // names in the file
-	listen func(node, port string) string
-	dial   func(from, to, port string) string
-	hasTLS bool
+	through string         // see Through
+	listed  []listedMember // by that node
+	all     []string
+	ports   []string // names in the file
+	listen  func(node, port string) string
+	dial    func(from, to, port string) string
+	hasTLS  bool
 }
 
 // Peer is a node in the templates of another node's command line.
@@ -176,6 +182,7 @@ type Peer struct {
 	Node  string
 	Index int
 	Self  bool
+	ID    string // of its member; only for a node that joins or is changed
 
 	view *nodeView
 }
@@ -197,7 +204,7 @@ func (v *nodeView) listenAddress(node, port string) (string, error) {
 func (v *nodeView) Peers() []Peer {
 	peers := make([]Peer, len(v.all))
 	for i, node := range v.all {
-		peers[i] = Peer{Node: node, Index: i, Self: node == v.Node, view: v}
+		peers[i] = Peer{Node: node, Index: i, Self: node == v.Node, ID: idIn(v.listed, node), view: v}
 	}
 	return peers
 }

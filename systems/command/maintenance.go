@@ -1,0 +1,113 @@
+package command
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/systems"
+)
+
+// Action is maintenance that must not change what clients see, such as a snapshot or a compaction.
+type Action struct {
+	Call `yaml:",inline"`
+	// First is a call before it, whose answer its templates get as .Answer. It can ask for the revision to compact.
+	First *Call `yaml:"first,omitempty"`
+}
+
+// actionView is the data of the templates of an action with a first call.
+type actionView struct {
+	*nodeView
+	Answer any // decoded JSON, or a string
+}
+
+func (s *Spec) compileMaintenance() error {
+	for _, name := range slices.Sorted(maps.Keys(s.Maintenance)) {
+		action, where := s.Maintenance[name], "maintenance."+name
+		if action == nil || !plainName.MatchString(name) {
+			return fmt.Errorf("maintenance: %q: want a name of letters, digits, dot and dash, with a request or a command",
+				name)
+		}
+		if err := s.compileCall(where, "maintain", &action.Call, nil); err != nil {
+			return err
+		}
+		if action.First == nil {
+			continue
+		}
+		if action.Program || action.First.Program {
+			return fmt.Errorf("%s.first: the client program performs a whole action, so it needs no first call", where)
+		}
+		delete(s.calls, where) // its templates cannot be tried without an answer
+		if err := s.compileCall(where+".first", "", action.First, nil); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// addMaintenance adds the capability of the key maintenance.
+func (s *System) addMaintenance(can *systems.Capabilities) {
+	if len(s.spec.Maintenance) == 0 {
+		return
+	}
+	can.Maintenance = make(map[string]func(context.Context, clusters.Cluster, string) error)
+	for name := range s.spec.Maintenance {
+		can.Maintenance[name] = func(ctx context.Context, c clusters.Cluster, node string) error {
+			_, err := systems.AskLeader(ctx, c.Nodes(), node, true, func(node string) error {
+				return s.maintain(ctx, c, name, node)
+			})
+			return err
+		}
+	}
+}
+
+// maintain performs an action on a node once.
+func (s *System) maintain(ctx context.Context, c clusters.Cluster, name, node string) error {
+	action := s.spec.Maintenance[name]
+	in := invocation{node: node, args: map[string]any{"action": name}}
+	if action.First != nil {
+		answer, err := s.call(ctx, c, action.First, in)
+		if err != nil {
+			return fmt.Errorf("%s on %s: first call: %w", name, node, err)
+		}
+		in.view = actionView{s.viewOf(c, node), decode(answer.data)}
+	}
+	if _, err := s.call(ctx, c, &action.Call, in); err != nil {
+		return fmt.Errorf("%s on %s: %w", name, node, err)
+	}
+	return nil
+}
+
+// DropCommands removes the members, the transfer and the actions that need a command which canRun rejects. It returns
+// these commands by their keys in the file.
+func (s *Spec) DropCommands(canRun func(argv []string) bool) map[string][]string {
+	dropped := make(map[string][]string)
+	drops := func(key string, call *Call) bool {
+		if call == nil || len(call.Command) == 0 || canRun(call.Command) {
+			return false
+		}
+		dropped[key+".command"] = call.Command
+		return true
+	}
+	s.Maintenance = maps.Clone(s.Maintenance)
+	maps.DeleteFunc(s.Maintenance, func(name string, a *Action) bool {
+		return drops("maintenance."+name, &a.Call) || drops("maintenance."+name+".first", a.First)
+	})
+	findsLeader := !s.changesMembers() || !drops("status", &s.Status.call)
+	if s.Transfer != nil && (drops("transfer", &s.Transfer.Call) || !findsLeader) {
+		s.Transfer = nil
+	}
+	if s.Members == nil {
+		return dropped
+	}
+	lacks := drops("members.list", &s.Members.List.Call) || !findsLeader
+	for key, change := range s.Members.changes() {
+		lacks = change != nil && drops("members."+key, &change.Call) || lacks
+	}
+	if lacks {
+		s.Members = nil
+	}
+	return dropped
+}

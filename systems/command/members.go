@@ -1,0 +1,268 @@
+package command
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/capsize-raft/capsize/clusters"
+)
+
+// Members is how the members of a cluster are listed and changed. A system may lack any of the changes. Their
+// templates see the node that is changed.
+type Members struct {
+	List *MemberList `yaml:"list"`
+	// Add adds a voter before its process is started. If there is only Remove, a node joins by itself when it is started.
+	Add *MemberCall `yaml:"add,omitempty"`
+	// AddLearner adds a member without a vote.
+	AddLearner *MemberCall `yaml:"add-learner,omitempty"`
+	Promote    *MemberCall `yaml:"promote,omitempty"` // gives a vote to a learner
+	Demote     *MemberCall `yaml:"demote,omitempty"`  // makes a learner of a voter
+	Remove     *MemberCall `yaml:"remove,omitempty"`
+	// Replace removes a member and adds a voter with another ID on the same node, in one call.
+	Replace *MemberCall `yaml:"replace,omitempty"`
+	// Exits matches the log lines with which a correct node may exit after it was removed, or while it joins.
+	Exits string `yaml:"exits,omitempty"`
+	// NoStatusWhenRemoved is true for a system whose nodes must not be asked for their status during their removal.
+	NoStatusWhenRemoved bool `yaml:"no-status-when-removed,omitempty"`
+
+	exits *regexp.Regexp
+}
+
+// MemberCall is a call that changes the members or the leader.
+type MemberCall struct {
+	Call `yaml:",inline"`
+	// On is the node that gets the call: "leader", or "node" for the one that is changed. Empty: the leader.
+	On string `yaml:"on,omitempty"`
+}
+
+// The values of MemberCall.On.
+const (
+	onLeader = "leader"
+	onNode   = "node"
+)
+
+// MemberList is how a node reports the members. The selectors and templates after Match apply to each member.
+type MemberList struct {
+	Call `yaml:",inline"`
+	// Each selects an array with an element for each member, or an object whose keys are their IDs.
+	Each string `yaml:"each,omitempty"`
+	// Match replaces Each: it is a regular expression, of which each match is a member.
+	Match string `yaml:"match,omitempty"`
+	// Node selects the name of the member's node, its address or a URL. It can also be a template over .Answer. Empty:
+	// the ID is one of these.
+	Node string `yaml:"node,omitempty"`
+	// ID selects the ID, which is a number or a string. Empty: the key of the element, or else what Node selects.
+	ID string `yaml:"id,omitempty"`
+	// Learner is a template over .Answer that gives "true" for a member without a vote.
+	Learner string `yaml:"learner,omitempty"`
+	// Joint is such a template for a member whose vote is being changed by joint consensus.
+	Joint string `yaml:"joint,omitempty"`
+
+	match                        *regexp.Regexp
+	each, node, id               selector
+	nodeTemplate, learner, joint textTemplate
+}
+
+// changes returns the calls of the file by their keys.
+func (m *Members) changes() map[string]*MemberCall {
+	return map[string]*MemberCall{
+		"add": m.Add, "add-learner": m.AddLearner, "promote": m.Promote, "demote": m.Demote, "remove": m.Remove,
+		"replace": m.Replace,
+	}
+}
+
+// changesMembers reports whether the file has the key members or transfer.
+func (s *Spec) changesMembers() bool { return s.Members != nil || s.Transfer != nil }
+
+// tryJoining executes the templates of a node that joins, which may take other branches.
+func (s *Spec) tryJoining(view nodeView) error {
+	if s.Members == nil {
+		return nil
+	}
+	view.Joins = true
+	view.Incarnation = 1
+	for _, t := range slices.Concat(s.start, s.env) {
+		if err := t.try(&view); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// compileMembers validates the keys members and transfer.
+func (s *Spec) compileMembers() (err error) {
+	switch {
+	case !s.changesMembers():
+		return nil
+	case s.Status == nil:
+		return errors.New("status: want one with members or transfer, because their calls go to the leader")
+	case s.groupCount() > 1 && s.MaxGroups == 0:
+		return errors.New("members, transfer: they apply only to a single Raft group, but the file has several")
+	}
+	if s.Transfer != nil {
+		if err := s.Transfer.compile(s, "transfer", "transfer"); err != nil {
+			return err
+		}
+	}
+	m := s.Members
+	if m == nil {
+		return nil
+	}
+	if err := m.check(s.Data != ""); err != nil {
+		return err
+	}
+	changes := m.changes()
+	for _, key := range slices.Sorted(maps.Keys(changes)) {
+		if changes[key] == nil {
+			continue
+		}
+		f := key + "-member" // for the client program, to which "add" is an operation of a workload
+		if key == "add-learner" {
+			f = key
+		}
+		if err := changes[key].compile(s, "members."+key, f); err != nil {
+			return err
+		}
+	}
+	if m.NoStatusWhenRemoved && s.Status.Method == "" {
+		return errors.New("members.no-status-when-removed: it applies only to a status that is a request")
+	}
+	m.exits, err = expression("members.exits", m.Exits)
+	if err != nil {
+		return err
+	}
+	if m.exits != nil && m.exits.MatchString("") {
+		return fmt.Errorf("members.exits: %q matches every line, so it would excuse every crash", m.Exits)
+	}
+	return m.List.compile(s)
+}
+
+// check rejects a set of changes with which a node could not become a voter again, or that no fault would use.
+func (m *Members) check(hasData bool) error {
+	makesLearners := m.AddLearner != nil || m.Demote != nil
+	switch {
+	case m.List == nil:
+		return errors.New("members.list: want the call that lists the members, which proves each change")
+	case makesLearners && m.Promote == nil:
+		return errors.New("members.promote: want it with add-learner or demote, because each learner gets its vote again")
+	case !makesLearners && m.Promote != nil:
+		return errors.New("members.promote: want add-learner or demote too, because there is no learner without them")
+	case makesLearners && m.List.Learner == "":
+		return errors.New("members.list.learner: want a template that gives true for a member without a vote")
+	case m.Remove == nil && (m.Add != nil || m.AddLearner != nil):
+		return errors.New("members.remove: want it with add, because only a removed node is added; if adding a node " +
+			"replaces the member with the same address, write that call as members.replace")
+	case m.AddLearner != nil && m.Add == nil:
+		return errors.New("members.add: want it with add-learner; it may be the same call")
+	case m.Remove == nil && m.Replace == nil && m.Demote == nil:
+		return errors.New("members: want remove, replace or demote")
+	case !hasData && (m.Remove != nil || m.Replace != nil):
+		return errors.New("data: want it with members, because a node joins without the data that it had")
+	}
+	return nil
+}
+
+func (c *MemberCall) compile(spec *Spec, where, f string) error {
+	if !slices.Contains([]string{"", onLeader, onNode}, c.On) {
+		return fmt.Errorf("%s.on: %q: want leader or node", where, c.On)
+	}
+	return spec.compileCall(where, f, &c.Call, nil)
+}
+
+func (l *MemberList) compile(spec *Spec) (err error) {
+	const where = "members.list"
+	if (l.Each == "") == (l.Match == "") {
+		return errors.New(where + ": want either each or match, to divide the answer into members")
+	}
+	if err := spec.compileCall(where, "list-members", &l.Call, nil); err != nil {
+		return err
+	}
+	var problems [6]error
+	l.match, problems[0] = expression(where+".match", l.Match)
+	l.each, problems[1] = parseSelector(where+".each", l.Each)
+	l.id, problems[2] = parseSelector(where+".id", l.ID)
+	l.learner, problems[3] = parseTemplate(where+".learner", l.Learner)
+	l.joint, problems[4] = parseTemplate(where+".joint", l.Joint)
+	if strings.Contains(l.Node, ".Answer") {
+		l.nodeTemplate, problems[5] = parseTemplate(where+".node", l.Node)
+	} else {
+		l.node, problems[5] = parseSelector(where+".node", l.Node)
+	}
+	return cmp.Or(problems[:]...)
+}
+
+// listedMember is a member with its ID as the system writes it. The number in Member.ID is not set by the list.
+type listedMember struct {
+	clusters.Member
+	id string
+}
+
+// read returns the members in an answer, sorted by their nodes.
+func (l *MemberList) read(answer httpAnswer, nodeAt func(string) string) (list []listedMember, err error) {
+	var parts []httpAnswer
+	if l.match == nil {
+		parts, err = l.each.elements(answer)
+		if err != nil {
+			return nil, fmt.Errorf("members at %s: %w: %s", l.Each, err, excerpt(answer.data))
+		}
+	} else {
+		for _, groups := range l.match.FindAllSubmatch(answer.data, -1) {
+			parts = append(parts, httpAnswer{data: groups[0], groups: groups})
+		}
+	}
+	for _, part := range parts {
+		member, err := l.readMember(part, nodeAt)
+		if err != nil {
+			return nil, fmt.Errorf("%w: %s", err, excerpt(answer.data))
+		}
+		list = append(list, member)
+	}
+	if len(list) == 0 {
+		return nil, fmt.Errorf("the answer has no members: %s", excerpt(answer.data))
+	}
+	slices.SortFunc(list, func(a, b listedMember) int { return cmp.Or(cmp.Compare(a.Node, b.Node), cmp.Compare(a.id, b.id)) })
+	return slices.Compact(list), nil // an answer may name the leader twice
+}
+
+func (l *MemberList) readMember(part httpAnswer, nodeAt func(string) string) (m listedMember, err error) {
+	data := map[string]any{"Answer": part.element}
+	if part.element == nil {
+		data["Answer"] = decode(part.data)
+	}
+	m.id = part.to.Group // the key of the element
+	if l.ID != "" {
+		m.id, err = l.id.find(part)
+		if err != nil {
+			return m, fmt.Errorf("id at %s: %w", l.ID, err)
+		}
+	}
+	name := m.id
+	switch {
+	case l.nodeTemplate.parsed != nil:
+		name, err = l.nodeTemplate.fill(data)
+	case l.Node != "" || name == "":
+		name, err = l.node.find(part) // without a selector it is the whole element
+	}
+	if err != nil {
+		return m, fmt.Errorf("node at %s: %w", l.Node, err)
+	}
+	m.id = cmp.Or(m.id, name)
+	m.Node = nodeAt(strings.TrimSpace(name))
+	if m.Node == "" { // the list would seem to lack a member, and accuse the system
+		return m, fmt.Errorf("the member %q is no name or address of a node: select one with members.list.node", name)
+	}
+	m.Voter = !givesTrue(l.learner, data)
+	m.Joint = givesTrue(l.joint, data)
+	return m, nil
+}
+
+// givesTrue reports whether a template gives "true". One that fails does not, because many answers omit false fields.
+func givesTrue(t textTemplate, data any) bool {
+	text, err := t.fill(data)
+	return err == nil && strings.TrimSpace(text) == "true"
+}
