@@ -66,6 +66,10 @@ Exit status: 0 the test fails again, 2 it does not, 3 the harness failed.`,
 func describeShrunk(result *shrink.Result) string {
 	text := fmt.Sprintf("before  %s\nafter   %s\n        %s fails in run %d of this test, after %d runs in total\n",
 		result.Before, result.After, result.Checker, result.Runs, result.Trials)
+	if result.Otherwise != "" {
+		text = fmt.Sprintf("test    %s\n        is not made smaller, because it fails again only in another way: %s\n",
+			result.Before, reports.Lines(result.Otherwise))
+	}
 	if len(result.Needs) > 0 {
 		text += fmt.Sprintf("needs   %s\n", reports.Lines(strings.Join(result.Needs, ", ")))
 	}

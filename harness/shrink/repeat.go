@@ -113,7 +113,7 @@ func (s *search) runUntilFailure(ctx context.Context, t test, times int) (failed
 				err = runErr
 			default:
 				passed++
-				if judgement.Status == harness.StatusInvalid {
+				if kindOf(judgement, s.result.Checker) != "" {
 					s.otherwise = judgement.Title
 				}
 			}

@@ -43,6 +43,9 @@ type Result struct {
 	Checker       string // that finds a violation in each of them
 	// Needs names the settings and the link delay without which the smallest test did not fail in this way.
 	Needs []string
+	// Otherwise is set if the test failed again only with violations of another kind. It is the title of the last one.
+	// The test is then not made smaller, and Report is that of its first run.
+	Otherwise string
 }
 
 // ErrNotAgain: the test did not fail when it was repeated.
@@ -62,7 +65,7 @@ type search struct {
 
 	kind      string // of the violation that the checker of the result must find
 	decides   bool   // that violation gives the run its title
-	otherwise string // the title of the last run that failed in another way
+	otherwise string // the title of the last run in which the checker found another kind
 
 	outageLimit time.Duration // of the schedule
 	stopped     time.Duration // when a violation stopped the real run; 0: none did
@@ -99,8 +102,7 @@ func Run(ctx context.Context, dir harness.Directory, options Options, progress i
 		return nil, fmt.Errorf("%w, because the time for shrinking ended before one repetition did", ErrNotAgain)
 	}
 	if !fails && s.otherwise != "" {
-		return nil, fmt.Errorf("%w in the same way in %s, but it failed with: %s", ErrNotAgain,
-			reports.Plural(s.result.Trials, "run"), s.otherwise)
+		return s.unchanged(harness.Directory(path))
 	}
 	if !fails {
 		return nil, fmt.Errorf("%w in %s", ErrNotAgain, reports.Plural(s.result.Trials, "run"))
@@ -112,6 +114,19 @@ func Run(ctx context.Context, dir harness.Directory, options Options, progress i
 		return &s.result, err
 	}
 	return &s.result, s.recordConditions(s.tryConditions(ctx))
+}
+
+// unchanged returns the first run as the result.
+func (s *search) unchanged(dir harness.Directory) (*Result, error) {
+	facts, err := rundir.LoadFacts(dir)
+	if err != nil {
+		return nil, err
+	}
+	s.result.After = s.result.Before
+	s.result.Report = dir.Report()
+	s.result.Command = rundir.Command(dir, &facts)
+	s.result.Otherwise = s.otherwise
+	return &s.result, nil
 }
 
 // open reads what a run directory says about its test.

@@ -192,3 +192,28 @@ func TestTheSmallestTestIsTriedWithoutEachOfItsConditions(t *testing.T) {
 		t.Errorf("without time: %+v", tried)
 	}
 }
+
+func TestATestThatFailsOnlyInAnotherWayIsLeftAsItIs(t *testing.T) {
+	testenv.Slow(t)
+	_, dir := simulated(t, "local-reads")
+	first, err := rundir.LoadJudgement(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	first.Kind = "another-kind"
+	if err := rundir.SaveJudgement(dir, first); err != nil {
+		t.Fatal(err)
+	}
+	plan, err := harness.LoadPlan(dir.Plan())
+	if err != nil {
+		t.Fatal(err)
+	}
+	plan.TimeLimit = 4 * time.Second
+	if err := plan.Save(dir.Plan()); err != nil {
+		t.Fatal(err)
+	}
+	result, err := Run(t.Context(), dir, Options{Confidence: 0.9, Runs: t.TempDir()}, io.Discard)
+	if err != nil || result.Otherwise == "" || result.After.String() != result.Before.String() || result.Command == "" {
+		t.Errorf("%+v, %v", result, err)
+	}
+}

@@ -185,6 +185,9 @@ func (s *search) shrink(ctx context.Context, f *reports.Failure, options shrink.
 	if smallest == nil {
 		return reports.Lines(err.Error())
 	}
+	if smallest.Otherwise != "" {
+		return "it failed again only in another way, so it was not made smaller: " + reports.Lines(smallest.Otherwise)
+	}
 	var o outcome
 	dir := harness.Directory(filepath.Dir(smallest.Report))
 	if o.judgement, o.run, err = harness.Redraw(dir); err != nil {
