@@ -31,6 +31,8 @@ type Invariants struct {
 	// AppliedTerms: the nodes' status reports the term of the last applied entry, like etcd's, and not the current term.
 	// The former decreases at a restart until the log is applied again.
 	AppliedTerms bool
+	// Observed: the traces are those of hooks in a Raft library, which have enough for only some of the invariants.
+	Observed bool
 }
 
 // Name is "raft-invariants".
@@ -43,15 +45,10 @@ func (c *Invariants) Check(ctx context.Context, run *Run) Result {
 		return c.Evidence.judge(ctx)
 	}
 	if len(run.Traces) == 0 {
-		hasTerm := func(e histories.Event) bool { return e.Status != nil && e.Status.Term > 0 }
-		return eachGroup(run, hasTerm, func(run *Run, _ *histories.Split, group string) Result {
-			evidence := newInvariantsEvidence(run)
-			result := evidence.byStatus(run, c.AppliedTerms)
-			for i := range evidence.Report.Violations {
-				evidence.Report.Violations[i].Group = group
-			}
-			return result
-		})
+		return c.checkStatuses(run)
+	}
+	if c.Observed {
+		return c.checkObserved(ctx, run)
 	}
 	ordered := c.OneClock || c.SharedClock && len(run.Breaches) == 0 && len(run.Traces) == len(run.Nodes)
 	pass := checkTraces(ctx, run, ordered, nil)
@@ -61,6 +58,19 @@ func (c *Invariants) Check(ctx context.Context, run *Run) Result {
 		return pass.evidence.judge(ctx)
 	}
 	return withoutGaps(ctx, run, pass).judge(ctx)
+}
+
+// checkStatuses checks the terms in the statuses of the nodes.
+func (c *Invariants) checkStatuses(run *Run) Result {
+	hasTerm := func(e histories.Event) bool { return e.Status != nil && e.Status.Term > 0 }
+	return eachGroup(run, hasTerm, func(run *Run, _ *histories.Split, group string) Result {
+		evidence := newInvariantsEvidence(run)
+		result := evidence.byStatus(run, c.AppliedTerms)
+		for i := range evidence.Report.Violations {
+			evidence.Report.Violations[i].Group = group
+		}
+		return result
+	})
 }
 
 // reusesStart reports whether the violation is a start with the number of an earlier one.

@@ -24,6 +24,8 @@ type Leaders struct {
 	// the Raft group, in a group "group".
 	Groups      int
 	NotReported bool // the system does not report leaders with their terms
+	// IgnoreTraces: the traces are those of a library, whose terms need not be the ones that the system reports.
+	IgnoreTraces bool
 }
 
 // Name is "one-leader-a-term".
@@ -36,6 +38,9 @@ func (l *Leaders) Check(ctx context.Context, run *Run) Result {
 	evidence := &LeadersEvidence{}
 	var problems []string
 	for _, node := range slices.Sorted(maps.Keys(run.Traces)) {
+		if l.IgnoreTraces {
+			break
+		}
 		if err := c.readTrace(ctx, run, node); err != nil {
 			problems = append(problems, err.Error())
 			continue

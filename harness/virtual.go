@@ -184,6 +184,7 @@ func (virtualTime) execute(ctx context.Context, r *run, planned nemesis.Schedule
 	result, err := built.Run(ctx, r.virtualJob(complete))
 	r.code = result.Code
 	facts.Virtual = result.Virtual
+	facts.Observed = result.Observed
 	facts.Limits = append(facts.Limits, result.Limits...)
 	r.Update(func(f *Facts) { f.Notes = slices.Concat(f.Notes, result.Notes, facts.Limits) })
 	if result.Stacks != "" {

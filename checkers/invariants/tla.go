@@ -62,7 +62,7 @@ func (c *Checker) CheckTLA(ctx context.Context, traces map[string]string) TLARes
 		return fmt.Errorf("the event is of the unknown member %d", l.Node)
 	})
 	result.Report = c.Finish()
-	result.Report.retain(func(i Invariant) bool {
+	result.Report.Retain(func(i Invariant) bool {
 		switch {
 		case len(c.holes) > 0: // lines have no numbers, so any line may be missing
 			return i == ElectionSafety
@@ -74,8 +74,8 @@ func (c *Checker) CheckTLA(ctx context.Context, traces map[string]string) TLARes
 	return result
 }
 
-// retain removes the results of all other invariants.
-func (r *Report) retain(keep func(Invariant) bool) {
+// Retain removes the results of the invariants for which keep returns false.
+func (r *Report) Retain(keep func(Invariant) bool) {
 	listed := len(r.Violations)
 	r.Violations = slices.DeleteFunc(r.Violations, func(v Violation) bool { return !keep(v.Invariant) })
 	if len(r.Violations) < listed {

@@ -19,9 +19,11 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/clusters/scratch"
+	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/base/overlay"
 	"github.com/capsize-raft/capsize/internal/base/self"
 	"github.com/capsize-raft/capsize/internal/deploy/build"
+	"github.com/capsize-raft/capsize/internal/virtual/libraries"
 	"github.com/capsize-raft/capsize/internal/virtual/rewrite"
 	"github.com/capsize-raft/capsize/systems"
 	"github.com/capsize-raft/capsize/systems/command"
@@ -78,8 +80,7 @@ func Build(ctx context.Context, input Input, progress io.Writer) (*Program, erro
 		return p, nil
 	}
 	if path := os.Getenv(BuiltVariable); path != "" {
-		limits := strings.FieldsFunc(os.Getenv(LimitsVariable), func(r rune) bool { return r == '\n' })
-		built.programs[input.Name] = &Program{path: path, Limits: limits}
+		built.programs[input.Name] = &Program{path: path, Limits: lines(os.Getenv(LimitsVariable))}
 		return built.programs[input.Name], nil
 	}
 	parts, err := input.resolve(ctx)
@@ -201,7 +202,8 @@ func (p *Program) build(ctx context.Context, all parts, work string, progress io
 	if err != nil {
 		return fmt.Errorf("identify the source: %w", err)
 	}
-	if p.hasStamp(stamp) {
+	if notes, current := p.readStamp(stamp); current {
+		p.Limits = append(p.Limits, notes...)
 		return nil
 	}
 	began := time.Now()
@@ -214,22 +216,42 @@ func (p *Program) build(ctx context.Context, all parts, work string, progress io
 		return fmt.Errorf("write the workspace of the build: %w", err)
 	}
 	fresh := filepath.Join(work, "capsize.simulator")
-	err = hooks.Go(ctx, overlay.Command{
+	command := overlay.Command{
 		Dir: work, Progress: progress,
 		Env:  []string{"CGO_ENABLED=0", "GOFLAGS=-trimpath -buildvcs=false", "GOWORK=" + filepath.Join(work, "go.work")},
 		Args: slices.Concat([]string{"build", "-o", fresh}, p.compilerFlags(all.flags.linker), []string{main}),
-	})
+	}
+	notes, err := compileObserved(work, sources[len(sources)-1], func() error { return hooks.Go(ctx, command) })
 	if err != nil {
 		return errors.New(strings.ReplaceAll(err.Error(), rewrite.Prefix, ""))
 	}
+	p.Limits = append(p.Limits, notes...)
 	fmt.Fprintf(progress, "built in %s\n", time.Since(began).Round(time.Second/10))
 	if err := os.Rename(fresh, p.path); err != nil {
 		return fmt.Errorf("keep the simulator: %w", err)
 	}
-	if err := os.WriteFile(p.path+".stamp", []byte(stamp), 0o644); err != nil {
+	if err := os.WriteFile(p.path+".stamp", []byte(stamp+strings.Join(notes, "\n")), 0o644); err != nil {
 		return fmt.Errorf("note the source of the simulator: %w", err)
 	}
 	return nil
+}
+
+// compileObserved compiles the copies in a directory with hooks in the Raft libraries of the nodes. If that fails, as
+// it may for a fork of a library, it compiles them without. The notes name what stays unobserved.
+func compileObserved(dir string, node *rewrite.Program, compile func() error) (notes []string, err error) {
+	notes, undo, err := libraries.Hook(dir, node.VersionOf)
+	if err != nil {
+		return nil, err
+	}
+	err = compile()
+	if err == nil || undo == nil {
+		return notes, err
+	}
+	if err := undo(); err != nil {
+		return nil, err
+	}
+	notes = append(notes, "Raft's invariants are not observed, because Capsize's hooks do not compile in the library")
+	return notes, compile()
 }
 
 // load lists the packages of each program, and notes what the build leaves out of them.
@@ -291,10 +313,15 @@ func blameOlderGo(err error, toolchain string) error {
 		err, own, toolchain)
 }
 
-func (p *Program) hasStamp(stamp string) bool {
+// readStamp reports whether the cache has the program of a stamp, and returns the notes of its build.
+func (p *Program) readStamp(stamp string) (notes []string, current bool) {
 	before, _ := os.ReadFile(p.path + ".stamp") // without it there is no program either
-	_, err := os.Stat(p.path)
-	return err == nil && string(before) == stamp
+	rest, same := strings.CutPrefix(string(before), stamp)
+	return lines(rest), same && files.Exists(p.path)
+}
+
+func lines(text string) []string {
+	return strings.FieldsFunc(text, func(r rune) bool { return r == '\n' })
 }
 
 // stampOf identifies the source of the programs, the toolchain, and the checker, which stands for Capsize's own source.

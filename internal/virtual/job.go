@@ -48,6 +48,7 @@ type Result struct {
 	Notes         []string      // for the readers of the report
 	Stacks        string        // of the nodes' goroutines, if a node did not answer its final reads
 	Virtual       time.Duration // that the run took
+	Observed      bool          // the traces of the nodes are those of hooks in their Raft library
 	Last          bool          // the simulator exits after this job
 
 	// Code is what the nodes have run of the program's own packages. A simulator sends the functions only once.

@@ -66,6 +66,14 @@ func (l *Inferred) ReadLine(can *systems.Capabilities, node, line string, old bo
 	}
 }
 
+// Elected records an election that a hook in the node's Raft library has seen. It counts like a line of the log.
+func (l *Inferred) Elected(node string, term uint64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.logged = true
+	l.set(node, term)
+}
+
 // readGroup is ReadLine for a line with a group. Few systems log the end of a leadership, so that of the former leader
 // ends with the election. The caller holds l.mu.
 func (l *Inferred) readGroup(node string, record loglines.Record, leads, old bool) {

@@ -79,6 +79,9 @@ func (o *Observer) pass(e schedule.Event) {
 	}
 }
 
+// Elected tells the nemesis of a new leader that the adapter may not report.
+func (o *Observer) Elected(node string, term uint64) { o.inferred.Elected(node, term) }
+
 // WasUp reports whether a node has reported a status while it was up.
 func (o *Observer) WasUp(node string) bool {
 	o.mu.Lock()

@@ -72,6 +72,8 @@ type Program struct {
 	Real    string        `json:"real" mask:"-"`    // the command that runs the same test with real processes
 	Virtual time.Duration `json:"virtual"`          // the time that was simulated
 	Limits  []string      `json:"limits,omitempty"` // what the program did that is not simulated
+	// Observed: the nodes wrote no traces themselves, but hooks in their Raft library did.
+	Observed bool `json:"observed,omitempty"`
 	// RealCluster is the cluster in Real. Runs of earlier releases do not have it.
 	RealCluster string `json:"realCluster,omitempty"`
 }

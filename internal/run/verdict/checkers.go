@@ -43,14 +43,16 @@ func Checkers(run *rundir.Run, o Options) []checkers.Checker {
 			all = append(all, more...)
 		}
 	}
+	observed := facts.Program != nil && facts.Program.Observed
 	add(true, &checkers.Leaders{
 		LogLine: o.LeaderLine, RoleLine: o.RoleLine, Groups: facts.Groups, NotReported: facts.LeaderUnreported,
+		IgnoreTraces: observed && !facts.LeaderUnreported,
 	})
 	add(o.VoteLine != nil, &checkers.Votes{Line: o.VoteLine, AfterSync: facts.VoteLineAfterSync, Groups: facts.Groups})
 	add(o.ApplyLine != nil, &checkers.AppliedEntries{Line: o.ApplyLine, Groups: facts.Groups})
 	add(true,
 		&checkers.Invariants{
-			AppliedTerms: o.AppliedTerms,
+			AppliedTerms: o.AppliedTerms, Observed: observed,
 			// The nodes of a program have clocks of their own, and many of their events have the same time.
 			OneClock: facts.Virtual && facts.Program == nil, Evidence: o.Invariants,
 			SharedClock: facts.SharedClock && !facts.Ended.IsZero(),

@@ -190,6 +190,7 @@ func (t *test) start(name string, process clusters.Process) {
 		t.system.Can.Starting(name)
 	}
 	n.env = slices.Concat(os.Environ(), []string{"PWD=" + dir}, process.Env)
+	t.recording.ProcessStarts(name)
 	n.host.Start(kernel.Command{
 		Args: process.Argv, Env: n.env, Dir: dir,
 		Variables: t.variables, Main: t.main,

@@ -20,6 +20,9 @@ func (t *test) save() error {
 			problems = append(problems, fmt.Errorf("save the files of %s: %w", name, err))
 		}
 	}
+	if err := t.saveObserved(); err != nil {
+		problems = append(problems, fmt.Errorf("save what the Raft library has done: %w", err))
+	}
 	if err := files.Replace(t.History, 0o644, t.writeHistory); err != nil {
 		problems = append(problems, fmt.Errorf("save the history: %w", err))
 	}

@@ -23,6 +23,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/run/phases"
 	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/internal/virtual/kernel"
+	"github.com/capsize-raft/capsize/internal/virtual/observed"
 	"github.com/capsize-raft/capsize/internal/virtual/rewrite"
 	"github.com/capsize-raft/capsize/nemesis/membership"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
@@ -47,6 +48,7 @@ type test struct {
 	history   *phases.Memory
 	nemesis   *phases.Simulated
 	phases    *phases.Run
+	recording *observed.Recording     // nil if the Raft libraries are not observed
 	abort     context.CancelCauseFunc // ends the start of the cluster
 	processes *processes
 	members   *membership.Members
@@ -132,6 +134,7 @@ func (t *test) describe() (*virtual.System, error) {
 func (t *test) run() error {
 	t.origin = time.Now().Round(0) // each process has a monotonic clock of its own
 	t.phases = t.newPhases()
+	t.observeLibraries()
 	host, err := t.network.NewHost(clusters.Client, filepath.Join(t.Scratch, clusters.Client), "", t.Pace.Seed)
 	if err != nil {
 		return err

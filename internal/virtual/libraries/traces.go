@@ -1,0 +1,144 @@
+package libraries
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/capsize-raft/capsize/checkers/invariants"
+	"github.com/capsize-raft/capsize/internal/virtual/observed"
+)
+
+// Circumstances are what the harness has done to the cluster. Times are those of records, and 0 means never.
+type Circumstances struct {
+	// Breached is when a fault has first broken an assumption of Raft, or has begun another history.
+	Breached int64
+	// Rejoined is when a fault has first let a node join again without its data.
+	Rejoined int64
+	// Durable is true if the system claims that a node keeps its data when its process ends.
+	Durable bool
+}
+
+// Traces returns the events of each node, or nothing if no leader was elected.
+//
+// If the records show something that one correct Raft group may also cause, such as a member that begins anew, all
+// traces end before it, and ended says why. They are then the complete traces of a shorter run.
+func Traces(records []observed.Record, c Circumstances) (traces map[string][]invariants.Event, ended error) {
+	first := slices.IndexFunc(records, func(r observed.Record) bool { return r.Kind == observed.Elected })
+	if first < 0 {
+		return nil, nil
+	}
+	g := &group{
+		Circumstances: c, initial: records[first].At, entries: make(map[observed.Position]entry),
+		members: make(map[uint64]*member), traces: make(map[string][]invariants.Event),
+	}
+	for i := 0; i < len(records) && ended == nil; i++ {
+		ended = g.add(&records[i])
+	}
+	switch {
+	case len(g.leaders) == 0:
+		return nil, ended
+	case !g.isConnected():
+		return nil, errSeveralGroups
+	}
+	return g.traces, ended
+}
+
+var (
+	errBreached      = errors.New("a fault has replaced or damaged durable data")
+	errSeveralGroups = errors.New("the nodes seem to form several Raft groups")
+	errVolatile      = errors.New("a node has restarted, and the system names no directory with durable data")
+	errRejoined      = errors.New("a node has joined again under the ID that it had before")
+	errUnknownEntry  = errors.New("a log has an entry that no leader has appended, as after a restore")
+	errTwoEntries    = errors.New("two entries have the same index and term")
+)
+
+// group has what all members have in common.
+//
+// A library reports only positions, which is enough, because each entry was appended by a leader after an entry that is
+// known. So a member's log is kept whole, and a snapshot counts as the entries that it replaces.
+type group struct {
+	Circumstances
+	// initial is the end of the first leader's log. The program has made the entries up to it, maybe differently on each
+	// node, so every member counts as having a snapshot of them.
+	initial observed.Position
+	entries map[observed.Position]entry
+	members map[uint64]*member // by ID
+	leaders []*member
+	traces  map[string][]invariants.Event
+}
+
+// entry is an entry that a leader has appended.
+type entry struct {
+	previousTerm uint64
+	digest       uint64
+}
+
+// initialDigest stands for the content of the initial entries.
+const initialDigest = 1
+
+// memberOf returns the member with an ID.
+func (g *group) memberOf(id uint64) *member {
+	if g.members[id] == nil {
+		g.members[id] = &member{group: g, number: len(g.members) + 1}
+	}
+	return g.members[id]
+}
+
+func (g *group) add(r *observed.Record) error {
+	if g.Breached != 0 && r.Time >= g.Breached {
+		return errBreached
+	}
+	m := g.memberOf(r.Member.ID)
+	m.now = r.Time
+	switch r.Kind {
+	case observed.Started:
+		return m.start(r.Member)
+	case observed.Elected:
+		return m.lead(r.Term, r.At)
+	case observed.Appended:
+		return m.append(r.At, r.Digest)
+	case observed.Committed:
+		m.commitAsLeader(r.At.Index)
+	case observed.Adopts:
+		return m.adopt(r.At)
+	case observed.Voted:
+		m.vote(r)
+	case observed.Acknowledged:
+		return m.acknowledge(r)
+	case observed.Applied:
+		return m.apply(r.At, r.Digest)
+	}
+	return nil
+}
+
+// isConnected reports whether replies link all leaders with each other. Otherwise they may lead different groups.
+func (g *group) isConnected() bool {
+	other := func(m *member) bool { return m.representative() != g.leaders[0].representative() }
+	return !slices.ContainsFunc(g.leaders, other)
+}
+
+// representative returns the same member for all that replies link with each other.
+func (m *member) representative() *member {
+	for m.linkedTo != nil {
+		m = m.linkedTo
+	}
+	return m
+}
+
+func (m *member) link(other *member) {
+	if own, others := m.representative(), other.representative(); own != others {
+		own.linkedTo = others
+	}
+}
+
+// name returns the name of the member in a trace.
+func (m *member) name() string { return fmt.Sprintf("%s#%d", m.node, m.number) }
+
+// contains reports whether the log that ends at one position has the entry at another.
+func (g *group) contains(end, at observed.Position) bool {
+	for end.Index > max(at.Index, g.initial.Index) {
+		end = observed.Position{Index: end.Index - 1, Term: g.entries[end].previousTerm}
+	}
+	return end == at || at.Index <= g.initial.Index
+}

@@ -1,0 +1,236 @@
+// Package observed records what the Raft libraries in a simulated program do.
+//
+// The hooks that package libraries adds to a library call [Start] for each instance, and then the methods of its
+// [Member]. The simulator collects these calls in a [Recording], in the order in which they happened on all nodes.
+//
+// Every library imports this package, so it imports as little as it can: a change here makes Go compile all that
+// depends on the library again.
+package observed
+
+import (
+	"hash/crc64"
+	"os"
+	"sync"
+	"time"
+
+	"github.com/capsize-raft/capsize/internal/base/hooks"
+)
+
+// Position identifies an entry, and with it the whole log up to that entry (Raft paper 5.3).
+type Position struct{ Index, Term uint64 }
+
+// Kind says which method has made a [Record].
+type Kind uint8
+
+// The kinds of records.
+const (
+	Started Kind = iota
+	Elected
+	Appended
+	Committed
+	Adopts
+	Voted
+	Acknowledged
+	Applied
+)
+
+// Record is one call of a hook. Its kind decides which fields it has.
+type Record struct {
+	Kind   Kind
+	Time   int64 // Unix nanoseconds of the simulation, whatever the node's clock says
+	Member *Member
+	Term   uint64
+	At     Position
+	Digest uint64 // of an entry, or of the candidate as the library stores it
+	To     uint64 // the member that gets a vote or an acknowledgement
+	Sent   bool   // the vote or acknowledgement is known to have left the library and its storage
+}
+
+// Member is one instance of a library, from its start to the end of its process.
+type Member struct {
+	Node string
+	State
+
+	recording *Recording
+	commit    uint64 // the last index of Committed
+}
+
+// State is what an instance has read from its storage.
+type State struct {
+	ID             uint64
+	Term           uint64
+	VoteTerm, Vote uint64 // Vote is like the Digest of a vote
+	Last, Snapshot Position
+	LastApplied    uint64
+}
+
+// Recording has the records of one test.
+type Recording struct {
+	// Records may be read when no node runs any more.
+	Records []Record
+	// Ended says why later calls were not recorded. It is empty if all were.
+	Ended string
+
+	elected func(node string, term uint64)
+
+	mu        sync.Mutex     // is never held while time passes
+	instances map[string]int // by node, in its present process
+	queued    map[reply]int  // the index of the latest record of each reply that nobody has received
+	hasLeader bool
+}
+
+// reply is a vote, whose index is 0, or an acknowledgement.
+type reply struct{ from, to, term, index uint64 }
+
+// maxRecords bounds the memory of a recording to about 130 MB.
+const maxRecords = 2_000_000
+
+// current is the recording of the test that runs. A simulator runs one test at a time.
+var current *Recording
+
+// Begin begins the recording of a test. elected is called for each new leader, outside of its process.
+func Begin(elected func(node string, term uint64)) *Recording {
+	current = &Recording{elected: elected, instances: make(map[string]int), queued: make(map[reply]int)}
+	return current
+}
+
+// End ends the recording of a test, so that [Start] returns nil.
+func End() { current = nil }
+
+// ProcessStarts must be called before each process of a node. r may be nil.
+func (r *Recording) ProcessStarts(node string) {
+	if r != nil {
+		r.locked(func() { r.instances[node] = 0 })
+	}
+}
+
+// locked calls do with the lock, outside of the caller's process, which therefore cannot be killed meanwhile.
+func (r *Recording) locked(do func()) {
+	defer hooks.Leave().Enter()
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	do()
+}
+
+// Start records that the caller has started an instance. It returns nil if that is not observed.
+func Start(state State) *Member {
+	r := current
+	if r == nil {
+		return nil
+	}
+	node, _ := os.Hostname() // the simulated kernel always answers
+	var isNode bool
+	r.locked(func() {
+		_, isNode = r.instances[node]
+		if !isNode {
+			return
+		}
+		r.instances[node]++
+		if r.instances[node] > 1 {
+			r.end("a process has started the Raft library twice, as for several Raft groups")
+		}
+	})
+	if !isNode {
+		return nil
+	}
+	m := &Member{Node: node, State: state, recording: r}
+	m.add(Record{Kind: Started})
+	return m
+}
+
+// end ends the recording, unless it has ended before. The caller holds the lock.
+func (r *Recording) end(why string) {
+	if r.Ended == "" {
+		r.Ended = why
+	}
+}
+
+// Unreadable records that the caller could not read the state of an instance.
+func Unreadable() {
+	if r := current; r != nil {
+		r.locked(func() { r.end("the stored vote of a node could not be read") })
+	}
+}
+
+func (m *Member) add(record Record) {
+	r := m.recording
+	r.locked(func() {
+		if len(r.Records) == maxRecords {
+			r.end("the test is too long")
+		}
+		if r.Ended != "" {
+			return
+		}
+		record.Member = m
+		record.Time = time.Now().UnixNano()
+		if (record.Kind == Voted || record.Kind == Acknowledged) && !record.Sent {
+			r.queued[reply{m.ID, record.To, record.Term, record.At.Index}] = len(r.Records)
+		}
+		r.Records = append(r.Records, record)
+	})
+}
+
+// Elected records that the member leads a term. last is the end of its log before its own first entry.
+func (m *Member) Elected(term uint64, last Position) {
+	m.add(Record{Kind: Elected, Term: term, At: last})
+	r := m.recording
+	var oneGroup bool
+	r.locked(func() {
+		r.hasLeader = r.hasLeader || r.Ended == ""
+		oneGroup = r.hasLeader // a later instance is probably a restart within the process
+	})
+	if oneGroup {
+		defer hooks.Leave().Enter()
+		r.elected(m.Node, term)
+	}
+}
+
+// Appended records an entry of a leader, before that stores or sends it.
+func (m *Member) Appended(at Position, data []byte) {
+	m.add(Record{Kind: Appended, At: at, Digest: Digest(data)})
+}
+
+// Committed records the commit index of a leader.
+func (m *Member) Committed(index uint64) {
+	if index > m.commit {
+		m.commit = index
+		m.add(Record{Kind: Committed, At: Position{Index: index}})
+	}
+}
+
+// Adopts records that a follower is about to discard whatever conflicts with an entry of its leader.
+func (m *Member) Adopts(at Position) { m.add(Record{Kind: Adopts, At: at}) }
+
+// Voted records a granted vote. stored identifies the candidate as [State].Vote does. If the vote is only queued, so
+// that the program can still make it durable, sent is false, and the vote counts when its receiver calls Received.
+func (m *Member) Voted(term, to, stored uint64, sent bool) {
+	m.add(Record{Kind: Voted, Term: term, To: to, Digest: stored, Sent: sent})
+}
+
+// Acknowledged records that the member has the log up to an entry. A leader acknowledges its entries to itself. sent is
+// as for a vote.
+func (m *Member) Acknowledged(term, to uint64, at Position, sent bool) {
+	m.add(Record{Kind: Acknowledged, Term: term, To: to, At: at, Sent: sent})
+}
+
+// Received records that a vote, whose index is 0, or an acknowledgement has arrived.
+func (m *Member) Received(from, term, index uint64) {
+	r := m.recording
+	r.locked(func() {
+		key := reply{from, m.ID, term, index}
+		if at, queued := r.queued[key]; queued {
+			r.Records[at].Sent = true
+			delete(r.queued, key)
+		}
+	})
+}
+
+// Applied records that the library passes a committed entry to the state machine.
+func (m *Member) Applied(at Position, data []byte) {
+	m.add(Record{Kind: Applied, At: at, Digest: Digest(data)})
+}
+
+var table = crc64.MakeTable(crc64.ECMA)
+
+// Digest returns a number that identifies data. It is not 0.
+func Digest(data []byte) uint64 { return crc64.Checksum(data, table) | 1<<63 }

@@ -1,0 +1,102 @@
+//go:build linux
+
+package simulator
+
+import (
+	"bufio"
+	"encoding/json"
+	"errors"
+	"io"
+	"maps"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/capsize-raft/capsize/checkers/invariants"
+	"github.com/capsize-raft/capsize/internal/base/files"
+	"github.com/capsize-raft/capsize/internal/virtual/libraries"
+	"github.com/capsize-raft/capsize/internal/virtual/observed"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
+)
+
+const traceFile = "trace.jsonl"
+
+// observeLibraries begins to record what the Raft libraries of the nodes do, unless the nodes write traces themselves
+// or have several groups.
+func (t *test) observeLibraries() {
+	if artifacts := t.system.Can.Artifacts; artifacts != nil {
+		isTrace := func(name string) bool { return strings.HasPrefix(name, traceFile) }
+		if slices.ContainsFunc(slices.Collect(maps.Values(artifacts(t.Nodes[0]))), isTrace) {
+			return
+		}
+	}
+	if max(t.system.Can.Groups, len(t.described.Groups.Names)) <= 1 {
+		t.recording = observed.Begin(t.phases.Observer.Elected)
+	}
+}
+
+// saveObserved writes the traces that the records of the libraries give.
+func (t *test) saveObserved() error {
+	observed.End()
+	if t.recording == nil {
+		return nil
+	}
+	traces, ended := libraries.Traces(t.recording.Records, t.circumstances())
+	if ended == nil && t.recording.Ended != "" {
+		ended = errors.New(t.recording.Ended)
+	}
+	switch {
+	case ended != nil && traces == nil:
+		t.note("Raft's invariants were not observed in the library, because %v", ended)
+	case ended != nil:
+		t.note("Raft's invariants were observed in the library only for a part of the test, because %v", ended)
+	}
+	t.result.Observed = traces != nil
+	for node, events := range traces {
+		write := func(file io.Writer) error { return writeTrace(file, events) }
+		if err := files.Replace(filepath.Join(t.NodeDir[node], traceFile), 0o644, write); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// circumstances returns what the faults in the history have done to the data of the nodes.
+func (t *test) circumstances() libraries.Circumstances {
+	origin, _ := t.history.Origin() // without one there are no faults
+	earliest := func(known *int64, at time.Duration) {
+		if now := t.origin.Add(origin + at).UnixNano(); *known == 0 || now < *known {
+			*known = now
+		}
+	}
+	c := libraries.Circumstances{Durable: t.described.Data != ""}
+	events := t.history.Events()
+	for _, breach := range schedule.Breaches(events) {
+		earliest(&c.Breached, breach.At)
+	}
+	for i := range events {
+		if events[i].Fault == nil {
+			continue
+		}
+		about := schedule.Planned{Fault: events[i].Fault.Name}.About()
+		if about.IsEmergency() {
+			earliest(&c.Breached, events[i].Time)
+		}
+		if about.Effect.Rejoins {
+			earliest(&c.Rejoined, events[i].Time)
+		}
+	}
+	return c
+}
+
+func writeTrace(file io.Writer, events []invariants.Event) error {
+	buffer := bufio.NewWriterSize(file, 1<<16)
+	lines := json.NewEncoder(buffer)
+	for i := range events {
+		if err := lines.Encode(&events[i]); err != nil {
+			return err
+		}
+	}
+	return buffer.Flush()
+}
