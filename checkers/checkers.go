@@ -52,7 +52,10 @@ type Run struct {
 	JoinErrors *regexp.Regexp
 	Damaged    map[string]Damage // the files that have changed since the end of the run, by path
 	HistoryCut bool              // the end of the history may be missing, and with it faults that explain a violation
-	Groups     int               // the number of Raft groups that the system has declared; 0: one, or unknown
+	// Known reports whether an exit or a log line is a finding that the user knows, and so no violation. It gets the
+	// kind "crash" with [ExitText], or what [LogLine.Finding] returns. Nil: none is.
+	Known  func(kind, text string) bool
+	Groups int // the number of Raft groups that the system has declared; 0: one, or unknown
 }
 
 // Limits bound the resources of a checker, and name the directory of its pictures.

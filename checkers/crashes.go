@@ -180,11 +180,12 @@ func (a startAbort) status() string {
 	return a.String()
 }
 
-// startAborts returns the first exit of each node before the first operation.
-func startAborts(events []histories.Event) map[string]startAbort {
+// startAborts returns the first exit of each node before the first operation that is no known finding.
+func startAborts(run *Run) map[string]startAbort {
+	events := run.History
 	aborts := make(map[string]startAbort)
 	for i := 0; i < len(events) && events[i].Process < 0; i++ {
-		if e := &events[i]; isExit(e) && aborts[e.Node].Exit == nil {
+		if e := &events[i]; isExit(e) && aborts[e.Node].Exit == nil && !run.isKnownExit(e.Exit) {
 			aborts[e.Node] = startAbort{e.Exit}
 		}
 	}

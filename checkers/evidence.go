@@ -158,6 +158,7 @@ type ProcessEnd struct {
 	Text    string          `json:"text"`              // the exit status, and the last lines of the log
 	Excused string          `json:"excused,omitempty"` // why it is no evidence against the system
 	Exit    *histories.Exit `json:"exit,omitempty"`    // nil: the process has no status, as in a simulation
+	Known   bool            `json:"known,omitempty"`   // it is excused as a known finding
 }
 
 // FaultsEvidence counts the faults that took effect and were healed.

@@ -27,10 +27,12 @@ func (*Exits) Name() string { return "exits" }
 func (x *Exits) Check(_ context.Context, run *Run) Result {
 	evidence := new(ExitsEvidence)
 	result := Result{Verdict: Valid, Summary: "no process crashed or exited by itself", Evidence: evidence}
-	allowed := 0
+	var allowed, familiar int
 	for _, exit := range judgeExits(run, excusesOf(run), x.NoSetup) {
 		evidence.Ends = append(evidence.Ends, exit.ProcessEnd)
-		if exit.verdict == Valid {
+		if exit.Known {
+			familiar++
+		} else if exit.verdict == Valid {
 			allowed++
 		}
 		if Worse(exit.verdict, result.Verdict) != result.Verdict {
@@ -42,6 +44,9 @@ func (x *Exits) Check(_ context.Context, run *Run) Result {
 	}
 	if allowed > 0 && result.Verdict == Valid {
 		result.Summary += fmt.Sprintf(" (except %d under a fault that allows it)", allowed)
+	}
+	if familiar > 0 && result.Verdict == Valid {
+		result.Summary += fmt.Sprintf(" (except %d with a known finding)", familiar)
 	}
 	return result
 }
@@ -73,6 +78,10 @@ func judgeExits(run *Run, list excuses, served bool) (exits []judgedExit) {
 			exit.verdict, exit.Excused = Valid, "a process may exit "+reason
 		case lost:
 			exit.Excused = loss.reason
+		case run.isKnownExit(e.Exit):
+			exit.verdict = Valid
+			exit.Excused = knownExcuse
+			exit.Known = true
 		case !served: // a failure of the setup, which the harness reports
 			exit.Excused = "the cluster was not ready yet"
 		case endedByMachine(e.Exit):

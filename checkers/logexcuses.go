@@ -13,19 +13,21 @@ import (
 // A line of a log has no reliable time. So the harness reads the logs while faults may end processes, and records when
 // each crash appeared (see [histories.CrashLogged]). Without that record, only the exits show when a crash happened.
 type logExcuses struct {
-	run     *Run
-	node    string
-	windows excuses
-	exits   []judgedExit
-	abort   startAbort  // zero: the process started
-	logged  [][2]moment // the earliest and the latest time of each recorded crash, in order
-	readTo  *moment     // all further crashes were logged after it; nil: unknown
+	run        *Run
+	node       string
+	windows    excuses
+	exits      []judgedExit
+	knownExits []judgedExit // those of them that are known findings, and have not excused a line yet
+	abort      startAbort   // zero: the process started
+	logged     [][2]moment  // the earliest and the latest time of each recorded crash, in order
+	readTo     *moment      // all further crashes were logged after it; nil: unknown
 }
 
 func newLogExcuses(run *Run, node string, list excuses, exits []judgedExit) *logExcuses {
-	x := &logExcuses{run: run, node: node, abort: startAborts(run.History)[node]}
+	x := &logExcuses{run: run, node: node, abort: startAborts(run)[node]}
 	x.windows = slices.DeleteFunc(slices.Clone(list), func(w excuse) bool { return w.node != node })
 	x.exits = slices.DeleteFunc(slices.Clone(exits), func(e judgedExit) bool { return e.Node != node })
+	x.knownExits = slices.DeleteFunc(slices.Clone(x.exits), func(e judgedExit) bool { return !e.Known })
 	for i := range run.History {
 		switch e := &run.History[i]; {
 		case e.Process != histories.Observer || e.Node != node:

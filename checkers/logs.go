@@ -41,6 +41,8 @@ type LogLine struct {
 	After   []string `json:"after,omitempty"`   // the lines that follow
 	Excused string   `json:"excused,omitempty"` // why a correct system may print it
 	Ended   string   `json:"ended,omitempty"`   // exit status, if the process exited before the cluster was ready
+	// Known is set if it is excused as a known finding, unless an exit has that mark for the same crash.
+	Known bool `json:"known,omitempty"`
 	// Undecided is set if the run does not show whether Excused applies.
 	Undecided bool `json:"undecided,omitempty"`
 }
@@ -83,6 +85,7 @@ func (l *Logs) read(ctx context.Context, e *LogsEvidence, x *logExcuses) error {
 	finish := func() {
 		if last != nil {
 			x.apply(last, lastCrash)
+			x.applyKnown(last)
 			e.add(*last)
 		}
 	}

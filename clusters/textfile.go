@@ -15,8 +15,8 @@ type TextFile struct {
 }
 
 // Update writes the file on this machine, and reports whether it did. A file stays as it is if it exists and is among
-// those of the previous start, because some programs rewrite their configuration. It is synced, so that no power failure
-// discards it.
+// those of the previous start, because some programs rewrite their configuration. It is synced, so that no power
+// failure discards it.
 func (f TextFile) Update(previous []TextFile) (written bool, err error) {
 	_, err = os.Stat(f.Path)
 	if err == nil && slices.Contains(previous, f) {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"io"
 
+	"github.com/capsize-raft/capsize/checkers/consistency"
 	"github.com/capsize-raft/capsize/harness/conform"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/mask"
@@ -48,7 +49,12 @@ func (r *run) conform(
 			return nemesis.Storage(ctx, d.Controller, node, process.Name)
 		}
 	}
+	model := r.plan.model()
+	if !consistency.Linearizable.Implies(model) || model == consistency.Linearizable { // none, or one of transactions
+		model = ""
+	}
 	findings, err := conform.Check(ctx, conform.Target{
+		Model:  model,
 		System: d.System, Cluster: d.Cluster, Serves: d.Phases.Serves, Status: status, Linked: d.Controller.Linked,
 		Limit:     r.plan.ReadyLimit,
 		Workloads: described, Deletes: r.plan.canDelete(), Groups: groups, Storage: storage, Emergency: d.TryEmergency,

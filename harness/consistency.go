@@ -1,6 +1,7 @@
 package harness
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 
@@ -8,15 +9,28 @@ import (
 	"github.com/capsize-raft/capsize/workloads"
 )
 
-// modelFor returns the name of the model for which a workload is checked: that of the plan, or else the first one of the
-// system file that the workload has. It is empty for the strictest.
+// checkModels rejects a misspelt model of a system file, also if the workload of this run would not need it.
+func checkModels(names []string) error {
+	for _, name := range names {
+		if _, err := consistency.Parse(cmp.Or(name, " ")); err != nil { // an empty name is no model here
+			return err
+		}
+	}
+	return nil
+}
+
+// modelFor returns the name of the model for which a workload is checked: that of the plan, or else the first one of
+// the system file that the workload has. It is empty for the strictest.
 func (p *Plan) modelFor(workload string) (string, error) {
 	spec, err := p.systemSpec()
 	if p.Consistency != "" || err != nil || len(spec.Consistency) == 0 {
 		return p.Consistency, nil // another check reports an error in the file
 	}
 	for _, name := range spec.Consistency {
-		model := consistency.Model(name)
+		model, err := consistency.Parse(name)
+		if err != nil {
+			return "", &UsageError{"system-file", p.SystemFile, err.Error()}
+		}
 		if model == consistency.Linearizable || model == consistency.StrictSerializable {
 			return "", nil
 		}

@@ -39,6 +39,10 @@ func TestEachWorkloadIsCheckedForTheFirstPromisedModelThatItHas(t *testing.T) {
 			t.Errorf("%+v: %q, %v", c, plan.model(), err)
 		}
 	}
+	misspelt := planWith("[regular, sequental]", "register", "")
+	if err := misspelt.Validate(); err == nil || !strings.Contains(err.Error(), "sequental") {
+		t.Errorf("a misspelt model: %v", err)
+	}
 	plan := planWith("eventual", "list-transactions", "")
 	if err := plan.Validate(); err == nil || !strings.Contains(err.Error(), "cannot be checked for eventual") {
 		t.Errorf("a workload without the model: %v", err)

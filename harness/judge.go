@@ -97,7 +97,7 @@ func (p *Plan) judgeOptions(dir Directory) (o verdict.Options, err error) {
 	o = verdict.Options{
 		Workload: workload.Checkers(limitsOf(p, dir)), Registered: registeredCheckers(p), QuorumServes: p.quorumServes(),
 		AppliedTerms: p.appliedTerms(), Documented: p.documentedErrors(), RecoveryLimit: p.RecoveryLimit, MinOK: p.MinOK,
-		Declared: p.declared(),
+		Declared: p.declared(), Known: p.knownFindings(), HasSystemFile: p.SystemFile != "",
 	}
 	o.LogPattern, o.LogIgnore, err = p.logPatterns()
 	return o, err

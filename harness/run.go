@@ -280,7 +280,7 @@ func (p *Plan) phasesPlan() phases.Plan {
 		OpTimeout: p.OpTimeout, MinFinalTimeout: minFinalTimeout, Backoff: clientloop.DefaultBackoff,
 		ReadyLimit: p.ReadyLimit, RecoveryLimit: p.RecoveryLimit, ServeWithin: p.quorumServes().Bound,
 		ProbeEachNode: p.ProbeEachNode, AppliedTerms: p.appliedTerms(),
-		NodeEnv: p.NodeEnv, LogPattern: p.LogPattern, LogIgnore: p.LogIgnore,
+		NodeEnv: p.NodeEnv, LogPattern: p.LogPattern, LogIgnore: p.LogIgnore, Known: p.knownFindings(),
 	}
 	if p.promisesEventual() {
 		plan.Convergence = consistency.Convergence

@@ -1,6 +1,7 @@
 package harness
 
 import (
+	"cmp"
 	"fmt"
 	"path/filepath"
 
@@ -15,7 +16,7 @@ func (p *Plan) validateSystemFile() error {
 	if err != nil {
 		return nil // there is none, or another check reports the error
 	}
-	if err := spec.Check(Workloads()); err != nil {
+	if err := cmp.Or(spec.Check(Workloads()), checkModels(spec.Consistency), p.checkKnownKinds()); err != nil {
 		return &UsageError{"system-file", p.SystemFile, err.Error()}
 	}
 	return nil
@@ -27,7 +28,14 @@ func (p *Plan) declared() verdict.Declared {
 	if err != nil {
 		return verdict.Declared{}
 	}
-	return verdict.Declared{Revisions: spec.HasRevisions(), Trace: spec.Trace != "", Swaps: spec.Swaps()}
+	declared := verdict.Declared{
+		Revisions: spec.HasRevisions(), Trace: spec.Trace != "", Swaps: spec.Swaps(), LeaderLine: spec.LeaderLine != "",
+	}
+	if spec.Status != nil {
+		declared.StatusLeader = spec.Status.Leader
+		declared.StatusTerm = spec.Status.Term
+	}
+	return declared
 }
 
 // validateCopy rejects the system file of a run that somebody has moved into another checkout, where it would still

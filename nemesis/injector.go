@@ -61,7 +61,7 @@ func newInjector(c Config, active func() []Planned) *Injector {
 	}
 	i.processes = processes.New(processes.Config{
 		Controller: c.Controller, Nodes: c.Nodes, Processes: c.Processes, Ready: c.Ready, ReadyLimit: c.ReadyLimit,
-		Command: i.command, ExcusedBy: i.excusedBy,
+		Command: i.command, ExcusedBy: i.excusedBy, HasKnownExit: c.HasKnownExit,
 		Removed: func(node string) bool { return i.members.WantedRemoved(node) },
 		Started: func(string) { i.members.NoteRestart() }, Ended: i.endLimits,
 	})

@@ -120,3 +120,9 @@ func (rollingRestart) Sustain(ctx context.Context, i *Injector, p Planned) ([]st
 func (rollingRestart) Heal(ctx context.Context, i *Injector, p Planned) (Proof, error) {
 	return i.restart(ctx, p)
 }
+
+// RestartAfterKnownExit starts the process of a node for which [Config].HasKnownExit is true, unless a step keeps it
+// down. It may be called at any time.
+func (n *Nemesis) RestartAfterKnownExit(ctx context.Context, node string) error {
+	return n.injector.processes.RestartAfterKnownExit(ctx, node)
+}

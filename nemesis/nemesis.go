@@ -72,8 +72,11 @@ type Config struct {
 	Releases Releases
 	// Failpoints returns the address of a node's failpoints, which it serves as gofail does. Nil: the system has none.
 	Failpoints func(node string) string
-	Log        Log
-	Say        func(format string, args ...any) // reports progress to a person; may be nil
+	// HasKnownExit reports whether the process of a node has exited with a known finding, and was not started since. A
+	// step that needs the process then starts it. Nil: no finding is known.
+	HasKnownExit func(node string) bool
+	Log          Log
+	Say          func(format string, args ...any) // reports progress to a person; may be nil
 }
 
 // Log is where the phases of faults are recorded; a [histories.Recorder] is one.

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/capsize-raft/capsize/internal/base/known"
 	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
@@ -44,6 +45,10 @@ type Exploration struct {
 	Notes       []string     `json:"notes,omitempty"`
 	Advice      []string     `json:"advice,omitempty"`  // what the user could add to search deeper
 	LeftOut     []string     `json:"leftOut,omitempty"` // the kinds of tests that the search has avoided
+	// Known has each known finding of the system file with the number of its tests, and KnownTests counts the tests that
+	// have met any.
+	Known      []known.Count `json:"known,omitempty"`
+	KnownTests int           `json:"knownTests,omitempty"`
 	// Named has the faults that the user has named, and whether each took effect.
 	Named    map[string]bool `json:"named,omitempty"`
 	Obstacle Obstacle        `json:"obstacle,omitzero"`
@@ -94,6 +99,7 @@ type Failure struct {
 	Repeated string        `json:"repeated,omitempty"`      // how the repetitions went; empty: there were none
 	Before   string        `json:"before,omitempty"`        // size of the first test; empty: it did not fail again
 	Shrunk   string        `json:"shrunk,omitempty"`        // size of the smallest test
+	Hint     string        `json:"hint,omitempty"`          // how to go past it; it has several lines
 	Run      *Run          `json:"-" mask:"-"`
 }
 
@@ -187,6 +193,7 @@ func (e *Exploration) covered() []Field {
 		}...)
 	}
 	fields = append(fields, c.codeFields()...)
+	fields = append(fields, e.knownFields()...)
 	for _, u := range e.Undecided {
 		fields = append(fields, Field{"unknown", fmt.Sprintf("%s (%s): %s\n%s", plural(u.Tests, "test"), u.Reason,
 			short(oneLine(u.Example), 300), u.Report)})
@@ -271,6 +278,7 @@ func (e *Exploration) WriteText(w io.Writer, colour bool) error {
 		}
 		items(slices.Concat([]Field{{"what", f.Headline}}, conditions, f.details()))
 		items([]Field{{"report", f.Report}, {"rerun", f.Command}})
+		t.hint(f.Hint)
 	}
 	t.line("")
 	t.item("page", e.Page())

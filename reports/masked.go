@@ -31,6 +31,7 @@ func (r *Run) masked() *Run {
 	shown.Plan = secrets.Rewrite(r.Plan, hide)
 	shown.Release = hide(r.Release)
 	shown.Headline = hide(r.Headline)
+	shown.Hint = hide(r.Hint)
 	if shown.Title == "" {
 		shown.Title, _ = TitleOf(r)
 	}

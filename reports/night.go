@@ -182,7 +182,7 @@ func (t *NightTest) since() string {
 
 // Headline summarizes the nightly run in one sentence.
 func (n *Night) Headline() string {
-	red, fresh := 0, 0
+	var red, fresh, withKnown int
 	count := make(map[Outcome]int)
 	for i := range n.Tests {
 		t := &n.Tests[i]
@@ -190,6 +190,9 @@ func (n *Night) Headline() string {
 			continue
 		}
 		count[t.Outcome]++
+		if t.Run != nil && t.Run.HasKnown {
+			withKnown++
+		}
 		if t.Red() {
 			red++
 			if t.New() {
@@ -208,6 +211,9 @@ func (n *Night) Headline() string {
 		parts = append(parts, "No test passed")
 	default:
 		parts = append(parts, plural(ran-count[Unknown], "test")+" passed")
+	}
+	if withKnown > 0 {
+		parts = append(parts, fmt.Sprintf("%d with known findings", withKnown))
 	}
 	if c := count[Unknown]; c > 0 {
 		parts = append(parts, fmt.Sprintf("%d undecided", c))

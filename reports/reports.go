@@ -43,6 +43,8 @@ type Run struct {
 	Harness     []string    // what failed in the harness itself
 	Notes       []string    // warnings for the reader
 	Conditions  []Condition // of the plan, without which shrinking has tried the test
+	Hint        string      // how to go past the violation; it has several lines
+	HasKnown    bool        // the run has met a known finding of its system file
 	Results     []checkers.Result
 	Limits      checkers.Limits // of the checkers
 	History     []histories.Event

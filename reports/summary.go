@@ -39,6 +39,7 @@ func WriteSummary(w io.Writer, r *Run) error {
 	}
 	writeList(&b, lists.Map(r.Harness, func(problem string) Field { return Field{"harness", problem} }), 500)
 	writeList(&b, lists.Map(r.furtherNotes(), func(note string) Field { return Field{"note", note} }), 500)
+	writeHint(&b, r.Hint)
 	if r.wall(0) != "" {
 		fmt.Fprintf(&b, "\nTimes begin at %s.\n", codeSpan(r.zero().Format("2006-01-02 ")+r.wall(0)))
 	}

@@ -70,6 +70,7 @@ func WriteText(w io.Writer, r *Run, colour bool) error {
 	if groups := r.groupsInWords(); groups != "" {
 		t.item("groups", groups)
 	}
+	t.hint(r.Hint)
 	if r.Seed != 0 {
 		t.item("seed", fmt.Sprint(r.Seed))
 	}

@@ -117,3 +117,34 @@ func TestAnOrdinaryServerGetsWhatItNeeds(t *testing.T) {
 		})
 	}
 }
+
+func TestARunGoesPastTheFindingThatItsHintAdds(t *testing.T) {
+	testenv.Slow(t)
+	for _, cluster := range []string{"local", virtual.Cluster} {
+		t.Run(cluster, func(t *testing.T) {
+			s := newStrictServer(t, cluster)
+			runWith := func(file, bugs string) *harness.Judgement {
+				plan := s.plan(t, file, bugs)
+				plan.Nodes = 1
+				plan.MinOK = 1
+				j, _ := run(t, plan)
+				return j
+			}
+			first := runWith(s.file, "once")
+			_, entry, _ := strings.Cut(first.Hint, "\n")
+			if first.Kind != "crash" || !strings.HasPrefix(entry, "known:") {
+				t.Fatalf("%s: %s\n%s", first.Verdict, first.Headline, first.Hint)
+			}
+			past := runWith(s.file+entry, "once")
+			if past.Status != harness.StatusValid || past.Headline != "No new violation, but 1 known finding (crash)." {
+				t.Errorf("with %s the run is %s: %s", entry, past.Verdict, past.Headline)
+			}
+			if cluster != virtual.Cluster { // a busy machine may not reach the second crash
+				return
+			}
+			if second := runWith(s.file+entry, "two"); !strings.Contains(second.Headline, "the index is corrupt") {
+				t.Errorf("with a second bug the run is %s: %s", second.Verdict, second.Headline)
+			}
+		})
+	}
+}

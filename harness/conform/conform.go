@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/capsize-raft/capsize/checkers/consistency"
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/nemesis/agent"
@@ -38,6 +39,8 @@ type Target struct {
 	Workloads []workloads.Workload
 	// Deletes is true if the clients delete keys.
 	Deletes bool
+	// Model is the consistency model of the reads, if the system promises less than linearizability.
+	Model consistency.Model
 	// Groups are the Raft groups that the adapter declares.
 	Groups systems.Groups
 	// Log calls each with the lines of a node's log, as far as they can be read. Nil: there are no logs.
@@ -56,7 +59,7 @@ type Outcome string
 const (
 	Kept     Outcome = "kept"
 	Broken   Outcome = "broken"
-	Untested Outcome = "untested" // the system or its client does not have the feature
+	Untested Outcome = "untested" // the system or its client does not have the feature, or the test needs a broken one
 	Warning  Outcome = "warning"  // it appears to be broken, but that is not proven
 )
 
@@ -77,7 +80,7 @@ type guarantee struct {
 // withoutFaults and withFaults are tested in this order, with the workloads between them. The latter wait until all
 // nodes serve requests again.
 var withoutFaults = []guarantee{
-	{"reads-see-writes", "after a node has acknowledged a write, every node returns its value", readsSeeWrites},
+	{readsGuarantee, "after a node has acknowledged a write, every node returns its value", readsSeeWrites},
 	{"links-are-used", "nodes connect to each other through links, on which faults are injected", linksAreUsed},
 	{"nothing-is-nil", "a read of a key that was never written returns no value and no error", nothingIsNil},
 	{
@@ -92,6 +95,8 @@ var withoutFaults = []guarantee{
 
 var withFaults = []guarantee{
 	{"time-out-is-unknown", "an operation returns at its deadline, and a write is then indeterminate", timeoutIsUnknown},
+	{"restart", "a killed node serves requests after a restart", restart},
+	{"data-stays", "acknowledged writes survive a kill and restart of all nodes", dataStays},
 	{
 		"refused-is-fail", "a request that could not be sent, because the node is down, is a definite failure", refusedIsFail,
 	},
@@ -102,8 +107,6 @@ var withFaults = []guarantee{
 	{"paused-leader", "a definite failure has no effect, also when the leader is paused", failAfterPause},
 	{"isolated-leader", "a definite failure has no effect, also when the leader is isolated", failAfterIsolation},
 	{"new-leader", "after the leader is killed, another node reports that it leads", newLeader},
-	{"restart", "a killed node serves requests after a restart", restart},
-	{"data-stays", "acknowledged writes survive a kill and restart of all nodes", dataStays},
 	{"data-is-reached", "a node keeps its state in the directory that disk faults reach", dataIsReached},
 	{"orderly-end", "a node exits within 5 s of SIGTERM", orderlyEnd},
 	{"groups-are-declared", "the adapter describes every Raft group of a node", groupsAreDeclared},
@@ -122,8 +125,12 @@ func Check(ctx context.Context, target Target, report func(Finding)) ([]Finding,
 	for _, w := range target.Workloads {
 		all = append(all, ofWorkload(w))
 	}
-	for _, g := range slices.Concat(all, withFaults, emergenciesOf(&target)) {
-		outcome, seen := g.test(ctx, b)
+	all = append(all, withFaults...)
+	if systems.CapabilitiesOf(target.System).Ready != nil {
+		all = append(all, ofReadiness)
+	}
+	for _, g := range append(all, emergenciesOf(&target)...) {
+		outcome, seen := b.test(ctx, g, findings)
 		if err := ctx.Err(); err != nil {
 			return findings, err
 		}
@@ -146,6 +153,9 @@ type bench struct {
 	relays *relays
 	keys   int
 	values int64
+
+	isSilent bool   // a node did not serve when all were last waited for
+	outage   string // the guarantee whose test has left the cluster so; empty: none
 }
 
 func (b *bench) key() string {
@@ -206,13 +216,15 @@ func retry(ctx context.Context, test func() (Outcome, string, error)) (Outcome, 
 
 // waitReady waits until all nodes serve requests again.
 func (b *bench) waitReady(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, b.Limit)
+	limited, cancel := context.WithTimeout(ctx, b.Limit)
 	defer cancel()
 	for _, node := range b.Cluster.Nodes() {
-		if err := b.Serves(ctx, node); err != nil {
-			return err
+		if err := b.Serves(limited, node); err != nil {
+			b.isSilent = true
+			return fmt.Errorf("%w%s", err, b.lastWords(ctx, node))
 		}
 	}
+	b.isSilent = false
 	return nil
 }
 

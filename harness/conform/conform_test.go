@@ -277,8 +277,13 @@ func check(t *testing.T, bug string) map[string]Finding {
 		t.Fatal("the file describes a status, and the system reports none")
 	}
 	system := &adapter{described, bug, s}
+	start := s.start
+	if bug == "stays locked" {
+		start = func(context.Context, string) error { return nil }
+		defer func() { _ = s.start(t.Context(), "n1") }() // the store is closed with all its nodes
+	}
 	findings, err := Check(context.Background(), Target{
-		System: system, Cluster: s, Signal: s.signal, Start: s.start, Block: s.block, Limit: 5 * time.Second,
+		System: system, Cluster: s, Signal: s.signal, Start: start, Block: s.block, Limit: 5 * time.Second,
 		Linked: func(context.Context) (bool, error) { return bug != "goes around its links", nil },
 		Status: func(ctx context.Context, node string) (histories.Status, error) { return status(ctx, s, node) },
 		Serves: func(ctx context.Context, node string) error {
@@ -310,16 +315,17 @@ func TestEachBugBreaksItsGuarantee(t *testing.T) {
 		"(asks first)":                      {"", ""}, // these three are right
 		"(loses an answer)":                 {"", ""},
 		"(keeps its connection)":            {"", ""},
-		"own memory":                        {"reads-see-writes fail-is-final", "n1 acknowledged 7000001, but then n2 returned null"},
+		"own memory":                        {"reads-see-writes", "n1 acknowledged 7000001, but then n2 returned null"},
 		"swaps anything":                    {"compare-and-swap", "a swap that expected 70000"},
-		"two leaders":                       {"leader-and-term new-leader", "n1 and n2 both report that they lead"},
+		"two leaders":                       {"leader-and-term", "n1 and n2 both report that they lead"},
 		"sends again":                       {"one-request time-out-is-unknown", "Disable retries"},
 		"calls everything a failure":        {"one-request time-out-is-unknown", "the client reports a definite failure"},
 		"calls nothing a failure":           {"refused-is-fail", "reports an indeterminate result"},
 		"calls a lost leadership a failure": {"paused-leader isolated-leader", "took effect, but the client reported a definite failure: no answer rule matches: 503"},
 		"ignores its deadline":              {"time-out-is-unknown", "must respect its context"},
 		"goes around its links":             {"links-are-used", "addresses of .Dial"},
-		"forgets":                           {"data-stays fail-is-final", "store their data on disk"},
+		"forgets":                           {"data-stays", "store their data on disk"},
+		"stays locked":                      {"restart", "after a restart of n1 the cluster does not serve"},
 	} {
 		t.Run(strings.ReplaceAll(bug, " ", "-"), func(t *testing.T) {
 			t.Parallel()

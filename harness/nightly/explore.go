@@ -83,6 +83,7 @@ func (j *job) explore(ctx context.Context, t Test) (r result) {
 		r.run.Headline, r.run.Title = found.Failures[0].Headline, found.Failures[0].Title
 	}
 	r.run.Verdict = found.Verdict
+	r.run.HasKnown = found.KnownTests > 0
 	switch {
 	case t.Expect != reports.ExpectValid && r.outcome == reports.Invalid:
 		r.outcome = reports.Foreseen

@@ -99,6 +99,7 @@ type Deployment struct {
 	watchers  *clock.Group              // read the logs during the test
 	nodeCheck atomic.Pointer[nodeCheck] // nil until the clients begin
 
+	knownExits    knownExits
 	unexcused     atomic.Bool   // a process has failed, and no fault excuses that
 	readsTimedOut atomic.Bool   // a node did not answer all final reads
 	died          chan nodeExit // unexpected exits while the nodes start
@@ -179,6 +180,10 @@ func (d *Deployment) exited(node string, exit agent.Exited) {
 		return
 	}
 	event := d.record.Recorder.Record(d.exitEvent(node, exit))
+	if event.Exit.Excuse == phases.KnownExitExcuse {
+		d.restartLater(node)
+		return
+	}
 	if stage == serving {
 		if event.Exit.Excuse == "" && exit.Code > 0 { // a signal may come from the machine
 			d.unexcused.Store(true)

@@ -24,6 +24,7 @@ func (d *Deployment) Test(ctx context.Context) error {
 	defer d.addSystemNotes()
 	d.record.Update(func(f *rundir.Facts) { f.SharedClock = d.sharesClock() })
 	d.injector = nemesis.New(d.nemesisConfig())
+	d.knownExits.handOver(d.injector)
 	d.watchers = clock.NewGroup(context.WithoutCancel(ctx), d.interruption.Clock)
 	defer d.stopWatching(ctx)
 	err := d.Phases.Test(ctx)
@@ -86,7 +87,11 @@ func (d phasesCluster) Inject(ctx context.Context, work func(context.Context) er
 	}()
 	nodes := newNodeCheck(d.Deployment)
 	defer nodes.close()
-	live := newLiveCheck(d.plan.Checkers, nodes)
+	judges := d.plan.Checkers
+	if d.plan.Known.HasAnomalies() { // only the check of the complete history can tell them from new ones
+		judges = nil
+	}
+	live := newLiveCheck(judges, nodes)
 	d.record.Recorder.OnEvent(live.add)
 	var others sync.WaitGroup
 	others.Go(func() { d.showProgress(working) })
@@ -260,7 +265,7 @@ func (d *Deployment) nemesisConfig() nemesis.Config {
 		Clock:     d.nodeClock(),
 		Ready:     d.unlessBroken(d.Phases.Serves), ReadyLimit: d.plan.ReadyLimit, CatchUp: d.Phases.CatchUp,
 		Members: d.members(), Maintenance: d.Phases.Maintenance(), Releases: d.releases.forNemesis(),
-		Failpoints: d.failpoints(), Emergencies: d.Phases.Emergencies,
+		Failpoints: d.failpoints(), Emergencies: d.Phases.Emergencies, HasKnownExit: d.hasKnownExit(),
 		Log: d.record.Recorder,
 		Say: d.sayUnlessBroken,
 	}

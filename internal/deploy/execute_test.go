@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/internal/base/known"
 	"github.com/capsize-raft/capsize/internal/run/phases"
 	"github.com/capsize-raft/capsize/nemesis"
 	"github.com/capsize-raft/capsize/nemesis/control"
@@ -27,6 +28,7 @@ func TestTheNemesisHasEverythingThatPlanAndSystemSay(t *testing.T) {
 		Failpoints: func(clusters.Cluster, string) string { return "" },
 	}
 	d.releases = new(releases)
+	d.plan.Known = known.List{{Kind: known.Crash, Match: "a bug"}}
 	d.Phases = d.newPhases()
 	config := d.nemesisConfig()
 	if config.ReadyLimit != time.Hour {

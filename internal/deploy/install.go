@@ -176,7 +176,7 @@ func (d *Deployment) connect(ctx context.Context) error {
 		StopOnExpiry: d.Cluster.Kind() != "docker",
 		OnExit:       d.exited,
 		OnLost:       d.recordLoss,
-		OnStart:      d.Can.Starting,
+		OnStart:      d.beforeStart,
 	})
 	return err
 }

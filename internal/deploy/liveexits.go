@@ -9,6 +9,8 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/secrets"
+	"github.com/capsize-raft/capsize/internal/run/phases"
 	"github.com/capsize-raft/capsize/nemesis/agent"
 	"github.com/capsize-raft/capsize/nemesis/control"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
@@ -24,6 +26,9 @@ func (d *Deployment) exitEvent(node string, report agent.Exited) histories.Event
 		if breach := nodes.explains(now); exit.Excuse == "" && breach != "" {
 			exit.Excuse = "after " + breach + ", which a correct system may not survive"
 		}
+	}
+	if exit.Excuse == "" && d.plan.IsKnownExit(secrets.HideIn(exit)) {
+		exit.Excuse = phases.KnownExitExcuse
 	}
 	text := fmt.Sprintf("%s exited %s: %s", node, cmp.Or(exit.Excuse, "unexpectedly"), report.Status)
 	release := d.releases.starting(node)

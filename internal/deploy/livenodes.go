@@ -41,7 +41,7 @@ func newNodeCheck(d *Deployment) *nodeCheck {
 	n := &nodeCheck{d: d, started: time.Now().Add(-d.record.Recorder.Elapsed())}
 	d.nodeCheck.Store(n)
 	// From other machines the traces arrive at different times, so an event could be missing that explains another one.
-	if d.Can.Artifacts == nil || !d.onThisMachine() {
+	if d.Can.Artifacts == nil || !d.onThisMachine() || d.plan.Known.HasAnomalies() {
 		return n
 	}
 	n.traces = checkers.NewLiveTraces()
@@ -77,6 +77,7 @@ func (n *nodeCheck) input(traces map[string]string) *checkers.Run {
 	n.mu.Unlock()
 	return verdict.WithFaults(&checkers.Run{
 		Nodes: n.d.Cluster.Nodes(), History: events, Traces: traces, Started: n.started, JoinErrors: n.d.Can.JoinErrors,
+		Known: n.d.plan.Known.Has,
 	})
 }
 
@@ -133,7 +134,7 @@ func foundTwice(
 func (n *nodeCheck) checkEvents() func(context.Context) (checkers.Alarm, bool) {
 	suspected := false
 	judges := []checkers.Checker{&checkers.Exits{}}
-	if n.d.Can.Artifacts == nil {
+	if n.d.Can.Artifacts == nil && !n.d.plan.Known.HasAnomalies() {
 		judges = append(judges, &checkers.Invariants{AppliedTerms: n.d.plan.AppliedTerms})
 	}
 	return func(ctx context.Context) (checkers.Alarm, bool) {

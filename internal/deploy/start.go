@@ -123,13 +123,16 @@ type nodeExit struct {
 // explainExit describes an exit before the cluster served requests. It reads the whole log: the last lines may be only
 // the end of a stack trace, or of a list of flags.
 func (d *Deployment) explainExit(ctx context.Context, e nodeExit) error {
+	cause, crash := checkers.CauseOf(e.exit.Tail)
+	if d.plan.Spec != nil && d.Can.Ready == nil && crash {
+		d.record.Note("%s", phases.ReadyAdvice)
+	}
 	if d.plan.Spec != nil && d.Can.StartAfter == "" && e.node != d.Cluster.Nodes()[0] {
 		d.record.Note("all nodes were started at once; if %s needs a running cluster to join, add start-after: serving "+
 			"to the system file", e.node)
 	}
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
-	cause, crash := checkers.CauseOf(e.exit.Tail)
 	if !crash {
 		if whole, err := d.findCause(ctx, e.node); err == nil {
 			cause = whole

@@ -11,6 +11,7 @@ import (
 	"reflect"
 	"strings"
 
+	"github.com/capsize-raft/capsize/internal/base/known"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/reports"
@@ -27,6 +28,7 @@ func Report(r *rundir.Run, j *rundir.Judgement) *reports.Run {
 		Verdict:     j.Verdict, Title: j.Title, Headline: j.Headline, Harness: j.Problems, Notes: j.Notes, Results: j.Results,
 		Nodes: f.Nodes, History: r.History.Events, Faults: schedule.FaultEffects(),
 		Traces: r.Traces, Logs: r.Logs, Messages: r.Messages, Kind: j.Kind, Conditions: f.Conditions,
+		Hint: j.Hint, HasKnown: len(known.Occurred(j.Known)) > 0,
 	}
 	if j.Title == "" { // the verdict of an earlier release
 		report.Title, report.Kind = reports.TitleOf(report)
@@ -42,6 +44,7 @@ func Run(r *rundir.Run, report *reports.Run, digest reports.Digest) error {
 	}
 	digest = r.Facts.Summarize(digest).Judged(report.Verdict, report.Headline, report.Results)
 	digest.Title, digest.Kind = report.Title, report.Kind
+	digest.HasKnown = report.HasKnown
 	if err := rundir.SaveDigest(dir, digest); err != nil {
 		return err
 	}

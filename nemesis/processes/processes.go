@@ -32,6 +32,8 @@ type Config struct {
 	ExcusedBy func(node string) int
 	// Removed reports whether the node is to be removed from the cluster. Only the step that removed it restarts it.
 	Removed func(node string) bool
+	// HasKnownExit reports whether a process has exited with a known finding, and was not started since. It may be nil.
+	HasKnownExit func(node string) bool
 	// Started and Ended are called after a process was restarted, and after it has ended, while it is locked.
 	Started, Ended func(node string)
 }
@@ -109,8 +111,12 @@ func (l *Locked) ConfirmEnded(ctx context.Context) error {
 	return nil
 }
 
+// signal sends a signal to a process that is locked.
 func (p *Processes) signal(ctx context.Context, node, signal string) (string, error) {
 	reply, err := p.config.Controller.Signal(ctx, node, p.config.Processes[node].Name, signal)
+	if errors.Is(err, control.ErrEnded) && p.replaceKnownExit(ctx, node) {
+		reply, err = p.config.Controller.Signal(ctx, node, p.config.Processes[node].Name, signal)
+	}
 	if err != nil {
 		return "", err
 	}
@@ -172,6 +178,8 @@ func (p *Processes) Resume(ctx context.Context, node string, step int) (string, 
 // ProveRunning resumes a process that no step pauses any more, as a proof that it runs. A process that has exited is
 // not paused.
 func (p *Processes) ProveRunning(ctx context.Context, node string) error {
+	l := p.Lock(node)
+	defer l.Unlock()
 	_, err := p.signal(ctx, node, "cont")
 	if errors.Is(err, control.ErrEnded) {
 		return nil // the checker of exits reports that

@@ -47,8 +47,8 @@ type invocation struct {
 }
 
 // compileCall validates the call at the key where. f names its operation for the client program. sample returns data
-// for its templates, usually a struct that embeds the view, with which [Spec.Try] executes them. If sample is nil, their
-// data is the view of a node.
+// for its templates, usually a struct that embeds the view, with which [Spec.Try] executes them. If sample is nil,
+// their data is the view of a node.
 func (s *Spec) compileCall(where, f string, call *Call, sample func(*nodeView) any) (err error) {
 	call.f = f
 	call.sample = sample

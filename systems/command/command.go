@@ -26,8 +26,8 @@ type System struct {
 	requests atomic.Int64
 
 	tls       clientTLS
-	templates []fileTemplate
-	readiness readiness
+	templates *[]fileTemplate // pointers keep the type comparable; nil: none
+	readiness *readiness
 
 	// commandsRunIn is the cluster of the status command, whose output may name members by their addresses.
 	commandsRunIn atomic.Pointer[clusters.Cluster]
@@ -59,16 +59,16 @@ func New(ctx context.Context, spec *Spec) (systems.System, error) {
 
 // newSystem reads the templates among the files, which the install command may have written.
 func newSystem(spec *Spec) (s *System, err error) {
-	s = &System{spec: spec}
-	s.templates, err = spec.readTemplates(2)
+	templates, err := spec.readTemplates(2)
 	if err != nil {
 		return nil, err
 	}
-	for _, t := range s.templates {
+	for _, t := range templates {
 		if err := secrets.Resolve(spec.Directory, t.text); err != nil {
 			return nil, fmt.Errorf("files: %s: %w", t.Name, err)
 		}
 	}
+	s = &System{spec: spec, templates: &templates, readiness: new(readiness)}
 	s.tls, err = newClientTLS(spec)
 	s.web = web.NewTLS(s.tls.config)
 	return s, err

@@ -55,7 +55,7 @@ func (s *Spec) compile() (err error) {
 	}
 	for _, compile := range []func() error{
 		s.compileSettings, s.compileNode, s.checkStartAfter, s.compileLines, s.compileGroups,
-		s.compileConsistency, s.compileReady, s.compileEmergencies,
+		s.compileReady, s.compileEmergencies, s.checkKnown,
 	} {
 		if err := compile(); err != nil {
 			return err

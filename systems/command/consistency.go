@@ -1,12 +1,6 @@
 package command
 
-import (
-	"fmt"
-
-	"go.yaml.in/yaml/v3"
-
-	"github.com/capsize-raft/capsize/checkers/consistency"
-)
+import "go.yaml.in/yaml/v3"
 
 // Models are the names of consistency models. A file may have a single name instead of a list.
 type Models []string
@@ -18,19 +12,4 @@ func (m *Models) UnmarshalYAML(node *yaml.Node) error {
 		return nil
 	}
 	return node.Decode((*[]string)(m))
-}
-
-// compileConsistency validates the models, and replaces their synonyms.
-func (s *Spec) compileConsistency() error {
-	for i, name := range s.Consistency {
-		model, err := consistency.Parse(name)
-		if err != nil {
-			return err
-		}
-		if model == "" {
-			return fmt.Errorf("consistency: want the name of a model, such as %s", consistency.Sequential)
-		}
-		s.Consistency[i] = string(model)
-	}
-	return nil
 }

@@ -1,6 +1,7 @@
 package command
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"path"
@@ -85,7 +86,7 @@ func readTemplate(file clusters.File, maxBytes int) (fileTemplate, error) {
 // textFiles returns the files that are written for a node before it starts: its templates and its certificates. After
 // an error, which is rare since the templates were tried, the program sees the error's text.
 func (s *System) textFiles(c clusters.Cluster, view *nodeView) (files []clusters.TextFile) {
-	for _, t := range s.templates {
+	for _, t := range *cmp.Or(s.templates, new([]fileTemplate)) {
 		text, err := t.template.fill(fileView{view, len(t.text)})
 		if err != nil {
 			text = fmt.Sprintf("(%v)", err)

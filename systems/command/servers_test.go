@@ -75,7 +75,6 @@ func TestMistakesInTheKeysForServersAreNamed(t *testing.T) {
 		`ready: {method: GET, path: /, headers: {A: "{{.Nod}}"}}`:  "unknown name .Nod",
 		`ready: {command: [ctl], headers: {A: x}}`:                 "either a command or a request",
 		`stop: {command: [ctl, "{{.TLS.Key}}"]}`:                   "if a port has tls: true",
-		`consistency: sequental`:                                   "want one of",
 		`files: [{from: missing, template: true}]`:                 "no such file",
 		`files: [{from: /dev/null/x, template: true, to: ../out}]`: "below the node's directory",
 	} {

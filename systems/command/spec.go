@@ -109,6 +109,8 @@ type Spec struct {
 	SpanGroups bool `yaml:"span-groups,omitempty"`
 	// Expected matches the errors that the system documents; if empty, no error is unexpected.
 	Expected string `yaml:"expected-errors"`
+	// Known are findings that runs and searches count and go past.
+	Known []Known `yaml:"known,omitempty"`
 	// ServeWithin is how long a connected quorum may take until it serves: see [systems.ParseServeWithin].
 	ServeWithin string `yaml:"serve-within"`
 	// AnyQuorum is true if it serves even when other nodes reach a part of the quorum.

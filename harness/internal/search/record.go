@@ -29,6 +29,12 @@ func (s *search) record(o *outcome) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.measure(o, seen)
+	s.tally.AddKnown(o.judgement.Known)
+	if s.tally.Tests() == 0 { // the first test has no faults, which could explain a missing leader
+		for _, advice := range o.judgement.Advice {
+			s.note("%s", advice)
+		}
+	}
 	if violation == nil {
 		s.reach.add(o)
 		s.storage.add(o)
@@ -133,6 +139,7 @@ func describe(f *reports.Failure, o *outcome) {
 	f.Run = o.run
 	f.Report = o.report()
 	f.Command = o.run.Command
+	f.Hint = o.judgement.Hint
 	if o.facts.Program != nil {
 		f.Real = o.facts.Program.Real
 	}

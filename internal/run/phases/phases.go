@@ -19,6 +19,7 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/base/answers"
+	"github.com/capsize-raft/capsize/internal/base/known"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/internal/run/clientloop"
 	"github.com/capsize-raft/capsize/internal/run/clock"
@@ -85,6 +86,8 @@ type Plan struct {
 
 	NodeEnv               []string // of every process, as NAME=VALUE
 	LogPattern, LogIgnore string   // of the checker of logs
+	// Known are the findings that are no violations. A process that exits with one is started again.
+	Known known.List
 }
 
 // System is the system under test, and what its clients do.

@@ -11,6 +11,10 @@ import (
 	"github.com/capsize-raft/capsize/systems"
 )
 
+// ReadyAdvice is the note for a system file whose node has crashed before it served.
+const ReadyAdvice = "Capsize sends a write as soon as a node has started; if that is too early for this server, add " +
+	"`ready` to the system file"
+
 // Launcher starts the processes of nodes.
 type Launcher interface {
 	Launch(ctx context.Context, node string) error

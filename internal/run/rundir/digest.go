@@ -27,8 +27,9 @@ type Digest struct {
 	Title    string         `json:"title,omitempty"`            // of a failure
 	Kind     string         `json:"kind,omitempty" mask:"-"`
 	Headline string         `json:"headline,omitempty"`
-	By       []string       `json:"by,omitempty"` // the checkers that returned the verdict, where it is not valid
-	OK       int            `json:"ok"`           // operations that succeeded
+	By       []string       `json:"by,omitempty"`       // the checkers that returned the verdict, where it is not valid
+	OK       int            `json:"ok"`                 // operations that succeeded
+	HasKnown bool           `json:"hasKnown,omitempty"` // it has met a known finding of its system file
 	Job      Job            `json:"job,omitzero" mask:"-"`
 	// Damaged: digest.json is incomplete, as after a full disk. The fields are from the run's other files.
 	Damaged bool `json:"-"`

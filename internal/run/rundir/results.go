@@ -5,6 +5,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories/reading"
+	"github.com/capsize-raft/capsize/internal/base/known"
 )
 
 // Status is the result of a run or a command, with its exit status as the value.
@@ -59,6 +60,12 @@ type Judgement struct {
 	Failures []Problem `json:"failures,omitempty"`
 	// Incomplete is set if a checker found no anomaly but has not proven the model: see [checkers.Result.Incomplete].
 	Incomplete bool `json:"incomplete,omitempty"`
+	// Known has each known finding of the system file, and how often it has occurred.
+	Known []known.Count `json:"known,omitempty"`
+	// Hint says what to add to the system file to go past the violation. It has several lines.
+	Hint string `json:"hint,omitempty"`
+	// Advice has those of Notes that say what to correct in the system file.
+	Advice []string `json:"advice,omitempty"`
 	// Reading says how a history in a file was read; nil for a run.
 	Reading *reading.Report `json:"reading,omitempty"`
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/known"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
@@ -31,6 +32,9 @@ type Options struct {
 	RecoveryLimit         time.Duration
 	MinOK                 int
 	Declared              Declared
+	Known                 known.List
+	// HasSystemFile is true if the user can list known findings, so that the verdict says how.
+	HasSystemFile bool
 }
 
 // Checkers returns the checkers of a run, in the order of their results. Checkers of files that few systems write are
@@ -92,7 +96,7 @@ func input(run *rundir.Run, o Options) *checkers.Run {
 		Nodes: run.Facts.Nodes, History: run.History.Events, Traces: run.Traces, Logs: run.Logs, Messages: run.Messages,
 		Assertions: run.Assertions, Started: run.History.Header.Started, Unfinished: run.Facts.Ended.IsZero(),
 		JoinErrors: o.JoinErrors, Damaged: run.Damaged, HistoryCut: run.HistoryCut(), Checksums: run.Facts.Checksums,
-		Groups: run.Facts.Groups,
+		Groups: run.Facts.Groups, Known: o.Known.Has,
 	})
 }
 

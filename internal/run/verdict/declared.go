@@ -15,6 +15,10 @@ type Declared struct {
 	Revisions bool // every acknowledged write has one
 	Trace     bool // every node writes one
 	Swaps     bool // clients can compare and swap
+
+	// If one of these never matches, the run only gets advice.
+	StatusLeader, StatusTerm string // as they are written; empty: the file lacks them
+	LeaderLine               bool
 }
 
 // minSample is the number of operations from which none with some property is no accident.
@@ -22,7 +26,7 @@ const minSample = 20
 
 // unmet returns what a run lacks although its system file declares it; "" if nothing.
 func (d Declared) unmet(run *rundir.Run) string {
-	if d == (Declared{}) {
+	if !d.Revisions && !d.Trace && !d.Swaps {
 		return ""
 	}
 	var ok, writes, revisions, swaps, swapped, refused, refusedInVain int

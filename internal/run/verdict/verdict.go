@@ -21,6 +21,7 @@ func Judge(ctx context.Context, run *rundir.Run, o Options) *rundir.Judgement {
 	events := run.History.Events
 	evidence := input(run, o)
 	j := &rundir.Judgement{Results: checkers.JudgeAll(ctx, evidence, Checkers(run, o))}
+	familiar := separateKnown(ctx, j.Results, evidence, o)
 	putEarlierCrashFirst(j.Results, evidence)
 	addAnsweringLeaders(j.Results, events)
 	j.Notes = notes(run, j.Results)
@@ -40,11 +41,17 @@ func Judge(ctx context.Context, run *rundir.Run, o Options) *rundir.Judgement {
 				"confirm, which is a bug in the checker: %s", alarm.Checker, alarm.Why),
 		})
 	}
-	if checkers.Overall(j.Results) == checkers.Invalid && len(losses) == 0 {
+	if (checkers.Overall(j.Results) == checkers.Invalid || familiar.keepsDown) && len(losses) == 0 {
 		demoteConsequences(j, events)
 	}
 	Conclude(j)
 	SetTitle(j, evidence)
+	familiar.describe(j)
+	j.Advice = unmatched(run, o)
+	j.Notes = append(j.Notes, j.Advice...)
+	if o.HasSystemFile {
+		j.Hint = hintFor(j, o)
+	}
 	switch {
 	case j.Status == rundir.StatusUnknown && facts.Refusal != "":
 		j.Headline = "The run did not start, because " + facts.Refusal

@@ -14,6 +14,8 @@ func (t *Tally) Conclude(e *reports.Exploration) {
 	e.Obstacle = reports.Obstacle{Status: int(t.obstacle.Status), Reason: reports.Lines(t.obstacle.Reason)}
 	e.LeftOut = t.leftOut
 	e.Named = t.named
+	e.Known = t.known
+	e.KnownTests = t.knownTests
 
 	verdict := t.decide()
 	switch verdict.Status {
@@ -23,7 +25,7 @@ func (t *Tally) Conclude(e *reports.Exploration) {
 		verdict.Reason += " with " + reports.Plural(e.Coverage.Landed(), "fault")
 	}
 	e.Status, e.Verdict = int(verdict.Status), verdict.Status.String()
-	e.Headline = reports.Lines(t.withLeftOut(verdict).Reason)
+	e.Headline = reports.Lines(t.qualified(verdict).Reason)
 }
 
 // Absorb returns an error as it is, unless a test has found a violation. The error then becomes a note of the
@@ -48,6 +50,7 @@ func Of(e *reports.Exploration) Tally {
 	t.Add(Failed, e.Failed)
 	t.Obstruct(rundir.Status(e.Obstacle.Status), e.Obstacle.Reason)
 	t.LeaveOut(e.LeftOut...)
+	t.addKnown(e.KnownTests, e.Known)
 	for name, landed := range e.Named {
 		t.AddNamed(name, landed)
 	}

@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/capsize-raft/capsize/internal/base/known"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/reports"
@@ -55,6 +56,9 @@ type Tally struct {
 	obstacle Verdict         // the first one with the worst status; valid if there is none
 	leftOut  []string        // sorted
 	named    map[string]bool // for each fault or group that the user has named: whether it took effect
+
+	known      []known.Count // the tests of each known finding
+	knownTests int           // that have met any of them
 }
 
 // Add counts tests with an outcome.
@@ -96,6 +100,7 @@ func (t *Tally) Merge(other Tally) {
 	}
 	t.Obstruct(other.obstacle.Status, other.obstacle.Reason)
 	t.LeaveOut(other.leftOut...)
+	t.addKnown(other.knownTests, other.known)
 	for name, landed := range other.named {
 		t.AddNamed(name, landed)
 	}
@@ -110,7 +115,7 @@ func (t *Tally) Tests() int { return t.decided() + t.counts[Undecided] + t.count
 func (t *Tally) decided() int { return t.counts[Passed] + t.counts[Calm] + t.counts[Violation] }
 
 // Verdict decides the search.
-func (t *Tally) Verdict() Verdict { return t.withLeftOut(t.decide()) }
+func (t *Tally) Verdict() Verdict { return t.qualified(t.decide()) }
 
 func (t *Tally) decide() Verdict {
 	tests := reports.Plural(t.Tests(), "test")
@@ -133,10 +138,17 @@ func (t *Tally) decide() Verdict {
 		return Verdict{rundir.StatusUnknown, fmt.Sprintf("Too little was tested: %s took effect in none of %s",
 			strings.Join(missed, ", "), tests)}
 	}
+	if t.knownTests > 0 {
+		return Verdict{rundir.StatusValid, "No new violation in " + tests}
+	}
 	return Verdict{rundir.StatusValid, "No violation in " + tests}
 }
 
-func (t *Tally) withLeftOut(v Verdict) Verdict {
+// qualified adds the known findings, and what was left out, to the reason of a verdict.
+func (t *Tally) qualified(v Verdict) Verdict {
+	if t.knownTests > 0 {
+		v.Reason += "; known findings in " + reports.Plural(t.knownTests, "test")
+	}
 	if len(t.leftOut) > 0 && v.Status != rundir.StatusInvalid {
 		v.Reason += "; left out: " + strings.Join(t.leftOut, "; ")
 	}

@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// setStrings writes the statements that do for one process what the linker's flag -X does for a real one. It returns the
-// variables that they set, whose own initializers must not run.
+// setStrings writes the statements that do for one process what the linker's flag -X does for a real one. It returns
+// the variables that they set, whose own initializers must not run.
 func (c *copier) setStrings(pkg *checked, to *strings.Builder) (set []*types.Var) {
 	path := pkg.ImportPath
 	if pkg.Name == "main" {

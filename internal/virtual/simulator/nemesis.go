@@ -45,6 +45,7 @@ func (t *test) forFaults() faults.Cluster {
 // stop asks a node to shut down, with the command or the signal of its system. It does not wait.
 func (t *test) stop(node string) {
 	n := t.hosts.nodes[node]
+	n.cancelRestart()
 	n.mu.Lock()
 	n.asked = true
 	n.mu.Unlock()
@@ -92,10 +93,15 @@ func (t *test) awaitRelease(ctx context.Context, node string) {
 	}
 }
 
-func (t *test) pause(node string)  { t.hosts.nodes[node].host.Pause() }
+func (t *test) pause(node string) {
+	t.restartNow(t.hosts.nodes[node]) // or it would start during the pause
+	t.hosts.nodes[node].host.Pause()
+}
+
 func (t *test) resume(node string) { t.hosts.nodes[node].host.Resume() }
 
 func (t *test) kill(node, lost string) {
+	t.hosts.nodes[node].cancelRestart()
 	if err := t.hosts.nodes[node].host.Kill(lost); err != nil {
 		t.observed(histories.Event{F: histories.Lost, Node: node, Error: "its disk: " + err.Error()})
 	}

@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/clusters"
@@ -39,6 +40,7 @@ type node struct {
 	mu       sync.Mutex    // guards the rest
 	tail     []string      // the last lines of the present process
 	asked    bool          // the present process was asked to exit
+	restart  *time.Timer   // starts the process after a known finding; nil: it is not waiting for that
 	released chan struct{} // is closed when the clients may send again; nil unless a fault holds them
 }
 
@@ -176,6 +178,7 @@ func (t *test) start(name string, process clusters.Process) {
 	n := t.hosts.nodes[name]
 	process = t.Prepare(process, &t.system.Can, t.Schedule.Steps)
 	process.Generation = t.phases.Generation()
+	n.cancelRestart()
 	if err := n.beginLog(process); err != nil {
 		t.observed(histories.Event{F: histories.Lost, Node: name, Error: "its log: " + err.Error()})
 	}

@@ -14,6 +14,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/hooks"
@@ -153,6 +154,7 @@ func (t *test) run() error {
 	problems := []error{err, t.hosts.helpers.close()}
 	for _, name := range t.Nodes {
 		n := t.hosts.nodes[name]
+		n.cancelRestart()
 		problems = append(problems, n.host.Close())
 		t.result.Limits = append(t.result.Limits, n.host.Limits()...)
 	}
@@ -245,7 +247,14 @@ func (t *test) exited(n *node, code int, refused string) {
 		return
 	}
 	exit, cause := n.exit(code)
+	if refused == "" && t.IsKnownExit(exit) {
+		t.restartLater(n, exit, cause)
+		return
+	}
 	if !t.history.HasBegun() {
+		if _, crash := checkers.CauseOf(exit.Tail); crash && refused == "" && t.System != "" && t.system.Can.Ready == nil {
+			t.note("%s", phases.ReadyAdvice)
+		}
 		status := exit.String()
 		if refused != "" {
 			status += " (" + refused + ")"

@@ -85,7 +85,7 @@ func (p *primary) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	number := p.writes.Add(1)
-	if number == 40 && p.bugs != "none" {
+	if number == 5 && p.bugs != "none" {
 		p.crash()
 	}
 	check(os.MkdirAll("data", 0o755))
@@ -94,13 +94,16 @@ func (p *primary) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	check(os.Rename(fresh, file))
 }
 
-// crash ends the process. With two bugs, it does so for another reason after the first time.
+// crash ends the first process. With two bugs, it ends later ones for another reason.
 func (p *primary) crash() {
 	isFirst := os.Mkdir("crashed", 0o755) == nil
-	if isFirst || p.bugs == "one" {
+	switch {
+	case isFirst:
 		go panic(fmt.Sprintf("the table has %d entries", time.Now().Nanosecond()))
-	} else {
+	case p.bugs == "two":
 		go panic("the index is corrupt")
+	default:
+		return
 	}
 	time.Sleep(time.Minute)
 }

@@ -1,0 +1,34 @@
+package conform
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/systems"
+)
+
+// asked is a system that is ready whenever a function says so.
+type asked struct {
+	systems.System
+	ready func() error
+}
+
+func (a asked) Capabilities() systems.Capabilities {
+	return systems.Capabilities{Ready: func(context.Context, clusters.Cluster, string) error { return a.ready() }}
+}
+
+func TestANodeThatIsDownMustNotBeReady(t *testing.T) {
+	for want, whileDown := range map[Outcome]error{Kept: errors.New("connection refused"), Broken: nil} {
+		s := newStore(t, "")
+		b := &bench{Target: Target{
+			System: asked{ready: func() error { return whileDown }}, Cluster: s, Signal: s.signal, Start: s.start,
+			Limit: time.Minute, Serves: func(context.Context, string) error { return nil },
+		}}
+		if outcome, seen := readiness(t.Context(), b); outcome != want {
+			t.Errorf("%s, want %s: %s", outcome, want, seen)
+		}
+	}
+}

@@ -1,0 +1,59 @@
+package known
+
+import (
+	"strings"
+	"testing"
+
+	"go.yaml.in/yaml/v3"
+)
+
+func TestASuggestedEntryMatchesTheSameBugAndNoOther(t *testing.T) {
+	const nilPointer = "panic: runtime error: invalid memory address or nil pointer dereference\n\ngoroutine 7 [running]:\n"
+	for _, c := range []struct{ first, same, other string }{
+		{"2026/01/02 15:04:05 it's a known bug", "2000/01/01 00:00:03 it's a known bug", "2026/01/02 15:04:05 another bug"},
+		{
+			"panic: open /runs/1/n1/db: 12 entries (of 0xc0001) after 1.5s",
+			"panic: open /tmp/n3/db: 7 entries (of 0x12f) after 20ms", "panic: open /runs/1/n1/db: no such file",
+		},
+		{
+			nilPointer + "example.com/x/store.(*Log).append(0x0, {0x1, 0x2})\n\t/x/log.go:7",
+			nilPointer + "runtime.gopanic()\nexample.com/x/store.(*Log).append(0xc0)",
+			nilPointer + "example.com/x/store.(*Log).compact(0x0)",
+		},
+		{"fatal: the login with token=REDACTED failed", "fatal: the login with token=hunter2 failed", "fatal: no disk"},
+	} {
+		lines := strings.Split(c.first, "\n")
+		var pasted Entry
+		if err := yaml.Unmarshal([]byte(Suggest(Crash, lines[0], lines[1:]).String()), &pasted); err != nil {
+			t.Fatal(err)
+		}
+		if err := pasted.Validate(); err != nil || !pasted.Matches("panic", c.same) || pasted.Matches(Crash, c.other) {
+			t.Errorf("%q gives %s: %v", c.first, pasted, err)
+		}
+	}
+}
+
+func TestAnEntryMatchesOnlyItsKind(t *testing.T) {
+	list := List{{Kind: "stale-read"}, {Kind: "data-race", Match: "^in cache$"}}
+	if list.Has("lost-write", "") || list.Has(Crash, "in cache") || list.Find("data-race", "x\nin cache\ny") != 1 {
+		t.Error("the kind or the pattern is ignored")
+	}
+}
+
+func TestAnEntryThatWouldHideOtherFindingsIsRefused(t *testing.T) {
+	for _, entry := range []Entry{{}, {Kind: Crash}, {Kind: Crash, Match: "bug|"}, {Kind: "stale-read", Match: "("}} {
+		if entry.Validate() == nil {
+			t.Errorf("%s is accepted", entry)
+		}
+	}
+}
+
+func FuzzSuggest(f *testing.F) {
+	f.Add("12:00:01 panic: a\tb 'c' /d/e 0x1f 3.5ms \\")
+	f.Fuzz(func(t *testing.T, line string) {
+		line = strings.ToValidUTF8(strings.ReplaceAll(line, "\n", " "), "?")
+		if entry := Suggest(Crash, line, nil); !entry.Matches(Crash, line) {
+			t.Errorf("%s does not match %q", entry, line)
+		}
+	})
+}

@@ -1,0 +1,89 @@
+package known
+
+import (
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+	"unicode"
+
+	"github.com/capsize-raft/capsize/internal/base/secrets"
+)
+
+// maxPatternRunes is how much of a line a suggested pattern describes.
+const maxPatternRunes = 120
+
+var (
+	// varying matches what differs between two occurrences of one bug. Its groups are an absolute path with the
+	// character before it, an address or an identifier, and a number.
+	varying = regexp.MustCompile(`([\s="']/[^\s:"']+)|\b(0x[0-9a-f]+|[0-9a-f]{8,})\b|(\d+(?:\.\d+)*(?:[nµm]?s\b)?)`)
+	// timePrefix matches the time with which a logger begins a line.
+	timePrefix = regexp.MustCompile(`^[\[\d][\d\s/:.,+TZ\[\]-]*\s`)
+	// hidden matches a word with a masked secret, which the real text has in its place.
+	hidden = regexp.MustCompile(`\S*` + secrets.Redacted + `\S*`)
+	// goFrame matches a function in a stack trace of Go.
+	goFrame = regexp.MustCompile(`^([\w./-]+\.[\w.()*\[\]]+)\([^()]*\)$`)
+	// ofRuntime matches a message of Go's runtime, which many different bugs have.
+	ofRuntime = regexp.MustCompile(`^panic: (runtime error|assignment to entry|send on closed|close of|interface conv)` +
+		`|^fatal error: `)
+)
+
+// Suggest returns the entry for findings like one of a kind that line describes. Numbers and paths may differ in them.
+// after are the lines that follow it, of which a stack trace may name the function that has failed.
+func Suggest(kind, line string, after []string) Entry {
+	pattern := patternOf(line)
+	if function := failedFunction(after); function != "" && ofRuntime.MatchString(line) {
+		pattern = "(?s)" + pattern + ".*" + regexp.QuoteMeta(function+"(")
+	}
+	return Entry{Kind: kind, Match: pattern}
+}
+
+func patternOf(line string) string {
+	line = timePrefix.ReplaceAllString(strings.TrimSpace(line), "")
+	line = slices.MaxFunc(hidden.Split(line, -1), func(a, b string) int { return len(a) - len(b) })
+	line = strings.TrimSpace(strings.TrimSuffix(line, "…"))
+	var pattern strings.Builder
+	written, runes := 0, 0
+	literal := func(text string) {
+		for _, r := range text {
+			runes++
+			switch {
+			case runes > maxPatternRunes:
+			case unicode.IsPrint(r):
+				pattern.WriteString(regexp.QuoteMeta(string(r)))
+			default:
+				pattern.WriteString(".")
+			}
+		}
+	}
+	for _, at := range varying.FindAllStringSubmatchIndex(line, -1) {
+		isPath, isNumber := at[2] >= 0, at[6] >= 0
+		end := at[0]
+		if isPath {
+			end++
+		}
+		literal(line[written:end])
+		written = at[1]
+		switch {
+		case runes >= maxPatternRunes:
+		case isNumber && strings.Trim(line[at[0]:at[1]], "0123456789") == "":
+			pattern.WriteString(`\d+`)
+		default:
+			pattern.WriteString(`\S+`)
+		}
+	}
+	literal(line[written:])
+	return pattern.String()
+}
+
+// failedFunction returns the first function in a stack trace of Go that is not the runtime's, without the directory of
+// its package; "" if there is none.
+func failedFunction(lines []string) string {
+	for _, line := range lines {
+		frame := goFrame.FindStringSubmatch(line)
+		if frame != nil && !strings.HasPrefix(frame[1], "runtime.") && !strings.HasPrefix(frame[1], "internal/") {
+			return path.Base(frame[1])
+		}
+	}
+	return ""
+}

@@ -1,0 +1,52 @@
+package verdict
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/capsize-raft/capsize/checkers/invariants"
+	"github.com/capsize-raft/capsize/internal/base/known"
+)
+
+// anomalyKinds are the kinds of violations between operations, by the checkers that find them.
+const anomalyKinds = `
+	not-linearizable not-sequential not-regular not-eventual stale-read lost-write diverged-replica applied-twice
+	aborted-read unwritten-value refused-applied double-swap opposite-orders wrong-revision lost-update missing-element
+	repeated-dequeue wrong-order lock-overlap
+
+	one-revision-two-values one-value-two-revisions monotonic-reads read-your-writes monotonic-writes writes-follow-reads
+
+	lost-element missing-elements unexpected-element element-still-there element-taken-twice element-twice-in-a-read
+	stale-read-at-the-end unreadable-read
+
+	internal non-repeatable-read phantom duplicate-elements incompatible-order cyclic-versions dirty-update no-order
+	g0 g1a g1b g1c g-single g-nonadjacent g2-item
+
+	different-totals wrong-total missing-balance overdrawn-account duplicate-identifier wrong-answer
+	duplicate-token lock-without-a-token token-went-back
+
+	change-out-of-bounds changes-out-of-order contradiction duplicate-change missed-change unexpected-change
+	watch-went-back
+
+	cycle duplicate early-read inconsistent-offset nonmonotonic-poll nonmonotonic-send precommitted-read
+	skipped-messages unknown-message unseen`
+
+// nodeKinds are the kinds of the other violations, except for those of processes and invariants.
+const nodeKinds = twoLeaders + ` diverged-state no-recovery no-service one-vote-a-term state-machine-safety
+	writes-after-healing membership restore-and-rebuild fsyncs assertions`
+
+// Kinds returns the sorted kinds of violations. Those of other checkers than the built-in ones are their names.
+func Kinds(otherCheckers ...string) []string {
+	kinds := slices.Concat(known.ProcessKinds(), strings.Fields(anomalyKinds), strings.Fields(nodeKinds))
+	for _, invariant := range invariants.All() {
+		kinds = append(kinds, invariantFailure(invariants.Violation{Invariant: invariant}, 0).kind)
+	}
+	for _, name := range otherCheckers {
+		kinds = append(kinds, entryKind(slug(name)))
+	}
+	slices.Sort(kinds)
+	return slices.Compact(kinds)
+}
+
+// entryKind returns a kind as a known finding has it, without the commas that would end it in YAML.
+func entryKind(kind string) string { return strings.ReplaceAll(kind, ",", "") }

@@ -1,0 +1,171 @@
+package verdict
+
+import (
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/checkers/linearizability"
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/known"
+)
+
+// script is a run of one client, whose events are a second apart.
+type script struct{ checkers.Run }
+
+func (s *script) add(e histories.Event) {
+	e.Index = len(s.History)
+	e.Time = time.Duration(e.Index+1) * time.Second
+	s.History = append(s.History, e)
+}
+
+func (s *script) do(f, node string, value int64) {
+	e := histories.Event{Type: histories.Invoke, F: f, Key: "k", Node: node}
+	if f == "write" {
+		e.Value = histories.Int(value)
+	}
+	s.add(e)
+	e.Type = histories.OK
+	e.Value = histories.Int(value)
+	s.add(e)
+}
+
+func (s *script) exit(node string, tail ...string) {
+	exit := &histories.Exit{Code: 2, Tail: tail}
+	s.add(histories.Event{Process: histories.Observer, Type: histories.Info, F: histories.Exited, Node: node, Exit: exit})
+}
+
+// judge returns the verdict, the kind, and the number of known findings.
+func (s *script) judge(t *testing.T, list known.List, others ...checkers.Checker) (checkers.Verdict, string, int) {
+	s.Nodes = []string{"n1", "n2", "n3"}
+	for _, f := range []string{"write", "read"} { // a run needs a confirmed write to be valid
+		s.do(f, "n1", 1)
+		s.History[len(s.History)-1].Key = "other"
+		s.History[len(s.History)-2].Key = "other"
+	}
+	s.Known = list.Has
+	o := Options{Known: list, Workload: []checkers.Checker{&linearizability.Checker{Object: linearizability.Register}}}
+	results := checkers.JudgeAll(t.Context(), &s.Run, slices.Concat(o.Workload, others))
+	total := 0
+	for _, c := range separateKnown(t.Context(), results, &s.Run, o).counts {
+		total += c.Count
+	}
+	overall := checkers.Overall(results)
+	_, kind := TitleOf(string(overall), results, &s.Run)
+	return overall, kind, total
+}
+
+func TestKnownStaleReadsHideNoOtherViolationOfTheirKey(t *testing.T) {
+	lagging := func() *script {
+		s := new(script)
+		for value := range int64(2 * maxRechecks) {
+			s.do("write", "n1", value)
+			if value > 0 {
+				s.do("read", "n2", value-1)
+			}
+		}
+		return s
+	}
+	list := known.List{{Kind: "stale-read"}}
+	if verdict, _, count := lagging().judge(t, list); verdict != checkers.Valid || count == 0 {
+		t.Errorf("only stale reads: %s, %d known", verdict, count)
+	}
+	s := lagging()
+	s.do("read", "n2", 999)
+	if _, kind, count := s.judge(t, list); kind != "unwritten-value" || count == 0 {
+		t.Errorf("with a value that nobody wrote: %q, %d known", kind, count)
+	}
+	if verdict, _, _ := lagging().judge(t, known.List{{Kind: "stale-read", Match: "on n2"}}); verdict != checkers.Unknown {
+		t.Errorf("with too many to look past: %s", verdict)
+	}
+}
+
+func TestAPatternSelectsAmongAnomaliesOfOneKind(t *testing.T) {
+	s := new(script)
+	s.do("write", "n1", 1)
+	s.do("write", "n1", 2)
+	s.do("read", "n2", 1)
+	list := known.List{{Kind: "stale-read", Match: "^Stale read on n2"}}
+	if verdict, _, count := s.judge(t, list); verdict != checkers.Valid || count != 1 {
+		t.Errorf("%s, %d known", verdict, count)
+	}
+	s.do("read", "n3", 1)
+	if _, kind, count := s.judge(t, list); kind != "stale-read" || count != 1 {
+		t.Errorf("with another node: %q, %d known", kind, count)
+	}
+}
+
+func TestAKnownCrashHidesNoOtherCrash(t *testing.T) {
+	const first = "panic: runtime error: index out of range"
+	stack := func(function string) []string {
+		return []string{first, "", "goroutine 1 [running]:", "main.a()", "\ta.go:1", "main.b()", "\tb.go:1", function}
+	}
+	list := known.List{{Kind: "crash", Match: `main\.known`}}
+	for name, c := range map[string]struct {
+		exits  [][]string
+		logged []string // without an exit
+		kind   string
+		count  int
+	}{
+		"twice the same":              {[][]string{stack("main.known()"), stack("main.known()")}, nil, "", 2},
+		"another stack":               {[][]string{stack("main.known()"), stack("main.other()")}, nil, "crash", 1},
+		"the pattern in earlier text": {[][]string{append([]string{"main.known"}, stack("main.other()")...)}, nil, "crash", 0},
+		"killed while it crashed":     {[][]string{stack("main.known()")}, stack("main.other()"), "panic", 1},
+	} {
+		s := new(script)
+		s.do("write", "n1", 1)
+		for _, tail := range c.exits {
+			s.exit("n1", tail...)
+		}
+		s.Logs = map[string]string{"n1": filepath.Join(t.TempDir(), "db.log")}
+		log := strings.Join(append(slices.Concat(c.exits...), c.logged...), "\n")
+		if err := os.WriteFile(s.Logs["n1"], []byte(log), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if _, kind, count := s.judge(t, list, new(checkers.Exits), new(checkers.Logs)); kind != c.kind || count != c.count {
+			t.Errorf("%s: %q with %d known, want %q with %d", name, kind, count, c.kind, c.count)
+		}
+	}
+}
+
+func TestOnlyTheOutageOfANodeWithAKnownExitIsExcused(t *testing.T) {
+	for silent, want := range map[string]checkers.Verdict{"n1": checkers.Unknown, "n2": checkers.Invalid} {
+		results := []checkers.Result{
+			{Verdict: checkers.Invalid, Timed: true, Evidence: &checkers.LivenessEvidence{Silent: []string{silent}}},
+			{Evidence: &checkers.ExitsEvidence{Ends: []checkers.ProcessEnd{{Node: "n1", Time: time.Second, Known: true}}}},
+		}
+		k := knownFindings{run: &checkers.Run{Nodes: []string{"n1", "n2", "n3"}}}
+		k.excuseOutage(results)
+		if results[0].Verdict != want {
+			t.Errorf("%s is silent: %s", silent, results[0].Verdict)
+		}
+	}
+}
+
+func TestEveryKindThatACheckerNamesCanBeKnown(t *testing.T) {
+	named := regexp.MustCompile(`(?:found\.Add(?:Order)?\(| Anomaly = | Guarantee = )"([^"]*\w)"`)
+	kinds := Kinds()
+	for _, dir := range []string{"../../../checkers", "../../../workloads"} {
+		err := filepath.WalkDir(dir, func(path string, _ fs.DirEntry, err error) error {
+			if err != nil || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") {
+				return err
+			}
+			source, err := os.ReadFile(path)
+			for _, match := range named.FindAllSubmatch(source, -1) {
+				if kind := entryKind(slug(string(match[1]))); !slices.Contains(kinds, kind) {
+					t.Errorf("%s: add %s to anomalyKinds", path, kind)
+				}
+			}
+			return err
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+}

@@ -1,0 +1,100 @@
+package verdict
+
+import (
+	"slices"
+
+	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/known"
+	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/run/evidence"
+)
+
+// lossKinds are the violations that an acknowledgement is to blame for, rather than the read that shows them.
+var lossKinds = []string{string(checkers.LostWrite), "lost-element", "unseen"}
+
+// relax takes the results out of a history that known findings are about, and reports whether there were any. A read
+// then counts as failed, and any other operation as indeterminate. Both only allow more, so every violation that
+// remains is one of the real history.
+func relax(events []histories.Event, found []finding, list known.List) (changed bool) {
+	operations := histories.Operations(events)
+	blamed := make(map[int]bool) // by the index of the completion
+	for _, f := range found {
+		if f.violation == nil {
+			continue
+		}
+		for _, op := range blamedFor(f, operations, list[f.entry]) {
+			blamed[op.Returned] = true
+		}
+	}
+	for i := range events {
+		e := &events[i]
+		if !blamed[e.Index] || e.Process < 0 || e.Type == histories.Info || e.Type == histories.Fail && e.F == "read" {
+			continue
+		}
+		e.Type = histories.Info
+		if e.F == "read" {
+			e.Type = histories.Fail
+		}
+		e.Refused = false
+		e.Revision = 0
+		changed = true
+	}
+	return changed
+}
+
+// blamedFor returns the operations whose results make up a finding.
+func blamedFor(f finding, all []histories.Operation, entry known.Entry) []histories.Operation {
+	subject, hasSubject := evidence.Subject(*f.violation)
+	changes := lists.Filter(f.violation.Core, func(op histories.Operation) bool { return op.F != "read" })
+	switch {
+	case slices.Contains(lossKinds, f.kind) && len(changes) > 0:
+		isAlike := func(op histories.Operation) bool {
+			return hasSubject && op.F == "read" && op.Key == subject.Key && op.Output.Equal(subject.Output)
+		}
+		if f.kind == string(checkers.LostWrite) { // other reads may have seen the write before it was lost
+			return append(changes, lists.Filter(all, isAlike)...)
+		}
+		return changes
+	case !hasSubject:
+		return f.violation.Core
+	case f.kind == string(checkers.StaleRead) && subject.F == "read":
+		return append(staleLike(subject, all, entry.Match == ""), subject)
+	}
+	return []histories.Operation{subject}
+}
+
+// staleLike returns the other reads of a key that can be explained like a stale one, because checking again for each of
+// them would take too long. Those are the reads of the same value at the same node, and with anyValue all reads of a
+// value that was written before. The last final read of each node remains, so that a lost write is still found.
+func staleLike(stale histories.Operation, all []histories.Operation, anyValue bool) (reads []histories.Operation) {
+	ofKey := lists.Filter(all, func(op histories.Operation) bool { return op.Key == stale.Key })
+	lastFinal := make(map[string]int) // by node
+	for _, op := range ofKey {
+		if op.Final && op.Type == histories.OK {
+			lastFinal[op.Node] = op.Returned
+		}
+	}
+	for _, read := range ofKey {
+		if read.F != "read" || read.Type != histories.OK || read.Final && lastFinal[read.Node] == read.Returned {
+			continue
+		}
+		isSame := read.Node == stale.Node && read.Output.Equal(stale.Output)
+		writesIt := func(op histories.Operation) bool { return op.Call <= read.Return && writes(op, read.Output) }
+		if isSame || anyValue && (read.Output.IsNil() || slices.ContainsFunc(ofKey, writesIt)) {
+			reads = append(reads, read)
+		}
+	}
+	return reads
+}
+
+// writes reports whether an operation may have set a register to a value.
+func writes(op histories.Operation, value histories.Value) bool {
+	if op.Type == histories.Fail {
+		return false
+	}
+	if pair, _ := op.Input.Ints(); op.F == "cas" && len(pair) == 2 {
+		return value.Equal(histories.Int(pair[1]))
+	}
+	return op.F == "write" && op.Input.Equal(value)
+}

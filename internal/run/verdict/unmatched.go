@@ -1,0 +1,79 @@
+package verdict
+
+import (
+	"bufio"
+	"os"
+	"regexp"
+
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
+)
+
+// unmatched returns advice on the selectors of the system file that have found no leader or no term in a run whose
+// cluster has served.
+func unmatched(run *rundir.Run, o Options) (advice []string) {
+	var ok, answers, leaders, terms int
+	for i := range run.History.Events {
+		e := &run.History.Events[i]
+		if e.Process >= 0 && e.Type == histories.OK {
+			ok++
+		}
+		if e.Status == nil || !e.Status.Up {
+			continue
+		}
+		answers++
+		statuses := []histories.Status{*e.Status}
+		for _, group := range e.Status.EachGroup() {
+			statuses = append(statuses, group.Status)
+		}
+		for _, status := range statuses {
+			if status.Role == "leader" {
+				leaders++
+			}
+			if status.Term > 0 {
+				terms++
+			}
+		}
+	}
+	if ok < minSample {
+		return nil
+	}
+	if d := o.Declared; d.StatusLeader != "" && answers > 0 && leaders == 0 {
+		advice = append(advice, "`status.leader` gave true for no node, so no fault can aim at the leader: compare "+
+			d.StatusLeader+" with a node's answer to `status`, in which the template finds the fields below .Answer")
+	}
+	if d := o.Declared; d.StatusTerm != "" && answers > 0 && terms == 0 {
+		advice = append(advice, "`status.term` selected no term in any answer, so terms are not checked: compare "+
+			d.StatusTerm+" with a node's answer to `status`")
+	}
+	if o.Declared.LeaderLine && o.LeaderLine != nil && len(run.Logs) > 0 && !anyLineMatches(run.Logs, o.LeaderLine) {
+		advice = append(advice, "`leader-line` matches no line of any log, so it reveals no leader: compare "+
+			o.LeaderLine.String()+" with nodes/*/db.log in the run directory")
+	}
+	return advice
+}
+
+// anyLineMatches reports whether a pattern may match a line of one of the files.
+func anyLineMatches(paths map[string]string, pattern *regexp.Regexp) bool {
+	for _, path := range paths {
+		if matches, err := hasLine(path, pattern); matches || err != nil {
+			return true
+		}
+	}
+	return false
+}
+
+func hasLine(path string, pattern *regexp.Regexp) (bool, error) {
+	file, err := os.Open(path)
+	if err != nil {
+		return false, err
+	}
+	defer func() { _ = file.Close() }() // only read
+	lines := bufio.NewScanner(file)
+	for lines.Scan() {
+		if pattern.Match(lines.Bytes()) {
+			return true, nil
+		}
+	}
+	return false, lines.Err()
+}

@@ -1,0 +1,31 @@
+package tally
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/capsize-raft/capsize/internal/base/known"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/reports"
+)
+
+func TestTheVerdictOfWorkersNamesTheirKnownFindings(t *testing.T) {
+	counts := func(crashes int) []known.Count {
+		return []known.Count{{Entry: known.Entry{Kind: "crash"}, Count: crashes}, {Entry: known.Entry{Kind: "stale-read"}}}
+	}
+	var sum Tally
+	for _, crashes := range []int{3, 0, 1} {
+		var worker Tally
+		var part reports.Exploration
+		worker.Add(Passed, 1)
+		worker.AddKnown(counts(crashes))
+		worker.Conclude(&part)
+		sum.Merge(Of(&part))
+	}
+	var all reports.Exploration
+	sum.Conclude(&all)
+	const want = "No new violation in 3 tests with 0 faults; known findings in 2 tests"
+	if all.Status != int(rundir.StatusValid) || all.Headline != want || !slices.Equal(all.Known, counts(2)) {
+		t.Errorf("%s: %s; %v", all.Verdict, all.Headline, all.Known)
+	}
+}

@@ -1,0 +1,35 @@
+package reports
+
+import (
+	"fmt"
+	"strings"
+)
+
+// knownFields describes how often the tests of a search have met each known finding.
+func (e *Exploration) knownFields() (fields []Field) {
+	for _, c := range e.Known {
+		text := fmt.Sprintf("%s in %s", c.Entry, plural(c.Count, "test"))
+		if c.Count == 0 {
+			text = c.Entry.String() + " never matched: correct it, or remove it if the bug is fixed"
+		}
+		if c.Note != "" {
+			text += " (" + oneLine(c.Note) + ")"
+		}
+		fields = append(fields, Field{"known", text})
+	}
+	return fields
+}
+
+// hint writes how to go past a finding. Its lines are not indented, so that those in YAML can be pasted.
+func (t *terminal) hint(text string) {
+	if text != "" {
+		t.line("\n%s\n", printable(text))
+	}
+}
+
+// writeHint does the same in Markdown.
+func writeHint(b *strings.Builder, text string) {
+	if text != "" {
+		fmt.Fprintf(b, "\n    %s\n", strings.ReplaceAll(printable(text), "\n", "\n    "))
+	}
+}

@@ -1,0 +1,32 @@
+package command
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/capsize-raft/capsize/internal/base/known"
+)
+
+// Known describes findings that are known already. They are counted, but are no violations.
+type Known struct {
+	// Kind is the kind of the finding, as in verdict.json: crash or stale-read, for example.
+	Kind string `yaml:"kind"`
+	// Match is a regular expression for a part of the finding: the output of a node from the cause of its crash on, or
+	// the title and the explanation of another violation. Only the latter may do without it.
+	Match string `yaml:"match,omitempty"`
+	// Note is shown with the count, such as the number of an issue.
+	Note string `yaml:"note,omitempty"`
+}
+
+func (s *Spec) checkKnown() error {
+	for i, entry := range s.Known {
+		if err := known.Entry(entry).Validate(); err != nil {
+			return fmt.Errorf("known[%d].%w", i, err)
+		}
+		isSame := func(other Known) bool { return other.Kind == entry.Kind && other.Match == entry.Match }
+		if first := slices.IndexFunc(s.Known, isSame); first < i {
+			return fmt.Errorf("known[%d]: it repeats known[%d]", i, first)
+		}
+	}
+	return nil
+}
