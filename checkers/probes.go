@@ -44,10 +44,17 @@ const (
 	emergencyChecker = "restore-and-rebuild"
 )
 
-// Probes returns the checkers for the [histories.Probed] events of a history: "restore-and-rebuild",
-// "writes-after-healing" and "membership", each only if it has any.
-func Probes(events []histories.Event) (all []Checker) {
-	for _, checker := range []probes{emergencyChecker, writesChecker, membersChecker} {
+// Probes returns the checkers for the [histories.Probed] events of a history: "writes-after-healing" and "membership",
+// each only if it has any.
+func Probes(events []histories.Event) []Checker {
+	return probesIn(events, writesChecker, membersChecker)
+}
+
+// EmergencyProbes is like [Probes] for the checker "restore-and-rebuild".
+func EmergencyProbes(events []histories.Event) []Checker { return probesIn(events, emergencyChecker) }
+
+func probesIn(events []histories.Event, candidates ...probes) (all []Checker) {
+	for _, checker := range candidates {
 		if len(checker.eventsIn(events)) > 0 {
 			all = append(all, checker)
 		}

@@ -69,7 +69,7 @@ var emergencies = []struct {
 	{"restore hangs", "hangs", byRequest, []string{"restore"}, harness.StatusInvalid, "did not serve after its restore", false},
 	{"rebuild hangs", "hangs", byTool, []string{"rebuild"}, harness.StatusInvalid, "did not serve after its rebuild", false},
 	{"revisions", "none", byTool + ", keeps-revisions: true", []string{"restore"}, harness.StatusInvalid, "revision", false},
-	{"wrong request", "none", "load: {method: POST, path: /wrong}", []string{"restore"}, harness.StatusUnknown, "404", false},
+	{"wrong request", "none", "load: {method: POST, path: /wrong}", []string{"restore"}, harness.StatusFailed, "404", false},
 }
 
 func TestEmergenciesOfRealProcesses(t *testing.T) {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/capsize-raft/capsize/clusters"
@@ -107,7 +108,7 @@ func (m *Members) reconcileOnce(ctx context.Context, name string, r Request, o *
 	case remove:
 		return m.remove(ctx, name, r, o)
 	case add:
-		return false, m.add(ctx, name, r)
+		return false, m.add(ctx, name, r, votersIn(list))
 	case replaceMember:
 		return false, m.replace(ctx, name, state.forgotten, r)
 	default:
@@ -141,7 +142,7 @@ func (m *Members) remove(ctx context.Context, name string, r Request, o *outcome
 }
 
 // add adds a node without its data. Its process is started when it is listed, as after a change without an answer.
-func (m *Members) add(ctx context.Context, name string, r Request) error {
+func (m *Members) add(ctx context.Context, name string, r Request, voters int) error {
 	prepare := m.forget
 	if m.limits.JoinsByItself {
 		prepare = m.startJoining
@@ -153,8 +154,34 @@ func (m *Members) add(ctx context.Context, name string, r Request) error {
 	if r.AsVoter || m.limits.NoLearners {
 		op = clusters.AddVoter
 	}
-	_, err := m.change(ctx, name, listed(name), clusters.MemberChange{Op: op, Node: name})
-	return err
+	change := func() error {
+		_, err := m.change(ctx, name, listed(name), clusters.MemberChange{Op: op, Node: name})
+		return err
+	}
+	if op == clusters.AddVoter && voters == 1 && !m.limits.JoinsByItself {
+		return m.addSecondVoter(ctx, name, r.Step, change)
+	}
+	return change()
+}
+
+// listingLimit is how long the start of a second voter waits until the first one lists it. That may take a quorum.
+const listingLimit = 2 * time.Second
+
+// addSecondVoter starts a node while change adds it, because no majority exists without it from then on.
+func (m *Members) addSecondVoter(ctx context.Context, name string, step int, change func() error) error {
+	changed := make(chan error, 1)
+	go func() { changed <- change() }() // ends with ctx
+	lists := func(v view) bool { return listed(name)(v.list) }
+	end := time.Now().Add(listingLimit)
+	for !slices.ContainsFunc(m.views(ctx), lists) && time.Now().Before(end) {
+		select {
+		case err := <-changed:
+			return err
+		case <-time.After(poll):
+		}
+	}
+	startErr := m.processes.Restart(ctx, name, step)
+	return errors.Join(<-changed, startErr)
 }
 
 // startJoining starts a node without its data that asks the cluster itself to be added. It may be added at any moment

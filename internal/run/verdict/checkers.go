@@ -70,6 +70,9 @@ func Checkers(run *rundir.Run, o Options) []checkers.Checker {
 	if facts.GoTest != nil && facts.GoTest.Deadlocked != "" {
 		liveness = deadlock{liveness, facts.GoTest.Deadlocked}
 	}
+	if run.History != nil { // first, because it says since when the cluster does not serve
+		add(true, checkers.EmergencyProbes(run.History.Events)...)
+	}
 	add(true, liveness)
 	if run.History != nil {
 		add(true, checkers.Probes(run.History.Events)...)

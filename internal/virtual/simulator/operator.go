@@ -3,6 +3,7 @@
 package simulator
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -76,6 +77,11 @@ func (t *test) recordFault(e histories.Event) {
 		t.stuck = t.stuck || e.Fault.Phase == histories.Stuck
 		t.mu.Unlock()
 	}
+	if e.Fault.Phase == histories.Stuck && !e.Fault.Stalled && (schedule.Step{Fault: e.Fault.Name}).IsEmergency() {
+		t.mu.Lock()
+		t.abandoned = fmt.Errorf("step %d, %s, is not healed: %s", e.Fault.ID, e.Fault.Name, e.Error)
+		t.mu.Unlock()
+	}
 	t.nemesis.RecordFault(e)
 }
 
@@ -89,6 +95,7 @@ type operated struct {
 func (o operated) Heal(ctx context.Context) (healed bool, err error) {
 	t := o.t
 	healed, err = o.Simulated.Heal(ctx)
+	err = cmp.Or(err, t.abandoned)
 	if err != nil || t.lastChange == nil || t.stuck { // the nemesis has ended, so no lock is needed
 		return healed && !t.stuck, err
 	}
