@@ -1,7 +1,6 @@
 package deploy
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -30,12 +29,13 @@ func (d *Deployment) exitEvent(node string, report agent.Exited) histories.Event
 	if exit.Excuse == "" && d.plan.IsKnownExit(secrets.HideIn(exit)) {
 		exit.Excuse = phases.KnownExitExcuse
 	}
-	text := fmt.Sprintf("%s exited %s: %s", node, cmp.Or(exit.Excuse, "unexpectedly"), report.Status)
 	release := d.releases.starting(node)
-	switch cause, crash := checkers.CauseOf(exit.Tail); {
-	case crash, release != "" && cause != "": // a program that does not start has logged little else
-		text += ": " + cause
-	case len(exit.Tail) > 0:
+	cause, crash := checkers.CauseOf(exit.Tail)
+	if !crash && release == "" { // a program that does not start has logged little else
+		cause = ""
+	}
+	text := phases.DescribeExit(node, exit.Excuse, report.Status, cause)
+	if cause == "" && len(exit.Tail) > 0 {
 		text += "; its log ends with: " + exit.Tail[len(exit.Tail)-1]
 	}
 	if release != "" && exit.Excuse == "" {

@@ -1,6 +1,7 @@
 package phases
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -71,13 +72,20 @@ func listLines(lines []string) string {
 	return "; its last log lines:\n    " + strings.Join(lines, "\n    ")
 }
 
-// ExitedAtStart returns the error for a process that has exited before the cluster served requests. status says how it
-// has ended, cause is the line of its log that gives the reason, if there is one, and tail the end of that log.
-func ExitedAtStart(node, status, cause string, tail []string) error {
-	text := fmt.Sprintf("the cluster did not start: %s exited unexpectedly: %s", node, status)
+// DescribeExit returns the sentence for a process that has ended by itself. excuse says why a correct one may do that,
+// and cause is the line of its log that gives the reason. Both may be empty.
+func DescribeExit(node, excuse, status, cause string) string {
+	text := fmt.Sprintf("%s exited %s: %s", node, cmp.Or(excuse, "unexpectedly"), status)
 	if cause != "" {
 		text += ": " + cause
 	}
+	return text
+}
+
+// ExitedAtStart returns the error for a process that has exited before the cluster served requests. status says how it
+// has ended, cause is the line of its log that gives the reason, if there is one, and tail the end of that log.
+func ExitedAtStart(node, status, cause string, tail []string) error {
+	text := "the cluster did not start: " + DescribeExit(node, "", status, cause)
 	if len(tail) > 1 {
 		text += listLines(tail)
 	}

@@ -14,10 +14,7 @@ import (
 func (t *test) restartLater(n *node, exit *histories.Exit, cause string) {
 	defer hooks.Leave().Enter()
 	exit.Excuse = phases.KnownExitExcuse
-	text := n.name + " exited " + exit.Excuse + ": " + exit.String()
-	if cause != "" {
-		text += ": " + cause
-	}
+	text := phases.DescribeExit(n.name, exit.Excuse, exit.String(), cause)
 	t.observed(histories.Event{F: histories.Exited, Node: n.name, Error: text, Exit: exit})
 	n.mu.Lock()
 	defer n.mu.Unlock()

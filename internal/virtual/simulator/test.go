@@ -263,15 +263,14 @@ func (t *test) exited(n *node, code int, refused string) {
 		t.abort(phases.ExitedAtStart(n.name, status, cause, exit.Tail))
 		return
 	}
-	how := exit.String()
-	if cause != "" {
-		how += ": " + cause
-	}
 	if refused != "" {
-		why := "its process: " + refused + ", and the process then ended with " + how
+		why := "its process: " + refused + ", and the process then ended with " + exit.String()
+		if cause != "" {
+			why += ": " + cause
+		}
 		t.observed(histories.Event{F: histories.Lost, Node: n.name, Error: why})
 	}
-	text := n.name + " exited unexpectedly: " + how
+	text := phases.DescribeExit(n.name, "", exit.String(), cause)
 	t.observed(histories.Event{F: histories.Exited, Node: n.name, Error: text, Exit: exit})
 }
 
