@@ -51,7 +51,7 @@ func TestMistakesInOptionalKeysAreNamed(t *testing.T) {
 		`start: ['{{.Setting "a"}}']`: `no setting "a": the file has no key vary`,
 		"vary: {a: ['', x]}\n" + `start: ['{{if .Setting "a"}}{{.Setting "b"}}{{end}}']`: `with a=x: start[0]: no setting "b"`,
 		start + "vary: {a: []}":                                         "vary.a: want a list",
-		start + "env: {A: {{.Node}}}":                                   `line 5: env: "A": want a name with a single value`,
+		start + "env: {A: {{.Node}}}":                                   "line 5: a value with a template needs quotes",
 		start + "env: {A: 1}\nstrat: 1":                                 `line 6: unknown key "strat"`,
 		start + "start-after: soon":                                     "want serving, or a duration",
 		start + `vote-line: '(\d+) (.)'`:                                "want a group (?P<term>…)",

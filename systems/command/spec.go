@@ -314,7 +314,8 @@ func Parse(path string, data []byte, directory string) (*Spec, error) {
 	decoder := yaml.NewDecoder(strings.NewReader(string(data)))
 	decoder.KnownFields(true)
 	if err := decoder.Decode(&document{s}); err != nil {
-		return nil, fmt.Errorf("%s: %w", path, mistakes.InYAML(err, reflect.TypeFor[Spec]()))
+		explained := cmp.Or(mistakes.UnquotedTemplate(data), mistakes.InYAML(err, reflect.TypeFor[Spec]()))
+		return nil, fmt.Errorf("%s: %w", path, explained)
 	}
 	for next := new(yaml.Node); decoder.Decode(next) == nil; {
 		if content := next.Content[0]; content.Tag != "!!null" {
