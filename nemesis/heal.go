@@ -69,7 +69,9 @@ func (n *Nemesis) heal(ctx context.Context, planned Planned, lines []string) err
 
 func (n *Nemesis) notHealed(planned Planned, err error) {
 	n.record(planned, histories.Stuck, Proof{}, err)
-	n.config.Say("%s (%s): not healed: %v", planned, planned.Target, err)
+	if !n.config.Controller.HasLostAgent() { // the loss was announced, and the agent undoes its faults by itself
+		n.config.Say("%s: not healed: %v", titleOf(planned), err)
+	}
 }
 
 // pending reports whether only the system keeps a step from being healed, and returns the nodes on which a part of the

@@ -250,7 +250,7 @@ func (n *Nemesis) runStep(ctx context.Context, id int, step Step) {
 		return
 	}
 	n.record(planned, histories.Landed, proof, nil)
-	n.config.Say("%s (%s): active after %s", planned, planned.Target, proof.Took.Round(100*time.Microsecond))
+	n.config.Say("%s: active after %s", titleOf(planned), proof.Took.Round(100*time.Microsecond))
 	until := began.Add(step.Duration)
 	if step.IsRandom() { // its end was not chosen by a person, and on a busy machine it takes effect late
 		until = time.Now().Add(step.Duration)
@@ -378,7 +378,7 @@ func (n *Nemesis) try(id int) {
 func (n *Nemesis) failed(planned Planned, err error) {
 	n.record(planned, histories.Missed, Proof{}, err)
 	if !errors.Is(err, errLate) && !errors.Is(err, errNoTurn) { // the end of a run would print all remaining steps
-		n.config.Say("%s (%s): %s", planned, planned.Target, histories.MissedText(err.Error()))
+		n.config.Say("%s: %s", titleOf(planned), histories.MissedText(err.Error()))
 	}
 }
 

@@ -41,7 +41,7 @@ func (n *Nemesis) endOutage() {
 	ended := restoreMajority(n.config.Nodes, slices.Collect(maps.Values(n.active)))
 	n.mu.Unlock()
 	for _, planned := range ended {
-		n.config.Say("%s (%s): healed early, no majority could work for %s", planned, planned.Target, n.outage.limit)
+		n.config.Say("%s: healed early, no majority could work for %s", titleOf(planned), n.outage.limit)
 	}
 }
 

@@ -176,7 +176,10 @@ func (d phasesCluster) Heal(ctx context.Context) (healed bool, err error) {
 		}
 		// A node that does not start or serve again is no failure of the harness: the final reads are the evidence. The
 		// other nodes can still answer, also if a host is lost.
-		if d.condition() != phases.Broken {
+		switch {
+		case d.Controller.HasLostAgent():
+			d.record.Note("the healing of faults is not verified, but an agent that loses the checker undoes its own")
+		case d.condition() != phases.Broken:
 			d.record.Note("some faults could not be healed: %v", healErr)
 		}
 	}

@@ -1,0 +1,15 @@
+package nemesis
+
+import (
+	"fmt"
+
+	"github.com/capsize-raft/capsize/nemesis/schedule"
+)
+
+// titleOf names a step in the progress, with its target. If there are several Raft groups, a role has its group.
+func titleOf(p Planned) string {
+	if p.Group != "" && (p.Target == schedule.Leader || p.Target == schedule.Follower) {
+		return fmt.Sprintf("%s (%s of group %s)", p, p.Target, p.Group)
+	}
+	return fmt.Sprintf("%s (%s)", p, p.Target)
+}
