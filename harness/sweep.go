@@ -44,7 +44,7 @@ type SweepResult struct {
 	Findings    []Finding         `json:"findings"`              // by seed
 	Virtual     time.Duration     `json:"virtual"`               // that all simulations lasted, in nanoseconds
 	Replaced    uint64            `json:"replaced,omitempty"`    // seeds whose drawn test was undecided: see [Sweep].IsSet
-	Lost        []string          `json:"lost,omitempty"`        // why workers have not returned the results of their seeds
+	Lost        []string          `json:"lost,omitempty"`        // why workers have not returned their results
 	Error       string            `json:"error,omitempty"`       // that ended the sweep early
 	Interrupted bool              `json:"interrupted,omitempty"` // its context ended before all seeds were judged
 	// Coverage is what the seeds have reached. Only the final result has it, and only with [Sweep].Cover.

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/capsize-raft/capsize/internal/base/known"
 )
 
 func TestTheReportsOfASearchNameEachFailureAsText(t *testing.T) {
@@ -47,11 +49,12 @@ func TestThePageOfASearchHasItsFailuresCoverageAndGaps(t *testing.T) {
 	e := Exploration{
 		Verdict: "invalid", Dir: "/runs/explore/1", Spent: 100 * time.Second, Tests: 3, Decided: 2,
 		Failures: []Failure{{
-			Title: "Stale read on n2", After: 25 * time.Second, First: "/runs/a #1/2/report.html",
+			Hint: "known:\n- kind: stale-read", Title: "Stale read on n2", After: 25 * time.Second, First: "/runs/a #1/2/report.html",
 			Report: "/runs/a #1/3/report.html", Run: new(Run), Headline: "login with password=correcthorse",
 		}},
 		Undecided: []Undecided{{Reason: "statistics", Tests: 1, Report: "/runs/b/4/report.html"}},
 		LeftOut:   []string{"clusters of 1 node"},
+		Known:     []known.Count{{Count: 7}},
 		Advice:    []string{"`<data>` in the system file"},
 		Coverage: Coverage{
 			Faults: map[string]int{"kill": 4, "pause": 1}, States: 8,
@@ -68,7 +71,7 @@ func TestThePageOfASearchHasItsFailuresCoverageAndGaps(t *testing.T) {
 		`<a href="../../a%20%231/3/report.html">Stale read on n2</a>`, `href="../../a%20%231/2/report.html"`,
 		`href="../../b/4/report.html"`, `d="M0 100H10.00V25.00H90.00V0.00H100"`, `x1="25.00%"`, "2 new in the last quarter",
 		`<rect width="25%"`, `<span class="kind">clock</span> <span class="kind">disk</span>`, "clusters of 1 node",
-		"<code>&lt;data&gt;</code> in the system file",
+		"<code>&lt;data&gt;</code> in the system file", "in 7 tests", "known:\n- kind: stale-read",
 	} {
 		if !strings.Contains(page.String(), want) {
 			t.Errorf("the page lacks %s", want)

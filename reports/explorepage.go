@@ -49,6 +49,7 @@ type searchView struct {
 	Tables   []countTable
 	Curve    *statesCurve
 	Untested []untestedRow
+	Findings []Field // the known ones
 	Remarks  []string
 	Details  []Field
 }
@@ -67,6 +68,7 @@ func (e *Exploration) WriteHTML(w io.Writer) error {
 		},
 		Curve:    e.curve(),
 		Untested: e.untestedRows(),
+		Findings: e.knownFields(),
 		Remarks:  e.remarks(),
 		Details:  e.details(),
 	}

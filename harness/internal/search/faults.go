@@ -72,7 +72,7 @@ func (s *search) obstacleTo(fault schedule.Fault, params schedule.Params) string
 	case !support.Works:
 		return support.Why
 	case !s.supports(fault, params):
-		return "not possible in virtual time"
+		return "not possible with this system in virtual time"
 	}
 	return "the system does not claim to keep its data when a process ends (`data` in a system file)"
 }
