@@ -45,8 +45,12 @@ func TestASimulationHasARunDirectory(t *testing.T) {
 	testenv.Slow(t)
 	plan := virtualPlan(t, "register")
 	judgement, dir := simulate(t, plan)
-	if judgement.Status != StatusValid || !strings.Contains(strings.Join(judgement.Notes, "\n"), "virtual time") {
+	if judgement.Status != StatusValid {
 		t.Errorf("%+v", judgement)
+	}
+	summary, err := os.ReadFile(dir.Summary())
+	if err != nil || !strings.Contains(string(summary), "virtual time") {
+		t.Errorf("the summary does not say that the run was simulated: %s, %v", summary, err)
 	}
 	again, _, err := Judge(t.Context(), dir)
 	if err != nil || again.Headline != judgement.Headline {
