@@ -131,15 +131,19 @@ func isExit(result *checkers.Result) bool {
 	return is
 }
 
-// withoutOutput returns a result without the lines of a crash in its summary, because they have a place of their own.
+// withoutOutput returns a result without the output of a process in its summary, which would be unreadable in a list.
 func withoutOutput(result checkers.Result) checkers.Result {
-	if isExit(&result) && result.Verdict == checkers.Invalid {
+	if isExit(&result) {
 		result.Summary = firstLine(result.Summary)
 	}
 	return result
 }
 
+// firstLine returns the first line of a text, without a last clause that only introduces the next lines.
 func firstLine(text string) string {
-	line, _, _ := strings.Cut(text, "\n")
+	line, _, hasMore := strings.Cut(text, "\n")
+	if clause := strings.LastIndex(line, "; "); hasMore && clause >= 0 && strings.HasSuffix(line, ":") {
+		return line[:clause]
+	}
 	return line
 }

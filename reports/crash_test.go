@@ -115,3 +115,16 @@ func TestANodeThatDoesNotNameItsLeaderFollowsTheLeaderOfItsTerm(t *testing.T) {
 		t.Errorf("after the leader is gone: %+v", stays)
 	}
 }
+
+func TestACrashAtTheStartIsShownOnce(t *testing.T) {
+	r := failedRun()
+	r.Title, r.Kind = "A node did not work", "failed-node"
+	r.Harness = []string{"n2 exited: exit status 1; its last log lines:\n" + strings.Join(pythonCrash, "\n")}
+	r.Headline = r.Title + ": " + r.Harness[0]
+	r.History = []histories.Event{{Process: histories.Observer, Node: "n2", Exit: &histories.Exit{Tail: pythonCrash}}}
+	text := written(t, plainText, r)
+	wants(t, text, "at replay (raft.py:81)", "n2 exited: exit status 1\n")
+	if n := strings.Count(text, "Traceback"); n != 1 {
+		t.Errorf("%d tracebacks: %s", n, text)
+	}
+}
