@@ -57,8 +57,9 @@ func (r *run) conform(
 		Model:  model,
 		System: d.System, Cluster: d.Cluster, Serves: d.Phases.Serves, Status: status, Linked: d.Controller.Linked,
 		Limit:     r.plan.ReadyLimit,
-		Workloads: described, Deletes: r.plan.canDelete(), Groups: groups, Storage: storage, Emergency: d.TryEmergency,
-		Log: func(ctx context.Context, node string, each func(string)) { d.LogReader(node)(ctx, each) },
+		Workloads: described, Deletes: r.plan.canDelete(), Groups: groups, Storage: storage, Try: d.Try,
+		Described: r.plan.SystemFile != "",
+		Log:       func(ctx context.Context, node string, each func(string)) { d.LogReader(node)(ctx, each) },
 		Block: func(ctx context.Context, pairs []agent.Pair) error {
 			_, err := d.Controller.Block(ctx, pairs)
 			return err

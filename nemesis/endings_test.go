@@ -60,7 +60,7 @@ func TestANodeThatEndsAfterItsStartIsNotWaitedFor(t *testing.T) {
 func TestWhereNothingIsLeftToHealTheProofSaysSo(t *testing.T) {
 	f := newFixture(t, 5)
 	n, _ := f.changing()
-	for _, fault := range []Fault{kill{}, term{}, crashLoop{}, rollingRestart{}, failPower{}, killAtWrite{}, churn{}} {
+	for _, fault := range []Fault{kill{}, term{}, crashLoop{}, rollingRestart{}, failPower{}, killAtWrite{}, requestedFault("churn")} {
 		if proof, err := fault.Heal(t.Context(), n.injector, f.planned(1, fault)); err != nil || len(proof.Lines) == 0 {
 			t.Errorf("%s: healed with %q, %v", fault.About().Name, proof.Lines, err)
 		}

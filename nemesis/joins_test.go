@@ -229,8 +229,8 @@ func TestAChangeThatTheMembersDoNotShowHasMissed(t *testing.T) {
 		fault   Fault
 		ignored clusters.MemberOp
 	}{
-		{remove{}, addMember{}, clusters.AddVoter},
-		{demote{}, promote{}, clusters.PromoteMember},
+		{requestedFault("remove"), requestedFault("add"), clusters.AddVoter},
+		{requestedFault("demote"), requestedFault("promote"), clusters.PromoteMember},
 	} {
 		for _, wrong := range []bool{true, false} {
 			n, system := f.changing()

@@ -3,12 +3,13 @@ package nemesis
 import (
 	"context"
 	"errors"
+	"strings"
 	"testing"
 	"time"
 )
 
 func TestNodesAreMaintainedUnlessTheyAreDown(t *testing.T) {
-	fault := maintain{}
+	fault := requestedFault("maintain")
 	planned := Planned{Nodes: []string{"n1", "n2"}, Params: fault.About().WithDefaults(map[string]string{"pause": "1ms"})}
 	asked := make(chan string, 1000)
 	broken := ""
@@ -48,5 +49,28 @@ func TestNodesAreMaintainedUnlessTheyAreDown(t *testing.T) {
 	}
 	if _, err := fault.Inject(t.Context(), newInjector(Config{Nodes: fiveNodes}, nil), planned); err == nil {
 		t.Error("a system without such an interface is maintained")
+	}
+}
+
+// requestedFault returns a fault that has a procedure.
+func requestedFault(name string) requested { return faultOf(Planned{Fault: name}).(requested) }
+
+func TestAStepPerformsTheActionThatItNames(t *testing.T) {
+	var done []string
+	action := func(name string) func(context.Context, string) error {
+		return func(context.Context, string) error {
+			done = append(done, name)
+			return nil
+		}
+	}
+	actions := map[string]func(context.Context, string) error{"a": action("a"), "b": action("b")}
+	injector := newInjector(Config{Nodes: fiveNodes, Maintenance: actions}, nil)
+	for name, want := range map[string]string{"": "a b", "b": "b", "c": ""} {
+		done = nil
+		planned := Planned{Nodes: []string{"n1"}, Params: map[string]string{"action": name}}
+		_, err := requestedFault("maintain").Inject(t.Context(), injector, planned)
+		if got := strings.Join(done, " "); got != want || (err != nil) != (want == "") {
+			t.Errorf("action %q: performed %q, %v", name, got, err)
+		}
 	}
 }

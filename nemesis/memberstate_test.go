@@ -65,9 +65,9 @@ func (f *fixture) appliesAtWrites(system *changeable) {
 func TestARemovalThatIsMadeAfterItWasGivenUpIsUndone(t *testing.T) {
 	f := newFixture(t, 5)
 	n, system := f.changing()
-	step := f.planned(1, remove{})
+	step := f.planned(1, requestedFault("remove"))
 	f.givenUp(n, system, step)
-	if _, err := (remove{}).Heal(t.Context(), n.injector, step); err != nil {
+	if _, err := requestedFault("remove").Heal(t.Context(), n.injector, step); err != nil {
 		t.Error(err)
 	}
 	f.everyoneVotes(system, "remove n5", "add-learner n5", "promote n5")
@@ -78,8 +78,8 @@ func TestMembersOfARestartedClusterAreListedAfterAWrite(t *testing.T) {
 	testenv.Slow(t)
 	f := newFixture(t, 5)
 	n, system := f.changing()
-	step := f.planned(1, remove{})
-	if _, err := (remove{}).Inject(t.Context(), n.injector, step); err != nil {
+	step := f.planned(1, requestedFault("remove"))
+	if _, err := requestedFault("remove").Inject(t.Context(), n.injector, step); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := n.injector.processes.End(t.Context(), "n1", 2, "kill"); err != nil {
@@ -90,7 +90,7 @@ func TestMembersOfARestartedClusterAreListedAfterAWrite(t *testing.T) {
 	}
 	system.list, system.pending = voters(f.nodes...), []clusters.MemberChange{{Op: clusters.RemoveMember, Node: "n5"}}
 	f.appliesAtWrites(system)
-	if _, err := (remove{}).Heal(t.Context(), n.injector, step); err != nil {
+	if _, err := requestedFault("remove").Heal(t.Context(), n.injector, step); err != nil {
 		t.Error(err)
 	}
 	f.everyoneVotes(system, "remove n5", "remove n5", "add-learner n5", "promote n5")
@@ -124,10 +124,10 @@ func TestANodeWhoseDataWasPutAsideNeverRunsAsTheSameMember(t *testing.T) {
 		}
 		return process(node)
 	}
-	step := f.planned(1, replace{})
+	step := f.planned(1, requestedFault("replace"))
 	f.givenUp(n, system, step)
 	system.pending = nil // it was never made
-	if _, err := (replace{}).Heal(t.Context(), n.injector, step); err != nil {
+	if _, err := requestedFault("replace").Heal(t.Context(), n.injector, step); err != nil {
 		t.Error(err)
 	}
 	f.everyoneVotes(system, "remove n5", "add-learner n5", "promote n5")
@@ -138,19 +138,19 @@ func TestAMemberThatCannotBePromotedHoldsNobodyUp(t *testing.T) {
 	f := newFixture(t, 5)
 	n, system := f.changing()
 	system.ignored = clusters.PromoteMember
-	one, other := f.planned(1, remove{}), f.planned(2, demote{})
+	one, other := f.planned(1, requestedFault("remove")), f.planned(2, requestedFault("demote"))
 	other.Nodes = []string{"n4"}
-	if _, err := (remove{}).Inject(t.Context(), n.injector, one); err != nil {
+	if _, err := requestedFault("remove").Inject(t.Context(), n.injector, one); err != nil {
 		t.Fatal(err)
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	healed := make(chan error, 1)
 	go func() {
-		_, err := remove{}.Heal(ctx, n.injector, one)
+		_, err := requestedFault("remove").Heal(ctx, n.injector, one)
 		healed <- err
 	}()
 	eventually(t, "n5 is to be promoted", func() bool { return slices.Contains(system.changes(), "promote n5") })
-	if _, err := (demote{}).Inject(t.Context(), n.injector, other); err != nil {
+	if _, err := requestedFault("demote").Inject(t.Context(), n.injector, other); err != nil {
 		t.Errorf("another member cannot be changed meanwhile: %v", err)
 	}
 	cancel()

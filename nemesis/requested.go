@@ -42,28 +42,28 @@ func (i *Injector) stopInOrder(ctx context.Context, node string, step int) error
 	return process.ConfirmEnded(ctx)
 }
 
-func (requested) Inject(ctx context.Context, i *Injector, p Planned) (Proof, error) {
-	if i.procedures[p.Fault].Inject == nil {
+func (r requested) Inject(ctx context.Context, i *Injector, p Planned) (Proof, error) {
+	if i.procedures[r.About().Name].Inject == nil {
 		return Proof{}, errors.New("the system has no interface for it")
 	}
 	began := time.Now()
-	lines, err := i.procedures[p.Fault].Inject(ctx, p)
+	lines, err := i.procedures[r.About().Name].Inject(ctx, p)
 	return Proof{Took: time.Since(began), Lines: lines}, err
 }
 
-func (requested) Sustain(ctx context.Context, i *Injector, p Planned) ([]string, error) {
-	sustain := i.procedures[p.Fault].Sustain
+func (r requested) Sustain(ctx context.Context, i *Injector, p Planned) ([]string, error) {
+	sustain := i.procedures[r.About().Name].Sustain
 	if sustain == nil {
 		return nil, nil
 	}
 	return sustain(ctx, p)
 }
 
-func (requested) Heal(ctx context.Context, i *Injector, p Planned) (Proof, error) {
-	if i.procedures[p.Fault].Heal == nil {
+func (r requested) Heal(ctx context.Context, i *Injector, p Planned) (Proof, error) {
+	if i.procedures[r.About().Name].Heal == nil {
 		return Proof{}, nil
 	}
 	began := time.Now()
-	lines, err := i.procedures[p.Fault].Heal(ctx, p)
+	lines, err := i.procedures[r.About().Name].Heal(ctx, p)
 	return Proof{Took: time.Since(began), Lines: lines}, err
 }

@@ -144,5 +144,7 @@ maintenance:
     method: POST
     path: /v3/kv/compaction
     body: '{"revision": "{{.Answer.header.revision}}"}'
+releases: # --upgrade-to next
+  next: {files: [{from: etcd-next, to: etcd}]}
 leader-line: 'became leader at term (\d+)'
 expected-errors: 'etcdserver: |raft: stopped|raft proposal dropped'

@@ -21,6 +21,7 @@ var breaksToo = map[string][]string{
 	"links-are-used":      {"isolated-leader"},
 	"leader-and-term":     {"new-leader"},
 	"time-out-is-unknown": {"paused-leader"},
+	listGuarantee:         {"demote", "remove", "replace"},
 	"data-stays":          {"fail-is-final", "data-is-reached"},
 }
 

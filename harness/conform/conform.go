@@ -15,6 +15,7 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/nemesis/agent"
 	"github.com/capsize-raft/capsize/nemesis/control"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/systems"
 	"github.com/capsize-raft/capsize/workloads"
 )
@@ -47,9 +48,11 @@ type Target struct {
 	Log func(ctx context.Context, node string, each func(line string))
 	// Storage reports where a node has written. Nil: the nodes have no data directory.
 	Storage func(ctx context.Context, node string) (histories.Storage, error)
-	// Emergency performs the fault restore or rebuild once, and returns the events that it has caused, or what the
-	// system lacks for it. Nil: the cluster has neither.
-	Emergency func(ctx context.Context, fault string) (events []histories.Event, lack string, err error)
+	// Try performs one step of a fault, and returns the events that it has caused, or what the system lacks for it. Nil:
+	// the cluster cannot do that.
+	Try func(ctx context.Context, step schedule.Step) (events []histories.Event, lack string, err error)
+	// Described is true for the system of a file, whose maintenance and changes of the members are then tested too.
+	Described bool
 }
 
 // Outcome is the result of testing a guarantee.
@@ -129,7 +132,7 @@ func Check(ctx context.Context, target Target, report func(Finding)) ([]Finding,
 	if systems.CapabilitiesOf(target.System).Ready != nil {
 		all = append(all, ofReadiness)
 	}
-	for _, g := range append(all, emergenciesOf(&target)...) {
+	for _, g := range slices.Concat(all, changesOf(&target), emergenciesOf(&target)) {
 		outcome, seen := b.test(ctx, g, findings)
 		if err := ctx.Err(); err != nil {
 			return findings, err

@@ -5,13 +5,14 @@ import (
 	"slices"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/systems"
 )
 
 // emergenciesOf returns the guarantees of the emergencies that a system describes. They are tested last, because the
 // nodes may not serve afterwards.
 func emergenciesOf(target *Target) (all []guarantee) {
-	if target.Emergency == nil {
+	if target.Try == nil {
 		return nil
 	}
 	can := systems.CapabilitiesOf(target.System)
@@ -29,7 +30,7 @@ func emergenciesOf(target *Target) (all []guarantee) {
 // survives returns the test of the fault restore or rebuild.
 func survives(fault string) func(context.Context, *bench) (Outcome, string) {
 	return func(ctx context.Context, b *bench) (Outcome, string) {
-		events, lack, err := b.Emergency(ctx, fault)
+		events, lack, err := b.Try(ctx, schedule.Step{Fault: fault})
 		switch {
 		case lack != "":
 			return Untested, lack

@@ -109,17 +109,16 @@ func (d *Deployment) endTraces(ctx context.Context) error {
 	})
 }
 
-// TryEmergency performs one step of the fault restore or rebuild on a cluster without clients. It returns the
-// events of the step, its probes and the exits of nodes, or else why the fault is not supported.
-func (d *Deployment) TryEmergency(
-	ctx context.Context, fault string,
-) (events []histories.Event, lack string, err error) {
-	about := schedule.Planned{Fault: fault}.About()
-	if support := d.survey.Support(about, about.WithDefaults(nil)); !support.Works {
+// Try performs one step on a cluster without clients, and heals it at once. It returns the events of the step, its
+// probes and the exits of nodes, or else why the fault is not supported.
+func (d *Deployment) Try(ctx context.Context, step schedule.Step) (events []histories.Event, lack string, err error) {
+	step.Duration = time.Millisecond
+	about := schedule.Planned{Fault: step.Fault}.About()
+	if support := d.survey.Support(about, about.WithDefaults(step.Params)); !support.Works {
 		return nil, support.Why, nil
 	}
 	config := d.nemesisConfig()
-	config.Schedule.Steps = []schedule.Step{{Fault: fault, Duration: time.Millisecond}}
+	config.Schedule.Steps = []schedule.Step{step}
 	config.Say = nil
 	if err := d.installTools(ctx, config.Schedule); err != nil {
 		return nil, "", err

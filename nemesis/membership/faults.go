@@ -78,7 +78,11 @@ func (f faults) transfer(ctx context.Context, p schedule.Planned) ([]string, err
 	if err := f.members.Transfer(ctx, to); err != nil {
 		return nil, err
 	}
-	return []string{to + " leads, as the cluster reports, instead of " + p.Leader}, nil
+	line := to + " leads, as the cluster reports"
+	if p.Leader != "" {
+		line += ", instead of " + p.Leader
+	}
+	return []string{line}, nil
 }
 
 func keepLeader(context.Context, schedule.Planned) ([]string, error) {

@@ -31,7 +31,7 @@ type System struct {
 
 	// commandsRunIn is the cluster of the status command, whose output may name members by their addresses.
 	commandsRunIn atomic.Pointer[clusters.Cluster]
-	roster        roster
+	roster        *roster
 	runCommand    atomic.Pointer[systems.RunCommand]
 }
 
@@ -68,7 +68,7 @@ func newSystem(spec *Spec) (s *System, err error) {
 			return nil, fmt.Errorf("files: %s: %w", t.Name, err)
 		}
 	}
-	s = &System{spec: spec, templates: &templates, readiness: new(readiness)}
+	s = &System{spec: spec, templates: &templates, readiness: new(readiness), roster: new(roster)}
 	s.tls, err = newClientTLS(spec)
 	s.web = web.NewTLS(s.tls.config)
 	return s, err

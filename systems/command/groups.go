@@ -31,7 +31,8 @@ type keyView struct {
 // Layout returns the Raft groups of the system. It has no names if the file only gives their number, because the nodes
 // may then call them anything.
 func (s *Spec) Layout() systems.Groups {
-	layout := systems.Groups{Spanning: s.SpanGroups, Max: s.MaxGroups, FixedMembers: s.changesMembers() && s.groupCount() > 1}
+	layout := systems.Groups{Spanning: s.SpanGroups, Max: s.MaxGroups}
+	layout.FixedMembers = s.changesMembers() && s.groupCount() > 1
 	if len(s.names) < 2 {
 		return layout
 	}

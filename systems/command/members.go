@@ -225,7 +225,9 @@ func (l *MemberList) read(answer httpAnswer, nodeAt func(string) string) (list [
 	if len(list) == 0 {
 		return nil, fmt.Errorf("the answer has no members: %s", excerpt(answer.data))
 	}
-	slices.SortFunc(list, func(a, b listedMember) int { return cmp.Or(cmp.Compare(a.Node, b.Node), cmp.Compare(a.id, b.id)) })
+	slices.SortFunc(list, func(a, b listedMember) int {
+		return cmp.Or(cmp.Compare(a.Node, b.Node), cmp.Compare(a.id, b.id))
+	})
 	return slices.Compact(list), nil // an answer may name the leader twice
 }
 

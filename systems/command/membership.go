@@ -265,7 +265,11 @@ func (r *roster) with(node string, do func(*nodeHistory)) {
 	do(r.nodes[node])
 }
 
+// incarnationOf returns 0 for the roster nil of a [System] that [New] has not made.
 func (r *roster) incarnationOf(node string) (incarnation int) {
+	if r == nil {
+		return 0
+	}
 	r.with(node, func(h *nodeHistory) { incarnation = h.incarnation })
 	return incarnation
 }

@@ -62,7 +62,8 @@ func TryNode(ctx context.Context, spec *Spec, address string) ([]Trial, error) {
 		return nil, fmt.Errorf("connect to the node: %w", err)
 	}
 	_ = connection.Close() // the requests use other connections
-	system, cluster := &System{spec: spec, web: web.New()}, running{address: address}
+	system := &System{spec: spec, web: web.New(), roster: new(roster)}
+	cluster := running{address: address}
 	kv, err := system.Open(cluster, "node")
 	if err != nil {
 		return nil, err

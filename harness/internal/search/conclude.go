@@ -111,6 +111,8 @@ func (s *search) advice() (advice []string) {
 	described := s.Plan.SystemFile != ""
 	add(s.tally.Count(tally.Passed) == 0 || slices.Contains(slices.Collect(maps.Values(r.Named)), false) || r.StillGrows(),
 		"a longer --budget, because the last tests still reached new states")
+	missing := missingAbility(s.described.Works, s.performs)
+	add(described && missing != "", missing)
 	add(described && len(s.system.Sizes) == 0 && s.system.MinNodes+s.system.MaxNodes > 0 && s.Plan.Cluster != "ssh",
 		"`cluster-sizes` in the system file, so that a supported size that does not start is a failure")
 	add(!s.described.Durable && described, "`data` in the system file, if the nodes keep their data: without it no "+
