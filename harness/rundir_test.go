@@ -89,7 +89,9 @@ func TestFactsOfEarlierVersionsKeepTheirMeaning(t *testing.T) {
 	for field, value := range reflect.ValueOf(facts).Fields() {
 		isNew := field.Name == "Virtual" || field.Name == "Command" || field.Name == "Job" || field.Name == "SharedClock" ||
 			field.Name == "Failures" || field.Name == "GoTest" || field.Name == "JoinErrors" || field.Name == "DirectClients" ||
-			slices.Contains([]string{"RoleLine", "VoteLine", "ApplyLine", "VoteLineAfterSync", "Groups", "Checksums", "Program", "Refusal"}, field.Name)
+			slices.Contains([]string{
+				"RoleLine", "VoteLine", "ApplyLine", "VoteLineAfterSync", "Groups", "Checksums", "Program", "Refusal", "Conditions",
+			}, field.Name)
 		if value.IsZero() != isNew {
 			t.Errorf("%s is %v", field.Name, value)
 		}

@@ -295,6 +295,7 @@ func TestClosing(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	r.Record(Event{F: "read", Key: "k"})
 	if err := r.Close(); !errors.Is(err, broken) {
 		t.Errorf("a failed sync: %v", err)
 	}

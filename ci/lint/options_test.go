@@ -28,6 +28,8 @@ var notSet = map[string]bool{
 	"harness/internal/search.Options.Out":      true,
 	"harness/internal/search.Options.Terminal": true,
 	"harness/internal/search.Options.Progress": true,
+	// Released. The checker itself sets Maintenance, which can have several actions.
+	"nemesis.Config.Maintain": true,
 	// The simulations of the reference node have one clock for all nodes.
 	"checkers/invariants.Options.OneClock": true,
 	// Tests compare the core with etcd-raft, which has these options.

@@ -40,8 +40,8 @@ type System interface {
 	Joining(node, through string) clusters.Process
 }
 
-// Limited is a [System] that cannot make every change.
-type Limited interface {
+// limitedSystem is a [System] that cannot make every change.
+type limitedSystem interface {
 	Limits() clusters.MemberLimits
 }
 
@@ -117,7 +117,7 @@ func New(
 	m := &Members{
 		system: system, processes: processes, names: nodes, ready: ready, turn: make(turn, 1), nodes: make(map[string]*node),
 	}
-	if limited, ok := system.(Limited); ok {
+	if limited, ok := system.(limitedSystem); ok {
 		m.limits = limited.Limits()
 	}
 	for _, name := range nodes {

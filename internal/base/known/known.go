@@ -29,10 +29,10 @@ var logKinds = []string{"data-race", "memory-error", "line-forbidden-by-the-plan
 // IsCrash reports whether findings of a kind end the process of a node.
 func IsCrash(kind string) bool { return slices.Contains(endingKinds, kind) }
 
-// IsOfProcess reports whether findings of a kind are exits or log lines. Their kind says little about their cause.
-func IsOfProcess(kind string) bool { return IsCrash(kind) || slices.Contains(logKinds, kind) }
+// isOfProcess reports whether findings of a kind are exits or log lines. Their kind says little about their cause.
+func isOfProcess(kind string) bool { return IsCrash(kind) || slices.Contains(logKinds, kind) }
 
-// ProcessKinds returns the kinds for which [IsOfProcess] is true.
+// ProcessKinds returns the kinds for which [isOfProcess] is true.
 func ProcessKinds() []string { return slices.Concat(endingKinds, logKinds) }
 
 // Validate rejects an entry that would match no finding, or far more than was meant. It does not know all kinds.
@@ -40,7 +40,7 @@ func (e Entry) Validate() error {
 	if e.Kind == "" {
 		return fmt.Errorf("kind: want the kind of a finding, such as %s", Crash)
 	}
-	if e.Match == "" && IsOfProcess(e.Kind) {
+	if e.Match == "" && isOfProcess(e.Kind) {
 		return fmt.Errorf("match: want a pattern for the node's output, because every %s would be known otherwise", e.Kind)
 	}
 	pattern, err := regexp.Compile(e.Match)
@@ -88,7 +88,7 @@ func (l List) HasCrashes() bool {
 
 // HasAnomalies reports whether an entry is about something else than exits and log lines.
 func (l List) HasAnomalies() bool {
-	return slices.ContainsFunc(l, func(e Entry) bool { return !IsOfProcess(e.Kind) })
+	return slices.ContainsFunc(l, func(e Entry) bool { return !isOfProcess(e.Kind) })
 }
 
 // Count is how often the findings of an entry have occurred.

@@ -76,7 +76,8 @@ var systemEdits = []edit{
 	first("os/file_posix.go", "(f *File) read(b []byte) (n int, err error)",
 		"if f.capsizeIsInput() { return capsizeReadInput(b) }"),
 	first("os/file_unix.go", "(file *file) close() error", // all processes share os.Stdin, os.Stdout and os.Stderr
-		"if file != nil && (file.stdoutOrErr || file.pfd.Sysfd == syscall.Stdin) && runtime.CapsizeInProgram() { return nil }"),
+		"if file != nil && (file.stdoutOrErr || file.pfd.Sysfd == syscall.Stdin) && runtime.CapsizeInProgram() "+
+			"{ return nil }"),
 	// These bypass the functions above.
 	every("syscall/zsyscall_linux_amd64.go", "rawSyscallNoError(", "capsizeCallNoError("),
 	every("syscall/zsyscall_linux_arm64.go", "rawSyscallNoError(", "capsizeCallNoError("),

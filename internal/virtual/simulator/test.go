@@ -60,7 +60,7 @@ type test struct {
 	result     virtual.Result
 	lastChange *histories.Event // the last one of a step that changes the members
 	stuck      bool             // such a step could not be healed
-	abandoned  error            // why the nodes stay down after a restore or rebuild, which is no evidence against the system
+	abandoned  error            // why the nodes stay down after a restore or rebuild, through no fault of the system
 }
 
 // prepare does what needs no virtual time.
