@@ -93,7 +93,8 @@ func (p *peer) writeSnapshot(conn net.Conn, message []byte, content io.Reader) (
 		_, err := conn.Write(frames)
 		return err
 	}
-	if err := write(appendFrame(p.hello(forSnapshot), message)); err != nil {
+	v := p.version()
+	if err := write(v.appendFrame(p.hello(v, forSnapshot), message)); err != nil {
 		return 0, err
 	}
 	began := time.Now()
@@ -105,7 +106,7 @@ func (p *peer) writeSnapshot(conn net.Conn, message []byte, content io.Reader) (
 			return offset, readErr
 		}
 		binary.LittleEndian.PutUint64(chunk, offset)
-		if frame = appendFrame(frame[:0], chunk[:8+n]); n > 0 {
+		if frame = v.appendFrame(frame[:0], chunk[:8+n]); n > 0 {
 			if err := write(frame); err != nil {
 				return offset, err
 			}
@@ -113,7 +114,7 @@ func (p *peer) writeSnapshot(conn net.Conn, message []byte, content io.Reader) (
 		offset += uint64(n)
 		if readErr != nil {
 			binary.LittleEndian.PutUint64(chunk, offset)
-			return offset, write(appendFrame(frame[:0], chunk[:8]))
+			return offset, write(v.appendFrame(frame[:0], chunk[:8]))
 		}
 		if rate := p.transport.config.SnapshotBytesPerSecond; rate > 0 {
 			due := time.Duration(float64(offset) / float64(rate) * float64(time.Second))
@@ -129,7 +130,7 @@ func readResult(conn net.Conn, timeout time.Duration) error {
 	if err := conn.SetReadDeadline(time.Now().Add(timeout)); err != nil {
 		return err
 	}
-	reason, err := readFrame(io.LimitReader(conn, frameHeaderBytes+maxReasonBytes))
+	reason, err := version2.readFrame(conn, maxReasonBytes)
 	switch {
 	case err != nil:
 		return fmt.Errorf("wait for the receiver's response: %w", err)
@@ -140,19 +141,19 @@ func readResult(conn net.Conn, timeout time.Duration) error {
 }
 
 // serveSnapshot receives a snapshot.
-func (t *Transport) serveSnapshot(from uint64, conn net.Conn, in *bufio.Reader) {
-	c := &chunks{conn: conn, in: in, stall: t.stall}
+func (t *Transport) serveSnapshot(h hello, conn net.Conn, in *bufio.Reader) {
+	c := &chunks{version: h.version, conn: conn, in: in, stall: t.stall}
 	err := func() error {
 		message, err := c.frame()
 		if err != nil {
 			return err
 		}
-		return t.config.ReceiveSnapshot(from, message, c)
+		return t.config.ReceiveSnapshot(h.from, message, c)
 	}()
 	var reason []byte
 	switch {
 	case err != nil:
-		t.config.Logf("receiving a snapshot from node %d failed: %v", from, err)
+		t.config.Logf("receiving a snapshot from node %d failed: %v", h.from, err)
 		reason = []byte(err.Error())
 		reason = reason[:min(len(reason), maxReasonBytes)]
 	default:
@@ -160,7 +161,7 @@ func (t *Transport) serveSnapshot(from uint64, conn net.Conn, in *bufio.Reader) 
 		t.count.snapshotBytesReceived.Add(c.offset)
 	}
 	if conn.SetWriteDeadline(time.Now().Add(t.stall)) == nil {
-		_, _ = conn.Write(appendFrame(nil, reason)) // the sender may be gone
+		_, _ = conn.Write(version2.appendFrame(nil, reason)) // the sender may be gone
 	}
 	if err != nil {
 		// Unread data would make the kernel reset the connection, and the reason would be lost.
@@ -171,19 +172,20 @@ func (t *Transport) serveSnapshot(from uint64, conn net.Conn, in *bufio.Reader) 
 
 // chunks is the content of a snapshot that is being received.
 type chunks struct {
-	conn   net.Conn
-	in     *bufio.Reader
-	stall  time.Duration
-	offset uint64
-	rest   []byte
-	ended  error
+	version version
+	conn    net.Conn
+	in      *bufio.Reader
+	stall   time.Duration
+	offset  uint64
+	rest    []byte
+	ended   error
 }
 
 func (c *chunks) frame() ([]byte, error) {
 	if err := c.conn.SetReadDeadline(time.Now().Add(c.stall)); err != nil {
 		return nil, err
 	}
-	frame, err := readFrame(c.in)
+	frame, err := c.version.readFrame(c.in, MaxPayloadBytes)
 	if err == io.EOF {
 		err = io.ErrUnexpectedEOF
 	}

@@ -359,7 +359,7 @@ func TestANewcomerAnswersWhoeverSpeaksToIt(t *testing.T) {
 
 func FuzzChunks(f *testing.F) {
 	chunk := func(offset byte, data string) []byte {
-		return appendFrame(nil, append([]byte{offset, 0, 0, 0, 0, 0, 0, 0}, data...))
+		return version3.appendFrame(nil, append([]byte{offset, 0, 0, 0, 0, 0, 0, 0}, data...))
 	}
 	f.Add(bytes.Join([][]byte{chunk(0, "abc"), chunk(3, "de"), chunk(5, "")}, nil))
 	f.Add(chunk(1, "abc"))
@@ -367,7 +367,7 @@ func FuzzChunks(f *testing.F) {
 	f.Fuzz(func(t *testing.T, data []byte) {
 		ours, theirs := net.Pipe()
 		defer func() { _ = ours.Close(); _ = theirs.Close() }()
-		c := &chunks{conn: ours, in: bufio.NewReader(bytes.NewReader(data)), stall: time.Minute}
+		c := &chunks{version: version3, conn: ours, in: bufio.NewReader(bytes.NewReader(data)), stall: time.Minute}
 		content, err := io.ReadAll(c)
 		if err != nil {
 			return // an early end too is an error, never io.EOF

@@ -8,6 +8,10 @@
 // most once, and in order within a connection. A peer that is paused, partitioned or down costs a
 // bounded queue and one goroutine. When it is reachable again, traffic resumes within the dial
 // timeout and [maxBackOff].
+//
+// Nodes of versions 2 and 3 of the protocol work together. A sender begins with version 3. After a
+// connection without a [greeting] it uses version 2, and when such a connection is greeted, it
+// connects again with version 3. It therefore follows both an upgrade and a downgrade of its peer.
 package transport
 
 import (
@@ -258,11 +262,12 @@ func (t *Transport) serve(conn net.Conn) {
 	from := h.from
 	defer t.forget(from, conn)
 	if h.kind == forSnapshot {
-		t.serveSnapshot(from, conn, in)
+		t.serveSnapshot(h, conn, in)
 		return
 	}
+	_, _ = io.WriteString(conn, greeting) // after a failure, the frames that have arrived are still delivered
 	for {
-		payload, err := readFrame(in)
+		payload, err := h.version.readFrame(in, MaxPayloadBytes)
 		if err != nil {
 			if errors.Is(err, errDamaged) {
 				t.config.Logf("closed the connection from node %d: %v", from, err)
@@ -286,7 +291,7 @@ func (t *Transport) handshake(conn net.Conn, in *bufio.Reader) (h hello, err err
 	if err := conn.SetReadDeadline(time.Now().Add(helloTimeout)); err != nil {
 		return hello{}, err
 	}
-	payload, err := readFrame(in)
+	payload, err := version2.readFrame(in, maxHelloBytes)
 	if err != nil {
 		return hello{}, fmt.Errorf("read hello: %w", err)
 	}
@@ -310,7 +315,7 @@ func sendRejection(conn net.Conn, in io.Reader, reason string) {
 	if conn.SetDeadline(time.Now().Add(helloTimeout)) != nil {
 		return // the connection is closed
 	}
-	if _, err := conn.Write(appendFrame(nil, []byte(reason))); err == nil {
+	if _, err := conn.Write(version2.appendFrame(nil, []byte(reason))); err == nil {
 		_, _ = io.Copy(io.Discard, in) // until the end or an error
 	}
 }
