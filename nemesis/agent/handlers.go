@@ -167,6 +167,9 @@ func (s Start) handle(a *agent, _ uint64) (StartReply, error) {
 	if err != nil {
 		return StartReply{}, err
 	}
+	if b, ok := a.barrier.(*proxyBarrier); ok {
+		b.proxy.Started()
+	}
 	return StartReply{program.First.Pid}, a.started(a.ctx, s.Process, program)
 }
 

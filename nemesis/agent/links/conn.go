@@ -30,7 +30,9 @@ type conn struct {
 type pump struct {
 	conn      *conn
 	direction int
-	from, to  *net.TCPConn
+	from      io.Reader
+	out       io.Writer // writes to the other side
+	to        *net.TCPConn
 	line      *line
 	writing   sync.Mutex // held while something is on its way to the other side
 }
@@ -99,8 +101,9 @@ func (c *conn) establish() (early []byte, ok bool) {
 
 // run carries bytes until both directions have ended.
 func (c *conn) run(target *net.TCPConn, early []byte) {
-	c.forward = pump{conn: c, direction: c.link.forward, from: c.client, to: target, line: newLine()}
-	c.reverse = pump{conn: c, direction: c.link.reverse, from: target, to: c.client, line: newLine()}
+	near, far := newSocket(c.client), newSocket(target)
+	c.forward = pump{conn: c, direction: c.link.forward, from: near, out: far, to: target, line: newLine()}
+	c.reverse = pump{conn: c, direction: c.link.reverse, from: far, out: near, to: c.client, line: newLine()}
 	c.mu.Lock()
 	c.target = target
 	c.mu.Unlock()
@@ -216,7 +219,7 @@ func (p *pump) run(early []byte) {
 // more.
 func (p *pump) send(data []byte) bool {
 	for len(data) > 0 {
-		n, err := p.pass(len(data), func() (int, error) { return p.to.Write(data) })
+		n, err := p.pass(len(data), func() (int, error) { return p.out.Write(data) })
 		data = data[n:]
 		if err != nil {
 			return false

@@ -10,7 +10,11 @@ import (
 )
 
 const (
-	doorPoll  = 10 * time.Millisecond  // how often a target that refuses connections is tried again
+	// A target that refuses connections is tried again after a tenth of the time since it has ended or was started,
+	// within these bounds.
+	doorPollMin = 10 * time.Millisecond
+	doorPollMax = 200 * time.Millisecond
+
 	doorLimit = 200 * time.Millisecond // for it to answer; a paused one with a full queue does not
 	doorPause = 2 * time.Millisecond   // for a process that is being killed to lose all its sockets
 )
@@ -25,17 +29,19 @@ const (
 func (l *link) tend() {
 	again := time.NewTimer(0)
 	defer again.Stop()
+	changed := time.Now()
 	for {
 		now := l.proxy.gates.Load()
 		cut := now.cut[l.forward] || now.cut[l.reverse]
 		up := l.answers()
 		if done := l.setDoor(up || cut); !done || !up && !cut {
-			again.Reset(doorPoll)
+			again.Reset(min(max(time.Since(changed)/10, doorPollMin), doorPollMax))
 		}
 		select {
 		case <-again.C:
 		case <-now.over:
 		case <-l.doubt:
+			changed = time.Now()
 			wait.Sleep(l.proxy.ctx, doorPause)
 		case <-l.proxy.ctx.Done():
 			return
@@ -43,7 +49,14 @@ func (l *link) tend() {
 	}
 }
 
-// suspect makes tend try the target now, since it has ended or refused a connection.
+// Started tells the proxy that its node was started, so that the link of clients opens as soon as the node listens.
+func (p *Proxy) Started() {
+	for _, l := range p.links {
+		l.suspect()
+	}
+}
+
+// suspect makes tend try the target now, since it was started, or has ended or refused a connection.
 func (l *link) suspect() {
 	wait.Notify(l.doubt) // if one is pending, tend will try anyway, or is not used for this link
 }

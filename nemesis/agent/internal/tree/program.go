@@ -138,13 +138,13 @@ func (p *Program) follow(keeper *exec.Cmd, decoder *json.Decoder) {
 			reports <- r
 		}
 	}()
-	ticks := time.Tick(checkPeriod)
+	period := checkPeriod
 	var cut *logfile.Cut
 	for open := true; open; {
 		var r report
 		select {
 		case r, open = <-reports:
-		case <-ticks:
+		case <-time.After(period):
 		}
 		if r.Cut != nil {
 			cut = r.Cut
@@ -152,6 +152,7 @@ func (p *Program) follow(keeper *exec.Cmd, decoder *json.Decoder) {
 		p.mu.Lock()
 		p.reaped(r.Process.Pid, r.Status)
 		p.check()
+		period = p.nextCheck()
 		p.mu.Unlock()
 	}
 	_ = keeper.Wait() // its reports have the result
@@ -170,6 +171,15 @@ func (p *Program) follow(keeper *exec.Cmd, decoder *json.Decoder) {
 		p.phase = over
 	}
 	close(p.ended)
+}
+
+// nextCheck returns the time until the next check. Most programs are one process, whose end the keeper reports at once.
+// The caller holds p.mu.
+func (p *Program) nextCheck() time.Duration {
+	if p.phase == living && p.first == nil && len(p.servers) == 1 && p.servers[0].Process == p.First {
+		return searchPeriod
+	}
+	return checkPeriod
 }
 
 // reaped records the end of a child of the keeper. The caller holds p.mu, as for the next three methods.
