@@ -2,11 +2,11 @@ package checkers
 
 import (
 	"context"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 )
 
@@ -15,54 +15,54 @@ import (
 type crash struct {
 	kind    string
 	words   []string // each such line has one of them: a fast test for most other lines
-	pattern *regexp.Regexp
+	pattern *lazy.Regexp
 	ends    bool // the program exits with it
 }
 
 const failedAssertion = "failed assertion"
 
 // fatalLevel matches the level of zap and logrus with which a program ends on purpose.
-var fatalLevel = regexp.MustCompile(`"level":"fatal"|\slevel=fatal msg=`)
+var fatalLevel = lazy.Compile(`"level":"fatal"|\slevel=fatal msg=`)
 
 var crashes = []crash{
 	// Go's race detector and clang's.
-	{"data race", []string{"WARNING: "}, regexp.MustCompile(`^WARNING: (DATA RACE|ThreadSanitizer: data race)`), false},
+	{"data race", []string{"WARNING: "}, lazy.Compile(`^WARNING: (DATA RACE|ThreadSanitizer: data race)`), false},
 	// Sanitizers but the one for leaks, which are harmless, and glibc's own checks.
 	{"memory error", []string{
 		"Sanitizer: ", "runtime error: ", " detected ***", "corrupt", "chunk(): ", "free(): ", "alloc",
-	}, regexp.MustCompile(
+	}, lazy.Compile(
 		`^==\d+== ?(ERROR|WARNING): (Address|HWAddress|Memory|Thread)Sanitizer: |^\S+:\d+:\d+: runtime error: ` +
 			`|^\*\*\* (stack smashing|buffer overflow) detected \*\*\*|^(double free or corruption|corrupted size vs\. prev_size|corrupted double-linked list)` +
 			`|^(munmap_chunk|free|malloc|malloc_consolidate|realloc)\(\): `), false},
 	// C's assert, GLib's, Rust's, Java's, that of Google's logging library, and what programs print in capitals.
 	{failedAssertion, []string{"ssert", "ASSERT", "heck failed", "CHECK failed"},
-		regexp.MustCompile("\\b[Aa]ssertion ([`'\"].*['\"`] )?failed\\b|\\bASSERT(ION)? FAILED\\b|\\b[Ff]ailed " +
+		lazy.Compile("\\b[Aa]ssertion ([`'\"].*['\"`] )?failed\\b|\\bASSERT(ION)? FAILED\\b|\\b[Ff]ailed " +
 			"assertion\\b|^Assertion failure: " +
 			`|^F\d{4} .*\] Check failed: |^CHECK failed: |^(Exception in thread "[^"]*" )?java\.lang\.AssertionError\b`), true},
 	// Java, where the main thread ends.
-	{"uncaught exception", []string{"Exception in thread"}, regexp.MustCompile(`^Exception in thread "main" `), true},
+	{"uncaught exception", []string{"Exception in thread"}, lazy.Compile(`^Exception in thread "main" `), true},
 	// Go, Rust, Zig, and zap's and logrus' levels.
 	{
 		"panic", []string{"panic"},
-		regexp.MustCompile(`^(panic: |thread '[^']*'( \(\d+\))? panicked at |thread \d+ panic: )|"level":"d?panic"|\slevel=panic msg=`), true,
+		lazy.Compile(`^(panic: |thread '[^']*'( \(\d+\))? panicked at |thread \d+ panic: )|"level":"d?panic"|\slevel=panic msg=`), true,
 	},
 	// Go, C++, Rust, Python, .NET, Java and Erlang.
 	{"fatal error", []string{
 		"fatal", "Fatal", "fault address", "erminat", "Aborting", "virtual method", "nhandled", "Crash dump", "do_boot",
-	}, regexp.MustCompile(
+	}, lazy.Compile(
 		`^(fatal error: |unexpected fault address |terminate called |libc\+\+abi: terminating|pure virtual method called|fatal runtime error: |Fatal Python error: |Unhandled [Ee]xception[.:] ` +
 			`|# A fatal error has been detected by the Java Runtime|(Terminating|Aborting) due to java\.lang\.OutOfMemoryError|(\{")?Kernel pid terminated|init terminating in do_boot|Crash dump is being written to)` +
 			`|` + fatalLevel.String()), true},
 	// Go, and what a shell says of a program that it ran.
 	{"fatal signal", []string{"SIG", " fault", "Bus error", "Illegal instruction", "Floating point", "Aborted"},
-		regexp.MustCompile(
+		lazy.Compile(
 			`\[signal SIG(SEGV|BUS|ABRT)|^(Segmentation fault|Bus error|Illegal instruction|Floating point exception)( *\(core dumped\))?$|^Aborted \(core dumped\)$` +
 				`|: line \d+: +\d+ (Segmentation fault|Bus error|Illegal instruction|Floating point exception|Aborted)\b`), true},
 }
 
 // harmless matches lines with words of a failed assertion that report no failure, or that a logger does not report as
 // an error.
-var harmless = regexp.MustCompile(`(?i)\b(no|not|0|zero|never|without|any) (\w+ )?(failed )?assert|\blevel["']?[=:] ?["']?(trace|debug|info|notice|warn)` +
+var harmless = lazy.Compile(`(?i)\b(no|not|0|zero|never|without|any) (\w+ )?(failed )?assert|\blevel["']?[=:] ?["']?(trace|debug|info|notice|warn)` +
 	`|^[^a-z]*\b(TRACE|DEBUG|INFO|NOTICE|WARN|WARNING)\b|-CRITICAL \*\*: `)
 
 // crashIn returns the kind of crash that a line reports; nil for none.
@@ -79,7 +79,7 @@ func crashIn(line string) *crash {
 	return nil
 }
 
-var colourCode = regexp.MustCompile(`\x1b\[[0-9;:]*[mK]`)
+var colourCode = lazy.Compile(`\x1b\[[0-9;:]*[mK]`)
 
 // uncoloured returns a line without colour codes and without a carriage return at its end.
 func uncoloured(line string) string {
@@ -97,23 +97,23 @@ func EndsProcess(line string) bool {
 
 // uncaught matches exceptions of Java, Python, JavaScript and Erlang. A program may handle and log one, so it is a
 // crash only where the process exited with it.
-var uncaught = regexp.MustCompile(`^Exception in thread "|^([A-Za-z]\w*\.)*[A-Z]\w+(Error|Exception)\b(:|$| \[)|^\*\* Reason for termination|\bCRASH REPORT\b|\{badmatch,`)
+var uncaught = lazy.Compile(`^Exception in thread "|^([A-Za-z]\w*\.)*[A-Z]\w+(Error|Exception)\b(:|$| \[)|^\*\* Reason for termination|\bCRASH REPORT\b|\{badmatch,`)
 
 // configErrorPattern matches errors about how a program was set up: its flags, files, addresses, libraries and memory.
 // It includes an index out of range, because a missing argument can cause one.
-var configErrorPattern = regexp.MustCompile(`(?i)no such file|not found|not exist|cannot (find|open|access|allocate)|could not (find|open)|unable to (find|open|access)|permission denied|not permitted|access denied` +
+var configErrorPattern = lazy.Compile(`(?i)no such file|not found|not exist|cannot (find|open|access|allocate)|could not (find|open)|unable to (find|open|access)|permission denied|not permitted|access denied` +
 	`|in use|cannot assign|\b(ENOENT|EACCES|EADDRINUSE|EADDRNOTAVAIL)\b|unknown host|lookup |name resolution|not known|connection refused|no space|out ?of ?memory|too many open` +
 	`|usage|\b(flag|option|argument|parameter|setting|property|env|environment|argv?)s?\b|config(uration)?\b|invalid (syntax|value|literal|digit|address|port|number)|pars(e|ing)|unexpected token|expecting value|NumberFormat|sto[idlu]` +
 	`|index ?(is )?out ?of ?(range|bounds)|IndexError|KeyError|ClassNotFound|NoClassDef|UnsupportedClassVersion|ModuleNotFound|ImportError|SyntaxError|\bundef\b|badarg|enoent|eaccess|eaddr`)
 
 // arguments matches an assertion about the command line.
-var arguments = regexp.MustCompile(`\barg[cv]\b`)
+var arguments = lazy.Compile(`\barg[cv]\b`)
 
 // troubles matches errors that programs print before they exit.
-var troubles = regexp.MustCompile(`(?i)error|fatal|fail|panic|abort|cannot|could not|unable|unknown|unrecognized|invalid|missing|required|denied|refused|in use|no such|not (found|defined|exist)|exception`)
+var troubles = lazy.Compile(`(?i)error|fatal|fail|panic|abort|cannot|could not|unable|unknown|unrecognized|invalid|missing|required|denied|refused|in use|no such|not (found|defined|exist)|exception`)
 
 // disconnected matches errors of lost connections: those of [lost], and Rust's kinds of errors.
-var disconnected = regexp.MustCompile(lost.String() +
+var disconnected = lazy.Compile(lost.String() +
 	`|Connection(Reset|Refused|Aborted)|BrokenPipe|NotConnected|UnexpectedEof|TimedOut`)
 
 // CauseOf returns the line with the reason of an exit among the last lines of a process; "" where it printed none.

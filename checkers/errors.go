@@ -5,12 +5,12 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 )
 
@@ -44,11 +44,11 @@ func (*Errors) Name() string { return "errors" }
 const maxErrorKinds = 50
 
 // lost matches the errors of Go's network packages, and of most programs, for lost connections and time-outs.
-var lost = regexp.MustCompile(`(?i)context (deadline exceeded|canceled)|time(d )?-?out|deadline exceeded|connection (refused|reset|aborted|closed|is shut)|broken pipe|\bEOF\b` +
+var lost = lazy.Compile(`(?i)context (deadline exceeded|canceled)|time(d )?-?out|deadline exceeded|connection (refused|reset|aborted|closed|is shut)|broken pipe|\bEOF\b` +
 	`|no route to host|(network|host) is (unreachable|down)|use of closed network connection|server closed idle connection|transport is closing`)
 
 // injected matches the errors of an operating system for failing disks and exhausted resources, as faults cause them.
-var injected = regexp.MustCompile(`(?i)input/output error|no space left on device|read-only file system|too many open files|(cannot|could not) allocate memory|out of memory|resource temporarily unavailable`)
+var injected = lazy.Compile(`(?i)input/output error|no space left on device|read-only file system|too many open files|(cannot|could not) allocate memory|out of memory|resource temporarily unavailable`)
 
 // Check groups the errors.
 func (c *Errors) Check(_ context.Context, run *Run) Result {
@@ -131,7 +131,7 @@ func (c *Errors) expected(text string, byFault func(line string) bool) bool {
 }
 
 // varying matches the parts that differ within a kind: addresses, paths, quoted text, words with digits.
-var varying = regexp.MustCompile(`"[^"]*"|[a-z]+://\S+|\S*\d\S*`)
+var varying = lazy.Compile(`"[^"]*"|[a-z]+://\S+|\S*\d\S*`)
 
 // classOf returns the common part of the errors of one kind.
 func classOf(text string) string { return varying.ReplaceAllString(text, "…") }

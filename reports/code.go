@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"fmt"
 	"path"
-	"regexp"
 	"slices"
 
+	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
@@ -54,7 +54,7 @@ func (c Coverage) CodeSummary() string {
 }
 
 // protocolName matches the names of functions that probably belong to Raft, whose absence weakens a search most.
-var protocolName = regexp.MustCompile(`(?i)(snapshot|vote|elect|append|commit|truncat|compact|member|transfer|recover|` +
+var protocolName = lazy.Compile(`(?i)(snapshot|vote|elect|append|commit|truncat|compact|member|transfer|recover|` +
 	`restore)[^.]*$`)
 
 // maxUnusedShown is the number of functions that a terminal names.

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 	"text/tabwriter"
 	"time"
 
@@ -114,12 +115,14 @@ func speed(perSec float64, p99 time.Duration) string {
 	return fmt.Sprintf("%.0f/s, %s", perSec, duration(p99))
 }
 
-var comparisonPage = template.Must(template.New("comparison").Funcs(template.FuncMap{
-	"clock": clock, "duration": duration, "percent": func(share float64) string {
-		return fmt.Sprintf("%.1f %%", 100*share)
-	},
-	"rate": func(perSec float64) string { return grouped(int(perSec + 0.5)) }, "sign": sign,
-}).Parse(pageFile("comparison.html.tmpl")))
+var comparisonPage = sync.OnceValue(func() *template.Template {
+	return template.Must(template.New("comparison").Funcs(template.FuncMap{
+		"clock": clock, "duration": duration, "percent": func(share float64) string {
+			return fmt.Sprintf("%.1f %%", 100*share)
+		},
+		"rate": func(perSec float64) string { return grouped(int(perSec + 0.5)) }, "sign": sign,
+	}).Parse(pageFile("comparison.html.tmpl")))
+})
 
 // measure is a figure of all systems, as bars of one scale.
 type measure struct {
@@ -138,11 +141,11 @@ type bar struct {
 // WriteComparisonHTML writes the comparison as one page that needs no network.
 func WriteComparisonHTML(w io.Writer, c *Comparison) error {
 	c = mask.Record(c)
-	return comparisonPage.Execute(w, struct {
+	return comparisonPage().Execute(w, struct {
 		*Comparison
 		Style    template.CSS
 		Measures []measure
-	}{c, template.CSS(pageStyle), c.measures()}) // the style is ours
+	}{c, template.CSS(pageStyle()), c.measures()}) // the style is ours
 }
 
 func (c *Comparison) measures() []measure {

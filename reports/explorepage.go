@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
@@ -18,14 +19,16 @@ import (
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
-var searchPage = template.Must(template.New("search").Funcs(template.FuncMap{
-	"brief":  func(s string) string { return short(oneLine(s), 500) },
-	"glance": func(s string) string { return short(oneLine(s), 220) },
-	"count":  grouped, "duration": duration, "plural": plural, "sign": sign, "tone": tone, "upper": strings.ToUpper,
-	"report": reportAddress,
-	"quoted": func(s string) []string { return strings.Split(s, "`") }, // every second part is code
-	"odd":    func(i int) bool { return i%2 == 1 },
-}).Parse(pageFile("search.html.tmpl")))
+var searchPage = sync.OnceValue(func() *template.Template {
+	return template.Must(template.New("search").Funcs(template.FuncMap{
+		"brief":  func(s string) string { return short(oneLine(s), 500) },
+		"glance": func(s string) string { return short(oneLine(s), 220) },
+		"count":  grouped, "duration": duration, "plural": plural, "sign": sign, "tone": tone, "upper": strings.ToUpper,
+		"report": reportAddress,
+		"quoted": func(s string) []string { return strings.Split(s, "`") }, // every second part is code
+		"odd":    func(i int) bool { return i%2 == 1 },
+	}).Parse(pageFile("search.html.tmpl")))
+})
 
 // reportAddress returns the address of a report on the page of its search. Both are two directories below the runs, so
 // the address also works in a copy of these.
@@ -60,7 +63,7 @@ func (e *Exploration) WriteHTML(w io.Writer) error {
 	e = mask.Record(e)
 	view := searchView{
 		Exploration: e,
-		Style:       template.CSS(pageStyle), // the style is ours
+		Style:       template.CSS(pageStyle()), // the style is ours
 		Facts:       e.facts(),
 		Tables: []countTable{
 			newCountTable("fault", "took effect", e.Coverage.Faults),
@@ -73,7 +76,7 @@ func (e *Exploration) WriteHTML(w io.Writer) error {
 		Details:  e.details(),
 	}
 	var b strings.Builder
-	if err := searchPage.Execute(&b, view); err != nil {
+	if err := searchPage().Execute(&b, view); err != nil {
 		return err
 	}
 	_, err := io.WriteString(w, strings.Map(upright, b.String()))

@@ -138,7 +138,7 @@ func TestThePolicyLetsThePagesOwnScriptRunAndNoOther(t *testing.T) {
 	page := written(t, WriteHTML, invalidRun(500))
 	_, rest, _ := strings.Cut(page, "<script>")
 	script, _, _ := strings.Cut(rest, "</script>")
-	if !strings.Contains(policy(script), "script-src 'sha256-") || policy(script) != policy(pageScript) {
+	if !strings.Contains(policy(script), "script-src 'sha256-") || policy(script) != policy(pageScript()) {
 		t.Error("the script in the page is not the one that the policy names")
 	}
 	if escaped := strings.ReplaceAll(policy(script), "'", "&#39;"); !strings.Contains(page, strings.ReplaceAll(escaped, "+", "&#43;")) {

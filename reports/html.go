@@ -9,6 +9,7 @@ import (
 	"html/template"
 	"io"
 	"strings"
+	"sync"
 	"unicode"
 	"unicode/utf8"
 
@@ -30,12 +31,18 @@ func pageFile(name string) string {
 	return string(data)
 }
 
-var (
-	pageStyle = pageFile("report.css") + pageFile("timeline.css") + pageFile("proof.css") + pageFile("night.css") +
+func pageStyle() string {
+	return pageFile("report.css") + pageFile("timeline.css") + pageFile("proof.css") + pageFile("night.css") +
 		pageFile("comparison.css") + pageFile("search.css")
-	pageScript = pageFile("operations.js") + pageFile("pixels.js") + pageFile("picture.js") + pageFile("list.js") +
+}
+
+func pageScript() string {
+	return pageFile("operations.js") + pageFile("pixels.js") + pageFile("picture.js") + pageFile("list.js") +
 		pageFile("logs.js") + pageFile("timeline.js") + pageFile("report.js") + pageFile("copy.js")
-	page = template.Must(template.New("report").Funcs(template.FuncMap{
+}
+
+var page = sync.OnceValue(func() *template.Template {
+	return template.Must(template.New("report").Funcs(template.FuncMap{
 		"clock":    clock,
 		"count":    grouped,
 		"describe": describeWithRevision,
@@ -58,7 +65,7 @@ var (
 		"upper":    strings.ToUpper,
 	}).Parse(pageFile("report.html.tmpl") + pageFile("pictures.html.tmpl") + pageFile("timeline.html.tmpl") +
 		pageFile("proof.html.tmpl")))
-)
+})
 
 // pageData is what the template sees.
 type pageData struct {
@@ -128,7 +135,7 @@ const (
 const StyleFile = rundir.StyleFile
 
 // PageStyle returns the content of [StyleFile].
-func PageStyle() []byte { return []byte(pageStyle) }
+func PageStyle() []byte { return []byte(pageStyle()) }
 
 // WriteHTML writes the report as one page that needs no network: the verdict, its explanation, the time axis, and the
 // tables. Without its script it is complete, and the time axis is a picture.
@@ -136,7 +143,8 @@ func WriteHTML(w io.Writer, r *Run) error {
 	r = r.masked()
 	operations := histories.Operations(r.History)
 	data := &pageData{
-		Run: r, Style: template.CSS(pageStyle), Script: template.JS(pageScript), Policy: policy(pageScript), // both are ours
+		Run: r, Style: template.CSS(pageStyle()), Script: template.JS(pageScript()), // both are ours
+		Policy: policy(pageScript()),
 		Faults: r.shownFaults(),
 	}
 	files := newNodeFiles(r)
@@ -157,7 +165,7 @@ func WriteHTML(w io.Writer, r *Run) error {
 	data.Facts, data.Contents = factsOf(r, len(operations), data), data.contents()
 	data.Faults, data.FaultsCut = limited(data.Faults, faultsListed)
 	var b bytes.Buffer
-	own, err := page.Clone()
+	own, err := page().Clone()
 	if err != nil {
 		return err
 	}

@@ -2,9 +2,9 @@ package reports
 
 import (
 	"io"
-	"regexp"
 	"strings"
 
+	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/mask"
 )
 
@@ -54,10 +54,10 @@ var chatLookalikes = strings.NewReplacer("[", "⟦", "]", "⟧", "`", "ˋ", "*",
 
 var (
 	// chatEmphasis matches underscores at the beginning of a word; inside a word they format nothing.
-	chatEmphasis = regexp.MustCompile(`(^|[^\pL\pN])_+`)
+	chatEmphasis = lazy.Compile(`(^|[^\pL\pN])_+`)
 	// chatTrigger matches what makes a mention, a heading or an entity of the next character, and the dot of a host name
 	// and the colon of an address, which chats link even without markup.
-	chatTrigger = regexp.MustCompile(`[@#&]|[\pL\pN]\.\pL|\pL:[^\s\x{200b}]`)
+	chatTrigger = lazy.Compile(`[@#&]|[\pL\pN]\.\pL|\pL:[^\s\x{200b}]`)
 )
 
 // chatText makes text of a system under test plain text in a chat. A space of no width keeps it readable.
@@ -73,7 +73,7 @@ func chatText(text string) string {
 	return noWidthSpaces.ReplaceAllString(text, "\u200b")
 }
 
-var noWidthSpaces = regexp.MustCompile(`\x{200b}+`)
+var noWidthSpaces = lazy.Compile(`\x{200b}+`)
 
 // writeMessage replaces angle brackets, which begin mentions of people and links in Slack. It also breaks
 // the words that notify a whole channel in Mattermost and Matrix. The link to the report and the command remain usable.
@@ -86,4 +86,4 @@ func writeMessage(w io.Writer, lines []string) error {
 	return err
 }
 
-var everyone = regexp.MustCompile(`(?i)@(all|channel|everyone|here|room)\b`)
+var everyone = lazy.Compile(`(?i)@(all|channel|everyone|here|room)\b`)

@@ -8,25 +8,28 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
-var nightPage = template.Must(template.New("night").Funcs(template.FuncMap{
-	"brief": func(s string) string { return short(oneLine(s), 400) }, "duration": duration, "sign": sign, "tone": tone,
-	"upper": strings.ToUpper,
-	"mark":  Outcome.mark, "rate": func(perSec float64) string { return grouped(int(perSec + 0.5)) }, "plural": plural,
-	"report": func(r *NightRun) string {
-		if r == nil || r.Path == "" {
-			return ""
-		}
-		return "../../" + r.Path + "/report.html" // from nightly/<time>/index.html
-	},
-	"search": func(t *NightTest) string { return "../../" + t.Search + "/" + rundir.SearchPage },
-	"short":  func(system string, t *NightTest) string { return strings.TrimPrefix(t.Title(), system+"-") },
-}).Parse(pageFile("night.html.tmpl")))
+var nightPage = sync.OnceValue(func() *template.Template {
+	return template.Must(template.New("night").Funcs(template.FuncMap{
+		"brief": func(s string) string { return short(oneLine(s), 400) }, "duration": duration, "sign": sign, "tone": tone,
+		"upper": strings.ToUpper,
+		"mark":  Outcome.mark, "rate": func(perSec float64) string { return grouped(int(perSec + 0.5)) }, "plural": plural,
+		"report": func(r *NightRun) string {
+			if r == nil || r.Path == "" {
+				return ""
+			}
+			return "../../" + r.Path + "/report.html" // from nightly/<time>/index.html
+		},
+		"search": func(t *NightTest) string { return "../../" + t.Search + "/" + rundir.SearchPage },
+		"short":  func(system string, t *NightTest) string { return strings.TrimPrefix(t.Title(), system+"-") },
+	}).Parse(pageFile("night.html.tmpl")))
+})
 
 // tone returns the class of an outcome in the page's style.
 func tone(o any) string {
@@ -124,7 +127,7 @@ func WriteNightHTML(w io.Writer, n *Night) error {
 		Finished bool
 	}{
 		// the style is ours
-		Night: n, Style: template.CSS(pageStyle), Title: n.Headline(), Notices: n.notices(), Left: n.left(),
+		Night: n, Style: template.CSS(pageStyle()), Title: n.Headline(), Notices: n.notices(), Left: n.left(),
 		Systems: n.systems(), Finished: !n.Ended.IsZero(),
 		Harness: n.which(func(t *NightTest) bool { return len(t.Failed) > 0 }),
 		Facts: []Field{
@@ -142,7 +145,7 @@ func WriteNightHTML(w io.Writer, n *Night) error {
 		data.First, data.Rest = data.First[:maxFirst], data.First[maxFirst:]
 	}
 	var b strings.Builder
-	if err := nightPage.Execute(&b, data); err != nil {
+	if err := nightPage().Execute(&b, data); err != nil {
 		return err
 	}
 	_, err := io.WriteString(w, strings.Map(upright, b.String()))

@@ -6,10 +6,13 @@ import (
 	"io"
 	"slices"
 	"strings"
+	"sync"
 )
 
-var powerPage = template.Must(template.New("power").Funcs(template.FuncMap{"seconds": secondsText, "plural": plural}).
-	Parse(pageFile("power.html.tmpl")))
+var powerPage = sync.OnceValue(func() *template.Template {
+	return template.Must(template.New("power").Funcs(template.FuncMap{"seconds": secondsText, "plural": plural}).
+		Parse(pageFile("power.html.tmpl")))
+})
 
 // powerRow is a mutant with its results over time.
 type powerRow struct {
@@ -55,13 +58,13 @@ func WritePowerHTML(w io.Writer, p *Power, earlier []*Power) error {
 	}
 	slices.SortStableFunc(rows, func(a, b powerRow) int { return badness(a.Word()) - badness(b.Word()) })
 	var b strings.Builder
-	if err := powerPage.Execute(&b, struct {
+	if err := powerPage().Execute(&b, struct {
 		*Power
 		Style  template.CSS
 		Rows   []powerRow
 		Tables int
 		Curves []powerCurve
-	}{p, template.CSS(pageStyle), rows, len(all), curves(all)}); err != nil { // the style is ours
+	}{p, template.CSS(pageStyle()), rows, len(all), curves(all)}); err != nil { // the style is ours
 		return err
 	}
 	_, err := io.WriteString(w, strings.Map(upright, b.String()))

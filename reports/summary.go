@@ -4,11 +4,11 @@ import (
 	"cmp"
 	"fmt"
 	"io"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 )
 
@@ -130,13 +130,13 @@ func hasFigures(result checkers.Result) bool {
 
 // autolinkPatterns match plain text that GitHub replaces: mentions, which notify people, references to issues, URLs,
 // and names of emojis. Two emoji names may share a colon, so their pattern is applied twice.
-var autolinkPatterns = []*regexp.Regexp{
-	regexp.MustCompile(`([@#])([\w-])`),
-	regexp.MustCompile(`(?i)(g)(h-\d)`),
-	regexp.MustCompile(`(:)(//)`),
-	regexp.MustCompile(`(?i)(w)(ww\.)`),
-	regexp.MustCompile(`(:)([\w+-]+:)`),
-	regexp.MustCompile(`(:)([\w+-]+:)`),
+var autolinkPatterns = []*lazy.Regexp{
+	lazy.Compile(`([@#])([\w-])`),
+	lazy.Compile(`(?i)(g)(h-\d)`),
+	lazy.Compile(`(:)(//)`),
+	lazy.Compile(`(?i)(w)(ww\.)`),
+	lazy.Compile(`(:)([\w+-]+:)`),
+	lazy.Compile(`(:)([\w+-]+:)`),
 }
 
 // escapeAutolinks inserts a zero-width space into each match of autolinkPatterns, so that GitHub leaves it as text.

@@ -5,13 +5,13 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
-	"regexp"
 	"strconv"
 	"strings"
 
 	"golang.org/x/crypto/ssh"
 
 	"github.com/capsize-raft/capsize/clusters/ssh/openssh"
+	"github.com/capsize-raft/capsize/internal/base/lazy"
 )
 
 // Machine is a host with an SSH server.
@@ -73,7 +73,7 @@ func CheckHost(text string) error {
 }
 
 // plainName matches names that are neither options for ssh nor syntax for the shell of a proxy command.
-var plainName = regexp.MustCompile(`^[\pL\pN_.:][\pL\pN_.:@+\\-]*$`)
+var plainName = lazy.Compile(`^[\pL\pN_.:][\pL\pN_.:@+\\-]*$`)
 
 func parseHost(s string) (d openssh.Destination, bound netip.Addr, err error) {
 	s, address, translated := strings.Cut(strings.TrimSpace(s), "=")

@@ -191,16 +191,22 @@ func (p Planned) Beyond() Beyond { return optional(p.About().Beyond, p.Params) }
 // registry has the faults in the order in which people read them, and random schedules choose from them.
 var registry []Fault
 
-// byName has the same faults. About is too slow for a search: it builds all cards.
-var byName = make(map[string]Fault)
+// byName has the same faults, and descriptions has what they say about themselves, in the order of the registry. About
+// is too slow for a search: it builds all cards.
+var (
+	byName       = make(map[string]Fault)
+	descriptions []About
+)
 
 // Register adds a fault. It panics if the name is taken or empty, and must not be called while a schedule is in use.
 func Register(fault Fault) {
-	name := fault.About().Name
+	about := fault.About()
+	name := about.Name
 	if _, taken := Named(name); taken || name == "" {
 		panic(fmt.Sprintf("register the fault %q: the name is taken or empty", name))
 	}
 	registry, byName[name] = append(registry, fault), fault
+	descriptions = append(descriptions, about)
 }
 
 // Extend replaces a registered fault with one that has the same description and can do more, such as inject it.
@@ -214,14 +220,13 @@ func Faults() []Fault { return slices.Clone(registry) }
 
 // FaultNames returns the names of all registered faults.
 func FaultNames() []string {
-	return lists.Map(registry, func(f Fault) string { return f.About().Name })
+	return lists.Map(descriptions, func(about About) string { return about.Name })
 }
 
 // FaultEffects returns the effects of all registered faults.
 func FaultEffects() histories.FaultEffects {
 	effects := make(histories.FaultEffects, len(registry))
-	for _, f := range registry {
-		about := f.About()
+	for _, about := range descriptions {
 		effects[about.Name] = about.Effect
 	}
 	return effects
@@ -239,8 +244,8 @@ const AllGroups = "all"
 // Groups returns the names of the groups from which random schedules can choose, "all" last.
 func Groups() []string {
 	var groups []string
-	for _, fault := range registry {
-		if about := fault.About(); len(about.Cards) > 0 && !slices.Contains(groups, about.GroupName()) {
+	for _, about := range descriptions {
+		if len(about.Cards) > 0 && !slices.Contains(groups, about.GroupName()) {
 			groups = append(groups, about.GroupName())
 		}
 	}
@@ -254,8 +259,7 @@ func FaultsIn(name string) []string {
 		return slices.Clone(scenario.Faults)
 	}
 	var in []string
-	for _, fault := range registry {
-		about := fault.About()
+	for _, about := range descriptions {
 		if about.Name == name && about.GroupName() != name {
 			return []string{name}
 		}

@@ -2,10 +2,10 @@ package causes
 
 import (
 	"cmp"
-	"regexp"
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/checkers/invariants"
+	"github.com/capsize-raft/capsize/internal/base/lazy"
 )
 
 // place is the part of an implementation that keeps an invariant.
@@ -83,12 +83,12 @@ func (r *Run) placeOf(v invariants.Violation) place {
 
 // The errors of the reference node, etcd-raft and hashicorp/raft, and of the Rafts that are derived from them.
 var (
-	fileError      = regexp.MustCompile(`(?i)corrupt|checksum|\bcrc|no such file|does not exist|unexpected EOF|\bwal\b`)
-	restoreError   = regexp.MustCompile(`(?i)restore\b.*\bsnapshot`)
-	snapshotError  = regexp.MustCompile(`(?i)snapshot`)
-	missingEntries = regexp.MustCompile(
+	fileError      = lazy.Compile(`(?i)corrupt|checksum|\bcrc|no such file|does not exist|unexpected EOF|\bwal\b`)
+	restoreError   = lazy.Compile(`(?i)restore\b.*\bsnapshot`)
+	snapshotError  = lazy.Compile(`(?i)snapshot`)
+	missingEntries = lazy.Compile(
 		`tocommit\(\d+\) is out of range|committed, but the log ends|log not found|entry not in storage`)
-	replacedEntry = regexp.MustCompile(`conflict with committed entry|is committed with term`)
+	replacedEntry = lazy.Compile(`conflict with committed entry|is committed with term`)
 )
 
 // placeOfExit concludes a place from the error with which a node exited. Other failed assertions have none, because

@@ -2,10 +2,11 @@ package excerpt
 
 import (
 	"bytes"
-	"regexp"
 	"slices"
 	"strconv"
 	"time"
+
+	"github.com/capsize-raft/capsize/internal/base/lazy"
 )
 
 // clock reads the timestamps of lines. Zone, year and day default to those of the run.
@@ -35,26 +36,26 @@ func Stamp(line string, began time.Time) (at time.Time, zoned, ok bool) {
 const months = `(Jan|Feb|Mar|Apr|May|Jun|Jul|Aug|Sep|Oct|Nov|Dec)`
 
 // The formats of timestamps, with named groups.
-var stamps = []*regexp.Regexp{
+var stamps = []*lazy.Regexp{
 	// RFC 3339, Go's log, log4j, zap, logrus, TiKV: 2026-12-17T18:34:53.115Z, 2026/12/17 18:34:53.115488, 2026-12-17
 	// 18:34:53,115
-	regexp.MustCompile(`(?P<year>\d{4})[-/](?P<month>\d{2})[-/](?P<day>\d{2})[T _](?P<hour>\d{2}):(?P<minute>\d{2}):(?P<second>\d{2})(?:[.,](?P<fraction>\d{1,9}))?(?: ?(?P<zone>Z|[+-]\d{2}:?\d{2}))?`),
+	lazy.Compile(`(?P<year>\d{4})[-/](?P<month>\d{2})[-/](?P<day>\d{2})[T _](?P<hour>\d{2}):(?P<minute>\d{2}):(?P<second>\d{2})(?:[.,](?P<fraction>\d{1,9}))?(?: ?(?P<zone>Z|[+-]\d{2}:?\d{2}))?`),
 	// Redis, Apache: 17 Dec 2026 18:34:53.115
-	regexp.MustCompile(`\b(?P<day>\d{1,2})[ /]` + `(?P<name>` + months +
+	lazy.Compile(`\b(?P<day>\d{1,2})[ /]` + `(?P<name>` + months +
 		`)[ /](?P<year>\d{4})[ :](?P<hour>\d{2}):(?P<minute>\d{2}):(?P<second>\d{2})(?:[.,](?P<fraction>\d{1,9}))?(?: (?P<zone>[+-]\d{4}))?`),
 	// syslog: Dec 17 18:34:53
-	regexp.MustCompile(`\b(?P<name>` + months +
+	lazy.Compile(`\b(?P<name>` + months +
 		`) {1,2}(?P<day>\d{1,2}) (?P<hour>\d{2}):(?P<minute>\d{2}):(?P<second>\d{2})(?:[.,](?P<fraction>\d{1,9}))?`),
 	// CockroachDB and klog: I261217 18:34:53.115488, I1217 18:34:53.115488
-	regexp.MustCompile(`^[DIWEF](?:\d{2})?(?P<month>\d{2})(?P<day>\d{2}) (?P<hour>\d{2}):(?P<minute>\d{2}):(?P<second>\d{2})(?:\.(?P<fraction>\d{1,9}))?`),
+	lazy.Compile(`^[DIWEF](?:\d{2})?(?P<month>\d{2})(?P<day>\d{2}) (?P<hour>\d{2}):(?P<minute>\d{2}):(?P<second>\d{2})(?:\.(?P<fraction>\d{1,9}))?`),
 	// The time of day only: 18:34:53.115
-	regexp.MustCompile(`^\W?(?P<hour>\d{2}):(?P<minute>\d{2}):(?P<second>\d{2})(?:[.,](?P<fraction>\d{1,9}))?`),
+	lazy.Compile(`^\W?(?P<hour>\d{2}):(?P<minute>\d{2}):(?P<second>\d{2})(?:[.,](?P<fraction>\d{1,9}))?`),
 }
 
 var (
-	key = regexp.MustCompile(`"(?:ts|time|timestamp|@timestamp|t)"\s*:\s*"?`) // of a JSON line
+	key = lazy.Compile(`"(?:ts|time|timestamp|@timestamp|t)"\s*:\s*"?`) // of a JSON line
 	// A number of seconds, or of milli-, micro- or nanoseconds, since 1970.
-	epoch = regexp.MustCompile(`^(\d{9,19})(?:\.(\d{1,9}))?`)
+	epoch = lazy.Compile(`^(\d{9,19})(?:\.(\d{1,9}))?`)
 )
 
 // maxHead is the latest column at which a timestamp of the line begins. Later ones belong to its message.

@@ -1,9 +1,10 @@
 package excerpt
 
 import (
-	"regexp"
 	"slices"
 	"time"
+
+	"github.com/capsize-raft/capsize/internal/base/lazy"
 )
 
 // Sample returns about room bytes of a log, and whether that is the whole log. Of a longer log, half of the room is for
@@ -35,7 +36,7 @@ func (f *File) Sample(around time.Duration, room int64) (lines []Line, whole boo
 	return lines, false
 }
 
-var milestone = regexp.MustCompile(
+var milestone = lazy.Compile(
 	`"ev": *"(boot|term|campaign|voteSend|leader|stepDown|truncate|conf\w+|snap\w+|compact)"`)
 
 // Milestones returns the events of a trace that a node would log, in words: at most the last ones of that number. Of a

@@ -1,10 +1,10 @@
 package excerpt
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 )
 
@@ -15,12 +15,12 @@ type Stack struct {
 }
 
 var (
-	dumpStart  = regexp.MustCompile(`^(SIGQUIT: quit$|Full thread dump )`) // of Go and Java
-	stackStart = regexp.MustCompile(`^(goroutine \d+ |")`)
+	dumpStart  = lazy.Compile(`^(SIGQUIT: quit$|Full thread dump )`) // of Go and Java
+	stackStart = lazy.Compile(`^(goroutine \d+ |")`)
 	// stackNoise matches the frames of Go's runtime, and the arguments and addresses that differ between equal stacks.
-	stackNoise = regexp.MustCompile(`(?m)^(created by )?(internal/)?(runtime|sync\.runtime_)\S*.*\n\t.*\n?|` +
+	stackNoise = lazy.Compile(`(?m)^(created by )?(internal/)?(runtime|sync\.runtime_)\S*.*\n\t.*\n?|` +
 		`\([^()\n]*\)$| (\+|[fs]p=|pc=|[gm]p=)0x\w+| m=\w+| in goroutine \d+`)
-	awaitsLock = regexp.MustCompile(`^.*(\[sync\.(RW)?Mutex|waiting for monitor entry)`)
+	awaitsLock = lazy.Compile(`^.*(\[sync\.(RW)?Mutex|waiting for monitor entry)`)
 )
 
 // dumpAt returns the offset of the last dump of stacks near the end of a log, or else the size of the log.

@@ -15,6 +15,7 @@ import (
 	"io"
 	"net/url"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/capsize-raft/capsize/reports"
@@ -80,14 +81,16 @@ func asset(path string) string {
 	return path + "?" + hex.EncodeToString(sum[:6])
 }
 
-var pages = template.Must(template.New("").Funcs(reports.Words()).Funcs(template.FuncMap{
-	"asset": asset, "at": Address, "tone": tone, "when": when, "ratio": ratio, "bytes": byteCount, "percent": percent,
-}).ParseFS(files, "page/*.tmpl"))
+var pages = sync.OnceValue(func() *template.Template {
+	return template.Must(template.New("").Funcs(reports.Words()).Funcs(template.FuncMap{
+		"asset": asset, "at": Address, "tone": tone, "when": when, "ratio": ratio, "bytes": byteCount, "percent": percent,
+	}).ParseFS(files, "page/*.tmpl"))
+})
 
 // write writes a page, or a part of one.
 func write(w io.Writer, name string, data any) error {
 	var b bytes.Buffer
-	if err := pages.ExecuteTemplate(&b, name, data); err != nil {
+	if err := pages().ExecuteTemplate(&b, name, data); err != nil {
 		return err
 	}
 	_, err := w.Write(reports.Upright(b.Bytes()))

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"unicode"
 
+	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
 )
 
@@ -16,15 +17,15 @@ const maxPatternRunes = 120
 var (
 	// varying matches what differs between two occurrences of one bug. Its groups are an absolute path with the
 	// character before it, an address or an identifier, and a number.
-	varying = regexp.MustCompile(`([\s="']/[^\s:"']+)|\b(0x[0-9a-f]+|[0-9a-f]{8,})\b|(\d+(?:\.\d+)*(?:[nµm]?s\b)?)`)
+	varying = lazy.Compile(`([\s="']/[^\s:"']+)|\b(0x[0-9a-f]+|[0-9a-f]{8,})\b|(\d+(?:\.\d+)*(?:[nµm]?s\b)?)`)
 	// timePrefix matches the time with which a logger begins a line.
-	timePrefix = regexp.MustCompile(`^[\[\d][\d\s/:.,+TZ\[\]-]*\s`)
+	timePrefix = lazy.Compile(`^[\[\d][\d\s/:.,+TZ\[\]-]*\s`)
 	// hidden matches a word with a masked secret, which the real text has in its place.
-	hidden = regexp.MustCompile(`\S*` + secrets.Redacted + `\S*`)
+	hidden = lazy.Compile(`\S*` + secrets.Redacted + `\S*`)
 	// goFrame matches a function in a stack trace of Go.
-	goFrame = regexp.MustCompile(`^([\w./-]+\.[\w.()*\[\]]+)\([^()]*\)$`)
+	goFrame = lazy.Compile(`^([\w./-]+\.[\w.()*\[\]]+)\([^()]*\)$`)
 	// ofRuntime matches a message of Go's runtime, which many different bugs have.
-	ofRuntime = regexp.MustCompile(`^panic: (runtime error|assignment to entry|send on closed|close of|interface conv)` +
+	ofRuntime = lazy.Compile(`^panic: (runtime error|assignment to entry|send on closed|close of|interface conv)` +
 		`|^fatal error: `)
 )
 

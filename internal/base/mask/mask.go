@@ -10,12 +10,12 @@ package mask
 
 import (
 	"os"
-	"regexp"
 	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
 )
 
@@ -98,10 +98,10 @@ func namesIn(text string, isConfig bool, names []string) []string {
 }
 
 var (
-	assignment = regexp.MustCompile(`(?s)^(-{0,2}\w[\w.-]*)=(.+)$`)
-	flagName   = regexp.MustCompile(`^--?\w[\w.-]*$`)
-	plainName  = regexp.MustCompile(`^[\w.-]+$`)
-	scheme     = regexp.MustCompile(`(?i)^(bearer|basic|token|apikey) +`)
+	assignment = lazy.Compile(`(?s)^(-{0,2}\w[\w.-]*)=(.+)$`)
+	flagName   = lazy.Compile(`^--?\w[\w.-]*$`)
+	plainName  = lazy.Compile(`^[\w.-]+$`)
+	scheme     = lazy.Compile(`(?i)^(bearer|basic|token|apikey) +`)
 )
 
 // replaceInNode masks the scalars below a node. The structure tells where a value ends, even if it has spaces.
@@ -143,16 +143,16 @@ const (
 )
 
 // inText match a secret in a text. The groups are its name and its value.
-var inText = []*regexp.Regexp{
-	regexp.MustCompile(`(://)[^\s/:@"']*:([^\s/"']+)@`),
-	regexp.MustCompile(`(--user)[= ][^\s:"']+:` + valuePattern), // of etcdctl and curl
-	regexp.MustCompile(`(?i)` + namePattern + `\\?["']?[ \t]*[=:][ \t]*\[?(?:(?:bearer|basic|token) +)?` + valuePattern),
-	regexp.MustCompile(`(?i)(?:^|[\s"'\[,])(--?[\w.-]*(?:` + secretWords + `))["']?(?:, ?| +)` + valuePattern),
-	regexp.MustCompile(`\b([Bb]earer) +([\w.~+/=-]{8,})`),
+var inText = []*lazy.Regexp{
+	lazy.Compile(`(://)[^\s/:@"']*:([^\s/"']+)@`),
+	lazy.Compile(`(--user)[= ][^\s:"']+:` + valuePattern), // of etcdctl and curl
+	lazy.Compile(`(?i)` + namePattern + `\\?["']?[ \t]*[=:][ \t]*\[?(?:(?:bearer|basic|token) +)?` + valuePattern),
+	lazy.Compile(`(?i)(?:^|[\s"'\[,])(--?[\w.-]*(?:` + secretWords + `))["']?(?:, ?| +)` + valuePattern),
+	lazy.Compile(`\b([Bb]earer) +([\w.~+/=-]{8,})`),
 }
 
 // prose matches a sentence that goes on after a colon, as in "lock without a token: process 3 acquired it".
-var prose = regexp.MustCompile(`^(token|secret|credentials?|authorization|cookie): [a-z]+$`)
+var prose = lazy.Compile(`^(token|secret|credentials?|authorization|cookie): [a-z]+$`)
 
 // hints are in every text that inText matches. Looking for them is much faster.
 var hints = []string{"pass", "pw", "secret", "token", "credential", "auth", "cookie", "key", "bearer", "--user", "@"}
@@ -190,22 +190,22 @@ func replaceInText(text string, isConfig bool, found func(name, value string)) s
 
 var (
 	// secretName matches a name by its last word.
-	secretName = regexp.MustCompile(`(?i)(pass(word|wd|phrase)|secret|token|credentials?|authorization|cookie|` +
+	secretName = lazy.Compile(`(?i)(pass(word|wd|phrase)|secret|token|credentials?|authorization|cookie|` +
 		`[_.-](pass|pwd?|auth)|(require|store)pass|masterauth|` +
 		`(api|access|secret|private|auth|encrypt(ion)?|signing|licen[cs]e|master|shared|account|app)[_.-]?key)$`)
 	// configName matches further names in a plan or a system file. In a log or an error, a key is mostly one of the store.
-	configName   = regexp.MustCompile(`^(KEY|PASS|PW)$|^--?key$|[_.-](?i:key)$|[a-z]Key$|(?i:password|secret|token)`)
-	variableName = regexp.MustCompile(`^[A-Z][A-Z0-9_]*_KEY$`)
+	configName   = lazy.Compile(`^(KEY|PASS|PW)$|^--?key$|[_.-](?i:key)$|[a-z]Key$|(?i:password|secret|token)`)
+	variableName = lazy.Compile(`^[A-Z][A-Z0-9_]*_KEY$`)
 	// harmlessName matches names that only look secret: keys of a plan, the name of an etcd cluster, and settings.
-	harmlessName = regexp.MustCompile(`(?i)(per.key|ssh.key|public.?key|cluster.token|fencing.?token|` +
+	harmlessName = lazy.Compile(`(?i)(per.key|ssh.key|public.?key|cluster.token|fencing.?token|` +
 		`file|path|dir|ttl|timeout|name|type|length|size|tokens)$`)
 	// harmlessValue matches switches, templates, variables of a shell, and what is masked already.
-	harmlessValue = regexp.MustCompile(`^(?i:true|false|yes|no|on|off|none|null|nil|simple|)$|^\{\{|^[{\[]$|^\$[{(A-Z]|` +
+	harmlessValue = lazy.Compile(`^(?i:true|false|yes|no|on|off|none|null|nil|simple|)$|^\{\{|^[{\[]$|^\$[{(A-Z]|` +
 		secrets.Redacted)
 	// A key or a token may be the path of the file that has it, or a fencing token.
-	keyFile      = regexp.MustCompile(`^(\.{0,2}/[a-z0-9_./-]*|[\w./-]+\.(pem|key))$`)
-	fencingToken = regexp.MustCompile(`^\d+\W*$`)
-	keyOrToken   = regexp.MustCompile(`(?i)(key|token)$`)
+	keyFile      = lazy.Compile(`^(\.{0,2}/[a-z0-9_./-]*|[\w./-]+\.(pem|key))$`)
+	fencingToken = lazy.Compile(`^\d+\W*$`)
+	keyOrToken   = lazy.Compile(`(?i)(key|token)$`)
 )
 
 func isSecretName(name string, isConfig bool) bool {

@@ -2,13 +2,13 @@ package rundir
 
 import (
 	"cmp"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/lazy"
 )
 
 // This file upgrades what earlier releases wrote. They recorded as sentences what is typed data today, so this is the
@@ -49,7 +49,7 @@ func (r *Run) upgradeEvent(e *histories.Event) {
 }
 
 // exitPattern matches the first line of an exit. Its groups are the code, the signal and the cause.
-var exitPattern = regexp.MustCompile(`(?:exit status (\d+)|killed by (\w+))(?: \(core dumped\))?(?:: (.*))?`)
+var exitPattern = lazy.Compile(`(?:exit status (\d+)|killed by (\w+))(?: \(core dumped\))?(?:: (.*))?`)
 
 // upgradeExit separates the description of an exit from its data. The description loses the word "unexpectedly", which
 // earlier releases also used for exits that a fault had caused.
@@ -73,7 +73,7 @@ func upgradeExit(text string) (string, *histories.Exit) {
 }
 
 // appliedTwicePattern matches the explanation of a write that took effect twice.
-var appliedTwicePattern = regexp.MustCompile(` took effect twice: .* has revision \d+, and .* had revision \d+$`)
+var appliedTwicePattern = lazy.Compile(` took effect twice: .* has revision \d+, and .* had revision \d+$`)
 
 // upgrade adds the typed fields that the verdict of an earlier release lacks.
 func (j *Judgement) upgrade() {
@@ -96,7 +96,7 @@ func (j *Judgement) upgrade() {
 }
 
 // nodeProblemPattern matches a problem that describes what a node did. The group is the node, if it is named.
-var nodeProblemPattern = regexp.MustCompile(`(?:\b(n\d+) )?(?:exited unexpectedly|(?:does|did) not serve requests)`)
+var nodeProblemPattern = lazy.Compile(`(?:\b(n\d+) )?(?:exited unexpectedly|(?:does|did) not serve requests)`)
 
 // upgradeProblem infers the kind and the node of a problem from its text.
 func upgradeProblem(text string, history []histories.Event) Problem {

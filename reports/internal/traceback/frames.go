@@ -1,9 +1,10 @@
 package traceback
 
 import (
-	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/capsize-raft/capsize/internal/base/lazy"
 )
 
 // Frame is a place in the code of a program. One of its fields may be empty.
@@ -26,29 +27,29 @@ type located struct {
 }
 
 // framePatterns match a frame of one line. Each has some of the groups "function", "file" and "line".
-var framePatterns = []*regexp.Regexp{
+var framePatterns = []*lazy.Regexp{
 	// Python
-	regexp.MustCompile(`^[ |]+File "(?P<file>[^"]+)", line (?P<line>\d+),? in (?P<function>.+)`),
+	lazy.Compile(`^[ |]+File "(?P<file>[^"]+)", line (?P<line>\d+),? in (?P<function>.+)`),
 	// Java
-	regexp.MustCompile(`^\s+at (?:\S*/)?(?P<function>[^\s(/]+)\((?:(?P<file>[^:)]+):(?P<line>\d+)|[^)]*)\)`),
+	lazy.Compile(`^\s+at (?:\S*/)?(?P<function>[^\s(/]+)\((?:(?P<file>[^:)]+):(?P<line>\d+)|[^)]*)\)`),
 	// Rust
-	regexp.MustCompile(`^thread '.* panicked at (?:'.*', )?(?P<file>[^\s:]+):(?P<line>\d+):\d+:?$`),
+	lazy.Compile(`^thread '.* panicked at (?:'.*', )?(?P<file>[^\s:]+):(?P<line>\d+):\d+:?$`),
 	// Sanitizers, with and without debugging information
-	regexp.MustCompile(`^\s*#\d+ (?:0x\w+ in )?(?P<function>.+?) (?P<file>[^\s(]+?):(?P<line>\d+)(?::\d+)?(?: \(.*\))?$`),
-	regexp.MustCompile(`^\s*#\d+ 0x\w+ in (?P<function>.+?) \(.*\+0x\w+\)`),
-	regexp.MustCompile(`^(?P<file>\S+?):(?P<line>\d+):\d+: runtime error: `),
+	lazy.Compile(`^\s*#\d+ (?:0x\w+ in )?(?P<function>.+?) (?P<file>[^\s(]+?):(?P<line>\d+)(?::\d+)?(?: \(.*\))?$`),
+	lazy.Compile(`^\s*#\d+ 0x\w+ in (?P<function>.+?) \(.*\+0x\w+\)`),
+	lazy.Compile(`^(?P<file>\S+?):(?P<line>\d+):\d+: runtime error: `),
 	// The assertions of glibc, of musl and BSD, and of glog
-	regexp.MustCompile(`(?P<file>\S+):(?P<line>\d+): (?P<function>.+): Assertion .*' failed`),
-	regexp.MustCompile(`^Assertion failed: .* \((?P<file>\S+): (?P<function>\S+): (?P<line>\d+)\)$`),
-	regexp.MustCompile(`^F\d{4,8} [^\]]* (?P<file>[^\s\]]+):(?P<line>\d+)\] `),
+	lazy.Compile(`(?P<file>\S+):(?P<line>\d+): (?P<function>.+): Assertion .*' failed`),
+	lazy.Compile(`^Assertion failed: .* \((?P<file>\S+): (?P<function>\S+): (?P<line>\d+)\)$`),
+	lazy.Compile(`^F\d{4,8} [^\]]* (?P<file>[^\s\]]+):(?P<line>\d+)\] `),
 }
 
 // Go and Rust print the function on one line, and its file on the next.
 var (
-	goFunction   = regexp.MustCompile(`^\s*(\S+)\([^()]*\)$`)
-	goFile       = regexp.MustCompile(`^\s+(\S.*\.(?:go|s):\d+)(?: |$)`)
-	rustFunction = regexp.MustCompile(`^\s+\d+: +(?:0x\w+ - )?(.+?)(?:::h[0-9a-f]{16})?$`)
-	rustFile     = regexp.MustCompile(`^\s+at (\S+?:\d+)(?::\d+)?$`)
+	goFunction   = lazy.Compile(`^\s*(\S+)\([^()]*\)$`)
+	goFile       = lazy.Compile(`^\s+(\S.*\.(?:go|s):\d+)(?: |$)`)
+	rustFunction = lazy.Compile(`^\s+\d+: +(?:0x\w+ - )?(.+?)(?:::h[0-9a-f]{16})?$`)
+	rustFile     = lazy.Compile(`^\s+at (\S+?:\d+)(?::\d+)?$`)
 )
 
 // frameAt returns the frame that begins at a line.
@@ -86,22 +87,22 @@ func frameAt(lines []string, at int) (frame located, is bool) {
 
 var (
 	// runtimeFile matches the files of standard libraries, of sanitizers, and of Capsize's own virtual time.
-	runtimeFile = regexp.MustCompile(`/lib(64)?/python[\d.]+/|^<|^/rustc/|(^|/)library/(std|core|alloc)/|libsanitizer/|` +
+	runtimeFile = lazy.Compile(`/lib(64)?/python[\d.]+/|^<|^/rustc/|(^|/)library/(std|core|alloc)/|libsanitizer/|` +
 		`compiler-rt/|^/usr/include/|/include/c\+\+/|(^|/)(sysdeps|csu|nptl|stdlib)/[\w/.-]+\.[chS]:|` +
 		`capsize[^/]*/internal/(virtual|base/hooks)/`)
-	runtimeFunction = regexp.MustCompile(`^(<*(std|core|alloc)(\[\w+\])?::|<\S+ as (std|core|alloc)\b|__rust|rust_|` +
+	runtimeFunction = lazy.Compile(`^(<*(std|core|alloc)(\[\w+\])?::|<\S+ as (std|core|alloc)\b|__rust|rust_|` +
 		`<unknown>|__(interceptor|[a-z]*san|sanitizer|libc|GI_|gnu_cxx|cxa|assert)|_start$|operator (new|delete)|` +
 		`(java|javax|jdk|sun|kotlin|scala|clojure)\.[\w.$]+\.[\w$<>]+$|panic$)`)
 	// goLibrary matches a function of Go's standard library. A module need not have a dot in its name, so they are listed.
-	goLibrary = regexp.MustCompile(`^(archive|bufio|bytes|cmp|compress|container|context|crypto|database|encoding|errors|` +
+	goLibrary = lazy.Compile(`^(archive|bufio|bytes|cmp|compress|container|context|crypto|database|encoding|errors|` +
 		`flag|fmt|hash|internal|io|iter|log|maps|math|net|os|path|reflect|regexp|runtime|slices|sort|strconv|strings|sync|` +
 		`syscall|testing|text|time|unicode|vendor)[./]`)
 	// reporter matches a function that only reports the failure of its caller, such as that of a logger.
-	reporter = regexp.MustCompile(`^(go\.uber\.org/zap|github\.com/(sirupsen/logrus|rs/zerolog))|` +
+	reporter = lazy.Compile(`^(go\.uber\.org/zap|github\.com/(sirupsen/logrus|rs/zerolog))|` +
 		`(?i:(^|[.:])_?((panic|fatal)(f|ln|w)?|assert(f|_?true|_?equals?|_?eq)?|check(state|argument|notnull)))$`)
-	dependencyFile = regexp.MustCompile(`(site|dist)-packages/|@v\d|/\.cargo/(registry|git)/|(^|/)(vendor|third_party)/`)
+	dependencyFile = lazy.Compile(`(site|dist)-packages/|@v\d|/\.cargo/(registry|git)/|(^|/)(vendor|third_party)/`)
 	// dependencyFunction matches common libraries of Java, whose frames have no path.
-	dependencyFunction = regexp.MustCompile(`^(io\.(netty|grpc)|com\.google\.(common|protobuf)|org\.(slf4j|rocksdb|` +
+	dependencyFunction = lazy.Compile(`^(io\.(netty|grpc)|com\.google\.(common|protobuf)|org\.(slf4j|rocksdb|` +
 		`springframework|apache\.(commons|logging)))\.`)
 )
 

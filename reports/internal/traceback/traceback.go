@@ -4,9 +4,10 @@ package traceback
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/capsize-raft/capsize/internal/base/lazy"
 )
 
 // Traceback is the output of a process that has crashed.
@@ -24,11 +25,11 @@ type Line struct {
 
 // format is how one runtime prints a crash.
 type format struct {
-	start *regexp.Regexp
+	start *lazy.Regexp
 	// continues matches the further lines, besides those that are indented or empty.
-	continues *regexp.Regexp
+	continues *lazy.Regexp
 	// lastShown matches the line after which nothing helps to find the bug; nil: all lines do.
-	lastShown *regexp.Regexp
+	lastShown *lazy.Regexp
 	// message has at most this many lines of any form after the first line.
 	message int
 	// mayBeHandled is true if programs also log this for errors that they survive, so that the last one is the crash.
@@ -38,42 +39,42 @@ type format struct {
 
 var (
 	golang = &format{
-		start:     regexp.MustCompile(`^(panic: |fatal error: |unexpected fault address |runtime: goroutine stack exceeds)`),
-		continues: regexp.MustCompile(`^(goroutine \d+|created by |\[signal |runtime stack:|\.\.\.|fatal error: |\S+\(.*\)$)`),
+		start:     lazy.Compile(`^(panic: |fatal error: |unexpected fault address |runtime: goroutine stack exceeds)`),
+		continues: lazy.Compile(`^(goroutine \d+|created by |\[signal |runtime stack:|\.\.\.|fatal error: |\S+\(.*\)$)`),
 		message:   8,
 	}
 	python = &format{
-		start: regexp.MustCompile(`^(  \+ Exception Group )?Traceback \(most recent call last\):`),
-		continues: regexp.MustCompile(`^(Traceback \(most|During handling of the above|The above exception was|` +
+		start: lazy.Compile(`^(  \+ Exception Group )?Traceback \(most recent call last\):`),
+		continues: lazy.Compile(`^(Traceback \(most|During handling of the above|The above exception was|` +
 			`([a-z_]\w*\.)*[A-Z]\w*(Error|Exception|Exit|Interrupt)\b)`),
 		mayBeHandled: true,
 	}
 	java = &format{
-		start:        regexp.MustCompile(`^(Exception in thread "|([a-z_]\w*\.)+[A-Z][\w$]*(Exception|Error)\b)`),
-		continues:    regexp.MustCompile(`^Caused by: `),
+		start:        lazy.Compile(`^(Exception in thread "|([a-z_]\w*\.)+[A-Z][\w$]*(Exception|Error)\b)`),
+		continues:    lazy.Compile(`^Caused by: `),
 		message:      3,
 		mayBeHandled: true,
 	}
 	rust = &format{
-		start:     regexp.MustCompile(`^thread '[^']*'( \(\d+\))? (panicked at |has overflowed its stack)`),
-		continues: regexp.MustCompile(`^(stack backtrace:|note: |fatal runtime error: )`),
+		start:     lazy.Compile(`^thread '[^']*'( \(\d+\))? (panicked at |has overflowed its stack)`),
+		continues: lazy.Compile(`^(stack backtrace:|note: |fatal runtime error: )`),
 		message:   1,
 	}
 	sanitizer = &format{
-		start: regexp.MustCompile(`^(==\d+== ?)?(ERROR|WARNING): (\w+Sanitizer: |DATA RACE)`),
-		continues: regexp.MustCompile(`^(==|=>|0x|SUMMARY: |Shadow byte|HINT: |Address |Thread T|Goroutine \d|` +
+		start: lazy.Compile(`^(==\d+== ?)?(ERROR|WARNING): (\w+Sanitizer: |DATA RACE)`),
+		continues: lazy.Compile(`^(==|=>|0x|SUMMARY: |Shadow byte|HINT: |Address |Thread T|Goroutine \d|` +
 			`(?i:(previous )?(atomic )?(read|write)) (of|at) |.* by thread .*:$|\w+Sanitizer)`),
-		lastShown: regexp.MustCompile(`^(SUMMARY: |={10,}$)`),
+		lastShown: lazy.Compile(`^(SUMMARY: |={10,}$)`),
 	}
 	pythonFault = &format{
-		start:     regexp.MustCompile(`^Fatal Python error: `),
-		continues: regexp.MustCompile(`^(Python runtime state|Current thread |Thread 0x|Extension modules)`),
+		start:     lazy.Compile(`^Fatal Python error: `),
+		continues: lazy.Compile(`^(Python runtime state|Current thread |Thread 0x|Extension modules)`),
 	}
 	// native is a failed assertion of C, of glog or of GLib, an uncaught exception, or undefined behaviour.
 	native = &format{
-		start: regexp.MustCompile("\\bAssertion [`'].*' failed|^Assertion failed: |^F\\d{4,8} .*\\] |: assertion failed: |" +
+		start: lazy.Compile("\\bAssertion [`'].*' failed|^Assertion failed: |^F\\d{4,8} .*\\] |: assertion failed: |" +
 			`^terminate called |^libc\+\+abi: terminating|^\S+:\d+:\d+: runtime error: `),
-		continues: regexp.MustCompile(`^(\*\*\* |PC: |SUMMARY: |#\d+ )`),
+		continues: lazy.Compile(`^(\*\*\* |PC: |SUMMARY: |#\d+ )`),
 	}
 	formats = []*format{golang, python, java, rust, sanitizer, pythonFault, native}
 )
@@ -201,7 +202,7 @@ func (b block) messageOf(lines []string, frame int) string {
 }
 
 // groupMargin matches the margin of a line in a Python exception group.
-var groupMargin = regexp.MustCompile(`^ +\| `)
+var groupMargin = lazy.Compile(`^ +\| `)
 
 func plainLines(texts []string) []Line {
 	lines := make([]Line, len(texts))
