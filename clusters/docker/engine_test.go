@@ -56,7 +56,8 @@ func TestAnEngineBehindTLSNeedsAnImageForItsProcessor(t *testing.T) {
 	withoutContexts(t)
 	server := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		_, image, _ := strings.Cut(r.URL.Path, "/images/")
-		fmt.Fprintf(w, `{"Arch": "arm64", "Architecture": %q}`, strings.TrimSuffix(image, "/json"))
+		processor := strings.TrimPrefix(strings.TrimSuffix(image, "/json"), "undescribed")
+		fmt.Fprintf(w, `{"Arch": "arm64", "Architecture": %q}`, processor)
 	}))
 	defer server.Close()
 	authority := write(t, string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})))
@@ -66,10 +67,15 @@ func TestAnEngineBehindTLSNeedsAnImageForItsProcessor(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for image, want := range map[string]string{"arm64": "<nil>", "amd64": "for its processor, arm64, only one for amd64"} {
+	for image, want := range map[string]string{
+		"arm64": "<nil>", "amd64": "for its processor, arm64, only one for amd64", "undescribed": "for its processor, arm64",
+	} {
 		c := &Cluster{engine: engine, options: Options{Image: image}}
 		if err := c.findImage(t.Context()); !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("%s: %v", image, err)
+		}
+		if _, err := Inspect(t.Context(), image); (err != nil) != (image == "undescribed") {
+			t.Errorf("inspect %s: %v", image, err)
 		}
 	}
 }

@@ -93,7 +93,9 @@ func (e *engine) checkImage(ctx context.Context, name string) error {
 		return fmt.Errorf("%w %s", errNoImage, name)
 	case err != nil:
 		return fmt.Errorf("image %s: %w", name, err)
-	case has != "" && want != "" && has != want:
+	case has == "": // the containerd store describes no platform of an image that it has only for other ones
+		return fmt.Errorf("%w %s for its processor, %s", errNoImage, name, want)
+	case want != "" && has != want:
 		return fmt.Errorf("%w %s for its processor, %s, only one for %s", errNoImage, name, want, has)
 	}
 	return nil

@@ -25,6 +25,9 @@ func (e *engine) inspect(ctx context.Context, name string) (id string, _ cluster
 	if err != nil {
 		return "", clusters.Image{}, fmt.Errorf("image %s: %w", name, err)
 	}
+	if found.Architecture == "" { // see checkImage
+		return "", clusters.Image{}, fmt.Errorf("%w %s for its processor", errNoImage, name)
+	}
 	if found.Config == nil {
 		return found.ID, clusters.Image{}, nil
 	}
