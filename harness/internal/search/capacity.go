@@ -3,7 +3,10 @@ package search
 import (
 	"context"
 	"fmt"
+	"io/fs"
+	"os"
 	"runtime"
+	"strings"
 	"sync"
 	"time"
 
@@ -58,6 +61,33 @@ func (s *spareTime) await(ctx context.Context) bool {
 			return true
 		}
 	}
+}
+
+// busyTime returns the time for which the processors of this process have worked so far. A pod has only a share of its
+// machine, so the work of other pods does not count there.
+func busyTime() (time.Duration, error) {
+	if runtime.GOMAXPROCS(0) >= runtime.NumCPU() {
+		return machineBusy()
+	}
+	busy, err := cgroupBusy(os.DirFS("/sys/fs/cgroup"))
+	if err != nil {
+		return machineBusy()
+	}
+	return busy, nil
+}
+
+// cgroupBusy reads the usage of the highest cgroup that is visible, in version 2 or 1. In a container that is the
+// container's own, and elsewhere it has all processes.
+func cgroupBusy(root fs.FS) (time.Duration, error) {
+	stat, _ := fs.ReadFile(root, "cpu.stat") // without it there is no field
+	if text := files.Field(stat, "usage_usec", " "); text != "" {
+		return time.ParseDuration(text + "us")
+	}
+	usage, err := fs.ReadFile(root, "cpuacct/cpuacct.usage")
+	if err != nil {
+		return 0, err
+	}
+	return time.ParseDuration(strings.TrimSpace(string(usage)) + "ns")
 }
 
 // machineBusy counts the work of other programs too, and the time that a hypervisor has taken away.

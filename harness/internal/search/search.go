@@ -234,7 +234,7 @@ func (s *search) search(ctx context.Context) error {
 	for range s.Parallel {
 		testers.Go(func() error { return testWhile(func() bool { return true }) })
 	}
-	spare := &spareTime{busy: machineBusy}
+	spare := &spareTime{busy: busyTime}
 	for range s.most - s.Parallel {
 		testers.Go(func() error { return testWhile(func() bool { return spare.await(admitting) }) })
 	}

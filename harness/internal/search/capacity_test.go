@@ -1,0 +1,23 @@
+package search
+
+import (
+	"testing"
+	"testing/fstest"
+	"time"
+)
+
+func TestTheLoadOfAPodIsTheUsageOfItsCgroup(t *testing.T) {
+	for name, c := range map[string]struct {
+		root fstest.MapFS
+		want time.Duration // 0 for an error
+	}{
+		"version 2": {fstest.MapFS{"cpu.stat": {Data: []byte("usage_usec 2500000\nuser_usec 7\n")}}, 2500 * time.Millisecond},
+		"version 1": {fstest.MapFS{"cpuacct/cpuacct.usage": {Data: []byte("3000000000\n")}}, 3 * time.Second},
+		"none":      {fstest.MapFS{}, 0},
+	} {
+		got, err := cgroupBusy(c.root)
+		if got != c.want || (err != nil) != (c.want == 0) {
+			t.Errorf("%s: %s, %v", name, got, err)
+		}
+	}
+}
