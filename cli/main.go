@@ -36,6 +36,7 @@ import (
 func Main() {
 	// Crash with SIGABRT: after a fatal error the runtime would exit with status 2, which reads as the verdict unknown.
 	debug.SetTraceback("crash")
+	jobs.InheritProcessors()
 	os.Exit(int(execute(os.Args[1:])))
 }
 

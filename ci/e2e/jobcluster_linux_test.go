@@ -13,6 +13,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -25,10 +26,15 @@ import (
 // jobCluster stands in for kubectl and a cluster that runs one Indexed Job. Its pods are local processes, each with a
 // directory in the place of the volume.
 type jobCluster struct {
-	t   *testing.T
-	env []string // makes the checker use this cluster
+	t       *testing.T
+	kubectl string   // the path of the stand-in
+	env     []string // makes the checker use this cluster
 	// onExec may change or refuse a command in a pod.
 	onExec func(p *jobPod, argv []string) ([]string, error)
+	// assignsIDs refuses pods that name a user or a group.
+	assignsIDs bool
+	// throttled is the number of polls for which the pods wait for their image.
+	throttled int
 
 	mu       sync.Mutex
 	pods     []*jobPod
@@ -92,8 +98,9 @@ func newJobCluster(t *testing.T) *jobCluster {
 		_ = json.NewDecoder(r.Body).Decode(&call)
 		_ = json.NewEncoder(w).Encode(c.answer(call))
 	}))
+	c.kubectl = filepath.Join(bin, "kubectl")
 	self, err := os.Executable()
-	if err = errors.Join(err, os.Symlink(self, filepath.Join(bin, "kubectl"))); err != nil {
+	if err = errors.Join(err, os.Symlink(self, c.kubectl)); err != nil {
 		t.Fatal(err)
 	}
 	c.env = []string{"PATH=" + bin + ":" + os.Getenv("PATH"), jobClusterVariable + "=" + server.URL}
@@ -117,6 +124,12 @@ func (c *jobCluster) answer(call kubectlCall) (a kubectlAnswer) {
 	defer c.mu.Unlock()
 	switch call.Args[0] {
 	case "create":
+		if c.assignsIDs && regexp.MustCompile(`runAsUser|fsGroup`).Match(call.Input) {
+			return kubectlAnswer{Error: "Error from server (Forbidden): runAsUser: must be in the ranges of the namespace"}
+		}
+		if slices.Contains(call.Args, "--dry-run=server") {
+			return a
+		}
 		var list struct{ Items []struct{ Spec jobSpec } }
 		if err := json.Unmarshal(call.Input, &list); err != nil {
 			return kubectlAnswer{Error: err.Error()}
@@ -128,9 +141,12 @@ func (c *jobCluster) answer(call kubectlCall) (a kubectlAnswer) {
 	case "get":
 		data, _ := json.Marshal(kubectl.Object{"items": c.states()})
 		a.Output = string(data)
+		c.throttled--
 	case "logs":
+		_, list, _ := strings.Cut(strings.Join(call.Args, " "), "job-completion-index in (")
+		list, _, _ = strings.Cut(list, ")")
 		for _, p := range c.pods {
-			if log := strings.TrimSpace(p.log()); log != "" {
+			if log := strings.TrimSpace(p.log()); log != "" && slices.Contains(strings.Split(list, ","), fmt.Sprint(p.index)) {
 				a.Output += log[strings.LastIndex(log, "\n")+1:] + "\n"
 			}
 		}
@@ -155,6 +171,9 @@ func (c *jobCluster) states() (states []kubectl.Object) {
 		state := kubectl.Object{"running": kubectl.Object{}}
 		if p.exit != nil {
 			state = kubectl.Object{"terminated": kubectl.Object{"exitCode": *p.exit, "reason": "Error"}}
+		}
+		if c.throttled > 0 {
+			state = kubectl.Object{"waiting": kubectl.Object{"reason": "ErrImagePull", "message": "pull QPS exceeded"}}
 		}
 		states = append(states, kubectl.Object{
 			"metadata": kubectl.Object{"name": p.name, "annotations": kubectl.Object{

@@ -50,7 +50,8 @@ func TestAConfigMapGetsNoFileWithASecret(t *testing.T) {
 			}
 			continue
 		}
-		inputs, _ := j.inputs()
+		named, _ := j.namedFiles()
+		inputs, _ := j.inputs(named)
 		isPacked := strings.Contains(readable(inputs[filesFile]), c.text)
 		if err != nil || !strings.Contains(out.String(), fmt.Sprintf("%s %q", c.want, filepath.ToSlash(path))) || isPacked != (c.want == packed) {
 			t.Errorf("%s: %v; packed: %t\n%.600s", c.name, err, isPacked, &out)

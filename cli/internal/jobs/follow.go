@@ -7,15 +7,21 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/capsize-raft/capsize/internal/base/wait"
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/deploy/kubernetes/kubectl"
 	"github.com/capsize-raft/capsize/reports"
 )
+
+// indexKey is both a label and an annotation of the pods of an Indexed Job.
+const indexKey = "batch.kubernetes.io/job-completion-index"
 
 // follow serves the pods until no worker is awaited any more.
 func (r *run) follow(interrupt context.Context) error {
@@ -115,7 +121,7 @@ func (r *run) serve(ctx context.Context, state kubectl.Pod) error {
 
 // podOf returns the record of a pod, which it adds if necessary; nil if the pod belongs to no worker.
 func (r *run) podOf(state kubectl.Pod) *pod {
-	index, err := strconv.Atoi(state.Metadata.Annotations["batch.kubernetes.io/job-completion-index"])
+	index, err := strconv.Atoi(state.Metadata.Annotations[indexKey])
 	if err != nil || index < 0 || index >= len(r.workers) {
 		return nil
 	}
@@ -136,20 +142,49 @@ func (r *run) whyNoPod(ctx context.Context) string {
 	return "the Job has no pod: " + events.Items[len(events.Items)-1].Message
 }
 
-// readProgress reads the last line of each worker's log, with one kubectl for all of them.
+// readProgress reads the last line of the log of each worker that is awaited.
 func (r *run) readProgress(ctx context.Context) {
 	if !r.anyStarted {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
-	var out bytes.Buffer
-	err := r.Client.Run(ctx, nil, &out, "logs", "--selector="+kubectl.Selector(r.name), "--container="+container,
-		"--tail=1", "--limit-bytes=4096", "--ignore-errors")
-	if err != nil {
+	selectors := r.logSelectors()
+	logs := make([]bytes.Buffer, len(selectors))
+	var calls errgroup.Group
+	calls.SetLimit(maxLogCalls)
+	for i, selector := range selectors {
+		calls.Go(func() error {
+			return r.Client.Run(ctx, nil, &logs[i], "logs", "--selector="+selector, "--container="+container, "--tail=1",
+				"--limit-bytes=4096", "--ignore-errors")
+		})
+	}
+	if err := calls.Wait(); err != nil {
 		r.problem = err.Error()
 	}
-	for line := range strings.Lines(out.String()) {
+	for i := range logs {
+		r.noteLogs(logs[i].String())
+	}
+}
+
+// logSelectors divides the pods of the workers that are awaited among calls of kubectl.
+func (r *run) logSelectors() (selectors []string) {
+	var awaited []string
+	for i := range r.workers {
+		if r.workers[i].isAwaited() {
+			awaited = append(awaited, strconv.Itoa(i))
+		}
+	}
+	for batch := range slices.Chunk(awaited, logsPerCall) {
+		selectors = append(selectors,
+			fmt.Sprintf("%s,%s in (%s)", kubectl.Selector(r.name), indexKey, strings.Join(batch, ",")))
+	}
+	return selectors
+}
+
+// noteLogs records the progress in the output of kubectl logs.
+func (r *run) noteLogs(text string) {
+	for line := range strings.Lines(text) {
 		var now Progress
 		if err := json.Unmarshal([]byte(line), &now); err != nil { // kubectl prints its errors here
 			r.problem = strings.TrimSpace(line)

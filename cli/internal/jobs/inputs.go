@@ -14,10 +14,12 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
+	"github.com/capsize-raft/capsize/internal/deploy/build"
 	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/systems/command"
 )
@@ -134,7 +136,7 @@ func (j *Job) AddPlans(ctx context.Context, used, unused []harness.Plan) error {
 
 func (j *Job) addPrograms(ctx context.Context, plan *harness.Plan) error {
 	j.makesPods = j.makesPods || plan.Cluster == "kubernetes"
-	if j.makesPods && j.Task.Attached && runtime.GOOS == "linux" {
+	if j.makesPods && j.Task.Attached && runtime.GOOS != "windows" {
 		j.Task.Kubectl, _ = exec.LookPath("kubectl") // Run reports a missing one
 	}
 	if err := j.AddFiles(ctx, "", plan.NodeBinary, plan.AgentBinary, plan.UpgradeTo, j.Task.Kubectl); err != nil {
@@ -222,8 +224,8 @@ func (j *Job) addSecrets(dir string, data any) error {
 	return nil
 }
 
-// inputs returns the files that a worker waits for, by name.
-func (j *Job) inputs() (map[string][]byte, error) {
+// namedFiles returns the local paths of the files that a worker receives, by their names in the archive.
+func (j *Job) namedFiles() (map[string]string, error) {
 	named := make(map[string]string)
 	var size harness.Bytes
 	for path := range j.files {
@@ -236,6 +238,42 @@ func (j *Job) inputs() (map[string][]byte, error) {
 		return nil, &harness.UsageError{Reason: fmt.Sprintf("workers receive at most %s in %d files, but the tests need %d "+
 			"bytes in %d: name fewer files in the system file", inputLimits.bytes, inputLimits.files, size, len(named))}
 	}
+	return named, nil
+}
+
+// forPlatform replaces the programs among named files by those for the platform of a pod. It leaves out a kubectl for
+// which there is no such replacement, because the image may have one.
+func (j *Job) forPlatform(
+	ctx context.Context, named map[string]string, platform clusters.Platform,
+) (map[string]string, error) {
+	replaced := maps.Clone(named)
+	var programs, tools []clusters.File
+	for _, name := range slices.Sorted(maps.Keys(named)) {
+		info, err := os.Stat(named[name])
+		if err != nil || info.Mode()&0o111 == 0 { // pack reports the error
+			continue
+		}
+		file := clusters.File{Local: named[name], Name: name, Mode: info.Mode()}
+		if j.Task.Kubectl != "" && file.Local == j.absolute(j.Task.Kubectl) {
+			tools = append(tools, file)
+			delete(replaced, name)
+		} else {
+			programs = append(programs, file)
+		}
+	}
+	programs, err := build.ForPlatform(ctx, programs, platform)
+	if err != nil {
+		return nil, err
+	}
+	tools, _ = build.ForPlatform(ctx, tools, platform)
+	for _, file := range slices.Concat(programs, tools) {
+		replaced[file.Name] = file.Local
+	}
+	return replaced, nil
+}
+
+// inputs returns the files that a worker waits for, by name: the task, and an archive of the named files.
+func (j *Job) inputs(named map[string]string) (map[string][]byte, error) {
 	task, err := json.MarshalIndent(j.Task, "", "  ")
 	if err != nil {
 		return nil, fmt.Errorf("encode the task: %w", err)

@@ -44,13 +44,17 @@ const (
 	maxTransfers  = 16               // at the same time; others wait
 	maxStepErrors = 5                // in a row, after which a worker is lost
 	maxAttempts   = 3                // pods that Kubernetes starts for one worker
+
+	// One kubectl reads five logs a second.
+	logsPerCall = 32
+	maxLogCalls = 16 // at the same time
 )
 
 // Run runs the Job, removes it, and passes what the workers have returned to join. When ctx ends, the workers stop
 // early. It returns an error if no worker has a result.
 func (j *Job) Run(ctx context.Context, join func(*Results) error) error {
 	j.Task.Secrets = j.secrets
-	inputs, err := j.inputs()
+	named, err := j.namedFiles()
 	if err != nil {
 		return err
 	}
@@ -64,7 +68,7 @@ func (j *Job) Run(ctx context.Context, join func(*Results) error) error {
 	defer func() { _ = dir.Remove() }() // the next Job removes what remains
 	var r *run
 	err = kubectl.WithImage(j.Image, func(image string) error {
-		r = newRun(j, dir.Path, inputs)
+		r = newRun(j, dir.Path, named)
 		return r.execute(ctx, image)
 	})
 	if err != nil {
@@ -79,7 +83,15 @@ func (j *Job) Run(ctx context.Context, join func(*Results) error) error {
 
 // execute creates the Job, follows it and removes it.
 func (r *run) execute(ctx context.Context, image string) error {
-	if err := r.Client.Create(ctx, r.attachedJob(r.name, image)); err != nil {
+	trial := func() object {
+		return r.attachedJob(r.name, image, kubectl.Policy{})["spec"].(object)["template"].(object)
+	}
+	// Only the Job needs the right to create pods, and if they are refused, its events say why.
+	policy, _ := r.Client.Negotiate(ctx, r.name, r.size(), trial)
+	for _, note := range policy.Describe(r.size()) {
+		r.say("%s", note)
+	}
+	if err := r.Client.Create(ctx, r.attachedJob(r.name, image, policy)); err != nil {
 		if kubectl.Reason(err) == "" { // the server has not refused the Job, so it may exist
 			_ = r.remove(ctx) // otherwise it expires by itself
 		}

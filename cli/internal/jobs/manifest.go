@@ -7,6 +7,7 @@ import (
 	"io"
 	"maps"
 	"math"
+	"runtime"
 	"slices"
 	"time"
 
@@ -14,6 +15,7 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/deploy/kubernetes/kubectl"
+	"github.com/capsize-raft/capsize/internal/virtual"
 )
 
 type object = kubectl.Object
@@ -38,10 +40,8 @@ func (j *Job) spec(name, image, checker string, control object) (job, pod, worke
 		variable(podVariable, "metadata.name"), variable("JOB_NAME", "metadata.labels['batch.kubernetes.io/job-name']"),
 		{"name": "GOMAXPROCS", "value": fmt.Sprint(math.Ceil(j.CPUs))},
 	}
-	// There is no limit, because a throttled node misses its timeouts.
-	worker["resources"] = object{"requests": object{
-		"cpu": fmt.Sprintf("%.0fm", 1000*j.CPUs), "memory": fmt.Sprintf("%.0fMi", 1024*j.CPUs),
-	}}
+	// There is no limit unless a quota demands one, because a throttled node misses its timeouts.
+	worker["resources"] = object{"requests": j.size().Requests}
 	worker["volumeMounts"] = append(worker["volumeMounts"].([]object),
 		object{"name": controlDir, "mountPath": kubectl.Dir + "/" + controlDir},
 		object{"name": runsDir, "mountPath": kubectl.Dir + "/" + runsDir, "subPathExpr": ownDir})
@@ -54,6 +54,9 @@ func (j *Job) spec(name, image, checker string, control object) (job, pod, worke
 		"volumes":               []object{kubectl.Volume(), control, {"name": runsDir, "emptyDir": object{}}},
 		"shareProcessNamespace": true, // so the first process of the pod reaps orphans, and the worker gets all signals
 	}
+	if j.Task.Env[virtual.BuiltVariable] != "" { // a simulator is only built for this machine
+		pod["nodeSelector"].(object)["kubernetes.io/arch"] = runtime.GOARCH
+	}
 	if j.makesPods {
 		pod["serviceAccountName"] = account
 		pod["automountServiceAccountToken"] = true
@@ -61,17 +64,26 @@ func (j *Job) spec(name, image, checker string, control object) (job, pod, worke
 	return object{
 		"completionMode": "Indexed", "completions": j.Task.Workers, "parallelism": j.Task.Workers,
 		"backoffLimitPerIndex": maxAttempts - 1,
-		"template":             object{"metadata": object{"labels": kubectl.Labels(name)}, "spec": pod},
+		"template":             kubectl.Template(kubectl.Labels(name), pod),
 	}, pod, worker
+}
+
+// size returns the resources of a worker. Its limits leave room for the peaks of a worker with a small request.
+func (j *Job) size() kubectl.Size {
+	resources := func(cpus float64) map[string]string {
+		return map[string]string{"cpu": fmt.Sprintf("%.0fm", 1000*cpus), "memory": fmt.Sprintf("%.0fMi", 1024*cpus)}
+	}
+	return kubectl.Size{Requests: resources(j.CPUs), Limits: resources(max(1, 2*j.CPUs))}
 }
 
 // attachedJob returns the Job of [Job.Run]. It says nothing about the task, which may have secrets, and which stays in
 // the memory of the pods.
-func (j *Job) attachedJob(name, image string) object {
+func (j *Job) attachedJob(name, image string, policy kubectl.Policy) object {
 	job, pod, worker := j.spec(name, image, kubectl.Checker, object{"emptyDir": object{"medium": "Memory"}})
 	loader := kubectl.Loader(image, time.Hour) // the lease ends it earlier
 	loader["resources"] = worker["resources"]
 	pod["initContainers"] = []object{loader}
+	policy.Apply(job["template"].(object), j.size())
 	job["activeDeadlineSeconds"] = int(lease.Seconds())
 	job["ttlSecondsAfterFinished"] = 0
 	return object{"apiVersion": "batch/v1", "kind": "Job", "metadata": kubectl.Metadata(name, name), "spec": job}
@@ -83,7 +95,11 @@ func (j *Job) Print(out io.Writer, schedule string, timeout time.Duration, varia
 	if err := j.fitConfigMap(); err != nil {
 		return err
 	}
-	inputs, err := j.inputs()
+	named, err := j.namedFiles()
+	if err != nil {
+		return err
+	}
+	inputs, err := j.inputs(named)
 	if err != nil {
 		return err
 	}

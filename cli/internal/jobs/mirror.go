@@ -6,7 +6,9 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
+	"strconv"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
@@ -14,6 +16,17 @@ import (
 	"github.com/capsize-raft/capsize/internal/deploy/build"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
+
+// processorsVariable replaces GOMAXPROCS below a worker. Its checkers must keep to its share of the machine, but a node
+// in Go would hide its races if it ran on one processor.
+const processorsVariable = "_CAPSIZE_PROCESSORS"
+
+// InheritProcessors limits a checker that a worker has started to the processors of that worker.
+func InheritProcessors() {
+	if count, err := strconv.Atoi(os.Getenv(processorsVariable)); err == nil {
+		runtime.GOMAXPROCS(count)
+	}
+}
 
 // enter unpacks the files of a task into the mirror, and gives this process its working directory and its environment.
 func (t *Task) enter(root string) error {
@@ -43,6 +56,9 @@ func (t *Task) enter(root string) error {
 		if err := os.Setenv(name, value); err != nil {
 			return fmt.Errorf("set the variable %s: %w", name, err)
 		}
+	}
+	if err := os.Unsetenv("GOMAXPROCS"); err != nil {
+		return fmt.Errorf("unset GOMAXPROCS: %w", err)
 	}
 	dir := filepath.Join(mirror, t.Dir)
 	if err := os.MkdirAll(dir, 0o755); err != nil {
@@ -89,6 +105,7 @@ func linkToImage(link, target string) error {
 func (t *Task) environment(root string, translate func(string) string) map[string]string {
 	mirror := filepath.Join(root, mirrorDir)
 	env := map[string]string{"HOME": root, "PATH": os.Getenv("PATH"), build.InstalledVariable: "true"}
+	env[processorsVariable] = strconv.Itoa(runtime.GOMAXPROCS(0))
 	for _, dir := range slices.Compact(t.Path) {
 		env["PATH"] = filepath.Join(mirror, dir) + ":" + env["PATH"]
 	}

@@ -61,11 +61,13 @@ func (r *run) results() *Results {
 	results := &Results{runs: r.Runs, client: r.Client, collect: r.Task.Collect}
 	for i, w := range r.workers {
 		switch {
+		case w.part == nil && w.found:
+			w.problem = "it has reported " + w.finding() + ", but then: " + w.problem
 		case w.part == nil:
 		case w.part.Error != "":
 			w.problem = w.part.local(w.part.Error)
 		case w.found && w.part.Progress.Findings == 0:
-			w.problem = "a pod was lost with a finding, which the next pod did not find again"
+			w.problem = "a pod was lost with " + w.finding() + ", which the next pod did not find again"
 		default:
 			results.parts = append(results.parts, w.part)
 			continue

@@ -3,11 +3,13 @@ package jobs
 import (
 	"cmp"
 	"crypto/rand"
+	"fmt"
 	"slices"
 	"strings"
 	"sync"
 	"time"
 
+	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/base/progress"
 )
 
@@ -16,14 +18,15 @@ import (
 // run is a Job in progress. Only the goroutine of follow changes it: transfers send their effects to done.
 type run struct {
 	*Job
-	name   string
-	dir    string            // for the results of the workers, until they are joined
-	inputs map[string][]byte // the files that each worker waits for, by name
+	name  string
+	dir   string            // for the results of the workers, until they are joined
+	named map[string]string // the files of the task: see [Job.namedFiles]
 
 	workers []worker
 	pods    map[string]*pod
 
 	checkers sync.Map // for each platform, a function that returns the path of a static checker
+	packed   sync.Map // likewise, one that returns the inputs of a worker
 	steps    sync.WaitGroup
 	slots    chan struct{} // has an element for each transfer in progress
 	done     chan func()
@@ -38,10 +41,10 @@ type run struct {
 	anyStarted  bool      // a pod has got its task
 }
 
-func newRun(j *Job, dir string, inputs map[string][]byte) *run {
+func newRun(j *Job, dir string, named map[string]string) *run {
 	return &run{
 		line: progress.Line{Out: j.Out, Terminal: j.Terminal},
-		Job:  j, name: "capsize-" + j.Task.Args[0] + "-" + strings.ToLower(rand.Text()[:8]), dir: dir, inputs: inputs,
+		Job:  j, name: "capsize-" + j.Task.Args[0] + "-" + strings.ToLower(rand.Text()[:8]), dir: dir, named: named,
 		workers: make([]worker, j.Task.Workers), pods: make(map[string]*pod),
 		slots: make(chan struct{}, maxTransfers), done: make(chan func()),
 		began: time.Now(), lastNews: time.Now(),
@@ -54,6 +57,7 @@ type worker struct {
 	part     *part    // its result, once it is fetched
 	progress Progress // of its latest pod
 	found    bool     // one of its pods has reported a finding
+	seed     uint64   // the lowest with such a finding; 0 in a search
 	attempts int      // pods that were lost
 	problem  string   // the latest reason why it has no result
 }
@@ -69,6 +73,14 @@ const (
 
 func (w *worker) isAwaited() bool { return w.state == workerAwaited }
 
+// finding describes what the worker has reported. With its seed a finding can be repeated even if its run is lost.
+func (w *worker) finding() string {
+	if w.seed == 0 {
+		return "a finding"
+	}
+	return fmt.Sprintf("a finding at seed %d", w.seed)
+}
+
 func (w *worker) abandon(why string) {
 	w.state = workerAbandoned
 	w.problem = why
@@ -79,9 +91,10 @@ type pod struct {
 	name         string
 	index        int // of its worker
 	stage        podStage
-	transferring bool    // a pod has one transfer at a time
-	errors       int     // transfers in a row that have failed
-	until        *uint64 // the last request to stop that it has got
+	platform     clusters.Platform // known once it was loaded
+	transferring bool              // a pod has one transfer at a time
+	errors       int               // transfers in a row that have failed
+	until        *uint64           // the last request to stop that it has got
 	progress     Progress
 }
 
@@ -169,9 +182,10 @@ func (r *run) noteProgress(now Progress) {
 	}
 	p.progress = now
 	r.lastNews = time.Now()
-	if now.Findings > 0 && !w.found {
+	if now.Findings > 0 && (!w.found || now.Seed < w.seed) {
 		w.found = true
-		r.say("worker %d has a finding", p.index+1)
+		w.seed = now.Seed
+		r.say("worker %d has %s", p.index+1, w.finding())
 	}
 	if p.stage != podLost {
 		w.progress = now

@@ -121,3 +121,26 @@ func TestAFindingEndsTheWaitForWorkersThatHaveNotBegun(t *testing.T) {
 		t.Errorf("%+v", r.workers)
 	}
 }
+
+func TestTheSeedOfAFindingIsNamedEvenIfItsResultIsLost(t *testing.T) {
+	r, p := withPod(podStarted)
+	r.noteProgress(Progress{Pod: "a", Findings: 1, Seed: 9})
+	r.noteProgress(Progress{Pod: "a", Findings: 2, Seed: 7, Ended: true})
+	for range maxStepErrors {
+		r.noteTransfer(p, io.ErrUnexpectedEOF)
+	}
+	lost := r.results().lost
+	if !strings.Contains(lost[0], "a finding at seed 7, but then: unexpected EOF") || strings.Contains(lost[1], "finding") {
+		t.Errorf("%q", lost)
+	}
+}
+
+func TestTheLogsOfAwaitedWorkersAreReadInBatches(t *testing.T) {
+	r := &run{name: "job", workers: make([]worker, logsPerCall+3)}
+	r.workers[1].state = workerFetched
+	const start = "capsize=true,capsize.run=job,batch.kubernetes.io/job-completion-index in ("
+	got := r.logSelectors()
+	if len(got) != 2 || !strings.HasPrefix(got[0], start+"0,2,3,") || got[1] != start+"33,34)" {
+		t.Errorf("%q", got)
+	}
+}

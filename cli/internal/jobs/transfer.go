@@ -21,7 +21,10 @@ func (r *run) begin(ctx context.Context, p *pod, next step) {
 	case stepNone:
 	case stepLoad:
 		load := func(ctx context.Context) error {
-			return r.Client.Load(ctx, p.name, func(on clusters.Platform) (string, error) { return r.checker(ctx, on) })
+			return r.Client.Load(ctx, p.name, func(on clusters.Platform) (string, error) {
+				p.platform = on // only transfers use it, and a pod has one at a time
+				return r.checker(ctx, on)
+			})
 		}
 		r.transfer(ctx, p, load, func() { p.reach(podLoaded) })
 	case stepStart:
@@ -87,6 +90,18 @@ func (r *run) checker(ctx context.Context, platform clusters.Platform) (string, 
 	return once.(func() (string, error))()
 }
 
+// inputsFor returns the files that a worker on a platform waits for, by name. They are packed only once.
+func (r *run) inputsFor(ctx context.Context, platform clusters.Platform) (map[string][]byte, error) {
+	once, _ := r.packed.LoadOrStore(platform, sync.OnceValues(func() (map[string][]byte, error) {
+		named, err := r.forPlatform(ctx, r.named, platform)
+		if err != nil {
+			return nil, err
+		}
+		return r.inputs(named)
+	}))
+	return once.(func() (map[string][]byte, error))()
+}
+
 // put writes a file to the control directory of a pod.
 func (r *run) put(ctx context.Context, p *pod, name string, data []byte) error {
 	return r.Client.Run(ctx, bytes.NewReader(data), nil, "exec", "--stdin", "--container="+container, p.name, "--",
@@ -95,8 +110,12 @@ func (r *run) put(ctx context.Context, p *pod, name string, data []byte) error {
 
 // putTask sends the task after its files, because the worker begins when it has the task.
 func (r *run) putTask(ctx context.Context, p *pod) error {
+	inputs, err := r.inputsFor(ctx, p.platform)
+	if err != nil {
+		return fmt.Errorf("choose the files for pod %s: %w", p.name, err)
+	}
 	for _, name := range []string{filesFile, taskFile} {
-		if err := r.put(ctx, p, name, r.inputs[name]); err != nil {
+		if err := r.put(ctx, p, name, inputs[name]); err != nil {
 			return fmt.Errorf("send %s to pod %s: %w", name, p.name, err)
 		}
 	}

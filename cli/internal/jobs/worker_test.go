@@ -45,12 +45,17 @@ func podWith(t *testing.T, j *Job) (root string) {
 	}
 	root = t.TempDir()
 	t.Chdir(root)
-	for _, name := range []string{"HOME", "PATH", "JOBS_TOKEN", build.InstalledVariable} { // which a worker sets
+	for _, name := range []string{"HOME", "PATH", "JOBS_TOKEN", build.InstalledVariable, processorsVariable} { // which a worker sets
 		t.Setenv(name, os.Getenv(name))
 	}
 	t.Setenv("JOB_COMPLETION_INDEX", "1")
 	t.Setenv(podVariable, "pod-1")
-	inputs, err := j.inputs()
+	t.Setenv("GOMAXPROCS", "1")
+	named, err := j.namedFiles()
+	if err != nil {
+		t.Fatal(err)
+	}
+	inputs, err := j.inputs(named)
 	if err := errors.Join(err, os.Mkdir(controlDir, 0o755), os.Mkdir(runsDir, 0o755)); err != nil {
 		t.Fatal(err)
 	}
@@ -90,6 +95,9 @@ func TestAWorkerRunsItsShardInTheMirrorAndReturnsItsResult(t *testing.T) {
 		}
 		if os.Getenv("JOBS_TOKEN") != "value" || files.Exists(filepath.Join(root, controlDir, taskFile)) {
 			t.Error("the secret must be in the environment, and in no file")
+		}
+		if os.Getenv("GOMAXPROCS") != "" || os.Getenv(processorsVariable) != fmt.Sprint(runtime.GOMAXPROCS(0)) {
+			t.Error("checkers must inherit the processors of the worker, and nodes must not")
 		}
 		w.Report(Progress{Done: 7, Findings: 1})
 		<-ctx.Done()

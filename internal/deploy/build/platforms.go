@@ -54,6 +54,11 @@ func (b *Installer) CopyTo(ctx context.Context, host clusters.Host, files []clus
 	return nil
 }
 
+// ForPlatform returns files with the programs for a platform in the place of those for another.
+func ForPlatform(ctx context.Context, files []clusters.File, platform clusters.Platform) ([]clusters.File, error) {
+	return new(Installer).replaceAll(ctx, files, platform)
+}
+
 // Static returns the path of a program of Capsize for a platform, in a version that needs no shared libraries.
 func Static(ctx context.Context, program string, platform clusters.Platform) (string, error) {
 	path, err := new(Installer).replace(ctx, clusters.File{Local: program, Mode: 0o755}, platform)

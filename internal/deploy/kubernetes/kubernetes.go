@@ -47,6 +47,7 @@ type Options struct {
 type Cluster struct {
 	*hosts.Cluster
 	options Options // with the image and the privileges that the pods have got
+	policy  kubectl.Policy
 
 	mu   sync.Mutex
 	pods map[string]*pod // by node
@@ -58,6 +59,9 @@ func New(ctx context.Context, options Options) (*Cluster, error) {
 	c := &Cluster{options: options, pods: make(map[string]*pod)}
 	if err := c.negotiate(ctx); err != nil {
 		return nil, fmt.Errorf("kubernetes cluster: %w", err)
+	}
+	for _, note := range c.policy.Describe(nodeSize) {
+		c.options.Say("%s", note)
 	}
 	if err := c.create(ctx); err != nil {
 		return nil, errors.Join(fmt.Errorf("kubernetes cluster: %w", err), c.Close(ctx))

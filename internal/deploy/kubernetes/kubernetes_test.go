@@ -62,6 +62,41 @@ func TestManifestsAreTheValidatedOnes(t *testing.T) {
 	}
 }
 
+func TestPodsMeetTheDemandsOfTheirNamespaceAndNoOthers(t *testing.T) {
+	s := newStandIn(t)
+	for namespace, want := range map[string]struct {
+		privileges Privileges
+		ids        bool
+		resources  string
+	}{
+		"default":                   {Privileged, true, ""},
+		"full":                      {Privileged, true, ""},
+		"restricted":                {Restricted, true, ""},
+		"openshift":                 {Restricted, false, ""},
+		"requests":                  {Privileged, true, `"resources":{"limits":{},"requests":{"cpu":"100m","memory":"128Mi"}}`},
+		"openshift-requests-limits": {Restricted, false, `"resources":{"limits":{"memory":"1Gi"},"requests":{"cpu":"100m",`},
+	} {
+		c := &Cluster{options: testOptions(new([]string))}
+		c.options.Client.Namespace = namespace
+		must(t, c.negotiate(t.Context()))
+		data, err := json.Marshal(c.job(c.newPod("n1")))
+		must(t, err)
+		job := string(data)
+		if c.options.Privileges != want.privileges || strings.Contains(job, "runAsGroup") != want.ids ||
+			strings.Contains(job, "resources") != (want.resources != "") || !strings.Contains(job, want.resources) {
+			t.Errorf("%s: %s: %s", namespace, c.options.Privileges, job)
+		}
+		if err := s.admit(strings.TrimPrefix(namespace, "full"), job); err != nil {
+			t.Errorf("%s refuses the pod of the Job: %v", namespace, err)
+		}
+	}
+	c := &Cluster{options: testOptions(new([]string))}
+	c.options.Client.Namespace = "stubborn"
+	if err := c.negotiate(t.Context()); err == nil || !strings.Contains(err.Error(), "must specify limits.cpu") {
+		t.Errorf("a demand that cannot be met: %v", err)
+	}
+}
+
 func TestAPodThatCannotStartIsExplainedAndRemoved(t *testing.T) {
 	for _, test := range []struct{ status, context, want string }{
 		{"no-image", "tenant", "cannot get the image debian:bookworm-slim"},

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -51,15 +50,20 @@ const (
 		kubectl.Checker
 )
 
-// negotiate lowers the privileges until the namespace admits a pod. It asks for a pod in a dry run, because the API
-// server accepts a Job whose pods it will refuse.
+// nodeSize is for namespaces with a quota.
+var nodeSize = kubectl.Size{
+	Requests: map[string]string{"cpu": "100m", "memory": "128Mi"},
+	Limits:   map[string]string{"cpu": "1", "memory": "1Gi"},
+}
+
+// negotiate lowers the privileges until the namespace admits a pod, and learns what else it demands.
 func (c *Cluster) negotiate(ctx context.Context) error {
+	name := "capsize-" + c.options.Run
+	trial := func() kubectl.Object { return c.template(&pod{node: "n1", job: name}) }
 	var refusal error
 	for wanted := c.options.Privileges; ; c.options.Privileges-- {
-		trial := c.template(&pod{node: "n1", job: "capsize-" + c.options.Run})
-		maps.Copy(trial, kubectl.Object{"apiVersion": "v1", "kind": "Pod"})
-		trial["metadata"].(kubectl.Object)["name"] = "capsize-" + c.options.Run
-		err := c.options.Client.Try(ctx, trial)
+		var err error
+		c.policy, err = c.options.Client.Negotiate(ctx, name, nodeSize, trial)
 		switch {
 		case err == nil && refusal != nil:
 			c.options.Say("using %s, because the namespace refuses %s: %.220v", c.options.Privileges, wanted, refusal)
@@ -105,20 +109,18 @@ func (c *Cluster) template(p *pod) kubectl.Object {
 	volume := c.volume(p)
 	node["volumeMounts"] = append(node["volumeMounts"].([]kubectl.Object),
 		kubectl.Object{"name": volume["name"], "subPath": hostsFile, "mountPath": "/etc/hosts"})
-	return kubectl.Object{
-		"metadata": kubectl.Object{
-			"labels":      c.labels(p),
-			"annotations": kubectl.Object{"cluster-autoscaler.kubernetes.io/safe-to-evict": "false"},
-		},
-		"spec": kubectl.Object{
-			"hostname": p.node, "restartPolicy": "Never", "terminationGracePeriodSeconds": 1,
-			"nodeSelector": kubectl.Object{"kubernetes.io/os": "linux"}, "automountServiceAccountToken": false,
-			"enableServiceLinks": false, // a service called etcd would set variables that etcd reads
-			"securityContext":    kubectl.Object{"fsGroup": kubectl.User},
-			"initContainers":     []kubectl.Object{loader}, "containers": []kubectl.Object{node},
-			"volumes": []kubectl.Object{volume},
-		},
-	}
+	template := kubectl.Template(c.labels(p), kubectl.Object{
+		"hostname": p.node, "restartPolicy": "Never", "terminationGracePeriodSeconds": 1,
+		"nodeSelector": kubectl.Object{"kubernetes.io/os": "linux"}, "automountServiceAccountToken": false,
+		"enableServiceLinks": false, // a service called etcd would set variables that etcd reads
+		"securityContext":    kubectl.Object{"fsGroup": kubectl.User},
+		"initContainers":     []kubectl.Object{loader}, "containers": []kubectl.Object{node},
+		"volumes": []kubectl.Object{volume},
+	})
+	annotations := template["metadata"].(kubectl.Object)["annotations"].(kubectl.Object)
+	annotations["cluster-autoscaler.kubernetes.io/safe-to-evict"] = "false"
+	c.policy.Apply(template, nodeSize)
+	return template
 }
 
 // agent returns a command line of the agent's program in a pod.

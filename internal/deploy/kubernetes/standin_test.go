@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -125,10 +126,8 @@ func (s standIn) create(namespace string, dryRun bool) error {
 	var list struct{ Items []json.RawMessage }
 	text, _ := io.ReadAll(os.Stdin)
 	err := json.Unmarshal(text, &list)
-	if dryRun && namespace == "restricted" && !strings.Contains(string(text), `"runAsNonRoot":true`) {
-		return errors.New(s.read("recorded", "refused.txt"))
-	} else if dryRun {
-		return err
+	if dryRun {
+		return errors.Join(err, s.admit(namespace, string(text)))
 	}
 	for _, item := range list.Items {
 		var job standInJob
@@ -138,6 +137,30 @@ func (s standIn) create(namespace string, dryRun bool) error {
 			s.write(string(item), "jobs", name, "job.json"))
 	}
 	return err
+}
+
+// admit applies the policies that the name of a namespace lists. Only the refusal of "restricted" was recorded.
+func (s standIn) admit(namespace, pod string) error {
+	has := func(policy string) bool { return strings.Contains(namespace, policy) }
+	refuse := func(why string) error {
+		return errors.New(`Error from server (Forbidden): pods "p" is forbidden: ` + why)
+	}
+	switch {
+	case has("restricted") && !strings.Contains(pod, `"runAsNonRoot":true`):
+		return errors.New(s.read("recorded", "refused.txt"))
+	case has("openshift") && regexp.MustCompile(`runAsUser|fsGroup|privileged|NET_ADMIN`).MatchString(pod):
+		return refuse("unable to validate against any security context constraint: [provider restricted-v2: " +
+			".containers[0].runAsUser: Invalid value: must be in the ranges: [1000620000, 1000629999]]")
+	case has("requests") && strings.Count(pod, `"requests":{"cpu"`) < 2:
+		return refuse("failed quota: compute: must specify cpu for: load,node; requests.memory for: load,node")
+	case has("limits") && strings.Count(pod, `"limits":{"memory"`) < 2:
+		return refuse("failed quota: cpu-and-memory: must specify limits.memory for: load,node")
+	case has("full"):
+		return refuse("exceeded quota: compute, requested: pods=1, used: pods=9, limited: pods=9")
+	case has("stubborn"):
+		return refuse("failed quota: compute: must specify limits.cpu for: sidecar")
+	}
+	return nil
 }
 
 // pod returns the pod of a Job, which has the Job's name, and a loopback address that ends with the Job's number.

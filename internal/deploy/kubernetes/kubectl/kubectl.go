@@ -96,11 +96,6 @@ func (c Client) Create(ctx context.Context, objects ...Object) error {
 	return c.create(ctx, "none", objects)
 }
 
-// Try returns the error that Create would, but creates nothing.
-func (c Client) Try(ctx context.Context, objects ...Object) error {
-	return c.create(ctx, "server", objects)
-}
-
 func (c Client) create(ctx context.Context, dryRun string, objects []Object) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)

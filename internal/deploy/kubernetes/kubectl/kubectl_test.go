@@ -71,3 +71,33 @@ func TestTheLoaderTakesOnlyACompleteChecker(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func TestOnlyAnImageThatCannotArriveIsAnError(t *testing.T) {
+	const image = "registry.test/access-denied:1" // its name says nothing about the pull
+	for _, c := range []struct {
+		reason, message string
+		final           bool
+	}{
+		{"ErrImagePull", "pull QPS exceeded", false},
+		{"ErrImagePull", "failed to copy: 429 Too Many Requests - Server message: toomanyrequests", false},
+		{"ErrImagePull", "failed to do request: net/http: TLS handshake timeout", false},
+		{"ImagePullBackOff", `Back-off pulling image "` + image + `"`, false},
+		{"ErrImagePull", "failed to resolve reference: " + image + ": not found", true},
+		{"ErrImagePull", "reading manifest 1: manifest unknown", true},
+		{"ImagePullBackOff", "Back-off pulling image: ErrImagePull: pull access denied", true},
+		{"ErrImageNeverPull", "is not present with pull policy of Never", true},
+		{"InvalidImageName", "invalid reference format", true},
+	} {
+		status := containerStatus{Image: image}
+		status.State.Waiting = &struct{ Reason, Message string }{c.reason, c.message}
+		var pod Pod
+		pod.Status.InitContainerStatuses = []containerStatus{status}
+		err := pod.Err()
+		if c.final && !errors.As(err, new(*ImageError)) {
+			t.Errorf("%s is waited for: %v", c.message, err)
+		}
+		if !c.final && (err != nil || !strings.Contains(pod.State(), c.message)) {
+			t.Errorf("%s: %v, in the state %q", c.message, err, pod.State())
+		}
+	}
+}

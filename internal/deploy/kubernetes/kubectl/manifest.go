@@ -30,6 +30,14 @@ func Metadata(name, run string) Object {
 	return Object{"name": name, "labels": Labels(run), "annotations": Object{AnnotationChecker: owner.Self()}}
 }
 
+// Template returns the template of a Job's pods, and adds to its labels. It turns off the sidecars of Istio and
+// Linkerd, which would keep a Job from completing, and would stand between the nodes.
+func Template(labels, spec Object) Object {
+	labels["sidecar.istio.io/inject"] = "false"
+	annotations := Object{"linkerd.io/inject": "disabled"}
+	return Object{"metadata": Object{"labels": labels, "annotations": annotations}, "spec": spec}
+}
+
 // Restricted returns the security context of a container that the Pod Security Standard "restricted" admits.
 func Restricted() Object {
 	return Object{

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -64,7 +65,25 @@ func (e *ImageError) Error() string {
 		"load it into the cluster's machines", e.Image, e.Why)
 }
 
-var imageFailures = []string{"ErrImagePull", "ImagePullBackOff", "ErrImageNeverPull", "InvalidImageName"}
+// missingImage matches the errors of a pull that the next attempt would get too.
+var missingImage = regexp.MustCompile(`(?i)not found|manifest unknown|no match for platform|no such host|` +
+	`denied|unauthorized|forbidden|no basic auth`)
+
+// failsToPull reports whether the last pull of the image has failed. The kubelet tries again.
+func (c containerStatus) failsToPull() bool {
+	waiting := c.State.Waiting
+	return waiting != nil && (waiting.Reason == "ErrImagePull" || waiting.Reason == "ImagePullBackOff")
+}
+
+// lacksImage reports whether waiting for the image cannot help. It can after most failures, such as the kubelet's "pull
+// QPS exceeded" and a registry's status 429.
+func (c containerStatus) lacksImage() bool {
+	waiting := c.State.Waiting
+	if c.failsToPull() {
+		return missingImage.MatchString(strings.ReplaceAll(waiting.Message, c.Image, ""))
+	}
+	return waiting != nil && (waiting.Reason == "ErrImageNeverPull" || waiting.Reason == "InvalidImageName")
+}
 
 // Err returns why the pod is lost, or an [ImageError], or nil for a pod that is starting, runs or has succeeded.
 func (p Pod) Err() error {
@@ -84,7 +103,7 @@ func (p Pod) Err() error {
 	}
 	for _, c := range p.containers() {
 		switch waiting, end := c.State.Waiting, c.State.Terminated; {
-		case waiting != nil && slices.Contains(imageFailures, waiting.Reason):
+		case c.lacksImage():
 			return &ImageError{c.Image, cmp.Or(waiting.Message, waiting.Reason)}
 		case waiting != nil && strings.HasPrefix(waiting.Reason, "CreateContainer"):
 			return lost("cannot start its container %s: %s", c.Name, waiting.Message)
@@ -98,6 +117,11 @@ func (p Pod) Err() error {
 
 // State describes a pod without an Err: "Pending: 0/3 nodes are available".
 func (p Pod) State() string {
+	for _, c := range p.containers() {
+		if c.failsToPull() {
+			return fmt.Sprintf("%s: it waits for the image %s (%s)", p.Status.Phase, c.Image, c.State.Waiting.Message)
+		}
+	}
 	for _, condition := range p.Status.Conditions {
 		if condition.Status == "False" && condition.Message != "" {
 			return p.Status.Phase + ": " + condition.Message

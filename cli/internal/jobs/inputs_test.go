@@ -1,0 +1,66 @@
+package jobs
+
+import (
+	"bytes"
+	"debug/elf"
+	"encoding/binary"
+	"io"
+	"os"
+	"path/filepath"
+	"runtime"
+	"strings"
+	"testing"
+
+	"github.com/capsize-raft/capsize/clusters"
+)
+
+func TestEachPodGetsTheProgramsForItsPlatform(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("no file is executable there")
+	}
+	dir := t.TempDir()
+	contents := map[string]string{"start.sh": "#!/bin/sh\n"}
+	for name, machine := range map[string]elf.Machine{
+		"store": elf.EM_X86_64, "store-linux-arm64": elf.EM_AARCH64, "kubectl": elf.EM_X86_64,
+	} {
+		header := elf.Header64{Ident: [16]byte{0x7f, 'E', 'L', 'F', 2, 1, 1}, Machine: uint16(machine), Version: 1}
+		data, _ := binary.Append(nil, binary.LittleEndian, header)
+		contents[name] = string(data) + name
+	}
+	for name, text := range contents {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o755); err != nil {
+			t.Fatal(err)
+		}
+	}
+	j := &Job{Out: io.Discard, Task: Task{Args: []string{"explore"}, Dir: dir, Kubectl: filepath.Join(dir, "kubectl")}}
+	if err := j.AddFiles(t.Context(), dir, "store", "start.sh", "kubectl"); err != nil {
+		t.Fatal(err)
+	}
+	named, err := j.namedFiles()
+	if err != nil {
+		t.Fatal(err)
+	}
+	r := newRun(j, "", named)
+	for arch, sources := range map[string]map[string]string{
+		"amd64": {"store": "store", "start.sh": "start.sh", "kubectl": "kubectl"},
+		"arm64": {"store": "store-linux-arm64", "start.sh": "start.sh", "kubectl": "nothing"},
+	} {
+		inputs, err := r.inputsFor(t.Context(), clusters.Platform{OS: "linux", Arch: arch})
+		if err != nil {
+			t.Fatal(err)
+		}
+		mirror := t.TempDir()
+		if err := unpack(bytes.NewReader(inputs[filesFile]), mirror, inputLimits); err != nil {
+			t.Fatal(err)
+		}
+		for name, source := range sources {
+			if got, _ := os.ReadFile(filepath.Join(mirror, dir, name)); string(got) != contents[source] {
+				t.Errorf("%s on %s is %q, want %s", name, arch, got, source)
+			}
+		}
+	}
+	_, err = r.inputsFor(t.Context(), clusters.Platform{OS: "linux", Arch: "riscv64"})
+	if err == nil || !strings.Contains(err.Error(), "store-linux-riscv64") {
+		t.Errorf("without a program for the pod: %v", err)
+	}
+}
