@@ -36,18 +36,43 @@ var probeKinds = map[string]struct{ checker, met, unmet string }{
 		"the cluster did not serve after its rebuild from NODE",
 	},
 	histories.RebuildKept: {emergencyChecker, "each rebuild kept the last write", "the rebuild from NODE lost a write"},
+
+	histories.IdleCatchUp: {
+		progressChecker, "NODE caught up without further writes", "the node NODE does not catch up in an idle cluster",
+	},
+	histories.ReadsAgain: {
+		progressChecker, "NODE answered the final reads again", "the node NODE no longer answers the final reads",
+	},
+	histories.WriteAbsent: {
+		progressChecker, "writes were accepted without NODE", "no write was accepted while NODE was absent",
+	},
+	histories.WriteNeeding: {
+		progressChecker, "quorums served that needed NODE", "no write was accepted by a quorum that needs NODE",
+	},
+	histories.WriteRestarted: {
+		progressChecker, "the cluster served after its restart", "no write was accepted after a restart of all nodes",
+	},
+	histories.WriteChanged: {
+		progressChecker, "writes were accepted after changes of NODE", "no write was accepted after a change of NODE",
+	},
+	histories.LeaderStays: {
+		progressChecker, "no follower was seen to depose the leader", "a follower that returns deposes the leader",
+	},
+	histories.TransferEnds: {progressChecker, "transfers to NODE ended", "a transfer to NODE does not end"},
+	histories.ChangeEnds:   {progressChecker, "changes of NODE ended", "a membership change of NODE does not end"},
 }
 
 const (
 	writesChecker    = "writes-after-healing"
 	membersChecker   = "membership"
+	progressChecker  = "progress"
 	emergencyChecker = "restore-and-rebuild"
 )
 
-// Probes returns the checkers for the [histories.Probed] events of a history: "writes-after-healing" and "membership",
-// each only if it has any.
+// Probes returns the checkers for the [histories.Probed] events of a history: "writes-after-healing", "membership"
+// and "progress", each only if it has any.
 func Probes(events []histories.Event) []Checker {
-	return probesIn(events, writesChecker, membersChecker)
+	return probesIn(events, writesChecker, membersChecker, progressChecker)
 }
 
 // EmergencyProbes is like [Probes] for the checker "restore-and-rebuild".
@@ -114,6 +139,11 @@ func excusesForProbe(run *Run, e *histories.Event) []string {
 	}
 	if e.Key == histories.GroupLed {
 		excuses = append(excuses, "it may elect one only for a request, and no key of it is known")
+	}
+	if slices.ContainsFunc(run.History, func(other histories.Event) bool {
+		return other.F == histories.Probed && other.Key == histories.Overloaded && other.Since == e.Since
+	}) {
+		excuses = append(excuses, "the machine was overloaded")
 	}
 	stuck, pending := stuckFaults(run)
 	alone := probeKinds[e.Key].checker == emergencyChecker // no other fault was active

@@ -14,6 +14,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers/consistency"
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/base/faultspec"
 	"github.com/capsize-raft/capsize/mistakes"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/systems/maelstrom"
@@ -51,7 +52,7 @@ var flagGroups = []struct {
 	{
 		checkFlags, []string{
 			"stop-on-violation", "hold", "recovery-limit", "serve-within", "min-ok", "log-pattern", "log-ignore",
-			"probe-each-node", "check-timeout", "check-memory", "require-complete",
+			"probe-each-node", "probe-faults", "check-timeout", "check-memory", "require-complete",
 		},
 	},
 }
@@ -69,6 +70,8 @@ func values(key string) []string {
 		return harness.Loads()
 	case "consistency":
 		return consistency.Names()
+	case "probe-faults":
+		return faultspec.ProbeFaults()
 	case "nemesis":
 		return slices.Concat(schedule.Groups(), schedule.ScenarioNames(), []string{"none"})
 	}

@@ -203,6 +203,9 @@ func (p Plan) Draw(seed uint64, s explore.System, isSet func(key string) bool) (
 	if ownFaults {
 		return p, schedule.Schedule{}
 	}
+	if !isSet("probe-faults") && len(t.ProbeFaults) > 0 {
+		p.ProbeFaults = t.ProbeFaults
+	}
 	if len(t.Schedule.Steps) == 0 && !isSet("nemesis") {
 		p.Nemesis = []string{"none"}
 	}

@@ -93,13 +93,15 @@ type Plan struct {
 
 	RecoveryLimit time.Duration `yaml:"recovery-limit"`
 	// ProbeEachNode repeats the write after healing while each node in turn leads or is stopped.
-	ProbeEachNode bool          `yaml:"probe-each-node"`
-	ServeWithin   string        `yaml:"serve-within"` // a duration, "none", or empty for the system's
-	MinOK         int           `yaml:"min-ok"`
-	LogPattern    string        `yaml:"log-pattern"`
-	LogIgnore     string        `yaml:"log-ignore"`
-	CheckTimeout  time.Duration `yaml:"check-timeout"`
-	CheckMemory   Bytes         `yaml:"check-memory"`
+	ProbeEachNode bool `yaml:"probe-each-node"`
+	// ProbeFaults are the faults with which the healed cluster is searched for latent damage.
+	ProbeFaults  []string      `yaml:"probe-faults,omitempty"`
+	ServeWithin  string        `yaml:"serve-within"` // a duration, "none", or empty for the system's
+	MinOK        int           `yaml:"min-ok"`
+	LogPattern   string        `yaml:"log-pattern"`
+	LogIgnore    string        `yaml:"log-ignore"`
+	CheckTimeout time.Duration `yaml:"check-timeout"`
+	CheckMemory  Bytes         `yaml:"check-memory"`
 	// RequireComplete makes a run unknown whose check is incomplete: see [Judgement.Incomplete].
 	RequireComplete bool `yaml:"require-complete"`
 }

@@ -280,7 +280,12 @@ func (p *Plan) phasesPlan() phases.Plan {
 		OpTimeout: p.OpTimeout, MinFinalTimeout: minFinalTimeout, Backoff: clientloop.DefaultBackoff,
 		ReadyLimit: p.ReadyLimit, RecoveryLimit: p.RecoveryLimit, ServeWithin: p.quorumServes().Bound,
 		ProbeEachNode: p.ProbeEachNode, AppliedTerms: p.appliedTerms(),
-		NodeEnv: p.NodeEnv, LogPattern: p.LogPattern, LogIgnore: p.LogIgnore, Known: p.knownFindings(),
+		ProbeFaults: p.ProbeFaults, ProbeSeed: p.Seed, Copies: p.quorumServes().Copies,
+		ReadsAreLatest: p.promisesLatestReads(),
+		NodeEnv:        p.NodeEnv, LogPattern: p.LogPattern, LogIgnore: p.LogIgnore, Known: p.knownFindings(),
+	}
+	if spec, err := p.systemSpec(); err == nil {
+		plan.StableLeader = spec.StableLeader
 	}
 	if p.promisesEventual() {
 		plan.Convergence = consistency.Convergence

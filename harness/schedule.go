@@ -194,6 +194,9 @@ func (r *run) makeSchedule(planned nemesis.Schedule, survey schedule.Survey) (ne
 
 // needsProbes reports whether the agents must reach each other, to verify the faults of the network.
 func (p *Plan) needsProbes(planned nemesis.Schedule) bool {
+	if slices.Contains(p.ProbeFaults, "partition") {
+		return true
+	}
 	return p.LinkDelay > 0 || slices.ContainsFunc([]string{"partition", "packet", "hold"}, func(fault string) bool {
 		return planned.Uses(fault) || slices.Contains(planned.RandomFaults(), fault)
 	})

@@ -147,7 +147,7 @@ func (s *Simulation) run(ctx context.Context, trace func(node string) io.WriteCl
 		Seed: p.Seed, Nodes: p.nodeNames(), Workload: s.workload, Clients: p.Concurrency,
 		Generator: p.paced(s.workload.NewGenerator(p.Seed, p.Concurrency)),
 		TimeLimit: p.TimeLimit, OpTimeout: p.OpTimeout, RecoveryLimit: p.RecoveryLimit, Trace: trace, Schedule: s.schedule,
-		Groups: s.groups, Overtime: p.Overtime,
+		Groups: s.groups, Overtime: p.Overtime, ProbeFaults: p.ProbeFaults,
 	})
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters/ssh"
 	"github.com/capsize-raft/capsize/clusters/ssh/openssh"
+	"github.com/capsize-raft/capsize/internal/base/faultspec"
 	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/base/platform"
 	"github.com/capsize-raft/capsize/internal/deploy"
@@ -222,6 +223,11 @@ func (p *Plan) validateLimits() error {
 func (p *Plan) validateChecks() error {
 	if _, _, err := p.logPatterns(); err != nil {
 		return err
+	}
+	for _, fault := range p.ProbeFaults {
+		if err := oneOf("probe-faults", fault, faultspec.ProbeFaults()); err != nil {
+			return err
+		}
 	}
 	if p.MinOK < 1 {
 		return InvalidValue("min-ok", p.MinOK, "at least 1, since a run without operations tests nothing")

@@ -3,6 +3,7 @@ package harness
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/capsize-raft/capsize/checkers/consistency"
@@ -124,4 +125,9 @@ func Workloads() []string { return workloadsByName.names() }
 
 func (p *Plan) promisesEventual() bool {
 	return p.model() == consistency.Eventual
+}
+
+// promisesLatestReads reports whether every read must show all earlier writes.
+func (p *Plan) promisesLatestReads() bool {
+	return slices.Contains([]consistency.Model{"", consistency.Linearizable, consistency.StrictSerializable}, p.model())
 }

@@ -101,6 +101,17 @@ const (
 	RestoreKept     = "restore-kept"     // it then has the last write before the backup
 	RebuildServes   = "rebuild-serves"   // the cluster accepts a write after it was rebuilt from the survivor Node
 	RebuildKept     = "rebuild-kept"     // it then has the last write before the loss of the quorum
+
+	IdleCatchUp    = "idle-catch-up"   // Node catches up, and serves a read, although nobody writes
+	ReadsAgain     = "reads-again"     // Node answers the final reads again
+	WriteAbsent    = "write-absent"    // the cluster accepts a write while Node is absent
+	WriteNeeding   = "write-needing"   // likewise when Node has returned, and is needed for the quorum
+	WriteRestarted = "write-restarted" // likewise after a restart of all nodes
+	WriteChanged   = "write-changed"   // likewise after Node was demoted or promoted
+	TransferEnds   = "transfer-ends"   // a transfer of the leadership to Node is completed or refused
+	ChangeEnds     = "change-ends"     // likewise a membership change of Node
+	LeaderStays    = "leader-stays"    // a follower that returns from a partition causes no election
+	Overloaded     = "overloaded"      // is no demand: the machine was overloaded during the next one
 )
 
 // Event is one line of a history.

@@ -63,7 +63,7 @@ func newCluster(
 	c.history = phases.NewMemory(c.clock)
 	c.history.BeginAt(0)
 	c.observer = phases.NewObserver(c.history, plan.groups(seed).Main)
-	c.nemesis = phases.NewSimulated(c.history, c.pause, c.resume)
+	c.nemesis = phases.NewSimulated(c.history, phases.Controls{Pause: c.pause, Resume: c.resume})
 	c.entries = &entries{record: c.observed, first: make(map[position]claim)}
 	c.clients = newClients(c)
 	for i, name := range c.names {

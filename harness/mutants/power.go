@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/base/faultspec"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/reports"
 )
@@ -172,7 +173,7 @@ func (m *Mutant) realOnly() bool {
 func (m *Mutant) arguments(seed uint64) []string {
 	arguments := []string{"simulate", "--seed=" + strconv.FormatUint(seed, 10)}
 	if m.Workload == "" { // the search is blind
-		return arguments
+		return append(arguments, "--probe-faults="+strings.Join(faultspec.ProbeFaults(), ","))
 	}
 	arguments = append(arguments, "--workload="+m.Workload, "--groups="+strconv.Itoa(max(m.Groups, 1)))
 	if m.Schedule != "" {

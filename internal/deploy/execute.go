@@ -11,6 +11,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/internal/base/faultspec"
 	"github.com/capsize-raft/capsize/internal/run/clock"
 	"github.com/capsize-raft/capsize/internal/run/phases"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
@@ -67,8 +68,16 @@ func (d phasesCluster) Begin(ctx context.Context) error {
 
 func (d phasesCluster) Observe(e schedule.Event) { d.injector.Observe(e) }
 
-func (d phasesCluster) WhilePaused(ctx context.Context, node string, do func()) error {
-	return d.injector.WhilePaused(ctx, node, do)
+func (d phasesCluster) SetPaused(ctx context.Context, node string, paused bool) error {
+	return d.injector.SetPaused(ctx, node, paused)
+}
+
+func (d phasesCluster) SetKilled(ctx context.Context, node string, killed bool) error {
+	return d.injector.SetKilled(ctx, node, killed)
+}
+
+func (d phasesCluster) SetCuts(ctx context.Context, pairs []faultspec.Pair) error {
+	return d.injector.SetCuts(ctx, pairs)
 }
 
 func (d phasesCluster) IsLost(node string) bool { return d.isLost(node) }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/faultspec"
 	"github.com/capsize-raft/capsize/internal/run/clientloop"
 	"github.com/capsize-raft/capsize/internal/run/phases"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
@@ -23,6 +24,8 @@ func (c *cluster) phases() phases.Config {
 			OpTimeout: o.OpTimeout, RecoveryLimit: o.RecoveryLimit,
 			ReadyLimit: -c.now, ClientsWait: -c.now, GroupWriters: o.Groups.Count,
 			AnswerTimeout: max(o.OpTimeout, 2*maxSync), // a write must not fail because of a slow disk
+			ProbeFaults:   o.ProbeFaults, ProbeSeed: o.Seed, ServeWithin: o.RecoveryLimit, ReadsAreLatest: true,
+			MembersMayDiffer: true,
 		},
 		System: phases.System{
 			Adapter:  phases.AdapterOf(func(node string) systems.KV { return probeClient{cluster: c, node: node} }),
@@ -37,6 +40,8 @@ func (c *cluster) phases() phases.Config {
 	}
 	if o.Groups.several() {
 		config.Groups = phases.Groups(o.Groups)
+	} else {
+		config.Can.Membership = operator{cluster: c}
 	}
 	return config
 }
@@ -95,10 +100,22 @@ func (c phasesCluster) Heal(context.Context) (healed bool, err error) {
 	return true, nil
 }
 
-func (c phasesCluster) WhilePaused(_ context.Context, node string, do func()) error {
-	c.host(node).pause(true)
-	defer c.host(node).pause(false)
-	do()
+func (c phasesCluster) SetPaused(_ context.Context, node string, paused bool) error {
+	c.host(node).pause(paused)
+	return nil
+}
+
+func (c phasesCluster) SetKilled(_ context.Context, node string, killed bool) error {
+	if killed {
+		c.host(node).kill("")
+	} else {
+		c.faults().Start(node)
+	}
+	return nil
+}
+
+func (c phasesCluster) SetCuts(_ context.Context, pairs []faultspec.Pair) error {
+	c.cut(pairs)
 	return nil
 }
 

@@ -3,11 +3,14 @@ package reference
 import (
 	"context"
 	"errors"
+	"reflect"
+	"slices"
 	"testing"
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/faultspec"
 	"github.com/capsize-raft/capsize/internal/run/load"
 	"github.com/capsize-raft/capsize/internal/run/phases"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
@@ -59,6 +62,34 @@ func TestTheHealedClusterIsProbedAsInEveryKindOfRun(t *testing.T) {
 		result := checkers.Probes(events)[0].Check(t.Context(), &checkers.Run{History: events})
 		if result.Title != want || (result.Verdict == checkers.Valid) != (want == "") {
 			t.Errorf("%s: %s: %s", bug, result.Verdict, result.Summary)
+		}
+	}
+}
+
+func TestTheProbesForLatentDamageOnlyAddEventsAndAcceptTheReferenceNode(t *testing.T) {
+	run := func(faults []string) []histories.Event {
+		o := simulated(2, registers(t, register.Usual), 3*time.Second)
+		o.ProbeFaults = faults
+		return Run(t.Context(), o).Events
+	}
+	without, with := run(nil), run(faultspec.ProbeFaults())
+	states := slices.IndexFunc(without, func(e histories.Event) bool { return e.State != nil })
+	if !reflect.DeepEqual(without[:states], with[:states]) {
+		t.Error("the probes have changed an earlier event")
+	}
+	met := make(map[string]bool)
+	for _, e := range with {
+		if e.F == histories.Probed && e.Error != "" {
+			t.Errorf("%s of %s: %s", e.Key, e.Node, e.Error)
+		}
+		met[e.Key] = e.F == histories.Probed
+	}
+	for _, key := range []string{
+		histories.IdleCatchUp, histories.WriteAbsent, histories.WriteNeeding, histories.ReadsAgain,
+		histories.WriteRestarted, histories.TransferEnds, histories.WriteChanged, histories.ChangeEnds,
+	} {
+		if !met[key] {
+			t.Errorf("%s was not demanded", key)
 		}
 	}
 }

@@ -32,6 +32,8 @@ type Options struct {
 	// Schedule has the faults, without random parts: [Works] reports which exist.
 	Schedule schedule.Schedule
 	Groups   Groups
+	// ProbeFaults are the faults with which the healed cluster is probed. They change no earlier event.
+	ProbeFaults []string
 }
 
 // Works reports whether a fault with these parameters can be simulated with a single Raft group.

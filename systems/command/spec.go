@@ -115,6 +115,8 @@ type Spec struct {
 	ServeWithin string `yaml:"serve-within"`
 	// AnyQuorum is true if it serves even when other nodes reach a part of the quorum.
 	AnyQuorum bool `yaml:"any-quorum"`
+	// StableLeader is true if a follower that returns from a partition causes no election, as with PreVote.
+	StableLeader bool `yaml:"stable-leader,omitempty"`
 	// Restore and Rebuild are what operators do in an emergency, for the faults of these names.
 	Restore *Restore `yaml:"restore,omitempty"`
 	Rebuild *Rebuild `yaml:"rebuild,omitempty"`

@@ -31,6 +31,9 @@ const (
 // minLimit is the least time that a node has to start or to recover.
 const minLimit = 10 * time.Second
 
+// minBudgetForProbes is the budget from which a search in real time probes for latent damage, which can take a minute.
+const minBudgetForProbes = 5 * time.Minute
+
 // Bounds of the time that the calibration waits for an election.
 const minPause, maxPause = 1500 * time.Millisecond, 30 * time.Second
 
@@ -39,6 +42,7 @@ const minPause, maxPause = 1500 * time.Millisecond, 30 * time.Second
 func (s *search) calibrate(ctx context.Context) error {
 	s.system.Works = s.worksOnce
 	s.system.AwaitsRecovery = s.timing.awaitsRecovery
+	s.system.Probes = !s.timing.wallClock || s.Budget >= minBudgetForProbes
 	s.system.MinOperations = s.timing.minOperations
 	s.system.Checksums = s.described.Checksums && s.described.Durable
 	if s.timing.wallClock {

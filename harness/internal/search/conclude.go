@@ -54,7 +54,7 @@ func (s *search) repeatAlone(ctx context.Context, suspect *outcome) (tally.Outco
 		if !s.Collect && len(s.result.Failures) > 0 {
 			break
 		}
-		overloaded := s.stalls.watch()
+		overloaded := s.stalls.Watch()
 		if !wait.Sleep(ctx, time.Second) || overloaded() { // even without a test
 			continue
 		}

@@ -63,7 +63,7 @@ func (s *search) run(ctx context.Context, t test) (o *outcome, err error) {
 	t.plan.Name = fmt.Sprintf("%.80s-%d", s.Plan.Name, t.plan.Seed)
 	o = &outcome{test: t}
 	began := time.Now()
-	overloaded := s.stalls.watch()
+	overloaded := s.stalls.Watch()
 	result, err := t.options().Run(ctx, t.plan)
 	if err != nil && (result.Judgement == nil || result.Judgement.Status != harness.StatusInvalid) {
 		return nil, fmt.Errorf("run the test with the seed %d: %w", t.plan.Seed, err)

@@ -24,6 +24,7 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/progress"
+	"github.com/capsize-raft/capsize/internal/run/clock"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/search/explore"
 	"github.com/capsize-raft/capsize/internal/search/tally"
@@ -60,7 +61,7 @@ type search struct {
 	timing    timing
 	described harness.Description
 	started   time.Time
-	stalls    *stallMeter
+	stalls    *clock.StallMeter
 	line      *progress.Line
 	stop      context.CancelFunc // ends the tests
 	answers   sync.Map           // see [search.worksOnce]
@@ -92,7 +93,7 @@ func Run(ctx context.Context, o Options) (*reports.Exploration, error) {
 		before := debug.SetGCPercent(400) // judging many short tests allocates much and keeps little
 		defer debug.SetGCPercent(before)
 	}
-	stopMeasuring := s.stalls.start()
+	stopMeasuring := s.stalls.Start()
 	defer stopMeasuring()
 	stopProgress := s.showProgress()
 	err = s.search(ctx)
@@ -127,7 +128,8 @@ func newSearch(o Options) *search {
 	o.Plan.Seed = cmp.Or(o.Plan.Seed, harness.NewSeed())
 	o.Shard, o.Shards = max(1, o.Shard), max(1, o.Shards)
 	s := &search{
-		Options: o, timing: timingOf(o.Plan.Cluster), stalls: new(stallMeter), coverage: newReached(), reach: newReach(),
+		Options: o, timing: timingOf(o.Plan.Cluster), coverage: newReached(), reach: newReach(),
+		stalls:  &clock.StallMeter{Clock: clock.Goroutines{Origin: time.Now()}},
 		storage: make(storage),
 		timed:   make(map[string]bool),
 		line:    &progress.Line{Out: cmp.Or[io.Writer](o.Out, io.Discard), Terminal: o.Terminal},

@@ -328,17 +328,6 @@ func TestShardsShareNoTest(t *testing.T) {
 	}
 }
 
-func TestStallsOfATenthOfTheTimeAreAnOverload(t *testing.T) {
-	var meter stallMeter
-	overloaded := meter.watch()
-	if overloaded() {
-		t.Error("overloaded without a stall")
-	}
-	if meter.late.Add(int64(time.Hour)); !overloaded() || meter.watch()() {
-		t.Error("a stall does not count for exactly the tests that were active")
-	}
-}
-
 func TestAnElectionEndsWithANewLeaderOrALaterWrite(t *testing.T) {
 	const ms = time.Millisecond
 	fault := func(at time.Duration, phase histories.Phase) histories.Event {

@@ -101,8 +101,13 @@ func (l *Loop) FinalReads() []workloads.Op {
 
 // StartReads starts reads on every node. They end when each is answered, or with ctx.
 func (l *Loop) StartReads(ctx context.Context, ops []workloads.Op) *clock.Group {
+	return l.StartReadsOn(ctx, l.Nodes, ops)
+}
+
+// StartReadsOn is like [Loop.StartReads] for some of the nodes.
+func (l *Loop) StartReadsOn(ctx context.Context, nodes []string, ops []workloads.Op) *clock.Group {
 	readers := clock.NewGroup(ctx, l.Clock)
-	for _, node := range l.Nodes {
+	for _, node := range nodes {
 		t := &thread{Loop: l, home: node, pinned: true, process: l.newProcess()}
 		readers.Go(func(ctx context.Context) error { return t.readAll(ctx, ops) })
 	}

@@ -125,10 +125,9 @@ func (r *Run) probeMembers(ctx context.Context) bool {
 			return false
 		}
 	}
-	demotes := r.Can.Membership != nil && (!r.Can.SingleChanges || r.Can.Demotes) && !r.Can.MemberLimits.NoDemotion
 	leader, _ := r.Observer.Leader()
 	at := slices.IndexFunc(nodes, func(node string) bool { return node != leader && r.requested.states(node) != nil })
-	if !demotes || !hadLearner && !r.ProbeEachNode || len(nodes) < 3 || at < 0 {
+	if !r.canDemote() || !hadLearner && !r.ProbeEachNode || len(nodes) < 3 || at < 0 {
 		return true
 	}
 	change := func(op clusters.MemberOp) bool {
@@ -138,6 +137,10 @@ func (r *Run) probeMembers(ctx context.Context) bool {
 	}
 	return change(clusters.DemoteMember) && r.demandWrite(ctx, histories.WriteHealed, "", nodes) &&
 		r.demandCatchUp(ctx, nodes[at]) && change(clusters.PromoteMember)
+}
+
+func (r *Run) canDemote() bool {
+	return r.Can.Membership != nil && (!r.Can.SingleChanges || r.Can.Demotes) && !r.Can.MemberLimits.NoDemotion
 }
 
 // demandCatchUp demands that a learner applies what the most advanced node has applied now. A learner that is slow

@@ -19,6 +19,7 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/base/answers"
+	"github.com/capsize-raft/capsize/internal/base/faultspec"
 	"github.com/capsize-raft/capsize/internal/base/known"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/internal/run/clientloop"
@@ -81,6 +82,17 @@ type Plan struct {
 	GroupWriters int
 	// ProbeEachNode repeats the write after healing while each node in turn leads or is stopped.
 	ProbeEachNode bool
+	// ProbeFaults are the faults with which the healed cluster is searched for latent damage: see
+	// [faultspec.ProbeFaults]. ProbeSeed determines their order and their nodes.
+	ProbeFaults []string
+	ProbeSeed   uint64
+	Copies      int // the largest number of nodes that hold a copy of the data; 0: all do
+	// StableLeader is true if the system promises that a node which returns from a partition causes no election.
+	StableLeader bool
+	// ReadsAreLatest is true if no read may miss a write, even on a node that has just restarted.
+	ReadsAreLatest bool
+	// MembersMayDiffer is true if the nemesis changes the members in another way than through [Run.Members].
+	MembersMayDiffer bool
 	// AppliedTerms is true if the term in a status is that of the last change that the node has applied.
 	AppliedTerms bool
 
@@ -133,8 +145,11 @@ type Cluster interface {
 	Observe(schedule.Event)
 	// Heal undoes all faults, and reports whether none is left. After an error no further phase follows.
 	Heal(ctx context.Context) (healed bool, err error)
-	// WhilePaused calls do while a node is paused. The history has no fault for that.
-	WhilePaused(ctx context.Context, node string, do func()) error
+	// SetPaused, SetKilled and SetCuts inject and heal the faults of the probes, which the history does not have. SetCuts
+	// cuts exactly these pairs. None waits until a node serves.
+	SetPaused(ctx context.Context, node string, paused bool) error
+	SetKilled(ctx context.Context, node string, killed bool) error
+	SetCuts(ctx context.Context, pairs []faultspec.Pair) error
 	// IsLost reports whether the harness has lost a node, so that nothing can be demanded of it.
 	IsLost(node string) bool
 	// Condition returns what is already known of the verdict.

@@ -20,20 +20,28 @@ const transferTimeout = 5 * time.Second
 // is because a learner has not caught up.
 func (r *Run) probe(ctx context.Context, healed, read bool) {
 	learners := r.requested.learners()
-	if !r.Disturbed && !r.ProbeEachNode || !read && len(learners) == 0 {
+	searchesLatent := len(r.ProbeFaults) > 0 && healed && read
+	if !r.Disturbed && !r.ProbeEachNode && !searchesLatent || !read && len(learners) == 0 {
+		return
+	}
+	if searchesLatent && !r.probeLatent(ctx, (*prober).probeIdle) {
 		return
 	}
 	met := r.demandWrite(ctx, histories.WriteHealed, "", r.Nodes)
 	for _, learner := range learners {
 		met = met && r.demandCatchUp(ctx, learner)
 	}
-	if met && healed && r.probeMembers(ctx) && r.ProbeEachNode && len(r.Nodes) > 1 {
-		r.probeEachNode(ctx)
+	met = met && healed && r.probeMembers(ctx)
+	if met && r.ProbeEachNode && len(r.Nodes) > 1 {
+		met = r.probeEachNode(ctx)
+	}
+	if met && searchesLatent {
+		r.probeLatent(ctx, (*prober).probeAll)
 	}
 }
 
 // probeEachNode demands a write while each node in turn is stopped, and then while it leads.
-func (r *Run) probeEachNode(ctx context.Context) {
+func (r *Run) probeEachNode(ctx context.Context) (met bool) {
 	stops := len(r.Nodes) > 2 && r.ServeWithin > 0
 	if !stops {
 		r.Note("no node was stopped for --probe-each-node: that takes three nodes, and a limit in --serve-within")
@@ -41,14 +49,15 @@ func (r *Run) probeEachNode(ctx context.Context) {
 	// A new leader would repair a follower to which the present one no longer replicates, so the followers come first.
 	for _, node := range slices.Backward(r.leaderFirst(r.Nodes)) {
 		if stops && !r.demandWriteWithout(ctx, node) {
-			return
+			return false
 		}
 	}
 	for _, node := range r.Nodes {
 		if r.transfer(ctx, node) && !r.demandWrite(ctx, histories.WriteLeading, node, r.Nodes) {
-			return
+			return false
 		}
 	}
+	return true
 }
 
 // leaderFirst returns the nodes, beginning with the leader if that is known and among them.
@@ -78,9 +87,11 @@ func (r *Run) transfer(ctx context.Context, node string) bool {
 
 // demandWriteWithout pauses the node. A kill would lose the data of a system without a disk.
 func (r *Run) demandWriteWithout(ctx context.Context, node string) (met bool) {
-	err := r.Cluster.WhilePaused(ctx, node, func() {
+	err := r.Cluster.SetPaused(ctx, node, true)
+	if err == nil {
 		met = r.demandWrite(ctx, histories.WriteStopped, node, schedule.Without(r.Nodes, []string{node}))
-	})
+	}
+	err = errors.Join(err, r.Cluster.SetPaused(ctx, node, false))
 	if err != nil && ctx.Err() == nil {
 		r.Note("--probe-each-node ended at %s: %s", node, shortText(err))
 	}

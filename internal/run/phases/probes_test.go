@@ -105,7 +105,7 @@ func newTestRun(system System) *Run {
 			Disturbed: true, ProbeEachNode: true,
 		},
 		System: system, Clock: now, History: history, Observer: NewObserver(history, ""),
-		Cluster: NewSimulated(history, nil, nil),
+		Cluster: NewSimulated(history, Controls{}),
 	})
 }
 

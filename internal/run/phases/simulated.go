@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/faultspec"
 	"github.com/capsize-raft/capsize/internal/base/hooks"
 	"github.com/capsize-raft/capsize/internal/base/wait"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
@@ -25,12 +26,12 @@ type Faults interface {
 // Simulated is the [Cluster] of nodes that run in a bubble of testing/synctest. One goroutine calls its [Faults], so
 // that the nodes are not changed concurrently.
 type Simulated struct {
-	history       *Memory
-	pause, resume func(node string)
-	faults        Faults
-	steps         []schedule.Step
-	arrived       chan struct{} // has a value if queue may have grown
-	healed        chan struct{} // is closed when the nemesis has ended
+	history  *Memory
+	controls Controls
+	faults   Faults
+	steps    []schedule.Step
+	arrived  chan struct{} // has a value if queue may have grown
+	healed   chan struct{} // is closed when the nemesis has ended
 
 	mu        sync.Mutex // is never held while time passes
 	injecting bool
@@ -43,11 +44,15 @@ type happening struct {
 	handled chan struct{} // is closed when the nemesis has acted
 }
 
-// NewSimulated returns a cluster that pauses and resumes its nodes with these functions. Call it in the bubble.
-func NewSimulated(history *Memory, pause, resume func(node string)) *Simulated {
-	return &Simulated{
-		history: history, pause: pause, resume: resume, arrived: make(chan struct{}, 1), healed: make(chan struct{}),
-	}
+// Controls change simulated nodes for the probes. Only [Plan].ProbeFaults needs more than Pause and Resume.
+type Controls struct {
+	Pause, Resume, Kill, Start func(node string)
+	Cut                        func([]faultspec.Pair) // exactly these
+}
+
+// NewSimulated returns a cluster. Call it in the bubble.
+func NewSimulated(history *Memory, controls Controls) *Simulated {
+	return &Simulated{history: history, controls: controls, arrived: make(chan struct{}, 1), healed: make(chan struct{})}
 }
 
 // Use sets the nemesis and the steps of its schedule. It must be called before [Run.Test].
@@ -167,15 +172,32 @@ func (s *Simulated) Heal(context.Context) (healed bool, err error) {
 	return true, nil
 }
 
-// WhilePaused implements [Cluster].
-func (s *Simulated) WhilePaused(_ context.Context, node string, do func()) error {
-	outside := func(change func(string)) {
-		defer hooks.Leave().Enter()
-		change(node)
+// SetPaused implements [Cluster].
+func (s *Simulated) SetPaused(_ context.Context, node string, paused bool) error {
+	defer hooks.Leave().Enter()
+	if paused {
+		s.controls.Pause(node)
+	} else {
+		s.controls.Resume(node)
 	}
-	outside(s.pause)
-	defer outside(s.resume)
-	do()
+	return nil
+}
+
+// SetKilled implements [Cluster].
+func (s *Simulated) SetKilled(_ context.Context, node string, killed bool) error {
+	defer hooks.Leave().Enter()
+	if killed {
+		s.controls.Kill(node)
+	} else {
+		s.controls.Start(node)
+	}
+	return nil
+}
+
+// SetCuts implements [Cluster].
+func (s *Simulated) SetCuts(_ context.Context, pairs []faultspec.Pair) error {
+	defer hooks.Leave().Enter()
+	s.controls.Cut(pairs)
 	return nil
 }
 

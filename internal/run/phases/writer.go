@@ -27,12 +27,15 @@ var errNoClient = fmt.Errorf("%w: a client did not start or did not return", err
 // attempt tries to write once.
 type attempt func(context.Context, systems.KV) error
 
-func anyWrite(ctx context.Context, client systems.KV) error {
-	if probe := systems.ClientCapabilitiesOf(client).Probe; probe != nil {
-		return probe(ctx)
+// writeOf returns the write of a value. A client whose probe is another request sends that instead.
+func writeOf(value int64) attempt {
+	return func(ctx context.Context, client systems.KV) error {
+		if probe := systems.ClientCapabilitiesOf(client).Probe; probe != nil {
+			return probe(ctx)
+		}
+		_, err := client.Put(ctx, durable.ReadyKey, value)
+		return err
 	}
-	_, err := client.Put(ctx, durable.ReadyKey, 1)
-	return err
 }
 
 // writer repeats writes outside of the workload. It keeps its clients from one write to the next, and is for one
@@ -133,12 +136,17 @@ func (r *Run) longestDemand(limit time.Duration) time.Duration {
 
 // demandAnyWrite returns nil if one of the nodes accepts a write within the limit.
 func (r *Run) demandAnyWrite(ctx context.Context, nodes []string, limit time.Duration) error {
+	return r.demandAny(ctx, nodes, limit, writeOf(1))
+}
+
+// demandAny returns nil if an attempt succeeds on one of the nodes within the limit.
+func (r *Run) demandAny(ctx context.Context, nodes []string, limit time.Duration, request attempt) error {
 	ctx, cancel := r.Clock.WithTimeout(ctx, r.longestDemand(limit))
 	defer cancel()
 	returned, err := clock.Start(ctx, r.Clock, func(ctx context.Context) error {
 		w := r.newWriter()
 		defer w.open.Close()
-		return w.demand(ctx, nodes, limit, anyWrite)
+		return w.demand(ctx, nodes, limit, request)
 	}).Await(ctx)
 	if !returned {
 		return errNoClient

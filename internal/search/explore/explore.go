@@ -14,6 +14,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/capsize-raft/capsize/internal/base/faultspec"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
@@ -41,6 +43,8 @@ type System struct {
 	Checksums  bool // the system promises to detect changed bits in its files and messages
 	// AwaitsRecovery says that the nemesis obeys [schedule.Step].AfterRecovery.
 	AwaitsRecovery bool
+	// Probes says that tests have the time to probe the healed cluster with further faults.
+	Probes bool
 	// ServeWithin is the time in which a connected quorum must serve; 0: that is not judged. With AnyQuorum it must do so
 	// even if other nodes reach a part of it.
 	ServeWithin time.Duration
@@ -101,6 +105,7 @@ type Test struct {
 	TimeLimit       time.Duration
 	Overtime        time.Duration // for which the last fault may continue after TimeLimit, until a write succeeds
 	ProbeEachNode   bool          // after healing, a write must succeed with each node as the leader, and without it
+	ProbeFaults     []string      // with which the healed cluster is searched for latent damage
 	Nemesis         []string      // the groups, faults and scenarios that the schedule is drawn from; empty: all
 	Settings        []string      // NAME=VALUE, in the order of System.Settings
 	Schedule        schedule.Schedule
@@ -155,6 +160,9 @@ func draw(seed uint64, system System, fixed Test) Test {
 	if len(groups) <= 1 {
 		faults.addEmergency(&t, fixed, seed)
 	}
+	if system.Probes {
+		t.ProbeFaults = faults.drawProbeFaults(seed)
+	}
 	if len(groups) > 1 && !system.Leaderless {
 		aim(forGroups, t.Schedule.Steps, groups)
 	}
@@ -195,6 +203,18 @@ func (f *faults) drawLanes(t *Test, fixed Test, seed uint64) {
 	case kind < weights.deposing+weights.lasting && f.system.ServeWithin > 0:
 		f.addLasting(t, cmp.Or(t.Overtime, f.system.ServeWithin*5/4+2*t.OpTimeout))
 	}
+}
+
+// drawProbeFaults gives some tests most of the faults that the probes can use, and that the schedule could have had.
+func (f *faults) drawProbeFaults(seed uint64) []string {
+	d := dice{rand.New(rand.NewPCG(seed, 0x6c6174656e74))} // the rest of the test does not depend on it
+	if f.corrupts || !d.chance(weights.probeFaults) {
+		return nil
+	}
+	return lists.Filter(faultspec.ProbeFaults(), func(name string) bool {
+		works := slices.ContainsFunc(f.cards, func(c card) bool { return c.about.Name == name })
+		return d.chance(weights.eachProbeFault) && works
+	})
 }
 
 func (t *Test) drawClients(d dice, system *System, election time.Duration) {

@@ -12,6 +12,7 @@ var weights = struct {
 	valueHalvings                           []int
 	largeValues, idleClients, deletes       odds
 	waitingInRounds, probeEachNode          odds
+	probeFaults, eachProbeFault             odds
 
 	corruptions, group, commonGroup, halfOfAGroup odds
 	scenarioRarity                                int
@@ -57,6 +58,10 @@ var weights = struct {
 	waitingInRounds: odds{1, 3},
 	// A write with each node as the leader, and without it, takes several elections after the test.
 	probeEachNode: odds{1, 4},
+	// The search for latent damage takes about as long as the test before it. Without transfers, or without one kind of
+	// absence, it uses the other faults more.
+	probeFaults:    odds{1, 5},
+	eachProbeFault: odds{5, 6},
 
 	// The faults of a test. Flipped bits excuse crashes, which would hide what other faults cause.
 	corruptions: odds{1, 8},

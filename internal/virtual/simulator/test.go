@@ -169,7 +169,10 @@ func (t *test) run() error {
 func (t *test) newPhases() *phases.Run {
 	now := clock.Goroutines{Origin: t.origin}
 	t.history = phases.NewMemory(now)
-	t.nemesis = phases.NewSimulated(t.history, t.pause, t.resume)
+	t.nemesis = phases.NewSimulated(t.history, phases.Controls{
+		Pause: t.pause, Resume: t.resume, Kill: func(node string) { t.kill(node, "") }, Start: t.processes.start,
+		Cut: t.links.Cut,
+	})
 	return phases.New(phases.Config{
 		Plan: t.Plan, System: t.system, Clock: now, History: t.history, Cluster: operated{t.nemesis, t},
 		Observer: phases.NewObserver(t.history, t.system.Groups.Main),
