@@ -159,7 +159,7 @@ func (f *powerFlags) power(cmd *cobra.Command, names []string, line *progress.Li
 	announceWork(cmd, len(corpus), "mutant", max(longest, f.budget))
 	power := &mutants.Power{
 		Corpus: corpus, Root: root, Runs: f.runs, Seed: f.seed, Seeds: f.seeds, Budget: f.budget,
-		Real: f.real || f.blackBox, Blind: f.blind, BlackBox: f.blackBox, Plan: f.plan,
+		Real: f.real || f.blackBox, Blind: f.blind, BlackBox: f.blackBox, Named: len(names) > 0, Plan: f.plan,
 		Parallel: f.parallel, Out: io.Discard,
 		Progress: func(done int, m reports.Mutant) {
 			if f.detail {

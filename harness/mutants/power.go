@@ -38,6 +38,7 @@ type Power struct {
 	Real     bool          // also test the mutants that clients can see, and the correct variants, in real runs
 	Blind    bool          // ignore the workload and the faults that each mutant names
 	BlackBox bool          // in real runs a system file describes the node, without traces and states
+	Named    bool          // the user chose the mutants, so a black box is searched for each, whoever can see it
 	Budget   time.Duration // maximum elapsed time of a search, each for virtual time and real runs
 	// Parallel is the number of searches at a time, each with one test. With 0 each processor simulates a mutant, and
 	// one search of real runs has the whole machine.

@@ -80,3 +80,13 @@ func TestAMutantOfTheServerAloneIsNotSimulated(t *testing.T) {
 		}
 	}
 }
+
+func TestABlackBoxIsSearchedForAMutantOfTheTracesOnlyIfItIsNamed(t *testing.T) {
+	row := &reports.Mutant{Visible: traces}
+	if (&Power{BlackBox: true}).searchesForReal(row) || (&Power{Named: true}).searchesForReal(row) {
+		t.Error("real runs search for a mutant that clients are not known to see")
+	}
+	if !(&Power{BlackBox: true, Named: true}).searchesForReal(row) {
+		t.Error("a black box is not searched for a mutant that was named")
+	}
+}

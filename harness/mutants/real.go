@@ -22,7 +22,7 @@ func (p *Power) runAll(ctx context.Context, built *builds, result *reports.Power
 	var printing sync.Mutex
 	for i := range result.Mutants {
 		row := &result.Mutants[i]
-		if row.Problem != "" || !row.Correct && !row.RealOnly && row.Visible != clients {
+		if !p.searchesForReal(row) {
 			continue
 		}
 		m := &p.Corpus[slices.IndexFunc(p.Corpus, func(m Mutant) bool { return m.Name == row.Name })]
@@ -44,6 +44,11 @@ func (p *Power) runAll(ctx context.Context, built *builds, result *reports.Power
 		})
 	}
 	return searches.Wait()
+}
+
+// searchesForReal reports whether real runs test a mutant or a correct variant.
+func (p *Power) searchesForReal(row *reports.Mutant) bool {
+	return row.Problem == "" && (row.Correct || row.RealOnly || row.Visible == clients || p.BlackBox && p.Named)
 }
 
 // correctBudget limits the real runs of a correct variant, which never end early.

@@ -10,13 +10,13 @@ import (
 	"github.com/capsize-raft/capsize/systems/etcd"
 )
 
-// The cases need the maintenance and the learners of the file.
+// The cases need the maintenance, the watches and the learners of the file.
 func TestTheSystemFileOfEtcdFindsWhatItsAdapterFinds(t *testing.T) {
 	testenv.Nightly(t)
 	if os.Geteuid() != 0 {
 		t.Skip("needs root, because each node has its own address")
 	}
-	cases, err := Load("../../ci/regress", []string{"etcd-14685", "etcd-19557"})
+	cases, err := Load("../../ci/regress", []string{"etcd-14685", "etcd-15271", "etcd-19557"})
 	if err != nil {
 		t.Fatal(err)
 	}

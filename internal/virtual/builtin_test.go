@@ -69,6 +69,13 @@ func TestTheOtherBuiltInSystemsRepeatTheirSeeds(t *testing.T) {
 	}
 }
 
+func TestTwentySeedsOfEtcdAndOfNATSRepeat(t *testing.T) {
+	testenv.Nightly(t)
+	for _, system := range []string{"etcd", "nats"} {
+		t.Run(system, func(t *testing.T) { repeats(t, builtInPlan(t, system), 20) })
+	}
+}
+
 func TestTheAdapterOfAUserRunsInVirtualTime(t *testing.T) {
 	testenv.Nightly(t)
 	simulate := exec.CommandContext(t.Context(), "go", "run", ".", "simulate", "--system", "store", "--seed", "1",

@@ -137,10 +137,9 @@ func TestTheEndOfAProcessAndWhatIsNotSimulatedAreNamed(t *testing.T) {
 }
 
 // repeats runs seeds under faults, each in a new simulator, and then all of them in one, in the opposite order.
-func repeats(t *testing.T, system string, seeds uint64) {
+func repeats(t *testing.T, plan harness.Plan, seeds uint64) {
 	t.Helper()
 	history := func(seed uint64) replay.Record {
-		plan := virtualPlan(t, system)
 		plan.Seed, plan.Nodes, plan.Rate, plan.TimeLimit, plan.MinOK = seed, 3, 50, 20*time.Second, 1
 		plan.Nemesis, plan.NemesisInterval = []string{"all"}, time.Second
 		_, report, err := harness.Run(t.Context(), plan, io.Discard, false)
@@ -166,12 +165,12 @@ func repeats(t *testing.T, system string, seeds uint64) {
 
 func TestASeedGivesTheSameHistoryInNewAndReusedProcesses(t *testing.T) {
 	testenv.Long(t)
-	repeats(t, example, 2)
+	repeats(t, virtualPlan(t, example), 2)
 }
 
 func TestTwentySeedsOfTheReferenceNodeRepeat(t *testing.T) {
 	testenv.Nightly(t)
-	repeats(t, "../../docs/examples/raftnode.yaml", 20)
+	repeats(t, virtualPlan(t, "../../docs/examples/raftnode.yaml"), 20)
 }
 
 func TestTheExampleIsValidOnlyIfItSyncs(t *testing.T) {
