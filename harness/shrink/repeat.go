@@ -13,6 +13,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/internal/run/verdict"
 	"github.com/capsize-raft/capsize/internal/search/minimize"
+	"github.com/capsize-raft/capsize/internal/search/tally"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/reports"
 )
@@ -104,7 +105,8 @@ func (s *search) runUntilFailure(ctx context.Context, t test, times int) (failed
 			mu.Lock()
 			defer mu.Unlock()
 			switch {
-			case failed == nil && runErr == nil && s.isSame(judgement): // also if the end of the budget cut it short
+			case failed == nil && runErr == nil && s.isSame(judgement) && s.hasSameCause(report):
+				// The run counts even if the end of the budget cut it short.
 				failed = report
 				failed.Seed = t.plan.Seed // a run without reports lacks it
 				cancel()
@@ -145,6 +147,11 @@ func (s *search) runOnce(ctx context.Context, t test) (*harness.Judgement, *repo
 func (s *search) isSame(judgement *harness.Judgement) bool {
 	kind := kindOf(judgement, s.result.Checker)
 	return kind != "" && kind == s.kind && (!s.decides || judgement.Kind == kind)
+}
+
+// hasSameCause reports whether a node has crashed for the same reason as in the first run, if that crash is the finding.
+func (s *search) hasSameCause(report *reports.Run) bool {
+	return s.cause == "" || tally.ExitCause(report.History) == s.cause
 }
 
 // kindOf returns the kind of the violation that a checker has found; "" if there is none.

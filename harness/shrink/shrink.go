@@ -15,7 +15,10 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/known"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/internal/search/tally"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/reports"
 )
@@ -64,6 +67,7 @@ type search struct {
 	run      func(context.Context, test) (*harness.Judgement, *reports.Run, error)
 
 	kind      string // of the violation that the checker of the result must find
+	cause     string // if that violation is a crash, the words of its reason
 	decides   bool   // that violation gives the run its title
 	otherwise string // the title of the last run in which the checker found another kind
 
@@ -192,6 +196,14 @@ func (s *search) loadKind(dir harness.Directory) error {
 	}
 	s.kind = kindOf(judgement, s.result.Checker)
 	s.decides = s.kind == judgement.Kind
+	if !known.IsCrash(s.kind) {
+		return nil
+	}
+	history, err := histories.ReadFile(dir.History())
+	if err != nil {
+		return fmt.Errorf("read the crash of the run: %w", err)
+	}
+	s.cause = tally.ExitCause(history.Events)
 	return nil
 }
 

@@ -12,9 +12,11 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/run/verdict"
+	"github.com/capsize-raft/capsize/internal/search/tally"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/reports"
 )
@@ -215,5 +217,18 @@ func TestATestThatFailsOnlyInAnotherWayIsLeftAsItIs(t *testing.T) {
 	result, err := Run(t.Context(), dir, Options{Confidence: 0.9, Runs: t.TempDir()}, io.Discard)
 	if err != nil || result.Otherwise == "" || result.After.String() != result.Before.String() || result.Command == "" {
 		t.Errorf("%+v, %v", result, err)
+	}
+}
+
+func TestAnotherCrashIsAnotherFailure(t *testing.T) {
+	crash := func(line string) *reports.Run {
+		return &reports.Run{History: []histories.Event{{Exit: &histories.Exit{Tail: []string{line}}}}}
+	}
+	s := search{cause: tally.ExitCause(crash("panic: commit 7 is beyond the log").History)}
+	if !s.hasSameCause(crash("panic: commit 12 is beyond the log")) {
+		t.Error("a crash that differs only in a number is another one")
+	}
+	if s.hasSameCause(crash("panic: the snapshot is missing")) {
+		t.Error("a crash for another reason is the same one")
 	}
 }

@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
@@ -207,18 +206,6 @@ func (o *outcome) violation(by []string) (found *checkers.Result) {
 // suspect reports whether the load of the machine may explain a violation of the test, which may be nil.
 func (o *outcome) suspect(violation *checkers.Result) bool {
 	return violation != nil && violation.Timed && o.stalled
-}
-
-// exitCause returns the words with which the first unexpected exit of a node gives its reason, so that two different
-// crashes are two failures. It returns "" if there is none.
-func (o *outcome) exitCause() string {
-	for i := range o.run.History {
-		if exit := o.run.History[i].Exit; exit != nil && exit.Excuse == "" {
-			cause, _ := checkers.CauseOf(exit.Tail)
-			return strings.Join(wordsOf(reports.Lines(cause)), " ")
-		}
-	}
-	return ""
 }
 
 func (o *outcome) title() string {

@@ -113,7 +113,8 @@ func (s *search) addFailure(o *outcome, violation *checkers.Result) bool {
 	s.timed[violation.Checker] = violation.Timed
 	failures := s.result.Failures
 	failure := reports.Failure{
-		Kind: cmp.Or(o.judgement.Kind, violation.Checker), Cause: o.exitCause(), Checker: violation.Checker, Tests: 1,
+		Kind: cmp.Or(o.judgement.Kind, violation.Checker), Cause: tally.ExitCause(o.run.History),
+		Checker: violation.Checker, Tests: 1,
 		After: time.Since(s.started), First: o.report(),
 	}
 	same := func(f reports.Failure) bool { return f.Kind == failure.Kind && f.Cause == failure.Cause }

@@ -106,6 +106,7 @@ func (r *Run) awaitStart(ctx context.Context, launcher Launcher, wait func(conte
 	if !errors.Is(err, context.DeadlineExceeded) {
 		return err
 	}
+	err = r.startErrors.insteadOfRedirect(err)
 	err = fmt.Errorf("the cluster did not serve requests within %s of its start: %w", r.ReadyLimit, err)
 	if silent, ok := errors.AsType[*NodeError](err); ok {
 		return fmt.Errorf("%w%s", err, logTail(ctx, launcher, silent.Node))
@@ -133,7 +134,9 @@ func (r *Run) Serves(ctx context.Context, node string) error {
 	refusing := clock.Never // since when the node refuses requests while another one serves them
 	for pause := minReadyPause; ; pause = min(2*pause, maxReadyPause) {
 		err := r.try(ctx, &timeout, func(ctx context.Context) error { return writeAndRead(ctx, client) })
-		r.startErrors.set(node, err)
+		if err == nil || ctx.Err() == nil {
+			r.startErrors.set(node, err)
+		}
 		grace := r.followers.grace(err, len(r.Nodes))
 		if grace == 0 {
 			refusing = clock.Never

@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/run/clock"
 )
 
@@ -39,6 +40,23 @@ func (s *startErrors) all() map[string]error {
 	defer s.mu.Unlock()
 	return maps.Clone(s.last)
 }
+
+// insteadOfRedirect returns the error for a start that took too long. If err is only a follower's redirect, the answer
+// of the node that leads says more.
+func (s *startErrors) insteadOfRedirect(err error) error {
+	if !isRedirect(err) {
+		return err
+	}
+	last := s.all()
+	for _, node := range slices.Sorted(maps.Keys(last)) {
+		if !isRedirect(last[node]) {
+			return &NodeError{node, &notServing{node, fmt.Errorf("%w (%w)", last[node], context.DeadlineExceeded)}}
+		}
+	}
+	return err
+}
+
+func isRedirect(err error) bool { return errors.As(err, new(*histories.NotLeader)) }
 
 const (
 	slowStart = 4 * time.Second // after which the progress explains why nodes are not ready
