@@ -44,7 +44,7 @@ func Minimize(
 	for {
 		before := c.size()
 		for _, pass := range []func(Case) []Case{
-			shorter, withoutSteps, shorterSteps, fewerClients, fewerKeys, slower, fewerNodes,
+			shorter, withoutSteps, earlier, shorterSteps, fewerClients, fewerKeys, slower, fewerNodes,
 		} {
 			for at := 0; ; {
 				candidates := pass(c)
@@ -126,6 +126,28 @@ func withoutSteps(c Case) (cases []Case) {
 			smaller.Steps = slices.Delete(slices.Clone(c.Steps), from, min(from+size, len(c.Steps)))
 			cases = append(cases, smaller)
 		}
+	}
+	return cases
+}
+
+// earlier returns the case without a part of the time before its first step, which [shorter] cannot remove.
+func earlier(c Case) (cases []Case) {
+	if len(c.Steps) == 0 {
+		return nil
+	}
+	first := slices.MinFunc(c.Steps, func(a, b schedule.Step) int { return cmp.Compare(a.At, b.At) })
+	for _, part := range []float64{0.75, 0.5} {
+		removed := time.Duration(part * float64(first.At)).Round(time.Millisecond)
+		if removed < minStep || c.TimeLimit-removed < minTime {
+			continue
+		}
+		smaller := c
+		smaller.TimeLimit -= removed
+		smaller.Steps = slices.Clone(c.Steps)
+		for i := range smaller.Steps {
+			smaller.Steps[i].At -= removed
+		}
+		cases = append(cases, smaller)
 	}
 	return cases
 }

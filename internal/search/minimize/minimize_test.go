@@ -101,3 +101,14 @@ func TestAStepThatLastsIntoTheOvertimeMovesWithTheTimeLimit(t *testing.T) {
 		t.Errorf("%+v", got)
 	}
 }
+
+func TestALateStepMovesToTheTimeThatItNeeds(t *testing.T) {
+	late := Case{TimeLimit: time.Minute, Nodes: 1, Concurrency: 1, Keys: 1, Rate: 1}
+	late.Steps = []schedule.Step{{At: 50 * time.Second, Duration: time.Second, Fault: "kill"}}
+	got, err := Minimize(t.Context(), late, func(_ context.Context, c Case) (bool, error) {
+		return len(c.Steps) == 1 && c.Steps[0].At >= 2*time.Second, nil
+	})
+	if err != nil || len(got.Steps) != 1 || got.Steps[0].At < 2*time.Second || got.TimeLimit > 5*time.Second {
+		t.Errorf("%s: %+v, %v", got, got.Steps, err)
+	}
+}
