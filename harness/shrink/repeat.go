@@ -149,7 +149,7 @@ func (s *search) isSame(judgement *harness.Judgement) bool {
 	return kind != "" && kind == s.kind && (!s.decides || judgement.Kind == kind)
 }
 
-// hasSameCause reports whether a node has crashed for the same reason as in the first run, if that crash is the finding.
+// hasSameCause reports whether a node has crashed for the same reason as in the first run, if that is the finding.
 func (s *search) hasSameCause(report *reports.Run) bool {
 	return s.cause == "" || tally.ExitCause(report.History) == s.cause
 }
