@@ -50,7 +50,7 @@ const (
 	noteProblems = 16                     // that are reported
 	noteLimit    = time.Second            // for the guardian to read a note
 	noteTries    = 4                      // that share noteLimit
-	beatPeriod   = 250 * time.Millisecond // between two heartbeats
+	beatPeriod   = 500 * time.Millisecond // between two heartbeats
 )
 
 // note is a line of the journal. Without an Undo nothing is left to undo for its key; without a key it is a heartbeat.
