@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/capsize-raft/capsize/clusters"
@@ -151,5 +152,65 @@ func TestAMajorityOfTheVotersKeepsItsData(t *testing.T) {
 	}
 	if m.checkVoters("remove", list[3], list, 1) == nil || m.checkVoters("remove", list[0], list, 1) != nil {
 		t.Error("with two of five voters without data, only one of these can be removed")
+	}
+}
+
+// exitingLearner is a cluster with the learner n3, whose process ends after each of its first starts. It is promoted
+// only while it runs.
+type exitingLearner struct {
+	stubs
+	views
+	exits, starts int
+	adopted       bool
+}
+
+func (l *exitingLearner) runs() bool { return l.starts > l.exits }
+
+func (l *exitingLearner) AdoptExit(context.Context, string, int) bool {
+	l.adopted = !l.runs()
+	return l.adopted
+}
+
+func (l *exitingLearner) Restart(context.Context, string, int) error {
+	if l.adopted {
+		l.starts++
+	}
+	l.adopted = false
+	return nil
+}
+
+func (l *exitingLearner) Change(context.Context, ...clusters.MemberChange) error {
+	if !l.runs() {
+		return errors.New("the learner has not caught up")
+	}
+	l.views["n1"][2].Voter = true
+	return nil
+}
+
+func TestANewLearnerThatExitsIsStartedAgain(t *testing.T) {
+	for _, c := range []struct {
+		what          string
+		forgotten     uint64
+		exits, starts int
+		promoted      bool
+	}{
+		{"a new learner that runs", 9, 0, 1, true},
+		{"a new learner that exits twice", 9, 2, 3, true},
+		{"a new learner that always exits", 9, 100, joinTries, false},
+		{"a demoted voter that exits", 0, 1, 1, false},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			list := voters("n1", "n2", "n3")
+			list[2].Voter = false
+			cluster := &exitingLearner{views: views{"n1": list, "n2": list, "n3": list}, exits: c.exits, starts: 1}
+			m := New(cluster, fiveNodes[:3], cluster, func(context.Context, string) error { return nil })
+			m.node("n3", func(n *node) { n.forgotten = c.forgotten })
+			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+			defer cancel()
+			_, err := m.Release(ctx, "n3", Request{Step: 1})
+			if (err == nil) != c.promoted || cluster.starts != c.starts {
+				t.Errorf("%s: %d starts, %v", c.what, cluster.starts, err)
+			}
+		})
 	}
 }

@@ -60,6 +60,7 @@ type outcome struct {
 	list          []clusters.Member // nil before the members are known
 	before, after clusters.Member   // zero if it was, or is, none
 	process       string            // what happened to the process of a removed node
+	exits         int               // of a new learner, while it waited for its vote
 }
 
 // turnLimit is how long a step may keep others from changing the members. A learner that is down, for one, cannot be
@@ -112,10 +113,21 @@ func (m *Members) reconcileOnce(ctx context.Context, name string, r Request, o *
 	case replaceMember:
 		return false, m.replace(ctx, name, state.forgotten, r)
 	default:
+		if action == runAndVote && state.forgotten != 0 {
+			m.adoptLearner(ctx, name, r.Step, o)
+		}
 		if err := m.processes.Restart(ctx, name, r.Step); err != nil || action == run {
 			return err == nil, err
 		}
 		return false, m.changeVote(ctx, action == runAndVote, r, o)
+	}
+}
+
+// adoptLearner lets a step restart a new learner that has exited, because many systems promote only one that has caught
+// up. It may have applied an earlier entry that does not list it, and have taken that for its removal.
+func (m *Members) adoptLearner(ctx context.Context, name string, step int, o *outcome) {
+	if o.exits+1 < joinTries && m.processes.AdoptExit(ctx, name, step) {
+		o.exits++
 	}
 }
 
