@@ -49,3 +49,20 @@ func TestAQuorumWhoseAnswersAreTooLongServes(t *testing.T) {
 		}
 	}
 }
+
+func TestAnErrorCountsForTheNodeThatReturnedIt(t *testing.T) {
+	var l timeline
+	for at := 1.0; at < 25; at += 2 {
+		for i, first := range []string{"n1", "n2"} { // both operations end at n2
+			l.asks(first, at+float64(i), at+float64(i)+1, histories.Info, true)
+			end := &l.events[len(l.events)-1]
+			end.Node = "n2"
+			end.Error = map[string]string{"n1": "500 Internal Server Error", "n2": "context deadline exceeded"}[first]
+		}
+	}
+	run := &Run{Nodes: []string{"n1", "n2"}, History: l.events}
+	got := (&Liveness{Bound: 10 * time.Second}).Check(t.Context(), run).Summary
+	if !strings.Contains(got, "n1 did not answer") || !strings.Contains(got, "n2 answered only with errors") {
+		t.Error(got)
+	}
+}

@@ -266,9 +266,10 @@ func recoveryOf(node string, events []histories.Event, healed, bound time.Durati
 			if _, asked := open[e.Process]; asked {
 				delete(open, e.Process)
 				r.openUntil, r.cut = e.Time, r.cut || e.Cut
-				if e.Node == node && e.Error != "" && (!lost.MatchString(e.Error) || httpErrorStatus.MatchString(e.Error)) {
-					r.errorAnswer = e.Error
-				}
+			}
+			// The operation may have begun at another node, which has refused it.
+			if e.Node == node && e.Error != "" && (!lost.MatchString(e.Error) || httpErrorStatus.MatchString(e.Error)) {
+				r.errorAnswer = e.Error
 			}
 		}
 	}
