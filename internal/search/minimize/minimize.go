@@ -81,7 +81,7 @@ func (c Case) size() float64 {
 
 func (c Case) String() string {
 	return fmt.Sprintf("faults: %d, nodes: %d, clients: %d, keys: %d, operations per second: %g, time: %s",
-		len(c.Steps), c.Nodes, c.Concurrency, c.Keys, c.Rate, c.TimeLimit)
+		len(c.Steps), c.Nodes, c.Concurrency, c.Keys, math.Round(10*c.Rate)/10, c.TimeLimit)
 }
 
 // shorter returns the case with less time.

@@ -112,3 +112,9 @@ func TestALateStepMovesToTheTimeThatItNeeds(t *testing.T) {
 		t.Errorf("%s: %+v, %v", got, got.Steps, err)
 	}
 }
+
+func TestARateIsPrintedWithOneDecimal(t *testing.T) {
+	if got := (Case{Rate: 98.0 / 3}).String(); !strings.Contains(got, "per second: 32.7,") {
+		t.Error(got)
+	}
+}
