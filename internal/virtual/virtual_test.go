@@ -99,6 +99,30 @@ func TestARefusalAtEveryStartDoesNotExcuseAnExitAfterARestart(t *testing.T) {
 	}
 }
 
+func TestANodeIsRestartedAfterAKnownExitWhileTheClusterStarts(t *testing.T) {
+	testenv.Long(t)
+	described, err := os.ReadFile("testdata/probe/probe.yaml")
+	if err != nil {
+		t.Fatal(err)
+	}
+	dir, err := filepath.Abs("testdata/probe")
+	if err != nil {
+		t.Fatal(err)
+	}
+	file := filepath.Join(t.TempDir(), "known.yaml")
+	described = append(described, "known: [{kind: crash, match: too early}]\ndirectory: "+dir...)
+	if err := os.WriteFile(file, described, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	plan := virtualPlan(t, file)
+	plan.Nodes, plan.TimeLimit, plan.MinOK, plan.Nemesis = 1, time.Second, 1, []string{"none"}
+	plan.Settings = []string{"then=exit at the first start"}
+	judgement, _, err := harness.Run(t.Context(), plan, io.Discard, false)
+	if err != nil || judgement.Status != harness.StatusValid {
+		t.Errorf("%s: %s, %v", judgement.Status, judgement.Headline, err)
+	}
+}
+
 func TestTheStackOfAPanicEndsWithTheMainOfTheProgram(t *testing.T) {
 	testenv.Long(t)
 	kill := schedule.Step{At: time.Second / 10, Duration: time.Second / 10, Fault: "kill", Target: "n1"}

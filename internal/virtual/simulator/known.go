@@ -25,7 +25,7 @@ func (t *test) restartLater(n *node, exit *histories.Exit, cause string) {
 func (t *test) restartNow(n *node) {
 	switch {
 	case !n.cancelRestart():
-	case t.processes == nil: // the cluster is still starting
+	case t.members == nil: // the cluster is still starting
 		t.start(n.name, t.system.Adapter.Process(t.hosts, n.name))
 	default:
 		t.processes.start(n.name)

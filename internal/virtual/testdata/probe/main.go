@@ -54,6 +54,9 @@ func main() {
 	if *then == "panic at a restart" && os.Mkdir("started", 0o755) != nil {
 		panic("on purpose")
 	}
+	if *then == "exit at the first start" && os.Mkdir("started", 0o755) == nil {
+		log.Fatal("too early")
+	}
 	host, _ := os.Hostname()
 	Starts++
 	Table[0]++
