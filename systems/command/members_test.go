@@ -80,6 +80,29 @@ func TestANodeThatIsAddedAgainIsAnotherMember(t *testing.T) {
 	}
 }
 
+func TestAReplacementThatHasOnlyRemovedTheMemberIsRequestedAgain(t *testing.T) {
+	const replace = "replace: {method: PUT, path: '/members/{{.Node}}-{{.Incarnation}}/{{.Node}}'}"
+	can, cluster := membersServer(t, withLeader+"members: {"+listOfMembers+", "+replace+"}\n")
+	halfway := systems.MemberChange{Op: systems.RemoveMember, Node: "n2"}
+	if err := can.Membership.Change(t.Context(), cluster, halfway); err == nil {
+		t.Error("a file without remove has removed a member")
+	}
+	remover, err := New(t.Context(), loaded(t, withMembers))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := systems.CapabilitiesOf(remover).Membership.Change(t.Context(), cluster, halfway); err != nil {
+		t.Fatal(err)
+	}
+	add := systems.MemberChange{Op: systems.AddVoter, Node: "n2"}
+	if err := can.Membership.Change(t.Context(), cluster, add); err != nil {
+		t.Fatal(err)
+	}
+	if env := can.Membership.Joining(cluster, "n2", "n1").Env; !slices.Equal(env, []string{"JOIN=n1 n2-1 1 2"}) {
+		t.Errorf("it joins with %q", env)
+	}
+}
+
 func TestAFileHasOnlyTheChangesThatItDescribes(t *testing.T) {
 	can, _ := membersServer(t, withMembers)
 	want := clusters.MemberLimits{NoLearners: true, NoDemotion: true, NoTransfer: true, JoinsByItself: true}

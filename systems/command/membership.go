@@ -136,8 +136,11 @@ func (m membership) callFor(changes []systems.MemberChange) (call *MemberCall, k
 		return calls.Replace, calls.Replace != nil
 	case len(changes) > 1:
 		return nil, false
+	case first.Op == systems.AddVoter && calls.Remove == nil:
+		// The system may replace a member in two steps, and an election has interrupted it after the removal.
+		return calls.Replace, calls.Replace != nil
 	case first.Op == systems.AddVoter:
-		return calls.Add, calls.Remove != nil
+		return calls.Add, true
 	}
 	call = calls.changes()[string(first.Op)]
 	return call, call != nil
