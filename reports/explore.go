@@ -268,15 +268,18 @@ func (e *Exploration) WriteText(w io.Writer, colour bool) error {
 	t.line("\n%s  %s", t.paint(colourOf(e.Verdict), strings.ToUpper(e.Verdict)), printable(e.Headline))
 	for i, f := range e.Failures {
 		t.line("\n%d. %s", i+1, t.paint(red, printable(oneLine(f.Title))))
-		var conditions []Field
+		var ofRun []Field
 		if f.Run != nil {
 			run := f.Run.masked()
-			conditions = run.conditions()
+			if cause := run.furtherCause(); cause != "" {
+				ofRun = append(ofRun, Field{"cause", cause})
+			}
+			ofRun = append(ofRun, run.conditions()...)
 			if c := run.decidingCrash(); c != nil {
 				t.line("\n%s\n", c.text())
 			}
 		}
-		items(slices.Concat([]Field{{"what", f.Headline}}, conditions, f.details()))
+		items(slices.Concat([]Field{{"what", f.Headline}}, ofRun, f.details()))
 		items([]Field{{"report", f.Report}, {"rerun", f.Command}})
 		t.hint(f.Hint)
 	}

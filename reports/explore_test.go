@@ -85,3 +85,12 @@ func TestThePageOfASearchHasItsFailuresCoverageAndGaps(t *testing.T) {
 		t.Errorf("the page is not named:\n%s\n%s", summary.String(), text.String())
 	}
 }
+
+func TestASearchPrintsTheLikelyCauseOfAFailure(t *testing.T) {
+	run := crashedRun(t, true)
+	var text strings.Builder
+	e := Exploration{Verdict: "invalid", Failures: []Failure{{Title: "Crash", Run: run}, {Title: "Other", Run: &Run{}}}}
+	if err := e.WriteText(&text, false); err != nil || strings.Count(text.String(), "\n  cause ") != 1 {
+		t.Errorf("%v: %s", err, text.String())
+	}
+}

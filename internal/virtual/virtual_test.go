@@ -233,7 +233,7 @@ func TestAFailureThatDependsOnAnAddressShowsItsFirstDifference(t *testing.T) {
 	if err != nil || len(result.Failures) == 0 {
 		t.Fatalf("%+v, %v", result, err)
 	}
-	want := regexp.MustCompile(`another history and failed too.*\n.*first: .*stopped at 0x.*\n.*again: .*stopped at 0x`)
+	want := regexp.MustCompile(`another history and failed too.*\n.*first: .*stopped at \w.*\n.*again: .*stopped at \w`)
 	if got := result.Failures[0].Repeated; !want.MatchString(got) {
 		t.Error(got)
 	}

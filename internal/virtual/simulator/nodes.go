@@ -10,6 +10,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -19,6 +20,7 @@ import (
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/hooks"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/logfile"
 	"github.com/capsize-raft/capsize/internal/run/phases"
 	"github.com/capsize-raft/capsize/internal/virtual/kernel"
@@ -99,7 +101,7 @@ func (n *node) wasAskedToStop() bool {
 // exit describes the end of the node's process, and returns the line of the log that gives the reason. Of a crash it
 // shows the beginning.
 func (n *node) exit(code int) (exit *histories.Exit, cause string) {
-	tail := n.lastLines()
+	tail := lists.Map(n.lastLines(), withoutAddresses)
 	first := slices.IndexFunc(tail, func(line string) bool {
 		return strings.HasPrefix(line, "panic: ") || strings.HasPrefix(line, "fatal error: ")
 	})
@@ -109,6 +111,13 @@ func (n *node) exit(code int) (exit *histories.Exit, cause string) {
 	cause, _ = checkers.CauseOf(tail)
 	return &histories.Exit{Code: code, Tail: tail[first:min(len(tail), first+shown)]}, cause
 }
+
+// heapAddress matches a pointer in a log line.
+var heapAddress = regexp.MustCompile(`\b0x[0-9a-f]{9,12}\b`)
+
+// withoutAddresses removes what would give a seed another history each time, because Go places its heap at random. The
+// log of the node keeps the addresses.
+func withoutAddresses(line string) string { return heapAddress.ReplaceAllString(line, "0x…") }
 
 func (n *node) lastLines() []string {
 	defer hooks.Leave().Enter()

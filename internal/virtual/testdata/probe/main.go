@@ -110,7 +110,7 @@ func misbehave() {
 		_, _ = compare.SetAction(syscall.SIGTERM, 0)
 		want(syscall.Kill(os.Getpid(), syscall.SIGTERM), nil)
 	case "address": // Go places its heap at random
-		log.Fatalf("stopped at %p", new(int))
+		log.Fatalf("stopped at %#p", new(int))
 	case "fatal":
 		mu.Unlock()
 	case "child":
