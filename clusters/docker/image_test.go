@@ -57,10 +57,10 @@ func TestAMissingDefaultImageIsBuilt(t *testing.T) {
 		"present":           {engine: fakeEngine{has: nodeImage, arch: "amd64"}},
 		"missing":           {did: `pull, build {"BASE":"debian:`, said: "Downloading 1MB/30MB"},
 		"another processor": {engine: fakeEngine{has: nodeImage, arch: "arm64"}, did: "pull, build"},
-		"base present":      {engine: fakeEngine{has: bootstrapBase}, did: `build {"BASE":"capsize-base:`, said: "built "},
+		"base present":      {engine: fakeEngine{has: bootstrapBase, arch: "amd64"}, did: `build {"BASE":"capsize-base:`, said: "built "},
 		"no registry":       {engine: fakeEngine{pullFails: true}, path: tools, did: "import debian, build", said: "I: installing"},
 		"no mmdebstrap":     {engine: fakeEngine{pullFails: true}, fail: "no such host; get that image"},
-		"a failed step":     {engine: fakeEngine{has: pulledBase, broken: true}, fail: "E: no package procps"},
+		"a failed step":     {engine: fakeEngine{has: pulledBase, arch: "amd64", broken: true}, fail: "E: no package procps"},
 		"another image":     {image: "mine:1", fail: "no image mine:1; pull or build it"},
 	} {
 		t.Run(name, func(t *testing.T) {
