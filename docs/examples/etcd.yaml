@@ -147,4 +147,4 @@ maintenance:
 releases: # --upgrade-to next
   next: {files: [{from: etcd-next, to: etcd}]}
 leader-line: 'became leader at term (\d+)'
-expected-errors: 'etcdserver: |raft: stopped|raft proposal dropped'
+expected-errors: 'etcdserver: |raft: stopped|raft proposal dropped|the client connection is closing'
