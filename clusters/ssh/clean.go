@@ -123,7 +123,8 @@ func (h *host) clean(ctx context.Context, root string, force bool) (Cleaned, err
 			continue
 		}
 		name := found.dir + " on " + h.machine.Address
-		if h.machine.Port != 22 && h.arrival() != h.reached { // forwarded ports share an address
+		isForwarded := h.machine.Port != 22 && h.arrival() != h.reached // such ports share an address
+		if isForwarded || h.machine.hasAlias() {
 			name = found.dir + " on " + h.machine.title()
 		}
 		if reason := found.inUse(); reason != "" && !force {

@@ -46,11 +46,13 @@ func (m Machine) endpoint() string {
 
 // title names the machine in messages: by the user's alias, if it has one, and by its endpoint.
 func (m Machine) title() string {
-	if m.alias == "" || strings.EqualFold(m.alias, m.Address) {
+	if !m.hasAlias() {
 		return m.endpoint()
 	}
 	return m.alias + " at " + m.endpoint()
 }
+
+func (m Machine) hasAlias() bool { return m.alias != "" && !strings.EqualFold(m.alias, m.Address) }
 
 // route identifies the machine: the same private address may exist behind two jump hosts.
 func (m Machine) route() string {
