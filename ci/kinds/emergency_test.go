@@ -73,7 +73,7 @@ var emergencies = []struct {
 }
 
 func TestEmergenciesOfRealProcesses(t *testing.T) {
-	testenv.Slow(t)
+	testenv.Nightly(t)
 	runEmergencies(t, buildPrimary(t), "local")
 }
 
