@@ -13,6 +13,8 @@ ports:
 one-address: true
 data: data
 max-value-size: 700000 # a request has at most 1.5 MiB, and a cas has two values
+vary:
+  snapshot-count: [10000, 1000, 100, 10]
 start:
   - "{{.Dir}}/etcd"
   - --name={{.Node}}
@@ -23,6 +25,7 @@ start:
   - --initial-advertise-peer-urls=http://{{.Listen "peer"}}
   - --initial-cluster={{range $i, $_ := .Members}}{{if $i}},{{end}}{{.Node}}=http://{{.Listen "peer"}}{{end}}
   - --initial-cluster-state={{if .Joins}}existing{{else}}new{{end}}
+  - --snapshot-count={{.Setting "snapshot-count"}}
   - --logger=zap
   - --log-outputs=stderr
   - '{{if .Survivor}}--force-new-cluster{{end}}'

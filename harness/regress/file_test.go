@@ -4,6 +4,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/capsize-raft/capsize/internal/base/testenv"
@@ -30,6 +31,10 @@ func TestTheSystemFileOfEtcdFindsWhatItsAdapterFinds(t *testing.T) {
 				c.Plan.UpgradeTo = "next"
 			}
 			c.Plan.System, c.Plan.SystemFile, c.Plan.SystemVersion = "command", "../../docs/examples/etcd.yaml", ""
+			for _, argument := range c.Plan.NodeArgs { // a file has settings instead
+				c.Plan.Settings = append(c.Plan.Settings, strings.TrimPrefix(argument, "--"))
+			}
+			c.Plan.NodeArgs = nil
 			found, err := c.Hunt(t.Context(), t.TempDir(), io.Discard)
 			if err != nil || !found.Detected {
 				t.Errorf("%+v, %v", found, err)
