@@ -64,6 +64,7 @@ func TestTheOtherBuiltInSystemsRepeatTheirSeeds(t *testing.T) {
 		t.Run(system, func(t *testing.T) {
 			plan := builtInPlan(t, system)
 			plan.Groups = groups
+			plan.TimeLimit = 30 * time.Second // NATS elects slowly, and needs that long for enough operations
 			runTwice(t, plan)
 		})
 	}
