@@ -40,6 +40,9 @@ func calibratedWith(t *testing.T, plan harness.Plan, durable bool) *search {
 			abilities = append(abilities, faultspec.Ability{Name: name, How: "somehow"})
 		}
 	}
+	if plan.Seed == 0 {
+		plan.Seed = 1 // with a random one, a few dozen tests sometimes lack a fault
+	}
 	s := newSearch(Options{Plan: plan, Budget: time.Hour, Parallel: 1})
 	s.described = harness.Description{Survey: schedule.Survey{"n1": abilities}, Durable: durable}
 	s.started = time.Now()
