@@ -21,12 +21,12 @@ func putEarlierCrashFirst(results []checkers.Result, run *checkers.Run) {
 		return
 	}
 	wall := evidence.NewWallClock(run.Started, run.History, results)
-	crash := results[at]
-	if failureOf(&crash, wall).to >= noticedAt(first, wall) {
+	exit := results[at]
+	if failureOf(&exit, wall).to >= noticedAt(first, wall) {
 		return
 	}
 	copy(results[1:], results[:at])
-	results[0] = crash
+	results[0] = exit
 }
 
 // noticedAt returns when a violation became visible, or 0 if it may have been at any time.

@@ -11,6 +11,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/checkers/invariants"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/known"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
@@ -21,15 +22,32 @@ import (
 type failure struct {
 	kind, name string
 	place      string        // follows the name: " on n1"
-	node       string        // that the place names; empty: none, or several
+	nodes      []string      // of which one has failed; none: unknown
 	from, to   time.Duration // to is 0 if the time is unknown
 }
 
 func (f failure) on(node string, from, to time.Duration) failure {
-	f.node = node
 	f.from, f.to = from, to
 	if node != "" {
+		f.nodes = []string{node}
 		f.place = " on " + node
+	}
+	return f
+}
+
+// onOneOf places a failure at operations of which one has a wrong answer. More than two nodes would tell nothing.
+func (f failure) onOneOf(suspects []histories.Operation, noticed time.Duration) failure {
+	f.from = suspects[0].Call
+	f.to = min(suspects[0].Return, noticed)
+	for _, op := range suspects {
+		f.from = min(f.from, op.Call)
+	}
+	switch nodes := evidence.NodesOf(suspects); {
+	case len(nodes) == 1 || len(nodes) == 2:
+		f.nodes = nodes
+		f.place = " on " + strings.Join(nodes, " or ")
+	case words.IsPlain(suspects[0].Key):
+		f.place = " of key " + suspects[0].Key
 	}
 	return f
 }
@@ -72,7 +90,7 @@ func nodesFailure(result *checkers.Result, wall *evidence.WallClock) failure {
 	case *checkers.ExitsEvidence:
 		for _, end := range e.Ends {
 			if end.Excused == "" {
-				return failure{kind: "crash", name: "Unexpected exit"}.on(end.Node, end.Time, end.Time)
+				return failure{kind: known.Crash, name: "Unexpected exit"}.on(end.Node, end.Time, end.Time)
 			}
 		}
 	case *checkers.LogsEvidence:
@@ -146,7 +164,7 @@ var anomalyTitles = map[string]string{
 
 // operationsFailure describes a conflict between operations.
 func operationsFailure(v checkers.Violation) failure {
-	op, known := evidence.Subject(v)
+	suspects := evidence.Suspects(v)
 	f := failure{kind: slug(cmp.Or(string(v.Anomaly), v.Kind, "not linearizable"))}
 	f.name = cmp.Or(anomalyTitles[f.kind], words.Capitalized(strings.ReplaceAll(f.kind, "-", " ")))
 	phenomenon := strings.TrimSuffix(strings.TrimSuffix(v.Kind, "-realtime"), "-process")
@@ -156,33 +174,40 @@ func operationsFailure(v checkers.Violation) failure {
 		f.kind = slug(phenomenon)
 		f.name = words.Capitalized(common) + " (" + v.Kind + ")"
 	case v.Anomaly == "" && v.Kind == "":
-		f.name = "Non-linearizable " + cmp.Or(strings.Replace(op.F, "cas", "compare-and-swap", 1), "history")
+		f.name = "Non-linearizable " + commonOperation(suspects)
 	case (f.kind == "lost-element" || f.kind == "lost-elements") && len(v.Core) > 0:
 		f.kind = "lost-element"
-		op = v.Core[0] // where it was added, not where it was missed
-		known = true
+		suspects = v.Core[:1] // where it was added, not where it was missed
 	}
-	if !known {
+	switch {
+	case len(suspects) == 0:
 		return f.on("", v.At, v.At)
-	}
-	preposition := " of key "
-	if v.Anomaly == checkers.AppliedTwice { // every node applies it, at an unknown time
-		op = histories.Operation{Key: op.Key}
-		preposition = " to key "
-	}
-	f = f.on(op.Node, op.Call, min(op.Return, v.At))
-	if op.Node == "" && words.IsPlain(op.Key) {
-		f.place = preposition + op.Key
+	case v.Anomaly != checkers.AppliedTwice:
+		return f.onOneOf(suspects, v.At)
+	case words.IsPlain(suspects[0].Key): // every node applies it, at an unknown time
+		f.place = " to key " + suspects[0].Key
 	}
 	return f
 }
 
-// circumstance names the fault that matters most to a failure: one on its node, which was active or had just ended, or
-// else one that was active elsewhere.
+// commonOperation returns the name that all operations have, or else "history".
+func commonOperation(operations []histories.Operation) string {
+	differs := func(op histories.Operation) bool { return op.F == "" || op.F != operations[0].F }
+	if len(operations) == 0 || slices.ContainsFunc(operations, differs) {
+		return "history"
+	}
+	return strings.Replace(operations[0].F, "cas", "compare-and-swap", 1)
+}
+
+// circumstance names the fault that matters most to a failure: the one from which a crashed node had not recovered, one
+// on its node, which was active or had just ended, or else one that was active elsewhere.
 func circumstance(r *checkers.Run, f failure) string {
 	const recently = 5 * time.Second
 	if f.to <= 0 {
 		return ""
+	}
+	if stop := failedStart(r, f); stop != "" {
+		return stop
 	}
 	var recent, elsewhere string
 	for _, fault := range slices.Backward(evidence.Faults(r.History)) {
@@ -192,20 +217,18 @@ func circumstance(r *checkers.Run, f failure) string {
 		}
 		state := stateUnder(r, &fault)
 		active := end >= f.from
-		own := slices.Contains(fault.Nodes, f.node)
-		if len(fault.Cut) > 0 {
-			own = evidence.Isolates(fault.Cut, r.Nodes, f.node)
-		}
+		it, its := f.targetOf(r, &fault)
+		own := it != ""
 		switch {
 		case own && state == "down": // the node has answered, so it was running again
-			recent = cmp.Or(recent, " after its restart")
+			recent = cmp.Or(recent, " after "+its+" restart")
 		case own && state != "" && (!active || state == "paused"):
-			recent = cmp.Or(recent, " after it was "+state)
+			recent = cmp.Or(recent, " after "+it+" was "+state)
 		case own && state != "":
-			return " while it was " + state
+			return " while " + it + " was " + state
 		case !active:
 		case own:
-			recent = cmp.Or(recent, " under its "+fault.Name+" fault")
+			recent = cmp.Or(recent, " under "+its+" "+fault.Name+" fault")
 		case state == "partitioned":
 			elsewhere = cmp.Or(elsewhere, " during a partition")
 		case state != "" && len(fault.Nodes) == 1:
@@ -215,6 +238,39 @@ func circumstance(r *checkers.Run, f failure) string {
 		}
 	}
 	return cmp.Or(recent, elsewhere)
+}
+
+// failedStart names the fault after which the node of a crash did not serve again; "" if there is none.
+func failedStart(r *checkers.Run, f failure) string {
+	if f.kind != known.Crash || len(f.nodes) != 1 {
+		return ""
+	}
+	switch stop := evidence.StoppedBy(r.History, r.Faults, f.nodes[0], f.to); {
+	case stop == nil:
+		return ""
+	case evidence.IsPowerFailure(stop):
+		return " after a power failure"
+	case evidence.Damages(stop) || r.Faults.Of(stop.Name).Process != histories.ProcessEnded:
+		return " after its " + histories.FaultTitle(stop.Name) + " fault"
+	}
+	return " after its restart"
+}
+
+// targetOf returns the words by which a title refers to the node of a failure that a fault acts on; "" for none.
+func (f failure) targetOf(r *checkers.Run, fault *evidence.Fault) (it, its string) {
+	targets := lists.Filter(f.nodes, func(node string) bool {
+		if len(fault.Cut) > 0 {
+			return evidence.Isolates(fault.Cut, r.Nodes, node)
+		}
+		return slices.Contains(fault.Nodes, node)
+	})
+	switch {
+	case len(targets) != 1:
+		return "", ""
+	case len(f.nodes) == 1:
+		return "it", "its"
+	}
+	return targets[0], targets[0] + "'s"
 }
 
 // stateUnder returns what a fault makes of its nodes; "" if no word says it.

@@ -1,6 +1,7 @@
 package verdict
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -8,6 +9,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/checkers/invariants"
+	"github.com/capsize-raft/capsize/checkers/linearizability"
 	"github.com/capsize-raft/capsize/histories"
 )
 
@@ -77,6 +79,116 @@ func TestTitlesNameTheAnomalyAndItsPlace(t *testing.T) {
 	for _, i := range invariants.All() {
 		if invariantTitles[i] == "" {
 			t.Errorf("%s has no title", i)
+		}
+	}
+}
+
+// request returns the events of a successful operation on a register, between two seconds.
+func request(process int, node, f string, value int64, from, to time.Duration) []histories.Event {
+	call := histories.Event{Time: from * time.Second, Process: process, Type: histories.Invoke, F: f, Key: "k", Node: node}
+	answer := call
+	answer.Time = to * time.Second
+	answer.Type = histories.OK
+	answer.Value = histories.Int(value)
+	if f == "write" {
+		call.Value = answer.Value
+	}
+	return []histories.Event{call, answer}
+}
+
+func runWith(history []histories.Event) *checkers.Run {
+	ends := histories.FaultEffect{Process: histories.ProcessEnded}
+	return &checkers.Run{Nodes: []string{"n1", "n2", "n3"}, History: history, Faults: histories.FaultEffects{
+		"pause": {Process: histories.ProcessPaused}, "kill": ends, "kill-at": ends, "power-failure": ends,
+	}}
+}
+
+func titleOfHistory(t *testing.T, parts ...[]histories.Event) string {
+	t.Helper()
+	history := slices.Concat(parts...)
+	slices.SortStableFunc(history, func(a, b histories.Event) int { return int(a.Time - b.Time) })
+	for i := range history {
+		history[i].Index = i
+		if history[i].Fault != nil {
+			history[i].Process = histories.Nemesis
+			history[i].Type = histories.Info
+		}
+	}
+	run := runWith(history)
+	register := &linearizability.Checker{Object: linearizability.Register}
+	title, _ := TitleOf("invalid", checkers.JudgeAll(t.Context(), run, []checkers.Checker{register}), run)
+	return title
+}
+
+func TestATitleNamesOneNodeOnlyIfTheProofSinglesItOut(t *testing.T) {
+	paused := withFault(histories.Fault{Name: "pause", Nodes: []string{"n1"}}, 2, 7)
+	second := request(1, "n2", "write", 2, 4, 5)
+	stale, fresh := request(2, "n1", "read", 1, 6, 8), request(3, "n2", "read", 2, 9, 10)
+	for want, first := range map[string][]histories.Event{
+		"Stale read on n1 after it was paused":       request(0, "n1", "write", 1, 0, 1),
+		"Stale read on n1 or n2 after n1 was paused": request(0, "n1", "write", 1, 1, 7), // so it may be the later one
+	} {
+		if got := titleOfHistory(t, paused, first, second, stale, fresh); got != want {
+			t.Errorf("%q, want %q", got, want)
+		}
+	}
+	// The read on n2 only shows that the second write had taken effect.
+	got := titleOfHistory(t, request(0, "n1", "write", 1, 0, 1), request(1, "n2", "write", 2, 2, 9),
+		request(2, "n2", "read", 2, 3, 4), request(3, "n1", "read", 1, 5, 6))
+	if got != "Stale read on n1" {
+		t.Errorf("a read that follows a read of the newer value: %q", got)
+	}
+}
+
+func TestConflictsWithoutACulpritNameAllTheirNodesOrNone(t *testing.T) {
+	conflict := func(v checkers.Violation, f string, nodes ...string) checkers.Violation {
+		v.Key = "k"
+		for i, node := range nodes {
+			v.At = time.Duration(i + 1)
+			v.Core = append(v.Core, histories.Operation{F: f, Key: "k", Node: node, Type: histories.OK, Return: v.At, Revision: 1})
+		}
+		return v
+	}
+	cycle := checkers.Violation{Kind: "G2-item", Order: make([]checkers.Precedence, 2)}
+	for want, v := range map[string]checkers.Violation{
+		"Wrong revision on n1 or n3":       conflict(checkers.Violation{Anomaly: checkers.WrongRevision}, "write", "n3", "n1"),
+		"Write skew (G2-item) on n1 or n2": conflict(cycle, "txn", "n1", "n2"),
+		"Non-linearizable read of key k":   conflict(checkers.Violation{}, "read", "n1", "n2", "n3"),
+		"Non-linearizable read on n2":      conflict(checkers.Violation{}, "read", "n2", "n2"),
+		"Missing element on n2":            conflict(checkers.Violation{Anomaly: checkers.MissingElement}, "read", "n1", "n2"),
+	} {
+		results := []checkers.Result{{Verdict: checkers.Invalid, Evidence: &checkers.FindingsEvidence{Violations: []checkers.Violation{v}}}}
+		if got, _ := TitleOf("invalid", results, new(checkers.Run)); got != want {
+			t.Errorf("%q, want %q", got, want)
+		}
+	}
+}
+
+func TestAFailedStartBelongsToTheFaultThatStoppedTheNode(t *testing.T) {
+	on := func(id int, name, node string, from, to time.Duration) []histories.Event {
+		return withFault(histories.Fault{ID: id, Name: name, Nodes: []string{node}, MayEnd: name == "disk"}, from, to)
+	}
+	power, packet := on(1, "power-failure", "n1", 1, 2), on(3, "packet", "n2", 8, 30)
+	missed := on(1, "kill-at", "n1", 1, 2)
+	missed[0].Fault.Phase = histories.Inject
+	missed[1].Fault.Phase = histories.Missed
+	for name, c := range map[string]struct {
+		history []histories.Event
+		when    string
+	}{
+		"a late start":             {slices.Concat(power, packet), "after a power failure"},
+		"under another own fault":  {slices.Concat(power, on(3, "packet", "n1", 8, 30)), "after a power failure"},
+		"killed again while down":  {slices.Concat(power, on(2, "kill", "n1", 3, 4), packet), "after a power failure"},
+		"a torn write":             {slices.Concat(on(1, "disk", "n1", 1, 2), packet), "after its disk fault"},
+		"a kill":                   {slices.Concat(on(1, "kill", "n1", 1, 2), packet), "after its restart"},
+		"it has served since":      {slices.Concat(power, request(0, "n1", "read", 1, 3, 4), packet), "during the fault packet"},
+		"another node lost power":  {slices.Concat(on(1, "power-failure", "n3", 1, 2), packet), "during the fault packet"},
+		"the fault did not happen": {slices.Concat(missed, packet), "during the fault packet"},
+	} {
+		exit := &checkers.ExitsEvidence{Ends: []checkers.ProcessEnd{{Node: "n1", Time: 10 * time.Second}}}
+		results := []checkers.Result{{Verdict: checkers.Invalid, Evidence: exit}}
+		if got, _ := TitleOf("invalid", results, runWith(c.history)); got != "Unexpected exit on n1 "+c.when {
+			t.Errorf("%s: %q", name, got)
 		}
 	}
 }
