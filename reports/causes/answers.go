@@ -1,9 +1,11 @@
 package causes
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
@@ -145,8 +147,20 @@ func (r *Run) staleRead() (op histories.Operation, is bool) {
 // deposedLeader: a node answered a read although it was cut off, or although a later term had another leader. Raft
 // allows the two leaders, not the answer.
 func (r *Run) deposedLeader() Cause {
-	op, stale := r.staleRead()
-	if !stale || op.F != "read" && !op.Refused {
+	if _, stale := r.staleRead(); !stale {
+		return Cause{}
+	}
+	for _, op := range evidence.Suspects(r.Violations[0]) {
+		if c := r.unconfirmedRead(op); c.Text != "" {
+			return c
+		}
+	}
+	return Cause{}
+}
+
+// unconfirmedRead returns the reason why no majority can have confirmed a read, if there is one.
+func (r *Run) unconfirmedRead(op histories.Operation) Cause {
+	if op.F != "read" && !op.Refused {
 		return Cause{}
 	}
 	c := Cause{At: op.Return}.in(part("whether a node confirms a read with a majority before it answers", reads))
@@ -173,8 +187,9 @@ func (r *Run) oldValue() Cause {
 	if !stale || r.retried() || !r.tracesAreCorrect() && !r.catchesUp(op) && !r.calm() {
 		return Cause{}
 	}
+	nodes := strings.Join(evidence.NodesOf(evidence.Suspects(r.Violations[0])), " or ")
 	return Cause{
-		Text:      checkers.NodeOf(op) + " answered before it had applied a write that another client had seen complete.",
+		Text:      cmp.Or(nodes, checkers.NodeOf(op)) + " answered before it had applied a write that another client had seen complete.",
 		Certainty: "likely: nothing suggests that the write was lost", At: op.Return,
 	}.in(part("whether a read waits until its node has applied every acknowledged write, and whether a write is "+
 		"acknowledged before its commit", reads, server))
@@ -276,7 +291,11 @@ func (r *Run) oneNode() Cause {
 	var last histories.Operation
 	for _, v := range r.Violations {
 		last, _ = evidence.Subject(v)
-		keys[v.Key], nodes[last.Node] = true, true
+		keys[v.Key] = true
+		nodes[last.Node] = true
+		for _, op := range evidence.Suspects(v) {
+			nodes[op.Node] = true
+		}
 	}
 	e, _ := violated[*checkers.FindingsEvidence](r)
 	if len(keys) < fewest || len(nodes) > 1 || last.Node == "" || e != nil && e.More > 0 ||

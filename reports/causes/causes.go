@@ -13,6 +13,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/checkers/invariants"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/known"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 )
@@ -70,7 +71,7 @@ type Run struct {
 // Likely returns the likely cause.
 func (r *Run) Likely() Cause {
 	first := r.firstFinding()
-	late := len(r.Violations) > 0 && first.At != Untimed && first.At > r.Violations[0].At
+	late := first.At != Untimed && first.At > r.noticed()
 	if first.Text != "" && !late && !r.isSymptomOfLoss(first) {
 		return first
 	}
@@ -93,6 +94,39 @@ func (r *Run) Likely() Cause {
 		}
 	}
 	return Cause{}
+}
+
+// noticed returns when the clients or the final states first showed a violation, or Untimed.
+func (r *Run) noticed() time.Duration {
+	at := Untimed
+	if len(r.Violations) > 0 {
+		at = r.Violations[0].At
+	}
+	if e, _ := violated[*checkers.ServingEvidence](r); e != nil && len(e.Silent) > 0 {
+		at = min(at, e.Silent[0].To)
+	}
+	if e, _ := violated[*checkers.AgreementEvidence](r); e != nil && len(e.States) > 0 {
+		at = min(at, e.States[0].Time)
+	}
+	return at
+}
+
+// isUnrelated reports whether an exit explains nothing, because it came after the violation. It still does if the node
+// complains of entries that are lost or replaced, which may have happened much earlier.
+func (r *Run) isUnrelated(end checkers.ProcessEnd) bool {
+	text := r.exit(end).Text
+	return end.Time > r.noticed() && !missingEntries.MatchString(text) && !replacedEntry.MatchString(text)
+}
+
+// isOfLaterExit reports whether a line of a log is the crash of a node whose first exit came after the violation.
+func (r *Run) isOfLaterExit(line checkers.LogLine) bool {
+	e, _ := violated[*checkers.ExitsEvidence](r)
+	if e == nil || !known.IsCrash(strings.ReplaceAll(line.Kind, " ", "-")) {
+		return false
+	}
+	isUnexpected := func(end checkers.ProcessEnd) bool { return end.Node == line.Node && end.Excused == "" }
+	at := slices.IndexFunc(e.Ends, isUnexpected)
+	return at >= 0 && e.Ends[at].Time > r.noticed()
 }
 
 // in returns the cause with its place.
@@ -141,17 +175,17 @@ func (r *Run) findings(result checkers.Result) (found []Cause) {
 		}
 	case *checkers.ExitsEvidence:
 		for _, end := range e.Ends {
-			if end.Excused == "" {
+			if end.Excused == "" && !r.isUnrelated(end) {
 				found = append(found, r.exit(end))
 			}
 		}
 	case *checkers.Table:
-		if p, known := checkerPlaces[result.Checker]; known {
+		if p, hasPlace := checkerPlaces[result.Checker]; hasPlace {
 			found = append(found, Cause{Text: result.Summary, Certainty: "proven by the nodes' own records", At: Untimed}.in(p))
 		}
 	case *checkers.LogsEvidence:
 		for _, line := range e.Found {
-			if line.Excused == "" {
+			if line.Excused == "" && !r.isOfLaterExit(line) {
 				found = append(found, Cause{
 					Text: line.Node + " logged: " + line.Text, Certainty: "likely: a correct node logs no such line", At: Untimed,
 				})
@@ -194,7 +228,7 @@ func (r *Run) exit(end checkers.ProcessEnd) Cause {
 	return Cause{
 		Text: "at " + checkers.Clock(end.Time) + " " + text, At: end.Time,
 		Certainty: "likely: the first exit that no fault explains",
-	}.in(r.placeOfExit(text))
+	}.in(r.placeOfExit(end, text))
 }
 
 // violated returns the evidence of a type, and its checker, if the checker's verdict is invalid.

@@ -47,7 +47,7 @@ func TestTheLikelyCause(t *testing.T) {
 	}{
 		"nothing":                   {},
 		"an exit":                   {Run{Results: exit(3, ""), Violations: stale("n1")}, "n2: exit status 2; its log has: panic: no entry", "likely"},
-		"an exit after the symptom": {Run{Results: exit(11, ""), Violations: stale("n1")}, "exit status 2", "possible"},
+		"an exit after the symptom": {Run{Results: exit(11, ""), Violations: stale("n1")}, "", ""},
 		"an exit under a fault":     {Run{Results: exit(3, "a fault")}, "", ""},
 		"a data race":               {Run{Results: invalid(&checkers.LogsEvidence{Found: []checkers.LogLine{{Node: "n1", Text: "DATA RACE"}}})}, "n1 logged: DATA RACE", "likely"},
 		"two leaders of a term before an exit": {Run{
@@ -161,6 +161,97 @@ func TestExitsAndStallsNameALayerOnlyIfTheirEvidenceDoes(t *testing.T) {
 	} {
 		if got := c.run.Likely(); got.Text == "" || got.Layers != c.want {
 			t.Errorf("%s: %+v", name, got)
+		}
+	}
+}
+
+func TestAnExitAfterTheViolationIsItsCauseOnlyIfItShowsLostEntries(t *testing.T) {
+	run := func(second time.Duration, line, kind string) *Run {
+		return &Run{
+			Violations: stale("n2"), History: []histories.Event{status(0, "n1", "leader", 2)},
+			Results: slices.Concat(
+				invalid(&checkers.ExitsEvidence{Ends: []checkers.ProcessEnd{{Node: "n3", Time: second * time.Second, Text: line}}}),
+				invalid(&checkers.LogsEvidence{Found: []checkers.LogLine{{Node: "n3", Kind: kind, Text: line}}})),
+		}
+	}
+	noService := run(11, "panic: nil map", "panic")
+	noService.Violations = nil
+	noService.Results = append(noService.Results, invalid(&checkers.ServingEvidence{
+		Silent: []checkers.Silence{{From: time.Second, To: 9 * time.Second, Quorum: []string{"n1"}}},
+	})...)
+	for name, c := range map[string]struct {
+		run  *Run
+		text string
+	}{
+		"before":                 {run(9, "panic: nil map", "panic"), "n3: panic: nil map"},
+		"after":                  {run(11, "panic: nil map", "panic"), "n2 answered before it had applied"},
+		"after a stall":          {noService, "n1 was the leader, but nodes did not serve"},
+		"after, of lost entries": {run(11, "panic: tocommit(9) is out of range", "panic"), "n3: panic: tocommit"},
+		"a race of unknown time": {run(11, "WARNING: DATA RACE", "data race"), "n3 logged: WARNING"},
+	} {
+		if got := c.run.Likely(); !strings.Contains(got.Text, c.text) {
+			t.Errorf("%s: %+v", name, got)
+		}
+	}
+}
+
+func TestTheAdviceForAFallingTermSpeaksOfStartsOnlyAfterARestart(t *testing.T) {
+	high, low := status(2, "n1", "follower", 5), status(9, "n1", "follower", 3)
+	healed := func(second time.Duration) histories.Event {
+		return histories.Event{Time: second * time.Second, Fault: &histories.Fault{Name: "kill", Phase: histories.Healed}}
+	}
+	polled := invariants.Violation{Node: "n1", At: 9 * time.Second}
+	traced := func(incarnation uint64) invariants.Violation {
+		return invariants.Violation{Events: []invariants.Event{{Incarnation: incarnation}, {Incarnation: 1}}}
+	}
+	type events = []histories.Event
+	for name, c := range map[string]struct {
+		violation invariants.Violation
+		history   events
+		restarted bool
+	}{
+		"no fault":                  {polled, events{high, low}, false},
+		"a pause":                   {polled, events{high, fault(3, "pause", "", "n1"), low}, false},
+		"power failure of another":  {polled, events{high, fault(3, "power-failure", "", "n2"), low}, false},
+		"a kill before both terms":  {polled, events{fault(0, "kill", "", "n1"), healed(1), high, low}, false},
+		"a kill between them":       {polled, events{high, fault(3, "kill", "", "n1"), healed(4), low}, true},
+		"a fault that still kills":  {polled, events{fault(0, "kill", "", "n1"), high, low}, true},
+		"an exit between them":      {polled, events{high, {Time: 3 * time.Second, Node: "n1", F: histories.Exited}, low}, true},
+		"traces of one incarnation": {traced(1), nil, false},
+		"traces of two":             {traced(2), nil, true},
+	} {
+		c.violation.Invariant = invariants.TermMonotone
+		r := missed(c.history...)
+		r.Violations = nil
+		r.Results = invalid(&checkers.InvariantsEvidence{Report: invariants.Report{Violations: []invariants.Violation{c.violation}}})
+		advice := r.Likely().Advice()
+		if strings.Contains(advice, "stored") != c.restarted || strings.Contains(advice, "running node") == c.restarted {
+			t.Errorf("%s: %s", name, advice)
+		}
+	}
+}
+
+func TestAnExitAtTheStartAfterAPowerFailurePointsToStorage(t *testing.T) {
+	for name, want := range map[string]string{"power-failure": storage, "kill": ""} {
+		r := missed(fault(3, name, "", "n1"))
+		r.Results = invalid(&checkers.ExitsEvidence{Ends: []checkers.ProcessEnd{{Node: "n1", Time: 4 * time.Second, Text: "EOF"}}})
+		if got := r.Likely(); got.Text == "" || got.Layers[0] != want {
+			t.Errorf("%s: %+v", name, got)
+		}
+	}
+}
+
+// The read on n2 completes the violation, but the earlier one on n1 may be the stale one.
+func TestADeposedLeaderIsBlamedAlthoughAnotherReadCompletesTheViolation(t *testing.T) {
+	for dependsOnIt, text := range map[bool]string{true: "n1 answered as the leader of term 2", false: ""} {
+		r := missed(status(1, "n1", "leader", 2), status(2, "n2", "leader", 3))
+		v := &r.Violations[0]
+		v.Core[0] = histories.Operation{F: "read", Node: "n1", Type: histories.OK, Call: 4 * time.Second, Return: 5 * time.Second}
+		if dependsOnIt {
+			v.Order = []checkers.Precedence{{To: 0, Kind: checkers.ByRealTime}}
+		}
+		if got := r.Likely(); !strings.Contains(got.Text, text) || text == "" && got.Text != "" {
+			t.Errorf("%t: %+v", dependsOnIt, got)
 		}
 	}
 }

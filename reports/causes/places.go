@@ -5,7 +5,9 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/checkers/invariants"
+	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lazy"
+	"github.com/capsize-raft/capsize/internal/run/evidence"
 )
 
 // place is the part of an implementation that keeps an invariant.
@@ -45,6 +47,10 @@ var checkerPlaces = map[string]place{
 
 // placeOf refines the place of an invariant by the events that violate it.
 func (r *Run) placeOf(v invariants.Violation) place {
+	if r.fellWhileRunning(v) {
+		return part("where a running node sets its term, which no old message may lower, and which term it reports",
+			consensus)
+	}
 	p := places[v.Invariant]
 	var revealing, other invariants.Event
 	if n := len(v.Events); n > 0 {
@@ -81,6 +87,34 @@ func (r *Run) placeOf(v invariants.Violation) place {
 	return p
 }
 
+// fellWhileRunning reports whether a violation is a term that fell although its node did not restart meanwhile.
+func (r *Run) fellWhileRunning(v invariants.Violation) bool {
+	if v.Invariant != invariants.TermMonotone {
+		return false
+	}
+	if len(v.Events) > 0 {
+		lower, higher := v.Events[0], v.Events[len(v.Events)-1]
+		return lower.Kind != invariants.Boot && lower.Incarnation == higher.Incarnation
+	}
+	lower := r.nodesAt(v.At)[v.Node].Term
+	stopped := false             // since the node last reported a higher term
+	active := make(map[int]bool) // the faults that may stop it, by ID
+	for i := 0; i < len(r.History) && r.History[i].Time <= v.At; i++ {
+		switch e := &r.History[i]; {
+		case e.Fault != nil && e.Fault.Phase == histories.Healed:
+			delete(active, e.Fault.ID)
+		case e.Fault != nil && evidence.MayStop(e.Fault, r.Faults, v.Node):
+			active[e.Fault.ID] = true
+			stopped = true
+		case e.Node == v.Node && e.F == histories.Exited:
+			stopped = true
+		case e.Node == v.Node && e.Status != nil && e.Status.Up && e.Status.Term > lower:
+			stopped = len(active) > 0
+		}
+	}
+	return !stopped
+}
+
 // The errors of the reference node, etcd-raft and hashicorp/raft, and of the Rafts that are derived from them.
 var (
 	fileError      = lazy.Compile(`(?i)corrupt|checksum|\bcrc|no such file|does not exist|unexpected EOF|\bwal\b`)
@@ -91,9 +125,10 @@ var (
 	replacedEntry = lazy.Compile(`conflict with committed entry|is committed with term`)
 )
 
-// placeOfExit concludes a place from the error with which a node exited. Other failed assertions have none, because
-// they only reveal damage that any layer can have done.
-func (r *Run) placeOfExit(message string) place {
+// placeOfExit concludes a place from the error with which a node exited, and from the fault that had stopped it. Other
+// failed assertions have none, because they only reveal damage that any layer can have done.
+func (r *Run) placeOfExit(end checkers.ProcessEnd, message string) place {
+	stop := evidence.StoppedBy(r.History, r.Faults, end.Node, end.Time)
 	switch {
 	case missingEntries.MatchString(message):
 		return part("which entries a follower acknowledges, and whether it keeps them", storage, replication)
@@ -107,6 +142,8 @@ func (r *Run) placeOfExit(message string) place {
 		return part("what a snapshot contains, and how it is restored", snapshot, stateMachine)
 	case snapshotError.MatchString(message):
 		return part("what a snapshot contains, and how it is restored")
+	case stop != nil && evidence.Damages(stop):
+		return part("what is synced before a crash, and whether a start accepts a file that is empty or torn", storage)
 	}
 	return place{}
 }

@@ -95,7 +95,7 @@ func (r *Run) powerFailures(from, to time.Duration) (failures []histories.Event)
 		if e.Fault == nil || e.Fault.Phase != histories.Landed || e.Time < from || e.Time > to {
 			continue
 		}
-		if f := e.Fault; f.Name == "power-failure" || f.Name == "kill-at" && f.Params["lost"] != "none" {
+		if evidence.IsPowerFailure(e.Fault) {
 			failures = append(failures, *e)
 		}
 	}
@@ -148,7 +148,7 @@ func (r *Run) isSymptomOfLoss(finding Cause) bool {
 	at := slices.IndexFunc(r.Results, func(result checkers.Result) bool { return result.Checker == finding.Checker })
 	switch e := r.Results[at].Evidence.(type) {
 	case *checkers.InvariantsEvidence:
-		if len(e.Nodes) > 0 {
+		if len(e.Nodes) > 0 || slices.ContainsFunc(e.Report.Violations, r.fellWhileRunning) {
 			return false
 		}
 	case *checkers.LeadersEvidence:

@@ -19,6 +19,7 @@ func missed(history ...histories.Event) *Run {
 	}
 	return &Run{
 		Nodes: []string{"n1", "n2", "n3"}, Violations: violations, History: history,
+		Faults: histories.FaultEffects{"kill": {Process: histories.ProcessEnded}, "power-failure": {Process: histories.ProcessEnded}},
 		TimeOf: func(v invariants.Violation) time.Duration { return v.At },
 	}
 }
