@@ -57,7 +57,7 @@ Without --system, simulate --seeds seeds on all processors, and stop at the
 first that is invalid. The same seed gives the same history on every machine.
 Each seed draws the workload, the nodes, the load and the faults, except for
 those that you set. If that test is undecided, the seed runs the test with the
-defaults instead. With --json, write no files. See docs/simulate.md.
+defaults instead. See docs/simulate.md.
 
 A search writes its page to <runs>/explore/<time>/index.html.
 
@@ -223,18 +223,25 @@ func unlessInvalid(result *harness.SweepResult, err error) (*harness.SweepResult
 	return result, nil
 }
 
-// sweepJSON simulates many seeds, and prints a [harness.SweepResult].
+// sweepJSON simulates many seeds, prints a [harness.SweepResult], and writes their page.
 func sweepJSON(cmd *cobra.Command, s *harness.Sweep, workers *workerOptions, status *harness.Status) error {
-	s.Cover = workers.pod != nil // for the page of the whole search
+	s.Cover = true
+	began := time.Now()
 	result, err := runSweep(cmd, s, workers, cmd.ErrOrStderr(), func(harness.SweepResult) {})
 	if err != nil || result == nil {
 		return err
 	}
-	if !s.Cover {
-		result.Coverage = nil // the same seeds must give the same JSON, with any number of workers
-	}
 	result.Interrupted = cmd.Context().Err() != nil
 	*status = result.Status()
+	if workers.pod == nil { // a worker's coverage goes to the page of the whole search
+		spent := time.Since(began)
+		findings, unwritten := showFindings(cmd, io.Discard, workers, s, result.Findings)
+		if unwritten != nil { // a script needs only the JSON
+			fmt.Fprintln(cmd.ErrOrStderr(), "warning:", unwritten)
+		}
+		showPage(cmd, progressTo(cmd, cmd.ErrOrStderr()), s.Plan.Runs, searchOf(s, result, findings, began, spent))
+		result.Coverage = nil // the same seeds must give the same JSON, with any number of workers
+	}
 	return printJSON(cmd.OutOrStdout(), "the findings", result)
 }
 
@@ -266,22 +273,29 @@ func sweep(cmd *cobra.Command, s *harness.Sweep, workers *workerOptions, status 
 	spent := time.Since(began)
 	fmt.Fprintln(progressTo(cmd, out), describe(*result, spent))
 	fmt.Fprintf(out, "%s  %s\n", strings.ToUpper(status.String()), reports.Lines(result.Headline()))
-	findings, unwritten := showFindings(cmd, workers, s, result.Findings)
-	search := searchOf(s, result, findings, began, spent)
-	if err := saveSearch(s.Plan.Runs, search); err != nil { // the verdict stands without its page
-		fmt.Fprintln(cmd.ErrOrStderr(), "warning: the search has no page:", err)
-		return unwritten
-	}
+	findings, unwritten := showFindings(cmd, progressTo(cmd, out), workers, s, result.Findings)
 	fmt.Fprintln(progressTo(cmd, out))
-	fmt.Fprintln(out, "page:", search.Page())
-	addToJob(false, search.WriteAnnotations, search.WriteSummary)
+	search := searchOf(s, result, findings, began, spent)
+	if showPage(cmd, out, s.Plan.Runs, search) {
+		addToJob(false, search.WriteAnnotations, search.WriteSummary)
+	}
 	return unwritten
+}
+
+// showPage saves a sweep and prints the path of its page. An error is only a warning, because the verdict stands.
+func showPage(cmd *cobra.Command, out io.Writer, runs string, search *reports.Exploration) (saved bool) {
+	if err := saveSearch(runs, search); err != nil {
+		fmt.Fprintln(cmd.ErrOrStderr(), "warning: the search has no page:", err)
+		return false
+	}
+	fmt.Fprintln(out, "page:", search.Page())
+	return true
 }
 
 // showFindings prints the seeds that are not valid. It writes run directories for the first of them, and for the first
 // of each kind.
 func showFindings(
-	cmd *cobra.Command, workers *workerOptions, s *harness.Sweep, findings []harness.Finding,
+	cmd *cobra.Command, out io.Writer, workers *workerOptions, s *harness.Sweep, findings []harness.Finding,
 ) (saved []savedFinding, unwritten error) {
 	seen := make(map[harness.Status]int) // by status, so that undecided seeds leave a directory for a violation
 	kinds := make(map[string]bool)
@@ -291,10 +305,10 @@ func showFindings(
 		many := seen[f.Status] > maxDirectories && kinds[f.Kind]
 		kinds[f.Kind] = true
 		if !many || f.Status != harness.StatusUnknown || s.Collect { // the others are only counted
-			showFinding(progressTo(cmd, cmd.OutOrStdout()), f)
+			showFinding(out, f)
 		}
 		if !many && cmd.Context().Err() == nil && unwritten == nil { // after an error the findings are still listed
-			f.run, unwritten = saveSeed(cmd, s, f.Seed)
+			f.run, unwritten = saveSeed(cmd, out, s, f.Seed)
 		}
 		saved = append(saved, f)
 	}
@@ -317,9 +331,10 @@ func describe(r harness.SweepResult, took time.Duration) string {
 // repeatCommand returns the command that simulates one seed of a sweep.
 func repeatCommand(cmd *cobra.Command, workers *workerOptions, seed uint64) string {
 	repeat := fmt.Sprintf("%s simulate --seed %d", reports.Program(), seed)
+	ofSweep := append([]string{"seed", "seeds", "collect", "quiet", "json"}, workerKeys...)
 	cmd.Flags().Visit(func(flag *pflag.Flag) {
 		ofWorker := flag.Name == "runs" && workers.pod != nil
-		if !ofWorker && !slices.Contains(append([]string{"seed", "seeds", "collect", "quiet"}, workerKeys...), flag.Name) {
+		if !ofWorker && !slices.Contains(ofSweep, flag.Name) {
 			repeat += " --" + flag.Name + "=" + reports.ShellWord(flagText(flag))
 		}
 	})
@@ -335,7 +350,7 @@ func showFinding(out io.Writer, f savedFinding) {
 }
 
 // saveSeed simulates a seed again with a run directory, and prints the path of its report.
-func saveSeed(cmd *cobra.Command, s *harness.Sweep, seed uint64) (*reports.Run, error) {
+func saveSeed(cmd *cobra.Command, out io.Writer, s *harness.Sweep, seed uint64) (*reports.Run, error) {
 	simulation, err := s.Simulation(cmd.Context(), seed)
 	if err != nil {
 		return nil, fmt.Errorf("repeat seed %d: %w", seed, err)
@@ -344,7 +359,7 @@ func saveSeed(cmd *cobra.Command, s *harness.Sweep, seed uint64) (*reports.Run, 
 	if err != nil {
 		return nil, fmt.Errorf("save seed %d: %w", seed, err)
 	}
-	fmt.Fprintf(progressTo(cmd, cmd.OutOrStdout()), "  report: %s\n", harness.Directory(report.Dir).Report())
+	fmt.Fprintf(out, "  report: %s\n", harness.Directory(report.Dir).Report())
 	return report, nil
 }
 

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 	"os"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -42,7 +43,11 @@ func TestASweepPrintsTheCommandThatRepeatsAFinding(t *testing.T) {
 	if status, text := simulate(strings.Fields(repeat[1])...); status != harness.StatusInvalid {
 		t.Errorf("simulate %s: %s: %s", repeat[1], status, text)
 	}
-	status, text = simulate(append(strings.Fields(repeat[1]), "--json")...)
+	runs := t.TempDir()
+	status, text = simulate(append(strings.Fields(repeat[1]), "--json", "--runs", runs)...)
+	if pages, _ := filepath.Glob(filepath.Join(runs, "explore", "2*", "index.html")); len(pages) != 1 {
+		t.Errorf("simulate --json has the pages %q", pages)
+	}
 	var result harness.SweepResult
 	if err := json.Unmarshal([]byte(text), &result); err != nil || status != harness.StatusInvalid ||
 		result.Judged[status] != 1 || len(result.Findings) != 1 || result.Findings[0].Checker == "" {
