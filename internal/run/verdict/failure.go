@@ -182,6 +182,9 @@ func operationsFailure(v checkers.Violation) failure {
 	switch {
 	case len(suspects) == 0:
 		return f.on("", v.At, v.At)
+	case v.Anomaly == checkers.LostWrite: // at some time until a read missed it
+		f = f.onOneOf(suspects, v.At)
+		f.to = v.At
 	case v.Anomaly != checkers.AppliedTwice:
 		return f.onOneOf(suspects, v.At)
 	case words.IsPlain(suspects[0].Key): // every node applies it, at an unknown time
@@ -198,6 +201,8 @@ func commonOperation(operations []histories.Operation) string {
 	}
 	return strings.Replace(operations[0].F, "cas", "compare-and-swap", 1)
 }
+
+const afterPowerFailure = " after a power failure"
 
 // circumstance names the fault that matters most to a failure: the one from which a crashed node had not recovered, one
 // on its node, which was active or had just ended, or else one that was active elsewhere.
@@ -220,6 +225,8 @@ func circumstance(r *checkers.Run, f failure) string {
 		it, its := f.targetOf(r, &fault)
 		own := it != ""
 		switch {
+		case own && fault.Kind == "power-failure":
+			recent = cmp.Or(recent, afterPowerFailure)
 		case own && state == "down": // the node has answered, so it was running again
 			recent = cmp.Or(recent, " after "+its+" restart")
 		case own && state != "" && (!active || state == "paused"):
@@ -249,7 +256,7 @@ func failedStart(r *checkers.Run, f failure) string {
 	case stop == nil:
 		return ""
 	case evidence.IsPowerFailure(stop):
-		return " after a power failure"
+		return afterPowerFailure
 	case evidence.Damages(stop) || r.Faults.Of(stop.Name).Process != histories.ProcessEnded:
 		return " after its " + histories.FaultTitle(stop.Name) + " fault"
 	}

@@ -48,6 +48,8 @@ func TestTitlesNameTheAnomalyAndItsPlace(t *testing.T) {
 		{"Stale read", "stale-read", read(checkers.Violation{Anomaly: checkers.StaleRead}, strings.Repeat("n", 70)), nil},
 		{"A write was applied twice to key k", "applied-twice", read(checkers.Violation{Anomaly: checkers.AppliedTwice}, "n1"), withFault(kill("n1"), 5, 8)},
 		{"Lost write on n3", "lost-write", read(checkers.Violation{Anomaly: checkers.LostWrite, Subject: new(0)}, "n1"), nil},
+		{"Lost write on n3 after a power failure", "lost-write", read(checkers.Violation{Anomaly: checkers.LostWrite, Subject: new(0)}, "n1"),
+			withFault(histories.Fault{Name: "power-failure", Nodes: []string{"n3"}}, 2, 3)},
 		{"Non-linearizable read on n1", "not-linearizable", read(checkers.Violation{Explanation: "a stale read"}, "n1"), nil},
 		{"Wrong total on n1", "wrong-total", read(checkers.Violation{Kind: "wrong total"}, "n1"), nil},
 		{"Write skew (G2-item-realtime) on n1", "g2-item", read(checkers.Violation{Kind: "G2-item-realtime"}, "n1"), nil},
