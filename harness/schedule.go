@@ -10,6 +10,7 @@ import (
 	"github.com/capsize-raft/capsize/nemesis"
 	"github.com/capsize-raft/capsize/nemesis/agent"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
+	"github.com/capsize-raft/capsize/reports"
 )
 
 // faults returns the schedule that the plan asks for: the steps of a file, or random steps to generate.
@@ -187,7 +188,7 @@ func (r *run) makeSchedule(planned nemesis.Schedule, survey schedule.Survey) (ne
 		return complete, err
 	}
 	if len(complete.Steps) > 0 {
-		r.progress.Say("%d faults planned", len(complete.Steps))
+		r.progress.Say("%s planned", reports.Plural(len(complete.Steps), "fault"))
 	}
 	return complete, complete.Save(r.Dir.Schedule())
 }

@@ -70,3 +70,29 @@ func TestABrokenConfigurationIsSkippedOnlyIfTheOptionsSuffice(t *testing.T) {
 	_, err := New(t.Context(), o)
 	mentions(t, "without a key", err, ".ssh/config", "line 2", "colour")
 }
+
+func TestALostJumpHostIsNamedByItsAlias(t *testing.T) {
+	testenv.Slow(t)
+	needOpenSSH(t)
+	key, private := newSigner(t, ssh.KeyAlgoED25519)
+	public := key.PublicKey()
+	jump, target := serve(t, public, key), serve(t, public, key)
+	f := userFiles(t, private, line(jump, public), line(target, public))
+	port := func(s *server) string { return strings.Split(s.host(), ":")[1] }
+	c := connect(t, Options{
+		Run: "test", Hosts: []string{"db"}, Key: f.key, KnownHosts: f.knownHosts, Dir: filepath.Join(t.TempDir(), "test"),
+		Config: write(t, fmt.Sprintf("Host db\nPort %s\nProxyJump bastion\nHost bastion\nPort %s\nHost *\nHostName 127.0.0.1",
+			port(target), port(jump))),
+	})
+	db := "db at " + target.listener.Addr().String()
+	if got := c.Condition(t.Context(), "n1"); !strings.HasPrefix(got, db) || strings.Contains(got, "refused") {
+		t.Errorf("with its jump host: %s", got)
+	}
+	if err := jump.listener.Close(); err != nil { // the connections remain, so that the cluster can be removed
+		t.Fatal(err)
+	}
+	want := db + " cannot be reached: jump host: log in at bastion at " + jump.listener.Addr().String()
+	if got := c.Condition(t.Context(), "n1"); !strings.HasPrefix(got, want) {
+		t.Errorf("%q, want %q", got, want)
+	}
+}
