@@ -77,9 +77,10 @@ func withFailure(failures []reports.Failure, f savedFinding) []reports.Failure {
 		failures[i].Tests++
 		return failures
 	}
+	run := cmp.Or(f.run, new(reports.Run))
 	return append(failures, reports.Failure{
 		Kind: kind, Checker: f.Checker, Title: f.Title, Headline: reports.Lines(f.Headline), Tests: 1,
-		First: f.report(), Report: f.report(), Command: f.command, Run: cmp.Or(f.run, new(reports.Run)),
+		First: f.report(), Report: f.report(), Command: f.command, LookAt: run.Cause().Advice(), Run: run,
 	})
 }
 

@@ -138,7 +138,7 @@ func livenessSection(e *checkers.LivenessEvidence) Section {
 	}
 	for _, node := range e.Silent {
 		if _, late := e.Answered[node]; !late {
-			t.Rows = append(t.Rows, []string{node, "no answer"})
+			t.Rows = append(t.Rows, []string{node, "none"})
 		}
 	}
 	return tablesWithRows(t)

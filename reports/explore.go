@@ -100,6 +100,7 @@ type Failure struct {
 	Before   string        `json:"before,omitempty"`        // size of the first test; empty: it did not fail again
 	Shrunk   string        `json:"shrunk,omitempty"`        // size of the smallest test
 	Hint     string        `json:"hint,omitempty"`          // how to go past it; it has several lines
+	LookAt   string        `json:"lookAt,omitempty"`        // a sentence that names the code of its likely cause
 	Run      *Run          `json:"-" mask:"-"`
 }
 

@@ -51,6 +51,7 @@ func TestThePageOfASearchHasItsFailuresCoverageAndGaps(t *testing.T) {
 		Failures: []Failure{{
 			Hint: "known:\n- kind: stale-read", Title: "Stale read on n2", After: 25 * time.Second, First: "/runs/a #1/2/report.html",
 			Report: "/runs/a #1/3/report.html", Run: new(Run), Headline: "login with password=correcthorse",
+			LookAt: "Look at <reads>.",
 		}},
 		Undecided: []Undecided{{Reason: "statistics", Tests: 1, Report: "/runs/b/4/report.html"}},
 		LeftOut:   []string{"clusters of 1 node"},
@@ -71,7 +72,8 @@ func TestThePageOfASearchHasItsFailuresCoverageAndGaps(t *testing.T) {
 		`<a href="../../a%20%231/3/report.html">Stale read on n2</a>`, `href="../../a%20%231/2/report.html"`,
 		`href="../../b/4/report.html"`, `d="M0 100H10.00V25.00H90.00V0.00H100"`, `x1="25.00%"`, "2 new in the last quarter",
 		`<rect width="25%"`, `<span class="kind">clock</span> <span class="kind">disk</span>`, "clusters of 1 node",
-		"<code>&lt;data&gt;</code> in the system file", "in 7 tests", "known:\n- kind: stale-read",
+		"<code>&lt;data&gt;</code> in the system file", "in 7 tests", "<p>Look at &lt;reads&gt;.</p>",
+		"known:\n- kind: stale-read",
 	} {
 		if !strings.Contains(page.String(), want) {
 			t.Errorf("the page lacks %s", want)

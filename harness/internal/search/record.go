@@ -141,6 +141,7 @@ func describe(f *reports.Failure, o *outcome) {
 	f.Report = o.report()
 	f.Command = o.run.Command
 	f.Hint = o.judgement.Hint
+	f.LookAt = o.run.Cause().Advice()
 	if o.facts.Program != nil {
 		f.Real = o.facts.Program.Real
 	}
