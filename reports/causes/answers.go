@@ -188,8 +188,9 @@ func (r *Run) oldValue() Cause {
 		return Cause{}
 	}
 	nodes := strings.Join(evidence.NodesOf(evidence.Suspects(r.Violations[0])), " or ")
+	who := cmp.Or(nodes, checkers.NodeOf(op))
 	return Cause{
-		Text:      cmp.Or(nodes, checkers.NodeOf(op)) + " answered before it had applied a write that another client had seen complete.",
+		Text:      who + " answered before it had applied a write that another client had seen complete.",
 		Certainty: "likely: nothing suggests that the write was lost", At: op.Return,
 	}.in(part("whether a read waits until its node has applied every acknowledged write, and whether a write is "+
 		"acknowledged before its commit", reads, server))
