@@ -41,11 +41,11 @@ func readLines(path string, from int64) (LinesReply, error) {
 		return LinesReply{}, fmt.Errorf("read a log: %w", err)
 	}
 	defer func() { _ = file.Close() }() // read only
-	if from < 0 {
-		end, err := file.Seek(0, io.SeekEnd)
+	end, err := file.Seek(0, io.SeekEnd)
+	if from < 0 || err != nil {
 		return LinesReply{Next: end}, err
 	}
-	data := make([]byte, maxLines)
+	data := make([]byte, min(max(end-from, 0), maxLines)) // most polls find nothing
 	n, err := file.ReadAt(data, from)
 	if err != nil && err != io.EOF {
 		return LinesReply{}, fmt.Errorf("read a log: %w", err)

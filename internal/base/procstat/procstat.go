@@ -27,14 +27,41 @@ func Read(pid int) (Stat, error) { return ReadFile("/proc/" + strconv.Itoa(pid) 
 
 // ReadFile is like Read for the path of a status, such as that of a thread.
 func ReadFile(path string) (Stat, error) {
-	text, err := os.ReadFile(path)
+	text, err := Text(path)
 	if errors.Is(err, syscall.ESRCH) { // the process disappeared after the file was opened
 		err = fmt.Errorf("%s: %w", path, os.ErrNotExist)
 	}
 	if err != nil {
 		return Stat{}, err
 	}
-	return Parse(string(text))
+	return Parse(text)
+}
+
+// Text returns the content of a file in /proc. The agents poll such files, and [os.ReadFile] would more than double the
+// number of system calls, because it asks for the size and offers the file to the runtime's poller.
+func Text(path string) (string, error) {
+	fd, err := syscall.Open(path, syscall.O_RDONLY|syscall.O_CLOEXEC, 0)
+	for errors.Is(err, syscall.EINTR) {
+		fd, err = syscall.Open(path, syscall.O_RDONLY|syscall.O_CLOEXEC, 0)
+	}
+	if err != nil {
+		return "", &os.PathError{Op: "open", Path: path, Err: err}
+	}
+	defer func() { _ = syscall.Close(fd) }() // only read
+	var text strings.Builder
+	var buffer [2048]byte
+	for {
+		n, err := syscall.Read(fd, buffer[:])
+		switch {
+		case errors.Is(err, syscall.EINTR):
+		case err != nil:
+			return "", &os.PathError{Op: "read", Path: path, Err: err}
+		case n == 0:
+			return text.String(), nil
+		default:
+			text.Write(buffer[:n])
+		}
+	}
 }
 
 // Parse parses the text of a status.

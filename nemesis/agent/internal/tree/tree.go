@@ -97,8 +97,8 @@ func childrenReader() func(pid int) []int {
 	if listsChildren() {
 		return func(pid int) (children []int) {
 			for _, thread := range numbersIn(procPath(pid, "task")) {
-				text, _ := os.ReadFile(procPath(pid, "task/"+strconv.Itoa(thread)+"/children")) // it may have ended
-				children = append(children, numbers(strings.Fields(string(text)))...)
+				text, _ := procstat.Text(procPath(pid, "task/"+strconv.Itoa(thread)+"/children")) // it may have ended
+				children = append(children, numbers(strings.Fields(text))...)
 			}
 			return children
 		}
@@ -158,5 +158,6 @@ func Threads(pid int) (stopped, all int) {
 
 // StatusField returns a line of /proc/PID/status (proc_pid_status(5)), or nothing.
 func StatusField(pid int, key string) string {
-	return files.ReadField(procPath(pid, "status"), key, ":")
+	text, _ := procstat.Text(procPath(pid, "status")) // it may have ended
+	return files.Field([]byte(text), key, ":")
 }
