@@ -44,7 +44,7 @@ func Main() {
 func execute(args []string) harness.Status {
 	status := harness.StatusValid
 	out, errOut := outputs()
-	root := newRoot(&status)
+	root := rootFor(args, &status)
 	cmd, _, _ := root.Find(args) // ExecuteContext reports the error
 	ctx, stop := contextOf(cmd)
 	defer stop()
@@ -144,8 +144,22 @@ const setUp = "Set up"
 
 func newRoot(status *harness.Status) *cobra.Command { return newRootIn(nil, status) }
 
+// rootFor returns the commands that a command line needs. Defining the flags of all of them takes longer than checking
+// a small history.
+func rootFor(args []string, status *harness.Status) *cobra.Command {
+	if len(args) == 0 || args[0] != "check" {
+		return newRoot(status)
+	}
+	return newRootWith(func(root *cobra.Command) { root.AddCommand(newCheck(status)) })
+}
+
 // newRootIn returns the commands of a process that may be a worker.
 func newRootIn(pod *jobs.Worker, status *harness.Status) *cobra.Command {
+	return newRootWith(func(root *cobra.Command) { addCommands(root, pod, status) })
+}
+
+// newRootWith returns the root command, with the commands that add adds to it.
+func newRootWith(add func(root *cobra.Command)) *cobra.Command {
 	root := &cobra.Command{
 		Use:   "checker",
 		Short: "Test the consistency of Raft clusters",
@@ -179,7 +193,7 @@ fault did not take effect), 3 the harness failed, 64 wrong usage.`,
 	root.Flags().Bool("version", false, "print the version")
 	root.PersistentFlags().BoolP("quiet", "q", false, "") // every command accepts it; see addQuietFlag
 	root.PersistentFlags().Lookup("quiet").Hidden = true
-	addCommands(root, pod, status)
+	add(root)
 	for _, cmd := range root.Commands() {
 		if cmd.Name() == "help" {
 			cmd.Args = func(_ *cobra.Command, args []string) error {
