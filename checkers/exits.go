@@ -3,12 +3,12 @@ package checkers
 import (
 	"context"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/lazy"
 )
 
 // Exits checks that no node's process exits unless a fault explains it. A process may exit under a fault with
@@ -136,7 +136,7 @@ func tailOf(exit *histories.Exit) []string {
 }
 
 // hostFailure matches the errors of a machine without memory or disk space.
-var hostFailure = regexp.MustCompile(`no space left on device|cannot allocate memory`)
+var hostFailure = lazy.Compile(`no space left on device|cannot allocate memory`)
 
 // endedByMachine reports whether the machine may have caused an exit. The kernel sends SIGKILL if it lacks memory.
 func endedByMachine(exit *histories.Exit) bool {

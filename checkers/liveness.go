@@ -4,12 +4,12 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 )
 
@@ -128,7 +128,7 @@ func (l *Liveness) describeUnserved(nodes []string, lastErrors map[string]string
 }
 
 // httpErrorStatus matches the status line of an answer, such as "504 Gateway Timeout", which is no lost connection.
-var httpErrorStatus = regexp.MustCompile(`\b[45]\d\d [A-Z]`)
+var httpErrorStatus = lazy.Compile(`\b[45]\d\d [A-Z]`)
 
 func (l *Liveness) judge(run *Run, evidence *LivenessEvidence, stuck, slow, undecided []string) Result {
 	result := Result{Evidence: evidence}

@@ -7,7 +7,6 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -19,6 +18,7 @@ import (
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/harness/nightly"
 	"github.com/capsize-raft/capsize/internal/base/files"
+	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/deploy/kubernetes/kubectl"
 	"github.com/capsize-raft/capsize/internal/virtual"
@@ -33,7 +33,7 @@ var workerKeys = append([]string{"workers", "worker-cpus", "dry-run", "cron", "s
 
 const maxWorkers = 1000
 
-var cronSchedule = regexp.MustCompile(`^(@\w+|[\w*?/,-]+( +[\w*?/,-]+){4})$`)
+var cronSchedule = lazy.Compile(`^(@\w+|[\w*?/,-]+( +[\w*?/,-]+){4})$`)
 
 // workerOptions say how a command is divided among machines, and whether this process is one of the parts.
 type workerOptions struct {

@@ -8,7 +8,6 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -20,6 +19,7 @@ import (
 	"github.com/capsize-raft/capsize"
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/files"
+	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/self"
 )
 
@@ -42,7 +42,7 @@ type projectFile struct {
 }
 
 // plainRef matches names of git revisions that are neither options nor expressions.
-var plainRef = regexp.MustCompile(`^\w[\w./+-]*$`)
+var plainRef = lazy.Compile(`^\w[\w./+-]*$`)
 
 // validate rejects values that the platforms would evaluate, or that must not be committed.
 func (w workflow) validate() error {

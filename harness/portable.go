@@ -5,13 +5,13 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/self"
 	"github.com/capsize-raft/capsize/reports"
 )
@@ -89,7 +89,7 @@ func portable(text []byte) (_ []byte, needs []string) {
 }
 
 // published matches a [Version] that Go can fetch: a tag or a commit, without changes.
-var published = regexp.MustCompile(`^(v\d[\w.-]*|[0-9a-f]{12})( \([0-9a-f]+\))?$`)
+var published = lazy.Compile(`^(v\d[\w.-]*|[0-9a-f]{12})( \([0-9a-f]+\))?$`)
 
 // installCommand returns the command that installs a version of Capsize; "" if none does.
 func installCommand(version string) string {

@@ -6,11 +6,11 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"sync"
 	"time"
 
+	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/deploy/build"
 	"github.com/capsize-raft/capsize/nemesis"
 	"github.com/capsize-raft/capsize/programs"
@@ -238,7 +238,7 @@ func anyVersion(version string) error {
 	return nil
 }
 
-var semver = regexp.MustCompile(`^v\d+\.\d+\.\d+(-[0-9A-Za-z.-]+)?$`)
+var semver = lazy.Compile(`^v\d+\.\d+\.\d+(-[0-9A-Za-z.-]+)?$`)
 
 func makeFromSpec(installed bool) func(context.Context, *Plan) (systems.System, error) {
 	return func(ctx context.Context, p *Plan) (systems.System, error) {

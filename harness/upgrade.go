@@ -6,10 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/deploy"
 	"github.com/capsize-raft/capsize/internal/deploy/build"
 	"github.com/capsize-raft/capsize/nemesis"
@@ -71,7 +71,7 @@ func (p *Plan) validateUpgrade() error {
 // isPath reports whether a release is a program.
 func isPath(release string) bool { return strings.Contains(release, "/") }
 
-var revisionForm = regexp.MustCompile(`^[0-9A-Za-z][0-9A-Za-z._~^-]*$`)
+var revisionForm = lazy.Compile(`^[0-9A-Za-z][0-9A-Za-z._~^-]*$`)
 
 // validateRelease returns what the system accepts as a release, if it does not accept this one.
 func (p *Plan) validateRelease(release string) error {

@@ -5,9 +5,10 @@ import (
 	"fmt"
 	"hash/fnv"
 	"math"
-	"regexp"
 	"strconv"
 	"sync"
+
+	"github.com/capsize-raft/capsize/internal/base/lazy"
 )
 
 // A value that is no integer, such as a string, stands for itself only: checkers compare values, and calculate with
@@ -72,7 +73,7 @@ func TextOf(n int64) (text string, is bool) {
 }
 
 // wordPattern matches each integer that may be a word: all of them have 19 digits.
-var wordPattern = regexp.MustCompile(`-\d{19}\b`)
+var wordPattern = lazy.Compile(`-\d{19}\b`)
 
 const maxSpelt = 1000 // characters
 

@@ -8,16 +8,17 @@ import (
 	"fmt"
 	"io"
 	"reflect"
-	"regexp"
 	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/capsize-raft/capsize/internal/base/lazy"
 )
 
 var (
-	unknownKey = regexp.MustCompile(`^(line \d+: )field (.+) not found in type (\S+)$`)
-	wrongValue = regexp.MustCompile("^(line \\d+: )cannot unmarshal !!(\\w+)(?: `(.*)`)? into (.+)$")
+	unknownKey = lazy.Compile(`^(line \d+: )field (.+) not found in type (\S+)$`)
+	wrongValue = lazy.Compile("^(line \\d+: )cannot unmarshal !!(\\w+)(?: `(.*)`)? into (.+)$")
 )
 
 // InYAML explains why a YAML file could not be decoded into a value of that type.

@@ -2,13 +2,14 @@ package mistakes
 
 import (
 	"fmt"
-	"regexp"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/capsize-raft/capsize/internal/base/lazy"
 )
 
-var template = regexp.MustCompile(`\{\{.*?\}\}`)
+var template = lazy.Compile(`\{\{.*?\}\}`)
 
 // placeholder stands for a template, and is plain text for YAML.
 const placeholder = "\u2400"

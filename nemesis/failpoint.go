@@ -6,12 +6,12 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
+	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/nemesis/control"
 	"github.com/capsize-raft/capsize/nemesis/internal/catalog"
 )
@@ -20,7 +20,7 @@ import (
 type failpoint struct{ catalog.Failpoint }
 
 // percentageOrString matches strings too, so that a percentage inside a string is not found.
-var percentageOrString = regexp.MustCompile(`"[^"]*"|[\d.]+%`)
+var percentageOrString = lazy.Compile(`"[^"]*"|[\d.]+%`)
 
 // gofailTerms returns a value as gofail needs it, which reads a percentage only if it has a decimal point.
 func gofailTerms(value string) string {

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"maps"
 	"reflect"
-	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -12,6 +11,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 )
 
@@ -325,7 +325,7 @@ func tablesWithRows(tables ...checkers.Table) Section {
 }
 
 // number matches numbers, also with a unit of time, and their substitutes.
-var number = regexp.MustCompile(`^([-+−]?[\d.,]+( (ns|µs|ms|s|min|h)\b.{0,8})?|–|never)$`)
+var number = lazy.Compile(`^([-+−]?[\d.,]+( (ns|µs|ms|s|min|h)\b.{0,8})?|–|never)$`)
 
 // tableView is a table as the template draws it.
 type tableView struct {

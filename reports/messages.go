@@ -5,13 +5,13 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/histories/messages"
+	"github.com/capsize-raft/capsize/internal/base/lazy"
 )
 
 const (
@@ -135,8 +135,8 @@ func (f *nodeFiles) traffic(core []histories.Operation) (all []*passed, names ma
 }
 
 var (
-	requestID = regexp.MustCompile(`"msg_id":\s*(\d+)`)
-	answerID  = regexp.MustCompile(`"in_reply_to":\s*(\d+)`)
+	requestID = lazy.Compile(`"msg_id":\s*(\d+)`)
+	answerID  = lazy.Compile(`"in_reply_to":\s*(\d+)`)
 )
 
 // ownMessages returns the request and the answer of an operation: those of one client that passed at the operation's

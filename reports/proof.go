@@ -3,11 +3,11 @@ package reports
 import (
 	"cmp"
 	"path"
-	"regexp"
 	"slices"
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/reports/causes"
 )
 
@@ -143,7 +143,7 @@ func byCall(a, b histories.Operation) int {
 	return cmp.Or(cmp.Compare(a.Call, b.Call), cmp.Compare(a.Invoked, b.Invoked))
 }
 
-var pictureName = regexp.MustCompile(`^[A-Za-z0-9_-][A-Za-z0-9._-]*\.html$`)
+var pictureName = lazy.Compile(`^[A-Za-z0-9_-][A-Za-z0-9._-]*\.html$`)
 
 // safePicture returns the name if it is that of a page in the report's directory, else "".
 func safePicture(name string) string {

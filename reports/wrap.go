@@ -1,9 +1,10 @@
 package reports
 
 import (
-	"regexp"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/capsize-raft/capsize/internal/base/lazy"
 )
 
 // Wrap breaks the lines of [WriteText] at spaces to fit a terminal, and aligns what follows with the last column. It
@@ -21,8 +22,8 @@ func Wrap(text string, width int) string {
 }
 
 var (
-	colours = regexp.MustCompile("\x1b\\[[0-9;]*m")
-	lead    = regexp.MustCompile(`^.{0,44}  `) // all before the last column
+	colours = lazy.Compile("\x1b\\[[0-9;]*m")
+	lead    = lazy.Compile(`^.{0,44}  `) // all before the last column
 )
 
 func wrapLine(line string, width int) string {

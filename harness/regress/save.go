@@ -13,6 +13,7 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/files"
+	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
@@ -160,7 +161,7 @@ func isBelow(path, dir string) bool {
 	return err == nil && filepath.IsLocal(inner)
 }
 
-var notInVariable = regexp.MustCompile(`[^A-Z0-9]+`)
+var notInVariable = lazy.Compile(`[^A-Z0-9]+`)
 
 // referToSecrets replaces the obvious secrets of a plan with references to variables, and returns their names.
 func referToSecrets(plan *harness.Plan) (variables []string, err error) {

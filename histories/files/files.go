@@ -9,7 +9,6 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -17,6 +16,7 @@ import (
 	"github.com/capsize-raft/capsize/histories/jepsen"
 	"github.com/capsize-raft/capsize/histories/porcupinejson"
 	"github.com/capsize-raft/capsize/histories/reading"
+	"github.com/capsize-raft/capsize/internal/base/lazy"
 )
 
 // Scan reads the history in a file, or in the directory of a Jepsen test, event by event. Drains of queues remain: see
@@ -155,7 +155,7 @@ const (
 )
 
 // porcupineField matches a field of Porcupine's events and operations.
-var porcupineField = regexp.MustCompile(`(?i)"(client_?id|input|output)"\s*:|"Kind"\s*:\s*(true|false)`)
+var porcupineField = lazy.Compile(`(?i)"(client_?id|input|output)"\s*:|"Kind"\s*:\s*(true|false)`)
 
 // formatOf detects a format by the beginning of a text. Objects of JSON begin with a string, maps of EDN with a
 // keyword.

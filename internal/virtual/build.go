@@ -11,7 +11,6 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
-	"regexp"
 	"runtime"
 	"slices"
 	"strings"
@@ -20,6 +19,7 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters/scratch"
 	"github.com/capsize-raft/capsize/internal/base/files"
+	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/overlay"
 	"github.com/capsize-raft/capsize/internal/base/self"
 	"github.com/capsize-raft/capsize/internal/deploy/build"
@@ -175,7 +175,7 @@ func locate(dir, pattern, helper string) mainPackage {
 }
 
 // tagsFlag matches the flag -tags of the go command, also within the script of a shell. Arguments end with a zero byte.
-var tagsFlag = regexp.MustCompile(`[\x00\s=]--?tags(?:\x00([^\x00]*)|[= ]+(?:"([^"]*)"|'([^']*)'|([\w.,]*)))`)
+var tagsFlag = lazy.Compile(`[\x00\s=]--?tags(?:\x00([^\x00]*)|[= ]+(?:"([^"]*)"|'([^']*)'|([\w.,]*)))`)
 
 // buildTags returns the build tags that a command names, separated by commas.
 func buildTags(argv []string) string {

@@ -2,9 +2,10 @@ package virtual
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/capsize-raft/capsize/internal/base/lazy"
 )
 
 // buildFlags are the flags of the go command that change what a simulated program does.
@@ -50,7 +51,7 @@ func parseBuildFlags(words []string) (flags buildFlags, err error) {
 }
 
 // quotedWord matches a word of -ldflags, which the go command lets quotes enclose as a whole.
-var quotedWord = regexp.MustCompile(`'([^']*)'|"([^"]*)"|(\S+)`)
+var quotedWord = lazy.Compile(`'([^']*)'|"([^"]*)"|(\S+)`)
 
 func (f *buildFlags) addLinkerFlags(text string) (err error) {
 	var words []string

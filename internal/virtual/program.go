@@ -5,11 +5,11 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"regexp"
 	"strings"
 	"sync"
 
 	"github.com/capsize-raft/capsize/internal/base/child"
+	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/statements"
 	"github.com/capsize-raft/capsize/internal/virtual/rewrite"
 )
@@ -130,7 +130,7 @@ func (s *simulator) end() error {
 // output of the function println.
 type crashOutput struct{ text []byte }
 
-var crashLine = regexp.MustCompile(`(?m)^(fatal error|panic|runtime|unexpected fault address)\b`)
+var crashLine = lazy.Compile(`(?m)^(fatal error|panic|runtime|unexpected fault address)\b`)
 
 const maxCrashOutput = 4 << 10
 

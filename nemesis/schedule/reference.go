@@ -14,12 +14,14 @@ import (
 //go:embed reference.md.tmpl
 var referenceText string
 
-var referencePage = template.Must(template.New("faults.md").Funcs(template.FuncMap{
-	"code":     code,
-	"text":     strings.NewReplacer("*", `\*`).Replace,
-	"join":     strings.Join,
-	"sentence": sentence,
-}).Parse(referenceText))
+func referencePage() *template.Template {
+	return template.Must(template.New("faults.md").Funcs(template.FuncMap{
+		"code":     code,
+		"text":     strings.NewReplacer("*", `\*`).Replace,
+		"join":     strings.Join,
+		"sentence": sentence,
+	}).Parse(referenceText))
+}
 
 // referenceData is the input of the template.
 type referenceData struct {
@@ -83,7 +85,7 @@ func ReferenceWith(others ...Place) string {
 		}
 	}
 	var b strings.Builder
-	if err := referencePage.Execute(&b, page); err != nil {
+	if err := referencePage().Execute(&b, page); err != nil {
 		panic(err) // the template does not fit the data: a test reads the page
 	}
 	return b.String()

@@ -4,13 +4,14 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/capsize-raft/capsize/internal/base/lazy"
 )
 
 // escapes matches the sequences by which programs colour their output on a terminal, or erase its lines.
-var escapes = regexp.MustCompile(`\x1b(\[[0-9;:?]*[A-Za-z]|\(B)`)
+var escapes = lazy.Compile(`\x1b(\[[0-9;:?]*[A-Za-z]|\(B)`)
 
 // Plain removes the colour codes from text of a system.
 func Plain(text string) string {

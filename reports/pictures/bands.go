@@ -40,7 +40,7 @@ func (t *Timeline) Arrange() {
 
 // nameOf returns where the name of a fault begins and ends.
 func (s *scene) nameOf(f *Fault) (from, to pt) {
-	width := min(plain.Width(f.Name), nameWidth)
+	width := min(plain().Width(f.Name), nameWidth)
 	from = min(s.x(f.Inject), right-width)
 	return from, from + width
 }
@@ -77,7 +77,7 @@ func (s *scene) drawFaults(sheet *sheet, top pt) {
 	sheet.stroke(pen{ink: brown, width: 0.75}, whole)
 	sheet.stroke(pen{ink: brown, width: 2}, active)
 	for _, name := range s.faultNames() {
-		sheet.text(plain, black, name.x, top+pt(name.row+1)*faultRow-4, 0, name.text)
+		sheet.text(plain(), black, name.x, top+pt(name.row+1)*faultRow-4, 0, name.text)
 	}
 }
 
@@ -94,7 +94,7 @@ func (s *scene) faultNames() (names []faultName) {
 	for i := range s.Faults {
 		f := &s.Faults[i]
 		if from, to := s.nameOf(f); f.Over >= s.Begin && from >= ends[f.Row] {
-			names = append(names, faultName{fitting(plain, f.Name, nameWidth), from, f.Row})
+			names = append(names, faultName{fitting(plain(), f.Name, nameWidth), from, f.Row})
 			ends[f.Row] = to + 5
 		}
 	}
@@ -137,11 +137,11 @@ func (s *scene) layIncidents() []incidentName {
 	var names []incidentName
 	var taken [][2]pt
 	for _, m := range s.drawnIncidents() {
-		text, ink := fitting(plain, m.Text, (right-left)/2), grey
+		text, ink := fitting(plain(), m.Text, (right-left)/2), grey
 		if m.Violates {
 			ink = red
 		}
-		width := plain.Width(text)
+		width := plain().Width(text)
 		for _, from := range []pt{s.x(m.At), s.x(m.At) - width} {
 			covers := func(other [2]pt) bool { return from < other[1]+8 && other[0] < from+width+8 }
 			if from >= left && from+width <= right && !slices.ContainsFunc(taken, covers) {

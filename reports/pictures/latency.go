@@ -14,7 +14,7 @@ func drawScale(sheet *sheet, l Scale, top, height pt) {
 	line := func(share float64, name string) {
 		y := top + pt(share)*height
 		sheet.line(pen{ink: pale, width: 0.5}, left, y, right, y)
-		sheet.text(plain, black, left-5, y+3, 1, name)
+		sheet.text(plain(), black, left-5, y+3, 1, name)
 	}
 	for exponent := l.Low; exponent <= l.High; exponent++ {
 		d := time.Duration(math.Round(math.Pow(10, exponent+9)))

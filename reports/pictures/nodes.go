@@ -68,7 +68,7 @@ func (s *scene) leadership() panel {
 	p.draw = func(sheet *sheet, top pt) {
 		y := func(node int) pt { return top + 2 + (pt(node)+0.5)*lane }
 		for node, name := range s.Nodes {
-			sheet.text(plain, black, left-5, y(node)+3, 1, fitting(plain, name, left-8))
+			sheet.text(plain(), black, left-5, y(node)+3, 1, fitting(plain(), name, left-8))
 		}
 		for _, look := range looks {
 			for _, stay := range s.visible(look.state) {
@@ -105,8 +105,8 @@ func (s *scene) drawStay(sheet *sheet, look look, stay *Stay, y pt) {
 		return
 	}
 	for _, text := range stay.Names {
-		if emphasis.Width(text)+4 < to-from {
-			sheet.text(emphasis, white, (from+to)/2, y+3, 0.5, text)
+		if emphasis().Width(text)+4 < to-from {
+			sheet.text(emphasis(), white, (from+to)/2, y+3, 0.5, text)
 			break
 		}
 	}

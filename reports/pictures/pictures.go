@@ -84,7 +84,7 @@ func (s *scene) x(at Micros) pt {
 
 // draw draws panels below each other. A titled sheet names the run and its verdict, and is also a raster.
 func (s *scene) draw(titled bool, panels ...panel) *sheet {
-	why := wrapped(plain, s.Headline, sheetWidth-20, 2)
+	why := wrapped(plain(), s.Headline, sheetWidth-20, 2)
 	head := pt(2)
 	if titled {
 		head = 24 + pt(len(why))*12
@@ -102,7 +102,7 @@ func (s *scene) draw(titled bool, panels ...panel) *sheet {
 		s.titles(sheet, why)
 	}
 	for _, name := range names {
-		sheet.text(plain, name.ink, name.x, head+9, 0, name.text)
+		sheet.text(plain(), name.ink, name.x, head+9, 0, name.text)
 	}
 	s.drawFaults(sheet, top-s.faultsHeight())
 	for _, p := range panels {
@@ -116,15 +116,15 @@ func (s *scene) titles(sheet *sheet, why []string) {
 	if s.Invalid {
 		ink = red
 	}
-	sheet.text(heading, ink, 10, 16, 0, fitting(heading, s.Title, sheetWidth-20))
+	sheet.text(heading(), ink, 10, 16, 0, fitting(heading(), s.Title, sheetWidth-20))
 	for i, line := range why {
-		sheet.text(plain, black, 10, 29+pt(i)*12, 0, line)
+		sheet.text(plain(), black, 10, 29+pt(i)*12, 0, line)
 	}
 }
 
 // drawPanel returns where the next one begins.
 func (s *scene) drawPanel(sheet *sheet, p panel, y pt) pt {
-	sheet.text(emphasis, grey, left, y+captionRow-4, 0, p.caption)
+	sheet.text(emphasis(), grey, left, y+captionRow-4, 0, p.caption)
 	top := y + captionRow
 	bottom := top + p.height
 	s.drawBands(sheet, top, bottom)
@@ -137,7 +137,7 @@ func (s *scene) drawPanel(sheet *sheet, p panel, y pt) pt {
 		x := left
 		for _, k := range row {
 			k.sample(sheet, x+sample/2, y)
-			sheet.text(plain, black, x+sample+4, y+3, 0, k.text)
+			sheet.text(plain(), black, x+sample+4, y+3, 0, k.text)
 			x += k.width()
 		}
 		y += legendRow
@@ -152,10 +152,10 @@ func (s *scene) timeAxis(sheet *sheet, top, bottom pt) {
 		x := s.x(Micros(t))
 		sheet.line(pen{ink: pale, width: 0.5}, x, top, x, bottom)
 		sheet.line(pen{ink: grey, width: 0.75}, x, bottom, x, bottom+3)
-		sheet.text(plain, black, x, bottom+13, 0.5, fmt.Sprintf("%g s", float64(t.Milliseconds())/1000))
+		sheet.text(plain(), black, x, bottom+13, 0.5, fmt.Sprintf("%g s", float64(t.Milliseconds())/1000))
 		if !s.Zero.IsZero() && t/step%2 == 0 { // each second tick has room
 			text := s.Zero.Add(t).Format("15:04:05.000 UTC")
-			sheet.text(plain, grey, min(x, sheetWidth-2-plain.Width(text)/2), bottom+13+wallRow, 0.5, text)
+			sheet.text(plain(), grey, min(x, sheetWidth-2-plain().Width(text)/2), bottom+13+wallRow, 0.5, text)
 		}
 	}
 }
@@ -167,7 +167,7 @@ func (s *scene) ticksHeight() pt {
 	return ticksRow + wallRow
 }
 
-func (k *key) width() pt { return sample + 4 + plain.Width(k.text) + 16 }
+func (k *key) width() pt { return sample + 4 + plain().Width(k.text) + 16 }
 
 // layLegend puts the entries of a legend into rows that fit the sheet.
 func layLegend(legend []key) (rows [][]key) {

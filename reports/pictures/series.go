@@ -122,7 +122,7 @@ func (s *scene) rate() panel {
 		for part := range 5 {
 			rate := most * float64(part) / 4
 			sheet.line(pen{ink: pale, width: 0.5}, left, y(rate), right, y(rate))
-			sheet.text(plain, black, left-5, y(rate)+3, 1, fmt.Sprintf("%g/s", rate))
+			sheet.text(plain(), black, left-5, y(rate)+3, 1, fmt.Sprintf("%g/s", rate))
 		}
 		for _, kind := range []Kind{Info, Fail, OK} {
 			s.drawCurve(sheet, curves[kind], parts, y)
@@ -163,7 +163,7 @@ func (s *scene) clocks() panel {
 	p.draw = func(sheet *sheet, top pt) {
 		y := func(offset Micros) pt { return top + height*pt(high-offset)/pt(high-low) }
 		for _, offset := range []Micros{low, high} {
-			sheet.text(plain, black, left-5, min(max(y(offset)+3, top+7), top+height), 1,
+			sheet.text(plain(), black, left-5, min(max(y(offset)+3, top+7), top+height), 1,
 				time.Duration(offset).Round(time.Millisecond).String())
 		}
 		sheet.line(pen{ink: pale, width: 0.5}, left, y(0), right, y(0))

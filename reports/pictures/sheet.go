@@ -6,6 +6,7 @@ import (
 	"image/color"
 	"regexp"
 	"strings"
+	"sync"
 
 	"codeberg.org/go-fonts/liberation/liberationsansbold"
 	"codeberg.org/go-fonts/liberation/liberationsansregular"
@@ -39,16 +40,20 @@ var (
 	red    = color.RGBA{0xa3, 0x0d, 0x1f, 0xff}
 )
 
-func typeface(bold bool, size pt) font.Face {
+// typeface returns a function that parses the font at its first call, because most processes draw nothing.
+func typeface(bold bool, size pt) func() *font.Face {
 	ttf, weight := liberationsansregular.TTF, xfont.WeightNormal
 	if bold {
 		ttf, weight = liberationsansbold.TTF, xfont.WeightBold
 	}
-	parsed, err := opentype.Parse(ttf)
-	if err != nil {
-		panic(err) // the font is compiled in
-	}
-	return font.Face{Font: font.Font{Typeface: "Liberation", Variant: "Sans", Weight: weight, Size: size}, Face: parsed}
+	return sync.OnceValue(func() *font.Face {
+		parsed, err := opentype.Parse(ttf)
+		if err != nil {
+			panic(err) // the font is compiled in
+		}
+		name := font.Font{Typeface: "Liberation", Variant: "Sans", Weight: weight, Size: size}
+		return &font.Face{Font: name, Face: parsed}
+	})
 }
 
 var (
@@ -136,15 +141,15 @@ func (s *sheet) frame(p pen, x, y, w, h pt) {
 }
 
 // text writes a text whose baseline is at y. Share is the part of it that is left of x: 0, 0.5 or 1.
-func (s *sheet) text(face font.Face, ink color.Color, x, y pt, share float64, text string) {
+func (s *sheet) text(face *font.Face, ink color.Color, x, y pt, share float64, text string) {
 	width := face.Width(text)
 	s.widths = append(s.widths, width)
 	s.SetColor(ink)
-	s.FillString(face, s.at(x-pt(share)*width, y), text)
+	s.FillString(*face, s.at(x-pt(share)*width, y), text)
 }
 
 // fitting cuts a text so that it is no wider than width.
-func fitting(face font.Face, text string, width pt) string {
+func fitting(face *font.Face, text string, width pt) string {
 	if face.Width(text) <= width {
 		return text
 	}
@@ -156,7 +161,7 @@ func fitting(face font.Face, text string, width pt) string {
 }
 
 // wrapped breaks a text between words into at most that number of lines, each no wider than width.
-func wrapped(face font.Face, text string, width pt, most int) []string {
+func wrapped(face *font.Face, text string, width pt, most int) []string {
 	var lines []string
 	for len(lines) < most-1 && face.Width(text) > width {
 		end := len(text)

@@ -83,11 +83,11 @@ func TestNamesOfFaultsDoNotCoverEachOther(t *testing.T) {
 			t.Fatal("no fault has a name")
 		}
 		for i, a := range names {
-			if a.x+plain.Width(a.text) > right+1 {
+			if a.x+plain().Width(a.text) > right+1 {
 				t.Fatalf("%q reaches beyond the picture", a.text)
 			}
 			for _, b := range names[:i] {
-				if a.row == b.row && a.x < b.x+plain.Width(b.text) && b.x < a.x+plain.Width(a.text) {
+				if a.row == b.row && a.x < b.x+plain().Width(b.text) && b.x < a.x+plain().Width(a.text) {
 					t.Fatalf("%q and %q cover each other", a.text, b.text)
 				}
 			}

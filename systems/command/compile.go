@@ -10,10 +10,11 @@ import (
 	"strings"
 	"time"
 
+	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/systems"
 )
 
-var plainName = regexp.MustCompile(`^[a-zA-Z0-9][a-zA-Z0-9._-]{0,60}$`)
+var plainName = lazy.Compile(`^[a-zA-Z0-9][a-zA-Z0-9._-]{0,60}$`)
 
 // compile validates the file, and parses its templates and expressions.
 func (s *Spec) compile() (err error) {

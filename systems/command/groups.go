@@ -6,11 +6,11 @@ import (
 	"fmt"
 	"hash/crc32"
 	"maps"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
+	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/mistakes"
 	"github.com/capsize-raft/capsize/systems"
 )
@@ -20,7 +20,7 @@ const byHash = "hash"
 
 const maxGroups = 10_000
 
-var usesGroup = regexp.MustCompile(`\{\{[^}]*\.Group\b`)
+var usesGroup = lazy.Compile(`\{\{[^}]*\.Group\b`)
 
 // keyView is the data of the template group-by.
 type keyView struct {

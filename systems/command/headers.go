@@ -4,10 +4,10 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
-	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
 )
 
@@ -18,7 +18,7 @@ type header struct {
 }
 
 // token matches a token of RFC 9110, 5.1.
-var token = regexp.MustCompile("^[-!#$%&'*+.^_`|~0-9A-Za-z]+$")
+var token = lazy.Compile("^[-!#$%&'*+.^_`|~0-9A-Za-z]+$")
 
 // compileHeaders parses the headers of the request at the key where.
 func (r *Request) compileHeaders(where string, parse func(where, s string) (textTemplate, error)) error {

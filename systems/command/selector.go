@@ -6,12 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"regexp"
 	"strconv"
 	"strings"
 	"unicode"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/payload"
 )
 
@@ -40,10 +40,10 @@ type step struct {
 	text *textTemplate
 }
 
-var headerName = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9-]*$`)
+var headerName = lazy.Compile(`^[A-Za-z][A-Za-z0-9-]*$`)
 
 // Steps are separated by dots. A template may contain dots too.
-var selectorStep = regexp.MustCompile(`(?:\{\{.*?\}\}|[^.])+`)
+var selectorStep = lazy.Compile(`(?:\{\{.*?\}\}|[^.])+`)
 
 func parseSelector(where, s string) (selector, error) {
 	if s == "" {

@@ -4,16 +4,16 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
-	"regexp"
 	"slices"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/mistakes"
 )
 
 // unknownField matches the error of text/template for a misspelt name, which mentions the Go type of the
 // data.
-var unknownField = regexp.MustCompile(`can't evaluate field (\w+) in type \*?(?:command|histories)\.(\w+)`)
+var unknownField = lazy.Compile(`can't evaluate field (\w+) in type \*?(?:command|histories)\.(\w+)`)
 
 // templateTypes are the types within the data of templates whose fields and methods are names in templates too.
 var templateTypes = map[string]reflect.Type{

@@ -6,11 +6,11 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
-	"regexp"
 	"strconv"
 	"strings"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/payload"
 	"github.com/capsize-raft/capsize/systems"
 	"github.com/capsize-raft/capsize/systems/internal/web"
@@ -220,7 +220,7 @@ func (c *client) call(ctx context.Context, path string, body, into any) error {
 // "mvcc: database space exceeded" is not among them: a member that exceeds its quota applies the write and
 // returns that error (quotaApplierV3). After "request timed out" and "leader changed" the proposal may still
 // be committed.
-var refused = regexp.MustCompile(`^etcdserver: (too many requests|not capable|rpc not supported for learner|request is too large|requested lease not found|mvcc: required revision .*)$`)
+var refused = lazy.Compile(`^etcdserver: (too many requests|not capable|rpc not supported for learner|request is too large|requested lease not found|mvcc: required revision .*)$`)
 
 // Capabilities returns the capabilities of the client.
 func (c *client) Capabilities() systems.ClientCapabilities {

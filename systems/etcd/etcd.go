@@ -18,6 +18,7 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/systems"
 	"github.com/capsize-raft/capsize/systems/internal/release"
@@ -127,7 +128,7 @@ var older = map[string]string{
 	"v3.4.14": "v0.5.0-alpha.5.0.20201125193152-8a03d2e9614b",
 }
 
-var versionForm = regexp.MustCompile(`^v3\.(\d+)\.\d+(-[a-z]+\.\d+)?$`)
+var versionForm = lazy.Compile(`^v3\.(\d+)\.\d+(-[a-z]+\.\d+)?$`)
 
 // sourceOf returns the source of a release.
 func sourceOf(version string) (release.Source, error) {

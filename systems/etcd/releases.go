@@ -4,11 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"regexp"
 	"strconv"
 	"time"
 
 	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/wait"
 )
 
@@ -32,7 +32,7 @@ func (s *System) release(ctx context.Context, c clusters.Cluster, node string) (
 	return v.Server, err
 }
 
-var minorForm = regexp.MustCompile(`\b3\.(\d+)\.\d+`)
+var minorForm = lazy.Compile(`\b3\.(\d+)\.\d+`)
 
 func minorIn(text string) (int, error) {
 	part := minorForm.FindStringSubmatch(text)

@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"regexp"
 	"strconv"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/lazy"
 )
 
 // Codes with a special meaning for the client.
@@ -81,7 +81,7 @@ func (i invalidAnswer) Error() string {
 // Is reports that retries are useless.
 func (i invalidAnswer) Is(target error) bool { return target == errors.ErrUnsupported }
 
-var errorPrefix = regexp.MustCompile(`^error (\d+) \(`)
+var errorPrefix = lazy.Compile(`^error (\d+) \(`)
 
 // documented reports whether the protocol defines the error. "Not supported" is not included: a node that
 // fits the workload supports its requests.
@@ -97,4 +97,4 @@ func documented(text string) bool {
 
 // undelivered matches the error of a request that the bridge rejects, because the node is starting or does
 // not read its input. Histories of earlier releases have "given".
-var undelivered = regexp.MustCompile(`^not (delivered|given) to the node: `)
+var undelivered = lazy.Compile(`^not (delivered|given) to the node: `)

@@ -5,13 +5,13 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"regexp"
 	"strconv"
 	"time"
 
 	"github.com/nats-io/nats.go"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/systems"
 )
 
@@ -77,7 +77,7 @@ func (e *apiError) newer(revision int64) bool {
 	return err == nil && last > revision
 }
 
-var wrongLast = regexp.MustCompile(`^wrong last sequence: (\d+)$`)
+var wrongLast = lazy.Compile(`^wrong last sequence: (\d+)$`)
 
 // Get reads a key from the stream's leader and confirms the value. A leader without a quorum answers reads
 // for seconds, as NATS documents: only writes are linearizable (see the package). So a read ends with a write
@@ -130,7 +130,7 @@ func (s *System) expectRelease(version string) {
 }
 
 // beforeConditions matches a version as a server reports it, and as its flag --version prints it.
-var beforeConditions = regexp.MustCompile(`(^|\bv)2\.(\d|10)\.`)
+var beforeConditions = lazy.Compile(`(^|\bv)2\.(\d|10)\.`)
 
 // withoutOwnRevisions omits the revision of a read if reads create revisions: a value then has many.
 func (c *client) withoutOwnRevisions(found histories.Reply) histories.Reply {
@@ -326,4 +326,4 @@ func (c *client) Capabilities() systems.ClientCapabilities {
 }
 
 // documented matches the errors that JetStream and the client library list.
-var documented = regexp.MustCompile(`JetStream (error|status) \d+: |nats: `)
+var documented = lazy.Compile(`JetStream (error|status) \d+: |nats: `)

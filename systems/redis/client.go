@@ -5,13 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"regexp"
 	"time"
 
 	"github.com/gomodule/redigo/redis"
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/systems"
 )
 
@@ -113,7 +113,7 @@ func (c *client) do(ctx context.Context, command string, args ...any) (any, erro
 
 // refused matches the errors that Redis returns instead of executing a command (processCommand in its
 // server.c). For a script they can occur only before its first write, and this one has a single write.
-var refused = regexp.MustCompile(`^(READONLY|LOADING|MASTERDOWN|NOREPLICAS|MISCONF|OOM|BUSY|NOSCRIPT|NOAUTH|NOPERM) `)
+var refused = lazy.Compile(`^(READONLY|LOADING|MASTERDOWN|NOREPLICAS|MISCONF|OOM|BUSY|NOSCRIPT|NOAUTH|NOPERM) `)
 
 // Capabilities returns the capabilities of the client.
 func (c *client) Capabilities() systems.ClientCapabilities {
@@ -122,7 +122,7 @@ func (c *client) Capabilities() systems.ClientCapabilities {
 
 // documented matches the errors of Redis itself, which begin with a code, and those of a sentinel or server
 // without a master.
-var documented = regexp.MustCompile(`: (READONLY|LOADING|MASTERDOWN|NOREPLICAS|MISCONF|OOM|BUSY|UNBLOCKED|UNKILLABLE|IDONTKNOW|NOGOODSLAVE) |no master`)
+var documented = lazy.Compile(`: (READONLY|LOADING|MASTERDOWN|NOREPLICAS|MISCONF|OOM|BUSY|UNBLOCKED|UNKILLABLE|IDONTKNOW|NOGOODSLAVE) |no master`)
 
 // findMaster asks the sentinel for the master, and connects to it if necessary.
 func (c *client) findMaster(ctx context.Context) (err error) {

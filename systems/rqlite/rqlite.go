@@ -7,9 +7,9 @@ import (
 	"context"
 	_ "embed"
 	"fmt"
-	"regexp"
 	"strings"
 
+	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/systems"
 	"github.com/capsize-raft/capsize/systems/command"
 	"github.com/capsize-raft/capsize/systems/internal/release"
@@ -60,7 +60,7 @@ func Source(version string) release.Source {
 	return release.Source{Name: program, Module: module, Version: version, Package: module + "/cmd/rqlited", C: true}
 }
 
-var versionForm = regexp.MustCompile(`^v8\.\d+\.\d+$`)
+var versionForm = lazy.Compile(`^v8\.\d+\.\d+$`)
 
 // ValidVersion returns an error if a version is not a release that can be built.
 func ValidVersion(version string) error {

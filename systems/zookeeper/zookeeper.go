@@ -17,6 +17,7 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/systems"
 )
 
@@ -127,7 +128,7 @@ func ask(ctx context.Context, address string) (string, error) {
 	return string(answer), err
 }
 
-var serverLines = regexp.MustCompile(`(?m)^Zxid: 0x([0-9a-f]+)\nMode: (leader|follower)$`)
+var serverLines = lazy.Compile(`(?m)^Zxid: 0x([0-9a-f]+)\nMode: (leader|follower)$`)
 
 func statusOf(answer string) (histories.Status, error) {
 	part := serverLines.FindStringSubmatch(answer)

@@ -6,11 +6,11 @@ import (
 	"go/parser"
 	"go/token"
 	"io/fs"
-	"regexp"
 	"strconv"
 	"strings"
 
 	"github.com/capsize-raft/capsize"
+	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/self"
 )
 
@@ -22,7 +22,7 @@ type source struct {
 	values map[string][]string
 }
 
-var valuesOf = regexp.MustCompile(`^The values of (\w+\.\w+)\.\s`)
+var valuesOf = lazy.Compile(`^The values of (\w+\.\w+)\.\s`)
 
 // readSource reads a package of Capsize. For any other package the result is empty.
 func readSource(importPath string) *source {

@@ -3,9 +3,7 @@
 package lazy
 
 import (
-	"os"
 	"regexp"
-	"strings"
 	"sync"
 )
 
@@ -15,13 +13,10 @@ type Regexp struct {
 	compiled func() *regexp.Regexp
 }
 
-// Compile is like [regexp.MustCompile]. In a test it compiles at once, so that a wrong pattern cannot go unnoticed.
+// Compile is like [regexp.MustCompile], but a wrong pattern panics only at its first use. So the pattern must be a
+// constant, which the tests of ci/lint compile.
 func Compile(pattern string) *Regexp {
-	r := &Regexp{pattern, sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(pattern) })}
-	if len(os.Args) > 0 && strings.HasSuffix(os.Args[0], ".test") {
-		r.compiled()
-	}
-	return r
+	return &Regexp{pattern, sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(pattern) })}
 }
 
 // MatchString is [regexp.Regexp.MatchString].

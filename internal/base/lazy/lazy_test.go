@@ -1,9 +1,6 @@
 package lazy
 
-import (
-	"os"
-	"testing"
-)
+import "testing"
 
 func panics(f func()) (panicked bool) {
 	defer func() { panicked = recover() != nil }()
@@ -11,13 +8,7 @@ func panics(f func()) (panicked bool) {
 	return false
 }
 
-func TestAProgramCompilesAtTheFirstUseAndATestAtOnce(t *testing.T) {
-	defer func(name string) { os.Args[0] = name }(os.Args[0])
-	os.Args[0] = "lazy.test"
-	if !panics(func() { Compile("(") }) {
-		t.Error("a test has not noticed a wrong pattern")
-	}
-	os.Args[0] = "checker"
+func TestAPatternIsCompiledAtItsFirstUse(t *testing.T) {
 	wrong := Compile("(")
 	if wrong.String() != "(" || !panics(func() { wrong.MatchString("") }) {
 		t.Error("a wrong pattern was used")

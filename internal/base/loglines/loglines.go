@@ -6,6 +6,8 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+
+	"github.com/capsize-raft/capsize/internal/base/lazy"
 )
 
 // Restart is the line that the agent logs before it starts a process again, if the system has such expressions. It
@@ -48,7 +50,7 @@ type Record struct {
 }
 
 // leaderRole matches the usual names of the role, such as LEADER, StateLeader and RAFT_STATE_LEADER.
-var leaderRole = regexp.MustCompile(`(?i)^(.*[_:.])?(state|role)?leader$`)
+var leaderRole = lazy.Compile(`(?i)^(.*[_:.])?(state|role)?leader$`)
 
 // ParseRole returns the term of a line about a new leader or about any role, and whether the node leads.
 func ParseRole(leaderLine, roleLine *regexp.Regexp, line string) (r Record, leads, ok bool) {

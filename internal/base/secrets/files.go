@@ -7,8 +7,9 @@ import (
 	"errors"
 	"io"
 	"os"
-	"regexp"
 	"strings"
+
+	"github.com/capsize-raft/capsize/internal/base/lazy"
 )
 
 // HideInFile replaces the values of all resolved secrets in a file that a node wrote. It replaces the file atomically,
@@ -37,7 +38,7 @@ func HideInFile(path string) error {
 	return os.Rename(to.Name(), path)
 }
 
-var jsonString = regexp.MustCompile(`"(?:[^"\\]|\\.)*"`)
+var jsonString = lazy.Compile(`"(?:[^"\\]|\\.)*"`)
 
 // CopyLines copies the text of the file with that name, and applies replace to each line. It returns the size of the
 // copy, and whether it differs. A file of JSON lines remains valid, because a secret that consists of digits must not

@@ -14,17 +14,18 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"sync"
+
+	"github.com/capsize-raft/capsize/internal/base/lazy"
 )
 
 // maxFileBytes is the size of the largest file with a secret. Linux passes no longer argument or variable than 128 KiB.
 const maxFileBytes = 64 << 10
 
 // reference matches a reference. Its groups are the source and the name.
-var reference = regexp.MustCompile(`secret\((\w+):([^()\n]*)\)`)
+var reference = lazy.Compile(`secret\((\w+):([^()\n]*)\)`)
 
 var resolved = struct {
 	sync.RWMutex
@@ -95,7 +96,7 @@ func variableOf(source, name string) string {
 	return "_CAPSIZE_SECRET_" + unusual.ReplaceAllString(filepath.Base(name), "_")
 }
 
-var unusual = regexp.MustCompile(`\W`)
+var unusual = lazy.Compile(`\W`)
 
 // Export resolves the secrets that data names, and adds the variables from which [Resolve] reads them on another
 // machine. After an error, the variables of missing secrets are empty.

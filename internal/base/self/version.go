@@ -2,9 +2,10 @@ package self
 
 import (
 	"cmp"
-	"regexp"
 	"runtime/debug"
 	"strings"
+
+	"github.com/capsize-raft/capsize/internal/base/lazy"
 )
 
 // Module is the path of Capsize's own module.
@@ -33,7 +34,7 @@ func Revision() string {
 }
 
 // untagged matches the version that Go assigns to a commit without a tag. The group is the commit.
-var untagged = regexp.MustCompile(`[-.]\d{14}-([0-9a-f]{12})$`)
+var untagged = lazy.Compile(`[-.]\d{14}-([0-9a-f]{12})$`)
 
 // originIn returns the version of Capsize in the build information of its own program, or of one
 // that imports it.

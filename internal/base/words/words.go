@@ -4,12 +4,13 @@ package words
 
 import (
 	"fmt"
-	"regexp"
 	"runtime"
 	"strings"
 	"time"
 	"unicode"
 	"unicode/utf8"
+
+	"github.com/capsize-raft/capsize/internal/base/lazy"
 )
 
 // Duration writes a duration with two or three digits: 12.41 s, 3.2 ms, 312 µs.
@@ -98,9 +99,9 @@ func Shell(text string) string {
 // IsPlain reports whether a text is one word that needs no quotes.
 func IsPlain(text string) bool { return plainWord.MatchString(text) }
 
-var plainWord = regexp.MustCompile(`^[A-Za-z0-9_./:@%+,=-]+$`)
+var plainWord = lazy.Compile(`^[A-Za-z0-9_./:@%+,=-]+$`)
 
 // IsPlainLink reports whether a text is a web address without markup.
 func IsPlainLink(text string) bool { return plainLink.MatchString(text) }
 
-var plainLink = regexp.MustCompile(`^https?://[A-Za-z0-9./#?=&%~_:+,@()\[\]-]+$`)
+var plainLink = lazy.Compile(`^https?://[A-Za-z0-9./#?=&%~_:+,@()\[\]-]+$`)

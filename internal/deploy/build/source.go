@@ -8,12 +8,12 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/capsize-raft/capsize"
 	"github.com/capsize-raft/capsize/clusters/scratch"
+	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/self"
 )
 
@@ -108,7 +108,7 @@ func embeddedSource() (map[string][]byte, error) {
 }
 
 // archiveHeading matches the line that precedes each file of an archive. Git may have converted its end.
-var archiveHeading = regexp.MustCompile(`(?m)^-- (\S+) --\r?\n`)
+var archiveHeading = lazy.Compile(`(?m)^-- (\S+) --\r?\n`)
 
 // splitArchive returns the files of a text archive, by their names.
 func splitArchive(archive string) map[string][]byte {

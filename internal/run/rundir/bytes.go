@@ -3,9 +3,10 @@ package rundir
 import (
 	"fmt"
 	"math"
-	"regexp"
 	"strconv"
 	"strings"
+
+	"github.com/capsize-raft/capsize/internal/base/lazy"
 )
 
 // Bytes is an amount of memory or disk space. Its text is a number with a unit: 512MiB, 2GiB.
@@ -39,4 +40,4 @@ func (b *Bytes) UnmarshalText(text []byte) error {
 }
 
 // sizePattern matches a number and its unit, in lower case.
-var sizePattern = regexp.MustCompile(`^(\S*[\d.]) ?(b|[kmgtp](?:i?b)?)$`)
+var sizePattern = lazy.Compile(`^(\S*[\d.]) ?(b|[kmgtp](?:i?b)?)$`)

@@ -8,6 +8,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/checkers/consistency"
 	"github.com/capsize-raft/capsize/internal/base/known"
+	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
@@ -51,7 +52,7 @@ func weakerModel(result *checkers.Result) string {
 }
 
 // lastWords matches the line with which a program ends on purpose, and after which it may print its stack.
-var lastWords = regexp.MustCompile(`(?i)fatal|panic|^F\d{4} `)
+var lastWords = lazy.Compile(`(?i)fatal|panic|^F\d{4} `)
 
 // entryFor returns the entry for the first finding of a result.
 func entryFor(kind string, result *checkers.Result) known.Entry {

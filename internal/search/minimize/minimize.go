@@ -8,11 +8,11 @@ import (
 	"fmt"
 	"maps"
 	"math"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/search/explore"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
@@ -240,7 +240,7 @@ func fewerNodes(c Case) (cases []Case) {
 
 const usualNodes = 3
 
-var nodeName = regexp.MustCompile(`\bn\d+\b`)
+var nodeName = lazy.Compile(`\bn\d+\b`)
 
 // renamed returns a step with other names of its nodes, and whether that is possible. Its lists lose the items with a
 // node that has no new name.

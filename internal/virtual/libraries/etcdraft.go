@@ -3,6 +3,8 @@ package libraries
 import (
 	"regexp"
 	"strings"
+
+	"github.com/capsize-raft/capsize/internal/base/lazy"
 )
 
 const etcdRaft = "go.etcd.io/raft/v3"
@@ -26,7 +28,7 @@ var etcdRaftEdits = []edit{
 
 // withoutGetters adapts the hooks to v3.6, whose messages have only fields, and whose entries are values.
 func withoutGetters(source string) string {
-	source = regexp.MustCompile(`\.Get(\w+)\(\)`).ReplaceAllString(source, ".$1")
+	source = lazy.Compile(`\.Get(\w+)\(\)`).ReplaceAllString(source, ".$1")
 	return strings.ReplaceAll(source, "*pb.Entry", "pb.Entry")
 }
 

@@ -10,11 +10,11 @@ import (
 	"fmt"
 	"io"
 	"os/exec"
-	"regexp"
 	"slices"
 	"time"
 
 	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/platform"
 )
 
@@ -49,7 +49,7 @@ func Reason(err error) string {
 	return ""
 }
 
-var reasonPattern = regexp.MustCompile(`(?m)^Error from server \((\w+)\)`)
+var reasonPattern = lazy.Compile(`(?m)^Error from server \((\w+)\)`)
 
 func newError(ctx context.Context, verb string, err error, stderr string) error {
 	if errors.Is(err, exec.ErrNotFound) {

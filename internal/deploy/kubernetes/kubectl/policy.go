@@ -3,9 +3,10 @@ package kubectl
 import (
 	"context"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/capsize-raft/capsize/internal/base/lazy"
 )
 
 // Policy is what a namespace demands of a pod besides a Pod Security Standard. The zero value demands nothing.
@@ -21,10 +22,10 @@ type Policy struct {
 type Size struct{ Requests, Limits map[string]string }
 
 var (
-	refusedIDs = regexp.MustCompile(`runAsUser|runAsGroup|fsGroup`)
+	refusedIDs = lazy.Compile(`runAsUser|runAsGroup|fsGroup`)
 	// A quota says "must specify limits.cpu for: load,node; memory for: node", or just lists the resources.
-	unstated     = regexp.MustCompile(`failed quota: .*must specify (.*)`)
-	resourceName = regexp.MustCompile(`\b(limits\.|requests\.)?(cpu|memory)\b`)
+	unstated     = lazy.Compile(`failed quota: .*must specify (.*)`)
+	resourceName = lazy.Compile(`\b(limits\.|requests\.)?(cpu|memory)\b`)
 )
 
 // Negotiate asks for pods in dry runs until the namespace admits one, and returns what that took. It asks for pods,

@@ -11,7 +11,6 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -19,6 +18,7 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/base/durable"
+	"github.com/capsize-raft/capsize/internal/base/lazy"
 )
 
 const (
@@ -79,7 +79,7 @@ func resolve(path string) string {
 }
 
 // absolutePath matches a path in an argument or a variable, but not in a URL.
-var absolutePath = regexp.MustCompile(`(?:^|[=\s"'])(/[^\s"',:;]+)`)
+var absolutePath = lazy.Compile(`(?:^|[=\s"'])(/[^\s"',:;]+)`)
 
 // placesOf returns where to look for the files of a process.
 func placesOf(root string, spec clusters.Process) []string {
