@@ -37,7 +37,20 @@ func Main() {
 	// Crash with SIGABRT: after a fatal error the runtime would exit with status 2, which reads as the verdict unknown.
 	debug.SetTraceback("crash")
 	jobs.InheritProcessors()
+	if isCheck(os.Args[1:]) && os.Getenv("GOGC") == "" {
+		delayFirstCollection()
+	}
 	os.Exit(int(execute(os.Args[1:])))
+}
+
+func isCheck(args []string) bool { return len(args) > 0 && args[0] == "check" }
+
+// delayFirstCollection lets the heap grow to 16 MB instead of 4 before the first garbage collection, so that the check
+// of a small history needs none. Later collections keep their pace, because large histories are limited by memory.
+func delayFirstCollection() {
+	usual := debug.SetGCPercent(400)
+	garbage := new(*int)
+	runtime.AddCleanup(garbage, func(percent int) { debug.SetGCPercent(percent) }, usual)
 }
 
 // execute runs the command line and returns the exit status.
@@ -147,7 +160,7 @@ func newRoot(status *harness.Status) *cobra.Command { return newRootIn(nil, stat
 // rootFor returns the commands that a command line needs. Defining the flags of all of them takes longer than checking
 // a small history.
 func rootFor(args []string, status *harness.Status) *cobra.Command {
-	if len(args) == 0 || args[0] != "check" {
+	if !isCheck(args) {
 		return newRoot(status)
 	}
 	return newRootWith(func(root *cobra.Command) { root.AddCommand(newCheck(status)) })
