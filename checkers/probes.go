@@ -58,6 +58,12 @@ var probeKinds = map[string]struct{ checker, met, unmet string }{
 	histories.LeaderStays: {
 		progressChecker, "no follower was seen to depose the leader", "a follower that returns deposes the leader",
 	},
+	histories.LimitServes: {
+		limitsChecker, "requests were answered at the limits of NODE", "a request within the limit of NODE is not served",
+	},
+	histories.LimitKept: {
+		limitsChecker, "the results were right for NODE", "a request at the limit of NODE has a wrong result",
+	},
 	histories.TransferEnds: {progressChecker, "transfers to NODE ended", "a transfer to NODE does not end"},
 	histories.ChangeEnds:   {progressChecker, "changes of NODE ended", "a membership change of NODE does not end"},
 }
@@ -66,13 +72,14 @@ const (
 	writesChecker    = "writes-after-healing"
 	membersChecker   = "membership"
 	progressChecker  = "progress"
+	limitsChecker    = "limits"
 	emergencyChecker = "restore-and-rebuild"
 )
 
-// Probes returns the checkers for the [histories.Probed] events of a history: "writes-after-healing", "membership"
-// and "progress", each only if it has any.
+// Probes returns the checkers for the [histories.Probed] events of a history: "writes-after-healing", "membership",
+// "progress" and "limits", each only if it has any.
 func Probes(events []histories.Event) []Checker {
-	return probesIn(events, writesChecker, membersChecker, progressChecker)
+	return probesIn(events, writesChecker, membersChecker, progressChecker, limitsChecker)
 }
 
 // EmergencyProbes is like [Probes] for the checker "restore-and-rebuild".
@@ -136,6 +143,9 @@ func excusesForProbe(run *Run, e *histories.Event) []string {
 	}
 	if e.Key == histories.RestoreKept || e.Key == histories.RebuildKept {
 		return nil // a node has answered, and the source was known to have the write
+	}
+	if e.Key == histories.LimitKept {
+		return nil // a node has answered
 	}
 	if e.Key == histories.GroupLed {
 		excuses = append(excuses, "it may elect one only for a request, and no key of it is known")

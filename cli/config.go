@@ -97,8 +97,8 @@ var usageOf = map[string]string{
 	"stop-on-violation": "stop the run at the first violation that is detected while it runs",
 	"hold":              "keep the cluster and its faults for this long after a violation; Ctrl-C continues",
 	"probe-each-node":   "after healing, demand a write while each node in turn leads or is stopped",
-	"probe-faults": "after healing, look for latent damage with these faults: pause, kill, partition, transfer and " +
-		"demote",
+	"probe-faults": "after healing, look for latent damage with these faults: pause, kill, partition, transfer, " +
+		"demote and limits",
 	"recovery-limit": "maximum time until every node serves requests after all faults are healed",
 	"serve-within": "maximum time until an operation succeeds while faults leave a connected quorum; none turns the " +
 		"check off (default: the system's)",

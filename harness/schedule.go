@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/capsize-raft/capsize/internal/base/faultspec"
 	"github.com/capsize-raft/capsize/internal/deploy"
 	"github.com/capsize-raft/capsize/nemesis"
 	"github.com/capsize-raft/capsize/nemesis/agent"
@@ -195,7 +196,7 @@ func (r *run) makeSchedule(planned nemesis.Schedule, survey schedule.Survey) (ne
 
 // needsProbes reports whether the agents must reach each other, to verify the faults of the network.
 func (p *Plan) needsProbes(planned nemesis.Schedule) bool {
-	if slices.Contains(p.ProbeFaults, "partition") {
+	if slices.Contains(p.ProbeFaults, faultspec.ProbePartition) {
 		return true
 	}
 	return p.LinkDelay > 0 || slices.ContainsFunc([]string{"partition", "packet", "hold"}, func(fault string) bool {

@@ -111,6 +111,8 @@ const (
 	TransferEnds   = "transfer-ends"   // a transfer of the leadership to Node is completed or refused
 	ChangeEnds     = "change-ends"     // likewise a membership change of Node
 	LeaderStays    = "leader-stays"    // a follower that returns from a partition causes no election
+	LimitServes    = "limit-serves"    // requests within the limit that Node names are answered
+	LimitKept      = "limit-kept"      // requests at that limit have taken effect completely or not at all
 	Overloaded     = "overloaded"      // is no demand: the machine was overloaded during the next one
 )
 

@@ -39,6 +39,8 @@ type Capabilities struct {
 	// Checksums is true if a node detects every changed bit of its files and of the messages of other nodes. It may
 	// then refuse to work, but a wrong answer is a violation.
 	Checksums bool
+	// Limits are the largest requests that the system accepts.
+	Limits Limits
 	// DirectClients is true if a client sends every operation to the node that it was opened for, and to no other. An
 	// answer of a node that is supposed to be down or paused then proves that the fault did not take effect.
 	DirectClients bool
@@ -168,6 +170,8 @@ type ClientCapabilities struct {
 	// Stay makes a client that retries on other nodes use only its own node from now on. The final reads need
 	// it, to check that each node answers.
 	Stay func()
+	// Rewind makes the next write a retry of the last one, for clients whose sessions apply a write once.
+	Rewind func()
 	// Continue is called when a process changes nodes, with the client that it used last. The client takes over what
 	// belongs to the process rather than to a connection, such as its session and the tokens of its locks.
 	Continue func(previous KV)

@@ -10,6 +10,7 @@ import (
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/harness/hunt"
 	"github.com/capsize-raft/capsize/harness/internal/search"
+	"github.com/capsize-raft/capsize/internal/base/faultspec"
 )
 
 // Hunt is the result of searching for one mutant.
@@ -43,6 +44,9 @@ func (m *Mutant) search(ctx context.Context, e hunt.Exploration) (hunt.Found, er
 		e.Plan.Workload, e.Plan.Nemesis, e.Plan.Schedule = m.Workload, m.Nemesis, m.Schedule
 		if e.Plan.Groups == 0 && e.Plan.SystemFile == "" {
 			e.Plan.Groups = max(m.Groups, 1)
+		}
+		if m.needsLimits() {
+			e.Plan.ProbeFaults = []string{faultspec.ProbeLimits}
 		}
 		changed := search.ChangedKeys(e.Plan)
 		e.IsSet = func(key string) bool { return key == "workload" || key == "nemesis" || changed(key) }

@@ -170,6 +170,9 @@ func (m *Mutant) realOnly() bool {
 	})
 }
 
+// needsLimits reports whether the mutant is detected by the checker of limits, which has the name of its probe.
+func (m *Mutant) needsLimits() bool { return slices.Contains(m.CaughtBy, faultspec.ProbeLimits) }
+
 // arguments returns the flags of checker simulate for a mutant.
 func (m *Mutant) arguments(seed uint64) []string {
 	arguments := []string{"simulate", "--seed=" + strconv.FormatUint(seed, 10)}
@@ -177,6 +180,9 @@ func (m *Mutant) arguments(seed uint64) []string {
 		return append(arguments, "--probe-faults="+strings.Join(faultspec.ProbeFaults(), ","))
 	}
 	arguments = append(arguments, "--workload="+m.Workload, "--groups="+strconv.Itoa(max(m.Groups, 1)))
+	if m.needsLimits() {
+		arguments = append(arguments, "--probe-faults="+faultspec.ProbeLimits)
+	}
 	if m.Schedule != "" {
 		return append(arguments, "--schedule="+m.Schedule)
 	}

@@ -11,6 +11,8 @@ checksums: true
 any-quorum: true
 serve-within: 15s
 max-value-size: 65536
+max-key-size: 512
+max-batch-size: 4194304
 max-groups: 8
 vary:
   snapshot-entries: [1000, 200, 20, 8, 2, 1]

@@ -30,10 +30,14 @@ type connection struct {
 }
 
 func newClient(t *thread, home string, pinned bool) *connection {
-	t.cluster.sessions++
 	c := &connection{thread: t, home: home, pinned: pinned}
-	c.Transport, c.ID = c, "s"+strconv.Itoa(t.cluster.sessions)
+	c.Transport, c.ID = c, t.cluster.newSession()
 	return c
+}
+
+func (c *cluster) newSession() string {
+	c.sessions++
+	return "s" + strconv.Itoa(c.sessions)
 }
 
 // Ready implements [clientloop.Client].

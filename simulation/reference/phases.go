@@ -2,14 +2,17 @@ package reference
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/adapters/refclient"
 	"github.com/capsize-raft/capsize/internal/base/faultspec"
 	"github.com/capsize-raft/capsize/internal/run/clientloop"
 	"github.com/capsize-raft/capsize/internal/run/phases"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
+	"github.com/capsize-raft/capsize/raftnode/kv"
 	"github.com/capsize-raft/capsize/systems"
 )
 
@@ -28,8 +31,8 @@ func (c *cluster) phases() phases.Config {
 			MembersMayDiffer: true,
 		},
 		System: phases.System{
-			Adapter:  phases.AdapterOf(func(node string) systems.KV { return probeClient{cluster: c, node: node} }),
-			Can:      systems.Capabilities{State: c.stateOfNode},
+			Adapter:  phases.AdapterOf(func(node string) systems.KV { return newProbeClient(c, node) }),
+			Can:      systems.Capabilities{State: c.stateOfNode, Limits: refclient.Limits()},
 			Workload: o.Workload, Generator: o.Generator,
 			Client: func(home string, pinned bool) clientloop.Client { return newClient(c.running, home, pinned) },
 		},
@@ -55,22 +58,43 @@ func (c *cluster) stateOfNode(_ context.Context, _ clusters.Cluster, node string
 }
 
 // probeClient is the client for the requests outside of the workload. Each has a session of its own, so that one which
-// is still in flight cannot affect the next.
+// is still in flight cannot affect the next. Only the probes of limits need a session that lasts.
 type probeClient struct {
-	systems.KV // the phases need no compare-and-swap
-	cluster    *cluster
-	node       string
+	refclient.Client
+	cluster *cluster
+	node    string
 }
 
-func (p probeClient) Get(ctx context.Context, key string) (histories.Reply, error) {
-	return newClient(p.cluster.running, p.node, true).Get(ctx, key)
+func newProbeClient(c *cluster, node string) *probeClient {
+	p := &probeClient{cluster: c, node: node}
+	p.Transport = p
+	if c.keepsSessions {
+		p.ID = c.newSession()
+	}
+	return p
 }
 
-func (p probeClient) Put(ctx context.Context, key string, value int64) (histories.Reply, error) {
-	return newClient(p.cluster.running, p.node, true).Put(ctx, key, value)
+// Do implements [refclient.Transport].
+func (p *probeClient) Do(ctx context.Context, command kv.Command, stale bool) (kv.Result, error) {
+	c := newClient(p.cluster.running, p.node, true)
+	if p.ID != "" {
+		c.Session = p.Session
+	}
+	result, err := c.Do(ctx, command, stale)
+	p.Sequence = c.Sequence
+	return result, err
 }
 
-func (probeClient) Close() error { return nil }
+// Changes implements [refclient.Transport].
+func (p *probeClient) Changes(ctx context.Context, from, to string, after int64) ([]kv.Change, int64, error) {
+	return newClient(p.cluster.running, p.node, true).Changes(ctx, from, to, after)
+}
+
+func (p *probeClient) Capabilities() systems.ClientCapabilities {
+	return systems.ClientCapabilities{Rewind: p.Rewind}
+}
+
+func (*probeClient) Close() error { return nil }
 
 // phasesCluster is the [phases.Cluster] of a simulation.
 type phasesCluster struct{ *cluster }
@@ -97,6 +121,7 @@ func (c phasesCluster) Heal(context.Context) (healed bool, err error) {
 	}
 	c.restoreMembers(c.isInterrupted)
 	c.succeed(c.isInterrupted)
+	c.keepsSessions = slices.Contains(c.options.ProbeFaults, faultspec.ProbeLimits)
 	return true, nil
 }
 

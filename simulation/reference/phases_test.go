@@ -21,7 +21,7 @@ import (
 
 // brokenProbes is a client that hides values or refuses writes once the workload has begun.
 type brokenProbes struct {
-	probeClient
+	*probeClient
 	bug string
 }
 
@@ -55,7 +55,7 @@ func TestTheHealedClusterIsProbedAsInEveryKindOfRun(t *testing.T) {
 		c.warmUp()
 		config := c.phases()
 		config.Adapter = phases.AdapterOf(func(node string) systems.KV {
-			return brokenProbes{probeClient{cluster: c, node: node}, bug}
+			return brokenProbes{newProbeClient(c, node), bug}
 		})
 		events := c.test(config).Events
 		c.stop()
@@ -87,6 +87,7 @@ func TestTheProbesForLatentDamageOnlyAddEventsAndAcceptTheReferenceNode(t *testi
 	for _, key := range []string{
 		histories.IdleCatchUp, histories.WriteAbsent, histories.WriteNeeding, histories.ReadsAgain,
 		histories.WriteRestarted, histories.TransferEnds, histories.WriteChanged, histories.ChangeEnds,
+		histories.LimitServes, histories.LimitKept,
 	} {
 		if !met[key] {
 			t.Errorf("%s was not demanded", key)

@@ -52,6 +52,8 @@ type cluster struct {
 	running     *thread // nil while the timeline runs
 	sessions    int     // of clients, used so far
 
+	keepsSessions bool // a new [probeClient] has one session for all its requests
+
 	delivered  []*delivery // to use again
 	duplicates bool        // a fault has duplicated messages: a delivery may be on its way twice
 }

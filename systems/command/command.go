@@ -82,6 +82,9 @@ func (s *System) Capabilities() systems.Capabilities {
 		VoteLineAfterSync: s.spec.VoteLineAfterSync, Groups: cmp.Or(s.spec.Groups, len(s.spec.GroupNames)),
 		Image: s.spec.Image, PeersByName: s.spec.PeersByName, Notes: s.spec.notes, UseCommands: s.useCommands,
 	}
+	c.Limits = systems.Limits{
+		KeyBytes: s.spec.MaxKeySize, ValueBytes: int(s.spec.MaxValueSize), BatchBytes: s.spec.MaxBatchSize,
+	}
 	c.DirectClients = len(s.spec.Client.Program) == 0 // a program may ask any node
 	switch status := s.spec.Status; {
 	case status == nil:

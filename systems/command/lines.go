@@ -12,6 +12,9 @@ import (
 
 // compileLines validates the regular expressions for the lines of a node's log.
 func (s *Spec) compileLines() (err error) {
+	if min(s.MaxKeySize, s.MaxBatchSize) < 0 || max(s.MaxKeySize, s.MaxBatchSize) > payload.MaxSize {
+		return fmt.Errorf("max-key-size and max-batch-size: want 0 to %d bytes", payload.MaxSize)
+	}
 	if s.MaxValueSize < 0 || s.MaxValueSize > payload.MaxSize || s.MaxValueSize > 0 && len(s.Client.Program) > 0 {
 		return fmt.Errorf("max-value-size: %d: want up to %d bytes, and requests instead of a client program",
 			s.MaxValueSize, payload.MaxSize)

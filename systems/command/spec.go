@@ -70,6 +70,9 @@ type Spec struct {
 	// MaxValueSize is the size of the largest value that the system stores, in bytes. The requests of get, put and cas
 	// must then work with text as well as with integers. 0: values are integers.
 	MaxValueSize int64 `yaml:"max-value-size,omitempty"`
+	// MaxKeySize and MaxBatchSize are further limits in bytes: see [systems.Limits].
+	MaxKeySize   int `yaml:"max-key-size,omitempty"`
+	MaxBatchSize int `yaml:"max-batch-size,omitempty"`
 	// Consistency has the models that the system promises. Each workload is checked for the first one that it has.
 	// Empty: each for its strictest.
 	Consistency Models `yaml:"consistency,omitempty"`

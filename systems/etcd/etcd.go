@@ -187,6 +187,7 @@ func (s *System) Capabilities() systems.Capabilities {
 		Membership: s, SingleChanges: true, Maintain: s.Maintain, Release: s.release, Downgrade: s.downgrade,
 		JoinErrors:    joinErrors,
 		DirectClients: true,
+		Limits:        s.limits(),
 		UseCommands:   func(run systems.RunCommand) { s.runCommand.Store(&run) },
 		Restore:       s.restore(), Rebuild: &systems.Rebuild{Process: s.survivor, KeepsRevisions: true},
 	}

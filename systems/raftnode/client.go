@@ -157,6 +157,7 @@ func (c *client) Capabilities() systems.ClientCapabilities {
 	return systems.ClientCapabilities{
 		Attempts:   func() int { return c.attempts },
 		Stay:       func() { c.addresses = c.addresses[:1] },
+		Rewind:     c.Rewind,
 		Continue:   c.takeOverSession,
 		Documented: documented.MatchString,
 	}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/adapters/refclient"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/raftnode/kv"
 	"github.com/capsize-raft/capsize/systems"
@@ -233,7 +234,7 @@ func (s *System) Capabilities() systems.Capabilities {
 	}
 	return systems.Capabilities{
 		Status: s.Status, State: s.State, Clock: s.Clock, Membership: membership, Artifacts: s.Artifacts, Checksums: true,
-		PeersByName: true,
+		PeersByName: true, Limits: refclient.Limits(),
 		// All releases read each other's data.
 		Downgrade: func(context.Context, clusters.Cluster) error { return nil },
 	}

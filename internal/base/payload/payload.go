@@ -24,6 +24,16 @@ func WithSize(ctx context.Context, size int64) context.Context {
 	return context.WithValue(ctx, sizeKey{}, size)
 }
 
+type exactKey struct{}
+
+// WithExactSize is like [WithSize], but every value has that size.
+func WithExactSize(ctx context.Context, size int) context.Context {
+	if size == 0 {
+		return ctx
+	}
+	return context.WithValue(WithSize(ctx, int64(size)), exactKey{}, true)
+}
+
 // Size returns the size of the largest value in ctx; 0 if values are integers.
 func Size(ctx context.Context) int64 {
 	size, _ := ctx.Value(sizeKey{}).(int64)
@@ -36,6 +46,9 @@ func Encode(ctx context.Context, value int64) string {
 	size := Size(ctx)
 	if size == 0 {
 		return strconv.FormatInt(value, 10)
+	}
+	if ctx.Value(exactKey{}) != nil {
+		return text(value, int(size))
 	}
 	random := rand.New(rand.NewPCG(uint64(value), 0))
 	size >>= max(0, random.IntN(28)-14)

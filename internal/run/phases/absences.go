@@ -98,6 +98,11 @@ func (p *prober) probeAbsence(ctx context.Context) bool {
 			return false
 		}
 		story += " and its promotion"
+		if p.transfers() && p.random.IntN(2) == 0 { // a learner does not campaign, so it must learn the term otherwise
+			leader := p.leader(ctx)
+			_ = p.transferWithin(ctx, pick(p.random, schedule.Without(p.present(), []string{leader})), transferTimeout)
+			story += " and a transfer to another node"
+		}
 	}
 	if isNeeded {
 		return p.returnToBareQuorum(ctx, node, story)

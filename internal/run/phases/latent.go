@@ -71,7 +71,7 @@ func (p *prober) probeAll(ctx context.Context) bool {
 	}
 	p.Say("probing the healed cluster with %s", lists.And(p.ProbeFaults))
 	return p.probeAbsences(ctx) && p.probeStableLeader(ctx) && p.readFromEachLeader(ctx) && p.probeRestart(ctx) &&
-		p.probeFewVoters(ctx)
+		p.probeFewVoters(ctx) && p.probeLimits(ctx)
 }
 
 func (p *prober) may(fault string) bool { return slices.Contains(p.ProbeFaults, fault) }

@@ -146,10 +146,14 @@ func (p *prober) probeRestart(ctx context.Context) bool {
 	if !p.may(faultspec.ProbeKill) {
 		return true
 	}
+	return p.restartAll(ctx) && p.readFromEachLeader(ctx)
+}
+
+// restartAll kills and starts all nodes, and demands that they recover.
+func (p *prober) restartAll(ctx context.Context) bool {
 	if !p.takeAway(ctx, killed, p.Nodes...) || !p.bringBack(ctx, p.Nodes...) {
 		return false
 	}
 	const story = "all nodes were killed and started again"
-	return p.demandService(ctx, histories.WriteRestarted, "", story) && p.demandIdleCatchUp(ctx, story, p.Nodes...) &&
-		p.readFromEachLeader(ctx)
+	return p.demandService(ctx, histories.WriteRestarted, "", story) && p.demandIdleCatchUp(ctx, story, p.Nodes...)
 }

@@ -28,7 +28,7 @@ func TestSomeTestsProbeWithTheFaultsThatTheyMayHave(t *testing.T) {
 			t.Errorf("seed %d probes with %v, although the user has named only pause", seed, named)
 		}
 	}
-	if len(seen) != 4 || seen["kill"] > 0 || seen["pause"] > 20 {
+	if len(seen) != 5 || seen["kill"] > 0 || seen["pause"] > 20 {
 		t.Errorf("of 60 tests: %v", seen)
 	}
 }
