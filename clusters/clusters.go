@@ -139,6 +139,9 @@ type Process struct {
 	// Data is the directory on the host with all of the process's durable data, the only one that
 	// disk faults affect. It is empty if the process has none.
 	Data string `json:"data,omitempty"`
+	// WAL is the pattern of the only files in Data that a crash can leave incomplete, and of those only the last by name
+	// in each directory. Damage in other files cannot be taken for an interrupted write. Empty: any file may be incomplete.
+	WAL string `json:"wal,omitempty"`
 	// Clock prepares the process for clock faults before its first instruction.
 	Clock bool `json:"clock,omitempty"`
 	// Disk prepares Data for disk faults: a file system layer covers it before the first start.

@@ -7,10 +7,12 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/faultspec"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/run/verdict"
 	"github.com/capsize-raft/capsize/internal/search/explore"
@@ -112,7 +114,8 @@ func simulatedSpace(plan *Plan) (explore.System, error) {
 	space, err := plan.Space()
 	space.Election, space.Latency, space.Works = 750*time.Millisecond, 100*time.Millisecond, reference.Works
 	space.Settings, space.MaxLinkDelay = nil, 0
-	space.Deletes = false // each seed keeps the events that it has had
+	space.Deletes = false                                                      // each seed keeps the events that it has had
+	space.Checksums = slices.Contains(plan.ProbeFaults, faultspec.ProbeLimits) // likewise, unless that is asked for
 	for _, state := range schedule.States {
 		space.Events = append(space.Events, explore.Event{Trigger: schedule.Trigger{State: state}, Count: 4})
 	}
@@ -147,7 +150,7 @@ func (s *Simulation) run(ctx context.Context, trace func(node string) io.WriteCl
 		Seed: p.Seed, Nodes: p.nodeNames(), Workload: s.workload, Clients: p.Concurrency,
 		Generator: p.paced(s.workload.NewGenerator(p.Seed, p.Concurrency)),
 		TimeLimit: p.TimeLimit, OpTimeout: p.OpTimeout, RecoveryLimit: p.RecoveryLimit, Trace: trace, Schedule: s.schedule,
-		Groups: s.groups, Overtime: p.Overtime, ProbeFaults: p.ProbeFaults,
+		Groups: s.groups, Overtime: p.Overtime, ProbeFaults: p.ProbeFaults, ValueSize: int64(p.ValueSize),
 	})
 }
 
@@ -155,6 +158,7 @@ func (s *Simulation) run(ctx context.Context, trace func(node string) io.WriteCl
 func (s *Simulation) record(dir Directory, facts Facts, result *reference.Result) *rundir.Run {
 	facts.Nodes, facts.Planned, facts.States, facts.Virtual = s.plan.nodeNames(), len(s.schedule.Steps), true, true
 	facts.Groups = s.groups.Count
+	facts.Checksums = true
 	header := histories.Header{Run: facts.ID, Started: reference.Epoch}
 	return &rundir.Run{
 		Dir: dir, Facts: facts, Schedule: s.schedule, History: &histories.History{Header: header, Events: result.Events},

@@ -60,7 +60,7 @@ func (i *Injector) damage(ctx context.Context, node string, p Planned, kind stri
 	}
 	return control.Call(ctx, i.controller, node, agent.Damage{
 		Process: process.Name, Dir: process.Data, Kind: kind, Mark: fmt.Sprint(p.ID), Files: p.Params["files"],
-		Seed: lossSeed(p.ID, node), Bytes: p.Params.Size("bytes"),
+		Seed: lossSeed(p.ID, node), Bytes: p.Params.Size("bytes"), WAL: process.WAL,
 	})
 }
 

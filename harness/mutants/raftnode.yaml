@@ -8,6 +8,7 @@ ports:
   peer: {number: 7070, peer: true}
 data: data
 checksums: true
+wal-files: "*.wal"
 any-quorum: true
 serve-within: 15s
 max-value-size: 65536

@@ -29,12 +29,14 @@ type Damage struct {
 	Files   string `json:"files,omitempty"` // pattern (path.Match) of names or paths below Dir; empty: all
 	Seed    uint64 `json:"seed,omitempty"`
 	Bytes   int64  `json:"bytes,omitempty"` // of truncate: how many are lost
+	WAL     string `json:"wal,omitempty"`   // of flip: the pattern of [clusters.Process].WAL
 }
 
 // DamageReply answers Damage.
 type DamageReply struct {
 	What string `json:"what"` // what was read back, for people: "bit 3 of byte 512 of 000001.wal is 1 now"
 	// Following, for a flip, is the number of bytes that the file has after the damaged one, without zeros at its end.
+	// It is very large for a file that cannot end with an interrupted write.
 	Following int64 `json:"following,omitempty"`
 	// RolledBack, for a restore, is true if it has undone more than a change of one byte.
 	RolledBack bool `json:"rolledBack,omitempty"`

@@ -39,7 +39,8 @@ type Cluster struct {
 	Start         func(node string) // starts a process that was killed
 	Pause, Resume func(node string)
 
-	Shape func([]faultspec.ShapedPair) // changes the messages of exactly these pairs
+	Shape   func([]faultspec.ShapedPair) // changes the messages of exactly these pairs
+	Garbles bool                         // Shape obeys [faultspec.Shape].Garble
 	// Rate sets how fast the clock for time-outs runs: 1 is right, 0 stands still.
 	Rate func(node string, rate float64)
 	// Wall sets how far the wall clock is ahead, and how fast it runs from there.

@@ -129,7 +129,7 @@ func (c Cluster) Supports(fault string, params schedule.Params) bool {
 	case "partition", "pause", "kill", "term", "power-failure", "crash-loop", "rolling-restart":
 		return true
 	case "packet":
-		return c.Shape != nil && !params.Is("kind", "reset") && !params.Is("kind", "garble")
+		return c.Shape != nil && !params.Is("kind", "reset") && (c.Garbles || !params.Is("kind", "garble"))
 	case "clock":
 		rated := params.Is("kind", "rate") || params.Is("kind", "freeze")
 		if params.Is("clock", "realtime") {

@@ -53,6 +53,7 @@ type link struct {
 	shape   faultspec.Shape
 	began   time.Time // of the shape
 	jitter  faultspec.Jitter
+	garbler faultspec.Garbler
 	free    time.Time // when the limited rate has carried everything so far
 	dialled uint64    // connections so far
 	streams []*stream // that are in use

@@ -57,6 +57,7 @@ const splitOneIn = 4
 // sendData puts a copy of data on its way.
 func (s *stream) sendData(now time.Time, data []byte) {
 	data = bytes.Clone(data)
+	s.link.garbler.Garble(s.random, s.link.shape.Garble, data)
 	if boundaries := (len(data) - 1) / packetSize; boundaries > 0 && s.random.IntN(splitOneIn) == 0 {
 		first := (1 + s.random.IntN(boundaries)) * packetSize
 		s.send(now, segment{data: data[:first]})

@@ -5,6 +5,7 @@ import (
 	"strconv"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/faultspec"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/raftnode/replica"
 	"github.com/capsize-raft/capsize/workloads"
@@ -22,6 +23,9 @@ func (g Groups) several() bool { return g.Count > 1 }
 
 // Works reports whether a fault with these parameters can be simulated. The members of several groups cannot change.
 func (g Groups) Works(fault schedule.Fault, params schedule.Params) bool {
+	if fault.About().Name == "file" {
+		return params.Is("kind", faultspec.DamageFlip)
+	}
 	c := &cluster{options: Options{Groups: g}}
 	return c.faults().Supports(fault.About().Name, params)
 }

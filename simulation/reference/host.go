@@ -30,6 +30,7 @@ type host struct {
 	rate    float64 // of the clock for time-outs; 1 is right
 	ticks   int     // changes with the rate and at a pause, which begin a new sequence of ticks
 	log     *journal
+	flips   map[string]flip  // that the node has not started with, by the mark of their step
 	place   place            // in the cluster
 	status  histories.Status // as last observed
 }
@@ -46,7 +47,7 @@ func newHost(c *cluster, number int, member replica.Member) *host {
 	h := &host{
 		cluster: c, number: number, name: member.Name, member: member, rate: 1, wanted: true,
 		disk: &badDisk{FS: crashfs.New(c.random.Uint64()), cluster: c},
-		sync: c.conditions.sync, log: newJournal(c, member.Name),
+		sync: c.conditions.sync, log: newJournal(c, member.Name), flips: make(map[string]flip),
 	}
 	if number == c.conditions.slow {
 		h.sync = c.conditions.slowSync
@@ -103,7 +104,7 @@ func (h *host) start() {
 	if h.process != nil || h.member.ID == 0 {
 		return
 	}
-	h.disk.failed = false
+	h.disk.failed = len(h.flips) > 0 // it may refuse to start
 	p := &process{host: h, busy: c.now, waiting: make(map[uint64]request)}
 	p.synced = p.inputOf(p.finishSync)
 	var members []replica.Member
@@ -128,6 +129,7 @@ func (h *host) start() {
 	p.replica, p.saving = p.groups.Replica(0), make([]*replica.Snapshot, p.groups.Len())
 	h.log.open(h.member, p.disk.Incarnation())
 	h.process = p
+	clear(h.flips)
 	h.tick(0)
 }
 

@@ -22,6 +22,7 @@ type Options struct {
 	Workload  workloads.Workload
 	Generator workloads.Generator // of the workload, at the rate that the clients need
 	Clients   int
+	ValueSize int64         // of the largest value of the workload, in bytes
 	TimeLimit time.Duration // how long the clients run
 	Overtime  time.Duration // how long they may continue after that, unless Generator ends
 	OpTimeout time.Duration

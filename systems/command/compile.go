@@ -43,6 +43,9 @@ func (s *Spec) compile() (err error) {
 	if _, known := s.Ports[s.Failpoints]; s.Failpoints != "" && !known {
 		return fmt.Errorf("failpoints: %q: want the name of a port", s.Failpoints)
 	}
+	if _, err := filepath.Match(s.WALFiles, ""); err != nil {
+		return fmt.Errorf("wal-files: %q: %w", s.WALFiles, err)
+	}
 	if s.Data != "" && !filepath.IsLocal(s.Data) {
 		return fmt.Errorf("data: %q: want a directory below the node's", s.Data)
 	}

@@ -78,6 +78,8 @@ type Spec struct {
 	Consistency Models `yaml:"consistency,omitempty"`
 	// Checksums is true if a node detects damaged files and messages: see [systems.Capabilities].
 	Checksums bool `yaml:"checksums,omitempty"`
+	// WALFiles is the pattern of the segments of the log: see [clusters.Process].WAL.
+	WALFiles string `yaml:"wal-files,omitempty"`
 	// Trace is the file, below the node's directory, to which a node appends the events of the protocol in the format
 	// of package raftnode/trace.
 	Trace  string   `yaml:"trace,omitempty"`

@@ -126,7 +126,10 @@ func (s *System) process(c clusters.Cluster, node, origin, others string) cluste
 		argv = append(argv, "--groups", strconv.Itoa(s.options.Groups))
 	}
 	argv = append(argv, s.options.Flags...)
-	return clusters.Process{Name: "db", Argv: argv, Dir: dir, Log: path.Join(dir, "db.log"), Data: path.Join(dir, dataDir)}
+	return clusters.Process{
+		Name: "db", Argv: argv, Dir: dir, Log: path.Join(dir, "db.log"), Data: path.Join(dir, dataDir),
+		WAL: refclient.WALFiles,
+	}
 }
 
 // Artifacts returns the protocol trace; the log is always collected. If a node is killed, its newest events

@@ -2,6 +2,9 @@ package refclient
 
 import "github.com/capsize-raft/capsize/systems"
 
+// WALFiles matches the segments of the log of a node.
+const WALFiles = "*.wal"
+
 // Limits returns the limits of the reference node. They repeat its constants, so that a change of one is noticed.
 func Limits() systems.Limits {
 	return systems.Limits{

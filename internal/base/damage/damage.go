@@ -29,6 +29,7 @@ type Request struct {
 	Process, Dir, Kind, Mark, Files string
 	Seed                            uint64
 	Bytes                           int64
+	WAL                             string
 }
 
 // Reply describes what has changed. Package agent explains the fields, at its type DamageReply.
@@ -88,7 +89,7 @@ func (f dataFiles) apply(d Request, reply *Reply) error {
 	case Wipe:
 		return f.wipe(saved, what)
 	case faultspec.DamageFlip:
-		return f.flip(random, reply)
+		return f.flip(random, d.WAL, reply)
 	case faultspec.DamageTruncate:
 		return f.truncate(random, d.Bytes, what)
 	default:
@@ -150,9 +151,7 @@ func (f dataFiles) list(dir string) ([]string, error) {
 		if err != nil || !entry.Type().IsRegular() {
 			return err
 		}
-		whole, _ := path.Match(f.files, below) // the pattern was validated
-		last, _ := path.Match(f.files, path.Base(below))
-		if f.files == "" || whole || last {
+		if matches(f.files, below) {
 			found = append(found, below)
 		}
 		return nil
@@ -222,32 +221,22 @@ func (f dataFiles) copy(from, to string) (int64, error) {
 	return n, errors.Join(err, out.Sync(), out.Close())
 }
 
-// choose returns a random matching file, weighted by size, and the size without the zeros at its end, since some
-// programs allocate files in advance.
-func (f dataFiles) choose(random *rand.Rand) (name string, written int64, err error) {
+// choose returns a random matching file, and the sizes of all.
+func (f dataFiles) choose(random *rand.Rand) (name string, written Written, err error) {
 	files, err := f.list(f.dir)
 	if err != nil {
-		return "", 0, err
+		return "", nil, err
 	}
-	ends := make([]int64, len(files))
-	var total int64
-	for i, file := range files {
-		if ends[i], err = f.written(path.Join(f.dir, file)); err != nil {
-			return "", 0, err
+	written = make(Written)
+	for _, file := range files {
+		if written[file], err = f.written(path.Join(f.dir, file)); err != nil {
+			return "", nil, err
 		}
-		total += ends[i]
 	}
-	if total == 0 {
-		return "", 0, fmt.Errorf("there is nothing to damage in the %d files that match %q", len(files), f.files)
+	if name = written.Choose(random); name == "" {
+		return "", nil, fmt.Errorf("there is nothing to damage in the %d files that match %q", len(files), f.files)
 	}
-	at := random.Int64N(total)
-	for i, end := range ends {
-		if at < end {
-			return files[i], end, nil
-		}
-		at -= end
-	}
-	panic("a number below the sum is in one of its parts")
+	return name, written, nil
 }
 
 // written returns where the last byte of a file that is not zero ends.
@@ -273,12 +262,12 @@ func (f dataFiles) written(name string) (end int64, err error) {
 	}
 }
 
-func (f dataFiles) flip(random *rand.Rand, reply *Reply) error {
+func (f dataFiles) flip(random *rand.Rand, wal string, reply *Reply) error {
 	name, written, err := f.choose(random)
 	if err != nil {
 		return err
 	}
-	at := random.Int64N(written)
+	at := written.ChooseByte(random, name)
 	bit := random.IntN(8)
 	return f.change(name, func(file *os.File) error {
 		one := make([]byte, 1)
@@ -292,17 +281,18 @@ func (f dataFiles) flip(random *rand.Rand, reply *Reply) error {
 		if _, err := file.ReadAt(one, at); err != nil || one[0] != flipped {
 			return errors.Join(err, fmt.Errorf("byte %d of %s is %#x after writing %#x", at, name, one[0], flipped))
 		}
-		reply.Following = written - at - 1
+		reply.Following = written.Following(name, at, wal)
 		reply.What = fmt.Sprintf("bit %d of byte %d of %s is %d now", bit, at, name, one[0]>>bit&1)
 		return nil
 	})
 }
 
 func (f dataFiles) truncate(random *rand.Rand, lost int64, what *string) error {
-	name, written, err := f.choose(random)
+	name, sizes, err := f.choose(random)
 	if err != nil {
 		return err
 	}
+	written := sizes[name]
 	left := max(0, written-lost)
 	return f.change(name, func(file *os.File) error {
 		if err := file.Truncate(left); err != nil {

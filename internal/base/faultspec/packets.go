@@ -30,7 +30,7 @@ type Shape struct {
 	Rate    int64   `json:"rate,omitempty"` // bytes per second, IP headers included; 0 is no limit
 	// Reset is the fraction that resets its connection. Only link proxies do that.
 	Reset float64 `json:"reset,omitempty"`
-	// Garble is the fraction in which a flipped bit reaches the program. Only link proxies do that.
+	// Garble is the fraction in which a flipped bit reaches the program: see [Garbler].
 	Garble float64 `json:"garble,omitempty"`
 }
 

@@ -86,8 +86,11 @@ func newFaults(d dice, system *System, election time.Duration, t *Test) *faults 
 // corruptions are the steps that checksums must detect, by fault. They excuse a node that crashes or does not serve,
 // which would hide what other faults cause, so a test has either these or the others.
 var corruptions = map[string][]schedule.Card{
-	"file":   {{Target: schedule.One, Params: map[string]string{"kind": "flip"}, Least: 3}},
-	"packet": {{Target: schedule.One, Params: map[string]string{"kind": "garble", "share": "0.05"}, Least: 3}},
+	"file": {{Target: schedule.One, Params: map[string]string{"kind": "flip"}, Least: 3}},
+	"packet": {
+		{Target: schedule.One, Params: map[string]string{"kind": "garble", "share": "0.05"}, Least: 3},
+		{Target: schedule.All, Params: map[string]string{"kind": "garble", "share": "0.005"}, Least: 3},
+	},
 }
 
 // cardsOf returns the cards of the named faults that the system can take.

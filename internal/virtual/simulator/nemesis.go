@@ -22,7 +22,7 @@ func (t *test) forFaults() faults.Cluster {
 	host := func(node string) *kernel.Host { return t.hosts.nodes[node].host }
 	cluster := faults.Cluster{
 		Nodes: t.Nodes, Cut: t.links.Cut, Shape: t.shape, Kill: t.kill, Pause: t.pause, Resume: t.resume,
-		Start: t.processes.start, Procedures: t.procedures(),
+		Start: t.processes.start, Procedures: t.procedures(), Garbles: true,
 		Groups: &observer.Leaders, InTurn: observer.IsBlind,
 		Leader: func() string {
 			leader, _ := observer.Leader()

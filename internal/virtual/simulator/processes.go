@@ -100,6 +100,7 @@ func (p *processes) damage(node string, request damage.Request) (damage.Reply, e
 	if !present {
 		return damage.Reply{What: "nothing to restore, since it has become another member"}, nil
 	}
+	request.WAL = p.t.phases.Adapter.Process(p.t.phases.Hosts, node).WAL
 	return p.t.hosts.nodes[node].host.Damage(request)
 }
 

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/capsize-raft/capsize/internal/base/faultspec"
 	"github.com/capsize-raft/capsize/nemesis/agent/packets"
 )
 
@@ -26,11 +27,12 @@ type lane struct {
 	began time.Time
 	over  chan struct{} // closed when another lane, or none, replaces it
 
-	mu     sync.Mutex // guards what is below
-	count  packets.Count
-	random *rand.Rand
-	jitter packets.Jitter
-	free   time.Time // when the limited rate has carried all so far
+	mu      sync.Mutex // guards what is below
+	count   packets.Count
+	random  *rand.Rand
+	jitter  packets.Jitter
+	garbler faultspec.Garbler
+	free    time.Time // when the limited rate has carried all so far
 }
 
 // ShapeStreams replaces the shapes of all directions. Where a shape ends or changes, everything in transit arrives at
@@ -121,10 +123,10 @@ func (l *lane) resets() bool { return l.hits(l.shape.Reset, &l.count.Reset) }
 
 // garble flips a random bit in a share of the packets.
 func (l *lane) garble(data []byte) {
-	if l.hits(l.shape.Garble, &l.count.Corrupted) {
-		l.mu.Lock()
-		defer l.mu.Unlock()
-		data[l.random.IntN(len(data))] ^= 1 << l.random.IntN(8)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.garbler.Garble(l.random, l.shape.Garble, data) {
+		l.count.Corrupted++
 	}
 }
 

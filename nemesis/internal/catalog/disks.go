@@ -286,8 +286,8 @@ func (DamageFiles) About() About {
 			{
 				Name: "kind", Default: faultspec.DamageFlip,
 				Allowed: []string{faultspec.DamageFlip, faultspec.DamageTruncate, SwapFiles},
-				Meaning: "flip: one bit of one file changes, anywhere in its data; truncate: the end of one file is lost; swap: " +
-					"all files are as they were some time ago",
+				Meaning: "flip: one bit of one file changes, with the same chance for each kind of file, and often near its " +
+					"beginning or end; truncate: the end of one file is lost; swap: all files are as they were some time ago",
 			},
 			{Name: "bytes", Kind: Size, Default: "512", Least: "1", Most: "1024GiB", Meaning: "for truncate: how many are lost"},
 			{

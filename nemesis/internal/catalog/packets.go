@@ -66,7 +66,8 @@ var PacketKinds = []packetKind{
 			"is lost", faultspec.PacketReset, func(c faultspec.Count) uint64 { return c.Reset }, false,
 	},
 	{
-		garbleStreams, "a share of the packets has a wrong bit that TCP's checksum misses, so the program reads it",
+		garbleStreams, "a share of the packets has a wrong bit that TCP's checksum misses, so the program reads it. " +
+			"Packets of a rare size, such as those of a snapshot, are hit more often",
 		faultspec.PacketGarble, func(c faultspec.Count) uint64 { return c.Corrupted }, false,
 	},
 }

@@ -1,0 +1,87 @@
+package reference
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"path"
+	"path/filepath"
+	"strconv"
+
+	"github.com/capsize-raft/capsize/internal/adapters/refclient"
+	"github.com/capsize-raft/capsize/internal/base/damage"
+	"github.com/capsize-raft/capsize/internal/base/faultspec"
+)
+
+// flip is a bit that was flipped in a file.
+type flip struct {
+	name            string
+	before, damaged []byte
+}
+
+// damage flips a bit in the files of a node that does not run, or undoes that.
+func (h *host) damage(request damage.Request) (damage.Reply, error) {
+	if request.Kind == damage.Restore {
+		return h.restoreFile(request.Mark), nil
+	}
+	written, err := h.written(faultspec.Rule{Files: request.Files})
+	if err != nil {
+		return damage.Reply{}, err
+	}
+	random := h.cluster.random
+	name := written.Choose(random)
+	if name == "" {
+		return damage.Reply{}, errors.New("there is nothing to damage")
+	}
+	f := flip{name: filepath.Join(dataDir, name)}
+	if f.before, err = h.disk.FS.ReadFile(f.name); err != nil {
+		return damage.Reply{}, err
+	}
+	at := written.ChooseByte(random, name)
+	bit := random.IntN(8)
+	f.damaged = bytes.Clone(f.before)
+	f.damaged[at] ^= 1 << bit
+	h.disk.WriteFile(f.name, f.damaged)
+	h.flips[request.Mark] = f
+	return damage.Reply{
+		What:      fmt.Sprintf("bit %d of byte %d of %s is flipped", bit, at, name),
+		Following: written.Following(name, at, refclient.WALFiles),
+	}, nil
+}
+
+// restoreFile undoes a flip, unless the node has changed the file since.
+func (h *host) restoreFile(mark string) damage.Reply {
+	f := h.flips[mark]
+	delete(h.flips, mark)
+	if now, err := h.disk.FS.ReadFile(f.name); err != nil || !bytes.Equal(now, f.damaged) {
+		return damage.Reply{What: "the damaged file has changed since", RolledBack: true}
+	}
+	h.disk.WriteFile(f.name, f.before)
+	return damage.Reply{What: "the bit is restored"}
+}
+
+// written returns the data files that a rule concerns.
+func (h *host) written(files faultspec.Rule) (damage.Written, error) {
+	dirs := []string{"log", "snapshots"}
+	for group := 1; group < h.cluster.options.Groups.Count; group++ {
+		dirs = append(dirs, "snapshots/"+strconv.Itoa(group))
+	}
+	written := make(damage.Written)
+	for _, dir := range dirs {
+		names, err := h.disk.FS.List(filepath.Join(dataDir, dir))
+		if err != nil {
+			return nil, err
+		}
+		for _, name := range names {
+			whole := filepath.Join(dataDir, dir, name)
+			data, err := h.disk.FS.ReadFile(whole)
+			if err != nil {
+				return nil, err
+			}
+			if (&rule{Rule: files}).concerns(whole) {
+				written[path.Join(dir, name)] = int64(len(bytes.TrimRight(data, "\x00")))
+			}
+		}
+	}
+	return written, nil
+}
