@@ -156,6 +156,7 @@ func (virtualTime) describe(ctx context.Context, p *Plan, o RunOptions) (Descrip
 	traits := Traits{ReportsLeader: system.Can.ReportsLeader()}
 	return Description{
 		Traits: traits, Name: p.systemName(), Durable: system.Data != "", simulates: virtual.FaultsOf(system),
+		Checksums: system.Can.Checksums,
 	}, nil
 }
 

@@ -17,11 +17,16 @@ type variant struct {
 	plan    harness.Plan
 }
 
-// variantsOf returns a plan without its link delay, and without each of its settings.
+// variantsOf returns a plan without its link delay, without its probes, and without each of its settings.
 func variantsOf(plan harness.Plan) (variants []variant) {
 	if plan.LinkDelay > 0 {
 		v := variant{rundir.LinkDelayCondition(plan.LinkDelay), plan}
 		v.plan.LinkDelay = 0
+		variants = append(variants, v)
+	}
+	if len(plan.ProbeFaults) > 0 {
+		v := variant{"--probe-faults", plan}
+		v.plan.ProbeFaults = nil
 		variants = append(variants, v)
 	}
 	for i, setting := range plan.Settings {

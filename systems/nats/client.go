@@ -12,6 +12,7 @@ import (
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lazy"
+	"github.com/capsize-raft/capsize/internal/base/payload"
 	"github.com/capsize-raft/capsize/systems"
 )
 
@@ -173,7 +174,7 @@ func replyOf(data []byte, revision int64) (histories.Reply, error) {
 	if len(data) == 0 { // a read of a missing key writes this to an old server
 		return histories.Reply{Revision: revision}, nil
 	}
-	value, err := strconv.ParseInt(string(data), 10, 64)
+	value, err := payload.Decode(string(data))
 	if err != nil {
 		return histories.Reply{}, fmt.Errorf("the value is not a number: %w", err)
 	}
@@ -206,7 +207,9 @@ func (c *client) GetStale(ctx context.Context, key string) (histories.Reply, err
 // Put writes a key.
 func (c *client) Put(ctx context.Context, key string, value int64) (histories.Reply, error) {
 	b := c.system.buckets.of(key)
-	return c.publish(ctx, b, b.message(key, value))
+	message := b.message(key, value)
+	message.Data = []byte(payload.Encode(ctx, value))
+	return c.publish(ctx, b, message)
 }
 
 func (b bucket) message(key string, value int64) *nats.Msg {

@@ -120,7 +120,7 @@ func (s *System) Ports() []clusters.Port {
 func (s *System) Capabilities() systems.Capabilities {
 	can := systems.Capabilities{
 		OneAddress: true, Status: s.Status, State: s.State, Version: s.Version, Membership: s, SingleChanges: true,
-		ExpectRelease: s.expectRelease,
+		ExpectRelease: s.expectRelease, Limits: limits,
 	}
 	if s.buckets > 0 {
 		can.Form = s.makeBuckets

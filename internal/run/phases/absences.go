@@ -62,7 +62,6 @@ func (p *prober) calibrate(ctx context.Context) {
 	p.allRead = !followers.Refuse && !slices.ContainsFunc(p.Nodes, func(node string) bool {
 		return p.demandAny(ctx, []string{node}, 0, readReadyKey) != nil
 	})
-	p.statesAgree = p.Can.State != nil
 }
 
 // probeAbsence lets a node miss something. The node then returns to an idle cluster, or to one that needs it.

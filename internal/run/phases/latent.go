@@ -32,8 +32,7 @@ type prober struct {
 	absent  map[string]absence // by node
 	written int64              // the value of the last write of a backlog
 	hasLed  map[string]bool    // the nodes that have accepted a transfer
-	// What the healthy cluster has shown: the states of its nodes become equal, and each node serves reads.
-	statesAgree, allRead bool
+	allRead bool               // each node of the healthy cluster has served a read
 }
 
 // absence is a way in which a node does not take part in the cluster. It sends nothing in any of them, so the other
@@ -203,7 +202,7 @@ func readReadyKey(ctx context.Context, client systems.KV) error {
 func (p *prober) demandIdleCatchUp(ctx context.Context, after string, nodes ...string) bool {
 	for _, node := range nodes {
 		check := func() error {
-			if p.statesAgree {
+			if p.Can.State != nil {
 				if err := p.awaitState(ctx, node); err != nil {
 					return err
 				}
@@ -216,7 +215,7 @@ func (p *prober) demandIdleCatchUp(ctx context.Context, after string, nodes ...s
 			}
 			return nil
 		}
-		if (p.statesAgree || p.allRead) && !p.demand(ctx, histories.IdleCatchUp, node, after, check) {
+		if (p.Can.State != nil || p.allRead) && !p.demand(ctx, histories.IdleCatchUp, node, after, check) {
 			return false
 		}
 	}
@@ -228,7 +227,6 @@ func (p *prober) probeIdle(ctx context.Context) bool {
 	if p.Can.State == nil || p.Groups.Count > 1 { // the followers of an idle group may lag until it is written to
 		return true
 	}
-	p.statesAgree = true
 	return p.demandIdleCatchUp(ctx, "after all faults were healed", p.Nodes...)
 }
 

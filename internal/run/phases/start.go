@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/capsize-raft/capsize/internal/base/durable"
 	"github.com/capsize-raft/capsize/internal/run/clock"
 	"github.com/capsize-raft/capsize/systems"
 )
@@ -186,12 +185,9 @@ var errNoAnswer = errors.New("no answer")
 
 // writeAndRead sends requests that only a working node answers.
 func writeAndRead(ctx context.Context, client systems.KV) error {
-	if probe := systems.ClientCapabilitiesOf(client).Probe; probe != nil {
-		return probe(ctx)
-	}
-	if _, err := client.Put(ctx, durable.ReadyKey, 1); err != nil {
+	err := writeOf(1)(ctx, client)
+	if err != nil || systems.ClientCapabilitiesOf(client).Probe != nil {
 		return err
 	}
-	_, err := client.Get(ctx, durable.ReadyKey)
-	return err
+	return readReadyKey(ctx, client)
 }
