@@ -140,7 +140,7 @@ type Process struct {
 	// disk faults affect. It is empty if the process has none.
 	Data string `json:"data,omitempty"`
 	// WAL is the pattern of the only files in Data that a crash can leave incomplete, and of those only the last by name
-	// in each directory. Damage in other files cannot be taken for an interrupted write. Empty: any file may be incomplete.
+	// in each directory. Damage in other files cannot be taken for an interrupted write. Empty: any file can be.
 	WAL string `json:"wal,omitempty"`
 	// Clock prepares the process for clock faults before its first instruction.
 	Clock bool `json:"clock,omitempty"`

@@ -52,8 +52,8 @@ func (w Written) ChooseByte(random *rand.Rand, name string) int64 {
 	return random.Int64N(size)
 }
 
-// Following returns [Reply].Following for a byte. wal is the pattern of [Request].WAL: if it is not empty, only the last
-// matching file of each directory can end with an interrupted write.
+// Following returns [Reply].Following for a byte. wal is the pattern of [Request].WAL: if it is not empty, only the
+// last matching file of each directory can end with an interrupted write.
 func (w Written) Following(name string, at int64, wal string) int64 {
 	mayBeTorn := matches(wal, name)
 	for other, size := range w {

@@ -6,7 +6,8 @@ import (
 )
 
 var stored = Written{
-	"log/000a.wal": 1 << 20, "log/000b.wal": 1 << 20, "log/000c.wal": 1 << 20, "snap/0009.snap": 900, "vote": 16, "lock": 0,
+	"log/000a.wal": 1 << 20, "log/000b.wal": 1 << 20, "log/000c.wal": 1 << 20, "snap/0009.snap": 900,
+	"vote": 16, "lock": 0,
 }
 
 func TestEveryKindOfFileAndBothOfItsEndsAreDamaged(t *testing.T) {

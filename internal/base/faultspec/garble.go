@@ -12,7 +12,7 @@ type Garbler struct {
 	seen [bits.UintSize + 1]int // packets, by the number of bits of their size
 }
 
-// headerBytes is the beginning of a packet, which has a quarter of the flips because it usually has a length and a type.
+// headerBytes is the beginning of a packet, which has a quarter of the flips because lengths and types are there.
 const headerBytes = 16
 
 // Garble may flip a bit of a packet, and reports whether it has. share is [Shape].Garble.
