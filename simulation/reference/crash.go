@@ -14,6 +14,9 @@ import (
 // disk also loses data that was not synced: all with [faultspec.PowerAll], otherwise any part.
 func (h *host) kill(lost string) {
 	h.wanted, h.paused = false, false
+	if lost != "" {
+		defer func() { h.disk.lastWrite = logWrite{} }()
+	}
 	if p := h.process; p != nil {
 		p.end()
 		if lost != "" {

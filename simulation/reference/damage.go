@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"math"
 	"path"
 	"path/filepath"
 	"strconv"
@@ -43,10 +44,14 @@ func (h *host) damage(request damage.Request) (damage.Reply, error) {
 	f.damaged[at] ^= 1 << bit
 	h.disk.WriteFile(f.name, f.damaged)
 	h.flips[request.Mark] = f
-	return damage.Reply{
+	reply := damage.Reply{
 		What:      fmt.Sprintf("bit %d of byte %d of %s is flipped", bit, at, name),
 		Following: written.Following(name, at, refclient.WALFiles),
-	}, nil
+	}
+	if last := h.disk.lastWrite; last.name == f.name && at < last.synced {
+		reply.Following = math.MaxInt32 // a later write shows that the byte was durable
+	}
+	return reply, nil
 }
 
 // restoreFile undoes a flip, unless the node has changed the file since.
@@ -54,7 +59,7 @@ func (h *host) restoreFile(mark string) damage.Reply {
 	f := h.flips[mark]
 	delete(h.flips, mark)
 	if now, err := h.disk.FS.ReadFile(f.name); err != nil || !bytes.Equal(now, f.damaged) {
-		return damage.Reply{What: "the damaged file has changed since", RolledBack: true}
+		return damage.Reply{What: "the damaged file has changed since"}
 	}
 	h.disk.WriteFile(f.name, f.before)
 	return damage.Reply{What: "the bit is restored"}

@@ -24,6 +24,14 @@ type badDisk struct {
 	rules   []*rule
 	failed  bool // an operation has failed because of a rule since the process started
 	held    []func()
+
+	lastWrite logWrite // is zero after a power failure, which may undo it
+}
+
+// logWrite is a complete write to a segment of the log.
+type logWrite struct {
+	name   string
+	synced int64 // the bytes before this offset were durable by then
 }
 
 type rule struct {
@@ -167,6 +175,8 @@ type badFile struct {
 	files.File
 	disk *badDisk
 	name string
+
+	isSynced bool // nothing was written since the last sync
 }
 
 func (f *badFile) WriteAt(p []byte, offset int64) (int, error) {
@@ -178,7 +188,12 @@ func (f *badFile) WriteAt(p []byte, offset int64) (int, error) {
 		n, err := f.File.WriteAt(p[:f.disk.cluster.random.IntN(whole/sector+1)*sector], offset)
 		return n, cmp.Or(err, fmt.Errorf("write %s: %s", f.name, errnoTexts["EIO"]))
 	}
-	return f.File.WriteAt(p, offset) // package os repeats short writes
+	n, err := f.File.WriteAt(p, offset) // package os repeats short writes
+	if err == nil && f.isSynced {
+		f.disk.lastWrite = logWrite{f.name, offset}
+	}
+	f.isSynced = false
+	return n, err
 }
 
 func (f *badFile) Sync() error {
@@ -189,5 +204,7 @@ func (f *badFile) Sync() error {
 		f.disk.FailSync(errors.New(errnoTexts[cmp.Or(r.Errno, "EIO")]))
 		defer f.disk.FailSync(nil)
 	}
-	return f.File.Sync()
+	err := f.File.Sync()
+	f.isSynced = err == nil
+	return err
 }
