@@ -114,8 +114,9 @@ func simulatedSpace(plan *Plan) (explore.System, error) {
 	space, err := plan.Space()
 	space.Election, space.Latency, space.Works = 750*time.Millisecond, 100*time.Millisecond, reference.Works
 	space.Settings, space.MaxLinkDelay = nil, 0
-	space.Deletes = false                                                      // each seed keeps the events that it has had
-	space.Checksums = slices.Contains(plan.ProbeFaults, faultspec.ProbeLimits) // likewise
+	// With the default flags each seed keeps the events that it has had.
+	space.Deletes = false
+	space.Checksums = slices.Contains(plan.ProbeFaults, faultspec.ProbeLimits)
 	for _, state := range schedule.States {
 		space.Events = append(space.Events, explore.Event{Trigger: schedule.Trigger{State: state}, Count: 4})
 	}

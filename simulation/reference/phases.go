@@ -32,7 +32,7 @@ func (c *cluster) phases() phases.Config {
 		},
 		System: phases.System{
 			Adapter:  phases.AdapterOf(func(node string) systems.KV { return newProbeClient(c, node) }),
-			Can:      systems.Capabilities{State: c.stateOfNode, Limits: refclient.Limits()},
+			Can:      systems.Capabilities{State: c.stateOfNode, Limits: systems.Limits(refclient.Limits())},
 			Workload: o.Workload, Generator: o.Generator,
 			Client: func(home string, pinned bool) clientloop.Client { return newClient(c.running, home, pinned) },
 		},

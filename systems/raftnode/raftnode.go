@@ -237,7 +237,7 @@ func (s *System) Capabilities() systems.Capabilities {
 	}
 	return systems.Capabilities{
 		Status: s.Status, State: s.State, Clock: s.Clock, Membership: membership, Artifacts: s.Artifacts, Checksums: true,
-		PeersByName: true, Limits: refclient.Limits(),
+		PeersByName: true, Limits: systems.Limits(refclient.Limits()),
 		// All releases read each other's data.
 		Downgrade: func(context.Context, clusters.Cluster) error { return nil },
 	}

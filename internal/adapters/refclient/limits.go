@@ -1,13 +1,16 @@
 package refclient
 
-import "github.com/capsize-raft/capsize/systems"
-
 // WALFiles matches the segments of the log of a node.
 const WALFiles = "*.wal"
 
+// nodeLimits converts to systems.Limits, which this package may not import.
+type nodeLimits struct {
+	KeyBytes, ValueBytes, Operations, RangeItems, BatchBytes, Sessions int
+}
+
 // Limits returns the limits of the reference node. They repeat its constants, so that a change of one is noticed.
-func Limits() systems.Limits {
-	return systems.Limits{
+func Limits() nodeLimits {
+	return nodeLimits{
 		KeyBytes: 512, ValueBytes: 64 << 10, Operations: 128, RangeItems: 4096, BatchBytes: 4 << 20, Sessions: 1 << 17,
 	}
 }
