@@ -6,6 +6,9 @@ type Source struct {
 	Package string // an import path, or a directory relative to Dir
 	ModFile string // replaces the module's go.mod, like the flag -modfile of the go command; empty: nothing does
 	Tags    string // build tags, separated by commas
+	// Library is the path of the module that the program tests, if that is one of its dependencies. A search then
+	// reports the coverage of that module too.
+	Library string
 }
 
 // Setup is what a plan says about a system.

@@ -110,6 +110,7 @@ type parts struct {
 	mains   []mainPackage   // the program of the nodes is the last
 	flags   buildFlags      // of all programs
 	adapter adapterFunction // zero for a system file
+	library string          // see [systems.Source]
 	root    string          // of Capsize's source
 }
 
@@ -144,6 +145,7 @@ func (in Input) resolve(ctx context.Context) (all parts, err error) {
 	}
 	all.mains = append(all.mains, node)
 	all.flags.tags = cmp.Or(all.flags.tags, source.Tags)
+	all.library = source.Library
 	all.root, err = build.SourceRoot()
 	return all, err
 }
@@ -293,6 +295,7 @@ func (all parts) writeCopies(dir string, sources []*rewrite.Program) (main strin
 		if options.Helper == "" {
 			options.Helpers = helpers
 			options.Cover = true
+			options.Library = all.library
 		}
 		main, err = source.Write(dir, options)
 		if err != nil {

@@ -17,6 +17,8 @@ var abilities = faults.Cluster{
 	Rate:      func(string, float64) {},
 	Wall:      func(string, faultspec.ClockShift) {},
 	Disk:      func(string, []faultspec.Rule) {},
+	Affected:  func(string, faultspec.Rule) bool { return false },
+	Cores:     func(string, float64) {},
 	Damage:    func(string, damage.Request) (damage.Reply, error) { return damage.Reply{}, nil },
 	Hold:      func([]faultspec.Pair, []string) {},
 	Readdress: func(string) {},

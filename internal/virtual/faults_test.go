@@ -31,6 +31,9 @@ func TestTheFaultsOfProcessesAndDisksReachTheProgram(t *testing.T) {
 		{"", "disk", schedule.Params{"kind": "full"}, harness.StatusValid, 2, "no space left on device"},
 		{"", "disk", schedule.Params{"kind": "slow"}, harness.StatusValid, 1, ""},
 		{"", "disk", schedule.Params{"files": "none", "patience": "1s"}, harness.StatusUnknown, 1, "no operation was affected"},
+		{"", "kill-at", nil, harness.StatusValid, 2, ""},
+		{"", "kill-at", schedule.Params{"fsyncs": "1000000", "patience": "1s"}, harness.StatusUnknown, 1, "not make that call"},
+		{"", "cpu", nil, harness.StatusValid, 1, ""},
 		{"", "amnesia", nil, harness.StatusUnknown, 2, "remembers its votes"},
 		{"", "file", schedule.Params{"kind": "swap"}, harness.StatusUnknown, 2, "what was made durable stays durable"},
 	} {
@@ -39,6 +42,20 @@ func TestTheFaultsOfProcessesAndDisksReachTheProgram(t *testing.T) {
 		if status != c.status || strings.Count(text, "started n1") != c.starts || !strings.Contains(text, c.text) {
 			t.Errorf("%s %v: %s, want %s with %d starts and %q:\n%s", c.fault, c.params, status, c.status, c.starts, c.text, text)
 		}
+	}
+}
+
+func TestALimitedProcessorLetsOneGoroutineOvertakeAnother(t *testing.T) {
+	testenv.Long(t)
+	if status, text := probe(t, 1, "race"); status != harness.StatusValid {
+		t.Errorf("without a limit: %s\n%s", status, text)
+	}
+	var steps []schedule.Step
+	for at := time.Duration(0); at < 3*time.Second; at += 10 * time.Millisecond { // each delays other functions
+		steps = append(steps, schedule.Step{At: at, Duration: 9 * time.Millisecond, Fault: "cpu", Target: "n1"})
+	}
+	if status, text := probe(t, 1, "race", steps...); status != harness.StatusInvalid || !strings.Contains(text, "overtaken") {
+		t.Errorf("with limits: %s\n%s", status, text)
 	}
 }
 

@@ -56,7 +56,7 @@ type Step struct {
 	Until  *Trigger          `yaml:"until,omitempty"`
 	Delay  time.Duration     `yaml:"delay,omitempty"` // from the event of When to the injection
 	// AfterRecovery postpones this step and all later ones until the earlier steps have ended, and every node serves and
-	// has caught up. Clusters in virtual time keep to At.
+	// has caught up. Simulations of libraries and of reference nodes keep to At.
 	AfterRecovery bool `yaml:"after-recovery,omitempty"`
 	// Entry is set for random steps alone: the entry of [RandomSteps].From for which the step was chosen, or all
 	// entries in a swarm. A random step may be skipped because of other active faults, a step that a person wrote may

@@ -7,6 +7,7 @@
 package faults
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -45,6 +46,8 @@ type Cluster struct {
 	Rate func(node string, rate float64)
 	// Wall sets how far the wall clock is ahead, and how fast it runs from there.
 	Wall func(node string, shift faultspec.ClockShift)
+	// Cores limits the processor time of a node; 0 ends the limit.
+	Cores func(node string, cores float64)
 	// Disk sets the rules for the operations on the node's disk.
 	Disk func(node string, rules []faultspec.Rule)
 	// Affected reports whether a rule that Disk has set has affected an operation. Nil: the rules take effect at once.
@@ -74,6 +77,9 @@ type Cluster struct {
 	Member func(node string) string
 	// Procedures take precedence over Transfer, Want and Member.
 	Procedures Procedures
+	// AwaitRecovery returns when every node serves and has caught up, or when ctx ends. Procedures.Go calls it. Nil:
+	// [schedule.Step].AfterRecovery is ignored.
+	AwaitRecovery func(ctx context.Context)
 }
 
 // Limits in virtual time: how long a step waits for a node of its target, and a transfer for its effect.
@@ -97,6 +103,7 @@ type Nemesis struct {
 	restarts    []string      // nodes whose processes the next call of apply replaces
 	emergency   *step         // the latest one that has waited to run alone
 	postponedAt time.Duration // when it has last postponed the other steps
+	recovery    *recovery     // that a step waits for
 	ending      bool          // HealAll was called, at endedAt
 	endedAt     time.Duration
 
@@ -138,6 +145,7 @@ type step struct {
 	// losesData is for the next event of a step that damages files; see [histories.Fault].
 	losesData bool
 	postponed bool     // it is due, and waits for the end of an emergency
+	recovered bool     // the cluster has recovered from the earlier steps
 	running   *running // nil unless the step has a procedure, and has begun
 
 	claimed   int           // number of the claim of a step that changes the members
@@ -193,6 +201,7 @@ func (n *Nemesis) Observe(now time.Duration, e schedule.Event) {
 // HealAll heals every active fault, and begins no other. As long as Next then returns a time, healing continues.
 func (n *Nemesis) HealAll(now time.Duration) {
 	n.now, n.ending, n.endedAt = now, true, now
+	n.endRecovery()
 	for i := range n.steps {
 		s := &n.steps[i]
 		switch {
@@ -218,6 +227,9 @@ var errEnded = errors.New("the clients ended before it took effect")
 func (n *Nemesis) advance(s *step) {
 	switch s.phase {
 	case waiting:
+		if n.awaitsRecovery(s) {
+			return
+		}
 		if !n.isTurn(s) || s.When != nil && s.origin == "" {
 			s.next = never // its lane or an event wakes it
 			return

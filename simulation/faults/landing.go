@@ -77,6 +77,9 @@ func (n *Nemesis) land(s *step) {
 		}
 		n.await(s, p.Params.Duration("patience"),
 			fmt.Errorf("no operation was affected within %s, so %w", p.Params["patience"], errNoEffect))
+	case p.Fault == "kill-at" && len(n.affected(s)) < len(p.Nodes):
+		n.await(s, p.Params.Duration("patience"),
+			fmt.Errorf("a process did not make that call within %s", p.Params["patience"]))
 	case p.Fault == "hold" && n.now-s.since < p.Params.Duration("stagger"):
 		s.next = s.since + p.Params.Duration("stagger")
 	default:
@@ -96,7 +99,8 @@ func (n *Nemesis) await(s *step, limit time.Duration, late error) {
 // affected returns the nodes on which the rules of a step have affected an operation.
 func (n *Nemesis) affected(s *step) []string {
 	return lists.Filter(s.planned.Nodes, func(node string) bool {
-		return slices.ContainsFunc(s.planned.Disk, func(rule faultspec.Rule) bool { return n.cluster.Affected(node, rule) })
+		hasFired := func(rule faultspec.Rule) bool { return n.cluster.Affected(node, rule) }
+		return slices.ContainsFunc(diskRulesOf(s.planned), hasFired)
 	})
 }
 
@@ -224,5 +228,6 @@ func (n *Nemesis) healed(s *step, proof []string) {
 
 // NeedsData reports whether a fault acts on the data directories of its nodes.
 func NeedsData(fault string, params schedule.Params) bool {
-	return fault == "disk" || fault == "power-failure" || damageOf(schedule.Planned{Fault: fault, Params: params}) != ""
+	return slices.Contains([]string{"disk", "power-failure", "kill-at"}, fault) ||
+		damageOf(schedule.Planned{Fault: fault, Params: params}) != ""
 }

@@ -41,6 +41,7 @@ func (p *programs) cluster() Cluster {
 	start := c.Start
 	c.Runs = p.runs
 	c.Affected = func(string, faultspec.Rule) bool { return !p.idle }
+	c.Cores = func(node string, cores float64) { p.say("cores %s %v", node, cores) }
 	c.Readdress = func(node string) { p.say("readdress %s", node) }
 	c.Start = func(node string) {
 		p.down[node] = !p.runs(node)
@@ -94,6 +95,13 @@ func TestFaultsThatWaitForTheProcess(t *testing.T) {
 		"an unused disk": {
 			"disk", nil, func(p *programs) { p.idle = true }, []string{"1s disk n1 1", "4s disk n1 0"}, histories.Missed,
 		},
+		"a kill at an fsync": {
+			"kill-at", nil, nil, []string{"1s disk n1 1", "1s kill n1 all", "2s disk n1 0", "2s start n1"}, histories.Healed,
+		},
+		"no fsync to kill at": {
+			"kill-at", nil, func(p *programs) { p.idle = true }, []string{"1s disk n1 1", "4s disk n1 0"}, histories.Missed,
+		},
+		"a limited processor": {"cpu", nil, nil, []string{"1s cores n1 0.1", "2s cores n1 0"}, histories.Healed},
 		"older files": {
 			"file", schedule.Params{"kind": "swap"}, nil, []string{"1s keep n1", "2s kill n1 ", "2s swap n1", "2s start n1"},
 			histories.Healed,
@@ -158,8 +166,9 @@ func TestEveryProcessRunsAfterOverlappingFaults(t *testing.T) {
 		for i := range 6 {
 			s.Steps = append(s.Steps, schedule.Step{
 				At: time.Duration(i) * time.Second, Duration: time.Duration(rapid.IntRange(1, 4).Draw(t, "lasts")) * time.Second,
-				Fault: rapid.SampledFrom([]string{"term", "kill", "pause", "disk", "file", "amnesia", "hold", "readdress"}).
-					Draw(t, "fault"),
+				Fault: rapid.SampledFrom([]string{
+					"term", "kill", "pause", "disk", "kill-at", "file", "amnesia", "hold", "readdress",
+				}).Draw(t, "fault"),
 				Target: rapid.SampledFrom([]string{"n1", "n2", "n1,n2"}).Draw(t, "target"),
 			})
 		}

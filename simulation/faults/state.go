@@ -1,6 +1,8 @@
 package faults
 
 import (
+	"cmp"
+	"fmt"
 	"math"
 	"slices"
 	"time"
@@ -25,6 +27,8 @@ type effect struct {
 	disks  []string             // nodes whose disks follow the rules
 	rules  []faultspec.Rule
 
+	starved     []string // nodes that get only this many cores
+	cores       float64
 	held        []faultspec.Pair
 	heldClients []string // the nodes to which no client sends
 }
@@ -39,6 +43,8 @@ func (n *Nemesis) effectOf(s *step) effect {
 	switch {
 	case s.phase == active, s.phase == landing && (p.Fault == "term" || p.Fault == "disk"):
 		return activeEffect(p, elapsed)
+	case s.phase == landing && p.Fault == "kill-at":
+		return effect{disks: p.Nodes, rules: diskRulesOf(p)}
 	case s.phase == landing && p.Fault == "hold": // the nodes still send, so that the answers are among what is held
 		isReceived := func(pair faultspec.Pair) bool { return slices.Contains(p.Nodes, pair.To) }
 		return effect{held: lists.Filter(p.Shaped, isReceived)}
@@ -73,6 +79,14 @@ func activeEffect(p schedule.Planned, elapsed time.Duration) effect {
 		return effect{down: p.Nodes, asked: true}
 	case "power-failure":
 		return effect{down: p.Nodes, lost: p.Params["lost"]}
+	case "kill-at": // the operation waits until the process is dead
+		e := effect{down: p.Nodes, disks: p.Nodes, rules: diskRulesOf(p)}
+		if !p.Params.Is("lost", "none") {
+			e.lost = p.Params["lost"]
+		}
+		return e
+	case "cpu":
+		return effect{starved: p.Nodes, cores: p.Params.Number("cores")}
 	case "crash-loop":
 		if down := p.Params.Duration("down"); elapsed%(down+p.Params.Duration("up")) < down {
 			return effect{down: p.Nodes}
@@ -88,6 +102,29 @@ func activeEffect(p schedule.Planned, elapsed time.Duration) effect {
 		return effect{disks: p.Nodes, rules: p.Disk}
 	}
 	return effect{}
+}
+
+// diskRulesOf returns the rules of a step for the disks of its nodes. Those of kill-at hold up the operation at which
+// a process dies.
+func diskRulesOf(p schedule.Planned) []faultspec.Rule {
+	if p.Fault != "kill-at" {
+		return p.Disk
+	}
+	stall := func(on string) faultspec.Rule {
+		return faultspec.Rule{ID: fmt.Sprintf("%d/%s", p.ID, on), On: on, Effect: faultspec.EffectStall}
+	}
+	var rules []faultspec.Rule
+	if fsyncs := p.Params.Count("fsyncs"); fsyncs > 0 {
+		rule := stall(faultspec.OnFsync)
+		rule.After = fsyncs - 1
+		rules = append(rules, rule)
+	}
+	if bytes := p.Params.Size("bytes"); bytes > 0 {
+		rule := stall(faultspec.OnWrite)
+		rule.AfterBytes = bytes - 1
+		rules = append(rules, rule)
+	}
+	return rules
 }
 
 // changeAfter returns how long after elapsed the effect of a step may change.
@@ -116,7 +153,7 @@ func changeAfter(p schedule.Planned, elapsed time.Duration) time.Duration {
 
 // needsProcess reports whether a fault has no effect on a node whose process is down.
 func needsProcess(p schedule.Planned) bool {
-	return slices.Contains([]string{"pause", "clock", "disk", "transfer"}, p.Fault)
+	return slices.Contains([]string{"pause", "clock", "cpu", "disk", "kill-at", "transfer"}, p.Fault)
 }
 
 // Supports reports whether a fault with these parameters exists in the cluster. It is the filter of
@@ -138,6 +175,10 @@ func (c Cluster) Supports(fault string, params schedule.Params) bool {
 		return c.Rate != nil && rated
 	case "disk":
 		return c.Disk != nil
+	case "kill-at":
+		return c.Disk != nil && c.Affected != nil
+	case "cpu":
+		return c.Cores != nil
 	case "file", "amnesia":
 		return c.Damage != nil
 	case "hold":
@@ -159,6 +200,7 @@ type state struct {
 	down, paused map[string]bool
 	killedBy     map[string][]int // the steps that keep a node down
 	rates        map[string]float64
+	cores        map[string]float64 // of the nodes that have a limit
 	walls        map[string]faultspec.ClockShift
 	rules        map[string][]faultspec.Rule
 	members      map[string]Member
@@ -168,11 +210,11 @@ func newState() state {
 	return state{
 		down: make(map[string]bool), paused: make(map[string]bool), killedBy: make(map[string][]int),
 		rates: make(map[string]float64), rules: make(map[string][]faultspec.Rule),
-		walls: make(map[string]faultspec.ClockShift),
+		walls: make(map[string]faultspec.ClockShift), cores: make(map[string]float64),
 	}
 }
 
-// apply makes the cluster what the active steps want together, in the order links, clocks and disks, processes.
+// apply makes the cluster what the active steps want together, in the order links, machines, processes.
 func (n *Nemesis) apply() {
 	want := newState()
 	endings := make(map[string]ending)
@@ -206,6 +248,9 @@ func (n *Nemesis) apply() {
 			wall := want.walls[node]
 			want.walls[node] = faultspec.ClockShift{Jump: wall.Jump + e.wall.Jump, Rate: wall.Rate * e.wall.Rate}
 		}
+		for _, node := range e.starved {
+			want.cores[node] = min(cmp.Or(want.cores[node], e.cores), e.cores)
+		}
 		for _, node := range e.disks {
 			want.rules[node] = append(want.rules[node], e.rules...)
 		}
@@ -215,7 +260,7 @@ func (n *Nemesis) apply() {
 	want.members = n.members()
 	n.applyLinks(want)
 	for _, node := range n.cluster.Nodes {
-		n.applyClocksAndDisk(node, want)
+		n.applyMachine(node, want)
 		n.tellProcedures(node, want)
 		n.applyProcess(node, want, endings[node])
 		if as := want.members[node]; as != n.state.members[node] {
@@ -262,13 +307,16 @@ func (n *Nemesis) applyLinks(want state) {
 	}
 }
 
-func (n *Nemesis) applyClocksAndDisk(node string, want state) {
+func (n *Nemesis) applyMachine(node string, want state) {
 	before := n.state
 	if rate, known := before.rates[node]; want.rates[node] != rate && (known || want.rates[node] != 1) {
 		n.cluster.Rate(node, want.rates[node])
 	}
 	if n.cluster.Wall != nil && want.walls[node] != before.walls[node] {
 		n.cluster.Wall(node, want.walls[node])
+	}
+	if want.cores[node] != before.cores[node] {
+		n.cluster.Cores(node, want.cores[node])
 	}
 	if !slices.Equal(want.rules[node], before.rules[node]) {
 		n.cluster.Disk(node, want.rules[node])

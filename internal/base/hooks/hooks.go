@@ -95,8 +95,8 @@ func NewProcess(name string, value any) *Process {
 	return &Process{patched.CapsizeProcess(name, value).(process)}
 }
 
-// current returns the value of the caller's process. It is nil outside a process, and between Leave and Enter.
-func current() any {
+// Current returns the value of the caller's process. It is nil outside a process, and between Leave and Enter.
+func Current() any {
 	if !Installed() {
 		return nil
 	}

@@ -31,8 +31,8 @@ func SelfTest() (err error) {
 
 func inherits(p *Process) bool {
 	values := make(chan any, 1)
-	p.Go(func() { go time.AfterFunc(time.Second, func() { values <- current() }) })
-	return <-values == "value" && current() == nil
+	p.Go(func() { go time.AfterFunc(time.Second, func() { values <- Current() }) })
+	return <-values == "value" && Current() == nil
 }
 
 // waitsForLocks also needs the kill to release the lock.

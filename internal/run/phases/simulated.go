@@ -2,6 +2,7 @@ package phases
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"sync"
 	"time"
@@ -29,7 +30,7 @@ type Simulated struct {
 	history  *Memory
 	controls Controls
 	faults   Faults
-	steps    []schedule.Step
+	steps    []schedule.Step // one for each combination of triggers
 	arrived  chan struct{} // has a value if queue may have grown
 	healed   chan struct{} // is closed when the nemesis has ended
 
@@ -58,7 +59,15 @@ func NewSimulated(history *Memory, controls Controls) *Simulated {
 // Use sets the nemesis and the steps of its schedule. It must be called before [Run.Test].
 func (s *Simulated) Use(faults Faults, steps []schedule.Step) {
 	s.faults = faults
-	s.steps = steps
+	// A lane repeats its triggers in many steps, and each line of a log is compared with them.
+	seen := make(map[string]bool)
+	for _, step := range steps {
+		key := fmt.Sprint(step.When, step.End(), step.Group)
+		if !seen[key] {
+			seen[key] = true
+			s.steps = append(s.steps, step)
+		}
+	}
 }
 
 // RecordFault records an event of the nemesis. A simulated fault cannot fail, so it needs no other proof.

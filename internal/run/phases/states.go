@@ -72,6 +72,12 @@ func changedGroups(before, now histories.State) map[string]histories.State {
 
 func sameState(a, b histories.State) bool { return a.At == b.At && maps.Equal(a.Parts, b.Parts) }
 
+// AwaitRecovery returns when every node serves and has caught up, or when ctx ends.
+func (r *Run) AwaitRecovery(ctx context.Context) {
+	_ = clock.Each(ctx, r.Clock, r.Nodes, r.Serves) // the final checks report a node that does not serve
+	r.CatchUp(ctx)
+}
+
 // CatchUp returns when no node reports a state before the newest of the first answers, or when ctx ends. It is safe
 // for concurrent use.
 func (r *Run) CatchUp(ctx context.Context) {

@@ -19,6 +19,7 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/capsize-raft/capsize/internal/base/hooks"
 )
@@ -28,6 +29,7 @@ type Host struct {
 	name    string
 	root    string // the real directory of all its files, without symbolic links
 	network *Network
+	starved atomic.Pointer[starvation] // nil unless its processor is limited
 
 	mu       sync.Mutex // guards the rest, and the host's processes; never held while time passes
 	random   *rand.Rand
@@ -96,6 +98,7 @@ func (h *Host) Kill(lost string) error {
 	if p := h.current(); p != nil {
 		p.life.Kill()
 		p.end()
+		p.dropVariables()
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()

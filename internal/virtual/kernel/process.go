@@ -64,6 +64,9 @@ const errEnded = syscall.EIO
 func (h *Host) Start(c Command) {
 	p := h.newProcess(c)
 	h.mu.Lock()
+	if h.process != nil && h.process.ended {
+		h.process.dropVariables()
+	}
 	h.process = p
 	h.mu.Unlock()
 	p.start()
@@ -204,6 +207,10 @@ func (p *Process) completeLines(text []byte) string {
 
 // Variables returns the addresses of the process's package variables, by their numbers.
 func (p *Process) Variables() []unsafe.Pointer { return p.variables }
+
+// dropVariables lets the garbage collector free the memory of a process whose code no longer runs. Timers and
+// connections refer to the process for much longer, and its package variables usually reach all that it has.
+func (p *Process) dropVariables() { clear(p.variables) }
 
 // Args returns the command line.
 func (p *Process) Args() []string { return slices.Clone(p.command.Args) }

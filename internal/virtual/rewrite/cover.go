@@ -6,6 +6,7 @@ import (
 	"go/ast"
 	"go/types"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/capsize-raft/capsize/internal/base/statements"
@@ -14,6 +15,9 @@ import (
 // With [Options].Cover, each block of the program's own packages begins with a store to an array that all processes
 // share. The store neither blocks nor allocates, so it does not change the order of goroutines. Go's flag -cover cannot
 // do this, because it registers its counters in init functions, which the runtime does not call for a copy.
+//
+// Each function that is not trivial, and each case of a select, also begins with a call of the variable Delay if that
+// is set. There the simulation can let other goroutines overtake this one, as a scheduler may do anywhere.
 
 // coverPackage is the directory of the package that has the array, beside the copies.
 const coverPackage = "capsize.cover"
@@ -24,11 +28,17 @@ type covering struct {
 	blocks    int
 }
 
-// owns reports whether a package belongs to the program itself: to the module of its main package, or to one on this
-// machine that it names in go.mod or go.work.
-func (p *Program) owns(pkg *listed) bool {
+// owns reports whether a package belongs to the program itself: to the module of its main package, to one on this
+// machine that it names in go.mod or go.work, or to the library that it tests.
+func (p *Program) owns(pkg *listed, library string) bool {
+	if pkg.Standard {
+		return false
+	}
+	if pkg.Module == nil || pkg.Module.Version == "" {
+		return true
+	}
 	main := p.main().Module
-	return !pkg.Standard && (pkg.Module == nil || pkg.Module.Version == "" || main != nil && pkg.Module.Path == main.Path)
+	return pkg.Module.Path == library || main != nil && pkg.Module.Path == main.Path
 }
 
 // cover marks the blocks of a package, except in generated files.
@@ -55,15 +65,28 @@ func (c *covering) coverFunction(s *source, pkg string, declared *ast.FuncDecl) 
 		Line: s.files.PositionFor(declared.Pos(), false).Line,
 	}
 	ast.Inspect(declared.Body, func(n ast.Node) bool {
-		for _, block := range blocksOf(n) {
+		_, isCase := n.(*ast.CommClause)
+		for i, block := range blocksOf(n) {
+			mark := fmt.Sprintf("_capsizeCover.Ran[%d] = 1; ", c.blocks)
+			if i == 0 && (isCase || n == declared.Body && canDelay(declared)) {
+				mark += fmt.Sprintf("if _capsizeCover.Delay != nil { _capsizeCover.Delay(%d) }; ", c.blocks)
+			}
 			at := entryOf(block[0]).Pos()
-			s.edits = append(s.edits, edit{at, at, fmt.Sprintf("_capsizeCover.Ran[%d] = 1; ", c.blocks)})
+			s.edits = append(s.edits, edit{at, at, mark})
 			f.Blocks = append(f.Blocks, len(block))
 			c.blocks++
 		}
 		return true
 	})
 	c.functions = append(c.functions, f)
+}
+
+// canDelay reports whether a function begins with a delay. A call would keep a short function from being inlined, and
+// a function with a directive of the compiler may rely on not being interrupted.
+func canDelay(f *ast.FuncDecl) bool {
+	const leastStatements = 3
+	isDirective := func(c *ast.Comment) bool { return strings.HasPrefix(c.Text, "//go:") }
+	return len(f.Body.List) >= leastStatements && (f.Doc == nil || !slices.ContainsFunc(f.Doc.List, isDirective))
 }
 
 // functionName returns the name of a function, after that of its receiver's type.
@@ -134,6 +157,7 @@ func (c *covering) write(dir string) error {
 	if err != nil {
 		return err
 	}
-	text := fmt.Appendf(nil, "package cover\n\nvar Ran [%d]byte\n\nconst Functions = %q\n", c.blocks, functions)
+	text := fmt.Appendf(nil, "package cover\n\nvar Ran [%d]byte\n\nvar Delay func(block int)\n\nconst Functions = %q\n",
+		c.blocks, functions)
 	return writeFile(filepath.Join(dir, coverPackage, "cover.go"), text)
 }

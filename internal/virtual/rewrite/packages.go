@@ -31,8 +31,10 @@ type Options struct {
 	// Helpers are the import paths of the helpers, which the program of the nodes links.
 	Helpers []string
 	// Cover records which blocks of the program's own packages run. The new main first calls Cover(ran []byte, functions
-	// string) of the simulator.
+	// string, delay *func(block int)) of the simulator.
 	Cover bool
+	// Library is the path of a module whose packages count as the program's own.
+	Library string
 	// Strings has the values that the linker's flag -X gives to variables, by "importpath.name".
 	Strings map[string]string
 }
@@ -77,7 +79,7 @@ func (p *Program) Write(dir string, o Options) (main string, err error) {
 		if err != nil {
 			return "", p.blameCgo(err)
 		}
-		if o.Cover && p.owns(pkg) {
+		if o.Cover && p.owns(pkg, o.Library) {
 			c.cover(checked)
 		}
 		if !pkg.Standard {
@@ -265,7 +267,7 @@ func (c *copier) entryPoint(pkg *listed, init int) (head, tail string) {
 		fmt.Fprintf(&adds, "_capsizeHelper%d.CapsizeAdd(); ", i)
 	}
 	if c.Cover {
-		adds.WriteString("_capsizeSimulator.Cover(_capsizeCover.Ran[:], _capsizeCover.Functions); ")
+		adds.WriteString("_capsizeSimulator.Cover(_capsizeCover.Ran[:], _capsizeCover.Functions, &_capsizeCover.Delay); ")
 	}
 	tail = fmt.Sprintf("func main() { %s_capsizeSimulator.Main(%s) }\n", &adds, arguments)
 	return debugDirectives(pkg.DefaultGODEBUG), tail

@@ -7,17 +7,31 @@ import (
 	"slices"
 
 	"github.com/capsize-raft/capsize/internal/base/statements"
+	"github.com/capsize-raft/capsize/internal/virtual/kernel"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
 // covered has the blocks that have run since the last result, and the functions until the first result has them.
 var covered statements.Profile
 
+// delay is the variable that the nodes call where they can be delayed, unless it is nil.
+var delay *func(block int)
+
 // Cover is called by the generated code before [Main]. The nodes mark their blocks in ran, and functions has the
 // [statements.Function] of these in JSON.
-func Cover(ran []byte, functions string) {
+func Cover(ran []byte, functions string, delayVariable *func(block int)) {
+	delay = delayVariable
 	covered.Ran = ran
 	if err := json.Unmarshal([]byte(functions), &covered.Functions); err != nil {
 		panic(err) // package rewrite has encoded them
+	}
+}
+
+// allowDelays lets the kernel delay the nodes if a step limits a processor. Other tests do not pay for the calls.
+func allowDelays(steps []schedule.Step) {
+	*delay = nil
+	if slices.ContainsFunc(steps, func(step schedule.Step) bool { return step.Fault == "cpu" }) {
+		*delay = kernel.Delay
 	}
 }
 

@@ -23,13 +23,14 @@ func (t *test) forFaults() faults.Cluster {
 	cluster := faults.Cluster{
 		Nodes: t.Nodes, Cut: t.links.Cut, Shape: t.shape, Kill: t.kill, Pause: t.pause, Resume: t.resume,
 		Start: t.processes.start, Procedures: t.procedures(), Garbles: true,
-		Groups: &observer.Leaders, InTurn: observer.IsBlind,
+		Groups: &observer.Leaders, InTurn: observer.IsBlind, AwaitRecovery: t.phases.AwaitRecovery,
 		Leader: func() string {
 			leader, _ := observer.Leader()
 			return leader
 		},
 		Rate:      func(node string, rate float64) { host(node).SetRate(rate) },
 		Wall:      func(node string, shift faultspec.ClockShift) { host(node).SetWall(shift.Jump, shift.Rate) },
+		Cores:     func(node string, cores float64) { host(node).LimitProcessor(cores) },
 		Disk:      func(node string, rules []faultspec.Rule) { host(node).SetDiskRules(rules) },
 		Affected:  func(node string, rule faultspec.Rule) bool { return host(node).RuleFired(rule) },
 		Runs:      func(node string) bool { return host(node).Runs() },

@@ -52,7 +52,8 @@ func (t *test) procedures() faults.Procedures {
 
 // spawner returns a function that starts goroutines in the process of the caller; nil if no step needs one.
 func (t *test) spawner(procedures map[string]schedule.Procedure) func(func()) {
-	if !slices.ContainsFunc(t.Schedule.Steps, func(s schedule.Step) bool { return procedures[s.Fault].Inject != nil }) {
+	needsOne := func(s schedule.Step) bool { return procedures[s.Fault].Inject != nil || s.AfterRecovery }
+	if !slices.ContainsFunc(t.Schedule.Steps, needsOne) {
 		return nil
 	}
 	work := make(chan func(), len(t.Schedule.Steps)) // a step runs one function at a time

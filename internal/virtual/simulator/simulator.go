@@ -88,6 +88,7 @@ func (p *process) perform(t *test) error {
 	if err := t.prepare(); err != nil {
 		return err
 	}
+	allowDelays(t.Schedule.Steps)
 	var incomplete error
 	hooks.Seed(t.Pace.Seed)
 	stop := p.watch()

@@ -253,7 +253,7 @@ func (KillAtWrite) About() About {
 		LosesUnsynced: func(p Params) bool { return !p.Is(LostWrites, NoneLost) },
 		Cards: []schedule.Card{
 			// a few operations a second reach both in time
-			card(Leader, nil, 2, 3), card(Follower, map[string]string{"fsyncs": "5"}, 3, 3),
+			card(Leader, nil, 2, 1), card(Follower, map[string]string{"fsyncs": "5"}, 3, 3),
 			card(Leader, map[string]string{"fsyncs": "0", "bytes": "512", LostWrites: faultspec.PowerPrefix}, 3, 3),
 		},
 	}

@@ -29,7 +29,7 @@ func (s Source) Download(ctx context.Context) (systems.Source, error) {
 
 // Source returns the source of a node for virtual time, with the same dependencies and tags as in [BuildNode].
 func (n Node) Source(ctx context.Context) (systems.Source, error) {
-	source := systems.Source{Dir: n.Dir, Package: "."}
+	source := systems.Source{Dir: n.Dir, Package: ".", Library: n.Module}
 	if n.Version == "" {
 		return source, nil
 	}
