@@ -41,7 +41,7 @@ const minPause, maxPause = 1500 * time.Millisecond, 30 * time.Second
 // fails already, it stops the search.
 func (s *search) calibrate(ctx context.Context) error {
 	s.system.Works = s.worksOnce
-	s.system.AwaitsRecovery = s.timing.awaitsRecovery
+	s.system.AwaitsRecovery = true
 	s.system.Probes = !s.timing.wallClock || s.Budget >= minBudgetForProbes
 	s.system.MinOperations = s.timing.minOperations
 	s.system.Checksums = s.described.Checksums && s.described.Durable

@@ -1,6 +1,7 @@
 package search
 
 import (
+	"cmp"
 	"math"
 	"math/rand/v2"
 	"slices"
@@ -40,6 +41,9 @@ func (s *search) draw() (next test, err error) {
 func (s *search) drawSeed(seed uint64, outside time.Duration) test {
 	system := s.system
 	system.Events = s.coverage.events()
+	if s.next > 2*basicEvery && s.Budget >= minBudgetForProbes { // a short search has no time for that
+		system.BacklogRate = cmp.Or(s.timing.backlogRate, system.Throughput)
+	}
 	// Many short tests find more than a few long ones, but starting and judging must stay below a quarter of the time.
 	// The last ones end with the budget.
 	left := max(s.left()-outside, minLength)

@@ -10,18 +10,19 @@ import (
 type timing struct {
 	// wallClock says that a test lasts as long as its time limit, and that the machine can disturb it.
 	wallClock       bool
-	awaitsRecovery  bool          // see [explore.System]
 	calibrationRate float64       // operations per second; 0: as many as the system can
+	backlogRate     float64       // see [explore.System]; 0: the throughput of other tests
 	minOperations   int           // of a test; 0: the default
 	patience        time.Duration // multiplies the limits for a start and a recovery
 	testsPowerAlone bool          // some tests have only power failures
 }
 
-var realTime = timing{wallClock: true, awaitsRecovery: true, patience: 1}
+var realTime = timing{wallClock: true, patience: 1}
 
 var virtualTime = timing{
 	// A system is never too slow, but each operation takes the processor from further faults.
 	calibrationRate: 50,
+	backlogRate:     1000,
 	// This is low for the same reason, and because logs that differ in only a few entries have bugs of their own.
 	minOperations: 50,
 	// TCP doubles its pauses during a partition, so a connection can stay silent for as long again after it. The proxies

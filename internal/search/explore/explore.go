@@ -26,6 +26,9 @@ type System struct {
 	Election   time.Duration
 	Latency    time.Duration // of an operation without faults
 	Throughput float64       // operations per second that one test may use; default 200
+	// BacklogRate is the number of operations per second with which a test may fill the logs of the nodes while one of
+	// them is absent; 0: no test does.
+	BacklogRate float64
 	// MinOperations is how many operations the rate of each test allows within its time limit; default 300.
 	MinOperations int
 	Length        time.Duration // about how long the clients of a test run; default 20 elections
@@ -152,9 +155,13 @@ func draw(seed uint64, system System, fixed Test) Test {
 	}
 
 	faults := newFaults(d, &system, election, &t)
-	if inTurn(seed, []bool{false, true}) && system.AwaitsRecovery && len(t.Nemesis) == 0 && !faults.corrupts {
+	isFree := len(t.Nemesis) == 0 && !faults.corrupts
+	switch {
+	case isFree && faults.drawBacklog(&t, fixed, seed):
+		return t
+	case isFree && system.AwaitsRecovery && inTurn(seed, []bool{false, true}):
 		faults.drawRounds(&t, fixed, seed)
-	} else {
+	default:
 		faults.drawLanes(&t, fixed, seed)
 	}
 	if len(groups) <= 1 {

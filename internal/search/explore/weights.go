@@ -27,6 +27,7 @@ var weights = struct {
 	lastingWithoutPartition    odds
 
 	emergency, restartAfterEmergency odds
+	backlog, watchesInBacklog        odds
 
 	faultsOfRound                                  []int
 	scenarioAsRound, sameNode, anyCard, asOperator odds
@@ -106,6 +107,10 @@ var weights = struct {
 	// A restore or a rebuild stops all other faults for many elections, so few tests have one.
 	emergency:             odds{1, 5},
 	restartAfterEmergency: odds{1, 2},
+
+	// A backlog costs as much as ten other tests.
+	backlog:          odds{1, 40},
+	watchesInBacklog: odds{1, 2},
 
 	// Rounds. Most bugs need two faults, and many need both on one node.
 	faultsOfRound:   []int{1, 2, 2, 2, 3},

@@ -1,0 +1,60 @@
+package explore
+
+import (
+	"cmp"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
+)
+
+const (
+	// backlogOperations has about 12,000 writes. By default etcd keeps 5,000 entries for a follower, and hashicorp/raft
+	// 10,240, so a node that misses fewer never gets a snapshot.
+	backlogOperations = 24_000
+	backlogClients    = 32
+	maxBacklogTime    = time.Minute
+)
+
+// drawBacklog turns some tests into one in which a node misses so many writes that it needs a snapshot, whatever the
+// settings of the system are. It reports whether it has done so.
+func (f *faults) drawBacklog(t *Test, fixed Test, seed uint64) bool {
+	d := dice{rand.New(rand.NewPCG(seed, 0x6261636b6c6f67))} // other tests do not depend on it
+	nodes := cmp.Or(fixed.Nodes, max(3, f.system.MinNodes))
+	if f.system.BacklogRate == 0 || fixed.Rate != 0 || fixed.TimeLimit != 0 || nodes < 3 || !d.chance(weights.backlog) {
+		return false
+	}
+	absence := time.Duration(backlogOperations/f.system.BacklogRate*1000) * time.Millisecond
+	cards := lists.Filter(f.cards, func(c card) bool { return c.takesOneNode() && c.Least <= nodes })
+	if absence > maxBacklogTime || len(cards) == 0 {
+		return false
+	}
+	step := pick(d, cards).step()
+	step.At = f.election
+	step.Duration = absence + 2*f.election
+	step.Entry = f.entry
+
+	t.Nodes = nodes
+	t.Groups = fixed.Groups
+	t.Clients = cmp.Or(fixed.Clients, backlogClients)
+	t.Keys = cmp.Or(fixed.Keys, max(t.Keys, backlogClients/4))
+	t.Rate = f.system.BacklogRate
+	t.ValueSize = fixed.ValueSize
+	t.Idle = fixed.Idle
+	t.LinkDelay = fixed.LinkDelay
+	t.TimeLimit = step.At + step.Duration + 4*f.election
+	t.Schedule = schedule.Schedule{Seed: seed, Steps: []schedule.Step{step}}
+	// A snapshot changes the state below the open watches of a node, which no other workload has.
+	if slices.Contains(f.system.Workloads, "watch") && d.chance(weights.watchesInBacklog) {
+		t.Workload = cmp.Or(fixed.Workload, "watch")
+	}
+	return true
+}
+
+// takesOneNode reports whether the step of a card does no more than take one node away from the others.
+func (c card) takesOneNode() bool {
+	isolates := c.about.Name == "partition" && c.Params["kind"] == "isolate"
+	return c.Target == schedule.One && (isolates || c.about.Name == "kill" || c.about.Name == "pause")
+}

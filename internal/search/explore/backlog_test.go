@@ -1,0 +1,40 @@
+package explore
+
+import (
+	"testing"
+	"time"
+)
+
+func TestSomeTestsLetOneNodeMissEnoughWritesForASnapshot(t *testing.T) {
+	for name, c := range map[string]struct {
+		rate  float64
+		fixed Test
+		some  bool
+	}{
+		"a fast system":      {1000, Test{}, true},
+		"a short search":     {0, Test{}, false},
+		"a slow system":      {300, Test{}, false},
+		"a rate that is set": {1000, Test{Rate: 10}, false},
+		"a single node":      {1000, Test{Nodes: 1}, false},
+		"named faults":       {1000, Test{Nemesis: []string{"kill"}}, false},
+	} {
+		found := 0
+		for seed := range uint64(200) {
+			test := Draw(seed, System{BacklogRate: c.rate}, c.fixed)
+			if test.Rate*test.TimeLimit.Seconds() < backlogOperations {
+				continue
+			}
+			found++
+			steps := test.Schedule.Steps
+			if len(steps) != 1 || steps[0].Duration < 24*time.Second || steps[0].At+steps[0].Duration >= test.TimeLimit {
+				t.Errorf("%s, seed %d: %+v", name, seed, test)
+			}
+			if err := test.Schedule.Validate(NodeNames(test.Nodes), test.TimeLimit); err != nil {
+				t.Errorf("%s, seed %d: %v", name, seed, err)
+			}
+		}
+		if found > 15 || (found > 0) != c.some {
+			t.Errorf("%s: %d of 200 tests have a backlog", name, found)
+		}
+	}
+}
