@@ -1,6 +1,7 @@
 package harness
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strings"
@@ -8,8 +9,10 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/search/explore"
+	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/raftnode/kv"
+	"github.com/capsize-raft/capsize/systems/etcd"
 	"github.com/capsize-raft/capsize/workloads"
 	"github.com/capsize-raft/capsize/workloads/register"
 )
@@ -29,6 +32,15 @@ var (
 	}
 	etcdSettings = map[string][]string{
 		"election-timeout": {"1000", "500", "200", "200", "200"}, "snapshot-count": {"100000", "100", "10"},
+	}
+	// etcd36Settings are further ones of etcd since 3.6. With the default of the first, a node gets a snapshot only after
+	// it has missed 5,000 entries.
+	etcd36Settings = map[string][]string{
+		"snapshot-catchup-entries":       {"5000", "100", "10", "1"},
+		"compaction-batch-limit":         {"1000", "10", "2"},
+		"backend-batch-interval":         {"100ms", "100ms", "5ms", "2s"},
+		"strict-reconfig-check":          {"true", "false"}, // true refuses changes for 5 s after a node was absent
+		"watch-progress-notify-interval": {"10m", "100ms"},
 	}
 )
 
@@ -74,6 +86,19 @@ func varyFlags(settings map[string][]string) func(*Plan) (map[string][]string, e
 		}
 		return left, nil
 	}
+}
+
+// varyEtcd is the System.Vary of etcd.
+func varyEtcd(p *Plan) (map[string][]string, error) {
+	settings := maps.Clone(etcdSettings)
+	version := p.SystemVersion
+	if p.Cluster == virtual.Cluster {
+		version = cmp.Or(version, etcd.Release)
+	}
+	if p.NodeBinary == "" && etcd.IsAtLeast(version, 6) {
+		maps.Copy(settings, etcd36Settings)
+	}
+	return varyFlags(settings)(p)
 }
 
 // flags returns the arguments of nodes whose settings are flags.

@@ -69,3 +69,18 @@ func TestASearchDrawsTheWatchesAndDeletesThatASystemHas(t *testing.T) {
 		}
 	}
 }
+
+func TestEtcdVariesOnlyTheSettingsThatItsReleaseHas(t *testing.T) {
+	for _, c := range []struct {
+		cluster, version string
+		has              bool
+	}{
+		{"local", "", false}, {"local", "v3.5.17", false}, {"local", "v3.6.0", true},
+		{"virtual", "", true}, {"virtual", "v3.5.17", false},
+	} {
+		settings, err := varyEtcd(&Plan{System: "etcd", Cluster: c.cluster, SystemVersion: c.version})
+		if err != nil || (settings["snapshot-catchup-entries"] != nil) != c.has || settings["snapshot-count"] == nil {
+			t.Errorf("%+v: %v, %v", c, settings, err)
+		}
+	}
+}

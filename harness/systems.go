@@ -48,7 +48,7 @@ var systemsByName = newRegistry("system", map[string]System{
 	// Databases.
 	"etcd": {
 		Client: always(etcd.Client()), Version: etcd.ValidVersion, New: makeEtcd, Arguments: true, AppliedTerm: true,
-		ServeWithin: 15 * time.Second, Vary: varyFlags(etcdSettings),
+		ServeWithin: 15 * time.Second, Vary: varyEtcd,
 		Source: etcd.Source, Simulated: etcd.Simulated, simulatedVersion: etcd.Release,
 	},
 	"nats": {

@@ -185,7 +185,10 @@ func (s *System) Capabilities() systems.Capabilities {
 	can := systems.Capabilities{
 		OneAddress: true, Status: s.Status, State: s.State, LeaderLine: leaderLine, Version: s.Version,
 		Membership: s, SingleChanges: true, Maintain: s.Maintain, Release: s.release, Downgrade: s.downgrade,
-		JoinErrors:    joinErrors,
+		JoinErrors: joinErrors,
+		Maintenance: map[string]func(context.Context, clusters.Cluster, string) error{
+			"compact": s.compact, "defragment": s.Maintain,
+		},
 		DirectClients: true,
 		Limits:        s.limits(),
 		UseCommands:   func(run systems.RunCommand) { s.runCommand.Store(&run) },
@@ -301,6 +304,21 @@ func (s *System) Maintain(ctx context.Context, c clusters.Cluster, node string) 
 	api := client{web: s.web, base: baseOf(c, node)}
 	if err := api.call(ctx, "/v3/maintenance/defragment", struct{}{}, new(struct{})); err != nil {
 		return fmt.Errorf("defragment %s: %w", node, err)
+	}
+	return nil
+}
+
+// compact discards the revisions before the latest one that a node has.
+func (s *System) compact(ctx context.Context, c clusters.Cluster, node string) error {
+	api := client{web: s.web, base: baseOf(c, node)}
+	var latest struct {
+		Header header `json:"header"`
+	}
+	if err := api.call(ctx, "/v3/kv/range", rangeRequest{Key: []byte("/"), Serializable: true}, &latest); err != nil {
+		return fmt.Errorf("revision of %s: %w", node, err)
+	}
+	if err := api.call(ctx, "/v3/kv/compaction", latest.Header, new(struct{})); err != nil {
+		return fmt.Errorf("compact through %s: %w", node, err)
 	}
 	return nil
 }

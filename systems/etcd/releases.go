@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/capsize-raft/capsize/clusters"
@@ -40,6 +41,12 @@ func minorIn(text string) (int, error) {
 		return 0, fmt.Errorf("%q names no release", text)
 	}
 	return strconv.Atoi(part[1])
+}
+
+// IsAtLeast reports whether a version is known to belong to a minor release of etcd 3, or to a later one.
+func IsAtLeast(version string, minor int) bool {
+	own, err := minorIn(strings.TrimPrefix(version, "v"))
+	return err == nil && own >= minor
 }
 
 // downgradable is the first minor release whose members can return to the one before.

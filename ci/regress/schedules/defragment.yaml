@@ -1,6 +1,6 @@
 # Defragments a single node continuously, and kills it several times.
 steps:
-  - {at: 2s, duration: 40s, fault: maintain, target: all, params: {pause: 20ms}}
+  - {at: 2s, duration: 40s, fault: maintain, target: all, params: {action: defragment, pause: 20ms}}
   - {at: 4.0s, duration: 200ms, fault: kill, target: all}
   - {at: 8.1s, duration: 200ms, fault: kill, target: all}
   - {at: 12.2s, duration: 200ms, fault: kill, target: all}
