@@ -31,7 +31,7 @@ var (
 	_ func(variables int, run func())              = simulator.Main
 	_ func(name string, variables int, run func()) = simulator.AddHelper
 	_ func(systems.Simulated)                      = simulator.UseAdapter
-	_ func(ran []byte, functions string)           = simulator.Cover
+	_ func([]byte, string, *func(block int))       = simulator.Cover
 )
 
 const example = "../../docs/examples/unchanged/store.yaml"
