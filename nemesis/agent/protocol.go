@@ -18,7 +18,7 @@ import (
 
 // Version is the version of this protocol. Controller and agent must have the same. It does not rise when a request or
 // a field is added, because an older agent rejects what it does not know.
-const Version = 11
+const Version = 10
 
 // Request is a message to which an agent replies with an A. On the agent's standard input it is a line with an ID:
 // {"id":7,"do":"running","with":{"process":"db"}}. Requests may overlap.
