@@ -83,12 +83,13 @@ func main() {
 	signal.Notify(signals, syscall.SIGTERM)
 	go stopAtSignal(signals)
 
+	unused, err := net.Listen("tcp", "localhost:0") // a client could connect to the port of the store meanwhile
+	want(err, nil)
+	want(unused.(*net.TCPListener).SetDeadline(time.Now().Add(time.Millisecond)), nil)
+	_, err = unused.Accept()
+	want(os.IsTimeout(err), true)
 	listener, err := net.Listen("tcp", "localhost:"+*port)
 	want(err, nil)
-	want(listener.(*net.TCPListener).SetDeadline(time.Now().Add(time.Millisecond)), nil)
-	_, err = listener.Accept()
-	want(os.IsTimeout(err), true)
-	want(listener.(*net.TCPListener).SetDeadline(time.Time{}), nil)
 	time.AfterFunc(time.Second, misbehave)
 	http.HandleFunc("/", serve)
 	fmt.Println("started", host, time.Now().Year())
