@@ -3,7 +3,7 @@ about: >-
   leads again, it rejects every command, "leadership transfer in progress", although all nodes are up and connected.
 link: https://github.com/hashicorp/raft/issues/696
 found: "in each of three runs, 64 to 82 s, on two busy cores"
-by: [liveness, writes-after-healing]
+by: [liveness, writes-after-healing, progress]
 budget: 5m
 plan:
   system: hashicorp-raft

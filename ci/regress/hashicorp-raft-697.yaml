@@ -4,7 +4,7 @@ about: >-
   majority, nothing is committed any more.
 link: https://github.com/hashicorp/raft/issues/697
 found: "in each of two runs, 97 and 103 s, on two busy cores"
-by: [quorum-serves, writes-after-healing]
+by: [quorum-serves, writes-after-healing, progress]
 budget: 5m
 control: {node-env: [RAFT_TRAILING_LOGS=10240]} # the library's default: the leader has the entries, and sends no snapshot
 plan:

@@ -16,6 +16,7 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
+	"runtime"
 	"slices"
 	"strings"
 	"time"
@@ -25,6 +26,7 @@ import (
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/harness/hunt"
 	"github.com/capsize-raft/capsize/harness/internal/corpus"
+	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/mistakes"
 )
 
@@ -124,14 +126,20 @@ func (c Case) Hunt(ctx context.Context, runs string, out io.Writer) (hunt.Found,
 	return hunt.For(ctx, plan, c.Budget, c.By, out)
 }
 
-// Explore searches for the bug as checker explore does. Of the plan it keeps only what selects and configures the
-// system, and its cluster; of the options it replaces the plan, except for its seed and directory, and the checkers.
+// Explore searches for the bug as checker simulate does, or as checker explore does if the system cannot run in virtual
+// time. Of the plan it keeps only what selects and configures the system, and its cluster; of the options it replaces
+// the plan, except for its seed and directory, and the checkers.
 func (c Case) Explore(ctx context.Context, e hunt.Exploration) (hunt.Found, error) {
 	plan := harness.DefaultPlan()
 	plan.Name, plan.Seed, plan.Runs, plan.Cluster = c.Plan.Name, e.Plan.Seed, e.Plan.Runs, c.Plan.Cluster
 	plan.System, plan.SystemVersion, plan.SystemFile = c.Plan.System, c.Plan.SystemVersion, c.Plan.SystemFile
 	plan.NodeBinary, plan.NodeArgs, plan.NodeEnv = c.Plan.NodeBinary, c.Plan.NodeArgs, c.Plan.NodeEnv
 	plan.UpgradeTo = c.Plan.UpgradeTo
+	simulated := plan
+	simulated.Cluster = virtual.Cluster
+	if runtime.GOOS == "linux" && simulated.Validate() == nil {
+		plan = simulated
+	}
 	e.Plan, e.By = plan, c.By
 	return hunt.Blind(ctx, e)
 }
