@@ -167,8 +167,11 @@ func headed(lines []string) string {
 	if len(lines) > 1 && (strings.HasSuffix(line, ":") || strings.HasSuffix(line, "==") || strings.HasSuffix(line, "**")) {
 		line += " " + strings.TrimSpace(lines[1])
 	}
-	return line
+	return stackField.ReplaceAllString(line, "")
 }
+
+// stackField matches the stack in a log line of JSON, which can be cut off. The traceback of the crash repeats it.
+var stackField = lazy.Compile(`,"stack(trace)?":"([^"\\]|\\.)*"?`)
 
 // startAbort is an unexpected exit before the cluster was ready. Its zero value is none.
 type startAbort struct{ *histories.Exit }

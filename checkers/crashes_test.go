@@ -125,7 +125,8 @@ func TestAnAbortAtTheStartIsJudgedByItsLastWords(t *testing.T) {
 
 func TestTheCauseIsTheLineThatNamesIt(t *testing.T) {
 	for log, want := range map[string]string{
-		"":                                   "",
+		"": "",
+		`{"level":"fatal","msg":"hole","stacktrace":"main.f\n\t\"a.go\":1"}`: `{"level":"fatal","msg":"hole"}`,
 		"starting\nready":                    "ready",
 		"starting\nlisten: address in use\n": "listen: address in use",
 		"flag provided but not defined: -x\nUsage of node:\n  -listen string\n    	address (required)":  "flag provided but not defined: -x",

@@ -99,7 +99,8 @@ var (
 		`syscall|testing|text|time|unicode|vendor)[./]`)
 	// reporter matches a function that only reports the failure of its caller, such as that of a logger.
 	reporter = lazy.Compile(`^(go\.uber\.org/zap|github\.com/(sirupsen/logrus|rs/zerolog))|` +
-		`(?i:(^|[.:])_?((panic|fatal)(f|ln|w)?|assert(f|_?true|_?equals?|_?eq)?|check(state|argument|notnull)))$`)
+		`(?i:(^|[.:])_?((panic|fatal)(f|ln|w)?|assert(f|_?true|_?equals?|_?eq)?|check(state|argument|notnull)|` +
+		`verify|verifier))$`)
 	dependencyFile = lazy.Compile(`(site|dist)-packages/|@v\d|/\.cargo/(registry|git)/|(^|/)(vendor|third_party)/`)
 	// dependencyFunction matches common libraries of Java, whose frames have no path.
 	dependencyFunction = lazy.Compile(`^(io\.(netty|grpc)|com\.google\.(common|protobuf)|org\.(slf4j|rocksdb|` +
@@ -121,7 +122,10 @@ func (f Frame) isRuntime() bool {
 func (b block) ownFrame(lines []string) located {
 	var frames, outer []located // innermost first
 	for at, line := range lines {
-		if b.format == java && strings.HasPrefix(line, "Caused by: ") {
+		// The frames before such a line have only passed an earlier failure on.
+		isEarlier := b.format == java && strings.HasPrefix(line, "Caused by: ") ||
+			b.format == golang && strings.HasPrefix(line, "panic(")
+		if isEarlier {
 			outer = slices.Concat(frames, outer)
 			frames = nil
 		}

@@ -32,6 +32,19 @@ var samples = map[string]struct{ message, frame, last string }{
 	"cpp-ubsan":      {"store.cc:16:37: runtime error: ", "main (/src/store/store.cc:16)", "_start"},
 }
 
+func TestAPanicThatWasPassedOnHasTheFrameOfTheFirstOne(t *testing.T) {
+	lines := []string{
+		"panic: the job failed", "", "goroutine 1 [running]:",
+		"main.run.func1()", "\t/src/main.go:5 +0x1",
+		"panic({0x1, 0x2})", "\t/go/src/runtime/panic.go:860 +0x1",
+		"main.apply()", "\t/src/main.go:12 +0x1",
+		"main.run()", "\t/src/main.go:7 +0x1",
+	}
+	if got := find(lines, 0, len(lines)).Frame.Function; got != "main.apply" {
+		t.Errorf("the frame is that of %s", got)
+	}
+}
+
 func sample(t testing.TB, name string) []string {
 	t.Helper()
 	data, err := os.ReadFile(filepath.Join("testdata", name+".txt"))
