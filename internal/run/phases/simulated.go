@@ -31,8 +31,8 @@ type Simulated struct {
 	controls Controls
 	faults   Faults
 	steps    []schedule.Step // one for each combination of triggers
-	arrived  chan struct{} // has a value if queue may have grown
-	healed   chan struct{} // is closed when the nemesis has ended
+	arrived  chan struct{}   // has a value if queue may have grown
+	healed   chan struct{}   // is closed when the nemesis has ended
 
 	mu        sync.Mutex // is never held while time passes
 	injecting bool
