@@ -37,7 +37,7 @@ valid, and is repeated because the timing of a run varies.
 If there is no such directory, test Capsize itself: run released systems with
 known bugs until a checker detects each bug, and then a control without the bug,
 which must be valid. With --explore, search for each bug without its workload,
-faults and schedule: in virtual time if possible, or else as checker explore does.
+faults and schedule: in virtual time if possible, or else with real processes.
 
 Exit status of saved tests: 0 valid, 1 invalid, 2 unknown, 3 the harness failed.
 Of known bugs: 0 all were detected and all controls are valid, 1 otherwise.`,
