@@ -41,6 +41,7 @@ type node struct {
 	name   string
 	addr   string
 	server *http.Server
+	socket net.Listener
 	open   sync.RWMutex // held while the node is stopped
 	away   atomic.Bool  // stopped or cut off, so that another node leads
 	own    map[string]string
@@ -93,6 +94,7 @@ func (n *node) start() error {
 	}
 	server := &http.Server{Handler: n, ReadHeaderTimeout: time.Second}
 	n.server = server
+	n.socket = listener
 	go func() { _ = server.Serve(listener) }() // until it is closed; a kill clears n.server
 	return nil
 }
@@ -165,6 +167,7 @@ func (s *store) signal(_ context.Context, name, signal string) error {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		err := n.server.Close()
+		_ = n.socket.Close() // a server that has not begun to serve leaves it open
 		n.server = nil
 		s.kills++
 		if s.bug == "forgets" {
