@@ -5,8 +5,10 @@ import (
 	"math"
 	"math/rand/v2"
 	"path"
-	"regexp"
 	"slices"
+
+	"github.com/capsize-raft/capsize/internal/base/faultspec"
+	"github.com/capsize-raft/capsize/internal/base/lazy"
 )
 
 // Written has the sizes of files by their paths below the data directory. The zeros at the end of a file do not count,
@@ -14,7 +16,7 @@ import (
 type Written map[string]int64
 
 // numbers matches the decimal and hexadecimal numbers in a name.
-var numbers = regexp.MustCompile(`[0-9a-fA-F]*[0-9][0-9a-fA-F]*`)
+var numbers = lazy.Compile(`[0-9a-fA-F]*[0-9][0-9a-fA-F]*`)
 
 // Choose returns a random file that is not empty; "" if there is none. Files whose paths differ only in numbers are of
 // one kind. Each kind is as likely as any other, because a small file with the vote matters as much as a large log.
@@ -55,9 +57,10 @@ func (w Written) ChooseByte(random *rand.Rand, name string) int64 {
 // Following returns [Reply].Following for a byte. wal is the pattern of [Request].WAL: if it is not empty, only the
 // last matching file of each directory can end with an interrupted write.
 func (w Written) Following(name string, at int64, wal string) int64 {
-	mayBeTorn := matches(wal, name)
+	mayBeTorn := faultspec.MatchesFile(wal, name)
 	for other, size := range w {
-		if wal != "" && other > name && size > 0 && path.Dir(other) == path.Dir(name) && matches(wal, other) {
+		isLater := other > name && size > 0 && path.Dir(other) == path.Dir(name)
+		if wal != "" && isLater && faultspec.MatchesFile(wal, other) {
 			mayBeTorn = false
 		}
 	}
@@ -65,11 +68,4 @@ func (w Written) Following(name string, at int64, wal string) int64 {
 		return math.MaxInt32
 	}
 	return w[name] - at - 1
-}
-
-// matches reports whether a valid pattern is empty, or matches the path or the name of a file.
-func matches(pattern, name string) bool {
-	whole, _ := path.Match(pattern, name)
-	last, _ := path.Match(pattern, path.Base(name))
-	return pattern == "" || whole || last
 }

@@ -151,7 +151,7 @@ func (f dataFiles) list(dir string) ([]string, error) {
 		if err != nil || !entry.Type().IsRegular() {
 			return err
 		}
-		if matches(f.files, below) {
+		if faultspec.MatchesFile(f.files, below) {
 			found = append(found, below)
 		}
 		return nil

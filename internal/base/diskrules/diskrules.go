@@ -4,7 +4,6 @@ package diskrules
 
 import (
 	"math/rand/v2"
-	"path"
 	"slices"
 	"syscall"
 	"time"
@@ -100,7 +99,7 @@ func (s Set) Judge(o Operation, random *rand.Rand) Verdict {
 
 // meets counts an operation that a rule is on.
 func (a *Active) meets(o Operation) bool {
-	if a.On != o.On || !a.matches(o.File) {
+	if a.On != o.On || !faultspec.MatchesFile(a.Files, o.File) {
 		return false
 	}
 	a.Matched++
@@ -118,15 +117,6 @@ func (a *Active) fires(o Operation, random *rand.Rand) bool {
 	a.Fired++
 	a.Path = o.File
 	return true
-}
-
-func (a *Active) matches(file string) bool {
-	if a.Files == "" {
-		return true
-	}
-	whole, _ := path.Match(a.Files, file) // the pattern was validated
-	name, _ := path.Match(a.Files, path.Base(file))
-	return whole || name
 }
 
 // delay returns how much longer an operation on that number of bytes takes.

@@ -110,6 +110,16 @@ type Rule struct {
 	Rate       int64         `json:"rate,omitempty"` // bytes in a second
 }
 
+// MatchesFile reports whether a valid pattern is empty, or matches the path or the name of a file.
+func MatchesFile(pattern, file string) bool {
+	if pattern == "" {
+		return true
+	}
+	whole, _ := path.Match(pattern, file)
+	name, _ := path.Match(pattern, path.Base(file))
+	return whole || name
+}
+
 // State is what a node is to the cluster.
 type State uint8
 

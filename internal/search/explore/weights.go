@@ -108,7 +108,7 @@ var weights = struct {
 	emergency:             odds{1, 5},
 	restartAfterEmergency: odds{1, 2},
 
-	// A backlog costs as much as ten other tests.
+	// A test with a backlog has many times the operations of another one.
 	backlog:          odds{1, 40},
 	watchesInBacklog: odds{1, 2},
 

@@ -3,8 +3,6 @@ package libraries
 import (
 	"regexp"
 	"strings"
-
-	"github.com/capsize-raft/capsize/internal/base/lazy"
 )
 
 const etcdRaft = "go.etcd.io/raft/v3"
@@ -28,7 +26,7 @@ var etcdRaftEdits = []edit{
 
 // withoutGetters adapts the hooks to v3.6, whose messages have only fields, and whose entries are values.
 func withoutGetters(source string) string {
-	source = lazy.Compile(`\.Get(\w+)\(\)`).ReplaceAllString(source, ".$1")
+	source = regexp.MustCompile(`\.Get(\w+)\(\)`).ReplaceAllString(source, ".$1")
 	return strings.ReplaceAll(source, "*pb.Entry", "pb.Entry")
 }
 
