@@ -116,18 +116,18 @@ func TestEveryMutantCompiles(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	corpus, err := Load(filepath.Join(root, "ci", "mutants"), nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	unseen, err := Load(filepath.Join(root, "ci", "mutants", "unseen"), nil)
-	if err != nil {
-		t.Fatal(err)
+	var all []Mutant
+	for _, dir := range []string{".", "unseen", "further"} {
+		loaded, err := Load(filepath.Join(root, "ci", "mutants", dir), nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		all = append(all, loaded...)
 	}
 	node := newCompiler(t, root)
 	layers := []string{"consensus", "log", "snapshot", "transport", "storage", "server", "state machine", "sessions",
 		"membership", "reads", "groups"}
-	for _, mutant := range append(corpus, unseen...) {
+	for _, mutant := range all {
 		t.Run(mutant.Name, func(t *testing.T) {
 			if !slices.Contains(layers, mutant.Layer) {
 				t.Errorf("layer %q: want one of %q", mutant.Layer, layers)
