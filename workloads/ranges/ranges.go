@@ -146,7 +146,10 @@ func (w *Workload) Checkers(limits checkers.Limits) []checkers.Checker {
 
 // NewGenerator returns the generator of a run.
 func (w *Workload) NewGenerator(seed uint64, threads int) workloads.Generator {
-	spaces := &generator{workload: w, dice: rolling.NewDice(seed, threads), keys: rolling.New(w.Name()+"-", w.limits)}
+	spaces := &generator{
+		workload: w, dice: rolling.NewDice(seed, threads), keys: rolling.New(w.Name()+"-", w.limits),
+		written: make(map[string]int64),
+	}
 	if !w.watched {
 		return spaces
 	}
@@ -164,7 +167,8 @@ type generator struct {
 	workload *Workload
 	dice     rolling.Dice
 	keys     *rolling.Keys
-	newest   position // of the last acknowledged change
+	newest   position         // of the last acknowledged put
+	written  map[string]int64 // by space, the highest revision of an acknowledged put
 }
 
 // Next returns the thread's next operation. It never waits and never ends.
@@ -197,6 +201,7 @@ func (g *generator) Completed(op histories.Operation) {
 	g.keys.Completed(op, Range)
 	if op.F == Put && op.Type == histories.OK {
 		g.newest = position{space: op.Key, revision: op.Revision}
+		g.written[op.Key] = max(g.written[op.Key], op.Revision)
 	}
 }
 
@@ -211,82 +216,3 @@ func (g *generator) Final() []workloads.Op {
 	}
 	return ops
 }
-
-// watcher lets its threads watch. Each stays with a space and continues from the last revision, until
-// the space has been replaced for a while. If a node returns no changes, another one may: a watcher that
-// was ahead of a node must not get known changes again from it.
-type watcher struct {
-	spaces *generator
-	at     map[int]*position // by thread
-	doing  map[int]*position // by process
-}
-
-// position is how far a thread has watched a space.
-type position struct {
-	space    string
-	revision int64
-	moved    int // number of moves to another node
-	idle     int // consecutive watches without a change
-}
-
-// maxIdle is the number of watches without a change after which a thread leaves a replaced space, or a node.
-const maxIdle = 2
-
-// restartEvery is the average number of watches after which a moving thread starts again from the first revision, or
-// from the oldest one that is not compacted. Bugs in watches have occurred there.
-const restartEvery = 100
-
-// With [WatchOptions].Future, a moving thread skips up to maxSkipped revisions beyond the newest one, after skipEvery
-// watches on average. The node must then withhold the changes in between.
-const (
-	skipEvery  = 50
-	maxSkipped = 64
-)
-
-func (w *watcher) Next(now workloads.Moment) workloads.Step {
-	s := w.at[now.Thread]
-	if s != nil && s.idle >= maxIdle && w.spaces.keys.InUse(s.space) {
-		s.idle = 0
-		s.moved += now.Thread % 2 // the others stay, to test long streams, too
-	}
-	random := w.spaces.dice[now.Thread]
-	restart := now.Thread%2 == 1 && random.IntN(restartEvery) == 0
-	if s == nil || restart || s.idle >= maxIdle || w.spaces.keys.Named(s.space) == nil {
-		slot := random.IntN(w.spaces.keys.Slots())
-		s = &position{space: w.spaces.keys.At(slot).Name}
-		w.at[now.Thread] = s
-	}
-	skips := w.spaces.workload.options.Future && now.Thread%2 == 1 && random.IntN(skipEvery) == 0
-	if newest := w.spaces.newest; skips && newest.revision > 0 {
-		s.space = newest.space
-		s.revision = newest.revision + 1 + random.Int64N(maxSkipped)
-	}
-	w.doing[now.Process] = s
-	op := workloads.Op{F: Watch, Key: s.space, Value: histories.Int(s.revision)}
-	if nodes := w.spaces.workload.nodes; s.moved > 0 && len(nodes) > 0 {
-		op.Node = nodes[(now.Thread+s.moved)%len(nodes)]
-	}
-	return workloads.Perform(op)
-}
-
-func (w *watcher) Completed(op histories.Operation) {
-	s := w.doing[op.Process]
-	delete(w.doing, op.Process)
-	if s == nil {
-		return
-	}
-	switch since, reported := op.Output.Int(); {
-	case op.Type == histories.OK:
-		s.revision = op.Revision
-		if changes, _ := op.Output.Micros(); len(changes) > 0 {
-			s.idle = 0
-		} else {
-			s.idle++
-		}
-	case op.Refused && reported:
-		s.revision = since
-	}
-}
-
-// Final returns nothing: the writers read the final state.
-func (w *watcher) Final() []workloads.Op { return nil }

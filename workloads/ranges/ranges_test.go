@@ -205,6 +205,53 @@ func TestSomeWatchersContinueAtAnotherNode(t *testing.T) {
 	}
 }
 
+// watchOnce completes the next operation of a thread with these changes, and returns it.
+func watchOnce(g workloads.Generator, thread int, revision int64, changes ...histories.Micro) workloads.Op {
+	op, _ := g.Next(workloads.Moment{Thread: thread, Process: thread}).Op()
+	g.Completed(histories.Operation{
+		Process: thread, Type: histories.OK, F: op.F, Key: op.Key, Output: histories.Micros(changes...), Revision: revision,
+	})
+	return op
+}
+
+func TestAWatcherKeepsItsStreamUntilItHasTheLastChangeOfAReplacedSpace(t *testing.T) {
+	w, err := NewWatch(rolling.Limits{Keys: 1, Ops: 10}, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	g := w.NewGenerator(1, 2)
+	first := watchOnce(g, 0, 3).Key
+	for range 100 {
+		watchOnce(g, 1, 9) // a writer, which replaces many spaces
+		if op := watchOnce(g, 0, 3); op.Key != first {
+			t.Fatalf("the watcher has left %s before revision 9: %v", first, op)
+		}
+	}
+	watchOnce(g, 0, 9)
+	if op := watchOnce(g, 0, 9); op.Key == first {
+		t.Errorf("the watcher stays although it has all changes: %v", op)
+	}
+}
+
+func TestAWatcherStartsAgainMoreOftenIfThatReturnsFewChanges(t *testing.T) {
+	w, err := NewWatch(rolling.Limits{}, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	starts := func(replayed int) (count int) {
+		g := w.NewGenerator(1, 4)
+		for range 1000 {
+			if after, _ := watchOnce(g, 1, 7, make([]histories.Micro, replayed)...).Value.Int(); after == 0 {
+				count++
+			}
+		}
+		return count
+	}
+	if few, many := starts(5), starts(1000); few < 200 || many > 20 || many < 2 {
+		t.Errorf("%d and %d starts in 1000 watches", few, many)
+	}
+}
+
 func TestTheOptionsOfAWatchChangeItsOperations(t *testing.T) {
 	for options, want := range map[WatchOptions]string{
 		{}:                                   "[delete delete-range put range watch wide]",
