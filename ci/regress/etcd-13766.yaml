@@ -5,6 +5,9 @@ about: >-
 link: https://github.com/etcd-io/etcd/issues/13766
 found: "after 38 and 87 s of kills on two cores (seed 11, two runs), by revisions that decrease"
 by: [linearizability, revisions, state-agreement]
+signs:
+  - {files: plan.yaml, lacks: '(?m)^nodes: 1$'} # or it may be 14370
+  - {files: history.jsonl, lacks: '"f":"(maintain|restore|rebuild)"'} # or it may be 14685
 budget: 6m
 control: {system-version: v3.5.3}
 plan:

@@ -3,7 +3,11 @@ about: >-
   failure.
 link: https://github.com/etcd-io/etcd/issues/14370
 found: "in the first run, 9 s, on two busy cores"
-by: [linearizability, revisions]
+by: [linearizability, revisions, elements]
+signs:
+  - {files: plan.yaml, has: '(?m)^nodes: 1$'}
+  - files: verdict.json # a write is lost, whereas 14685 applies one twice
+    has: went back|was lost|is missing|had completed before|assigned to two changes
 budget: 5m
 control: {system-version: v3.5.7}
 plan:

@@ -3,7 +3,10 @@ about: >-
   soon afterwards applies entries twice, and its revisions differ from those that it had returned.
 link: https://github.com/etcd-io/etcd/pull/14685
 found: "in the first run of 44 s on two busy cores (seed 3), by revisions"
-by: [revisions, linearizability, sessions]
+by: [revisions, linearizability, sessions, state-agreement]
+signs:
+  - {files: plan.yaml, lacks: '(?m)^nodes: 1$'} # or it may be 14370
+  - {files: history.jsonl, has: '"f":"maintain"'}
 budget: 5m
 control: {system-version: v3.5.7}
 plan:

@@ -4,6 +4,9 @@ about: >-
 link: https://github.com/etcd-io/etcd/issues/15271
 found: "in the first run, 118 s, on two busy cores; not detected if the node misses fewer than 5000 entries"
 by: [watch]
+signs:
+  - {files: verdict.json, has: 'outside the range from after'}
+  - {files: nodes/*/db.log, has: 'restored mvcc store'}
 budget: 8m
 control: {system-version: v3.6.16}
 plan:

@@ -4,6 +4,8 @@ about: >-
 link: https://github.com/etcd-io/etcd/issues/18089
 found: "in the first run, 57 s, on two busy cores"
 by: [watch]
+signs:
+  - {files: verdict.json, has: 'without the one of item \d+, which was deleted'}
 budget: 5m
 control: {system-version: v3.6.16}
 plan:

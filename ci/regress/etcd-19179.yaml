@@ -4,6 +4,9 @@ about: >-
 link: https://github.com/etcd-io/etcd/issues/19179
 found: "in each of two runs, 69 and 72 s, on two busy cores"
 by: [watch]
+signs:
+  - {files: verdict.json, has: 'without the one of item \d+, which was deleted'}
+  - {files: nodes/*/db.log, has: 'resume scheduled compaction'}
 budget: 10m
 control: {system-version: v3.5.24}
 plan:

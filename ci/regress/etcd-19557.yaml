@@ -4,6 +4,8 @@ about: >-
 link: https://github.com/etcd-io/etcd/issues/19557
 found: "in the first run, 20 s, on two busy cores"
 by: [exits]
+signs:
+  - {files: nodes/*/db.log, has: 'too many learner members'}
 budget: 5m
 control: {system-version: v3.5.24}
 plan:

@@ -4,6 +4,9 @@ about: >-
 link: https://github.com/etcd-io/etcd/issues/20271
 found: "in two of three runs of 39 s on two busy cores"
 by: [exits, logs]
+signs:
+  - {files: nodes/*/db.log, has: 'failed to find database snapshot file'}
+  - {files: history.jsonl, has: '"f":"maintain"'}
 budget: 10m
 control: {system-version: v3.5.24}
 plan:

@@ -5,6 +5,8 @@ about: >-
 link: https://github.com/etcd-io/etcd/issues/20426
 found: "in the first run, 27 s, on two busy cores"
 by: [exits, logs]
+signs:
+  - {files: nodes/*/db.log, has: "consistent_index isn't equal to snapshot index"}
 budget: 5m
 control: {node-env: [ETCD_VERIFY=none]}
 plan:

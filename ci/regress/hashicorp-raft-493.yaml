@@ -3,7 +3,9 @@ about: >-
   "leadership transfer in progress", although all nodes are up and connected.
 link: https://github.com/hashicorp/raft/pull/493
 found: "in each of three runs, 52 to 124 s with the build, on two busy cores"
-by: [liveness, writes-after-healing, progress]
+by: [liveness, writes-after-healing, progress, quorum-serves]
+signs:
+  - {files: verdict.json, has: 'leadership transfer in progress'}
 budget: 3m
 control: {system-version: v1.7.3}
 plan:

@@ -4,6 +4,8 @@ about: >-
 link: https://github.com/hashicorp/raft/issues/612
 found: "in each of two runs, 85 and 94 s, on two busy cores"
 by: [quorum-serves, writes-after-healing, progress]
+signs:
+  - {files: goroutines.txt, has: 'netPipeline\)\.AppendEntries'}
 budget: 5m
 control: {system-version: v1.4.0}
 plan:

@@ -4,7 +4,9 @@ about: >-
   term, so the nodes apply different commands and never notice it.
 link: https://github.com/hashicorp/raft/issues/695
 found: "in each of four runs, 80 to 132 s, on two busy cores"
-by: [state-agreement]
+by: [state-agreement, raft-invariants]
+signs:
+  - {files: verdict.json, has: 'appended an entry of term \d+ as leader of term|"kind": ?"diverged'}
 budget: 6m
 plan:
   system: hashicorp-raft

@@ -3,7 +3,9 @@ about: >-
   leads again, it rejects every command, "leadership transfer in progress", although all nodes are up and connected.
 link: https://github.com/hashicorp/raft/issues/696
 found: "in each of three runs, 64 to 82 s, on two busy cores"
-by: [liveness, writes-after-healing, progress]
+by: [liveness, writes-after-healing, progress, quorum-serves]
+signs:
+  - {files: verdict.json, has: 'leadership transfer in progress'}
 budget: 5m
 plan:
   system: hashicorp-raft

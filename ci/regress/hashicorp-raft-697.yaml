@@ -5,6 +5,8 @@ about: >-
 link: https://github.com/hashicorp/raft/issues/697
 found: "in each of two runs, 97 and 103 s, on two busy cores"
 by: [quorum-serves, writes-after-healing, progress]
+signs:
+  - {files: nodes/*/db.log, has: '(Installed remote snapshot\n.*failed to get previous log.*\n(.*\n){1,12}.*){20}'}
 budget: 5m
 control: {node-env: [RAFT_TRAILING_LOGS=10240]} # the library's default: the leader has the entries, and sends no snapshot
 plan:

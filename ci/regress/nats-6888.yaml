@@ -4,6 +4,8 @@ about: >-
 link: https://github.com/nats-io/nats-server/issues/6888
 found: "in each of three runs, 66 to 100 s, on two busy cores: after 20 s of kills"
 by: [linearizability, revisions, sessions]
+signs:
+  - {files: history.jsonl, lacks: '"f":"(power-failure|kill-at|disk|file|amnesia)"'} # it needs only kills
 budget: 5m
 control: {system-version: v2.15.3}
 plan:

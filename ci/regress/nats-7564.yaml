@@ -4,6 +4,8 @@ about: >-
 link: https://github.com/nats-io/nats-server/issues/7564
 found: "after 48 s on two busy cores (seed 31): all three nodes lost power after 3 s of writes"
 by: [linearizability, revisions]
+signs:
+  - {files: history.jsonl, has: '"f":"(power-failure|kill-at)"'}
 budget: 5m
 control: {node-env: [NATS_SYNC_INTERVAL=always]}
 plan:

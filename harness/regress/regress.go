@@ -40,6 +40,8 @@ type Case struct {
 	By     []string      `yaml:"by"`     // checkers of which one must find a violation
 	Budget time.Duration `yaml:"budget"` // for all runs until then
 	Plan   harness.Plan  `yaml:"plan"`   // overrides the defaults of checker run
+	// Signs tell the bug from others of the same release. [Case.Explore] counts only a run that has all of them.
+	Signs []Sign `yaml:"signs"`
 	// Control selects a system without the bug, whose run must be valid. Nil: there is none.
 	Control *Control `yaml:"control"`
 }
@@ -87,6 +89,11 @@ func parse(name, dir string, data []byte) (Case, error) {
 	if c.About == "" || c.Link == "" || len(c.By) == 0 || c.Budget <= 0 {
 		return c, errors.New("want about, link, by and budget")
 	}
+	for i, sign := range c.Signs {
+		if err := sign.validate(); err != nil {
+			return c, fmt.Errorf("sign %d: %w", i+1, err)
+		}
+	}
 	if c.Plan.Schedule != "" {
 		c.Plan.Schedule = filepath.Join(dir, c.Plan.Schedule)
 	}
@@ -128,7 +135,7 @@ func (c Case) Hunt(ctx context.Context, runs string, out io.Writer) (hunt.Found,
 
 // Explore searches for the bug as checker simulate does, or as checker explore does if the system cannot run in virtual
 // time. Of the plan it keeps only what selects and configures the system, and its cluster; of the options it replaces
-// the plan, except for its seed and directory, and the checkers.
+// the plan, except for its seed and directory, and what counts as a violation.
 func (c Case) Explore(ctx context.Context, e hunt.Exploration) (hunt.Found, error) {
 	plan := harness.DefaultPlan()
 	plan.Name, plan.Seed, plan.Runs, plan.Cluster = c.Plan.Name, e.Plan.Seed, e.Plan.Runs, c.Plan.Cluster
@@ -140,7 +147,7 @@ func (c Case) Explore(ctx context.Context, e hunt.Exploration) (hunt.Found, erro
 	if runtime.GOOS == "linux" && simulated.Validate() == nil {
 		plan = simulated
 	}
-	e.Plan, e.By = plan, c.By
+	e.Plan, e.By, e.Counts = plan, c.By, c.hasSigns
 	return hunt.Blind(ctx, e)
 }
 

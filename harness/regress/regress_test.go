@@ -2,6 +2,7 @@ package regress
 
 import (
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -59,10 +60,37 @@ func TestAnInvalidCaseIsRejected(t *testing.T) {
 		good + "plan: {nodes: 0}\n":              "for nodes",
 		good + "plan: {nods: 3}\n":               "nods",
 		good + "control: {system-version: v1}\n": "for system-version",
+		good + "signs: [{files: a}]\n":           "sign 1: want files, and either",
+		good + "signs: [{files: a, has: '('}]\n": "sign 1: error parsing regexp",
 		good + "control: {}\n":                   "control: want another",
 	} {
 		if _, err := parse("x", "", []byte(text)); err == nil || !strings.Contains(err.Error(), says) {
 			t.Errorf("%s: %v", says, err)
+		}
+	}
+}
+
+func TestOnlyARunWithAllSignsShowsTheBug(t *testing.T) {
+	dir := t.TempDir()
+	for name, text := range map[string]string{"n1.log": "started\n", "n2.log": "started\npanic: no snapshot\n"} {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	panics := Sign{Files: "*.log", Has: "(?m)^panic: .* snapshot"}
+	for name, c := range map[string]struct {
+		signs []Sign
+		want  bool
+	}{
+		"no sign":                 {nil, true},
+		"one of the files has it": {[]Sign{panics}, true},
+		"no file has it":          {[]Sign{panics, {Files: "*.log", Has: "defragment"}}, false},
+		"all files lack it":       {[]Sign{panics, {Files: "*.log", Lacks: "defragment"}}, true},
+		"only one file lacks it":  {[]Sign{{Files: "*.log", Lacks: "panic"}}, false},
+		"there is no such file":   {[]Sign{{Files: "history.jsonl", Lacks: "panic"}}, false},
+	} {
+		if got := (Case{Signs: c.signs}).hasSigns(dir); got != c.want {
+			t.Errorf("%s: %t", name, got)
 		}
 	}
 }

@@ -63,7 +63,7 @@ func (s *search) repeatAlone(ctx context.Context, suspect *outcome) (tally.Outco
 		if err != nil {
 			return result, err
 		}
-		if violation := again.violation(s.By); violation != nil && !again.suspect(violation) {
+		if violation := s.violationOf(again); violation != nil && !again.suspect(violation) {
 			first := s.addFailure(again, violation)
 			if !first {
 				discard(again.run.Dir)

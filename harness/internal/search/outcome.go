@@ -41,6 +41,7 @@ type outcome struct {
 	took        time.Duration
 	stalled     bool // the machine was overloaded meanwhile
 	interrupted bool // the search ended it early
+	ignored     bool // its violations do not count; see [Options].Counts
 	explained   bool // it did not start, and neither did a probe with its promised values
 }
 
@@ -77,6 +78,7 @@ func (s *search) run(ctx context.Context, t test) (o *outcome, err error) {
 	if t.role == probe && o.nodeDidNotStart() && !o.interrupted {
 		o.accuseOfNoStart()
 	}
+	o.ignored = s.Counts != nil && o.violation(nil) != nil && !s.Counts(o.run.Dir)
 	return o, nil
 }
 
@@ -201,6 +203,14 @@ func (o *outcome) violation(by []string) (found *checkers.Result) {
 		}
 	}
 	return found
+}
+
+// violationOf returns a violation of a test that counts in this search, or nil.
+func (s *search) violationOf(o *outcome) *checkers.Result {
+	if o.ignored {
+		return nil
+	}
+	return o.violation(s.By)
 }
 
 // suspect reports whether the load of the machine may explain a violation of the test, which may be nil.

@@ -150,7 +150,7 @@ func (s *search) probe(ctx context.Context, plan harness.Plan) (starts bool, err
 	s.mu.Lock()
 	s.reach.probed[values] = starts
 	s.mu.Unlock()
-	if o.violation(s.By) != nil || o.harnessFailed() {
+	if s.violationOf(o) != nil || o.harnessFailed() {
 		s.record(o)
 	} else {
 		discard(o.run.Dir) // it would count as a decided test
@@ -162,6 +162,9 @@ func (s *search) probe(ctx context.Context, plan harness.Plan) (starts bool, err
 // not work. It reports whether it has found such a value. Many systems cannot run as a single node, for example.
 func (s *search) narrow(o *outcome) bool {
 	if o.stalled || o.explained || o.role != drawn || o.harnessFailed() && (o.began() || !s.timing.wallClock) || o.lost() {
+		return false
+	}
+	if o.violation(nil) != nil { // it does not count, but it explains the result
 		return false
 	}
 	plan := &o.plan

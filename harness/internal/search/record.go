@@ -18,7 +18,7 @@ import (
 // record adds a test to the result, and removes its directory unless it is the first of its kind. It reports whether
 // the test was decided or found a violation.
 func (s *search) record(o *outcome) bool {
-	violation := o.violation(s.By)
+	violation := s.violationOf(o)
 	// In real time, the interruption itself can break a connection.
 	lostForCertain := o.lost() && !s.timing.wallClock
 	if o.interrupted && violation == nil && !o.decided() && !lostForCertain { // it had no chance

@@ -233,6 +233,18 @@ func TestOnlyTheNamedCheckersCount(t *testing.T) {
 	}
 }
 
+func TestAnIgnoredViolationIsUndecidedAndNarrowsNothing(t *testing.T) {
+	s := calibrated(t, harness.DefaultPlan())
+	s.system.MaxValueSize = 1 << 20
+	other := ran(t, "crash", invalid("exits"))
+	other.ignored = true
+	other.plan.ValueSize = 1 << 20
+	s.record(other)
+	if len(s.result.Failures) > 0 || len(s.result.Undecided) != 1 || s.system.MaxValueSize != 1<<20 {
+		t.Errorf("%+v, values of %d bytes", s.result, s.system.MaxValueSize)
+	}
+}
+
 // drawnFaults returns the faults of many tests.
 func drawnFaults(t *testing.T, s *search) map[string]bool {
 	t.Helper()
