@@ -128,8 +128,9 @@ func (s Step) End() *Trigger {
 	return s.Until
 }
 
-// Awaits reports whether an event is the one of a trigger of the step, which may be nil. A state must be that of the
-// step's group. An event of a trace must be of that group only if the step names one.
+// Awaits reports whether an event is the one of a trigger of the step, which may be nil. A state of the leadership
+// must be that of the step's group. An event of a trace must be of that group only if the step names one.
 func (s Step) Awaits(t *Trigger, e Event) bool {
-	return t != nil && t.Matches(e) && (e.Group == s.Group || e.Log != "" || e.Trace != "" && s.Group == "")
+	ofAnyGroup := e.Log != "" || e.State == Acknowledged || e.Trace != "" && s.Group == ""
+	return t != nil && t.Matches(e) && (ofAnyGroup || e.Group == s.Group)
 }

@@ -13,7 +13,7 @@ import (
 type Trigger struct {
 	Log   string `yaml:"log,omitempty"`   // a node logs a line that this regular expression matches
 	Trace string `yaml:"trace,omitempty"` // a node records this kind of event in its trace: "Leader"
-	State string `yaml:"state,omitempty"` // the cluster enters this state, one of [States]
+	State string `yaml:"state,omitempty"` // the cluster enters this state, one of [States] or [Acknowledged]
 }
 
 // States of a cluster that can be a trigger.
@@ -23,8 +23,12 @@ const (
 	Leaderless = "leaderless"  // no node believes that it leads; the origin is the last leader
 )
 
-// States are all states.
+// States are all states of the leadership.
 var States = []string{Elected, TwoLeaders, Leaderless}
+
+// Acknowledged is the state in which a client has just learned that its update has succeeded, in any Raft group. The
+// origin is the node that it has asked.
+const Acknowledged = "acknowledged"
 
 // Event is what happened on a node, for triggers. Exactly one of Log, Trace and State is set.
 type Event struct {
@@ -85,8 +89,8 @@ func (t *Trigger) validate(key string) *Error {
 	if _, err := regexp.Compile(t.Log); err != nil {
 		return &Error{Key: key + ".log", Value: t.Log, Allowed: "a regular expression: " + err.Error()}
 	}
-	if t.State != "" && !slices.Contains(States, t.State) {
-		return &Error{Key: key + ".state", Value: t.State, Allowed: oneOf(States)}
+	if states := append(slices.Clone(States), Acknowledged); t.State != "" && !slices.Contains(states, t.State) {
+		return &Error{Key: key + ".state", Value: t.State, Allowed: oneOf(states)}
 	}
 	return nil
 }

@@ -146,7 +146,8 @@ func (c *cluster) transfer(to string) {
 // observer passes events to the nemesis, for steps that begin or end at one.
 type observer struct {
 	traced  [trace.PreVoteSend + 1]bool // that a step waits for
-	states  bool                        // a step waits for a state
+	states  bool                        // a step waits for a state of the leadership
+	updates bool                        // a step waits for an acknowledgement
 	leaders *schedule.Leadership
 }
 
@@ -157,7 +158,8 @@ func newObserver(options *Options) observer {
 			if trigger == nil {
 				continue
 			}
-			o.states = o.states || trigger.State != ""
+			o.states = o.states || slices.Contains(schedule.States, trigger.State)
+			o.updates = o.updates || trigger.State == schedule.Acknowledged
 			for kind := trace.Boot; kind <= trace.PreVoteSend; kind++ {
 				if strings.EqualFold(trigger.Trace, kind.String()) {
 					o.traced[kind] = true

@@ -112,8 +112,12 @@ func (c phasesCluster) Inject(ctx context.Context, work func(context.Context) er
 	return err
 }
 
-// Observe does nothing, because the nemesis gets each event from the trace when it happens.
-func (c phasesCluster) Observe(schedule.Event) {}
+// Observe passes on only the events of clients, because the nemesis gets the others from the trace when they happen.
+func (c phasesCluster) Observe(e schedule.Event) {
+	if c.observer.updates && e.State == schedule.Acknowledged {
+		c.trigger(e)
+	}
+}
 
 func (c phasesCluster) Heal(context.Context) (healed bool, err error) {
 	if c.broken == "" {

@@ -313,7 +313,7 @@ func TestAViolationIsFound(t *testing.T) {
 
 func TestAStepBeginsAtAnEvent(t *testing.T) {
 	for name, trigger := range map[string]schedule.Trigger{"state": {State: schedule.Elected},
-		"trace": {Trace: "Leader"}} {
+		"trace": {Trace: "Leader"}, "acknowledgement": {State: schedule.Acknowledged}} {
 		o := simulated(1, registers(t, register.Usual), 20*time.Second)
 		o.Schedule = schedule.Schedule{Steps: []schedule.Step{
 			{At: time.Second, Duration: 5 * time.Second, Fault: "kill", Target: schedule.Leader},

@@ -13,6 +13,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/run/clients"
 	"github.com/capsize-raft/capsize/internal/run/clock"
 	"github.com/capsize-raft/capsize/internal/run/leaders"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/systems"
 	"github.com/capsize-raft/capsize/workloads"
 )
@@ -22,7 +23,15 @@ func (r *Run) newLoop() *clientloop.Loop {
 	return &clientloop.Loop{
 		Generator: r.Generator, Nodes: r.Nodes, Threads: r.Clients, Open: r.workloadClients(),
 		Clock: r.Clock, Origin: r.Clock.Now() - r.History.Elapsed(), Record: r.recordOperation, GroupOf: r.Groups.Of,
-		OpTimeout: r.OpTimeout, MinFinalTimeout: r.MinFinalTimeout, Backoff: r.Backoff, Completed: r.outdated.observe,
+		OpTimeout: r.OpTimeout, MinFinalTimeout: r.MinFinalTimeout, Backoff: r.Backoff, Completed: r.completed,
+	}
+}
+
+// completed passes the result of an operation on to the final reads, and to the steps that wait for an acknowledgement.
+func (r *Run) completed(op histories.Operation) {
+	r.outdated.observe(op)
+	if op.Type == histories.OK && histories.IsUpdate(op.F, op.Input) {
+		r.Cluster.Observe(schedule.Event{Node: op.Node, State: schedule.Acknowledged})
 	}
 }
 
