@@ -190,7 +190,7 @@ func (virtualTime) execute(ctx context.Context, r *run, planned nemesis.Schedule
 	r.Update(func(f *Facts) { f.Notes = slices.Concat(f.Notes, result.Notes, facts.Limits) })
 	if result.Stacks != "" {
 		const name = "goroutines.txt"
-		r.Note("a node did not answer its final reads: %s has the stacks of all nodes", name)
+		r.Note("the cluster did not recover: %s has the stacks of all nodes", name)
 		r.reportProblem(rundir.WriteFile(filepath.Join(string(r.Dir), name), []byte(result.Stacks)))
 	}
 	switch {

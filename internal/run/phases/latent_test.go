@@ -138,7 +138,8 @@ func (c modelClient) Put(context.Context, string, int64) (reply histories.Reply,
 	defer c.mu.Unlock()
 	switch voters := c.count(func(n *modelNode) bool { return !n.learner }); {
 	case c.leader == "", c.nodes[c.node].absent(), c.successor != "",
-		c.bug == "does not restart" && c.restarted, c.bug == "one voter never commits" && voters == 1:
+		c.bug == "does not restart" && c.restarted, c.bug == "one voter never commits" && voters == 1,
+		c.bug == "n3 gets no entries" && c.nodes["n2"].absent():
 		return reply, errNoQuorum
 	}
 	c.committed++
@@ -166,6 +167,9 @@ func (m *model) state(_ context.Context, _ clusters.Cluster, node string) (histo
 	at := n.applied
 	if m.bug == "slow recovery" && !n.returned.IsZero() {
 		at = min(at, uint64(time.Since(n.returned)/time.Second))
+	}
+	if node == "n3" && (m.bug == "n3 gets no entries" || m.bug == "n3 applies nothing") {
+		at = 0
 	}
 	return histories.State{At: at, Parts: map[string]string{"content": histories.Int(int64(at)).String()}}, nil
 }
@@ -246,7 +250,12 @@ func probeModel(t *testing.T, bug string, seed uint64, prepare func(*Run)) (even
 		prepare(r)
 		r.loop = r.newLoop()
 		m.change(func() {})
-		r.probe(t.Context(), true, true)
+		lags := false
+		if len(r.ProbeFaults) == 0 {
+			m.change(func() { m.committed = 100 })
+			_, lags = r.compareStates(t.Context(), r.RecoveryLimit)
+		}
+		r.probe(t.Context(), true, true, lags)
 		if absent := m.count((*modelNode).absent); absent > 0 {
 			t.Errorf("%q, seed %d: %d nodes are still absent", bug, seed, absent)
 		}
@@ -290,6 +299,26 @@ func TestLatentDamageIsFoundOnlyInASystemThatBreaksItsPromise(t *testing.T) {
 		}
 		if want == "" && len(titles) > 0 || want != "" && !slices.Contains(titles, want) {
 			t.Errorf("%q: want %q, got %q", bug, want, titles)
+		}
+	}
+}
+
+func TestANodeThatStaysBehindMustStillServeInAQuorum(t *testing.T) {
+	for bug, want := range map[string]struct {
+		verdict checkers.Verdict
+		pauses  bool
+	}{
+		"": {checkers.Valid, false}, "n3 applies nothing": {checkers.Valid, true}, "n3 gets no entries": {checkers.Invalid, true},
+	} {
+		stuck := false
+		events := probeModel(t, bug, 1, func(r *Run) {
+			r.ProbeFaults = nil
+			r.AfterUnmetDemand = func() { stuck = true }
+		})
+		pauses := slices.ContainsFunc(events, func(e histories.Event) bool { return e.Key == histories.WriteStopped })
+		verdict, title := judgeProbes(t, events)
+		if verdict != want.verdict || pauses != want.pauses || stuck != (verdict == checkers.Invalid) {
+			t.Errorf("%q: %v %q; paused: %t, stuck: %t", bug, verdict, title, pauses, stuck)
 		}
 	}
 }

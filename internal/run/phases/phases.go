@@ -132,6 +132,8 @@ type Hooks struct {
 	AfterServing func(ctx context.Context, node string)
 	// AfterFinalReads is called with the time that the final reads took, and whether that was their limit.
 	AfterFinalReads func(took time.Duration, timedOut bool)
+	// AfterUnmetDemand is called when a probe has failed, while the nodes are still as it has left them.
+	AfterUnmetDemand func()
 }
 
 // Cluster is where the nodes run and the faults happen.
@@ -244,12 +246,13 @@ func (r *Run) recover(ctx context.Context, loop *clientloop.Loop, groups *groupP
 	if reads == timedOut || r.Cluster.Condition() != Open { // the verdict does not depend on a node that lags
 		limit = min(limit, stateTimeout)
 	}
-	if !r.compareStates(ctx, limit) {
+	returned, lags := r.compareStates(ctx, limit)
+	if !returned {
 		r.Note("the comparison of the states was canceled: some requests did not return")
 		return nil
 	}
 	if r.mayProbe(ctx) {
-		r.probe(ctx, healed, reads == answered)
+		r.probe(ctx, healed, reads == answered, lags)
 	}
 	return nil
 }

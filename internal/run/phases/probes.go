@@ -17,8 +17,8 @@ const transferTimeout = 5 * time.Second
 // results for [checkers.Probes]. It writes, so it runs after the final reads and the states.
 //
 // healed: no fault is left. read: every node has answered its final reads; the verdict is known otherwise, unless that
-// is because a learner has not caught up.
-func (r *Run) probe(ctx context.Context, healed, read bool) {
+// is because a learner has not caught up. lags: the state of a node has stayed behind those of the others.
+func (r *Run) probe(ctx context.Context, healed, read, lags bool) {
 	learners := r.requested.learners()
 	searchesLatent := len(r.ProbeFaults) > 0 && healed && read
 	if !r.Disturbed && !r.ProbeEachNode && !searchesLatent || !read && len(learners) == 0 {
@@ -32,8 +32,13 @@ func (r *Run) probe(ctx context.Context, healed, read bool) {
 		met = met && r.demandCatchUp(ctx, learner)
 	}
 	met = met && healed && r.probeMembers(ctx)
-	if met && r.ProbeEachNode && len(r.Nodes) > 1 {
+	switch {
+	case !met || len(r.Nodes) == 1:
+	case r.ProbeEachNode:
 		met = r.probeEachNode(ctx)
+	case lags && r.canSpareNode() && len(learners) == 0 && !r.MembersMayDiffer:
+		// A node may apply late, but it must acknowledge entries when the quorum needs it.
+		met = r.probeWithoutEach(ctx)
 	}
 	if met && searchesLatent {
 		r.probeLatent(ctx, (*prober).probeAll)
@@ -42,18 +47,27 @@ func (r *Run) probe(ctx context.Context, healed, read bool) {
 
 // probeEachNode demands a write while each node in turn is stopped, and then while it leads.
 func (r *Run) probeEachNode(ctx context.Context) (met bool) {
-	stops := len(r.Nodes) > 2 && r.ServeWithin > 0
-	if !stops {
+	if !r.canSpareNode() {
 		r.Note("no node was stopped for --probe-each-node: that takes three nodes, and a limit in --serve-within")
-	}
-	// A new leader would repair a follower to which the present one no longer replicates, so the followers come first.
-	for _, node := range slices.Backward(r.leaderFirst(r.Nodes)) {
-		if stops && !r.demandWriteWithout(ctx, node) {
-			return false
-		}
+	} else if !r.probeWithoutEach(ctx) {
+		return false
 	}
 	for _, node := range r.Nodes {
 		if r.transfer(ctx, node) && !r.demandWrite(ctx, histories.WriteLeading, node, r.Nodes) {
+			return false
+		}
+	}
+	return true
+}
+
+// canSpareNode reports whether the system promises to serve while one of its nodes is stopped.
+func (r *Run) canSpareNode() bool { return len(r.Nodes) > 2 && r.ServeWithin > 0 }
+
+// probeWithoutEach demands a write while each node in turn is stopped. A new leader would repair a follower to which
+// the present one no longer replicates, so the followers come first.
+func (r *Run) probeWithoutEach(ctx context.Context) (met bool) {
+	for _, node := range slices.Backward(r.leaderFirst(r.Nodes)) {
+		if !r.demandWriteWithout(ctx, node) {
 			return false
 		}
 	}
@@ -117,8 +131,12 @@ func (r *Run) recordProbe(demand histories.Event, err error) bool {
 	if err != nil {
 		demand.Error = shortText(err)
 	}
-	if !errors.Is(err, errUndecided) {
-		Observed(r.History, demand)
+	if errors.Is(err, errUndecided) {
+		return false
+	}
+	Observed(r.History, demand)
+	if err != nil && r.AfterUnmetDemand != nil {
+		r.AfterUnmetDemand()
 	}
 	return err == nil
 }

@@ -132,7 +132,7 @@ func TestProbesAccuseOnlyASystemThatBreaksItsPromise(t *testing.T) {
 			if bug != "n3 cannot lead" {
 				_ = r.Members().Change(t.Context(), clusters.MemberChange{Op: clusters.DemoteMember, Node: "n3"})
 			}
-			r.probe(t.Context(), true, true)
+			r.probe(t.Context(), true, true, false)
 			judged := &checkers.Run{Nodes: r.Nodes, History: eventsOf(r)}
 			results := checkers.JudgeAll(t.Context(), judged, checkers.Probes(judged.History))
 			var got string

@@ -2,6 +2,7 @@ package phases
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"slices"
 	"sync"
@@ -14,38 +15,43 @@ import (
 // stateTimeout limits one request: a node may have to read all its data.
 const stateTimeout = 5 * time.Second
 
-// compareStates records the states of the nodes, and reports whether all requests for them have returned.
-func (r *Run) compareStates(ctx context.Context, limit time.Duration) (returned bool) {
+// errLags means that every node has reported its state, but that one is behind the others and no longer advances.
+var errLags = errors.New("a node lags")
+
+// compareStates records the states of the nodes. It reports whether all requests for them have returned, and whether a
+// node has stopped before it has caught up.
+func (r *Run) compareStates(ctx context.Context, limit time.Duration) (returned, lags bool) {
 	if r.Can.State == nil {
-		return true
+		return true, false
 	}
 	comparing, cancel := r.Interruption.Phase(ctx, ReadDeadline, limit+ReturnLimit)
 	defer cancel()
-	returned, _ = clock.Start(comparing, r.Clock, func(ctx context.Context) error {
-		r.recordStates(ctx, limit)
-		return nil
+	returned, err := clock.Start(comparing, r.Clock, func(ctx context.Context) error {
+		return r.recordStates(ctx, limit)
 	}).Await(comparing)
-	return returned
+	return returned, errors.Is(err, errLags)
 }
 
 // recordStates asks every node for its state and records the answers. It repeats that until all nodes have reported the
-// state after the same change, or the limit is over. No client may write meanwhile.
-func (r *Run) recordStates(ctx context.Context, limit time.Duration) {
+// state after the same change, or the limit is over. No client may write meanwhile. Its only error is errLags.
+func (r *Run) recordStates(ctx context.Context, limit time.Duration) error {
 	ctx, cancel := r.Clock.WithTimeout(ctx, limit)
 	defer cancel()
 	reported := make(map[string]histories.State)
+	var advanced time.Duration // when a node last reported another state
 	for {
 		errs := r.readStates(ctx, func(node string, state histories.State) {
 			before, known := reported[node]
 			reported[node] = state
 			state.Groups = changedGroups(before, state)
 			if !known || !sameState(before, state) || len(state.Groups) > 0 {
+				advanced = r.Clock.Now()
 				Observed(r.History, histories.Event{F: "state", Node: node, State: &state})
 			}
 		})
 		maps.DeleteFunc(reported, func(node string, _ histories.State) bool { return r.Cluster.IsLost(node) })
 		if len(errs) == 0 && histories.SameChange(slices.Collect(maps.Values(reported))) {
-			return
+			return nil
 		}
 		if clock.Sleep(ctx, r.Clock, requestRate.interval) {
 			continue
@@ -56,7 +62,10 @@ func (r *Run) recordStates(ctx context.Context, limit time.Duration) {
 				Observed(r.History, histories.Event{F: "state", Node: node, Error: errs[node].Error()})
 			}
 		}
-		return
+		if len(reported) < len(r.Nodes) || r.Clock.Now()-advanced < limit/2 {
+			return nil
+		}
+		return errLags
 	}
 }
 

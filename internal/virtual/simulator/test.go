@@ -177,7 +177,7 @@ func (t *test) newPhases() *phases.Run {
 		Plan: t.Plan, System: t.system, Clock: now, History: t.history, Cluster: operated{t.nemesis, t},
 		Observer: phases.NewObserver(t.history, t.system.Groups.Main),
 		Hooks: phases.Hooks{
-			Note: t.note, AfterFinalReads: t.keepStacks, AwaitRelease: t.awaitRelease,
+			Note: t.note, AfterFinalReads: t.afterFinalReads, AfterUnmetDemand: t.keepStacks, AwaitRelease: t.awaitRelease,
 			Output: t.hosts.output, ReadFile: t.readFile, WriteFile: t.writeFile, EndTraces: t.endTraces,
 		},
 	})
@@ -190,10 +190,19 @@ func (t *test) note(format string, args ...any) {
 	t.result.Notes = append(t.result.Notes, secrets.Hide(fmt.Sprintf(format, args...)))
 }
 
-// keepStacks keeps the stacks of the nodes if one has not answered its final reads.
-func (t *test) keepStacks(_ time.Duration, timedOut bool) {
+func (t *test) afterFinalReads(_ time.Duration, timedOut bool) {
 	if timedOut {
-		outside(func() { t.result.Stacks = strings.ReplaceAll(hooks.Stacks(), rewrite.Prefix, "") })
+		t.keepStacks()
+	}
+}
+
+// keepStacks keeps the stacks of the nodes when they are first found to be stuck.
+func (t *test) keepStacks() {
+	defer hooks.Leave().Enter()
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.result.Stacks == "" {
+		t.result.Stacks = strings.ReplaceAll(hooks.Stacks(), rewrite.Prefix, "")
 	}
 }
 
