@@ -43,6 +43,7 @@ func (s *search) calibrate(ctx context.Context) error {
 	s.system.Works = s.worksOnce
 	s.system.AwaitsRecovery = true
 	s.system.Probes = !s.timing.wallClock || s.Budget >= minBudgetForProbes
+	s.system.HidesRaces = !s.timing.wallClock
 	s.system.MinOperations = s.timing.minOperations
 	s.system.Checksums = s.described.Checksums && s.described.Durable
 	if s.timing.wallClock {

@@ -44,6 +44,9 @@ func (s *search) drawSeed(seed uint64, outside time.Duration) test {
 	if s.next > 2*basicEvery && s.Budget >= minBudgetForProbes { // a short search has no time for that
 		system.BacklogRate = cmp.Or(s.timing.backlogRate, system.Throughput)
 	}
+	if watch := "watch"; slices.Contains(system.Workloads, watch) { // the other workloads share most of their code
+		system.Workloads = slices.Concat(system.Workloads, slices.Repeat([]string{watch}, len(system.Workloads)/6))
+	}
 	// Many short tests find more than a few long ones, but starting and judging must stay below a quarter of the time.
 	// The last ones end with the budget.
 	left := max(s.left()-outside, minLength)

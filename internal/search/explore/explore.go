@@ -46,6 +46,8 @@ type System struct {
 	Checksums  bool // the system promises to detect changed bits in its files and messages
 	// AwaitsRecovery says that the nemesis obeys [schedule.Step].AfterRecovery.
 	AwaitsRecovery bool
+	// HidesRaces says that a goroutine is overtaken only while the fault cpu limits its node.
+	HidesRaces bool
 	// Probes says that tests have the time to probe the healed cluster with further faults.
 	Probes bool
 	// ServeWithin is the time in which a connected quorum must serve; 0: that is not judged. With AnyQuorum it must do so
@@ -208,7 +210,7 @@ func (f *faults) drawLanes(t *Test, fixed Test, seed uint64) {
 	case kind < weights.deposing:
 		f.deposeLeaders(t, fixed)
 	case kind < weights.deposing+weights.lasting && f.system.ServeWithin > 0:
-		f.addLasting(t, cmp.Or(t.Overtime, f.system.ServeWithin*5/4+2*t.OpTimeout))
+		f.addLasting(t, f.overtime(t))
 	}
 }
 

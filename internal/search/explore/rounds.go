@@ -32,9 +32,17 @@ func (f *faults) drawRounds(t *Test, fixed Test, seed uint64) {
 	f.nodes = NodeNames(t.Nodes)
 	f.groups = weighted(f.groupsFor(t.Nodes))
 
+	races := f.system.HidesRaces && f.chance(weights.races)
+	if f.system.ServeWithin > 0 && t.Nodes >= 3 {
+		t.Overtime = f.overtime(t)
+	}
+
 	t.Schedule = schedule.Schedule{Seed: seed}
 	for at := min(f.election, f.timeLimit/10); at < f.timeLimit && len(f.groups) > 0; {
 		round := f.round()
+		if races {
+			round = f.withRaces(round)
+		}
 		slices.SortStableFunc(round, func(a, b schedule.Step) int { return cmp.Compare(a.At, b.At) })
 		round[0].AfterRecovery = len(t.Schedule.Steps) > 0
 		end := at
@@ -46,9 +54,39 @@ func (f *faults) drawRounds(t *Test, fixed Test, seed uint64) {
 				t.Schedule.Steps = append(t.Schedule.Steps, step)
 			}
 		}
+		if t.Overtime > 0 && f.chance(weights.needsReturning) {
+			f.addNeed(t, round, at, end)
+		}
 		at = end + f.duration(f.election/8, f.election/2)
 	}
 	t.Schedule = t.Schedule.Expand(schedule.Circumstances{}) // limits the number of steps
+}
+
+// The lanes of the steps that accompany those of a round.
+const (
+	racesLane = 4
+	crashLane = 5
+	needLane  = 6
+)
+
+// addNeed takes a minority away towards the end of a round, until an update succeeds. The quorum then needs the nodes
+// that return from the round, and one that is stuck is not repaired by the next snapshot or election of the others.
+func (f *faults) addNeed(t *Test, round []schedule.Step, from, until time.Duration) {
+	cards := lists.Filter(f.cards, func(c card) bool { return c.Target == schedule.Minority && f.leavesQuorum(c) })
+	healsByQuorum := slices.ContainsFunc(round, func(s schedule.Step) bool {
+		fault, _ := schedule.Named(s.Fault)
+		about := fault.About()
+		return about.ChangesMembers() || about.Upgrades() || about.Effect.Rejoins
+	})
+	if len(cards) == 0 || healsByQuorum || until >= f.timeLimit {
+		return
+	}
+	step := pick(f.dice, cards).step()
+	step.At = until - f.duration(min(f.election/8, until-from), (until-from)*2/3)
+	step.Duration = t.Overtime
+	step.Until = &schedule.Trigger{State: schedule.Acknowledged}
+	step.Entry, step.Lane = f.entry, needLane
+	t.Schedule.Steps = append(t.Schedule.Steps, step)
 }
 
 // weighted lists the common groups and the power failures again, so that they are drawn more often.
@@ -58,8 +96,8 @@ func weighted(groups []group) []group {
 	for _, g := range groups {
 		if g.isCommon() {
 			more = append(more, g)
-		} else if crashes := lists.Filter(g, endProcess); len(crashes) > 0 && !g.isRequest() {
-			more = append(more, crashes)
+		} else if ending := lists.Filter(g, endProcess); len(ending) > 0 && !g.isRequest() {
+			more = append(more, ending)
 		}
 	}
 	return more
@@ -110,10 +148,44 @@ func (f *faults) round() (steps []schedule.Step) {
 		step.At = at
 		step.Duration = f.adapt(c, f.duration(f.election/3, 3*f.election))
 		step.Entry, step.Lane = f.entry, lane+1
+		if c.crashes() && f.chance(weights.crashAtAcknowledgement) {
+			step.When = &schedule.Trigger{State: schedule.Acknowledged}
+		}
 		steps = append(steps, step)
 		at += time.Duration(1+f.Int64N(step.Duration.Milliseconds()*9/8+1)) * time.Millisecond
 	}
 	return steps
 }
 
+// withRaces limits the processors of all nodes, or of the leader, from a little before a round until its end. A race
+// often does harm only if another fault hits the node in the middle of it, and two drawn faults are too seldom this
+// pair.
+func (f *faults) withRaces(round []schedule.Step) []schedule.Step {
+	limit := schedule.Step{
+		Fault: "cpu", Target: schedule.All, Params: schedule.Params{"cores": pick(f.dice, weights.coresInRaces)},
+		Entry: f.entry, Lane: racesLane,
+	}
+	if !f.system.Leaderless && len(f.nodes) >= 3 && f.chance(weights.racesOnLeader) {
+		limit.Target = schedule.Leader
+		limit.Params["cores"] = pick(f.dice, weights.coresOfLeader)
+	}
+	lead := f.duration(f.election/4, f.election)
+	for i := range round {
+		round[i].At += lead
+		limit.Duration = max(limit.Duration, round[i].At+round[i].Duration)
+	}
+	cards := lists.Filter(f.cards, func(c card) bool { return c.crashes() && c.Least <= len(f.nodes) })
+	if len(cards) > 0 && f.chance(weights.crashInRaces) {
+		crash := pick(f.dice, cards).step()
+		crash.At = limit.Duration - time.Millisecond
+		crash.Duration = f.duration(time.Millisecond, f.election)
+		crash.Entry, crash.Lane = f.entry, crashLane
+		round = append(round, crash)
+	}
+	return append(round, limit)
+}
+
 func (c card) endsProcess() bool { return c.about.Effect.Process == histories.ProcessEnded }
+
+// crashes reports whether the step of a card ends a process at the moment at which it begins.
+func (c card) crashes() bool { return c.about.Name == "kill" || c.about.Name == "power-failure" }

@@ -2,8 +2,11 @@ package explore
 
 import (
 	"fmt"
+	"maps"
 	"slices"
+	"strings"
 	"testing"
+	"time"
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
@@ -30,7 +33,7 @@ func TestHalfOfTheTestsHaveRoundsIfTheNemesisCanWait(t *testing.T) {
 		}
 		for i, step := range test.Schedule.Steps[1:] {
 			before := test.Schedule.Steps[i]
-			if step.AfterRecovery && step.At < before.At+before.Duration || step.When != nil {
+			if step.AfterRecovery && step.At < before.At+before.Duration {
 				t.Fatalf("seed %d: %+v follows %+v", test.Schedule.Seed, step, before)
 			}
 			seen[step.Entry] = true
@@ -48,6 +51,42 @@ func TestHalfOfTheTestsHaveRoundsIfTheNemesisCanWait(t *testing.T) {
 	}
 	if slices.ContainsFunc(slices.Concat(drawn(described, Test{}), drawn(system, Test{Nemesis: []string{"kill"}})), hasRounds) {
 		t.Error("a test has rounds although its nemesis cannot wait, or its faults were named")
+	}
+}
+
+// featuresOfRounds returns which of the steps that accompany a round the tests of a system have.
+func featuresOfRounds(t *testing.T, system System) string {
+	t.Helper()
+	system.AwaitsRecovery = true
+	seen := make(map[string]bool)
+	for _, test := range lists.Filter(drawn(system, Test{}), hasRounds) {
+		if err := test.Schedule.Validate(NodeNames(test.Nodes), test.TimeLimit+test.Overtime); err != nil {
+			t.Fatalf("seed %d: %v", test.Schedule.Seed, err)
+		}
+		for _, step := range lists.Filter(test.Schedule.Steps, func(s schedule.Step) bool { return s.Entry == "all" }) {
+			switch {
+			case step.Lane == racesLane:
+				seen["races on "+step.Target] = true
+			case step.Lane == crashLane:
+				seen["crash in races"] = true
+			case step.Lane == needLane && step.Until.State == schedule.Acknowledged && step.Duration > system.ServeWithin:
+				seen["need"] = true
+			case step.When != nil:
+				seen[step.Fault+" when "+step.When.State] = true
+			}
+		}
+	}
+	return strings.Join(slices.Sorted(maps.Keys(seen)), ", ")
+}
+
+func TestRoundsHaveRacesAndNeedAReturningNodeOnlyInASystemThatAllowsIt(t *testing.T) {
+	const crashes = "power-failure when acknowledged"
+	if got := featuresOfRounds(t, System{}); got != "kill when acknowledged, "+crashes {
+		t.Error(got)
+	}
+	want := "crash in races, kill when acknowledged, need, " + crashes + ", races on all, races on leader"
+	if got := featuresOfRounds(t, System{HidesRaces: true, ServeWithin: 15 * time.Second}); got != want {
+		t.Error(got)
 	}
 }
 

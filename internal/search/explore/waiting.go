@@ -41,6 +41,11 @@ func (f *faults) deposeLeaders(t *Test, fixed Test) {
 	}
 }
 
+// overtime returns for how long a fault must be able to last, so that it shows whether the remaining quorum is stuck.
+func (f *faults) overtime(t *Test) time.Duration {
+	return cmp.Or(t.Overtime, f.system.ServeWithin*5/4+2*t.OpTimeout)
+}
+
 // addLasting adds a fault that begins among the last faults of a test, and lasts through its overtime. The quorum that
 // it leaves must serve, in whatever state the other faults have left its members. Healing everything would hide a
 // quorum that is stuck, because any further node can release it.
