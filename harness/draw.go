@@ -41,6 +41,8 @@ var (
 		"backend-batch-interval":         {"100ms", "100ms", "5ms", "2s"},
 		"strict-reconfig-check":          {"true", "false"}, // true refuses changes for 5 s after a node was absent
 		"watch-progress-notify-interval": {"10m", "100ms"},
+		// The assertions take a third of the time, and end a node before its clients see what a bug does.
+		etcd.VerifySetting: {"all", "assert", "none", "none"},
 	}
 )
 

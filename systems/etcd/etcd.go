@@ -29,7 +29,7 @@ import (
 type Options struct {
 	Binary  string // path of the program; empty: build Version, or use the installed program
 	Version string // a release, such as v3.5.2
-	// Settings are NAME=VALUE, and become flags before Arguments.
+	// Settings are NAME=VALUE, and become flags before Arguments. Only [VerifySetting] is no flag.
 	Settings []string
 	// Arguments are appended to the command line, such as --snapshot-count=100.
 	Arguments []string
@@ -37,11 +37,16 @@ type Options struct {
 	Failpoints bool
 }
 
+// VerifySetting is the name of the setting for the variable ETCD_VERIFY, which enables etcd's own assertions since 3.6.
+// A node that violates one panics. The default is "all".
+const VerifySetting = "verify"
+
 // System is etcd as a system under test.
 type System struct {
 	binary    string
 	version   string // of binary if it was built; empty otherwise
 	arguments []string
+	verify    string
 	web       *web.Client
 
 	hasFailpoints, servesFailpoints bool
@@ -67,7 +72,7 @@ func New(ctx context.Context, options Options) (*System, error) {
 		version:       options.Version,
 		hasFailpoints: options.Binary != "" || options.Version != "", servesFailpoints: options.Failpoints,
 		binary: binary, arguments: options.flags(), web: web.New(), members: make(map[uint64]string),
-		leaving: make(map[string]bool),
+		leaving: make(map[string]bool), verify: options.verify(),
 	}, nil
 }
 
@@ -97,9 +102,21 @@ func (o Options) flags() (flags []string) {
 		if err == nil && ms < 500 { // etcd rejects an election timeout below five of its default heartbeats
 			flags = slices.Insert(flags, 0, fmt.Sprint("--heartbeat-interval=", ms/10))
 		}
-		flags = append(flags, "--"+setting)
+		if !strings.HasPrefix(setting, VerifySetting+"=") {
+			flags = append(flags, "--"+setting)
+		}
 	}
 	return append(flags, o.Arguments...)
+}
+
+// verify returns the value of ETCD_VERIFY.
+func (o Options) verify() string {
+	for _, setting := range slices.Backward(o.Settings) {
+		if value, is := strings.CutPrefix(setting, VerifySetting+"="); is {
+			return value
+		}
+	}
+	return "all"
 }
 
 func programOf(ctx context.Context, options Options) (string, error) {
@@ -215,7 +232,7 @@ func (s *System) process(c clusters.Cluster, node string, members []string, stat
 	dir := c.Host(node).Dir()
 	initial := lists.Join(members, ",", func(peer string) string { return peer + "=" + peerURL(c, peer) })
 	client, peer := "http://"+c.Listen(node, clientPort), peerURL(c, node)
-	env := []string{"ETCD_VERIFY=all"} // its own assertions, since 3.6; a node that violates one panics
+	env := []string{"ETCD_VERIFY=" + s.verify}
 	if s.servesFailpoints {
 		env = append(env, "GOFAIL_HTTP="+c.Listen(node, failPort))
 	}

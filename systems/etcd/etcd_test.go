@@ -182,3 +182,16 @@ func TestTheCommandLineNamesAllMembers(t *testing.T) {
 		t.Errorf("%s", data)
 	}
 }
+
+func TestTheSettingForAssertionsIsAVariableAndNoFlag(t *testing.T) {
+	for settings, want := range map[string]string{"snapshot-count=9": "all", "snapshot-count=9 verify=none": "none"} {
+		s, err := New(t.Context(), Options{Binary: "etcd", Settings: strings.Fields(settings)})
+		if err != nil {
+			t.Fatal(err)
+		}
+		p := s.Process(&one{address: "10.0.0.1:7"}, "n1")
+		if p.Env[0] != "ETCD_VERIFY="+want || p.Argv[len(p.Argv)-1] != "--snapshot-count=9" {
+			t.Errorf("%s: %q %q", settings, p.Env, p.Argv)
+		}
+	}
+}
