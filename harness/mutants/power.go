@@ -21,6 +21,7 @@ import (
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/faultspec"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -129,7 +130,8 @@ func (p *Power) simulated(ctx context.Context, built *builds, m *Mutant) reports
 	d := &row.Virtual
 	d.Repeat = built.command(m, p.Seed)
 	for next, end := p.Seed, p.Seed+p.Seeds; next < end && ctx.Err() == nil; {
-		swept, seconds, err := built.simulate(ctx, m, next, end-next)
+		seeds := m.sameFlags(next, end)
+		swept, seconds, err := built.simulate(ctx, m, next, seeds)
 		d.Seconds += seconds
 		if err != nil && ctx.Err() == nil {
 			row.Problem = err.Error()
@@ -139,7 +141,8 @@ func (p *Power) simulated(ctx context.Context, built *builds, m *Mutant) reports
 			d.Seeds += judged
 		}
 		if len(swept.Findings) == 0 {
-			break
+			next += seeds
+			continue
 		}
 		finding := swept.Findings[len(swept.Findings)-1] // the others are undecided
 		d.Undecided += uint64(len(swept.Findings) - 1)
@@ -149,10 +152,11 @@ func (p *Power) simulated(ctx context.Context, built *builds, m *Mutant) reports
 			return row
 		}
 		d.Undecided++
-		if finding.Status == harness.StatusUnknown {
-			break // the sweep has tried all seeds
+		if finding.Status == harness.StatusUnknown { // the sweep has tried all its seeds
+			next += seeds
+		} else {
+			next = finding.Seed + 1
 		}
-		next = finding.Seed + 1
 	}
 	if d.Undecided < d.Seeds {
 		d.Finding = "" // it explains another seed
@@ -173,11 +177,29 @@ func (m *Mutant) realOnly() bool {
 // needsLimits reports whether the mutant is detected by the checker of limits, which has the name of its probe.
 func (m *Mutant) needsLimits() bool { return slices.Contains(m.CaughtBy, faultspec.ProbeLimits) }
 
+// A blind search probes the limits only in one of several batches of seeds, because that takes most of a seed's time.
+const (
+	blindBatch       = 16 // seeds
+	batchesPerLimits = 3
+)
+
+// sameFlags returns how many seeds, from one on and before end, have the same other [Mutant.arguments].
+func (m *Mutant) sameFlags(seed, end uint64) uint64 {
+	if m.Workload == "" {
+		return min(end-seed, blindBatch-seed%blindBatch)
+	}
+	return end - seed
+}
+
 // arguments returns the flags of checker simulate for a mutant.
 func (m *Mutant) arguments(seed uint64) []string {
 	arguments := []string{"simulate", "--seed=" + strconv.FormatUint(seed, 10)}
 	if m.Workload == "" { // the search is blind
-		return append(arguments, "--probe-faults="+strings.Join(faultspec.ProbeFaults(), ","))
+		probes := faultspec.ProbeFaults()
+		if (seed/blindBatch)%batchesPerLimits != 0 {
+			probes = schedule.Without(probes, []string{faultspec.ProbeLimits})
+		}
+		return append(arguments, "--probe-faults="+strings.Join(probes, ","))
 	}
 	arguments = append(arguments, "--workload="+m.Workload, "--groups="+strconv.Itoa(max(m.Groups, 1)))
 	if m.needsLimits() {
