@@ -64,7 +64,7 @@ var systemsByName = newRegistry("system", map[string]System{
 	"redis-sentinel": {Client: always(redis.Client()), New: makeRedis, AppliedTerm: true},
 	"rqlite": {
 		Client: clientOfSpec(rqlite.Spec), Version: rqlite.ValidVersion, New: makeRqlite, ServeWithin: slowElection,
-		Vary: varyOfSpec(rqlite.Spec),
+		Vary: varyOfSpec(sync.OnceValues(rqlite.Spec)),
 	},
 	"zookeeper": {
 		Client: always(zookeeper.Client()), New: makeZooKeeper, AppliedTerm: true, ServeWithin: slowElection,
@@ -192,7 +192,7 @@ func librarySystem(l library.Library, simulated systems.Simulated) System {
 	return System{
 		Client:  clientOfSpec(l.Spec),
 		Version: anyVersion,
-		Module:  l.Module, ServeWithin: slowElection, Vary: varyOfSpec(l.Spec),
+		Module:  l.Module, ServeWithin: slowElection, Vary: varyOfSpec(sync.OnceValues(l.Spec)),
 		Groups: func(p *Plan) (systems.Groups, error) { return l.Groups(p.Groups), nil },
 		New:    makeLibrary(l, false), reuse: makeLibrary(l, true),
 		Simulated: simulated,
