@@ -21,7 +21,7 @@ const (
 
 var needAdvice = map[Need]string{
 	NeedTraces:       "traces of the protocol (`trace` in a system file)",
-	NeedLeaders:      "leaders with their terms (`status` or `leader-line` in a system file)",
+	NeedLeaders:      "leaders with their terms (`leader-line` or `status.consistent` in a system file)",
 	NeedStates:       "the nodes' states (`state` in a system file)",
 	NeedLogs:         "the nodes' logs",
 	NeedRevisions:    "revisions in the answers (`revision` in a system file)",

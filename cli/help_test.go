@@ -115,6 +115,9 @@ func TestTheDefaultIsTheLatestRunWithOrWithoutItsLink(t *testing.T) {
 	if dir, err := runDirectory(new(cobra.Command), nil); string(dir) != older {
 		t.Errorf("with a link: %s, %v", dir, err)
 	}
+	if dir, err := runDirectory(new(cobra.Command), []string{"results/latest/"}); string(dir) != older {
+		t.Errorf("with the link as the argument: %s, %v", dir, err)
+	}
 }
 
 func TestTheSameMistakeIsWrongUsageInEveryCommand(t *testing.T) {

@@ -223,6 +223,9 @@ func runDirectory(cmd *cobra.Command, args []string) (harness.Directory, error) 
 		args = []string{latest}
 	}
 	dir := harness.Directory(args[0])
+	if target, err := filepath.EvalSymlinks(args[0]); err == nil && filepath.Base(args[0]) == "latest" {
+		dir = harness.Directory(target) // a report must not name the link, which the next run moves
+	}
 	for _, file := range []string{dir.Facts(), dir.Plan(), dir.History()} {
 		if _, err := os.Stat(file); err == nil || errors.Is(err, fs.ErrPermission) {
 			return dir, nil

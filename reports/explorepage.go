@@ -12,6 +12,8 @@ import (
 	"slices"
 	"strings"
 	"sync"
+
+	"github.com/capsize-raft/capsize/internal/base/words"
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
@@ -21,8 +23,8 @@ import (
 
 var searchPage = sync.OnceValue(func() *template.Template {
 	return template.Must(template.New("search").Funcs(template.FuncMap{
-		"brief":  func(s string) string { return short(oneLine(s), 500) },
-		"glance": func(s string) string { return short(oneLine(s), 220) },
+		"brief":  func(s string) string { return words.ShortAtWord(oneLine(s), 500) },
+		"glance": func(s string) string { return words.ShortAtWord(oneLine(s), 220) },
 		"count":  grouped, "duration": duration, "plural": plural, "sign": sign, "tone": tone, "upper": strings.ToUpper,
 		"report": reportAddress,
 		"quoted": func(s string) []string { return strings.Split(s, "`") }, // every second part is code

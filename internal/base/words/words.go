@@ -45,6 +45,15 @@ func Short(s string, most int) string {
 	return string([]rune(s)[:most-1]) + "…"
 }
 
+// ShortAtWord is like [Short], but omits the last word whole unless that is more than a quarter of the text.
+func ShortAtWord(s string, most int) string {
+	short := Short(s, most)
+	if end := strings.LastIndexByte(short, ' '); short != s && end >= len(short)*3/4 {
+		return short[:end] + " …"
+	}
+	return short
+}
+
 // OneLine joins the lines of a text.
 func OneLine(s string) string { return strings.Join(strings.Fields(s), " ") }
 
