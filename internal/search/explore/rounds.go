@@ -43,6 +43,7 @@ func (f *faults) drawRounds(t *Test, fixed Test, seed uint64) {
 		if races {
 			round = f.withRaces(round)
 		}
+		round = f.withCrash(round)
 		slices.SortStableFunc(round, func(a, b schedule.Step) int { return cmp.Compare(a.At, b.At) })
 		round[0].AfterRecovery = len(t.Schedule.Steps) > 0
 		end := at
@@ -174,15 +175,22 @@ func (f *faults) withRaces(round []schedule.Step) []schedule.Step {
 		round[i].At += lead
 		limit.Duration = max(limit.Duration, round[i].At+round[i].Duration)
 	}
-	cards := lists.Filter(f.cards, func(c card) bool { return c.crashes() && c.Least <= len(f.nodes) })
-	if len(cards) > 0 && f.chance(weights.crashInRaces) {
-		crash := pick(f.dice, cards).step()
-		crash.At = limit.Duration - time.Millisecond
-		crash.Duration = f.duration(time.Millisecond, f.election)
-		crash.Entry, crash.Lane = f.entry, crashLane
-		round = append(round, crash)
-	}
 	return append(round, limit)
+}
+
+// withCrash adds a crash at the end of the maintenance or the races of a round, if it has any. A node then has work that
+// is only partly on its disk.
+func (f *faults) withCrash(round []schedule.Step) []schedule.Step {
+	i := slices.IndexFunc(round, func(s schedule.Step) bool { return s.Fault == "maintain" || s.Fault == "cpu" })
+	cards := lists.Filter(f.cards, func(c card) bool { return c.crashes() && c.Least <= len(f.nodes) })
+	if i < 0 || len(cards) == 0 || !f.chance(weights.crashInWork) {
+		return round
+	}
+	crash := pick(f.dice, cards).step()
+	crash.At = round[i].At + round[i].Duration - time.Millisecond
+	crash.Duration = f.duration(time.Millisecond, f.election)
+	crash.Entry, crash.Lane = f.entry, crashLane
+	return append(round, crash)
 }
 
 func (c card) endsProcess() bool { return c.about.Effect.Process == histories.ProcessEnded }

@@ -68,7 +68,7 @@ func featuresOfRounds(t *testing.T, system System) string {
 			case step.Lane == racesLane:
 				seen["races on "+step.Target] = true
 			case step.Lane == crashLane:
-				seen["crash in races"] = true
+				seen["crash in work"] = true
 			case step.Lane == needLane && step.Until.State == schedule.Acknowledged && step.Duration > system.ServeWithin:
 				seen["need"] = true
 			case step.When != nil:
@@ -81,10 +81,10 @@ func featuresOfRounds(t *testing.T, system System) string {
 
 func TestRoundsHaveRacesAndNeedAReturningNodeOnlyInASystemThatAllowsIt(t *testing.T) {
 	const crashes = "power-failure when acknowledged"
-	if got := featuresOfRounds(t, System{}); got != "kill when acknowledged, "+crashes {
+	if got := featuresOfRounds(t, System{}); got != "crash in work, kill when acknowledged, "+crashes {
 		t.Error(got)
 	}
-	want := "crash in races, kill when acknowledged, need, " + crashes + ", races on all, races on leader"
+	want := "crash in work, kill when acknowledged, need, " + crashes + ", races on all, races on leader"
 	if got := featuresOfRounds(t, System{HidesRaces: true, ServeWithin: 15 * time.Second}); got != want {
 		t.Error(got)
 	}

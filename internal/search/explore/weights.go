@@ -32,7 +32,7 @@ var weights = struct {
 	faultsOfRound                                  []int
 	scenarioAsRound, sameNode, anyCard, asOperator odds
 	needsReturning, crashAtAcknowledgement         odds
-	races, racesOnLeader, crashInRaces             odds
+	races, racesOnLeader, crashInWork              odds
 	coresInRaces, coresOfLeader                    []string
 }{
 	// The cluster. Small ones are fast and lose their quorum easily, so 3 and 5 nodes are preferred.
@@ -127,11 +127,11 @@ var weights = struct {
 	needsReturning: odds{1, 2},
 	// A write that is acknowledged too early is in danger only for the time of an fsync.
 	crashAtAcknowledgement: odds{1, 3},
+	// A restart would repair what maintenance or a race has done only in memory.
+	crashInWork: odds{1, 2},
 	// Delays slow the nodes down, which hides the bugs of a busy system.
 	races:        odds{1, 3},
 	coresInRaces: []string{"0.1", "0.3", "1"},
-	// A crash keeps what a goroutine has done only in part.
-	crashInRaces: odds{1, 2},
 	// A leader alone gets delays that can outlast an election, so that it is deposed in the middle of a function.
 	racesOnLeader: odds{1, 2},
 	coresOfLeader: []string{"0.01", "0.03", "0.1"},
