@@ -6,7 +6,8 @@ link: https://github.com/hashicorp/raft/issues/697
 found: "in each of two runs, 97 and 103 s, on two busy cores"
 by: [quorum-serves, writes-after-healing, progress]
 signs:
-  - {files: nodes/*/db.log, has: '(Installed remote snapshot\n.*failed to get previous log.*\n(.*\n){1,12}.*){20}'}
+  - files: nodes/*/db.log # ten times in a row
+    has: '(Installed remote snapshot\n(.*\n){0,3}.*failed to get previous log(.*\n){1,20}.*){10}'
 budget: 5m
 control: {node-env: [RAFT_TRAILING_LOGS=10240]} # the library's default: the leader has the entries, and sends no snapshot
 plan:

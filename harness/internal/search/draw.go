@@ -44,6 +44,9 @@ func (s *search) drawSeed(seed uint64, outside time.Duration) test {
 	if s.next > 2*basicEvery && s.Budget >= minBudgetForProbes { // a short search has no time for that
 		system.BacklogRate = cmp.Or(s.timing.backlogRate, system.Throughput)
 	}
+	if !s.timing.wallClock && (s.next <= 2*basicEvery || s.withManyGroups > time.Since(s.started)/manyGroupsShare) {
+		system.MaxGroups = min(system.MaxGroups, fewGroups)
+	}
 	if watch := "watch"; slices.Contains(system.Workloads, watch) { // the other workloads share most of their code
 		system.Workloads = slices.Concat(system.Workloads, slices.Repeat([]string{watch}, len(system.Workloads)/6))
 	}
@@ -68,6 +71,13 @@ func (s *search) drawSeed(seed uint64, outside time.Duration) test {
 	}
 	return test{plan: plan, faults: faults, role: drawn}
 }
+
+// In virtual time a test with more than fewGroups can take as long as a hundred others. Such tests are drawn only after
+// the first ones, and only while they have had less than one part in manyGroupsShare of the search.
+const (
+	fewGroups       = 8
+	manyGroupsShare = 5
+)
 
 // basicEvery says how many tests there are for each basic one, which comes first.
 const basicEvery = 8

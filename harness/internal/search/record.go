@@ -71,6 +71,9 @@ func (s *search) measure(o *outcome, seen observation) {
 		}
 	}
 	s.coverage.add(o, seen, time.Since(s.started))
+	if o.plan.Groups > fewGroups {
+		s.withManyGroups += o.took
+	}
 	s.testing += seen.length
 	s.outside += max(0, o.took-seen.length)
 }

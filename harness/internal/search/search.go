@@ -81,6 +81,8 @@ type search struct {
 	testing  time.Duration   // of all tests: from the first operation to the last final read
 	outside  time.Duration   // the rest of their time: starting, stopping and judging
 	lastRun  string          // directory of the last run that was kept
+
+	withManyGroups time.Duration // the real time of the tests with more than fewGroups
 }
 
 // Run searches until a violation is found, the budget is used up or ctx ends, and writes the result to a new directory

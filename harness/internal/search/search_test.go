@@ -330,6 +330,24 @@ func TestTheSecondTestInVirtualTimeHasOnlyPowerFailures(t *testing.T) {
 	}
 }
 
+func TestTestsWithManyGroupsGetOnlyAPartOfASearchInVirtualTime(t *testing.T) {
+	mostGroups := func(took time.Duration) (most int) {
+		s := calibrated(t, harness.DefaultPlan())
+		s.timing = virtualTime
+		s.started = time.Now().Add(-10 * time.Minute)
+		s.system.MaxGroups = 64
+		s.system.Groups = func(int, string) explore.Groups { return explore.Groups{} }
+		s.withManyGroups = took
+		for range 100 {
+			most = max(most, s.drawSeed(s.nextSeed(), 0).plan.Groups)
+		}
+		return most
+	}
+	if early, late := mostGroups(time.Minute), mostGroups(3*time.Minute); early <= fewGroups || late != fewGroups {
+		t.Errorf("at most %d groups after a tenth of the time, and %d after a third", early, late)
+	}
+}
+
 func TestShardsShareNoTest(t *testing.T) {
 	seen := make(map[uint64]bool)
 	for shard := 1; shard <= 3; shard++ {

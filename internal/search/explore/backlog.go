@@ -14,8 +14,10 @@ const (
 	// backlogOperations has about 12,000 writes. By default etcd keeps 5,000 entries for a follower, and hashicorp/raft
 	// 10,240, so a node that misses fewer never gets a snapshot.
 	backlogOperations = 24_000
-	backlogClients    = 32
-	maxBacklogTime    = time.Minute
+	// watchBacklogOperations is higher, because only a quarter of that workload writes.
+	watchBacklogOperations = 36_000
+	backlogClients         = 32
+	maxBacklogTime         = time.Minute
 )
 
 // drawBacklog turns some tests into one in which a node misses so many writes that it needs a snapshot, whatever the
@@ -26,8 +28,20 @@ func (f *faults) drawBacklog(t *Test, fixed Test, seed uint64) bool {
 	if f.system.BacklogRate == 0 || fixed.Rate != 0 || fixed.TimeLimit != 0 || nodes < 3 || !d.chance(weights.backlog) {
 		return false
 	}
-	absence := time.Duration(backlogOperations/f.system.BacklogRate*1000) * time.Millisecond
-	cards := lists.Filter(f.cards, func(c card) bool { return c.takesOneNode() && c.Least <= nodes })
+	// A snapshot changes the state below the open watches of a node, which no other workload has.
+	workload := t.Workload
+	if slices.Contains(f.system.Workloads, "watch") && d.chance(weights.watchesInBacklog) {
+		workload = cmp.Or(fixed.Workload, "watch")
+	}
+	operations := float64(backlogOperations)
+	if workload == "watch" {
+		operations = watchBacklogOperations
+	}
+	absence := time.Duration(operations/f.system.BacklogRate*1000) * time.Millisecond
+	cards := lists.Filter(f.cards, func(c card) bool {
+		endsWatches := workload == "watch" && c.endsProcess()
+		return c.takesOneNode() && c.Least <= nodes && !endsWatches
+	})
 	if absence > maxBacklogTime || len(cards) == 0 {
 		return false
 	}
@@ -46,10 +60,7 @@ func (f *faults) drawBacklog(t *Test, fixed Test, seed uint64) bool {
 	t.LinkDelay = fixed.LinkDelay
 	t.TimeLimit = step.At + step.Duration + 4*f.election
 	t.Schedule = schedule.Schedule{Seed: seed, Steps: []schedule.Step{step}}
-	// A snapshot changes the state below the open watches of a node, which no other workload has.
-	if slices.Contains(f.system.Workloads, "watch") && d.chance(weights.watchesInBacklog) {
-		t.Workload = cmp.Or(fixed.Workload, "watch")
-	}
+	t.Workload = workload
 	return true
 }
 
