@@ -3,7 +3,7 @@ about: >-
   follower still gets heartbeats. When it is needed for a majority, nothing is committed any more.
 link: https://github.com/hashicorp/raft/issues/612
 found: "in each of two runs, 85 and 94 s, on two busy cores"
-by: [quorum-serves, writes-after-healing, progress]
+by: [quorum-serves, writes-after-healing, progress, liveness]
 signs:
   - {files: goroutines.txt, has: 'netPipeline\)\.AppendEntries'}
 budget: 5m

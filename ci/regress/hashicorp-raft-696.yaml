@@ -6,6 +6,7 @@ found: "in each of three runs, 64 to 82 s, on two busy cores"
 by: [liveness, writes-after-healing, progress, quorum-serves]
 signs:
   - {files: verdict.json, has: 'leadership transfer in progress'}
+  - {files: goroutines.txt, lacks: 'netPipeline\)\.AppendEntries'} # 612 also keeps a transfer from ending
 budget: 5m
 plan:
   system: hashicorp-raft
