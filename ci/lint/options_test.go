@@ -19,12 +19,13 @@ var notSet = map[string]bool{
 	"raftnode/disk.Options.AllocateBytes":       true,
 	"systems/raftnode.Options.Tick":             true,
 	"checkers/invariants.Options.LivenessBound": true,
-	// The command line sets these through the alias hunt.Exploration.
+	// The command line and package regress set these through the alias hunt.Exploration.
 	"harness/internal/search.Options.Plan":     true,
 	"harness/internal/search.Options.Budget":   true,
 	"harness/internal/search.Options.Shrink":   true,
 	"harness/internal/search.Options.Tests":    true,
 	"harness/internal/search.Options.Collect":  true,
+	"harness/internal/search.Options.Counts":   true,
 	"harness/internal/search.Options.Out":      true,
 	"harness/internal/search.Options.Terminal": true,
 	"harness/internal/search.Options.Progress": true,

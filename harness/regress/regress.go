@@ -147,7 +147,8 @@ func (c Case) Explore(ctx context.Context, e hunt.Exploration) (hunt.Found, erro
 	if runtime.GOOS == "linux" && simulated.Validate() == nil {
 		plan = simulated
 	}
-	e.Plan, e.By, e.Counts = plan, c.By, c.hasSigns
+	e.Plan, e.By = plan, c.By
+	e.Counts = c.hasSigns
 	return hunt.Blind(ctx, e)
 }
 

@@ -44,7 +44,8 @@ type Options struct {
 	Tests    int           // after the calibration; 0: as many as the budget allows
 	Collect  bool          // continue after a violation
 	By       []string      // checkers whose violations count; empty: all
-	// Counts reports whether the violation of the run in a directory counts. Nil: each one does. It is called concurrently.
+	// Counts reports whether the violation of the run in a directory counts. Nil: each one does. Concurrent tests call
+	// it at the same time.
 	Counts func(dir string) bool
 
 	// Shard, from 1, selects one of Shards disjoint sequences of tests of the same seed. Zero is the only one.

@@ -178,8 +178,8 @@ func (f *faults) withRaces(round []schedule.Step) []schedule.Step {
 	return append(round, limit)
 }
 
-// withCrash adds a crash at the end of the maintenance or the races of a round, if it has any. A node then has work that
-// is only partly on its disk.
+// withCrash adds a crash at the end of the maintenance or the races of a round, if it has any. A node then has work
+// that is only partly on its disk.
 func (f *faults) withCrash(round []schedule.Step) []schedule.Step {
 	i := slices.IndexFunc(round, func(s schedule.Step) bool { return s.Fault == "maintain" || s.Fault == "cpu" })
 	cards := lists.Filter(f.cards, func(c card) bool { return c.crashes() && c.Least <= len(f.nodes) })
