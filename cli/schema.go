@@ -14,6 +14,7 @@ import (
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/harness/nightly"
 	"github.com/capsize-raft/capsize/harness/regress"
+	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/systems/command"
 )
@@ -76,7 +77,10 @@ func schemaOf(kind string) []byte {
 // valueOf returns the schema of a value of a plan's key. The lists of other keys are only examples: a system may be a
 // file, for instance.
 func valueOf(key string) *schema.Schema {
-	if key == "workload" || key == "cluster" || key == "load" {
+	switch key {
+	case "cluster": // the plan of a simulated program has a cluster that no flag needs to name
+		return schema.Text(slices.Concat(values(key), []string{virtual.Cluster})...)
+	case "workload", "load":
 		return schema.Text(values(key)...)
 	}
 	s := schema.Text()
