@@ -28,9 +28,14 @@ func (r *Run) newLoop() *clientloop.Loop {
 }
 
 // completed passes the result of an operation on to the final reads, and to the steps that wait for an acknowledgement.
+// Any operation counts as long as none was a known update, or such a step would wait forever in other workloads.
 func (r *Run) completed(op histories.Operation) {
 	r.outdated.observe(op)
-	if op.Type == histories.OK && histories.IsUpdate(op.F, op.Input) {
+	update := histories.IsUpdate(op.F, op.Input)
+	if update {
+		r.hasUpdates.Store(true)
+	}
+	if op.Type == histories.OK && (update || !r.hasUpdates.Load()) {
 		r.Cluster.Observe(schedule.Event{Node: op.Node, State: schedule.Acknowledged})
 	}
 }

@@ -3,10 +3,12 @@ package phases
 import (
 	"context"
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/systems"
 	"github.com/capsize-raft/capsize/workloads"
 )
@@ -69,5 +71,29 @@ func TestTheNextNodeIsAskedOnlyIfTheOperationDoesNotTestItsOwn(t *testing.T) {
 			t.Errorf("%s: %s by %s (%v), want %s by %s", name, got, answer.Node, answer.Err, c.want, c.answered)
 		}
 		_ = client.Close()
+	}
+}
+
+// observing is a cluster that keeps the events for its nemesis.
+type observing struct {
+	Cluster
+	origins *[]string
+}
+
+func (o observing) Observe(e schedule.Event) { *o.origins = append(*o.origins, e.Node) }
+
+func TestOnlyAnUpdateIsAnAcknowledgementUnlessTheWorkloadHasNone(t *testing.T) {
+	var origins []string
+	r := New(Config{Cluster: observing{origins: &origins}})
+	for _, op := range []histories.Operation{
+		{Node: "n1", F: "echo", Type: histories.OK},
+		{Node: "n2", F: "write", Type: histories.Info},
+		{Node: "n3", F: "read", Type: histories.OK},
+		{Node: "n4", F: "write", Type: histories.OK},
+	} {
+		r.completed(op)
+	}
+	if got := strings.Join(origins, " "); got != "n1 n4" {
+		t.Error(got)
 	}
 }

@@ -40,6 +40,7 @@ type Run struct {
 	startErrors startErrors
 	requested   requestedMembers
 	status      statusSource
+	hasUpdates  atomic.Bool // an operation of the workload was an update
 	counts      struct{ ok, fail, refused, info atomic.Int64 }
 }
 

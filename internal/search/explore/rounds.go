@@ -55,8 +55,8 @@ func (f *faults) drawRounds(t *Test, fixed Test, seed uint64) {
 				t.Schedule.Steps = append(t.Schedule.Steps, step)
 			}
 		}
-		if t.Overtime > 0 && f.chance(weights.needsReturning) {
-			f.addNeed(t, round, at, end)
+		if t.Overtime > 0 && f.chance(weights.absentMinority) {
+			f.addAbsentMinority(t, round, at, end)
 		}
 		at = end + f.duration(f.election/8, f.election/2)
 	}
@@ -65,14 +65,14 @@ func (f *faults) drawRounds(t *Test, fixed Test, seed uint64) {
 
 // The lanes of the steps that accompany those of a round.
 const (
-	racesLane = 4
-	crashLane = 5
-	needLane  = 6
+	racesLane    = 4
+	crashLane    = 5
+	minorityLane = 6
 )
 
-// addNeed takes a minority away towards the end of a round, until an update succeeds. The quorum then needs the nodes
-// that return from the round, and one that is stuck is not repaired by the next snapshot or election of the others.
-func (f *faults) addNeed(t *Test, round []schedule.Step, from, until time.Duration) {
+// addAbsentMinority takes a minority away towards the end of a round, until an update succeeds. The quorum then needs
+// the nodes that return from the round, so the next snapshot or election of the others cannot repair one that is stuck.
+func (f *faults) addAbsentMinority(t *Test, round []schedule.Step, from, until time.Duration) {
 	cards := lists.Filter(f.cards, func(c card) bool { return c.Target == schedule.Minority && f.leavesQuorum(c) })
 	healsByQuorum := slices.ContainsFunc(round, func(s schedule.Step) bool {
 		fault, _ := schedule.Named(s.Fault)
@@ -86,7 +86,7 @@ func (f *faults) addNeed(t *Test, round []schedule.Step, from, until time.Durati
 	step.At = until - f.duration(min(f.election/8, until-from), (until-from)*2/3)
 	step.Duration = t.Overtime
 	step.Until = &schedule.Trigger{State: schedule.Acknowledged}
-	step.Entry, step.Lane = f.entry, needLane
+	step.Entry, step.Lane = f.entry, minorityLane
 	t.Schedule.Steps = append(t.Schedule.Steps, step)
 }
 

@@ -69,8 +69,8 @@ func featuresOfRounds(t *testing.T, system System) string {
 				seen["races on "+step.Target] = true
 			case step.Lane == crashLane:
 				seen["crash in work"] = true
-			case step.Lane == needLane && step.Until.State == schedule.Acknowledged && step.Duration > system.ServeWithin:
-				seen["need"] = true
+			case step.Lane == minorityLane && step.Until.State == schedule.Acknowledged && step.Duration > system.ServeWithin:
+				seen["minority"] = true
 			case step.When != nil:
 				seen[step.Fault+" when "+step.When.State] = true
 			}
@@ -84,7 +84,7 @@ func TestRoundsHaveRacesAndNeedAReturningNodeOnlyInASystemThatAllowsIt(t *testin
 	if got := featuresOfRounds(t, System{}); got != "crash in work, kill when acknowledged, "+crashes {
 		t.Error(got)
 	}
-	want := "crash in work, kill when acknowledged, need, " + crashes + ", races on all, races on leader"
+	want := "crash in work, kill when acknowledged, minority, " + crashes + ", races on all, races on leader"
 	if got := featuresOfRounds(t, System{HidesRaces: true, ServeWithin: 15 * time.Second}); got != want {
 		t.Error(got)
 	}

@@ -31,7 +31,7 @@ var weights = struct {
 
 	faultsOfRound                                  []int
 	scenarioAsRound, sameNode, anyCard, asOperator odds
-	needsReturning, crashAtAcknowledgement         odds
+	absentMinority, crashAtAcknowledgement         odds
 	races, racesOnLeader, crashInWork              odds
 	coresInRaces, coresOfLeader                    []string
 }{
@@ -124,7 +124,7 @@ var weights = struct {
 	// A later fault is a request of an operator, which most systems are tested with only on a healthy cluster.
 	asOperator: odds{1, 3},
 	// Other rounds test the recovery beside a quorum that serves.
-	needsReturning: odds{1, 2},
+	absentMinority: odds{1, 2},
 	// A write that is acknowledged too early is in danger only for the time of an fsync.
 	crashAtAcknowledgement: odds{1, 3},
 	// A restart would repair what maintenance or a race has done only in memory.
