@@ -58,7 +58,7 @@ func (w *Watchdog) Watch(stalled func(explanation string)) (stop func()) {
 				continue
 			}
 			goroutines := goroutinesIn(dump())
-			if standing == busyLimit || !slices.ContainsFunc(goroutines, goroutine.isBusy) {
+			if standing == busyLimit || isBlocked(goroutines) {
 				stalled(fmt.Sprintf("virtual time has stood still for %s, because %s\n\n%s",
 					standing, cause(goroutines), format(goroutines)))
 				return
@@ -69,6 +69,12 @@ func (w *Watchdog) Watch(stalled func(explanation string)) (stop func()) {
 		close(stopped)
 		w.Beat()
 	}
+}
+
+// isBlocked reports whether a goroutine holds up virtual time, and none works. A large cluster can take seconds from
+// one beat to the next, and if all its goroutines wait durably just then, its clock is about to advance.
+func isBlocked(goroutines []goroutine) bool {
+	return slices.ContainsFunc(goroutines, goroutine.stopsTime) && !slices.ContainsFunc(goroutines, goroutine.isBusy)
 }
 
 func (g goroutine) isBusy() bool { return strings.HasPrefix(g.state, "run") || g.state == "syscall" }
