@@ -161,3 +161,10 @@ func TestANameStandsForOneServer(t *testing.T) {
 		}
 	}
 }
+
+// A server that was added as a learner would be accused as soon as JetStream has given it a replica.
+func TestAServerIsNeverAddedAsALearner(t *testing.T) {
+	if !new(System).Capabilities().MemberLimits.NoLearners {
+		t.Error("the system claims to have learners")
+	}
+}

@@ -121,6 +121,7 @@ func (s *System) Capabilities() systems.Capabilities {
 	can := systems.Capabilities{
 		OneAddress: true, Status: s.Status, State: s.State, Version: s.Version, Membership: s, SingleChanges: true,
 		ExpectRelease: s.expectRelease, Limits: limits,
+		MemberLimits: clusters.MemberLimits{NoLearners: true}, // JetStream gives a new server its vote by itself
 	}
 	if s.buckets > 0 {
 		can.Form = s.makeBuckets
