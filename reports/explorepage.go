@@ -12,12 +12,11 @@ import (
 	"slices"
 	"strings"
 	"sync"
-
-	"github.com/capsize-raft/capsize/internal/base/words"
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/mask"
+	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 

@@ -52,7 +52,11 @@ func (w *watcher) Next(now workloads.Moment) workloads.Step {
 	random := w.spaces.dice[now.Thread]
 	if s == nil || w.leaves(s, now.Thread) {
 		slot := random.IntN(w.spaces.keys.Slots())
-		s = &position{space: w.spaces.keys.At(slot).Name, moved: cmp.Or(s, new(position)).moved}
+		next := &position{space: w.spaces.keys.At(slot).Name}
+		if s != nil {
+			next.moved = s.moved // the thread stays at its node
+		}
+		s = next
 		w.at[now.Thread] = s
 	}
 	skips := w.spaces.workload.options.Future && now.Thread%2 == 1 && random.IntN(skipEvery) == 0

@@ -47,9 +47,7 @@ func (s *search) drawSeed(seed uint64, outside time.Duration) test {
 	if !s.timing.wallClock && (s.next <= 2*basicEvery || s.withManyGroups > time.Since(s.started)/manyGroupsShare) {
 		system.MaxGroups = min(system.MaxGroups, fewGroups)
 	}
-	if watch := "watch"; slices.Contains(system.Workloads, watch) { // the other workloads share most of their code
-		system.Workloads = slices.Concat(system.Workloads, slices.Repeat([]string{watch}, len(system.Workloads)/6))
-	}
+	system.Workloads = withMoreWatches(system.Workloads)
 	// Many short tests find more than a few long ones, but starting and judging must stay below a quarter of the time.
 	// The last ones end with the budget.
 	left := max(s.left()-outside, minLength)
@@ -70,6 +68,15 @@ func (s *search) drawSeed(seed uint64, outside time.Duration) test {
 		plan.Nemesis = s.survivable(plan.Nemesis)
 	}
 	return test{plan: plan, faults: faults, role: drawn}
+}
+
+// withMoreWatches lists the workload watch several times among many others, because those share most of their code.
+func withMoreWatches(workloads []string) []string {
+	const workloadsPerCopy = 6
+	if !slices.Contains(workloads, "watch") {
+		return workloads
+	}
+	return slices.Concat(workloads, slices.Repeat([]string{"watch"}, len(workloads)/workloadsPerCopy))
 }
 
 // In virtual time a test with more than fewGroups can take as long as a hundred others. Such tests are drawn only after

@@ -127,7 +127,7 @@ var weights = struct {
 	absentMinority: odds{1, 2},
 	// A write that is acknowledged too early is in danger only for the time of an fsync.
 	crashAtAcknowledgement: odds{1, 3},
-	// A restart would repair what maintenance or a race has done only in memory.
+	// What maintenance or a race has written only in part does harm only if the node crashes before it writes the rest.
 	crashInWork: odds{1, 2},
 	// Delays slow the nodes down, which hides the bugs of a busy system.
 	races:        odds{1, 3},
