@@ -8,12 +8,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// hugeHeap is the part of the heap that gets huge pages.
-const hugeHeap = 256 << 20
-
 // useHugePages asks Linux for huge pages in the heap, because page faults take a tenth of a simulation's time. Go has
 // no setting for that, so the advice is given for an untouched block, whose addresses the heap then reuses.
 func useHugePages() {
-	_ = unix.Madvise(make([]byte, hugeHeap), unix.MADV_HUGEPAGE) // a kernel without them is only slower
+	_ = unix.Madvise(make([]byte, maxHeap), unix.MADV_HUGEPAGE) // a kernel without them is only slower
 	runtime.GC()
 }

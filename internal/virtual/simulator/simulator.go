@@ -30,6 +30,9 @@ const (
 	maxGoroutines = 5000
 )
 
+// maxHeap is the size, with garbage, below which the collector tries to keep the heap.
+const maxHeap = 4 * maxLiveHeap
+
 // process is the state of a simulator between its jobs.
 type process struct {
 	checker  *child.Pipes
@@ -54,9 +57,8 @@ func Main(variables int, run func()) {
 	certs.UseConstantSecret()
 	runtime.GOMAXPROCS(1)
 	debug.SetGCPercent(400) // a run allocates much and keeps little
-	debug.SetMemoryLimit(4 * maxLiveHeap)
-
 	useHugePages()
+	debug.SetMemoryLimit(maxHeap)
 
 	p := &process{checker: checker}
 	if slices.Contains(os.Args[1:], virtual.DebuggedArgument) {
