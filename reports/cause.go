@@ -40,7 +40,8 @@ func (r *Run) furtherCause() string {
 	if strings.Contains(oneLine(r.Headline), oneLine(cmp.Or(c.Finding, c.Text))) {
 		c.Text = "the finding above"
 	}
-	return strings.TrimSpace(short(oneLine(c.Text), 500) + " (" + c.Certainty + "). " + c.Advice())
+	text := strings.TrimSuffix(oneLine(c.Text), ".") // the certainty belongs to its last sentence
+	return strings.TrimSpace(short(text, 500) + " (" + c.Certainty + "). " + c.Advice())
 }
 
 // causeView is the likely cause on the page.

@@ -47,15 +47,11 @@ func unpolledTerms(
 		return nil
 	}
 	least, most := uint64(0), uint64(math.MaxUint64)
-	polled := make(map[uint64]bool) // the terms in which a poll has shown it as the leader
-	unchanged := false              // the polls went on, and show the node as it was before the operation
+	unchanged := false // the polls went on, and show the node as it was before the operation
 	for i := range history {
 		e := &history[i]
 		if e.Status == nil || e.Node != op.Node {
 			continue
-		}
-		if e.Time <= end && e.Status.Role == "leader" {
-			polled[e.Status.Term] = true
 		}
 		if e.Time <= op.Return {
 			least = max(least, e.Status.Term)
@@ -71,6 +67,7 @@ func unpolledTerms(
 	if unchanged {
 		return nil
 	}
+	polled := polledTerms(op.Node, end, history)
 	for _, claim := range claims {
 		if claim.Node == op.Node && claim.Group == "" && least <= claim.Term && claim.Term <= most && !polled[claim.Term] {
 			terms = append(terms, claim)
@@ -81,4 +78,15 @@ func unpolledTerms(
 		return nil
 	}
 	return terms
+}
+
+// polledTerms returns the terms in which a poll until a time has shown a node as the leader.
+func polledTerms(node string, end time.Duration, history []histories.Event) map[uint64]bool {
+	polled := make(map[uint64]bool)
+	for i := range history {
+		if e := &history[i]; e.Time <= end && e.Node == node && e.Status != nil && e.Status.Role == "leader" {
+			polled[e.Status.Term] = true
+		}
+	}
+	return polled
 }

@@ -25,10 +25,13 @@ func TestALeaderThatAnsweredBeforeAPollShowedItIsListed(t *testing.T) {
 		"a poll had shown it":      {[]histories.Event{following, status(at/2, "leader", 3), status(at+1, "follower", 4)}, ""},
 		"it led much later":        {[]histories.Event{following, status(2*at, "leader", 3)}, ""},
 		"it remained a follower":   {[]histories.Event{following}, ""},
+		"a poll shows it after its candidacy, but before the proof ends": {
+			[]histories.Event{following, status(at+1, "candidate", 3), status(at+2, "leader", 3)}, "",
+		},
 	} {
 		v := checkers.Violation{
 			Core:      []histories.Operation{{Node: "n3", Type: histories.OK, Call: at - 1, Return: at}},
-			Situation: &checkers.Situation{To: at},
+			Situation: &checkers.Situation{To: at + time.Millisecond},
 		}
 		addAnsweringLeaders([]checkers.Result{
 			{Evidence: &checkers.LinearizabilityEvidence{Violations: []checkers.Violation{v}}},
