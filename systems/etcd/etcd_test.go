@@ -120,6 +120,15 @@ func TestOperationsAreMapped(t *testing.T) {
 	}
 }
 
+func TestADeposedLeaderMayRefuseToRenewALease(t *testing.T) {
+	for message, want := range map[string]bool{"not a primary lessor": true, "lease table is broken": false} {
+		text := `/v3/lease/keepalive: 500 Internal Server Error: {"error":{"code":2,"message":"` + message + `"}}`
+		if got := documented(text); got != want {
+			t.Errorf("documented(%q) = %t, want %t", text, got, want)
+		}
+	}
+}
+
 func TestErrorsAreDefiniteOnlyIfNothingWasApplied(t *testing.T) {
 	for answer, want := range map[string]histories.Type{
 		`{"error":"etcdserver: request timed out","code":14,"message":"etcdserver: request timed out"}`: histories.Info,
