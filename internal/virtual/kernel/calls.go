@@ -69,7 +69,11 @@ func store[T any](c *call, i int, result T) {
 
 // gather returns a copy of the data in several buffers.
 func gather(vector []unix.Iovec) []byte {
-	var all []byte
+	size := 0
+	for _, one := range vector {
+		size += int(one.Len)
+	}
+	all := make([]byte, 0, size)
 	for _, one := range vector {
 		all = append(all, unsafe.Slice(one.Base, one.Len)...)
 	}

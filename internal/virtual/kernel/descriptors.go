@@ -128,7 +128,7 @@ func (p *Process) callWithDescription(c *call, d *description) (int, error) {
 		scatter(c.vector(1), all[:n])
 		return n, err
 	case unix.SYS_WRITEV:
-		return p.write(d, gather(c.vector(1)), 0)
+		return p.write(d, gather(d.writableAtOnce(c.vector(1))), 0)
 	case unix.SYS_CLOSE:
 		delete(p.descriptors, c.int(0))
 		d.release()
@@ -195,6 +195,25 @@ func (p *Process) write(d *description, b []byte, flags int) (sent int, err erro
 		return sent, nil
 	}
 	return sent, err
+}
+
+// maxSend is at least what a socket or a pipe accepts without waiting.
+const maxSend = 1 << 20
+
+// writableAtOnce leaves out the buffers that a write cannot reach because it must not wait. A server offers its whole
+// backlog in each call, so copying all of it would take quadratic time.
+func (d *description) writableAtOnce(vector []unix.Iovec) []unix.Iovec {
+	if _, canWait := d.object.(pollable); !canWait || d.flags&unix.O_NONBLOCK == 0 {
+		return vector
+	}
+	size := 0
+	for i, buffer := range vector {
+		if size > maxSend {
+			return vector[:i]
+		}
+		size += int(buffer.Len)
+	}
+	return vector
 }
 
 // retry repeats an attempt that returns EAGAIN, unless the description or the flags of the call forbid waiting.

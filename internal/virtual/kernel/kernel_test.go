@@ -97,6 +97,28 @@ func (p testProcess) create(name, content string, flags int) int {
 	return fd
 }
 
+func TestAWriteThatCannotWaitDoesNotCopyAWholeBacklog(t *testing.T) {
+	onHost(t, "", 1, func(p testProcess) {
+		buffer := make([]byte, 64<<10)
+		one := unix.Iovec{Base: &buffer[0]}
+		one.SetLen(len(buffer))
+		backlog := slices.Repeat([]unix.Iovec{one}, 256)
+		var pipe [2]int32
+		p.call(unix.SYS_PIPE2, unsafe.Pointer(&pipe), unix.O_NONBLOCK)
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		written := p.call(unix.SYS_WRITEV, int(pipe[1]), unsafe.Pointer(&backlog[0]), len(backlog))
+		runtime.ReadMemStats(&after)
+		if copied := after.TotalAlloc - before.TotalAlloc; written != pipeSize || copied > 4*maxSend {
+			t.Errorf("a pipe took %d bytes, for which %d were copied", written, copied)
+		}
+		file := p.create("backlog", "", unix.O_NONBLOCK)
+		if written := p.call(unix.SYS_WRITEV, file, unsafe.Pointer(&backlog[0]), len(backlog)); written != 16<<20 {
+			t.Errorf("a file took %d bytes, want all", written)
+		}
+	})
+}
+
 func TestOnlyARefusalThatNoProcessHasSurvivedIsSuspected(t *testing.T) {
 	onHost(t, "", 1, func(p testProcess) {
 		want := func(suspected bool, when string) {
