@@ -203,3 +203,35 @@ func TestAFurtherFaultWaitsForANodeThatLags(t *testing.T) {
 		})
 	}
 }
+
+func TestStatesAreComparedWhenEveryReplicaReportsItsParts(t *testing.T) {
+	for name, c := range map[string]struct {
+		from map[string]time.Duration // when a node begins to report parts
+		want time.Duration
+	}{
+		"all do at once":    {nil, 0},
+		"n3 catches up":     {map[string]time.Duration{"n3": 20 * time.Second}, 20 * time.Second},
+		"no node has parts": {map[string]time.Duration{"n1": time.Hour, "n2": time.Hour, "n3": time.Hour}, 0},
+	} {
+		for _, grouped := range []bool{false, true} {
+			synctest.Test(t, func(t *testing.T) {
+				began := time.Now()
+				stateOf := func(_ context.Context, _ clusters.Cluster, node string) (histories.State, error) {
+					state := histories.State{At: 7}
+					if time.Since(began) >= c.from[node] {
+						state.Parts = map[string]string{"content": "a"}
+					}
+					if grouped {
+						return histories.State{Groups: map[string]histories.State{"0": state}}, nil
+					}
+					return state, nil
+				}
+				r := newTestRun(System{Can: systems.Capabilities{State: stateOf}})
+				err := r.recordStates(t.Context(), time.Minute)
+				if waited := time.Since(began); err != nil || (waited-c.want).Abs() > time.Second {
+					t.Errorf("%s, with groups: %t: waited for %s, want %s: %v", name, grouped, waited, c.want, err)
+				}
+			})
+		}
+	}
+}

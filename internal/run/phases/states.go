@@ -50,7 +50,8 @@ func (r *Run) recordStates(ctx context.Context, limit time.Duration) error {
 			}
 		})
 		maps.DeleteFunc(reported, func(node string, _ histories.State) bool { return r.Cluster.IsLost(node) })
-		if len(errs) == 0 && histories.SameChange(slices.Collect(maps.Values(reported))) {
+		states := slices.Collect(maps.Values(reported))
+		if len(errs) == 0 && histories.SameChange(states) && !someLackParts(states) {
 			return nil
 		}
 		if clock.Sleep(ctx, r.Clock, requestRate.interval) {
@@ -67,6 +68,28 @@ func (r *Run) recordStates(ctx context.Context, limit time.Duration) error {
 		}
 		return errLags
 	}
+}
+
+// someLackParts reports whether a replica reports no parts although another one of its Raft group does. It has then
+// reached the last change, but is still catching up.
+func someLackParts(states []histories.State) bool {
+	hasParts := make(map[string]bool) // by group
+	differs := func(group string, state histories.State) bool {
+		others, known := hasParts[group]
+		hasParts[group] = len(state.Parts) > 0
+		return known && others != hasParts[group]
+	}
+	for _, state := range states {
+		if differs("", state) {
+			return true
+		}
+		for group, own := range state.Groups {
+			if differs(group, own) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // changedGroups returns the states of the Raft groups that differ from those before.
