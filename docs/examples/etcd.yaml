@@ -135,9 +135,11 @@ members:
     answers: *change
   promote: {method: POST, path: /v3/cluster/member/promote, body: '{"ID": "{{.ID}}"}', answers: *change}
   remove: {method: POST, path: /v3/cluster/member/remove, body: '{"ID": "{{.ID}}"}', answers: *change}
-  # A node exits if the members have changed since its command line was made, or do not answer.
+  # A node exits if the members have changed since its command line was made, or do not answer, and if it learns of its
+  # removal while it starts.
   exits: "error validating peerURLs|member count is unequal|unmatched member|couldn't find local name|\
-    has already been bootstrapped|could not retrieve cluster information|cannot fetch cluster info"
+    has already been bootstrapped|could not retrieve cluster information|cannot fetch cluster info|\
+    listener failed.*server is stopping"
   no-status-when-removed: true # the request makes etcd panic: https://github.com/etcd-io/etcd/issues/21966
 transfer: {method: POST, path: /v3/maintenance/transfer-leadership, body: '{"targetID": "{{.ID}}"}'}
 maintenance:

@@ -129,6 +129,15 @@ func TestADeposedLeaderMayRefuseToRenewALease(t *testing.T) {
 	}
 }
 
+func TestARemovedMemberMayStopBeforeItIsReady(t *testing.T) {
+	for reason, want := range map[string]bool{"server is stopping": true, "accept: too many open files": false} {
+		line := `{"level":"fatal","msg":"listener failed","error":"` + reason + `"}`
+		if got := joinErrors.MatchString(line); got != want {
+			t.Errorf("%s is allowed: %t, want %t", line, got, want)
+		}
+	}
+}
+
 func TestErrorsAreDefiniteOnlyIfNothingWasApplied(t *testing.T) {
 	for answer, want := range map[string]histories.Type{
 		`{"error":"etcdserver: request timed out","code":14,"message":"etcdserver: request timed out"}`: histories.Info,
