@@ -58,7 +58,7 @@ func (q *quorums) note(e *histories.Event) bool {
 	case e.Fault != nil:
 		_, began := q.faults[e.Fault.ID]
 		switch {
-		case e.Fault.Phase == histories.Healed:
+		case e.Fault.Phase == histories.Healed || q.onlyAwaitsService(e.Fault):
 			delete(q.faults, e.Fault.ID)
 		case e.Fault.Phase == histories.Missed && !began:
 			return false
@@ -74,6 +74,13 @@ func (q *quorums) note(e *histories.Event) bool {
 		return false
 	}
 	return true
+}
+
+// onlyAwaitsService reports whether the nodes of a fault run again, and have had all their time to start, but do not
+// serve. The fault is not recorded as healed then, but the reason can be that their quorum elects no leader.
+func (q *quorums) onlyAwaitsService(f *histories.Fault) bool {
+	effect := q.effects[f.Name]
+	return f.Phase == histories.Stuck && f.Stalled && len(f.Pending) == 0 && effect.Silences && !effect.Rejoins
 }
 
 // mix updates the nodes on which several faults are active.

@@ -28,6 +28,16 @@ func (o *outageOf) lands(at float64, id int, fault, cut string, nodes ...string)
 	o.phase(at+0.1, id, histories.Landed, fault, cut, nodes...)
 }
 
+// stalls records a fault on n2 after which the system does not serve, while n3 is down.
+func (o *outageOf) stalls(fault string, pending ...string) {
+	o.lands(1, 1, "kill", "", "n3")
+	o.lands(1.5, 2, fault, "", "n2")
+	o.phase(2, 2, histories.Stuck, fault, "", "n2")
+	stuck := o.events[len(o.events)-1].Fault
+	stuck.Stalled = true
+	stuck.Pending = pending
+}
+
 // clients let each node be asked once a second. Those of the answering nodes succeed, the others fail after 0.9 s.
 func (o *outageOf) clients(from, to float64, answering ...string) {
 	for at := from; at < to; at++ {
@@ -73,7 +83,14 @@ func TestAQuorumThatDoesNotServeIsAViolation(t *testing.T) {
 			o.lands(2, 1, "partition", isolated, "n3")
 			o.lands(3, 2, "disk", "", "n3")
 		}, true},
+		"one of them was restarted, and has never served since": {func(o *outageOf) { o.stalls("kill") }, true},
 
+		"one of them could not be restarted": {func(o *outageOf) { o.stalls("kill", "n2") }, false},
+		"one of them has not joined again":   {func(o *outageOf) { o.stalls("remove") }, false},
+		"one of them has exited after its restart": {func(o *outageOf) {
+			o.exit(1.8, "n2")
+			o.stalls("kill")
+		}, false},
 		"another node sends, but does not receive": {func(o *outageOf) { o.lands(2, 1, "partition", "n1>n3 n2>n3", "n3") }, false},
 		"another node reaches one of them":         {func(o *outageOf) { o.lands(2, 1, "partition", "n1>n3 n3>n1", "n1") }, false},
 		"the partition opens meanwhile":            {func(o *outageOf) { o.lands(2, 1, "partition", "", "n3") }, false},
