@@ -151,7 +151,7 @@ func (s *search) isSame(judgement *harness.Judgement) bool {
 
 // hasSameCause reports whether a node has crashed for the same reason as in the first run, if that is the finding.
 func (s *search) hasSameCause(report *reports.Run) bool {
-	return s.cause == "" || tally.ExitCause(report.History) == s.cause
+	return s.cause == "" || tally.ExitCause(report.Results) == s.cause
 }
 
 // kindOf returns the kind of the violation that a checker has found; "" if there is none.

@@ -15,7 +15,6 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/harness"
-	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/known"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/search/tally"
@@ -196,14 +195,9 @@ func (s *search) loadKind(dir harness.Directory) error {
 	}
 	s.kind = kindOf(judgement, s.result.Checker)
 	s.decides = s.kind == judgement.Kind
-	if !known.IsCrash(s.kind) {
-		return nil
+	if known.IsCrash(s.kind) {
+		s.cause = tally.ExitCause(judgement.Results)
 	}
-	history, err := histories.ReadFile(dir.History())
-	if err != nil {
-		return fmt.Errorf("read the crash of the run: %w", err)
-	}
-	s.cause = tally.ExitCause(history.Events)
 	return nil
 }
 

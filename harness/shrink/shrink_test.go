@@ -222,9 +222,14 @@ func TestATestThatFailsOnlyInAnotherWayIsLeftAsItIs(t *testing.T) {
 
 func TestAnotherCrashIsAnotherFailure(t *testing.T) {
 	crash := func(line string) *reports.Run {
-		return &reports.Run{History: []histories.Event{{Exit: &histories.Exit{Tail: []string{line}}}}}
+		run := new(reports.Run)
+		run.Results = []checkers.Result{{Evidence: &checkers.ExitsEvidence{Ends: []checkers.ProcessEnd{
+			{Exit: &histories.Exit{Tail: []string{"the member was removed"}}, Excused: "a process may exit after step 1"},
+			{Exit: &histories.Exit{Tail: []string{line}}},
+		}}}}
+		return run
 	}
-	s := search{cause: tally.ExitCause(crash("panic: commit 7 is beyond the log").History)}
+	s := search{cause: tally.ExitCause(crash("panic: commit 7 is beyond the log").Results)}
 	if !s.hasSameCause(crash("panic: commit 12 is beyond the log")) {
 		t.Error("a crash that differs only in a number is another one")
 	}

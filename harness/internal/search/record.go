@@ -116,7 +116,7 @@ func (s *search) addFailure(o *outcome, violation *checkers.Result) bool {
 	s.timed[violation.Checker] = violation.Timed
 	failures := s.result.Failures
 	failure := reports.Failure{
-		Kind: cmp.Or(o.judgement.Kind, violation.Checker), Cause: tally.ExitCause(o.run.History),
+		Kind: cmp.Or(o.judgement.Kind, violation.Checker), Cause: tally.ExitCause(o.judgement.Results),
 		Checker: violation.Checker, Tests: 1,
 		After: time.Since(s.started), First: o.report(),
 	}
