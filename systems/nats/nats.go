@@ -138,7 +138,7 @@ func (s *System) Files(context.Context) ([]clusters.File, error) {
 
 // Process returns the command line of a node. Settings without a flag are in the configuration, which takes
 // their values from the environment. By default JetStream syncs to disk every two minutes; NATS_SYNC_INTERVAL
-// changes that, for example to "always".
+// changes that, for example to "always". NATS_DEBUG=true also logs the steps of Raft.
 func (s *System) Process(c clusters.Cluster, node string) clusters.Process {
 	return s.process(c, node, node)
 }
@@ -156,7 +156,7 @@ func (s *System) process(c clusters.Cluster, node, server string) clusters.Proce
 	_, monitor, _ := net.SplitHostPort(c.Listen(node, monitorPort))
 	return clusters.Process{
 		Name: "db", Dir: dir, Log: path.Join(dir, "db.log"), Data: data,
-		Env: []string{"NATS_STORE=" + data, "NATS_SYNC_INTERVAL=2m"},
+		Env: []string{"NATS_STORE=" + data, "NATS_SYNC_INTERVAL=2m", "NATS_DEBUG=false"},
 		Argv: []string{
 			path.Join(dir, program), "--config", path.Join(dir, configFile), "--name", server,
 			"--addr", host, "--port", port, "--http_port", monitor,
