@@ -214,9 +214,9 @@ func TestOnlyTheFirstRunOfEachKindIsKept(t *testing.T) {
 func TestCrashesWithDifferentMessagesAreDifferentFailures(t *testing.T) {
 	s := calibrated(t, harness.DefaultPlan())
 	for _, line := range []string{"panic: index 7 is compacted", "panic: index 12 is compacted", "panic: term 3 went back"} {
-		o := ran(t, "crash", invalid("exits"))
-		o.run.History = []histories.Event{{Exit: &histories.Exit{Tail: []string{line}}}}
-		s.record(o)
+		crash := invalid("exits")
+		crash.Evidence = &checkers.ExitsEvidence{Ends: []checkers.ProcessEnd{{Exit: &histories.Exit{Tail: []string{line}}}}}
+		s.record(ran(t, "crash", crash))
 	}
 	if f := s.result.Failures; len(f) != 2 || f[0].Tests != 2 {
 		t.Errorf("%+v", f)
