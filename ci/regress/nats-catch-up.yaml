@@ -2,7 +2,7 @@ about: >-
   A replica of a stream takes entries of the log before it has fetched the messages of its snapshot, and does not campaign
   until it has them. If the leader fails meanwhile and the third replica has a shorter log, the two elect nobody.
 link: https://github.com/nats-io/nats-server/blob/v2.15.3/server/raft.go
-found: "in the first run"
+found: "in the second run"
 by: [quorum-serves]
 signs:
   - {files: nodes/*/db.log, has: 'catchup aborted, no leader'}
