@@ -59,6 +59,12 @@ func TestANodeReportsEachBucketAndTheMetaGroup(t *testing.T) {
 	if catching, other := state.Groups["1#aa"], state.Groups["0#bb"]; catching.Parts != nil || other.Parts == nil {
 		t.Errorf("while one replica catches up: %+v, %v", state, err)
 	}
+	started := pages["/jsz"]
+	pages["/jsz"] = strings.Replace(started, "S-R3F-bb", "", 1)
+	if state, err := s.State(t.Context(), c, "n1"); err == nil {
+		t.Errorf("before a replica has joined its Raft group: %+v", state)
+	}
+	pages["/jsz"] = started
 	for joining, want := range map[bool]systems.Member{
 		true: {Node: "n3", ID: 3}, false: {Node: "n3", ID: 3, Voter: true, Joint: true},
 	} {

@@ -184,6 +184,9 @@ func (s *System) State(ctx context.Context, c clusters.Cluster, node string) (hi
 	}
 	state := histories.State{Groups: make(map[string]histories.State)}
 	for b, found := range replicas {
+		if found.Group == "" && len(c.Nodes()) > 1 { // a server that starts opens its streams before their Raft groups
+			return histories.State{}, fmt.Errorf("the replica of %s on %s is in no Raft group yet", b, node)
+		}
 		state.Groups[b.reportedAs(found.Group)] = found.state(incomplete)
 	}
 	return state, nil
