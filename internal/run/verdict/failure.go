@@ -214,6 +214,9 @@ func circumstance(r *checkers.Run, f failure) string {
 	if stop := failedStart(r, f); stop != "" {
 		return stop
 	}
+	if isAfterProbe(r.History, f.from) {
+		return ""
+	}
 	var recent, elsewhere string
 	for _, fault := range slices.Backward(evidence.Faults(r.History)) {
 		end := fault.End(histories.Forever)
@@ -245,6 +248,14 @@ func circumstance(r *checkers.Run, f failure) string {
 		}
 	}
 	return cmp.Or(recent, elsewhere)
+}
+
+// isAfterProbe reports whether the healed cluster had passed a probe before a time. Probes stop and isolate nodes too,
+// so the last fault of the schedule does not explain a later failure.
+func isAfterProbe(history []histories.Event, at time.Duration) bool {
+	return slices.ContainsFunc(history, func(e histories.Event) bool {
+		return e.Process == histories.Observer && e.F == histories.Probed && e.Error == "" && e.Time < at
+	})
 }
 
 // failedStart names the fault after which the node of a crash did not serve again; "" if there is none.

@@ -194,3 +194,19 @@ func TestAFailedStartBelongsToTheFaultThatStoppedTheNode(t *testing.T) {
 		}
 	}
 }
+
+func TestAFailureAfterAProbeDoesNotBelongToTheLastFault(t *testing.T) {
+	power := withFault(histories.Fault{ID: 1, Name: "power-failure", Nodes: []string{"n1"}}, 5, 6)
+	served := slices.Concat(power, request(0, "n1", "read", 1, 6, 7))
+	exit := &checkers.ExitsEvidence{Ends: []checkers.ProcessEnd{{Node: "n1", Time: 10 * time.Second}}}
+	for probed, want := range map[time.Duration]string{
+		8 * time.Second:  "Unexpected exit on n1",
+		12 * time.Second: "Unexpected exit on n1 after a power failure",
+	} {
+		probe := histories.Event{Time: probed, Process: histories.Observer, Type: histories.Info, F: histories.Probed}
+		results := []checkers.Result{{Verdict: checkers.Invalid, Evidence: exit}}
+		if got, _ := TitleOf("invalid", results, runWith(append(slices.Clone(served), probe))); got != want {
+			t.Errorf("with a probe at %s: %q, want %q", probed, got, want)
+		}
+	}
+}
