@@ -1,0 +1,23 @@
+about: >-
+  A member of etcd 3.7 can write the record of its own snapshot to its log after that of a newer snapshot from the
+  leader. It starts from the last record, which lacks the entries between the two, and so never starts again.
+link: https://github.com/etcd-io/etcd/blob/v3.7.5/server/etcdserver/bootstrap.go
+found: "in the first run, 29 s, on two busy cores"
+by: [exits, logs]
+signs:
+  - {files: nodes/*/db.log, has: 'state.commit \d+ is out of range|wal: slice bounds out of range'}
+  - {files: nodes/*/db.log, has: constructed a snapshot from WAL record}
+budget: 10m
+control: {system-version: v3.6.16}
+plan:
+  system: etcd
+  system-version: v3.7.5
+  node-args: [--snapshot-count=5, --snapshot-catchup-entries=5]
+  node-env: [ETCD_VERIFY=none]
+  seed: 1
+  nodes: 3
+  schedule: schedules/snapshot-during-snapshot.yaml
+  rate: 100
+  time-limit: 25s
+  recovery-limit: 30s
+  ready-limit: 30s
