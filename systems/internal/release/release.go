@@ -273,6 +273,10 @@ func goJSON(ctx context.Context, dir string, into any, args ...string) error {
 	var problems strings.Builder
 	cmd.Stderr = &problems
 	out, err := cmd.Output()
+	var failure struct{ Error string }
+	if err != nil && json.Unmarshal(out, &failure) == nil && failure.Error != "" {
+		return errors.New(failure.Error)
+	}
 	if err == nil {
 		err = json.Unmarshal(out, into)
 	}

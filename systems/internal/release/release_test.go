@@ -52,3 +52,12 @@ func TestKeepReturnsTheFileAgain(t *testing.T) {
 		}
 	}
 }
+
+func TestAFailedDownloadGivesOnlyItsReason(t *testing.T) {
+	t.Setenv("GOPROXY", "off")
+	err := Source{Module: "example.org/store", Version: "v1.0.0"}.require(t.Context(), nil, t.TempDir())
+	const want = "module lookup disabled by GOPROXY=off"
+	if err == nil || !strings.HasSuffix(err.Error(), want) {
+		t.Errorf("got %v, want an error that ends with %q", err, want)
+	}
+}
