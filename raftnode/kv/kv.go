@@ -81,6 +81,10 @@ func newStore(maxSessions, maxSessionsBytes int) *Store {
 // Applied returns the index of the last entry applied.
 func (s *Store) Applied() uint64 { return s.applied }
 
+// LimitSessions lowers the number of sessions that the store keeps. All stores of a cluster need
+// the same limit, or they diverge. A snapshot does not contain it.
+func (s *Store) LimitSessions(limit int) { s.maxSessions = min(s.maxSessions, limit) }
+
 // Revision returns the number of commands that changed something.
 func (s *Store) Revision() uint64 { return s.revision }
 

@@ -152,6 +152,7 @@ func New(config Config) (*Replica, error) {
 		c.Trace = r.tracer.core
 	}
 	config.Limits.apply(&c)
+	config.Limits.applyToStore(r.store)
 	var err error
 	if r.node, err = raft.NewRawNode(c); err != nil {
 		return nil, err

@@ -163,6 +163,7 @@ func (r *Replica) ReceiveSnapshot(m raft.Message, store *kv.Store) {
 	state, err := decodeState(m.Snapshot)
 	if index := m.Snapshot.Metadata.Index; err == nil && store.Applied() == index {
 		r.snapshots.received = append(r.snapshots.received, &receivedSnapshot{index: index, state: state, store: store})
+		r.config.Limits.applyToStore(store)
 		// The core ignores a snapshot that it does not need: this node has caught up, or the sender
 		// is no longer the leader.
 		_ = r.node.Step(m)

@@ -1,6 +1,7 @@
 package reference
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -41,6 +42,7 @@ func (c *cluster) phases() phases.Config {
 		}},
 		Clock: timelineClock{c}, History: c.history, Observer: c.statuses, Cluster: phasesCluster{c},
 	}
+	config.Can.Limits.Sessions = cmp.Or(c.conditions.limits.Sessions, config.Can.Limits.Sessions)
 	if o.Groups.several() {
 		config.Groups = phases.Groups(o.Groups)
 	} else {

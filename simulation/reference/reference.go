@@ -12,10 +12,12 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers/invariants"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/faultspec"
 	"github.com/capsize-raft/capsize/internal/run/phases"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/raftnode/replica"
@@ -91,6 +93,13 @@ type conditions struct {
 const (
 	maxLatency = 50 * time.Millisecond // of a link, on average
 	maxSync    = 2 * time.Second       // of every single sync; a longer one could delay a recovery beyond its limit
+)
+
+// Some seeds lower the limit of sessions, so that the probes can exceed it. It stays far above the number of sessions
+// that the clients open while one of their requests is delayed.
+const (
+	fewSessions       = 1024
+	sessionsPerClient = 64
 )
 
 func newConditions(random *rand.Rand, nodes int) conditions {
@@ -169,6 +178,9 @@ func newCluster(o Options) *cluster {
 	c.history.BeginAt(0)
 	c.statuses = phases.NewObserver(c.history, o.Groups.Main)
 	c.conditions.encodes = o.Seed%4 == 1
+	if o.Seed%2 == 0 && slices.Contains(o.ProbeFaults, faultspec.ProbeLimits) {
+		c.conditions.limits.Sessions = max(fewSessions, sessionsPerClient*o.Clients)
+	}
 	if o.Groups.several() {
 		c.polled = &c.statuses.Leaders
 		c.conditions.probes = 0 // a packet is opaque

@@ -33,7 +33,8 @@ type Options struct {
 	// Schedule has the faults, without random parts: [Works] reports which exist.
 	Schedule schedule.Schedule
 	Groups   Groups
-	// ProbeFaults are the faults with which the healed cluster is probed. They change no earlier event.
+	// ProbeFaults are the faults with which the healed cluster is probed. They change no earlier event, except
+	// that the nodes may keep fewer sessions for the probe of limits.
 	ProbeFaults []string
 }
 

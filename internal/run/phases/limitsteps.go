@@ -259,19 +259,30 @@ func (l *limitProber) probeRange(ctx context.Context) bool {
 	return continues
 }
 
-// probeSessions retries a write after many other sessions have written the same key. It must not take effect again.
+// probeSessions demands that recent sessions are remembered. If few requests exceed the limit, the system then has to
+// drop sessions, but neither an old one that was used again nor a new one.
 func (l *limitProber) probeSessions(ctx context.Context) bool {
 	if systems.ClientCapabilitiesOf(l.client).Rewind == nil || l.Sessions <= limitClients {
 		return true
 	}
+	oldest, newest := l.newWriter(), l.newWriter()
+	defer oldest.open.Close()
+	defer newest.open.Close()
+	others := l.Sessions - limitClients // earlier requests may still arrive
+	if others > maxSessions {
+		return l.retryAfter(ctx, oldest, maxSessions)
+	}
+	few := min(others, 2*limitClients)
+	return l.retryAfter(ctx, oldest, others) && l.retryAfter(ctx, oldest, few) && l.retryAfter(ctx, newest, few)
+}
+
+// retryAfter retries a write after a number of other sessions have written the same key. It must not take effect again.
+func (l *limitProber) retryAfter(ctx context.Context, w *writer, others int) bool {
 	key := l.newKey()
 	node := l.leaderFirst(l.present())[0]
-	w := l.newWriter()
-	defer w.open.Close()
 	if l.askOnce(ctx, w, node, putOf(key, 1, 0)) != nil {
 		return l.mayProbe(ctx)
 	}
-	others := min(l.Sessions-limitClients, maxSessions) // earlier requests may still arrive
 	outcomes, returned := l.sendEach(ctx, others, limitClients, func(int) attempt {
 		return func(ctx context.Context, _ systems.KV) error {
 			fresh := l.newWriter()
