@@ -229,9 +229,10 @@ func (c *client) Capabilities() systems.ClientCapabilities {
 
 // documented reports whether etcd's documentation lists an error (api/v3rpc/rpctypes), or this client
 // rejected the operation because it did not hold the lock. A leader that cannot confirm its leadership also refuses to
-// renew a lease on purpose, so that the client tries another member.
+// renew a lease on purpose, so that the client tries another member. A member that shuts down closes the connection
+// from its HTTP gateway to its gRPC server.
 func documented(text string) bool {
 	return strings.Contains(text, errNotHeld.Error()) || strings.Contains(text, "etcdserver: ") ||
 		strings.Contains(text, "raft: stopped") || strings.Contains(text, "raft proposal dropped") ||
-		strings.Contains(text, "not a primary lessor")
+		strings.Contains(text, "not a primary lessor") || strings.Contains(text, "grpc: the client connection is closing")
 }

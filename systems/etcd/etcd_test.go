@@ -120,8 +120,10 @@ func TestOperationsAreMapped(t *testing.T) {
 	}
 }
 
-func TestADeposedLeaderMayRefuseToRenewALease(t *testing.T) {
-	for message, want := range map[string]bool{"not a primary lessor": true, "lease table is broken": false} {
+func TestAMemberThatIsDeposedOrShutsDownMayRefuseARequest(t *testing.T) {
+	for message, want := range map[string]bool{
+		"not a primary lessor": true, "grpc: the client connection is closing": true, "lease table is broken": false,
+	} {
 		text := `/v3/lease/keepalive: 500 Internal Server Error: {"error":{"code":2,"message":"` + message + `"}}`
 		if got := documented(text); got != want {
 			t.Errorf("documented(%q) = %t, want %t", text, got, want)
