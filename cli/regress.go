@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"path/filepath"
-	"text/tabwriter"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -102,9 +101,8 @@ func testKnownBugs(cmd *cobra.Command, cases []regress.Case, flags regressFlags,
 	}
 	flags.explore.Out = progress
 	*status = harness.StatusValid
-	table := tabwriter.NewWriter(cmd.OutOrStdout(), 0, 4, 2, ' ', 0)
-	defer func() { _ = table.Flush() }() // an error of standard output cannot be reported
-	fmt.Fprintln(table, "BUG\tRELEASE\tRESULT\tTIME\tRUNS\tCHECKER\tFINDING")
+	table := newBugTable(cmd.OutOrStdout(), cases)
+	table.printRow("BUG", "RELEASE", "RESULT", "TIME", "RUNS", "CHECKER", "FINDING")
 	for _, c := range cases {
 		var found hunt.Found
 		var err error
@@ -121,11 +119,7 @@ func testKnownBugs(cmd *cobra.Command, cases []regress.Case, flags regressFlags,
 			result = "MISSED"
 			*status = harness.StatusInvalid
 		}
-		fmt.Fprintf(table, "%s\t%s\t%s\t%.0fs\t%d\t%s\t%s\n", c.Name, c.Plan.SystemVersion, result, found.Took.Seconds(),
-			found.Runs, found.By, cmp.Or(found.Title, found.Headline))
-		if err := table.Flush(); err != nil {
-			return err
-		}
+		table.printResult(c.Name, c.Plan.SystemVersion, result, found)
 		if c.Control == nil || !flags.controls || flags.explore.Budget > 0 {
 			continue
 		}
@@ -136,8 +130,38 @@ func testKnownBugs(cmd *cobra.Command, cases []regress.Case, flags regressFlags,
 		if control.Status != harness.StatusValid {
 			*status = harness.StatusInvalid
 		}
-		fmt.Fprintf(table, "%s\t%s\tcontrol: %s\t%.0fs\t%d\t%s\t%s\n", c.Name, c.Control, control.Status,
-			control.Took.Seconds(), control.Runs, control.By, cmp.Or(control.Title, control.Headline))
+		table.printResult(c.Name, c.Control.String(), "control: "+control.Status.String(), control)
 	}
 	return nil
+}
+
+// bugTable knows the widths of its columns in advance, because minutes pass between two rows.
+type bugTable struct {
+	out                                   io.Writer
+	nameWidth, releaseWidth, checkerWidth int
+}
+
+func newBugTable(out io.Writer, cases []regress.Case) bugTable {
+	t := bugTable{out: out, nameWidth: len("BUG"), releaseWidth: len("RELEASE"), checkerWidth: len("CHECKER")}
+	for _, c := range cases {
+		t.nameWidth = max(t.nameWidth, len(c.Name))
+		t.releaseWidth = max(t.releaseWidth, len(c.Plan.SystemVersion))
+		if c.Control != nil {
+			t.releaseWidth = max(t.releaseWidth, len(c.Control.String()))
+		}
+		for _, checker := range c.By {
+			t.checkerWidth = max(t.checkerWidth, len(checker))
+		}
+	}
+	return t
+}
+
+func (t bugTable) printResult(name, release, result string, found hunt.Found) {
+	took := fmt.Sprintf("%.0fs", found.Took.Seconds())
+	t.printRow(name, release, result, took, fmt.Sprint(found.Runs), found.By, cmp.Or(found.Title, found.Headline))
+}
+
+func (t bugTable) printRow(name, release, result, took, runs, checker, finding string) {
+	fmt.Fprintf(t.out, "%-*s  %-*s  %-14s  %5s  %4s  %-*s  %s\n",
+		t.nameWidth, name, t.releaseWidth, release, result, took, runs, t.checkerWidth, checker, finding)
 }

@@ -1,0 +1,24 @@
+package cli
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/capsize-raft/capsize/harness/hunt"
+	"github.com/capsize-raft/capsize/harness/regress"
+)
+
+func TestTheRowsOfKnownBugsAreAligned(t *testing.T) {
+	control := &regress.Control{NodeEnv: []string{"SYNC_INTERVAL=always"}}
+	var out strings.Builder
+	table := newBugTable(&out, []regress.Case{
+		{Name: "short", By: []string{"linearizability"}}, {Name: "a-longer-name", Control: control},
+	})
+	table.printResult("short", "v1.0.0", "detected", hunt.Found{By: "linearizability", Runs: 120, Title: "finding"})
+	table.printResult("a-longer-name", control.String(), "control: valid", hunt.Found{Took: time.Hour, Title: "finding"})
+	first, second, _ := strings.Cut(out.String(), "\n")
+	if at := strings.Index(first, "finding"); at < 0 || at != strings.Index(second, "finding") {
+		t.Errorf("the last column begins at different places:\n%s", &out)
+	}
+}
