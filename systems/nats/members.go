@@ -9,11 +9,14 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/nats-io/nats.go"
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/answers"
+	"github.com/capsize-raft/capsize/internal/base/wait"
 	"github.com/capsize-raft/capsize/systems"
 	"github.com/capsize-raft/capsize/systems/internal/members"
 )
@@ -28,6 +31,8 @@ const (
 
 	operator = "capsize" // name and password of the operator in the system account (nats.conf)
 	idsOfOne = 1000      // more than the number of nodes
+
+	removalPoll = 50 * time.Millisecond
 )
 
 // serverName returns the name of a node's server that has joined that many times after the first.
@@ -152,12 +157,29 @@ func (s *System) remove(ctx context.Context, c clusters.Cluster, leader, node st
 	if apiErr := (*apiError)(nil); errors.As(err, &apiErr) && apiErr.Code == notMember {
 		err = nil // the server never joined, or the answer to an earlier request was lost
 	}
-	if err == nil {
-		s.mu.Lock()
-		s.joining[node] = false
-		s.mu.Unlock()
+	if err != nil {
+		return err
 	}
-	return err
+	s.mu.Lock()
+	s.joining[node] = false
+	s.mu.Unlock()
+	s.awaitRemoval(ctx, c, leader, node)
+	return nil
+}
+
+// awaitRemoval waits until the buckets have dropped the replicas of a removed server. JetStream acknowledges a removal
+// when the meta group has committed it, and promises no time within which the other groups follow.
+func (s *System) awaitRemoval(ctx context.Context, c clusters.Cluster, leader, node string) {
+	for {
+		list, err := s.Members(ctx, c, leader)
+		if err == nil && members.On(list, node).ID == 0 {
+			return
+		}
+		if !wait.Sleep(ctx, removalPoll) {
+			answers.NoteMissing(ctx)
+			return
+		}
+	}
 }
 
 // ledBy returns the buckets that a node leads; none if it does not answer.

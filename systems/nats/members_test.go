@@ -12,6 +12,7 @@ import (
 
 	"github.com/capsize-raft/capsize/ci/proctest"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/answers"
 	"github.com/capsize-raft/capsize/systems"
 	"github.com/capsize-raft/capsize/systems/internal/web"
 )
@@ -119,6 +120,19 @@ func TestAServerWithoutAReplicaIsRemovedOnceJetStreamConfirmsIt(t *testing.T) {
 		}
 		if got := c.requests(); len(got) != 2 || got[1] != removeSubject+` {"peer":"n3-2"}` {
 			t.Errorf("%q", got)
+		}
+	}
+}
+
+func TestARemovalIsConfirmedOnlyWhenTheBucketHasFollowed(t *testing.T) {
+	for answer, follows := range map[string]bool{`{}`: true, `{"success":true}`: false} { // see three.page
+		c, s := started(t, map[string]string{removeSubject: answer})
+		ctx, unconfirmed := answers.WatchMissing(t.Context())
+		if err := s.Change(ctx, c, systems.MemberChange{Op: systems.RemoveMember, Node: "n3"}); err != nil {
+			t.Fatal(err)
+		}
+		if unconfirmed() == follows {
+			t.Errorf("the bucket follows: %t, but the removal is unconfirmed: %t", follows, unconfirmed())
 		}
 	}
 }
