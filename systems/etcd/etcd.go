@@ -367,12 +367,12 @@ func (s *System) hashOf(ctx context.Context, url string) (answer hashAnswer, err
 }
 
 // joinErrors matches the errors of a joining node whose configured members are outdated or do not answer. etcd exits
-// then, and must be restarted with the current ones. The last alternative is how a member can end that learns of its
-// removal while it starts.
+// then, and must be restarted with the current ones. With ETCD_VERIFY, its last line complains about the log that it
+// has not created yet. The last alternative is how a member can end that learns of its removal while it starts.
 var joinErrors = regexp.MustCompile(`error validating peerURLs|member count is unequal|` +
 	`unmatched member while checking PeerURLs|couldn't find local name|has already been bootstrapped|` +
 	`could not retrieve cluster information|cannot fetch cluster info from peer urls|` +
-	`listener failed.*server is stopping`)
+	`Verification failed.*member/wal: no such file|listener failed.*server is stopping`)
 
 // leaderLine matches the log line of a new leader. etcd's status has leader and term from different times.
 var leaderLine = regexp.MustCompile(`\b[0-9a-f]+ became leader at term (\d+)`)

@@ -140,6 +140,18 @@ func TestARemovedMemberMayStopBeforeItIsReady(t *testing.T) {
 	}
 }
 
+func TestOnlyAMissingLogMayFailTheVerificationOfAJoiningMember(t *testing.T) {
+	for reason, want := range map[string]bool{
+		"open /data/member/wal: no such file or directory":                true,
+		"backend.ConsistentIndex (9) must be <= WAL.HardState.commit (8)": false,
+	} {
+		line := `{"level":"fatal","msg":"Verification failed","error":"` + reason + `"}`
+		if got := joinErrors.MatchString(line); got != want {
+			t.Errorf("%s is allowed: %t, want %t", line, got, want)
+		}
+	}
+}
+
 func TestErrorsAreDefiniteOnlyIfNothingWasApplied(t *testing.T) {
 	for answer, want := range map[string]histories.Type{
 		`{"error":"etcdserver: request timed out","code":14,"message":"etcdserver: request timed out"}`: histories.Info,
