@@ -123,6 +123,32 @@ func TestHookedBusyLoopsLetTimePassAndStopWithTheirProcess(t *testing.T) {
 	}
 }
 
+// Only the first test of a simulator runs the function of a sync.Once of the standard library.
+func TestHookedOnceTakesNoTimeInABusyGoroutine(t *testing.T) {
+	hooked(t, func(p, _ *Process) {
+		timeOf := func(steps int, once *sync.Once) time.Duration {
+			began := time.Now()
+			done := make(chan struct{})
+			p.Go(func() {
+				defer close(done)
+				for range steps {
+					runtime.Gosched()
+				}
+				once.Do(func() {})
+			})
+			<-done
+			return time.Since(began)
+		}
+		for steps := 980; steps < 1020; steps++ { // around the first sleep
+			var once sync.Once
+			first := timeOf(steps, &once)
+			if again := timeOf(steps, &once); again != first {
+				t.Errorf("%d steps took %s before a new Once, and %s before a used one", steps, first, again)
+			}
+		}
+	})
+}
+
 func TestHookedKillEndsEveryKindOfWait(t *testing.T) {
 	for _, kill := range []bool{true, false} {
 		hooked(t, func(_, _ *Process) {

@@ -24,7 +24,7 @@ var turnEdits = []edit{
 		"if gp := getg(); capsizeTakesTurns(gp) { return gp.bubble.now }"),
 	first("runtime/mgc.go", "GC()", "if capsizeTakesTurns(getg()) { return }"),
 	after("runtime/mgc.go", "if poolcleanup != nil", " && capsizeTurns.bubble == nil"),
-	first("sync/once.go", "(o *Once) doSlow(f func())", "defer runtime.CapsizeForgetSteps(runtime.CapsizeSteps())"),
+	first("sync/once.go", "(o *Once) doSlow(f func())", "defer runtime.CapsizeForgetSteps(runtime.CapsizeResetSteps())"),
 	after("sync/once.go", "\nimport (", `"runtime"`),
 
 	// Random numbers.

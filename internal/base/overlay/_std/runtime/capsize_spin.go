@@ -59,12 +59,16 @@ func capsizeCount(gp *g) {
 	s.steps -= capsizeStepsPerSleep
 }
 
-// CapsizeSteps returns the argument of CapsizeForgetSteps.
-func CapsizeSteps() (now int64, before capsizeSpin) {
-	if gp := getg(); gp.bubble != nil {
-		return gp.bubble.now, gp.capsize.capsizeSpin
+// CapsizeResetSteps begins a new count for a sync.Once, so that its lock is never the step at which a goroutine sleeps.
+// It returns the arguments of CapsizeForgetSteps.
+func CapsizeResetSteps() (now int64, before capsizeSpin) {
+	gp := getg()
+	if gp.bubble == nil {
+		return 0, before
 	}
-	return 0, before
+	before = gp.capsize.capsizeSpin
+	gp.capsize.steps = 0
+	return gp.bubble.now, before
 }
 
 // CapsizeForgetSteps takes back the steps of a sync.Once. In the standard library only the first bubble takes them.
