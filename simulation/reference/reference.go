@@ -98,7 +98,7 @@ const (
 // Some seeds lower the limit of sessions, so that the probes can exceed it. It stays far above the number of sessions
 // that the clients open while one of their requests is delayed.
 const (
-	fewSessions       = 1024
+	fewSessions       = 2048
 	sessionsPerClient = 64
 )
 
