@@ -125,6 +125,7 @@ func (c phasesCluster) Heal(context.Context) (healed bool, err error) {
 	if c.broken == "" {
 		c.nemesis.HealAll(c.now)
 	}
+	c.limitSyncTimes()
 	c.restoreMembers(c.isInterrupted)
 	c.succeed(c.isInterrupted)
 	c.keepsSessions = slices.Contains(c.options.ProbeFaults, faultspec.ProbeLimits)

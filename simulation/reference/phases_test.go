@@ -94,3 +94,17 @@ func TestTheProbesForLatentDamageOnlyAddEventsAndAcceptTheReferenceNode(t *testi
 		}
 	}
 }
+
+func TestASlowDiskLeavesTimeForElectionsAfterHealing(t *testing.T) {
+	c := newCluster(simulated(1, registers(t, register.Usual), time.Second))
+	defer c.stop()
+	election := time.Duration(c.conditions.election) * tick
+	slow, fast := c.hosts[0], c.hosts[1]
+	slow.sync = election
+	fast.sync = time.Millisecond
+	c.warmUp()
+	c.test(c.phases())
+	if slow.sync > election/8 || fast.sync != time.Millisecond {
+		t.Errorf("the syncs take %s and %s with an election timeout of %s", slow.sync, fast.sync, election)
+	}
+}

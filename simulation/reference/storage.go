@@ -66,6 +66,14 @@ func (p *process) finishWrites() {
 // syncTime returns how long the next sync takes.
 func (h *host) syncTime() time.Duration { return min(h.cluster.around(h.sync), maxSync) }
 
+// limitSyncTimes makes every disk fast enough for elections. Raft promises progress only if a round trip, which
+// includes a sync, takes far less than the election timeout (Raft paper 5.6).
+func (c *cluster) limitSyncTimes() {
+	for _, h := range c.hosts {
+		h.sync = min(h.sync, time.Duration(c.conditions.election)*tick/8)
+	}
+}
+
 // streamTime returns how long a disk or a connection needs for the content of a snapshot.
 func (h *host) streamTime(bytes int) time.Duration {
 	const perKilobyte = 100 * time.Microsecond // 10 MB a second
