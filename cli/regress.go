@@ -102,10 +102,12 @@ func testKnownBugs(cmd *cobra.Command, cases []regress.Case, flags regressFlags,
 	flags.explore.Out = progress
 	*status = harness.StatusValid
 	table := newBugTable(cmd.OutOrStdout(), cases)
-	table.printRow("BUG", "RELEASE", "RESULT", "TIME", "RUNS", "CHECKER", "FINDING")
+	err := table.printRow("BUG", "RELEASE", "RESULT", "TIME", "RUNS", "CHECKER", "FINDING")
+	if err != nil {
+		return err
+	}
 	for _, c := range cases {
 		var found hunt.Found
-		var err error
 		if flags.explore.Budget > 0 {
 			found, err = c.Explore(ctx, flags.explore)
 		} else {
@@ -119,7 +121,10 @@ func testKnownBugs(cmd *cobra.Command, cases []regress.Case, flags regressFlags,
 			result = "MISSED"
 			*status = harness.StatusInvalid
 		}
-		table.printResult(c.Name, c.Plan.SystemVersion, result, found)
+		err = table.printResult(c.Name, c.Plan.SystemVersion, result, found)
+		if err != nil {
+			return err
+		}
 		if c.Control == nil || !flags.controls || flags.explore.Budget > 0 {
 			continue
 		}
@@ -130,7 +135,10 @@ func testKnownBugs(cmd *cobra.Command, cases []regress.Case, flags regressFlags,
 		if control.Status != harness.StatusValid {
 			*status = harness.StatusInvalid
 		}
-		table.printResult(c.Name, c.Control.String(), "control: "+control.Status.String(), control)
+		err = table.printResult(c.Name, c.Control.String(), "control: "+control.Status.String(), control)
+		if err != nil {
+			return err
+		}
 	}
 	return nil
 }
@@ -156,12 +164,13 @@ func newBugTable(out io.Writer, cases []regress.Case) bugTable {
 	return t
 }
 
-func (t bugTable) printResult(name, release, result string, found hunt.Found) {
+func (t bugTable) printResult(name, release, result string, found hunt.Found) error {
 	took := fmt.Sprintf("%.0fs", found.Took.Seconds())
-	t.printRow(name, release, result, took, fmt.Sprint(found.Runs), found.By, cmp.Or(found.Title, found.Headline))
+	return t.printRow(name, release, result, took, fmt.Sprint(found.Runs), found.By, cmp.Or(found.Title, found.Headline))
 }
 
-func (t bugTable) printRow(name, release, result, took, runs, checker, finding string) {
-	fmt.Fprintf(t.out, "%-*s  %-*s  %-14s  %5s  %4s  %-*s  %s\n",
+func (t bugTable) printRow(name, release, result, took, runs, checker, finding string) error {
+	_, err := fmt.Fprintf(t.out, "%-*s  %-*s  %-14s  %5s  %4s  %-*s  %s\n",
 		t.nameWidth, name, t.releaseWidth, release, result, took, runs, t.checkerWidth, checker, finding)
+	return err
 }

@@ -1,6 +1,8 @@
 package cli
 
 import (
+	"errors"
+	"io"
 	"strings"
 	"testing"
 	"time"
@@ -15,10 +17,24 @@ func TestTheRowsOfKnownBugsAreAligned(t *testing.T) {
 	table := newBugTable(&out, []regress.Case{
 		{Name: "short", By: []string{"linearizability"}}, {Name: "a-longer-name", Control: control},
 	})
-	table.printResult("short", "v1.0.0", "detected", hunt.Found{By: "linearizability", Runs: 120, Title: "finding"})
-	table.printResult("a-longer-name", control.String(), "control: valid", hunt.Found{Took: time.Hour, Title: "finding"})
+	err := errors.Join(
+		table.printResult("short", "v1.0.0", "detected", hunt.Found{By: "linearizability", Runs: 120, Title: "finding"}),
+		table.printResult("a-longer-name", control.String(), "control: valid", hunt.Found{Took: time.Hour, Title: "finding"}),
+	)
+	if err != nil {
+		t.Fatal(err)
+	}
 	first, second, _ := strings.Cut(out.String(), "\n")
 	if at := strings.Index(first, "finding"); at < 0 || at != strings.Index(second, "finding") {
 		t.Errorf("the last column begins at different places:\n%s", &out)
+	}
+}
+
+func TestARowThatCannotBeWrittenIsAnError(t *testing.T) {
+	reader, writer := io.Pipe()
+	_ = reader.Close() // it returns nil
+	err := newBugTable(writer, nil).printResult("bug", "v1.0.0", "detected", hunt.Found{})
+	if !errors.Is(err, io.ErrClosedPipe) {
+		t.Errorf("got %v, want %v", err, io.ErrClosedPipe)
 	}
 }
