@@ -259,8 +259,8 @@ func (l *limitProber) probeRange(ctx context.Context) bool {
 	return continues
 }
 
-// probeSessions demands that recent sessions are remembered. If few requests exceed the limit, the system then has to
-// drop sessions, but neither an old one that was used again nor a new one.
+// probeSessions demands that recent sessions are remembered. It also exceeds a limit that is low enough, so that the
+// system has to drop sessions. The system must then keep a new session, and an old one that was used again.
 func (l *limitProber) probeSessions(ctx context.Context) bool {
 	if systems.ClientCapabilitiesOf(l.client).Rewind == nil || l.Sessions <= limitClients {
 		return true
