@@ -80,14 +80,7 @@ func programMain() {
 				}
 			}()
 		case "map":
-			for ; done < n && err == nil; done++ {
-				var page []byte
-				if page, err = unix.Mmap(-1, 0, 1<<20, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_ANON|unix.MAP_PRIVATE); err == nil {
-					for i := 0; i < len(page); i += 4096 {
-						page[i] = 1
-					}
-				}
-			}
+			err = takeMemory(n << 20)
 		case "open":
 			for ; done < n && err == nil; done++ {
 				var file *os.File
@@ -115,6 +108,16 @@ func programMain() {
 		}
 	}
 	runtime.KeepAlive(open) // files that nothing refers to would be closed
+}
+
+// takeMemory maps and uses memory. It asks for all of it at once, so that a refusal leaves room for the Go runtime,
+// which would end the program if it got none.
+func takeMemory(size int) error {
+	memory, err := unix.Mmap(-1, 0, size, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_ANON|unix.MAP_PRIVATE)
+	for i := 0; i < len(memory); i += os.Getpagesize() {
+		memory[i] = 1
+	}
+	return err
 }
 
 // writeSynced writes two megabytes that reach the disk.
@@ -473,22 +476,23 @@ func TestAFrozenProgramStandsStillAndGoesOn(t *testing.T) {
 	p.must("still there?")
 }
 
+// The test limits memory, because the child can be a Go program, which raises its own limit of files when it starts.
 func TestWhatIsForkedMeanwhileIsLimitedAndHealedToo(t *testing.T) {
 	p := newProgram(t)
-	was := limitOf(p.pid(), unix.RLIMIT_NOFILE)
+	was := limitOf(p.pid(), unix.RLIMIT_DATA)
 	l := limiter(t, p, true)
-	apply(t, l, Limit{Files: 50})
+	apply(t, l, Limit{Memory: 1 << 30, Refuse: true})
 	p.must("fork 1")
 	members := family(l.leader)
 	if len(members) != 2 {
 		t.Fatalf("%v", members)
 	}
 	child := members[1].Pid
-	if limitOf(child, unix.RLIMIT_NOFILE) != limitOf(p.pid(), unix.RLIMIT_NOFILE) {
+	if got := limitOf(child, unix.RLIMIT_DATA); got == was || got != limitOf(p.pid(), unix.RLIMIT_DATA) {
 		t.Error("the child did not inherit the limit")
 	}
 	clearLimits(t, l)
-	if got := limitOf(child, unix.RLIMIT_NOFILE); got != was {
+	if got := limitOf(child, unix.RLIMIT_DATA); got != was {
 		t.Errorf("the child's limit became %s, its parent's was %s", got, was)
 	}
 	p.must("reap")
@@ -556,7 +560,7 @@ func TestAnotherProcessUndoesWhatAKilledOneDid(t *testing.T) {
 	testenv.Slow(t)
 	for name, o := range map[string]order{
 		"cgroup": {Cgroups: true, Limit: Limit{CPU: 0.05, Files: 10, Processes: 50, Frozen: true}},
-		"rlimit": {Limit: Limit{CPU: 0.05, Files: 10, Memory: 1 << 20}},
+		"rlimit": {Limit: Limit{CPU: 0.05, Files: 10, Memory: 64 << 20}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if o.Cgroups {
@@ -574,7 +578,7 @@ func TestAnotherProcessUndoesWhatAKilledOneDid(t *testing.T) {
 			}
 			p.runsFreely()
 			p.must("open 30")
-			p.must("map 2")
+			p.must("map 100")
 			if left, _ := filepath.Glob("/sys/fs/cgroup/*/" + prefix + o.Name); len(left) > 0 {
 				t.Errorf("left: %v", left)
 			}
