@@ -113,14 +113,15 @@ func (r *Run) minorityWrite() Cause {
 	v, cuts := r.Violations[0], r.cuts()
 	wrong, _ := evidence.Subject(v)
 	alone := r.isolated(cuts, wrong)
-	for i, op := range slices.Concat(v.Core, histories.Operations(r.History)) {
-		if op.Type != histories.OK || op.Return > v.At || !slices.Contains(updates, op.F) || !r.isolated(cuts, op) {
-			continue
-		}
+	inMinority := func(op histories.Operation) bool {
+		return op.Type == histories.OK && op.Return <= v.At && slices.Contains(updates, op.F) && r.isolated(cuts, op)
+	}
+	inProof := lists.Filter(v.Core, inMinority)
+	for i, op := range slices.Concat(inProof, r.completed(inMinority)) {
 		role := r.nodesAt(op.Call)[op.Node].Role
-		if role == "leader" || i < len(v.Core) && role != "follower" || alone && op.Node == wrong.Node {
+		if role == "leader" || i < len(inProof) && role != "follower" || alone && op.Node == wrong.Node {
 			outside := ""
-			if i >= len(v.Core) {
+			if i >= len(inProof) {
 				outside = ", which is not part of the proof"
 			}
 			return Cause{
@@ -131,6 +132,26 @@ func (r *Run) minorityWrite() Cause {
 		}
 	}
 	return Cause{}
+}
+
+// completed returns the completed operations that match, in the order of their completions. Unlike
+// histories.Operations, it needs no memory for the others, of which a long run has millions.
+func (r *Run) completed(matches func(histories.Operation) bool) []histories.Operation {
+	var found []histories.Operation
+	open := make(map[int]*histories.Event) // by process
+	for i := range r.History {
+		switch e := &r.History[i]; {
+		case e.Process < 0:
+		case e.Type == histories.Invoke:
+			open[e.Process] = e
+		case open[e.Process] != nil:
+			if op := histories.OperationOf(*open[e.Process], *e); matches(op) {
+				found = append(found, op)
+			}
+			delete(open, e.Process)
+		}
+	}
+	return found
 }
 
 // staleRead returns the operation of the first violation that observed an overwritten value.
