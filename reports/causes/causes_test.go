@@ -165,6 +165,21 @@ func TestExitsAndStallsNameALayerOnlyIfTheirEvidenceDoes(t *testing.T) {
 	}
 }
 
+func TestAStallPointsToElectionsIfItsLeaderHearsNoQuorum(t *testing.T) {
+	for links, blamed := range map[string]bool{"n2>n1 n3>n1": true, "n2>n1": false} {
+		cut := &histories.Fault{ID: 1, Phase: histories.Landed, Cut: strings.Fields(links)}
+		silence := checkers.Silence{From: 2 * time.Second, To: time.Minute, Quorum: []string{"n2", "n3"}}
+		r := Run{
+			Nodes:   []string{"n1", "n2", "n3"},
+			Results: invalid(&checkers.ServingEvidence{Silent: []checkers.Silence{silence}}),
+			History: []histories.Event{status(1, "n1", "leader", 2), {Time: silence.From, Fault: cut}},
+		}
+		if got := r.Likely(); got.Text == "" || (got.Layers[0] == consensus) != blamed {
+			t.Errorf("%s: %+v", links, got)
+		}
+	}
+}
+
 func TestAnExitAfterTheViolationIsItsCauseOnlyIfItShowsLostEntries(t *testing.T) {
 	run := func(second time.Duration, line, kind string) *Run {
 		return &Run{

@@ -75,13 +75,18 @@ func (r *Run) cuts() []cut {
 // isolated reports whether the node of an operation was in a minority from its start to its return. A request that was
 // sent again may have gone to another node.
 func (r *Run) isolated(cuts []cut, op histories.Operation) bool {
+	return op.Attempts <= 1 && r.isolatedDuring(cuts, op.Node, op.Call, op.Return)
+}
+
+// isolatedDuring reports whether a node was in a minority for all of a period.
+func (r *Run) isolatedDuring(cuts []cut, node string, from, to time.Duration) bool {
 	var links []string
 	for _, c := range cuts {
-		if c.from <= op.Call && op.Return <= c.to {
+		if c.from <= from && to <= c.to {
 			links = append(links, c.links...)
 		}
 	}
-	return len(links) > 0 && op.Attempts <= 1 && evidence.Isolates(links, r.Nodes, op.Node)
+	return len(links) > 0 && evidence.Isolates(links, r.Nodes, node)
 }
 
 // differentStates: nodes that have applied the same changes differ.
@@ -118,11 +123,11 @@ func (r *Run) stall() Cause {
 	} else {
 		return Cause{}
 	}
-	before, after := r.nodesAt(from), r.nodesAt(c.At)
+	after := r.nodesAt(c.At)
 	if len(after) == 0 || slices.ContainsFunc(slices.Collect(maps.Values(after)), node.hasGroups) {
 		return Cause{}
 	}
-	text, p := r.leadership(before, after, silent)
+	text, p := r.leadership(from, c.At, silent)
 	c = c.in(p)
 	c.Text = fmt.Sprintf("from %s to %s %s.", checkers.Clock(from), checkers.Clock(c.At), text)
 	c.Text += r.lastSuccesses(silent, c.At)
@@ -133,7 +138,8 @@ func (r *Run) stall() Cause {
 }
 
 // leadership compares the nodes at the beginning and the end of a stall.
-func (r *Run) leadership(before, after map[string]node, silent []string) (string, place) {
+func (r *Run) leadership(from, to time.Duration, silent []string) (string, place) {
+	before, after := r.nodesAt(from), r.nodesAt(to)
 	var first, last uint64
 	var leader string
 	var roles []string
@@ -159,6 +165,9 @@ func (r *Run) leadership(before, after map[string]node, silent []string) (string
 			part("why votes are rejected, and what makes a leader step down or a follower campaign", consensus)
 	case leader == "":
 		return "the nodes ended without a leader" + who, part("why nodes do not campaign, or reject votes")
+	case !r.changesMembers() && r.isolatedDuring(r.cuts(), leader, from, to):
+		return leader + " remained the leader while it was cut off from most nodes, and they elected no other" + who,
+			part("whether a leader steps down when no quorum answers it, and why the others do not replace it", consensus)
 	}
 	return leader + " was the leader, but nodes did not serve" + who, r.placeOfSilence(leader, silent)
 }
