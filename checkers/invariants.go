@@ -50,6 +50,9 @@ func (c *Invariants) Check(ctx context.Context, run *Run) Result {
 	if c.Observed {
 		return c.checkObserved(ctx, run)
 	}
+	if c.OneClock {
+		run = withoutDetectableBreaches(run)
+	}
 	ordered := c.OneClock || c.SharedClock && len(run.Breaches) == 0 && len(run.Traces) == len(run.Nodes)
 	pass := checkTraces(ctx, run, ordered, nil)
 	// The lines after a start with a used number look out of order, but a simulation has lost none of them.
@@ -58,6 +61,17 @@ func (c *Invariants) Check(ctx context.Context, run *Run) Result {
 		return pass.evidence.judge(ctx)
 	}
 	return withoutGaps(ctx, run, pass).judge(ctx)
+}
+
+// withoutDetectableBreaches returns a run in which damage that checksums must detect does not allow a node to restart
+// with less data. A sweep of simulations checks its events in that way, so the saved run of a seed must do the same.
+// Real runs keep the allowance, because the size of the last write before a kill is only estimated.
+func withoutDetectableBreaches(run *Run) *Run {
+	strict := *run
+	strict.Breaches = slices.DeleteFunc(slices.Clone(run.Breaches), func(b Breach) bool {
+		return run.Checksums && b.Detectable
+	})
+	return &strict
 }
 
 // checkStatuses checks the terms in the statuses of the nodes.

@@ -155,6 +155,33 @@ func TestAFaultThatEmptiesANodeLeavesItsTraceWhole(t *testing.T) {
 	}
 }
 
+func TestASimulatedNodeMayNotLoseDataToDamageThatItMustDetect(t *testing.T) {
+	run := protocol(t, map[string][]string{"n1": {"n1#1 " + begins}, "n2": {"n2#2 " + begins}})
+	trace, err := os.ReadFile(run.Traces["n2"])
+	if err != nil {
+		t.Fatal(err)
+	}
+	inTermThree := strings.Replace(string(trace), `"t":0`, `"t":3`, 1)
+	restarted := strings.Replace(string(trace), `"time":5,"inc":1`, `"time":6,"inc":2`, 1)
+	if err := os.WriteFile(run.Traces["n2"], []byte(inTermThree+restarted), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	for name, c := range map[string]struct {
+		checksums, detectable bool
+		want                  Verdict
+	}{
+		"damage that must be detected": {true, true, Invalid},
+		"damage like a torn write":     {true, false, Valid},
+		"no checksums":                 {false, true, Valid},
+	} {
+		run.Checksums = c.checksums
+		run.Breaches = []Breach{{Node: "n2", Faults: "file flip", Detectable: c.detectable}}
+		if result := (&Invariants{OneClock: true}).Check(t.Context(), run); result.Verdict != c.want {
+			t.Errorf("%s: %s: %s", name, result.Verdict, result.Summary)
+		}
+	}
+}
+
 func TestTracesWithHolesAreNoProof(t *testing.T) {
 	run := protocol(t, map[string][]string{"n1": {"n1#1 " + begins}})
 	if result := (&Invariants{}).Check(context.Background(), run); result.Verdict != Unknown || !strings.Contains(result.Summary, "n2: no trace") {

@@ -89,11 +89,7 @@ func saveFailures(t *testing.T, built *builds, m *Mutant, seed uint64, runs stri
 			"--name="+strconv.Itoa(failed))...)
 		command.Dir, command.Env = runs, []string{environment(m.Name), "GOMAXPROCS=1"}
 		if out, err := command.CombinedOutput(); command.ProcessState.ExitCode() != int(harness.StatusInvalid) {
-			t.Logf("%s, seed %d is skipped, because its directory is not invalid: %v\n%s", m.Name, found.Seed, err, out)
-			if err := os.RemoveAll(filepath.Join(runs, strconv.Itoa(failed))); err != nil {
-				t.Fatal(err)
-			}
-			continue
+			t.Fatalf("%s: seed %d is invalid in a sweep, but not by itself: %v\n%s", m.Name, found.Seed, err, out)
 		}
 		if saved := savedFailures(t, runs); m.Visible != clients || withoutTraces(t.Context(), saved[len(saved)-1]) != nil {
 			return
