@@ -149,6 +149,7 @@ func runScript(t *testing.T, commands string) {
 	shell := exec.CommandContext(ctx, "bash", "-euv", file)
 	shell.Dir, shell.Stdout, shell.Stderr = dir, out, out
 	shell.Env = append(os.Environ(), "PATH="+bin+":"+os.Getenv("PATH"), "TMPDIR="+t.TempDir(), "GOFLAGS=-trimpath",
+		"CGO_ENABLED=0", // the race detector needs cgo, with which each page would compile the checker again
 		"CAPSIZE_TIME_LIMIT=5s", "CAPSIZE_NEMESIS_INTERVAL=2s", "CAPSIZE_RATE=300", "CAPSIZE_SEED=1", "CAPSIZE_MIN_OK=20")
 	shell.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	shell.Cancel = func() error { return syscall.Kill(-shell.Process.Pid, syscall.SIGTERM) }
