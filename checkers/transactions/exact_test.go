@@ -105,7 +105,8 @@ func TestEveryModelIsDecidedAsByBruteForce(t *testing.T) {
 }
 
 func TestLongerHistoriesOfCorrectStoresAreProven(t *testing.T) {
-	for seed := range soak.Count(t, 24) {
+	const fewer = 100 // than in the other tests, because each history is about that many times longer
+	for seed := range max(24, soak.Count(t, 24*fewer)/fewer) {
 		rng := rand.New(rand.NewPCG(5, uint64(seed)))
 		p := plan{
 			discipline: discipline(seed % int(readUncommitted)), registers: seed%4 > 0, txns: 300, clients: 2 + rng.IntN(6),
