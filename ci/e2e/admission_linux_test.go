@@ -21,11 +21,13 @@ func TestWorkersWaitForAThrottledPullAndLeaveTheirIDsToTheNamespace(t *testing.T
 	testenv.Long(t)
 	t.Parallel()
 	u, cluster := onStandIn(t)
+	cluster.mu.Lock()
 	cluster.throttled = 3
 	cluster.assignsIDs = true
+	cluster.mu.Unlock()
 	u.run(0, oneWorker+" --image=mine:1")
-	if !strings.Contains(cluster.manifest, `"runAsNonRoot":true`) {
-		t.Errorf("the pods are not restricted: %s", cluster.manifest)
+	if !strings.Contains(cluster.created(), `"runAsNonRoot":true`) {
+		t.Errorf("the pods are not restricted: %s", cluster.created())
 	}
 }
 

@@ -29,6 +29,9 @@ type jobCluster struct {
 	t       *testing.T
 	kubectl string   // the path of the stand-in
 	env     []string // makes the checker use this cluster
+
+	// mu guards the other fields. Tests need it too, because the race detector sees no order through another process.
+	mu sync.Mutex
 	// onExec may change or refuse a command in a pod.
 	onExec func(p *jobPod, argv []string) ([]string, error)
 	// assignsIDs refuses pods that name a user or a group.
@@ -36,7 +39,6 @@ type jobCluster struct {
 	// throttled is the number of polls for which the pods wait for their image.
 	throttled int
 
-	mu       sync.Mutex
 	pods     []*jobPod
 	manifest string
 	remove   context.CancelFunc
@@ -252,6 +254,13 @@ func (c *jobCluster) runPod(ctx context.Context, job jobSpec, p *jobPod) (exit i
 	defer c.mu.Unlock()
 	p.exit = &exit
 	return exit
+}
+
+// created returns the manifest that the checker has sent.
+func (c *jobCluster) created() string {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.manifest
 }
 
 func (p *jobPod) mapped(argv []string) []string {

@@ -145,12 +145,14 @@ func TestALostWorkerIsRetriedOrReported(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			u, cluster := onStandIn(t)
+			cluster.mu.Lock()
 			cluster.onExec = func(p *jobPod, argv []string) ([]string, error) {
 				if p.index == 1 && slices.Contains(argv, "get") && (!c.once || p.name == "pod-1-0") {
 					return c.fetch(p)
 				}
 				return argv, nil
 			}
+			cluster.mu.Unlock()
 			result := u.sweep(c.status, shortSeeds+" --seeds=4 --workers=2")
 			if int(result.Judged[harness.StatusValid]) != 4-2*len(result.Lost) || (len(result.Lost) == 0) != (c.lost == "") ||
 				!strings.Contains(strings.Join(result.Lost, ""), c.lost) {
@@ -282,8 +284,9 @@ func TestWorkersExploreASystemFile(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()
 	u, cluster := onStandIn(t)
-	if exploresASystemFile(u); strings.Contains(cluster.manifest, workerToken) || strings.Contains(cluster.manifest, u.dir) {
-		t.Error(cluster.manifest)
+	exploresASystemFile(u)
+	if manifest := cluster.created(); strings.Contains(manifest, workerToken) || strings.Contains(manifest, u.dir) {
+		t.Error(manifest)
 	}
 }
 
