@@ -3,10 +3,10 @@ package e2e
 import (
 	"os"
 	"os/exec"
-	"path/filepath"
 	"testing"
 
 	"github.com/capsize-raft/capsize/internal/base/testenv"
+	"github.com/capsize-raft/capsize/systems/rqlite"
 )
 
 const python = "/usr/bin/python3" // the interpreter in the examples
@@ -46,16 +46,13 @@ func TestOVSDBIsValidUnderFaults(t *testing.T) {
 
 func TestRqliteIsValidUnderFaults(t *testing.T) {
 	testenv.Nightly(t)
-	cache, err := os.UserCacheDir()
-	if err != nil {
+	needInstalled(t, "gcc") // for SQLite
+	t.Parallel()
+	// The first build may take longer than callLimit, so it fills the cache before the checker starts.
+	if _, err := rqlite.New(t.Context(), rqlite.Options{}); err != nil {
 		t.Fatal(err)
 	}
-	built, err := filepath.Glob(filepath.Join(cache, "capsize", "releases", "rqlited-*"))
-	if err != nil || len(built) == 0 || os.Geteuid() != 0 {
-		t.Skip("needs root and a built rqlite (`checker run --system rqlite` builds it in a few minutes)")
-	}
-	t.Parallel()
-	staysValid(t, true, "--system=rqlite", "--node-binary="+built[0])
+	staysValid(t, true, "--system=rqlite")
 }
 
 // A node of etcd may answer serializable reads with stale data, as its documentation says.
