@@ -33,12 +33,10 @@ func reference(t *testing.T) *raftnode.System {
 	return system
 }
 
-func short(p *harness.Plan) { p.TimeLimit /= 2 }
-
 func TestAValidSystemPasses(t *testing.T) {
 	testenv.Slow(t)
 	t.Parallel()
-	capsizetest.Run(t, harness.Adapter(reference(t), raftnode.Client()), short)
+	capsizetest.Run(t, harness.Adapter(reference(t), raftnode.Client()))
 }
 
 // forgetful is a system whose reads return nothing.
@@ -75,6 +73,8 @@ func TestAHistoryInAFileIsChecked(t *testing.T) {
 }
 
 const brokenVariable = "CAPSIZETEST_BROKEN"
+
+func short(p *harness.Plan) { p.TimeLimit /= 2 }
 
 func TestBroken(t *testing.T) {
 	if os.Getenv(brokenVariable) == "" {
