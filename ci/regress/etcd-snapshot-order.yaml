@@ -17,7 +17,9 @@ plan:
   seed: 1
   nodes: 3
   schedule: schedules/snapshot-during-snapshot.yaml
-  rate: 100
+  # n3 must miss more than the 512 appends that a leader keeps in flight. Otherwise a connection that outlasts the
+  # partition delivers them all, and n3 needs no snapshot.
+  rate: 250
   time-limit: 25s
   recovery-limit: 30s
   ready-limit: 30s
