@@ -17,5 +17,5 @@ plan:
   concurrency: 20
   rate: 0
   time-limit: 47s
-  recovery-limit: 10s
+  recovery-limit: 30s # n3 of the control has to catch up with 36 s of writes
   ready-limit: 20s
