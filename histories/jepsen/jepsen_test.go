@@ -288,7 +288,26 @@ func TestInvalidHistoriesAreErrorsWithALine(t *testing.T) {
 	}
 }
 
+func TestANameThatIsNoKeywordIsWrittenAsAString(t *testing.T) {
+	for name, want := range map[string]string{
+		"start-partition": `:f :start-partition`,
+		"":                `:f ""`,
+		"kill all}":       `:f "kill all}"`,
+		":kill":           `:f ":kill"`,
+	} {
+		var text bytes.Buffer
+		err := Write(&text, []histories.Event{{Process: histories.Nemesis, Type: histories.Info, F: name}})
+		if err != nil || !strings.Contains(text.String(), want) {
+			t.Errorf("%q is written as %s, %v; want %s", name, &text, err, want)
+		}
+		if events, err := Read(&text); err != nil || len(events) != 1 || events[0].F != name {
+			t.Errorf("%q is read again as %+v, %v", name, events, err)
+		}
+	}
+}
+
 func FuzzRead(f *testing.F) {
+	f.Add([]byte(`{:type :invoke, :process :nemesis}`))
 	f.Add([]byte(`[{:type :invoke, :f :read, :value [:x nil], :process 0}]`))
 	f.Add([]byte(`{:type :invoke, :f :txn, :value [[:append 1 2] [:r 1 nil]], :process 0} {:type :ok, :f :txn, :value [[:append 1 2] [:r 1 [2]]], :process 0}`))
 	f.Add([]byte(`{:type :invoke, :f :enqueue, :value 1, :process 1} {:type :invoke, :f :drain, :process 0} {:type :invoke, :f :drain, :process 2} {:type :ok, :f :drain, :value [1 2], :process 0}`))

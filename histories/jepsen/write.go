@@ -7,6 +7,7 @@ import (
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/histories/jepsen/edn"
+	"github.com/capsize-raft/capsize/internal/base/lazy"
 )
 
 // Write writes a history, one operation per line. If it has keys, values are [key value], as in
@@ -65,14 +66,14 @@ func formOf(e *histories.Event, index int64, keyed, bank bool) edn.Value {
 	put("type", edn.Key(e.Type.String()))
 	if e.Process == histories.Nemesis {
 		put("process", edn.Key("nemesis"))
-		put("f", edn.Key(e.F))
+		put("f", formOfName(e.F))
 		if e.Fault != nil {
 			put("value", edn.Text(fmt.Sprintf("%s %s", e.Fault.Phase, e.Fault.Detail)))
 		}
 		return form
 	}
 	put("process", edn.Integer(int64(e.Process)))
-	put("f", edn.Key(e.F))
+	put("f", formOfName(e.F))
 	value := formOfValue(e.Value)
 	if logs, offsets, is := logsOf(e); is {
 		value, keyed = logs, false
@@ -107,6 +108,17 @@ func formOf(e *histories.Event, index int64, keyed, bank bool) edn.Value {
 	return form
 }
 
+var keywordName = lazy.Compile(`^[\pL\d.*+!_?$%&=<>-][\pL\d.*+!_?$%&=<>:#'/-]*$`)
+
+// formOfName returns the name of an operation as a keyword. A name that cannot be one, for example because it is empty
+// or has a space, becomes a string.
+func formOfName(name string) edn.Value {
+	if keywordName.MatchString(name) {
+		return edn.Key(name)
+	}
+	return edn.Text(name)
+}
+
 // accountsOf returns the value of an operation on a bank as in jepsen.tests.bank: see transfer and balances.
 func accountsOf(e *histories.Event, value edn.Value) edn.Value {
 	form := edn.Value{Kind: edn.Map}
@@ -138,7 +150,7 @@ func formOfValue(v histories.Value) edn.Value {
 	}
 	if micros, is := v.Micros(); is {
 		for _, m := range micros {
-			step := edn.Value{Kind: edn.Vector, Items: []edn.Value{edn.Key(m.F), edn.Text(m.Key), formOfValue(m.Value)}}
+			step := edn.Value{Kind: edn.Vector, Items: []edn.Value{formOfName(m.F), edn.Text(m.Key), formOfValue(m.Value)}}
 			if m.Revision != 0 {
 				step.Items = append(step.Items, edn.Integer(m.Revision))
 			}
