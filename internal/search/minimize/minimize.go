@@ -130,7 +130,9 @@ func withoutSteps(c Case) (cases []Case) {
 	return cases
 }
 
-// earlier returns the case without a part of the time before its first step, which [shorter] cannot remove.
+// earlier returns the case without a part of the time before its first step, which [shorter] cannot remove. It
+// leaves minTime. With less, only the first operation of each client precedes the step, so the case may keep several
+// clients just because one of them begins with a write.
 func earlier(c Case) (cases []Case) {
 	if len(c.Steps) == 0 {
 		return nil
@@ -138,7 +140,7 @@ func earlier(c Case) (cases []Case) {
 	first := slices.MinFunc(c.Steps, func(a, b schedule.Step) int { return cmp.Compare(a.At, b.At) })
 	for _, part := range []float64{0.75, 0.5} {
 		removed := time.Duration(part * float64(first.At)).Round(time.Millisecond)
-		if removed < minStep || c.TimeLimit-removed < minTime {
+		if removed < minStep || min(first.At, c.TimeLimit)-removed < minTime {
 			continue
 		}
 		smaller := c

@@ -113,6 +113,18 @@ func TestALateStepMovesToTheTimeThatItNeeds(t *testing.T) {
 	}
 }
 
+func TestAnEarlierStepDoesNotKeepClientsThatAreNotNeeded(t *testing.T) {
+	whole := Case{TimeLimit: time.Minute, Nodes: 1, Concurrency: 10, Keys: 1, Rate: 50}
+	whole.Steps = []schedule.Step{{At: 4 * time.Second, Duration: time.Second, Fault: "power-failure"}}
+	got, err := Minimize(t.Context(), whole, func(_ context.Context, c Case) (bool, error) {
+		// The third operation is the first write, and each client begins with one operation at once.
+		return len(c.Steps) == 1 && float64(c.Concurrency)+c.Rate*c.Steps[0].At.Seconds() >= 3, nil
+	})
+	if err != nil || got.Concurrency != 1 {
+		t.Errorf("%s: %+v, %v", got, got.Steps, err)
+	}
+}
+
 func TestARateIsPrintedWithOneDecimal(t *testing.T) {
 	if got := (Case{Rate: 98.0 / 3}).String(); !strings.Contains(got, "per second: 32.7,") {
 		t.Error(got)
