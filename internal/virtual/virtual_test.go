@@ -47,6 +47,7 @@ func probe(t *testing.T, nodes int, then string, steps ...schedule.Step) (harnes
 	t.Helper()
 	plan, outside := virtualPlan(t, "testdata/probe/probe.yaml"), filepath.Join(t.TempDir(), "owner")
 	plan.Nodes, plan.Rate, plan.TimeLimit, plan.MinOK, plan.Nemesis = nodes, 50, 4*time.Second, 1, []string{"none"}
+	plan.Seed = 1 // with some seeds, the clients overwrite lost values before they read them
 	plan.Settings = []string{"then=" + then, "outside=" + outside}
 	if len(steps) > 0 {
 		plan.Schedule = filepath.Join(t.TempDir(), "schedule.yaml")
