@@ -43,8 +43,24 @@ func (c *Controller) shareAliases(ctx context.Context, known map[netip.Addr]stri
 	if err != nil || maps.Equal(aliases, known) {
 		return known, err
 	}
+	// During a partition, a host drops what it sends from an address that it does not know as its alias. So it must
+	// learn of a new alias last, when the receivers already drop these packets.
+	err = c.everywhere(func(node string) error {
+		_, err := Call(ctx, c, node, agent.Addresses{Aliases: withoutNewAliasesOf(node, aliases, known)})
+		return err
+	})
+	if err != nil {
+		return known, err
+	}
 	return aliases, c.everywhere(func(node string) error {
 		_, err := Call(ctx, c, node, agent.Addresses{Aliases: aliases})
 		return err
 	})
+}
+
+// withoutNewAliasesOf returns a copy of the aliases that lacks those which a node has gained since the known ones.
+func withoutNewAliasesOf(node string, aliases, known map[netip.Addr]string) map[netip.Addr]string {
+	rest := maps.Clone(aliases)
+	maps.DeleteFunc(rest, func(alias netip.Addr, owner string) bool { return owner == node && known[alias] != node })
+	return rest
 }
