@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"sync"
 
 	"github.com/capsize-raft/capsize/internal/base/platform"
 )
@@ -17,6 +18,8 @@ const pipesVariable = "_CAPSIZE_PIPES"
 type Pipes struct {
 	in, out *os.File
 	decoder *json.Decoder
+
+	closeOut sync.Once
 }
 
 func pipesOf(in, out *os.File) *Pipes { return &Pipes{in: in, out: out, decoder: json.NewDecoder(in)} }
@@ -59,8 +62,10 @@ func (p *Pipes) Send(value any) error { return json.NewEncoder(p.out).Encode(val
 // Receive waits for the next value. It fails if the other process has ended or has called CloseSend.
 func (p *Pipes) Receive(value any) error { return p.decoder.Decode(value) }
 
-// CloseSend tells the other process that no more values follow.
-func (p *Pipes) CloseSend() { _ = p.out.Close() } // it may be closed already
+// CloseSend tells the other process that no more values follow. Several goroutines may call it at once.
+func (p *Pipes) CloseSend() {
+	p.closeOut.Do(func() { _ = p.out.Close() }) // Send has reported the errors of writing
+}
 
 func (p *Pipes) close() {
 	p.CloseSend()
