@@ -59,7 +59,7 @@ func TestThePrintedCommandsRepeatAFailureExactly(t *testing.T) {
 	failure := regexp.MustCompile(`(INVALID: linearizability: .*)\n.*\n *repeat: CAPSIZE_SEED='(\{.*})' go test.*\n` +
 		`(?: *output: .*\n)? *debug: (.*)\n *again: a new process gave the same history\n`)
 	test := func() *exec.Cmd { return exec.Command(hookedProgram(t), "-test.run=^TestUnsynced$") }
-	out := failUnsynced(t, test())
+	out := failUnsynced(t, test(), shrinkVariable+"=10m") // a slow machine needs more than the default
 	found := failure.FindStringSubmatch(out)
 	if found == nil || strings.Count(found[2], "fault: ") != 1 {
 		t.Fatalf("no small test: %s", out)
