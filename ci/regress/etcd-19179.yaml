@@ -2,7 +2,7 @@ about: >-
   etcd 3.5.16 and 3.5.17 keep a deletion at the compacted revision, but drop it when they resume the compaction after a
   crash. A watch that starts at that revision misses the delete event.
 link: https://github.com/etcd-io/etcd/issues/19179
-found: "in each of two runs, 69 and 72 s, on two busy cores"
+found: "in the first run, 107 s, on two busy cores"
 by: [watch]
 signs:
   - {files: verdict.json, has: 'without the one of item \d+, which was deleted'}
@@ -26,6 +26,6 @@ plan:
   rate: 600
   keys: 1
   ops-per-key: 1000000
-  time-limit: 64s
+  time-limit: 100s
   recovery-limit: 30s
   ready-limit: 30s
