@@ -48,7 +48,7 @@ func TestRqliteIsValidUnderFaults(t *testing.T) {
 	testenv.Nightly(t)
 	needInstalled(t, "gcc") // for SQLite
 	t.Parallel()
-	// The first build may take longer than callLimit, so it fills the cache before the checker starts.
+	// The first build may take longer than callLimit, so the test builds rqlite before it starts the checker.
 	if _, err := rqlite.New(t.Context(), rqlite.Options{}); err != nil {
 		t.Fatal(err)
 	}

@@ -2,7 +2,7 @@ about: >-
   A leader on hashicorp/raft since 1.5.0 may never send another entry to a follower that once could not save one. The
   follower still gets heartbeats. When it is needed for a majority, nothing is committed any more.
 link: https://github.com/hashicorp/raft/issues/612
-found: "in each of two runs, 85 and 94 s, on two busy cores"
+found: "in the first run, 140 s, on two busy cores"
 by: [quorum-serves, writes-after-healing, progress, liveness]
 signs:
   - {files: goroutines.txt, has: 'netPipeline\)\.AppendEntries'}

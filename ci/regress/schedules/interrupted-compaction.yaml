@@ -1,5 +1,5 @@
 # Crashes a single node just before the end of a compaction. Only some compactions end at a deletion, so the step repeats.
-# A compaction begins 2 s after the start, and its small batches can take seconds on a busy machine.
+# A compaction begins 2 s after each start of the node, and its small batches can take seconds on a busy machine.
 steps:
   - {at: 1s, duration: 6s, fault: failpoint, target: n1, params: {name: compactBeforeSetFinishedCompact}}
   - {at: 9s, duration: 6s, fault: failpoint, target: n1, params: {name: compactBeforeSetFinishedCompact}}

@@ -130,9 +130,10 @@ func withoutSteps(c Case) (cases []Case) {
 	return cases
 }
 
-// earlier returns the case without a part of the time before its first step, which [shorter] cannot remove. It
-// leaves minTime. With less, only the first operation of each client precedes the step, so the case may keep several
-// clients just because one of them begins with a write.
+// earlier returns the case without a part of the time before its first step, which [shorter] cannot remove.
+//
+// The step never moves before minTime. Otherwise each client would have time for only one operation before it, and the
+// case could keep several clients just because one of them begins with a write.
 func earlier(c Case) (cases []Case) {
 	if len(c.Steps) == 0 {
 		return nil
