@@ -2,8 +2,10 @@ package simulation
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/search/minimize"
@@ -63,10 +65,9 @@ func (s *searching) explain(m message) string {
 	if s.shrinkBudget == 0 {
 		return s.describeFailure(first)
 	}
-	smallest, found := s.shrink(ctx, first)
-	if !found {
-		return s.describeFailure(first) +
-			"\n(not made smaller: no smaller test failed; " + shrinkVariable + "=10m tries more of them)"
+	smallest, err := s.shrink(ctx, first)
+	if err != nil {
+		return fmt.Sprintf("%s\n(not made smaller: %v)", s.describeFailure(first), err)
 	}
 	return s.describeFailure(smallest) +
 		fmt.Sprintf("\nsmaller than %s=%d: faults: %d instead of %d, operations: %d instead of %d",
@@ -81,30 +82,32 @@ func (s *searching) describeFailure(f failed) string {
 	return text + "\nagain: " + f.again.Text
 }
 
-// shrink returns the smallest test that it finds to fail like the first one, with its report.
-func (s *searching) shrink(ctx context.Context, first failed) (smallest failed, found bool) {
+// shrink returns the smallest test that it finds to fail like the first one, with its report. The error says why there
+// is none.
+func (s *searching) shrink(ctx context.Context, first failed) (failed, error) {
 	s.t.Helper()
 	limited, cancel := s.until(s.shrinkBudget)
 	defer cancel()
 	k := &shrinking{searching: s, first: first, smallest: failed{message: message{Seed: first.Seed}}}
 	whole := caseOf(first)
-	if again, _ := k.fails(limited, whole); !again { // the error is that of the context
-		return first, false
+	again, err := k.fails(limited, whole)
+	if err != nil {
+		return failed{}, errShrinkTimeEnded
 	}
-	before := k.smallest.plan
-	_, _ = minimize.Minimize(limited, whole, k.fails) // likewise
-	if k.smallest.plan == before {
-		return first, false
+	if !again {
+		return failed{}, errors.New("the test did not fail in the same way with its faults as a written schedule")
 	}
-	want := wanted{Checker: first.Checker, Kind: first.Kind, Report: true}
-	report := s.attempt(ctx, k.smallest.plan, k.smallest.Seed, tries, tries, want)
-	if report.Failure == "" || report.Checker != first.Checker {
-		return first, false
+	_, _ = minimize.Minimize(limited, whole, k.fails) // the error is that of the context
+	switch {
+	case len(k.smaller) > 0:
+		return k.reportSmallest(ctx)
+	case limited.Err() != nil:
+		return failed{}, errShrinkTimeEnded
 	}
-	smallest = failed{plan: k.smallest.plan, message: report}
-	smallest.again = s.compareAgain(ctx, smallest)
-	return smallest, true
+	return failed{}, errors.New("no smaller test failed")
 }
+
+var errShrinkTimeEnded = errors.New("no smaller test failed in time; " + shrinkVariable + "=10m tries more of them")
 
 // caseOf returns the whole test of a failure.
 func caseOf(f failed) minimize.Case {
@@ -126,7 +129,8 @@ func caseOf(f failed) minimize.Case {
 type shrinking struct {
 	*searching
 	first    failed
-	smallest failed // it has no plan until the whole test has failed again
+	smallest failed   // it has no plan until the whole test has failed again
+	smaller  []failed // the tests that have failed after the whole one, from the largest to the smallest
 }
 
 // fails tries a case with the seed of the smallest test, and then with the next ones, because a change of the test
@@ -155,6 +159,26 @@ func (k *shrinking) fails(ctx context.Context, c minimize.Case) (bool, error) {
 	if ctx.Err() != nil || m.Failure == "" || m.Checker != k.first.Checker {
 		return false, ctx.Err()
 	}
+	if k.smallest.plan != nil {
+		k.smaller = append(k.smaller, failed{plan: plan, message: message{Seed: m.Seed}})
+	}
 	k.smallest = failed{plan: plan, message: m}
 	return true, nil
+}
+
+// reportSmallest returns the smallest test that fails again, with its report. If the runs of a seed differ, a test can
+// have failed by a rare chance, and the one before it is of more use.
+func (k *shrinking) reportSmallest(ctx context.Context) (failed, error) {
+	want := wanted{Checker: k.first.Checker, Kind: k.first.Kind, Report: true}
+	for _, test := range slices.Backward(k.smaller) {
+		test.message = k.attempt(ctx, test.plan, test.Seed, tries, tries, want)
+		if test.Failure != "" && test.Checker == k.first.Checker {
+			test.again = k.compareAgain(ctx, test)
+			return test, nil
+		}
+		if ctx.Err() != nil {
+			return failed{}, errors.New("a smaller test failed, but -timeout left no time for its report")
+		}
+	}
+	return failed{}, errors.New("the smaller tests that failed did not fail again")
 }
