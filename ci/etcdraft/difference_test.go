@@ -398,6 +398,7 @@ func (c *pairs) store(p *pair, ours Ready, theirs etcd.Ready) {
 func (c *pairs) applyChange(p *pair, e Entry, shadow *raftpb.Entry) {
 	change, err := DecodeConfChangeEntry(e)
 	must(c.t, err)
+	c.logf("%d applies %+v to %+v", p.id, change, p.conf)
 	if p.conf, err = p.ours.ApplyConfChange(change); err != nil {
 		c.differ(p, "cannot make the change of entry %d: %v", e.Index, err)
 		return
@@ -558,18 +559,24 @@ func differenceSteps() int {
 	return 4_000_000
 }
 
+// compareSchedule runs the schedule of a seed. At a difference it prints the last events and ends the test.
+func compareSchedule(t *testing.T, seed uint64) experience {
+	t.Helper()
+	c := newPairs(t, seed)
+	if wrong := c.run(stepsPerSeed); wrong != "" {
+		for _, line := range c.history {
+			t.Log(line)
+		}
+		t.Fatalf("seed %d, step %d: %s", seed, c.steps, wrong)
+	}
+	return c.seen
+}
+
 func TestNodesDoAsEtcdRaftDoesStepByStep(t *testing.T) {
 	testenv.Slow(t)
 	var all experience
 	for seed := uint64(0); seed < uint64(differenceSteps()/stepsPerSeed); seed++ {
-		c := newPairs(t, seed)
-		if wrong := c.run(stepsPerSeed); wrong != "" {
-			for _, line := range c.history {
-				t.Log(line)
-			}
-			t.Fatalf("seed %d, step %d: %s", seed, c.steps, wrong)
-		}
-		all.add(c.seen)
+		all.add(compareSchedule(t, seed))
 	}
 	t.Logf("%d steps: %+v", differenceSteps(), all)
 	least := differenceSteps() / 10_000
@@ -590,12 +597,7 @@ func (e *experience) add(more experience) {
 // FuzzNodesDoAsEtcdRaftDoes searches for a schedule with a difference.
 func FuzzNodesDoAsEtcdRaftDoes(f *testing.F) {
 	f.Add(uint64(1 << 40))
-	f.Fuzz(func(t *testing.T, seed uint64) {
-		c := newPairs(t, seed)
-		if wrong := c.run(stepsPerSeed); wrong != "" {
-			t.Fatalf("seed %d, step %d: %s", seed, c.steps, wrong)
-		}
-	})
+	f.Fuzz(func(t *testing.T, seed uint64) { compareSchedule(t, seed) })
 }
 
 func TestTheComparisonNoticesASmallDifference(t *testing.T) {

@@ -56,6 +56,13 @@ func (r *raft) applyConfChange(change ConfChangeV2) error {
 	if err != nil {
 		return err
 	}
+	// A node that one change removes and adds again is a new member, whose log is unknown. Only an
+	// outgoing voter stays a member in between.
+	for _, single := range change.Changes {
+		if single.Type == ConfChangeRemoveNode && !next.Voters[1].Contains(single.NodeID) {
+			r.progress = slices.DeleteFunc(r.progress, func(p *progress) bool { return p.id == single.NodeID })
+		}
+	}
 	r.switchToConfig(next)
 	return nil
 }
