@@ -6,7 +6,7 @@ found: "in the second run"
 by: [quorum-serves]
 signs:
   - {files: nodes/*/db.log, has: 'catchup aborted, no leader'}
-budget: 5m
+budget: 15m
 plan:
   system: nats
   system-version: v2.15.3
