@@ -72,6 +72,7 @@ type snapshots struct {
 	saving  *Snapshot // returned and not durable yet
 	// received are snapshots that the core may accept in its next Ready, usually one.
 	received []*receivedSnapshot
+	catchUps map[uint64]catchUp // by member
 }
 
 // contentAt returns the content of a snapshot that the core has accepted.
@@ -138,22 +139,6 @@ func (r *Replica) SnapshotSaved() {
 		Reply{Outcome: Done, Snapshot: meta.Index})
 }
 
-// compact drops the entries up to index.
-func (r *Replica) compact(index uint64) {
-	first, err := r.config.Storage.FirstIndex()
-	if err == nil && index >= first {
-		err = r.config.Storage.Compact(index)
-	}
-	if err != nil {
-		r.fail(err)
-		return
-	}
-	if index >= first {
-		r.out.Compact = index
-		r.tracer.compacted(index)
-	}
-}
-
 // ReceiveSnapshot handles a MsgSnap whose content has been received and saved durably. store is the
 // state machine restored from the content.
 func (r *Replica) ReceiveSnapshot(m raft.Message, store *kv.Store) {
@@ -177,6 +162,7 @@ func (r *Replica) ReceiveSnapshot(m raft.Message, store *kv.Store) {
 func (r *Replica) sendSnapshot(m raft.Message) {
 	if members, err := membership.Restore(m.Snapshot.Metadata.ConfState); err == nil && members.Contains(m.To) {
 		r.out.SendSnapshots = append(r.out.SendSnapshots, m)
+		r.awaitCatchUp(m.To, m.Snapshot.Metadata.Index)
 		return
 	}
 	r.takeSnapshot(true)
@@ -191,6 +177,9 @@ func (r *Replica) SnapshotSent(to uint64, delivered bool) {
 	status := raft.SnapshotFailure
 	if delivered {
 		status = raft.SnapshotFinish
+		r.awaitCatchUp(to, r.snapshots.catchUps[to].index)
+	} else {
+		delete(r.snapshots.catchUps, to)
 	}
 	r.node.ReportSnapshot(to, status)
 	r.checkCore()
