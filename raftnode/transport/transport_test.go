@@ -90,6 +90,8 @@ func TestMessagesArriveWholeAndInOrder(t *testing.T) {
 	if !slices.Equal(b.got(), want) {
 		t.Error("messages were changed or reordered")
 	}
+	// The sender counts a message when its write has returned, which can be after the message has arrived.
+	eventually(t, "all counted", func() bool { return a.Stats().Sent >= 2000 })
 	if s := a.Stats(); s.Sent != 2000 || s.Dropped+s.Lost != 0 {
 		t.Errorf("counted %+v", s)
 	}
