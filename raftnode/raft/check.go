@@ -2,6 +2,9 @@ package raft
 
 import "fmt"
 
+// maxTerm is the largest term that a node enters, so that adding one to a term cannot overflow.
+const maxTerm = ^uint64(0) - 1
+
 // checkMessage rejects what must not come from the network. Whatever an accepted message contains,
 // it cannot make a node corrupt its own data. Requests may come from nodes that this node does not
 // know: it may lack the entry by which they joined, or may not be a member itself yet.
@@ -16,6 +19,9 @@ func (r *raft) checkMessage(m Message) error {
 	case m.To != r.config.ID:
 		return fmt.Errorf("%w: %v from node %d to node %d, this is node %d", ErrMisdirected, m.Type,
 			m.From, m.To, r.config.ID)
+	case fromThread && lastApplied(m) > r.log.committed:
+		return fmt.Errorf("%w: %v reports entry %d as applied, but only %d is committed", ErrMalformed, m.Type,
+			lastApplied(m), r.log.committed)
 	case fromThread:
 		return nil
 	case m.From == None:
@@ -32,6 +38,17 @@ func (r *raft) checkMessage(m Message) error {
 	return nil
 }
 
+// lastApplied returns the last index that a storage thread's response reports as applied, or 0.
+func lastApplied(m Message) uint64 {
+	switch {
+	case m.Type == MsgStorageApplyResp && len(m.Entries) > 0:
+		return m.Entries[len(m.Entries)-1].Index
+	case m.Type == MsgStorageAppendResp && m.Snapshot != nil:
+		return m.Snapshot.Metadata.Index
+	}
+	return 0
+}
+
 // flaw returns what is invalid about a message regardless of the node's state, or "".
 func flaw(m Message) string {
 	requested := m.Type == MsgProp || m.Type == MsgReadIndex // forwarded, without a term
@@ -41,8 +58,10 @@ func flaw(m Message) string {
 		return fmt.Sprintf("it has term %d, want none", m.Term)
 	case !requested && !either && m.Term == 0:
 		return "it has no term"
-	case m.Term == ^uint64(0):
+	case m.Term > maxTerm:
 		return "its term is the largest possible"
+	case m.Reject && m.From == m.To:
+		return "a node does not reject its own request"
 	}
 	switch m.Type {
 	case MsgApp:
@@ -62,7 +81,8 @@ func flaw(m Message) string {
 }
 
 // appendFlaw checks that the entries follow the entry that the message names: without a gap, and
-// with terms that never fall nor exceed the leader's.
+// with terms that never fall nor exceed the leader's. A leader appends only membership changes that
+// it can decode.
 func appendFlaw(m Message) string {
 	if m.Index > ^uint64(0)-uint64(len(m.Entries))-1 {
 		return fmt.Sprintf("no %d entries could follow index %d", len(m.Entries), m.Index)
@@ -78,6 +98,11 @@ func appendFlaw(m Message) string {
 		if e.Term == 0 || e.Term < term || e.Term > m.Term {
 			return fmt.Sprintf("entry %d of term %d follows term %d in a log of term %d", e.Index, e.Term, term, m.Term)
 		}
+		if e.isConfChange() {
+			if _, err := DecodeConfChangeEntry(e); err != nil {
+				return fmt.Sprintf("entry %d: %v", e.Index, err)
+			}
+		}
 		term = e.Term
 	}
 	return ""
@@ -87,8 +112,8 @@ func snapshotFlaw(m Message) string {
 	switch {
 	case m.Snapshot == nil || m.Snapshot.Metadata.Index == 0:
 		return "it has no snapshot"
-	case m.Snapshot.Metadata.Index == ^uint64(0):
-		return "no entry could follow its snapshot"
+	case m.Snapshot.Metadata.Index >= 1<<63:
+		return "the indexes after its snapshot could overflow"
 	case m.Snapshot.Metadata.Term == 0 || m.Snapshot.Metadata.Term > m.Term:
 		return fmt.Sprintf("its snapshot ends in term %d, after its own term %d", m.Snapshot.Metadata.Term, m.Term)
 	}

@@ -26,6 +26,8 @@ func (r *raft) promotable() bool {
 // hup starts an election, unless this node is the leader or must not campaign.
 func (r *raft) hup(transfer bool) {
 	switch {
+	case r.term >= maxTerm:
+		r.logger.Warningf("node %d does not campaign: no term can follow term %d", r.config.ID, r.term)
 	case r.role == Leader:
 	case !r.promotable():
 		r.logger.Warningf("node %d does not campaign: it cannot become leader", r.config.ID)

@@ -228,6 +228,9 @@ func (r *Replica) Receive(m raft.Message) {
 	if r.failure != nil || m.To != r.config.ID || m.From == r.config.ID || m.Type == raft.MsgSnap {
 		return
 	}
+	if m.From == raft.LocalAppendThread || m.From == raft.LocalApplyThread {
+		return // the core would believe that its own storage has answered
+	}
 	r.tracer.received(m)
 	// The core returns an error if it ignores a message: from an unknown node, or a proposal
 	// without a leader. For the sender that is a lost message.

@@ -344,6 +344,17 @@ func TestARequestForAVoteWaitsForTheOwnVoteToBeDurable(t *testing.T) {
 	}
 }
 
+func TestAMessageInTheNameOfAStorageThreadIsIgnored(t *testing.T) {
+	for _, thread := range []uint64{raft.LocalAppendThread, raft.LocalApplyThread} {
+		b := newBench(t, 1)
+		b.Receive(raft.Message{Type: raft.MsgHup, From: thread, To: 1})
+		b.processOutput(true)
+		if sent := b.sent(raft.MsgPreVote); len(sent) > 0 {
+			t.Errorf("the replica campaigns: %v", sent)
+		}
+	}
+}
+
 func TestAnAcknowledgementWaitsForItsWrite(t *testing.T) {
 	b := newBench(t, 1)
 	b.Receive(raft.Message{Type: raft.MsgApp, From: 2, To: 1, Term: 5, Entries: []raft.Entry{{Term: 5, Index: 1}}})
