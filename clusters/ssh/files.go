@@ -97,6 +97,9 @@ func (r countingReader) Read(b []byte) (int, error) {
 // transfer runs a transfer as long as the SFTP server answers. The answers measure the progress,
 // because the local file is read megabytes ahead of a slow line.
 func (h *host) transfer(ctx context.Context, do func(context.Context) error) error {
+	if ctx.Err() != nil {
+		return context.Cause(ctx) // otherwise the transfer would begin after its caller has gone on
+	}
 	var watch sync.WaitGroup
 	defer watch.Wait()
 	ctx, cancel := context.WithCancelCause(ctx)
