@@ -1,5 +1,5 @@
 // Command strict is a store that needs everything that a system file can give to an ordinary server. Its first member
-// has the data, and the others pass all requests on to it. It crashes if it gets a request too early.
+// has the data, and the others pass all requests on to it. It crashes if a client asks it too early.
 package main
 
 import (
@@ -54,6 +54,8 @@ func main() {
 	time.AfterFunc(warmUp, func() { warm.Store(true) })
 	http.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
 		switch {
+		case r.Header.Get("X-Forwarded-For") != "" && !warm.Load(): // from a member that was ready sooner
+			w.WriteHeader(http.StatusServiceUnavailable)
 		case r.URL.Path != "/ready" && !warm.Load():
 			log.Fatal("fatal: a request before the node was ready")
 		case r.URL.Path != "/ready":
