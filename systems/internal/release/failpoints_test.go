@@ -69,15 +69,17 @@ func TestAProgramIsBuiltWithItsFailpoints(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { _ = running.Process.Kill(); _ = running.Wait() }() // it runs for ever
+	// The server of gofail answers before the packages of the program have registered their failpoints.
 	list := ""
-	for end := time.Now().Add(time.Minute); list == "" && time.Now().Before(end); time.Sleep(10 * time.Millisecond) {
+	isListed := func() bool { return strings.Contains(list, "ExampleLabels=") }
+	for end := time.Now().Add(time.Minute); !isListed() && time.Now().Before(end); time.Sleep(10 * time.Millisecond) {
 		if response, err := http.Get(fmt.Sprintf("http://%s/", address)); err == nil {
 			text, _ := io.ReadAll(response.Body)
 			_ = response.Body.Close()
 			list = string(text)
 		}
 	}
-	if !strings.Contains(list, "ExampleLabels=") {
+	if !isListed() {
 		t.Errorf("failpoints %q", list)
 	}
 }
