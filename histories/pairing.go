@@ -1,0 +1,50 @@
+package histories
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+)
+
+// Pairing finds the invocation of each completion in a stream of events. Unlike [Operations], it keeps only the pending
+// invocations. Its zero value is ready for use.
+type Pairing struct {
+	pending map[int]*Event // by process
+	unused  []*Event       // so that a long history allocates nothing for each operation
+}
+
+// Add takes the next event, and returns the invocation that it completes, or else nil. The result is a copy that is
+// valid until the next call.
+func (p *Pairing) Add(e *Event) (invoke *Event) {
+	if e.Process < 0 {
+		return nil
+	}
+	if e.Type == Invoke {
+		p.begin(e)
+		return nil
+	}
+	invoke = p.pending[e.Process]
+	if invoke != nil {
+		delete(p.pending, e.Process)
+		p.unused = append(p.unused, invoke)
+	}
+	return invoke
+}
+
+func (p *Pairing) begin(e *Event) {
+	if p.pending == nil {
+		p.pending = make(map[int]*Event)
+	}
+	if len(p.unused) == 0 {
+		p.unused = append(p.unused, new(Event))
+	}
+	last := len(p.unused) - 1
+	*p.unused[last] = *e
+	p.pending[e.Process] = p.unused[last]
+	p.unused = p.unused[:last]
+}
+
+// Pending returns the invocations without a completion, in order. They are valid until the next call of Add.
+func (p *Pairing) Pending() []*Event {
+	return slices.SortedFunc(maps.Values(p.pending), func(a, b *Event) int { return cmp.Compare(a.Index, b.Index) })
+}
