@@ -12,7 +12,10 @@ import (
 	"os"
 	"path"
 	"slices"
+	"strconv"
 	"strings"
+
+	"github.com/capsize-raft/capsize/internal/base/lazy"
 )
 
 // Assertions checks the assertions that a system reports with an SDK of Antithesis. An assertion of the types Always,
@@ -65,9 +68,11 @@ func (*Assertions) Check(ctx context.Context, run *Run) Result {
 	case len(all) == 0:
 		result = skipped(NeedAssertions, "the system reported no assertion", nil)
 	case len(violated) > 0:
-		result.Verdict, result.Summary = Invalid, violated[0].violation()
-		result.Summary += andMore(len(violated)-1, "assertion")
-		result.Title = "Violated assertion on " + violated[0].Failures[0].Node
+		findings := assertionFindings(run, violated)
+		result.Verdict = Invalid
+		result.Summary = findings[0].Text + andMore(len(violated)-1, "assertion")
+		result.Title = findings[0].Title
+		result = result.WithFindings(findings...)
 	case len(missed) > 0:
 		result.Summary += fmt.Sprintf("; %d not reached", len(missed))
 	}
@@ -77,8 +82,30 @@ func (*Assertions) Check(ctx context.Context, run *Run) Result {
 	return result
 }
 
-func (a *Assertion) violation() string {
-	text := fmt.Sprintf("%s violated the assertion %q (%s", a.Failures[0].Node, a.Message, a.Type)
+// errorDetail matches the details of an assertion with which a program reports an error that it got.
+var errorDetail = lazy.Compile(`"(err|error)"\s*:`)
+
+// assertionFindings returns a finding for each assertion and node. One that reports an error has the excuses of a
+// crash, because a fault may have injected the error.
+func assertionFindings(run *Run, violated []*Assertion) (findings []Finding) {
+	for _, a := range violated {
+		for _, failure := range a.Failures {
+			f := Finding{
+				Class: ClassSafety, Nodes: []string{failure.Node}, To: run.end(), Text: a.violation(failure.Node),
+				Title: "Violated assertion on " + failure.Node, Signature: strconv.Quote(a.Message),
+			}
+			if errorDetail.MatchString(failure.Details) {
+				f.Class = ClassCrash
+				f.stop = &stop{output: []string{a.Message + " " + failure.Details}, untimed: true}
+			}
+			findings = append(findings, f)
+		}
+	}
+	return findings
+}
+
+func (a *Assertion) violation(node string) string {
+	text := fmt.Sprintf("%s violated the assertion %q (%s", node, a.Message, a.Type)
 	if a.Place != "" {
 		text += ", " + a.Place
 	}

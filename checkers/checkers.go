@@ -52,8 +52,8 @@ type Run struct {
 	JoinErrors *regexp.Regexp
 	Damaged    map[string]Damage // the files that have changed since the end of the run, by path
 	HistoryCut bool              // the end of the history may be missing, and with it faults that explain a violation
-	// Known reports whether an exit or a log line is a finding that the user knows, and so no violation. It gets the
-	// kind "crash" with [ExitText], or what [LogLine.Finding] returns. Nil: none is.
+	// Known reports whether the user knows a finding, which is then no violation. It gets the Kind of a [Finding] that
+	// has one, and [Finding.KnownText]. Nil: none is known.
 	Known  func(kind, text string) bool
 	Groups int // the number of Raft groups that the system has declared; 0: one, or unknown
 }
@@ -130,13 +130,15 @@ type Result struct {
 	// Beyond names the faults that excuse the violation, because they are beyond what a correct system must survive.
 	// If it is not empty, the run is unknown instead of invalid.
 	Beyond string `json:"beyond,omitempty"`
-	// Defect describes a bug of the checker that the checker itself detected: an independent method accepts operations
+	// Defect describes a bug of the checker itself: it has panicked, or an independent method accepts operations
 	// that it rejected. The verdict is unknown then, and the run counts as a failure of the harness.
 	Defect string `json:"defect,omitempty"`
 	// Timed is set if the checker demands that something happens in time, so that an overloaded machine can cause its
-	// violation. A checker says so with a method Timed() bool.
-	Timed    bool     `json:"timed,omitempty"`
-	Evidence Evidence `json:"-"` // nil: none
+	// violation. A checker says so with a method Timed() bool. It is not set if a wrong answer or a crash counts.
+	Timed bool `json:"timed,omitempty"`
+	// Found is a pointer so that results can be compared. Use [Result.Findings] and [Result.WithFindings].
+	Found    *[]Finding `json:"typedFindings,omitempty"`
+	Evidence Evidence   `json:"-"` // nil: none
 }
 
 // EffectiveVerdict returns the verdict that the result contributes to the run. That is its own verdict, except that a

@@ -1,6 +1,7 @@
 package checkers
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -39,11 +40,11 @@ func (c *Coverage) Check(_ context.Context, run *Run) Result {
 	for _, span := range spans {
 		evidence.add(span)
 	}
-	for _, breach := range byFaults(run.Breaches) {
-		if run.Checksums && breach.Detectable {
-			breach.Why = "the system has checksums, so a node may refuse to work, but must not be wrong"
+	for _, damage := range byFaults(run.Breaches) {
+		if run.Checksums && damage.Detectable {
+			damage.Why = "the system has checksums, so a node may refuse to work, but must not be wrong"
 		}
-		evidence.Beyond = append(evidence.Beyond, breach.String()+": "+breach.Why)
+		evidence.Beyond = append(evidence.Beyond, damage.String()+": "+damage.Why)
 	}
 	for _, demand := range c.Demands {
 		if missed := demand.missed(spans); missed != "" {
@@ -101,33 +102,37 @@ func (s faultSpan) onLeader() bool {
 
 // faultSpans measures the faults with evidence that they took effect, in that order.
 func faultSpans(events []histories.Event) []faultSpan {
-	var spans []faultSpan
-	open := make(map[int]int) // step to its span
-	began := make(map[int]time.Duration)
-	flying := 0
+	// These count the operations before each position.
+	invoked, completed := make([]int32, len(events)+1), make([]int32, len(events)+1)
 	for i := range events {
-		e := &events[i]
-		switch {
-		case e.Process >= 0 && e.Type == histories.Invoke:
-			flying++
-			for _, at := range open {
-				spans[at].during++
-			}
-		case e.Process >= 0:
-			flying--
-		case e.Fault == nil:
-		case e.Fault.Phase == histories.Landed && len(e.Fault.Proof) > 0:
-			open[e.Fault.ID], began[e.Fault.ID] = len(spans), e.Time
-			spans = append(spans, faultSpan{fault: e.Fault, inFlight: flying, during: flying})
-		case e.Fault.Phase == histories.Heal, e.Fault.Phase == histories.Missed:
-			if at, landed := open[e.Fault.ID]; landed {
-				spans[at].inForce = e.Time - began[e.Fault.ID]
-				delete(open, e.Fault.ID)
-			}
+		invoked[i+1], completed[i+1] = invoked[i], completed[i]
+		switch e := &events[i]; {
+		case e.Process < 0:
+		case e.Type == histories.Invoke:
+			invoked[i+1]++
+		default:
+			completed[i+1]++
 		}
 	}
-	for id, at := range open {
-		spans[at].inForce = events[len(events)-1].Time - began[id]
+	steps := histories.FaultIntervals(events)
+	slices.SortStableFunc(steps, func(a, b histories.FaultInterval) int {
+		return cmp.Compare(a.First(histories.Landed).Position, b.First(histories.Landed).Position)
+	})
+	var spans []faultSpan
+	for _, step := range steps {
+		began, ended := step.First(histories.Landed), step.First(histories.Heal, histories.Missed)
+		if !began.Happened() || len(began.Fault.Proof) == 0 {
+			continue
+		}
+		if !ended.Happened() {
+			ended = histories.FaultEvent{Position: len(events), Time: events[len(events)-1].Time}
+		}
+		spans = append(spans, faultSpan{
+			fault:    began.Fault,
+			inForce:  ended.Time - began.Time,
+			inFlight: int(invoked[began.Position] - completed[began.Position]),
+			during:   int(invoked[ended.Position] - completed[began.Position]),
+		})
 	}
 	return spans
 }

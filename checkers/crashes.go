@@ -104,13 +104,21 @@ var uncaught = lazy.Compile(`^Exception in thread "|^([A-Za-z]\w*\.)*[A-Z]\w+(Er
 var configErrorPattern = lazy.Compile(`(?i)no such file|not found|not exist|cannot (find|open|access|allocate)|could not (find|open)|unable to (find|open|access)|permission denied|not permitted|access denied` +
 	`|in use|cannot assign|\b(ENOENT|EACCES|EADDRINUSE|EADDRNOTAVAIL)\b|unknown host|lookup |name resolution|not known|connection refused|no space|out ?of ?memory|too many open` +
 	`|usage|\b(flag|option|argument|parameter|setting|property|env|environment|argv?)s?\b|config(uration)?\b|invalid (syntax|value|literal|digit|address|port|number)|pars(e|ing)|unexpected token|expecting value|NumberFormat|sto[idlu]` +
-	`|index ?(is )?out ?of ?(range|bounds)|IndexError|KeyError|ClassNotFound|NoClassDef|UnsupportedClassVersion|ModuleNotFound|ImportError|SyntaxError|\bundef\b|badarg|enoent|eaccess|eaddr`)
+	`|index ?(is )?out ?of ?(range|bounds)|IndexError|KeyError|ClassNotFound|NoClassDef|UnsupportedClassVersion|ModuleNotFound|ImportError|SyntaxError|\bundef\b|badarg|enoent|eaccess|eaddr` +
+	`|(^|[\s"'(=:])--?[a-z][\w-]+|\b(unknown|unrecogni[sz]ed|unexpected) (key|switch|command)|\bis required\b|no entry found for key`)
 
 // arguments matches an assertion about the command line.
 var arguments = lazy.Compile(`\barg[cv]\b`)
 
 // troubles matches errors that programs print before they exit.
-var troubles = lazy.Compile(`(?i)error|fatal|fail|panic|abort|cannot|could not|unable|unknown|unrecognized|invalid|missing|required|denied|refused|in use|no such|not (found|defined|exist)|exception`)
+var troubles = lazy.Compile(`(?i)error|fatal|fail|panic|abort|cannot|could not|unable|unknown|unrecognized|invalid|missing|required|denied|refused|in use|no such|not (found|defined|exist)|exception` +
+	`|\berr(no)?\b|out of (range|bounds|memory)|corrupt|(?-i:\bE(CONN[A-Z]+|NO[A-Z]{3,}|IO|PIPE|INVAL|ACCES|PERM|BADF)\b)`)
+
+// survived matches a line after which a program goes on, although it may have the words of an error.
+var survived = lazy.Compile(`(?i)\b(retrying|will retry)\b|\blevel["']?[=:] ?["']?(trace|debug|info)` +
+	`|(?-i:^[^a-z]*\b(TRACE|DEBUG|INFO)\b)`)
+
+func isTrouble(line string) bool { return troubles.MatchString(line) && !survived.MatchString(line) }
 
 // disconnected matches errors of lost connections: those of [lost], and Rust's kinds of errors.
 var disconnected = lazy.Compile(lost.String() +
@@ -120,19 +128,28 @@ var disconnected = lazy.Compile(lost.String() +
 // crash reports whether the reason is a crash or an uncaught exception.
 func CauseOf(lines []string) (cause string, crash bool) {
 	lines = lists.Map(lines, uncoloured)
-	if i := slices.IndexFunc(lines, func(line string) bool { return crashIn(line) != nil }); i >= 0 {
-		return headed(lines[i:]), true
-	}
-	last := func(matches func(string) bool) (string, bool) {
-		for i := len(lines) - 1; i >= 0; i-- {
-			if matches(lines[i]) {
-				return headed(lines[i:]), true
-			}
-		}
+	at, crash := causeIndex(lines)
+	if at < 0 {
 		return "", false
 	}
-	if line, found := last(uncaught.MatchString); found {
-		return line, true
+	return headed(lines[at:]), crash
+}
+
+// causeIndex is CauseOf for lines without colours. It returns the index of the line, or -1.
+func causeIndex(lines []string) (at int, crash bool) {
+	if i := slices.IndexFunc(lines, func(line string) bool { return crashIn(line) != nil }); i >= 0 {
+		return i, true
+	}
+	last := func(matches func(string) bool) int {
+		for i, line := range slices.Backward(lines) {
+			if matches(line) {
+				return i
+			}
+		}
+		return -1
+	}
+	if i := last(uncaught.MatchString); i >= 0 {
+		return i, true
 	}
 	// The lines after it explain the flags.
 	if usage := slices.IndexFunc(lines, func(line string) bool {
@@ -140,11 +157,10 @@ func CauseOf(lines []string) (cause string, crash bool) {
 	}); usage > 0 {
 		lines = lines[:usage]
 	}
-	if line, found := last(troubles.MatchString); found {
-		return line, false
+	if i := last(isTrouble); i >= 0 {
+		return i, false
 	}
-	line, _ := last(func(line string) bool { return strings.TrimSpace(line) != "" })
-	return line, false
+	return last(func(line string) bool { return strings.TrimSpace(line) != "" }), false
 }
 
 // CauseIn is CauseOf for a log, of which it reads the first megabyte.

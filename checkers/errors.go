@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/faultspec"
 	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 )
@@ -47,14 +48,11 @@ const maxErrorKinds = 50
 var lost = lazy.Compile(`(?i)context (deadline exceeded|canceled)|time(d )?-?out|deadline exceeded|connection (refused|reset|aborted|closed|is shut)|broken pipe|\bEOF\b` +
 	`|no route to host|(network|host) is (unreachable|down)|use of closed network connection|server closed idle connection|transport is closing`)
 
-// injected matches the errors of an operating system for failing disks and exhausted resources, as faults cause them.
-var injected = lazy.Compile(`(?i)input/output error|no space left on device|read-only file system|too many open files|(cannot|could not) allocate memory|out of memory|resource temporarily unavailable`)
-
 // Check groups the errors.
 func (c *Errors) Check(_ context.Context, run *Run) Result {
 	kinds := make(map[string]*ErrorKind)
 	total, unexpected := 0, 0
-	list := excusesOf(run)
+	steps := stepWindows(run, histories.FaultIntervals(run.History), nil)
 	failedAt := make(map[int]moment) // by index, because an indeterminate operation has no time of its return
 	for i := range run.History {
 		if run.History[i].Error != "" {
@@ -67,8 +65,9 @@ func (c *Errors) Check(_ context.Context, run *Run) Result {
 		}
 		total++
 		byFault := func(line string) bool { // on any node, because one node may pass on the error of another
-			from, to := moment{op.Call, -1}, failedAt[op.Returned]
-			return slices.ContainsFunc(list, func(x excuse) bool { return x.coversError(line, from, to) })
+			pending := window{moment{op.Call, -1}, failedAt[op.Returned]}
+			injects := func(w stepWindow) bool { return w.fault.MayEnd && w.delayed().overlaps(pending) }
+			return slices.ContainsFunc(steps, injects) && faultspec.NamesInjectedError(line)
 		}
 		bad := c.Documented != nil && !c.expected(op.Error, byFault)
 		if bad {

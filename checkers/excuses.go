@@ -1,190 +1,250 @@
 package checkers
 
 import (
-	"fmt"
-	"math"
 	"slices"
-	"time"
+	"strings"
 
 	"github.com/capsize-raft/capsize/histories"
 )
 
-// excuse is a window of time in which a correct node may do something that is otherwise a violation.
-type excuse struct {
-	node     string
-	kind     excuseKind
-	from, to moment
-	reason   string // continues a sentence such as "n1 exited …"
-}
-
-// excuseKind is what an excuse allows.
-type excuseKind uint8
-
+// The values of [Excuse].Rule on which other packages act.
 const (
-	anyExit     excuseKind = iota // the process may crash or exit, and report errors of the operating system
-	orderlyExit                   // the process may exit with status 0, because its node was removed
-	joinError                     // the process may exit with one of Run.JoinErrors
-	lostTerm                      // the node may report a term that it has not persisted
-	lostHost                      // the harness cannot know what happened to the process
+	RuleKnown       = "known"        // the user has listed the finding
+	RuleKnownOutage = "known-outage" // a known crash keeps a node from running
+	RuleOverload    = "overload"     // the machine was overloaded
 )
 
-// moment is a time of a run. Events with the same time are ordered by their position in the history.
-type moment struct {
-	at       time.Duration
-	position int
+const (
+	ruleDamage         = "damage"
+	ruleDetectedDamage = "detected-damage"
+	ruleMachine        = "machine"
+)
+
+// excuseRule is a row of the table of excuses.
+type excuseRule struct {
+	name    string
+	classes []Class
+	verdict Verdict
+	// reason returns why the row covers a finding of one of its classes; "" if it does not.
+	reason func(*excuser, *Finding) string
+	// allowsExit is set if the reason names a fault, and continues the words "a process may exit".
+	allowsExit bool
+
+	what, nodes, when string // for the table in docs/verdicts.md
 }
 
-// stillOpen is the end of a window that is still open at the end of the history.
-var stillOpen = moment{atTheEnd, math.MaxInt}
+var (
+	onlyCrash    = []Class{ClassCrash}
+	onlyLiveness = []Class{ClassLiveness}
+	notSafety    = []Class{ClassLiveness, ClassCrash}
+	everyClass   = []Class{ClassSafety, ClassLiveness, ClassCrash}
+)
 
-func momentOf(events []histories.Event, position int) moment {
-	return moment{events[position].Time, position}
+// excuseRules is the table of excuses. The first row that covers a finding applies, and a finding that no row covers
+// counts against the system.
+var excuseRules = []excuseRule{
+	{
+		name: "injected-error", classes: onlyCrash, verdict: Valid, reason: (*excuser).injectedError, allowsExit: true,
+		what:  "A process [stops at the error](checkers.md#a-node-that-stops-under-a-fault) that a fault injects.",
+		nodes: "those of the fault", when: "until it is healed, and 2 s longer if the process names the error",
+	},
+	{
+		name: "removal", classes: onlyCrash, verdict: Valid, reason: (*excuser).removal, allowsExit: true,
+		what:  "A process exits with status 0 after its removal from the cluster.",
+		nodes: "the removed one", when: "until the fault is healed",
+	},
+	{
+		name: "join-error", classes: onlyCrash, verdict: Valid, reason: (*excuser).joinError, allowsExit: true,
+		what:  "A process exits with one of its adapter's `JoinErrors`.",
+		nodes: "the removed one", when: "until it answers again",
+	},
+	{
+		name: "lost-connection", classes: onlyCrash, verdict: Valid, reason: (*excuser).lostConnection,
+		what:  "A log shows that a thread has ended with its connection. An exit still counts.",
+		nodes: "any", when: "always",
+	},
+	{
+		name: "wrong-setup", classes: onlyCrash, verdict: Valid, reason: (*excuser).wrongSetup,
+		what:  "A log shows that a process has rejected its arguments or its environment.",
+		nodes: "one that did not start", when: "before the first operation",
+	},
+	{
+		name: "lost-host", classes: notSafety, verdict: Unknown, reason: (*excuser).lostHost,
+		what:  "The harness has lost a host, its agent or its disk layer.",
+		nodes: "a crash there; silence anywhere", when: "from the loss on",
+	},
+	{
+		name: RuleKnown, classes: everyClass, verdict: Valid, reason: (*excuser).known,
+		what:  "An entry of [`known`](system-file.md#known-findings) matches this finding.",
+		nodes: "any", when: "always",
+	},
+	{
+		name: "not-ready", classes: onlyCrash, verdict: Unknown, reason: (*excuser).notReady,
+		what:  "A process exits during the setup. A crash in its log still counts.",
+		nodes: "any", when: "before the first operation",
+	},
+	{
+		name: ruleMachine, classes: onlyCrash, verdict: Unknown, reason: (*excuser).machine,
+		what:  "A process gets SIGKILL, or exits for lack of memory or disk space.",
+		nodes: "any", when: "always",
+	},
+	{
+		name: "unclear-stop", classes: onlyCrash, verdict: Unknown, reason: (*excuser).unclearStop,
+		what:  "The run does not show whether a process has stopped at an injected error.",
+		nodes: "those of the fault", when: "until it is healed",
+	},
+	{
+		name: RuleKnownOutage, classes: onlyLiveness, verdict: Unknown, reason: (*excuser).knownOutage,
+		what:  "A node exits with a known finding at every start.",
+		nodes: "that node; all if no quorum is left", when: "from its exit on",
+	},
+	{
+		name: "stopped-node", classes: onlyLiveness, verdict: Unknown, reason: (*excuser).stoppedNode,
+		what:  "A node stays down after an exit that the machine or damage may have caused.",
+		nodes: "that node, and those that need it", when: "from its exit on",
+	},
+	{
+		name: "unhealed-fault", classes: onlyLiveness, verdict: Unknown, reason: (*excuser).unhealedFault,
+		what:  "A fault [could not be healed](#a-system-that-does-not-recover).",
+		nodes: "any, unless it is left on a minority", when: "from its injection on",
+	},
+	{
+		name: RuleOverload, classes: onlyLiveness, verdict: Unknown, reason: (*excuser).overload,
+		what:  "The machine was overloaded.",
+		nodes: "any", when: "while it was",
+	},
+	{
+		name: ruleDetectedDamage, classes: notSafety, verdict: Unknown, reason: (*excuser).detectedDamage,
+		what:  "A system with checksums refuses to work with flipped bits.",
+		nodes: "a crash where the bits are read; silence anywhere",
+		when:  "from the fault on; for packets until 2 s after healing",
+	},
+	{
+		name: ruleDamage, classes: everyClass, verdict: Unknown, reason: (*excuser).damage,
+		what:  "A fault [breaks an assumption of Raft](checkers.md#faults-that-explain-a-violation).",
+		nodes: "those to which the damage can spread", when: "from the fault on",
+	},
 }
 
-func (m moment) before(other moment) bool {
-	return m.at < other.at || m.at == other.at && m.position < other.position
-}
-
-// overlaps reports whether the window includes any moment between two others.
-func (x excuse) overlaps(from, to moment) bool { return !to.before(x.from) && !x.to.before(from) }
-
-// excuses are the windows of a run. Every checker that excuses a node reads this list.
-type excuses []excuse
-
-func excusesOf(run *Run) excuses {
-	list := slices.Concat(stepExcuses(run), joinExcuses(run))
-	for _, loss := range Losses(run.History) {
-		reason := "the harness has lost " + loss.String()
-		list = append(list, excuse{loss.Node, lostHost, moment{loss.Since, -1}, stillOpen, reason})
+// ApplyExcuses gives each finding of an invalid result its excuse, if it has one, and returns the result that the most
+// severe findings make. [JudgeAll] calls it for every checker. A further call looks only at findings that still count.
+func ApplyExcuses(run *Run, r Result) Result {
+	if r.EffectiveVerdict() != Invalid {
+		return r
 	}
-	return list
-}
-
-// find returns the first window of a node that includes a moment.
-func (list excuses) find(node string, kind excuseKind, m moment) (excuse, bool) {
-	for _, x := range list {
-		if x.node == node && x.kind == kind && x.overlaps(m, m) {
-			return x, true
+	findings := findingsOf(run, r)
+	x := newExcuser(run)
+	changed := false
+	for i := range findings {
+		if f := &findings[i]; f.Excuse == nil {
+			x.excuse(f)
+			changed = changed || f.Excuse != nil
 		}
 	}
-	return excuse{}, false
+	if !changed {
+		return r.WithFindings(findings...)
+	}
+	deciding := mostSevere(findings)
+	first := deciding[0]
+	if len(deciding) < len(findings) {
+		r = r.About(first, deciding[1:]...)
+	}
+	r = x.decide(r, findings)
+	switch r.Verdict {
+	case Invalid:
+		return r
+	case Unknown:
+		r.Summary += "; but " + first.Excuse.Reason
+	case Valid:
+		r = withoutViolations(r)
+	}
+	r.Title = ""
+	return r
 }
 
-// stepExcuses returns the windows of the steps. Each lasts from the injection until the step was healed or undone,
-// because a fault may be partly active after its injection or its healing has failed.
-func stepExcuses(run *Run) (list excuses) {
-	steps := make(map[int][]int) // the positions of each step's events
-	var order []int
-	for i := range run.History {
-		if f := run.History[i].Fault; f != nil {
-			steps[f.ID] = append(steps[f.ID], i)
-			if len(steps[f.ID]) == 1 {
-				order = append(order, f.ID)
-			}
-		}
+// withoutViolations completes a result whose findings are all allowed. It is valid only if no other violation can be
+// hidden behind them.
+func withoutViolations(r Result) Result {
+	first := r.Findings()[0]
+	r.Summary = "only excused findings (" + first.Excuse.Reason + "): " + first.Text
+	if slices.ContainsFunc(r.Findings(), func(f Finding) bool { return f.mayHideOthers }) {
+		r.Verdict = Unknown
+		r.Summary = "the check cannot see past a known finding: " + first.Text
 	}
-	for _, id := range order {
-		positions := steps[id]
-		f := run.History[positions[0]].Fault
-		if f.Phase == histories.Missed { // it failed before it began
+	if all, isList := r.Evidence.(violationList); isList {
+		r.Evidence = all.only(nil)
+	}
+	return r
+}
+
+// excuser has what the rows of the table need to know of a run.
+type excuser struct {
+	run    *Run
+	faults []histories.FaultInterval
+	steps  []stepWindow
+	joins  []joinWindow
+	losses []Loss
+	exits  []Finding // with their excuses, because a node that has exited cannot serve
+}
+
+func newExcuser(run *Run) *excuser {
+	x := &excuser{
+		run: run, faults: histories.FaultIntervals(run.History), joins: joinWindows(run), losses: Losses(run.History),
+		exits: exitFindings(run, true),
+	}
+	x.steps = stepWindows(run, x.faults, x.exits)
+	x.excuseAll(x.exits)
+	return x
+}
+
+// excuse applies the table to a finding. It is the only function that creates an [Excuse].
+func (x *excuser) excuse(f *Finding) {
+	if f.Class == ClassCrash && f.stop == nil { // of a checker in another package
+		f.stop = &stop{output: strings.Split(f.Text, "\n"), untimed: f.From != f.To}
+	}
+	for _, rule := range excuseRules {
+		if !slices.Contains(rule.classes, f.Class) {
 			continue
 		}
-		effect, step := run.Faults.Of(f.Name), stepName(f)
-		for _, node := range f.Nodes {
-			add := func(applies bool, kind excuseKind, reason string) {
-				if applies {
-					from, to := momentOf(run.History, positions[0]), endOfStep(run, positions, node)
-					list = append(list, excuse{node, kind, from, to, reason})
-				}
-			}
-			add(f.MayEnd, anyExit, "under "+step)
-			add(effect.Rejoins, orderlyExit, "after its removal by "+step)
-			add(effect.Rejoins || effect.SlowsStorage, lostTerm, "under "+step)
+		reason := rule.reason(x, f)
+		if reason == "" {
+			continue
 		}
+		if rule.allowsExit {
+			reason = "a process may exit " + reason
+		}
+		f.Excuse = &Excuse{Rule: rule.name, Reason: reason, Verdict: rule.verdict}
+		return
 	}
-	return list
 }
 
-func stepName(f *histories.Fault) string {
-	return fmt.Sprintf("step %d (%s)", f.ID, histories.FaultTitle(f.Name))
+func (x *excuser) excuseAll(findings []Finding) {
+	for i := range findings {
+		x.excuse(&findings[i])
+	}
 }
 
-// undoTimeout is how long a failed injection is assumed to take to be undone, in a history that does not record it.
-const undoTimeout = 30 * time.Second
-
-// endOfStep returns when the step with these events had ended on a node.
-//
-// Older histories end a failed injection with Missed, and do not record that it was undone next. Undoing restarted a
-// process that had exited, whereas nothing restarts one that crashed afterwards. So such a step includes a later exit
-// only if the node soon answered again.
-func endOfStep(run *Run, positions []int, node string) moment {
-	events := run.History
-	for _, i := range positions {
-		if events[i].Fault.Phase == histories.Healed {
-			return momentOf(events, i)
-		}
+// decide gives a result its findings, and the verdict that follows from their excuses. After damage the verdict stays
+// invalid, so that reports still prove the violation, and Beyond makes the run unknown.
+func (x *excuser) decide(r Result, findings []Finding) Result {
+	switch deciding := mostSevere(findings); {
+	case len(deciding) == 0:
+		r.Verdict = Valid
+	case deciding[0].followsDamage():
+		r.Verdict = Invalid
+		r.Beyond = x.nameDamage(deciding...)
+	default:
+		r.Verdict = deciding[0].verdict()
 	}
-	if len(positions) != 2 || events[positions[1]].Fault.Phase != histories.Missed {
-		return stillOpen
-	}
-	missed := momentOf(events, positions[1])
-	if run.Faults.Of(events[missed.position].Fault.Name).Rejoins { // the node may be restarted without an exit
-		return moment{missed.at + undoTimeout, missed.position}
-	}
-	exited := false
-	for i := missed.position; i < len(events) && events[i].Time <= missed.at+undoTimeout; i++ {
-		switch e := &events[i]; {
-		case e.Node != node:
-		case isExit(e):
-			exited = true
-		case exited && (e.Type == histories.OK || e.Status != nil && e.Status.Up):
-			return momentOf(events, i)
-		}
-	}
-	return missed
+	return r.WithFindings(findings...)
 }
 
-// joinExcuses returns the windows in which nodes may be joining the cluster again. That can take longer than the step
-// which removed them, so a window ends only when its node answers.
-func joinExcuses(run *Run) (list excuses) {
-	open := make(map[string]int)                // the index of a node's open window
-	active := make(map[string]*histories.Fault) // the step that may still restart a node
-	begin := func(node string, f *histories.Fault, position int) {
-		if _, is := open[node]; !is && f != nil {
-			open[node] = len(list)
-			list = append(list, excuse{node, joinError, momentOf(run.History, position), stillOpen,
-				"while it joined the cluster after " + stepName(f)})
-		}
+// shownExcuse returns the reason that the evidence of a decided result shows for a crash. It is empty for the crashes
+// that make the result invalid, because reports explain the first one without a reason.
+func shownExcuse(r Result, f Finding) string {
+	isExplained := r.Beyond != "" && f.followsDamage()
+	if f.Excuse == nil || isExplained {
+		return ""
 	}
-	for i := range run.History {
-		switch e := &run.History[i]; {
-		case e.Fault != nil && run.Faults.Of(e.Fault.Name).Rejoins:
-			for _, node := range e.Fault.Nodes {
-				begin(node, e.Fault, i)
-				active[node] = e.Fault
-				if e.Fault.Phase == histories.Healed || e.Fault.Phase == histories.Missed {
-					delete(active, node)
-				}
-			}
-		case e.Status == nil || isExit(e):
-		case !e.Status.Up:
-			begin(e.Node, active[e.Node], i)
-		default:
-			if at, is := open[e.Node]; is {
-				list[at].to = momentOf(run.History, i)
-				delete(open, e.Node)
-			}
-		}
-	}
-	return list
-}
-
-// errorDelay is how long after the end of a fault a process may still report, or exit with, an error that it got from
-// the operating system during the fault. It includes the time in which a busy agent notices an exit.
-const errorDelay = 2 * time.Second
-
-// coversError reports whether the window explains an error of the operating system, as faults cause them, that was
-// reported between two moments.
-func (x excuse) coversError(text string, from, to moment) bool {
-	return x.kind == anyExit && x.overlaps(moment{from.at - errorDelay, from.position}, to) && injected.MatchString(text)
+	return f.Excuse.Reason
 }

@@ -43,7 +43,7 @@ func excusedRun(t *testing.T, log string, events []histories.Event) *Run {
 
 func TestEachExcuseOfAnExitHasABeginningAndAnEnd(t *testing.T) {
 	type events = []histories.Event
-	const bug, stale, diskError = "panic: index out of range", "panic: stale members", "panic: sync: input/output error"
+	const stops, stale, diskError = "panic: cannot write the log", "panic: stale members", "panic: sync: input/output error"
 	inject, missed := stepEvent(5, "disk", histories.Inject), stepEvent(7, "disk", histories.Missed)
 	heal, healed := stepEvent(7, "disk", histories.Heal), stepEvent(9, "disk", histories.Healed)
 	remove, removed := stepEvent(5, "remove", histories.Inject), stepEvent(9, "remove", histories.Healed)
@@ -51,20 +51,20 @@ func TestEachExcuseOfAnExitHasABeginningAndAnEnd(t *testing.T) {
 		events events
 		want   Verdict
 	}{
-		"just before a fault":              {events{exitEvent(4.999, 2, bug), inject, heal, healed}, Invalid},
-		"while it is healed":               {events{inject, heal, exitEvent(8.999, 2, bug), healed}, Valid},
-		"just after it":                    {events{inject, heal, healed, exitEvent(9.001, 2, bug)}, Invalid},
+		"just before a fault":              {events{exitEvent(4.999, 2, stops), inject, heal, healed}, Invalid},
+		"while it is healed":               {events{inject, heal, exitEvent(8.999, 2, stops), healed}, Valid},
+		"just after it":                    {events{inject, heal, healed, exitEvent(9.001, 2, stops)}, Invalid},
 		"its error is noticed late":        {events{inject, heal, healed, exitEvent(10.9, 2, diskError)}, Valid},
 		"its error comes too late":         {events{inject, heal, healed, exitEvent(11.1, 2, diskError)}, Invalid},
-		"a bug after a line with an error": {events{inject, heal, healed, exitEvent(9.1, 2, bug, "input/output error")}, Invalid},
-		"it could not be healed":           {events{inject, heal, stepEvent(9, "disk", histories.Stuck), exitEvent(500, 2, bug)}, Valid},
-		"while a failed step is undone":    {events{inject, missed, heal, exitEvent(8.999, 2, bug), healed}, Valid},
-		"just after it was undone":         {events{inject, missed, heal, healed, exitEvent(9.001, 2, bug)}, Invalid},
-		"a step that never began":          {events{missed, exitEvent(7, 2, bug)}, Invalid},
-		"old history, before the failure":  {events{inject, exitEvent(6.999, 2, bug), missed}, Valid},
-		"old history, restarted by undo":   {events{inject, missed, exitEvent(7.2, 2, bug), statusEvent(8, true)}, Valid},
-		"old history, never restarted":     {events{inject, missed, exitEvent(7.2, 2, bug), statusEvent(8, false)}, Invalid},
-		"old history, much later":          {events{inject, missed, exitEvent(500, 2, bug), statusEvent(501, true)}, Invalid},
+		"a bug after a line with an error": {events{inject, heal, healed, exitEvent(9.1, 2, "panic: index out of range", "input/output error")}, Invalid},
+		"it could not be healed":           {events{inject, heal, stepEvent(9, "disk", histories.Stuck), exitEvent(500, 2, stops)}, Valid},
+		"while a failed step is undone":    {events{inject, missed, heal, exitEvent(8.999, 2, stops), healed}, Valid},
+		"just after it was undone":         {events{inject, missed, heal, healed, exitEvent(9.001, 2, stops)}, Invalid},
+		"a step that never began":          {events{missed, exitEvent(7, 2, stops)}, Invalid},
+		"old history, before the failure":  {events{inject, exitEvent(6.999, 2, stops), missed}, Valid},
+		"old history, restarted by undo":   {events{inject, missed, exitEvent(7.2, 2, stops), statusEvent(8, true)}, Valid},
+		"old history, never restarted":     {events{inject, missed, exitEvent(7.2, 2, stops), statusEvent(8, false)}, Invalid},
+		"old history, much later":          {events{inject, missed, exitEvent(500, 2, stops), statusEvent(501, true)}, Invalid},
 		"shutdown while removed":           {events{remove, exitEvent(8.999, 0), removed}, Valid},
 		"shutdown just after that":         {events{remove, removed, exitEvent(9.001, 0)}, Invalid},
 		"stale members after the step":     {events{remove, removed, exitEvent(12, 2, stale)}, Valid},
@@ -91,8 +91,8 @@ func TestEachExcuseOfAnExitHasABeginningAndAnEnd(t *testing.T) {
 
 func TestAPanicWithoutAnExitIsExcusedOnlyInsideItsWindow(t *testing.T) {
 	type events = []histories.Event
-	const one = "panic: one"
-	two := one + strings.Repeat("\nframe", logLinesAfter) + "\npanic: two"
+	const one = "panic: a write failed"
+	two := one + strings.Repeat("\nframe", logLinesAfter) + "\npanic: a sync failed"
 	crash := func(since, at float64) histories.Event {
 		return observedEvent(at, histories.Event{F: histories.CrashLogged, Since: second(since)})
 	}
@@ -125,7 +125,7 @@ func TestAPanicWithoutAnExitIsExcusedOnlyInsideItsWindow(t *testing.T) {
 }
 
 func TestManyExcusedPanicsDoNotHideADataRace(t *testing.T) {
-	panics := strings.Repeat("panic: disk"+strings.Repeat("\n", logLinesAfter+1), 2*maxLogLines)
+	panics := strings.Repeat("panic: disk full"+strings.Repeat("\n", logLinesAfter+1), 2*maxLogLines)
 	run := excusedRun(t, panics+"WARNING: DATA RACE", []histories.Event{stepEvent(5, "disk", histories.Inject)})
 	if r := new(Logs).Check(t.Context(), run); r.Verdict != Invalid || !strings.Contains(r.Summary, "DATA RACE") {
 		t.Errorf("%s: %s", r.Verdict, r.Summary)

@@ -8,13 +8,12 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/base/lazy"
+	"github.com/capsize-raft/capsize/internal/base/known"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 )
 
-// Exits checks that no node's process exits unless a fault explains it. A process may exit under a fault with
-// [histories.Fault].MayEnd, such as a failing disk, and with status 0 after its node was removed from the cluster. An
-// exit on a host that the harness lost is no evidence (see [Losses]). The harness records an exit as an observer's
-// event with a [histories.Exit].
+// Exits checks that no node's process exits without an excuse, such as the error of a failing disk. The harness records
+// an exit as an observer's event with a [histories.Exit].
 type Exits struct {
 	// NoSetup: the cluster has no setup that can fail, as in a simulation. An exit before the first operation counts.
 	NoSetup bool
@@ -24,121 +23,89 @@ type Exits struct {
 func (*Exits) Name() string { return "exits" }
 
 // Check returns the first unexpected exit.
-func (x *Exits) Check(_ context.Context, run *Run) Result {
+func (c *Exits) Check(_ context.Context, run *Run) Result {
+	x := newExcuser(run)
+	exits := exitFindings(run, c.NoSetup)
+	x.excuseAll(exits)
 	evidence := new(ExitsEvidence)
-	result := Result{Verdict: Valid, Summary: "no process crashed or exited by itself", Evidence: evidence}
-	var allowed, familiar int
-	for _, exit := range judgeExits(run, excusesOf(run), x.NoSetup) {
-		evidence.Ends = append(evidence.Ends, exit.ProcessEnd)
-		if exit.Known {
-			familiar++
-		} else if exit.verdict == Valid {
-			allowed++
-		}
-		if Worse(exit.verdict, result.Verdict) != result.Verdict {
-			result.Verdict, result.Summary = exit.verdict, fmt.Sprintf("at %s %s", Clock(exit.Time), exit.Text)
-			if exit.Excused != "" {
-				result.Summary = exit.Excused + ": " + result.Summary
-			}
-		}
+	result := x.decide(Result{Evidence: evidence}, exits)
+	for _, exit := range exits {
+		evidence.Ends = append(evidence.Ends, processEnd(result, exit))
 	}
-	if allowed > 0 && result.Verdict == Valid {
-		result.Summary += fmt.Sprintf(" (except %d under a fault that allows it)", allowed)
+	if result.Verdict == Valid {
+		result.Summary = describeAllowedExits(exits)
+		return result
 	}
-	if familiar > 0 && result.Verdict == Valid {
-		result.Summary += fmt.Sprintf(" (except %d with a known finding)", familiar)
+	first := processEnd(result, mostSevere(exits)[0])
+	result.Summary = fmt.Sprintf("at %s %s", Clock(first.Time), first.Text)
+	if first.Excused != "" {
+		result.Summary = first.Excused + ": " + result.Summary
 	}
 	return result
 }
 
-// judgedExit is an exit with its verdict.
-type judgedExit struct {
-	ProcessEnd
-	moment  moment
-	verdict Verdict
+func describeAllowedExits(exits []Finding) string {
+	summary := "no process crashed or exited by itself"
+	familiar := len(lists.Filter(exits, func(exit Finding) bool { return exit.IsExcusedBy(RuleKnown) }))
+	if allowed := len(exits) - familiar; allowed > 0 {
+		summary += fmt.Sprintf(" (except %d under a fault that allows it)", allowed)
+	}
+	if familiar > 0 {
+		summary += fmt.Sprintf(" (except %d with a known finding)", familiar)
+	}
+	return summary
 }
 
-// judgeExits judges each exit of a run. served is whether the cluster counts as ready before the first operation.
-func judgeExits(run *Run, list excuses, served bool) (exits []judgedExit) {
+func processEnd(r Result, exit Finding) ProcessEnd {
+	end := ProcessEnd{
+		Node: exit.Nodes[0], Time: exit.To, Text: exit.Text, Exit: exit.stop.exit, Excused: shownExcuse(r, exit),
+		Known: exit.IsExcusedBy(RuleKnown),
+	}
+	if end.Exit != nil && len(end.Exit.Tail) > 1 {
+		end.Text += "\nIts last log lines:\n    " + strings.Join(end.Exit.Tail, "\n    ")
+	}
+	return end
+}
+
+// exitFindings returns the exits of a run. served is whether the cluster counts as ready before the first operation.
+func exitFindings(run *Run, served bool) (exits []Finding) {
 	for i := range run.History {
 		e := &run.History[i]
-		if served = served || e.Process >= 0; !isExit(e) {
-			continue
+		served = served || e.Process >= 0
+		if isExit(e) {
+			exits = append(exits, Finding{
+				Class: ClassCrash, Nodes: []string{e.Node}, From: e.Time, To: e.Time, Kind: known.Crash, Text: e.Error,
+				position: i, stop: &stop{output: outputOf(e), exit: e.Exit, knownText: ExitText(e.Exit), inSetup: !served},
+			})
 		}
-		exit := judgedExit{
-			ProcessEnd{Node: e.Node, Time: e.Time, Text: e.Error, Exit: e.Exit}, momentOf(run.History, i), Unknown,
-		}
-		if tail := tailOf(e.Exit); len(tail) > 1 {
-			exit.Text += "\nIts last log lines:\n    " + strings.Join(tail, "\n    ")
-		}
-		reason := list.forExit(run, e.Node, exit.moment, e.Exit)
-		loss, lost := list.find(e.Node, lostHost, exit.moment)
-		switch {
-		case reason != "":
-			exit.verdict, exit.Excused = Valid, "a process may exit "+reason
-		case lost:
-			exit.Excused = loss.reason
-		case run.isKnownExit(e.Exit):
-			exit.verdict = Valid
-			exit.Excused = knownExcuse
-			exit.Known = true
-		case !served: // a failure of the setup, which the harness reports
-			exit.Excused = "the cluster was not ready yet"
-		case endedByMachine(e.Exit):
-			exit.Excused = "the machine may have killed it"
-		default:
-			exit.verdict = Invalid
-		}
-		exits = append(exits, exit)
 	}
 	return exits
 }
 
-// forExit returns the reason of the fault that explains an exit; "" for none.
-func (list excuses) forExit(run *Run, node string, m moment, exit *histories.Exit) string {
-	cause, crash := CauseOf(tailOf(exit))
-	if tail := tailOf(exit); !crash && len(tail) > 0 { // the cause is only a guess
-		cause += "\n" + tail[len(tail)-1]
+// outputOf returns the last lines of a process. A simulated library has only the error or the panic that ended it.
+func outputOf(e *histories.Event) []string {
+	if e.Exit != nil {
+		return e.Exit.Tail
 	}
-	for _, x := range list {
-		if x.node != node {
-			continue
-		}
-		allowed := x.kind == anyExit || x.kind == orderlyExit && exit != nil && exit.Code == 0 && exit.Signal == "" ||
-			x.kind == joinError && slices.ContainsFunc(tailOf(exit), run.isJoinError)
-		if allowed && x.overlaps(m, m) || x.coversError(cause, m, m) {
-			return x.reason
-		}
-	}
-	return ""
+	return []string{e.Error[max(0, strings.Index(e.Error, "panic: ")):]}
 }
 
 // ExcuseForExit names the fault that explains an exit which happens now in a run in progress, for example "under step
 // 3 (disk)". It returns "" if the exit is unexpected.
 func (r *Run) ExcuseForExit(node string, now time.Duration, exit *histories.Exit) string {
-	return excusesOf(r).forExit(r, node, moment{now, len(r.History)}, exit)
-}
-
-func (r *Run) isJoinError(text string) bool {
-	return r.JoinErrors != nil && r.JoinErrors.MatchString(text)
+	run := *r
+	event := histories.Event{Time: now, Process: histories.Observer, F: histories.Exited, Node: node, Exit: exit}
+	run.History = append(slices.Clip(r.History), event)
+	x := newExcuser(&run)
+	f := &x.exits[len(x.exits)-1]
+	for _, rule := range excuseRules {
+		if rule.allowsExit && f.IsExcusedBy(rule.name) {
+			return rule.reason(x, f)
+		}
+	}
+	return ""
 }
 
 func isExit(e *histories.Event) bool {
 	return e.Process == histories.Observer && e.F == histories.Exited
-}
-
-// tailOf returns the last log lines of an exit. An exit in a simulation has no details.
-func tailOf(exit *histories.Exit) []string {
-	if exit == nil {
-		return nil
-	}
-	return exit.Tail
-}
-
-// hostFailure matches the errors of a machine without memory or disk space.
-var hostFailure = lazy.Compile(`no space left on device|cannot allocate memory`)
-
-// endedByMachine reports whether the machine may have caused an exit. The kernel sends SIGKILL if it lacks memory.
-func endedByMachine(exit *histories.Exit) bool {
-	return exit != nil && (exit.Signal == "SIGKILL" || slices.ContainsFunc(exit.Tail, hostFailure.MatchString))
 }

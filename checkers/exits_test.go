@@ -41,6 +41,7 @@ var effects = histories.FaultEffects{
 	"amnesia":   {Process: histories.ProcessEnded, TakesLeader: true},
 	"disk":      {SlowsStorage: true},
 	"kill":      {Process: histories.ProcessEnded, TakesLeader: true, Silences: true},
+	"packet":    {Links: true},
 	"partition": {Links: true, TakesLeader: true},
 	"pause":     {Process: histories.ProcessPaused, TakesLeader: true, Silences: true},
 	"remove":    {Process: histories.ProcessEnded, TakesLeader: true, Rejoins: true, Silences: true},

@@ -129,9 +129,13 @@ func (f *syncFindings) result(started time.Time) Result {
 		when = "before the first operation"
 	}
 	title := "Entry reported as durable before its fsync on " + u.node
-	return Result{Verdict: Invalid, Evidence: table, Title: title, Group: u.group, Summary: inGroup(u.group) + fmt.Sprintf(
+	summary := inGroup(u.group) + fmt.Sprintf(
 		"%s %s reported entry %d as durable, but no fsync had covered the entry (%d of %s)",
-		when, u.node, u.Index, f.violations, plural(f.writes, "write"))}
+		when, u.node, u.Index, f.violations, plural(f.writes, "write"))
+	return Result{Verdict: Invalid, Evidence: table, Title: title, Group: u.group, Summary: summary}.WithFindings(Finding{
+		Class: ClassSafety, Nodes: []string{u.node}, Group: u.group, Title: title, Text: summary,
+		From: time.Unix(0, u.at).Sub(started), To: time.Unix(0, u.reported).Sub(started), mayHideOthers: true,
+	})
 }
 
 // freshEntries has the appended entries of a node that its disk cannot have from an earlier write: each is later than

@@ -17,6 +17,7 @@ func eachGroup(
 ) Result {
 	split := histories.SplitGroups(run.History)
 	var worst Result
+	var findings []Finding      // of all groups, so that a known one hides no other
 	counts := make(map[int]int) // of the groups, by the severity of their results
 	checked := 0
 	for _, group := range split.Names() {
@@ -27,8 +28,13 @@ func eachGroup(
 		}
 		own.Nodes = among(run.Nodes, split.Members(group))
 		result := check(&own, split, group)
-		result.Beyond = beyond(&own, &result)
 		result.Group = group
+		result = ApplyExcuses(&own, result)
+		for _, f := range result.Findings() {
+			f.Group = group
+			f.Text = inGroup(group) + f.Text
+			findings = append(findings, f)
+		}
 		counts[severity(result)]++
 		checked++
 		if checked == 1 || severity(result) > severity(worst) {
@@ -45,7 +51,7 @@ func eachGroup(
 	default:
 		worst.Summary = fmt.Sprintf("holds in %s; %s%s", plural(others+1, "group"), inGroup(worst.Group), worst.Summary)
 	}
-	return worst
+	return worst.WithFindings(findings...)
 }
 
 // severity orders the results of groups. A violation that a fault excuses must not hide one that none does.

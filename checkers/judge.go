@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"runtime/debug"
+	"slices"
 	"strings"
 	"time"
 
@@ -11,7 +12,8 @@ import (
 )
 
 // JudgeAll runs the checkers one after the other, so that each has the whole machine, and returns their results in that
-// order. The result of a checker that panics is unknown, with the stack. [Overall] combines the verdicts.
+// order. The result of a checker that panics is unknown, with the stack and a Defect. [ApplyExcuses] has judged the
+// findings of each result, and [Overall] combines the verdicts.
 func JudgeAll(ctx context.Context, run *Run, all []Checker) []Result {
 	results := make([]Result, 0, len(all))
 	for _, checker := range all {
@@ -20,14 +22,18 @@ func JudgeAll(ctx context.Context, run *Run, all []Checker) []Result {
 		restoreStrings(&result)
 		nameGroup(run, &result)
 		result.Checker, result.Took = checker.Name(), time.Since(start)
-		result.Beyond, result.Skip = beyond(run, &result), result.Skipped()
+		result.Skip = result.Skipped()
 		if timed, ok := checker.(interface{ Timed() bool }); ok {
 			result.Timed = timed.Timed()
 		}
+		result = ApplyExcuses(run, result)
+		result.Timed = result.Timed && !slices.ContainsFunc(result.Findings(), countsDespiteLoad)
 		results = append(results, result)
 	}
 	return results
 }
+
+func countsDespiteLoad(f Finding) bool { return f.Excuse == nil && f.Class != ClassLiveness }
 
 // restoreStrings replaces the interned IDs in the texts of a result with their strings. See [histories.Word].
 func restoreStrings(result *Result) {
@@ -74,6 +80,7 @@ func guarded(ctx context.Context, checker Checker, run *Run) (result Result) {
 			result = Result{
 				Verdict: Unknown, Summary: fmt.Sprintf("the checker panicked, which is no evidence about the system: %v\n%s", cause,
 					PanicStack()),
+				Defect: fmt.Sprintf("it panicked: %v", cause),
 			}
 		}
 	}()

@@ -26,7 +26,7 @@ func TestACheckerThatPanicsIsUnknownAndTheOthersStillJudge(t *testing.T) {
 		t.Fatalf("%+v", results)
 	}
 	broken := results[1]
-	if broken.Verdict != Unknown || broken.Checker != "fixed" || !strings.Contains(broken.Summary, "index out of range") || !strings.Contains(broken.Summary, "judge_test.go") {
+	if broken.Verdict != Unknown || broken.Defect == "" || broken.Checker != "fixed" || !strings.Contains(broken.Summary, "index out of range") || !strings.Contains(broken.Summary, "judge_test.go") {
 		t.Errorf("%+v", broken)
 	}
 	if lines := strings.Count(broken.Summary, "\n"); lines > maxStackLines {

@@ -1,7 +1,6 @@
 package checkers
 
 import (
-	"slices"
 	"strings"
 
 	"github.com/capsize-raft/capsize/histories"
@@ -9,23 +8,18 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lists"
 )
 
-// knownExcuse is why an exit or a log line is no violation if [Run].Known accepts it.
-const knownExcuse = "it is a known finding"
-
 // ExitText returns the text by which an exit is recognized as a known finding: its status, and its output from the line
 // that gives the reason. Earlier lines are left out, because they may be about something that the process has survived.
+// If no line reads like a reason, any of them may be it.
 func ExitText(exit *histories.Exit) string {
 	if exit == nil {
 		return ""
 	}
 	lines := lists.Map(exit.Tail, uncoloured)
-	cause, _ := CauseOf(lines)
-	first := len(lines)
-	for i := range lines {
-		if headed(lines[i:]) == cause {
-			first = i
-			break
-		}
+	first, crashed := causeIndex(lines)
+	isReason := first >= 0 && isTrouble(lines[first])
+	if !crashed && !isReason {
+		first = 0
 	}
 	return strings.Join(append([]string{exit.String()}, lines[first:]...), "\n")
 }
@@ -39,27 +33,9 @@ func (r *Run) isKnownExit(exit *histories.Exit) bool {
 	return r.Known != nil && r.Known(known.Crash, ExitText(exit))
 }
 
-// applyKnown excuses a line that is a known finding, or with which a process has begun an exit that is one. Each exit
-// excuses one line, because another bug may print the same words.
-func (x *logExcuses) applyKnown(line *LogLine) {
-	if x.run.Known == nil || line.verdict() == Valid {
-		return
+func (x *excuser) known(f *Finding) string {
+	if x.run.Known != nil && f.Kind != "" && x.run.Known(f.Kind, f.KnownText()) {
+		return "it is a known finding"
 	}
-	kind, text := line.Finding()
-	at := slices.IndexFunc(x.knownExits, func(exit judgedExit) bool {
-		return slices.ContainsFunc(tailOf(exit.Exit), func(printed string) bool {
-			start, isCut := strings.CutSuffix(uncoloured(printed), "…")
-			return start == line.Text || isCut && strings.HasPrefix(line.Text, start)
-		})
-	})
-	switch {
-	case at >= 0 && known.IsCrash(kind):
-		x.knownExits = slices.Delete(x.knownExits, at, at+1)
-	case x.run.Known(kind, text):
-		line.Known = true
-	default:
-		return
-	}
-	line.Excused = knownExcuse
-	line.Undecided = false
+	return ""
 }

@@ -1,9 +1,9 @@
 package checkers
 
 import (
+	"cmp"
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -59,27 +59,33 @@ func (l *Liveness) check(run *Run) Result {
 		return Result{Verdict: Unknown, Summary: why, Evidence: evidence}
 	}
 	var slow, undecided, relapsed, mute []string
+	var findings []Finding
 	lastErrors := make(map[string]string) // of the nodes that answered with errors
 	final := max(firstFinal(run.History), healed)
-	stuck, pending := stuckFaults(run)
-	killed := endedFromOutside(run)
+	_, pending := unhealed(histories.FaultIntervals(run.History))
 	for _, node := range run.Nodes {
 		r, reads := recoveryOf(node, run.History, healed, l.Bound), recoveryOf(node, run.History, final, l.Bound)
 		if r.answered {
 			evidence.Answered[node] = r.answeredAt - healed
 		}
+		accuse := func(asked recovery, text string) {
+			evidence.Silent = append(evidence.Silent, node)
+			findings = append(findings, Finding{
+				Class: ClassLiveness, Nodes: []string{node}, From: asked.askedAt, To: asked.askedAt + l.Bound, Text: text,
+			})
+		}
 		given := r.openUntil - r.askedAt
+		isPrompt := !r.asked || r.answeredAt-r.askedAt <= l.Bound
 		switch {
-		case len(stuck) == 0 && pending[node]:
-			undecided = append(undecided, fmt.Sprintf("the cluster did not take %s back as a voter that serves", node))
 		case reads.cut && !reads.answered:
 			undecided = append(undecided, fmt.Sprintf("the answers of %s to the final reads were too long", node))
-		case r.answered && !reads.answered && reads.openUntil-reads.askedAt >= l.patience() && !killed[node]:
-			evidence.Silent = append(evidence.Silent, node)
-			relapsed, lastErrors[node] = append(relapsed, node), reads.errorAnswer
-		case r.answered && (!r.asked || r.answeredAt-r.askedAt <= l.Bound):
-		case !r.answered && killed[node]:
-			undecided = append(undecided, fmt.Sprintf("the machine may have killed %s", node))
+		case r.answered && !reads.answered && reads.openUntil-reads.askedAt >= l.patience():
+			relapsed = append(relapsed, node)
+			lastErrors[node] = reads.errorAnswer
+			accuse(reads, l.describeRelapsed(lastErrors, node)[0])
+		case r.answered && slices.Contains(pending, node) && 2*len(pending) < len(run.Nodes):
+			undecided = append(undecided, fmt.Sprintf("the cluster did not take %s back as a voter that serves", node))
+		case r.answered && isPrompt:
 		case !r.asked:
 			undecided = append(undecided, fmt.Sprintf("%s received no operation", node))
 		case given < l.patience() && r.answered:
@@ -90,20 +96,28 @@ func (l *Liveness) check(run *Run) Result {
 			undecided = append(undecided, fmt.Sprintf("%s did not serve, but received operations for only %s", node,
 				seconds(given)))
 		case r.answered:
-			evidence.Silent = append(evidence.Silent, node)
-			slow = append(slow, fmt.Sprintf("%s answered only %s after the last heal; the limit is %s", node,
-				seconds(r.answeredAt-healed), l.Bound))
+			text := fmt.Sprintf("%s answered only %s after the last heal; the limit is %s", node,
+				seconds(r.answeredAt-healed), l.Bound)
+			slow = append(slow, text)
+			accuse(r, text)
 		default:
-			evidence.Silent = append(evidence.Silent, node)
-			mute, lastErrors[node] = append(mute, node), r.errorAnswer
+			mute = append(mute, node)
+			lastErrors[node] = r.errorAnswer
+			accuse(r, l.describeMute(lastErrors, node)[0])
 		}
 	}
-	slow = append(slow, l.describeUnserved(mute, lastErrors, "%s did not answer within %s of the last heal",
-		"%s answered only with errors for %s after the last heal")...)
-	slow = append(slow, l.describeUnserved(relapsed, lastErrors,
-		"%s answered after the last heal, but then no final read within %s",
-		"%s served after the last heal, but then answered the final reads only with errors for %s")...)
-	return l.judge(run, evidence, stuck, slow, undecided)
+	slow = slices.Concat(slow, l.describeMute(lastErrors, mute...), l.describeRelapsed(lastErrors, relapsed...))
+	return ApplyExcuses(run, evidence.judge(slow, undecided).WithFindings(listedIn(evidence, findings)...))
+}
+
+func (l *Liveness) describeMute(lastErrors map[string]string, nodes ...string) []string {
+	return l.describeUnserved(nodes, lastErrors, "%s did not answer within %s of the last heal",
+		"%s answered only with errors for %s after the last heal")
+}
+
+func (l *Liveness) describeRelapsed(lastErrors map[string]string, nodes ...string) []string {
+	return l.describeUnserved(nodes, lastErrors, "%s answered after the last heal, but then no final read within %s",
+		"%s served after the last heal, but then answered the final reads only with errors for %s")
 }
 
 // describeUnserved describes the nodes that were silent apart from those that answered with errors. Both formats take
@@ -130,25 +144,16 @@ func (l *Liveness) describeUnserved(nodes []string, lastErrors map[string]string
 // httpErrorStatus matches the status line of an answer, such as "504 Gateway Timeout", which is no lost connection.
 var httpErrorStatus = lazy.Compile(`\b[45]\d\d [A-Z]`)
 
-func (l *Liveness) judge(run *Run, evidence *LivenessEvidence, stuck, slow, undecided []string) Result {
-	result := Result{Evidence: evidence}
-	for _, loss := range Losses(run.History) {
-		if loss.Since <= evidence.HealedAt+l.Bound {
-			stuck = append(stuck, "the harness has lost "+loss.String())
-		}
-	}
+func (e *LivenessEvidence) judge(slow, undecided []string) Result {
+	result := Result{Evidence: e}
 	switch {
-	case len(evidence.Silent) > 0 && len(stuck) > 0:
-		result.Verdict = Unknown
-		result.Summary = fmt.Sprintf("%s did not serve, but not every fault was healed (%s), so liveness could not "+
-			"be judged", strings.Join(evidence.Silent, ", "), strings.Join(stuck, ", "))
 	case len(slow) > 0:
 		result.Verdict, result.Summary = Invalid, strings.Join(slow, ", ")
 	case len(undecided) > 0:
 		result.Verdict, result.Summary = Unknown, "recovery of some nodes is unknown: "+strings.Join(undecided, ", ")
 	default:
 		var longest time.Duration
-		for _, after := range evidence.Answered {
+		for _, after := range e.Answered {
 			longest = max(longest, after)
 		}
 		result.Verdict = Valid
@@ -163,35 +168,22 @@ func (l *Liveness) patience() time.Duration { return l.Bound - min(l.Bound/4, 50
 // lastHeal returns the time of the last heal or failed heal, or without faults that of the first final read. If there
 // is no such time, it returns the reason.
 func lastHeal(events []histories.Event) (at time.Duration, why string) {
-	active := make(map[int]string)
-	faulty, asked := false, false
-	for i := range events {
-		e := &events[i]
-		switch {
-		case e.Fault != nil:
-			switch e.Fault.Phase {
-			case histories.Inject, histories.Landed:
-				active[e.Fault.ID] = e.Fault.Name
-			case histories.Missed:
-				delete(active, e.Fault.ID)
-			case histories.Healed, histories.Stuck:
-				delete(active, e.Fault.ID)
-				at, faulty = e.Time, true
-			}
-		case e.Process >= 0 && e.Final && !asked:
-			asked = true
-			if !faulty {
-				at = e.Time
-			}
+	faulty := false
+	for _, step := range histories.FaultIntervals(events) {
+		if end := step.Last(histories.Healed, histories.Stuck); end.Happened() {
+			at = max(at, end.Time)
+			faulty = true
+		} else if why == "" && !step.First(histories.Missed).Happened() {
+			why = fmt.Sprintf("fault %d (%s) was still active at the end of the recording", step.Fault.ID, step.Fault.Name)
 		}
 	}
-	for _, id := range slices.Sorted(maps.Keys(active)) {
-		return at, fmt.Sprintf("fault %d (%s) was still active at the end of the recording", id, active[id])
+	if faulty {
+		return at, why
 	}
-	if !faulty && !asked {
-		return at, "the run has no final reads"
+	if final := firstFinal(events); final != histories.Forever {
+		return final, why
 	}
-	return at, ""
+	return 0, cmp.Or(why, "the run has no final reads")
 }
 
 // firstFinal returns the time of the first final read, or the end of time.
@@ -201,31 +193,7 @@ func firstFinal(events []histories.Event) time.Duration {
 			return events[i].Time
 		}
 	}
-	return 1<<63 - 1
-}
-
-// stuckFaults returns the faults whose failed healing excuses every node, and the nodes on which a part of a stalled
-// fault is left.
-func stuckFaults(run *Run) (stuck []string, pending map[string]bool) {
-	faults := make(map[int]*histories.Fault)
-	for i := range run.History {
-		if f := run.History[i].Fault; f != nil && f.Phase == histories.Stuck {
-			faults[f.ID] = f
-		} else if f != nil && f.Phase == histories.Healed {
-			delete(faults, f.ID)
-		}
-	}
-	pending = make(map[string]bool)
-	for _, f := range faults {
-		mark(pending, f.Pending)
-	}
-	for _, f := range faults {
-		if !f.Stalled || 2*len(pending) >= len(run.Nodes) {
-			stuck = append(stuck, fmt.Sprintf("%s of %s", histories.FaultTitle(f.Name), strings.Join(f.Nodes, " ")))
-		}
-	}
-	slices.Sort(stuck)
-	return stuck, pending
+	return histories.Forever
 }
 
 // recovery has the operations of a node after everything was healed.
@@ -239,32 +207,31 @@ type recovery struct {
 
 func recoveryOf(node string, events []histories.Event, healed, bound time.Duration) recovery {
 	var r recovery
-	open := make(map[int]time.Duration) // process to the start of its operation, after the heal
+	var pairing histories.Pairing // of the operations that were sent to the node after the heal
 	for i := range events {
 		e := &events[i]
-		// The completion is another node's where this one refused, since it is not the leader.
-		if _, refused := open[e.Process]; e.Time < healed || e.Process < 0 || e.Node != node && (e.Type == histories.Invoke ||
-			!refused) {
+		asksAnother := e.Type == histories.Invoke && e.Node != node
+		if e.Time < healed || e.Process < 0 || asksAnother {
 			continue
 		}
+		invoke := pairing.Add(e)
 		switch {
+		case e.Node != node && invoke == nil: // another node completes an operation that this one has refused
 		case e.Type == histories.Invoke:
-			open[e.Process] = e.Time
 			if !r.asked {
 				r.asked, r.askedAt, r.openUntil = true, e.Time, e.Time
 			}
 		case e.Type == histories.OK:
 			r.answered, r.answeredAt = true, e.Time
-			for _, since := range open {
+			for _, sent := range append(pairing.Pending(), invoke) {
 				// An operation that started after the limit is no evidence.
-				if since-r.askedAt <= bound {
+				if sent != nil && sent.Time-r.askedAt <= bound {
 					r.openUntil = e.Time
 				}
 			}
 			return r
 		default:
-			if _, asked := open[e.Process]; asked {
-				delete(open, e.Process)
+			if invoke != nil {
 				r.openUntil, r.cut = e.Time, r.cut || e.Cut
 			}
 			// The operation may have begun at another node, which has refused it.
@@ -273,20 +240,10 @@ func recoveryOf(node string, events []histories.Event, healed, bound time.Durati
 			}
 		}
 	}
-	if len(open) > 0 {
+	if len(pairing.Pending()) > 0 {
 		r.openUntil = events[len(events)-1].Time
 	}
 	return r
-}
-
-// endedFromOutside returns the nodes whose process the machine may have ended; see [Exits]. An exit under a fault does
-// not count, because healing restarts the process.
-func endedFromOutside(run *Run) map[string]bool {
-	ended := make(map[string]bool)
-	for _, exit := range judgeExits(run, excusesOf(run), true) {
-		ended[exit.Node] = ended[exit.Node] || exit.verdict != Valid && endedByMachine(exit.Exit)
-	}
-	return ended
 }
 
 func seconds(d time.Duration) string { return fmt.Sprintf("%.1f s", d.Seconds()) }

@@ -30,22 +30,26 @@ func (*Votes) Name() string { return "one-vote-a-term" }
 func (v *Votes) Check(ctx context.Context, run *Run) Result {
 	all, unread := readRecords(ctx, run, v.Line, "term", "candidate")
 	allowed := allowedValues(run, v.Groups)
-	conflict := findConflict(all, allowed, func(r logRecord) slot {
-		if v.AfterSync {
-			r.restarts = 0
-		}
-		return slot{r.node, r.restarts, r.generation, r.Group, r.Number}
-	})
+	ofProcess := func(r logRecord) slot { return slot{r.node, r.restarts, r.generation, r.Group, r.Number} }
+	ofNode := func(r logRecord) slot { return slot{r.node, 0, r.generation, r.Group, r.Number} }
 	describe := func(c []logRecord) string {
 		return fmt.Sprintf("%s voted in term %d%s for %s", c[0].node, c[0].Number, ofGroup(c[0].Group),
 			lists.Join(c, " and for ", logRecord.String))
 	}
-	if conflict != nil {
-		return conflictResult(conflict[0].node+" voted twice in a term", describe(conflict), conflict)
+	var found logConflicts
+	for _, node := range slices.Sorted(maps.Keys(run.Logs)) {
+		own := lists.Filter(all, func(r logRecord) bool { return r.node == node })
+		title := node + " voted twice in a term"
+		if c := findConflict(own, allowed, ofProcess); c != nil { // a node loses data only at a restart
+			found.add(run, c, Finding{Title: title, Text: describe(c), damage: ownCorruption})
+		} else if c := findConflict(own, allowed, ofNode); c != nil && v.AfterSync {
+			found.add(run, c, Finding{Title: title, Text: describe(c), damage: ownDamage})
+		}
 	}
-	conflict = findConflict(all, allowed, func(r logRecord) slot {
-		return slot{r.node, 0, r.generation, r.Group, r.Number}
-	})
+	if len(found.findings) > 0 {
+		return found.result()
+	}
+	conflict := findConflict(all, allowed, ofNode)
 	switch {
 	case conflict != nil:
 		return Result{Verdict: Unknown, Summary: describe(conflict) + ", with a restart in between. That is a violation " +
@@ -75,9 +79,13 @@ func (a *AppliedEntries) Check(ctx context.Context, run *Run) Result {
 	if c == nil {
 		return unrefuted(all, unread, "apply-line", plural(len(all), "logged digest")+", no two different ones at an index")
 	}
-	return conflictResult(fmt.Sprintf("Different entries applied at index %d", c[0].Number),
-		fmt.Sprintf("different entries were applied at index %d%s: %s", c[0].Number, ofGroup(c[0].Group),
-			lists.Join(c, " and ", logRecord.String)), c)
+	var found logConflicts
+	found.add(run, c, Finding{
+		Title: fmt.Sprintf("Different entries applied at index %d", c[0].Number),
+		Text: fmt.Sprintf("different entries were applied at index %d%s: %s", c[0].Number, ofGroup(c[0].Group),
+			lists.Join(c, " and ", logRecord.String)),
+	})
+	return found.result()
 }
 
 // logRecord is a line of a log that a pattern matches.
@@ -173,12 +181,33 @@ func ofGroup(group string) string {
 	return fmt.Sprintf(" of group %.80s", group)
 }
 
-func conflictResult(title, summary string, conflict []logRecord) Result {
-	rows := lists.Map(conflict, func(r logRecord) []string { return []string{r.source(), r.Value} })
-	return Result{
-		Verdict: Invalid, Title: title, Summary: summary, Group: conflict[0].Group,
-		Evidence: &Table{Title: title, Columns: []string{"line of the log", "value"}, Rows: rows},
+// logConflicts are findings with the lines that contradict each other.
+type logConflicts struct {
+	findings []Finding
+	rows     [][]string
+}
+
+// add completes the finding of a conflict. The lines of a log have no reliable time.
+func (l *logConflicts) add(run *Run, conflict []logRecord, f Finding) {
+	f.Class = ClassSafety
+	f.Group = conflict[0].Group
+	f.To = run.end()
+	f.mayHideOthers = true
+	for _, r := range conflict {
+		l.rows = append(l.rows, []string{r.source(), r.Value})
+		if !f.isOn(r.node) {
+			f.Nodes = append(f.Nodes, r.node)
+		}
 	}
+	l.findings = append(l.findings, f)
+}
+
+func (l *logConflicts) result() Result {
+	first := l.findings[0]
+	return Result{
+		Verdict: Invalid, Title: first.Title, Summary: first.Text + andMore(len(l.findings)-1, "node"), Group: first.Group,
+		Evidence: &Table{Title: first.Title, Columns: []string{"line of the log", "value"}, Rows: l.rows},
+	}.WithFindings(l.findings...)
 }
 
 // unrefuted returns the result for records without a conflict. key is that of their pattern in a system file.

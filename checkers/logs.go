@@ -13,9 +13,9 @@ import (
 	"strings"
 )
 
-// Logs searches the output of the nodes for panics, data races and failed assertions. While a fault allows its
-// process to exit (see [Exits]) a node may panic, since some programs exit that way, but not race. A stack trace of a
-// handled error does not count.
+// Logs searches the output of the nodes for panics, data races and failed assertions. A panic has the same
+// excuses as an exit, since some programs exit that way, but no fault excuses a race. A stack trace of a handled error
+// does not count.
 //
 // For a process that exits before the cluster is ready, the last lines decide: a failed assertion is a violation, an
 // error about a flag, a file or an address is not.
@@ -62,15 +62,14 @@ func (l *Logs) Check(ctx context.Context, run *Run) Result {
 	if len(e.Nodes) == 0 {
 		return skipped(NeedLogs, "no node's log was kept", e)
 	}
-	list := excusesOf(run)
-	exits := judgeExits(run, list, false)
+	found := &logFindings{x: newExcuser(run), evidence: e, listed: make(map[int]int)}
 	var unreadable []string
 	for _, node := range e.Nodes {
-		if err := l.read(ctx, e, newLogExcuses(run, node, list, exits)); err != nil {
+		if err := l.read(ctx, found, node); err != nil {
 			unreadable = append(unreadable, fmt.Sprintf("the log of %s could not be read: %v", node, err))
 		}
 	}
-	result := l.judge(e)
+	result := found.result()
 	if result.Verdict == Valid && len(unreadable) > 0 {
 		result.Verdict, result.Summary = Unknown, strings.Join(unreadable, "; ")
 	}
@@ -79,50 +78,64 @@ func (l *Logs) Check(ctx context.Context, run *Run) Result {
 
 // read adds the forbidden lines of a node's log, or else the crash of a process that exited before the cluster was
 // ready.
-func (l *Logs) read(ctx context.Context, e *LogsEvidence, x *logExcuses) error {
+func (l *Logs) read(ctx context.Context, found *logFindings, node string) error {
+	run := found.x.run
+	logged := newLoggedCrashes(found.x, node)
+	abort := startAborts(run)[node]
 	var last *LogLine // it is judged when the lines after it are known
+	var previous, beforeLast string
 	crashes, lastCrash := 0, 0
 	finish := func() {
 		if last != nil {
-			x.apply(last, lastCrash)
-			x.applyKnown(last)
-			e.add(*last)
+			found.add(logged.finding(last, beforeLast, lastCrash))
 		}
 	}
-	err := eachLine(ctx, x.run.Logs[x.node], func(number int, text string) {
-		e.Lines++
+	err := eachLine(ctx, run.Logs[node], func(number int, text string) {
+		found.evidence.Lines++
 		plain := uncoloured(text)
 		c := crashIn(plain)
 		if last != nil && number-last.Number <= logLinesAfter {
 			last.After = append(last.After, plain) // the lines of a panic do not count as further ones
 		} else if kind := l.wrong(text, c); kind != "" {
 			finish()
-			last, lastCrash = &LogLine{Node: x.node, Number: number, Text: plain, Kind: kind}, crashes
+			last = &LogLine{Node: node, Number: number, Text: plain, Kind: kind, Ended: abort.status()}
+			beforeLast = previous
+			lastCrash = crashes
 		}
 		if c != nil && c.ends {
 			crashes++
 		}
+		if c != nil {
+			previous = ""
+		} else if plain != "" {
+			previous = plain
+		}
 	})
 	finish()
-	kind, cause := x.abort.crash()
-	if last == nil && kind != "" && len(x.allowing(cause)) == 0 && (l.Ignore == nil || !l.Ignore.MatchString(cause)) {
-		e.add(LogLine{Node: x.node, Text: cause, Kind: kind, Ended: x.abort.status()})
+	kind, cause := abort.crash()
+	isIgnored := l.Ignore != nil && l.Ignore.MatchString(cause)
+	if last == nil && kind != "" && !isIgnored {
+		found.add(logged.finding(&LogLine{Node: node, Text: cause, Kind: kind, Ended: abort.status()}, "", 0))
 	}
 	return err
 }
 
-// add lists or counts a line. Each verdict has a limit of its own, so that excused lines cannot hide a violation.
-func (e *LogsEvidence) add(line LogLine) {
-	listed := 0
-	for i := range e.Found {
-		if e.Found[i].verdict() == line.verdict() {
-			listed++
-		}
-	}
-	if listed < maxLogLines {
-		e.Found = append(e.Found, line)
-	} else if line.verdict() == Invalid {
-		e.More++
+// logFindings collects the forbidden lines of all logs.
+type logFindings struct {
+	x        *excuser
+	evidence *LogsEvidence
+	findings []Finding
+	listed   map[int]int // by severity
+}
+
+// add lists or counts a line. Each severity has a limit of its own, so that excused lines cannot hide a violation.
+func (l *logFindings) add(f Finding) {
+	l.x.excuse(&f)
+	if l.listed[f.severity()] < maxLogLines {
+		l.listed[f.severity()]++
+		l.findings = append(l.findings, f)
+	} else if f.Excuse == nil {
+		l.evidence.More++
 	}
 }
 
@@ -165,37 +178,30 @@ func (l *Logs) wrong(line string, c *crash) (kind string) {
 	return ""
 }
 
-func (l *Logs) judge(e *LogsEvidence) Result {
-	result := Result{Verdict: Valid, Evidence: e}
-	lines := make(map[Verdict][]LogLine)
-	for _, found := range e.Found {
-		lines[found.verdict()] = append(lines[found.verdict()], found)
-		result.Verdict = Worse(result.Verdict, found.verdict())
+func (l *logFindings) result() Result {
+	e := l.evidence
+	result := l.x.decide(Result{Evidence: e}, l.findings)
+	for _, f := range l.findings {
+		line := *f.stop.line
+		line.Excused = shownExcuse(result, f)
+		line.Undecided = line.Excused != "" && f.verdict() == Unknown
+		line.Known = f.IsExcusedBy(RuleKnown) && !f.stop.repeatsExit
+		e.Found = append(e.Found, line)
 	}
-	switch found := lines[result.Verdict]; result.Verdict {
+	switch found := mostSevere(l.findings); result.Verdict {
 	case Invalid:
-		result.Summary = found[0].summary()
-		result.Summary += andMore(len(found)+e.More-1, "line")
+		result.Summary = found[0].Text + andMore(len(found)+e.More-1, "line")
 	case Unknown:
-		result.Summary = found[0].Excused + ": " + found[0].summary()
+		result.Summary = found[0].Excuse.Reason + ": " + found[0].Text
 	default:
 		result.Summary = fmt.Sprintf("no panic, data race or failed assertion in %s of %s", plural(e.Lines, "line"),
 			plural(len(e.Nodes), "log"))
 		if len(found) > 0 {
-			result.Summary += fmt.Sprintf(", except %d that a correct system may print (%s)", len(found), found[0].Excused)
+			result.Summary += fmt.Sprintf(", except %d that a correct system may print (%s)", len(found),
+				found[0].Excuse.Reason)
 		}
 	}
 	return result
-}
-
-func (l *LogLine) verdict() Verdict {
-	switch {
-	case l.Undecided:
-		return Unknown
-	case l.Excused != "":
-		return Valid
-	}
-	return Invalid
 }
 
 func (l *LogLine) summary() string {

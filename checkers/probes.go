@@ -3,12 +3,12 @@ package checkers
 import (
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/words"
 )
 
 // probeKinds describes each Key of a [histories.Probed] event. NODE stands for the node of the event.
@@ -112,61 +112,73 @@ func (p probes) eventsIn(events []histories.Event) (own []*histories.Event) {
 	return own
 }
 
-// Check reports the first demand that was not met, unless something else than the system may be the cause.
+// Check reports the demands that were not met.
 func (p probes) Check(_ context.Context, run *Run) Result {
 	events := p.eventsIn(run.History)
-	failed := lists.Filter(events, func(e *histories.Event) bool { return e.Error != "" })
-	if len(failed) == 0 {
-		return Result{Verdict: Valid, Summary: describeProbes(events)}
-	}
-	e := failed[max(0, slices.IndexFunc(failed, func(e *histories.Event) bool { return e.Key != histories.GroupLed }))]
-	unmet := strings.ReplaceAll(probeKinds[e.Key].unmet, "NODE", e.Node)
-	title := strings.ToUpper(unmet[:1]) + unmet[1:]
-	summary := fmt.Sprintf("%s, from %s to %s: %s", unmet, Clock(e.Since), Clock(e.Time), e.Error)
-	if e.Group != "" {
-		others := lists.Filter(failed, func(other *histories.Event) bool { return other != e && other.Group != "" })
-		summary = inGroup(e.Group) + summary + andMore(len(others), "group")
-	}
-	if excuses := excusesForProbe(run, e); len(excuses) > 0 {
-		return Result{Verdict: Unknown, Summary: summary + "; but " + strings.Join(excuses, ", "), Group: e.Group}
-	}
-	return Result{
-		Verdict: Invalid, Title: title, Summary: summary, Evidence: &Table{Title: title, Text: summary}, Group: e.Group,
-	}
-}
-
-func excusesForProbe(run *Run, e *histories.Event) []string {
-	excuses := lists.Map(Losses(run.History), func(l Loss) string { return "the harness has lost " + l.String() })
-	// Nodes have answered a change, which no fault explains. A fault that is not healed is itself what was demanded.
-	if e.Key == histories.MembersChanged || e.Key == histories.MembersRestored {
-		return excuses
-	}
-	if e.Key == histories.RestoreKept || e.Key == histories.RebuildKept {
-		return nil // a node has answered, and the source was known to have the write
-	}
-	if e.Key == histories.LimitKept {
-		return nil // a node has answered
-	}
-	if e.Key == histories.GroupLed {
-		excuses = append(excuses, "it may elect one only for a request, and no key of it is known")
-	}
-	if slices.ContainsFunc(run.History, func(other histories.Event) bool {
-		return other.F == histories.Probed && other.Key == histories.Overloaded && other.Since == e.Since
-	}) {
-		excuses = append(excuses, "the machine was overloaded")
-	}
-	stuck, pending := stuckFaults(run)
-	alone := probeKinds[e.Key].checker == emergencyChecker // no other fault was active
-	if !alone && (len(stuck) > 0 || len(pending) > 0 && e.Key != histories.LearnerCatchUp) {
-		excuses = append(excuses, "not every fault was healed")
-	}
-	killed := endedFromOutside(run)
-	for _, node := range slices.Sorted(maps.Keys(killed)) {
-		if killed[node] {
-			excuses = append(excuses, "the machine may have killed "+node)
+	result := Result{Verdict: Valid, Summary: describeProbes(events)}
+	var findings []Finding
+	for _, e := range lists.Filter(events, func(e *histories.Event) bool { return e.Error != "" }) {
+		f := probeFinding(run, e)
+		if why := whyInconclusive(run, e); why == "" {
+			findings = append(findings, f)
+		} else if result.Verdict == Valid {
+			result = Result{Verdict: Unknown, Summary: f.Text + "; but " + why, Group: f.Group}
 		}
 	}
-	return excuses
+	if len(findings) == 0 {
+		return result
+	}
+	first := findings[0]
+	result = Result{Verdict: Invalid, Title: first.Title, Summary: first.Text, Group: first.Group}
+	if first.Group != "" {
+		result.Summary += andMore(len(findings)-1, "group")
+	}
+	result = ApplyExcuses(run, result.WithFindings(findings...))
+	if result.Verdict == Invalid {
+		result.Evidence = &Table{Title: result.Title, Text: result.Summary}
+	}
+	return result
+}
+
+// answeredProbes are the demands that only a wrong answer fails, however long it takes.
+var answeredProbes = []string{
+	histories.WriteKept, histories.LimitKept, histories.RestoreKept, histories.RebuildKept, histories.MembersChanged,
+}
+
+// probeFinding returns the finding of a demand that was not met. The harness may have made no further ones after it.
+func probeFinding(run *Run, e *histories.Event) Finding {
+	kind := probeKinds[e.Key]
+	unmet := strings.ReplaceAll(kind.unmet, "NODE", e.Node)
+	isHealing := e.Key == histories.MembersRestored // that a fault ends is itself what was demanded
+	f := Finding{
+		Class: ClassLiveness, Group: e.Group, From: e.Since, To: e.Time, Title: words.Capitalized(unmet),
+		Nodes:     lists.Filter(strings.Fields(e.Node), func(word string) bool { return slices.Contains(run.Nodes, word) }),
+		Text:      fmt.Sprintf("%s%s, from %s to %s: %s", inGroup(e.Group), unmet, Clock(e.Since), Clock(e.Time), e.Error),
+		Signature: slices.MaxFunc(strings.Split(kind.unmet, "NODE"), func(a, b string) int { return len(a) - len(b) }),
+		demand: demandScope{
+			duringFaults:   isHealing || kind.checker == emergencyChecker,
+			needsEveryNode: !isHealing,
+			ofMembers:      e.Key == histories.LearnerCatchUp,
+		},
+		mayHideOthers: true,
+	}
+	if slices.Contains(answeredProbes, e.Key) {
+		f.Class = ClassSafety
+	}
+	return f
+}
+
+// whyInconclusive returns why a demand that was not met shows no violation; "" if it shows one.
+func whyInconclusive(run *Run, e *histories.Event) string {
+	switch e.Key {
+	case histories.GroupLed:
+		return "it may elect one only for a request, and no key of it is known"
+	case histories.MembersChanged: // one node with the right list is enough, so all of them must have been asked
+		if losses := Losses(run.History); len(losses) > 0 && losses[0].Since <= e.Time {
+			return "the harness has lost " + losses[0].String()
+		}
+	}
+	return ""
 }
 
 // describeProbes lists the demands that were met, each with its nodes.

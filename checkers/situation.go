@@ -22,13 +22,16 @@ type Situation struct {
 // SituationOf returns the active faults and the reported leaders between two times.
 func SituationOf(run *Run, from, to time.Duration) *Situation {
 	s := &Situation{From: from, To: to}
-	type force struct {
-		fault *histories.Fault
-		since time.Duration
-	}
-	active := make(map[int]force)
-	add := func(f force, until string) {
-		s.Faults = append(s.Faults, fmt.Sprintf("%s (from %s %s)", described(f.fault), Clock(f.since), until))
+	for _, step := range histories.FaultIntervals(run.History) {
+		began, healed := step.First(histories.Landed), step.First(histories.Healed)
+		if !began.Happened() || began.Time > to || healed.Time < from {
+			continue
+		}
+		until := "on"
+		if healed.Happened() && healed.Time <= to {
+			until = "to " + Clock(healed.Time)
+		}
+		s.Faults = append(s.Faults, fmt.Sprintf("%s (from %s %s)", described(began.Fault), Clock(began.Time), until))
 	}
 	leads := make(map[string]string) // node to what it claims
 	begun := false
@@ -42,15 +45,7 @@ func SituationOf(run *Run, from, to time.Duration) *Situation {
 		if e.Time > to {
 			break
 		}
-		switch {
-		case e.Fault != nil && e.Fault.Phase == histories.Landed:
-			active[e.Fault.ID] = force{e.Fault, e.Time}
-		case e.Fault != nil && e.Fault.Phase == histories.Healed:
-			if f, ok := active[e.Fault.ID]; ok && e.Time >= from {
-				add(f, "to "+Clock(e.Time))
-			}
-			delete(active, e.Fault.ID)
-		case e.Status != nil:
+		if e.Status != nil {
 			if e.Time >= from {
 				begin()
 			}
@@ -63,9 +58,6 @@ func SituationOf(run *Run, from, to time.Duration) *Situation {
 			}
 			leads[e.Node] = claim
 		}
-	}
-	for _, id := range slices.Sorted(maps.Keys(active)) {
-		add(active[id], "on")
 	}
 	for _, loss := range Losses(run.History) {
 		if loss.Since <= to {

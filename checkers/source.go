@@ -31,29 +31,20 @@ func ofFile(ctx context.Context, path string) source {
 			return err
 		}
 		defer func() { _ = file.Close() }() // only read
-		open := make(map[int]*histories.Event)
-		var idle []*histories.Event // to be used again
+		var pairing histories.Pairing
 		var op histories.Operation
 		for file.Next() {
 			e := file.Event()
 			if e.Index%look == 0 && ctx.Err() != nil {
 				return fmt.Errorf("read history %s: interrupted at event %d: %w", path, e.Index, context.Cause(ctx))
 			}
-			if e.Type == histories.Invoke {
-				if len(idle) == 0 {
-					idle = append(idle, new(histories.Event))
-				}
-				last := len(idle) - 1
-				*idle[last] = *e
-				open[e.Process], idle = idle[last], idle[:last]
-			} else if invoke := open[e.Process]; invoke != nil {
-				delete(open, e.Process)
-				idle = append(idle, invoke)
+			invoke := pairing.Add(e)
+			if invoke != nil {
 				op = histories.OperationOf(*invoke, *e)
 				each(&op)
 			}
 		}
-		for _, invoke := range open {
+		for _, invoke := range pairing.Pending() {
 			each(&histories.Operations([]histories.Event{*invoke})[0])
 		}
 		return file.Err()

@@ -8,6 +8,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers/invariants"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 )
 
 // byStatus checks, for nodes without traces, that the reported term never decreases (I5): a node that lost its term can
@@ -20,7 +21,10 @@ func (e *InvariantsEvidence) byStatus(run *Run, applied bool) Result {
 			"entry, which may decrease at a restart", e)
 	}
 	nodes := make(map[string]*reportedTerms)
-	list := excusesOf(run)
+	delaying := lists.Filter(stepWindows(run, histories.FaultIntervals(run.History), nil), func(w stepWindow) bool {
+		effect := run.Faults.Of(w.fault.Name)
+		return effect.Rejoins || effect.SlowsStorage
+	})
 	leads := false // role and term were of the same time at least once
 	for i := range run.History {
 		event := &run.History[i]
@@ -36,7 +40,9 @@ func (e *InvariantsEvidence) byStatus(run *Run, applied bool) Result {
 			e.Events++
 			leads = leads || !status.Loose
 		}
-		_, exempt := list.find(event.Node, lostTerm, momentOf(run.History, i))
+		exempt := slices.ContainsFunc(delaying, func(w stepWindow) bool {
+			return w.node == event.Node && w.includes(momentOf(run.History, i))
+		})
 		if before, fell := termsOf(nodes, event.Node).observe(event, exempt); fell {
 			e.Report.Violations = append(e.Report.Violations, invariants.Violation{
 				Invariant: invariants.TermMonotone, Name: invariants.TermMonotone.Name(), Node: event.Node, At: event.Time,

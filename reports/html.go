@@ -236,6 +236,9 @@ func (d *pageData) gather() {
 			d.Others = append(d.Others, sectionView{Heading: section.Heading, Tables: tables})
 		}
 	}
+	if excused := excusedFindings(d.Results); len(excused.Rows) > 0 {
+		d.Others = append(d.Others, sectionView{Heading: "Excused findings", Tables: viewTables([]checkers.Table{excused})})
+	}
 	var more int
 	if d.Unchecked, more = limited(d.Unchecked, uncheckedListed); more > 0 {
 		d.Unchecked = append(d.Unchecked, uncheckedView{"", fmt.Sprintf("and %d more: see verdict.json", more)})

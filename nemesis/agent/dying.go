@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/capsize-raft/capsize/internal/base/faultspec"
 	"github.com/capsize-raft/capsize/internal/base/files"
 )
 
@@ -54,6 +55,9 @@ func crashStart(lines []string) int {
 // those have the reason and the stack of the goroutine that crashed.
 func lastLines(lines []string) []string {
 	last, crash := max(0, len(lines)-tailLines), crashStart(lines)
+	if crash > 0 && faultspec.NamesInjectedError(lines[crash-1]) { // a logger prints the error, and panics without it
+		crash--
+	}
 	switch {
 	case crash < 0 || crash >= last:
 		return lines[last:]

@@ -3,7 +3,6 @@ package schedule
 import (
 	"cmp"
 	"fmt"
-	"math"
 	"slices"
 	"strings"
 	"time"
@@ -77,16 +76,16 @@ func Breaches(events []histories.Event) []Breach {
 
 // recordedStep is a step that began, as the history has it.
 type recordedStep struct {
-	id     int
-	name   string
-	params Params // all of them
-	nodes  []string
-	at     time.Duration // when it began
-	done   time.Duration // when it had taken effect, or had failed
-	healed time.Duration
-	landed bool // without [histories.Fault].LosesData
-	effect histories.FaultEffect
-	mayEnd bool
+	id        int
+	name      string
+	params    Params // all of them
+	nodes     []string
+	at        time.Duration // when it began
+	done      time.Duration // when it had taken effect, or had failed
+	healed    time.Duration
+	keepsData bool // it took effect, without [histories.Fault].LosesData
+	effect    histories.FaultEffect
+	mayEnd    bool
 	// As in [About]:
 	beyond, beyondOnLoss Beyond
 	losesUnsynced        bool
@@ -99,36 +98,30 @@ func (s recordedStep) isDetectable(node string, all []recordedStep) bool {
 		return other.id != s.id && other.at <= s.healed && s.at <= other.healed && slices.Contains(other.nodes, node) &&
 			(other.mayEnd || other.effect.Rejoins || other.effect.Process == histories.ProcessEnded)
 	}
-	return s.beyond.Detectable && s.landed && (!s.effect.SlowsStorage || !slices.ContainsFunc(all, restarts))
+	return s.beyond.Detectable && s.keepsData && (!s.effect.SlowsStorage || !slices.ContainsFunc(all, restarts))
 }
 
 // recordedSteps returns the steps in the order in which they began.
 func recordedSteps(events []histories.Event) []recordedStep {
 	var steps []recordedStep
-	known := make(map[int]int) // by ID
-	for i := range events {
-		e := &events[i]
-		if e.Fault == nil {
-			continue
-		}
-		at, again := known[e.Fault.ID]
-		switch {
-		case !again && e.Fault.Phase != histories.Missed: // a step that failed before it began did nothing
-			known[e.Fault.ID] = len(steps)
-			steps = append(steps, newRecordedStep(e))
-		case again && steps[at].done == math.MaxInt64:
-			steps[at].done, steps[at].landed = e.Time, e.Fault.Phase == histories.Landed && !e.Fault.LosesData
-		case again && e.Fault.Phase == histories.Healed:
-			steps[at].healed, steps[at].landed = e.Time, steps[at].landed && !e.Fault.LosesData
+	for _, step := range histories.FaultIntervals(events) {
+		if step.Began() {
+			steps = append(steps, newRecordedStep(step))
 		}
 	}
 	return steps
 }
 
-func newRecordedStep(e *histories.Event) recordedStep {
+func newRecordedStep(step histories.FaultInterval) recordedStep {
+	e := step.Events[0]
 	s := recordedStep{
-		id: e.Fault.ID, name: e.Fault.Name, params: e.Fault.Params, nodes: e.Fault.Nodes, at: e.Time, done: math.MaxInt64,
-		healed: math.MaxInt64, mayEnd: e.Fault.MayEnd,
+		id: e.Fault.ID, name: e.Fault.Name, params: e.Fault.Params, nodes: e.Fault.Nodes, at: e.Time,
+		done: histories.Forever, healed: step.Last(histories.Healed).Time, mayEnd: e.Fault.MayEnd,
+	}
+	if len(step.Events) > 1 {
+		losesData := slices.ContainsFunc(step.Events, func(e histories.FaultEvent) bool { return e.Fault.LosesData })
+		s.done = step.Events[1].Time
+		s.keepsData = step.Events[1].Fault.Phase == histories.Landed && !losesData
 	}
 	fault, known := Named(s.name)
 	if !known {

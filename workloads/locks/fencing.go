@@ -19,7 +19,7 @@ const granted = "locks granted"
 // Check follows each lock in order of the events.
 func (*fencing) Check(_ context.Context, run *checkers.Run) checkers.Result {
 	found := checkers.NewFindings(run, granted)
-	open := make(map[int]histories.Event)
+	var pairing histories.Pairing
 	highest := make(map[string]histories.Operation)          // by lock: the completed grant with the greatest token
 	floor := make(map[int]histories.Operation)               // by process: highest at the start of its request
 	tokens := make(map[string]map[int64]histories.Operation) // by lock
@@ -29,21 +29,19 @@ func (*fencing) Check(_ context.Context, run *checkers.Run) checkers.Result {
 			continue
 		}
 		if e.Type == histories.Invoke {
-			open[e.Process], floor[e.Process] = *e, highest[e.Key]
+			floor[e.Process] = highest[e.Key]
+		}
+		invoke := pairing.Add(e)
+		if invoke == nil {
 			continue
 		}
-		invoke, started := open[e.Process]
-		if !started {
-			continue
-		}
-		delete(open, e.Process)
 		if e.Refused {
 			found.Count("refusals", 1)
 		}
 		if e.Type != histories.OK {
 			continue
 		}
-		op := histories.OperationOf(invoke, *e)
+		op := histories.OperationOf(*invoke, *e)
 		found.Count(granted, 1)
 		if e.F == Steal {
 			found.Count("stolen", 1)

@@ -16,19 +16,10 @@ type Limit struct {
 
 // LimitOf returns the limit of a history.
 func LimitOf(history []histories.Event) (l Limit) {
-	active := make(map[int]bool)
-	for i := range history {
-		switch e := &history[i]; {
-		case e.Fault == nil:
-		case e.Fault.Phase == histories.Landed:
-			active[e.Fault.ID] = true
-		case e.Fault.Phase == histories.Healed:
-			delete(active, e.Fault.ID)
-			l.healed = e.Time
+	for _, step := range histories.FaultIntervals(history) {
+		if healed := step.Last(histories.Healed); healed.Happened() || step.First(histories.Landed).Happened() {
+			l.healed = max(l.healed, healed.Time)
 		}
-	}
-	if len(active) > 0 {
-		l.healed = histories.Forever
 	}
 	return l
 }

@@ -12,12 +12,14 @@ import (
 )
 
 // maxPatternRunes is how much of a line a suggested pattern describes.
-const maxPatternRunes = 120
+const maxPatternRunes = 240
 
 var (
 	// varying matches what differs between two occurrences of one bug. Its groups are an absolute path with the
 	// character before it, an address or an identifier, and a number.
 	varying = lazy.Compile(`([\s="']/[^\s:"']+)|\b(0x[0-9a-f]+|[0-9a-f]{8,})\b|(\d+(?:\.\d+)*(?:[nµm]?s\b)?)`)
+	// sourceFile matches the text before the number of a line in the source, which tells two bugs with one message apart.
+	sourceFile = lazy.Compile(`\.(c|cc|cpp|h|rs|go|zig):$`)
 	// timePrefix matches the time with which a logger begins a line.
 	timePrefix = lazy.Compile(`^[\[\d][\d\s/:.,+TZ\[\]-]*\s`)
 	// hidden matches a word with a masked secret, which the real text has in its place.
@@ -67,6 +69,8 @@ func patternOf(line string) string {
 		written = at[1]
 		switch {
 		case runes >= maxPatternRunes:
+		case isNumber && sourceFile.MatchString(line[:at[0]]):
+			literal(line[at[0]:at[1]])
 		case isNumber && strings.Trim(line[at[0]:at[1]], "0123456789") == "":
 			pattern.WriteString(`\d+`)
 		default:

@@ -25,28 +25,22 @@ type Fault struct {
 
 // Faults follows each fault through its phases, in order of injection.
 func Faults(events []histories.Event) []Fault {
-	at := make(map[int]int)
 	var faults []Fault
-	for i := range events {
-		fault := events[i].Fault
-		if fault == nil {
-			continue
+	for _, step := range histories.FaultIntervals(events) {
+		first := step.Events[0]
+		fault := Fault{
+			ID: first.Fault.ID, Kind: first.Fault.Name, Name: histories.FaultTitle(first.Fault.Name),
+			Target: first.Fault.Target, Inject: first.Time,
 		}
-		index, known := at[fault.ID]
-		if !known {
-			index = len(faults)
-			at[fault.ID] = index
-			faults = append(faults, Fault{
-				ID: fault.ID, Kind: fault.Name, Name: histories.FaultTitle(fault.Name), Target: fault.Target,
-				Inject: events[i].Time,
-			})
+		for _, e := range step.Events {
+			fault.note(e)
 		}
-		faults[index].note(&events[i])
+		faults = append(faults, fault)
 	}
 	return faults
 }
 
-func (f *Fault) note(e *histories.Event) {
+func (f *Fault) note(e histories.FaultEvent) {
 	fault := e.Fault
 	if len(fault.Nodes) > 0 {
 		f.Nodes = fault.Nodes

@@ -77,7 +77,8 @@ func Checkers(run *rundir.Run, o Options) []checkers.Checker {
 	if run.History != nil {
 		add(true, checkers.Probes(run.History.Events)...)
 	}
-	add(true, o.QuorumServes, &checkers.Availability{}, &checkers.Clocks{})
+	add(o.QuorumServes != nil, o.QuorumServes)
+	add(true, &checkers.Availability{}, &checkers.Clocks{})
 	add(facts.GoTest == nil,
 		&checkers.Faults{
 			Planned: facts.Planned, Stopped: facts.Alarm != nil, Unlinked: facts.LinksUnused, DirectClients: facts.DirectClients,

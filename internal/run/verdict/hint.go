@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/checkers"
-	"github.com/capsize-raft/capsize/checkers/consistency"
 	"github.com/capsize-raft/capsize/internal/base/known"
 	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/mask"
@@ -21,63 +20,73 @@ func hintFor(j *rundir.Judgement, o Options) string {
 	if j.Status != rundir.StatusInvalid || result == nil {
 		return ""
 	}
-	var lines []string
-	if model := weakerModel(result); model != "" && j.Kind == string(checkers.StaleRead) {
-		lines = append(lines, "If the system does not promise linearizable reads, write in its file:", "consistency: "+model)
+	entry := entryFor(*result, entryKind(j.Kind))
+	purpose := "To go past this finding"
+	if entry.Kind == string(checkers.StaleRead) { // every weaker consistency model would give up more than reads
+		purpose = "If the system does not promise linearizable reads, allow stale reads and nothing else. To do so"
 	}
-	entry := entryFor(entryKind(j.Kind), result)
 	switch {
+	case entry.Kind == known.Crash && entry.Match == "":
+		return "No line of the node's output reads like the reason for its exit. To go past this finding, add an entry " +
+			"of the kind crash to the list known in the system file, with a match for the line that is."
 	case entry.Validate() != nil:
-	case len(o.Known) == 0:
-		lines = append(lines, "To go past this finding, add to the system file:", "known:", "  - "+entry.String())
-	default:
-		lines = append(lines, "To go past this finding, add to the list known in the system file:", "  - "+entry.String())
-	}
-	return strings.Join(lines, "\n")
-}
-
-// weakerModel returns the weakest model that the history of a result is not known to violate; "" if there is none. A
-// stronger one may only hold in this run.
-func weakerModel(result *checkers.Result) string {
-	e, ofObjects := result.Evidence.(*checkers.LinearizabilityEvidence)
-	if !ofObjects {
 		return ""
+	case len(o.Known) == 0:
+		return purpose + ", add to the system file:\nknown:\n  - " + entry.String()
 	}
-	for _, model := range []consistency.Model{consistency.Eventual, consistency.Sequential} {
-		if !slices.Contains(e.Violated, string(model)) {
-			return string(model)
-		}
-	}
-	return ""
+	return purpose + ", add to the list known in the system file:\n  - " + entry.String()
 }
 
-// lastWords matches the line with which a program ends on purpose, and after which it may print its stack.
-var lastWords = lazy.Compile(`(?i)fatal|panic|^F\d{4} `)
-
-// entryFor returns the entry for the first finding of a result.
-func entryFor(kind string, result *checkers.Result) known.Entry {
-	masked := func(text string) []string { return strings.Split(strings.TrimSpace(new(mask.Mask).Text(text)), "\n") }
-	switch e := result.Evidence.(type) {
+// entryFor returns the entry for the first finding of a result that counts. kind is that of the run.
+func entryFor(result checkers.Result, kind string) known.Entry {
+	at := slices.IndexFunc(result.Findings(), func(f checkers.Finding) bool { return f.Excuse == nil })
+	if at < 0 {
+		return known.Entry{Kind: kind}
+	}
+	f := result.Findings()[at]
+	lines := strings.Split(strings.TrimSpace(new(mask.Mask).Text(f.KnownText())), "\n")
+	switch result.Evidence.(type) {
 	case *checkers.ExitsEvidence:
-		at := slices.IndexFunc(e.Ends, func(end checkers.ProcessEnd) bool { return end.Excused == "" })
-		if at < 0 || e.Ends[at].Exit == nil {
-			break
-		}
-		lines := masked(checkers.ExitText(e.Ends[at].Exit))
-		if len(lines) == 1 { // its status, which must not match that of an exit with output
-			return known.Entry{Kind: kind, Match: `\A` + regexp.QuoteMeta(lines[0]) + `\z`}
-		}
-		if _, isCrash := checkers.CauseOf(lines[1:]); !isCrash && !lastWords.MatchString(lines[1]) {
-			return known.Suggest(kind, lines[len(lines)-1], nil) // an earlier error may be harmless
-		}
-		return suggestFrom(kind, lines[1:])
+		return entryForExit(lines[0], lines[1:])
 	case *checkers.LogsEvidence:
-		if at := slices.IndexFunc(e.Found, func(line checkers.LogLine) bool { return line.Excused == "" }); at >= 0 {
-			_, text := e.Found[at].Finding()
-			return suggestFrom(kind, masked(text))
+		return suggestFrom(kind, lines)
+	}
+	if violations := evidence.Violations([]checkers.Result{result}); len(violations) > 0 {
+		kind = kindOfConflict(kind, violations[0])
+	}
+	return known.Entry{Kind: kind, Match: regexp.QuoteMeta(f.Signature)}
+}
+
+// lastWords matches the line with which a program ends on purpose. Its stack may follow, or older lines that it had
+// buffered, as C does with its standard output.
+var lastWords = lazy.Compile(`(?i)fatal|panic|^F\d{4} |^\S+\.(c|cc|cpp|h):\d+\W+err`)
+
+// maxSuggestedLines is how many different lines an entry may describe.
+const maxSuggestedLines = 4
+
+// entryForExit returns the entry for an exit with the output of [checkers.ExitText]. If it is uncertain which line has
+// the reason, the entry demands all of them, because one for a harmless line would hide other crashes. It has no
+// pattern if they are too many.
+func entryForExit(status string, output []string) known.Entry {
+	entry := known.Entry{Kind: known.Crash}
+	if len(output) == 0 { // it must not match an exit with output
+		entry.Match = `\A` + regexp.QuoteMeta(status) + `\z`
+		return entry
+	}
+	if _, isCrash := checkers.CauseOf(output); isCrash || lastWords.MatchString(output[0]) {
+		return suggestFrom(known.Crash, output)
+	}
+	var patterns []string
+	for _, line := range output {
+		if pattern := known.Suggest(known.Crash, line, nil).Match; pattern != "" && !slices.Contains(patterns, pattern) {
+			patterns = append(patterns, pattern)
 		}
 	}
-	return known.Entry{Kind: kind}
+	onlyRepeats := len(patterns) == 1 && len(output) > maxSuggestedLines // such lines may have displaced the reason
+	if len(patterns) > 0 && len(patterns) <= maxSuggestedLines && !onlyRepeats {
+		entry.Match = "(?s)" + regexp.QuoteMeta(status) + "$.*" + strings.Join(patterns, ".*")
+	}
+	return entry
 }
 
 // suggestFrom returns the entry for a crash. If its first line is a heading, the next one belongs to it.

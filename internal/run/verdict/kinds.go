@@ -9,7 +9,7 @@ import (
 )
 
 // anomalyKinds are the kinds of violations between operations, by the checkers that find them.
-const anomalyKinds = `
+const anomalyKinds = staleUpdate + `
 	not-linearizable not-sequential not-regular not-eventual stale-read lost-write diverged-replica applied-twice
 	aborted-read unwritten-value refused-applied double-swap opposite-orders wrong-revision lost-update missing-element
 	repeated-dequeue wrong-order lock-overlap
@@ -26,14 +26,14 @@ const anomalyKinds = `
 	duplicate-token lock-without-a-token token-went-back
 
 	change-out-of-bounds changes-out-of-order contradiction duplicate-change missed-change unexpected-change
-	watch-went-back
+	watch-went-back stalled-watch change-of-another-key wrong-owner
 
 	cycle duplicate early-read inconsistent-offset nonmonotonic-poll nonmonotonic-send precommitted-read
 	skipped-messages unknown-message unseen`
 
 // nodeKinds are the kinds of the other violations, except for those of processes and invariants.
 const nodeKinds = twoLeaders + ` diverged-state no-recovery no-service one-vote-a-term state-machine-safety
-	writes-after-healing membership progress restore-and-rebuild fsyncs assertions`
+	writes-after-healing membership progress limits restore-and-rebuild fsyncs assertions`
 
 // Kinds returns the sorted kinds of violations. Those of other checkers than the built-in ones are their names.
 func Kinds(otherCheckers ...string) []string {

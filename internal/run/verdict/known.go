@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/checkers"
-	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/known"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
@@ -34,12 +33,11 @@ func separateKnown(ctx context.Context, results []checkers.Result, run *checkers
 	}
 	k.counts = lists.Map(k.list, func(e known.Entry) known.Count { return known.Count{Entry: e} })
 	k.countProcesses(results)
-	k.excuseOutage(results)
 	k.recheck(ctx, results[:len(o.Workload)], o.Workload)
-	for i, result := range results {
-		findings := findingsOf(result, run, k.list)
-		k.countAll(findings)
-		results[i] = withoutKnown(result, findings)
+	k.excuse(results[len(o.Workload):])
+	isOutage := func(f checkers.Finding) bool { return f.IsExcusedBy(checkers.RuleKnownOutage) }
+	for _, result := range results {
+		k.keepsDown = k.keepsDown || slices.ContainsFunc(result.Findings(), isOutage)
 	}
 	return k
 }
@@ -54,10 +52,16 @@ func (k *knownFindings) count(entry int, title string) {
 	}
 }
 
-func (k *knownFindings) countAll(findings []finding) {
-	for _, f := range findings {
-		k.count(f.entry, f.title)
+// excuse excuses and counts the known findings of results, and returns them for each result.
+func (k *knownFindings) excuse(results []checkers.Result) [][]finding {
+	found := make([][]finding, len(results))
+	for i := range results {
+		results[i], found[i] = withoutKnown(results[i], k.run)
+		for _, f := range found[i] {
+			k.count(k.list.Find(f.Kind, f.KnownText()), f.Title)
+		}
 	}
+	return found
 }
 
 // countProcesses counts the exits and the log lines that their checkers have recognized.
@@ -81,54 +85,26 @@ func knownEnds(results []checkers.Result) []checkers.ProcessEnd {
 	return lists.Filter(exits.Ends, func(end checkers.ProcessEnd) bool { return end.Known })
 }
 
-// excuseOutage makes the demands for recovery undecided if nodes have not served because they exit with a known finding
-// at every start. A node that is silent although it runs beside a quorum remains a violation.
-func (k *knownFindings) excuseOutage(results []checkers.Result) {
-	liveness := checkers.Find[*checkers.LivenessEvidence](results...)
-	if liveness == nil {
-		return
-	}
-	var down []string
-	for _, end := range knownEnds(results) {
-		servesLater := slices.ContainsFunc(k.run.History, func(e histories.Event) bool {
-			return e.Process >= 0 && e.Type == histories.OK && e.Node == end.Node && e.Time > end.Time
-		})
-		if end.Time >= liveness.HealedAt && !servesLater && !slices.Contains(down, end.Node) {
-			down = append(down, end.Node)
-		}
-	}
-	hasQuorum := 2*len(down) < len(k.run.Nodes)
-	runs := func(node string) bool { return !slices.Contains(down, node) }
-	if len(down) == 0 || hasQuorum && slices.ContainsFunc(liveness.Silent, runs) {
-		return
-	}
-	k.keepsDown = true
-	for i := range results {
-		r := &results[i]
-		_, ofLiveness := r.Evidence.(*checkers.LivenessEvidence)
-		_, ofQuorum := r.Evidence.(*checkers.ServingEvidence) // it demands nothing of a node that has exited
-		if r.Verdict == checkers.Invalid && r.Timed && !ofQuorum && (ofLiveness || !hasQuorum) {
-			r.Verdict = checkers.Unknown
-			r.Summary = "a known finding keeps " + lists.And(down) + " from running: " + r.Summary
-		}
-	}
-}
-
 // recheck runs the checkers of the workload again, without the operations of their known findings, until they find no
 // more of them. A checker may stop at the first violation of a key, so a known one could otherwise hide another.
 func (k *knownFindings) recheck(ctx context.Context, results []checkers.Result, all []checkers.Checker) {
 	relaxed := *k.run
 	relaxed.History = slices.Clone(k.run.History)
+	earlier := make([][]checkers.Finding, len(results)) // the known findings that the last check no longer sees
+	found := k.excuse(results)
 	for range maxRechecks {
-		var found []finding
-		for _, result := range results {
-			found = append(found, lists.Filter(findingsOf(result, k.run, k.list), finding.isKnown)...)
+		changed := relax(relaxed.History, slices.Concat(found...), k.list)
+		if !changed {
+			break
 		}
-		if len(found) == 0 || !relax(relaxed.History, found, k.list) {
-			return
+		for i := range found {
+			earlier[i] = append(earlier[i], lists.Map(found[i], func(f finding) checkers.Finding { return f.Finding })...)
 		}
-		k.countAll(found)
 		copy(results, checkers.JudgeAll(ctx, &relaxed, all))
+		found = k.excuse(results)
+	}
+	for i, result := range results {
+		results[i] = result.WithFindings(slices.Concat(result.Findings(), earlier[i])...)
 	}
 }
 

@@ -10,10 +10,14 @@ import (
 	"testing"
 	"time"
 
+	"go.yaml.in/yaml/v3"
+
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/checkers/linearizability"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/known"
+	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
 // script is a run of one client, whose events are a second apart.
@@ -134,16 +138,91 @@ func TestAKnownCrashHidesNoOtherCrash(t *testing.T) {
 	}
 }
 
-func TestOnlyTheOutageOfANodeWithAKnownExitIsExcused(t *testing.T) {
-	for silent, want := range map[string]checkers.Verdict{"n1": checkers.Unknown, "n2": checkers.Invalid} {
-		results := []checkers.Result{
-			{Verdict: checkers.Invalid, Timed: true, Evidence: &checkers.LivenessEvidence{Silent: []string{silent}}},
-			{Evidence: &checkers.ExitsEvidence{Ends: []checkers.ProcessEnd{{Node: "n1", Time: time.Second, Known: true}}}},
+// hinted returns the entries that the hint for a run adds to the system file.
+func hinted(t *testing.T, s *script, checker checkers.Checker) known.List {
+	j := &rundir.Judgement{Results: checkers.JudgeAll(t.Context(), &s.Run, []checkers.Checker{checker})}
+	Conclude(j)
+	SetTitle(j, &s.Run)
+	_, lines, _ := strings.Cut(hintFor(j, Options{}), "\n")
+	var file map[string]known.List
+	if err := yaml.Unmarshal([]byte(lines), &file); err != nil || len(file) > 1 {
+		t.Fatalf("%s: %v", lines, err)
+	}
+	return file["known"]
+}
+
+func TestTheHintAfterAStaleReadRelaxesOnlyReads(t *testing.T) {
+	stale := func(swaps ...[2]int64) *script {
+		s := new(script)
+		s.do("write", "n1", 1)
+		s.do("write", "n1", 2)
+		s.do("read", "n2", 1)
+		for _, swap := range swaps {
+			for _, step := range []histories.Type{histories.Invoke, histories.OK} {
+				s.add(histories.Event{Type: step, F: "cas", Key: "k", Node: "n1", Value: histories.Ints(swap[0], swap[1])})
+			}
 		}
-		k := knownFindings{run: &checkers.Run{Nodes: []string{"n1", "n2", "n3"}}}
-		k.excuseOutage(results)
-		if results[0].Verdict != want {
-			t.Errorf("%s is silent: %s", silent, results[0].Verdict)
+		return s
+	}
+	list := hinted(t, stale(), &linearizability.Checker{Object: linearizability.Register})
+	for name, c := range map[string]struct {
+		run  *script
+		want checkers.Verdict
+	}{
+		"a correct swap":          {stale([2]int64{2, 3}), checkers.Valid},
+		"two swaps of one value":  {stale([2]int64{2, 3}, [2]int64{2, 4}), checkers.Invalid},
+		"a swap of the old value": {stale([2]int64{1, 3}), checkers.Invalid},
+	} {
+		if got, _, _ := c.run.judge(t, list); got != c.want {
+			t.Errorf("%s is %s with %v", name, got, list)
+		}
+	}
+}
+
+func TestTheHintForAnExitHidesNoOtherExit(t *testing.T) {
+	exited := func(output string) *script {
+		s := new(script)
+		s.do("write", "n1", 1)
+		s.exit("n1", strings.Split(output, "\n")...)
+		return s
+	}
+	outputs := []string{
+		"peer.c:10: err 104\ndialing 10.0.0.1", "peer.c:77: err 104\ndialing 10.0.0.1",
+		"the table is full\ndialing 10.0.0.1", "two owners\ndialing 10.0.0.1",
+		"a dial failed\nthe queue is empty", "a dial failed\nthe clock went back",
+		"cannot decode\na ping failed, retrying", "cannot apply\na ping failed, retrying",
+	}
+	for _, first := range outputs {
+		list := hinted(t, exited(first), new(checkers.Exits))
+		for _, second := range outputs {
+			got, _, _ := exited(strings.ReplaceAll(second, "0.1", "0.2")).judge(t, list, new(checkers.Exits))
+			if (got == checkers.Valid) != (first == second) {
+				t.Errorf("%q is %s with %v", second, got, list)
+			}
+		}
+	}
+	if list := hinted(t, exited(strings.Repeat("dialing\n", 15)), new(checkers.Exits)); len(list) > 0 {
+		t.Errorf("output without a reason gives %v", list)
+	}
+}
+
+func TestAKnownAssertionHidesNoOther(t *testing.T) {
+	violating := func(messages ...string) *script {
+		lines := lists.Join(messages, "\n", func(message string) string {
+			return `{"antithesis_assert":{"hit":true,"assert_type":"always","message":"` + message + `"}}`
+		})
+		path := filepath.Join(t.TempDir(), "assertions.jsonl")
+		if err := os.WriteFile(path, []byte(lines), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		return &script{checkers.Run{Assertions: map[string][]string{"n1": {path}}}}
+	}
+	list := hinted(t, violating("b (1)"), new(checkers.Assertions))
+	for other, want := range map[string]checkers.Verdict{
+		"b (1)": checkers.Valid, "a": checkers.Invalid, "b (1) too": checkers.Invalid,
+	} {
+		if got, _, count := violating("b (1)", other).judge(t, list, new(checkers.Assertions)); got != want || count != 1 {
+			t.Errorf("%q is %s with %v, and %d are known", other, got, list, count)
 		}
 	}
 }

@@ -17,13 +17,16 @@ var lossKinds = []string{string(checkers.LostWrite), "lost-element", "unseen"}
 // then counts as failed, and any other operation as indeterminate. Both only allow more, so every violation that
 // remains is one of the real history.
 func relax(events []histories.Event, found []finding, list known.List) (changed bool) {
+	if len(found) == 0 {
+		return false
+	}
 	operations := histories.Operations(events)
 	blamed := make(map[int]bool) // by the index of the completion
 	for _, f := range found {
 		if f.violation == nil {
 			continue
 		}
-		for _, op := range blamedFor(f, operations, list[f.entry]) {
+		for _, op := range blamedFor(f, operations, list[list.Find(f.Kind, f.KnownText())]) {
 			blamed[op.Returned] = true
 		}
 	}
@@ -48,17 +51,17 @@ func blamedFor(f finding, all []histories.Operation, entry known.Entry) []histor
 	subject, hasSubject := evidence.Subject(*f.violation)
 	changes := lists.Filter(f.violation.Core, func(op histories.Operation) bool { return op.F != "read" })
 	switch {
-	case slices.Contains(lossKinds, f.kind) && len(changes) > 0:
+	case slices.Contains(lossKinds, f.Kind) && len(changes) > 0:
 		isAlike := func(op histories.Operation) bool {
 			return hasSubject && op.F == "read" && op.Key == subject.Key && op.Output.Equal(subject.Output)
 		}
-		if f.kind == string(checkers.LostWrite) { // other reads may have seen the write before it was lost
+		if f.Kind == string(checkers.LostWrite) { // other reads may have seen the write before it was lost
 			return append(changes, lists.Filter(all, isAlike)...)
 		}
 		return changes
 	case !hasSubject:
 		return f.violation.Core
-	case f.kind == string(checkers.StaleRead) && subject.F == "read":
+	case f.Kind == string(checkers.StaleRead) && subject.F == "read":
 		return append(staleLike(subject, all, entry.Match == ""), subject)
 	}
 	return []histories.Operation{subject}

@@ -19,6 +19,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/faultspec"
 	"github.com/capsize-raft/capsize/internal/base/hooks"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/logfile"
@@ -105,6 +106,9 @@ func (n *node) exit(code int) (exit *histories.Exit, cause string) {
 	first := slices.IndexFunc(tail, func(line string) bool {
 		return strings.HasPrefix(line, "panic: ") || strings.HasPrefix(line, "fatal error: ")
 	})
+	if first > 0 && faultspec.NamesInjectedError(tail[first-1]) { // a logger prints the error, and panics without it
+		first--
+	}
 	if first < 0 {
 		first = max(0, len(tail)-shown)
 	}

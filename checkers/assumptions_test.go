@@ -29,9 +29,6 @@ func TestAViolationIsExplainedByWhatCameBeforeItOnly(t *testing.T) {
 	broken := func(i invariants.Invariant, node string) *InvariantsEvidence {
 		return &InvariantsEvidence{Report: invariants.Report{Violations: []invariants.Violation{{Invariant: i, Events: []invariants.Event{{Owner: node}}}}}}
 	}
-	ended := func(seconds float64, excused string) ProcessEnd {
-		return ProcessEnd{Node: "n1", Time: time.Duration(seconds * float64(time.Second)), Excused: excused}
-	}
 	var l timeline
 	for _, c := range []struct {
 		at   float64
@@ -54,16 +51,12 @@ func TestAViolationIsExplainedByWhatCameBeforeItOnly(t *testing.T) {
 		"two leaders after it":             {Result{Evidence: led(7)}, false, Unknown},
 		"two leaders before it":            {Result{Evidence: led(3)}, false, Invalid},
 		"two leaders, at no known time":    {Result{Evidence: led(5)}, false, Unknown},
-		"an exit after it":                 {Result{Evidence: &ExitsEvidence{Ends: []ProcessEnd{ended(3, "lost"), ended(11, "")}}}, false, Unknown},
-		"an exit before it":                {Result{Evidence: &ExitsEvidence{Ends: []ProcessEnd{ended(3, "")}}}, false, Invalid},
-		"a panic":                          {Result{Evidence: &LogsEvidence{Found: []LogLine{{Kind: "panic"}}}}, true, Unknown},
-		"a data race":                      {Result{Evidence: &LogsEvidence{Found: []LogLine{{Kind: "panic"}, {Kind: "data race"}}}}, true, Invalid},
 		"another's vote":                   {Result{Evidence: broken(invariants.OneVote, "n1")}, false, Invalid},
 		"its own vote":                     {Result{Evidence: broken(invariants.OneVote, "n2")}, false, Unknown},
 		"a lost entry":                     {Result{Evidence: broken(invariants.LeaderCompleteness, "n1")}, false, Unknown},
 		"a commit by the rules of nobody":  {Result{Evidence: broken(invariants.CommitRule, "n2")}, false, Invalid},
 		"the same, of a log that was read": {Result{Evidence: broken(invariants.CommitRule, "n2")}, true, Unknown},
-		"silence":                          {Result{Evidence: &LivenessEvidence{Silent: []string{"n2"}}}, false, Unknown},
+		"silence":                          {Result{Evidence: &LivenessEvidence{Silent: []string{"n2"}, Bound: time.Minute}}, false, Unknown},
 	} {
 		c.result.Verdict = Invalid
 		breach := forgets
@@ -83,6 +76,7 @@ func TestABrokenPromiseIsPlacedByTheClockOfItsNode(t *testing.T) {
 	started := time.Date(2026, 12, 1, 0, 0, 0, 0, time.UTC)
 	var l timeline
 	l.at(1, histories.Event{Process: histories.Observer, Type: histories.Info, F: "clock", Node: "n1", Clock: &histories.Clock{Offset: time.Hour}})
+	l.asks("n1", 11, 12, histories.OK, true)
 	for node, want := range map[string]Verdict{"n1": Invalid, "n2": Unknown} {
 		event := invariants.Event{Owner: node, Time: started.Add(time.Hour + 5*time.Second).UnixNano()}
 		result := Result{Verdict: Invalid, Evidence: &InvariantsEvidence{Report: invariants.Report{Violations: []invariants.Violation{
@@ -96,7 +90,7 @@ func TestABrokenPromiseIsPlacedByTheClockOfItsNode(t *testing.T) {
 }
 
 func TestANodeWithChecksumsMayRefuseButMustNotBeWrong(t *testing.T) {
-	wrong, silent := &LinearizabilityEvidence{Violations: []Violation{{At: time.Minute}}}, &LivenessEvidence{}
+	wrong, silent := &LinearizabilityEvidence{Violations: []Violation{{At: time.Minute}}}, &LivenessEvidence{Silent: []string{"n1"}}
 	for name, c := range map[string]struct {
 		evidence              Evidence
 		checksums, detectable bool

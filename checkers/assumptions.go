@@ -1,0 +1,132 @@
+package checkers
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/capsize-raft/capsize/checkers/invariants"
+	"github.com/capsize-raft/capsize/internal/base/lazy"
+	"github.com/capsize-raft/capsize/internal/base/lists"
+)
+
+// Breach is a fault that violates an assumption of Raft: a node has lost persisted data, or reads data that was never
+// written. From then on a correct system may violate its guarantees.
+type Breach struct {
+	Node     string
+	At       time.Duration // the earliest time at which the faults can have taken effect
+	Faults   string        // their names in a schedule: "amnesia", "disk fsyncgate and power-failure"
+	Why      string        // the violated assumption
+	Corrupts bool          // the node may read data that was never written: it may cause any violation
+	// Detectable: checksums detect the damage, so a system that has them may refuse to work, but must not be wrong.
+	Detectable bool
+}
+
+// String names the faults and the node.
+func (b Breach) String() string { return b.Faults + " on " + b.Node }
+
+func (b Breach) dataLoss() string { return b.String() + " may have removed persisted data" }
+
+// byFaults combines the damage by the same faults on several nodes.
+func byFaults(damage []Breach) []Breach {
+	var joined []Breach
+	for _, b := range damage {
+		at := slices.IndexFunc(joined, func(j Breach) bool { return j.Faults == b.Faults && j.Detectable == b.Detectable })
+		if at < 0 {
+			joined = append(joined, b)
+		} else if !slices.Contains(strings.Split(joined[at].Node, ", "), b.Node) {
+			joined[at].Node += ", " + b.Node
+		}
+	}
+	return joined
+}
+
+// damageScope is the damage that can lead a correct system to a finding.
+type damageScope int
+
+const (
+	anyDamage           damageScope = iota // a node that lost votes or entries may lead others to it
+	ownLossOrCorruption                    // the node itself lost data, or any node read what was never written
+	anyCorruption                          // some node read what was never written
+	ownDamage                              // the node itself did either
+	ownCorruption                          // the node itself read what was never written
+	noDamage
+)
+
+// damageScopes has the invariants that a node cannot violate because another node lost data.
+var damageScopes = map[invariants.Invariant]damageScope{
+	invariants.OneVote:           ownLossOrCorruption,
+	invariants.TermMonotone:      ownLossOrCorruption,
+	invariants.Durability:        ownLossOrCorruption,
+	invariants.VoteQuorum:        anyCorruption,
+	invariants.LeaderAppendOnly:  anyCorruption,
+	invariants.CommitRule:        anyCorruption,
+	invariants.PersistBeforeSend: anyCorruption,
+	invariants.LinearizableReads: anyCorruption,
+}
+
+func (x *excuser) damage(f *Finding) string { return x.afterDamage(f, x.spreadsTo) }
+
+func (x *excuser) detectedDamage(f *Finding) string { return x.afterDamage(f, x.isRefusedIn) }
+
+func (x *excuser) afterDamage(f *Finding, explains func(Breach, *Finding) bool) string {
+	if !slices.ContainsFunc(x.run.Breaches, func(b Breach) bool { return explains(b, f) }) {
+		return ""
+	}
+	return "a correct system may not survive " + x.nameDamage(*f)
+}
+
+// nameDamage names the faults that explain any of some findings.
+func (x *excuser) nameDamage(findings ...Finding) string {
+	explaining := lists.Filter(x.run.Breaches, func(b Breach) bool {
+		return slices.ContainsFunc(findings, func(f Finding) bool { return x.spreadsTo(b, &f) || x.isRefusedIn(b, &f) })
+	})
+	return lists.Join(byFaults(explaining), " and ", Breach.String)
+}
+
+func (x *excuser) mustDetect(b Breach) bool { return x.run.Checksums && b.Detectable }
+
+// spreadsTo reports whether damage that the system cannot detect may have caused a finding. Replication carries such
+// damage to other nodes, and healing does not undo it.
+func (x *excuser) spreadsTo(b Breach, f *Finding) bool {
+	if x.mustDetect(b) || f.To < b.At {
+		return false
+	}
+	switch f.damage {
+	case ownLossOrCorruption:
+		return f.isOn(b.Node) || b.Corrupts
+	case anyCorruption:
+		return b.Corrupts
+	case ownDamage:
+		return f.isOn(b.Node)
+	case ownCorruption:
+		return f.isOn(b.Node) && b.Corrupts
+	}
+	return f.damage == anyDamage
+}
+
+// checksumError matches the words with which a node refuses damaged data, such as the snapshot of another node.
+var checksumError = lazy.Compile(`(?i)checksum|\bcrc|(hash|digest) mismatch|\bcorrupt(ion)?\b`)
+
+// isRefusedIn reports whether a finding may be the refusal of damage that checksums have detected. A damaged file
+// remains, whereas a damaged packet is gone once it was refused.
+func (x *excuser) isRefusedIn(b Breach, f *Finding) bool {
+	if !x.mustDetect(b) || f.To < b.At || f.Class == ClassSafety {
+		return false
+	}
+	first := slices.IndexFunc(x.steps, func(w stepWindow) bool {
+		return w.node == b.Node && w.from.at == b.At && strings.HasPrefix(b.Faults, w.fault.Name)
+	})
+	if first >= 0 && x.run.Faults.Of(x.steps[first].fault.Name).Links {
+		fault := x.steps[first].fault
+		span := f.span()
+		if f.Class == ClassLiveness { // the system had until its end to recover
+			span.from = span.to
+		}
+		return slices.ContainsFunc(x.steps, func(w stepWindow) bool {
+			isAlike := w.fault.Name == fault.Name && w.fault.Params["kind"] == fault.Params["kind"]
+			return isAlike && w.delayed().overlaps(span)
+		})
+	}
+	return f.Class == ClassLiveness || f.isOn(b.Node) || slices.ContainsFunc(f.stop.output, checksumError.MatchString)
+}

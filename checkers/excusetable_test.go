@@ -1,0 +1,216 @@
+package checkers
+
+import (
+	"cmp"
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/lists"
+)
+
+var updateDocs = flag.Bool("update", false, "write the table of excuses to docs/verdicts.md")
+
+func TestTheDocsHaveTheTableOfExcuses(t *testing.T) {
+	const path, begin, end = "../docs/verdicts.md", "<!-- begin excuses -->\n", "<!-- end excuses -->"
+	table := "| excuse | what has happened | classes | nodes | time | counts as |\n|---|---|---|---|---|---|\n"
+	for _, r := range excuseRules {
+		classes := lists.Join(r.classes, ", ", func(c Class) string { return string(c) })
+		table += fmt.Sprintf("| `%s` | %s | %s | %s | %s | `%s` |\n", r.name, r.what, classes, r.nodes, r.when, r.verdict)
+	}
+	page, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	before, _, _ := strings.Cut(string(page), begin)
+	_, after, _ := strings.Cut(string(page), end)
+	want := before + begin + table + end + after
+	if *updateDocs {
+		if err := os.WriteFile(path, []byte(want), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	} else if string(page) != want {
+		t.Error("docs/verdicts.md is outdated: go test ./checkers -run TableOfExcuses -update")
+	}
+}
+
+// excusingCase is something that happens on n1 from second 10 to second 20.
+type excusingCase struct {
+	rule   string
+	events []histories.Event
+	damage []Breach
+	crash  stop
+	// These have an x for each finding that the rule covers: before, during and after on n1, and then on n2.
+	ofSafety, ofLiveness, ofCrash string
+}
+
+func stepOf(name string) []histories.Event {
+	return []histories.Event{stepEvent(10, name, histories.Inject), stepEvent(20, name, histories.Healed)}
+}
+
+func stalledEvent(seconds float64, name string, pending ...string) histories.Event {
+	e := stepEvent(seconds, name, histories.Stuck)
+	e.Fault.Stalled = true
+	e.Fault.Pending = pending
+	return e
+}
+
+func excusingCases() []excusingCase {
+	type events = []histories.Event
+	says := func(line string) stop { return stop{output: []string{line}, knownText: line} }
+	flipped := func(fault string) []Breach {
+		return []Breach{{Node: "n1", At: second(10), Faults: fault, Corrupts: true, Detectable: true}}
+	}
+	const always, fromThen, ownFromThen, ownDuring = "xxx xxx", "-xx -xx", "-xx ---", "-x- ---"
+	killed := &histories.Exit{Signal: "SIGKILL"}
+	return []excusingCase{
+		{rule: "injected-error", events: stepOf("disk"), crash: says("panic: EIO"), ofCrash: ownDuring},
+		{rule: "injected-error", events: stepOf("disk"), crash: says("panic: two leaders")},
+		{rule: "injected-error", events: stepOf("pause"), crash: says("panic: EIO")},
+		{rule: "unclear-stop", events: stepOf("disk"), crash: says("error 17"), ofCrash: ownDuring},
+		{rule: "removal", events: stepOf("remove"), crash: stop{exit: &histories.Exit{}}, ofCrash: ownDuring},
+		{rule: "join-error", events: append(stepOf("remove"), statusEvent(21, true)), crash: says("stale members"), ofCrash: ownDuring},
+		{rule: "lost-connection", crash: stop{line: &LogLine{Number: 1, Text: "thread 'a' panicked at BrokenPipe"}}, ofCrash: always},
+		{rule: "wrong-setup", crash: stop{line: &LogLine{Number: 1, Text: "panic: bad -lisen", Ended: "exit status 2"}}, ofCrash: always},
+		{rule: "not-ready", crash: stop{inSetup: true}, ofCrash: always},
+		{rule: "machine", crash: stop{exit: killed}, ofCrash: always},
+		{rule: "lost-host", events: events{observedEvent(10, histories.Event{F: histories.Lost})}, ofLiveness: fromThen, ofCrash: ownFromThen},
+		{rule: "known", crash: says("an old bug"), ofSafety: always, ofLiveness: always, ofCrash: always},
+		{rule: "known-outage", events: events{exitEvent(10, 1, "an old bug")}, ofLiveness: ownFromThen},
+		{rule: "stopped-node", events: events{observedEvent(10, histories.Event{F: histories.Exited, Exit: killed})}, ofLiveness: ownFromThen},
+		{rule: "stopped-node", events: events{exitEvent(10, 1, "a new bug")}},
+		{rule: "unhealed-fault", events: events{stepOf("pause")[0], stepEvent(20, "pause", histories.Stuck)}, ofLiveness: fromThen},
+		{rule: "unhealed-fault", events: events{stepOf("remove")[0], stalledEvent(20, "remove", "n1")}, ofLiveness: ownFromThen},
+		{rule: "overload", events: events{observedEvent(20, histories.Event{F: histories.Probed, Key: histories.Overloaded, Since: second(10)})}, ofLiveness: "-x- -x-"},
+		{rule: "detected-damage", events: stepOf("file"), damage: flipped("file flip"), ofLiveness: fromThen, ofCrash: ownFromThen},
+		{rule: "detected-damage", events: stepOf("file"), damage: flipped("file flip"), crash: says("bad checksum"), ofLiveness: fromThen, ofCrash: fromThen},
+		{rule: "detected-damage", events: stepOf("packet"), damage: flipped("packet garble"), ofLiveness: "-x- -x-", ofCrash: "-x- -x-"},
+		{rule: "damage", events: stepOf("amnesia"), damage: []Breach{{Node: "n1", At: second(10), Faults: "amnesia"}}, ofSafety: fromThen, ofLiveness: fromThen, ofCrash: fromThen},
+	}
+}
+
+// runWith returns a run of three nodes with checksums, whose first operation is followed by these events.
+func runWith(damage []Breach, events ...histories.Event) *Run {
+	history := append([]histories.Event{{F: "read", Node: "n3"}}, events...)
+	slices.SortStableFunc(history, func(a, b histories.Event) int { return cmp.Compare(a.Time, b.Time) })
+	return &Run{
+		Nodes: []string{"n1", "n2", "n3"}, History: history, Breaches: damage, Checksums: true, Faults: effects,
+		JoinErrors: regexp.MustCompile("stale members"),
+		Known:      func(_, text string) bool { return strings.Contains(text, "an old bug") },
+	}
+}
+
+func TestEveryClassOfFindingAgainstEveryExcuse(t *testing.T) {
+	cases := excusingCases()
+	for _, rule := range excuseRules {
+		if !slices.ContainsFunc(cases, func(c excusingCase) bool { return c.rule == rule.name }) {
+			t.Errorf("the excuse %s has no case", rule.name)
+		}
+	}
+	for i, c := range cases {
+		run := runWith(c.damage, c.events...)
+		for class, want := range map[Class]string{ClassSafety: c.ofSafety, ClassLiveness: c.ofLiveness, ClassCrash: c.ofCrash} {
+			got := lists.Join([]string{"n1", "n2"}, " ", func(node string) string {
+				return lists.Join([]float64{5, 15, 25}, "", func(at float64) string {
+					f := Finding{Class: class, Nodes: []string{node}, From: second(at), To: second(at), Kind: "any", stop: &c.crash}
+					result := ApplyExcuses(run, Result{Verdict: Invalid}.WithFindings(f))
+					switch f = result.Findings()[0]; {
+					case result.EffectiveVerdict() != f.verdict():
+						return string(result.EffectiveVerdict())
+					case f.Excuse == nil:
+						return "-"
+					}
+					return strings.Replace(f.Excuse.Rule, c.rule, "x", 1)
+				})
+			})
+			if want = cmp.Or(want, "--- ---"); got != want {
+				t.Errorf("case %d, %s, for %s: %s, want %s", i, c.rule, class, got, want)
+			}
+		}
+	}
+}
+
+func failedProbe(seconds float64, key string) histories.Event {
+	return observedEvent(seconds, histories.Event{F: histories.Probed, Key: key, Since: second(seconds - 0.1), Error: "no"})
+}
+
+// addCase adds the events of a case to a run, on another node and at a later time.
+func addCase(run *Run, c excusingCase, node string, delay float64) *Run {
+	for i := range c.events {
+		e := &c.events[i]
+		e.Time += second(delay)
+		if e.Since > 0 {
+			e.Since += second(delay)
+		}
+		if e.Node = node; e.Fault != nil {
+			e.Fault.ID = len(run.History)
+			e.Fault.Nodes = []string{node}
+		}
+	}
+	for i := range c.damage {
+		c.damage[i].At += second(delay)
+		c.damage[i].Node = node
+	}
+	return runWith(slices.Concat(run.Breaches, c.damage), slices.Concat(run.History[1:], c.events)...)
+}
+
+func TestALaterFaultOrAHarmlessHabitExcusesNothing(t *testing.T) {
+	judge := func(run *Run) Verdict {
+		all := slices.Concat(Probes(run.History), EmergencyProbes(run.History), []Checker{new(Exits)})
+		return Overall(JudgeAll(t.Context(), run, all))
+	}
+	outputs := []string{"panic: EIO", "panic: cannot write", "panic: nil map", "panic: two leaders", "error 17", "stale members"}
+	keys := append([]string{histories.WriteHealed, histories.LearnerCatchUp, histories.RestoreServes}, answeredProbes...)
+	seen := make(map[Verdict]int)
+	for seed := range uint64(1000) {
+		random := rand.New(rand.NewPCG(seed, 0))
+		withFault := func(run *Run, delay float64) *Run {
+			cases := excusingCases()
+			return addCase(run, cases[random.IntN(len(cases))], run.Nodes[random.IntN(2)], delay)
+		}
+		at := 5 + 20*random.Float64()
+		event := exitEvent(at, 2, outputs[random.IntN(len(outputs))])
+		if random.IntN(3) == 0 {
+			event = failedProbe(at, keys[random.IntN(len(keys))])
+		}
+		run := withFault(runWith(nil, event), 0)
+		verdict := judge(run)
+		seen[verdict]++
+		if got := judge(withFault(run, max(at, 10)-9.999+random.Float64())); verdict == Invalid && got != Invalid {
+			t.Errorf("seed %d: a later fault makes the run %s", seed, got)
+		}
+		if event.Exit != nil { // the node is talkative
+			event.Exit.Tail = slices.Concat([]string{"a write to n2 failed, retrying"}, event.Exit.Tail, []string{"INFO bye"})
+		}
+		slow := runWith(run.Breaches, append(run.History[1:], statusEvent(0, false), statusEvent(4*random.Float64(), true))...)
+		if got := judge(slow); got != verdict {
+			t.Errorf("seed %d: a slow start and harmless output turn %s into %s", seed, verdict, got)
+		}
+	}
+	if len(seen) < 3 {
+		t.Errorf("the runs lack a verdict: %v", seen)
+	}
+}
+
+func TestNeitherLoadNorAFlippedBitExcusesAWrongAnswer(t *testing.T) {
+	flip := []Breach{{Node: "n1", Faults: "file flip", Corrupts: true, Detectable: true}}
+	load := observedEvent(5, histories.Event{F: histories.Probed, Key: histories.Overloaded})
+	for key, want := range map[string]Verdict{histories.WriteKept: Invalid, histories.LimitKept: Invalid, histories.LimitServes: Unknown} {
+		run := runWith(flip, load, failedProbe(4, histories.WriteHealed), failedProbe(5, key))
+		results := JudgeAll(t.Context(), run, Probes(run.History))
+		last := results[len(results)-1]
+		if last.EffectiveVerdict() != want || last.Timed != (want == Unknown) || !results[0].HasUndecidedFinding() {
+			t.Errorf("%s: %+v", key, last)
+		}
+	}
+	own := found{Result{Verdict: Invalid, Evidence: &Table{}}}
+	if got := Overall(JudgeAll(t.Context(), runWith(flip), []Checker{own})); got != Invalid {
+		t.Errorf("a checker without typed findings: %s", got)
+	}
+}

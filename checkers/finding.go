@@ -1,0 +1,161 @@
+package checkers
+
+import (
+	"slices"
+	"time"
+
+	"github.com/capsize-raft/capsize/internal/base/lists"
+)
+
+// Class is the kind of promise that a [Finding] breaks. It decides which excuses can apply.
+type Class string
+
+const (
+	ClassSafety   Class = "safety"   // a node gave a wrong answer, or had a wrong state
+	ClassLiveness Class = "liveness" // something did not happen in time
+	ClassCrash    Class = "crash"    // a process exited, or logged a crash
+)
+
+// Finding is one violation. A checker reports it with [Result.WithFindings], and leaves the question whether a fault
+// explains it to [ApplyExcuses].
+type Finding struct {
+	Class Class    `json:"class" mask:"-"`
+	Nodes []string `json:"nodes,omitempty" mask:"-"` // at which it was seen; none: the cluster as a whole
+	Group string   `json:"group,omitempty"`          // the Raft group, if the system has several
+	// It happened between From and To, which are the ends of the run if its time is unknown.
+	From time.Duration `json:"from"`
+	To   time.Duration `json:"to"`
+	Text string        `json:"text"` // one sentence
+	// Title is as in [Result], and Kind is what a known finding calls it. A checker may leave both empty.
+	Title string `json:"title,omitempty"`
+	Kind  string `json:"kind,omitempty" mask:"-"`
+	// Signature is a part of Text that tells the finding from others of its checker in every run, such as the message of
+	// an assertion. It may be empty.
+	Signature string  `json:"signature,omitempty"`
+	Excuse    *Excuse `json:"excuse,omitempty"` // nil: the finding counts
+
+	position      int         // of the event at To in the history, which orders events with the same time; 0: none
+	stop          *stop       // of a crash
+	damage        damageScope // which damage can lead a correct system to it
+	demand        demandScope // of ClassLiveness
+	evidence      Evidence    // of the result that reported it first
+	index         int         // among the violations of that evidence
+	mayHideOthers bool        // its checker does not look past it
+}
+
+// Excuse says why a finding is no evidence against the system.
+type Excuse struct {
+	Rule   string `json:"rule" mask:"-"` // the row in the table of excuses, which docs/verdicts.md has
+	Reason string `json:"reason"`
+	// Verdict is valid if the finding is allowed or known, and unknown if something else than the system may be its cause.
+	Verdict Verdict `json:"verdict" mask:"-"`
+}
+
+// Findings returns the violations of a result, with those that are excused.
+func (r Result) Findings() []Finding {
+	if r.Found == nil {
+		return nil
+	}
+	return *r.Found
+}
+
+// WithFindings returns the result with these findings instead of its own. The verdict that a checker returns with them
+// must be invalid. If an invalid result has none, [ApplyExcuses] takes them from evidence of a built-in type. Otherwise
+// the result is one finding without a time, which is of liveness if the result is Timed, and else of safety.
+func (r Result) WithFindings(findings ...Finding) Result {
+	r.Found = nil
+	if len(findings) > 0 {
+		r.Found = &findings
+	}
+	return r
+}
+
+// HasUndecidedFinding reports whether the checker has found a violation that may, or may not, be the system's fault.
+func (r Result) HasUndecidedFinding() bool {
+	return r.Beyond != "" || slices.ContainsFunc(r.Findings(), func(f Finding) bool { return f.verdict() == Unknown })
+}
+
+// About returns the result with the title, the summary, the group and the evidence of only some of its findings.
+func (r Result) About(first Finding, others ...Finding) Result {
+	r.Summary = first.Text + andMore(len(others), "violation")
+	r.Group = first.Group
+	if r.Title != "" && first.Title != "" {
+		r.Title = first.Title
+	}
+	if all, isList := first.evidence.(violationList); isList {
+		indexes := []int{first.index}
+		for _, f := range others {
+			if f.evidence == first.evidence {
+				indexes = append(indexes, f.index)
+			}
+		}
+		r.Evidence = all.only(indexes)
+	}
+	return r
+}
+
+// KnownText returns the text that the pattern of a known finding is matched against.
+func (f Finding) KnownText() string {
+	if f.stop != nil && f.stop.knownText != "" {
+		return f.stop.knownText
+	}
+	return f.Title + "\n" + f.Text
+}
+
+func (f Finding) verdict() Verdict {
+	if f.Excuse == nil {
+		return Invalid
+	}
+	return f.Excuse.Verdict
+}
+
+// IsExcusedBy reports whether a row of the table of excuses has applied to the finding.
+func (f Finding) IsExcusedBy(rule string) bool { return f.Excuse != nil && f.Excuse.Rule == rule }
+
+func (f Finding) followsDamage() bool {
+	return f.IsExcusedBy(ruleDamage) || f.IsExcusedBy(ruleDetectedDamage)
+}
+
+func (f Finding) isOn(node string) bool { return slices.Contains(f.Nodes, node) }
+
+// span returns the moments between which the finding happened.
+func (f Finding) span() window {
+	w := window{from: moment{f.From, -1}, to: moment{f.To, stillOpen.position}}
+	if f.position > 0 {
+		w.to.position = f.position
+		if f.From == f.To {
+			w.from = w.to
+		}
+	}
+	return w
+}
+
+// severity orders findings by how much they say against the system.
+func (f Finding) severity() int {
+	switch {
+	case f.Excuse == nil:
+		return 3
+	case f.followsDamage():
+		return 2
+	case f.Excuse.Verdict == Unknown:
+		return 1
+	}
+	return 0
+}
+
+// mostSevere returns the findings that decide a result.
+func mostSevere(findings []Finding) []Finding {
+	worst := 0
+	for _, f := range findings {
+		worst = max(worst, f.severity())
+	}
+	return lists.Filter(findings, func(f Finding) bool { return f.severity() == worst })
+}
+
+// end returns the time of the last event.
+func (r *Run) end() time.Duration {
+	if len(r.History) == 0 {
+		return 0
+	}
+	return r.History[len(r.History)-1].Time
+}

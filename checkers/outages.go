@@ -1,0 +1,141 @@
+package checkers
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/lists"
+)
+
+// demandScope is what a demand for liveness takes for granted. Its zero value is that all faults are healed, and that
+// the nodes of the finding run beside a quorum. This file has the rows of the table of excuses that read it.
+type demandScope struct {
+	duringFaults   bool // the demand has allowed for the faults that were active
+	needsEveryNode bool // it stops other nodes, or asks all of them
+	ofMembers      bool // it is about the change of the members for which healing waits
+}
+
+func (x *excuser) lostHost(f *Finding) string {
+	for _, loss := range x.losses {
+		isAffected := f.Class == ClassLiveness || f.isOn(loss.Node) // the other nodes may have needed the lost one
+		if isAffected && loss.Since <= f.To {
+			return "the harness has lost " + loss.String()
+		}
+	}
+	return ""
+}
+
+func (x *excuser) overload(f *Finding) string {
+	for i := range x.run.History {
+		e := &x.run.History[i]
+		if e.F == histories.Probed && e.Key == histories.Overloaded && e.Since <= f.From && f.From <= e.Time {
+			return "the machine was overloaded"
+		}
+	}
+	return ""
+}
+
+func (x *excuser) knownOutage(f *Finding) string {
+	healed, _ := lastHeal(x.run.History)
+	down := x.downAfter(f, func(exit Finding) bool { return exit.IsExcusedBy(RuleKnown) && exit.To >= healed })
+	if x.needs(f, down) {
+		return "a known finding keeps " + lists.And(down) + " from running"
+	}
+	return ""
+}
+
+// stoppedNode does not cover an exit at an injected error, because healing restarts that process.
+func (x *excuser) stoppedNode(f *Finding) string {
+	isNeeded := func(down []string) bool { return len(down) > 0 && (f.demand.needsEveryNode || x.needs(f, down)) }
+	killed := x.downAfter(f, func(exit Finding) bool { return exit.IsExcusedBy(ruleMachine) })
+	if isNeeded(killed) {
+		return "the machine may have killed " + lists.And(killed)
+	}
+	if damaged := x.downAfter(f, Finding.followsDamage); isNeeded(damaged) {
+		return lists.And(damaged) + " exited after a fault that a correct system may not survive"
+	}
+	return ""
+}
+
+// downAfter returns the nodes that had a certain kind of exit before the end of a finding, and never served again.
+func (x *excuser) downAfter(f *Finding, counts func(exit Finding) bool) (down []string) {
+	for _, exit := range x.exits {
+		node := exit.Nodes[0]
+		if !counts(exit) || exit.To > f.To || slices.Contains(down, node) {
+			continue
+		}
+		if !servesIn(x.run.History[exit.position:], node) {
+			down = append(down, node)
+		}
+	}
+	return down
+}
+
+// servesIn reports whether a node has completed an operation that began within some events.
+func servesIn(events []histories.Event, node string) bool {
+	var pairing histories.Pairing
+	for i := range events {
+		e := &events[i]
+		invoke := pairing.Add(e)
+		if invoke != nil && e.Type == histories.OK && e.Node == node {
+			return true
+		}
+	}
+	return false
+}
+
+// needs reports whether a demand cannot be met without some nodes.
+func (x *excuser) needs(f *Finding, down []string) bool {
+	if len(down) == 0 || f.demand.duringFaults {
+		return false
+	}
+	return slices.ContainsFunc(down, f.isOn) || 2*len(down) >= len(x.run.Nodes)
+}
+
+// unhealedFault covers every node if an agent has failed. If only the system has stalled the healing, it covers the
+// nodes on which a part of the fault is left, and the others only if these are no minority.
+func (x *excuser) unhealedFault(f *Finding) string {
+	if f.demand.duringFaults {
+		return ""
+	}
+	earlier := lists.Filter(x.faults, func(step histories.FaultInterval) bool {
+		return step.Events[0].Time <= f.To && !x.failsToRestart(step)
+	})
+	stuck, pending := unhealed(earlier)
+	agentFailed := slices.ContainsFunc(stuck, func(fault *histories.Fault) bool { return !fault.Stalled })
+	isNeeded := f.demand.needsEveryNode || slices.ContainsFunc(pending, f.isOn)
+	lacksNode := len(pending) > 0 && isNeeded && !f.demand.ofMembers
+	lacksQuorum := len(pending) > 0 && 2*len(pending) >= len(x.run.Nodes)
+	if !agentFailed && !lacksNode && !lacksQuorum {
+		return ""
+	}
+	return "not every fault was healed (" + lists.Join(stuck, ", ", func(fault *histories.Fault) string {
+		return fmt.Sprintf("%s of %s", histories.FaultTitle(fault.Name), strings.Join(fault.Nodes, " "))
+	}) + ")"
+}
+
+// failsToRestart reports whether a step injects no more errors, and is unhealed only because its node then crashed.
+func (x *excuser) failsToRestart(step histories.FaultInterval) bool {
+	stuck := step.Last(histories.Stuck)
+	if !stuck.Happened() || !stuck.Fault.Stalled || !injectsErrors(x.run, step.Fault) {
+		return false
+	}
+	return slices.ContainsFunc(x.exits, func(exit Finding) bool {
+		isAfterHeal := exit.position > step.First(histories.Heal).Position
+		return exit.Excuse == nil && isAfterHeal && slices.ContainsFunc(step.Fault.Nodes, exit.isOn)
+	})
+}
+
+// unhealed returns the faults whose healing has failed in the end, and the nodes on which a part of one is left.
+func unhealed(steps []histories.FaultInterval) (stuck []*histories.Fault, pending []string) {
+	for _, step := range steps {
+		if end := step.Last(histories.Stuck, histories.Healed); end.Happened() && end.Fault.Phase == histories.Stuck {
+			stuck = append(stuck, end.Fault)
+			pending = append(pending, end.Fault.Pending...)
+		}
+	}
+	slices.Sort(pending)
+	return stuck, slices.Compact(pending)
+}
