@@ -93,6 +93,9 @@ func decodeEvent(line []byte, e *Event) error {
 		Exit     *Exit
 		Since    time.Duration
 		Group    string
+
+		Unmatched uint16
+		Earlier   *[]Attempt
 	}
 	if err := json.Unmarshal(line, &raw); err != nil {
 		return err
@@ -110,7 +113,7 @@ func decodeEvent(line []byte, e *Event) error {
 		Key: raw.Key, Value: raw.Value, Revision: raw.Revision, Stale: raw.Stale, Refused: raw.Refused, Node: raw.Node,
 		Error: raw.Error, Attempts: raw.Attempts, Cut: raw.Cut, Harness: raw.Harness,
 		Final: raw.Final, Fault: raw.Fault, Status: raw.Status, State: raw.State, Clock: raw.Clock, Since: raw.Since,
-		Exit: raw.Exit, Group: raw.Group,
+		Exit: raw.Exit, Group: raw.Group, Unmatched: raw.Unmatched, Earlier: raw.Earlier,
 	}
 	return nil
 }

@@ -69,6 +69,10 @@ func (e *Event) AppendJSON(b []byte) []byte {
 	if e.Harness {
 		b = append(b, `,"harness":true`...)
 	}
+	b = appendNumber(b, `,"unmatched":`, uint64(e.Unmatched))
+	if e.Earlier != nil {
+		b = appendAttempts(append(b, `,"earlier":`...), *e.Earlier)
+	}
 	if e.Fault != nil {
 		b = e.Fault.appendJSON(append(b, `,"fault":`...))
 	}
@@ -101,6 +105,21 @@ func (e Event) MarshalJSON() ([]byte, error) {
 		return nil, err
 	}
 	return e.AppendJSON(nil), nil
+}
+
+func appendAttempts(b []byte, attempts []Attempt) []byte {
+	b = append(b, '[')
+	for i, a := range attempts {
+		if i > 0 {
+			b = append(b, ',')
+		}
+		b = appendString(append(b, `{"node":`...), a.Node)
+		b = appendString(append(b, `,"kind":`...), string(a.Kind))
+		b = appendText(b, `,"error":`, a.Error)
+		b = appendNumber(b, `,"unmatched":`, uint64(a.Unmatched))
+		b = append(b, '}')
+	}
+	return append(b, ']')
 }
 
 func (f *Fault) appendJSON(b []byte) []byte {

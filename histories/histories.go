@@ -132,6 +132,8 @@ type Event struct {
 	Cut bool
 	// Harness: the operation failed inside Capsize, with a [HarnessError], so it says nothing about the system.
 	Harness bool
+	// Unmatched is the HTTP status of an answer that matched no rule of the system file, and otherwise 0.
+	Unmatched uint16
 	// the operation: "read", "write", "cas" …; for the nemesis the fault's name; for the observer "status", "state",
 	// "clock", [Exited], [CrashLogged], [LogRead], [Probed] or [Lost]
 	F        string
@@ -152,6 +154,9 @@ type Event struct {
 	// Group, of an operation or if F is [Probed], is the name of the Raft group that holds the keys. Empty: the system
 	// has one group, or it is unknown.
 	Group string
+	// Earlier, on a completion, has the requests to other nodes before that to Node: see [Event.EarlierAttempts]. It is a
+	// pointer because few events have any, and a history has millions.
+	Earlier *[]Attempt
 }
 
 // Phase is a step in the life of a fault.

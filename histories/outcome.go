@@ -117,6 +117,7 @@ func Completion(invoke Event, reply Reply, err error) Event {
 		// Secrets are hidden first, because a cut could leave a part of one.
 		done.Error, done.Cut = answers.Shorten(secrets.Hide(done.Error)), errors.Is(err, answers.ErrTooLong)
 		done.Harness = failedInHarness(err)
+		done.Unmatched = answers.UnmatchedStatus(err)
 	}
 	return done
 }

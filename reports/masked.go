@@ -49,7 +49,9 @@ func (r *Run) masked() *Run {
 		e.Error = hide(e.Error)
 		e.Fault = secrets.Rewrite(e.Fault, hide)
 		e.State = secrets.Rewrite(e.State, hide)
-		if was := &r.History[i]; e.Error != was.Error || e.Fault != was.Fault || e.State != was.State {
+		e.Earlier = secrets.Rewrite(e.Earlier, hide)
+		was := &r.History[i]
+		if e.Error != was.Error || e.Fault != was.Fault || e.State != was.State || e.Earlier != was.Earlier {
 			if !copied {
 				shown.History = slices.Clone(r.History)
 				copied = true

@@ -80,13 +80,30 @@ func (r *Run) failedWrite() Cause {
 		LookAt:    "where the node, or its client, takes an error for proof that a request had no effect", At: v.At,
 		Layers: [2]string{server},
 	}
-	switch {
+	switch redirects := r.redirectsOf(write); {
+	case len(redirects) > 0:
+		describe := func(a histories.Attempt) string { return fmt.Sprintf("%s (%.80s)", a.Node, a.Error) }
+		c.Text = fmt.Sprintf("the write of %d took effect, although it was redirected by %s, and then failed on %s.",
+			value, lists.And(lists.Map(redirects, describe)), checkers.NodeOf(write))
+		c.Certainty = "likely: no other operation wrote that value, but any node that received it may have executed it"
+		c.LookAt = "whether a node redirects a request that it has already proposed or forwarded; in a system file, the " +
+			"statuses 307 and 308 mean not-leader unless a rule says otherwise"
 	case write.Refused && write.Attempts > 1:
 		return c.in(part(retries, sessions))
 	case write.Refused:
 		return c.in(part("whether a refused operation changes the state, and "+retries, stateMachine, sessions))
 	}
 	return c
+}
+
+// redirectsOf returns the answers of the nodes that received an operation before the one that completed it.
+func (r *Run) redirectsOf(op histories.Operation) []histories.Attempt {
+	at := slices.IndexFunc(r.History, func(e histories.Event) bool { return e.Index == op.Returned })
+	if at < 0 {
+		return nil
+	}
+	isRedirect := func(a histories.Attempt) bool { return a.Kind == histories.AttemptNotLeader }
+	return lists.Filter(r.History[at].EarlierAttempts(), isRedirect)
 }
 
 const retries = "how the state machine recognises a request that it has already executed"

@@ -171,6 +171,7 @@ func (c *client) applyRules(r *Request, response *http.Response, answer httpAnsw
 	if code := response.StatusCode; code == http.StatusTemporaryRedirect || code == http.StatusPermanentRedirect {
 		return histories.Reply{}, c.notLeader(new(Answer), response, answer)
 	}
+	failure.Unmatched = uint16(response.StatusCode)
 	if to := response.Header.Get("Location"); to != "" {
 		return histories.Reply{}, fmt.Errorf("no answer rule matches: %w (redirect to %s; if the node did not "+
 			"execute the request, write a rule with status: %d, means: not-leader)", failure, to, response.StatusCode)

@@ -25,9 +25,18 @@ const (
 var ErrTooLong = errors.New("the answer was cut off, because it exceeds Capsize's limit of 1 MiB or 524,288 elements")
 
 // Error is an error with which a node has answered, as opposed to a timeout or a lost connection.
-type Error struct{ Text string }
+type Error struct {
+	Text      string
+	Unmatched uint16 // the HTTP status, if no rule of the system file matches the answer
+}
 
 func (e Error) Error() string { return e.Text }
+
+// UnmatchedStatus returns the HTTP status of an answer that matches no rule, and 0 for any other error.
+func UnmatchedStatus(err error) uint16 {
+	answer, _ := errors.AsType[Error](err)
+	return answer.Unmatched
+}
 
 // Reader reads an answer, and returns [ErrTooLong] instead of anything beyond MaxBytes.
 type Reader struct {

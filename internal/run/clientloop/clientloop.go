@@ -73,6 +73,8 @@ type Answer struct {
 	Err      error
 	Node     string // that was asked last
 	Attempts int    // how often the request was sent; 0 if that is unknown
+	// Earlier are the requests to other nodes before that to Node.
+	Earlier []histories.Attempt
 }
 
 // Open returns a client that asks home first. A pinned client asks no other node for it, so that the final reads test
@@ -253,6 +255,7 @@ func (t *thread) perform(client Client, node string, op workloads.Op) histories.
 	answer := client.Perform(ctx, op)
 	done := histories.Completion(invoke, answer.Reply, answer.Err)
 	done.Node = answer.Node
+	done.SetEarlier(answer.Earlier)
 	if answer.Attempts > 1 {
 		done.Attempts = answer.Attempts
 	}

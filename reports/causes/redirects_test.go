@@ -1,0 +1,27 @@
+package causes
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/histories"
+)
+
+func TestAFailedWriteThatTookEffectNamesEachNodeThatReceivedIt(t *testing.T) {
+	for first, want := range map[error]string{
+		&histories.NotLeader{Answer: "307"}: "likely: redirected by n2 (not the leader: 307)",
+		histories.ErrNotSent:                "proven: n3 reported a definite failure",
+	} {
+		failure := histories.Event{Index: 1, Type: histories.Fail, F: "write", Node: "n3"}
+		failure.SetEarlier([]histories.Attempt{histories.AttemptOf("n2", first)})
+		run := Run{
+			History:    []histories.Event{{F: "write", Node: "n2", Value: histories.Int(7)}, failure},
+			Violations: []checkers.Violation{{Core: []histories.Operation{{F: "read", Output: histories.Int(7)}}}},
+		}
+		certainty, text, _ := strings.Cut(want, ": ")
+		if c := run.failedWrite(); !strings.HasPrefix(c.Certainty, certainty) || !strings.Contains(c.Text, text) {
+			t.Errorf("after %v: %+v", first, c)
+		}
+	}
+}
