@@ -16,6 +16,7 @@ var (
 var etcdRaftEdits = []edit{
 	after("raft.go", "type raft struct {", "capsize *capsizeMember;"),
 	after("rawnode.go", "r := newRaft(config)", "; r.capsizeStarted()"),
+	before("node.go", "close(n.done)", "n.rn.raft.capsize.Stopped()"),
 	before("raft.go", "traceBecomeLeader(r)", "r.capsizeElected()"),
 	before("raft.go", "defer traceCommit(r)", "defer r.capsizeCommitted()"),
 	{"raft.go", "traceReplicate(r, ", "r.capsizeAppended("},

@@ -9,7 +9,8 @@ var hashicorp = library{hashicorpRaft, regexp.MustCompile(`^v1\.[4-8]\.`), hashi
 
 var hashicorpEdits = []edit{
 	after("api.go", "type Raft struct {", "capsize *capsizeMember;"),
-	after("raft.go", "func (r *Raft) run() {", "r.capsizeStarted();"), // tools make a Raft that never runs
+	// Tools make a Raft that never runs.
+	after("raft.go", "func (r *Raft) run() {", "r.capsizeStarted(); defer r.capsize.Stopped();"),
 	before("raft.go", "respCh <- &voteResult{", "r.capsizeVoted(req)"),
 	// A heartbeat can raise the current term at any time, so the term of the election is that of the last vote.
 	before("raft.go", "r.setState(Leader)", "r.capsizeElected(vote.Term)"),

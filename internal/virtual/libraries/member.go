@@ -119,7 +119,7 @@ func (m *member) start(found *observed.Member) error {
 	switch {
 	case again && found.Node != m.node:
 		return errSeveralGroups
-	case again && !m.Durable:
+	case again && !m.Durable && !found.Resumes:
 		return errVolatile
 	case again && m.Rejoined != 0 && m.now >= m.Rejoined && found.Last.Index <= m.initial.Index:
 		return errRejoined
@@ -131,6 +131,9 @@ func (m *member) start(found *observed.Member) error {
 	common, missing, err := m.compare(end)
 	if err != nil {
 		return err
+	}
+	if found.Resumes && (found.Term < m.promised || common < m.commit) {
+		return errOtherStorage
 	}
 	m.node = found.Node
 	m.incarnation++

@@ -52,3 +52,14 @@ func TestAStateThatCannotBeReadEndsTheRecording(t *testing.T) {
 		t.Errorf("%+v", r)
 	}
 }
+
+func TestALibraryThatWasShutDownMayStartAgainAsTheSameMember(t *testing.T) {
+	for id, resumes := range map[uint64]bool{1: true, 2: false} {
+		r, first, _ := record(t)
+		first.Stopped()
+		second := observed.Start(observed.State{ID: id})
+		if second.Resumes != resumes || (r.Ended == "") != resumes {
+			t.Errorf("member %d: %+v, ended by %q", id, second, r.Ended)
+		}
+	}
+}

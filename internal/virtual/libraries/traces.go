@@ -49,6 +49,7 @@ var (
 	errSeveralGroups = errors.New("the nodes seem to form several Raft groups")
 	errVolatile      = errors.New("a node has restarted, and the system names no directory with durable data")
 	errRejoined      = errors.New("a node has joined again under the ID that it had before")
+	errOtherStorage  = errors.New("a process has started the Raft library again without its earlier state")
 	errUnknownEntry  = errors.New("a log has an entry that no leader has appended, as after a restore")
 	errTwoEntries    = errors.New("two entries have the same index and term")
 )

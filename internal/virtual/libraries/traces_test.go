@@ -201,3 +201,16 @@ func TestTheTracesEndBeforeWhatOneCorrectGroupCannotExplain(t *testing.T) {
 		}
 	}
 }
+
+func TestARestartWithinAProcessStaysObservedIfItKeepsItsState(t *testing.T) {
+	for state, want := range map[observed.State]error{votedFor1(committed): nil, {Term: 1, Last: initial}: errOtherStorage} {
+		s := newStory()
+		s.Durable = false
+		s.start(2, state)
+		s.members[2].Resumes = true
+		s.entry(observed.Applied, 2, committed, "not what the leader has appended")
+		if violated, ended := s.check(t); !errors.Is(ended, want) || (violated != 0) != (want == nil) {
+			t.Errorf("%+v: %v is violated, and the traces end with %v", state, violated, ended)
+		}
+	}
+}

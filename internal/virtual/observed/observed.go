@@ -46,13 +46,16 @@ type Record struct {
 	Sent   bool   // the vote or acknowledgement is known to have left the library and its storage
 }
 
-// Member is one instance of a library, from its start to the end of its process.
+// Member is one instance of a library, from its start until it is shut down or its process ends.
 type Member struct {
 	Node string
 	State
+	// Resumes is true if its process has shut down an earlier instance, whose storage this one may or may not have.
+	Resumes bool
 
 	recording *Recording
 	commit    uint64 // the last index of Committed
+	stopped   bool
 }
 
 // State is what an instance has read from its storage.
@@ -73,9 +76,9 @@ type Recording struct {
 
 	elected func(node string, term uint64)
 
-	mu        sync.Mutex     // is never held while time passes
-	instances map[string]int // by node, in its present process
-	queued    map[reply]int  // the index of the latest record of each reply that nobody has received
+	mu        sync.Mutex         // is never held while time passes
+	instances map[string]*Member // by node: the latest one in its present process, or nil
+	queued    map[reply]int      // the index of the latest record of each reply that nobody has received
 	hasLeader bool
 }
 
@@ -90,7 +93,7 @@ var current *Recording
 
 // Begin begins the recording of a test. elected is called for each new leader, outside of its process.
 func Begin(elected func(node string, term uint64)) *Recording {
-	current = &Recording{elected: elected, instances: make(map[string]int), queued: make(map[reply]int)}
+	current = &Recording{elected: elected, instances: make(map[string]*Member), queued: make(map[reply]int)}
 	return current
 }
 
@@ -100,7 +103,7 @@ func End() { current = nil }
 // ProcessStarts must be called before each process of a node. r may be nil.
 func (r *Recording) ProcessStarts(node string) {
 	if r != nil {
-		r.locked(func() { r.instances[node] = 0 })
+		r.locked(func() { r.instances[node] = nil })
 	}
 }
 
@@ -119,23 +122,32 @@ func Start(state State) *Member {
 		return nil
 	}
 	node, _ := os.Hostname() // the simulated kernel always answers
+	m := &Member{Node: node, State: state, recording: r}
+	var earlier *Member
 	var isNode bool
 	r.locked(func() {
-		_, isNode = r.instances[node]
+		earlier, isNode = r.instances[node]
 		if !isNode {
 			return
 		}
-		r.instances[node]++
-		if r.instances[node] > 1 {
+		r.instances[node] = m
+		m.Resumes = earlier != nil && earlier.stopped && earlier.ID == m.ID
+		if earlier != nil && !m.Resumes {
 			r.end("a process has started the Raft library twice, as for several Raft groups")
 		}
 	})
 	if !isNode {
 		return nil
 	}
-	m := &Member{Node: node, State: state, recording: r}
 	m.add(Record{Kind: Started})
 	return m
+}
+
+// Stopped records that the instance was shut down, so that the next one of its process is a restart. m may be nil.
+func (m *Member) Stopped() {
+	if m != nil {
+		m.recording.locked(func() { m.stopped = true })
+	}
 }
 
 // end ends the recording, unless it has ended before. The caller holds the lock.

@@ -46,11 +46,12 @@ func (t *test) saveObserved() error {
 	if ended == nil && t.recording.Ended != "" {
 		ended = errors.New(t.recording.Ended)
 	}
-	switch {
-	case ended != nil && traces == nil:
-		t.note("Raft's invariants were not observed in the library, because %v", ended)
-	case ended != nil:
-		t.note("Raft's invariants were observed in the library only for a part of the test, because %v", ended)
+	if ended != nil {
+		extent := "observed in the library only for a part of the test"
+		if traces == nil {
+			extent = "not observed in the library"
+		}
+		t.result.Limits = append(t.result.Limits, "Raft's invariants were "+extent+", because "+ended.Error())
 	}
 	t.result.Observed = traces != nil
 	for node, events := range traces {
