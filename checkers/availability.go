@@ -140,22 +140,21 @@ func (e *AvailabilityEvidence) recover(run *Run, all []histories.Operation) {
 		}
 		return earliest[i] - at
 	}
-	at := make(map[int]int)
-	for i := range run.History {
-		event := &run.History[i]
-		if event.Fault == nil {
+	for _, fault := range histories.FaultIntervals(run.History) {
+		effect := fault.First(histories.Landed)
+		if !effect.Happened() {
 			continue
 		}
-		switch place, known := at[event.Fault.ID]; {
-		case event.Fault.Phase == histories.Landed && !known:
-			at[event.Fault.ID] = len(e.Recoveries)
-			e.Recoveries = append(e.Recoveries, Recovery{
-				ID: event.Fault.ID, Fault: event.Fault.Name, Leader: tookLeader(run.Faults.Of(event.Fault.Name), event.Fault),
-				Landed: event.Time, AfterHit: after(event.Time),
-			})
-		case event.Fault.Phase == histories.Healed && known:
-			e.Recoveries[place].Healed, e.Recoveries[place].AfterAll = event.Time, after(event.Time)
+		f := effect.Fault
+		recovery := Recovery{
+			ID: f.ID, Fault: f.Name, Leader: tookLeader(run.Faults.Of(f.Name), f),
+			Landed: effect.Time, AfterHit: after(effect.Time),
 		}
+		if healed := fault.Last(histories.Healed); healed.Happened() {
+			recovery.Healed = healed.Time
+			recovery.AfterAll = after(healed.Time)
+		}
+		e.Recoveries = append(e.Recoveries, recovery)
 	}
 }
 

@@ -173,6 +173,10 @@ type FaultsEvidence struct {
 	OnLeader int            `json:"onLeader"` // faults on the current leader
 	ByName   map[string]int `json:"byName"`   // faults that took effect, by name
 	Problems []string       `json:"problems,omitempty"`
+	// Escaped counts the faults during which a node answered although it was supposed to be down or paused.
+	Escaped int `json:"escaped,omitempty"`
+	// Bypassed counts the faults on links that no node has used.
+	Bypassed int `json:"bypassed,omitempty"`
 	// LeaderUnknown is true if the system does not report its leader, so that OnLeader has no meaning.
 	LeaderUnknown bool `json:"leaderUnknown,omitempty"`
 }

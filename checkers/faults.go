@@ -37,41 +37,28 @@ func (f *Faults) Check(_ context.Context, run *Run) Result {
 	evidence := &FaultsEvidence{
 		Planned: f.Planned, ByName: make(map[string]int), LeaderUnknown: isLeaderUnknown(run.History),
 	}
-	lives := make(map[int]*life)
-	leaders := make(lastStatus)
-	for i := range run.History {
-		e := &run.History[i]
-		leaders.note(e)
-		if e.Fault == nil {
-			continue
-		}
-		l := lives[e.Fault.ID]
-		if l == nil {
-			l = &life{fault: e.Fault}
-			lives[e.Fault.ID] = l
-		}
-		l.note(e, leaders)
-	}
+	records := faultRecords(run.History)
 	for id, c := range contradictions(run, f.DirectClients) {
-		lives[id].contradicted = c.explain(run.Faults.Of(lives[id].fault.Name))
+		records[id].contradicted = c.explain(run.Faults.Of(records[id].fault.Name))
 	}
-	for _, id := range slices.Sorted(maps.Keys(lives)) {
-		evidence.add(lives[id])
+	for _, id := range slices.Sorted(maps.Keys(records)) {
+		evidence.add(records[id])
 	}
-	evidence.Problems = append(evidence.Problems, withoutEffect(lives)...)
+	evidence.Problems = append(evidence.Problems, withoutEffect(records)...)
 	evidence.Problems = append(evidence.Problems, missedData(run.History)...)
-	began := len(lives) - evidence.Late
+	began := len(records) - evidence.Late
 	if began+evidence.Late < f.Planned && (!f.Stopped || began == 0) {
 		evidence.Problems = append(evidence.Problems,
 			fmt.Sprintf("only %d of %s began", began, plural(f.Planned, "planned fault")))
 	}
 	on := 0
-	for fault, landed := range evidence.ByName {
+	for fault, count := range evidence.ByName {
 		if run.Faults.Of(fault).Links {
-			on += landed
+			on += count
 		}
 	}
 	if f.Unlinked && on > 0 {
+		evidence.Bypassed = on
 		evidence.Problems = append(evidence.Problems,
 			fmt.Sprintf("%s had no effect: no node connected to another over the link between them; configure "+
 				"the addresses of peers by .Dial (in Go, Cluster.Dial), not by .Listen", plural(on, "network fault")))
@@ -138,31 +125,31 @@ func (e *FaultsEvidence) omitted() string {
 }
 
 // withoutEffect returns the requested faults of which no random step took effect.
-func withoutEffect(lives map[int]*life) (problems []string) {
-	effective, skipped := make(map[string]int), make(map[string]*life)
+func withoutEffect(records map[int]*faultRecord) (problems []string) {
+	effective, skipped := make(map[string]int), make(map[string]*faultRecord)
 	random, lost, late := 0, 0, 0
-	for _, id := range slices.Sorted(maps.Keys(lives)) {
-		l := lives[id]
-		if l.fault.Drawn == "" {
+	for _, id := range slices.Sorted(maps.Keys(records)) {
+		r := records[id]
+		if r.fault.Drawn == "" {
 			continue
 		}
 		switch {
-		case l.late():
+		case r.late():
 			late++
 			continue
-		case l.skipped():
+		case r.skipped():
 			lost++
-			skipped[l.fault.Drawn] = l
-		case l.landed != nil:
-			effective[l.fault.Drawn]++
+			skipped[r.fault.Drawn] = r
+		case r.effect.Happened():
+			effective[r.fault.Drawn]++
 		}
 		random++
 	}
 	for _, name := range slices.Sorted(maps.Keys(skipped)) {
 		if effective[name] == 0 {
-			l := skipped[name]
+			r := skipped[name]
 			problems = append(problems, fmt.Sprintf("no fault of %q took effect: fault %d (%s of %s): %s; active then: %s",
-				name, l.fault.ID, l.fault.Name, target(l.fault), l.missed.Error, strings.Join(l.missed.Fault.Beside, ", ")))
+				name, r.fault.ID, r.fault.Name, target(r.fault), r.missed.Error, strings.Join(r.missed.Fault.Beside, ", ")))
 		}
 	}
 	if late > 0 && random == 0 {
@@ -175,76 +162,81 @@ func withoutEffect(lives map[int]*life) (problems []string) {
 	return problems
 }
 
-// life is the course of a fault.
-type life struct {
-	fault        *histories.Fault // of its last event with targets
-	landed       *histories.Event
-	ended        *histories.Event // Healed or Stuck, the last of them
-	missed       *histories.Event
-	onLeader     bool
-	contradicted string // how the clients' operations show that it had no effect
+// faultRecord is what became of a step.
+type faultRecord struct {
+	fault          *histories.Fault
+	effect, missed histories.FaultEvent
+	ended          histories.FaultEvent // Healed or Stuck, the last of them
+	onLeader       bool
+	contradicted   string // how the clients' operations show that it had no effect
+}
+
+// faultRecords returns the steps of a history by their IDs.
+func faultRecords(events []histories.Event) map[int]*faultRecord {
+	records := make(map[int]*faultRecord)
+	for _, f := range histories.FaultIntervals(events) {
+		records[f.Fault.ID] = &faultRecord{
+			fault: f.Fault, effect: f.Last(histories.Landed), missed: f.Last(histories.Missed),
+			ended: f.Last(histories.Healed, histories.Stuck),
+		}
+	}
+	leaders := make(lastStatus)
+	for i := range events {
+		leaders.note(&events[i])
+		if f := events[i].Fault; f != nil && f.Phase == histories.Inject {
+			records[f.ID].onLeader = slices.Contains(f.Nodes, leaders.leader(f))
+		}
+	}
+	return records
 }
 
 // skipped reports whether a random step failed because of other active faults.
-func (l *life) skipped() bool {
-	return l.fault.Drawn != "" && l.missed != nil && len(l.missed.Fault.Beside) > 0
+func (r *faultRecord) skipped() bool {
+	return r.fault.Drawn != "" && r.missed.Happened() && len(r.missed.Fault.Beside) > 0
 }
 
 // late reports whether the run ended before a random step began.
-func (l *life) late() bool { return l.fault.Drawn != "" && l.missed != nil && l.missed.Fault.Late }
-
-func (l *life) note(e *histories.Event, leaders lastStatus) {
-	switch e.Fault.Phase {
-	case histories.Inject:
-		l.onLeader = slices.Contains(e.Fault.Nodes, leaders.leader(e.Fault))
-	case histories.Landed:
-		l.landed = e
-	case histories.Missed:
-		l.missed = e
-	case histories.Healed, histories.Stuck:
-		l.ended = e
-	}
-	if len(e.Fault.Nodes) > 0 {
-		l.fault = e.Fault
-	}
+func (r *faultRecord) late() bool {
+	return r.fault.Drawn != "" && r.missed.Happened() && r.missed.Fault.Late
 }
 
-func (e *FaultsEvidence) add(l *life) {
+func (e *FaultsEvidence) add(r *faultRecord) {
 	problem := func(format string, args ...any) {
-		name := fmt.Sprintf("fault %d (%s of %s): ", l.fault.ID, histories.FaultTitle(l.fault.Name), target(l.fault))
+		name := fmt.Sprintf("fault %d (%s of %s): ", r.fault.ID, histories.FaultTitle(r.fault.Name), target(r.fault))
 		e.Problems = append(e.Problems, name+fmt.Sprintf(format, args...))
 	}
 	switch {
-	case l.contradicted != "":
-		problem("%s", l.contradicted)
-	case l.late():
+	case r.contradicted != "":
+		e.Escaped++
+		problem("%s", r.contradicted)
+	case r.late():
 		e.Late++
-	case l.skipped():
+	case r.skipped():
 		e.Skipped++
-	case l.landed == nil && l.missed != nil:
-		problem("%s", histories.MissedText(l.missed.Error))
-	case l.landed == nil:
+	case !r.effect.Happened() && r.missed.Happened():
+		problem("%s", histories.MissedText(r.missed.Error))
+	case !r.effect.Happened():
 		problem("no record that it took effect")
-	case l.missed != nil && l.missed.Fault.NoEffect:
-		problem("%s", l.missed.Error)
-	case l.missed != nil:
-		problem("ended early: %s", l.missed.Error)
-	case len(l.landed.Fault.Proof) == 0:
+	case r.missed.Happened() && r.missed.Fault.NoEffect:
+		problem("%s", r.missed.Error)
+	case r.missed.Happened():
+		problem("ended early: %s", r.missed.Error)
+	case len(r.effect.Fault.Proof) == 0:
 		problem("no evidence that it took effect")
 	default:
 		e.Landed++
-		e.ByName[l.fault.Name]++
-		if l.onLeader {
+		e.ByName[r.fault.Name]++
+		if r.onLeader {
 			e.OnLeader++
 		}
 	}
 	switch {
-	case l.ended != nil && l.ended.Fault.Phase == histories.Stuck:
-		problem("not healed: %s", l.ended.Error)
-	case l.landed == nil || l.skipped() || l.late():
-	case l.ended == nil:
+	case r.ended.Happened() && r.ended.Fault.Phase == histories.Stuck:
+		problem("not healed: %s", r.ended.Error)
+	case !r.effect.Happened() || r.skipped() || r.late():
+	case !r.ended.Happened():
 		problem("still active at the end of the recording")
-	case len(l.ended.Fault.Proof) == 0:
+	case len(r.ended.Fault.Proof) == 0:
 		problem("no evidence that it was healed")
 	default:
 		e.Healed++

@@ -15,9 +15,45 @@ const (
 	minReadOnlyTime  = 3 * time.Second
 )
 
-// readOnly describes a system that answers nothing but reads, in the whole run or since its last fault. Reads of a
-// state that does not change are trivially consistent, so such a run has tested little. The result is empty for other
-// runs.
+// updateCounts counts the updates of a history by their outcomes.
+type updateCounts struct {
+	ok, failed, unknown int
+	lastError           string
+}
+
+func (u *updateCounts) add(op *histories.Operation) {
+	if !histories.IsUpdate(op.F, op.Input) {
+		return
+	}
+	switch op.Type {
+	case histories.OK:
+		u.ok++
+	case histories.Fail:
+		u.failed++
+	default:
+		u.unknown++
+	}
+	if !op.Refused {
+		u.lastError = op.Error
+	}
+}
+
+// noneSucceeded describes a history whose updates have all failed, and returns "" for others. Reads of a state that
+// does not change are trivially consistent. A few updates with unknown results may have changed it.
+func (u *updateCounts) noneSucceeded() string {
+	tried := u.failed + u.unknown
+	mayHaveChanged := u.unknown > 0 && tried < minFailedUpdates
+	if u.ok > 0 || tried == 0 || mayHaveChanged {
+		return ""
+	}
+	example := ""
+	if u.lastError != "" {
+		example = " (the last one: " + u.lastError + ")"
+	}
+	return fmt.Sprintf("none of %s succeeded%s, so the run tested only reads", plural(tried, "update"), example)
+}
+
+// readOnly describes a system that answers nothing but reads since its last fault, and returns "" for other runs.
 func readOnly(events []histories.Event, operations []histories.Operation) string {
 	quiet := 0 // the position from which no fault is active and no update succeeds
 	for i := range events {
@@ -26,20 +62,14 @@ func readOnly(events []histories.Event, operations []histories.Operation) string
 		}
 	}
 	var failed []*histories.Operation
-	succeeded := false
 	for i := range operations {
 		switch op := &operations[i]; {
 		case !histories.IsUpdate(op.F, op.Input) || op.Refused:
 		case op.Type == histories.OK:
-			succeeded = true
 			quiet = max(quiet, op.Returned)
 		default:
 			failed = append(failed, op)
 		}
-	}
-	if !succeeded && len(failed) >= minFailedUpdates {
-		return fmt.Sprintf("none of %d updates succeeded (the last one: %s), so the run tested only reads", len(failed),
-			failed[len(failed)-1].Error)
 	}
 	// A system that answers no read either is still recovering, which the liveness checker judges.
 	read := slices.IndexFunc(operations, func(op histories.Operation) bool {

@@ -14,6 +14,8 @@ func TestASystemThatAnswersOnlyReadsIsUndecided(t *testing.T) {
 	readsOnly := strings.Repeat(read+failure, 20)
 	for name, c := range map[string]struct{ script, says string }{
 		"from the start":          {readsOnly, "none of 20 updates succeeded"},
+		"in a short history":      {read + failure + read + failure, "none of 2 updates succeeded"},
+		"an update may have":      {failure + "invoke write n1; info write n1; " + read, ""},
 		"since a fault":           {write + begin + end + readsOnly, "all 20 updates failed"},
 		"only during a fault":     {write + begin + readsOnly + end + read, ""},
 		"until it has recovered":  {write + begin + end + readsOnly + write, ""},

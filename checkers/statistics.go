@@ -24,26 +24,30 @@ func (*Stats) Name() string { return "statistics" }
 // Check counts outcomes, latencies and rates.
 func (s *Stats) Check(_ context.Context, run *Run) Result {
 	c, operations := make(counter), histories.Operations(run.History)
+	var updates updateCounts
 	for i := range operations {
 		c.add(&operations[i])
+		updates.add(&operations[i])
 	}
-	result := s.result(&Statistics{
+	statistics := &Statistics{
 		Operations: c.counts(), Phases: phases(run.History), Under: underFaults(run.History, operations),
-	})
-	if why := readOnly(run.History, operations); why != "" && s.MinimumOK > 0 && result.Verdict == Valid {
-		result.Verdict, result.Summary = Unknown, why
 	}
-	return result
+	return s.result(statistics, cmp.Or(updates.noneSucceeded(), readOnly(run.History, operations)))
 }
 
 // CheckFile counts outcomes and latencies.
 func (s *Stats) CheckFile(ctx context.Context, _ *Run, path string) (Result, error) {
 	c := make(counter)
-	err := ofFile(ctx, path)(c.add)
-	return s.result(&Statistics{Operations: c.counts()}), err
+	var updates updateCounts
+	err := ofFile(ctx, path)(func(op *histories.Operation) {
+		c.add(op)
+		updates.add(op)
+	})
+	return s.result(&Statistics{Operations: c.counts()}, updates.noneSucceeded()), err
 }
 
-func (s *Stats) result(statistics *Statistics) Result {
+// result judges the statistics. onlyReads is empty unless the system has answered nothing but reads.
+func (s *Stats) result(statistics *Statistics, onlyReads string) Result {
 	statistics.MinimumOK = s.MinimumOK
 	all := statistics.Operations[""]
 	result := Result{Evidence: statistics, Verdict: Valid}
@@ -53,6 +57,9 @@ func (s *Stats) result(statistics *Statistics) Result {
 		result.Verdict = Unknown
 		result.Summary = fmt.Sprintf("only %s, the minimum is %d: the run tested too little",
 			plural(all.OK, "ok operation"), s.MinimumOK)
+	} else if onlyReads != "" && s.MinimumOK > 0 {
+		result.Verdict = Unknown
+		result.Summary = onlyReads
 	}
 	return result
 }
@@ -180,29 +187,17 @@ func clientTime(events []histories.Event) (whole interval, ok bool) {
 // faults, or those of one name. A fault that was never healed lasts until the end.
 func faultTimes(events []histories.Event, end time.Duration, name string) []interval {
 	var times []interval
-	began := make(map[int]time.Duration)
-	finish := func(id int, at time.Duration) {
-		if from, ok := began[id]; ok {
-			times = append(times, interval{from, at})
-			delete(began, id)
-		}
-	}
-	for i := range events {
-		e := &events[i]
-		if e.Fault == nil || name != "" && e.Fault.Name != name {
+	for _, fault := range histories.FaultIntervals(events) {
+		began := fault.First(histories.Inject, histories.Landed)
+		isWanted := name == "" || fault.Fault.Name == name
+		if !began.Happened() || !isWanted {
 			continue
 		}
-		switch e.Fault.Phase {
-		case histories.Inject, histories.Landed:
-			if _, known := began[e.Fault.ID]; !known {
-				began[e.Fault.ID] = e.Time
-			}
-		case histories.Missed, histories.Healed:
-			finish(e.Fault.ID, e.Time)
+		until := end
+		if ended := fault.First(histories.Missed, histories.Healed); ended.Happened() {
+			until = ended.Time
 		}
-	}
-	for _, id := range slices.Sorted(maps.Keys(began)) {
-		finish(id, max(end, began[id]))
+		times = append(times, interval{began.Time, max(began.Time, until)})
 	}
 	return union(times)
 }
@@ -262,14 +257,14 @@ func underFaults(events []histories.Event, operations []histories.Operation) []F
 	if !ok {
 		return nil
 	}
-	landed := make(map[string]bool)
+	effective := make(map[string]bool)
 	for i := range events {
 		if f := events[i].Fault; f != nil && f.Phase == histories.Landed {
-			landed[f.Name] = true
+			effective[f.Name] = true
 		}
 	}
 	var rates []FaultRate
-	for _, name := range slices.Sorted(maps.Keys(landed)) {
+	for _, name := range slices.Sorted(maps.Keys(effective)) {
 		times := faultTimes(events, whole.to, name)
 		r := FaultRate{Fault: name, For: length(times)}
 		var latencies []time.Duration
