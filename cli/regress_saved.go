@@ -20,6 +20,7 @@ import (
 	"github.com/capsize-raft/capsize/harness/regress"
 	"github.com/capsize-raft/capsize/internal/base/child"
 	"github.com/capsize-raft/capsize/internal/base/files"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/search/tally"
 	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/reports"
@@ -97,6 +98,10 @@ func repeatSavedTest(cmd *cobra.Command, test regress.Saved, flags regressFlags)
 			return tally.Verdict{}, err
 		}
 		counted.Add(tally.OutcomeOf(status), 1)
+		judgement, err := rundir.LoadJudgement(rundir.Directory(filepath.Join(plan.Runs, "latest")))
+		if err == nil && judgement.Status == status { // without symbolic links only the status is known
+			counted.Heed(tally.Classify(judgement))
+		}
 		if plan.Cluster == virtual.Cluster { // the same seed would give the same run
 			plan.Seed++
 		}

@@ -273,6 +273,9 @@ func sweep(cmd *cobra.Command, s *harness.Sweep, workers *workerOptions, status 
 	spent := time.Since(began)
 	fmt.Fprintln(progressTo(cmd, out), describe(*result, spent))
 	fmt.Fprintf(out, "%s  %s\n", strings.ToUpper(status.String()), reports.Lines(result.Headline()))
+	for _, note := range result.Notes {
+		fmt.Fprintln(progressTo(cmd, out), "note:", reports.Lines(note))
+	}
 	findings, unwritten := showFindings(cmd, progressTo(cmd, out), workers, s, result.Findings)
 	fmt.Fprintln(progressTo(cmd, out))
 	search := searchOf(s, result, findings, began, spent)

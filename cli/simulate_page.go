@@ -36,8 +36,9 @@ func searchOf(
 		Name: cmp.Or(s.Plan.Name, "simulate-"+s.Plan.System), System: s.Plan.System, Seed: s.Plan.Seed, Virtual: r.Virtual,
 		Decided: int(r.Judged[harness.StatusValid] + r.Judged[harness.StatusInvalid]),
 		Failed:  int(r.Judged[harness.StatusFailed]),
-		Started: began, Spent: spent, Notes: slices.Clone(r.Lost),
+		Started: began, Spent: spent, Notes: slices.Concat(r.Lost, r.Notes),
 	}
+	e.Decided -= int(min(r.Replaced, r.Judged[harness.StatusValid]))
 	for _, seeds := range r.Judged {
 		e.Tests += int(seeds)
 	}

@@ -93,14 +93,18 @@ func varyFlags(settings map[string][]string) func(*Plan) (map[string][]string, e
 // varyEtcd is the System.Vary of etcd.
 func varyEtcd(p *Plan) (map[string][]string, error) {
 	settings := maps.Clone(etcdSettings)
-	version := p.SystemVersion
-	if p.Cluster == virtual.Cluster {
-		version = cmp.Or(version, etcd.Release)
-	}
-	if p.NodeBinary == "" && etcd.IsAtLeast(version, 6) {
+	if p.NodeBinary == "" && etcd.IsAtLeast(p.etcdVersion(), 6) {
 		maps.Copy(settings, etcd36Settings)
 	}
 	return varyFlags(settings)(p)
+}
+
+// etcdVersion returns the release of etcd; "" for the one that is installed.
+func (p *Plan) etcdVersion() string {
+	if p.Cluster == virtual.Cluster {
+		return cmp.Or(p.SystemVersion, etcd.Release)
+	}
+	return p.SystemVersion
 }
 
 // flags returns the arguments of nodes whose settings are flags.
@@ -203,8 +207,8 @@ func (p Plan) Draw(seed uint64, s explore.System, isSet func(key string) bool) (
 	if !isSet("recovery-limit") {
 		p.RecoveryLimit = max(p.RecoveryLimit, 10*s.Election.Round(time.Second/10))
 	}
-	if serves := p.quorumServes(); !isSet("overtime") || p.Overtime > 0 {
-		s.ServeWithin, s.AnyQuorum = serves.Bound, serves.Partial
+	if promises := p.promises(); !isSet("overtime") || p.Overtime > 0 {
+		s.ServeWithin, s.AnyQuorum = promises.ServeWithin, promises.AnyQuorum
 	}
 	works := s.Works
 	s.Works = func(fault schedule.Fault, params schedule.Params) bool {

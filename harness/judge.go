@@ -52,7 +52,7 @@ func loadRun(dir Directory) (r *recorded, err error) {
 	if r.plan, err = planOf(dir); err != nil {
 		return nil, err
 	}
-	if r.options, err = r.plan.judgeOptions(dir); err != nil {
+	if r.options, err = r.plan.judgeOptions(dir, &r.Facts); err != nil {
 		return nil, fmt.Errorf("%s: %w", dir.Plan(), err)
 	}
 	o, facts := &r.options, &r.Facts
@@ -81,7 +81,7 @@ func planOf(dir Directory) (Plan, error) {
 }
 
 // judgeOptions returns what the plan and its system promise. The checkers write their pictures to dir.
-func (p *Plan) judgeOptions(dir Directory) (o verdict.Options, err error) {
+func (p *Plan) judgeOptions(dir Directory, facts *Facts) (o verdict.Options, err error) {
 	if err := p.validateChecks(); err != nil {
 		return o, err
 	}
@@ -94,9 +94,11 @@ func (p *Plan) judgeOptions(dir Directory) (o verdict.Options, err error) {
 	if err != nil {
 		return o, err
 	}
+	promises := p.promisesOf(facts)
 	o = verdict.Options{
-		Workload: workload.Checkers(limitsOf(p, dir)), Registered: registeredCheckers(p), QuorumServes: p.quorumServes(),
-		AppliedTerms: p.appliedTerms(), Documented: p.documentedErrors(), RecoveryLimit: p.RecoveryLimit, MinOK: p.MinOK,
+		Workload: workload.Checkers(limitsOf(p, dir)), Registered: registeredCheckers(p),
+		QuorumServes: promises.QuorumServes(), AppliedTerms: promises.AppliedTerms,
+		Documented: p.documentedErrors(), RecoveryLimit: p.RecoveryLimit, MinOK: p.MinOK,
 		Declared: p.declared(), Known: p.knownFindings(), HasSystemFile: p.SystemFile != "",
 	}
 	o.LogPattern, o.LogIgnore, err = p.logPatterns()

@@ -35,6 +35,9 @@ type System struct {
 	ServeWithin time.Duration
 	// AnyQuorum: the system serves even if other nodes reach a part of the quorum.
 	AnyQuorum bool
+	// StableLeader reports whether a follower that returns from a partition causes no election, as with PreVote. Nil: the
+	// system does not promise that.
+	StableLeader func(p *Plan) bool
 	// Copies is the largest number of nodes that hold a copy of the data. 0: all do.
 	Copies int
 	// Groups returns the Raft groups that the system has with Plan.Groups, which is 0 for its default. Nil: it has one.

@@ -210,6 +210,7 @@ func (r *run) saveInputs() (err error) {
 	for _, note := range r.plan.notesOnCopy() {
 		r.Note("%s", note)
 	}
+	r.Update(func(f *Facts) { f.Promises = new(r.plan.promises()) })
 	facts := r.Facts()
 	if err := facts.Save(r.Dir); err != nil {
 		return err
@@ -275,19 +276,17 @@ func (r *run) reportProblem(err error) {
 
 // phasesPlan returns the values of the plan that the phases of a run need.
 func (p *Plan) phasesPlan() phases.Plan {
+	promises := p.promises()
 	plan := phases.Plan{
 		Nodes: p.nodeNames(), Clients: p.Concurrency, End: p.pace().End(),
 		OpTimeout: p.OpTimeout, MinFinalTimeout: minFinalTimeout, Backoff: clientloop.DefaultBackoff,
-		ReadyLimit: p.ReadyLimit, RecoveryLimit: p.RecoveryLimit, ServeWithin: p.quorumServes().Bound,
-		ProbeEachNode: p.ProbeEachNode, AppliedTerms: p.appliedTerms(),
-		ProbeFaults: p.ProbeFaults, ProbeSeed: p.Seed, Copies: p.quorumServes().Copies,
-		ReadsAreLatest: p.promisesLatestReads(),
-		NodeEnv:        p.NodeEnv, LogPattern: p.LogPattern, LogIgnore: p.LogIgnore, Known: p.knownFindings(),
+		ReadyLimit: p.ReadyLimit, RecoveryLimit: p.RecoveryLimit, ServeWithin: promises.ServeWithin,
+		ProbeEachNode: p.ProbeEachNode, AppliedTerms: promises.AppliedTerms,
+		ProbeFaults: p.ProbeFaults, ProbeSeed: p.Seed, Copies: promises.Copies,
+		ReadsAreLatest: promises.ReadsAreLatest(), StableLeader: promises.StableLeader,
+		NodeEnv: p.NodeEnv, LogPattern: p.LogPattern, LogIgnore: p.LogIgnore, Known: p.knownFindings(),
 	}
-	if spec, err := p.systemSpec(); err == nil {
-		plan.StableLeader = spec.StableLeader
-	}
-	if p.promisesEventual() {
+	if promises.Consistency == consistency.Eventual {
 		plan.Convergence = consistency.Convergence
 	}
 	return plan

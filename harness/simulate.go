@@ -60,7 +60,7 @@ func (o RunOptions) NewSimulation(plan Plan) (*Simulation, error) {
 	if s.workload, err = plan.makeWorkload(); err != nil {
 		return nil, err
 	}
-	if s.options, err = plan.judgeOptions(""); err != nil {
+	if s.options, err = plan.judgeOptions("", new(Facts)); err != nil {
 		return nil, err
 	}
 	planned, err := o.faults(&plan)
@@ -199,6 +199,7 @@ func (s *Simulation) Run(ctx context.Context) (*Judgement, *reports.Run, error) 
 	}
 	defer dir.Lock()() // without the lock, checker clean finds no cluster to remove
 	facts := rundir.NewFacts(dir, fmt.Sprintf("simulation-%d", s.plan.Seed), now, nil)
+	facts.Promises = new(s.plan.promises())
 	saved := s.plan
 	if saved.Schedule != "" || s.drawn {
 		saved.Schedule = filepath.Base(dir.Schedule()) // the copy in the run directory

@@ -245,8 +245,8 @@ func TestAnUndecidedDrawnTestIsReplacedByThePlan(t *testing.T) {
 		isSet           func(string) bool
 		seeds, replaced uint64
 		want            Status
-	}{{drawsRate, 1, 1, StatusValid}, {drawsRate, 2, 2, StatusUnknown}, {drawsRate, 3, 2, StatusValid}, {saved, 2, 0, StatusUnknown}} {
-		sweep := Sweep{Plan: plan, Seeds: c.seeds, IsSet: c.isSet, Progress: func(SweepResult) {}}
+	}{{drawsRate, 1, 1, StatusUnknown}, {drawsRate, 2, 2, StatusUnknown}, {drawsRate, 7, 2, StatusValid}, {saved, 2, 0, StatusUnknown}} {
+		sweep := Sweep{Plan: plan, Seeds: c.seeds, IsSet: c.isSet}
 		if result, err := sweep.Run(t.Context()); err != nil || result.Status() != c.want || result.Replaced != c.replaced {
 			t.Errorf("%d seeds: %+v, %v", c.seeds, result, err)
 		}

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/search/coverage"
 	"github.com/capsize-raft/capsize/internal/search/explore"
 	"github.com/capsize-raft/capsize/internal/search/tally"
@@ -27,14 +28,15 @@ type Sweep struct {
 	Collect bool // do not stop at the first seed that is invalid, or for which the harness failed
 	// IsSet reports whether a key of the plan is the same for all seeds. Each seed draws the other keys that a search
 	// varies, such as the workload, the nodes and the faults. A drawn test can be too extreme to be decided, and then
-	// its seed runs the plan as it is. Nil: all keys are set.
+	// its seed runs the plan as it is. That can find a violation, but it does not count towards the decided half of the
+	// seeds. Nil: all keys are set.
 	IsSet func(key string) bool
 	// Nth returns the distance of the nth seed, from 0, to the first one, and whether the sweep continues with it. The
 	// distances must increase; those from Seeds on end the sweep. Nil: the seeds are consecutive.
 	Nth func(n uint64) (offset uint64, more bool)
 	// Cover asks for [SweepResult].Coverage, which takes some time and depends on the speed of the machine.
 	Cover bool
-	// Progress is called after each seed, not concurrently.
+	// Progress is called after each seed, not concurrently. It may be nil.
 	Progress func(SweepResult)
 }
 
@@ -47,6 +49,7 @@ type SweepResult struct {
 	Lost        []string          `json:"lost,omitempty"`        // why workers have not returned their results
 	Error       string            `json:"error,omitempty"`       // that ended the sweep early
 	Interrupted bool              `json:"interrupted,omitempty"` // its context ended before all seeds were judged
+	Notes       []string          `json:"notes,omitempty"`       // how tests were weaker than they seem
 	// Coverage is what the seeds have reached. Only the final result has it, and only with [Sweep].Cover.
 	Coverage *reports.Coverage `json:"coverage,omitempty"`
 }
@@ -59,10 +62,12 @@ type Finding struct {
 	Kind     string `json:"kind,omitempty" mask:"-"`
 	Title    string `json:"title,omitempty"`
 	Headline string `json:"headline"`
+	// Obstacle says why no other seed makes up for this one. It is empty if others can.
+	Obstacle string `json:"obstacle,omitempty"`
 }
 
 // Status returns the status of the sweep as a whole. It is valid if more than half of the seeds are valid, and the
-// others undecided.
+// others undecided without an obstacle.
 func (r *SweepResult) Status() Status { return r.verdict().Status }
 
 // Headline gives the reason for the status.
@@ -73,10 +78,16 @@ func (r *SweepResult) verdict() tally.Verdict {
 	judged := make(map[Status]uint64)
 	for _, f := range r.Findings { // in a result that a caller has put together they may not be counted
 		judged[f.Status]++
+		if f.Obstacle != "" && f.Status != StatusInvalid {
+			t.Obstruct(f.Status, f.Obstacle)
+		}
 	}
 	for status, seeds := range r.Judged {
 		judged[status] = max(judged[status], seeds)
 	}
+	replaced := min(r.Replaced, judged[StatusValid])
+	judged[StatusValid] -= replaced
+	judged[StatusUnknown] += replaced
 	for status, seeds := range judged {
 		t.Add(tally.OutcomeOf(status), int(seeds))
 	}
@@ -203,7 +214,9 @@ func (s *sweeping) add(j judged) {
 	if !s.Collect && (j.Status == StatusInvalid || j.Status == StatusFailed) {
 		s.stopped = true
 	}
-	s.Progress(s.result)
+	if s.Progress != nil {
+		s.Progress(s.result)
+	}
 }
 
 // Simulation returns the simulation that counts for one seed; 0 is the first one.
@@ -268,7 +281,8 @@ func (s *Sweep) judge(ctx context.Context, space *explore.System, seed uint64) (
 			return judged{}, err
 		}
 		j := simulation.judge(ctx)
-		if j.Status != StatusUnknown || ctx.Err() != nil {
+		test := tally.Classify(j.Judgement)
+		if test.Outcome != tally.Undecided || test.Obstacle.Status != StatusValid || ctx.Err() != nil {
 			return j, nil
 		}
 		replaced = j.Headline
@@ -287,8 +301,13 @@ func (r *SweepResult) add(j judged) {
 	}
 	r.Judged[j.Status]++
 	r.Virtual += j.lasted
-	if j.Status != StatusValid {
-		finding := Finding{Seed: j.simulation.plan.Seed, Status: j.Status, Kind: j.Kind, Title: j.Title, Headline: j.Headline}
+	test := tally.Classify(j.Judgement)
+	r.Notes = lists.Union(r.Notes, test.Caveats)
+	if test.Outcome != tally.Passed {
+		finding := Finding{
+			Seed: j.simulation.plan.Seed, Status: j.Status, Kind: j.Kind, Title: j.Title, Headline: j.Headline,
+			Obstacle: test.Obstacle.Reason,
+		}
 		for _, result := range j.Results {
 			if result.EffectiveVerdict() == checkers.Invalid {
 				finding.Checker = result.Checker

@@ -41,14 +41,14 @@ const slowElection = 30 * time.Second
 var systemsByName = newRegistry("system", map[string]System{
 	"raftnode": {
 		Client: referenceClient, New: referenceNode, Arguments: true, ServeWithin: 15 * time.Second, AnyQuorum: true,
-		Vary:   varyFlags(referenceSettings),
+		Vary: varyFlags(referenceSettings), StableLeader: hasOwnProgram,
 		Groups: func(p *Plan) (systems.Groups, error) { return raftnode.Groups(p.Groups), nil },
 	},
 
 	// Databases.
 	"etcd": {
 		Client: always(etcd.Client()), Version: etcd.ValidVersion, New: makeEtcd, Arguments: true, AppliedTerm: true,
-		ServeWithin: 15 * time.Second, Vary: varyEtcd,
+		ServeWithin: 15 * time.Second, Vary: varyEtcd, StableLeader: etcdHasPreVote,
 		Source: etcd.Source, Simulated: etcd.Simulated, simulatedVersion: etcd.Release,
 	},
 	"nats": {
@@ -72,7 +72,7 @@ var systemsByName = newRegistry("system", map[string]System{
 
 	// Raft libraries, each with a key-value store of Capsize.
 	"dragonboat":     librarySystem(dragonboat.Library, dragonboat.Simulated),
-	"etcd-raft":      librarySystem(etcdraft.Library, etcdraft.Simulated),
+	"etcd-raft":      librarySystem(etcdraft.Library, etcdraft.Simulated).withPreVote(),
 	"hashicorp-raft": librarySystem(hashicorp.Library, hashicorp.Simulated),
 
 	// Systems of the user.
@@ -150,6 +150,21 @@ func makeEtcd(ctx context.Context, p *Plan) (systems.System, error) {
 		options.Failpoints = planned.Uses("failpoint")
 	}
 	return etcd.New(ctx, options)
+}
+
+// etcdHasPreVote reports whether the release is known to be 3.5 or later, and no flag may turn its default off.
+func etcdHasPreVote(p *Plan) bool {
+	return hasOwnProgram(p) && etcd.IsAtLeast(p.etcdVersion(), 5) &&
+		!strings.Contains(strings.Join(p.NodeArgs, " "), "pre-vote")
+}
+
+// hasOwnProgram reports whether the nodes run the program that the adapter knows.
+func hasOwnProgram(p *Plan) bool { return p.NodeBinary == "" }
+
+// withPreVote returns a copy of a system whose own program turns PreVote on.
+func (s System) withPreVote() System {
+	s.StableLeader = hasOwnProgram
+	return s
 }
 
 func exampleClient(p *Plan) (systems.KV, error) {
@@ -370,13 +385,3 @@ func (p *Plan) documentedErrors() func(text string) bool {
 
 // Systems returns the values of Plan.System.
 func Systems() []string { return systemsByName.names() }
-
-// appliedTerms reports whether the status of a node has the term of the last change that it
-// applied, instead of its current term.
-func (p *Plan) appliedTerms() bool {
-	if p.SystemFile != "" {
-		spec, err := p.systemSpec()
-		return err == nil && spec.Status != nil && spec.Status.AppliedTerm
-	}
-	return systemsByName.get(p.System).AppliedTerm
-}

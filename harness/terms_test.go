@@ -17,7 +17,7 @@ func TestWhichSystemsReportTheAppliedTerm(t *testing.T) {
 		"etcd":                                {&Plan{System: "etcd"}, true},
 		"a library":                           {&Plan{System: "hashicorp-raft"}, false},
 	} {
-		if got := c.plan.appliedTerms(); got != c.want {
+		if got := c.plan.promises().AppliedTerms; got != c.want {
 			t.Errorf("%s: %t", name, got)
 		}
 	}

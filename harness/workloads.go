@@ -3,7 +3,6 @@ package harness
 import (
 	"cmp"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/capsize-raft/capsize/checkers/consistency"
@@ -122,12 +121,3 @@ func (p *Plan) fitting(fits func(workloads.Workload) bool) (found []workloads.Wo
 
 // Workloads returns the values of Plan.Workload.
 func Workloads() []string { return workloadsByName.names() }
-
-func (p *Plan) promisesEventual() bool {
-	return p.model() == consistency.Eventual
-}
-
-// promisesLatestReads reports whether every read must show all earlier writes.
-func (p *Plan) promisesLatestReads() bool {
-	return slices.Contains([]consistency.Model{"", consistency.Linearizable, consistency.StrictSerializable}, p.model())
-}

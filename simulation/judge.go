@@ -12,6 +12,7 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/run/verdict"
+	"github.com/capsize-raft/capsize/internal/search/tally"
 )
 
 const (
@@ -60,17 +61,22 @@ type decision struct {
 	Kind         string // of the failure, such as "stale-read"
 	Failed       bool
 	Unchecked    string            // names the checkers that had no input
+	Test         *tally.Test       // nil if the simulation cannot run
 	judgement    *rundir.Judgement // nil if the simulation cannot run, or in another process than the one that judged
 }
 
 func decisionOf(j *rundir.Judgement) decision {
 	overall := checkers.Verdict(j.Verdict)
+	test := tally.Classify(j)
 	if j.Status == rundir.StatusFailed {
-		return decision{Verdict: overall, Why: j.Headline, Failed: true, judgement: j}
+		return decision{Verdict: overall, Why: j.Headline, Failed: true, Test: &test, judgement: j}
 	}
 	decides := func(r checkers.Result) bool { return r.EffectiveVerdict() == overall }
 	first := j.Results[slices.IndexFunc(j.Results, decides)]
-	return decision{overall, first.Checker, first.Summary, j.Kind, overall == checkers.Invalid, unchecked(j.Results), j}
+	return decision{
+		Verdict: overall, Checker: first.Checker, Why: first.Summary, Kind: j.Kind, Failed: overall == checkers.Invalid,
+		Unchecked: unchecked(j.Results), Test: &test, judgement: j,
+	}
 }
 
 // needsOfTests says how a Go test, which has neither flags nor a system file, gives a checker what it lacks.

@@ -1,6 +1,7 @@
 package simulation
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -11,7 +12,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/search/tally"
 )
@@ -78,7 +78,7 @@ type searching struct {
 	mu         sync.Mutex
 	tally      tally.Tally
 	virtual    time.Duration
-	undecided  message // the first such seed
+	undecided  message // the first such seed, or one with an obstacle
 	unfinished []uint64
 	unchecked  string // the shortest note on the checkers that had no input
 }
@@ -142,22 +142,20 @@ func (s *searching) count(m message) {
 		return
 	}
 	s.virtual += m.Virtual
-	switch m.Verdict {
-	case checkers.Valid:
-		if s.tally.Count(tally.Passed) == 0 || len(m.Unchecked) < len(s.unchecked) {
+	test := cmp.Or(m.Test, &tally.Test{Outcome: tally.Failed})
+	isFirst := s.tally.Count(test.Outcome) == 0
+	switch test.Outcome {
+	case tally.Passed:
+		if isFirst || len(m.Unchecked) < len(s.unchecked) {
 			s.unchecked = m.Unchecked
 		}
-		s.tally.Add(tally.Passed, 1)
-	case checkers.Invalid:
-		s.tally.Add(tally.Violation, 1)
-	case checkers.Unknown:
-		if s.tally.Count(tally.Undecided) == 0 {
+	case tally.Undecided:
+		if isFirst || test.Obstacle.Status != rundir.StatusValid {
 			s.undecided = m
 		}
-		s.tally.Add(tally.Undecided, 1)
-	default:
-		s.tally.Add(tally.Failed, 1)
 	}
+	s.tally.Heed(*test)
+	s.tally.Add(test.Outcome, 1)
 }
 
 // finish decides the test.
@@ -179,6 +177,9 @@ func (s *searching) finish(failure message) {
 		s.t.Fatalf("%s (%s)", verdict.Reason, tried)
 	}
 	s.t.Log(tried)
+	for _, caveat := range s.tally.Caveats() {
+		s.t.Log(caveat)
+	}
 	if s.unchecked != "" && failure.Failure == "" {
 		s.t.Log(s.unchecked)
 	}

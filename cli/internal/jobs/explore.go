@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/internal/publish"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
@@ -93,12 +94,8 @@ func addExploration(all, one *reports.Exploration) {
 	all.Parallel += one.Parallel
 	all.Spent = max(all.Spent, one.Spent)
 	all.Calibration = cmp.Or(all.Calibration, one.Calibration)
-	all.Notes = union(all.Notes, one.Notes)
-	all.Advice = union(all.Advice, one.Advice)
-}
-
-func union[E cmp.Ordered](a, b []E) []E {
-	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(a, b))))
+	all.Notes = lists.Union(all.Notes, one.Notes)
+	all.Advice = lists.Union(all.Advice, one.Advice)
 }
 
 // addRuns adds the failures and the undecided tests of one worker, and copies the runs of those that are new.

@@ -11,6 +11,7 @@ import (
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/statements"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/internal/search/tally"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/reports"
 )
@@ -120,11 +121,7 @@ func (o *outcome) has(kind rundir.ProblemKind) bool {
 
 func (o *outcome) lost() bool { return o.has(rundir.HostLost) }
 
-// harnessFailed reports whether the run has a problem that the system does not explain. A system can keep a node from
-// starting, or a fault from being healed.
-func (o *outcome) harnessFailed() bool {
-	return o.has(rundir.HarnessFailed) || o.lost() || o.has(rundir.CheckerBug)
-}
+func (o *outcome) harnessFailed() bool { return tally.HarnessFailed(o.judgement) }
 
 // nodeDidNotStart reports whether a node exited or did not serve before the clients began.
 func (o *outcome) nodeDidNotStart() bool {
@@ -168,30 +165,27 @@ func (o *outcome) landedOneOf(entry string) bool {
 	return slices.ContainsFunc(schedule.FaultsIn(entry), func(fault string) bool { return o.landed()[fault] > 0 })
 }
 
-// bypassesLinks reports whether network faults were injected into links that no node uses.
-func (o *outcome) bypassesLinks() bool {
-	for name := range o.landed() {
-		if o.facts.LinksUnused && o.run.Faults.Of(name).Links {
-			return true
-		}
+// waived returns the needs of a valid run that the test does not have. A search counts the faults that took effect,
+// and many of its steps wait for events that may not happen. The calibration finds out how long a test must be.
+func (o *outcome) waived() (needs []string) {
+	if !o.missesData() {
+		needs = append(needs, rundir.NeedFaults)
 	}
-	return false
+	if o.role == calibration {
+		needs = append(needs, rundir.NeedAfterFault)
+	}
+	return needs
 }
 
-// obstacle returns the first checker that could not decide. A fault that did not take effect is no obstacle: a search
-// counts those that did, and many of its steps wait for events that may not happen.
+func (o *outcome) classify() tally.Test { return tally.Classify(o.judgement, o.waived()...) }
+
+// obstacle returns the first checker that could not decide.
 func (o *outcome) obstacle() *checkers.Result {
-	for i, result := range o.judgement.Results {
-		_, ofFaults := result.Evidence.(*checkers.FaultsEvidence)
-		if result.Verdict != checkers.Valid && (!ofFaults || o.bypassesLinks() || o.missesData()) {
-			return &o.judgement.Results[i]
-		}
-	}
-	return nil
+	return tally.FirstUndecided(o.judgement, o.waived()...)
 }
 
 // decided reports whether the test has shown the absence of a violation.
-func (o *outcome) decided() bool { return len(o.judgement.Failures) == 0 && o.obstacle() == nil }
+func (o *outcome) decided() bool { return o.classify().Outcome == tally.Passed }
 
 // violation returns a violation that one of these checkers found, or any. It prefers one that does not depend on time,
 // and returns nil if there is none.

@@ -9,8 +9,6 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/harness"
-	"github.com/capsize-raft/capsize/internal/run/rundir"
-	"github.com/capsize-raft/capsize/internal/run/verdict"
 	"github.com/capsize-raft/capsize/internal/search/tally"
 	"github.com/capsize-raft/capsize/reports"
 )
@@ -21,7 +19,9 @@ func (s *search) record(o *outcome) bool {
 	violation := s.violationOf(o)
 	// In real time, the interruption itself can break a connection.
 	lostForCertain := o.lost() && !s.timing.wallClock
-	if o.interrupted && violation == nil && !o.decided() && !lostForCertain { // it had no chance
+	test := o.classify()
+	hasResult := violation != nil || o.decided() || test.Obstacle.Status != harness.StatusValid
+	if o.interrupted && !hasResult && !lostForCertain { // it had no chance
 		discard(o.run.Dir)
 		return false
 	}
@@ -29,6 +29,7 @@ func (s *search) record(o *outcome) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.measure(o, seen)
+	s.tally.Heed(test)
 	s.tally.AddKnown(o.judgement.Known)
 	if s.tally.Tests() == 0 { // the first test has no faults, which could explain a missing leader
 		for _, advice := range o.judgement.Advice {
@@ -66,9 +67,6 @@ func (s *search) measure(o *outcome, seen observation) {
 	}
 	if simulated := o.facts.Program; simulated != nil {
 		s.result.Virtual += simulated.Virtual
-		for _, limit := range simulated.Limits {
-			s.note("%s", reports.Lines(limit))
-		}
 	}
 	s.coverage.add(o, seen, time.Since(s.started))
 	if o.plan.Groups > fewGroups {
@@ -168,19 +166,6 @@ func (s *search) addUndecided(o *outcome) bool {
 		s.tally.Add(tally.Failed, 1)
 	} else {
 		s.tally.Add(tally.Undecided, 1)
-	}
-	if o.has(rundir.CheckerBug) {
-		s.tally.Obstruct(harness.StatusFailed,
-			"Two checks of the same history contradict each other, which is a bug in Capsize")
-	}
-	for _, result := range o.judgement.Results {
-		if result.Checker == verdict.SystemFileChecker { // tests with other workloads would not show the mistake
-			s.tally.Obstruct(harness.StatusUnknown, "The system file tests less than it says: "+result.Summary)
-		}
-	}
-	if o.bypassesLinks() {
-		s.tally.Obstruct(harness.StatusUnknown, "Network faults have no effect, because no node connects to another over "+
-			"the link between them: configure the addresses of peers by .Dial (in Go, Cluster.Dial), not by .Listen")
 	}
 	group := reports.Undecided{Tests: 1, Report: o.report()}
 	if failures := o.judgement.Failures; len(failures) > 0 {

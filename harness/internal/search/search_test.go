@@ -59,7 +59,7 @@ func ran(t *testing.T, kind string, findings ...checkers.Result) *outcome {
 	return &outcome{
 		test: test{plan: harness.DefaultPlan()}, run: &reports.Run{Dir: t.TempDir()},
 		judgement: &harness.Judgement{Kind: kind, Title: kind, Results: append(findings,
-			checkers.Result{Verdict: checkers.Unknown, Evidence: &checkers.FaultsEvidence{ByName: map[string]int{"kill": 1}}},
+			checkers.Result{Checker: "faults", Verdict: checkers.Unknown, Evidence: &checkers.FaultsEvidence{ByName: map[string]int{"kill": 1}}},
 			checkers.Result{Verdict: checkers.Valid, Evidence: &checkers.Statistics{
 				Operations: map[string]checkers.Counts{"": {OK: 100}},
 			}})},
@@ -77,11 +77,8 @@ func TestTheVerdictOfASearch(t *testing.T) {
 	undecided := func() *outcome { return ran(t, "", checkers.Result{Checker: "statistics", Verdict: checkers.Unknown}) }
 	defective := ran(t, "")
 	defective.judgement.Failures = []rundir.Problem{{Kind: rundir.CheckerBug}}
-	unlinked := func(fault string) *outcome {
-		o := ran(t, "")
-		o.facts.LinksUnused, o.run.Faults = true, schedule.FaultEffects()
-		o.landed()[fault]++
-		return o
+	missed := func(faults checkers.FaultsEvidence) *outcome {
+		return ran(t, "", checkers.Result{Checker: "faults", Verdict: checkers.Unknown, Evidence: &faults})
 	}
 	failed := func(kind rundir.ProblemKind) *outcome {
 		o := ran(t, "")
@@ -114,15 +111,15 @@ func TestTheVerdictOfASearch(t *testing.T) {
 		"a failure of the harness":      {tests: []*outcome{ran(t, ""), ran(t, ""), failed(rundir.HarnessFailed)}, want: harness.StatusFailed},
 		"a node that failed":            {tests: []*outcome{ran(t, ""), ran(t, ""), failed(rundir.NodeFailed)}, want: harness.StatusValid},
 		"a violation and a lost host":   {tests: []*outcome{failed(rundir.HostLost), ran(t, "crash", invalid("exits"))}, want: harness.StatusInvalid},
-		"an excused violation":          {tests: []*outcome{ran(t, "stale-read", excused)}, want: harness.StatusUnknown},
+		"an excused violation":          {tests: []*outcome{ran(t, ""), ran(t, ""), ran(t, "stale-read", excused)}, want: harness.StatusUnknown},
 		"no recovery":                   {tests: []*outcome{ran(t, "no-recovery", invalid("liveness"))}, want: harness.StatusInvalid},
 		"no recovery under overload":    {tests: []*outcome{stalled(ran(t, "no-recovery", invalid("liveness")))}, want: harness.StatusUnknown},
-		"a partition of unused links":   {tests: []*outcome{ran(t, ""), ran(t, ""), unlinked("partition")}, want: harness.StatusUnknown},
+		"a partition of unused links":   {tests: []*outcome{ran(t, ""), ran(t, ""), missed(checkers.FaultsEvidence{Bypassed: 1})}, want: harness.StatusUnknown},
 		"state outside of the data":     {tests: []*outcome{stored(outside), stored(inData), ran(t, "")}, want: harness.StatusUnknown},
 		"no node with data":             {tests: []*outcome{ran(t, ""), ran(t, ""), stored(nowhere)}, want: harness.StatusUnknown},
 		"a proxy without data":          {tests: []*outcome{ran(t, ""), stored(inData), stored(nowhere)}, want: harness.StatusValid},
 		"a mistake in the system file":  {tests: []*outcome{ran(t, ""), ran(t, ""), weakened}, want: harness.StatusUnknown},
-		"a pause beside unused links":   {tests: []*outcome{unlinked("pause")}, want: harness.StatusValid},
+		"a killed node that answers":    {tests: []*outcome{ran(t, ""), ran(t, ""), missed(checkers.FaultsEvidence{Escaped: 1})}, want: harness.StatusUnknown},
 		"a crash beside it, overloaded": {tests: []*outcome{stalled(ran(t, "crash", invalid("liveness"), invalid("exits")))}, want: harness.StatusInvalid},
 	} {
 		s := calibrated(t, harness.DefaultPlan())

@@ -61,6 +61,8 @@ type Facts struct {
 	Failures []Problem `json:"failures,omitempty"`
 	// Conditions are those without which shrinking has tried this test.
 	Conditions []Condition `json:"conditions,omitempty"`
+	// Promises are what the run has demanded of its system. Runs of earlier releases do not have them.
+	Promises *Promises `json:"promises,omitempty"`
 	// GoTest is set if the nodes ran inside the process of a Go test, as in package simulation.
 	GoTest *GoTest `json:"goTest,omitempty"`
 	// Program is set if the nodes were an unchanged Go program in virtual time.
@@ -71,7 +73,7 @@ type Facts struct {
 type Program struct {
 	Real    string        `json:"real" mask:"-"`    // the command that runs the same test with real processes
 	Virtual time.Duration `json:"virtual"`          // the time that was simulated
-	Limits  []string      `json:"limits,omitempty"` // what the program did that is not simulated
+	Limits  []string      `json:"limits,omitempty"` // what the program did that is not simulated or observed
 	// Observed: the nodes wrote no traces themselves, but hooks in their Raft library did.
 	Observed bool `json:"observed,omitempty"`
 	// RealCluster is the cluster in Real. Runs of earlier releases do not have it.

@@ -66,9 +66,26 @@ type Judgement struct {
 	Hint string `json:"hint,omitempty"`
 	// Advice has those of Notes that say what to correct in the system file.
 	Advice []string `json:"advice,omitempty"`
+	// Missing names what the run lacks to be valid, such as [NeedAfterFault]. An invalid run has no such list.
+	Missing []string `json:"missing,omitempty" mask:"-"`
+	// Caveats repeats those of Notes that weaken the verdict, without the details of this run, so that a search can show
+	// each of them once.
+	Caveats []string `json:"caveats,omitempty"`
 	// Reading says how a history in a file was read; nil for a run.
 	Reading *reading.Report `json:"reading,omitempty"`
 }
+
+// The names of what a valid run needs. Package verdict has their meanings.
+const (
+	NeedFormed      = "formed"
+	NeedOperations  = "operations"
+	NeedFaults      = "faults"
+	NeedAfterFault  = "after-fault"
+	NeedRecovery    = "recovery"
+	NeedAnswerRules = "answer-rules"
+	NeedErrorRules  = "error-rules"
+	NeedSystemFile  = "system-file"
+)
 
 // SaveJudgement writes verdict.json.
 func SaveJudgement(dir Directory, j *Judgement) error { return WriteJSON(dir.Verdict(), j) }

@@ -88,8 +88,6 @@ func Checkers(run *rundir.Run, o Options) []checkers.Checker {
 	add(len(run.Fsyncs) > 0 && facts.SharedClock, &checkers.Fsyncs{Records: run.Fsyncs})
 	add(len(run.Messages) > 0, checkers.Messages{})
 	add(len(run.Assertions) > 0, &checkers.Assertions{})
-	unmet := o.Declared.unmet(run)
-	add(unmet != "", systemFile{unmet})
 	add(len(run.Damaged) > 0, checkers.Integrity{})
 	return append(all, o.Registered...)
 }

@@ -1,10 +1,8 @@
 package verdict
 
 import (
-	"context"
 	"fmt"
 
-	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
@@ -66,16 +64,4 @@ func (d Declared) unmet(run *rundir.Run) string {
 			"the request or the rules of `cas`", swaps, writes)
 	}
 	return ""
-}
-
-// SystemFileChecker is the name of the result of a run that lacks what its system file declares.
-const SystemFileChecker = "system-file"
-
-// systemFile reports what [Declared.unmet] has found.
-type systemFile struct{ problem string }
-
-func (systemFile) Name() string { return SystemFileChecker }
-
-func (s systemFile) Check(context.Context, *checkers.Run) checkers.Result {
-	return checkers.Result{Verdict: checkers.Unknown, Summary: s.problem}
 }

@@ -65,6 +65,11 @@ func undecidedTitle(result *checkers.Result) string {
 	case *checkers.Statistics:
 		return "Too few operations succeeded for a verdict"
 	}
+	for _, n := range needs {
+		if n.name == result.Checker && n.title != "" {
+			return n.title
+		}
+	}
 	return "The check " + result.Checker + " could not decide"
 }
 

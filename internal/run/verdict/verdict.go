@@ -44,7 +44,10 @@ func Judge(ctx context.Context, run *rundir.Run, o Options) *rundir.Judgement {
 	if (checkers.Overall(j.Results) == checkers.Invalid || familiar.keepsDown) && len(losses) == 0 {
 		demoteConsequences(j, events)
 	}
+	tried := newTrial(run, o)
+	tried.addMissing(j)
 	Conclude(j)
+	tried.addCaveats(j)
 	SetTitle(j, evidence)
 	familiar.describe(j)
 	j.Advice = unmatched(run, o)
@@ -76,8 +79,10 @@ func Conclude(j *rundir.Judgement) {
 	j.Verdict = j.Status.String()
 	j.Incomplete = slices.ContainsFunc(j.Results, func(r checkers.Result) bool { return r.Incomplete })
 	if j.Incomplete && j.Status == rundir.StatusValid {
-		j.Notes = append(j.Notes, "the check is incomplete, so the promised model is not proven; with --require-complete "+
-			"the verdict is unknown")
+		const caveat = "the check is incomplete, so the promised model is not proven; with --require-complete the " +
+			"verdict is unknown"
+		j.Notes = append(j.Notes, caveat)
+		j.Caveats = append(j.Caveats, caveat)
 	}
 	if note := UncheckedNote(lists.Filter(j.Results, lacksUserInput)); note != "" && j.Status == rundir.StatusValid {
 		j.Notes = append(j.Notes, note)

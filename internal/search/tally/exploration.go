@@ -3,6 +3,7 @@ package tally
 import (
 	"fmt"
 
+	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/reports"
 )
@@ -16,6 +17,7 @@ func (t *Tally) Conclude(e *reports.Exploration) {
 	e.Named = t.named
 	e.Known = t.known
 	e.KnownTests = t.knownTests
+	e.Notes = append(e.Notes, lists.Map(t.caveats, reports.Lines)...)
 
 	verdict := t.decide()
 	switch verdict.Status {

@@ -55,6 +55,7 @@ type Tally struct {
 	counts   [outcomes]int
 	obstacle Verdict         // the first one with the worst status; valid if there is none
 	leftOut  []string        // sorted
+	caveats  []string        // sorted
 	named    map[string]bool // for each fault or group that the user has named: whether it took effect
 
 	known      []known.Count // the tests of each known finding
@@ -78,11 +79,7 @@ func (t *Tally) Interrupt() {
 
 // LeaveOut records kinds of tests that the search has avoided, such as "clusters of 1 node". They do not change the
 // status, but the reason of the verdict names them.
-func (t *Tally) LeaveOut(what ...string) {
-	all := slices.Concat(t.leftOut, what)
-	slices.Sort(all)
-	t.leftOut = slices.Compact(all)
-}
+func (t *Tally) LeaveOut(what ...string) { t.leftOut = lists.Union(t.leftOut, what) }
 
 // AddNamed records a fault, or a group of them, that the user has named, and whether it took effect in a test. The
 // search is not valid until it has.
@@ -98,7 +95,7 @@ func (t *Tally) Merge(other Tally) {
 	for outcome, tests := range other.counts {
 		t.Add(Outcome(outcome), tests)
 	}
-	t.Obstruct(other.obstacle.Status, other.obstacle.Reason)
+	t.Heed(Test{Obstacle: other.obstacle, Caveats: other.caveats})
 	t.LeaveOut(other.leftOut...)
 	t.addKnown(other.knownTests, other.known)
 	for name, landed := range other.named {

@@ -1,0 +1,140 @@
+package verdict
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
+)
+
+// The numbers of unmatched answers that are still stray.
+const (
+	maxStrayResults = 2
+	maxStrayErrors  = 10
+	answersPerStray = 100 // a long run may have one error in so many answers
+)
+
+// unmatchedAnswers counts the answers that matched no rule of the system file. Their operations are indeterminate, so
+// no checker can object to them: without a rule for "not found", a lost write is never read.
+type unmatchedAnswers struct {
+	byStatus map[uint16]int // in the whole run
+	// The rest is about the answers of nodes that had served since the last fault, while none was active.
+	calm            int
+	results, errors []*histories.Event
+}
+
+// isResult reports whether an HTTP status says that the request was executed.
+func isResult(status uint16) bool { return status/100 == 2 || status == 404 }
+
+func (t *trial) countUnmatched() unmatchedAnswers {
+	u := unmatchedAnswers{byStatus: make(map[uint16]int)}
+	for i := range t.events {
+		e := &t.events[i]
+		u.byStatus[e.Unmatched]++
+		for _, attempt := range e.EarlierAttempts() {
+			u.byStatus[attempt.Unmatched]++
+		}
+	}
+	delete(u.byStatus, 0)
+	if len(u.byStatus) == 0 {
+		return u
+	}
+	succeeds := make(map[string]bool) // by the name of the operation
+	for i := range t.operations {
+		if op := &t.operations[i]; op.Type == histories.OK {
+			succeeds[op.F] = true
+		}
+	}
+	for _, period := range t.calmPeriods() {
+		u.addPeriod(period, succeeds, t.options.Documented)
+	}
+	return u
+}
+
+// calmPeriods returns the parts of the history without an active fault.
+func (t *trial) calmPeriods() (periods [][]histories.Event) {
+	from := 0
+	for _, fault := range t.faults {
+		if began := fault.Events[0].Position; began > from {
+			periods = append(periods, t.events[from:began])
+		}
+		end := fault.Last(histories.Healed, histories.Missed)
+		if !end.Happened() {
+			return periods
+		}
+		from = max(from, end.Position)
+	}
+	return append(periods, t.events[from:])
+}
+
+// addPeriod counts the answers in a part of the history without faults. documented may be nil.
+func (u *unmatchedAnswers) addPeriod(events []histories.Event, succeeds map[string]bool, documented func(string) bool) {
+	serves := make(map[string]bool)
+	outages := make(map[string]time.Duration) // since when no operation with a name has succeeded
+	var pairs histories.Pairing
+	for i := range events {
+		e := &events[i]
+		invoke := pairs.Add(e)
+		if invoke == nil {
+			continue
+		}
+		u.calm++
+		_, inOutage := outages[e.F]
+		switch {
+		case e.Type == histories.OK:
+			serves[e.Node] = true
+			// Any success ends the outage of an operation that never succeeds, because no election explains that.
+			maps.DeleteFunc(outages, func(f string, since time.Duration) bool {
+				return invoke.Time >= since && (f == e.F || !succeeds[f])
+			})
+		case e.Unmatched == 0 || !serves[e.Node]:
+		case documented != nil && documented(e.Error):
+		case isResult(e.Unmatched):
+			u.results = append(u.results, e)
+		case !inOutage:
+			outages[e.F] = e.Time
+			u.errors = append(u.errors, e)
+		}
+	}
+}
+
+// unmatchedResults implements [rundir.NeedAnswerRules].
+func (t *trial) unmatchedResults() string {
+	return describeUnmatched(t.unmatched.results, maxStrayResults, "ok, not-found or refused")
+}
+
+// unmatchedErrors implements [rundir.NeedErrorRules].
+func (t *trial) unmatchedErrors() string {
+	stray := max(maxStrayErrors, t.unmatched.calm/answersPerStray)
+	return describeUnmatched(t.unmatched.errors, stray, "not-found, refused, not-leader, fail or unknown")
+}
+
+func describeUnmatched(answers []*histories.Event, stray int, meanings string) string {
+	if len(answers) <= stray {
+		return ""
+	}
+	first := answers[0]
+	return fmt.Sprintf("%d answers could not be checked although no fault was active, first that to a %s on %s (%s): add "+
+		"a rule that says whether the status %d means %s", len(answers), first.F, first.Node, first.Error, first.Unmatched,
+		meanings)
+}
+
+func (t *trial) noteUnmatched(j *rundir.Judgement) {
+	counts := t.unmatched.byStatus
+	if len(counts) == 0 {
+		return
+	}
+	statuses := slices.SortedFunc(maps.Keys(counts), func(a, b uint16) int {
+		return cmp.Or(cmp.Compare(counts[b], counts[a]), cmp.Compare(a, b))
+	})
+	describe := func(status uint16) string { return fmt.Sprintf("%d with the status %d", counts[status], status) }
+	j.Notes = append(j.Notes, "answers that matched no rule of the system file: "+lists.Join(statuses, ", ", describe))
+	for _, status := range statuses {
+		j.Caveats = append(j.Caveats, fmt.Sprintf("answers with the status %d matched no rule of the system file", status))
+	}
+}

@@ -1,0 +1,131 @@
+package verdict
+
+import (
+	"slices"
+
+	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
+)
+
+// need is evidence without which a run is not valid, although no checker has found a violation.
+type need struct {
+	name   string
+	demand string // for the table in docs/verdicts.md
+	// checker is the name of the checker that is unknown without the evidence, if there is one.
+	checker string
+	// lack says what a run lacks; "" if nothing. It may be nil if the checker decides alone.
+	lack  func(*trial) string
+	title string // of a run for which lack returns a text
+}
+
+// needs is the list of what a valid run needs.
+var needs = []need{
+	{
+		name: rundir.NeedFormed,
+		demand: "The cluster had formed before the first fault: every node answered, and was a voter if the system lists " +
+			"its members. Otherwise no client starts, and the verdict is `harness failed`.",
+		lack: (*trial).unformed, title: "The cluster did not form",
+	},
+	{
+		name: rundir.NeedOperations, checker: new(checkers.Stats).Name(),
+		demand: "At least `--min-ok` operations succeeded, and not only reads.",
+	},
+	{
+		name: rundir.NeedFaults, checker: new(checkers.Faults).Name(),
+		demand: "Every planned fault [took effect and was healed](faults.md#verification-and-healing), and no node " +
+			"answered while it was supposed to be down.",
+	},
+	{
+		name: rundir.NeedAfterFault,
+		demand: "An update and a read succeeded after the first fault began. If the clients had less than 3 s left, the " +
+			"write after healing counts too, and a note says so.",
+		lack: (*trial).untestedFaults, title: "Too little succeeded after the first fault",
+	},
+	{
+		name: rundir.NeedRecovery, checker: new(checkers.Liveness).Name(),
+		demand: "After healing, each node answered as well as [a healthy node in its role](#followers) does.",
+		lack:   (*trial).unrecovered, title: "A node answers worse than the others after healing",
+	},
+	{
+		name:   rundir.NeedAnswerRules,
+		demand: "Without an active fault, at most two answers with the status 2xx or 404 matched no rule of the system file.",
+		lack:   (*trial).unmatchedResults, title: "Answers match no rule of the system file",
+	},
+	{
+		name: rundir.NeedErrorRules,
+		demand: "Without an active fault, at most ten other answers, or 1 % of all, matched no rule. The errors of one " +
+			"outage, such as an election, count as one.",
+		lack: (*trial).unmatchedErrors, title: "Errors match no rule of the system file",
+	},
+	{
+		name:   rundir.NeedSystemFile,
+		demand: "The revisions, traces and compare-and-swaps that the system file declares have appeared.",
+		lack:   func(t *trial) string { return t.options.Declared.unmet(t.Run) },
+		title:  "The system file tests less than it says",
+	},
+}
+
+// trial is a run as the needs read it.
+type trial struct {
+	*rundir.Run
+	options    Options
+	events     []histories.Event
+	operations []histories.Operation
+	faults     []histories.FaultInterval
+	unmatched  unmatchedAnswers
+}
+
+func newTrial(run *rundir.Run, o Options) *trial {
+	events := run.History.Events
+	t := &trial{
+		Run: run, options: o, events: events, operations: histories.Operations(events),
+		faults: histories.FaultIntervals(events),
+	}
+	if o.HasSystemFile {
+		t.unmatched = t.countUnmatched()
+	}
+	return t
+}
+
+// addMissing names the needs that a run does not meet, and adds an unknown result where no checker has one. A violation
+// needs none of them, and is often the reason why they are missing.
+func (t *trial) addMissing(j *rundir.Judgement) {
+	if checkers.Overall(j.Results) == checkers.Invalid {
+		return
+	}
+	for _, n := range needs {
+		isUndecided := func(r checkers.Result) bool { return r.Checker == n.checker && r.Verdict != checkers.Valid }
+		if slices.ContainsFunc(j.Results, isUndecided) {
+			j.Missing = append(j.Missing, n.name)
+			continue
+		}
+		if n.lack == nil {
+			continue
+		}
+		if lack := n.lack(t); lack != "" {
+			j.Missing = append(j.Missing, n.name)
+			j.Results = append(j.Results, checkers.Result{Checker: n.name, Verdict: checkers.Unknown, Summary: lack})
+		}
+	}
+}
+
+func (t *trial) unformed() string {
+	ofNode := func(p rundir.Problem) bool { return p.Kind == rundir.NodeFailed }
+	if len(t.operations) == 0 && slices.ContainsFunc(t.Facts.Failures, ofNode) {
+		return "the cluster did not form, so no client has started"
+	}
+	return ""
+}
+
+// addCaveats says in which ways a run has tested less than it seems.
+func (t *trial) addCaveats(j *rundir.Judgement) {
+	if t.Facts.Program != nil {
+		j.Caveats = append(j.Caveats, t.Facts.Program.Limits...) // the notes of the run have them already
+	}
+	t.noteUnmatched(j)
+	if j.Status == rundir.StatusValid {
+		t.noteLateFault(j)
+		t.notePassedOn(j)
+	}
+}

@@ -1,0 +1,124 @@
+package verdict
+
+import (
+	"flag"
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
+)
+
+var updateNeeds = flag.Bool("update-needs", false, "write the table of needs in docs/verdicts.md anew")
+
+func TestTheDocsHaveTheTableOfNeeds(t *testing.T) {
+	const path, begin, end = "../../../docs/verdicts.md", "<!-- begin needs -->\n", "<!-- end needs -->"
+	table := "| name | what a valid run needs |\n|---|---|\n"
+	for _, n := range needs {
+		table += fmt.Sprintf("| `%s` | %s |\n", n.name, n.demand)
+	}
+	page, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	before, rest, _ := strings.Cut(string(page), begin)
+	old, after, found := strings.Cut(rest, end)
+	if found && *updateNeeds {
+		if err := os.WriteFile(path, []byte(before+begin+table+end+after), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	} else if old != table {
+		t.Error("the table is out of date: run go test ./internal/run/verdict -run TableOfNeeds -update-needs")
+	}
+}
+
+// spelled returns a history with 100 ms between its events. Each letter stands for an operation on n1, or a phase:
+//
+//	r w  a read or write succeeds     R W  it fails             f  a final read succeeds
+//	4 5  a read gets 404 or 503       < >  a write begins, ends p  the write after healing succeeds
+//	( )  a fault begins, ends         o    a write on n2 succeeds
+func spelled(letters string) (events []histories.Event) {
+	add := func(e histories.Event) {
+		e.Index = len(events)
+		e.Time = time.Duration(e.Index) * 100 * time.Millisecond
+		events = append(events, e)
+	}
+	completions := map[rune]histories.Event{
+		'r': {F: "read", Node: "n1", Type: histories.OK}, 'R': {F: "read", Node: "n1", Type: histories.Fail},
+		'w': {F: "write", Node: "n1", Type: histories.OK}, 'W': {F: "write", Node: "n1", Type: histories.Fail},
+		'f': {F: "read", Node: "n1", Type: histories.OK, Final: true}, 'o': {F: "write", Node: "n2", Type: histories.OK},
+		'4': {F: "read", Node: "n1", Type: histories.Info, Unmatched: 404},
+		'5': {F: "read", Node: "n1", Type: histories.Info, Unmatched: 503},
+	}
+	phases := map[rune][]histories.Phase{'(': {histories.Inject, histories.Landed}, ')': {histories.Heal, histories.Healed}}
+	for _, letter := range letters {
+		switch done := completions[letter]; letter {
+		case '(', ')':
+			for _, phase := range phases[letter] {
+				add(histories.Event{Process: histories.Nemesis, Fault: &histories.Fault{ID: 1, Phase: phase}})
+			}
+		case '<':
+			add(histories.Event{F: "write", Type: histories.Invoke})
+		case '>':
+			add(histories.Event{F: "write", Type: histories.OK})
+		case 'p':
+			add(histories.Event{Process: histories.Observer, F: histories.Probed, Key: histories.WriteHealed})
+		default:
+			add(histories.Event{F: done.F, Node: done.Node, Final: done.Final})
+			add(done)
+		}
+	}
+	return events
+}
+
+func TestTheVerdictNamesWhatIsMissing(t *testing.T) {
+	many := func(letters string) string { return strings.Repeat(letters, 20) }
+	for name, c := range map[string]struct{ history, missing, note string }{
+		"no fault":                            {"wrf", "", ""},
+		"an update during the fault":          {"wr(w" + many("W") + ")f", "", ""},
+		"an update after the fault":           {"wr(" + many("W") + ")wf", "", ""},
+		"an outage until the end":             {"wr(" + many("W") + ")fp", "after-fault", ""},
+		"only reads after the fault":          {"wr(" + many("Wr") + ")fp", "after-fault", ""},
+		"only writes after the fault":         {"wr(R)wR", "after-fault", ""},
+		"an update that waited for the end":   {"wr(" + many("W") + "<)>fp", "after-fault", ""},
+		"a late fault":                        {"wr(W)fp", "", "so late"},
+		"a late fault and no write":           {"wr(W)f", "after-fault", ""},
+		"a workload without updates":          {"r(R)rf", "", ""},
+		"a node stays read-only":              {"w()" + many("rWo") + "f", "recovery", ""},
+		"a node is read-only for a while":     {"w()" + many("rWo") + "wf", "", ""},
+		"a stray result without a rule":       {"w4r4f", "", "2 with the status 404"},
+		"results without a rule":              {"w444f", "answer-rules", "3 with the status 404"},
+		"the same under a fault":              {"w(w444)wf", "", "3 with the status 404"},
+		"the same before the node serves":     {"w()444wf", "", "3 with the status 404"},
+		"the errors of an election":           {"wr" + many("5") + "rf", "", "20 with the status 503"},
+		"errors while the cluster serves":     {"w" + many("r5") + "f", "error-rules", "20 with the status 503"},
+		"an operation that never has a match": {many("w5"), "error-rules", "20 with the status 503"},
+	} {
+		run := &rundir.Run{Facts: rundir.Facts{Nodes: []string{"n1", "n2"}}, History: &histories.History{Events: spelled(c.history)}}
+		j := &rundir.Judgement{Results: []checkers.Result{{Checker: "linearizability", Verdict: checkers.Valid}}}
+		tried := newTrial(run, Options{HasSystemFile: true})
+		tried.addMissing(j)
+		Conclude(j)
+		tried.addCaveats(j)
+		notes := strings.Join(j.Notes, "; ")
+		if strings.Join(j.Missing, " ") != c.missing || (j.Status == rundir.StatusValid) != (c.missing == "") ||
+			!strings.Contains(notes, c.note) || (notes == "") != (c.note == "") {
+			t.Errorf("%s: %s, missing %q, notes %q", name, j.Verdict, j.Missing, notes)
+		}
+	}
+}
+
+func TestOnlyARunWithoutAViolationLacksSomething(t *testing.T) {
+	run := &rundir.Run{Facts: rundir.Facts{Failures: []rundir.Problem{{Kind: rundir.NodeFailed}}}, History: new(histories.History)}
+	for verdict, want := range map[checkers.Verdict]string{checkers.Unknown: "formed recovery", checkers.Invalid: ""} {
+		j := &rundir.Judgement{Results: []checkers.Result{{Checker: "liveness", Verdict: verdict}}}
+		newTrial(run, Options{}).addMissing(j)
+		if got := strings.Join(j.Missing, " "); got != want {
+			t.Errorf("%s: %q", verdict, got)
+		}
+	}
+}

@@ -1,0 +1,97 @@
+package tally
+
+import (
+	"slices"
+
+	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
+)
+
+// Test is what a judged run means for its search. It is plain data, so that another process can send it.
+type Test struct {
+	Outcome Outcome
+	// Obstacle says why the search cannot be valid, however many other tests pass. Otherwise its status is valid.
+	Obstacle Verdict
+	// Caveats say how the test was weaker than it seems.
+	Caveats []string
+}
+
+// Classify is how every search classifies a test. waived names the needs of a valid run that the search does not have
+// for each test, because it checks them for all tests together.
+func Classify(j *rundir.Judgement, waived ...string) Test {
+	test := Test{Outcome: Passed, Obstacle: obstacleOf(j), Caveats: j.Caveats}
+	switch {
+	case checkers.Overall(j.Results) == checkers.Invalid:
+		test.Outcome = Violation
+	case HarnessFailed(j):
+		test.Outcome = Failed
+	case len(j.Failures) > 0 || FirstUndecided(j, waived...) != nil:
+		test.Outcome = Undecided
+	}
+	return test
+}
+
+// HarnessFailed reports whether a run has a problem that the system does not explain. A system can keep a node from
+// starting, or a fault from being healed.
+func HarnessFailed(j *rundir.Judgement) bool {
+	return slices.ContainsFunc(j.Failures, func(p rundir.Problem) bool {
+		return p.Kind != rundir.NodeFailed && p.Kind != rundir.NemesisFailed
+	})
+}
+
+// FirstUndecided returns the first result that keeps a test from passing, or nil. waived is as for [Classify].
+func FirstUndecided(j *rundir.Judgement, waived ...string) *checkers.Result {
+	for i, result := range j.Results {
+		isWaived := slices.Contains(waived, result.Checker) && doubtOf(result) == ""
+		if result.Verdict != checkers.Valid && !isWaived {
+			return &j.Results[i]
+		}
+	}
+	return nil
+}
+
+func obstacleOf(j *rundir.Judgement) Verdict {
+	for _, problem := range j.Failures {
+		if problem.Kind == rundir.CheckerBug {
+			return Verdict{rundir.StatusFailed, "A checker has a bug, which may have hidden a violation"}
+		}
+	}
+	for _, result := range j.Results {
+		if doubt := doubtOf(result); doubt != "" {
+			return Verdict{rundir.StatusUnknown, doubt}
+		}
+	}
+	return Verdict{}
+}
+
+// doubtOf returns why no other test makes up for a result: it may be a violation, or it shows that the tests which pass
+// mean less than they should. It returns "" for other results.
+func doubtOf(result checkers.Result) string {
+	faults := checkers.Find[*checkers.FaultsEvidence](result)
+	switch {
+	case result.Verdict == checkers.Valid:
+		return ""
+	case result.Beyond != "":
+		return "A test has a violation of " + result.Checker + " that a fault may explain"
+	case result.Checker == rundir.NeedSystemFile || result.Checker == rundir.NeedAnswerRules:
+		return "The system file tests less than it says: " + result.Summary
+	case faults != nil && faults.Escaped > 0:
+		return "A node has answered while it was supposed to be down or paused, so these faults miss its server: start " +
+			"the server directly instead of through a service manager or a container engine"
+	case faults != nil && faults.Bypassed > 0:
+		return "Network faults have no effect, because no node connects to another over the link between them: configure " +
+			"the addresses of peers by .Dial (in Go, Cluster.Dial), not by .Listen"
+	}
+	return ""
+}
+
+// Heed records the obstacle and the caveats of a test. Its outcome is added separately, because a search may first
+// repeat the test.
+func (t *Tally) Heed(test Test) {
+	t.Obstruct(test.Obstacle.Status, test.Obstacle.Reason)
+	t.caveats = lists.Union(t.caveats, test.Caveats)
+}
+
+// Caveats returns those of all tests, each once.
+func (t *Tally) Caveats() []string { return t.caveats }

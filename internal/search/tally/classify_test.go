@@ -1,0 +1,54 @@
+package tally
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/reports"
+)
+
+func TestWhichTestsOthersCanOutvote(t *testing.T) {
+	with := func(r checkers.Result) rundir.Judgement { return rundir.Judgement{Results: []checkers.Result{r}} }
+	unknown := func(name string, evidence checkers.Evidence) rundir.Judgement {
+		return with(checkers.Result{Checker: name, Verdict: checkers.Unknown, Evidence: evidence})
+	}
+	failed := func(kind rundir.ProblemKind) rundir.Judgement {
+		return rundir.Judgement{Failures: []rundir.Problem{{Kind: kind}}}
+	}
+	for name, c := range map[string]struct {
+		rundir.Judgement
+		outcome Outcome
+		search  rundir.Status
+	}{
+		"a violation":                {with(checkers.Result{Verdict: checkers.Invalid}), Violation, rundir.StatusInvalid},
+		"an excused violation":       {with(checkers.Result{Verdict: checkers.Invalid, Beyond: "amnesia"}), Undecided, rundir.StatusUnknown},
+		"a step that did not begin":  {unknown(rundir.NeedFaults, new(checkers.FaultsEvidence)), Passed, rundir.StatusValid},
+		"a killed node that answers": {unknown(rundir.NeedFaults, &checkers.FaultsEvidence{Escaped: 1}), Undecided, rundir.StatusUnknown},
+		"a missing rule":             {unknown(rundir.NeedAnswerRules, nil), Undecided, rundir.StatusUnknown},
+		"a test that was too short":  {unknown(rundir.NeedAfterFault, nil), Undecided, rundir.StatusValid},
+		"a node that did not start":  {failed(rundir.NodeFailed), Undecided, rundir.StatusValid},
+		"a bug of a checker":         {failed(rundir.CheckerBug), Failed, rundir.StatusFailed},
+	} {
+		var all Tally
+		all.Add(Passed, 100)
+		test := Classify(&c.Judgement, rundir.NeedFaults)
+		all.Heed(test)
+		all.Add(test.Outcome, 1)
+		if got := all.Verdict(); test.Outcome != c.outcome || got.Status != c.search {
+			t.Errorf("%s: %+v, and the search is %+v", name, test, got)
+		}
+	}
+}
+
+func TestASearchShowsEachCaveatOfItsTestsOnce(t *testing.T) {
+	var all Tally
+	all.Heed(Classify(&rundir.Judgement{Caveats: []string{"b"}}))
+	all.Heed(Classify(&rundir.Judgement{Caveats: []string{"b", "a"}}))
+	var e reports.Exploration
+	all.Conclude(&e)
+	if !slices.Equal(e.Notes, []string{"a", "b"}) {
+		t.Errorf("%q", e.Notes)
+	}
+}
