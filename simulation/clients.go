@@ -12,6 +12,7 @@ import (
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/run/clientloop"
+	"github.com/capsize-raft/capsize/internal/run/leaders"
 	"github.com/capsize-raft/capsize/simulation/network"
 	"github.com/capsize-raft/capsize/systems"
 	"github.com/capsize-raft/capsize/workloads"
@@ -112,11 +113,14 @@ func (c *processClient) Perform(ctx context.Context, op workloads.Op) (answer cl
 	if op.Node != "" {
 		nodes = nil // the operation tests this node
 	}
+	var attempts leaders.Attempts
 	ask := func(node string) (err error) {
 		answer.Reply, err = c.send(ctx, node, c.perform(op))
+		attempts.Add(node, err)
 		return err
 	}
 	answer.Node, answer.Err = systems.AskLeader(ctx, nodes, cmp.Or(op.Node, c.home), op.Stale || op.Final, ask)
+	answer.Earlier = attempts.Earlier
 	c.noteUpdate(op, answer.Err == nil)
 	return answer
 }

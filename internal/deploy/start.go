@@ -11,6 +11,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/internal/run/phases"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/nemesis"
 	"github.com/capsize-raft/capsize/nemesis/agent"
 	"github.com/capsize-raft/capsize/nemesis/control"
@@ -124,7 +125,9 @@ type nodeExit struct {
 // the end of a stack trace, or of a list of flags.
 func (d *Deployment) explainExit(ctx context.Context, e nodeExit) error {
 	cause, crash := checkers.CauseOf(e.exit.Tail)
-	if d.plan.Spec != nil && d.Can.Ready == nil && crash {
+	line := d.Phases.DescribeCommandLine(e.node) // only the verdict shows it, because the progress masks no passwords
+	d.record.Update(func(f *rundir.Facts) { f.Notes = append(f.Notes, line) })
+	if d.plan.Spec != nil && d.Can.Ready == nil && crash && d.Phases.WasReached(e.node) {
 		d.record.Note("%s", phases.ReadyAdvice)
 	}
 	if d.plan.Spec != nil && d.Can.StartAfter == "" && e.node != d.Cluster.Nodes()[0] {

@@ -65,6 +65,9 @@ func (c *Clients) Ask(
 	return asked, client, err
 }
 
+// Asked returns the node to which the present or the last request has gone.
+func (c *Clients) Asked() string { return c.last }
+
 // Close closes all clients. The next operation opens new ones.
 func (c *Clients) Close() {
 	for _, client := range c.open {

@@ -172,8 +172,10 @@ func (r *Run) workloadClients() clientloop.Open {
 	if r.Client != nil {
 		return r.Client
 	}
-	followers, _ := r.followers.result()
-	router := &leaders.Router{Followers: followers, Nodes: r.Nodes, Leader: &r.Observer.inferred}
+	router := &leaders.Router{
+		Followers: &r.followers.guess, Nodes: r.Nodes, Leader: &r.Observer.inferred,
+		SeveralGroups: max(r.Groups.Count, r.Can.Groups) > 1,
+	}
 	return func(home string, pinned bool) clientloop.Client {
 		open := &clients.Clients{System: r.Adapter, Cluster: r.Hosts, Home: home, Pinned: pinned}
 		return adapterClient{run: r, router: router, open: open}
@@ -200,12 +202,18 @@ func (c adapterClient) Ready(ctx context.Context, node string) error {
 
 func (c adapterClient) Perform(ctx context.Context, op workloads.Op) clientloop.Answer {
 	var asked clients.Client
-	ask := func(others []string, first string, perform func(systems.KV) error) (node string, err error) {
+	ask := func(others []string, first string, perform func(string, systems.KV) error) (node string, err error) {
 		// A stale read, like a final one, tests the node of its client.
-		node, asked, err = c.open.Ask(ctx, others, first, op.Stale, perform)
+		node, asked, err = c.open.Ask(ctx, others, first, op.Stale, func(kv systems.KV) error {
+			return perform(c.open.Asked(), kv)
+		})
 		return node, err
 	}
-	answer := c.router.Perform(op, c.open.Home, ask, func(kv systems.KV) (histories.Reply, error) {
+	routed := op
+	if op.Final && op.F == "read" && c.run.mustServeReads(c.open.Home) {
+		routed.Node = cmp.Or(op.Node, c.open.Home)
+	}
+	answer := c.router.Perform(routed, c.open.Home, ask, func(kv systems.KV) (histories.Reply, error) {
 		return workloads.PerformWith(ctx, c.run.Workload, kv, op)
 	})
 	if asked.Can.Attempts != nil {

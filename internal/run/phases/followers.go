@@ -2,12 +2,13 @@ package phases
 
 import (
 	"context"
-	"errors"
 	"sync"
 	"time"
 
-	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/answers"
 	"github.com/capsize-raft/capsize/internal/base/durable"
+	"github.com/capsize-raft/capsize/internal/base/faultspec"
+	"github.com/capsize-raft/capsize/internal/run/clock"
 	"github.com/capsize-raft/capsize/internal/run/leaders"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/systems"
@@ -16,7 +17,8 @@ import (
 // followers has what the start of a cluster has shown about the answers of its followers.
 type followers struct {
 	mu                sync.Mutex
-	leaders.Followers          // Refuse is set when the start has finished
+	guess             leaders.Guess
+	guessedReads      bool     // the start has set AmbiguousReads
 	served            bool     // a node has served a write and a read
 	servers, refusers []string // the nodes that have served and refused a write; the latest is last
 	finished          bool     // the lists are complete
@@ -34,7 +36,7 @@ func (f *followers) grace(err error, nodes int) time.Duration {
 	switch {
 	case !f.served:
 		return 0
-	case errors.As(err, new(*histories.NotLeader)), leaders.IsAnswer(err) && f.Ambiguous:
+	case leaders.IsRedirect(err), leaders.IsAnswer(err) && f.guess.Get().Ambiguous:
 		return refusalGrace
 	case leaders.IsAnswer(err) && !f.finished && 2*len(f.servers) <= nodes:
 		return leaders.AmbiguousGrace
@@ -56,10 +58,10 @@ func (f *followers) add(node string, err error) (firstAmbiguous bool) {
 		list = &f.servers
 	}
 	*list = append(schedule.Without(*list, []string{node}), node)
-	if f.Ambiguous || !leaders.IsAnswer(err) {
+	if f.guess.Get().Ambiguous || !leaders.IsAnswer(err) {
 		return false
 	}
-	f.Ambiguous = true
+	f.guess.Update(func(guess *leaders.Followers) { guess.Ambiguous = true })
 	return true
 }
 
@@ -72,9 +74,7 @@ func (r *Run) noteReady(ctx context.Context, node string, client systems.KV, err
 		limited, cancel := r.Clock.WithTimeout(ctx, maxAnswerTimeout)
 		defer cancel()
 		_, readErr := client.Get(limited, durable.ReadyKey)
-		r.followers.mu.Lock()
-		r.followers.AmbiguousReads = leaders.IsAnswer(readErr)
-		r.followers.mu.Unlock()
+		r.followers.guess.Update(func(guess *leaders.Followers) { guess.AmbiguousReads = leaders.IsAnswer(readErr) })
 	}
 	r.startErrors.set(node, nil)
 	if r.AfterServing != nil {
@@ -87,15 +87,90 @@ func (f *followers) finish() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.finished = true
-	f.Refuse = len(f.servers) > 0 && len(f.refusers) >= len(f.servers)
+	f.guessedReads = f.guess.Get().AmbiguousReads
+	refuse := len(f.servers) > 0 && len(f.refusers) >= len(f.servers)
+	f.guess.Update(func(guess *leaders.Followers) { guess.Refuse = refuse })
 }
 
 // result returns how followers answer. If only the leader serves writes, leader is the node that served last.
-func (f *followers) result() (answers leaders.Followers, leader string) {
+func (f *followers) result() (guess leaders.Followers, leader string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.Refuse {
+	guess = f.guess.Get()
+	if guess.Refuse {
 		leader = f.servers[len(f.servers)-1]
 	}
-	return f.Followers, leader
+	return guess, leader
+}
+
+// mustServeReads reports whether no other node may serve the final reads of this one, because a healthy follower serves
+// reads itself. A learner need not.
+func (r *Run) mustServeReads(node string) bool {
+	return r.followers.guess.Get().ServeReads && r.requested.is(node, faultspec.Voter)
+}
+
+// reviewFollowers withdraws the guess that followers answer reads with errors, if the healed cluster contradicts it.
+// The guess lets another node serve the final reads of a node that has failed for good.
+func (r *Run) reviewFollowers(ctx context.Context, limit time.Duration) {
+	guess := &r.followers.guess
+	if guess.Get().AmbiguousReads && r.isFollowerHealthier(ctx, limit) {
+		guess.Update(func(f *leaders.Followers) { f.AmbiguousReads = false })
+	}
+	if r.followers.guessedReads && !guess.Get().AmbiguousReads {
+		r.Note("the followers answered with errors only while they started, so such an answer no longer counts as healthy")
+	}
+}
+
+// isFollowerHealthier reports whether a follower keeps serving or redirecting reads while another node fails. That must
+// last until the limit, because a deposed leader may serve for a while. It returns early when all followers agree.
+func (r *Run) isFollowerHealthier(ctx context.Context, limit time.Duration) bool {
+	ctx, cancel := r.Interruption.Phase(ctx, ReadDeadline, r.longestDemand(limit))
+	defer cancel()
+	end := r.Clock.Now() + limit
+	since := clock.Never
+	for {
+		served, redirected, failures := r.readFromEach(ctx)
+		healthy := served + redirected
+		switch {
+		case served > 0 && len(failures) == 0, served == 1 && healthy == 1 && len(failures) == 1:
+			return false
+		case served > 0 && healthy > 1:
+			since = min(since, r.Clock.Now())
+		default:
+			since = clock.Never
+		}
+		if r.Clock.Now() >= end || !clock.Sleep(ctx, r.Clock, probePause) {
+			return since <= end-limit/4
+		}
+	}
+}
+
+// readFromEach sends a read to every node. failures has the unmatched statuses, and 0 for any other error.
+func (r *Run) readFromEach(ctx context.Context) (served, redirected int, failures map[uint16]bool) {
+	failures = make(map[uint16]bool)
+	for _, node := range r.Nodes {
+		switch err := r.readFrom(ctx, node); {
+		case err == nil:
+			served++
+		case leaders.IsRedirect(err):
+			redirected++
+		default:
+			failures[answers.UnmatchedStatus(err)] = true
+		}
+	}
+	return served, redirected, failures
+}
+
+func (r *Run) readFrom(ctx context.Context, node string) error {
+	ctx, cancel := r.Clock.WithTimeout(ctx, r.AnswerTimeout+ReturnLimit)
+	defer cancel()
+	returned, err := clock.Start(ctx, r.Clock, func(ctx context.Context) error {
+		w := r.newWriter()
+		defer w.open.Close()
+		return w.ask(ctx, node, readReadyKey)
+	}).Await(ctx)
+	if !returned {
+		return errNoClient
+	}
+	return err
 }

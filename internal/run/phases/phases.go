@@ -14,6 +14,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -40,6 +41,7 @@ type Run struct {
 	startErrors startErrors
 	requested   requestedMembers
 	status      statusSource
+	reached     sync.Map    // the nodes to which a request could be sent while they started
 	hasUpdates  atomic.Bool // an operation of the workload was an update
 	counts      struct{ ok, fail, refused, info atomic.Int64 }
 }
@@ -230,6 +232,7 @@ func (r *Run) recover(ctx context.Context, loop *clientloop.Loop, groups *groupP
 	if r.Cluster.Condition() == Broken {
 		limit = min(limit, BrokenLimit)
 	}
+	r.reviewFollowers(ctx, limit/2)
 	reads, err := r.readFinal(ctx, loop, limit)
 	if reads == answered && err == nil {
 		reads, err = r.rereadOutdated(ctx, loop, limit)

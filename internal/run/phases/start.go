@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/run/clock"
 	"github.com/capsize-raft/capsize/systems"
 )
@@ -30,8 +31,8 @@ type NodeError struct {
 func (e *NodeError) Error() string { return e.Err.Error() }
 func (e *NodeError) Unwrap() error { return e.Err }
 
-// Start starts the nodes, forms their cluster, and waits until each has served a write and a read. The caller ends ctx
-// when a process exits meanwhile, because waiting for the limit would be pointless.
+// Start starts the nodes, forms their cluster, and waits until each has served a write and a read, and is a voter. The
+// caller ends ctx when a process exits meanwhile, because waiting for the limit would be pointless.
 func (r *Run) Start(ctx context.Context, launcher Launcher) error {
 	if r.Can.UseCommands != nil && r.Output != nil {
 		r.Can.UseCommands(r.Output)
@@ -51,7 +52,7 @@ func (r *Run) Start(ctx context.Context, launcher Launcher) error {
 		return err
 	}
 	r.followers.finish()
-	return nil
+	return r.awaitStart(ctx, launcher, r.awaitVoters)
 }
 
 // launch starts all nodes at once, or in order if the system needs that.
@@ -106,7 +107,7 @@ func (r *Run) awaitStart(ctx context.Context, launcher Launcher, wait func(conte
 		return err
 	}
 	err = r.startErrors.insteadOfRedirect(err)
-	err = fmt.Errorf("the cluster did not serve requests within %s of its start: %w", r.ReadyLimit, err)
+	err = fmt.Errorf("the cluster did not serve requests within %s of its start (--ready-limit): %w", r.ReadyLimit, err)
 	if silent, ok := errors.AsType[*NodeError](err); ok {
 		return fmt.Errorf("%w%s", err, logTail(ctx, launcher, silent.Node))
 	}
@@ -136,6 +137,9 @@ func (r *Run) Serves(ctx context.Context, node string) error {
 		if err == nil || ctx.Err() == nil {
 			r.startErrors.set(node, err)
 		}
+		if !errors.Is(err, histories.ErrNotSent) {
+			r.reached.Store(node, true)
+		}
 		grace := r.followers.grace(err, len(r.Nodes))
 		if grace == 0 {
 			refusing = clock.Never
@@ -156,6 +160,12 @@ func (r *Run) Serves(ctx context.Context, node string) error {
 			return &NodeError{node, &notServing{node, fmt.Errorf("%w (%w)", last, ctx.Err())}}
 		}
 	}
+}
+
+// WasReached reports whether a node may have received a request. It is safe for concurrent use.
+func (r *Run) WasReached(node string) bool {
+	_, reached := r.reached.Load(node)
+	return reached
 }
 
 // notServing is the error of a node that did not serve requests in time.

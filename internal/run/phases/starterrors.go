@@ -11,8 +11,10 @@ import (
 	"sync"
 	"time"
 
-	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/run/clock"
+	"github.com/capsize-raft/capsize/internal/run/leaders"
 )
 
 // startErrors has the last error of each node that does not serve requests yet.
@@ -44,19 +46,17 @@ func (s *startErrors) all() map[string]error {
 // insteadOfRedirect returns the error for a start that took too long. If err is only a follower's redirect, the answer
 // of the node that leads says more.
 func (s *startErrors) insteadOfRedirect(err error) error {
-	if !isRedirect(err) {
+	if !leaders.IsRedirect(err) {
 		return err
 	}
 	last := s.all()
 	for _, node := range slices.Sorted(maps.Keys(last)) {
-		if !isRedirect(last[node]) {
+		if !leaders.IsRedirect(last[node]) {
 			return &NodeError{node, &notServing{node, fmt.Errorf("%w (%w)", last[node], context.DeadlineExceeded)}}
 		}
 	}
 	return err
 }
-
-func isRedirect(err error) bool { return errors.As(err, new(*histories.NotLeader)) }
 
 const (
 	slowStart = 4 * time.Second // after which the progress explains why nodes are not ready
@@ -108,4 +108,9 @@ func ExitedAtStart(node, status, cause string, tail []string) error {
 		text += listLines(tail)
 	}
 	return &NodeError{Node: node, Err: errors.New(text)}
+}
+
+// DescribeCommandLine says how a node was started, because a mistake there is the usual reason for an early exit.
+func (r *Run) DescribeCommandLine(node string) string {
+	return "the command line of " + node + " was: " + lists.Join(r.Adapter.Process(r.Hosts, node).Argv, " ", words.Shell)
 }

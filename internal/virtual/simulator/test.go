@@ -268,6 +268,7 @@ func (t *test) exited(n *node, code int, refused string) {
 		if _, crash := checkers.CauseOf(exit.Tail); crash && refused == "" && t.System != "" && t.system.Can.Ready == nil {
 			t.note("%s", phases.ReadyAdvice)
 		}
+		t.note("%s", t.phases.DescribeCommandLine(n.name))
 		status := exit.String()
 		if refused != "" {
 			status += " (" + refused + ")"

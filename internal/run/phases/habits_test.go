@@ -1,0 +1,221 @@
+package phases
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/answers"
+	"github.com/capsize-raft/capsize/internal/run/clientloop"
+	"github.com/capsize-raft/capsize/internal/run/load"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/internal/run/verdict"
+	"github.com/capsize-raft/capsize/systems"
+)
+
+var (
+	errSealed   = answers.Error{Text: "503 sealed", Unmatched: 503}
+	errFollower = answers.Error{Text: "500 ask another node", Unmatched: 500}
+	errRedirect = &histories.NotLeader{Leader: "n1", Answer: "307"}
+)
+
+// conduct is how the nodes of a [store] behave. n1 always leads, and n3 is killed once.
+type conduct struct {
+	follower  error         // the answer of a healthy follower; nil: it serves
+	killAt    time.Duration // of the history
+	stuck     error         // a bug: the only answer of n3 after its restart
+	loseWrite bool          // a bug: writes have no effect while n3 is down
+
+	// The harmless habits.
+	slowStart, slowRestart time.Duration // for which a follower answers with starting
+	starting               error
+	learners               time.Duration // for which only n1 votes
+}
+
+// store is a system in memory, and the cluster that kills its node.
+type store struct {
+	*Simulated
+	systems.Membership
+	conduct
+	began time.Time
+
+	mu        sync.Mutex
+	values    map[string]histories.Value
+	down      bool
+	restarted time.Time
+	voterless bool // the kill came before the nodes were voters, so nothing is served any more
+}
+
+func (s *store) Members(context.Context, clusters.Cluster, string) ([]systems.Member, error) {
+	promoted := time.Since(s.began) >= s.learners
+	return []systems.Member{{Node: "n1", Voter: true}, {Node: "n2", Voter: promoted}, {Node: "n3", Voter: promoted}}, nil
+}
+
+func (s *store) Heal(context.Context) (bool, error) { return true, nil }
+
+func (s *store) Inject(ctx context.Context, work func(context.Context) error) error {
+	change := func(down bool, before, after histories.Phase) {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		for _, phase := range []histories.Phase{before, after} {
+			fault := &histories.Fault{ID: 1, Name: "kill", Phase: phase, Nodes: []string{"n3"}}
+			s.RecordFault(histories.Event{Process: histories.Nemesis, Type: histories.Info, F: "kill", Fault: fault})
+		}
+		s.down = down
+		s.restarted = time.Now()
+		s.voterless = s.voterless || time.Since(s.began) < s.learners
+	}
+	time.AfterFunc(s.killAt, func() { change(true, histories.Inject, histories.Landed) })
+	time.AfterFunc(s.killAt+time.Second, func() { change(false, histories.Heal, histories.Healed) })
+	return work(ctx)
+}
+
+// serve calls do with the lock, or returns the error of the node.
+func (s *store) serve(node string, do func()) (err error) {
+	time.Sleep(time.Millisecond)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	restarted := node == "n3" && !s.restarted.IsZero()
+	switch {
+	case s.voterless:
+		err = errSealed
+	case node == "n1":
+	case node == "n3" && s.down:
+		err = histories.ErrNotSent
+	case restarted && s.stuck != nil:
+		err = s.stuck
+	case time.Since(s.began) < s.slowStart, restarted && time.Since(s.restarted) < s.slowRestart:
+		err = s.starting
+	default:
+		err = s.follower
+	}
+	if err == nil {
+		do()
+	}
+	return err
+}
+
+type storeClient struct {
+	systems.KV
+	store *store
+	node  string
+}
+
+func (storeClient) Close() error { return nil }
+
+func (c storeClient) Get(_ context.Context, key string) (reply histories.Reply, err error) {
+	err = c.store.serve(c.node, func() { reply.Value = c.store.values[key] })
+	return reply, err
+}
+
+func (c storeClient) Put(_ context.Context, key string, value int64) (histories.Reply, error) {
+	return histories.Reply{}, c.store.serve(c.node, func() {
+		if !c.store.loseWrite || !c.store.down {
+			c.store.values[key] = histories.Int(value)
+		}
+	})
+}
+
+// judge takes a store through all phases. The error is that of its start.
+func (c conduct) judge(t *testing.T, seed uint64) (j *rundir.Judgement, err error) {
+	t.Helper()
+	workload, err := load.Workloads["register"](load.Options{Keys: 2, Swapless: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	var r *Run
+	synctest.Test(t, func(t *testing.T) {
+		s := &store{conduct: c, began: time.Now(), values: make(map[string]histories.Value)}
+		pace := load.Pace{Seed: seed, Rate: 60, TimeLimit: 9 * time.Second}
+		r = newTestRun(System{
+			Adapter: AdapterOf(func(node string) systems.KV { return storeClient{store: s, node: node} }),
+			Can:     systems.Capabilities{Membership: s}, Generator: pace.Of(workload.NewGenerator(seed, 3)),
+		})
+		s.Simulated = r.Cluster.(*Simulated)
+		r.Cluster = s
+		r.Workload = workload
+		r.Plan.Clients, r.End, r.OpTimeout, r.Backoff = 3, pace.End(), time.Second, clientloop.DefaultBackoff
+		r.ProbeEachNode = false
+		if err = r.Start(t.Context(), started{}); err != nil {
+			return
+		}
+		s.history.BeginAt(r.Clock.Now())
+		if err := r.Test(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+	})
+	run := &rundir.Run{
+		Facts:   rundir.Facts{Nodes: r.Nodes, Ended: time.Now(), Planned: 1, LeaderUnreported: true},
+		History: &histories.History{Events: eventsOf(r)},
+	}
+	return verdict.Judge(t.Context(), run, verdict.Options{
+		Workload: workload.Checkers(checkers.Limits{}), QuorumServes: new(checkers.QuorumServes),
+		RecoveryLimit: r.RecoveryLimit, MinOK: 10, HasSystemFile: true,
+	}), err
+}
+
+func TestAHarmlessHabitChangesNoVerdict(t *testing.T) {
+	for name, c := range map[string]struct {
+		conduct
+		want rundir.Status
+	}{
+		"followers forward":                      {conduct{}, rundir.StatusValid},
+		"followers redirect":                     {conduct{follower: errRedirect}, rundir.StatusValid},
+		"followers answer with errors":           {conduct{follower: errFollower}, rundir.StatusValid},
+		"writes are lost":                        {conduct{loseWrite: true}, rundir.StatusInvalid},
+		"n3 fails, but followers forward":        {conduct{stuck: errSealed}, rundir.StatusInvalid},
+		"n3 fails, but followers redirect":       {conduct{follower: errRedirect, stuck: errSealed}, rundir.StatusInvalid},
+		"n3 fails differently from the follower": {conduct{follower: errFollower, stuck: errSealed}, rundir.StatusUnknown},
+		"n3 redirects, but followers forward":    {conduct{stuck: errRedirect, killAt: 7 * time.Second}, rundir.StatusInvalid},
+	} {
+		for seed := range uint64(6) {
+			random := rand.New(rand.NewPCG(seed, uint64(len(name))))
+			upTo := func(seconds int) time.Duration { return time.Duration(random.IntN(1000*seconds)) * time.Millisecond }
+			drawn := c.conduct
+			drawn.killAt = max(drawn.killAt, upTo(7))
+			if seed > 0 { // the first one has no habit
+				drawn.slowStart = upTo(5)
+				drawn.slowRestart = upTo(4)
+				drawn.learners = pick(random, []time.Duration{0, 0, upTo(15)})
+				starting := []error{errSealed, errSealed, histories.ErrNotSent}
+				// Followers that first redirect, and then only fail, give the same history as those that have a bug.
+				if !errors.Is(c.follower, errFollower) {
+					starting = append(starting, new(histories.NotLeader))
+				}
+				drawn.starting = pick(random, starting)
+			}
+			if j, err := drawn.judge(t, seed); err != nil || j.Status != c.want {
+				t.Errorf("%s, seed %d, %#v: %s: %s, %v", name, seed, drawn, j.Verdict, j.Headline, err)
+			}
+		}
+	}
+}
+
+func TestAClusterThatHasNotFormedIsNotTested(t *testing.T) {
+	for says, c := range map[string]conduct{
+		"not sent":           {follower: fmt.Errorf("%w: %w", histories.ErrNotSent, answers.Error{Text: "no way"})},
+		"Connection refused": {follower: answers.Error{Text: "[Errno 111] Connection refused"}},
+		"become a voter":     {learners: time.Hour},
+	} {
+		if _, err := c.judge(t, 1); err == nil || !strings.Contains(err.Error(), says) {
+			t.Errorf("%v, want %q", err, says)
+		}
+	}
+}
+
+func TestAGuessThatStandsIsACaveat(t *testing.T) {
+	j, _ := conduct{follower: errFollower, killAt: time.Second}.judge(t, 1)
+	if !strings.Contains(fmt.Sprint(j.Notes), "n2 and n3 served no final read") ||
+		!strings.Contains(fmt.Sprint(j.Caveats), "taken for a follower") {
+		t.Errorf("notes %q, caveats %q", j.Notes, j.Caveats)
+	}
+}
