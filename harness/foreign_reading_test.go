@@ -233,7 +233,8 @@ func TestALongReadIsOneViolation(t *testing.T) {
 
 func TestAnIncompleteCheckIsMarked(t *testing.T) {
 	// An aborted read rules out read-committed, through which alone read-uncommitted is proven.
-	text := eventsOf("0 invoke txn [[:w 1 1]]", "0 % txn [[:w 1 1]]", "1 invoke txn [[:r 1 nil]]", "1 ok txn [[:r 1 1]]")
+	text := eventsOf("0 invoke txn [[:w 1 1]]", "0 % txn [[:w 1 1]]", "1 invoke txn [[:r 1 nil]]", "1 ok txn [[:r 1 1]]",
+		"2 invoke txn [[:w 2 1]]", "2 ok txn [[:w 2 1]]")
 	for outcome, want := range map[string]bool{"ok": false, "fail": true} {
 		path := fileWith(t, strings.ReplaceAll(text, "%", outcome))
 		j, _, err := FileOptions{Consistency: "read-uncommitted"}.Judge(t.Context(), path)

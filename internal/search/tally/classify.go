@@ -72,8 +72,8 @@ func doubtOf(result checkers.Result) string {
 	switch {
 	case result.Verdict == checkers.Valid:
 		return ""
-	case result.Beyond != "":
-		return "A test has a violation of " + result.Checker + " that a fault may explain"
+	case mayBeViolation(result):
+		return "A test has a violation of " + result.Checker + " that a fault or the machine may explain"
 	case result.Checker == rundir.NeedSystemFile || result.Checker == rundir.NeedAnswerRules:
 		return "The system file tests less than it says: " + result.Summary
 	case faults != nil && faults.Escaped > 0:
@@ -84,6 +84,25 @@ func doubtOf(result checkers.Result) string {
 			"the addresses of peers by .Dial (in Go, Cluster.Dial), not by .Listen"
 	}
 	return ""
+}
+
+// routineExcuses are those that a search of a correct system meets by design: it overloads its machine, tries clusters
+// that cannot start or heal in time, goes past known findings, and flips bits that checksums must reject.
+var routineExcuses = []string{
+	checkers.RuleOverload, "not-ready", "unhealed-fault", "known-outage", "stopped-node", "detected-damage",
+	"lost-host", // a failure of the harness, which counts by itself
+}
+
+// mayBeViolation reports whether a result has a finding that is neither proven nor explained.
+func mayBeViolation(result checkers.Result) bool {
+	undecided := lists.Filter(result.Findings(), func(f checkers.Finding) bool {
+		return f.Excuse != nil && f.Excuse.Verdict == checkers.Unknown
+	})
+	if len(undecided) == 0 {
+		return result.HasUndecidedFinding()
+	}
+	isUnusual := func(f checkers.Finding) bool { return !slices.Contains(routineExcuses, f.Excuse.Rule) }
+	return slices.ContainsFunc(undecided, isUnusual)
 }
 
 // Heed records the obstacle and the caveats of a test. Its outcome is added separately, because a search may first

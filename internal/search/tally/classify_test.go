@@ -17,6 +17,10 @@ func TestWhichTestsOthersCanOutvote(t *testing.T) {
 	failed := func(kind rundir.ProblemKind) rundir.Judgement {
 		return rundir.Judgement{Failures: []rundir.Problem{{Kind: kind}}}
 	}
+	excused := func(rule string) rundir.Judgement {
+		finding := checkers.Finding{Excuse: &checkers.Excuse{Rule: rule, Verdict: checkers.Unknown}}
+		return with(checkers.Result{Verdict: checkers.Unknown}.WithFindings(finding))
+	}
 	for name, c := range map[string]struct {
 		rundir.Judgement
 		outcome Outcome
@@ -24,6 +28,8 @@ func TestWhichTestsOthersCanOutvote(t *testing.T) {
 	}{
 		"a violation":                {with(checkers.Result{Verdict: checkers.Invalid}), Violation, rundir.StatusInvalid},
 		"an excused violation":       {with(checkers.Result{Verdict: checkers.Invalid, Beyond: "amnesia"}), Undecided, rundir.StatusUnknown},
+		"an unclear crash":           {excused("unclear-stop"), Undecided, rundir.StatusUnknown},
+		"a timeout under load":       {excused(checkers.RuleOverload), Undecided, rundir.StatusValid},
 		"a step that did not begin":  {unknown(rundir.NeedFaults, new(checkers.FaultsEvidence)), Passed, rundir.StatusValid},
 		"a killed node that answers": {unknown(rundir.NeedFaults, &checkers.FaultsEvidence{Escaped: 1}), Undecided, rundir.StatusUnknown},
 		"a missing rule":             {unknown(rundir.NeedAnswerRules, nil), Undecided, rundir.StatusUnknown},
