@@ -16,6 +16,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/run/verdict"
 	"github.com/capsize-raft/capsize/internal/search/explore"
+	"github.com/capsize-raft/capsize/internal/search/tally"
 	"github.com/capsize-raft/capsize/nemesis"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/reports"
@@ -32,6 +33,8 @@ type Simulation struct {
 	groups   reference.Groups
 	drawn    bool   // the plan does not determine the schedule
 	replaced string // the headline of the undecided drawn test that this one replaces
+	// replacedTest is what that test means for its sweep.
+	replacedTest tally.Test
 }
 
 // minVirtualOpTimeout: some seeds have a network or a disk with which no operation is faster.

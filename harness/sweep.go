@@ -275,14 +275,15 @@ func (s *Sweep) prepare() (*explore.System, error) {
 func (s *Sweep) judge(ctx context.Context, space *explore.System, seed uint64) (judged, error) {
 	plan, replaced := s.Plan, ""
 	plan.Seed = seed
+	var drawn tally.Test
 	if space != nil {
 		simulation, err := drawSimulation(plan, *space, s.IsSet)
 		if err != nil {
 			return judged{}, err
 		}
 		j := simulation.judge(ctx)
-		test := tally.Classify(j.Judgement)
-		if test.Outcome != tally.Undecided || test.Obstacle.Status != StatusValid || ctx.Err() != nil {
+		drawn = tally.Classify(j.Judgement)
+		if j.Status != StatusUnknown || drawn.Obstacle.Status != StatusValid || ctx.Err() != nil {
 			return j, nil
 		}
 		replaced = j.Headline
@@ -292,17 +293,19 @@ func (s *Sweep) judge(ctx context.Context, space *explore.System, seed uint64) (
 		return judged{}, err
 	}
 	simulation.replaced = replaced
+	simulation.replacedTest = drawn
 	return simulation.judge(ctx), nil
 }
 
 func (r *SweepResult) add(j judged) {
-	if j.simulation.replaced != "" {
+	drawn := j.simulation.replacedTest
+	if drawn.Outcome == tally.Undecided {
 		r.Replaced++
 	}
 	r.Judged[j.Status]++
 	r.Virtual += j.lasted
 	test := tally.Classify(j.Judgement)
-	r.Notes = lists.Union(r.Notes, test.Caveats)
+	r.Notes = lists.Union(r.Notes, slices.Concat(drawn.Caveats, test.Caveats))
 	if test.Outcome != tally.Passed {
 		finding := Finding{
 			Seed: j.simulation.plan.Seed, Status: j.Status, Kind: j.Kind, Title: j.Title, Headline: j.Headline,

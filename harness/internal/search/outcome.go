@@ -166,15 +166,12 @@ func (o *outcome) landedOneOf(entry string) bool {
 }
 
 // waived returns the needs of a valid run that the test does not have. A search counts the faults that took effect,
-// and many of its steps wait for events that may not happen. The calibration finds out how long a test must be.
-func (o *outcome) waived() (needs []string) {
-	if !o.missesData() {
-		needs = append(needs, rundir.NeedFaults)
+// and many of its steps wait for events that may not happen.
+func (o *outcome) waived() []string {
+	if o.missesData() {
+		return nil
 	}
-	if o.role == calibration {
-		needs = append(needs, rundir.NeedAfterFault)
-	}
-	return needs
+	return []string{rundir.NeedFaults}
 }
 
 func (o *outcome) classify() tally.Test { return tally.Classify(o.judgement, o.waived()...) }
@@ -185,7 +182,10 @@ func (o *outcome) obstacle() *checkers.Result {
 }
 
 // decided reports whether the test has shown the absence of a violation.
-func (o *outcome) decided() bool { return o.classify().Outcome == tally.Passed }
+func (o *outcome) decided() bool {
+	outcome := o.classify().Outcome
+	return outcome == tally.Passed || outcome == tally.Calm
+}
 
 // violation returns a violation that one of these checkers found, or any. It prefers one that does not depend on time,
 // and returns nil if there is none.

@@ -97,13 +97,14 @@ const maxKept = 20
 
 // addPassed counts a valid test, and reports whether it is the first run that is kept, as an example.
 func (s *search) addPassed(o *outcome) bool {
-	if o.role == drawn && (len(o.landed()) > 0 || s.Plan.Faultless()) {
+	counts := o.role == drawn && o.classify().Outcome == tally.Passed
+	if counts && (len(o.landed()) > 0 || s.Plan.Faultless()) {
 		s.tally.Add(tally.Passed, 1)
 	} else {
 		s.tally.Add(tally.Calm, 1)
 	}
 	for _, entry := range s.namedFaults() {
-		s.tally.AddNamed(entry, o.role == drawn && o.landedOneOf(entry))
+		s.tally.AddNamed(entry, counts && o.landedOneOf(entry))
 	}
 	return s.lastRun == ""
 }

@@ -28,6 +28,10 @@ func Classify(j *rundir.Judgement, waived ...string) Test {
 		test.Outcome = Failed
 	case len(j.Failures) > 0 || FirstUndecided(j, waived...) != nil:
 		test.Outcome = Undecided
+	case slices.Contains(j.Missing, rundir.NeedAfterFault):
+		test.Outcome = Calm
+		test.Caveats = append(slices.Clip(test.Caveats), "some tests count as tests without faults, because too little "+
+			"succeeded after their first fault")
 	}
 	return test
 }
@@ -40,11 +44,12 @@ func HarnessFailed(j *rundir.Judgement) bool {
 	})
 }
 
-// FirstUndecided returns the first result that keeps a test from passing, or nil. waived is as for [Classify].
+// FirstUndecided returns the first result that leaves a test undecided, or nil. waived is as for [Classify]. A test
+// whose faults left the clients no quorum is decided, like one whose faults had no effect, but it is only [Calm].
 func FirstUndecided(j *rundir.Judgement, waived ...string) *checkers.Result {
 	for i, result := range j.Results {
 		isWaived := slices.Contains(waived, result.Checker) && doubtOf(result) == ""
-		if result.Verdict != checkers.Valid && !isWaived {
+		if result.Verdict != checkers.Valid && !isWaived && result.Checker != rundir.NeedAfterFault {
 			return &j.Results[i]
 		}
 	}
@@ -89,7 +94,7 @@ func doubtOf(result checkers.Result) string {
 // routineExcuses are those that a search of a correct system meets by design: it overloads its machine, tries clusters
 // that cannot start or heal in time, goes past known findings, and flips bits that checksums must reject.
 var routineExcuses = []string{
-	checkers.RuleOverload, "not-ready", "unhealed-fault", "known-outage", "stopped-node", "detected-damage",
+	checkers.RuleOverload, "not-ready", "unhealed-fault", checkers.RuleKnownOutage, "stopped-node", "detected-damage",
 	"lost-host", // a failure of the harness, which counts by itself
 }
 

@@ -21,6 +21,8 @@ func TestWhichTestsOthersCanOutvote(t *testing.T) {
 		finding := checkers.Finding{Excuse: &checkers.Excuse{Rule: rule, Verdict: checkers.Unknown}}
 		return with(checkers.Result{Verdict: checkers.Unknown}.WithFindings(finding))
 	}
+	outage := unknown(rundir.NeedAfterFault, nil)
+	outage.Missing = []string{rundir.NeedAfterFault}
 	for name, c := range map[string]struct {
 		rundir.Judgement
 		outcome Outcome
@@ -33,7 +35,8 @@ func TestWhichTestsOthersCanOutvote(t *testing.T) {
 		"a step that did not begin":  {unknown(rundir.NeedFaults, new(checkers.FaultsEvidence)), Passed, rundir.StatusValid},
 		"a killed node that answers": {unknown(rundir.NeedFaults, &checkers.FaultsEvidence{Escaped: 1}), Undecided, rundir.StatusUnknown},
 		"a missing rule":             {unknown(rundir.NeedAnswerRules, nil), Undecided, rundir.StatusUnknown},
-		"a test that was too short":  {unknown(rundir.NeedAfterFault, nil), Undecided, rundir.StatusValid},
+		"a test that was too short":  {outage, Calm, rundir.StatusValid},
+		"a checker that gave up":     {unknown("linearizability", nil), Undecided, rundir.StatusValid},
 		"a node that did not start":  {failed(rundir.NodeFailed), Undecided, rundir.StatusValid},
 		"a bug of a checker":         {failed(rundir.CheckerBug), Failed, rundir.StatusFailed},
 	} {

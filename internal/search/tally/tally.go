@@ -24,7 +24,7 @@ type Outcome int
 // The outcomes of a test. The first three are decided.
 const (
 	Passed    Outcome = iota
-	Calm              // it passed, but shows nothing about faults: it was a calibration, or none of its faults took effect
+	Calm              // it passed, but shows nothing about faults: it had none, or too little succeeded after them
 	Violation         // a checker has found one
 	Undecided         // too little was tested, or a checker gave up
 	Failed            // the harness failed or lost a node, which may have hidden a violation
