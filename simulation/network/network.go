@@ -42,6 +42,7 @@ type Network struct {
 
 	mu        sync.Mutex // guards everything below, and all connections
 	links     map[faultspec.Pair]*link
+	linksFrom map[string][]*link // the same links by their sender, in a fixed order
 	listeners map[string]*Listener
 	off       map[string]bool // hosts without power
 }
@@ -66,6 +67,7 @@ type link struct {
 func New(seed uint64) *Network {
 	return &Network{
 		seed: seed, links: make(map[faultspec.Pair]*link), listeners: make(map[string]*Listener), off: make(map[string]bool),
+		linksFrom: make(map[string][]*link),
 	}
 }
 
@@ -177,6 +179,7 @@ func (n *Network) link(at faultspec.Pair) *link {
 	if l == nil {
 		l = &link{}
 		n.links[at] = l
+		n.linksFrom[at.From] = append(n.linksFrom[at.From], l)
 	}
 	return l
 }

@@ -96,10 +96,36 @@ func (p *Process) PowerOff() {
 	p.network.mu.Lock()
 	defer p.network.mu.Unlock()
 	p.network.off[p.host] = true
+	p.network.discardUnsent(p.host)
 	for _, c := range p.conns {
 		c.in.sender.startProbes()
 	}
 	p.kill()
+}
+
+// DiscardUnsent loses what a partition or a lossy link has kept a host from delivering, and resets those connections.
+// TCP retransmits from the memory of the sender (RFC 9293, 3.8), which a power failure erases. [Process.PowerOff] loses
+// the same data.
+func (n *Network) DiscardUnsent(host string) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.discardUnsent(host)
+}
+
+func (n *Network) discardUnsent(host string) {
+	now := time.Now()
+	for _, l := range n.linksFrom[host] {
+		for _, s := range l.streams {
+			discarded := s.discardUnsent(now)
+			switch {
+			case !discarded:
+			case n.off[host]:
+				s.reverse.sender.startProbes()
+			default:
+				s.reset(now)
+			}
+		}
+	}
 }
 
 func (p *Process) kill() {

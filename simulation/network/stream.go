@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"io"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"syscall"
 	"time"
@@ -36,6 +37,7 @@ type stream struct {
 // segment is data, or the end of the stream.
 type segment struct {
 	at   time.Time // of arrival
+	sent time.Time // when the copy that arrives leaves the memory of the sender
 	data []byte
 	end  error // io.EOF, or a reset
 }
@@ -82,21 +84,47 @@ func (s *stream) send(now time.Time, one segment) {
 		}
 		s.held++
 	} else {
-		one.at = s.arrival(now, len(one.data))
+		s.transmit(now, &one)
 	}
 	s.queue = append(s.queue, one)
 	s.size += len(one.data)
 	s.changed()
 }
 
-// arrival returns when data arrives that is sent now: never before what was sent earlier.
-func (s *stream) arrival(now time.Time, size int) time.Time {
-	took := s.link.latency(now, size, s.random)
-	took += s.link.resending(size, s.random)
-	if at := now.Add(took); at.After(s.last) {
+// transmit sets the times of a segment that is first sent now. It never arrives before what was sent earlier.
+func (s *stream) transmit(now time.Time, one *segment) {
+	latency := s.link.latency(now, len(one.data), s.random)
+	one.sent = now.Add(s.link.resending(len(one.data), s.random))
+	if at := one.sent.Add(latency); at.After(s.last) {
 		s.last = at
 	}
-	return s.last
+	one.at = s.last
+}
+
+// discardUnsent removes the first segment that the sender would have to send again, and all that follow it. It reports
+// whether there was one. What only a hold delays has left the sender.
+func (s *stream) discardUnsent(now time.Time) bool {
+	firstHeld := len(s.queue) - s.held
+	kept := slices.IndexFunc(s.queue[:firstHeld], func(one segment) bool {
+		return one.sent.After(now) && one.at.After(now)
+	})
+	if kept < 0 {
+		if s.held == 0 || s.link.causes&byPartition == 0 {
+			return false
+		}
+		kept = firstHeld
+	}
+	for _, one := range s.queue[kept:] {
+		s.size -= len(one.data)
+	}
+	s.queue = s.queue[:kept]
+	s.held = 0
+	s.last = now
+	if kept > 0 {
+		s.last = s.queue[kept-1].at
+	}
+	s.changed()
+	return true
 }
 
 // hasten lets everything that is on its way arrive by a time.
@@ -182,7 +210,7 @@ func (s *stream) nextAttempt(now time.Time) time.Time {
 // release sends what the link has held, at a time.
 func (s *stream) release(next time.Time) {
 	for i := len(s.queue) - s.held; i < len(s.queue); i++ {
-		s.queue[i].at = s.arrival(next, len(s.queue[i].data))
+		s.transmit(next, &s.queue[i])
 	}
 	s.held = 0
 	s.answer(next)
