@@ -10,7 +10,7 @@ import (
 
 // threeFaults has one fault of each kind that all clusters support.
 const threeFaults = `steps:
-  - {at: 500ms, duration: 1s, fault: partition, target: leader, params: {kind: isolate}}
+  - {at: 500ms, duration: 1s, fault: partition, target: leader, params: {kind: isolate, clients: cut}}
   - {at: 2s, duration: 1s, fault: pause, target: n1}
   - {at: 3500ms, duration: 1s, fault: kill, target: n2}
 `

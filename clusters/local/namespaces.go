@@ -105,6 +105,14 @@ func (s *network) create(outside string) error {
 	return nil
 }
 
+// ClientAddress returns the address at which nodes in network namespaces see this machine. It is invalid without them.
+func (c *Cluster) ClientAddress() netip.Addr {
+	if c.network == nil {
+		return netip.Addr{}
+	}
+	return netip.MustParseAddr(c.network.subnet + "." + ourAddress)
+}
+
 // file returns the path of a node's namespace.
 func (s *network) file(node string) string { return filepath.Join(netnsDir, s.prefix+node) }
 

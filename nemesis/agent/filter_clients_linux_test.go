@@ -183,13 +183,13 @@ func TestClientsWhoseTrafficCannotBeToldApartAreNotCut(t *testing.T) {
 	}{
 		"no port for clients":      {"127.0.0.2 55555 127.0.0.1 22", nil},
 		"SSH_CONNECTION":           {"", []int{7080}},
-		"in network namespaces":    {"127.0.0.2 55555 127.0.0.1 22", []int{7080}}, // the user's own login
+		"clients is not known":     {"127.0.0.2 55555 127.0.0.1 22", []int{7080}}, // the user's own login
 		"port 22, which is also":   {"127.0.0.2 55555 127.0.0.1 22", []int{7080, 22}},
 		"sshd sets, does not tell": {"somewhere 55555 127.0.0.1 22", []int{7080}},
 	} {
 		t.Setenv("SSH_CONNECTION", c.session)
 		hello := helloWith("127.0.0.1", "127.0.0.3")
-		hello.ClientPorts, hello.WithoutSSH = c.ports, want == "in network namespaces"
+		hello.ClientPorts, hello.WithoutSSH = c.ports, want == "clients is not known"
 		f, err := newFilter("r", hello)
 		if err != nil {
 			t.Fatal(err)

@@ -37,16 +37,14 @@ const (
 // If the filter's socket cannot own the table (see package tables), the addresses in the sets expire unless the agent
 // renews them. So a partition ends even if the guardian is killed together with the agent.
 type filter struct {
-	node    string
-	table   *nftables.Table
-	peers   map[string]netip.Addr
-	ports   []int
-	session sshOrigin // the controller's
-	// withoutSSH: there is no session, which would tell the address of the clients.
-	withoutSSH bool
-	client     netip.Addr    // where clients come from
-	probePort  uint16        // 0: none
-	expiry     time.Duration // of the addresses in a table without an owner
+	node      string
+	table     *nftables.Table
+	peers     map[string]netip.Addr
+	ports     []int
+	session   sshOrigin     // the controller's
+	client    netip.Addr    // where clients come from
+	probePort uint16        // 0: none
+	expiry    time.Duration // of the addresses in a table without an owner
 
 	aliases map[netip.Addr]string
 	cut     []Pair
@@ -62,8 +60,7 @@ type filter struct {
 func newFilter(run string, h *Hello) (barrier, error) {
 	f := &filter{
 		node: h.Node, peers: make(map[string]netip.Addr), ports: h.ClientPorts, session: sshSession(),
-		withoutSSH: h.WithoutSSH,
-		table:      &nftables.Table{Family: nftables.TableFamilyINet, Name: tableName(run, h.Node)},
+		table: &nftables.Table{Family: nftables.TableFamilyINet, Name: tableName(run, h.Node)},
 	}
 	for name, peer := range h.Peers {
 		if peer.Address == "" {
@@ -75,7 +72,11 @@ func newFilter(run string, h *Hello) (barrier, error) {
 		}
 		f.peers[name] = address.Unmap().WithZone("") // packets have none
 	}
-	f.client, f.expiry = f.session.from, 2*h.Lease
+	if h.WithoutSSH {
+		f.session = sshOrigin{from: h.Clients}
+	}
+	f.expiry = 2 * h.Lease
+	f.client = f.session.from
 	if h.LocalClients {
 		f.client = f.peers[h.Node]
 	}
@@ -200,8 +201,6 @@ func (f *filter) clients() error {
 	switch {
 	case len(f.ports) == 0:
 		return errors.New("the system has no port for clients")
-	case f.withoutSSH:
-		return errors.New("clients cannot be cut off from nodes in network namespaces: use --cluster docker, or local")
 	case !f.client.IsValid():
 		return errors.New("the address of clients is not known: SSH_CONNECTION, which sshd sets, does not tell it")
 	case slices.Contains(f.ports, f.session.port):

@@ -9,6 +9,7 @@ package agent
 
 import (
 	"encoding/json"
+	"net/netip"
 	"time"
 
 	"github.com/capsize-raft/capsize/clusters"
@@ -52,6 +53,8 @@ type Hello struct {
 	LocalClients bool `json:"localClients,omitempty"`
 	// WithoutSSH: the agent was not started over SSH, so SSH_CONNECTION, if it is set, is that of the user's login.
 	WithoutSSH bool `json:"withoutSSH,omitempty"`
+	// Clients is the address from which clients come, if there is no SSH session to tell it.
+	Clients netip.Addr `json:"clients,omitzero"`
 	// HostClock: the node is a machine of its own, whose clock may be set.
 	HostClock bool          `json:"hostClock,omitempty"`
 	Lease     time.Duration `json:"lease"` // silence after which the agent heals and exits

@@ -156,7 +156,11 @@ func newConnections(ctx context.Context, c *Controller) *connections {
 	}
 	for _, node := range p.nodes {
 		for _, port := range c.options.ClientPorts {
-			p.addresses[node] = append(p.addresses[node], c.cluster.Dial(clusters.Client, node, port))
+			address := c.cluster.Dial(clusters.Client, node, port)
+			if c.cluster.Kind() == "netns" { // a tunnel that follows the node would accept every connection
+				address = c.cluster.Listen(node, port)
+			}
+			p.addresses[node] = append(p.addresses[node], address)
 		}
 	}
 	return p

@@ -10,6 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/netip"
 	"slices"
 	"strconv"
 	"sync"
@@ -198,6 +199,9 @@ func (c *Controller) hello(ctx context.Context, node string) (agent.Hello, error
 	}
 	if tunneler, ok := c.cluster.(clusters.Tunneler); ok {
 		h.LocalClients = tunneler.Tunneled(node)
+	}
+	if bridged, ok := c.cluster.(interface{ ClientAddress() netip.Addr }); ok {
+		h.Clients = bridged.ClientAddress()
 	}
 	linked := false
 	for _, to := range c.cluster.Nodes() {
