@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -96,6 +97,12 @@ func (k *keeper) write(file *os.File, blocks int) {
 		}
 		if !strings.Contains(k.flags, "never syncs") {
 			if err := file.Sync(); err != nil {
+				k.fail(err)
+				return
+			}
+		}
+		if strings.Contains(k.flags, "syncs the file system") {
+			if err := exec.Command("sync", "-f", file.Name()).Run(); err != nil {
 				k.fail(err)
 				return
 			}
@@ -304,6 +311,23 @@ func TestTheHealOfOneDiskFaultLeavesTheOthers(t *testing.T) {
 	}
 	if long, brief := met(1), met(2); brief < 2 || long < 2*brief {
 		t.Errorf("met %d and %d times", long, brief)
+	}
+}
+
+func TestAPowerFailureKeepsWhatTheSyncfsOfAChildHasSaved(t *testing.T) {
+	testenv.Slow(t)
+	needDisks(t)
+	f := newFixture(t, 1, keepData, func(c *testCluster) { c.flags = []string{"never syncs", "syncs the file system"} })
+	n := f.nemesis(Step{Fault: "power-failure", Duration: short})
+	eventually(t, "the third block is written", func() bool {
+		info, err := os.Stat(filepath.Join(f.process("n1").Data, "log"))
+		return err == nil && info.Size() >= 3*blockSize
+	})
+	if err := n.Run(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	if found := f.found("n1"); len(found) != 2 || found[1] < 2 {
+		t.Errorf("two blocks were synced, and the starts found %v", found)
 	}
 }
 

@@ -53,6 +53,9 @@ func describeLoss(loss disk.Loss) string {
 	if loss.Kept > 0 {
 		result += fmt.Sprintf(" (%d changes could not be undone)", loss.Kept)
 	}
+	if loss.SyncsUnseen {
+		result += " (sync and syncfs save nothing on this host, because seccomp cannot report them)"
+	}
 	return result
 }
 

@@ -174,10 +174,14 @@ func startProgram(spec clusters.Process, leash bool) (program *tree.Program, log
 		written, _ := out.WriteString(loglines.Preamble(spec.MarkRestarts, spec.Generation))
 		logFrom += int64(written)
 	}
-	program, err = tree.Start(tree.Spec{
+	kept := tree.Spec{
 		Argv: spec.Argv, Env: spec.Env, Dir: spec.Dir, HookClock: spec.Clock, Leash: leash, Keep: spec.KeepLines,
 		Secrets: spec.Secrets, User: spec.User,
-	}, out)
+	}
+	if spec.Disk {
+		kept.Disk = spec.Data
+	}
+	program, err = tree.Start(kept, out)
 	return program, logFrom, err
 }
 

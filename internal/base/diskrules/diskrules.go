@@ -1,5 +1,5 @@
-// Package diskrules decides what the rules of a faulty disk do to an operation. The disk layer of real runs and the
-// kernel of simulated programs apply the same decisions.
+// Package diskrules decides what the rules of a faulty disk do to an operation. The disk layer of real runs, the
+// kernel of simulated programs and the simulator of the reference node apply the same decisions.
 package diskrules
 
 import (
@@ -38,16 +38,16 @@ type Operation struct {
 
 // Verdict is what happens to an operation.
 type Verdict struct {
-	Errno  syscall.Errno
-	Lose   bool
-	Torn   bool
-	Keep   int64 // bytes of a write to write; zero is all
-	Flip   bool
-	Cut    float64 // random, from 0 to 1: which bit flips
-	Biter  *Active // the rule of Torn, Keep and Flip
-	Stalls []*Active
-	Slows  []*Active
-	Delay  time.Duration
+	Errno     syscall.Errno
+	Lose      bool
+	Torn      bool
+	Keep      int64 // bytes of a write to write; zero is all
+	Flip      bool
+	Cut       float64 // random, from 0 to 1: which bit flips
+	Corrupter *Active // the rule of Torn, Keep and Flip
+	Stalls    []*Active
+	Slows     []*Active
+	Delay     time.Duration
 }
 
 // Replace returns the set of other rules. Those that stay the same keep their counts.
@@ -68,9 +68,14 @@ func (s Set) HasAny(rules []*Active) bool {
 	return slices.ContainsFunc(rules, func(a *Active) bool { return slices.Contains(s, a) })
 }
 
+// HasFired reports whether a rule is active and has affected an operation.
+func (s Set) HasFired(rule faultspec.Rule) bool {
+	return slices.ContainsFunc(s, func(a *Active) bool { return a.Rule == rule && a.Fired > 0 })
+}
+
 // Judge asks every rule. What waits comes first, then an error; where there is none, what spoils data, if this
 // operation has some that it can spoil.
-func (s Set) Judge(o Operation, random *rand.Rand) Verdict {
+func (s Set) Judge(o Operation, now time.Time, random *rand.Rand) Verdict {
 	v := Verdict{Cut: random.Float64()}
 	met := lists.Filter(s, func(a *Active) bool { return a.meets(o) })
 	for _, a := range met {
@@ -79,19 +84,20 @@ func (s Set) Judge(o Operation, random *rand.Rand) Verdict {
 			v.Stalls = append(v.Stalls, a)
 		case a.Effect == faultspec.EffectDelay && a.fires(o, random):
 			v.Slows = append(v.Slows, a)
-			v.Delay += a.delay(o.Size)
+			v.Delay += a.delay(o.Size, now)
 		}
 	}
 	for _, a := range met {
-		if (a.Effect == faultspec.EffectError || a.Effect == faultspec.EffectLose) && a.fires(o, random) {
+		fails := a.Effect == faultspec.EffectError || a.Effect == faultspec.EffectLose
+		if fails && a.fires(o, random) {
 			v.Errno = faultspec.Errnos[a.Errno]
 			v.Lose = a.Effect == faultspec.EffectLose
 			return v
 		}
 	}
 	for _, a := range met {
-		if v.Biter == nil && o.bitten(a.Effect) && a.fires(o, random) {
-			a.bite(&v, o, random)
+		if v.Corrupter == nil && o.allows(a.Effect) && a.fires(o, random) {
+			a.corrupt(&v, o, random)
 		}
 	}
 	return v
@@ -108,7 +114,9 @@ func (a *Active) meets(o Operation) bool {
 }
 
 func (a *Active) fires(o Operation, random *rand.Rand) bool {
-	if a.Matched <= a.After || a.AfterBytes > 0 && a.bytes <= a.AfterBytes || a.Count > 0 && a.Fired >= a.Count {
+	lacksBytes := a.AfterBytes > 0 && a.bytes <= a.AfterBytes
+	isUsedUp := a.Count > 0 && a.Fired >= a.Count
+	if a.Matched <= a.After || lacksBytes || isUsedUp {
 		return false
 	}
 	if a.Probability > 0 && a.Probability < 1 && random.Float64() >= a.Probability {
@@ -120,10 +128,9 @@ func (a *Active) fires(o Operation, random *rand.Rand) bool {
 }
 
 // delay returns how much longer an operation on that number of bytes takes.
-func (a *Active) delay(size int64) time.Duration {
+func (a *Active) delay(size int64, now time.Time) time.Duration {
 	d := a.Delay
 	if a.Rate > 0 {
-		now := time.Now()
 		if a.free.Before(now) {
 			a.free = now
 		}
@@ -133,9 +140,9 @@ func (a *Active) delay(size int64) time.Duration {
 	return d
 }
 
-// bitten reports whether an effect can apply to an operation: a sector is written completely or not at all, a single
+// allows reports whether an effect can apply to an operation: a sector is written completely or not at all, a single
 // byte cannot be written in part, and without a byte there is no bit to flip.
-func (o Operation) bitten(effect string) bool {
+func (o Operation) allows(effect string) bool {
 	switch effect {
 	case faultspec.EffectTorn:
 		return o.Data && SectorsIn(o.Offset, o.Size) > 0
@@ -148,8 +155,8 @@ func (o Operation) bitten(effect string) bool {
 	}
 }
 
-func (a *Active) bite(v *Verdict, o Operation, random *rand.Rand) {
-	v.Biter = a
+func (a *Active) corrupt(v *Verdict, o Operation, random *rand.Rand) {
+	v.Corrupter = a
 	switch a.Effect {
 	case faultspec.EffectTorn:
 		v.Torn = true

@@ -63,6 +63,9 @@ func (p *Process) readClock(id int) (int64, error) {
 	case unix.CLOCK_PROCESS_CPUTIME_ID, unix.CLOCK_THREAD_CPUTIME_ID:
 		return int64(p.processorTime()), nil
 	}
+	if id < 0 {
+		return 0, p.refuseWith(syscall.EINVAL, "the clock of a certain process, thread or device")
+	}
 	return 0, syscall.EINVAL
 }
 

@@ -4,6 +4,7 @@ package kernel
 
 import (
 	"errors"
+	"fmt"
 	"runtime"
 	"syscall"
 
@@ -99,7 +100,7 @@ func (p *Process) callWithDescriptor(c *call) (int, error) {
 	case unix.SYS_SOCKETPAIR:
 		return 0, p.socketPair(c)
 	case unix.SYS_COPY_FILE_RANGE, unix.SYS_SENDFILE, unix.SYS_SPLICE:
-		return 0, syscall.ENOSYS // packages os and net then copy with read and write
+		return 0, p.refuseOptional(c.trap)
 	case unix.SYS_READ, unix.SYS_WRITE, unix.SYS_READV, unix.SYS_WRITEV, unix.SYS_CLOSE, unix.SYS_DUP, unix.SYS_DUP3,
 		unix.SYS_FCNTL, unix.SYS_FSTAT, unix.SYS_FSTATFS, unix.SYS_IOCTL:
 	default:
@@ -148,10 +149,10 @@ func (p *Process) callWithDescription(c *call, d *description) (int, error) {
 		store(c, 1, fileSystem)
 		return 0, nil
 	case unix.SYS_IOCTL:
-		if _, isPollable := d.object.(pollable); isPollable && c.args[1] != unix.TCGETS {
-			return 0, p.refuse("an ioctl of a socket or a pipe")
+		if c.args[1] == unix.TCGETS || c.args[1] == unix.TIOCGWINSZ { // nothing is a terminal
+			return 0, syscall.ENOTTY
 		}
-		return 0, syscall.ENOTTY
+		return 0, p.refuseWith(syscall.ENOTTY, fmt.Sprintf("the ioctl %#x", c.args[1]))
 	}
 	if isSocketCall(c.trap) {
 		s, isSocket := d.object.(*socket)

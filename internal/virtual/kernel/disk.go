@@ -14,13 +14,15 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/base/diskrules"
 	"github.com/capsize-raft/capsize/internal/base/faultspec"
+	"github.com/capsize-raft/capsize/internal/base/journal"
 )
 
 // disk remembers how to undo what was not synced. The files themselves are real, so that mmap, locks and everything
-// that reads behave as on Linux. As on ext4, an fsync makes the data of its file durable, and all names.
+// that reads behave as on Linux. Package journal decides what an fsync saves besides the data of its file.
 type disk struct {
-	data  string // the real directory that the faults affect; empty: there are none
-	trash string // keeps removed files until their removal is durable
+	data        string // the real directory that the faults affect; empty: there are none
+	trash       string // keeps removed files until their removal is durable
+	strictNames bool
 
 	inodes  map[identity]*inode
 	created uint64       // inodes so far
@@ -28,6 +30,10 @@ type disk struct {
 	names   []nameChange // that are not synced, the oldest first
 	buffer  []byte       // for readPages
 	failure error        // of recording a change, where no system call could return it
+
+	journal     journal.Journal[*inode]
+	truncated   map[*inode]uint64     // the serial number of the latest truncation, unless it is committed
+	directories map[string]*directory // by real path
 
 	rules        diskrules.Set
 	rulesChanged event
@@ -39,6 +45,7 @@ type change struct {
 	serial  uint64
 	oldSize int64
 	resizes bool
+	newSize int64  // if it resizes
 	parts   []part // a write has one
 }
 
@@ -92,6 +99,13 @@ func (d *disk) add(node *inode, c change) {
 	c.serial = d.serial
 	c.oldSize = node.size
 	node.unsynced = append(node.unsynced, c)
+	if c.resizes {
+		d.truncated[node] = c.serial
+		d.journal.Resized(node, min(c.oldSize, c.newSize))
+		return
+	}
+	written := c.parts[0]
+	d.journal.Wrote(node, written.offset, written.offset+written.length, c.oldSize)
 }
 
 // readPages calls a function for the pages of a real file that reach between two offsets, except for those in holes.
@@ -103,7 +117,8 @@ func (d *disk) readPages(fd int, from, to int64, visit func(offset int64, page [
 	}
 	for at := from / pageSize * pageSize; max(at, from) < to; {
 		begin, err := unix.Seek(fd, at, unix.SEEK_DATA)
-		if errors.Is(err, syscall.ENXIO) || err == nil && begin >= to {
+		isPastRange := err == nil && begin >= to
+		if errors.Is(err, syscall.ENXIO) || isPastRange {
 			return nil
 		}
 		if err != nil {
@@ -129,22 +144,22 @@ func (d *disk) readPages(fd int, from, to int64, visit func(offset int64, page [
 	return nil
 }
 
-func (f *file) sync() error {
-	var name func() string
-	if f.covered {
-		name = f.realPath
+func (f *file) sync(how journal.Call) error {
+	if f.isDirectory {
+		how = journal.Directory
 	}
-	return f.process.syncRange(f.inode, 0, math.MaxInt64, name)
+	return f.process.syncRange(f.inode, how, 0, math.MaxInt64, f.realPath)
 }
 
-// syncRange makes the bytes between two offsets of a file durable, and its size and all names. That takes time, and
-// what is written meanwhile is not saved. realPath is nil if the faults of the disk do not affect the file.
-func (p *Process) syncRange(node *inode, from, to int64, realPath func() string) error {
+// syncRange makes the bytes between two offsets of a file durable, and its size. That takes time, and what is written
+// meanwhile is not saved. realPath may be nil for a mapped file that the faults of the disk do not affect.
+func (p *Process) syncRange(node *inode, how journal.Call, from, to int64, realPath func() string) error {
 	d := &p.host.disk
 	if err := node.view.collect(from, to); err != nil {
 		return err
 	}
 	began := syncPoint{serial: d.serial, size: node.size, from: from, to: to}
+	sync := d.journal.Begin(node, how)
 	var verdict diskrules.Verdict
 	var err error
 	if realPath != nil {
@@ -160,7 +175,13 @@ func (p *Process) syncRange(node *inode, from, to int64, realPath func() string)
 		return err
 	}
 	node.save(began)
-	d.saveNames(began.serial)
+	d.journal.Finish(sync, len(node.unsynced) == 0)
+	switch {
+	case d.strictNames && how == journal.Directory:
+		d.saveDirectory(d.directories[realPath()], began.serial)
+	case !d.strictNames && sync.Commits:
+		d.commit(began.serial)
+	}
 	return nil
 }
 
@@ -185,7 +206,7 @@ func (p *Process) syncAll() error {
 	for node, point := range began {
 		node.save(point)
 	}
-	d.saveNames(serial)
+	d.commit(serial)
 	return nil
 }
 
@@ -228,6 +249,7 @@ func (n *inode) dropUnsynced(point syncPoint) {
 		if c.serial <= point.serial && !c.resizes {
 			n.neverSaved = append(n.neverSaved, c.parts[0].pages()...)
 			c.resizes = true // only its effect on the size remains to be saved
+			c.newSize = max(c.oldSize, c.parts[0].offset+c.parts[0].length)
 			c.parts = nil
 		}
 	}

@@ -4,6 +4,7 @@ package kernel
 
 import (
 	"errors"
+	"fmt"
 	"io"
 	"syscall"
 	"time"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/base/diskrules"
 	"github.com/capsize-raft/capsize/internal/base/faultspec"
+	"github.com/capsize-raft/capsize/internal/base/journal"
 )
 
 // file is a real file or directory that a process has open.
@@ -21,7 +23,7 @@ type file struct {
 	fd          int // the real one
 	inode       *inode
 	isDirectory bool
-	covered     bool // the faults of the disk affect it
+	covered     bool // it is in the data
 	private     bool // the host may change it
 
 	position int64
@@ -38,7 +40,7 @@ func (p *Process) open(dir int, name string, flags int, mode uint32) (int, error
 		return p.install(newDescription(o, flags))
 	}
 	if flags&unix.O_TMPFILE == unix.O_TMPFILE {
-		return 0, syscall.EOPNOTSUPP // as some file systems answer
+		return 0, p.refuseWith(syscall.EOPNOTSUPP, "the flag O_TMPFILE")
 	}
 	f, created, err := p.openFile(path, flags, mode)
 	if err != nil {
@@ -57,7 +59,7 @@ func (p *Process) openFile(path string, flags int, mode uint32) (f *file, create
 	h := p.host
 	realPath := h.forReading(path)
 	if flags&(unix.O_ACCMODE|unix.O_CREAT) != 0 {
-		realPath, err = h.forChanging(path)
+		realPath, err = p.forChanging(path)
 	} else if realPath == path {
 		err = p.refuseSpecial(path)
 	}
@@ -68,7 +70,7 @@ func (p *Process) openFile(path string, flags int, mode uint32) (f *file, create
 	// The kernel has followed the links, and simulates the other flags.
 	realFlags := flags&(unix.O_ACCMODE|unix.O_CREAT|unix.O_EXCL|unix.O_DIRECTORY|unix.O_PATH) |
 		unix.O_NOFOLLOW | unix.O_CLOEXEC
-	if f.covered && flags&unix.O_ACCMODE == unix.O_WRONLY {
+	if f.isRecorded() && flags&unix.O_ACCMODE == unix.O_WRONLY {
 		realFlags = realFlags&^unix.O_WRONLY | unix.O_RDWR // the disk reads what a write replaces
 	}
 	open := func(realPath string) (err error) {
@@ -109,6 +111,10 @@ func (p *Process) refuseSpecial(path string) error {
 	}
 	return p.refuse("the special file " + path)
 }
+
+// isRecorded reports whether the disk remembers how to undo the writes to the file. It does so outside of the data too,
+// because the file may be moved there.
+func (f *file) isRecorded() bool { return f.private && f.process.host.disk.data != "" }
 
 func (f *file) close() { _ = unix.Close(f.fd) } // nothing is written to a real disk here
 
@@ -165,8 +171,10 @@ func (f *file) perform(c *call) (int, error) {
 		return f.seek(int64(c.args[1]), c.int(2))
 	case unix.SYS_GETDENTS64:
 		return f.readDirectory(c.buffer(1))
-	case unix.SYS_FSYNC, unix.SYS_FDATASYNC:
-		return 0, f.sync()
+	case unix.SYS_FSYNC:
+		return 0, f.sync(journal.Fsync)
+	case unix.SYS_FDATASYNC:
+		return 0, f.sync(journal.Fdatasync)
 	case unix.SYS_SYNCFS:
 		return 0, f.process.syncAll()
 	case unix.SYS_FTRUNCATE:
@@ -189,6 +197,7 @@ func (f *file) changeAttributes(c *call) error {
 		return f.process.refuseWith(syscall.EROFS, "changing an open file of this machine")
 	}
 	f.inode.changed = f.process.now()
+	f.process.host.disk.journal.Touched(f.inode)
 	if c.trap == unix.SYS_FCHMOD {
 		return unix.Fchmod(f.fd, uint32(c.args[1]))
 	}
@@ -284,10 +293,14 @@ func (f *file) write(b []byte, offset int64) (n int, end int64, err error) {
 	if verdict.Torn {
 		return 0, 0, syscall.EIO
 	}
-	if f.description.flags&unix.O_DSYNC != 0 {
-		if err := f.sync(); err != nil {
-			return 0, 0, err
-		}
+	switch f.description.flags & unix.O_SYNC {
+	case unix.O_SYNC:
+		err = f.sync(journal.Fsync)
+	case unix.O_DSYNC:
+		err = f.sync(journal.Fdatasync)
+	}
+	if err != nil {
+		return 0, 0, err
 	}
 	return len(b), end, nil
 }
@@ -302,7 +315,8 @@ func (f *file) truncate(size int64) error {
 		}
 	}
 	kept := min(size, f.inode.size)
-	err := f.change(change{resizes: true}, kept, f.inode.size, func() error { return unix.Ftruncate(f.fd, size) })
+	resize := change{resizes: true, newSize: size}
+	err := f.change(resize, kept, f.inode.size, func() error { return unix.Ftruncate(f.fd, size) })
 	if err != nil {
 		return err
 	}
@@ -314,7 +328,7 @@ func (f *file) truncate(size int64) error {
 func (f *file) change(c change, from, to int64, apply func() error) error {
 	d := &f.process.host.disk
 	f.noteWritten(to - from)
-	if f.covered {
+	if f.isRecorded() {
 		if err := d.record(f, c, from, to); err != nil {
 			return err
 		}
@@ -334,8 +348,9 @@ func (f *file) allocate(mode int, offset, length int64) error {
 	case !f.description.canWrite():
 		return syscall.EBADF
 	case mode&^unix.FALLOC_FL_KEEP_SIZE != 0:
-		return syscall.EOPNOTSUPP // as some file systems answer
+		return f.process.refuseWith(syscall.EOPNOTSUPP, fmt.Sprintf("fallocate with the mode %#x", mode))
 	case mode != 0 || offset+length <= f.inode.size:
+		f.process.host.disk.journal.Resized(f.inode, f.inode.size)
 		return nil
 	}
 	return f.truncate(offset + length)
@@ -400,7 +415,7 @@ func (f *file) lockRange(command int, given *unix.Flock_t) error {
 	}
 	err := f.lock(waits, func() error { return unix.FcntlFlock(uintptr(f.fd), command, &lock) })
 	if command == unix.F_GETLK || command == unix.F_OFD_GETLK {
-		lock.Pid = min(lock.Pid, processID)
+		lock.Pid = min(lock.Pid, int32(f.process.id))
 		*given = lock
 	}
 	return err

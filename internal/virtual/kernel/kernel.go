@@ -36,8 +36,10 @@ type Host struct {
 	disk     disk
 	clock    hooks.Clock
 	process  *Process
-	hasLinks bool            // a symbolic link was created
-	removed  map[string]bool // the files of this machine that the host no longer sees
+	running  map[int]*Process // that one and the helpers, by ID
+	starts   int              // of processes so far
+	hasLinks bool             // a symbolic link was created
+	removed  map[string]bool  // the files of this machine that the host no longer sees
 	bound    map[binding]*socket
 	unmapped []mapping       // of processes that have ended; their goroutines may have used them a little longer
 	limits   map[string]bool // see [Host.Limits]
@@ -58,7 +60,11 @@ func (n *Network) NewHost(name, root, data string, seed uint64) (*Host, error) {
 	h := &Host{
 		name: name, root: root, network: n, random: rand.New(rand.NewPCG(seed, 0)), clock: hooks.Clock{Rate: 1, WallRate: 1},
 		removed: make(map[string]bool), bound: make(map[binding]*socket), limits: make(map[string]bool),
-		disk: disk{trash: filepath.Join(root, trashDir), inodes: make(map[identity]*inode)},
+		running: make(map[int]*Process),
+		disk: disk{
+			trash: filepath.Join(root, trashDir), inodes: make(map[identity]*inode), truncated: make(map[*inode]uint64),
+			directories: make(map[string]*directory),
+		},
 	}
 	if data != "" {
 		h.disk.data = filepath.Join(h.Dir(), data)
@@ -97,6 +103,9 @@ func (h *Host) current() *Process {
 func (h *Host) Kill(lost string) error {
 	if p := h.current(); p != nil {
 		p.life.Kill()
+		if lost != "" {
+			h.network.links.DiscardUnsent(h.name)
+		}
 		p.end()
 		p.dropVariables()
 	}

@@ -3,6 +3,8 @@
 package kernel
 
 import (
+	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -16,6 +18,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/capsize-raft/capsize/internal/base/durable"
+	"github.com/capsize-raft/capsize/internal/base/faultspec"
 	"github.com/capsize-raft/capsize/simulation/network"
 )
 
@@ -26,7 +29,7 @@ type testProcess struct {
 }
 
 func newTestProcess(t *testing.T, h *Host) testProcess {
-	h.process = h.newProcess(Command{Output: func(string) {}})
+	h.process = h.newProcess(Command{Args: []string{"node"}, Output: func(string) {}})
 	return testProcess{h.process, t}
 }
 
@@ -191,4 +194,68 @@ func TestTheClocksOfTheKernelFollowThoseOfTheHost(t *testing.T) {
 			t.Errorf("the wall clock shows %s, and the monotonic one %s", wall, mono)
 		}
 	})
+}
+
+func TestAProcessIDExistsOnlyWhileItsProcessRuns(t *testing.T) {
+	onHost(t, "", 1, func(p testProcess) {
+		first := p.call(unix.SYS_GETPID)
+		look := func(p testProcess) (signal, open unix.Errno) {
+			_, signal = p.try(unix.SYS_KILL, first, 0)
+			_, open = p.try(unix.SYS_OPENAT, unix.AT_FDCWD, fmt.Sprintf("/proc/%d/stat", first), unix.O_RDONLY)
+			return signal, open
+		}
+		helper := testProcess{p.host.newProcess(Command{}), p.t}
+		defer helper.end()
+		if signal, open := look(helper); signal != 0 || open != 0 || helper.call(unix.SYS_GETPID) == first {
+			t.Errorf("beside the process: %v, %v", signal, open)
+		}
+		if signal, open := look(p.restart()); signal != unix.ESRCH || open != unix.ENOENT || len(p.host.Limits()) > 0 {
+			t.Errorf("after a restart: %v, %v, %q", signal, open, p.host.Limits())
+		}
+	})
+}
+
+func TestWhatOnlyTheSimulationLacksIsARefusal(t *testing.T) {
+	onHost(t, "", 1, func(p testProcess) {
+		const here = unix.AT_FDCWD
+		fd := p.create("file", "content", 0)
+		p.create("other", "", 0)
+		socket := p.call(unix.SYS_SOCKET, unix.AF_UNIX, unix.SOCK_STREAM, 0)
+		want := func(refusals int, trap uintptr, arguments ...any) {
+			t.Helper()
+			before := len(p.refusals)
+			if _, errno := p.try(trap, arguments...); errno == 0 || len(p.refusals) != before+refusals {
+				t.Errorf("%v, with the refusals %v, want %d", errno, p.refusals[before:], refusals)
+			}
+		}
+		want(1, unix.SYS_FALLOCATE, fd, unix.FALLOC_FL_PUNCH_HOLE|unix.FALLOC_FL_KEEP_SIZE, 0, 1)
+		want(1, unix.SYS_RENAMEAT2, here, "file", here, "other", unix.RENAME_EXCHANGE)
+		want(1, unix.SYS_OPENAT, here, ".", unix.O_TMPFILE|unix.O_RDWR, 0o600)
+		want(1, unix.SYS_LINKAT, fd, "", here, "link", unix.AT_EMPTY_PATH)
+		want(1, unix.SYS_LISTXATTR, "file", 0, 0)
+		want(1, unix.SYS_IOCTL, fd, unix.FS_IOC_GETFLAGS, 0)
+		want(1, unix.SYS_SENDTO, socket, "x", 1, unix.MSG_OOB)
+		want(1, unix.SYS_OPENAT, here, "/dev/full", unix.O_WRONLY)
+		want(0, unix.SYS_IOCTL, fd, unix.TCGETS, 0)
+		want(0, unix.SYS_FALLOCATE, fd, 0, 0, 0)
+		want(0, unix.SYS_RENAMEAT2, here, "file", here, "other", unix.RENAME_NOREPLACE)
+	})
+}
+
+func TestOnlyAPowerFailureLosesWhatAPartitionHolds(t *testing.T) {
+	for lost, want := range map[string]string{"": "held", faultspec.PowerAll: ""} {
+		onHost(t, "", 1, func(p testProcess) {
+			links := p.host.network.links
+			listener, _ := links.Process("n2").Listen("")
+			sender, _ := p.sockets.DialTimeout("n2", 0)
+			receiver, _ := listener.Accept()
+			links.Cut([]faultspec.Pair{{From: "n1", To: "n2"}})
+			_, _ = io.WriteString(sender, "held")
+			p.kill(lost)
+			links.Cut(nil)
+			if got, err := io.ReadAll(receiver); string(got) != want || (err == nil) != (lost == "") {
+				t.Errorf("lost %q: %q has arrived, and then %v", lost, got, err)
+			}
+		})
+	}
 }

@@ -17,12 +17,12 @@ import (
 
 // Every host describes itself as the same machine, so that a seed repeats on another one.
 const (
-	processID     = 1000
-	kernelRelease = "6.1.0"
-	totalMemory   = 8 << 30
-	freeMemory    = 6 << 30
-	processMemory = 64 << 20
-	ticksInSecond = 100 // USER_HZ
+	firstProcessID = 1000
+	kernelRelease  = "6.1.0"
+	totalMemory    = 8 << 30
+	freeMemory     = 6 << 30
+	processMemory  = 64 << 20
+	ticksInSecond  = 100 // USER_HZ
 )
 
 // fileSystem is the answer of statfs: ext4 with 80 of 100 GiB free.
@@ -35,7 +35,7 @@ var fileSystem = unix.Statfs_t{
 func (p *Process) callWithProcess(c *call) (int, error) {
 	switch c.trap {
 	case unix.SYS_GETPID, unix.SYS_GETTID, unix.SYS_GETPGID, unix.SYS_GETSID:
-		return processID, nil
+		return p.id, nil
 	case unix.SYS_GETPPID:
 		return 1, nil
 	case unix.SYS_GETUID, unix.SYS_GETEUID, unix.SYS_GETGID, unix.SYS_GETEGID, unix.SYS_GETGROUPS:
@@ -55,7 +55,7 @@ func (p *Process) callWithProcess(c *call) (int, error) {
 		}
 		store(c, 2, before)
 	case unix.SYS_PIDFD_OPEN:
-		return 0, syscall.ENOSYS // package os then uses kill
+		return 0, p.refuseOptional(c.trap)
 	case unix.SYS_EXIT_GROUP:
 		code := c.int(0)
 		p.unlocked(func() { p.Exit(code) })
@@ -121,8 +121,28 @@ func (h *Host) readRandom(b []byte) int {
 // uptime returns the seconds since the machine was started.
 func uptime() int64 { return 1 + int64(time.Since(bootTime)/time.Second) }
 
-// ownProc is the directory of the process below /proc.
-var ownProc = "/proc/" + strconv.Itoa(processID)
+// procDir returns the directory of the process below /proc.
+func (p *Process) procDir() string { return "/proc/" + strconv.Itoa(p.id) }
+
+// describedAt returns the process that a generated path is about; nil if the path has an ID that no process has.
+func (p *Process) describedAt(path string) *Process {
+	name, _, _ := strings.Cut(strings.TrimPrefix(path, "/proc/"), "/")
+	id, err := strconv.Atoi(name)
+	if err != nil || id < firstProcessID {
+		return p
+	}
+	return p.host.running[id]
+}
+
+// refuseGenerated returns the error for a generated path that does not exist.
+func (p *Process) refuseGenerated(path string) error {
+	described := p.describedAt(path)
+	if described == nil {
+		return syscall.ENOENT // as on Linux
+	}
+	// Without the ID it is the same refusal after a restart.
+	return p.refuseWith(syscall.ENOENT, "the file "+strings.Replace(path, described.procDir(), "/proc/self", 1))
+}
 
 // isGenerated reports whether a path is in one of the file systems that describe the machine.
 func isGenerated(path string) bool { return isBelow("/proc", path) || isBelow("/sys", path) }
@@ -130,9 +150,17 @@ func isGenerated(path string) bool { return isBelow("/proc", path) || isBelow("/
 // generate creates the file of such a path among the host's private files, if it is simulated.
 func (p *Process) generate(path string) error {
 	private := p.host.private(path)
+	described := p.describedAt(path)
+	if described == nil {
+		return os.RemoveAll(private)
+	}
+	if described != p {
+		return described.generate(path)
+	}
 	if err := os.MkdirAll(filepath.Dir(p.host.private("/proc")), 0o755); err != nil {
 		return err
 	}
+	ownProc := p.procDir()
 	switch path {
 	case "/sys", "/sys/fs", "/sys/fs/cgroup", "/proc", "/proc/sys", "/proc/sys/kernel", "/proc/sys/kernel/random",
 		"/proc/sys/net", "/proc/sys/net/core", "/proc/sys/vm", "/proc/sys/fs", ownProc, ownProc + "/net":
@@ -192,11 +220,12 @@ func (p *Process) generateDescriptors(dir string) error {
 func (p *Process) generatedContent(path string) (content string, simulated bool) {
 	name := filepath.Base(p.executable())
 	ticks := p.processorTime() * ticksInSecond / time.Second
+	ownProc := p.procDir()
 	switch path {
 	case "/proc/cpuinfo":
 		return "processor\t: 0\nmodel name\t: simulated\ncpu cores\t: 1\n\n", true
 	case "/proc/loadavg":
-		return fmt.Sprintf("0.00 0.00 0.00 1/1 %d\n", processID), true
+		return fmt.Sprintf("0.00 0.00 0.00 1/1 %d\n", p.id), true
 	case "/proc/meminfo":
 		return fmt.Sprintf("MemTotal: %d kB\nMemFree: %d kB\nMemAvailable: %[2]d kB\n", totalMemory>>10, freeMemory>>10), true
 	case "/proc/stat":
@@ -237,12 +266,12 @@ func (p *Process) generatedContent(path string) (content string, simulated bool)
 			"Max open files", maxDescriptors, "files"), true
 	case ownProc + "/stat":
 		began := p.started.Sub(bootTime) * ticksInSecond / time.Second
-		return fmt.Sprintf("%d (%s) R 1 %[1]d %[1]d 0 -1 0 0 0 0 0 %[3]d 0 0 0 20 0 1 0 %d %d %d%s\n", processID, name, ticks,
+		return fmt.Sprintf("%d (%s) R 1 %[1]d %[1]d 0 -1 0 0 0 0 0 %[3]d 0 0 0 20 0 1 0 %d %d %d%s\n", p.id, name, ticks,
 			began, processMemory, processMemory/pageSize, strings.Repeat(" 0", 28)), true
 	case ownProc + "/statm":
 		return fmt.Sprintf("%d %[1]d 0 0 0 0 0\n", processMemory/pageSize), true
 	case ownProc + "/status":
-		return fmt.Sprintf("Name:\t%s\nPid:\t%d\nVmSize:\t%d kB\nVmRSS:\t%[3]d kB\nThreads:\t1\n", name, processID,
+		return fmt.Sprintf("Name:\t%s\nPid:\t%d\nVmSize:\t%d kB\nVmRSS:\t%[3]d kB\nThreads:\t1\n", name, p.id,
 			processMemory>>10), true
 	}
 	return "", false

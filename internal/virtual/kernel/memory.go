@@ -11,6 +11,8 @@ import (
 	"syscall"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/capsize-raft/capsize/internal/base/journal"
 )
 
 // mapping is real memory that mmap has returned. Reading a mapped file is exact, because the file is real.
@@ -111,7 +113,7 @@ func (p *Process) mmap(c *call) (int, error) {
 		return 0, err
 	}
 	m.address = uintptr(address)
-	if m.shared != nil && m.shared.covered {
+	if m.shared != nil && m.shared.isRecorded() {
 		if err := p.host.disk.openView(m.shared); err != nil {
 			m.unmap()
 			return 0, err
@@ -152,7 +154,8 @@ func (p *Process) msync(from, to uintptr) error {
 		if m.shared == nil {
 			continue
 		}
-		if err := p.syncRange(m.shared.inode, m.offset, m.offset+int64(m.length), m.view().realPath()); err != nil {
+		end := m.offset + int64(m.length)
+		if err := p.syncRange(m.shared.inode, journal.Fdatasync, m.offset, end, m.view().realPath()); err != nil {
 			return err
 		}
 	}

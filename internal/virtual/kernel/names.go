@@ -4,6 +4,7 @@ package kernel
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"syscall"
@@ -69,7 +70,7 @@ func (p *Process) callWithPath(c *call) (int, error) {
 	case unix.SYS_FCHMODAT, unix.SYS_FCHMODAT2, unix.SYS_FCHOWNAT, unix.SYS_UTIMENSAT:
 		return 0, p.changeAttributes(c)
 	case unix.SYS_GETXATTR, unix.SYS_LGETXATTR, unix.SYS_LISTXATTR, unix.SYS_LLISTXATTR:
-		return 0, syscall.EOPNOTSUPP // as some file systems answer
+		return 0, p.refuseWith(syscall.EOPNOTSUPP, "reading extended attributes")
 	}
 	return 0, errOtherCall
 }
@@ -120,7 +121,7 @@ func (p *Process) resolveForChange(dir int, name string, follow bool) (path, rea
 	if err != nil {
 		return "", "", err
 	}
-	realPath, err = p.host.forChanging(path)
+	realPath, err = p.forChanging(path)
 	return path, realPath, err
 }
 
@@ -152,11 +153,13 @@ func (p *Process) create(path, realPath string, create func(realPath string) err
 	if node == nil { // otherwise this is a hard link
 		node = d.newInode(&stat)
 		node.touch(p.now())
+		d.journal.Resized(node, 0)
 	}
+	d.journal.Touched(node)
 	p.touchParent(path)
 	if d.covers(realPath) {
 		d.usage.dataBytes += int64(len(filepath.Base(path)))
-		d.recordName(nil, func() error { return d.removeAll(realPath) })
+		d.recordCreation(realPath, stat.Mode&unix.S_IFMT == unix.S_IFDIR)
 	}
 	return node, nil
 }
@@ -196,6 +199,9 @@ func (p *Process) findInode(name string) (*inode, error) {
 }
 
 func (p *Process) link(c *call) error {
+	if c.int(4)&unix.AT_EMPTY_PATH != 0 && c.text(1) == "" {
+		return p.refuse("linkat with the flag AT_EMPTY_PATH")
+	}
 	_, from, err := p.resolveForChange(c.int(0), c.text(1), c.int(4)&unix.AT_SYMLINK_FOLLOW != 0)
 	if err != nil {
 		return err
@@ -203,7 +209,13 @@ func (p *Process) link(c *call) error {
 	if _, err := p.host.inodeAt(p.host.Shown(from)); err != nil {
 		return err
 	}
-	_, err = p.createAt(c.int(2), c.text(3), func(to string) error { return unix.Link(from, to) })
+	_, err = p.createAt(c.int(2), c.text(3), func(to string) error {
+		if err := unix.Link(from, to); err != nil {
+			return err
+		}
+		p.noteNewName(from, to)
+		return nil
+	})
 	return err
 }
 
@@ -226,7 +238,7 @@ func (p *Process) remove(dir int, name string, flags int) error {
 		return err
 	}
 	if h.disk.covers(realPath) {
-		h.disk.recordName(removed, removed.restore)
+		h.disk.recordRemoval(realPath, removed)
 	}
 	h.hide(path)
 	p.touchParent(path)
@@ -254,7 +266,7 @@ func (p *Process) rename(c *call, flags int) error {
 	case err != nil:
 		return err
 	case flags&^unix.RENAME_NOREPLACE != 0:
-		return syscall.EINVAL // as some file systems answer
+		return p.refuseWith(syscall.EINVAL, fmt.Sprintf("renameat2 with the flags %#x", flags))
 	case flags != 0 && exists(from) && exists(to):
 		return syscall.EEXIST
 	case isSameFile(from, to):
@@ -269,9 +281,11 @@ func (p *Process) rename(c *call, flags int) error {
 	if err != nil {
 		return err
 	}
-	if h.disk.covers(to) {
-		h.disk.recordName(replaced, func() error { return h.disk.undoRename(from, to, replaced) })
+	if node, err := h.inodeAt(toPath); err == nil {
+		h.disk.journal.Touched(node)
 	}
+	h.disk.recordRename(from, to, replaced)
+	p.noteNewName(from, to)
 	h.hide(fromPath)
 	h.hide(toPath)
 	p.touchParent(fromPath)
@@ -312,6 +326,7 @@ func (p *Process) changeAttributes(c *call) error {
 		return err
 	}
 	node.changed = p.now()
+	p.host.disk.journal.Touched(node)
 	switch c.trap {
 	case unix.SYS_FCHOWNAT:
 		return os.Lchown(realPath, c.int(2), c.int(3))

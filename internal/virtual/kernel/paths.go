@@ -111,6 +111,18 @@ func (h *Host) forChanging(path string) (string, error) {
 	return private, copyEntry(path, private, info.Mode())
 }
 
+// errSpecialFile is the result of copying a device, a pipe or a socket.
+var errSpecialFile = errors.New("a special file")
+
+// forChanging is that of the host, and refuses the files that cannot be copied.
+func (p *Process) forChanging(path string) (string, error) {
+	realPath, err := p.host.forChanging(path)
+	if errors.Is(err, errSpecialFile) {
+		return "", p.refuseWith(syscall.EPERM, "changing the special file "+path)
+	}
+	return realPath, err
+}
+
 // copyEntry copies a file or a link, or creates an empty directory for a directory.
 func copyEntry(from, to string, mode fs.FileMode) error {
 	switch mode.Type() {
@@ -125,7 +137,7 @@ func copyEntry(from, to string, mode fs.FileMode) error {
 	case 0:
 		return copyFile(from, to, mode.Perm())
 	}
-	return syscall.EPERM
+	return errSpecialFile
 }
 
 func copyFile(from, to string, mode fs.FileMode) error {
@@ -171,7 +183,7 @@ func (p *Process) resolve(dir int, name string, follow bool) (string, error) {
 	}
 	path, err := p.walk(base, name, follow)
 	if err == nil && isGenerated(path) && !exists(p.host.private(path)) {
-		return "", p.refuseWith(syscall.ENOENT, "the file "+path)
+		return "", p.refuseGenerated(path)
 	}
 	if err == nil && (strings.HasSuffix(name, "/") || strings.HasSuffix(name, "/.")) {
 		if err := p.host.checkDirectory(path); errors.Is(err, syscall.ENOTDIR) {

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/capsize-raft/capsize/internal/base/faultspec"
+	"github.com/capsize-raft/capsize/internal/base/journal"
 )
 
 // losePower undoes what was not synced. lost says how much of it, as in a schedule.
@@ -23,7 +24,7 @@ func (d *disk) losePower(lost string, random *rand.Rand) error {
 		survivors = random.IntN(len(d.names) + 1)
 	}
 	for _, name := range slices.Backward(d.names[survivors:]) {
-		// A directory that was moved out of the data takes the later changes with it.
+		// A directory that came from outside of the data may have had no place to return to.
 		if err := name.undo(); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return fmt.Errorf("undo the change of a name: %w", err)
 		}
@@ -46,7 +47,9 @@ func (d *disk) losePower(lost string, random *rand.Rand) error {
 
 // saveAll takes everything that is on the disk now for durable.
 func (d *disk) saveAll() {
-	d.saveNames(d.serial)
+	d.commit(d.serial)
+	d.journal = journal.Journal[*inode]{}
+	clear(d.directories)
 	for _, node := range d.inodes {
 		node.unsynced = nil
 		node.neverSaved = nil

@@ -35,6 +35,7 @@ type Command struct {
 // Process is one life of a program. Most of its exported methods are for the overlay, which calls them in the process.
 type Process struct {
 	host      *Host
+	id        int
 	command   Command
 	life      *hooks.Process
 	sockets   *network.Process
@@ -98,6 +99,9 @@ func (h *Host) newProcess(c Command) *Process {
 	p.descriptors[syscall.Stderr] = newDescription(output{p}, syscall.O_WRONLY)
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	p.id = firstProcessID + h.starts
+	h.starts++
+	h.running[p.id] = p
 	p.setClock(h.clock)
 	return p
 }
@@ -110,6 +114,7 @@ func (p *Process) end() bool {
 		return false
 	}
 	p.ended = true
+	delete(p.host.running, p.id)
 	for _, m := range p.mappings {
 		m.view().release()
 	}

@@ -35,7 +35,8 @@ func (p *Process) Refuse(what string) {
 func (p *Process) refuse(what string) error { return p.refuseWith(syscall.ENOSYS, what) }
 
 func (p *Process) refuseWith(errno syscall.Errno, what string) error {
-	r := refusal{what + " in " + caller() + " cannot be simulated, so it failed", errno}
+	called, line := caller()
+	r := refusal{what + " in " + called + line + " cannot be simulated, so it failed", errno}
 	if slices.Contains(p.refusals, r) {
 		return errno
 	}
@@ -49,6 +50,16 @@ func (p *Process) refuseWith(errno syscall.Errno, what string) error {
 		}
 	})
 	return errno
+}
+
+// refuseOptional fails a call for which packages os and net have an alternative. It is a refusal only if the program
+// makes the call itself.
+func (p *Process) refuseOptional(trap uintptr) error {
+	called, _ := caller()
+	if strings.HasPrefix(called, "syscall.") || strings.HasPrefix(called, "golang.org/x/sys/") {
+		return p.refuse(describeCall(trap))
+	}
+	return syscall.ENOSYS
 }
 
 // NoteServing notes that the host's process serves requests, so it has survived its refusals so far.
@@ -75,19 +86,19 @@ func (p *Process) suspectedRefusal() string {
 	return ""
 }
 
-// caller returns the function of the program that makes a system call, with the function that it called for that.
-func caller() string {
+// caller returns the function that the program has called to make a system call, and the line that did so as a suffix.
+func caller() (called, line string) {
 	var counters [64]uintptr
 	frames := runtime.CallersFrames(counters[:runtime.Callers(0, counters[:])])
-	called := ""
 	for frame, more := frames.Next(); more; frame, more = frames.Next() {
 		name, copied := strings.CutPrefix(frame.Function, rewrite.Prefix)
-		if (copied || strings.HasPrefix(name, "main.")) && !strings.HasPrefix(name, "golang.org/x/sys/") {
-			return fmt.Sprintf("%s (%s:%d)", called, frame.File, frame.Line)
+		isProgram := copied || strings.HasPrefix(name, "main.")
+		if isProgram && !strings.HasPrefix(name, "golang.org/x/sys/") {
+			return called, fmt.Sprintf(" (%s:%d)", frame.File, frame.Line)
 		}
 		called = name
 	}
-	return called
+	return called, ""
 }
 
 // refusedCalls names the refused system calls that Go programs are known to make.
@@ -96,7 +107,8 @@ var refusedCalls = map[uintptr]string{
 	unix.SYS_IO_URING_SETUP: "io_uring_setup", unix.SYS_IO_SETUP: "io_setup", unix.SYS_PPOLL: "ppoll",
 	unix.SYS_PSELECT6: "pselect6", unix.SYS_TIMERFD_CREATE: "timerfd_create", unix.SYS_MEMFD_CREATE: "memfd_create",
 	unix.SYS_MKNODAT: "mknodat", unix.SYS_EXECVE: "execve", unix.SYS_PRCTL: "prctl", unix.SYS_SENDMMSG: "sendmmsg",
-	unix.SYS_RECVMMSG: "recvmmsg",
+	unix.SYS_RECVMMSG: "recvmmsg", unix.SYS_COPY_FILE_RANGE: "copy_file_range", unix.SYS_SENDFILE: "sendfile",
+	unix.SYS_SPLICE: "splice", unix.SYS_PIDFD_OPEN: "pidfd_open",
 }
 
 func describeCall(trap uintptr) string {

@@ -21,16 +21,18 @@ func (h *Host) SetDiskRules(rules []faultspec.Rule) {
 	h.disk.rulesChanged.happen()
 }
 
+// SetStrictNames sets whether only an fsync of its directory makes the name of a file durable, as POSIX allows.
+func (h *Host) SetStrictNames(strict bool) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.disk.strictNames = strict
+}
+
 // RuleFired reports whether an active rule has affected an operation.
 func (h *Host) RuleFired(rule faultspec.Rule) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	for _, active := range h.disk.rules {
-		if active.Rule == rule {
-			return active.Fired > 0
-		}
-	}
-	return false
+	return h.disk.rules.HasFired(rule)
 }
 
 // Damage changes the files in the host's data directory. Its process must have ended, except for [damage.Keep].
@@ -71,8 +73,12 @@ func (p *Process) meetRules(o diskrules.Operation, realPath func() string) (disk
 	if len(d.rules) == 0 {
 		return diskrules.Verdict{}, nil
 	}
-	o.File = strings.TrimPrefix(realPath(), d.data+"/")
-	verdict := d.rules.Judge(o, p.host.random)
+	file := realPath()
+	if !d.covers(file) {
+		return diskrules.Verdict{}, nil
+	}
+	o.File = strings.TrimPrefix(file, d.data+"/")
+	verdict := d.rules.Judge(o, time.Now(), p.host.random)
 	delayed := time.Now().Add(verdict.Delay)
 	err := p.waitUntil(&d.rulesChanged, func(now time.Time) time.Time {
 		switch {

@@ -154,15 +154,19 @@ func (p *Process) setAction(signal syscall.Signal, action *signalAction) (before
 	return before, nil
 }
 
-// kill makes the system call kill. The process sees no other one.
+// kill makes the system call kill. The process sees those of its host, each of which has a group of its own.
 func (p *Process) kill(pid int, signal syscall.Signal) error {
+	target := p
+	if pid != 0 {
+		target = p.host.running[max(pid, -pid)]
+	}
 	switch {
-	case pid != processID && pid != -processID && pid != 0:
+	case target == nil:
 		return syscall.ESRCH
 	case signal == syscall.SIGSTOP:
 		return p.refuse("the signal SIGSTOP")
 	case signal != 0:
-		p.signal(signal)
+		target.signal(signal)
 	}
 	return nil
 }

@@ -34,6 +34,7 @@ type socket struct {
 	inbox      []datagram
 	inboxSize  int     // in bytes
 	peer       *socket // of a connected Unix socket for datagrams
+	peerID     int     // of the process at the other end of a Unix socket
 }
 
 type socketState int
@@ -75,6 +76,8 @@ func (p *Process) socketPair(c *call) error {
 	}
 	one := p.newSocket(unix.AF_UNIX, c.int(1))
 	other := p.newSocket(unix.AF_UNIX, c.int(1))
+	one.peerID = p.id
+	other.peerID = p.id
 	switch one.kind {
 	case unix.SOCK_STREAM:
 		first, second := newLocalConnections()
@@ -175,6 +178,10 @@ func (s *socket) send(b []byte) (int, error) {
 
 // sendTo sends data. to is a struct sockaddr, or empty.
 func (s *socket) sendTo(b, to []byte, flags int) (int, error) {
+	const simulated = unix.MSG_DONTWAIT | unix.MSG_NOSIGNAL | unix.MSG_MORE | unix.MSG_EOR | unix.MSG_CONFIRM
+	if flags&^simulated != 0 {
+		return 0, s.process.refuse(fmt.Sprintf("sending with the flags %#x", flags))
+	}
 	if s.kind == unix.SOCK_STREAM || len(to) == 0 {
 		return s.process.write(s.description, b, flags)
 	}
@@ -312,7 +319,7 @@ func (s *socket) option(o option, size int) []byte {
 	case option{unix.SOL_SOCKET, unix.SO_DOMAIN}:
 		value = int32(s.family)
 	case option{unix.SOL_SOCKET, unix.SO_PEERCRED}:
-		credentials := unix.Ucred{Pid: processID, Uid: uint32(os.Getuid()), Gid: uint32(os.Getgid())}
+		credentials := unix.Ucred{Pid: int32(s.peerID), Uid: uint32(os.Getuid()), Gid: uint32(os.Getgid())}
 		raw, _ := binary.Append(nil, binary.NativeEndian, credentials) // it has a fixed size
 		return raw
 	}

@@ -38,6 +38,7 @@ type tcpConnection interface {
 type accepted struct {
 	connection    connection
 	local, remote address
+	peerID        int // 0 for TCP
 }
 
 // maxBacklog is the number of connections that wait at a Unix socket. More are refused.
@@ -93,6 +94,7 @@ func (s *socket) accept(flags int) (*socket, error) {
 	maps.Copy(child.options, s.options)
 	child.local = next.local
 	child.remote = next.remote
+	child.peerID = next.peerID
 	child.attach(next.connection)
 	return child, nil
 }
@@ -122,7 +124,7 @@ func (s *socket) takePending() (accepted, error) {
 	if local.ip.Addr().Is6() {
 		from = netip.IPv6Loopback()
 	}
-	return accepted{c.(tcpConnection), local, address{ip: netip.AddrPortFrom(from, port)}}, nil
+	return accepted{c.(tcpConnection), local, address{ip: netip.AddrPortFrom(from, port)}, 0}, nil
 }
 
 // attach makes the socket one end of a connection.
@@ -205,9 +207,10 @@ func (s *socket) connectLocal(to address) error {
 		return s.process.refuse("a connection to a Unix socket with a full backlog")
 	}
 	own, other := newLocalConnections()
-	server.backlog = append(server.backlog, accepted{other, server.local, s.local})
+	server.backlog = append(server.backlog, accepted{other, server.local, s.local, s.process.id})
 	server.description.readable.happen()
 	s.remote = server.local
+	s.peerID = server.process.id
 	s.attach(own)
 	return nil
 }

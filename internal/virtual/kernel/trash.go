@@ -11,38 +11,18 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// nameChange is the creation, removal or renaming of a file.
-type nameChange struct {
-	serial  uint64
-	removed *removal // nil if no file has lost this name
-	undo    func() error
-}
-
-func (d *disk) recordName(removed *removal, undo func() error) {
-	d.serial++
-	d.names = append(d.names, nameChange{d.serial, removed, undo})
-}
-
-// saveNames makes the changes of names up to a serial number durable.
-func (d *disk) saveNames(serial uint64) {
-	for len(d.names) > 0 && d.names[0].serial <= serial {
-		d.names[0].removed.discard()
-		d.names = d.names[1:]
-	}
-}
-
 // removal is a name that a file has lost. A nil removal does nothing.
 type removal struct {
-	disk     *disk
-	realPath string
-	stat     unix.Stat_t
-	inode    *inode // nil if the host has not looked at the file
-	kept     string // the real path in the trash, unless it is a directory or the name is outside of the data
+	disk  *disk
+	dir   *directory // nil unless the file is one
+	stat  unix.Stat_t
+	inode *inode // nil if the host has not looked at the file
+	kept  string // the real path in the trash, unless it is a directory or the name is outside of the data
 }
 
 // replaceName calls a function that removes or replaces the file at a real path. The result is nil if there was none.
 func (d *disk) replaceName(realPath string, replace func() error) (*removal, error) {
-	r := &removal{disk: d, realPath: realPath}
+	r := &removal{disk: d}
 	if unix.Lstat(realPath, &r.stat) != nil {
 		return nil, replace()
 	}
@@ -61,7 +41,13 @@ func (d *disk) replaceName(realPath string, replace func() error) (*removal, err
 		r.discard()
 		return nil, err
 	}
-	if r.kept == "" && (isDirectory || r.stat.Nlink == 1) {
+	if isDirectory {
+		r.dir = d.directoryAt(realPath)
+		delete(d.directories, realPath)
+	}
+	d.journal.Touched(r.inode)
+	wasLastName := isDirectory || r.stat.Nlink == 1
+	if r.kept == "" && wasLastName {
 		delete(d.inodes, identityOf(&r.stat)) // the real file system reuses its number
 	}
 	return r, nil
@@ -77,14 +63,16 @@ func (r *removal) discard() {
 }
 
 // restore brings the name back.
-func (r *removal) restore() error {
+func (r *removal) restore(realPath string) error {
 	switch {
 	case r == nil:
 		return nil
 	case r.kept != "":
-		return unix.Link(r.kept, r.realPath)
+		return unix.Link(r.kept, realPath)
 	}
-	return unix.Mkdir(r.realPath, r.stat.Mode&0o777)
+	r.dir.realPath = realPath
+	r.disk.directories[realPath] = r.dir
+	return unix.Mkdir(realPath, r.stat.Mode&0o777)
 }
 
 // removeAll removes real files, and forgets the inodes that have no other name.
@@ -108,6 +96,7 @@ func (d *disk) removeAll(realPath string) error {
 	if isDirectory || stat.Nlink == 1 {
 		delete(d.inodes, identityOf(&stat))
 	}
+	delete(d.directories, realPath)
 	return os.Remove(realPath)
 }
 
@@ -118,5 +107,6 @@ func (d *disk) undoRename(from, to string, replaced *removal) error {
 			return err
 		}
 	}
-	return replaced.restore()
+	d.moveDirectories(to, from)
+	return replaced.restore(to)
 }

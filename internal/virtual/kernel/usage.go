@@ -60,6 +60,26 @@ func (f *file) noteWritten(size int64) {
 	}
 }
 
+// noteNewName is called after a rename or a link, by which files may have entered or left the data.
+func (p *Process) noteNewName(from, to string) {
+	d := &p.host.disk
+	if d.covers(from) == d.covers(to) {
+		return
+	}
+	if info, err := os.Lstat(to); err == nil && d.covers(to) {
+		if info.IsDir() {
+			d.usage.dataBytes += pageSize // its real size depends on the machine
+		} else {
+			d.usage.dataBytes += info.Size()
+		}
+	}
+	for _, open := range p.descriptors {
+		if f, isFile := open.object.(*file); isFile {
+			f.covered = d.covers(f.realPath())
+		}
+	}
+}
+
 func (f *file) noteRead() {
 	if writer := f.inode.writer; writer != nil && writer != f.process && !f.covered {
 		u := &f.process.host.disk.usage

@@ -8,6 +8,8 @@ import (
 
 	"github.com/hanwen/go-fuse/v2/fs"
 	"github.com/hanwen/go-fuse/v2/fuse"
+
+	"github.com/capsize-raft/capsize/internal/base/journal"
 )
 
 // An fsync must cost what it saves, in time that does not grow with what came before: the
@@ -36,12 +38,12 @@ func BenchmarkFsyncAfterManyChanges(b *testing.B) {
 						b.Fatal(err)
 					}
 				}
-				mark, key, err := l.begin(int(f.Fd()))
+				point, err := l.begin(int(f.Fd()), journal.Fsync)
 				if err != nil {
 					b.Fatal(err)
 				}
 				b.StartTimer()
-				l.synced(mark, key)
+				l.synced(point)
 			}
 			b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N)/float64(changes), "ns/change")
 		})

@@ -19,7 +19,8 @@
 // those.
 //
 // Faults do not affect reads that the kernel answers from its cache (they do after the file is opened again), nor
-// syncfs(2), which FUSE does not pass on. Files without a name (O_TMPFILE) are rejected.
+// sync(2) and syncfs(2), of which the layer learns only from the agent. Files without a name (O_TMPFILE) are
+// rejected.
 package disk
 
 import (
@@ -119,6 +120,8 @@ type Loss struct {
 	Bytes int64 `json:"bytes"`
 	Names int   `json:"names"` // creations, removals and renames undone
 	Kept  int   `json:"kept"`  // changes that could not be undone
+	// SyncsUnseen: the program may have saved all this with sync or syncfs, because the agent cannot see them here.
+	SyncsUnseen bool `json:"syncsUnseen,omitempty"`
 }
 
 // Options of a disk.
@@ -128,8 +131,8 @@ type Options struct {
 	Mountpoint, Backing string
 
 	// StrictNames makes names durable only by an fsync of their directory, the minimum that POSIX demands. An fsync of
-	// either directory saves a move between two, with all earlier changes in both. Otherwise any fsync saves all
-	// earlier names, like the journals of ext4 and XFS.
+	// either directory saves a move between two, with all earlier changes in both. Otherwise an fsync saves all
+	// earlier names if it would commit the journal of ext4.
 	StrictNames bool
 	// Fsyncs is a file outside of Mountpoint. The layer appends a line for each successful fsync before the fsync
 	// returns: its start and its end, in Unix nanoseconds. Empty: none.

@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/capsize-raft/capsize/internal/base/diskrules"
+	"github.com/capsize-raft/capsize/internal/base/journal"
 )
 
 // openFile is an open file. Of its base it has what changes no content: every read and write
@@ -130,7 +131,7 @@ func (f *openFile) Write(ctx context.Context, data []byte, off int64) (uint32, s
 		return 0, unix.EIO
 	}
 	if f.sync {
-		if e := f.n.fsync(ctx, f.fd); e != 0 {
+		if e := f.n.fsync(ctx, f.fd, journal.Fsync); e != 0 {
 			return 0, e
 		}
 		f.synced.Store(true)
@@ -185,14 +186,19 @@ func (f *openFile) Allocate(ctx context.Context, off, size uint64, mode uint32) 
 	}
 	if mode&(unix.FALLOC_FL_PUNCH_HOLE|unix.FALLOC_FL_ZERO_RANGE) != 0 {
 		_, err = l.log.write(f.fd, from, max(0, to-from), func() (int, error) { return -1, do() })
+		l.log.reallocated(f.fd, from)
 		return errno(err)
 	}
 	return errno(l.log.resize(f.fd, after, do))
 }
 
-func (f *openFile) Fsync(ctx context.Context, _ uint32) syscall.Errno {
+func (f *openFile) Fsync(ctx context.Context, flags uint32) syscall.Errno {
+	const dataOnly = 1 // FUSE_FSYNC_FDATASYNC
 	if f.synced.Swap(false) {
 		return 0
 	}
-	return f.n.fsync(ctx, f.fd)
+	if flags&dataOnly != 0 {
+		return f.n.fsync(ctx, f.fd, journal.Fdatasync)
+	}
+	return f.n.fsync(ctx, f.fd, journal.Fsync)
 }

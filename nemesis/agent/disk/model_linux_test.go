@@ -242,6 +242,29 @@ func (m *model) syncNames(dir uint64) {
 	m.pending = left
 }
 
+// commit saves what the journal of ext4 has: all names, and the sizes that were set.
+func (m *model) commit() {
+	m.syncNames(0)
+	for _, c := range m.files {
+		if slices.ContainsFunc(c.pending, func(s step) bool { return s.lost }) {
+			continue
+		}
+		var writes []step
+		for _, s := range c.pending {
+			if !s.resize {
+				writes = append(writes, s)
+				continue
+			}
+			c.disk = s.apply(c.disk)
+			writes = slices.DeleteFunc(writes, func(w step) bool { return w.off >= s.off })
+			for i, w := range writes {
+				writes[i].data = w.data[:min(len(w.data), s.off-w.off)]
+			}
+		}
+		c.pending = writes
+	}
+}
+
 // crashed finds which names survived, and takes what is there as durable.
 func (m *model) crashed(mode string, got map[string]uint64) error {
 	n := m.disk.clone()
@@ -459,6 +482,7 @@ func (r *run) fsync(lost bool) {
 	if lost {
 		r.ok(r.d.Set(r.Context(), Setting{Rules: []Rule{{ID: "lose", On: OnFsync, Effect: EffectLose}}}))
 	}
+	r.ok(os.Chmod(r.at(path), 0o644)) // so that the fsync commits; package disktest has those that do not
 	err := syncPath(r.at(path))
 	c := r.model.files[r.node(path)]
 	if lost {
@@ -478,7 +502,7 @@ func (r *run) fsync(lost bool) {
 		c.pending = append(c.pending, step{off: len(visible), resize: true, lost: true}, step{data: visible, lost: true})
 	}
 	if !r.model.strict {
-		r.model.syncNames(0)
+		r.model.commit()
 	}
 }
 
@@ -590,6 +614,9 @@ func (r *run) step() {
 		path := r.pick(true)
 		r.ok(syncPath(r.at(path)))
 		r.model.syncNames(r.node(path))
+		if !r.model.strict {
+			r.model.commit()
+		}
 	case "crash":
 		r.crash()
 	case "compare":

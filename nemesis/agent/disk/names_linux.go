@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"strconv"
 
 	"golang.org/x/sys/unix"
@@ -134,6 +133,8 @@ func (l *undoLog) places(do func(at []place) (*nameChange, error), paths ...stri
 	}
 	l.next++
 	c.seq = l.next
+	l.journal.Touched(c.what)
+	l.journal.Touched(c.gone)
 	c.at.dir.uses++
 	if c.from.dir != nil {
 		c.from.dir.uses++
@@ -229,7 +230,8 @@ func (l *undoLog) rename(from, to string, flags uint32) error {
 			return nil, err
 		}
 		gone, mode, missing := t.look()
-		if l.off || missing == nil && gone == what {
+		isSameFile := missing == nil && gone == what
+		if l.off || isSameFile {
 			return nil, move(uint(flags))
 		}
 		c := &nameChange{kind: nameMoved, at: t, from: f, what: what}
@@ -272,52 +274,6 @@ func (l *undoLog) replaceDirectory(c *nameChange, move func(flags uint) error) e
 		return unix.Unlinkat(c.from.dir.fd, c.from.name, unix.AT_REMOVEDIR)
 	}
 	return nil
-}
-
-// syncedNames is called after an fsync of a file or directory that succeeded.
-func (l *undoLog) syncedNames(mark uint64, key inode) {
-	if l.strict && l.dirs[key] == nil {
-		return
-	}
-	s := saving{saved: map[inode]bool{key: true}, tied: map[inode]bool{}}
-	var left []*nameChange
-	for _, c := range slices.Backward(l.names) {
-		if c.seq > mark || l.strict && !s.covers(c) {
-			left = append(left, c)
-		}
-	}
-	if len(left) < len(l.names) {
-		slices.Reverse(left)
-		l.keepNames(left)
-	}
-}
-
-// saving returns what an fsync of a directory makes durable, the newest change first. That includes the changes on
-// which those of the directory depend: a move between two directories, or the removal of one, saves all earlier changes
-// in both, and their creation. Otherwise a file that was durable in one of them might be in neither.
-type saving struct {
-	saved map[inode]bool // directories whose names are durable
-	tied  map[inode]bool // those that are there for sure themselves
-}
-
-func (s saving) covers(c *nameChange) bool {
-	touched := []inode{c.at.dir.key}
-	if c.from.dir != nil && c.from.dir != c.at.dir {
-		touched = append(touched, c.from.dir.key)
-	}
-	if c.isDir {
-		touched = append(touched, c.gone)
-	}
-	made := c.kind == nameMade && s.tied[c.what]
-	if !made && !slices.ContainsFunc(touched, func(d inode) bool { return s.saved[d] }) {
-		return false
-	}
-	if made || len(touched) > 1 {
-		for _, d := range touched {
-			s.saved[d], s.tied[d] = true, true
-		}
-	}
-	return true
 }
 
 // keepNames makes left all that remains of the changes of names.

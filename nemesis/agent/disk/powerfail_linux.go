@@ -61,7 +61,8 @@ func (p *powerFailure) content(f *file) bool {
 	sized := f.lost == 0
 	for _, c := range slices.Backward(f.dropOverwritten(gone, durable)) {
 		p.loss.Bytes += c.n
-		blank := c.lost || p.mode == PowerPages && !c.resize
+		isPage := p.mode == PowerPages && !c.resize
+		blank := c.lost || isPage
 		if c.restore(f.fd, blank) != nil {
 			p.loss.Kept++
 		}
@@ -148,9 +149,13 @@ func (c *change) part(from, to int64) *change {
 // restore brings back what was there before a change; with blank only the bytes, zeros where
 // there were none, and not the size.
 func (c *change) restore(fd int, blank bool) error {
-	content := c.old
+	length := min(c.n, c.size-c.off) // more than c.old if a later size is durable
 	if blank {
-		content = make([]byte, c.n)
+		length = c.n
+	}
+	content := c.old
+	if length > int64(len(content)) {
+		content = make([]byte, length)
 		copy(content, c.old)
 	}
 	if len(content) > 0 {

@@ -187,17 +187,17 @@ func killPending(status []byte) bool {
 func (r *rules) judge(o diskrules.Operation) diskrules.Verdict {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.active.Judge(o, r.random)
+	return r.active.Judge(o, time.Now(), r.random)
 }
 
 // missed takes back that a rule has spoilt data: the operation failed for another reason.
 func (r *rules) missed(v diskrules.Verdict) {
-	if v.Biter == nil {
+	if v.Corrupter == nil {
 		return
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	v.Biter.Fired--
+	v.Corrupter.Fired--
 }
 
 // count adds what was met to the stats.

@@ -181,6 +181,7 @@ func (s *server) handle(q request, a *answer) error {
 		s.layer.rules.replace(*q.Setting)
 	case doFail:
 		loss := s.layer.log.fail(q.Mode, q.Seed)
+		loss.SyncsUnseen = loss != (Loss{}) && s.layer.syncsUnseen.Load()
 		a.Loss = &loss
 	case doStats:
 		a.Stats = &Stats{Writes: s.layer.writes.Load(), Bytes: s.layer.bytes.Load(), Fsyncs: s.layer.fsyncs.Load()}

@@ -13,6 +13,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/capsize-raft/capsize/internal/base/diskrules"
+	"github.com/capsize-raft/capsize/internal/base/journal"
+	"github.com/capsize-raft/capsize/nemesis/agent/internal/syncs"
 )
 
 // layer is the file system: what its nodes and open files share.
@@ -24,6 +26,7 @@ type layer struct {
 	record fsyncRecord
 
 	writes, bytes, fsyncs atomic.Int64
+	syncsUnseen           atomic.Bool // see [Loss]
 }
 
 type node struct {
@@ -58,6 +61,7 @@ var (
 	_ fs.NodeRmdirer        = (*node)(nil)
 	_ fs.NodeRenamer        = (*node)(nil)
 	_ fs.NodeSetattrer      = (*node)(nil)
+	_ fs.NodeSetxattrer     = (*node)(nil)
 	_ fs.NodeFsyncer        = (*node)(nil)
 )
 
@@ -135,6 +139,7 @@ func (n *node) Create(
 		_ = unix.Close(fd) // nothing was written through it
 		return nil, nil, 0, unix.EIO
 	}
+	n.l.log.reallocated(fd, 0)
 	return in, made.opened(fd, flags), 0, 0 // of the file, not of the directory: rules go by its name
 }
 
@@ -224,7 +229,24 @@ func (n *node) Setattr(ctx context.Context, fh fs.FileHandle, in *fuse.SetAttrIn
 		defer func() { _ = f.Release(ctx) }()
 		fh = f
 	}
+	n.l.log.touch(n.real())
 	return n.LoopbackNode.Setattr(ctx, fh, in, out)
+}
+
+// Setxattr receives the messages of package syncs.
+func (n *node) Setxattr(ctx context.Context, name string, value []byte, flags uint32) syscall.Errno {
+	switch name {
+	case syncs.Called:
+		began := time.Now()
+		n.l.log.syncedAll()
+		n.l.record.add(began)
+		return 0
+	case syncs.Unseen:
+		n.l.syncsUnseen.Store(true)
+		return 0
+	}
+	n.l.log.touch(n.real())
+	return n.LoopbackNode.Setxattr(ctx, name, value, flags)
 }
 
 // Fsync is that of directories, too.
@@ -237,19 +259,19 @@ func (n *node) Fsync(ctx context.Context, fh fs.FileHandle, flags uint32) syscal
 		return errno(err)
 	}
 	defer func() { _ = unix.Close(fd) }() // nothing was written through it
-	return n.fsync(ctx, fd)
+	return n.fsync(ctx, fd, journal.Directory)
 }
 
-func (n *node) fsync(ctx context.Context, fd int) syscall.Errno {
+func (n *node) fsync(ctx context.Context, fd int, call journal.Call) syscall.Errno {
 	l, began := n.l, time.Now()
 	l.fsyncs.Add(1)
-	mark, key, err := l.log.begin(fd)
+	point, err := l.log.begin(fd, call)
 	if err != nil {
 		return errno(err)
 	}
 	if v := l.rules.meet(ctx, diskrules.Operation{On: OnFsync, File: n.below()}); v.Errno != 0 {
 		if v.Lose {
-			l.log.lose(mark, key)
+			l.log.lose(point.mark, point.File)
 		}
 		return v.Errno
 	}
@@ -258,7 +280,7 @@ func (n *node) fsync(ctx context.Context, fd int) syscall.Errno {
 			return errno(err)
 		}
 	}
-	l.log.synced(mark, key)
+	l.log.synced(point)
 	l.record.add(began)
 	return 0
 }

@@ -9,6 +9,8 @@ import (
 	"sync"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/capsize-raft/capsize/internal/base/journal"
 )
 
 // The bounds of the undo log. Before it exceeds one, everything is synced and a new log begins. If that fails, the
@@ -34,6 +36,7 @@ type undoLog struct {
 	files    map[inode]*file
 	dirs     map[inode]*directory
 	names    []*nameChange
+	journal  journal.Journal[inode]
 	changes  int   // of names and content
 	held     int64 // bytes of old content
 	unsynced int64 // bytes that were changed
@@ -48,6 +51,7 @@ type file struct {
 	fd      int       // own descriptor: it survives rename and removal
 	changes []*change // oldest first
 	sealed  bool      // an fsync has begun since the last change
+	resized bool      // one of the changes may be that of its size
 	lost    int       // of the changes
 	disk    int64     // its size on the disk, known while lost is above zero
 }
@@ -140,7 +144,13 @@ func (l *undoLog) record(fd int, shape func(size int64) change, do func() (int, 
 		c.n = min(c.n, int64(done))
 		c.old = c.old[:min(int64(len(c.old)), c.n)]
 	}
-	if c.n > 0 || c.resize && c.to != size {
+	if c.resize {
+		l.journal.Resized(key, c.off)
+	} else {
+		l.journal.Wrote(key, c.off, c.off+c.n, size)
+	}
+	changesSize := c.resize && c.to != size
+	if c.n > 0 || changesSize {
 		l.add(f, &c)
 	}
 	return done, nil
@@ -175,6 +185,7 @@ func (l *undoLog) add(f *file, c *change) {
 	c.seq = l.next
 	f.changes = append(f.changes, c)
 	f.sealed = false
+	f.resized = f.resized || c.resize
 	l.changes++
 	l.held += int64(len(c.old))
 }
@@ -206,6 +217,7 @@ func (l *undoLog) forget() {
 		l.keep(f, nil)
 	}
 	l.keepNames(nil)
+	l.journal = journal.Journal[inode]{}
 }
 
 // open finds the record of a file, or makes one with a descriptor of its own.
@@ -247,38 +259,6 @@ func (l *undoLog) keep(f *file, left []*change) {
 	}
 	f.changes = left
 	l.release(f)
-}
-
-// begin is called before an fsync: what comes after the mark it returns is not covered by it.
-func (l *undoLog) begin(fd int) (uint64, inode, error) {
-	key, _, err := inodeOf(fd)
-	if err != nil {
-		return 0, key, err
-	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if f := l.files[key]; f != nil {
-		f.sealed = true
-	}
-	return l.next, key, nil
-}
-
-// synced is called after an fsync of a file or directory that succeeded.
-func (l *undoLog) synced(mark uint64, key inode) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if f := l.files[key]; f != nil {
-		var saved, left []*change
-		for _, c := range f.changes {
-			if c.seq > mark || c.lost {
-				left = append(left, c)
-			} else {
-				saved = append(saved, c)
-			}
-		}
-		l.keep(f, f.dropOverwritten(left, saved))
-	}
-	l.syncedNames(mark, key)
 }
 
 // lose marks the content that an fsync should have saved as never to be made durable. Sizes

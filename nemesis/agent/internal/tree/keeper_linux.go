@@ -20,6 +20,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/logfile"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/nemesis/agent/clock"
+	"github.com/capsize-raft/capsize/nemesis/agent/internal/syncs"
 )
 
 const (
@@ -90,6 +91,11 @@ func startFirst(spec Spec) (first Process, output *os.File, err error) {
 	}
 	if err := setName(KeeperName); err != nil {
 		return first, nil, fmt.Errorf("name the keeper: %w", err)
+	}
+	if spec.Disk != "" {
+		if err := syncs.Watch(spec.Disk); err != nil {
+			return first, nil, fmt.Errorf("watch the syncs of %s: %w", spec.Disk, err)
+		}
 	}
 	output, theirs, err := os.Pipe()
 	if err != nil {

@@ -31,6 +31,7 @@ type Spec struct {
 	Argv, Env []string // Env is added to the environment of this process
 	Dir       string
 	User      string // see [clusters.Process]
+	Disk      string // the mountpoint of the disk layer that must learn of each sync and syncfs; empty: none
 	HookClock bool   // hook the clocks of the first process before its first instruction
 	Leash     bool   // kill the program when this process ends, even by SIGKILL
 	Keep      []clusters.LogRule

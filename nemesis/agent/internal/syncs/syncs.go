@@ -1,0 +1,8 @@
+// Package syncs tells the disk layer when a program calls sync(2) or syncfs(2), because FUSE passes on neither.
+package syncs
+
+// Setting one of these extended attributes on its mountpoint is a message to the layer, which stores neither.
+const (
+	Called = "user.capsize.sync"   // the program waits in such a call
+	Unseen = "user.capsize.unseen" // such calls cannot be seen
+)
