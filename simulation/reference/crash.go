@@ -16,6 +16,9 @@ func (h *host) kill(lost string) {
 	h.wanted, h.paused = false, false
 	if lost != "" {
 		defer func() { h.disk.lastWrite = logWrite{} }()
+		for _, w := range h.wires {
+			w.held = nil // TCP would have sent it again from the memory of this host
+		}
 	}
 	if p := h.process; p != nil {
 		p.end()

@@ -25,7 +25,7 @@ func (h *host) damage(request damage.Request) (damage.Reply, error) {
 	if request.Kind == damage.Restore {
 		return h.restoreFile(request.Mark), nil
 	}
-	written, err := h.written(faultspec.Rule{Files: request.Files})
+	written, err := h.written(request.Files)
 	if err != nil {
 		return damage.Reply{}, err
 	}
@@ -65,8 +65,8 @@ func (h *host) restoreFile(mark string) damage.Reply {
 	return damage.Reply{What: "the bit is restored"}
 }
 
-// written returns the data files that a rule concerns.
-func (h *host) written(files faultspec.Rule) (damage.Written, error) {
+// written returns the data files that match a pattern.
+func (h *host) written(files string) (damage.Written, error) {
 	dirs := []string{"log", "snapshots"}
 	for group := 1; group < h.cluster.options.Groups.Count; group++ {
 		dirs = append(dirs, "snapshots/"+strconv.Itoa(group))
@@ -83,7 +83,7 @@ func (h *host) written(files faultspec.Rule) (damage.Written, error) {
 			if err != nil {
 				return nil, err
 			}
-			if (&rule{Rule: files}).concerns(whole) {
+			if faultspec.MatchesFile(files, path.Join(dir, name)) {
 				written[path.Join(dir, name)] = int64(len(bytes.TrimRight(data, "\x00")))
 			}
 		}

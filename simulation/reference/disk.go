@@ -2,28 +2,34 @@ package reference
 
 import (
 	"bytes"
-	"cmp"
-	"errors"
 	"fmt"
 	"io"
-	"path"
 	"path/filepath"
 	"slices"
+	"strings"
+	"syscall"
 	"time"
 
+	"github.com/capsize-raft/capsize/internal/base/diskrules"
 	"github.com/capsize-raft/capsize/internal/base/faultspec"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/raftnode/files"
 	"github.com/capsize-raft/capsize/raftnode/files/crashfs"
 )
 
-// badDisk is the disk of a host, with the rules of faults. Operations take no time: what a rule delays is added
-// to the duration of a sync.
+// badDisk is the disk of a host, with the rules of faults. A node cannot wait within an operation, so what a rule
+// delays or stalls holds up the next sync instead.
 type badDisk struct {
 	*crashfs.FS
 	cluster *cluster
-	rules   []*rule
-	failed  bool // an operation has failed because of a rule since the process started
-	held    []func()
+	// The rules that let an operation wait are apart from the others, because a sync of the log meets them before it is
+	// made. Otherwise its data would be durable while it waits.
+	waits, faults diskrules.Set
+	owed          diskrules.Verdict // the waits of the operations since the last sync began
+	log           string            // the segment that the node appends to
+	logHasWaited  bool              // its next sync has met the waits
+	failed        bool              // an operation has failed because of a rule since the process started
+	held          []func()          // check whether their waits are over, when the rules change
 
 	lastWrite logWrite // is zero after a power failure, which may undo it
 }
@@ -34,96 +40,119 @@ type logWrite struct {
 	synced int64 // the bytes before this offset were durable by then
 }
 
-type rule struct {
-	faultspec.Rule
-	matched, fired int64
+// errnoTexts are Linux's texts of the errors that a rule can name, so that a history is the same on every machine.
+var errnoTexts = map[syscall.Errno]string{
+	syscall.EIO: "input/output error", syscall.ENOSPC: "no space left on device", syscall.EROFS: "read-only file system",
+	syscall.EDQUOT: "disk quota exceeded",
 }
 
-const sector = 512
-
-// errnoTexts are the operating system's texts of the errors that a rule can name.
-var errnoTexts = map[string]string{
-	"EIO": "input/output error", "ENOSPC": "no space left on device", "EROFS": "read-only file system",
-	"EDQUOT": "disk quota exceeded",
-}
-
-// set replaces the rules. What waited for the end of a stall continues.
+// set replaces the rules. What waited for one that has ended continues.
 func (d *badDisk) set(rules []faultspec.Rule) {
-	d.rules = nil
-	for _, r := range rules {
-		d.rules = append(d.rules, &rule{Rule: r})
+	waits := func(r faultspec.Rule) bool {
+		return r.Effect == faultspec.EffectDelay || r.Effect == faultspec.EffectStall
 	}
-	held := d.held
+	d.waits = d.waits.Replace(lists.Filter(rules, waits))
+	d.faults = d.faults.Replace(slices.DeleteFunc(slices.Clone(rules), waits))
+	for _, check := range d.held {
+		d.cluster.after(0, check)
+	}
 	d.held = nil
-	for _, do := range held {
-		d.after(0, do)
-	}
 }
 
-// meet returns the rule with one of the effects that fires on an operation; nil if none does.
-func (d *badDisk) meet(on, name string, effects ...string) *rule {
-	for _, r := range d.rules {
-		if r.On != on || !r.concerns(name) || !slices.Contains(effects, r.Effect) {
-			continue
-		}
-		r.matched++
-		if r.matched <= r.After || r.Count > 0 && r.fired >= r.Count || !d.cluster.share(cmp.Or(r.Probability, 1)) {
-			continue
-		}
-		r.fired++
-		d.failed = d.failed || r.Effect != faultspec.EffectDelay
-		return r
+func (d *badDisk) rules() diskrules.Set { return slices.Concat(d.waits, d.faults) }
+
+func (d *badDisk) judge(rules diskrules.Set, o diskrules.Operation) diskrules.Verdict {
+	if len(rules) == 0 {
+		return diskrules.Verdict{}
 	}
-	return nil
+	o.File = strings.TrimPrefix(filepath.ToSlash(o.File), dataDir+"/")
+	return rules.Judge(o, Epoch.Add(d.cluster.now), d.cluster.random)
 }
 
-// concerns reports whether the rule is for a file, by its name or its path below the data directory.
-func (r *rule) concerns(name string) bool {
-	if r.Files == "" {
-		return true
-	}
-	below, _ := filepath.Rel(dataDir, name)
-	byName, _ := path.Match(r.Files, filepath.Base(name)) // the pattern was validated
-	byPath, _ := path.Match(r.Files, below)
-	return byName || byPath
+// meetWaits notes how long an operation would have waited.
+func (d *badDisk) meetWaits(o diskrules.Operation) {
+	verdict := d.judge(d.waits, o)
+	d.owed.Delay += verdict.Delay
+	d.owed.Slows = append(d.owed.Slows, verdict.Slows...)
+	d.owed.Stalls = append(d.owed.Stalls, verdict.Stalls...)
 }
 
-// fail returns the error of an operation that a rule lets fail.
+// meet decides what happens to an operation. The error is that of the operation.
+func (d *badDisk) meet(o diskrules.Operation) (diskrules.Verdict, error) {
+	if d.logHasWaited && o.On == faultspec.OnFsync && o.File == d.log {
+		d.logHasWaited = false
+	} else {
+		d.meetWaits(o)
+	}
+	verdict := d.judge(d.faults, o)
+	d.failed = d.failed || verdict.Errno != 0 || verdict.Torn || verdict.Flip
+	if verdict.Errno != 0 {
+		return verdict, fmt.Errorf("%s %s: %s", o.On, o.File, errnoTexts[verdict.Errno])
+	}
+	return verdict, nil
+}
+
+// fail is like meet for an operation without data.
 func (d *badDisk) fail(on, name string) error {
-	if r := d.meet(on, name, faultspec.EffectError); r != nil {
-		return fmt.Errorf("%s %s: %s", on, name, errnoTexts[cmp.Or(r.Errno, "EIO")])
-	}
-	return nil
+	_, err := d.meet(diskrules.Operation{On: on, File: name})
+	return err
+}
+
+// syncLogAfter is like after, for a function that syncs the log.
+func (d *badDisk) syncLogAfter(duration time.Duration, sync func()) {
+	d.cluster.after(duration, func() {
+		d.meetWaits(diskrules.Operation{On: faultspec.OnFsync, File: d.log})
+		d.logHasWaited = true
+		d.afterWaits(sync)
+	})
 }
 
 // after calls a function when an operation of that duration has ended.
 func (d *badDisk) after(duration time.Duration, do func()) {
-	for _, on := range [...]string{faultspec.OnWrite, faultspec.OnFsync} {
-		if r := d.meet(on, "", faultspec.EffectDelay); r != nil {
-			duration += r.Delay
+	d.cluster.after(duration, func() { d.afterWaits(do) })
+}
+
+// afterWaits calls a function when the waits of the operations so far are over, or their rules have ended.
+func (d *badDisk) afterWaits(do func()) {
+	owed := d.owed
+	d.owed = diskrules.Verdict{}
+	if len(owed.Stalls) == 0 && len(owed.Slows) == 0 {
+		do()
+		return
+	}
+	due := d.cluster.now + owed.Delay
+	done := false
+	var check func()
+	check = func() {
+		isDelayed := d.cluster.now < due && d.waits.HasAny(owed.Slows)
+		switch {
+		case done:
+		case isDelayed || d.waits.HasAny(owed.Stalls):
+			d.held = append(d.held, check)
+		default:
+			done = true
+			do()
 		}
 	}
-	d.cluster.after(duration, func() {
-		for _, r := range d.rules {
-			if r.Effect == faultspec.EffectStall && r.On != faultspec.OnRead {
-				d.held = append(d.held, do)
-				return
-			}
-		}
-		do()
-	})
+	d.cluster.at(due, check)
+	check()
 }
 
 // ReadFile implements files.FS.
 func (d *badDisk) ReadFile(name string) ([]byte, error) {
-	if err := d.fail(faultspec.OnRead, name); err != nil {
+	data, err := d.FS.ReadFile(name)
+	if err != nil {
 		return nil, err
 	}
-	data, err := d.FS.ReadFile(name)
-	if len(data) > 0 && d.meet(faultspec.OnRead, name, faultspec.EffectFlip) != nil {
-		data[d.cluster.random.IntN(len(data))] ^= 1 << d.cluster.random.IntN(8)
+	verdict, err := d.meet(diskrules.Operation{On: faultspec.OnRead, File: name, Size: int64(len(data)), Data: true})
+	if err != nil {
+		return nil, err
 	}
-	return data, err
+	if verdict.Flip {
+		bit := int(verdict.Cut * float64(8*len(data)))
+		data[bit/8] ^= 1 << (bit % 8)
+	}
+	return data, nil
 }
 
 // Open implements files.FS.
@@ -138,13 +167,20 @@ func (d *badDisk) Create(name string) (files.File, error) {
 		return nil, err
 	}
 	file, err := d.FS.Create(name)
-	return &badFile{File: file, disk: d, name: name}, err
+	return d.opened(file, name), err
 }
 
 // OpenFile implements files.FS.
 func (d *badDisk) OpenFile(name string) (files.File, error) {
 	file, err := d.FS.OpenFile(name)
-	return &badFile{File: file, disk: d, name: name}, err
+	return d.opened(file, name), err
+}
+
+func (d *badDisk) opened(file files.File, name string) *badFile {
+	if filepath.Ext(name) == ".wal" {
+		d.log = name
+	}
+	return &badFile{File: file, disk: d, name: name}
 }
 
 // Remove implements files.FS.
@@ -179,16 +215,13 @@ type badFile struct {
 	isSynced bool // nothing was written since the last sync
 }
 
-func (f *badFile) WriteAt(p []byte, offset int64) (int, error) {
-	if err := f.disk.fail(faultspec.OnWrite, f.name); err != nil {
-		return 0, err
+// WriteAt continues after a short write, as package os does.
+func (f *badFile) WriteAt(p []byte, offset int64) (n int, err error) {
+	for n < len(p) && err == nil {
+		var written int
+		written, err = f.writeOnce(p[n:], offset+int64(n))
+		n += written
 	}
-	whole := len(p) / sector * sector
-	if whole > 0 && f.disk.meet(faultspec.OnWrite, f.name, faultspec.EffectTorn) != nil {
-		n, err := f.File.WriteAt(p[:f.disk.cluster.random.IntN(whole/sector+1)*sector], offset)
-		return n, cmp.Or(err, fmt.Errorf("write %s: %s", f.name, errnoTexts["EIO"]))
-	}
-	n, err := f.File.WriteAt(p, offset) // package os repeats short writes
 	if err == nil && f.isSynced {
 		f.disk.lastWrite = logWrite{f.name, offset}
 	}
@@ -196,15 +229,32 @@ func (f *badFile) WriteAt(p []byte, offset int64) (int, error) {
 	return n, err
 }
 
+func (f *badFile) writeOnce(p []byte, offset int64) (int, error) {
+	o := diskrules.Operation{On: faultspec.OnWrite, File: f.name, Offset: offset, Size: int64(len(p)), Data: true}
+	verdict, err := f.disk.meet(o)
+	if err != nil {
+		return 0, err
+	}
+	if verdict.Keep > 0 {
+		p = p[:verdict.Keep]
+	}
+	n, err := f.File.WriteAt(p, offset)
+	if err == nil && verdict.Torn {
+		return n, fmt.Errorf("write %s: %s", f.name, errnoTexts[syscall.EIO])
+	}
+	return n, err
+}
+
 func (f *badFile) Sync() error {
-	if err := f.disk.fail(faultspec.OnFsync, f.name); err != nil {
+	verdict, err := f.disk.meet(diskrules.Operation{On: faultspec.OnFsync, File: f.name})
+	switch {
+	case verdict.Lose:
+		f.disk.FailSync(err)
+		defer f.disk.FailSync(nil)
+	case err != nil:
 		return err
 	}
-	if r := f.disk.meet(faultspec.OnFsync, f.name, faultspec.EffectLose); r != nil {
-		f.disk.FailSync(errors.New(errnoTexts[cmp.Or(r.Errno, "EIO")]))
-		defer f.disk.FailSync(nil)
-	}
-	err := f.File.Sync()
+	err = f.File.Sync()
 	f.isSynced = err == nil
 	return err
 }

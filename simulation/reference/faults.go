@@ -1,6 +1,7 @@
 package reference
 
 import (
+	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -28,9 +29,10 @@ func (c *cluster) faults() faults.Cluster {
 			h.wanted = true
 			h.start()
 		},
-		Pause:  func(node string) { c.host(node).pause(true) },
-		Resume: func(node string) { c.host(node).pause(false) },
-		Rate:   func(node string, rate float64) { c.host(node).setRate(rate) },
+		Pause:    func(node string) { c.host(node).pause(true) },
+		Resume:   func(node string) { c.host(node).pause(false) },
+		Rate:     func(node string, rate float64) { c.host(node).setRate(rate) },
+		Affected: func(node string, rule faultspec.Rule) bool { return c.host(node).disk.rules().HasFired(rule) },
 		Disk: func(node string, rules []faultspec.Rule) {
 			h := c.host(node)
 			h.disk.set(rules)
@@ -48,6 +50,25 @@ func (c *cluster) faults() faults.Cluster {
 		cluster.Want, cluster.Member = c.want, c.isMember
 	}
 	return cluster
+}
+
+// recordFault records an event of the nemesis, with the evidence that the nemesis does not have.
+func (c *cluster) recordFault(e histories.Event) {
+	fault := e.Fault
+	switch {
+	case len(fault.Proof) > 0:
+	case fault.Phase == histories.Landed && fault.Name == "disk":
+		for _, node := range fault.Nodes {
+			var affected int64
+			for _, rule := range c.host(node).disk.rules() {
+				affected += rule.Fired
+			}
+			fault.Proof = append(fault.Proof, fmt.Sprintf("%s: its disk's faults have affected %d operations", node, affected))
+		}
+	case fault.Phase == histories.Landed || fault.Phase == histories.Healed:
+		fault.Proof = []string{"the simulation does what the schedule demands"}
+	}
+	c.history.Record(e)
 }
 
 // scheduleNemesis lets the nemesis run when it has something to do, until the clients end.

@@ -23,7 +23,10 @@ func (g Groups) several() bool { return g.Count > 1 }
 
 // Works reports whether a fault with these parameters can be simulated. The members of several groups cannot change.
 func (g Groups) Works(fault schedule.Fault, params schedule.Params) bool {
-	if fault.About().Name == "file" {
+	switch fault.About().Name {
+	case "kill-at":
+		return false // a node cannot stop within a write
+	case "file":
 		return params.Is("kind", faultspec.DamageFlip)
 	}
 	c := &cluster{options: Options{Groups: g}}

@@ -16,7 +16,6 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers/invariants"
-	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/faultspec"
 	"github.com/capsize-raft/capsize/internal/run/phases"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
@@ -199,12 +198,7 @@ func newCluster(o Options) *cluster {
 		c.hosts = append(c.hosts, h)
 		c.byMember[member.ID] = h
 	}
-	c.nemesis = faults.New(o.Schedule, c.faults(), func(e histories.Event) {
-		if (e.Fault.Phase == histories.Landed || e.Fault.Phase == histories.Healed) && len(e.Fault.Proof) == 0 {
-			e.Fault.Proof = []string{"the simulation does what the schedule demands"}
-		}
-		c.history.Record(e)
-	})
+	c.nemesis = faults.New(o.Schedule, c.faults(), c.recordFault)
 	for _, h := range c.hosts {
 		if c.conditions.leaderChurn { // until the nodes have to elect a leader for the clients
 			h.rate = 2

@@ -293,7 +293,7 @@ func TestAViolationIsFound(t *testing.T) {
 		},
 		"disks that lose what they had synced": {
 			register.Usual, steps(
-				schedule.Step{At: 2 * second, Duration: second, Fault: "disk", Target: "all",
+				schedule.Step{At: 2 * second, Duration: second, Fault: "disk", Target: schedule.Leader,
 					Params: map[string]string{"kind": "fsyncgate"}},
 				schedule.Step{At: 4 * second, Duration: second, Fault: "power-failure", Target: "all",
 					Params: map[string]string{"lost": "all"}},

@@ -37,7 +37,7 @@ func (p *process) write() error {
 			continue
 		}
 		p.writing, p.installed = true, installed
-		p.host.disk.after(p.host.syncTime(), p.synced)
+		p.host.disk.syncLogAfter(p.host.syncTime(), p.synced)
 	}
 	return nil
 }
