@@ -44,6 +44,7 @@ func Judge(ctx context.Context, run *rundir.Run, o Options) *rundir.Judgement {
 	if (checkers.Overall(j.Results) == checkers.Invalid || familiar.keepsDown) && len(losses) == 0 {
 		demoteConsequences(j, events)
 	}
+	allowForMount(j, run, evidence)
 	tried := newTrial(run, o)
 	tried.addMissing(j)
 	Conclude(j)
