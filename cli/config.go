@@ -93,7 +93,7 @@ var usageOf = map[string]string{
 	"upgrade-to": "release, or path of a program, to which the fault upgrade moves the nodes one after the other; adds " +
 		"that fault to --nemesis",
 	"strict-names": "a power failure also undoes file names whose directory was not synced, as POSIX allows; by " +
-		"default any fsync saves all names, as on ext4",
+		"default it loses only what ext4 can lose",
 	"stop-on-violation": "stop the run at the first violation that is detected while it runs",
 	"hold":              "keep the cluster and its faults for this long after a violation; Ctrl-C continues",
 	"probe-each-node":   "after healing, demand a write while each node in turn leads or is stopped",

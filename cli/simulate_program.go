@@ -22,7 +22,7 @@ import (
 // programKeys are the keys among [realOnly] that the simulation of a Go program uses.
 var programKeys = []string{
 	"system", "system-version", "system-file", "node-args", "node-env", "ready-limit", "log-pattern", "log-ignore",
-	"link-delay", "settings",
+	"link-delay", "settings", "strict-names",
 }
 
 // addForProgram adds the flags that only the simulation of a Go program has.

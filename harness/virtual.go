@@ -42,8 +42,8 @@ func (virtualTime) validate(p *Plan) error {
 	switch {
 	case load.Workloads[p.Workload] == nil && slices.Contains(Workloads(), p.Workload):
 		return InvalidValue("workload", p.Workload, "a built-in one, since the clients of a simulation are another process")
-	case p.StrictNames || p.UpgradeTo != "":
-		return &UsageError{Reason: "strict-names and upgrade-to cannot be simulated: use checker run"}
+	case p.UpgradeTo != "":
+		return &UsageError{Reason: "upgrade-to cannot be simulated: use checker run"}
 	}
 	return nil
 }
@@ -168,12 +168,7 @@ func (virtualTime) execute(ctx context.Context, r *run, planned nemesis.Schedule
 		return err
 	}
 	r.DescribeSystem(system.Can, len(system.Groups.Names))
-	real := p.DefaultCluster()
-	if system.Can.OneAddress && real == "local" {
-		real = "netns" // a local cluster could not be partitioned
-	}
 	facts := &rundir.Program{Limits: slices.Concat(built.Limits, system.Limits)}
-	facts.SetReal(r.Dir, real)
 	r.Update(func(f *Facts) {
 		f.Virtual = true
 		f.Program = facts
@@ -181,6 +176,11 @@ func (virtualTime) execute(ctx context.Context, r *run, planned nemesis.Schedule
 	complete, err := r.planVirtualFaults(planned, virtual.FaultsOf(system))
 	if err != nil {
 		return err
+	}
+	if cluster, err := system.RealCluster(p.DefaultCluster(), complete); err != nil {
+		r.Note("real processes cannot repeat this test, because %v", err)
+	} else {
+		facts.SetReal(r.Dir, cluster)
 	}
 	result, err := built.Run(ctx, r.virtualJob(complete))
 	r.code = result.Code
@@ -208,7 +208,7 @@ func (r *run) virtualJob(complete nemesis.Schedule) virtual.Job {
 	job := virtual.Job{
 		Plan: p.phasesPlan(), Setup: p.setup(), SecretFiles: secrets.Files(),
 		Schedule: complete, LinkDelay: p.LinkDelay, Workload: p.Workload, Load: p.loadOptions(), Pace: p.pace(),
-		History: r.Dir.History(), NodeDir: make(map[string]string),
+		History: r.Dir.History(), NodeDir: make(map[string]string), StrictNames: p.StrictNames,
 	}
 	if p.SystemFile != "" {
 		job.System = r.Dir.System()

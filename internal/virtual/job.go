@@ -30,6 +30,7 @@ type Job struct {
 	SecretFiles map[string]string
 	Schedule    schedule.Schedule // without random steps
 	LinkDelay   time.Duration
+	StrictNames bool
 
 	Workload string
 	Load     load.Options // without the placement, which has a function of the adapter

@@ -197,7 +197,7 @@ func (r *Results) relocateFacts(dir harness.Directory) error {
 	}
 	facts = secrets.Rewrite(facts, r.local)
 	facts.Job = rundir.JobOf(os.Getenv, string(dir))
-	if facts.Program != nil {
+	if facts.Program != nil && facts.Program.Real != "" {
 		facts.Program.SetReal(dir, facts.Program.RealCluster)
 	}
 	return facts.Save(dir)

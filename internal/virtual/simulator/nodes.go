@@ -165,6 +165,7 @@ func (t *test) addNode(name, data string) error {
 	if err != nil {
 		return err
 	}
+	host.SetStrictNames(t.StrictNames)
 	n := &node{name: name, host: host, results: t.NodeDir[name]}
 	t.hosts.nodes[name] = n
 	return n.openLog()
