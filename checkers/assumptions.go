@@ -89,7 +89,7 @@ func (x *excuser) mustDetect(b Breach) bool { return x.run.Checksums && b.Detect
 // spreadsTo reports whether damage that the system cannot detect may have caused a finding. Replication carries such
 // damage to other nodes, and healing does not undo it.
 func (x *excuser) spreadsTo(b Breach, f *Finding) bool {
-	if x.mustDetect(b) || f.To < b.At {
+	if x.mustDetect(b) || f.To < b.At || x.hasOutlived(b, f) {
 		return false
 	}
 	switch f.damage {
@@ -114,19 +114,38 @@ func (x *excuser) isRefusedIn(b Breach, f *Finding) bool {
 	if !x.mustDetect(b) || f.To < b.At || f.Class == ClassSafety {
 		return false
 	}
-	first := slices.IndexFunc(x.steps, func(w stepWindow) bool {
-		return w.node == b.Node && w.from.at == b.At && strings.HasPrefix(b.Faults, w.fault.Name)
-	})
-	if first >= 0 && x.run.Faults.Of(x.steps[first].fault.Name).Links {
-		fault := x.steps[first].fault
+	if garbling := x.garblingSteps(b); len(garbling) > 0 {
 		span := f.span()
 		if f.Class == ClassLiveness { // the system had until its end to recover
 			span.from = span.to
 		}
-		return slices.ContainsFunc(x.steps, func(w stepWindow) bool {
-			isAlike := w.fault.Name == fault.Name && w.fault.Params["kind"] == fault.Params["kind"]
-			return isAlike && w.delayed().overlaps(span)
-		})
+		return slices.ContainsFunc(garbling, func(w stepWindow) bool { return w.delayed().overlaps(span) })
 	}
 	return f.Class == ClassLiveness || f.isOn(b.Node) || slices.ContainsFunc(f.stop.output, checksumError.MatchString)
+}
+
+// garblingSteps returns all steps like the one that has done some damage, if it acts on packets.
+func (x *excuser) garblingSteps(b Breach) []stepWindow {
+	return lists.Filter(x.steps, func(w stepWindow) bool {
+		name := w.fault.Name + " " + w.fault.Params["kind"]
+		return w.node == b.Node && x.run.Faults.Of(w.fault.Name).Links && name == b.Faults
+	})
+}
+
+// hasOutlived reports whether a finding is a bug such as a nil dereference, on a node that has served since the packets
+// of another one were last garbled. Wrong data may still make that node fail an assertion.
+func (x *excuser) hasOutlived(b Breach, f *Finding) bool {
+	if f.Class != ClassCrash || len(f.Nodes) != 1 || f.isOn(b.Node) || f.stop.cause() != programError {
+		return false
+	}
+	healed := -1
+	for _, w := range x.garblingSteps(b) {
+		if w.delayed().overlaps(f.span()) {
+			return false
+		}
+		if w.to.at < f.From {
+			healed = max(healed, w.to.position)
+		}
+	}
+	return healed >= 0 && healed < f.position && servesIn(x.run.History[healed:f.position], f.Nodes[0])
 }

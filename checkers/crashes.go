@@ -148,8 +148,9 @@ func causeIndex(lines []string) (at int, crash bool) {
 		}
 		return -1
 	}
-	if i := last(uncaught.MatchString); i >= 0 {
-		return i, true
+	exception := last(uncaught.MatchString)
+	if exception >= 0 && !endedOneConnection(lines[exception:]) {
+		return exception, true
 	}
 	// The lines after it explain the flags.
 	if usage := slices.IndexFunc(lines, func(line string) bool {
@@ -157,10 +158,20 @@ func causeIndex(lines []string) (at int, crash bool) {
 	}); usage > 0 {
 		lines = lines[:usage]
 	}
-	if i := last(isTrouble); i >= 0 {
+	if i := last(isTrouble); i > exception {
 		return i, false
 	}
 	return last(func(line string) bool { return strings.TrimSpace(line) != "" }), false
+}
+
+// afterException matches the lines with which a runtime continues the report of an exception.
+var afterException = lazy.Compile(`^(\s|$|\}|Caused by: |Node\.js v)`)
+
+// endedOneConnection reports whether lines begin with the exception of a lost connection, after which the program went
+// on. Servers log these all the time.
+func endedOneConnection(lines []string) bool {
+	goesOn := func(line string) bool { return !afterException.MatchString(line) }
+	return disconnected.MatchString(lines[0]) && slices.ContainsFunc(lines[1:], goesOn)
 }
 
 // CauseIn is CauseOf for a log, of which it reads the first megabyte.

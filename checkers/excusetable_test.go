@@ -54,6 +54,12 @@ func stepOf(name string) []histories.Event {
 	return []histories.Event{stepEvent(10, name, histories.Inject), stepEvent(20, name, histories.Healed)}
 }
 
+func garbled() []histories.Event {
+	events := stepOf("packet")
+	events[0].Fault.Params = map[string]string{"kind": "garble"}
+	return events
+}
+
 func stalledEvent(seconds float64, name string, pending ...string) histories.Event {
 	e := stepEvent(seconds, name, histories.Stuck)
 	e.Fault.Stalled = true
@@ -90,7 +96,7 @@ func excusingCases() []excusingCase {
 		{rule: "overload", events: events{observedEvent(20, histories.Event{F: histories.Probed, Key: histories.Overloaded, Since: second(10)})}, ofLiveness: "-x- -x-"},
 		{rule: "detected-damage", events: stepOf("file"), damage: flipped("file flip"), ofLiveness: fromThen, ofCrash: ownFromThen},
 		{rule: "detected-damage", events: stepOf("file"), damage: flipped("file flip"), crash: says("bad checksum"), ofLiveness: fromThen, ofCrash: fromThen},
-		{rule: "detected-damage", events: stepOf("packet"), damage: flipped("packet garble"), ofLiveness: "-x- -x-", ofCrash: "-x- -x-"},
+		{rule: "detected-damage", events: garbled(), damage: flipped("packet garble"), ofLiveness: "-x- -x-", ofCrash: "-x- -x-"},
 		{rule: "damage", events: stepOf("amnesia"), damage: []Breach{{Node: "n1", At: second(10), Faults: "amnesia"}}, ofSafety: fromThen, ofLiveness: fromThen, ofCrash: fromThen},
 	}
 }

@@ -37,7 +37,7 @@ const (
 const (
 	failureWords = `\b(fail\w*|cannot|can't|could not|couldn't|unable|err(or)?|short|partial|incomplete)\b`
 	storageWords = `\b(p?writ(e|ev|ing)|f?(data)?sync(ing)?|flush(ing)?|sav(e|ing)|persist(ing)?|renam(e|ing)|fallocate` +
-		`|disk|wal|files?|storage|database|backend|i/?o)\b`
+		`|disk|wal|files?|storage|database|backend|io error)\b`
 )
 
 var (
@@ -46,11 +46,13 @@ var (
 		`|\b(to|cannot|not) (open|read|create|store)\b|IOException|IOError|OSError|WriteZero|SQLITE_(IOERR|FULL)` +
 		`|disk (is )?full|SIGBUS|Bus error`)
 	programErrors = lazy.Compile(`runtime error: |nil pointer|nil map|closed channel|interface conversion|concurrent map` +
-		`|out of (range|bounds)|SIG(SEGV|ILL|FPE)|Segmentation fault|Null(Pointer|Reference)Exception|OutOfBounds` +
+		`|index out of (range|bounds)|SIG(SEGV|ILL|FPE)|Segmentation fault|Null(Pointer|Reference)Exception|OutOfBounds` +
 		`|\b(Attribute|Index|Key|Type|Name|UnboundLocal)Error\b|Option::unwrap|with overflow|double free|Sanitizer: `)
 	// stackLine matches a line of a stack trace, and sourceFile a place in the source. Their names are no message.
 	stackLine  = lazy.Compile(`^\s+(at |\d+: |#\d|@ |/|File "|\.\.\. )|^(goroutine \d|stack backtrace|note: |created by )|^\S+\(.*\)$`)
 	sourceFile = lazy.Compile(`\S+\.(c|cc|cpp|h|rs|go|zig):\d+`)
+	// outOfRange matches the most common failed assertion of a log, however the program ends with it.
+	outOfRange = lazy.Compile(`out of (range|bound)`)
 	// followsPanic matches how a thread of Rust learns that another one has panicked, which is judged by its own line.
 	followsPanic = lazy.Compile(`\b(Poison|Send|Recv|Join)Error\b`)
 	// aborted matches what a shell says of a program that has called abort.
@@ -82,7 +84,7 @@ func (s *stop) cause() stopCause {
 		return failedStorage
 	case followsPanic.MatchString(message):
 		return noReason
-	case crashed && !namesError(lines[max(0, at-1):at]):
+	case outOfRange.MatchString(message), crashed && !namesError(lines[max(0, at-1):at]):
 		return otherCrash
 	case crashed, isTrouble(message):
 		return unclearReason

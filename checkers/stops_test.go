@@ -15,7 +15,8 @@ import (
 func TestTheOutputDecidesWhetherAFailingDiskExplainsAStop(t *testing.T) {
 	const rust = "thread 'main' panicked at src/wal.rs:7:9:\n"
 	for output, want := range map[string]Verdict{
-		"":           Valid,
+		"": Valid,
+		"ConnectionResetError: by peer\n---\nstopping": Valid,
 		"INFO ready": Valid,
 		"fsync: Input/output error\nclosing\nan error ended the server":         Valid,
 		"fsync: I/O error\nAborted (core dumped)":                               Valid,
@@ -36,7 +37,8 @@ func TestTheOutputDecidesWhetherAFailingDiskExplainsAStop(t *testing.T) {
 		"panic: a gap\n\ngoroutine 1 [running]:\nwal.write(0x1)\n\t/disk/error.go:3":                        Invalid,
 		rust + "assertion failed: applied <= commit":                                                        Invalid,
 		"OSError: [Errno 5] x\nAttributeError: None has no attribute 'close'":                               Invalid,
-		"no space left on device\nSegmentation fault":                                                       Invalid,
+		"tocommit is out of range":                    Invalid,
+		"no space left on device\nSegmentation fault": Invalid,
 	} {
 		run := excusedRun(t, output, slices.Insert(stepOf("disk"), 1, exitEvent(15, 2, strings.Split(output, "\n")...)))
 		if results := JudgeAll(t.Context(), run, []Checker{new(Exits), new(Logs)}); results[0].Verdict != want || Overall(results) != want {
@@ -113,6 +115,25 @@ func TestAnAssertionMayReportAnInjectedError(t *testing.T) {
 		findings := assertionFindings(run, []*Assertion{{Failures: []AssertionFailure{failure}}})
 		if got := ApplyExcuses(run, Result{Verdict: Invalid}.WithFindings(findings...)); got.Verdict != want {
 			t.Errorf("%v: %s", failure, got.Verdict)
+		}
+	}
+}
+
+func TestGarbledPacketsDoNotExplainALaterBugOfAnotherNode(t *testing.T) {
+	for _, c := range []struct {
+		output, served string
+		want           Verdict
+	}{
+		{"panic: nil pointer", "n2", Invalid}, {"panic: nil pointer", "n3", Unknown}, {"panic: logs differ", "n2", Unknown},
+	} {
+		var l timeline
+		l.asks(c.served, 23, 24, histories.OK, false)
+		exit := exitEvent(30, 2, c.output)
+		exit.Node = "n2"
+		damage := []Breach{{Node: "n1", At: second(10), Faults: "packet garble", Corrupts: true}}
+		run := runWith(damage, append(append(garbled(), l.events...), exit)...)
+		if got := new(Exits).Check(t.Context(), run).EffectiveVerdict(); got != c.want {
+			t.Errorf("%s after %s served: %s", c.output, c.served, got)
 		}
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/internal/base/known"
 	"github.com/capsize-raft/capsize/internal/base/lazy"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
@@ -61,6 +62,8 @@ func entryFor(result checkers.Result, kind string) known.Entry {
 // buffered, as C does with its standard output.
 var lastWords = lazy.Compile(`(?i)fatal|panic|^F\d{4} |^\S+\.(c|cc|cpp|h):\d+\W+err`)
 
+var unindented = lazy.Compile(`^\S`)
+
 // maxSuggestedLines is how many different lines an entry may describe.
 const maxSuggestedLines = 4
 
@@ -73,8 +76,12 @@ func entryForExit(status string, output []string) known.Entry {
 		entry.Match = `\A` + regexp.QuoteMeta(status) + `\z`
 		return entry
 	}
-	if _, isCrash := checkers.CauseOf(output); isCrash || lastWords.MatchString(output[0]) {
+	if checkers.EndsProcess(output[0]) || lastWords.MatchString(output[0]) {
 		return suggestFrom(known.Crash, output)
+	}
+	if _, isCrash := checkers.CauseOf(output); isCrash { // the program may have survived an exception
+		messages := lists.Filter(output[1:], unindented.MatchString)
+		output = slices.Concat(output[:1], messages[max(0, len(messages)-maxSuggestedLines+1):])
 	}
 	var patterns []string
 	for _, line := range output {

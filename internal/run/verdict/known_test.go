@@ -190,6 +190,8 @@ func TestTheHintForAnExitHidesNoOtherExit(t *testing.T) {
 		"peer.c:10: err 104\ndialing 10.0.0.1", "peer.c:77: err 104\ndialing 10.0.0.1",
 		"the table is full\ndialing 10.0.0.1", "two owners\ndialing 10.0.0.1",
 		"a dial failed\nthe queue is empty", "a dial failed\nthe clock went back",
+		"BrokenPipeError: x\n---\ncannot vote", "BrokenPipeError: x\n---\ncannot lead",
+		"KeyError: k\n  at get\nno votes", "KeyError: k\n  at get\nno terms",
 		"cannot decode\na ping failed, retrying", "cannot apply\na ping failed, retrying",
 	}
 	for _, first := range outputs {
