@@ -3,12 +3,12 @@ package leaders
 import (
 	"errors"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/answers"
-	"github.com/capsize-raft/capsize/internal/base/lazy"
 )
 
 // Followers is how the healthy followers of a system answer.
@@ -50,11 +50,11 @@ func (g *Guess) Update(change func(*Followers)) {
 func (g *Guess) observeRead(nodes []string, node string, err error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.reads.add(node, err)
-	if g.reads.allAreClear(nodes) {
+	g.reads.add(node, len(nodes), err)
+	if g.reads.clear.complete >= minRounds {
 		g.followers.AmbiguousReads = false
 	}
-	if g.reads.allServe(nodes) {
+	if g.reads.served.complete >= minRounds {
 		g.followers.ServeReads = true
 	}
 }
@@ -63,51 +63,59 @@ func (g *Guess) observeRead(nodes []string, node string, err error) {
 func (g *Guess) observeWrite(nodes []string, node string, err error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.writes.add(node, err)
-	if g.writes.allAreClear(nodes) {
+	g.writes.add(node, len(nodes), err)
+	if g.writes.clear.complete >= minRounds {
 		g.followers.Ambiguous = false
 	}
-	if g.writes.allServe(nodes) {
+	if g.writes.served.complete >= minRounds {
 		g.followers.Refuse = false
 	}
 }
 
-// minStreak is the number of answers in a row that every node must give. Two nodes would prove nothing, because a
-// deposed leader may serve beside the new one. Neither would a few answers, if each key has a leader of its own.
-const minStreak = 8
+// minRounds is how often all nodes must answer in turn. Each node serves while it leads, a deposed leader may serve
+// beside the new one, and each key may have a leader of its own, so fewer nodes or rounds would prove nothing.
+const minRounds = 6
 
-// streaks counts the latest answers of each node.
-type streaks map[string]streak
-
-type streak struct {
-	served int
-	clear  int // were served or redirected
+// rounds counts how often every node has given some kind of answer, since one has last given another.
+type rounds struct {
+	complete int
+	nodes    []string // that have answered in the present round
 }
 
-func (s *streaks) add(node string, err error) {
-	if *s == nil {
-		*s = make(streaks)
+func (r *rounds) add(node string, nodes int) {
+	if !slices.Contains(r.nodes, node) {
+		r.nodes = append(r.nodes, node)
 	}
-	last := (*s)[node]
+	if len(r.nodes) >= nodes {
+		r.complete++
+		r.nodes = r.nodes[:0]
+	}
+}
+
+// streaks has the latest answers to one kind of operation.
+type streaks struct {
+	served    rounds
+	clear     rounds // were served or redirected
+	hasLeader bool   // a node has served in the present round of clear; during an election all may redirect
+}
+
+// add records an answer. A timeout or a lost connection says nothing about how followers answer.
+func (s *streaks) add(node string, nodes int, err error) {
 	switch {
 	case isServed(err):
-		(*s)[node] = streak{served: last.served + 1, clear: last.clear + 1}
+		s.served.add(node, nodes)
+		s.hasLeader = true
 	case IsRedirect(err):
-		(*s)[node] = streak{clear: last.clear + 1}
+		s.served = rounds{}
+	case IsAnswer(err):
+		*s = streaks{}
 	default:
-		delete(*s, node)
+		return
 	}
-}
-
-func (s streaks) allServe(nodes []string) bool {
-	return !slices.ContainsFunc(nodes, func(node string) bool { return s[node].served < minStreak })
-}
-
-// allAreClear reports whether no node answers with ambiguous errors, while one serves.
-func (s streaks) allAreClear(nodes []string) bool {
-	serves := func(node string) bool { return s[node].served >= minStreak }
-	fails := func(node string) bool { return s[node].clear < minStreak }
-	return slices.ContainsFunc(nodes, serves) && !slices.ContainsFunc(nodes, fails)
+	if s.hasLeader {
+		s.clear.add(node, nodes)
+		s.hasLeader = len(s.clear.nodes) > 0
+	}
 }
 
 func isServed(err error) bool { return err == nil || errors.As(err, new(*histories.Refusal)) }
@@ -115,12 +123,17 @@ func isServed(err error) bool { return err == nil || errors.As(err, new(*histori
 // IsRedirect reports whether a node has refused a request because it is not the leader.
 func IsRedirect(err error) bool { return errors.As(err, new(*histories.NotLeader)) }
 
-// unreachable matches the errors of operating systems and client libraries for a port that nobody has opened.
-var unreachable = lazy.Compile(`(?i)conn(ection)?[ _]?refused|(failed to|could not|cannot|unable to) connect`)
+// unreachable has the words of operating systems and client libraries for a port that nobody has opened.
+var unreachable = []string{
+	"connection refused", "connectionrefused", "econnrefused", "failed to connect", "could not connect",
+	"cannot connect", "unable to connect",
+}
 
 // IsAnswer reports whether a node has answered with this error, as opposed to a timeout or a lost connection. A client
 // program reports its own failure to connect in the same way as an answer, and not always as not-sent.
 func IsAnswer(err error) bool {
 	answer, answered := errors.AsType[answers.Error](err)
-	return answered && !errors.Is(err, histories.ErrNotSent) && !unreachable.MatchString(answer.Text)
+	text := strings.ToLower(answer.Text)
+	says := func(words string) bool { return strings.Contains(text, words) }
+	return answered && !errors.Is(err, histories.ErrNotSent) && !slices.ContainsFunc(unreachable, says)
 }

@@ -86,6 +86,7 @@ func (r *Router) Perform(
 func (r *Router) observe(op workloads.Op, node string, err error) {
 	switch {
 	case op.Stale || r.SeveralGroups:
+	case op.Node != "": // it may have been chosen because it leads
 	case op.F == "read":
 		r.Followers.observeRead(r.Nodes, node, err)
 	case histories.IsUpdate(op.F, op.Value):

@@ -14,12 +14,9 @@ import (
 // listPause is the time between two questions for the members of a cluster that is still forming.
 const listPause = 200 * time.Millisecond
 
-// awaitVoters waits until every node is a voter, if the system lists its members. Some systems let a node join as a
+// awaitVoters waits until every node is a voter, unless no node lists the members. Some systems let a node join as a
 // learner and promote it seconds later. A fault before that could stop the only voter.
 func (r *Run) awaitVoters(ctx context.Context) error {
-	if r.Can.Membership == nil {
-		return nil
-	}
 	var lack error        // of the latest incomplete list
 	formed := clock.Never // when a node first listed all as voters
 	for {

@@ -52,6 +52,9 @@ func (r *Run) Start(ctx context.Context, launcher Launcher) error {
 		return err
 	}
 	r.followers.finish()
+	if r.Can.Membership == nil {
+		return nil
+	}
 	return r.awaitStart(ctx, launcher, r.awaitVoters)
 }
 
