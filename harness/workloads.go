@@ -35,7 +35,7 @@ func (p *Plan) loadOptions() load.Options {
 // watchOptions adapts the workload watch to the system. The reference node gets no watches of the future, because they
 // would change the events of its simulations.
 func (p *Plan) watchOptions() ranges.WatchOptions {
-	options := ranges.WatchOptions{Future: p.System != "raftnode"}
+	options := ranges.WatchOptions{Future: p.System != "raftnode", Within: p.RecoveryLimit}
 	if spec, err := p.systemSpec(); err == nil && spec.Watches() {
 		options.SingleItems = true
 		options.NoDeletes = !spec.Deletes()

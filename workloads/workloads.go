@@ -38,6 +38,8 @@ type Op struct {
 	Stale bool   // a read that may return a stale value
 	Node  string // the node that gets the request; empty: the thread's own
 	Final bool
+	// Until is the revision that a final watch must reach. It is repeated from where its answer ends until it has.
+	Until int64
 }
 
 // Generator returns the operations of a workload. It is deterministic: its results are a function of the

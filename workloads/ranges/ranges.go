@@ -4,8 +4,10 @@
 package ranges
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/checkers/linearizability"
@@ -40,7 +42,8 @@ type Watchers interface {
 	// Watch waits until the space has changed after a revision, or until ctx ends. It returns all
 	// changes up to the revision of the reply, in order; none if there were none. Each is a
 	// [histories.Micro] with F "put" or "delete", the item as its key, the value and the revision. A
-	// [histories.Refusal] reports that older changes were compacted, and the first available revision.
+	// key outside of the space is returned as it is.
+	// A [histories.Refusal] reports that older changes were compacted, and the first available revision.
 	Watch(ctx context.Context, space string, after int64) (histories.Reply, error)
 }
 
@@ -63,7 +66,11 @@ type WatchOptions struct {
 	SingleItems bool
 	// NoDeletes is for a system that cannot delete: puts replace the deletes.
 	NoDeletes bool
+	// Within is how long a healed cluster has for its final reads and watches; 0: 10 s.
+	Within time.Duration
 }
+
+const defaultWithin = 10 * time.Second
 
 var _ workloads.Workload = (*Workload)(nil)
 
@@ -138,7 +145,7 @@ func (w *Workload) Perform(ctx context.Context, client any, op workloads.Op) (hi
 // changes for "watch".
 func (w *Workload) Checkers(limits checkers.Limits) []checkers.Checker {
 	if w.watched {
-		return []checkers.Checker{&watchChecker{}}
+		return []checkers.Checker{&watchChecker{within: cmp.Or(w.options.Within, defaultWithin)}}
 	}
 	reads := func(op histories.Operation) bool { return op.F == Range }
 	return []checkers.Checker{&linearizability.Checker{Model: Model(), Reads: reads, Limits: limits}}
@@ -153,12 +160,10 @@ func (w *Workload) NewGenerator(seed uint64, threads int) workloads.Generator {
 	if !w.watched {
 		return spaces
 	}
-	watchers := (threads + 1) / 2
+	watchers := &watcher{spaces: spaces, at: make(map[int]*position), doing: make(map[int]*position)}
+	spaces.watchers = watchers
 	return generators.Reserve(
-		generators.Reserved{
-			Threads: watchers, Of: &watcher{spaces: spaces, at: make(map[int]*position), doing: make(map[int]*position)},
-		},
-		generators.Reserved{Of: spaces},
+		generators.Reserved{Threads: (threads + 1) / 2, Of: watchers}, generators.Reserved{Of: spaces},
 	)
 }
 
@@ -168,7 +173,8 @@ type generator struct {
 	dice     rolling.Dice
 	keys     *rolling.Keys
 	newest   position         // of the last acknowledged put
-	written  map[string]int64 // by space, the highest revision of an acknowledged put
+	written  map[string]int64 // by space, the highest revision of an acknowledged write
+	watchers *watcher         // nil: the workload has none
 }
 
 // Next returns the thread's next operation. It never waits and never ends.
@@ -196,16 +202,19 @@ func (g *generator) Next(now workloads.Moment) workloads.Step {
 	return workloads.Perform(op)
 }
 
-// Completed counts indeterminate changes, and notes the revision of an acknowledged put.
+// Completed counts indeterminate changes, and notes the revision of an acknowledged write.
 func (g *generator) Completed(op histories.Operation) {
 	g.keys.Completed(op, Range)
 	if op.F == Put && op.Type == histories.OK {
 		g.newest = position{space: op.Key, revision: op.Revision}
+	}
+	if confirmsChange(&op) {
 		g.written[op.Key] = max(g.written[op.Key], op.Revision)
 	}
 }
 
-// Final returns reads of the spaces in use and of the last replaced ones.
+// Final returns reads of the spaces in use and of the last replaced ones, and then the final watches. These come last,
+// because only a node that has answered the reads can be expected to have every change.
 func (g *generator) Final() []workloads.Op {
 	ops := g.keys.Final(Range)
 	for i := range ops {
@@ -213,6 +222,9 @@ func (g *generator) Final() []workloads.Op {
 		if item := int64(i % Items); g.workload.options.SingleItems {
 			ops[i].Value = histories.Ints(item, item+1)
 		}
+	}
+	if g.watchers != nil {
+		ops = append(ops, g.watchers.finalWatches()...)
 	}
 	return ops
 }

@@ -2,6 +2,8 @@ package ranges
 
 import (
 	"cmp"
+	"maps"
+	"slices"
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/workloads"
@@ -36,7 +38,7 @@ const (
 	leastUntilRestart, mostUntilRestart = 4, 100 // watches
 )
 
-// With [WatchOptions].Future, a moving thread skips up to maxSkipped revisions beyond the newest one, after skipEvery
+// With [WatchOptions].Future, a moving thread skips up to maxSkipped revisions past the newest one, after skipEvery
 // watches on average. The node must then withhold the changes in between.
 const (
 	skipEvery  = 50
@@ -88,19 +90,39 @@ func (w *watcher) Completed(op histories.Operation) {
 	if s == nil {
 		return
 	}
-	switch since, reported := op.Output.Int(); {
-	case op.Type == histories.OK:
-		s.revision = op.Revision
-		if changes, _ := op.Output.Micros(); len(changes) > 0 {
-			s.idle = 0
-			s.replayed = cmp.Or(s.replayed, len(changes))
-		} else {
-			s.idle++
-		}
-	case op.Refused && reported:
-		s.revision = since
+	s.revision = op.WatchedUpTo()
+	switch changes, _ := op.Output.Micros(); {
+	case op.Type != histories.OK:
+	case len(changes) > 0:
+		s.idle = 0
+		s.replayed = cmp.Or(s.replayed, len(changes))
+	default:
+		s.idle++
 	}
 }
 
-// Final returns nothing: the writers read the final state.
+// Final returns nothing, because the final watches must follow the final reads of the writers.
 func (w *watcher) Final() []workloads.Op { return nil }
+
+// finalWatches returns a watch up to the last acknowledged write for each space that is in use or has a watcher. It
+// begins where the slowest watcher of the space has stopped, and at the latest before that write.
+func (w *watcher) finalWatches() (ops []workloads.Op) {
+	if w.spaces.newest.revision == 0 { // no revisions are recorded, as after a restore that begins them again
+		return nil
+	}
+	for _, space := range slices.Sorted(maps.Keys(w.spaces.written)) {
+		last := w.spaces.written[space]
+		after := last - 1
+		needed := w.spaces.keys.InUse(space)
+		for _, s := range w.at {
+			if s.space == space {
+				after = min(after, s.revision)
+				needed = true
+			}
+		}
+		if needed {
+			ops = append(ops, workloads.Op{F: Watch, Key: space, Value: histories.Int(after), Final: true, Until: last})
+		}
+	}
+	return ops
+}

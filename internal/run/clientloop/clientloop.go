@@ -10,6 +10,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -119,16 +120,32 @@ func (l *Loop) StartReadsOn(ctx context.Context, nodes []string, ops []workloads
 // readAll performs reads until each is answered or ctx ends. A read without an answer is repeated as a new operation.
 // The liveness checker uses the first answer of each node.
 func (t *thread) readAll(ctx context.Context, ops []workloads.Op) error {
+	ops = slices.Clone(ops) // the watches of each node advance by themselves
 	return t.run(ctx, func() (op workloads.Op, more bool) {
 		if len(ops) == 0 || ctx.Err() != nil {
 			return op, false
 		}
 		return ops[0], true
 	}, func(done histories.Operation) {
-		if done.Type == histories.OK {
+		answered := done.Type == histories.OK
+		if ops[0].Until > 0 {
+			answered = t.advance(ctx, &ops[0], done)
+		}
+		if answered {
 			ops = ops[1:]
 		}
 	})
+}
+
+// advance lets a final watch continue after an answer, and reports whether it has reached its revision.
+func (t *thread) advance(ctx context.Context, op *workloads.Op, done histories.Operation) bool {
+	after, _ := op.Value.Int()
+	position := max(after, done.WatchedUpTo())
+	if position == after && done.Type == histories.OK { // a node may answer at once that it has nothing
+		clock.Sleep(ctx, t.Clock, DefaultBackoff.Max)
+	}
+	op.Value = histories.Int(position)
+	return position >= op.Until
 }
 
 // complete passes a completion to the generator and wakes the threads that wait for one.
