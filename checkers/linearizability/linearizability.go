@@ -208,7 +208,10 @@ func inOrder(op histories.Operation) bool { return op.Type != histories.Fail || 
 // others, such as a plain write.
 func informative(op *histories.Operation) int {
 	returned := !op.Output.IsNil() && !op.Output.Equal(op.Input)
-	if op.Refused || op.Type == histories.OK && (returned || op.Input.IsNil() || op.F == "cas") {
+	conditional := op.F == "cas" || op.F == "acquire" || op.F == "release"
+	observes := returned || op.Input.IsNil() || conditional
+	observed := op.Type == histories.OK && observes
+	if op.Refused || observed {
 		return 1
 	}
 	return 0

@@ -50,9 +50,9 @@ func impossibleRevision(op *histories.Operation, before int64) bool {
 	return !op.Stale && (op.Revision < before || op.Revision == before && changes(op))
 }
 
-// changes reports whether a successful operation made a revision of its own.
+// changes reports whether a successful operation made a revision of its own. A release may repeat the fencing token.
 func changes(op *histories.Operation) bool {
-	return op.Type == histories.OK && op.F != "read" && !op.Input.IsNil()
+	return op.Type == histories.OK && op.F != "read" && op.F != "release" && !op.Input.IsNil()
 }
 
 // revisionText explains how two operations contradict each other.

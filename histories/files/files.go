@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -72,13 +73,35 @@ func (r Reader) Scan(path string, yield func(*histories.Event) error) (report re
 		report.Truncated, err = scanOwn(watched, yield)
 		return report, err
 	case porcupine:
-		return porcupinejson.Reader{Mapping: r.Mapping, AllClients: paths[0] != path}.Scan(watched, yield)
+		return r.scanPorcupine(path, paths[0] != path, watched, yield)
 	case jepsenJSON:
 		return jepsen.Reader{Syntax: jepsen.JSON, Mapping: r.Mapping, Sorted: r.Sorted}.Scan(watched, yield)
 	case jepsenLog:
 		return jepsen.Reader{Syntax: jepsen.Log, Mapping: r.Mapping}.Scan(watched, yield)
 	}
 	return jepsen.Reader{Mapping: r.Mapping, Sorted: r.Sorted}.Scan(watched, yield)
+}
+
+// scanPorcupine reads a history of Porcupine. If path is a directory, it adds the watches of etcd's clients.
+func (r Reader) scanPorcupine(
+	path string, isDir bool, operations io.Reader, yield func(*histories.Event) error,
+) (report reading.Report, err error) {
+	reader := porcupinejson.Reader{Mapping: r.Mapping, AllClients: isDir, Watches: make(map[string]io.Reader)}
+	names, _ := fs.Glob(os.DirFS(path), etcdWatches) // the pattern is valid
+	for _, name := range names {
+		file, err := os.Open(filepath.Join(path, name))
+		if err != nil {
+			return report, err
+		}
+		defer func() { _ = file.Close() }() // only read
+		text, err := decoded(file)
+		if err != nil {
+			return report, fmt.Errorf("%s: %w", name, err)
+		}
+		defer text.close()
+		reader.Watches[name] = &watcher{text: text, progress: r.Progress}
+	}
+	return reader.Scan(operations, yield)
 }
 
 // Plain reports whether a file is a history.jsonl as a run writes it, which [histories.Scan] reads.
@@ -109,7 +132,10 @@ func scanOwn(r io.Reader, yield func(*histories.Event) error) (truncated string,
 // kept are the files of a Jepsen test with its history, the most precise first.
 var kept = []string{"history.edn", "history.txt", "jepsen.log"}
 
-const etcdClients = "client-*/operations.json"
+const (
+	etcdClients = "client-*/operations.json"
+	etcdWatches = "client-*/watch.json*" // also compressed
+)
 
 // inStore returns the files with the history of a test, if path is the directory of a Jepsen test, or of a robustness
 // test of etcd, which has a file for each client.

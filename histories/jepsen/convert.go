@@ -268,6 +268,12 @@ func (c *converter) argument(o *op, e *histories.Event, value *edn.Value, begun 
 	case value.Kind == edn.Map && (o.F == "acquire" || o.F == "release"): // of a lock with fencing tokens
 		fence, _ := value.Get("fence")
 		e.Revision = max(0, fence.Int)
+		if client, _ := value.Get("client"); client.Kind != edn.Nil && begun != nil {
+			e.Value = histories.Ints(forms.Integer(&client)) // a list, unlike the identifier of a request
+		}
+	case o.F == "drain" && value.Kind == edn.Set:
+		e.Value = c.value(value)
+		e.Stale = true // see [WithoutDrains]
 	case o.F == "cas" && e.Refused && c.layout.records && !pair(value):
 		e.Value = c.single(value)
 	default:

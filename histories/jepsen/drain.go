@@ -13,6 +13,7 @@ type drain struct {
 	invoke   histories.Event
 	from, to int // events; to is -1 without a completion
 	elements []int64
+	ordered  bool // the elements came out in their order
 }
 
 // WithoutDrains replaces drains by dequeues, as Jepsen's checkers do (checker/expand-queue-drain-ops):
@@ -24,6 +25,8 @@ type drain struct {
 // at that time: then the time makes no difference. Without such a time, each dequeue lasts as long as
 // the drain, and the order of its elements is lost. An indeterminate drain may have removed all elements
 // that were never dequeued.
+//
+// A drain that returned a set has no order either. [Scan] marks its completion as stale.
 func WithoutDrains(events []histories.Event) []histories.Event {
 	drains, processes := drainsOf(events)
 	if len(drains) == 0 {
@@ -49,7 +52,7 @@ func WithoutDrains(events []histories.Event) []histories.Event {
 				dequeue(d, processes, d.from, -1, histories.Nil)
 				processes++
 			}
-		case is && !slices.ContainsFunc(alone, func(o *drain) bool { return o.from < d.to && d.from < o.to }):
+		case is && d.ordered && !slices.ContainsFunc(alone, func(o *drain) bool { return o.from < d.to && d.from < o.to }):
 			alone = append(alone, d)
 		default:
 			for _, element := range d.elements {
@@ -93,6 +96,7 @@ func drainsOf(events []histories.Event) (drains []drain, processes int) {
 			open[e.Process] = drain{invoke: e, from: i, to: -1}
 		case e.Type == histories.OK:
 			d.to = i
+			d.ordered = !e.Stale
 			d.elements, _ = e.Value.Elements()
 			drains = append(drains, d)
 			delete(open, e.Process)

@@ -18,7 +18,7 @@ import (
 var etcdFields = strings.Fields(`Type LeaseGrant LeaseRevoke Range Txn Defragment Compact LeaseID Start End Limit
 	KeysOnly Revision Conditions OperationsOnSuccess OperationsOnFailure Key ExpectedRevision ExpectedVersion Put Delete
 	Value Hash Failure Results KVs Count Deleted ModRevision Version ClientError Error Persisted PersistedRevision
-	member-id`)
+	member-id Request Responses WithPrefix WithProgressNotify WithPrevKV Events IsProgressNotify Time IsCreate PrevValue`)
 
 // isEtcd reports whether an input is that of etcd's robustness tests.
 func isEtcd(input *edn.Value) bool {
@@ -204,7 +204,7 @@ func (f *file) hasSeveralClients() bool {
 func (m *meanings) describeEtcd() {
 	for _, r := range m.requests.all {
 		switch r.name {
-		case "etcd-range", "etcd-txn", "etcd-leaseRevoke", "etcd-compact":
+		case "etcd-range", "etcd-txn", "etcd-leaseRevoke", "etcd-compact", etcdWatch:
 		case "etcd-leaseGrant", "etcd-defragment":
 			m.report.Operations[r.name] = reading.Ignore
 		default:
@@ -213,5 +213,6 @@ func (m *meanings) describeEtcd() {
 	}
 	m.report.Format = "the operations of etcd's robustness tests"
 	m.report.Notes = append(m.report.Notes, "ranges, conditions, revisions and compactions are checked on the whole "+
-		"store, which begins empty; a change with an error is indeterminate; watches are not checked")
+		"store, which begins empty; a change with an error is indeterminate; the events in watch.json are compared with "+
+		"the requests, except for PrevValue and IsCreate")
 }

@@ -32,6 +32,8 @@ type Reader struct {
 	Mapping reading.Mapping // what the user says that names mean
 	// AllClients says that no client is missing from a history of etcd, which keeps a file for each.
 	AllClients bool
+	// Watches has the texts of the files with the watches of such a history, by their names.
+	Watches map[string]io.Reader
 }
 
 // Scan is like [Read], and also reports how it read the history. Operations can be in
@@ -45,6 +47,9 @@ func (h Reader) Scan(r io.Reader, yield func(*histories.Event) error) (reading.R
 	if f.etcd && !h.AllClients && !f.hasSeveralClients() {
 		return reading.Report{}, errors.New(
 			"these are the operations of one client of etcd: name the directory that has those of all clients")
+	}
+	if err := f.readWatches(h.Watches); err != nil {
+		return reading.Report{}, err
 	}
 	m, err := f.interpret()
 	if err != nil {

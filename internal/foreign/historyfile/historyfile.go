@@ -40,7 +40,7 @@ type Options struct {
 	Total            *int64 // of a bank; nil: that of its first read
 	Mapping          reading.Mapping
 	Limits           checkers.Limits
-	// MaxEvents is the length beyond which a history is checked from a temporary file, if its checkers can do that.
+	// MaxEvents is the length above which a history is checked from a temporary file, if its checkers can do that.
 	MaxEvents int
 
 	// Workloads are the names of the workloads that Capsize can run.
@@ -193,6 +193,10 @@ func (h *History) chooseWorkload() (err error) {
 		return invalid("--total", fmt.Sprint(*h.options.Total), "the history of another tool's bank, not the workload "+
 			h.report.Workload)
 	}
+	if h.content.otherWatch && h.report.Workload == "watch" {
+		return &Refusal{Reason: h.source + ": its watches return no list of changes with a key and a revision each, so " +
+			"they cannot be checked; a --mapping that gives them the meaning ignore checks the other operations"}
+	}
 	if n := h.content.noInteger; n != "" && isCounter(h.report.Workload) {
 		return &Refusal{Reason: fmt.Sprintf("%s: %s: want integers of 64 bits for the workload %s", h.source, n,
 			h.report.Workload)}
@@ -202,6 +206,9 @@ func (h *History) chooseWorkload() (err error) {
 
 // bytesPerEvent is what the checkers keep of each event of a history that they read from a file, at least.
 const bytesPerEvent = 20
+
+// madeFromEvents are the workloads whose checkers are made from all events.
+var madeFromEvents = []string{accounts, etcd, mutex, reentrantMutex}
 
 // prepare selects the checkers, and gives the events the form that these need.
 func (h *History) prepare(limit *memoryLimit) (err error) {
@@ -215,7 +222,7 @@ func (h *History) prepare(limit *memoryLimit) (err error) {
 			return err
 		}
 	}
-	if workload != accounts && workload != etcd { // whose checkers are made from the events
+	if !slices.Contains(madeFromEvents, workload) {
 		if h.checkers, err = h.checkersOf(workload); err != nil {
 			return err
 		}
@@ -265,7 +272,9 @@ func (h *History) checkersOf(workload string) ([]checkers.Checker, error) {
 	case "":
 		return nil, nil
 	case mutex:
-		return locks.MutexCheckers(o.Limits), o.Promise(nil, workload)
+		return append(locks.MutexCheckers(o.Limits), stores.LocksOf(h.events).OwnerCheckers()...), o.Promise(nil, workload)
+	case reentrantMutex:
+		return h.reentrantCheckers(), o.Promise(nil, workload)
 	case texts:
 		return register.TextCheckers(o.Limits), o.Promise(nil, workload)
 	case keyValue:

@@ -18,16 +18,17 @@ import (
 
 // Workloads of other tools. Capsize's own lock and bank record more.
 const (
-	mutex         = "mutex"
-	accounts      = "accounts"       // a bank with unknown initial balances
-	texts         = "texts"          // registers of strings, to which clients append
-	multiRegister = "multi-register" // transactions that write a value again
-	keyValue      = "key-value"      // strings with versions, or with appends that return them
-	etcd          = "etcd"
+	mutex          = "mutex"
+	reentrantMutex = "reentrant-mutex" // a lock that its owner may acquire again
+	accounts       = "accounts"        // a bank with unknown initial balances
+	texts          = "texts"           // registers of strings, to which clients append
+	multiRegister  = "multi-register"  // transactions that write a value again
+	keyValue       = "key-value"       // strings with versions, or with appends that return them
+	etcd           = "etcd"
 )
 
 // imported are the workloads of other tools.
-var imported = []string{mutex, accounts, texts, multiRegister, keyValue, etcd}
+var imported = []string{mutex, reentrantMutex, accounts, texts, multiRegister, keyValue, etcd}
 
 // content is what the operations of a history hold. Their names alone mislead, since a test may call a transaction
 // "read".
@@ -37,12 +38,13 @@ type content struct {
 	written    map[uint64]bool // the hashes of the keys and values that were added, or written by transactions
 	seed       maphash.Seed
 
-	repeats   bool // a value was added twice, or transactions wrote a value of a register twice
-	empties   bool // an operation removes the value of a register, or expects that it has none
-	revised   bool // an event has a revision
-	final     bool // an event is marked as final
-	keyed     bool // an operation has a key
-	otherBank bool // a transfer is not of Capsize's own banks, whose keys begin with bank-
+	repeats    bool // a value was added twice, or transactions wrote a value of a register twice
+	empties    bool // an operation removes the value of a register, or expects that it has none
+	revised    bool // an event has a revision
+	final      bool // an event is marked as final
+	keyed      bool // an operation has a key
+	otherBank  bool // a transfer is not of Capsize's own banks, whose keys begin with bank-
+	otherWatch bool // a watch returned something else than changes with keys and revisions
 
 	drained   int    // elements that drains returned
 	noInteger string // describes the first addition or sum that a counter cannot have
@@ -118,6 +120,9 @@ func (c *content) succeeded(op *operation, e *histories.Event) {
 	}
 	if elements, is := e.Value.Ints(); is && e.F == "drain" {
 		c.drained += len(elements)
+	}
+	if values, _ := e.Value.Ints(); e.F == "watch" {
+		c.otherWatch = c.otherWatch || now == text || len(values) > 0
 	}
 	if now == text && c.noInteger == "" && (e.F == "read" || e.F == "add-and-get") {
 		word, _ := e.Value.Int()
@@ -319,7 +324,7 @@ var knownOperations = map[string]string{
 	accounts: "read transfer", mutex: "acquire release", "unique-ids": "generate", "echo": "echo",
 	"list-transactions": "txn", "register-transactions": "txn", multiRegister: "txn",
 	eventual.Broadcast: "read add broadcast", eventual.GSet: "read add", eventual.GCounter: "read add",
-	eventual.PNCounter: "read add",
+	eventual.PNCounter: "read add", reentrantMutex: "acquire release",
 }
 
 // unknownOperations returns the operations that the workload does not have, unless all of them failed.

@@ -35,12 +35,13 @@ func (h *History) Judge(ctx context.Context) (*rundir.Judgement, error) {
 			return nil, err
 		}
 	}
-	if j.Status == rundir.StatusInvalid {
-		if err := h.refuseIfConvergent(ctx); err != nil {
-			return nil, err
-		}
+	if j.Status != rundir.StatusInvalid {
+		return j, nil
 	}
-	return j, nil
+	if err := h.refuseIfConvergent(ctx); err != nil {
+		return nil, err
+	}
+	return h.judgeIfReentrant(ctx, j)
 }
 
 // refuseIfOrderMatters judges the operations again in the order of their indices or times, and returns a refusal unless

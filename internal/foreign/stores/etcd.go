@@ -44,7 +44,14 @@ func EtcdCheckers(events []histories.Event, limits checkers.Limits) []checkers.C
 		steps, _ := op.Input.Micros()
 		return !has(steps, "compact") && !has(steps, "put") && !has(steps, "delete") && !has(steps, "revoke")
 	}
-	return []checkers.Checker{&linearizability.Checker{Model: model, Reads: reads, Optional: true, Limits: limits}}
+	ofStore := func(key string) bool { return key != etcdWatch }
+	all := []checkers.Checker{
+		&linearizability.Checker{Model: model, Reads: reads, Optional: true, Keys: ofStore, Limits: limits},
+	}
+	if slices.ContainsFunc(events, func(e histories.Event) bool { return e.F == etcdWatch }) {
+		all = append(all, etcdWatches{})
+	}
+	return all
 }
 
 // store is the state of etcd at one revision. It never changes.
@@ -98,7 +105,7 @@ func etcdOf(operations []histories.Operation) *etcd {
 		if op.Type == histories.Info {
 			e.first = 1 // it may have made the first revision
 		}
-		if op.Type != histories.OK || refusalOf(op) != "" {
+		if op.Type != histories.OK || refusalOf(op) != "" || op.F == etcdWatch {
 			continue
 		}
 		revision := revisionOf(op)

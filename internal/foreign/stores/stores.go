@@ -1,5 +1,5 @@
-// Package stores has the sequential models of the key-value stores that other projects test with Porcupine, and whose
-// histories package porcupinejson reads: the store of MIT 6.5840, and etcd.
+// Package stores has the models and checkers for the stores that other projects test: the key-value store of MIT
+// 6.5840, etcd with its watches, and locks with owners.
 package stores
 
 import (
