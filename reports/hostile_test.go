@@ -25,6 +25,7 @@ func hostileRun(text string) *Run {
 	r := invalidRun(200)
 	r.Name, r.ID, r.Headline, r.System, r.Version, r.Dir, r.Command = text, text, text, text, text, text, text
 	r.Notes, r.Harness, r.Plan = []string{text}, []string{text}, []Field{{text, text}}
+	r.Hint = strings.ReplaceAll(text, "\n", "\n  ") // a hint has several lines
 	r.Nodes = append([]string{text}, r.Nodes...)
 	for i := range r.History {
 		e := &r.History[i]
@@ -186,7 +187,7 @@ func staysText(t testing.TB, summary string) {
 	t.Helper()
 	page := strings.ReplaceAll(inCode.ReplaceAllString(rendered(t, summary), ""), "<span>$</span>", " ")
 	for _, tag := range anyTag.FindAllString(page, -1) {
-		if name := strings.Trim(tag, "</>"); !slices.Contains([]string{"h2", "p", "strong", "ul", "li", "table", "thead", "tbody", "tr", "th", "td", "pre"}, name) {
+		if name := strings.Trim(tag, "</>"); !slices.Contains([]string{"h2", "ol", "p", "strong", "ul", "li", "table", "thead", "tbody", "tr", "th", "td", "pre"}, name) {
 			t.Errorf("the summary has an element %s", tag)
 		}
 	}
@@ -205,6 +206,36 @@ func TestHostileTextStaysTextInMarkdown(t *testing.T) {
 		if !maps.Equal(got, want) {
 			t.Errorf("the summary has the elements %v, and %v with harmless text", got, want)
 		}
+	}
+}
+
+func TestHostileTextStaysTextInTheMarkdownOfSearchesNightsAndMutants(t *testing.T) {
+	for _, text := range []string{hostile, restlessText} {
+		search := &Exploration{Verdict: "invalid", Name: text, Headline: text, Dir: text, Notes: []string{text}}
+		search.Failures = []Failure{{Kind: text, Title: text, Headline: text, Command: text, Run: hostileRun(text)}}
+		failed := ran(text, text, text, Invalid, text, text)
+		failed.Search = text
+		night := &Night{Tests: []NightTest{failed}, Notes: []string{text}, Command: text, Compared: text}
+		found := Detection{Checker: text, Seeds: 1}
+		power := &Power{Seeds: 1, Mutants: []Mutant{{Name: text, Layer: text, About: text, Virtual: found, Real: found}}}
+		for _, write := range []func(io.Writer) error{
+			search.WriteSummary,
+			func(w io.Writer) error { return WriteNightSummary(w, night) },
+			func(w io.Writer) error { return WritePowerMarkdown(w, power) },
+		} {
+			var summary strings.Builder
+			if err := write(&summary); err != nil {
+				t.Fatal(err)
+			}
+			staysText(t, summary.String())
+		}
+	}
+}
+
+func TestAHintAfterNotesKeepsItsBackslashes(t *testing.T) {
+	const hint = "known:\n  - {match: index \\[3\\]}"
+	if page := rendered(t, written(t, WriteSummary, &Run{Notes: []string{"a"}, Hint: hint})); !strings.Contains(page, hint) {
+		t.Error(page)
 	}
 }
 

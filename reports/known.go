@@ -27,9 +27,9 @@ func (t *terminal) hint(text string) {
 	}
 }
 
-// writeHint does the same in Markdown.
+// writeHint does the same in Markdown. The block has a fence, because indented lines would continue a list before it.
 func writeHint(b *strings.Builder, text string) {
 	if text != "" {
-		fmt.Fprintf(b, "\n    %s\n", strings.ReplaceAll(printable(text), "\n", "\n    "))
+		b.WriteString("\n" + codeBlock("text", printable(text)))
 	}
 }

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"text/tabwriter"
 	"time"
+
+	"github.com/capsize-raft/capsize/internal/base/words"
 )
 
 // Power shows what the checkers detect: each mutant of the reference node, and each correct variant, which must be
@@ -228,10 +230,14 @@ func WritePowerMarkdown(w io.Writer, p *Power) error {
 const maxAbout = 300 // characters of a description in Markdown
 
 func (m *Mutant) writeRow(b *strings.Builder, real bool) {
-	fmt.Fprintf(b, "| `%s` | %s | %s | %s |", m.Name, markdown(m.Layer, maxAbout), markdown(m.About, maxAbout),
-		m.cell(m.Virtual))
+	name := "`" + m.Name + "`"
+	if !words.IsPlain(m.Name) { // a code span cannot have every text within a table
+		name = markdown(m.Name, maxAbout)
+	}
+	fmt.Fprintf(b, "| %s | %s | %s | %s |", name, markdown(m.Layer, maxAbout), markdown(m.About, maxAbout),
+		markdown(m.cell(m.Virtual), maxAbout))
 	if real {
-		fmt.Fprintf(b, " %s |", m.cell(m.Real))
+		fmt.Fprintf(b, " %s |", markdown(m.cell(m.Real), maxAbout))
 	}
 	b.WriteString("\n")
 }
