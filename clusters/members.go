@@ -1,5 +1,7 @@
 package clusters
 
+import "time"
+
 // Member is a member of the cluster. A node that is removed and added again gets a new ID.
 type Member struct {
 	Node  string
@@ -23,6 +25,8 @@ type MemberLimits struct {
 	// JoinsByItself is true if a node without data asks the cluster to add it. It is then started before the change, which
 	// only waits until the node is a member.
 	JoinsByItself bool
+	// CallTimeout is how long it may take to list or to change the members, if that is slow; 0: it is not.
+	CallTimeout time.Duration
 }
 
 // MemberOp is the kind of a change.

@@ -128,6 +128,9 @@ type Capabilities struct {
 	Version func(ctx context.Context) (string, error)
 	// Notes returns what the user should know about the behaviour of the nodes. It is called at the end of a run.
 	Notes func() []string
+	// Mistake returns what has turned out to be wrong with the description of the system, such as a template that fails.
+	// It is called at the end of a run, which is then unknown and has no violation, and for a process without arguments.
+	Mistake func() error
 }
 
 // RunCommand runs a command on a node's host, in the directory and with the environment of its process, and returns the

@@ -13,6 +13,7 @@ import (
 	"github.com/capsize-raft/capsize/clusters/local"
 	"github.com/capsize-raft/capsize/clusters/ssh"
 	"github.com/capsize-raft/capsize/internal/deploy/build"
+	"github.com/capsize-raft/capsize/internal/run/phases"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/nemesis/agent"
 	"github.com/capsize-raft/capsize/nemesis/control"
@@ -54,6 +55,9 @@ func (d *Deployment) Install(ctx context.Context, need Needs) (schedule.Survey, 
 	if containers, ok := cluster.(*docker.Cluster); ok {
 		engine := containers.Engine(ctx)
 		d.record.Update(func(f *rundir.Facts) { f.Environment.Engine = engine })
+	}
+	if err := phases.CheckProcesses(system, cluster); err != nil {
+		return nil, err
 	}
 	if d.Can.Image != "" && len(system.Process(cluster, cluster.Nodes()[0]).Argv) == 0 {
 		return nil, fmt.Errorf("no entry point or command of the image %s is known: add start to the system file",

@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/internal/run/phases"
 	"github.com/capsize-raft/capsize/systems"
 	"github.com/capsize-raft/capsize/systems/command"
 )
@@ -73,6 +74,9 @@ func NewSystemOfFile(ctx context.Context, spec *command.Spec, nodes []string) (*
 
 func newSystem(adapter systems.System, groups systems.Groups, nodes, helpers []string) (*System, error) {
 	cluster := outline{nodes: nodes}
+	if err := phases.CheckProcesses(adapter, cluster); err != nil {
+		return nil, err
+	}
 	process := adapter.Process(cluster, nodes[0])
 	if len(process.Argv) == 0 {
 		return nil, fmt.Errorf("%s: the command line of a node is empty", adapter.Name())

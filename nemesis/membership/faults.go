@@ -15,9 +15,14 @@ import (
 // Procedures returns the faults of the group membership, by name. limit is how long a node may take to be removed and
 // to serve again. hasData reports whether the data directory of a node is known, without which it could not join again.
 func (m *Members) Procedures(limit time.Duration, hasData func(node string) bool) map[string]schedule.Procedure {
+	const turns, usualLimit = 4, 10 * time.Second // of a step
+	isSlow := m.turnLimit() > usualLimit
+	if isSlow {
+		limit += turns * m.turnLimit()
+	}
 	f := faults{m, limit, hasData}
 	release := onEach(m.Release)
-	return map[string]schedule.Procedure{
+	procedures := map[string]schedule.Procedure{
 		"remove":         {Inject: onEach(f.remove), Heal: release},
 		"remove-running": {Inject: onEach(f.removeRunning), Heal: release},
 		"add":            {Inject: f.add, Heal: release},
@@ -27,6 +32,13 @@ func (m *Members) Procedures(limit time.Duration, hasData func(node string) bool
 		"transfer":       {Inject: f.transfer, Heal: keepLeader},
 		"churn":          {Inject: f.beginChurn, Sustain: f.churn, Heal: f.endChurn},
 	}
+	if isSlow {
+		for name, procedure := range procedures {
+			procedure.Limit = limit
+			procedures[name] = procedure
+		}
+	}
+	return procedures
 }
 
 // faults has the arguments of [Members.Procedures].

@@ -63,9 +63,9 @@ type outcome struct {
 	exits         int               // of a new learner, while it waited for its vote
 }
 
-// turnLimit is how long a step may keep others from changing the members. A learner that is down, for one, cannot be
-// promoted yet.
-const turnLimit = 5 * time.Second
+// turnLimit returns how long a step may keep others from changing the members. A learner that is down, for one, cannot
+// be promoted yet. A turn must have time to list the members twice and to change them.
+func (m *Members) turnLimit() time.Duration { return max(5*time.Second, 3*m.limits.CallTimeout) }
 
 // reconcile makes one change after the other until the node is what the steps want, or ctx ends. Other steps have their
 // turns in between.
@@ -92,7 +92,7 @@ func (m *Members) reconcileOnce(ctx context.Context, name string, r Request, o *
 		return false, err
 	}
 	defer m.turn.pass()
-	ctx, cancel := context.WithTimeout(ctx, turnLimit)
+	ctx, cancel := context.WithTimeout(ctx, m.turnLimit())
 	defer cancel()
 	list, err := m.present(ctx)
 	if err != nil {

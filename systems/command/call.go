@@ -136,6 +136,7 @@ func (s *System) callHTTP(ctx context.Context, c clusters.Cluster, call *Call, i
 	requester := &client{spec: s.spec, web: s.web, dial: dialer(c, in.node), nodeAt: s.nodeAt(c)}
 	request, err := requester.newRequest(ctx, cmp.Or(in.port, call.Port, "client"), &call.Request, in.view)
 	if err != nil {
+		s.noteFailure(err)
 		return httpAnswer{}, err
 	}
 	if in.body != nil {
@@ -160,7 +161,11 @@ func (s *System) callCommand(ctx context.Context, c clusters.Cluster, call *Call
 	if run == nil {
 		return httpAnswer{}, histories.InHarness(errors.New("this run cannot execute commands on the nodes"))
 	}
-	output, err := (*run)(ctx, in.node, s.commandLine(call.command, in.view, c.Host(in.node).Dir()))
+	argv, err := s.commandLine(call.command, in.view, c.Host(in.node).Dir())
+	if err != nil {
+		return httpAnswer{}, histories.InHarness(err)
+	}
+	output, err := (*run)(ctx, in.node, argv)
 	answer := httpAnswer{data: []byte(output), to: in.about}
 	if err != nil {
 		answer.data = []byte(err.Error()) // it ends with what the command has printed

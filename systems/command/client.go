@@ -192,8 +192,9 @@ func (a *Answer) matches(status int, answer *httpAnswer) bool {
 	if a.If == "" {
 		return true
 	}
-	text, err := a.condition.fill(conditionView{operation: answer.to, Answer: decode(answer.data), Event: answer.event})
-	return err == nil && strings.TrimSpace(text) == "true"
+	view := conditionView{operation: answer.to, Answer: decode(answer.data), Event: answer.event}
+	holds, _ := a.condition.holds(view, view.Answer) // many answers omit false fields
+	return holds
 }
 
 // decode returns an answer for templates: decoded JSON, or a string.

@@ -33,6 +33,9 @@ type System struct {
 	commandsRunIn atomic.Pointer[clusters.Cluster]
 	roster        *roster
 	runCommand    atomic.Pointer[systems.RunCommand]
+
+	failure       firstError // of a template for a command, a file or a call
+	unreadLearner firstError // of members.list.learner, for a member that was made a learner
 }
 
 // New reads the secrets that the file names, runs its install command, and returns the system.
@@ -81,6 +84,7 @@ func (s *System) Capabilities() systems.Capabilities {
 		LeaderLine: s.spec.leaderLine, RoleLine: s.spec.roleLine, VoteLine: s.spec.voteLine, ApplyLine: s.spec.applyLine,
 		VoteLineAfterSync: s.spec.VoteLineAfterSync, Groups: cmp.Or(s.spec.Groups, len(s.spec.GroupNames)),
 		Image: s.spec.Image, PeersByName: s.spec.PeersByName, Notes: s.spec.notes, UseCommands: s.useCommands,
+		Mistake: s.mistake,
 	}
 	c.Limits = systems.Limits{
 		KeyBytes: s.spec.MaxKeySize, ValueBytes: int(s.spec.MaxValueSize), BatchBytes: s.spec.MaxBatchSize,
@@ -141,12 +145,14 @@ func (s *System) Process(c clusters.Cluster, node string) clusters.Process {
 	return s.process(c, s.viewOf(c, node))
 }
 
+// process returns a process without arguments, which cannot be started, if one of its templates fails.
 func (s *System) process(c clusters.Cluster, view *nodeView) clusters.Process {
 	dir := view.Dir
-	process := clusters.Process{
-		Name: "db", Dir: dir, Log: path.Join(dir, "db.log"), Argv: s.commandLine(s.spec.start, view, dir),
-		Env: fillAll(s.spec.env, view), Files: s.textFiles(c, view),
-	}
+	process := clusters.Process{Name: "db", Dir: dir, Log: path.Join(dir, "db.log")}
+	var startErr, envErr, filesErr, stopErr error
+	process.Argv, startErr = s.commandLine(s.spec.start, view, dir)
+	process.Env, envErr = fillAll(s.spec.env, view)
+	process.Files, filesErr = s.textFiles(c, view)
 	if containers, ok := c.(clusters.Imager); ok && s.spec.Image != "" {
 		image := containers.Image()
 		process.Dir, process.User = cmp.Or(image.WorkingDir, "/"), image.User
@@ -158,7 +164,12 @@ func (s *System) process(c clusters.Cluster, view *nodeView) clusters.Process {
 		}
 	}
 	if stop := s.spec.Stop; stop != nil {
-		process.Stop = clusters.Stop{Signal: stop.Signal, Argv: s.commandLine(stop.command, view, dir)}
+		process.Stop.Signal = stop.Signal
+		process.Stop.Argv, stopErr = s.commandLine(stop.command, view, dir)
+	}
+	if err := cmp.Or(startErr, envErr, filesErr, stopErr); err != nil {
+		s.failure.note(err)
+		process.Argv = nil
 	}
 	if s.spec.Data != "" {
 		process.Data = path.Join(dir, s.spec.Data)
@@ -191,29 +202,33 @@ func (s *System) viewOf(c clusters.Cluster, node string) *nodeView {
 
 // commandLine executes the templates of a command line. A program with a relative path is one below the
 // node's directory dir, or in an image one below its working directory.
-func (s *System) commandLine(list []textTemplate, view any, dir string) []string {
-	argv := fillAll(list, view)
+func (s *System) commandLine(list []textTemplate, view any, dir string) ([]string, error) {
+	argv, err := fillAll(list, view)
+	s.failure.note(err)
 	if len(argv) > 0 && s.spec.Image == "" && !strings.HasPrefix(argv[0], "/") && strings.Contains(argv[0], "/") {
 		argv[0] = path.Join(dir, argv[0])
 	}
-	return argv
+	return argv, err
 }
 
-func fillAll(list []textTemplate, view any) []string {
+// fillAll returns the arguments or the variables that templates give.
+func fillAll(list []textTemplate, view any) ([]string, error) {
 	var words []string
 	for _, t := range list {
 		word, err := t.fill(view)
 		if err != nil {
-			// Rare, since Try found no error. The program sees the text.
-			word = fmt.Sprintf("(%v)", err)
+			return nil, t.explain(err, view)
 		}
 		for part := range strings.SplitSeq(word, newArgument) {
+			if strings.Contains(part, "\x00") {
+				return nil, fmt.Errorf("%s: the result has a zero byte, which a process cannot get", t.parsed.Name())
+			}
 			if part != "" {
 				words = append(words, part)
 			}
 		}
 	}
-	return words
+	return words, nil
 }
 
 // Open returns a client that talks only to node.
@@ -243,9 +258,10 @@ func (s *System) newProgram(c clusters.Cluster, node string) *programClient {
 	if s.spec.usesTLS() {
 		view.tlsDir, err = s.tls.write()
 	}
+	argv, argvErr := fillAll(s.spec.Client.program, view)
 	return &programClient{
-		spec: s.spec, node: node, cluster: c, argv: fillAll(s.spec.Client.program, view), nodeAt: s.nodeAt(c),
-		ready: s.readyAt(c, node), tlsDir: view.tlsDir, unusable: err,
+		spec: s.spec, node: node, cluster: c, argv: argv, nodeAt: s.nodeAt(c),
+		ready: s.readyAt(c, node), tlsDir: view.tlsDir, unusable: cmp.Or(err, argvErr),
 	}
 }
 

@@ -211,7 +211,7 @@ func (s *Status) compile(spec *Spec) (err error) {
 	if s.match, err = expression("status.match", s.Match); err != nil {
 		return err
 	}
-	if s.leader, err = parseTemplate("status.leader", s.Leader); err != nil {
+	if s.leader, err = parseCondition("status.leader", s.Leader); err != nil {
 		return err
 	}
 	if s.Path == etcdStatus {
@@ -319,7 +319,7 @@ func (r *Request) compileAnswers(name string) (err error) {
 		if a.match, err = expression(where+".match", a.Match); err != nil {
 			return err
 		}
-		if a.condition, err = parseTemplate(where+".if", a.If); err != nil {
+		if a.condition, err = parseCondition(where+".if", a.If); err != nil {
 			return err
 		}
 		if a.value, err = parseSelector(where+".value", a.Value); err != nil {

@@ -7,7 +7,8 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// document decodes a file, in which env may be a map although the field of [Spec] is a list.
+// document decodes a file, in which env may be a map although the field of [Spec] is a list, and in which the
+// modes of files are octal.
 type document struct{ spec *Spec }
 
 // UnmarshalYAML has the signature with a function, because only that one keeps rejecting unknown keys.
@@ -21,6 +22,11 @@ func (d document) UnmarshalYAML(decode func(any) error) error {
 		holders = append(holders, releases.Content...)
 	}
 	for _, holder := range holders {
+		if files := valueOf(holder, "files"); files != nil {
+			if err := readModes(files, valueOf(root.Node, "copy-of") != nil); err != nil {
+				return err
+			}
+		}
 		if env := valueOf(holder, "env"); env != nil && env.Kind == yaml.MappingNode {
 			if err := replaceByList(env); err != nil {
 				return err

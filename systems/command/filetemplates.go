@@ -30,6 +30,16 @@ type fileView struct {
 
 func (v fileView) valueBytes() int { return v.size / valueCopies }
 
+// TemplateTexts returns the texts of the files that are templates, which may name secrets. The install command must
+// have run.
+func (s *Spec) TemplateTexts() (texts []string, err error) {
+	templates, err := s.readTemplates(0)
+	for _, t := range templates {
+		texts = append(texts, t.text)
+	}
+	return texts, err
+}
+
 // readTemplates reads the files that are templates, and executes them for the first nodes of a large cluster.
 func (s *Spec) readTemplates(first int) (templates []fileTemplate, err error) {
 	size := 0
@@ -83,24 +93,19 @@ func readTemplate(file clusters.File, maxBytes int) (fileTemplate, error) {
 	return t, err
 }
 
-// textFiles returns the files that are written for a node before it starts: its templates and its certificates. After
-// an error, which is rare since the templates were tried, the program sees the error's text.
-func (s *System) textFiles(c clusters.Cluster, view *nodeView) (files []clusters.TextFile) {
+// textFiles returns the files that are written for a node before it starts: its templates and its certificates.
+func (s *System) textFiles(c clusters.Cluster, view *nodeView) (files []clusters.TextFile, err error) {
 	for _, t := range *cmp.Or(s.templates, new([]fileTemplate)) {
-		text, err := t.template.fill(fileView{view, len(t.text)})
+		data := fileView{view, len(t.text)}
+		text, err := t.template.fill(data)
 		if err != nil {
-			text = fmt.Sprintf("(%v)", err)
+			return nil, t.template.explain(err, data)
 		}
 		files = append(files, clusters.TextFile{Path: path.Join(view.Dir, t.Name), Text: text, Mode: t.Mode})
 	}
 	if !s.spec.usesTLS() {
-		return files
+		return files, nil
 	}
 	certificates, err := s.certificatesOf(c, view.Node)
-	for i := range certificates {
-		if err != nil {
-			certificates[i].Text = fmt.Sprintf("(%v)", err)
-		}
-	}
-	return append(files, certificates...)
+	return append(files, certificates...), err
 }

@@ -8,6 +8,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/capsize-raft/capsize/clusters"
 )
@@ -29,6 +30,8 @@ type Members struct {
 	Exits string `yaml:"exits,omitempty"`
 	// NoStatusWhenRemoved is true for a system whose nodes must not be asked for their status during their removal.
 	NoStatusWhenRemoved bool `yaml:"no-status-when-removed,omitempty"`
+	// Timeout is how long each call for the list, a change or a transfer may take. 0: see docs/members.md.
+	Timeout time.Duration `yaml:"timeout,omitempty"`
 
 	exits *regexp.Regexp
 }
@@ -63,9 +66,10 @@ type MemberList struct {
 	// Joint is such a template for a member whose vote is being changed by joint consensus.
 	Joint string `yaml:"joint,omitempty"`
 
-	match                        *regexp.Regexp
-	each, node, id               selector
-	nodeTemplate, learner, joint textTemplate
+	match          *regexp.Regexp
+	each, node, id selector
+	nodeTemplate   textTemplate
+	learner, joint *condition
 }
 
 // changes returns the calls of the file by their keys.
@@ -148,6 +152,8 @@ func (m *Members) check(hasData bool) error {
 	switch {
 	case m.List == nil:
 		return errors.New("members.list: want the call that lists the members, which proves each change")
+	case m.Timeout < 0 || m.Timeout > 10*time.Second: // an agent ends every command then
+		return fmt.Errorf("members.timeout: %s: want a duration of up to 10s, such as 5s", m.Timeout)
 	case makesLearners && m.Promote == nil:
 		return errors.New("members.promote: want it with add-learner or demote, because each learner gets its vote again")
 	case !makesLearners && m.Promote != nil:
@@ -186,8 +192,8 @@ func (l *MemberList) compile(spec *Spec) (err error) {
 	l.match, problems[0] = expression(where+".match", l.Match)
 	l.each, problems[1] = parseSelector(where+".each", l.Each)
 	l.id, problems[2] = parseSelector(where+".id", l.ID)
-	l.learner, problems[3] = parseTemplate(where+".learner", l.Learner)
-	l.joint, problems[4] = parseTemplate(where+".joint", l.Joint)
+	l.learner, problems[3] = parseCondition(where+".learner", l.Learner)
+	l.joint, problems[4] = parseCondition(where+".joint", l.Joint)
 	if strings.Contains(l.Node, ".Answer") {
 		l.nodeTemplate, problems[5] = parseTemplate(where+".node", l.Node)
 	} else {
@@ -199,7 +205,8 @@ func (l *MemberList) compile(spec *Spec) (err error) {
 // listedMember is a member with its ID as the system writes it. The number in Member.ID is not set by the list.
 type listedMember struct {
 	clusters.Member
-	id string
+	id      string
+	voteErr error // why the template learner has failed, so that the member counts as a voter
 }
 
 // read returns the members in an answer, sorted by their nodes.
@@ -228,13 +235,14 @@ func (l *MemberList) read(answer httpAnswer, nodeAt func(string) string) (list [
 	slices.SortFunc(list, func(a, b listedMember) int {
 		return cmp.Or(cmp.Compare(a.Node, b.Node), cmp.Compare(a.id, b.id))
 	})
-	return slices.Compact(list), nil // an answer may name the leader twice
+	same := func(a, b listedMember) bool { return a.Member == b.Member && a.id == b.id }
+	return slices.CompactFunc(list, same), nil // an answer may name the leader twice
 }
 
 func (l *MemberList) readMember(part httpAnswer, nodeAt func(string) string) (m listedMember, err error) {
-	data := map[string]any{"Answer": part.element}
+	data := reportView{Answer: part.element}
 	if part.element == nil {
-		data["Answer"] = decode(part.data)
+		data.Answer = decode(part.data)
 	}
 	m.id = part.to.Group // the key of the element
 	if l.ID != "" {
@@ -258,13 +266,9 @@ func (l *MemberList) readMember(part httpAnswer, nodeAt func(string) string) (m 
 	if m.Node == "" { // the list would seem to lack a member, and accuse the system
 		return m, fmt.Errorf("the member %q is no name or address of a node: select one with members.list.node", name)
 	}
-	m.Voter = !givesTrue(l.learner, data)
-	m.Joint = givesTrue(l.joint, data)
+	isLearner, err := l.learner.holds(data, data.Answer)
+	m.Voter = !isLearner
+	m.voteErr = err
+	m.Joint, _ = l.joint.holds(data, data.Answer) // many answers omit false fields
 	return m, nil
-}
-
-// givesTrue reports whether a template gives "true". One that fails does not, because many answers omit false fields.
-func givesTrue(t textTemplate, data any) bool {
-	text, err := t.fill(data)
-	return err == nil && strings.TrimSpace(text) == "true"
 }

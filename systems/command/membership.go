@@ -1,6 +1,7 @@
 package command
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -35,10 +36,14 @@ type nodeHistory struct {
 	removedID   string // of the member that was removed last
 	leaving     bool   // its removal was requested since it has joined
 	removing    bool   // that request has no answer yet
+	learner     bool   // its last acknowledged change has made it one
 }
 
-// programLimit is how long a command or a new client program may take to report the status or the members.
-const programLimit = 1500 * time.Millisecond
+// The default timeouts of a command or a new client program, which need time to start.
+const (
+	programLimit = 1500 * time.Millisecond // for the status, for which the nodes are asked one after the other
+	commandLimit = 3 * time.Second         // for the list and for a change
+)
 
 // addMembership adds the capabilities of the keys members and transfer.
 func (s *System) addMembership(can *systems.Capabilities) {
@@ -57,6 +62,7 @@ func (s *System) addMembership(can *systems.Capabilities) {
 	can.MemberLimits = clusters.MemberLimits{
 		NoRemoval: m.Remove == nil, NoLearners: m.AddLearner == nil, NoDemotion: m.Demote == nil,
 		NoTransfer: s.spec.Transfer == nil, JoinsByItself: m.Remove != nil && m.Add == nil,
+		CallTimeout: m.callTimeout(),
 	}
 }
 
@@ -66,7 +72,7 @@ func (m membership) Members(ctx context.Context, c clusters.Cluster, node string
 		return nil, errors.New("the system file has no members.list")
 	}
 	list := m.spec.Members.List
-	ctx, cancel := context.WithTimeout(ctx, list.reportLimit())
+	ctx, cancel := context.WithTimeout(ctx, cmp.Or(m.spec.Members.callTimeout(), statusLimit))
 	defer cancel()
 	answer, err := m.call(ctx, c, &list.Call, invocation{node: node})
 	if err != nil {
@@ -76,15 +82,25 @@ func (m membership) Members(ctx context.Context, c clusters.Cluster, node string
 	if err != nil {
 		return nil, fmt.Errorf("members according to %s: %w", node, err)
 	}
+	for _, member := range listed {
+		m.roster.with(member.Node, func(h *nodeHistory) {
+			if h.learner {
+				m.unreadLearner.note(member.voteErr)
+			}
+		})
+	}
 	return m.roster.note(node, listed), nil
 }
 
-// reportLimit returns how long a node may take to report something about itself.
-func (c *Call) reportLimit() time.Duration {
-	if c.Method == "" {
-		return programLimit
+// callTimeout returns how long a call may take; 0 if the defaults for requests apply. m may be nil.
+func (m *Members) callTimeout() time.Duration {
+	switch {
+	case m == nil || m.List == nil:
+		return 0
+	case m.List.Method == "":
+		return cmp.Or(m.Timeout, commandLimit)
 	}
-	return statusLimit
+	return m.Timeout
 }
 
 // Change asks the leader for a change, until it has taken effect.
@@ -114,6 +130,8 @@ func (m membership) Change(ctx context.Context, c clusters.Cluster, changes ...s
 		}
 		return m.request(ctx, c, call, leader, node)
 	})
+	makesLearner := op == systems.AddLearner || op == systems.DemoteMember
+	m.roster.with(node, func(h *nodeHistory) { h.learner = makesLearner && err == nil })
 	if err == nil && adds && len(changes) == 1 {
 		_, _ = m.Members(ctx, c, asked) // without it an ID that is used again only costs another removal
 		m.roster.noteAdded(asked, node)
@@ -210,7 +228,10 @@ func (m membership) Joining(c clusters.Cluster, node, through string) clusters.P
 }
 
 func (m membership) leaders() leaders.System {
-	return leaders.System{Status: m.statusByAnyMeans, Members: m.Members}
+	const calls = 2 // an attempt lists the members before it changes them
+	return leaders.System{
+		Status: m.statusByAnyMeans, Members: m.Members, AttemptLimit: calls * m.spec.Members.callTimeout(),
+	}
 }
 
 // statusByAnyMeans asks a node for its status, also if that takes a command or the client program.
@@ -219,7 +240,11 @@ func (s *System) statusByAnyMeans(ctx context.Context, c clusters.Cluster, node 
 	if spec.Method != "" {
 		return s.status(ctx, c, node)
 	}
-	ctx, cancel := context.WithTimeout(ctx, programLimit)
+	limit := programLimit
+	if s.spec.Members != nil {
+		limit = max(limit, s.spec.Members.Timeout)
+	}
+	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	if spec.Program {
 		program := s.newProgram(c, node)

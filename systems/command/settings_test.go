@@ -38,7 +38,7 @@ releases: {next: {env: {NEXT: yes}}}
 		if err := spec.Set(strings.Fields(choices)); err != nil {
 			t.Fatal(err)
 		}
-		got := fillAll(slices.Concat(spec.start, spec.env), &nodeView{settings: spec.settings})
+		got, _ := fillAll(slices.Concat(spec.start, spec.env), &nodeView{settings: spec.settings})
 		if strings.Join(got, " ") != want || spec.Releases["next"].Env[0] != "NEXT=yes" {
 			t.Errorf("%q: %q, %v", choices, got, spec.Releases)
 		}

@@ -238,7 +238,7 @@ type Answer struct {
 	match           *regexp.Regexp
 	value, revision selector
 	leader          selector
-	condition       textTemplate
+	condition       *condition
 }
 
 // Stop is how a node is shut down gracefully: by a signal or by a command.
@@ -271,7 +271,7 @@ type Status struct {
 
 	call          Call
 	match         *regexp.Regexp
-	leader        textTemplate
+	leader        *condition
 	term, members selector
 }
 

@@ -157,7 +157,9 @@ func (s *System) nodeAt(c clusters.Cluster) func(string) string {
 
 func (s *System) statusLine(c clusters.Cluster, node string) []string {
 	s.commandsRunIn.Store(&c)
-	return s.commandLine(s.spec.Status.call.command, s.viewOf(c, node), c.Host(node).Dir())
+	// After an error there is no command, and the run reports the mistake.
+	argv, _ := s.commandLine(s.spec.Status.call.command, s.viewOf(c, node), c.Host(node).Dir())
+	return argv
 }
 
 func (s *System) parseStatus(node, output string) (histories.Status, error) {
@@ -237,8 +239,7 @@ func (s *Status) leads(a httpAnswer, node string) (bool, error) {
 	if answer == nil && json.Unmarshal(a.data, &answer) != nil {
 		answer = string(a.data)
 	}
-	text, err := s.leader.fill(map[string]any{"Answer": answer, "Node": node})
-	return strings.TrimSpace(text) == "true", err
+	return s.leader.holds(reportView{Answer: answer, Node: node}, answer)
 }
 
 // state asks a node for a digest of what it has applied.

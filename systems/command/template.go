@@ -70,8 +70,8 @@ func textOf(value any) string {
 	return fmt.Sprint(value)
 }
 
-// newArgument separates the arguments in the output of one template.
-const newArgument = "\x00"
+// newArgument separates the arguments in the output of one template. A zero byte alone could be part of an answer.
+const newArgument = "\x00next argument\x00"
 
 func parseTemplate(where, s string) (textTemplate, error) {
 	parsed, err := template.New(where).Funcs(functions).Option("missingkey=error").Parse(s)
@@ -133,9 +133,14 @@ func (t textTemplate) fill(with any) (string, error) {
 // try executes a template with this data and explains the error, if any.
 func (t textTemplate) try(with any) error {
 	if _, err := t.fill(with); err != nil {
-		return fmt.Errorf("%s: %w", t.parsed.Name(), explainTemplateError(err, with))
+		return t.explain(err, with)
 	}
 	return nil
+}
+
+// explain returns an error of the template with its key in the file.
+func (t textTemplate) explain(err error, with any) error {
+	return fmt.Errorf("%s: %w", t.parsed.Name(), explainTemplateError(err, with))
 }
 
 // limitedWriter returns an error once the limit is exceeded.
@@ -237,6 +242,12 @@ type conditionView struct {
 	operation
 	Answer any    // decoded JSON, or a string
 	Event  string // the type of a server-sent event
+}
+
+// reportView is the data of the templates over a node's status, and over one member in its list.
+type reportView struct {
+	Answer any
+	Node   string // that has reported its status
 }
 
 // clientView is the data of the templates of a client program.

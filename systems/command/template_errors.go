@@ -43,7 +43,17 @@ func explainTemplateError(err error, with any) error {
 	if in == nil {
 		return err
 	}
-	return fmt.Errorf("unknown name .%s; %s", m[1], mistakes.ThereAre(namesOf(in)))
+	return &unknownName{m[1], namesOf(in)}
+}
+
+// unknownName is the error of a template with a name that its data does not have.
+type unknownName struct {
+	name  string
+	names []string
+}
+
+func (e *unknownName) Error() string {
+	return fmt.Sprintf("unknown name .%s; %s", e.name, mistakes.ThereAre(e.names))
 }
 
 // unknownPort is the error of a template that names a port which the file does not define.

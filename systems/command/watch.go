@@ -32,7 +32,7 @@ type Change struct {
 	Deleted string `yaml:"deleted,omitempty"`
 
 	key, value, revision selector
-	deleted              textTemplate
+	deleted              *condition
 }
 
 // watchView is the data of the templates of a watch. Its .Key is the prefix.
@@ -130,7 +130,7 @@ func (c *Change) compile(where string) (err error) {
 	if c.revision, err = parseSelector(where+".revision", c.Revision); err != nil {
 		return err
 	}
-	c.deleted, err = parseTemplate(where+".deleted", c.Deleted)
+	c.deleted, err = parseCondition(where+".deleted", c.Deleted)
 	return err
 }
 
@@ -207,11 +207,14 @@ func (c *Change) read(answer httpAnswer) (histories.Micro, error) {
 		return histories.Micro{}, fmt.Errorf("revision of a change at %s: %w", c.Revision, err)
 	}
 	// The template fails for a change without the field that marks a deletion.
-	deleted, _ := c.deleted.fill(changeView{answer.to, answer.element, answer.event})
-	if strings.TrimSpace(deleted) == "true" {
+	deleted, _ := c.deleted.holds(changeView{answer.to, answer.element, answer.event}, answer.element)
+	if deleted {
 		return changeOf(answer.to.Key, key, histories.Nil, revision)
 	}
 	value, err := c.value.value(answer, number)
+	if _, within := itemOf(answer.to.Key, key); !within { // its value can be anything
+		return changeOf(answer.to.Key, key, value, revision)
+	}
 	if err == nil && value.IsNil() {
 		err = errAbsent
 	}
@@ -221,16 +224,27 @@ func (c *Change) read(answer httpAnswer) (histories.Micro, error) {
 	return changeOf(answer.to.Key, key, value, revision)
 }
 
-// changeOf returns the change of a key that a watch of a prefix has reported. The value of a deletion is nil. A node
-// may put the name of a directory or a bucket before the key, or leave out the prefix.
-func changeOf(prefix, key string, value histories.Value, revision int64) (histories.Micro, error) {
+// itemOf returns the item that a key has below a prefix, and whether it has one. A node may put the name of a directory
+// or a bucket before the key, or leave out the prefix.
+func itemOf(prefix, key string) (item string, within bool) {
 	_, item, hasPrefix := strings.Cut(key, prefix)
 	if !hasPrefix {
 		item = key
 	}
-	if item == "" || strings.Trim(item, "0123456789") != "" {
+	return item, item != "" && strings.Trim(item, "0123456789") == ""
+}
+
+// changeOf returns the change of a key that a watch of a prefix has reported. The value of a deletion is nil. A key
+// outside of the prefix stays as it is, so that the checker reports it.
+func changeOf(prefix, key string, value histories.Value, revision int64) (histories.Micro, error) {
+	// A correct store may report the directory itself, or send a change without a key as a sign of life.
+	if key == "" || strings.HasSuffix(strings.TrimSuffix(key, "/")+"/", prefix) {
 		return histories.Micro{}, fmt.Errorf("the watch of %s has a change of the key %q, which no client writes there",
 			prefix, excerpt([]byte(key)))
+	}
+	item, within := itemOf(prefix, key)
+	if !within {
+		item = excerpt([]byte(key))
 	}
 	if value.IsNil() {
 		return histories.Micro{F: "delete", Key: item, Revision: revision}, nil

@@ -101,7 +101,8 @@ func TestAWatchReadsTheMessagesOfAStream(t *testing.T) {
 		"no rule":             {200, "", `{"other":1}`, "info: no answer rule matches"},
 		"no JSON":             {200, "", "data: 1\n\n", "neither JSON nor of the type text/event-stream"},
 		"a put without value": {200, "", `{"events":[{"k":"s/1","r":11}]}`, "info: value of a change at v"},
-		"another key":         {200, "", `{"events":[{"k":"cy8x","v":5,"r":11}]}`, `the key "cy8x", which no client writes`},
+		"another key":         {200, "", `{"events":[{"k":"cy8x","v":5,"r":11}]}{"canceled":1}`, "[cy8x=5@11] up to 11"},
+		"the directory":       {200, "", `{"events":[{"k":"/s","r":11}]}`, `the key "/s", which no client writes`},
 		"too long":            {200, "", `{"events":"` + strings.Repeat("x", 2*answers.MaxBytes), answers.ErrTooLong.Error()},
 	} {
 		client := watched(t, watchedFile, func(w http.ResponseWriter, r *http.Request) {

@@ -207,6 +207,7 @@ func (r *Run) Test(ctx context.Context) error {
 	}
 	stopObserving := r.observe(ctx) // the observer also records the recovery
 	defer stopObserving()
+	defer r.recordMistake()
 	loop := r.newLoop()
 	r.loop = loop
 	err := r.Cluster.Inject(ctx, func(working context.Context) error { return r.runClients(ctx, working, loop) })

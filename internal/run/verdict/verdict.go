@@ -47,6 +47,7 @@ func Judge(ctx context.Context, run *rundir.Run, o Options) *rundir.Judgement {
 	allowForMount(j, run, evidence)
 	tried := newTrial(run, o)
 	tried.addMissing(j)
+	applyMistake(j, events)
 	Conclude(j)
 	tried.addCaveats(j)
 	SetTitle(j, evidence)

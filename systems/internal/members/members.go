@@ -63,6 +63,8 @@ type System struct {
 	Status func(ctx context.Context, c clusters.Cluster, node string) (histories.Status, error)
 	// Members is that of [systems.Membership].
 	Members func(ctx context.Context, c clusters.Cluster, node string) ([]systems.Member, error)
+	// AttemptLimit is how long the leader may take to list its members and to answer a request; 0: 2 s.
+	AttemptLimit time.Duration
 }
 
 // Change calls request with the current leader and its members until the changes have taken effect, or ctx
@@ -142,7 +144,7 @@ func (s System) askLeader(
 	for {
 		leader, err := s.leader(ctx, c)
 		if err == nil {
-			attemptCtx, cancel := context.WithTimeout(ctx, attemptLimit)
+			attemptCtx, cancel := context.WithTimeout(ctx, cmp.Or(s.AttemptLimit, attemptLimit))
 			err = ask(attemptCtx, leader)
 			cancel()
 			if err == nil {
