@@ -1,12 +1,14 @@
 package harness
 
 import (
+	"bufio"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
+	"unicode/utf8"
 
 	"go.yaml.in/yaml/v3"
 
@@ -58,7 +60,7 @@ func (r *run) noteClearSecrets() {
 }
 
 // hideSecretsOfNodes removes the named secrets from the files that the nodes wrote: those that were collected, and
-// those that remain with --keep-data. Programs and compressed files would not survive a change.
+// those that remain with --keep-data.
 func (r *run) hideSecretsOfNodes() error {
 	if !secrets.InUse() {
 		return nil
@@ -70,8 +72,7 @@ func (r *run) hideSecretsOfNodes() error {
 			if err == nil {
 				info, err = entry.Info()
 			}
-			end := filepath.Ext(path)
-			if err == nil && info.Mode().IsRegular() && info.Mode()&0o111 == 0 && end != ".zst" && end != ".gz" {
+			if err == nil && info.Mode().IsRegular() && survivesChange(path, info.Mode()) {
 				err = secrets.HideInFile(path)
 			}
 			if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -81,6 +82,32 @@ func (r *run) hideSecretsOfNodes() error {
 		})
 	}
 	return errors.Join(problems...)
+}
+
+// survivesChange reports whether a file is neither a compiled program nor compressed. The mode and the name do not
+// suffice for that, because a rendered configuration is executable by default.
+func survivesChange(path string, mode fs.FileMode) bool {
+	end := filepath.Ext(path)
+	if mode&0o111 == 0 && end != ".zst" && end != ".gz" {
+		return true
+	}
+	file, err := os.Open(path)
+	if err != nil {
+		return true // the change reports it
+	}
+	defer func() { _ = file.Close() }() // only read
+	const headerLength = 16             // within which each of these formats has a byte that no text has
+	text := bufio.NewReader(file)
+	for range headerLength {
+		c, _, err := text.ReadRune()
+		if err != nil {
+			break
+		}
+		if c == 0 || c == utf8.RuneError {
+			return false
+		}
+	}
+	return true
 }
 
 // masked returns a judgement without the secrets of its run, for verdict.json and all that is made of it.

@@ -79,7 +79,8 @@ func (j *Job) AddFiles(ctx context.Context, dir string, paths ...string) error {
 	return j.install(ctx, list)
 }
 
-// install runs the install command of a system file, because the workers have no compiler, and adds its files.
+// install runs the install command of a system file, because the workers have no compiler, and adds its files
+// with the secrets that its templates name.
 func (j *Job) install(ctx context.Context, spec *command.Spec) error {
 	plain := lists.Map(spec.Files, func(f command.File) command.File { // the workers execute the templates
 		f.Template = false
@@ -106,7 +107,11 @@ func (j *Job) install(ctx context.Context, spec *command.Spec) error {
 			j.Task.Path = append(j.Task.Path, filepath.Dir(path))
 		}
 	}
-	return nil
+	texts, err := spec.TemplateTexts()
+	if err != nil {
+		return fmt.Errorf("read the templates for the workers: %w", err)
+	}
+	return j.addSecrets(spec.Directory, texts)
 }
 
 // AddPlans adds the files and the secrets that plans name. The workers only validate the unused ones.

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/systems/command"
 )
 
 func TestEachPodGetsTheProgramsForItsPlatform(t *testing.T) {
@@ -62,5 +63,20 @@ func TestEachPodGetsTheProgramsForItsPlatform(t *testing.T) {
 	_, err = r.inputsFor(t.Context(), clusters.Platform{OS: "linux", Arch: "riscv64"})
 	if err == nil || !strings.Contains(err.Error(), "store-linux-riscv64") {
 		t.Errorf("without a program for the pod: %v", err)
+	}
+}
+
+func TestWorkersGetTheSecretsOfTemplatesAndOfNoOtherFile(t *testing.T) {
+	t.Setenv("JOIN_TOKEN", "invented-join-token")
+	dir := t.TempDir()
+	if err := os.WriteFile(filepath.Join(dir, "conf"), []byte("{{.Node}} secret(env:JOIN_TOKEN)"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for isTemplate, want := range map[bool]string{true: "invented-join-token", false: ""} {
+		j := &Job{Out: io.Discard, Task: Task{Dir: dir}}
+		err := j.install(t.Context(), &command.Spec{Directory: dir, Files: []command.File{{From: "conf", Template: isTemplate}}})
+		if err != nil || j.secrets["JOIN_TOKEN"] != want {
+			t.Errorf("template: %t: %v, %v", isTemplate, j.secrets, err)
+		}
 	}
 }

@@ -1,0 +1,33 @@
+package harness
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/capsize-raft/capsize/internal/base/secrets"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
+)
+
+func TestExecutableTextLosesItsSecretsButAProgramStaysWhole(t *testing.T) {
+	const value = "invented-for-a-template"
+	t.Setenv("IN_A_TEMPLATE", value)
+	if err := secrets.Resolve("", "secret(env:IN_A_TEMPLATE)"); err != nil {
+		t.Fatal(err)
+	}
+	r := &run{Active: &rundir.Active{Dir: Directory(t.TempDir())}}
+	if err := os.MkdirAll(r.Dir.Cluster(), 0o755); err != nil {
+		t.Fatal(err)
+	}
+	path := filepath.Join(r.Dir.Cluster(), "file")
+	for beginning, stays := range map[string]bool{"# für n1\ntoken ": false, "#!/bin/sh\n": false, "\x7fELF\x02\x01\x01\x00": true} {
+		if err := os.WriteFile(path, []byte(beginning+value), 0o755); err != nil {
+			t.Fatal(err)
+		}
+		err := r.hideSecretsOfNodes()
+		if text, _ := os.ReadFile(path); err != nil || strings.Contains(string(text), value) != stays {
+			t.Errorf("%q: %v", text, err)
+		}
+	}
+}
