@@ -8,6 +8,7 @@ package libraries
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -28,11 +29,42 @@ type edit struct{ file, old, new string }
 func before(file, anchor, code string) edit { return edit{file, anchor, code + "; " + anchor} }
 func after(file, anchor, code string) edit  { return edit{file, anchor, anchor + " " + code} }
 
-// knownReleases says for each library which of its releases have hooks.
-var knownReleases = []struct{ importPath, releases string }{
-	{etcdRaft, "v3.6 and v3.7"},
-	{"go.etcd.io/etcd/raft/v3", etcdRaft + " v3.6 and v3.7"}, // its leader counts entries that are not durable yet
-	{hashicorpRaft, "v1.4 to v1.8"},
+// family is a library with its earlier import paths and its forks.
+type family struct {
+	importPath string // of the original
+	releases   string // those of the original that have hooks
+	mark       string // a declaration in the file raft.go, by which a copy is recognized under any path
+}
+
+// The leader of etcd's releases before v3.6 counts entries that are not durable yet, so those have no hooks.
+var families = []family{
+	{etcdRaft, "v3.6 and v3.7", "func (r *raft) bcastAppend("},
+	{hashicorpRaft, "v1.4 to v1.8", "func (r *Raft) dispatchLogs("},
+}
+
+// foundCopy is a package that belongs to a family.
+type foundCopy struct {
+	importPath string
+	of         family
+}
+
+// copiesBelow returns the packages below a directory that belong to a family.
+func copiesBelow(dir string) (copies []foundCopy, err error) {
+	packages := os.DirFS(dir)
+	err = fs.WalkDir(packages, ".", func(name string, _ fs.DirEntry, err error) error {
+		importPath, isMainFile := strings.CutSuffix(name, "/raft.go")
+		if err != nil || !isMainFile {
+			return err
+		}
+		text, _ := fs.ReadFile(packages, name) // a directory can have this name
+		for _, f := range families {
+			if importPath == f.importPath || strings.Contains(string(text), f.mark) {
+				copies = append(copies, foundCopy{importPath, f})
+			}
+		}
+		return nil
+	})
+	return copies, err
 }
 
 var known = []library{etcdRaft36, etcdRaft37, hashicorp}
@@ -43,8 +75,12 @@ const hookFile = "capsize.hooks.go"
 // the module of a package, and whether the program links it. The notes name the libraries that stay unobserved. undo
 // removes the hooks again, and is nil if there are none.
 func Hook(dir string, versionOf func(importPath string) (string, bool)) (notes []string, undo func() error, err error) {
+	copies, err := copiesBelow(dir)
+	if err != nil {
+		return nil, nil, fmt.Errorf("look for Raft libraries: %w", err)
+	}
 	originals := make(map[string][]byte) // by path; nil for an added file
-	for _, l := range knownReleases {
+	for _, l := range copies {
 		version, linked := versionOf(l.importPath)
 		if !linked {
 			continue
@@ -52,7 +88,7 @@ func Hook(dir string, versionOf func(importPath string) (string, bool)) (notes [
 		edited, fits := editedFiles(dir, l.importPath, version)
 		if !fits {
 			notes = append(notes, fmt.Sprintf("Raft's invariants are not observed in %s, because Capsize knows only the "+
-				"unchanged releases %s", strings.TrimSpace(l.importPath+" "+version), l.releases))
+				"unchanged releases %s of %s", strings.TrimSpace(l.importPath+" "+version), l.of.releases, l.of.importPath))
 		}
 		for path, text := range edited {
 			originals[path], _ = os.ReadFile(path) // only the added file is missing

@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/fstest"
 )
 
 func TestOnlyAKnownReleaseWithAllItsPlacesIsHooked(t *testing.T) {
@@ -44,6 +45,27 @@ func TestOnlyAKnownReleaseWithAllItsPlacesIsHooked(t *testing.T) {
 		}
 		if c.hooked && (undo() != nil || !unchanged()) {
 			t.Error("the hooks were not removed")
+		}
+	}
+}
+
+func TestACopyOfALibraryIsNamedUnderAnyPath(t *testing.T) {
+	for _, c := range []struct {
+		importPath, text string
+		linked, named    bool
+	}{
+		{"github.com/coreos/etcd/raft", "func (r *raft) bcastAppend() {}", true, true},
+		{"example.com/db/consensus", "func (r *Raft) dispatchLogs(l []*logFuture) {}", true, true},
+		{"example.com/client/raft", "func (r *raft) bcastAppend() {}", false, false},
+		{"example.com/own/raft", "func (r *Raft) run() {}", true, false},
+	} {
+		dir := t.TempDir()
+		if err := os.CopyFS(dir, fstest.MapFS{c.importPath + "/raft.go": {Data: []byte(c.text)}}); err != nil {
+			t.Fatal(err)
+		}
+		notes, _, err := Hook(dir, func(path string) (string, bool) { return "", c.linked && path == c.importPath })
+		if err != nil || strings.Contains(strings.Join(notes, ""), c.importPath) != c.named {
+			t.Errorf("%s: %q, %v", c.importPath, notes, err)
 		}
 	}
 }
