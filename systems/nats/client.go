@@ -65,10 +65,8 @@ func (e *apiError) Error() string {
 // conflict reports whether a condition was not met.
 func (e *apiError) conflict() bool { return e.Code == wrongSequence || e.Code == wrongConstant }
 
-// newer reports whether the error proves that a key has changed since a revision, so that no server can
-// accept a write on condition that it has not. Any other conflict can come from a former leader, which lags
-// behind or has pending writes that never commit, while the current leader accepts the write: both receive
-// the request.
+// newer reports whether the error proves that a key has changed since a revision. Any other conflict can come from a
+// former leader, which lags behind or has pending writes that never commit.
 func (e *apiError) newer(revision int64) bool {
 	found := wrongLast.FindStringSubmatch(e.Description)
 	if e.Code != wrongSequence || found == nil {
@@ -233,7 +231,9 @@ func (c *client) CompareAndSwap(ctx context.Context, key string, expected, repla
 	swap := b.message(key, replacement)
 	swap.Header.Set(revisionHeader, strconv.FormatInt(found.Revision, 10))
 	reply, err := c.publish(ctx, b, swap)
-	if apiErr := (*apiError)(nil); errors.As(err, &apiErr) && apiErr.newer(found.Revision) {
+	// With several replicas, a former leader and the present one can both receive the request. The newer revision can
+	// then be that of this swap or follow it, while its acknowledgement is delayed.
+	if apiErr, refused := errors.AsType[*apiError](err); refused && apiErr.newer(found.Revision) && c.replicas == 1 {
 		err = histories.Definite(err)
 	}
 	return reply, err

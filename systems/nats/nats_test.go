@@ -280,6 +280,14 @@ func TestErrorsAreDefiniteOnlyIfNothingWasWritten(t *testing.T) {
 	}
 }
 
+func TestANewerSequenceMayBeThatOfTheSwapIfSeveralServersCanGetIt(t *testing.T) {
+	c := open(t, answering(t, map[string]string{readSubject: holds45, subject + "x": changed}))
+	c.replicas = 3
+	if _, err := swap(t.Context(), c); histories.Outcome(err) != histories.Info {
+		t.Errorf("%s: %v", histories.Outcome(err), err)
+	}
+}
+
 func TestALostBucketIsCreatedAgain(t *testing.T) {
 	for name, answers := range map[string]map[string]string{
 		"no responders": nil,
