@@ -11,14 +11,11 @@ import (
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
-// assertionsVariable names the file to which an SDK of Antithesis writes outside of Antithesis.
-const assertionsVariable = "ANTITHESIS_SDK_LOCAL_OUTPUT"
-
 // withAssertions lets a process write its assertions to a file. A value of the system or of the plan takes precedence.
 // The SDK for Rust, and that for Go before v0.8, truncate the file when the process starts, hence Rotate.
 func withAssertions(process clusters.Process) clusters.Process {
 	process.Rotate = path.Join(path.Dir(process.Log), rundir.AssertionsFile)
-	process.Env = slices.Concat([]string{assertionsVariable + "=" + process.Rotate}, process.Env)
+	process.Env = slices.Concat([]string{rundir.AssertionsVariable + "=" + process.Rotate}, process.Env)
 	return process
 }
 

@@ -34,7 +34,7 @@ func TestTheAssertionsOfANodeAreCollectedAndJudged(t *testing.T) {
 	}
 	const violation = `{"antithesis_assert":{"hit":true,"assert_type":"always","condition":false,"message":"one leader"}}`
 	for _, suffix := range []string{".1", ""} { // as after a restart
-		node := exec.CommandContext(t.Context(), "/bin/sh", "-c", `echo "$0" > "$`+assertionsVariable+`"`+suffix, violation)
+		node := exec.CommandContext(t.Context(), "/bin/sh", "-c", `echo "$0" > "$`+rundir.AssertionsVariable+`"`+suffix, violation)
 		node.Env = d.Process("n2").Env
 		if output, err := node.CombinedOutput(); err != nil {
 			t.Fatalf("%v: %s", err, output)
@@ -61,7 +61,7 @@ func (logging) Process(c clusters.Cluster, node string) clusters.Process {
 }
 
 func TestTheUserCanCollectAssertionsElsewhere(t *testing.T) {
-	const elsewhere = assertionsVariable + "=/elsewhere"
+	const elsewhere = rundir.AssertionsVariable + "=/elsewhere"
 	d := deployed(t, Plan{Plan: phases.Plan{NodeEnv: []string{elsewhere}}}, nil, nil)
 	if env := d.prepare(clusters.Process{Log: "/host/db.log"}).Env; env[len(env)-1] != elsewhere {
 		t.Errorf("%q: the last value counts", env)

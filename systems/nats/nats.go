@@ -77,7 +77,9 @@ func New(ctx context.Context, options Options) (*System, error) {
 }
 
 func sourceOf(version string) release.Source {
-	return release.Source{Name: program, Module: "github.com/nats-io/nats-server/v2", Version: cmp.Or(version, Release)}
+	return release.Source{
+		Name: program, Module: "github.com/nats-io/nats-server/v2", Version: cmp.Or(version, Release), Assertions: true,
+	}
 }
 
 // Source returns the source of a release, which it downloads.

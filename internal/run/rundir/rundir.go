@@ -184,3 +184,6 @@ func ShellPath(path string) string {
 	}
 	return words.Shell(path)
 }
+
+// AssertionsVariable names the file to which an SDK of Antithesis writes outside of Antithesis.
+const AssertionsVariable = "ANTITHESIS_SDK_LOCAL_OUTPUT"

@@ -209,7 +209,7 @@ func (t *test) start(name string, process clusters.Process) {
 	n.env = slices.Concat(os.Environ(), []string{"PWD=" + dir}, process.Env)
 	t.recording.ProcessStarts(name)
 	n.host.Start(kernel.Command{
-		Args: process.Argv, Env: n.env, Dir: dir,
+		Args: process.Argv, Env: n.withAssertions(), Dir: dir,
 		Variables: t.variables, Main: t.main,
 		Output: func(line string) {
 			n.print(line)

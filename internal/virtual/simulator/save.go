@@ -34,6 +34,7 @@ func (t *test) saveNode(n *node) error {
 	if cut.Bytes > 0 {
 		t.note("%s", phases.DescribeCut(n.name, cut))
 	}
+	err = errors.Join(err, n.saveAssertions())
 	if err != nil || t.system.Can.Artifacts == nil || t.phases.Generation() > 0 { // see endTraces
 		return err
 	}

@@ -31,6 +31,8 @@ type Source struct {
 	C       bool   // the program has parts in C, so the build needs a C compiler
 	// Failpoints builds the program with its failpoints, which are comments otherwise.
 	Failpoints bool
+	// Assertions builds it with its assertions for Antithesis, if the release can have them.
+	Assertions bool
 }
 
 // Version returns the output of the program's flag --version.
@@ -66,6 +68,9 @@ func Keep(name string, text []byte) (string, error) {
 func Build(ctx context.Context, s Source) (string, error) {
 	dir := filepath.Join(scratch.CacheDir(), "releases")
 	path := filepath.Join(dir, fmt.Sprintf("%s-%s", s.Name, s.Version))
+	if s.Assertions {
+		path += "-assertions"
+	}
 	if s.Failpoints {
 		path += "-failpoints"
 	}
@@ -94,11 +99,15 @@ func (s Source) build(ctx context.Context, dir, path string) (err error) {
 		return err
 	}
 	built := filepath.Join(work.Path, "program")
-	build, env := []string{"build", "-trimpath", "-ldflags=-s -w", "-o", built, s.main()}, "CGO_ENABLED=0"
+	tags := s.tagsIn(ctx, work.Path)
+	linker := "-s -w"
+	env := "CGO_ENABLED=0"
 	if s.C {
-		build[2], env = "-ldflags=-s -w -linkmode=external -extldflags=-static", "CGO_ENABLED=1"
-		build = slices.Insert(build, 1, "-tags=netgo,osusergo") // the parts of the C library that cannot be linked statically
+		tags += ",netgo,osusergo" // the parts of the C library that cannot be linked statically
+		linker += " -linkmode=external -extldflags=-static"
+		env = "CGO_ENABLED=1"
 	}
+	build := []string{"build", "-trimpath", "-tags=" + tags, "-ldflags=" + linker, "-o", built, s.main()}
 	if err := goSteps(ctx, work, work.Path, [][]string{build}, env); err != nil {
 		return err
 	}

@@ -24,7 +24,7 @@ func (s Source) Download(ctx context.Context) (systems.Source, error) {
 	if err != nil {
 		return systems.Source{}, fmt.Errorf("download %s %s: %w", s.Name, s.Version, err)
 	}
-	return systems.Source{Dir: dir, Package: s.main()}, nil
+	return systems.Source{Dir: dir, Package: s.main(), Tags: s.tagsIn(ctx, dir)}, nil
 }
 
 // Source returns the source of a node for virtual time, with the same dependencies and tags as in [BuildNode].
