@@ -85,6 +85,8 @@ func (d *Deployment) startNodes(ctx context.Context) error {
 	case exit := <-d.died:
 		cancel()
 		<-returned
+		line := d.Phases.DescribeCommandLine(exit.node) // only for the verdict, because the progress masks no passwords
+		d.record.Update(func(f *rundir.Facts) { f.Notes = append(f.Notes, line) })
 		return d.explainExit(context.WithoutCancel(ctx), exit)
 	case <-d.stopped:
 		cancel()
@@ -125,8 +127,6 @@ type nodeExit struct {
 // the end of a stack trace, or of a list of flags.
 func (d *Deployment) explainExit(ctx context.Context, e nodeExit) error {
 	cause, crash := checkers.CauseOf(e.exit.Tail)
-	line := d.Phases.DescribeCommandLine(e.node) // only the verdict shows it, because the progress masks no passwords
-	d.record.Update(func(f *rundir.Facts) { f.Notes = append(f.Notes, line) })
 	if d.plan.Spec != nil && d.Can.Ready == nil && crash && d.Phases.WasReached(e.node) {
 		d.record.Note("%s", phases.ReadyAdvice)
 	}
