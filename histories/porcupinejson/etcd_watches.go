@@ -18,8 +18,9 @@ import (
 // etcdWatch is the function of these operations, and their key, which keeps them apart from the requests to the store.
 const etcdWatch = "etcd-watch"
 
-// readWatches reads the files of watches, after the operations. Each watch gets a process of its own.
-func (f *file) readWatches(files map[string]io.Reader) error {
+// readWatches reads the files of watches, after the operations. Each watch gets a process of its own. The notes name
+// the empty files, which the tests never write.
+func (f *file) readWatches(files map[string]io.Reader) (notes []string, err error) {
 	process := int64(0)
 	for i := range f.count {
 		process = max(process, int64(f.at(i).process))
@@ -27,15 +28,19 @@ func (f *file) readWatches(files map[string]io.Reader) error {
 	for _, name := range slices.Sorted(maps.Keys(files)) {
 		source := edn.NewJSONReader(files[name])
 		_, err := source.Enter()
+		first := process + 1
 		for err == nil {
 			process++
 			err = f.readWatch(source, process)
 		}
 		if !errors.Is(err, io.EOF) {
-			return fmt.Errorf("read the watches in %s: %w", name, err)
+			return nil, fmt.Errorf("read the watches in %s: %w", name, err)
+		}
+		if process <= first {
+			notes = append(notes, name+" is empty, so the watches of that client are not checked")
 		}
 	}
-	return nil
+	return notes, nil
 }
 
 func (f *file) readWatch(source *edn.Reader, process int64) error {

@@ -48,13 +48,15 @@ func (h Reader) Scan(r io.Reader, yield func(*histories.Event) error) (reading.R
 		return reading.Report{}, errors.New(
 			"these are the operations of one client of etcd: name the directory that has those of all clients")
 	}
-	if err := f.readWatches(h.Watches); err != nil {
+	notes, err := f.readWatches(h.Watches)
+	if err != nil {
 		return reading.Report{}, err
 	}
 	m, err := f.interpret()
 	if err != nil {
 		return reading.Report{}, err
 	}
+	m.report.Notes = append(m.report.Notes, notes...)
 	return m.report, f.assemble(m, yield)
 }
 

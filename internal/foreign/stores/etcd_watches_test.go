@@ -88,6 +88,16 @@ func TestTheWatchesInAReportOfEtcdAreChecked(t *testing.T) {
 	}
 }
 
+func TestAnEmptyFileOfWatchesIsNamed(t *testing.T) {
+	reader := porcupinejson.Reader{Watches: map[string]io.Reader{
+		"cut.json": strings.NewReader(""), "idle.json": strings.NewReader(watchJSON(`"Key":"k"`, "")),
+	}}
+	report, err := reader.Scan(strings.NewReader(watchedRequests), collect(new([]histories.Event)))
+	if notes := fmt.Sprint(report.Notes); err != nil || !strings.Contains(notes, "cut.json") || strings.Contains(notes, "idle") {
+		t.Error(notes, err)
+	}
+}
+
 func FuzzWatchesOfEtcd(f *testing.F) {
 	f.Add(watchJSON(`"Key":"k","WithPrefix":true`, "k1@2 @3 -k2@5"))
 	f.Add(`[{"Request":{"Revision":"2"},"Responses":[{"Events":[{}]}]}]`)
