@@ -16,12 +16,13 @@ var errEmergency = errors.New("a restore or a rebuild was under way")
 
 // admit returns nil if a step may begin now. An emergency keeps other steps from beginning from its first call on.
 func (n *Nemesis) admit(id int) error {
+	step := n.currentSchedule().Steps[id-1]
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.emergency != 0 && n.emergency != id {
 		return errEmergency
 	}
-	if !n.config.Schedule.Steps[id-1].IsEmergency() {
+	if !step.IsEmergency() {
 		return nil
 	}
 	n.emergency = id

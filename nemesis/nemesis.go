@@ -108,6 +108,7 @@ type Nemesis struct {
 	outage outage
 	// emergency is the step that runs alone, or waits to; 0 for none.
 	emergency int
+	scripted  scripted
 
 	watchers map[*watcher]struct{} // of steps that wait for an event
 
@@ -140,10 +141,15 @@ func New(config Config) *Nemesis {
 
 // Run runs the schedule in real time, beginning now. It returns when all steps have ended and are healed. If ctx ends
 // before, active faults are healed at once. The log has the result of each fault, failures included; Run returns an
-// error only if the schedule is not valid.
+// error only if the schedule is not valid. With a script it returns only after ctx has ended.
 func (n *Nemesis) Run(ctx context.Context) error {
 	if err := n.config.Schedule.Validate(n.config.Nodes, 0); err != nil {
 		return err
+	}
+	if n.config.Schedule.Script != nil {
+		<-ctx.Done()
+		n.endScript()
+		return nil
 	}
 	start := time.Now()
 	if n.config.Schedule.WatchesLogs() {
@@ -353,13 +359,13 @@ func (n *Nemesis) resolveNow(id int, leader, origin string, end context.CancelCa
 	n.resolving.Lock()
 	defer n.resolving.Unlock()
 	if err := n.admit(id); err != nil {
-		step := n.config.Schedule.Steps[id-1]
+		step := n.currentSchedule().Steps[id-1]
 		return Planned{ID: id, Fault: step.Fault, Target: step.Target}, err
 	}
 	view := View{Nodes: n.config.Nodes, Leader: leader, Origin: origin, Active: n.activeSteps(), Groups: n.config.Groups}
-	planned, err := n.config.Schedule.Plan(id, view)
+	planned, err := n.currentSchedule().Plan(id, view)
 	if leader == "" && n.config.InTurn != nil && n.config.InTurn() {
-		planned, err = n.config.Schedule.PlanInTurn(id, view, &n.turn)
+		planned, err = n.currentSchedule().PlanInTurn(id, view, &n.turn)
 	}
 	if err == nil {
 		n.activate(planned, end)
@@ -404,7 +410,7 @@ func (n *Nemesis) deactivate(planned Planned) {
 }
 
 func (n *Nemesis) record(planned Planned, phase histories.Phase, proof Proof, err error) {
-	event := n.config.Schedule.Event(planned, phase, n.config.Nodes)
+	event := n.currentSchedule().Event(planned, phase, n.config.Nodes)
 	event.Fault.Took = proof.Took
 	event.Fault.Proof = proof.Lines
 	event.Fault.LosesData = proof.losesData
@@ -426,6 +432,7 @@ func (n *Nemesis) record(planned Planned, phase histories.Phase, proof Proof, er
 		n.mu.Unlock()
 	}
 	n.config.Log.Record(event)
+	n.tellScript(event)
 }
 
 // Active returns the active faults, a line each, in the order of their steps.

@@ -40,6 +40,8 @@ type Schedule struct {
 	Steps  []Step        `yaml:"steps"`
 	// Coverage is what must take effect, or the run is unknown.
 	Coverage []Demand `yaml:"coverage,omitempty"`
+	// Script, if not nil, chooses the faults instead of Random and Steps.
+	Script *Script `yaml:"script,omitempty"`
 }
 
 // Step is one fault: injected At after the clients begin, and healed Duration later. Steps may overlap. With When it is
@@ -150,6 +152,9 @@ func (s Schedule) Validate(nodes []string, timeLimit time.Duration) error {
 		return &Error{
 			Key: "outage-limit", Value: s.OutageLimit.String(), Allowed: "0 for no limit, or a duration such as 10s",
 		}
+	}
+	if wrong := s.validateScript(); wrong != nil {
+		return wrong
 	}
 	for i, random := range s.Random {
 		if wrong := random.validate(len(nodes)); wrong != nil {
@@ -297,7 +302,7 @@ func (s Step) plan(id int, view View, random *rand.Rand) (Planned, error) {
 
 // Needs reports whether a step needs an ability, or a fault that the random parts may choose.
 func (s Schedule) Needs(ability string) bool {
-	for _, step := range s.Steps {
+	for _, step := range s.PossibleSteps() {
 		if fault, known := Named(step.Fault); known && slices.Contains(fault.About().Abilities(), ability) {
 			return true
 		}
@@ -309,7 +314,7 @@ func (s Schedule) Needs(ability string) bool {
 
 // Uses reports whether the schedule has a step of that fault.
 func (s Schedule) Uses(fault string) bool {
-	return slices.ContainsFunc(s.Steps, func(step Step) bool { return step.Fault == fault })
+	return slices.ContainsFunc(s.PossibleSteps(), func(step Step) bool { return step.Fault == fault })
 }
 
 func oneOf(allowed []string) string { return "one of " + strings.Join(allowed, ", ") }

@@ -86,7 +86,7 @@ func find(abilities []faultspec.Ability, name string) faultspec.Ability {
 
 // Check returns an [Error] for the first step that the surveyed nodes do not support.
 func (s Survey) Check(schedule Schedule) error {
-	for i, step := range schedule.Steps {
+	for i, step := range schedule.PossibleSteps() {
 		fault, known := Named(step.Fault)
 		if !known {
 			return &Error{Step: i + 1, Key: "fault", Value: step.Fault, Allowed: oneOf(FaultNames())}

@@ -93,7 +93,7 @@ const (
 type Nemesis struct {
 	schedule    schedule.Schedule
 	cluster     Cluster
-	record      func(histories.Event)
+	history     func(histories.Event)
 	steps       []step
 	now         time.Duration
 	state       state
@@ -112,7 +112,7 @@ type Nemesis struct {
 
 // New returns a nemesis for a valid schedule without random parts. record gets the events for the history.
 func New(s schedule.Schedule, cluster Cluster, record func(histories.Event)) *Nemesis {
-	n := &Nemesis{schedule: s, cluster: cluster, record: record, state: newState(), outage: -1}
+	n := &Nemesis{schedule: s, cluster: cluster, history: record, state: newState(), outage: -1}
 	n.runsSince = make(map[string]time.Duration)
 	for i, given := range s.Steps {
 		n.steps = append(n.steps, step{Step: given, id: i + 1, next: given.At})
@@ -142,6 +142,7 @@ type step struct {
 	origin  string        // the node of the trigger
 	landed  bool          // it was active
 	overAt  time.Duration
+	listen  func(histories.Event) // of the script that has added it, or nil
 	// losesData is for the next event of a step that damages files; see [histories.Fault].
 	losesData bool
 	postponed bool     // it is due, and waits for the end of an emergency

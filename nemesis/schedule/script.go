@@ -1,0 +1,39 @@
+package schedule
+
+import (
+	"slices"
+	"time"
+)
+
+// Script replaces the steps of a schedule, and the operations of the workload, by the script of a rule of Raft. A
+// script chooses each step while it runs, by what it has observed. docs/rules.md lists the rules.
+type Script struct {
+	Rule string `yaml:"rule"`
+	// Election is about how long the system takes to replace a leader. It is the script's unit of time; 0: a second.
+	Election time.Duration `yaml:"election,omitempty"`
+	// Faults has a step for each kind of fault that the script may inject. A run derives them from the rule.
+	Faults []Step `yaml:"-"`
+}
+
+// HasFaults reports whether the schedule has steps or a script.
+func (s Schedule) HasFaults() bool { return len(s.Steps) > 0 || s.Script != nil }
+
+// PossibleSteps returns the steps, and one for each kind of fault of the script, so that a cluster can prepare for
+// them.
+func (s Schedule) PossibleSteps() []Step {
+	if s.Script == nil {
+		return s.Steps
+	}
+	return slices.Concat(s.Steps, s.Script.Faults)
+}
+
+func (s Schedule) validateScript() *Error {
+	switch script := s.Script; {
+	case script == nil:
+	case len(s.Steps) > 0 || len(s.Random) > 0:
+		return &Error{Key: "script", Value: script.Rule, Allowed: "no script beside steps or draw, because it has its own"}
+	case script.Election != 0 && (script.Election < time.Millisecond || script.Election > time.Hour):
+		return &Error{Key: "script.election", Value: script.Election.String(), Allowed: "1ms to 1h, such as 400ms"}
+	}
+	return nil
+}
