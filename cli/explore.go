@@ -83,12 +83,7 @@ func explore(
 	cmd *cobra.Command, workers *workerOptions, options hunt.Exploration, asJSON bool, notify func(*reports.Run),
 	status *harness.Status,
 ) error {
-	options.Out = cmd.OutOrStdout()
-	if asJSON { // standard output has only the result then
-		options.Out = cmd.ErrOrStderr()
-	}
-	options.Out = progressTo(cmd, options.Out)
-	options.Terminal = isTerminal(options.Out)
+	setProgress(cmd, &options, asJSON)
 	result, err := runExploration(cmd, workers, options)
 	if result == nil || err != nil && len(result.Failures) == 0 {
 		return err
@@ -102,6 +97,21 @@ func explore(
 		message = result.Failures[0].Run
 	}
 	notify(message)
+	return showExploration(cmd, result, asJSON)
+}
+
+// setProgress chooses where a search prints its progress.
+func setProgress(cmd *cobra.Command, options *hunt.Exploration, asJSON bool) {
+	options.Out = cmd.OutOrStdout()
+	if asJSON { // standard output has only the result then
+		options.Out = cmd.ErrOrStderr()
+	}
+	options.Out = progressTo(cmd, options.Out)
+	options.Terminal = isTerminal(options.Out)
+}
+
+// showExploration prints the result of a search, and adds it to the CI job.
+func showExploration(cmd *cobra.Command, result *reports.Exploration, asJSON bool) error {
 	defer addToJob(asJSON, result.WriteAnnotations, result.WriteSummary)
 	if asJSON {
 		return printJSON(cmd.OutOrStdout(), "the result", result)
@@ -157,8 +167,13 @@ func validateExploration(o *hunt.Exploration) error {
 		return harness.InvalidValue("--budget", o.Budget, "more than 0, such as 10m")
 	case o.Shrink < 0:
 		return harness.InvalidValue("--shrink", o.Shrink, "a duration such as 2m, or 0 for none")
-	case o.Parallel < 0 || o.Parallel > 1000:
-		return harness.InvalidValue("--parallel", o.Parallel, "0 to 1000")
+	}
+	return validateParallel(o.Parallel)
+}
+
+func validateParallel(tests int) error {
+	if tests < 0 || tests > 1000 {
+		return harness.InvalidValue("--parallel", tests, "0 to 1000")
 	}
 	return nil
 }

@@ -115,6 +115,7 @@ func addCommands(root *cobra.Command, pod *jobs.Worker, status *harness.Status) 
 		}
 	}
 	group("Test",
+		newRules(status),
 		newExplore(pod, status),
 		newRun(status),
 		newSimulate(pod, status),
@@ -182,7 +183,7 @@ checks the history.
 
   checker run                       five reference nodes, for 30 seconds
   checker init mine.yaml            describe your own system
-  checker run --system mine.yaml    test it
+  checker rules --system mine.yaml  test it
 
 Exit status: 0 valid, 1 invalid, 2 unknown (a checker could not decide, or a
 fault did not take effect), 3 the harness failed, 64 wrong usage.`,

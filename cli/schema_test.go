@@ -56,6 +56,7 @@ func kindOf(text []byte) string {
 	for key, kind := range map[string]string{
 		"ports": "system", "steps": "schedule", "draw": "schedule", "tests": "matrix", "about": "known-bug",
 		"services": "", "jobs": "", "inputs": "", "fuzz": "", "apiVersion": "", // Compose, CI and Kubernetes
+		"mutants": "",
 	} {
 		if _, has := keys[key]; has {
 			return kind

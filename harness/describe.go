@@ -15,6 +15,8 @@ type Description struct {
 	// Durable reports whether the system claims that a node keeps its data when its process ends.
 	Durable   bool
 	Checksums bool // it promises to detect changed bits
+	// LatestReads reports whether it promises that every read shows all earlier writes.
+	LatestReads bool
 
 	simulates func(schedule.Fault, schedule.Params) bool // nil for a real cluster
 }
@@ -35,7 +37,9 @@ func (o RunOptions) Describe(ctx context.Context, plan Plan) (Description, error
 	if err := plan.resolveSecrets(); err != nil {
 		return Description{}, err
 	}
-	return plan.runner().describe(ctx, &plan, o)
+	described, err := plan.runner().describe(ctx, &plan, o)
+	described.LatestReads = plan.promises().ReadsAreLatest()
+	return described, err
 }
 
 // Traits are the properties of a system that decide how it can be compared with others.

@@ -55,6 +55,10 @@ func (p *Plan) completeFaults(planned nemesis.Schedule) (nemesis.Schedule, error
 	if err != nil {
 		return planned, err
 	}
+	planned.Script, err = p.completeScript(planned.Script)
+	if err != nil {
+		return planned, err
+	}
 	if err := planned.Validate(p.nodeNames(), p.pace().End()); err != nil {
 		return planned, err
 	}

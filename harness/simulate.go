@@ -74,7 +74,7 @@ func (o RunOptions) NewSimulation(plan Plan) (*Simulation, error) {
 		return nil, &UsageError{"schedule", plan.Schedule,
 			"a step waits for a line of a log, which simulated nodes do not have: wait for a state or an event of a trace"}
 	}
-	for i, step := range planned.Steps {
+	for i, step := range planned.PossibleSteps() {
 		if err := s.checkStep(step); err != nil {
 			return nil, &UsageError{"schedule", plan.Schedule, fmt.Sprintf("step %d: %v", i+1, err)}
 		}

@@ -214,7 +214,7 @@ func (r *run) virtualJob(complete nemesis.Schedule) virtual.Job {
 		job.System = r.Dir.System()
 	}
 	job.Load.Placement = nil
-	job.Disturbed = len(complete.Steps) > 0
+	job.Disturbed = complete.HasFaults()
 	for _, node := range job.Nodes {
 		job.NodeDir[node] = r.Dir.Node(node)
 	}
@@ -229,7 +229,7 @@ func (r *run) planVirtualFaults(
 	if err != nil {
 		return complete, err
 	}
-	for i, step := range complete.Steps {
+	for i, step := range complete.PossibleSteps() {
 		if fault, _ := schedule.Named(step.Fault); !works(fault, fault.About().WithDefaults(step.Params)) {
 			return complete, fmt.Errorf("step %d: the fault %s cannot be simulated with these parameters and this "+
 				"system file: use checker run", i+1, cmp.Or(step.Entry, step.Fault))

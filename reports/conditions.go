@@ -11,7 +11,7 @@ import (
 )
 
 // conditions returns the link delay and the settings of an invalid run, which its history does not show: those that
-// shrinking has found to be needed, and those that nothing has tried to leave out.
+// shrinking has found to be needed, and those that nothing has tried to leave out. The story of a script follows.
 func (r *Run) conditions() (fields []Field) {
 	if r.Verdict != string(checkers.Invalid) {
 		return nil
@@ -29,6 +29,9 @@ func (r *Run) conditions() (fields []Field) {
 	}
 	if len(untried) > 0 {
 		fields = append(fields, Field{"with", strings.Join(untried, ", ")})
+	}
+	if story := r.story(); len(story) > 0 {
+		fields = append(fields, Field{"story", strings.Join(story, ";\n")})
 	}
 	return fields
 }

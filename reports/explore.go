@@ -38,6 +38,10 @@ type Exploration struct {
 	Overloaded int     `json:"overloaded"`       // of all: while the machine was overloaded
 	Outside    float64 `json:"outside"`          // share of their time for starting, stopping and judging
 
+	// Rules has the results of the scripts, if the search has run them. With OnlyRules it has had no other tests.
+	Rules     Checklist `json:"rules,omitempty"`
+	OnlyRules bool      `json:"onlyRules,omitempty"`
+
 	Calibration *Calibration `json:"calibration,omitempty"` // nil: the search ended before that
 	Failures    []Failure    `json:"failures,omitempty"`
 	Undecided   []Undecided  `json:"undecided,omitempty"`
@@ -101,6 +105,7 @@ type Failure struct {
 	Shrunk   string        `json:"shrunk,omitempty"`        // size of the smallest test
 	Hint     string        `json:"hint,omitempty"`          // how to go past it; it has several lines
 	LookAt   string        `json:"lookAt,omitempty"`        // a sentence that names the code of its likely cause
+	Rule     string        `json:"rule,omitempty" mask:"-"` // whose script has found it
 	Run      *Run          `json:"-" mask:"-"`
 }
 
@@ -178,7 +183,10 @@ func byCount(counts map[string]int) string {
 func (e *Exploration) covered() []Field {
 	c := e.Coverage
 	fields := []Field{{"tests", e.effort()}}
-	if e.Calibration != nil {
+	if len(e.Rules) > 0 && !e.OnlyRules {
+		fields = append(fields, Field{"rules", e.Rules.String()})
+	}
+	if e.Calibration != nil && !e.OnlyRules {
 		var growth []string
 		for quarter := range time.Duration(4) {
 			growth = append(growth, grouped(c.StatesBy((e.Spent*(quarter+1))/4+time.Millisecond)))
@@ -234,6 +242,9 @@ func (e *Exploration) remarks() []string {
 // Found says when, by which checker and how often the failure was found.
 func (f Failure) Found() string {
 	found := fmt.Sprintf("by %s, in %s", f.Checker, plural(f.Tests, "test"))
+	if f.Rule != "" {
+		found += ", with the script " + f.Rule
+	}
 	if f.After == 0 { // seeds of reference nodes have no times
 		return found
 	}
@@ -243,7 +254,7 @@ func (f Failure) Found() string {
 // details returns how a failure was found and shrunk.
 func (f *Failure) details() []Field {
 	fields := []Field{{"found", f.Found()}}
-	if f.Shrunk != "" {
+	if f.Shrunk != "" && f.Rule == "" {
 		fields = append(fields, Field{"before", f.Before}, Field{"after", f.Shrunk})
 	}
 	if f.Repeated != "" {
@@ -264,10 +275,13 @@ func (e *Exploration) WriteText(w io.Writer, colour bool) error {
 			t.item(field.Key, field.Value)
 		}
 	}
+	if e.OnlyRules {
+		t.checklist(e.Rules)
+	}
 	t.line("")
 	items(e.covered())
 	t.line("\n%s  %s", t.paint(colourOf(e.Verdict), strings.ToUpper(e.Verdict)), printable(e.Headline))
-	for i, f := range e.Failures {
+	for i, f := range e.distinctFailures() {
 		t.line("\n%d. %s", i+1, t.paint(red, printable(oneLine(f.Title))))
 		var ofRun []Field
 		if f.Run != nil {
@@ -296,13 +310,13 @@ func (e *Exploration) WriteSummary(w io.Writer) error {
 	var b strings.Builder
 	writeHeading(&b, e.Verdict, e.Name, e.Headline)
 	b.WriteString("\n")
-	for i, f := range e.Failures {
+	for i, f := range e.distinctFailures() {
 		fmt.Fprintf(&b, "%d. **%s**\n", i+1, markdown(f.Title, 200))
 	}
 	b.WriteString("\n")
 	writeList(&b, e.covered(), 1000)
 	fmt.Fprintf(&b, "\nPage of the search: %s.\n\n", whereInMarkdown(e.Job, e.Page()))
-	for _, f := range e.Failures {
+	for _, f := range e.distinctFailures() {
 		if err := WriteSummary(&b, f.Run); err != nil {
 			return err
 		}
@@ -318,7 +332,7 @@ func (e *Exploration) WriteSummary(w io.Writer) error {
 func (e *Exploration) WriteAnnotations(w io.Writer) error {
 	e = mask.Record(e)
 	var b annotations
-	for _, f := range e.Failures {
+	for _, f := range e.distinctFailures() {
 		b.add("error", e.Name+": "+f.Title, f.Headline, "rerun: "+f.Command)
 	}
 	if len(e.Failures) == 0 && e.Status != 0 {
@@ -348,9 +362,10 @@ func (e *Exploration) WriteJUnit(w io.Writer) error {
 		whole.Error = newTrouble(e.Headline, e.Verdict, text.String())
 	}
 	suite.add("explore", e.Spent, whole)
-	for _, f := range e.Failures {
+	for _, f := range e.distinctFailures() {
 		what := newTrouble(f.Title, e.Verdict, f.Headline, "rerun: "+f.Command, "report: "+whereIn(f.Run.Job, f.Report))
 		suite.add(f.Kind+" "+f.Cause, f.After, testcase{Failure: what})
 	}
+	suite.addRules(e)
 	return writeSuites(w, []testsuite{suite})
 }

@@ -25,7 +25,7 @@ var searchPage = sync.OnceValue(func() *template.Template {
 		"brief":  func(s string) string { return words.ShortAtWord(oneLine(s), 500) },
 		"glance": func(s string) string { return words.ShortAtWord(oneLine(s), 220) },
 		"count":  grouped, "duration": duration, "plural": plural, "sign": sign, "tone": tone, "upper": strings.ToUpper,
-		"report": reportAddress,
+		"report": reportAddress, "topics": Checklist.byTopic, "label": RuleResult.label,
 		"quoted": func(s string) []string { return strings.Split(s, "`") }, // every second part is code
 		"odd":    func(i int) bool { return i%2 == 1 },
 	}).Parse(pageFile("search.html.tmpl")))
@@ -167,7 +167,7 @@ type curveMark struct {
 // curve returns nil for a search without states.
 func (e *Exploration) curve() *statesCurve {
 	c := e.Coverage
-	if c.States == 0 || e.Spent <= 0 {
+	if c.States == 0 || e.OnlyRules || e.Spent <= 0 {
 		return nil
 	}
 	x := func(at time.Duration) string {

@@ -142,6 +142,9 @@ func (p *Plan) validate() error {
 		return fmt.Errorf("%d nodes, %d seeds, %d clients, %g operations per second for %s: want more than 0 of each",
 			p.Nodes, p.Seeds, p.Concurrency, p.Rate, p.TimeLimit)
 	}
+	if script := p.schedule(1).Script; script != nil {
+		return &schedule.Error{Key: "script", Value: script.Rule, Allowed: "steps, because only checker rules runs scripts"}
+	}
 	return p.schedule(1).Validate(p.nodeNames(), p.TimeLimit)
 }
 

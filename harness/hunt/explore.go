@@ -17,6 +17,12 @@ func Explore(ctx context.Context, e Exploration) (*reports.Exploration, error) {
 	return search.Run(ctx, e)
 }
 
+// Rules is like [Explore], but runs only the scripts of the rules of Raft, each once and without a budget. A name
+// selects a rule or a topic, and without names all rules run. It is checker rules.
+func Rules(ctx context.Context, e Exploration, names ...string) (*reports.Exploration, error) {
+	return search.Rules(ctx, e, names)
+}
+
 // Blind is [Explore] for a known bug: it returns the first violation, and how long it took to find it.
 func Blind(ctx context.Context, e Exploration) (Found, error) {
 	result, err := Explore(ctx, e)

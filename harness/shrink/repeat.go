@@ -189,9 +189,9 @@ func (s *search) testOf(c Case) test {
 	t.plan.UpgradeTo = "" // the steps name their releases
 	t.plan.Schedule = ""
 	t.options.Faults = nil
-	if len(c.Steps) > 0 {
+	if len(c.Steps) > 0 || s.script != nil {
 		t.plan.Schedule = s.schedule // it decides how some systems are built, such as etcd with failpoints
-		t.options.Faults = &schedule.Schedule{Seed: s.targets, OutageLimit: s.outageLimit, Steps: c.Steps}
+		t.options.Faults = &schedule.Schedule{Seed: s.targets, OutageLimit: s.outageLimit, Steps: c.Steps, Script: s.script}
 	}
 	return t
 }

@@ -70,8 +70,9 @@ type search struct {
 	decides   bool   // that violation gives the run its title
 	otherwise string // the title of the last run in which the checker found another kind
 
-	outageLimit time.Duration // of the schedule
-	stopped     time.Duration // when a violation stopped the real run; 0: none did
+	script      *schedule.Script // of the schedule, or nil
+	outageLimit time.Duration    // of the schedule
+	stopped     time.Duration    // when a violation stopped the real run; 0: none did
 }
 
 // Run shrinks the test of a run directory. It returns the smallest test so far, also if the budget is used up or
@@ -109,6 +110,10 @@ func Run(ctx context.Context, dir harness.Directory, options Options, progress i
 	}
 	if !fails {
 		return nil, fmt.Errorf("%w in %s", ErrNotAgain, reports.Plural(s.result.Trials, "run"))
+	}
+	if s.script != nil { // it has no step or client to spare, and its unit of time depends on the settings
+		s.result.After = first
+		return &s.result, nil
 	}
 	minimizing, cancel := s.beforeConditions(ctx)
 	defer cancel()
@@ -175,10 +180,11 @@ func open(dir harness.Directory, options Options, progress io.Writer) (*search, 
 		err = nil
 	}
 	s.targets, s.outageLimit = cmp.Or(faults.Seed, plan.Seed), faults.OutageLimit
+	s.script = faults.Script
 	if !s.virtual {
 		restoreRoles(faults.Steps, dir)
 	}
-	if !facts.Virtual && facts.Alarm != nil {
+	if !facts.Virtual && facts.Alarm != nil && s.script == nil {
 		s.stopped = facts.Alarm.At
 	}
 	return s, Case{

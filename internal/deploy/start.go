@@ -23,7 +23,7 @@ const askTimeout = 5 * time.Second
 // Start starts the system on every node, for a schedule without random parts, and waits until all serve requests.
 func (d *Deployment) Start(ctx context.Context, complete nemesis.Schedule) error {
 	d.schedule = complete
-	d.plan.Disturbed = len(complete.Steps) > 0
+	d.plan.Disturbed = complete.HasFaults()
 	if err := d.installReleases(ctx); err != nil {
 		return err
 	}

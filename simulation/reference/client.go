@@ -45,6 +45,7 @@ func (c *connection) Ready(context.Context, string) error { return nil }
 
 // Perform implements [clientloop.Client].
 func (c *connection) Perform(ctx context.Context, op workloads.Op) clientloop.Answer {
+	c.thread = c.thread.cluster.running // a script performs each operation on a new thread
 	if op.Node != "" && op.Node != c.home {
 		c = newClient(c.thread, op.Node, true)
 	}

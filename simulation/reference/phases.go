@@ -109,7 +109,9 @@ func (c phasesCluster) Begin(context.Context) error {
 func (c phasesCluster) Inject(ctx context.Context, work func(context.Context) error) error {
 	c.scheduleNemesis()
 	err := work(ctx)
-	c.runUntil(c.options.TimeLimit, c.isInterrupted) // the generator may have ended before
+	if c.Script() == nil {
+		c.runUntil(c.options.TimeLimit, c.isInterrupted) // the generator may have ended before
+	}
 	c.clientsEnd = min(c.clientsEnd, c.now)
 	return err
 }

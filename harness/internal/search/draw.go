@@ -39,6 +39,9 @@ func (s *search) draw() (next test, err error) {
 
 // drawSeed returns the test of a seed. outside is how long it takes to start, stop and judge a test.
 func (s *search) drawSeed(seed uint64, outside time.Duration) test {
+	if scripted, due := s.randomMoves(seed); due {
+		return scripted
+	}
 	system := s.system
 	system.Events = s.coverage.events()
 	if s.next > 2*basicEvery && s.Budget >= minBudgetForProbes { // a short search has no time for that

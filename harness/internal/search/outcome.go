@@ -52,7 +52,7 @@ var testOptions = harness.RunOptions{Installed: true, OmitReports: true}
 
 func (t *test) options() harness.RunOptions {
 	options := testOptions
-	if len(t.faults.Steps) > 0 {
+	if t.faults.HasFaults() {
 		options.Faults = &t.faults
 	}
 	return options

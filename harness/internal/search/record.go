@@ -117,9 +117,12 @@ func (s *search) addFailure(o *outcome, violation *checkers.Result) bool {
 	failure := reports.Failure{
 		Kind: cmp.Or(o.judgement.Kind, violation.Checker), Cause: tally.ExitCause(o.judgement.Results),
 		Checker: violation.Checker, Tests: 1,
-		After: time.Since(s.started), First: o.report(),
+		After: time.Since(s.started), First: o.report(), Rule: o.rule(),
 	}
-	same := func(f reports.Failure) bool { return f.Kind == failure.Kind && f.Cause == failure.Cause }
+	same := func(f reports.Failure) bool {
+		sharesRun := s.only == nil || f.Rule == failure.Rule // each line of a checklist has a report
+		return sharesRun && f.Kind == failure.Kind && f.Cause == failure.Cause
+	}
 	if i := slices.IndexFunc(failures, same); i >= 0 {
 		failures[i].Tests++
 		return false
@@ -129,7 +132,7 @@ func (s *search) addFailure(o *outcome, violation *checkers.Result) bool {
 	s.result.Failures = append(failures, failure)
 	s.reportProgress() // other workers can stop now
 	s.say("found after %s: %s", reports.Duration(failure.After), failure.Title)
-	if !s.Collect || len(s.result.Failures) >= maxKept {
+	if !s.Collect || len(s.result.Failures) >= maxKept+len(s.only) {
 		s.stop()
 	}
 	return true

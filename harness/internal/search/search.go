@@ -25,6 +25,7 @@ import (
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/progress"
 	"github.com/capsize-raft/capsize/internal/run/clock"
+	"github.com/capsize-raft/capsize/internal/run/rules"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/search/explore"
 	"github.com/capsize-raft/capsize/internal/search/tally"
@@ -55,6 +56,8 @@ type Options struct {
 	Terminal bool      // Out can replace a line
 	// Progress gets the numbers of tests and of kinds of failure when they change, not concurrently. It may be nil.
 	Progress func(tests, failures int)
+
+	only []rules.Rule // of [Rules]; nil in a search with drawn tests
 }
 
 // search is a search in progress.
@@ -116,7 +119,9 @@ func (s *search) finish(ctx context.Context, ended error) (*reports.Exploration,
 		_ = os.RemoveAll(s.result.Dir) // it has no result
 		return nil, err
 	}
+	s.concludeRules()
 	s.conclude(ctx.Err() != nil)
+	s.summarizeRules()
 	if err := s.tally.Absorb(&s.result, s.save()); err != nil { // before shrinking, which a CI job may not wait for
 		return nil, err
 	}
@@ -180,7 +185,7 @@ func open(ctx context.Context, o Options) (s *search, err error) {
 	s.started = time.Now()
 	s.result = reports.Exploration{
 		Name: s.Plan.Name, System: s.described.Name, Started: s.started, Seed: s.Plan.Seed, Budget: s.Budget,
-		Parallel: s.Parallel,
+		Parallel: s.Parallel, OnlyRules: s.only != nil,
 	}
 	if s.Shards > 1 {
 		s.result.Shard = fmt.Sprintf("%d/%d", s.Shard, s.Shards)
@@ -215,10 +220,16 @@ func (s *search) search(ctx context.Context) error {
 	if err := s.calibrate(budget); err != nil {
 		return err
 	}
+	if s.only != nil {
+		return s.testRules(budget)
+	}
 	if err := s.probeSizes(ctx); err != nil {
 		return err
 	}
 	defer time.AfterFunc(s.left(), stop).Stop()
+	if err := s.testRules(budget); err != nil {
+		return err
+	}
 
 	var testers errgroup.Group
 	var begun atomic.Int64
@@ -270,6 +281,9 @@ func (s *search) testNext(ctx, budget context.Context) error {
 
 // limit describes when the search ends at the latest.
 func (s *search) limit() string {
+	if s.only != nil {
+		return reports.Plural(len(s.only), "rule")
+	}
 	if s.Tests > 0 {
 		return reports.Plural(s.Tests, "test")
 	}

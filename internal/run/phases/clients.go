@@ -44,7 +44,11 @@ func (r *Run) completed(op histories.Operation) {
 func (r *Run) runClients(ctx, working context.Context, loop *clientloop.Loop) error {
 	working, cancel := r.Clock.WithTimeout(working, r.End-r.History.Elapsed())
 	defer cancel()
-	threads := loop.Start(working)
+	return r.awaitClients(ctx, working, loop.Start(working))
+}
+
+// awaitClients waits until the clients have returned, or until working has ended and their last operations are overdue.
+func (r *Run) awaitClients(ctx, working context.Context, threads *clock.Group) error {
 	if returned, err := threads.Await(working); returned {
 		return err
 	}

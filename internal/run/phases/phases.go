@@ -210,7 +210,7 @@ func (r *Run) Test(ctx context.Context) error {
 	defer r.recordMistake()
 	loop := r.newLoop()
 	r.loop = loop
-	err := r.Cluster.Inject(ctx, func(working context.Context) error { return r.runClients(ctx, working, loop) })
+	err := r.Cluster.Inject(ctx, func(working context.Context) error { return r.work(ctx, working, loop) })
 	if errors.Is(err, ErrNotHealed) {
 		return err
 	}

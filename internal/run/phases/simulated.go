@@ -22,6 +22,9 @@ type Faults interface {
 	Run(now time.Duration)
 	Observe(now time.Duration, e schedule.Event)
 	HealAll(now time.Duration)
+	// Script returns the script of the schedule, or nil, and Perform adds a step of it.
+	Script() *schedule.Script
+	Perform(now time.Duration, step schedule.Step, listen func(histories.Event)) (end func(now time.Duration))
 }
 
 // Simulated is the [Cluster] of nodes that run in a bubble of testing/synctest. One goroutine calls its [Faults], so
@@ -30,19 +33,14 @@ type Simulated struct {
 	history  *Memory
 	controls Controls
 	faults   Faults
+	script   *schedule.Script
 	steps    []schedule.Step // one for each combination of triggers
 	arrived  chan struct{}   // has a value if queue may have grown
 	healed   chan struct{}   // is closed when the nemesis has ended
 
 	mu        sync.Mutex // is never held while time passes
 	injecting bool
-	queue     []happening
-}
-
-// happening is an event that a step waits for.
-type happening struct {
-	schedule.Event
-	handled chan struct{} // is closed when the nemesis has acted
+	queue     []func(now time.Duration) // calls of the nemesis, for its goroutine
 }
 
 // Controls change simulated nodes for the probes. Only [Plan].ProbeFaults needs more than Pause and Resume.
@@ -59,6 +57,7 @@ func NewSimulated(history *Memory, controls Controls) *Simulated {
 // Use sets the nemesis and the steps of its schedule. It must be called before [Run.Test].
 func (s *Simulated) Use(faults Faults, steps []schedule.Step) {
 	s.faults = faults
+	s.script = faults.Script()
 	// A lane repeats its triggers in many steps, and each line of a log is compared with them.
 	seen := make(map[string]bool)
 	for _, step := range steps {
@@ -113,9 +112,8 @@ func (s *Simulated) inject(ctx context.Context) {
 		queue := s.queue
 		s.queue = nil
 		s.mu.Unlock()
-		for _, h := range queue {
-			s.faults.Observe(s.history.Elapsed(), h.Event)
-			close(h.handled)
+		for _, call := range queue {
+			call(s.history.Elapsed())
 		}
 		if at, more := s.faults.Next(); more && at <= s.history.Elapsed() {
 			s.faults.Run(s.history.Elapsed())
@@ -169,10 +167,31 @@ func (s *Simulated) enqueue(e schedule.Event) <-chan struct{} {
 	if !s.injecting || !slices.ContainsFunc(s.steps, awaits) {
 		return nil
 	}
-	h := happening{Event: e, handled: make(chan struct{})}
-	s.queue = append(s.queue, h)
+	handled := make(chan struct{})
+	s.queue = append(s.queue, func(now time.Duration) {
+		s.faults.Observe(now, e)
+		close(handled)
+	})
 	wait.Notify(s.arrived)
-	return h.handled
+	return handled
+}
+
+// Script returns the script of the schedule, or nil.
+func (s *Simulated) Script() *schedule.Script { return s.script }
+
+// Perform begins a step of the script, and returns a function that ends it.
+func (s *Simulated) Perform(step schedule.Step, listen func(histories.Event)) (end func()) {
+	var endAt func(time.Duration)
+	s.callSoon(func(now time.Duration) { endAt = s.faults.Perform(now, step, listen) })
+	return func() { s.callSoon(func(now time.Duration) { endAt(now) }) }
+}
+
+func (s *Simulated) callSoon(call func(now time.Duration)) {
+	defer hooks.Leave().Enter()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.queue = append(s.queue, call)
+	wait.Notify(s.arrived)
 }
 
 // Heal implements [Cluster].

@@ -11,6 +11,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/known"
+	"github.com/capsize-raft/capsize/internal/run/rules"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
@@ -84,6 +85,7 @@ func Checkers(run *rundir.Run, o Options) []checkers.Checker {
 			Planned: facts.Planned, Stopped: facts.Alarm != nil, Unlinked: facts.LinksUnused, DirectClients: facts.DirectClients,
 		})
 	add(true, &checkers.Coverage{Demands: demands(run.Schedule)}, &checkers.Stats{MinimumOK: o.MinOK})
+	add(run.Schedule.Script != nil, rules.Checker{Script: run.Schedule.Script})
 	add(facts.GoTest != nil, stops{facts.GoTest}, injections{facts.Planned})
 	add(len(run.Fsyncs) > 0 && facts.SharedClock, &checkers.Fsyncs{Records: run.Fsyncs})
 	add(len(run.Messages) > 0, checkers.Messages{})

@@ -53,10 +53,10 @@ func (t *test) procedures() faults.Procedures {
 // spawner returns a function that starts goroutines in the process of the caller; nil if no step needs one.
 func (t *test) spawner(procedures map[string]schedule.Procedure) func(func()) {
 	needsOne := func(s schedule.Step) bool { return procedures[s.Fault].Inject != nil || s.AfterRecovery }
-	if !slices.ContainsFunc(t.Schedule.Steps, needsOne) {
+	if !slices.ContainsFunc(t.Schedule.PossibleSteps(), needsOne) {
 		return nil
 	}
-	work := make(chan func(), len(t.Schedule.Steps)) // a step runs one function at a time
+	work := make(chan func(), len(t.Schedule.PossibleSteps())) // a step runs one function at a time
 	go func() {
 		for {
 			select {

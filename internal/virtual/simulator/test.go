@@ -82,7 +82,7 @@ func (t *test) prepare() error {
 		rejoins := schedule.Planned{Fault: step.Fault}.About().Effect.Rejoins
 		return faults.NeedsData(step.Fault, step.Params) || rejoins || step.IsEmergency()
 	}
-	if slices.ContainsFunc(t.Schedule.Steps, needsData) {
+	if slices.ContainsFunc(t.Schedule.PossibleSteps(), needsData) {
 		data = cmp.Or(t.described.Data, ".")
 	}
 	for _, name := range t.Nodes {

@@ -1,0 +1,120 @@
+package e2e
+
+import (
+	"encoding/json"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/capsize-raft/capsize/harness/mutants"
+	"github.com/capsize-raft/capsize/internal/base/testenv"
+	"github.com/capsize-raft/capsize/reports"
+)
+
+// ruleMutant is an entry of testdata/rule-mutants.yaml.
+type ruleMutant struct {
+	Name  string
+	Rules []string
+	Edits [][2]string
+}
+
+// tutorialRaft writes the tutorial's Raft with some edits and faster elections, and returns its system file.
+func tutorialRaft(t *testing.T, edits ...[2]string) string {
+	needProgram(t, python)
+	source := readRepository(t, "docs/examples/raft/raft.py")
+	for _, edit := range append(edits, [2]string{"TICK = 0.1", "TICK = 0.04"}) {
+		if strings.Count(source, edit[0]) != 1 {
+			t.Fatalf("raft.py must have this once: %s", edit[0])
+		}
+		source = strings.Replace(source, edit[0], edit[1], 1)
+	}
+	dir := t.TempDir()
+	if err := os.WriteFile(filepath.Join(dir, "raft.py"), []byte(source), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	return copySystemFile(t, "docs/examples/raft/raft.yaml", dir)
+}
+
+func copySystemFile(t *testing.T, from, dir string) string {
+	file := filepath.Join(dir, "system.yaml")
+	text := strings.Replace(readRepository(t, from), "--tick=5ms", "--tick=25ms", 1)
+	if err := os.WriteFile(file, []byte(text), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	return file
+}
+
+func (m ruleMutant) systemFile(t *testing.T) string {
+	if len(m.Edits) > 0 {
+		return tutorialRaft(t, m.Edits...)
+	}
+	root := absolute(t, repository)
+	loaded, err := mutants.Load(filepath.Join(root, "ci/mutants", filepath.Dir(m.Name)), []string{filepath.Base(m.Name)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	dir := t.TempDir()
+	if _, err := loaded[0].Build(t.Context(), root, dir); err != nil {
+		t.Fatal(err)
+	}
+	return copySystemFile(t, "harness/mutants/raftnode.yaml", dir)
+}
+
+func checkRules(t *testing.T, system string, rules ...string) (result reports.Exploration) {
+	t.Helper()
+	c := newChecker(t, append([]string{"rules", "--json", "--quiet", "--rate=100", "--system", system}, rules...)...)
+	status := c.run(t)
+	if json.Unmarshal(c.out.Bytes(), &result) != nil || status != result.Status || len(result.Rules) == 0 {
+		t.Fatalf("exit status %d:\n%s", status, c.out.String())
+	}
+	return result
+}
+
+func TestTheRulesTellABrokenRuleFromOthersAndItsRunRepeats(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
+	system := tutorialRaft(t, [2]string{`message["last"] >= newest`, `message["last"][1] >= newest[1]`})
+	result := checkRules(t, system, "vote-for-newer-log", "log-survives-restart", "failed-transfer-ends")
+	if result.Headline != "3 rules: 1 held, 1 violated, 0 not reached, 1 not applicable" {
+		t.Fatalf("%s\n%+v", result.Headline, result.Rules)
+	}
+	again := newChecker(t, "run", "--config", filepath.Join(filepath.Dir(result.Rules[0].Report), "plan.yaml"))
+	if status := again.run(t); status != 1 || !strings.Contains(again.out.String(), "which are left open") {
+		t.Errorf("exit status %d, want 1 and the story:\n%s", status, again.out.String())
+	}
+}
+
+func TestTheRulesDoNotAccuseTheRaftOfTheTutorial(t *testing.T) {
+	testenv.Nightly(t)
+	if result := checkRules(t, tutorialRaft(t)); result.Status != 0 {
+		t.Errorf("%s\n%+v", result.Headline, result.Rules)
+	}
+}
+
+func TestTheRulesFindTheirMutants(t *testing.T) {
+	testenv.Nightly(t)
+	var all struct{ Mutants []ruleMutant }
+	if err := yaml.Unmarshal([]byte(readRepository(t, "ci/e2e/testdata/rule-mutants.yaml")), &all); err != nil {
+		t.Fatal(err)
+	}
+	for _, m := range all.Mutants {
+		for _, rule := range m.Rules {
+			t.Run(rule, func(t *testing.T) {
+				t.Parallel()
+				system := m.systemFile(t)
+				for range 3 { // some scripts depend on the order of two timeouts
+					switch line := checkRules(t, system, rule).Rules[0]; line.Result {
+					case reports.RuleViolated:
+						return
+					case reports.RuleNotApplicable:
+						t.Skip(line.Why)
+					}
+				}
+				t.Errorf("%s was not found", m.Name)
+			})
+		}
+	}
+}

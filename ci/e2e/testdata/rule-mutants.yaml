@@ -1,0 +1,89 @@
+# Bugs, and the rules that must find each of them as a black box. A bug with edits is one of the tutorial's Raft, in
+# which each first text is replaced by the second. Any other is the patch of the reference node in ci/mutants.
+mutants:
+- name: vote-is-never-cleared
+  rules: [leader-is-replaced]
+  edits: [["self.log.enter(term)", "self.log.enter(term, self.name if self.applied else None)"]]
+- name: two-votes-win
+  rules: [minority-elects-nobody]
+  edits: [["len(self.support) >= self.quorum", "len(self.support) >= 2"]]
+- name: votes-twice
+  rules: [one-vote-per-term]
+  edits: [['self.log.vote in (None, message["from"]) and ', 'self.role != "leader" and ']]
+- name: old-answer-counts
+  rules: [late-vote]
+  edits: [['if self.log.term == message["term"]:', 'if len(answer) > 1:'], ["PATIENCE = 0.5", "PATIENCE = 20"]]
+- name: vote-by-term-only
+  rules: [vote-for-complete-log]
+  edits: [['message["last"] >= newest', 'message["last"][0] >= newest[0]']]
+- name: vote-by-length
+  rules: [vote-for-newer-log]
+  edits: [['message["last"] >= newest', 'message["last"][1] >= newest[1]']]
+- name: old-append-accepted
+  rules: [old-leader-is-rejected]
+  edits: [['if message["term"] == self.log.term:', 'if message["term"] == self.log.term or "entries" in message:']]
+- name: next-index-stays
+  rules: [follower-catches-up]
+  edits: [['min(index - 1, self.log.last())', 'index']]
+- name: previous-term-unchecked
+  rules: [log-is-repaired]
+  edits: [[" or self.log.entries[index][0] != term", ""]]
+- name: request-outlives-leader
+  rules: [overwritten-request]
+  edits: [["self.waiting.values()", "[]"], ["self.waiting = {}\n", "\n"], ["if command else None", "if command else (504, {})"]]
+- name: conflicts-kept
+  rules: [late-append]
+  edits: [[" or self.log.entries[i][0] != entry[0]", ""]]
+- name: commits-alone
+  rules: [commit-needs-majority]
+  edits: [["[-self.quorum]", "[-1]"]]
+- name: half-is-a-quorum
+  rules: [half-commits-nothing]
+  edits: [["(len(peers) + 1) // 2 + 1", "(len(peers) + 2) // 2"]]
+- name: commits-before-check
+  rules: [commit-only-matching]
+  edits: [["(index, term), entries =", 'self.apply(min(message["commit"], self.log.last())); (index, term), entries =']]
+- name: figure-8
+  rules: [old-entries-not-counted]
+  edits:
+    - ["if self.log.entries[index][0] == self.log.term:", "if True:"]
+    - ["BATCH = 200", "BATCH = 4"]
+- name: match-outlives-term
+  rules: [progress-is-reset]
+  edits: [["self.match = dict.fromkeys(self.peers, 0)", 'self.match = getattr(self, "match", dict.fromkeys(self.peers, 0))']]
+- name: leader-reads-locally
+  rules: [deposed-leader-read, paused-leader-read, new-leader-read, restarted-node-read]
+  edits:
+    - ["return await self.propose(", 'return execute(self.keys, 0, [method, path, "", ""]) if method == "GET" else await self.propose(']
+    - ["elif len(self.support) < self.quorum:", "elif False:"]
+- name: follower-reads-locally
+  rules: [follower-read]
+  edits: [["return 307 if", "if method == 'GET' and not self.leader: return execute(self.keys, 0, [method, path, '', ''])\n            return 307 if"]]
+- name: lease-by-wall-clock
+  rules: [lease-ignores-wall-clock]
+  edits:
+    - ["import random", "import random, time"]
+    - ['self.match[peer] = answer["last"]', 'self.match[peer] = answer["last"]; self.lease = time.time() + 0.2']
+    - ["return await self.propose(", 'return execute(self.keys, 0, [method, path, "", ""]) if method == "GET" and self.applied == self.log.last() and time.time() < self.lease else await self.propose(']
+    - ["elif len(self.support) < self.quorum:", "elif False:"]
+- name: last-entry-not-restored
+  rules: [log-survives-restart]
+  edits: [["self.file.truncate(whole)", "self.file.truncate(whole); del self.entries[max(1, self.last()):]"]]
+- name: no-fsync
+  rules: [log-survives-power-loss, vote-survives-power-loss]
+  edits: [["os.fsync(self.file.fileno())", "pass"]]
+- name: fsync-in-background
+  rules: [follower-syncs-first, leader-syncs-first]
+  edits: [["os.fsync(self.file.fileno())", "asyncio.get_running_loop().run_in_executor(None, os.fsync, self.file.fileno())"]]
+- name: vote-forgotten
+  rules: [vote-survives-restart]
+  edits: [["self.file.truncate(whole)", "self.file.truncate(whole); self.vote = None"]]
+- name: term-of-last-entry
+  rules: [term-survives-restart]
+  edits: [["self.file.truncate(whole)", "self.file.truncate(whole); self.term = self.entries[-1][0]"]]
+- name: replay-only-appends
+  rules: [repair-survives-restart]
+  edits: [["self.entries[index:] = entries\n            whole", "self.entries += entries\n            whole"]]
+- name: torn-line-kept
+  rules: [torn-write]
+  edits: [["self.file.truncate(whole)", "pass"], ["json.dumps(line).encode()", "json.dumps(line).encode().ljust(4000)"]]

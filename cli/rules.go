@@ -1,0 +1,100 @@
+package cli
+
+import (
+	"fmt"
+	"io"
+	"text/tabwriter"
+
+	"github.com/spf13/cobra"
+
+	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/harness/hunt"
+	"github.com/capsize-raft/capsize/internal/run/rules"
+)
+
+func newRules(status *harness.Status) *cobra.Command {
+	var options hunt.Exploration
+	var asJSON, list bool
+	cmd := &cobra.Command{
+		Use:   "rules [RULE|TOPIC...]",
+		Short: "Test a Raft against each rule of the paper",
+		Long: `Run a short script for each rule of Raft, which leads the cluster into the
+situation for which the rule exists, and print a checklist. Each rule ends as
+held, violated, not reached or not applicable. See docs/rules.md.
+
+The scripts choose the nodes, the operations and the faults. With --cluster
+virtual, a Go program runs in virtual time.
+
+The results are in <runs>/explore/<time>, like those of checker explore.
+
+Exit status: 0 valid, 1 invalid, 2 too few rules were reached, 3 harness failed,
+64 wrong usage.`,
+		Example: `  # Test your own Raft against all rules
+  checker rules --system mine.yaml
+
+  # Test etcd against the rules of reads, and against figure 8 of the paper
+  checker rules --system etcd reads old-entries-not-counted`,
+		Args: cobra.ArbitraryArgs,
+		RunE: func(cmd *cobra.Command, names []string) error {
+			if list {
+				return listRules(cmd.OutOrStdout())
+			}
+			if err := completeRules(cmd, &options); err != nil {
+				return err
+			}
+			done, err := inNamespace(cmd, &options.Plan, nil, status)
+			if done || err != nil {
+				return err
+			}
+			setProgress(cmd, &options, asJSON)
+			result, err := hunt.Rules(cmd.Context(), options, names...)
+			if err != nil {
+				return err
+			}
+			*status = harness.Status(result.Status)
+			return showExploration(cmd, result, asJSON)
+		},
+	}
+	f := cmd.Flags()
+	f.BoolVar(&list, "list", false, "print the rules instead of testing them")
+	f.IntVar(&options.Parallel, "parallel", 0, "number of concurrent tests; 0 for up to four for each processor")
+	f.BoolVar(&asJSON, "json", false, "print the result as JSON")
+	cmd.MarkFlagsMutuallyExclusive("list", "json")
+	addQuietFlag(cmd)
+	addPlanFlags(cmd)
+	showOnly(cmd, systemFlags, clusterFlags, "seed", "name", "runs", "consistency", "recovery-limit", "serve-within",
+		"log-pattern", "log-ignore")
+	hideFlags(cmd, chosenByScripts...)
+	return cmd
+}
+
+// chosenByScripts are the flags that have no effect on the rules. capsize.yaml may have them for other commands.
+var chosenByScripts = []string{"nodes", "workload", "nemesis", "schedule", "time-limit", "upgrade-to"}
+
+// completeRules validates the flags of rules, and adds the plan to the options.
+func completeRules(cmd *cobra.Command, o *hunt.Exploration) (err error) {
+	for _, name := range chosenByScripts {
+		if cmd.Flags().Changed(name) {
+			return &harness.UsageError{Reason: "--" + name + " has no effect, because the script of each rule chooses that"}
+		}
+	}
+	if err := validateParallel(o.Parallel); err != nil {
+		return err
+	}
+	o.Plan, err = resolve(cmd)
+	o.IsSet = userSet(cmd)
+	return err
+}
+
+func listRules(out io.Writer) error {
+	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
+	topic := ""
+	for _, rule := range rules.All {
+		if rule.Topic != topic {
+			topic = rule.Topic
+			fmt.Fprintln(table, topic)
+		}
+		fmt.Fprintf(table, "  %s\t%s (%s)\n", rule.Name, rule.Statement, rule.Section)
+	}
+	return table.Flush()
+}

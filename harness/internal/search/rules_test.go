@@ -1,0 +1,101 @@
+package search
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/run/rules"
+	"github.com/capsize-raft/capsize/internal/search/explore"
+	"github.com/capsize-raft/capsize/internal/search/tally"
+	"github.com/capsize-raft/capsize/reports"
+)
+
+func TestRulesAreSelectedByNameOrTopic(t *testing.T) {
+	if selected, err := selectRules([]string{"transfers", "late-vote", "failed-transfer-ends"}); len(selected) != 3 {
+		t.Errorf("%d rules, %v", len(selected), err)
+	}
+	if _, err := selectRules([]string{"late-voet"}); err == nil || !strings.Contains(err.Error(), `"late-vote"`) {
+		t.Errorf("got %v, want a suggestion", err)
+	}
+}
+
+func TestASearchHasTheRulesUnlessTheUserHasChosenItsTests(t *testing.T) {
+	s := calibratedWith(t, harness.DefaultPlan(), true)
+	s.Shards = 3
+	shared := 0
+	for s.Shard = 1; s.Shard <= s.Shards; s.Shard++ {
+		shared += len(s.ownRules())
+	}
+	if shared != len(rules.All) {
+		t.Errorf("the shards have %d of %d rules", shared, len(rules.All))
+	}
+	for _, set := range []string{"workload", "nemesis", "schedule"} {
+		s.IsSet = func(key string) bool { return key == set }
+		if len(s.ownRules()) > 0 {
+			t.Errorf("a search with --%s has rules", set)
+		}
+	}
+}
+
+func TestARuleSaysWhatTheSystemLacks(t *testing.T) {
+	s := calibratedWith(t, harness.DefaultPlan(), false)
+	s.system.Sizes = []int{3, 5}
+	for name, want := range map[string]string{
+		"log-is-repaired": "", "log-survives-restart": "`data`", "half-commits-nothing": "4 nodes",
+		"follower-read": "linearizable reads",
+	} {
+		rule, _ := rules.Named(name)
+		if _, lack := s.scriptTest(rule, 1); !strings.Contains(lack, want) || (lack == "") != (want == "") {
+			t.Errorf("%s: %q, want %q", name, lack, want)
+		}
+	}
+}
+
+func TestARuleHoldsOnlyIfItsRunIsDecidedAndHasReachedItsSituation(t *testing.T) {
+	s := calibratedWith(t, harness.DefaultPlan(), true)
+	for _, c := range []struct {
+		verdict checkers.Verdict
+		reach   rules.Reach
+		want    reports.RuleResult
+	}{
+		{checkers.Valid, rules.Reach{}, reports.RuleHeld},
+		{checkers.Unknown, rules.Reach{}, reports.RuleNotReached},
+		{checkers.Valid, rules.Reach{Why: "too late"}, reports.RuleNotReached},
+		{checkers.Valid, rules.Reach{Why: "no status", Unfit: true}, reports.RuleNotApplicable},
+		{checkers.Invalid, rules.Reach{Why: "too late"}, reports.RuleViolated},
+	} {
+		if got, _ := s.resultOf(rules.All[0], ran(t, "", checkers.Result{Verdict: c.verdict}), c.reach); got != c.want {
+			t.Errorf("%+v: %s", c, got)
+		}
+	}
+}
+
+func TestFewReachedRulesAreUnknown(t *testing.T) {
+	for held, want := range map[int]harness.Status{2: harness.StatusUnknown, 3: harness.StatusValid} {
+		s := calibratedWith(t, harness.DefaultPlan(), true)
+		s.only = rules.All
+		s.tally.Add(tally.Passed, held)
+		s.result.Rules = append(slices.Repeat(reports.Checklist{{Result: reports.RuleHeld}}, held),
+			reports.Rule{Result: reports.RuleNotReached}, reports.Rule{Result: reports.RuleNotApplicable})
+		s.concludeRules()
+		if got := s.tally.Verdict(); got.Status != want {
+			t.Errorf("with %d held: %+v", held, got)
+		}
+	}
+}
+
+func TestAScriptGetsTheSettingsThatSuitIt(t *testing.T) {
+	system := explore.System{Election: time.Second, Settings: []explore.Setting{
+		{Name: "election-timeout", Values: []string{"1s", "300ms", "50ms"}, Pace: []float64{1, 0.3, 0.05}},
+		{Name: "snapshot-every", Values: []string{"0", "100", "10", "1"}},
+		{Name: "batch", Values: []string{"64", "1"}},
+	}}
+	settings, election := scriptSettings(rules.Rule{Snapshots: true}, system)
+	if !slices.Equal(settings, []string{"election-timeout=300ms", "snapshot-every=10"}) || election != 300*time.Millisecond {
+		t.Errorf("%q with elections of %s", settings, election)
+	}
+}

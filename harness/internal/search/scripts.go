@@ -1,0 +1,151 @@
+package search
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/capsize-raft/capsize/internal/base/lazy"
+	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/run/rules"
+	"github.com/capsize-raft/capsize/internal/search/explore"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
+)
+
+const (
+	// minScriptElection is the shortest election during which a script can make several moves, and minTimedElection
+	// the shortest one in which a real fault fits between two messages.
+	minScriptElection = 250 * time.Millisecond
+	minTimedElection  = 500 * time.Millisecond
+	// scriptElections is the time limit of a script, in elections. Most end after a tenth of it.
+	scriptElections = 120
+	// minThreshold keeps a node from taking a snapshot for nearly every entry, which would hide its log.
+	minThreshold = 5
+)
+
+// Only the names of settings say what they do. A wrong guess costs nothing, because the system supports each value.
+var (
+	snapshotSetting = lazy.Compile(`(?i)snap|compact|keep|retain|trail`)
+	batchSetting    = lazy.Compile(`(?i)batch|message|append`)
+)
+
+// scriptTest returns the test of a rule, or else what the system lacks for it. The caller holds s.mu.
+func (s *search) scriptTest(rule rules.Rule, seed uint64) (t test, lack string) {
+	if lack := s.lackFor(rule); lack != "" {
+		return t, lack
+	}
+	settings, election := scriptSettings(rule, s.system)
+	plan := s.Plan
+	plan.Seed = seed
+	plan.Nodes = rule.Size()
+	plan.Hosts = plan.Hosts[:min(len(plan.Hosts), plan.Nodes)]
+	plan.Settings = slices.Concat(plan.Settings, settings)
+	plan.TimeLimit = max(2*time.Minute, scriptElections*election).Round(time.Second)
+	plan.MinOK = 1
+	plan.Nemesis = lists.Map(rule.Faults(), func(step schedule.Step) string { return step.Fault }) // for its readers
+	t = test{plan: plan, role: drawn}
+	t.faults.Script = &schedule.Script{Rule: rule.Name, Election: election}
+	if err := t.options().Validate(plan); err != nil {
+		return t, err.Error()
+	}
+	return t, ""
+}
+
+// lackFor returns why the script of a rule cannot run, or "".
+func (s *search) lackFor(rule rules.Rule) string {
+	size := rule.Size()
+	switch {
+	case s.Plan.Cluster == "ssh" && size > len(s.Plan.Hosts):
+		return fmt.Sprintf("it needs %d hosts", size)
+	case s.IsSet("nodes") && size != s.Plan.Nodes, len(s.system.Sizes) > 0 && !slices.Contains(s.system.Sizes, size):
+		return "it needs " + clustersOf(size)
+	case rule.Reads && !s.described.LatestReads:
+		return "the system does not promise linearizable reads"
+	}
+	for _, step := range rule.Faults() {
+		fault, _ := schedule.Named(step.Fault)
+		why := s.obstacleTo(fault, fault.About().WithDefaults(step.Params))
+		switch {
+		case why == "":
+		case s.Plan.SystemFile != "" && keyOfTopic[rule.Topic] != "" && fault.About().ChangesMembers():
+			return fmt.Sprintf("%s (`%s` in the system file)", why, keyOfTopic[rule.Topic])
+		default:
+			return fmt.Sprintf("it needs the fault %s: %s", step.Fault, why)
+		}
+	}
+	return ""
+}
+
+// keyOfTopic has the key of a system file that the rules of a topic need.
+var keyOfTopic = map[string]string{"membership": "members", "transfers": "transfer"}
+
+// scriptSettings returns the settings that suit a script, and the time of an election with them.
+func scriptSettings(rule rules.Rule, system explore.System) (settings []string, election time.Duration) {
+	election = system.Election
+	shortest := minScriptElection
+	if rule.Timed {
+		shortest = minTimedElection
+	}
+	for _, setting := range system.Settings {
+		value := ""
+		switch {
+		case setting.Pace != nil:
+			value, election = fastestPace(setting, election, shortest)
+		case rule.Snapshots && snapshotSetting.MatchString(setting.Name),
+			rule.Batches && batchSetting.MatchString(setting.Name):
+			value = lowThreshold(setting.Values)
+		}
+		if value != "" {
+			settings = append(settings, setting.Name+"="+value)
+		}
+	}
+	return settings, election.Round(time.Millisecond)
+}
+
+// fastestPace returns the value with the shortest election that a script can follow; "" for the default.
+func fastestPace(setting explore.Setting, usual, shortest time.Duration) (value string, election time.Duration) {
+	election = usual
+	for i, pace := range setting.Pace {
+		if paced := time.Duration(pace * float64(usual)); paced >= shortest && paced < election {
+			value = setting.Values[i]
+			election = paced
+		}
+	}
+	return value, election
+}
+
+// lowThreshold returns the positive number among the values that is nearest to [minThreshold], or else the shortest
+// duration; "" if there is neither.
+func lowThreshold(values []string) (best string) {
+	var least int64
+	for _, value := range values {
+		number, _ := strconv.ParseInt(value, 10, 64) // 0 for another kind of value
+		duration, _ := time.ParseDuration(value)     // likewise
+		size := cmp.Or(number, int64(duration))
+		distance := max(size-minThreshold, 2*(minThreshold-size))
+		if size > 0 && (best == "" || distance < least) {
+			best = value
+			least = distance
+		}
+	}
+	return best
+}
+
+// randomMovesAt is the position of the test with random moves among each [basicEvery] drawn tests.
+const randomMovesAt = 4
+
+// randomMoves returns a test whose script draws its moves, if one is due. The caller holds s.mu.
+func (s *search) randomMoves(seed uint64) (t test, due bool) {
+	if s.next%basicEvery != randomMovesAt || !s.hasScripts() {
+		return t, false
+	}
+	for _, rule := range slices.Backward(rules.Random) {
+		rule.Snapshots = s.next/basicEvery%2 == 1 // for its settings
+		if t, lack := s.scriptTest(rule, seed); lack == "" {
+			return t, true
+		}
+	}
+	return t, false
+}

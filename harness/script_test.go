@@ -1,0 +1,76 @@
+package harness
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/testenv"
+	"github.com/capsize-raft/capsize/internal/run/rules"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
+)
+
+func scriptedPlan(rule rules.Rule, seed uint64) (Plan, RunOptions) {
+	plan := DefaultPlan()
+	plan.Nodes = rule.Size()
+	plan.Seed = seed
+	plan.TimeLimit = 2 * time.Minute
+	plan.RecoveryLimit = drawnRecoveryLimit
+	plan.MinOK = 1
+	script := &schedule.Script{Rule: rule.Name, Election: 750 * time.Millisecond}
+	return plan, RunOptions{Faults: &schedule.Schedule{Script: script}}
+}
+
+func TestScriptsReachTheirSituationsAndDoNotAccuseTheReferenceNode(t *testing.T) {
+	testenv.Slow(t)
+	for _, rule := range slices.Concat(rules.All, rules.Random) {
+		t.Run(rule.Name, func(t *testing.T) {
+			rule.Snapshots = false // simulated nodes have no logs
+			why := ""
+			for seed := uint64(1); seed <= 10; seed++ { // the network of some seeds is too bad for a script
+				plan, options := scriptedPlan(rule, seed)
+				simulation, err := options.NewSimulation(plan)
+				if err != nil {
+					t.Skip(err)
+				}
+				run := simulation.judge(t.Context())
+				if run.Status == StatusInvalid || run.Status == StatusFailed {
+					t.Fatalf("seed %d: %s", seed, run.Headline)
+				}
+				undeclared := func(e histories.Event) bool { return e.Fault != nil && !simulation.schedule.Uses(e.Fault.Name) }
+				if i := slices.IndexFunc(run.history, undeclared); i >= 0 {
+					t.Fatalf("the rule does not list its fault %s", run.history[i].Fault.Name)
+				}
+				why = rule.ReachIn(run.history, nil).Why
+				if why == "" {
+					return
+				}
+				if run.Status == StatusValid {
+					t.Fatalf("seed %d is valid, although %s", seed, why)
+				}
+			}
+			t.Errorf("no seed reached the situation: %s", why)
+		})
+	}
+}
+
+func TestAScriptThatDoesNotSuitItsPlanIsRejected(t *testing.T) {
+	for want, change := range map[string]func(*Plan, *schedule.Schedule){
+		"--nodes 3":           func(p *Plan, _ *schedule.Schedule) { p.Nodes = 5 },
+		"--workload register": func(p *Plan, _ *schedule.Schedule) { p.Workload = "set" },
+		"script.rule":         func(_ *Plan, s *schedule.Schedule) { s.Script.Rule = "none" },
+		"script.election":     func(_ *Plan, s *schedule.Schedule) { s.Script.Election = -1 },
+		"beside steps":        func(_ *Plan, s *schedule.Schedule) { s.Steps = []schedule.Step{{Fault: "kill"}} },
+	} {
+		plan, options := scriptedPlan(rules.All[0], 1)
+		if err := options.Validate(plan); err != nil {
+			t.Fatal(err)
+		}
+		change(&plan, options.Faults)
+		if err := options.Validate(plan); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want an error with %q", err, want)
+		}
+	}
+}

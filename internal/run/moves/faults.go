@@ -1,0 +1,247 @@
+package moves
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/faultspec"
+	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
+)
+
+// Kind is an ordinary fault with the parameters that scripts give it.
+type Kind struct {
+	fault        string
+	params       schedule.Params
+	begins, ends string // for the story, with a verb for the nodes; empty: the move tells it
+}
+
+// The faults of scripts.
+var (
+	Partition = Kind{fault: "partition", params: schedule.Params{"kind": "links"}}
+	Delay     = Kind{fault: "packet", params: schedule.Params{"kind": "delay"}, ends: "the delay between %s ends"}
+	Pause     = Kind{fault: "pause", begins: "%s is paused", ends: "%s continues"}
+	Kill      = Kind{fault: "kill", begins: "a crash ends %s", ends: "a restart of %s begins"}
+	PowerLoss = Kind{fault: "power-failure", begins: "the power of %s fails", ends: "the power of %s returns"}
+	TornWrite = Kind{
+		fault: "kill-at", params: schedule.Params{"lost": faultspec.PowerPrefix},
+		begins: "the power of %s fails at an fsync", ends: "the power of %s returns",
+	}
+	SlowSync = Kind{
+		fault: "disk", params: schedule.Params{"kind": "slow", "on": "fsync"},
+		begins: "the fsyncs of %s become slow", ends: "the disk of %s is fast again",
+	}
+	ClockBack = Kind{
+		fault: "clock", params: schedule.Params{"kind": "jump", "clock": "realtime", "by": "-1m"},
+		begins: "the wall clock of %s is set back by a minute", ends: "the clock of %s is right again",
+	}
+	Remove = Kind{
+		fault: "remove", params: schedule.Params{"voters": "2"},
+		begins: "%s is removed from the cluster", ends: "%s joins again without data",
+	}
+	RemoveRunning = Kind{
+		fault: "remove-running", begins: "%s is removed from the cluster, and keeps running", ends: Remove.ends,
+	}
+	Demote = Kind{fault: "demote", begins: "%s becomes a learner", ends: "%s is promoted"}
+	// Transfer is what [Stage.Transfer] needs of a system. That is a request and no step, because it may fail.
+	Transfer = Kind{fault: "transfer"}
+)
+
+// Step returns a step of this kind that lasts until a script ends it.
+func (k Kind) Step(nodes ...string) schedule.Step {
+	return schedule.Step{Fault: k.fault, Params: k.params, Target: strings.Join(nodes, ","), Duration: 24 * time.Hour}
+}
+
+// With returns the kind with a further parameter.
+func (k Kind) With(name string, value any) Kind {
+	params := schedule.Params{name: fmt.Sprint(value)}
+	maps.Copy(params, k.params)
+	k.params = params
+	return k
+}
+
+// Fault is a fault that a script has injected.
+type Fault struct {
+	kind  Kind
+	nodes []string
+	end   func() // nil if it has not begun, or was called
+
+	effective, over bool
+	problem         string // why it did not take effect, or was not healed
+}
+
+func (f *Fault) isDecided() bool { return f.effective || f.over }
+
+// linkDelay is the delay of [Stage.Delay], in elections. A cut fits into it, and elections still succeed.
+const linkDelay = 0.08
+
+// Inject injects a fault, and returns when it has taken effect.
+func (s *Stage) Inject(kind Kind, nodes ...string) *Fault {
+	f := s.begin(kind, nodes)
+	s.awaitEffect(f)
+	return f
+}
+
+// InjectAtWrite is [Stage.Inject] for a fault of a disk, which takes effect only while the leader gets writes.
+func (s *Stage) InjectAtWrite(kind Kind, node, leader string) *Fault {
+	f := s.begin(kind, []string{node})
+	end := s.now() + s.faultLimit()
+	for s.isActive() && s.now() < end && !s.await(min(s.timeOf(0.1), 100*time.Millisecond), f.isDecided) {
+		s.sendAll(write, leader, s.newKeys(1))
+	}
+	s.awaitEffect(f)
+	return f
+}
+
+// SlowDown makes the fsyncs of a node so slow that a power failure fits between an early answer and the fsync.
+func (s *Stage) SlowDown(node, leader string) *Fault {
+	return s.InjectAtWrite(SlowSync.With("delay", min(s.timeOf(0.15), 200*time.Millisecond)), node, leader)
+}
+
+// Delay delays all messages between nodes, so that a later move fits between two of them.
+func (s *Stage) Delay() *Fault {
+	by := min(max(s.timeOf(linkDelay).Round(time.Millisecond), time.Millisecond), time.Second)
+	f := s.Inject(Delay.With("by", by).With("pairs", pairList(schedule.AllPairs(s.cluster.Nodes))), s.cluster.Nodes...)
+	s.tell("all messages take %s longer", by)
+	return f
+}
+
+// End begins to heal a fault. It does not wait, because a node that restarts may be unable to serve until a later move.
+func (s *Stage) End(f *Fault) {
+	if f.end == nil || !s.isActive() {
+		return
+	}
+	if f.kind.ends != "" {
+		s.tell(f.kind.ends, lists.And(f.nodes))
+	}
+	f.end()
+	f.end = nil
+}
+
+// Restart crashes nodes in some way, and lets them start again.
+func (s *Stage) Restart(crash Kind, nodes ...string) { s.End(s.Inject(crash, nodes...)) }
+
+// Heal ends all faults, and waits until they are healed.
+func (s *Stage) Heal() {
+	if s.attempt.partition != nil {
+		s.Connect(s.cluster.Nodes...)
+	}
+	for _, f := range s.attempt.faults {
+		s.End(f)
+	}
+	for _, f := range s.attempt.faults {
+		s.AwaitHealed(f)
+	}
+}
+
+// Connect connects exactly these nodes, and isolates each other one. Clients reach all nodes. As in any partition, TCP
+// delivers what was sent over a cut link when the link returns, unless the connection has ended.
+func (s *Stage) Connect(nodes ...string) { s.Split(nodes) }
+
+// Split connects exactly the nodes within each group. A node may be in several groups.
+func (s *Stage) Split(groups ...[]string) {
+	cut := s.pairsBetween(groups...)
+	if active := s.attempt.partition; active != nil && active.kind.params["pairs"] == pairList(cut) {
+		return
+	}
+	s.setCuts(cut)
+	switch {
+	case len(cut) == 0:
+		s.tell("all nodes are connected")
+	case len(groups[0]) == 0:
+		s.tell("all links are cut")
+	default:
+		s.tell("only %s are connected", lists.Join(groups, ", and ", lists.And))
+	}
+}
+
+// Deafen holds back everything that is sent to a node, while its own messages arrive.
+func (s *Stage) Deafen(node string) {
+	s.setCuts(schedule.Between(s.Others(node), []string{node}))
+	s.tell("the messages to %s are held back", node)
+}
+
+// pairsBetween returns the pairs of nodes that share no group.
+func (s *Stage) pairsBetween(groups ...[]string) []faultspec.Pair {
+	return lists.Filter(schedule.AllPairs(s.cluster.Nodes), func(pair faultspec.Pair) bool {
+		return !slices.ContainsFunc(groups, func(group []string) bool {
+			return slices.Contains(group, pair.From) && slices.Contains(group, pair.To)
+		})
+	})
+}
+
+func pairList(pairs []faultspec.Pair) string { return strings.Join(schedule.PairNames(pairs), ",") }
+
+// setCuts replaces the partition. The new one begins first, so that a link which both cut is never open.
+func (s *Stage) setCuts(pairs []faultspec.Pair) {
+	if !s.isActive() {
+		return
+	}
+	former := s.attempt.partition
+	s.attempt.partition = nil
+	if len(pairs) > 0 {
+		s.attempt.partition = s.Inject(Partition.With("pairs", pairList(pairs)))
+	}
+	if former != nil {
+		s.End(former)
+		s.AwaitHealed(former)
+	}
+}
+
+func (s *Stage) begin(kind Kind, nodes []string) *Fault {
+	f := &Fault{kind: kind, nodes: nodes}
+	if !s.isActive() {
+		return f
+	}
+	s.attempt.faults = append(s.attempt.faults, f)
+	f.end = s.cluster.Perform(kind.Step(nodes...), func(e histories.Event) {
+		s.locked(func() { f.note(e) })
+	})
+	return f
+}
+
+func (f *Fault) note(e histories.Event) {
+	switch phase := e.Fault.Phase; {
+	case f.over:
+	case phase == histories.Landed:
+		f.effective = true
+	case phase == histories.Missed && f.effective: // it is still to be healed
+	case phase == histories.Missed, phase == histories.Healed, phase == histories.Stuck:
+		f.over = true
+		f.problem = e.Error
+	}
+}
+
+// faultLimit returns how long a fault may take to begin or to end. The nemesis has limits of its own, which are lower.
+func (s *Stage) faultLimit() time.Duration { return 4 * s.cluster.Patience }
+
+func (s *Stage) awaitEffect(f *Fault) {
+	var state Fault
+	s.await(s.faultLimit(), func() bool {
+		state = *f
+		return f.isDecided()
+	})
+	s.Expect(state.effective, "the fault %s did not take effect: %s", f.kind.fault, state.problem)
+	if f.kind.begins != "" {
+		s.tell(f.kind.begins, lists.And(f.nodes))
+	}
+	if (schedule.Planned{Fault: f.kind.fault}).About().Effect.Process == histories.ProcessEnded {
+		s.cluster.Callers.Close(f.nodes...) // or each would lose a request on its dead connection
+	}
+}
+
+// AwaitHealed waits until a fault that was ended is healed. A node that has restarted serves then.
+func (s *Stage) AwaitHealed(f *Fault) {
+	if !s.isActive() {
+		return
+	}
+	over := s.await(s.faultLimit(), func() bool { return f.over })
+	if !over || (f.effective && f.problem != "") {
+		s.Expect(false, "the fault %s was not healed", f.kind.fault)
+		s.stuck = true
+	}
+}

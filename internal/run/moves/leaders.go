@@ -1,0 +1,196 @@
+package moves
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
+)
+
+const (
+	// statusInterval is the time between two looks at the statuses, in elections. It is well below [linkDelay].
+	statusInterval = linkDelay / 6
+	// winLimit is how long a script waits for an election that it must see happen, in elections.
+	winLimit = 10
+)
+
+// Begin waits until the whole cluster follows one leader. It returns the leader, and then the other nodes in a random
+// order.
+func (s *Stage) Begin() []string {
+	nodes := s.cluster.Nodes
+	s.Watch(winLimit, func() bool {
+		term := s.Term(nodes[0])
+		return !slices.ContainsFunc(nodes[1:], func(node string) bool { return s.Term(node) != term })
+	})
+	leader, _ := s.serve(nodes)
+	if leader == "" {
+		leader = s.findLeader()
+	}
+	s.tell("%s leads%s", leader, histories.InTerm(" in term %d", s.Term(leader)))
+	s.Write(leader, window)
+	s.Wait(0.25) // for the followers to learn of the commit
+	followers := s.Others(leader)
+	s.Random.Shuffle(len(followers), func(i, j int) { followers[i], followers[j] = followers[j], followers[i] })
+	return append([]string{leader}, followers...)
+}
+
+// findLeader finds a leader that nothing reveals. The others commit at once without any node but the leader, and each
+// cut is too short for an election.
+func (s *Stage) findLeader() string {
+	needed := lists.Filter(s.cluster.Nodes, func(node string) bool {
+		others := s.Others(node)
+		s.setCuts(s.pairsBetween(others))
+		probe := s.send(write, others[0], s.newKey(), s.cluster.Election)
+		committed := s.await(s.timeOf(0.25), probe.succeeded)
+		s.setCuts(nil)
+		s.Wait(0.5)
+		return !committed
+	})
+	s.Expect(len(needed) == 1, "the leader was not found; `status` or `leader-line` in the system file would reveal it")
+	return append(needed, s.cluster.Nodes...)[0]
+}
+
+// Others returns all nodes but these.
+func (s *Stage) Others(nodes ...string) []string { return schedule.Without(s.cluster.Nodes, nodes) }
+
+// Serve waits until a quorum has committed a write, and returns its leader. If nothing reveals that, any node serves
+// like a leader, and Serve returns the first.
+func (s *Stage) Serve(nodes ...string) string {
+	leader, committed := s.serve(nodes)
+	if leader == "" {
+		s.tell("%s commit %s", lists.And(nodes), committed)
+		return nodes[0]
+	}
+	s.tell("%s leads%s, and commits %s", leader, histories.InTerm(" in term %d", s.Term(leader)), committed)
+	return leader
+}
+
+// serve returns the leader, or "", and the key that it has committed.
+func (s *Stage) serve(nodes []string) (leader, key string) {
+	first := s.insist(write, nodes, s.newKey)
+	if first == nil {
+		return "", ""
+	}
+	s.keep(first.key)
+	s.attempt.latestKey = first.key
+	if s.cluster.OnlyLeaderWrites {
+		leader = first.node
+	} else if s.cluster.Status != nil {
+		leader = s.awaitLeader(2, nodes)
+	}
+	return leader, keyName(first.key)
+}
+
+// Elect connects a node only to voters whose logs are older, so that no other one can win, and waits for its commit.
+func (s *Stage) Elect(node string, voters ...string) {
+	quorum := append([]string{node}, voters...)
+	s.Connect(quorum...)
+	leader := s.Serve(quorum...)
+	s.Expect(leader == node, "%s became the leader instead of %s", leader, node)
+}
+
+// Inspect reads the state of one of three nodes, even if followers never answer from their own. It commits a write on
+// that node and a helper alone, and then lets the third node elect it.
+func (s *Stage) Inspect(node, helper string) {
+	s.Connect(helper, node)
+	s.Serve(helper, node)
+	s.Elect(node, s.Others(node, helper)...)
+	s.Read(node)
+}
+
+// StopAtVictory waits until one of two nodes wins an election, and cuts all links before its first entry arrives. It
+// needs [Stage.Delay].
+func (s *Stage) StopAtVictory(one, other string) (winner, voter string) {
+	winner, voter = one, other
+	if s.AwaitVictory(one, other) == other {
+		winner, voter = other, one
+	}
+	s.Connect()
+	return winner, voter
+}
+
+// AwaitVictory returns the first of some nodes that leads, without sending a request to them.
+func (s *Stage) AwaitVictory(nodes ...string) string {
+	s.NeedRoles()
+	winner := s.awaitLeader(winLimit, nodes)
+	s.Expect(winner != "", "%s elected no leader", lists.And(nodes))
+	s.tell("%s wins an election", winner)
+	return cmp.Or(winner, nodes[0])
+}
+
+// Transfer asks for a transfer of the leadership, for the time of some elections at most. It does not wait.
+func (s *Stage) Transfer(to string, elections float64) {
+	s.require(s.cluster.Transfer != nil, "`transfer` in the system file")
+	if !s.isActive() {
+		return
+	}
+	s.tell("a transfer of the leadership to %s is requested", to)
+	s.work.Go(func(ctx context.Context) error {
+		ctx, cancel := s.cluster.Clock.WithTimeout(ctx, s.timeOf(elections))
+		defer cancel()
+		_ = s.cluster.Transfer(ctx, to) // a system may refuse it, and the script observes who leads
+		return nil
+	})
+}
+
+// NeedRoles ends a script unless the nodes say who leads.
+func (s *Stage) NeedRoles() {
+	s.require(s.cluster.Status != nil, "`status` or `leader-line` in the system file")
+}
+
+// NeedTerms ends a script unless the nodes report their terms.
+func (s *Stage) NeedTerms() {
+	reports := func(node string) bool { return s.Term(node) > 0 }
+	s.require(slices.ContainsFunc(s.cluster.Nodes, reports), "a `status` request with `term` in the system file")
+}
+
+// Watch waits for a condition on the statuses, for the time of some elections at most, and reports whether it holds.
+func (s *Stage) Watch(elections float64, holds func() bool) bool {
+	for end := s.now() + s.timeOf(elections); s.isActive() && s.now() < end; s.Wait(statusInterval) {
+		if holds() {
+			return true
+		}
+	}
+	return false
+}
+
+// Term returns the term of a node; 0 if it reports none.
+func (s *Stage) Term(node string) uint64 { return s.Status(node).Term }
+
+// Leads reports whether a node says that it leads.
+func (s *Stage) Leads(node string) bool { return s.Status(node).Role == "leader" }
+
+// Status returns what a node says about itself, if anything.
+func (s *Stage) Status(node string) histories.Status {
+	if s.cluster.Status == nil || !s.isActive() {
+		return histories.Status{}
+	}
+	return s.cluster.Status(s.ctx, node)
+}
+
+func (s *Stage) awaitLeader(elections float64, nodes []string) (leader string) {
+	s.Watch(elections, func() bool {
+		leader = s.leaderAmong(nodes)
+		return leader != ""
+	})
+	return leader
+}
+
+// leaderAmong returns the node that leads the highest term of some nodes, or "".
+func (s *Stage) leaderAmong(nodes []string) (leader string) {
+	var highest uint64
+	for _, node := range nodes {
+		status := s.Status(node)
+		if status.Term > highest {
+			highest = status.Term
+			leader = ""
+		}
+		if status.Role == "leader" && status.Term == highest {
+			leader = node
+		}
+	}
+	return leader
+}

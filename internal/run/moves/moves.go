@@ -1,0 +1,199 @@
+// Package moves has the moves from which the scripts of package rules are made: connect some nodes, wait for a leader,
+// write, leave an uncommitted tail, read, crash a node. They use only requests of clients, statuses and ordinary
+// faults, and are written against a [clock.Clock], so they work with any system in real and in virtual time.
+//
+// Each move waits until it has observed its effect, and records a sentence about it. If it does not observe that, the
+// attempt has missed its situation: the remaining moves do nothing, and [Stage.Play] heals the cluster and tries again.
+// So a script handles no errors, and one that reaches its end has evidence for every move. No move judges an answer.
+package moves
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"sync"
+	"time"
+
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/run/clientloop"
+	"github.com/capsize-raft/capsize/internal/run/clock"
+	"github.com/capsize-raft/capsize/internal/run/evidence"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
+)
+
+// Cluster is what the moves act on.
+type Cluster struct {
+	Nodes   []string
+	Clock   clock.Clock
+	Seed    uint64
+	Callers *clientloop.Callers
+	// Perform begins a step, and returns a function that ends it. Neither waits. listen gets the events of the step.
+	Perform func(step schedule.Step, listen func(histories.Event)) (end func())
+	// Status returns the status of a node, whose term is 0 if it is unknown. Nil: neither a status nor a log has roles.
+	Status func(ctx context.Context, node string) histories.Status
+	// Transfer asks the cluster to transfer its leadership. It may be nil.
+	Transfer func(ctx context.Context, to string) error
+	Record   func(histories.Event) // of the observer
+
+	OnlyLeaderWrites bool          // followers refuse writes
+	Election         time.Duration // about how long it takes to replace a leader; 0: a second
+	OpTimeout        time.Duration
+	Patience         time.Duration // within which a connected quorum must serve
+	TimeLimit        time.Duration // of the run; no attempt begins in its second half
+}
+
+// Stage is a cluster on which a script plays. Its moves are for one goroutine.
+type Stage struct {
+	Random *rand.Rand // for the choices of a script
+
+	cluster Cluster
+	ctx     context.Context // of [Stage.Play]
+	work    *clock.Group    // has the open requests
+	attempt attempt
+	stuck   bool  // a connected quorum did not serve, so further attempts would only wait as long
+	written int64 // the number of keys so far
+
+	mu   sync.Mutex // guards the rest, and the states of requests and faults; it is never held while time passes
+	wake func()     // of the script, while it waits
+	keys []int64    // that are read again
+	err  error      // the first failure of the harness
+}
+
+// attempt is the state of one attempt.
+type attempt struct {
+	outcome, why string // empty as long as every move has had its effect
+	firstKey     int    // its position in [Stage].keys
+	latestKey    int64  // of the last acknowledged write
+	requests     []*request
+	faults       []*Fault
+	partition    *Fault // nil: all nodes are connected
+}
+
+// maxMisses is how many attempts may miss their situation.
+const maxMisses = 5
+
+// New returns a stage.
+func New(c Cluster) *Stage {
+	c.Election = cmp.Or(c.Election, time.Second)
+	return &Stage{cluster: c, Random: rand.New(rand.NewPCG(c.Seed, 0))}
+}
+
+// Play repeats a script until it has reached its end in a number of rounds, at least one, or has missed too often. An
+// error is a failure of the harness.
+func (s *Stage) Play(ctx context.Context, script func(*Stage), rounds int) error {
+	s.ctx = ctx
+	s.work = clock.NewGroup(ctx, s.cluster.Clock)
+	lastBegin := s.now() + s.cluster.TimeLimit/2
+	outcomes := make(map[string]int)
+	for s.isActive() && !s.stuck && s.now() < lastBegin {
+		outcomes[s.try(script)]++
+		done := outcomes[evidence.ScriptReached] >= max(rounds, 1)
+		if done || outcomes[evidence.ScriptMissed] == maxMisses || outcomes[evidence.ScriptUnfit] > 0 {
+			break
+		}
+	}
+	s.work.Stop()
+	_, _ = s.work.Await(context.Background()) // its functions return no errors, and the caller limits the time
+	return s.err
+}
+
+// try makes an attempt and returns its outcome. Afterwards it heals the cluster, and reads what the attempt has
+// written.
+func (s *Stage) try(script func(*Stage)) (outcome string) {
+	s.record(evidence.ScriptBegan, "")
+	script(s)
+	if s.ctx.Err() != nil {
+		return ""
+	}
+	outcome = cmp.Or(s.attempt.outcome, evidence.ScriptReached)
+	s.record(outcome, s.attempt.why)
+
+	s.attempt.outcome = ""
+	s.Heal()
+	if !s.stuck {
+		leader := s.Serve(s.cluster.Nodes...)
+		s.readEverywhere()
+		s.Read(leader)
+	}
+	cancelAll(s.attempt.requests)
+	s.attempt = attempt{firstKey: len(s.keys)}
+	return outcome
+}
+
+// Expect ends the attempt unless an observation is as the script needs it. The text says what has happened instead.
+func (s *Stage) Expect(observed bool, format string, args ...any) {
+	if !observed && s.isActive() {
+		s.attempt.outcome = evidence.ScriptMissed
+		s.attempt.why = fmt.Sprintf(format, args...)
+	}
+}
+
+// require ends the script unless the system has something.
+func (s *Stage) require(has bool, what string) {
+	if !has && s.isActive() {
+		s.attempt.outcome = evidence.ScriptUnfit
+		s.attempt.why = "it needs " + what
+	}
+}
+
+// Wait lets the time of a number of elections pass.
+func (s *Stage) Wait(elections float64) {
+	if s.isActive() {
+		clock.Sleep(s.ctx, s.cluster.Clock, s.timeOf(elections))
+	}
+}
+
+// isActive reports whether the attempt continues.
+func (s *Stage) isActive() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.attempt.outcome == "" && s.ctx.Err() == nil && s.err == nil
+}
+
+// tell adds a sentence to the story of an attempt that continues.
+func (s *Stage) tell(format string, args ...any) {
+	if s.isActive() {
+		s.record(evidence.ScriptMoved, fmt.Sprintf(format, args...))
+	}
+}
+
+func (s *Stage) record(key, text string) {
+	s.cluster.Record(histories.Event{F: evidence.ScriptEvent, Key: key, Error: text})
+}
+
+func (s *Stage) now() time.Duration { return s.cluster.Clock.Now() }
+
+func (s *Stage) timeOf(elections float64) time.Duration {
+	return time.Duration(elections * float64(s.cluster.Election)).Round(time.Microsecond)
+}
+
+// await waits for a condition on requests and faults, which it checks under the lock, and reports whether it holds.
+func (s *Stage) await(limit time.Duration, holds func() bool) bool {
+	end := s.now() + limit
+	for s.isActive() {
+		s.mu.Lock()
+		held := holds()
+		if held || s.now() >= end {
+			s.wake = nil
+			s.mu.Unlock()
+			return held
+		}
+		wake, wait := s.cluster.Clock.NewWaiter()
+		s.wake = wake
+		s.mu.Unlock()
+		wait(s.ctx, end)
+	}
+	return false
+}
+
+// locked calls f under the lock, and lets [Stage.await] check its condition again.
+func (s *Stage) locked(f func()) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	f()
+	if s.wake != nil {
+		s.wake()
+		s.wake = nil
+	}
+}

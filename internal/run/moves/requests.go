@@ -1,0 +1,247 @@
+package moves
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/words"
+	"github.com/capsize-raft/capsize/internal/run/clientloop"
+	"github.com/capsize-raft/capsize/workloads"
+)
+
+// Each key is written once, with its own number as the value, so that no later write can cover a loss.
+
+const (
+	read, write = "read", "write"
+	// window is how many requests of [Stage.Write] and [Stage.Read] are open at a time.
+	window = 4
+	// Of many writes in a row, the first and last few are read again, and a sample of those in between.
+	sampleEnds, sampleEvery = 3, 16
+)
+
+// request is an operation that runs beside the script.
+type request struct {
+	node   string
+	key    int64
+	began  time.Duration
+	cancel context.CancelFunc
+
+	sent, ended bool
+	result      histories.Operation
+}
+
+func (r *request) isOpen() bool     { return !r.ended }
+func (r *request) isUnsent() bool   { return !r.sent && !r.ended }
+func (r *request) succeeded() bool  { return r.ended && r.result.Type == histories.OK }
+func (r *request) wasRefused() bool { return r.ended && r.result.Type == histories.Fail }
+
+func cancelAll(requests []*request) {
+	for _, r := range requests {
+		r.cancel()
+	}
+}
+
+func keyName(key int64) string { return fmt.Sprint("k", key) }
+
+func describeKeys(keys []int64) string {
+	if len(keys) == 1 {
+		return keyName(keys[0])
+	}
+	return keyName(keys[0]) + " to " + keyName(keys[len(keys)-1])
+}
+
+// Write writes new keys at a node, and returns at the last acknowledgement.
+func (s *Stage) Write(node string, count int) {
+	keys := s.newKeys(count)
+	s.completeAll(write, node, keys)
+	s.attempt.latestKey = keys[count-1]
+	s.tell("%s acknowledges %s", node, describeKeys(keys))
+}
+
+// Read reads the keys of the attempt at a node, whether or not their writes were acknowledged.
+func (s *Stage) Read(node string) {
+	s.tell("the keys are read at %s", node)
+	s.completeAll(read, node, s.keys[s.attempt.firstKey:])
+}
+
+// Glance sends the reads of [Stage.Read] all at once, and waits only briefly for their answers.
+func (s *Stage) Glance(node string) {
+	s.tell("the keys are read at %s", node)
+	requests := s.sendAll(read, node, s.keys[s.attempt.firstKey:])
+	s.await(s.cluster.Election, func() bool { return !slices.ContainsFunc(requests, (*request).isOpen) })
+}
+
+// Tail leaves uncommitted entries in the log of a leader that has lost its quorum. Their requests stay open.
+func (s *Stage) Tail(leader string, count int) {
+	requests := s.offer(leader, count)
+	s.Wait(0.1)
+	taken := s.await(0, func() bool { return 2*len(lists.Filter(requests, (*request).wasRefused)) <= count })
+	s.Expect(taken, "%s refused the writes that were to stay uncommitted", leader)
+}
+
+// Offer sends a few writes to each of some nodes, which may refuse them or leave them open.
+func (s *Stage) Offer(nodes ...string) {
+	for _, node := range nodes {
+		s.offer(node, 2)
+	}
+}
+
+func (s *Stage) offer(node string, count int) []*request {
+	keys := s.newKeys(count)
+	s.tell("%s gets writes of %s, which are left open", node, describeKeys(keys))
+	return s.sendAll(write, node, keys)
+}
+
+// Ask sends a read of the last acknowledged key to a node, which may refuse it or leave it open.
+func (s *Stage) Ask(node string) {
+	s.tell("%s gets a read of %s", node, keyName(s.attempt.latestKey))
+	s.sendAll(read, node, []int64{s.attempt.latestKey})
+	s.Wait(0.05) // for the request to arrive
+}
+
+// AskUntilAnswered keeps reading the last acknowledged key at some nodes, so that it gets the very first answer.
+func (s *Stage) AskUntilAnswered(nodes ...string) {
+	s.tell("%s is read at %s until there is an answer", keyName(s.attempt.latestKey), lists.And(nodes))
+	s.insist(read, nodes, func() int64 { return s.attempt.latestKey })
+}
+
+// readEverywhere reads a key at each node of a healed cluster. The checker of liveness measures the time until every
+// node has answered, so that must not depend on what the script does next.
+func (s *Stage) readEverywhere() {
+	if !s.isActive() {
+		return
+	}
+	ctx, cancel := s.cluster.Clock.WithTimeout(s.ctx, s.cluster.Patience)
+	defer cancel()
+	err := s.cluster.Callers.ReadEverywhere(ctx, workloads.Op{F: read, Key: keyName(s.attempt.latestKey)})
+	s.stuck = ctx.Err() != nil
+	s.locked(func() { s.err = cmp.Or(s.err, err) })
+}
+
+// FinalReads returns the reads of the keys of all attempts. It is safe for concurrent use.
+func (s *Stage) FinalReads() []workloads.Op {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	keys := s.keys
+	if len(keys) == 0 { // the reads also show whether the nodes have recovered
+		keys = []int64{1}
+	}
+	return lists.Map(keys, func(key int64) workloads.Op { return workloads.Op{F: read, Key: keyName(key), Final: true} })
+}
+
+func (s *Stage) newKey() int64 {
+	s.written++
+	return s.written
+}
+
+// newKeys returns unused keys, and keeps a sample of them for the later reads.
+func (s *Stage) newKeys(count int) []int64 {
+	keys := make([]int64, count)
+	if !s.isActive() {
+		return keys
+	}
+	for i := range keys {
+		keys[i] = s.newKey()
+		if i < sampleEnds || i >= count-sampleEnds || i%sampleEvery == 0 {
+			s.keep(keys[i])
+		}
+	}
+	return keys
+}
+
+func (s *Stage) keep(key int64) { s.locked(func() { s.keys = append(s.keys, key) }) }
+
+// completeAll performs an operation on each key, and expects that all succeed.
+func (s *Stage) completeAll(f, node string, keys []int64) {
+	timeout := max(s.cluster.OpTimeout, s.timeOf(3))
+	for part := range slices.Chunk(keys, window) {
+		for _, r := range lists.Map(part, func(key int64) *request { return s.send(f, node, key, timeout) }) {
+			ended := s.await(timeout+s.cluster.Patience, func() bool { return r.ended })
+			if !ended {
+				s.Expect(false, "a client of %s did not return", node)
+				return
+			}
+			s.Expect(r.succeeded(), "a %s at %s did not succeed: %s", f, node, r.result.Error)
+		}
+	}
+}
+
+// sendAll returns when an operation on each key is on its way.
+func (s *Stage) sendAll(f, node string, keys []int64) []*request {
+	requests := lists.Map(keys, func(key int64) *request { return s.send(f, node, key, s.timeOf(10)) })
+	sent := s.await(s.cluster.Patience, func() bool { return !slices.ContainsFunc(requests, (*request).isUnsent) })
+	s.Expect(sent, "a client of %s did not start", node)
+	return requests
+}
+
+// insist repeats an operation at the nodes of a quorum, and returns the first request that succeeds, or nil. A node may
+// have forwarded a request to a leader that is gone, so it gets another one before that has timed out.
+//
+// It continues for a while after the quorum should have served, so that the checkers have the evidence if it does not.
+func (s *Stage) insist(f string, nodes []string, nextKey func() int64) *request {
+	began := s.now()
+	longest := max(s.cluster.OpTimeout, s.cluster.Election)
+	var requests []*request
+	defer func() { cancelAll(requests) }()
+	latest := make(map[string]*request)
+	leader := ""
+	for waited := time.Duration(0); s.isActive(); waited = s.now() - began {
+		if waited > s.cluster.Patience+3*longest {
+			s.Expect(false, "no %s succeeded at %s for %s", f, lists.And(nodes), words.Duration(waited))
+			s.stuck = true
+			break
+		}
+		timeout := min(max(s.cluster.Election, waited/2), longest)
+		former := leader
+		leader = s.leaderAmong(nodes)
+		for _, node := range nodes {
+			last := latest[node]
+			hasWon := node == leader && node != former
+			if last == nil || hasWon || s.now()-last.began > timeout/3 || !s.await(0, last.isOpen) {
+				latest[node] = s.send(f, node, nextKey(), timeout)
+				requests = append(requests, latest[node])
+			}
+		}
+		first := -1
+		s.await(max(s.cluster.Election, waited/2)/12, func() bool {
+			first = slices.IndexFunc(requests, (*request).succeeded)
+			return first >= 0
+		})
+		if first >= 0 {
+			return requests[first]
+		}
+	}
+	return nil
+}
+
+// send begins an operation.
+func (s *Stage) send(f, node string, key int64, timeout time.Duration) *request {
+	ctx, cancel := s.cluster.Clock.WithCancel(s.ctx)
+	r := &request{node: node, key: key, began: s.now(), cancel: cancel}
+	s.attempt.requests = append(s.attempt.requests, r)
+	if !s.isActive() {
+		return r
+	}
+	op := workloads.Op{F: f, Key: keyName(key), Node: node}
+	if f == write {
+		op.Value = histories.Int(key)
+	}
+	s.work.Go(func(context.Context) error {
+		result, err := s.cluster.Callers.Call(ctx, op, timeout, func() { s.locked(func() { r.sent = true }) })
+		s.locked(func() {
+			r.ended = true
+			r.result = result
+			if !errors.Is(err, clientloop.ErrStop) { // the history has the loss of that node
+				s.err = cmp.Or(s.err, err)
+			}
+		})
+		return nil
+	})
+	return r
+}

@@ -1,0 +1,98 @@
+package phases
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/run/clientloop"
+	"github.com/capsize-raft/capsize/internal/run/clock"
+	"github.com/capsize-raft/capsize/internal/run/leaders"
+	"github.com/capsize-raft/capsize/internal/run/moves"
+	"github.com/capsize-raft/capsize/internal/run/rules"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
+	"github.com/capsize-raft/capsize/workloads"
+)
+
+// scriptedCluster is a [Cluster] whose faults a script can choose.
+type scriptedCluster interface {
+	// Script returns the script of the schedule, or nil.
+	Script() *schedule.Script
+	// Perform is that of [moves.Cluster]. It may be called while [Cluster].Inject runs its work.
+	Perform(step schedule.Step, listen func(histories.Event)) (end func())
+}
+
+// transparentCluster is a [Cluster] that knows the statuses of its nodes without a request.
+type transparentCluster interface {
+	Status(node string) histories.Status
+}
+
+// work runs the script of the schedule, or else the clients of the workload.
+func (r *Run) work(ctx, working context.Context, loop *clientloop.Loop) error {
+	cluster, can := r.Cluster.(scriptedCluster)
+	if !can || cluster.Script() == nil {
+		return r.runClients(ctx, working, loop)
+	}
+	script := cluster.Script()
+	rule, known := rules.Named(script.Rule)
+	if !known {
+		return fmt.Errorf("there is no rule %q", script.Rule)
+	}
+	// A script reads mostly at leaders, so its answers would suggest that every node always serves.
+	guess := r.followers.guess.Get()
+	defer r.followers.guess.Update(func(f *leaders.Followers) { *f = guess })
+	callers := loop.NewCallers()
+	defer callers.Close(r.Nodes...)
+	stage := moves.New(r.forScript(cluster, callers))
+	loop.Generator = scriptedReads{loop.Generator, stage}
+
+	working, cancel := r.Clock.WithTimeout(working, r.End-r.History.Elapsed())
+	defer cancel()
+	playing := clock.Start(working, r.Clock, func(ctx context.Context) error {
+		return stage.Play(ctx, rule.Script, rule.Rounds)
+	})
+	return r.awaitClients(ctx, working, playing)
+}
+
+// scriptedReads replaces the final reads of a workload by those of the keys that a script has written.
+type scriptedReads struct {
+	workloads.Generator
+	stage *moves.Stage
+}
+
+func (s scriptedReads) Final() []workloads.Op { return s.stage.FinalReads() }
+
+// forScript returns the cluster as the moves of a script need it.
+func (r *Run) forScript(cluster scriptedCluster, callers *clientloop.Callers) moves.Cluster {
+	followers, _ := r.followers.result()
+	c := moves.Cluster{
+		Nodes: r.Nodes, Clock: r.Clock, Seed: r.ProbeSeed, Callers: callers, Perform: cluster.Perform,
+		Election: cluster.Script().Election, OpTimeout: r.OpTimeout, Patience: r.probeLimit(), TimeLimit: r.End,
+		OnlyLeaderWrites: followers.Refuse, Record: func(e histories.Event) { Observed(r.History, e) },
+	}
+	if transparent, is := r.Cluster.(transparentCluster); is {
+		c.Status = func(_ context.Context, node string) histories.Status { return transparent.Status(node) }
+	} else if r.status.ask != nil || r.ReadsLogs() {
+		c.Status = r.latestStatus
+	}
+	if r.Can.Membership != nil {
+		c.Transfer = r.Members().Transfer
+	}
+	return c
+}
+
+// latestStatus asks a node for its status if that is cheap, and otherwise returns what the observer knows. It records
+// nothing, because the history must have the statuses of a node in the order in which the node has given them.
+func (r *Run) latestStatus(ctx context.Context, node string) histories.Status {
+	status := histories.Status{Up: true}
+	if r.Can.Status != nil {
+		status, _ = r.poll(ctx, node) // after an error it is not up
+		if status.Groups == nil {
+			return status
+		}
+	}
+	if leader, _ := r.Observer.Leader(); leader == node {
+		status.Role = "leader"
+	}
+	return status
+}

@@ -1,0 +1,92 @@
+package rules
+
+import "github.com/capsize-raft/capsize/internal/run/moves"
+
+var commitment = []Rule{
+	{
+		Name: "commit-needs-majority", Section: "paper 5.3", Script: commitNeedsMajority,
+		Statement: "A leader commits nothing alone",
+	},
+	{
+		Name: "half-commits-nothing", Section: "paper 5.3", Script: halfCommitsNothing, Nodes: 4,
+		Statement: "Half of an even cluster commits nothing",
+	},
+	{
+		Name: "commit-only-matching", Section: "paper, figure 2", Script: commitOnlyMatching,
+		Statement: "A follower commits only what matches the leader",
+		faults:    []moves.Kind{moves.Delay},
+	},
+	{
+		Name: "old-entries-not-counted", Section: "paper 5.4.2", Script: oldEntriesNotCounted, Batches: true, Timed: true,
+		Statement: "Old entries are not committed by counting",
+		faults:    []moves.Kind{moves.Delay},
+	},
+	{
+		Name: "progress-is-reset", Section: "paper, figure 2", Script: progressIsReset, Nodes: 5,
+		Statement: "A new term counts no earlier acknowledgement",
+	},
+}
+
+func commitNeedsMajority(s *moves.Stage) {
+	a, b, c := three(s)
+	s.Connect(b, c)
+	s.Tail(a, shortTail)
+	s.Read(s.Serve(b, c))
+}
+
+// Only the leader's half gets writes at first. The other half has the time to elect a leader, and then gets some too.
+func halfCommitsNothing(s *moves.Stage) {
+	n := s.Begin()
+	s.Split(n[:2], n[2:])
+	s.Tail(n[0], shortTail)
+	s.Wait(3)
+	s.Offer(n[2:]...)
+	s.Wait(0.5)
+}
+
+// A hears of a commit index that covers its own tail, well before the entries that replace the tail can arrive.
+func commitOnlyMatching(s *moves.Stage) {
+	a, b, c := diverge(s, shortTail)
+	s.Write(b, 2*shortTail)
+	delay := s.Delay()
+	s.Connect(a, b, c)
+	s.Wait(1)
+	s.End(delay)
+	s.Inspect(a, b)
+}
+
+// Figure 8 of the paper. A's tail reaches a majority in a later term, and B can still overwrite it. So A must not show
+// the tail before it has committed an entry of its own term, after which B cannot win.
+func oldEntriesNotCounted(s *moves.Stage) {
+	s.NeedRoles()
+	a, b, c := three(s)
+	s.Delay()
+	s.Connect(b, c)
+	s.Tail(a, longTail)
+	b, c = s.StopAtVictory(b, c)
+	s.Tail(b, 1)
+	committed := s.Status(a).Commit
+	s.Connect(a, c)
+	s.Watch(2, func() bool { return !s.Leads(a) })
+	s.Expect(s.AwaitVictory(a, c) == a, "an entry of %s reached %s before the cut", b, c)
+	s.Watch(1, func() bool { return s.Status(a).Commit > committed })
+	s.Glance(a)
+	s.Connect(b, c)
+	s.Read(s.Serve(b, c))
+}
+
+// B acknowledges a long tail that is then overwritten. If A remembers that when it leads again, it takes itself and E
+// for a majority.
+func progressIsReset(s *moves.Stage) {
+	n := s.Begin()
+	a, b, c, d, e := n[0], n[1], n[2], n[3], n[4]
+	s.Split([]string{a, b}, []string{c, d, e})
+	s.Tail(a, 2*longTail)
+	s.Serve(c, d, e)
+	s.Connect(a, c, d)
+	s.Serve(c, d, a)
+	s.Elect(a, b, e)
+	s.Split([]string{a, e}, []string{b, c, d})
+	s.Tail(a, shortTail)
+	s.Read(s.Serve(b, c, d))
+}

@@ -1,0 +1,124 @@
+package rules
+
+import "github.com/capsize-raft/capsize/internal/run/moves"
+
+var elections = []Rule{
+	{
+		Name: "leader-is-replaced", Section: "paper 5.2", Script: leaderIsReplaced,
+		Statement: "A majority replaces a leader that it has lost",
+	},
+	{
+		Name: "minority-elects-nobody", Section: "paper 5.2", Script: minorityElectsNobody, Nodes: 5,
+		Statement: "A candidate needs the votes of a majority",
+	},
+	{
+		Name: "one-vote-per-term", Section: "paper 5.2", Script: oneVotePerTerm, Rounds: 2,
+		Statement: "A node votes for one candidate in a term",
+		faults:    []moves.Kind{moves.Delay},
+	},
+	{
+		Name: "late-vote", Section: "paper 5.1", Script: lateVote, Timed: true,
+		Statement: "A vote of an old term does not count",
+		faults:    []moves.Kind{moves.Delay},
+	},
+	{
+		Name: "vote-for-complete-log", Section: "paper 5.4.1", Script: voteForCompleteLog, Rounds: 3,
+		Statement: "A node that lacks a committed entry gets no vote",
+	},
+	{
+		Name: "vote-for-newer-log", Section: "paper 5.4.1", Script: voteForNewerLog,
+		Statement: "Votes go to the newer log, not the longer one",
+	},
+	{
+		Name: "old-leader-is-rejected", Section: "paper 5.1", Script: oldLeaderIsRejected,
+		Statement: "A follower rejects the leader of an old term",
+		faults:    []moves.Kind{moves.Pause},
+	},
+}
+
+// The second election needs the vote of the first leader, which must therefore have stepped down.
+func leaderIsReplaced(s *moves.Stage) {
+	a, b, c := three(s)
+	leaveBehind(s, a, c)
+	s.Elect(b, c)
+	s.Elect(c, a)
+	s.Read(c)
+}
+
+// If two votes of five were enough, or one vote counted twice, both pairs would elect a leader.
+func minorityElectsNobody(s *moves.Stage) {
+	n := s.Begin()
+	s.Split(n[1:3], n[3:5])
+	s.Wait(3)
+	s.Offer(n[1:]...)
+	s.Wait(0.5)
+}
+
+// Two candidates of one term reach the same voter at once, and do not hear of each other.
+func oneVotePerTerm(s *moves.Stage) {
+	s.NeedTerms()
+	a, b, c := three(s)
+	first := s.Term(a)
+	s.Delay()
+	s.Connect()
+	s.Watch(2, func() bool { return s.Term(b) > first && s.Term(c) > first }) // with PreVote the terms stay
+	level := s.Watch(3, func() bool { return s.Term(b) == s.Term(c) })
+	s.Expect(level, "%s and %s never campaigned in the same term", b, c)
+	s.Split([]string{a, b}, []string{a, c})
+	s.AwaitVictory(a, b, c)
+	s.Wait(0.3)
+	s.Offer(b, c)
+	s.Wait(0.5)
+}
+
+// A vote is on its way when the link is cut. It arrives after other nodes have committed entries in a later term.
+func lateVote(s *moves.Stage) {
+	s.NeedTerms()
+	a, candidate, voter := three(s)
+	first := s.Term(a)
+	delay := s.Delay()
+	s.Connect(candidate, voter)
+	s.Watch(10, func() bool {
+		candidate, voter = voter, candidate
+		return s.Term(candidate) > first
+	})
+	s.Expect(s.Term(voter) == first, "both nodes were in the new term before one was seen to campaign")
+	asked := s.Watch(1, func() bool { return s.Term(voter) > first })
+	s.Connect(a, voter)
+	s.Expect(asked && !s.Leads(candidate), "the cut did not come between the request and the vote")
+	s.End(delay)
+	s.Serve(a, voter)
+	s.Watch(2, func() bool { return s.Term(candidate) >= s.Term(voter) }) // with PreVote its term stays
+	s.Connect(candidate, voter)
+	s.Read(s.Serve(voter, candidate))
+}
+
+// The node that lags has been waiting for longer, so it usually asks first.
+func voteForCompleteLog(s *moves.Stage) {
+	a, b, c := three(s)
+	leaveBehind(s, a, c)
+	s.Wait(0.5 + s.Random.Float64())
+	s.Connect(b, c)
+	s.Read(s.Serve(b, c))
+}
+
+// By length alone only A could win the last election, and it lacks what B has committed.
+func voteForNewerLog(s *moves.Stage) {
+	a, _, c := diverge(s, longTail)
+	s.Connect(a, c)
+	s.Read(s.Serve(c, a))
+}
+
+// The pause keeps A from noticing that it has lost its quorum.
+func oldLeaderIsRejected(s *moves.Stage) {
+	a, b, c := three(s)
+	leaveBehind(s, a, c)
+	s.Connect(b, c)
+	s.Tail(a, shortTail)
+	pause := s.Inject(moves.Pause, a)
+	s.Elect(b, c)
+	s.Connect(a, c)
+	s.Offer(a)
+	s.End(pause)
+	s.Read(s.Serve(c, a))
+}

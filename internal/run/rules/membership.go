@@ -1,0 +1,78 @@
+package rules
+
+import "github.com/capsize-raft/capsize/internal/run/moves"
+
+var membership = []Rule{
+	{
+		Name: "new-member-catches-up", Section: "paper 6", Script: newMemberCatchesUp,
+		Statement: "A new member gets the whole state",
+		faults:    []moves.Kind{moves.Remove},
+	},
+	{
+		Name: "members-survive-restart", Section: "paper 6", Script: membersSurviveRestart, Nodes: 4,
+		Statement: "A removal survives a restart",
+		faults:    []moves.Kind{moves.Remove, moves.Kill},
+	},
+	{
+		Name: "removed-leader-retires", Section: "paper 6", Script: removedLeaderRetires, Nodes: 4,
+		Statement: "A removed leader counts for nothing",
+		faults:    []moves.Kind{moves.RemoveRunning},
+	},
+	{
+		Name: "learner-does-not-count", Section: "dissertation 4.2.1", Script: learnerDoesNotCount, Nodes: 4,
+		Statement: "A learner counts for no majority",
+		faults:    []moves.Kind{moves.Demote},
+	},
+}
+
+func newMemberCatchesUp(s *moves.Stage) {
+	a, b, c := three(s)
+	s.Inject(moves.Remove, c)
+	s.Write(s.Serve(a, b), longTail)
+	s.Heal()
+	s.Inspect(c, a)
+}
+
+// Two nodes are a majority of the three that remain, but not of the four with which they were first started. Each has
+// committed later entries, so it knows that the removal is committed.
+func membersSurviveRestart(s *moves.Stage) {
+	n := s.Begin()
+	s.Inject(moves.Remove, n[3])
+	s.Write(s.Serve(n[:3]...), longTail)
+	s.Wait(0.5)
+	s.Restart(moves.Kill, n[:3]...)
+	s.Serve(n[:3]...)
+	s.Wait(1)
+	s.Connect(n[1:3]...)
+	s.Read(s.Serve(n[1:3]...))
+}
+
+// A and B would be two of three if A still counted.
+func removedLeaderRetires(s *moves.Stage) {
+	n := s.Begin()
+	a, b, c, d := n[0], n[1], n[2], n[3]
+	s.Inject(moves.RemoveRunning, a)
+	s.Serve(b, c, d)
+	s.Wait(0.5)
+	s.Split([]string{a, b}, []string{c, d})
+	s.Offer(a, b)
+	leader := s.Serve(c, d)
+	s.Ask(a)
+	s.Read(leader)
+}
+
+// A and the learner would be two of three if the learner counted.
+func learnerDoesNotCount(s *moves.Stage) {
+	n := s.Begin()
+	a, b, c, learner := n[0], n[1], n[2], n[3]
+	s.Inject(moves.Demote, learner)
+	s.Write(a, 1)
+	s.Wait(0.5)
+	s.Split([]string{a, learner}, []string{b, c})
+	s.Tail(a, shortTail)
+	leader := s.Serve(b, c)
+	s.Ask(a)
+	s.Wait(2)
+	s.Offer(a, learner)
+	s.Read(leader)
+}

@@ -1,0 +1,162 @@
+package rules
+
+import "github.com/capsize-raft/capsize/internal/run/moves"
+
+var persistence = []Rule{
+	{
+		Name: "log-survives-restart", Section: "paper, figure 2", Script: logSurvives(moves.Kill),
+		Statement: "The log survives a restart of all nodes",
+		faults:    []moves.Kind{moves.Kill},
+	},
+	{
+		Name: "log-survives-power-loss", Section: "paper, figure 2", Script: logSurvives(moves.PowerLoss),
+		Statement: "The log survives a power failure of all nodes",
+		faults:    []moves.Kind{moves.PowerLoss},
+	},
+	{
+		Name: "follower-syncs-first", Section: "paper, figure 2", Script: followerSyncsFirst,
+		Statement: "A follower syncs before it acknowledges",
+		faults:    []moves.Kind{moves.SlowSync, moves.PowerLoss},
+	},
+	{
+		Name: "leader-syncs-first", Section: "dissertation 10.2.1", Script: leaderSyncsFirst,
+		Statement: "A leader counts itself only after its sync",
+		faults:    []moves.Kind{moves.SlowSync, moves.PowerLoss},
+	},
+	{
+		Name: "vote-survives-restart", Section: "paper, figure 2", Script: voteSurvives(moves.Kill), Rounds: 2,
+		Timed:     true,
+		Statement: "A vote survives a restart",
+		faults:    []moves.Kind{moves.Delay, moves.Pause, moves.Kill},
+	},
+	{
+		Name: "vote-survives-power-loss", Section: "paper, figure 2", Script: voteSurvives(moves.PowerLoss), Rounds: 2,
+		Timed:     true,
+		Statement: "A vote survives a power failure",
+		faults:    []moves.Kind{moves.Delay, moves.Pause, moves.Kill, moves.PowerLoss},
+	},
+	{
+		Name: "term-survives-restart", Section: "paper, figure 2", Script: termSurvivesRestart, Timed: true,
+		Statement: "A term without entries survives a restart",
+		faults:    []moves.Kind{moves.Delay, moves.Pause, moves.Kill},
+	},
+	{
+		Name: "repair-survives-restart", Section: "paper 5.3", Script: repairSurvivesRestart,
+		Statement: "Replaced entries do not return at a restart",
+		faults:    []moves.Kind{moves.Kill},
+	},
+	{
+		Name: "torn-write", Section: "dissertation 3.8", Script: tornWrite,
+		Statement: "A node recovers from a crash during a write",
+		faults:    []moves.Kind{moves.TornWrite, moves.Kill},
+	},
+}
+
+func logSurvives(crash moves.Kind) func(*moves.Stage) {
+	return func(s *moves.Stage) {
+		a, b, c := three(s)
+		s.Write(a, longTail)
+		s.Restart(crash, a, b, c)
+		s.Read(s.Serve(a, b, c))
+	}
+}
+
+func followerSyncsFirst(s *moves.Stage) {
+	a, b, c := three(s)
+	onlyCopyLosesPower(s, a, b, c)
+}
+
+func leaderSyncsFirst(s *moves.Stage) {
+	a, _, c := three(s)
+	onlyCopyLosesPower(s, a, a, c)
+}
+
+// onlyCopyLosesPower commits a write without one node. Of the two that have it, the holder loses its power at the
+// acknowledgement, and the other one is cut off.
+func onlyCopyLosesPower(s *moves.Stage, leader, holder, absent string) {
+	slow := s.SlowDown(holder, leader)
+	s.Connect(s.Others(absent)...)
+	s.Write(leader, 1)
+	failure := s.Inject(moves.PowerLoss, holder)
+	s.Connect(holder, absent)
+	s.End(slow)
+	s.End(failure)
+	s.Read(s.Serve(holder, absent))
+}
+
+// C sleeps through an election. It wakes up as the voter restarts, so it is the first to campaign, and does so in the
+// term in which the voter has voted already.
+func voteSurvives(crash moves.Kind) func(*moves.Stage) {
+	return func(s *moves.Stage) {
+		s.NeedTerms()
+		a, b, c := three(s)
+		first := s.Term(a)
+		delay := s.Delay()
+		down := s.Inject(moves.Kill, a)
+		s.Wait(0.25)
+		pause := s.Inject(moves.Pause, c)
+		s.Connect(a, b)
+		s.End(down)
+		winner, voter := s.StopAtVictory(a, b)
+		s.Expect(s.Term(winner) == first+1, "the election took more than one term")
+		s.Offer(winner)
+		s.End(delay)
+		failure := s.Inject(crash, voter)
+		s.Connect(voter, c)
+		restartAndAwait(s, failure, voter)
+		s.End(pause)
+		met := s.Watch(2, func() bool { return s.Term(c) == first+1 })
+		s.Expect(met, "%s was not seen in the term of the vote", c)
+		s.Read(s.Serve(c, voter))
+	}
+}
+
+// A voter that forgets its term follows A again, although the winner can overwrite what these two commit.
+func termSurvivesRestart(s *moves.Stage) {
+	s.NeedRoles()
+	a, b, c := three(s)
+	delay := s.Delay()
+	pause := s.Inject(moves.Pause, a)
+	s.Connect(b, c)
+	winner, voter := s.StopAtVictory(b, c)
+	s.Tail(winner, 1)
+	s.End(delay)
+	down := s.Inject(moves.Kill, voter)
+	s.Connect(a, voter)
+	restartAndAwait(s, down, voter)
+	s.End(pause)
+	s.Serve(a, voter)
+	s.Connect(winner, voter)
+	s.Read(s.Serve(winner, voter))
+}
+
+// restartAndAwait returns as soon as the node reports a status again, so before it campaigns.
+func restartAndAwait(s *moves.Stage, crash *moves.Fault, node string) {
+	s.End(crash)
+	up := s.Watch(30, func() bool { return s.Status(node).Up })
+	s.Expect(up, "%s reported no status after its restart", node)
+}
+
+// Fewer entries replace A's tail than it had, so its file must really become shorter.
+func repairSurvivesRestart(s *moves.Stage) {
+	a, b, c := diverge(s, longTail)
+	s.Connect(a, b)
+	s.Serve(b, a)
+	s.Connect()
+	s.Restart(moves.Kill, a)
+	s.Elect(a, c)
+	s.Read(a)
+}
+
+// The second restart shows whether the node has appended behind the torn record, instead of removing it.
+func tornWrite(s *moves.Stage) {
+	a, b, c := three(s)
+	s.InjectAtWrite(moves.TornWrite, b, a)
+	s.Heal()
+	s.Connect(a, b)
+	s.Write(s.Serve(a, b), shortTail)
+	s.Connect()
+	s.Restart(moves.Kill, b)
+	s.Elect(b, c)
+	s.Read(b)
+}

@@ -1,0 +1,58 @@
+package rules
+
+import "github.com/capsize-raft/capsize/internal/run/moves"
+
+var replication = []Rule{
+	{
+		Name: "follower-catches-up", Section: "paper 5.3", Script: followerCatchesUp,
+		Statement: "A follower gets every entry that it has missed",
+	},
+	{
+		Name: "log-is-repaired", Section: "paper 5.3", Script: logIsRepaired,
+		Statement: "A follower's conflicting entries are replaced",
+	},
+	{
+		Name: "overwritten-request", Section: "paper 5.3", Script: overwrittenRequest,
+		Statement: "An overwritten request is not acknowledged",
+	},
+	{
+		Name: "late-append", Section: "paper 5.5", Script: lateAppend,
+		Statement: "A late append changes nothing",
+	},
+}
+
+// The leader changes meanwhile, so the new one must find out where the follower's log ends.
+func followerCatchesUp(s *moves.Stage) {
+	a, b, c := three(s)
+	s.Connect(a, b)
+	s.Write(a, backlog)
+	s.Inspect(c, b)
+}
+
+// Two terms pass, so the leader's first append to A follows an index at which A has an entry of another term.
+func logIsRepaired(s *moves.Stage) {
+	a, b, c := diverge(s, longTail)
+	s.Write(b, shortTail)
+	s.Inspect(a, c)
+}
+
+// Other entries are committed at the indexes for which A's clients still wait.
+func overwrittenRequest(s *moves.Stage) {
+	a, b, c := three(s)
+	s.Connect(b, c)
+	s.Tail(a, shortTail)
+	s.Write(s.Serve(b, c), 2*shortTail)
+	s.Heal()
+	s.Wait(1)
+	s.Read(s.Serve(a, b, c))
+}
+
+// The link from A to C keeps appends of A's first term, and delivers them when C has newer entries.
+func lateAppend(s *moves.Stage) {
+	a, b, c := diverge(s, shortTail)
+	s.Connect(a, b)
+	s.Serve(b, a)
+	s.Elect(a, c)
+	s.Elect(c, b)
+	s.Read(c)
+}

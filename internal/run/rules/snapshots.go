@@ -1,0 +1,59 @@
+package rules
+
+import "github.com/capsize-raft/capsize/internal/run/moves"
+
+var snapshots = []Rule{
+	{
+		Name: "snapshot-is-complete", Section: "paper 7", Script: snapshotIsComplete, Snapshots: true,
+		Statement: "A snapshot brings a follower up to date",
+		faults:    []moves.Kind{moves.Kill},
+	},
+	{
+		Name: "snapshot-replaces-log", Section: "paper 7", Script: snapshotReplacesLog, Snapshots: true,
+		Statement: "A snapshot replaces a conflicting log",
+		faults:    []moves.Kind{moves.Kill},
+	},
+	{
+		Name: "snapshot-is-durable", Section: "paper 7", Script: snapshotIsDurable, Snapshots: true,
+		Statement: "A snapshot survives a power failure",
+		faults:    []moves.Kind{moves.Kill, moves.PowerLoss},
+	},
+}
+
+// needSnapshot lets a node miss more entries than the leader keeps. The node is down meanwhile, because a link that is
+// only cut would deliver the entries later.
+func needSnapshot(s *moves.Stage, leader, node string) {
+	s.Inject(moves.Kill, node)
+	s.Write(leader, backlog)
+	s.Heal()
+}
+
+func snapshotIsComplete(s *moves.Stage) {
+	a, _, c := three(s)
+	needSnapshot(s, a, c)
+	s.Inspect(c, a)
+}
+
+// The restart shows whether the conflicting entries are gone from the disk too.
+func snapshotReplacesLog(s *moves.Stage) {
+	a, b, c := diverge(s, longTail)
+	needSnapshot(s, b, a)
+	s.Connect(a, b)
+	s.Serve(b, a)
+	s.Connect()
+	s.Restart(moves.Kill, a)
+	s.Elect(a, c)
+	s.Read(a)
+}
+
+// C has received its snapshot, and the others have taken theirs.
+func snapshotIsDurable(s *moves.Stage) {
+	a, b, c := three(s)
+	needSnapshot(s, a, c)
+	s.Connect(a, c)
+	s.Serve(a, c)
+	s.Connect()
+	s.Restart(moves.PowerLoss, a, b, c)
+	s.Elect(c, b)
+	s.Read(c)
+}

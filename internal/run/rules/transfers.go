@@ -1,0 +1,41 @@
+package rules
+
+import "github.com/capsize-raft/capsize/internal/run/moves"
+
+var transfers = []Rule{
+	{
+		Name: "transfer-loses-nothing", Section: "dissertation 3.10", Script: transferLosesNothing,
+		Statement: "A transfer to a node that lags loses nothing",
+		faults:    []moves.Kind{moves.Delay, moves.Transfer},
+	},
+	{
+		Name: "failed-transfer-ends", Section: "dissertation 3.10", Script: failedTransferEnds,
+		Statement: "A leader gives up a transfer that fails",
+		faults:    []moves.Kind{moves.Transfer},
+	},
+}
+
+// The transfer begins while C lacks committed entries, and further writes arrive during it.
+func transferLosesNothing(s *moves.Stage) {
+	s.NeedRoles()
+	a, b, c := three(s)
+	s.Delay()
+	leaveBehind(s, a, c)
+	s.Transfer(c, 10)
+	s.Offer(a)
+	s.Connect(a, b, c)
+	s.Offer(a)
+	s.AwaitVictory(c)
+	leader := s.Serve(c, b)
+	s.Ask(a)
+	s.Read(leader)
+}
+
+// A leader takes no writes during a transfer, and this one can never complete.
+func failedTransferEnds(s *moves.Stage) {
+	a, b, c := three(s)
+	leaveBehind(s, a, c)
+	s.Transfer(c, 1)
+	s.Wait(1)
+	s.Read(s.Serve(a, b))
+}
