@@ -64,7 +64,19 @@ func (r *Run) firstCrash(node string) *crash {
 func (r *Run) crashOfExit(end checkers.ProcessEnd, earlier []checkers.ProcessEnd) *crash {
 	earlier = lists.Filter(earlier, func(other checkers.ProcessEnd) bool { return other.Node == end.Node })
 	log := r.logOf(end.Node)
-	return newCrash(end.Node, log.OfExit(lists.Map(tailOf(end), log.Hide), lists.Map(earlier, tailOf)))
+	tail := lists.Map(tailOf(end), log.Hide)
+	found := log.OfExit(tail, lists.Map(earlier, tailOf))
+	if hasSurvived(tail, found.Message) {
+		return nil
+	}
+	return newCrash(end.Node, found)
+}
+
+// hasSurvived reports whether the last lines of a process have an exception that is not the cause of its exit.
+func hasSurvived(tail []string, message string) bool {
+	_, isException := checkers.CauseOf([]string{message})
+	_, endsWithCrash := checkers.CauseOf(tail)
+	return isException && !endsWithCrash && slices.Contains(tail, message)
 }
 
 // tailOf returns the last lines of a process. A node that is part of a simulation has them only in its text.

@@ -27,3 +27,13 @@ func TestThePageOfASavedRunNamesItsExcusedFindings(t *testing.T) {
 	r.Results = append(r.Results, result)
 	wants(t, written(t, WriteHTML, r), "Excused findings", "n1 exited: &lt;EIO&gt;", "injected-error: its disk failed")
 }
+
+func TestAnExceptionThatANodeSurvivedIsNotShownAsItsCrash(t *testing.T) {
+	const exception = "Traceback (most recent call last):\n  File \"a.py\", line 2, in get\n    send()\nBrokenPipeError: x"
+	for output, want := range map[string]bool{exception: true, exception + "\n---\ncannot vote": false} {
+		end := checkers.ProcessEnd{Node: "n1", Text: "n1 exited\n" + output}
+		if got := validRun(1).masked().crashOfExit(end, nil); (got != nil) != want {
+			t.Errorf("%q: %+v", output, got)
+		}
+	}
+}

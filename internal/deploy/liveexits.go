@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
@@ -31,7 +32,8 @@ func (d *Deployment) exitEvent(node string, report agent.Exited) histories.Event
 	}
 	release := d.releases.starting(node)
 	cause, crash := checkers.CauseOf(exit.Tail)
-	if !crash && release == "" { // a program that does not start has logged little else
+	endsLog := len(exit.Tail) > 0 && cause == strings.TrimSpace(exit.Tail[len(exit.Tail)-1])
+	if !crash && endsLog && release == "" { // a program that does not start has logged little else
 		cause = ""
 	}
 	text := phases.DescribeExit(node, exit.Excuse, report.Status, cause)
