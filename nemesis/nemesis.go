@@ -308,6 +308,8 @@ func (n *Nemesis) sustainUntil(run context.Context, fault Fault, planned Planned
 	}
 	lines, err := sustained.Sustain(ctx, n.injector, planned)
 	switch {
+	case errors.Is(err, errNoEffect) && n.config.Schedule.Script != nil: // it may have cut the links that it has delayed
+		err = nil
 	case errors.Is(err, errNoEffect) && run.Err() != nil:
 		err = fmt.Errorf("%w, %w", err, errClientsEnded)
 	case err != nil && !errors.Is(err, errNoEffect):

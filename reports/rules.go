@@ -133,6 +133,7 @@ func (r *Run) story() []string {
 	history := r.History
 	wrong := ""
 	for _, v := range evidence.Violations(r.Results) {
+		v.Subject = nil // that of a lost write is the write, but the story continues until a read misses it
 		if op, known := evidence.Subject(v); known && op.Returned >= 0 && op.Returned < len(history) {
 			history = history[:op.Returned]
 			wrong = fmt.Sprintf("%s gives a wrong answer to a %s of %s", op.Node, op.F, op.Key)

@@ -40,7 +40,9 @@ func TestEveryFormatHasTheChecklist(t *testing.T) {
 }
 
 func TestTheStoryIsThatOfTheAttemptWithTheWrongAnswer(t *testing.T) {
-	wrong := checkers.Violation{Core: []histories.Operation{{F: "read", Key: "k1", Node: "n2", Returned: 4}}}
+	wrong := checkers.Violation{At: 9, Subject: new(0), Core: []histories.Operation{
+		{F: "write", Key: "k1", Returned: 1}, {F: "read", Key: "k1", Node: "n2", Returned: 4, Return: 9},
+	}}
 	r := &Run{Verdict: "invalid", Results: []checkers.Result{
 		{Evidence: &checkers.LinearizabilityEvidence{Violations: []checkers.Violation{wrong}}},
 	}}

@@ -21,7 +21,9 @@ mutants:
   edits: [['message["last"] >= newest', 'message["last"][1] >= newest[1]']]
 - name: old-append-accepted
   rules: [old-leader-is-rejected]
-  edits: [['if message["term"] == self.log.term:', 'if message["term"] == self.log.term or "entries" in message:']]
+  edits:
+    - ['if message["term"] == self.log.term:', 'if message["term"] == self.log.term or "entries" in message:']
+    - ["elif len(self.support) < self.quorum:", "elif False:"]
 - name: next-index-stays
   rules: [follower-catches-up]
   edits: [['min(index - 1, self.log.last())', 'index']]

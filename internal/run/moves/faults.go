@@ -64,7 +64,7 @@ func (k Kind) With(name string, value any) Kind {
 	return k
 }
 
-// Fault is a fault that a script has injected.
+// Fault is a fault that a script has injected. The zero value is none, so ending it does nothing.
 type Fault struct {
 	kind  Kind
 	nodes []string

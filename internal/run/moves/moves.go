@@ -46,6 +46,7 @@ type Cluster struct {
 // Stage is a cluster on which a script plays. Its moves are for one goroutine.
 type Stage struct {
 	Random *rand.Rand // for the choices of a script
+	Round  int        // how many attempts have reached their end
 
 	cluster Cluster
 	ctx     context.Context // of [Stage.Play]
@@ -88,7 +89,8 @@ func (s *Stage) Play(ctx context.Context, script func(*Stage), rounds int) error
 	outcomes := make(map[string]int)
 	for s.isActive() && !s.stuck && s.now() < lastBegin {
 		outcomes[s.try(script)]++
-		done := outcomes[evidence.ScriptReached] >= max(rounds, 1)
+		s.Round = outcomes[evidence.ScriptReached]
+		done := s.Round >= max(rounds, 1)
 		if done || outcomes[evidence.ScriptMissed] == maxMisses || outcomes[evidence.ScriptUnfit] > 0 {
 			break
 		}

@@ -70,11 +70,11 @@ func (s *Stage) Read(node string) {
 	s.completeAll(read, node, s.keys[s.attempt.firstKey:])
 }
 
-// Glance sends the reads of [Stage.Read] all at once, and waits only briefly for their answers.
+// Glance sends the reads of [Stage.Read] all at once, and waits for about one delayed round trip.
 func (s *Stage) Glance(node string) {
 	s.tell("the keys are read at %s", node)
 	requests := s.sendAll(read, node, s.keys[s.attempt.firstKey:])
-	s.await(s.cluster.Election, func() bool { return !slices.ContainsFunc(requests, (*request).isOpen) })
+	s.await(s.timeOf(3*linkDelay), func() bool { return !slices.ContainsFunc(requests, (*request).isOpen) })
 }
 
 // Tail leaves uncommitted entries in the log of a leader that has lost its quorum. Their requests stay open.

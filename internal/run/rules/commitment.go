@@ -18,6 +18,7 @@ var commitment = []Rule{
 	},
 	{
 		Name: "old-entries-not-counted", Section: "paper 5.4.2", Script: oldEntriesNotCounted, Batches: true, Timed: true,
+		Rounds:    len(replicationTimes),
 		Statement: "Old entries are not committed by counting",
 		faults:    []moves.Kind{moves.Delay},
 	},
@@ -60,7 +61,7 @@ func commitOnlyMatching(s *moves.Stage) {
 func oldEntriesNotCounted(s *moves.Stage) {
 	s.NeedRoles()
 	a, b, c := three(s)
-	s.Delay()
+	delay := s.Delay()
 	s.Connect(b, c)
 	s.Tail(a, longTail)
 	b, c = s.StopAtVictory(b, c)
@@ -69,11 +70,17 @@ func oldEntriesNotCounted(s *moves.Stage) {
 	s.Connect(a, c)
 	s.Watch(2, func() bool { return !s.Leads(a) })
 	s.Expect(s.AwaitVictory(a, c) == a, "an entry of %s reached %s before the cut", b, c)
-	s.Watch(1, func() bool { return s.Status(a).Commit > committed })
+	s.Watch(replicationTimes[s.Round], func() bool { return s.Status(a).Commit > committed })
 	s.Glance(a)
 	s.Connect(b, c)
+	s.End(delay)
 	s.Read(s.Serve(b, c))
+	s.Inspect(a, b)
 }
+
+// replicationTimes are how long A replicates its tail in each round, in elections. A leader that appends an entry when
+// it wins must be stopped before that arrives, and another one may step back by one entry for each round trip.
+var replicationTimes = []float64{0.2, 4}
 
 // B acknowledges a long tail that is then overwritten. If A remembers that when it leads again, it takes itself and E
 // for a majority.
@@ -84,8 +91,13 @@ func progressIsReset(s *moves.Stage) {
 	s.Tail(a, 2*longTail)
 	s.Serve(c, d, e)
 	s.Connect(a, c, d)
-	s.Serve(c, d, a)
-	s.Elect(a, b, e)
+	if s.Serve(c, d, a) == d {
+		c, d = d, c
+	}
+	s.Connect(a, c)
+	s.Offer(a, c) // so that A's log is longer than D's
+	s.Wait(0.25)
+	s.Elect(a, d, e)
 	s.Split([]string{a, e}, []string{b, c, d})
 	s.Tail(a, shortTail)
 	s.Read(s.Serve(b, c, d))

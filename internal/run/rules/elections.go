@@ -30,7 +30,7 @@ var elections = []Rule{
 		Statement: "Votes go to the newer log, not the longer one",
 	},
 	{
-		Name: "old-leader-is-rejected", Section: "paper 5.1", Script: oldLeaderIsRejected,
+		Name: "old-leader-is-rejected", Section: "paper 5.1", Script: oldLeaderIsRejected, Rounds: 2,
 		Statement: "A follower rejects the leader of an old term",
 		faults:    []moves.Kind{moves.Pause},
 	},
@@ -109,14 +109,18 @@ func voteForNewerLog(s *moves.Stage) {
 	s.Read(s.Serve(c, a))
 }
 
-// The pause keeps A from noticing that it has lost its quorum.
+// The pause keeps A from noticing that it has lost its quorum. Without it, A has the time to repeat its appends.
 func oldLeaderIsRejected(s *moves.Stage) {
 	a, b, c := three(s)
-	leaveBehind(s, a, c)
 	s.Connect(b, c)
 	s.Tail(a, shortTail)
-	pause := s.Inject(moves.Pause, a)
-	s.Elect(b, c)
+	pause := new(moves.Fault)
+	if s.Round == 0 {
+		pause = s.Inject(moves.Pause, a)
+	}
+	if s.Serve(b, c) == c {
+		c = b
+	}
 	s.Connect(a, c)
 	s.Offer(a)
 	s.End(pause)

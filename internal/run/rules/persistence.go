@@ -46,7 +46,7 @@ var persistence = []Rule{
 		faults:    []moves.Kind{moves.Kill},
 	},
 	{
-		Name: "torn-write", Section: "dissertation 3.8", Script: tornWrite,
+		Name: "torn-write", Section: "dissertation 3.8", Script: tornWrite, Rounds: 2,
 		Statement: "A node recovers from a crash during a write",
 		faults:    []moves.Kind{moves.TornWrite, moves.Kill},
 	},
@@ -93,10 +93,12 @@ func voteSurvives(crash moves.Kind) func(*moves.Stage) {
 		first := s.Term(a)
 		delay := s.Delay()
 		down := s.Inject(moves.Kill, a)
-		s.Wait(0.25)
+		s.Wait(0.1)
 		pause := s.Inject(moves.Pause, c)
+		waiting := s.Inject(moves.Pause, b)
 		s.Connect(a, b)
-		s.End(down)
+		restartAndAwait(s, down, a)
+		s.End(waiting)
 		winner, voter := s.StopAtVictory(a, b)
 		s.Expect(s.Term(winner) == first+1, "the election took more than one term")
 		s.Offer(winner)
@@ -104,11 +106,20 @@ func voteSurvives(crash moves.Kind) func(*moves.Stage) {
 		failure := s.Inject(crash, voter)
 		s.Connect(voter, c)
 		restartAndAwait(s, failure, voter)
-		s.End(pause)
-		met := s.Watch(2, func() bool { return s.Term(c) == first+1 })
-		s.Expect(met, "%s was not seen in the term of the vote", c)
+		campaignFirst(s, c, pause, voter, first+1)
 		s.Read(s.Serve(c, voter))
 	}
+}
+
+// campaignFirst ends the pause of a candidate, and stops the voter until the candidate has had the time to reach a
+// term. With PreVote it reaches that only when the voter answers.
+func campaignFirst(s *moves.Stage, candidate string, pause *moves.Fault, voter string, term uint64) {
+	waiting := s.Inject(moves.Pause, voter)
+	s.End(pause)
+	isInTerm := func() bool { return s.Term(candidate) == term }
+	s.Watch(0.75, isInTerm)
+	s.End(waiting)
+	s.Expect(s.Watch(2, isInTerm), "%s was not seen in the term of the vote", candidate)
 }
 
 // A voter that forgets its term follows A again, although the winner can overwrite what these two commit.

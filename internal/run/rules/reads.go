@@ -72,12 +72,14 @@ func newLeaderRead(s *moves.Stage) {
 	s.AskUntilAnswered(b, c)
 }
 
-// B is asked before it hears of the commit. C is asked while it is cut off, and again while it catches up.
+// B is asked before it hears of the commit. C is asked before and after its timeout, and while it catches up.
 func followerRead(s *moves.Stage) {
 	a, b, c := three(s)
 	s.Delay()
 	leaveBehind(s, a, c)
 	s.Ask(b)
+	s.Ask(c)
+	s.Wait(1.5)
 	s.Ask(c)
 	s.Connect(a, b, c)
 	s.Ask(c)
