@@ -89,3 +89,5 @@ mutants:
 - name: torn-line-kept
   rules: [torn-write]
   edits: [["self.file.truncate(whole)", "pass"], ["json.dumps(line).encode()", "json.dumps(line).encode().ljust(4000)"]]
+- {name: snapshot-file-not-synced, rules: [snapshot-is-durable]}
+- {name: unseen/transfer-never-given-up, rules: [failed-transfer-ends]}

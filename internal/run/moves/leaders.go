@@ -143,8 +143,11 @@ func (s *Stage) NeedRoles() {
 
 // NeedTerms ends a script unless the nodes report their terms.
 func (s *Stage) NeedTerms() {
-	reports := func(node string) bool { return s.Term(node) > 0 }
-	s.require(slices.ContainsFunc(s.cluster.Nodes, reports), "a `status` request with `term` in the system file")
+	reports := func(node string) bool {
+		status := s.Status(node)
+		return status.Term > 0 && !status.AppliedTerm
+	}
+	s.require(slices.ContainsFunc(s.cluster.Nodes, reports), "a `status` request with the current `term` of a node")
 }
 
 // Watch waits for a condition on the statuses, for the time of some elections at most, and reports whether it holds.

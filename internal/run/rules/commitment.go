@@ -45,15 +45,16 @@ func halfCommitsNothing(s *moves.Stage) {
 	s.Wait(0.5)
 }
 
-// A hears of a commit index that covers its own tail, well before the entries that replace the tail can arrive.
+// A hears of a commit index that covers its own tail, while C still searches for the end of their common entries.
 func commitOnlyMatching(s *moves.Stage) {
 	a, b, c := diverge(s, shortTail)
 	s.Write(b, 2*shortTail)
 	delay := s.Delay()
-	s.Connect(a, b, c)
-	s.Wait(1)
+	s.Connect(a, c)
+	s.Serve(c, a)
 	s.End(delay)
-	s.Inspect(a, b)
+	s.Elect(a, b)
+	s.Read(a)
 }
 
 // Figure 8 of the paper. A's tail reaches a majority in a later term, and B can still overwrite it. So A must not show

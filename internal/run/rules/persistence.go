@@ -114,6 +114,7 @@ func voteSurvives(crash moves.Kind) func(*moves.Stage) {
 // campaignFirst ends the pause of a candidate, and stops the voter until the candidate has had the time to reach a
 // term. With PreVote it reaches that only when the voter answers.
 func campaignFirst(s *moves.Stage, candidate string, pause *moves.Fault, voter string, term uint64) {
+	s.Expect(s.Term(voter) <= term, "%s campaigned before %s could", voter, candidate)
 	waiting := s.Inject(moves.Pause, voter)
 	s.End(pause)
 	isInTerm := func() bool { return s.Term(candidate) == term }
@@ -141,11 +142,11 @@ func termSurvivesRestart(s *moves.Stage) {
 	s.Read(s.Serve(winner, voter))
 }
 
-// restartAndAwait returns as soon as the node reports a status again, so before it campaigns.
+// restartAndAwait returns as soon as the node reports a status again, so before it campaigns. It does not wait long,
+// because some systems, such as etcd, report none until they have a quorum.
 func restartAndAwait(s *moves.Stage, crash *moves.Fault, node string) {
 	s.End(crash)
-	up := s.Watch(30, func() bool { return s.Status(node).Up })
-	s.Expect(up, "%s reported no status after its restart", node)
+	s.Watch(1, func() bool { return s.Status(node).Up })
 }
 
 // Fewer entries replace A's tail than it had, so its file must really become shorter.

@@ -9,7 +9,7 @@ var snapshots = []Rule{
 		faults:    []moves.Kind{moves.Kill},
 	},
 	{
-		Name: "snapshot-replaces-log", Section: "paper 7", Script: snapshotReplacesLog, Snapshots: true,
+		Name: "snapshot-replaces-log", Section: "paper 7", Script: snapshotReplacesLog, Rounds: 2, Snapshots: true,
 		Statement: "A snapshot replaces a conflicting log",
 		faults:    []moves.Kind{moves.Kill},
 	},
@@ -22,22 +22,23 @@ var snapshots = []Rule{
 
 // needSnapshot lets a node miss more entries than the leader keeps. The node is down meanwhile, because a link that is
 // only cut would deliver the entries later.
-func needSnapshot(s *moves.Stage, leader, node string) {
+func needSnapshot(s *moves.Stage, leader, node string, entries int) {
 	s.Inject(moves.Kill, node)
-	s.Write(leader, backlog)
+	s.Write(leader, entries)
 	s.Heal()
 }
 
 func snapshotIsComplete(s *moves.Stage) {
 	a, _, c := three(s)
-	needSnapshot(s, a, c)
+	needSnapshot(s, a, c, backlog)
 	s.Inspect(c, a)
 }
 
-// The restart shows whether the conflicting entries are gone from the disk too.
+// In the second round A's tail goes past the snapshot, if the threshold is low enough. The restart shows whether
+// the conflicting entries are gone from the disk too.
 func snapshotReplacesLog(s *moves.Stage) {
-	a, b, c := diverge(s, longTail)
-	needSnapshot(s, b, a)
+	a, b, c := diverge(s, 2*longTail)
+	needSnapshot(s, b, a, []int{backlog, longTail}[s.Round])
 	s.Connect(a, b)
 	s.Serve(b, a)
 	s.Connect()
@@ -49,7 +50,7 @@ func snapshotReplacesLog(s *moves.Stage) {
 // C has received its snapshot, and the others have taken theirs.
 func snapshotIsDurable(s *moves.Stage) {
 	a, b, c := three(s)
-	needSnapshot(s, a, c)
+	needSnapshot(s, a, c, backlog)
 	s.Connect(a, c)
 	s.Serve(a, c)
 	s.Connect()
