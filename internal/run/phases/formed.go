@@ -38,9 +38,13 @@ func (r *Run) awaitVoters(ctx context.Context) error {
 	}
 }
 
-// listVoters asks every node for the members. It reports whether one has listed a voter for each node, and returns an
-// error if one has listed fewer.
+// listVoters asks every node for the members. It reports whether one has listed a voter for each copy of the data,
+// and returns an error if one has listed fewer.
 func (r *Run) listVoters(ctx context.Context) (complete bool, incomplete error) {
+	want := len(r.Nodes)
+	if r.Copies > 0 {
+		want = min(want, r.Copies)
+	}
 	describe := func(m clusters.Member) string { return faultspec.DescribeMember(m.Node, m.ID, m.Voter) }
 	for _, node := range r.Nodes {
 		limited, cancel := r.Clock.WithTimeout(ctx, maxAnswerTimeout)
@@ -49,7 +53,7 @@ func (r *Run) listVoters(ctx context.Context) (complete bool, incomplete error) 
 		voters := lists.Filter(list, func(m clusters.Member) bool { return m.Voter })
 		switch {
 		case err != nil || len(list) == 0:
-		case len(voters) >= len(r.Nodes):
+		case len(voters) >= want:
 			complete = true
 		default:
 			incomplete = fmt.Errorf("not every node has become a voter: %s lists %s", node, lists.Join(list, ", ", describe))

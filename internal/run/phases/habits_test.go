@@ -219,3 +219,14 @@ func TestAGuessThatStandsIsACaveat(t *testing.T) {
 		t.Errorf("notes %q, caveats %q", j.Notes, j.Caveats)
 	}
 }
+
+func TestANodeWithoutACopyOfTheDataNeedNotVote(t *testing.T) {
+	for copies, forms := range map[int]bool{0: false, 3: true, 5: false} {
+		r := newToyRun("")
+		r.Nodes = append(r.Nodes, "n4")
+		r.Copies = copies
+		if complete, err := r.listVoters(t.Context()); complete != forms {
+			t.Errorf("%d copies: %t, %v", copies, complete, err)
+		}
+	}
+}
