@@ -49,9 +49,9 @@ func (c *Callers) Call(
 	return done, nil
 }
 
-// ReadEverywhere repeats a read at each node, which may name another one for it, until it is answered or ctx ends.
-func (c *Callers) ReadEverywhere(ctx context.Context, op workloads.Op) error {
-	_, err := c.loop.StartReads(ctx, []workloads.Op{op}).Await(context.Background())
+// ReadEverywhere repeats reads at each node, which may name another one, until they are answered or ctx ends.
+func (c *Callers) ReadEverywhere(ctx context.Context, ops ...workloads.Op) error {
+	_, err := c.loop.StartReads(ctx, ops).Await(context.Background())
 	return err
 }
 

@@ -119,7 +119,8 @@ func (s *Stage) readEverywhere() {
 	}
 	ctx, cancel := s.cluster.Clock.WithTimeout(s.ctx, s.cluster.Patience)
 	defer cancel()
-	err := s.cluster.Callers.ReadEverywhere(ctx, workloads.Op{F: read, Key: keyName(s.attempt.latestKey)})
+	op := workloads.Op{F: read, Key: keyName(s.attempt.latestKey)}
+	err := s.cluster.Callers.ReadEverywhere(ctx, op, op) // twice, so that the checker of sessions has a pair to compare
 	s.stuck = ctx.Err() != nil
 	s.locked(func() { s.err = cmp.Or(s.err, err) })
 }
