@@ -25,6 +25,7 @@ import (
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/platform"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/nemesis"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/reports"
@@ -88,6 +89,7 @@ var usageOf = map[string]string{
 	"nemesis-interval": "average time between the starts of two faults",
 	"nemesis-overlap":  "maximum number of active faults",
 	"swarm":            "use only a random subset of the faults, parameters and targets, at a random interval",
+	"optional-faults":  "entries of --nemesis that are left out if they cannot happen; otherwise the run does not start",
 	"outage-limit":     "maximum time without a quorum before the newest faults are healed early; 0 for no limit",
 	"schedule":         "YAML file with the faults to inject, instead of random ones",
 	"upgrade-to": "release, or path of a program, to which the fault upgrade moves the nodes one after the other; adds " +
@@ -254,6 +256,9 @@ func configure(cmd *cobra.Command) (harness.Plan, *sources, error) {
 	}
 	if plan.Cluster == "ssh" && len(plan.Hosts) > 0 {
 		plan.Nodes = len(plan.Hosts)
+	}
+	if from.origin("nemesis") == byFile && rundir.PredatesRequiredFaults(file) {
+		plan.OptionalFaults = slices.Clone(plan.Nemesis)
 	}
 	if from.origin("nemesis") == byFlag {
 		return plan, from, checkScheduleHas(&plan)

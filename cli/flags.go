@@ -48,7 +48,7 @@ var flagGroups = []struct {
 	{clientFlags, []string{"workload", "concurrency", "rate", "load", "keys", "ops-per-key", "op-timeout", "consistency",
 		"key-distribution", "value-size", "deletes", "idle"}},
 	{faultFlags, []string{"nemesis", "nemesis-interval", "nemesis-overlap", "swarm", "outage-limit", "schedule",
-		"upgrade-to", "strict-names"}},
+		"optional-faults", "upgrade-to", "strict-names"}},
 	{
 		checkFlags, []string{
 			"stop-on-violation", "hold", "recovery-limit", "serve-within", "min-ok", "log-pattern", "log-ignore",

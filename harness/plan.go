@@ -83,6 +83,7 @@ type Plan struct {
 	NemesisInterval time.Duration `yaml:"nemesis-interval"`
 	NemesisOverlap  int           `yaml:"nemesis-overlap"`
 	Swarm           bool          `yaml:"swarm"`
+	OptionalFaults  []string      `yaml:"optional-faults,omitempty"` // entries of Nemesis that a run may leave out
 	OutageLimit     time.Duration `yaml:"outage-limit"`
 	Schedule        string        `yaml:"schedule"`
 	UpgradeTo       string        `yaml:"upgrade-to"`
@@ -208,6 +209,9 @@ func LoadPlan(path string) (Plan, error) {
 	dec.KnownFields(true)
 	if err := dec.Decode(&plan); err != nil {
 		return Plan{}, fmt.Errorf("read plan %s: %w", path, mistakes.InYAML(err, reflect.TypeFor[Plan]()))
+	}
+	if rundir.PredatesRequiredFaults(path) {
+		plan.OptionalFaults = slices.Clone(plan.Nemesis)
 	}
 	return plan, nil
 }
