@@ -173,6 +173,7 @@ func resolve(cmd *cobra.Command) (harness.Plan, error) {
 	if err := plan.Validate(); err != nil {
 		return harness.Plan{}, from.withOrigin(err)
 	}
+	printWarnings(cmd, &plan)
 	// A file may be a saved plan, which lists the default faults although nobody has asked for them.
 	if from.origin("nemesis") > byFile && (cmd.Name() == "run" || cmd.Name() == "doctor") {
 		plan.RequireFaults()
@@ -181,6 +182,16 @@ func resolve(cmd *cobra.Command) (harness.Plan, error) {
 		return plan, checkPlatform(cmd, plan.Cluster)
 	}
 	return plan, nil
+}
+
+// printWarnings prints the warnings about a plan, unless the parent of this process has done so.
+func printWarnings(cmd *cobra.Command, plan *harness.Plan) {
+	if fromParent() != nil {
+		return
+	}
+	for _, warning := range plan.Warnings() {
+		fmt.Fprintf(cmd.ErrOrStderr(), "warning: %s: %s\n", plan.SystemFile, warning)
+	}
 }
 
 // checkScheduleHas rejects an entry of --nemesis that would not happen, because a schedule replaces that flag.

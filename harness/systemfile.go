@@ -22,6 +22,15 @@ func (p *Plan) validateSystemFile() error {
 	return nil
 }
 
+// Warnings describes the parts of the plan's system file that have no effect.
+func (p *Plan) Warnings() []string {
+	spec, err := p.systemSpec()
+	if err != nil {
+		return nil
+	}
+	return spec.Warnings()
+}
+
 // declared returns the optional checks that the system file asks for.
 func (p *Plan) declared() verdict.Declared {
 	spec, err := p.systemSpec()

@@ -15,19 +15,10 @@ import (
 // Check returns the first mistake with which the file could be run, but would test less than it says. workloads are the
 // names of all workloads. [Parse] accepts such files, so that their recorded runs can still be judged.
 func (s *Spec) Check(workloads []string) error {
-	templates, err := s.readTemplates(2)
+	_, err := s.readTemplates(2)
 	unwritten := errors.Is(err, fs.ErrNotExist) && len(s.Install) > 0 // that command may write it
 	if err != nil && !unwritten {
 		return err
-	}
-	texts := []any{s}
-	for _, t := range templates {
-		texts = append(texts, t.text)
-	}
-	for _, name := range slices.Sorted(maps.Keys(s.Vary)) {
-		if !unwritten && !usesSetting(texts, name) {
-			return fmt.Errorf(`vary.%s: no template has {{.Setting %[1]q}}, so its values would have no effect`, name)
-		}
 	}
 	for _, name := range s.Client.Workloads {
 		if !slices.Contains(workloads, name) {
@@ -44,6 +35,26 @@ func (s *Spec) Check(workloads []string) error {
 			"digest of the data", state.At)
 	}
 	return nil
+}
+
+// Warnings describes the parts of the file that have no effect.
+func (s *Spec) Warnings() []string {
+	templates, err := s.readTemplates(2)
+	if err != nil {
+		return nil // Check reports the error, unless the install command has yet to write the template
+	}
+	texts := []any{s}
+	for _, t := range templates {
+		texts = append(texts, t.text)
+	}
+	var warnings []string
+	for _, name := range slices.Sorted(maps.Keys(s.Vary)) {
+		if !usesSetting(texts, name) {
+			warnings = append(warnings,
+				fmt.Sprintf(`vary.%s: no template has {{.Setting %[1]q}}, so its values have no effect`, name))
+		}
+	}
+	return warnings
 }
 
 // usesSetting reports whether some template within data may ask for a setting.
@@ -77,9 +88,10 @@ func (s *Spec) HasRevisions() bool {
 
 // notes returns what a run leaves out although the user may expect it.
 func (s *Spec) notes() []string {
-	if len(s.Client.Program) == 0 || s.Client.Swaps != nil {
-		return nil
+	notes := s.Warnings()
+	if len(s.Client.Program) > 0 && s.Client.Swaps == nil {
+		notes = append(notes, "compare-and-swap is not tested: add `swaps: true` to `client` if the program performs it, "+
+			"or else `swaps: false`")
 	}
-	return []string{"compare-and-swap is not tested: add `swaps: true` to `client` if the program performs it, or else " +
-		"`swaps: false`"}
+	return notes
 }

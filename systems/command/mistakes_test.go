@@ -22,7 +22,7 @@ func TestMistakesThatWouldWeakenATestAreRejected(t *testing.T) {
 		oneSetting:                   "",
 		"---\n" + oneSetting + "---": "",
 		oneSetting + "---\nleader-line: 'term (\\d+)'":                           "line 9 begins a second YAML document",
-		requestsFile + "vary: {tick: [1], snapshot: [1, 2]}":                     `no template has {{.Setting "snapshot"}}`,
+		requestsFile + "vary: {tick: [1], snapshot: [1, 2]}":                     "",
 		oneSetting + "expected-errors: 'timeout|'":                               "matches every error",
 		oneSetting + "expected-errors: '(timeout)?'":                             "matches every error",
 		oneSetting + "expected-errors: '.*'":                                     "",
