@@ -122,7 +122,7 @@ func keysOf(names []string) []string {
 
 // addQuietFlag shows --quiet in the help of a command that prints its progress through [progressTo].
 func addQuietFlag(cmd *cobra.Command) {
-	cmd.Flags().BoolP("quiet", "q", false, "print only the result, and where its details are")
+	cmd.Flags().BoolP("quiet", "q", false, "print only the result, where its details are, and how to repeat it")
 }
 
 // progressTo returns out, or a writer that discards the progress if the command line has --quiet.

@@ -1,6 +1,7 @@
 package reports
 
 import (
+	"fmt"
 	"io"
 	"strings"
 
@@ -8,8 +9,8 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/mask"
 )
 
-// WriteBrief writes only the verdict of a run and the path of its report. It adds the reason if the title does not give
-// one, or if there is no report.
+// WriteBrief writes only the verdict of a run, its seed, the path of its report and the command that repeats it. It
+// adds the reason if the title does not give one, or if there is no report.
 func WriteBrief(w io.Writer, r *Run, colour bool) error {
 	r = r.masked()
 	t := &terminal{colour: colour}
@@ -17,27 +18,29 @@ func WriteBrief(w io.Writer, r *Run, colour bool) error {
 	if r.Title != "" && (r.Verdict != string(checkers.Invalid) || r.Dir == "") {
 		t.item("reason", oneLine(strings.TrimPrefix(r.Headline, r.Title+": ")))
 	}
-	if r.Dir != "" {
-		t.item("report", r.reportFile())
-	}
+	t.reproduction(r)
 	_, err := io.WriteString(w, t.String())
 	return err
 }
 
-// WriteBrief writes only the verdict of a search, the titles of its failures and the path of its page.
+// WriteBrief writes only the verdict of a search, the title of each failure with the command that repeats it, the seed
+// and the path of the page.
 func (e *Exploration) WriteBrief(w io.Writer, colour bool) error {
 	e = mask.Record(e)
 	t := &terminal{colour: colour}
 	t.verdict(e.Verdict, e.Headline)
 	for _, f := range e.Failures {
 		t.item("failure", oneLine(f.Title))
+		t.rerun(f.Command)
 	}
+	t.seed(e.Seed)
 	t.item("page", e.Page())
 	_, err := io.WriteString(w, t.String())
 	return err
 }
 
-// WriteNightBrief writes only the verdict of a nightly run, its failures and the path of its page.
+// WriteNightBrief writes only the verdict of a nightly run, its failures, its seed, the path of its page and the
+// command that repeats it.
 func WriteNightBrief(w io.Writer, n *Night, page string, colour bool) error {
 	n = mask.Record(n)
 	t := &terminal{colour: colour}
@@ -45,11 +48,34 @@ func WriteNightBrief(w io.Writer, n *Night, page string, colour bool) error {
 	for _, g := range n.failures() {
 		t.item("failure", g.First.Title()+": "+oneLine(g.First.what()))
 	}
+	t.seed(n.Seed)
 	t.item("report", page)
+	t.rerun(n.Command)
 	_, err := io.WriteString(w, t.String())
 	return err
 }
 
 func (t *terminal) verdict(verdict, reason string) {
 	t.line("%s  %s", t.paint(colourOf(verdict), strings.ToUpper(printable(verdict))), printable(oneLine(reason)))
+}
+
+// reproduction writes the seed of a run, the path of its report and the command that repeats it.
+func (t *terminal) reproduction(r *Run) {
+	t.seed(r.Seed)
+	if r.Dir != "" {
+		t.item("report", r.reportFile())
+	}
+	t.rerun(r.Command)
+}
+
+func (t *terminal) seed(seed uint64) {
+	if seed != 0 {
+		t.item("seed", fmt.Sprint(seed))
+	}
+}
+
+func (t *terminal) rerun(command string) {
+	if command != "" {
+		t.item("rerun", command)
+	}
 }

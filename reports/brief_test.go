@@ -13,6 +13,9 @@ func TestABriefResultHasTheVerdictAndWhereToLook(t *testing.T) {
 		"VALID  Fine.\n  report   d/report.html\n":        {Verdict: "valid", Headline: "Fine.", Dir: "d", Notes: []string{"a"}},
 		"INVALID  Stale read\n  report   d/report.html\n": {Verdict: "invalid", Title: "Stale read", Headline: "k", Dir: "d"},
 		"INVALID  Stale read\n  reason   k\n":             {Verdict: "invalid", Title: "Stale read", Headline: "k"},
+		"VALID  Fine.\n  seed     7\n  report   d/report.html\n  rerun    checker run\n": {
+			Verdict: "valid", Headline: "Fine.", Dir: "d", Seed: 7, Command: "checker run",
+		},
 		"UNKNOWN  Too little\n  reason   k\n  report   d/report.html\n": {
 			Verdict: "unknown", Title: "Too little", Headline: "k", Dir: "d",
 		},
@@ -22,10 +25,12 @@ func TestABriefResultHasTheVerdictAndWhereToLook(t *testing.T) {
 			t.Errorf("%q, want %q: %v", text.String(), want, err)
 		}
 	}
-	search := Exploration{Verdict: "invalid", Headline: "1 failure", Dir: "d", Failures: []Failure{{Title: "Crash"}}}
-	night := &Night{Status: 1, Tests: []NightTest{ran("etcd", "set", "kill", Invalid, "lost")}}
-	const want = "INVALID  1 failure\n  failure  Crash\n  page     d/index.html\n" +
-		"INVALID  1 of 1 test failed, 1 new.\n  failure  etcd-set-kill: lost\n  report   page\n"
+	search := Exploration{
+		Verdict: "invalid", Headline: "1 failure", Dir: "d", Seed: 8, Failures: []Failure{{Title: "Crash", Command: "a"}},
+	}
+	night := &Night{Status: 1, Seed: 9, Command: "b", Tests: []NightTest{ran("etcd", "set", "kill", Invalid, "lost")}}
+	const want = "INVALID  1 failure\n  failure  Crash\n  rerun    a\n  seed     8\n  page     d/index.html\n" +
+		"INVALID  1 of 1 test failed, 1 new.\n  failure  etcd-set-kill: lost\n  seed     9\n  report   page\n  rerun    b\n"
 	var text strings.Builder
 	err := errors.Join(search.WriteBrief(&text, false), WriteNightBrief(&text, night, "page", false))
 	if err != nil || text.String() != want {

@@ -71,13 +71,7 @@ func WriteText(w io.Writer, r *Run, colour bool) error {
 		t.item("groups", groups)
 	}
 	t.hint(r.Hint)
-	if r.Seed != 0 {
-		t.item("seed", fmt.Sprint(r.Seed))
-	}
-	if r.Dir != "" {
-		t.item("report", r.reportFile())
-	}
-	t.item("rerun", r.Command)
+	t.reproduction(r)
 	_, err := io.WriteString(w, t.String())
 	return err
 }
