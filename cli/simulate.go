@@ -276,7 +276,7 @@ func sweep(cmd *cobra.Command, s *harness.Sweep, workers *workerOptions, status 
 	for _, note := range result.Notes {
 		fmt.Fprintln(progressTo(cmd, out), "note:", reports.Lines(note))
 	}
-	findings, unwritten := showFindings(cmd, progressTo(cmd, out), workers, s, result.Findings)
+	findings, unwritten := showFindings(cmd, out, workers, s, result.Findings)
 	fmt.Fprintln(progressTo(cmd, out))
 	search := searchOf(s, result, findings, began, spent)
 	if showPage(cmd, out, s.Plan.Runs, search) {

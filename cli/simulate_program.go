@@ -65,6 +65,7 @@ func (f *simulateFlags) simulateProgram(cmd *cobra.Command, status *harness.Stat
 	if err := plan.Validate(); err != nil {
 		return from.withOrigin(err)
 	}
+	printWarnings(cmd, &plan)
 	o := hunt.Exploration{
 		Plan: plan, IsSet: userSet(cmd), Shard: shard.Nth, Shards: shard.Of, Budget: f.budget, Shrink: f.shrink,
 		Parallel: f.parallel, Collect: f.collect,

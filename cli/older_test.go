@@ -1,0 +1,58 @@
+package cli
+
+import (
+	"os"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/spf13/cobra"
+)
+
+func TestOnlyTheFaultsOfAPlanThatAnOlderBuildSavedAreOptional(t *testing.T) {
+	const written = "nemesis: [kill, maintenance]\n"
+	const saved = written + "base-port: 0\nprobe-port: 47983\nagent-binary: ''\ncheck-memory: 1GiB\n"
+	both := []string{"kill", "maintenance"}
+	for name, c := range map[string]struct {
+		file       string
+		args, want []string
+	}{
+		"an older plan":         {file: saved, want: both},
+		"saved on Windows":      {file: "\uFEFF" + strings.ReplaceAll(saved, "\n", "\r\n"), want: both},
+		"with faults in a flag": {file: saved, args: []string{"--nemesis=maintenance"}},
+		"a newer plan":          {file: saved + "require-complete: false\n"},
+		"a person's file":       {file: written},
+	} {
+		t.Run(name, func(t *testing.T) {
+			plan, err := resolved(t, c.file, nil, c.args...)
+			if err != nil || !slices.Equal(plan.OptionalFaults, c.want) {
+				t.Errorf("%q are optional, want %q: %v", plan.OptionalFaults, c.want, err)
+			}
+		})
+	}
+}
+
+func TestAnUnusedSettingIsAWarning(t *testing.T) {
+	const system = `name: x
+ports: {client: {number: 1}}
+start: [node, '{{.Setting "tick"}}']
+client: {program: [client]}
+vary: `
+	t.Chdir(t.TempDir())
+	for vary, want := range map[string]int{"{tick: [1]}": 0, "{tick: [1], spare: [1]}": 1} {
+		if err := os.WriteFile("x.yaml", []byte(system+vary), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		var out strings.Builder
+		cmd := &cobra.Command{Use: "config"}
+		cmd.SetErr(&out)
+		addPlanFlags(cmd)
+		if err := cmd.ParseFlags([]string{"--system=x.yaml"}); err != nil {
+			t.Fatal(err)
+		}
+		_, err := resolve(cmd)
+		if err != nil || strings.Count(out.String(), "warning: x.yaml: vary.") != want {
+			t.Errorf("%s: %q, want %d warnings: %v", vary, &out, want, err)
+		}
+	}
+}
