@@ -88,9 +88,15 @@ runs:
       fi
       checker=(checker "$COMMAND" --runs capsize-runs "${arguments[@]}")
       [ "$SUDO" = true ] || exec "${checker[@]}"
-      # The upload must be able to read the results. The variables are named because sudo-rs ignores -E.
-      mkdir -p capsize-runs
-      trap 'sudo chown -R "$(id -u):$(id -g)" capsize-runs' EXIT
+      # Only the test needs root, so the install command of a system file runs as the job's user.
+      _CAPSIZE_INSTALL_PREFIX="setpriv --reuid=$(id -u) --regid=$(id -g) --groups=$(id -G | tr ' ' ,) --"
+      export _CAPSIZE_INSTALL_PREFIX
+      # That user also gets the results, and what the checker has added to the caches for a built-in system.
+      mapfile -t written < <(go env GOCACHE GOMODCACHE | grep '^/')
+      written+=(capsize-runs "${XDG_CACHE_HOME:-$HOME/.cache}/capsize")
+      mkdir -p "${written[@]}"
+      trap 'sudo chown -R --from=root "$(id -u):$(id -g)" "${written[@]}"' EXIT
+      # The variables are named because sudo-rs ignores -E.
       sudo --preserve-env="$(compgen -e | paste -s -d , -)" env "PATH=$PATH" "HOME=$HOME" "${checker[@]}"
 
   - uses: actions/upload-artifact@v6

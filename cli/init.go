@@ -119,6 +119,9 @@ func createProject(out io.Writer, path string, ci workflow, trying bool) error {
 		}
 		fmt.Fprintln(out, strings.TrimSuffix("created "+file.path+": "+file.next, ": "))
 	}
+	if ci != (workflow{}) && ci.pinnedRef() == "" {
+		fmt.Fprintln(out, unpinnedWarning)
+	}
 	return nil
 }
 

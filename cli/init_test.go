@@ -51,6 +51,19 @@ func TestInitWritesTheWorkflowIntoTheRootOfTheRepository(t *testing.T) {
 	wantInFile(t, "../.github/actions/capsize/action.yml", "using: composite")
 }
 
+// A test binary does not know its commit.
+func TestInitSaysThatAWorkflowFollowsHEAD(t *testing.T) {
+	for ref, want := range map[string]bool{"": true, "v1.2.0": false} {
+		t.Chdir(t.TempDir())
+		var out strings.Builder
+		ci := workflow{platform: "github", Repository: "git@example.org:capsize.git", Ref: ref}
+		err := createProject(&out, "system.yaml", ci, false)
+		if err != nil || strings.Contains(out.String(), "the ref HEAD") != want {
+			t.Errorf("--ref %q: %v\n%s", ref, err, &out)
+		}
+	}
+}
+
 func TestInitKeepsASystemFileAndThePipelineOfAProject(t *testing.T) {
 	for pipeline, stage := range map[string]string{
 		"build: {script: [make]}":                       "test",

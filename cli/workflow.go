@@ -69,6 +69,13 @@ func (w workflow) validate() error {
 	return nil
 }
 
+// pinnedRef returns the revision of Capsize that the user has named, or else that of this program; "" if it is unknown.
+func (w workflow) pinnedRef() string { return cmp.Or(w.Ref, self.Revision()) }
+
+// unpinnedWarning is printed if a workflow has no pinned revision.
+const unpinnedWarning = "warning: this checker does not know its own commit, so the workflow has the ref HEAD, and " +
+	"runs whatever is newest in the repository of Capsize: replace HEAD with a tag or a commit, or pass --ref"
+
 // filesFor returns the files that test a system file in CI. They belong in the root of the repository.
 func (w workflow) filesFor(system string) ([]projectFile, error) {
 	root := repositoryRoot()
@@ -81,7 +88,7 @@ func (w workflow) filesFor(system string) ([]projectFile, error) {
 		w.System = "./" + filepath.ToSlash(relative) // a path, whatever its extension
 	}
 	w.platform = strings.ToLower(w.platform)
-	w.Ref = cmp.Or(w.Ref, self.Revision(), "HEAD")
+	w.Ref = cmp.Or(w.pinnedRef(), "HEAD")
 	if err := w.validate(); err != nil {
 		return nil, err
 	}

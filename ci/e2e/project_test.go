@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"cmp"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -23,6 +24,12 @@ for name in "${names[@]}"; do [ ! -v "$name" ] || kept+=("$name=${!name}"); done
 exec env -i PATH=/usr/bin:/bin "${kept[@]}" "${@:2}"
 `
 
+// fakeSetpriv records its arguments in the file setpriv.log, and runs the command as the same user.
+const fakeSetpriv = `#!/bin/bash
+echo "$*" >> setpriv.log
+exec "${@:5}"
+`
+
 // fakeGo replaces the build of the checker in a job by a copy of the one that the tests have built.
 const fakeGo = `#!/bin/bash
 set -e
@@ -41,9 +48,13 @@ func TestFromAnEmptyRepositoryToAFailingNightlyJob(t *testing.T) {
 	t.Run("GitHub", func(t *testing.T) {
 		t.Parallel()
 		p := newProject(t, "github", false)
-		command(t, p.dir, nil, actionlint(t), ".github/workflows/capsize.yml", absolute(t, "../github-nightly.yml"))
+		command(t, p.dir, nil, actionlint(t), ".github/workflows/capsize.yml")
 		if status, summary := p.gitHubJob("pull-request"); status != 0 {
 			t.Errorf("the job for a pull request ends with %d:\n%s\n%s", status, summary, &p.log)
+		}
+		asUser := regexp.MustCompile(fmt.Sprintf(`^--reuid=%d .* -- touch installed\n`, os.Getuid()))
+		if calls := read(t, filepath.Join(p.dir, "setpriv.log")); !asUser.MatchString(calls) {
+			t.Errorf("the install command did not run as the job's user: %q", calls)
 		}
 		if status, summary := p.gitHubJob("nightly"); status != 1 || !lostWrite.MatchString(summary) {
 			t.Errorf("the nightly job ends with %d and this summary:\n%s\n%s", status, summary, &p.log)
@@ -94,6 +105,7 @@ func newProject(t *testing.T, platform string, build bool) *project {
 	t.Helper()
 	tools, capsize, ref := t.TempDir(), t.TempDir(), "v1"
 	write(t, filepath.Join(tools, "sudo"), fakeSudo)
+	write(t, filepath.Join(tools, "setpriv"), fakeSetpriv)
 	if build {
 		capsize, ref = absolute(t, repository), command(t, "", nil, "git", "rev-parse", "--short=12", "HEAD")
 	} else {
@@ -108,6 +120,8 @@ func newProject(t *testing.T, platform string, build bool) *project {
 		t.Fatalf("checker init: status %d\n%s", status, &init.out)
 	}
 	command(t, "", []string{"CGO_ENABLED=0"}, "go", "build", "-o", filepath.Join(init.Dir, "mystore"), "./testdata/mystore")
+	system := filepath.Join(init.Dir, "my store.yaml")
+	write(t, system, read(t, system)+"\ninstall: [touch, installed]\n")
 	// Few requests, so that the test needs little of the machine.
 	write(t, filepath.Join(init.Dir, "capsize.yaml"), "nodes: 3\nrate: 200\nmin-ok: 5\nready-limit: 1m\n")
 	return &project{t: t, dir: init.Dir, env: []string{

@@ -6,14 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"os/exec"
 	"path"
 	"slices"
 	"strings"
 	"sync/atomic"
 
 	"github.com/capsize-raft/capsize/clusters"
-	"github.com/capsize-raft/capsize/internal/base/announce"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/systems"
 	"github.com/capsize-raft/capsize/systems/internal/web"
@@ -43,15 +41,8 @@ func New(ctx context.Context, spec *Spec) (systems.System, error) {
 	if err := secrets.Resolve(spec.Directory, spec); err != nil {
 		return nil, fmt.Errorf("%s: %w", spec.Name, err)
 	}
-	if len(spec.Install) > 0 {
-		announce.Build(ctx, "%s with its install command", spec.Name)
-		argv := secrets.Rewrite(spec.Install, secrets.Expand)
-		install := exec.CommandContext(ctx, argv[0], argv[1:]...)
-		install.Dir = spec.Directory
-		if out, err := install.CombinedOutput(); err != nil {
-			return nil, fmt.Errorf("%s: install: %s: %w\n%s", spec.Name, strings.Join(spec.Install, " "), err,
-				secrets.Hide(strings.TrimSpace(string(out))))
-		}
+	if err := spec.install(ctx); err != nil {
+		return nil, err
 	}
 	system, err := newSystem(spec)
 	if err != nil {
