@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/capsize-raft/capsize/ci/proctest"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
 )
 
@@ -64,8 +65,9 @@ func TestInAContainer(t *testing.T) {
 		t.Skip("this is the run inside")
 	}
 	needDocker(t)
-	out := docker(t, "run", "--rm", "--network", "none", "--cap-add", "NET_ADMIN", "-e", insideVariable+"=1", image(t),
+	inside := exec.Command("docker", "run", "--rm", "--network", "none", "--cap-add", "NET_ADMIN", "-e", insideVariable+"=1", image(t),
 		"/limits.test", "-test.v", "-test.run", "Spinner|Held|Files|MemoryIsRefused|TasksRunOut|KilledOneDid|Survey|Meanwhile|Pid", "-test.timeout=100s")
+	out := proctest.RunTests(t, inside)
 	for _, want := range []string{
 		"--- PASS: TestASpinnerIsSlowedAndGoesOn/cgroup=false", "--- PASS: TestFilesRunOutAndComeBack",
 		"--- PASS: TestMemoryIsRefusedAndComesBack", "--- PASS: TestTasksRunOutAndComeBack", "--- PASS: TestAnotherProcessUndoesWhatAKilledOneDid/rlimit",

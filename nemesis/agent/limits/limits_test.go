@@ -645,12 +645,9 @@ func TestWithoutPrivilege(t *testing.T) {
 	// The engine is root's: whether there must be one does not concern this user.
 	command.Env, command.Dir = append(os.Environ(), "TMPDIR="+dir, "CAPSIZE_REQUIRE_DOCKER=", leaveAtOnce), dir
 	command.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: 65534, Gid: 65534}}
-	out, err := command.CombinedOutput()
-	if err != nil {
-		t.Fatalf("%v\n%s", err, out)
-	}
+	out := proctest.RunTests(t, command)
 	for _, name := range []string{"TestASpinnerIsSlowedAndGoesOn", "TestFilesRunOutAndComeBack", "TestMemoryIsRefusedAndComesBack", "TestTasksRunOutAndComeBack", "TestAnotherProcessUndoesWhatAKilledOneDid"} {
-		if !strings.Contains(string(out), "--- PASS: "+name) {
+		if !strings.Contains(out, "--- PASS: "+name) {
 			t.Errorf("%s did not pass:\n%s", name, out)
 		}
 	}
