@@ -43,13 +43,14 @@ type summary struct {
 }
 
 func main() {
-	if err := summarize(os.Stdin, os.Stdout); err != nil {
+	hasAllTools := os.Getenv("CAPSIZE_REQUIRE_DOCKER") != ""
+	if err := summarize(os.Stdin, os.Stdout, hasAllTools); err != nil {
 		os.Exit(1)
 	}
 }
 
-// summarize returns an error if a test or a package failed.
-func summarize(in io.Reader, out io.Writer) error {
+// summarize returns an error if a test or a package failed. If the machine has all tools, most skips are failures.
+func summarize(in io.Reader, out io.Writer, hasAllTools bool) error {
 	s := summary{
 		out: out, output: map[testID][]string{}, passed: map[testID]bool{}, failed: map[testID]bool{},
 		skipped: map[testID]string{}, seconds: map[string]float64{},
@@ -64,6 +65,9 @@ func summarize(in io.Reader, out io.Writer) error {
 		if err != nil {
 			break
 		}
+	}
+	if hasAllTools {
+		s.failUnexpectedSkips()
 	}
 	s.printTotals()
 	if len(s.failed) > 0 {

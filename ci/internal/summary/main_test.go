@@ -17,7 +17,7 @@ func run(t testing.TB, prefix string, events ...event) (string, bool) {
 			t.Fatal(err)
 		}
 	}
-	err := summarize(strings.NewReader(in.String()), &out)
+	err := summarize(strings.NewReader(in.String()), &out, false)
 	return out.String(), err != nil
 }
 
@@ -44,6 +44,18 @@ func TestAFailureIsShownAndFailsTheSummary(t *testing.T) {
 		out, failed := run(t, "", events...)
 		if !failed || !strings.HasPrefix(out, "the cause\n") || !strings.HasSuffix(out, "0 passed, 1 failed, 0 skipped\n") {
 			t.Errorf("%s: failed: %t, with the output\n%s", name, failed, out)
+		}
+	}
+}
+
+func TestOnlyAListedSkipPassesIfAllToolsAreInstalled(t *testing.T) {
+	for reason, fails := range map[string]bool{"needs root": true, "very slow: ci/test nightly runs it": false} {
+		events := `{"Action":"output","Package":"p","Test":"TestA","Output":"    p_test.go:7: ` + reason + `"}
+{"Action":"skip","Package":"p","Test":"TestA"}`
+		var out strings.Builder
+		err := summarize(strings.NewReader(events), &out, true)
+		if (err != nil) != fails || strings.Contains(out.String(), "FAILED  p TestA") != fails {
+			t.Errorf("%s: %v\n%s", reason, err, &out)
 		}
 	}
 }
