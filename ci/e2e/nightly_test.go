@@ -122,7 +122,7 @@ func byCron(t *testing.T) {
 }
 
 func byWorkflow(t *testing.T) {
-	data, err := os.ReadFile(filepath.Join("..", "github-nightly.yml"))
+	data, err := os.ReadFile(filepath.Join(repository, ".github", "workflows", "nightly.yml"))
 	if err != nil {
 		t.Fatal(err)
 	}

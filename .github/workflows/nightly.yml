@@ -1,4 +1,4 @@
-# The nightly run of Capsize's own repository on GitHub Actions: copy this file to .github/workflows/nightly.yml there.
+# The nightly run of Capsize's own repository.
 # For the repository of your system, `checker init --ci github` writes a workflow. See docs/testing-capsize.md.
 name: nightly
 on:

@@ -1,0 +1,35 @@
+# The tests of each pull request. CONTRIBUTING.md explains how to run them on your machine.
+name: test
+on:
+  pull_request:
+  push:
+    branches: [main]
+permissions:
+  contents: read
+concurrency:
+  group: test-${{ github.ref }}
+  cancel-in-progress: true
+
+jobs:
+  test:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    steps:
+    - uses: actions/checkout@v6
+      with: {persist-credentials: false, fetch-depth: 0} # some tests build earlier commits
+    - uses: actions/setup-go@v6
+      with: {go-version-file: go.mod, cache: false} # the tests run as root, with the caches of root
+    - name: Tests and linters
+      run: sudo env "PATH=$PATH" CI=true .ci/run
+
+  # A job of its own, because a new entry in the database can fail it without any change of the code.
+  vulnerabilities:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 15
+    steps:
+    - uses: actions/checkout@v6
+      with: {persist-credentials: false}
+    - uses: actions/setup-go@v6
+      with: {go-version: 1.26.x, check-latest: true} # with the latest fixes of the standard library
+    - name: govulncheck
+      run: ci/test vulnerabilities

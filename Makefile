@@ -1,0 +1,14 @@
+# Short names for the scripts in ci. CONTRIBUTING.md describes them.
+.PHONY: test changed lint long nightly vulnerabilities fuzz bench
+
+test:
+	ci/test
+
+changed lint long nightly vulnerabilities:
+	ci/test $@
+
+fuzz:
+	ci/fuzz
+
+bench:
+	ci/bench/run
