@@ -7,6 +7,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"flag"
 	"fmt"
 	"os"
 	"os/exec"
@@ -23,8 +24,13 @@ import (
 // programsDir is the directory of the built programs, or "" if no test has needed them.
 var programsDir string
 
+var builtPrograms = flag.String("programs", "", "directory with a static checker, so that the tests build none")
+
 // programs builds all programs once and returns their directory.
 var programs = sync.OnceValues(func() (string, error) {
+	if *builtPrograms != "" {
+		return *builtPrograms, nil
+	}
 	dir, err := os.MkdirTemp("", "capsize-e2e-")
 	if err != nil {
 		return "", err

@@ -30,7 +30,7 @@ func (s Source) enableFailpoints(ctx context.Context, work *scratch.Dir, module 
 	if err != nil {
 		return nil, err
 	}
-	enable := append([]string{"run", gofail + "@" + gofailVersion, "enable"}, dirs...)
+	enable := append([]string{"run", "-trimpath", gofail + "@" + gofailVersion, "enable"}, dirs...)
 	return [][]string{
 		enable,
 		{"mod", "edit", "-replace=" + s.Module + "=" + source},
