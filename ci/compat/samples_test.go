@@ -11,6 +11,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -105,7 +106,7 @@ func TestTheReferenceNodeOpensItsOldData(t *testing.T) {
 		peer, client := proctest.Address(t, "127.0.0.1"), proctest.Address(t, "127.0.0.1")
 		node, err := server.Start(t.Context(), server.Config{
 			Name: "n1", Cluster: "capsize", Peers: []server.Peer{{Name: "n1", Address: peer}}, ListenPeer: peer,
-			ListenClient: client, DataDir: filepath.Join(dir, "data"),
+			ListenClient: client, DataDir: filepath.Join(dir, "data"), Groups: groupsOf(t, dir),
 			Tick: 10 * time.Millisecond, ElectionTicks: 10, HeartbeatTicks: 1,
 		})
 		must(t, err)
@@ -127,6 +128,18 @@ func TestTheReferenceNodeOpensItsOldData(t *testing.T) {
 			keeps(t, want, string(got))
 		}
 	})
+}
+
+// groupsOf returns the number of Raft groups in a sample of a node.
+func groupsOf(t *testing.T, dir string) int {
+	text, err := os.ReadFile(filepath.Join(dir, "groups.txt"))
+	if errors.Is(err, fs.ErrNotExist) {
+		return 1
+	}
+	must(t, err)
+	groups, err := strconv.Atoi(strings.TrimSpace(string(text)))
+	must(t, err)
+	return groups
 }
 
 func TestAnOldPlanKeepsItsValues(t *testing.T) {
@@ -185,6 +198,10 @@ func keeps(t *testing.T, old, present string) {
 			}
 		case []any:
 			for i, inner := range value {
+				if path == ".env" { // a system file may have a map there, which is saved as a list
+					name, text, _ := strings.Cut(fmt.Sprint(inner), "=")
+					lines = append(lines, flatten(path+"."+name, text)...)
+				}
 				lines = append(lines, flatten(fmt.Sprintf("%s[%d]", path, i), inner)...)
 			}
 		case nil:
