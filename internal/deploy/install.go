@@ -173,9 +173,10 @@ func (d *Deployment) connect(ctx context.Context) error {
 		Argv: func(node string) []string {
 			return append([]string{path.Join(d.Cluster.Host(node).Dir(), programs.Agent)}, d.agentArgs...)
 		},
-		ProbePort:   d.plan.ProbePort,
-		Port:        d.System.Ports()[0].Name, // all ports of a node have the same address
-		ClientPorts: clientPorts(d.System.Ports()),
+		AgentsMayBeOlder: d.plan.AgentBinary != "",
+		ProbePort:        d.plan.ProbePort,
+		Port:             d.System.Ports()[0].Name, // all ports of a node have the same address
+		ClientPorts:      clientPorts(d.System.Ports()),
 		// Containers remain for inspection until checker clean. SSH hosts must be free for the next run.
 		StopOnExpiry: d.Cluster.Kind() != "docker",
 		OnExit:       d.exited,

@@ -80,6 +80,9 @@ type Options struct {
 	ProbePort int
 	Lease     time.Duration // silence after which agents heal; 0 means 5 s
 	Ping      time.Duration // how often leases are renewed; 0 means 1 s
+	// AgentsMayBeOlder leaves the address of the clients out of the first request, because an agent of an earlier build
+	// rejects it. Clients then cannot be cut off from nodes in network namespaces.
+	AgentsMayBeOlder bool
 }
 
 const (
@@ -200,7 +203,7 @@ func (c *Controller) hello(ctx context.Context, node string) (agent.Hello, error
 	if tunneler, ok := c.cluster.(clusters.Tunneler); ok {
 		h.LocalClients = tunneler.Tunneled(node)
 	}
-	if bridged, ok := c.cluster.(interface{ ClientAddress() netip.Addr }); ok {
+	if bridged, ok := c.cluster.(interface{ ClientAddress() netip.Addr }); ok && !c.options.AgentsMayBeOlder {
 		h.Clients = bridged.ClientAddress()
 	}
 	linked := false
