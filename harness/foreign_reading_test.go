@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/internal/base/testenv"
 )
 
 // logOf returns a history.txt of operations that follow each other, each as "process f argument => result".
@@ -197,6 +198,7 @@ func TestAHistoryWithoutInvocationsIsCheckedWithoutRealTime(t *testing.T) {
 }
 
 func TestALongLoadPhaseDoesNotDecideTheLayout(t *testing.T) {
+	testenv.Slow(t)
 	for _, c := range []struct{ load, last string }{
 		{"put [3 #]", "get [3 nil] => [3 %]"},
 		{"write [[:t 3] #]", "read [[:t 3] nil] => [[:t 3] %]"},

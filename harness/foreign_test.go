@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/capsize-raft/capsize/internal/base/testenv"
 )
 
 func fileWith(t *testing.T, text string) string {
@@ -204,6 +206,7 @@ func TestTheJudgementSaysHowTheFileWasRead(t *testing.T) {
 }
 
 func TestTheLimitsOfACheckAreOptions(t *testing.T) {
+	testenv.Slow(t)
 	text := ednOf(`append "a"`, `read nil => "a"`)
 	for options, want := range map[FileOptions]Status{
 		{CheckTimeout: time.Hour, CheckMemory: 64 << 20}: StatusValid, {CheckTimeout: time.Nanosecond}: StatusUnknown,

@@ -11,6 +11,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/checkers/consistency"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/testenv"
 )
 
 // simulateDeletes returns a correct history of one register, in which a third of the writes are deletes. A failed swap
@@ -38,6 +39,7 @@ func simulateDeletes(random *rand.Rand, clients, steps int, reported bool) []his
 }
 
 func TestRegistersWithDeletesAreDecidedExactly(t *testing.T) {
+	testenv.Slow(t)
 	model := Register.Model()
 	illegal, deleted := 0, 0
 	for seed := range uint64(3000) {

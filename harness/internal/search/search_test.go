@@ -20,6 +20,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/faultspec"
 	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/testenv"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/search/explore"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
@@ -263,6 +264,7 @@ func drawnFaults(t *testing.T, s *search) map[string]bool {
 }
 
 func TestASystemWithoutDataIsNotKilledUnlessTheUserAsks(t *testing.T) {
+	testenv.Slow(t)
 	s := calibrated(t, harness.DefaultPlan())
 	if drawn := drawnFaults(t, s); !drawn["kill"] || !drawn["power-failure"] || drawn["upgrade"] {
 		t.Errorf("with data: %v", drawn)
@@ -328,6 +330,7 @@ func TestTheSecondTestInVirtualTimeHasOnlyPowerFailures(t *testing.T) {
 }
 
 func TestTestsWithManyGroupsGetOnlyAPartOfASearchInVirtualTime(t *testing.T) {
+	testenv.Slow(t)
 	mostGroups := func(took time.Duration) (most int) {
 		s := calibrated(t, harness.DefaultPlan())
 		s.timing = virtualTime

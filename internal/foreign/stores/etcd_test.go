@@ -10,6 +10,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories/porcupinejson"
+	"github.com/capsize-raft/capsize/internal/base/testenv"
 )
 
 func judge(t *testing.T, text string) checkers.Result {
@@ -123,6 +124,7 @@ func TestCompactionsOfEtcdAreChecked(t *testing.T) {
 
 // A fifth of the puts time out, and half of those take effect. The last range returns all keys, or lacks one.
 func TestManyIndeterminatePutsToEtcdAreDecided(t *testing.T) {
+	testenv.Slow(t)
 	random := rand.New(rand.NewPCG(1, 1))
 	state, revision := make(map[string]string), 1
 	list := func(skipped int) string {
