@@ -26,7 +26,7 @@ func TestAnExitIsCalledUnexpectedOnlyIfNoFaultCausedIt(t *testing.T) {
 	}{
 		"n1 exited unexpectedly: exit status 7":                                 {},
 		"n1 exited unexpectedly: exit status 7; its log ends with: fatal: boom": {nil, []string{"fatal: boom"}},
-		"n1 exited under step 3 (disk): exit status 7: panic: sync failed":             {events{disk(histories.Inject)}, []string{"panic: sync failed", "main.go:7"}},
+		"n1 exited under step 3 (disk): exit status 7: panic: sync failed":      {events{disk(histories.Inject)}, []string{"panic: sync failed", "main.go:7"}},
 		"n1 exited unexpectedly: exit status 7: panic: bug":                     {events{disk(histories.Inject), disk(histories.Healed)}, []string{"panic: bug"}},
 		"n1 exited after amnesia on n2, which a correct system may not survive: exit status 7": {events{{
 			Process: histories.Nemesis, Fault: &histories.Fault{ID: 1, Name: "amnesia", Phase: histories.Inject, Nodes: []string{"n2"}},
