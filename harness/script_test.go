@@ -23,6 +23,9 @@ func scriptedPlan(rule rules.Rule, seed uint64) (Plan, RunOptions) {
 	return plan, RunOptions{Faults: &schedule.Schedule{Script: script}}
 }
 
+// unsimulatedRules need a fault that the simulator of the reference node lacks.
+var unsimulatedRules = []string{"lease-ignores-wall-clock", "torn-write", "removed-leader-retires"}
+
 func TestScriptsReachTheirSituationsAndDoNotAccuseTheReferenceNode(t *testing.T) {
 	testenv.Slow(t)
 	for _, rule := range slices.Concat(rules.All, rules.Random) {
@@ -32,8 +35,11 @@ func TestScriptsReachTheirSituationsAndDoNotAccuseTheReferenceNode(t *testing.T)
 			for seed := uint64(1); seed <= 10; seed++ { // the network of some seeds is too bad for a script
 				plan, options := scriptedPlan(rule, seed)
 				simulation, err := options.NewSimulation(plan)
+				if (err != nil) != slices.Contains(unsimulatedRules, rule.Name) {
+					t.Fatalf("only %q should be refused, but the error is %v", unsimulatedRules, err)
+				}
 				if err != nil {
-					t.Skip(err)
+					return
 				}
 				run := simulation.judge(t.Context())
 				if run.Status == StatusInvalid || run.Status == StatusFailed {
