@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
-	"github.com/capsize-raft/capsize/checkers/watches"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/checks/watches"
 )
 
 // watchChecker checks the results of watches as package watches describes, and that no watch of a healthy cluster stays

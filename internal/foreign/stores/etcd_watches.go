@@ -6,9 +6,9 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/checkers"
-	"github.com/capsize-raft/capsize/checkers/watches"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/checks/watches"
 )
 
 // etcdWatch is the function and the key of one response to a watch. Its request is a micro-operation "key" or "prefix"
