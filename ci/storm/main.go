@@ -1,5 +1,5 @@
 // The storm kills parts of running tests at random times: the checker, an agent, its guardian, a disk layer,
-// a container, a network, a host. Afterwards nothing may be left behind except what docs/clean.md lists, and
+// a container, a network, a host. Afterwards nothing may be left behind except what docs/clusters.md lists, and
 // no verdict may be invalid, since the system under test is the correct reference node.
 //
 //	go run ./ci/storm                      # 10 kills, on all clusters that this machine supports
