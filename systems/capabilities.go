@@ -58,6 +58,10 @@ type Capabilities struct {
 	// other capabilities must send nothing to a node before. Starting is called before each start of a node's process.
 	Ready    func(ctx context.Context, c clusters.Cluster, node string) error
 	Starting func(node string)
+	// Stopping is called before a node is asked to exit, and returns how. Nil: as its [clusters.Process] says.
+	Stopping func(ctx context.Context, c clusters.Cluster, node string) (clusters.Stop, error)
+	// AdminTimeout is how long a request or a command of the other capabilities may take. 0: each has its default.
+	AdminTimeout time.Duration
 	// Form forms a cluster of the started nodes, for systems whose nodes do not do that on their own. It
 	// retries until ctx ends. run executes a command on a node's host, in the directory of its process.
 	Form func(
@@ -102,6 +106,8 @@ type Capabilities struct {
 	Maintain func(ctx context.Context, c clusters.Cluster, node string) error
 	// Maintenance replaces Maintain for a system with several such actions. It has them by name.
 	Maintenance map[string]func(ctx context.Context, c clusters.Cluster, node string) error
+	// Faults are the system's own faults, by name, for the fault custom.
+	Faults map[string]Fault
 
 	// Restore and Rebuild are what operators do in an emergency. Both need a [clusters.Process].Data, a single Raft
 	// group, and a status or State, by which a node is known to have every write.
@@ -146,6 +152,8 @@ type StatusCommand struct {
 	Line func(c clusters.Cluster, node string) []string
 	// Parse reads the output of a command that succeeded.
 	Parse func(node, output string) (histories.Status, error)
+	// Ask, if it is set, runs the command instead of the caller, because other steps must precede it.
+	Ask func(ctx context.Context, c clusters.Cluster, node string) (histories.Status, error)
 }
 
 // CapabilitiesOf returns the capabilities of a system, which are empty if it is not [Capable].
