@@ -84,6 +84,7 @@ var usageOf = map[string]string{
 	"value-size":       "register workloads: size of the largest values, such as 64KiB; 0B for small integers",
 	"deletes":          "register workloads: delete keys too",
 	"idle":             "all clients pause from time to time, for at most this long; 0 for no pauses",
+	"extra-clients":    "register workloads: add clients that go on while others wait (default without --concurrency)",
 	"link-delay":       "delay of every packet between nodes, up to 25ms, from the first operation to the last final read",
 	"nemesis":          "fault groups, faults or scenarios to inject, separated by commas (see checker faults), or none",
 	"nemesis-interval": "average time between the starts of two faults",
