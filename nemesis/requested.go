@@ -26,6 +26,7 @@ func (i *Injector) newProcedures(c Config) map[string]schedule.Procedure {
 	if c.Emergencies != nil {
 		maps.Copy(procedures, c.Emergencies(i.members.Operators(i.stopInOrder)))
 	}
+	maps.Copy(procedures, c.Procedures)
 	return procedures
 }
 

@@ -74,6 +74,7 @@ const (
 	Promotion       = "promotion"       // give a vote to a member
 	Transfers       = "transfers"       // transfer the leadership
 	Maintenance     = "maintenance"     // run a node's own maintenance
+	CustomFaults    = "custom faults"   // inject and heal faults that it describes itself
 	Restores        = "restores"        // restore the whole cluster from a backup
 	Rebuilds        = "rebuilds"        // rebuild the cluster from one survivor
 	AppliedStates   = "states"          // report how much a node has applied
