@@ -15,9 +15,8 @@ func (s *Spec) compileLines() (err error) {
 	if min(s.MaxKeySize, s.MaxBatchSize) < 0 || max(s.MaxKeySize, s.MaxBatchSize) > payload.MaxSize {
 		return fmt.Errorf("max-key-size and max-batch-size: want 0 to %d bytes", payload.MaxSize)
 	}
-	if s.MaxValueSize < 0 || s.MaxValueSize > payload.MaxSize || s.MaxValueSize > 0 && len(s.Client.Program) > 0 {
-		return fmt.Errorf("max-value-size: %d: want up to %d bytes, and requests instead of a client program",
-			s.MaxValueSize, payload.MaxSize)
+	if s.MaxValueSize < 0 || s.MaxValueSize > payload.MaxSize {
+		return fmt.Errorf("max-value-size: %d: want up to %d bytes", s.MaxValueSize, payload.MaxSize)
 	}
 	if s.VoteLineAfterSync && s.VoteLine == "" {
 		return errors.New("vote-line-after-sync: want vote-line too")

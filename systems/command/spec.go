@@ -174,6 +174,10 @@ type Requests struct {
 	// Workloads are the workloads that the program supports besides those with reads, writes and
 	// compare-and-swaps of registers.
 	Workloads []string `yaml:"workloads"`
+	// Registers is false if the program performs only its Workloads, and no reads and writes of registers. Nil: true.
+	Registers *bool `yaml:"registers,omitempty"`
+	// Queue adapts the workload "queue" to the system.
+	Queue Queue `yaml:"queue,omitempty"`
 	// Swaps says whether the program performs compare-and-swaps. Nil: it gets none, and a run says so.
 	Swaps *bool `yaml:"swaps,omitempty"`
 	// Deletes and Watches are true if the program deletes keys, and if it watches them.
@@ -198,6 +202,14 @@ type Requests struct {
 	// Operations are the requests for the operations of other workloads, by the names of the workload and of the
 	// operation in a history.
 	Operations map[string]map[string]*Request `yaml:"operations,omitempty"`
+}
+
+// Queue is what the queues of a system cannot do.
+type Queue struct {
+	// Drain is true if a queue cannot be read. Clients then dequeue until it is empty.
+	Drain bool `yaml:"drain,omitempty"`
+	// Keys is the number of queues that clients use for a whole run. 0: they keep replacing queues by new ones.
+	Keys int `yaml:"keys,omitempty"`
 }
 
 // Request is an HTTP request. The first of Answers that matches gives the outcome; without a match the
