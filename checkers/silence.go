@@ -2,17 +2,17 @@ package checkers
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 )
 
 // silence is the time in which a fault keeps a node from answering, from the proof of its effect to the command that
 // heals it.
 type silence struct {
-	fault int
-	from  int // a position in the history
+	fault    int
+	from, to int // positions in the history
 }
 
 // contradiction counts the requests that a node answered during a fault that should have silenced it.
@@ -21,92 +21,80 @@ type contradiction struct {
 	answers int
 }
 
-// silences follows a history, and finds the answers that contradict its faults.
-type silences struct {
-	run    *Run
-	direct bool // see [Faults].DirectClients
-
-	open     map[string][]silence    // by node
-	restarts map[string]map[int]bool // by node: the active faults that may restart its process
-	lost     map[string]bool         // nodes whose agents healed their faults at an unknown time
-	invoked  map[int]int             // by process: the position of its last invocation
-	found    map[int]*contradiction  // by fault
-}
-
 // contradictions returns, by fault, the requests that a node received and answered while the fault should have kept it
 // down or paused. A request counts only if both its invocation and its completion lie within the fault, so an answer
-// that was under way, or that follows the command to heal, does not.
+// that was under way, or that follows the command to heal, does not. For direct, see [Faults].DirectClients.
 func contradictions(run *Run, direct bool) map[int]*contradiction {
-	s := &silences{
-		run: run, direct: direct, open: make(map[string][]silence), restarts: make(map[string]map[int]bool),
-		lost: make(map[string]bool), invoked: make(map[int]int), found: make(map[int]*contradiction),
-	}
+	silences := silencesOf(run)
+	found := make(map[int]*contradiction)
+	var pairs histories.Pairing
 	for i := range run.History {
-		if e := &run.History[i]; e.Process == histories.Observer && e.F == histories.Lost {
-			s.lost[e.Node] = true
+		e := run.History[i]
+		e.Index = i // the history of a caller need not be numbered
+		invoke := pairs.Add(&e)
+		isAnswer := e.Type == histories.OK || e.Refused
+		if invoke == nil || !isAnswer || !needsNode(invoke, direct) {
+			continue
 		}
-	}
-	for i := range run.History {
-		switch e := &run.History[i]; {
-		case e.Fault != nil:
-			s.noteFault(i, e.Fault)
-		case e.Process >= 0 && e.Type == histories.Invoke:
-			s.invoked[e.Process] = i
-		case e.Process >= 0 && (e.Type == histories.OK || e.Refused):
-			s.noteAnswer(e)
+		silenceAt := func(node string) int {
+			return slices.IndexFunc(silences[node], func(s silence) bool { return s.from < invoke.Index && i < s.to })
 		}
+		at := silenceAt(e.Node)
+		if at < 0 {
+			continue
+		}
+		// Other clients may have followed a redirect or tried another address, unless no node was left to answer.
+		mayAnswer := func(node string) bool { return silenceAt(node) < 0 }
+		if !direct && (len(run.Nodes) == 0 || slices.ContainsFunc(run.Nodes, mayAnswer)) {
+			continue
+		}
+		fault := silences[e.Node][at].fault
+		if found[fault] == nil {
+			found[fault] = &contradiction{first: &run.History[i]}
+		}
+		found[fault].answers++
 	}
-	return s.found
+	return found
 }
 
-// noteFault begins and ends silences. A fault that may restart a process ends the silences of other faults on its node,
-// and none begins while it is active, because a restart undoes a pause.
-func (s *silences) noteFault(at int, f *histories.Fault) {
-	effect := s.run.Faults.Of(f.Name)
-	for _, node := range f.Nodes {
-		switch f.Phase {
-		case histories.Inject:
-			if effect.Process == histories.ProcessEnded || effect.Rejoins || f.MayEnd {
-				if s.restarts[node] == nil {
-					s.restarts[node] = make(map[int]bool)
+// needsNode reports whether only a node can answer an operation. A client may answer a read from a cache, and a
+// workload may have operations that send nothing. The invocation says what is an update, because the result of a watch
+// lists the updates of others.
+func needsNode(invoke *histories.Event, direct bool) bool {
+	isDirectRead := direct && invoke.F == "read"
+	return isDirectRead || histories.IsUpdate(invoke.F, invoke.Value)
+}
+
+// silencesOf returns the silences of each node. A restart undoes a pause, so a fault that may restart a process ends
+// the silences of other faults on its node, and none begins while it is active.
+func silencesOf(run *Run) map[string][]silence {
+	steps := histories.FaultIntervals(run.History)
+	restarting := lists.Filter(steps, func(step histories.FaultInterval) bool {
+		effect := run.Faults.Of(step.Fault.Name)
+		return effect.Process == histories.ProcessEnded || effect.Rejoins || step.Fault.MayEnd
+	})
+	silences := make(map[string][]silence)
+	for _, step := range steps {
+		effect := run.Faults.Of(step.Fault.Name)
+		began := step.First(histories.Landed)
+		if !began.Happened() || !effect.Silences || effect.Rejoins {
+			continue
+		}
+		for _, node := range began.Fault.Nodes {
+			s := silence{step.Fault.ID, began.Position, step.After(began).Position}
+			for _, other := range restarting {
+				isActiveLater := other.First(histories.Healed).Position > s.from
+				if other.Fault.ID != s.fault && isActiveLater && slices.Contains(other.Fault.Nodes, node) {
+					s.to = min(s.to, other.First(histories.Inject).Position)
 				}
-				s.restarts[node][f.ID] = true
-				delete(s.open, node)
 			}
-		case histories.Landed:
-			others := maps.Clone(s.restarts[node])
-			delete(others, f.ID)
-			if effect.Silences && !effect.Rejoins && len(others) == 0 && !s.lost[node] {
-				s.open[node] = append(s.open[node], silence{f.ID, at})
-			}
-		case histories.Healed:
-			delete(s.restarts[node], f.ID)
-			fallthrough
-		default:
-			s.open[node] = slices.DeleteFunc(s.open[node], func(o silence) bool { return o.fault == f.ID })
+			silences[node] = append(silences[node], s)
 		}
 	}
-}
-
-func (s *silences) noteAnswer(e *histories.Event) {
-	began, known := s.invoked[e.Process]
-	silenced := func(node string) bool { return len(s.open[node]) > 0 && s.open[node][0].from < began }
-	// A client may answer a read from a cache, and a workload may have operations that send nothing. The invocation says
-	// what is an update, because the result of a watch lists the updates of others.
-	if !known || !silenced(e.Node) ||
-		!histories.IsUpdate(e.F, s.run.History[began].Value) && (!s.direct || e.F != "read") {
-		return
+	for _, loss := range Losses(run.History) { // the agent has healed its faults at an unknown time
+		delete(silences, loss.Node)
 	}
-	// Other clients may have followed a redirect or tried another address, unless no node was left to answer.
-	mayAnswer := func(node string) bool { return !silenced(node) }
-	if !s.direct && (len(s.run.Nodes) == 0 || slices.ContainsFunc(s.run.Nodes, mayAnswer)) {
-		return
-	}
-	fault := s.open[e.Node][0].fault
-	if s.found[fault] == nil {
-		s.found[fault] = &contradiction{first: e}
-	}
-	s.found[fault].answers++
+	return silences
 }
 
 // explain says what contradicts a fault with this effect, and what to do about it.

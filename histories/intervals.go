@@ -61,6 +61,16 @@ func (f FaultInterval) First(phases ...Phase) FaultEvent {
 	return never
 }
 
+// After returns the event that follows another one of the step.
+func (f FaultInterval) After(earlier FaultEvent) FaultEvent {
+	for _, e := range f.Events {
+		if e.Position > earlier.Position {
+			return e
+		}
+	}
+	return never
+}
+
 // Last returns the last event with one of the phases.
 func (f FaultInterval) Last(phases ...Phase) FaultEvent {
 	for _, e := range slices.Backward(f.Events) {

@@ -27,16 +27,17 @@ func (c cluster) each(satisfies func(node string) bool) bool {
 // answeringNodes leaves out the followers that passed their final reads on to the leader, because no read can show
 // what they have.
 func answeringNodes(history []histories.Event, nodes []string) []string {
-	asked := make(map[int]string) // by process
+	var pairs histories.Pairing
 	answered, passedOn := make(map[string]bool), make(map[string]bool)
 	for i := range history {
-		switch e := &history[i]; {
-		case !e.Final:
-		case e.Type == histories.Invoke:
-			asked[e.Process] = e.Node
-		case e.Type == histories.OK && e.Node != "":
+		e := &history[i]
+		if !e.Final {
+			continue
+		}
+		invoke := pairs.Add(e)
+		if invoke != nil && e.Type == histories.OK && e.Node != "" {
 			answered[e.Node] = true
-			passedOn[asked[e.Process]] = true
+			passedOn[invoke.Node] = true
 		}
 	}
 	return slices.DeleteFunc(slices.Clone(nodes), func(node string) bool { return passedOn[node] && !answered[node] })

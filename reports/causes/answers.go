@@ -155,17 +155,15 @@ func (r *Run) minorityWrite() Cause {
 // histories.Operations, it needs no memory for the others, of which a long run has millions.
 func (r *Run) completed(matches func(histories.Operation) bool) []histories.Operation {
 	var found []histories.Operation
-	open := make(map[int]*histories.Event) // by process
+	var pairs histories.Pairing
 	for i := range r.History {
-		switch e := &r.History[i]; {
-		case e.Process < 0:
-		case e.Type == histories.Invoke:
-			open[e.Process] = e
-		case open[e.Process] != nil:
-			if op := histories.OperationOf(*open[e.Process], *e); matches(op) {
-				found = append(found, op)
-			}
-			delete(open, e.Process)
+		e := &r.History[i]
+		invoke := pairs.Add(e)
+		if invoke == nil {
+			continue
+		}
+		if op := histories.OperationOf(*invoke, *e); matches(op) {
+			found = append(found, op)
 		}
 	}
 	return found

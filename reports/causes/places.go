@@ -2,6 +2,7 @@ package causes
 
 import (
 	"cmp"
+	"slices"
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/checkers/invariants"
@@ -97,22 +98,23 @@ func (r *Run) fellWhileRunning(v invariants.Violation) bool {
 		return lower.Kind != invariants.Boot && lower.Incarnation == higher.Incarnation
 	}
 	lower := r.nodesAt(v.At)[v.Node].Term
-	stopped := false             // since the node last reported a higher term
-	active := make(map[int]bool) // the faults that may stop it, by ID
+	higher := -1 // the position at which the node last reported a higher term
+	exited := false
 	for i := 0; i < len(r.History) && r.History[i].Time <= v.At; i++ {
 		switch e := &r.History[i]; {
-		case e.Fault != nil && e.Fault.Phase == histories.Healed:
-			delete(active, e.Fault.ID)
-		case e.Fault != nil && evidence.MayStop(e.Fault, r.Faults, v.Node):
-			active[e.Fault.ID] = true
-			stopped = true
-		case e.Node == v.Node && e.F == histories.Exited:
-			stopped = true
-		case e.Node == v.Node && e.Status != nil && e.Status.Up && e.Status.Term > lower:
-			stopped = len(active) > 0
+		case e.Node != v.Node:
+		case e.F == histories.Exited:
+			exited = true
+		case e.Status != nil && e.Status.Up && e.Status.Term > lower:
+			higher = i
+			exited = false
 		}
 	}
-	return !stopped
+	mayHaveStopped := func(step histories.FaultInterval) bool {
+		overlaps := step.Events[0].Time <= v.At && step.First(histories.Healed).Position > higher
+		return overlaps && evidence.MayStop(step.Fault, r.Faults, v.Node)
+	}
+	return !exited && !slices.ContainsFunc(histories.FaultIntervals(r.History), mayHaveStopped)
 }
 
 // The errors of the reference node, etcd-raft and hashicorp/raft, and of the Rafts that are derived from them.
