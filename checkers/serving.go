@@ -62,8 +62,10 @@ func (s *QuorumServes) Check(_ context.Context, run *Run) Result {
 		return skipped(NeedServeLimit, "no time limit is set (--serve-within)", new(ServingEvidence))
 	}
 	isOperation := func(e histories.Event) bool { return e.Process >= 0 && !e.Final }
+	learners := histories.InitialLearners(run.History)
 	return eachGroup(run, isOperation, func(own *Run, split *histories.Split, group string) Result {
-		copies, groups := cmp.Or(s.Copies, len(run.Nodes)), split.Names() // an operation may need any of them
+		copies := min(cmp.Or(s.Copies, len(run.Nodes)), len(run.Nodes)-len(learners))
+		groups := split.Names() // an operation may need any of them
 		if group != "" {
 			voters, _ := split.Voters(group)
 			own.Nodes, groups = among(run.Nodes, voters), []string{group}
@@ -91,7 +93,7 @@ func (s *QuorumServes) check(run *Run, copies int, sparse bool) Result {
 
 // watch passes the history to a new watch, and returns its evidence.
 func (s *QuorumServes) watch(run *Run, copies int, watch *quorumWatch) *ServingEvidence {
-	watch.evidence, watch.sent = &ServingEvidence{Bound: s.Bound}, make(map[int]*histories.Event)
+	watch.evidence = &ServingEvidence{Bound: s.Bound}
 	losses := Losses(run.History)
 	quorums := newQuorums(run, copies, s.Partial)
 	for i := range run.History {
@@ -141,8 +143,9 @@ func (e *ServingEvidence) judge(nodes int) Result {
 // quorumWatch follows the operations while one quorum must serve.
 type quorumWatch struct {
 	evidence *ServingEvidence
-	sent     map[int]*histories.Event // the operations without a completion, by process
-	began    bool                     // the clients have
+	sent     histories.Pairing
+	pending  int  // the number of operations in sent
+	began    bool // the clients have
 	now      time.Duration
 	sparse   bool          // the operations are only a part of all, such as those of one group
 	answered time.Duration // when the last of them ended
@@ -187,10 +190,11 @@ func (w *quorumWatch) operation(e *histories.Event) {
 			return
 		}
 		// Two failures with a long pause between them do not show that the group was silent meanwhile.
-		if w.sparse && len(w.sent) == 0 && e.Time-w.answered > w.evidence.Bound/4 {
+		if w.sparse && w.pending == 0 && e.Time-w.answered > w.evidence.Bound/4 {
 			w.forget()
 		}
-		w.sent[e.Process] = e
+		w.sent.Add(e)
+		w.pending++
 		if w.quorum.members != nil && !e.Stale && slices.Contains(w.quorum.asked, e.Node) {
 			w.asked[e.Node] = true
 			if !w.trying {
@@ -199,11 +203,11 @@ func (w *quorumWatch) operation(e *histories.Event) {
 		}
 		return
 	}
-	invoke := w.sent[e.Process]
+	invoke := w.sent.Add(e)
 	if invoke == nil {
 		return
 	}
-	delete(w.sent, e.Process)
+	w.pending--
 	w.answered, w.updated = e.Time, w.updated || e.Type == histories.OK
 	if invoke.Stale || w.quorum.members == nil {
 		return

@@ -81,6 +81,8 @@ const (
 	CrashLogged = "crash-logged"
 	// LogRead reports that the harness stops recording [CrashLogged] for a node. Further lines were written after Since.
 	LogRead = "log-read"
+	// Learner reports, before the first operation, that a node has not become a voter.
+	Learner = "learner"
 	// Probed reports a demand that the harness has made on the cluster from Since on. Key says which, and Error is empty
 	// if it was met.
 	Probed = "probe"
@@ -135,7 +137,7 @@ type Event struct {
 	// Unmatched is the HTTP status of an answer that matched no rule of the system file, and otherwise 0.
 	Unmatched uint16
 	// the operation: "read", "write", "cas" …; for the nemesis the fault's name; for the observer "status", "state",
-	// "clock", [Exited], [CrashLogged], [LogRead], [Probed] or [Lost]
+	// "clock", [Exited], [CrashLogged], [LogRead], [Learner], [Probed] or [Lost]
 	F        string
 	Key      string  // the object; empty if there is only one
 	Value    Value   // argument on Invoke, result on OK; completions of writes repeat the argument

@@ -2,10 +2,13 @@ package phases
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/faultspec"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/run/clock"
@@ -15,10 +18,11 @@ import (
 const listPause = 200 * time.Millisecond
 
 // awaitVoters waits until every node is a voter, unless no node lists the members. Some systems let a node join as a
-// learner and promote it seconds later. A fault before that could stop the only voter.
+// learner and promote it seconds later. A fault before that could stop the only voter. Others keep a few learners for
+// good, so a minority may still be learners when the time is over.
 func (r *Run) awaitVoters(ctx context.Context) error {
-	var lack error        // of the latest incomplete list
-	formed := clock.Never // when a node first listed all as voters
+	var lack *incompleteList // the latest
+	formed := clock.Never    // when a node first listed all as voters
 	for {
 		complete, incomplete := r.listVoters(ctx)
 		if complete {
@@ -32,20 +36,65 @@ func (r *Run) awaitVoters(ctx context.Context) error {
 		case incomplete != nil:
 			lack = incomplete
 		}
-		if !clock.Sleep(ctx, r.Clock, listPause) {
-			return fmt.Errorf("%w (%w)", lack, ctx.Err())
+		if clock.Sleep(ctx, r.Clock, listPause) {
+			continue
 		}
+		if errors.Is(ctx.Err(), context.DeadlineExceeded) && r.acceptLearners(lack.members) {
+			return nil
+		}
+		return fmt.Errorf("%w (%w)", lack, ctx.Err())
+	}
+}
+
+// incompleteList is the answer of a node that lists too few voters.
+type incompleteList struct {
+	node    string
+	members []clusters.Member
+}
+
+func (l *incompleteList) Error() string {
+	describe := func(m clusters.Member) string { return faultspec.DescribeMember(m.Node, m.ID, m.Voter) }
+	return fmt.Sprintf("not every node has become a voter: %s lists %s", l.node, lists.Join(l.members, ", ", describe))
+}
+
+// acceptLearners lets the run begin with the learners of a list, if all nodes are members and most of them vote.
+func (r *Run) acceptLearners(members []clusters.Member) bool {
+	var learners []string
+	for _, node := range r.Nodes {
+		at := slices.IndexFunc(members, func(m clusters.Member) bool { return m.Node == node })
+		if at < 0 {
+			return false
+		}
+		if !members[at].Voter {
+			learners = append(learners, node)
+		}
+	}
+	if 2*len(learners) >= len(r.Nodes) {
+		return false
+	}
+	r.Say("beginning although not every node has become a voter; learners: %s", lists.And(learners))
+	r.initialLearners = learners
+	r.Copies = len(r.Nodes) - len(learners)
+	for _, node := range learners { // like a new voter, it may be promoted at any time
+		r.requested.note([]clusters.MemberChange{{Op: clusters.AddVoter, Node: node}}, nil, false)
+	}
+	return true
+}
+
+// recordLearners tells the checkers which nodes count for no quorum.
+func (r *Run) recordLearners() {
+	for _, node := range r.initialLearners {
+		Observed(r.History, histories.Event{F: histories.Learner, Node: node})
 	}
 }
 
 // listVoters asks every node for the members. It reports whether one has listed a voter for each copy of the data,
 // and returns an error if one has listed fewer.
-func (r *Run) listVoters(ctx context.Context) (complete bool, incomplete error) {
+func (r *Run) listVoters(ctx context.Context) (complete bool, incomplete *incompleteList) {
 	want := len(r.Nodes)
 	if r.Copies > 0 {
 		want = min(want, r.Copies)
 	}
-	describe := func(m clusters.Member) string { return faultspec.DescribeMember(m.Node, m.ID, m.Voter) }
 	for _, node := range r.Nodes {
 		limited, cancel := r.Clock.WithTimeout(ctx, maxAnswerTimeout)
 		list, err := r.Members().List(limited, node)
@@ -56,7 +105,7 @@ func (r *Run) listVoters(ctx context.Context) (complete bool, incomplete error) 
 		case len(voters) >= want:
 			complete = true
 		default:
-			incomplete = fmt.Errorf("not every node has become a voter: %s lists %s", node, lists.Join(list, ", ", describe))
+			incomplete = &incompleteList{node, list}
 		}
 	}
 	return complete, incomplete

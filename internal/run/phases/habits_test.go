@@ -39,6 +39,7 @@ type conduct struct {
 	slowStart, slowRestart time.Duration // for which a follower answers with starting
 	starting               error
 	learners               time.Duration // for which only n1 votes
+	neverVotes             bool          // n3 stays a learner
 }
 
 // store is a system in memory, and the cluster that kills its node.
@@ -57,7 +58,9 @@ type store struct {
 
 func (s *store) Members(context.Context, clusters.Cluster, string) ([]systems.Member, error) {
 	promoted := time.Since(s.began) >= s.learners
-	return []systems.Member{{Node: "n1", Voter: true}, {Node: "n2", Voter: promoted}, {Node: "n3", Voter: promoted}}, nil
+	return []systems.Member{
+		{Node: "n1", Voter: true}, {Node: "n2", Voter: promoted}, {Node: "n3", Voter: promoted && !s.neverVotes},
+	}, nil
 }
 
 func (s *store) Heal(context.Context) (bool, error) { return true, nil }
@@ -208,6 +211,15 @@ func TestAClusterThatHasNotFormedIsNotTested(t *testing.T) {
 	} {
 		if _, err := c.judge(t, 1); err == nil || !strings.Contains(err.Error(), says) {
 			t.Errorf("%v, want %q", err, says)
+		}
+	}
+}
+
+func TestAMinorityOfPermanentLearnersIsTestedWithACaveat(t *testing.T) {
+	for loses, want := range map[bool]rundir.Status{false: rundir.StatusValid, true: rundir.StatusInvalid} {
+		j, err := conduct{neverVotes: true, loseWrite: loses, killAt: time.Second}.judge(t, 1)
+		if err != nil || j.Status != want || !strings.Contains(fmt.Sprint(j.Caveats), "learners: n3") {
+			t.Errorf("%s: %s, %v; caveats %q", j.Verdict, j.Headline, err, j.Caveats)
 		}
 	}
 }

@@ -44,6 +44,8 @@ type Run struct {
 	reached     sync.Map    // the nodes to which a request could be sent while they started
 	hasUpdates  atomic.Bool // an operation of the workload was an update
 	counts      struct{ ok, fail, refused, info atomic.Int64 }
+
+	initialLearners []string // the nodes that did not become voters during the start
 }
 
 // Config is what a run consists of.
@@ -205,6 +207,7 @@ func (r *Run) Test(ctx context.Context) error {
 	if err := r.Cluster.Begin(ctx); err != nil {
 		return err
 	}
+	r.recordLearners()
 	stopObserving := r.observe(ctx) // the observer also records the recovery
 	defer stopObserving()
 	defer r.recordMistake()

@@ -61,7 +61,9 @@ func (r *Run) probeEachNode(ctx context.Context) (met bool) {
 }
 
 // canSpareNode reports whether the system promises to serve while one of its nodes is stopped.
-func (r *Run) canSpareNode() bool { return len(r.Nodes) > 2 && r.ServeWithin > 0 }
+func (r *Run) canSpareNode() bool {
+	return len(r.Nodes)-len(r.initialLearners) > 2 && r.ServeWithin > 0
+}
 
 // probeWithoutEach demands a write while each node in turn is stopped. A new leader would repair a follower to which
 // the present one no longer replicates, so the followers come first.

@@ -5,6 +5,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
@@ -24,7 +25,8 @@ var needs = []need{
 	{
 		name: rundir.NeedFormed,
 		demand: "The cluster had formed before the first fault: every node answered, and was a voter if the system lists " +
-			"its members. Otherwise no client starts, and the verdict is `harness failed`.",
+			"its members. Otherwise no client starts, and the verdict is `harness failed`. If only a minority is still " +
+			"learners after `--ready-limit`, the run begins with a note, and they count for no quorum.",
 		lack: (*trial).unformed, title: "The cluster did not form",
 	},
 	{
@@ -122,6 +124,12 @@ func (t *trial) unformed() string {
 func (t *trial) addCaveats(j *rundir.Judgement) {
 	if t.Facts.Program != nil {
 		j.Caveats = append(j.Caveats, t.Facts.Program.Limits...) // the notes of the run have them already
+	}
+	if learners := histories.InitialLearners(t.events); len(learners) > 0 {
+		caveat := "the tests began although not every node had become a voter, so faults may have stopped the quorum " +
+			"more often than planned; learners: " + lists.And(learners)
+		j.Notes = append(j.Notes, caveat)
+		j.Caveats = append(j.Caveats, caveat)
 	}
 	t.noteUnmatched(j)
 	if j.Status == rundir.StatusValid {
