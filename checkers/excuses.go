@@ -44,6 +44,11 @@ var (
 // counts against the system.
 var excuseRules = []excuseRule{
 	{
+		name: "log-ignore", classes: []Class{ClassSafety, ClassCrash}, verdict: Valid, reason: (*excuser).ignoredLine,
+		what:  "`--log-ignore` matches a forbidden line of a log. An exit still counts.",
+		nodes: "any", when: "always",
+	},
+	{
 		name: "injected-error", classes: onlyCrash, verdict: Valid, reason: (*excuser).injectedError, allowsExit: true,
 		what:  "A process [stops at the error](checkers.md#a-node-that-stops-under-a-fault) that a fault injects.",
 		nodes: "those of the fault", when: "until it is healed, and 2 s longer if the process names the error",

@@ -76,6 +76,7 @@ func excusingCases() []excusingCase {
 	const always, fromThen, ownFromThen, ownDuring = "xxx xxx", "-xx -xx", "-xx ---", "-x- ---"
 	killed := &histories.Exit{Signal: "SIGKILL"}
 	return []excusingCase{
+		{rule: "log-ignore", crash: stop{ignored: true}, ofSafety: always, ofCrash: always},
 		{rule: "injected-error", events: stepOf("disk"), crash: says("panic: EIO"), ofCrash: ownDuring},
 		{rule: "injected-error", events: stepOf("disk"), crash: says("panic: two leaders")},
 		{rule: "injected-error", events: stepOf("pause"), crash: says("panic: EIO")},

@@ -35,17 +35,24 @@ func newLoggedCrashes(x *excuser, node string) *loggedCrashes {
 	return c
 }
 
-// finding returns the finding of a line, which follows the line previous. If it is a crash, it has this number, from 0,
-// among the lines of [EndsProcess].
-func (c *loggedCrashes) finding(line *LogLine, previous string, number int) Finding {
+// findingOfLine returns the finding of a line, which follows the line previous, without a time.
+func findingOfLine(run *Run, line *LogLine, previous string) Finding {
 	kind, text := line.Finding()
 	f := Finding{
-		Class: ClassCrash, Nodes: []string{line.Node}, To: c.run.end(), Kind: kind, Text: line.summary(),
+		Class: ClassCrash, Nodes: []string{line.Node}, To: run.end(), Kind: kind, Text: line.summary(),
 		stop: &stop{output: append([]string{previous, line.Text}, line.After...), line: line, knownText: text},
 	}
 	if !known.IsCrash(kind) { // no fault explains a data race
 		f.Class = ClassSafety
 		f.damage = noDamage
+	}
+	return f
+}
+
+// finding returns the finding of a line. If it is a crash, it has this number, from 0, among the lines of [EndsProcess].
+func (c *loggedCrashes) finding(line *LogLine, previous string, number int) Finding {
+	f := findingOfLine(c.run, line, previous)
+	if f.Class != ClassCrash {
 		return f
 	}
 	exit, printed := c.takeExit(line)

@@ -2,6 +2,7 @@ package checkers
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -84,6 +85,7 @@ func (l *Logs) read(ctx context.Context, found *logFindings, node string) error 
 	abort := startAborts(run)[node]
 	var last *LogLine // it is judged when the lines after it are known
 	var previous, beforeLast string
+	var ignored *LogLine // only the first one is listed, because a node may print thousands
 	crashes, lastCrash := 0, 0
 	finish := func() {
 		if last != nil {
@@ -94,9 +96,13 @@ func (l *Logs) read(ctx context.Context, found *logFindings, node string) error 
 		found.evidence.Lines++
 		plain := uncoloured(text)
 		c := crashIn(plain)
-		if last != nil && number-last.Number <= logLinesAfter {
+		switch kind := l.wrong(text, c); {
+		case last != nil && number-last.Number <= logLinesAfter:
 			last.After = append(last.After, plain) // the lines of a panic do not count as further ones
-		} else if kind := l.wrong(text, c); kind != "" {
+		case kind == "":
+		case l.ignores(text):
+			ignored = cmp.Or(ignored, &LogLine{Node: node, Number: number, Text: plain, Kind: kind})
+		default:
 			finish()
 			last = &LogLine{Node: node, Number: number, Text: plain, Kind: kind, Ended: abort.status()}
 			beforeLast = previous
@@ -113,12 +119,20 @@ func (l *Logs) read(ctx context.Context, found *logFindings, node string) error 
 	})
 	finish()
 	kind, cause := abort.crash()
-	isIgnored := l.Ignore != nil && l.Ignore.MatchString(cause)
-	if last == nil && kind != "" && !isIgnored {
-		found.add(logged.finding(&LogLine{Node: node, Text: cause, Kind: kind, Ended: abort.status()}, "", 0))
+	if last == nil && kind != "" {
+		f := logged.finding(&LogLine{Node: node, Text: cause, Kind: kind, Ended: abort.status()}, "", 0)
+		f.stop.ignored = l.ignores(cause)
+		found.add(f)
+	}
+	if ignored != nil {
+		f := findingOfLine(run, ignored, "")
+		f.stop.ignored = true
+		found.add(f)
 	}
 	return err
 }
+
+func (l *Logs) ignores(line string) bool { return l.Ignore != nil && l.Ignore.MatchString(line) }
 
 // logFindings collects the forbidden lines of all logs.
 type logFindings struct {
@@ -169,7 +183,6 @@ func eachLine(ctx context.Context, path string, do func(number int, text string)
 // wrong returns the kind of a forbidden line, "" for any other. c is the crash that the line reports, if any.
 func (l *Logs) wrong(line string, c *crash) (kind string) {
 	switch {
-	case l.Ignore != nil && l.Ignore.MatchString(line):
 	case c != nil:
 		return c.kind
 	case l.Pattern != nil && l.Pattern.MatchString(line):

@@ -50,8 +50,12 @@ func TestWordsThatNoCorrectProgramPrints(t *testing.T) {
 func TestAPlanSaysWhatElseIsWrongAndWhatIsRight(t *testing.T) {
 	run := logged(t, "slow fsync\npanic: as always")
 	l := &Logs{Ignore: regexp.MustCompile("as always")}
-	if r := l.Check(context.Background(), run); r.Verdict != Valid {
-		t.Errorf("%s: %s", r.Verdict, r.Summary)
+	r := l.Check(context.Background(), run)
+	if r.Verdict != Valid || len(r.Findings()) != 1 || !r.Findings()[0].IsExcusedBy("log-ignore") {
+		t.Errorf("%s: %s: %+v", r.Verdict, r.Summary, r.Findings())
+	}
+	if r := l.Check(context.Background(), logged(t, "panic: as always\npanic: never before")); r.Verdict != Invalid {
+		t.Errorf("an ignored line hides the next one: %s", r.Summary)
 	}
 	l.Pattern = regexp.MustCompile("slow .sync")
 	if r := l.Check(context.Background(), run); r.Verdict != Invalid || Find[*LogsEvidence](r).Found[0].Kind != "line forbidden by the plan" || len(Find[*LogsEvidence](r).Found[0].After) == 0 {

@@ -19,6 +19,7 @@ type stop struct {
 	knownText   string          // see [Finding.KnownText]
 	inSetup     bool            // the process exited before the cluster was ready
 	repeatsExit bool            // it is the line of an exit that is a known finding, which counts once
+	ignored     bool            // it is a line that [Logs].Ignore matches
 	untimed     bool            // it may have happened at any time
 }
 
@@ -181,6 +182,13 @@ func (x *excuser) joinError(f *Finding) string {
 		if matches && f.isOn(w.node) && w.overlaps(f.span()) {
 			return "while it joined the cluster after " + stepName(w.fault)
 		}
+	}
+	return ""
+}
+
+func (*excuser) ignoredLine(f *Finding) string {
+	if f.stop != nil && f.stop.ignored {
+		return "--log-ignore allows the line"
 	}
 	return ""
 }
