@@ -25,7 +25,7 @@ var crossDeviceTexts = []string{"cross-device link", "Cross-device link", "EXDEV
 var mountPointError = lazy.Compile(`(?i)resource busy|operation not supported|\b(EBUSY|EOPNOTSUPP|ENOTSUP)\b`)
 
 // allowForMount makes the violations of a run unknown if a node has met an error that only the mount for disk faults
-// causes. The kernel returns these errors without asking the disk layer, so only the words of the node can tell.
+// causes. The kernel returns these errors without asking the disk layer, so only its answers and its log can tell.
 func allowForMount(j *rundir.Judgement, run *rundir.Run, evidence *checkers.Run) {
 	isMounted := !run.Facts.Virtual && run.Schedule.Needs(faultspec.Disks)
 	hasPassed := checkers.Overall(j.Results) == checkers.Valid && len(j.Failures) == 0

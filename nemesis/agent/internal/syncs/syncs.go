@@ -1,4 +1,5 @@
-// Package syncs tells the disk layer when a program calls sync(2) or syncfs(2), because FUSE passes on neither.
+// Package syncs tells the disk layer when a program calls sync(2) or syncfs(2), because FUSE passes on neither. It
+// also reports a rename across the layer's mount, which the kernel refuses without asking the layer.
 package syncs
 
 // Setting one of these extended attributes on its mountpoint is a message to the layer, which stores neither.

@@ -3,9 +3,12 @@ package syncs
 import (
 	"errors"
 	"fmt"
+	"io"
+	"maps"
 	"os"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
 	"unsafe"
 
@@ -14,25 +17,26 @@ import (
 
 // Watch reports the calls to the layer at a mountpoint. It watches the calling thread, which must be locked, and every
 // process that this thread starts, for as long as this process lives. If the kernel does not allow that, it reports
-// [Unseen].
-func Watch(mountpoint string) error {
+// [Unseen]. The first rename into or out of the mount is reported to log, because a program may copy the file instead
+// without saying so, and then loses what it would have kept without the mount.
+func Watch(mountpoint string, log io.Writer) error {
 	mountpoint, err := filepath.EvalSymlinks(mountpoint)
 	if err != nil {
 		return err
 	}
-	listener, err := interceptSyncs()
+	listener, err := interceptCalls()
 	if err != nil {
 		return unix.Setxattr(mountpoint, Unseen, nil, 0)
 	}
-	go forwardSyncs(listener, mountpoint)
+	go answerCalls(listener, mountpoint, log)
 	return nil
 }
 
 // auditArchitectures has the number by which seccomp names an architecture.
 var auditArchitectures = map[string]uint32{"amd64": unix.AUDIT_ARCH_X86_64, "arm64": unix.AUDIT_ARCH_AARCH64}
 
-// interceptSyncs lets both calls wait for an answer on the descriptor that it returns (see seccomp_unotify(2)).
-func interceptSyncs() (listener int, err error) {
+// interceptCalls lets the calls wait for an answer on the descriptor that it returns (see seccomp_unotify(2)).
+func interceptCalls() (listener int, err error) {
 	const (
 		load, jumpIfEqual, finish = unix.BPF_LD | unix.BPF_ABS, unix.BPF_JMP | unix.BPF_JEQ, unix.BPF_RET
 		callOffset, archOffset    = 0, 4 // in struct seccomp_data
@@ -43,15 +47,21 @@ func interceptSyncs() (listener int, err error) {
 	if !known {
 		return 0, errors.ErrUnsupported
 	}
+	calls := []uint32{unix.SYS_SYNC, unix.SYS_SYNCFS}
+	if canContinueCalls() {
+		calls = slices.AppendSeq(calls, maps.Keys(renameCalls))
+	}
 	filter := []unix.SockFilter{
 		{Code: load, K: archOffset},
-		{Code: jumpIfEqual, K: architecture, Jf: 3},
+		{Code: jumpIfEqual, K: architecture, Jf: uint8(len(calls) + 1)},
 		{Code: load, K: callOffset},
-		{Code: jumpIfEqual, K: unix.SYS_SYNC, Jt: 2},
-		{Code: jumpIfEqual, K: unix.SYS_SYNCFS, Jt: 1},
-		{Code: finish, K: unix.SECCOMP_RET_ALLOW},
-		{Code: finish, K: unix.SECCOMP_RET_USER_NOTIF},
 	}
+	for i, call := range calls {
+		filter = append(filter, unix.SockFilter{Code: jumpIfEqual, K: call, Jt: uint8(len(calls) - i)})
+	}
+	filter = append(filter,
+		unix.SockFilter{Code: finish, K: unix.SECCOMP_RET_ALLOW},
+		unix.SockFilter{Code: finish, K: unix.SECCOMP_RET_USER_NOTIF})
 	program := unix.SockFprog{Len: uint16(len(filter)), Filter: &filter[0]}
 	fd, _, failure := unix.Syscall(unix.SYS_SECCOMP, unix.SECCOMP_SET_MODE_FILTER, flags,
 		uintptr(unsafe.Pointer(&program)))
@@ -61,11 +71,25 @@ func interceptSyncs() (listener int, err error) {
 	return int(fd), nil
 }
 
+// canContinueCalls reports whether an intercepted call can still be executed, which needs Linux 5.5.
+func canContinueCalls() bool {
+	var system unix.Utsname
+	if err := unix.Uname(&system); err != nil {
+		return false
+	}
+	var major, minor int
+	_, _ = fmt.Sscanf(unix.ByteSliceToString(system.Release[:]), "%d.%d", &major, &minor) // otherwise they stay 0
+	return slices.Compare([]int{major, minor}, []int{5, 5}) >= 0
+}
+
 // interceptedCall is struct seccomp_notif.
 type interceptedCall struct {
-	id  uint64
-	pid uint32
-	_   [68]byte
+	id        uint64
+	pid       uint32
+	_         uint32
+	number    uint32
+	_         [12]byte
+	arguments [6]uint64
 }
 
 // callAnswer is struct seccomp_notif_resp, for a call that succeeds.
@@ -75,10 +99,11 @@ type callAnswer struct {
 	flags uint32
 }
 
-// forwardSyncs answers the intercepted calls, until no thread is left that could make one. A syncfs counts whichever
+// answerCalls answers the intercepted calls, until no thread is left that could make one. A syncfs counts whichever
 // file it names, because without the layer that file may be on the file system of the data.
-func forwardSyncs(listener int, mountpoint string) {
+func answerCalls(listener int, mountpoint string, log io.Writer) {
 	defer func() { _ = unix.Close(listener) }() // nothing was written through it
+	renames := renameWatch{mountpoint: mountpoint, log: log}
 	for {
 		ready := []unix.PollFd{{Fd: int32(listener), Events: unix.POLLIN}}
 		_, _ = unix.Poll(ready, -1) // after an interruption nothing is ready
@@ -92,8 +117,12 @@ func forwardSyncs(listener int, mountpoint string) {
 		if err := ioctl(listener, unix.SECCOMP_IOCTL_NOTIF_RECV, &call); err != nil {
 			continue // a signal has interrupted the call
 		}
-		flushMappings(call.pid, mountpoint)
-		_ = unix.Setxattr(mountpoint, Called, nil, 0) // a layer that has ended undoes nothing
+		if _, isRename := renameCalls[call.number]; isRename {
+			renames.inspect(&call)
+		} else {
+			flushMappings(call.pid, mountpoint)
+			_ = unix.Setxattr(mountpoint, Called, nil, 0) // a layer that has ended undoes nothing
+		}
 		proceed := callAnswer{id: call.id, flags: unix.SECCOMP_USER_NOTIF_FLAG_CONTINUE}
 		err := ioctl(listener, unix.SECCOMP_IOCTL_NOTIF_SEND, &proceed)
 		if errors.Is(err, unix.EINVAL) { // before Linux 5.5 the call can only be skipped

@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"os/signal"
+	"sync"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -46,6 +47,8 @@ func keep() {
 	send := func(r report) { _ = reports.Encode(r) } // the program may outlive the agent
 	var spec Spec
 	var log *logfile.Writer
+	var hiding *secrets.Writer
+	var to io.Writer
 	var output *os.File
 	var first Process
 	unix.CloseOnExec(3)
@@ -54,7 +57,12 @@ func keep() {
 		log, err = openLog(os.NewFile(3, "log"), spec.Keep)
 	}
 	if err == nil {
-		first, output, err = startFirst(spec)
+		hiding = secrets.NewWriter(log, spec.Secrets)
+		to = &lockedWriter{to: log}
+		if len(spec.Secrets) > 0 { // only then are incomplete lines held back
+			to = &lockedWriter{to: hiding}
+		}
+		first, output, err = startFirst(spec, to)
 	}
 	if err != nil {
 		send(report{Error: err.Error()})
@@ -63,11 +71,6 @@ func keep() {
 	send(report{Process: first})
 	if spec.Leash {
 		go killAfter(os.Stdin)
-	}
-	hiding := secrets.NewWriter(log, spec.Secrets)
-	to := io.Writer(log)
-	if len(spec.Secrets) > 0 { // only then are incomplete lines held back
-		to = hiding
 	}
 	finish := copyOutput(to, output)
 	for {
@@ -83,9 +86,21 @@ func keep() {
 	send(report{Cut: new(log.Finish())})
 }
 
+// lockedWriter lets several goroutines write to a log.
+type lockedWriter struct {
+	mu sync.Mutex
+	to io.Writer
+}
+
+func (w *lockedWriter) Write(p []byte) (int, error) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.to.Write(p)
+}
+
 // startFirst makes this process a keeper, and starts the program's first process. That gets a session of its own, so
 // that a script which signals its whole group does not reach the keeper.
-func startFirst(spec Spec) (first Process, output *os.File, err error) {
+func startFirst(spec Spec, log io.Writer) (first Process, output *os.File, err error) {
 	if err := unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0); err != nil {
 		return first, nil, fmt.Errorf("adopt the orphans of the program: %w", err)
 	}
@@ -93,7 +108,7 @@ func startFirst(spec Spec) (first Process, output *os.File, err error) {
 		return first, nil, fmt.Errorf("name the keeper: %w", err)
 	}
 	if spec.Disk != "" {
-		if err := syncs.Watch(spec.Disk); err != nil {
+		if err := syncs.Watch(spec.Disk, log); err != nil {
 			return first, nil, fmt.Errorf("watch the syncs of %s: %w", spec.Disk, err)
 		}
 	}
