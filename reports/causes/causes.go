@@ -87,7 +87,7 @@ func (r *Run) Likely() Cause {
 		return first
 	}
 	for _, pattern := range []func() Cause{
-		r.differentStates, r.diverged, r.oldValue, r.wrongResult, r.lostInElection, r.oneNode, r.stall,
+		r.differentStates, r.diverged, r.oldValue, r.wrongResult, r.lostInElection, r.oneNode, r.stall, r.neededFollower,
 	} {
 		if c := pattern(); c.Text != "" {
 			return c

@@ -57,19 +57,14 @@ type cut struct {
 	from, to time.Duration
 }
 
-func (r *Run) cuts() []cut {
-	byID := make(map[int]cut)
-	for i := range r.History {
-		switch e := &r.History[i]; {
-		case e.Fault == nil || len(e.Fault.Cut) == 0 && byID[e.Fault.ID].links == nil:
-		case e.Fault.Phase == histories.Landed:
-			byID[e.Fault.ID] = cut{e.Fault.Cut, e.Time, histories.Forever}
-		default:
-			c := byID[e.Fault.ID]
-			byID[e.Fault.ID] = cut{c.links, c.from, min(c.to, e.Time)}
+func (r *Run) cuts() (all []cut) {
+	for _, step := range histories.FaultIntervals(r.History) {
+		began := step.First(histories.Landed)
+		if began.Happened() && len(began.Fault.Cut) > 0 {
+			all = append(all, cut{began.Fault.Cut, began.Time, step.After(began).Time})
 		}
 	}
-	return slices.Collect(maps.Values(byID))
+	return all
 }
 
 // isolated reports whether the node of an operation was in a minority from its start to its return. A request that was
@@ -172,15 +167,22 @@ func (r *Run) leadership(from, to time.Duration, silent []string) (string, place
 	return leader + " was the leader, but nodes did not serve" + who, r.placeOfSilence(leader, silent)
 }
 
-// placeOfSilence compares how much the leader and the silent nodes had applied at the end of the run.
-func (r *Run) placeOfSilence(leader string, silent []string) place {
+const catchUp = "how a follower that is behind catches up: probes, snapshots and their connections"
+
+// lastApplied returns how much each node of a single group had applied when it last reported its state.
+func (r *Run) lastApplied() map[string]uint64 {
 	applied := make(map[string]uint64)
 	for i := range r.History {
 		if e := &r.History[i]; e.State != nil && e.State.Groups == nil {
 			applied[e.Node] = e.State.At
 		}
 	}
-	const catchUp = "how a follower that is behind catches up: probes, snapshots and their connections"
+	return applied
+}
+
+// placeOfSilence compares how much the leader and the silent nodes had applied at the end of the run.
+func (r *Run) placeOfSilence(leader string, silent []string) place {
+	applied := r.lastApplied()
 	unknown := func(node string) bool { return applied[node] == 0 }
 	switch {
 	case unknown(leader) || slices.ContainsFunc(silent, unknown) ||

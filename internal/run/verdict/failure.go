@@ -244,10 +244,18 @@ func circumstance(r *checkers.Run, f failure) string {
 		case state != "" && len(fault.Nodes) == 1:
 			elsewhere = cmp.Or(elsewhere, " while "+fault.Nodes[0]+" was "+state)
 		default:
-			elsewhere = cmp.Or(elsewhere, " during the fault "+fault.Name)
+			elsewhere = cmp.Or(elsewhere, " during the "+fault.Name+" fault"+onNodes(fault.Nodes))
 		}
 	}
 	return cmp.Or(recent, elsewhere)
+}
+
+// onNodes names the nodes of a fault, unless they are too many for a title.
+func onNodes(nodes []string) string {
+	if len(nodes) == 0 || len(nodes) > 2 {
+		return ""
+	}
+	return " on " + lists.And(nodes)
 }
 
 // isAfterProbe reports whether the healed cluster had passed a probe before a time. Probes stop and isolate nodes too,

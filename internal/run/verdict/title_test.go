@@ -183,9 +183,9 @@ func TestAFailedStartBelongsToTheFaultThatStoppedTheNode(t *testing.T) {
 		"killed again while down":  {slices.Concat(power, on(2, "kill", "n1", 3, 4), packet), "after a power failure"},
 		"a torn write":             {slices.Concat(on(1, "disk", "n1", 1, 2), packet), "after its disk fault"},
 		"a kill":                   {slices.Concat(on(1, "kill", "n1", 1, 2), packet), "after its restart"},
-		"it has served since":      {slices.Concat(power, request(0, "n1", "read", 1, 3, 4), packet), "during the fault packet"},
-		"another node lost power":  {slices.Concat(on(1, "power-failure", "n3", 1, 2), packet), "during the fault packet"},
-		"the fault did not happen": {slices.Concat(missed, packet), "during the fault packet"},
+		"it has served since":      {slices.Concat(power, request(0, "n1", "read", 1, 3, 4), packet), "during the packet fault on n2"},
+		"another node lost power":  {slices.Concat(on(1, "power-failure", "n3", 1, 2), packet), "during the packet fault on n2"},
+		"the fault did not happen": {slices.Concat(missed, packet), "during the packet fault on n2"},
 	} {
 		exit := &checkers.ExitsEvidence{Ends: []checkers.ProcessEnd{{Node: "n1", Time: 10 * time.Second}}}
 		results := []checkers.Result{{Verdict: checkers.Invalid, Evidence: exit}}
