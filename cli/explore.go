@@ -83,7 +83,7 @@ func explore(
 	cmd *cobra.Command, workers *workerOptions, options hunt.Exploration, asJSON bool, notify func(*reports.Run),
 	status *harness.Status,
 ) error {
-	setProgress(cmd, &options, asJSON)
+	setProgress(cmd, &options)
 	result, err := runExploration(cmd, workers, options)
 	if result == nil || err != nil && len(result.Failures) == 0 {
 		return err
@@ -101,12 +101,8 @@ func explore(
 }
 
 // setProgress chooses where a search prints its progress.
-func setProgress(cmd *cobra.Command, options *hunt.Exploration, asJSON bool) {
-	options.Out = cmd.OutOrStdout()
-	if asJSON { // standard output has only the result then
-		options.Out = cmd.ErrOrStderr()
-	}
-	options.Out = progressTo(cmd, options.Out)
+func setProgress(cmd *cobra.Command, options *hunt.Exploration) {
+	options.Out = progressTo(cmd, textOutput(cmd))
 	options.Terminal = isTerminal(options.Out)
 }
 

@@ -2,15 +2,12 @@ package cli
 
 import (
 	"errors"
-	"fmt"
 	"io"
-	"os"
 	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
-	"golang.org/x/term"
 
 	"github.com/capsize-raft/capsize/checkers/consistency"
 	"github.com/capsize-raft/capsize/harness"
@@ -133,90 +130,25 @@ func progressTo(cmd *cobra.Command, out io.Writer) io.Writer {
 	return out
 }
 
+// addJSONFlag adds --json, which [wantsJSON] reads.
+func addJSONFlag(cmd *cobra.Command, usage string) { cmd.Flags().Bool("json", false, usage) }
+
+func wantsJSON(cmd *cobra.Command) bool {
+	wanted, _ := cmd.Flags().GetBool("json") // without the flag it is false
+	return wanted
+}
+
+// textOutput returns where a command prints text for people. With --json, the standard output has only the result.
+func textOutput(cmd *cobra.Command) io.Writer {
+	if wantsJSON(cmd) {
+		return cmd.ErrOrStderr()
+	}
+	return cmd.OutOrStdout()
+}
+
 func isQuiet(cmd *cobra.Command) bool {
 	quiet, _ := cmd.Flags().GetBool("quiet") // without the flag it is false
 	return quiet
-}
-
-// usageText returns the help of a command after its description.
-func usageText(cmd *cobra.Command, width int) string {
-	var text strings.Builder
-	text.WriteString("Usage:\n")
-	if cmd.HasParent() && cmd.Runnable() {
-		fmt.Fprintf(&text, "  %s\n", cmd.UseLine())
-	}
-	if cmd.HasAvailableSubCommands() {
-		fmt.Fprintf(&text, "  %s [command]\n", cmd.CommandPath())
-	}
-	section := func(heading, body string) {
-		if body != "" {
-			fmt.Fprintf(&text, "\n%s:\n%s\n", heading, strings.TrimRight(body, "\n"))
-		}
-	}
-	section("Examples", cmd.Example)
-	for _, group := range slices.Concat(cmd.Groups(), []*cobra.Group{{Title: "Commands"}}) {
-		var list strings.Builder
-		for _, sub := range cmd.Commands() {
-			if sub.GroupID == group.ID && !sub.Hidden {
-				fmt.Fprintf(&list, "  %-*s %s\n", sub.NamePadding(), sub.Name(), sub.Short)
-			}
-		}
-		section(group.Title, list.String())
-	}
-	own, groups := shownFlags(cmd)
-	section("Flags", own.FlagUsagesWrapped(width))
-	for i, group := range groups {
-		section(flagGroups[i].heading, group.FlagUsagesWrapped(width))
-	}
-	return text.String()
-}
-
-// shownFlags returns the flags in the help of a command: its own, and those of a plan for each of flagGroups. A few
-// flags of a plan need no headings, and count as its own.
-func shownFlags(cmd *cobra.Command) (own *pflag.FlagSet, groups []*pflag.FlagSet) {
-	const few = 12
-	var shown []*pflag.Flag
-	cmd.Flags().VisitAll(func(flag *pflag.Flag) {
-		if !flag.Hidden {
-			shown = append(shown, flag)
-		}
-	})
-	newSet := func() *pflag.FlagSet {
-		set := pflag.NewFlagSet("", pflag.ContinueOnError)
-		set.SortFlags = false
-		return set
-	}
-	if cmd.Flags().Lookup("config") != nil && len(shown) > few {
-		for _, group := range flagGroups {
-			set := newSet()
-			for _, key := range group.keys {
-				if i := slices.Index(shown, cmd.Flags().Lookup(key)); i >= 0 {
-					set.AddFlag(shown[i])
-					shown = slices.Delete(shown, i, i+1)
-				}
-			}
-			groups = append(groups, set)
-		}
-	}
-	own = newSet()
-	for _, flag := range shown {
-		own.AddFlag(flag)
-	}
-	return own, groups
-}
-
-const (
-	minWidth = 60
-	maxWidth = 120
-)
-
-// columns returns the width of the help.
-func columns() int {
-	width, _, err := term.GetSize(int(os.Stdout.Fd()))
-	if err != nil {
-		return maxWidth
-	}
-	return min(max(width, minWidth), maxWidth)
 }
 
 // completeWords completes a flag with words. A flag with a list accepts more of them after a comma.

@@ -31,7 +31,7 @@ func printed(t *testing.T, line string) string {
 
 func TestTheHelpHasGroupsAndNoEmptyHeading(t *testing.T) {
 	order := regexp.MustCompile(`(?s)\nTest:\n.*\nInspect:\n.*\nSet up:\n.*\nDevelop Capsize:\n  mutants .*  power [^\n]*\n\nFlags:`)
-	if help := printed(t, "--help"); !order.MatchString(help) {
+	if help := printed(t, "--help-all"); !order.MatchString(help) {
 		t.Errorf("the groups are not in order:\n%s", help)
 	}
 	for _, cmd := range newRoot(new(harness.Status)).Commands() {
@@ -41,6 +41,23 @@ func TestTheHelpHasGroupsAndNoEmptyHeading(t *testing.T) {
 		if usage := usageText(cmd, 100); strings.Contains(usage+"\n", ":\n\n") {
 			t.Errorf("an empty heading:\n%s", usage)
 		}
+	}
+}
+
+func TestTheHelpShowsFewFlagsAndHelpAllEveryOne(t *testing.T) {
+	flagLine := regexp.MustCompile(`(?m)^  (-\w,|   ) --`)
+	for _, cmd := range newRoot(new(harness.Status)).Commands() {
+		short, all := printed(t, cmd.Name()+" --help"), printed(t, cmd.Name()+" --help-all")
+		shown, total := len(flagLine.FindAllString(short, -1)), len(flagLine.FindAllString(all, -1))
+		if shown > maxHelpFlags || total < len(usedFlags(cmd)) {
+			t.Errorf("%s shows %d flags, and %d with --help-all", cmd.Name(), shown, total)
+		}
+		if strings.Contains(short, "more flags") != (shown < total) {
+			t.Errorf("the help shows %d of %d flags:\n%s", shown, total, short)
+		}
+	}
+	if help := printed(t, "--help"); strings.Contains(help, "mutants") {
+		t.Errorf("the help lists the commands for developing Capsize:\n%s", help)
 	}
 }
 

@@ -145,7 +145,7 @@ func addCommands(root *cobra.Command, pod *jobs.Worker, status *harness.Status) 
 		newClean(),
 		newVersion(),
 	)
-	group("Develop Capsize",
+	group(developGroup,
 		newMutants(status),
 		newPower(status),
 	)
@@ -154,7 +154,10 @@ func addCommands(root *cobra.Command, pod *jobs.Worker, status *harness.Status) 
 	root.InitDefaultHelpCmd()
 }
 
-const setUp = "Set up"
+const (
+	setUp        = "Set up"
+	developGroup = "Develop Capsize" // only --help-all lists its commands
+)
 
 func newRoot(status *harness.Status) *cobra.Command { return newRootIn(nil, status) }
 
@@ -207,6 +210,7 @@ fault did not take effect), 3 the harness failed, 64 wrong usage.`,
 	root.Flags().Bool("version", false, "print the version")
 	root.PersistentFlags().BoolP("quiet", "q", false, "") // every command accepts it; see addQuietFlag
 	root.PersistentFlags().Lookup("quiet").Hidden = true
+	addHelpFlags(root)
 	add(root)
 	for _, cmd := range root.Commands() {
 		if cmd.Name() == "help" {

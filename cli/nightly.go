@@ -104,6 +104,8 @@ are ignored.`,
 	f.BoolVar(&flags.list, "list", false, "print the tests and exit")
 	addWorkerFlags(cmd, &flags.workers)
 	f.BoolVar(&flags.collect, "collect", false, "with --workers: run all tests, also after one has failed")
+	addJSONFlag(cmd, "print nightly.json instead of the summary")
+	cmd.MarkFlagsMutuallyExclusive("list", "json")
 	addQuietFlag(cmd)
 	addNotifyFlag(cmd)
 	cmd.AddCommand(newMerge(status))
@@ -135,6 +137,7 @@ Exit status: as for checker nightly; at least 2 if a part is missing.`,
 		},
 	}
 	cmd.Flags().StringVar(&runs, "runs", "runs", "directory for the results")
+	addJSONFlag(cmd, "print nightly.json instead of the summary")
 	addNotifyFlag(cmd)
 	return cmd
 }
@@ -144,16 +147,19 @@ Exit status: as for checker nightly; at least 2 if a part is missing.`,
 func incompleteNight(cmd *cobra.Command, night *reports.Night, err error, status *harness.Status) error {
 	if night != nil && harness.Status(night.Status) == harness.StatusInvalid {
 		*status = harness.StatusInvalid
-		_ = reports.WriteNightText(cmd.OutOrStdout(), night, "none", false) // the first error is the one to report
+		_ = reports.WriteNightText(textOutput(cmd), night, "none", false) // the first error is the one to report
 	}
 	return err
 }
 
 func reportNight(cmd *cobra.Command, night *reports.Night, dir string, status *harness.Status) error {
 	*status = harness.Status(night.Status)
-	defer addToJob(false, func(w io.Writer) error {
+	defer addToJob(wantsJSON(cmd), func(w io.Writer) error {
 		return reports.WriteNightAnnotations(w, night)
 	}, func(w io.Writer) error { return reports.WriteNightSummary(w, night) })
+	if wantsJSON(cmd) {
+		return printJSON(cmd.OutOrStdout(), "the nightly run", night)
+	}
 	write := reports.WriteNightText
 	if isQuiet(cmd) {
 		write = reports.WriteNightBrief
@@ -232,7 +238,7 @@ func runNight(cmd *cobra.Command, matrix *nightly.Matrix, flags nightFlags) (*re
 	return nightly.Run(ctx, nightly.Options{
 		Matrix: matrix, Runs: flags.runs, Only: flags.only, Seed: flags.seedOf(), Parallel: flags.parallel,
 		Resume: flags.resume, Checker: program,
-		Command: rerunNightly(cmd, flags), Run: nightly.Process(program), Out: progressTo(cmd, cmd.OutOrStdout()),
+		Command: rerunNightly(cmd, flags), Run: nightly.Process(program), Out: progressTo(cmd, textOutput(cmd)),
 		Prepare: func(ctx context.Context, plan *harness.Plan) error {
 			_, err := harness.TraitsOf(ctx, plan)
 			return err
@@ -260,7 +266,7 @@ func nightOnWorkers(cmd *cobra.Command, matrix *nightly.Matrix, flags nightFlags
 	plan := func(t nightly.Test) harness.Plan { return t.Plan }
 	d := division{
 		unit: "test", units: uint64(len(tests)), seed: flags.seed, budget: matrix.Budget, runs: flags.runs,
-		out: cmd.OutOrStdout(), plans: lists.Map(tests, plan), unused: lists.Map(all, plan),
+		out: textOutput(cmd), plans: lists.Map(tests, plan), unused: lists.Map(all, plan),
 		nightly: true, collect: flags.collect,
 	}
 	d.matrix, d.bugs = matrix.Files()

@@ -44,9 +44,6 @@ func TestTheCommandLineReferenceIsUpToDate(t *testing.T) {
 	}
 }
 
-// developGroup has the commands for work on Capsize itself, which the page only lists.
-const developGroup = "Develop Capsize"
-
 // sharedFlags are described once, although many commands have them.
 var sharedFlags = []string{"json", "quiet", "notify"}
 
@@ -83,7 +80,8 @@ func writeCommand(page *strings.Builder, cmd, run *cobra.Command) {
 		fmt.Fprintf(page, "`checker %s`\n\n", cmd.Use)
 	}
 	page.WriteString(paragraphs(cmd))
-	shown, groups := shownFlags(cmd)
+	isHelp := func(f *pflag.Flag) bool { return f.Name == "help" || f.Name == helpAll }
+	shown, groups := groupFlags(cmd, slices.DeleteFunc(usedFlags(cmd), isHelp))
 	var described []string
 	if len(groups) > 0 {
 		described = append(described, "the [flags of a run](#flags-of-a-run)")

@@ -13,6 +13,7 @@ import (
 	"github.com/capsize-raft/capsize/harness/hunt"
 	"github.com/capsize-raft/capsize/harness/regress"
 	"github.com/capsize-raft/capsize/internal/base/files"
+	"github.com/capsize-raft/capsize/reports"
 )
 
 // regressFlags are the flags of regress.
@@ -70,7 +71,43 @@ Of known bugs: 0 all were detected and all controls are valid, 1 otherwise.`,
 	f.DurationVar(&flags.explore.Budget, "explore", 0, "search for each known bug for this long, without its plan")
 	f.Uint64Var(&flags.explore.Plan.Seed, "seed", 0, "random seed of --explore; 0 chooses one")
 	f.BoolVarP(&flags.verbose, "verbose", "v", false, "print the progress of each run")
+	addJSONFlag(cmd, "print the results as JSON, and the table on standard error")
+	cmd.MarkFlagsMutuallyExclusive("save", "json")
 	return cmd
+}
+
+// regressResults is what regress prints with --json.
+type regressResults struct {
+	Expects string          `json:"expects" mask:"-"` // that the bugs are "absent", or that they are "found"
+	Status  harness.Status  `json:"status"`
+	Tests   []regressResult `json:"tests"`
+}
+
+// regressResult is a row of the table: a saved test, a known bug, or the control of one.
+type regressResult struct {
+	Name    string        `json:"name" mask:"-"`
+	Release string        `json:"release,omitempty"`
+	Result  string        `json:"result" mask:"-"`
+	Passed  bool          `json:"passed"`
+	Checker string        `json:"checker,omitempty" mask:"-"`
+	Reason  string        `json:"reason,omitempty"`
+	Took    time.Duration `json:"took,omitempty"`
+	Runs    int           `json:"runs,omitempty"`
+}
+
+func newBugResult(name, release, result string, passed bool, found hunt.Found) regressResult {
+	return regressResult{
+		Name: name, Release: release, Result: result, Passed: passed, Checker: found.By,
+		Reason: cmp.Or(found.Title, found.Headline), Took: found.Took, Runs: found.Runs,
+	}
+}
+
+// printIfWanted prints the results if the command line has --json.
+func (r regressResults) printIfWanted(cmd *cobra.Command) error {
+	if !wantsJSON(cmd) {
+		return nil
+	}
+	return printJSON(cmd.OutOrStdout(), "the results", r)
 }
 
 func runKnownBugs(cmd *cobra.Command, names []string, flags regressFlags, status *harness.Status) error {
@@ -89,6 +126,8 @@ func runKnownBugs(cmd *cobra.Command, names []string, flags regressFlags, status
 	for _, c := range cases {
 		longest += cmp.Or(flags.explore.Budget, c.Budget)
 	}
+	fmt.Fprintf(cmd.ErrOrStderr(), "This tests Capsize itself, and expects it to find %s in other systems.\n",
+		reports.Plural(len(cases), "known bug"))
 	announceWork(cmd, len(cases), "known bug", longest)
 	return testKnownBugs(cmd, cases, flags, status)
 }
@@ -101,7 +140,7 @@ func testKnownBugs(cmd *cobra.Command, cases []regress.Case, flags regressFlags,
 	}
 	flags.explore.Out = progress
 	*status = harness.StatusValid
-	table := newBugTable(cmd.OutOrStdout(), cases)
+	table := newBugTable(textOutput(cmd), cases)
 	err := table.printRow("BUG", "RELEASE", "RESULT", "TIME", "RUNS", "CHECKER", "FINDING")
 	if err != nil {
 		return err
@@ -121,7 +160,7 @@ func testKnownBugs(cmd *cobra.Command, cases []regress.Case, flags regressFlags,
 			result = "MISSED"
 			*status = harness.StatusInvalid
 		}
-		err = table.printResult(c.Name, c.Plan.SystemVersion, result, found)
+		err = table.add(newBugResult(c.Name, c.Plan.SystemVersion, result, found.Detected, found))
 		if err != nil {
 			return err
 		}
@@ -132,21 +171,23 @@ func testKnownBugs(cmd *cobra.Command, cases []regress.Case, flags regressFlags,
 		if err != nil {
 			return err
 		}
-		if control.Status != harness.StatusValid {
+		isValid := control.Status == harness.StatusValid
+		if !isValid {
 			*status = harness.StatusInvalid
 		}
-		err = table.printResult(c.Name, c.Control.String(), "control: "+control.Status.String(), control)
+		err = table.add(newBugResult(c.Name, c.Control.String(), "control: "+control.Status.String(), isValid, control))
 		if err != nil {
 			return err
 		}
 	}
-	return nil
+	return regressResults{Expects: "found", Status: *status, Tests: table.rows}.printIfWanted(cmd)
 }
 
 // bugTable knows the widths of its columns in advance, because minutes pass between two rows.
 type bugTable struct {
 	out                                   io.Writer
 	nameWidth, releaseWidth, checkerWidth int
+	rows                                  []regressResult
 }
 
 func newBugTable(out io.Writer, cases []regress.Case) bugTable {
@@ -164,12 +205,14 @@ func newBugTable(out io.Writer, cases []regress.Case) bugTable {
 	return t
 }
 
-func (t bugTable) printResult(name, release, result string, found hunt.Found) error {
-	took := fmt.Sprintf("%.0fs", found.Took.Seconds())
-	return t.printRow(name, release, result, took, fmt.Sprint(found.Runs), found.By, cmp.Or(found.Title, found.Headline))
+// add prints a result, and keeps it.
+func (t *bugTable) add(r regressResult) error {
+	t.rows = append(t.rows, r)
+	took := fmt.Sprintf("%.0fs", r.Took.Seconds())
+	return t.printRow(r.Name, r.Release, r.Result, took, fmt.Sprint(r.Runs), r.Checker, r.Reason)
 }
 
-func (t bugTable) printRow(name, release, result, took, runs, checker, finding string) error {
+func (t *bugTable) printRow(name, release, result, took, runs, checker, finding string) error {
 	_, err := fmt.Fprintf(t.out, "%-*s  %-*s  %-14s  %5s  %4s  %-*s  %s\n",
 		t.nameWidth, name, t.releaseWidth, release, result, took, runs, t.checkerWidth, checker, finding)
 	return err

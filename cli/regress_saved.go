@@ -2,10 +2,8 @@ package cli
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -64,6 +62,9 @@ func runSavedTests(cmd *cobra.Command, names []string, flags regressFlags, statu
 	if err != nil {
 		return err
 	}
+	fmt.Fprintf(cmd.ErrOrStderr(), "This runs %s in %s, and expects the bugs to be absent.\n",
+		reports.Plural(len(tests), "saved test"), flags.corpus)
+	results := regressResults{Expects: "absent"}
 	var text strings.Builder
 	table := tabwriter.NewWriter(&text, 0, 4, 2, ' ', 0)
 	fmt.Fprintln(table, "\nTEST\tRESULT\tREASON")
@@ -75,11 +76,19 @@ func runSavedTests(cmd *cobra.Command, names []string, flags regressFlags, statu
 		}
 		*status = status.Worse(verdict.Status)
 		fmt.Fprintf(table, "%s\t%s\t%s\n", test.Name, verdict.Status, verdict.Reason)
+		results.Tests = append(results.Tests, regressResult{
+			Name: test.Name, Result: verdict.Status.String(), Passed: verdict.Status == harness.StatusValid,
+			Reason: verdict.Reason,
+		})
 	}
 	if err := table.Flush(); err != nil {
 		return err
 	}
-	return printWrapped(cmd.OutOrStdout(), text.String())
+	if err := printWrapped(textOutput(cmd), text.String()); err != nil {
+		return err
+	}
+	results.Status = *status
+	return results.printIfWanted(cmd)
 }
 
 // repeatSavedTest runs a test until it finds a violation, at most as often as the flags say.
@@ -92,8 +101,8 @@ func repeatSavedTest(cmd *cobra.Command, test regress.Saved, flags regressFlags)
 			counted.Interrupt()
 			break
 		}
-		fmt.Fprintf(cmd.OutOrStdout(), "\n%s, run %d of %d:\n", test.Name, run, flags.repeat)
-		status, err := runInChild(cmd.Context(), plan, flags.verbose, cmd.OutOrStdout())
+		fmt.Fprintf(textOutput(cmd), "\n%s, run %d of %d:\n", test.Name, run, flags.repeat)
+		status, err := runInChild(cmd, plan, flags.verbose)
 		if err != nil {
 			return tally.Verdict{}, err
 		}
@@ -114,7 +123,7 @@ const childGrace = 3 * time.Minute
 
 // runInChild runs a plan as checker run or checker simulate does, in a process that can enter a user namespace of its
 // own. No variable changes the plan, because the test would then be another one.
-func runInChild(ctx context.Context, plan harness.Plan, verbose bool, out io.Writer) (harness.Status, error) {
+func runInChild(cmd *cobra.Command, plan harness.Plan, verbose bool) (harness.Status, error) {
 	program, err := os.Executable()
 	if err != nil {
 		return 0, fmt.Errorf("find this program: %w", err)
@@ -135,10 +144,11 @@ func runInChild(ctx context.Context, plan harness.Plan, verbose bool, out io.Wri
 	if !verbose {
 		args = append(args, "--quiet")
 	}
-	if onGitHub() {
+	out := textOutput(cmd)
+	if onGitHub() && !wantsJSON(cmd) {
 		out = os.Stdout // the child escapes what it prints, except for its own annotations
 	}
-	_, err = child.Run(ctx, child.Command{
+	_, err = child.Run(cmd.Context(), child.Command{
 		Path: program, Args: args, Env: slices.DeleteFunc(os.Environ(), changesPlan), Stop: os.Interrupt, Grace: childGrace,
 		Stdout: out, Stderr: out,
 	}, 0)

@@ -18,8 +18,8 @@ func TestTheRowsOfKnownBugsAreAligned(t *testing.T) {
 		{Name: "short", By: []string{"linearizability"}}, {Name: "a-longer-name", Control: control},
 	})
 	err := errors.Join(
-		table.printResult("short", "v1.0.0", "detected", hunt.Found{By: "linearizability", Runs: 120, Title: "finding"}),
-		table.printResult("a-longer-name", control.String(), "control: valid", hunt.Found{Took: time.Hour, Title: "finding"}),
+		table.add(newBugResult("short", "v1.0.0", "detected", true, hunt.Found{By: "linearizability", Runs: 120, Title: "finding"})),
+		table.add(newBugResult("a-longer-name", control.String(), "control: valid", true, hunt.Found{Took: time.Hour, Title: "finding"})),
 	)
 	if err != nil {
 		t.Fatal(err)
@@ -33,7 +33,8 @@ func TestTheRowsOfKnownBugsAreAligned(t *testing.T) {
 func TestARowThatCannotBeWrittenIsAnError(t *testing.T) {
 	reader, writer := io.Pipe()
 	_ = reader.Close() // it returns nil
-	err := newBugTable(writer, nil).printResult("bug", "v1.0.0", "detected", hunt.Found{})
+	table := newBugTable(writer, nil)
+	err := table.add(regressResult{Name: "bug"})
 	if !errors.Is(err, io.ErrClosedPipe) {
 		t.Errorf("got %v, want %v", err, io.ErrClosedPipe)
 	}

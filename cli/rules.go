@@ -46,7 +46,7 @@ Exit status: 0 valid, 1 invalid, 2 too few rules were reached, 3 harness failed,
 			if done || err != nil {
 				return err
 			}
-			setProgress(cmd, &options, asJSON)
+			setProgress(cmd, &options)
 			result, err := hunt.Rules(cmd.Context(), options, names...)
 			if err != nil {
 				return err

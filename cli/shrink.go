@@ -42,15 +42,13 @@ Exit status: 0 the test fails again, 2 it does not, 3 the harness failed.`,
 			result, err := shrink.Run(cmd.Context(), dir, options, progressTo(cmd, cmd.ErrOrStderr()))
 			if errors.Is(err, shrink.ErrNotAgain) {
 				*status = harness.StatusUnknown
-				_, err = fmt.Fprintln(cmd.OutOrStdout(), err)
-				return err
+				return showShrunk(cmd, shrunkTest{Reason: err.Error()}, err.Error()+"\n")
 			}
 			if err != nil {
 				return err
 			}
 			*status = harness.StatusValid
-			_, err = fmt.Fprint(cmd.OutOrStdout(), describeShrunk(result))
-			return err
+			return showShrunk(cmd, newShrunkTest(result), describeShrunk(result))
 		},
 	}
 	cmd.Flags().Float64Var(&options.Confidence, "confidence", 0.95,
@@ -59,8 +57,41 @@ Exit status: 0 the test fails again, 2 it does not, 3 the harness failed.`,
 		"checker that must find a violation (default: the first one that did)")
 	cmd.Flags().DurationVar(&options.Budget, "budget", 10*time.Minute, "time for all runs; 0 for no limit")
 	cmd.Flags().StringVar(&options.Runs, "runs", "runs", "directory for the results")
+	addJSONFlag(cmd, "print the result as JSON")
 	addQuietFlag(cmd)
 	return cmd
+}
+
+// shrunkTest is what shrink prints with --json.
+type shrunkTest struct {
+	FailsAgain bool     `json:"failsAgain"`
+	Reason     string   `json:"reason,omitempty"` // why the test was not made smaller
+	Checker    string   `json:"checker,omitempty" mask:"-"`
+	Before     string   `json:"before,omitempty"`
+	After      string   `json:"after,omitempty"`
+	Needs      []string `json:"needs,omitempty"`
+	Runs       int      `json:"runs,omitempty"` // of all variants
+	Report     string   `json:"report,omitempty" mask:"-"`
+	Rerun      string   `json:"rerun,omitempty" mask:"-"`
+}
+
+func newShrunkTest(result *shrink.Result) shrunkTest {
+	test := shrunkTest{
+		FailsAgain: true, Checker: result.Checker, Before: result.Before.String(), After: result.After.String(),
+		Needs: result.Needs, Runs: result.Trials, Report: result.Report, Rerun: result.Command,
+	}
+	if result.Otherwise != "" {
+		test.Reason = "it fails again only in another way: " + result.Otherwise
+	}
+	return test
+}
+
+func showShrunk(cmd *cobra.Command, test shrunkTest, text string) error {
+	if wantsJSON(cmd) {
+		return printJSON(cmd.OutOrStdout(), "the result", test)
+	}
+	_, err := fmt.Fprint(cmd.OutOrStdout(), text)
+	return err
 }
 
 func describeShrunk(result *shrink.Result) string {

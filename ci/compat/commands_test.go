@@ -100,7 +100,11 @@ func helpTexts(t *testing.T) map[string]string {
 	texts := make(map[string]string)
 	for queue := []string{"checker", "raftnode", "agent", "maelstrom-bridge"}; len(queue) > 0; queue = queue[1:] {
 		command := queue[0]
-		texts[command], _ = execute(t, nil, append(strings.Fields(command), "--help")...)
+		help := "--help"
+		if strings.HasPrefix(command, "checker") {
+			help = "--help-all"
+		}
+		texts[command], _ = execute(t, nil, append(strings.Fields(command), help)...)
 		_, usage, _ := strings.Cut(texts[command], "\nUsage:\n")
 		for _, match := range commandLine.FindAllStringSubmatch(usage, -1) {
 			if match[1] != "checker" && strings.Contains(usage, command+" [command]") {

@@ -43,7 +43,7 @@ func defaults(t *testing.T) (lines []string) {
 
 func TestAChangedDefaultIsReportedAndAChangedDescriptionIsNot(t *testing.T) {
 	t.Parallel()
-	help, _ := execute(t, nil, "checker", "run", "--help")
+	help, _ := execute(t, nil, "checker", "run", "--help-all")
 	golden := strings.Join(defaultsIn("checker run", help), "\n")
 	for edit, want := range map[[2]string][]string{
 		{`"register")`, `"set")`}:                   {`checker run --workload is "register"`},

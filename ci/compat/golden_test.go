@@ -54,7 +54,7 @@ func missing(golden string, present []string) (lines []string) {
 
 func TestARemovedFlagIsReportedAndAnAddedOneIsNot(t *testing.T) {
 	t.Parallel()
-	help, _ := execute(t, nil, "checker", "run", "--help")
+	help, _ := execute(t, nil, "checker", "run", "--help-all")
 	golden := strings.Join(flagsIn("checker run", help), "\n")
 	for edit, want := range map[[2]string][]string{
 		{"  --nodes int", "  --members int"}: {"checker run --nodes VALUE"},

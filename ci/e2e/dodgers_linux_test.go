@@ -218,7 +218,7 @@ func TestASavedRegressionTestFindsTheBugInAnotherCheckout(t *testing.T) {
 
 	t.Setenv("DB_PASSWORD", "another-value")
 	check(first, 0, "forgets  valid", "regress", "--repeat=1")
-	check(second, 1, "forgets  invalid", "regress")
+	check(second, 1, `"passed": false`, "regress", "--json")
 	check(first, 1, "dodger.yaml has changed", "run", "--config", filepath.Join(failed, "plan.yaml"))
 }
 

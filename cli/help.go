@@ -1,0 +1,130 @@
+package cli
+
+import (
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+	"golang.org/x/term"
+
+	"github.com/capsize-raft/capsize/internal/base/lists"
+)
+
+// maxHelpFlags is the number of flags that --help lists at most. A command with more lists only the commonFlags.
+const maxHelpFlags = 20
+
+// commonFlags are those that most people need.
+var commonFlags = []string{
+	"system", "settings", "cluster", "nodes", "hosts", "workload", "concurrency", "rate", "nemesis", "schedule",
+	"time-limit", "seed", "config", "budget", "seeds", "collect", "shrink", "parallel", "repeat", "only", "list",
+	"resume", "json", "quiet", "help", helpAll,
+}
+
+const helpAll = "help-all"
+
+// addHelpFlags gives all commands --help and --help-all. They share a variable, so that cobra shows the help for both.
+func addHelpFlags(root *cobra.Command) {
+	wanted := root.PersistentFlags().BoolP("help", "h", false, "show this help")
+	root.PersistentFlags().BoolVar(wanted, helpAll, false, "show the help with all flags and commands")
+}
+
+// usageText returns the help of a command after its description.
+func usageText(cmd *cobra.Command, width int) string {
+	var text strings.Builder
+	text.WriteString("Usage:\n")
+	if cmd.HasParent() && cmd.Runnable() {
+		fmt.Fprintf(&text, "  %s\n", cmd.UseLine())
+	}
+	if cmd.HasAvailableSubCommands() {
+		fmt.Fprintf(&text, "  %s [command]\n", cmd.CommandPath())
+	}
+	section := func(heading, body string) {
+		if body != "" {
+			fmt.Fprintf(&text, "\n%s:\n%s\n", heading, strings.TrimRight(body, "\n"))
+		}
+	}
+	all := cmd.Flags().Changed(helpAll)
+	section("Examples", cmd.Example)
+	for _, group := range slices.Concat(cmd.Groups(), []*cobra.Group{{Title: "Commands"}}) {
+		if group.ID == developGroup && !all {
+			continue
+		}
+		var list strings.Builder
+		for _, sub := range cmd.Commands() {
+			if sub.GroupID == group.ID && !sub.Hidden {
+				fmt.Fprintf(&list, "  %-*s %s\n", sub.NamePadding(), sub.Name(), sub.Short)
+			}
+		}
+		section(group.Title, list.String())
+	}
+	flags := usedFlags(cmd)
+	shown := flags
+	if !all && len(flags) > maxHelpFlags {
+		shown = lists.Filter(flags, func(f *pflag.Flag) bool { return slices.Contains(commonFlags, f.Name) })
+	}
+	own, groups := groupFlags(cmd, shown)
+	section("Flags", own.FlagUsagesWrapped(width))
+	for i, group := range groups {
+		section(flagGroups[i].heading, group.FlagUsagesWrapped(width))
+	}
+	if more := len(flags) - len(shown); more > 0 {
+		fmt.Fprintf(&text, "\n%s --%s lists %d more flags.\n", cmd.CommandPath(), helpAll, more)
+	}
+	return text.String()
+}
+
+// usedFlags returns the flags of a command, except those that it only accepts.
+func usedFlags(cmd *cobra.Command) (used []*pflag.Flag) {
+	cmd.Flags().VisitAll(func(flag *pflag.Flag) {
+		if !flag.Hidden {
+			used = append(used, flag)
+		}
+	})
+	return used
+}
+
+// groupFlags divides flags into the command's own, and those of a plan for each of flagGroups. A few flags of a plan
+// need no headings, and count as its own.
+func groupFlags(cmd *cobra.Command, flags []*pflag.Flag) (own *pflag.FlagSet, groups []*pflag.FlagSet) {
+	const few = 12
+	shown := slices.Clone(flags)
+	newSet := func() *pflag.FlagSet {
+		set := pflag.NewFlagSet("", pflag.ContinueOnError)
+		set.SortFlags = false
+		return set
+	}
+	if cmd.Flags().Lookup("config") != nil && len(shown) > few {
+		for _, group := range flagGroups {
+			set := newSet()
+			for _, key := range group.keys {
+				if i := slices.Index(shown, cmd.Flags().Lookup(key)); i >= 0 {
+					set.AddFlag(shown[i])
+					shown = slices.Delete(shown, i, i+1)
+				}
+			}
+			groups = append(groups, set)
+		}
+	}
+	own = newSet()
+	for _, flag := range shown {
+		own.AddFlag(flag)
+	}
+	return own, groups
+}
+
+const (
+	minWidth = 60
+	maxWidth = 120
+)
+
+// columns returns the width of the help.
+func columns() int {
+	width, _, err := term.GetSize(int(os.Stdout.Fd()))
+	if err != nil {
+		return maxWidth
+	}
+	return min(max(width, minWidth), maxWidth)
+}
