@@ -9,6 +9,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/run/load"
 	"github.com/capsize-raft/capsize/systems"
 	"github.com/capsize-raft/capsize/workloads"
+	"github.com/capsize-raft/capsize/workloads/queue"
 	"github.com/capsize-raft/capsize/workloads/ranges"
 	"github.com/capsize-raft/capsize/workloads/register"
 )
@@ -28,8 +29,26 @@ func (p *Plan) loadOptions() load.Options {
 	return load.Options{
 		Nodes: p.nodeNames(), Keys: p.Keys, OpsPerKey: p.OpsPerKey, Zipfian: p.KeyDistribution == zipfian,
 		Swapless: p.lacksCAS(), ValueSize: int64(p.ValueSize), Placement: p.placement(),
-		Deletes: p.Deletes, Watch: p.watchOptions(),
+		Deletes: p.Deletes, Watch: p.watchOptions(), Queue: queue.Options(p.queues()),
 	}
+}
+
+// DefaultWorkload returns the workload for a user who has chosen none: "register", unless the system has no registers.
+func (p *Plan) DefaultWorkload() string {
+	spec, err := p.systemSpec()
+	if err != nil {
+		return register.Usual // there is no file, or Validate reports the error
+	}
+	return cmp.Or(spec.MainWorkload(), register.Usual)
+}
+
+// queues returns what the queues of the system cannot do.
+func (p *Plan) queues() systems.Queues {
+	spec, err := p.systemSpec()
+	if err != nil {
+		return systems.Queues{} // there is no file, or Validate reports the error
+	}
+	return spec.Queues()
 }
 
 // watchOptions adapts the workload watch to the system. The reference node gets no watches of the future, because they

@@ -41,6 +41,12 @@ type Capabilities struct {
 	Checksums bool
 	// Limits are the largest requests that the system accepts.
 	Limits Limits
+	// MainWorkload is set for a system without registers. It names the built-in workload whose operations replace
+	// [KV].Get and Put outside of a test, as in the wait for a node. The clients must perform them by their names: see
+	// [github.com/capsize-raft/capsize/workloads.ByName].
+	MainWorkload string
+	// Queues restricts those operations, and the scripts of rules, if the workload is "queue".
+	Queues Queues
 	// DirectClients is true if a client sends every operation to the node that it was opened for, and to no other. An
 	// answer of a node that is supposed to be down or paused then proves that the fault did not take effect.
 	DirectClients bool

@@ -16,6 +16,13 @@ type ByName interface {
 	PerformByName(ctx context.Context, workload, f, key string, value histories.Value) (histories.Reply, error)
 }
 
+// Composite is implemented by workloads in which an operation may take several requests, such as a final read that is
+// repeated until it is complete.
+type Composite interface {
+	// ClientOf returns a client for [Workload].Perform that sends each request by its name.
+	ClientOf(ByName) any
+}
+
 func byName(w Workload, client any) (ByName, bool) {
 	c, ok := client.(ByName)
 	return c, ok && c.PerformsAll(w.Name())
@@ -37,8 +44,12 @@ func Fits(w Workload, client any) error {
 
 // PerformWith performs an operation of a workload with a client, once.
 func PerformWith(ctx context.Context, w Workload, client any, op Op) (histories.Reply, error) {
-	if c, ok := byName(w, client); ok {
-		return c.PerformByName(ctx, w.Name(), op.F, op.Key, op.Value)
+	named, ok := byName(w, client)
+	if !ok {
+		return w.Perform(ctx, client, op)
 	}
-	return w.Perform(ctx, client, op)
+	if composite, ok := w.(Composite); ok {
+		return w.Perform(ctx, composite.ClientOf(named), op)
+	}
+	return named.PerformByName(ctx, w.Name(), op.F, op.Key, op.Value)
 }

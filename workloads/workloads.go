@@ -40,6 +40,13 @@ type Op struct {
 	Final bool
 	// Until is the revision that a final watch must reach. It is repeated from where its answer ends until it has.
 	Until int64
+	// Drains is true for a final dequeue, which is repeated until it finds the queue empty.
+	Drains bool
+}
+
+// IsAnswered reports whether a final operation that has ended like this need not be repeated.
+func (o Op) IsAnswered(done histories.Operation) bool {
+	return done.Type == histories.OK && (!o.Drains || done.Output.IsNil())
 }
 
 // Generator returns the operations of a workload. It is deterministic: its results are a function of the

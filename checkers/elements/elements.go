@@ -23,6 +23,8 @@ type Checker struct {
 	Add  string // the operation that adds the element of its input
 	Take string // the operation that removes an element and returns it; empty: none
 	Read string // the operation that returns all elements
+	// Drained is true if a take at the end that finds nothing counts as a read without elements.
+	Drained bool
 }
 
 // Name is "elements".
@@ -79,6 +81,8 @@ func (k *key) add(c *Checker, op histories.Operation) {
 	case op.F == c.Take && op.Type == histories.OK:
 		if element, ok := op.Output.Int(); ok {
 			k.taken[element] = append(k.taken[element], op)
+		} else if c.Drained && op.Final {
+			k.reads = append(k.reads, op)
 		}
 	case op.F == c.Read && op.Type == histories.OK:
 		k.reads = append(k.reads, op)

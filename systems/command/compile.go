@@ -121,14 +121,15 @@ func (s *Spec) compileRequests() (err error) {
 	if err := s.compileMaintenance(); err != nil {
 		return err
 	}
+	if err := s.checkDeclared(); err != nil {
+		return err
+	}
 	c := &s.Client
 	requests := c.Get != nil || c.GetStale != nil || c.Put != nil || c.CAS != nil || c.Operations != nil ||
 		c.Delete != nil || c.Watch != nil
 	switch {
 	case len(s.Client.Program) > 0 && requests:
 		return errors.New("client: want either a program or requests")
-	case len(s.Client.Program) == 0 && (s.Client.Get == nil || s.Client.Put == nil):
-		return errors.New("client: want get and put, or a program")
 	case len(s.Client.Program) == 0 && len(s.Client.Workloads) > 0:
 		return errors.New("client.workloads: only a program has this key; client.operations has the requests of other " +
 			"workloads")

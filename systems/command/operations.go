@@ -19,6 +19,7 @@ const (
 	numbers        // a transaction: the result of each read is a number
 	lists          // a transaction: the result of each read is a list
 	changes        // of a watch
+	entries        // of a range or a log
 	nothing
 )
 
@@ -40,6 +41,9 @@ func (c *Requests) compileOperations() error {
 		where, requests := "client.operations."+workload, c.Operations[workload]
 		want, known := operations[workload]
 		if !known {
+			if slices.Contains(mainWorkloads, workload) {
+				return fmt.Errorf("%s: only a client program can perform this workload (docs/client-programs.md)", where)
+			}
 			return fmt.Errorf("client.operations: unknown workload %q; %s",
 				workload, mistakes.Suggest(workload, slices.Sorted(maps.Keys(operations))))
 		}
@@ -50,7 +54,15 @@ func (c *Requests) compileOperations() error {
 		}
 		for _, f := range slices.Sorted(maps.Keys(want)) {
 			r := requests[f]
-			if r == nil {
+			isQueueRead := workload == queueWorkload && f == "read"
+			switch {
+			case isQueueRead && c.Queue.Drain && r != nil:
+				return fmt.Errorf("%s.read: it would never be sent, because client.queue.drain is true", where)
+			case isQueueRead && c.Queue.Drain:
+				continue
+			case isQueueRead && r == nil:
+				return fmt.Errorf("%s: want a request for read too, or queue: {drain: true} in client", where)
+			case r == nil:
 				return fmt.Errorf("%s: want a request for %s too", where, f)
 			}
 			if err := r.compileOperation(where+"."+f, want[f]); err != nil {
@@ -63,7 +75,7 @@ func (c *Requests) compileOperations() error {
 
 // PerformsAll reports whether the file describes the operations of a workload.
 func (c *client) PerformsAll(workload string) bool {
-	return c.spec.Client.Operations[workload] != nil || workload == watchWorkload && c.spec.Watches()
+	return c.spec.Client.declares(workload) || workload == watchWorkload && c.spec.Watches()
 }
 
 // PerformByName performs an operation of a workload with the request in the file.

@@ -24,23 +24,24 @@ import (
 
 // request is an operation, as a line of input for a client program.
 type request struct {
-	ID    int             `json:"id"`
-	F     string          `json:"f"`
-	Key   string          `json:"key,omitempty"`
-	Group string          `json:"group,omitempty"` // the Raft group of the key
-	Value histories.Value `json:"value"`
-	Stale bool            `json:"stale,omitempty"` // a read that may return a stale value
-	Args  map[string]any  `json:"args,omitempty"`  // of a [Call]
+	ID       int            `json:"id"`
+	Workload string         `json:"workload,omitempty"` // empty for registers and for calls
+	F        string         `json:"f"`
+	Key      string         `json:"key,omitempty"`
+	Group    string         `json:"group,omitempty"` // the Raft group of the key
+	Value    any            `json:"value"`           // a [histories.Value], or the text of large values
+	Stale    bool           `json:"stale,omitempty"` // a read that may return a stale value
+	Args     map[string]any `json:"args,omitempty"`  // of a [Call], a watch or a lock
 }
 
 // answer is the outcome, as a line of output of the program.
 type answer struct {
-	ID       *int             `json:"id"`   // of the request
-	Type     string           `json:"type"` // docs/system-file.md has the values
-	Value    *histories.Value `json:"value"`
-	Revision int64            `json:"revision"`
-	Attempts int              `json:"attempts"`
-	Error    string           `json:"error"`
+	ID       *int            `json:"id"`   // of the request
+	Type     string          `json:"type"` // docs/client-programs.md has the values
+	Value    json.RawMessage `json:"value"`
+	Revision int64           `json:"revision"`
+	Attempts int             `json:"attempts"`
+	Error    string          `json:"error"`
 
 	// The rest describes a node, in answers to the operations status and state.
 	Leader string `json:"leader"` // its name or address; also with not-leader
@@ -100,6 +101,7 @@ type programClient struct {
 	tlsDir   string                      // has the files of .TLS until Close; empty: there are none
 	unusable error                       // why the program cannot be started
 	process  *clientProcess
+	tokens   map[string]int64 // of the locks that the client has acquired
 	asked    int
 	attempts int
 	last     answer // to the last operation
@@ -117,46 +119,11 @@ type clientProcess struct {
 	tooLong bool // a line exceeded the limit; valid once answers is closed
 }
 
-// Get reads a key.
-func (c *programClient) Get(ctx context.Context, key string) (histories.Reply, error) {
-	return c.perform(ctx, request{F: "read", Key: key})
-}
-
-// GetStale reads a key and accepts a stale value.
-func (c *programClient) GetStale(ctx context.Context, key string) (histories.Reply, error) {
-	return c.perform(ctx, request{F: "read", Key: key, Stale: true})
-}
-
-// Put writes a key.
-func (c *programClient) Put(ctx context.Context, key string, value int64) (histories.Reply, error) {
-	return c.perform(ctx, request{F: "write", Key: key, Value: histories.Int(value)})
-}
-
-// CompareAndSwap replaces a key's value if it is the expected one.
-func (c *programClient) CompareAndSwap(
-	ctx context.Context, key string, expected, replacement int64,
-) (histories.Reply, error) {
-	return c.perform(ctx, request{F: "cas", Key: key, Value: histories.Ints(expected, replacement)})
-}
-
-// PerformsAll reports whether the file lists the workload.
-func (c *programClient) PerformsAll(workload string) bool {
-	return slices.Contains(c.spec.Client.Workloads, workload) || workload == watchWorkload && c.spec.Watches()
-}
-
-// PerformByName sends an operation to the program and returns its answer.
-func (c *programClient) PerformByName(
-	ctx context.Context, workload, f, key string, value histories.Value,
-) (histories.Reply, error) {
-	if workload == watchWorkload && c.spec.Watches() {
-		return performOnSpace(ctx, c, f, key, value)
-	}
-	return c.perform(ctx, request{F: f, Key: key, Value: value})
-}
-
 // Capabilities returns what the file describes. The program reports its number of attempts.
 func (c *programClient) Capabilities() systems.ClientCapabilities {
-	can := systems.ClientCapabilities{Attempts: func() int { return c.attempts }, Documented: c.spec.documented()}
+	can := systems.ClientCapabilities{
+		Attempts: func() int { return c.attempts }, Documented: c.spec.documented(), Continue: c.takeTokens,
+	}
 	if c.spec.Status != nil && c.spec.Status.Program {
 		can.Status = c.status
 	}
@@ -221,7 +188,8 @@ func (c *programClient) perform(ctx context.Context, r request) (histories.Reply
 	}
 	c.asked++
 	r.ID = c.asked
-	steps, _ := r.Value.Micros()
+	value, _ := r.Value.(histories.Value)
+	steps, _ := value.Micros()
 	if key := (operation{Key: r.Key, Value: transaction(steps)}).firstKey(); key != "" {
 		group, err := c.spec.groupOf(key)
 		if err != nil {
@@ -296,9 +264,12 @@ func (c *programClient) read(r request, line []byte) (histories.Reply, error) {
 	if c.last = a; a.Attempts > 0 {
 		c.attempts = a.Attempts
 	}
-	var value histories.Value
-	if a.Value != nil {
-		value = *a.Value
+	value, err := answerValue(r, a.Value)
+	if err == nil && a.Type == meansOK {
+		value, err = resultOf(r, value)
+	}
+	if err != nil {
+		return histories.Reply{}, fmt.Errorf("%w: %s: %w", errAnswer, excerpt(line), err)
 	}
 	switch said := (answers.Error{Text: a.Error}); a.Type {
 	case meansOK:
@@ -306,7 +277,7 @@ func (c *programClient) read(r request, line []byte) (histories.Reply, error) {
 	case meansFail:
 		return histories.Reply{}, histories.Definite(said)
 	case meansRefused:
-		return histories.Reply{}, &histories.Refusal{Found: value, Said: a.Value != nil, Revision: a.Revision}
+		return histories.Reply{}, &histories.Refusal{Found: value, Said: !value.IsNil(), Revision: a.Revision}
 	case meansNotLeader:
 		return histories.Reply{}, &histories.NotLeader{Leader: c.nodeAt(a.Leader), Answer: a.Error}
 	case meansCompacted:
@@ -344,15 +315,15 @@ func (c *programClient) startProcess() (*clientProcess, error) {
 		return nil, err
 	}
 	p := &clientProcess{Process: process, answers: make(chan []byte), ended: make(chan struct{}), errors: stderr}
-	go p.listen()
+	go p.listen(answers.MaxBytes + int(c.spec.MaxValueSize))
 	return p, nil
 }
 
-// listen passes on the program's lines until the process exits.
-func (p *clientProcess) listen() {
+// listen passes on the program's lines until the process exits, or prints one that is longer than maxBytes.
+func (p *clientProcess) listen(maxBytes int) {
 	defer close(p.ended)
 	lines := bufio.NewScanner(p.Stdout)
-	lines.Buffer(nil, answers.MaxBytes+len("\n"))
+	lines.Buffer(nil, maxBytes+len("\n"))
 	for lines.Scan() {
 		p.answers <- slices.Clone(lines.Bytes())
 	}

@@ -6,6 +6,7 @@ package queue
 import (
 	"context"
 	"fmt"
+	"math"
 
 	"github.com/anishathalye/porcupine"
 
@@ -25,9 +26,23 @@ const (
 	Read    = "read"    // returns the remaining elements, oldest first; only at the end
 )
 
+// FirstKey is the first of the fixed keys, which are numbered.
+const FirstKey = keyPrefix + "1"
+
+const keyPrefix = "queue-"
+
+// Options adapt the workload to a system.
+type Options struct {
+	// Drained is for queues that cannot be read: at the end, clients dequeue until each is empty.
+	Drained bool
+	// Keys is the number of queues for a whole run, whatever the limits say. 0: queues are replaced by new ones.
+	Keys int
+}
+
 // Workload is the queue workload.
 type Workload struct {
 	limits   rolling.Limits
+	options  Options
 	promised consistency.Model
 }
 
@@ -38,12 +53,18 @@ var (
 
 // New returns the workload, or an error that names the invalid limit. The defaults are 5 queues, 120
 // operations and 4 indeterminate ones.
-func New(limits rolling.Limits) (*Workload, error) {
+func New(limits rolling.Limits) (*Workload, error) { return NewWith(limits, Options{}) }
+
+// NewWith is [New] with options.
+func NewWith(limits rolling.Limits, options Options) (*Workload, error) {
+	if options.Keys != 0 {
+		limits = rolling.Limits{Keys: options.Keys, Ops: math.MaxInt, Unknown: math.MaxInt, Zipfian: limits.Zipfian}
+	}
 	limits = limits.Or(rolling.Limits{Keys: 5, Ops: 120, Unknown: 4})
 	if err := limits.Validate("queue"); err != nil {
 		return nil, err
 	}
-	return &Workload{limits: limits}, nil
+	return &Workload{limits: limits, options: options}, nil
 }
 
 // Promise sets the consistency model of each queue.
@@ -98,19 +119,20 @@ func (w *Workload) Checkers(limits checkers.Limits) []checkers.Checker {
 		&linearizability.Checker{Object: linearizability.Queue, Promised: w.promised, Limits: limits},
 	}
 	if w.promised != consistency.Eventual && w.promised != consistency.Sequential {
-		list = append(list, &elements.Checker{Add: Enqueue, Take: Dequeue, Read: Read})
+		list = append(list, &elements.Checker{Add: Enqueue, Take: Dequeue, Read: Read, Drained: w.options.Drained})
 	}
 	return list
 }
 
 // NewGenerator returns the generator of a run, with as many dequeues as enqueues.
 func (w *Workload) NewGenerator(seed uint64, threads int) workloads.Generator {
-	return &generator{dice: rolling.NewDice(seed, threads), keys: rolling.New("queue-", w.limits)}
+	return &generator{dice: rolling.NewDice(seed, threads), keys: rolling.New(keyPrefix, w.limits), drains: w.options.Drained}
 }
 
 type generator struct {
-	dice rolling.Dice
-	keys *rolling.Keys
+	dice   rolling.Dice
+	keys   *rolling.Keys
+	drains bool
 }
 
 // Next returns the thread's next operation. It never waits and never ends.
@@ -128,8 +150,17 @@ func (g *generator) Next(now workloads.Moment) workloads.Step {
 // Completed counts indeterminate changes.
 func (g *generator) Completed(op histories.Operation) { g.keys.Completed(op, Read) }
 
-// Final returns reads of the queues in use and of the last replaced ones.
-func (g *generator) Final() []workloads.Op { return g.keys.Final(Read) }
+// Final returns reads or drains of the queues in use and of the last replaced ones.
+func (g *generator) Final() []workloads.Op {
+	if !g.drains {
+		return g.keys.Final(Read)
+	}
+	ops := g.keys.Final(Dequeue)
+	for i := range ops {
+		ops[i].Drains = true
+	}
+	return ops
+}
 
 // Model returns the model of one queue.
 func Model() porcupine.Model { return linearizability.Queue.Model() }

@@ -187,6 +187,9 @@ func (w *Workload) Fits(client any) error {
 		return fmt.Errorf("the register workload needs get, put and compare-and-swap, which a %T does not support",
 			client)
 	}
+	if described, ok := client.(interface{ HasRegisters() bool }); ok && !described.HasRegisters() {
+		return fmt.Errorf("the %s workload needs registers, which the system does not have", w.options.Name)
+	}
 	if _, ok := client.(StaleStore); !ok && (w.options.Stale > 0 || w.options.Local) {
 		return fmt.Errorf("the %s workload needs stale reads, which a %T does not support", w.options.Name, client)
 	}

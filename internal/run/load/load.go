@@ -27,6 +27,7 @@ type Options struct {
 	Deletes         bool // the register workloads delete keys too
 	ValueSize       int64
 	Watch           ranges.WatchOptions
+	Queue           queue.Options
 	Placement       *Placement `json:"-"` // nil: the system has one Raft group
 }
 
@@ -45,7 +46,7 @@ var Workloads = map[string]func(Options) (workloads.Workload, error){
 	"counter": func(o Options) (workloads.Workload, error) {
 		return collections.NewCounters(o.collections())
 	},
-	"queue":              func(o Options) (workloads.Workload, error) { return queue.New(o.limits()) },
+	"queue":              func(o Options) (workloads.Workload, error) { return queue.NewWith(o.limits(), o.Queue) },
 	"lock":               func(Options) (workloads.Workload, error) { return locks.New(locks.Options{}) },
 	"bank":               func(o Options) (workloads.Workload, error) { return bank.New(o.limits()) },
 	"ranges":             func(o Options) (workloads.Workload, error) { return ranges.New(o.limits()) },

@@ -1,0 +1,143 @@
+package command
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/payload"
+	"github.com/capsize-raft/capsize/systems"
+)
+
+// This file has the operations of a client program, which docs/client-programs.md describes.
+
+// Get reads a key.
+func (c *programClient) Get(ctx context.Context, key string) (histories.Reply, error) {
+	return c.perform(ctx, request{F: "read", Key: key})
+}
+
+// GetStale reads a key and accepts a stale value.
+func (c *programClient) GetStale(ctx context.Context, key string) (histories.Reply, error) {
+	return c.perform(ctx, request{F: "read", Key: key, Stale: true})
+}
+
+// Put writes a key.
+func (c *programClient) Put(ctx context.Context, key string, value int64) (histories.Reply, error) {
+	return c.perform(ctx, request{F: "write", Key: key, Value: written(ctx, value)})
+}
+
+// CompareAndSwap replaces a key's value if it is the expected one.
+func (c *programClient) CompareAndSwap(
+	ctx context.Context, key string, expected, replacement int64,
+) (histories.Reply, error) {
+	return c.perform(ctx, request{F: "cas", Key: key, Value: []any{written(ctx, expected), written(ctx, replacement)}})
+}
+
+// PerformsAll reports whether the file lists the workload.
+func (c *programClient) PerformsAll(workload string) bool {
+	return c.spec.Client.declares(workload) || workload == watchWorkload && c.spec.Watches()
+}
+
+// PerformByName sends an operation to the program and returns its answer.
+func (c *programClient) PerformByName(
+	ctx context.Context, workload, f, key string, value histories.Value,
+) (histories.Reply, error) {
+	if workload == watchWorkload && c.spec.Watches() {
+		return performOnSpace(ctx, c, f, key, value)
+	}
+	r := request{Workload: workload, F: f, Key: key, Value: value}
+	if workload == lockWorkload {
+		return c.performOnLock(ctx, r)
+	}
+	return c.perform(ctx, r)
+}
+
+// performOnLock keeps the fencing tokens for the program, because a client has one program for each node.
+func (c *programClient) performOnLock(ctx context.Context, r request) (histories.Reply, error) {
+	switch r.F {
+	case "read":
+		return c.perform(ctx, r)
+	case "acquire", "steal":
+		reply, err := c.perform(ctx, r)
+		if err != nil {
+			return reply, err
+		}
+		token, _ := reply.Value.Int()
+		if c.tokens == nil {
+			c.tokens = make(map[string]int64)
+		}
+		c.tokens[r.Key] = cmp.Or(reply.Revision, token)
+		return histories.Reply{Revision: c.tokens[r.Key]}, nil
+	}
+	lock := strings.Replace(r.Key, "locked-", "lock-", 1)
+	r.Args = map[string]any{"lock": lock, "token": c.tokens[lock]}
+	reply, err := c.perform(ctx, r)
+	if errors.As(err, new(*histories.Refusal)) { // the checkers would take that for a comparison of the value
+		err = histories.Definite(fmt.Errorf("the token %d of %s is not the newest", c.tokens[lock], lock))
+	}
+	return reply, err
+}
+
+// takeTokens is the capability Continue.
+func (c *programClient) takeTokens(previous systems.KV) {
+	if other, is := previous.(*programClient); is {
+		c.tokens = other.tokens
+	}
+}
+
+// programResults has what the operations return that requests cannot describe. The workload of registers has no name.
+var programResults = map[string]map[string]result{
+	"":            {"read": number},
+	"bank":        {"read": list},
+	"ranges":      {"range": entries},
+	kafkaWorkload: {"send": entries, "poll": entries, "assign": entries},
+	lockWorkload:  {"read": number},
+	"g-set":       {"read": list},
+	"broadcast":   {"read": list},
+	"g-counter":   {"read": number},
+	"pn-counter":  {"read": number},
+	"echo":        {"echo": number},
+}
+
+// answerValue decodes the value in an answer, which may be absent.
+func answerValue(r request, text json.RawMessage) (value histories.Value, err error) {
+	if text == nil {
+		return histories.Nil, nil
+	}
+	var large string
+	if r.Workload == "" && json.Unmarshal(text, &large) == nil {
+		if n, err := payload.Decode(large); err == nil {
+			return histories.Int(n), nil
+		}
+	}
+	err = json.Unmarshal(text, &value)
+	return value, err
+}
+
+// resultOf returns the result of an operation that has succeeded. A value of the wrong type is a mistake of the program,
+// for which the checkers would accuse the system.
+func resultOf(r request, value histories.Value) (histories.Value, error) {
+	returns, known := operations[r.Workload][r.F]
+	if !known {
+		returns, known = programResults[r.Workload][r.F]
+	}
+	_, isNumber := value.Int()
+	_, isList := value.Elements()
+	_, hasSteps := value.Micros()
+	switch {
+	case !known:
+	case returns == number && !isNumber && !value.IsNil():
+		return value, errors.New("want a number as the value, or null")
+	case returns == list && !isList:
+		return value, errors.New("want a list of numbers as the value")
+	case returns == entries && value.IsNil():
+		return histories.Micros(), nil
+	case (returns == entries || returns == numbers || returns == lists) && !hasSteps:
+		return value, errors.New("want a list of [name, key, value] as the value")
+	}
+	return value, nil
+}
