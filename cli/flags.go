@@ -43,7 +43,7 @@ var flagGroups = []struct {
 		},
 	},
 	{clientFlags, []string{"workload", "concurrency", "rate", "load", "keys", "ops-per-key", "op-timeout", "consistency",
-		"key-distribution", "value-size", "deletes", "idle"}},
+		"key-distribution", "value-size", "deletes", "idle", "extra-clients"}},
 	{faultFlags, []string{"nemesis", "nemesis-interval", "nemesis-overlap", "swarm", "outage-limit", "schedule",
 		"optional-faults", "upgrade-to", "strict-names"}},
 	{

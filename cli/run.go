@@ -51,6 +51,10 @@ Exit status: 0 valid, 1 invalid, 2 unknown, 3 harness failed, 64 wrong usage.`,
 			if err != nil {
 				return err
 			}
+			// Every saved plan has the number of its clients, so one of an earlier release keeps its meaning.
+			if isSet := userSet(cmd); !isSet("extra-clients") {
+				plan.ExtraClients = !isSet("concurrency")
+			}
 			to, err := webhook(cmd)
 			if err != nil {
 				return err

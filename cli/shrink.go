@@ -101,6 +101,9 @@ func describeShrunk(result *shrink.Result) string {
 		text = fmt.Sprintf("test    %s\n        is not made smaller, because it fails again only in another way: %s\n",
 			result.Before, reports.Lines(result.Otherwise))
 	}
+	if result.BudgetEnded {
+		text += "        the budget ended before every smaller test was tried; shrink this run to continue\n"
+	}
 	if len(result.Needs) > 0 {
 		text += fmt.Sprintf("needs   %s\n", reports.Lines(strings.Join(result.Needs, ", ")))
 	}

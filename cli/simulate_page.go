@@ -49,6 +49,10 @@ func searchOf(
 		e.Notes = append(e.Notes, reports.Lines(r.Error))
 	}
 	for _, f := range findings {
+		hasSeed := func(t reports.ListedTest) bool { return t.Seed == f.Seed }
+		if i := slices.IndexFunc(e.Coverage.Listed, hasSeed); i >= 0 {
+			e.Coverage.Listed[i].Report = f.report()
+		}
 		if f.Status == harness.StatusInvalid {
 			e.Failures = withFailure(e.Failures, f)
 		} else {

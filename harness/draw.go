@@ -124,6 +124,7 @@ func (p *Plan) maxValueSize() int64 {
 // Space returns what a search can vary in the tests of a valid plan, as far as that is known without a run.
 func (p *Plan) Space() (explore.System, error) {
 	s := explore.System{MaxValueSize: p.maxValueSize(), MaxLinkDelay: maxLinkDelay, Deletes: p.canDelete()}
+	s.ExtraClients = true
 	settings, err := p.vary()
 	if err != nil {
 		return s, err
@@ -221,6 +222,9 @@ func (p Plan) Draw(seed uint64, s explore.System, isSet func(key string) bool) (
 	p.Seed = seed
 	p.ValueSize = Bytes(valueSize)
 	p.Deletes = p.Deletes || t.Deletes && p.hasRegisters()
+	if !isSet("extra-clients") && !isSet("concurrency") {
+		p.ExtraClients = p.ExtraClients || t.ExtraClients && p.suitsExtraClients()
+	}
 	p.Settings = slices.Concat(p.Settings, t.Settings)
 	if !isSet("probe-each-node") {
 		p.ProbeEachNode = t.ProbeEachNode

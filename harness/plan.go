@@ -78,6 +78,9 @@ type Plan struct {
 	ValueSize       Bytes         `yaml:"value-size"`       // of the largest values of the register workloads; 0: integers
 	Deletes         bool          `yaml:"deletes"`          // the register workloads delete keys too
 	Idle            time.Duration `yaml:"idle"`             // the longest pause of all clients; 0: none
+	// ExtraClients adds clients that read and write while the others wait for a timeout. They need a register workload
+	// with integers, and a single Raft group.
+	ExtraClients bool `yaml:"extra-clients,omitempty"`
 
 	Nemesis         []string      `yaml:"nemesis"`
 	NemesisInterval time.Duration `yaml:"nemesis-interval"`
@@ -187,6 +190,15 @@ var clusterKinds = []string{"local", "netns", "docker", "ssh", "kubernetes"}
 
 // nodeNames returns n1 to nN.
 func (p *Plan) nodeNames() []string { return explore.NodeNames(p.Nodes) }
+
+func (p *Plan) hasExtraClients() bool { return p.ExtraClients && p.suitsExtraClients() }
+
+// suitsExtraClients reports whether the plan can have extra clients. They use many keys, which would fill the disks
+// with large values, and wake the Raft groups that are to stay idle.
+func (p *Plan) suitsExtraClients() bool {
+	groups, _ := p.groups() // Validate reports an error
+	return p.hasRegisters() && p.ValueSize == 0 && len(groups.Names) <= 1
+}
 
 // Faultless reports whether the plan injects no faults.
 func (p *Plan) Faultless() bool {

@@ -278,7 +278,7 @@ func (r *run) reportProblem(err error) {
 func (p *Plan) phasesPlan() phases.Plan {
 	promises := p.promises()
 	plan := phases.Plan{
-		Nodes: p.nodeNames(), Clients: p.Concurrency, End: p.pace().End(),
+		Nodes: p.nodeNames(), Clients: p.Concurrency, ExtraClients: p.hasExtraClients(), End: p.pace().End(),
 		OpTimeout: p.OpTimeout, MinFinalTimeout: minFinalTimeout, Backoff: clientloop.DefaultBackoff,
 		ReadyLimit: p.ReadyLimit, RecoveryLimit: p.RecoveryLimit, ServeWithin: promises.ServeWithin,
 		ProbeEachNode: p.ProbeEachNode, AppliedTerms: promises.AppliedTerms,

@@ -119,6 +119,7 @@ func simulatedSpace(plan *Plan) (explore.System, error) {
 	space.Settings, space.MaxLinkDelay = nil, 0
 	// With the default flags each seed keeps the events that it has had.
 	space.Deletes = false
+	space.ExtraClients = false
 	space.Checksums = slices.Contains(plan.ProbeFaults, faultspec.ProbeLimits)
 	for _, state := range schedule.States {
 		space.Events = append(space.Events, explore.Event{Trigger: schedule.Trigger{State: state}, Count: 4})
@@ -155,6 +156,7 @@ func (s *Simulation) run(ctx context.Context, trace func(node string) io.WriteCl
 		Generator: p.paced(s.workload.NewGenerator(p.Seed, p.Concurrency)),
 		TimeLimit: p.TimeLimit, OpTimeout: p.OpTimeout, RecoveryLimit: p.RecoveryLimit, Trace: trace, Schedule: s.schedule,
 		Groups: s.groups, Overtime: p.Overtime, ProbeFaults: p.ProbeFaults, ValueSize: int64(p.ValueSize),
+		ExtraClients: p.hasExtraClients(),
 	})
 }
 

@@ -203,7 +203,9 @@ func (s *sweeping) stop() {
 
 func (s *sweeping) add(j judged) {
 	plan := &j.simulation.plan
-	reached := coverage.Test{Workload: plan.Workload, Nodes: plan.Nodes, Results: j.Results}
+	reached := coverage.Test{Results: j.Results, ListedTest: reports.ListedTest{
+		Seed: plan.Seed, Verdict: j.Verdict, Title: reports.Lines(j.Title), Workload: plan.Workload, Nodes: plan.Nodes,
+	}}
 	if s.Cover {
 		reached.States = coverage.States(plan.nodeNames(), coverage.AimedAt(j.history))
 	}

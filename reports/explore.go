@@ -130,8 +130,24 @@ type Coverage struct {
 	States     int            `json:"states"`    // distinct abstract states of the cluster
 	Growth     []StatesAt     `json:"growth"`    // each time that their number grew
 	Untested   []Untested     `json:"untested,omitempty"`
+	// Listed has the first tests in the order in which they ended, and some later ones that were not valid.
+	Listed []ListedTest `json:"listed,omitempty"`
 	// Code has the program's own packages, if it is a Go program in virtual time.
 	Code []PackageCoverage `json:"code,omitempty" mask:"-"`
+}
+
+// ListedTest is a row in the list of the tests of an exploration.
+type ListedTest struct {
+	Seed       uint64         `json:"seed"`
+	Verdict    string         `json:"verdict" mask:"-"`
+	Title      string         `json:"title,omitempty"`         // unless it is valid
+	Rule       string         `json:"rule,omitempty" mask:"-"` // whose script it has run
+	Calibrates bool           `json:"calibrates,omitempty"`    // it has only measured or started the system
+	Workload   string         `json:"workload,omitempty" mask:"-"`
+	Nodes      int            `json:"nodes"`
+	Faults     map[string]int `json:"faults,omitempty"`          // that took effect, by name
+	Operations int            `json:"operations"`                // that succeeded
+	Report     string         `json:"report,omitempty" mask:"-"` // if its run was kept
 }
 
 // Untested is something that no test of an exploration has had.

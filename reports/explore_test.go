@@ -61,6 +61,10 @@ func TestThePageOfASearchHasItsFailuresCoverageAndGaps(t *testing.T) {
 			Faults: map[string]int{"kill": 4, "pause": 1}, States: 8,
 			Growth:   []StatesAt{{At: 10 * time.Second, States: 6}, {At: 90 * time.Second, States: 8}},
 			Untested: []Untested{{"fault", "clock", "needs root"}, {"fault", "disk", "needs root"}},
+			Listed: []ListedTest{
+				{Seed: 11, Verdict: "valid", Rule: "late-vote", Faults: map[string]int{"partition": 3}},
+				{Seed: 12, Verdict: "unknown", Title: "Too <few>", Report: "/runs/c/5/report.html"},
+			},
 		},
 		Job: Job{Link: "https://ci.example/7", Files: "https://ci.example/7/runs/explore/1"},
 	}
@@ -73,7 +77,8 @@ func TestThePageOfASearchHasItsFailuresCoverageAndGaps(t *testing.T) {
 		`href="../../b/4/report.html"`, `d="M0 100H10.00V25.00H90.00V0.00H100"`, `x1="25.00%"`, "2 new in the last quarter",
 		`<rect width="25%"`, `<span class="kind">clock</span> <span class="kind">disk</span>`, "clusters of 1 node",
 		"<code>&lt;data&gt;</code> in the system file", "in 7 tests", "<p>Look at &lt;reads&gt;.</p>",
-		"known:\n- kind: stale-read",
+		"known:\n- kind: stale-read", "2 of 3 tests", "<code>late-vote</code>", "partition 3", "Too &lt;few&gt;",
+		`href="../../c/5/report.html"`,
 	} {
 		if !strings.Contains(page.String(), want) {
 			t.Errorf("the page lacks %s", want)

@@ -17,7 +17,8 @@ type variant struct {
 	plan    harness.Plan
 }
 
-// variantsOf returns a plan without its link delay, without its probes, and without each of its settings.
+// variantsOf returns a plan without its link delay, without its probes, without its extra clients, and without each of
+// its settings.
 func variantsOf(plan harness.Plan) (variants []variant) {
 	if plan.LinkDelay > 0 {
 		v := variant{rundir.LinkDelayCondition(plan.LinkDelay), plan}
@@ -27,6 +28,11 @@ func variantsOf(plan harness.Plan) (variants []variant) {
 	if len(plan.ProbeFaults) > 0 {
 		v := variant{"--probe-faults", plan}
 		v.plan.ProbeFaults = nil
+		variants = append(variants, v)
+	}
+	if plan.ExtraClients {
+		v := variant{"--extra-clients", plan}
+		v.plan.ExtraClients = false
 		variants = append(variants, v)
 	}
 	for i, setting := range plan.Settings {

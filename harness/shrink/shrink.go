@@ -16,7 +16,9 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/known"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/internal/search/minimize"
 	"github.com/capsize-raft/capsize/internal/search/tally"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/reports"
@@ -48,6 +50,8 @@ type Result struct {
 	// Otherwise is set if the test failed again only with violations of another kind. It is the title of the last one.
 	// The test is then not made smaller, and Report is that of its first run.
 	Otherwise string
+	// BudgetEnded is true if the time ended before every smaller test was tried, so a smaller one may fail too.
+	BudgetEnded bool
 }
 
 // ErrNotAgain: the test did not fail when it was repeated.
@@ -70,9 +74,10 @@ type search struct {
 	decides   bool   // that violation gives the run its title
 	otherwise string // the title of the last run in which the checker found another kind
 
-	script      *schedule.Script // of the schedule, or nil
-	outageLimit time.Duration    // of the schedule
-	stopped     time.Duration    // when a violation stopped the real run; 0: none did
+	script      *schedule.Script  // of the schedule, or nil
+	outageLimit time.Duration     // of the schedule
+	stopped     time.Duration     // when a violation stopped the real run; 0: none did
+	suspects    [][]schedule.Step // see [suspects]
 }
 
 // Run shrinks the test of a run directory. It returns the smallest test so far, also if the budget is used up or
@@ -117,11 +122,23 @@ func Run(ctx context.Context, dir harness.Directory, options Options, progress i
 	}
 	minimizing, cancel := s.beforeConditions(ctx)
 	defer cancel()
-	s.result.After, err = Minimize(minimizing, first, s.fails)
+	s.result.After, err = s.minimize(minimizing, first)
+	s.result.BudgetEnded = err != nil && errors.Is(minimizing.Err(), context.DeadlineExceeded)
 	if err != nil && minimizing.Err() == nil {
 		return &s.result, err
 	}
 	return &s.result, s.recordConditions(s.tryConditions(ctx))
+}
+
+// minimize returns the smallest case that fails. c may end earlier than the first run.
+func (s *search) minimize(ctx context.Context, c Case) (Case, error) {
+	if len(s.suspects) == 0 {
+		return Minimize(ctx, c, s.fails)
+	}
+	inTime := lists.Map(s.suspects, func(steps []schedule.Step) []schedule.Step {
+		return minimize.Until(Case{Steps: steps, TimeLimit: s.result.Before.TimeLimit}, c.TimeLimit).Steps
+	})
+	return minimize.WithSuspects(ctx, c, inTime, s.fails)
 }
 
 // unchanged returns the first run as the result.
@@ -167,9 +184,6 @@ func open(dir harness.Directory, options Options, progress io.Writer) (*search, 
 		return nil, Case{}, harness.InvalidValue("checker", s.result.Checker, "one that found a violation: "+
 			strings.Join(digest.By, ", "))
 	}
-	if err := s.loadKind(dir); err != nil {
-		return nil, Case{}, err
-	}
 	s.schedule = dir.Resolved()
 	faults, err := schedule.Load(s.schedule)
 	if errors.Is(err, fs.ErrNotExist) || facts.Program != nil { // a program repeats exactly with the planned steps
@@ -178,6 +192,9 @@ func open(dir harness.Directory, options Options, progress io.Writer) (*search, 
 	}
 	if errors.Is(err, fs.ErrNotExist) {
 		err = nil
+	}
+	if err != nil {
+		return nil, Case{}, err
 	}
 	s.targets, s.outageLimit = cmp.Or(faults.Seed, plan.Seed), faults.OutageLimit
 	s.script = faults.Script
@@ -190,11 +207,11 @@ func open(dir harness.Directory, options Options, progress io.Writer) (*search, 
 	return s, Case{
 		Steps: faults.Steps, TimeLimit: plan.TimeLimit, Nodes: plan.Nodes, Concurrency: plan.Concurrency,
 		Keys: plan.Keys, Rate: plan.Rate,
-	}, err
+	}, s.loadFailure(dir, faults.Steps)
 }
 
-// loadKind reads how the first run has failed.
-func (s *search) loadKind(dir harness.Directory) error {
+// loadFailure reads how the first run has failed, and during which of its steps.
+func (s *search) loadFailure(dir harness.Directory, steps []schedule.Step) error {
 	judgement, err := rundir.LoadJudgement(dir)
 	if err != nil {
 		return err
@@ -203,6 +220,10 @@ func (s *search) loadKind(dir harness.Directory) error {
 	s.decides = s.kind == judgement.Kind
 	if known.IsCrash(s.kind) {
 		s.cause = tally.ExitCause(judgement.Results)
+	}
+	finding, found := firstFinding(judgement.Results, s.result.Checker)
+	if run, err := rundir.Load(dir); found && err == nil { // without the history, shrinking only takes longer
+		s.suspects = suspects(steps, run.History.Events, finding)
 	}
 	return nil
 }

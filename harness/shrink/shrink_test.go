@@ -51,7 +51,7 @@ func TestASimulatedRunBecomesSmallerAndFailsAgain(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if result.Checker != "linearizability" || len(result.After.Steps) > 1 || result.After.TimeLimit > time.Second {
+	if result.Checker != "linearizability" || result.BudgetEnded || len(result.After.Steps) > 1 || result.After.TimeLimit > time.Second {
 		t.Errorf("%+v", result)
 	}
 	if _, err := Run(t.Context(), dir, Options{Checker: "exits"}, io.Discard); err == nil {
@@ -152,7 +152,7 @@ func TestOnlyAFailureOfTheSameKindCounts(t *testing.T) {
 			t.Fatal(err)
 		}
 		s := &search{result: Result{Checker: stale.Checker}}
-		if err := s.loadKind(dir); err != nil || s.isSame(c.again) != c.same {
+		if err := s.loadFailure(dir, nil); err != nil || s.isSame(c.again) != c.same {
 			t.Errorf("%s: want %t (%v)", name, c.same, err)
 		}
 	}

@@ -68,7 +68,7 @@ func (c *cluster) recordFault(e histories.Event) {
 	case fault.Phase == histories.Landed || fault.Phase == histories.Healed:
 		fault.Proof = []string{"the simulation does what the schedule demands"}
 	}
-	c.history.Record(e)
+	c.statuses.Record(e)
 }
 
 // scheduleNemesis lets the nemesis run when it has something to do, until the clients end.

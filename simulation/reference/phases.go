@@ -29,7 +29,7 @@ func (c *cluster) phases() phases.Config {
 			ReadyLimit: -c.now, ClientsWait: -c.now, GroupWriters: o.Groups.Count,
 			AnswerTimeout: max(o.OpTimeout, 2*maxSync), // a write must not fail because of a slow disk
 			ProbeFaults:   o.ProbeFaults, ProbeSeed: o.Seed, ServeWithin: o.RecoveryLimit, ReadsAreLatest: true,
-			MembersMayDiffer: true,
+			MembersMayDiffer: true, ExtraClients: o.ExtraClients,
 		},
 		System: phases.System{
 			Adapter:  phases.AdapterOf(func(node string) systems.KV { return newProbeClient(c, node) }),

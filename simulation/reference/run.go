@@ -36,6 +36,8 @@ type Options struct {
 	// ProbeFaults are the faults with which the healed cluster is probed. They change no earlier event, except
 	// that the nodes may keep fewer sessions for the probe of limits.
 	ProbeFaults []string
+	// ExtraClients adds clients that go on while the others wait. Workload must be a register workload.
+	ExtraClients bool
 }
 
 // Works reports whether a fault with these parameters can be simulated with a single Raft group.

@@ -12,6 +12,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/harness/shrink"
+	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/wait"
 	"github.com/capsize-raft/capsize/internal/publish"
@@ -200,8 +201,12 @@ func (s *search) shrink(ctx context.Context, f *reports.Failure, options shrink.
 	}
 	describe(f, &o)
 	f.Before, f.Shrunk = smallest.Before.String(), smallest.After.String()
-	return fmt.Sprintf("the smallest test failed in run %d, after %s in all", smallest.Runs,
+	how := fmt.Sprintf("the smallest test failed in run %d, after %s in all", smallest.Runs,
 		reports.Plural(smallest.Trials, "run"))
+	if smallest.BudgetEnded {
+		how += "; the time ended before every smaller test was tried, and checker shrink continues"
+	}
+	return how
 }
 
 // save writes the files of the search, and points runs/latest to the run that a person will look at first.
@@ -210,6 +215,11 @@ func (s *search) save() error {
 	r.Latest = s.lastRun
 	if len(r.Failures) > 0 {
 		r.Latest = r.Failures[0].Run.Dir
+	}
+	for i, listed := range r.Coverage.Listed {
+		if !files.Exists(listed.Report) {
+			r.Coverage.Listed[i].Report = ""
+		}
 	}
 	return publish.Exploration(s.Plan.Runs, r)
 }

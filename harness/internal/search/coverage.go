@@ -10,6 +10,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/search/coverage"
 	"github.com/capsize-raft/capsize/internal/search/explore"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
+	"github.com/capsize-raft/capsize/reports"
 )
 
 // maxTemplates bounds the kinds of log lines that a search remembers. Further ones are not counted.
@@ -83,8 +84,14 @@ func observe(o *outcome) observation {
 func (c *reached) add(o *outcome, seen observation, at time.Duration) {
 	elected := schedule.Trigger{State: schedule.Elected}
 	t := coverage.Test{
-		Nodes: o.plan.Nodes, Results: o.judgement.Results, States: seen.states, Elections: seen.events[elected],
-		Code: o.code,
+		Results: o.judgement.Results, States: seen.states, Elections: seen.events[elected], Code: o.code,
+		ListedTest: reports.ListedTest{
+			Seed: o.plan.Seed, Verdict: o.judgement.Verdict, Title: o.title(), Rule: o.rule(), Calibrates: o.role != drawn,
+			Nodes: o.plan.Nodes, Report: o.report(),
+		},
+	}
+	if o.decided() { // a search does not need each of its steps to take effect
+		t.Verdict = string(checkers.Valid)
 	}
 	if o.began() {
 		t.Workload = o.plan.Workload

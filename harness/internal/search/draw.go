@@ -138,6 +138,9 @@ func (s *search) basic(seed uint64, length time.Duration) (harness.Plan, schedul
 	if !s.IsSet("rate") {
 		plan.Rate = max(1, math.Round(s.system.Throughput))
 	}
+	if !s.IsSet("extra-clients") {
+		plan.ExtraClients = !s.IsSet("concurrency")
+	}
 	if !s.IsSet("op-timeout") { // clients must not wait for a deposed leader until it has noticed
 		plan.OpTimeout = min(max(election/4, 10*s.system.Latency), plan.OpTimeout).Round(time.Millisecond)
 	}

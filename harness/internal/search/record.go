@@ -95,7 +95,8 @@ func discard(dir string) {
 // maxKept bounds the failures, and the undecided tests, whose runs are kept.
 const maxKept = 20
 
-// addPassed counts a valid test, and reports whether it is the first run that is kept, as an example.
+// addPassed counts a valid test, and reports whether it is kept as an example. Those are the first run, and the first
+// one with faults after the calibration and the rules.
 func (s *search) addPassed(o *outcome) bool {
 	counts := o.role == drawn && o.classify().Outcome == tally.Passed
 	if counts && (len(o.landed()) > 0 || s.Plan.Faultless()) {
@@ -106,7 +107,9 @@ func (s *search) addPassed(o *outcome) bool {
 	for _, entry := range s.namedFaults() {
 		s.tally.AddNamed(entry, counts && o.landedOneOf(entry))
 	}
-	return s.lastRun == ""
+	isExample := counts && len(o.landed()) > 0 && o.rule() == "" && !s.hasExample
+	s.hasExample = s.hasExample || isExample
+	return s.lastRun == "" || isExample
 }
 
 // addFailure counts a violation, and reports whether it is the first with its kind and cause.

@@ -87,6 +87,7 @@ type search struct {
 	lastRun  string          // directory of the last run that was kept
 
 	withManyGroups time.Duration // the real time of the tests with more than fewGroups
+	hasExample     bool          // a valid test with drawn faults was kept
 }
 
 // Run searches until a violation is found, the budget is used up or ctx ends, and writes the result to a new directory

@@ -3,6 +3,7 @@ package phases
 import (
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
@@ -19,6 +20,7 @@ type Observer struct {
 
 	history  History
 	inferred leaders.Inferred // the leader, if the nodes have no status
+	crashes  atomic.Int64     // see [load.ExtraClients]
 
 	mu      sync.Mutex
 	notify  func(schedule.Event) // nil until the test begins
@@ -76,6 +78,22 @@ func (o *Observer) pass(e schedule.Event) {
 	o.mu.Unlock()
 	if notify != nil {
 		notify(e)
+	}
+}
+
+// Record adds an event of the nemesis to the history, and notes it.
+func (o *Observer) Record(e histories.Event) histories.Event {
+	o.NoteFault(e.Fault)
+	return o.history.Record(e)
+}
+
+// NoteFault lets the clients know that a process has ended, or is about to start again.
+func (o *Observer) NoteFault(f *histories.Fault) {
+	if f == nil || f.Phase != histories.Landed && f.Phase != histories.Heal {
+		return
+	}
+	if (schedule.Planned{Fault: f.Name}).About().Effect.Process == histories.ProcessEnded {
+		o.crashes.Add(1)
 	}
 }
 

@@ -65,6 +65,8 @@ type Config struct {
 type Plan struct {
 	Nodes   []string
 	Clients int
+	// ExtraClients adds those of [load.ExtraClients]. The workload must be a register workload.
+	ExtraClients bool
 	// End is the time of the history at which the clients end at the latest.
 	End time.Duration
 	// Disturbed is true if the cluster has faults, so that it must show afterwards that it accepts writes.

@@ -8,6 +8,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/run/clientloop"
 	"github.com/capsize-raft/capsize/internal/run/clock"
 	"github.com/capsize-raft/capsize/internal/run/leaders"
+	"github.com/capsize-raft/capsize/internal/run/load"
 	"github.com/capsize-raft/capsize/internal/run/moves"
 	"github.com/capsize-raft/capsize/internal/run/rules"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
@@ -31,6 +32,7 @@ type transparentCluster interface {
 func (r *Run) work(ctx, working context.Context, loop *clientloop.Loop) error {
 	cluster, can := r.Cluster.(scriptedCluster)
 	if !can || cluster.Script() == nil {
+		r.addExtraClients(loop)
 		return r.runClients(ctx, working, loop)
 	}
 	script := cluster.Script()
@@ -52,6 +54,22 @@ func (r *Run) work(ctx, working context.Context, loop *clientloop.Loop) error {
 		return stage.Play(ctx, rule.Script, rule.Rounds)
 	})
 	return r.awaitClients(ctx, working, playing)
+}
+
+// addExtraClients adds the extra clients to a loop that has not started, if the plan has them.
+func (r *Run) addExtraClients(loop *clientloop.Loop) {
+	if !r.ExtraClients {
+		return
+	}
+	extra := load.ExtraClients{
+		Nodes: r.Nodes, Clients: r.Clients, OpTimeout: r.OpTimeout, Crashes: r.Observer.crashes.Load,
+		Leader: func() string {
+			leader, _ := r.Observer.Leader()
+			return leader
+		},
+	}
+	loop.Threads = extra.Threads()
+	loop.Generator = extra.Beside(loop.Generator)
 }
 
 // scriptedReads replaces the final reads of a workload by those of the keys that a script has written.

@@ -17,6 +17,8 @@ const (
 	maxStates = 1_000_000 // further states are not counted
 	// resolution bounds the curve of states: every second point is at least this part of its time after the one before.
 	resolution = 500
+	// maxListed is how many tests are listed. As many again are listed if they are not valid.
+	maxListed = 500
 )
 
 // Counter adds up tests. Its zero value is not usable, and it is not safe for concurrent use.
@@ -40,8 +42,8 @@ func New() *Counter {
 
 // Test is what one test has reached.
 type Test struct {
-	Workload  string // empty if its clients never began
-	Nodes     int
+	// ListedTest has no workload if the clients never began. Its faults and operations are taken from the results.
+	reports.ListedTest
 	Results   []checkers.Result
 	States    map[string]bool    // see [States]
 	Elections int                // that are known without the results, which may show more
@@ -55,11 +57,14 @@ func (c *Counter) Add(t Test, at time.Duration) {
 		c.Nodes = union(c.Nodes, []int{t.Nodes})
 	}
 	if statistics := checkers.Find[*checkers.Statistics](t.Results...); statistics != nil {
-		c.Operations += statistics.Operations[""].OK
+		t.Operations = statistics.Operations[""].OK
 	}
 	if faults := checkers.Find[*checkers.FaultsEvidence](t.Results...); faults != nil {
-		addCounts(c.Faults, faults.ByName)
+		t.Faults = faults.ByName
 	}
+	c.Operations += t.Operations
+	addCounts(c.Faults, t.Faults)
+	c.Listed = withListed(c.Listed, t.ListedTest)
 	if leaders := checkers.Find[*checkers.LeadersEvidence](t.Results...); leaders != nil {
 		t.Elections = max(t.Elections, len(leaders.Terms))
 	}
@@ -73,6 +78,19 @@ func (c *Counter) Add(t Test, at time.Duration) {
 	}
 	c.code.Add(t.Code)
 	c.addStates(t.States, at.Round(time.Millisecond))
+}
+
+// withListed adds a test to a list that has room for it.
+func withListed(listed []reports.ListedTest, t reports.ListedTest) []reports.ListedTest {
+	room := 2 * maxListed
+	if t.Verdict == string(checkers.Valid) {
+		room = maxListed
+		t.Title = ""
+	}
+	if len(listed) >= room {
+		return listed
+	}
+	return append(listed, t)
 }
 
 func (c *Counter) addStates(states map[string]bool, at time.Duration) {
@@ -96,6 +114,10 @@ func Merge(parts []reports.Coverage) reports.Coverage {
 	for i, part := range parts {
 		addCounts(sum.Workloads, part.Workloads)
 		addCounts(sum.Faults, part.Faults)
+		for _, t := range part.Listed {
+			t.Report = "" // its run is on another machine
+			sum.Listed = withListed(sum.Listed, t)
+		}
 		sum.Operations += part.Operations
 		sum.Triggered += part.Triggered
 		sum.Elections += part.Elections

@@ -36,7 +36,7 @@ func covered(workload, fault, skipped string) reports.Coverage {
 			checkers.Result{Checker: name, Verdict: checkers.Valid, Skip: name == skipped, Needs: checkers.Need(name)})
 	}
 	c := New()
-	c.Add(Test{Workload: workload, Nodes: 3, Results: results}, time.Second)
+	c.Add(Test{ListedTest: reports.ListedTest{Workload: workload, Nodes: 3}, Results: results}, time.Second)
 	return c.Result(Scope{
 		Workloads: []string{"register", "set", "bank"}, Nemesis: []string{"kill", "pause", "clock"},
 		Obstacle: func(fault schedule.Fault, _ schedule.Params) string {
@@ -89,5 +89,17 @@ func TestTheCurveOfALongSearchHasFewPoints(t *testing.T) {
 	half := c.StatesBy(tests / 2 * time.Second)
 	if len(c.Growth) > tests/10 || c.StatesBy(tests*time.Second) != tests || half > tests/2 || half < tests/2*99/100 {
 		t.Errorf("%d points, %d states after half of the time", len(c.Growth), half)
+	}
+}
+
+func TestTheListOfTestsIsBoundedButKeepsRoomForFailures(t *testing.T) {
+	c := New()
+	for seed := range uint64(3 * maxListed) {
+		c.Add(Test{ListedTest: reports.ListedTest{Seed: seed, Verdict: "valid"}}, time.Second)
+	}
+	c.Add(Test{ListedTest: reports.ListedTest{Verdict: "invalid", Report: "in/a/pod"}}, time.Second)
+	merged := Merge([]reports.Coverage{c.Coverage, c.Coverage}).Listed
+	if len(c.Listed) != maxListed+1 || len(merged) != maxListed+2 || merged[maxListed].Report != "" {
+		t.Errorf("%d tests are listed, and %d of two workers", len(c.Listed), len(merged))
 	}
 }

@@ -38,6 +38,7 @@ type System struct {
 	Workloads          []string      // default register
 	MaxValueSize       int64         // bytes; 0: the clients write only integers
 	Deletes            bool          // the clients can delete keys
+	ExtraClients       bool          // tests may have [Test].ExtraClients
 	MaxLinkDelay       time.Duration // 0: the links cannot be delayed
 
 	// Works reports whether the cluster has a fault, and the system claims to survive it. Nil: all faults work.
@@ -104,6 +105,7 @@ type Test struct {
 	KeyDistribution string
 	ValueSize       int64         // of the largest values, in bytes
 	Deletes         bool          // a register workload deletes keys
+	ExtraClients    bool          // a register workload has clients that go on while the others wait
 	Idle            time.Duration // the longest pause of all clients
 	LinkDelay       time.Duration
 	OpTimeout       time.Duration
@@ -150,6 +152,8 @@ func draw(seed uint64, system System, fixed Test) Test {
 	t.drawClients(d, &system, election)
 	forDeletes := dice{rand.New(rand.NewPCG(seed, 0x64656c657465))} // the rest of the test does not depend on it
 	t.Deletes = system.Deletes && forDeletes.chance(weights.deletes)
+	forExtra := dice{rand.New(rand.NewPCG(seed, 0x6578747261))} // likewise
+	t.ExtraClients = system.ExtraClients && forExtra.chance(weights.extraClients)
 	forGroups := dice{rand.New(rand.NewPCG(seed, 0x67726f757073))} // a test with one group does not depend on it
 	groups := t.drawGroups(forGroups, &system)
 	if len(groups) > 1 { // they can only be confused if several of them are busy
@@ -168,6 +172,7 @@ func draw(seed uint64, system System, fixed Test) Test {
 	}
 	if len(groups) <= 1 {
 		faults.addEmergency(&t, fixed, seed)
+		faults.changeOneOfThree(&t, fixed, seed)
 	}
 	if system.Probes {
 		t.ProbeFaults = faults.drawProbeFaults(seed)

@@ -13,7 +13,17 @@ import (
 )
 
 func hasRounds(test Test) bool {
-	return slices.ContainsFunc(test.Schedule.Steps, func(s schedule.Step) bool { return s.AfterRecovery })
+	steps := withoutChangeOfThree(test.Schedule.Steps)
+	return slices.ContainsFunc(steps, func(s schedule.Step) bool { return s.AfterRecovery })
+}
+
+// withoutChangeOfThree returns the steps as they were before [faults.changeOneOfThree].
+func withoutChangeOfThree(steps []schedule.Step) []schedule.Step {
+	steps = slices.DeleteFunc(slices.Clone(steps), leavesTwoVoters)
+	if len(steps) > 0 {
+		steps[0].AfterRecovery = false
+	}
+	return steps
 }
 
 func TestHalfOfTheTestsHaveRoundsIfTheNemesisCanWait(t *testing.T) {
@@ -31,8 +41,9 @@ func TestHalfOfTheTestsHaveRoundsIfTheNemesisCanWait(t *testing.T) {
 		if slices.ContainsFunc(test.Schedule.Steps, schedule.Step.IsEmergency) {
 			continue // the nemesis postpones the rounds for it
 		}
-		for i, step := range test.Schedule.Steps[1:] {
-			before := test.Schedule.Steps[i]
+		steps := withoutChangeOfThree(test.Schedule.Steps)
+		for i, step := range steps[1:] {
+			before := steps[i]
 			if step.AfterRecovery && step.At < before.At+before.Duration {
 				t.Fatalf("seed %d: %+v follows %+v", test.Schedule.Seed, step, before)
 			}

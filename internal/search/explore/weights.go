@@ -28,6 +28,7 @@ var weights = struct {
 
 	emergency, restartAfterEmergency odds
 	backlog, watchesInBacklog        odds
+	changeOfThree, extraClients      odds
 
 	faultsOfRound                                  []int
 	scenarioAsRound, sameNode, anyCard, asOperator odds
@@ -114,6 +115,11 @@ var weights = struct {
 	// A test with a backlog has many times the operations of another one.
 	backlog:          odds{1, 40},
 	watchesInBacklog: odds{1, 2},
+
+	// A change of the members takes several elections, during which a test of three nodes has no other fault.
+	changeOfThree: odds{1, 2},
+	// Their writes during an election hide the bugs that need a new leader without requests.
+	extraClients: odds{2, 3},
 
 	// Rounds. Most bugs need two faults, and many need both on one node.
 	faultsOfRound:   []int{1, 2, 2, 2, 3},

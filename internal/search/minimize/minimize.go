@@ -41,11 +41,41 @@ const (
 func Minimize(
 	ctx context.Context, c Case, fails func(ctx context.Context, c Case) (bool, error),
 ) (Case, error) {
+	return reduce(ctx, c, fails, slices.Concat([]pass{shorter, withoutSteps, earlier}, laterPasses))
+}
+
+// WithSuspects is like [Minimize] for a case in which it is known when it has failed. It first tries each set of steps
+// instead of all, until one fails. It takes away time only after steps, because most shorter cases end too early.
+func WithSuspects(
+	ctx context.Context, c Case, suspects [][]schedule.Step, fails func(ctx context.Context, c Case) (bool, error),
+) (Case, error) {
+	for _, steps := range suspects {
+		if len(steps) >= len(c.Steps) {
+			continue
+		}
+		smaller := c
+		smaller.Steps = steps
+		failed, err := fails(ctx, smaller)
+		if err != nil {
+			return c, err
+		}
+		if failed {
+			c = smaller
+			break
+		}
+	}
+	return reduce(ctx, c, fails, slices.Concat([]pass{withoutSteps, earlier, shorter}, laterPasses))
+}
+
+// pass returns the smaller cases of one kind.
+type pass func(Case) []Case
+
+var laterPasses = []pass{shorterSteps, fewerClients, fewerKeys, slower, fewerNodes}
+
+func reduce(ctx context.Context, c Case, fails func(context.Context, Case) (bool, error), passes []pass) (Case, error) {
 	for {
 		before := c.size()
-		for _, pass := range []func(Case) []Case{
-			shorter, withoutSteps, earlier, shorterSteps, fewerClients, fewerKeys, slower, fewerNodes,
-		} {
+		for _, pass := range passes {
 			for at := 0; ; {
 				candidates := pass(c)
 				if at >= len(candidates) {

@@ -130,3 +130,28 @@ func TestARateIsPrintedWithOneDecimal(t *testing.T) {
 		t.Error(got)
 	}
 }
+
+func TestSuspectsAreTriedFirstAndWrongOnesDoNoHarm(t *testing.T) {
+	steps := large().Steps
+	for name, c := range map[string]struct {
+		suspects [][]schedule.Step
+		want     int // steps after two trials
+	}{
+		"the second set": {[][]schedule.Step{steps[30:31], steps[29:31]}, 2},
+		"wrong ones":     {[][]schedule.Step{steps[:1], steps[3:5]}, 40},
+	} {
+		trials := 0
+		got, _ := WithSuspects(t.Context(), large(), c.suspects, func(ctx context.Context, c Case) (bool, error) {
+			if trials++; trials > 2 {
+				return false, context.DeadlineExceeded
+			}
+			return needs(ctx, c)
+		})
+		if len(got.Steps) != c.want {
+			t.Errorf("%s: %s after two trials", name, got)
+		}
+		if got, err := WithSuspects(t.Context(), large(), c.suspects, needs); err != nil || len(got.Steps) != 2 {
+			t.Errorf("%s: %s, %v", name, got, err)
+		}
+	}
+}

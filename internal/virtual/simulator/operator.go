@@ -84,6 +84,7 @@ func (t *test) recordFault(e histories.Event) {
 		t.mu.Unlock()
 	}
 	t.nemesis.RecordFault(e)
+	t.phases.Observer.NoteFault(e.Fault)
 }
 
 // operated is the cluster of a test.
