@@ -96,7 +96,7 @@ func (p *Plan) judgeOptions(dir Directory, facts *Facts) (o verdict.Options, err
 	}
 	promises := p.promisesOf(facts)
 	o = verdict.Options{
-		Workload: workload.Checkers(limitsOf(p, dir)), Registered: registeredCheckers(p),
+		Workload: workload.Checkers(limitsOf(p, dir)), Registered: p.addedCheckers(dir),
 		QuorumServes: promises.QuorumServes(), AppliedTerms: promises.AppliedTerms,
 		Documented: p.documentedErrors(), RecoveryLimit: p.RecoveryLimit, MinOK: p.MinOK,
 		Declared: p.declared(), Known: p.knownFindings(), HasSystemFile: p.SystemFile != "",

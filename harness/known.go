@@ -24,7 +24,7 @@ func (p *Plan) knownFindings() known.List {
 // checkKnownKinds rejects a known finding of a kind that no checker reports.
 func (p *Plan) checkKnownKinds() error {
 	for i, entry := range p.knownFindings() {
-		kinds := verdict.Kinds(lists.Map(registeredCheckers(p), checkers.Checker.Name)...)
+		kinds := verdict.Kinds(lists.Map(p.addedCheckers(""), checkers.Checker.Name)...)
 		if slices.Contains(kinds, entry.Kind) {
 			continue
 		}

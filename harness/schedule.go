@@ -55,6 +55,10 @@ func (p *Plan) completeFaults(planned nemesis.Schedule) (nemesis.Schedule, error
 	if err != nil {
 		return planned, err
 	}
+	planned, err = p.withCustomNames(planned)
+	if err != nil {
+		return planned, err
+	}
 	planned.Script, err = p.completeScript(planned.Script)
 	if err != nil {
 		return planned, err
@@ -181,6 +185,10 @@ func (r *run) makeSchedule(planned nemesis.Schedule, survey schedule.Survey) (ne
 		r.Update(func(f *Facts) { f.Notes = append(f.Notes, "skipped, not supported on this cluster: "+skipped) })
 	}
 	complete, err = r.plan.withUpgrades(complete)
+	if err != nil {
+		return complete, err
+	}
+	complete, err = r.plan.withCustomNames(complete)
 	if err != nil {
 		return complete, err
 	}

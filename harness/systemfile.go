@@ -4,10 +4,12 @@ import (
 	"cmp"
 	"fmt"
 	"path/filepath"
+	"time"
 
 	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/run/verdict"
 	"github.com/capsize-raft/capsize/reports"
+	"github.com/capsize-raft/capsize/systems/command"
 )
 
 // validateSystemFile rejects a system file that would test less than it says.
@@ -84,4 +86,20 @@ func (p *Plan) notesOnCopy() (notes []string) {
 		notes = append(notes, "this run tests the program in "+spec.Directory+", not that of the checkout "+own)
 	}
 	return notes
+}
+
+// SystemReadyLimit returns the ready-limit of the plan's system file; 0 if it has none, or cannot be read.
+func (p *Plan) SystemReadyLimit() time.Duration {
+	spec, err := command.Load(p.SystemFile)
+	if err != nil {
+		return 0
+	}
+	return spec.ReadyLimit
+}
+
+// takeReadyLimit replaces the default of ReadyLimit by that of the system file.
+func (p *Plan) takeReadyLimit() {
+	if p.SystemFile != "" && p.ReadyLimit == DefaultPlan().ReadyLimit {
+		p.ReadyLimit = cmp.Or(p.SystemReadyLimit(), p.ReadyLimit)
+	}
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -19,7 +20,6 @@ import (
 	"github.com/capsize-raft/capsize/nemesis"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/systems"
-	"github.com/capsize-raft/capsize/systems/command"
 )
 
 // virtualTime is the [runner] of a Go program in virtual time.
@@ -72,8 +72,9 @@ func (p *Plan) validateVirtualFile() error {
 	if err != nil {
 		return err
 	}
-	formStep := slices.IndexFunc(spec.Form, func(step command.Step) bool {
-		return len(step.Command) > 0 && !virtual.HasPackage(spec, step.Command)
+	commands := spec.RequiredCommands()
+	lacking := lists.Filter(slices.Sorted(maps.Keys(commands)), func(key string) bool {
+		return !virtual.HasPackage(spec, commands[key])
 	})
 	var reason string
 	switch {
@@ -81,8 +82,8 @@ func (p *Plan) validateVirtualFile() error {
 		reason = `the key package is missing: name the Go main package of a node, such as "package: ./cmd/node"`
 	case len(spec.Client.Program) > 0 && !virtual.HasPackage(spec, spec.Client.Program):
 		reason = virtual.NeedsPackage("client.program", spec.Client.Program)
-	case formStep >= 0:
-		reason = virtual.NeedsPackage("a command of form", spec.Form[formStep].Command)
+	case len(lacking) > 0:
+		reason = virtual.NeedsPackage(lacking[0], commands[lacking[0]])
 	case len(spec.Start) == 0:
 		reason = "start must be the command line of the Go program, because a simulation does not read the image"
 	case slices.Contains(wrappers, filepath.Base(spec.Start[0])):
@@ -183,6 +184,9 @@ func (virtualTime) execute(ctx context.Context, r *run, planned nemesis.Schedule
 		facts.SetReal(r.Dir, cluster)
 	}
 	result, err := built.Run(ctx, r.virtualJob(complete))
+	for _, value := range result.Secrets {
+		secrets.AddKept(value)
+	}
 	r.code = result.Code
 	facts.Virtual = result.Virtual
 	facts.Observed = result.Observed
@@ -226,6 +230,10 @@ func (r *run) planVirtualFaults(
 	planned nemesis.Schedule, works func(schedule.Fault, schedule.Params) bool,
 ) (nemesis.Schedule, error) {
 	complete, err := planned.ExpandNamed(r.plan.circumstances(works))
+	if err != nil {
+		return complete, err
+	}
+	complete, err = r.plan.withCustomNames(complete)
 	if err != nil {
 		return complete, err
 	}

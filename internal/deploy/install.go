@@ -182,6 +182,7 @@ func (d *Deployment) connect(ctx context.Context) error {
 		OnExit:       d.exited,
 		OnLost:       d.recordLoss,
 		OnStart:      d.beforeStart,
+		OnStop:       d.beforeStop,
 	})
 	return err
 }

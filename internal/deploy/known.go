@@ -49,6 +49,14 @@ func (d *Deployment) beforeStart(node string) {
 	if d.Can.Starting != nil {
 		d.Can.Starting(node)
 	}
+	if d.releases == nil {
+		return
+	}
+	for name, release := range d.releases.installed { // their templates must know that the next start is a restart
+		if name != "" && release.can.Starting != nil {
+			release.can.Starting(node)
+		}
+	}
 }
 
 // hasKnownExit returns the function with which the nemesis asks for known exits; nil if there can be none.

@@ -73,6 +73,10 @@ func (d *Deployment) newPhases() *phases.Run {
 func (d *Deployment) startNodes(ctx context.Context) error {
 	starting, cancel := context.WithCancel(ctx)
 	defer cancel()
+	firstArgv := make(map[string][]string) // after a start, the templates give those of a restart
+	for _, node := range d.Cluster.Nodes() {
+		firstArgv[node] = d.System.Process(d.Cluster, node).Argv
+	}
 	var err error
 	returned := make(chan struct{})
 	go func() {
@@ -85,7 +89,8 @@ func (d *Deployment) startNodes(ctx context.Context) error {
 	case exit := <-d.died:
 		cancel()
 		<-returned
-		line := d.Phases.DescribeCommandLine(exit.node) // only for the verdict, because the progress masks no passwords
+		// The line is only for the verdict, because the progress masks no passwords.
+		line := phases.DescribeCommandLine(exit.node, firstArgv[exit.node])
 		d.record.Update(func(f *rundir.Facts) { f.Notes = append(f.Notes, line) })
 		return d.explainExit(context.WithoutCancel(ctx), exit)
 	case <-d.stopped:

@@ -29,9 +29,11 @@ func (s *System) limitEmergencies(spec *command.Spec) {
 // hasPackages reports whether the simulation has the commands among the calls at a key. If not, it notes a limit.
 func (s *System) hasPackages(key string, calls ...*command.Call) bool {
 	for _, call := range calls {
-		if call != nil && len(call.Command) > 0 && !s.HasPackage(call.Command) {
-			s.Limits = append(s.Limits, NeedsPackage("a command of "+key, call.Command))
-			return false
+		for _, argv := range call.Commands() {
+			if !s.HasPackage(argv) {
+				s.Limits = append(s.Limits, NeedsPackage("a command of "+key, argv))
+				return false
+			}
 		}
 	}
 	return true

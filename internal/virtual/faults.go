@@ -31,7 +31,8 @@ func Simulates(fault schedule.Fault, params schedule.Params) bool {
 
 // isProcedure reports whether package simulator performs a fault with requests to the system.
 func isProcedure(about schedule.About) bool {
-	return about.ChangesMembers() || about.IsEmergency() || slices.Contains(about.Abilities(), schedule.Maintenance)
+	return about.ChangesMembers() || about.IsEmergency() || slices.Contains(about.Abilities(), schedule.Maintenance) ||
+		about.Name == phases.CustomFault
 }
 
 // FaultsOf returns the function that reports whether a system has a fault in virtual time.

@@ -101,6 +101,7 @@ type agent struct {
 	disks      *diskTool
 	hostClock  *hostClockTool
 	trackers   trackers
+	deposits   deposits
 	tools      []tool
 	packets    *packetTool // one of tools
 	journal    *journal
@@ -313,6 +314,7 @@ func (a *agent) heal(end bool, limit time.Duration) error {
 	if errors.Join(problems...) == nil {
 		a.journal.end(tablesKey)
 	}
+	a.deposits.heal(ctx, a.supervisor, end || a.supervisor.leash)
 	problems = append(problems, a.supervisor.heal(ctx, end), a.disks.leave(ctx, end))
 	if a.listener != nil {
 		problems = append(problems, a.listener.close())

@@ -169,8 +169,8 @@ func (r *Run) validate() error {
 	if len(r.Argv) == 0 || r.Argv[0] == "" {
 		return errors.New("run: argv is empty")
 	}
-	if r.Limit <= 0 || r.Limit > MaxRun {
-		return fmt.Errorf("run %s: limit %s, want more than 0 and at most %s", r.Argv[0], r.Limit, MaxRun)
+	if r.Limit <= 0 || r.Limit > MaxLongRun {
+		return fmt.Errorf("run %s: limit %s, want more than 0 and at most %s", r.Argv[0], r.Limit, MaxLongRun)
 	}
 	return nil
 }

@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"runtime"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -16,6 +17,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/procstat"
 	"github.com/capsize-raft/capsize/nemesis/agent/clock"
 	"github.com/capsize-raft/capsize/nemesis/agent/disk"
@@ -72,6 +74,8 @@ func Guard(ctx context.Context, child *exec.Cmd) (status int, err error) {
 	if len(undos) > 0 {
 		log.Printf("the agent ended (%s) and left %d changes to undo", child.ProcessState, len(undos))
 	}
+	// A remedy may wait for a process that is paused or ended, so it comes after everything else.
+	slices.SortStableFunc(undos, func(a, b Undo) int { return lists.TrueFirst(a.Remedy == nil, b.Remedy == nil) })
 	problems := make([]error, 0, len(undos))
 	for _, undo := range undos {
 		problems = append(problems, undo.revert())
@@ -154,6 +158,8 @@ func (u Undo) revert() error {
 		return u.HostClock.restore(kernelClock{})
 	case u.Disk != nil:
 		return recoverDisk(*u.Disk)
+	case u.Remedy != nil:
+		return u.Remedy.revert()
 	case u.Tables != nil:
 		var problems []error
 		for _, name := range *u.Tables {

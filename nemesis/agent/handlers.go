@@ -22,7 +22,7 @@ var kinds = byName(
 	kind[Damage, DamageReply]{}, kind[Aside, AsideReply]{}, kind[Storage, StorageReply]{},
 	kind[Block, BlockReply]{}, kind[Shape, ShapeReply]{}, kind[Linked, LinkedReply]{},
 	kind[Probe, struct{}]{}, kind[Arrived, ArrivedReply]{}, kind[Addresses, AddressesReply]{},
-	kind[Moved, struct{}]{}, kind[Resolve, ResolveReply]{},
+	kind[Moved, struct{}]{}, kind[Resolve, ResolveReply]{}, kind[Deposit, struct{}]{},
 )
 
 func byName(kinds ...decoder) map[string]decoder {

@@ -28,6 +28,7 @@ type Undo struct {
 	HostClock *Untouched   `json:"hostClock,omitempty"` // the machine's clock was changed
 	Disk      *string      `json:"disk,omitempty"`      // a layer covers the directory; the layer may have been killed too
 	Tables    *[]string    `json:"tables,omitempty"`    // of nftables, which no socket owns
+	Remedy    *Remedy      `json:"remedy,omitempty"`    // one of the system's own faults was injected
 }
 
 // Ending is a process that must run again after it was ended. The note is written before the signal is sent, so if the

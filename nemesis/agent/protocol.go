@@ -107,6 +107,8 @@ type Signal struct {
 	Signal  string `json:"signal"` // "kill", "term", "stop", "cont", "quit"
 	// Limit is how long the process may take to exit after "term"; 0 means half a minute.
 	Limit time.Duration `json:"limit,omitempty"`
+	// Stop replaces that of the process for "term". Nil: it does not.
+	Stop *clusters.Stop `json:"stop,omitempty"`
 }
 
 // SignalReply answers Signal.
@@ -147,14 +149,18 @@ type LogCutReply struct {
 	Matches bool `json:"matches,omitempty"`
 }
 
-// MaxRun is the longest time that a command may take.
-const MaxRun = 10 * time.Second
+const (
+	// MaxRun is how long a command may take if its caller has no deadline.
+	MaxRun = 10 * time.Second
+	// MaxLongRun is the longest time that any command may take.
+	MaxLongRun = 10 * time.Minute
+)
 
 // Run runs a command, in the directory and with the environment of a process that Start started.
 type Run struct {
 	Process string        `json:"process"`
 	Argv    []string      `json:"argv"`
-	Limit   time.Duration `json:"limit"` // after which it is killed; at most MaxRun
+	Limit   time.Duration `json:"limit"` // after which it is killed; at most MaxLongRun
 }
 
 // RunReply answers Run.

@@ -300,6 +300,11 @@ func (s *supervisor) deliver(ctx context.Context, r Signal) (SignalReply, error)
 		if r.Limit > 0 {
 			limit = min(limit, r.Limit)
 		}
+		if r.Stop != nil {
+			p.mu.Lock()
+			p.spec.Stop = *r.Stop
+			p.mu.Unlock()
+		}
 		return s.end(ctx, p, syscall.SIGTERM, limit)
 	case "stop":
 		if err := s.noteStop(p); err != nil {

@@ -69,6 +69,8 @@ type Options struct {
 	OnLost func(node string, err error)
 	// OnStart is called before a process is started on a node. It may be nil.
 	OnStart func(node string)
+	// OnStop is called before a process is asked to exit, and may return another way to ask it. It may be nil.
+	OnStop func(ctx context.Context, node string) *clusters.Stop
 
 	// Port is the name of the port at which nodes reach each other. On clusters without links their addresses follow
 	// from it. Empty means "peer".
@@ -310,6 +312,9 @@ func (c *Controller) Signal(ctx context.Context, node, process, signal string) (
 	if signal != "term" {
 		return Call(ctx, c, node, request)
 	}
+	if c.options.OnStop != nil {
+		request.Stop = c.options.OnStop(ctx, node)
+	}
 	if end, bounded := ctx.Deadline(); bounded { // so that the agent can report why it took too long
 		request.Limit = max(time.Until(end)-answerTime, time.Millisecond)
 	}
@@ -317,11 +322,11 @@ func (c *Controller) Signal(ctx context.Context, node, process, signal string) (
 }
 
 // Run runs a command on a node, in the directory of a process that was started there, and returns its exit status and
-// output. ctx and [agent.MaxRun] bound its duration.
+// output. ctx bounds its duration, or [agent.MaxRun] if it has no deadline.
 func (c *Controller) Run(ctx context.Context, node, process string, argv []string) (agent.RunReply, error) {
 	limit := agent.MaxRun
 	if end, bounded := ctx.Deadline(); bounded {
-		limit = max(min(limit, time.Until(end)-answerTime), time.Millisecond)
+		limit = max(min(agent.MaxLongRun, time.Until(end)-answerTime), time.Millisecond)
 	}
 	return callWithin(ctx, c, node, agent.Run{Process: process, Argv: argv, Limit: limit}, 0)
 }

@@ -3,6 +3,7 @@
 package maintenance
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -26,9 +27,21 @@ const actionLimit = 5 * time.Second
 
 // Procedure returns the fault maintain. isDown reports whether another step keeps the process of a node down.
 func (a Actions) Procedure(isDown func(node string) bool) schedule.Procedure {
+	return a.ProcedureWithin(0, isDown)
+}
+
+// ProcedureWithin is like [Actions.Procedure] for a system that says how long an action may take. 0: it does not.
+func (a Actions) ProcedureWithin(limit time.Duration, isDown func(node string) bool) schedule.Procedure {
+	var all time.Duration
+	if limit > 0 {
+		all = time.Duration(len(a))*limit + actionLimit
+	}
 	return schedule.Procedure{
-		Inject:  func(ctx context.Context, p schedule.Planned) ([]string, error) { return a.inject(ctx, p, isDown) },
-		Sustain: a.repeat,
+		Limit:  all,
+		Inject: func(ctx context.Context, p schedule.Planned) ([]string, error) { return a.inject(ctx, p, isDown) },
+		Sustain: func(ctx context.Context, p schedule.Planned) ([]string, error) {
+			return a.repeat(ctx, p, cmp.Or(limit, actionLimit))
+		},
 		Heal: func(context.Context, schedule.Planned) ([]string, error) {
 			return []string{"nothing to undo: maintenance changes nothing that clients can see"}, nil
 		},
@@ -90,7 +103,7 @@ func (a Actions) perform(ctx context.Context, node string, names []string) (done
 }
 
 // repeat maintains one target after the other. A node that is killed meanwhile, or does not answer, has its turn again.
-func (a Actions) repeat(ctx context.Context, p schedule.Planned) ([]string, error) {
+func (a Actions) repeat(ctx context.Context, p schedule.Planned, limit time.Duration) ([]string, error) {
 	names, err := a.namesOf(p)
 	if err != nil {
 		return nil, err
@@ -98,7 +111,7 @@ func (a Actions) repeat(ctx context.Context, p schedule.Planned) ([]string, erro
 	times, failed := 0, 0
 	for ; wait.Sleep(ctx, max(p.Params.Duration("pause"), time.Millisecond)); times++ {
 		action := a[names[times/len(p.Nodes)%len(names)]]
-		once, cancel := context.WithTimeout(ctx, actionLimit)
+		once, cancel := context.WithTimeout(ctx, limit)
 		err := action(once, p.Nodes[times%len(p.Nodes)])
 		cancel()
 		if err != nil {

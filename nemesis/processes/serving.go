@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/capsize-raft/capsize/internal/base/stall"
 	"github.com/capsize-raft/capsize/nemesis/agent"
 	"github.com/capsize-raft/capsize/nemesis/control"
 )
@@ -29,20 +30,21 @@ func (p *Processes) AwaitServing(ctx context.Context, node string) error {
 	l := p.Lock(node)
 	defer l.Unlock()
 	// A node that has ended, or may still be starting, excuses all nodes: the others may need its data.
-	stall := &control.StallError{Pending: p.config.Nodes}
+	stalled := &control.StallError{Pending: p.config.Nodes}
 	switch {
 	case err == nil:
 		l.silent = false
 		return nil
 	case errors.Is(err, control.ErrEnded):
-		stall.Err = fmt.Errorf("%s does not serve: it was restarted, and has ended: %w", node, err)
+		stalled.Err = fmt.Errorf("%s does not serve: it was restarted, and has ended: %w", node, err)
 	case time.Now().Before(l.readyBy):
-		stall.Err = fmt.Errorf("%s does not serve yet after its restart: %w", node, err)
+		stalled.Err = fmt.Errorf("%s does not serve yet after its restart: %w", node, err)
 	default:
-		stall.Pending = nil
-		stall.Err = fmt.Errorf("%s does not serve, %s after its restart (--ready-limit): %w", node, p.config.ReadyLimit, err)
+		stalled.Pending = nil
+		stalled.Err = fmt.Errorf("%s does not serve, %s after its restart (%s): %w",
+			node, p.config.ReadyLimit, stall.ReadyLimitKey, err)
 	}
-	return stall
+	return stalled
 }
 
 // serveOrEnd waits until a node serves, and no longer than ctx. It calls ended at each poll, and returns its first

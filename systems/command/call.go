@@ -9,11 +9,13 @@ import (
 	"io"
 	"net/http"
 	"slices"
+	"time"
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/answers"
 	"github.com/capsize-raft/capsize/systems"
+	"github.com/capsize-raft/capsize/systems/internal/web"
 )
 
 // Call is how a node is asked to do or report something apart from the operations of clients: with an HTTP request, a
@@ -33,6 +35,7 @@ type Call struct {
 	f       string // the name of the operation for the client program
 	sample  func(*nodeView) any
 	command []textTemplate
+	timeout time.Duration // of members.timeout, which replaces admin-timeout; 0: none
 }
 
 // invocation is one use of a [Call].
@@ -44,6 +47,11 @@ type invocation struct {
 	about operation      // the data of selectors and conditions
 	body  []byte         // replaces the body of the request unless it is nil
 	port  string         // replaces the port of the call
+	// values are kept values besides those of node.
+	values map[string]string
+	web    *web.Client // nil: that of the system
+	// received is called with the answer before the rules are applied. It may be nil.
+	received func(httpAnswer)
 }
 
 // compileCall validates the call at the key where. f names its operation for the client program. sample returns data
@@ -56,6 +64,12 @@ func (s *Spec) compileCall(where, f string, call *Call, sample func(*nodeView) a
 		s.calls = make(map[string]*Call)
 	}
 	s.calls[where] = call
+	if call.Program && len(call.Before) > 0 {
+		return fmt.Errorf("%s.before: %s", where, noStepsBeforeProgram)
+	}
+	if err := s.compileBefore(where, call.Before, sample); err != nil {
+		return err
+	}
 	isRequest := call.Method+call.Path+call.Body+call.Port != "" || len(call.Headers) > 0
 	isCommand := len(call.Command) > 0
 	switch {
@@ -88,20 +102,50 @@ func (c *Call) compileCommand(where string) (err error) {
 	return c.compileAnswers(where)
 }
 
-// try executes the templates of the call for a node.
-func (c *Call) try(view *nodeView) error {
-	var data any = view
-	if c.sample != nil {
-		data = c.sample(view)
-	}
-	templates := c.command
+// sent returns the templates of what the call sends.
+func (c *Call) sent() []textTemplate {
+	templates := slices.Clone(c.command)
 	if c.Method != "" {
 		templates = []textTemplate{c.path, c.body}
 	}
 	for _, h := range c.headers {
 		templates = append(templates, h.value)
 	}
-	for _, t := range templates {
+	return templates
+}
+
+// templates also returns the conditions of the call's rules.
+func (c *Call) templates() []textTemplate {
+	templates := c.sent()
+	for _, rule := range c.Answers {
+		if rule.condition != nil {
+			templates = append(templates, rule.condition.template)
+		}
+	}
+	return templates
+}
+
+// Commands returns the command lines of the call and of the steps before it. The call may be nil.
+func (c *Call) Commands() (commands [][]string) {
+	if c == nil {
+		return nil
+	}
+	for _, step := range c.Before {
+		commands = append(commands, step.Commands()...)
+	}
+	if len(c.Command) > 0 {
+		commands = append(commands, c.Command)
+	}
+	return commands
+}
+
+// try executes the templates of the call for a node.
+func (c *Call) try(view *nodeView) error {
+	var data any = view
+	if c.sample != nil {
+		data = c.sample(view)
+	}
+	for _, t := range c.sent() {
 		if err := t.try(data); err != nil {
 			return err
 		}
@@ -119,9 +163,35 @@ func (s *System) call(ctx context.Context, c clusters.Cluster, call *Call, in in
 }
 
 // callNow is like call, also for a node that is not ready.
-func (s *System) callNow(ctx context.Context, c clusters.Cluster, call *Call, in invocation) (httpAnswer, error) {
-	if in.view == nil {
-		in.view = s.viewOf(c, in.node)
+func (s *System) callNow(
+	ctx context.Context, c clusters.Cluster, call *Call, in invocation,
+) (answer httpAnswer, err error) {
+	err = s.inTime(ctx, call, func(ctx context.Context) error {
+		return s.afterSteps(ctx, c, call.Before, in, func(in invocation) (err error) {
+			answer, err = s.send(ctx, c, call, in)
+			return err
+		})
+	})
+	return answer, err
+}
+
+// callAndKeep is like callNow, and returns the values that the step keeps.
+func (s *System) callAndKeep(
+	ctx context.Context, c clusters.Cluster, step *SequenceStep, in invocation,
+) (values map[string]string, err error) {
+	err = s.inTime(ctx, &step.Call, func(ctx context.Context) error {
+		return s.afterSteps(ctx, c, step.Before, in, func(in invocation) (err error) {
+			values, err = s.sendAndKeep(ctx, c, step, in)
+			return err
+		})
+	})
+	return values, err
+}
+
+// send makes a call without the steps before it.
+func (s *System) send(ctx context.Context, c clusters.Cluster, call *Call, in invocation) (httpAnswer, error) {
+	if in.received == nil {
+		in.received = func(httpAnswer) {}
 	}
 	switch {
 	case call.Program:
@@ -133,7 +203,7 @@ func (s *System) callNow(ctx context.Context, c clusters.Cluster, call *Call, in
 }
 
 func (s *System) callHTTP(ctx context.Context, c clusters.Cluster, call *Call, in invocation) (httpAnswer, error) {
-	requester := &client{spec: s.spec, web: s.web, dial: dialer(c, in.node), nodeAt: s.nodeAt(c)}
+	requester := &client{spec: s.spec, web: cmp.Or(in.web, s.web), dial: dialer(c, in.node), nodeAt: s.nodeAt(c)}
 	request, err := requester.newRequest(ctx, cmp.Or(in.port, call.Port, "client"), &call.Request, in.view)
 	if err != nil {
 		s.noteFailure(err)
@@ -144,11 +214,12 @@ func (s *System) callHTTP(ctx context.Context, c clusters.Cluster, call *Call, i
 		request.ContentLength = int64(len(in.body))
 		request.GetBody = nil
 	}
-	response, data, err := s.web.Exchange(request)
+	response, data, err := requester.web.Exchange(request)
 	if err != nil {
 		return httpAnswer{}, err
 	}
-	answer := httpAnswer{data: data, header: response.Header, to: in.about}
+	answer := httpAnswer{data: data, header: response.Header, status: response.StatusCode, to: in.about}
+	in.received(answer)
 	if len(call.Answers) == 0 && response.StatusCode/100 == 2 {
 		return answer, nil
 	}
@@ -170,11 +241,9 @@ func (s *System) callCommand(ctx context.Context, c clusters.Cluster, call *Call
 	if err != nil {
 		answer.data = []byte(err.Error()) // it ends with what the command has printed
 	}
-	for i := range call.Answers {
-		rule := &call.Answers[i]
-		if rule.matches(0, &answer) {
-			return answer, rule.outcomeOfCommand(answer, s.nodeAt(c))
-		}
+	in.received(answer)
+	if rule := call.ruleFor(&answer); rule != nil {
+		return answer, rule.outcomeOfCommand(answer, s.nodeAt(c))
 	}
 	return answer, err
 }
@@ -188,7 +257,9 @@ func (a *Answer) outcomeOfCommand(answer httpAnswer, nodeAt func(string) string)
 	case meansNotLeader:
 		leader, _ := a.leader.find(answer) // absent during an election
 		return &histories.NotLeader{Leader: nodeAt(leader), Answer: failure.Text}
-	case meansFail, meansRefused:
+	case meansRefused:
+		return fmt.Errorf("%w: %w", a.refusal(answer), failure)
+	case meansFail:
 		return histories.Definite(failure)
 	}
 	return failure
@@ -199,7 +270,9 @@ func (s *System) callProgram(ctx context.Context, c clusters.Cluster, call *Call
 	program.ready = nil                    // the caller has decided that
 	defer func() { _ = program.Close() }() // always nil
 	_, err := program.perform(ctx, request{F: call.f, Args: in.args})
-	return httpAnswer{data: program.lastLine, header: make(http.Header), to: in.about}, err
+	answer := httpAnswer{data: program.lastLine, header: make(http.Header), to: in.about}
+	in.received(answer)
+	return answer, err
 }
 
 // useCommands is the capability UseCommands.

@@ -31,7 +31,7 @@ form:
 			}
 			return c.output, nil
 		})
-		_, err := s.call(t.Context(), pair{}, &spec.Form[0].call, invocation{node: "n1"})
+		_, err := s.call(t.Context(), pair{}, &spec.Form[0].call.Call, invocation{node: "n1"})
 		if got := histories.Outcome(err); got != c.want {
 			t.Errorf("%s: %v (%v), want %v", c.output, got, err, c.want)
 		}

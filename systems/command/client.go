@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync/atomic"
 
+	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/answers"
 	"github.com/capsize-raft/capsize/internal/base/payload"
@@ -26,8 +27,11 @@ type client struct {
 	requests *atomic.Int64              // sent by all clients of the system
 	nodeAt   func(leader string) string // returns the node that an answer names, or ""
 	stream   *stream                    // of the last watch; nil: none is open
-	// ready returns an error unless the node is ready. It is nil if the owner of the client has checked that.
-	ready func(context.Context) error
+
+	// These are nil for a client that only builds the requests of calls, and applies their rules.
+	system  *System
+	cluster clusters.Cluster
+	node    string
 }
 
 // staleClient is the client of a system whose file describes stale reads.
@@ -42,7 +46,14 @@ func newClient(c *client) systems.KV {
 
 // Capabilities returns what the file describes.
 func (c *client) Capabilities() systems.ClientCapabilities {
-	return systems.ClientCapabilities{Documented: c.spec.documented()}
+	documented := c.spec.documented()
+	if documented == nil {
+		return systems.ClientCapabilities{}
+	}
+	return systems.ClientCapabilities{Documented: func(text string) bool {
+		text, isIndeterminate := strings.CutSuffix(text, afterEffect)
+		return documented(text) || isIndeterminate && strings.Contains(text, "refused: ")
+	}}
 }
 
 // Get reads a key.
@@ -88,19 +99,29 @@ func (c *client) Close() error {
 	return nil
 }
 
-func (c *client) send(ctx context.Context, r *Request, o operation) (*http.Response, []byte, error) {
+// afterSteps waits until the node is ready, and makes the steps before the request of an operation. It then calls last
+// with that request and its operation. view is the data of the templates, of which o is a part.
+func (c *client) afterSteps(
+	ctx context.Context, r *Request, view any, o operation, last func(*http.Request, operation) error,
+) error {
 	port, err := c.spec.portOf(o)
 	if err != nil {
-		return nil, nil, histories.InHarness(err)
+		return histories.InHarness(err)
 	}
-	request, err := c.newRequest(ctx, port, r, o)
-	if err != nil {
-		return nil, nil, err
+	if err := c.system.ready(ctx, c.cluster, c.node); err != nil {
+		return err
 	}
-	return c.web.Exchange(request)
+	in := invocation{node: c.node, view: view, about: o, port: port, web: c.web}
+	return c.system.afterSteps(ctx, c.cluster, r.Before, in, func(in invocation) error {
+		request, err := c.newRequest(ctx, port, r, in.view)
+		if err != nil {
+			return err
+		}
+		return last(request, in.about)
+	})
 }
 
-// newRequest returns the request for a port, unless the node is not ready for it.
+// newRequest returns the request for a port.
 func (c *client) newRequest(ctx context.Context, port string, r *Request, view any) (*http.Request, error) {
 	target, err := r.path.fill(view)
 	if err != nil {
@@ -115,13 +136,10 @@ func (c *client) newRequest(ctx context.Context, port string, r *Request, view a
 	if err != nil {
 		return nil, histories.InHarness(err)
 	}
-	if err := r.setHeaders(request, c.spec.Client.Headers, view); err != nil {
+	if err := r.setHeaders(request, &c.spec.Client, view); err != nil {
 		return nil, histories.InHarness(err)
 	}
-	if c.ready != nil {
-		err = c.ready(ctx)
-	}
-	return request, err
+	return request, nil
 }
 
 // completed returns an operation with its number and its Raft group.
@@ -133,17 +151,21 @@ func (c *client) completed(o operation) (_ operation, err error) {
 	return o, err
 }
 
-// perform sends a request once and applies the answer rules.
-func (c *client) perform(ctx context.Context, r *Request, o operation) (histories.Reply, error) {
-	o, err := c.completed(o)
+// perform sends a request once, after the steps before it, and applies the answer rules.
+func (c *client) perform(ctx context.Context, r *Request, o operation) (reply histories.Reply, err error) {
+	o, err = c.completed(o)
 	if err != nil {
 		return histories.Reply{}, histories.InHarness(err)
 	}
-	response, data, err := c.send(ctx, r, o)
-	if err != nil {
-		return histories.Reply{}, err
-	}
-	return c.applyRules(r, response, httpAnswer{data: data, header: response.Header, to: o})
+	err = c.afterSteps(ctx, r, o, o, func(request *http.Request, o operation) error {
+		response, data, err := c.web.Exchange(request)
+		if err != nil {
+			return err
+		}
+		reply, err = c.applyRules(r, response, httpAnswer{data: data, header: response.Header, to: o})
+		return err
+	})
+	return reply, err
 }
 
 // applyRules returns the outcome according to the first matching rule.

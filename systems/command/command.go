@@ -31,6 +31,8 @@ type System struct {
 	commandsRunIn atomic.Pointer[clusters.Cluster]
 	roster        *roster
 	runCommand    atomic.Pointer[systems.RunCommand]
+	kept          *keptStore
+	formed        atomic.Bool // the steps of form have succeeded
 
 	failure       firstError // of a template for a command, a file or a call
 	unreadLearner firstError // of members.list.learner, for a member that was made a learner
@@ -62,7 +64,7 @@ func newSystem(spec *Spec) (s *System, err error) {
 			return nil, fmt.Errorf("files: %s: %w", t.Name, err)
 		}
 	}
-	s = &System{spec: spec, templates: &templates, readiness: new(readiness), roster: new(roster)}
+	s = &System{spec: spec, templates: &templates, readiness: new(readiness), roster: new(roster), kept: newKeptStore()}
 	s.tls, err = newClientTLS(spec)
 	s.web = web.NewTLS(s.tls.config)
 	return s, err
@@ -75,7 +77,7 @@ func (s *System) Capabilities() systems.Capabilities {
 		LeaderLine: s.spec.leaderLine, RoleLine: s.spec.roleLine, VoteLine: s.spec.voteLine, ApplyLine: s.spec.applyLine,
 		VoteLineAfterSync: s.spec.VoteLineAfterSync, Groups: cmp.Or(s.spec.Groups, len(s.spec.GroupNames)),
 		Image: s.spec.Image, PeersByName: s.spec.PeersByName, Notes: s.spec.notes, UseCommands: s.useCommands,
-		Mistake: s.mistake,
+		Mistake: s.mistake, Starting: s.starting, AdminTimeout: s.spec.AdminTimeout, Faults: s.faults(),
 	}
 	c.Limits = systems.Limits{
 		KeyBytes: s.spec.MaxKeySize, ValueBytes: int(s.spec.MaxValueSize), BatchBytes: s.spec.MaxBatchSize,
@@ -86,7 +88,7 @@ func (s *System) Capabilities() systems.Capabilities {
 	case status.Program:
 		c.ClientStatus = true
 	case len(status.Command) > 0:
-		c.StatusCommand = &systems.StatusCommand{Line: s.statusLine, Parse: s.parseStatus}
+		c.StatusCommand = &systems.StatusCommand{Line: s.statusLine, Parse: s.parseStatus, Ask: s.statusByCommand}
 	default:
 		c.Status = s.status
 	}
@@ -101,9 +103,11 @@ func (s *System) Capabilities() systems.Capabilities {
 	if s.spec.State != nil {
 		c.State = s.state
 	}
-	if s.spec.Ready != nil {
+	if s.spec.waitsForNodes() {
 		c.Ready = s.ready
-		c.Starting = s.readiness.starting
+	}
+	if s.spec.Stop.dependsOnAnswers() {
+		c.Stopping = s.stopping
 	}
 	if len(s.spec.Form) > 0 {
 		c.Form = s.form
@@ -184,10 +188,12 @@ func (s *System) viewOf(c clusters.Cluster, node string) *nodeView {
 		}
 		return address
 	}
+	history := s.roster.historyOf(node)
 	return &nodeView{
 		Node: node, Index: slices.Index(c.Nodes(), node), Dir: c.Host(node).Dir(), Groups: s.spec.groupCount(),
 		settings: s.spec.settings, all: c.Nodes(), ports: slices.Sorted(maps.Keys(s.spec.Ports)),
-		Incarnation: s.roster.incarnationOf(node), listen: c.Listen, dial: dial, hasTLS: s.spec.usesTLS(),
+		Incarnation: history.incarnation, Restart: history.isRestart(), kept: &kept{values: s.kept.of(node), optional: true},
+		listen: c.Listen, dial: dial, hasTLS: s.spec.usesTLS(),
 	}
 }
 
@@ -235,7 +241,7 @@ func (s *System) Open(c clusters.Cluster, node string) (systems.KV, error) {
 	}
 	return newClient(&client{
 		spec: s.spec, web: web.NewTLS(s.tls.config), dial: dialer(c, node), nodeAt: s.nodeAt(c), requests: &s.requests,
-		ready: s.readyAt(c, node),
+		system: s, cluster: c, node: node,
 	}), nil
 }
 
@@ -244,6 +250,7 @@ func (s *System) newProgram(c clusters.Cluster, node string) *programClient {
 	view := &clientView{
 		Node: node, Index: slices.Index(c.Nodes(), node), Groups: s.spec.groupCount(), settings: s.spec.settings,
 		ports: slices.Sorted(maps.Keys(s.spec.Ports)), dial: dialer(c, node),
+		kept: &kept{values: s.kept.of(node), optional: true},
 	}
 	var err error
 	if s.spec.usesTLS() {

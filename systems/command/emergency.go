@@ -157,6 +157,7 @@ func (s *System) restore() *systems.Restore {
 func (s *System) restoreView(c clusters.Cluster, node, file string) *nodeView {
 	view := s.viewOf(c, node)
 	view.Backup = file
+	view.Restart = false
 	return view
 }
 

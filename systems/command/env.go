@@ -33,6 +33,7 @@ func (d document) UnmarshalYAML(decode func(any) error) error {
 			}
 		}
 	}
+	d.spec.root = root.Node
 	return decode(d.spec)
 }
 
@@ -67,7 +68,7 @@ func replaceByList(env *yaml.Node) error {
 				name.Line, name.Value)
 		}
 		variable := name.Value + "=" + value.Value
-		list.Content = append(list.Content, &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: variable})
+		list.Content = append(list.Content, &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: variable, Line: name.Line})
 	}
 	*env = list
 	return nil

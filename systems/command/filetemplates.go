@@ -56,6 +56,9 @@ func (s *Spec) readTemplates(first int) (templates []fileTemplate, err error) {
 			if err != nil {
 				return nil, err
 			}
+			if err := checkKept(s.keptByForm(), t.template); err != nil {
+				return nil, err
+			}
 			size += len(t.text)
 			templates = append(templates, t)
 		}

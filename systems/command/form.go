@@ -18,13 +18,18 @@ import (
 type Step struct {
 	For     string   `yaml:"for"`     // "first" (node), "others" (one after the other) or "all"; empty: first
 	Command []string `yaml:"command"` // runs on that node, in its directory; templates as in start
-	// Request is an alternative to Command. It is sent to the first node. The data of its templates is the
-	// node of the step, as in start.
+	// Request is an alternative to Command. The data of its templates is the node of the step, as in start.
 	Request `yaml:",inline"`
 	// Program is true if the client program of the first node performs the operation "form" instead.
 	Program bool `yaml:"program,omitempty"`
+	// On is the node that gets the request, or whose client program is used: "first", or "node" for that of the step.
+	// Empty: first.
+	On string `yaml:"on,omitempty"`
+	// Keep has selectors of the answer, by the names under which all later templates get their values:
+	// {{.Kept "name"}}. A step for several nodes keeps them for each. Append "| secret" to hide a value in all results.
+	Keep map[string]string `yaml:"keep,omitempty"`
 
-	call Call
+	call SequenceStep
 }
 
 const (
@@ -41,8 +46,11 @@ func (s *Step) compile(spec *Spec, where string) error {
 	if !slices.Contains([]string{forFirst, forOthers, forAll}, s.For) {
 		return fmt.Errorf("%s.for: %q: want first, others or all", where, s.For)
 	}
-	s.call = Call{Request: s.Request, Command: s.Command, Program: s.Program}
-	return spec.compileCall(where, "form", &s.call, nil)
+	if !slices.Contains([]string{"", forFirst, onNode}, s.On) || s.On == forFirst && len(s.Command) > 0 {
+		return fmt.Errorf("%s.on: %q: want node, or first for a request", where, s.On)
+	}
+	s.call = SequenceStep{Call: Call{Request: s.Request, Command: s.Command, Program: s.Program}, Keep: s.Keep}
+	return s.call.compile(spec, where, "form", nil)
 }
 
 // form executes the file's steps. run executes a command on a node's host.
@@ -69,20 +77,25 @@ func (s *System) form(
 			}
 		}
 	}
+	s.formed.Store(true)
 	return nil
 }
 
 // retry repeats a step until it succeeds. When ctx ends, it returns the last error.
 func (s *System) retry(ctx context.Context, try func(context.Context) error) error {
+	var last error
 	for {
-		limited, cancel := context.WithTimeout(ctx, stepLimit)
+		limited, cancel := context.WithTimeout(ctx, cmp.Or(s.spec.AdminTimeout, stepLimit))
 		err := try(limited)
 		cancel()
 		if err == nil {
 			return nil
 		}
+		if last == nil || !isEnding(ctx) { // an attempt that was cut off explains nothing
+			last = err
+		}
 		if !wait.Sleep(ctx, stepPause) {
-			return errors.Join(err, ctx.Err())
+			return errors.Join(last, ctx.Err())
 		}
 	}
 }
@@ -90,9 +103,17 @@ func (s *System) retry(ctx context.Context, try func(context.Context) error) err
 // runStep makes one attempt of a step for a node.
 func (s *System) runStep(ctx context.Context, c clusters.Cluster, step *Step, node string) error {
 	in := invocation{node: c.Nodes()[0], view: s.viewOf(c, node), args: map[string]any{"node": node}}
-	if len(step.Command) > 0 {
+	if len(step.Command) > 0 || step.On == onNode {
 		in.node = node
 	}
-	_, err := s.call(ctx, c, &step.call, in)
+	if err := s.ready(ctx, c, in.node); err != nil {
+		return err
+	}
+	in.values = s.kept.of(node)
+	values, err := s.callAndKeep(ctx, c, &step.call, in)
+	if step.For == forFirst {
+		node = everyNode
+	}
+	s.kept.set(node, values)
 	return err
 }

@@ -1,6 +1,7 @@
 package command
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"net/http"
@@ -36,10 +37,50 @@ func (r *Request) compileHeaders(where string, parse func(where, s string) (text
 	return nil
 }
 
-// setHeaders sets the headers of all requests, and then those of this one. An empty value removes a header.
-func (r *Request) setHeaders(request *http.Request, common map[string]string, view any) error {
-	for name, value := range common {
+// compileHeaders parses those headers of all requests that use kept values. The other ones are no templates.
+func (c *Requests) compileHeaders() error {
+	c.headers = nil
+	for _, name := range slices.Sorted(maps.Keys(c.Headers)) {
+		if !usesKept(c.Headers[name]) {
+			continue
+		}
+		value, err := parseTemplate("client.headers."+name, c.Headers[name])
+		if err != nil {
+			return err
+		}
+		if err := value.try(commonView{}); err != nil {
+			return err
+		}
+		c.headers = append(c.headers, header{name, value})
+	}
+	return nil
+}
+
+// commonView is the data of the templates among the headers of all requests.
+type commonView struct{ *kept }
+
+// setHeaders sets the headers of all requests. It leaves out those whose values are not kept yet, so that a request can
+// fetch the token for the later ones.
+func (c *Requests) setHeaders(request *http.Request, values *kept) error {
+	for name, value := range c.Headers {
 		request.Header.Set(name, secrets.Expand(value))
+	}
+	for _, h := range c.headers {
+		request.Header.Del(h.name)
+		value, err := h.value.fill(commonView{values})
+		if err == nil {
+			request.Header.Set(h.name, strings.TrimSpace(value))
+		} else if !errors.As(err, new(*notKept)) {
+			return err
+		}
+	}
+	return nil
+}
+
+// setHeaders sets the headers of all requests, and then those of this one. An empty value removes a header.
+func (r *Request) setHeaders(request *http.Request, common *Requests, view any) error {
+	if err := common.setHeaders(request, view.(interface{ keptValues() *kept }).keptValues()); err != nil {
+		return err
 	}
 	for _, h := range r.headers {
 		value, err := h.value.fill(view)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/systems"
@@ -13,7 +14,7 @@ import (
 // Action is maintenance that must not change what clients see, such as a snapshot or a compaction.
 type Action struct {
 	Call `yaml:",inline"`
-	// First is a call before it, whose answer its templates get as .Answer. It can ask for the revision to compact.
+	// First is the older form of one step under Before, whose whole answer the templates get as .Answer.
 	First *Call `yaml:"first,omitempty"`
 }
 
@@ -38,6 +39,9 @@ func (s *Spec) compileMaintenance() error {
 		}
 		if action.Program || action.First.Program {
 			return fmt.Errorf("%s.first: the client program performs a whole action, so it needs no first call", where)
+		}
+		if len(action.Before) > 0 {
+			return fmt.Errorf("%s.first: want it as a step under before, with keep instead of .Answer", where)
 		}
 		delete(s.calls, where) // its templates cannot be tried without an answer
 		if err := s.compileCall(where+".first", "", action.First, nil); err != nil {
@@ -80,17 +84,23 @@ func (s *System) maintain(ctx context.Context, c clusters.Cluster, name, node st
 	return nil
 }
 
-// DropCommands removes the members, the transfer and the actions that need a command which canRun rejects. It returns
-// these commands by their keys in the file.
+// DropCommands removes the members, the transfer, the actions and the faults that need a command which canRun rejects.
+// It returns these commands by their keys in the file.
 func (s *Spec) DropCommands(canRun func(argv []string) bool) map[string][]string {
 	dropped := make(map[string][]string)
 	drops := func(key string, call *Call) bool {
-		if call == nil || len(call.Command) == 0 || canRun(call.Command) {
-			return false
+		for _, argv := range call.Commands() {
+			if !canRun(argv) {
+				dropped[key+".command"] = argv
+				return true
+			}
 		}
-		dropped[key+".command"] = call.Command
-		return true
+		return false
 	}
+	s.Faults = maps.Clone(s.Faults)
+	maps.DeleteFunc(s.Faults, func(name string, f *Fault) bool {
+		return drops("faults."+name+".inject", &f.Inject.Call) || drops("faults."+name+".heal", f.Heal)
+	})
 	s.Maintenance = maps.Clone(s.Maintenance)
 	maps.DeleteFunc(s.Maintenance, func(name string, a *Action) bool {
 		return drops("maintenance."+name, &a.Call) || drops("maintenance."+name+".first", a.First)
@@ -110,4 +120,19 @@ func (s *Spec) DropCommands(canRun func(argv []string) bool) map[string][]string
 		s.Members = nil
 	}
 	return dropped
+}
+
+// RequiredCommands returns the commands on nodes without which no run works, by their keys in the file.
+func (s *Spec) RequiredCommands() map[string][]string {
+	required := make(map[string][]string)
+	for where, call := range s.calls {
+		top, _, _ := strings.Cut(where, ".")
+		top, _, _ = strings.Cut(top, "[")
+		isRequired := slices.Contains([]string{"ready", "form", "after-restart", "client", "state", "stop"}, top) ||
+			top == "status" && where != top // a run can do without the status command itself
+		if isRequired && len(call.Command) > 0 {
+			required[where+".command"] = call.Command
+		}
+	}
+	return required
 }

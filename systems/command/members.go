@@ -30,7 +30,7 @@ type Members struct {
 	Exits string `yaml:"exits,omitempty"`
 	// NoStatusWhenRemoved is true for a system whose nodes must not be asked for their status during their removal.
 	NoStatusWhenRemoved bool `yaml:"no-status-when-removed,omitempty"`
-	// Timeout is how long each call for the list, a change or a transfer may take. 0: see docs/members.md.
+	// Timeout is how long each call for the list, a change or a transfer may take. 0: as admin-timeout says.
 	Timeout time.Duration `yaml:"timeout,omitempty"`
 
 	exits *regexp.Regexp
@@ -152,8 +152,8 @@ func (m *Members) check(hasData bool) error {
 	switch {
 	case m.List == nil:
 		return errors.New("members.list: want the call that lists the members, which proves each change")
-	case m.Timeout < 0 || m.Timeout > 10*time.Second: // an agent ends every command then
-		return fmt.Errorf("members.timeout: %s: want a duration of up to 10s, such as 5s", m.Timeout)
+	case m.Timeout < 0 || m.Timeout > maxAdminTimeout:
+		return fmt.Errorf("members.timeout: %s: want a duration of up to 10m, such as 5s", m.Timeout)
 	case makesLearners && m.Promote == nil:
 		return errors.New("members.promote: want it with add-learner or demote, because each learner gets its vote again")
 	case !makesLearners && m.Promote != nil:
@@ -177,6 +177,9 @@ func (c *MemberCall) compile(spec *Spec, where, f string) error {
 	if !slices.Contains([]string{"", onLeader, onNode}, c.On) {
 		return fmt.Errorf("%s.on: %q: want leader or node", where, c.On)
 	}
+	if spec.Members != nil {
+		c.timeout = spec.Members.Timeout
+	}
 	return spec.compileCall(where, f, &c.Call, nil)
 }
 
@@ -185,6 +188,7 @@ func (l *MemberList) compile(spec *Spec) (err error) {
 	if (l.Each == "") == (l.Match == "") {
 		return errors.New(where + ": want either each or match, to divide the answer into members")
 	}
+	l.timeout = spec.Members.Timeout
 	if err := spec.compileCall(where, "list-members", &l.Call, nil); err != nil {
 		return err
 	}

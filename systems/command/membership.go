@@ -37,6 +37,10 @@ type nodeHistory struct {
 	leaving     bool   // its removal was requested since it has joined
 	removing    bool   // that request has no answer yet
 	learner     bool   // its last acknowledged change has made it one
+
+	starts  int             // how often a process was started
+	ranAs   int             // the incarnation of the last one
+	pending []*SequenceStep // the steps after its restart that have not succeeded yet
 }
 
 // The default timeouts of a command or a new client program, which need time to start.
@@ -62,7 +66,7 @@ func (s *System) addMembership(can *systems.Capabilities) {
 	can.MemberLimits = clusters.MemberLimits{
 		NoRemoval: m.Remove == nil, NoLearners: m.AddLearner == nil, NoDemotion: m.Demote == nil,
 		NoTransfer: s.spec.Transfer == nil, JoinsByItself: m.Remove != nil && m.Add == nil,
-		CallTimeout: m.callTimeout(),
+		CallTimeout: s.spec.memberTimeout(),
 	}
 }
 
@@ -72,7 +76,7 @@ func (m membership) Members(ctx context.Context, c clusters.Cluster, node string
 		return nil, errors.New("the system file has no members.list")
 	}
 	list := m.spec.Members.List
-	ctx, cancel := context.WithTimeout(ctx, cmp.Or(m.spec.Members.callTimeout(), statusLimit))
+	ctx, cancel := context.WithTimeout(ctx, cmp.Or(m.spec.memberTimeout(), statusLimit))
 	defer cancel()
 	answer, err := m.call(ctx, c, &list.Call, invocation{node: node})
 	if err != nil {
@@ -92,15 +96,16 @@ func (m membership) Members(ctx context.Context, c clusters.Cluster, node string
 	return m.roster.note(node, listed), nil
 }
 
-// callTimeout returns how long a call may take; 0 if the defaults for requests apply. m may be nil.
-func (m *Members) callTimeout() time.Duration {
-	switch {
+// memberTimeout returns how long a call about the members may take; 0 if the defaults for requests apply.
+func (s *Spec) memberTimeout() time.Duration {
+	switch m := s.Members; {
 	case m == nil || m.List == nil:
-		return 0
+		return s.AdminTimeout
 	case m.List.Method == "":
-		return cmp.Or(m.Timeout, commandLimit)
+		return cmp.Or(m.Timeout, s.AdminTimeout, commandLimit)
+	default:
+		return cmp.Or(m.Timeout, s.AdminTimeout)
 	}
-	return m.Timeout
 }
 
 // Change asks the leader for a change, until it has taken effect.
@@ -230,7 +235,7 @@ func (m membership) Joining(c clusters.Cluster, node, through string) clusters.P
 func (m membership) leaders() leaders.System {
 	const calls = 2 // an attempt lists the members before it changes them
 	return leaders.System{
-		Status: m.statusByAnyMeans, Members: m.Members, AttemptLimit: calls * m.spec.Members.callTimeout(),
+		Status: m.statusByAnyMeans, Members: m.Members, AttemptLimit: calls * m.spec.memberTimeout(),
 	}
 }
 
@@ -240,7 +245,7 @@ func (s *System) statusByAnyMeans(ctx context.Context, c clusters.Cluster, node 
 	if spec.Method != "" {
 		return s.status(ctx, c, node)
 	}
-	limit := programLimit
+	limit := max(programLimit, s.spec.AdminTimeout)
 	if s.spec.Members != nil {
 		limit = max(limit, s.spec.Members.Timeout)
 	}
@@ -263,8 +268,7 @@ func (s *System) withholdsStatus(ctx context.Context, c clusters.Cluster, node s
 	if s.spec.Members == nil || !s.spec.Members.NoStatusWhenRemoved {
 		return false
 	}
-	var history nodeHistory
-	s.roster.with(node, func(h *nodeHistory) { history = *h })
+	history := s.roster.historyOf(node)
 	if !history.leaving || history.removing {
 		return history.removing
 	}
@@ -293,13 +297,12 @@ func (r *roster) with(node string, do func(*nodeHistory)) {
 	do(r.nodes[node])
 }
 
-// incarnationOf returns 0 for the roster nil of a [System] that [New] has not made.
-func (r *roster) incarnationOf(node string) (incarnation int) {
-	if r == nil {
-		return 0
+// historyOf returns a copy. It is empty for the roster nil of a [System] that [New] has not made.
+func (r *roster) historyOf(node string) (history nodeHistory) {
+	if r != nil {
+		r.with(node, func(h *nodeHistory) { history = *h })
 	}
-	r.with(node, func(h *nodeHistory) { incarnation = h.incarnation })
-	return incarnation
+	return history
 }
 
 // note keeps the list of a node, and returns its members with their numbers.

@@ -14,7 +14,9 @@ import (
 
 // Check returns the first mistake with which the file could be run, but would test less than it says. workloads are the
 // names of all workloads. [Parse] accepts such files, so that their recorded runs can still be judged.
-func (s *Spec) Check(workloads []string) error {
+func (s *Spec) Check(workloads []string) error { return s.withLine(s.check(workloads)) }
+
+func (s *Spec) check(workloads []string) error {
 	_, err := s.readTemplates(2)
 	unwritten := errors.Is(err, fs.ErrNotExist) && len(s.Install) > 0 // that command may write it
 	if err != nil && !unwritten {
@@ -47,11 +49,16 @@ func (s *Spec) Warnings() []string {
 	for _, t := range templates {
 		texts = append(texts, t.text)
 	}
-	var warnings []string
+	warnings := s.warningsOfSequences()
 	for _, name := range slices.Sorted(maps.Keys(s.Vary)) {
 		if !usesSetting(texts, name) {
 			warnings = append(warnings,
 				fmt.Sprintf(`vary.%s: no template has {{.Setting %[1]q}}, so its values have no effect`, name))
+		}
+	}
+	for i, warning := range warnings {
+		if s.CopyOf == nil { // the lines of a copy are not those of the user's file
+			warnings[i] = s.withLine(errors.New(warning)).Error()
 		}
 	}
 	return warnings

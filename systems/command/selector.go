@@ -19,6 +19,7 @@ import (
 type httpAnswer struct {
 	data   []byte
 	header http.Header
+	status int      // of the answer to a call; 0 for a command
 	groups [][]byte // matches of the rule's regular expression
 	to     operation
 	event  string // the type of a server-sent event

@@ -13,6 +13,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"go.yaml.in/yaml/v3"
 
@@ -63,9 +64,17 @@ type Spec struct {
 	// Form are the steps that form a cluster of the started nodes. It is empty if the nodes do that on their
 	// own.
 	Form []Step `yaml:"form"`
+	// AfterRestart are the steps that a node needs after each start but its first, such as unsealing. They follow Ready,
+	// each is repeated until it succeeds, and until then nothing else is sent to the node.
+	AfterRestart []*SequenceStep `yaml:"after-restart,omitempty"`
+	// ReadyLimit is how long a node may take from its start until it serves, unless --ready-limit is given. 0: 20s.
+	ReadyLimit time.Duration `yaml:"ready-limit,omitempty"`
+	// AdminTimeout is how long a request or a command may take that is no operation of a client, such as a step of form
+	// or a change of the members. 0: see docs/system-file.md.
+	AdminTimeout time.Duration `yaml:"admin-timeout,omitempty"`
 	// Stop is how a node is shut down gracefully; nil means SIGTERM.
 	Stop *Stop `yaml:"stop"`
-	// Data is the directory, below the node's, of what the node must not lose.
+	// Data is the directory, below the node's, of what the node must not lose. It is created before each start.
 	Data string `yaml:"data"`
 	// MaxValueSize is the size of the largest value that the system stores, in bytes. The requests of get, put and cas
 	// must then work with text as well as with integers. 0: values are integers.
@@ -92,6 +101,10 @@ type Spec struct {
 	Transfer *MemberCall `yaml:"transfer,omitempty"`
 	// Maintenance has the actions of the fault maintain, by name.
 	Maintenance map[string]*Action `yaml:"maintenance,omitempty"`
+	// Faults are the system's own faults, by name, for the fault custom.
+	Faults map[string]*Fault `yaml:"faults,omitempty"`
+	// Checks are commands that judge a run besides the checkers, by name.
+	Checks map[string]Check `yaml:"checks,omitempty"`
 	// LeaderLine matches the log line of a node that becomes the leader. Its first group is the term.
 	LeaderLine string `yaml:"leader-line"`
 	// RoleLine, VoteLine and ApplyLine match the log lines of a node that takes a role, grants a vote and applies an
@@ -134,7 +147,8 @@ type Spec struct {
 	// CopyOf is set only in the copy that a run saves.
 	CopyOf *Origin `yaml:"copy-of,omitempty"`
 
-	origin *Origin // of the copies of this file; nil if it was not read from one
+	origin *Origin    // of the copies of this file; nil if it was not read from one
+	root   *yaml.Node // has the lines of the keys
 
 	leaderLine, roleLine, voteLine, applyLine *regexp.Regexp
 
@@ -186,6 +200,7 @@ type Requests struct {
 
 	program []textTemplate
 	port    textTemplate
+	headers []header // those of Headers that use kept values
 
 	// Port is a template that gives the name of the port for a request, usually by .Group. Empty: "client".
 	Port    string            `yaml:"port,omitempty"`
@@ -215,6 +230,9 @@ type Queue struct {
 // Request is an HTTP request. The first of Answers that matches gives the outcome; without a match the
 // operation is indeterminate.
 type Request struct {
+	// Before are requests or commands that precede this one. Later templates can use the values that they keep.
+	Before []*SequenceStep `yaml:"before,omitempty"`
+
 	Method  string   `yaml:"method"`
 	Path    string   `yaml:"path"` // template
 	Body    string   `yaml:"body"` // template
@@ -255,6 +273,9 @@ type Answer struct {
 
 // Stop is how a node is shut down gracefully: by a signal or by a command.
 type Stop struct {
+	// Before are requests or commands that precede it. If one fails, the node gets the signal, or else SIGTERM.
+	Before []*SequenceStep `yaml:"before,omitempty"`
+
 	Signal  string   `yaml:"signal"`  // TERM, INT, QUIT, HUP, USR1 or USR2
 	Command []string `yaml:"command"` // runs on the node, in its directory; templates as in start
 
@@ -342,9 +363,14 @@ func Parse(path string, data []byte, directory string) (*Spec, error) {
 				"before it", path, content.Line)
 		}
 	}
-	err := s.compile()
-	if err == nil {
-		err = s.tryFirstNodes()
+	var err error
+	for _, compile := range []func() error{
+		s.compile, s.checkTimeouts, s.compileAfterRestart, s.compileFaults, s.compileChecks, s.compileSequences,
+		s.Client.compileHeaders, s.checkKeptNames, s.tryFirstNodes,
+	} {
+		if err == nil {
+			err = compile()
+		}
 	}
 	if err == nil && s.CopyOf == nil { // the original of a copy has passed this
 		err = s.trySettings()
@@ -353,7 +379,7 @@ func Parse(path string, data []byte, directory string) (*Spec, error) {
 		s.Directory, err = filepath.Abs(directory)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w", path, err)
+		return nil, fmt.Errorf("%s: %w", path, s.withLine(err))
 	}
 	return s, nil
 }
@@ -390,7 +416,7 @@ func (s *Spec) try(first, nodes int) error {
 	}
 	for view.Index, view.Node = range view.all[:first] {
 		for _, t := range templates {
-			if err := cmp.Or(t.try(&view), t.try(view.inEmergency())); err != nil {
+			if err := cmp.Or(t.try(&view), t.try(view.inEmergency()), t.try(view.atRestart())); err != nil {
 				return err
 			}
 		}

@@ -162,6 +162,17 @@ func (s *System) statusLine(c clusters.Cluster, node string) []string {
 	return argv
 }
 
+// statusByCommand runs the status command, which succeeds by its exit status alone.
+func (s *System) statusByCommand(ctx context.Context, c clusters.Cluster, node string) (histories.Status, error) {
+	call := s.spec.Status.call
+	call.Answers = nil
+	answer, err := s.call(ctx, c, &call, invocation{node: node})
+	if err != nil {
+		return histories.Status{}, err
+	}
+	return s.spec.Status.readAll([]httpAnswer{answer}, node, s.nodeAt(c))
+}
+
 func (s *System) parseStatus(node, output string) (histories.Status, error) {
 	nodeAt := func(string) string { return "" }
 	if c := s.commandsRunIn.Load(); c != nil {

@@ -39,7 +39,7 @@ var functions = template.FuncMap{
 		_, port, err := net.SplitHostPort(address)
 		return port, err
 	},
-	"add":   func(a, b int) int { return a + b },
+	"add":   add,
 	"mod":   func(a, b int) int { return a % b },
 	"crc32": func(s string) int { return int(crc32.ChecksumIEEE([]byte(s))) },
 	"fnv32a": func(s string) int {
@@ -52,6 +52,16 @@ var functions = template.FuncMap{
 	"eq":    equal,
 	"ne":    func(a, b any) bool { return !equal(a, b) },
 	"match": func(pattern string, v any) (bool, error) { return regexp.MatchString(pattern, fmt.Sprint(v)) },
+}
+
+// add returns the sum of two integers, which may be text, as kept values are.
+func add(a, b any) (int, error) {
+	x, errX := strconv.Atoi(textOf(a))
+	y, errY := strconv.Atoi(textOf(b))
+	if errX != nil || errY != nil {
+		return 0, fmt.Errorf("want integers, not %q and %q", textOf(a), textOf(b))
+	}
+	return x + y, nil
 }
 
 // expanded returns a value as text with its secrets, so that a function encodes a secret and not its reference.
@@ -97,7 +107,11 @@ func parseTransactionTemplate(where, s string) (textTemplate, error) {
 	if err != nil {
 		return textTemplate{}, err
 	}
-	return t, t.try(operation{Value: transaction{{F: "r", Key: "k"}, {F: "append", Key: "k", Value: histories.Int(1)}}})
+	return t, t.try(sampleTransaction())
+}
+
+func sampleTransaction() operation {
+	return operation{Value: transaction{{F: "r", Key: "k"}, {F: "append", Key: "k", Value: histories.Int(1)}}}
 }
 
 func parseTemplates(where string, list []string) ([]textTemplate, error) {
@@ -163,6 +177,8 @@ type nodeView struct {
 	Index  int    // its number, from 0
 	Dir    string // its directory
 	Groups int    // the number of Raft groups
+	// Restart is false at the first start of a node, and at its first one as a new member or from a backup.
+	Restart bool
 	// Backup is the path of the backup in the calls of a restore, and at the first start after it. Otherwise it is empty.
 	Backup string
 	// Survivor is true at the first start of the node from which the cluster is rebuilt.
@@ -172,6 +188,7 @@ type nodeView struct {
 	Incarnation int    // how often it has done that
 	ID          string // of its member, as the system lists it; only if it joins or is changed
 	settings
+	*kept
 
 	through string         // see Through
 	listed  []listedMember // by that node
@@ -256,6 +273,7 @@ type clientView struct {
 	Index  int
 	Groups int
 	settings
+	*kept
 
 	ports  []string
 	dial   func(port string) string
@@ -277,13 +295,14 @@ type operation struct {
 	Value    any    // what is written: an int64, its text in a run with large values, or a transaction
 	Expected any    // of cas
 	Request  int64  // a unique number of the request in the run
+	*kept
 }
 
-// valueBytes returns the size of the operation's large values.
+// valueBytes returns the size of the operation's large values, and of those that its steps have kept.
 func (o operation) valueBytes() int {
 	value, _ := o.Value.(string)
 	expected, _ := o.Expected.(string)
-	return len(value) + len(expected)
+	return len(value) + len(expected) + o.keptBytes()
 }
 
 // firstKey returns the key, which in a transaction is that of the first step.

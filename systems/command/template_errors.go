@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
+	"strings"
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lazy"
@@ -31,6 +32,9 @@ func explainTemplateError(err error, with any) error {
 	}
 	if setting, ok := errors.AsType[*unknownSetting](err); ok {
 		return setting
+	}
+	if strings.Contains(err.Error(), "wrong number of args for Kept") {
+		return errors.New(`want the name of the value in quotes, as in {{.Kept "token"}} or {{base64 (.Kept "token")}}`)
 	}
 	m := unknownField.FindStringSubmatch(err.Error())
 	if m == nil {

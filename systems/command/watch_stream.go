@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/http"
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
@@ -122,15 +123,12 @@ func (c *client) readStream(ctx context.Context, view watchView, updates chan<- 
 		return histories.InHarness(err)
 	}
 	view.operation = o
-	port, err := c.spec.portOf(o)
-	if err != nil {
-		return histories.InHarness(err)
-	}
-	request, err := c.newRequest(ctx, port, &c.spec.Client.Watch.Request, view)
-	if err != nil {
+	var response *http.Response
+	err = c.afterSteps(ctx, &c.spec.Client.Watch.Request, view, o, func(request *http.Request, all operation) (err error) {
+		o = all
+		response, err = c.web.Stream(request)
 		return err
-	}
-	response, err := c.web.Stream(request)
+	})
 	if err != nil {
 		return err
 	}

@@ -107,6 +107,10 @@ var (
 // replaceInNode masks the scalars below a node. The structure tells where a value ends, even if it has spaces.
 func replaceInNode(node *yaml.Node, found func(name, value string)) {
 	for i, child := range node.Content {
+		// The key keep of a system file has places in an answer, such as "token: auth.token", and no values.
+		if child.Kind == yaml.MappingNode && node.Kind == yaml.MappingNode && i%2 == 1 && node.Content[i-1].Value == "keep" {
+			continue
+		}
 		if child.Kind != yaml.ScalarNode {
 			replaceInNode(child, found)
 			continue

@@ -65,6 +65,9 @@ func Add(name, value string) {
 	}
 }
 
+// AddKept hides a value that a system has given out, such as a token.
+func AddKept(value string) { Add("kept "+value, value) }
+
 func read(dir, source, name string) (value string, err error) {
 	switch source {
 	case "env":

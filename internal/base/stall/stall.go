@@ -7,6 +7,9 @@ import "errors"
 // ErrEnded means that the process of a node has exited.
 var ErrEnded = errors.New("the process has ended")
 
+// ReadyLimitKey says in a message where the time for a node to serve is set.
+const ReadyLimitKey = "--ready-limit, or ready-limit in a system file"
+
 // Error reports that the system under test does not do its part of healing a fault: a restarted node does not serve,
 // or the cluster does not change its members. That is no failure of the harness.
 type Error struct {

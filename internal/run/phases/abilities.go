@@ -3,6 +3,7 @@ package phases
 import (
 	"context"
 
+	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/base/faultspec"
 	"github.com/capsize-raft/capsize/nemesis/maintenance"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
@@ -43,6 +44,7 @@ func Abilities(system string, can *systems.Capabilities) []faultspec.Ability {
 		ofMembers(schedule.Promotion, demotes || removes && !limits.NoLearners, "has no learners"),
 		ofMembers(schedule.Transfers, !limits.NoTransfer, "has no interface to transfer its leadership"),
 		ability(schedule.Maintenance, can.Maintain != nil || len(can.Maintenance) > 0, "has no interface for maintenance"),
+		ability(schedule.CustomFaults, len(can.Faults) > 0, "describes no faults of its own (faults in a system file)"),
 	}
 }
 
@@ -56,4 +58,14 @@ func (r *Run) Maintenance() maintenance.Actions {
 		actions[""] = func(ctx context.Context, node string) error { return r.Can.Maintain(ctx, r.Hosts, node) }
 	}
 	return actions
+}
+
+// Stop returns how a node is asked to exit now, for a system with the capability Stopping. A step that fails before it
+// does not keep the node from stopping, because the node may be down or cut off.
+func (r *Run) Stop(ctx context.Context, node string) clusters.Stop {
+	stop, err := r.Can.Stopping(ctx, r.Hosts, node)
+	if err != nil {
+		r.Note("%s was stopped by a signal alone: %s", node, shortText(err))
+	}
+	return stop
 }

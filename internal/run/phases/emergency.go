@@ -110,7 +110,7 @@ func (r *Run) Emergencies(operatorOf func(step int) *membership.Operator) map[st
 // actionGrace is added to the limit for a node to serve, to give the limit for one action of an operator.
 const actionGrace = 10 * time.Second
 
-func (r *Run) actionLimit() time.Duration { return r.ReadyLimit + actionGrace }
+func (r *Run) actionLimit() time.Duration { return r.ReadyLimit + max(actionGrace, r.Can.AdminTimeout) }
 
 // act calls do within the limit for one action.
 func (e *emergency) act(ctx context.Context, do func(context.Context) error) error {

@@ -96,7 +96,7 @@ func (r *Run) listVoters(ctx context.Context) (complete bool, incomplete *incomp
 		want = min(want, r.Copies)
 	}
 	for _, node := range r.Nodes {
-		limited, cancel := r.Clock.WithTimeout(ctx, maxAnswerTimeout)
+		limited, cancel := r.Clock.WithTimeout(ctx, max(maxAnswerTimeout, r.Can.MemberLimits.CallTimeout))
 		list, err := r.Members().List(limited, node)
 		cancel()
 		voters := lists.Filter(list, func(m clusters.Member) bool { return m.Voter })

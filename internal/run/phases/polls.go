@@ -1,6 +1,7 @@
 package phases
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -45,6 +46,7 @@ func (r *Run) newStatusSource() statusSource {
 		s = statusSource{ask: r.statusByRequest, rate: requestRate}
 	case r.Can.StatusCommand != nil && r.Output != nil:
 		s = statusSource{ask: r.statusByCommand, rate: commandRate}
+		s.rate.timeout = cmp.Or(r.Can.AdminTimeout, s.rate.timeout)
 	case r.Can.ClientStatus:
 		s = statusSource{ask: r.statusByClient, rate: programRate, clients: make(map[string]*clients.Clients)}
 		for _, node := range r.Nodes {
@@ -61,6 +63,9 @@ func (r *Run) statusByRequest(ctx context.Context, node string) (histories.Statu
 }
 
 func (r *Run) statusByCommand(ctx context.Context, node string) (histories.Status, error) {
+	if ask := r.Can.StatusCommand.Ask; ask != nil {
+		return ask(ctx, r.Hosts, node)
+	}
 	if r.Can.Ready != nil {
 		if err := r.Can.Ready(ctx, r.Hosts, node); err != nil {
 			return histories.Status{}, err

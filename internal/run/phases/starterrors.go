@@ -111,6 +111,6 @@ func ExitedAtStart(node, status, cause string, tail []string) error {
 }
 
 // DescribeCommandLine says how a node was started, because a mistake there is the usual reason for an early exit.
-func (r *Run) DescribeCommandLine(node string) string {
-	return "the command line of " + node + " was: " + lists.Join(r.Adapter.Process(r.Hosts, node).Argv, " ", words.Shell)
+func DescribeCommandLine(node string, argv []string) string {
+	return "the command line of " + node + " was: " + lists.Join(argv, " ", words.Shell)
 }

@@ -42,11 +42,14 @@ func Kinds(otherCheckers ...string) []string {
 		kinds = append(kinds, invariantFailure(invariants.Violation{Invariant: invariant}, 0).kind)
 	}
 	for _, name := range otherCheckers {
-		kinds = append(kinds, entryKind(slug(name)))
+		kinds = append(kinds, KindOfChecker(name))
 	}
 	slices.Sort(kinds)
 	return slices.Compact(kinds)
 }
+
+// KindOfChecker returns the kind of the findings of a checker that is not built in.
+func KindOfChecker(name string) string { return entryKind(slug(name)) }
 
 // entryKind returns a kind as a known finding has it, without the commas that would end it in YAML.
 func entryKind(kind string) string { return strings.ReplaceAll(kind, ",", "") }

@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/faultspec"
 	"github.com/capsize-raft/capsize/internal/base/hooks"
@@ -20,9 +21,11 @@ import (
 func (t *test) forFaults() faults.Cluster {
 	observer := t.phases.Observer
 	host := func(node string) *kernel.Host { return t.hosts.nodes[node].host }
+	procedures := t.procedures()
+	t.inClients = procedures.Go
 	cluster := faults.Cluster{
 		Nodes: t.Nodes, Cut: t.links.Cut, Shape: t.shape, Kill: t.kill, Pause: t.pause, Resume: t.resume,
-		Start: t.processes.start, Procedures: t.procedures(), Garbles: true,
+		Start: t.processes.start, Procedures: procedures, Garbles: true,
 		Groups: &observer.Leaders, InTurn: observer.IsBlind, AwaitRecovery: t.phases.AwaitRecovery,
 		Leader: func() string {
 			leader, _ := observer.Leader()
@@ -50,12 +53,26 @@ func (t *test) stop(node string) {
 	n.mu.Lock()
 	n.asked = true
 	n.mu.Unlock()
-	how := t.system.Adapter.Process(t.hosts, node).Stop
+	if t.system.Can.Stopping == nil {
+		t.askToExit(n, t.system.Adapter.Process(t.hosts, node).Stop)
+		return
+	}
+	t.inClients(func() {
+		how := t.phases.Stop(context.Background(), node)
+		outside(func() {
+			if n.wasAskedToStop() { // otherwise another process has been started meanwhile
+				t.askToExit(n, how)
+			}
+		})
+	})
+}
+
+func (t *test) askToExit(n *node, how clusters.Stop) {
 	if len(how.Argv) == 0 {
 		n.host.Signal(unix.SignalNum("SIG" + cmp.Or(how.Signal, "TERM")))
 		return
 	}
-	go func() { _, _ = t.hosts.output(context.Background(), node, how.Argv) }() // the nemesis sees whether the node exits
+	go func() { _, _ = t.hosts.output(context.Background(), n.name, how.Argv) }() // the nemesis sees whether it exits
 }
 
 // hold holds the messages of exactly these pairs, and the clients of exactly these nodes.

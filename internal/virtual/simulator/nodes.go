@@ -37,6 +37,7 @@ type node struct {
 	file          *os.File
 	buffer        *bufio.Writer // of file
 	log           *phases.Log
+	argv          []string            // of its latest process
 	env           []string            // of its latest process; commands get it too
 	files         []clusters.TextFile // that were written for that process
 
@@ -55,8 +56,8 @@ const (
 func (n *node) Name() string { return n.name }
 func (n *node) Dir() string  { return n.host.Shown(n.host.Dir()) }
 
-// makeWorkingDir creates the working directory of a process if it is missing, and returns it as the process sees it.
-func (n *node) makeWorkingDir(dir string) (string, error) {
+// makeDir creates a directory of a process if it is missing, and returns it as the process sees it.
+func (n *node) makeDir(dir string) (string, error) {
 	below, isBelow := strings.CutPrefix(dir, n.Dir()+"/")
 	if !isBelow {
 		return n.Dir(), nil
@@ -190,15 +191,19 @@ func (t *test) install() error {
 // start starts a process on a node.
 func (t *test) start(name string, process clusters.Process) {
 	n := t.hosts.nodes[name]
+	n.argv = process.Argv
 	process = t.Prepare(process, &t.system.Can, t.Schedule.Steps)
 	process.Generation = t.phases.Generation()
 	n.cancelRestart()
 	if err := n.beginLog(process); err != nil {
 		t.observed(histories.Event{F: histories.Lost, Node: name, Error: "its log: " + err.Error()})
 	}
-	dir, err := n.makeWorkingDir(process.Dir)
+	dir, err := n.makeDir(process.Dir)
 	if err != nil {
 		t.observed(histories.Event{F: histories.Lost, Node: name, Error: "its working directory: " + err.Error()})
+	}
+	if _, err := n.makeDir(process.Data); err != nil { // as on a real host
+		t.observed(histories.Event{F: histories.Lost, Node: name, Error: "its data directory: " + err.Error()})
 	}
 	if err := n.writeFiles(process); err != nil {
 		t.observed(histories.Event{F: histories.Lost, Node: name, Error: "its files: " + err.Error()})

@@ -31,6 +31,8 @@ type processState struct {
 	keptBy int // the step of the nemesis that does
 	// joining is the command of a node that has joined the cluster without data; nil while it has its first one.
 	joining *clusters.Process
+	// rejoin returns joining again, after its first start, because the templates of a restart may differ.
+	rejoin  func() clusters.Process
 	damaged map[string]bool // the marks of the damage that its present data has had
 }
 
@@ -85,6 +87,12 @@ func (p *processes) start(node string) {
 		return
 	}
 	p.t.start(node, *joining)
+	p.with(node, func(s *processState) {
+		if s.rejoin != nil {
+			s.joining = new(s.rejoin())
+			s.rejoin = nil
+		}
+	})
 }
 
 // damage changes the files of a node for the nemesis. Data that was put aside is not restored, because it belongs to a
@@ -181,6 +189,7 @@ func (p *processes) AwaitServing(ctx context.Context, node string) error {
 	case ctx.Err() != nil:
 		return &stall.Error{Pending: p.t.Nodes, Err: fmt.Errorf("%s does not serve yet after its restart: %w", node, err)}
 	}
-	err = fmt.Errorf("%s does not serve, %s after its restart (--ready-limit): %w", node, p.t.ReadyLimit, err)
+	err = fmt.Errorf("%s does not serve, %s after its restart (%s): %w",
+		node, p.t.ReadyLimit, stall.ReadyLimitKey, err)
 	return &stall.Error{Err: err}
 }

@@ -10,10 +10,14 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/run/phases"
+	"github.com/capsize-raft/capsize/systems/command"
 )
 
 // save writes the history, and completes the files of the nodes. It saves all that it can.
 func (t *test) save() error {
+	if described, ok := t.system.Adapter.(*command.System); ok {
+		t.result.Secrets = described.KeptSecrets()
+	}
 	var problems []error
 	for _, name := range t.Nodes {
 		if err := t.saveNode(t.hosts.nodes[name]); err != nil {

@@ -53,6 +53,7 @@ type test struct {
 	abort     context.CancelCauseFunc // ends the start of the cluster
 	processes *processes
 	members   *membership.Members
+	inClients func(func())  // starts a goroutine in the process of the clients, which alone can send requests
 	tested    chan struct{} // is closed when the phases have ended
 	origin    time.Time     // of the clock of the phases
 
@@ -268,7 +269,7 @@ func (t *test) exited(n *node, code int, refused string) {
 		if _, crash := checkers.CauseOf(exit.Tail); crash && refused == "" && t.System != "" && t.system.Can.Ready == nil {
 			t.note("%s", phases.ReadyAdvice)
 		}
-		t.note("%s", t.phases.DescribeCommandLine(n.name))
+		t.note("%s", phases.DescribeCommandLine(n.name, n.argv))
 		status := exit.String()
 		if refused != "" {
 			status += " (" + refused + ")"
