@@ -16,7 +16,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/search/tally"
 	"github.com/capsize-raft/capsize/mistakes"
 	"github.com/capsize-raft/capsize/reports"
-	"github.com/capsize-raft/capsize/workloads/register"
 )
 
 // Rules is like [Run], but runs only the scripts of some rules of Raft, each once and however long that takes. A name
@@ -33,7 +32,7 @@ func Rules(ctx context.Context, o Options, names []string) (*reports.Exploration
 	}
 	o.IsSet = func(key string) bool { return key != "nodes" && !slices.Contains(scriptKeys, key) && isSet(key) }
 	o.Plan.Nemesis = harness.DefaultPlan().Nemesis
-	o.Plan.Workload = register.Usual
+	o.Plan.Workload = o.Plan.DefaultWorkload()
 	o.Plan.Schedule = ""
 	o.Plan.UpgradeTo = ""
 	o.Budget = 24 * time.Hour

@@ -205,6 +205,7 @@ func ChangedKeys(plan harness.Plan) func(key string) bool {
 		key, _, _ := strings.Cut(field.Tag.Get("yaml"), ",")
 		changed[key] = fmt.Sprint(value) != fmt.Sprint(usual.FieldByIndex(field.Index))
 	}
+	changed["workload"] = plan.Workload != plan.DefaultWorkload()
 	return func(key string) bool { return changed[key] }
 }
 

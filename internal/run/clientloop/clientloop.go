@@ -127,7 +127,7 @@ func (t *thread) readAll(ctx context.Context, ops []workloads.Op) error {
 		}
 		return ops[0], true
 	}, func(done histories.Operation) {
-		answered := done.Type == histories.OK
+		answered := ops[0].IsAnswered(done)
 		if ops[0].Until > 0 {
 			answered = t.advance(ctx, &ops[0], done)
 		}

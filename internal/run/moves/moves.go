@@ -19,6 +19,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/run/clientloop"
 	"github.com/capsize-raft/capsize/internal/run/clock"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
+	"github.com/capsize-raft/capsize/internal/run/marks"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
@@ -28,6 +29,7 @@ type Cluster struct {
 	Clock   clock.Clock
 	Seed    uint64
 	Callers *clientloop.Callers
+	Marks   marks.Marks // are the writes and the reads
 	// Perform begins a step, and returns a function that ends it. Neither waits. listen gets the events of the step.
 	Perform func(step schedule.Step, listen func(histories.Event)) (end func())
 	// Status returns the status of a node, whose term is 0 if it is unknown. Nil: neither a status nor a log has roles.

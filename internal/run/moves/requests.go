@@ -15,7 +15,8 @@ import (
 	"github.com/capsize-raft/capsize/workloads"
 )
 
-// Each key is written once, with its own number as the value, so that no later write can cover a loss.
+// Each key is written once, with its own number as the value, so that no later write can cover a loss. Writes
+// and reads are those of [marks.Marks], so a key may also be a set, a bank, or an element of a shared queue.
 
 const (
 	read, write = "read", "write"
@@ -67,7 +68,22 @@ func (s *Stage) Write(node string, count int) {
 // Read reads the keys of the attempt at a node, whether or not their writes were acknowledged.
 func (s *Stage) Read(node string) {
 	s.tell("the keys are read at %s", node)
+	if s.cluster.Marks.SharesKey() {
+		s.drain(node)
+		return
+	}
 	s.completeAll(read, node, s.keys[s.attempt.firstKey:])
+}
+
+// drain dequeues from the shared queue until it is empty. Only a broken one returns more elements than were written.
+func (s *Stage) drain(node string) {
+	for range s.written/window + 1 {
+		requests := s.completeAll(read, node, make([]int64, window))
+		isEmpty := func(r *request) bool { return !r.succeeded() || r.result.Output.IsNil() }
+		if !s.isActive() || slices.ContainsFunc(requests, isEmpty) {
+			return
+		}
+	}
 }
 
 // Glance sends the reads of [Stage.Read] all at once, and waits for about one delayed round trip.
@@ -119,7 +135,7 @@ func (s *Stage) readEverywhere() {
 	}
 	ctx, cancel := s.cluster.Clock.WithTimeout(s.ctx, s.cluster.Patience)
 	defer cancel()
-	op := workloads.Op{F: read, Key: keyName(s.attempt.latestKey)}
+	op := s.opOf(read, s.attempt.latestKey)
 	err := s.cluster.Callers.ReadEverywhere(ctx, op, op) // twice, so that the checker of sessions has a pair to compare
 	s.stuck = ctx.Err() != nil
 	s.locked(func() { s.err = cmp.Or(s.err, err) })
@@ -130,10 +146,24 @@ func (s *Stage) FinalReads() []workloads.Op {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	keys := s.keys
-	if len(keys) == 0 { // the reads also show whether the nodes have recovered
+	if len(keys) == 0 || s.cluster.Marks.SharesKey() { // the reads also show whether the nodes have recovered
 		keys = []int64{1}
 	}
-	return lists.Map(keys, func(key int64) workloads.Op { return workloads.Op{F: read, Key: keyName(key), Final: true} })
+	return lists.Map(keys, func(key int64) workloads.Op {
+		op := s.opOf(read, key)
+		op.Final = true
+		op.Drains = s.cluster.Marks.Takes()
+		return op
+	})
+}
+
+// opOf returns the read or the write of a key as an operation of the workload.
+func (s *Stage) opOf(f string, key int64) workloads.Op {
+	name := s.cluster.Marks.Key(keyName(key))
+	if f == write {
+		return s.cluster.Marks.WriteOp(name, key)
+	}
+	return s.cluster.Marks.ReadOp(name)
 }
 
 func (s *Stage) newKey() int64 {
@@ -159,18 +189,20 @@ func (s *Stage) newKeys(count int) []int64 {
 func (s *Stage) keep(key int64) { s.locked(func() { s.keys = append(s.keys, key) }) }
 
 // completeAll performs an operation on each key, and expects that all succeed.
-func (s *Stage) completeAll(f, node string, keys []int64) {
+func (s *Stage) completeAll(f, node string, keys []int64) (completed []*request) {
 	timeout := max(s.cluster.OpTimeout, s.timeOf(3))
 	for part := range slices.Chunk(keys, window) {
 		for _, r := range lists.Map(part, func(key int64) *request { return s.send(f, node, key, timeout) }) {
 			ended := s.await(timeout+s.cluster.Patience, func() bool { return r.ended })
 			if !ended {
 				s.Expect(false, "a client of %s did not return", node)
-				return
+				return completed
 			}
 			s.Expect(r.succeeded(), "a %s at %s did not succeed: %s", f, node, r.result.Error)
+			completed = append(completed, r)
 		}
 	}
+	return completed
 }
 
 // sendAll returns when an operation on each key is on its way.
@@ -229,10 +261,8 @@ func (s *Stage) send(f, node string, key int64, timeout time.Duration) *request 
 	if !s.isActive() {
 		return r
 	}
-	op := workloads.Op{F: f, Key: keyName(key), Node: node}
-	if f == write {
-		op.Value = histories.Int(key)
-	}
+	op := s.opOf(f, key)
+	op.Node = node
 	s.work.Go(func(context.Context) error {
 		result, err := s.cluster.Callers.Call(ctx, op, timeout, func() { s.locked(func() { r.sent = true }) })
 		s.locked(func() {

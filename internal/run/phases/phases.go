@@ -25,6 +25,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/internal/run/clientloop"
 	"github.com/capsize-raft/capsize/internal/run/clock"
+	"github.com/capsize-raft/capsize/internal/run/marks"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/systems"
 	"github.com/capsize-raft/capsize/workloads"
@@ -35,6 +36,7 @@ type Run struct {
 	Config
 
 	loop        *clientloop.Loop // of the clients; it has no threads before [Run.Test]
+	marks       marks.Marks      // are the requests outside of the workload
 	generations generations
 	followers   followers
 	outdated    outdatedReads
@@ -197,7 +199,7 @@ func New(c Config) *Run {
 	if c.Interruption == nil {
 		c.Interruption = &Interruption{Clock: c.Clock}
 	}
-	r := &Run{Config: c, loop: new(clientloop.Loop)}
+	r := &Run{Config: c, loop: new(clientloop.Loop), marks: marks.Of(c.Can)}
 	r.status = r.newStatusSource()
 	return r
 }

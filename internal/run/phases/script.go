@@ -9,6 +9,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/run/clock"
 	"github.com/capsize-raft/capsize/internal/run/leaders"
 	"github.com/capsize-raft/capsize/internal/run/load"
+	"github.com/capsize-raft/capsize/internal/run/marks"
 	"github.com/capsize-raft/capsize/internal/run/moves"
 	"github.com/capsize-raft/capsize/internal/run/rules"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
@@ -85,6 +86,7 @@ func (r *Run) forScript(cluster scriptedCluster, callers *clientloop.Callers) mo
 	followers, _ := r.followers.result()
 	c := moves.Cluster{
 		Nodes: r.Nodes, Clock: r.Clock, Seed: r.ProbeSeed, Callers: callers, Perform: cluster.Perform,
+		Marks:    marks.In(r.Workload.Name(), r.Can.Queues),
 		Election: cluster.Script().Election, OpTimeout: r.OpTimeout, Patience: r.probeLimit(), TimeLimit: r.End,
 		OnlyLeaderWrites: followers.Refuse, Record: func(e histories.Event) { Observed(r.History, e) },
 	}
