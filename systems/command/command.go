@@ -78,6 +78,7 @@ func (s *System) Capabilities() systems.Capabilities {
 		VoteLineAfterSync: s.spec.VoteLineAfterSync, Groups: cmp.Or(s.spec.Groups, len(s.spec.GroupNames)),
 		Image: s.spec.Image, PeersByName: s.spec.PeersByName, Notes: s.spec.notes, UseCommands: s.useCommands,
 		Mistake: s.mistake, Starting: s.starting, AdminTimeout: s.spec.AdminTimeout, Faults: s.faults(),
+		MainWorkload: s.spec.MainWorkload(), Queues: s.spec.Queues(),
 	}
 	c.Limits = systems.Limits{
 		KeyBytes: s.spec.MaxKeySize, ValueBytes: int(s.spec.MaxValueSize), BatchBytes: s.spec.MaxBatchSize,

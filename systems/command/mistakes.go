@@ -96,7 +96,7 @@ func (s *Spec) HasRevisions() bool {
 // notes returns what a run leaves out although the user may expect it.
 func (s *Spec) notes() []string {
 	notes := s.Warnings()
-	if len(s.Client.Program) > 0 && s.Client.Swaps == nil {
+	if len(s.Client.Program) > 0 && s.Client.Swaps == nil && s.Client.hasRegisters() {
 		notes = append(notes, "compare-and-swap is not tested: add `swaps: true` to `client` if the program performs it, "+
 			"or else `swaps: false`")
 	}
