@@ -1,0 +1,72 @@
+//go:build unix
+
+package ownchecks
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/systems/command"
+)
+
+func TestOnlyACheckThatCompletesWithoutOutputIsValid(t *testing.T) {
+	for name, c := range map[string]struct {
+		script  string
+		timeout time.Duration
+		want    checkers.Verdict
+		summary string
+	}{
+		"silent":     {`test -f "$0/run.json" && printf '\357\273\277 \r\n' && echo progress >&2`, 0, checkers.Valid, "found nothing"},
+		"findings":   {`printf 'first\r\n\nsecond'`, 0, checkers.Invalid, "first (and 1 more)"},
+		"fails":      {`echo 'no such module' >&2; exit 3`, 0, checkers.Unknown, "exit status 3: no such module"},
+		"both":       {`echo half; exit 1`, 0, checkers.Unknown, "only with exit status 0: half"},
+		"crashes":    {`kill -9 $$`, 0, checkers.Unknown, "killed"},
+		"hangs":      {`sleep 600; true`, time.Millisecond, checkers.Unknown, "checks.mine.timeout"},
+		"background": {`sleep 600 &`, 0, checkers.Unknown, "left a process behind"},
+		"utf-16":     {`printf '\377\376a\000'`, 0, checkers.Unknown, "UTF-16"},
+		"many known": {`yes known | head -n 2000; echo new`, 0, checkers.Unknown, "may have a new finding"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			dir := rundir.Directory(t.TempDir())
+			if err := os.WriteFile(dir.Facts(), nil, 0o600); err != nil {
+				t.Fatal(err)
+			}
+			spec := &command.Spec{Checks: map[string]command.Check{
+				"mine": {Command: []string{"sh", "-c", c.script}, Timeout: c.timeout},
+			}}
+			run := &checkers.Run{Known: func(kind, text string) bool { return kind == "check-mine" && text == "known" }}
+			if before := Checkers(spec, dir)[0].Check(t.Context(), run); before.Verdict != checkers.Unknown {
+				t.Errorf("a check that has not run is %s", before.Verdict)
+			}
+			if err := Run(t.Context(), spec, dir); err != nil {
+				t.Fatal(err)
+			}
+			result := Checkers(spec, dir)[0].Check(t.Context(), run)
+			if result.Verdict != c.want || !strings.Contains(result.Summary, c.summary) {
+				t.Errorf("%s: %s", result.Verdict, result.Summary)
+			}
+		})
+	}
+}
+
+func FuzzSavedOutcomes(f *testing.F) {
+	f.Add([]byte(`[{"name": "mine", "findings": ["a"], "failure": "b", "cut": true}]`))
+	f.Add([]byte(`[{"name": "mine", "cut": true}]`))
+	f.Add([]byte(`[{"name": "mine"`))
+	path := filepath.Join(f.TempDir(), resultsFile)
+	f.Fuzz(func(t *testing.T, data []byte) {
+		if err := os.WriteFile(path, data, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		result := saved{"mine", path}.Check(t.Context(), new(checkers.Run))
+		if result.Summary == "" && result.Verdict != checkers.Invalid {
+			t.Errorf("%s without a reason", result.Verdict)
+		}
+	})
+}
