@@ -26,6 +26,8 @@ func Simulate(t *testing.T, path string, budget time.Duration, change ...func(*h
 	plan := harness.DefaultPlan()
 	plan.System = "command"
 	plan.SystemFile = path
+	plan.Workload = plan.DefaultWorkload()
+	plan.ResolveSystem("")
 	plan.Cluster = virtual.Cluster
 	plan.Runs = filepath.Join(os.TempDir(), "capsize-runs")
 	configure(t, &plan, change)

@@ -261,10 +261,17 @@ func configure(cmd *cobra.Command) (harness.Plan, *sources, error) {
 		plan.SystemFile = ""
 	}
 	named := plan.System
+	readyLimit := plan.ReadyLimit
 	plan.ResolveSystem(from.dir("system"))
+	if from.origin("ready-limit") != byDefault { // it overrides the system file, even if it equals the default
+		plan.ReadyLimit = readyLimit
+	}
 	from.systemIsFile = plan.System != named
 	if from.origin("cluster") == byDefault && plan.Cluster == harness.DefaultPlan().Cluster {
 		plan.Cluster = plan.DefaultCluster()
+	}
+	if from.origin("workload") == byDefault && plan.Workload == harness.DefaultPlan().Workload {
+		plan.Workload = plan.DefaultWorkload()
 	}
 	if plan.Cluster == "ssh" && len(plan.Hosts) > 0 {
 		plan.Nodes = len(plan.Hosts)

@@ -3,6 +3,7 @@ package harness
 import (
 	"fmt"
 
+	"github.com/capsize-raft/capsize/internal/run/marks"
 	"github.com/capsize-raft/capsize/internal/run/rules"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/workloads/register"
@@ -14,13 +15,17 @@ func (p *Plan) completeScript(script *schedule.Script) (*schedule.Script, error)
 		return nil, nil
 	}
 	rule, known := rules.Named(script.Rule)
+	written := marks.In(p.Workload, p.queues())
 	switch {
 	case !known:
 		return nil, &schedule.Error{Key: "script.rule", Value: script.Rule, Allowed: "a rule of checker rules --list"}
 	case p.Nodes != rule.Size():
 		return nil, fmt.Errorf("the script %s needs --nodes %d", rule.Name, rule.Size())
-	case p.Workload != register.Usual:
-		return nil, fmt.Errorf("the script %s needs --workload %s", rule.Name, register.Usual)
+	case written.InRegisters() && p.Workload != register.Usual, !written.CanFind():
+		return nil, &UsageError{Reason: fmt.Sprintf("the script needs a workload that can look up what it has written, "+
+			"such as %s, set or queue, and not %s", register.Usual, p.Workload)}
+	case rule.Reads && written.Takes():
+		return nil, &UsageError{Reason: "the script needs reads, but with `client.queue` it can only dequeue"}
 	}
 	complete := *script
 	complete.Faults = rule.Faults()

@@ -246,6 +246,9 @@ func (m *Matrix) test(e *entry, plan harness.Plan, c combination) Test {
 	if c[4].Line == 0 && plan.Cluster == harness.DefaultPlan().Cluster { // the matrix names no cluster
 		plan.Cluster = plan.DefaultCluster()
 	}
+	if c[2].Line == 0 && plan.Workload == harness.DefaultPlan().Workload { // likewise no workload
+		plan.Workload = plan.DefaultWorkload()
+	}
 	if c[1].Value != installed {
 		plan.SystemVersion = c[1].Value
 	}

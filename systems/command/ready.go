@@ -43,7 +43,7 @@ type readyQuestion struct {
 	repeatAt time.Time // likewise
 }
 
-// starting is the capability Starting. It forgets what the previous process of a node has answered.
+// starting forgets what the previous process of a node has answered.
 func (r *readiness) starting(node string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -74,12 +74,12 @@ func (r *readiness) isLatest(node string, q *readyQuestion) bool {
 // ready returns nil if a node has been ready since its last start, and asks it if that is not known. Everything that is
 // sent to a node calls it first. Its error is [histories.ErrNotSent].
 func (s *System) ready(ctx context.Context, c clusters.Cluster, node string) error {
-	if s.spec.Ready == nil {
+	if !s.spec.waitsForNodes() {
 		return nil
 	}
 	q, isNew := s.readiness.question(node)
 	if isNew {
-		go s.askReady(c, node, q) // it ends within readyTimeout
+		go s.askReady(c, node, q) // each of its calls has a timeout
 	}
 	var why error
 	select {
@@ -98,11 +98,9 @@ func (s *System) ready(ctx context.Context, c clusters.Cluster, node string) err
 }
 
 func (s *System) askReady(c clusters.Cluster, node string, q *readyQuestion) {
-	ctx, cancel := context.WithTimeout(context.Background(), readyTimeout)
-	defer cancel()
-	_, q.err = s.callNow(ctx, c, s.spec.Ready, invocation{node: node})
+	q.err = s.makeReady(c, node)
 	pause := readyRequestPause
-	if s.spec.Ready.Method == "" {
+	if s.spec.Ready == nil || s.spec.Ready.Method == "" {
 		pause = readyProcessPause
 	}
 	q.repeatAt = time.Now().Add(pause)

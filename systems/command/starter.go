@@ -14,6 +14,7 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/systems"
 	"github.com/capsize-raft/capsize/systems/internal/web"
 )
@@ -28,6 +29,18 @@ func Starter(path string) string {
 	}
 	return strings.ReplaceAll(starter, "{{FILE}}", path)
 }
+
+// StarterWith is like [Starter], but has other keys in place of the requests of clients.
+func StarterWith(path, keys string) string {
+	before, rest, _ := strings.Cut(Starter(path), "# The requests of clients.")
+	_, after, _ := strings.Cut(rest, "\n\n")
+	if strings.Contains(keys, "\ninstall:") {
+		before = installExample.ReplaceAllString(before, "")
+	}
+	return before + keys + "\n" + after
+}
+
+var installExample = lazy.Compile(`#.*\n# install:.*\n\n`)
 
 // Trial is an operation that was sent to a running node, and its outcome according to the file's rules.
 type Trial struct {
@@ -61,8 +74,15 @@ func TryNode(ctx context.Context, spec *Spec, address string) ([]Trial, error) {
 	if err != nil {
 		return nil, fmt.Errorf("connect to the node: %w", err)
 	}
-	_ = connection.Close() // the requests use other connections
-	system := &System{spec: spec, web: web.New(), roster: new(roster)}
+	_ = connection.Close()                                                                     // the requests use other connections
+	if program := spec.Client.Program; len(program) > 0 && strings.Contains(program[0], "/") { // it may have to be built
+		if err := spec.install(ctx); err != nil {
+			return nil, err
+		}
+	}
+	started := *spec
+	started.Ready = nil // the node runs already
+	system := &System{spec: &started, web: web.New(), roster: new(roster)}
 	cluster := running{address: address}
 	kv, err := system.Open(cluster, "node")
 	if err != nil {
@@ -70,9 +90,11 @@ func TryNode(ctx context.Context, spec *Spec, address string) ([]Trial, error) {
 	}
 	defer func() { _ = kv.Close() }() // only closes connections
 	t := trying{ctx: ctx, key: fmt.Sprintf("capsize-init-%d", time.Now().UnixNano())}
-	t.registers(kv, spec.Client.CAS != nil || len(spec.Client.Program) > 0)
+	if spec.Client.hasRegisters() {
+		t.registers(kv, spec.Swaps() || len(spec.Client.Program) > 0 && spec.Client.Swaps == nil)
+	}
 	if described, ok := kv.(byName); ok {
-		t.others(described)
+		t.others(described, spec.Client.Queue)
 	}
 	t.reports(system, cluster)
 	return t.trials, nil
@@ -127,6 +149,7 @@ func examplesWith(key string) []example {
 		write := histories.Micro{F: f, Key: f + "-" + key, Value: histories.Int(41)}
 		return histories.Micros(write, histories.Micro{F: "r", Key: write.Key, Value: read})
 	}
+	item := histories.Micro{F: "r", Key: "3", Value: histories.Int(41)}
 	return []example{
 		{"list-append", "append", histories.Int(41), histories.Nil},
 		{"list-append", "append", histories.Int(42), histories.Nil},
@@ -140,23 +163,34 @@ func examplesWith(key string) []example {
 		{"queue", "enqueue", histories.Int(42), histories.Nil},
 		{"queue", "dequeue", histories.Nil, histories.Int(41)},
 		{"queue", "read", histories.Nil, histories.Ints(42)},
+		{"bank", "transfer", histories.Ints(0, 1, 41), histories.Nil},
+		{"bank", "read", histories.Nil, histories.Ints(59, 141, 100, 100, 100)},
+		{"ranges", "put", histories.Ints(3, 41), histories.Nil},
+		{"ranges", "range", histories.Ints(0, 4), histories.Micros(item)},
 		{"list-transactions", "txn", transaction("append", histories.Nil), transaction("append", histories.Ints(41))},
 		{"register-transactions", "txn", transaction("w", histories.Nil), transaction("w", histories.Int(41))},
 	}
 }
 
 // others tries the other workloads, each with its own key.
-func (t *trying) others(client byName) {
+func (t *trying) others(client byName, queue Queue) {
 	for _, e := range examplesWith(t.key) {
 		if !client.PerformsAll(e.workload) {
 			continue
+		}
+		key := e.workload + "-" + t.key
+		if e.workload == queueWorkload && queue.Keys > 0 {
+			key = "queue-1"
+		}
+		if e.workload == queueWorkload && queue.Drain && e.f == "read" {
+			e.f, e.want = "dequeue", histories.Int(42)
 		}
 		operation := e.workload + ": " + e.f
 		if _, single := e.argument.Int(); single {
 			operation += " " + e.argument.String()
 		}
 		t.try(operation, e.want, false, func(ctx context.Context) (histories.Reply, error) {
-			return client.PerformByName(ctx, e.workload, e.f, e.workload+"-"+t.key, e.argument)
+			return client.PerformByName(ctx, e.workload, e.f, key, e.argument)
 		})
 	}
 }

@@ -3,6 +3,7 @@
 #
 #   checker init {{FILE}} --node 127.0.0.1:8080    send these requests to a running node, and show their outcomes
 #   checker conform --system {{FILE}}    test the file on a cluster without faults
+#   checker rules --system {{FILE}}      test your system against each rule of Raft
 #   checker run --system {{FILE}}        test your system under faults
 #   checker explore --system {{FILE}}    search for a bug with many different runs
 
@@ -74,11 +75,8 @@ client:
   #     - {status: 200, means: ok}
   #     - {status: 409, means: refused}
   # For lists, sets, counters, queues and transactions see "Other workloads" in docs/system-file.md.
-
-# Or your own client program, for any protocol: see "A client in any language" in docs/system-file.md.
-# client:
-#   program: [python3, client.py, '{{.Dial "client"}}']
-#   swaps: true
+  # A system that has only those needs no get and put. For a protocol other than HTTP, checker init --client python
+  # (or go) creates a client program.
 
 # How a node reports its role: faults then find the leader at once, and terms are checked.
 # status:
@@ -86,3 +84,16 @@ client:
 #   path: /status
 #   leader: '{{eq .Answer.role "leader"}}'
 #   term: term # of an answer in text: "match: 'term=(\d+)'" and "term: $1"
+
+# How a node reports what it has applied: the replicas are then compared at the end.
+# state: {method: GET, path: /state, at: applied, parts: {data: digest}}
+
+# Lines of a node's log, with which votes and applied entries are checked even if no client notices a bug.
+# vote-line: 'term (?P<term>\d+): voted for (?P<candidate>\S+)'
+# apply-line: 'applied (?P<index>\d+) digest (?P<digest>\w+)'
+
+# Settings to test, the default first. The rules of snapshots need a low threshold, and short elections save time.
+# Pass them in start, as in --snapshot-entries={{.Setting "snapshot-entries"}}.
+# vary:
+#   snapshot-entries: [10000, 5, 100]
+#   election-timeout: [1s, 300ms]

@@ -129,3 +129,38 @@ func TestASequentialQueueMayReturnAnOldState(t *testing.T) {
 		}
 	}
 }
+
+// forgetful loses the elements that are in its queues when the clients end.
+type forgetful struct {
+	*memory
+	after int
+}
+
+func (f forgetful) Dequeue(ctx context.Context, key string) (histories.Reply, error) {
+	if f.count == f.after {
+		clear(f.queues)
+	}
+	return f.memory.Dequeue(ctx, key)
+}
+
+func TestADrainOfFixedKeysShowsWhetherElementsAreLost(t *testing.T) {
+	const operations = 300
+	for after, want := range map[int]checkers.Verdict{-1: checkers.Valid, operations: checkers.Invalid} {
+		w, err := NewWith(rolling.Limits{Keys: 9, Ops: 10}, Options{Drained: true, Keys: 2})
+		if err != nil {
+			t.Fatal(err)
+		}
+		store := forgetful{&memory{queues: make(map[string][]int64)}, after}
+		history := workloadtest.Run(t, w, 7, operations, func(int) any { return store })
+		for _, e := range history {
+			if e.F == Read || e.Key != FirstKey && e.Key != "queue-2" {
+				t.Fatalf("the history has a %s of %s", e.F, e.Key)
+			}
+		}
+		for name, result := range workloadtest.Judge(t, w, history) {
+			if result.Verdict != want {
+				t.Errorf("%s is %s, want %s: %s", name, result.Verdict, want, result.Summary)
+			}
+		}
+	}
+}

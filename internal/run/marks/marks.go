@@ -147,7 +147,7 @@ func (m *memory) noteDequeue(key string, element histories.Value, err error) {
 }
 
 // ErrUnknown means that no answer can show whether a mark is there.
-var ErrUnknown = fmt.Errorf("it is unknown whether the value is there: %w", errors.ErrUnsupported)
+var ErrUnknown = errors.New("it is unknown whether the value is there")
 
 // Find reports whether a key has a mark, and returns the last answer. It dequeues until the mark has come out or the
 // queue is empty, if [Marks.Takes] is true.

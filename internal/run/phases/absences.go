@@ -60,7 +60,7 @@ func (p *prober) probeAbsences(ctx context.Context) bool {
 func (p *prober) calibrate(ctx context.Context) {
 	followers, _ := p.followers.result()
 	p.allRead = !followers.Refuse && !slices.ContainsFunc(p.Nodes, func(node string) bool {
-		return p.demandAny(ctx, []string{node}, 0, readReadyKey) != nil
+		return p.demandAny(ctx, []string{node}, 0, p.readReadyKey) != nil
 	})
 }
 
@@ -183,7 +183,7 @@ func (p *prober) writeBacklog(ctx context.Context) int64 {
 			w := p.newWriter()
 			defer w.open.Close()
 			for value.Load() < last && p.Clock.Now() < end && ctx.Err() == nil {
-				if w.ask(ctx, node, writeOf(1+value.Add(1))) != nil {
+				if w.ask(ctx, node, p.writeOf(1+value.Add(1))) != nil {
 					clock.Sleep(ctx, p.Clock, probePause)
 				}
 			}

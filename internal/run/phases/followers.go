@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/base/answers"
-	"github.com/capsize-raft/capsize/internal/base/durable"
 	"github.com/capsize-raft/capsize/internal/base/faultspec"
 	"github.com/capsize-raft/capsize/internal/run/clock"
 	"github.com/capsize-raft/capsize/internal/run/leaders"
@@ -73,7 +72,7 @@ func (r *Run) noteReady(ctx context.Context, node string, client systems.KV, err
 			"had no effect, describe it as not-leader", node, shortText(err))
 		limited, cancel := r.Clock.WithTimeout(ctx, maxAnswerTimeout)
 		defer cancel()
-		_, readErr := client.Get(limited, durable.ReadyKey)
+		readErr := r.readReadyKey(limited, client)
 		r.followers.guess.Update(func(guess *leaders.Followers) { guess.AmbiguousReads = leaders.IsAnswer(readErr) })
 	}
 	r.startErrors.set(node, nil)
@@ -167,7 +166,7 @@ func (r *Run) readFrom(ctx context.Context, node string) error {
 	returned, err := clock.Start(ctx, r.Clock, func(ctx context.Context) error {
 		w := r.newWriter()
 		defer w.open.Close()
-		return w.ask(ctx, node, readReadyKey)
+		return w.ask(ctx, node, r.readReadyKey)
 	}).Await(ctx)
 	if !returned {
 		return errNoClient

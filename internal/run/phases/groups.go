@@ -13,6 +13,7 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/run/clock"
 	"github.com/capsize-raft/capsize/internal/run/load"
+	"github.com/capsize-raft/capsize/internal/run/marks"
 	"github.com/capsize-raft/capsize/systems"
 	"github.com/capsize-raft/capsize/workloads"
 )
@@ -37,7 +38,7 @@ func GroupsOf(groups systems.Groups, placed *load.Placement) Groups {
 // value and accepts another write. The workload cannot show that, because it leaves groups idle.
 type groupProber struct {
 	*Run
-	written sync.Map // has the groups that have accepted the first write
+	written sync.Map // has the value of the first write, for the groups that have accepted it
 }
 
 var errMissingValue = errors.New("it answers that the key does not exist")
@@ -46,12 +47,14 @@ var errMissingValue = errors.New("it answers that the key does not exist")
 func (r *Run) writeToGroups(ctx context.Context) *groupProber {
 	g := &groupProber{Run: r}
 	writers := g.startWriters(ctx, func(ctx context.Context, w *writer, group string, nodes []string) bool {
+		var value int64
 		err := w.offer(ctx, nodes, r.ReadyLimit, func(ctx context.Context, client systems.KV) error {
-			_, err := client.Put(ctx, r.Groups.Keys[group], 1)
+			value = r.marks.Unused(1)
+			_, err := r.marks.Write(ctx, client, r.Groups.Keys[group], value)
 			return err
 		})
 		if err == nil {
-			g.written.Store(group, true)
+			g.written.Store(group, value)
 		}
 		return err == nil
 	})
@@ -83,17 +86,17 @@ func (g *groupProber) demandWrites(ctx context.Context) {
 // readAndWrite reads the first value of a group, if it has accepted that, and writes the second one.
 func (g *groupProber) readAndWrite(ctx context.Context, client systems.KV, group string, missing *atomic.Bool) error {
 	key := g.Groups.Keys[group]
-	if _, written := g.written.Load(group); written {
-		reply, err := client.Get(ctx, key)
-		if err != nil {
+	if first, written := g.written.Load(group); written {
+		found, _, err := g.marks.Find(ctx, client, key, first.(int64))
+		if err != nil && !errors.Is(err, marks.ErrUnknown) {
 			return err
 		}
-		missing.Store(reply.Value.IsNil())
-		if reply.Value.IsNil() {
+		missing.Store(err == nil && !found)
+		if missing.Load() {
 			return errMissingValue
 		}
 	}
-	_, err := client.Put(ctx, key, 1)
+	_, err := g.marks.Write(ctx, client, key, g.marks.Unused(1))
 	return err
 }
 

@@ -193,8 +193,8 @@ func (p *prober) leader(ctx context.Context) string {
 	}
 }
 
-func readReadyKey(ctx context.Context, client systems.KV) error {
-	_, err := client.Get(ctx, durable.ReadyKey)
+func (r *Run) readReadyKey(ctx context.Context, client systems.KV) error {
+	_, err := r.marks.Read(ctx, client, durable.ReadyKey)
 	return err
 }
 
@@ -210,7 +210,7 @@ func (p *prober) demandIdleCatchUp(ctx context.Context, after string, nodes ...s
 			if !p.allRead {
 				return nil
 			}
-			if err := p.demandAny(ctx, []string{node}, p.patience(), readReadyKey); err != nil {
+			if err := p.demandAny(ctx, []string{node}, p.patience(), p.readReadyKey); err != nil {
 				return fmt.Errorf("it serves no read: %w", err)
 			}
 			return nil

@@ -9,6 +9,7 @@ import (
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/run/clock"
+	"github.com/capsize-raft/capsize/internal/run/marks"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/systems"
 )
@@ -45,10 +46,10 @@ func (e *emergency) chooseSource(ctx context.Context) (source, proof string, err
 
 // writeMark writes the mark, and then another key. A node that has the second write knows that the mark is committed.
 func (e *emergency) writeMark(ctx context.Context, client systems.KV) error {
-	if _, err := client.Put(ctx, markKey, int64(e.step.ID)); err != nil {
+	if _, err := e.run.marks.Write(ctx, client, markKey, int64(e.step.ID)); err != nil {
 		return err
 	}
-	return writeAndRead(ctx, client)
+	return e.run.writeAndRead(ctx, client)
 }
 
 // candidate returns the node that the step asks for as its source.
@@ -75,7 +76,7 @@ func (e *emergency) proveCurrent(ctx context.Context, w *writer, node string) (s
 	if err != nil {
 		return "", err
 	}
-	if err := w.ask(ctx, node, writeAndRead); err != nil {
+	if err := w.ask(ctx, node, e.run.writeAndRead); err != nil {
 		return "", fmt.Errorf("%s does not serve: %w", node, err)
 	}
 	after, err := e.leadingTerm(ctx, w, node)
@@ -134,23 +135,26 @@ func (e *emergency) demandMark(ctx context.Context, nodes []string) error {
 	r := e.run
 	w := r.newWriter()
 	defer w.open.Close()
-	mark := histories.Int(int64(e.step.ID))
+	mark := int64(e.step.ID)
 	end := r.Clock.Now() + markGrace + r.Convergence
 	for {
 		last := r.Clock.Now() >= end
+		var isKept bool
 		var found histories.Value
-		err := w.offer(ctx, nodes, r.probeLimit(), func(ctx context.Context, client systems.KV) error {
-			reply, err := client.Get(ctx, markKey)
-			found = reply.Value
+		err := w.offer(ctx, nodes, r.probeLimit(), func(ctx context.Context, client systems.KV) (err error) {
+			isKept, found, err = r.marks.Find(ctx, client, markKey, mark)
+			if errors.Is(err, marks.ErrUnknown) {
+				return errUndecided
+			}
 			return err
 		})
 		switch {
 		case err != nil:
 			return errUndecided
-		case found.Equal(mark):
+		case isKept:
 			return nil
 		case last:
-			return fmt.Errorf("%s was written to the key %s before, and %s had applied that, but the key now has %s", mark,
+			return fmt.Errorf("%d was written to the key %s before, and %s had applied that, but the key now has %s", mark,
 				markKey, e.source, found)
 		}
 		clock.Sleep(ctx, r.Clock, probePause)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/stall"
 	"github.com/capsize-raft/capsize/internal/run/clock"
 	"github.com/capsize-raft/capsize/systems"
 )
@@ -110,7 +111,8 @@ func (r *Run) awaitStart(ctx context.Context, launcher Launcher, wait func(conte
 		return err
 	}
 	err = r.startErrors.insteadOfRedirect(err)
-	err = fmt.Errorf("the cluster did not serve requests within %s of its start (--ready-limit): %w", r.ReadyLimit, err)
+	err = fmt.Errorf("the cluster did not serve requests within %s of its start (%s): %w",
+		r.ReadyLimit, stall.ReadyLimitKey, err)
 	if silent, ok := errors.AsType[*NodeError](err); ok {
 		return fmt.Errorf("%w%s", err, logTail(ctx, launcher, silent.Node))
 	}
@@ -136,7 +138,7 @@ func (r *Run) Serves(ctx context.Context, node string) error {
 	timeout := r.AnswerTimeout
 	refusing := clock.Never // since when the node refuses requests while another one serves them
 	for pause := minReadyPause; ; pause = min(2*pause, maxReadyPause) {
-		err := r.try(ctx, &timeout, func(ctx context.Context) error { return writeAndRead(ctx, client) })
+		err := r.try(ctx, &timeout, func(ctx context.Context) error { return r.writeAndRead(ctx, client) })
 		if err == nil || ctx.Err() == nil {
 			r.startErrors.set(node, err)
 		}
@@ -197,10 +199,10 @@ func (r *Run) try(ctx context.Context, timeout *time.Duration, request func(cont
 var errNoAnswer = errors.New("no answer")
 
 // writeAndRead sends requests that only a working node answers.
-func writeAndRead(ctx context.Context, client systems.KV) error {
-	err := writeOf(1)(ctx, client)
+func (r *Run) writeAndRead(ctx context.Context, client systems.KV) error {
+	err := r.writeOf(1)(ctx, client)
 	if err != nil || systems.ClientCapabilitiesOf(client).Probe != nil {
 		return err
 	}
-	return readReadyKey(ctx, client)
+	return r.readReadyKey(ctx, client)
 }

@@ -101,7 +101,7 @@ func (p *prober) probeFewVoters(ctx context.Context) bool {
 			return false
 		}
 		if len(learners) == 0 { // a learner need not serve reads, but one that does must not stop
-			p.allRead = p.allRead && p.demandAny(ctx, []string{node}, 0, readReadyKey) == nil
+			p.allRead = p.allRead && p.demandAny(ctx, []string{node}, 0, p.readReadyKey) == nil
 		}
 		learners = append(learners, node)
 		if !p.demandWithVoters(ctx, node, len(p.Nodes)-len(learners)) {

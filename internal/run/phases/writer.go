@@ -28,12 +28,12 @@ var errNoClient = fmt.Errorf("%w: a client did not start or did not return", err
 type attempt func(context.Context, systems.KV) error
 
 // writeOf returns the write of a value. A client whose probe is another request sends that instead.
-func writeOf(value int64) attempt {
+func (r *Run) writeOf(value int64) attempt {
 	return func(ctx context.Context, client systems.KV) error {
 		if probe := systems.ClientCapabilitiesOf(client).Probe; probe != nil {
 			return probe(ctx)
 		}
-		_, err := client.Put(ctx, durable.ReadyKey, value)
+		_, err := r.marks.Write(ctx, client, durable.ReadyKey, r.marks.Unused(value))
 		return err
 	}
 }
@@ -136,7 +136,7 @@ func (r *Run) longestDemand(limit time.Duration) time.Duration {
 
 // demandAnyWrite returns nil if one of the nodes accepts a write within the limit.
 func (r *Run) demandAnyWrite(ctx context.Context, nodes []string, limit time.Duration) error {
-	return r.demandAny(ctx, nodes, limit, writeOf(1))
+	return r.demandAny(ctx, nodes, limit, r.writeOf(1))
 }
 
 // demandAny returns nil if an attempt succeeds on one of the nodes within the limit.

@@ -34,7 +34,7 @@ func Run(t testing.TB, w workloads.Workload, seed uint64, count int, client func
 	for i := range process {
 		process[i] = i
 	}
-	do := func(thread int, op workloads.Op) {
+	do := func(thread int, op workloads.Op) histories.Operation {
 		record := func(e histories.Event) histories.Event {
 			e.Index, e.Time = len(events), now()
 			events = append(events, e)
@@ -49,6 +49,7 @@ func Run(t testing.TB, w workloads.Workload, seed uint64, count int, client func
 		if done.Type == histories.Info {
 			process[thread], fresh = fresh, fresh+1
 		}
+		return histories.OperationOf(invoke, done)
 	}
 	var idle time.Duration // virtual time that passed without an event
 	for turn := 0; len(events) < 2*count; turn++ {
@@ -66,7 +67,10 @@ func Run(t testing.TB, w workloads.Workload, seed uint64, count int, client func
 		}
 	}
 	for _, op := range g.Final() {
-		do(0, op)
+		done := do(0, op)
+		for op.Drains && !op.IsAnswered(done) {
+			done = do(0, op)
+		}
 	}
 	return events
 }
