@@ -11,13 +11,22 @@ import (
 
 // This file reports one cause once, so that a reader sees what to correct first.
 
-const readsGuarantee = "reads-see-writes"
+const (
+	readsGuarantee = "reads-see-writes"
+	nilGuarantee   = "nothing-is-nil"
+	// mainGuarantee stands for the guarantee of the workload that takes the place of registers.
+	mainGuarantee = "the main workload"
+)
 
 // breaksToo has, for a guarantee, the later ones whose tests cannot pass without it.
 var breaksToo = map[string][]string{
 	readsGuarantee: {
 		"compare-and-swap", "revisions", "data-stays", "fail-is-final", "paused-leader", "isolated-leader",
+		"large-values", "delete", "watch", mainGuarantee,
 	},
+	// These read a key whose write has failed, or that was deleted.
+	nilGuarantee:          {"one-request", "fail-is-final", "paused-leader", "isolated-leader", "delete", mainGuarantee},
+	mainGuarantee:         {"data-stays"},
 	"links-are-used":      {"isolated-leader"},
 	"leader-and-term":     {"new-leader"},
 	"time-out-is-unknown": {"paused-leader"},
@@ -43,11 +52,19 @@ func (b *bench) test(ctx context.Context, g guarantee, earlier []Finding) (Outco
 	}
 	for _, cause := range earlier {
 		lacks := cause.Outcome == Broken || cause.Guarantee == readsGuarantee && b.Model != ""
-		if lacks && slices.Contains(breaksToo[cause.Guarantee], g.name) {
+		if lacks && slices.Contains(breaksToo[b.roleOf(cause.Guarantee)], b.roleOf(g.name)) {
 			return result(Untested, "its test needs %s, and fails without it: %s", cause.Guarantee, seen)
 		}
 	}
 	return outcome, seen
+}
+
+// roleOf returns the name of a guarantee in [breaksToo].
+func (b *bench) roleOf(name string) string {
+	if name == b.marks.Workload() {
+		return mainGuarantee
+	}
+	return name
 }
 
 // lastWords returns the line of a node's log that says best why it does not serve, for the end of a sentence.

@@ -5,6 +5,7 @@ package conform
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -13,6 +14,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers/consistency"
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/run/marks"
 	"github.com/capsize-raft/capsize/nemesis/agent"
 	"github.com/capsize-raft/capsize/nemesis/control"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
@@ -85,7 +87,7 @@ type guarantee struct {
 var withoutFaults = []guarantee{
 	{readsGuarantee, "after a node has acknowledged a write, every node returns its value", readsSeeWrites},
 	{"links-are-used", "nodes connect to each other through links, on which faults are injected", linksAreUsed},
-	{"nothing-is-nil", "a read of a key that was never written returns no value and no error", nothingIsNil},
+	{nilGuarantee, "a read of a key that was never written returns no value and no error", nothingIsNil},
 	{
 		"compare-and-swap", "compare-and-swap changes the expected value only; otherwise it is refused and changes nothing",
 		compareAndSwap,
@@ -95,6 +97,9 @@ var withoutFaults = []guarantee{
 	{"leader-and-term", "nodes report the leader and its term", leaderAndTerm},
 	{"one-request", "a request without an answer is indeterminate, and the client does not retry it", oneRequest},
 }
+
+// ofRegisters are the guarantees that a system without registers does not have.
+var ofRegisters = []string{"compare-and-swap", "revisions"}
 
 var withFaults = []guarantee{
 	{"time-out-is-unknown", "an operation returns at its deadline, and a write is then indeterminate", timeoutIsUnknown},
@@ -119,9 +124,15 @@ var withFaults = []guarantee{
 func Check(ctx context.Context, target Target, report func(Finding)) ([]Finding, error) {
 	relays := newRelays(target.Cluster)
 	defer relays.close()
-	b := &bench{Target: target, relays: relays}
+	can := systems.CapabilitiesOf(target.System)
+	b := &bench{Target: target, capabilities: can, marks: marks.Of(can), relays: relays}
 	var findings []Finding
-	all := slices.Clone(withoutFaults)
+	all := slices.DeleteFunc(slices.Clone(withoutFaults), func(g guarantee) bool {
+		return !b.marks.InRegisters() && slices.Contains(ofRegisters, g.name)
+	})
+	if target.Described && can.Limits.ValueBytes > 0 {
+		all = append(all, ofLargeValues)
+	}
 	if target.Deletes {
 		all = append(all, ofDeletes)
 	}
@@ -129,7 +140,7 @@ func Check(ctx context.Context, target Target, report func(Finding)) ([]Finding,
 		all = append(all, ofWorkload(w))
 	}
 	all = append(all, withFaults...)
-	if systems.CapabilitiesOf(target.System).Ready != nil {
+	if can.Ready != nil {
 		all = append(all, ofReadiness)
 	}
 	for _, g := range slices.Concat(all, changesOf(&target), emergenciesOf(&target)) {
@@ -147,23 +158,28 @@ func Check(ctx context.Context, target Target, report func(Finding)) ([]Finding,
 const (
 	operationLimit = 2 * time.Second
 	retryLimit     = 5 * time.Second // for operations on a cluster without faults
+	drainLimit     = 30 * time.Second
 	retryInterval  = 50 * time.Millisecond
 )
 
 // bench is the environment of the tests.
 type bench struct {
 	Target
-	relays *relays
-	keys   int
-	values int64
+	capabilities systems.Capabilities
+	marks        marks.Marks // are the puts of the tests, and the reads of what these have written
+	unfinished   *sequence   // of the workload of the marks, without its final reads
+	relays       *relays
+	keys         int
+	values       int64
 
 	isSilent bool   // a node did not serve when all were last waited for
 	outage   string // the guarantee whose test has left the cluster so; empty: none
 }
 
+// key returns an unused key, unless the system has fixed ones.
 func (b *bench) key() string {
 	b.keys++
-	return fmt.Sprintf("conform-%d", b.keys)
+	return b.marks.Key(fmt.Sprintf("conform-%d", b.keys))
 }
 
 // value returns an unused value.
@@ -173,28 +189,48 @@ func (b *bench) value() int64 {
 }
 
 // client adds a deadline to the operations of a client.
-type client struct{ systems.KV }
+type client struct {
+	*leaderClient
+	marks marks.Marks
+}
 
-func (b *bench) open(node string) (client, error) {
-	kv, err := openLeaderClient(b.System, b.Cluster, node)
+func (b *bench) open(node string) (client, error) { return b.openIn(b.Cluster, node) }
+
+func (b *bench) openIn(cluster clusters.Cluster, node string) (client, error) {
+	kv, err := openLeaderClient(b.System, cluster, node)
 	if err != nil {
 		return client{}, fmt.Errorf("open a client of %s: %w", node, err)
 	}
-	return client{kv}, nil
+	return client{kv, b.marks}, nil
 }
 
 func (c client) close() { _ = c.Close() } // nothing is lost with a connection
 
 func (c client) put(ctx context.Context, key string, value int64) (histories.Reply, error) {
-	ctx, cancel := context.WithTimeout(ctx, operationLimit)
+	return c.putWithin(ctx, operationLimit, key, value)
+}
+
+func (c client) putWithin(ctx context.Context, limit time.Duration, key string, value int64) (histories.Reply, error) {
+	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	return c.Put(ctx, key, value)
+	return c.marks.Write(ctx, c.leaderClient, key, value)
+}
+
+// find reports whether a key has the value of a put, and returns what it has.
+func (c client) find(ctx context.Context, key string, value int64) (found bool, has histories.Value, err error) {
+	limit := operationLimit
+	if c.marks.Takes() {
+		limit = drainLimit
+	}
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	return c.marks.Find(ctx, c.leaderClient, key, value)
 }
 
 func (c client) get(ctx context.Context, key string) (histories.Reply, error) {
 	ctx, cancel := context.WithTimeout(ctx, operationLimit)
 	defer cancel()
-	return c.Get(ctx, key)
+	return c.marks.Read(ctx, c.leaderClient, key)
 }
 
 func (c client) swap(ctx context.Context, key string, expected, replacement int64) (histories.Reply, error) {
@@ -210,6 +246,9 @@ func retry(ctx context.Context, test func() (Outcome, string, error)) (Outcome, 
 		outcome, seen, err := test()
 		if err == nil {
 			return outcome, seen
+		}
+		if errors.Is(err, marks.ErrUnknown) {
+			return Untested, err.Error()
 		}
 		if ctx.Err() != nil || time.Now().After(end) {
 			return result(Broken, "failed for %s without any fault: %v", retryLimit, err)

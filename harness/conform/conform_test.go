@@ -267,7 +267,11 @@ func (f *faulty) Put(ctx context.Context, key string, value int64) (histories.Re
 func check(t *testing.T, bug string) map[string]Finding {
 	t.Helper()
 	s := newStore(t, bug)
-	spec, err := command.Parse("store.yaml", []byte(file), ".")
+	text := file
+	if bug == "has no rule for a missing key" {
+		text = strings.Replace(file, ", {status: 404, means: not-found}", "", 1)
+	}
+	spec, err := command.Parse("store.yaml", []byte(text), ".")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -292,7 +296,7 @@ func check(t *testing.T, bug string) map[string]Finding {
 		Serves: func(ctx context.Context, node string) error {
 			kv, err := system.Open(s, node)
 			if err == nil {
-				_, err = kv.Get(ctx, "ready")
+				_, err = kv.Put(ctx, "ready", 1)
 			}
 			return err
 		},
@@ -328,6 +332,7 @@ func TestEachBugBreaksItsGuarantee(t *testing.T) {
 		"ignores its deadline":              {"time-out-is-unknown", "must respect its context"},
 		"goes around its links":             {"links-are-used", "addresses of .Dial"},
 		"forgets":                           {"data-stays", "store their data on disk"},
+		"has no rule for a missing key":     {"nothing-is-nil", "no answer rule matches: 404"},
 		"stays locked":                      {"restart", "after a restart of n1 the cluster does not serve"},
 	} {
 		t.Run(strings.ReplaceAll(bug, " ", "-"), func(t *testing.T) {

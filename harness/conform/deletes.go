@@ -49,7 +49,7 @@ func deletes(ctx context.Context, b *bench) (Outcome, string) {
 func (c client) delete(ctx context.Context, key string) (histories.Reply, error) {
 	ctx, cancel := context.WithTimeout(ctx, operationLimit)
 	defer cancel()
-	return c.KV.(*leaderClient).ask(ctx, func(kv systems.KV) (histories.Reply, error) {
+	return c.ask(ctx, func(kv systems.KV) (histories.Reply, error) {
 		return kv.(register.Deleter).Delete(ctx, key)
 	})
 }

@@ -37,7 +37,7 @@ func timeoutIsUnknown(ctx context.Context, b *bench) (Outcome, string) {
 		defer cancel()
 		started, value, returned := time.Now(), b.value(), make(chan error, 1)
 		putting.Go(func() {
-			_, err := c.Put(limited, key, value)
+			_, err := b.marks.Write(limited, c.leaderClient, key, value)
 			returned <- err
 		})
 		select {
@@ -171,6 +171,9 @@ func (b *bench) awaitLeader(ctx context.Context, old leadership, limit time.Dura
 }
 
 func dataStays(ctx context.Context, b *bench) (Outcome, string) {
+	if !b.marks.CanFind() {
+		return workloadSurvives(ctx, b)
+	}
 	nodes := b.Cluster.Nodes()
 	return b.onFirstNode(ctx, func(c client, key string) (Outcome, string, error) {
 		value := b.value()
@@ -186,13 +189,13 @@ func dataStays(ctx context.Context, b *bench) (Outcome, string) {
 			return "", "", err
 		}
 		defer again.close()
-		got, err := again.get(ctx, key)
+		found, got, err := again.find(ctx, key, value)
 		if err != nil {
 			return "", "", fmt.Errorf("get: %w", err)
 		}
-		if !got.Value.Equal(histories.Int(value)) {
-			return Broken, fmt.Sprintf("%d was acknowledged, but after a restart of all nodes the key has %s: do the nodes "+
-				"store their data on disk?", value, got.Value), nil
+		if !found {
+			return Broken, fmt.Sprintf("%s was acknowledged, but after a restart of all nodes the key has %s: do the nodes "+
+				"store their data on disk?", b.describePut(key, value), got), nil
 		}
 		return outcome, seen, nil
 	})

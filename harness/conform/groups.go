@@ -99,11 +99,14 @@ func (b *bench) groupsInLogs(ctx context.Context) string {
 // groupsInAnswers writes twice to keys that are supposed to be in one group. Their revisions must increase, and the
 // nodes must not send each key to its own leader.
 func (b *bench) groupsInAnswers(ctx context.Context) string {
-	c, err := openLeaderClient(b.System, b.Cluster, b.Cluster.Nodes()[0])
+	if !b.marks.InRegisters() { // a revision may mean something else, such as the token of one lock
+		return ""
+	}
+	c, err := b.open(b.Cluster.Nodes()[0])
 	if err != nil {
 		return "" // other tests report that
 	}
-	defer client{c}.close()
+	defer c.close()
 	type answer struct {
 		key, node string
 		revision  int64
@@ -116,7 +119,7 @@ func (b *bench) groupsInAnswers(ctx context.Context) string {
 	first := make(map[string]string) // the node of each key's first write
 	moves := 0                       // between the same nodes in both rounds
 	for _, key := range slices.Concat(keys, keys) {
-		reply, err := client{c}.put(ctx, key, b.value())
+		reply, err := c.put(ctx, key, b.value())
 		if err != nil {
 			return ""
 		}

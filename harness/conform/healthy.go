@@ -17,6 +17,9 @@ import (
 const rounds = 10 // not every read of a stale node is stale
 
 func readsSeeWrites(ctx context.Context, b *bench) (Outcome, string) {
+	if !b.marks.CanFind() {
+		return b.cannotFind()
+	}
 	nodes := b.Cluster.Nodes()
 	clients := make([]client, len(nodes))
 	for i, node := range nodes {
@@ -29,25 +32,52 @@ func readsSeeWrites(ctx context.Context, b *bench) (Outcome, string) {
 	}
 	return retry(ctx, func() (Outcome, string, error) {
 		key := b.key()
+		var value int64
 		for round := range rounds {
-			writer, value := round%len(nodes), b.value()
-			if _, err := clients[writer].put(ctx, key, value); err != nil {
-				return "", "", fmt.Errorf("put at %s: %w", nodes[writer], err)
-			}
+			writer := round % len(nodes)
 			for i := range nodes {
+				if i == 0 || b.marks.Takes() { // a dequeue has removed the value
+					key = b.keyForAnother(key)
+					value = b.value()
+					if _, err := clients[writer].put(ctx, key, value); err != nil {
+						return "", "", fmt.Errorf("put at %s: %w", nodes[writer], err)
+					}
+				}
 				reader := (writer + i) % len(nodes) // the writer's own node first
-				got, err := clients[reader].get(ctx, key)
+				found, got, err := clients[reader].find(ctx, key, value)
 				if err != nil {
 					return "", "", fmt.Errorf("get at %s: %w", nodes[reader], err)
 				}
-				if !got.Value.Equal(histories.Int(value)) {
-					return Broken, fmt.Sprintf("%s acknowledged %d, but then %s returned %s", nodes[writer],
-						value, nodes[reader], got.Value), nil
+				if !found {
+					return Broken, fmt.Sprintf("%s acknowledged %s, but then %s returned %s", nodes[writer],
+						b.describePut(key, value), nodes[reader], got), nil
 				}
 			}
 		}
 		return Kept, fmt.Sprintf("%d writes, each read from %d nodes", rounds, len(nodes)), nil
 	})
+}
+
+// cannotFind is the result of a test that must look for a put, if the workload has no such read.
+func (b *bench) cannotFind() (Outcome, string) {
+	return result(Untested, "the workload %s cannot look up whether an operation took effect", b.marks.Workload())
+}
+
+// keyForAnother returns the key for a second put. A bank or a counter does not show which put has changed it.
+func (b *bench) keyForAnother(key string) string {
+	if b.marks.InRegisters() {
+		return key
+	}
+	return b.key()
+}
+
+// describePut returns the value of a put, or the operation that stands for it.
+func (b *bench) describePut(key string, value int64) string {
+	op := b.marks.WriteOp(key, value)
+	if b.marks.InRegisters() {
+		return op.Value.String()
+	}
+	return op.F + " " + op.Value.String()
 }
 
 // linksAreUsed runs after readsSeeWrites, so nodes must have exchanged messages.
@@ -83,6 +113,9 @@ func nothingIsNil(ctx context.Context, b *bench) (Outcome, string) {
 		got, err := c.get(ctx, key)
 		if err != nil {
 			return "", "", fmt.Errorf("get of a key that was never written: %w", err)
+		}
+		if !b.marks.InRegisters() { // the test of the workload knows what a new key must have
+			return Kept, "no error", nil
 		}
 		if !got.Value.IsNil() {
 			return Broken, fmt.Sprintf("a key that was never written has the value %s", got.Value), nil
@@ -267,11 +300,10 @@ func (b *bench) leaders(ctx context.Context) ([]leadership, error) {
 // oneRequest drops the answer to a write and checks what the client reports.
 func oneRequest(ctx context.Context, b *bench) (Outcome, string) {
 	node := b.Cluster.Nodes()[0]
-	kv, err := openLeaderClient(b.System, b.relays, node)
+	c, err := b.openIn(b.relays, node)
 	if err != nil {
-		return result(Broken, "open a client of %s: %v", node, err)
+		return result(Broken, "%v", err)
 	}
-	c := client{kv}
 	defer c.close()
 	first := 0 // answers to what the client asks before it writes, such as which node leads
 	return retry(ctx, func() (Outcome, string, error) {
@@ -279,11 +311,12 @@ func oneRequest(ctx context.Context, b *bench) (Outcome, string) {
 		if _, err := c.put(ctx, key, before); err != nil { // opens the connection
 			return "", "", fmt.Errorf("put: %w", err)
 		}
+		key = b.keyForAnother(key)
 		b.relays.dropAnswer(first)
 		_, err := c.put(ctx, key, after)
 		lost := b.relays.result()
 		attempts := 1
-		if can := systems.ClientCapabilitiesOf(kv); can.Attempts != nil {
+		if can := c.Capabilities(); can.Attempts != nil {
 			attempts = can.Attempts()
 		}
 		switch {
@@ -299,11 +332,11 @@ func oneRequest(ctx context.Context, b *bench) (Outcome, string) {
 			return Broken, fmt.Sprintf("the answer to a put was dropped, and the client sent the request again before it "+
 				"returned: %v. Disable retries", err), nil
 		case histories.Outcome(err) == histories.Fail:
-			got, readErr := c.get(ctx, key)
+			found, _, readErr := c.find(ctx, key, after)
 			if readErr != nil {
 				return "", "", fmt.Errorf("get: %w", readErr)
 			}
-			if got.Value.Equal(histories.Int(before)) {
+			if !found {
 				first++
 				return "", "", fmt.Errorf("a request before the put had no answer: %w", err)
 			}

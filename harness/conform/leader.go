@@ -2,11 +2,13 @@ package conform
 
 import (
 	"context"
+	"fmt"
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/harness/clients"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/systems"
+	"github.com/capsize-raft/capsize/workloads"
 )
 
 // leaderClient is a client of one node. If the node is down, or refuses an operation because it is not the leader,
@@ -47,6 +49,23 @@ func (c *leaderClient) CompareAndSwap(
 ) (histories.Reply, error) {
 	return c.ask(ctx, func(kv systems.KV) (histories.Reply, error) {
 		return kv.CompareAndSwap(ctx, key, expected, replacement)
+	})
+}
+
+func (c *leaderClient) PerformsAll(workload string) bool {
+	named, is := c.last.KV.(workloads.ByName)
+	return is && named.PerformsAll(workload)
+}
+
+func (c *leaderClient) PerformByName(
+	ctx context.Context, workload, f, key string, value histories.Value,
+) (histories.Reply, error) {
+	return c.ask(ctx, func(kv systems.KV) (histories.Reply, error) {
+		named, is := kv.(workloads.ByName)
+		if !is {
+			return histories.Reply{}, histories.InHarness(fmt.Errorf("a %T performs no operation by its name", kv))
+		}
+		return named.PerformByName(ctx, workload, f, key, value)
 	})
 }
 

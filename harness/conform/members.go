@@ -2,11 +2,13 @@ package conform
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/run/marks"
 	"github.com/capsize-raft/capsize/nemesis/membership"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/systems"
@@ -94,9 +96,13 @@ func keepsWrite(step schedule.Step) func(context.Context, *bench) (Outcome, stri
 			return outcome, seen
 		}
 		return b.onFirstNode(ctx, func(c client, _ string) (Outcome, string, error) {
-			reply, err := c.get(ctx, key)
-			if err == nil && !reply.Value.Equal(histories.Int(value)) {
-				err = fmt.Errorf("after %s a read returns %s instead of the acknowledged %d", step.Fault, reply.Value, value)
+			found, got, err := c.find(ctx, key, value)
+			if errors.Is(err, marks.ErrUnknown) { // the step itself has worked
+				return Kept, seen, nil
+			}
+			if err == nil && !found {
+				err = fmt.Errorf("after %s a read returns %s instead of the acknowledged %s", step.Fault, got,
+					b.describePut(key, value))
 			}
 			return Kept, seen, err
 		})

@@ -22,7 +22,7 @@ func ofWatches(w workloads.Workload) guarantee {
 		func(ctx context.Context, b *bench) (Outcome, string) {
 			return b.onFirstNode(ctx, func(c client, space string) (Outcome, string, error) {
 				s := sequence{
-					workload: w, clients: []*leaderClient{c.KV.(*leaderClient)}, started: time.Now(),
+					workload: w, client: c.leaderClient, nodes: []string{c.Home}, started: time.Now(),
 					errors: make(map[string]error),
 				}
 				return (&watchTest{bench: b, sequence: s, space: space}).run(ctx)
@@ -79,7 +79,7 @@ func (t *watchTest) change(ctx context.Context) (first, last int64, err error) {
 	}
 	remove := func(item int64) workloads.Op { return workloads.Op{F: ranges.Delete, Value: histories.Int(item)} }
 	for i, op := range []workloads.Op{put(0), put(1), put(ranges.Items - 1), remove(1), remove(2), put(0)} {
-		if op.F == ranges.Delete && !register.CanDelete(t.clients[0].last.KV) {
+		if op.F == ranges.Delete && !register.CanDelete(t.client.last.KV) {
 			continue
 		}
 		done, err := t.do(ctx, op.F, op.Value)

@@ -87,6 +87,9 @@ type write struct {
 
 // writeWhile writes through every node while the leader is disturbed, until another one leads.
 func (b *bench) writeWhile(ctx context.Context, d disturbance) (Outcome, string) {
+	if !b.marks.CanFind() {
+		return b.cannotFind()
+	}
 	leader := b.Cluster.Nodes()[0]
 	var reported []leadership
 	if b.Status != nil {
@@ -133,9 +136,7 @@ func (b *bench) writeAll(ctx context.Context, stop <-chan struct{}) []write {
 				mu.Lock()
 				w := write{key: b.key(), value: b.value(), node: node}
 				mu.Unlock()
-				limited, cancel := context.WithTimeout(ctx, writeLimit)
-				_, w.err = c.Put(limited, w.key, w.value)
-				cancel()
+				_, w.err = c.putWithin(ctx, writeLimit, w.key, w.value)
 				c.close()
 				mu.Lock()
 				all = append(all, w)
@@ -173,11 +174,10 @@ func (b *bench) checkWrites(ctx context.Context, fault string, all []write, lose
 
 // check reads the key of a write that was acknowledged or failed.
 func (w write) check(ctx context.Context, c client, fault string) (Outcome, string, error) {
-	got, err := c.get(ctx, w.key)
+	there, _, err := c.find(ctx, w.key, w.value)
 	if err != nil {
 		return "", "", fmt.Errorf("get: %w", err)
 	}
-	there := got.Value.Equal(histories.Int(w.value))
 	if w.err != nil && there {
 		return Broken, fmt.Sprintf("while %s, a put at %s took effect, but the client reported a definite failure: %v",
 			fault, w.node, w.err), nil
