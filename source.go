@@ -17,6 +17,7 @@ import "embed"
 //
 //go:embed go.mod go.sum LICENSE action.yml source.go ci/mutants/*.patch ci/nightly.yaml ci/regress/*.yaml
 //go:embed ci/regress/schedules/*.yaml cli/templates/*.tmpl clusters/docker/node.Dockerfile clusters/ssh/inspect.sh
+//go:embed cli/templates/client/client.py cli/templates/client/main.go
 //go:embed clusters/ssh/network.pl harness/mutants/raftnode.yaml internal/deploy/build/modules.txtar
 //go:embed nemesis/agent/clock/hooks/*.bin nemesis/schedule/reference.md.tmpl reports/page/*.css reports/page/*.js
 //go:embed reports/page/*.tmpl reports/site/page/*.css reports/site/page/*.js reports/site/page/*.tmpl

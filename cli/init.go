@@ -19,22 +19,26 @@ import (
 )
 
 func newInit(status *harness.Status) *cobra.Command {
-	var node, system string
+	var node, system, language string
 	var ci workflow
 	cmd := &cobra.Command{
 		Use:   "init [FILE]",
-		Short: "Create a system file, and a workflow for CI",
+		Short: "Create a system file, a client program, and a workflow for CI",
 		Long: `Create a system file with comments, by default system.yaml, and its schema for
 editors. The file describes how to start a node of your system, and the requests
 of a client. An existing file is never changed.
 
+With --client, also create a client program in Python or Go, for a protocol
+other than HTTP. You replace only the calls of your own library in it.
+
 With --ci, also create a workflow in the root of your git repository. It builds
-Capsize from --repository, runs a short test and checker regress for each pull
+Capsize from --repository, runs checker rules and checker regress for each pull
 request, and runs checker explore every night.
 
 With --node, send the requests of the file to a running node, and print how the
 file interprets each answer.`,
 		Example: `  checker init mystore.yaml
+  checker init mystore.yaml --client python
   checker init mystore.yaml --node 127.0.0.1:8080
   checker init mystore.yaml --ci github --repository https://example.org/capsize`,
 		Args: usageArgs(cobra.MaximumNArgs(1)),
@@ -43,7 +47,11 @@ file interprets each answer.`,
 				return harness.InvalidValue("--system", system, "either this flag or a FILE")
 			}
 			path := append(args, cmp.Or(system, "system.yaml"))[0]
-			if err := createProject(cmd.OutOrStdout(), path, ci, node != ""); err != nil || node == "" {
+			client, err := clientIn(language)
+			if err != nil {
+				return err
+			}
+			if err := createProject(cmd.OutOrStdout(), path, client, ci, node != ""); err != nil || node == "" {
 				return err
 			}
 			spec, err := command.Load(path)
@@ -66,6 +74,7 @@ file interprets each answer.`,
 	}
 	f := cmd.Flags()
 	f.SortFlags = false
+	f.StringVar(&language, "client", "", "create a client program in python or go")
 	f.StringVar(&node, "node", "", "client address of a running node, host:port")
 	f.StringVar(&ci.platform, "ci", "", "create a workflow for github or gitlab")
 	f.StringVar(&ci.Repository, "repository", "", "with --ci: address of the git repository from which CI builds Capsize")
@@ -74,6 +83,8 @@ file interprets each answer.`,
 	f.StringVar(&system, "system-file", "", "")
 	hideFlags(cmd, "system-file")
 	// It only fails for an unknown flag.
+	_ = cmd.RegisterFlagCompletionFunc("client",
+		cobra.FixedCompletions([]string{"python", "go"}, cobra.ShellCompDirectiveNoFileComp))
 	_ = cmd.RegisterFlagCompletionFunc("ci",
 		cobra.FixedCompletions([]string{"github", "gitlab"}, cobra.ShellCompDirectiveNoFileComp))
 	return cmd
@@ -82,24 +93,34 @@ file interprets each answer.`,
 // schemaFile is beside each system file that init creates, whose first line names it.
 const schemaFile = "system.schema.json"
 
-// createProject creates the system file and the workflow. It writes nothing if one of them is in the way, except that
-// a workflow, or a trial on a node, may be for an existing system file.
-func createProject(out io.Writer, path string, ci workflow, trying bool) error {
+// createProject creates the system file, the client program and the workflow. It writes nothing if one of them is in
+// the way, except that a client, a workflow, or a trial on a node, may be for an existing system file.
+func createProject(out io.Writer, path string, client *clientProgram, ci workflow, trying bool) error {
 	var missing []projectFile
-	if info, err := os.Stat(path); err != nil {
+	info, err := os.Stat(path)
+	exists := err == nil
+	if !exists {
+		text := command.Starter(path)
+		if client != nil {
+			text = command.StarterWith(path, client.keys)
+		}
 		if dir, err := os.Stat(filepath.Dir(path)); err != nil || !dir.IsDir() {
 			return harness.InvalidValue("FILE", path, "a file in a directory that exists")
 		}
 		missing = []projectFile{{
-			path: path, text: []byte("# yaml-language-server: $schema=" + schemaFile + "\n" + command.Starter(path)),
+			path: path, text: []byte("# yaml-language-server: $schema=" + schemaFile + "\n" + text),
 			next: fmt.Sprintf("edit it, then test it on a running node with %s init %s --node HOST:PORT",
 				reports.Program(), reports.ShellWord(path)),
 		}}
 		if schema := filepath.Join(filepath.Dir(path), schemaFile); !files.Exists(schema) {
 			missing = append(missing, projectFile{path: schema, text: schemaOf("system")})
 		}
-	} else if info.IsDir() || ci == (workflow{}) && !trying {
-		return harness.InvalidValue("FILE", path, "a file that does not exist yet, or a system file with --node or --ci")
+	} else if info.IsDir() || ci == (workflow{}) && client == nil && !trying {
+		return harness.InvalidValue("FILE", path,
+			"a file that does not exist yet, or a system file with --client, --node or --ci")
+	}
+	if client != nil {
+		missing = append(missing, client.fileBeside(path, exists))
 	}
 	if ci != (workflow{}) {
 		list, err := ci.filesFor(path)

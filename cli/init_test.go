@@ -57,7 +57,7 @@ func TestInitSaysThatAWorkflowFollowsHEAD(t *testing.T) {
 		t.Chdir(t.TempDir())
 		var out strings.Builder
 		ci := workflow{platform: "github", Repository: "git@example.org:capsize.git", Ref: ref}
-		err := createProject(&out, "system.yaml", ci, false)
+		err := createProject(&out, "system.yaml", nil, ci, false)
 		if err != nil || strings.Contains(out.String(), "the ref HEAD") != want {
 			t.Errorf("--ref %q: %v\n%s", ref, err, &out)
 		}

@@ -1,0 +1,68 @@
+package cli
+
+import (
+	_ "embed"
+	"path/filepath"
+	"strings"
+
+	"github.com/capsize-raft/capsize/harness"
+)
+
+var (
+	//go:embed templates/client/client.py
+	pythonClient []byte
+	//go:embed templates/client/main.go
+	goClient []byte
+)
+
+// clientProgram is a client program that init creates.
+type clientProgram struct {
+	path string // relative to the system file
+	text []byte
+	keys string // describe it in the system file
+}
+
+const aboutClient = `# The program that performs the operations of clients. docs/client-programs.md describes them.
+client:
+`
+
+const optionsOfClient = `  swaps: true # whether it performs compare-and-swaps
+  # workloads: [queue, bank] # what it performs besides reads and writes of registers
+  # registers: false # if it performs only those
+`
+
+var clientPrograms = map[string]clientProgram{
+	"python": {
+		path: "capsize_client.py", text: pythonClient,
+		keys: aboutClient + `  program: [python3, capsize_client.py, '{{.Dial "client"}}']` + "\n" + optionsOfClient,
+	},
+	"go": {
+		path: "capsize-client/main.go", text: goClient,
+		keys: aboutClient + `  program: [capsize-client/client, '{{.Dial "client"}}']` + "\n" + optionsOfClient + `
+# This builds the client program. To build your system too, call a script or make here.
+install: [go, build, -o, capsize-client/client, capsize-client/main.go]
+packages: {client: ./capsize-client} # for checker simulate
+`,
+	},
+}
+
+// clientIn returns the client program in a language; nil if none is named.
+func clientIn(language string) (*clientProgram, error) {
+	if language == "" {
+		return nil, nil
+	}
+	client, known := clientPrograms[strings.ToLower(language)]
+	if !known {
+		return nil, harness.InvalidValue("--client", language, "python or go")
+	}
+	return &client, nil
+}
+
+// fileBeside returns the program's file for a system file. One that exists is not changed, so its user gets the keys.
+func (c *clientProgram) fileBeside(system string, exists bool) projectFile {
+	next := "replace its HTTP requests by the calls of your library"
+	if exists {
+		next += ", and put this into " + system + ":\n\n" + c.keys
+	}
+	return projectFile{path: filepath.Join(filepath.Dir(system), c.path), text: c.text, next: next}
+}
