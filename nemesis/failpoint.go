@@ -14,6 +14,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/nemesis/control"
 	"github.com/capsize-raft/capsize/nemesis/internal/catalog"
+	"github.com/capsize-raft/capsize/nemesis/scheduler"
 )
 
 // failpoint acts at a named place of the system's own code.
@@ -68,7 +69,7 @@ func (i *Injector) exits(ctx context.Context, node string, step int) bool {
 		if i.processes.AdoptExit(ctx, node, step) || i.processes.DownBy(node) != 0 {
 			return true
 		}
-		if !control.Sleep(ctx, leaderPoll) {
+		if !control.Sleep(ctx, scheduler.Poll) {
 			return false
 		}
 	}

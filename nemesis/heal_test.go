@@ -43,8 +43,9 @@ func TestHealingIsStalledByTheSystemAndNotByAnAgent(t *testing.T) {
 			f := newFixture(t, 4)
 			f.readyLimit = short
 			n, system := f.changing(step(c.fault, "n4", 0, short, nil))
-			planned, err := n.resolveNow(1, "n1", "", nil)
+			planned, err := n.config.Schedule.Plan(1, View{Nodes: f.nodes, Leader: "n1"})
 			if err == nil {
+				n.active[1] = planned
 				_, err = faultOf(planned).Inject(t.Context(), n.injector, planned)
 			}
 			if err != nil {

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
@@ -47,22 +48,27 @@ func TestHeldMessagesAndClientsAreReleasedAtAnElection(t *testing.T) {
 }
 
 func TestWithoutAnySourceEachNodeIsTakenForTheLeaderInTurn(t *testing.T) {
-	step := Step{Fault: "pause", Target: schedule.Leader}
-	n := New(Config{
-		Nodes: []string{"n1", "n2", "n3"}, Schedule: Schedule{Steps: []Step{step, step, step, step}},
-		Leader: func(context.Context) (string, bool) { return "", false }, InTurn: func() bool { return true },
+	registerOthers()
+	synctest.Test(t, func(t *testing.T) {
+		var steps []Step
+		for i := range time.Duration(4) {
+			steps = append(steps, Step{At: i * time.Hour, Duration: time.Second, Fault: "quick", Target: schedule.Leader})
+		}
+		log := &recorded{}
+		n := New(Config{
+			Nodes: []string{"n1", "n2", "n3"}, Schedule: Schedule{Steps: steps}, Log: log,
+			Leader: func(context.Context) (string, bool) { return "", false }, InTurn: func() bool { return true },
+		})
+		if err := n.Run(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		var targets []string
+		for id := 1; id <= 4; id++ {
+			fault := log.phase(t, id, histories.Landed).Fault
+			targets = append(targets, strings.Join(fault.Nodes, ",")+fault.Leader) // the history must not claim a guess
+		}
+		if got := strings.Join(targets, " "); got != "n1 n2 n3 n1" {
+			t.Errorf("targets %s", got)
+		}
 	})
-	var targets []string
-	for id := 1; id <= 4; id++ {
-		planned, err := n.resolve(t.Context(), id, "", nil)
-		if err != nil || planned.Leader != "" {
-			t.Fatalf("step %d: leader %q, %v", id, planned.Leader, err)
-		}
-		if targets = append(targets, planned.Nodes...); id > 1 { // n1 stays paused
-			n.deactivate(planned)
-		}
-	}
-	if got := strings.Join(targets, " "); got != "n1 n2 n3 n2" {
-		t.Errorf("targets %s", got)
-	}
 }

@@ -138,7 +138,8 @@ func TestAnOutageIsCutShortByItsLimit(t *testing.T) {
 		Step{Fault: "kill", Target: "n2", Duration: time.Minute},
 		Step{Fault: "pause", Target: "n3", Duration: time.Minute},
 	)
-	n.outage.limit = short
+	n.config.Schedule.OutageLimit = short
+	n = New(n.config)
 	ctx := t.Context()
 	over := make(chan error, 1)
 	go func() { over <- n.Run(ctx) }()

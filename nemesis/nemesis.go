@@ -9,6 +9,7 @@
 //	membership   to the members of the cluster,
 //	processes    and to the system's processes
 //	control      sessions with the agents; probes
+//	scheduler    when a step begins and ends, as in virtual time
 //	schedule     which step, when, on which nodes: data and pure functions
 //	agent        the program on each node: signals, nftables, FUSE, clocks, limits
 package nemesis
@@ -31,6 +32,7 @@ import (
 	"github.com/capsize-raft/capsize/nemesis/internal/catalog"
 	"github.com/capsize-raft/capsize/nemesis/membership"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
+	"github.com/capsize-raft/capsize/nemesis/scheduler"
 )
 
 // Config is what a [Nemesis] needs.
@@ -87,42 +89,43 @@ type Log interface {
 }
 
 const (
-	leaderLimit  = 15 * time.Second // for a leader, if a step's target depends on it: some systems take 10 s to elect one
-	spareLimit   = 15 * time.Second // for a node that can be spared, while other faults are active
-	roleLimit    = 2 * time.Second  // for a node in any other role
-	leaderPoll   = 20 * time.Millisecond
 	commandLimit = 10 * time.Second // for a fault to take effect; healing also has ReadyLimit
 	readyLimit   = 20 * time.Second
 )
 
-// Nemesis runs one schedule.
+// Nemesis runs one schedule. Its scheduler decides when a step begins and ends, and a goroutine performs each step.
 type Nemesis struct {
-	config   Config
-	injector *Injector
+	config      Config
+	injector    *Injector
+	hasTriggers bool
+	changed     chan struct{}  // has a value if the scheduler may have something to do
+	running     sync.WaitGroup // the steps, at most as many as the schedule has, and the wait for a recovery
 
-	resolving sync.Mutex // held while a step's target is resolved
-	turn      int        // the position of the next node to take for the leader; guarded by resolving
-
-	mu     sync.Mutex
-	active map[int]activeStep // by step; also those that could not be healed
-	began  map[int]Planned    // every step that began, as it was resolved
-	beside map[int][]Planned  // for each step: the other steps that were active since it was first tried
-	outage outage
-	// emergency is the step that runs alone, or waits to; 0 for none.
-	emergency int
-	scripted  scripted
-
-	watchers map[*watcher]struct{} // of steps that wait for an event
+	mu        sync.Mutex
+	scheduler *scheduler.Scheduler
+	start     time.Time       // of Run; zero before
+	run       context.Context // of Run
+	steps     []*liveStep
+	active    map[int]Planned // by step; also those that could not be healed
+	began     map[int]Planned // every step that began, as it was resolved
+	leader    string          // as it was before the present call of the scheduler
+	isBlind   bool            // likewise
+	missed    []miss          // that the scheduler has reported, and that are still to be recorded
 
 	keepOnce sync.Once
 	kept     chan struct{} // closed by KeepActive
 }
 
-// activeStep is a fault that is active, and how to end it early.
-type activeStep struct {
+// liveStep is a step with what its goroutine needs.
+type liveStep struct {
+	scheduler.Step
+	end    context.CancelCauseFunc // lets the goroutine heal the fault
+	listen func(histories.Event)   // of the script that has added it, or nil
+}
+
+type miss struct {
 	planned Planned
-	since   time.Time
-	end     context.CancelCauseFunc
+	err     error
 }
 
 // New returns a Nemesis. The schedule must be valid for these nodes.
@@ -133,64 +136,16 @@ func New(config Config) *Nemesis {
 		config.Say = func(string, ...any) {}
 	}
 	n := &Nemesis{
-		config: config, active: make(map[int]activeStep), began: make(map[int]Planned), beside: make(map[int][]Planned),
-		kept: make(chan struct{}), watchers: make(map[*watcher]struct{}),
-		outage: outage{limit: config.Schedule.OutageLimit, nodes: config.Nodes},
+		config: config, active: make(map[int]Planned), began: make(map[int]Planned), changed: make(chan struct{}, 1),
+		kept: make(chan struct{}),
 	}
 	n.injector = newInjector(config, n.activeSteps)
+	n.scheduler = n.newScheduler()
+	for _, given := range config.Schedule.Steps {
+		n.add(given)
+		n.hasTriggers = n.hasTriggers || given.When != nil || given.End() != nil
+	}
 	return n
-}
-
-// Run runs the schedule in real time, beginning now. It returns when all steps have ended and are healed. If ctx ends
-// before, active faults are healed at once. The log has the result of each fault, failures included; Run returns an
-// error only if the schedule is not valid. With a script it returns only after ctx has ended.
-func (n *Nemesis) Run(ctx context.Context) error {
-	if err := n.config.Schedule.Validate(n.config.Nodes, 0); err != nil {
-		return err
-	}
-	if n.config.Schedule.Script != nil {
-		<-ctx.Done()
-		n.endScript()
-		return nil
-	}
-	start := time.Now()
-	if n.config.Schedule.WatchesLogs() {
-		watchCtx, cancel := context.WithCancel(ctx)
-		var watching sync.WaitGroup
-		watching.Go(func() { n.watchLogs(watchCtx) })
-		defer watching.Wait()
-		defer cancel()
-	}
-	var steps sync.WaitGroup // at most as many as the schedule has
-	defer steps.Wait()
-	inLanes := make(lanes)
-	var postponed time.Duration
-	for i, step := range n.config.Schedule.Steps {
-		if step.AfterRecovery {
-			steps.Wait()
-			n.awaitRecovery(ctx)
-			postponed = max(postponed, time.Since(start)-step.At)
-		}
-		if control.Sleep(ctx, time.Until(start.Add(step.At+postponed))) && n.awaitEmergency(ctx) {
-			postponed = time.Since(start) - step.At
-		}
-		if ctx.Err() != nil || n.isKept() {
-			n.recordLate(i, time.Since(start))
-			return nil
-		}
-		before, over := inLanes.follow(step)
-		steps.Go(func() {
-			defer over()
-			n.try(i + 1)
-			switch {
-			case n.awaitTurn(ctx, before):
-				n.runStep(ctx, i+1, step)
-			case before != nil && !n.isKept():
-				n.failed(Planned{ID: i + 1, Fault: step.Fault, Target: step.Target}, errNoTurn)
-			}
-		})
-	}
-	return nil
 }
 
 // DelayLinks delays all packets between nodes until the agents exit, and verifies the delay by probes. Faults add to
@@ -204,74 +159,34 @@ func (n *Nemesis) DelayLinks(ctx context.Context, delay time.Duration) error {
 	return n.injector.network.Delay(ctx, delay)
 }
 
-// recordLate records the random steps, from one on, that were to begin when the clients ended, or shortly after: on a
-// busy machine the clients begin, and end, a little before the schedule.
-func (n *Nemesis) recordLate(from int, elapsed time.Duration) {
-	for i, step := range n.config.Schedule.Steps[from:] {
-		if id := from + i + 1; step.IsRandom() && step.At <= elapsed+maxDelay && !n.isKept() {
-			n.try(id)
-			n.failed(Planned{ID: id, Fault: step.Fault, Target: step.Target}, errLate)
-		}
-	}
-}
-
 // KeepActive keeps the active faults until the ctx of Run ends, beyond their time, and begins no other step, so that a
 // person can inspect the cluster.
 func (n *Nemesis) KeepActive() { n.keepOnce.Do(func() { close(n.kept) }) }
 
-func (n *Nemesis) isKept() bool { return wait.Closed(n.kept) }
-
-// runStep runs one step, from its injection until it is healed. The end of ctx shortens it, but a command that has
-// begun is completed, so that it is known what to undo.
-func (n *Nemesis) runStep(ctx context.Context, id int, step Step) {
-	n.try(id)
-	origin, err := n.awaitEvent(ctx, step)
-	if err != nil {
-		n.failed(Planned{ID: id, Fault: step.Fault, Target: step.Target}, err)
-		return
-	}
-	clientsEnded := ctx.Done()
-	ctx, end := context.WithCancelCause(ctx)
-	defer end(nil)
-	defer n.endEmergency(id)
-	planned, err := n.resolve(ctx, id, origin, end)
-	if err != nil {
-		if ctx.Err() == nil || step.IsRandom() {
-			n.failed(planned, err)
-		}
-		return
-	}
-	fault := faultOf(planned)            // Run has validated it
-	stop := n.endAtEvent(ctx, step, end) // the event may happen before the fault is known to be active
-	defer stop()
+// runStep performs a step, from its injection until it is healed. The end of ctx begins the healing, but a command that
+// has begun is completed, so that it is known what to undo.
+func (n *Nemesis) runStep(ctx context.Context, s *liveStep, planned Planned) {
+	defer n.update(func(now time.Duration) { n.scheduler.End(now, &s.Step) })
+	fault := faultOf(planned) // Run has validated it
 	n.record(planned, histories.Inject, Proof{}, nil)
-	began := time.Now()
 	commandCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), n.injectLimit(planned))
 	proof, err := fault.Inject(commandCtx, n.injector, planned)
 	cancel()
-	if err != nil {
-		if step.IsRandom() && wait.Closed(clientsEnded) { // without their requests, a fault of the disk meets nothing
-			err = fmt.Errorf("%w, %w", err, errClientsEnded)
+	var lines []string
+	if err == nil {
+		n.record(planned, histories.Landed, proof, nil)
+		n.update(func(now time.Duration) { n.scheduler.Landed(now, &s.Step) })
+		n.config.Say("%s: active after %s", titleOf(planned), proof.Took.Round(100*time.Microsecond))
+		lines = n.sustain(ctx, fault, planned)
+	} else {
+		if s.Entry != "" && n.run.Err() != nil { // without requests, a random fault of the disk meets nothing
+			err = fmt.Errorf("%w, %w", err, scheduler.ErrEnded)
 		}
 		n.failed(planned, err)
-		_ = n.heal(context.WithoutCancel(ctx), planned, nil) // a part of it may be active; the log has the error
-		return
 	}
-	n.record(planned, histories.Landed, proof, nil)
-	n.config.Say("%s: active after %s", titleOf(planned), proof.Took.Round(100*time.Microsecond))
-	until := began.Add(step.Duration)
-	if step.IsRandom() { // its end was not chosen by a person, and on a busy machine it takes effect late
-		until = time.Now().Add(step.Duration)
-	}
-	lines := n.sustain(ctx, fault, planned, until)
-	stop()
-	switch cause := context.Cause(ctx); {
-	case errors.Is(cause, errOutage):
-		lines = append(lines, fmt.Sprintf("healed early: no majority could work for %s", n.outage.limit))
-	case errors.Is(cause, errUntil):
-		lines = append(lines, cause.Error())
-	}
-	_ = n.heal(context.WithoutCancel(ctx), planned, lines) // the log has the error, and HealAll tries again
+	n.update(func(now time.Duration) { n.scheduler.Heal(now, &s.Step) })
+	// A part of a fault that has failed may be active too. The log has any error, and HealAll tries again.
+	_ = n.heal(context.WithoutCancel(ctx), planned, lines)
 }
 
 // injectLimit returns how long a fault may take to take effect. Members change only while a majority serves, which
@@ -289,154 +204,81 @@ func (n *Nemesis) injectLimit(planned Planned) time.Duration {
 	return commandLimit
 }
 
-// sustain waits until a step's time is over, or longer after KeepActive. It returns what a [Sustained] fault did
-// meanwhile.
-func (n *Nemesis) sustain(ctx context.Context, fault Fault, planned Planned, until time.Time) []string {
-	defer func() {
-		if n.isKept() {
-			<-ctx.Done()
-		}
-	}()
-	return n.sustainUntil(ctx, fault, planned, until)
-}
+// errTimeOver is the cause with which the context of a step ends after its whole duration.
+var errTimeOver = errors.New("the time of the step is over")
 
-func (n *Nemesis) sustainUntil(run context.Context, fault Fault, planned Planned, until time.Time) []string {
-	ctx, cancel := context.WithDeadline(run, until)
-	defer cancel()
-	sustained, ok := fault.(Sustained)
-	if !ok {
-		control.Sleep(ctx, time.Until(until))
-		return nil
+// sustain waits until ctx ends, or longer after KeepActive. It returns what a [Sustained] fault did meanwhile, and why
+// the step has ended early.
+func (n *Nemesis) sustain(ctx context.Context, fault Fault, planned Planned) (lines []string) {
+	if sustained, ok := fault.(Sustained); ok {
+		var err error
+		lines, err = sustained.Sustain(ctx, n.injector, planned)
+		n.recordUnsustained(planned, err, context.Cause(ctx))
 	}
-	lines, err := sustained.Sustain(ctx, n.injector, planned)
-	switch {
-	case errors.Is(err, errNoEffect) && n.config.Schedule.Script != nil: // it may have cut the links that it has delayed
-		err = nil
-	case errors.Is(err, errNoEffect) && run.Err() != nil:
-		err = fmt.Errorf("%w, %w", err, errClientsEnded)
-	case err != nil && !errors.Is(err, errNoEffect):
-		err = fmt.Errorf("it took effect, but did not continue: %w", err)
+	<-ctx.Done()
+	switch cause := context.Cause(ctx); {
+	case wait.Closed(n.kept):
+		<-n.run.Done()
+	case errors.Is(cause, scheduler.ErrOutage):
+		n.config.Say("%s: %v", titleOf(planned), cause)
+		lines = append(lines, cause.Error())
+	case errors.Is(cause, scheduler.ErrUntil):
+		lines = append(lines, cause.Error())
 	}
-	if err != nil {
-		n.failed(planned, err)
-	}
-	control.Sleep(ctx, time.Until(until))
 	return lines
 }
 
-// resolve resolves a step's target now, and makes the step active. If there is no node for the target, but there may
-// soon be, it waits.
-func (n *Nemesis) resolve(ctx context.Context, id int, origin string, end context.CancelCauseFunc) (Planned, error) {
-	for began := time.Now(); ; {
-		leader, known := n.config.Leader(ctx)
-		if !known || !slices.Contains(n.config.Nodes, leader) {
-			leader = ""
-		}
-		planned, err := n.resolveNow(id, leader, origin, end)
-		if errors.Is(err, errEmergency) {
-			n.awaitEmergency(ctx)
-			began = time.Now()
-		} else if !schedule.IsTransient(err) && !errors.Is(err, schedule.ErrNotAlone) {
-			return planned, err
-		}
-		limit := roleLimit
-		switch {
-		case errors.Is(err, schedule.ErrNoLeader):
-			limit = leaderLimit
-		case errors.Is(err, schedule.ErrNoSpare) && len(n.activeSteps()) > 0:
-			limit = spareLimit
-		case errors.Is(err, schedule.ErrNotAlone):
-			limit = schedule.AloneLimit
-		}
-		if time.Since(began) > limit {
-			return planned, fmt.Errorf("%w, for %s", err, limit)
-		}
-		if !control.Sleep(ctx, leaderPoll) {
-			return planned, fmt.Errorf("%w, %w", err, errClientsEnded)
-		}
+// recordUnsustained records the error of a [Sustained] fault, if any. ended is why the step has ended, or nil.
+func (n *Nemesis) recordUnsustained(planned Planned, err, ended error) {
+	switch {
+	case err == nil:
+	case !errors.Is(err, errNoEffect):
+		n.failed(planned, fmt.Errorf("it took effect, but did not continue: %w", err))
+	case n.config.Schedule.Script != nil: // it may have cut the links that it has delayed
+	case ended != nil && !errors.Is(ended, errTimeOver):
+		n.failed(planned, fmt.Errorf("%w, %w", err, scheduler.ErrEnded))
+	default:
+		n.failed(planned, err)
 	}
-}
-
-// resolveNow resolves one step after the other, so that two that begin at the same time do not target the same leader,
-// which the first of them takes down.
-func (n *Nemesis) resolveNow(id int, leader, origin string, end context.CancelCauseFunc) (Planned, error) {
-	n.resolving.Lock()
-	defer n.resolving.Unlock()
-	if err := n.admit(id); err != nil {
-		step := n.currentSchedule().Steps[id-1]
-		return Planned{ID: id, Fault: step.Fault, Target: step.Target}, err
-	}
-	view := View{Nodes: n.config.Nodes, Leader: leader, Origin: origin, Active: n.activeSteps(), Groups: n.config.Groups}
-	planned, err := n.currentSchedule().Plan(id, view)
-	if leader == "" && n.config.InTurn != nil && n.config.InTurn() {
-		planned, err = n.currentSchedule().PlanInTurn(id, view, &n.turn)
-	}
-	if err == nil {
-		n.activate(planned, end)
-	}
-	return planned, err
-}
-
-// try records that a step waits for its turn, or begins, and which faults are active then.
-func (n *Nemesis) try(id int) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	n.beside[id] = n.activeStepsLocked()
 }
 
 // failed records that a fault did not take effect.
 func (n *Nemesis) failed(planned Planned, err error) {
 	n.record(planned, histories.Missed, Proof{}, err)
-	if !errors.Is(err, errLate) && !errors.Is(err, errNoTurn) { // the end of a run would print all remaining steps
+	if !errors.Is(err, scheduler.ErrLate) { // the end of a run would print all remaining steps
 		n.config.Say("%s: %s", titleOf(planned), histories.MissedText(err.Error()))
 	}
-}
-
-// activate makes a step active. end ends it early.
-func (n *Nemesis) activate(planned Planned, end context.CancelCauseFunc) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	n.active[planned.ID] = activeStep{planned, time.Now(), end}
-	n.began[planned.ID] = planned
-	for id := range n.beside {
-		if id != planned.ID {
-			n.beside[id] = append(n.beside[id], planned)
-		}
-	}
-	n.outage.update(n.activeStepsLocked(), n.endOutage)
 }
 
 func (n *Nemesis) deactivate(planned Planned) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	delete(n.active, planned.ID)
-	n.outage.update(n.activeStepsLocked(), n.endOutage)
 }
 
+// record adds an event to the log, and passes it to the script that has added its step.
 func (n *Nemesis) record(planned Planned, phase histories.Phase, proof Proof, err error) {
-	event := n.currentSchedule().Event(planned, phase, n.config.Nodes)
+	n.mu.Lock()
+	event := n.scheduler.Event(planned, phase, err)
+	listen := n.steps[planned.ID-1].listen
+	n.mu.Unlock()
 	event.Fault.Took = proof.Took
 	event.Fault.Proof = proof.Lines
 	event.Fault.LosesData = proof.losesData
 	event.Fault.Storage = proof.storage
-	if err != nil {
-		event.Error = err.Error()
-	}
 	if phase == histories.Stuck {
 		event.Fault.Pending, event.Fault.Stalled = n.pending(planned, err)
 	}
 	if phase == histories.Missed {
-		event.Fault.Late, event.Fault.NoEffect = errors.Is(err, errClientsEnded), errors.Is(err, errNoEffect)
-		n.mu.Lock()
-		for _, other := range n.beside[planned.ID] {
-			if !errors.Is(err, control.ErrFutile) { // which the other faults do not explain
-				event.Fault.Beside = append(event.Fault.Beside, fmt.Sprintf("%s (step %d)", other.Fault, other.ID))
-			}
-		}
-		n.mu.Unlock()
+		event.Fault.NoEffect = errors.Is(err, errNoEffect)
+	}
+	if errors.Is(err, control.ErrFutile) { // which the other faults do not explain
+		event.Fault.Beside = nil
 	}
 	n.config.Log.Record(event)
-	n.tellScript(event)
+	if listen != nil {
+		listen(event)
+	}
 }
 
 // Active returns the active faults, a line each, in the order of their steps.
@@ -452,5 +294,5 @@ func (n *Nemesis) activeSteps() []Planned {
 
 // activeStepsLocked returns the active steps in order. The caller holds n.mu.
 func (n *Nemesis) activeStepsLocked() []Planned {
-	return lists.Map(slices.Sorted(maps.Keys(n.active)), func(id int) Planned { return n.active[id].planned })
+	return lists.Map(slices.Sorted(maps.Keys(n.active)), func(id int) Planned { return n.active[id] })
 }

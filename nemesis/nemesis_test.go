@@ -25,6 +25,7 @@ import (
 	"github.com/capsize-raft/capsize/nemesis/control"
 	"github.com/capsize-raft/capsize/nemesis/internal/catalog"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
+	"github.com/capsize-raft/capsize/nemesis/scheduler"
 )
 
 const (
@@ -408,13 +409,17 @@ func TestAnUnknownLeaderIsWaitedForAndThenMissed(t *testing.T) {
 		if e := log.phase(t, 1, histories.Missed); e.Error != "no leader is known, for 15s" {
 			t.Errorf("missed: %s", e.Error)
 		}
-		if took := time.Since(began); took < leaderLimit || took > leaderLimit+100*time.Millisecond {
+		if took := time.Since(began); took < scheduler.TargetLimit || took > scheduler.TargetLimit+100*time.Millisecond {
 			t.Errorf("gave up after %s", took)
 		}
-		elected = time.Now().Add(leaderLimit / 2)
-		planned, err := New(config).resolve(t.Context(), 1, "", func(error) {})
-		if err != nil || !slices.Equal(planned.Nodes, []string{"n2"}) {
-			t.Errorf("a leader that is elected in time: %+v, %v", planned, err)
+		elected = time.Now().Add(scheduler.TargetLimit / 2)
+		registerOthers()
+		config.Schedule.Steps[0].Fault = "quick"
+		if err := New(config).Run(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		if nodes := log.phase(t, 1, histories.Landed).Fault.Nodes; !slices.Equal(nodes, []string{"n2"}) {
+			t.Errorf("a leader that is elected in time: %s", nodes)
 		}
 	})
 }

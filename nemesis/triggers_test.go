@@ -73,40 +73,47 @@ func TestAnEventDuringTheInjectionEndsAStep(t *testing.T) {
 	})
 }
 
-func TestAnEventEndsNoStepThatIsKept(t *testing.T) {
+func TestAnEventEndsNoStepThatIsKeptAndNoOtherBegins(t *testing.T) {
+	registerOthers()
 	for _, kept := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
-			n := New(Config{})
-			ctx, end := context.WithCancelCause(t.Context())
-			defer n.endAtEvent(ctx, Step{Until: &schedule.Trigger{State: schedule.Leaderless}}, end)()
+			log := &recorded{}
+			n := New(Config{Nodes: []string{"n1"}, Log: log, Schedule: Schedule{Steps: []Step{
+				{Duration: time.Hour, Fault: "quick", Target: "n1", Until: &schedule.Trigger{State: schedule.Leaderless}},
+				{At: 2 * time.Minute, Duration: time.Second, Fault: "quick", Target: "n1"},
+			}}})
+			ctx, end := context.WithCancel(t.Context())
+			ended := make(chan error)
+			go func() { ended <- n.Run(ctx) }()
+			time.Sleep(time.Minute)
 			if kept {
 				n.KeepActive()
 			}
 			n.Observe(schedule.Event{Node: "n1", State: schedule.Leaderless})
-			synctest.Wait()
-			if ended := ctx.Err() != nil; ended == kept {
-				t.Errorf("kept: %t, ended: %t", kept, ended)
+			time.Sleep(2 * time.Hour)
+			if active := n.Active(); (len(active) == 1) != kept || (len(log.phases(2)) == 0) != kept {
+				t.Errorf("kept: %t, active: %s, the second step: %s", kept, active, log.phases(2))
 			}
+			end()
+			if err := <-ended; err != nil {
+				t.Error(err)
+			}
+			expectPhases(t, log, 1, landedAndHealed...)
 		})
 	}
 }
 
 func TestAStepWithoutItsEventIsMissed(t *testing.T) {
-	f := newFixture(t, 1)
-	n := f.nemesis(Step{Duration: time.Minute, Fault: "pause", When: &schedule.Trigger{State: schedule.TwoLeaders}})
-	ctx, cancel := context.WithCancel(t.Context())
-	ended := make(chan error)
-	go func() { ended <- n.Run(ctx) }()
-	for waiting := false; !waiting; time.Sleep(time.Millisecond) {
-		n.mu.Lock()
-		waiting = len(n.watchers) > 0
-		n.mu.Unlock()
-	}
-	cancel()
-	if err := <-ended; err != nil {
-		t.Error(err)
-	}
-	expectPhases(t, f.recorded, 1, histories.Missed)
+	synctest.Test(t, func(t *testing.T) {
+		log := &recorded{}
+		step := Step{Duration: time.Minute, Fault: "pause", When: &schedule.Trigger{State: schedule.TwoLeaders}}
+		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
+		defer cancel()
+		if err := New(Config{Nodes: []string{"n1"}, Log: log, Schedule: Schedule{Steps: []Step{step}}}).Run(ctx); err != nil {
+			t.Error(err)
+		}
+		expectPhases(t, log, 1, histories.Missed)
+	})
 }
 
 func TestAStepBeginsAtALineOfALog(t *testing.T) {

@@ -127,10 +127,9 @@ func TestANodeThatIsKilledDuringTheUpgradeStartsInTheNewRelease(t *testing.T) {
 	testenv.Slow(t)
 	f := newFixture(t, 3)
 	r := newReleases(f)
-	n := f.nemesis(upgradeTo("v2", "back", "never", "pause", "10s"), Step{Fault: "kill", Target: "n1,n2", Duration: 4 * short})
+	n := f.nemesis(upgradeTo("v2", "back", "never", "pause", "10s"), Step{At: short, Fault: "kill", Target: "n1,n2", Duration: 4 * short})
 	proved := make(chan struct{})
 	r.afterFirst = func() { close(proved) }
-	n.config.Schedule.Steps[1].At = short
 	if err := n.Run(t.Context()); err != nil {
 		t.Fatal(err)
 	}

@@ -38,15 +38,15 @@ func damageOf(p schedule.Planned) string {
 
 // inject does what a step does once, when it begins.
 func (n *Nemesis) inject(s *step) error {
-	for _, node := range s.planned.Nodes {
+	for _, node := range s.Planned.Nodes {
 		switch {
-		case s.planned.Fault == "transfer":
+		case s.Planned.Fault == "transfer":
 			n.cluster.Transfer(node)
 			return nil
-		case s.planned.Fault == "readdress":
+		case s.Planned.Fault == "readdress":
 			n.cluster.Kill(node, "")
 			n.cluster.Readdress(node)
-		case damageOf(s.planned) == faultspec.DamageSwap:
+		case damageOf(s.Planned) == faultspec.DamageSwap:
 			if _, err := n.damage(s, node, damage.Keep); err != nil {
 				return err
 			}
@@ -57,7 +57,7 @@ func (n *Nemesis) inject(s *step) error {
 
 // land makes a step active when its fault has taken effect.
 func (n *Nemesis) land(s *step) {
-	p := s.planned
+	p := s.Planned
 	switch {
 	case s.running != nil:
 		n.landProcedure(s)
@@ -71,7 +71,7 @@ func (n *Nemesis) land(s *step) {
 		n.await(s, p.Params.Duration("patience"),
 			fmt.Errorf("a process did not exit within %s, so it was killed", p.Params["patience"]))
 	case p.Fault == "disk" && n.cluster.Affected != nil && len(n.affected(s)) < len(p.Nodes):
-		if n.now-s.since >= p.Params.Duration("patience") && len(n.active()) > 1 {
+		if n.now-s.Since >= p.Params.Duration("patience") && len(n.scheduler.InEffect()) > 1 {
 			n.landed(s, nil) // under another fault the process may have no reason to use its disk
 			return
 		}
@@ -80,8 +80,8 @@ func (n *Nemesis) land(s *step) {
 	case p.Fault == "kill-at" && len(n.affected(s)) < len(p.Nodes):
 		n.await(s, p.Params.Duration("patience"),
 			fmt.Errorf("a process did not make that call within %s", p.Params["patience"]))
-	case p.Fault == "hold" && n.now-s.since < p.Params.Duration("stagger"):
-		s.next = s.since + p.Params.Duration("stagger")
+	case p.Fault == "hold" && n.now-s.Since < p.Params.Duration("stagger"):
+		s.Next = s.Since + p.Params.Duration("stagger")
 	default:
 		n.landed(s, nil)
 	}
@@ -89,30 +89,30 @@ func (n *Nemesis) land(s *step) {
 
 // await lets a step land later, or records that it has not done so within a time.
 func (n *Nemesis) await(s *step, limit time.Duration, late error) {
-	if n.now-s.since >= limit {
+	if n.now-s.Since >= limit {
 		n.miss(s, late)
 		return
 	}
-	s.next = n.now + poll
+	s.Next = n.now + poll
 }
 
 // affected returns the nodes on which the rules of a step have affected an operation.
 func (n *Nemesis) affected(s *step) []string {
-	return lists.Filter(s.planned.Nodes, func(node string) bool {
+	return lists.Filter(s.Planned.Nodes, func(node string) bool {
 		hasFired := func(rule faultspec.Rule) bool { return n.cluster.Affected(node, rule) }
-		return slices.ContainsFunc(diskRulesOf(s.planned), hasFired)
+		return slices.ContainsFunc(diskRulesOf(s.Planned), hasFired)
 	})
 }
 
 // landDamage restarts the nodes of a step with damaged files.
 func (n *Nemesis) landDamage(s *step) {
-	kind := damageOf(s.planned)
-	if age := s.planned.Params.Duration("age"); kind == faultspec.DamageSwap && n.now-s.since < age {
-		s.next = s.since + age
+	kind := damageOf(s.Planned)
+	if age := s.Planned.Params.Duration("age"); kind == faultspec.DamageSwap && n.now-s.Since < age {
+		s.Next = s.Since + age
 		return
 	}
 	var proof []string
-	for _, node := range s.planned.Nodes {
+	for _, node := range s.Planned.Nodes {
 		n.cluster.Kill(node, "")
 		n.restarts = append(n.restarts, node)
 		reply, err := n.damage(s, node, kind)
@@ -127,29 +127,27 @@ func (n *Nemesis) landDamage(s *step) {
 }
 
 func (n *Nemesis) damage(s *step, node, kind string) (damage.Reply, error) {
-	params := s.planned.Params
-	request := damage.Request{Kind: kind, Mark: strconv.Itoa(s.id), Files: params["files"]}
+	params := s.Planned.Params
+	request := damage.Request{Kind: kind, Mark: strconv.Itoa(s.ID), Files: params["files"]}
 	if kind == faultspec.DamageTruncate {
 		request.Bytes = params.Size("bytes")
 	}
 	return n.cluster.Damage(node, request)
 }
 
-// heal ends the effect of an active step, or begins to.
+// heal ends the effect of a step, or begins to.
 func (n *Nemesis) heal(s *step) {
-	n.record(n.schedule.Event(s.planned, histories.Heal, n.cluster.Nodes))
-	s.phase = restoring
-	s.since = n.now
+	n.record(n.scheduler.Event(s.Planned, histories.Heal, nil))
 	s.losesData = false
 	switch {
 	case s.running != nil:
 		n.healProcedure(s)
-	case changesMembers(s.planned.Fault):
-		s.next = n.now + poll
-	case damageOf(s.planned) != "":
-		s.next = n.now + refusalTime
-	case s.planned.Fault == "hold":
-		s.next = n.now + s.planned.Params.Duration("after")
+	case changesMembers(s.Planned.Fault):
+		s.Next = n.now + poll
+	case damageOf(s.Planned) != "":
+		s.Next = n.now + refusalTime
+	case s.Planned.Fault == "hold":
+		s.Next = n.now + s.Planned.Params.Duration("after")
 	default:
 		n.restartAffected(s)
 		n.healed(s, nil)
@@ -161,12 +159,12 @@ func (n *Nemesis) continueHealing(s *step) {
 	switch {
 	case s.running != nil:
 		n.healProcedure(s)
-	case changesMembers(s.planned.Fault):
+	case changesMembers(s.Planned.Fault):
 		n.restore(s)
-	case damageOf(s.planned) != "":
+	case damageOf(s.Planned) != "":
 		n.restoreFiles(s)
-	case n.now-s.since < s.planned.Params.Duration("after")+clientLead: // a hold has released only its clients
-		s.next = n.now + clientLead
+	case n.now-s.Since < s.Planned.Params.Duration("after")+clientLead: // a hold has released only its clients
+		s.Next = n.now + clientLead
 	default:
 		n.healed(s, nil)
 	}
@@ -175,19 +173,19 @@ func (n *Nemesis) continueHealing(s *step) {
 // restartAffected restarts the processes that a failing disk has met. A correct one may have exited, or may refuse to
 // write until it is restarted.
 func (n *Nemesis) restartAffected(s *step) {
-	if n.cluster.Runs != nil && n.cluster.Affected != nil && s.planned.MayEnd() {
+	if n.cluster.Runs != nil && n.cluster.Affected != nil && s.Planned.MayEnd() {
 		n.restarts = append(n.restarts, n.affected(s)...)
 	}
 }
 
 // restoreFiles gives the former files back to the nodes that do not run. The others have taken over the damaged ones.
 func (n *Nemesis) restoreFiles(s *step) {
-	if slices.ContainsFunc(s.planned.Nodes, n.mayStillRefuse) {
-		s.next = n.now + poll
+	if slices.ContainsFunc(s.Planned.Nodes, n.mayStillRefuse) {
+		s.Next = n.now + poll
 		return
 	}
 	var proof []string
-	for _, node := range s.planned.Nodes {
+	for _, node := range s.Planned.Nodes {
 		if n.cluster.Runs(node) {
 			proof = append(proof, node+": keeps running")
 			continue
@@ -195,8 +193,7 @@ func (n *Nemesis) restoreFiles(s *step) {
 		n.restarts = append(n.restarts, node)
 		reply, err := n.damage(s, node, damage.Restore)
 		if err != nil {
-			event := n.schedule.Event(s.planned, histories.Stuck, n.cluster.Nodes)
-			event.Error = err.Error()
+			event := n.scheduler.Event(s.Planned, histories.Stuck, err)
 			n.end(s)
 			n.record(event)
 			return
@@ -216,12 +213,12 @@ func (n *Nemesis) mayStillRefuse(node string) bool {
 // healed ends a step that was active.
 func (n *Nemesis) healed(s *step, proof []string) {
 	n.end(s)
-	event := n.schedule.Event(s.planned, histories.Healed, n.cluster.Nodes)
-	event.Fault.Took = n.now - s.since
+	event := n.scheduler.Event(s.Planned, histories.Healed, nil)
+	event.Fault.Took = n.now - s.Since
 	event.Fault.Proof = proof
 	event.Fault.LosesData = s.losesData
-	if n.cluster.Storage != nil && NeedsData(s.planned.Fault, s.planned.Params) {
-		event.Fault.Storage = lists.Map(s.planned.Nodes, n.cluster.Storage)
+	if n.cluster.Storage != nil && NeedsData(s.Planned.Fault, s.Planned.Params) {
+		event.Fault.Storage = lists.Map(s.Planned.Nodes, n.cluster.Storage)
 	}
 	n.record(event)
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/faultspec"
+	"github.com/capsize-raft/capsize/nemesis/scheduler"
 )
 
 // Member is what a node must be to its cluster. The zero value is a voter.
@@ -31,10 +32,10 @@ func changesMembers(fault string) bool {
 
 // claim returns what a step wants some nodes to be. Of several steps the latest one decides.
 func (s *step) claim() (nodes []string, want Member) {
-	if s.phase != landing && s.phase != active || s.running != nil {
+	if s.Phase != scheduler.Injecting && s.Phase != scheduler.Active || s.running != nil {
 		return nil, Member{}
 	}
-	switch p := s.planned; p.Fault {
+	switch p := s.Planned; p.Fault {
 	case "remove":
 		return p.Nodes, Member{State: faultspec.Removed}
 	case "add":
@@ -47,7 +48,7 @@ func (s *step) claim() (nodes []string, want Member) {
 	case "promote":
 		return p.Nodes, Member{}
 	case "replace":
-		return p.Nodes, Member{Replaced: s.id}
+		return p.Nodes, Member{Replaced: s.ID}
 	case "churn":
 		if s.turn%2 == 0 {
 			return s.changing(), Member{State: faultspec.Removed}
@@ -58,18 +59,18 @@ func (s *step) claim() (nodes []string, want Member) {
 
 // changing returns the nodes that a step changes now: the fault churn changes one after the other.
 func (s *step) changing() []string {
-	if s.planned.Fault == "churn" {
-		return s.planned.Nodes[s.turn/2%len(s.planned.Nodes):][:1]
+	if s.Planned.Fault == "churn" {
+		return s.Planned.Nodes[s.turn/2%len(s.Planned.Nodes):][:1]
 	}
-	return s.planned.Nodes
+	return s.Planned.Nodes
 }
 
 // members returns what the steps want the nodes to be. Nodes that are not in it are voters.
 func (n *Nemesis) members() map[string]Member {
 	var claiming []*step
-	for i := range n.steps {
-		if nodes, _ := n.steps[i].claim(); len(nodes) > 0 {
-			claiming = append(claiming, &n.steps[i])
+	for _, s := range n.steps {
+		if nodes, _ := s.claim(); len(nodes) > 0 {
+			claiming = append(claiming, s)
 		}
 	}
 	slices.SortStableFunc(claiming, func(a, b *step) int { return cmp.Compare(a.claimed, b.claimed) })
@@ -90,7 +91,7 @@ func (n *Nemesis) checkVoters(s *step) error {
 		taken[node] = want.State != faultspec.Voter
 	}
 	trial := *s
-	trial.phase = landing
+	trial.Phase = scheduler.Injecting
 	nodes, want := trial.claim()
 	for _, node := range nodes {
 		taken[node] = want.State != faultspec.Voter || want.Replaced != 0
@@ -101,7 +102,7 @@ func (n *Nemesis) checkVoters(s *step) error {
 			left--
 		}
 	}
-	if least := int(s.planned.Params.Count("voters")); left < least {
+	if least := int(s.Planned.Params.Count("voters")); left < least {
 		return fmt.Errorf("%d voters would be left, want at least %d (parameter voters)", left, least)
 	}
 	return nil
@@ -121,9 +122,9 @@ func (n *Nemesis) settled(nodes []string) (proof []string) {
 
 // isJoining reports whether a node is not yet what it must be after a step that took it out of the cluster.
 func (n *Nemesis) isJoining(node string) bool {
-	return slices.ContainsFunc(n.steps, func(s step) bool {
-		return s.phase == restoring && s.running == nil && changesMembers(s.planned.Fault) &&
-			slices.Contains(s.planned.Nodes, node) && n.cluster.Member(node) == ""
+	return slices.ContainsFunc(n.steps, func(s *step) bool {
+		return s.Phase == scheduler.Healing && s.running == nil && changesMembers(s.Planned.Fault) &&
+			slices.Contains(s.Planned.Nodes, node) && n.cluster.Member(node) == ""
 	})
 }
 
@@ -133,22 +134,22 @@ func (n *Nemesis) landMembers(s *step) {
 	switch {
 	case proof != nil:
 		n.landed(s, proof)
-	case n.now-s.since >= memberLimit:
+	case n.now-s.Since >= memberLimit:
 		n.miss(s, fmt.Errorf("the members did not change within %s", memberLimit))
 	default:
-		s.next = n.now + poll
+		s.Next = n.now + poll
 	}
 }
 
 // churn removes the next node when the last one has joined again, and lets a removed one join after a while.
 func (n *Nemesis) churn(s *step) {
-	s.next = min(n.now+poll, s.since+s.Duration)
+	s.Next = min(n.now+poll, s.Since+s.Duration)
 	if n.settled(s.changing()) == nil {
 		s.settledAt = n.now
 		return
 	}
 	removed := s.turn%2 == 0
-	if removed && n.now-s.settledAt < s.planned.Params.Duration("out") {
+	if removed && n.now-s.settledAt < s.Planned.Params.Duration("out") {
 		return
 	}
 	trial := *s
@@ -169,14 +170,14 @@ func (n *Nemesis) claim(s *step) {
 
 // restore waits until the nodes of a step that has ended are what the other steps want: without another, voters.
 func (n *Nemesis) restore(s *step) {
-	proof := n.settled(s.planned.Nodes)
-	late := n.ending && n.now-max(s.since, n.endedAt) >= restoreLimit
+	proof := n.settled(s.Planned.Nodes)
+	late := n.ending && n.now-max(s.Since, n.endedAt) >= restoreLimit
 	if proof == nil && !late {
-		s.next = n.now + poll
+		s.Next = n.now + poll
 		return
 	}
-	event := n.schedule.Event(s.planned, histories.Healed, n.cluster.Nodes)
-	event.Fault.Took, event.Fault.Proof = n.now-s.since, proof
+	event := n.scheduler.Event(s.Planned, histories.Healed, nil)
+	event.Fault.Took, event.Fault.Proof = n.now-s.Since, proof
 	if proof == nil {
 		event.Fault.Phase = histories.Stuck
 		event.Error = fmt.Sprintf("the members did not change within %s", restoreLimit)

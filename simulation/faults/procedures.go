@@ -8,6 +8,7 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/stall"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
+	"github.com/capsize-raft/capsize/nemesis/scheduler"
 )
 
 // Procedures are the faults that a cluster performs with the blocking code of real runs. The nemesis starts their
@@ -46,10 +47,10 @@ type result struct {
 func (n *Nemesis) start(s *step, limit time.Duration, f func(context.Context, schedule.Planned) ([]string, error)) {
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan result, 1)
-	planned := s.planned
+	planned := s.Planned
 	s.running.result = done
 	s.running.stop = cancel
-	s.next = n.now + poll
+	s.Next = n.now + poll
 	n.cluster.Procedures.Go(func() {
 		defer cancel()
 		limited := ctx
@@ -71,7 +72,7 @@ func (n *Nemesis) collect(s *step) (result, bool) {
 		s.running.result = nil
 		return r, true
 	default:
-		s.next = n.now + poll
+		s.Next = n.now + poll
 		return result{}, false
 	}
 }
@@ -83,19 +84,19 @@ func (n *Nemesis) landProcedure(s *step) {
 	case !returned:
 	case r.err != nil:
 		if n.ending && s.IsRandom() {
-			r.err = fmt.Errorf("%w, and %w", r.err, errEnded)
+			r.err = fmt.Errorf("%w, %w", r.err, scheduler.ErrEnded)
 		}
 		n.recordMiss(s, r.err)
-		n.heal(s) // a part of it may be active
+		n.scheduler.Heal(n.now, &s.Step) // a part of it may be active
 	case n.ending:
 		n.landed(s, r.lines)
-		n.heal(s)
+		n.scheduler.Heal(n.now, &s.Step)
 	default:
 		n.landed(s, r.lines)
 		if s.running.Sustain != nil {
 			s.running.sustains = true
 			n.start(s, 0, s.running.Sustain)
-			s.next = s.since + s.Duration
+			s.Next = s.Since + s.Duration
 		}
 	}
 }
@@ -126,12 +127,11 @@ func (n *Nemesis) healProcedure(s *step) {
 		n.healed(s, append(run.lines, r.lines...))
 	case run.isLast:
 		n.end(s)
-		event := n.schedule.Event(s.planned, histories.Stuck, n.cluster.Nodes)
-		event.Error = r.err.Error()
+		event := n.scheduler.Event(s.Planned, histories.Stuck, r.err)
 		event.Fault.Pending, event.Fault.Stalled = stall.Is(r.err)
 		n.record(event)
 	default:
-		s.next = n.now + retryPause
+		s.Next = n.now + retryPause
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/faultspec"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
+	"github.com/capsize-raft/capsize/nemesis/scheduler"
 )
 
 // effect is what one active step does to the cluster at a time.
@@ -38,19 +39,20 @@ const servingTime = time.Second
 
 // effectOf returns what a step does now.
 func (n *Nemesis) effectOf(s *step) effect {
-	p := s.planned
-	elapsed := n.now - s.since
+	p := s.Planned
+	elapsed := n.now - s.Since
 	switch {
-	case s.phase == active, s.phase == landing && (p.Fault == "term" || p.Fault == "disk"):
+	case s.Phase == scheduler.Active, s.Phase == scheduler.Injecting && (p.Fault == "term" || p.Fault == "disk"):
 		return activeEffect(p, elapsed)
-	case s.phase == landing && p.Fault == "kill-at":
+	case s.Phase == scheduler.Injecting && p.Fault == "kill-at":
 		return effect{disks: p.Nodes, rules: diskRulesOf(p)}
-	case s.phase == landing && p.Fault == "hold": // the nodes still send, so that the answers are among what is held
+	case s.Phase == scheduler.Injecting && p.Fault == "hold":
+		// The nodes still send, so that the answers are among what is held.
 		isReceived := func(pair faultspec.Pair) bool { return slices.Contains(p.Nodes, pair.To) }
 		return effect{held: lists.Filter(p.Shaped, isReceived)}
-	case s.phase == restoring && p.Fault == "hold" && elapsed < p.Params.Duration("after"):
+	case s.Phase == scheduler.Healing && p.Fault == "hold" && elapsed < p.Params.Duration("after"):
 		return activeEffect(p, elapsed)
-	case s.phase == restoring && p.Fault == "hold":
+	case s.Phase == scheduler.Healing && p.Fault == "hold":
 		return effect{held: p.Shaped}
 	}
 	return effect{}
@@ -221,9 +223,8 @@ func (n *Nemesis) apply() {
 	for _, node := range n.cluster.Nodes {
 		want.rates[node], want.walls[node] = 1, faultspec.ClockShift{Rate: 1}
 	}
-	for i := range n.steps {
-		s := &n.steps[i]
-		if s.phase < landing || s.phase == over {
+	for _, s := range n.steps {
+		if s.Phase < scheduler.Injecting || s.Phase == scheduler.Over {
 			continue
 		}
 		e := n.effectOf(s)
@@ -235,8 +236,8 @@ func (n *Nemesis) apply() {
 		}
 		for _, node := range e.down {
 			want.down[node] = true
-			want.killedBy[node] = append(want.killedBy[node], s.id)
-			if !slices.Contains(n.state.killedBy[node], s.id) {
+			want.killedBy[node] = append(want.killedBy[node], s.ID)
+			if !slices.Contains(n.state.killedBy[node], s.ID) {
 				endings[node] = endings[node].and(e)
 			}
 		}
