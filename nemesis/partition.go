@@ -2,6 +2,7 @@ package nemesis
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -48,6 +49,13 @@ func (partition) Sustain(ctx context.Context, i *Injector, p Planned) ([]string,
 }
 
 func (partition) Heal(ctx context.Context, i *Injector, p Planned) (Proof, error) {
-	took, lines, err := i.network.Restore(ctx, p.ID, p.Pairs)
-	return Proof{Took: took, Lines: lines}, err
+	var proof []string
+	var resetErr error
+	if p.Params.Is("connections", "reset") {
+		var line string
+		line, resetErr = i.network.Reset(ctx, p.Pairs)
+		proof = append(proof, line)
+	}
+	took, lines, err := i.network.Restore(ctx, p.ID, p.Pairs) // also after an error, so that no cut is left
+	return Proof{Took: took, Lines: append(lines, proof...)}, errors.Join(resetErr, err)
 }

@@ -40,6 +40,9 @@ func pin(step Step, p Planned) Step {
 		if period := p.Params["period"]; p.Params.Duration("period") > 0 {
 			step.Params["period"] = period
 		}
+		if p.Params.Is("connections", "reset") {
+			step.Params["connections"] = "reset"
+		}
 	default:
 		step.Target = strings.Join(p.Nodes, ",")
 	}

@@ -216,7 +216,7 @@ func (c *cluster) server(name string) Server {
 func (c *cluster) forFaults() faults.Cluster {
 	all := faults.Cluster{
 		Nodes: c.names, Leader: c.leads, Groups: &c.observer.Leaders, Cut: c.network.Cut, Shape: c.network.Shape,
-		Kill: c.kill, Start: func(node string) { c.boot(node) },
+		Reset: c.network.Reset, Kill: c.kill, Start: func(node string) { c.boot(node) },
 		Pause: c.pause, Resume: c.resume,
 		Rate: func(node string, rate float64) {
 			c.hosts[node].clock.setRate(rate)

@@ -13,6 +13,7 @@ import (
 // abilities has the optional functions that the cluster of package simulator has. They are never called.
 var abilities = faults.Cluster{
 	Shape:     func([]faultspec.ShapedPair) {},
+	Reset:     func([]faultspec.Pair) {},
 	Garbles:   true,
 	Rate:      func(string, float64) {},
 	Wall:      func(string, faultspec.ClockShift) {},

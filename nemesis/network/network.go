@@ -15,6 +15,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/capsize-raft/capsize/clusters"
@@ -72,6 +73,17 @@ func (n *Network) Restore(ctx context.Context, step int, pairs []agent.Pair) (ti
 	}
 	delete(n.dropped, step)
 	return took, lines, nil
+}
+
+// Reset resets the connections of some pairs, and returns the evidence.
+func (n *Network) Reset(ctx context.Context, pairs []agent.Pair) (string, error) {
+	var connections atomic.Int64
+	err := control.Parallel(n.nodes, func(node string) error {
+		reply, err := control.Call(ctx, n.controller, node, agent.Reset{Pairs: pairs})
+		connections.Add(int64(reply.Connections))
+		return err
+	})
+	return fmt.Sprintf("connections that were reset: %d", connections.Load()), err
 }
 
 // Flap opens the pairs of a step for a while, or cuts them again.

@@ -41,6 +41,8 @@ type Cluster struct {
 	Start         func(node string) // starts a process that was killed
 	Pause, Resume func(node string)
 
+	// Reset resets the connections of these pairs, which are cut, so that what they hold is lost.
+	Reset   func([]faultspec.Pair)
 	Shape   func([]faultspec.ShapedPair) // changes the messages of exactly these pairs
 	Garbles bool                         // Shape obeys [faultspec.Shape].Garble
 	// Rate sets how fast the clock for time-outs runs: 1 is right, 0 stands still.

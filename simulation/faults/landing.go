@@ -148,6 +148,9 @@ func (n *Nemesis) heal(s *step) {
 		s.Next = n.now + refusalTime
 	case s.Planned.Fault == "hold":
 		s.Next = n.now + s.Planned.Params.Duration("after")
+	case s.Planned.Fault == "partition" && s.Planned.Params.Is("connections", "reset"):
+		n.cluster.Reset(s.Planned.Pairs)
+		n.healed(s, nil)
 	default:
 		n.restartAffected(s)
 		n.healed(s, nil)

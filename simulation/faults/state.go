@@ -165,7 +165,9 @@ func (c Cluster) Supports(fault string, params schedule.Params) bool {
 		return true
 	}
 	switch fault {
-	case "partition", "pause", "kill", "term", "power-failure", "crash-loop", "rolling-restart":
+	case "partition":
+		return c.Reset != nil || !params.Is("connections", "reset")
+	case "pause", "kill", "term", "power-failure", "crash-loop", "rolling-restart":
 		return true
 	case "packet":
 		return c.Shape != nil && !params.Is("kind", "reset") && (c.Garbles || !params.Is("kind", "garble"))

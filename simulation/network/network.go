@@ -86,6 +86,20 @@ func (n *Network) Cut(cut []faultspec.Pair) { n.setCause(byPartition, cut) }
 // lost.
 func (n *Network) Hold(held []faultspec.Pair) { n.setCause(byHold, held) }
 
+// Reset resets the connections over these links, which must be cut. What they hold is lost in both directions, and each
+// side notices the reset soon after its link is restored.
+func (n *Network) Reset(pairs []faultspec.Pair) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	now := time.Now()
+	for _, pair := range pairs {
+		for _, s := range n.link(pair).streams {
+			s.breakOff(now)
+			s.reverse.breakOff(now)
+		}
+	}
+}
+
 func (n *Network) setCause(cause cutCauses, pairs []faultspec.Pair) {
 	n.mu.Lock()
 	defer n.mu.Unlock()

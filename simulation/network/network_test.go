@@ -482,3 +482,30 @@ func TestAHeldLinkDeliversAtOnceUnlessItIsAlsoCut(t *testing.T) {
 		}
 	})
 }
+
+func TestAResetLosesWhatACutHolds(t *testing.T) {
+	for _, resets := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			n := New(1)
+			from, to, client, server := connected(t, n)
+			defer from.Kill()
+			defer to.Kill()
+			n.Cut(both)
+			write(t, client, "held")
+			time.Sleep(time.Second)
+			if resets {
+				n.Reset(both)
+			}
+			n.Cut(nil)
+			if !resets {
+				receive(t, server, "held")
+				return
+			}
+			for _, end := range []net.Conn{server, client} {
+				if count, err := end.Read(make([]byte, 4)); count > 0 || !errors.Is(err, syscall.ECONNRESET) {
+					t.Errorf("%s has read %d bytes: %v", end.LocalAddr(), count, err)
+				}
+			}
+		})
+	}
+}

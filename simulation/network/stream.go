@@ -252,6 +252,12 @@ func (s *stream) reset(now time.Time) {
 	}
 }
 
+// breakOff replaces what a cut holds by a reset.
+func (s *stream) breakOff(now time.Time) {
+	s.discardUnsent(now)
+	s.reset(now)
+}
+
 // wasReset returns when a reset has arrived or will arrive; the zero time: none is on its way.
 func (s *stream) wasReset() time.Time {
 	if last := len(s.queue) - 1; last >= 0 && s.held == 0 && s.queue[last].end == errReset {

@@ -22,8 +22,8 @@ import (
 func (c *cluster) faults() faults.Cluster {
 	cluster := faults.Cluster{
 		Nodes: c.options.Nodes, Leader: c.leader, Cut: c.cut, Shape: c.shape, Transfer: c.transfer,
-		Groups: c.polled,
-		Kill:   func(node, lost string) { c.host(node).kill(lost) },
+		Groups: c.polled, Reset: c.reset,
+		Kill: func(node, lost string) { c.host(node).kill(lost) },
 		Start: func(node string) {
 			h := c.host(node)
 			h.wanted = true

@@ -101,6 +101,13 @@ func (c *cluster) cutLink(from, to string, cut bool) {
 	}
 }
 
+// reset loses the messages that these links hold.
+func (c *cluster) reset(pairs []faultspec.Pair) {
+	for _, pair := range pairs {
+		c.wire(pair.From, pair.To).held = nil
+	}
+}
+
 // maxStall is the longest time for which a message holds up its link, as after a lost segment.
 const maxStall = time.Second
 

@@ -25,7 +25,7 @@ func (t *test) forFaults() faults.Cluster {
 	t.inClients = procedures.Go
 	cluster := faults.Cluster{
 		Nodes: t.Nodes, Cut: t.links.Cut, Shape: t.shape, Kill: t.kill, Pause: t.pause, Resume: t.resume,
-		Start: t.processes.start, Procedures: procedures, Garbles: true,
+		Start: t.processes.start, Procedures: procedures, Garbles: true, Reset: t.links.Reset,
 		Groups: &observer.Leaders, InTurn: observer.IsBlind, AwaitRecovery: t.phases.AwaitRecovery,
 		Leader: func() string {
 			leader, _ := observer.Leader()

@@ -169,6 +169,20 @@ func (p *Proxy) Block(cut func(from, to string) bool) []Held {
 	return p.count(before)
 }
 
+// Reset resets each connection that has a direction for which isNamed is true, so that the bytes which a cut holds of
+// it are lost. It returns their number.
+func (p *Proxy) Reset(isNamed func(from, to string) bool) (connections int) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for c := range p.conns {
+		if isNamed(c.link.From, c.link.To) || isNamed(c.link.To, c.link.From) {
+			c.reset()
+			connections++
+		}
+	}
+	return connections
+}
+
 // Held is how much of what From sends to To was held back.
 type Held struct {
 	From, To string

@@ -1,0 +1,26 @@
+package agent
+
+import (
+	"errors"
+	"slices"
+)
+
+// Reset resets the connections between these pairs of nodes, so that what a cut holds of them is lost. Only a node
+// behind link proxies can do that.
+type Reset struct {
+	Pairs []Pair `json:"pairs"`
+}
+
+// ResetReply answers Reset.
+type ResetReply struct {
+	Connections int `json:"connections"` // that this node has reset
+}
+
+func (r Reset) handle(a *agent, _ uint64) (ResetReply, error) {
+	b, isProxy := a.barrier.(*proxyBarrier)
+	if !isProxy {
+		return ResetReply{}, errors.New("reset: only link proxies reset connections")
+	}
+	isNamed := func(from, to string) bool { return slices.Contains(r.Pairs, Pair{From: from, To: to}) }
+	return ResetReply{b.proxy.Reset(isNamed)}, nil
+}
