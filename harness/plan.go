@@ -142,7 +142,9 @@ func DefaultPlan() Plan {
 
 // ResolveSystem lets System be the path of a system file, which is relative to dir. It moves such a path to SystemFile,
 // and sets System to "command". A path ends in .yaml, .yml or .json, or has a directory.
+// The ready-limit of the system file replaces the default one.
 func (p *Plan) ResolveSystem(dir string) {
+	defer p.takeReadyLimit()
 	path := p.System
 	if !isSystemFile(path) {
 		return

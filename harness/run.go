@@ -100,6 +100,9 @@ func (o RunOptions) Run(ctx context.Context, plan Plan) (RunResult, error) {
 	}
 	judging, cancel := r.interruption.Phase(ctx, phases.JudgeDeadline, judgeLimit) // an interrupted run has a verdict too
 	defer cancel()
+	if err := r.runChecks(judging); err != nil {
+		return RunResult{}, err
+	}
 	result, err := o.judge(judging, r.Dir)
 	result.Code = r.code
 	return result, err

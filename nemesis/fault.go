@@ -60,6 +60,7 @@ func init() {
 		hold{},
 		readdress{},
 		requested{catalog.Restore{}}, requested{catalog.Rebuild{}},
+		requested{catalog.Custom{}},
 	} {
 		schedule.Extend(fault)
 	}

@@ -70,6 +70,8 @@ type Config struct {
 	Maintenance map[string]func(ctx context.Context, node string) error
 	// Emergencies returns the procedures of the faults restore and rebuild, by name. Nil: there are none.
 	Emergencies func(operatorOf func(step int) *membership.Operator) map[string]schedule.Procedure
+	// AdminTimeout is how long an action of the maintenance may take. 0: a few seconds.
+	AdminTimeout time.Duration
 	// Procedures perform further faults through the system's own interface, by the names of the faults.
 	Procedures map[string]schedule.Procedure
 	// Releases are for the fault upgrade; nil if only one is installed.

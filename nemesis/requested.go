@@ -22,7 +22,8 @@ func (i *Injector) newProcedures(c Config) map[string]schedule.Procedure {
 	if len(actions) == 0 && c.Maintain != nil {
 		actions[""] = c.Maintain
 	}
-	procedures["maintain"] = actions.Procedure(func(node string) bool { return i.processes.DownBy(node) != 0 })
+	isDown := func(node string) bool { return i.processes.DownBy(node) != 0 }
+	procedures["maintain"] = actions.ProcedureWithin(c.AdminTimeout, isDown)
 	if c.Emergencies != nil {
 		maps.Copy(procedures, c.Emergencies(i.members.Operators(i.stopInOrder)))
 	}

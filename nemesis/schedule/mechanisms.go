@@ -32,6 +32,7 @@ var mechanisms = map[string][3]mechanism{
 	},
 	Membership:      everywhere("the system's own interface", ""),
 	Maintenance:     everywhere("the system's own interface", ""),
+	CustomFaults:    everywhere("the system's own interface", ""),
 	JointMembership: everywhere("the system's own interface", ""),
 	Demotion:        everywhere("the system's own interface", ""),
 	Removal:         everywhere("the system's own interface", ""),

@@ -136,6 +136,9 @@ func newSearch(o Options) *search {
 	if o.IsSet == nil {
 		o.IsSet = ChangedKeys(o.Plan)
 	}
+	if isSet := o.IsSet; o.Plan.SystemReadyLimit() > 0 { // the calibration must not replace it
+		o.IsSet = func(key string) bool { return key == "ready-limit" || isSet(key) }
+	}
 	o.Plan.Seed = cmp.Or(o.Plan.Seed, harness.NewSeed())
 	o.Shard, o.Shards = max(1, o.Shard), max(1, o.Shards)
 	s := &search{

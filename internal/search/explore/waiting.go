@@ -79,6 +79,9 @@ func (f *faults) leavesQuorum(c card) bool {
 	if !slices.Contains(lastingFaults, c.about.Name) || c.Least > len(f.nodes) {
 		return false
 	}
+	if c.Params["kind"] == "random-halves" && len(f.nodes)%2 == 0 { // another draw may give two equal sides
+		return false
+	}
 	step := c.step()
 	step.Duration = time.Second
 	view := schedule.View{Nodes: f.nodes, Leader: f.nodes[0]}

@@ -29,7 +29,9 @@ type memberSystem struct {
 }
 
 func (m memberSystem) Joining(node, through string) clusters.Process {
-	return m.t.system.Can.Membership.Joining(m.t.hosts, node, through)
+	joining := func() clusters.Process { return m.t.system.Can.Membership.Joining(m.t.hosts, node, through) }
+	m.t.processes.with(node, func(s *processState) { s.rejoin = joining })
+	return joining()
 }
 
 // procedures returns the faults that are requests to the system. They run in the process of the clients, which must
@@ -43,7 +45,9 @@ func (t *test) procedures() faults.Procedures {
 	limit := requestLimit + t.ReadyLimit
 	byFault := t.members.Procedures(limit, func(string) bool { return t.described.Data != "" })
 	isDown := func(node string) bool { return t.processes.DownBy(node) != 0 }
-	byFault["maintain"] = t.phases.Maintenance().Procedure(isDown)
+	byFault["maintain"] = t.phases.Maintenance().ProcedureWithin(t.system.Can.AdminTimeout, isDown)
+	// A simulated host ends with the checker, so it needs no actions of its own to heal a fault.
+	maps.Copy(byFault, t.phases.Custom(func(context.Context, string, string, []clusters.Action) error { return nil }))
 	maps.Copy(byFault, t.phases.Emergencies(t.members.Operators(t.stopInOrder)))
 	return faults.Procedures{
 		ByFault: byFault, Go: t.spawner(byFault), Limit: limit, IsDown: t.processes.isHeld, KeepDown: t.processes.keepDown,
@@ -53,7 +57,7 @@ func (t *test) procedures() faults.Procedures {
 // spawner returns a function that starts goroutines in the process of the caller; nil if no step needs one.
 func (t *test) spawner(procedures map[string]schedule.Procedure) func(func()) {
 	needsOne := func(s schedule.Step) bool { return procedures[s.Fault].Inject != nil || s.AfterRecovery }
-	if !slices.ContainsFunc(t.Schedule.PossibleSteps(), needsOne) {
+	if !slices.ContainsFunc(t.Schedule.PossibleSteps(), needsOne) && t.system.Can.Stopping == nil {
 		return nil
 	}
 	work := make(chan func(), len(t.Schedule.PossibleSteps())) // a step runs one function at a time

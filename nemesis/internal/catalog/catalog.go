@@ -44,6 +44,7 @@ func init() {
 		Hold{},
 		Readdress{},
 		Restore{}, Rebuild{},
+		Custom{},
 	} {
 		schedule.Register(fault)
 	}

@@ -1,0 +1,33 @@
+package catalog
+
+import (
+	"strings"
+
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
+)
+
+type Custom struct{}
+
+func (Custom) About() About {
+	return About{
+		Name: "custom", Group: "custom",
+		Effect: histories.FaultEffect{SlowsStorage: true}, // it may, and no system is accused because of that
+		Meaning: "injects one of the faults that the system file describes, and heals it at the end. The nodes need not " +
+			"serve meanwhile, but they must not exit",
+		Params: []schedule.Param{{
+			Name: "name", Kind: Text, Meaning: "the name of the fault in the system file. Default: the seed chooses one",
+		}},
+		Target: schedule.Always(One),
+		Needs:  schedule.Always([]string{schedule.CustomFaults}),
+		Cards:  []schedule.Card{card(Leader, nil, 1, 1), card(One, nil, 3, 1), card(Minority, nil, 3, 3)},
+	}
+}
+
+func (Custom) Plan(scene Scene) (Planned, error) {
+	detail := strings.Join(scene.Targets, " ")
+	if name := scene.Params["name"]; name != "" {
+		detail = name + " on " + detail
+	}
+	return Planned{Nodes: scene.Targets, Detail: detail}, nil
+}
