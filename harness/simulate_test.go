@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
 )
 
@@ -282,5 +283,22 @@ func TestAValueMustFitItsSystem(t *testing.T) {
 		if plan.ValueSize = size; (plan.Validate() == nil) != fits {
 			t.Errorf("%s: %v", size, plan.Validate())
 		}
+	}
+}
+
+func TestANodeThatHasCompactedItsChangesStillAnswersTheProbes(t *testing.T) {
+	testenv.Slow(t)
+	plan := DefaultPlan()
+	plan.Seed = 14
+	plan.ProbeFaults = []string{"kill", "transfer"}
+	sweep := &Sweep{Plan: plan, IsSet: func(key string) bool { return key == "probe-faults" }}
+	simulation, err := sweep.Simulation(t.Context(), 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	run := simulation.judge(t.Context())
+	isCompacted := func(e histories.Event) bool { return e.Final && e.F == "watch" && e.Refused }
+	if run.Status != StatusValid || !slices.ContainsFunc(run.history, isCompacted) {
+		t.Errorf("workload %s: %s", simulation.plan.Workload, run.Headline)
 	}
 }

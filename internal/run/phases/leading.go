@@ -120,15 +120,17 @@ func (p *prober) demandReads(ctx context.Context, node, story string) bool {
 	if !p.ReadsAreLatest {
 		return true
 	}
+	// A watch of changes that were compacted is refused, which is an answer too.
+	answers := func() int { return int(p.counts.ok.Load() + p.counts.refused.Load()) }
 	return p.demand(ctx, histories.ReadsAgain, node, story, func() error {
 		for ops := p.loop.FinalReads(); len(ops) > 0; {
-			before := p.counts.ok.Load()
+			before := answers()
 			limited, cancel := p.Clock.WithTimeout(ctx, p.patience())
 			ending, stopWaiting := p.Clock.WithTimeout(ctx, p.patience()+max(p.OpTimeout, p.MinFinalTimeout)+ReturnLimit)
 			returned, err := p.loop.StartReadsOn(limited, []string{node}, ops).Await(ending)
 			cancel()
 			stopWaiting()
-			answered := int(p.counts.ok.Load() - before)
+			answered := answers() - before
 			switch {
 			case !returned || err != nil || !p.mayProbe(ctx):
 				return errNoClient
