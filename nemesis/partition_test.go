@@ -258,3 +258,19 @@ func TestClientsReachOnlyTheIsolatedNode(t *testing.T) {
 		}
 	})
 }
+
+func TestAPartitionDeliversOrLosesWhatItHasHeld(t *testing.T) {
+	f := newFixture(t, 2)
+	for connections, arrives := range map[string]bool{"keep": true, "reset": false} {
+		stream := dialTest(t, f.Dial("n1", "n2", "peer"))
+		stream.say("open")
+		if !stream.hears("open", patience) {
+			t.Fatal("the open link does not answer")
+		}
+		params := catalog.KindAnd(catalog.GivenLinks, "pairs", "n1-n2", "connections", connections)
+		f.during(Step{Fault: "partition", Duration: time.Minute, Params: params}, func() { stream.say(connections) })
+		if stream.hears(connections, patience) != arrives || strings.Contains(f.log("n2"), "received "+connections) != arrives {
+			t.Errorf("%s: n2 has logged %q", connections, f.log("n2"))
+		}
+	}
+}

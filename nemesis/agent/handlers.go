@@ -20,7 +20,7 @@ var kinds = byName(
 	kind[Limits, LimitsReply]{}, kind[Clock, ClockReply]{}, kind[HostClocks, HostClocksReply]{},
 	kind[Disk, DiskReply]{}, kind[PowerFail, PowerFailReply]{}, kind[KillAt, KillAtReply]{},
 	kind[Damage, DamageReply]{}, kind[Aside, AsideReply]{}, kind[Storage, StorageReply]{},
-	kind[Block, BlockReply]{}, kind[Shape, ShapeReply]{}, kind[Linked, LinkedReply]{},
+	kind[Block, BlockReply]{}, kind[Shape, ShapeReply]{}, kind[Linked, LinkedReply]{}, kind[Reset, ResetReply]{},
 	kind[Probe, struct{}]{}, kind[Arrived, ArrivedReply]{}, kind[Addresses, AddressesReply]{},
 	kind[Moved, struct{}]{}, kind[Resolve, ResolveReply]{}, kind[Deposit, struct{}]{},
 )

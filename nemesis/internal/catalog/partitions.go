@@ -106,14 +106,24 @@ func (Partition) About() About {
 				Meaning: "the partition flaps: cut for half of each period, open for the other half; 0s for a steady partition, " +
 					"otherwise at least " + minPeriod.String(),
 			},
+			{
+				Name: "connections", Default: "keep", Allowed: []string{"keep", "reset"},
+				Meaning: "keep: TCP delivers what was sent over a cut link when it is healed; reset: the connections of the " +
+					"cut links are reset just before that, so their data is lost. This works where `packet` can reset, and in " +
+					"virtual time",
+			},
 		},
 		Target: func(params Params) string { return kindNamed(params["kind"]).target },
 		Needs: func(params Params) []string {
+			needs := []string{faultspec.Partitions}
 			if params.Is("kind", fromClients) || !params.Is("clients", "keep") ||
 				strings.Contains(params["pairs"], clusters.Client) {
-				return []string{faultspec.Partitions, faultspec.Clients}
+				needs = append(needs, faultspec.Clients)
 			}
-			return []string{faultspec.Partitions}
+			if params.Is("connections", "reset") {
+				needs = append(needs, faultspec.PacketReset)
+			}
+			return needs
 		},
 		Cards: partitionCards,
 	}
