@@ -39,6 +39,7 @@ func TestANodeThatEndsByItselfIsBrokenUnlessTheMachineMayBeAtFault(t *testing.T)
 // effects are those of the faults in these tests, as the registry has them.
 var effects = histories.FaultEffects{
 	"amnesia":   {Process: histories.ProcessEnded, TakesLeader: true},
+	"custom":    {Spreads: true},
 	"disk":      {SlowsStorage: true},
 	"kill":      {Process: histories.ProcessEnded, TakesLeader: true, Silences: true},
 	"packet":    {Links: true},

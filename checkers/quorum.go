@@ -123,7 +123,7 @@ func (q *quorums) serving() serving {
 		switch {
 		case len(fault.Cut) > 0:
 			q.sever(&c, fault.Cut, landed)
-		case !registered || effect.Links:
+		case !registered || effect.Links || effect.Spreads:
 			return serving{}
 		case effect.Silences && landed:
 			mark(c.silent, fault.Nodes)

@@ -100,6 +100,10 @@ func TestAQuorumThatDoesNotServeIsAViolation(t *testing.T) {
 			o.lands(2, 1, "kill", "", "n3")
 			o.lands(2, 2, "disk", "", "n1")
 		}, false},
+		"another node is down, and has a fault that may spread": {func(o *outageOf) {
+			o.lands(1, 1, "custom", "", "n3")
+			o.lands(2, 2, "kill", "", "n3")
+		}, false},
 		"two nodes are down":               {func(o *outageOf) { o.lands(2, 1, "kill", "", "n2", "n3") }, false},
 		"the fault is of another program":  {func(o *outageOf) { o.lands(2, 1, "meteor", "", "n3") }, false},
 		"the fault may have had no effect": {func(o *outageOf) { o.phase(2, 1, histories.Inject, "pause", "", "n3") }, false},

@@ -15,6 +15,8 @@ type FaultEffect struct {
 	Rejoins bool
 	// SlowsStorage: what a process stores may be delayed while the process still answers.
 	SlowsStorage bool
+	// Spreads: the fault may keep other nodes than its own from serving, even while its own are down or cut off.
+	Spreads bool
 }
 
 // ProcessEffect is what a fault does to the processes of its nodes.

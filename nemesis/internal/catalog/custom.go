@@ -12,9 +12,10 @@ type Custom struct{}
 func (Custom) About() About {
 	return About{
 		Name: "custom", Group: "custom",
-		Effect: histories.FaultEffect{SlowsStorage: true}, // it may, and no system is accused because of that
-		Meaning: "injects one of the faults that the system file describes, and heals it at the end. The nodes need not " +
-			"serve meanwhile, but they must not exit",
+		// Nothing is known about the fault, so it has the effects that excuse a system.
+		Effect: histories.FaultEffect{SlowsStorage: true, Spreads: true},
+		Meaning: "injects one of the faults that the system file describes, and heals it at the end. No node needs to " +
+			"serve meanwhile, but none may exit",
 		Params: []schedule.Param{{
 			Name: "name", Kind: Text, Meaning: "the name of the fault in the system file. Default: the seed chooses one",
 		}},
