@@ -2,12 +2,18 @@ package harness
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"math/rand/v2"
+	"os"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/clusters/scratch"
+	"github.com/capsize-raft/capsize/harness/conform"
+	"github.com/capsize-raft/capsize/internal/deploy/cleanup"
 	"github.com/capsize-raft/capsize/internal/run/ownchecks"
 	"github.com/capsize-raft/capsize/internal/run/phases"
 	"github.com/capsize-raft/capsize/nemesis"
@@ -51,7 +57,8 @@ func (r *run) runChecks(ctx context.Context) error {
 		return nil // there is none, since the plan is valid
 	}
 	facts := r.Facts()
-	if len(facts.Failures) > 0 && r.Recorder.Elapsed() == 0 || facts.Refusal != "" {
+	hasNoHistory := r.Recorder.Elapsed() == 0 && (!facts.Virtual || len(facts.Failures) > 0 || facts.Refusal != "")
+	if hasNoHistory { // a simulator records its own
 		return nil
 	}
 	r.progress.Say("running the checks of %s", r.plan.systemName())
@@ -65,4 +72,37 @@ func (p *Plan) addedCheckers(dir Directory) []checkers.Checker {
 		all = append(all, ownchecks.Checkers(spec, dir)...)
 	}
 	return all
+}
+
+// conformChecks tests the checks of the system file on a short run without faults.
+func (p Plan) conformChecks(ctx context.Context, report func(conform.Finding)) (findings []conform.Finding, err error) {
+	if spec, err := p.systemSpec(); err != nil || len(spec.Checks) == 0 {
+		return nil, nil
+	}
+	dir, err := scratch.New(os.TempDir(), cleanup.TemporaryRunPrefix)
+	if err != nil {
+		return nil, fmt.Errorf("create a temporary run directory: %w", err)
+	}
+	defer func() { _ = dir.Remove() }() // checker clean removes what remains
+	p.Runs = dir.Path
+	p.TimeLimit = 2 * time.Second
+	run, err := RunOptions{Installed: true, OmitReports: true}.Run(ctx, p)
+	if err != nil {
+		return nil, err
+	}
+	for _, result := range run.Judgement.Results {
+		if !strings.HasPrefix(result.Checker, ownchecks.Prefix) {
+			continue
+		}
+		finding := conform.Finding{
+			Guarantee: result.Checker, Meaning: "the check completes, and finds nothing in a short run without faults",
+			Outcome: conform.Kept, Seen: result.Summary,
+		}
+		if result.Verdict != checkers.Valid {
+			finding.Outcome = conform.Broken
+		}
+		findings = append(findings, finding)
+		report(finding)
+	}
+	return findings, ctx.Err()
 }
