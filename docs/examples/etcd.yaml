@@ -145,10 +145,12 @@ transfer: {method: POST, path: /v3/maintenance/transfer-leadership, body: '{"tar
 maintenance:
   defragment: {method: POST, path: /v3/maintenance/defragment, body: '{}'}
   compact:
-    first: {method: POST, path: /v3/maintenance/status, body: '{}'}
+    before:
+      - {method: POST, path: /v3/maintenance/status, body: '{}', read-only: true, keep: {revision: header.revision}}
     method: POST
     path: /v3/kv/compaction
-    body: '{"revision": "{{.Answer.header.revision}}"}'
+    body: '{"revision": "{{.Kept "revision"}}"}'
+    answers: [{status: 200, means: ok}, {match: has been compacted, means: ok}] # another node has done it
 releases: # --upgrade-to next
   next: {files: [{from: etcd-next, to: etcd}]}
 leader-line: 'became leader at term (\d+)'
