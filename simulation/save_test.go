@@ -2,6 +2,8 @@ package simulation
 
 import (
 	"context"
+	"encoding/json"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -9,13 +11,19 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
-	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/workloads"
 )
 
+// This test starts the checker instead of importing package harness, which would be compiled again with the hooks.
 func TestTheSavedVerdictIsThePrintedOne(t *testing.T) {
+	testenv.Slow(t)
+	program := filepath.Join(t.TempDir(), "checker")
+	build := exec.Command("go", "build", "-ldflags=-s", "-o", program, "../cmd/checker")
+	if out, err := build.CombinedOutput(); err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
 	t.Setenv("TMPDIR", t.TempDir())
 	for bug, checker := range map[string]string{"nodes do not stop": "stops", "followers answer": "linearizability"} {
 		plan := brief(t)
@@ -30,9 +38,10 @@ func TestTheSavedVerdictIsThePrintedOne(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		checked, _, err := harness.Judge(t.Context(), dir) // as checker check does
-		if err != nil {
-			t.Fatal(err)
+		out, err := exec.Command(program, "check", "--json", string(dir)).Output()
+		checked := new(rundir.Judgement)
+		if decodeErr := json.Unmarshal(out, checked); decodeErr != nil {
+			t.Fatalf("checker check: %v, %v", err, decodeErr)
 		}
 		for _, j := range []*rundir.Judgement{saved, checked} {
 			if got := decisionOf(j).String(); !strings.HasPrefix(failure, got+"\nreport: ") {

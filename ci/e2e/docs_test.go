@@ -63,7 +63,10 @@ func TestCommandsInTheTextOfTheDocsExist(t *testing.T) {
 	}
 }
 
-const repository = "../.."
+const (
+	repository = "../.."
+	goExample  = "docs/examples/go" // a module that imports Capsize
+)
 
 // docPages returns the pages whose commands must work, as paths in the repository.
 func docPages(t *testing.T) []string {
@@ -151,6 +154,11 @@ func runScript(t *testing.T, commands string) {
 	shell.Env = append(os.Environ(), "PATH="+bin+":"+os.Getenv("PATH"), "TMPDIR="+t.TempDir(), "GOFLAGS=-trimpath",
 		"CGO_ENABLED=0", // the race detector needs cgo, with which each page would compile the checker again
 		"CAPSIZE_TIME_LIMIT=5s", "CAPSIZE_NEMESIS_INTERVAL=2s", "CAPSIZE_RATE=300", "CAPSIZE_SEED=1", "CAPSIZE_MIN_OK=20")
+	if strings.Contains(commands, goExample) { // as a dependency, Capsize would be compiled again
+		workspace := "GOWORK=" + filepath.Join(t.TempDir(), "go.work")
+		command(t, dir, []string{workspace}, "go", "work", "init", dir, filepath.Join(dir, goExample))
+		shell.Env = append(shell.Env, workspace)
+	}
 	shell.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	shell.Cancel = func() error { return syscall.Kill(-shell.Process.Pid, syscall.SIGTERM) }
 	shell.WaitDelay = 10 * time.Second
