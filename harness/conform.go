@@ -26,7 +26,11 @@ func Conform(
 		findings, err = r.conform(ctx, d, report)
 		return err
 	})
-	return findings, err
+	if err != nil {
+		return findings, err
+	}
+	ofChecks, err := plan.conformChecks(ctx, report)
+	return append(findings, ofChecks...), err
 }
 
 // conform tests the adapter of a system that serves.

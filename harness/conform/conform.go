@@ -14,6 +14,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers/consistency"
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/stall"
 	"github.com/capsize-raft/capsize/internal/run/marks"
 	"github.com/capsize-raft/capsize/nemesis/agent"
 	"github.com/capsize-raft/capsize/nemesis/control"
@@ -143,7 +144,7 @@ func Check(ctx context.Context, target Target, report func(Finding)) ([]Finding,
 	if can.Ready != nil {
 		all = append(all, ofReadiness)
 	}
-	for _, g := range slices.Concat(all, changesOf(&target), emergenciesOf(&target)) {
+	for _, g := range slices.Concat(all, describedOf(&target), changesOf(&target), emergenciesOf(&target)) {
 		outcome, seen := b.test(ctx, g, findings)
 		if err := ctx.Err(); err != nil {
 			return findings, err
@@ -263,6 +264,9 @@ func (b *bench) waitReady(ctx context.Context) error {
 	for _, node := range b.Cluster.Nodes() {
 		if err := b.Serves(limited, node); err != nil {
 			b.isSilent = true
+			if limited.Err() != nil {
+				err = fmt.Errorf("after %s (%s): %w", b.Limit, stall.ReadyLimitKey, err)
+			}
 			return fmt.Errorf("%w%s", err, b.lastWords(ctx, node))
 		}
 	}
