@@ -27,7 +27,7 @@ def register(mapper: socket.socket, name: str, port: int) -> None:
         raise SystemExit(f"epmd has refused the name {name}")
 
 
-subprocess.Popen(["epmd"])
+subprocess.Popen(["setpriv", "--pdeathsig=KILL", "epmd"])  # or the node would seem to survive a crash of the broker
 for peer in sys.argv[1:]:
     peer_name, peer_port = peer.split("=")
     connection = connect(int(os.environ["ERL_EPMD_PORT"]))
