@@ -2,6 +2,7 @@ package harness
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -41,10 +42,10 @@ func (p *Plan) faults() (nemesis.Schedule, error) {
 // givenFaults is like faults, for a schedule that replaces those of the plan.
 func (p *Plan) givenFaults(given nemesis.Schedule) (nemesis.Schedule, error) {
 	planned, err := p.completeFaults(given)
-	if err != nil {
+	if _, explains := errors.AsType[*UsageError](err); err != nil && !explains {
 		return planned, &UsageError{Reason: "invalid schedule: " + err.Error()}
 	}
-	return planned, nil
+	return planned, err
 }
 
 // completeFaults adds the values of the plan that a schedule lacks, and validates the result.
