@@ -70,11 +70,14 @@ func TestTheDocsExplainEveryKeyOfAFile(t *testing.T) {
 	}
 }
 
-// yamlKeys returns the keys of a struct and of those in it.
-func yamlKeys(of reflect.Type) []string {
+// yamlKeys returns the keys of a struct and of those in it. outer are the structs around it, which it may contain again.
+func yamlKeys(of reflect.Type, outer ...reflect.Type) []string {
+	if slices.Contains(outer, of) {
+		return nil
+	}
 	switch of.Kind() {
 	case reflect.Pointer, reflect.Slice, reflect.Map:
-		return yamlKeys(of.Elem())
+		return yamlKeys(of.Elem(), outer...)
 	case reflect.Struct:
 		var keys []string
 		for i := range of.NumField() {
@@ -83,7 +86,7 @@ func yamlKeys(of reflect.Type) []string {
 				keys = append(keys, key)
 			}
 			if key != "" || tagged && inline == "inline" {
-				keys = append(keys, yamlKeys(of.Field(i).Type)...)
+				keys = append(keys, yamlKeys(of.Field(i).Type, append(outer, of)...)...)
 			}
 		}
 		return keys

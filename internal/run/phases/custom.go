@@ -5,14 +5,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/run/clock"
-	"github.com/capsize-raft/capsize/mistakes"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
@@ -60,7 +58,7 @@ func (c *customFaults) inject(ctx context.Context, p schedule.Planned) ([]string
 	name := p.Params["name"]
 	fault := c.run.Can.Faults[name]
 	if fault == nil {
-		return nil, fmt.Errorf("no fault %q; %s", name, mistakes.ThereAre(slices.Sorted(maps.Keys(c.run.Can.Faults))))
+		return nil, fmt.Errorf("the system has no fault %q", name)
 	}
 	refusals := make([]error, len(p.Nodes))
 	lines, err := c.onEach(ctx, p, func(node string, s *customState) (line string, err error) {
