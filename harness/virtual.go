@@ -184,9 +184,6 @@ func (virtualTime) execute(ctx context.Context, r *run, planned nemesis.Schedule
 		facts.SetReal(r.Dir, cluster)
 	}
 	result, err := built.Run(ctx, r.virtualJob(complete))
-	for _, value := range result.Secrets {
-		secrets.AddKept(value)
-	}
 	r.code = result.Code
 	facts.Virtual = result.Virtual
 	facts.Observed = result.Observed

@@ -50,7 +50,6 @@ type Result struct {
 	Stacks        string        // of the nodes' goroutines, if a node did not answer its final reads
 	Virtual       time.Duration // that the run took
 	Observed      bool          // the traces of the nodes are those of hooks in their Raft library
-	Secrets       []string      // that steps of the system file have kept; a node may have logged them before they were known
 	Last          bool          // the simulator exits after this job
 
 	// Code is what the nodes have run of the program's own packages. A simulator sends the functions only once.

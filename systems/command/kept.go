@@ -138,13 +138,6 @@ func (k *keptStore) hide(value string) error {
 	return nil
 }
 
-// KeptSecrets returns the values that steps have kept as secrets, for another process that must hide them too.
-func (s *System) KeptSecrets() []string {
-	s.kept.mu.Lock()
-	defer s.kept.mu.Unlock()
-	return slices.Sorted(maps.Keys(s.kept.secrets))
-}
-
 // keptName matches the use of a kept value in a template.
 var keptName = lazy.Compile("\\.Kept [\"`]([^\"`]*)")
 

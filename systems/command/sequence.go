@@ -13,6 +13,7 @@ import (
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/answers"
+	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/mistakes"
 )
 
@@ -339,8 +340,11 @@ func (k keptSelector) valueIn(answer httpAnswer) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	if strings.Contains(value, "\x00") { // it could divide an argument
+	switch {
+	case strings.Contains(value, "\x00"): // it could divide an argument
 		return "", errors.New("the value has a zero byte")
+	case secrets.Expand(value) != value: // a template would replace it
+		return "", errors.New("the value has a reference to a secret")
 	}
 	return value, nil
 }

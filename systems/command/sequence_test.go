@@ -304,3 +304,21 @@ func TestAMistakeNamesItsLine(t *testing.T) {
 		}
 	}
 }
+
+func TestAKeptValueStaysText(t *testing.T) {
+	t.Setenv("KEPT_TEST", "not for the answer")
+	s := newScriptedServer(t, smallest+`maintenance:
+  a: {before: [{method: GET, path: /name, keep: {name: body}}], command: [do, '{{.Kept "name"}}', 'secret(env:KEPT_TEST)']}
+`, map[string]string{})
+	for answer, isKept := range map[string]bool{"{{.Node}} $(x)": true, "a" + newArgument + "b": false, "secret(env:KEPT_TEST)": false} {
+		s.setAnswer("/name", "200 "+answer)
+		if err := s.can.Maintenance["a"](t.Context(), s.cluster, "n1"); (err == nil) != isKept {
+			t.Errorf("%q: %v", answer, err)
+		}
+		if isKept {
+			s.expect(t, "/name", "n1 do "+answer+" not for the answer")
+		} else {
+			s.expect(t, "/name")
+		}
+	}
+}

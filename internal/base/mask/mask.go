@@ -10,6 +10,7 @@ package mask
 
 import (
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -78,7 +79,9 @@ func replaceInYAML(text string, values *secrets.Values) (masked string, names []
 // InConfig returns the names of the secrets in a file with settings, of any format. It includes comments.
 func InConfig(text string) []string {
 	_, names := new(Mask).YAML(text)
-	return namesIn(text, true, names)
+	var document yaml.Node
+	_ = yaml.Unmarshal([]byte(text), &document) // a file of another format has no selectors
+	return namesIn(withoutSelectors(text, &document), true, names)
 }
 
 // InProgram returns the names of the secrets in a program, where a key or a token is often an ordinary variable.
@@ -104,11 +107,32 @@ var (
 	scheme     = lazy.Compile(`(?i)^(bearer|basic|token|apikey) +`)
 )
 
+// hasSelectors reports whether a child of a node is the value of the key keep. In a system file that has places in an
+// answer, such as "token: auth.token", and no values.
+func hasSelectors(node *yaml.Node, child int) bool {
+	isValue := node.Kind == yaml.MappingNode && child%2 == 1
+	return isValue && node.Content[child-1].Value == "keep" && node.Content[child].Kind == yaml.MappingNode
+}
+
+// withoutSelectors removes from a text the entries that its YAML has under the key keep.
+func withoutSelectors(text string, node *yaml.Node) string {
+	for i, child := range node.Content {
+		if !hasSelectors(node, i) {
+			text = withoutSelectors(text, child)
+			continue
+		}
+		for pairs := child.Content; len(pairs) >= 2; pairs = pairs[2:] {
+			entry := regexp.QuoteMeta(pairs[0].Value) + `["']?: *["']?` + regexp.QuoteMeta(pairs[1].Value)
+			text = regexp.MustCompile(`(?m)`+entry+`["']? *([,}#]|\r?$)`).ReplaceAllString(text, "$1")
+		}
+	}
+	return text
+}
+
 // replaceInNode masks the scalars below a node. The structure tells where a value ends, even if it has spaces.
 func replaceInNode(node *yaml.Node, found func(name, value string)) {
 	for i, child := range node.Content {
-		// The key keep of a system file has places in an answer, such as "token: auth.token", and no values.
-		if child.Kind == yaml.MappingNode && node.Kind == yaml.MappingNode && i%2 == 1 && node.Content[i-1].Value == "keep" {
+		if hasSelectors(node, i) {
 			continue
 		}
 		if child.Kind != yaml.ScalarNode {

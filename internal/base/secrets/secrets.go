@@ -65,8 +65,34 @@ func Add(name, value string) {
 	}
 }
 
+// keptPrefix begins the names of the values of [AddKept].
+const keptPrefix = "kept "
+
 // AddKept hides a value that a system has given out, such as a token.
-func AddKept(value string) { Add("kept "+value, value) }
+func AddKept(value string) { Add(keptPrefix+value, value) }
+
+// HasKept reports whether a value of [AddKept] is hidden.
+func HasKept() bool {
+	resolved.RLock()
+	defer resolved.RUnlock()
+	return slices.ContainsFunc(slices.Collect(maps.Keys(resolved.values)), isKept)
+}
+
+func isKept(name string) bool { return strings.HasPrefix(name, keptPrefix) }
+
+// ForgetKept no longer hides the values of [AddKept]. It is for a process that tests one system after the other.
+func ForgetKept() {
+	if !HasKept() {
+		return
+	}
+	resolved.Lock()
+	defer resolved.Unlock()
+	maps.DeleteFunc(resolved.values, func(name, _ string) bool { return isKept(name) })
+	resolved.hidden = Values{}
+	for _, value := range slices.Sorted(maps.Values(resolved.values)) {
+		resolved.hidden.Add(value)
+	}
+}
 
 func read(dir, source, name string) (value string, err error) {
 	switch source {

@@ -6,29 +6,50 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
+	"path/filepath"
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/files"
+	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/internal/run/phases"
-	"github.com/capsize-raft/capsize/systems/command"
 )
 
 // save writes the history, and completes the files of the nodes. It saves all that it can.
 func (t *test) save() error {
-	if described, ok := t.system.Adapter.(*command.System); ok {
-		t.result.Secrets = described.KeptSecrets()
-	}
 	var problems []error
 	for _, name := range t.Nodes {
 		if err := t.saveNode(t.hosts.nodes[name]); err != nil {
 			problems = append(problems, fmt.Errorf("save the files of %s: %w", name, err))
 		}
 	}
+	if err := t.hideKeptSecrets(); err != nil {
+		problems = append(problems, fmt.Errorf("remove the secrets from the files of the nodes: %w", err))
+	}
 	if err := t.saveObserved(); err != nil {
 		problems = append(problems, fmt.Errorf("save what the Raft library has done: %w", err))
 	}
 	if err := files.Replace(t.History, 0o644, t.writeHistory); err != nil {
 		problems = append(problems, fmt.Errorf("save the history: %w", err))
+	}
+	return errors.Join(problems...)
+}
+
+// hideKeptSecrets removes the secrets that the system has given out from the files of the nodes, which may have logged
+// them before they were known. The checker cannot do that, because it never learns them.
+func (t *test) hideKeptSecrets() error {
+	if !secrets.HasKept() {
+		return nil
+	}
+	var problems []error
+	for _, dir := range t.NodeDir {
+		entries, err := os.ReadDir(dir)
+		problems = append(problems, err)
+		for _, entry := range entries {
+			if end := filepath.Ext(entry.Name()); entry.Type().IsRegular() && end != ".zst" && end != ".gz" {
+				problems = append(problems, secrets.HideInFile(filepath.Join(dir, entry.Name())))
+			}
+		}
 	}
 	return errors.Join(problems...)
 }

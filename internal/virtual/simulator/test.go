@@ -97,6 +97,7 @@ func (t *test) prepare() error {
 
 // loadSystem makes the adapter and the workload.
 func (t *test) loadSystem() (err error) {
+	secrets.ForgetKept() // of the test before; after thousands of tests they would slow down each line of a log
 	secrets.UseFiles(t.SecretFiles)
 	if err := secrets.Resolve("", t.NodeEnv); err != nil {
 		return err
