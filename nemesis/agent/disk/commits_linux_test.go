@@ -3,6 +3,7 @@ package disk
 import (
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -19,7 +20,7 @@ import (
 func watchSyncs(t *testing.T, dir string) {
 	t.Helper()
 	runtime.LockOSThread()
-	if err := syncs.Watch(dir); err != nil {
+	if err := syncs.Watch(dir, io.Discard); err != nil {
 		t.Fatal(err)
 	}
 }
