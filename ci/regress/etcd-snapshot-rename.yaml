@@ -1,0 +1,19 @@
+about: >-
+  A member of etcd renames a received snapshot over its database without syncing the directory, and then writes the
+  snapshot's index into the old database. After a power failure it takes the old database for the new one.
+link: https://github.com/etcd-io/etcd/blob/v3.7.5/server/storage/backend.go
+found: "in the first run, 31 s, on two busy cores"
+by: [linearizability, revisions, state-agreement]
+signs:
+  - {files: nodes/*/db.log, has: closed old backend file}
+  - {files: history.jsonl, has: changes of names}
+budget: 5m
+plan:
+  system: etcd
+  system-version: v3.7.5
+  settings: [snapshot-count=10, snapshot-catchup-entries=10, election-timeout=500]
+  seed: 1
+  nodes: 3
+  schedule: schedules/snapshot-is-durable.yaml
+  time-limit: 2m
+  min-ok: 1
