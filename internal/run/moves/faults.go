@@ -23,6 +23,8 @@ type Kind struct {
 // The faults of scripts.
 var (
 	Partition = Kind{fault: "partition", params: schedule.Params{"kind": "links"}}
+	// Reset is what [Stage.ConnectAndReset] needs.
+	Reset     = Partition.With("connections", "reset")
 	Delay     = Kind{fault: "packet", params: schedule.Params{"kind": "delay"}, ends: "the delay between %s ends"}
 	Pause     = Kind{fault: "pause", begins: "%s is paused", ends: "%s continues"}
 	Kill      = Kind{fault: "kill", begins: "a crash ends %s", ends: "a restart of %s begins"}
@@ -142,6 +144,13 @@ func (s *Stage) Heal() {
 // delivers what was sent over a cut link when the link returns, unless the connection has ended.
 func (s *Stage) Connect(nodes ...string) { s.Split(nodes) }
 
+// ConnectAndReset is like [Stage.Connect], but what is sent over a cut link is lost. The next move that changes the
+// links resets its connection first.
+func (s *Stage) ConnectAndReset(nodes ...string) {
+	s.replacePartition(Reset, s.pairsBetween(nodes))
+	s.tell("only %s are connected, and what the other links carry is lost", lists.And(nodes))
+}
+
 // Split connects exactly the nodes within each group. A node may be in several groups.
 func (s *Stage) Split(groups ...[]string) {
 	cut := s.pairsBetween(groups...)
@@ -176,15 +185,17 @@ func (s *Stage) pairsBetween(groups ...[]string) []faultspec.Pair {
 
 func pairList(pairs []faultspec.Pair) string { return strings.Join(schedule.PairNames(pairs), ",") }
 
-// setCuts replaces the partition. The new one begins first, so that a link which both cut is never open.
-func (s *Stage) setCuts(pairs []faultspec.Pair) {
+func (s *Stage) setCuts(pairs []faultspec.Pair) { s.replacePartition(Partition, pairs) }
+
+// replacePartition begins the new partition first, so that a link which both cut is never open.
+func (s *Stage) replacePartition(kind Kind, pairs []faultspec.Pair) {
 	if !s.isActive() {
 		return
 	}
 	former := s.attempt.partition
 	s.attempt.partition = nil
 	if len(pairs) > 0 {
-		s.attempt.partition = s.Inject(Partition.With("pairs", pairList(pairs)))
+		s.attempt.partition = s.Inject(kind.With("pairs", pairList(pairs)))
 	}
 	if former != nil {
 		s.End(former)

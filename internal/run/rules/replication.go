@@ -19,6 +19,11 @@ var replication = []Rule{
 		Name: "late-append", Section: "paper 5.5", Script: lateAppend,
 		Statement: "A late append changes nothing",
 	},
+	{
+		Name: "lost-append", Section: "paper 5.5", Script: lostAppend,
+		Statement: "An append that is lost is sent again",
+		faults:    []moves.Kind{moves.Reset},
+	},
 }
 
 // The leader changes meanwhile, so the new one must find out where the follower's log ends.
@@ -53,6 +58,17 @@ func lateAppend(s *moves.Stage) {
 	s.Connect(a, b)
 	s.Serve(b, a)
 	s.Elect(a, c)
+	s.Elect(c, b)
+	s.Read(c)
+}
+
+// The leader stays, so no election resets what it believes to have sent. It then needs C for its quorum.
+func lostAppend(s *moves.Stage) {
+	a, b, c := three(s)
+	s.ConnectAndReset(a, b)
+	s.Write(a, longTail)
+	s.Connect(a, c)
+	s.Serve(a, c)
 	s.Elect(c, b)
 	s.Read(c)
 }
