@@ -32,6 +32,7 @@ var realOnly = []string{
 // simulateFlags are the flags of simulate that are no keys of a plan.
 type simulateFlags struct {
 	seeds           uint64
+	rule            string
 	collect, asJSON bool
 	workers         workerOptions
 
@@ -57,7 +58,9 @@ Without --system, simulate --seeds seeds on all processors, and stop at the
 first that is invalid. The same seed gives the same history on every machine.
 Each seed draws the workload, the nodes, the load and the faults, except for
 those that you set. If that test is undecided, the seed runs the test with the
-defaults instead. See docs/simulate.md.
+defaults instead. Unless you set the workload or the faults, the first seeds
+and half of the later ones also run a script of checker rules. See
+docs/simulate.md.
 
 A search writes its page to <runs>/explore/<time>/index.html.
 
@@ -81,6 +84,9 @@ Several seeds are valid if more than half are, and the others are undecided.`,
 				return flags.simulateReference(cmd, status) // it explains the error
 			}
 			warnOfOtherVersion(cmd, from.file)
+			if namesProgram(cmd, &plan) && flags.rule != "" {
+				return &harness.UsageError{Reason: "--rule is for the reference node: use checker rules --cluster virtual"}
+			}
 			if namesProgram(cmd, &plan) {
 				return flags.simulateProgram(cmd, status)
 			}
@@ -88,6 +94,7 @@ Several seeds are valid if more than half are, and the others are undecided.`,
 		},
 	}
 	cmd.Flags().Uint64Var(&flags.seeds, "seeds", 1, "number of seeds to simulate, from --seed on")
+	cmd.Flags().StringVar(&flags.rule, "rule", "", "reference node: run only the script of this rule with each seed")
 	cmd.Flags().BoolVar(&flags.collect, "collect", false, "simulate all seeds, also after one that is invalid")
 	cmd.Flags().BoolVar(&flags.asJSON, "json", false, "print the findings as JSON")
 	cmd.Flags().StringVar(&flags.workers.shard, "shard", "",
@@ -124,7 +131,7 @@ func (f *simulateFlags) simulateReference(cmd *cobra.Command, status *harness.St
 	if err != nil {
 		return err
 	}
-	all := &harness.Sweep{Plan: plan, Seeds: f.seeds, Collect: f.collect, IsSet: userSet(cmd)}
+	all := &harness.Sweep{Plan: plan, Seeds: f.seeds, Collect: f.collect, Rule: f.rule, IsSet: userSet(cmd)}
 	if f.seeds == 1 && !f.asJSON && f.workers.count == 0 && f.workers.shard == "" {
 		return simulateOne(cmd, all, status)
 	}
@@ -303,7 +310,7 @@ func showFindings(
 	seen := make(map[harness.Status]int) // by status, so that undecided seeds leave a directory for a violation
 	kinds := make(map[string]bool)
 	for _, finding := range findings {
-		f := savedFinding{Finding: finding, command: repeatCommand(cmd, workers, finding.Seed)}
+		f := savedFinding{Finding: finding, command: repeatCommand(cmd, workers, finding)}
 		seen[f.Status]++
 		many := seen[f.Status] > maxDirectories && kinds[f.Kind]
 		kinds[f.Kind] = true
@@ -327,14 +334,21 @@ func describe(r harness.SweepResult, took time.Duration) string {
 			counts = append(counts, fmt.Sprintf("%d %s", n, status))
 		}
 	}
-	return fmt.Sprintf("seeds: %s; %s of virtual time in %s", strings.Join(counts, ", "),
+	scripts := ""
+	if r.Scripts > 0 {
+		scripts = fmt.Sprintf("; %d also ran a script", r.Scripts)
+	}
+	return fmt.Sprintf("seeds: %s%s; %s of virtual time in %s", strings.Join(counts, ", "), scripts,
 		r.Virtual.Round(time.Second), took.Round(time.Second/10))
 }
 
 // repeatCommand returns the command that simulates one seed of a sweep.
-func repeatCommand(cmd *cobra.Command, workers *workerOptions, seed uint64) string {
-	repeat := fmt.Sprintf("%s simulate --seed %d", reports.Program(), seed)
-	ofSweep := append([]string{"seed", "seeds", "collect", "quiet", "json"}, workerKeys...)
+func repeatCommand(cmd *cobra.Command, workers *workerOptions, f harness.Finding) string {
+	repeat := fmt.Sprintf("%s simulate --seed %d", reports.Program(), f.Seed)
+	if f.Rule != "" {
+		repeat += " --rule=" + reports.ShellWord(f.Rule)
+	}
+	ofSweep := append([]string{"rule", "seed", "seeds", "collect", "quiet", "json"}, workerKeys...)
 	cmd.Flags().Visit(func(flag *pflag.Flag) {
 		ofWorker := flag.Name == "runs" && workers.pod != nil
 		if !ofWorker && !slices.Contains(ofSweep, flag.Name) {

@@ -45,6 +45,9 @@ func searchOf(
 	if r.Coverage != nil {
 		e.Coverage = *r.Coverage
 	}
+	if r.Scripts > 0 {
+		e.Notes = append(e.Notes, reports.Plural(int(r.Scripts), "seed")+" first ran the script of a rule, or random moves")
+	}
 	if r.Error != "" {
 		e.Notes = append(e.Notes, reports.Lines(r.Error))
 	}
@@ -84,7 +87,7 @@ func withFailure(failures []reports.Failure, f savedFinding) []reports.Failure {
 	}
 	run := cmp.Or(f.run, new(reports.Run))
 	return append(failures, reports.Failure{
-		Kind: kind, Checker: f.Checker, Title: f.Title, Headline: reports.Lines(f.Headline), Tests: 1,
+		Kind: kind, Checker: f.Checker, Title: f.Title, Headline: reports.Lines(f.Headline), Tests: 1, Rule: f.Rule,
 		First: f.report(), Report: f.report(), Command: f.command, LookAt: run.Cause().Advice(), Run: run,
 	})
 }

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
@@ -16,10 +15,10 @@ func scriptedPlan(rule rules.Rule, seed uint64) (Plan, RunOptions) {
 	plan := DefaultPlan()
 	plan.Nodes = rule.Size()
 	plan.Seed = seed
-	plan.TimeLimit = 2 * time.Minute
+	plan.TimeLimit = scriptTimeLimit
 	plan.RecoveryLimit = drawnRecoveryLimit
 	plan.MinOK = 1
-	script := &schedule.Script{Rule: rule.Name, Election: 750 * time.Millisecond}
+	script := &schedule.Script{Rule: rule.Name, Election: simulatedElection}
 	return plan, RunOptions{Faults: &schedule.Schedule{Script: script}}
 }
 

@@ -98,6 +98,7 @@ func drawSimulation(plan Plan, space explore.System, isSet func(key string) bool
 	if !isSet("recovery-limit") {
 		plan.RecoveryLimit = drawnRecoveryLimit
 	}
+	space.Checksums = slices.Contains(plan.ProbeFaults, faultspec.ProbeLimits)
 	plan, faults := plan.Draw(plan.Seed, space, isSet)
 	plan.ProbeEachNode, plan.StrictNames = false, false // only real runs use them
 	nemesis := plan.Nemesis
@@ -115,12 +116,11 @@ func drawSimulation(plan Plan, space explore.System, isSet func(key string) bool
 // the nodes, together with the network and the disks that they must suit.
 func simulatedSpace(plan *Plan) (explore.System, error) {
 	space, err := plan.Space()
-	space.Election, space.Latency, space.Works = 750*time.Millisecond, 100*time.Millisecond, reference.Works
+	space.Election, space.Latency, space.Works = simulatedElection, 100*time.Millisecond, reference.Works
 	space.Settings, space.MaxLinkDelay = nil, 0
 	// With the default flags each seed keeps the events that it has had.
 	space.Deletes = false
 	space.ExtraClients = false
-	space.Checksums = slices.Contains(plan.ProbeFaults, faultspec.ProbeLimits)
 	for _, state := range schedule.States {
 		space.Events = append(space.Events, explore.Event{Trigger: schedule.Trigger{State: state}, Count: 4})
 	}
@@ -184,6 +184,7 @@ type judged struct {
 	simulation *Simulation
 	lasted     time.Duration // in virtual time
 	history    []histories.Event
+	hadScript  bool // its seed ran a script before its drawn test, or instead of it
 }
 
 func (s *Simulation) judge(ctx context.Context) judged {
@@ -192,7 +193,8 @@ func (s *Simulation) judge(ctx context.Context) judged {
 	options.Invariants = &checkers.InvariantsEvidence{
 		Nodes: run.Facts.Nodes, Events: result.Traced, Report: result.Invariants,
 	}
-	return judged{verdict.Judge(ctx, run, options), s, result.Lasted, result.Events}
+	judgement := verdict.Judge(ctx, run, options)
+	return judged{Judgement: judgement, simulation: s, lasted: result.Lasted, history: result.Events}
 }
 
 // Run simulates the plan, writes a run directory and judges it.

@@ -30,7 +30,12 @@ type Sweep struct {
 	// varies, such as the workload, the nodes and the faults. A drawn test can be too extreme to be decided, and then
 	// its seed runs the plan as it is. That can find a violation, but it does not count towards the decided half of the
 	// seeds. Nil: all keys are set.
+	//
+	// Unless it has the workload or the faults, the seeds also probe the healed cluster, and many of them first run the
+	// script of a rule of Raft. A script counts for its seed only if it finds a violation, or if the harness fails.
 	IsSet func(key string) bool
+	// Rule is the name of a rule of Raft whose script is the only test of each seed. It may be empty.
+	Rule string
 	// Nth returns the distance of the nth seed, from 0, to the first one, and whether the sweep continues with it. The
 	// distances must increase; those from Seeds on end the sweep. Nil: the seeds are consecutive.
 	Nth func(n uint64) (offset uint64, more bool)
@@ -46,6 +51,7 @@ type SweepResult struct {
 	Findings    []Finding         `json:"findings"`              // by seed
 	Virtual     time.Duration     `json:"virtual"`               // that all simulations lasted, in nanoseconds
 	Replaced    uint64            `json:"replaced,omitempty"`    // seeds whose drawn test was undecided: see [Sweep].IsSet
+	Scripts     uint64            `json:"scripts,omitempty"`     // that ran before the drawn tests
 	Lost        []string          `json:"lost,omitempty"`        // why workers have not returned their results
 	Error       string            `json:"error,omitempty"`       // that ended the sweep early
 	Interrupted bool              `json:"interrupted,omitempty"` // its context ended before all seeds were judged
@@ -60,6 +66,7 @@ type Finding struct {
 	Status   Status `json:"status"`
 	Checker  string `json:"checker,omitempty"` // that found the violation
 	Kind     string `json:"kind,omitempty" mask:"-"`
+	Rule     string `json:"rule,omitempty" mask:"-"` // whose script was the test
 	Title    string `json:"title,omitempty"`
 	Headline string `json:"headline"`
 	// Obstacle says why no other seed makes up for this one. It is empty if others can.
@@ -205,6 +212,7 @@ func (s *sweeping) add(j judged) {
 	plan := &j.simulation.plan
 	reached := coverage.Test{Results: j.Results, ListedTest: reports.ListedTest{
 		Seed: plan.Seed, Verdict: j.Verdict, Title: reports.Lines(j.Title), Workload: plan.Workload, Nodes: plan.Nodes,
+		Rule: j.simulation.rule(),
 	}}
 	if s.Cover {
 		reached.States = coverage.States(plan.nodeNames(), coverage.AimedAt(j.history))
@@ -229,6 +237,9 @@ func (s *Sweep) Simulation(ctx context.Context, seed uint64) (*Simulation, error
 	}
 	plan := s.Plan
 	plan.Seed = cmp.Or(seed, plan.Seed)
+	if s.Rule != "" {
+		return s.ofRule(plan.Seed)
+	}
 	if space == nil {
 		return NewSimulation(plan)
 	}
@@ -275,11 +286,35 @@ func (s *Sweep) prepare() (*explore.System, error) {
 
 // judge simulates a seed, and returns the simulation that counts for it.
 func (s *Sweep) judge(ctx context.Context, space *explore.System, seed uint64) (judged, error) {
+	if s.Rule != "" {
+		simulation, err := s.ofRule(seed)
+		if err != nil {
+			return judged{}, err
+		}
+		return simulation.judge(ctx), nil
+	}
+	script := s.scriptBefore(seed)
+	if script == nil {
+		return s.judgeDrawn(ctx, space, seed)
+	}
+	first := script.judge(ctx)
+	j := first
+	var err error
+	if first.Status != StatusInvalid && first.Status != StatusFailed {
+		j, err = s.judgeDrawn(ctx, space, seed)
+		j.lasted += first.lasted
+	}
+	j.hadScript = true
+	return j, err
+}
+
+// judgeDrawn simulates the drawn test of a seed, and the plan as it is if that is undecided.
+func (s *Sweep) judgeDrawn(ctx context.Context, space *explore.System, seed uint64) (judged, error) {
 	plan, replaced := s.Plan, ""
 	plan.Seed = seed
 	var drawn tally.Test
 	if space != nil {
-		simulation, err := drawSimulation(plan, *space, s.IsSet)
+		simulation, err := drawSimulation(s.withProbes(plan), *space, s.IsSet)
 		if err != nil {
 			return judged{}, err
 		}
@@ -304,6 +339,9 @@ func (r *SweepResult) add(j judged) {
 	if drawn.Outcome == tally.Undecided {
 		r.Replaced++
 	}
+	if j.hadScript {
+		r.Scripts++
+	}
 	r.Judged[j.Status]++
 	r.Virtual += j.lasted
 	test := tally.Classify(j.Judgement)
@@ -311,7 +349,7 @@ func (r *SweepResult) add(j judged) {
 	if test.Outcome != tally.Passed {
 		finding := Finding{
 			Seed: j.simulation.plan.Seed, Status: j.Status, Kind: j.Kind, Title: j.Title, Headline: j.Headline,
-			Obstacle: test.Obstacle.Reason,
+			Obstacle: test.Obstacle.Reason, Rule: j.simulation.rule(),
 		}
 		for _, result := range j.Results {
 			if result.EffectiveVerdict() == checkers.Invalid {

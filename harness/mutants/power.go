@@ -21,7 +21,6 @@ import (
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/faultspec"
 	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -130,7 +129,7 @@ func (p *Power) simulated(ctx context.Context, built *builds, m *Mutant) reports
 	d := &row.Virtual
 	d.Repeat = built.command(m, p.Seed)
 	for next, end := p.Seed, p.Seed+p.Seeds; next < end && ctx.Err() == nil; {
-		seeds := m.sameFlags(next, end)
+		seeds := end - next
 		swept, seconds, err := built.simulate(ctx, m, next, seeds)
 		d.Seconds += seconds
 		if err != nil && ctx.Err() == nil {
@@ -147,6 +146,9 @@ func (p *Power) simulated(ctx context.Context, built *builds, m *Mutant) reports
 		finding := swept.Findings[len(swept.Findings)-1] // the others are undecided
 		d.Undecided += uint64(len(swept.Findings) - 1)
 		d.Finding, d.Repeat = finding.Headline, built.command(m, finding.Seed)
+		if finding.Rule != "" {
+			d.Repeat += " --rule=" + finding.Rule
+		}
 		if finding.Status == harness.StatusInvalid {
 			d.Checker = finding.Checker
 			return row
@@ -177,29 +179,11 @@ func (m *Mutant) realOnly() bool {
 // needsLimits reports whether the mutant is detected by the checker of limits, which has the name of its probe.
 func (m *Mutant) needsLimits() bool { return slices.Contains(m.CaughtBy, faultspec.ProbeLimits) }
 
-// A blind search probes the limits only in one of several batches of seeds, because that takes most of a seed's time.
-const (
-	blindBatch       = 16 // seeds
-	batchesPerLimits = 3
-)
-
-// sameFlags returns how many seeds, from one on and before end, have the same other [Mutant.arguments].
-func (m *Mutant) sameFlags(seed, end uint64) uint64 {
-	if m.Workload == "" {
-		return min(end-seed, blindBatch-seed%blindBatch)
-	}
-	return end - seed
-}
-
 // arguments returns the flags of checker simulate for a mutant.
 func (m *Mutant) arguments(seed uint64) []string {
 	arguments := []string{"simulate", "--seed=" + strconv.FormatUint(seed, 10)}
 	if m.Workload == "" { // the search is blind
-		probes := faultspec.ProbeFaults()
-		if (seed/blindBatch)%batchesPerLimits != 0 {
-			probes = schedule.Without(probes, []string{faultspec.ProbeLimits})
-		}
-		return append(arguments, "--probe-faults="+strings.Join(probes, ","))
+		return arguments
 	}
 	arguments = append(arguments, "--workload="+m.Workload, "--groups="+strconv.Itoa(max(m.Groups, 1)))
 	if m.needsLimits() {

@@ -91,21 +91,3 @@ func TestABlackBoxIsSearchedForAMutantOfTheTracesOnlyIfItIsNamed(t *testing.T) {
 		t.Error("a black box is not searched for a mutant that was named")
 	}
 }
-
-func TestABlindSearchProbesLimitsInAThirdOfItsSeeds(t *testing.T) {
-	blind := new(Mutant)
-	var probed uint64
-	for seed, end := uint64(1), uint64(97); seed < end; seed += blind.sameFlags(seed, end) {
-		flags := blind.arguments(seed)[2:]
-		last := seed + blind.sameFlags(seed, end) - 1
-		if !slices.Equal(flags, blind.arguments(last)[2:]) {
-			t.Errorf("the command that repeats seed %d has other flags than its batch", last)
-		}
-		if strings.Contains(flags[0], "limits") {
-			probed += last - seed + 1
-		}
-	}
-	if probed != 32 {
-		t.Errorf("%d of 96 seeds", probed)
-	}
-}

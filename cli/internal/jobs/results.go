@@ -92,6 +92,7 @@ func (r *Results) Sweep() (*harness.SweepResult, error) {
 		all.Findings = append(all.Findings, secrets.Rewrite(one.Findings, reports.Lines)...)
 		all.Virtual += one.Virtual
 		all.Replaced += one.Replaced
+		all.Scripts += one.Scripts
 		all.Notes = lists.Union(all.Notes, one.Notes)
 		if one.Coverage != nil {
 			covered = append(covered, *one.Coverage)

@@ -1,0 +1,90 @@
+package harness
+
+import (
+	"slices"
+	"time"
+
+	"github.com/capsize-raft/capsize/internal/base/faultspec"
+	"github.com/capsize-raft/capsize/internal/run/rules"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
+)
+
+// The times of a script on reference nodes. Most scripts end after a tenth of the limit.
+const (
+	simulatedElection = 750 * time.Millisecond
+	scriptTimeLimit   = 2 * time.Minute
+)
+
+// choosesTests reports whether the user has left it to the sweep what its tests do.
+func (s *Sweep) choosesTests() bool {
+	keys := []string{"workload", "nemesis", "time-limit", "groups"}
+	return s.IsSet != nil && !slices.ContainsFunc(keys, s.IsSet) && !s.Plan.hasOwnFaults(s.IsSet)
+}
+
+// withProbes returns the plan of a seed that searches the healed cluster for latent damage, unless the user has chosen
+// its tests or its probes. Few seeds probe the limits, because that takes ten times as long as the rest.
+func (s *Sweep) withProbes(plan Plan) Plan {
+	if !s.choosesTests() || s.IsSet("probe-faults") {
+		return plan
+	}
+	plan.ProbeFaults = faultspec.ProbeFaults()
+	if plan.Seed%16 < 14 {
+		plan.ProbeFaults = schedule.Without(plan.ProbeFaults, []string{faultspec.ProbeLimits})
+	}
+	return plan
+}
+
+// scriptBefore returns the script that a seed runs before its drawn test, or nil. The first seeds of a sweep have one
+// rule each. Of the later ones a quarter repeat the rules with other networks and disks, and a quarter draw moves.
+func (s *Sweep) scriptBefore(seed uint64) *Simulation {
+	if s.Seeds < 2 || !s.choosesTests() {
+		return nil
+	}
+	var rule rules.Rule
+	switch all := uint64(len(rules.All)); {
+	case seed-s.Plan.Seed < all:
+		rule = rules.All[seed%all]
+	case seed%4 == 1:
+		rule = rules.All[seed/4%all]
+	case seed%4 == 3:
+		rule = rules.Random[seed/4%uint64(len(rules.Random))]
+	default:
+		return nil
+	}
+	if s.IsSet("nodes") && s.Plan.Nodes != rule.Size() {
+		return nil
+	}
+	simulation, _ := s.scripted(rule, seed) // a few rules need a fault that the simulator lacks
+	return simulation
+}
+
+// scripted returns the simulation of a rule's script.
+func (s *Sweep) scripted(rule rules.Rule, seed uint64) (*Simulation, error) {
+	plan := s.Plan
+	plan.Seed = seed
+	plan.Nodes = rule.Size()
+	plan.TimeLimit = scriptTimeLimit
+	plan.MinOK = 1
+	if s.IsSet == nil || !s.IsSet("recovery-limit") {
+		plan.RecoveryLimit = drawnRecoveryLimit
+	}
+	script := &schedule.Script{Rule: rule.Name, Election: simulatedElection}
+	return RunOptions{Faults: &schedule.Schedule{Script: script}}.NewSimulation(plan)
+}
+
+// ofRule returns the simulation of [Sweep].Rule for a seed.
+func (s *Sweep) ofRule(seed uint64) (*Simulation, error) {
+	rule, known := rules.Named(s.Rule)
+	if !known {
+		return nil, InvalidValue("rule", s.Rule, "a rule of checker rules --list")
+	}
+	return s.scripted(rule, seed)
+}
+
+// rule returns the rule of the simulation's script; "" if it has none.
+func (s *Simulation) rule() string {
+	if s.schedule.Script == nil {
+		return ""
+	}
+	return s.schedule.Script.Rule
+}
