@@ -36,6 +36,9 @@ mutants:
 - name: conflicts-kept
   rules: [late-append]
   edits: [[" or self.log.entries[i][0] != entry[0]", ""]]
+- name: reset-ends-replication
+  rules: [lost-append]
+  edits: [["except (OSError, ValueError):\n", "except ConnectionResetError:\n                return\n            except (OSError, ValueError):\n"]]
 - name: commits-alone
   rules: [commit-needs-majority]
   edits: [["[-self.quorum]", "[-1]"]]
@@ -89,5 +92,12 @@ mutants:
 - name: torn-line-kept
   rules: [torn-write]
   edits: [["self.file.truncate(whole)", "pass"], ["json.dumps(line).encode()", "json.dumps(line).encode().ljust(4000)"]]
+- {name: rules/snapshot-has-first-page, rules: [snapshot-is-complete]}
+- {name: snapshot-skipped-on-conflict, rules: [snapshot-replaces-log]}
 - {name: snapshot-file-not-synced, rules: [snapshot-is-durable]}
+- {name: rules/new-member-skips-old-entries, rules: [new-member-catches-up]}
+- {name: rules/restart-forgets-removal, rules: [members-survive-restart]}
+- {name: rules/removed-node-reads-locally, rules: [removed-leader-retires]}
+- {name: rules/learner-completes-quorum, rules: [learner-does-not-count]}
+- {name: rules/transferee-wins-without-log, rules: [transfer-loses-nothing]}
 - {name: unseen/transfer-never-given-up, rules: [failed-transfer-ends]}
