@@ -18,7 +18,7 @@ func scriptedPlan(rule rules.Rule, seed uint64) (Plan, RunOptions) {
 	plan.TimeLimit = scriptTimeLimit
 	plan.RecoveryLimit = drawnRecoveryLimit
 	plan.MinOK = 1
-	script := &schedule.Script{Rule: rule.Name, Election: simulatedElection}
+	script := &schedule.Script{Rule: rule.Name, Election: simulatedElection, Resets: true}
 	return plan, RunOptions{Faults: &schedule.Schedule{Script: script}}
 }
 

@@ -68,7 +68,7 @@ func (s *Sweep) scripted(rule rules.Rule, seed uint64) (*Simulation, error) {
 	if s.IsSet == nil || !s.IsSet("recovery-limit") {
 		plan.RecoveryLimit = drawnRecoveryLimit
 	}
-	script := &schedule.Script{Rule: rule.Name, Election: simulatedElection}
+	script := &schedule.Script{Rule: rule.Name, Election: simulatedElection, Resets: true}
 	return RunOptions{Faults: &schedule.Schedule{Script: script}}.NewSimulation(plan)
 }
 

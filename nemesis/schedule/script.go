@@ -11,6 +11,8 @@ type Script struct {
 	Rule string `yaml:"rule"`
 	// Election is about how long the system takes to replace a leader. It is the script's unit of time; 0: a second.
 	Election time.Duration `yaml:"election,omitempty"`
+	// Resets says that the cluster can reset connections, so that the script may also lose the data of a cut link.
+	Resets bool `yaml:"resets,omitempty"`
 	// Faults has a step for each kind of fault that the script may inject. A run derives them from the rule.
 	Faults []Step `yaml:"-"`
 }

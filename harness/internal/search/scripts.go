@@ -9,6 +9,7 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/run/moves"
 	"github.com/capsize-raft/capsize/internal/run/rules"
 	"github.com/capsize-raft/capsize/internal/search/explore"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
@@ -46,7 +47,10 @@ func (s *search) scriptTest(rule rules.Rule, seed uint64) (t test, lack string) 
 	plan.MinOK = 1
 	plan.Nemesis = lists.Map(rule.Faults(), func(step schedule.Step) string { return step.Fault }) // for its readers
 	t = test{plan: plan, role: drawn}
-	t.faults.Script = &schedule.Script{Rule: rule.Name, Election: election}
+	reset := moves.Reset.Step()
+	partition, _ := schedule.Named(reset.Fault)
+	resets := s.works(partition, partition.About().WithDefaults(reset.Params))
+	t.faults.Script = &schedule.Script{Rule: rule.Name, Election: election, Resets: resets}
 	if err := t.options().Validate(plan); err != nil {
 		return t, err.Error()
 	}

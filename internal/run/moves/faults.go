@@ -144,8 +144,8 @@ func (s *Stage) Heal() {
 // delivers what was sent over a cut link when the link returns, unless the connection has ended.
 func (s *Stage) Connect(nodes ...string) { s.Split(nodes) }
 
-// ConnectAndReset is like [Stage.Connect], but what is sent over a cut link is lost. The next move that changes the
-// links resets its connection first.
+// ConnectAndReset is like [Stage.Connect], but what is sent over a cut link is lost, because the next move on the links
+// resets its connection. The script must either list [Reset] among its faults, or look at [Stage].Resets.
 func (s *Stage) ConnectAndReset(nodes ...string) {
 	s.replacePartition(Reset, s.pairsBetween(nodes))
 	s.tell("only %s are connected, and what the other links carry is lost", lists.And(nodes))
@@ -154,7 +154,8 @@ func (s *Stage) ConnectAndReset(nodes ...string) {
 // Split connects exactly the nodes within each group. A node may be in several groups.
 func (s *Stage) Split(groups ...[]string) {
 	cut := s.pairsBetween(groups...)
-	if active := s.attempt.partition; active != nil && active.kind.params["pairs"] == pairList(cut) {
+	wanted := Partition.With("pairs", pairList(cut))
+	if active := s.attempt.partition; active != nil && maps.Equal(active.kind.params, wanted.params) {
 		return
 	}
 	s.setCuts(cut)

@@ -20,6 +20,10 @@ func transferLosesNothing(s *moves.Stage) {
 	s.NeedRoles()
 	a, b, c := three(s)
 	s.Delay()
+	if s.Resets { // otherwise a link may deliver the missing entries ahead of the request to campaign
+		s.ConnectAndReset(a, b)
+		s.Write(a, shortTail)
+	}
 	leaveBehind(s, a, c)
 	s.Transfer(c, 10)
 	s.Offer(a)
