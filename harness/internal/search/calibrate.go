@@ -3,6 +3,7 @@ package search
 import (
 	"cmp"
 	"context"
+	"runtime"
 	"time"
 
 	"github.com/capsize-raft/capsize/harness"
@@ -73,11 +74,28 @@ func (s *search) calibrate(ctx context.Context) error {
 	if !s.IsSet("rate") {
 		plan.Rate = max(1, min(measured.Throughput/2, modestRate))
 	}
+	wereBusy := watchProcessors(busyTime)
 	if measured.Election, err = s.measureElection(ctx, plan, measured.Start); err != nil || ctx.Err() != nil {
 		return err
 	}
+	s.isCrowded = wereBusy()
 	s.apply(measured)
 	return nil
+}
+
+// crowdedShare is the share of the processors from which more scripts at a time would only delay each other. It is
+// high, because a short search needs them all at once even beside other work.
+const crowdedShare = 0.85
+
+// watchProcessors returns a function that reports whether the processors have had no spare time since.
+func watchProcessors(busy func() (time.Duration, error)) func() bool {
+	began := time.Now()
+	before, firstErr := busy()
+	return func() bool {
+		after, err := busy()
+		available := float64(runtime.GOMAXPROCS(0)) * time.Since(began).Seconds()
+		return firstErr == nil && err == nil && (after-before).Seconds() > crowdedShare*available
+	}
 }
 
 // runCalm runs the plan of the calibration, and a longer one if too few operations have succeeded. Client programs can

@@ -99,6 +99,9 @@ func (s *search) testRules(ctx context.Context) error {
 	s.mu.Unlock()
 	testers, ctx := errgroup.WithContext(ctx)
 	testers.SetLimit(s.most)
+	if s.isCrowded { // by a heavy system, by its client programs, or by other work
+		testers.SetLimit(s.Parallel)
+	}
 	for _, i := range topicsInTurn(own) {
 		testers.Go(func() error { return s.testRule(ctx, own[i], &s.result.Rules[i]) })
 	}

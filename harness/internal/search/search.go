@@ -63,7 +63,8 @@ type Options struct {
 // search is a search in progress.
 type search struct {
 	Options
-	most      int // concurrent tests while the processors have time left
+	most      int  // concurrent tests while the processors have time left
+	isCrowded bool // they had none left during a single test of the calibration
 	timing    timing
 	described harness.Description
 	started   time.Time
