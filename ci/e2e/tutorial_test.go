@@ -19,19 +19,19 @@ const tutorial = "docs/your-own-raft.md"
 var tutorialStep = regexp.MustCompile("(?s)```sh\n(.*?)```\n(?:\n```text\n(.*?)```)?")
 
 // TestTheTutorialMatchesItsOutput types the commands of the tutorial as they are, and compares what they print with the
-// page. It leaves the search, which takes minutes, and the repetition of its finding to the next test.
+// page. It leaves all rules and the search, which take minutes, and the repetition of a finding to the next test.
 func TestTheTutorialMatchesItsOutput(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()
-	followTutorial(t, "checker explore", "checker run --config")
+	followTutorial(t, `rules --system raft.yaml$`, "checker explore", "checker run --config")
 }
 
 func TestTheSearchOfTheTutorialMatchesItsOutput(t *testing.T) {
 	testenv.Nightly(t)
-	followTutorial(t, "checker conform", "--nemesis partition")
+	followTutorial(t, "checker conform", "commit-needs-majority")
 }
 
-// followTutorial runs the commands of the tutorial, except those that contain one of omit.
+// followTutorial runs the commands of the tutorial, except those that match one of omit.
 func followTutorial(t *testing.T, omit ...string) {
 	needProgram(t, python)
 	bin, err := programs()
@@ -84,9 +84,7 @@ var varying = []struct {
 	{regexp.MustCompile(`[ \t]+`), " "},
 	{regexp.MustCompile(`\b0 (test|key)s\b`), "0 $1"},
 	{regexp.MustCompile(`(?m)^(INVALID|0\.) [A-Z].*`), "$1 TITLE"}, // one bug has several symptoms
-	{regexp.MustCompile(`(?m)^( 0 0 s – .*\n)+`), "OPERATIONS\n"},
 	{regexp.MustCompile(`, and \S+ more failed without effect`), ""},
-	{regexp.MustCompile(`(?m)^ (why:|active faults:|leaders:) .*`), "$1"},
 }
 
 // firstUnprinted returns the first line of shown that is not in its place in printed; "" if there is none. A line "…"
