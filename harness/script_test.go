@@ -63,11 +63,11 @@ func TestScriptsReachTheirSituationsAndDoNotAccuseTheReferenceNode(t *testing.T)
 
 func TestAScriptThatDoesNotSuitItsPlanIsRejected(t *testing.T) {
 	for want, change := range map[string]func(*Plan, *schedule.Schedule){
-		"--nodes 3":           func(p *Plan, _ *schedule.Schedule) { p.Nodes = 5 },
-		"--workload register": func(p *Plan, _ *schedule.Schedule) { p.Workload = "set" },
-		"script.rule":         func(_ *Plan, s *schedule.Schedule) { s.Script.Rule = "none" },
-		"script.election":     func(_ *Plan, s *schedule.Schedule) { s.Script.Election = -1 },
-		"beside steps":        func(_ *Plan, s *schedule.Schedule) { s.Steps = []schedule.Step{{Fault: "kill"}} },
+		"--nodes 3":        func(p *Plan, _ *schedule.Schedule) { p.Nodes = 5 },
+		"needs a workload": func(p *Plan, _ *schedule.Schedule) { p.Workload = "lock" },
+		"script.rule":      func(_ *Plan, s *schedule.Schedule) { s.Script.Rule = "none" },
+		"script.election":  func(_ *Plan, s *schedule.Schedule) { s.Script.Election = -1 },
+		"beside steps":     func(_ *Plan, s *schedule.Schedule) { s.Steps = []schedule.Step{{Fault: "kill"}} },
 	} {
 		plan, options := scriptedPlan(rules.All[0], 1)
 		if err := options.Validate(plan); err != nil {
