@@ -13,6 +13,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/clusters/scratch"
 	"github.com/capsize-raft/capsize/harness/conform"
+	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/deploy/cleanup"
 	"github.com/capsize-raft/capsize/internal/run/ownchecks"
 	"github.com/capsize-raft/capsize/internal/run/phases"
@@ -56,13 +57,26 @@ func (r *run) runChecks(ctx context.Context) error {
 	if err != nil || len(spec.Checks) == 0 {
 		return nil // there is none, since the plan is valid
 	}
-	facts := r.Facts()
-	hasNoHistory := r.Recorder.Elapsed() == 0 && (!facts.Virtual || len(facts.Failures) > 0 || facts.Refusal != "")
-	if hasNoHistory { // a simulator records its own
+	if !hasOperation(r.Dir) { // the files of a cluster that has not started would give findings that mean nothing
 		return nil
 	}
 	r.progress.Say("running the checks of %s", r.plan.systemName())
 	return ownchecks.Run(ctx, spec, r.Dir)
+}
+
+// hasOperation reports whether a client has begun an operation in a run that has ended.
+func hasOperation(dir Directory) bool {
+	events, err := histories.Scan(dir.History())
+	if err != nil {
+		return false // judging the run reports it
+	}
+	defer func() { _ = events.Close() }() // only read
+	for events.Next() {
+		if events.Event().Process >= 0 {
+			return true
+		}
+	}
+	return false
 }
 
 // addedCheckers returns the registered checkers, and those of the system file's checks.

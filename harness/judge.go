@@ -101,6 +101,10 @@ func (p *Plan) judgeOptions(dir Directory, facts *Facts) (o verdict.Options, err
 		Documented: p.documentedErrors(), RecoveryLimit: p.RecoveryLimit, MinOK: p.MinOK,
 		Declared: p.declared(), Known: p.knownFindings(), HasSystemFile: p.SystemFile != "",
 	}
+	o.RecoveryLimit += p.startAllowance()
+	if o.QuorumServes.Bound > 0 {
+		o.QuorumServes.Bound += p.startAllowance()
+	}
 	o.LogPattern, o.LogIgnore, err = p.logPatterns()
 	return o, err
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/run/verdict"
+	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/reports"
 	"github.com/capsize-raft/capsize/systems/command"
 )
@@ -102,4 +103,14 @@ func (p *Plan) takeReadyLimit() {
 	if p.SystemFile != "" && p.ReadyLimit == DefaultPlan().ReadyLimit {
 		p.ReadyLimit = cmp.Or(p.SystemReadyLimit(), p.ReadyLimit)
 	}
+}
+
+// startAllowance returns what is added to the limits for serving after a fault, for a system file with ready-limit. A
+// real restart is healed once the node serves, but a simulated one once its process runs, which may be long before.
+func (p *Plan) startAllowance() time.Duration {
+	spec, err := p.systemSpec()
+	if err != nil || spec.ReadyLimit == 0 || p.Cluster != virtual.Cluster {
+		return 0
+	}
+	return p.ReadyLimit
 }

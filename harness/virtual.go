@@ -214,6 +214,10 @@ func (r *run) virtualJob(complete nemesis.Schedule) virtual.Job {
 	if p.SystemFile != "" {
 		job.System = r.Dir.System()
 	}
+	job.RecoveryLimit += p.startAllowance()
+	if job.ServeWithin > 0 {
+		job.ServeWithin += p.startAllowance()
+	}
 	job.Load.Placement = nil
 	job.Disturbed = complete.HasFaults()
 	for _, node := range job.Nodes {

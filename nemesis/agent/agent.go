@@ -314,7 +314,7 @@ func (a *agent) heal(end bool, limit time.Duration) error {
 	if errors.Join(problems...) == nil {
 		a.journal.end(tablesKey)
 	}
-	a.deposits.heal(ctx, a.supervisor, end || a.supervisor.leash)
+	a.deposits.heal(ctx, a.supervisor)
 	problems = append(problems, a.supervisor.heal(ctx, end), a.disks.leave(ctx, end))
 	if a.listener != nil {
 		problems = append(problems, a.listener.close())

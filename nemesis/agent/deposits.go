@@ -12,11 +12,11 @@ import (
 	"maps"
 	"net/http"
 	"os"
-	"slices"
 	"sync"
 	"time"
 
 	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/wait"
 )
 
@@ -64,10 +64,12 @@ func (d Deposit) handle(a *agent, _ uint64) (struct{}, error) {
 	p.mu.Lock()
 	remedy := Remedy{Deposit: d, Process: p.spec}
 	p.mu.Unlock()
-	return struct{}{}, a.deposits.set(remedy, a.journal)
+	return struct{}{}, a.deposits.set(remedy, a.journal, a.supervisor.leash)
 }
 
-func (d *deposits) set(r Remedy, journal *journal) error {
+// set replaces the remedy of a fault. leash is true if the process ends with the agent, so that no request of the
+// guardian could reach it.
+func (d *deposits) set(r Remedy, journal *journal, leash bool) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	fault := r.Deposit.Fault
@@ -79,7 +81,11 @@ func (d *deposits) set(r Remedy, journal *journal) error {
 	if len(d.byFault) >= maxDeposits {
 		return fmt.Errorf("%d faults are active already", maxDeposits)
 	}
-	if err := journal.begin(depositKey(fault), Undo{Remedy: &r}); err != nil {
+	noted := r
+	if leash {
+		noted.Deposit.Actions = lists.Filter(r.Deposit.Actions, func(a clusters.Action) bool { return len(a.Argv) > 0 })
+	}
+	if err := journal.begin(depositKey(fault), Undo{Remedy: &noted}); err != nil {
 		return err
 	}
 	if d.byFault == nil {
@@ -90,19 +96,18 @@ func (d *deposits) set(r Remedy, journal *journal) error {
 }
 
 // heal makes one attempt for each fault, while the processes still run. What fails is left to the guardian, which has
-// more time, and finds the processes restarted. end is true if they are killed instead, so that no request can succeed.
-func (d *deposits) heal(ctx context.Context, s *supervisor, end bool) {
+// more time, and finds the processes restarted.
+func (d *deposits) heal(ctx context.Context, s *supervisor) {
 	ctx, cancel := context.WithTimeout(ctx, healTimeout/2)
 	defer cancel()
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	var work sync.WaitGroup
-	for _, r := range slices.Collect(maps.Values(d.byFault)) {
+	for _, r := range d.byFault {
 		work.Go(func() {
 			log.Printf("healing: fault %s", r.Deposit.Fault)
 			_, _ = s.signal(ctx, Signal{Process: r.Process.Name, Signal: "cont"}) // it need not be paused, or run
-			hasCommand := slices.ContainsFunc(r.Deposit.Actions, func(a clusters.Action) bool { return len(a.Argv) > 0 })
-			if r.attempt(ctx) == nil || end && !hasCommand {
+			if r.attempt(ctx) == nil {
 				s.journal.end(depositKey(r.Deposit.Fault))
 			}
 		})

@@ -47,15 +47,16 @@ func TestTheGuardianRepeatsWhatAKilledAgentHadToHeal(t *testing.T) {
 	var notes bytes.Buffer
 	dir := t.TempDir()
 	secondTime := []string{"sh", "-c", "test -f tried && touch healed || ! touch tried"}
+	ofEndedProcess := clusters.Action{Method: "GET"} // it would never succeed
 	err := new(deposits).set(Remedy{
-		Deposit: Deposit{Fault: "mine", Actions: []clusters.Action{{Argv: secondTime}}, Limit: time.Minute},
+		Deposit: Deposit{Fault: "mine", Actions: []clusters.Action{{Argv: secondTime}, ofEndedProcess}, Limit: time.Minute},
 		Process: clusters.Process{Dir: dir},
-	}, newJournal(&notes))
+	}, newJournal(&notes), true)
 	undos, readErr := readJournal(&notes)
 	if err != nil || readErr != nil || len(undos) != 1 {
 		t.Fatal(err, readErr, undos)
 	}
-	err = undos[0].revert()
+	err = revertAll(undos)
 	if _, missing := os.Stat(filepath.Join(dir, "healed")); err != nil || missing != nil {
 		t.Error(err, missing)
 	}

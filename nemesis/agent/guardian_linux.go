@@ -9,7 +9,6 @@ import (
 	"os"
 	"os/exec"
 	"runtime"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -17,7 +16,6 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/procstat"
 	"github.com/capsize-raft/capsize/nemesis/agent/clock"
 	"github.com/capsize-raft/capsize/nemesis/agent/disk"
@@ -74,17 +72,28 @@ func Guard(ctx context.Context, child *exec.Cmd) (status int, err error) {
 	if len(undos) > 0 {
 		log.Printf("the agent ended (%s) and left %d changes to undo", child.ProcessState, len(undos))
 	}
-	// A remedy may wait for a process that is paused or ended, so it comes after everything else.
-	slices.SortStableFunc(undos, func(a, b Undo) int { return lists.TrueFirst(a.Remedy == nil, b.Remedy == nil) })
-	problems := make([]error, 0, len(undos))
-	for _, undo := range undos {
-		problems = append(problems, undo.revert())
-	}
+	err = revertAll(undos)
 	status = child.ProcessState.ExitCode()
 	if status < 0 {
 		status = 1 // by a signal
 	}
-	return status, errors.Join(problems...)
+	return status, err
+}
+
+// revertAll undoes changes in their order. Remedies run beside the others, because one may wait for a process that is
+// paused or ended, and must not delay the rest.
+func revertAll(undos []Undo) error {
+	problems := make([]error, len(undos))
+	var remedies sync.WaitGroup
+	for i, undo := range undos {
+		if undo.Remedy != nil {
+			remedies.Go(func() { problems[i] = undo.revert() })
+		} else {
+			problems[i] = undo.revert()
+		}
+	}
+	remedies.Wait()
+	return errors.Join(problems...)
 }
 
 // isOrphan reports whether the parent of this process has ended.

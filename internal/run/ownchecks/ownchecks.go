@@ -147,7 +147,7 @@ func (s saved) Name() string { return Prefix + s.name }
 func (s saved) load() (outcome, error) {
 	data, err := os.ReadFile(s.path)
 	if errors.Is(err, os.ErrNotExist) {
-		return outcome{}, errors.New("only the run itself executes it, after its test")
+		return outcome{}, errors.New("only a run executes it, and only if its clients have begun")
 	}
 	if err != nil {
 		return outcome{}, err
