@@ -33,8 +33,8 @@ var mayImport = map[string][]string{
 	"cmd/agent":                {"programs"},
 	"cmd/maelstrom-bridge":     {"programs"},
 	"programs":                 {"nemesis/agent", "raftnode", "systems/maelstrom/bridge"},
-	"nemesis/scheduler":        {"nemesis/schedule", "histories"},
-	"simulation/faults":        {"nemesis/scheduler", "nemesis/builtin", "nemesis/schedule", "clusters", "histories"},
+	"internal/scheduler":       {"nemesis/schedule", "histories"},
+	"simulation/faults":        {"internal/scheduler", "nemesis/builtin", "nemesis/schedule", "clusters", "histories"},
 	"cli":                      {"harness", "internal/deploy", "internal/virtual", "internal/search", "internal/publish", "internal/run", "programs", "mistakes", "reports", "checkers", "workloads", "nemesis", "systems", "clusters", "histories"},
 	"harness":                  {"internal/deploy", "internal/virtual", "simulation/reference", "internal/search", "internal/foreign", "internal/publish", "internal/run", "raftnode/kv", "mistakes", "reports", "programs", "checkers", "workloads", "nemesis", "systems", "clusters", "histories"},
 	"internal/deploy":          {"internal/run", "programs", "reports", "checkers", "nemesis", "systems", "clusters", "histories"},
@@ -52,7 +52,7 @@ var mayImport = map[string][]string{
 	"checkers":                 {"histories"},
 	"internal/checks":          {"checkers", "histories"},
 	"workloads":                {"internal/checks", "checkers", "histories"},
-	"nemesis":                  {"clusters", "mistakes", "histories"},
+	"nemesis":                  {"internal/scheduler", "clusters", "mistakes", "histories"},
 	"nemesis/network":          {"nemesis/control", "nemesis/schedule", "nemesis/agent", "clusters"},
 	"nemesis/membership":       {"nemesis/internal/catalog", "nemesis/internal/each", "nemesis/schedule", "clusters", "histories"},
 	"nemesis/maintenance":      {"nemesis/internal/each", "nemesis/schedule", "mistakes"},
@@ -125,6 +125,9 @@ func TestImportsGoOnlyDownward(t *testing.T) {
 
 // folderOf returns the top-level folder of a package. Each group in internal counts as a folder of its own.
 func folderOf(dir string) string {
+	if dir == "internal/scheduler" { // it would be in nemesis/internal, if simulation/faults could import it there
+		return "nemesis"
+	}
 	parts := strings.Split(dir, "/")
 	if parts[0] == "internal" {
 		return path.Join(parts[:2]...)

@@ -8,7 +8,7 @@ import (
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/faultspec"
-	"github.com/capsize-raft/capsize/nemesis/scheduler"
+	"github.com/capsize-raft/capsize/internal/scheduler"
 )
 
 // Member is what a node must be to its cluster. The zero value is a voter.

@@ -9,8 +9,8 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/base/faultspec"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/scheduler"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
-	"github.com/capsize-raft/capsize/nemesis/scheduler"
 )
 
 // effect is what one active step does to the cluster at a time.

@@ -2,8 +2,7 @@
 // virtual time alike. A nemesis only injects and heals.
 //
 // A [Scheduler] has no clock. [Scheduler.Next] returns when it has something to do, and the nemesis calls
-// [Scheduler.Run] at that time, so the same schedule with the same answers gives the same faults. The package
-// serves Capsize's own nemeses, and other modules need not import it.
+// [Scheduler.Run] at that time, so the same schedule with the same answers gives the same faults.
 package scheduler
 
 import (
