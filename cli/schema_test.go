@@ -54,7 +54,7 @@ func kindOf(text []byte) string {
 	var keys map[string]any
 	_ = yaml.Unmarshal(text, &keys) // the validation reports it
 	for key, kind := range map[string]string{
-		"ports": "system", "steps": "schedule", "draw": "schedule", "tests": "matrix", "about": "known-bug",
+		"ports": "system", "steps": "schedule", "draw": "schedule", "script": "schedule", "tests": "matrix", "about": "known-bug",
 		"services": "", "jobs": "", "inputs": "", "fuzz": "", "apiVersion": "", // Compose, CI and Kubernetes
 		"mutants": "",
 	} {

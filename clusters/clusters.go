@@ -139,6 +139,9 @@ type Process struct {
 	// Data is the directory on the host with all of the process's durable data, the only one that
 	// disk faults affect. It is empty if the process has none.
 	Data string `json:"data,omitempty"`
+	// MakesData is true if the process takes a missing Data for its first start. Otherwise Data is created before each
+	// start, as it must be in any case for Disk.
+	MakesData bool `json:"makesData,omitempty"`
 	// WAL is the pattern of the only files in Data that a crash can leave incomplete, and of those only the last by name
 	// in each directory. Damage in other files cannot be taken for an interrupted write. Empty: any file can be.
 	WAL string `json:"wal,omitempty"`

@@ -168,7 +168,7 @@ func (t *diskTool) started(ctx context.Context, spec clusters.Process, program *
 // starting covers the data of a process before it starts, if its specification asks for that.
 func (t *diskTool) starting(ctx context.Context, spec clusters.Process) error {
 	if !spec.Disk {
-		return errors.Join(makeData(spec.Data), tree.GiveTo(spec.User, spec.Data))
+		return errors.Join(makeData(spec), tree.GiveTo(spec.User, spec.Data))
 	}
 	if name, err := filepath.Rel(t.root, spec.Data); err != nil || !filepath.IsLocal(name) || name == "." {
 		return fmt.Errorf("cover %q, the data of %s: it is not in %s, the directory of this run",
@@ -197,11 +197,11 @@ func (t *diskTool) starting(ctx context.Context, spec clusters.Process) error {
 
 // makeData creates the data directory of a process, if it has one. A layer needs the directory, and the process must
 // find the same with and without a layer.
-func makeData(dir string) error {
-	if _, err := os.Lstat(dir); dir == "" || err == nil {
+func makeData(spec clusters.Process) error {
+	if _, err := os.Lstat(spec.Data); spec.Data == "" || spec.MakesData || err == nil {
 		return nil
 	}
-	return os.MkdirAll(dir, 0o755)
+	return os.MkdirAll(spec.Data, 0o755)
 }
 
 // cover mounts the layer, if there is none. The caller holds c.mu.

@@ -170,6 +170,7 @@ func (s *System) process(c clusters.Cluster, view *nodeView) clusters.Process {
 	if s.spec.Data != "" {
 		process.Data = path.Join(dir, s.spec.Data)
 		process.WAL = s.spec.WALFiles
+		process.MakesData = s.spec.needsMissingData()
 	}
 	if s.spec.Trace != "" {
 		process.Trace = path.Join(dir, s.spec.Trace)

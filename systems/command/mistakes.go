@@ -50,6 +50,10 @@ func (s *Spec) Warnings() []string {
 		texts = append(texts, t.text)
 	}
 	warnings := s.warningsOfSequences()
+	if s.needsMissingData() {
+		warnings = append(warnings, "data: the command line expects that this directory is missing at the first start. "+
+			"Capsize leaves it so, except with disk faults, which need it: use {{if .Restart}} to tell a first start")
+	}
 	for _, name := range slices.Sorted(maps.Keys(s.Vary)) {
 		if !usesSetting(texts, name) {
 			warnings = append(warnings,

@@ -13,8 +13,7 @@ start:
   - sh
   - -ec
   - |
-    if ! test -d data; then
-      mkdir data
+    if {{not .Restart}}; then
       printf 'serverId = {{add .Index 1}}\nlistenAddresses = {{.Listen "client"}}\nstoragePath = data\n' > logcabin.conf
       {{if not .Index}}./LogCabin --config logcabin.conf --bootstrap{{end}}
     fi
