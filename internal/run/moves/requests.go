@@ -30,10 +30,10 @@ const (
 type request struct {
 	node   string
 	key    int64
-	began  time.Duration
 	cancel context.CancelFunc
 
 	sent, ended bool
+	sentAt      time.Duration
 	result      histories.Operation
 }
 
@@ -236,7 +236,10 @@ func (s *Stage) insist(f string, nodes []string, nextKey func() int64) *request 
 		for _, node := range nodes {
 			last := latest[node]
 			hasWon := node == leader && node != former
-			if last == nil || hasWon || s.now()-last.began > timeout/3 || !s.await(0, last.isOpen) {
+			isDue := func() bool { // a client program that still starts would only be slowed down by another one
+				return !last.isUnsent() && (hasWon || s.now()-last.sentAt > timeout/3 || !last.isOpen())
+			}
+			if last == nil || s.await(0, isDue) {
 				latest[node] = s.send(f, node, nextKey(), timeout)
 				requests = append(requests, latest[node])
 			}
@@ -256,7 +259,7 @@ func (s *Stage) insist(f string, nodes []string, nextKey func() int64) *request 
 // send begins an operation.
 func (s *Stage) send(f, node string, key int64, timeout time.Duration) *request {
 	ctx, cancel := s.cluster.Clock.WithCancel(s.ctx)
-	r := &request{node: node, key: key, began: s.now(), cancel: cancel}
+	r := &request{node: node, key: key, cancel: cancel}
 	s.attempt.requests = append(s.attempt.requests, r)
 	if !s.isActive() {
 		return r
@@ -264,7 +267,12 @@ func (s *Stage) send(f, node string, key int64, timeout time.Duration) *request 
 	op := s.opOf(f, key)
 	op.Node = node
 	s.work.Go(func(context.Context) error {
-		result, err := s.cluster.Callers.Call(ctx, op, timeout, func() { s.locked(func() { r.sent = true }) })
+		result, err := s.cluster.Callers.Call(ctx, op, timeout, func() {
+			s.locked(func() {
+				r.sent = true
+				r.sentAt = s.now()
+			})
+		})
 		s.locked(func() {
 			r.ended = true
 			r.result = result
