@@ -49,7 +49,8 @@ func findingOfLine(run *Run, line *LogLine, previous string) Finding {
 	return f
 }
 
-// finding returns the finding of a line. If it is a crash, it has this number, from 0, among the lines of [EndsProcess].
+// finding returns the finding of a line with its time. If it is a crash, it has this number, from 0, among the lines of
+// [EndsProcess].
 func (c *loggedCrashes) finding(line *LogLine, previous string, number int) Finding {
 	f := findingOfLine(c.run, line, previous)
 	if f.Class != ClassCrash {
