@@ -1,6 +1,7 @@
 package phases
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -56,7 +57,8 @@ func (r *Run) checkList(ctx context.Context, node string) error {
 	}
 	describe := func(m clusters.Member) string { return faultspec.DescribeMember(m.Node, m.ID, m.Voter) }
 	if err := r.requested.compare(r.Nodes, list); err != nil {
-		return fmt.Errorf("on %s %w (it lists %s)", node, err, lists.Join(list, ", ", describe))
+		listed := cmp.Or(lists.Join(list, ", ", describe), "no members at all")
+		return fmt.Errorf("on %s %w (it lists %s)", node, err, listed)
 	}
 	return nil
 }
