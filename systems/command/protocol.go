@@ -118,8 +118,8 @@ func answerValue(r request, text json.RawMessage) (value histories.Value, err er
 	return value, err
 }
 
-// resultOf returns the result of an operation that has succeeded. A value of the wrong type is a mistake of the program,
-// for which the checkers would accuse the system.
+// resultOf returns the result of an operation that has succeeded. A value of the wrong type is a mistake of the
+// program, for which the checkers would accuse the system.
 func resultOf(r request, value histories.Value) (histories.Value, error) {
 	returns, known := operations[r.Workload][r.F]
 	if !known {

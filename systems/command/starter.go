@@ -74,8 +74,10 @@ func TryNode(ctx context.Context, spec *Spec, address string) ([]Trial, error) {
 	if err != nil {
 		return nil, fmt.Errorf("connect to the node: %w", err)
 	}
-	_ = connection.Close()                                                                     // the requests use other connections
-	if program := spec.Client.Program; len(program) > 0 && strings.Contains(program[0], "/") { // it may have to be built
+	_ = connection.Close() // the requests use other connections
+
+	// A client program with a path may have to be built.
+	if program := spec.Client.Program; len(program) > 0 && strings.Contains(program[0], "/") {
 		if err := spec.install(ctx); err != nil {
 			return nil, err
 		}

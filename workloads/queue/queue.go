@@ -126,7 +126,9 @@ func (w *Workload) Checkers(limits checkers.Limits) []checkers.Checker {
 
 // NewGenerator returns the generator of a run, with as many dequeues as enqueues.
 func (w *Workload) NewGenerator(seed uint64, threads int) workloads.Generator {
-	return &generator{dice: rolling.NewDice(seed, threads), keys: rolling.New(keyPrefix, w.limits), drains: w.options.Drained}
+	return &generator{
+		dice: rolling.NewDice(seed, threads), keys: rolling.New(keyPrefix, w.limits), drains: w.options.Drained,
+	}
 }
 
 type generator struct {
