@@ -26,10 +26,11 @@ func builtInWorkloads() map[string]func(*Plan) (workloads.Workload, error) {
 }
 
 func (p *Plan) loadOptions() load.Options {
+	queues := p.queues()
 	return load.Options{
 		Nodes: p.nodeNames(), Keys: p.Keys, OpsPerKey: p.OpsPerKey, Zipfian: p.KeyDistribution == zipfian,
 		Swapless: p.lacksCAS(), ValueSize: int64(p.ValueSize), Placement: p.placement(),
-		Deletes: p.Deletes, Watch: p.watchOptions(), Queue: queue.Options(p.queues()),
+		Deletes: p.Deletes, Watch: p.watchOptions(), Queue: queue.Options{Drained: queues.Drained, Keys: queues.Keys},
 	}
 }
 
