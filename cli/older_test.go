@@ -51,7 +51,7 @@ vary: `
 			t.Fatal(err)
 		}
 		_, err := resolve(cmd)
-		if err != nil || strings.Count(out.String(), "warning: x.yaml: vary.") != want {
+		if err != nil || strings.Count(out.String(), "warning: x.yaml: line 5: vary.") != want {
 			t.Errorf("%s: %q, want %d warnings: %v", vary, &out, want, err)
 		}
 	}

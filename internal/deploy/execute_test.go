@@ -22,7 +22,7 @@ func TestTheNemesisHasEverythingThatPlanAndSystemSay(t *testing.T) {
 	d.Controller = new(control.Controller)
 	d.schedule = nemesis.Schedule{Seed: 7}
 	d.Can = systems.Capabilities{
-		Membership: changeable{},
+		Membership: changeable{}, AdminTimeout: time.Minute,
 		Clock:      func(context.Context, clusters.Cluster, string) (time.Time, error) { return time.Time{}, nil },
 		Maintain:   func(context.Context, clusters.Cluster, string) error { return nil },
 		Failpoints: func(clusters.Cluster, string) string { return "" },

@@ -297,7 +297,7 @@ func TestWhatCannotBeSimulatedIsRejectedBeforeABuild(t *testing.T) {
 		"package: .\nstart: [./a]\nclient: {program: [b]}":                      "client.program is a child process",
 		"package: .\npackages: {b: ./b}\nstart: [./a]\nclient: {program: [b]}":  "",
 		"package: .\nstart: [./a]\nform: [{command: [./a, join]}]\n" + requests: "",
-		"package: .\nstart: [./a]\nform: [{command: [./b]}]\n" + requests:       "a command of form",
+		"package: .\nstart: [./a]\nform: [{command: [./b]}]\n" + requests:       "form[0].command is a child process",
 		"package: .\nstart: [./a]\n" + requests:                                 "",
 	} {
 		path := filepath.Join(t.TempDir(), "a.yaml")
