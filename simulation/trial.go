@@ -87,7 +87,7 @@ func seedRandom(t *testing.T, seed uint64) {
 	if settings := os.Getenv("GODEBUG"); !strings.Contains(settings, allowed) {
 		t.Setenv("GODEBUG", settings+allowed)
 	}
-	mathrand.Seed(int64(seed)) //lint:ignore SA1019 no other function seeds what a library draws
+	mathrand.Seed(int64(seed)) //nolint:staticcheck // no other function seeds what a library draws
 }
 
 const (
