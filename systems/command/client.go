@@ -265,8 +265,8 @@ func (a *Answer) reply(answer httpAnswer, returns result) (reply histories.Reply
 	if errors.Is(err, errAbsent) {
 		// With a misspelt selector and no error here, every read would return nothing and every write would
 		// look lost.
-		return histories.Reply{}, fmt.Errorf("the answer has no %s, which its rule (means: %s) selects: %s", a.Value,
-			a.Means, excerpt(answer.data))
+		return histories.Reply{}, fmt.Errorf("%s: the selector %q finds nothing in the answer (the selector \"body\" takes "+
+			"all of it), whose body is: %s", a.value.key, a.Value, excerpt(answer.data))
 	}
 	if err != nil {
 		return histories.Reply{}, fmt.Errorf("value at %s: %w; for an answer without a value, write a rule with "+

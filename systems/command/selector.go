@@ -33,6 +33,7 @@ type selector struct {
 	group  int    // group of the regular expression; 0: none
 	header string // name of a header; empty: none
 	base64 bool
+	key    string // in the system file, such as client.get.answers[0].value
 }
 
 // step is a name or an index in JSON. text is its template if it depends on the operation.
@@ -55,7 +56,7 @@ func parseSelector(where, s string) (selector, error) {
 		return selector{}, fmt.Errorf("%s: %q: want a path such as kvs.0.value, body, $1 for a group of match, "+
 			"or $NAME for a header; only base64 can follow the bar", where, s)
 	}
-	p := selector{base64: coded, steps: []step{}}
+	p := selector{base64: coded, steps: []step{}, key: where}
 	if group, ok := strings.CutPrefix(path, "$"); ok {
 		number, err := strconv.Atoi(group)
 		if err != nil && headerName.MatchString(group) {
