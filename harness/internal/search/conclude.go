@@ -124,7 +124,7 @@ func (s *search) advice() (advice []string) {
 	add(len(s.system.Settings) > 0 && r.Coverage.Snapshots == 0 && described,
 		"a lower snapshot threshold in `vary`, because no node logged a snapshot")
 	add(described && !s.IsSet("workload") && len(lists.Filter(s.system.Workloads, isTransactional)) == 0,
-		"`operations` in the system file, for workloads with lists, queues and transactions")
+		"`operations`, or `workloads` for a client program, to test lists, queues and transactions")
 	for _, need := range slices.Sorted(maps.Keys(s.coverage.needs)) {
 		// A search itself lets a fault last for as long as the system does not serve.
 		useful := need != "" && need != checkers.NeedAssertions && need != checkers.NeedLongerFaults
