@@ -13,6 +13,7 @@ env:
   ERL_EPMD_ADDRESS: 127.0.0.1
   ERL_EPMD_PORT: '{{port (.Listen "mapper")}}'
   ERL_AFLAGS: -setcookie capsize -start_epmd false -kernel inet_dist_use_interface {127,0,0,1} +S 1 +sbwt none
+  RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS: -aten poll_interval 500 # how often Ra looks for a silent leader; usually 5 s
   RABBITMQ_NODENAME: "{{.Node}}@localhost"
   RABBITMQ_DIST_PORT: '{{port (.Listen "peer")}}'
   RABBITMQ_CONFIG_FILE: "{{.Dir}}/rabbitmq.conf"
@@ -27,6 +28,8 @@ form:
   # A node opens its port when it has joined the cluster.
   - {for: all, command: [bash, -c, ': </dev/tcp/127.0.0.1/{{port (.Listen "client")}}']}
   - program: true # declares the queues
+  # Without this step no node boots after an early power failure, because the broker does not sync its feature flags.
+  - {for: all, on: node, command: [find, data, -exec, sync, "{}", +]}
 client:
   program: [/usr/bin/python3, client.py, '{{.Dial "client"}}']
   workloads: [queue]
