@@ -34,9 +34,12 @@ var benchmarks = []struct {
 	{"register operations in JSON", registers, asJSON, usage{5 * time.Second, 300 << 20}},
 	{"register operations in history.txt", registers, asText, usage{5 * time.Second, 300 << 20}},
 	{"register operations in Porcupine's JSON", registers, asPorcupine, usage{5 * time.Second, 300 << 20}},
-	{"transactions on lists in EDN", transactionsOf("append"), asEDN, usage{10 * time.Second, 1 << 30}},
+	{"transactions on lists in EDN", transactionsOf("append"), asEDN, usage{8 * time.Second, 1 << 30}},
 	{"transactions on registers in EDN", transactionsOf("w"), asEDN, usage{10 * time.Second, 1 << 30}},
 }
+
+// unnoticed is the time below which no user would notice that Porcupine is faster.
+const unnoticed = 200 * time.Millisecond
 
 func main() {
 	if path := os.Getenv(peerVariable); path != "" {
@@ -78,7 +81,8 @@ func run(ctx context.Context, checker, dir string, operations int) (met bool, er
 		if err := errors.Join(err, peerErr); err != nil {
 			return false, err
 		}
-		fmt.Printf("%s: %s; Porcupine %s: %s\n", filepath.Base(path), ours, theirs, status(ours.took <= theirs.took))
+		isFastEnough := ours.took <= max(theirs.took, unnoticed)
+		fmt.Printf("%s: %s; Porcupine %s: %s\n", filepath.Base(path), ours, theirs, status(isFastEnough))
 	}
 	return met, nil
 }
