@@ -186,22 +186,21 @@ func (s *search) measureElection(ctx context.Context, plan harness.Plan, start t
 // succeeded, and whether one of the two happened during every fault.
 func longestOutage(history []histories.Event) (longest time.Duration, recovered bool) {
 	var fault *histories.Event // active, and the cluster has not recovered from it
-	invoked := make(map[int]time.Duration)
+	var pairs histories.Pairing
 	for i := range history {
 		e := &history[i]
+		invoke := pairs.Add(e)
 		served := false
 		switch {
 		case e.Fault != nil && e.Fault.Phase == histories.Landed:
 			fault = e
-		case e.Process >= 0 && e.Type == histories.Invoke:
-			invoked[e.Process] = e.Time
 		case fault == nil:
 		case e.Fault != nil && e.Fault.Phase == histories.Heal:
 			return 0, false
 		case e.Status != nil:
 			served = e.Status.Role == "leader" && e.Node != fault.Fault.Leader && fault.Fault.Leader != ""
-		case e.Process >= 0: // some systems answer reads without a leader
-			served = e.Type == histories.OK && e.F != "read" && invoked[e.Process] > fault.Time
+		case invoke != nil: // some systems answer reads without a leader
+			served = e.Type == histories.OK && e.F != "read" && invoke.Time > fault.Time
 		}
 		if served {
 			longest = max(longest, e.Time-fault.Time)
