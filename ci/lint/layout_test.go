@@ -190,9 +190,10 @@ func TestTheLayoutNamesDirectoriesThatExist(t *testing.T) {
 	}
 }
 
-// A comment that silences a linter must name one that ci/test runs. None of these reads such comments.
+// A comment that silences a linter must name one that ci/test runs, in the form that golangci-lint reads.
 func TestNoCommentSilencesALinterThatDoesNotRun(t *testing.T) {
-	search := exec.Command("git", "grep", "-n", "//no"+"lint", "--", "*.go")
+	search := exec.Command("git", "grep", "-nE", "(", "-e", "//no"+"lint", "-e", "//lint"+":ignore", ")",
+		"--and", "--not", "-e", "lint:(errcheck|govet|ineffassign|staticcheck|unused) // ", "--", "*.go")
 	search.Dir = "../.."
 	if out, err := search.Output(); err == nil {
 		t.Errorf("%s", out)
