@@ -75,6 +75,8 @@ func TestEveryYAMLFileOfTheRepositoryFitsItsSchema(t *testing.T) {
 			return err
 		case entry.IsDir() && (entry.Name() == "runs" || name != "." && entry.Name()[0] == '.'):
 			return fs.SkipDir
+		case name == ".golangci.yml":
+			return nil
 		case path.Ext(name) != ".yaml" && path.Ext(name) != ".yml" || name == shared || name == partial:
 			return nil
 		}
