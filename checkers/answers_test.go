@@ -39,7 +39,7 @@ func TestAQuorumWhoseAnswersAreTooLongServes(t *testing.T) {
 	for cut, want := range map[bool]Verdict{false: Invalid, true: Valid} {
 		o := &outageOf{nodes: []string{"n1", "n2", "n3"}}
 		o.clients(0, 1, o.nodes...)
-		o.lands(2, 1, "pause", "", "n3")
+		o.injects(2, 1, "pause", "", "n3")
 		o.clients(3, 30)
 		for i := range o.events {
 			o.events[i].Cut = cut && o.events[i].Process >= 0 && o.events[i].Type == histories.Info

@@ -258,7 +258,21 @@ func (e *evaluation) kind() string {
 }
 
 func (e *evaluation) violates() bool {
-	return e.Hit && (e.Type == "always" && !e.Condition || e.Type == "reachability" && !e.MustHit)
+	switch e.Type {
+	case "always":
+		return e.Hit && !e.Condition
+	case "reachability":
+		return e.Hit && !e.MustHit
+	}
+	return false
+}
+
+// reaches reports whether the evaluation counts as reaching its assertion. One of the type "sometimes" must also hold.
+func (e *evaluation) reaches() bool {
+	if e.Type == "sometimes" {
+		return e.Hit && e.Condition
+	}
+	return e.Hit
 }
 
 // addTo adds an evaluation on a node. Those of a node must be added together.
@@ -269,9 +283,10 @@ func (e *evaluation) addTo(found map[assertionKey]*Assertion, node string) {
 		a = &Assertion{Type: key.kind, Message: cmp.Or(e.Message, e.ID), Place: e.place(), MustHit: e.MustHit}
 		found[key] = a
 	}
-	a.Reached = a.Reached || e.Hit && (e.Condition || e.Type != "sometimes")
+	a.Reached = a.Reached || e.reaches()
 	earlier := len(a.Failures)
-	if !e.violates() || earlier > 0 && a.Failures[earlier-1].Node == node {
+	hasFailedOnNode := earlier > 0 && a.Failures[earlier-1].Node == node
+	if !e.violates() || hasFailedOnNode {
 		return
 	}
 	if earlier == 0 {

@@ -10,9 +10,9 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lists"
 )
 
-// Breach is a fault that violates an assumption of Raft: a node has lost persisted data, or reads data that was never
-// written. From then on a correct system may violate its guarantees.
-type Breach struct {
+// BrokenAssumption is a fault that violates an assumption of Raft: a node has lost persisted data, or reads data that
+// was never written. From then on a correct system may violate its guarantees.
+type BrokenAssumption struct {
 	Node     string
 	At       time.Duration // the earliest time at which the faults can have taken effect
 	Faults   string        // their names in a schedule: "amnesia", "disk fsyncgate and power-failure"
@@ -22,16 +22,22 @@ type Breach struct {
 	Detectable bool
 }
 
-// String names the faults and the node.
-func (b Breach) String() string { return b.Faults + " on " + b.Node }
+// Breach is the former name of [BrokenAssumption].
+//
+// Deprecated: use [BrokenAssumption].
+type Breach = BrokenAssumption
 
-func (b Breach) dataLoss() string { return b.String() + " may have removed persisted data" }
+// String names the faults and the node.
+func (b BrokenAssumption) String() string { return b.Faults + " on " + b.Node }
+
+func (b BrokenAssumption) dataLoss() string { return b.String() + " may have removed persisted data" }
 
 // byFaults combines the damage by the same faults on several nodes.
-func byFaults(damage []Breach) []Breach {
-	var joined []Breach
+func byFaults(damage []BrokenAssumption) []BrokenAssumption {
+	var joined []BrokenAssumption
 	for _, b := range damage {
-		at := slices.IndexFunc(joined, func(j Breach) bool { return j.Faults == b.Faults && j.Detectable == b.Detectable })
+		isAlike := func(j BrokenAssumption) bool { return j.Faults == b.Faults && j.Detectable == b.Detectable }
+		at := slices.IndexFunc(joined, isAlike)
 		if at < 0 {
 			joined = append(joined, b)
 		} else if !slices.Contains(strings.Split(joined[at].Node, ", "), b.Node) {
@@ -69,8 +75,8 @@ func (x *excuser) damage(f *Finding) string { return x.afterDamage(f, x.spreadsT
 
 func (x *excuser) detectedDamage(f *Finding) string { return x.afterDamage(f, x.isRefusedIn) }
 
-func (x *excuser) afterDamage(f *Finding, explains func(Breach, *Finding) bool) string {
-	if !slices.ContainsFunc(x.run.Breaches, func(b Breach) bool { return explains(b, f) }) {
+func (x *excuser) afterDamage(f *Finding, explains func(BrokenAssumption, *Finding) bool) string {
+	if !slices.ContainsFunc(x.run.Breaches, func(b BrokenAssumption) bool { return explains(b, f) }) {
 		return ""
 	}
 	return "a correct system may not survive " + x.nameDamage(*f)
@@ -78,17 +84,17 @@ func (x *excuser) afterDamage(f *Finding, explains func(Breach, *Finding) bool) 
 
 // nameDamage names the faults that explain any of some findings.
 func (x *excuser) nameDamage(findings ...Finding) string {
-	explaining := lists.Filter(x.run.Breaches, func(b Breach) bool {
+	explaining := lists.Filter(x.run.Breaches, func(b BrokenAssumption) bool {
 		return slices.ContainsFunc(findings, func(f Finding) bool { return x.spreadsTo(b, &f) || x.isRefusedIn(b, &f) })
 	})
-	return lists.Join(byFaults(explaining), " and ", Breach.String)
+	return lists.Join(byFaults(explaining), " and ", BrokenAssumption.String)
 }
 
-func (x *excuser) mustDetect(b Breach) bool { return x.run.Checksums && b.Detectable }
+func (x *excuser) mustDetect(b BrokenAssumption) bool { return x.run.Checksums && b.Detectable }
 
 // spreadsTo reports whether damage that the system cannot detect may have caused a finding. Replication carries such
 // damage to other nodes, and healing does not undo it.
-func (x *excuser) spreadsTo(b Breach, f *Finding) bool {
+func (x *excuser) spreadsTo(b BrokenAssumption, f *Finding) bool {
 	if x.mustDetect(b) || f.To < b.At || x.hasOutlived(b, f) {
 		return false
 	}
@@ -110,7 +116,7 @@ var checksumError = lazy.Compile(`(?i)checksum|\bcrc|(hash|digest) mismatch|\bco
 
 // isRefusedIn reports whether a finding may be the refusal of damage that checksums have detected. A damaged file
 // remains, whereas a damaged packet is gone once it was refused.
-func (x *excuser) isRefusedIn(b Breach, f *Finding) bool {
+func (x *excuser) isRefusedIn(b BrokenAssumption, f *Finding) bool {
 	if !x.mustDetect(b) || f.To < b.At || f.Class == ClassSafety {
 		return false
 	}
@@ -125,7 +131,7 @@ func (x *excuser) isRefusedIn(b Breach, f *Finding) bool {
 }
 
 // garblingSteps returns all steps like the one that has done some damage, if it acts on packets.
-func (x *excuser) garblingSteps(b Breach) []stepWindow {
+func (x *excuser) garblingSteps(b BrokenAssumption) []stepWindow {
 	return lists.Filter(x.steps, func(w stepWindow) bool {
 		name := w.fault.Name + " " + w.fault.Params["kind"]
 		return w.node == b.Node && x.run.Faults.Of(w.fault.Name).Links && name == b.Faults
@@ -134,7 +140,7 @@ func (x *excuser) garblingSteps(b Breach) []stepWindow {
 
 // hasOutlived reports whether a finding is a bug such as a nil dereference, on a node that has served since the packets
 // of another one were last garbled. Wrong data may still make that node fail an assertion.
-func (x *excuser) hasOutlived(b Breach, f *Finding) bool {
+func (x *excuser) hasOutlived(b BrokenAssumption, f *Finding) bool {
 	if f.Class != ClassCrash || len(f.Nodes) != 1 || f.isOn(b.Node) || f.stop.cause() != programError {
 		return false
 	}

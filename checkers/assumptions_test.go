@@ -37,7 +37,7 @@ func TestAViolationIsExplainedByWhatCameBeforeItOnly(t *testing.T) {
 	}{{2, "n1", 3}, {4, "n2", 3}, {12, "n1", 7}, {14, "n2", 7}} {
 		l.at(c.at, histories.Event{Process: histories.Observer, Type: histories.Info, F: "status", Node: c.node, Status: &histories.Status{Up: true, Role: "leader", Term: c.term}})
 	}
-	forgets := Breach{Node: "n2", At: 10 * time.Second, Faults: "amnesia"}
+	forgets := BrokenAssumption{Node: "n2", At: 10 * time.Second, Faults: "amnesia"}
 	for name, c := range map[string]struct {
 		result  Result
 		corrupt bool
@@ -59,9 +59,9 @@ func TestAViolationIsExplainedByWhatCameBeforeItOnly(t *testing.T) {
 		"silence":                          {Result{Evidence: &LivenessEvidence{Silent: []string{"n2"}, Bound: time.Minute}}, false, Unknown},
 	} {
 		c.result.Verdict = Invalid
-		breach := forgets
-		breach.Corrupts = c.corrupt
-		results := JudgeAll(t.Context(), &Run{History: l.events, Breaches: []Breach{breach}}, []Checker{found{c.result}})
+		broken := forgets
+		broken.Corrupts = c.corrupt
+		results := JudgeAll(t.Context(), &Run{History: l.events, Breaches: []BrokenAssumption{broken}}, []Checker{found{c.result}})
 		if got := Overall(results); got != c.want || results[0].Verdict != Invalid || (results[0].Beyond == "amnesia on n2") != (c.want == Unknown) {
 			t.Errorf("%s: the run is %s, want %s: %+v", name, got, c.want, results[0])
 		}
@@ -82,7 +82,7 @@ func TestABrokenPromiseIsPlacedByTheClockOfItsNode(t *testing.T) {
 		result := Result{Verdict: Invalid, Evidence: &InvariantsEvidence{Report: invariants.Report{Violations: []invariants.Violation{
 			{Invariant: invariants.ElectionSafety, Events: []invariants.Event{event}},
 		}}}}
-		run := &Run{History: l.events, Started: started, Breaches: []Breach{{Node: "n3", At: 10 * time.Second, Faults: "amnesia"}}}
+		run := &Run{History: l.events, Started: started, Breaches: []BrokenAssumption{{Node: "n3", At: 10 * time.Second, Faults: "amnesia"}}}
 		if got := Overall(JudgeAll(t.Context(), run, []Checker{found{result}})); got != want {
 			t.Errorf("%s: %s, want %s", node, got, want)
 		}
@@ -102,7 +102,7 @@ func TestANodeWithChecksumsMayRefuseButMustNotBeWrong(t *testing.T) {
 		"without the promise":      {wrong, false, true, Unknown},
 		"damage like a torn write": {wrong, true, false, Unknown},
 	} {
-		run := &Run{Checksums: c.checksums, Breaches: []Breach{{Node: "n1", Corrupts: true, Detectable: c.detectable}}}
+		run := &Run{Checksums: c.checksums, Breaches: []BrokenAssumption{{Node: "n1", Corrupts: true, Detectable: c.detectable}}}
 		if got := Overall(JudgeAll(t.Context(), run, []Checker{found{Result{Verdict: Invalid, Evidence: c.evidence}}})); got != c.want {
 			t.Errorf("%s: %s", name, got)
 		}

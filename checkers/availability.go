@@ -141,7 +141,7 @@ func (e *AvailabilityEvidence) recover(run *Run, all []histories.Operation) {
 		return earliest[i] - at
 	}
 	for _, fault := range histories.FaultIntervals(run.History) {
-		effect := fault.First(histories.Landed)
+		effect := fault.First(histories.TookEffect)
 		if !effect.Happened() {
 			continue
 		}

@@ -43,7 +43,7 @@ func TestOutagesAreMeasured(t *testing.T) {
 	}
 	events := traffic(within(3*time.Second, 5*time.Second), never)
 	run := &Run{Nodes: []string{"n1", "n2"}, History: append([]histories.Event{}, events...), Faults: effects}
-	run.History = append(run.History, fault(3*time.Second, histories.Landed), fault(4*time.Second, histories.Healed))
+	run.History = append(run.History, fault(3*time.Second, histories.TookEffect), fault(4*time.Second, histories.Healed))
 	r := (&Availability{}).Check(context.Background(), run)
 	e := Find[*AvailabilityEvidence](r)
 	if r.Verdict != Valid || len(e.Outages) != 1 || e.Outages[0].From != 3*time.Second || e.Outages[0].To != 5010*time.Millisecond || e.Share < 0.79 || e.Share > 0.81 {

@@ -44,7 +44,7 @@ type Run struct {
 	Started    time.Time // zero: unknown
 	// Unfinished: the checker was killed. The nodes may have been running when their traces were copied.
 	Unfinished bool
-	Breaches   []Breach               // in order of time
+	Breaches   []BrokenAssumption     // in order of time
 	Checksums  bool                   // the system promises to detect damaged files and messages
 	Faults     histories.FaultEffects // by name
 	// JoinErrors matches the log lines with which a correct node of this system may exit while it joins the cluster; nil:
@@ -127,7 +127,7 @@ type Result struct {
 	// Incomplete is set if the checker found none of the anomalies that it knows, but has not proven the promised model.
 	// That is as much as Elle's cycle search shows.
 	Incomplete bool `json:"incomplete,omitempty"`
-	// Beyond names the faults that excuse the violation, because they are beyond what a correct system must survive.
+	// Beyond names the faults that excuse the violation, because they break an assumption of Raft.
 	// If it is not empty, the run is unknown instead of invalid.
 	Beyond string `json:"beyond,omitempty"`
 	// Defect describes a bug of the checker itself: it has panicked, or an independent method accepts operations

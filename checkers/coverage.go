@@ -116,11 +116,11 @@ func faultSpans(events []histories.Event) []faultSpan {
 	}
 	steps := histories.FaultIntervals(events)
 	slices.SortStableFunc(steps, func(a, b histories.FaultInterval) int {
-		return cmp.Compare(a.First(histories.Landed).Position, b.First(histories.Landed).Position)
+		return cmp.Compare(a.First(histories.TookEffect).Position, b.First(histories.TookEffect).Position)
 	})
 	var spans []faultSpan
 	for _, step := range steps {
-		began, ended := step.First(histories.Landed), step.First(histories.Heal, histories.Missed)
+		began, ended := step.First(histories.TookEffect), step.First(histories.Heal, histories.Missed)
 		if !began.Happened() || len(began.Fault.Proof) == 0 {
 			continue
 		}

@@ -25,13 +25,13 @@ func coveredRun() []histories.Event {
 	}
 	return []histories.Event{
 		op(0, 0, histories.Invoke), op(0, 1, histories.Invoke),
-		fault(1, 1, "partition", histories.Landed, "minority", "n1", "n2"),
+		fault(1, 1, "partition", histories.TookEffect, "minority", "n1", "n2"),
 		op(2, 0, histories.OK), op(2, 0, histories.Invoke),
 		fault(4, 1, "partition", histories.Heal, "minority", "n1", "n2"),
 		op(5, 0, histories.OK), op(5, 1, histories.Info),
-		fault(6, 2, "partition", histories.Landed, "majority", "n4"),
+		fault(6, 2, "partition", histories.TookEffect, "majority", "n4"),
 		fault(8, 2, "partition", histories.Heal, "majority", "n4"),
-		fault(9, 3, "kill", histories.Landed, "", "n1"),
+		fault(9, 3, "kill", histories.TookEffect, "", "n1"),
 		fault(9, 3, "kill", histories.Heal, "", "n1"),
 	}
 }
@@ -70,7 +70,7 @@ func TestADemandThatIsNotMetMakesTheRunUnknown(t *testing.T) {
 		"more operations":          {Demand{Operations: 3}, "2 operations in flight of 3"},
 		"without proof it did not": {Demand{Faults: []string{"pause"}}, "0 times of 1"},
 	} {
-		events := append(coveredRun(), histories.Event{Process: histories.Nemesis, Fault: &histories.Fault{ID: 9, Name: "pause", Phase: histories.Landed}})
+		events := append(coveredRun(), histories.Event{Process: histories.Nemesis, Fault: &histories.Fault{ID: 9, Name: "pause", Phase: histories.TookEffect}})
 		c.demand.What = name
 		got := (&Coverage{Demands: []Demand{c.demand}}).Check(context.Background(), &Run{History: events})
 		if c.want == "" && got.Verdict != Valid || c.want != "" && (got.Verdict != Unknown || !strings.Contains(got.Summary, name+": "+c.want)) {
@@ -79,8 +79,8 @@ func TestADemandThatIsNotMetMakesTheRunUnknown(t *testing.T) {
 	}
 }
 
-func TestAFaultBeyondRaftIsTold(t *testing.T) {
-	run := &Run{Breaches: []Breach{{Node: "n2", Faults: "amnesia", Why: "memory is kept"}}}
+func TestAFaultThatBreaksAnAssumptionIsTold(t *testing.T) {
+	run := &Run{Breaches: []BrokenAssumption{{Node: "n2", Faults: "amnesia", Why: "memory is kept"}}}
 	if got := (&Coverage{}).Check(context.Background(), run); len(Find[*CoverageEvidence](got).Beyond) != 1 || Find[*CoverageEvidence](got).Beyond[0] != "amnesia on n2: memory is kept" {
 		t.Errorf("%+v", Find[*CoverageEvidence](got))
 	}

@@ -44,7 +44,7 @@ func TestTheDocsHaveTheTableOfExcuses(t *testing.T) {
 type excusingCase struct {
 	rule   string
 	events []histories.Event
-	damage []Breach
+	damage []BrokenAssumption
 	crash  stop
 	// These have an x for each finding that the rule covers: before, during and after on n1, and then on n2.
 	ofSafety, ofLiveness, ofCrash string
@@ -70,8 +70,8 @@ func stalledEvent(seconds float64, name string, pending ...string) histories.Eve
 func excusingCases() []excusingCase {
 	type events = []histories.Event
 	says := func(line string) stop { return stop{output: []string{line}, knownText: line} }
-	flipped := func(fault string) []Breach {
-		return []Breach{{Node: "n1", At: second(10), Faults: fault, Corrupts: true, Detectable: true}}
+	flipped := func(fault string) []BrokenAssumption {
+		return []BrokenAssumption{{Node: "n1", At: second(10), Faults: fault, Corrupts: true, Detectable: true}}
 	}
 	const always, fromThen, ownFromThen, ownDuring = "xxx xxx", "-xx -xx", "-xx ---", "-x- ---"
 	killed := &histories.Exit{Signal: "SIGKILL"}
@@ -98,12 +98,12 @@ func excusingCases() []excusingCase {
 		{rule: "detected-damage", events: stepOf("file"), damage: flipped("file flip"), ofLiveness: fromThen, ofCrash: ownFromThen},
 		{rule: "detected-damage", events: stepOf("file"), damage: flipped("file flip"), crash: says("bad checksum"), ofLiveness: fromThen, ofCrash: fromThen},
 		{rule: "detected-damage", events: garbled(), damage: flipped("packet garble"), ofLiveness: "-x- -x-", ofCrash: "-x- -x-"},
-		{rule: "damage", events: stepOf("amnesia"), damage: []Breach{{Node: "n1", At: second(10), Faults: "amnesia"}}, ofSafety: fromThen, ofLiveness: fromThen, ofCrash: fromThen},
+		{rule: "damage", events: stepOf("amnesia"), damage: []BrokenAssumption{{Node: "n1", At: second(10), Faults: "amnesia"}}, ofSafety: fromThen, ofLiveness: fromThen, ofCrash: fromThen},
 	}
 }
 
 // runWith returns a run of three nodes with checksums, whose first operation is followed by these events.
-func runWith(damage []Breach, events ...histories.Event) *Run {
+func runWith(damage []BrokenAssumption, events ...histories.Event) *Run {
 	history := append([]histories.Event{{F: "read", Node: "n3"}}, events...)
 	slices.SortStableFunc(history, func(a, b histories.Event) int { return cmp.Compare(a.Time, b.Time) })
 	return &Run{
@@ -206,7 +206,7 @@ func TestALaterFaultOrAHarmlessHabitExcusesNothing(t *testing.T) {
 }
 
 func TestNeitherLoadNorAFlippedBitExcusesAWrongAnswer(t *testing.T) {
-	flip := []Breach{{Node: "n1", Faults: "file flip", Corrupts: true, Detectable: true}}
+	flip := []BrokenAssumption{{Node: "n1", Faults: "file flip", Corrupts: true, Detectable: true}}
 	load := observedEvent(5, histories.Event{F: histories.Probed, Key: histories.Overloaded})
 	for key, want := range map[string]Verdict{histories.WriteKept: Invalid, histories.LimitKept: Invalid, histories.LimitServes: Unknown} {
 		run := runWith(flip, load, failedProbe(4, histories.WriteHealed), failedProbe(5, key))

@@ -71,7 +71,9 @@ func processEnd(r Result, exit Finding) ProcessEnd {
 func exitFindings(run *Run, served bool) (exits []Finding) {
 	for i := range run.History {
 		e := &run.History[i]
-		served = served || e.Process >= 0
+		if e.Process >= 0 {
+			served = true
+		}
 		if isExit(e) {
 			exits = append(exits, Finding{
 				Class: ClassCrash, Nodes: []string{e.Node}, From: e.Time, To: e.Time, Kind: known.Crash, Text: e.Error,

@@ -47,7 +47,8 @@ func (f *Faults) Check(_ context.Context, run *Run) Result {
 	evidence.Problems = append(evidence.Problems, withoutEffect(records)...)
 	evidence.Problems = append(evidence.Problems, missedData(run.History)...)
 	began := len(records) - evidence.Late
-	if began+evidence.Late < f.Planned && (!f.Stopped || began == 0) {
+	wasCutShort := f.Stopped && began > 0
+	if len(records) < f.Planned && !wasCutShort {
 		evidence.Problems = append(evidence.Problems,
 			fmt.Sprintf("only %d of %s began", began, plural(f.Planned, "planned fault")))
 	}
@@ -105,7 +106,10 @@ func (e *FaultsEvidence) OnLeaderText() string {
 // isLeaderUnknown reports whether no node has ever reported its role, and no fault names the leader.
 func isLeaderUnknown(events []histories.Event) bool {
 	for i := range events {
-		if e := &events[i]; e.Status != nil && e.Status.Role != "" || e.Fault != nil && e.Fault.Leader != "" {
+		e := &events[i]
+		reportsRole := e.Status != nil && e.Status.Role != ""
+		namesLeader := e.Fault != nil && e.Fault.Leader != ""
+		if reportsRole || namesLeader {
 			return false
 		}
 	}
@@ -176,7 +180,7 @@ func faultRecords(events []histories.Event) map[int]*faultRecord {
 	records := make(map[int]*faultRecord)
 	for _, f := range histories.FaultIntervals(events) {
 		records[f.Fault.ID] = &faultRecord{
-			fault: f.Fault, effect: f.Last(histories.Landed), missed: f.Last(histories.Missed),
+			fault: f.Fault, effect: f.Last(histories.TookEffect), missed: f.Last(histories.Missed),
 			ended: f.Last(histories.Healed, histories.Stuck),
 		}
 	}
@@ -268,7 +272,9 @@ func (s lastStatus) leader(f *histories.Fault) string {
 	}
 	leader, term := "", uint64(0)
 	for _, node := range slices.Sorted(maps.Keys(s)) {
-		if status := s[node]; status.Up && status.Role == "leader" && (leader == "" || status.Term > term) {
+		status := s[node]
+		isNewest := leader == "" || status.Term > term
+		if status.Up && status.Role == "leader" && isNewest {
 			leader, term = node, status.Term
 		}
 	}

@@ -10,7 +10,7 @@ import (
 func TestFaults(t *testing.T) {
 	whole := func(l *timeline, at float64, id int, nodes ...string) {
 		l.fault(at, id, histories.Inject, nodes...)
-		l.fault(at+1, id, histories.Landed, nodes...)
+		l.fault(at+1, id, histories.TookEffect, nodes...)
 		l.fault(at+2, id, histories.Heal, nodes...)
 		l.fault(at+3, id, histories.Healed, nodes...)
 	}
@@ -52,31 +52,31 @@ func TestFaults(t *testing.T) {
 		}, Valid, "1 fault injected and healed", FaultsEvidence{Landed: 1, Healed: 1}},
 		"one has no end": {1, false, func(l *timeline) {
 			l.fault(1, 1, histories.Inject, "n1")
-			l.fault(2, 1, histories.Landed, "n1")
+			l.fault(2, 1, histories.TookEffect, "n1")
 		}, Unknown, "still active", FaultsEvidence{Landed: 1}},
 		"one was only injected": {1, false, func(l *timeline) {
 			l.fault(1, 1, histories.Inject, "n1")
 		}, Unknown, "no record that it took effect", FaultsEvidence{}},
 		"one is stuck": {1, false, func(l *timeline) {
 			l.fault(1, 1, histories.Inject, "n1")
-			l.fault(2, 1, histories.Landed, "n1")
+			l.fault(2, 1, histories.TookEffect, "n1")
 			l.fault(3, 1, histories.Stuck, "n1")
 		}, Unknown, "not healed: no such process", FaultsEvidence{Landed: 1}},
 		"one is healed at the second try": {1, false, func(l *timeline) {
 			l.fault(1, 1, histories.Inject, "n1")
-			l.fault(2, 1, histories.Landed, "n1")
+			l.fault(2, 1, histories.TookEffect, "n1")
 			l.fault(3, 1, histories.Stuck, "n1")
 			l.fault(4, 1, histories.Healed, "n1")
 		}, Valid, "", FaultsEvidence{Landed: 1, Healed: 1}},
 		"landed without proof": {1, false, func(l *timeline) {
 			l.fault(1, 1, histories.Inject, "n1")
-			l.fault(2, 1, histories.Landed, "n1")
+			l.fault(2, 1, histories.TookEffect, "n1")
 			unproven(l)
 			l.fault(3, 1, histories.Healed, "n1")
 		}, Unknown, "no evidence that it took effect", FaultsEvidence{Healed: 1}},
 		"healed without proof": {1, false, func(l *timeline) {
 			l.fault(1, 1, histories.Inject, "n1")
-			l.fault(2, 1, histories.Landed, "n1")
+			l.fault(2, 1, histories.TookEffect, "n1")
 			l.fault(3, 1, histories.Healed, "n1")
 			unproven(l)
 		}, Unknown, "no evidence that it was healed", FaultsEvidence{Landed: 1}},
@@ -112,10 +112,10 @@ func TestFaults(t *testing.T) {
 	}
 }
 
-// A partition between nodes that talk past the links that it cuts has landed on nothing.
-func TestAPartitionOfUnusedLinksHasNotLanded(t *testing.T) {
+// A partition between nodes that talk past the links that it cuts has no effect.
+func TestAPartitionOfUnusedLinksHasNoEffect(t *testing.T) {
 	var l timeline
-	for i, phase := range []histories.Phase{histories.Inject, histories.Landed, histories.Heal, histories.Healed} {
+	for i, phase := range []histories.Phase{histories.Inject, histories.TookEffect, histories.Heal, histories.Healed} {
 		l.fault(float64(i+1), 1, phase, "n1")
 		last := &l.events[len(l.events)-1]
 		last.F, last.Fault.Name = "partition", "partition"
@@ -157,7 +157,7 @@ func TestRandomFaultsMayGetIntoEachOthersWay(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			l := new(timeline)
 			for i, step := range test.steps {
-				phases := []histories.Phase{histories.Inject, histories.Landed, histories.Heal, histories.Healed}
+				phases := []histories.Phase{histories.Inject, histories.TookEffect, histories.Heal, histories.Healed}
 				if step.phase != histories.Healed {
 					phases = []histories.Phase{histories.Inject, step.phase}
 				}

@@ -12,7 +12,7 @@ import (
 
 func TestFindingsTellTheFirstAndCountTheRest(t *testing.T) {
 	run := &Run{History: []histories.Event{
-		{Time: time.Second, Process: histories.Nemesis, Fault: &histories.Fault{ID: 1, Name: "kill", Phase: histories.Landed, Nodes: []string{"n2"}}},
+		{Time: time.Second, Process: histories.Nemesis, Fault: &histories.Fault{ID: 1, Name: "kill", Phase: histories.TookEffect, Nodes: []string{"n2"}}},
 	}}
 	f := NewFindings(run, "elements")
 	if r := f.Result(); r.Verdict != Unknown || r.Summary != "nothing was tested: 0 elements" {

@@ -133,12 +133,12 @@ func TestADeadGroupDoesNotHideBehindALiveOne(t *testing.T) {
 		happens  func(o *outageOf)
 		violated string
 	}{
-		"a member is isolated": {func(o *outageOf) { o.lands(2, 1, "partition", withoutN5, "n5"); o.clients(3, 30) }, "b"},
+		"a member is isolated": {func(o *outageOf) { o.injects(2, 1, "partition", withoutN5, "n5"); o.clients(3, 30) }, "b"},
 		"two other nodes and a member are paused": {func(o *outageOf) {
-			o.lands(2, 1, "pause", "", "n1", "n2", "n5")
+			o.injects(2, 1, "pause", "", "n1", "n2", "n5")
 			o.clients(3, 30)
 		}, "b"},
-		"two members are paused":  {func(o *outageOf) { o.lands(2, 1, "pause", "", "n4", "n5"); o.clients(3, 30) }, ""},
+		"two members are paused":  {func(o *outageOf) { o.injects(2, 1, "pause", "", "n4", "n5"); o.clients(3, 30) }, ""},
 		"it is asked only seldom": {func(o *outageOf) { o.clients(3, 4); o.clients(25, 26) }, ""},
 	} {
 		o := &outageOf{nodes: []string{"n1", "n2", "n3", "n4", "n5"}}

@@ -51,7 +51,7 @@ func (c *Invariants) Check(ctx context.Context, run *Run) Result {
 		return c.checkObserved(ctx, run)
 	}
 	if c.OneClock {
-		run = withoutDetectableBreaches(run)
+		run = withoutDetectableDamage(run)
 	}
 	ordered := c.OneClock || c.SharedClock && len(run.Breaches) == 0 && len(run.Traces) == len(run.Nodes)
 	pass := checkTraces(ctx, run, ordered, nil)
@@ -66,9 +66,9 @@ func (c *Invariants) Check(ctx context.Context, run *Run) Result {
 // withoutDetectableBreaches returns a run in which damage that checksums must detect does not allow a node to restart
 // with less data. A sweep of simulations checks its events in that way, so the saved run of a seed must do the same.
 // Real runs keep the allowance, because the size of the last write before a kill is only estimated.
-func withoutDetectableBreaches(run *Run) *Run {
+func withoutDetectableDamage(run *Run) *Run {
 	strict := *run
-	strict.Breaches = slices.DeleteFunc(slices.Clone(run.Breaches), func(b Breach) bool {
+	strict.Breaches = slices.DeleteFunc(slices.Clone(run.Breaches), func(b BrokenAssumption) bool {
 		return run.Checksums && b.Detectable
 	})
 	return &strict
@@ -121,8 +121,8 @@ type traceEnd struct {
 func checkTraces(ctx context.Context, run *Run, ordered bool, gaps map[string]string) tracePass {
 	checker, evidence := invariants.New(invariants.Options{OneClock: ordered}), newInvariantsEvidence(run)
 	pass := tracePass{evidence, ordered, make(map[string]traceEnd)}
-	for _, breach := range run.Breaches {
-		checker.DataLost(breach.Node, breach.dataLoss())
+	for _, broken := range run.Breaches {
+		checker.DataLost(broken.Node, broken.dataLoss())
 	}
 	for _, node := range evidence.Untraced {
 		checker.Untraced(node)

@@ -149,7 +149,7 @@ func TestAFaultThatEmptiesANodeLeavesItsTraceWhole(t *testing.T) {
 	if result := (&Invariants{}).Check(context.Background(), run); result.Verdict != Unknown || !strings.Contains(result.Summary, "n2: incarnation 1, line 1 is out of order") {
 		t.Errorf("without a fault: %s: %s", result.Verdict, result.Summary)
 	}
-	run.Breaches = []Breach{{Node: "n2", Faults: "amnesia"}}
+	run.Breaches = []BrokenAssumption{{Node: "n2", Faults: "amnesia"}}
 	if result := (&Invariants{}).Check(context.Background(), run); result.Verdict != Valid || len(Find[*InvariantsEvidence](result).Report.Undecided) == 0 {
 		t.Errorf("with one: %s: %s", result.Verdict, result.Summary)
 	}
@@ -175,7 +175,7 @@ func TestASimulatedNodeMayNotLoseDataToDamageThatItMustDetect(t *testing.T) {
 		"no checksums":                 {false, true, Valid},
 	} {
 		run.Checksums = c.checksums
-		run.Breaches = []Breach{{Node: "n2", Faults: "file flip", Detectable: c.detectable}}
+		run.Breaches = []BrokenAssumption{{Node: "n2", Faults: "file flip", Detectable: c.detectable}}
 		if result := (&Invariants{OneClock: true}).Check(t.Context(), run); result.Verdict != c.want {
 			t.Errorf("%s: %s: %s", name, result.Verdict, result.Summary)
 		}

@@ -35,7 +35,7 @@ func (l *timeline) fault(seconds float64, id int, phase histories.Phase, nodes .
 		Fault: &histories.Fault{ID: id, Name: "pause", Phase: phase, Target: "one", Nodes: nodes},
 	}
 	switch phase {
-	case histories.Landed, histories.Healed:
+	case histories.TookEffect, histories.Healed:
 		e.Fault.Proof = []string{"state T in /proc"}
 	case histories.Missed, histories.Stuck:
 		e.Error = "no such process"
@@ -158,7 +158,7 @@ func TestLiveness(t *testing.T) {
 		}, Unknown, "no final reads"},
 		"a fault in force at the end": {func(l *timeline) {
 			l.fault(1, 1, histories.Inject, "n1")
-			l.fault(1, 1, histories.Landed, "n1")
+			l.fault(1, 1, histories.TookEffect, "n1")
 			l.asks("n1", 5, 6, histories.OK, true)
 		}, Unknown, "fault 1 (pause) was still active"},
 		"a fault that missed needs no heal": {func(l *timeline) {

@@ -90,8 +90,8 @@ func (l *LiveTraces) readTrace(path string, at int64) (lines []byte, all bool) {
 
 // Evidence checks the lines that were read last. The run must have all faults that began before.
 func (l *LiveTraces) Evidence(ctx context.Context, run *Run) (*InvariantsEvidence, error) {
-	for _, breach := range run.Breaches {
-		l.checker.DataLost(breach.Node, breach.dataLoss())
+	for _, broken := range run.Breaches {
+		l.checker.DataLost(broken.Node, broken.dataLoss())
 	}
 	for _, node := range slices.Sorted(maps.Keys(l.unread)) {
 		err := invariants.ReadFrom(ctx, bytes.NewReader(l.unread[node]), run.Traces[node], node, func(e invariants.Event) {

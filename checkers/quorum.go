@@ -118,14 +118,14 @@ func (q *quorums) serving() serving {
 		silent: make(map[string]bool), affected: make(map[string]bool), cut: make(map[link]bool), unsure: make(map[link]bool),
 	}
 	for _, e := range q.faults {
-		landed, fault := e.Fault.Phase == histories.Landed, e.Fault
+		tookEffect, fault := e.Fault.Phase == histories.TookEffect, e.Fault
 		effect, registered := q.effects[fault.Name]
 		switch {
 		case len(fault.Cut) > 0:
-			q.sever(&c, fault.Cut, landed)
+			q.sever(&c, fault.Cut, tookEffect)
 		case !registered || effect.Links || effect.Spreads:
 			return serving{}
-		case effect.Silences && landed:
+		case effect.Silences && tookEffect:
 			mark(c.silent, fault.Nodes)
 		default:
 			mark(c.affected, fault.Nodes)

@@ -73,7 +73,8 @@ func readOnly(events []histories.Event, operations []histories.Operation) string
 	}
 	// A system that answers no read either is still recovering, which the liveness checker judges.
 	read := slices.IndexFunc(operations, func(op histories.Operation) bool {
-		return op.Invoked > quiet && op.Type == histories.OK && !op.Stale && (op.F == "read" || op.F == "txn")
+		reads := op.F == "read" || op.F == "txn"
+		return reads && op.Invoked > quiet && op.Type == histories.OK && !op.Stale
 	})
 	failed = slices.DeleteFunc(failed, func(op *histories.Operation) bool {
 		return read < 0 || op.Invoked < operations[read].Returned

@@ -98,7 +98,9 @@ func (s *QuorumServes) watch(run *Run, copies int, watch *quorumWatch) *ServingE
 	quorums := newQuorums(run, copies, s.Partial)
 	for i := range run.History {
 		e := &run.History[i]
-		if e.Process >= 0 && e.Final || len(losses) > 0 && e.Time >= losses[0].Since {
+		isFinalRead := e.Process >= 0 && e.Final
+		isAfterLoss := len(losses) > 0 && e.Time >= losses[0].Since
+		if isFinalRead || isAfterLoss {
 			break
 		}
 		switch {
@@ -228,7 +230,8 @@ func (w *quorumWatch) operation(e *histories.Event) {
 // fail notes an operation without success. It is evidence if it was sent after the bound, and every node was asked.
 func (w *quorumWatch) fail(invoke, done *histories.Event) {
 	w.failed++
-	if invoke.Time < w.from+w.evidence.Bound || len(w.asked) < len(w.quorum.asked) || w.updates && !w.updated {
+	lacksUpdate := w.updates && !w.updated
+	if invoke.Time < w.from+w.evidence.Bound || len(w.asked) < len(w.quorum.asked) || lacksUpdate {
 		return
 	}
 	if !w.silent {

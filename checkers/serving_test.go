@@ -22,16 +22,16 @@ func (o *outageOf) phase(at float64, id int, phase histories.Phase, fault string
 	}})
 }
 
-// lands records a fault that takes effect.
-func (o *outageOf) lands(at float64, id int, fault, cut string, nodes ...string) {
+// injects records a fault that takes effect.
+func (o *outageOf) injects(at float64, id int, fault, cut string, nodes ...string) {
 	o.phase(at, id, histories.Inject, fault, cut, nodes...)
-	o.phase(at+0.1, id, histories.Landed, fault, cut, nodes...)
+	o.phase(at+0.1, id, histories.TookEffect, fault, cut, nodes...)
 }
 
 // stalls records a fault on n2 after which the system does not serve, while n3 is down.
 func (o *outageOf) stalls(fault string, pending ...string) {
-	o.lands(1, 1, "kill", "", "n3")
-	o.lands(1.5, 2, fault, "", "n2")
+	o.injects(1, 1, "kill", "", "n3")
+	o.injects(1.5, 2, fault, "", "n2")
 	o.phase(2, 2, histories.Stuck, fault, "", "n2")
 	stuck := o.events[len(o.events)-1].Fault
 	stuck.Stalled = true
@@ -71,17 +71,17 @@ func TestAQuorumThatDoesNotServeIsAViolation(t *testing.T) {
 		happens func(o *outageOf)
 		quorum  bool
 	}{
-		"another node is isolated": {func(o *outageOf) { o.lands(2, 1, "partition", isolated, "n3") }, true},
-		"another node is paused":   {func(o *outageOf) { o.lands(2, 1, "pause", "", "n3") }, true},
-		"another node was removed": {func(o *outageOf) { o.lands(2, 1, "remove", "", "n3") }, true},
+		"another node is isolated": {func(o *outageOf) { o.injects(2, 1, "partition", isolated, "n3") }, true},
+		"another node is paused":   {func(o *outageOf) { o.injects(2, 1, "pause", "", "n3") }, true},
+		"another node was removed": {func(o *outageOf) { o.injects(2, 1, "remove", "", "n3") }, true},
 		"everything was healed": {func(o *outageOf) {
-			o.lands(1, 1, "kill", "", "n3")
+			o.injects(1, 1, "kill", "", "n3")
 			o.phase(2, 1, histories.Healed, "kill", "", "n3")
 		}, true},
-		"another node does not send": {func(o *outageOf) { o.lands(2, 1, "partition", "n3>n1 n3>n2", "n3") }, true},
+		"another node does not send": {func(o *outageOf) { o.injects(2, 1, "partition", "n3>n1 n3>n2", "n3") }, true},
 		"another node is isolated, and has a slow disk": {func(o *outageOf) {
-			o.lands(2, 1, "partition", isolated, "n3")
-			o.lands(3, 2, "disk", "", "n3")
+			o.injects(2, 1, "partition", isolated, "n3")
+			o.injects(3, 2, "disk", "", "n3")
 		}, true},
 		"one of them was restarted, and has never served since": {func(o *outageOf) { o.stalls("kill") }, true},
 
@@ -91,28 +91,28 @@ func TestAQuorumThatDoesNotServeIsAViolation(t *testing.T) {
 			o.exit(1.8, "n2")
 			o.stalls("kill")
 		}, false},
-		"another node sends, but does not receive": {func(o *outageOf) { o.lands(2, 1, "partition", "n1>n3 n2>n3", "n3") }, false},
-		"another node reaches one of them":         {func(o *outageOf) { o.lands(2, 1, "partition", "n1>n3 n3>n1", "n1") }, false},
-		"the partition opens meanwhile":            {func(o *outageOf) { o.lands(2, 1, "partition", "", "n3") }, false},
-		"clients do not reach one of them":         {func(o *outageOf) { o.lands(2, 1, "partition", isolated+" client>n1", "n3") }, false},
-		"another node is slow":                     {func(o *outageOf) { o.lands(2, 1, "disk", "", "n3") }, false},
+		"another node sends, but does not receive": {func(o *outageOf) { o.injects(2, 1, "partition", "n1>n3 n2>n3", "n3") }, false},
+		"another node reaches one of them":         {func(o *outageOf) { o.injects(2, 1, "partition", "n1>n3 n3>n1", "n1") }, false},
+		"the partition opens meanwhile":            {func(o *outageOf) { o.injects(2, 1, "partition", "", "n3") }, false},
+		"clients do not reach one of them":         {func(o *outageOf) { o.injects(2, 1, "partition", isolated+" client>n1", "n3") }, false},
+		"another node is slow":                     {func(o *outageOf) { o.injects(2, 1, "disk", "", "n3") }, false},
 		"one of them is slow": {func(o *outageOf) {
-			o.lands(2, 1, "kill", "", "n3")
-			o.lands(2, 2, "disk", "", "n1")
+			o.injects(2, 1, "kill", "", "n3")
+			o.injects(2, 2, "disk", "", "n1")
 		}, false},
 		"another node is down, and has a fault that may spread": {func(o *outageOf) {
-			o.lands(1, 1, "custom", "", "n3")
-			o.lands(2, 2, "kill", "", "n3")
+			o.injects(1, 1, "custom", "", "n3")
+			o.injects(2, 2, "kill", "", "n3")
 		}, false},
-		"two nodes are down":               {func(o *outageOf) { o.lands(2, 1, "kill", "", "n2", "n3") }, false},
-		"the fault is of another program":  {func(o *outageOf) { o.lands(2, 1, "meteor", "", "n3") }, false},
+		"two nodes are down":               {func(o *outageOf) { o.injects(2, 1, "kill", "", "n2", "n3") }, false},
+		"the fault is of another program":  {func(o *outageOf) { o.injects(2, 1, "meteor", "", "n3") }, false},
 		"the fault may have had no effect": {func(o *outageOf) { o.phase(2, 1, histories.Inject, "pause", "", "n3") }, false},
-		"the fault may be healed":          {func(o *outageOf) { o.lands(1, 1, "kill", "", "n3"); o.phase(2, 1, histories.Stuck, "kill", "", "n3") }, false},
+		"the fault may be healed":          {func(o *outageOf) { o.injects(1, 1, "kill", "", "n3"); o.phase(2, 1, histories.Stuck, "kill", "", "n3") }, false},
 		"another node exited":              {func(o *outageOf) { o.exit(2, "n3") }, false},
-		"the harness lost a host":          {func(o *outageOf) { o.lands(2, 1, "kill", "", "n3"); o.lose(12, 4, "n3") }, false},
+		"the harness lost a host":          {func(o *outageOf) { o.injects(2, 1, "kill", "", "n3"); o.lose(12, 4, "n3") }, false},
 		"a paused node was killed, and runs": {func(o *outageOf) {
-			o.lands(1, 1, "pause", "", "n3")
-			o.lands(1.2, 2, "kill", "", "n3")
+			o.injects(1, 1, "pause", "", "n3")
+			o.injects(1.2, 2, "kill", "", "n3")
 			o.phase(2, 2, histories.Healed, "kill", "", "n3")
 		}, false},
 	} {
@@ -159,7 +159,7 @@ func TestAQuorumThatServesIsValid(t *testing.T) {
 		"each fault costs another election": {func(o *outageOf) {
 			for id := 2; id < 5; id++ {
 				at := float64(8 * (id - 1))
-				o.lands(at, id, "kill", "", "n1")
+				o.injects(at, id, "kill", "", "n1")
 				o.phase(at+0.5, id, histories.Healed, "kill", "", "n1")
 			}
 			o.clients(3, 30)
@@ -167,7 +167,7 @@ func TestAQuorumThatServesIsValid(t *testing.T) {
 	} {
 		o := &outageOf{nodes: []string{"n1", "n2", "n3"}}
 		o.clients(0, 2, o.nodes...)
-		o.lands(2, 1, "partition", isolated, "n3")
+		o.injects(2, 1, "partition", isolated, "n3")
 		c.history(o)
 		if result, _ := o.judged(t, bound); result.Verdict != Valid || result.Skipped() != c.skipped {
 			t.Errorf("%s: %s: %s", name, result.Verdict, result.Summary)
@@ -186,7 +186,7 @@ func TestOnlySomeSystemsServeBesideANodeThatReachesAPart(t *testing.T) {
 	}{{partial, true, Invalid}, {partial, false, Valid}, {ring, true, Valid}} {
 		o := &outageOf{nodes: []string{"n1", "n2", "n3", "n4", "n5"}}
 		o.clients(0, 2, o.nodes...)
-		o.lands(2, 1, "partition", c.cut, o.nodes...)
+		o.injects(2, 1, "partition", c.cut, o.nodes...)
 		o.clients(3, 30)
 		result, e := o.judged(t, &QuorumServes{Bound: 10 * time.Second, Partial: c.partial})
 		if result.Verdict != c.want || c.want == Invalid && !slices.Equal(e.Silent[0].Quorum, []string{"n1", "n2", "n3"}) {
@@ -200,7 +200,7 @@ func TestAMajorityOfTheNodesMayLackAMajorityOfTheCopies(t *testing.T) {
 	for copies, want := range map[int]Verdict{0: Invalid, 5: Valid} {
 		o := &outageOf{nodes: []string{"n1", "n2", "n3", "n4", "n5", "n6", "n7"}}
 		o.clients(0, 2, o.nodes...)
-		o.lands(2, 1, "kill", "", "n5", "n6", "n7")
+		o.injects(2, 1, "kill", "", "n5", "n6", "n7")
 		o.clients(3, 30)
 		if result, _ := o.judged(t, &QuorumServes{Bound: 10 * time.Second, Copies: copies}); result.Verdict != want {
 			t.Errorf("%d copies: %s: %s", copies, result.Verdict, result.Summary)
@@ -218,7 +218,7 @@ func TestAQuorumThatAnswersOnlyReadsDoesNotServe(t *testing.T) {
 		"the client's updates never do so": {func(float64) bool { return false }, Valid},
 	} {
 		o := &outageOf{nodes: []string{"n1", "n2", "n3"}}
-		o.lands(2, 1, "pause", "", "n3")
+		o.injects(2, 1, "pause", "", "n3")
 		for at := range 30 {
 			for _, node := range o.nodes {
 				ends := histories.Info

@@ -76,7 +76,7 @@ func silencesOf(run *Run) map[string][]silence {
 	silences := make(map[string][]silence)
 	for _, step := range steps {
 		effect := run.Faults.Of(step.Fault.Name)
-		began := step.First(histories.Landed)
+		began := step.First(histories.TookEffect)
 		if !began.Happened() || !effect.Silences || effect.Rejoins {
 			continue
 		}

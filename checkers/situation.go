@@ -23,7 +23,7 @@ type Situation struct {
 func SituationOf(run *Run, from, to time.Duration) *Situation {
 	s := &Situation{From: from, To: to}
 	for _, step := range histories.FaultIntervals(run.History) {
-		began, healed := step.First(histories.Landed), step.First(histories.Healed)
+		began, healed := step.First(histories.TookEffect), step.First(histories.Healed)
 		if !began.Happened() || began.Time > to || healed.Time < from {
 			continue
 		}

@@ -18,10 +18,10 @@ func TestASituationHasTheFaultsAndLeadersOfItsTime(t *testing.T) {
 		return histories.Event{Time: at, Process: histories.Nemesis, Type: histories.Info, F: name, Fault: &histories.Fault{ID: id, Name: name, Phase: phase, Nodes: []string{"n1"}, Detail: details[name]}}
 	}
 	run := &Run{History: []histories.Event{
-		fault(1*s, 1, "kill", histories.Landed), led(1*s, "n1", "leader", 2), fault(2*s, 1, "kill", histories.Healed),
-		led(3*s, "n1", "follower", 3), led(3*s, "n2", "leader", 3), fault(4*s, 2, "pause", histories.Landed),
+		fault(1*s, 1, "kill", histories.TookEffect), led(1*s, "n1", "leader", 2), fault(2*s, 1, "kill", histories.Healed),
+		led(3*s, "n1", "follower", 3), led(3*s, "n2", "leader", 3), fault(4*s, 2, "pause", histories.TookEffect),
 		led(6*s, "n2", "follower", 4), led(6*s, "n3", "leader", 4), fault(7*s, 2, "pause", histories.Healed),
-		fault(8*s, 3, "disk", histories.Landed), led(9*s, "n1", "leader", 5),
+		fault(8*s, 3, "disk", histories.TookEffect), led(9*s, "n1", "leader", 5),
 		{Time: 30 * s, Process: histories.Observer, Type: histories.Info, F: histories.Lost, Node: "n3", Error: "its agent", Since: 25 * s},
 	}}
 	for _, test := range []struct {

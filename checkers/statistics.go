@@ -188,7 +188,7 @@ func clientTime(events []histories.Event) (whole interval, ok bool) {
 func faultTimes(events []histories.Event, end time.Duration, name string) []interval {
 	var times []interval
 	for _, fault := range histories.FaultIntervals(events) {
-		began := fault.First(histories.Inject, histories.Landed)
+		began := fault.First(histories.Inject, histories.TookEffect)
 		isWanted := name == "" || fault.Fault.Name == name
 		if !began.Happened() || !isWanted {
 			continue
@@ -259,7 +259,7 @@ func underFaults(events []histories.Event, operations []histories.Operation) []F
 	}
 	effective := make(map[string]bool)
 	for i := range events {
-		if f := events[i].Fault; f != nil && f.Phase == histories.Landed {
+		if f := events[i].Fault; f != nil && f.Phase == histories.TookEffect {
 			effective[f.Name] = true
 		}
 	}

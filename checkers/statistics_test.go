@@ -137,13 +137,13 @@ func TestClientsAreMeasuredUnderEachFault(t *testing.T) {
 	}
 	s := Find[*Statistics](statisticsOf(t, 1, func(l *timeline) {
 		l.asks("n1", 0, 1, histories.OK, false)
-		fault(l, 2, 1, "kill", histories.Landed)
+		fault(l, 2, 1, "kill", histories.TookEffect)
 		l.asks("n1", 2, 2.5, histories.OK, false)
 		l.asks("n1", 2.5, 3.5, histories.OK, false)
 		fault(l, 4, 1, "kill", histories.Healed)
 		fault(l, 5, 2, "pause", histories.Missed)
 		l.asks("n1", 5, 6, histories.OK, false)
-		fault(l, 7, 3, "kill", histories.Landed)
+		fault(l, 7, 3, "kill", histories.TookEffect)
 		l.asks("n1", 7, 7.1, histories.Fail, false)
 		fault(l, 9, 3, "kill", histories.Healed)
 		l.asks("n1", 9, 10, histories.OK, false)

@@ -99,7 +99,7 @@ func TestAmnesiaExplainsOnlySomeLinesOfALog(t *testing.T) {
 		{new(Logs), "WARNING: DATA RACE", "n1", Invalid},
 	} {
 		run := excusedRun(t, c.log, []histories.Event{exitEvent(5, 2, "panic: early"), exitEvent(15, 2, "panic: late")})
-		run.Breaches = []Breach{{Node: c.node, At: second(10), Faults: "amnesia"}}
+		run.Breaches = []BrokenAssumption{{Node: c.node, At: second(10), Faults: "amnesia"}}
 		if got := Overall(JudgeAll(t.Context(), run, []Checker{c.checker})); got != c.want {
 			t.Errorf("%q on n1 with amnesia on %s: %s", c.log, c.node, got)
 		}
@@ -130,7 +130,7 @@ func TestGarbledPacketsDoNotExplainALaterBugOfAnotherNode(t *testing.T) {
 		l.asks(c.served, 23, 24, histories.OK, false)
 		exit := exitEvent(30, 2, c.output)
 		exit.Node = "n2"
-		damage := []Breach{{Node: "n1", At: second(10), Faults: "packet garble", Corrupts: true}}
+		damage := []BrokenAssumption{{Node: "n1", At: second(10), Faults: "packet garble", Corrupts: true}}
 		run := runWith(damage, append(append(garbled(), l.events...), exit)...)
 		if got := new(Exits).Check(t.Context(), run).EffectiveVerdict(); got != c.want {
 			t.Errorf("%s after %s served: %s", c.output, c.served, got)

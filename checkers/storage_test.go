@@ -27,11 +27,11 @@ func TestADiskFaultCountsOnlyIfItReachedTheData(t *testing.T) {
 		run := new(Run)
 		for i, storage := range c.records {
 			fault := histories.Fault{ID: i + 1, Name: "power-failure", Nodes: []string{"n1"}, Proof: []string{"done"}}
-			landed, healed := fault, fault
-			landed.Phase = histories.Landed
+			active, healed := fault, fault
+			active.Phase = histories.TookEffect
 			healed.Phase, healed.Storage = histories.Healed, []histories.Storage{storage}
 			run.History = append(run.History,
-				histories.Event{Process: histories.Nemesis, Fault: &landed}, histories.Event{Process: histories.Nemesis, Fault: &healed})
+				histories.Event{Process: histories.Nemesis, Fault: &active}, histories.Event{Process: histories.Nemesis, Fault: &healed})
 		}
 		got := (&Faults{Planned: len(c.records)}).Check(t.Context(), run)
 		if got.Verdict != c.want || !strings.Contains(got.Summary, c.says) {

@@ -49,7 +49,7 @@ func withGap(t *testing.T, run *Run) *Run {
 func TestASharedClockOrdersOnlyCompleteTraces(t *testing.T) {
 	untraced, wiped := timed(t, 20, 10), timed(t, 20, 10)
 	delete(untraced.Traces, "n1")
-	wiped.Breaches = []Breach{{Node: "n1"}}
+	wiped.Breaches = []BrokenAssumption{{Node: "n1"}}
 	for name, c := range map[string]struct {
 		run           *Run
 		shared, fires bool

@@ -163,8 +163,9 @@ func resolve(cmd *cobra.Command) (harness.Plan, error) {
 	if err != nil {
 		return harness.Plan{}, err
 	}
-	if cmd.Root().Annotations[forMaelstrom] != "" && from.origin("nemesis") == byDefault && plan.Schedule == "" &&
-		plan.UpgradeTo == "" && cmd.Name() != "explore" { // Maelstrom has no such command
+	isForMaelstrom := cmd.Root().Annotations[forMaelstrom] != "" && cmd.Name() != "explore" // which Maelstrom lacks
+	namesFaults := from.origin("nemesis") != byDefault || plan.Schedule != "" || plan.UpgradeTo != ""
+	if isForMaelstrom && !namesFaults {
 		plan.Nemesis = []string{"none"}
 		if fromParent() == nil { // otherwise the parent has said it
 			fmt.Fprintln(cmd.ErrOrStderr(), "note: no faults are injected, because this is a command line of Maelstrom, "+
@@ -176,10 +177,11 @@ func resolve(cmd *cobra.Command) (harness.Plan, error) {
 	}
 	printWarnings(cmd, &plan)
 	// A file may be a saved plan, which lists the default faults although nobody has asked for them.
-	if from.origin("nemesis") > byFile && (cmd.Name() == "run" || cmd.Name() == "doctor") {
+	if from.origin("nemesis") > byFile && cmd.Annotations[requiresFaults] != "" {
 		plan.RequireFaults()
 	}
-	if !cmd.Flags().Lookup("cluster").Hidden && cmd.Name() != "config" && !hasWorkers(cmd) { // it starts nodes here
+	startsNodesHere := !cmd.Flags().Lookup("cluster").Hidden && cmd.Name() != "config" && !hasWorkers(cmd)
+	if startsNodesHere {
 		return plan, checkPlatform(cmd, plan.Cluster)
 	}
 	return plan, nil
@@ -287,6 +289,9 @@ func configure(cmd *cobra.Command) (harness.Plan, *sources, error) {
 
 // forMaelstrom annotates the root command if the command line was written for Maelstrom.
 const forMaelstrom = "for-maelstrom"
+
+// requiresFaults annotates a command that must not leave out a fault which the user has asked for.
+const requiresFaults = "requires-faults"
 
 // sources are what the values of a plan were read from.
 type sources struct {
@@ -418,7 +423,11 @@ func oneDocument(data []byte) (map[string]any, error) {
 	if err := decoder.Decode(&document); err != nil && !errors.Is(err, io.EOF) {
 		return nil, err
 	}
-	if err := decoder.Decode(&second); !errors.Is(err, io.EOF) && (err != nil || len(second) > 0) {
+	err := decoder.Decode(&second)
+	if errors.Is(err, io.EOF) {
+		return document, nil
+	}
+	if err != nil || len(second) > 0 {
 		return nil, errors.New("the file has a second document after \"---\"")
 	}
 	return document, nil

@@ -26,7 +26,7 @@ lacks. It accepts all flags of "checker run".
 
 Exit status: 0 a run with these flags works, 2 it would lack all its faults or
 one that the flags name, 3 it does not work; the last line has the reason.`,
-		Args: cobra.NoArgs,
+		Args: cobra.NoArgs, Annotations: map[string]string{requiresFaults: "true"},
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			plan, err := resolve(cmd)
 			if err != nil {

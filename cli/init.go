@@ -115,7 +115,7 @@ func createProject(out io.Writer, path string, client *clientProgram, ci workflo
 		if schema := filepath.Join(filepath.Dir(path), schemaFile); !files.Exists(schema) {
 			missing = append(missing, projectFile{path: schema, text: schemaOf("system")})
 		}
-	} else if info.IsDir() || ci == (workflow{}) && client == nil && !trying {
+	} else if usesFile := ci != (workflow{}) || client != nil || trying; info.IsDir() || !usesFile {
 		return harness.InvalidValue("FILE", path,
 			"a file that does not exist yet, or a system file with --client, --node or --ci")
 	}

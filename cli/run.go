@@ -45,7 +45,7 @@ Exit status: 0 valid, 1 invalid, 2 unknown, 3 harness failed, 64 wrong usage.`,
 
   # Repeat the last run
   checker run --config runs/latest/plan.yaml`,
-		Args: cobra.NoArgs,
+		Args: cobra.NoArgs, Annotations: map[string]string{requiresFaults: "true"},
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			plan, err := resolve(cmd)
 			if err != nil {

@@ -191,7 +191,8 @@ func (p Plan) Draw(seed uint64, s explore.System, isSet func(key string) bool) (
 		"groups": keyOf(&p.Groups, &t.Groups), "overtime": keyOf(&p.Overtime, &t.Overtime),
 	}
 	for name, key := range keys {
-		if isSet(name) || ownFaults && (name == "nodes" || name == "time-limit" || name == "overtime") {
+		scheduleNeeds := ownFaults && slices.Contains([]string{"nodes", "time-limit", "overtime"}, name)
+		if isSet(name) || scheduleNeeds {
 			key.fix()
 			delete(keys, name)
 		}

@@ -49,7 +49,7 @@ func (r *recording) fault(seconds float64, id int, name, kind, node string) {
 	if kind != "" {
 		fault.Params = map[string]string{"kind": kind}
 	}
-	for i, phase := range []histories.Phase{histories.Inject, histories.Landed, histories.Heal, histories.Healed} {
+	for i, phase := range []histories.Phase{histories.Inject, histories.TookEffect, histories.Heal, histories.Healed} {
 		now := fault
 		now.Phase = phase
 		r.at(seconds+float64(i)/100, histories.Event{Process: histories.Nemesis, Type: histories.Info, F: name, Fault: &now})

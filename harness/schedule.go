@@ -88,8 +88,8 @@ func skippedFaults(planned nemesis.Schedule, survey schedule.Survey) string {
 	whyNot := func(name string) (why string) {
 		fault, _ := schedule.Named(name)
 		about := fault.About()
-		for _, card := range slices.Backward(about.Cards) {
-			support := survey.Support(about, about.WithDefaults(card.Params))
+		for _, template := range slices.Backward(about.Cards) {
+			support := survey.Support(about, about.WithDefaults(template.Params))
 			if why = support.Why; support.Works {
 				break
 			}

@@ -165,13 +165,18 @@ type Event struct {
 type Phase string
 
 const (
-	Inject Phase = "inject" // the nemesis sent the command
-	Landed Phase = "landed" // the fault took effect, as verified
-	Missed Phase = "missed" // the fault did not take effect: Error has the reason
-	Heal   Phase = "heal"   // the nemesis sent the command to undo it, also after a failed injection
-	Healed Phase = "healed" // the fault was healed, as verified
-	Stuck  Phase = "stuck"  // the fault was not healed: Error has the reason
+	Inject     Phase = "inject" // the nemesis sent the command
+	TookEffect Phase = "landed" // the fault took effect, as verified
+	Missed     Phase = "missed" // the fault did not take effect: Error has the reason
+	Heal       Phase = "heal"   // the nemesis sent the command to undo it, also after a failed injection
+	Healed     Phase = "healed" // the fault was healed, as verified
+	Stuck      Phase = "stuck"  // the fault was not healed: Error has the reason
 )
+
+// Landed is the former name of [TookEffect].
+//
+// Deprecated: use [TookEffect].
+const Landed = TookEffect
 
 // Fault is the content of a nemesis event.
 type Fault struct {
@@ -179,7 +184,7 @@ type Fault struct {
 	ID     int           `json:"id"`
 	Name   string        `json:"name"`             // "partition", "pause", "kill" …
 	Phase  Phase         `json:"phase"`            // the phase that begins
-	Took   time.Duration `json:"took,omitempty"`   // Landed and Healed: from command to effect on the last node
+	Took   time.Duration `json:"took,omitempty"`   // TookEffect and Healed: from command to effect on the last node
 	Target string        `json:"target,omitempty"` // as in the schedule: "leader", "minority", "n3" …
 	Nodes  []string      `json:"nodes,omitempty"`  // what the target resolved to
 	Detail string        `json:"detail,omitempty"` // a description: "n1 n4 | n2 n3 n5"
@@ -196,8 +201,8 @@ type Fault struct {
 	Side string `json:"side,omitempty"`
 	// Beyond names the assumption of Raft that the fault breaks: a correct system may fail under it.
 	Beyond string `json:"beyond,omitempty"`
-	// LosesData reports that a damaged file may have cost its node data in spite of checksums. On Landed the damage is so
-	// close to the end of the file that it looks like an interrupted write, and on Healed older files were restored.
+	// LosesData reports that a damaged file may have cost its node data in spite of checksums. On TookEffect the damage is
+	// so close to the end of the file that it looks like an interrupted write, and on Healed older files were restored.
 	LosesData bool `json:"losesData,omitempty"`
 	// MayEnd reports that the processes of the nodes may exit under the fault.
 	MayEnd bool `json:"mayEnd,omitempty"`

@@ -184,7 +184,7 @@ func goodEvents() []Event {
 		{Process: 1, F: "read", Key: "k", Node: "n2"},
 		{Process: Observer, Type: Info, F: "status", Node: "n1", Status: &Status{Up: true, Role: "leader", Term: 2}},
 		{Process: 0, Type: OK, F: "write", Key: "k", Value: Int(1), Node: "n1"},
-		{Process: Nemesis, Type: Info, F: "pause", Fault: &Fault{ID: 1, Name: "pause", Phase: Landed, Nodes: []string{"n1"}}},
+		{Process: Nemesis, Type: Info, F: "pause", Fault: &Fault{ID: 1, Name: "pause", Phase: TookEffect, Nodes: []string{"n1"}}},
 		{Process: 1, Type: Info, F: "read", Key: "k", Node: "n2", Error: "timed out"},
 		{Process: 0, F: "cas", Key: "k", Value: Ints(1, 2), Node: "n1"},
 		{Process: 0, Type: Fail, F: "cas", Key: "k", Value: Ints(1, 2), Node: "n1", Error: "mismatch"},

@@ -8,7 +8,7 @@ import (
 func TestFaultIntervalsSeparateStepsThatOverlap(t *testing.T) {
 	var events []Event
 	for _, f := range []Fault{
-		{ID: 2, Phase: Inject}, {ID: 1, Phase: Missed}, {ID: 2, Phase: Landed, Nodes: []string{"n1"}},
+		{ID: 2, Phase: Inject}, {ID: 1, Phase: Missed}, {ID: 2, Phase: TookEffect, Nodes: []string{"n1"}},
 		{ID: 2, Phase: Stuck}, {ID: 2, Phase: Healed},
 	} {
 		events = append(events, Event{}, Event{Process: Nemesis, Fault: &f})

@@ -75,8 +75,8 @@ func TestAJumpIsSeenByTheTargetAloneAndTakenBack(t *testing.T) {
 	if err := <-over; err != nil {
 		t.Fatal(err)
 	}
-	expectPhases(t, f.recorded, 1, landedAndHealed...)
-	if proof := f.recorded.phase(t, 1, histories.Landed).Fault.Proof[0]; !strings.Contains(proof, "REALTIME +1h0m0s at rate 1, MONOTONIC +0s at rate 1") || !strings.Contains(proof, "it reports that it moved by +") {
+	expectPhases(t, f.recorded, 1, injectedAndHealed...)
+	if proof := f.recorded.phase(t, 1, histories.TookEffect).Fault.Proof[0]; !strings.Contains(proof, "REALTIME +1h0m0s at rate 1, MONOTONIC +0s at rate 1") || !strings.Contains(proof, "it reports that it moved by +") {
 		t.Errorf("proof %q", proof)
 	}
 	if back, _ := f.says("n1"); time.Until(back).Abs() > time.Minute {
@@ -98,7 +98,7 @@ func TestAFrozenClockStandsStillForTheTargetAndGoesOn(t *testing.T) {
 	if err := <-over; err != nil {
 		t.Fatal(err)
 	}
-	expectPhases(t, f.recorded, 1, landedAndHealed...)
+	expectPhases(t, f.recorded, 1, injectedAndHealed...)
 	later, upLater := f.says("n1")
 	if time.Until(later).Abs() > time.Minute || upLater < up {
 		t.Errorf("after the heal: %s, up %s after %s", later, upLater, up)
@@ -115,7 +115,7 @@ func TestAStrobeJumpsThereAndBack(t *testing.T) {
 			if err := n.Run(t.Context()); err != nil {
 				t.Fatal(err)
 			}
-			expectPhases(t, f.recorded, 1, landedAndHealed...)
+			expectPhases(t, f.recorded, 1, injectedAndHealed...)
 			proof := f.recorded.phase(t, 1, histories.Healed).Fault.Proof
 			jumps, _ := strconv.Atoi(strings.Fields(proof[0])[0])
 			if jumps < 4 {
@@ -147,7 +147,7 @@ func TestAClockIsWrongForTheNextLifeTooAndOverlapsAddUp(t *testing.T) {
 		t.Fatal(err)
 	}
 	for id := 1; id <= 3; id++ {
-		expectPhases(t, f.recorded, id, landedAndHealed...)
+		expectPhases(t, f.recorded, id, injectedAndHealed...)
 	}
 }
 

@@ -501,5 +501,5 @@ func expectPhases(t testing.TB, r *recorded, id int, want ...histories.Phase) {
 	}
 }
 
-// landedAndHealed is the life of a fault that went as it should.
-var landedAndHealed = []histories.Phase{histories.Inject, histories.Landed, histories.Heal, histories.Healed}
+// injectedAndHealed is the life of a fault that went as it should.
+var injectedAndHealed = []histories.Phase{histories.Inject, histories.TookEffect, histories.Heal, histories.Healed}

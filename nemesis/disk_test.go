@@ -172,8 +172,8 @@ func TestADiskFailsAsAskedIsMetAndIsWellAgain(t *testing.T) {
 			if err := n.Run(t.Context()); err != nil {
 				t.Fatal(err)
 			}
-			expectPhases(t, f.recorded, 1, landedAndHealed...)
-			if proof := f.recorded.phase(t, 1, histories.Landed).Fault.Proof; !strings.Contains(proof[0], "operations of its process affected") {
+			expectPhases(t, f.recorded, 1, injectedAndHealed...)
+			if proof := f.recorded.phase(t, 1, histories.TookEffect).Fault.Proof; !strings.Contains(proof[0], "operations of its process affected") {
 				t.Errorf("proof of landing %q", proof)
 			}
 			lives := len(f.found("n1"))
@@ -183,7 +183,7 @@ func TestADiskFailsAsAskedIsMetAndIsWellAgain(t *testing.T) {
 			if !regexp.MustCompile(c.says).MatchString(f.log("n1")) {
 				t.Errorf("n1 said:\n%s", f.log("n1"))
 			}
-			if may := f.recorded.phase(t, 1, histories.Landed).Fault.MayEnd; c.ends && !may {
+			if may := f.recorded.phase(t, 1, histories.TookEffect).Fault.MayEnd; c.ends && !may {
 				t.Error("nothing says that it may end")
 			}
 			if err := f.serves(t.Context(), "n1"); err != nil {
@@ -204,7 +204,7 @@ func TestAProcessThatHangsAfterItsDiskFailedIsRestarted(t *testing.T) {
 	if err := n.Run(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	expectPhases(t, f.recorded, 1, landedAndHealed...)
+	expectPhases(t, f.recorded, 1, injectedAndHealed...)
 	if proof := f.recorded.phase(t, 1, histories.Healed).Fault.Proof; !strings.Contains(strings.Join(proof, "\n"), "did not serve for another 5s, and was killed") {
 		t.Errorf("proof %q", proof)
 	}
@@ -247,11 +247,11 @@ func TestADiskFaultThatNobodyMeetsHasMissedUnlessAnotherFaultExplainsIt(t *testi
 	if err := n.Run(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	expectPhases(t, f.recorded, 1, landedAndHealed...)
-	if proof := f.recorded.phase(t, 2, histories.Landed).Fault.Proof; !strings.Contains(proof[0], "step 1 (pause n2) is active too") {
+	expectPhases(t, f.recorded, 1, injectedAndHealed...)
+	if proof := f.recorded.phase(t, 2, histories.TookEffect).Fault.Proof; !strings.Contains(proof[0], "step 1 (pause n2) is active too") {
 		t.Errorf("proof %q", proof)
 	}
-	if phases := f.recorded.phases(2); !slices.Equal(phases, landedAndHealed) {
+	if phases := f.recorded.phases(2); !slices.Equal(phases, injectedAndHealed) {
 		t.Errorf("the disk's fault, met after the pause, went through %v", phases)
 	}
 }
@@ -299,7 +299,7 @@ func TestTheHealOfOneDiskFaultLeavesTheOthers(t *testing.T) {
 		t.Fatal(err)
 	}
 	for id := range 2 {
-		expectPhases(t, f.recorded, id+1, landedAndHealed...)
+		expectPhases(t, f.recorded, id+1, injectedAndHealed...)
 	}
 	met := func(id int) int {
 		var times, of int
@@ -359,10 +359,10 @@ func TestAPowerFailureTakesWhatWasNotSyncedAndNothingElse(t *testing.T) {
 				// Random pages may leave holes: a program that does not sync finds damage then.
 				damaged := strings.Contains(f.log("n1"), "is damaged")
 				if !careless || !damaged {
-					expectPhases(t, f.recorded, 1, landedAndHealed...)
+					expectPhases(t, f.recorded, 1, injectedAndHealed...)
 				}
 				found := f.found("n1")
-				proof := f.recorded.phase(t, 1, histories.Landed).Fault.Proof[0]
+				proof := f.recorded.phase(t, 1, histories.TookEffect).Fault.Proof[0]
 				switch {
 				case !careless && (damaged || len(found) != 2 || found[1] < had):
 					t.Errorf("had %d blocks, found %v: %s", had, found, proof)
@@ -388,13 +388,13 @@ func TestAProcessDiesAtTheChosenFsync(t *testing.T) {
 	if err := n.Run(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	expectPhases(t, f.recorded, 1, landedAndHealed...)
-	expectPhases(t, f.recorded, 2, landedAndHealed...)
+	expectPhases(t, f.recorded, 1, injectedAndHealed...)
+	expectPhases(t, f.recorded, 2, injectedAndHealed...)
 	expectPhases(t, f.recorded, 3, undone...)
-	if proof := f.recorded.phase(t, 1, histories.Landed).Fault.Proof[0]; !strings.Contains(proof, "killed by SIGKILL at that point") || !strings.Contains(proof, "lost 1024 bytes in 1 files") {
+	if proof := f.recorded.phase(t, 1, histories.TookEffect).Fault.Proof[0]; !strings.Contains(proof, "killed by SIGKILL at that point") || !strings.Contains(proof, "lost 1024 bytes in 1 files") {
 		t.Errorf("proof %q", proof)
 	}
-	if proof := f.recorded.phase(t, 2, histories.Landed).Fault.Proof[0]; strings.Contains(proof, "lost") {
+	if proof := f.recorded.phase(t, 2, histories.TookEffect).Fault.Proof[0]; strings.Contains(proof, "lost") {
 		t.Errorf("proof %q", proof)
 	}
 	if err := f.serves(t.Context(), "n1"); err != nil { // its last life has said what it found
@@ -429,10 +429,10 @@ func TestDamagedFilesAreFoundAndGivenBackToWhomCannotRunWithThem(t *testing.T) {
 			t.Fatal(err)
 		}
 		for id := range 3 {
-			expectPhases(t, f.recorded, id+1, landedAndHealed...)
+			expectPhases(t, f.recorded, id+1, injectedAndHealed...)
 		}
 		expectPhases(t, f.recorded, 4, undone...)
-		if proof := f.recorded.phase(t, 1, histories.Landed).Fault.Proof[0]; !regexp.MustCompile(`bit \d of byte \d+ of log is [01] now`).MatchString(proof) {
+		if proof := f.recorded.phase(t, 1, histories.TookEffect).Fault.Proof[0]; !regexp.MustCompile(`bit \d of byte \d+ of log is [01] now`).MatchString(proof) {
 			t.Errorf("proof %q", proof)
 		}
 		healed := strings.Join(f.recorded.phase(t, 1, histories.Healed).Fault.Proof, "\n")
@@ -458,7 +458,7 @@ func TestALayerHealsItselfWhenItsAgentIsKilled(t *testing.T) {
 	ctx, cut := context.WithCancel(t.Context())
 	over := make(chan error, 1)
 	go func() { over <- n.Run(ctx) }()
-	eventually(t, "the stall lands", func() bool { return slices.Contains(f.recorded.phases(1), histories.Landed) })
+	eventually(t, "the stall lands", func() bool { return slices.Contains(f.recorded.phases(1), histories.TookEffect) })
 	data := f.process("n1").Data
 	if !mounted(data) {
 		t.Fatal("no layer covers the data")
@@ -497,8 +497,8 @@ func TestAProcessThatAnotherStepEndsOrStopsWhileItRecoversFromItsDiskIsLeftToTha
 			if err := n.Run(t.Context()); err != nil {
 				t.Fatal(err)
 			}
-			expectPhases(t, f.recorded, 1, landedAndHealed...)
-			expectPhases(t, f.recorded, 2, landedAndHealed...)
+			expectPhases(t, f.recorded, 1, injectedAndHealed...)
+			expectPhases(t, f.recorded, 2, injectedAndHealed...)
 			if proof := f.recorded.phase(t, 2, histories.Healed).Fault.Proof; strings.Contains(strings.Join(proof, "\n"), "killed meanwhile") {
 				t.Errorf("the disk's healing has ended the other step: %q", proof)
 			}

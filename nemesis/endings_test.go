@@ -30,7 +30,7 @@ func TestAHealedNodeIsNotWaitedForWhenAnotherStepTakesItDown(t *testing.T) {
 		t.Fatal(err)
 	}
 	for id, want := range []string{"n2: restarted, and killed by step 2", "n2: restarted, and serves"} {
-		expectPhases(t, f.recorded, id+1, landedAndHealed...)
+		expectPhases(t, f.recorded, id+1, injectedAndHealed...)
 		if proof := f.recorded.phase(t, id+1, histories.Healed).Fault.Proof; len(proof) != 1 || proof[0] != want {
 			t.Errorf("step %d is healed with %q, want %q", id+1, proof, want)
 		}

@@ -75,7 +75,7 @@ func TestAFailpointIsSetAndUnset(t *testing.T) {
 	if err := f.nemesis(pointAt("save", "sleep(5)")).Run(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	expectPhases(t, f.recorded, 1, landedAndHealed...)
+	expectPhases(t, f.recorded, 1, injectedAndHealed...)
 	if proof := f.recorded.phase(t, 1, histories.Healed).Fault.Proof; s.value != "" || !strings.Contains(proof[0], "3 times") {
 		t.Errorf("%q is left; proof %q", s.value, proof)
 	}
@@ -111,7 +111,7 @@ func TestANodeThatPanicsAtAFailpointIsRestarted(t *testing.T) {
 	if err := f.nemesis(pointAt("save", "panic")).Run(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	expectPhases(t, f.recorded, 1, landedAndHealed...)
+	expectPhases(t, f.recorded, 1, injectedAndHealed...)
 	if !f.recorded.phase(t, 1, histories.Inject).Fault.MayEnd {
 		t.Error("the exit would be a violation")
 	}

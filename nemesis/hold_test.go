@@ -24,7 +24,7 @@ func TestHeldMessagesAndClientsAreReleasedAtAnElection(t *testing.T) {
 	talk := dialTest(t, f.Dial("n2", "n1", "peer"))
 	over := make(chan error, 1)
 	go func() { over <- n.Run(t.Context()) }()
-	eventually(t, "the messages are held", func() bool { return slices.Contains(f.recorded.phases(1), histories.Landed) })
+	eventually(t, "the messages are held", func() bool { return slices.Contains(f.recorded.phases(1), histories.TookEffect) })
 	talk.say("old")
 	released := make(chan struct{})
 	go func() { n.AwaitRelease(t.Context(), "n1"); close(released) }()
@@ -43,8 +43,8 @@ func TestHeldMessagesAndClientsAreReleasedAtAnElection(t *testing.T) {
 	if err := <-over; err != nil {
 		t.Fatal(err)
 	}
-	expectPhases(t, f.recorded, 1, landedAndHealed...)
-	expectPhases(t, f.recorded, 2, landedAndHealed...)
+	expectPhases(t, f.recorded, 1, injectedAndHealed...)
+	expectPhases(t, f.recorded, 2, injectedAndHealed...)
 }
 
 func TestWithoutAnySourceEachNodeIsTakenForTheLeaderInTurn(t *testing.T) {
@@ -64,7 +64,7 @@ func TestWithoutAnySourceEachNodeIsTakenForTheLeaderInTurn(t *testing.T) {
 		}
 		var targets []string
 		for id := 1; id <= 4; id++ {
-			fault := log.phase(t, id, histories.Landed).Fault
+			fault := log.phase(t, id, histories.TookEffect).Fault
 			targets = append(targets, strings.Join(fault.Nodes, ",")+fault.Leader) // the history must not claim a guess
 		}
 		if got := strings.Join(targets, " "); got != "n1 n2 n3 n1" {

@@ -154,7 +154,7 @@ func TestWhereUDPIsBlockedProofsUseTCP(t *testing.T) {
 			})
 			f.during(Step{Fault: "packet", Duration: time.Minute, Params: catalog.KindAnd(losePackets, "pairs", "n1>n2")}, func() {})
 			f.during(oneWayStep("n1>n2"), func() {})
-			if proof := f.recorded.phase(t, 1, histories.Landed).Fault.Proof; !containsAll(proof, []string{
+			if proof := f.recorded.phase(t, 1, histories.TookEffect).Fault.Proof; !containsAll(proof, []string{
 				"probes: 5 of 5 open pairs arrived, 0 of 1 cut pairs",
 				"probes also used TCP port 47983, since UDP did not reach every node",
 			}) {

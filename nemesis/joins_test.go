@@ -126,7 +126,7 @@ func TestARemovedNodeIsAddedAndALearnerPromotedAndBothAreUndone(t *testing.T) {
 		what   string
 		steps  []Step
 		want   []string // the changes
-		landed map[int]string
+		active map[int]string
 		healed map[int]string
 	}{
 		{
@@ -172,9 +172,9 @@ func TestARemovedNodeIsAddedAndALearnerPromotedAndBothAreUndone(t *testing.T) {
 				t.Fatal(err)
 			}
 			for i := range c.steps {
-				expectPhases(t, f.recorded, i+1, landedAndHealed...)
+				expectPhases(t, f.recorded, i+1, injectedAndHealed...)
 			}
-			for phase, want := range map[histories.Phase]map[int]string{histories.Landed: c.landed, histories.Healed: c.healed} {
+			for phase, want := range map[histories.Phase]map[int]string{histories.TookEffect: c.active, histories.Healed: c.healed} {
 				for id, line := range want {
 					if proof := f.recorded.phase(t, id, phase).Fault.Proof; len(proof) != 1 || !strings.HasPrefix(proof[0], line) {
 						t.Errorf("step %d %s with the proof %q, want %q", id, phase, proof, line)
@@ -213,7 +213,7 @@ func TestWhoIsAMemberIsNotAddedAndWhoHasAVoteIsNotPromoted(t *testing.T) {
 		}
 	}
 	for _, id := range []int{1, 2, 5, 6} {
-		expectPhases(t, f.recorded, id, landedAndHealed...)
+		expectPhases(t, f.recorded, id, injectedAndHealed...)
 	}
 	if list, _ := system.List(t.Context(), ""); votersIn(list) != len(f.nodes) {
 		t.Errorf("in the end the members are %s, after %q", membership.Describe(list), system.changes())

@@ -244,7 +244,7 @@ func TestClientsAndNodesAreCutInTheKernel(t *testing.T) {
 						t.Errorf("%v: an open connection is answered", c.params)
 					}
 				})
-				if proof := f.recorded.phase(t, 1, histories.Landed).Fault.Proof; !containsAll(proof, c.want) || !strings.Contains(proof[1], "dropped so far: ") {
+				if proof := f.recorded.phase(t, 1, histories.TookEffect).Fault.Proof; !containsAll(proof, c.want) || !strings.Contains(proof[1], "dropped so far: ") {
 					t.Errorf("%v landed with the proof %q, want %q", c.params, proof, c.want)
 				}
 				if proof := f.recorded.phase(t, 1, histories.Healed).Fault.Proof; !slices.Contains(proof, "probes: 12 of 12 open pairs arrived, 0 of 0 cut pairs") {
@@ -269,7 +269,7 @@ func TestANodeAloneCanBeCutFromClients(t *testing.T) {
 	}
 	f := newKernelFixture(t, "IPv6", 1)
 	f.during(Step{Fault: "partition", Duration: time.Minute, Params: catalog.KindOf(fromClients)}, func() {})
-	if proof := f.recorded.phase(t, 1, histories.Landed).Fault.Proof; proof[0] != "probes: 0 of 0 open pairs arrived, 0 of 2 cut pairs" {
+	if proof := f.recorded.phase(t, 1, histories.TookEffect).Fault.Proof; proof[0] != "probes: 0 of 0 open pairs arrived, 0 of 2 cut pairs" {
 		t.Errorf("landed with the proof %q", proof)
 	}
 }

@@ -21,8 +21,8 @@ func TestAnOrderlyRestartEndsTheProcessBySIGTERM(t *testing.T) {
 	if err := n.Run(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	expectPhases(t, f.recorded, 1, landedAndHealed...)
-	if proof := f.recorded.phase(t, 1, histories.Landed).Fault.Proof[0]; !strings.Contains(proof, "SIGTERM") {
+	expectPhases(t, f.recorded, 1, injectedAndHealed...)
+	if proof := f.recorded.phase(t, 1, histories.TookEffect).Fault.Proof[0]; !strings.Contains(proof, "SIGTERM") {
 		t.Errorf("proof %q", proof)
 	}
 	if !gone(before) || f.pid("n2") == before {
@@ -49,7 +49,7 @@ func TestACrashLoopKillsAgainAndAgain(t *testing.T) {
 	if err := n.Run(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	expectPhases(t, f.recorded, 1, landedAndHealed...)
+	expectPhases(t, f.recorded, 1, injectedAndHealed...)
 	proof := f.recorded.phase(t, 1, histories.Healed).Fault.Proof
 	if len(proof) != 4 || !strings.Contains(proof[0], "n1: killed ") || strings.Contains(proof[0], "killed 1 times") || proof[3] != "n3: restarted, and serves" {
 		t.Errorf("proof %q", proof)
@@ -72,7 +72,7 @@ func TestARollingRestartTakesOneNodeAtATime(t *testing.T) {
 	if err := n.Run(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	expectPhases(t, f.recorded, 1, landedAndHealed...)
+	expectPhases(t, f.recorded, 1, injectedAndHealed...)
 	if proof := f.recorded.phase(t, 1, histories.Healed).Fault.Proof[0]; !strings.HasSuffix(proof, "restarts, one after the other") || proof[0] < '3' && proof[1] == ' ' {
 		t.Errorf("proof %q", proof)
 	}
@@ -100,7 +100,7 @@ func TestAmnesiaStartsWithNothingAndLosesNothing(t *testing.T) {
 	if err := n.Run(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	expectPhases(t, f.recorded, 1, landedAndHealed...)
+	expectPhases(t, f.recorded, 1, injectedAndHealed...)
 	expectPhases(t, f.recorded, 2, undone...)
 	if left, err := os.ReadDir(data); err != nil || len(left) != 0 {
 		t.Errorf("the data is still there: %v, %v", left, err)
@@ -108,9 +108,9 @@ func TestAmnesiaStartsWithNothingAndLosesNothing(t *testing.T) {
 	if kept, err := os.ReadFile(data + ".original-1/log/1"); err != nil || string(kept) != "what it knew" {
 		t.Errorf("the data is lost: %q, %v", kept, err)
 	}
-	landed := f.recorded.phase(t, 1, histories.Landed).Fault
-	if !strings.Contains(landed.Beyond, "remembers its votes") || !landed.MayEnd {
-		t.Errorf("nothing says that a correct system may fail, and end: %+v", landed)
+	active := f.recorded.phase(t, 1, histories.TookEffect).Fault
+	if !strings.Contains(active.Beyond, "remembers its votes") || !active.MayEnd {
+		t.Errorf("nothing says that a correct system may fail, and end: %+v", active)
 	}
 }
 
@@ -125,7 +125,7 @@ func TestWhoRefusesToRunWithAnEmptyDiskGetsItBack(t *testing.T) {
 	if err := n.Run(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	expectPhases(t, f.recorded, 1, landedAndHealed...)
+	expectPhases(t, f.recorded, 1, injectedAndHealed...)
 	if found := f.found("n1"); len(found) != 2 || found[1] < 10 {
 		t.Errorf("its lives found %v blocks", found)
 	}

@@ -14,18 +14,28 @@ type (
 	Demand        = schedule.Demand
 	ScheduleError = schedule.Error
 
-	About   = schedule.About
-	Param   = schedule.Param
-	Params  = schedule.Params
-	Card    = schedule.Card
-	Beyond  = schedule.Beyond
-	Scene   = schedule.Scene
-	View    = schedule.View
-	Planned = schedule.Planned
+	About        = schedule.About
+	Param        = schedule.Param
+	Params       = schedule.Params
+	StepTemplate = schedule.StepTemplate
+	Assumption   = schedule.Assumption
+	Scene        = schedule.Scene
+	View         = schedule.View
+	Planned      = schedule.Planned
 
 	Controller = control.Controller
 	Members    = membership.System
 )
+
+// Card is the former name of [StepTemplate].
+//
+// Deprecated: use [StepTemplate].
+type Card = StepTemplate
+
+// Beyond is the former name of [Assumption].
+//
+// Deprecated: use [Assumption].
+type Beyond = Assumption
 
 // The types of parameters: see [schedule.Kind].
 const (

@@ -176,8 +176,8 @@ func (n *Nemesis) runStep(ctx context.Context, s *liveStep, planned Planned) {
 	cancel()
 	var lines []string
 	if err == nil {
-		n.record(planned, histories.Landed, proof, nil)
-		n.update(func(now time.Duration) { n.scheduler.Landed(now, &s.Step) })
+		n.record(planned, histories.TookEffect, proof, nil)
+		n.update(func(now time.Duration) { n.scheduler.Activate(now, &s.Step) })
 		n.config.Say("%s: active after %s", titleOf(planned), proof.Took.Round(100*time.Microsecond))
 		lines = n.sustain(ctx, fault, planned)
 	} else {

@@ -33,7 +33,7 @@ const (
 	window = 80 * time.Millisecond // for what must not happen
 )
 
-func TestEveryKindOfPartitionLandsAndHealsWithProof(t *testing.T) {
+func TestEveryKindOfPartitionTakesEffectAndHealsWithProof(t *testing.T) {
 	testenv.Slow(t)
 	f := newFixture(t, 5)
 	proven := len(schedule.AllPairs(f.nodes))
@@ -51,17 +51,17 @@ func TestEveryKindOfPartitionLandsAndHealsWithProof(t *testing.T) {
 			proven += 2 * len(f.nodes)
 		}
 		f.during(step, func() {})
-		landed, cut := f.recorded.phase(t, 1, histories.Landed), len(planned.Pairs)
+		active, cut := f.recorded.phase(t, 1, histories.TookEffect), len(planned.Pairs)
 		want := fmt.Sprintf("probes: %d of %d open pairs arrived, 0 of %d cut pairs", proven-cut, proven-cut, cut)
-		if landed.Fault.Proof[0] != want || !strings.Contains(landed.Fault.Proof[1], schedule.DescribePairs([]agent.Pair{planned.Pairs[0]})) {
-			t.Errorf("%s landed with the proof %q, want %q and what was held back", kind, landed.Fault.Proof, want)
+		if active.Fault.Proof[0] != want || !strings.Contains(active.Fault.Proof[1], schedule.DescribePairs([]agent.Pair{planned.Pairs[0]})) {
+			t.Errorf("%s landed with the proof %q, want %q and what was held back", kind, active.Fault.Proof, want)
 		}
 		healed := f.recorded.phase(t, 1, histories.Healed)
 		if whole := fmt.Sprintf("probes: %d of %d open pairs arrived, 0 of 0 cut pairs", proven, proven); !strings.HasPrefix(healed.Fault.Proof[0], "dropped while active: ") || healed.Fault.Proof[1] != whole {
 			t.Errorf("%s healed with the proof %q", kind, healed.Fault.Proof)
 		}
-		if landed.Fault.Took <= 0 || landed.F != "partition" || landed.Process != histories.Nemesis || landed.Type != histories.Info {
-			t.Errorf("event %+v", landed)
+		if active.Fault.Took <= 0 || active.F != "partition" || active.Process != histories.Nemesis || active.Type != histories.Info {
+			t.Errorf("event %+v", active)
 		}
 		if err := n.HealAll(t.Context()); err != nil {
 			t.Error(err)
@@ -103,7 +103,7 @@ func TestAOneWayPartitionIsOneWayForAStream(t *testing.T) {
 			over := make(chan error, 1)
 			go func() { over <- n.Run(ctx) }()
 			defer stop()
-			eventually(t, "the partition is in force", func() bool { return slices.Contains(f.recorded.phases(1), histories.Landed) })
+			eventually(t, "the partition is in force", func() bool { return slices.Contains(f.recorded.phases(1), histories.TookEffect) })
 			say("cut " + c.direction)
 			if c.arrives {
 				eventually(t, "what n1 sends arrives", func() bool { return received("cut " + c.direction) })
@@ -136,16 +136,16 @@ func TestOverlappingPartitionsAddUp(t *testing.T) {
 	if err := n.Run(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	expectPhases(t, f.recorded, 1, landedAndHealed...)
-	expectPhases(t, f.recorded, 2, landedAndHealed...)
+	expectPhases(t, f.recorded, 1, injectedAndHealed...)
+	expectPhases(t, f.recorded, 2, injectedAndHealed...)
 	for _, c := range []struct {
 		id    int
 		phase histories.Phase
 		want  string
 	}{
-		{1, histories.Landed, "0 of 4 cut pairs"},
-		{2, histories.Landed, "0 of 6 cut pairs"}, // all, with what the first cut
-		{1, histories.Healed, "0 of 4 cut pairs"}, // what the second cut stays so
+		{1, histories.TookEffect, "0 of 4 cut pairs"},
+		{2, histories.TookEffect, "0 of 6 cut pairs"}, // all, with what the first cut
+		{1, histories.Healed, "0 of 4 cut pairs"},     // what the second cut stays so
 		{2, histories.Healed, "0 of 0 cut pairs"},
 	} {
 		if proof := strings.Join(f.recorded.phase(t, c.id, c.phase).Fault.Proof, "; "); !strings.Contains(proof, c.want) {
@@ -155,7 +155,7 @@ func TestOverlappingPartitionsAddUp(t *testing.T) {
 }
 
 // An agent that says yes and does nothing: only the probes can tell.
-func TestAPartitionThatDoesNotLandIsMissed(t *testing.T) {
+func TestAPartitionWithoutEffectIsMissed(t *testing.T) {
 	f := newFixture(t, 3, func(c *testCluster) { c.roles["n2"] = "deaf agent" })
 	n := f.nemesis(Step{Duration: short, Fault: "partition", Target: "n2", Params: catalog.KindOf(isolate)})
 	if err := n.Run(t.Context()); err != nil {
@@ -181,16 +181,16 @@ func TestAPauseStopsAndResumesTheLeader(t *testing.T) {
 	if err := <-over; err != nil {
 		t.Fatal(err)
 	}
-	expectPhases(t, f.recorded, 1, landedAndHealed...)
+	expectPhases(t, f.recorded, 1, injectedAndHealed...)
 	if state(pid) == 'T' || len(n.Active()) != 0 {
 		t.Errorf("state %c, in force %v", state(pid), n.Active())
 	}
-	landed, healed := f.recorded.phase(t, 1, histories.Landed).Fault, f.recorded.phase(t, 1, histories.Healed).Fault
-	if !strings.Contains(landed.Proof[0], fmt.Sprintf("n1: pid %d stopped, ", pid)) || !strings.Contains(healed.Proof[0], "running, none of") {
-		t.Errorf("proofs %q, %q", landed.Proof, healed.Proof)
+	active, healed := f.recorded.phase(t, 1, histories.TookEffect).Fault, f.recorded.phase(t, 1, histories.Healed).Fault
+	if !strings.Contains(active.Proof[0], fmt.Sprintf("n1: pid %d stopped, ", pid)) || !strings.Contains(healed.Proof[0], "running, none of") {
+		t.Errorf("proofs %q, %q", active.Proof, healed.Proof)
 	}
-	if landed.Target != Leader || !slices.Equal(landed.Nodes, []string{"n1"}) {
-		t.Errorf("fault %+v", landed)
+	if active.Target != Leader || !slices.Equal(active.Nodes, []string{"n1"}) {
+		t.Errorf("fault %+v", active)
 	}
 }
 
@@ -201,8 +201,8 @@ func TestAKilledNodeIsStartedAgainAndServes(t *testing.T) {
 	if err := n.Run(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	expectPhases(t, f.recorded, 1, landedAndHealed...)
-	if proof := f.recorded.phase(t, 1, histories.Landed).Fault.Proof; len(proof) != 2 || proof[0] != fmt.Sprintf("n2: pid %d killed by SIGKILL", before) {
+	expectPhases(t, f.recorded, 1, injectedAndHealed...)
+	if proof := f.recorded.phase(t, 1, histories.TookEffect).Fault.Proof; len(proof) != 2 || proof[0] != fmt.Sprintf("n2: pid %d killed by SIGKILL", before) {
 		t.Errorf("proof %q", proof)
 	}
 	if after := f.pid("n2"); after == before || !gone(before) {
@@ -227,7 +227,7 @@ func TestFaultsThatMeetOnOneNodeDoNotUndoEachOther(t *testing.T) {
 		if err := n.Run(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		expectPhases(t, f.recorded, 1, landedAndHealed...)
+		expectPhases(t, f.recorded, 1, injectedAndHealed...)
 		expectPhases(t, f.recorded, 2, undone...)
 		if why := f.recorded.phase(t, 2, histories.Missed).Error; why != "n1 is down: step 1 killed it" {
 			t.Errorf("missed: %s", why)
@@ -235,8 +235,8 @@ func TestFaultsThatMeetOnOneNodeDoNotUndoEachOther(t *testing.T) {
 		if beside := f.recorded.phase(t, 2, histories.Missed).Fault.Beside; len(beside) != 1 || beside[0] != "kill (step 1)" {
 			t.Errorf("active beside the pause: %q", beside)
 		}
-		expectPhases(t, f.recorded, 3, landedAndHealed...)
-		if proof := f.recorded.phase(t, 3, histories.Landed).Fault.Proof; len(proof) != 2 || !strings.HasPrefix(proof[0], "n2: pid ") || proof[1] != "n1: nothing to do, it is down by another step" {
+		expectPhases(t, f.recorded, 3, injectedAndHealed...)
+		if proof := f.recorded.phase(t, 3, histories.TookEffect).Fault.Proof; len(proof) != 2 || !strings.HasPrefix(proof[0], "n2: pid ") || proof[1] != "n1: nothing to do, it is down by another step" {
 			t.Errorf("landed with %q", proof)
 		}
 		f.recorded.events = nil
@@ -258,8 +258,8 @@ func TestFaultsThatMeetOnOneNodeDoNotUndoEachOther(t *testing.T) {
 		if err := <-over; err != nil {
 			t.Fatal(err)
 		}
-		expectPhases(t, f.recorded, 2, landedAndHealed...)
-		if proof := f.recorded.phase(t, 2, histories.Landed).Fault.Proof; proof[0] != "n1: is down already, by step 1" {
+		expectPhases(t, f.recorded, 2, injectedAndHealed...)
+		if proof := f.recorded.phase(t, 2, histories.TookEffect).Fault.Proof; proof[0] != "n1: is down already, by step 1" {
 			t.Errorf("landed with %q", proof)
 		}
 		if err := f.serves(t.Context(), "n1"); err != nil {
@@ -282,7 +282,7 @@ func TestFaultsThatMeetOnOneNodeDoNotUndoEachOther(t *testing.T) {
 		if err := <-over; err != nil {
 			t.Fatal(err)
 		}
-		expectPhases(t, f.recorded, 2, landedAndHealed...)
+		expectPhases(t, f.recorded, 2, injectedAndHealed...)
 		if state(pid) == 'T' {
 			t.Error("the process is still stopped")
 		}
@@ -296,8 +296,8 @@ func TestFaultsThatMeetOnOneNodeDoNotUndoEachOther(t *testing.T) {
 		if err := n.Run(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		expectPhases(t, f.recorded, 1, landedAndHealed...)
-		expectPhases(t, f.recorded, 2, landedAndHealed...)
+		expectPhases(t, f.recorded, 1, injectedAndHealed...)
+		expectPhases(t, f.recorded, 2, injectedAndHealed...)
 		if proof := f.recorded.phase(t, 1, histories.Healed).Fault.Proof; !strings.Contains(proof[0], "killed meanwhile") {
 			t.Errorf("proof %q", proof)
 		}
@@ -352,7 +352,7 @@ func TestWhenTheRunEndsEarlyWhatIsInForceIsHealed(t *testing.T) {
 	go func() { over <- n.Run(ctx) }()
 	eventually(t, "three faults are in force", func() bool {
 		for id := 1; id <= 3; id++ {
-			if !slices.Contains(f.recorded.phases(id), histories.Landed) {
+			if !slices.Contains(f.recorded.phases(id), histories.TookEffect) {
 				return false
 			}
 		}
@@ -363,7 +363,7 @@ func TestWhenTheRunEndsEarlyWhatIsInForceIsHealed(t *testing.T) {
 		t.Fatal(err)
 	}
 	for id := 1; id <= 3; id++ {
-		expectPhases(t, f.recorded, id, landedAndHealed...)
+		expectPhases(t, f.recorded, id, injectedAndHealed...)
 	}
 	expectPhases(t, f.recorded, 4)
 	if state(pid) == 'T' {
@@ -383,7 +383,7 @@ func TestWhatCannotBeHealedIsNamedAndTriedAgain(t *testing.T) {
 	if err := n.Run(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	expectPhases(t, f.recorded, 1, histories.Inject, histories.Landed, histories.Heal, histories.Stuck)
+	expectPhases(t, f.recorded, 1, histories.Inject, histories.TookEffect, histories.Heal, histories.Stuck)
 	if err := n.HealAll(t.Context()); err == nil || !strings.Contains(err.Error(), "kill n2, is not healed: n2 does not serve") || !strings.Contains(err.Error(), "still recovering") {
 		t.Errorf("HealAll: %v", err)
 	}
@@ -418,7 +418,7 @@ func TestAnUnknownLeaderIsWaitedForAndThenMissed(t *testing.T) {
 		if err := New(config).Run(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		if nodes := log.phase(t, 1, histories.Landed).Fault.Nodes; !slices.Equal(nodes, []string{"n2"}) {
+		if nodes := log.phase(t, 1, histories.TookEffect).Fault.Nodes; !slices.Equal(nodes, []string{"n2"}) {
 			t.Errorf("a leader that is elected in time: %s", nodes)
 		}
 	})

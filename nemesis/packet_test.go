@@ -62,7 +62,7 @@ func TestABadNetworkIsFeltOnItsLinksAndOnNoOthers(t *testing.T) {
 		}
 	})
 	f.expectLessDelayThan(100*time.Millisecond, "n1", "n2")
-	if proof := f.recorded.phase(t, 1, histories.Landed).Fault.Proof; !strings.Contains(proof[0], "delay: of ") || !strings.Contains(proof[0], " packets on 4 pairs ") {
+	if proof := f.recorded.phase(t, 1, histories.TookEffect).Fault.Proof; !strings.Contains(proof[0], "delay: of ") || !strings.Contains(proof[0], " packets on 4 pairs ") {
 		t.Errorf("landed with %q", proof)
 	}
 	if proof := f.recorded.phase(t, 1, histories.Healed).Fault.Proof; !slices.Contains(proof, "probes: 6 of 6 open pairs arrived, 0 of 0 cut pairs") {
@@ -100,7 +100,7 @@ func TestABadNetworkInTheKernel(t *testing.T) {
 						t.Errorf("%s: probes arrived over %v (%v)", kind.Name, found.Arrived, err)
 					}
 				})
-				if proof := f.recorded.phase(t, 1, histories.Landed).Fault.Proof; !strings.HasPrefix(proof[0], kind.Name+": of ") {
+				if proof := f.recorded.phase(t, 1, histories.TookEffect).Fault.Proof; !strings.HasPrefix(proof[0], kind.Name+": of ") {
 					t.Errorf("%s landed with %q", kind.Name, proof)
 				}
 			}
@@ -144,7 +144,7 @@ func TestFaultsOfTheNetworkOverlapWithoutAlarm(t *testing.T) {
 		t.Fatal(err)
 	}
 	for id := range 4 {
-		expectPhases(t, f.recorded, id+1, landedAndHealed...)
+		expectPhases(t, f.recorded, id+1, injectedAndHealed...)
 	}
 	if err := n.HealAll(t.Context()); err != nil {
 		t.Error(err)
@@ -202,7 +202,7 @@ func TestALimitedRateIsNotProvenByTheDelayOfAnotherStep(t *testing.T) {
 	if err := n.Run(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	expectPhases(t, f.recorded, 1, landedAndHealed...)
+	expectPhases(t, f.recorded, 1, injectedAndHealed...)
 	expectPhases(t, f.recorded, 2, undone...)
 }
 
@@ -215,7 +215,7 @@ func TestTheDelayOfLinksOutlastsHealing(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	expectPhases(t, f.recorded, 1, landedAndHealed...)
+	expectPhases(t, f.recorded, 1, injectedAndHealed...)
 	if took := f.roundTrip("n1", "n2"); took < 2*delay {
 		t.Errorf("a round trip takes %s, want at least %s", took, 2*delay)
 	}

@@ -56,13 +56,13 @@ func (f *fixture) during(step Step, do func()) {
 		if err := <-over; err != nil {
 			f.t.Error(err)
 		}
-		expectPhases(f.t, f.recorded, 1, landedAndHealed...)
+		expectPhases(f.t, f.recorded, 1, injectedAndHealed...)
 	}()
 	eventually(f.t, step.Fault+" is in force", func() bool {
 		if phases := f.recorded.phases(1); slices.Contains(phases, histories.Missed) {
 			f.t.Fatalf("missed: %s", f.recorded.phase(f.t, 1, histories.Missed).Error)
 		}
-		return slices.Contains(f.recorded.phases(1), histories.Landed)
+		return slices.Contains(f.recorded.phases(1), histories.TookEffect)
 	})
 	do()
 }
@@ -112,7 +112,7 @@ func TestClientsAreCutFromANodeWhileNodesReachEachOther(t *testing.T) {
 			if !client.hears("cut "+c.direction, patience) {
 				t.Error("what was held did not come after the heal")
 			}
-			proof := f.recorded.phase(t, 1, histories.Landed).Fault.Proof
+			proof := f.recorded.phase(t, 1, histories.TookEffect).Fault.Proof
 			if last := proof[len(proof)-1]; last != c.silent {
 				t.Errorf("landed with the proof %q, want %q", proof, c.silent)
 			}
@@ -133,13 +133,13 @@ func TestAnIsolatedNodeLosesItsClientsWhereThatIsAsked(t *testing.T) {
 			t.Error("not just the clients of n1 are cut")
 		}
 	})
-	if proof := f.recorded.phase(t, 1, histories.Landed).Fault; proof.Detail != "n1 | n2 n3, clients with the rest" || !slices.Contains(proof.Proof, "silent: client->n1 n1->client,n2,n3 n2->n1 n3->n1") {
+	if proof := f.recorded.phase(t, 1, histories.TookEffect).Fault; proof.Detail != "n1 | n2 n3, clients with the rest" || !slices.Contains(proof.Proof, "silent: client->n1 n1->client,n2,n3 n2->n1 n3->n1") {
 		t.Errorf("%+v", proof)
 	}
 }
 
 // Only a probe from where clients are can tell.
-func TestACutOfClientsThatDoesNotLandIsMissed(t *testing.T) {
+func TestACutOfClientsWithoutEffectIsMissed(t *testing.T) {
 	f := newFixture(t, 2, func(c *testCluster) { c.roles["n2"] = "deaf agent" })
 	n := f.nemesis(Step{Duration: short, Fault: "partition", Target: "n2", Params: catalog.KindOf(fromClients)})
 	if err := n.Run(t.Context()); err != nil {
@@ -188,7 +188,7 @@ func TestAFlapThatDoesNotHappenIsToldAndHealed(t *testing.T) {
 	if err := n.Run(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	expectPhases(t, f.recorded, 1, histories.Inject, histories.Landed, histories.Missed, histories.Heal, histories.Healed)
+	expectPhases(t, f.recorded, 1, histories.Inject, histories.TookEffect, histories.Missed, histories.Heal, histories.Healed)
 	if why := f.recorded.phase(t, 1, histories.Missed).Error; !strings.Contains(why, "did not continue: cut the partition again: probes arrived over cut links: n1->n2") {
 		t.Errorf("missed: %s", why)
 	}

@@ -37,7 +37,7 @@ func TestNoFaultFollowsUntilEveryNodeHasRecovered(t *testing.T) {
 	if err := f.nemesis(steps...).Run(ctx); err != nil {
 		t.Fatal(err)
 	}
-	expectPhases(t, f.recorded, 1, landedAndHealed...)
+	expectPhases(t, f.recorded, 1, injectedAndHealed...)
 	expectPhases(t, f.recorded, 2, histories.Missed)
 	expectPhases(t, f.recorded, 3, histories.Missed)
 }

@@ -32,10 +32,10 @@ func (touch) Heal(ctx context.Context, e *Injector, p Planned) (Proof, error) {
 	return Proof{Lines: []string{said}}, err
 }
 
-// slow is a fault that lands late, and keeps when its steps landed and were healed.
+// slow is a fault that takes effect late, and keeps when its steps took effect and were healed.
 type slow struct {
 	touch
-	landed, healed *sync.Map
+	active, healed *sync.Map
 }
 
 func (slow) About() About {
@@ -46,7 +46,7 @@ func (slow) About() About {
 
 func (s slow) Inject(_ context.Context, _ *Injector, p Planned) (Proof, error) {
 	time.Sleep(2 * short)
-	s.landed.Store(p.ID, time.Now())
+	s.active.Store(p.ID, time.Now())
 	return Proof{}, nil
 }
 
@@ -69,7 +69,7 @@ func (quick) Inject(context.Context, *Injector, Planned) (Proof, error) { return
 func (quick) Heal(context.Context, *Injector, Planned) (Proof, error) { return Proof{}, nil }
 
 var (
-	late           = slow{landed: new(sync.Map), healed: new(sync.Map)}
+	late           = slow{active: new(sync.Map), healed: new(sync.Map)}
 	registerOthers = sync.OnceFunc(func() { Register(touch{}); Register(late); Register(quick{}) })
 )
 
@@ -80,9 +80,9 @@ func TestARandomStepIsActiveForItsDurationHoweverLateItTakesEffect(t *testing.T)
 	if err := f.nemesis(Step{Duration: short, Fault: "slow", Target: "n1", Entry: "slow"}).Run(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	landed, _ := late.landed.Load(1)
+	active, _ := late.active.Load(1)
 	healed, _ := late.healed.Load(1)
-	if lasted := healed.(time.Time).Sub(landed.(time.Time)); lasted < short {
+	if lasted := healed.(time.Time).Sub(active.(time.Time)); lasted < short {
 		t.Errorf("it was in force for %s of %s", lasted, short)
 	}
 }
@@ -94,8 +94,8 @@ func TestAFaultOfAnotherModuleIsInjectedAndHealed(t *testing.T) {
 	if err := n.Run(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	expectPhases(t, f.recorded, 1, landedAndHealed...)
-	if proof := f.recorded.phase(t, 1, histories.Landed).Fault.Proof; len(proof) != 1 || proof[0] != "here" {
+	expectPhases(t, f.recorded, 1, injectedAndHealed...)
+	if proof := f.recorded.phase(t, 1, histories.TookEffect).Fault.Proof; len(proof) != 1 || proof[0] != "here" {
 		t.Errorf("proof %q", proof)
 	}
 	if _, err := n.injector.Run(t.Context(), "n1", "rm", "here"); err == nil || !strings.Contains(err.Error(), "exit status 1") {

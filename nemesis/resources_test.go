@@ -63,7 +63,7 @@ func (f *fixture) begin(steps ...Step) (end func()) {
 			f.t.Fatal(err)
 		}
 		for id := range steps {
-			expectPhases(f.t, f.recorded, id+1, landedAndHealed...)
+			expectPhases(f.t, f.recorded, id+1, injectedAndHealed...)
 		}
 	}
 }
@@ -220,13 +220,13 @@ func TestAStarvedProcessThatIsKilledIsStarvedAgain(t *testing.T) {
 	if err := <-over; err != nil {
 		t.Fatal(err)
 	}
-	expectPhases(t, f.recorded, 1, landedAndHealed...)
+	expectPhases(t, f.recorded, 1, injectedAndHealed...)
 	expectPhases(t, f.recorded, 2, withoutEffect...) // the kill ended it
-	expectPhases(t, f.recorded, 3, landedAndHealed...)
+	expectPhases(t, f.recorded, 3, injectedAndHealed...)
 }
 
 // withoutEffect is the life of a fault that was active and changed nothing.
-var withoutEffect = []histories.Phase{histories.Inject, histories.Landed, histories.Missed, histories.Heal, histories.Healed}
+var withoutEffect = []histories.Phase{histories.Inject, histories.TookEffect, histories.Missed, histories.Heal, histories.Healed}
 
 func TestALimitThatAProcessNeverNeedsHasNoEffect(t *testing.T) {
 	testenv.Slow(t)
@@ -260,11 +260,11 @@ func TestALimitThatAProcessNeverNeedsHasNoEffect(t *testing.T) {
 func TestADrawnLimitOfCPUHoldsAnIdleProcessBack(t *testing.T) {
 	testenv.Slow(t)
 	f := newFixture(t, 2)
-	for _, card := range limitCPU.About().Cards {
+	for _, template := range limitCPU.About().Cards {
 		f.recorded.events = nil
-		f.begin(Step{Duration: while, Fault: "cpu", Target: "all", Params: card.Params})()
+		f.begin(Step{Duration: while, Fault: "cpu", Target: "all", Params: template.Params})()
 		if proof := f.recorded.phase(t, 1, histories.Healed).Fault.Proof; !strings.Contains(proof[0], "n1: reached its limit") || !strings.Contains(proof[1], "n2: reached its limit") {
-			t.Errorf("%v: %q", card.Params, proof)
+			t.Errorf("%v: %q", template.Params, proof)
 		}
 	}
 }
@@ -332,7 +332,7 @@ func TestEachResourceIsLimitedAndGivenBack(t *testing.T) {
 			end := f.begin(Step{Duration: while, Fault: fault, Target: "n1", Params: c.params})
 			_ = f.ask("n1", fault) // it may end at that
 			end()
-			if proof := f.recorded.phase(t, 1, histories.Landed).Fault.Proof; !strings.Contains(proof[0], c.proof) {
+			if proof := f.recorded.phase(t, 1, histories.TookEffect).Fault.Proof; !strings.Contains(proof[0], c.proof) {
 				t.Errorf("proof %q", proof)
 			}
 			proof := f.recorded.phase(t, 1, histories.Healed).Fault.Proof
@@ -404,11 +404,11 @@ func TestAFrozenNodeThatIsKilledRunsAgain(t *testing.T) {
 		t.Fatal(err)
 	}
 	for id := range 2 {
-		expectPhases(t, f.recorded, id+1, landedAndHealed...)
+		expectPhases(t, f.recorded, id+1, injectedAndHealed...)
 	}
 }
 
-func TestALimitThatDoesNotLandIsMissed(t *testing.T) {
+func TestALimitWithoutEffectIsMissed(t *testing.T) {
 	testenv.Slow(t)
 	f := newFixture(t, 1, func(c *testCluster) { c.roles["n1"] = "deaf agent" })
 	n := f.nemesis(Step{Duration: short, Fault: "cpu", Target: "n1"}, Step{Duration: short, Fault: "freeze", Target: "n1"})

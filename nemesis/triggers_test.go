@@ -40,7 +40,7 @@ func TestAStepBeginsAndEndsAtEvents(t *testing.T) {
 		case <-time.After(time.Millisecond):
 		}
 	}
-	expectPhases(t, f.recorded, 1, histories.Inject, histories.Landed, histories.Heal, histories.Healed)
+	expectPhases(t, f.recorded, 1, histories.Inject, histories.TookEffect, histories.Heal, histories.Healed)
 	healed := f.recorded.phase(t, 1, histories.Healed).Fault
 	if !slices.Equal(healed.Nodes, []string{"n2"}) || !slices.Contains(healed.Proof, "healed at the event: state leaderless") {
 		t.Errorf("%+v", healed)
@@ -98,7 +98,7 @@ func TestAnEventEndsNoStepThatIsKeptAndNoOtherBegins(t *testing.T) {
 			if err := <-ended; err != nil {
 				t.Error(err)
 			}
-			expectPhases(t, log, 1, landedAndHealed...)
+			expectPhases(t, log, 1, injectedAndHealed...)
 		})
 	}
 }
@@ -140,8 +140,8 @@ func TestAStepBeginsAtALineOfALog(t *testing.T) {
 		case <-time.After(logPoll):
 		}
 	}
-	expectPhases(t, f.recorded, 1, histories.Inject, histories.Landed, histories.Heal, histories.Healed)
-	if nodes := f.recorded.phase(t, 1, histories.Landed).Fault.Nodes; !slices.Equal(nodes, []string{"n2"}) {
+	expectPhases(t, f.recorded, 1, histories.Inject, histories.TookEffect, histories.Heal, histories.Healed)
+	if nodes := f.recorded.phase(t, 1, histories.TookEffect).Fault.Nodes; !slices.Equal(nodes, []string{"n2"}) {
 		t.Errorf("paused %s", nodes)
 	}
 }

@@ -88,11 +88,11 @@ func TestNodesAreUpgradedOneAfterTheOtherAndReturn(t *testing.T) {
 	if err := f.nemesis(upgradeTo("v2")).Run(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	expectPhases(t, f.recorded, 1, landedAndHealed...)
+	expectPhases(t, f.recorded, 1, injectedAndHealed...)
 	if want := []string{"n1 v2", "n2 v2", "n3 v2", "n1", "n2", "n3"}; !slices.Equal(r.used, want) {
 		t.Errorf("releases %q, want %q", r.used, want)
 	}
-	if proof := f.recorded.phase(t, 1, histories.Landed).Fault.Proof; !slices.Equal(proof, []string{`n1: runs "v2"`}) {
+	if proof := f.recorded.phase(t, 1, histories.TookEffect).Fault.Proof; !slices.Equal(proof, []string{`n1: runs "v2"`}) {
 		t.Errorf("proof %q", proof)
 	}
 }
@@ -115,7 +115,7 @@ func TestNodesKeepTheirReleaseWithoutADowngrade(t *testing.T) {
 			if err := f.nemesis(c.step).Run(t.Context()); err != nil {
 				t.Fatal(err)
 			}
-			expectPhases(t, f.recorded, 1, landedAndHealed...)
+			expectPhases(t, f.recorded, 1, injectedAndHealed...)
 			if returned := r.of("n1") == ""; returned != c.returns {
 				t.Errorf("returned: %v, want %v", returned, c.returns)
 			}
@@ -134,8 +134,8 @@ func TestANodeThatIsKilledDuringTheUpgradeStartsInTheNewRelease(t *testing.T) {
 		t.Fatal(err)
 	}
 	<-proved
-	expectPhases(t, f.recorded, 1, landedAndHealed...)
-	expectPhases(t, f.recorded, 2, landedAndHealed...)
+	expectPhases(t, f.recorded, 1, injectedAndHealed...)
+	expectPhases(t, f.recorded, 2, injectedAndHealed...)
 	for _, node := range f.nodes {
 		if err := f.serves(t.Context(), node); err != nil || r.of(node) != "v2" {
 			t.Errorf("%s has the release %q: %v", node, r.of(node), err)

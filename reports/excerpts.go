@@ -325,8 +325,8 @@ func clientsAndFaults(core []histories.Operation, faults []faultView, from, to t
 			continue
 		}
 		name := strings.TrimSpace(fault.Name + " " + cmp.Or(fault.Detail, fault.Whom()))
-		if fault.HasLanded {
-			add("fault", fault.Landed, name+" took effect")
+		if fault.HasEffect {
+			add("fault", fault.TookEffect, name+" took effect")
 		}
 		if fault.HasEnded {
 			add("fault", fault.Healed, name+" healed")

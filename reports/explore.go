@@ -163,8 +163,13 @@ type StatesAt struct {
 	States int           `json:"states"`
 }
 
-// Landed returns the number of faults that took effect.
-func (c Coverage) Landed() (sum int) {
+// Landed is the former name of [Coverage.FaultCount].
+//
+// Deprecated: use [Coverage.FaultCount].
+func (c Coverage) Landed() (sum int) { return c.FaultCount() }
+
+// FaultCount returns the number of faults that took effect.
+func (c Coverage) FaultCount() (sum int) {
 	for _, count := range c.Faults {
 		sum += count
 	}

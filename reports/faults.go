@@ -55,8 +55,8 @@ func (f *faultView) title() string {
 		text += " (" + short(f.Detail, 120) + ")"
 	}
 	text += ", injected at " + clock(f.Inject)
-	if f.HasLanded {
-		text += ", took effect at " + clock(f.Landed)
+	if f.HasEffect {
+		text += ", took effect at " + clock(f.TookEffect)
 	}
 	if f.HasEnded {
 		text += ", healed at " + clock(f.Healed)

@@ -52,7 +52,7 @@ func (f *fixture) fault(from, to time.Duration, name, target, detail string, nod
 		f.add(histories.Event{Time: at, Process: histories.Nemesis, Type: histories.Info, F: name, Fault: &now})
 	}
 	phase(from, histories.Inject, 0)
-	phase(from+29*time.Millisecond, histories.Landed, 5640*time.Microsecond, "probes: 12 of 12 open pairs arrived, 0 of 8 cut pairs", "held back so far: n1->n2 115, n1->n3 115")
+	phase(from+29*time.Millisecond, histories.TookEffect, 5640*time.Microsecond, "probes: 12 of 12 open pairs arrived, 0 of 8 cut pairs", "held back so far: n1->n2 115, n1->n3 115")
 	phase(to, histories.Heal, 0)
 	phase(to+225*time.Millisecond, histories.Healed, 225106*time.Microsecond, "probes: 20 of 20 open pairs arrived")
 }
@@ -278,7 +278,7 @@ func unknownRun(operations int) *Run {
 		return e.Fault != nil && e.Fault.ID == 5 && (e.Fault.Phase == histories.Heal || e.Fault.Phase == histories.Healed)
 	})
 	for i := range r.History {
-		if fault := r.History[i].Fault; fault != nil && fault.ID == 5 && fault.Phase == histories.Landed {
+		if fault := r.History[i].Fault; fault != nil && fault.ID == 5 && fault.Phase == histories.TookEffect {
 			missed := *fault
 			missed.Phase, missed.Proof = histories.Missed, nil
 			r.History[i].Fault, r.History[i].Error = &missed, "set the clock of n3: operation not permitted: the agent needs CAP_SYS_TIME"

@@ -94,7 +94,7 @@ func (r *Run) backgroundOf(e *histories.Event) []happening {
 	switch f := e.Fault; {
 	case f != nil && f.Phase == histories.Heal && r.Faults[f.Name].Process == histories.ProcessEnded:
 		return []happening{happeningAt("nemesis", e.Time, safeLine("restart "+strings.Join(f.Nodes, " "), 50), false)}
-	case f != nil && (f.Phase == histories.Landed || f.Phase == histories.Healed):
+	case f != nil && (f.Phase == histories.TookEffect || f.Phase == histories.Healed):
 		text := histories.FaultTitle(f.Name) + " " + cmp.Or(f.Detail, f.Target)
 		if f.Phase == histories.Healed {
 			text = histories.FaultTitle(f.Name) + " healed"

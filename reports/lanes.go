@@ -117,7 +117,7 @@ func (s *stay) silencedBy(faults []faultView, effects histories.FaultEffects) {
 	var names []string
 	for i := range faults {
 		f := &faults[i]
-		if !f.HasLanded || !slices.Contains(f.Nodes, s.Node) || f.Landed >= s.To || f.End(s.To) <= s.From ||
+		if !f.HasEffect || !slices.Contains(f.Nodes, s.Node) || f.TookEffect >= s.To || f.End(s.To) <= s.From ||
 			slices.Contains(names, f.Name) {
 			continue
 		}

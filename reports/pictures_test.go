@@ -171,7 +171,7 @@ func TestATimelineIsDrawnOfTheOddestHistories(t *testing.T) {
 		"a status only":             {status},
 		"an operation of no length": {{Process: 0, Type: histories.Invoke, F: "read"}, {Index: 1, Process: 0, Type: histories.OK, F: "read"}},
 		"a fault only":              {{Process: histories.Nemesis, Time: time.Second, Fault: &histories.Fault{ID: 1, Name: "kill", Phase: histories.Heal}}},
-		"a stuck fault":             {{Process: histories.Nemesis, Fault: &histories.Fault{ID: 1, Phase: histories.Landed}}, {Process: histories.Nemesis, Time: time.Hour, Fault: &histories.Fault{ID: 1, Phase: histories.Stuck}}},
+		"a stuck fault":             {{Process: histories.Nemesis, Fault: &histories.Fault{ID: 1, Phase: histories.TookEffect}}, {Process: histories.Nemesis, Time: time.Hour, Fault: &histories.Fault{ID: 1, Phase: histories.Stuck}}},
 	} {
 		page := written(t, WriteHTML, &Run{History: events, Results: []checkers.Result{{Evidence: &checkers.LinearizabilityEvidence{Violations: []checkers.Violation{{}}}}}})
 		_, picture, _ := strings.Cut(page, `<div class="still"`)

@@ -75,10 +75,10 @@ func writeList(b *strings.Builder, fields []Field, most int) {
 func faultsInWords(r *Run) string {
 	const most = 8
 	var list []string
-	views := slices.DeleteFunc(faultViews(r.History), func(f faultView) bool { return !f.HasLanded })
+	views := slices.DeleteFunc(faultViews(r.History), func(f faultView) bool { return !f.HasEffect })
 	for _, f := range views[:min(len(views), most)] {
 		list = append(list, fmt.Sprintf("%s (%s to %s)", markdown(f.Name+" "+f.Whom(), 60),
-			clock(f.Landed), clock(f.End(r.end()))))
+			clock(f.TookEffect), clock(f.End(r.end()))))
 	}
 	switch more := len(views) - most; {
 	case len(views) == 0:

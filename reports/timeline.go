@@ -199,10 +199,10 @@ func (f *faultView) drawn(end time.Duration) pictures.Fault {
 	}
 	d := pictures.Fault{
 		Name: safeLine(f.Label(), 40), Text: safeLine(f.title(), 1000), Nodes: f.Nodes, Inject: pictures.Micros(f.Inject),
-		Landed: at(f.HasLanded, f.Landed), Heal: at(f.HasHeal, f.Heal), Healed: at(f.HasEnded, f.Healed),
+		Landed: at(f.HasEffect, f.TookEffect), Heal: at(f.HasHeal, f.Heal), Healed: at(f.HasEnded, f.Healed),
 		Over: pictures.Micros(f.End(end)),
 	}
-	if !f.HasLanded && !f.HasEnded {
+	if !f.HasEffect && !f.HasEnded {
 		d.Over = d.Inject
 	}
 	return d

@@ -92,7 +92,7 @@ func listed(names []string) string {
 func faultsIn(faults []faultView, from, to time.Duration) string {
 	var names []string
 	for i := range faults {
-		if f := &faults[i]; f.HasLanded && f.Landed < to && f.End(to) >= from {
+		if f := &faults[i]; f.HasEffect && f.TookEffect < to && f.End(to) >= from {
 			names = append(names, fmt.Sprintf("%d %s %s", f.ID, f.Name, f.Whom()))
 		}
 	}

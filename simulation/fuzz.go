@@ -10,7 +10,6 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/base/faultspec"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
-	"github.com/capsize-raft/capsize/simulation/faults"
 )
 
 // Fuzz lets go test -fuzz choose the seed and the faults, from the groups of the plan's Nemesis: it prefers those that
@@ -29,8 +28,8 @@ func Fuzz(f *testing.F, plan Plan, start func(n *Node) (Server, error)) {
 	if err != nil {
 		f.Fatalf("simulation: %v", err)
 	}
-	cards := cardsOf(&plan)
-	if len(cards) == 0 {
+	templates := templatesOf(&plan)
+	if len(templates) == 0 {
 		f.Fatalf("simulation: no fault of %q exists in virtual time", plan.Nemesis)
 	}
 	f.Add(uint64(1), []byte(nil)) // no fault
@@ -38,7 +37,7 @@ func Fuzz(f *testing.F, plan Plan, start func(n *Node) (Server, error)) {
 		defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1)) // as in a search
 		one, err := plan.reduce(smaller{
 			Seed: max(seed, 1), Nodes: plan.Nodes, Clients: plan.Concurrency, Rate: plan.Rate,
-			Time: fuzzTime(&plan, input), Faults: faultsOf(cards, input, fuzzTime(&plan, input)),
+			Time: fuzzTime(&plan, input), Faults: faultsOf(templates, input, fuzzTime(&plan, input)),
 		})
 		if err != nil {
 			t.Fatalf("simulation: %v", err)
@@ -60,35 +59,33 @@ func Fuzz(f *testing.F, plan Plan, start func(n *Node) (Server, error)) {
 
 const (
 	fuzzUnit  = 20 * time.Millisecond // of the times in an input
-	fuzzStep  = 3                     // bytes for a fault: its card, the time since the fault before, its duration
+	fuzzStep  = 3                     // bytes for a fault: its template, the time since the fault before, its duration
 	fuzzLimit = 20 * time.Second      // Go ends an input after 10 s of real time
 	fuzzEnd   = 3 * time.Second       // without faults
 )
 
-// cardsOf returns the faults that the plan chooses from, without their times.
-func cardsOf(plan *Plan) (cards []schedule.Step) {
-	every := faults.Cluster{
-		Shape: func([]faultspec.ShapedPair) {}, Rate: func(string, float64) {}, Transfer: func(string) {},
-	}
+// templatesOf returns the faults that the plan chooses from, without their times.
+func templatesOf(plan *Plan) (templates []schedule.Step) {
+	every := faultspec.Simulated{ShapesPackets: true, ChangesClockRate: true, Transfers: true}
 	for _, group := range plan.Nemesis {
 		for _, name := range schedule.FaultsIn(group) {
 			fault, _ := schedule.Named(name)
 			about := fault.About()
-			for _, card := range about.Cards {
-				if card.Least <= plan.Nodes && every.Supports(name, about.WithDefaults(card.Params)) {
-					cards = append(cards, schedule.Step{Fault: name, Target: card.Target, Params: card.Params})
+			for _, template := range about.Cards {
+				if template.Least <= plan.Nodes && every.Supports(name, about.WithDefaults(template.Params)) {
+					templates = append(templates, schedule.Step{Fault: name, Target: template.Target, Params: template.Params})
 				}
 			}
 		}
 	}
-	return cards
+	return templates
 }
 
 // faultsOf returns the faults of an input that end in time.
-func faultsOf(cards []schedule.Step, input []byte, limit time.Duration) (steps []schedule.Step) {
+func faultsOf(templates []schedule.Step, input []byte, limit time.Duration) (steps []schedule.Step) {
 	at := time.Duration(0)
 	for ; len(input) >= fuzzStep; input = input[fuzzStep:] {
-		step := cards[int(input[0])%len(cards)]
+		step := templates[int(input[0])%len(templates)]
 		at += time.Duration(input[1]) * fuzzUnit
 		step.At = at
 		step.Duration = time.Duration(max(input[2], 1)) * fuzzUnit

@@ -43,12 +43,12 @@ func FuzzEachInputIsASchedule(f *testing.F) {
 	if err != nil {
 		f.Fatal(err)
 	}
-	cards := cardsOf(&plan)
+	templates := templatesOf(&plan)
 	f.Add([]byte(nil))
 	f.Add([]byte{1, 2, 3, 255, 255, 255, 7, 0, 0, 9})
 	f.Fuzz(func(t *testing.T, input []byte) {
 		limit := fuzzTime(&plan, input)
-		steps := faultsOf(cards, input, limit)
+		steps := faultsOf(templates, input, limit)
 		_, err := plan.reduce(smaller{Seed: 1, Nodes: 3, Clients: 1, Rate: 1, Time: limit, Faults: steps})
 		if err != nil || limit < fuzzEnd || limit > fuzzLimit || len(steps) > len(input)/fuzzStep {
 			t.Errorf("%s, %d faults: %v", limit, len(steps), err)

@@ -23,18 +23,27 @@ func (c *clients) noteUpdate(op workloads.Op, succeeded bool) {
 	if !histories.IsUpdate(op.F, op.Value) {
 		return
 	}
-	candidate := update{Op: op, rank: 1}
-	if succeeded {
-		candidate.rank += 2
-	}
-	if op.F != "cas" {
-		candidate.rank++
-	}
+	candidate := update{Op: op, rank: rankOf(op, succeeded)}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if candidate.rank >= c.update.rank {
 		c.update = candidate
 	}
+}
+
+// rankOf says how well an update is suited to be repeated, from 1 for the worst. Success counts for more than the lack
+// of a condition.
+func rankOf(op workloads.Op, succeeded bool) int {
+	hasCondition := op.F == "cas"
+	switch {
+	case succeeded && !hasCondition:
+		return 4
+	case succeeded:
+		return 3
+	case !hasCondition:
+		return 2
+	}
+	return 1
 }
 
 // probeClient is the client of one node for the requests outside of the workload.

@@ -183,7 +183,7 @@ func (p *Plan) injects(cluster faults.Cluster) bool {
 			for _, name := range schedule.FaultsIn(group) {
 				fault, _ := schedule.Named(name)
 				about := fault.About()
-				if slices.ContainsFunc(about.Cards, func(c schedule.Card) bool {
+				if slices.ContainsFunc(about.Cards, func(c schedule.StepTemplate) bool {
 					return cluster.Supports(name, about.WithDefaults(c.Params))
 				}) {
 					return true

@@ -150,14 +150,14 @@ func TestACorrectSystemIsValidUnderFaults(t *testing.T) {
 	if v := one.judge(t.Context(), plan); v.Verdict != checkers.Valid {
 		t.Error(v)
 	}
-	landed := 0
+	effective := 0
 	for _, e := range one.History {
-		if e.Fault != nil && e.Fault.Phase == histories.Landed {
-			landed++
+		if e.Fault != nil && e.Fault.Phase == histories.TookEffect {
+			effective++
 		}
 	}
-	if landed != 4 || one.Remain != "" {
-		t.Errorf("%d faults took effect, want 4; goroutines that remain: %s", landed, one.Remain)
+	if effective != 4 || one.Remain != "" {
+		t.Errorf("%d faults took effect, want 4; goroutines that remain: %s", effective, one.Remain)
 	}
 }
 

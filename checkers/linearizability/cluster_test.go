@@ -29,9 +29,9 @@ func TestOnlyAReadAfterAWaitProvesALossOrADivergence(t *testing.T) {
 		"differ without a wait":   {strings.Replace(diverged, "wait\n", "", 1), nil, checkers.StaleRead},
 		"caught up":               {written + reads("2", "1") + "wait\n" + reads("2", "2"), nil, checkers.StaleRead},
 		"one node was read again": {written + reads("1", "1") + "wait\np1 n1 read\np1 ok 1", nil, checkers.StaleRead},
-		"still partitioned":       {diverged, []histories.Event{partition(histories.Landed, 0)}, checkers.StaleRead},
+		"still partitioned":       {diverged, []histories.Event{partition(histories.TookEffect, 0)}, checkers.StaleRead},
 		"healed just before": {
-			diverged, []histories.Event{partition(histories.Landed, 0), partition(histories.Healed, 4*time.Second)},
+			diverged, []histories.Event{partition(histories.TookEffect, 0), partition(histories.Healed, 4*time.Second)},
 			checkers.StaleRead,
 		},
 	} {

@@ -47,7 +47,13 @@ func conflictingRevisions(operations []histories.Operation) []int {
 // impossibleRevision reports whether an operation cannot have its revision if an operation with revision
 // before ended before it started.
 func impossibleRevision(op *histories.Operation, before int64) bool {
-	return !op.Stale && (op.Revision < before || op.Revision == before && changes(op))
+	if op.Stale {
+		return false
+	}
+	if op.Revision == before {
+		return changes(op)
+	}
+	return op.Revision < before
 }
 
 // changes reports whether a successful operation made a revision of its own. A release may repeat the fencing token.

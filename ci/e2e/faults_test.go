@@ -79,7 +79,7 @@ const (
 
 // fault is the history of one step.
 type fault struct {
-	nodes, landedProof, healedProof []string
+	nodes, effectProof, healedProof []string
 	leader                          string // at the beginning
 	phases                          []string
 	during                          []event // of clients and observers, while the fault was active
@@ -157,7 +157,7 @@ func faults(t *testing.T, dir string, n int) []fault {
 			begun[e.Fault.ID] = true
 		case "landed":
 			open[e.Fault.ID] = true
-			life.nodes, life.leader, life.landedProof = e.Fault.Nodes, e.Fault.Leader, e.Fault.Proof
+			life.nodes, life.leader, life.effectProof = e.Fault.Nodes, e.Fault.Leader, e.Fault.Proof
 		case "heal":
 			delete(open, e.Fault.ID)
 			delete(begun, e.Fault.ID)
@@ -195,8 +195,8 @@ func TestEveryFaultTakesEffectAndHealsInContainers(t *testing.T) {
 			t.Errorf("%s: phases %q", want.step, life.phases)
 			continue
 		}
-		if len(life.landedProof) == 0 || len(life.healedProof) == 0 || !strings.Contains(strings.Join(life.landedProof, "\n"), want.proof) {
-			t.Errorf("%s: evidence %q and %q, want %q", want.step, life.landedProof, life.healedProof, want.proof)
+		if len(life.effectProof) == 0 || len(life.healedProof) == 0 || !strings.Contains(strings.Join(life.effectProof, "\n"), want.proof) {
+			t.Errorf("%s: evidence %q and %q, want %q", want.step, life.effectProof, life.healedProof, want.proof)
 		}
 		if want.seen != nil {
 			if err := want.seen(life); err != nil {

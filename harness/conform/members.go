@@ -147,7 +147,7 @@ func judgeStep(events []histories.Event) (Outcome, string) {
 		case e.F == histories.Exited: // a removed node may exit, and a step that needs the node fails without it
 		case e.Error != "":
 			return Broken, e.Error
-		case e.Fault != nil && e.Fault.Phase == histories.Landed:
+		case e.Fault != nil && e.Fault.Phase == histories.TookEffect:
 			outcome, seen = Kept, e.Fault.Proof[0]
 		}
 	}

@@ -62,7 +62,7 @@ func brokenChanges(t *testing.T, fault, bug string) (broken []string) {
 				clear(s.keys)
 				s.mu.Unlock()
 			}
-			return []histories.Event{{Fault: &histories.Fault{Phase: histories.Landed, Proof: []string{"done"}}}}, "", nil
+			return []histories.Event{{Fault: &histories.Fault{Phase: histories.TookEffect, Proof: []string{"done"}}}}, "", nil
 		},
 	}
 	all := changesOf(&target)

@@ -114,8 +114,7 @@ func (m *Matrix) expand(e *entry) (tests []Test, leftOut int, err error) {
 				}
 				tests = append(tests, test)
 			}
-		case errors.As(err, &invalid) && (invalid.Key == "system-version" ||
-			invalid.Key == "workload" && slices.Contains(harness.Workloads(), invalid.Value)):
+		case errors.As(err, &invalid) && isUnsupported(invalid):
 			supported[c[1]] = supported[c[1]] || invalid.Key == "workload" // the version is validated first
 			unsupported = invalid
 			leftOut++
@@ -339,4 +338,12 @@ func shuffle(tests []Test, seed uint64) []Test {
 		}
 	}
 	return shuffled
+}
+
+// isUnsupported reports whether a plan is invalid only because its system lacks a version, or a workload that exists.
+func isUnsupported(invalid *harness.UsageError) bool {
+	if invalid.Key == "workload" {
+		return slices.Contains(harness.Workloads(), invalid.Value)
+	}
+	return invalid.Key == "system-version"
 }

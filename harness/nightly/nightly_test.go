@@ -73,13 +73,13 @@ func (w *world) run(ctx context.Context, plan harness.Plan) (reports.NightRun, e
 			return reports.NightRun{}, err
 		}
 	}
-	landed := map[string]int{"kill": 1}
+	effective := map[string]int{"kill": 1}
 	if plan.Nemesis[0] == "maintenance" { // our node has none
-		landed = nil
+		effective = nil
 	}
 	err = harness.Facts{ID: id, Started: began}.Save(harness.Directory(dir))
 	return reports.NightRun{Path: plan.Name + "/" + filepath.Base(dir), Digest: reports.Digest{
-		ID: id, Name: plan.Name, Started: began, Seed: plan.Seed, Verdict: verdict, By: []string{"linearizability"}, Faults: landed, Measures: reports.Measures{PerSec: 1000},
+		ID: id, Name: plan.Name, Started: began, Seed: plan.Seed, Verdict: verdict, By: []string{"linearizability"}, Faults: effective, Measures: reports.Measures{PerSec: 1000},
 	}}, err
 }
 

@@ -150,7 +150,7 @@ func TestARunIsWatchedUntilItsVerdict(t *testing.T) {
 	}
 	operate(1234)
 	recorder.Record(histories.Event{Process: histories.Observer, Type: histories.Info, F: "status", Node: "n3", Status: &histories.Status{Up: true, Term: 7, Role: "leader", Leader: "n3"}})
-	recorder.Record(histories.Event{Process: histories.Nemesis, Type: histories.Info, F: "pause", Fault: &histories.Fault{ID: 1, Name: "pause", Detail: "<b>n2</b>", Phase: histories.Landed}})
+	recorder.Record(histories.Event{Process: histories.Nemesis, Type: histories.Info, F: "pause", Fault: &histories.Fault{ID: 1, Name: "pause", Detail: "<b>n2</b>", Phase: histories.TookEffect}})
 
 	r := reader{t, browser.Open(t, 1280, 900)}
 	url := shown(t, root)

@@ -14,10 +14,10 @@ func suspects(steps []schedule.Step, history []histories.Event, finding checkers
 	var active []int
 	lastHealed := histories.FaultEvent{}
 	for _, fault := range histories.FaultIntervals(history) {
-		landed := fault.First(histories.Landed)
+		began := fault.First(histories.TookEffect)
 		healed := fault.First(histories.Healed)
 		switch {
-		case landed.Time > finding.To || fault.Fault.ID > len(steps):
+		case began.Time > finding.To || fault.Fault.ID > len(steps):
 		case healed.Time >= finding.To:
 			active = append(active, fault.Fault.ID)
 		case healed.Time >= lastHealed.Time:

@@ -21,7 +21,7 @@ func TestTheSuspectsAreTheActiveFaultsAndThenTheLastHealedOne(t *testing.T) {
 	var history []histories.Event
 	for i, step := range steps {
 		history = append(history,
-			histories.Event{Time: step.At, Fault: &histories.Fault{ID: i + 1, Phase: histories.Landed}},
+			histories.Event{Time: step.At, Fault: &histories.Fault{ID: i + 1, Phase: histories.TookEffect}},
 			histories.Event{Time: step.At + step.Duration, Fault: &histories.Fault{ID: i + 1, Phase: histories.Healed}})
 	}
 	for at, want := range map[time.Duration]string{0: "[]", 1: "[a]", 7: "[b bc]", 10: "[b]"} {

@@ -118,16 +118,16 @@ func (c *converter) operation(o *op, e *histories.Event) error {
 		if err == nil && e.Key != begun.key && e.F == begun.f {
 			err = fmt.Errorf(":%s of key %s completes the one of key %s", o.F, e.Key, begun.key)
 		}
-		if e.F == checkTxn && begun.f != checkTxn || begun.f == checkTxn && e.F != checkTxn {
+		if (e.F == checkTxn) != (begun.f == checkTxn) {
 			err = fmt.Errorf(":value %.100s: want what the invocation has, micro-operations or none", &o.value)
 		}
 		e.F = begun.f
 		return err
 	}
 	// The value may repeat the argument, be the reason, or be anything.
-	if reason := forms.Text(&o.value); e.Error == "" && (err != nil || e.F != begun.f || e.Key != begun.key ||
-		!e.Value.Equal(begun.value)) {
-		e.Error = reason
+	repeatsArgument := err == nil && e.F == begun.f && e.Key == begun.key && e.Value.Equal(begun.value)
+	if e.Error == "" && !repeatsArgument {
+		e.Error = forms.Text(&o.value)
 	}
 	e.F, e.Key, e.Value, e.Revision = begun.f, begun.key, begun.value, 0
 	e.Refused = o.mismatch

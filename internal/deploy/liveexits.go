@@ -23,8 +23,8 @@ func (d *Deployment) exitEvent(node string, report agent.Exited) histories.Event
 	if nodes := d.nodeCheck.Load(); nodes != nil {
 		now := d.record.Recorder.Elapsed()
 		exit.Excuse = nodes.input(nil).ExcuseForExit(node, now, exit)
-		if breach := nodes.explains(now); exit.Excuse == "" && breach != "" {
-			exit.Excuse = "after " + breach + ", which a correct system may not survive"
+		if broken := nodes.explains(now); exit.Excuse == "" && broken != "" {
+			exit.Excuse = "after " + broken + ", which a correct system may not survive"
 		}
 	}
 	if exit.Excuse == "" && d.plan.IsKnownExit(secrets.HideIn(exit)) {

@@ -83,9 +83,9 @@ func (n *nodeCheck) input(traces map[string]string) *checkers.Run {
 
 // explains names the faults before a time after which a correct system may violate its guarantees; "" for none.
 func (n *nodeCheck) explains(at time.Duration) string {
-	for _, breach := range n.input(nil).Breaches {
-		if breach.At <= at {
-			return breach.String()
+	for _, broken := range n.input(nil).Breaches {
+		if broken.At <= at {
+			return broken.String()
 		}
 	}
 	return ""

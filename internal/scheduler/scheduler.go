@@ -25,7 +25,7 @@ type Nemesis struct {
 	// Unhealed returns the steps that were injected and are not healed.
 	Unhealed func() []schedule.Planned
 
-	// Inject begins the injection of a step. The nemesis calls [Scheduler.Landed] when that has taken effect.
+	// Inject begins the injection of a step. The nemesis calls [Scheduler.Activate] when that has taken effect.
 	Inject func(*Step)
 	// Heal begins to heal a step. The nemesis calls [Scheduler.End] when it has done so, or has given up.
 	Heal func(*Step)
@@ -217,8 +217,8 @@ func (s *Step) Shorten(now time.Duration) {
 	}
 }
 
-// Landed makes a step active.
-func (c *Scheduler) Landed(now time.Duration, s *Step) {
+// Activate makes a step active.
+func (c *Scheduler) Activate(now time.Duration, s *Step) {
 	if c.nemesis.VerifiesLate && !s.IsRandom() {
 		s.Duration = max(0, s.Duration-(now-s.Since))
 	}
@@ -302,7 +302,7 @@ func (c *Scheduler) BeginNoMore() {
 func (c *Scheduler) advance(s *Step) {
 	switch {
 	case s.Phase == waiting && c.awaitsRecovery(s):
-	case s.Phase == waiting && (!c.isTurn(s) || s.When != nil && s.origin == ""):
+	case s.Phase == waiting && c.awaitsTurnOrTrigger(s):
 		s.Next = never
 	case s.Phase == waiting:
 		s.Since = c.now
@@ -431,4 +431,9 @@ func (c *Scheduler) newestAbsence() (newest *Step) {
 		}
 	}
 	return newest
+}
+
+func (c *Scheduler) awaitsTurnOrTrigger(s *Step) bool {
+	awaitsTrigger := s.When != nil && s.origin == ""
+	return !c.isTurn(s) || awaitsTrigger
 }

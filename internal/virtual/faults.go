@@ -3,26 +3,17 @@ package virtual
 import (
 	"slices"
 
-	"github.com/capsize-raft/capsize/internal/base/damage"
 	"github.com/capsize-raft/capsize/internal/base/faultspec"
 	"github.com/capsize-raft/capsize/internal/run/phases"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/simulation/faults"
 )
 
-// abilities has the optional functions that the cluster of package simulator has. They are never called.
-var abilities = faults.Cluster{
-	Shape:     func([]faultspec.ShapedPair) {},
-	Reset:     func([]faultspec.Pair) {},
-	Garbles:   true,
-	Rate:      func(string, float64) {},
-	Wall:      func(string, faultspec.ClockShift) {},
-	Disk:      func(string, []faultspec.Rule) {},
-	Affected:  func(string, faultspec.Rule) bool { return false },
-	Cores:     func(string, float64) {},
-	Damage:    func(string, damage.Request) (damage.Reply, error) { return damage.Reply{}, nil },
-	Hold:      func([]faultspec.Pair, []string) {},
-	Readdress: func(string) {},
+// abilities are those of the cluster of package simulator.
+var abilities = faultspec.Simulated{
+	ResetsConnections: true, ShapesPackets: true, GarblesPackets: true, HoldsMessages: true, ChangesAddresses: true,
+	ChangesClockRate: true, ShiftsWallClock: true, LimitsCores: true,
+	FailsDisks: true, ReportsDiskRules: true, DamagesFiles: true,
 }
 
 // Simulates reports whether a fault exists in virtual time, for a system that has what it needs.
@@ -43,12 +34,16 @@ func FaultsOf(s *System) func(schedule.Fault, schedule.Params) bool {
 	return func(fault schedule.Fault, params schedule.Params) bool {
 		about := fault.About()
 		name := about.Name
+		replacesData := about.Effect.Rejoins || about.IsEmergency()
+		stopsProcess := name == "term" || params.Is("signal", "term")
 		switch {
+		case isProcedure(about) && replacesData && s.Data == "":
+			return false
 		case isProcedure(about):
-			return own.Support(about, params).Works && (s.Data != "" || !about.Effect.Rejoins && !about.IsEmergency())
+			return own.Support(about, params).Works
 		case name == "readdress" && !s.Can.PeersByName:
 			return false
-		case !canStop && (name == "term" || params.Is("signal", "term")):
+		case stopsProcess && !canStop:
 			return false
 		case s.Data == "" && name != "power-failure" && faults.NeedsData(name, params):
 			return false // a power failure affects the whole directory of the node then

@@ -51,7 +51,7 @@ func TestEveryChangeOfTheMembersTakesEffectAndRepeats(t *testing.T) {
 			phases[e.Fault.Phase]++
 		}
 	}
-	if phases[histories.Landed] != len(steps) || phases[histories.Healed] != len(steps) {
+	if phases[histories.TookEffect] != len(steps) || phases[histories.Healed] != len(steps) {
 		t.Errorf("of %d steps: %v", len(steps), phases)
 	}
 	if comparison := replay.Compare(replay.RecordOf(first), replay.RecordOf(run()), true); !comparison.Exact {

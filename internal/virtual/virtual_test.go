@@ -271,7 +271,7 @@ func TestTheLeaderIsFoundWithoutAStatus(t *testing.T) {
 		var leaders []string
 		probes := 0
 		for _, e := range report.History {
-			if e.Fault != nil && e.Fault.Phase == histories.Landed && e.Fault.Leader != "" {
+			if e.Fault != nil && e.Fault.Phase == histories.TookEffect && e.Fault.Leader != "" {
 				leaders = append(leaders, e.Fault.Leader)
 			} else if e.F == histories.Probed {
 				probes++

@@ -381,7 +381,7 @@ func TestNothingOfAProcessOutlivesIt(t *testing.T) {
 	eventually(t, "the child is gone", func() bool { return gone(child) })
 }
 
-func TestASignalThatCannotLandIsAnError(t *testing.T) {
+func TestASignalThatCannotBeSentIsAnError(t *testing.T) {
 	s := newSession(t)
 	s.hello(nil)
 	if reply := s.signal("kill"); !strings.Contains(reply.Error, "never started") {

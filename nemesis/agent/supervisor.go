@@ -232,7 +232,8 @@ func (s *supervisor) reap(p *process, l *life) {
 // that.
 func (l *life) explained() bool {
 	status := l.Result().Status
-	return l.termed || l.slain && status != nil && status.Signaled() && status.Signal() == syscall.SIGKILL
+	wasKilled := l.slain && status != nil && status.Signaled() && status.Signal() == syscall.SIGKILL
+	return l.termed || wasKilled
 }
 
 func (l *life) over() bool { return wait.Closed(l.ended) }

@@ -209,7 +209,9 @@ func (p *connections) collect(_ uint64, expected func(agent.Pair) bool, found *P
 			some, all = some || p.reached[address], all && p.reached[address]
 		}
 		// Over an open link all ports must be reached, over a cut one none.
-		if all || some && !(expected(request) && expected(answer)) {
+		isOpen := expected(request) && expected(answer)
+		leaks := some && !isOpen
+		if all || leaks {
 			found.Arrived[request], found.Arrived[answer] = true, true
 			continue
 		}

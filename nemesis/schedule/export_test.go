@@ -32,10 +32,10 @@ func Generate(seed uint64, o Options) Schedule {
 	return Schedule{Seed: seed, Steps: generate(rand.New(rand.NewPCG(seed, 0)), o.internal())}
 }
 
-// GroupsWithCards returns the groups that Generate can choose from.
-func GroupsWithCards(o Options) map[string]bool {
+// GroupsWithTemplates returns the groups that Generate can choose from.
+func GroupsWithTemplates(o Options) map[string]bool {
 	groups := make(map[string]bool)
-	for _, c := range cardsFor(o.internal()) {
+	for _, c := range templatesFor(o.internal()) {
 		groups[c.group] = true
 	}
 	return groups

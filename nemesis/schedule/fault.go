@@ -42,22 +42,22 @@ type About struct {
 	MayEnd func(Params) bool
 	// Beyond returns the assumption of Raft that the fault breaks: a correct system may not survive it. Such steps are
 	// never chosen at random.
-	Beyond func(Params) Beyond
+	Beyond func(Params) Assumption
 	// BeyondOnLoss is Beyond for a fault that a correct system survives until another fault makes the same node lose
 	// what it has not synced, at the same time or later.
-	BeyondOnLoss func(Params) Beyond
+	BeyondOnLoss func(Params) Assumption
 	// LosesUnsynced reports whether the nodes lose what they have not synced. Nil: they do not.
 	LosesUnsynced func(Params) bool
 
 	// Cards are the steps that random schedules choose from.
-	Cards []Card
+	Cards []StepTemplate
 }
 
-// Card is a step without its time.
-type Card struct {
+// StepTemplate is a step without its time.
+type StepTemplate struct {
 	Target string
 	Params map[string]string
-	// Round orders the choice: one card of round 1 for each group comes first, then round 2, and round 3 when nothing
+	// Round orders the choice: one template of round 1 for each group comes first, then round 2, and round 3 when nothing
 	// else is left.
 	Round int
 	Least int // number of nodes that it takes
@@ -186,14 +186,14 @@ func (p Planned) About() About {
 // MayEnd reports whether a correct process may exit under the step.
 func (p Planned) MayEnd() bool { return optional(p.About().MayEnd, p.Params) }
 
-// Beyond returns the assumption of Raft that the step breaks; the zero value if it breaks none.
-func (p Planned) Beyond() Beyond { return optional(p.About().Beyond, p.Params) }
+// Breaks returns the assumption of Raft that the step breaks; the zero value if it breaks none.
+func (p Planned) Breaks() Assumption { return optional(p.About().Beyond, p.Params) }
 
 // registry has the faults in the order in which people read them, and random schedules choose from them.
 var registry []Fault
 
 // byName has the same faults, and descriptions has what they say about themselves, in the order of the registry. About
-// is too slow for a search: it builds all cards.
+// is too slow for a search: it builds all templates.
 var (
 	byName       = make(map[string]Fault)
 	descriptions []About

@@ -21,9 +21,9 @@ func kindAnd(kind, name, value string) map[string]string {
 	return map[string]string{"kind": kind, name: value}
 }
 
-func beyondOf(about About, params Params) Beyond {
+func assumptionOf(about About, params Params) Assumption {
 	if about.Beyond == nil {
-		return Beyond{}
+		return Assumption{}
 	}
 	return about.Beyond(params)
 }

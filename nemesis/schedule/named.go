@@ -93,11 +93,11 @@ func (c Circumstances) whyImpossible(entry string) string {
 		return ""
 	}
 	unsupported := ""
-	var sizes []int // of the clusters that the supported cards need
-	for _, card := range cardsFor(options{faults: FaultsIn(entry), nodes: make([]string, maxNodes)}) {
-		why := c.whyUnsupported(card.fault, card.Params)
+	var sizes []int // of the clusters that the supported templates need
+	for _, template := range templatesFor(options{faults: FaultsIn(entry), nodes: make([]string, maxNodes)}) {
+		why := c.whyUnsupported(template.fault, template.Params)
 		if why == "" {
-			sizes = append(sizes, card.Least)
+			sizes = append(sizes, template.Least)
 		}
 		unsupported = cmp.Or(unsupported, why)
 	}

@@ -81,8 +81,8 @@ func TestAWrongParameterIsNamedWithWhatIsAllowed(t *testing.T) {
 	}
 }
 
-// What a fault says of itself holds: its defaults and its cards are values that it takes.
-func TestFaultsTakeTheirOwnDefaultsAndCards(t *testing.T) {
+// What a fault says of itself holds: its defaults and its templates are values that it takes.
+func TestFaultsTakeTheirOwnDefaultsAndTemplates(t *testing.T) {
 	for _, fault := range Faults() {
 		about := fault.About()
 		for _, p := range about.Params {
@@ -98,12 +98,12 @@ func TestFaultsTakeTheirOwnDefaultsAndCards(t *testing.T) {
 				}
 			}
 		}
-		for _, card := range about.Cards {
-			if problem := about.Validate(card.Params); problem != nil {
-				t.Errorf("%s: card %+v: %v", about.Name, card, problem)
+		for _, template := range about.Cards {
+			if problem := about.Validate(template.Params); problem != nil {
+				t.Errorf("%s: template %+v: %v", about.Name, template, problem)
 			}
-			if beyond := beyondOf(about, about.WithDefaults(card.Params)); beyond != (Beyond{}) {
-				t.Errorf("%s: card %+v breaks a promise that Raft builds on: %s", about.Name, card, beyond.Why)
+			if breaks := assumptionOf(about, about.WithDefaults(template.Params)); breaks != (Assumption{}) {
+				t.Errorf("%s: template %+v breaks a promise that Raft builds on: %s", about.Name, template, breaks.Why)
 			}
 		}
 	}

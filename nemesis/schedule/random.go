@@ -28,7 +28,7 @@ type RandomSteps struct {
 
 const (
 	maxOverlap = 8
-	maxNodes   = 9 // more nodes than any card takes
+	maxNodes   = 9 // more nodes than any template takes
 )
 
 func (r RandomSteps) validate(nodes int) *Error {
@@ -42,7 +42,7 @@ func (r RandomSteps) validate(nodes int) *Error {
 		if _, is := scenarioNamed(name); is && nodes < 3 {
 			return &Error{Key: "from", Value: name, Allowed: "a fault or a group: a scenario needs at least 3 nodes"}
 		}
-		if len(cardsFor(options{faults: FaultsIn(name), nodes: make([]string, maxNodes)})) == 0 {
+		if len(templatesFor(options{faults: FaultsIn(name), nodes: make([]string, maxNodes)})) == 0 {
 			return &Error{
 				Key: "from", Value: name,
 				Allowed: "a fault that random schedules use; this one depends on another step, or a correct system may fail " +

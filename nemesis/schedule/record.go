@@ -10,7 +10,7 @@ func (s Schedule) Event(p Planned, phase histories.Phase, nodes []string) histor
 		Fault: &histories.Fault{
 			ID: p.ID, Name: p.Fault, Phase: phase, Target: p.Target, Nodes: p.Nodes, Detail: p.Detail,
 			Cut:    p.cut(),
-			Params: step.Params, Leader: p.Leader, Side: p.LeaderSide(nodes), Beyond: p.Beyond().Why,
+			Params: step.Params, Leader: p.Leader, Side: p.LeaderSide(nodes), Beyond: p.Breaks().Why,
 			MayEnd: p.MayEnd(), Drawn: step.Entry, Group: p.Group,
 		},
 	}

@@ -25,13 +25,13 @@ func referencePage() *template.Template {
 
 // referenceData is the input of the template.
 type referenceData struct {
-	Places     []string
-	others     []Place
-	Groups     []groupReference
-	Mechanisms []mechanismRow
-	Beyond     []beyondRow
-	MayEnd     []string // links to the faults under which a correct process may exit
-	Scenarios  []Scenario
+	Places      []string
+	others      []Place
+	Groups      []groupReference
+	Mechanisms  []mechanismRow
+	Assumptions []assumptionRow
+	MayEnd      []string // links to the faults under which a correct process may exit
+	Scenarios   []Scenario
 }
 
 // groupReference is a group with its faults.
@@ -79,9 +79,9 @@ func ReferenceWith(others ...Place) string {
 	}
 	for _, fault := range registry {
 		about := fault.About()
-		for _, row := range about.beyondRows(about.BeyondOnLoss) {
+		for _, row := range about.assumptionRows(about.BeyondOnLoss) {
 			row.Faults += ", and later " + losingFaults() + " of the same node"
-			page.Beyond = append(page.Beyond, row)
+			page.Assumptions = append(page.Assumptions, row)
 		}
 	}
 	var b strings.Builder
@@ -116,7 +116,7 @@ func (d *referenceData) add(fault Fault) {
 	} else {
 		d.Mechanisms[at].Faults = append(d.Mechanisms[at].Faults, about.link())
 	}
-	d.Beyond = append(d.Beyond, about.beyondRows(about.Beyond)...)
+	d.Assumptions = append(d.Assumptions, about.assumptionRows(about.Beyond)...)
 	if optional(about.MayEnd, defaults) {
 		d.MayEnd = append(d.MayEnd, about.link())
 	}
@@ -229,31 +229,31 @@ func (a About) mechanisms(kind int) string {
 	return strings.Join(cells, "; ")
 }
 
-// beyondRow is faults that break the same assumption.
-type beyondRow struct {
+// assumptionRow is faults that break the same assumption.
+type assumptionRow struct {
 	Faults string
-	Beyond
+	Assumption
 }
 
 // Follows returns what a checker may find after the faults although the system is correct.
-func (r beyondRow) Follows() string {
+func (r assumptionRow) Follows() string {
 	if r.Corrupts {
 		return "anything"
 	}
 	return "the effects of lost votes and entries"
 }
 
-// beyondRows returns the choices of the fault's parameters that have a property, [About].Beyond or BeyondOnLoss.
-func (a About) beyondRows(property func(Params) Beyond) []beyondRow {
-	var rows []beyondRow
+// assumptionRows returns the choices of the fault's parameters that have a property, [About].Beyond or BeyondOnLoss.
+func (a About) assumptionRows(property func(Params) Assumption) []assumptionRow {
+	var rows []assumptionRow
 	for _, v := range a.variants() {
-		beyond := optional(property, v.params)
-		if beyond == (Beyond{}) {
+		breaks := optional(property, v.params)
+		if breaks == (Assumption{}) {
 			continue
 		}
 		name := code(nameWithKind(a.Name, v.params))
-		if at := slices.IndexFunc(rows, func(r beyondRow) bool { return r.Beyond == beyond }); at < 0 {
-			rows = append(rows, beyondRow{name, beyond})
+		if at := slices.IndexFunc(rows, func(r assumptionRow) bool { return r.Assumption == breaks }); at < 0 {
+			rows = append(rows, assumptionRow{name, breaks})
 		} else if !strings.Contains(rows[at].Faults, name) {
 			rows[at].Faults += ", " + name
 		}

@@ -205,7 +205,7 @@ func TestAGeneratedScheduleIsValidQuietAtTheEndAndTheSameAgain(t *testing.T) {
 		if !cmp.Equal(s, Generate(seed, o)) {
 			t.Fatal("another schedule from the same seed")
 		}
-		possible := GroupsWithCards(o)
+		possible := GroupsWithTemplates(o)
 		var end time.Duration
 		for _, step := range s.Steps {
 			if step.At < end {
@@ -292,12 +292,12 @@ func TestEveryFaultDescribesItself(t *testing.T) {
 				t.Errorf("%s: parameter %+v", about.Name, p)
 			}
 		}
-		for _, card := range about.Cards {
-			if wrong := about.Validate(card.Params); wrong != nil || card.Round < 1 || card.Round > 3 || card.Least < 1 {
-				t.Errorf("%s: card %+v: %v", about.Name, card, wrong)
+		for _, template := range about.Cards {
+			if wrong := about.Validate(template.Params); wrong != nil || template.Round < 1 || template.Round > 3 || template.Least < 1 {
+				t.Errorf("%s: template %+v: %v", about.Name, template, wrong)
 			}
-			if beyond := beyondOf(about, about.WithDefaults(card.Params)); beyond != (Beyond{}) {
-				t.Errorf("%s: card %+v is drawn, but a correct system may fail under it: %s", about.Name, card, beyond.Why)
+			if breaks := assumptionOf(about, about.WithDefaults(template.Params)); breaks != (Assumption{}) {
+				t.Errorf("%s: template %+v is drawn, but a correct system may fail under it: %s", about.Name, template, breaks.Why)
 			}
 		}
 	}

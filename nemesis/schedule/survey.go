@@ -109,7 +109,7 @@ func (s Survey) Works(fault Fault, params Params) bool { return s.Support(fault.
 func (s Survey) Missing(schedule Schedule) []string {
 	var missing []string
 	for _, about := range schedule.randomAbouts() {
-		works := func(c Card) bool { return s.Support(about, about.WithDefaults(c.Params)).Works }
+		works := func(c StepTemplate) bool { return s.Support(about, about.WithDefaults(c.Params)).Works }
 		if !slices.ContainsFunc(about.Cards, works) {
 			missing = append(missing, about.Name+": "+s.Support(about, about.WithDefaults(about.Cards[0].Params)).Why)
 		}

@@ -136,7 +136,9 @@ func (r *Run) minorityWrite() Cause {
 	inProof := lists.Filter(v.Core, inMinority)
 	for i, op := range slices.Concat(inProof, r.completed(inMinority)) {
 		role := r.nodesAt(op.Call)[op.Node].Role
-		if role == "leader" || i < len(inProof) && role != "follower" || alone && op.Node == wrong.Node {
+		mayLeadInProof := i < len(inProof) && role != "follower"
+		gaveWrongAnswer := alone && op.Node == wrong.Node
+		if role == "leader" || mayLeadInProof || gaveWrongAnswer {
 			outside := ""
 			if i >= len(inProof) {
 				outside = ", which is not part of the proof"
@@ -177,7 +179,10 @@ func (r *Run) staleRead() (op histories.Operation, is bool) {
 	v := r.Violations[0]
 	op, is = evidence.Subject(v)
 	unreported := v.Anomaly == "" && v.Kind == "" && op.Refused // it does not say what it found
-	return op, is && (v.Anomaly == checkers.StaleRead || unreported && r.isolated(r.cuts(), op))
+	if unreported {
+		return op, is && r.isolated(r.cuts(), op)
+	}
+	return op, is && v.Anomaly == checkers.StaleRead
 }
 
 // deposedLeader: a node answered a read although it was cut off, or although a later term had another leader. Raft
@@ -220,7 +225,11 @@ func (r *Run) unconfirmedRead(op histories.Operation) Cause {
 // oldValue: a stale read is a matter of timing only if the write was not lost.
 func (r *Run) oldValue() Cause {
 	op, stale := r.staleRead()
-	if !stale || r.retried() || !r.tracesAreCorrect() && !r.catchesUp(op) && !r.calm() {
+	if !stale || r.retried() {
+		return Cause{}
+	}
+	writeWasKept := r.tracesAreCorrect() || r.catchesUp(op) || r.calm()
+	if !writeWasKept {
 		return Cause{}
 	}
 	nodes := strings.Join(evidence.NodesOf(evidence.Suspects(r.Violations[0])), " or ")
@@ -257,7 +266,8 @@ func (r *Run) catchesUp(stale histories.Operation) bool {
 	}
 	return slices.ContainsFunc(operations, func(op histories.Operation) bool {
 		value, observes := observed(op)
-		return observes && newer[value] && op.Call > stale.Return && (op.Node == stale.Node || stale.Node == "")
+		isOnNode := op.Node == stale.Node || stale.Node == ""
+		return isOnNode && observes && newer[value] && op.Call > stale.Return
 	})
 }
 
@@ -307,8 +317,11 @@ func (r *Run) calm() bool {
 // restarted reports whether a fault has ended the process of a node, or of any node, before a time.
 func (r *Run) restarted(node string, until time.Duration) bool {
 	return slices.ContainsFunc(r.History, func(e histories.Event) bool {
-		return e.Fault != nil && e.Time < until && r.Faults.Of(e.Fault.Name).Process == histories.ProcessEnded &&
-			(node == "" || slices.Contains(e.Fault.Nodes, node))
+		endsProcess := e.Fault != nil && r.Faults.Of(e.Fault.Name).Process == histories.ProcessEnded
+		if !endsProcess || e.Time >= until {
+			return false
+		}
+		return node == "" || slices.Contains(e.Fault.Nodes, node)
 	})
 }
 
@@ -335,8 +348,9 @@ func (r *Run) oneNode() Cause {
 		}
 	}
 	e, _ := violated[*checkers.FindingsEvidence](r)
-	if len(keys) < fewest || len(nodes) > 1 || last.Node == "" || e != nil && e.More > 0 ||
-		r.isNewestLeader(last.Node) || !r.othersServeBeside(last.Node) {
+	hasUnlisted := e != nil && e.More > 0
+	allOnOneNode := len(nodes) == 1 && last.Node != "" && !hasUnlisted
+	if len(keys) < fewest || !allOnOneNode || r.isNewestLeader(last.Node) || !r.othersServeBeside(last.Node) {
 		return Cause{}
 	}
 	return Cause{

@@ -40,7 +40,7 @@ func TestTheLikelyCause(t *testing.T) {
 	}
 	others := events{{Time: time.Minute, Type: histories.OK, Node: "n2"}, {Time: time.Minute, Type: histories.OK, Node: "n1"}}
 	silent := invalid(&checkers.LivenessEvidence{HealedAt: time.Second, Bound: 10 * time.Second, Silent: []string{"n1"}})
-	killed := histories.Event{Time: time.Second, Fault: &histories.Fault{Name: "kill", Phase: histories.Landed, Nodes: []string{"n1"}}}
+	killed := histories.Event{Time: time.Second, Fault: &histories.Fault{Name: "kill", Phase: histories.TookEffect, Nodes: []string{"n1"}}}
 	for name, c := range map[string]struct {
 		run        Run
 		text, sure string
@@ -110,7 +110,7 @@ func TestAWriteWithoutAMajorityIsBlamedInsteadOfTheNodeThatMissedIt(t *testing.T
 		violations[0].Core[0] = histories.Operation{F: "write", Node: "n1", Type: histories.OK, Call: 3 * time.Second, Return: 5 * time.Second, Attempts: c.attempts}
 		got := (&Run{Nodes: []string{"n1", "n2", "n3"}, Violations: violations, History: []histories.Event{
 			status(1, "n1", c.role, 0),
-			{Time: 2 * time.Second, Process: histories.Nemesis, Fault: &histories.Fault{ID: 1, Phase: histories.Landed, Cut: c.cut}},
+			{Time: 2 * time.Second, Process: histories.Nemesis, Fault: &histories.Fault{ID: 1, Phase: histories.TookEffect, Cut: c.cut}},
 			{Time: c.healed * time.Second, Process: histories.Nemesis, Fault: &histories.Fault{ID: 1, Phase: histories.Heal}},
 		}}).Likely()
 		if strings.HasPrefix(got.Text, "n1 acknowledged a write without a majority") != c.blamed {
@@ -167,7 +167,7 @@ func TestExitsAndStallsNameALayerOnlyIfTheirEvidenceDoes(t *testing.T) {
 
 func TestAStallPointsToElectionsIfItsLeaderHearsNoQuorum(t *testing.T) {
 	for links, blamed := range map[string]bool{"n2>n1 n3>n1": true, "n2>n1": false} {
-		cut := &histories.Fault{ID: 1, Phase: histories.Landed, Cut: strings.Fields(links)}
+		cut := &histories.Fault{ID: 1, Phase: histories.TookEffect, Cut: strings.Fields(links)}
 		silence := checkers.Silence{From: 2 * time.Second, To: time.Minute, Quorum: []string{"n2", "n3"}}
 		r := Run{
 			Nodes:   []string{"n1", "n2", "n3"},

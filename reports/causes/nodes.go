@@ -32,7 +32,7 @@ func (r *Run) nodesAt(until time.Duration) map[string]node {
 			n := nodes[e.Node]
 			n.Up = false
 			nodes[e.Node] = n
-		case e.Fault != nil && e.Fault.Phase == histories.Landed &&
+		case e.Fault != nil && e.Fault.Phase == histories.TookEffect &&
 			r.Faults.Of(e.Fault.Name).Process == histories.ProcessEnded:
 			for _, name := range e.Fault.Nodes {
 				if n, known := nodes[name]; known {
@@ -59,7 +59,7 @@ type cut struct {
 
 func (r *Run) cuts() (all []cut) {
 	for _, step := range histories.FaultIntervals(r.History) {
-		began := step.First(histories.Landed)
+		began := step.First(histories.TookEffect)
 		if began.Happened() && len(began.Fault.Cut) > 0 {
 			all = append(all, cut{began.Fault.Cut, began.Time, step.After(began).Time})
 		}

@@ -92,7 +92,7 @@ func (r *Run) hasVanished(write histories.Operation, since time.Duration) bool {
 func (r *Run) powerFailures(from, to time.Duration) (failures []histories.Event) {
 	for i := range r.History {
 		e := &r.History[i]
-		if e.Fault == nil || e.Fault.Phase != histories.Landed || e.Time < from || e.Time > to {
+		if e.Fault == nil || e.Fault.Phase != histories.TookEffect || e.Time < from || e.Time > to {
 			continue
 		}
 		if evidence.IsPowerFailure(e.Fault) {

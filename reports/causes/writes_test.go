@@ -31,7 +31,7 @@ var readOfSeven = []histories.Event{
 }
 
 func fault(second time.Duration, name, lost string, nodes ...string) histories.Event {
-	f := &histories.Fault{Name: name, Phase: histories.Landed, Nodes: nodes}
+	f := &histories.Fault{Name: name, Phase: histories.TookEffect, Nodes: nodes}
 	if lost != "" {
 		f.Params = map[string]string{"lost": lost}
 	}

@@ -184,7 +184,7 @@ func (s *State) fault(e *histories.Event) {
 	}
 	at := slices.IndexFunc(s.Faults, func(f Fault) bool { return f.ID == e.Fault.ID && f.To == 0 })
 	switch e.Fault.Phase {
-	case histories.Landed:
+	case histories.TookEffect:
 		s.note(e.Time, what+" took effect")
 		s.Faults = slices.DeleteFunc(s.Faults, func(f Fault) bool { return f.To > 0 && f.To < e.Time-Span })
 		if at < 0 && len(s.Faults) < maxFaults {

@@ -31,7 +31,7 @@ func TestTheStateOfARunIsWhatItsEventsSay(t *testing.T) {
 	call(1500*ms, 1, 100*ms, histories.OK)
 	call(1700*ms, 2, ms, histories.Fail)
 	call(1800*ms, 3, ms, histories.Info)
-	fault(2000*ms, 1, histories.Landed)
+	fault(2000*ms, 1, histories.TookEffect)
 	fault(2100*ms, 2, histories.Missed)
 	status(3000*ms, "n2", "leader", 2)
 	if leaders, term := s.Leaders(); fmt.Sprint(leaders, term) != "[n2] 2" {
@@ -75,7 +75,7 @@ func TestAHostileHistoryTakesNoMoreRoomThanAnother(t *testing.T) {
 	for i := range 10_000 {
 		at, name := time.Duration(i)*ms, strings.Repeat("x", 1000)+fmt.Sprint(i)
 		s.Event(&histories.Event{Time: at, Process: histories.Observer, F: "exit", Node: name, Error: name, Status: &histories.Status{}})
-		s.Event(&histories.Event{Time: at, Process: histories.Nemesis, Fault: &histories.Fault{ID: i, Name: name, Phase: histories.Landed}})
+		s.Event(&histories.Event{Time: at, Process: histories.Nemesis, Fault: &histories.Fault{ID: i, Name: name, Phase: histories.TookEffect}})
 	}
 	if len(s.Nodes) > maxNodes || len(s.Faults) > maxFaults || len(s.Events) > maxNotes || len(s.Problems) > maxNotes || len(s.Events[0].Text) > 400 {
 		t.Errorf("kept %d nodes, %d faults, %d and %d notes", len(s.Nodes), len(s.Faults), len(s.Events), len(s.Problems))

@@ -323,11 +323,11 @@ class Picture {
         c.strokeRect(from, f.y + 0.5, end - from, 14);
         c.setLineDash([]);
       } else {
-        const landed = this.x(f.landed), heal = f.heal < 0 ? end : this.x(f.heal);
+        const began = this.x(f.landed), heal = f.heal < 0 ? end : this.x(f.heal);
         c.fillStyle = colour;
         c.fillRect(from, f.y + 13, end - from, 2);
         c.globalAlpha = 0.62;
-        c.fillRect(landed, f.y, Math.max(1.5, heal - landed), 15);
+        c.fillRect(began, f.y, Math.max(1.5, heal - began), 15);
         c.globalAlpha = 1;
       }
       const start = Math.max(from, this.left) + 4, room = Math.min(end, this.right) - start;

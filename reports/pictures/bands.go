@@ -104,7 +104,7 @@ func (s *scene) faultNames() (names []faultName) {
 // drawBands shades the time in which faults were active: a full line where one took effect, a broken one where it was
 // healed.
 func (s *scene) drawBands(sheet *sheet, top, bottom pt) {
-	var bands, landed, healed vg.Path
+	var bands, begun, healed vg.Path
 	for i := range s.Faults {
 		f := &s.Faults[i]
 		if f.Landed == Never || f.Over < s.Begin {
@@ -113,7 +113,7 @@ func (s *scene) drawBands(sheet *sheet, top, bottom pt) {
 		from, to := s.x(f.Landed), s.x(f.Over)
 		bands = append(bands, sheet.rectangle(from, top, max(to-from, 0.75), bottom-top).Path()...)
 		if f.Landed >= s.Begin {
-			sheet.addLine(&landed, from, top, from, bottom)
+			sheet.addLine(&begun, from, top, from, bottom)
 		}
 		if f.Healed != Never {
 			sheet.addLine(&healed, to, top, to, bottom)
@@ -121,7 +121,7 @@ func (s *scene) drawBands(sheet *sheet, top, bottom pt) {
 	}
 	sheet.SetColor(shade)
 	sheet.Fill(bands)
-	sheet.stroke(pen{ink: brown, width: 0.75}, landed)
+	sheet.stroke(pen{ink: brown, width: 0.75}, begun)
 	sheet.stroke(pen{ink: brown, width: 0.75, dash: []vg.Length{3, 2}}, healed)
 }
 

@@ -42,7 +42,7 @@ func runOf(operations int, what string) *reports.Run {
 		at := time.Duration(i) * 9 * time.Second / time.Duration(operations)
 		switch i {
 		case operations / 3:
-			fault(int(at.Milliseconds()), histories.Landed)
+			fault(int(at.Milliseconds()), histories.TookEffect)
 			status(int(at.Milliseconds()), "n2", histories.Status{})
 		case operations / 2:
 			fault(int(at.Milliseconds()), histories.Healed)

@@ -178,7 +178,7 @@ func hostilePages(text string) map[string]func(io.Writer) error {
 	state.Event(&histories.Event{Process: histories.Observer, F: "status", Node: text, Status: &histories.Status{Up: true, Role: "leader", Term: 1, Leader: text}})
 	state.Event(&histories.Event{Process: histories.Observer, F: "status", Node: "n2", Status: &histories.Status{Up: true, Role: text, Term: 1, Leader: text}})
 	state.Event(&histories.Event{Process: histories.Observer, F: "exit", Node: text, Error: text})
-	state.Event(&histories.Event{Process: histories.Nemesis, F: text, Fault: &histories.Fault{Name: text, Detail: text, Phase: histories.Landed}})
+	state.Event(&histories.Event{Process: histories.Nemesis, F: text, Fault: &histories.Fault{Name: text, Detail: text, Phase: histories.TookEffect}})
 	state.Event(&histories.Event{Type: histories.Info, F: text, Node: text, Error: text})
 	field := []reports.Field{{Key: text, Value: text}}
 	directory := []Directory{{Path: text, Main: text}}

@@ -130,8 +130,8 @@ func New(s schedule.Schedule, cluster Cluster, record func(histories.Event)) *Ne
 
 type step struct {
 	scheduler.Step
-	landed bool                  // it was active
-	listen func(histories.Event) // of the script that has added it, or nil
+	wasActive bool
+	listen    func(histories.Event) // of the script that has added it, or nil
 	// losesData is for the next event of a step that damages files; see [histories.Fault].
 	losesData bool
 	running   *running // nil unless the step has a procedure, and has begun
@@ -183,7 +183,7 @@ func (n *Nemesis) abandon(s *step) {
 func (n *Nemesis) advance(s *step) {
 	switch {
 	case s.Phase == scheduler.Injecting:
-		n.land(s)
+		n.awaitEffect(s)
 	case s.Phase == scheduler.Healing:
 		n.continueHealing(s)
 	case s.Planned.Fault == "churn" && s.running == nil:
@@ -220,7 +220,7 @@ func (n *Nemesis) begin(s *step) {
 		n.miss(s, err)
 		return
 	}
-	n.land(s)
+	n.awaitEffect(s)
 }
 
 // check rejects a fault that the cluster does not support, or that would have no effect.
@@ -249,15 +249,15 @@ func (n *Nemesis) isDown(node string) bool {
 	})
 }
 
-// landed makes a step active. proof is the evidence, if there is any besides the word of the cluster.
-func (n *Nemesis) landed(s *step, proof []string) {
-	event := n.scheduler.Event(s.Planned, histories.Landed, nil)
+// activate makes a step active. proof is the evidence, if there is any besides the word of the cluster.
+func (n *Nemesis) activate(s *step, proof []string) {
+	event := n.scheduler.Event(s.Planned, histories.TookEffect, nil)
 	event.Fault.Took, event.Fault.Proof = n.now-s.Since, proof
 	event.Fault.LosesData = s.losesData
 	n.record(event)
-	n.scheduler.Landed(n.now, &s.Step)
+	n.scheduler.Activate(n.now, &s.Step)
 	s.settledAt = n.now
-	s.landed = true
+	s.wasActive = true
 	s.Next = n.now + min(s.Duration, changeAfter(s.Planned, 0))
 }
 

@@ -128,12 +128,12 @@ func (n *Nemesis) isJoining(node string) bool {
 	})
 }
 
-// landMembers makes a step active when its nodes are what it wants.
-func (n *Nemesis) landMembers(s *step) {
+// awaitMembers makes a step active when its nodes are what it wants.
+func (n *Nemesis) awaitMembers(s *step) {
 	proof := n.settled(s.changing())
 	switch {
 	case proof != nil:
-		n.landed(s, proof)
+		n.activate(s, proof)
 	case n.now-s.Since >= memberLimit:
 		n.miss(s, fmt.Errorf("the members did not change within %s", memberLimit))
 	default:
@@ -182,7 +182,7 @@ func (n *Nemesis) restore(s *step) {
 		event.Fault.Phase = histories.Stuck
 		event.Error = fmt.Sprintf("the members did not change within %s", restoreLimit)
 	}
-	if s.landed || proof == nil { // of a step without effect only a failure is recorded
+	if s.wasActive || proof == nil { // of a step without effect only a failure is recorded
 		n.record(event)
 	}
 	n.end(s)

@@ -77,8 +77,8 @@ func (n *Nemesis) collect(s *step) (result, bool) {
 	}
 }
 
-// landProcedure makes a step active when its injection has succeeded.
-func (n *Nemesis) landProcedure(s *step) {
+// awaitProcedure makes a step active when its injection has succeeded.
+func (n *Nemesis) awaitProcedure(s *step) {
 	r, returned := n.collect(s)
 	switch {
 	case !returned:
@@ -89,10 +89,10 @@ func (n *Nemesis) landProcedure(s *step) {
 		n.recordMiss(s, r.err)
 		n.scheduler.Heal(n.now, &s.Step) // a part of it may be active
 	case n.ending:
-		n.landed(s, r.lines)
+		n.activate(s, r.lines)
 		n.scheduler.Heal(n.now, &s.Step)
 	default:
-		n.landed(s, r.lines)
+		n.activate(s, r.lines)
 		if s.running.Sustain != nil {
 			s.running.sustains = true
 			n.start(s, 0, s.running.Sustain)

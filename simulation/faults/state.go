@@ -164,35 +164,17 @@ func (c Cluster) Supports(fault string, params schedule.Params) bool {
 	if _, has := c.Procedures.ByFault[fault]; has {
 		return true
 	}
-	switch fault {
-	case "partition":
-		return c.Reset != nil || !params.Is("connections", "reset")
-	case "pause", "kill", "term", "power-failure", "crash-loop", "rolling-restart":
-		return true
-	case "packet":
-		return c.Shape != nil && !params.Is("kind", "reset") && (c.Garbles || !params.Is("kind", "garble"))
-	case "clock":
-		rated := params.Is("kind", "rate") || params.Is("kind", "freeze")
-		if params.Is("clock", "realtime") {
-			return c.Wall != nil && (rated || params.Is("kind", "jump"))
-		}
-		return c.Rate != nil && rated
-	case "disk":
-		return c.Disk != nil
-	case "kill-at":
-		return c.Disk != nil && c.Affected != nil
-	case "cpu":
-		return c.Cores != nil
-	case "file", "amnesia":
-		return c.Damage != nil
-	case "hold":
-		return c.Hold != nil
-	case "readdress":
-		return c.Readdress != nil && (c.Damage != nil || !params.Is("volume", "lost"))
-	case "transfer":
-		return c.Transfer != nil
+	if changesMembers(fault) {
+		return c.Want != nil
 	}
-	return changesMembers(fault) && c.Want != nil
+	abilities := faultspec.Simulated{
+		ResetsConnections: c.Reset != nil, ShapesPackets: c.Shape != nil, GarblesPackets: c.Garbles,
+		HoldsMessages: c.Hold != nil, ChangesAddresses: c.Readdress != nil,
+		ChangesClockRate: c.Rate != nil, ShiftsWallClock: c.Wall != nil, LimitsCores: c.Cores != nil,
+		FailsDisks: c.Disk != nil, ReportsDiskRules: c.Affected != nil, DamagesFiles: c.Damage != nil,
+		Transfers: c.Transfer != nil,
+	}
+	return abilities.Supports(fault, params)
 }
 
 // state is what the nemesis has made of the cluster.

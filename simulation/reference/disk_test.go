@@ -33,7 +33,7 @@ func TestAFaultOfTheDiskCountsOnlyIfItAffectsAnOperation(t *testing.T) {
 		affects := false
 		blocks := true
 		for _, e := range r.Events {
-			if e.Fault != nil && e.Fault.Phase == histories.Landed {
+			if e.Fault != nil && e.Fault.Phase == histories.TookEffect {
 				affects = true
 				if proof := e.Fault.Proof[0]; !strings.Contains(proof, "have affected") || strings.Contains(proof, " 0 ") {
 					t.Errorf("%v: the evidence is %q", c.params, proof)

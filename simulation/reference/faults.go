@@ -57,7 +57,7 @@ func (c *cluster) recordFault(e histories.Event) {
 	fault := e.Fault
 	switch {
 	case len(fault.Proof) > 0:
-	case fault.Phase == histories.Landed && fault.Name == "disk":
+	case fault.Phase == histories.TookEffect && fault.Name == "disk":
 		for _, node := range fault.Nodes {
 			var affected int64
 			for _, rule := range c.host(node).disk.rules() {
@@ -65,7 +65,7 @@ func (c *cluster) recordFault(e histories.Event) {
 			}
 			fault.Proof = append(fault.Proof, fmt.Sprintf("%s: its disk's faults have affected %d operations", node, affected))
 		}
-	case fault.Phase == histories.Landed || fault.Phase == histories.Healed:
+	case fault.Phase == histories.TookEffect || fault.Phase == histories.Healed:
 		fault.Proof = []string{"the simulation does what the schedule demands"}
 	}
 	c.statuses.Record(e)

@@ -271,7 +271,7 @@ func (p *process) processOutput() error {
 		}
 		for _, write := range out.Writes {
 			p.queue = append(p.queue, persist.Job{Write: write})
-			if p.host.cluster.conditions.probes > 0 {
+			if p.host.cluster.conditions.extraAppends > 0 {
 				p.tail.follow(write)
 			}
 		}
@@ -283,7 +283,7 @@ func (p *process) processOutput() error {
 			m := &out.Messages[i]
 			p.host.send(m)
 			if m.Type == raft.MsgHeartbeat {
-				p.probe(m)
+				p.sendExtraAppend(m)
 			}
 		}
 		for _, m := range out.SendSnapshots {

@@ -81,7 +81,7 @@ type conditions struct {
 	encodes        bool          // messages pass through the format of the transport, which takes time
 	split          bool          // disks do not sync everything that waits at once, so that writes queue up
 	stalls         int           // one of that number of messages between nodes holds up its link; 0: none
-	probes         int           // one of that number of heartbeats comes with an append; 0: none
+	extraAppends   int           // one of that number of heartbeats comes with an append; 0: none
 	repeats        int           // one of that number of messages between nodes arrives twice; 0: none
 	breaks         int           // one of that number of messages between nodes breaks its connection; 0: none
 	forgets        bool          // connections do not send again what a partition has stopped
@@ -118,7 +118,7 @@ func newConditions(random *rand.Rand, nodes int) conditions {
 		c.stalls = int(magnitude(random, 100, 6))
 	}
 	if random.IntN(2) == 0 {
-		c.probes = int(magnitude(random, 1, 4))
+		c.extraAppends = int(magnitude(random, 1, 4))
 	}
 	if random.IntN(3) == 0 {
 		c.disturb(random)
@@ -154,7 +154,7 @@ func newConditions(random *rand.Rand, nodes int) conditions {
 func (c *conditions) disturb(random *rand.Rand) {
 	c.latency, c.uneven, c.sync = time.Duration(magnitude(random, 100_000, 3)), random.IntN(3), time.Millisecond
 	c.election, c.slowSync, c.split = electionTicks/2, maxSync/8, true
-	c.leaderChurn, c.stalls, c.probes = true, int(magnitude(random, 100, 4)), 1
+	c.leaderChurn, c.stalls, c.extraAppends = true, int(magnitude(random, 100, 4)), 1
 	c.duelingLeaders = random.IntN(2) == 0
 }
 
@@ -182,7 +182,7 @@ func newCluster(o Options) *cluster {
 	}
 	if o.Groups.several() {
 		c.polled = &c.statuses.Leaders
-		c.conditions.probes = 0 // a packet is opaque
+		c.conditions.extraAppends = 0 // a packet is opaque
 		// A vote waits for the syncs of other groups. With a slower disk in the majority, elections would rarely end.
 		c.conditions.slowSync = min(c.conditions.slowSync, time.Duration(c.conditions.election)*tick/4)
 	}

@@ -87,7 +87,7 @@ func judge(t testing.TB, o *Options, r *Result) string {
 
 func TestACorrectNodeSurvivesEveryFault(t *testing.T) {
 	testenv.Slow(t)
-	landed, tested := make(map[string]int), make(map[invariants.Invariant]uint64)
+	effective, tested := make(map[string]int), make(map[invariants.Invariant]uint64)
 	for seed := range uint64(12) {
 		o := simulated(seed, registers(t, register.Usual), 20*time.Second)
 		r := Run(t.Context(), o)
@@ -95,8 +95,8 @@ func TestACorrectNodeSurvivesEveryFault(t *testing.T) {
 			t.Fatalf("seed %d: %s", seed, wrong)
 		}
 		for _, e := range r.Events {
-			if e.Fault != nil && e.Fault.Phase == histories.Landed {
-				landed[e.Fault.Name]++
+			if e.Fault != nil && e.Fault.Phase == histories.TookEffect {
+				effective[e.Fault.Name]++
 			}
 		}
 		for invariant, times := range r.Invariants.Checks {
@@ -105,8 +105,8 @@ func TestACorrectNodeSurvivesEveryFault(t *testing.T) {
 	}
 	for _, fault := range []string{"partition", "packet", "pause", "kill", "power-failure", "clock", "disk", "transfer",
 		"remove", "replace", "demote", "churn"} {
-		if landed[fault] == 0 {
-			t.Errorf("no %s took effect: %v", fault, landed)
+		if effective[fault] == 0 {
+			t.Errorf("no %s took effect: %v", fault, effective)
 		}
 	}
 	for _, invariant := range invariants.All() {
@@ -252,7 +252,7 @@ func TestMembersLeaveAndJoinAgain(t *testing.T) {
 		if e.Fault != nil {
 			phases[fmt.Sprintf("%d %s", e.Fault.ID, e.Fault.Phase)]++
 		}
-		if e.Fault != nil && e.Fault.ID == 1 && e.Fault.Phase == histories.Landed {
+		if e.Fault != nil && e.Fault.ID == 1 && e.Fault.Phase == histories.TookEffect {
 			removed = strings.Join(e.Fault.Proof, "")
 		}
 	}
@@ -321,7 +321,7 @@ func TestAStepBeginsAtAnEvent(t *testing.T) {
 		}}
 		var phases []string
 		for _, e := range Run(t.Context(), o).Events {
-			if e.Fault != nil && (e.Fault.Phase == histories.Landed || e.Fault.Phase == histories.Missed) {
+			if e.Fault != nil && (e.Fault.Phase == histories.TookEffect || e.Fault.Phase == histories.Missed) {
 				phases = append(phases, fmt.Sprint(e.Fault.Name, " ", e.Fault.Phase))
 			}
 		}

@@ -56,7 +56,10 @@ func (s *Spec) compileEmergencies() error {
 
 func (s *Spec) compileRestore() error {
 	r := s.Restore
-	isUnfit := func(f File) bool { return f.From == "" || f.To != "" && !filepath.IsLocal(f.To) || f.Template }
+	isUnfit := func(f File) bool {
+		leavesDirectory := f.To != "" && !filepath.IsLocal(f.To)
+		return f.From == "" || leavesDirectory || f.Template
+	}
 	switch {
 	case r.Backup == nil:
 		return errors.New("restore.backup: want a command that writes {{.Backup}}, or a request whose answer is the backup")

@@ -24,8 +24,7 @@ func (s *Spec) compileLines() (err error) {
 	if s.leaderLine, err = expression("leader-line", s.LeaderLine); err != nil {
 		return err
 	}
-	if line := s.leaderLine; line != nil && line.SubexpIndex("term") < 0 &&
-		(line.NumSubexp() < 1 || line.SubexpIndex("group") > 0 || line.SubexpIndex("incarnation") > 0) {
+	if s.leaderLine != nil && !capturesTerm(s.leaderLine) {
 		return fmt.Errorf("leader-line: %q: want a group around the term: (?P<term>\\d+)", s.LeaderLine)
 	}
 	if s.roleLine, err = linePattern("role-line", s.RoleLine, "term", "role"); err != nil {
@@ -56,4 +55,14 @@ func linePattern(key, pattern string, names ...string) (*regexp.Regexp, error) {
 		}
 	}
 	return line, nil
+}
+
+// capturesTerm reports whether a pattern has a group for the term. Its first group is that, unless it has groups with
+// other meanings.
+func capturesTerm(line *regexp.Regexp) bool {
+	if line.SubexpIndex("term") >= 0 {
+		return true
+	}
+	hasOtherGroups := line.SubexpIndex("group") > 0 || line.SubexpIndex("incarnation") > 0
+	return line.NumSubexp() > 0 && !hasOtherGroups
 }

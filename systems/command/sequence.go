@@ -93,10 +93,11 @@ func (step *SequenceStep) compileKeep(where string) (err error) {
 			k.secret = true
 		}
 		path, coding, coded := cutEncoding(text)
+		isUnknownCoding := coded && coding != "base64"
 		switch {
 		case !plainName.MatchString(name):
 			return fmt.Errorf("%s: want a name of letters, digits, dot and dash", k.where)
-		case path == "" || coded && coding != "base64" || strings.HasPrefix(path, "{{.Answer"):
+		case path == "" || isUnknownCoding || strings.HasPrefix(path, "{{.Answer"):
 			return fmt.Errorf("%s: %q: want a path such as auth.token, body, $1 for a group of match, or $NAME for a header, "+
 				"and then optionally | base64 and | secret, in that order", k.where, step.Keep[name])
 		}

@@ -17,7 +17,7 @@ type Limit struct {
 // LimitOf returns the limit of a history.
 func LimitOf(history []histories.Event) (l Limit) {
 	for _, step := range histories.FaultIntervals(history) {
-		if healed := step.Last(histories.Healed); healed.Happened() || step.First(histories.Landed).Happened() {
+		if healed := step.Last(histories.Healed); healed.Happened() || step.First(histories.TookEffect).Happened() {
 			l.healed = max(l.healed, healed.Time)
 		}
 	}

@@ -18,9 +18,9 @@ import (
 // tmpfsMagic is the type of a tmpfs in statfs(2) (linux/magic.h).
 const tmpfsMagic = 0x01021994
 
-// probeDisk returns the median time to append 512 bytes to a file in dir and sync it, which is a lower bound
+// measureSync returns the median time to append 512 bytes to a file in dir and sync it, which is a lower bound
 // for a single put. A directory in memory is an error, because a sync there costs nothing.
-func probeDisk(dir string) (time.Duration, error) {
+func measureSync(dir string) (time.Duration, error) {
 	var fs syscall.Statfs_t
 	if err := syscall.Statfs(dir, &fs); err != nil {
 		return 0, fmt.Errorf("get the file system of %s: %w", dir, err)
@@ -30,7 +30,7 @@ func probeDisk(dir string) (time.Duration, error) {
 	}
 	file, err := os.Create(filepath.Join(dir, "probe"))
 	if err != nil {
-		return 0, fmt.Errorf("probe the disk: %w", err)
+		return 0, fmt.Errorf("measure the disk: %w", err)
 	}
 	defer func() { _ = file.Close() }() // the content is not needed
 	block := bytes.Repeat([]byte("x"), 512)
@@ -39,7 +39,7 @@ func probeDisk(dir string) (time.Duration, error) {
 		begin := time.Now()
 		_, err := file.Write(block)
 		if err := errors.Join(err, file.Sync()); err != nil {
-			return 0, fmt.Errorf("probe the disk: %w", err)
+			return 0, fmt.Errorf("measure the disk: %w", err)
 		}
 		took = append(took, time.Since(begin))
 	}

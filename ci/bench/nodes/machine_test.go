@@ -94,7 +94,7 @@ func TestADirectoryInMemoryIsRejected(t *testing.T) {
 		t.Skipf("no room in %s: %v", inMemory, err)
 	}
 	defer func() { _ = os.RemoveAll(dir) }() // it is empty
-	if _, err := probeDisk(dir); err == nil || !strings.Contains(err.Error(), "-dir") {
+	if _, err := measureSync(dir); err == nil || !strings.Contains(err.Error(), "-dir") {
 		t.Errorf("%s: %v", dir, err)
 	}
 
@@ -102,7 +102,7 @@ func TestADirectoryInMemoryIsRejected(t *testing.T) {
 	if err := syscall.Statfs(disk, &fs); err != nil || fs.Type == tmpfsMagic {
 		t.Skipf("%s is on no disk", disk)
 	}
-	if took, err := probeDisk(disk); err != nil || took <= 0 {
+	if took, err := measureSync(disk); err != nil || took <= 0 {
 		t.Errorf("%s: %s, %v", disk, took, err)
 	}
 }

@@ -67,7 +67,7 @@ func run(ctx context.Context, o options, out, progress io.Writer) (err error) {
 		return fmt.Errorf("create a directory for the nodes: %w", err)
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
-	sync, err := probeDisk(dir)
+	sync, err := measureSync(dir)
 	if err != nil {
 		return err
 	}

@@ -107,7 +107,7 @@ func (c *cluster) planFault(at time.Duration) {
 		})
 	}
 	plan(histories.Inject, 0)
-	plan(histories.Landed, 5*time.Millisecond)
+	plan(histories.TookEffect, 5*time.Millisecond)
 	c.elect(at + 200*time.Millisecond)
 	plan(histories.Heal, faultLasts-50*time.Millisecond)
 	plan(histories.Healed, faultLasts)

@@ -72,7 +72,9 @@ func (j *Job) AddDocuments(ctx context.Context, paths ...string) error {
 func (j *Job) AddFiles(ctx context.Context, dir string, paths ...string) error {
 	list := &command.Spec{Name: "workers", Directory: dir}
 	for _, path := range paths {
-		if path != "" && (files.Exists(path) && filepath.IsAbs(path) || files.Exists(filepath.Join(dir, path))) {
+		isAbsolute := filepath.IsAbs(path) && files.Exists(path)
+		isInDir := path != "" && files.Exists(filepath.Join(dir, path))
+		if isAbsolute || isInDir {
 			list.Files = append(list.Files, command.File{From: path})
 		}
 	}

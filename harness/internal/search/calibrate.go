@@ -192,7 +192,7 @@ func longestOutage(history []histories.Event) (longest time.Duration, recovered 
 		invoke := pairs.Add(e)
 		served := false
 		switch {
-		case e.Fault != nil && e.Fault.Phase == histories.Landed:
+		case e.Fault != nil && e.Fault.Phase == histories.TookEffect:
 			fault = e
 		case fault == nil:
 		case e.Fault != nil && e.Fault.Phase == histories.Heal:

@@ -66,7 +66,7 @@ func observe(o *outcome) observation {
 				seen.events[schedule.Trigger{State: event.State}]++
 			}
 		case e.Fault != nil:
-			began := e.Fault.Phase == histories.Inject || e.Fault.Phase == histories.Landed
+			began := e.Fault.Phase == histories.Inject || e.Fault.Phase == histories.TookEffect
 			seen.began[e.Fault.ID] = seen.began[e.Fault.ID] || began
 		}
 	}

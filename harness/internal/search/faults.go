@@ -109,7 +109,7 @@ func (s *search) survivable(entries []string) []string {
 	unclaimed := func(name string) bool {
 		fault, _ := schedule.Named(name)
 		about := fault.About()
-		return slices.ContainsFunc(about.Cards, func(c schedule.Card) bool {
+		return slices.ContainsFunc(about.Cards, func(c schedule.StepTemplate) bool {
 			return !s.claims(&about, about.WithDefaults(c.Params))
 		})
 	}

@@ -22,7 +22,7 @@ type role int
 const (
 	drawn       role = iota // to find a bug
 	calibration             // to measure the system
-	probe                   // to see whether the system starts with values that it promises to support
+	startTest               // to see whether the system starts with values that it promises to support
 )
 
 // test is a plan, with faults that replace its own if there are any.
@@ -43,7 +43,7 @@ type outcome struct {
 	stalled     bool // the machine was overloaded meanwhile
 	interrupted bool // the search ended it early
 	ignored     bool // its violations do not count; see [Options].Counts
-	explained   bool // it did not start, and neither did a probe with its promised values
+	explained   bool // it did not start, and neither did a start test with its promised values
 }
 
 // testOptions are those of every test. Describe has run the install command, which concurrent runs must not repeat, and
@@ -76,7 +76,7 @@ func (s *search) run(ctx context.Context, t test) (o *outcome, err error) {
 	o.took = time.Since(began)
 	o.stalled = s.timing.wallClock && overloaded()
 	o.interrupted = ctx.Err() != nil
-	if t.role == probe && o.nodeDidNotStart() && !o.interrupted {
+	if t.role == startTest && o.nodeDidNotStart() && !o.interrupted {
 		o.accuseOfNoStart()
 	}
 	o.ignored = s.Counts != nil && o.violation(nil) != nil && !s.Counts(o.run.Dir)
@@ -109,7 +109,7 @@ func (s *search) runWithRetry(ctx context.Context, t test) (*outcome, error) {
 
 // mayBeAccident reports whether the test has failed for a reason that another run need not have.
 func (o *outcome) mayBeAccident() bool {
-	if o.role == probe && o.nodeDidNotStart() { // another program may have had its port
+	if o.role == startTest && o.nodeDidNotStart() { // another program may have had its port
 		return true
 	}
 	return o.harnessFailed() && !o.has(rundir.CheckerBug) && o.violation(nil) == nil
@@ -128,7 +128,7 @@ func (o *outcome) nodeDidNotStart() bool {
 	return !o.began() && o.has(rundir.NodeFailed) && !o.harnessFailed()
 }
 
-// startChecker names the check of a probe. A run has none, because it cannot know that the system works otherwise.
+// startChecker names the check of a start test. A run has none, because it cannot know that the system works otherwise.
 const startChecker = "start"
 
 // accuseOfNoStart makes a violation of a cluster that did not start.
@@ -152,17 +152,17 @@ func (o *outcome) operations() checkers.Counts {
 	return checkers.Counts{}
 }
 
-// landed returns the faults that took effect, by name.
-func (o *outcome) landed() map[string]int {
+// effectiveFaults returns the faults that took effect, by name.
+func (o *outcome) effectiveFaults() map[string]int {
 	if faults := checkers.Find[*checkers.FaultsEvidence](o.judgement.Results...); faults != nil {
 		return faults.ByName
 	}
 	return nil
 }
 
-// landedOneOf reports whether a fault of a group or a scenario took effect.
-func (o *outcome) landedOneOf(entry string) bool {
-	return slices.ContainsFunc(schedule.FaultsIn(entry), func(fault string) bool { return o.landed()[fault] > 0 })
+// hadEffectOf reports whether a fault of a group or a scenario took effect.
+func (o *outcome) hadEffectOf(entry string) bool {
+	return slices.ContainsFunc(schedule.FaultsIn(entry), func(fault string) bool { return o.effectiveFaults()[fault] > 0 })
 }
 
 // waived returns the needs of a valid run that the test does not have. A search counts the faults that took effect,

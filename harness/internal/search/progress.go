@@ -58,6 +58,6 @@ func (s *search) state() string {
 		return line + "calibrating"
 	}
 	return line + fmt.Sprintf("%s, %s, %s, %s, %s", reports.Plural(s.tally.Tests(), "test"),
-		reports.Plural(c.Landed(), "fault"), reports.Plural(c.Elections, "election"), reports.Plural(c.States, "state"),
+		reports.Plural(c.FaultCount(), "fault"), reports.Plural(c.Elections, "election"), reports.Plural(c.States, "state"),
 		reports.Plural(len(r.Failures), "failure"))
 }

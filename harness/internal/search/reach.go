@@ -22,14 +22,14 @@ type reach struct {
 	settings  map[string]*attempts // by NAME=VALUE
 	valueSize harness.Bytes        // the largest of a decided test
 	groups    int                  // likewise
-	probed    map[string]bool      // by the description of the values
+	starts    map[string]bool      // by the description of the values
 }
 
 // attempts counts the tests with a value.
 type attempts struct{ tests, decided int }
 
 func newReach() reach {
-	return reach{sizes: make(map[int]*attempts), settings: make(map[string]*attempts), probed: make(map[string]bool)}
+	return reach{sizes: make(map[int]*attempts), settings: make(map[string]*attempts), starts: make(map[string]bool)}
 }
 
 func count[K comparable](all map[K]*attempts, value K, decided bool) {
@@ -42,9 +42,9 @@ func count[K comparable](all map[K]*attempts, value K, decided bool) {
 	}
 }
 
-// add counts a test without a violation. A probe shows only that the system starts.
+// add counts a test without a violation. A start test shows only that the system starts.
 func (r *reach) add(o *outcome) {
-	if o.role == probe {
+	if o.role == startTest {
 		return
 	}
 	count(r.sizes, o.plan.Nodes, o.decided())
@@ -90,8 +90,8 @@ func (s *search) useDeclaredSizes() error {
 	return nil
 }
 
-// probeSizes starts a cluster of each declared size, so that even a short search misses none.
-func (s *search) probeSizes(ctx context.Context) error {
+// testSizes starts a cluster of each declared size, so that even a short search misses none.
+func (s *search) testSizes(ctx context.Context) error {
 	for _, size := range s.system.Sizes {
 		if s.result.Calibration == nil || ctx.Err() != nil || len(s.result.Failures) > 0 && !s.Collect {
 			break
@@ -99,15 +99,15 @@ func (s *search) probeSizes(ctx context.Context) error {
 		if s.reach.worksWith(size) {
 			continue
 		}
-		if _, err := s.probe(ctx, *s.withNodes(size)); err != nil {
+		if _, err := s.testStart(ctx, *s.withNodes(size)); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// probeValuesOf finds out whether a promised value explains why the cluster of a test did not start.
-func (s *search) probeValuesOf(ctx context.Context, o *outcome) error {
+// testValuesOf finds out whether a promised value explains why the cluster of a test did not start.
+func (s *search) testValuesOf(ctx context.Context, o *outcome) error {
 	s.mu.Lock()
 	plan := s.calibrationPlan()
 	if slices.Contains(s.system.Sizes, o.plan.Nodes) || s.reach.worksWith(o.plan.Nodes) {
@@ -120,27 +120,27 @@ func (s *search) probeValuesOf(ctx context.Context, o *outcome) error {
 	if len(s.system.Settings) == 0 && len(s.system.Sizes) == 0 {
 		return nil // nothing is promised
 	}
-	starts, err := s.probe(ctx, plan)
+	starts, err := s.testStart(ctx, plan)
 	o.explained = !starts
 	return err
 }
 
-// probePatience multiplies the time that a cluster has to start, because a probe that fails accuses the system.
-const probePatience = 2
+// startPatience multiplies the time that a cluster has to start, because a failed start test accuses the system.
+const startPatience = 2
 
-// probe reports whether a cluster starts without faults, and records a failure if it does not start twice. The same
-// values are probed only once.
-func (s *search) probe(ctx context.Context, plan harness.Plan) (starts bool, err error) {
+// testStart reports whether a cluster starts without faults, and records a failure if it does not start twice. The same
+// values are tested only once.
+func (s *search) testStart(ctx context.Context, plan harness.Plan) (starts bool, err error) {
 	values := valuesOf(&plan)
 	s.mu.Lock()
-	starts, known := s.reach.probed[values]
+	starts, known := s.reach.starts[values]
 	s.mu.Unlock()
 	if known {
 		return starts, nil
 	}
-	first := test{plan: plan, role: probe}
+	first := test{plan: plan, role: startTest}
 	if !s.IsSet("ready-limit") {
-		first.plan.ReadyLimit *= probePatience
+		first.plan.ReadyLimit *= startPatience
 	}
 	o, err := s.runWithRetry(ctx, first)
 	if err != nil {
@@ -148,7 +148,7 @@ func (s *search) probe(ctx context.Context, plan harness.Plan) (starts bool, err
 	}
 	starts = !o.nodeDidNotStart()
 	s.mu.Lock()
-	s.reach.probed[values] = starts
+	s.reach.starts[values] = starts
 	s.mu.Unlock()
 	if s.violationOf(o) != nil || o.harnessFailed() {
 		s.record(o)

@@ -65,9 +65,9 @@ func TestAPromisedValueIsNeverAvoided(t *testing.T) {
 	}
 }
 
-func TestAProbeThatDoesNotStartIsAFailure(t *testing.T) {
+func TestAFailedStartTestIsAFailure(t *testing.T) {
 	o := unstarted(t, 1)
-	o.role = probe
+	o.role = startTest
 	o.accuseOfNoStart()
 	s := calibrated(t, harness.DefaultPlan())
 	if status, _ := concluded(t, s, o); status != harness.StatusInvalid || !strings.HasSuffix(s.result.Failures[0].Title, "1 node") {

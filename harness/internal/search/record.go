@@ -99,15 +99,15 @@ const maxKept = 20
 // one with faults after the calibration and the rules.
 func (s *search) addPassed(o *outcome) bool {
 	counts := o.role == drawn && o.classify().Outcome == tally.Passed
-	if counts && (len(o.landed()) > 0 || s.Plan.Faultless()) {
+	if counts && (len(o.effectiveFaults()) > 0 || s.Plan.Faultless()) {
 		s.tally.Add(tally.Passed, 1)
 	} else {
 		s.tally.Add(tally.Calm, 1)
 	}
 	for _, entry := range s.namedFaults() {
-		s.tally.AddNamed(entry, counts && o.landedOneOf(entry))
+		s.tally.AddNamed(entry, counts && o.hadEffectOf(entry))
 	}
-	isExample := counts && len(o.landed()) > 0 && o.rule() == "" && !s.hasExample
+	isExample := counts && len(o.effectiveFaults()) > 0 && o.rule() == "" && !s.hasExample
 	s.hasExample = s.hasExample || isExample
 	return s.lastRun == "" || isExample
 }

@@ -229,7 +229,7 @@ func (s *search) search(ctx context.Context) error {
 	if s.only != nil {
 		return s.testRules(budget)
 	}
-	if err := s.probeSizes(ctx); err != nil {
+	if err := s.testSizes(ctx); err != nil {
 		return err
 	}
 	defer time.AfterFunc(s.left(), stop).Stop()
@@ -265,7 +265,7 @@ func (s *search) search(ctx context.Context) error {
 	return testers.Wait()
 }
 
-// testNext draws, runs and records a test, which ends early with the budget. The probe of a cluster that did not start
+// testNext draws, runs and records a test, which ends early with the budget. The start test after a failed start
 // ends only with ctx, because without it a bug would pass as an undecided test.
 func (s *search) testNext(ctx, budget context.Context) error {
 	next, err := s.draw()
@@ -277,7 +277,7 @@ func (s *search) testNext(ctx, budget context.Context) error {
 		return err
 	}
 	if o.nodeDidNotStart() && !o.interrupted {
-		if err := s.probeValuesOf(ctx, o); err != nil {
+		if err := s.testValuesOf(ctx, o); err != nil {
 			return err
 		}
 	}

@@ -380,7 +380,7 @@ func TestAnElectionEndsWithANewLeaderOrALaterWrite(t *testing.T) {
 		"a read": {op("read", 200*ms, 600*ms), 0}, "an earlier write": {op("write", 50*ms, 110*ms), 0},
 		"the old leader": {leads("n1"), 0},
 	} {
-		got, recovered := longestOutage(slices.Concat([]histories.Event{fault(100*ms, histories.Landed)}, c.during,
+		got, recovered := longestOutage(slices.Concat([]histories.Event{fault(100*ms, histories.TookEffect)}, c.during,
 			[]histories.Event{fault(time.Second, histories.Heal)}))
 		if got != c.want || recovered != (c.want > 0) {
 			t.Errorf("%s: %s, %t", name, got, recovered)

@@ -144,8 +144,7 @@ func replaceInNode(node *yaml.Node, found func(name, value string)) {
 		if parts := assignment.FindStringSubmatch(value); parts != nil && isSecretName(parts[1], true) &&
 			node.Kind == yaml.SequenceNode {
 			name, value = parts[1], parts[2]
-		} else if node.Kind == yaml.MappingNode && i%2 == 1 ||
-			i > 0 && flagName.MatchString(node.Content[i-1].Value) && !strings.HasPrefix(value, "-") {
+		} else if followsItsName(node, i) {
 			name = node.Content[i-1].Value
 		}
 		value = scheme.ReplaceAllString(value, "")
@@ -236,9 +235,18 @@ var (
 	keyOrToken   = lazy.Compile(`(?i)(key|token)$`)
 )
 
+// followsItsName reports whether a child of a node is the value of the key or the flag before it.
+func followsItsName(node *yaml.Node, i int) bool {
+	if node.Kind == yaml.MappingNode && i%2 == 1 {
+		return true
+	}
+	return i > 0 && flagName.MatchString(node.Content[i-1].Value) && !strings.HasPrefix(node.Content[i].Value, "-")
+}
+
 func isSecretName(name string, isConfig bool) bool {
-	return (secretName.MatchString(name) || variableName.MatchString(name) || isConfig && configName.MatchString(name)) &&
-		!harmlessName.MatchString(name)
+	isSecretKey := isConfig && configName.MatchString(name)
+	looksSecret := isSecretKey || secretName.MatchString(name) || variableName.MatchString(name)
+	return looksSecret && !harmlessName.MatchString(name)
 }
 
 func isSecretValue(name, value string, isConfig bool) bool {

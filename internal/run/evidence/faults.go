@@ -10,17 +10,17 @@ import (
 
 // Fault is the life of one fault.
 type Fault struct {
-	ID                           int
-	Kind                         string // its name in schedules
-	Name, Target, Detail         string
-	Group                        string // the Raft group of the target, if there are several
-	Nodes, Cut                   []string
-	Inject, Landed, Heal, Healed time.Duration
-	HasLanded, HasHeal, HasEnded bool // HasEnded: Healed is known
-	LandTook, HealTook           time.Duration
-	Canceled                     bool // the clients ended before it could take effect
-	Proof                        []string
-	Trouble                      string // why it did not take effect, or was not healed
+	ID                               int
+	Kind                             string // its name in schedules
+	Name, Target, Detail             string
+	Group                            string // the Raft group of the target, if there are several
+	Nodes, Cut                       []string
+	Inject, TookEffect, Heal, Healed time.Duration
+	HasEffect, HasHeal, HasEnded     bool // HasEnded: Healed is known
+	InjectTook, HealTook             time.Duration
+	Canceled                         bool // the clients ended before it could take effect
+	Proof                            []string
+	Trouble                          string // why it did not take effect, or was not healed
 }
 
 // Faults follows each fault through its phases, in order of injection.
@@ -54,10 +54,10 @@ func (f *Fault) note(e histories.FaultEvent) {
 		f.Proof = append(f.Proof, string(fault.Phase)+": "+words.Short(line, 500))
 	}
 	switch fault.Phase {
-	case histories.Landed:
-		f.Landed = e.Time
-		f.HasLanded = true
-		f.LandTook = fault.Took
+	case histories.TookEffect:
+		f.TookEffect = e.Time
+		f.HasEffect = true
+		f.InjectTook = fault.Took
 	case histories.Heal:
 		f.Heal, f.HasHeal = e.Time, true
 	case histories.Healed:
@@ -66,7 +66,7 @@ func (f *Fault) note(e histories.FaultEvent) {
 		f.HealTook = fault.Took
 	case histories.Missed:
 		f.Trouble = histories.MissedText(words.Short(e.Error, 500))
-		f.Canceled = fault.Late && !f.HasLanded
+		f.Canceled = fault.Late && !f.HasEffect
 	case histories.Stuck:
 		f.Trouble = "not healed: " + words.Short(e.Error, 500)
 	}

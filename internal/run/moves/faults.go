@@ -219,7 +219,7 @@ func (s *Stage) begin(kind Kind, nodes []string) *Fault {
 func (f *Fault) note(e histories.Event) {
 	switch phase := e.Fault.Phase; {
 	case f.over:
-	case phase == histories.Landed:
+	case phase == histories.TookEffect:
 		f.effective = true
 	case phase == histories.Missed && f.effective: // it is still to be healed
 	case phase == histories.Missed, phase == histories.Healed, phase == histories.Stuck:

@@ -68,8 +68,8 @@ func customStep(id int, nodes ...string) schedule.Planned {
 
 func TestACustomFaultIsHealedUnlessItCertainlyHadNoEffect(t *testing.T) {
 	for nodes, c := range map[string]struct {
-		lands, heals bool
-		events       []string // sorted
+		injects, heals bool
+		events         []string // sorted
 	}{
 		"restarting": {true, true, []string{"heal restarting", "inject restarting", "withdraw restarting"}},
 		"up down":    {true, true, []string{"heal up", "inject up", "withdraw down", "withdraw up"}},
@@ -85,7 +85,7 @@ func TestACustomFaultIsHealedUnlessItCertainlyHadNoEffect(t *testing.T) {
 			_, injectErr := p.Inject(ctx, step)
 			_, healErr := p.Heal(ctx, step)
 			slices.Sort(log.events)
-			if (injectErr == nil) != c.lands || (healErr == nil) != c.heals || !slices.Equal(log.events, c.events) {
+			if (injectErr == nil) != c.injects || (healErr == nil) != c.heals || !slices.Equal(log.events, c.events) {
 				t.Errorf("%s: inject: %v; heal: %v; %q", nodes, injectErr, healErr, log.events)
 			}
 		})

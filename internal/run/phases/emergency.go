@@ -74,8 +74,8 @@ type emergency struct {
 
 // procedure is what differs between a restore and a rebuild.
 type procedure interface {
-	// keep secures the data of the source, and returns the nodes that are lost and the evidence.
-	keep(ctx context.Context, source string) (lost []string, proof string, err error)
+	// saveSourceData saves the data of the source, and returns the nodes that are lost and the evidence.
+	saveSourceData(ctx context.Context, source string) (lost []string, proof string, err error)
 	// start starts the new generation while all nodes are down, and returns the nodes that run.
 	start(ctx context.Context, source string) (started []string, err error)
 	// complete is called when the clients have continued. It can be repeated.
@@ -131,7 +131,7 @@ func (e *emergency) begin(ctx context.Context) (proof []string, err error) {
 	if err != nil {
 		return nil, err
 	}
-	lost, kept, err := e.how.keep(ctx, source)
+	lost, kept, err := e.how.saveSourceData(ctx, source)
 	if err != nil {
 		return nil, err
 	}

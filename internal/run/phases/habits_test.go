@@ -77,7 +77,7 @@ func (s *store) Inject(ctx context.Context, work func(context.Context) error) er
 		s.restarted = time.Now()
 		s.voterless = s.voterless || time.Since(s.began) < s.learners
 	}
-	time.AfterFunc(s.killAt, func() { change(true, histories.Inject, histories.Landed) })
+	time.AfterFunc(s.killAt, func() { change(true, histories.Inject, histories.TookEffect) })
 	time.AfterFunc(s.killAt+time.Second, func() { change(false, histories.Heal, histories.Healed) })
 	return work(ctx)
 }

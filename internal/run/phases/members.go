@@ -129,7 +129,8 @@ func (r *Run) probeMembers(ctx context.Context) bool {
 	}
 	leader, _ := r.Observer.Leader()
 	at := slices.IndexFunc(nodes, func(node string) bool { return node != leader && r.requested.states(node) != nil })
-	if !r.canDemote() || !hadLearner && !r.ProbeEachNode || len(nodes) < 3 || at < 0 {
+	wantsLearner := hadLearner || r.ProbeEachNode
+	if !wantsLearner || !r.canDemote() || len(nodes) < 3 || at < 0 {
 		return true
 	}
 	change := func(op clusters.MemberOp) bool {
@@ -142,7 +143,8 @@ func (r *Run) probeMembers(ctx context.Context) bool {
 }
 
 func (r *Run) canDemote() bool {
-	return r.Can.Membership != nil && (!r.Can.SingleChanges || r.Can.Demotes) && !r.Can.MemberLimits.NoDemotion
+	hasRequest := r.Can.Demotes || !r.Can.SingleChanges
+	return r.Can.Membership != nil && hasRequest && !r.Can.MemberLimits.NoDemotion
 }
 
 // demandCatchUp demands that a learner applies what the most advanced node has applied now. A learner that is slow

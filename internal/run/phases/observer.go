@@ -89,7 +89,7 @@ func (o *Observer) Record(e histories.Event) histories.Event {
 
 // NoteFault lets the clients know that a process has ended, or is about to start again.
 func (o *Observer) NoteFault(f *histories.Fault) {
-	if f == nil || f.Phase != histories.Landed && f.Phase != histories.Heal {
+	if f == nil || f.Phase != histories.TookEffect && f.Phase != histories.Heal {
 		return
 	}
 	if (schedule.Planned{Fault: f.Name}).About().Effect.Process == histories.ProcessEnded {

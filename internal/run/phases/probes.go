@@ -21,7 +21,9 @@ const transferTimeout = 5 * time.Second
 func (r *Run) probe(ctx context.Context, healed, read, lags bool) {
 	learners := r.requested.learners()
 	searchesLatent := len(r.ProbeFaults) > 0 && healed && read
-	if !r.Disturbed && !r.ProbeEachNode && !searchesLatent || !read && len(learners) == 0 {
+	isWanted := r.Disturbed || r.ProbeEachNode || searchesLatent
+	isDecided := !read && len(learners) == 0
+	if !isWanted || isDecided {
 		return
 	}
 	if searchesLatent && !r.probeLatent(ctx, (*prober).probeIdle) {

@@ -21,7 +21,7 @@ func (b rebuild) others(source string) []string {
 	return schedule.Without(b.run.Nodes, []string{source})
 }
 
-func (b rebuild) keep(_ context.Context, source string) (lost []string, proof string, err error) {
+func (b rebuild) saveSourceData(_ context.Context, source string) (lost []string, proof string, err error) {
 	return b.others(source), "all other nodes were killed", nil
 }
 

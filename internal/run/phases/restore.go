@@ -25,8 +25,8 @@ func (*restore) probes() (serves, kept string) { return histories.RestoreServes,
 
 func (s *restore) file(node string) string { return path.Join(s.run.Hosts.Host(node).Dir(), s.name) }
 
-// keep takes the backup, and copies it to every host.
-func (s *restore) keep(ctx context.Context, source string) (lost []string, proof string, err error) {
+// saveSourceData takes the backup, and copies it to every host.
+func (s *restore) saveSourceData(ctx context.Context, source string) (lost []string, proof string, err error) {
 	r := s.run
 	err = s.act(ctx, func(ctx context.Context) (err error) {
 		for try := 1; ; try++ {

@@ -71,7 +71,7 @@ func (s *Simulated) Use(faults Faults, steps []schedule.Step) {
 
 // RecordFault records an event of the nemesis. A simulated fault cannot fail, so it needs no other proof.
 func (s *Simulated) RecordFault(e histories.Event) {
-	took := e.Fault.Phase == histories.Landed || e.Fault.Phase == histories.Healed
+	took := e.Fault.Phase == histories.TookEffect || e.Fault.Phase == histories.Healed
 	if took && len(e.Fault.Proof) == 0 {
 		e.Fault.Proof = []string{"simulated"}
 	}

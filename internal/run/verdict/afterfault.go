@@ -44,7 +44,7 @@ func (t *trial) noteLateFault(j *rundir.Judgement) {
 func (t *trial) firstFault() time.Duration {
 	first := histories.Forever
 	for _, fault := range t.faults {
-		first = min(first, fault.First(histories.Landed).Time)
+		first = min(first, fault.First(histories.TookEffect).Time)
 	}
 	return first
 }

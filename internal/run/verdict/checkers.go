@@ -107,8 +107,8 @@ func input(run *rundir.Run, o Options) *checkers.Run {
 // WithFaults adds what the faults in the history of a run can do to a correct system.
 func WithFaults(run *checkers.Run) *checkers.Run {
 	run.Faults = schedule.FaultEffects()
-	for _, breach := range schedule.Breaches(run.History) {
-		run.Breaches = append(run.Breaches, checkers.Breach(breach))
+	for _, broken := range schedule.BrokenAssumptions(run.History) {
+		run.Breaches = append(run.Breaches, checkers.BrokenAssumption(broken))
 	}
 	return run
 }
@@ -164,15 +164,15 @@ type injections struct{ planned int }
 func (injections) Name() string { return "injections" }
 
 func (i injections) Check(_ context.Context, run *checkers.Run) checkers.Result {
-	landed := 0
+	effective := 0
 	for _, e := range run.History {
-		if e.Fault != nil && e.Fault.Phase == histories.Landed {
-			landed++
+		if e.Fault != nil && e.Fault.Phase == histories.TookEffect {
+			effective++
 		}
 	}
-	summary := fmt.Sprintf("%d of %d faults took effect", landed, i.planned)
+	summary := fmt.Sprintf("%d of %d faults took effect", effective, i.planned)
 	result := checkers.Result{Verdict: checkers.Valid, Summary: summary}
-	if landed == 0 && i.planned > 0 {
+	if effective == 0 && i.planned > 0 {
 		result.Verdict = checkers.Unknown
 	}
 	return result

@@ -220,7 +220,7 @@ func circumstance(r *checkers.Run, f failure) string {
 	var recent, elsewhere string
 	for _, fault := range slices.Backward(evidence.Faults(r.History)) {
 		end := fault.End(histories.Forever)
-		if !fault.HasLanded || fault.Landed > f.to || end < f.from-recently {
+		if !fault.HasEffect || fault.TookEffect > f.to || end < f.from-recently {
 			continue
 		}
 		state := stateUnder(r, &fault)

@@ -37,8 +37,8 @@ func allowForMount(j *rundir.Judgement, run *rundir.Run, evidence *checkers.Run)
 		return
 	}
 	// Every node has the mount from its start, and may report the error late or not at all.
-	mounts := lists.Map(run.Facts.Nodes, func(node string) checkers.Breach {
-		return checkers.Breach{
+	mounts := lists.Map(run.Facts.Nodes, func(node string) checkers.BrokenAssumption {
+		return checkers.BrokenAssumption{
 			Node: node, Faults: "the mount over the data directory", Corrupts: true,
 			Why: "the data directory is on the same file system as the files around it",
 		}

@@ -54,7 +54,7 @@ func spelled(letters string) (events []histories.Event) {
 		'4': {F: "read", Node: "n1", Type: histories.Info, Unmatched: 404},
 		'5': {F: "read", Node: "n1", Type: histories.Info, Unmatched: 503},
 	}
-	phases := map[rune][]histories.Phase{'(': {histories.Inject, histories.Landed}, ')': {histories.Heal, histories.Healed}}
+	phases := map[rune][]histories.Phase{'(': {histories.Inject, histories.TookEffect}, ')': {histories.Heal, histories.Healed}}
 	for _, letter := range letters {
 		switch done := completions[letter]; letter {
 		case '(', ')':

@@ -32,7 +32,8 @@ func relax(events []histories.Event, found []finding, list known.List) (changed 
 	}
 	for i := range events {
 		e := &events[i]
-		if !blamed[e.Index] || e.Process < 0 || e.Type == histories.Info || e.Type == histories.Fail && e.F == "read" {
+		isFailedRead := e.Type == histories.Fail && e.F == "read"
+		if !blamed[e.Index] || e.Process < 0 || e.Type == histories.Info || isFailedRead {
 			continue
 		}
 		e.Type = histories.Info
@@ -79,7 +80,8 @@ func staleLike(stale histories.Operation, all []histories.Operation, anyValue bo
 		}
 	}
 	for _, read := range ofKey {
-		if read.F != "read" || read.Type != histories.OK || read.Final && lastFinal[read.Node] == read.Returned {
+		isLastOfNode := read.Final && lastFinal[read.Node] == read.Returned
+		if read.F != "read" || read.Type != histories.OK || isLastOfNode {
 			continue
 		}
 		isSame := read.Node == stale.Node && read.Output.Equal(stale.Output)

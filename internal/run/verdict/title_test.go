@@ -15,9 +15,9 @@ import (
 
 // withFault returns a history with a fault between two seconds.
 func withFault(f histories.Fault, from, to time.Duration) []histories.Event {
-	landed, healed := f, f
-	landed.Phase, healed.Phase = histories.Landed, histories.Healed
-	return []histories.Event{{Time: from * time.Second, Fault: &landed}, {Time: to * time.Second, Fault: &healed}}
+	active, healed := f, f
+	active.Phase, healed.Phase = histories.TookEffect, histories.Healed
+	return []histories.Event{{Time: from * time.Second, Fault: &active}, {Time: to * time.Second, Fault: &healed}}
 }
 
 func TestTitlesNameTheAnomalyAndItsPlace(t *testing.T) {

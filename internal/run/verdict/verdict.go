@@ -129,8 +129,8 @@ func notes(run *rundir.Run, results []checkers.Result) []string {
 	}
 	for _, result := range results {
 		if coverage := checkers.Find[*checkers.CoverageEvidence](result); coverage != nil {
-			for _, beyond := range coverage.Beyond {
-				notes = append(notes, "faults of this run that a correct system may not survive: "+beyond)
+			for _, broken := range coverage.Beyond {
+				notes = append(notes, "faults of this run that a correct system may not survive: "+broken)
 			}
 		}
 	}
@@ -195,10 +195,10 @@ func UncheckedNote(results []checkers.Result) string {
 // isRefuted reports whether the check of the complete history contradicts an alarm of the live check. It need not
 // confirm the alarm if a fault that a correct system may not survive began afterwards, because it takes that fault into
 // account.
-func isRefuted(alarm *checkers.Alarm, results []checkers.Result, breaches []checkers.Breach) bool {
+func isRefuted(alarm *checkers.Alarm, results []checkers.Result, broken []checkers.BrokenAssumption) bool {
 	confirms := func(r checkers.Result) bool { return r.Checker == alarm.Checker && r.Verdict == checkers.Invalid }
-	isLater := func(b checkers.Breach) bool { return b.At >= alarm.At }
-	return !slices.ContainsFunc(results, confirms) && !slices.ContainsFunc(breaches, isLater)
+	isLater := func(b checkers.BrokenAssumption) bool { return b.At >= alarm.At }
+	return !slices.ContainsFunc(results, confirms) && !slices.ContainsFunc(broken, isLater)
 }
 
 // describeLosses replaces the reason of each loss with that of its problem, which also has the state of the host, for

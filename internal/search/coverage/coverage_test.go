@@ -75,7 +75,7 @@ func TestWhatOneWorkerHasTestedIsTested(t *testing.T) {
 			t.Errorf("%s: %s", name, why)
 		}
 	}
-	if whyUntested(sum, "bank") == "" || whyUntested(sum, "clock") == "" || sum.Landed() != 4 {
+	if whyUntested(sum, "bank") == "" || whyUntested(sum, "clock") == "" || sum.FaultCount() != 4 {
 		t.Errorf("%+v", sum)
 	}
 }

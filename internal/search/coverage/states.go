@@ -18,7 +18,7 @@ func States(nodes []string, history []histories.Event) map[string]bool {
 			state.status[e.Node] = *e.Status
 		case e.Fault == nil:
 			continue
-		case e.Fault.Phase == histories.Landed:
+		case e.Fault.Phase == histories.TookEffect:
 			state.faults[e.Fault.ID] = e.Fault
 		default:
 			delete(state.faults, e.Fault.ID)

@@ -55,7 +55,7 @@ func (s *Scope) whyNot(fault schedule.Fault) string {
 		return slices.Contains(schedule.FaultsIn(entry), about.Name)
 	})
 	obstacle := s.Obstacle(fault, about.WithDefaults(nil))
-	possible := obstacle == "" || slices.ContainsFunc(about.Cards, func(c schedule.Card) bool {
+	possible := obstacle == "" || slices.ContainsFunc(about.Cards, func(c schedule.StepTemplate) bool {
 		return s.Obstacle(fault, about.WithDefaults(c.Params)) == ""
 	})
 	switch {

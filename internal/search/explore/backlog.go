@@ -38,14 +38,14 @@ func (f *faults) drawBacklog(t *Test, fixed Test, seed uint64) bool {
 		operations = watchBacklogOperations
 	}
 	absence := time.Duration(operations/f.system.BacklogRate*1000) * time.Millisecond
-	cards := lists.Filter(f.cards, func(c card) bool {
+	templates := lists.Filter(f.templates, func(c template) bool {
 		endsWatches := workload == "watch" && c.endsProcess()
 		return c.takesOneNode() && c.Least <= nodes && !endsWatches
 	})
-	if absence > maxBacklogTime || len(cards) == 0 {
+	if absence > maxBacklogTime || len(templates) == 0 {
 		return false
 	}
-	step := pick(d, cards).step()
+	step := pick(d, templates).step()
 	step.At = f.election
 	step.Duration = absence + 2*f.election
 	step.Entry = f.entry
@@ -64,8 +64,8 @@ func (f *faults) drawBacklog(t *Test, fixed Test, seed uint64) bool {
 	return true
 }
 
-// takesOneNode reports whether the step of a card does no more than take one node away from the others.
-func (c card) takesOneNode() bool {
+// takesOneNode reports whether the step of a template does no more than take one node away from the others.
+func (c template) takesOneNode() bool {
 	isolates := c.about.Name == "partition" && c.Params["kind"] == "isolate"
 	return c.Target == schedule.One && (isolates || c.about.Name == "kill" || c.about.Name == "pause")
 }

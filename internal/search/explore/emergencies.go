@@ -20,12 +20,12 @@ const (
 // its bugs appear under the faults that follow. Those are postponed meanwhile, so the test gets more time.
 func (f *faults) addEmergency(t *Test, fixed Test, seed uint64) {
 	f.dice = dice{rand.New(rand.NewPCG(seed, 0x656d657267656e))} // the rest of the test does not depend on it
-	cards := lists.Filter(f.emergencies, func(c card) bool { return c.Least <= t.Nodes })
+	templates := lists.Filter(f.emergencies, func(c template) bool { return c.Least <= t.Nodes })
 	isNamed := len(f.named) > 0 && !slices.Contains(f.named, schedule.AllGroups)
-	if len(cards) == 0 || f.corrupts || !isNamed && !f.chance(weights.emergency) {
+	if len(templates) == 0 || f.corrupts || !isNamed && !f.chance(weights.emergency) {
 		return
 	}
-	c := pick(f.dice, cards)
+	c := pick(f.dice, templates)
 	step := c.step()
 	step.At = f.duration(f.timeLimit/8, f.timeLimit/3)
 	step.Duration = min(f.duration(f.election/16, f.election), f.timeLimit-step.At)
@@ -45,11 +45,11 @@ func (f *faults) addEmergency(t *Test, fixed Test, seed uint64) {
 // addRestart restarts the whole cluster in some tests, because only then do the nodes read what an emergency has
 // written.
 func (f *faults) addRestart(t *Test, at time.Duration) {
-	i := slices.IndexFunc(f.cards, func(c card) bool { return c.about.Name == "kill" && c.Target == schedule.All })
+	i := slices.IndexFunc(f.templates, func(c template) bool { return c.about.Name == "kill" && c.Target == schedule.All })
 	if i < 0 || at >= f.timeLimit || !f.chance(weights.restartAfterEmergency) {
 		return
 	}
-	step := f.cards[i].step()
+	step := f.templates[i].step()
 	step.At = at
 	step.Duration = min(f.duration(time.Millisecond, f.election), f.timeLimit-at)
 	step.Entry = f.entry

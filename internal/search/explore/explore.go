@@ -226,7 +226,7 @@ func (f *faults) drawProbeFaults(seed uint64) []string {
 		return nil
 	}
 	return lists.Filter(faultspec.ProbeFaults(), func(name string) bool {
-		works := slices.ContainsFunc(f.cards, func(c card) bool { return c.about.Name == name })
+		works := slices.ContainsFunc(f.templates, func(c template) bool { return c.about.Name == name })
 		works = works || name == faultspec.ProbeLimits && len(f.named) == 0
 		return d.chance(weights.eachProbeFault) && works
 	})

@@ -30,10 +30,10 @@ type faults struct {
 	timeLimit   time.Duration
 	named       []string // the groups, faults and scenarios that the user has named
 	entry       string   // of the steps in lanes
-	cards       []card
-	emergencies []card  // are not among cards, because their steps run alone
-	corrupts    bool    // the cards are the corruptions
-	groups      []group // those of the present phase
+	templates   []template
+	emergencies []template // are not among templates, because their steps run alone
+	corrupts    bool       // the templates are the corruptions
+	groups      []group    // those of the present phase
 	scenarios   []schedule.Scenario
 	nodes       []string
 
@@ -41,12 +41,12 @@ type faults struct {
 	triggeredLanes int           // so far
 }
 
-// group has the cards of a group of faults, by fault.
-type group [][]card
+// group has the templates of a group of faults, by fault.
+type group [][]template
 
-// card is a step without its time.
-type card struct {
-	schedule.Card
+// template is a step without its time.
+type template struct {
+	schedule.StepTemplate
 	fault schedule.Fault
 	about *schedule.About
 }
@@ -68,14 +68,14 @@ func newFaults(d dice, system *System, election time.Duration, t *Test) *faults 
 	f.scenarios = lists.Filter(schedule.Scenarios(), func(s schedule.Scenario) bool {
 		return slices.Contains(f.named, s.Name) || len(schedule.Without(s.Faults, names)) == 0
 	})
-	f.cards = f.cardsOf(names, func(about *schedule.About) []schedule.Card { return about.Cards })
-	isEmergency := func(c card) bool { return c.about.IsEmergency() }
-	f.emergencies = lists.Filter(f.cards, isEmergency)
-	f.cards = slices.DeleteFunc(f.cards, isEmergency)
+	f.templates = f.templatesOf(names, func(about *schedule.About) []schedule.StepTemplate { return about.Cards })
+	isEmergency := func(c template) bool { return c.about.IsEmergency() }
+	f.emergencies = lists.Filter(f.templates, isEmergency)
+	f.templates = slices.DeleteFunc(f.templates, isEmergency)
 	if system.Checksums && len(f.named) == 0 && d.chance(weights.corruptions) {
-		own := f.cardsOf(names, func(about *schedule.About) []schedule.Card { return corruptions[about.Name] })
+		own := f.templatesOf(names, func(about *schedule.About) []schedule.StepTemplate { return corruptions[about.Name] })
 		if len(own) > 0 {
-			f.cards = own
+			f.templates = own
 			f.scenarios = nil
 			f.corrupts = true
 		}
@@ -85,7 +85,7 @@ func newFaults(d dice, system *System, election time.Duration, t *Test) *faults 
 
 // corruptions are the steps that checksums must detect, by fault. They excuse a node that crashes or does not serve,
 // which would hide what other faults cause, so a test has either these or the others.
-var corruptions = map[string][]schedule.Card{
+var corruptions = map[string][]schedule.StepTemplate{
 	"file": {{Target: schedule.One, Params: map[string]string{"kind": "flip"}, Least: 3}},
 	"packet": {
 		{Target: schedule.One, Params: map[string]string{"kind": "garble", "share": "0.05"}, Least: 3},
@@ -93,21 +93,21 @@ var corruptions = map[string][]schedule.Card{
 	},
 }
 
-// cardsOf returns the cards of the named faults that the system can take.
-func (f *faults) cardsOf(names []string, of func(*schedule.About) []schedule.Card) (cards []card) {
+// templatesOf returns the templates of the named faults that the system can take.
+func (f *faults) templatesOf(names []string, of func(*schedule.About) []schedule.StepTemplate) (templates []template) {
 	for _, fault := range schedule.Faults() {
 		about := fault.About()
 		for _, c := range of(&about) {
-			if c := (card{c, fault, &about}); slices.Contains(names, about.Name) && f.works(c) {
-				cards = append(cards, c)
+			if c := (template{c, fault, &about}); slices.Contains(names, about.Name) && f.works(c) {
+				templates = append(templates, c)
 			}
 		}
 	}
-	return cards
+	return templates
 }
 
-// works reports whether the system can take the step of a card.
-func (f *faults) works(c card) bool {
+// works reports whether the system can take the step of a template.
+func (f *faults) works(c template) bool {
 	params := c.about.WithDefaults(c.Params)
 	target := cmp.Or(c.Target, c.about.Target(params))
 	if f.system.Leaderless && (target == schedule.Leader || target == schedule.Follower) {
@@ -189,16 +189,16 @@ func (f *faults) phase(last bool) (steps []schedule.Step) {
 	return steps
 }
 
-// groupsFor returns the cards that are possible in a cluster of at most that many nodes.
+// groupsFor returns the templates that are possible in a cluster of at most that many nodes.
 func (f *faults) groupsFor(most int) (groups []group) {
-	for _, c := range lists.Filter(f.cards, func(c card) bool { return c.Least <= most }) {
+	for _, c := range lists.Filter(f.templates, func(c template) bool { return c.Least <= most }) {
 		g := slices.IndexFunc(groups, func(g group) bool { return g[0][0].about.GroupName() == c.about.GroupName() })
 		if g < 0 {
 			groups = append(groups, group{{c}})
 		} else if last := len(groups[g]) - 1; groups[g][last][0].about == c.about {
 			groups[g][last] = append(groups[g][last], c)
 		} else {
-			groups[g] = append(groups[g], []card{c})
+			groups[g] = append(groups[g], []template{c})
 		}
 	}
 	return groups
@@ -222,8 +222,8 @@ func (f *faults) chooseFaults(most int) (least int) {
 			}
 		}
 	}
-	for _, cards := range slices.Concat(f.groups...) {
-		least = max(least, slices.MinFunc(cards, func(a, b card) int { return a.Least - b.Least }).Least)
+	for _, templates := range slices.Concat(f.groups...) {
+		least = max(least, slices.MinFunc(templates, func(a, b template) int { return a.Least - b.Least }).Least)
 	}
 	return least
 }
@@ -251,12 +251,12 @@ func (f *faults) takes(scenario string, steps []schedule.Step) bool {
 		about := fault.About()
 		// A demoted leader can leave the other one of two voters without a quorum for ever, if a further fault comes.
 		twoVoters := about.ChangesMembers() && len(f.nodes) < 4 && !slices.Contains(f.named, scenario)
-		return twoVoters || !f.works(card{schedule.Card{Target: step.Target, Params: step.Params}, fault, &about})
+		return twoVoters || !f.works(template{schedule.StepTemplate{Target: step.Target, Params: step.Params}, fault, &about})
 	})
 }
 
-// lane returns steps that follow one another. They repeat a few cards at a pace of their own, since a bug that needs a
-// fault at the right moment needs many attempts.
+// lane returns steps that follow one another. They repeat a few templates at a pace of their own, since a bug that
+// needs a fault at the right moment needs many attempts.
 func (f *faults) lane(number int, main group) (steps []schedule.Step) {
 	var when, until *schedule.Trigger
 	limit := maxTimedSteps
@@ -268,15 +268,15 @@ func (f *faults) lane(number int, main group) (steps []schedule.Step) {
 	if f.chance(weights.endAtEvent) && len(f.system.Events) > 0 {
 		until = f.event()
 	}
-	var cards []card
+	var templates []template
 	for i := range 1 + f.IntN(3) {
 		g := main
 		if i > 0 && f.chance(weights.otherGroup) {
 			g = pick(f.dice, f.groups)
 		}
-		of := lists.Filter(pick(f.dice, g), func(c card) bool { return c.Least <= len(f.nodes) })
+		of := lists.Filter(pick(f.dice, g), func(c template) bool { return c.Least <= len(f.nodes) })
 		for range 1 + f.IntN(2) {
-			cards = append(cards, f.vary(pick(f.dice, of), when))
+			templates = append(templates, f.vary(pick(f.dice, of), when))
 		}
 	}
 	lasts := f.duration(f.election/4, 4*f.election)
@@ -288,7 +288,7 @@ func (f *faults) lane(number int, main group) (steps []schedule.Step) {
 		return f.duration(usual/2, 2*usual)
 	}
 	for at := f.from + f.duration(time.Millisecond, min(gap, (f.until-f.from)/4)); at < f.until && len(steps) < limit; {
-		c := pick(f.dice, cards)
+		c := pick(f.dice, templates)
 		step := c.step()
 		step.At = at
 		step.Duration = min(f.adapt(c, about(lasts)), f.until-at)
@@ -303,8 +303,8 @@ func (f *faults) lane(number int, main group) (steps []schedule.Step) {
 	return steps
 }
 
-// adapt returns the duration of a card's step, given the usual one.
-func (f *faults) adapt(c card, usual time.Duration) time.Duration {
+// adapt returns the duration of a template's step, given the usual one.
+func (f *faults) adapt(c template, usual time.Duration) time.Duration {
 	switch {
 	case c.about.Effect.Process != histories.ProcessRuns && !c.about.ChangesMembers() && f.chance(weights.quickRestart):
 		return f.duration(time.Millisecond, f.election)
@@ -314,17 +314,17 @@ func (f *faults) adapt(c card, usual time.Duration) time.Duration {
 	return usual
 }
 
-func (c card) step() schedule.Step {
+func (c template) step() schedule.Step {
 	return schedule.Step{Fault: c.about.Name, Target: c.Target, Params: maps.Clone(c.Params)}
 }
 
 // freeParams are the parameters of faults with which a correct system is correct whatever their values are.
 var freeParams = []string{"direction", "clients", "lost", "up", "down"}
 
-// vary returns a card with some other parameters, and possibly another target: that of the event when, or several nodes
-// instead of one. It omits the changes that the fault or the system rejects.
-func (f *faults) vary(c card, when *schedule.Trigger) card {
-	try := func(changed card) {
+// vary returns a template with some other parameters, and possibly another target: that of the event when, or several
+// nodes instead of one. It omits the changes that the fault or the system rejects.
+func (f *faults) vary(c template, when *schedule.Trigger) template {
+	try := func(changed template) {
 		if f.allows(changed, when) {
 			c = changed
 		}
@@ -354,8 +354,8 @@ func (f *faults) vary(c card, when *schedule.Trigger) card {
 	return c
 }
 
-// allows reports whether the fault and the system accept the step of a card.
-func (f *faults) allows(c card, when *schedule.Trigger) bool {
+// allows reports whether the fault and the system accept the step of a template.
+func (f *faults) allows(c template, when *schedule.Trigger) bool {
 	step := c.step()
 	step.Duration = time.Second
 	step.When = when

@@ -9,17 +9,19 @@ import (
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
-// changeOneOfThree lets some tests of three nodes change their members. The cards need a fourth node, because two
+// changeOneOfThree lets some tests of three nodes change their members. The templates need a fourth node, because two
 // voters tolerate no further fault. So this step runs alone: it waits until the cluster has recovered from the steps
 // before it, and the later ones wait for it in the same way.
 func (f *faults) changeOneOfThree(t *Test, fixed Test, seed uint64) {
 	f.dice = dice{rand.New(rand.NewPCG(seed, 0x6d656d62657273))} // the rest of the test does not depend on it
-	cards := lists.Filter(f.cards, func(c card) bool { return c.about.ChangesMembers() && c.Least == t.Nodes+1 })
+	templates := lists.Filter(f.templates, func(c template) bool {
+		return c.about.ChangesMembers() && c.Least == t.Nodes+1
+	})
 	isAlone := !slices.ContainsFunc(t.Schedule.Steps, schedule.Step.IsEmergency)
-	if t.Nodes != 3 || !f.system.AwaitsRecovery || len(cards) == 0 || !isAlone || !f.chance(weights.changeOfThree) {
+	if t.Nodes != 3 || !f.system.AwaitsRecovery || len(templates) == 0 || !isAlone || !f.chance(weights.changeOfThree) {
 		return
 	}
-	step := pick(f.dice, cards).step()
+	step := pick(f.dice, templates).step()
 	step.Params = schedule.Params{"voters": "2"}
 	step.Entry = f.entry
 	step.At = min(f.election, f.timeLimit/10)

@@ -15,7 +15,7 @@ import (
 // Rounds try many combinations, and end the faults at the first one from which a node does not recover.
 func (f *faults) drawRounds(t *Test, fixed Test, seed uint64) {
 	sizes := weights.nodesOfRounds
-	if !slices.ContainsFunc(f.cards, card.endsProcess) {
+	if !slices.ContainsFunc(f.templates, template.endsProcess) {
 		sizes = lists.Filter(sizes, func(size int) bool { return size > 1 })
 	}
 	t.Nodes = cmp.Or(fixed.Nodes, min(max(pick(f.dice, sizes), f.system.MinNodes), cmp.Or(f.system.MaxNodes, maxNodes)))
@@ -73,16 +73,18 @@ const (
 // addAbsentMinority takes a minority away towards the end of a round, until an update succeeds. The quorum then needs
 // the nodes that return from the round, so the next snapshot or election of the others cannot repair one that is stuck.
 func (f *faults) addAbsentMinority(t *Test, round []schedule.Step, from, until time.Duration) {
-	cards := lists.Filter(f.cards, func(c card) bool { return c.Target == schedule.Minority && f.leavesQuorum(c) })
+	templates := lists.Filter(f.templates, func(c template) bool {
+		return c.Target == schedule.Minority && f.leavesQuorum(c)
+	})
 	healsByQuorum := slices.ContainsFunc(round, func(s schedule.Step) bool {
 		fault, _ := schedule.Named(s.Fault)
 		about := fault.About()
 		return about.ChangesMembers() || about.Upgrades() || about.Effect.Rejoins
 	})
-	if len(cards) == 0 || healsByQuorum || until >= f.timeLimit {
+	if len(templates) == 0 || healsByQuorum || until >= f.timeLimit {
 		return
 	}
-	step := pick(f.dice, cards).step()
+	step := pick(f.dice, templates).step()
 	step.At = until - f.duration(min(f.election/8, until-from), (until-from)*2/3)
 	step.Duration = t.Overtime
 	step.Until = &schedule.Trigger{State: schedule.Acknowledged}
@@ -93,7 +95,7 @@ func (f *faults) addAbsentMinority(t *Test, round []schedule.Step, from, until t
 // weighted lists the common groups and the power failures again, so that they are drawn more often.
 func weighted(groups []group) []group {
 	more := slices.Clone(groups)
-	endProcess := func(cards []card) bool { return cards[0].endsProcess() }
+	endProcess := func(templates []template) bool { return templates[0].endsProcess() }
 	for _, g := range groups {
 		if g.isCommon() {
 			more = append(more, g)
@@ -110,11 +112,11 @@ func (g group) isRequest() bool {
 	return about.ChangesMembers() || about.Upgrades() || slices.Contains(about.Abilities(), schedule.Maintenance)
 }
 
-// cardAt returns the card for a position in a round.
-func (f *faults) cardAt(position int) card {
+// templateAt returns the template for a position in a round.
+func (f *faults) templateAt(position int) template {
 	groups := f.groups
-	if position == 0 && f.chance(weights.anyCard) {
-		return pick(f.dice, lists.Filter(f.cards, func(c card) bool { return c.Least <= len(f.nodes) }))
+	if position == 0 && f.chance(weights.anyTemplate) {
+		return pick(f.dice, lists.Filter(f.templates, func(c template) bool { return c.Least <= len(f.nodes) }))
 	}
 	requests := lists.Filter(groups, group.isRequest)
 	if position > 0 && len(requests) > 0 && f.chance(weights.asOperator) {
@@ -137,7 +139,7 @@ func (f *faults) round() (steps []schedule.Step) {
 	sameNode := f.chance(weights.sameNode)
 	var at time.Duration
 	for lane := range pick(f.dice, weights.faultsOfRound) {
-		c := f.vary(f.cardAt(lane), nil)
+		c := f.vary(f.templateAt(lane), nil)
 		if sameNode && c.Target != schedule.All && !c.about.Effect.Rejoins && c.Least <= 3 {
 			aimed := c
 			aimed.Target = node
@@ -182,18 +184,18 @@ func (f *faults) withRaces(round []schedule.Step) []schedule.Step {
 // that is only partly on its disk.
 func (f *faults) withCrash(round []schedule.Step) []schedule.Step {
 	i := slices.IndexFunc(round, func(s schedule.Step) bool { return s.Fault == "maintain" || s.Fault == "cpu" })
-	cards := lists.Filter(f.cards, func(c card) bool { return c.crashes() && c.Least <= len(f.nodes) })
-	if i < 0 || len(cards) == 0 || !f.chance(weights.crashInWork) {
+	templates := lists.Filter(f.templates, func(c template) bool { return c.crashes() && c.Least <= len(f.nodes) })
+	if i < 0 || len(templates) == 0 || !f.chance(weights.crashInWork) {
 		return round
 	}
-	crash := pick(f.dice, cards).step()
+	crash := pick(f.dice, templates).step()
 	crash.At = round[i].At + round[i].Duration - time.Millisecond
 	crash.Duration = f.duration(time.Millisecond, f.election)
 	crash.Entry, crash.Lane = f.entry, crashLane
 	return append(round, crash)
 }
 
-func (c card) endsProcess() bool { return c.about.Effect.Process == histories.ProcessEnded }
+func (c template) endsProcess() bool { return c.about.Effect.Process == histories.ProcessEnded }
 
-// crashes reports whether the step of a card ends a process at the moment at which it begins.
-func (c card) crashes() bool { return c.about.Name == "kill" || c.about.Name == "power-failure" }
+// crashes reports whether the step of a template ends a process at the moment at which it begins.
+func (c template) crashes() bool { return c.about.Name == "kill" || c.about.Name == "power-failure" }

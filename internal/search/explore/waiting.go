@@ -24,15 +24,15 @@ func (f *faults) letClientsWait(t *Test, fixed Test) {
 // the other away.
 func (f *faults) deposeLeaders(t *Test, fixed Test) {
 	f.letClientsWait(t, fixed)
-	cards := lists.Filter(f.cards, func(c card) bool { // a kill would end the requests
+	templates := lists.Filter(f.templates, func(c template) bool { // a kill would end the requests
 		return c.Target == schedule.Leader && c.about.Name != "kill" && f.leavesQuorum(c)
 	})
-	if len(cards) == 0 || len(f.named) > 0 || f.corrupts {
+	if len(templates) == 0 || len(f.named) > 0 || f.corrupts {
 		return
 	}
 	t.Schedule.Steps = nil
 	for at := min(f.election, f.timeLimit/10); at < f.until && len(t.Schedule.Steps) < maxTimedSteps; {
-		step := pick(f.dice, cards).step()
+		step := pick(f.dice, templates).step()
 		step.At = at
 		step.Duration = min(f.duration(f.election, 2*f.election), f.until-at)
 		step.Entry, step.Lane = f.entry, 1
@@ -50,19 +50,19 @@ func (f *faults) overtime(t *Test) time.Duration {
 // it leaves must serve, in whatever state the other faults have left its members. Healing everything would hide a
 // quorum that is stuck, because any further node can release it.
 func (f *faults) addLasting(t *Test, overtime time.Duration) {
-	cards := lists.Filter(f.cards, f.leavesQuorum)
+	templates := lists.Filter(f.templates, f.leavesQuorum)
 	// With fewer voters a partition may leave no quorum.
 	changesMembers := slices.ContainsFunc(t.Schedule.Steps, func(s schedule.Step) bool {
 		fault, _ := schedule.Named(s.Fault)
 		return fault.About().ChangesMembers()
 	})
 	if changesMembers || f.chance(weights.lastingWithoutPartition) {
-		cards = lists.Filter(cards, func(c card) bool { return c.about.Name != "partition" })
+		templates = lists.Filter(templates, func(c template) bool { return c.about.Name != "partition" })
 	}
-	if len(cards) == 0 || f.corrupts {
+	if len(templates) == 0 || f.corrupts {
 		return
 	}
-	step := pick(f.dice, cards).step()
+	step := pick(f.dice, templates).step()
 	step.At = max(0, f.until-f.duration(f.election/4, min(6*f.election, f.timeLimit/2)))
 	step.Duration = f.timeLimit + overtime - step.At
 	step.Entry, step.Lane = f.entry, maxTimedLanes+f.triggeredLanes+1
@@ -74,8 +74,8 @@ func (f *faults) addLasting(t *Test, overtime time.Duration) {
 // lastingFaults are the faults during which it is certain what the nodes can do.
 var lastingFaults = []string{"kill", "pause", "partition"}
 
-// leavesQuorum reports whether the step of a card leaves a quorum that the system claims to serve with.
-func (f *faults) leavesQuorum(c card) bool {
+// leavesQuorum reports whether the step of a template leaves a quorum that the system claims to serve with.
+func (f *faults) leavesQuorum(c template) bool {
 	if !slices.Contains(lastingFaults, c.about.Name) || c.Least > len(f.nodes) {
 		return false
 	}

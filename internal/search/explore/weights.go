@@ -30,11 +30,11 @@ var weights = struct {
 	backlog, watchesInBacklog        odds
 	changeOfThree, extraClients      odds
 
-	faultsOfRound                                  []int
-	scenarioAsRound, sameNode, anyCard, asOperator odds
-	absentMinority, crashAtAcknowledgement         odds
-	races, racesOnLeader, crashInWork              odds
-	coresInRaces, coresOfLeader                    []string
+	faultsOfRound                                      []int
+	scenarioAsRound, sameNode, anyTemplate, asOperator odds
+	absentMinority, crashAtAcknowledgement             odds
+	races, racesOnLeader, crashInWork                  odds
+	coresInRaces, coresOfLeader                        []string
 }{
 	// The cluster. Small ones are fast and lose their quorum easily, so 3 and 5 nodes are preferred.
 	nodes: []int{1, 2, 3, 3, 3, 3, 3, 3, 3, 3, 3, 3, 4, 4, 5, 5, 5, 5, 6, 7},
@@ -89,7 +89,7 @@ var weights = struct {
 	unusualTime: odds{1, 5},
 	// The node is back before it is missed, so the others still have their old view of it.
 	quickRestart: odds{1, 3},
-	// The cards of a fault have its most useful parameters and targets, so most steps keep them.
+	// The templates of a fault have its most useful parameters and targets, so most steps keep them.
 	otherParameter: odds{1, 3},
 	atMinority:     odds{1, 3},
 	// The node at which an event happens is the one in the middle of something.
@@ -105,7 +105,7 @@ var weights = struct {
 	endings:  8,
 	deposing: 1,
 	lasting:  4,
-	// Partitions have more cards than the other faults together.
+	// Partitions have more templates than the other faults together.
 	lastingWithoutPartition: odds{1, 2},
 
 	// A restore or a rebuild stops all other faults for many elections, so few tests have one.
@@ -125,8 +125,9 @@ var weights = struct {
 	faultsOfRound:   []int{1, 2, 2, 2, 3},
 	sameNode:        odds{2, 3},
 	scenarioAsRound: odds{1, 5},
-	// The first fault is drawn from all cards instead of by its group, because a fault with many kinds needs more rounds.
-	anyCard: odds{1, 2},
+	// The first fault is drawn from all templates instead of by its group, because a fault with many kinds needs more
+	// rounds.
+	anyTemplate: odds{1, 2},
 	// A later fault is a request of an operator, which most systems are tested with only on a healthy cluster.
 	asOperator: odds{1, 3},
 	// Other rounds test the recovery beside a quorum that serves.

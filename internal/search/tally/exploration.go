@@ -24,7 +24,7 @@ func (t *Tally) Conclude(e *reports.Exploration) {
 	case rundir.StatusInvalid:
 		verdict.Reason = fmt.Sprintf("%s in %s", reports.Plural(len(e.Failures), "failure"), reports.Plural(e.Tests, "test"))
 	case rundir.StatusValid:
-		verdict.Reason += " with " + reports.Plural(e.Coverage.Landed(), "fault")
+		verdict.Reason += " with " + reports.Plural(e.Coverage.FaultCount(), "fault")
 	}
 	e.Status, e.Verdict = int(verdict.Status), verdict.Status.String()
 	e.Headline = reports.Lines(t.qualified(verdict).Reason)
@@ -53,8 +53,8 @@ func Of(e *reports.Exploration) Tally {
 	t.Obstruct(rundir.Status(e.Obstacle.Status), e.Obstacle.Reason)
 	t.LeaveOut(e.LeftOut...)
 	t.addKnown(e.KnownTests, e.Known)
-	for name, landed := range e.Named {
-		t.AddNamed(name, landed)
+	for name, tookEffect := range e.Named {
+		t.AddNamed(name, tookEffect)
 	}
 	return t
 }

@@ -83,11 +83,11 @@ func (t *Tally) LeaveOut(what ...string) { t.leftOut = lists.Union(t.leftOut, wh
 
 // AddNamed records a fault, or a group of them, that the user has named, and whether it took effect in a test. The
 // search is not valid until it has.
-func (t *Tally) AddNamed(name string, landed bool) {
+func (t *Tally) AddNamed(name string, tookEffect bool) {
 	if t.named == nil {
 		t.named = make(map[string]bool)
 	}
-	t.named[name] = t.named[name] || landed
+	t.named[name] = t.named[name] || tookEffect
 }
 
 // Merge adds the tally of another part of the same search.
@@ -98,8 +98,8 @@ func (t *Tally) Merge(other Tally) {
 	t.Heed(Test{Obstacle: other.obstacle, Caveats: other.caveats})
 	t.LeaveOut(other.leftOut...)
 	t.addKnown(other.knownTests, other.known)
-	for name, landed := range other.named {
-		t.AddNamed(name, landed)
+	for name, tookEffect := range other.named {
+		t.AddNamed(name, tookEffect)
 	}
 }
 

@@ -89,13 +89,25 @@ func (n *Network) Readdress(host string) {
 	n.moves[host]++
 }
 
+// ownerOf returns the host that has an address, or has had it. The address of a host is 127.MOVES.1.NUMBER, where the
+// hosts are numbered from 1.
+func (n *Network) ownerOf(address netip.Addr) (host string, found bool) {
+	ip := address.As16()
+	subnet := ip[14]
+	number := int(ip[15])
+	if subnet != 1 || number < 1 || number > len(n.names) {
+		return "", false
+	}
+	return n.names[number-1], true
+}
+
 // route returns the host that another one reaches at an address with a kind of socket, or "".
 func (n *Network) route(from string, kind int, to netip.AddrPort) string {
 	if !to.Addr().IsLoopback() && !to.Addr().IsUnspecified() {
 		return ""
 	}
-	if ip := to.Addr().As16(); ip[14] == 1 && ip[15] >= 1 && int(ip[15]) <= len(n.names) {
-		if host := n.names[ip[15]-1]; n.address(host) == to.Addr() || from == clusters.Client {
+	if host, found := n.ownerOf(to.Addr()); found {
+		if n.address(host) == to.Addr() || from == clusters.Client {
 			return host
 		}
 		return nobody

@@ -59,12 +59,21 @@ func (p *Process) newSocket(family, kindAndFlags int) *socket {
 	return s
 }
 
+// isKnownProtocol reports whether a kind of socket exists with a protocol, of which 0 is the default.
+func isKnownProtocol(kind, protocol int) bool {
+	switch kind {
+	case unix.SOCK_STREAM:
+		return protocol == 0 || protocol == unix.IPPROTO_TCP
+	case unix.SOCK_DGRAM:
+		return protocol == 0 || protocol == unix.IPPROTO_UDP
+	}
+	return false
+}
+
 func (p *Process) socket(family, kindAndFlags, protocol int) (int, error) {
 	kind := kindAndFlags &^ typeFlags
 	knownFamily := family == unix.AF_INET || family == unix.AF_INET6 || family == unix.AF_UNIX
-	knownKind := kind == unix.SOCK_STREAM && (protocol == 0 || protocol == unix.IPPROTO_TCP) ||
-		kind == unix.SOCK_DGRAM && (protocol == 0 || protocol == unix.IPPROTO_UDP)
-	if !knownFamily || !knownKind {
+	if !knownFamily || !isKnownProtocol(kind, protocol) {
 		return 0, p.refuse(fmt.Sprintf("a socket of family %d, type %d and protocol %d", family, kind, protocol))
 	}
 	return p.install(p.newSocket(family, kindAndFlags).description)

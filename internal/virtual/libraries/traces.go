@@ -11,8 +11,8 @@ import (
 
 // Circumstances are what the harness has done to the cluster. Times are those of records, and 0 means never.
 type Circumstances struct {
-	// Breached is when a fault has first broken an assumption of Raft, or has begun another history.
-	Breached int64
+	// DataChanged is when a fault has first broken an assumption of Raft, or has begun another history.
+	DataChanged int64
 	// Rejoined is when a fault has first let a node join again without its data.
 	Rejoined int64
 	// Durable is true if the system claims that a node keeps its data when its process ends.
@@ -45,7 +45,7 @@ func Traces(records []observed.Record, c Circumstances) (traces map[string][]inv
 }
 
 var (
-	errBreached      = errors.New("a fault has replaced or damaged durable data")
+	errDataChanged   = errors.New("a fault has replaced or damaged durable data")
 	errSeveralGroups = errors.New("the nodes seem to form several Raft groups")
 	errVolatile      = errors.New("a node has restarted, and the system names no directory with durable data")
 	errRejoined      = errors.New("a node has joined again under the ID that it had before")
@@ -87,8 +87,8 @@ func (g *group) memberOf(id uint64) *member {
 }
 
 func (g *group) add(r *observed.Record) error {
-	if g.Breached != 0 && r.Time >= g.Breached {
-		return errBreached
+	if g.DataChanged != 0 && r.Time >= g.DataChanged {
+		return errDataChanged
 	}
 	m := g.memberOf(r.Member.ID)
 	m.now = r.Time

@@ -176,8 +176,8 @@ func TestABrokenPromiseIsAViolation(t *testing.T) {
 
 func TestTheTracesEndBeforeWhatOneCorrectGroupCannotExplain(t *testing.T) {
 	for want, then := range map[error]func(*story){
-		errBreached: func(s *story) {
-			s.Breached = s.now()
+		errDataChanged: func(s *story) {
+			s.DataChanged = s.now()
 			s.start(2, votedFor1(initial))
 		},
 		errRejoined: func(s *story) {

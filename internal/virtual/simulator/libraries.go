@@ -73,8 +73,8 @@ func (t *test) circumstances() libraries.Circumstances {
 	}
 	c := libraries.Circumstances{Durable: t.described.Data != ""}
 	events := t.history.Events()
-	for _, breach := range schedule.Breaches(events) {
-		earliest(&c.Breached, breach.At)
+	for _, broken := range schedule.BrokenAssumptions(events) {
+		earliest(&c.DataChanged, broken.At)
 	}
 	for i := range events {
 		if events[i].Fault == nil {
@@ -82,7 +82,7 @@ func (t *test) circumstances() libraries.Circumstances {
 		}
 		about := schedule.Planned{Fault: events[i].Fault.Name}.About()
 		if about.IsEmergency() {
-			earliest(&c.Breached, events[i].Time)
+			earliest(&c.DataChanged, events[i].Time)
 		}
 		if about.Effect.Rejoins {
 			earliest(&c.Rejoined, events[i].Time)

@@ -150,9 +150,15 @@ func (s Setting) Validate() error {
 	if err := faultspec.ValidateRules(s.Rules); err != nil {
 		return err
 	}
-	if t := s.Trip; t != nil && (t.Fsyncs < 0 || t.Bytes < 0 || t.Fsyncs == 0 && t.Bytes == 0) {
+	if t := s.Trip; t != nil && !t.isValid() {
 		return fmt.Errorf("%w: trip after %d fsyncs or %d bytes: one of them must be above zero",
 			ErrInvalid, t.Fsyncs, t.Bytes)
 	}
 	return nil
+}
+
+// isValid reports whether no count is negative, and one is above zero.
+func (t *Trip) isValid() bool {
+	isSet := t.Fsyncs > 0 || t.Bytes > 0
+	return isSet && t.Fsyncs >= 0 && t.Bytes >= 0
 }

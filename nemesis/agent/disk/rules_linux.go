@@ -123,7 +123,9 @@ func (r *rules) trips(o diskrules.Operation) bool {
 		if o.On == OnWrite && o.Data {
 			r.bytes += o.Size
 		}
-		r.tripped = r.trip.Fsyncs > 0 && r.fsyncs >= r.trip.Fsyncs || r.trip.Bytes > 0 && r.bytes >= r.trip.Bytes
+		reachedFsyncs := r.trip.Fsyncs > 0 && r.fsyncs >= r.trip.Fsyncs
+		reachedBytes := r.trip.Bytes > 0 && r.bytes >= r.trip.Bytes
+		r.tripped = reachedFsyncs || reachedBytes
 	}
 	after := r.tripped
 	r.mu.Unlock()

@@ -25,14 +25,14 @@ func (Readdress) About() About {
 		}},
 		Target: schedule.Always(One), Needs: schedule.Always([]string{schedule.NewAddresses}),
 		MayEnd: LosesVolume,
-		Beyond: func(p Params) schedule.Beyond {
+		Beyond: func(p Params) schedule.Assumption {
 			if LosesVolume(p) {
-				return schedule.Beyond{Why: "a node that comes back under its old name still has its volume, as for amnesia"}
+				return schedule.Assumption{Why: "a node that comes back under its old name still has its volume, as for amnesia"}
 			}
-			return schedule.Beyond{}
+			return schedule.Assumption{}
 		},
-		Cards: []schedule.Card{
-			card(Leader, nil, 1, 1), card(One, nil, 3, 1), card(Minority, nil, 3, 3), card(All, nil, 3, 1),
+		Cards: []schedule.StepTemplate{
+			template(Leader, nil, 1, 1), template(One, nil, 3, 1), template(Minority, nil, 3, 3), template(All, nil, 3, 1),
 		},
 	}
 }

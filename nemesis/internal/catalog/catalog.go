@@ -53,7 +53,7 @@ func init() {
 	}
 }
 
-// card returns a step for random schedules: see [Card].
-func card(target string, params map[string]string, round, least int) schedule.Card {
-	return schedule.Card{Target: target, Params: params, Round: round, Least: least}
+// template returns a step for random schedules: see [StepTemplate].
+func template(target string, params map[string]string, round, least int) schedule.StepTemplate {
+	return schedule.StepTemplate{Target: target, Params: params, Round: round, Least: least}
 }

@@ -65,16 +65,16 @@ func (ChangeClock) About() About {
 			},
 		},
 		Target: schedule.Always(One), Needs: schedule.Always([]string{faultspec.Clocks}),
-		Cards: []schedule.Card{
-			card(Leader, of(jump, realtime, "by", "1h"), 1, 1),
-			card(Leader, of(freezeClock, bothClocks), 1, 1),
-			card(Leader, of(ClockRate, bothClocks, "rate", "0.2"), 2, 1),
-			card(Minority, of(ClockRate, Monotonic, "rate", "5"), 2, 3),
-			card(One, of(ClockStrobe, realtime, "by", "300ms"), 3, 1),
-			card(Leader, of(jump, bothClocks, "by", "10s"), 3, 1),
-			card(Minority, of(jump, realtime, "by", "-24h"), 3, 3),
-			card(All, of(jump, realtime, "by", "10m"), 3, 1),
-			card(Majority, of(freezeClock, Monotonic), 3, 3),
+		Cards: []schedule.StepTemplate{
+			template(Leader, of(jump, realtime, "by", "1h"), 1, 1),
+			template(Leader, of(freezeClock, bothClocks), 1, 1),
+			template(Leader, of(ClockRate, bothClocks, "rate", "0.2"), 2, 1),
+			template(Minority, of(ClockRate, Monotonic, "rate", "5"), 2, 3),
+			template(One, of(ClockStrobe, realtime, "by", "300ms"), 3, 1),
+			template(Leader, of(jump, bothClocks, "by", "10s"), 3, 1),
+			template(Minority, of(jump, realtime, "by", "-24h"), 3, 3),
+			template(All, of(jump, realtime, "by", "10m"), 3, 1),
+			template(Majority, of(freezeClock, Monotonic), 3, 3),
 		},
 	}
 }

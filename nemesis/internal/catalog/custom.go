@@ -21,7 +21,7 @@ func (Custom) About() About {
 		}},
 		Target: schedule.Always(One),
 		Needs:  schedule.Always([]string{schedule.CustomFaults}),
-		Cards:  []schedule.Card{card(Leader, nil, 1, 1), card(One, nil, 3, 1), card(Minority, nil, 3, 3)},
+		Cards:  []schedule.StepTemplate{template(Leader, nil, 1, 1), template(One, nil, 3, 1), template(Minority, nil, 3, 3)},
 	}
 }
 

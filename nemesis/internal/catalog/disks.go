@@ -92,35 +92,35 @@ func (FailDisk) About() About {
 		Params: diskParams,
 		Target: schedule.Always(One), Needs: schedule.Always([]string{faultspec.Disks}),
 		MayEnd: func(p Params) bool { return slices.Contains(exitKinds, p["kind"]) },
-		Beyond: func(p Params) schedule.Beyond {
+		Beyond: func(p Params) schedule.Assumption {
 			if p.Is("kind", flippedBit) {
-				return schedule.Beyond{
+				return schedule.Assumption{
 					Why:      "a read returns what was written, or an error (Raft paper, section 2: failures are not Byzantine)",
 					Corrupts: true, Detectable: true,
 				}
 			}
-			return schedule.Beyond{}
+			return schedule.Assumption{}
 		},
-		BeyondOnLoss: func(p Params) schedule.Beyond {
+		BeyondOnLoss: func(p Params) schedule.Assumption {
 			if !p.Is("kind", fsyncgate) {
-				return schedule.Beyond{}
+				return schedule.Assumption{}
 			}
-			return schedule.Beyond{
+			return schedule.Assumption{
 				Why: "an fsync that succeeds makes durable everything that was written before it: after a failed fsync a node " +
 					"reads its log again, takes for durable what is not, " +
 					"and loses that in the power failure (Raft paper, figure 2: persistent state)",
 				Corrupts: true,
 			}
 		},
-		Cards: []schedule.Card{
-			card(Leader, KindOf(diskError), 1, 3),
-			card(Leader, KindAnd(slowDisk, "delay", "30ms"), 2, 1),
-			card(Minority, KindOf(diskFull), 3, 3),
-			card(Leader, KindOf(tornWrite), 3, 3),
-			card(One, KindAnd(shortWrite, "share", "0.2"), 3, 3),
-			card(Leader, KindOf(stallDisk), 3, 3),
-			card(All, KindAnd(slowDisk, "delay", "5ms"), 3, 1),
-			card(Minority, KindAnd(diskError, onOperation, faultspec.OnWrite), 3, 3),
+		Cards: []schedule.StepTemplate{
+			template(Leader, KindOf(diskError), 1, 3),
+			template(Leader, KindAnd(slowDisk, "delay", "30ms"), 2, 1),
+			template(Minority, KindOf(diskFull), 3, 3),
+			template(Leader, KindOf(tornWrite), 3, 3),
+			template(One, KindAnd(shortWrite, "share", "0.2"), 3, 3),
+			template(Leader, KindOf(stallDisk), 3, 3),
+			template(All, KindAnd(slowDisk, "delay", "5ms"), 3, 1),
+			template(Minority, KindAnd(diskError, onOperation, faultspec.OnWrite), 3, 3),
 		},
 	}
 }
@@ -211,10 +211,10 @@ func (FailPower) About() About {
 		},
 		Target: schedule.Always(All), Needs: schedule.Always([]string{faultspec.Disks}),
 		LosesUnsynced: schedule.Always(true),
-		Cards: []schedule.Card{
-			card(All, lose(faultspec.PowerAll), 1, 1), card(Minority, lose(faultspec.PowerPages), 2, 3),
-			card(Leader, lose(faultspec.PowerPrefix), 3, 1), card(Majority, lose(faultspec.PowerPrefix), 3, 3),
-			card(All, lose(faultspec.PowerPages), 3, 1),
+		Cards: []schedule.StepTemplate{
+			template(All, lose(faultspec.PowerAll), 1, 1), template(Minority, lose(faultspec.PowerPages), 2, 3),
+			template(Leader, lose(faultspec.PowerPrefix), 3, 1), template(Majority, lose(faultspec.PowerPrefix), 3, 3),
+			template(All, lose(faultspec.PowerPages), 3, 1),
 		},
 	}
 }
@@ -251,10 +251,10 @@ func (KillAtWrite) About() About {
 		},
 		Target: schedule.Always(Leader), Needs: schedule.Always([]string{faultspec.Disks}),
 		LosesUnsynced: func(p Params) bool { return !p.Is(LostWrites, NoneLost) },
-		Cards: []schedule.Card{
+		Cards: []schedule.StepTemplate{
 			// a few operations a second reach both in time
-			card(Leader, nil, 2, 1), card(Follower, map[string]string{"fsyncs": "5"}, 3, 3),
-			card(Leader, map[string]string{"fsyncs": "0", "bytes": "512", LostWrites: faultspec.PowerPrefix}, 3, 3),
+			template(Leader, nil, 2, 1), template(Follower, map[string]string{"fsyncs": "5"}, 3, 3),
+			template(Leader, map[string]string{"fsyncs": "0", "bytes": "512", LostWrites: faultspec.PowerPrefix}, 3, 3),
 		},
 	}
 }
@@ -301,9 +301,9 @@ func (DamageFiles) About() About {
 		},
 		Target: schedule.Always(One), Needs: schedule.Always([]string{faultspec.DataFiles}),
 		MayEnd: schedule.Always(true),
-		Beyond: func(p Params) schedule.Beyond {
+		Beyond: func(p Params) schedule.Assumption {
 			// An older state is consistent. Of a damaged file, anything may be read.
-			return schedule.Beyond{
+			return schedule.Assumption{
 				Why:      "what was made durable stays durable (Raft paper, figure 2: persistent state)",
 				Corrupts: !p.Is("kind", SwapFiles), Detectable: p.Is("kind", faultspec.DamageFlip),
 			}
@@ -327,8 +327,8 @@ func (Amnesia) About() About {
 			"A process that refuses to run gets its files back at the end, and is restarted",
 		Target: schedule.Always(One), Needs: schedule.Always([]string{faultspec.DataFiles}),
 		MayEnd: schedule.Always(true),
-		Beyond: schedule.Always(schedule.Beyond{Why: "a node that comes back under its old name remembers its votes and " +
-			"its log (Raft paper, figure 2: persistent state); " +
+		Beyond: schedule.Always(schedule.Assumption{Why: "a node that comes back under its old name remembers its " +
+			"votes and its log (Raft paper, figure 2: persistent state); " +
 			"replacing a node takes a change of the members"}),
 	}
 }

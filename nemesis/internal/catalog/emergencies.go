@@ -21,7 +21,7 @@ func emergency(name, ability, source string) About {
 			}
 			return []string{ability}
 		},
-		Cards: []schedule.Card{card(All, nil, 1, 1), card(All, map[string]string{"from": Follower}, 3, 2)},
+		Cards: []schedule.StepTemplate{template(All, nil, 1, 1), template(All, map[string]string{"from": Follower}, 3, 2)},
 	}
 }
 

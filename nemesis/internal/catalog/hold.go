@@ -47,9 +47,9 @@ func (Hold) About() About {
 			return Leader
 		},
 		Needs: schedule.Always([]string{faultspec.PacketDelay}),
-		Cards: []schedule.Card{
-			card(Leader, nil, 1, 3), card(Leader, map[string]string{"direction": outgoing, "after": "0s"}, 2, 3),
-			card(Leader, map[string]string{"clients": "keep", "after": "300ms"}, 3, 3), card(Follower, nil, 3, 3),
+		Cards: []schedule.StepTemplate{
+			template(Leader, nil, 1, 3), template(Leader, map[string]string{"direction": outgoing, "after": "0s"}, 2, 3),
+			template(Leader, map[string]string{"clients": "keep", "after": "300ms"}, 3, 3), template(Follower, nil, 3, 3),
 		},
 	}
 }

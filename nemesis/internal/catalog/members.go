@@ -44,7 +44,7 @@ func (Remove) About() About {
 		Params: []schedule.Param{minVoters},
 		Target: schedule.Always(Spare),
 		Needs:  needsRemoval,
-		Cards:  []schedule.Card{card(Spare, nil, 1, 4), card(Leader, nil, 3, 4)},
+		Cards:  []schedule.StepTemplate{template(Spare, nil, 1, 4), template(Leader, nil, 3, 4)},
 	}
 }
 
@@ -68,7 +68,7 @@ func (RemoveRunning) About() About {
 		Params: []schedule.Param{minVoters},
 		Target: schedule.Always(Spare),
 		Needs:  schedule.Always([]string{schedule.Membership, schedule.RunningRemoved}),
-		Cards:  []schedule.Card{card(Spare, nil, 3, 4), card(Leader, nil, 3, 4)},
+		Cards:  []schedule.StepTemplate{template(Spare, nil, 3, 4), template(Leader, nil, 3, 4)},
 	}
 }
 
@@ -119,7 +119,7 @@ func (Demote) About() About {
 		Params:  []schedule.Param{minVoters},
 		Target:  schedule.Always(Spare),
 		Needs:   needsDemoted,
-		Cards:   []schedule.Card{card(Spare, nil, 3, 4), card(Leader, nil, 3, 4)},
+		Cards:   []schedule.StepTemplate{template(Spare, nil, 3, 4), template(Leader, nil, 3, 4)},
 	}
 }
 
@@ -158,7 +158,7 @@ func (Replace) About() About {
 		Params: []schedule.Param{minVoters},
 		Target: schedule.Always(Spare),
 		Needs:  needsJoint,
-		Cards:  []schedule.Card{card(Spare, nil, 3, 4), card(Leader, nil, 3, 4)},
+		Cards:  []schedule.StepTemplate{template(Spare, nil, 3, 4), template(Leader, nil, 3, 4)},
 	}
 }
 
@@ -177,7 +177,7 @@ func (Transfer) About() About {
 		Meaning: "transfers leadership to the target, through the system's own interface",
 		Target:  schedule.Always(Follower),
 		Needs:   schedule.Always([]string{schedule.Membership, schedule.Transfers}),
-		Cards:   []schedule.Card{card(Follower, nil, 3, 2)},
+		Cards:   []schedule.StepTemplate{template(Follower, nil, 3, 2)},
 	}
 }
 
@@ -201,7 +201,7 @@ func (Churn) About() About {
 		}},
 		Target: schedule.Always(All),
 		Needs:  needsRemoval,
-		Cards:  []schedule.Card{card(All, nil, 3, 4)},
+		Cards:  []schedule.StepTemplate{template(All, nil, 3, 4)},
 	}
 }
 
@@ -246,7 +246,7 @@ func (Upgrade) About() About {
 		},
 		Target: schedule.Always(All),
 		Needs:  schedule.Always([]string{schedule.Upgrades}),
-		Cards:  []schedule.Card{card(All, nil, 1, 1)},
+		Cards:  []schedule.StepTemplate{template(All, nil, 1, 1)},
 	}
 }
 
@@ -274,7 +274,7 @@ func (Maintain) About() About {
 		}},
 		Target: schedule.Always(All),
 		Needs:  schedule.Always([]string{schedule.Maintenance}),
-		Cards:  []schedule.Card{card(All, nil, 1, 1), card(Leader, nil, 3, 1)},
+		Cards:  []schedule.StepTemplate{template(All, nil, 1, 1), template(Leader, nil, 3, 1)},
 	}
 }
 

@@ -117,26 +117,26 @@ func (BadNetwork) About() About {
 			return One
 		},
 		Needs: func(params Params) []string { return []string{PacketKindOf(params).needs} },
-		Beyond: func(params Params) schedule.Beyond {
+		Beyond: func(params Params) schedule.Assumption {
 			if !params.Is("kind", garbleStreams) {
-				return schedule.Beyond{}
+				return schedule.Assumption{}
 			}
-			return schedule.Beyond{
+			return schedule.Assumption{
 				Why:      "a message arrives as it was sent, or not at all (Raft paper, section 2: failures are not Byzantine)",
 				Corrupts: true, Detectable: true,
 			}
 		},
-		Cards: []schedule.Card{
-			card(Leader, KindAnd(delayPackets, "jitter", "50ms"), 1, 2),
-			card(All, KindAnd(losePackets, "share", "0.1"), 2, 2),
-			card(Leader, KindAnd(losePackets, "share", "0.4"), 3, 2),
-			card(Minority, KindAnd(delayPackets, "by", "250ms", "direction", outgoing), 3, 3),
-			card(All, KindAnd(delayPackets, "by", "30ms"), 3, 2),
-			card(All, KindOf(duplicatePackets), 3, 2),
-			card(All, KindAnd(reorderPackets, "by", "20ms"), 3, 2),
-			card(Leader, KindOf(corruptPackets), 3, 2),
-			card(Leader, KindAnd(limitRate, "rate", "32KiB"), 3, 2),
-			card(One, KindAnd(losePackets, "direction", incoming), 3, 2),
+		Cards: []schedule.StepTemplate{
+			template(Leader, KindAnd(delayPackets, "jitter", "50ms"), 1, 2),
+			template(All, KindAnd(losePackets, "share", "0.1"), 2, 2),
+			template(Leader, KindAnd(losePackets, "share", "0.4"), 3, 2),
+			template(Minority, KindAnd(delayPackets, "by", "250ms", "direction", outgoing), 3, 3),
+			template(All, KindAnd(delayPackets, "by", "30ms"), 3, 2),
+			template(All, KindOf(duplicatePackets), 3, 2),
+			template(All, KindAnd(reorderPackets, "by", "20ms"), 3, 2),
+			template(Leader, KindOf(corruptPackets), 3, 2),
+			template(Leader, KindAnd(limitRate, "rate", "32KiB"), 3, 2),
+			template(One, KindAnd(losePackets, "direction", incoming), 3, 2),
 		},
 	}
 }

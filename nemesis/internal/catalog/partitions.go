@@ -125,31 +125,31 @@ func (Partition) About() About {
 			}
 			return needs
 		},
-		Cards: partitionCards,
+		Cards: partitionTemplates,
 	}
 }
 
-var partitionCards = []schedule.Card{
-	card(Leader, KindOf(isolateLeader), 1, 2),
-	card(Leader, KindAnd(oneWay, "direction", outgoing), 2, 2),
-	card(Leader, KindAnd(oneWay, "direction", incoming), 2, 2),
-	card(All, KindOf(halves), 2, 2),
-	card(All, KindOf(randomHalves), 2, 3),
-	card(All, KindOf(majoritiesRing), 2, 3),
-	card(One, KindOf(bridge), 2, 3),
-	card(Leader, KindOf(leaderMinority), 2, 4),
-	card(One, KindOf(isolate), 3, 2),
-	card(Minority, KindOf(halves), 3, 3),
-	card(One, KindAnd(oneWay, "direction", outgoing), 3, 2),
-	card(All, KindOf(nonTransitive), 3, 3),
-	card(Leader, KindOf(nonTransitive), 3, 3),
-	card(All, KindAnd(majoritiesRing, "direction", outgoing), 3, 4),
-	card(Leader, KindAnd(leaderMinority, "direction", outgoing), 3, 4),
-	card(Leader, KindAnd(isolateLeader, "clients", "cut"), 3, 2),
-	card(Leader, KindOf(fromClients), 3, 1),
-	card(Minority, KindAnd(fromClients, "direction", outgoing), 3, 3),
-	card(Leader, KindAnd(isolateLeader, "period", "1s"), 3, 2),
-	card(All, KindAnd(randomHalves, "period", "600ms"), 3, 3),
+var partitionTemplates = []schedule.StepTemplate{
+	template(Leader, KindOf(isolateLeader), 1, 2),
+	template(Leader, KindAnd(oneWay, "direction", outgoing), 2, 2),
+	template(Leader, KindAnd(oneWay, "direction", incoming), 2, 2),
+	template(All, KindOf(halves), 2, 2),
+	template(All, KindOf(randomHalves), 2, 3),
+	template(All, KindOf(majoritiesRing), 2, 3),
+	template(One, KindOf(bridge), 2, 3),
+	template(Leader, KindOf(leaderMinority), 2, 4),
+	template(One, KindOf(isolate), 3, 2),
+	template(Minority, KindOf(halves), 3, 3),
+	template(One, KindAnd(oneWay, "direction", outgoing), 3, 2),
+	template(All, KindOf(nonTransitive), 3, 3),
+	template(Leader, KindOf(nonTransitive), 3, 3),
+	template(All, KindAnd(majoritiesRing, "direction", outgoing), 3, 4),
+	template(Leader, KindAnd(leaderMinority, "direction", outgoing), 3, 4),
+	template(Leader, KindAnd(isolateLeader, "clients", "cut"), 3, 2),
+	template(Leader, KindOf(fromClients), 3, 1),
+	template(Minority, KindAnd(fromClients, "direction", outgoing), 3, 3),
+	template(Leader, KindAnd(isolateLeader, "period", "1s"), 3, 2),
+	template(All, KindAnd(randomHalves, "period", "600ms"), 3, 3),
 }
 
 // KindOf returns the parameters of a kind.
@@ -353,9 +353,12 @@ func majorities(nodes []string, direction string, random *rand.Rand) grudge {
 	}
 	for i := range n {
 		for j := range n {
-			// Half of the cut pairs lead clockwise, and their opposites do not.
-			clockwise := 2*((j-i+n)%n) < n || 2*((j-i+n)%n) == n && i < j
-			if ringReaches(n, i, j) || direction == outgoing && !clockwise || direction == incoming && clockwise {
+			// Half of the cut pairs lead clockwise, and their opposites do not. A one-way cut spares one half.
+			spared := outgoing
+			if isClockwise(n, i, j) {
+				spared = incoming
+			}
+			if ringReaches(n, i, j) || direction == spared {
 				continue
 			}
 			g.pairs = append(g.pairs, faultspec.Pair{From: order[i], To: order[j]})
@@ -385,6 +388,16 @@ func ringReaches(n, i, j int) bool {
 	a, b := (n-i)*2%n, (n-j)*2%n
 	a, b = min(a, b), max(a, b)
 	return b == a+1 && a%2 == 0 || a == 0 && b == n-1
+}
+
+// isClockwise reports whether the shorter way from position i to j of a ring is clockwise. Between opposite positions,
+// the way from the lower one is.
+func isClockwise(n, i, j int) bool {
+	distance := (j - i + n) % n
+	if 2*distance == n {
+		return i < j
+	}
+	return 2*distance < n
 }
 
 // grudgeOfBridge cuts all nodes but one into halves. That one reaches both.

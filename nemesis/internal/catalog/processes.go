@@ -28,9 +28,9 @@ func (Kill) About() About {
 		Name: "kill", Group: "kill", Effect: staysDown,
 		Meaning: "kills the process (SIGKILL) and restarts it at the end: what it had not written is lost",
 		Target:  schedule.Always(One),
-		Cards: []schedule.Card{
-			card(Minority, nil, 1, 3), card(Leader, nil, 1, 1),
-			card(One, nil, 3, 1), card(Majority, nil, 3, 3), card(All, nil, 3, 1),
+		Cards: []schedule.StepTemplate{
+			template(Minority, nil, 1, 3), template(Leader, nil, 1, 1),
+			template(One, nil, 3, 1), template(Majority, nil, 3, 3), template(All, nil, 3, 1),
 		},
 	}
 }
@@ -49,7 +49,7 @@ func (Term) About() About {
 			Meaning: "how long the process may take to exit; after that it is killed, and the fault did not take effect",
 		}},
 		Target: schedule.Always(One),
-		Cards:  []schedule.Card{card(Leader, nil, 3, 1), card(Minority, nil, 3, 3)},
+		Cards:  []schedule.StepTemplate{template(Leader, nil, 3, 1), template(Minority, nil, 3, 3)},
 	}
 }
 
@@ -70,9 +70,9 @@ func (CrashLoop) About() About {
 			{Name: "down", Kind: Duration, Default: "100ms", Least: "0s", Most: "10m", Meaning: "how long it stays down"},
 		},
 		Target: schedule.Always(One),
-		Cards: []schedule.Card{
-			card(One, nil, 2, 3), card(Leader, nil, 3, 3),
-			card(Minority, map[string]string{"up": "1.5s"}, 3, 3),
+		Cards: []schedule.StepTemplate{
+			template(One, nil, 2, 3), template(Leader, nil, 3, 3),
+			template(Minority, map[string]string{"up": "1.5s"}, 3, 3),
 		},
 	}
 }
@@ -95,7 +95,7 @@ func (RollingRestart) About() About {
 			},
 		},
 		Target: schedule.Always(All),
-		Cards:  []schedule.Card{card(All, nil, 3, 3), card(All, map[string]string{"signal": "kill"}, 3, 3)},
+		Cards:  []schedule.StepTemplate{template(All, nil, 3, 3), template(All, map[string]string{"signal": "kill"}, 3, 3)},
 	}
 }
 
@@ -152,9 +152,9 @@ var LimitCPU = ResourceLimit{
 			Meaning: "CPU seconds per second: 0.1 is a tenth of a core",
 		}, tightenParam},
 		Target: schedule.Always(One), Needs: schedule.Always([]string{faultspec.LimitCPU}),
-		Cards: []schedule.Card{
-			card(Leader, tightened, 3, 1), card(Minority, tightened, 3, 3),
-			card(All, map[string]string{"cores": "0.3", Tighten: "yes"}, 3, 1),
+		Cards: []schedule.StepTemplate{
+			template(Leader, tightened, 3, 1), template(Minority, tightened, 3, 3),
+			template(All, map[string]string{"cores": "0.3", Tighten: "yes"}, 3, 1),
 		},
 	},
 	detail: func(p Params) string { return " to " + p["cores"] + " cores" },
@@ -211,7 +211,7 @@ var LimitIO = ResourceLimit{
 			tightenParam,
 		},
 		Target: schedule.Always(One), Needs: schedule.Always([]string{faultspec.LimitIO}),
-		Cards: []schedule.Card{card(Leader, tightened, 3, 1), card(Minority, tightened, 3, 3)},
+		Cards: []schedule.StepTemplate{template(Leader, tightened, 3, 1), template(Minority, tightened, 3, 3)},
 	},
 	detail: func(p Params) string { return fmt.Sprintf(" to %s per second (%s)", p["rate"], p["of"]) },
 }
@@ -224,7 +224,7 @@ var Freeze = ResourceLimit{
 		Meaning: "stops the process like pause, but with the kernel's cgroup freezer instead of a signal, like a virtual " +
 			"machine that migrates or a container that is paused",
 		Target: schedule.Always(One), Needs: schedule.Always([]string{faultspec.Freezing}),
-		Cards: []schedule.Card{card(Leader, nil, 3, 1), card(Minority, nil, 3, 3)},
+		Cards: []schedule.StepTemplate{template(Leader, nil, 3, 1), template(Minority, nil, 3, 3)},
 	},
 }
 
@@ -250,8 +250,8 @@ func (Pause) About() About {
 		Meaning: "stops every thread of the process (SIGSTOP) and resumes it later, like a long garbage collection or a " +
 			"frozen machine",
 		Target: schedule.Always(One),
-		Cards: []schedule.Card{
-			card(Leader, nil, 1, 1), card(Minority, nil, 3, 3), card(One, nil, 3, 1), card(Majority, nil, 3, 3),
+		Cards: []schedule.StepTemplate{
+			template(Leader, nil, 1, 1), template(Minority, nil, 3, 3), template(One, nil, 3, 1), template(Majority, nil, 3, 3),
 		},
 	}
 }

@@ -182,7 +182,8 @@ func (s System) leader(ctx context.Context, c clusters.Cluster) (string, error) 
 		if leads {
 			status.Leader = node
 		}
-		if err != nil || status.Leader == "" || status.Term < term || status.Term == term && itself && !leads {
+		isHearsay := status.Term == term && itself && !leads // the leader of that term has already named itself
+		if err != nil || status.Leader == "" || status.Term < term || isHearsay {
 			continue
 		}
 		leader, term, itself = status.Leader, status.Term, leads

@@ -29,7 +29,7 @@ func eventsOf(steps ...happened) []histories.Event {
 			fault.Params = map[string]string{"kind": kind}
 		}
 		began, done := fault, fault
-		began.Phase, done.Phase = histories.Inject, histories.Landed
+		began.Phase, done.Phase = histories.Inject, histories.TookEffect
 		events = append(events, histories.Event{Time: seconds(s.at), Fault: &began}, histories.Event{Time: seconds(s.done), Fault: &done})
 	}
 	slices.SortStableFunc(events, func(a, b histories.Event) int { return int(a.Time - b.Time) })
@@ -40,7 +40,7 @@ func TestWhatACorrectSystemMayNotSurvive(t *testing.T) {
 	gate := happened{1, 2, "disk fsyncgate", nil, "n2 n3"}
 	for name, c := range map[string]struct {
 		steps []happened
-		want  string // of all breaches; the node, the second and the faults
+		want  string // of all broken assumptions; the node, the second and the faults
 	}{
 		"nothing":                        {nil, ""},
 		"faults that Raft survives":      {[]happened{{1, 2, "kill", nil, "n1"}, {3, 4, "power-failure", nil, "n1"}, {5, 6, "disk error", nil, "n1"}}, ""},
@@ -55,7 +55,7 @@ func TestWhatACorrectSystemMayNotSurvive(t *testing.T) {
 		"twice":                          {[]happened{gate, {3, 4, "power-failure", nil, "n2"}, {5, 6, "power-failure", nil, "n2"}}, "n2 3s disk fsyncgate and power-failure"},
 	} {
 		var got []string
-		for _, b := range Breaches(eventsOf(c.steps...)) {
+		for _, b := range BrokenAssumptions(eventsOf(c.steps...)) {
 			if b.Why == "" {
 				t.Errorf("%s: %+v does not say why", name, b)
 			}
@@ -73,10 +73,10 @@ func TestAFaultOfAnotherVersionSpeaksForItself(t *testing.T) {
 	event := func(name string) histories.Event {
 		return histories.Event{Fault: &histories.Fault{ID: 1, Name: name, Phase: histories.Inject, Nodes: []string{"n1"}, Beyond: "disks keep what was synced", Params: map[string]string{"kind": "fsyncgate"}}}
 	}
-	if got := Breaches([]histories.Event{event("acid")}); len(got) != 1 || got[0].Why != "disks keep what was synced" {
+	if got := BrokenAssumptions([]histories.Event{event("acid")}); len(got) != 1 || got[0].Why != "disks keep what was synced" {
 		t.Errorf("an unknown fault: %+v", got)
 	}
-	if got := Breaches([]histories.Event{event("disk")}); len(got) != 0 {
+	if got := BrokenAssumptions([]histories.Event{event("disk")}); len(got) != 0 {
 		t.Errorf("fsyncgate alone: %+v", got)
 	}
 }
@@ -85,8 +85,8 @@ func TestAFaultOfAnotherVersionSpeaksForItself(t *testing.T) {
 func TestDrawnFaultsAndThoseOfKnownBugsExcuseNothing(t *testing.T) {
 	var steps []Step
 	for _, fault := range Faults() {
-		for _, card := range fault.About().Cards {
-			steps = append(steps, Step{Fault: fault.About().Name, Params: card.Params})
+		for _, template := range fault.About().Cards {
+			steps = append(steps, Step{Fault: fault.About().Name, Params: template.Params})
 		}
 	}
 	known, err := filepath.Glob("../../ci/regress/schedules/*.yaml")
@@ -106,8 +106,8 @@ func TestDrawnFaultsAndThoseOfKnownBugsExcuseNothing(t *testing.T) {
 			ID: i + 1, Name: step.Fault, Phase: histories.Inject, Params: step.Params, Nodes: []string{"n1"},
 		}})
 	}
-	if breaches := Breaches(events); len(breaches) > 0 {
-		t.Errorf("%+v", breaches)
+	if broken := BrokenAssumptions(events); len(broken) > 0 {
+		t.Errorf("%+v", broken)
 	}
 }
 
@@ -129,7 +129,7 @@ func TestWhichDamageChecksumsCanTellFromALoss(t *testing.T) {
 		"not yet verified":           {eventsOf(flip)[:1], false},
 		"a truncated file":           {eventsOf(happened{1, 2, "file truncate", nil, "n1"}), false},
 	} {
-		if got := Breaches(c.events); len(got) != 1 || got[0].Detectable != c.want {
+		if got := BrokenAssumptions(c.events); len(got) != 1 || got[0].Detectable != c.want {
 			t.Errorf("%s: %+v", name, got)
 		}
 	}

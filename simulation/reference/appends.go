@@ -38,13 +38,13 @@ func (t *tail) follow(w replica.Write) {
 	}
 }
 
-// probe sends an append beside some heartbeats, which begins where the follower's committed entries end. A leader may
-// send any part of its log at any time, but the reference node never sends what it does not need to. So a follower
-// whose log differs from the leader's is also asked about entries before the difference: it must neither acknowledge
-// nor commit those after them.
-func (p *process) probe(heartbeat *raft.Message) {
+// sendExtraAppend sends an append beside some heartbeats, which begins where the follower's committed entries end. A
+// leader may send any part of its log at any time, but the reference node never sends what it does not need to. So a
+// follower whose log differs from the leader's is also asked about entries before the difference: it must neither
+// acknowledge nor commit those after them.
+func (p *process) sendExtraAppend(heartbeat *raft.Message) {
 	c := p.host.cluster
-	if every := c.conditions.probes; every == 0 || c.now >= c.options.TimeLimit || !c.chance(every) {
+	if every := c.conditions.extraAppends; every == 0 || c.now >= c.options.TimeLimit || !c.chance(every) {
 		return // no fault explains a slow recovery
 	}
 	status, to := p.replica.Status(), c.byMember[heartbeat.To]

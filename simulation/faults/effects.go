@@ -55,16 +55,16 @@ func (n *Nemesis) inject(s *step) error {
 	return nil
 }
 
-// land makes a step active when its fault has taken effect.
-func (n *Nemesis) land(s *step) {
+// awaitEffect makes a step active when its fault has taken effect.
+func (n *Nemesis) awaitEffect(s *step) {
 	p := s.Planned
 	switch {
 	case s.running != nil:
-		n.landProcedure(s)
+		n.awaitProcedure(s)
 	case changesMembers(p.Fault):
-		n.landMembers(s)
+		n.awaitMembers(s)
 	case damageOf(p) != "":
-		n.landDamage(s)
+		n.injectDamage(s)
 	case p.Fault == "transfer" && n.cluster.Leader() != p.Nodes[0]:
 		n.await(s, transferLimit, fmt.Errorf("%s did not become the leader within %s", p.Nodes[0], transferLimit))
 	case p.Fault == "term" && n.cluster.Stop != nil && slices.ContainsFunc(p.Nodes, n.cluster.Runs):
@@ -72,7 +72,7 @@ func (n *Nemesis) land(s *step) {
 			fmt.Errorf("a process did not exit within %s, so it was killed", p.Params["patience"]))
 	case p.Fault == "disk" && n.cluster.Affected != nil && len(n.affected(s)) < len(p.Nodes):
 		if n.now-s.Since >= p.Params.Duration("patience") && len(n.scheduler.InEffect()) > 1 {
-			n.landed(s, nil) // under another fault the process may have no reason to use its disk
+			n.activate(s, nil) // under another fault the process may have no reason to use its disk
 			return
 		}
 		n.await(s, p.Params.Duration("patience"),
@@ -83,11 +83,11 @@ func (n *Nemesis) land(s *step) {
 	case p.Fault == "hold" && n.now-s.Since < p.Params.Duration("stagger"):
 		s.Next = s.Since + p.Params.Duration("stagger")
 	default:
-		n.landed(s, nil)
+		n.activate(s, nil)
 	}
 }
 
-// await lets a step land later, or records that it has not done so within a time.
+// await lets a step take effect later, or records that it has not done so within a time.
 func (n *Nemesis) await(s *step, limit time.Duration, late error) {
 	if n.now-s.Since >= limit {
 		n.miss(s, late)
@@ -104,8 +104,8 @@ func (n *Nemesis) affected(s *step) []string {
 	})
 }
 
-// landDamage restarts the nodes of a step with damaged files.
-func (n *Nemesis) landDamage(s *step) {
+// injectDamage restarts the nodes of a step with damaged files.
+func (n *Nemesis) injectDamage(s *step) {
 	kind := damageOf(s.Planned)
 	if age := s.Planned.Params.Duration("age"); kind == faultspec.DamageSwap && n.now-s.Since < age {
 		s.Next = s.Since + age
@@ -123,7 +123,7 @@ func (n *Nemesis) landDamage(s *step) {
 		proof = append(proof, node+": "+reply.What)
 		s.losesData = s.losesData || kind == faultspec.DamageFlip && reply.Following < n.cluster.WriteSize
 	}
-	n.landed(s, proof)
+	n.activate(s, proof)
 }
 
 func (n *Nemesis) damage(s *step, node, kind string) (damage.Reply, error) {

@@ -18,7 +18,7 @@ type options struct {
 	from, until time.Duration
 	works       func(fault Fault, params Params) bool // nil: all do
 	leaderless  bool
-	swarm       *rand.Rand // chooses a part of the cards; nil: all are used
+	swarm       *rand.Rand // chooses a part of the templates; nil: all are used
 	beside      []Step     // of the other lanes
 }
 
@@ -41,18 +41,18 @@ const (
 // generate returns steps that do not overlap and last half an interval to a whole one. One of each group comes first,
 // as far as there is time: where that is short they follow each other faster.
 func generate(random *rand.Rand, o options) []Step {
-	possible := cardsFor(o)
+	possible := templatesFor(o)
 	if o.swarm != nil {
 		possible, o.interval = swarm(possible, o.interval, o.swarm)
 	}
-	deck := newDeck(random, possible)
+	queue := newStepQueue(random, possible)
 	at, end := o.window()
-	if len(deck.first) == 0 || o.interval <= 0 {
+	if len(queue.first) == 0 || o.interval <= 0 {
 		return nil
 	}
 	interval := o.interval
-	if len(deck.first) <= maxFitted {
-		interval = min(o.interval, max(minInterval, (end-at)/time.Duration(len(deck.first))))
+	if len(queue.first) <= maxFitted {
+		interval = min(o.interval, max(minInterval, (end-at)/time.Duration(len(queue.first))))
 	}
 	interval = max(interval, 2*grain)
 	half := (interval / 2).Truncate(grain)
@@ -64,7 +64,7 @@ func generate(random *rand.Rand, o options) []Step {
 			return steps
 		}
 		at = at.Round(grain)
-		if step, found := deck.next(random, func(s Step) bool { return !o.repeats(s, at, at+duration) }); found {
+		if step, found := queue.next(random, func(s Step) bool { return !o.repeats(s, at, at+duration) }); found {
 			step.At, step.Duration = at, duration
 			steps = append(steps, step)
 		}
@@ -81,14 +81,14 @@ func (o options) repeats(step Step, from, until time.Duration) bool {
 	})
 }
 
-// swarm returns about half of the faults, at least one, about half of the cards of each, and a random pace.
-func swarm(possible []groupCard, interval time.Duration, random *rand.Rand) ([]groupCard, time.Duration) {
+// swarm returns about half of the faults, at least one, about half of the templates of each, and a random pace.
+func swarm(possible []groupTemplate, interval time.Duration, random *rand.Rand) ([]groupTemplate, time.Duration) {
 	if len(possible) == 0 {
 		return nil, interval
 	}
 	keep := make(map[string]bool)
 	kept := make(map[string]int)
-	var chosen []groupCard
+	var chosen []groupTemplate
 	for _, c := range possible {
 		if _, decided := keep[c.fault]; !decided {
 			keep[c.fault] = random.IntN(2) == 0
@@ -99,21 +99,21 @@ func swarm(possible []groupCard, interval time.Duration, random *rand.Rand) ([]g
 		}
 	}
 	if len(chosen) == 0 {
-		chosen = []groupCard{possible[random.IntN(len(possible))]}
+		chosen = []groupTemplate{possible[random.IntN(len(possible))]}
 	}
 	pace := []time.Duration{interval / 2, interval, 2 * interval}
 	return chosen, max(pace[random.IntN(len(pace))], min(interval, minInterval))
 }
 
-// groupCard is a card with its fault, and the fault's group.
-type groupCard struct {
-	Card
+// groupTemplate is a template with its fault, and the fault's group.
+type groupTemplate struct {
+	StepTemplate
 	fault, group string
 }
 
-// cardsFor returns the cards that the options allow.
-func cardsFor(o options) []groupCard {
-	var possible []groupCard
+// templatesFor returns the templates that the options allow.
+func templatesFor(o options) []groupTemplate {
+	var possible []groupTemplate
 	for _, fault := range registry {
 		about := fault.About()
 		if !slices.Contains(o.faults, about.Name) {
@@ -121,43 +121,44 @@ func cardsFor(o options) []groupCard {
 		}
 		for _, c := range about.Cards {
 			params := about.WithDefaults(c.Params)
-			if len(o.nodes) < c.Least || o.works != nil && !o.works(fault, params) ||
-				o.leaderless && needsLeader(about, c.Target, params) {
+			isUnsupported := o.works != nil && !o.works(fault, params)
+			lacksLeader := o.leaderless && needsLeader(about, c.Target, params)
+			if len(o.nodes) < c.Least || isUnsupported || lacksLeader {
 				continue
 			}
-			possible = append(possible, groupCard{c, about.Name, about.GroupName()})
+			possible = append(possible, groupTemplate{c, about.Name, about.GroupName()})
 		}
 	}
 	return possible
 }
 
-// deck returns steps in random order: first one of each group, then those of the second round, then any.
-type deck struct {
+// stepQueue returns steps in random order: first one of each group, then those of the second round, then any.
+type stepQueue struct {
 	first, all []Step
 	left       []Step
 }
 
-func newDeck(random *rand.Rand, possible []groupCard) *deck {
+func newStepQueue(random *rand.Rand, possible []groupTemplate) *stepQueue {
 	rounds := make(map[int][]Step)
 	covered := make(map[string]bool)
 	random.Shuffle(len(possible), func(i, j int) { possible[i], possible[j] = possible[j], possible[i] })
-	slices.SortStableFunc(possible, func(a, b groupCard) int { return a.Round - b.Round })
-	d := &deck{}
+	slices.SortStableFunc(possible, func(a, b groupTemplate) int { return a.Round - b.Round })
+	q := &stepQueue{}
 	for _, c := range possible {
 		step := Step{Fault: c.fault, Target: c.Target, Params: c.Params}
-		d.all = append(d.all, step)
+		q.all = append(q.all, step)
 		round := c.Round
 		switch {
 		case !covered[c.group]:
 			covered[c.group], round = true, 1
 		case round == 1:
-			round = 3 // another card of the same group is first
+			round = 3 // another template of the same group is first
 		}
 		rounds[round] = append(rounds[round], step)
 	}
-	d.first = rounds[1]
-	d.left = slices.Concat(rounds[1], oneOfEachKind(rounds[2]), rounds[3])
-	return d
+	q.first = rounds[1]
+	q.left = slices.Concat(rounds[1], oneOfEachKind(rounds[2]), rounds[3])
+	return q
 }
 
 // oneOfEachKind returns the first one-way partition and the first other step. More of them would displace the other
@@ -175,17 +176,17 @@ func oneOfEachKind(steps []Step) []Step {
 }
 
 // next returns the first step that fits, and whether there is one.
-func (d *deck) next(random *rand.Rand, fits func(Step) bool) (Step, bool) {
-	if !slices.ContainsFunc(d.left, fits) {
-		d.left = slices.Clone(d.all)
-		random.Shuffle(len(d.left), func(i, j int) { d.left[i], d.left[j] = d.left[j], d.left[i] })
+func (q *stepQueue) next(random *rand.Rand, fits func(Step) bool) (Step, bool) {
+	if !slices.ContainsFunc(q.left, fits) {
+		q.left = slices.Clone(q.all)
+		random.Shuffle(len(q.left), func(i, j int) { q.left[i], q.left[j] = q.left[j], q.left[i] })
 	}
-	at := slices.IndexFunc(d.left, fits)
+	at := slices.IndexFunc(q.left, fits)
 	if at < 0 {
 		return Step{}, false
 	}
-	step := d.left[at]
-	d.left = slices.Delete(d.left, at, at+1)
+	step := q.left[at]
+	q.left = slices.Delete(q.left, at, at+1)
 	step.Params = maps.Clone(step.Params) // each step has its own
 	return step, true
 }

@@ -10,9 +10,9 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 )
 
-// Beyond is an assumption of Raft that a fault breaks, so that a correct system may not survive the fault. The zero
+// Assumption is an assumption of Raft that a fault breaks, so that a correct system may not survive the fault. The zero
 // value is a fault that a correct system survives.
-type Beyond struct {
+type Assumption struct {
 	Why string // the assumption, and its source
 	// Corrupts: the node may read what was never written, so anything may follow. Otherwise the node has only lost
 	// votes or entries, as if it had never received them.
@@ -21,57 +21,57 @@ type Beyond struct {
 	Detectable bool
 }
 
-// Breach is a time from which on a correct system may violate what it promises, since a fault broke an assumption of
-// Raft.
-type Breach struct {
+// BrokenAssumption says that a fault has broken an assumption of Raft on a node. From then on, a correct system may
+// violate what it promises.
+type BrokenAssumption struct {
 	Node     string
 	At       time.Duration // when the faults can have taken effect at the earliest
 	Faults   string        // as a schedule names them: "amnesia", "disk fsyncgate and power-failure"
-	Why      string        // as in [Beyond]
+	Why      string        // as in [Assumption]
 	Corrupts bool          // likewise
 	// Detectable: checksums detect the damage, and can tell it from an interrupted write, which a node would discard.
 	Detectable bool
 }
 
-// Breaches returns the breaches of a run, ordered by time: for each node the first by the same faults. It follows the
-// present registry, whatever was known of the faults when the run was recorded. A fault that did not take effect counts
-// too, since a part of it may have.
-func Breaches(events []histories.Event) []Breach {
-	var breaches []Breach
-	add := func(b Breach) {
-		same := func(known Breach) bool {
+// BrokenAssumptions returns the assumptions that the faults of a run have broken, ordered by time: for each node the
+// first by the same faults. It follows the present registry, whatever was known of the faults when the run was
+// recorded. A fault that did not take effect counts too, since a part of it may have.
+func BrokenAssumptions(events []histories.Event) []BrokenAssumption {
+	var broken []BrokenAssumption
+	add := func(b BrokenAssumption) {
+		same := func(known BrokenAssumption) bool {
 			return known.Node == b.Node && known.Faults == b.Faults && known.Detectable == b.Detectable
 		}
-		if !slices.ContainsFunc(breaches, same) {
-			breaches = append(breaches, b)
+		if !slices.ContainsFunc(broken, same) {
+			broken = append(broken, b)
 		}
 	}
 	steps := recordedSteps(events)
 	for _, s := range steps {
-		if s.beyond.Why == "" {
+		if s.breaks.Why == "" {
 			continue
 		}
 		for _, node := range s.nodes {
-			add(Breach{node, s.at, s.String(), s.beyond.Why, s.beyond.Corrupts, s.isDetectable(node, steps)})
+			add(BrokenAssumption{node, s.at, s.String(), s.breaks.Why, s.breaks.Corrupts, s.isDetectable(node, steps)})
 		}
 	}
 	for _, loss := range steps {
 		for _, first := range steps {
-			if !loss.losesUnsynced || first.beyondOnLoss == (Beyond{}) || first.at > loss.done {
+			if !loss.losesUnsynced || first.breaksOnLoss == (Assumption{}) || first.at > loss.done {
 				continue
 			}
 			for _, node := range first.nodes {
 				if slices.Contains(loss.nodes, node) {
-					add(Breach{
-						node, max(first.at, loss.at), fmt.Sprintf("%s and %s", first, loss), first.beyondOnLoss.Why,
-						first.beyondOnLoss.Corrupts, false,
+					add(BrokenAssumption{
+						node, max(first.at, loss.at), fmt.Sprintf("%s and %s", first, loss), first.breaksOnLoss.Why,
+						first.breaksOnLoss.Corrupts, false,
 					})
 				}
 			}
 		}
 	}
-	slices.SortStableFunc(breaches, func(a, b Breach) int { return cmp.Compare(a.At, b.At) })
-	return breaches
+	slices.SortStableFunc(broken, func(a, b BrokenAssumption) int { return cmp.Compare(a.At, b.At) })
+	return broken
 }
 
 // recordedStep is a step that began, as the history has it.
@@ -87,18 +87,26 @@ type recordedStep struct {
 	effect    histories.FaultEffect
 	mayEnd    bool
 	// As in [About]:
-	beyond, beyondOnLoss Beyond
+	breaks, breaksOnLoss Assumption
 	losesUnsynced        bool
 }
 
 // isDetectable reports whether checksums on a node can tell the damage from an interrupted write. They cannot if the
 // node reads the end of its log through a failing disk, as it does at a start.
 func (s recordedStep) isDetectable(node string, all []recordedStep) bool {
-	restarts := func(other recordedStep) bool {
-		return other.id != s.id && other.at <= s.healed && s.at <= other.healed && slices.Contains(other.nodes, node) &&
-			(other.mayEnd || other.effect.Rejoins || other.effect.Process == histories.ProcessEnded)
+	restartsNode := func(other recordedStep) bool {
+		return other.id != s.id && other.overlaps(s) && other.mayRestart() && slices.Contains(other.nodes, node)
 	}
-	return s.beyond.Detectable && s.keepsData && (!s.effect.SlowsStorage || !slices.ContainsFunc(all, restarts))
+	startsOnFailingDisk := s.effect.SlowsStorage && slices.ContainsFunc(all, restartsNode)
+	return s.breaks.Detectable && s.keepsData && !startsOnFailingDisk
+}
+
+func (s recordedStep) overlaps(other recordedStep) bool {
+	return s.at <= other.healed && other.at <= s.healed
+}
+
+func (s recordedStep) mayRestart() bool {
+	return s.mayEnd || s.effect.Rejoins || s.effect.Process == histories.ProcessEnded
 }
 
 // recordedSteps returns the steps in the order in which they began.
@@ -121,17 +129,18 @@ func newRecordedStep(step histories.FaultInterval) recordedStep {
 	if len(step.Events) > 1 {
 		losesData := slices.ContainsFunc(step.Events, func(e histories.FaultEvent) bool { return e.Fault.LosesData })
 		s.done = step.Events[1].Time
-		s.keepsData = step.Events[1].Fault.Phase == histories.Landed && !losesData
+		s.keepsData = step.Events[1].Fault.Phase == histories.TookEffect && !losesData
 	}
 	fault, known := Named(s.name)
 	if !known {
-		s.beyond = Beyond{Why: e.Fault.Beyond, Corrupts: true} // of another version: only the history describes it
+		s.breaks = Assumption{Why: e.Fault.Beyond, Corrupts: true} // of another version: only the history describes it
 		return s
 	}
 	about := fault.About()
 	s.params, s.effect = about.WithDefaults(s.params), about.Effect
-	s.beyond, s.beyondOnLoss, s.losesUnsynced = optional(about.Beyond, s.params), optional(about.BeyondOnLoss, s.params),
-		optional(about.LosesUnsynced, s.params)
+	s.breaks = optional(about.Beyond, s.params)
+	s.breaksOnLoss = optional(about.BeyondOnLoss, s.params)
+	s.losesUnsynced = optional(about.LosesUnsynced, s.params)
 	return s
 }
 
