@@ -50,7 +50,7 @@ var excuseRules = []excuseRule{
 	},
 	{
 		name: "injected-error", classes: onlyCrash, verdict: Valid, reason: (*excuser).injectedError, allowsExit: true,
-		what:  "A process [stops at the error](checkers.md#a-node-that-stops-under-a-fault) that a fault injects.",
+		what:  "A process [stops at the error](#a-node-that-stops-under-a-fault) that a fault injects.",
 		nodes: "those of the fault", when: "until it is healed, and 2 s longer if the process names the error",
 	},
 	{
@@ -126,7 +126,7 @@ var excuseRules = []excuseRule{
 	},
 	{
 		name: ruleDamage, classes: everyClass, verdict: Unknown, reason: (*excuser).damage,
-		what:  "A fault [breaks an assumption of Raft](checkers.md#faults-that-explain-a-violation).",
+		what:  "A fault [breaks an assumption of Raft](#faults-that-explain-a-violation).",
 		nodes: "those to which the damage can spread", when: "from the fault on",
 	},
 }

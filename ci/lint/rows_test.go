@@ -12,7 +12,7 @@ import (
 	"testing"
 )
 
-// rows are the behaviours of the reference Raft that docs/raft-rows.md must name tests for:
+// rows are the behaviours of the reference Raft that raftnode/raft/TESTS.md must name tests for:
 // how many there are under each letter.
 var rows = []struct {
 	letter string
@@ -20,7 +20,7 @@ var rows = []struct {
 }{{"A", 21}, {"C", 18}, {"S", 16}, {"T", 16}, {"O", 9}, {"F", 13}, {"L", 22}}
 
 func TestThePageOfRaftRowsIsTrue(t *testing.T) {
-	page, err := os.ReadFile("../../docs/raft-rows.md")
+	page, err := os.ReadFile("../../raftnode/raft/TESTS.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -14,7 +14,7 @@ import (
 //
 // checks all of 5.4. Where this core differs deliberately, the test checks the core's own guarantee
 // instead, and explains it. The rules of section 8 for the state machine and for clients are tested in
-// their packages: docs/raft-rows.md lists the tests.
+// their packages: TESTS.md lists the tests.
 //
 // This file has 5.1, 5.5 and 5.6: terms, crashes and time.
 

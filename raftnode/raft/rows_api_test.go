@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// Rules of docs/raft-rows.md for the API that no other test shows.
+// Rules of TESTS.md for the API that no other test shows.
 
 // synchronous returns a RawNode without AsyncStorageWrites, in a cluster of that size.
 func synchronous(t *testing.T, size uint64, change ...func(*Config)) (*RawNode, *MemoryStorage) {

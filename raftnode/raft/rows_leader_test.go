@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// Rules of docs/raft-rows.md for leaders that no other test shows.
+// Rules of TESTS.md for leaders that no other test shows.
 
 func TestAProposalOfNothingIsAMistake(t *testing.T) {
 	l := newLab(t, 1)

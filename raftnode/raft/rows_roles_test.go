@@ -9,7 +9,7 @@ import (
 	"github.com/capsize-raft/capsize/raftnode/raft/quorum"
 )
 
-// Rules of docs/raft-rows.md for terms, roles and the order of messages that no other test shows.
+// Rules of TESTS.md for terms, roles and the order of messages that no other test shows.
 
 func TestANodeIsNotMadeOfAnImpossibleConfiguration(t *testing.T) {
 	storage := NewMemoryStorage()

@@ -183,7 +183,7 @@ type Port struct {
 type Requests struct {
 	// Program is a command line that runs on the checker's machine, in the file's directory, once for each
 	// client. Each argument is a template, in which .Dial returns the address of a port of the client's node.
-	// The program reads operations as JSON lines and prints an answer to each: see docs/system-file.md.
+	// The program reads operations as JSON lines and prints an answer to each: see docs/client-programs.md.
 	Program []string `yaml:"program"`
 	// Workloads are the workloads that the program supports besides those with reads, writes and
 	// compare-and-swaps of registers.

@@ -1,5 +1,5 @@
 // Package example is a complete workload in one file, as a template: clients request identifiers, and no
-// two may get the same one. docs/workloads.md explains it line by line.
+// two may get the same one. docs/go.md explains how to register such a workload.
 package example
 
 import (
