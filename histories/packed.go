@@ -138,7 +138,9 @@ type unpacker struct {
 	index int // of the next event
 	last  time.Duration
 	names nameTable
-	lists []int64 // the rest of a chunk for the integers of values
+	lists []int64   // the rest of a chunk for the integers of values
+	steps []Micro   // the same for micro-operations
+	heads [][]Micro // the same for the slices to which values point
 }
 
 // next reads an event. After the last one it returns io.EOF.
@@ -209,6 +211,17 @@ func (u *unpacker) number() int64 {
 	}
 }
 
+// numbers fills a list. It is like a loop over number, but keeps its position in a register.
+func (u *unpacker) numbers(list []int64) {
+	block, at := u.block, u.at
+	for i := range list {
+		n, size := binary.Uvarint(block[at:])
+		list[i] = int64(n)
+		at += size
+	}
+	u.at = at
+}
+
 func (u *unpacker) text() string {
 	size := int(u.number())
 	u.at += size
@@ -235,17 +248,30 @@ func (u *unpacker) value(v *Value) {
 			u.lists = make([]int64, max(listChunk, size))
 		}
 		v.list, u.lists = u.lists[:size:size], u.lists[size:]
-		for i := range v.list {
-			v.list[i] = u.number()
-		}
+		u.numbers(v.list)
 	case micros:
-		list := make([]Micro, u.number())
-		for i := range list {
-			m := &list[i]
+		v.micros = u.newMicros(int(u.number()))
+		for i := range *v.micros {
+			m := &(*v.micros)[i]
 			m.F, m.Key = u.name(), u.name()
 			u.value(&m.Value)
 			m.Revision = u.number()
 		}
-		v.micros = &list
 	}
+}
+
+// newMicros returns a list of zero micro-operations. Like integers, they share small chunks of memory.
+func (u *unpacker) newMicros(size int) *[]Micro {
+	const chunk = 32
+	if len(u.steps) < size {
+		u.steps = make([]Micro, max(chunk, size))
+	}
+	if len(u.heads) == 0 {
+		u.heads = make([][]Micro, chunk)
+	}
+	list := &u.heads[0]
+	*list = u.steps[:size:size]
+	u.heads = u.heads[1:]
+	u.steps = u.steps[size:]
+	return list
 }

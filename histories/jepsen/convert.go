@@ -330,8 +330,16 @@ func (c *converter) echoed(v *edn.Value, begun *invocation) histories.Value {
 	return c.value(v)
 }
 
-// microNames are the names that Knossos and others give to micro-operations.
-var microNames = map[string]string{"read": "r", "write": "w"}
+// microFunction returns the function of a micro-operation, to which Knossos and others give longer names.
+func microFunction(name string) string {
+	switch name {
+	case "read":
+		return "r"
+	case "write":
+		return "w"
+	}
+	return name
+}
 
 func (c *converter) transaction(steps []edn.Value, space string) (histories.Value, error) {
 	micros := make([]histories.Micro, 0, len(steps))
@@ -344,14 +352,11 @@ func (c *converter) transaction(steps []edn.Value, space string) (histories.Valu
 		if !step.Sequence() || len(step.Items) < 2 || len(step.Items) > 4 || step.Items[0].Text == "" {
 			return histories.Nil, fmt.Errorf("%.100s: want [f key value]", step)
 		}
-		m := histories.Micro{F: step.Items[0].Text}
+		m := histories.Micro{F: microFunction(step.Items[0].Text)}
 		if m.F == "send" || m.F == "poll" { // the name of a log is also a key of maps, which is a string in JSON
 			m.Key = forms.Name(&step.Items[1])
 		} else {
 			m.Key = c.microKeys.Name(&step.Items[1])
-		}
-		if known, other := microNames[m.F]; other {
-			m.F = known
 		}
 		if space != "" {
 			m.Key = space + "/" + m.Key

@@ -160,7 +160,7 @@ func (c *converter) fill(o *op, form *edn.Value) (err error) {
 		}
 	}
 	if !named {
-		return fmt.Errorf("%.100s has no :type: want :invoke, :ok, :fail or :info", form)
+		return fmt.Errorf("%.100s has no :type: want :invoke, :ok, :fail or :info", form.String())
 	}
 	if o.Process == histories.Nemesis {
 		o.Type = histories.Info

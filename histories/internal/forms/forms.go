@@ -41,7 +41,15 @@ func Name(key *edn.Value) string {
 
 // Keys names the keys of one history, so that 1, "1" and :1 stay three keys. Those of the same kind as the first key
 // have their [Name], and others have their EDN.
-type Keys struct{ usual edn.Kind }
+type Keys struct {
+	usual  edn.Kind
+	recent [256]numberedKey // by remainder, so that an integer is not formatted for each of its operations
+}
+
+type numberedKey struct {
+	number int64
+	name   string
+}
 
 // Name returns the name of a key.
 func (k *Keys) Name(key *edn.Value) string {
@@ -51,13 +59,25 @@ func (k *Keys) Name(key *edn.Value) string {
 	if k.usual == edn.Nil {
 		k.usual = key.Kind
 	}
-	switch key.Kind {
-	case k.usual:
+	switch {
+	case key.Kind == edn.Int:
+		return k.integerName(key)
+	case key.Kind == k.usual:
 		return Name(key)
-	case edn.Int: // its EDN may be the name of another key
-		return Name(key) + " (integer)"
 	}
 	return key.String()
+}
+
+func (k *Keys) integerName(key *edn.Value) string {
+	slot := &k.recent[uint64(key.Int)%uint64(len(k.recent))]
+	if slot.name != "" && slot.number == key.Int {
+		return slot.name
+	}
+	*slot = numberedKey{number: key.Int, name: Name(key)}
+	if k.usual != edn.Int { // its EDN may be the name of another key
+		slot.name += " (integer)"
+	}
+	return slot.name
 }
 
 // Text returns the text of a keyword or a string, the EDN of another value, and nothing for nil.
