@@ -35,8 +35,10 @@ var imported = []string{mutex, reentrantMutex, accounts, texts, multiRegister, k
 type content struct {
 	operations []operation     // of clients
 	micros     map[string]bool // of transactions
-	written    map[uint64]bool // the hashes of the keys and values that were added, or written by transactions
-	seed       maphash.Seed
+	// written is a bit set, in words of 64 bits, of the hashes of the keys and values that were added, or written by
+	// transactions. Most tests count their values up, so many share a word.
+	written map[uint64]uint64
+	seed    maphash.Seed
 
 	repeats    bool // a value was added twice, or transactions wrote a value of a register twice
 	empties    bool // an operation removes the value of a register, or expects that it has none
@@ -73,7 +75,7 @@ const (
 var noValue = histories.Word("nil")
 
 func newContent() *content {
-	return &content{micros: make(map[string]bool), written: make(map[uint64]bool), seed: maphash.MakeSeed()}
+	return &content{micros: make(map[string]bool), written: make(map[uint64]uint64), seed: maphash.MakeSeed()}
 }
 
 func (c *content) find(name string) *operation {
@@ -164,8 +166,9 @@ func (c *content) invoked(e *histories.Event) {
 func (c *content) write(key string, v histories.Value) {
 	if value, is := v.Int(); is && !c.repeats {
 		hash := maphash.String(c.seed, key) + uint64(value)
-		c.repeats = c.written[hash]
-		c.written[hash] = true
+		word, bit := hash/64, uint64(1)<<(hash%64)
+		c.repeats = c.written[word]&bit != 0
+		c.written[word] |= bit
 	}
 }
 
