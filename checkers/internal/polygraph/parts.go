@@ -43,6 +43,7 @@ func checkEach(history *History, parts [][]int32, options Options) Result {
 		known[pair.First] = append(known[pair.First], pair)
 	}
 	constrains := func(t int32) bool { return len(history.Txns[t].Reads) > 0 || len(known[t]) > 0 }
+	numbers := slices.Repeat([]int32{none}, history.Keys)
 	outcome := Legal
 	for _, txns := range parts {
 		if !slices.ContainsFunc(txns, constrains) { // the order of the calls is legal
@@ -51,7 +52,7 @@ func checkEach(history *History, parts [][]int32, options Options) Result {
 		if options.Stopped != nil && options.Stopped() {
 			return Result{}
 		}
-		part := partOf(history, txns, known)
+		part := partOf(history, txns, known, numbers)
 		p := newProblem(&part.History, options)
 		switch result := p.solve(); result.Outcome {
 		case Illegal:
@@ -72,26 +73,35 @@ type part struct {
 	txns, keys []int32 // their numbers in the whole history
 }
 
-// partOf returns the part with some transactions, which are sorted.
-func partOf(whole *History, txns []int32, known map[int32][]Pair) *part {
+// partOf returns the part with some transactions, which are sorted. It borrows numbers, which has none for each key of
+// the whole history.
+func partOf(whole *History, txns []int32, known map[int32][]Pair, numbers []int32) *part {
 	p := &part{txns: txns}
-	numbers := make(map[int32]int32)
 	number := func(key int32) int32 {
-		if _, has := numbers[key]; !has {
+		if numbers[key] == none {
 			numbers[key] = int32(len(p.keys))
 			p.keys = append(p.keys, key)
 		}
 		return numbers[key]
 	}
-	renumbered := func(a Access) Access {
-		a.Key = number(a.Key)
-		return a
+	count := 0
+	for _, t := range txns {
+		count += len(whole.Txns[t].Reads) + len(whole.Txns[t].Writes)
+	}
+	all := make([]Access, 0, count)
+	renumbered := func(accesses []Access) []Access {
+		first := len(all)
+		for _, a := range accesses {
+			a.Key = number(a.Key)
+			all = append(all, a)
+		}
+		return slices.Clip(all[first:])
 	}
 	p.Txns = make([]Txn, len(txns))
 	for i, t := range txns {
 		txn := whole.Txns[t]
-		txn.Reads = lists.Map(txn.Reads, renumbered)
-		txn.Writes = lists.Map(txn.Writes, renumbered)
+		txn.Reads = renumbered(txn.Reads)
+		txn.Writes = renumbered(txn.Writes)
 		p.Txns[i] = txn
 		for _, pair := range known[t] {
 			second, _ := slices.BinarySearch(txns, pair.Second)
@@ -99,6 +109,9 @@ func partOf(whole *History, txns []int32, known map[int32][]Pair) *part {
 		}
 	}
 	p.Keys = len(p.keys)
+	for _, key := range p.keys {
+		numbers[key] = none
+	}
 	return p
 }
 

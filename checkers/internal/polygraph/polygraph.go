@@ -26,8 +26,8 @@ type Access struct {
 }
 
 // accepts reports whether a read is explained by a write of its key.
-func (read Access) accepts(write Access) bool {
-	return (read.Value == write.Value && read.Nil == write.Nil) != read.Not
+func (read Access) accepts(write version) bool {
+	return (read.Value == write.value && read.Nil == write.isNil) != read.Not
 }
 
 // Txn is a transaction that took effect, or may have.

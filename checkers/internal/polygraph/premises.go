@@ -36,27 +36,27 @@ type Premise struct {
 	Writers    []int32 // of the value that was read, without those that the Order of the options excludes
 }
 
-// cite adds the edges of a path to a proof. Consecutive edges of a process or of real time become one premise.
-func (p *problem) cite(path []*edge, to *proof) {
+// cite adds the hops of a path to a proof. Consecutive facts of a process or of real time become one premise.
+func (p *problem) cite(path []hop, to *proof) {
 	p.steps += 4 * int64(len(path))
 	previous := internal
-	for _, e := range path {
-		first, second := e.from/p.width, e.to/p.width
+	for _, h := range path {
+		first, second := h.from/p.width, h.to/p.width
 		switch {
-		case e.reason != nil || e.level > 0:
-			to.needs = append(to.needs, e)
-		case e.premise == internal:
+		case h.edge != nil:
+			to.needs = append(to.needs, h.edge)
+		case h.premise == internal:
 			continue
-		case e.premise == previous && e.premise <= InRealTime:
+		case h.premise == previous && h.premise <= InRealTime:
 			to.facts[len(to.facts)-1].Txn = second
-		case e.premise == ReadsFrom:
-			to.facts = append(to.facts, Premise{ReadsFrom, second, none, p.Txns[second].Reads[e.detail], []int32{first}})
-		case e.premise == NotBetween:
-			to.facts = append(to.facts, Premise{NotBetween, first, second, p.Txns[first].Reads[e.detail], nil})
+		case h.premise == ReadsFrom:
+			to.facts = append(to.facts, Premise{ReadsFrom, second, none, p.Txns[second].Reads[h.detail], []int32{first}})
+		case h.premise == NotBetween:
+			to.facts = append(to.facts, Premise{NotBetween, first, second, p.Txns[first].Reads[h.detail], nil})
 		default:
-			to.facts = append(to.facts, Premise{e.premise, second, first, Access{Key: e.detail}, nil})
+			to.facts = append(to.facts, Premise{h.premise, second, first, Access{Key: h.detail}, nil})
 		}
-		previous = e.premise
+		previous = h.premise
 	}
 }
 

@@ -13,16 +13,18 @@ const none = int32(-1)
 type problem struct {
 	graph
 	*History
-	width    int32 // nodes of a transaction
-	end      int32
-	accesses int
-	writers  [][]int32          // by key
-	sources  map[Access][]int32 // the writers of each value
-	facts    []edge
-	times    []int64 // by node: when it probably took effect
-	rank     []int32 // by node: its position in the first order
+	width     int32 // nodes of a transaction
+	end       int32
+	accesses  int
+	registers []register // by key
+	times     []int64    // by node: when it probably took effect
+	rank      []int32    // by node: its position in the first order
 
-	versions [][]version // by key, in the last replay
+	// Buffers, because a long history has about as many violations as transactions:
+	violated []violation // of the last replay
+	choice   choice      // of the last violation
+	premise  Premise     // of that choice
+	draft    proof       // of the last attempt to satisfy a choice
 
 	assumed    int64             // the number of the last consequence or guess
 	guesses    map[int64]*edge   // those in the graph, by number
@@ -50,7 +52,7 @@ func (p *problem) commit(t int32) int32  { return p.width*t + p.width - 1 }
 func (p *problem) optional(t int32) bool { return p.Txns[t].Return == Never }
 
 func (p *problem) fact(from, to int32, premise Kind, detail int32) {
-	p.facts = append(p.facts, edge{arc: arc{from, to}, premise: premise, detail: detail})
+	p.facts = append(p.facts, fact{arc: arc{from, to}, premise: premise, detail: detail})
 }
 
 // build makes the graph of the precedences that need no choice. It reports whether the limits allow that.
@@ -59,22 +61,16 @@ func (p *problem) build() bool {
 		p.accesses += len(p.Txns[t].Reads) + len(p.Txns[t].Writes)
 	}
 	facts := p.accesses/2 + len(p.Known) + int(p.width+3)*len(p.Txns)
-	p.bytes = bytesPerNode*int64(int(p.end)+len(p.Txns)) + bytesPerEdge*int64(facts) + bytesPerAccess*int64(p.accesses)
+	p.bytes = bytesPerNode*int64(int(p.end)+len(p.Txns)) + bytesPerFact*int64(facts) + bytesPerAccess*int64(p.accesses)
 	if !p.spend(16 * facts) {
 		return false
 	}
-	p.facts = make([]edge, 0, facts)
-	p.times = make([]int64, p.end+1)
-	p.writers = make([][]int32, p.Keys)
-	p.versions = make([][]version, p.Keys)
-	p.sources = make(map[Access][]int32)
+	p.facts = make([]fact, 0, facts)
+	p.times = make([]int64, p.end+1, int(p.end)+1+len(p.Txns)) // real time adds at most one node for each transaction
+	p.registers = registersOf(p.History)
 	p.times[p.end] = Never - 1
 	for t := range int32(len(p.Txns)) {
 		txn := &p.Txns[t]
-		for _, w := range txn.Writes {
-			p.writers[w.Key] = append(p.writers[w.Key], t)
-			p.sources[w] = append(p.sources[w], t)
-		}
 		p.times[p.start(t)] = Never
 		if !p.optional(t) {
 			p.times[p.start(t)] = txn.Call
@@ -94,14 +90,15 @@ func (p *problem) build() bool {
 		p.fact(p.commit(k.First), p.start(k.Second), Known, k.Key)
 	}
 	p.orderFacts()
-	p.link(len(p.times), p.facts)
+	p.link(len(p.times))
 	return true
 }
 
 // readFacts adds the edges of the reads that leave no choice.
 func (p *problem) readFacts(t int32) {
 	for i, read := range p.Txns[t].Reads {
-		sources, writers := p.sources[read], p.writers[read.Key]
+		r := &p.registers[read.Key]
+		sources, writers := r.writersOf(read), r.writers
 		switch {
 		case read.Not:
 		case !read.Nil && len(sources) == 1 && sources[0] != t:
@@ -172,14 +169,10 @@ type violation struct {
 	learned *choice // instead of the above
 }
 
-// version is a write in a replay.
-type version struct {
-	Access
-	txn int32
-}
-
-// replay runs the transactions in the current order and returns what is wrong with it.
-func (p *problem) replay() (violated []violation) {
+// replay runs the transactions in the current order and returns what is wrong with it, which is valid until the next
+// replay.
+func (p *problem) replay() []violation {
+	violated := p.violated[:0]
 	for _, c := range p.learned {
 		p.steps += 4
 		if !slices.ContainsFunc(c.alternatives, p.satisfies) {
@@ -187,9 +180,9 @@ func (p *problem) replay() (violated []violation) {
 		}
 	}
 	learned := len(violated)
-	versions := p.versions
-	for key := range versions {
-		versions[key] = versions[key][:0]
+	for key := range p.registers {
+		r := &p.registers[key]
+		r.replayed = r.replayed[:0]
 	}
 	for _, v := range p.order[:p.position[p.end]] {
 		if v > p.end {
@@ -198,7 +191,7 @@ func (p *problem) replay() (violated []violation) {
 		t := v / p.width
 		if v == p.start(t) {
 			for i, read := range p.Txns[t].Reads {
-				if other, wrong := p.culprit(t, read, versions[read.Key]); wrong {
+				if other, wrong := p.culprit(t, read, p.registers[read.Key].replayed); wrong {
 					violated = append(violated, violation{txn: t, read: int32(i), other: other})
 				}
 			}
@@ -207,13 +200,15 @@ func (p *problem) replay() (violated []violation) {
 			continue
 		}
 		for _, w := range p.Txns[t].Writes {
-			before := versions[w.Key]
+			r := &p.registers[w.Key]
+			before := r.replayed
 			if n := len(before); n > 0 && !p.holds(arc{p.commit(before[n-1].txn), p.start(t)}) {
 				violated = append(violated, violation{txn: t, read: none, other: before[n-1].txn})
 			}
-			versions[w.Key] = append(before, version{w, t})
+			r.replayed = append(r.replayed, versionOf(w, t))
 		}
 	}
+	p.violated = violated
 	if len(violated) == learned {
 		return nil
 	}
@@ -225,12 +220,12 @@ func (p *problem) replay() (violated []violation) {
 // later ones as well.
 func (p *problem) culprit(t int32, read Access, versions []version) (other int32, wrong bool) {
 	n := len(versions)
-	initial := read.accepts(Access{Nil: true})
-	if n == 0 || read.accepts(versions[n-1].Access) {
+	initial := read.accepts(version{isNil: true})
+	if n == 0 || read.accepts(versions[n-1]) {
 		return none, n == 0 && !initial
 	}
 	source := n - 1
-	for source >= 0 && !read.accepts(versions[source].Access) {
+	for source >= 0 && !read.accepts(versions[source]) {
 		source--
 	}
 	p.steps += int64(n-source) / 4
@@ -249,22 +244,24 @@ func (p *problem) culprit(t int32, read Access, versions []version) (other int32
 	return other, true
 }
 
-// choiceOf returns the choice that a violation does not satisfy.
+// choiceOf returns the choice that a violation does not satisfy. It is valid until the next call.
 func (p *problem) choiceOf(v violation) *choice {
 	if v.learned != nil {
 		return v.learned
 	}
+	c := &p.choice
+	*c = choice{premise: &p.premise, alternatives: c.alternatives[:0]}
 	if v.read == none {
-		c := &choice{premise: &Premise{Kind: NoOverlap, Txn: v.txn, Other: v.other}, alternatives: []alternative{
-			{{p.commit(v.other), p.start(v.txn)}}, {{p.commit(v.txn), p.start(v.other)}},
-		}}
+		p.premise = Premise{Kind: NoOverlap, Txn: v.txn, Other: v.other}
+		c.alternatives = append(c.alternatives,
+			alternative{{p.commit(v.other), p.start(v.txn)}}, alternative{{p.commit(v.txn), p.start(v.other)}})
 		if p.rank[p.commit(v.txn)] < p.rank[p.commit(v.other)] {
 			slices.Reverse(c.alternatives)
 		}
 		return c
 	}
 	reader, read := p.start(v.txn), p.Txns[v.txn].Reads[v.read]
-	c := &choice{premise: &Premise{Kind: ReadsFrom, Txn: v.txn, Other: v.other, Read: read, Writers: p.sourcesOf(v)}}
+	p.premise = Premise{Kind: ReadsFrom, Txn: v.txn, Other: v.other, Read: read, Writers: p.sourcesOf(v)}
 	for _, w := range c.premise.Writers {
 		a := alternative{{p.commit(w), reader}}
 		if v.other != none {
@@ -298,11 +295,15 @@ func (p *problem) backwards(a alternative) int32 {
 // out those that real time or the order of a process excludes.
 func (p *problem) sourcesOf(v violation) (sources []int32) {
 	read := p.Txns[v.txn].Reads[v.read]
-	all := p.sources[read]
-	if read.Not {
-		all = p.writers[read.Key]
+	r := &p.registers[read.Key]
+	all := r.writers
+	if !read.Not {
+		all = r.writersOf(read)
 	}
 	p.steps += int64(len(all))
+	if len(all) == 1 && all[0] != v.txn && !read.Not {
+		return all // the usual case needs no copy
+	}
 	for _, w := range all {
 		switch {
 		case w == v.txn:

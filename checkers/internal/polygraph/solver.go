@@ -36,8 +36,9 @@ func (pr *proof) level() (level int64) {
 // The estimated sizes in bytes.
 const (
 	bytesPerNode    = 80
+	bytesPerFact    = 24
 	bytesPerEdge    = 64
-	bytesPerAccess  = 64
+	bytesPerAccess  = 40
 	bytesPerPremise = 64
 )
 
@@ -57,10 +58,11 @@ func (p *problem) repair(violated []violation) (refutation *proof) {
 // satisfy adds edges until the order satisfies a choice.
 func (p *problem) satisfy(c *choice, mayGuess bool) (refutation *proof) {
 	for p.spend(8+len(c.alternatives)) && !slices.ContainsFunc(c.alternatives, p.satisfies) {
-		reason := new(proof)
-		var open []alternative
+		draft := &p.draft
+		*draft = proof{facts: draft.facts[:0], needs: draft.needs[:0]}
+		open := make([]alternative, 0, 2)
 		for _, a := range c.alternatives {
-			if !p.refute(a[0], reason) && !p.refute(a[1], reason) {
+			if !p.refute(a[0], draft) && !p.refute(a[1], draft) {
 				open = append(open, a)
 			}
 			if len(open) > 1 {
@@ -78,10 +80,11 @@ func (p *problem) satisfy(c *choice, mayGuess bool) (refutation *proof) {
 			continue
 		}
 		if c.premise != nil {
-			reason.facts = append(reason.facts, *c.premise)
+			draft.facts = append(draft.facts, *c.premise)
 		} else {
-			reason.lemmas = append(reason.lemmas, c.learned)
+			draft.lemmas = append(draft.lemmas, c.learned)
 		}
+		reason := &proof{facts: slices.Clone(draft.facts), needs: slices.Clone(draft.needs), lemmas: draft.lemmas}
 		if len(open) == 1 {
 			p.conclude(p.missing(open[0]), reason)
 		} else if refutation = p.resolve(reason); refutation != nil {
