@@ -53,7 +53,7 @@ func (t *Transactions) judge(ctx context.Context, run *Run, of func(context.Cont
 	loading, stop := context.WithCancel(ctx)
 	defer stop()
 	ended := ""
-	txns, invalid, err := transactionsOf(of(loading), func() bool {
+	read, err := transactionsOf(of(loading), func() bool {
 		switch {
 		case ended != "":
 		case t.Limits.Timeout > 0 && time.Since(started) >= t.Limits.Timeout:
@@ -71,74 +71,60 @@ func (t *Transactions) judge(ctx context.Context, run *Run, of func(context.Cont
 		return Result{Verdict: Unknown, Summary: ended + " before all transactions were read"}, nil
 	case err != nil:
 		return Result{}, err
-	case invalid != "":
-		return Result{Verdict: Unknown, Summary: invalid}, nil
+	case read.invalid != "":
+		return Result{Verdict: Unknown, Summary: read.invalid}, nil
 	case ctx.Err() != nil:
 		return Result{Verdict: Unknown, Summary: "the check was interrupted"}, nil
 	}
 	loaded := memory.Begin(t.Limits.Memory)
 	defer loaded.End()
-	checked := transactions.Check(txns, transactions.Options{Model: t.Model, Keys: t.Keys, Limit: transactions.Limit{
+	checked := read.txns.Check(transactions.Options{Model: t.Model, Keys: t.Keys, Limit: transactions.Limit{
 		Time: t.Limits.Timeout, Elapsed: time.Since(started), Interrupted: ctx.Done(),
 		Memory: int64(t.Limits.Memory), Used: int64(t.Limits.Memory) - loaded.Room(),
 	}})
-	reads := slices.ContainsFunc(txns, hasRead)
-	operations, err := operationsOf(of(ctx), txns, checked.Anomalies)
+	operations, err := operationsOf(of(ctx), &read.txns, checked.Anomalies)
 	if err != nil {
 		return Result{}, err
 	}
-	return t.result(run, operations, reads, checked), nil
+	return t.result(run, operations, read.hasRead, checked), nil
 }
 
-// transactionsOf returns the transactions of a history in order of invoke, or why one is invalid. It calls mayContinue
-// regularly, and ignores the remaining operations once that returns false.
-func transactionsOf(history source, mayContinue func() bool) (txns []transactions.Txn, invalid string, err error) {
-	const chunkSize = 1 << 12 // a slice that grows would leave five times its size as garbage
-	first := math.MaxInt      // the invoke of the first invalid one
-	lists := make(longestLists)
-	var chunks [][]transactions.Txn
-	err = history(func(op *histories.Operation) {
-		if op.F != Txn || len(txns) == chunkSize && !mayContinue() {
+// transactionHistory is what a history has of transactions.
+type transactionHistory struct {
+	txns    transactions.History // in order of invoke
+	hasRead bool                 // one of them has the result of a read
+	invalid string               // describes the first invalid one; empty: there is none
+}
+
+// transactionsOf reads the transactions of a history. It calls mayContinue regularly, and ignores the remaining
+// operations once that returns false.
+func transactionsOf(history source, mayContinue func() bool) (*transactionHistory, error) {
+	const look = 1 << 12 // transactions between two calls of mayContinue
+	read := new(transactionHistory)
+	first := math.MaxInt // the invoke of the first invalid one
+	count := 0
+	var buffer []transactions.Micro
+	err := history(func(op *histories.Operation) {
+		if op.F != Txn || count > 0 && count%look == 0 && !mayContinue() {
 			return
 		}
-		if len(txns) == chunkSize {
-			chunks, txns = append(chunks, txns), make([]transactions.Txn, 0, chunkSize)
-		}
-		txn, err := transactionOf(op, lists)
+		count++
+		txn, err := transactionOf(op, buffer)
 		if err != nil && op.Invoked < first {
-			first, invalid = op.Invoked, fmt.Sprintf("invalid transaction at event %d: %v", op.Invoked, err)
+			first = op.Invoked
+			read.invalid = fmt.Sprintf("invalid transaction at event %d: %v", op.Invoked, err)
 		}
-		txns = append(txns, txn)
+		read.txns.Add(txn)
+		read.hasRead = read.hasRead || hasRead(txn)
+		buffer = txn.Micros
 	})
-	txns = slices.Concat(append(chunks, txns)...)
-	slices.SortFunc(txns, func(a, b transactions.Txn) int { return cmp.Compare(a.ID, b.ID) })
-	return txns, invalid, err
-}
-
-// longestLists has the longest list that was read of each key. The other reads of a correct system are prefixes of it,
-// so they need no memory of their own.
-type longestLists map[string][]int64
-
-// share returns a list with the same elements.
-func (l longestLists) share(key string, list []int64) []int64 {
-	longest := l[key]
-	common := min(len(list), len(longest))
-	if !slices.Equal(list[:common], longest[:common]) {
-		if len(list) > common {
-			l[key] = slices.Clip(list)
-		}
-		return list
-	}
-	if len(list) > common {
-		longest = append(longest, list[common:]...)
-		l[key] = longest
-	}
-	return longest[:len(list):len(list)]
+	read.txns.SortByID()
+	return read, err
 }
 
 // operationsOf returns the operations of anomalies by their position in txns.
 func operationsOf(
-	history source, txns []transactions.Txn, anomalies []transactions.Anomaly,
+	history source, txns *transactions.History, anomalies []transactions.Anomaly,
 ) (map[int]histories.Operation, error) {
 	if len(anomalies) == 0 {
 		return nil, nil
@@ -146,7 +132,7 @@ func operationsOf(
 	positions := make(map[int]int) // by invoke
 	for _, a := range anomalies {
 		for _, at := range a.Txns {
-			positions[txns[at].ID] = at
+			positions[txns.ID(at)] = at
 		}
 	}
 	operations := make(map[int]histories.Operation)
@@ -270,7 +256,8 @@ func hasRead(txn transactions.Txn) bool {
 		slices.ContainsFunc(txn.Micros, func(m transactions.Micro) bool { return m.F == "r" })
 }
 
-func transactionOf(op *histories.Operation, lists longestLists) (transactions.Txn, error) {
+// transactionOf converts an operation. It reuses the memory of a buffer for the micro-operations.
+func transactionOf(op *histories.Operation, buffer []transactions.Micro) (transactions.Txn, error) {
 	txn := transactions.Txn{ID: op.Invoked, Process: op.Process, Call: int64(op.Invoked), Return: int64(op.Returned)}
 	value := op.Input
 	switch op.Type {
@@ -285,8 +272,9 @@ func transactionOf(op *histories.Operation, lists longestLists) (transactions.Tx
 	if !ok {
 		return txn, fmt.Errorf("%s is not a list of micro-operations", value)
 	}
-	txn.Micros = make([]transactions.Micro, 0, len(micros))
-	for _, m := range micros {
+	txn.Micros = buffer[:0]
+	for i := range micros {
+		m := &micros[i]
 		micro := transactions.Micro{F: m.F, Key: m.Key, Nil: m.Value.IsNil()}
 		single, isSingle := m.Value.Int()
 		list, isList := m.Value.Ints()
@@ -298,7 +286,7 @@ func transactionOf(op *histories.Operation, lists longestLists) (transactions.Tx
 		case isSingle:
 			micro.Value = single
 		case len(list) > 0:
-			micro.List = lists.share(m.Key, list)
+			micro.List = list
 		case isList:
 			micro.List, micro.Nil = list, true
 		}

@@ -1,7 +1,6 @@
 package checkers
 
 import (
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -52,17 +51,5 @@ func TestReadingTransactionsObeysTheTimeout(t *testing.T) {
 		if err != nil || r.Verdict != want || strings.Contains(r.Summary, "before all transactions") != (want == Unknown) {
 			t.Errorf("within %s: %s: %s, %v", timeout, r.Verdict, r.Summary, err)
 		}
-	}
-}
-
-func TestListsThatShareMemoryKeepTheirElements(t *testing.T) {
-	lists := [][]int64{{1, 2}, {1}, {1, 2, 3}, {1, 4}, {2, 1, 3, 4}, {2, 1, 3, 4, 5}, {1, 2, 3}}
-	longest := make(longestLists)
-	var shared [][]int64
-	for _, list := range lists {
-		shared = append(shared, longest.share("k", slices.Clone(list)))
-	}
-	if !slices.EqualFunc(shared, lists, slices.Equal) || &shared[0][0] != &shared[1][0] {
-		t.Errorf("%v became %v", lists, shared)
 	}
 }

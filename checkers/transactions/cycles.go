@@ -2,16 +2,17 @@ package transactions
 
 import (
 	"cmp"
-	"runtime/debug"
+	"runtime"
 	"slices"
 )
 
 // cycles looks for cycles in the dependency graph: first of the dependencies alone, then with the order
-// within processes, then with the order of real time. A history without any cycle needs one search for
-// strongly connected components; all later searches are restricted to the components found.
+// within processes, then with the order of real time. A history without any cycle needs one topological
+// sort. Otherwise all searches are restricted to the strongly connected components of the whole graph.
 func (c *check) cycles() {
-	c.processEdges()
-	c.realtimeEdges()
+	calls := c.byCall()
+	c.processEdges(calls)
+	c.realtimeEdges(calls)
 	c.found.Edges = len(c.edges)
 	for t := range c.txns {
 		if c.happened[t] {
@@ -35,7 +36,7 @@ func (c *check) searchByVersions() {
 		c.eachKey(order, func(k int32, found []succession) { c.follow(k, keep(found)) })
 		return len(c.edges) > edges
 	}
-	if !with(c.realtimeVersions, direct) || len(c.cyclic(every[2])) == 0 {
+	if !with(c.realtimeVersions, direct) || !c.hasCycle() {
 		return // the order of sessions is part of the order of time, so it has no cycle either
 	}
 	for _, by := range [...]struct {
@@ -90,9 +91,9 @@ var shapes = []struct {
 
 // processEdges adds the edges between the transactions of each process: from each completed one to the
 // next ones, up to the next completed one.
-func (c *check) processEdges() {
+func (c *check) processEdges(calls []int32) {
 	last := make(map[int]int32)
-	for _, t := range c.byCall() {
+	for _, t := range calls {
 		p := c.txns[t].Process
 		if before, any := last[p]; any && c.returned(before) < c.txns[t].Call {
 			c.connect(edge{from: before, to: t, kind: process, key: none, why: none})
@@ -105,7 +106,7 @@ func (c *check) processEdges() {
 
 // byCall returns the transactions that took effect in the order of their calls.
 func (c *check) byCall() []int32 {
-	var calls []int32
+	calls := make([]int32, 0, len(c.txns))
 	for t := range c.txns {
 		if c.happened[t] {
 			calls = append(calls, int32(t))
@@ -118,8 +119,7 @@ func (c *check) byCall() []int32 {
 // realtimeEdges adds the order of real time with a linear number of edges: a chain of auxiliary nodes
 // represents time, with a node between returns and calls. Each completed transaction leads to the next
 // node, and the last node before a call leads to the called transaction.
-func (c *check) realtimeEdges() {
-	calls := c.byCall()
+func (c *check) realtimeEdges(calls []int32) {
 	returns := slices.Clone(calls)
 	slices.SortStableFunc(returns, func(a, b int32) int { return cmp.Compare(c.returned(a), c.returned(b)) })
 	now, used := none, true // the last node, and whether a transaction was called after it was added
@@ -146,6 +146,9 @@ func (c *check) realtimeEdges() {
 // given shape. Of each component it reports the cycle with the fewest orders and the worst shape. A cycle with more
 // orders and a worse shape may rule out further models; it is reported if one of them is that of the options.
 func (c *check) search(least uint8, levels ...level) {
+	if !c.hasCycle() {
+		return
+	}
 	components := c.cyclic(levels[len(levels)-1])
 	if len(components) == 0 {
 		return
@@ -191,16 +194,65 @@ func (c *check) search(least uint8, levels ...level) {
 	}
 }
 
-const manyEdges = 1 << 21
+// collectGarbage lets the next phase of a large check reuse the memory of the earlier ones, which would otherwise add to
+// its peak.
+func (c *check) collectGarbage() {
+	const manyMicros = 1 << 19
+	if len(c.of) > manyMicros {
+		runtime.GC()
+	}
+}
 
-// cyclic returns the components of the whole graph with cycles of any shape, on a level.
+// hasCycle reports whether the whole graph has any cycle. It removes nodes without predecessors for as long as there
+// are some (Kahn, Topological Sorting of Large Networks, 1962), which takes half the time and memory of [check.cyclic].
+func (c *check) hasCycle() bool {
+	if !c.take(int64(c.nodes) * 16) {
+		return false
+	}
+	c.collectGarbage()
+	start := make([]int32, c.nodes+1) // by node: its first successor
+	predecessors := make([]int32, c.nodes)
+	for i := range c.edges {
+		start[c.edges[i].from]++
+		predecessors[c.edges[i].to]++
+	}
+	for v := range c.nodes {
+		start[v+1] += start[v]
+	}
+	successors := make([]int32, len(c.edges))
+	for i := range c.edges {
+		e := &c.edges[i]
+		start[e.from]--
+		successors[start[e.from]] = e.to
+	}
+	var free []int32
+	for v, n := range predecessors {
+		if n == 0 {
+			free = append(free, int32(v))
+		}
+	}
+	left := c.nodes
+	for ; len(free) > 0; left-- {
+		v := free[len(free)-1]
+		free = free[:len(free)-1]
+		next := successors[start[v]:start[v+1]]
+		if !c.step(1 + len(next)) {
+			return false
+		}
+		for _, to := range next {
+			predecessors[to]--
+			if predecessors[to] == 0 {
+				free = append(free, to)
+			}
+		}
+	}
+	return left > 0
+}
+
+// cyclic returns the components of the whole graph with cycles of any shape, on a level. It takes the place of
+// [check.hasCycle] in the budget of memory.
 func (c *check) cyclic(l level) [][]int32 {
-	if !c.take(int64(c.nodes)*16) || c.over() {
-		return nil
-	}
-	if len(c.edges) > manyEdges {
-		debug.FreeOSMemory() // or the garbage of the earlier phases adds to the peak of this one
-	}
+	c.collectGarbage()
 	txn := make([]int32, c.nodes)
 	for v := range txn {
 		txn[v] = c.txnOf(int32(v))

@@ -161,7 +161,7 @@ type reading struct{ version, txn int32 }
 // as an rw edge.
 func (c *check) dependRegister(k int32) {
 	updates := c.updates(k)
-	var read []reading
+	read := make([]reading, 0, len(c.keys[k].reads))
 	for _, at := range c.keys[k].reads {
 		if c.own[at] != none || !c.step(1) {
 			continue
@@ -172,7 +172,7 @@ func (c *check) dependRegister(k int32) {
 		}
 		t := c.of[at]
 		if from != none {
-			if from = c.dependRead(at, c.writer(k, c.micro(at).Value)); from == none {
+			if from = c.dependRead(at, c.source[at]); from == none {
 				continue
 			}
 		}
@@ -188,13 +188,15 @@ func (c *check) dependRegister(k int32) {
 		}
 	}
 	c.lostUpdates(k, rewrites)
+	var readers []source
+	var writers []sink
 	for len(read) > 0 {
 		of := read[0].version
-		var readers []source
+		readers = readers[:0]
 		for len(read) > 0 && read[0].version == of {
 			readers, read = append(readers, source{read[0].txn, rw}), read[1:]
 		}
-		var writers []sink
+		writers = writers[:0]
 		for len(rewrites) > 0 && rewrites[0].version == of {
 			writers, rewrites = append(writers, sink{rewrites[0].txn, none}), rewrites[1:]
 		}
@@ -208,11 +210,10 @@ func (c *check) dependRegister(k int32) {
 // versionRead returns the transaction that wrote the version a read returned, none if the register was
 // never written. known is false if that is unknown or impossible.
 func (c *check) versionRead(at int32) (from int32, known bool) {
-	m := c.micro(at)
-	if m.Nil {
+	if c.micro(at).isNil {
 		return none, true
 	}
-	w := c.writer(c.key[at], m.Value)
+	w := c.source[at]
 	if w == none || c.txns[c.writes[w].txn].Type == Fail {
 		return none, false
 	}
@@ -221,7 +222,7 @@ func (c *check) versionRead(at int32) (from int32, known bool) {
 
 // registerWriters returns the transactions that wrote a register.
 func (c *check) registerWriters(k int32) []sink {
-	var sinks []sink
+	sinks := make([]sink, 0, len(c.keys[k].writes))
 	for _, w := range c.keys[k].writes {
 		if wrote := &c.writes[w]; wrote.last && c.happened[wrote.txn] {
 			sinks = append(sinks, sink{wrote.txn, none})
@@ -233,7 +234,10 @@ func (c *check) registerWriters(k int32) []sink {
 // sortReadings sorts by version and transaction, and removes duplicates.
 func sortReadings(read []reading) []reading {
 	slices.SortFunc(read, func(a, b reading) int {
-		return cmp.Or(cmp.Compare(a.version, b.version), cmp.Compare(a.txn, b.txn))
+		if a.version != b.version {
+			return int(a.version - b.version)
+		}
+		return int(a.txn - b.txn)
 	})
 	return slices.Compact(read)
 }

@@ -40,6 +40,7 @@ func (c *check) decide() {
 	if c.proved(model) || c.limit.Memory > 0 && c.searchMemory() <= 0 {
 		return
 	}
+	c.collectGarbage()
 	history, positions := c.polygraph()
 	complete := !slices.ContainsFunc(c.keys, func(k keyIndex) bool { return k.list && k.excluded != "" })
 	var weakest Model // that is refuted
@@ -121,14 +122,24 @@ func (c *check) searchMemory() int64 {
 // polygraph returns the transactions that may have taken effect, and the position of each. A list becomes a register
 // that holds its last element, and whose writers have the order of the elements.
 func (c *check) polygraph() (history *polygraph.History, positions []int32) {
-	history = &polygraph.History{Keys: len(c.keys)}
+	history = &polygraph.History{Keys: len(c.keys), Txns: make([]polygraph.Txn, 0, len(c.txns))}
+	positions = make([]int32, 0, len(c.txns))
 	numbers := make([]int32, len(c.txns))
+	room := make([]polygraph.Access, len(c.of)) // one allocation for the reads and writes of all transactions
 	for t := range int32(len(c.txns)) {
-		if txn := &c.txns[t]; txn.Type != Fail {
-			numbers[t] = int32(len(positions))
-			positions = append(positions, t)
-			history.Txns = append(history.Txns, polygraph.Txn{Process: txn.Process, Call: txn.Call, Return: c.returned(t)})
+		txn := &c.txns[t]
+		if txn.Type == Fail {
+			continue
 		}
+		numbers[t] = int32(len(positions))
+		positions = append(positions, t)
+		reads := c.countReads(txn)
+		micros := txn.end - txn.first
+		history.Txns = append(history.Txns, polygraph.Txn{
+			Process: txn.Process, Call: txn.Call, Return: c.returned(t),
+			Reads: room[:0:reads], Writes: room[reads:reads:micros],
+		})
+		room = room[micros:]
 	}
 	for k := range int32(len(c.keys)) {
 		key := &c.keys[k]
@@ -156,6 +167,15 @@ func (c *check) polygraph() (history *polygraph.History, positions []int32) {
 	return history, positions
 }
 
+func (c *check) countReads(txn *storedTxn) (n int32) {
+	for at := txn.first; at < txn.end; at++ {
+		if c.micro(at).f == opRead {
+			n++
+		}
+	}
+	return n
+}
+
 // access returns what a read found of the writes of other transactions, if it shows that.
 func (c *check) access(at int32) (read polygraph.Access, external bool) {
 	read = polygraph.Access{Key: c.key[at], Nil: true}
@@ -165,8 +185,8 @@ func (c *check) access(at int32) (read polygraph.Access, external bool) {
 		}
 		return read, true
 	}
-	if m := c.micro(at); !m.Nil {
-		read.Value, read.Nil = m.Value, false
+	if m := c.micro(at); !m.isNil {
+		read.Value, read.Nil = m.value, false
 	}
 	return read, c.own[at] == none
 }
@@ -201,9 +221,9 @@ func (c *check) explainNoOrder(refutation polygraph.Result, positions []int32) A
 	clauses := refutation.Explain(polygraph.Words{
 		Txn: name,
 		Read: func(t int32, read polygraph.Access) string {
-			at := c.first[positions[t]]
+			at := c.txns[positions[t]].first
 			for ; ; at++ {
-				if found, external := c.access(at); external && found == read && c.micro(at).F == "r" {
+				if found, external := c.access(at); external && found == read && c.micro(at).f == opRead {
 					return name(t) + " " + c.read(at)
 				}
 			}

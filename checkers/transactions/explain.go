@@ -84,7 +84,7 @@ func (c *check) explainStep(s step) string {
 		return fmt.Sprintf("%s %s, which %s wrote, %s", to, c.read(c.readFrom(s)), from, so)
 	}
 	at := c.firstRead(s.from, s.key)
-	if also := c.firstRead(s.to, s.key); also != none && !c.micro(at).Nil {
+	if also := c.firstRead(s.to, s.key); also != none && !c.micro(at).isNil {
 		return fmt.Sprintf("%s %s; %s read the same and then wrote %s = %d, %s",
 			from, c.read(at), to, c.keys[s.key].name, c.wrote(s.to, s.key), so)
 	}
@@ -104,7 +104,7 @@ func (c *check) valuesOf(s step) string {
 		read := c.list(c.readFrom(s))
 		return strconv.FormatInt(read[len(read)-1], 10)
 	case s.kind == wr:
-		return strconv.FormatInt(c.micro(c.readFrom(s)).Value, 10)
+		return strconv.FormatInt(c.micro(c.readFrom(s)).value, 10)
 	case list:
 		before, after := c.neighbours(s)
 		return fmt.Sprintf("%d, %d", c.value(before), c.value(after))
@@ -135,7 +135,7 @@ func (c *check) explainListStep(s step) string {
 	case rw:
 		at, missing := c.readWithout(s)
 		return fmt.Sprintf("%s %s, without the %d that %s appended",
-			from, c.readAround(at, len(c.micro(at).List)), missing, to)
+			from, c.readAround(at, len(c.elements(at))), missing, to)
 	}
 	before, after := c.neighbours(s)
 	if c.writes[after].at == none {
@@ -150,19 +150,19 @@ func (c *check) explainListStep(s step) string {
 
 // readFrom returns the read of a wr edge: its last element is from From.
 func (c *check) readFrom(s step) int32 {
-	for at := c.first[s.to]; at < c.first[s.to+1]; at++ {
+	for at := c.txns[s.to].first; at < c.txns[s.to].end; at++ {
 		m := c.micro(at)
-		if m.F != "r" || c.key[at] != s.key {
+		if m.f != opRead || c.key[at] != s.key {
 			continue
 		}
-		value := m.Value
+		value := m.value
 		if c.keys[s.key].list {
 			list := c.list(at)
 			if len(list) == 0 {
 				continue
 			}
 			value = list[len(list)-1]
-		} else if m.Nil || c.own[at] != none {
+		} else if m.isNil || c.own[at] != none {
 			continue
 		}
 		if w := c.writer(s.key, value); w != none && c.writes[w].txn == s.from {
@@ -174,13 +174,13 @@ func (c *check) readFrom(s step) int32 {
 
 // readWithout returns the read of an rw edge of a list, and an element of To that it lacks.
 func (c *check) readWithout(s step) (at int32, missing int64) {
-	for at := c.first[s.from]; at < c.first[s.from+1]; at++ {
-		if c.micro(at).F != "r" || c.key[at] != s.key || c.lists[s.key].tainted[at] {
+	for at := c.txns[s.from].first; at < c.txns[s.from].end; at++ {
+		if c.micro(at).f != opRead || c.key[at] != s.key || c.lists[s.key].tainted[at] {
 			continue
 		}
-		for w := c.first[s.to]; w < c.first[s.to+1]; w++ {
-			if m := c.micro(w); m.F == "append" && c.key[w] == s.key && !slices.Contains(c.micro(at).List, m.Value) {
-				return at, m.Value
+		for w := c.txns[s.to].first; w < c.txns[s.to].end; w++ {
+			if m := c.micro(w); m.f == opAppend && c.key[w] == s.key && !slices.Contains(c.elements(at), m.value) {
+				return at, m.value
 			}
 		}
 	}
@@ -192,12 +192,12 @@ func (c *check) readWithout(s step) (at int32, missing int64) {
 func (c *check) neighbours(s step) (before, after int32) {
 	order := &c.lists[s.key]
 	list := c.list(order.longest)[:order.agreed]
-	for at := c.first[s.to]; at < c.first[s.to+1]; at++ {
+	for at := c.txns[s.to].first; at < c.txns[s.to].end; at++ {
 		m := c.micro(at)
-		if m.F != "append" || c.key[at] != s.key {
+		if m.f != opAppend || c.key[at] != s.key {
 			continue
 		}
-		after = c.writer(s.key, m.Value)
+		after = c.writer(s.key, m.value)
 		place := c.writes[after].at
 		if place == none && order.whole {
 			place = int32(order.agreed)
@@ -212,8 +212,8 @@ func (c *check) neighbours(s step) (before, after int32) {
 }
 
 func (c *check) firstRead(t, k int32) int32 {
-	for at := c.first[t]; at < c.first[t+1]; at++ {
-		if c.key[at] == k && c.micro(at).F == "r" && c.own[at] == none {
+	for at := c.txns[t].first; at < c.txns[t].end; at++ {
+		if c.key[at] == k && c.micro(at).f == opRead && c.own[at] == none {
 			return at
 		}
 	}
@@ -222,9 +222,9 @@ func (c *check) firstRead(t, k int32) int32 {
 
 // wrote returns the last value that a transaction wrote to a register.
 func (c *check) wrote(t, k int32) (value int64) {
-	for at := c.first[t]; at < c.first[t+1]; at++ {
-		if m := c.micro(at); c.key[at] == k && m.F != "r" {
-			value = m.Value
+	for at := c.txns[t].first; at < c.txns[t].end; at++ {
+		if m := c.micro(at); c.key[at] == k && m.f != opRead {
+			value = m.value
 		}
 	}
 	return value
@@ -233,11 +233,11 @@ func (c *check) wrote(t, k int32) (value int64) {
 func (c *check) keyOf(at int32) string { return c.keys[c.key[at]].name }
 
 // read describes a read: read x = 3.
-func (c *check) read(at int32) string { return c.readAround(at, len(c.micro(at).List)) }
+func (c *check) read(at int32) string { return c.readAround(at, len(c.elements(at))) }
 
 // readOf is read; of a long list it shows the part with an element.
 func (c *check) readOf(at int32, value int64) string {
-	return c.readAround(at, max(0, slices.Index(c.micro(at).List, value)))
+	return c.readAround(at, max(0, slices.Index(c.elements(at), value)))
 }
 
 // maxShown is the number of elements of a list in texts.
@@ -247,12 +247,12 @@ const maxShown = 8
 func (c *check) readAround(at int32, position int) string {
 	m, key := c.micro(at), c.keyOf(at)
 	if !c.keys[c.key[at]].list {
-		if m.Nil {
+		if m.isNil {
 			return fmt.Sprintf("read %s as never written", key)
 		}
-		return fmt.Sprintf("read %s = %d", key, m.Value)
+		return fmt.Sprintf("read %s = %d", key, m.value)
 	}
-	list := m.List
+	list := c.elements(at)
 	from := max(0, min(position-maxShown/2, len(list)-maxShown))
 	to := min(len(list), from+maxShown)
 	var words []string

@@ -51,6 +51,7 @@ type graph struct {
 	nodes   int32
 	reasons []reason
 	place   []int32 // for fan, by transaction: its position among the sinks, from 1
+	seeker  *seeker
 }
 
 // connect adds an edge, unless it leads from a node to itself.

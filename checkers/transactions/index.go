@@ -11,14 +11,14 @@ import (
 // none is the index of no micro-operation, write or transaction.
 const none = int32(-1)
 
-// history is the numbered input: transactions by position, the micro-operations of all transactions in
-// one sequence, keys and writes by their first occurrence.
-type history struct {
-	first    []int32 // by transaction: its first micro-operation; one more at the end
+// numbering indexes a History: transactions and micro-operations by their positions in it, keys and writes by their
+// first occurrence in the order of the transactions.
+type numbering struct {
 	of       []int32 // by micro-operation: its transaction
 	key      []int32 // by micro-operation
 	own      []int32 // by micro-operation: the last write before it of the same key and transaction
 	seen     []int32 // by micro-operation: the last read before it of the same key and transaction
+	source   []int32 // by micro-operation, if it read a value of a register: the first write of that value, or none
 	keys     []keyIndex
 	writes   []write
 	happened []bool // by transaction: it is OK, or a read observed its writes
@@ -49,101 +49,99 @@ type write struct {
 }
 
 const (
-	bytesPerMicro = 4*4 + 64 // with its part of writes, versions, reads and observed
+	bytesPerMicro = 5*4 + 48 // with its part of writes, versions and reads
 	bytesPerKey   = 160
 )
 
 // index numbers the history. It returns why the history is invalid.
 func (c *check) index() string {
-	micros, writes := 0, 0
-	for i := range c.txns {
-		micros += len(c.txns[i].Micros)
-		for j := range c.txns[i].Micros {
-			if c.txns[i].Micros[j].F != "r" {
-				writes++
-			}
-		}
-	}
+	micros := len(c.history.micros)
 	if len(c.txns) >= math.MaxInt32/8 || micros >= math.MaxInt32/8 {
 		return fmt.Sprintf("the history has %d transactions with %d micro-operations: at most %d are numbered",
 			len(c.txns), micros, math.MaxInt32/8)
 	}
-	if !c.take(int64(micros) * bytesPerMicro) {
+	if !c.take(int64(micros)*bytesPerMicro + int64(len(c.history.keys))*bytesPerKey) {
 		return c.spent
 	}
-	c.first = make([]int32, 0, len(c.txns)+1)
-	c.of, c.key = make([]int32, 0, micros), make([]int32, 0, micros)
-	c.own, c.seen = make([]int32, 0, micros), make([]int32, 0, micros)
-	c.writes = make([]write, 0, writes)
-	c.happened = make([]bool, len(c.txns))
-	names := make(map[string]int32)
-	var touched []touch
-	for t := range c.txns {
-		if why := c.indexTxn(int32(t), names, &touched); why != "" {
-			return why
-		}
+	if c.history.invalid != "" {
+		return c.history.invalid
 	}
-	c.first = append(c.first, int32(len(c.of)))
-	for k := range c.keys {
-		if key := &c.keys[k]; key.list && key.register {
+	c.allocateIndex()
+	touched := slices.Repeat([]touch{{key: none, txn: none}}, len(c.history.keys))
+	for t := range int32(len(c.txns)) {
+		c.indexTxn(t, touched)
+	}
+	for k := range int32(len(c.keys)) {
+		key := &c.keys[k]
+		if key.list && key.register {
 			return fmt.Sprintf("key %s is a list and a register: a key must be one of them", key.name)
 		}
-		c.indexValues(&c.keys[k])
+		c.indexValues(key)
+		if !key.list {
+			c.indexSources(k)
+		}
 	}
 	return c.spent
 }
 
-// touch is the last access of the current transaction to a key.
-type touch struct{ txn, own, seen int32 }
-
-func (c *check) indexTxn(t int32, names map[string]int32, touched *[]touch) string {
-	txn := &c.txns[t]
-	if txn.Type > Info {
-		return fmt.Sprintf("%s is of type %d: want OK, Fail or Info", c.name(t), txn.Type)
-	}
-	if txn.Type == OK && txn.Return < txn.Call {
-		return fmt.Sprintf("%s returned at %d, before it was called at %d", c.name(t), txn.Return, txn.Call)
-	}
-	c.first = append(c.first, int32(len(c.of)))
-	c.happened[t] = txn.Type == OK
-	for i := range txn.Micros {
-		m := &txn.Micros[i]
-		k, known := names[m.Key]
-		if !known {
-			k = int32(len(c.keys))
-			names[m.Key] = k
-			c.keys = append(c.keys, keyIndex{name: m.Key})
-			*touched = append(*touched, touch{txn: none})
-			c.take(bytesPerKey)
-		}
-		last := &(*touched)[k]
-		if last.txn != t {
-			*last = touch{txn: t, own: none, seen: none}
-		}
-		at := int32(len(c.of))
-		c.of, c.key = append(c.of, t), append(c.key, k)
-		c.own, c.seen = append(c.own, last.own), append(c.seen, last.seen)
-		switch m.F {
-		case "r":
-			last.seen = at
-			if txn.Type == OK {
-				c.keys[k].reads = append(c.keys[k].reads, at)
-				c.keys[k].list = c.keys[k].list || m.List != nil
-			}
-		case "append", "w":
-			c.indexWrite(write{micro: at, txn: t, at: none, mark: none, last: true}, k, m)
-			last.own = at
-		default:
-			return fmt.Sprintf("%s has the micro-operation %q: want append, r or w", c.name(t), m.F)
+func (c *check) allocateIndex() {
+	micros := c.history.micros
+	writes := 0
+	for i := range micros {
+		if micros[i].f != opRead {
+			writes++
 		}
 	}
-	c.step(1 + len(txn.Micros))
-	return ""
+	c.numbering = numbering{
+		of:       make([]int32, len(micros)),
+		key:      make([]int32, len(micros)),
+		own:      make([]int32, len(micros)),
+		seen:     make([]int32, len(micros)),
+		source:   make([]int32, len(micros)),
+		keys:     make([]keyIndex, 0, len(c.history.keys)),
+		writes:   make([]write, 0, writes),
+		happened: make([]bool, len(c.txns)),
+	}
 }
 
-func (c *check) indexWrite(w write, k int32, m *Micro) {
-	key := &c.keys[k]
-	if m.F == "w" {
+// touch is the number of a key, and the last access of the current transaction to it.
+type touch struct{ key, txn, own, seen int32 }
+
+// indexTxn numbers a transaction. Touched has the keys in the order of the History.
+func (c *check) indexTxn(t int32, touched []touch) {
+	txn := &c.txns[t]
+	c.happened[t] = txn.Type == OK
+	for at := txn.first; at < txn.end; at++ {
+		m := c.micro(at)
+		last := &touched[m.key]
+		if last.key == none {
+			last.key = int32(len(c.keys))
+			c.keys = append(c.keys, keyIndex{name: c.history.keys[m.key].name})
+		}
+		if last.txn != t {
+			*last = touch{key: last.key, txn: t, own: none, seen: none}
+		}
+		c.of[at] = t
+		c.key[at] = last.key
+		c.own[at] = last.own
+		c.seen[at] = last.seen
+		key := &c.keys[last.key]
+		if m.f != opRead {
+			c.indexWrite(write{micro: at, txn: t, at: none, mark: none, last: true}, key, m.f)
+			last.own = at
+			continue
+		}
+		last.seen = at
+		if txn.Type == OK {
+			key.reads = append(key.reads, at)
+			key.list = key.list || m.list != none
+		}
+	}
+	c.step(1 + int(txn.end-txn.first))
+}
+
+func (c *check) indexWrite(w write, key *keyIndex, f function) {
+	if f == opWrite {
 		key.register = true
 	} else {
 		key.list = true
@@ -175,11 +173,21 @@ func (c *check) indexValues(key *keyIndex) {
 	}
 }
 
-// micro returns the micro-operation with a number.
-func (c *check) micro(at int32) *Micro {
-	t := c.of[at]
-	return &c.txns[t].Micros[at-c.first[t]]
+// indexSources finds the write of each value that was read from a register, because several phases need it.
+func (c *check) indexSources(k int32) {
+	for _, at := range c.keys[k].reads {
+		if m := c.micro(at); !m.isNil {
+			c.source[at] = c.writer(k, m.value)
+		}
+	}
+	c.step(len(c.keys[k].reads))
 }
+
+// micro returns the micro-operation with a number.
+func (c *check) micro(at int32) *storedMicro { return &c.history.micros[at] }
+
+// elements returns the whole result of a list read.
+func (c *check) elements(at int32) []int64 { return c.history.elements(c.micro(at)) }
 
 // writer returns the write of a value to a key; none if there is none.
 func (c *check) writer(k int32, value int64) int32 {
@@ -195,4 +203,4 @@ func (c *check) writer(k int32, value int64) int32 {
 func (c *check) name(t int32) string { return fmt.Sprintf("T%d", c.txns[t].ID) }
 
 // value returns the value of a write.
-func (c *check) value(w int32) int64 { return c.micro(c.writes[w].micro).Value }
+func (c *check) value(w int32) int64 { return c.micro(c.writes[w].micro).value }

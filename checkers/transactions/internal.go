@@ -19,7 +19,7 @@ func (c *check) checkInternal() {
 				return
 			}
 			if key.list {
-				c.step(len(c.micro(at).List) / 16)
+				c.step(len(c.elements(at)) / 16)
 				c.internalList(at)
 			} else {
 				c.internalRegister(at)
@@ -32,20 +32,20 @@ func (c *check) internalRegister(at int32) {
 	m, own, seen := c.micro(at), c.own[at], c.seen[at]
 	switch {
 	case own != none:
-		if m.Nil || m.Value != c.micro(own).Value {
-			c.reportInternal(at, fmt.Sprintf("after it wrote %d", c.micro(own).Value))
+		if m.isNil || m.value != c.micro(own).value {
+			c.reportInternal(at, fmt.Sprintf("after it wrote %d", c.micro(own).value))
 		}
 	case seen != none:
-		if before := c.micro(seen); before.Nil != m.Nil || !m.Nil && before.Value != m.Value {
+		if before := c.micro(seen); before.isNil != m.isNil || !m.isNil && before.value != m.value {
 			c.reportNonRepeatable(at, seen)
 		}
 	}
 }
 
 func (c *check) internalList(at int32) {
-	list, own, seen := c.micro(at).List, c.own[at], c.seen[at]
+	list, own, seen := c.elements(at), c.own[at], c.seen[at]
 	if own != none {
-		appended := c.micro(own).Value
+		appended := c.micro(own).value
 		if len(list) == 0 || list[len(list)-1] != appended {
 			c.reportInternal(at, fmt.Sprintf("after it appended %d", appended))
 			return
@@ -55,10 +55,10 @@ func (c *check) internalList(at int32) {
 		return
 	}
 	// The list must be the earlier result plus the transaction's own appends.
-	before := c.micro(seen).List
+	before := c.elements(seen)
 	rest := len(list)
 	for ; own > seen; own = c.own[own] {
-		if rest == 0 || list[rest-1] != c.micro(own).Value {
+		if rest == 0 || list[rest-1] != c.micro(own).value {
 			break
 		}
 		rest--

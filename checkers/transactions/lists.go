@@ -19,8 +19,8 @@ type listOrder struct {
 // transactions cannot observe that part: a store may keep it separate until the commit and then put it
 // elsewhere, which only snapshot isolation forbids.
 func (c *check) list(at int32) []int64 {
-	list := c.micro(at).List
-	for own := c.own[at]; own != none && len(list) > 0 && list[len(list)-1] == c.micro(own).Value; own = c.own[own] {
+	list := c.elements(at)
+	for own := c.own[at]; own != none && len(list) > 0 && list[len(list)-1] == c.micro(own).value; own = c.own[own] {
 		list = list[:len(list)-1]
 	}
 	return list
@@ -49,16 +49,15 @@ func (c *check) orders() {
 }
 
 func (c *check) orderList(k int32) {
-	reads := slices.Clone(c.keys[k].reads)
-	slices.SortStableFunc(reads, func(a, b int32) int { return len(c.list(b)) - len(c.list(a)) })
 	order := listOrder{longest: none, whole: true, tainted: make(map[int32]bool)}
 	var list []int64
-	for _, at := range reads {
+	for _, read := range c.longestFirst(k) {
+		at := read.at
 		this := c.list(at)
 		if !c.step(1 + len(this)/16) {
 			return
 		}
-		if c.own[at] != none && len(this) == len(c.micro(at).List) {
+		if c.own[at] != none && len(this) == len(c.elements(at)) {
 			order.tainted[at], order.whole = true, false // see internalList
 			continue
 		}
@@ -87,12 +86,25 @@ func (c *check) orderList(k int32) {
 	c.lists[k] = order
 }
 
+// sizedRead is a read of a list with the length of its result.
+type sizedRead struct{ at, length int32 }
+
+// longestFirst returns the reads of a list by descending length. Those of the same length keep their order.
+func (c *check) longestFirst(k int32) []sizedRead {
+	reads := make([]sizedRead, len(c.keys[k].reads))
+	for i, at := range c.keys[k].reads {
+		reads[i] = sizedRead{at, int32(len(c.list(at)))}
+	}
+	slices.SortStableFunc(reads, func(a, b sizedRead) int { return int(b.length - a.length) })
+	return reads
+}
+
 // checkListRead reports whether a read of a list contains only elements of transactions that did not
 // fail, each once. Otherwise it reports the anomaly. It also marks the indeterminate transactions whose
 // elements were read.
 func (c *check) checkListRead(at int32) bool {
 	k, reader := c.key[at], c.of[at]
-	list := c.micro(at).List
+	list := c.elements(at)
 	if !c.step(1 + len(list)) {
 		return false
 	}
@@ -134,12 +146,12 @@ func (c *check) checkListRead(at int32) bool {
 // checkRegisterRead is checkListRead for a register.
 func (c *check) checkRegisterRead(at int32) {
 	m := c.micro(at)
-	if m.Nil || c.own[at] != none || !c.step(1) {
+	if m.isNil || c.own[at] != none || !c.step(1) {
 		return
 	}
-	w := c.writer(c.key[at], m.Value)
+	w := c.source[at]
 	if w == none {
-		c.reportPhantom(at, m.Value)
+		c.reportPhantom(at, m.value)
 		return
 	}
 	switch wrote := &c.writes[w]; c.txns[wrote.txn].Type {
@@ -161,12 +173,12 @@ func (c *check) checkRepeatedValues(k int32) {
 	}
 	for _, at := range c.keys[k].reads {
 		m := c.micro(at)
-		if m.Nil || c.own[at] != none || !c.step(1) || visible[m.Value] {
+		if m.isNil || c.own[at] != none || !c.step(1) || visible[m.value] {
 			continue
 		}
-		switch w := c.writer(k, m.Value); {
+		switch w := c.source[at]; {
 		case w == none:
-			c.reportPhantom(at, m.Value)
+			c.reportPhantom(at, m.value)
 		case c.txns[c.writes[w].txn].Type == Fail:
 			c.reportAborted(at, w)
 		default:
@@ -186,7 +198,7 @@ func (c *check) programOrder(k int32) {
 			continue
 		}
 		if before := c.own[wrote.micro]; before != none {
-			earlier := c.writer(k, c.micro(before).Value)
+			earlier := c.writer(k, c.micro(before).value)
 			if at := c.writes[earlier].at; at == none || at > wrote.at {
 				c.reportProgramOrder(order.longest, earlier, w)
 			}

@@ -192,6 +192,19 @@ type Step struct {
 // the options. It neither keeps nor changes txns, and may be called concurrently. An invalid history,
 // such as one with a key that is a list and a register, is Unknown with the reason.
 func Check(txns []Txn, options Options) Result {
+	started := time.Now()
+	var history History
+	for _, txn := range txns {
+		history.Add(txn)
+	}
+	options.Limit.Elapsed += time.Since(started)
+	options.Limit.Used += history.bytes()
+	return history.Check(options)
+}
+
+// Check is the function [Check] for the transactions of h, which it does not change. Positions in the result are those
+// in h.
+func (h *History) Check(options Options) Result {
 	options.Model = cmp.Or(options.Model, StrictSerializable)
 	if int(options.Model) >= len(models) {
 		return Result{Reason: fmt.Sprintf("the model asked for is %v: want one of %v", options.Model, byStrength)}
@@ -199,32 +212,38 @@ func Check(txns []Txn, options Options) Result {
 	if options.Keep <= 0 {
 		options.Keep = 10
 	}
-	c := &check{txns: txns, options: options, budget: newBudget(options.Limit), found: Result{Counts: make(map[Kind]int)}}
+	c := &check{
+		history: h, txns: h.txns, options: options, budget: newBudget(options.Limit),
+		found: Result{Counts: make(map[Kind]int)},
+	}
 	if why := c.index(); why != "" {
 		c.found.Reason = why
 		return c.finish()
 	}
 	c.checkInternal()
 	c.orders()
+	withoutGraph := c.used
 	c.depend()
 	c.cycles()
+	c.graph = graph{} // the search for an order can use its memory
+	c.used = withoutGraph
 	c.decide()
 	return c.finish()
 }
 
 // check is one call of Check.
 type check struct {
-	history
+	numbering
 	budget
 	graph
-	txns     []Txn
+	history  *History
+	txns     []storedTxn // of the history
 	options  Options
 	found    Result
 	ruledOut []strength // what was found so far
 	proven   []Model
 	lists    []listOrder
-	observed []observation // reads and writes of registers, by key; nil: not computed yet
-	seeker   *seeker
+	returns  []returning // a buffer of realtimeVersions
 }
 
 // report adds an anomaly, or only counts it if enough of its kind are explained. explain may be

@@ -14,7 +14,7 @@ import (
 // observation is the first version of a register that a transaction observed, and the last one that it
 // left.
 type observation struct {
-	key, txn    int32
+	txn         int32
 	first, last int32 // the transactions that wrote these versions; none: never written
 }
 
@@ -30,43 +30,34 @@ const bytesPerSuccession = 16
 // reason is the proof of a succession.
 type reason struct{ earlier, later int32 }
 
-// observe returns the observations of registers, by key and then by call.
-func (c *check) observe() []observation {
-	if c.observed != nil {
-		return c.observed
-	}
-	c.observed = make([]observation, 0, c.registerMicros())
-	for k := range c.keys {
-		key := &c.keys[k]
-		if key.excluded != "" || key.list || c.over() {
+// observe returns the observations of a register in the order of their calls. It reuses the memory of a buffer.
+func (c *check) observe(k int32, buffer []observation) []observation {
+	observed := buffer[:0]
+	for _, at := range c.keys[k].reads {
+		if c.own[at] != none || c.seen[at] != none {
 			continue
 		}
-		from := len(c.observed)
-		for _, at := range key.reads {
-			if c.own[at] != none || c.seen[at] != none {
-				continue
-			}
-			if v, known := c.versionRead(at); known && v != c.of[at] {
-				c.observed = append(c.observed, observation{key: int32(k), txn: c.of[at], first: v, last: v})
-			}
+		if v, known := c.versionRead(at); known && v != c.of[at] {
+			observed = append(observed, observation{txn: c.of[at], first: v, last: v})
 		}
-		reads := len(c.observed)
-		for _, w := range c.registerWriters(int32(k)) {
-			i, found := slices.BinarySearchFunc(c.observed[from:reads], w.txn, func(o observation, t int32) int {
-				return int(o.txn) - int(t)
-			})
-			if found {
-				c.observed[from+i].last = w.txn
-			} else {
-				c.observed = append(c.observed, observation{key: int32(k), txn: w.txn, first: w.txn, last: w.txn})
-			}
-		}
-		slices.SortStableFunc(c.observed[from:], func(a, b observation) int {
-			return cmp.Compare(c.txns[a.txn].Call, c.txns[b.txn].Call)
-		})
-		c.step(len(c.observed) - from)
 	}
-	return c.observed
+	reads := len(observed)
+	next := 0 // reads and writers are both in the order of their transactions
+	for _, w := range c.registerWriters(k) {
+		for next < reads && observed[next].txn < w.txn {
+			next++
+		}
+		if next < reads && observed[next].txn == w.txn {
+			observed[next].last = w.txn
+		} else {
+			observed = append(observed, observation{txn: w.txn, first: w.txn, last: w.txn})
+		}
+	}
+	slices.SortStableFunc(observed, func(a, b observation) int {
+		return cmp.Compare(c.txns[a.txn].Call, c.txns[b.txn].Call)
+	})
+	c.step(len(observed))
+	return observed
 }
 
 // registerMicros returns the number of reads and writes of registers.
@@ -93,16 +84,17 @@ type versionOrder func(of []observation, found []succession) []succession
 // eachKey calls use with the successions of each register, which are only valid during the call. All of them together
 // would take more memory than the graph.
 func (c *check) eachKey(order versionOrder, use func(k int32, found []succession)) {
+	var observed []observation
 	var found []succession
-	for observed := c.observe(); len(observed) > 0 && !c.over(); {
-		n := 1
-		for n < len(observed) && observed[n].key == observed[0].key {
-			n++
+	for k := range int32(len(c.keys)) {
+		if key := &c.keys[k]; key.excluded != "" || key.list || c.over() {
+			continue
 		}
-		if found = order(observed[:n], found[:0]); len(found) > 0 {
-			use(observed[0].key, found)
+		observed = c.observe(k, observed)
+		found = order(observed, found[:0])
+		if len(found) > 0 {
+			use(k, found)
 		}
-		observed = observed[n:]
 	}
 }
 
@@ -124,17 +116,20 @@ func (c *check) processVersions(of []observation, found []succession) []successi
 	return found
 }
 
+// returning is when the transaction of the observation at a position returned.
+type returning struct {
+	at       int64
+	position int32
+}
+
 // realtimeVersions orders the versions of a register by real time. The frontier has the observations
 // that returned before the current call, without those that all others followed.
 func (c *check) realtimeVersions(of []observation, found []succession) []succession {
-	type returning struct {
-		at       int64
-		position int32
-	}
-	returns := make([]returning, len(of))
+	returns := c.returns[:0]
 	for i, o := range of {
-		returns[i] = returning{c.returned(o.txn), int32(i)}
+		returns = append(returns, returning{c.returned(o.txn), int32(i)})
 	}
+	c.returns = returns
 	slices.SortStableFunc(returns, func(a, b returning) int { return cmp.Compare(a.at, b.at) })
 	var frontier []returning
 	for _, o := range of {
@@ -183,7 +178,7 @@ func (c *check) follow(k int32, found []succession) {
 		}
 		for sinks = sinks[:0]; len(found) > 0 && found[0].from == from; found = found[1:] {
 			sinks = append(sinks, sink{txn: found[0].to, why: int32(len(c.reasons))})
-			c.reasons = append(c.reasons, reason{found[0].earlier, found[0].in})
+			c.reasons = append(withRoom(c.reasons, 1), reason{found[0].earlier, found[0].in})
 		}
 		c.fan(sources, sinks, k)
 	}
