@@ -273,18 +273,18 @@ func (r *Reader) plain() {
 	text, at := r.in.buffer, r.in.at
 	for at < len(text) {
 		c, end, hash := text[at], at+1, uint32(0)
-		var v Value
+		kind, n, name := Nil, int64(0), ""
 		switch {
 		case c == ' ' || c == ',' || c == ':' && r.json:
 			at++
 			r.in.at = at
 			continue
 		case c-'0' <= 9:
-			v.Kind, v.Int = Int, int64(c-'0')
+			kind, n = Int, int64(c-'0')
 			for ; end < len(text) && text[end]-'0' <= 9; end++ {
-				v.Int = 10*v.Int + int64(text[end]-'0')
+				n = 10*n + int64(text[end]-'0')
 			}
-			if end-at > 19 || v.Int < 0 || c == '0' && end > at+1 { // 19 digits overflow at most into the sign
+			if end-at > 19 || n < 0 || c == '0' && end > at+1 { // 19 digits overflow at most into the sign
 				return
 			}
 		case c == ':':
@@ -294,7 +294,7 @@ func (r *Reader) plain() {
 			if end == at+1 || text[at+1] == ':' {
 				return
 			}
-			v.Kind, v.Text = Keyword, r.recentText(text[at+1:end], hash)
+			kind, name = Keyword, r.recentText(text[at+1:end], hash)
 		case c == '"':
 			for ; end < len(text) && text[end] != '"' && text[end] != '\\' && text[end] != '\n'; end++ {
 				hash = 31*hash + uint32(text[end])
@@ -302,7 +302,7 @@ func (r *Reader) plain() {
 			if end == len(text) || text[end] != '"' {
 				return
 			}
-			v.Kind, v.Text = String, r.recentText(text[at+1:end], hash)
+			kind, name = String, r.recentText(text[at+1:end], hash)
 			end++
 		case c == 'n' && !r.json && bytes.HasPrefix(text[at:], []byte("nil")):
 			end = at + len("nil")
@@ -314,7 +314,9 @@ func (r *Reader) plain() {
 		if c != '"' && (end == len(text) || !delimits(text[end])) {
 			return
 		}
-		r.unended = append(r.unended, v)
+		r.unended = append(r.unended, Value{})
+		v := &r.unended[len(r.unended)-1] // setting it in place is much faster than copying a value that was just built
+		v.Kind, v.Int, v.Text = kind, n, name
 		r.count++
 		at, r.in.at = end, end
 	}
