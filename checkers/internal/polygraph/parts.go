@@ -187,12 +187,16 @@ func (g groups) joinByProcesses(history *History) {
 
 // list returns the sets, the smallest first.
 func (g groups) list() (sets [][]int32) {
+	sizes := make([]int32, len(g)) // by first transaction
+	for t := range int32(len(g)) {
+		sizes[g.first(t)]++
+	}
 	positions := make([]int32, len(g)) // in sets, by first transaction
 	for t := range int32(len(g)) {
 		first := g.first(t)
 		if first == t {
 			positions[t] = int32(len(sets))
-			sets = append(sets, nil)
+			sets = append(sets, make([]int32, 0, sizes[t]))
 		}
 		sets[positions[first]] = append(sets[positions[first]], t)
 	}

@@ -20,7 +20,7 @@ type problem struct {
 	times     []int64    // by node: when it probably took effect
 	rank      []int32    // by node: its position in the first order
 
-	// Buffers, because a long history has about as many violations as transactions:
+	// Buffers, because a long history has a violation for every few transactions:
 	violated []violation // of the last replay
 	choice   choice      // of the last violation
 	premise  Premise     // of that choice
@@ -68,6 +68,7 @@ func (p *problem) build() bool {
 	p.facts = make([]fact, 0, facts)
 	p.times = make([]int64, p.end+1, int(p.end)+1+len(p.Txns)) // real time adds at most one node for each transaction
 	p.registers = registersOf(p.History)
+	p.violated = make([]violation, 0, len(p.Txns)/2)
 	p.times[p.end] = Never - 1
 	for t := range int32(len(p.Txns)) {
 		txn := &p.Txns[t]
@@ -180,6 +181,7 @@ func (p *problem) replay() []violation {
 		}
 	}
 	learned := len(violated)
+	mayOverlap := p.width > 1
 	for key := range p.registers {
 		r := &p.registers[key]
 		r.replayed = r.replayed[:0]
@@ -202,7 +204,7 @@ func (p *problem) replay() []violation {
 		for _, w := range p.Txns[t].Writes {
 			r := &p.registers[w.Key]
 			before := r.replayed
-			if n := len(before); n > 0 && !p.holds(arc{p.commit(before[n-1].txn), p.start(t)}) {
+			if n := len(before); mayOverlap && n > 0 && !p.holds(arc{p.commit(before[n-1].txn), p.start(t)}) {
 				violated = append(violated, violation{txn: t, read: none, other: before[n-1].txn})
 			}
 			r.replayed = append(r.replayed, versionOf(w, t))
