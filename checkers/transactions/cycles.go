@@ -6,10 +6,8 @@ import (
 	"slices"
 )
 
-// cycles looks for cycles in the dependency graph: first of the dependencies alone, then with the order
-// within processes, then with the order of real time. A history without any cycle needs one topological
-// sort. Otherwise all searches are restricted to the strongly connected components of the whole graph.
-func (c *check) cycles() {
+// addOrders completes the graph with the order within processes and that of real time, and notes its size.
+func (c *check) addOrders() {
 	calls := c.byCall()
 	c.processEdges(calls)
 	c.realtimeEdges(calls)
@@ -19,6 +17,12 @@ func (c *check) cycles() {
 			c.found.Txns++
 		}
 	}
+}
+
+// cycles looks for cycles in the dependency graph: first of the dependencies alone, then with the order
+// within processes, then with the order of real time. A history without any cycle needs one topological
+// sort. Otherwise all searches are restricted to the strongly connected components of the whole graph.
+func (c *check) cycles() {
 	c.search(writeCycle, every...)
 	c.searchByVersions()
 }
@@ -194,8 +198,8 @@ func (c *check) search(least uint8, levels ...level) {
 	}
 }
 
-// collectGarbage lets the next phase of a large check reuse the memory of the earlier ones, which would otherwise add to
-// its peak.
+// collectGarbage lets the next phase of a large check reuse the memory of the earlier ones, which would otherwise
+// add to its peak.
 func (c *check) collectGarbage() {
 	const manyMicros = 1 << 19
 	if len(c.of) > manyMicros {

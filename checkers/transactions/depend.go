@@ -8,6 +8,7 @@ import (
 
 // depend adds the edges of Adya's dependency graph (4.4.1): write, read and anti-dependencies.
 func (c *check) depend() {
+	c.collectGarbage()
 	c.nodes = int32(len(c.txns))
 	// Usually a write has one edge, a read two, and a transaction four with processes and real time. The order of a
 	// register's versions takes more. Memory that remains unused is never touched.

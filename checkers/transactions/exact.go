@@ -20,8 +20,9 @@ var searched = [...]Model{
 
 // The limits of the search for each model.
 const (
-	maxSearchSteps    = 300_000_000 // one or two seconds
-	searchStepsPerTxn = 4000        // in addition; the histories of most correct stores need a fraction of that
+	maxSearchSteps    = 300_000_000            // one or two seconds
+	searchStepsPerTxn = 4000                   // in addition; the histories of most correct stores need a fraction of that
+	firstStepsPerTxn  = searchStepsPerTxn / 10 // all that the attempt before the cycle search has
 )
 
 // The estimated sizes of the input of the search in bytes, with the copies of its parts.
@@ -30,6 +31,22 @@ const (
 	searchBytesPerMicro = 48
 )
 
+// findsStrictOrder briefly searches for a strictly serial order of a history of registers. The absence of cycles does
+// not prove such a history valid, but an order does prove that there are no cycles, so a correct store needs only this
+// search. It has few steps, because it delays the cycle search, which explains a violation better.
+func (c *check) findsStrictOrder() bool {
+	hasLists := slices.ContainsFunc(c.keys, func(k keyIndex) bool { return k.list })
+	needsOrder := c.options.Model.Implies(SnapshotIsolation)
+	if hasLists || !needsOrder || c.violated(StrictSerializable) || c.over() || !c.hasSearchMemory() {
+		return false
+	}
+	options := c.searchOptions(StrictSerializable)
+	options.MaxSteps = firstStepsPerTxn
+	options.StepsPerTxn = firstStepsPerTxn
+	history, _ := c.polygraph()
+	return polygraph.CheckParts(history, options).Outcome == polygraph.Legal
+}
+
 // decide tries to prove or to refute the model of the options, unless a cycle has refuted it.
 func (c *check) decide() {
 	model := c.options.Model
@@ -37,10 +54,9 @@ func (c *check) decide() {
 		return
 	}
 	c.proveByCycles()
-	if c.proved(model) || c.limit.Memory > 0 && c.searchMemory() <= 0 {
+	if c.proved(model) || !c.hasSearchMemory() {
 		return
 	}
-	c.collectGarbage()
 	history, positions := c.polygraph()
 	complete := !slices.ContainsFunc(c.keys, func(k keyIndex) bool { return k.list && k.excluded != "" })
 	var weakest Model // that is refuted
@@ -114,6 +130,8 @@ func (c *check) searchOptions(m Model) polygraph.Options {
 	return options
 }
 
+func (c *check) hasSearchMemory() bool { return c.limit.Memory <= 0 || c.searchMemory() > 0 }
+
 // searchMemory returns the bytes that the limit leaves for the search itself.
 func (c *check) searchMemory() int64 {
 	return c.limit.Memory - c.used - searchBytesPerTxn*int64(len(c.txns)) - searchBytesPerMicro*int64(len(c.of))
@@ -122,6 +140,7 @@ func (c *check) searchMemory() int64 {
 // polygraph returns the transactions that may have taken effect, and the position of each. A list becomes a register
 // that holds its last element, and whose writers have the order of the elements.
 func (c *check) polygraph() (history *polygraph.History, positions []int32) {
+	c.collectGarbage()
 	history = &polygraph.History{Keys: len(c.keys), Txns: make([]polygraph.Txn, 0, len(c.txns))}
 	positions = make([]int32, 0, len(c.txns))
 	numbers := make([]int32, len(c.txns))

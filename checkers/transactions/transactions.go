@@ -222,8 +222,14 @@ func (h *History) Check(options Options) Result {
 	}
 	c.checkInternal()
 	c.orders()
+	hasOrder := c.findsStrictOrder()
 	withoutGraph := c.used
 	c.depend()
+	c.addOrders()
+	if hasOrder && !c.violated(StrictSerializable) {
+		c.proven = append(c.proven, StrictSerializable)
+		return c.finish()
+	}
 	c.cycles()
 	c.graph = graph{} // the search for an order can use its memory
 	c.used = withoutGraph
