@@ -1,7 +1,8 @@
 // Histories measures `checker check` on histories of a million operations in each format, compares it with Porcupine on
 // Porcupine's own key-value histories, and exits with status 1 if a target is missed.
 //
-//	go run ./ci/bench/histories    # about two minutes; 300 MB of disk
+//	go run ./ci/bench/histories                       # about two minutes; 300 MB of disk
+//	go run ./ci/bench/histories -only transactions    # the histories with that text in their names
 //
 // The time is that of all processors, and the memory is the peak of the process.
 package main
@@ -9,6 +10,7 @@ package main
 import (
 	"context"
 	"errors"
+	"flag"
 	"fmt"
 	"os"
 	"os/exec"
@@ -41,6 +43,8 @@ var benchmarks = []struct {
 // unnoticed is the time below which no user would notice that Porcupine is faster.
 const unnoticed = 200 * time.Millisecond
 
+var only = flag.String("only", "", "run only the benchmarks with this `text` in their names; empty: all")
+
 func main() {
 	if path := os.Getenv(peerVariable); path != "" {
 		os.Exit(runPeer(path))
@@ -48,14 +52,19 @@ func main() {
 	benchmark.Main("histories", 1, run)
 }
 
-// run runs all benchmarks and reports whether all targets were met.
+// run runs the selected benchmarks and reports whether all their targets were met.
 func run(ctx context.Context, checker, dir string, operations int) (met bool, err error) {
 	met = true
+	measured := 0
 	status := func(ok bool) string {
+		measured++
 		met = met && ok
 		return map[bool]string{true: "met", false: "MISSED"}[ok]
 	}
 	for _, b := range benchmarks {
+		if !strings.Contains(b.name, *only) {
+			continue
+		}
 		path := filepath.Join(dir, "history")
 		if err := write(path, b.format, b.generate, operations); err != nil {
 			return false, fmt.Errorf("write %s: %w", b.name, err)
@@ -72,6 +81,9 @@ func run(ctx context.Context, checker, dir string, operations int) (met bool, er
 		return false, err
 	}
 	for _, path := range paths {
+		if !strings.Contains(filepath.Base(path), *only) {
+			continue
+		}
 		verdict := 0
 		if strings.HasSuffix(path, "-bad.txt") {
 			verdict = 1
@@ -83,6 +95,9 @@ func run(ctx context.Context, checker, dir string, operations int) (met bool, er
 		}
 		isFastEnough := ours.took <= max(theirs.took, unnoticed)
 		fmt.Printf("%s: %s; Porcupine %s: %s\n", filepath.Base(path), ours, theirs, status(isFastEnough))
+	}
+	if measured == 0 {
+		return false, fmt.Errorf("no benchmark has %q in its name", *only)
 	}
 	return met, nil
 }
