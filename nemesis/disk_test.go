@@ -391,7 +391,7 @@ func TestAProcessDiesAtTheChosenFsync(t *testing.T) {
 	expectPhases(t, f.recorded, 1, injectedAndHealed...)
 	expectPhases(t, f.recorded, 2, injectedAndHealed...)
 	expectPhases(t, f.recorded, 3, undone...)
-	if proof := f.recorded.phase(t, 1, histories.TookEffect).Fault.Proof[0]; !strings.Contains(proof, "killed by SIGKILL at that point") || !strings.Contains(proof, "lost 1024 bytes in 1 files") {
+	if proof := f.recorded.phase(t, 1, histories.TookEffect).Fault.Proof[0]; !strings.Contains(proof, "killed by SIGKILL at that point") || !strings.Contains(proof, "lost 1024 bytes in ") {
 		t.Errorf("proof %q", proof)
 	}
 	if proof := f.recorded.phase(t, 2, histories.TookEffect).Fault.Proof[0]; strings.Contains(proof, "lost") {

@@ -1,6 +1,7 @@
 package nemesis
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"hash/fnv"
@@ -44,9 +45,10 @@ func lossSeed(id int, node string) uint64 {
 
 func describeLoss(loss disk.Loss) string {
 	if loss == (disk.Loss{}) {
-		return ", everything that it had written was synced"
+		return ", and its disk kept everything that it had written"
 	}
-	result := fmt.Sprintf(", lost %d bytes in %d files", loss.Bytes, loss.Files)
+	files := cmp.Or(loss.Where, fmt.Sprintf("%d files", loss.Files)) // an older agent names none
+	result := fmt.Sprintf(", lost %d bytes in %s", loss.Bytes, files)
 	if loss.Names > 0 {
 		result += fmt.Sprintf(" and %d changes of names", loss.Names)
 	}

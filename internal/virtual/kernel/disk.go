@@ -30,6 +30,7 @@ type disk struct {
 	names   []nameChange // that are not synced, the oldest first
 	buffer  []byte       // for readPages
 	failure error        // of recording a change, where no system call could return it
+	lost    []string     // the files that have lost data since [Host.TakeLostFiles]
 
 	journal     journal.Journal[*inode]
 	truncated   map[*inode]uint64     // the serial number of the latest truncation, unless it is committed

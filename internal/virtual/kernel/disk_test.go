@@ -65,6 +65,21 @@ func TestAPowerFailureUndoesOnlyWhatWasNotSynced(t *testing.T) {
 	}
 }
 
+func TestAPowerFailureNamesTheFilesThatLostData(t *testing.T) {
+	onHost(t, ".", 1, func(p testProcess) {
+		p.create("synced", "old", unix.O_SYNC)
+		p.create("appended", "old", unix.O_SYNC)
+		p.create("appended", "new", unix.O_APPEND)
+		p.kill(faultspec.PowerAll)
+		if got := p.host.TakeLostFiles(); len(got) != 1 || got[0] != "appended" {
+			t.Errorf("the files that lost data are %q", got)
+		}
+		if again := p.host.TakeLostFiles(); len(again) > 0 {
+			t.Errorf("%q are named twice", again)
+		}
+	})
+}
+
 func TestAPartialLossKeepsWhatWasSynced(t *testing.T) {
 	synced, later := strings.Repeat("s", 5000), strings.Repeat("l", 9000)
 	for _, lost := range []string{faultspec.PowerPrefix, faultspec.PowerPages} {

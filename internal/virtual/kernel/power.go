@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"golang.org/x/sys/unix"
 
@@ -45,6 +46,16 @@ func (d *disk) losePower(lost string, random *rand.Rand) error {
 	return d.failure
 }
 
+// TakeLostFiles returns the files that have lost data in power failures since the last call, relative to the data
+// directory.
+func (h *Host) TakeLostFiles() []string {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	lost := h.disk.lost
+	h.disk.lost = nil
+	return lost
+}
+
 // saveAll takes everything that is on the disk now for durable.
 func (d *disk) saveAll() {
 	d.commit(d.serial)
@@ -70,6 +81,9 @@ func (d *disk) loseChanges(path, lost string, random *rand.Rand) error {
 	undone = slices.Concat(node.neverSaved, undone)
 	node.unsynced = nil // the file may have another name
 	node.neverSaved = nil
+	if len(undone) > 0 || size != stat.Size {
+		d.lost = append(d.lost, strings.TrimPrefix(path, d.data+"/"))
+	}
 	if err := os.Chmod(path, 0o600); err != nil {
 		return err
 	}

@@ -12,7 +12,9 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/journal"
 	"github.com/capsize-raft/capsize/internal/base/stall"
+	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/internal/run/phases"
 	"github.com/capsize-raft/capsize/nemesis/membership"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
@@ -87,8 +89,22 @@ func (t *test) recordFault(e histories.Event) {
 		t.abandoned = fmt.Errorf("step %d, %s, is not healed: %s", e.Fault.ID, e.Fault.Name, e.Error)
 		t.mu.Unlock()
 	}
+	if e.Fault.Phase == histories.Heal && evidence.IsPowerFailure(e.Fault) {
+		e.Fault.Proof = append(e.Fault.Proof, t.lossesOf(e.Fault.Nodes)...)
+	}
 	t.nemesis.RecordFault(e)
 	t.phases.Observer.NoteFault(e.Fault)
+}
+
+// lossesOf says which files of some nodes have lost data. That is only known when the healing begins, because the
+// nemesis records the effect of a power failure before it ends the processes.
+func (t *test) lossesOf(nodes []string) (proof []string) {
+	for _, node := range nodes {
+		if files := t.hosts.nodes[node].host.TakeLostFiles(); len(files) > 0 {
+			proof = append(proof, node+": lost data in "+journal.NameFiles(files))
+		}
+	}
+	return proof
 }
 
 // operated is the cluster of a test.

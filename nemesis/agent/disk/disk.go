@@ -120,6 +120,8 @@ type Loss struct {
 	Bytes int64 `json:"bytes"`
 	Names int   `json:"names"` // creations, removals and renames undone
 	Kept  int   `json:"kept"`  // changes that could not be undone
+	// Where names the files that lost data, for people. It omits those that the program had already removed.
+	Where string `json:"where,omitempty"`
 	// SyncsUnseen: the program may have saved all this with sync or syncfs, because the agent cannot see them here.
 	SyncsUnseen bool `json:"syncsUnseen,omitempty"`
 }

@@ -124,8 +124,8 @@ func TestPowerFailureTakesOnlyWhatWasNotSynced(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if loss.Names != 4 || loss.Kept != 0 || loss.Bytes != 13 {
-		t.Errorf("loss %+v, want 4 names, 13 bytes", loss)
+	if loss.Names != 4 || loss.Kept != 0 || loss.Bytes != 13 || loss.Where != "log and old" {
+		t.Errorf("loss %+v, want 4 names, and 13 bytes in log and old", loss)
 	}
 	content(t, at("log"), "synced ")
 	content(t, at("old"), "old")

@@ -2,13 +2,17 @@ package disk
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"math/rand/v2"
+	"os"
 	"slices"
+	"strings"
 
 	"golang.org/x/sys/unix"
 
 	"github.com/capsize-raft/capsize/internal/base/diskrules"
+	"github.com/capsize-raft/capsize/internal/base/journal"
 )
 
 // powerFailure takes back what is not durable: newest first, so that each undo meets the
@@ -28,16 +32,39 @@ func (l *undoLog) fail(mode string, seed uint64) Loss {
 	files := slices.SortedFunc(maps.Values(l.files), func(a, b *file) int {
 		return cmp.Compare(a.changes[0].seq, b.changes[0].seq)
 	})
+	formerPaths := make(map[*file]string) // of the files that lose data
 	for _, f := range files {
 		if p.content(f) {
-			p.loss.Files++
+			formerPaths[f] = l.pathOf(f)
 		}
 	}
 	p.undoNames(l)
+	var paths []string
+	for f, former := range formerPaths {
+		if path := cmp.Or(l.pathOf(f), former); path != "" {
+			paths = append(paths, path)
+		}
+	}
+	p.loss.Files = len(formerPaths)
+	p.loss.Where = journal.NameFiles(paths)
 	// What survived is on the disk, as after a real power failure, and what was undone is gone.
 	l.forget()
 	l.trash.empty()
 	return p.loss
+}
+
+// pathOf returns the path of a file below the root, or "" if the file is removed.
+func (l *undoLog) pathOf(f *file) string {
+	root, rootErr := os.Readlink(fmt.Sprintf("/proc/self/fd/%d", l.root))
+	path, err := os.Readlink(fmt.Sprintf("/proc/self/fd/%d", f.fd))
+	if rootErr != nil || err != nil {
+		return ""
+	}
+	path = strings.TrimPrefix(path, root+"/")
+	if strings.HasPrefix(path, trashName+"/") || strings.HasSuffix(path, " (deleted)") {
+		return ""
+	}
+	return path
 }
 
 // undoNames takes names back. They are saved in order: where one survives, so do all before.
