@@ -87,7 +87,8 @@ func (r *Run) Likely() Cause {
 		return first
 	}
 	for _, pattern := range []func() Cause{
-		r.differentStates, r.diverged, r.oldValue, r.wrongResult, r.lostInElection, r.oneNode, r.stall, r.neededFollower,
+		r.differentStatesOfOneLog, r.diverged, r.oldValue, r.wrongResult, r.lostInElection, r.differentStates, r.oneNode,
+		r.stall, r.neededFollower,
 	} {
 		if c := pattern(); c.Text != "" {
 			return c

@@ -84,7 +84,34 @@ func (r *Run) isolatedDuring(cuts []cut, node string, from, to time.Duration) bo
 	return len(links) > 0 && evidence.Isolates(links, r.Nodes, node)
 }
 
-// differentStates: nodes that have applied the same changes differ.
+// differentStatesOfOneLog: nodes differ although their logs cannot, so the bug is in what they make of the entries.
+func (r *Run) differentStatesOfOneLog() Cause {
+	c := r.differentStates()
+	if c.Text == "" || !r.logsAgree() {
+		return Cause{}
+	}
+	return c.in(part("what snapshots and starts restore, and whether applying an entry is deterministic", stateMachine,
+		snapshot))
+}
+
+// logsAgree reports whether the nodes must have the same entries, because their traces say so, or because all entries
+// are from one leader.
+func (r *Run) logsAgree() bool {
+	type leadership struct {
+		node string
+		term uint64
+	}
+	leaders := make(map[leadership]bool)
+	for i := range r.History {
+		if e := &r.History[i]; e.Status != nil && e.Status.Up && e.Status.Role == "leader" {
+			leaders[leadership{e.Node, e.Status.Term}] = true
+		}
+	}
+	return len(leaders) == 1 || r.tracesAreCorrect()
+}
+
+// differentStates: nodes that have applied the same number of changes differ. It gives no advice, because after an
+// election a bug in any layer can have given them different entries.
 func (r *Run) differentStates() Cause {
 	e, checker := violated[*checkers.AgreementEvidence](r)
 	if e == nil || len(e.Differences) == 0 {
@@ -98,7 +125,7 @@ func (r *Run) differentStates() Cause {
 	return Cause{
 		Text:      fmt.Sprintf("the nodes have diverged in %s: %s.", e.Differences[0].Part, strings.Join(groups, " | ")),
 		Certainty: "proven by the nodes' final states; the time is unknown", Checker: checker, At: Untimed,
-	}.in(part("what snapshots and starts restore, and whether applying an entry is deterministic", stateMachine, snapshot))
+	}
 }
 
 // stall describes a cluster that did not serve: its leaders, and the clients' errors.

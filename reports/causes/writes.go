@@ -14,6 +14,9 @@ import (
 
 const majorityFirst = "whether a write waits for a majority before it is acknowledged"
 
+// pollDelay is how much later than the clients a poll may notice a new leader.
+const pollDelay = 200 * time.Millisecond
+
 // acknowledgedWrites returns the updates of the first proof that have succeeded.
 func (r *Run) acknowledgedWrites() (writes []histories.Operation) {
 	if len(r.Violations) == 0 {
@@ -49,21 +52,34 @@ func (r *Run) deposedWriter() Cause {
 }
 
 // lostInElection: the answer of a new leader contradicts a write that an earlier leader had acknowledged. The new
-// leader may be right, because a write that no majority has can be replaced.
+// leader may be right, because a write that no majority has can be replaced. It gives no advice, because the rules for
+// commits, votes, the repair of logs and restarts can each lose such a write.
 func (r *Run) lostInElection() Cause {
 	for _, write := range r.acknowledgedWrites() {
 		wrong := r.lastAnswer()
-		before, after := r.nodesAt(write.Call)[write.Node], r.nodesAt(wrong.Return)[wrong.Node]
+		before := r.leaderDuring(write)
+		after := r.nodesAt(wrong.Return + pollDelay)[wrong.Node]
 		if before.Role == "leader" && after.Role == "leader" && wrong.Node != write.Node && after.Term > before.Term &&
 			r.hasVanished(write, wrong.Call) {
 			return Cause{
 				Text: fmt.Sprintf("%s acknowledged a write in term %d that %s, the leader of term %d, does not have.",
 					write.Node, before.Term, wrong.Node, after.Term),
 				Certainty: "possible: no later operation returned its value", At: wrong.Return,
-			}.in(part(majorityFirst + ", and how voters compare logs"))
+			}
 		}
 	}
 	return Cause{}
+}
+
+// leaderDuring returns the status of the node that has answered an operation, if that was the leader. A node may answer
+// as the leader before a poll shows that it leads.
+func (r *Run) leaderDuring(op histories.Operation) node {
+	for _, at := range []time.Duration{op.Call, op.Return, op.Return + pollDelay} {
+		if status := r.nodesAt(at)[op.Node]; status.Role == "leader" {
+			return status
+		}
+	}
+	return node{}
 }
 
 // lastAnswer returns the operation whose answer completed the first violation.

@@ -105,3 +105,37 @@ func TestTheLeaderThatAcknowledgedAWriteIsBlamedInsteadOfItsSuccessor(t *testing
 		}
 	}
 }
+
+func TestACauseGivesAdviceOnlyIfTheEvidencePointsThere(t *testing.T) {
+	different := invalid(&checkers.AgreementEvidence{Differences: []checkers.Difference{
+		{Part: "keys", Held: map[string][]string{"a": {"n1"}, "b": {"n2"}}},
+	}})
+	traced := append(slices.Clone(different), checkers.Result{
+		Verdict: checkers.Valid, Evidence: &checkers.InvariantsEvidence{Nodes: []string{"n1", "n2"}},
+	})
+	oneLeader := []histories.Event{status(1, "n1", "leader", 1)}
+	twoLeaders := []histories.Event{status(1, "n1", "leader", 1), status(7, "n2", "leader", 2)}
+	seenLate := status(5, "n1", "leader", 1)
+	seenLate.Time += pollDelay / 2
+	lost := missed(seenLate, fault(6, "pause", "", "n1"), status(7, "n2", "leader", 2))
+	lost.Results = different
+	for name, c := range map[string]struct {
+		run          *Run
+		text, advice string // advice is empty if there must be none
+	}{
+		"different states under one leader":    {&Run{Results: different, History: oneLeader}, "diverged", "deterministic"},
+		"different states with correct traces": {&Run{Results: traced, History: twoLeaders}, "diverged", "deterministic"},
+		"different states after an election":   {&Run{Results: different, History: twoLeaders}, "diverged", ""},
+		"different states without a status":    {&Run{Results: different}, "diverged", ""},
+		"a write that an election has lost":    {lost, "n2, the leader of term 2, does not have", ""},
+		"a write of a deposed leader": {
+			missed(status(1, "n1", "leader", 1), status(3, "n2", "leader", 2)), "while n2 led", "waits for a majority",
+		},
+	} {
+		got := c.run.Likely()
+		hasAdvice := got.Advice() != ""
+		if !strings.Contains(got.Text, c.text) || !strings.Contains(got.Advice(), c.advice) || hasAdvice != (c.advice != "") {
+			t.Errorf("%s: %+v", name, got)
+		}
+	}
+}
