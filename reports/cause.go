@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/reports/causes"
 )
@@ -48,15 +49,24 @@ func (r *Run) furtherCause() string {
 type causeView struct {
 	causes.Cause
 	Section string // anchor of its evidence; empty: none
+	Loss    string // of data, before the crash that is the cause
 }
 
 // explain adds the likely cause, and unfolds its evidence.
 func (d *pageData) explain(files *nodeFiles) {
+	d.Crash = d.linked(d.decidingCrash(), files)
+	d.Broken = slices.DeleteFunc(d.Broken, d.onlyRepeatsCrash)
+	d.Notes = lists.Map(d.Run.Notes, d.Crash.withoutQuote)
+	d.Rest = d.Crash.withoutQuote(d.Rest)
 	if d.Verdict == string(checkers.Invalid) {
 		c := d.Run.Cause()
 		d.Cause = &causeView{Cause: c}
 		broken := slices.IndexFunc(d.Broken, func(s sectionView) bool { return s.Heading == c.Checker })
 		switch {
+		case d.isAboutCrash(c):
+			d.Cause.Section = "crash"
+			d.Cause.Text = d.Crash.withoutQuote(c.Text)
+			d.Cause.Loss = d.Crash.Loss
 		case d.endsWithCrash() && broken >= 0 && !d.Broken[broken].First, d.endsWithCrash() && broken < 0:
 			// The crash stays first, and the earlier finding is among the further violations.
 			d.Cause.Section = "further"
@@ -68,10 +78,6 @@ func (d *pageData) explain(files *nodeFiles) {
 		}
 	}
 	d.Conditions = d.conditions()
-	d.Crash = d.linked(d.decidingCrash(), files)
-	if d.Crash != nil && d.Cause != nil && d.Cause.Checker == d.deciding().Checker {
-		d.Cause.Section = "crash"
-	}
 	for i := range d.Broken {
 		if d.isDeciding(d.Broken[i].result) {
 			d.Broken[i].BelowCrash = d.Crash != nil
@@ -82,6 +88,18 @@ func (d *pageData) explain(files *nodeFiles) {
 			d.illustrate(&d.Broken[i], files)
 		}
 	}
+}
+
+// isAboutCrash reports whether a cause is the crash with which the page begins.
+func (d *pageData) isAboutCrash(c causes.Cause) bool {
+	at := slices.IndexFunc(d.Results, func(result checkers.Result) bool { return result.Checker == c.Checker })
+	return at >= 0 && d.Crash.isSameAs(d.crashOf(&d.Results[at]))
+}
+
+// onlyRepeatsCrash reports whether a further section has nothing but the crash with which the page begins. The checkers
+// of exits and of logs both find a panic.
+func (d *pageData) onlyRepeatsCrash(s sectionView) bool {
+	return !d.isDeciding(s.result) && len(s.result.Findings()) <= 1 && d.Crash.isSameAs(d.crashOf(&s.result))
 }
 
 // linked adds the link to its log to a crash, which may be nil.

@@ -11,7 +11,8 @@ import (
 )
 
 // conditions returns the link delay and the settings of an invalid run, which its history does not show: those that
-// shrinking has found to be needed, and those that nothing has tried to leave out. The story of a script follows.
+// shrinking has found to be needed, and those that nothing has tried to leave out. The rule and the story of a
+// script follow.
 func (r *Run) conditions() (fields []Field) {
 	if r.Verdict != string(checkers.Invalid) {
 		return nil
@@ -31,9 +32,23 @@ func (r *Run) conditions() (fields []Field) {
 		fields = append(fields, Field{"with", strings.Join(untried, ", ")})
 	}
 	if story := r.story(); len(story) > 0 {
-		fields = append(fields, Field{"story", strings.Join(story, ";\n")})
+		fields = append(fields, r.testedRule()...)
+		fields = append(fields, Field{"story", strings.Join(story, storySeparator)})
 	}
 	return fields
+}
+
+const storySeparator = ";\n"
+
+// testedRule returns the rule of Raft that the script of a run tests, as its checker states it.
+func (r *Run) testedRule() []Field {
+	for _, result := range r.Results {
+		table, isTable := result.Evidence.(*checkers.Table)
+		if isTable && result.Checker == "script" && table.Text != "" {
+			return []Field{{"rule", strings.TrimSuffix(table.Text, ".")}}
+		}
+	}
+	return nil
 }
 
 // conditionsOf returns the names of the conditions that a plan has.

@@ -1,12 +1,14 @@
 package reports
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/reports/internal/traceback"
 )
@@ -16,6 +18,11 @@ type crash struct {
 	traceback.Traceback
 	Node string
 	Log  string // a link to its log; empty: none
+	// Loss says which files had lost data in the power failure before the crash; empty: none had.
+	Loss string
+	stop *evidence.Fault // from which the node had not recovered; nil: it was running normally
+	// quote is the line by which checkers and notes describe the crash.
+	quote string
 }
 
 // crashOf returns the crash that a result is about; nil if there is none, or if its summary already has all the output.
@@ -58,7 +65,8 @@ func (r *Run) firstCrash(node string) *crash {
 	if at < 0 {
 		return nil
 	}
-	return r.crashOfExit(checkers.ProcessEnd{Node: r.History[at].Node, Exit: r.History[at].Exit}, nil)
+	e := &r.History[at]
+	return r.crashOfExit(checkers.ProcessEnd{Node: e.Node, Time: e.Time, Exit: e.Exit}, nil)
 }
 
 func (r *Run) crashOfExit(end checkers.ProcessEnd, earlier []checkers.ProcessEnd) *crash {
@@ -69,7 +77,37 @@ func (r *Run) crashOfExit(end checkers.ProcessEnd, earlier []checkers.ProcessEnd
 	if hasSurvived(tail, found.Message) {
 		return nil
 	}
-	return newCrash(end.Node, found)
+	c := newCrash(end.Node, found)
+	if c != nil {
+		c.stop = r.stopBefore(end)
+		c.Loss = describeLoss(c.stop, end.Node)
+	}
+	return c
+}
+
+// stopBefore returns the fault from which a node had not recovered when it exited, or nil.
+func (r *Run) stopBefore(end checkers.ProcessEnd) *evidence.Fault {
+	stop := evidence.StoppedBy(r.History, r.Faults, end.Node, end.Time)
+	if stop == nil {
+		return nil
+	}
+	for _, step := range evidence.Faults(r.History) {
+		if step.ID == stop.ID && step.HasEffect {
+			return &step
+		}
+	}
+	return nil
+}
+
+func describeLoss(stop *evidence.Fault, node string) string {
+	if stop == nil {
+		return ""
+	}
+	loss := evidence.LossOf(*stop, node)
+	if loss == "" {
+		return ""
+	}
+	return safeLine(fmt.Sprintf("In the power failure at %s, %s %s.", clock(stop.TookEffect), node, loss), 500)
 }
 
 // hasSurvived reports whether the last lines of a process have an exception that is not the cause of its exit.
@@ -103,7 +141,46 @@ func newCrash(node string, t traceback.Traceback) *crash {
 		t.Frame.File = copied
 	}
 	t.Message = safeLine(t.Message, maxLine)
-	return &crash{Traceback: t, Node: node}
+	c := &crash{Traceback: t, Node: node}
+	c.quote, _ = checkers.CauseOf(c.texts())
+	return c
+}
+
+func (c *crash) texts() []string {
+	return lists.Map(c.Lines, func(line traceback.Line) string { return line.Text })
+}
+
+// isSameAs reports whether two checkers have found the same crash. Either may be nil.
+func (c *crash) isSameAs(other *crash) bool {
+	return c != nil && other != nil && c.Node == other.Node && c.Message == other.Message && c.Frame == other.Frame
+}
+
+// withoutQuote ends a text before its quotation of the crash, for a report that shows the output itself. c may be nil.
+func (c *crash) withoutQuote(text string) string {
+	if c == nil || c.quote == "" {
+		return text
+	}
+	const comparedBytes = 40 // the text may have only the beginning of a long line
+	quote := oneLine(c.quote)
+	before, _, found := strings.Cut(text, ": "+quote[:min(len(quote), comparedBytes)])
+	if !found {
+		return text
+	}
+	return strings.TrimSuffix(before, "; its log has")
+}
+
+// HasMessage reports whether a line of the output gives the reason of the crash.
+func (c *crash) HasMessage(line traceback.Line) bool {
+	return c.Message != "" && strings.Contains(oneLine(line.Text), c.Message)
+}
+
+// Lead returns the reason of the crash if a reader would have to search the output for it, and otherwise "".
+func (c *crash) Lead() string {
+	const linesAtAGlance = 20
+	if slices.ContainsFunc(c.Lines[:min(len(c.Lines), linesAtAGlance)], c.HasMessage) {
+		return ""
+	}
+	return c.Message
 }
 
 // Place returns the frame of the system's own code; "" if the output names none.
@@ -115,11 +192,14 @@ const (
 	frameMargin  = "  > "
 )
 
-// text returns the reason and the own frame, and then the lines as they were written.
+// text returns the own frame, the lines as they were written, and the data that the node had lost.
 func (c *crash) text() string {
 	t := &terminal{}
 	if c.Place() != "" {
-		t.line("  %s\n  at %s\n", c.Message, c.Place())
+		if c.Lead() != "" {
+			t.line("  %s", c.Lead())
+		}
+		t.line("  at %s\n", c.Place())
 	}
 	for _, line := range c.Lines {
 		margin := outputMargin
@@ -127,6 +207,9 @@ func (c *crash) text() string {
 			margin = frameMargin
 		}
 		t.line("%s", strings.TrimRight(margin+line.Text, " "))
+	}
+	if c.Loss != "" {
+		t.line("\n  %s", c.Loss)
 	}
 	return strings.TrimRight(t.String(), "\n")
 }

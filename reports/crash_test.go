@@ -8,6 +8,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/internal/run/verdict"
 	"github.com/capsize-raft/capsize/reports/pictures"
 )
@@ -127,4 +128,69 @@ func TestACrashAtTheStartIsShownOnce(t *testing.T) {
 	if n := strings.Count(text, "Traceback"); n != 1 {
 		t.Errorf("%d tracebacks: %s", n, text)
 	}
+}
+
+// crashedAfter returns a run in which n2 panics when it is restarted after a fault with that evidence.
+func crashedAfter(t *testing.T, fault, proof string) *Run {
+	output := []string{"panic: the log has a gap", "", "goroutine 1 [running]:", "main.replay()", "\t/src/wal.go:81 +0x1d"}
+	log := logged(900*time.Millisecond, "appends entry 7") + strings.Join(output, "\n") + "\n"
+	r := withFiles(t, &Run{Verdict: "invalid", Nodes: []string{"n1", "n2"}}, map[string]string{"n2": log}, nil)
+	r.Faults = histories.FaultEffects{fault: {Process: histories.ProcessEnded}}
+	for i, phase := range []histories.Phase{histories.Inject, histories.TookEffect, histories.Heal} {
+		f := &histories.Fault{ID: 1, Name: fault, Phase: phase, Nodes: []string{"n1", "n2"}}
+		if phase == histories.TookEffect {
+			f.Proof = []string{"n1: pid 6 killed, lost 9 bytes in other.log", proof}
+		}
+		r.History = append(r.History, histories.Event{Time: time.Duration(i+1) * time.Second, Process: histories.Nemesis, Fault: f})
+	}
+	const sentence = "n2 exited unexpectedly: exit status 2: panic: the log has a gap"
+	exit := &histories.Exit{Code: 2, Tail: output}
+	r.History = append(r.History, histories.Event{
+		Time: 4 * time.Second, Process: histories.Observer, F: histories.Exited, Node: "n2", Error: sentence, Exit: exit,
+	})
+	r.Results = []checkers.Result{
+		{Checker: "exits", Verdict: checkers.Invalid, Summary: "at 4.000 s " + sentence, Evidence: &checkers.ExitsEvidence{
+			Ends: []checkers.ProcessEnd{{Node: "n2", Time: 4 * time.Second, Text: sentence, Exit: exit}},
+		}},
+		{Checker: "logs", Verdict: checkers.Invalid, Summary: "n2 logged a panic: " + output[0], Evidence: &checkers.LogsEvidence{
+			Found: []checkers.LogLine{{Node: "n2", Number: 2, Kind: "panic", Text: output[0], After: output[1:]}},
+		}},
+	}
+	r.Headline = verdict.Headline(r.Verdict, r.Results)
+	r.Notes = []string{sentence}
+	return r
+}
+
+func TestACrashAppearsOnceWithTheFilesThatLostData(t *testing.T) {
+	r := crashedAfter(t, "power-failure", "n2: pid 7 killed, lost 512 bytes in raft.log and state")
+	top, rest, _ := strings.Cut(written(t, WriteHTML, r), "<h2>Timeline")
+	_, bottom, _ := strings.Cut(rest, `<section id="checkers">`) // the timeline names each of its signs
+	lacks(t, rest, "Further violations")
+	wants(t, bottom, "n2 logged a panic", "exit status 2")
+	for name, report := range map[string]string{
+		"page": top + bottom, "terminal": written(t, plainText, r), "summary": written(t, WriteSummary, r),
+	} {
+		for _, text := range []string{"the log has a gap", "In the power failure at 2.000 s, n2 lost 512 bytes in raft.log and state."} {
+			if n := strings.Count(report, text); n != 1 {
+				t.Errorf("the %s has %q %d times", name, text, n)
+			}
+		}
+	}
+	_, logs, _ := strings.Cut(top, "Logs at that time")
+	wants(t, logs, "from 1.000 s to", "0.900 s appends entry 7", "n2 crashes")
+	lacks(t, logs, "wal.go")
+}
+
+func TestACrashNamesNoFilesIfItsNodeHasLostNothing(t *testing.T) {
+	r := crashedAfter(t, "power-failure", "n2: pid 7 killed, and its disk kept everything that it had written")
+	lacks(t, written(t, WriteHTML, r)+written(t, plainText, r), "In the power failure")
+}
+
+func TestAViolatedRuleIsStatedAboveItsStory(t *testing.T) {
+	r := invalidRun(100)
+	lacks(t, written(t, WriteHTML, r), "The rule under test")
+	r.Results = append(r.Results, checkers.Result{Checker: "script", Verdict: checkers.Valid, Evidence: &checkers.Table{Text: "A node votes once"}})
+	r.History[0] = histories.Event{Process: histories.Observer, F: evidence.ScriptEvent, Key: evidence.ScriptMoved, Error: "n1 leads"}
+	wants(t, written(t, WriteHTML, r), "The rule under test:</strong> A node votes once.", `<ol class="story"><li>n1 leads</li>`)
+	wants(t, written(t, plainText, r), "rule     A node votes once")
 }

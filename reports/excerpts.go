@@ -1,8 +1,7 @@
 package reports
 
 import (
-	"cmp"
-	"fmt"
+	"maps"
 	"net/url"
 	"path/filepath"
 	"slices"
@@ -18,16 +17,18 @@ import (
 // Excerpts of the nodes' logs and traces around a violation, a column for each, next to the operations and faults.
 
 const (
-	excerptsDrawn = 3 // violations with excerpts
-	excerptRows   = 16
-	maxCell       = 8 // lines of a file in a cell
+	excerptsDrawn = 3  // violations with excerpts
+	excerptRows   = 16 // for the end of a proof
+	leadRows      = 8  // for the time before that
+	maxCell       = 8  // lines of a file in a cell
 	lineText      = 220
-	maxExcerpt    = 400 * time.Millisecond // the excerpt of a longer proof shows its end
+	maxExcerpt    = 400 * time.Millisecond // of a longer proof only the end is shown in detail
 )
 
 // excerptView has the excerpts of a time.
 type excerptView struct {
 	From, To time.Duration
+	Detailed time.Duration // from then on the rows are shorter, and the traces are shown
 	Cut      time.Duration // when the proof began, if that is before From; otherwise 0
 	Nodes    []excerptNode
 	Rows     []excerptRow
@@ -48,13 +49,23 @@ type excerptNode struct {
 }
 
 type excerptRow struct {
-	At      time.Duration
-	Before  bool // the last lines before From
-	Untimed bool // the last lines of logs without timestamps
+	At      time.Duration // of its first entry
+	Before  bool          // the last lines before From
+	Untimed bool          // the last lines of logs without timestamps
 	Cells   []excerptCell
 }
 
-// excerptCell has the lines of one node within a row. The first cell of a row has the operations and faults.
+// ShowsTimeOf reports whether an entry needs its own time, because the heading of the row does not give it. The lines
+// of files have none within the excerpt, since their columns are narrow.
+func (r excerptRow) ShowsTimeOf(e entry) bool {
+	if r.Before {
+		return e.Timed
+	}
+	isOfFile := e.Kind == "log" || e.Kind == "trace"
+	return !isOfFile && clock(e.At) != clock(r.At)
+}
+
+// excerptCell has the lines of one node within a row. The first cell of a row has the operations, faults and elections.
 type excerptCell struct {
 	Entries []entry
 	More    int    // lines left out
@@ -64,7 +75,7 @@ type excerptCell struct {
 
 // entry is a line of a file, or an event of an operation or a fault.
 type entry struct {
-	Kind   string // "log", "trace", "operation", "fault"
+	Kind   string // "log", "trace", "operation", "fault", "election", "exit"
 	At     time.Duration
 	Timed  bool // the line has a timestamp of its own
 	Text   string
@@ -129,25 +140,37 @@ func (f *nodeFiles) link(path string) string {
 	return (&url.URL{Path: filepath.ToSlash(dir)}).EscapedPath()
 }
 
-// around returns the excerpts of the time of a violation, in which its operations and events are marked.
-func (f *nodeFiles) around(
-	from, to time.Duration, group string, core []histories.Operation, events []happening, faults []faultView,
-) *excerptView {
+// excerptScope is the failure whose excerpts are wanted.
+type excerptScope struct {
+	from, to time.Duration // of its proof
+	group    string
+	core     []histories.Operation // the operations of the proof
+	events   []happening           // the events of the proof
+	faults   []faultView
+	crash    *crash // which the page shows elsewhere; nil: none
+}
+
+// around returns the excerpts of a failure, in which its operations and events are marked. They begin at the fault or
+// the election that has led to it.
+func (f *nodeFiles) around(scope excerptScope) *excerptView {
 	if f.run.Started.IsZero() || len(f.run.Traces)+len(f.run.Logs) == 0 {
 		return nil
 	}
-	v := &excerptView{From: from, To: to, group: group}
-	if to-from > maxExcerpt {
-		v.From, v.Cut = to-maxExcerpt, from
+	elections := electionsIn(f.run.inGroup(scope.group).History)
+	v := &excerptView{Detailed: max(scope.from, scope.to-maxExcerpt), group: scope.group}
+	margin := min(max((scope.to-v.Detailed)/4, 10*time.Millisecond), 250*time.Millisecond)
+	v.Detailed -= margin
+	v.From = min(v.Detailed, scope.origin(elections))
+	v.To = scope.to + margin
+	if scope.from < v.From && len(scope.core)+len(scope.events) > 0 {
+		v.Cut = scope.from
 	}
-	margin := min(max((v.To-v.From)/4, 10*time.Millisecond), 250*time.Millisecond)
-	v.From, v.To = v.From-margin, v.To+margin
-	now, past := clientsAndFaults(core, faults, v.From, v.To)
+	now, past := scope.clusterEntries(elections, v.From, v.To)
 	columns, earlier := [][]entry{now}, [][]entry{past}
 	for _, node := range f.run.Nodes {
 		head := excerptNode{Name: node, Log: f.link(f.run.Logs[node]), Trace: f.link(f.run.Traces[node])}
-		log, before := f.read(&head, f.run.Logs[node], "log", v, nil)
-		trace, started := f.read(&head, f.run.Traces[node], "trace", v, events)
+		log, before := f.readLog(&head, v, scope.crash)
+		trace, started := f.readTrace(&head, v, scope.events)
 		v.Nodes = append(v.Nodes, head)
 		columns, earlier = append(columns, slices.Concat(log, trace)), append(earlier, slices.Concat(before, started))
 	}
@@ -155,62 +178,95 @@ func (f *nodeFiles) around(
 	return v
 }
 
-// read returns the lines of a file within the time of the excerpt and, for a log, the last ones before it.
-func (f *nodeFiles) read(head *excerptNode, path, kind string, v *excerptView, events []happening) (
-	lines, earlier []entry,
-) {
-	var file *excerpt.File
-	trouble := ""
-	switch {
-	case path == "" && (kind == "trace" && len(f.run.Traces) == 0 || kind == "log" && len(f.run.Logs) == 0):
-		return nil, nil // no node has any
-	case path == "":
-		trouble = "no " + kind
-	default:
-		if file, trouble = f.file(path); file != nil && !file.Timed() {
-			trouble = "no timestamps in the " + kind
-		}
+// fileOf returns the log or the trace of a node, or nil. It notes in the heading why lines are missing.
+func (f *nodeFiles) fileOf(head *excerptNode, kind string, paths map[string]string) *excerpt.File {
+	if len(paths) == 0 {
+		return nil // no node has any
 	}
-	if trouble != "" {
-		head.Trouble = strings.TrimPrefix(head.Trouble+"; "+trouble, "; ")
+	if paths[head.Name] == "" {
+		head.addTrouble("no " + kind)
+		return nil
 	}
+	file, trouble := f.file(paths[head.Name])
+	if file == nil {
+		head.addTrouble(trouble)
+	} else if !file.Timed() {
+		head.addTrouble("no timestamps in the " + kind)
+	}
+	return file
+}
+
+func (n *excerptNode) addTrouble(trouble string) {
+	n.Trouble = strings.TrimPrefix(n.Trouble+"; "+trouble, "; ")
+}
+
+// readLog returns the lines of a node's log within the time of the excerpt, and the last ones before it.
+func (f *nodeFiles) readLog(head *excerptNode, v *excerptView, shown *crash) (lines, earlier []entry) {
+	file := f.fileOf(head, "log", f.run.Logs)
 	if file == nil {
 		return nil, nil
 	}
-	part := file.Around(v.From, v.To)
-	if part.Cut && len(part.Lines) > 0 {
-		head.Trouble = strings.TrimPrefix(head.Trouble+"; "+kind+" starts at "+clock(part.Lines[0].At), "; ")
+	if shown != nil && shown.Node == head.Name {
+		file = file.Before(shown.texts())
 	}
-	shown, link := part.Lines, f.link(path)
+	if !file.Timed() {
+		head.last = entriesOf("log", head.Log, file.Around(v.From, v.To).Earlier)
+		return nil, nil
+	}
+	// Each row is read by itself, because only the end of a long part is returned.
+	for from := v.From; from < v.Detailed; from += v.leadStep() {
+		part := file.Around(from, min(from+v.leadStep(), v.Detailed)-1)
+		if from == v.From {
+			earlier = entriesOf("log", head.Log, part.Earlier)
+		}
+		lines = append(lines, entriesOf("log", head.Log, part.Lines)...)
+	}
+	part := v.detailedPart(head, "log", file)
+	if v.From == v.Detailed {
+		earlier = entriesOf("log", head.Log, part.Earlier)
+	}
+	return append(lines, entriesOf("log", head.Log, part.Lines)...), earlier
+}
+
+// readTrace returns the lines of a node's trace within the detailed part of the excerpt, and the events of the proof.
+func (f *nodeFiles) readTrace(head *excerptNode, v *excerptView, events []happening) (lines, earlier []entry) {
+	file := f.fileOf(head, "trace", f.run.Traces)
+	if file == nil {
+		return nil, nil
+	}
+	shown := v.detailedPart(head, "trace", file).Lines
 	for _, h := range events {
-		if h.Guilty && h.Node == head.Name && h.Timed() { // it is not summarized with the events of other entries
-			shown = slices.DeleteFunc(shown, func(line excerpt.Line) bool { return line.Number > 0 && line.Number == h.Number })
-			marked := entry{Kind: kind, At: h.At, Timed: true, Text: "✗ " + h.Text, File: link, Line: h.Number, Guilty: true}
-			if h.At < v.From {
-				earlier = append(earlier, marked)
-			} else {
-				lines = append(lines, marked)
-			}
+		if !h.Guilty || h.Node != head.Name || !h.Timed() {
+			continue
+		}
+		// It is not summarized with the events of other entries.
+		shown = slices.DeleteFunc(shown, func(line excerpt.Line) bool { return line.Number > 0 && line.Number == h.Number })
+		marked := entry{
+			Kind: "trace", At: h.At, Timed: true, Text: "✗ " + h.Text, File: head.Trace, Line: h.Number, Guilty: true,
+		}
+		if h.At < v.From {
+			earlier = append(earlier, marked)
+		} else {
+			lines = append(lines, marked)
 		}
 	}
-	if kind == "trace" {
-		shown = v.summarized(excerpt.OfGroup(shown, v.group))
+	shown = v.summarized(excerpt.OfGroup(shown, v.group))
+	return append(entriesOf("trace", head.Trace, shown), lines...), earlier
+}
+
+// detailedPart reads the end of the excerpt from a file.
+func (v *excerptView) detailedPart(head *excerptNode, kind string, file *excerpt.File) excerpt.Part {
+	part := file.Around(v.Detailed, v.To)
+	if part.Cut && len(part.Lines) > 0 {
+		head.addTrouble(kind + " omitted from " + clock(v.Detailed) + " to " + clock(part.Lines[0].At))
 	}
-	entries := func(lines []excerpt.Line) []entry {
-		var list []entry
-		for _, line := range lines {
-			list = append(list, entry{
-				Kind: kind, At: line.At, Timed: line.Timed, Text: line.Text, File: link, Line: line.Number,
-			})
-		}
-		return list
-	}
-	if kind == "log" && file.Timed() {
-		earlier = entries(part.Earlier)
-	} else if kind == "log" {
-		head.last = entries(part.Earlier)
-	}
-	return append(entries(shown), lines...), earlier
+	return part
+}
+
+func entriesOf(kind, link string, lines []excerpt.Line) []entry {
+	return lists.Map(lines, func(line excerpt.Line) entry {
+		return entry{Kind: kind, At: line.At, Timed: line.Timed, Text: line.Text, File: link, Line: line.Number}
+	})
 }
 
 // summarized shortens a trace, row by row.
@@ -227,15 +283,20 @@ func (v *excerptView) summarized(lines []excerpt.Line) []excerpt.Line {
 	return list
 }
 
-func (v *excerptView) step() time.Duration { return pictures.RoundStep(v.To-v.From, excerptRows) }
+// step and leadStep return the duration of a row after and before Detailed.
+func (v *excerptView) step() time.Duration { return pictures.RoundStep(v.To-v.Detailed, excerptRows) }
+
+func (v *excerptView) leadStep() time.Duration { return max(v.step(), (v.Detailed-v.From)/leadRows+1) }
 
 // row returns the beginning of the row of a time.
 func (v *excerptView) row(at time.Duration) time.Duration {
-	step := v.step()
-	return at - (at%step+step)%step
+	if at < v.Detailed {
+		return at - (at-v.From)%v.leadStep()
+	}
+	return at - (at-v.Detailed)%v.step()
 }
 
-// lay divides the columns into rows of equal duration, and omits empty rows.
+// lay divides the columns into rows, and omits empty rows.
 func (v *excerptView) lay(columns, earlier [][]entry) {
 	first := excerptRow{Before: true, Cells: make([]excerptCell, len(columns))}
 	any := false
@@ -252,10 +313,11 @@ func (v *excerptView) lay(columns, earlier [][]entry) {
 	for i, entries := range columns {
 		slices.SortStableFunc(entries, func(a, b entry) int { return int(a.At - b.At) })
 		for _, e := range entries {
-			at := v.row(e.At)
+			at := v.row(max(e.At, v.From)) // the lines of a log may be out of order
 			if rows[at] == nil {
-				rows[at] = &excerptRow{At: at, Cells: make([]excerptCell, len(columns))}
+				rows[at] = &excerptRow{At: e.At, Cells: make([]excerptCell, len(columns))}
 			}
+			rows[at].At = min(rows[at].At, e.At)
 			cell := &rows[at].Cells[i]
 			if len(cell.Entries) >= maxCell && i > 0 && !e.Guilty {
 				if cell.More++; cell.More == 1 {
@@ -266,10 +328,8 @@ func (v *excerptView) lay(columns, earlier [][]entry) {
 			cell.Entries = append(cell.Entries, e.brief())
 		}
 	}
-	for at := v.row(v.From); at <= v.To; at += v.step() {
-		if row := rows[at]; row != nil {
-			v.Rows = append(v.Rows, *row)
-		}
+	for _, at := range slices.Sorted(maps.Keys(rows)) {
+		v.Rows = append(v.Rows, *rows[at])
 	}
 	last := excerptRow{Untimed: true, Cells: make([]excerptCell, len(columns))}
 	for i, node := range v.Nodes {
@@ -296,44 +356,6 @@ func (e entry) brief() entry {
 	}
 	e.Text = short(oneLine(e.Text), lineText)
 	return e
-}
-
-// clientsAndFaults returns the events of a proof's operations and of the faults within a time, and those before it: all
-// of the operations, and those of faults that were still active.
-func clientsAndFaults(core []histories.Operation, faults []faultView, from, to time.Duration) (now, before []entry) {
-	add := func(kind string, at time.Duration, text string) {
-		e := entry{Kind: kind, At: at, Timed: true, Text: text, Guilty: kind == "operation"}
-		switch {
-		case at < from:
-			before = append(before, e)
-		case at <= to:
-			now = append(now, e)
-		}
-	}
-	for i, op := range core {
-		who := fmt.Sprintf("%d: process %d", i+1, op.Process)
-		if op.Node != "" {
-			who += " → " + op.Node
-		}
-		add("operation", op.Call, who+": "+describe(asked(op))+" starts")
-		if op.Return != histories.Forever {
-			add("operation", op.Return, who+": "+describe(op)+" returns, "+outcome(op.Type))
-		}
-	}
-	for _, fault := range faults {
-		if fault.HasEnded && fault.Healed < from {
-			continue
-		}
-		name := strings.TrimSpace(fault.Name + " " + cmp.Or(fault.Detail, fault.Whom()))
-		if fault.HasEffect {
-			add("fault", fault.TookEffect, name+" took effect")
-		}
-		if fault.HasEnded {
-			add("fault", fault.Healed, name+" healed")
-		}
-	}
-	slices.SortStableFunc(before, func(a, b entry) int { return cmp.Compare(a.At, b.At) })
-	return now, before[max(0, len(before)-2*maxCell):]
 }
 
 // asked returns an operation as it was when it started, without its result.

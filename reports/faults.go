@@ -41,7 +41,11 @@ func (f *faultView) Whom() string {
 
 // Label names the fault on the time axis.
 func (f *faultView) Label() string {
-	label := fmt.Sprintf("%d %s %s", f.ID, f.Name, f.Whom())
+	whom := f.Whom()
+	if len(f.Cut) > 0 && f.Target == "all" && f.Detail != "" { // the list of all nodes would not say what is cut
+		whom = f.Detail
+	}
+	label := fmt.Sprintf("%d: %s %s", f.ID, f.Name, whom)
 	if f.Trouble != "" {
 		label += " ⚠"
 	}

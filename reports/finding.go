@@ -35,6 +35,9 @@ func (r *Run) explanation() string {
 	return oneLine(headline)
 }
 
+// explanationBelowProof is [Run.explanation] for a text that has already shown the output of a crash.
+func (r *Run) explanationBelowProof() string { return r.decidingCrash().withoutQuote(r.explanation()) }
+
 // proof returns the text that proves the title: the output of a crash, or the operations that conflict.
 func (r *Run) proof() string {
 	if c := r.decidingCrash(); c != nil {
@@ -70,6 +73,9 @@ func (r *Run) isDeciding(result checkers.Result) bool {
 // summaryOf returns the summary of a result for a list. The result that has the title is explained elsewhere.
 func (r *Run) summaryOf(result checkers.Result) string {
 	result = withoutOutput(result)
+	if result.Verdict == checkers.Invalid && !r.isDeciding(result) {
+		return r.decidingCrash().withoutQuote(result.Summary)
+	}
 	if r.Title == "" || !r.isDeciding(result) {
 		return result.Summary
 	}

@@ -54,6 +54,7 @@ var page = sync.OnceValue(func() *template.Template {
 		"picture":  safePicture,
 		"lines":    func(s string) []string { return strings.Split(strings.TrimSpace(s), "\n") },
 		"first":    firstLine,
+		"steps":    func(story string) []string { return strings.Split(story, storySeparator) },
 		"outcome":  outcome,
 		"plural":   plural,
 		"brief":    func(s string) string { return short(oneLine(s), 500) },
@@ -77,7 +78,8 @@ type pageData struct {
 	Sentence   string // the heading
 	Rest       string
 	Cause      *causeView
-	Crash      *crash // that the title is about
+	Crash      *crash   // that the title is about
+	Notes      []string // those of the run, without the output of that crash
 	Conditions []Field
 	Facts      []fact
 	Contents   []Field // headings and their anchors
@@ -119,6 +121,8 @@ func (s sectionView) Why() string {
 		return "a node logged what a correct node does not"
 	case *checkers.LivenessEvidence:
 		return lists.And(e.Silent) + " did not serve in time"
+	case *checkers.AgreementEvidence:
+		return "the nodes ended with different states"
 	}
 	return s.Heading
 }

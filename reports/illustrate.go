@@ -50,7 +50,11 @@ func (d *pageData) illustrate(s *sectionView, files *nodeFiles) {
 		const earlier = 2 * time.Second // a fault that was just healed matters too
 		s.Situation = checkers.SituationOf(&checkers.Run{History: history}, max(0, at-earlier), at)
 	}
-	s.Excerpt = files.around(at-maxExcerpt, at, group, nil, nil, d.Faults)
+	scope := excerptScope{from: at - maxExcerpt, to: at, group: group, faults: d.Faults, crash: s.Crash}
+	if s.BelowCrash {
+		scope.crash = d.Crash
+	}
+	s.Excerpt = files.around(scope)
 }
 
 // failedEvents returns the events that evidence about nodes accuses.

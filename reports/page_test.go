@@ -4,6 +4,7 @@ import (
 	"context"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -59,6 +60,7 @@ func TestTheReportAsAPersonSeesIt(t *testing.T) {
 	})
 	t.Run("the command is copied by keyboard", func(t *testing.T) { copied(t, ctx) })
 	t.Run("without scripts the time axis is a picture", func(t *testing.T) { withoutScripts(t, ctx) })
+	t.Run("the labels of the time axis have a plain background", func(t *testing.T) { plainLabels(t, ctx) })
 	for name, r := range map[string]*Run{"a stale read": explained(t), "a cycle": skewed("x"), "a broken promise": promiseBroken(t, "n2#2")} {
 		t.Run("the proof of "+name+" is whole, in pictures and in words", func(t *testing.T) {
 			show(t, ctx, r, 1280, 800)
@@ -76,6 +78,47 @@ func firstScreen(t *testing.T, ctx context.Context, name, last string, width, he
 	}
 	if wide := answerOf[int64](t, ctx, `document.documentElement.scrollWidth`); wide > width {
 		t.Errorf("%s: the page is %d pixels wide", name, wide)
+	}
+}
+
+// labelBackgrounds draws the time axis again, and notes for each label how many colours are behind its letters.
+const labelBackgrounds = `(() => {
+	const colours = {}, fillText = CanvasRenderingContext2D.prototype.fillText;
+	CanvasRenderingContext2D.prototype.fillText = function (text, x, y) {
+		const scale = this.getTransform().a, width = this.measureText(text).width;
+		const pixels = this.getImageData(x * scale, (y - 8) * scale, Math.max(1, width * scale), 8 * scale).data;
+		colours[text] = Math.max(colours[text] || 0, new Set(new Uint32Array(pixels.buffer)).size);
+		fillText.call(this, text, x, y);
+	};
+	window.colours = colours;
+	document.querySelector("[data-does=closer]").click();
+	return true;
+})()`
+
+func plainLabels(t *testing.T, ctx context.Context) {
+	show(t, ctx, validRun(100), 1400, 900)
+	if err := chromedp.Do(ctx, chromedp.WaitReady(chromedp.CSS("#timeline[data-ready]"))); err != nil {
+		t.Fatal(err)
+	}
+	answerOf[bool](t, ctx, labelBackgrounds)
+	if _, err := chromedp.Run(ctx, chromedp.Poll[bool](`Object.keys(colours).length > 0`)); err != nil {
+		t.Fatal(err)
+	}
+	colours := answerOf[map[string]int](t, ctx, `colours`)
+	for _, start := range []string{"paused: pause", "down: kill", "3: pause n4", "4: partition"} {
+		drawn := false
+		for label, n := range colours {
+			if !strings.HasPrefix(label, start) {
+				continue
+			}
+			drawn = true
+			if n != 1 {
+				t.Errorf("%d colours are behind the label %q", n, label)
+			}
+		}
+		if !drawn {
+			t.Errorf("no label begins with %q: %v", start, colours)
+		}
 	}
 }
 

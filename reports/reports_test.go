@@ -85,14 +85,14 @@ func TestAValidPageSaysWhatWasTestedAndAccusesNobody(t *testing.T) {
 		t.Error("the time axis does not show the final reads")
 	}
 	wants(t, page, "VALID: raftnode-register", "No violation found", "checker run --config", "6 planned, 6 took effect, 6 healed, 3 on the leader",
-		"1 partition leader n1", "leader, term 4", "paused: pause", "probes: 12 of 12 open pairs", "all healed", "p99")
+		"1: partition leader n1", "leader, term 4", "paused: pause", "probes: 12 of 12 open pairs", "all healed", "p99")
 	lacks(t, page, "INVALID", "Why:", "Not checked", ">part of the proof</text>", "Next violation")
 }
 
 func TestAnInvalidPageExplainsTheViolation(t *testing.T) {
 	page := written(t, WriteHTML, invalidRun(2000))
 	wants(t, page, "INVALID: raftnode-register", "Why: key <code>k17</code> is not linearizable", "a stale read", "These 4 operations alone",
-		"2  cas 100045 → 100052, indeterminate", "4  read → 100045 on n1", "✗ violation", "key k17: violation at 13.330 s",
+		"2: cas 100045 → 100052, indeterminate", "4: read → 100045 on n1", "✗ violation", "key k17: violation at 13.330 s",
 		"fail: no leader", ">part of the proof</text>")
 }
 

@@ -23,7 +23,9 @@ func (d *pageData) prove(files *nodeFiles) {
 		view.Number, view.First = i+1, i == 0 && !d.endsWithCrash()
 		if i < excerptsDrawn && len(v.Core) > 0 {
 			core := slices.SortedStableFunc(slices.Values(v.Core), byCall)
-			view.Excerpt = files.around(core[0].Call, max(v.At, core[0].Call), core[0].Group, core, nil, d.Faults)
+			view.Excerpt = files.around(excerptScope{
+				from: core[0].Call, to: max(v.At, core[0].Call), group: core[0].Group, core: core, faults: d.Faults,
+			})
 		}
 		if view.First {
 			view.Messages = files.exchanged(v.Core)
@@ -43,7 +45,9 @@ func (d *pageData) prove(files *nodeFiles) {
 			from, to, view.Situation = files.situationOf(view.Group, view.Events)
 			first := len(d.Invariants) == 0
 			if (first || len(d.Invariants)+len(d.Violations) < excerptsDrawn) && view.Situation != nil {
-				view.Excerpt = files.around(from, to, view.Group, nil, view.Events, d.Faults)
+				view.Excerpt = files.around(excerptScope{
+					from: from, to: to, group: view.Group, events: view.Events, faults: d.Faults,
+				})
 			}
 			view.Number, view.First = len(d.Invariants)+1, len(d.Violations)+len(d.Invariants) == 0 && !d.endsWithCrash()
 			d.Invariants = append(d.Invariants, view)
@@ -68,7 +72,10 @@ func (d *pageData) Proves() bool { return len(d.Violations)+len(d.Invariants)+le
 // ResultsThat returns the results that are valid, or the others.
 func (d *pageData) ResultsThat(passed bool) []checkers.Result {
 	results := lists.Filter(d.Results, func(r checkers.Result) bool { return (r.Verdict == checkers.Valid) == passed })
-	return lists.Map(results, withoutOutput)
+	for i := range results {
+		results[i].Summary = d.Crash.withoutQuote(withoutOutput(results[i]).Summary)
+	}
+	return results
 }
 
 // planned summarizes a plan on one line.

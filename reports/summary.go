@@ -21,7 +21,7 @@ func WriteSummary(w io.Writer, r *Run) error {
 	if proof := r.proof(); proof != "" {
 		b.WriteString("\n" + codeBlock("text", proof))
 	}
-	if explanation := r.explanation(); explanation != "" {
+	if explanation := r.explanationBelowProof(); explanation != "" {
 		fmt.Fprintf(&b, "\nReason: %s\n", markdown(explanation, 1000))
 	}
 	if cause := r.furtherCause(); cause != "" {

@@ -47,7 +47,7 @@ func WriteText(w io.Writer, r *Run, colour bool) error {
 	if proof := r.proof(); proof != "" {
 		t.line("%s\n", proof)
 	}
-	if explanation := r.explanation(); explanation != "" {
+	if explanation := r.explanationBelowProof(); explanation != "" {
 		t.item("reason", explanation)
 	}
 	if cause := r.furtherCause(); cause != "" {

@@ -93,7 +93,7 @@ func faultsIn(faults []faultView, from, to time.Duration) string {
 	var names []string
 	for i := range faults {
 		if f := &faults[i]; f.HasEffect && f.TookEffect < to && f.End(to) >= from {
-			names = append(names, fmt.Sprintf("%d %s %s", f.ID, f.Name, f.Whom()))
+			names = append(names, fmt.Sprintf("%d: %s %s", f.ID, f.Name, f.Whom()))
 		}
 	}
 	return listed(names)

@@ -10,9 +10,11 @@ import (
 	"io"
 	"os"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers/tracefile"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/mask"
 )
 
@@ -121,6 +123,37 @@ func (f *File) Around(from, to time.Duration) Part {
 		}
 	}
 	return part
+}
+
+// Before returns the file up to the last place at which it has a passage, such as the output of a crash. It returns the
+// whole file if its last megabyte lacks the passage. The result is valid until f is closed, and is not closed itself.
+func (f *File) Before(passage []string) *File {
+	const room = 1 << 20
+	if len(passage) == 0 {
+		return f
+	}
+	first := beginningOf(passage[0])
+	var places []int64
+	for line := range f.from(f.lineAfter(max(0, f.size-room)), room) {
+		if beginningOf(string(line.text)) == first {
+			places = append(places, line.at)
+		}
+	}
+	// A chain of exceptions repeats its first line.
+	repeats := len(lists.Filter(passage, func(line string) bool { return beginningOf(line) == first }))
+	if first == "" || len(places) < repeats {
+		return f
+	}
+	cut := *f
+	cut.size = places[len(places)-repeats]
+	return &cut
+}
+
+// beginningOf returns enough of a line to recognize it, although it may have been shortened and indented differently.
+func beginningOf(line string) string {
+	const maxBytes = 60
+	line = strings.Join(strings.Fields(line), " ")
+	return line[:min(len(line), maxBytes)]
 }
 
 // Until returns the lines up to a time, inclusive, within the last room bytes.
@@ -234,7 +267,7 @@ func (f *File) from(place, most int64) func(yield func(span) bool) {
 		text := make([]byte, 0, maxText) // of the line that a block ended in
 		begin := place
 		for place < f.size {
-			n, err := f.file.ReadAt(block, place)
+			n, err := f.file.ReadAt(block[:min(int64(len(block)), f.size-place)], place)
 			if n == 0 || err != nil && err != io.EOF { // ReadAt returns it as it is
 				return
 			}

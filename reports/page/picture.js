@@ -31,10 +31,10 @@ class Picture {
     for (const name of ["ink", "soft", "paper", "panel", "line", "grid", "bad", "warn", "ok", "fail", "info", "band", "lead", "follow"]) {
       this.colours[name] = style.getPropertyValue("--" + name).trim();
     }
-    const probe = this.context;
+    const context = this.context;
     const parts = (name) => {
-      probe.fillStyle = this.colours[name];
-      return [1, 3, 5].map((i) => parseInt(probe.fillStyle.slice(i, i + 2), 16));
+      context.fillStyle = this.colours[name];
+      return [1, 3, 5].map((i) => parseInt(context.fillStyle.slice(i, i + 2), 16));
     };
     this.pixels.fit(this.right - this.left, this.ratio, ["fail", "ok", "info", "bad", "paper", "ink"].map(parts));
     this.patterns = { silent: this.pattern("bad", [[0, 6, 6, 0]]), paused: this.pattern("warn", [[2, 0, 2, 6]]), down: this.pattern("bad", [[0, 6, 6, 0], [0, 0, 6, 6]]), seek: this.pattern("warn", [[2, 3, 4, 3]]) };
@@ -118,6 +118,7 @@ class Picture {
     this.signs();
     this.faults();
     this.incidents();
+    for (const label of this.faultLabels) this.label(...label);
     if (marked >= 0) this.ring(marked);
     c.restore();
     this.sides();
@@ -148,6 +149,14 @@ class Picture {
     c.fillStyle = colour;
     c.fillText(text, x, y);
     c.font = this.font;
+  }
+
+  // label writes on a plain plate, because a pattern or a colour would show through the letters.
+  label(text, x, y, weight = "") {
+    const c = this.context;
+    c.fillStyle = this.colours.paper;
+    c.fillRect(x - 2, y - 10.5, this.width(text, weight) + 4, 13);
+    this.write(text, x, y, this.colours.ink, weight, false);
   }
 
   // bands shades the time in which faults were active: a full line where one took effect, a broken one
@@ -271,8 +280,8 @@ class Picture {
         c.fillRect(from, y, across, tall);
         const text = (stay.names || []).find((text) => this.width(text, "600 ") + 8 < across);
         if (!text) continue;
-        const filled = name === "lead" || name === "rival";
-        this.write(text, from + 4, y + 12, filled ? "#fff" : colours.ink, "600 ", !filled);
+        if (name === "lead" || name === "rival") this.write(text, from + 4, y + 12, "#fff", "600 ", false);
+        else this.label(text, from + 5, y + 12, "600 ");
       }
     });
     for (const f of this.scene.faults) {
@@ -313,6 +322,7 @@ class Picture {
   // was active, an empty frame where it did not take effect.
   faults() {
     const c = this.context, colour = this.colours.band, ends = new Map();
+    this.faultLabels = []; // are written last, so that no later bar or line crosses them
     for (const f of this.scene.faults) {
       const to = f.landed < 0 && f.healed < 0 ? f.inject : f.over;
       if (!this.seen(f.inject, to)) continue;
@@ -335,7 +345,7 @@ class Picture {
       const text = this.width(times) < room ? times : f.name;
       if (start < (ends.get(f.y) || 0) || start + this.width(text) > this.right) continue;
       ends.set(f.y, start + this.width(text) + 6);
-      this.write(text, start, f.y + 12, this.colours.ink);
+      this.faultLabels.push([text, start, f.y + 11.5]);
     }
   }
 

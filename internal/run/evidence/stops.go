@@ -2,6 +2,7 @@ package evidence
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
@@ -56,4 +57,16 @@ func Damages(f *histories.Fault) bool {
 // IsPowerFailure reports whether a fault discards what its nodes have not synced.
 func IsPowerFailure(f *histories.Fault) bool {
 	return f.Name == "power-failure" || f.Name == "kill-at" && f.Params["lost"] != "none"
+}
+
+// LossOf returns what the power failure of a step has cost a node, such as "lost 512 bytes in raft.log". It returns ""
+// if the node has lost nothing, or if the history does not say what.
+func LossOf(step Fault, node string) string {
+	for _, line := range step.Proof {
+		_, proof, _ := strings.Cut(line, ": ") // after its phase
+		if _, loss, found := strings.Cut(proof, " lost "); found && strings.HasPrefix(proof, node+": ") {
+			return "lost " + loss
+		}
+	}
+	return ""
 }

@@ -1,0 +1,66 @@
+package reports
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/run/evidence"
+)
+
+func TestTheLogsBeginAtTheFaultOrTheElectionThatExplainsTheFailure(t *testing.T) {
+	const s = time.Second
+	fault := func(from, to time.Duration) faultView {
+		return faultView{evidence.Fault{Inject: from, TookEffect: from, HasEffect: true, Healed: to, HasEnded: true}}
+	}
+	elected := func(at time.Duration) []election { return []election{{at: at}} }
+	for name, c := range map[string]struct {
+		faults    []faultView
+		elections []election
+		want      time.Duration
+	}{
+		"an active fault":               {[]faultView{fault(2*s, 3*s), fault(15*s, 30*s)}, nil, 15 * s},
+		"a fault that has just ended":   {[]faultView{fault(15*s, 19*s)}, nil, 15 * s},
+		"the fault before the election": {[]faultView{fault(17*s, 30*s), fault(20*s, 30*s)}, elected(19 * s), 17 * s},
+		"an election without a fault":   {[]faultView{fault(2*s, 3*s)}, elected(19 * s), 19*s - campaignTime},
+		"only what was long ago":        {[]faultView{fault(2*s, 3*s)}, elected(3 * s), 21 * s},
+		"only what came later":          {[]faultView{fault(22*s, 23*s)}, elected(23 * s), 21 * s},
+	} {
+		scope := excerptScope{from: 20 * s, to: 21 * s, faults: c.faults}
+		if got := scope.origin(c.elections); got != c.want {
+			t.Errorf("%s: the logs begin at %s, want %s", name, got, c.want)
+		}
+	}
+}
+
+func TestTheElectionBeforeAViolationHasRowsOfItsOwn(t *testing.T) {
+	const ms = time.Millisecond
+	leads := func(at time.Duration, node string, term uint64) histories.Event {
+		return histories.Event{Time: at, Node: node, Status: &histories.Status{Up: true, Role: "leader", Term: term}}
+	}
+	r := withFiles(t, &Run{Nodes: []string{"n2"}, History: []histories.Event{leads(0, "n1", 1), leads(2100*ms, "n2", 2)}},
+		map[string]string{"n2": logged(500*ms, "follows") + logged(2030*ms, "campaigns") + logged(3774*ms, "serves")}, nil)
+	files := newNodeFiles(r)
+	defer files.close()
+	view := files.around(excerptScope{from: 3700 * ms, to: 3800 * ms, faults: []faultView{{evidence.Fault{
+		Name: "partition", Inject: 1000 * ms, TookEffect: 1010 * ms, HasEffect: true,
+	}}}})
+	var rows []string
+	for _, row := range view.Rows {
+		text := clock(row.At)
+		if row.Before {
+			text = "before"
+		}
+		for _, cell := range row.Cells {
+			for _, e := range cell.Entries {
+				text += " | " + e.Text
+			}
+		}
+		rows = append(rows, text)
+	}
+	want := "before | follows\n1.010 s | partition took effect\n2.030 s | n2 leads term 2 | campaigns\n3.774 s | serves"
+	if got := strings.Join(rows, "\n"); got != want {
+		t.Errorf("the rows are:\n%s\nwant:\n%s", got, want)
+	}
+}
