@@ -178,7 +178,8 @@ func (c *client) applyRules(r *Request, response *http.Response, answer httpAnsw
 		}
 		switch a.Means {
 		case meansOK, meansNotFound:
-			return a.reply(answer, r.returns)
+			reply, err := a.reply(answer, r.returns)
+			return reply, c.spec.withLine(err)
 		case meansRefused:
 			return histories.Reply{}, a.refusal(answer)
 		case meansNotLeader:

@@ -1,6 +1,7 @@
 package command
 
 import (
+	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -35,6 +36,22 @@ func described(t *testing.T, workload, value, answer string, received *[]string)
 		t.Fatal(err)
 	}
 	return kv.(workloads.ByName)
+}
+
+func TestASelectorThatFindsNothingIsNamedWithItsLine(t *testing.T) {
+	var received []string
+	client := described(t, "queue", "frist", `{"first":1}`, &received)
+	_, err := client.PerformByName(t.Context(), "queue", "dequeue", "k", histories.Nil)
+	if err == nil {
+		t.Fatal("the answer is accepted")
+	}
+	var line int
+	_, _ = fmt.Sscanf(err.Error(), "line %d: ", &line) // 0 fails below
+	firstOperation := strings.Count(smallest, "\n") + 3
+	isOfOperation := line >= firstOperation && line < firstOperation+len(operations["queue"])
+	if !isOfOperation || !strings.Contains(err.Error(), `queue.dequeue.answers[0].value: the selector "frist" finds nothing`) {
+		t.Error(err)
+	}
 }
 
 func TestAFileDescribesTheOperationsOfAWorkload(t *testing.T) {
