@@ -16,7 +16,6 @@ import (
 
 func newCompare(status *harness.Status) *cobra.Command {
 	var repeat int
-	var asJSON bool
 	cmd := &cobra.Command{
 		Use:   "compare SYSTEM SYSTEM …",
 		Short: "Compare systems under the same faults",
@@ -52,7 +51,7 @@ Exit status: that of the worst run, in the order 1, 3, 2, 0.`,
 			if err != nil {
 				return err
 			}
-			if asJSON {
+			if wantsJSON(cmd) {
 				return printJSON(cmd.OutOrStdout(), "the comparison", comparison)
 			}
 			if err := reports.WriteComparisonText(cmd.OutOrStdout(), comparison); err != nil {
@@ -63,7 +62,7 @@ Exit status: that of the worst run, in the order 1, 3, 2, 0.`,
 		},
 	}
 	cmd.Flags().IntVar(&repeat, "repeat", 1, "number of runs of each system, with consecutive seeds")
-	cmd.Flags().BoolVar(&asJSON, "json", false, "print as JSON")
+	addJSONFlag(cmd, "print as JSON")
 	addQuietFlag(cmd)
 	addPlanFlags(cmd)
 	hideFlags(cmd, "name", "system-version", "system-file", "node-binary")

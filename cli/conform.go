@@ -11,7 +11,6 @@ import (
 )
 
 func newConform(status *harness.Status) *cobra.Command {
-	var asJSON bool
 	cmd := &cobra.Command{
 		Use:   "conform",
 		Short: "Test whether a system file or an adapter is correct",
@@ -28,7 +27,7 @@ be tested, 64 wrong usage.`,
 				return err
 			}
 			report := func(f conform.Finding) { writeFinding(cmd, f) }
-			if asJSON {
+			if wantsJSON(cmd) {
 				report = func(conform.Finding) {}
 			}
 			findings, err := harness.Conform(cmd.Context(), plan, progressTo(cmd, cmd.ErrOrStderr()), report)
@@ -43,7 +42,7 @@ be tested, 64 wrong usage.`,
 			if count[conform.Broken] > 0 {
 				*status = harness.StatusInvalid
 			}
-			if asJSON {
+			if wantsJSON(cmd) {
 				return printJSON(cmd.OutOrStdout(), "the findings", findings)
 			}
 			warnings := ""
@@ -55,7 +54,7 @@ be tested, 64 wrong usage.`,
 			return err
 		},
 	}
-	cmd.Flags().BoolVar(&asJSON, "json", false, "print as JSON")
+	addJSONFlag(cmd, "print as JSON")
 	addQuietFlag(cmd)
 	addPlanFlags(cmd)
 	showOnly(cmd, systemFlags, clusterFlags, "workload")

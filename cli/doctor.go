@@ -15,7 +15,6 @@ import (
 )
 
 func newDoctor(status *harness.Status) *cobra.Command {
-	var asJSON bool
 	cmd := &cobra.Command{
 		Use:   "doctor",
 		Short: "Test whether a run works here, and list the supported faults",
@@ -37,7 +36,7 @@ one that the flags name, 3 it does not work; the last line has the reason.`,
 				return err
 			}
 			faults := survey.All()
-			if asJSON {
+			if wantsJSON(cmd) {
 				err = errors.Join(err, printJSON(cmd.OutOrStdout(), "the faults", faults))
 			} else {
 				err = errors.Join(err, writeSupport(cmd.OutOrStdout(), plan.Cluster, faults))
@@ -52,13 +51,13 @@ one that the flags name, 3 it does not work; the last line has the reason.`,
 			if fit.Faultless || len(fit.Refused) > 0 {
 				*status = harness.StatusUnknown
 			}
-			if !asJSON {
+			if !wantsJSON(cmd) {
 				return printWrapped(cmd.OutOrStdout(), conclusion(fit)+"\n")
 			}
 			return nil
 		},
 	}
-	cmd.Flags().BoolVar(&asJSON, "json", false, "print as JSON")
+	addJSONFlag(cmd, "print as JSON")
 	addQuietFlag(cmd)
 	addPlanFlags(cmd)
 	showOnly(cmd, systemFlags, clusterFlags, "workload", "nemesis", "schedule", "upgrade-to")

@@ -18,7 +18,6 @@ const maxShrink = 5 * time.Minute
 
 func newExplore(pod *jobs.Worker, status *harness.Status) *cobra.Command {
 	var options hunt.Exploration
-	var asJSON bool
 	workers := &workerOptions{pod: pod}
 	cmd := &cobra.Command{
 		Use:   "explore",
@@ -57,7 +56,7 @@ wrong usage.`,
 					return err
 				}
 			}
-			return explore(cmd, workers, options, asJSON, func(message *reports.Run) { notifyRun(cmd, to, message) }, status)
+			return explore(cmd, workers, options, func(message *reports.Run) { notifyRun(cmd, to, message) }, status)
 		},
 	}
 	f := cmd.Flags()
@@ -68,7 +67,7 @@ wrong usage.`,
 	f.IntVar(&options.Parallel, "parallel", 0, "number of concurrent tests; 0 for as many as keep the processors busy")
 	f.StringVar(&workers.shard, "shard", "",
 		"run only a part of the tests of a seed, such as 3/10 for the third of ten machines")
-	f.BoolVar(&asJSON, "json", false, "print the result as JSON")
+	addJSONFlag(cmd, "print the result as JSON")
 	addQuietFlag(cmd)
 	addNotifyFlag(cmd)
 	addPlanFlags(cmd)
@@ -80,7 +79,7 @@ wrong usage.`,
 
 // explore runs a search, and shows its result.
 func explore(
-	cmd *cobra.Command, workers *workerOptions, options hunt.Exploration, asJSON bool, notify func(*reports.Run),
+	cmd *cobra.Command, workers *workerOptions, options hunt.Exploration, notify func(*reports.Run),
 	status *harness.Status,
 ) error {
 	setProgress(cmd, &options)
@@ -97,7 +96,7 @@ func explore(
 		message = result.Failures[0].Run
 	}
 	notify(message)
-	return showExploration(cmd, result, asJSON)
+	return showExploration(cmd, result)
 }
 
 // setProgress chooses where a search prints its progress.
@@ -107,9 +106,9 @@ func setProgress(cmd *cobra.Command, options *hunt.Exploration) {
 }
 
 // showExploration prints the result of a search, and adds it to the CI job.
-func showExploration(cmd *cobra.Command, result *reports.Exploration, asJSON bool) error {
-	defer addToJob(asJSON, result.WriteAnnotations, result.WriteSummary)
-	if asJSON {
+func showExploration(cmd *cobra.Command, result *reports.Exploration) error {
+	defer addToJob(wantsJSON(cmd), result.WriteAnnotations, result.WriteSummary)
+	if wantsJSON(cmd) {
 		return printJSON(cmd.OutOrStdout(), "the result", result)
 	}
 	write := result.WriteText

@@ -6,6 +6,8 @@ import (
 	"io"
 	"os"
 
+	"github.com/spf13/cobra"
+
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -23,8 +25,8 @@ func outputs() (out, errOut io.Writer) {
 
 // reportToGitHub adds annotations and a summary of a run to its job, if the program runs in GitHub
 // Actions.
-func reportToGitHub(r *reports.Run, asJSON bool) {
-	addToJob(asJSON, func(w io.Writer) error {
+func reportToGitHub(cmd *cobra.Command, r *reports.Run) {
+	addToJob(wantsJSON(cmd), func(w io.Writer) error {
 		return reports.WriteAnnotations(w, r)
 	}, func(w io.Writer) error { return reports.WriteSummary(w, r) })
 }

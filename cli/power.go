@@ -18,13 +18,13 @@ import (
 
 // powerFlags are the flags of power.
 type powerFlags struct {
-	patches, runs            string
-	seed, seeds              uint64
-	real, blind, blackBox    bool
-	budget                   time.Duration
-	parallel                 int
-	asJSON, markdown, detail bool
-	plan                     *harness.Plan // of checker mutants: see [mutants.Power]
+	patches, runs         string
+	seed, seeds           uint64
+	real, blind, blackBox bool
+	budget                time.Duration
+	parallel              int
+	markdown, detail      bool
+	plan                  *harness.Plan // of checker mutants: see [mutants.Power]
 }
 
 func newPower(status *harness.Status) *cobra.Command {
@@ -58,11 +58,11 @@ valid, 1 otherwise, 2 a search had no verdict, 3 a mutant could not be tested.`,
 			if err != nil {
 				return err
 			}
-			defer addToJob(flags.asJSON || flags.markdown, func(io.Writer) error { return nil }, func(w io.Writer) error {
+			defer addToJob(wantsJSON(cmd) || flags.markdown, func(io.Writer) error { return nil }, func(w io.Writer) error {
 				return reports.WritePowerMarkdown(w, table)
 			})
 			page, err := mutants.Save(flags.runs, table)
-			if err != nil || flags.asJSON || flags.markdown {
+			if err != nil || wantsJSON(cmd) || flags.markdown {
 				return err
 			}
 			_, err = fmt.Fprintf(cmd.OutOrStdout(), "\n  report  %s\n", page)
@@ -81,7 +81,7 @@ valid, 1 otherwise, 2 a search had no verdict, 3 a mutant could not be tested.`,
 	f.IntVar(&flags.parallel, "parallel", 0,
 		"number of concurrent searches; 0: one on each processor in virtual time, and one on all of them in real runs")
 	f.StringVar(&flags.runs, "runs", "runs", "directory for the results")
-	f.BoolVar(&flags.asJSON, "json", false, "print the table as JSON")
+	addJSONFlag(cmd, "print the table as JSON")
 	f.BoolVar(&flags.markdown, "markdown", false, "print the table as Markdown")
 	f.BoolVarP(&flags.detail, "verbose", "v", false, "print the progress")
 	addQuietFlag(cmd)
@@ -102,7 +102,7 @@ func (f *powerFlags) validate(cmd *cobra.Command) error {
 		return harness.InvalidValue("--budget", f.budget, "more than 0, such as 2m")
 	case f.parallel < 0 || f.parallel > 1000:
 		return harness.InvalidValue("--parallel", f.parallel, "0 to 1000")
-	case f.asJSON && f.markdown:
+	case wantsJSON(cmd) && f.markdown:
 		return &harness.UsageError{Reason: "--json and --markdown exclude each other: omit one"}
 	}
 	if f.blind && !cmd.Flags().Changed("seeds") {
@@ -130,7 +130,7 @@ func (f *powerFlags) measure(cmd *cobra.Command, names []string, status *harness
 		fmt.Fprintln(cmd.ErrOrStderr(), "interrupted before all mutants were tested")
 		*status = status.Worse(harness.StatusUnknown)
 	}
-	return table, f.print(cmd.OutOrStdout(), table)
+	return table, f.print(cmd, table)
 }
 
 // power returns the measurement that the flags describe.
@@ -190,9 +190,10 @@ func statusOfPower(table *reports.Power) harness.Status {
 	return status
 }
 
-func (f *powerFlags) print(out io.Writer, table *reports.Power) error {
+func (f *powerFlags) print(cmd *cobra.Command, table *reports.Power) error {
+	out := cmd.OutOrStdout()
 	switch {
-	case f.asJSON:
+	case wantsJSON(cmd):
 		return printJSON(out, "the table", table)
 	case f.markdown:
 		return reports.WritePowerMarkdown(out, table)

@@ -14,7 +14,7 @@ import (
 
 func newRules(status *harness.Status) *cobra.Command {
 	var options hunt.Exploration
-	var asJSON, list bool
+	var list bool
 	cmd := &cobra.Command{
 		Use:   "rules [RULE|TOPIC...]",
 		Short: "Test a Raft against each rule of the paper",
@@ -52,13 +52,13 @@ Exit status: 0 valid, 1 invalid, 2 too few rules were reached, 3 harness failed,
 				return err
 			}
 			*status = harness.Status(result.Status)
-			return showExploration(cmd, result, asJSON)
+			return showExploration(cmd, result)
 		},
 	}
 	f := cmd.Flags()
 	f.BoolVar(&list, "list", false, "print the rules instead of testing them")
 	f.IntVar(&options.Parallel, "parallel", 0, "number of concurrent tests; 0 for up to four for each processor")
-	f.BoolVar(&asJSON, "json", false, "print the result as JSON")
+	addJSONFlag(cmd, "print the result as JSON")
 	cmd.MarkFlagsMutuallyExclusive("list", "json")
 	addQuietFlag(cmd)
 	addPlanFlags(cmd)

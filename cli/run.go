@@ -21,7 +21,6 @@ import (
 )
 
 func newRun(status *harness.Status) *cobra.Command {
-	var asJSON bool
 	cmd := &cobra.Command{
 		Use:   "run",
 		Short: "Test a cluster under faults", SuggestFor: []string{"test", "start"},
@@ -62,23 +61,18 @@ Exit status: 0 valid, 1 invalid, 2 unknown, 3 harness failed, 64 wrong usage.`,
 			if done, err := inNamespace(cmd, &plan, to, status); done || err != nil {
 				return err
 			}
-			// With --json standard output has only the verdict.
-			progress := cmd.OutOrStdout()
-			if asJSON {
-				progress = cmd.ErrOrStderr()
-			}
-			progress = progressTo(cmd, progress)
+			progress := progressTo(cmd, textOutput(cmd))
 			judgement, report, err := harness.Run(cmd.Context(), plan, progress, isTerminal(progress))
 			if err != nil {
 				return err
 			}
 			*status = judgement.Status
 			notifyRun(cmd, to, report)
-			defer reportToGitHub(report, asJSON)
-			return show(cmd, judgement, report, asJSON)
+			defer reportToGitHub(cmd, report)
+			return show(cmd, judgement, report)
 		},
 	}
-	cmd.Flags().BoolVar(&asJSON, "json", false, "print the verdict as JSON")
+	addJSONFlag(cmd, "print the verdict as JSON")
 	addQuietFlag(cmd)
 	addNotifyFlag(cmd)
 	addPlanFlags(cmd)
@@ -183,7 +177,6 @@ func newDirCommand(
 		cmd *cobra.Command, path string,
 	) (*harness.Judgement, *reports.Run, error), judges bool,
 ) *cobra.Command {
-	var asJSON bool
 	cmd := &cobra.Command{
 		Use: use, Short: short, Long: long, Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -204,12 +197,12 @@ func newDirCommand(
 			}
 			*status = judgement.Status
 			if judges {
-				defer reportToGitHub(report, asJSON)
+				defer reportToGitHub(cmd, report)
 			}
-			return show(cmd, judgement, report, asJSON)
+			return show(cmd, judgement, report)
 		},
 	}
-	cmd.Flags().BoolVar(&asJSON, "json", false, "print the verdict as JSON")
+	addJSONFlag(cmd, "print the verdict as JSON")
 	return cmd
 }
 
@@ -254,9 +247,9 @@ func latestRun(runs string) string {
 }
 
 // show prints the result of a run.
-func show(cmd *cobra.Command, judgement *harness.Judgement, report *reports.Run, asJSON bool) error {
+func show(cmd *cobra.Command, judgement *harness.Judgement, report *reports.Run) error {
 	out := cmd.OutOrStdout()
-	if asJSON {
+	if wantsJSON(cmd) {
 		return printJSON(out, "the verdict", judgement)
 	}
 	write := reports.WriteText

@@ -70,14 +70,15 @@ func TestEveryYAMLFileOfTheRepositoryFitsItsSchema(t *testing.T) {
 	const shared = "systems/library/store.yaml"      // the second half of the file of each library
 	const partial = "systems/dragonboat/groups.yaml" // replaces some keys of a file
 	err := fs.WalkDir(checkout, ".", func(name string, entry fs.DirEntry, err error) error {
-		switch {
-		case err != nil:
+		if err != nil {
 			return err
-		case entry.IsDir() && (entry.Name() == "runs" || name != "." && entry.Name()[0] == '.'):
+		}
+		isHidden := name != "." && entry.Name()[0] == '.' // it configures another tool
+		isYAML := path.Ext(name) == ".yaml" || path.Ext(name) == ".yml"
+		switch {
+		case entry.IsDir() && (isHidden || entry.Name() == "runs"):
 			return fs.SkipDir
-		case name == ".golangci.yml":
-			return nil
-		case path.Ext(name) != ".yaml" && path.Ext(name) != ".yml" || name == shared || name == partial:
+		case isHidden || !isYAML || name == shared || name == partial:
 			return nil
 		}
 		text, err := fs.ReadFile(checkout, name)

@@ -31,10 +31,10 @@ var realOnly = []string{
 
 // simulateFlags are the flags of simulate that are no keys of a plan.
 type simulateFlags struct {
-	seeds           uint64
-	rule            string
-	collect, asJSON bool
-	workers         workerOptions
+	seeds   uint64
+	rule    string
+	collect bool
+	workers workerOptions
 
 	// These are only for a Go program.
 	budget, shrink time.Duration
@@ -96,7 +96,7 @@ Several seeds are valid if more than half are, and the others are undecided.`,
 	cmd.Flags().Uint64Var(&flags.seeds, "seeds", 1, "number of seeds to simulate, from --seed on")
 	cmd.Flags().StringVar(&flags.rule, "rule", "", "reference node: run only the script of this rule with each seed")
 	cmd.Flags().BoolVar(&flags.collect, "collect", false, "simulate all seeds, also after one that is invalid")
-	cmd.Flags().BoolVar(&flags.asJSON, "json", false, "print the findings as JSON")
+	addJSONFlag(cmd, "print the findings as JSON")
 	cmd.Flags().StringVar(&flags.workers.shard, "shard", "",
 		"simulate only a part of the seeds, such as 3/10 for every tenth from the third on")
 	addPlanFlags(cmd)
@@ -132,11 +132,11 @@ func (f *simulateFlags) simulateReference(cmd *cobra.Command, status *harness.St
 		return err
 	}
 	all := &harness.Sweep{Plan: plan, Seeds: f.seeds, Collect: f.collect, Rule: f.rule, IsSet: userSet(cmd)}
-	if f.seeds == 1 && !f.asJSON && f.workers.count == 0 && f.workers.shard == "" {
+	if f.seeds == 1 && !wantsJSON(cmd) && f.workers.count == 0 && f.workers.shard == "" {
 		return simulateOne(cmd, all, status)
 	}
 	defer debug.SetGCPercent(debug.SetGCPercent(garbage))
-	if f.asJSON {
+	if wantsJSON(cmd) {
 		return sweepJSON(cmd, all, &f.workers, status)
 	}
 	return sweep(cmd, all, &f.workers, status)
@@ -163,7 +163,7 @@ func simulateOne(cmd *cobra.Command, s *harness.Sweep, status *harness.Status) e
 		return err
 	}
 	*status = judgement.Status
-	return show(cmd, judgement, report, false)
+	return show(cmd, judgement, report)
 }
 
 // maxDirectories is the number of findings of a sweep with the same verdict for which a run directory is written.

@@ -74,9 +74,9 @@ func (f *simulateFlags) simulateProgram(cmd *cobra.Command, status *harness.Stat
 	case f.debug && !repeats:
 		return &harness.UsageError{Reason: "--debug repeats one run: pass only its plan.yaml with --config"}
 	case f.debug:
-		return debugProgram(cmd, plan, f.asJSON, status)
+		return debugProgram(cmd, plan, status)
 	case repeats:
-		return repeatProgram(cmd, plan, f.asJSON, status)
+		return repeatProgram(cmd, plan, status)
 	case f.seeds == 0 || f.seeds > math.MaxInt32:
 		return harness.InvalidValue("seeds", f.seeds, "1 or more")
 	case isSet("seeds") && int(f.seeds) < shard.Nth:
@@ -90,14 +90,14 @@ func (f *simulateFlags) simulateProgram(cmd *cobra.Command, status *harness.Stat
 	if err := validateExploration(&o); err != nil {
 		return err
 	}
-	return explore(cmd, &f.workers, o, f.asJSON, func(*reports.Run) {}, status)
+	return explore(cmd, &f.workers, o, func(*reports.Run) {}, status)
 }
 
 // maxRepetitions is how often a saved plan runs at most, if its history differs each time.
 const maxRepetitions = 20
 
 // repeatProgram runs the plan of a run directory until it fails, or until two runs have the same history.
-func repeatProgram(cmd *cobra.Command, plan harness.Plan, asJSON bool, status *harness.Status) error {
+func repeatProgram(cmd *cobra.Command, plan harness.Plan, status *harness.Status) error {
 	progress := progressTo(cmd, cmd.ErrOrStderr())
 	ctx := cmd.Context()
 	var before replay.Record
@@ -117,7 +117,7 @@ func repeatProgram(cmd *cobra.Command, plan harness.Plan, asJSON bool, status *h
 		}
 		failed := *status == harness.StatusInvalid || *status == harness.StatusFailed
 		if failed || same || run == maxRepetitions || ctx.Err() != nil {
-			return show(cmd, judgement, report, asJSON)
+			return show(cmd, judgement, report)
 		}
 		if err := os.RemoveAll(report.Dir); err != nil {
 			return fmt.Errorf("remove a run that did not fail: %w", err)
@@ -127,7 +127,7 @@ func repeatProgram(cmd *cobra.Command, plan harness.Plan, asJSON bool, status *h
 }
 
 // debugProgram runs the plan of a run directory under Delve.
-func debugProgram(cmd *cobra.Command, plan harness.Plan, asJSON bool, status *harness.Status) error {
+func debugProgram(cmd *cobra.Command, plan harness.Plan, status *harness.Status) error {
 	if err := virtual.UseDelve(); err != nil {
 		return err
 	}
@@ -136,7 +136,7 @@ func debugProgram(cmd *cobra.Command, plan harness.Plan, asJSON bool, status *ha
 		return err
 	}
 	*status = judgement.Status
-	return show(cmd, judgement, report, asJSON)
+	return show(cmd, judgement, report)
 }
 
 // warnOfOtherVersion warns if another version of Capsize has saved the configuration file of a simulation.
