@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/nemesis/internal/catalog"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
@@ -45,7 +44,8 @@ var errNoEffect = errors.New("did not take effect")
 // schedule is made or runs.
 func Register(fault Fault) { schedule.Register(fault) }
 
-// init adds the injection to the description of each built-in fault.
+// init adds the injection to the description of each built-in fault. A fault without an injection of its own is a
+// request to the system.
 func init() {
 	for _, fault := range []Fault{
 		partition{}, badNetwork{},
@@ -53,16 +53,16 @@ func init() {
 		changeClock{}, hostClock{},
 		limitCPU, limitMemory, limitFiles, limitProcesses, limitIO,
 		failDisk{}, failPower{}, killAtWrite{}, damageFiles{},
-		requested{catalog.Remove{}}, requested{catalog.RemoveRunning{}}, requested{catalog.AddMember{}},
-		requested{catalog.Demote{}}, requested{catalog.Promote{}}, requested{catalog.Replace{}},
-		requested{catalog.Transfer{}}, requested{catalog.Churn{}}, requested{catalog.Maintain{}},
 		upgrade{}, failpoint{},
 		hold{},
 		readdress{},
-		requested{catalog.Restore{}}, requested{catalog.Rebuild{}},
-		requested{catalog.Custom{}},
 	} {
 		schedule.Extend(fault)
+	}
+	for _, fault := range schedule.Faults() {
+		if _, hasInjection := fault.(Fault); !hasInjection {
+			schedule.Extend(requested{fault})
+		}
 	}
 }
 

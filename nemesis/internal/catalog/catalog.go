@@ -53,7 +53,7 @@ func init() {
 	}
 }
 
-// template returns a step for random schedules: see [StepTemplate].
+// template returns a step for random schedules: see [schedule.StepTemplate].
 func template(target string, params map[string]string, round, least int) schedule.StepTemplate {
 	return schedule.StepTemplate{Target: target, Params: params, Round: round, Least: least}
 }
