@@ -176,7 +176,7 @@ func (c *crash) HasMessage(line traceback.Line) bool {
 
 // Lead returns the reason of the crash if a reader would have to search the output for it, and otherwise "".
 func (c *crash) Lead() string {
-	const linesAtAGlance = 20
+	const linesAtAGlance = 30
 	if slices.ContainsFunc(c.Lines[:min(len(c.Lines), linesAtAGlance)], c.HasMessage) {
 		return ""
 	}

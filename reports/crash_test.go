@@ -19,7 +19,7 @@ var pythonCrash = slices.Concat(
 		`  File "/runs/1/cluster/n2/raft.py", line 81, in replay`,
 		`    entry = json.loads(line)  # <b>password=swordfish`,
 	},
-	slices.Repeat([]string{`  File "/usr/lib/python3.11/json/decoder.py", line 337, in decode`, "    decode(s)"}, 10),
+	slices.Repeat([]string{`  File "/usr/lib/python3.11/json/decoder.py", line 337, in decode`, "    decode(s)"}, 15),
 	[]string{"ValueError: the log has a gap"},
 )
 
@@ -177,7 +177,7 @@ func TestACrashAppearsOnceWithTheFilesThatLostData(t *testing.T) {
 		}
 	}
 	_, logs, _ := strings.Cut(top, "Logs at that time")
-	wants(t, logs, "from 1.000 s to", "0.900 s appends entry 7", "n2 crashes")
+	wants(t, logs, "from 1.000 s to", `appends entry 7 <span class="when">(at 0.900 s)`, "n2 crashes")
 	lacks(t, logs, "wal.go")
 }
 

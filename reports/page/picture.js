@@ -318,8 +318,8 @@ class Picture {
     c.stroke();
   }
 
-  // faults draws each fault above the panels: thin while it was being injected or healed, full while it
-  // was active, an empty frame where it did not take effect.
+  // faults draws each fault above the panels: a line below its name, thin while it was being injected
+  // or healed, thick while it was active, and broken where it did not take effect.
   faults() {
     const c = this.context, colour = this.colours.band, ends = new Map();
     this.faultLabels = []; // are written last, so that no later bar or line crosses them
@@ -328,24 +328,19 @@ class Picture {
       if (!this.seen(f.inject, to)) continue;
       const from = this.x(f.inject), end = Math.max(this.x(to), from + 6);
       if (f.landed < 0) {
-        c.strokeStyle = colour;
-        c.setLineDash([3, 2]);
-        c.strokeRect(from, f.y + 0.5, end - from, 14);
-        c.setLineDash([]);
+        this.line(colour, from, f.y + 14, end, f.y + 14, [3, 2], 2);
       } else {
         const began = this.x(f.landed), heal = f.heal < 0 ? end : this.x(f.heal);
         c.fillStyle = colour;
-        c.fillRect(from, f.y + 13, end - from, 2);
-        c.globalAlpha = 0.62;
-        c.fillRect(began, f.y, Math.max(1.5, heal - began), 15);
-        c.globalAlpha = 1;
+        c.fillRect(from, f.y + 13.5, end - from, 1);
+        c.fillRect(began, f.y + 12, Math.max(1.5, heal - began), 4);
       }
       const start = Math.max(from, this.left) + 4, room = Math.min(end, this.right) - start;
       const times = f.name + (f.landed < 0 ? "" : ", took effect " + clock(f.landed)) + (f.healed < 0 ? "" : ", healed " + clock(f.healed));
       const text = this.width(times) < room ? times : f.name;
       if (start < (ends.get(f.y) || 0) || start + this.width(text) > this.right) continue;
       ends.set(f.y, start + this.width(text) + 6);
-      this.faultLabels.push([text, start, f.y + 11.5]);
+      this.faultLabels.push([text, start, f.y + 9.5]);
     }
   }
 
