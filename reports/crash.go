@@ -166,7 +166,8 @@ func (c *crash) withoutQuote(text string) string {
 	if !found {
 		return text
 	}
-	return strings.TrimSuffix(before, "; its log has")
+	sentence, _, _ := strings.Cut(before, "; its log ") // which introduces the quotation
+	return sentence
 }
 
 // HasMessage reports whether a line of the output gives the reason of the crash.
