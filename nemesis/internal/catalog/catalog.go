@@ -38,13 +38,14 @@ func init() {
 		ChangeClock{}, HostClock{},
 		LimitCPU, LimitMemory, LimitFiles, LimitProcesses, LimitIO,
 		FailDisk{}, FailPower{}, KillAtWrite{}, DamageFiles{},
-		Remove{}, RemoveRunning{}, AddMember{}, Demote{}, Promote{}, Replace{}, Transfer{}, Churn{},
-		Maintain{},
+		removeMember{}, removeRunning{}, addMember{}, demoteMember{}, promoteMember{},
+		replaceMember{}, transferLeadership{}, churnMembers{},
+		maintainNodes{},
 		Upgrade{}, Failpoint{},
 		Hold{},
 		Readdress{},
-		Restore{}, Rebuild{},
-		Custom{},
+		restoreBackup{}, rebuildCluster{},
+		customFault{},
 	} {
 		schedule.Register(fault)
 	}

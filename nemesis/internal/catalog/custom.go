@@ -7,9 +7,9 @@ import (
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
-type Custom struct{}
+type customFault struct{}
 
-func (Custom) About() About {
+func (customFault) About() About {
 	return About{
 		Name: "custom", Group: "custom",
 		// Nothing is known about the fault, so it has the effects that excuse a system.
@@ -25,7 +25,7 @@ func (Custom) About() About {
 	}
 }
 
-func (Custom) Plan(scene Scene) (Planned, error) {
+func (customFault) Plan(scene Scene) (Planned, error) {
 	detail := strings.Join(scene.Targets, " ")
 	if name := scene.Params["name"]; name != "" {
 		detail = name + " on " + detail

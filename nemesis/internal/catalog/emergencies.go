@@ -38,20 +38,20 @@ func planEmergency(scene Scene) (Planned, error) {
 	return Planned{Nodes: scene.Nodes, Detail: "from a follower"}, nil
 }
 
-type Restore struct{}
+type restoreBackup struct{}
 
-func (Restore) About() About {
+func (restoreBackup) About() About {
 	about := emergency("restore", schedule.Restores, "the node of which the backup is taken")
 	about.Meaning = "pauses the clients, takes a backup, and kills all nodes. At the end their data is removed, the " +
 		"cluster is restored from the backup, and the clients continue"
 	return about
 }
 
-func (Restore) Plan(scene Scene) (Planned, error) { return planEmergency(scene) }
+func (restoreBackup) Plan(scene Scene) (Planned, error) { return planEmergency(scene) }
 
-type Rebuild struct{}
+type rebuildCluster struct{}
 
-func (Rebuild) About() About {
+func (rebuildCluster) About() About {
 	about := emergency("rebuild", schedule.Rebuilds, "the survivor")
 	about.Effect.Rejoins = true
 	about.Meaning = "pauses the clients, and kills all nodes but one. At the end the survivor is restarted as the only " +
@@ -59,4 +59,4 @@ func (Rebuild) About() About {
 	return about
 }
 
-func (Rebuild) Plan(scene Scene) (Planned, error) { return planEmergency(scene) }
+func (rebuildCluster) Plan(scene Scene) (Planned, error) { return planEmergency(scene) }

@@ -33,9 +33,9 @@ func checkVotersLeft(scene Scene, taken int) error {
 	return nil
 }
 
-type Remove struct{}
+type removeMember struct{}
 
-func (Remove) About() About {
+func (removeMember) About() About {
 	return About{
 		Name: "remove", Group: members,
 		Effect: histories.FaultEffect{Process: histories.ProcessEnded, TakesLeader: true, Rejoins: true, Silences: true},
@@ -48,7 +48,7 @@ func (Remove) About() About {
 	}
 }
 
-func (Remove) Plan(scene Scene) (Planned, error) {
+func (removeMember) Plan(scene Scene) (Planned, error) {
 	if wrong := checkVotersLeft(scene, len(scene.Targets)); wrong != nil {
 		return Planned{}, wrong
 	}
@@ -57,9 +57,9 @@ func (Remove) Plan(scene Scene) (Planned, error) {
 	return planned, err
 }
 
-type RemoveRunning struct{ Remove }
+type removeRunning struct{ removeMember }
 
-func (RemoveRunning) About() About {
+func (removeRunning) About() About {
 	return About{
 		Name: "remove-running", Group: members,
 		Effect: histories.FaultEffect{Process: histories.ProcessEnded, TakesLeader: true, Rejoins: true},
@@ -78,9 +78,9 @@ const (
 	asLearner = "learner"
 )
 
-type AddMember struct{}
+type addMember struct{}
 
-func (AddMember) About() About {
+func (addMember) About() About {
 	return About{
 		Name: "add", Group: members, Effect: histories.FaultEffect{Rejoins: true},
 		Meaning: "adds a node, without data and under load, that an active step of the fault remove has removed. At the " +
@@ -102,7 +102,7 @@ func (AddMember) About() About {
 	}
 }
 
-func (AddMember) Plan(scene Scene) (Planned, error) {
+func (addMember) Plan(scene Scene) (Planned, error) {
 	planned := Planned{Nodes: scene.Targets, Detail: strings.Join(scene.Targets, " ") + " as " + scene.Params["as"]}
 	if scene.Params["as"] == asLearner {
 		planned.Learners = scene.Targets
@@ -110,9 +110,9 @@ func (AddMember) Plan(scene Scene) (Planned, error) {
 	return planned, nil
 }
 
-type Demote struct{}
+type demoteMember struct{}
 
-func (Demote) About() About {
+func (demoteMember) About() About {
 	return About{
 		Name: "demote", Group: members, Effect: histories.FaultEffect{TakesLeader: true},
 		Meaning: "takes the vote of the node, which stays a learner. At the end it is promoted",
@@ -123,16 +123,16 @@ func (Demote) About() About {
 	}
 }
 
-func (Demote) Plan(scene Scene) (Planned, error) {
+func (demoteMember) Plan(scene Scene) (Planned, error) {
 	if wrong := checkVotersLeft(scene, len(scene.Targets)); wrong != nil {
 		return Planned{}, wrong
 	}
 	return Planned{Nodes: scene.Targets, Learners: scene.Targets, Detail: strings.Join(scene.Targets, " ")}, nil
 }
 
-type Promote struct{}
+type promoteMember struct{}
 
-func (Promote) About() About {
+func (promoteMember) About() About {
 	return About{
 		Name: "promote", Group: members,
 		Meaning: "promotes a node, under load, that is a learner because of an active step of the fault demote or add. At " +
@@ -143,13 +143,13 @@ func (Promote) About() About {
 	}
 }
 
-func (Promote) Plan(scene Scene) (Planned, error) {
+func (promoteMember) Plan(scene Scene) (Planned, error) {
 	return Planned{Nodes: scene.Targets, Detail: strings.Join(scene.Targets, " ")}, nil
 }
 
-type Replace struct{}
+type replaceMember struct{}
 
-func (Replace) About() About {
+func (replaceMember) About() About {
 	return About{
 		Name: "replace", Group: members,
 		Effect: histories.FaultEffect{Process: histories.ProcessEnded, TakesLeader: true, Rejoins: true},
@@ -162,16 +162,16 @@ func (Replace) About() About {
 	}
 }
 
-func (Replace) Plan(scene Scene) (Planned, error) {
+func (replaceMember) Plan(scene Scene) (Planned, error) {
 	if wrong := checkVotersLeft(scene, len(scene.Targets)); wrong != nil {
 		return Planned{}, wrong
 	}
 	return planDown(scene)
 }
 
-type Transfer struct{}
+type transferLeadership struct{}
 
-func (Transfer) About() About {
+func (transferLeadership) About() About {
 	return About{
 		Name: "transfer", Group: members,
 		Meaning: "transfers leadership to the target, through the system's own interface",
@@ -181,16 +181,16 @@ func (Transfer) About() About {
 	}
 }
 
-func (Transfer) Plan(scene Scene) (Planned, error) {
+func (transferLeadership) Plan(scene Scene) (Planned, error) {
 	if len(scene.Targets) != 1 {
 		return Planned{}, &schedule.Error{Key: "target", Value: scene.Target, Allowed: "a single node: there is one leader"}
 	}
 	return Planned{Nodes: scene.Targets, Detail: "to " + scene.Targets[0]}, nil
 }
 
-type Churn struct{}
+type churnMembers struct{}
 
-func (Churn) About() About {
+func (churnMembers) About() About {
 	return About{
 		Name: "churn", Group: members,
 		Effect:  histories.FaultEffect{Process: histories.ProcessEnded, Rejoins: true}, // the leader may be the last target
@@ -205,7 +205,7 @@ func (Churn) About() About {
 	}
 }
 
-func (Churn) Plan(scene Scene) (Planned, error) {
+func (churnMembers) Plan(scene Scene) (Planned, error) {
 	if wrong := checkVotersLeft(scene, 1); wrong != nil {
 		return Planned{}, wrong
 	}
@@ -259,9 +259,9 @@ func (Upgrade) Plan(scene Scene) (Planned, error) {
 	return planned, nil
 }
 
-type Maintain struct{}
+type maintainNodes struct{}
 
-func (Maintain) About() About {
+func (maintainNodes) About() About {
 	return About{
 		Name: "maintain", Group: "maintenance",
 		Meaning: "runs the node's own maintenance, such as compaction or defragmentation, again and again for as long as " +
@@ -278,6 +278,6 @@ func (Maintain) About() About {
 	}
 }
 
-func (Maintain) Plan(scene Scene) (Planned, error) {
+func (maintainNodes) Plan(scene Scene) (Planned, error) {
 	return Planned{Nodes: scene.Targets, Detail: strings.Join(scene.Targets, " ")}, nil
 }
