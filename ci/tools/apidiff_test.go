@@ -54,6 +54,8 @@ func TestOnlyIncompatibleChangesAreReported(t *testing.T) {
 		"internal/e/e.go": "package e; type V int",
 		"f/f.go":          `package f; import "example.org/m/internal/e"; var W e.V`,
 		"cmd/d/d.go":      "package main; func K() {}; func main() {}",
+		"g/g.go":          `package g; import "example.org/m/g/h"; type S = h.S`,
+		"g/h/h.go":        "package h; type S struct{ N int }",
 	}
 	a := func(from, to string) string { return strings.Replace(released["a/a.go"], from, to, 1) }
 	moved := a("const C = 1; type T struct{ N int }", `import "example.org/m/internal/c"; const C = 1; type T = c.U`)
@@ -66,6 +68,10 @@ func TestOnlyIncompatibleChangesAreReported(t *testing.T) {
 			"a/a.go": a("N int", "N, O int") + "; func New() {}", "internal/c/c.go": "", "cmd/d/d.go": "",
 		}, ""},
 		"a renamed type with an alias": {map[string]string{"a/a.go": a("type T struct", "type T = U; type U struct")}, ""},
+		"a renamed type with aliases in two packages": {map[string]string{
+			"g/h/h.go": "package h; type S = R; type R struct{ N int }",
+		}, ""},
+		"such a type that loses a field": {map[string]string{"g/h/h.go": "package h; type S = R; type R struct{}"}, "N: removed"},
 		"a moved type with an alias": {map[string]string{
 			"a/a.go": moved, "internal/c/c.go": "package c; type U struct{ N int }",
 		}, ""},
@@ -163,12 +169,27 @@ func incompatible(released, present api) (changes []string) {
 // nameByAliases gives each type of a that a released name refers to through an alias that name. Moving or renaming a
 // type breaks no user if an alias remains, but apidiff identifies the types of other packages by name, and it does not
 // look into a type of an internal package. After this step it compares the fields and methods of such types as usual.
+//
+// If a type has several aliases, the one under which it was defined in the released API comes first.
 func nameByAliases(a, released api) {
+	isDefinition := func(o types.Object) bool {
+		name, isType := o.(*types.TypeName)
+		return isType && !name.IsAlias()
+	}
+	nameBySomeAliases(a, released, isDefinition)
+	nameBySomeAliases(a, released, func(types.Object) bool { return true })
+}
+
+// nameBySomeAliases is nameByAliases for the released names that a function selects.
+func nameBySomeAliases(a, released api, selects func(types.Object) bool) {
 	for _, path := range slices.Sorted(maps.Keys(released)) {
 		if a[path] == nil || isInternal(path) {
 			continue
 		}
 		for _, name := range released[path].Scope().Names() {
+			if !selects(released[path].Scope().Lookup(name)) {
+				continue
+			}
 			alias, ok := a[path].Scope().Lookup(name).(*types.TypeName)
 			if !ok || !alias.IsAlias() || !alias.Exported() {
 				continue
