@@ -38,20 +38,12 @@ func Main() {
 	debug.SetTraceback("crash")
 	jobs.InheritProcessors()
 	if isCheck(os.Args[1:]) && os.Getenv("GOGC") == "" {
-		delayFirstCollection()
+		paceCollections(maxGCPercent)
 	}
 	os.Exit(int(execute(os.Args[1:])))
 }
 
 func isCheck(args []string) bool { return len(args) > 0 && args[0] == "check" }
-
-// delayFirstCollection lets the heap grow to 16 MB instead of 4 before the first garbage collection, so that the check
-// of a small history needs none. Later collections keep their pace, because large histories are limited by memory.
-func delayFirstCollection() {
-	usual := debug.SetGCPercent(400)
-	garbage := new(*int)
-	runtime.AddCleanup(garbage, func(percent int) { debug.SetGCPercent(percent) }, usual)
-}
 
 // execute runs the command line and returns the exit status.
 func execute(args []string) harness.Status {
