@@ -35,7 +35,7 @@ func (h *host) Put(ctx context.Context, local, name string, mode os.FileMode) er
 	err := clusters.CheckName(name)
 	if err == nil {
 		err = withTimeout(ctx, fileLimit, func(ctx context.Context) error {
-			return copyFile(ctx, local, filepath.Join(h.dir, name), mode)
+			return programCopies.put(ctx, local, filepath.Join(h.dir, name), mode)
 		})
 	}
 	if err != nil {
