@@ -91,7 +91,7 @@ mutants:
   edits: [["self.entries[index:] = entries\n            whole", "self.entries += entries\n            whole"]]
 - name: torn-line-kept
   rules: [torn-write]
-  edits: [["self.file.truncate(whole)", "pass"], ["json.dumps(line).encode()", "json.dumps(line).encode().ljust(4000)"]]
+  edits: [["self.file.truncate(whole)", "pass"]]
 - {name: rules/snapshot-has-first-page, rules: [snapshot-is-complete]}
 - {name: snapshot-skipped-on-conflict, rules: [snapshot-replaces-log]}
 - {name: snapshot-file-not-synced, rules: [snapshot-is-durable]}

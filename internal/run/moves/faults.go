@@ -30,6 +30,10 @@ var (
 	Kill      = Kind{fault: "kill", begins: "a crash ends %s", ends: "a restart of %s begins"}
 	PowerLoss = Kind{fault: "power-failure", begins: "the power of %s fails", ends: "the power of %s returns"}
 	TornWrite = Kind{
+		fault: "disk", params: schedule.Params{"kind": "torn", "count": "1"},
+		begins: "a write of %s fails after a part of it has reached the disk",
+	}
+	PowerLossAtSync = Kind{
 		fault: "kill-at", params: schedule.Params{"lost": faultspec.PowerPrefix},
 		begins: "the power of %s fails at an fsync", ends: "the power of %s returns",
 	}
@@ -93,7 +97,7 @@ func (s *Stage) InjectAtWrite(kind Kind, node, leader string) *Fault {
 	f := s.begin(kind, []string{node})
 	end := s.now() + s.faultLimit()
 	for s.isActive() && s.now() < end && !s.await(min(s.timeOf(0.1), 100*time.Millisecond), f.isDecided) {
-		s.sendAll(write, leader, s.newKeys(1))
+		s.sendAll(write, leader, s.newKeys(window))
 	}
 	s.awaitEffect(f)
 	return f
@@ -127,6 +131,14 @@ func (s *Stage) End(f *Fault) {
 // Restart crashes nodes in some way, and lets them start again.
 func (s *Stage) Restart(crash Kind, nodes ...string) { s.End(s.Inject(crash, nodes...)) }
 
+// Crash kills a node, unless another fault has made it exit already.
+func (s *Stage) Crash(node string) {
+	f := s.begin(Kill, []string{node})
+	s.await(s.faultLimit(), f.isDecided)
+	s.tell("%s exits or is killed", node)
+	s.cluster.Callers.Close(node)
+}
+
 // Heal ends all faults, and waits until they are healed.
 func (s *Stage) Heal() {
 	if s.attempt.partition != nil {
@@ -145,8 +157,13 @@ func (s *Stage) Heal() {
 func (s *Stage) Connect(nodes ...string) { s.Split(nodes) }
 
 // ConnectAndReset is like [Stage.Connect], but what is sent over a cut link is lost, because the next move on the links
-// resets its connection. The script must either list [Reset] among its faults, or look at [Stage].Resets.
+// resets its connection. On a cluster that cannot do that it is [Stage.Connect], so a script that depends on the loss
+// lists [Reset] among its faults.
 func (s *Stage) ConnectAndReset(nodes ...string) {
+	if !s.cluster.Resets {
+		s.Connect(nodes...)
+		return
+	}
 	s.replacePartition(Reset, s.pairsBetween(nodes))
 	s.tell("only %s are connected, and what the other links carry is lost", lists.And(nodes))
 }

@@ -12,7 +12,7 @@ import (
 
 const (
 	// statusInterval is the time between two looks at the statuses, in elections. It is well below [linkDelay].
-	statusInterval = linkDelay / 6
+	statusInterval = linkDelay / 4
 	// winLimit is how long a script waits for an election that it must see happen, in elections.
 	winLimit = 10
 )

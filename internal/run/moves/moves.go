@@ -39,7 +39,7 @@ type Cluster struct {
 	Record   func(histories.Event) // of the observer
 
 	OnlyLeaderWrites bool          // followers refuse writes
-	Resets           bool          // connections can be reset
+	Resets           bool          // connections can be reset; see [Stage.ConnectAndReset]
 	Election         time.Duration // about how long it takes to replace a leader; 0: a second
 	OpTimeout        time.Duration
 	Patience         time.Duration // within which a connected quorum must serve
@@ -50,7 +50,6 @@ type Cluster struct {
 type Stage struct {
 	Random *rand.Rand // for the choices of a script
 	Round  int        // how many attempts have reached their end
-	Resets bool       // a script may use [Stage.ConnectAndReset]
 
 	cluster Cluster
 	ctx     context.Context // of [Stage.Play]
@@ -81,7 +80,7 @@ const maxMisses = 5
 // New returns a stage.
 func New(c Cluster) *Stage {
 	c.Election = cmp.Or(c.Election, time.Second)
-	return &Stage{cluster: c, Resets: c.Resets, Random: rand.New(rand.NewPCG(c.Seed, 0))}
+	return &Stage{cluster: c, Random: rand.New(rand.NewPCG(c.Seed, 0))}
 }
 
 // Play repeats a script until it has reached its end in a number of rounds, at least one, or has missed too often. An

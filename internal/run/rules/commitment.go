@@ -5,6 +5,7 @@ import "github.com/capsize-raft/capsize/internal/run/moves"
 var commitment = []Rule{
 	{
 		Name: "commit-needs-majority", Section: "paper 5.3", Script: commitNeedsMajority,
+		Early:     true,
 		Statement: "A leader commits nothing alone",
 	},
 	{
@@ -12,7 +13,7 @@ var commitment = []Rule{
 		Statement: "Half of an even cluster commits nothing",
 	},
 	{
-		Name: "commit-only-matching", Section: "paper, figure 2", Script: commitOnlyMatching,
+		Name: "commit-only-matching", Section: "paper, figure 2", Script: commitOnlyMatching, Rounds: 2,
 		Statement: "A follower commits only what matches the leader",
 		faults:    []moves.Kind{moves.Delay},
 	},
@@ -24,6 +25,7 @@ var commitment = []Rule{
 	},
 	{
 		Name: "progress-is-reset", Section: "paper, figure 2", Script: progressIsReset, Nodes: 5,
+		Early:     true,
 		Statement: "A new term counts no earlier acknowledgement",
 	},
 }
@@ -45,15 +47,19 @@ func halfCommitsNothing(s *moves.Stage) {
 	s.Wait(0.5)
 }
 
-// A hears of a commit index that covers its own tail, while C still searches for the end of their common entries.
+// A hears of a commit index that covers its own tail before that is replaced. In the first round B's entries were lost,
+// so a heartbeat comes first. In the second round C still searches for the end of their common entries.
 func commitOnlyMatching(s *moves.Stage) {
-	a, b, c := diverge(s, shortTail)
-	s.Write(b, 2*shortTail)
+	a, leader, other := diverge(s, shortTail, s.ConnectAndReset)
+	s.Write(leader, 2*shortTail)
+	if s.Round == 1 {
+		leader, other = other, leader
+	}
 	delay := s.Delay()
-	s.Connect(a, c)
-	s.Serve(c, a)
+	s.Connect(a, leader)
+	s.Serve(leader, a)
 	s.End(delay)
-	s.Elect(a, b)
+	s.Elect(a, other)
 	s.Read(a)
 }
 

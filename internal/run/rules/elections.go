@@ -5,6 +5,7 @@ import "github.com/capsize-raft/capsize/internal/run/moves"
 var elections = []Rule{
 	{
 		Name: "leader-is-replaced", Section: "paper 5.2", Script: leaderIsReplaced,
+		Early:     true,
 		Statement: "A majority replaces a leader that it has lost",
 	},
 	{
@@ -27,6 +28,7 @@ var elections = []Rule{
 	},
 	{
 		Name: "vote-for-newer-log", Section: "paper 5.4.1", Script: voteForNewerLog,
+		Early:     true,
 		Statement: "Votes go to the newer log, not the longer one",
 	},
 	{
@@ -104,7 +106,7 @@ func voteForCompleteLog(s *moves.Stage) {
 
 // By length alone only A could win the last election, and it lacks what B has committed.
 func voteForNewerLog(s *moves.Stage) {
-	a, _, c := diverge(s, longTail)
+	a, _, c := diverge(s, longTail, s.Connect)
 	s.Connect(a, c)
 	s.Read(s.Serve(c, a))
 }

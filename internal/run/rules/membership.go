@@ -5,6 +5,7 @@ import "github.com/capsize-raft/capsize/internal/run/moves"
 var membership = []Rule{
 	{
 		Name: "new-member-catches-up", Section: "paper 6", Script: newMemberCatchesUp,
+		Early:     true,
 		Statement: "A new member gets the whole state",
 		faults:    []moves.Kind{moves.Remove},
 	},
@@ -19,7 +20,7 @@ var membership = []Rule{
 		faults:    []moves.Kind{moves.RemoveRunning},
 	},
 	{
-		Name: "learner-does-not-count", Section: "dissertation 4.2.1", Script: learnerDoesNotCount, Nodes: 4,
+		Name: "learner-does-not-count", Section: "dissertation 4.2.1", Script: learnerDoesNotCount, Nodes: 5,
 		Statement: "A learner counts for no majority",
 		faults:    []moves.Kind{moves.Demote},
 	},
@@ -61,18 +62,19 @@ func removedLeaderRetires(s *moves.Stage) {
 	s.Read(leader)
 }
 
-// A and the learner would be two of three if the learner counted.
+// A and two learners would be a majority if learners counted, or if A still counted the voters that have elected it.
 func learnerDoesNotCount(s *moves.Stage) {
 	n := s.Begin()
-	a, b, c, learner := n[0], n[1], n[2], n[3]
-	s.Inject(moves.Demote, learner)
+	a, b, c, d, e := n[0], n[1], n[2], n[3], n[4]
+	s.Inject(moves.Demote, d)
+	s.Inject(moves.Demote, e)
 	s.Write(a, 1)
 	s.Wait(0.5)
-	s.Split([]string{a, learner}, []string{b, c})
+	s.Split([]string{a, d, e}, []string{b, c})
 	s.Tail(a, shortTail)
 	leader := s.Serve(b, c)
 	s.Ask(a)
 	s.Wait(2)
-	s.Offer(a, learner)
+	s.Offer(a, d, e)
 	s.Read(leader)
 }

@@ -5,11 +5,13 @@ import "github.com/capsize-raft/capsize/internal/run/moves"
 var persistence = []Rule{
 	{
 		Name: "log-survives-restart", Section: "paper, figure 2", Script: logSurvives(moves.Kill),
+		Early:     true,
 		Statement: "The log survives a restart of all nodes",
 		faults:    []moves.Kind{moves.Kill},
 	},
 	{
 		Name: "log-survives-power-loss", Section: "paper, figure 2", Script: logSurvives(moves.PowerLoss),
+		Early:     true,
 		Statement: "The log survives a power failure of all nodes",
 		faults:    []moves.Kind{moves.PowerLoss},
 	},
@@ -42,13 +44,15 @@ var persistence = []Rule{
 	},
 	{
 		Name: "repair-survives-restart", Section: "paper 5.3", Script: repairSurvivesRestart,
+		Early:     true,
 		Statement: "Replaced entries do not return at a restart",
 		faults:    []moves.Kind{moves.Kill},
 	},
 	{
 		Name: "torn-write", Section: "dissertation 3.8", Script: tornWrite, Rounds: 2,
-		Statement: "A node recovers from a crash during a write",
-		faults:    []moves.Kind{moves.TornWrite, moves.Kill},
+		Early:     true,
+		Statement: "A node recovers from an incomplete write",
+		faults:    []moves.Kind{moves.TornWrite, moves.PowerLossAtSync, moves.Kill},
 	},
 }
 
@@ -149,9 +153,10 @@ func restartAndAwait(s *moves.Stage, crash *moves.Fault, node string) {
 	s.Watch(1, func() bool { return s.Status(node).Up })
 }
 
-// Fewer entries replace A's tail than it had, so its file must really become shorter.
+// Fewer entries replace A's tail than it had, so its file must really become shorter. A has missed the request for its
+// vote, so it learns the new term from the leader.
 func repairSurvivesRestart(s *moves.Stage) {
-	a, b, c := diverge(s, longTail)
+	a, b, c := diverge(s, longTail, s.ConnectAndReset)
 	s.Connect(a, b)
 	s.Serve(b, a)
 	s.Connect()
@@ -160,10 +165,16 @@ func repairSurvivesRestart(s *moves.Stage) {
 	s.Read(a)
 }
 
+// A power failure seldom tears a short record, so the first round waits for a write that crosses the end of a sector.
 // The second restart shows whether the node has appended behind the torn record, instead of removing it.
 func tornWrite(s *moves.Stage) {
 	a, b, c := three(s)
-	s.InjectAtWrite(moves.TornWrite, b, a)
+	if s.Round == 0 {
+		s.InjectAtWrite(moves.TornWrite, b, a)
+		s.Crash(b)
+	} else {
+		s.InjectAtWrite(moves.PowerLossAtSync, b, a)
+	}
 	s.Heal()
 	s.Connect(a, b)
 	s.Write(s.Serve(a, b), shortTail)

@@ -10,12 +10,13 @@ var Random = []Rule{
 	randomRule("random-moves-with-power-loss", moves.Kill, moves.PowerLoss),
 }
 
-// randomTurns is the number of quorums in a random script.
-const randomTurns = 8
+// A random script has several rounds, because starting a cluster costs more than a round. Each has a number of turns
+// with another quorum.
+const randomRounds, randomTurns = 4, 8
 
 func randomRule(name string, crashes ...moves.Kind) Rule {
 	return Rule{
-		Name: name, Statement: "No sequence of moves loses a write", faults: crashes,
+		Name: name, Statement: "No sequence of moves loses a write", faults: crashes, Rounds: randomRounds,
 		Script: func(s *moves.Stage) {
 			leader := s.Begin()[0]
 			for range randomTurns {
@@ -33,7 +34,7 @@ func randomTurn(s *moves.Stage, leader string, crashes []moves.Kind) string {
 		absent = s.Others(leader)[s.Random.IntN(2)]
 	}
 	quorum := s.Others(absent)
-	if s.Resets && oneIn(2) {
+	if oneIn(2) {
 		s.ConnectAndReset(quorum...)
 	} else {
 		s.Connect(quorum...)

@@ -5,6 +5,7 @@ import "github.com/capsize-raft/capsize/internal/run/moves"
 var reads = []Rule{
 	{
 		Name: "deposed-leader-read", Section: "paper 8", Script: deposedLeaderRead, Reads: true, Rounds: 2,
+		Early:     true,
 		Statement: "A deposed leader serves no read",
 	},
 	{
@@ -29,6 +30,7 @@ var reads = []Rule{
 	},
 	{
 		Name: "lease-ignores-wall-clock", Section: "dissertation 6.4.1", Script: leaseIgnoresWallClock, Reads: true,
+		Early:     true,
 		Statement: "A read lease does not depend on the wall clock",
 		faults:    []moves.Kind{moves.ClockBack},
 	},

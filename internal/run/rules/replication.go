@@ -5,10 +5,12 @@ import "github.com/capsize-raft/capsize/internal/run/moves"
 var replication = []Rule{
 	{
 		Name: "follower-catches-up", Section: "paper 5.3", Script: followerCatchesUp,
+		Early:     true,
 		Statement: "A follower gets every entry that it has missed",
 	},
 	{
 		Name: "log-is-repaired", Section: "paper 5.3", Script: logIsRepaired,
+		Early:     true,
 		Statement: "A follower's conflicting entries are replaced",
 	},
 	{
@@ -17,10 +19,12 @@ var replication = []Rule{
 	},
 	{
 		Name: "late-append", Section: "paper 5.5", Script: lateAppend,
+		Early:     true,
 		Statement: "A late append changes nothing",
 	},
 	{
 		Name: "lost-append", Section: "paper 5.5", Script: lostAppend,
+		Early:     true,
 		Statement: "An append that is lost is sent again",
 		faults:    []moves.Kind{moves.Reset},
 	},
@@ -36,7 +40,7 @@ func followerCatchesUp(s *moves.Stage) {
 
 // Two terms pass, so the leader's first append to A follows an index at which A has an entry of another term.
 func logIsRepaired(s *moves.Stage) {
-	a, b, c := diverge(s, longTail)
+	a, b, c := diverge(s, longTail, s.Connect)
 	s.Write(b, shortTail)
 	s.Inspect(a, c)
 }
@@ -54,7 +58,7 @@ func overwrittenRequest(s *moves.Stage) {
 
 // The link from A to C keeps appends of A's first term, and delivers them when C has newer entries.
 func lateAppend(s *moves.Stage) {
-	a, b, c := diverge(s, shortTail)
+	a, b, c := diverge(s, shortTail, s.Connect)
 	s.Connect(a, b)
 	s.Serve(b, a)
 	s.Elect(a, c)

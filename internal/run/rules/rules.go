@@ -28,6 +28,7 @@ type Rule struct {
 	Reads     bool // only a system with linearizable reads promises it
 	Snapshots bool // the situation has occurred only if a node has received a snapshot
 	Timed     bool // a cut must come between two messages
+	Early     bool // the script waits only for events, so it can run before the time of an election is known
 	Batches   bool // the situation is likelier if a message has few entries
 
 	faults []moves.Kind // that the script injects besides partitions
@@ -90,12 +91,13 @@ func leaveBehind(s *moves.Stage, leader, follower string) {
 	s.Write(leader, 1)
 }
 
-// diverge begins a script in which A is isolated with an uncommitted tail, while B leads C in a later term.
-func diverge(s *moves.Stage, tail int) (a, b, c string) {
+// diverge begins a script in which A is isolated with an uncommitted tail, while B leads C in a later term. connect is
+// the move that isolates A, and so decides whether the messages of that time arrive later or never.
+func diverge(s *moves.Stage, tail int, connect func(...string)) (a, b, c string) {
 	a, b, c = three(s)
 	leaveBehind(s, a, c)
-	s.Connect(b, c)
+	connect(b, c)
 	s.Tail(a, tail)
-	s.Elect(b, c)
+	s.Expect(s.Serve(b, c) == b, "%s became the leader instead of %s", c, b)
 	return a, b, c
 }

@@ -5,16 +5,19 @@ import "github.com/capsize-raft/capsize/internal/run/moves"
 var snapshots = []Rule{
 	{
 		Name: "snapshot-is-complete", Section: "paper 7", Script: snapshotIsComplete, Snapshots: true,
+		Early:     true,
 		Statement: "A snapshot brings a follower up to date",
 		faults:    []moves.Kind{moves.Kill},
 	},
 	{
 		Name: "snapshot-replaces-log", Section: "paper 7", Script: snapshotReplacesLog, Rounds: 2, Snapshots: true,
+		Early:     true,
 		Statement: "A snapshot replaces a conflicting log",
 		faults:    []moves.Kind{moves.Kill},
 	},
 	{
 		Name: "snapshot-is-durable", Section: "paper 7", Script: snapshotIsDurable, Snapshots: true,
+		Early:     true,
 		Statement: "A snapshot survives a power failure",
 		faults:    []moves.Kind{moves.Kill, moves.PowerLoss},
 	},
@@ -37,7 +40,7 @@ func snapshotIsComplete(s *moves.Stage) {
 // In the second round A's tail goes past the snapshot, if the threshold is low enough. The restart shows whether
 // the conflicting entries are gone from the disk too.
 func snapshotReplacesLog(s *moves.Stage) {
-	a, b, c := diverge(s, 2*longTail)
+	a, b, c := diverge(s, 2*longTail, s.Connect)
 	needSnapshot(s, b, a, []int{backlog, longTail}[s.Round])
 	s.Connect(a, b)
 	s.Serve(b, a)

@@ -9,7 +9,7 @@ var transfers = []Rule{
 		faults:    []moves.Kind{moves.Delay, moves.Transfer},
 	},
 	{
-		Name: "failed-transfer-ends", Section: "dissertation 3.10", Script: failedTransferEnds,
+		Name: "failed-transfer-ends", Section: "dissertation 3.10", Script: failedTransferEnds, Rounds: 2,
 		Statement: "A leader gives up a transfer that fails",
 		faults:    []moves.Kind{moves.Transfer},
 	},
@@ -20,10 +20,8 @@ func transferLosesNothing(s *moves.Stage) {
 	s.NeedRoles()
 	a, b, c := three(s)
 	s.Delay()
-	if s.Resets { // otherwise a link may deliver the missing entries ahead of the request to campaign
-		s.ConnectAndReset(a, b)
-		s.Write(a, shortTail)
-	}
+	s.ConnectAndReset(a, b) // a link that holds the missing entries delivers them ahead of the request to campaign
+	s.Write(a, shortTail)
 	leaveBehind(s, a, c)
 	s.Transfer(c, 10)
 	s.Offer(a)
@@ -35,11 +33,18 @@ func transferLosesNothing(s *moves.Stage) {
 	s.Read(leader)
 }
 
-// A leader takes no writes during a transfer, and this one can never complete.
+// A leader takes no writes during a transfer, and this one can never complete. In the second round C has the whole log,
+// so it is asked to campaign, but gets that request only after further commits.
 func failedTransferEnds(s *moves.Stage) {
 	a, b, c := three(s)
-	leaveBehind(s, a, c)
+	s.Connect(a, b)
+	if s.Round == 0 {
+		s.Write(a, 1)
+	}
 	s.Transfer(c, 1)
 	s.Wait(1)
-	s.Read(s.Serve(a, b))
+	s.Write(s.Serve(a, b), longTail)
+	s.Connect(a, b, c)
+	s.Wait(0.5)
+	s.Read(s.Serve(a, b, c))
 }
