@@ -3,7 +3,6 @@ package search
 import (
 	"cmp"
 	"context"
-	"runtime"
 	"time"
 
 	"github.com/capsize-raft/capsize/harness"
@@ -38,9 +37,8 @@ const minBudgetForProbes = 5 * time.Minute
 // Bounds of the time that the calibration waits for an election.
 const minPause, maxPause = 1500 * time.Millisecond, 30 * time.Second
 
-// calibrate measures the system, and derives the limits of the tests from that. If the system cannot be tested, or
-// fails already, it stops the search.
-func (s *search) calibrate(ctx context.Context) error {
+// describeSystem completes the description of the system with all that needs no measurement.
+func (s *search) describeSystem() {
 	s.system.Works = s.worksOnce
 	s.system.AwaitsRecovery = true
 	s.system.Probes = !s.timing.wallClock || s.Budget >= minBudgetForProbes
@@ -50,6 +48,11 @@ func (s *search) calibrate(ctx context.Context) error {
 	if s.timing.wallClock {
 		s.system.Settings = lists.Map(s.system.Settings, explore.Setting.ByTime)
 	}
+}
+
+// calibrate measures the system, and derives the limits of the tests from that. If the system cannot be tested, or
+// fails already, it stops the search.
+func (s *search) calibrate(ctx context.Context) error {
 	calm, err := s.runCalm(ctx)
 	if err != nil {
 		return err
@@ -74,28 +77,11 @@ func (s *search) calibrate(ctx context.Context) error {
 	if !s.IsSet("rate") {
 		plan.Rate = max(1, min(measured.Throughput/2, modestRate))
 	}
-	wereBusy := watchProcessors(busyTime)
 	if measured.Election, err = s.measureElection(ctx, plan, measured.Start); err != nil || ctx.Err() != nil {
 		return err
 	}
-	s.isCrowded = wereBusy()
 	s.apply(measured)
 	return nil
-}
-
-// crowdedShare is the share of the processors from which more scripts at a time would only delay each other. It is
-// high, because a short search needs them all at once even beside other work.
-const crowdedShare = 0.85
-
-// watchProcessors returns a function that reports whether the processors have had no spare time since.
-func watchProcessors(busy func() (time.Duration, error)) func() bool {
-	began := time.Now()
-	before, firstErr := busy()
-	return func() bool {
-		after, err := busy()
-		available := float64(runtime.GOMAXPROCS(0)) * time.Since(began).Seconds()
-		return firstErr == nil && err == nil && (after-before).Seconds() > crowdedShare*available
-	}
 }
 
 // runCalm runs the plan of the calibration, and a longer one if too few operations have succeeded. Client programs can

@@ -1,66 +1,35 @@
 package search
 
 import (
-	"context"
 	"fmt"
 	"io/fs"
 	"os"
 	"runtime"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/prometheus/procfs"
 
 	"github.com/capsize-raft/capsize/internal/base/files"
-	"github.com/capsize-raft/capsize/internal/base/wait"
 )
 
-const (
-	// memoryPerTest is an estimate for seven nodes, their agents, and the history of a short test.
-	memoryPerTest = 1 << 30
-	// maxPerProcessor bounds the concurrent tests of a system that mostly waits for its timers.
-	maxPerProcessor = 4
-	// spareWindow is how long the processors must have been less busy than spareShare for a further test to begin. It is
-	// longer than most clusters take to start, so that the load of one test is known before the next one begins.
-	spareWindow = 2 * time.Second
-	spareShare  = 0.6
-)
+// memoryPerTest is an estimate for seven nodes, their agents, and the history of a short test.
+const memoryPerTest = 1 << 30
+
+// availableMemory returns the bytes that further processes can use; 0 if that is unknown.
+func availableMemory() int64 {
+	var kib int64
+	_, _ = fmt.Sscanf(files.ReadField("/proc/meminfo", "MemAvailable", ":"), "%d kB", &kib)
+	return kib << 10
+}
 
 // concurrentTests returns how many tests this machine has the memory for, up to a number for each processor.
 func concurrentTests(perProcessor int) int {
-	var kib int64
-	if _, err := fmt.Sscanf(files.ReadField("/proc/meminfo", "MemAvailable", ":"), "%d kB", &kib); err != nil {
+	available := availableMemory()
+	if available == 0 {
 		return runtime.GOMAXPROCS(0)
 	}
-	return max(1, min(perProcessor*runtime.GOMAXPROCS(0), int(kib<<10/memoryPerTest)))
-}
-
-// spareTime admits further tests, one after the other, while the processors have time left. With election timeouts of a
-// second a test uses a small part of a processor, and the number of tests decides how soon a bug is found.
-type spareTime struct {
-	busy func() (time.Duration, error) // the time for which all processors have worked so far
-	mu   sync.Mutex                    // held by the test that is admitted next
-}
-
-// await reports whether a further test may begin. It returns false when ctx ends, or if the load cannot be measured.
-func (s *spareTime) await(ctx context.Context) bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	spare := spareShare * float64(runtime.GOMAXPROCS(0)) * spareWindow.Seconds()
-	for {
-		before, err := s.busy()
-		if err != nil || !wait.Sleep(ctx, spareWindow) {
-			return false
-		}
-		after, err := s.busy()
-		if err != nil {
-			return false
-		}
-		if (after - before).Seconds() < spare {
-			return true
-		}
-	}
+	return max(1, min(perProcessor*runtime.GOMAXPROCS(0), int(available/memoryPerTest)))
 }
 
 // busyTime returns the time for which the processors of this process have worked so far. A pod has only a share of its

@@ -47,6 +47,9 @@ func (s *search) drawSeed(seed uint64, outside time.Duration) test {
 	if s.next > 2*basicEvery && s.Budget >= minBudgetForProbes { // a short search has no time for that
 		system.BacklogRate = cmp.Or(s.timing.backlogRate, system.Throughput)
 	}
+	if s.timing.wallClock && s.next%basicEvery != busyAt {
+		system.Throughput = min(system.Throughput, max(minQuietRate, quietOperations/system.ElectionOf(seed).Seconds()))
+	}
 	if !s.timing.wallClock && (s.next <= 2*basicEvery || s.withManyGroups > time.Since(s.started)/manyGroupsShare) {
 		system.MaxGroups = min(system.MaxGroups, fewGroups)
 	}
@@ -58,7 +61,7 @@ func (s *search) drawSeed(seed uint64, outside time.Duration) test {
 	longest := min(max(shortest, s.Budget/4, 6*system.Election), left)
 	plan, faults := s.drawPlan(seed, system)
 	if s.next%basicEvery == 1 && !slices.ContainsFunc(faultKeys, s.IsSet) {
-		plan, faults = s.basic(seed, min(max(20*system.ElectionOf(seed), shortest), longest))
+		plan, faults = s.basic(seed, system.Throughput, min(max(20*system.ElectionOf(seed), shortest), longest))
 	} else if plan.TimeLimit < shortest || plan.TimeLimit > longest {
 		system.Length = min(max(plan.TimeLimit, shortest), max(shortest, 2*longest/3))
 		plan, faults = s.drawPlan(seed, system)
@@ -72,6 +75,14 @@ func (s *search) drawSeed(seed uint64, outside time.Duration) test {
 	}
 	return test{plan: plan, faults: faults, role: drawn}
 }
+
+// In real time the requests of a test take processor time from the faults of others. So most tests have only a number
+// of operations for each election, and the one at busyAt among each [basicEvery] has the full rate.
+const (
+	quietOperations = 20
+	minQuietRate    = 40
+	busyAt          = 7
+)
 
 // withMoreWatches lists the workload watch several times among many others, because those share most of their code.
 func withMoreWatches(workloads []string) []string {
@@ -124,7 +135,7 @@ func (s *search) drawPlan(seed uint64, system explore.System) (harness.Plan, sch
 
 // basic returns the test of checker run without flags, at the pace of the system. Most bugs need no more than that, and
 // a short search has too few tests to leave it to chance whether one of them isolates a leader that has clients.
-func (s *search) basic(seed uint64, length time.Duration) (harness.Plan, schedule.Schedule) {
+func (s *search) basic(seed uint64, rate float64, length time.Duration) (harness.Plan, schedule.Schedule) {
 	election := s.system.ElectionOf(seed).Round(time.Millisecond)
 	plan := s.Plan
 	plan.NemesisInterval = 3 * election
@@ -136,7 +147,7 @@ func (s *search) basic(seed uint64, length time.Duration) (harness.Plan, schedul
 		plan.TimeLimit = length.Round(time.Millisecond)
 	}
 	if !s.IsSet("rate") {
-		plan.Rate = max(1, math.Round(s.system.Throughput))
+		plan.Rate = max(1, math.Round(rate))
 	}
 	if !s.IsSet("extra-clients") {
 		plan.ExtraClients = !s.IsSet("concurrency")

@@ -91,8 +91,9 @@ func (s *search) worksOnce(fault schedule.Fault, params schedule.Params) bool {
 // claims reports whether the system claims to survive a fault. A system without durable data makes no claim about the
 // end of a process, unless the user asks for such a fault by its name or its group.
 func (s *search) claims(about *schedule.About, params schedule.Params) bool {
-	ends := about.Effect.Process == histories.ProcessEnded || about.MayEnd != nil && about.MayEnd(params) ||
-		slices.Contains(about.Abilities(), agent.Disks) || slices.Contains(about.Abilities(), agent.LimitIO)
+	mayEnd := about.MayEnd != nil && about.MayEnd(params)
+	hitsDisk := slices.Contains(about.Abilities(), agent.Disks) || slices.Contains(about.Abilities(), agent.LimitIO)
+	ends := about.Effect.Process == histories.ProcessEnded || mayEnd || hitsDisk
 	asked := s.IsSet("nemesis") && slices.ContainsFunc(s.Plan.Nemesis, func(entry string) bool {
 		return entry != schedule.AllGroups && slices.Contains(schedule.FaultsIn(entry), about.Name)
 	})

@@ -191,8 +191,12 @@ func (o *outcome) decided() bool {
 // and returns nil if there is none.
 func (o *outcome) violation(by []string) (found *checkers.Result) {
 	for i, result := range o.judgement.Results {
-		if result.EffectiveVerdict() == checkers.Invalid && (len(by) == 0 || slices.Contains(by, result.Checker)) &&
-			(found == nil || found.Timed && !result.Timed) {
+		counts := len(by) == 0 || slices.Contains(by, result.Checker)
+		if !counts || result.EffectiveVerdict() != checkers.Invalid {
+			continue
+		}
+		replacesTimed := found != nil && found.Timed && !result.Timed
+		if found == nil || replacesTimed {
 			found = &o.judgement.Results[i]
 		}
 	}

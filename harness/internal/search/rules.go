@@ -4,9 +4,8 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
-
-	"golang.org/x/sync/errgroup"
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/known"
@@ -67,16 +66,20 @@ var scriptKeys = append([]string{"workload", "upgrade-to", "time-limit", "groups
 // minBudgetForRules is the budget from which a search has the time for both scripts and drawn tests.
 const minBudgetForRules = 45 * time.Second
 
-// hasScripts reports whether a calibrated search runs scripts beside its drawn tests. They need a system that replaces
-// its leader.
-func (s *search) hasScripts() bool {
-	elects := s.result.Calibration != nil && s.result.Calibration.Election > 0
-	return elects && s.Budget >= minBudgetForRules && s.Tests == 0 && !slices.ContainsFunc(scriptKeys, s.IsSet)
+// allowsScripts reports whether the options leave it to a search to run scripts beside its drawn tests.
+func (s *search) allowsScripts() bool {
+	return s.Budget >= minBudgetForRules && s.Tests == 0 && !slices.ContainsFunc(scriptKeys, s.IsSet)
 }
 
-// ownRules returns the rules that this search, or this shard of it, tests.
+// hasScripts reports whether a calibrated search runs scripts. They need a system that replaces its leader.
+func (s *search) hasScripts() bool {
+	elects := s.result.Calibration != nil && s.result.Calibration.Election > 0
+	return elects && s.allowsScripts()
+}
+
+// ownRules returns the rules that this search, or this shard of it, tests if the system replaces its leader.
 func (s *search) ownRules() (own []rules.Rule) {
-	if s.only != nil || !s.hasScripts() {
+	if s.only != nil || !s.allowsScripts() {
 		return s.only
 	}
 	for i := s.Shard - 1; i < len(rules.All); i += s.Shards {
@@ -85,27 +88,64 @@ func (s *search) ownRules() (own []rules.Rule) {
 	return own
 }
 
-// testRules runs the scripts of the rules. They mostly wait for timers, so as many run at a time as the search ever
-// allows. None begins in the last quarter of the budget, which is left to the drawn tests.
-func (s *search) testRules(ctx context.Context) error {
-	own := s.ownRules()
-	s.mu.Lock()
-	s.result.Rules = lists.Map(own, func(rule rules.Rule) reports.Rule {
+// item is a rule with its line of the checklist.
+type item struct {
+	rules.Rule
+	line *reports.Rule
+}
+
+// newChecklist returns the lines of rules that have not run, and their items in the order in which they are to run.
+func newChecklist(own []rules.Rule) (reports.Checklist, []item) {
+	lines := lists.Map(own, func(rule rules.Rule) reports.Rule {
 		return reports.Rule{
 			Name: rule.Name, Topic: rule.Topic, Section: rule.Section, Statement: rule.Statement,
 			Result: reports.RuleNotReached, Why: "the search ended first",
 		}
 	})
-	s.mu.Unlock()
-	testers, ctx := errgroup.WithContext(ctx)
-	testers.SetLimit(s.most)
-	if s.isCrowded { // by a heavy system, by its client programs, or by other work
-		testers.SetLimit(s.Parallel)
+	return lines, lists.Map(topicsInTurn(own), func(i int) item { return item{own[i], &lines[i]} })
+}
+
+// calibrateBesideRules calibrates, and meanwhile starts scripts that need no measured time. It returns the rules that
+// have not begun. A system that cannot be tested, or does not replace its leader, has none in a search.
+func (s *search) calibrateBesideRules(ctx context.Context) (waiting []item, err error) {
+	checklist, items := newChecklist(s.ownRules())
+	scripts, cancelScripts := context.WithCancel(ctx)
+	calibrating, endCalibration := context.WithCancel(context.Background())
+	calibrated := make(chan struct{})
+	defer close(calibrated)
+	var starting sync.WaitGroup
+	starting.Go(func() {
+		for _, it := range items {
+			if it.Early && s.testers.awaitRoom(calibrating) {
+				s.start(func() error { return s.testRuleEarly(scripts, it, calibrated) })
+			} else {
+				waiting = append(waiting, it)
+			}
+		}
+	})
+	err = s.calibrate(ctx)
+	endCalibration()
+	starting.Wait()
+	if err != nil || s.only == nil && !s.hasScripts() {
+		cancelScripts()
+		return nil, err
 	}
-	for _, i := range topicsInTurn(own) {
-		testers.Go(func() error { return s.testRule(ctx, own[i], &s.result.Rules[i]) })
+	context.AfterFunc(ctx, cancelScripts)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.result.Rules = checklist
+	return waiting, nil
+}
+
+// startRules starts the scripts of rules. None begins in the last quarter of the budget, which is left to the drawn
+// tests.
+func (s *search) startRules(ctx context.Context, items []item) {
+	for _, it := range items {
+		t, applies := s.testOf(it)
+		if applies && s.testers.await(ctx) && s.left() >= s.Budget/4 {
+			s.start(func() error { return s.testRule(ctx, it, t) })
+		}
 	}
-	return testers.Wait()
 }
 
 // topicsInTurn returns the positions of rules in the order in which they run, so that a short search has some of each
@@ -122,24 +162,62 @@ func topicsInTurn(all []rules.Rule) (order []int) {
 	return order
 }
 
-// testRule runs the script of a rule, and fills in its line of the checklist.
-func (s *search) testRule(ctx context.Context, rule rules.Rule, line *reports.Rule) error {
-	position := slices.IndexFunc(rules.All, func(other rules.Rule) bool { return other.Name == rule.Name })
+// testOf returns the test of a rule, or else says in its line why the rule does not apply.
+func (s *search) testOf(it item) (t test, applies bool) {
+	position := slices.IndexFunc(rules.All, func(other rules.Rule) bool { return other.Name == it.Name })
 	s.mu.Lock()
-	t, lack := s.scriptTest(rule, s.Plan.Seed+firstRuleSeed+uint64(position))
-	s.mu.Unlock()
+	defer s.mu.Unlock()
+	t, lack := s.scriptTest(it.Rule, s.Plan.Seed+firstRuleSeed+uint64(position))
 	if lack != "" {
-		line.Result = reports.RuleNotApplicable
-		line.Why = lack
+		it.line.Result = reports.RuleNotApplicable
+		it.line.Why = lack
+	}
+	return t, lack == ""
+}
+
+// testRuleEarly runs the script of a rule before the calibration has ended. Its limits may be too short for the system,
+// so the script runs again unless its result does not depend on them.
+func (s *search) testRuleEarly(ctx context.Context, it item, calibrated <-chan struct{}) error {
+	t, applies := s.testOf(it)
+	if !applies {
 		return nil
 	}
-	if ctx.Err() != nil || s.left() < s.Budget/4 {
-		return nil
-	}
-	o, err := s.runWithRetry(ctx, t)
+	o, err := s.run(ctx, t)
+	<-calibrated
 	if err != nil {
 		return err
 	}
+	if s.result.Rules != nil && o.standsWithAnyLimits() {
+		s.recordRule(it, o)
+		return nil
+	}
+	discard(o.run.Dir)
+	t, applies = s.testOf(it)
+	if !applies || ctx.Err() != nil {
+		return nil
+	}
+	return s.testRule(ctx, it, t)
+}
+
+// standsWithAnyLimits reports whether a test has passed, or has found a violation that does not depend on time.
+func (o *outcome) standsWithAnyLimits() bool {
+	if violation := o.violation(nil); violation != nil {
+		return !violation.Timed
+	}
+	return o.decided()
+}
+
+func (s *search) testRule(ctx context.Context, it item, t test) error {
+	o, err := s.runWithRetry(ctx, t)
+	if err == nil {
+		s.recordRule(it, o)
+	}
+	return err
+}
+
+// recordRule adds the run of a script to the result, and fills in its line of the checklist.
+func (s *search) recordRule(it item, o *outcome) {
+	rule, line := it.Rule, it.line
 	reach := rule.ReachIn(o.run.History, o.run.Logs)
 	line.Took = o.took
 	line.Result, line.Why = s.resultOf(rule, o, reach)
@@ -157,7 +235,6 @@ func (s *search) testRule(ctx context.Context, rule rules.Rule, line *reports.Ru
 	default: // the checklist says that it has tested nothing
 		discard(o.run.Dir)
 	}
-	return nil
 }
 
 // firstRuleSeed separates the seeds of the rules from those of the calibration, because they name the runs.

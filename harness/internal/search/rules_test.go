@@ -74,6 +74,22 @@ func TestARuleHoldsOnlyIfItsRunIsDecidedAndHasReachedItsSituation(t *testing.T) 
 	}
 }
 
+func TestAnEarlyScriptRunsAgainIfItsLimitsMayExplainItsResult(t *testing.T) {
+	for _, c := range []struct {
+		result checkers.Result
+		stands bool
+	}{
+		{checkers.Result{Verdict: checkers.Valid}, true},
+		{checkers.Result{Verdict: checkers.Invalid}, true},
+		{checkers.Result{Verdict: checkers.Invalid, Timed: true}, false},
+		{checkers.Result{Verdict: checkers.Unknown}, false},
+	} {
+		if got := ran(t, "", c.result).standsWithAnyLimits(); got != c.stands {
+			t.Errorf("%+v stands: %t", c.result, got)
+		}
+	}
+}
+
 func TestFewReachedRulesAreUnknown(t *testing.T) {
 	for held, want := range map[int]harness.Status{2: harness.StatusUnknown, 3: harness.StatusValid} {
 		s := calibratedWith(t, harness.DefaultPlan(), true)

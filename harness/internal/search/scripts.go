@@ -137,16 +137,19 @@ func lowThreshold(values []string) (best string) {
 	return best
 }
 
-// randomMovesAt is the position of the test with random moves among each [basicEvery] drawn tests.
+// randomMovesAt is the position of a test with random moves among each [basicEvery] drawn tests.
 const randomMovesAt = 4
 
 // randomMoves returns a test whose script draws its moves, if one is due. The caller holds s.mu.
 func (s *search) randomMoves(seed uint64) (t test, due bool) {
-	if s.next%basicEvery != randomMovesAt || !s.hasScripts() {
+	every := s.timing.movesEvery
+	if s.next%every != randomMovesAt%every || !s.hasScripts() {
 		return t, false
 	}
-	for _, rule := range slices.Backward(rules.Random) {
-		rule.Snapshots = s.next/basicEvery%2 == 1 // for its settings
+	turn := s.next / every
+	kinds := uint64(len(rules.Random))
+	for _, rule := range slices.Backward(rules.Random[:kinds-turn%kinds]) { // crashes can hide what partitions cause
+		rule.Snapshots = turn%2 == 1 // for its settings
 		if t, lack := s.scriptTest(rule, seed); lack == "" {
 			return t, true
 		}

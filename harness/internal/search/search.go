@@ -17,10 +17,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
-
-	"golang.org/x/sync/errgroup"
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/progress"
@@ -41,7 +38,7 @@ type Options struct {
 
 	Budget   time.Duration // for the calibration and the tests; building the system does not count
 	Shrink   time.Duration // for repeating and shrinking all failures, after the budget; 0: they are only reported
-	Parallel int           // concurrent tests; 0: one for each processor, and more while these have time left
+	Parallel int           // concurrent tests; 0: one for each processor, and more while the machine has room
 	Tests    int           // after the calibration; 0: as many as the budget allows
 	Collect  bool          // continue after a violation
 	By       []string      // checkers whose violations count; empty: all
@@ -63,15 +60,15 @@ type Options struct {
 // search is a search in progress.
 type search struct {
 	Options
-	most      int  // concurrent tests while the processors have time left
-	isCrowded bool // they had none left during a single test of the calibration
-	timing    timing
-	described harness.Description
-	started   time.Time
-	stalls    *clock.StallMeter
-	line      *progress.Line
-	stop      context.CancelFunc // ends the tests
-	answers   sync.Map           // see [search.worksOnce]
+	followsLoad bool // more than [Options].Parallel tests run while the machine has room
+	testers     *testers
+	timing      timing
+	described   harness.Description
+	started     time.Time
+	stalls      *clock.StallMeter
+	line        *progress.Line
+	stop        context.CancelFunc // ends the tests
+	answers     sync.Map           // see [search.worksOnce]
 
 	mu       sync.Mutex // guards the fields below
 	result   reports.Exploration
@@ -132,6 +129,9 @@ func (s *search) finish(ctx context.Context, ended error) (*reports.Exploration,
 	return &s.result, s.tally.Absorb(&s.result, s.save())
 }
 
+// judgedPerProcessor is how many tests may be judged at the same time, as far as the limit of their memory goes.
+const judgedPerProcessor = 4
+
 // newSearch returns a search whose options have their defaults.
 func newSearch(o Options) *search {
 	if o.IsSet == nil {
@@ -149,26 +149,27 @@ func newSearch(o Options) *search {
 		timed:   make(map[string]bool),
 		line:    &progress.Line{Out: cmp.Or[io.Writer](o.Out, io.Discard), Terminal: o.Terminal},
 	}
-	s.Parallel, s.most = s.concurrency()
+	s.Parallel, s.followsLoad = s.concurrency()
+	judged := s.Parallel
+	if s.followsLoad {
+		judged = concurrentTests(judgedPerProcessor)
+	}
 	if !s.IsSet("check-memory") { // the limit is that of the whole process
-		s.Plan.CheckMemory = max(s.Plan.CheckMemory, harness.Bytes(s.most)*memoryPerTest/2)
+		s.Plan.CheckMemory = max(s.Plan.CheckMemory, harness.Bytes(judged)*memoryPerTest/2)
 	}
 	return s
 }
 
-// concurrency returns how many tests run at a time in any case, and while the processors have time left.
-func (s *search) concurrency() (least, most int) {
+// concurrency returns how many tests run at a time in any case, and whether more do while the machine has room.
+func (s *search) concurrency() (least int, followsLoad bool) {
 	switch {
 	case s.Plan.Cluster == "ssh" || s.Plan.BasePort != 0: // the tests share the hosts or the ports
-		return 1, 1
+		return 1, false
 	case s.Parallel > 0:
-		return s.Parallel, s.Parallel
+		return s.Parallel, false
 	}
-	least = concurrentTests(1)
-	if s.Plan.Cluster == "kubernetes" || !s.timing.wallClock { // the nodes are elsewhere, or never wait
-		return least, least
-	}
-	return least, max(least, concurrentTests(maxPerProcessor))
+	waitsHere := s.Plan.Cluster != "kubernetes" && s.timing.wallClock // other nodes are elsewhere, or never wait
+	return concurrentTests(1), waitsHere
 }
 
 // open builds the system and creates the directory of the search.
@@ -186,6 +187,7 @@ func open(ctx context.Context, o Options) (s *search, err error) {
 	if err := s.checkFaults(); err != nil {
 		return nil, err
 	}
+	s.describeSystem()
 	s.Plan.Name = cmp.Or(s.Plan.Name, "explore-"+s.described.Name)
 	s.started = time.Now()
 	s.result = reports.Exploration{
@@ -215,54 +217,55 @@ func ChangedKeys(plan harness.Plan) func(key string) bool {
 
 // search calibrates, and runs tests until the budget is used up. A test that is active then ends early, and is judged.
 func (s *search) search(ctx context.Context) error {
-	concurrent := reports.Plural(s.most, "test")
-	if s.most > s.Parallel {
-		concurrent = fmt.Sprintf("%d to %s", s.Parallel, concurrent)
+	concurrent := reports.Plural(s.Parallel, "test") + " at a time"
+	var measured *load
+	if s.followsLoad {
+		concurrent += ", and more while the machine has room"
+		measured = newLoad(busyTime, availableMemory)
 	}
-	s.say("exploring %s for %s, seed %d, %s at a time", s.described.Name, s.limit(), s.Plan.Seed, concurrent)
+	s.testers = newTesters(s.Parallel, measured)
+	s.say("exploring %s for %s, seed %d, %s", s.described.Name, s.limit(), s.Plan.Seed, concurrent)
 	budget, stop := context.WithCancel(ctx)
 	defer stop()
 	s.stop = stop
-	if err := s.calibrate(budget); err != nil {
-		return err
-	}
-	if s.only != nil {
-		return s.testRules(budget)
-	}
-	if err := s.testSizes(ctx); err != nil {
-		return err
-	}
-	defer time.AfterFunc(s.left(), stop).Stop()
-	if err := s.testRules(budget); err != nil {
-		return err
-	}
 
-	var testers errgroup.Group
-	var begun atomic.Int64
-	admitting, stopAdmitting := context.WithCancel(budget)
-	defer stopAdmitting()
-	// testWhile runs one test after the other.
-	testWhile := func(admitted func() bool) error {
-		defer stopAdmitting() // no test is left
-		for admitted() && budget.Err() == nil && s.left() > s.meanOutside()+time.Second {
-			if number := begun.Add(1); s.Tests > 0 && number > int64(s.Tests) {
-				break
-			}
-			if err := s.testNext(ctx, budget); err != nil {
-				stop()
-				return err
-			}
+	waiting, err := s.calibrateBesideRules(budget)
+	if s.only == nil {
+		defer time.AfterFunc(s.left(), stop).Stop()
+	}
+	if err == nil && s.only == nil {
+		err = s.testSizes(ctx)
+	}
+	if err != nil {
+		stop()
+	}
+	s.startRules(budget, waiting)
+	if s.only == nil {
+		s.startDrawnTests(ctx, budget)
+	}
+	testErr := s.testers.group.Wait()
+	return cmp.Or(err, testErr)
+}
+
+// startDrawnTests starts one test after the other, until none is left or the next one could not end within the budget.
+func (s *search) startDrawnTests(ctx, budget context.Context) {
+	for begun := 0; s.Tests == 0 || begun < s.Tests; begun++ {
+		if !s.testers.await(budget) || s.left() <= s.meanOutside()+time.Second {
+			return
 		}
-		return nil
+		s.start(func() error { return s.testNext(ctx, budget) })
 	}
-	for range s.Parallel {
-		testers.Go(func() error { return testWhile(func() bool { return true }) })
-	}
-	spare := &spareTime{busy: busyTime}
-	for range s.most - s.Parallel {
-		testers.Go(func() error { return testWhile(func() bool { return spare.await(admitting) }) })
-	}
-	return testers.Wait()
+}
+
+// start runs a test in the background. Its error ends the search.
+func (s *search) start(test func() error) {
+	s.testers.start(func() error {
+		err := test()
+		if err != nil {
+			s.stop()
+		}
+		return err
+	})
 }
 
 // testNext draws, runs and records a test, which ends early with the budget. The start test after a failed start

@@ -7,11 +7,9 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"runtime"
 	"slices"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
@@ -314,10 +312,13 @@ func TestTheSecondTestInVirtualTimeHasOnlyPowerFailures(t *testing.T) {
 		}
 		s.next = 1
 		second, err := s.draw()
-		if err != nil || len(second.faults.Steps) == 0 {
+		if err != nil || !second.faults.HasFaults() {
 			t.Fatalf("%+v, %v", second, err)
 		}
 		steps := second.faults.Steps
+		if len(steps) == 0 { // it has a script
+			return false
+		}
 		hasOthers := slices.ContainsFunc(steps, func(s schedule.Step) bool { return s.Fault != "power-failure" })
 		return !hasOthers && steps[0].Target == schedule.All && steps[0].Params["lost"] == faultspec.PowerPages
 	}
@@ -440,24 +441,6 @@ func TestRareLinesAreTriggersAndSecretsAreNot(t *testing.T) {
 	if c.add(o, observe(o), time.Second); c.events()[0].Count <= 1 {
 		t.Error("an event that did not happen is still as attractive")
 	}
-}
-
-func TestAFurtherTestBeginsOnlyWhenTheProcessorsHaveTimeLeft(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		const busyFor = time.Minute
-		began := time.Now()
-		spare := &spareTime{busy: func() (time.Duration, error) {
-			return time.Duration(runtime.GOMAXPROCS(0)) * min(time.Since(began), busyFor), nil
-		}}
-		short, cancel := context.WithTimeout(t.Context(), busyFor/2)
-		defer cancel()
-		if spare.await(short) {
-			t.Error("a test began on a busy machine")
-		}
-		if !spare.await(t.Context()) || time.Since(began) < busyFor {
-			t.Errorf("the wait ended after %s", time.Since(began))
-		}
-	})
 }
 
 func TestTheLimitsFollowTheElectionTimeout(t *testing.T) {

@@ -15,9 +15,17 @@ type timing struct {
 	minOperations   int           // of a test; 0: the default
 	patience        time.Duration // multiplies the limits for a start and a recovery
 	testsPowerAlone bool          // some tests have only power failures
+	movesEvery      uint64        // the number of drawn tests for each one with random moves
 }
 
-var realTime = timing{wallClock: true, patience: 1}
+var realTime = timing{
+	wallClock: true,
+	patience:  1,
+	// The processors limit the number of tests, and requests take most of their time.
+	minOperations: 100,
+	// Random moves never wait in vain and send few requests, so they have the most elections for their cost.
+	movesEvery: 2,
+}
 
 var virtualTime = timing{
 	// A system is never too slow, but each operation takes the processor from further faults.
@@ -31,6 +39,7 @@ var virtualTime = timing{
 	// Nothing else reveals a missing fsync, and only one drawn fault in fifty is a power failure. In real time the rounds
 	// have more of them.
 	testsPowerAlone: true,
+	movesEvery:      basicEvery,
 }
 
 func timingOf(cluster string) timing {

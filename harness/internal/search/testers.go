@@ -1,0 +1,118 @@
+package search
+
+import (
+	"context"
+	"runtime"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/capsize-raft/capsize/internal/base/wait"
+)
+
+const (
+	// loadInterval is the time between two measurements of the load. Each admits at most one further test, so that
+	// its start shows in the next one.
+	loadInterval = 125 * time.Millisecond
+	// loadMemory is about how far back the average load looks. Tests wait for elections without using a processor.
+	loadMemory = 600 * time.Millisecond
+	// spareShare is the share of the processors below which they have time for a further test.
+	spareShare = 0.85
+)
+
+// testers runs tests side by side: a fixed number in any case, and more while the machine has processor time and memory
+// left. With election timeouts of a second a test uses a small part of a processor, and the number of tests decides how
+// soon a bug is found. Only one goroutine at a time may admit tests.
+type testers struct {
+	least int
+	load  *load // nil: no more than least
+
+	group   errgroup.Group
+	running atomic.Int64
+	ended   chan struct{} // has a token after the end of a test
+}
+
+func newTesters(least int, load *load) *testers {
+	return &testers{least: least, load: load, ended: make(chan struct{}, 1)}
+}
+
+// await waits until a test may begin, and reports false if ctx ends first.
+func (t *testers) await(ctx context.Context) bool {
+	for ctx.Err() == nil {
+		if t.running.Load() < int64(t.least) {
+			return true
+		}
+		var measure <-chan time.Time
+		if t.load != nil {
+			measure = time.After(t.load.untilDue())
+		}
+		select {
+		case <-t.ended:
+		case <-ctx.Done():
+		case <-measure:
+			if t.load.hasRoom() {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// awaitRoom is like [testers.await] for a test that must not disturb the calibration, which runs beside it.
+func (t *testers) awaitRoom(ctx context.Context) bool {
+	for t.load != nil && wait.Sleep(ctx, t.load.untilDue()) {
+		if t.load.hasRoom() {
+			return true
+		}
+	}
+	return false
+}
+
+// start runs a test in the background.
+func (t *testers) start(test func() error) {
+	t.running.Add(1)
+	t.group.Go(func() error {
+		defer wait.Notify(t.ended)
+		defer t.running.Add(-1)
+		return test()
+	})
+}
+
+// load measures how much of the machine is in use.
+type load struct {
+	busy      func() (time.Duration, error) // the time for which all processors have worked so far
+	available func() int64                  // the bytes of free memory
+	reserve   int64                         // of these, for the checkers of the tests that have begun
+
+	measured time.Time
+	worked   time.Duration // until then
+	average  float64       // of the busy share of the processors
+}
+
+func newLoad(busy func() (time.Duration, error), available func() int64) *load {
+	worked, _ := busy() // hasRoom gets the error too
+	return &load{
+		busy: busy, available: available, reserve: max(memoryPerTest, 2*available()/3),
+		measured: time.Now(), worked: worked,
+	}
+}
+
+// untilDue returns the time until the next measurement.
+func (l *load) untilDue() time.Duration { return loadInterval - time.Since(l.measured) }
+
+// hasRoom measures the load, and reports whether it allows a further test. It does not if the load is unknown.
+func (l *load) hasRoom() bool {
+	worked, err := l.busy()
+	if err != nil {
+		l.measured = time.Now()
+		return false
+	}
+	elapsed := time.Since(l.measured)
+	share := float64(worked-l.worked) / float64(elapsed) / float64(runtime.GOMAXPROCS(0))
+	weight := min(1, float64(elapsed)/float64(loadMemory))
+	l.average += weight * (share - l.average)
+	l.measured = time.Now()
+	l.worked = worked
+	return max(share, l.average) < spareShare && l.available() > l.reserve
+}

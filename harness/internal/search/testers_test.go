@@ -1,0 +1,85 @@
+package search
+
+import (
+	"context"
+	"errors"
+	"runtime"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// machine is one on which each running test uses a share of all processors, and some memory.
+type machine struct {
+	testers *testers
+	share   float64
+	memory  int64
+
+	asked  time.Time
+	worked time.Duration
+}
+
+func (m *machine) busy() (time.Duration, error) {
+	share := min(1, m.share*float64(m.testers.running.Load()))
+	m.worked += time.Duration(share * float64(runtime.GOMAXPROCS(0)) * float64(time.Since(m.asked)))
+	m.asked = time.Now()
+	return m.worked, nil
+}
+
+func (m *machine) available() int64 { return 12*memoryPerTest - m.memory*m.testers.running.Load() }
+
+// fill returns how many endless tests have begun after five seconds.
+func fill(ctx context.Context, t *testers, await func(context.Context) bool) int64 {
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+	defer cancel()
+	end := make(chan struct{})
+	defer close(end)
+	for await(ctx) {
+		t.start(func() error {
+			<-end
+			return nil
+		})
+	}
+	return t.running.Load()
+}
+
+func TestTheNumberOfTestsFollowsTheUseOfTheMachine(t *testing.T) {
+	for name, c := range map[string]struct {
+		machine
+		want, besideCalibration int64
+	}{
+		"tests that mostly wait": {machine{share: 0.03}, 29, 29},
+		"tests that compute":     {machine{share: 0.9}, 2, 1},
+		"tests that need memory": {machine{memory: memoryPerTest}, 4, 4},
+	} {
+		for _, calibrating := range []bool{false, true} {
+			synctest.Test(t, func(t *testing.T) {
+				m := c.machine
+				m.testers = newTesters(2, nil)
+				m.testers.load = newLoad(m.busy, m.available)
+				await, want := m.testers.await, c.want
+				if calibrating {
+					await, want = m.testers.awaitRoom, c.besideCalibration
+				}
+				if got := fill(t.Context(), m.testers, await); got != want {
+					t.Errorf("%s, calibrating %t: %d at a time, want %d", name, calibrating, got, want)
+				}
+			})
+		}
+	}
+}
+
+func TestWithoutAMeasuredLoadTheNumberOfTestsIsFixed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		unknown := newLoad(func() (time.Duration, error) { return 0, errors.ErrUnsupported }, availableMemory)
+		for _, load := range []*load{nil, unknown} {
+			all := newTesters(3, load)
+			if got := fill(t.Context(), all, all.await); got != 3 {
+				t.Errorf("%d at a time", got)
+			}
+			if !all.await(t.Context()) {
+				t.Error("no test may follow those that have ended")
+			}
+		}
+	})
+}
