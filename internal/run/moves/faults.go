@@ -85,6 +85,10 @@ func (f *Fault) isDecided() bool { return f.effective || f.over }
 // linkDelay is the delay of [Stage.Delay], in elections. A cut fits into it, and elections still succeed.
 const linkDelay = 0.08
 
+// delayFactors change the delay after each attempt that has missed. The measured election includes more than one timeout
+// in some systems, whose leaders then lose their lease under the usual delay.
+var delayFactors = [maxMisses]float64{1, 0.5, 1, 0.25, 2}
+
 // Inject injects a fault, and returns when it has taken effect.
 func (s *Stage) Inject(kind Kind, nodes ...string) *Fault {
 	f := s.begin(kind, nodes)
@@ -110,7 +114,8 @@ func (s *Stage) SlowDown(node, leader string) *Fault {
 
 // Delay delays all messages between nodes, so that a later move fits between two of them.
 func (s *Stage) Delay() *Fault {
-	by := min(max(s.timeOf(linkDelay).Round(time.Millisecond), time.Millisecond), time.Second)
+	by := s.timeOf(linkDelay * delayFactors[s.misses]).Round(time.Millisecond)
+	by = min(max(by, time.Millisecond), time.Second)
 	f := s.Inject(Delay.With("by", by).With("pairs", pairList(schedule.AllPairs(s.cluster.Nodes))), s.cluster.Nodes...)
 	s.tell("all messages take %s longer", by)
 	return f

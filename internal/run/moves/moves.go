@@ -55,6 +55,7 @@ type Stage struct {
 	ctx     context.Context // of [Stage.Play]
 	work    *clock.Group    // has the open requests
 	attempt attempt
+	misses  int   // the attempts that have missed their situation
 	stuck   bool  // a connected quorum did not serve, so further attempts would only wait as long
 	written int64 // the number of keys so far
 
@@ -93,8 +94,9 @@ func (s *Stage) Play(ctx context.Context, script func(*Stage), rounds int) error
 	for s.isActive() && !s.stuck && s.now() < lastBegin {
 		outcomes[s.try(script)]++
 		s.Round = outcomes[evidence.ScriptReached]
+		s.misses = outcomes[evidence.ScriptMissed]
 		done := s.Round >= max(rounds, 1)
-		if done || outcomes[evidence.ScriptMissed] == maxMisses || outcomes[evidence.ScriptUnfit] > 0 {
+		if done || s.misses == maxMisses || outcomes[evidence.ScriptUnfit] > 0 {
 			break
 		}
 	}

@@ -39,7 +39,8 @@ var persistence = []Rule{
 	},
 	{
 		Name: "term-survives-restart", Section: "paper, figure 2", Script: termSurvivesRestart, Timed: true,
-		Statement: "A term without entries survives a restart",
+		Rounds:    2,
+		Statement: "A term survives a restart",
 		faults:    []moves.Kind{moves.Delay, moves.Pause, moves.Kill},
 	},
 	{
@@ -127,9 +128,33 @@ func campaignFirst(s *moves.Stage, candidate string, pause *moves.Fault, voter s
 	s.Expect(s.Watch(2, isInTerm), "%s was not seen in the term of the vote", candidate)
 }
 
-// A voter that forgets its term follows A again, although the winner can overwrite what these two commit.
+// A node learns a term either from a candidate or from a leader.
 func termSurvivesRestart(s *moves.Stage) {
 	s.NeedRoles()
+	if s.Round == 0 {
+		restartVoter(s)
+	} else {
+		restartLatecomer(s)
+	}
+}
+
+// C is down during an election, and has nobody to learn the term from after its second restart.
+func restartLatecomer(s *moves.Stage) {
+	a, b, c := three(s)
+	down := s.Inject(moves.Kill, c)
+	s.Restart(moves.Kill, a)
+	leader := s.Serve(a, b)
+	s.End(down)
+	s.Connect(leader, c)
+	s.Serve(leader, c)
+	s.Wait(0.25) // for the history to get its term
+	s.Connect()
+	restartAndAwait(s, s.Inject(moves.Kill, c), c)
+	s.Wait(0.25)
+}
+
+// A voter that forgets its term follows A again, although the winner can overwrite what these two commit.
+func restartVoter(s *moves.Stage) {
 	a, b, c := three(s)
 	delay := s.Delay()
 	pause := s.Inject(moves.Pause, a)
