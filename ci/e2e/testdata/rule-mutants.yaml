@@ -94,6 +94,8 @@ mutants:
   edits: [["self.file.truncate(whole)", "pass"]]
 - {name: rules/snapshot-has-first-page, rules: [snapshot-is-complete]}
 - {name: snapshot-skipped-on-conflict, rules: [snapshot-replaces-log]}
+- {name: failed-snapshot-blocks-next, rules: [snapshot-is-sent-again]}
+- {name: stopping-node-denies-writes, rules: [open-request-not-denied]}
 - {name: snapshot-file-not-synced, rules: [snapshot-is-durable]}
 - {name: rules/new-member-skips-old-entries, rules: [new-member-catches-up]}
 - {name: rules/restart-forgets-removal, rules: [members-survive-restart]}

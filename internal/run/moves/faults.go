@@ -24,10 +24,15 @@ type Kind struct {
 var (
 	Partition = Kind{fault: "partition", params: schedule.Params{"kind": "links"}}
 	// Reset is what [Stage.ConnectAndReset] needs.
-	Reset     = Partition.With("connections", "reset")
-	Delay     = Kind{fault: "packet", params: schedule.Params{"kind": "delay"}, ends: "the delay between %s ends"}
+	Reset            = Partition.With("connections", "reset")
+	Delay            = Kind{fault: "packet", params: schedule.Params{"kind": "delay"}, ends: "the delay between %s ends"}
+	BreakConnections = Kind{
+		fault: "packet", params: schedule.Params{"kind": "reset", "share": "0.6", "direction": "in"},
+		begins: "connections to %s break in the middle of their data", ends: "the connections to %s work again",
+	}
 	Pause     = Kind{fault: "pause", begins: "%s is paused", ends: "%s continues"}
 	Kill      = Kind{fault: "kill", begins: "a crash ends %s", ends: "a restart of %s begins"}
+	Stop      = Kind{fault: "term", begins: "%s is asked to stop, and exits", ends: Kill.ends}
 	PowerLoss = Kind{fault: "power-failure", begins: "the power of %s fails", ends: "the power of %s returns"}
 	TornWrite = Kind{
 		fault: "disk", params: schedule.Params{"kind": "torn", "count": "1"},

@@ -24,6 +24,11 @@ var commitment = []Rule{
 		faults:    []moves.Kind{moves.Delay},
 	},
 	{
+		Name: "open-request-not-denied", Section: "paper 8", Script: openRequestNotDenied,
+		Statement: "A write that may still commit is not denied",
+		faults:    []moves.Kind{moves.Stop},
+	},
+	{
 		Name: "progress-is-reset", Section: "paper, figure 2", Script: progressIsReset, Nodes: 5,
 		Early:     true,
 		Statement: "A new term counts no earlier acknowledgement",
@@ -88,6 +93,15 @@ func oldEntriesNotCounted(s *moves.Stage) {
 // replicationTimes are how long A replicates its tail in each round, in elections. A leader that appends an entry when
 // it wins must be stopped before that arrives, and another one may step back by one entry for each round trip.
 var replicationTimes = []float64{0.2, 4}
+
+// The followers have A's last entries, but A stops before it hears of that. Its successor commits them.
+func openRequestNotDenied(s *moves.Stage) {
+	a, b, c := three(s)
+	s.Deafen(a)
+	s.Tail(a, shortTail)
+	s.Inject(moves.Stop, a)
+	s.Read(s.Serve(b, c))
+}
 
 // B acknowledges a long tail that is then overwritten. If A remembers that when it leads again, it takes itself and E
 // for a majority.

@@ -16,6 +16,11 @@ var snapshots = []Rule{
 		faults:    []moves.Kind{moves.Kill},
 	},
 	{
+		Name: "snapshot-is-sent-again", Section: "paper 7", Script: snapshotIsSentAgain, Rounds: 2, Snapshots: true,
+		Statement: "A snapshot arrives although connections break",
+		faults:    []moves.Kind{moves.Kill, moves.BreakConnections},
+	},
+	{
 		Name: "snapshot-is-durable", Section: "paper 7", Script: snapshotIsDurable, Snapshots: true,
 		Early:     true,
 		Statement: "A snapshot survives a power failure",
@@ -48,6 +53,19 @@ func snapshotReplacesLog(s *moves.Stage) {
 	s.Restart(moves.Kill, a)
 	s.Elect(a, c)
 	s.Read(a)
+}
+
+// A cannot finish a transfer to C for a while, and then needs C for its quorum.
+func snapshotIsSentAgain(s *moves.Stage) {
+	a, _, c := three(s)
+	breaking := s.Inject(moves.BreakConnections, c)
+	down := s.Inject(moves.Kill, c)
+	s.Write(a, backlog)
+	restartAndAwait(s, down, c)
+	s.Wait(3)
+	s.End(breaking)
+	s.Connect(a, c)
+	s.Read(s.Serve(a, c))
 }
 
 // C has received its snapshot, and the others have taken theirs.
