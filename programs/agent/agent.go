@@ -10,7 +10,6 @@ import (
 	"os"
 	"os/exec"
 	"os/signal"
-	"runtime"
 	"syscall"
 	"time"
 
@@ -66,7 +65,6 @@ func Main(args []string) int {
 		fmt.Fprintf(os.Stderr, "capsize agent: standard input is a terminal: only the checker can run the agent\n\n%s", help)
 		return exitUsage
 	}
-	runtime.GOMAXPROCS(1) // an agent mostly relays single messages, and waking a second thread costs more than that
 	// A broken pipe must not kill the agent before it has healed its faults. Because the signal is
 	// caught, the write returns an error instead, with which Serve ends. The signal itself is no
 	// reason to exit: a link proxy's write to a killed node raises it, too. If it were ignored, the
