@@ -107,9 +107,9 @@ func (p *packetTool) survey(context.Context) []Ability {
 		case p.proxy != nil:
 			ability = onStreams[name]
 		case name == PacketReset:
-			ability.Why = "only link proxies reset connections: use a local cluster"
+			ability.Why = "only link proxies reset connections: use a local cluster, and no one-address"
 		case name == faultspec.PacketGarble:
-			ability.Why = "only link proxies change the data of a stream: use a local cluster"
+			ability.Why = "only link proxies change the data of a stream: use a local cluster, and no one-address"
 		case p.shaper != nil && name == PacketDuplicate && p.shaper.CheckDuplicates() != nil:
 			ability.Why = p.shaper.CheckDuplicates().Error()
 		case p.shaper != nil:

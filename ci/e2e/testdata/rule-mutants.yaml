@@ -89,13 +89,26 @@ mutants:
 - name: replay-only-appends
   rules: [repair-survives-restart]
   edits: [["self.entries[index:] = entries\n            whole", "self.entries += entries\n            whole"]]
+- name: denies-when-stopped
+  rules: [open-request-not-denied]
+  edits:
+    - ["import random", "import random, signal"]
+    - - "    await listen(options.peer, node.serve_peer)\n"
+      - |2
+            def stop():
+                for request in node.waiting.values():
+                    request.set_result((503, {}))
+                node.waiting = {}
+                asyncio.get_running_loop().call_later(0.05, os._exit, 0)
+            asyncio.get_running_loop().add_signal_handler(signal.SIGTERM, stop)
+            await listen(options.peer, node.serve_peer)
 - name: torn-line-kept
   rules: [torn-write]
   edits: [["self.file.truncate(whole)", "pass"]]
 - {name: rules/snapshot-has-first-page, rules: [snapshot-is-complete]}
 - {name: snapshot-skipped-on-conflict, rules: [snapshot-replaces-log]}
 - {name: failed-snapshot-blocks-next, rules: [snapshot-is-sent-again]}
-- {name: stopping-node-denies-writes, rules: [open-request-not-denied]}
+- {name: stopping-node-denies-writes, rules: [failed-sync]}
 - {name: snapshot-file-not-synced, rules: [snapshot-is-durable]}
 - {name: rules/new-member-skips-old-entries, rules: [new-member-catches-up]}
 - {name: rules/restart-forgets-removal, rules: [members-survive-restart]}

@@ -137,9 +137,10 @@ func (s *search) calibrateBesideRules(ctx context.Context) (waiting []item, err 
 	return waiting, nil
 }
 
-// startRules starts the scripts of rules. None begins in the last quarter of the budget, which is left to the drawn
-// tests.
+// startRules starts the scripts of rules. Those with the most rounds come first, so that no processor is idle while
+// the last ones end. None begins in the last quarter of the budget, which is left to the drawn tests.
 func (s *search) startRules(ctx context.Context, items []item) {
+	slices.SortStableFunc(items, func(a, b item) int { return b.Rounds - a.Rounds })
 	for _, it := range items {
 		t, applies := s.testOf(it)
 		if applies && s.testers.await(ctx) && s.left() >= s.Budget/4 {

@@ -42,6 +42,10 @@ var (
 		fault: "kill-at", params: schedule.Params{"lost": faultspec.PowerPrefix},
 		begins: "the power of %s fails at an fsync", ends: "the power of %s returns",
 	}
+	FailedSync = Kind{
+		fault: "disk", params: schedule.Params{"kind": "error", "on": "fsync"},
+		begins: "the fsyncs of %s fail", ends: "the disk of %s works again",
+	}
 	SlowSync = Kind{
 		fault: "disk", params: schedule.Params{"kind": "slow", "on": "fsync"},
 		begins: "the fsyncs of %s become slow", ends: "the disk of %s is fast again",
@@ -103,18 +107,31 @@ func (s *Stage) Inject(kind Kind, nodes ...string) *Fault {
 
 // InjectAtWrite is [Stage.Inject] for a fault of a disk, which takes effect only while the leader gets writes.
 func (s *Stage) InjectAtWrite(kind Kind, node, leader string) *Fault {
+	f := s.beginWithWrites(kind, node, leader)
+	s.awaitEffect(f)
+	return f
+}
+
+// beginWithWrites begins a fault, and writes at the leader until the fault has taken effect or has missed.
+func (s *Stage) beginWithWrites(kind Kind, node, leader string) *Fault {
 	f := s.begin(kind, []string{node})
 	end := s.now() + s.faultLimit()
 	for s.isActive() && s.now() < end && !s.await(min(s.timeOf(0.1), 100*time.Millisecond), f.isDecided) {
 		s.sendAll(write, leader, s.newKeys(window))
 	}
-	s.awaitEffect(f)
 	return f
 }
 
-// SlowDown makes the fsyncs of a node so slow that a power failure fits between an early answer and the fsync.
+// SlowDown makes the fsyncs of a node so slow that a power failure fits between an early answer and the fsync. The
+// script also continues if the node calls no fsync, because any answer is early then.
 func (s *Stage) SlowDown(node, leader string) *Fault {
-	return s.InjectAtWrite(SlowSync.With("delay", min(s.timeOf(0.15), 200*time.Millisecond)), node, leader)
+	f := s.beginWithWrites(SlowSync.With("delay", min(s.timeOf(0.15), 200*time.Millisecond)), node, leader)
+	if s.await(0, func() bool { return f.effective }) {
+		s.tell(f.kind.begins, node)
+	} else {
+		s.tell("%s gets writes, but no fsync of it is seen", node)
+	}
+	return f
 }
 
 // Delay delays all messages between nodes, so that a later move fits between two of them.
@@ -141,12 +158,13 @@ func (s *Stage) End(f *Fault) {
 // Restart crashes nodes in some way, and lets them start again.
 func (s *Stage) Restart(crash Kind, nodes ...string) { s.End(s.Inject(crash, nodes...)) }
 
-// Crash kills a node, unless another fault has made it exit already.
-func (s *Stage) Crash(node string) {
-	f := s.begin(Kill, []string{node})
+// Crash crashes a node in some way, unless another fault has made it exit already.
+func (s *Stage) Crash(crash Kind, node string) *Fault {
+	f := s.begin(crash, []string{node})
 	s.await(s.faultLimit(), f.isDecided)
-	s.tell("%s exits or is killed", node)
+	s.tell(crash.begins+", unless it has exited", node)
 	s.cluster.Callers.Close(node)
+	return f
 }
 
 // Heal ends all faults, and waits until they are healed.

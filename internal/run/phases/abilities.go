@@ -42,7 +42,7 @@ func Abilities(system string, can *systems.Capabilities) []faultspec.Ability {
 		ofMembers(schedule.RunningRemoved, removes && can.RemovedMayRun, "needs a removed node to be stopped"),
 		ofMembers(schedule.Learners, removes && !limits.NoLearners, "cannot add a learner"),
 		ofMembers(schedule.Promotion, demotes || removes && !limits.NoLearners, "has no learners"),
-		ofMembers(schedule.Transfers, !limits.NoTransfer, "has no interface to transfer its leadership"),
+		ability(schedule.Transfers, members && !limits.NoTransfer, "has no interface to transfer its leadership"),
 		ability(schedule.Maintenance, can.Maintain != nil || len(can.Maintenance) > 0, "has no interface for maintenance"),
 		ability(schedule.CustomFaults, len(can.Faults) > 0, "describes no faults of its own (faults in a system file)"),
 	}

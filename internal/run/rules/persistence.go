@@ -26,6 +26,11 @@ var persistence = []Rule{
 		faults:    []moves.Kind{moves.SlowSync, moves.PowerLoss},
 	},
 	{
+		Name: "failed-sync", Section: "dissertation 3.8", Script: failedSync, Rounds: 2, Early: true,
+		Statement: "A failed fsync neither counts nor denies a write",
+		faults:    []moves.Kind{moves.FailedSync, moves.PowerLoss},
+	},
+	{
 		Name: "vote-survives-restart", Section: "paper, figure 2", Script: voteSurvives(moves.Kill), Rounds: 2,
 		Timed:     true,
 		Statement: "A vote survives a restart",
@@ -87,6 +92,21 @@ func onlyCopyLosesPower(s *moves.Stage, leader, holder, absent string) {
 	s.End(slow)
 	s.End(failure)
 	s.Read(s.Serve(holder, absent))
+}
+
+// Only B may have the last writes. They are lost in the first round, so A must not have acknowledged them. They are
+// committed in the second round, so it must not have denied them.
+func failedSync(s *moves.Stage) {
+	a, b, c := three(s)
+	s.Connect(a, b)
+	failing := s.InjectAtWrite(moves.FailedSync, a, a)
+	s.Wait(0.1)
+	failure := s.Crash(moves.PowerLoss, a)
+	survivor := []string{a, b}[s.Round]
+	s.Connect(survivor, c)
+	s.End(failing)
+	s.End(failure)
+	s.Read(s.Serve(survivor, c))
 }
 
 // C sleeps through an election. It wakes up as the voter restarts, so it is the first to campaign, and does so in the
@@ -196,7 +216,7 @@ func tornWrite(s *moves.Stage) {
 	a, b, c := three(s)
 	if s.Round == 0 {
 		s.InjectAtWrite(moves.TornWrite, b, a)
-		s.Crash(b)
+		s.Crash(moves.Kill, b)
 	} else {
 		s.InjectAtWrite(moves.PowerLossAtSync, b, a)
 	}
