@@ -93,6 +93,16 @@ func (s *Stage) Glance(node string) {
 	s.await(s.timeOf(3*linkDelay), func() bool { return !slices.ContainsFunc(requests, (*request).isOpen) })
 }
 
+// OpenClients opens the clients for a long [Stage.Tail] at a leader that still has its quorum. Client programs could
+// otherwise take so long to start that the leader has stepped down.
+func (s *Stage) OpenClients(leader string, count int) {
+	if count <= window {
+		return
+	}
+	requests := s.sendAll(write, leader, s.newKeys(count))
+	s.await(s.timeOf(3), func() bool { return !slices.ContainsFunc(requests, (*request).isOpen) })
+}
+
 // Tail leaves uncommitted entries in the log of a leader that has lost its quorum. Their requests stay open.
 func (s *Stage) Tail(leader string, count int) {
 	requests := s.offer(leader, count)

@@ -61,8 +61,8 @@ func (r Rule) ReachIn(history []histories.Event, logs map[string]string) Reach {
 		case attempt.Outcome != evidence.ScriptReached:
 			reach = Reach{Why: attempt.Why, Unfit: attempt.Outcome == evidence.ScriptUnfit}
 		case r.Snapshots && !logsSnapshotTransfer(logs):
-			why := fmt.Sprintf("no node logged that it sent or installed a snapshot within %d writes; it needs such a "+
-				"line, and a low threshold in `vary`", backlog)
+			why := fmt.Sprintf("no node logged that it sent or installed a snapshot within %d writes; either it logs no "+
+				"such line, or `vary` has no threshold that is low enough", backlog)
 			return Reach{Why: why, NoSnapshot: true}
 		default:
 			return Reach{Story: attempt.Moves}

@@ -73,6 +73,7 @@ func commitOnlyMatching(s *moves.Stage) {
 func oldEntriesNotCounted(s *moves.Stage) {
 	s.NeedRoles()
 	a, b, c := three(s)
+	s.OpenClients(a, longTail)
 	delay := s.Delay()
 	s.Connect(b, c)
 	s.Tail(a, longTail)
@@ -108,6 +109,7 @@ func openRequestNotDenied(s *moves.Stage) {
 func progressIsReset(s *moves.Stage) {
 	n := s.Begin()
 	a, b, c, d, e := n[0], n[1], n[2], n[3], n[4]
+	s.OpenClients(a, 2*longTail)
 	s.Split([]string{a, b}, []string{c, d, e})
 	s.Tail(a, 2*longTail)
 	s.Serve(c, d, e)

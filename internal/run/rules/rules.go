@@ -95,6 +95,7 @@ func leaveBehind(s *moves.Stage, leader, follower string) {
 // the move that isolates A, and so decides whether the messages of that time arrive later or never.
 func diverge(s *moves.Stage, tail int, connect func(...string)) (a, b, c string) {
 	a, b, c = three(s)
+	s.OpenClients(a, tail)
 	leaveBehind(s, a, c)
 	connect(b, c)
 	s.Tail(a, tail)
