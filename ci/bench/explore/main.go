@@ -1,0 +1,69 @@
+// Command explore compares how much two builds of the checker test in a search in real time. It runs checker explore
+// with each of them and default flags, and counts the faults that took effect and the elections.
+//
+//	go run ./ci/bench/explore [-budget 1m] OLD-CHECKER NEW-CHECKER SYSTEM-FILE...
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"flag"
+	"fmt"
+	"os/exec"
+	"time"
+
+	"github.com/capsize-raft/capsize/ci/bench/internal/benchmark"
+	"github.com/capsize-raft/capsize/reports"
+)
+
+func main() {
+	budget := flag.Duration("budget", time.Minute, "real time for each search")
+	flag.Parse()
+	benchmark.Run("explore", "", func(ctx context.Context, dir string) (bool, error) {
+		if flag.NArg() < 3 {
+			return false, errors.New("want two checkers, and at least one system file")
+		}
+		for _, system := range flag.Args()[2:] {
+			flags := []string{"--system", system, "--budget", budget.String(), "--runs", dir}
+			if err := compare(ctx, flag.Arg(0), flag.Arg(1), flags); err != nil {
+				return false, err
+			}
+		}
+		return true, nil
+	})
+}
+
+// compare prints the counts of two searches, and their ratios.
+func compare(ctx context.Context, oldChecker, newChecker string, flags []string) error {
+	before, err := explore(ctx, oldChecker, flags)
+	if err != nil {
+		return err
+	}
+	after, err := explore(ctx, newChecker, flags)
+	if err != nil {
+		return err
+	}
+	row := func(what string, before, after int) {
+		fmt.Printf("  %-10s %5d %5d   %.1f times as many\n", what, before, after, float64(after)/float64(before))
+	}
+	fmt.Println(after.System)
+	row("tests", before.Tests, after.Tests)
+	row("faults", before.Coverage.FaultCount(), after.Coverage.FaultCount())
+	row("elections", before.Coverage.Elections, after.Coverage.Elections)
+	return nil
+}
+
+// explore runs a search. It must be valid, because a violation would end it early.
+func explore(ctx context.Context, checker string, flags []string) (*reports.Exploration, error) {
+	command := exec.CommandContext(ctx, checker, append([]string{"explore", "--json", "--seed", "1"}, flags...)...)
+	output, err := command.Output()
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", command, err)
+	}
+	var result reports.Exploration
+	if err := json.Unmarshal(output, &result); err != nil {
+		return nil, fmt.Errorf("read the result of %s: %w", checker, err)
+	}
+	return &result, nil
+}
