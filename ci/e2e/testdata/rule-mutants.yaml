@@ -109,6 +109,7 @@ mutants:
 - {name: snapshot-skipped-on-conflict, rules: [snapshot-replaces-log]}
 - {name: failed-snapshot-blocks-next, rules: [snapshot-is-sent-again]}
 - {name: stopping-node-denies-writes, rules: [failed-sync]}
+- {name: further/pre-vote-of-lower-term-unanswered, rules: [candidate-learns-term]}
 - {name: snapshot-file-not-synced, rules: [snapshot-is-durable]}
 - {name: rules/new-member-skips-old-entries, rules: [new-member-catches-up]}
 - {name: rules/restart-forgets-removal, rules: [members-survive-restart]}

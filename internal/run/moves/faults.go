@@ -193,7 +193,11 @@ func (s *Stage) ConnectAndReset(nodes ...string) {
 		return
 	}
 	s.replacePartition(Reset, s.pairsBetween(nodes))
-	s.tell("only %s are connected, and what the other links carry is lost", lists.And(nodes))
+	if len(nodes) == 0 {
+		s.tell("all links are cut, and what they carry is lost")
+	} else {
+		s.tell("only %s are connected, and what the other links carry is lost", lists.And(nodes))
+	}
 }
 
 // Split connects exactly the nodes within each group. A node may be in several groups.

@@ -147,7 +147,8 @@ func (s *Stage) NeedTerms() {
 		status := s.Status(node)
 		return status.Term > 0 && !status.AppliedTerm
 	}
-	s.require(slices.ContainsFunc(s.cluster.Nodes, reports), "a `status` request with the current `term` of a node")
+	s.require(slices.ContainsFunc(s.cluster.Nodes, reports),
+		"a `status` with the current `term`, from a request or a client program, because a command is too slow")
 }
 
 // Watch waits for a condition on the statuses, for the time of some elections at most, and reports whether it holds.

@@ -27,6 +27,7 @@ type Observer struct {
 	polled  bool                 // the adapter has a status, so nothing is inferred
 	changes map[string]*histories.StatusChanges
 	last    map[string]histories.Status // of each node while it was up
+	isDown  map[string]bool             // the last poll of a node has failed
 }
 
 // NewObserver returns an observer. main is the Raft group at whose leader faults aim; empty: the first one reported.
@@ -34,6 +35,7 @@ func NewObserver(history History, main string) *Observer {
 	o := &Observer{
 		Leaders: schedule.Leadership{Main: main}, history: history,
 		changes: make(map[string]*histories.StatusChanges), last: make(map[string]histories.Status),
+		isDown: make(map[string]bool),
 	}
 	o.inferred.Groups = &o.Leaders
 	o.inferred.Event = func(e schedule.Event) {
@@ -65,6 +67,7 @@ func (o *Observer) changeOf(node string, polled histories.Status) (status histor
 		o.changes[node] = new(histories.StatusChanges)
 	}
 	status, changed = o.changes[node].Of(polled)
+	o.isDown[node] = !polled.Up
 	if changed && polled.Up {
 		o.last[node] = polled
 	}
@@ -106,6 +109,16 @@ func (o *Observer) WasUp(node string) bool {
 	defer o.mu.Unlock()
 	_, was := o.last[node]
 	return was
+}
+
+// latestOf returns the last status of a node; one that is not up if its last poll has failed.
+func (o *Observer) latestOf(node string) histories.Status {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.isDown[node] {
+		return histories.Status{}
+	}
+	return o.last[node]
 }
 
 func (o *Observer) isPolled() bool {

@@ -112,6 +112,9 @@ func (r *Run) latestStatus(ctx context.Context, node string) histories.Status {
 			return status
 		}
 	}
+	if polled := r.Observer.latestOf(node); r.Can.ClientStatus && polled.Groups == nil {
+		return polled
+	}
 	if leader, _ := r.Observer.Leader(); leader == node {
 		status.Role = "leader"
 	}

@@ -24,9 +24,9 @@ var commitment = []Rule{
 		faults:    []moves.Kind{moves.Delay},
 	},
 	{
-		Name: "open-request-not-denied", Section: "paper 8", Script: openRequestNotDenied,
+		Name: "open-request-not-denied", Section: "paper 8", Script: openRequestNotDenied, Timed: true,
 		Statement: "A write that may still commit is not denied",
-		faults:    []moves.Kind{moves.Stop},
+		faults:    []moves.Kind{moves.Delay, moves.Stop},
 	},
 	{
 		Name: "progress-is-reset", Section: "paper, figure 2", Script: progressIsReset, Nodes: 5,
@@ -95,10 +95,15 @@ func oldEntriesNotCounted(s *moves.Stage) {
 // it wins must be stopped before that arrives, and another one may step back by one entry for each round trip.
 var replicationTimes = []float64{0.2, 4}
 
-// The followers have A's last entries, but A stops before it hears of that. Its successor commits them.
+// A's last entries are on their way when it stops, and its successor commits them. The writes are spread over several
+// round trips, because a leader may send only one append at a time.
 func openRequestNotDenied(s *moves.Stage) {
 	a, b, c := three(s)
-	s.Deafen(a)
+	s.Delay()
+	for range 3 {
+		s.Offer(a)
+		s.Wait(0.06)
+	}
 	s.Tail(a, shortTail)
 	s.Inject(moves.Stop, a)
 	s.Read(s.Serve(b, c))

@@ -32,6 +32,11 @@ var elections = []Rule{
 		Statement: "Votes go to the newer log, not the longer one",
 	},
 	{
+		Name: "candidate-learns-term", Section: "dissertation 9.6", Script: candidateLearnsTerm, Timed: true,
+		Statement: "A candidate of an old term learns the current one",
+		faults:    []moves.Kind{moves.Delay, moves.Reset, moves.Kill},
+	},
+	{
 		Name: "old-leader-is-rejected", Section: "paper 5.1", Script: oldLeaderIsRejected, Rounds: 2,
 		Statement: "A follower rejects the leader of an old term",
 		faults:    []moves.Kind{moves.Pause},
@@ -109,6 +114,25 @@ func voteForNewerLog(s *moves.Stage) {
 	a, _, c := diverge(s, longTail, s.Connect)
 	s.Connect(a, c)
 	s.Read(s.Serve(c, a))
+}
+
+// C votes in two terms without getting an entry, so only A can win. With PreVote A's term stays behind, unless C's
+// rejection has the current one. The restart ends B's leadership.
+func candidateLearnsTerm(s *moves.Stage) {
+	s.NeedRoles()
+	a, b, c := three(s)
+	s.ConnectAndReset(a, b)
+	s.Write(a, shortTail)
+	delay := s.Delay()
+	for range 2 {
+		s.ConnectAndReset(b, c)
+		s.AwaitVictory(b)
+		s.ConnectAndReset()
+		restartAndAwait(s, s.Inject(moves.Kill, b), b)
+	}
+	s.End(delay)
+	s.Elect(a, c)
+	s.Read(a)
 }
 
 // The pause keeps A from noticing that it has lost its quorum. Without it, A has the time to repeat its appends.
