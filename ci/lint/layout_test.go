@@ -77,6 +77,7 @@ var mayImport = map[string][]string{
 	"ci/internal/image":        {"clusters/docker"},
 	"ci/soak":                  {"harness", "reports"},
 	"ci/bench/linearizability": {"ci/bench/internal", "checkers", "histories"},
+	"ci/bench/explore":         {"ci/bench/internal", "reports"},
 	"ci/bench/simulate":        {"harness", "internal/virtual"},
 	"ci/bench/report":          {"ci/bench/internal", "ci/browser", "histories"},
 	"ci/bench/histories":       {"ci/bench/internal", "histories"},

@@ -51,8 +51,8 @@ func (s *search) describeSystem() {
 }
 
 // calibrate measures the system, and derives the limits of the tests from that. If the system cannot be tested, or
-// fails already, it stops the search.
-func (s *search) calibrate(ctx context.Context) error {
+// fails already, it stops the search. Otherwise it calls serves after its first test, with the time of that start.
+func (s *search) calibrate(ctx context.Context, serves func(start time.Duration)) error {
 	calm, err := s.runCalm(ctx)
 	if err != nil {
 		return err
@@ -73,6 +73,7 @@ func (s *search) calibrate(ctx context.Context) error {
 		Start: max(0, calm.took-lengthOf(calm.run.History)), Latency: operations.P50, LatencyP99: operations.P99,
 		Throughput: float64(operations.OK) / plan.TimeLimit.Seconds(), Durable: s.described.Durable,
 	}
+	serves(measured.Start)
 	plan.OpTimeout = min(max(5*operations.P99, 200*time.Millisecond), plan.OpTimeout)
 	if !s.IsSet("rate") {
 		plan.Rate = max(1, min(measured.Throughput/2, modestRate))

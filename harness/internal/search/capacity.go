@@ -59,13 +59,17 @@ func cgroupBusy(root fs.FS) (time.Duration, error) {
 	return time.ParseDuration(strings.TrimSpace(string(usage)) + "ns")
 }
 
-// machineBusy counts the work of other programs too, and the time that a hypervisor has taken away.
+// machineBusy counts all time in which a processor was not idle, so also the work of other programs, and the time that
+// a hypervisor has taken away. The kernel's own counts of work are too low on a virtual machine that is overloaded,
+// because it then misses ticks of its timer. Only the difference of two results has a meaning.
 func machineBusy() (time.Duration, error) {
 	proc, err := procfs.NewDefaultFS()
 	if err != nil {
 		return 0, err
 	}
 	stat, err := proc.Stat()
-	c := stat.CPUTotal
-	return time.Duration((c.User + c.Nice + c.System + c.IRQ + c.SoftIRQ + c.Steal) * float64(time.Second)), err
+	idle := time.Duration((stat.CPUTotal.Idle + stat.CPUTotal.Iowait) * float64(time.Second))
+	return time.Duration(len(stat.CPU))*time.Since(processStart) - idle, err
 }
+
+var processStart = time.Now()

@@ -1,6 +1,7 @@
 package search
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -102,28 +103,31 @@ func newChecklist(own []rules.Rule) (reports.Checklist, []item) {
 			Result: reports.RuleNotReached, Why: "the search ended first",
 		}
 	})
-	return lines, lists.Map(topicsInTurn(own), func(i int) item { return item{own[i], &lines[i]} })
+	return lines, lists.Map(runningOrder(own), func(i int) item { return item{own[i], &lines[i]} })
 }
 
-// calibrateBesideRules calibrates, and meanwhile starts scripts that need no measured time. It returns the rules that
-// have not begun. A system that cannot be tested, or does not replace its leader, has none in a search.
+// calibrateBesideRules calibrates, and starts the scripts that need no measured time as soon as the system has served.
+// It returns the rules that have not begun. A search has none if the system does not replace its leader.
 func (s *search) calibrateBesideRules(ctx context.Context) (waiting []item, err error) {
-	checklist, items := newChecklist(s.ownRules())
+	checklist, waiting := newChecklist(s.ownRules())
 	scripts, cancelScripts := context.WithCancel(ctx)
 	calibrating, endCalibration := context.WithCancel(context.Background())
 	calibrated := make(chan struct{})
 	defer close(calibrated)
 	var starting sync.WaitGroup
-	starting.Go(func() {
-		for _, it := range items {
-			if it.Early && s.testers.awaitRoom(calibrating) {
-				s.start(func() error { return s.testRuleEarly(scripts, it, calibrated) })
-			} else {
-				waiting = append(waiting, it)
-			}
+	startEarlyRules := func() {
+		for len(waiting) > 0 && waiting[0].Early && s.testers.awaitRoom(calibrating) {
+			next := waiting[0]
+			waiting = waiting[1:]
+			s.start(func() error { return s.testRuleEarly(scripts, next, calibrated) })
 		}
+	}
+	err = s.calibrate(ctx, func(start time.Duration) {
+		if s.followsLoad {
+			s.testers.load = newLoad(busyTime, availableMemory, start)
+		}
+		starting.Go(startEarlyRules)
 	})
-	err = s.calibrate(ctx)
 	endCalibration()
 	starting.Wait()
 	if err != nil || s.only == nil && !s.hasScripts() {
@@ -137,10 +141,9 @@ func (s *search) calibrateBesideRules(ctx context.Context) (waiting []item, err 
 	return waiting, nil
 }
 
-// startRules starts the scripts of rules. Those with the most rounds come first, so that no processor is idle while
-// the last ones end. None begins in the last quarter of the budget, which is left to the drawn tests.
+// startRules starts the scripts of rules. None begins in the last quarter of the budget, which is left to the drawn
+// tests.
 func (s *search) startRules(ctx context.Context, items []item) {
-	slices.SortStableFunc(items, func(a, b item) int { return b.Rounds - a.Rounds })
 	for _, it := range items {
 		t, applies := s.testOf(it)
 		if applies && s.testers.await(ctx) && s.left() >= s.Budget/4 {
@@ -149,17 +152,35 @@ func (s *search) startRules(ctx context.Context, items []item) {
 	}
 }
 
-// topicsInTurn returns the positions of rules in the order in which they run, so that a short search has some of each
-// topic.
-func topicsInTurn(all []rules.Rule) (order []int) {
-	var turns []int
+// firstRules begin a search, because a slow system has time for only a few, and those must include crashes.
+var firstRules = []string{"log-survives-power-loss", "leader-is-replaced", "log-survives-restart"}
+
+// runningOrder returns the positions of rules in the order in which they run. The topics take turns, so that a short
+// search has some of each. Of the scripts that need the calibration the longest come first, so that no processor is
+// idle while the last ones end.
+func runningOrder(all []rules.Rule) (order []int) {
+	type priority struct{ group, rounds, turn int }
+	var priorities []priority
 	seen := make(map[string]int)
 	for i, rule := range all {
+		p := priority{turn: seen[rule.Topic]}
+		switch {
+		case slices.Contains(firstRules, rule.Name):
+			p.turn = slices.Index(firstRules, rule.Name)
+		case rule.Early:
+			p.group = 1
+		default:
+			p.group = 2
+			p.rounds = rule.Rounds
+		}
 		order = append(order, i)
-		turns = append(turns, seen[rule.Topic])
+		priorities = append(priorities, p)
 		seen[rule.Topic]++
 	}
-	slices.SortStableFunc(order, func(a, b int) int { return turns[a] - turns[b] })
+	slices.SortStableFunc(order, func(i, j int) int {
+		a, b := priorities[i], priorities[j]
+		return cmp.Or(a.group-b.group, b.rounds-a.rounds, a.turn-b.turn)
+	})
 	return order
 }
 

@@ -41,6 +41,16 @@ func TestASearchHasTheRulesUnlessTheUserHasChosenItsTests(t *testing.T) {
 	}
 }
 
+func TestASearchBeginsWithAPowerFailureAndRunsEachRuleOnce(t *testing.T) {
+	order := runningOrder(rules.All)
+	if first := rules.All[order[0]].Name; first != "log-survives-power-loss" {
+		t.Errorf("it begins with %s", first)
+	}
+	if distinct := slices.Compact(slices.Sorted(slices.Values(order))); len(distinct) != len(rules.All) {
+		t.Errorf("%d of %d rules run", len(distinct), len(rules.All))
+	}
+}
+
 func TestARuleSaysWhatTheSystemLacks(t *testing.T) {
 	s := calibratedWith(t, harness.DefaultPlan(), false)
 	s.system.Sizes = []int{3, 5}

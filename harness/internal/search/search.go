@@ -218,12 +218,10 @@ func ChangedKeys(plan harness.Plan) func(key string) bool {
 // search calibrates, and runs tests until the budget is used up. A test that is active then ends early, and is judged.
 func (s *search) search(ctx context.Context) error {
 	concurrent := reports.Plural(s.Parallel, "test") + " at a time"
-	var measured *load
 	if s.followsLoad {
 		concurrent += ", and more while the machine has room"
-		measured = newLoad(busyTime, availableMemory)
 	}
-	s.testers = newTesters(s.Parallel, measured)
+	s.testers = newTesters(s.Parallel, nil)
 	s.say("exploring %s for %s, seed %d, %s", s.described.Name, s.limit(), s.Plan.Seed, concurrent)
 	budget, stop := context.WithCancel(ctx)
 	defer stop()

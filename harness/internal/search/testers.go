@@ -12,11 +12,12 @@ import (
 )
 
 const (
-	// loadInterval is the time between two measurements of the load. Each admits at most one further test, so that
-	// its start shows in the next one.
-	loadInterval = 125 * time.Millisecond
-	// loadMemory is about how far back the average load looks. Tests wait for elections without using a processor.
-	loadMemory = 600 * time.Millisecond
+	// Each measurement of the load admits at most one further test, so that its start shows in the next ones. They
+	// follow each other after a part of the time that a cluster takes to start, and after minLoadInterval at least.
+	minLoadInterval   = 125 * time.Millisecond
+	intervalsPerStart = 16
+	// averagedIntervals is about how far back the average load looks. Tests wait for elections without using a processor.
+	averagedIntervals = 5
 	// spareShare is the share of the processors below which they have time for a further test.
 	spareShare = 0.85
 )
@@ -83,6 +84,7 @@ func (t *testers) start(test func() error) {
 type load struct {
 	busy      func() (time.Duration, error) // the time for which all processors have worked so far
 	available func() int64                  // the bytes of free memory
+	interval  time.Duration                 // between two measurements
 	reserve   int64                         // of these, for the checkers of the tests that have begun
 
 	measured time.Time
@@ -90,16 +92,17 @@ type load struct {
 	average  float64       // of the busy share of the processors
 }
 
-func newLoad(busy func() (time.Duration, error), available func() int64) *load {
+// newLoad returns the load for tests whose clusters take some time to start.
+func newLoad(busy func() (time.Duration, error), available func() int64, start time.Duration) *load {
 	worked, _ := busy() // hasRoom gets the error too
 	return &load{
 		busy: busy, available: available, reserve: max(memoryPerTest, 2*available()/3),
-		measured: time.Now(), worked: worked,
+		interval: max(minLoadInterval, start/intervalsPerStart), measured: time.Now(), worked: worked,
 	}
 }
 
 // untilDue returns the time until the next measurement.
-func (l *load) untilDue() time.Duration { return loadInterval - time.Since(l.measured) }
+func (l *load) untilDue() time.Duration { return l.interval - time.Since(l.measured) }
 
 // hasRoom measures the load, and reports whether it allows a further test. It does not if the load is unknown.
 func (l *load) hasRoom() bool {
@@ -110,7 +113,7 @@ func (l *load) hasRoom() bool {
 	}
 	elapsed := time.Since(l.measured)
 	share := float64(worked-l.worked) / float64(elapsed) / float64(runtime.GOMAXPROCS(0))
-	weight := min(1, float64(elapsed)/float64(loadMemory))
+	weight := min(1, float64(elapsed)/float64(averagedIntervals*l.interval))
 	l.average += weight * (share - l.average)
 	l.measured = time.Now()
 	l.worked = worked

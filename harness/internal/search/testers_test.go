@@ -46,17 +46,19 @@ func fill(ctx context.Context, t *testers, await func(context.Context) bool) int
 func TestTheNumberOfTestsFollowsTheUseOfTheMachine(t *testing.T) {
 	for name, c := range map[string]struct {
 		machine
+		start                   time.Duration
 		want, besideCalibration int64
 	}{
-		"tests that mostly wait": {machine{share: 0.03}, 29, 29},
-		"tests that compute":     {machine{share: 0.9}, 2, 1},
-		"tests that need memory": {machine{memory: memoryPerTest}, 4, 4},
+		"tests that mostly wait":  {machine{share: 0.03}, 0, 29, 29},
+		"tests that start slowly": {machine{share: 0.03}, 32 * time.Second, 4, 2},
+		"tests that compute":      {machine{share: 0.9}, 0, 2, 1},
+		"tests that need memory":  {machine{memory: memoryPerTest}, 0, 4, 4},
 	} {
 		for _, calibrating := range []bool{false, true} {
 			synctest.Test(t, func(t *testing.T) {
 				m := c.machine
 				m.testers = newTesters(2, nil)
-				m.testers.load = newLoad(m.busy, m.available)
+				m.testers.load = newLoad(m.busy, m.available, c.start)
 				await, want := m.testers.await, c.want
 				if calibrating {
 					await, want = m.testers.awaitRoom, c.besideCalibration
@@ -71,7 +73,7 @@ func TestTheNumberOfTestsFollowsTheUseOfTheMachine(t *testing.T) {
 
 func TestWithoutAMeasuredLoadTheNumberOfTestsIsFixed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		unknown := newLoad(func() (time.Duration, error) { return 0, errors.ErrUnsupported }, availableMemory)
+		unknown := newLoad(func() (time.Duration, error) { return 0, errors.ErrUnsupported }, availableMemory, 0)
 		for _, load := range []*load{nil, unknown} {
 			all := newTesters(3, load)
 			if got := fill(t.Context(), all, all.await); got != 3 {

@@ -94,8 +94,8 @@ func (f *Fault) isDecided() bool { return f.effective || f.over }
 // linkDelay is the delay of [Stage.Delay], in elections. A cut fits into it, and elections still succeed.
 const linkDelay = 0.08
 
-// delayFactors change the delay after each attempt that has missed. The measured election includes more than one timeout
-// in some systems, whose leaders then lose their lease under the usual delay.
+// delayFactors change the delay after each attempt that has missed. The measured election includes more than one
+// timeout in some systems, whose leaders then lose their lease under the usual delay.
 var delayFactors = [maxMisses]float64{1, 0.5, 1, 0.25, 2}
 
 // Inject injects a fault, and returns when it has taken effect.
@@ -122,8 +122,8 @@ func (s *Stage) beginWithWrites(kind Kind, node, leader string) *Fault {
 	return f
 }
 
-// SlowDown makes the fsyncs of a node so slow that a power failure fits between an early answer and the fsync. The
-// script also continues if the node calls no fsync, because any answer is early then.
+// SlowDown makes the fsyncs of a node so slow that a power failure fits between an early answer and the fsync.
+// The script also continues if the node calls no fsync, because any answer is early then.
 func (s *Stage) SlowDown(node, leader string) *Fault {
 	f := s.beginWithWrites(SlowSync.With("delay", min(s.timeOf(0.15), 200*time.Millisecond)), node, leader)
 	if s.await(0, func() bool { return f.effective }) {
