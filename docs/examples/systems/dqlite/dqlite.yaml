@@ -6,6 +6,7 @@ files: [{from: node.py}]
 ports:
   client: {number: 9001, peer: true}
 data: data
+env: {LIBRAFT_TRACE: "1"} # only the trace tells that a snapshot was sent
 vary:
   tick: [20, 50] # the latency of the network in milliseconds, from which dqlite derives its timeouts
   snapshot-entries: [1024, 8, 100]

@@ -1,7 +1,7 @@
 # hraftd, a store on hashicorp/raft: https://github.com/otoolep/hraftd, whose README explains how to build it.
 # Needs hraftd in $PATH, and root, since each node has its own address:
 #
-#   checker explore --system docs/examples/systems/hraftd/hraftd.yaml
+#   checker rules --system docs/examples/systems/hraftd/hraftd.yaml
 #
 # For checker simulate, add the key package with the directory of its source.
 name: hraftd

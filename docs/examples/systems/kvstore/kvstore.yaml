@@ -1,10 +1,10 @@
 # The example kvstore of https://github.com/santhosh-tekuri/raft, whose tool raftctl does all the administration.
-# Needs kvstore and raftctl in $PATH, and root, since each node has its own address. A killed node leaves a lock file
-# and does not start again, so choose faults that kill no member:
+# Needs kvstore and raftctl in $PATH, and root, since each node has its own address:
 #
-#   checker explore --system docs/examples/systems/kvstore/kvstore.yaml --nemesis membership,maintenance
+#   checker rules --system docs/examples/systems/kvstore/kvstore.yaml
 #
-# For checker simulate, add the keys package and packages with the directories of the two programs.
+# For checker simulate, start ./kvstore without the shell, and add the keys package and packages with the directories of
+# the two programs.
 name: kvstore
 files: [{from: kvstore}, {from: raftctl}]
 ports:
@@ -16,7 +16,8 @@ env:
   CID: "1"
   NID: &id "{{.Incarnation}}0{{add .Index 1}}"
   RAFT_ADDR: &peer '{{.Listen "peer"}}'
-start: [./kvstore, data, *peer, &client '{{.Listen "client"}}']
+# A killed node leaves a lock file, and does not start again until that is removed.
+start: [sh, -c, 'rm -f data/lock && exec "$@"', sh, ./kvstore, data, *peer, &client '{{.Listen "client"}}']
 form:
   - command:
       - ./raftctl

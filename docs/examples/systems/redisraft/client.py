@@ -22,13 +22,26 @@ def ask(*words):
     return line.strip() or "-connection lost"
 
 
-def perform(f, key, value):
+def status():
+    fields = dict(line.split(":", 1) for line in ask("INFO", "raft").splitlines() if ":" in line)
+    if fields.get("raft_state") != "up":
+        return {"type": "info", "error": "the node is not up"}
+    role = fields["raft_role"].removeprefix("pre-")
+    return {"type": "ok", "role": role, "term": int(fields["raft_current_term"])}
+
+
+def perform(operation):
     global node
     try:
         node = node or socket.create_connection((host, int(port))).makefile("rwb")
     except OSError as error:
         return {"type": "not-sent", "error": str(error)}
-    if f == "cas":
+    f, key, value = operation["f"], operation.get("key"), operation.get("value")
+    if f == "status":
+        return status()
+    if f == "transfer":
+        answer = ask("RAFT.TRANSFER_LEADER", operation["args"]["index"] + 1)
+    elif f == "cas":
         answer = ask("EVAL", CAS, 1, key, *value)
     else:
         answer = ask("SET", key, value) if f == "write" else ask("GET", key)
@@ -37,7 +50,7 @@ def perform(f, key, value):
         return {"type": "not-leader", "leader": error.split()[-1], "error": error}
     if answer[0] == "-":
         return {"type": "info", "error": error}
-    found = None if f == "write" or answer == "$-1" else int(error)
+    found = None if answer in ("+OK", "$-1") else int(error)
     return {"type": "refused" if f == "cas" and found != value[0] else "ok", "value": found}
 
 
@@ -45,7 +58,7 @@ print("ready", flush=True)
 for line in sys.stdin:
     operation = json.loads(line)
     try:
-        outcome = perform(operation["f"], operation["key"], operation["value"])
+        outcome = perform(operation)
     except OSError as error:
         outcome = {"type": "info", "error": str(error)}
     if outcome["type"] == "info":
