@@ -110,7 +110,10 @@ func (p *Plan) systemCommit() string {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), gitTimeout)
 	defer cancel()
-	out, _ := exec.CommandContext(ctx, "git", "-C", spec.Directory, "describe", "--always", "--abbrev=12", "--exclude=*",
-		"--dirty= with changes").Output() // empty without Git or a repository
+	describe := exec.CommandContext(ctx, "git", "-C", spec.Directory, "describe", "--always", "--abbrev=12", "--exclude=*",
+		"--dirty= with changes")
+	describe.Cancel = func() error { return describe.Process.Signal(os.Interrupt) } // a kill would leave index.lock
+	describe.WaitDelay = gitTimeout
+	out, _ := describe.Output() // empty without Git or a repository
 	return strings.TrimSpace(string(out))
 }
