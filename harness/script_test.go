@@ -23,7 +23,7 @@ func scriptedPlan(rule rules.Rule, seed uint64) (Plan, RunOptions) {
 }
 
 // unsimulatedRules need a fault that the simulator of the reference node lacks.
-var unsimulatedRules = []string{"lease-ignores-wall-clock", "torn-write", "removed-leader-retires"}
+var unsimulatedRules = []string{"lease-ignores-wall-clock", "torn-write", "snapshot-is-sent-again", "removed-leader-retires"}
 
 func TestScriptsReachTheirSituationsAndDoNotAccuseTheReferenceNode(t *testing.T) {
 	testenv.Slow(t)
