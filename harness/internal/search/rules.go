@@ -130,7 +130,8 @@ func (s *search) calibrateBesideRules(ctx context.Context) (waiting []item, err 
 	})
 	endCalibration()
 	starting.Wait()
-	if err != nil || s.only == nil && !s.hasScripts() {
+	hasRules := s.only != nil || s.hasScripts()
+	if err != nil || !hasRules {
 		cancelScripts()
 		return nil, err
 	}
@@ -209,7 +210,8 @@ func (s *search) testRuleEarly(ctx context.Context, it item, calibrated <-chan s
 	if err != nil {
 		return err
 	}
-	if s.result.Rules != nil && o.standsWithAnyLimits() {
+	isWanted := s.result.Rules != nil || o.violation(nil) != nil // a violation counts even if no other script will run
+	if isWanted && o.standsWithAnyLimits() {
 		s.recordRule(it, o)
 		return nil
 	}
