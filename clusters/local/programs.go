@@ -10,7 +10,7 @@ import (
 )
 
 // copies has the latest copy of each compiled program, so that further hosts get a hard link to it. Copying the
-// programs for every node would take a fifth of the processor time of a search. The original is never linked, because
+// programs for every node would be the checker's largest cost in a search. The original is never linked, because
 // a run must not change it. A node cannot change a copy either, as long as another one runs it.
 type copies struct {
 	mu     sync.Mutex // is held during a copy, for which the other hosts of a cluster wait

@@ -221,7 +221,7 @@ func (s *search) search(ctx context.Context) error {
 	if s.followsLoad {
 		concurrent += ", and more while the machine has room"
 	}
-	s.testers = newTesters(s.Parallel, nil)
+	s.testers = newTesters(s.Parallel)
 	s.say("exploring %s for %s, seed %d, %s", s.described.Name, s.limit(), s.Plan.Seed, concurrent)
 	budget, stop := context.WithCancel(ctx)
 	defer stop()

@@ -34,8 +34,8 @@ type testers struct {
 	ended   chan struct{} // has a token after the end of a test
 }
 
-func newTesters(least int, load *load) *testers {
-	return &testers{least: least, load: load, ended: make(chan struct{}, 1)}
+func newTesters(least int) *testers {
+	return &testers{least: least, ended: make(chan struct{}, 1)}
 }
 
 // await waits until a test may begin, and reports false if ctx ends first.
@@ -84,8 +84,8 @@ func (t *testers) start(test func() error) {
 type load struct {
 	busy      func() (time.Duration, error) // the time for which all processors have worked so far
 	available func() int64                  // the bytes of free memory
-	interval  time.Duration                 // between two measurements
 	reserve   int64                         // of these, for the checkers of the tests that have begun
+	interval  time.Duration                 // between two measurements
 
 	measured time.Time
 	worked   time.Duration // until then

@@ -57,7 +57,7 @@ func TestTheNumberOfTestsFollowsTheUseOfTheMachine(t *testing.T) {
 		for _, calibrating := range []bool{false, true} {
 			synctest.Test(t, func(t *testing.T) {
 				m := c.machine
-				m.testers = newTesters(2, nil)
+				m.testers = newTesters(2)
 				m.testers.load = newLoad(m.busy, m.available, c.start)
 				await, want := m.testers.await, c.want
 				if calibrating {
@@ -75,7 +75,8 @@ func TestWithoutAMeasuredLoadTheNumberOfTestsIsFixed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		unknown := newLoad(func() (time.Duration, error) { return 0, errors.ErrUnsupported }, availableMemory, 0)
 		for _, load := range []*load{nil, unknown} {
-			all := newTesters(3, load)
+			all := newTesters(3)
+			all.load = load
 			if got := fill(t.Context(), all, all.await); got != 3 {
 				t.Errorf("%d at a time", got)
 			}

@@ -86,9 +86,13 @@ func (s *Stage) serve(nodes []string) (leader, key string) {
 
 // Elect connects a node only to voters whose logs are older, so that no other one can win, and waits for its commit.
 func (s *Stage) Elect(node string, voters ...string) {
-	quorum := append([]string{node}, voters...)
-	s.Connect(quorum...)
-	leader := s.Serve(quorum...)
+	s.Connect(append([]string{node}, voters...)...)
+	s.AwaitElected(node, voters...)
+}
+
+// AwaitElected is [Stage.Elect] for nodes that an earlier move has connected.
+func (s *Stage) AwaitElected(node string, voters ...string) {
+	leader := s.Serve(append([]string{node}, voters...)...)
 	s.Expect(leader == node, "%s became the leader instead of %s", leader, node)
 }
 

@@ -99,6 +99,6 @@ func diverge(s *moves.Stage, tail int, connect func(...string)) (a, b, c string)
 	leaveBehind(s, a, c)
 	connect(b, c)
 	s.Tail(a, tail)
-	s.Expect(s.Serve(b, c) == b, "%s became the leader instead of %s", c, b)
+	s.AwaitElected(b, c)
 	return a, b, c
 }
