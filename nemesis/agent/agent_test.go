@@ -307,14 +307,19 @@ func TestAKillIsProvenAndTheProcessCanStartAgain(t *testing.T) {
 	}
 }
 
-func TestATermEndsAStoppedProcessToo(t *testing.T) {
-	s := newSession(t)
-	s.hello(nil)
-	s.start(s.process("/bin/sh", "-c", "trap 'exit 7' TERM; echo ready; while :; do sleep 0.01; done"))
-	eventually(t, "the trap is set", func() bool {
+// startWithTrap starts a shell that runs a command at SIGTERM, and waits until it has set that trap.
+func (s *session) startWithTrap(command string) {
+	s.start(s.process("/bin/sh", "-c", "trap '"+command+"' TERM; echo ready; while :; do sleep 0.01; done"))
+	eventually(s.t, "the trap is set", func() bool {
 		log, _ := os.ReadFile(filepath.Join(s.dir, "db.log"))
 		return string(log) == "ready\n"
 	})
+}
+
+func TestATermEndsAStoppedProcessToo(t *testing.T) {
+	s := newSession(t)
+	s.hello(nil)
+	s.startWithTrap("exit 7")
 	if reply := s.signal("stop"); reply.Error != "" {
 		t.Fatal(reply.Error)
 	}
@@ -421,7 +426,7 @@ func TestRequestsThatMakeNoSenseAreAnswered(t *testing.T) {
 func TestRequestsOverlap(t *testing.T) {
 	s := newSession(t)
 	s.hello(nil)
-	s.start(s.process("/bin/sh", "-c", "trap '' TERM; while :; do sleep 0.01; done"))
+	s.startWithTrap("")
 	slow := s.send(Signal{Process: "db", Signal: "term"})
 	s.send(Ping{})
 	if reply := s.next(); reply.ID == slow {
