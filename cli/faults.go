@@ -90,10 +90,20 @@ func writeFault(out io.Writer, fault schedule.Fault) {
 	}
 	fmt.Fprintf(out, "%s  (group %s%s)\n    %s\n", about.Name, about.GroupName(), random, about.Meaning)
 	for _, p := range about.Params {
-		fmt.Fprintf(out, "    %s=%s  %s: %s\n", p.Name, p.Default, p.Values(), p.Meaning)
+		writeParam(out, p)
 	}
 	for _, where := range schedule.Where(fault, virtualTime) {
 		fmt.Fprintf(out, "    %s: %s\n", where.Place, strings.ReplaceAll(where.How, "`", ""))
 	}
 	fmt.Fprintln(out)
+}
+
+// writeParam describes one parameter of a fault, with a line for each choice that its meaning explains.
+func writeParam(out io.Writer, p schedule.Param) {
+	const newLine = "\n        "
+	meaning := p.Meaning
+	for _, choice := range p.Allowed {
+		meaning = strings.ReplaceAll(meaning, "; "+choice+": ", newLine+choice+": ")
+	}
+	fmt.Fprintf(out, "    %s=%s  %s%s%s\n", p.Name, p.Default, p.Values(), newLine, meaning)
 }

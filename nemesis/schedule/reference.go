@@ -17,7 +17,6 @@ var referenceText string
 func referencePage() *template.Template {
 	return template.Must(template.New("faults.md").Funcs(template.FuncMap{
 		"code":     code,
-		"text":     strings.NewReplacer("*", `\*`).Replace,
 		"join":     strings.Join,
 		"sentence": sentence,
 	}).Parse(referenceText))
@@ -30,7 +29,7 @@ type referenceData struct {
 	Groups      []groupReference
 	Mechanisms  []mechanismRow
 	Assumptions []assumptionRow
-	MayEnd      []string // links to the faults under which a correct process may exit
+	MayEnd      []string // the faults under which a correct process may exit
 	Scenarios   []Scenario
 }
 
@@ -44,18 +43,11 @@ type groupReference struct {
 type faultReference struct {
 	About
 	Target string // the default
-	Items  []paramItem
-}
-
-// paramItem is a parameter of a fault.
-type paramItem struct {
-	Param
-	SameAs string // a link to an earlier fault that has the same parameter; empty: none has
 }
 
 // mechanismRow is faults that have the same mechanisms.
 type mechanismRow struct {
-	Faults []string // links
+	Faults []string
 	Cells  []string
 }
 
@@ -64,7 +56,7 @@ type mechanismRow struct {
 // Deprecated: use [ReferenceWith].
 func Reference() string { return ReferenceWith() }
 
-// ReferenceWith returns docs/faults.md: how to write a schedule, and every fault with its parameters and mechanisms.
+// ReferenceWith returns docs/faults.md: how to write a schedule, and every fault with its meaning and mechanisms.
 // The table of mechanisms has a column for each kind of cluster, and for each of the other places.
 func ReferenceWith(others ...Place) string {
 	page := referenceData{others: others, Scenarios: scenarios}
@@ -96,9 +88,6 @@ func (d *referenceData) add(fault Fault) {
 	about := fault.About()
 	defaults := about.WithDefaults(nil)
 	f := faultReference{About: about, Target: about.Target(defaults)}
-	for _, p := range about.Params {
-		f.Items = append(f.Items, paramItem{p, d.firstWith(p)})
-	}
 	if at := slices.IndexFunc(d.Groups, func(g groupReference) bool { return g.Name == about.GroupName() }); at < 0 {
 		d.Groups = append(d.Groups, groupReference{about.GroupName(), []faultReference{f}})
 	} else {
@@ -112,57 +101,15 @@ func (d *referenceData) add(fault Fault) {
 		cells = append(cells, where.How)
 	}
 	if at := slices.IndexFunc(d.Mechanisms, func(r mechanismRow) bool { return slices.Equal(r.Cells, cells) }); at < 0 {
-		d.Mechanisms = append(d.Mechanisms, mechanismRow{[]string{about.link()}, cells})
+		d.Mechanisms = append(d.Mechanisms, mechanismRow{[]string{code(about.Name)}, cells})
 	} else {
-		d.Mechanisms[at].Faults = append(d.Mechanisms[at].Faults, about.link())
+		d.Mechanisms[at].Faults = append(d.Mechanisms[at].Faults, code(about.Name))
 	}
 	d.Assumptions = append(d.Assumptions, about.assumptionRows(about.Beyond)...)
 	if optional(about.MayEnd, defaults) {
-		d.MayEnd = append(d.MayEnd, about.link())
+		d.MayEnd = append(d.MayEnd, code(about.Name))
 	}
 }
-
-// firstWith returns a link to the first fault on the page that has the same parameter, or "" if none has.
-func (d *referenceData) firstWith(p Param) string {
-	same := func(other Param) bool {
-		return other.Name == p.Name && other.Meaning == p.Meaning && other.Values() == p.Values()
-	}
-	for _, group := range d.Groups {
-		for _, f := range group.Faults {
-			if slices.ContainsFunc(f.Params, same) {
-				return f.link()
-			}
-		}
-	}
-	return ""
-}
-
-// Range returns the choices or the bounds, from which a reader sees the type; "" if the parameter has neither.
-func (p paramItem) Range() string {
-	if p.Least != "" {
-		return p.Least + " to " + p.Most
-	}
-	return strings.Join(p.Allowed, ", ")
-}
-
-// Choices returns the parts of a meaning of the form "a: …; b: …" that explains each choice, and otherwise nil.
-func (p paramItem) Choices() []string {
-	parts := strings.Split(p.Meaning, "; ")
-	if len(parts) != len(p.Allowed) {
-		return nil
-	}
-	for i, choice := range p.Allowed {
-		meaning, found := strings.CutPrefix(parts[i], choice+": ")
-		if !found {
-			return nil
-		}
-		parts[i] = code(choice) + ": " + meaning
-	}
-	return parts
-}
-
-// link returns the name of the fault as a link to its section.
-func (a About) link() string { return fmt.Sprintf("[`%s`](#%[1]s)", a.Name) }
 
 // Place is where faults run besides the kinds of cluster, such as a simulation.
 type Place struct {
