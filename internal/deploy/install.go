@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"io"
 	"path"
 	"slices"
 	"time"
@@ -13,6 +14,7 @@ import (
 	"github.com/capsize-raft/capsize/clusters/local"
 	"github.com/capsize-raft/capsize/clusters/ssh"
 	"github.com/capsize-raft/capsize/internal/deploy/build"
+	"github.com/capsize-raft/capsize/internal/deploy/sharedagent"
 	"github.com/capsize-raft/capsize/internal/run/phases"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/nemesis/agent"
@@ -101,7 +103,7 @@ func (d *Deployment) makeCluster(ctx context.Context, need Needs) (clusters.Clus
 		if d.Can.Image != "" {
 			options.Image = d.Can.Image
 			options.Agent = d.staticAgent
-			d.files = slices.DeleteFunc(d.files, func(f clusters.File) bool { return f.Name == programs.Agent })
+			d.omitAgentFile()
 		}
 		return docker.New(ctx, options)
 	case "kubernetes":
@@ -150,6 +152,11 @@ func (d *Deployment) listFiles(ctx context.Context) error {
 	return nil
 }
 
+// omitAgentFile is for hosts that get their agent in another way.
+func (d *Deployment) omitAgentFile() {
+	d.files = slices.DeleteFunc(d.files, func(f clusters.File) bool { return f.Name == programs.Agent })
+}
+
 // staticAgent returns the command line of an agent that runs in any container of a platform. Its program is a file on
 // this machine.
 func (d *Deployment) staticAgent(ctx context.Context, platform clusters.Platform) ([]string, error) {
@@ -162,6 +169,11 @@ func (d *Deployment) staticAgent(ctx context.Context, platform clusters.Platform
 
 // connect copies the programs to every host, starts the agents and connects to them.
 func (d *Deployment) connect(ctx context.Context) error {
+	var attach func() (io.ReadWriteCloser, error)
+	if shared := sharedagent.From(ctx); shared != nil && d.Cluster.Kind() == "local" && d.plan.AgentBinary == "" {
+		attach = shared.Attach
+		d.omitAgentFile()
+	}
 	err := d.everyNode(ctx, func(ctx context.Context, node string) error {
 		return d.installer.CopyTo(ctx, d.Cluster.Host(node), d.files)
 	})
@@ -169,7 +181,7 @@ func (d *Deployment) connect(ctx context.Context) error {
 		return fmt.Errorf("install: %w", err)
 	}
 	d.Controller, err = control.Connect(ctx, d.Cluster, control.Options{
-		Run: d.record.ID,
+		Run: d.record.ID, Attach: attach,
 		Argv: func(node string) []string {
 			return append([]string{path.Join(d.Cluster.Host(node).Dir(), programs.Agent)}, d.agentArgs...)
 		},

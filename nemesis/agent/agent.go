@@ -12,6 +12,8 @@ import (
 	"os"
 	"sync"
 	"time"
+
+	"github.com/capsize-raft/capsize/nemesis/agent/internal/tree"
 )
 
 const (
@@ -30,6 +32,9 @@ const (
 // takes many seconds on a busy host, or from a slow disk.
 const StartLimit = time.Minute
 
+// SharedCommand is the argument with which the agent's program calls [ServeShared].
+const SharedCommand = "shared"
+
 // Serve answers requests until a Bye, the end of its input, the end of its lease, or the end of ctx. In each case it
 // first undoes everything that it did, and returns an error if that failed.
 //
@@ -40,27 +45,41 @@ const StartLimit = time.Minute
 // Before the agent does anything that would outlive it, it records that in the journal, for the guardian: see [Guard].
 // The journal may be nil.
 func Serve(ctx context.Context, in io.Reader, out, notes io.Writer) error {
+	journal := newJournal(notes)
+	stopBeats := journal.startBeats()
+	defer stopBeats()
+	a := newAgent(journal, nil)
+	err := a.serve(ctx, in, out, stopBeats)
+	for _, end := range []any{in, out} {
+		if closer, ok := end.(io.Closer); ok {
+			_ = closer.Close() // the other side may have closed it
+		}
+	}
+	return err
+}
+
+func newAgent(journal *journal, spares *tree.Spares) *agent {
 	a := &agent{
-		journal: newJournal(notes), parent: os.Getppid(),
+		journal: journal, parent: os.Getppid(), spares: spares,
 		replies: make(chan Reply, maxReplies), gone: make(chan struct{}), slots: make(chan struct{}, maxRequests),
 	}
 	a.ctx, a.cancel = context.WithCancelCause(context.Background())
+	return a
+}
+
+// serve runs a session. It calls hangs if it has lost its controller, and then does not heal in time.
+func (a *agent) serve(ctx context.Context, in io.Reader, out io.Writer, hangs func()) error {
 	defer a.trackers.close()
 	lines := make(chan []byte)
 	go a.read(in, lines)
 	written := make(chan struct{})
 	go a.write(out, written)
-	beatCtx, stopBeats := context.WithCancel(context.Background())
-	var beats sync.WaitGroup
-	beats.Go(func() { a.journal.beat(beatCtx) })
-	defer beats.Wait()
-	defer stopBeats()
 
 	bye, why := a.loop(ctx, lines)
 	if bye == nil {
 		log.Print(why)
 		a.notify(Reply{Lost: &Lost{What: Itself, Why: why}})
-		late := time.AfterFunc(leaveTimeout, stopBeats)
+		late := time.AfterFunc(leaveTimeout, hangs)
 		defer late.Stop()
 	}
 	idle, err := a.leave(bye)
@@ -71,11 +90,6 @@ func Serve(ctx context.Context, in io.Reader, out, notes io.Writer) error {
 	select {
 	case <-written:
 	case <-time.After(flushTimeout):
-	}
-	for _, end := range []any{in, out} {
-		if closer, ok := end.(io.Closer); ok {
-			_ = closer.Close() // the other side may have closed it
-		}
 	}
 	return err
 }
@@ -105,7 +119,8 @@ type agent struct {
 	tools      []tool
 	packets    *packetTool // one of tools
 	journal    *journal
-	parent     int // the guardian, if there is a journal
+	spares     *tree.Spares // nil unless the process has further sessions
+	parent     int          // the guardian, if there is a journal
 
 	mu        sync.Mutex // guards what is below: there is one Block at a time
 	barrier   barrier
@@ -118,7 +133,7 @@ type agent struct {
 func (a *agent) read(in io.Reader, lines chan<- []byte) {
 	defer close(lines)
 	scanner := bufio.NewScanner(in)
-	scanner.Buffer(make([]byte, 64<<10), maxLine)
+	scanner.Buffer(nil, maxLine)
 	for scanner.Scan() {
 		select {
 		case lines <- append([]byte(nil), scanner.Bytes()...):
@@ -126,7 +141,7 @@ func (a *agent) read(in io.Reader, lines chan<- []byte) {
 			return
 		}
 	}
-	if err := scanner.Err(); err != nil && !errors.Is(err, os.ErrClosed) && !errors.Is(err, io.ErrClosedPipe) {
+	if err := scanner.Err(); err != nil && a.ctx.Err() == nil { // the input is closed at the end of a session
 		log.Printf("read requests: %v", err)
 	}
 }

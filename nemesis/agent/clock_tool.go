@@ -104,8 +104,10 @@ func newClockTool(journal *journal) *clockTool {
 	return &clockTool{journal: journal, processes: make(map[string]*clocked)}
 }
 
+var clocksSupported = rememberSuccess(clock.Supported)
+
 func (t *clockTool) survey(context.Context) []Ability {
-	how, err := clock.Supported()
+	how, err := clocksSupported()
 	if err != nil {
 		return []Ability{{Name: Clocks, Why: err.Error()}}
 	}

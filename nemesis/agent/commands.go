@@ -2,6 +2,7 @@ package agent
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"os"
@@ -38,12 +39,12 @@ func (s *supervisor) beside(ctx context.Context, r Run) (RunReply, error) {
 	p.mu.Lock()
 	spec := p.spec
 	p.mu.Unlock()
-	return runBeside(ctx, spec, r.Argv, r.Limit)
+	return runBeside(ctx, spec, r.Argv, r.Limit, s.mark)
 }
 
 // stopByCommand runs the command that ends a process. The process may end before or after the command.
-func stopByCommand(ctx context.Context, spec clusters.Process, limit time.Duration) error {
-	reply, err := runBeside(ctx, spec, spec.Stop.Argv, limit)
+func stopByCommand(ctx context.Context, spec clusters.Process, limit time.Duration, mark *commandMark) error {
+	reply, err := runBeside(ctx, spec, spec.Stop.Argv, limit, mark)
 	if err == nil && reply.Status != 0 {
 		err = fmt.Errorf("%s: exit status %d: %s", strings.Join(spec.Stop.Argv, " "), reply.Status,
 			strings.TrimSpace(reply.Output))
@@ -52,7 +53,9 @@ func stopByCommand(ctx context.Context, spec clusters.Process, limit time.Durati
 }
 
 // runBeside runs a command to its end, or kills it and its children. The command does not outlive the agent.
-func runBeside(ctx context.Context, spec clusters.Process, argv []string, limit time.Duration) (RunReply, error) {
+func runBeside(
+	ctx context.Context, spec clusters.Process, argv []string, limit time.Duration, mark *commandMark,
+) (RunReply, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("killed: it still ran after %s", limit))
 	defer cancel()
 	command := exec.CommandContext(ctx, argv[0], argv[1:]...)
@@ -63,8 +66,8 @@ func runBeside(ctx context.Context, spec clusters.Process, argv []string, limit 
 			return strings.HasSuffix(variable, "="+spec.Rotate)
 		})
 	}
-	command.Env = append(command.Env, commandMark)
-	ranCommand.Store(true)
+	command.Env = append(command.Env, mark.variable)
+	mark.used.Store(true)
 	command.WaitDelay = commandDelay
 	command.SysProcAttr = ownGroup()
 	if err := tree.RunAs(command, spec.User); err != nil {
@@ -91,17 +94,23 @@ func runBeside(ctx context.Context, spec clusters.Process, argv []string, limit 
 	}, nil
 }
 
-// commandMark is in the environment of each command, so that a daemon which it starts can be found at the end. Commands
-// are too frequent for a keeper each.
-var commandMark = fmt.Sprintf("CAPSIZE_AGENT=%d-%d", os.Getpid(), time.Now().UnixNano())
+// commandMark is in the environment of each command of a session, so that a daemon which it starts can be found at the
+// end. Commands are too frequent for a keeper each.
+type commandMark struct {
+	variable string
+	used     atomic.Bool
+}
 
-var ranCommand atomic.Bool
+func newCommandMark() *commandMark { return &commandMark{variable: "CAPSIZE_AGENT=" + rand.Text()} }
 
-// killMarked kills what the commands of this agent have left running.
-func killMarked() {
+// killMarked kills what the commands have left running.
+func (m *commandMark) killMarked() {
+	if !m.used.Load() {
+		return
+	}
 	for pid, stat := range tree.All() {
 		environment, _ := os.ReadFile(fmt.Sprintf("/proc/%d/environ", pid)) // that of another user is not ours
-		if slices.Contains(strings.Split(string(environment), "\x00"), commandMark) {
+		if slices.Contains(strings.Split(string(environment), "\x00"), m.variable) {
 			_ = Life{pid, stat.Start}.kill() // it may have ended
 		}
 	}

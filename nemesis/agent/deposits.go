@@ -107,7 +107,7 @@ func (d *deposits) heal(ctx context.Context, s *supervisor) {
 		work.Go(func() {
 			log.Printf("healing: fault %s", r.Deposit.Fault)
 			_, _ = s.signal(ctx, Signal{Process: r.Process.Name, Signal: "cont"}) // it need not be paused, or run
-			if r.attempt(ctx) == nil {
+			if r.attempt(ctx, s.mark) == nil {
 				s.journal.end(depositKey(r.Deposit.Fault))
 			}
 		})
@@ -120,7 +120,7 @@ func (r *Remedy) revert() error {
 	ctx, cancel := context.WithTimeout(context.Background(), r.Deposit.Limit)
 	defer cancel()
 	for {
-		err := r.attempt(ctx)
+		err := r.attempt(ctx, newCommandMark())
 		if err == nil || !wait.Sleep(ctx, remedyPause) {
 			return err
 		}
@@ -129,10 +129,10 @@ func (r *Remedy) revert() error {
 
 // attempt performs every action, also after a failure: a command can heal the host although the process has ended. Its
 // error quotes no action, because they may have secrets that the agent does not know.
-func (r *Remedy) attempt(ctx context.Context) error {
+func (r *Remedy) attempt(ctx context.Context, mark *commandMark) error {
 	var problems []error
 	for i, action := range r.Deposit.Actions {
-		if !r.perform(ctx, action) {
+		if !r.perform(ctx, action, mark) {
 			problems = append(problems, fmt.Errorf("heal the fault %s: step %d has failed", r.Deposit.Fault, i+1))
 		}
 	}
@@ -140,9 +140,9 @@ func (r *Remedy) attempt(ctx context.Context) error {
 }
 
 // perform reports whether a command has exited with 0, or a request was answered without an error of the server.
-func (r *Remedy) perform(ctx context.Context, action clusters.Action) bool {
+func (r *Remedy) perform(ctx context.Context, action clusters.Action, mark *commandMark) bool {
 	if len(action.Argv) > 0 {
-		reply, err := runBeside(ctx, r.Process, action.Argv, r.Deposit.Limit)
+		reply, err := runBeside(ctx, r.Process, action.Argv, r.Deposit.Limit, mark)
 		return err == nil && reply.Status == 0
 	}
 	status, err := send(ctx, action)

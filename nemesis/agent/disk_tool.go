@@ -142,8 +142,10 @@ func newDiskTool(root string, journal *journal, lost func(Lost)) *diskTool {
 	}
 }
 
+var disksSupported = rememberSuccess(disk.Supported)
+
 func (t *diskTool) survey(context.Context) []Ability {
-	how, err := disk.Supported()
+	how, err := disksSupported()
 	if err != nil {
 		return []Ability{{Name: Disks, Why: err.Error()}}
 	}

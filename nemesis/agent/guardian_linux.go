@@ -217,7 +217,7 @@ func (l Life) resume() error {
 func (e Ending) revert() error {
 	err := e.Life.kill()
 	if err == nil {
-		_, _, err = startProgram(e.Process, false)
+		_, _, err = startProgram(e.Process, false, nil)
 	}
 	if err != nil {
 		return fmt.Errorf("restart %s: %w", e.Process.Name, err)

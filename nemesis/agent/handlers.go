@@ -125,7 +125,7 @@ func (h Hello) handle(a *agent, _ uint64) (HelloReply, error) {
 		a.clients = Ability{Name: Clients, Why: err.Error()}
 	}
 	a.tools = a.newTools()
-	a.supervisor = newSupervisor(h.StopOnExpiry, a.notice, func(l Lost) { a.notify(Reply{Lost: &l}) }, a.journal)
+	a.supervisor = a.newSupervisor()
 	return HelloReply{Version: Version, Pid: os.Getpid(), Links: mechanism}, a.noteTables()
 }
 

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/internal/base/wait"
 	"github.com/capsize-raft/capsize/nemesis/agent/limits"
 )
 
@@ -46,7 +47,7 @@ type Life struct {
 }
 
 const (
-	maxNotes     = 4096 // that are valid at the same time
+	maxNotes     = 16384 // that are valid at the same time
 	maxNoteLine  = 1 << 20
 	noteProblems = 16                     // that are reported
 	noteLimit    = time.Second            // for the guardian to read a note
@@ -63,6 +64,15 @@ type note struct {
 // journal is where an agent records what must be undone if it is killed, before it does it. A nil journal discards all
 // notes.
 type journal struct {
+	*guardianLink
+	prefix string // of its keys, which sets them apart from those of other sessions
+
+	mu   sync.Mutex
+	open []note // that were begun and not ended, the oldest first
+}
+
+// guardianLink carries the notes of all sessions of a process.
+type guardianLink struct {
 	lost chan struct{} // closed when the guardian takes no more notes
 
 	mu     sync.Mutex
@@ -74,7 +84,12 @@ func newJournal(out io.Writer) *journal {
 	if out == nil {
 		return nil
 	}
-	return &journal{out: out, lost: make(chan struct{})}
+	return &journal{guardianLink: &guardianLink{out: out, lost: make(chan struct{})}}
+}
+
+// forSession returns the journal of one of several sessions, which must not have the same number.
+func (j *journal) forSession(number int) *journal {
+	return &journal{guardianLink: j.guardianLink, prefix: fmt.Sprintf("session %d: ", number)}
 }
 
 // guardianLost returns a channel that is closed when the guardian takes no more notes. The agent exits then, since
@@ -91,28 +106,55 @@ func processKey(name string) string { return "process " + name }
 
 // begin records what must be undone. It replaces an earlier note with the same key. After an error the agent must not
 // do it.
-func (j *journal) begin(key string, undo Undo) error { return j.write(note{key, &undo}) }
+func (j *journal) begin(key string, undo Undo) error { return j.record(note{key, &undo}) }
 
 // end removes a note. An error does not matter, since undoing something twice has no further effect.
-func (j *journal) end(key string) { _ = j.write(note{Key: key}) }
+func (j *journal) end(key string) { _ = j.record(note{Key: key}) }
 
-// beat sends heartbeats to the guardian until ctx ends.
-func (j *journal) beat(ctx context.Context) {
-	ticks := time.Tick(beatPeriod)
-	for j.write(note{}) == nil {
-		select {
-		case <-ticks:
-		case <-ctx.Done():
-			return
+func (j *journal) record(n note) error {
+	if j == nil {
+		return nil
+	}
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.open = slices.DeleteFunc(j.open, func(old note) bool { return old.Key == n.Key })
+	if n.Undo != nil {
+		j.open = append(j.open, n)
+	}
+	return j.write(note{j.prefix + n.Key, n.Undo})
+}
+
+// left returns the notes that were not ended, the latest first.
+func (j *journal) left() []note {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	left := slices.Clone(j.open)
+	slices.Reverse(left)
+	return left
+}
+
+// startBeats sends heartbeats to the guardian until stop is called, which may happen several times.
+func (j *journal) startBeats() (stop func()) {
+	if j == nil {
+		return func() {}
+	}
+	ctx, cancel := context.WithCancel(context.Background())
+	var beats sync.WaitGroup
+	beats.Go(func() {
+		for j.write(note{}) == nil {
+			if !wait.Sleep(ctx, beatPeriod) {
+				return
+			}
 		}
+	})
+	return func() {
+		cancel()
+		beats.Wait()
 	}
 }
 
 // write writes a complete line. A torn line is the last one.
-func (j *journal) write(n note) error {
-	if j == nil {
-		return nil
-	}
+func (g *guardianLink) write(n note) error {
 	line, err := json.Marshal(n)
 	if err != nil {
 		return err
@@ -120,25 +162,25 @@ func (j *journal) write(n note) error {
 	if len(line) >= maxNoteLine {
 		return fmt.Errorf("a note for the agent's guardian takes %d bytes, want less than %d", len(line), maxNoteLine)
 	}
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	if j.failed != nil {
-		return j.failed
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.failed != nil {
+		return g.failed
 	}
-	if err := j.send(append(line, '\n')); err != nil {
-		j.failed = fmt.Errorf("the agent's guardian takes no more notes: %w", err)
-		close(j.lost)
+	if err := g.send(append(line, '\n')); err != nil {
+		g.failed = fmt.Errorf("the agent's guardian takes no more notes: %w", err)
+		close(g.lost)
 	}
-	return j.failed
+	return g.failed
 }
 
 // send retries after a timeout: on a busy host the deadline can pass before the write begins.
-func (j *journal) send(line []byte) error {
+func (g *guardianLink) send(line []byte) error {
 	for try := 1; ; try++ {
-		if timed, ok := j.out.(interface{ SetWriteDeadline(time.Time) error }); ok {
+		if timed, ok := g.out.(interface{ SetWriteDeadline(time.Time) error }); ok {
 			_ = timed.SetWriteDeadline(time.Now().Add(noteLimit / noteTries)) // a file that cannot have one does not block
 		}
-		n, err := j.out.Write(line)
+		n, err := g.out.Write(line)
 		if try == noteTries || !errors.Is(err, os.ErrDeadlineExceeded) {
 			return err
 		}

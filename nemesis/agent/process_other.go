@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net/netip"
 	"os"
 	"os/exec"
@@ -28,6 +29,9 @@ func (Life) kill() error { return errNotSupported }
 
 // Guard guards nothing here.
 func Guard(context.Context, *exec.Cmd) (int, error) { return 1, errNotSupported }
+
+// ServeShared serves nothing here.
+func ServeShared(context.Context, *os.File, io.Writer) error { return errNotSupported }
 
 // Notes returns nil here.
 func Notes() *os.File { return nil }

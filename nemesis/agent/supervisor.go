@@ -27,6 +27,7 @@ import (
 
 const (
 	maxProcesses = 64
+	maxBorrowed  = 8                // keepers that a session holds until its end
 	effectLimit  = 8 * time.Second  // for a kill, a stop or a continue to take effect
 	termLimit    = 30 * time.Second // for a process to exit after SIGTERM, unless the request has a limit
 	tailLines    = 15
@@ -50,10 +51,13 @@ type supervisor struct {
 	leash   bool         // processes end with the agent
 	exited  func(Exited) // called when a process has ended without a Signal; must not block
 	lost    func(Lost)   // called instead if its keeper was killed; likewise
+	spares  *tree.Spares // nil: each keeper exits with its program
+	mark    *commandMark // of the commands that run beside its processes
 
 	mu        sync.Mutex
 	processes map[string]*process
 	closed    bool
+	borrowed  []*tree.Program // whose keepers become spares at the end of the session
 }
 
 // process is a process by name, with all its restarts.
@@ -78,9 +82,10 @@ type life struct {
 	ended   chan struct{} // closed after all its processes were reaped
 }
 
-func newSupervisor(dieWithAgent bool, exited func(Exited), lost func(Lost), journal *journal) *supervisor {
+func (a *agent) newSupervisor() *supervisor {
 	return &supervisor{
-		journal: journal, leash: dieWithAgent, exited: exited, lost: lost, processes: make(map[string]*process),
+		journal: a.journal, leash: a.hello.StopOnExpiry, exited: a.notice, lost: func(l Lost) { a.notify(Reply{Lost: &l}) },
+		spares: a.spares, mark: newCommandMark(), processes: make(map[string]*process),
 	}
 }
 
@@ -137,9 +142,15 @@ func (s *supervisor) find(name string, create bool) (*process, error) {
 }
 
 func (s *supervisor) launch(spec clusters.Process) (*life, error) {
-	program, logFrom, err := startProgram(spec, s.leash)
+	spares := s.sparesForNext()
+	program, logFrom, err := startProgram(spec, s.leash, spares)
 	if err != nil {
 		return nil, err
+	}
+	if spares != nil {
+		s.mu.Lock()
+		s.borrowed = append(s.borrowed, program)
+		s.mu.Unlock()
 	}
 	if s.leash { // the keeper ends the program with the agent, and the guardian does if the keeper is killed too
 		if err := s.journal.begin(processKey(spec.Name), Undo{End: new(Life(program.First))}); err != nil {
@@ -151,8 +162,29 @@ func (s *supervisor) launch(spec clusters.Process) (*life, error) {
 	return &life{Program: program, logFrom: logFrom, ended: make(chan struct{})}, nil
 }
 
+// sparesForNext returns the spares for the next start; nil if the session holds too many keepers already.
+func (s *supervisor) sparesForNext() *tree.Spares {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if len(s.borrowed) >= maxBorrowed {
+		return nil
+	}
+	return s.spares
+}
+
+// returnKeepers lets other sessions use the keepers. Until the end of this one, its tools may still refer to them.
+func (s *supervisor) returnKeepers() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, program := range s.borrowed {
+		s.spares.Reclaim(program)
+	}
+}
+
 // startProgram starts a process, and returns the offset at which its part of the log begins.
-func startProgram(spec clusters.Process, leash bool) (program *tree.Program, logFrom int64, err error) {
+func startProgram(
+	spec clusters.Process, leash bool, spares *tree.Spares,
+) (program *tree.Program, logFrom int64, err error) {
 	for _, dir := range []string{spec.Dir, filepath.Dir(spec.Log)} {
 		if err := os.MkdirAll(dir, 0o755); err != nil {
 			return nil, 0, err
@@ -165,7 +197,7 @@ func startProgram(spec clusters.Process, leash bool) (program *tree.Program, log
 	if err != nil {
 		return nil, 0, err
 	}
-	defer func() { _ = out.Close() }() // the keeper has its own copy
+	defer func() { _ = out.Close() }() // the keeper opens it too
 	if logFrom, err = out.Seek(0, io.SeekEnd); err != nil {
 		return nil, 0, err
 	}
@@ -176,12 +208,12 @@ func startProgram(spec clusters.Process, leash bool) (program *tree.Program, log
 	}
 	kept := tree.Spec{
 		Argv: spec.Argv, Env: spec.Env, Dir: spec.Dir, HookClock: spec.Clock, Leash: leash, Keep: spec.KeepLines,
-		Secrets: spec.Secrets, User: spec.User,
+		Log: spec.Log, Secrets: spec.Secrets, User: spec.User,
 	}
 	if spec.Disk {
 		kept.Disk = spec.Data
 	}
-	program, err = tree.Start(kept, out)
+	program, err = tree.Start(kept, spares)
 	return program, logFrom, err
 }
 
@@ -341,7 +373,7 @@ func (s *supervisor) end(
 	if err := s.noteEnd(p); err != nil {
 		return SignalReply{}, err
 	}
-	reply, err := p.end(ctx, deadly, limit)
+	reply, err := p.end(ctx, deadly, limit, s.mark)
 	if errors.Is(err, errGone) && !s.leash {
 		p.mu.Lock()
 		defer p.mu.Unlock()
@@ -402,7 +434,9 @@ func (p *process) alive() (*life, error) {
 }
 
 // end ends a process by SIGKILL, or as its specification defines, and waits until it was reaped.
-func (p *process) end(ctx context.Context, deadly syscall.Signal, limit time.Duration) (SignalReply, error) {
+func (p *process) end(
+	ctx context.Context, deadly syscall.Signal, limit time.Duration, mark *commandMark,
+) (SignalReply, error) {
 	p.mu.Lock()
 	l, err := p.alive()
 	if err != nil {
@@ -422,7 +456,7 @@ func (p *process) end(ctx context.Context, deadly syscall.Signal, limit time.Dur
 	} else {
 		deadly = stopSignals[spec.Stop.Signal]
 		l.FindServers(ports)
-		err = l.stop(ctx, spec, stopped, limit)
+		err = l.stop(ctx, spec, stopped, limit, mark)
 	}
 	if err != nil {
 		return reply, err
@@ -440,7 +474,9 @@ func (p *process) end(ctx context.Context, deadly syscall.Signal, limit time.Dur
 }
 
 // stop asks a process to exit, and waits until it has.
-func (l *life) stop(ctx context.Context, spec clusters.Process, paused bool, limit time.Duration) error {
+func (l *life) stop(
+	ctx context.Context, spec clusters.Process, paused bool, limit time.Duration, mark *commandMark,
+) error {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	signal, request := stopSignals[spec.Stop.Signal], signalName(stopSignals[spec.Stop.Signal])
@@ -452,7 +488,7 @@ func (l *life) stop(ctx context.Context, spec clusters.Process, paused bool, lim
 		_, err = l.Root.Resume(ctx) // a stopped process does not handle the request
 	}
 	if err == nil && signal == 0 {
-		err = stopByCommand(ctx, spec, limit)
+		err = stopByCommand(ctx, spec, limit, mark)
 	}
 	if err != nil && !l.over() {
 		return err
@@ -511,8 +547,8 @@ func (p *process) pause(ctx context.Context, stop bool) (SignalReply, error) {
 // heal undoes all Signals: it resumes stopped processes and restarts ended ones. With end it kills all processes
 // instead. None can be started afterwards.
 func (s *supervisor) heal(ctx context.Context, end bool) error {
-	if (end || s.leash) && ranCommand.Load() {
-		defer killMarked()
+	if end || s.leash {
+		defer s.mark.killMarked()
 	}
 	s.mu.Lock()
 	s.closed = true
@@ -562,7 +598,7 @@ func (s *supervisor) finish(ctx context.Context, p *process) error {
 		return err
 	}
 	defer p.release()
-	if _, err := p.end(ctx, syscall.SIGKILL, effectLimit); err != nil && !errors.Is(err, errGone) {
+	if _, err := p.end(ctx, syscall.SIGKILL, effectLimit, s.mark); err != nil && !errors.Is(err, errGone) {
 		return err
 	}
 	return nil

@@ -3,6 +3,7 @@ package agent
 import (
 	"context"
 	"errors"
+	"sync"
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/base/faultspec"
@@ -27,6 +28,25 @@ const (
 
 // Ability is something that an agent can do on its node, or the reason why it cannot.
 type Ability = faultspec.Ability
+
+// rememberSuccess returns a function that calls try until that has succeeded once. The sessions of a process are on the
+// same host, so they need not all try a mechanism. A failure may come from the load of that host.
+func rememberSuccess(try func() (how string, err error)) func() (string, error) {
+	var mu sync.Mutex
+	var known string
+	return func() (string, error) {
+		mu.Lock()
+		defer mu.Unlock()
+		if known != "" {
+			return known, nil
+		}
+		how, err := try()
+		if err == nil {
+			known = how
+		}
+		return how, err
+	}
+}
 
 // tool injects one kind of fault on the node. It handles several requests at the same time.
 type tool interface {

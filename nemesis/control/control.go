@@ -9,6 +9,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"net/netip"
 	"slices"
@@ -59,6 +60,8 @@ type Options struct {
 	Run string // the run's id
 	// Argv returns the agent's command line on a node.
 	Argv func(node string) []string
+	// Attach, if not nil, begins a session with an agent that runs already, and replaces Argv.
+	Attach func() (io.ReadWriteCloser, error)
 	// StopOnExpiry makes agents that lose their controller kill the processes that they started. Agents whose link
 	// proxies make the partitions always do: the proxies end with the agent, and the nodes could not reach each other.
 	StopOnExpiry bool
@@ -154,7 +157,7 @@ func (c *Controller) attach(ctx context.Context, node string) (*session, error) 
 	// The context of Attach can end the session later, so it is not ctx. A timer bounds Attach instead.
 	attaching, giveUp := context.WithCancel(c.lifetime)
 	late := time.AfterFunc(agent.StartLimit, giveUp)
-	stream, err := c.cluster.Host(node).Attach(attaching, c.options.Argv(node))
+	stream, err := c.open(attaching, node)
 	if !late.Stop() && err == nil {
 		err = errors.Join(context.DeadlineExceeded, stream.Close())
 	}
@@ -185,6 +188,14 @@ func (c *Controller) attach(ctx context.Context, node string) (*session, error) 
 	}
 	s.ping(c.options.Ping, c.options.Lease, lost)
 	return s, nil
+}
+
+// open returns the connection to a new session.
+func (c *Controller) open(ctx context.Context, node string) (io.ReadWriteCloser, error) {
+	if c.options.Attach != nil {
+		return c.options.Attach()
+	}
+	return c.cluster.Host(node).Attach(ctx, c.options.Argv(node))
 }
 
 // giveUp ends a session that could not be established.

@@ -92,7 +92,7 @@ func (s *session) write(lost func(*LostError)) {
 
 func (s *session) read(exited func(agent.Exited), lost func(*LostError)) {
 	scanner := bufio.NewScanner(s.stream)
-	scanner.Buffer(make([]byte, 64<<10), maxReply)
+	scanner.Buffer(nil, maxReply)
 	for scanner.Scan() {
 		if err := s.dispatch(scanner.Bytes(), exited, lost); err != nil {
 			s.end(err, lost)

@@ -27,9 +27,10 @@ standard input, one JSON line each; it replies on standard output, one JSON line
 checker is silent for too long, the agent heals all faults and exits. A child process does the
 work. Its parent, the guardian, heals what the child leaves if it is killed. Another process,
 "agent disk DIR", is the file system over a node's data for disk faults, and
-"capsize-keeper" is the ancestor of all processes of a node. In a container, "agent host" replaces
-sshd, and "agent idle [DURATION]" is the first process: it exits when "agent host" has not run
-for that long. "agent pack DIR" and "agent overwrite FILE TEXT" replace tar and a shell there.
+"capsize-keeper" is the ancestor of all processes of a node. "agent shared" serves all local nodes
+of a search. In a container, "agent host" replaces sshd, and "agent idle [DURATION]" is the first
+process: it exits when "agent host" has not run for that long. "agent pack DIR" and
+"agent overwrite FILE TEXT" replace tar and a shell there.
 
   --help     print this text
   --version  print the version of the protocol
@@ -57,7 +58,8 @@ func Main(args []string) int {
 		}
 		return 0
 	}
-	if len(args) > 0 {
+	isShared := len(args) == 1 && args[0] == agent.SharedCommand
+	if len(args) > 0 && !isShared {
 		fmt.Fprintf(os.Stderr, "capsize agent: unknown argument %q\n\n%s", args[0], help)
 		return exitUsage
 	}
@@ -73,14 +75,21 @@ func Main(args []string) int {
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGHUP, syscall.SIGINT, syscall.SIGTERM)
 	defer stop()
 	if os.Getenv(workerVariable) == "" {
-		return runGuardian(ctx)
+		return runGuardian(ctx, args)
 	}
 	_ = os.Unsetenv(workerVariable) // the agent's child processes must not inherit it
-	if err := agent.Serve(ctx, os.Stdin, os.Stdout, agent.Notes()); err != nil {
+	if err := work(ctx, isShared); err != nil {
 		log.Print(err)
 		return 1
 	}
 	return 0
+}
+
+func work(ctx context.Context, isShared bool) error {
+	if isShared {
+		return agent.ServeShared(ctx, os.Stdin, agent.Notes())
+	}
+	return agent.Serve(ctx, os.Stdin, os.Stdout, agent.Notes())
 }
 
 // commandOf returns the command that the arguments select; nil if they select none.
@@ -108,8 +117,8 @@ func commandOf(args []string) func() error {
 const workerVariable = "CAPSIZE_AGENT_WORKER"
 
 // runGuardian runs this program again as the worker.
-func runGuardian(ctx context.Context) int {
-	argv, err := self.Argv()
+func runGuardian(ctx context.Context, args []string) int {
+	argv, err := self.Argv(args...)
 	if err != nil {
 		log.Print(err)
 		return 1

@@ -21,6 +21,7 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/progress"
+	"github.com/capsize-raft/capsize/internal/deploy/sharedagent"
 	"github.com/capsize-raft/capsize/internal/run/clock"
 	"github.com/capsize-raft/capsize/internal/run/rules"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
@@ -92,6 +93,8 @@ type search struct {
 // in <runs>/explore. An error means that the search could not begin, continue or be recorded. After a violation such an
 // error is only a note of the result, because the violation counts.
 func Run(ctx context.Context, o Options) (*reports.Exploration, error) {
+	ctx, stopAgent := sharedagent.With(ctx)
+	defer stopAgent()
 	s, err := open(ctx, o)
 	if err != nil {
 		return nil, err

@@ -13,6 +13,7 @@ import (
 // Stat is the status of a process or of a thread.
 type Stat struct {
 	Pid                    int
+	Name                   string
 	State                  byte
 	Parent, Group, Session int
 	HasTerminal            bool
@@ -73,7 +74,7 @@ func Parse(text string) (Stat, error) {
 	if end < 0 || len(fields) <= start {
 		return Stat{}, fmt.Errorf("%.100q is not the status of a process", text)
 	}
-	s := Stat{State: fields[state][0], HasTerminal: fields[terminal] != "0"}
+	s := Stat{Name: rest[:end], State: fields[state][0], HasTerminal: fields[terminal] != "0"}
 	var errs [5]error
 	s.Pid, errs[0] = strconv.Atoi(pid)
 	s.Parent, errs[1] = strconv.Atoi(fields[parent])

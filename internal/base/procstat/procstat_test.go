@@ -12,7 +12,7 @@ const whole = "42 (a) b) S 1 40 39 0 -1 4194560 1 0 0 0 0 0 0 0 20 0 1 0 12345 0
 
 func TestParseStat(t *testing.T) {
 	s, err := Parse(whole)
-	if want := (Stat{Pid: 42, State: 'S', Parent: 1, Group: 40, Session: 39, Start: 12345}); err != nil || s != want || s.Ended() {
+	if want := (Stat{Pid: 42, Name: "a) b", State: 'S', Parent: 1, Group: 40, Session: 39, Start: 12345}); err != nil || s != want || s.Ended() {
 		t.Errorf("%+v, %v", s, err)
 	}
 	if s, err := Parse(strings.Replace(whole, "S 1 40 39 0", "Z 1 40 39 34816", 1)); err != nil || !s.Ended() || !s.HasTerminal {

@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"os/signal"
+	"runtime"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -29,8 +30,7 @@ const (
 	drainTimeout = 500 * time.Millisecond // for a process outside the tree that has the pipe open
 )
 
-// init runs the keeper, so that every program with an agent can start one without any code for it. It also runs on the
-// first thread, which names the process and lives as long as the process does.
+// init runs the keeper, so that every program with an agent can start one without any code for it.
 func init() {
 	if len(os.Args) == 1 && os.Args[0] == KeeperName {
 		keep()
@@ -38,52 +38,85 @@ func init() {
 	}
 }
 
-// keep reads a [Spec] from standard input, writes a report for each event to standard output, and has the log as file
-// descriptor 3.
+// keep runs one program after the other. It reads each [Spec] from standard input, and writes a report for each event
+// to standard output.
 func keep() {
 	// These are caught instead of ignored, because the program would inherit that.
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE, syscall.SIGHUP, syscall.SIGINT, syscall.SIGTERM)
 	reports := json.NewEncoder(os.Stdout)
 	send := func(r report) { _ = reports.Encode(r) } // the program may outlive the agent
-	var spec Spec
-	var log *logfile.Writer
-	var hiding *secrets.Writer
-	var to io.Writer
-	var output *os.File
-	var first Process
-	unix.CloseOnExec(3)
-	err := json.NewDecoder(os.Stdin).Decode(&spec)
-	if err == nil {
-		log, err = openLog(os.NewFile(3, "log"), spec.Keep)
-	}
-	if err == nil {
-		hiding = secrets.NewWriter(log, spec.Secrets)
-		to = &lockedWriter{to: log}
-		if len(spec.Secrets) > 0 { // only then are incomplete lines held back
-			to = &lockedWriter{to: hiding}
+	input, endInput := context.WithCancel(context.Background())
+	specs := make(chan Spec)
+	go func() {
+		defer endInput()
+		defer close(specs)
+		decoder := json.NewDecoder(os.Stdin)
+		for spec := (Spec{}); decoder.Decode(&spec) == nil; spec = (Spec{}) {
+			specs <- spec
 		}
-		first, output, err = startFirst(spec, to)
+	}()
+	for spec := range specs {
+		ended := make(chan error)
+		go func() {
+			runtime.LockOSThread() // it ends with the goroutine, so that the next program gets no filter of system calls
+			ended <- keepProgram(input, spec, send)
+		}()
+		if err := <-ended; err != nil {
+			send(report{Error: err.Error()})
+			return
+		}
 	}
+}
+
+// keepProgram starts a program, and returns when all its processes have ended. The context input ends with the agent,
+// however that ends, because the kernel then closes its end of the pipe.
+func keepProgram(input context.Context, spec Spec, send func(report)) error {
+	file, err := os.OpenFile(spec.Log, os.O_WRONLY|os.O_APPEND, 0)
 	if err != nil {
-		send(report{Error: err.Error()})
-		return
+		return err
 	}
+	defer func() { _ = file.Close() }() // a full disk must not fail the program
+	log, err := openLog(file, spec.Keep)
+	if err != nil {
+		return err
+	}
+	hiding := secrets.NewWriter(log, spec.Secrets)
+	to := &lockedWriter{to: log}
+	if len(spec.Secrets) > 0 { // only then are incomplete lines held back
+		to.to = hiding
+	}
+	first, output, err := startFirst(spec, to)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = output.Close() }() // only read
 	send(report{Process: first})
 	if spec.Leash {
-		go killAfter(os.Stdin)
+		defer context.AfterFunc(input, killDescendants)()
 	}
 	finish := copyOutput(to, output)
-	for {
-		var status syscall.WaitStatus
-		if pid, err := syscall.Wait4(-1, &status, unix.WALL, nil); err == nil {
-			send(report{Process: Process{Pid: pid}, Status: status})
-		} else if !errors.Is(err, syscall.EINTR) {
-			break // no descendant is left
-		}
-	}
+	reapAll(send)
 	finish()
 	_ = hiding.Flush() // the log never fails
-	send(report{Cut: new(log.Finish())})
+	cut := log.Finish()
+	if err := setName(spareName); err != nil {
+		return fmt.Errorf("rename the keeper: %w", err)
+	}
+	send(report{Cut: &cut})
+	return nil
+}
+
+// reapAll reports the end of each child, until no descendant is left.
+func reapAll(send func(report)) {
+	for {
+		var status syscall.WaitStatus
+		pid, err := syscall.Wait4(-1, &status, unix.WALL, nil)
+		if err == nil {
+			send(report{Process: Process{Pid: pid}, Status: status})
+		} else if !errors.Is(err, syscall.EINTR) {
+			return
+		}
+	}
 }
 
 // lockedWriter lets several goroutines write to a log.
@@ -139,13 +172,12 @@ func startFirst(spec Spec, log io.Writer) (first Process, output *os.File, err e
 	}
 	if err == nil {
 		first, err = Find(command.Process.Pid)
+		_ = command.Process.Release() // reapAll waits for it
 	}
 	return first, output, err
 }
 
-// killAfter kills the tree when the agent has ended, however it ended: the kernel then closes its end of the pipe.
-func killAfter(leash io.Reader) {
-	_, _ = io.Copy(io.Discard, leash)
+func killDescendants() {
 	if self, err := Find(os.Getpid()); err == nil {
 		_ = self.Kill(context.Background()) // nobody is left to report an error to
 	}

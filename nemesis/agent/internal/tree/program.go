@@ -5,8 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"os"
-	"os/exec"
 	"slices"
 	"sync"
 	"syscall"
@@ -30,6 +28,7 @@ const (
 type Spec struct {
 	Argv, Env []string // Env is added to the environment of this process
 	Dir       string
+	Log       string // an existing file, to which the output is appended
 	User      string // see [clusters.Process]
 	Disk      string // the mountpoint of the disk layer that must learn of each sync and syncfs; empty: none
 	HookClock bool   // hook the clocks of the first process before its first instruction
@@ -57,7 +56,8 @@ type Program struct {
 	First Process // the process of the command line
 
 	ended  chan struct{}
-	result Result // valid when ended is closed
+	result Result  // valid when ended is closed
+	spare  *keeper // likewise; nil if the keeper has exited
 
 	mu          sync.Mutex
 	servers     []*server
@@ -92,51 +92,39 @@ type Result struct {
 	KeeperLost bool
 }
 
-// Start starts a program whose output is appended to log.
-func Start(spec Spec, log *os.File) (*Program, error) {
-	keeper, err := keeperCommand()
+// Start starts a program under one of the spare keepers, or else under a new one. With nil for spares, the keeper exits
+// with the program.
+func Start(spec Spec, spares *Spares) (*Program, error) {
+	k, err := spares.take()
 	if err != nil {
 		return nil, err
 	}
-	keeper.ExtraFiles = []*os.File{log}
-	leash, err := keeper.StdinPipe() // stays open until Wait
-	if err != nil {
-		return nil, fmt.Errorf("connect to its keeper: %w", err)
-	}
-	out, err := keeper.StdoutPipe()
-	if err != nil {
-		return nil, fmt.Errorf("connect to its keeper: %w", err)
-	}
-	if err := keeper.Start(); err != nil {
-		return nil, fmt.Errorf("start its keeper: %w", err)
-	}
-	p := &Program{ended: make(chan struct{})}
-	p.Root, _ = Find(keeper.Process.Pid) // it exists until Wait
-	reports := json.NewDecoder(out)
 	var started report
-	err = json.NewEncoder(leash).Encode(spec)
+	err = json.NewEncoder(k.specs).Encode(spec)
 	if err == nil {
-		err = reports.Decode(&started)
+		err = k.reports.Decode(&started)
 	}
 	if err != nil {
 		started.Error = fmt.Sprintf("its keeper does not answer: %v", err)
 	}
 	if started.Error != "" {
-		_ = leash.Close()
-		return nil, errors.Join(errors.New(started.Error), keeper.Wait())
+		return nil, errors.Join(errors.New(started.Error), k.dismiss())
 	}
-	p.First = started.Process
-	go p.follow(keeper, reports) // ends with the program, which may outlive the agent
+	p := &Program{Root: k.Process, First: started.Process, ended: make(chan struct{})}
+	go p.follow(k, spares != nil) // ends with the program, which may outlive the agent
 	return p, nil
 }
 
-// follow handles the reports of the keeper until it exits.
-func (p *Program) follow(keeper *exec.Cmd, decoder *json.Decoder) {
+// follow handles the reports of the keeper until the last one.
+func (p *Program) follow(k *keeper, keepsKeeper bool) {
 	reports := make(chan report)
 	go func() {
 		defer close(reports)
-		for r := (report{}); decoder.Decode(&r) == nil; r = (report{}) {
+		for r := (report{}); k.reports.Decode(&r) == nil; r = (report{}) {
 			reports <- r
+			if r.Cut != nil {
+				return
+			}
 		}
 	}()
 	period := checkPeriod
@@ -156,7 +144,11 @@ func (p *Program) follow(keeper *exec.Cmd, decoder *json.Decoder) {
 		period = p.nextCheck()
 		p.mu.Unlock()
 	}
-	_ = keeper.Wait() // its reports have the result
+	if keepsKeeper && cut != nil {
+		p.spare = k
+	} else {
+		_ = k.dismiss() // its reports have the result
+	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.result = Result{Status: p.status(), KeeperLost: cut == nil}

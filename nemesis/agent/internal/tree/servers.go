@@ -78,7 +78,7 @@ func (p *Program) findServers() {
 	}
 	p.searched = time.Now()
 	members := p.Root.Members()
-	listening := listeningSockets()
+	listening := listeningSockets(p.ports)
 	all := slices.Collect(maps.Keys(listening))
 	isOurs := func(socket string) bool { return slices.Contains(p.ports, listening[socket]) }
 	owners := make(map[int]Process) // by pid: the highest process that listens, among it and its ancestors
@@ -141,13 +141,18 @@ func (p Process) holds(sockets []string) []string {
 	return slices.DeleteFunc(p.descriptors(), func(link string) bool { return !slices.Contains(sockets, link) })
 }
 
-// listeningSockets returns the port of each listening TCP socket in this network namespace.
-func listeningSockets() map[string]int {
+// listeningSockets returns the port of each listening TCP socket in this network namespace. It leaves out those of IPv6
+// if all wanted ports are among the others, because the kernel takes milliseconds to find that a table is empty.
+func listeningSockets(wanted []int) map[string]int {
 	ports := make(map[string]int)
 	for _, name := range []string{"/proc/net/tcp", "/proc/net/tcp6"} {
 		if table, err := os.Open(name); err == nil { // the second exists only with IPv6
 			parseSockets(table, ports)
 			_ = table.Close() // only read
+		}
+		found := slices.Collect(maps.Values(ports))
+		if !slices.ContainsFunc(wanted, func(port int) bool { return !slices.Contains(found, port) }) {
+			break
 		}
 	}
 	return ports

@@ -3,7 +3,7 @@
 // Process groups and sessions cannot do that, because timeout(1), sudo(8), setsid(1) and daemons leave them, and
 // cgroups need privileges. So [Start] puts a keeper above the program: a copy of this executable that adopts every
 // orphan (PR_SET_CHILD_SUBREAPER in prctl(2)). The program is then exactly the descendants of its keeper. The keeper
-// also writes the program's log, and it exits when its last descendant has.
+// also writes the program's log. When its last descendant has ended, it exits or waits for another program.
 package tree
 
 import (
@@ -21,6 +21,9 @@ import (
 // KeeperName is the name of a keeper in lists of processes. The kernel keeps 15 bytes of it.
 const KeeperName = "capsize-keeper"
 
+// spareName is the name of a keeper whose program has ended. To all functions of this package it has ended too.
+const spareName = "capsize-spare"
+
 // Process identifies a process. The kernel may reuse its pid, but not with the same start time.
 type Process struct {
 	Pid   int    `json:"pid"`
@@ -37,7 +40,7 @@ func running(pid int) (Process, bool) {
 		_, threads := Threads(pid)
 		return Process{pid, s.Start}, threads > 0
 	}
-	return Process{pid, s.Start}, err == nil
+	return Process{pid, s.Start}, err == nil && s.Name != spareName
 }
 
 // Find returns the identity of a process that has not been reaped yet.
@@ -66,7 +69,7 @@ func (p Process) String() string {
 // member of its tree. A process that forks or ends meanwhile may hide its children, so callers that must reach all of
 // them repeat the call.
 func (p Process) Members() []Process {
-	isKeeper := p.name() == KeeperName
+	root, _ := procstat.Read(p.Pid) // it may have ended
 	if !p.Runs() {
 		return nil
 	}
@@ -79,7 +82,7 @@ func (p Process) Members() []Process {
 			}
 		}
 	}
-	if isKeeper {
+	if root.Name == KeeperName {
 		return members[1:]
 	}
 	return members

@@ -1,0 +1,148 @@
+// Package sharedagent lets the tests of a search share one agent for all their nodes on this machine. An agent for each
+// node would take more processor time than the nodes do, both to start and to wake up for each message that it relays.
+//
+// Each node still has a session of its own, which heals its faults when it ends. If the agent is lost, all active tests
+// lose their nodes, and the next session starts another agent.
+package sharedagent
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"os/exec"
+	"sync"
+	"time"
+
+	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/internal/base/handover"
+	"github.com/capsize-raft/capsize/internal/base/platform"
+	"github.com/capsize-raft/capsize/internal/base/self"
+	"github.com/capsize-raft/capsize/nemesis/agent"
+	"github.com/capsize-raft/capsize/programs"
+)
+
+// Agent starts its process for the first session. Its methods may be called concurrently.
+type Agent struct {
+	mu      sync.Mutex
+	current *process       // nil before the first session
+	exits   sync.WaitGroup // of all processes so far
+}
+
+// process is the guardian of an agent.
+type process struct {
+	*os.Process
+	sender *handover.Sender
+	stderr clusters.Tail
+}
+
+type key struct{}
+
+// With returns a context whose runs share an agent. The caller calls stop after these runs, which waits for its exit.
+func With(ctx context.Context) (shared context.Context, stop func()) {
+	a := new(Agent)
+	return context.WithValue(ctx, key{}, a), a.stop
+}
+
+// From returns the agent of a context; nil if it has none.
+func From(ctx context.Context) *Agent {
+	a, _ := ctx.Value(key{}).(*Agent)
+	return a
+}
+
+// Attach begins a session. Closing it waits until the agent has healed.
+func (a *Agent) Attach() (io.ReadWriteCloser, error) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.current != nil {
+		if s, err := a.current.attach(); err == nil {
+			return s, nil
+		}
+		a.current.sender.Close() // the process was lost
+	}
+	next, err := a.start()
+	if err != nil {
+		return nil, fmt.Errorf("start the shared agent: %w", err)
+	}
+	a.current = next
+	return next.attach()
+}
+
+// start starts a process. Its own group keeps Ctrl-C from it, because the checker then instructs it.
+func (a *Agent) start() (*process, error) {
+	program, err := os.Executable()
+	if err != nil {
+		return nil, err
+	}
+	sender, theirs, err := handover.NewSender()
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = theirs.Close() }() // the child has its own copy
+	p := &process{sender: sender}
+	command := exec.Command(program, self.Argument(programs.Agent), agent.SharedCommand)
+	command.Stdin = theirs
+	command.Stderr = &p.stderr
+	command.WaitDelay = clusters.KillLimit
+	command.SysProcAttr = platform.OwnGroup()
+	if err := command.Start(); err != nil {
+		sender.Close()
+		return nil, err
+	}
+	p.Process = command.Process
+	a.exits.Go(func() { _ = command.Wait() }) // its sessions have reported their failures
+	return p, nil
+}
+
+func (a *Agent) stop() {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	last := a.current
+	if last == nil {
+		return
+	}
+	last.sender.Close()
+	late := time.AfterFunc(exitTimeout, func() { _ = last.Kill() }) // it may just have exited
+	defer late.Stop()
+	a.exits.Wait()
+}
+
+// exitTimeout is enough for a guardian to kill an agent that hangs, and to undo its faults.
+const exitTimeout = 30 * time.Second
+
+func (p *process) attach() (io.ReadWriteCloser, error) {
+	conn, err := p.sender.Connect()
+	if err != nil {
+		return nil, clusters.WithStderr(err, p.stderr.String())
+	}
+	return session{conn, p}, nil
+}
+
+// session is a connection to the agent.
+type session struct {
+	*net.UnixConn
+	process *process
+}
+
+// Read implements io.Reader. After the end of the session its error has the last lines of the agent.
+func (s session) Read(b []byte) (int, error) {
+	n, err := s.UnixConn.Read(b)
+	if err != nil {
+		err = clusters.WithStderr(err, s.process.stderr.String())
+	}
+	return n, err
+}
+
+// Close ends the agent's input, upon which it heals and closes its side.
+func (s session) Close() error {
+	_ = s.CloseWrite() // it may have closed its side already
+	_ = s.SetReadDeadline(time.Now().Add(clusters.ExitLimit))
+	_, err := io.Copy(io.Discard, s.UnixConn)
+	_ = s.UnixConn.Close() // nothing is buffered
+	if errors.Is(err, os.ErrDeadlineExceeded) {
+		return fmt.Errorf("the shared agent did not end a session within %s", clusters.ExitLimit)
+	}
+	return nil
+}
