@@ -16,6 +16,7 @@ func lines(t *testing.T) string { return absolute(t, "../../docs/examples/lines/
 // does not.
 func TestConformChecksAdapters(t *testing.T) {
 	testenv.Long(t)
+	t.Parallel()
 	needProgram(t, python)
 	for name, c := range map[string]struct {
 		args   []string
@@ -46,6 +47,7 @@ func TestConformChecksAdapters(t *testing.T) {
 
 func TestSystemsAreComparedUnderTheSameFaults(t *testing.T) {
 	testenv.Long(t)
+	t.Parallel()
 	needProgram(t, python)
 	c := newChecker(t, "compare", "raftnode", "example="+lines(t), "--nodes=3", "--time-limit=10s", "--rate=200", "--seed=4")
 	if status := c.run(t); status != 0 {

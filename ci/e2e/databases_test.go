@@ -58,6 +58,7 @@ func TestRqliteIsValidUnderFaults(t *testing.T) {
 // A node of etcd may answer serializable reads with stale data, as its documentation says.
 func TestStaleReadsAreInvalidUnlessTheWorkloadAllowsThem(t *testing.T) {
 	testenv.Long(t)
+	t.Parallel()
 	needInstalled(t, "etcd")
 	for workload, want := range map[string]int{"local-reads": 1, "stale-reads": 0} {
 		t.Run(workload, func(t *testing.T) {

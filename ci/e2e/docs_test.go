@@ -48,6 +48,7 @@ func TestCommandsOfTheDocsWork(t *testing.T) {
 // TestCommandsInTheTextOfTheDocsExist validates what pages write as `checker …` between the blocks.
 func TestCommandsInTheTextOfTheDocsExist(t *testing.T) {
 	testenv.Slow(t)
+	t.Parallel()
 	seen := make(map[string]bool)
 	for _, path := range docPages(t) {
 		text := regexp.MustCompile("(?ms)^```.*?^```").ReplaceAllString(readRepository(t, path), "")

@@ -12,6 +12,7 @@ import (
 
 func TestDoctorPassesAWorkingSetup(t *testing.T) {
 	testenv.Slow(t)
+	t.Parallel()
 	c := newChecker(t, "doctor")
 	if status := c.run(t); status != 0 || !strings.Contains(c.out.String(), "A run with these flags works") {
 		t.Errorf("exit status %d\n%s", status, c.out.String())

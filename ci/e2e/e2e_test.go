@@ -1,5 +1,8 @@
 // Package e2e tests the checker end to end: the built programs, command lines, exit statuses and run
 // directories.
+//
+// A test calls t.Parallel unless it needs a quiet machine, because its run is short or its system fails when it is slow,
+// or unless its subtests already occupy the machine.
 package e2e
 
 import (
@@ -37,7 +40,8 @@ var programs = sync.OnceValues(func() (string, error) {
 	}
 	programsDir = dir
 	// With -trimpath the checker cannot find this checkout, like one that is installed.
-	build := exec.Command("go", "build", "-trimpath", "-o", dir+string(filepath.Separator), "./cmd/...")
+	// Without symbols it is linked and copied to the nodes sooner.
+	build := exec.Command("go", "build", "-trimpath", "-ldflags=-s", "-o", dir+string(filepath.Separator), "./cmd/...")
 	build.Dir = filepath.Join("..", "..")
 	build.Env = append(os.Environ(), "CGO_ENABLED=0")
 	if out, err := build.CombinedOutput(); err != nil {
@@ -156,6 +160,7 @@ func needDocker(t *testing.T) {
 
 func TestTheReferenceNodeIsValidUnderFaults(t *testing.T) {
 	testenv.Long(t)
+	t.Parallel()
 	for _, cluster := range []string{"local", "docker"} {
 		t.Run(cluster, func(t *testing.T) {
 			if cluster == "docker" {
@@ -254,11 +259,12 @@ func corruptOneRead(t *testing.T, path string) {
 
 func TestCtrlCStopsHealsAndChecksTheRun(t *testing.T) {
 	testenv.Long(t)
+	t.Parallel()
 	c := newChecker(t, "run", "--time-limit=60s", "--seed=5")
 	if err := c.Start(); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, 30*time.Second, "a fault took effect", func() bool { return strings.Contains(history(c.Dir), `"landed"`) })
+	eventually(t, callLimit, "a fault took effect", func() bool { return strings.Contains(history(c.Dir), `"landed"`) })
 	if err := c.Process.Signal(os.Interrupt); err != nil {
 		t.Fatal(err)
 	}

@@ -32,6 +32,7 @@ func explored(t *testing.T, want int, args ...string) (result exploration) {
 
 func TestExploreReportsAViolation(t *testing.T) {
 	testenv.Long(t)
+	t.Parallel()
 	result := explored(t, 1, "--system=maelstrom", "--node-binary="+absolute(t, unreplicated), "--budget=2m", "--shrink=5s")
 	if _, err := os.Stat(result.Failures[0].Report); err != nil {
 		t.Error(err)
@@ -45,6 +46,7 @@ func TestExploreReportsAViolation(t *testing.T) {
 
 func TestExploreHasNoVerdictOnASystemThatDoesNotStart(t *testing.T) {
 	testenv.Long(t)
+	t.Parallel()
 	explored(t, 3, "--system=maelstrom", "--node-binary="+absolute(t, unreplicated), "--workload=unique-ids", "--budget=2m")
 }
 

@@ -211,6 +211,7 @@ func TestEveryFaultTakesEffectAndHealsInContainers(t *testing.T) {
 
 func TestAnUnsupportedFaultIsRejectedBeforeTheStart(t *testing.T) {
 	testenv.Long(t)
+	t.Parallel()
 	needDocker(t)
 	path := filepath.Join(t.TempDir(), "freeze.yaml")
 	if err := os.WriteFile(path, []byte("steps: [{at: 1s, duration: 1s, fault: freeze, target: n1}]\n"), 0o600); err != nil {

@@ -14,6 +14,7 @@ import (
 // the history must name the node that answered.
 func TestARaftWhoseFollowersRefuseIsValidUnderFaults(t *testing.T) {
 	testenv.Long(t)
+	t.Parallel()
 	needProgram(t, python)
 	for _, workload := range []string{"register", "list-transactions"} {
 		t.Run(workload, func(t *testing.T) {

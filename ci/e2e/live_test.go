@@ -16,6 +16,7 @@ import (
 // A run of an hour must end soon after a node dies, with the verdict and the evidence of a complete run.
 func TestANodeThatDiesEndsTheRun(t *testing.T) {
 	testenv.Long(t)
+	t.Parallel()
 	c := newChecker(t, "run", "--time-limit=1h", "--nemesis=none", "--nodes=3")
 	if err := c.Start(); err != nil {
 		t.Fatal(err)

@@ -15,6 +15,7 @@ import (
 // Another user runs nodes that each need their own IP address.
 func TestNodesWithAddressesNeedNoRoot(t *testing.T) {
 	testenv.Long(t)
+	t.Parallel()
 	needInstalled(t, "etcd")
 	if os.Geteuid() != 0 {
 		t.Skip("needs root to become another user")

@@ -10,6 +10,7 @@ import (
 // The store answers nothing while one of three nodes is isolated. Otherwise it is correct.
 func TestASystemThatStopsServingBesideAnIsolatedNodeIsInvalid(t *testing.T) {
 	testenv.Long(t)
+	t.Parallel()
 	needProgram(t, python)
 	for limit, want := range map[string]int{"": 1, "none": 0} {
 		t.Run("limit "+limit, func(t *testing.T) {

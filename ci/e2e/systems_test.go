@@ -201,6 +201,7 @@ func TestASystemWithSplitBrainIsInvalidUnderPartitions(t *testing.T) {
 // that does not support the workload is reported immediately.
 func TestMaelstromNodes(t *testing.T) {
 	testenv.Long(t)
+	t.Parallel()
 	needProgram(t, python)
 	for _, c := range []struct {
 		name string
@@ -242,6 +243,7 @@ func TestAStaticNodeOfMaelstromRunsInContainers(t *testing.T) {
 // and faults that find the other operations valid must detect that.
 func TestReadsWithoutAQuorumAreInvalid(t *testing.T) {
 	testenv.Long(t)
+	t.Parallel()
 	for _, system := range []string{"etcd-raft", "dragonboat"} {
 		t.Run(system, func(t *testing.T) {
 			t.Parallel()
