@@ -49,7 +49,7 @@ func (f *fixture) says(node string) (wall time.Time, uptime time.Duration) {
 }
 
 func (f *fixture) clockStep(params ...string) Step {
-	step := Step{Fault: "clock", Target: "n1", Duration: 2 * short, Params: map[string]string{}}
+	step := Step{Fault: "clock", Target: "n1", Duration: 8 * short, Params: map[string]string{}}
 	for i := 0; i < len(params); i += 2 {
 		step.Params[params[i]] = params[i+1]
 	}
@@ -59,22 +59,18 @@ func (f *fixture) clockStep(params ...string) Step {
 func TestAJumpIsSeenByTheTargetAloneAndTakenBack(t *testing.T) {
 	testenv.Slow(t)
 	f := newFixture(t, 2, withClocks(t))
-	n := f.nemesis(f.clockStep("kind", "jump", "by", "1h"))
-	n.injector.clock = func(_ context.Context, node string) (time.Time, error) {
+	run := f.runManually(t, f.clockStep("kind", "jump", "by", "1h"))
+	run.n.injector.clock = func(_ context.Context, node string) (time.Time, error) {
 		wall, _ := f.says(node)
 		return wall, nil
 	}
-	over := make(chan error, 1)
-	go func() { over <- n.Run(context.Background()) }()
-	eventually(t, "it landed", func() bool { return len(f.recorded.phases(1)) >= 2 })
+	run.begin(1)
 	ahead, _ := f.says("n1")
 	other, _ := f.says("n2")
 	if off := time.Until(ahead) - time.Hour; off.Abs() > time.Minute || time.Until(other).Abs() > time.Minute {
 		t.Errorf("n1 says %s, n2 %s", ahead, other)
 	}
-	if err := <-over; err != nil {
-		t.Fatal(err)
-	}
+	run.end(1)
 	expectPhases(t, f.recorded, 1, injectedAndHealed...)
 	if proof := f.recorded.phase(t, 1, histories.TookEffect).Fault.Proof[0]; !strings.Contains(proof, "REALTIME +1h0m0s at rate 1, MONOTONIC +0s at rate 1") || !strings.Contains(proof, "it reports that it moved by +") {
 		t.Errorf("proof %q", proof)
@@ -86,18 +82,14 @@ func TestAJumpIsSeenByTheTargetAloneAndTakenBack(t *testing.T) {
 
 func TestAFrozenClockStandsStillForTheTargetAndGoesOn(t *testing.T) {
 	f := newFixture(t, 1, withClocks(t))
-	n := f.nemesis(f.clockStep("kind", "freeze", "clock", "both"))
-	over := make(chan error, 1)
-	go func() { over <- n.Run(context.Background()) }()
-	eventually(t, "it landed", func() bool { return len(f.recorded.phases(1)) >= 2 })
+	run := f.runManually(t, f.clockStep("kind", "freeze", "clock", "both"))
+	run.begin(1)
 	wall, up := f.says("n1")
 	time.Sleep(20 * time.Millisecond) // of real time, in which the frozen clock must not move
 	if again, upAgain := f.says("n1"); !again.Equal(wall) || upAgain != up {
 		t.Errorf("the clocks went on: %s, %s", again.Sub(wall), upAgain-up)
 	}
-	if err := <-over; err != nil {
-		t.Fatal(err)
-	}
+	run.end(1)
 	expectPhases(t, f.recorded, 1, injectedAndHealed...)
 	later, upLater := f.says("n1")
 	if time.Until(later).Abs() > time.Minute || upLater < up {
@@ -110,6 +102,7 @@ func TestAStrobeJumpsThereAndBack(t *testing.T) {
 	testenv.Slow(t)
 	for _, which := range []string{realtime, catalog.Monotonic, bothClocks} {
 		t.Run(which, func(t *testing.T) {
+			t.Parallel()
 			f := newFixture(t, 1, withClocks(t))
 			n := f.nemesis(f.clockStep("kind", "strobe", "clock", which, "by", "3s", "period", "40ms"))
 			if err := n.Run(t.Context()); err != nil {
@@ -129,23 +122,17 @@ func TestAStrobeJumpsThereAndBack(t *testing.T) {
 func TestAClockIsWrongForTheNextLifeTooAndOverlapsAddUp(t *testing.T) {
 	testenv.Slow(t)
 	f := newFixture(t, 1, withClocks(t))
-	first, second := f.clockStep("by", "1h"), f.clockStep("by", "2h")
-	first.Duration, second.Duration = 8*short, 12*short
-	second.At = short
-	n := f.nemesis(first, second, Step{At: 2 * short, Fault: "kill", Target: "n1", Duration: short})
-	over := make(chan error, 1)
-	go func() { over <- n.Run(context.Background()) }()
-	eventually(t, "the kill is healed", func() bool { return len(f.recorded.phases(3)) == 4 })
+	run := f.runManually(t, f.clockStep("by", "1h"), f.clockStep("by", "2h"), Step{Fault: "kill", Target: "n1"})
+	run.begin(1, 2, 3)
+	run.end(3)
 	if wall, _ := f.says("n1"); (time.Until(wall) - 3*time.Hour).Abs() > time.Minute {
 		t.Errorf("with 1h and 2h in force the new process says %s", wall)
 	}
-	eventually(t, "the first is healed", func() bool { return len(f.recorded.phases(1)) == 4 })
+	run.end(1)
 	if wall, _ := f.says("n1"); (time.Until(wall) - 2*time.Hour).Abs() > time.Minute {
 		t.Errorf("with 2h in force it says %s", wall)
 	}
-	if err := <-over; err != nil {
-		t.Fatal(err)
-	}
+	run.end(2)
 	for id := 1; id <= 3; id++ {
 		expectPhases(t, f.recorded, id, injectedAndHealed...)
 	}

@@ -352,8 +352,6 @@ type fixture struct {
 	system     Members
 	releases   Releases
 	failpoints func(node string) string
-
-	stop context.CancelFunc // ends the run of begin before its time
 }
 
 func newFixture(t testing.TB, n int, change ...func(*testCluster)) *fixture {

@@ -140,6 +140,20 @@ func (c *testCluster) found(node string) []int {
 	return found
 }
 
+// blocks returns how many blocks the log of a node has.
+func (c *testCluster) blocks(node string) int {
+	info, err := os.Stat(filepath.Join(c.process(node).Data, "log"))
+	if err != nil {
+		return 0
+	}
+	return int(info.Size() / blockSize)
+}
+
+func (f *fixture) awaitBlocks(node string, count int) {
+	f.t.Helper()
+	eventually(f.t, fmt.Sprintf("%s has written %d blocks", node, count), func() bool { return f.blocks(node) >= count })
+}
+
 func keepData(c *testCluster) { c.disks = true }
 
 func needDisks(t *testing.T) {
@@ -240,13 +254,11 @@ func TestADiskFaultThatNobodyMeetsHasMissedUnlessAnotherFaultExplainsIt(t *testi
 	}
 
 	f.recorded = &recorded{}
-	n = f.nemesis(
-		Step{Fault: "pause", Target: "n2", Duration: time.Second},
-		Step{At: short / 2, Fault: "disk", Target: "n2", Duration: time.Second, Params: patient},
-	)
-	if err := n.Run(t.Context()); err != nil {
-		t.Fatal(err)
-	}
+	run := f.runManually(t, Step{Fault: "pause", Target: "n2"}, Step{Fault: "disk", Target: "n2", Params: patient})
+	run.begin(1, 2)
+	run.end(1)
+	eventually(t, "n2 meets the fault", func() bool { return strings.Contains(f.log("n2"), "input/output error") })
+	run.end(2)
 	expectPhases(t, f.recorded, 1, injectedAndHealed...)
 	if proof := f.recorded.phase(t, 2, histories.TookEffect).Fault.Proof; !strings.Contains(proof[0], "step 1 (pause n2) is active too") {
 		t.Errorf("proof %q", proof)
@@ -291,13 +303,18 @@ func TestTheHealOfOneDiskFaultLeavesTheOthers(t *testing.T) {
 	testenv.Slow(t)
 	needDisks(t)
 	f := newFixture(t, 1, keepData)
-	n := f.nemesis(
-		Step{Fault: "disk", Target: "n1", Duration: 4 * short, Params: map[string]string{"kind": "slow", "delay": "10ms"}},
-		Step{At: short, Fault: "disk", Target: "n1", Duration: short, Params: map[string]string{"kind": "slow", "on": "write", "delay": "10ms"}},
+	run := f.runManually(t,
+		Step{Fault: "disk", Target: "n1", Params: map[string]string{"kind": "slow", "delay": "10ms"}},
+		Step{Fault: "disk", Target: "n1", Params: map[string]string{"kind": "slow", "on": "write", "delay": "10ms"}},
 	)
-	if err := n.Run(t.Context()); err != nil {
-		t.Fatal(err)
-	}
+	run.begin(1)
+	before := f.blocks("n1")
+	run.begin(2)
+	f.awaitBlocks("n1", f.blocks("n1")+4)
+	run.end(2)
+	after := f.blocks("n1")
+	f.awaitBlocks("n1", after+2*(after-before)+4)
+	run.end(1)
 	for id := range 2 {
 		expectPhases(t, f.recorded, id+1, injectedAndHealed...)
 	}
@@ -319,10 +336,7 @@ func TestAPowerFailureKeepsWhatTheSyncfsOfAChildHasSaved(t *testing.T) {
 	needDisks(t)
 	f := newFixture(t, 1, keepData, func(c *testCluster) { c.flags = []string{"never syncs", "syncs the file system"} })
 	n := f.nemesis(Step{Fault: "power-failure", Duration: short})
-	eventually(t, "the third block is written", func() bool {
-		info, err := os.Stat(filepath.Join(f.process("n1").Data, "log"))
-		return err == nil && info.Size() >= 3*blockSize
-	})
+	f.awaitBlocks("n1", 3)
 	if err := n.Run(t.Context()); err != nil {
 		t.Fatal(err)
 	}
@@ -343,16 +357,9 @@ func TestAPowerFailureTakesWhatWasNotSyncedAndNothingElse(t *testing.T) {
 					}
 				})
 				n := f.nemesis(Step{Fault: "power-failure", Duration: short, Params: map[string]string{"lost": mode}})
-				blocks := func() int {
-					info, err := os.Stat(filepath.Join(f.process("n1").Data, "log"))
-					if err != nil {
-						return 0
-					}
-					return int(info.Size() / blockSize)
-				}
-				eventually(t, "some blocks are written", func() bool { return blocks() >= 5 })
-				had := blocks()
-				eventually(t, "the last of them is synced", func() bool { return blocks() > had })
+				f.awaitBlocks("n1", 5)
+				had := f.blocks("n1")
+				f.awaitBlocks("n1", had+1) // the one before is synced then
 				if err := n.Run(t.Context()); err != nil {
 					t.Fatal(err)
 				}
@@ -381,9 +388,9 @@ func TestAProcessDiesAtTheChosenFsync(t *testing.T) {
 	needDisks(t)
 	f := newFixture(t, 2, keepData, func(c *testCluster) { c.idle = map[string]bool{"n2": true} })
 	n := f.nemesis(
-		Step{Fault: "kill-at", Target: "n1", Duration: short, Params: map[string]string{"fsyncs": "7"}},
-		Step{At: 2 * short, Fault: "kill-at", Target: "n1", Duration: short, Params: map[string]string{"fsyncs": "0", "bytes": "5KiB", "lost": "none"}},
-		Step{At: 4 * short, Fault: "kill-at", Target: "n2", Duration: short, Params: map[string]string{"patience": "100ms"}},
+		Step{Lane: 1, Fault: "kill-at", Target: "n1", Duration: short, Params: map[string]string{"fsyncs": "7"}},
+		Step{Lane: 1, Fault: "kill-at", Target: "n1", Duration: short, Params: map[string]string{"fsyncs": "0", "bytes": "5KiB", "lost": "none"}},
+		Step{Lane: 1, Fault: "kill-at", Target: "n2", Duration: short, Params: map[string]string{"patience": "100ms"}},
 	)
 	if err := n.Run(t.Context()); err != nil {
 		t.Fatal(err)
@@ -419,11 +426,12 @@ func TestDamagedFilesAreFoundAndGivenBackToWhomCannotRunWithThem(t *testing.T) {
 				c.bare = true
 			}
 		})
-		n := f.nemesis( // far enough from each other for a busy machine: steps that overlap share a life
-			Step{At: short, Fault: "file", Target: "n1", Duration: short},
-			Step{At: 25 * short, Fault: "file", Target: "n1", Duration: short, Params: map[string]string{"kind": "truncate", "bytes": "5120"}},
-			Step{At: 50 * short, Fault: "file", Target: "n1", Duration: short, Params: map[string]string{"kind": "swap", "age": "300ms", "files": "lo?"}},
-			Step{At: 75 * short, Fault: "file", Target: "n1", Duration: short, Params: map[string]string{"files": "no such"}},
+		f.awaitBlocks("n1", 40)
+		n := f.nemesis( // in one lane, because steps that overlap share a life
+			Step{Lane: 1, Fault: "file", Target: "n1", Duration: short},
+			Step{Lane: 1, Fault: "file", Target: "n1", Duration: short, Params: map[string]string{"kind": "truncate", "bytes": "5120"}},
+			Step{Lane: 1, Fault: "file", Target: "n1", Duration: short, Params: map[string]string{"kind": "swap", "age": "300ms", "files": "lo?"}},
+			Step{Lane: 1, Fault: "file", Target: "n1", Duration: short, Params: map[string]string{"files": "no such"}},
 		)
 		if err := n.Run(t.Context()); err != nil {
 			t.Fatal(err)

@@ -17,7 +17,7 @@ import (
 func TestAHealedNodeIsNotWaitedForWhenAnotherStepTakesItDown(t *testing.T) {
 	testenv.Slow(t)
 	f := newFixture(t, 2)
-	n := f.nemesis(Step{Duration: short, Fault: "kill", Target: "n2"}, Step{At: 4 * short, Duration: short, Fault: "kill", Target: "n2"})
+	run := f.runManually(t, Step{Fault: "kill", Target: "n2"}, Step{Fault: "kill", Target: "n2"})
 	var first atomic.Bool
 	f.ready = func(ctx context.Context, node string) error {
 		if first.CompareAndSwap(false, true) { // it answers no more before the second step
@@ -26,9 +26,11 @@ func TestAHealedNodeIsNotWaitedForWhenAnotherStepTakesItDown(t *testing.T) {
 		}
 		return f.serves(ctx, node)
 	}
-	if err := n.Run(t.Context()); err != nil {
-		t.Fatal(err)
-	}
+	run.begin(1)
+	run.beginHealing(1)
+	eventually(t, "n2 is restarted", first.Load)
+	run.begin(2)
+	run.end(1, 2)
 	for id, want := range []string{"n2: restarted, and killed by step 2", "n2: restarted, and serves"} {
 		expectPhases(t, f.recorded, id+1, injectedAndHealed...)
 		if proof := f.recorded.phase(t, id+1, histories.Healed).Fault.Proof; len(proof) != 1 || proof[0] != want {

@@ -125,41 +125,47 @@ func TestARemovedNodeIsAddedAndALearnerPromotedAndBothAreUndone(t *testing.T) {
 	for _, c := range []struct {
 		what   string
 		steps  []Step
+		ends   []int    // the steps, in the order in which they end
 		want   []string // the changes
 		active map[int]string
 		healed map[int]string
 	}{
 		{
 			"added as a voter, and out again until the removal ends",
-			[]Step{step("remove", "n5", 0, 6*short, nil), step("add", Removed, 0, 3*short, nil)},
+			[]Step{{Fault: "remove", Target: "n5"}, {Fault: "add", Target: Removed}},
+			[]int{2, 1},
 			[]string{"remove n5", "add n5", "remove n5", "add-learner n5", "promote n5"},
 			map[int]string{2: "n5 joins as a voter, member 6: a majority of the voters lists n1 (1), n2 (2), n3 (3), n4 (4), n5 (6)"},
 			map[int]string{1: "n5 is a voter, member 7, and answers", 2: "n5, member 6, removed: a majority of the voters lists n1 (1), n2 (2), n3 (3), n4 (4); n5: pid"},
 		},
 		{
 			"the removal ends first: it stays",
-			[]Step{step("remove", "n5", 0, 3*short, nil), step("add", "n5", 0, 6*short, nil)},
+			[]Step{{Fault: "remove", Target: "n5"}, {Fault: "add", Target: "n5"}},
+			[]int{1, 2},
 			[]string{"remove n5", "add n5"},
 			nil,
 			map[int]string{1: "n5 stays a voter, member 6, and answers", 2: "n5 stays a voter, member 6, and answers"},
 		},
 		{
 			"a learner has a vote for a while",
-			[]Step{step("demote", "n5", 0, 6*short, nil), step("promote", Learner, 0, 3*short, nil)},
+			[]Step{{Fault: "demote", Target: "n5"}, {Fault: "promote", Target: Learner}},
+			[]int{2, 1},
 			[]string{"demote n5", "promote n5", "demote n5", "promote n5"},
 			map[int]string{2: "n5 is a voter, member 5, and answers"},
 			map[int]string{1: "n5 is a voter", 2: "n5 is a learner, member 5: a majority of the voters lists n1 (1), n2 (2), n3 (3), n4 (4), n5 (5) learner"},
 		},
 		{
 			"the demotion ends first: it keeps the vote",
-			[]Step{step("demote", "n5", 0, 3*short, nil), step("promote", "n5", 0, 6*short, nil)},
+			[]Step{{Fault: "demote", Target: "n5"}, {Fault: "promote", Target: "n5"}},
+			[]int{1, 2},
 			[]string{"demote n5", "promote n5"},
 			nil,
 			map[int]string{2: "n5 stays a voter"},
 		},
 		{
 			"added as a learner, promoted, and all the way back",
-			[]Step{step("remove", "n5", 0, 9*short, nil), step("add", Removed, 0, 6*short, learner), step("promote", Learner, 0, 3*short, nil)},
+			[]Step{{Fault: "remove", Target: "n5"}, {Fault: "add", Target: Removed, Params: learner}, {Fault: "promote", Target: Learner}},
+			[]int{3, 2, 1},
 			[]string{"remove n5", "add-learner n5", "promote n5", "demote n5", "remove n5", "add-learner n5", "promote n5"},
 			map[int]string{2: "n5 joins as a learner, member 6", 3: "n5 is a voter, member 6"},
 			map[int]string{3: "n5 is a learner", 2: "n5, member 6, removed"},
@@ -167,10 +173,12 @@ func TestARemovedNodeIsAddedAndALearnerPromotedAndBothAreUndone(t *testing.T) {
 	} {
 		t.Run(c.what, func(t *testing.T) {
 			f.recorded.events = nil
-			n, system := f.changing(c.steps...)
-			if err := n.Run(t.Context()); err != nil {
-				t.Fatal(err)
+			_, system := f.changing()
+			run := f.runManually(t, c.steps...)
+			for i := range c.steps {
+				run.begin(i + 1)
 			}
+			run.end(c.ends...)
 			for i := range c.steps {
 				expectPhases(t, f.recorded, i+1, injectedAndHealed...)
 			}
@@ -187,7 +195,7 @@ func TestARemovedNodeIsAddedAndALearnerPromotedAndBothAreUndone(t *testing.T) {
 			if list, _ := system.List(t.Context(), ""); votersIn(list) != len(f.nodes) {
 				t.Errorf("in the end the members are %s", membership.Describe(list))
 			}
-			if err := n.HealAll(t.Context()); err != nil {
+			if err := run.n.HealAll(t.Context()); err != nil {
 				t.Error(err)
 			}
 		})
@@ -197,15 +205,15 @@ func TestARemovedNodeIsAddedAndALearnerPromotedAndBothAreUndone(t *testing.T) {
 func TestWhoIsAMemberIsNotAddedAndWhoHasAVoteIsNotPromoted(t *testing.T) {
 	testenv.Slow(t)
 	f := newFixture(t, 5)
-	n, system := f.changing(
-		step("remove", "n5", 0, 6*short, nil), step("demote", "n4", 0, 6*short, nil),
-		step("add", "n3", 0, short, nil), step("promote", "n3", 0, short, nil), // nobody removed or demoted n3
-		step("add", "n5", short, 2*short, nil), step("promote", "n4", short, 2*short, nil),
-		step("add", "n5", 2*short, short, nil), step("promote", "n4", 2*short, short, nil), // twice
+	_, system := f.changing()
+	run := f.runManually(t,
+		Step{Fault: "remove", Target: "n5"}, Step{Fault: "demote", Target: "n4"},
+		Step{Fault: "add", Target: "n3"}, Step{Fault: "promote", Target: "n3"}, // nobody removed or demoted n3
+		Step{Fault: "add", Target: "n5"}, Step{Fault: "promote", Target: "n4"},
+		Step{Fault: "add", Target: "n5"}, Step{Fault: "promote", Target: "n4"}, // twice
 	)
-	if err := n.Run(t.Context()); err != nil {
-		t.Fatal(err)
-	}
+	run.begin(1, 2, 3, 4, 5, 6, 7, 8)
+	run.end(5, 6, 1, 2)
 	for id, why := range map[int]string{3: "add n3: n3 is not removed", 4: "promote n3: n3 is not a learner", 7: "n5 is a voter already, by step 5", 8: "n4 is a voter already, by step 6"} {
 		expectPhases(t, f.recorded, id, undone...)
 		if got := f.recorded.phase(t, id, histories.Missed).Error; !strings.Contains(got, why) {

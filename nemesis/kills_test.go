@@ -42,13 +42,26 @@ func TestAProcessThatIgnoresSIGTERMIsAMissedFaultAndRunsInTheEnd(t *testing.T) {
 	}
 }
 
+// awaitLives waits until it has seen a node run as that many different processes.
+func (f *fixture) awaitLives(node string, count int) {
+	f.t.Helper()
+	pids := make(map[int]bool)
+	eventually(f.t, node+" is restarted repeatedly", func() bool {
+		reply, err := f.controller.Signal(f.t.Context(), node, "db", "cont")
+		if err == nil { // otherwise it is down
+			pids[reply.Pid] = true
+		}
+		return len(pids) >= count
+	})
+}
+
 func TestACrashLoopKillsAgainAndAgain(t *testing.T) {
 	testenv.Slow(t)
 	f := newFixture(t, 3)
-	n := f.nemesis(Step{Fault: "crash-loop", Target: "n1,n3", Duration: 4 * short, Params: map[string]string{"up": "60ms", "down": "20ms"}})
-	if err := n.Run(t.Context()); err != nil {
-		t.Fatal(err)
-	}
+	run := f.runManually(t, Step{Fault: "crash-loop", Target: "n1,n3", Params: map[string]string{"up": "60ms", "down": "20ms"}})
+	run.begin(1)
+	f.awaitLives("n1", 3)
+	run.end(1)
 	expectPhases(t, f.recorded, 1, injectedAndHealed...)
 	proof := f.recorded.phase(t, 1, histories.Healed).Fault.Proof
 	if len(proof) != 4 || !strings.Contains(proof[0], "n1: killed ") || strings.Contains(proof[0], "killed 1 times") || proof[3] != "n3: restarted, and serves" {
@@ -68,10 +81,10 @@ func TestARollingRestartTakesOneNodeAtATime(t *testing.T) {
 	for _, node := range f.nodes {
 		pids[node] = f.pid(node)
 	}
-	n := f.nemesis(Step{Fault: "rolling-restart", Duration: 6 * short, Params: map[string]string{"down": "20ms"}})
-	if err := n.Run(t.Context()); err != nil {
-		t.Fatal(err)
-	}
+	run := f.runManually(t, Step{Fault: "rolling-restart", Params: map[string]string{"down": "20ms"}})
+	run.begin(1)
+	f.awaitLives("n1", 3) // the others have their turn between two of its restarts
+	run.end(1)
 	expectPhases(t, f.recorded, 1, injectedAndHealed...)
 	if proof := f.recorded.phase(t, 1, histories.Healed).Fault.Proof[0]; !strings.HasSuffix(proof, "restarts, one after the other") || proof[0] < '3' && proof[1] == ' ' {
 		t.Errorf("proof %q", proof)
@@ -117,10 +130,7 @@ func TestAmnesiaStartsWithNothingAndLosesNothing(t *testing.T) {
 func TestWhoRefusesToRunWithAnEmptyDiskGetsItBack(t *testing.T) {
 	testenv.Slow(t)
 	f := newFixture(t, 1, keepData, func(c *testCluster) { c.bare, c.flags = true, []string{"refuses an empty disk"} })
-	eventually(t, "something is stored", func() bool {
-		info, err := os.Stat(filepath.Join(f.process("n1").Data, "log"))
-		return err == nil && info.Size() >= 10*blockSize
-	})
+	f.awaitBlocks("n1", 10)
 	n := f.nemesis(Step{Fault: "amnesia", Duration: 2 * short})
 	if err := n.Run(t.Context()); err != nil {
 		t.Fatal(err)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -41,12 +42,14 @@ func TestNodesAreMaintainedUnlessTheyAreDown(t *testing.T) {
 	if _, err := fault.Inject(t.Context(), e, planned); err == nil {
 		t.Error("it landed on nobody")
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
-	defer cancel()
-	before := len(asked)
-	if lines, err := fault.Sustain(ctx, e, planned); err != nil || len(lines) != 1 || len(asked) < before+2 {
-		t.Errorf("%v after %d more: %v", lines, len(asked)-before, err)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
+		defer cancel()
+		before := len(asked)
+		if lines, err := fault.Sustain(ctx, e, planned); err != nil || len(lines) != 1 || len(asked) < before+2 {
+			t.Errorf("%v after %d more: %v", lines, len(asked)-before, err)
+		}
+	})
 	if _, err := fault.Inject(t.Context(), newInjector(Config{Nodes: fiveNodes}, nil), planned); err == nil {
 		t.Error("a system without such an interface is maintained")
 	}

@@ -182,8 +182,9 @@ func TestStepsOfALaneFollowOneAnother(t *testing.T) {
 	}
 	// A step without a turn before the end of the run is recorded with the step that it waited for.
 	f.recorded.events = nil
-	n = f.nemesis(inLane("n1", 1), inLane("n2", 1))
-	ctx, cancel := context.WithTimeout(t.Context(), short/2)
+	first.Duration = time.Hour
+	n = f.nemesis(first, inLane("n2", 1))
+	ctx, cancel := context.WithTimeout(t.Context(), 4*short)
 	defer cancel()
 	if err := n.Run(ctx); err != nil {
 		t.Fatal(err)
@@ -200,7 +201,7 @@ func TestStepsOfALaneFollowOneAnother(t *testing.T) {
 	drawn := func(at time.Duration) Step {
 		return Step{Fault: "pause", Target: "n1", At: at, Duration: short, Entry: "all"}
 	}
-	n = f.nemesis(drawn(short), drawn(time.Hour))
+	n = f.nemesis(drawn(9*time.Second), drawn(time.Hour))
 	if ctx, cancel = context.WithTimeout(t.Context(), short/2); n.Run(ctx) != nil {
 		t.Error("it cannot be carried out")
 	}

@@ -129,13 +129,12 @@ func TestAOneWayPartitionIsOneWayForAStream(t *testing.T) {
 func TestOverlappingPartitionsAddUp(t *testing.T) {
 	testenv.Slow(t)
 	f := newFixture(t, 3)
-	n := f.nemesis(
-		Step{At: 0, Duration: 2 * short, Fault: "partition", Target: "n1", Params: catalog.KindOf(isolate)},
-		Step{At: short, Duration: 2 * short, Fault: "partition", Target: "n2", Params: catalog.KindOf(isolate)},
+	run := f.runManually(t,
+		Step{Fault: "partition", Target: "n1", Params: catalog.KindOf(isolate)},
+		Step{Fault: "partition", Target: "n2", Params: catalog.KindOf(isolate)},
 	)
-	if err := n.Run(t.Context()); err != nil {
-		t.Fatal(err)
-	}
+	run.begin(1, 2)
+	run.end(1, 2)
 	expectPhases(t, f.recorded, 1, injectedAndHealed...)
 	expectPhases(t, f.recorded, 2, injectedAndHealed...)
 	for _, c := range []struct {
@@ -173,14 +172,12 @@ func TestAPartitionWithoutEffectIsMissed(t *testing.T) {
 func TestAPauseStopsAndResumesTheLeader(t *testing.T) {
 	f := newFixture(t, 3)
 	pid := f.pid("n1")
-	n := f.nemesis(Step{Duration: short, Fault: "pause", Target: Leader})
-	over := make(chan error, 1)
-	go func() { over <- n.Run(t.Context()) }()
+	run := f.runManually(t, Step{Fault: "pause", Target: Leader})
+	n := run.n
+	run.begin(1)
 	eventually(t, "the leader stands still", func() bool { return state(pid) == 'T' })
 	eventually(t, "it is in force", func() bool { return slices.Equal(n.Active(), []string{"pause n1"}) })
-	if err := <-over; err != nil {
-		t.Fatal(err)
-	}
+	run.end(1)
 	expectPhases(t, f.recorded, 1, injectedAndHealed...)
 	if state(pid) == 'T' || len(n.Active()) != 0 {
 		t.Errorf("state %c, in force %v", state(pid), n.Active())
@@ -219,14 +216,11 @@ func TestFaultsThatMeetOnOneNodeDoNotUndoEachOther(t *testing.T) {
 	testenv.Slow(t)
 	f := newFixture(t, 2)
 	t.Run("a pause of a killed node is missed, and one of all hits the others", func(t *testing.T) {
-		n := f.nemesis(
-			Step{Duration: 4 * short, Fault: "kill", Target: "n1"},
-			Step{At: short, Duration: short, Fault: "pause", Target: "n1"},
-			Step{At: 2 * short, Duration: short, Fault: "pause", Target: "all"},
+		run := f.runManually(t,
+			Step{Fault: "kill", Target: "n1"}, Step{Fault: "pause", Target: "n1"}, Step{Fault: "pause", Target: "all"},
 		)
-		if err := n.Run(t.Context()); err != nil {
-			t.Fatal(err)
-		}
+		run.begin(1, 2, 3)
+		run.end(3, 1)
 		expectPhases(t, f.recorded, 1, injectedAndHealed...)
 		expectPhases(t, f.recorded, 2, undone...)
 		if why := f.recorded.phase(t, 2, histories.Missed).Error; why != "n1 is down: step 1 killed it" {
@@ -242,22 +236,16 @@ func TestFaultsThatMeetOnOneNodeDoNotUndoEachOther(t *testing.T) {
 		f.recorded.events = nil
 	})
 	t.Run("who is killed twice stays down until both kills have ended", func(t *testing.T) {
-		n := f.nemesis(
-			Step{Duration: 2 * short, Fault: "kill", Target: "n1"},
-			Step{At: short, Duration: 3 * short, Fault: "kill", Target: "all"},
-		)
-		over := make(chan error, 1)
-		go func() { over <- n.Run(t.Context()) }()
-		eventually(t, "the first is healed", func() bool { return slices.Contains(f.recorded.phases(1), histories.Healed) })
+		run := f.runManually(t, Step{Fault: "kill", Target: "n1"}, Step{Fault: "kill", Target: "all"})
+		run.begin(1, 2)
+		run.end(1)
 		if proof := f.recorded.phase(t, 1, histories.Healed).Fault.Proof; proof[0] != "n1: stays down, by step 2" {
 			t.Errorf("healed with %q", proof)
 		}
 		if _, err := f.controller.Signal(t.Context(), "n1", "db", "cont"); !errors.Is(err, ErrEnded) {
 			t.Errorf("it runs, although the second kill is in force: %v", err)
 		}
-		if err := <-over; err != nil {
-			t.Fatal(err)
-		}
+		run.end(2)
 		expectPhases(t, f.recorded, 2, injectedAndHealed...)
 		if proof := f.recorded.phase(t, 2, histories.TookEffect).Fault.Proof; proof[0] != "n1: is down already, by step 1" {
 			t.Errorf("landed with %q", proof)
@@ -269,19 +257,13 @@ func TestFaultsThatMeetOnOneNodeDoNotUndoEachOther(t *testing.T) {
 	})
 	t.Run("two pauses end with the second", func(t *testing.T) {
 		pid := f.pid("n1")
-		n := f.nemesis(
-			Step{Duration: 2 * short, Fault: "pause", Target: "n1"},
-			Step{At: short, Duration: 3 * short, Fault: "pause", Target: "n1"},
-		)
-		over := make(chan error, 1)
-		go func() { over <- n.Run(t.Context()) }()
-		eventually(t, "the first is healed", func() bool { return slices.Contains(f.recorded.phases(1), histories.Healed) })
+		run := f.runManually(t, Step{Fault: "pause", Target: "n1"}, Step{Fault: "pause", Target: "n1"})
+		run.begin(1, 2)
+		run.end(1)
 		if state(pid) != 'T' {
 			t.Error("the heal of one pause undid the other")
 		}
-		if err := <-over; err != nil {
-			t.Fatal(err)
-		}
+		run.end(2)
 		expectPhases(t, f.recorded, 2, injectedAndHealed...)
 		if state(pid) == 'T' {
 			t.Error("the process is still stopped")
@@ -289,19 +271,15 @@ func TestFaultsThatMeetOnOneNodeDoNotUndoEachOther(t *testing.T) {
 		f.recorded.events = nil
 	})
 	t.Run("a kill ends a pause", func(t *testing.T) {
-		n := f.nemesis(
-			Step{Duration: 3 * short, Fault: "pause", Target: "n1"},
-			Step{At: short, Duration: short, Fault: "kill", Target: "n1"},
-		)
-		if err := n.Run(t.Context()); err != nil {
-			t.Fatal(err)
-		}
+		run := f.runManually(t, Step{Fault: "pause", Target: "n1"}, Step{Fault: "kill", Target: "n1"})
+		run.begin(1, 2)
+		run.end(2, 1)
 		expectPhases(t, f.recorded, 1, injectedAndHealed...)
 		expectPhases(t, f.recorded, 2, injectedAndHealed...)
 		if proof := f.recorded.phase(t, 1, histories.Healed).Fault.Proof; !strings.Contains(proof[0], "killed meanwhile") {
 			t.Errorf("proof %q", proof)
 		}
-		if err := n.HealAll(t.Context()); err != nil {
+		if err := run.n.HealAll(t.Context()); err != nil {
 			t.Error(err)
 		}
 	})

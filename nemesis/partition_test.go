@@ -184,10 +184,10 @@ func TestAPartitionThatFlapsOpensAndIsCutAgain(t *testing.T) {
 func TestAFlapThatDoesNotHappenIsToldAndHealed(t *testing.T) {
 	testenv.Slow(t)
 	f := newFixture(t, 2, func(c *testCluster) { c.roles["n2"] = "forgetful agent" })
-	n := f.nemesis(Step{Fault: "partition", Duration: time.Second, Params: catalog.KindAnd(halves, "period", "200ms")})
-	if err := n.Run(t.Context()); err != nil {
-		t.Fatal(err)
-	}
+	run := f.runManually(t, Step{Fault: "partition", Params: catalog.KindAnd(halves, "period", "200ms")})
+	run.begin(1)
+	eventually(t, "the second cut is missed", func() bool { return slices.Contains(f.recorded.phases(1), histories.Missed) })
+	run.end(1)
 	expectPhases(t, f.recorded, 1, histories.Inject, histories.TookEffect, histories.Missed, histories.Heal, histories.Healed)
 	if why := f.recorded.phase(t, 1, histories.Missed).Error; !strings.Contains(why, "did not continue: cut the partition again: probes arrived over cut links: n1->n2") {
 		t.Errorf("missed: %s", why)

@@ -45,15 +45,12 @@ func (f *fixture) needAbility(name string) {
 	f.t.Fatalf("nobody surveys %s: %+v", name, abilities)
 }
 
-// begin runs a schedule, and waits until all steps have taken effect. The function that it returns waits for the end, which stop
-// brings forward.
+// begin runs a schedule, and waits until all steps have taken effect. The function that it returns waits for the end.
 func (f *fixture) begin(steps ...Step) (end func()) {
 	f.t.Helper()
 	n := f.nemesis(steps...)
-	var ctx context.Context
-	ctx, f.stop = context.WithCancel(f.t.Context())
 	over := make(chan error, 1)
-	go func() { over <- n.Run(ctx) }()
+	go func() { over <- n.Run(f.t.Context()) }()
 	for id := range steps {
 		eventually(f.t, fmt.Sprintf("step %d lands", id+1), func() bool { return len(f.recorded.phases(id+1)) > 1 })
 	}
@@ -110,7 +107,7 @@ const cpuWindow = 250 * time.Millisecond // of a few periods in which the kernel
 func expectCores(t *testing.T, pid int, least, most float64) {
 	t.Helper()
 	used := 0.0
-	for end := time.Now().Add(while / 2); time.Now().Before(end); {
+	for end := time.Now().Add(patience); time.Now().Before(end); {
 		began, before := time.Now(), cpuTime(pid)
 		time.Sleep(cpuWindow)
 		if used = float64(cpuTime(pid)-before) / float64(time.Since(began)); least <= used && used <= most {
@@ -180,15 +177,16 @@ func TestAStarvedProcessIsSlowAndTheTightestLimitHolds(t *testing.T) {
 	f := newFixture(t, 1)
 	f.tell("n1", "spin")
 	pid := f.pid("n1")
-	end := f.begin(
-		Step{Duration: time.Minute, Fault: "cpu", Target: "n1", Params: cpuTo("0.05")},
-		Step{Duration: while, Fault: "cpu", Target: "n1", Params: cpuTo("0.02")},
+	run := f.runManually(t,
+		Step{Fault: "cpu", Target: "n1", Params: cpuTo("0.05")},
+		Step{Fault: "cpu", Target: "n1", Params: cpuTo("0.02")},
 	)
+	run.begin(1, 2)
 	expectCores(t, pid, 0, 0.04)
-	eventually(t, "the tighter limit is lifted", func() bool { return slices.Contains(f.recorded.phases(2), histories.Healed) })
-	f.stop()
-	end()
+	time.Sleep(while) // for it to reach the limit
+	run.end(2, 1)
 	for id, still := range []bool{false, true} {
+		expectPhases(t, f.recorded, id+1, injectedAndHealed...)
 		proof := strings.Join(f.recorded.phase(t, id+1, histories.Healed).Fault.Proof, "; ")
 		if !strings.Contains(proof, "n1: reached its limit") || strings.Contains(proof, "another step still limits it") != still {
 			t.Errorf("step %d: %q", id+1, proof)
@@ -274,10 +272,12 @@ func TestALimitTakesEffectWhereOtherStepsLeaveAProcess(t *testing.T) {
 	f := newFixture(t, 2)
 	f.needAbility(agent.LimitCPU)
 	f.tell("n1", "spin")
-	f.begin(
-		Step{Duration: while, Fault: "cpu", Target: "all", Params: cpuTo("0.05")},
-		Step{At: while / 4, Duration: while, Fault: "kill", Target: "n2"},
-	)()
+	run := f.runManually(t, Step{Fault: "cpu", Target: "all", Params: cpuTo("0.05")}, Step{Fault: "kill", Target: "n2"})
+	run.begin(1, 2)
+	time.Sleep(while) // for n1 to reach the limit
+	run.end(1, 2)
+	expectPhases(t, f.recorded, 1, injectedAndHealed...)
+	expectPhases(t, f.recorded, 2, injectedAndHealed...)
 	if proof := f.recorded.phase(t, 1, histories.Healed).Fault.Proof; !strings.Contains(proof[0], "n1: reached its limit") {
 		t.Errorf("proof %q", proof)
 	}
@@ -287,13 +287,11 @@ func TestALimitOfEndedProcessesHasNoEffect(t *testing.T) {
 	testenv.Slow(t)
 	f := newFixture(t, 2)
 	f.needAbility(agent.LimitMemory)
-	n := f.nemesis(
-		Step{Duration: while, Fault: "memory", Target: "all"},
-		Step{At: while / 4, Duration: while, Fault: "kill", Target: "all"},
-	)
-	if err := n.Run(t.Context()); err != nil {
-		t.Fatal(err)
-	}
+	run := f.runManually(t, Step{Fault: "memory", Target: "all"}, Step{Fault: "kill", Target: "all"})
+	run.begin(1)
+	time.Sleep(while / 4) // in which the processes are watched
+	run.begin(2)
+	run.end(1, 2)
 	expectPhases(t, f.recorded, 1, withoutEffect...)
 }
 
@@ -302,15 +300,15 @@ func TestAPauseAndALimitOfCPUDoNotUndoEachOther(t *testing.T) {
 	f := newFixture(t, 1)
 	f.tell("n1", "spin")
 	pid := f.pid("n1")
-	end := f.begin(
-		Step{Duration: time.Minute, Fault: "cpu", Target: "n1", Params: cpuTo("0.05")},
-		Step{Duration: while, Fault: "pause", Target: "n1"},
-	)
+	run := f.runManually(t, Step{Fault: "cpu", Target: "n1", Params: cpuTo("0.05")}, Step{Fault: "pause", Target: "n1"})
+	run.begin(1, 2)
 	expectCores(t, pid, 0, 0.001)
-	eventually(t, "the pause is healed", func() bool { return slices.Contains(f.recorded.phases(2), histories.Healed) })
+	run.end(2)
 	expectCores(t, pid, 0.001, 0.1)
-	f.stop()
-	end()
+	time.Sleep(while / 4) // for it to reach the limit
+	run.end(1)
+	expectPhases(t, f.recorded, 1, injectedAndHealed...)
+	expectPhases(t, f.recorded, 2, injectedAndHealed...)
 }
 
 func TestEachResourceIsLimitedAndGivenBack(t *testing.T) {
@@ -374,7 +372,8 @@ func TestAFrozenNodeAnswersNothingUntilItIsHealed(t *testing.T) {
 	f := newFixture(t, 2)
 	f.needAbility(agent.Freezing)
 	pid := f.pid("n1")
-	end := f.begin(Step{Duration: 4 * short, Fault: "freeze", Target: "n1"})
+	run := f.runManually(t, Step{Fault: "freeze", Target: "n1"})
+	run.begin(1)
 	conn, err := net.Dial("tcp", f.ports["n1"]) // the kernel accepts it
 	if err != nil {
 		t.Fatal(err)
@@ -385,7 +384,8 @@ func TestAFrozenNodeAnswersNothingUntilItIsHealed(t *testing.T) {
 	if n, err := conn.Read(make([]byte, 10)); !errors.Is(err, os.ErrDeadlineExceeded) {
 		t.Errorf("frozen, it answered %d bytes, %v", n, err)
 	}
-	end()
+	run.end(1)
+	expectPhases(t, f.recorded, 1, injectedAndHealed...)
 	if err := f.serves(t.Context(), "n1"); err != nil {
 		t.Error(err)
 	}
@@ -396,13 +396,9 @@ func TestAFrozenNodeThatIsKilledRunsAgain(t *testing.T) {
 	testenv.Slow(t)
 	f := newFixture(t, 1)
 	f.needAbility(agent.Freezing)
-	n := f.nemesis(
-		Step{Duration: 5 * short, Fault: "freeze", Target: "n1"},
-		Step{At: short, Duration: short, Fault: "kill", Target: "n1"},
-	)
-	if err := n.Run(t.Context()); err != nil {
-		t.Fatal(err)
-	}
+	run := f.runManually(t, Step{Fault: "freeze", Target: "n1"}, Step{Fault: "kill", Target: "n1"})
+	run.begin(1, 2)
+	run.end(2, 1)
 	for id := range 2 {
 		expectPhases(t, f.recorded, id+1, injectedAndHealed...)
 	}

@@ -20,13 +20,12 @@ import (
 // testReleases has the releases of the test cluster: a node's command line ends with the name of its own. The release
 // "broken" exits at once.
 type testReleases struct {
-	f          *fixture
-	noReturn   error
-	unchanged  bool // an upgrade has no effect
-	mu         sync.Mutex
-	present    map[string]string
-	used       []string // node and release, in order
-	afterFirst func()   // called once the first node has moved
+	f         *fixture
+	noReturn  error
+	unchanged bool // an upgrade has no effect
+	mu        sync.Mutex
+	present   map[string]string
+	used      []string // node and release, in order
 }
 
 func newReleases(f *fixture) *testReleases {
@@ -63,10 +62,6 @@ func (r *testReleases) Process(node string) clusters.Process {
 func (r *testReleases) Prove(_ context.Context, node string) (string, error) {
 	if r.unchanged {
 		return "", errors.New("the node still runs the old program")
-	}
-	if r.afterFirst != nil {
-		r.afterFirst()
-		r.afterFirst = nil
 	}
 	return fmt.Sprintf("%s: runs %q", node, r.of(node)), nil
 }
@@ -127,13 +122,10 @@ func TestANodeThatIsKilledDuringTheUpgradeStartsInTheNewRelease(t *testing.T) {
 	testenv.Slow(t)
 	f := newFixture(t, 3)
 	r := newReleases(f)
-	n := f.nemesis(upgradeTo("v2", "back", "never", "pause", "10s"), Step{At: short, Fault: "kill", Target: "n1,n2", Duration: 4 * short})
-	proved := make(chan struct{})
-	r.afterFirst = func() { close(proved) }
-	if err := n.Run(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	<-proved
+	run := f.runManually(t, upgradeTo("v2", "back", "never", "pause", "10m"), Step{Fault: "kill", Target: "n1,n2"})
+	run.begin(1, 2)
+	run.beginHealing(1)
+	run.end(2, 1)
 	expectPhases(t, f.recorded, 1, injectedAndHealed...)
 	expectPhases(t, f.recorded, 2, injectedAndHealed...)
 	for _, node := range f.nodes {
