@@ -33,9 +33,11 @@ func start(t *testing.T, dir, name, program string, args ...string) *exec.Cmd {
 	if err := os.WriteFile(file, data, 0o700); err != nil {
 		t.Fatal(err)
 	}
-	cmd := exec.Command(file, args...)
+	var cmd *exec.Cmd
 	for range 100 { // a process that another test forks at this moment may hold the file open for writing
-		if err = cmd.Start(); !errors.Is(err, syscall.ETXTBSY) {
+		cmd = exec.Command(file, args...) // a command can be started only once, even if that fails
+		err = cmd.Start()
+		if !errors.Is(err, syscall.ETXTBSY) {
 			break
 		}
 		time.Sleep(10 * time.Millisecond)
