@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/capsize-raft/capsize/checkers/internal/compact"
 	"github.com/capsize-raft/capsize/checkers/transactions"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/memory"
@@ -82,25 +83,33 @@ func (t *Transactions) judge(ctx context.Context, run *Run, of func(context.Cont
 		Time: t.Limits.Timeout, Elapsed: time.Since(started), Interrupted: ctx.Done(),
 		Memory: int64(t.Limits.Memory), Used: int64(t.Limits.Memory) - loaded.Room(),
 	}})
-	operations, err := operationsOf(of(ctx), &read.txns, checked.Anomalies)
+	operations, err := operationsOf(of(ctx), read.txns, checked.Anomalies)
 	if err != nil {
 		return Result{}, err
 	}
 	return t.result(run, operations, read.hasRead, checked), nil
 }
 
+// compactHistory has the methods of the result of [compact.NewHistory].
+type compactHistory interface {
+	Add(transactions.Txn)
+	SortByID()
+	ID(position int) int
+	Check(transactions.Options) transactions.Result
+}
+
 // transactionHistory is what a history has of transactions.
 type transactionHistory struct {
-	txns    transactions.History // in order of invoke
-	hasRead bool                 // one of them has the result of a read
-	invalid string               // describes the first invalid one; empty: there is none
+	txns    compactHistory // in order of invoke
+	hasRead bool           // one of them has the result of a read
+	invalid string         // describes the first invalid one; empty: there is none
 }
 
 // transactionsOf reads the transactions of a history. It calls mayContinue regularly, and ignores the remaining
 // operations once that returns false.
 func transactionsOf(history source, mayContinue func() bool) (*transactionHistory, error) {
 	const look = 1 << 12 // transactions between two calls of mayContinue
-	read := new(transactionHistory)
+	read := &transactionHistory{txns: compact.NewHistory().(compactHistory)}
 	first := math.MaxInt // the invoke of the first invalid one
 	count := 0
 	var buffer []transactions.Micro
@@ -124,7 +133,7 @@ func transactionsOf(history source, mayContinue func() bool) (*transactionHistor
 
 // operationsOf returns the operations of anomalies by their position in txns.
 func operationsOf(
-	history source, txns *transactions.History, anomalies []transactions.Anomaly,
+	history source, txns compactHistory, anomalies []transactions.Anomaly,
 ) (map[int]histories.Operation, error) {
 	if len(anomalies) == 0 {
 		return nil, nil
