@@ -7,6 +7,7 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/files"
+	"github.com/capsize-raft/capsize/internal/base/memory"
 )
 
 // Resources of one run. At 400 operations per second five nodes with their clients used 0.9 processors, and the default
@@ -22,7 +23,7 @@ const (
 func describeMachine() string {
 	processor := cmp.Or(files.ReadField("/proc/cpuinfo", "model name", ":"), runtime.GOARCH)
 	return fmt.Sprintf("%s, %d processors, %.0f GiB", processor, runtime.GOMAXPROCS(0),
-		float64(memory("MemTotal"))/(1<<30))
+		float64(memory.OfMachine("MemTotal"))/(1<<30))
 }
 
 // parallelism returns how many of the tests this machine can run concurrently, and the reason.
@@ -37,18 +38,9 @@ func parallelism(tests []Test) (int, string) {
 	}
 	processors := runtime.GOMAXPROCS(0)
 	n, why := processors/processorsPerRun, fmt.Sprintf("%d processors, %d per run", processors, processorsPerRun)
-	if free := memory("MemAvailable"); free > 0 && int(free/memoryPerRun) < n {
+	if free := memory.OfMachine("MemAvailable"); free > 0 && int(free/memoryPerRun) < n {
 		n, why = int(free/memoryPerRun), fmt.Sprintf("%s of free memory, %s per run", harness.Bytes(free>>30<<30),
 			harness.Bytes(memoryPerRun))
 	}
 	return max(1, n), why
-}
-
-// memory returns a value of /proc/meminfo in bytes, or 0.
-func memory(key string) uint64 {
-	var kib uint64
-	if _, err := fmt.Sscanf(files.ReadField("/proc/meminfo", key, ":"), "%d kB", &kib); err != nil {
-		return 0
-	}
-	return kib << 10
 }

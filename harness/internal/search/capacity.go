@@ -1,7 +1,6 @@
 package search
 
 import (
-	"fmt"
 	"io/fs"
 	"os"
 	"runtime"
@@ -11,17 +10,14 @@ import (
 	"github.com/prometheus/procfs"
 
 	"github.com/capsize-raft/capsize/internal/base/files"
+	"github.com/capsize-raft/capsize/internal/base/memory"
 )
 
 // memoryPerTest is an estimate for seven nodes, their agents, and the history of a short test.
 const memoryPerTest = 1 << 30
 
 // availableMemory returns the bytes that further processes can use; 0 if that is unknown.
-func availableMemory() int64 {
-	var kib int64
-	_, _ = fmt.Sscanf(files.ReadField("/proc/meminfo", "MemAvailable", ":"), "%d kB", &kib)
-	return kib << 10
-}
+func availableMemory() int64 { return memory.OfMachine("MemAvailable") }
 
 // concurrentTests returns how many tests this machine has the memory for, up to a number for each processor.
 func concurrentTests(perProcessor int) int {

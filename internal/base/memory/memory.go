@@ -1,4 +1,5 @@
-// Package memory keeps the resident memory of the process below a limit while a checker works.
+// Package memory keeps the resident memory of the process below a limit while a checker works, and reports the memory
+// of the machine.
 package memory
 
 import (

@@ -3,10 +3,10 @@ package rundir
 import (
 	"os"
 	"runtime"
-	"strconv"
 	"strings"
 
 	"github.com/capsize-raft/capsize/internal/base/files"
+	"github.com/capsize-raft/capsize/internal/base/memory"
 )
 
 // Environment describes the machine of the checker, on which local nodes and containers run too.
@@ -27,13 +27,10 @@ func environment() Environment {
 		OS: runtime.GOOS + "/" + runtime.GOARCH, Processors: runtime.NumCPU(), Go: runtime.Version(),
 		Kernel:    strings.TrimSpace(string(kernel)),
 		Processor: files.ReadField("/proc/cpuinfo", "model name", ":"),
+		Memory:    Bytes(memory.OfMachine("MemTotal")),
 	}
 	if name := strings.Trim(files.ReadField("/etc/os-release", "PRETTY_NAME", "="), `"`); name != "" {
 		e.OS = name + ", " + e.OS
-	}
-	total := strings.TrimSuffix(files.ReadField("/proc/meminfo", "MemTotal", ":"), " kB")
-	if kilobytes, err := strconv.ParseUint(total, 10, 53); err == nil {
-		e.Memory = Bytes(kilobytes << 10)
 	}
 	return e
 }
