@@ -26,8 +26,7 @@ type Observer struct {
 	notify  func(schedule.Event) // nil until the test begins
 	polled  bool                 // the adapter has a status, so nothing is inferred
 	changes map[string]*histories.StatusChanges
-	last    map[string]histories.Status // of each node while it was up
-	isDown  map[string]bool             // the last poll of a node has failed
+	last    map[string]histories.Status // of each node while it was up; Up is cleared when it goes down
 }
 
 // NewObserver returns an observer. main is the Raft group at whose leader faults aim; empty: the first one reported.
@@ -35,7 +34,6 @@ func NewObserver(history History, main string) *Observer {
 	o := &Observer{
 		Leaders: schedule.Leadership{Main: main}, history: history,
 		changes: make(map[string]*histories.StatusChanges), last: make(map[string]histories.Status),
-		isDown: make(map[string]bool),
 	}
 	o.inferred.Groups = &o.Leaders
 	o.inferred.Event = func(e schedule.Event) {
@@ -67,9 +65,13 @@ func (o *Observer) changeOf(node string, polled histories.Status) (status histor
 		o.changes[node] = new(histories.StatusChanges)
 	}
 	status, changed = o.changes[node].Of(polled)
-	o.isDown[node] = !polled.Up
-	if changed && polled.Up {
+	last, wasUp := o.last[node]
+	switch {
+	case changed && polled.Up:
 		o.last[node] = polled
+	case changed && wasUp:
+		last.Up = false
+		o.last[node] = last
 	}
 	return status, changed
 }
@@ -115,7 +117,7 @@ func (o *Observer) WasUp(node string) bool {
 func (o *Observer) latestOf(node string) histories.Status {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if o.isDown[node] {
+	if !o.last[node].Up {
 		return histories.Status{}
 	}
 	return o.last[node]
