@@ -110,7 +110,12 @@ func (p *Plan) systemCommit() string {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), gitTimeout)
 	defer cancel()
-	describe := exec.CommandContext(ctx, "git", "-C", spec.Directory, "describe", "--always", "--abbrev=12", "--exclude=*",
+	return commitOf(ctx, spec.Directory)
+}
+
+// commitOf returns the commit of the Git repository with a directory; "" if there is none, or if ctx ends first.
+func commitOf(ctx context.Context, dir string) string {
+	describe := exec.CommandContext(ctx, "git", "-C", dir, "describe", "--always", "--abbrev=12", "--exclude=*",
 		"--dirty= with changes")
 	describe.Cancel = func() error { return describe.Process.Signal(os.Interrupt) } // a kill would leave index.lock
 	describe.WaitDelay = gitTimeout
