@@ -21,3 +21,27 @@ func TestTheTailOfALongPanicHasItsBeginning(t *testing.T) {
 		}
 	}
 }
+
+func TestTheTailOfALongCrashReportHasTheReasonBeforeIt(t *testing.T) {
+	const reason = "fsync(): Input/output error\n"
+	redis := "\n=== REDIS BUG REPORT START ===\ncrashed by signal: 6\nat 0x7f\n" + strings.Repeat("errors:0\n", 400) +
+		"=== REDIS BUG REPORT END ===\nIs it an error of the memory?\n"
+	frames := strings.Repeat("    @     0x7f10 main\n", tailLines)
+	google := "*** Check failure stack trace: ***\n" + frames + "*** Aborted at 17 (unix time) ***\nPC: 0x0\n" + frames
+	working := strings.Repeat("serving\n", tailLines)
+	for name, c := range map[string]struct {
+		log       string
+		hasReason bool
+	}{
+		"Redis":                         {working + reason + redis, true},
+		"a failed check":                {working + reason + google, true},
+		"an error that it has survived": {reason + working + redis, false},
+		"a crash of an earlier child":   {reason + redis + working, false},
+		"a crash after that of a child": {redis + working + reason + redis, true},
+	} {
+		lines := strings.Join(lastLines(strings.Split(strings.TrimSpace(c.log), "\n")), "\n")
+		if strings.Contains(lines, reason) != c.hasReason || strings.Contains(lines, "memory") {
+			t.Errorf("%s:\n%s", name, lines)
+		}
+	}
+}
