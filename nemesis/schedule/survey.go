@@ -46,14 +46,14 @@ func (s Survey) Support(about About, params Params) Support {
 				mechanisms[ability.How] = true
 			}
 		}
+		if len(why) > 0 { // the first reason suffices, and the others often follow from it
+			return Support{Why: abridge(why)}
+		}
 		for _, mechanism := range slices.Sorted(maps.Keys(mechanisms)) {
 			if !slices.Contains(how, mechanism) {
 				how = append(how, mechanism)
 			}
 		}
-	}
-	if len(why) > 0 {
-		return Support{Why: abridge(why)}
 	}
 	return Support{Works: true, How: strings.Join(how, ", ")}
 }

@@ -63,27 +63,56 @@ func (s *search) lackFor(rule rules.Rule) string {
 	switch {
 	case s.Plan.Cluster == "ssh" && size > len(s.Plan.Hosts):
 		return fmt.Sprintf("it needs %d hosts", size)
-	case s.IsSet("nodes") && size != s.Plan.Nodes, len(s.system.Sizes) > 0 && !slices.Contains(s.system.Sizes, size):
-		return "it needs " + clustersOf(size)
+	case s.IsSet("nodes") && size != s.Plan.Nodes:
+		return fmt.Sprintf("it needs %s, so leave out --nodes", clustersOf(size))
+	case len(s.system.Sizes) > 0 && !slices.Contains(s.system.Sizes, size):
+		return fmt.Sprintf("it needs %s, which the system's `cluster-sizes` do not include", clustersOf(size))
 	case rule.Reads && !s.described.LatestReads:
 		return "the system does not promise linearizable reads"
 	}
 	for _, step := range rule.Faults() {
 		fault, _ := schedule.Named(step.Fault)
-		why := s.obstacleTo(fault, fault.About().WithDefaults(step.Params))
-		switch {
-		case why == "":
-		case s.Plan.SystemFile != "" && keyOfTopic[rule.Topic] != "" && fault.About().ChangesMembers():
-			return fmt.Sprintf("%s (`%s` in the system file)", why, keyOfTopic[rule.Topic])
-		default:
-			return fmt.Sprintf("it needs the fault %s: %s", step.Fault, why)
+		params := fault.About().WithDefaults(step.Params)
+		why := s.obstacleTo(fault, params)
+		if why == "" {
+			continue
 		}
+		if key := s.missingKey(fault.About(), params); key != "" {
+			return "it needs " + key
+		}
+		return fmt.Sprintf("it needs the fault %s, which is not available: %s", step.Fault, why)
 	}
 	return ""
 }
 
-// keyOfTopic has the key of a system file that the rules of a topic need.
-var keyOfTopic = map[string]string{"membership": "members", "transfers": "transfer"}
+// keyOfAbility describes the keys of a system file that give a system an ability.
+var keyOfAbility = map[string]string{
+	schedule.Removal:        keysOfRemoval,
+	schedule.Demotion:       "`members` with `demote` and `promote` in the system file, which say how to make a learner",
+	schedule.Transfers:      "`transfer` in the system file, which says how to transfer the leadership",
+	schedule.RunningRemoved: keysOfRemoval,
+}
+
+const keysOfRemoval = "`members` with `list` and `remove` in the system file, which say how to remove a member"
+
+// missingKey describes what the system file lacks for a fault; "" if the fault is impossible for another reason.
+func (s *search) missingKey(about schedule.About, params schedule.Params) string {
+	if s.Plan.SystemFile == "" {
+		return ""
+	}
+	if about.Needs != nil {
+		for _, need := range about.Needs(params) {
+			alone := schedule.About{Needs: schedule.Always([]string{need})}
+			if keyOfAbility[need] != "" && !s.survey().Support(alone, nil).Works {
+				return keyOfAbility[need]
+			}
+		}
+	}
+	if !s.claims(&about, params) {
+		return "`data` in the system file, which names the directory that a node keeps across a restart"
+	}
+	return ""
+}
 
 // scriptSettings returns the settings that suit a script, and the time of an election with them.
 func scriptSettings(rule rules.Rule, system explore.System) (settings []string, election time.Duration) {
