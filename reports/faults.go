@@ -1,6 +1,7 @@
 package reports
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -28,15 +29,44 @@ func (r *Run) shownFaults() []faultView {
 func (f *faultView) Whom() string {
 	nodes := strings.Join(f.Nodes, " ")
 	switch {
-	case nodes == "" || nodes == f.Target:
+	case nodes == "":
 		return f.Target
-	case f.Target == "":
+	case f.Target == "" || strings.ReplaceAll(f.Target, ",", " ") == nodes:
 		return nodes
 	case f.Target == "leader" || f.Target == "follower":
 		return f.Target + " " + nodes + ofGroup(f.Group)
 	default:
 		return f.Target + " " + nodes
 	}
+}
+
+// inWords names the fault in a sentence.
+func (f *faultView) inWords() string {
+	if len(f.Cut) == 0 || f.Target != "all" {
+		return f.Name + " " + f.Whom()
+	}
+	sides := f.sides() // the list of all nodes would not say what is cut
+	if len(sides) < 2 {
+		return f.Name + " " + cmp.Or(f.Detail, f.Whom())
+	}
+	return f.Name + " of " + lists.Join(sides, " from ", lists.And)
+}
+
+// sides returns the groups of nodes that a partition separates, the smallest first; nil if any of them overlap.
+func (f *faultView) sides() (sides [][]string) {
+	count := 0
+	for _, from := range f.Nodes {
+		reached := lists.Filter(f.Nodes, func(to string) bool { return !slices.Contains(f.Cut, from+">"+to) })
+		if !slices.ContainsFunc(sides, func(side []string) bool { return slices.Equal(side, reached) }) {
+			sides = append(sides, reached)
+			count += len(reached)
+		}
+	}
+	if count != len(f.Nodes) {
+		return nil
+	}
+	slices.SortStableFunc(sides, func(a, b []string) int { return len(a) - len(b) })
+	return sides
 }
 
 // Label names the fault on the time axis.

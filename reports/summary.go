@@ -77,7 +77,7 @@ func faultsInWords(r *Run) string {
 	var list []string
 	views := slices.DeleteFunc(faultViews(r.History), func(f faultView) bool { return !f.HasEffect })
 	for _, f := range views[:min(len(views), most)] {
-		list = append(list, fmt.Sprintf("%s (%s to %s)", markdown(f.Name+" "+f.Whom(), 60),
+		list = append(list, fmt.Sprintf("%s (%s to %s)", markdown(f.inWords(), 60),
 			clock(f.TookEffect), clock(f.End(r.end()))))
 	}
 	switch more := len(views) - most; {
@@ -86,7 +86,7 @@ func faultsInWords(r *Run) string {
 	case more > 0:
 		list = append(list, fmt.Sprintf("%d more", more))
 	}
-	return "Active faults: " + strings.Join(list, ", ") + "."
+	return "Active faults: " + strings.Join(list, "; ") + "."
 }
 
 // summaryTable lists the results that are not valid, then those with figures. It only names the others.
