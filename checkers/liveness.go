@@ -18,7 +18,8 @@ import (
 //
 // The time of a node begins when everything is healed, but not before its first operation. The result is invalid only
 // for operations that were sent after the heal and pending for nearly all of Bound. It is unknown if the run ended
-// earlier, if a fault was not healed, or if the harness lost a host, which the other nodes may have needed.
+// earlier, if a fault was not healed, or if the harness lost a host, which the other nodes may have needed. The time in
+// which a client of the node waited for the start of a client program does not count.
 //
 // A fault whose healing only the system has stalled counts as healed. The nodes on which a part of such a fault is left
 // are not judged, and must be a minority.
@@ -70,16 +71,17 @@ func (l *Liveness) check(run *Run) Result {
 		}
 		accuse := func(asked recovery, text string) {
 			evidence.Silent = append(evidence.Silent, node)
+			end := asked.askedAt + l.Bound + asked.starts.between(asked.askedAt, asked.openUntil)
 			findings = append(findings, Finding{
-				Class: ClassLiveness, Nodes: []string{node}, From: asked.askedAt, To: asked.askedAt + l.Bound, Text: text,
+				Class: ClassLiveness, Nodes: []string{node}, From: asked.askedAt, To: end, Text: text,
 			})
 		}
-		given := r.openUntil - r.askedAt
-		isPrompt := !r.asked || r.answeredAt-r.askedAt <= l.Bound
+		given := r.timeUntil(r.openUntil)
+		isPrompt := !r.asked || r.timeUntil(r.answeredAt) <= l.Bound
 		switch {
 		case reads.cut && !reads.answered:
 			undecided = append(undecided, fmt.Sprintf("the answers of %s to the final reads were too long", node))
-		case r.answered && !reads.answered && reads.openUntil-reads.askedAt >= l.patience():
+		case r.answered && !reads.answered && reads.timeUntil(reads.openUntil) >= l.patience():
 			relapsed = append(relapsed, node)
 			lastErrors[node] = reads.errorAnswer
 			accuse(reads, l.describeRelapsed(lastErrors, node)[0])
@@ -203,10 +205,16 @@ type recovery struct {
 	openUntil           time.Duration // until when it had not answered for certain
 	cut                 bool          // an answer was too long to be used
 	errorAnswer         string        // the last error that the node itself returned; it only words the result
+	starts              clientStarts
+}
+
+// timeUntil returns how long the node was asked before a time.
+func (r *recovery) timeUntil(at time.Duration) time.Duration {
+	return at - r.askedAt - r.starts.between(r.askedAt, at)
 }
 
 func recoveryOf(node string, events []histories.Event, healed, bound time.Duration) recovery {
-	var r recovery
+	r := recovery{starts: clientStartsOf(node, events)}
 	var pairing histories.Pairing // of the operations that were sent to the node after the heal
 	for i := range events {
 		e := &events[i]
@@ -225,7 +233,7 @@ func recoveryOf(node string, events []histories.Event, healed, bound time.Durati
 			r.answered, r.answeredAt = true, e.Time
 			for _, sent := range append(pairing.Pending(), invoke) {
 				// An operation that started after the limit is no evidence.
-				if sent != nil && sent.Time-r.askedAt <= bound {
+				if sent != nil && r.timeUntil(sent.Time) <= bound {
 					r.openUntil = e.Time
 				}
 			}

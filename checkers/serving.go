@@ -80,9 +80,12 @@ func (s *QuorumServes) Check(_ context.Context, run *Run) Result {
 
 // check judges one group. If it is one of several, the clients may leave it alone for a long time.
 func (s *QuorumServes) check(run *Run, copies int, sparse bool) Result {
-	evidence := s.watch(run, copies, &quorumWatch{sparse: sparse})
+	sent := *run
+	var hasStarts bool // the clients then leave the cluster alone too, while their programs start
+	sent.History, hasStarts = withoutUnsent(run.History)
+	evidence := s.watch(&sent, copies, &quorumWatch{sparse: sparse || hasStarts})
 	if len(evidence.Silent) == 0 && evidence.Longest > s.Bound {
-		evidence.Silent = s.watch(run, copies, &quorumWatch{sparse: true, updates: true}).Silent
+		evidence.Silent = s.watch(&sent, copies, &quorumWatch{sparse: true, updates: true}).Silent
 	}
 	for i := range evidence.Silent {
 		silence := &evidence.Silent[i]

@@ -83,6 +83,9 @@ const (
 	LogRead = "log-read"
 	// Learner reports, before the first operation, that a node has not become a voter.
 	Learner = "learner"
+	// ClientStart reports that a client of Node has waited from Since on for the start of a client program, and so could
+	// send nothing. Only slow starts are recorded.
+	ClientStart = "client-start"
 	// Probed reports a demand that the harness has made on the cluster from Since on. Key says which, and Error is empty
 	// if it was met.
 	Probed = "probe"
@@ -137,7 +140,7 @@ type Event struct {
 	// Unmatched is the HTTP status of an answer that matched no rule of the system file, and otherwise 0.
 	Unmatched uint16
 	// the operation: "read", "write", "cas" …; for the nemesis the fault's name; for the observer "status", "state",
-	// "clock", [Exited], [CrashLogged], [LogRead], [Learner], [Probed] or [Lost]
+	// "clock", [Exited], [CrashLogged], [LogRead], [Learner], [ClientStart], [Probed] or [Lost]
 	F        string
 	Key      string  // the object; empty if there is only one
 	Value    Value   // argument on Invoke, result on OK; completions of writes repeat the argument
@@ -231,7 +234,7 @@ type Fault struct {
 type Exit struct {
 	Code   int      `json:"code"`             // the exit status; it has no meaning if Signal is set
 	Signal string   `json:"signal,omitempty"` // that ended the process, such as "SIGSEGV"
-	Tail   []string `json:"tail,omitempty"`   // the last lines of its log, after the beginning of a long crash
+	Tail   []string `json:"tail,omitempty"`   // the last lines of its log, with the beginning of a long crash
 	// Excuse names the fault that explains the exit, as far as the harness knew when it recorded the exit, for example
 	// "under step 3 (disk)". Empty: the exit was unexpected. Checkers decide that again from the complete history.
 	Excuse string `json:"excuse,omitempty"`

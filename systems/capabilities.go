@@ -27,6 +27,9 @@ type Capabilities struct {
 	StatusCommand *StatusCommand
 	// ClientStatus is true if the clients ask for the status instead: see [ClientCapabilities].Status.
 	ClientStatus bool
+	// ClientPrograms is true if Open starts a program. The time that this takes then counts towards no limit of the
+	// system.
+	ClientPrograms bool
 	// LeaderLine matches the line that a node logs when it becomes the leader; its first group is the term.
 	LeaderLine *regexp.Regexp
 	// RoleLine, VoteLine and ApplyLine match the lines that a node logs when it takes a role, grants a vote and applies

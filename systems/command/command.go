@@ -13,6 +13,7 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
+	"github.com/capsize-raft/capsize/internal/base/startup"
 	"github.com/capsize-raft/capsize/systems"
 	"github.com/capsize-raft/capsize/systems/internal/web"
 )
@@ -78,7 +79,7 @@ func (s *System) Capabilities() systems.Capabilities {
 		VoteLineAfterSync: s.spec.VoteLineAfterSync, Groups: cmp.Or(s.spec.Groups, len(s.spec.GroupNames)),
 		Image: s.spec.Image, PeersByName: s.spec.PeersByName, Notes: s.spec.notes, UseCommands: s.useCommands,
 		Mistake: s.mistake, Starting: s.starting, AdminTimeout: s.spec.AdminTimeout, Faults: s.faults(),
-		MainWorkload: s.spec.MainWorkload(), Queues: s.spec.Queues(),
+		MainWorkload: s.spec.MainWorkload(), Queues: s.spec.Queues(), ClientPrograms: len(s.spec.Client.Program) > 0,
 	}
 	c.Limits = systems.Limits{
 		KeyBytes: s.spec.MaxKeySize, ValueBytes: int(s.spec.MaxValueSize), BatchBytes: s.spec.MaxBatchSize,
@@ -234,7 +235,7 @@ func fillAll(list []textTemplate, view any) ([]string, error) {
 func (s *System) Open(c clusters.Cluster, node string) (systems.KV, error) {
 	if len(s.spec.Client.Program) > 0 {
 		client := s.newProgram(c, node)
-		starting, cancel := context.WithTimeout(context.Background(), startLimit)
+		starting, cancel := context.WithTimeout(context.Background(), startup.Timeout)
 		defer cancel()
 		if err := client.start(starting); err != nil {
 			return nil, errors.Join(err, client.Close())

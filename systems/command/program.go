@@ -18,6 +18,7 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/adapters/helper"
 	"github.com/capsize-raft/capsize/internal/base/answers"
+	"github.com/capsize-raft/capsize/internal/base/startup"
 	"github.com/capsize-raft/capsize/internal/base/wait"
 	"github.com/capsize-raft/capsize/systems"
 )
@@ -83,7 +84,6 @@ func (a answer) group() string { return incarnationOf(string(a.Group), string(a.
 
 const (
 	greeting    = "ready"                // first line of the program's output
-	startLimit  = 30 * time.Second       // for that line
 	endGrace    = 500 * time.Millisecond // for the program to exit after its input was closed
 	stderrLines = 5                      // quoted in an error
 )
@@ -225,9 +225,11 @@ func (c *programClient) start(ctx context.Context) error {
 	if c.process.ready {
 		return nil
 	}
+	end := startup.Begin(ctx)
+	defer end()
 	select {
 	case <-ctx.Done():
-		return fmt.Errorf("the client program has not printed %q yet: %w", greeting, ctx.Err())
+		return fmt.Errorf("%w, which has not printed %q yet: %w", startup.ErrUnfinished, greeting, ctx.Err())
 	case line, open := <-c.process.answers:
 		if c.process.ready = open && string(bytes.TrimSpace(line)) == greeting; c.process.ready {
 			return nil

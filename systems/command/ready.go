@@ -10,6 +10,7 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/startup"
 	"github.com/capsize-raft/capsize/internal/base/wait"
 )
 
@@ -39,8 +40,9 @@ type readiness struct {
 // a flood of questions nor a question with too short a timeout.
 type readyQuestion struct {
 	answered chan struct{}
-	err      error     // valid once answered is closed
-	repeatAt time.Time // likewise
+	err      error         // valid once answered is closed
+	repeatAt time.Time     // likewise
+	starts   startup.Meter // of the client programs that ask it
 }
 
 // starting forgets what the previous process of a node has answered.
@@ -81,11 +83,18 @@ func (s *System) ready(ctx context.Context, c clusters.Cluster, node string) err
 	if isNew {
 		go s.askReady(c, node, q) // each of its calls has a timeout
 	}
+	if q.starts.IsActive() {
+		end := startup.Begin(ctx)
+		defer end()
+	}
 	var why error
 	select {
 	case <-q.answered:
 		why = q.err
 	case <-ctx.Done():
+		if q.starts.IsActive() {
+			return fmt.Errorf("%w: %w", histories.ErrNotSent, startup.ErrUnfinished)
+		}
 		why = ctx.Err()
 	}
 	if why == nil && !s.readiness.isLatest(node, q) {
@@ -98,7 +107,7 @@ func (s *System) ready(ctx context.Context, c clusters.Cluster, node string) err
 }
 
 func (s *System) askReady(c clusters.Cluster, node string, q *readyQuestion) {
-	q.err = s.makeReady(c, node)
+	q.err = s.makeReady(startup.Observe(context.Background(), q.starts.Begin), c, node)
 	pause := readyRequestPause
 	if s.spec.Ready == nil || s.spec.Ready.Method == "" {
 		pause = readyProcessPause

@@ -52,10 +52,10 @@ func (s *System) starting(node string) {
 func (h *nodeHistory) isRestart() bool { return h.starts > 0 && h.ranAs == h.incarnation }
 
 // makeReady asks a node whether it is ready, and makes the steps after its restart that have not succeeded yet.
-func (s *System) makeReady(c clusters.Cluster, node string) error {
+func (s *System) makeReady(ctx context.Context, c clusters.Cluster, node string) error {
 	before := s.roster.historyOf(node)
 	if s.spec.Ready != nil {
-		ctx, cancel := context.WithTimeout(context.Background(), cmp.Or(s.spec.AdminTimeout, readyTimeout))
+		ctx, cancel := s.spec.Ready.withTimeout(ctx, cmp.Or(s.spec.AdminTimeout, readyTimeout))
 		defer cancel()
 		if _, err := s.callNow(ctx, c, s.spec.Ready, invocation{node: node}); err != nil {
 			return err
@@ -63,7 +63,7 @@ func (s *System) makeReady(c clusters.Cluster, node string) error {
 	}
 	for i, step := range before.pending {
 		index := len(s.spec.AfterRestart) - len(before.pending) + i
-		ctx, cancel := context.WithTimeout(context.Background(), cmp.Or(s.spec.AdminTimeout, stepLimit))
+		ctx, cancel := step.withTimeout(ctx, cmp.Or(s.spec.AdminTimeout, stepLimit))
 		values, err := s.callAndKeep(ctx, c, step, invocation{node: node, args: map[string]any{"step": index}})
 		cancel()
 		if err != nil {

@@ -12,12 +12,12 @@ func TestARestartedNodeGetsItsStepsOnceAndNothingElseBefore(t *testing.T) {
 	})
 	system := s.System.(*System)
 	s.can.Starting("n1")
-	if err := errors.Join(system.makeReady(s.cluster, "n1"), s.can.Form(t.Context(), s.cluster, nil)); err != nil {
+	if err := errors.Join(system.makeReady(t.Context(), s.cluster, "n1"), s.can.Form(t.Context(), s.cluster, nil)); err != nil {
 		t.Fatal(err)
 	}
 	s.expect(t, "/init")
 	s.can.Starting("n1")
-	if err := system.makeReady(s.cluster, "n1"); err == nil || !strings.Contains(err.Error(), "after-restart[1]") {
+	if err := system.makeReady(t.Context(), s.cluster, "n1"); err == nil || !strings.Contains(err.Error(), "after-restart[1]") {
 		t.Errorf("a node whose step fails is ready: %v", err)
 	}
 	s.expect(t, "/unseal key-333 token-333", "/login token-333")

@@ -3,8 +3,11 @@ package command
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"time"
+
+	"github.com/capsize-raft/capsize/internal/base/startup"
 )
 
 const (
@@ -42,7 +45,7 @@ func (s *System) inTime(ctx context.Context, call *Call, do func(context.Context
 	began := time.Now()
 	if limit > 0 {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, limit)
+		ctx, cancel = call.withTimeout(ctx, limit)
 		defer cancel()
 	}
 	err := do(ctx)
@@ -51,6 +54,9 @@ func (s *System) inTime(ctx context.Context, call *Call, do func(context.Context
 	}
 	end, _ := ctx.Deadline()
 	had := end.Sub(began)
+	if ctx.Err() != nil { // a deadline that leaves room for the start of a program may be much later
+		had = min(had, time.Since(began))
+	}
 	if had < cmp.Or(limit*9/10, minDefaultTimeout) {
 		return err
 	}
@@ -59,6 +65,17 @@ func (s *System) inTime(ctx context.Context, call *Call, do func(context.Context
 
 // isEnding reports whether the deadline of a context has passed, or is so close that an agent has ended its command.
 func isEnding(ctx context.Context) bool {
+	if errors.Is(ctx.Err(), context.DeadlineExceeded) {
+		return true
+	}
 	end, bounded := ctx.Deadline()
 	return bounded && time.Until(end) <= earlyKill
+}
+
+// withTimeout returns a context for the call. The start of a client program does not count towards the timeout.
+func (c *Call) withTimeout(ctx context.Context, timeout time.Duration) (context.Context, context.CancelFunc) {
+	if c.Program {
+		return new(startup.Meter).WithLimit(ctx, timeout)
+	}
+	return context.WithTimeout(ctx, timeout)
 }

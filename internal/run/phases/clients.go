@@ -9,6 +9,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers/consistency"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/startup"
 	"github.com/capsize-raft/capsize/internal/run/clientloop"
 	"github.com/capsize-raft/capsize/internal/run/clients"
 	"github.com/capsize-raft/capsize/internal/run/clock"
@@ -52,7 +53,7 @@ func (r *Run) awaitClients(ctx, working context.Context, threads *clock.Group) e
 	if returned, err := threads.Await(working); returned {
 		return err
 	}
-	ending, stopWaiting := r.Interruption.Phase(ctx, clientsDeadline, r.OpTimeout+ReturnLimit)
+	ending, stopWaiting := r.Interruption.Phase(ctx, clientsDeadline, r.longest(0)+r.OpTimeout+ReturnLimit)
 	defer stopWaiting()
 	returned, err := threads.Await(ending)
 	if !returned {
@@ -73,9 +74,9 @@ const (
 // readFinal performs the final reads on every node that is not lost. If the store only promises to converge, the reads
 // are repeated after it had the time for that. The first ones show whether the nodes have recovered.
 func (r *Run) readFinal(ctx context.Context, loop *clientloop.Loop, limit time.Duration) (readsOutcome, error) {
-	allowed := 2 * (limit + r.OpTimeout + ReturnLimit)
+	allowed := 2 * (r.longest(limit) + r.OpTimeout + ReturnLimit)
 	if r.Convergence > 0 {
-		allowed += r.Convergence + limit + r.OpTimeout
+		allowed += r.Convergence + r.longest(limit) + r.OpTimeout
 	}
 	reading, cancel := r.Interruption.Phase(ctx, ReadDeadline, allowed)
 	defer cancel()
@@ -98,9 +99,10 @@ func (r *Run) rereadOutdated(ctx context.Context, loop *clientloop.Loop, limit t
 		return answered, nil
 	}
 	r.Say("final reads have missed a write; reading again for up to %s", consistency.Convergence)
-	reading, cancel := r.Interruption.Phase(ctx, ReadDeadline, consistency.Convergence+limit+r.OpTimeout+ReturnLimit)
+	limit += consistency.Convergence
+	reading, cancel := r.Interruption.Phase(ctx, ReadDeadline, r.longest(limit)+r.OpTimeout+ReturnLimit)
 	defer cancel()
-	limited, stop := r.Clock.WithTimeout(reading, consistency.Convergence+limit)
+	limited, stop := r.withLimit(reading, limit)
 	defer stop()
 	converged := r.Clock.Now() + consistency.Convergence
 	for last := false; len(keys) > 0 && !last && ctx.Err() == nil; keys = r.outdated.take() {
@@ -124,17 +126,18 @@ func (r *Run) rereadOutdated(ctx context.Context, loop *clientloop.Loop, limit t
 
 func (r *Run) readOnce(ctx context.Context, loop *clientloop.Loop, limit time.Duration) (readsOutcome, error) {
 	began := r.Clock.Now()
-	limited, cancel := r.Clock.WithTimeout(ctx, limit)
+	isOver := r.beginLimit(limit)
+	limited, cancel := r.withLimit(ctx, limit)
 	defer cancel()
 	returned, err := loop.StartReads(limited, loop.FinalReads()).Await(ctx)
-	took := r.Clock.Now() - began
+	isLate := isOver()
 	if r.AfterFinalReads != nil {
-		r.AfterFinalReads(took, took >= limit)
+		r.AfterFinalReads(r.Clock.Now()-began, isLate)
 	}
 	switch {
 	case !returned:
 		return abandoned, err
-	case took >= limit:
+	case isLate:
 		return timedOut, err
 	}
 	return answered, err
@@ -181,8 +184,9 @@ func (r *Run) workloadClients() clientloop.Open {
 		SeveralGroups: max(r.Groups.Count, r.Can.Groups) > 1,
 	}
 	return func(home string, pinned bool) clientloop.Client {
-		open := &clients.Clients{System: r.Adapter, Cluster: r.Hosts, Home: home, Pinned: pinned}
-		return adapterClient{run: r, router: router, open: open}
+		starts := &clientStarts{run: r, home: home}
+		open := &clients.Clients{System: r.adapterFor(starts.begin), Cluster: r.Hosts, Home: home, Pinned: pinned}
+		return adapterClient{run: r, router: router, open: open, starts: starts}
 	}
 }
 
@@ -191,6 +195,7 @@ type adapterClient struct {
 	run    *Run
 	router *leaders.Router
 	open   *clients.Clients
+	starts *clientStarts
 }
 
 func (c adapterClient) Ready(ctx context.Context, node string) error {
@@ -205,10 +210,17 @@ func (c adapterClient) Ready(ctx context.Context, node string) error {
 }
 
 func (c adapterClient) Perform(ctx context.Context, op workloads.Op) clientloop.Answer {
+	if c.run.Can.ClientPrograms {
+		ctx = startup.Observe(ctx, c.starts.begin)
+	}
+	c.starts.takeSlow() // a start before the operation takes nothing from its timeout
 	var asked clients.Client
 	ask := func(others []string, first string, perform func(string, systems.KV) error) (node string, err error) {
 		// A stale read, like a final one, tests the node of its client.
 		node, asked, err = c.open.Ask(ctx, others, first, op.Stale, func(kv systems.KV) error {
+			if c.starts.takeSlow() { // a timeout would end the program again, whereas now the next operation can use it
+				return histories.Definite(startup.ErrUnfinished)
+			}
 			return perform(c.open.Asked(), kv)
 		})
 		return node, err

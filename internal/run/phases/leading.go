@@ -9,6 +9,7 @@ import (
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/faultspec"
+	"github.com/capsize-raft/capsize/internal/base/startup"
 	"github.com/capsize-raft/capsize/internal/run/clock"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
@@ -72,10 +73,10 @@ var errUnfinished = errors.New("it was neither completed nor refused")
 
 // request sends a request of an operator, which the adapter repeats until it succeeds or is refused for good.
 func (p *prober) request(ctx context.Context, limit time.Duration, send func(context.Context) error) error {
-	limited, cancel := p.Clock.WithTimeout(ctx, limit)
+	limited, cancel := p.withTimeout(ctx, limit)
 	defer cancel()
 	err := send(limited)
-	if err != nil && limited.Err() != nil {
+	if err != nil && limited.Err() != nil && !errors.Is(err, startup.ErrUnfinished) {
 		return fmt.Errorf("%w within %s: %w", errUnfinished, limit, err)
 	}
 	return err

@@ -23,6 +23,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/faultspec"
 	"github.com/capsize-raft/capsize/internal/base/known"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
+	"github.com/capsize-raft/capsize/internal/base/startup"
 	"github.com/capsize-raft/capsize/internal/run/clientloop"
 	"github.com/capsize-raft/capsize/internal/run/clock"
 	"github.com/capsize-raft/capsize/internal/run/marks"
@@ -43,8 +44,9 @@ type Run struct {
 	startErrors startErrors
 	requested   requestedMembers
 	status      statusSource
-	reached     sync.Map    // the nodes to which a request could be sent while they started
-	hasUpdates  atomic.Bool // an operation of the workload was an update
+	starts      startup.Meter // of the client programs for which a request waits
+	reached     sync.Map      // the nodes to which a request could be sent while they started
+	hasUpdates  atomic.Bool   // an operation of the workload was an update
 	counts      struct{ ok, fail, refused, info atomic.Int64 }
 
 	initialLearners []string // the nodes that did not become voters during the start

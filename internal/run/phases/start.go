@@ -8,6 +8,8 @@ import (
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/stall"
+	"github.com/capsize-raft/capsize/internal/base/startup"
+	"github.com/capsize-raft/capsize/internal/run/clients"
 	"github.com/capsize-raft/capsize/internal/run/clock"
 	"github.com/capsize-raft/capsize/systems"
 )
@@ -97,11 +99,11 @@ func (r *Run) runOn(ctx context.Context, node string, argv []string) error {
 
 // awaitStart calls wait, and gives up when ctx ends or the limit of the plan is over.
 func (r *Run) awaitStart(ctx context.Context, launcher Launcher, wait func(context.Context) error) error {
-	ctx, cancel := r.Clock.WithTimeout(ctx, r.ReadyLimit)
+	ctx, cancel := r.withLimit(ctx, r.ReadyLimit)
 	defer cancel()
 	r.Clock.Go(func() { r.explainSlowStart(ctx, launcher) })
 	waiting := clock.Start(ctx, r.Clock, wait)
-	ending, stopWaiting := r.Clock.WithGrace(ctx, ReturnLimit, r.ReadyLimit+ReturnLimit)
+	ending, stopWaiting := r.Clock.WithGrace(ctx, ReturnLimit, r.longest(r.ReadyLimit)+ReturnLimit)
 	defer stopWaiting()
 	returned, err := waiting.Await(ending)
 	if !returned {
@@ -129,16 +131,20 @@ const (
 // Serves waits until a node has served a write and a read. An open port, or a health page that returns OK, does not
 // prove that. A follower may refuse requests while another node serves them. Serves is safe for concurrent use.
 func (r *Run) Serves(ctx context.Context, node string) error {
-	client, err := r.Adapter.Open(r.Hosts, node)
-	if err != nil {
-		return err
-	}
-	defer func() { _ = client.Close() }() // nothing is lost with a connection
+	open := clients.Clients{System: r.adapterFor(r.starts.Begin), Cluster: r.Hosts}
+	defer open.Close()
 	var last error
 	timeout := r.AnswerTimeout
 	refusing := clock.Never // since when the node refuses requests while another one serves them
 	for pause := minReadyPause; ; pause = min(2*pause, maxReadyPause) {
-		err := r.try(ctx, &timeout, func(ctx context.Context) error { return r.writeAndRead(ctx, client) })
+		client, err := open.Of(node)
+		if err != nil {
+			return err
+		}
+		err = r.try(ctx, &timeout, func(ctx context.Context) error { return r.writeAndRead(ctx, client.KV) })
+		if r.Can.ClientPrograms && errors.Is(err, errNoAnswer) {
+			open.Close() // the program was killed, and its next start must not take a part of the timeout
+		}
 		if err == nil || ctx.Err() == nil {
 			r.startErrors.set(node, err)
 		}
@@ -152,7 +158,7 @@ func (r *Run) Serves(ctx context.Context, node string) error {
 			refusing = min(refusing, r.Clock.Now())
 		}
 		if err == nil || grace > 0 && r.Clock.Now()-refusing > grace {
-			r.noteReady(ctx, node, client, err)
+			r.noteReady(ctx, node, client.KV, err)
 			return nil
 		}
 		if last == nil || ctx.Err() == nil {
@@ -185,10 +191,11 @@ func (n *notServing) Unwrap() error { return n.last }
 // try sends a request outside of the workload. If it has no answer in time, try doubles the timeout: some nodes never
 // answer requests that were sent too early, and others, or their clients, are slow.
 func (r *Run) try(ctx context.Context, timeout *time.Duration, request func(context.Context) error) error {
-	limited, cancel := r.Clock.WithTimeout(ctx, *timeout)
+	limited, cancel := r.withTimeout(ctx, *timeout)
 	defer cancel()
 	err := request(limited)
-	if err == nil || limited.Err() == nil && !errors.Is(err, context.DeadlineExceeded) {
+	hasExpired := limited.Err() != nil || errors.Is(err, context.DeadlineExceeded)
+	if err == nil || !hasExpired || errors.Is(err, startup.ErrUnfinished) {
 		return err
 	}
 	err = fmt.Errorf("%w within %s", errNoAnswer, *timeout)

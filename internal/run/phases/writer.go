@@ -11,6 +11,7 @@ import (
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/durable"
+	"github.com/capsize-raft/capsize/internal/base/startup"
 	"github.com/capsize-raft/capsize/internal/run/clients"
 	"github.com/capsize-raft/capsize/internal/run/clock"
 	"github.com/capsize-raft/capsize/systems"
@@ -47,19 +48,18 @@ type writer struct {
 }
 
 func (r *Run) newWriter() *writer {
-	return &writer{
-		run: r, open: clients.Clients{System: r.Adapter, Cluster: r.Hosts, Pinned: true}, timeout: r.AnswerTimeout,
-	}
+	open := clients.Clients{System: r.adapterFor(r.starts.Begin), Cluster: r.Hosts, Pinned: true}
+	return &writer{run: r, open: open, timeout: r.AnswerTimeout}
 }
 
 // offer asks one node after the other until one accepts a write or the limit is over. It returns the last error.
 func (w *writer) offer(ctx context.Context, nodes []string, limit time.Duration, write attempt) error {
 	r := w.run
-	end := r.Clock.Now() + limit
+	isOver := r.beginLimit(limit)
 	w.timeout = r.AnswerTimeout
 	for tries := 1; ; tries++ {
 		err := w.ask(ctx, nodes[(tries-1)%len(nodes)], write)
-		if err == nil || errors.Is(err, errUndecided) || r.Clock.Now() >= end {
+		if err == nil || errors.Is(err, errUndecided) || isOver() {
 			return err
 		}
 		_, follows := errors.AsType[*histories.NotLeader](err)
@@ -92,6 +92,8 @@ func (w *writer) demand(ctx context.Context, nodes []string, limit time.Duration
 			return errAccepted // this ends the other tries
 		case errors.Is(err, errUndecided):
 			undecided = err
+		case errors.Is(err, startup.ErrUnfinished):
+			undecided = errNoClient
 		default:
 			refusals = append(refusals, fmt.Sprintf("%.200s", node+": "+shortText(err)))
 		}
@@ -131,7 +133,7 @@ func (w *writer) ask(ctx context.Context, node string, write attempt) error {
 
 // longestDemand returns how long [writer.demand] can take if its clients honor their contexts.
 func (r *Run) longestDemand(limit time.Duration) time.Duration {
-	return limit + 2*max(r.AnswerTimeout, maxAnswerTimeout) + ReturnLimit
+	return r.longest(limit) + 2*max(r.AnswerTimeout, maxAnswerTimeout) + ReturnLimit
 }
 
 // demandAnyWrite returns nil if one of the nodes accepts a write within the limit.
