@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -14,8 +15,13 @@ import (
 	"testing"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/capsize-raft/capsize/internal/base/testenv"
 )
+
+// slowestPages begin first, so that none of them runs alone at the end.
+var slowestPages = []string{"docs/mutants.md", "docs/reproduce.md", "docs/virtual-time.md", "docs/raftnode.md", "README.md"}
 
 // TestCommandsOfTheDocsWork runs the fenced sh blocks of each page in order, as one shell session in a copy of the
 // repository. A comment behind a command changes what is expected of it:
@@ -30,19 +36,26 @@ func TestCommandsOfTheDocsWork(t *testing.T) {
 	if _, err := programs(); err != nil {
 		t.Fatal(err)
 	}
-	for _, path := range docPages(t) {
+	// t.Parallel would begin the pages in any order.
+	var running errgroup.Group
+	running.SetLimit(runtime.NumCPU() + 1)
+	others := slices.DeleteFunc(docPages(t), func(path string) bool { return slices.Contains(slowestPages, path) })
+	for _, path := range slices.Concat(slowestPages, others) {
 		script := scriptOf(t, path)
 		if script.run == "" && len(script.skipped) == 0 || path == tutorial { // it has a test of its own
 			continue
 		}
-		t.Run(path, func(t *testing.T) {
-			t.Parallel()
-			for _, command := range script.skipped {
-				validateCommand(t, command)
-			}
-			runScript(t, script.run)
+		running.Go(func() error {
+			t.Run(path, func(t *testing.T) {
+				for _, command := range script.skipped {
+					validateCommand(t, command)
+				}
+				runScript(t, script.run)
+			})
+			return nil
 		})
 	}
+	_ = running.Wait() // the subtests report the failures
 }
 
 // TestCommandsInTheTextOfTheDocsExist validates what pages write as `checker …` between the blocks.
@@ -148,7 +161,7 @@ func runScript(t *testing.T, commands string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), callLimit)
+	ctx, cancel := context.WithTimeout(t.Context(), 2*callLimit) // a page has several calls, and may compile
 	defer cancel()
 	shell := exec.CommandContext(ctx, "bash", "-euv", file)
 	shell.Dir, shell.Stdout, shell.Stderr = dir, out, out

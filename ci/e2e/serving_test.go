@@ -7,7 +7,8 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/testenv"
 )
 
-// The store answers nothing while one of three nodes is isolated. Otherwise it is correct.
+// The store answers nothing while one of three nodes is isolated. Otherwise it is correct. The run goes on for seconds
+// after the partition, because it is valid only if a write succeeds then.
 func TestASystemThatStopsServingBesideAnIsolatedNodeIsInvalid(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()
@@ -16,7 +17,7 @@ func TestASystemThatStopsServingBesideAnIsolatedNodeIsInvalid(t *testing.T) {
 		t.Run("limit "+limit, func(t *testing.T) {
 			t.Parallel()
 			c := newChecker(t, "run", "--system=command", "--system-file="+absolute(t, "testdata/waits/waits.yaml"), "--nodes=3",
-				"--schedule="+absolute(t, "testdata/waits/isolated.yaml"), "--time-limit=16s", "--op-timeout=1s", "--rate=100",
+				"--schedule="+absolute(t, "testdata/waits/isolated.yaml"), "--time-limit=22s", "--op-timeout=1s", "--rate=100",
 				"--min-ok=10", "--ready-limit=60s", "--recovery-limit=30s", "--serve-within="+limit)
 			status := c.run(t)
 			if status != want || want == 1 && !strings.Contains(c.out.String(), "INVALID  No service from a quorum (n1 n2)") {

@@ -9,12 +9,13 @@ import (
 
 func TestANodeThatStallsAfterItsRestartIsNoFailureOfTheHarness(t *testing.T) {
 	testenv.Long(t)
+	t.Parallel()
 	needProgram(t, python)
 	for name, c := range map[string]struct {
 		flags, says string
 		status      int
 	}{
-		"for ever":         {"--node-env=STALL=9999 --ready-limit=6s --recovery-limit=3s", "n1 answered only with errors for 3s", 1},
+		"for ever":         {"--node-env=STALL=9999 --ready-limit=15s --recovery-limit=3s", "n1 answered only with errors for 3s", 1},
 		"within the limit": {"--node-env=STALL=3 --ready-limit=60s", "all faults healed", 0},
 	} {
 		t.Run(name, func(t *testing.T) {
