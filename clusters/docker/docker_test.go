@@ -162,6 +162,7 @@ func TestAClusterOfContainersTakesFilesRunsProgramsAndLeavesNothing(t *testing.T
 
 func TestAContainerMayFilterItsPacketsAndNothingElseAndReachesOnlyItsCluster(t *testing.T) {
 	needEngine(t)
+	t.Parallel()
 	c := start(t, 2)
 	n1 := c.Host("n1")
 	if out := runOn(t, n1, "sh", "-c", "nft add table inet capsize 2>&1 && nft list tables | grep capsize"); out != "table inet capsize" {
@@ -195,6 +196,7 @@ func TestAContainerMayFilterItsPacketsAndNothingElseAndReachesOnlyItsCluster(t *
 
 func TestAKernelWithoutTheSettingIsDoneWithout(t *testing.T) {
 	needEngine(t)
+	t.Parallel()
 	if _, err := os.Stat(procFile(maxRetransmitInterval)); err != nil {
 		t.Skip("this kernel has none, so no container asks for it")
 	}
@@ -209,6 +211,7 @@ func TestAKernelWithoutTheSettingIsDoneWithout(t *testing.T) {
 
 func TestTheImageHoldsNoKey(t *testing.T) {
 	needEngine(t)
+	t.Parallel()
 	archive := filepath.Join(t.TempDir(), "image.tar")
 	docker(t, "save", "-o", archive, nodeImage)
 	layers := exec.Command("sh", "-c", `mkdir l && tar -xf "$1" -C l && find l -type f | while read f; do tar -tf "$f" 2>/dev/null; done | grep -E 'etc/ssh/|root/' | sort -u`, "sh", archive)
@@ -258,6 +261,7 @@ func TestACallToTheEngineThatHasBegunIsNotCutShortAndHasALimit(t *testing.T) {
 
 func TestTwoClustersWithOneIDDoNotTouchEachOther(t *testing.T) {
 	engine := needEngine(t)
+	t.Parallel()
 	c := start(t, 1)
 	before := remains(t, engine, c.options.Run)
 	_, err := New(t.Context(), options(c.options.Run, 2))
@@ -274,6 +278,7 @@ func TestTwoClustersWithOneIDDoNotTouchEachOther(t *testing.T) {
 
 func TestAnotherHostKeyIsRefused(t *testing.T) {
 	needEngine(t)
+	t.Parallel()
 	c := start(t, 1)
 	_, other, err := newKey()
 	if err != nil {
@@ -290,6 +295,7 @@ func TestAnotherHostKeyIsRefused(t *testing.T) {
 // All calls run at once, because each waits until the connection counts as dead.
 func TestAPausedContainerHangsNoCall(t *testing.T) {
 	engine := needEngine(t)
+	t.Parallel()
 	c := start(t, 1)
 	h, local := c.Host("n1"), write(t, strings.Repeat("x", 1<<20))
 	stream, err := h.Attach(t.Context(), []string{"cat"})
@@ -322,6 +328,7 @@ func TestAPausedContainerHangsNoCall(t *testing.T) {
 
 func TestSSHDKillsAProgramThatDoesNotLeave(t *testing.T) {
 	needEngine(t)
+	t.Parallel()
 	h := start(t, 1).Host("n1")
 	stream, err := h.Attach(t.Context(), []string{"sh", "-c", "echo $$; exec sleep 1000"})
 	if err != nil {
@@ -341,6 +348,7 @@ func TestSSHDKillsAProgramThatDoesNotLeave(t *testing.T) {
 
 func TestAContainerThatEndsAtOnceIsReportedWithItsLog(t *testing.T) {
 	engine := needEngine(t)
+	t.Parallel()
 	o := options(newRun(), 2)
 	o.Image = "capsize-test:" + o.Run
 	build := exec.Command("docker", "build", "-q", "-t", o.Image, "-")
