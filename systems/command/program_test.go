@@ -96,6 +96,9 @@ func TestAProgramPerformsOperations(t *testing.T) {
 
 func TestAProgramThatDoesNotAnswerIsReplaced(t *testing.T) {
 	kv, _ := programmed(t)
+	if _, err := kv.Get(t.Context(), "ok"); err != nil { // the start of the program can take longer than the timeout
+		t.Fatal(err)
+	}
 	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer cancel()
 	if _, err := kv.Put(ctx, "silent", 5); histories.Outcome(err) != histories.Info {
