@@ -64,8 +64,13 @@ var probeKinds = map[string]struct{ checker, met, unmet string }{
 	histories.LimitKept: {
 		limitsChecker, "the results were right for NODE", "a request at the limit of NODE has a wrong result",
 	},
-	histories.TransferEnds: {progressChecker, "transfers to NODE ended", "a transfer to NODE does not end"},
-	histories.ChangeEnds:   {progressChecker, "changes of NODE ended", "a membership change of NODE does not end"},
+	histories.QuorumServed: {
+		progressChecker, "bare quorums served", "a quorum that can elect a leader does not serve",
+	},
+	histories.AnswerCurrent: {progressChecker, "", "an answer of NODE is stale"},
+	histories.CrashSurvived: {progressChecker, "", "the node NODE would not recover from a crash"},
+	histories.TransferEnds:  {progressChecker, "transfers to NODE ended", "a transfer to NODE does not end"},
+	histories.ChangeEnds:    {progressChecker, "changes of NODE ended", "a membership change of NODE does not end"},
 }
 
 const (
@@ -143,6 +148,7 @@ func (p probes) Check(_ context.Context, run *Run) Result {
 // answeredProbes are the demands that only a wrong answer fails, however long it takes.
 var answeredProbes = []string{
 	histories.WriteKept, histories.LimitKept, histories.RestoreKept, histories.RebuildKept, histories.MembersChanged,
+	histories.AnswerCurrent, histories.CrashSurvived,
 }
 
 // probeFinding returns the finding of a demand that was not met. The harness may have made no further ones after it.

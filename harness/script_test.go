@@ -23,11 +23,14 @@ func scriptedPlan(rule rules.Rule, seed uint64) (Plan, RunOptions) {
 }
 
 // unsimulatedRules need a fault that the simulator of the reference node lacks.
-var unsimulatedRules = []string{"lease-ignores-wall-clock", "torn-write", "snapshot-is-sent-again", "removed-leader-retires"}
+var unsimulatedRules = []string{
+	"lease-ignores-wall-clock", "torn-write", "snapshot-is-sent-again", "removed-leader-retires",
+	"crash-during-snapshot",
+}
 
 func TestScriptsReachTheirSituationsAndDoNotAccuseTheReferenceNode(t *testing.T) {
 	testenv.Slow(t)
-	for _, rule := range slices.Concat(rules.All, rules.Random) {
+	for _, rule := range slices.Concat(rules.All, rules.Random, []rules.Rule{rules.Walk}) {
 		t.Run(rule.Name, func(t *testing.T) {
 			rule.Snapshots = false // simulated nodes have no logs
 			why := ""

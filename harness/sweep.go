@@ -31,8 +31,8 @@ type Sweep struct {
 	// its seed runs the plan as it is. That can find a violation, but it does not count towards the decided half of the
 	// seeds. Nil: all keys are set.
 	//
-	// Unless it has the workload or the faults, the seeds also probe the healed cluster, and many of them first run the
-	// script of a rule of Raft. A script counts for its seed only if it finds a violation, or if the harness fails.
+	// Unless it has the workload or the faults, the seeds also probe the healed cluster, and first run scripts such as
+	// those of the rules of Raft. A script counts for its seed only if it finds a violation, or if the harness fails.
 	IsSet func(key string) bool
 	// Rule is the name of a rule of Raft whose script is the only test of each seed. It may be empty.
 	Rule string
@@ -51,7 +51,7 @@ type SweepResult struct {
 	Findings    []Finding         `json:"findings"`              // by seed
 	Virtual     time.Duration     `json:"virtual"`               // that all simulations lasted, in nanoseconds
 	Replaced    uint64            `json:"replaced,omitempty"`    // seeds whose drawn test was undecided: see [Sweep].IsSet
-	Scripts     uint64            `json:"scripts,omitempty"`     // that ran before the drawn tests
+	Scripts     uint64            `json:"scripts,omitempty"`     // seeds that ran any before their drawn tests
 	Lost        []string          `json:"lost,omitempty"`        // why workers have not returned their results
 	Error       string            `json:"error,omitempty"`       // that ended the sweep early
 	Interrupted bool              `json:"interrupted,omitempty"` // its context ended before all seeds were judged
@@ -293,18 +293,20 @@ func (s *Sweep) judge(ctx context.Context, space *explore.System, seed uint64) (
 		}
 		return simulation.judge(ctx), nil
 	}
-	script := s.scriptBefore(seed)
-	if script == nil {
-		return s.judgeDrawn(ctx, space, seed)
+	var lasted time.Duration
+	scripts := s.scriptsBefore(seed)
+	for _, script := range scripts {
+		j := script.judge(ctx)
+		lasted += j.lasted
+		if j.Status == StatusInvalid || j.Status == StatusFailed {
+			j.lasted = lasted
+			j.hadScript = true
+			return j, nil
+		}
 	}
-	first := script.judge(ctx)
-	j := first
-	var err error
-	if first.Status != StatusInvalid && first.Status != StatusFailed {
-		j, err = s.judgeDrawn(ctx, space, seed)
-		j.lasted += first.lasted
-	}
-	j.hadScript = true
+	j, err := s.judgeDrawn(ctx, space, seed)
+	j.lasted += lasted
+	j.hadScript = len(scripts) > 0
 	return j, err
 }
 

@@ -34,28 +34,31 @@ func (s *Sweep) withProbes(plan Plan) Plan {
 	return plan
 }
 
-// scriptBefore returns the script that a seed runs before its drawn test, or nil. The first seeds of a sweep have one
-// rule each. Of the later ones a quarter repeat the rules with other networks and disks, and a quarter draw moves.
-func (s *Sweep) scriptBefore(seed uint64) *Simulation {
+// scriptsBefore returns the scripts that a seed runs before its drawn test. The first seeds of a sweep have one rule
+// each. Of the later ones a quarter repeat the rules with other networks and disks, and a quarter draw moves. Every
+// seed has a random walk.
+func (s *Sweep) scriptsBefore(seed uint64) (scripts []*Simulation) {
 	if s.Seeds < 2 || !s.choosesTests() {
 		return nil
 	}
-	var rule rules.Rule
+	var chosen []rules.Rule
 	switch all := uint64(len(rules.All)); {
 	case seed-s.Plan.Seed < all:
-		rule = rules.All[seed%all]
+		chosen = append(chosen, rules.All[seed%all])
 	case seed%4 == 1:
-		rule = rules.All[seed/4%all]
+		chosen = append(chosen, rules.All[seed/4%all])
 	case seed%4 == 3:
-		rule = rules.Random[seed/4%uint64(len(rules.Random))]
-	default:
-		return nil
+		chosen = append(chosen, rules.Random[seed/4%uint64(len(rules.Random))])
 	}
-	if s.IsSet("nodes") && s.Plan.Nodes != rule.Size() {
-		return nil
+	for _, rule := range append(chosen, rules.Walk) {
+		if s.IsSet("nodes") && s.Plan.Nodes != rule.Size() {
+			continue
+		}
+		if simulation, err := s.scripted(rule, seed); err == nil { // a few rules need a fault that the simulator lacks
+			scripts = append(scripts, simulation)
+		}
 	}
-	simulation, _ := s.scripted(rule, seed) // a few rules need a fault that the simulator lacks
-	return simulation
+	return scripts
 }
 
 // scripted returns the simulation of a rule's script.

@@ -18,7 +18,7 @@ func sweepWith(set ...string) *Sweep {
 func TestADefaultSweepBeginsWithEveryRuleAndThenDrawsMoves(t *testing.T) {
 	rulesOf := func(s *Sweep, from, until int) (names []string) {
 		for offset := from; offset < until; offset++ {
-			if script := s.scriptBefore(s.Plan.Seed + uint64(offset)); script != nil {
+			for _, script := range s.scriptsBefore(s.Plan.Seed + uint64(offset)) {
 				names = append(names, script.rule())
 			}
 		}
@@ -30,7 +30,8 @@ func TestADefaultSweepBeginsWithEveryRuleAndThenDrawsMoves(t *testing.T) {
 			t.Errorf("%s: the first seeds have %s", rule.Name, first)
 		}
 	}
-	if later := rulesOf(sweepWith(), len(rules.All), 100); !slices.Contains(later, rules.Random[0].Name) {
+	if later := rulesOf(sweepWith(), len(rules.All), 100); !slices.Contains(later, rules.Random[0].Name) ||
+		!slices.Contains(later, rules.Walk.Name) {
 		t.Errorf("the later seeds have %s", later)
 	}
 	for _, key := range []string{"workload", "nemesis", "swarm"} {

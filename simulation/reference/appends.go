@@ -44,7 +44,7 @@ func (t *tail) follow(w replica.Write) {
 // acknowledge nor commit those after them.
 func (p *process) sendExtraAppend(heartbeat *raft.Message) {
 	c := p.host.cluster
-	if every := c.conditions.extraAppends; every == 0 || c.now >= c.options.TimeLimit || !c.chance(every) {
+	if every := c.conditions.extraAppends; every == 0 || c.now >= c.roughUntil || !c.chance(every) {
 		return // no fault explains a slow recovery
 	}
 	status, to := p.replica.Status(), c.byMember[heartbeat.To]

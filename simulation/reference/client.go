@@ -61,21 +61,24 @@ func (c *connection) Do(ctx context.Context, command kv.Command, stale bool) (kv
 	c.Sequence++
 	c.attempts = 0
 	q := replica.Request{Command: command}
+	cluster := c.thread.cluster
+	nodes, attempts := cluster.options.Nodes, 2
+	if c.pinned {
+		attempts = 1
+	}
 	switch {
 	case stale:
 		q.Kind = replica.ReadStale
 	case command.Op == kv.Get, command.Op == kv.Range:
 		q.Kind = replica.Read
+	case cluster.conditions.sessionless && cluster.now < cluster.clientsEnd:
+		attempts = 1
 	default:
 		q.Command.Session, q.Command.Sequence = c.ID, c.Sequence
 	}
-	nodes, attempts := c.thread.cluster.options.Nodes, 2
-	if c.pinned {
-		attempts = 1
-	}
 	return refclient.Retry(ctx, attempts, func(attempt int) (kv.Result, error) {
 		deadline, _ := ctx.Deadline()
-		share := (deadline.Sub(Epoch) - c.thread.cluster.now) / time.Duration(attempts-attempt)
+		share := (deadline.Sub(Epoch) - cluster.now) / time.Duration(attempts-attempt)
 		return c.try(nodes[(slices.Index(nodes, c.home)+attempt)%len(nodes)], share, q)
 	})
 }
@@ -130,7 +133,7 @@ func (c *connection) try(node string, limit time.Duration, q replica.Request) (k
 		})
 	})
 	err = outcome(node, reply, err)
-	if _, refused := err.(*histories.Refusal); q.Kind == replica.Propose && (err == nil || refused) {
+	if _, refused := err.(*histories.Refusal); q.Command.Session != "" && (err == nil || refused) {
 		c.thread.cluster.repeat(&q, refused)
 	}
 	return reply.Result, err

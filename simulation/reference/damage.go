@@ -43,6 +43,7 @@ func (h *host) damage(request damage.Request) (damage.Reply, error) {
 	f.damaged = bytes.Clone(f.before)
 	f.damaged[at] ^= 1 << bit
 	h.disk.WriteFile(f.name, f.damaged)
+	h.disk.corrupted = true
 	h.flips[request.Mark] = f
 	reply := damage.Reply{
 		What:      fmt.Sprintf("bit %d of byte %d of %s is flipped", bit, at, name),

@@ -32,6 +32,9 @@ type badDisk struct {
 	held          []func()          // check whether their waits are over, when the rules change
 
 	lastWrite logWrite // is zero after a power failure, which may undo it
+
+	before    func(diskrules.Operation) // is called before each operation; it may be nil
+	corrupted bool                      // a fault has changed or lost data that a node may take for durable
 }
 
 // logWrite is a complete write to a segment of the log.
@@ -79,6 +82,9 @@ func (d *badDisk) meetWaits(o diskrules.Operation) {
 
 // meet decides what happens to an operation. The error is that of the operation.
 func (d *badDisk) meet(o diskrules.Operation) (diskrules.Verdict, error) {
+	if d.before != nil {
+		d.before(o)
+	}
 	if d.logHasWaited && o.On == faultspec.OnFsync && o.File == d.log {
 		d.logHasWaited = false
 	} else {
@@ -86,6 +92,7 @@ func (d *badDisk) meet(o diskrules.Operation) (diskrules.Verdict, error) {
 	}
 	verdict := d.judge(d.faults, o)
 	d.failed = d.failed || verdict.Errno != 0 || verdict.Torn || verdict.Flip
+	d.corrupted = d.corrupted || verdict.Lose || verdict.Flip
 	if verdict.Errno != 0 {
 		return verdict, fmt.Errorf("%s %s: %s", o.On, o.File, errnoTexts[verdict.Errno])
 	}

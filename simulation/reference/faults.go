@@ -1,6 +1,7 @@
 package reference
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -107,10 +108,8 @@ func (c *cluster) demandMembers() {
 	}
 	for _, h := range c.hosts {
 		if c.isMember(h.name) == "" {
-			c.history.Record(histories.Event{
-				Process: histories.Observer, Type: histories.Info, F: histories.Probed, Key: histories.MembersRestored,
-				Node: h.name, Since: c.clientsEnd, Error: "no leader has made the change, although no other fault was active",
-			})
+			c.recordProbe(histories.MembersRestored, h.name, c.clientsEnd,
+				errors.New("no leader has made the change, although no other fault was active"))
 		}
 	}
 }
@@ -191,8 +190,22 @@ func newObserver(options *Options) observer {
 	return o
 }
 
+// occurrences describes the protocol events of one kind so far.
+type occurrences struct {
+	count uint64
+	host  string // of the latest one
+}
+
 // observe notes a protocol event of a host's node.
 func (c *cluster) observe(host string, e *trace.Event) {
+	c.happened[e.Kind].count++
+	c.happened[e.Kind].host = host
+	if e.Kind == trace.Boot || e.Kind == trace.ConfApply || e.Kind == trace.SnapInstall {
+		c.host(host).conf = e.Conf
+	}
+	if slices.Contains(turningPoints, e.Kind) {
+		c.host(host).releaseLate()
+	}
 	if c.observer.traced[e.Kind] {
 		c.trigger(schedule.Event{Node: host, Trace: e.Kind.String(), Group: e.Group})
 	}

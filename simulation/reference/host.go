@@ -9,10 +9,12 @@ import (
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/raftnode/disk"
+	"github.com/capsize-raft/capsize/raftnode/files"
 	"github.com/capsize-raft/capsize/raftnode/files/crashfs"
 	"github.com/capsize-raft/capsize/raftnode/persist"
 	"github.com/capsize-raft/capsize/raftnode/raft"
 	"github.com/capsize-raft/capsize/raftnode/replica"
+	"github.com/capsize-raft/capsize/raftnode/trace"
 )
 
 // host is a machine with a disk, on which the process of a node runs.
@@ -33,6 +35,10 @@ type host struct {
 	flips   map[string]flip  // that the node has not started with, by the mark of their step
 	place   place            // in the cluster
 	status  histories.Status // as last observed
+	conf    trace.Conf       // that its node has last applied
+	opened  *disk.Disk       // of the latest process, whose storages have what it takes for durable; nil: none has run
+	parked  []func()         // send the late messages that wait for a turning point of its node
+	point   crashPoint       // of the latest operation on the disk
 }
 
 // The node's own defaults, as of package programs/raftnode.
@@ -49,6 +55,7 @@ func newHost(c *cluster, number int, member replica.Member) *host {
 		disk: &badDisk{FS: crashfs.New(c.random.Uint64()), cluster: c},
 		sync: c.conditions.sync, log: newJournal(c, member.Name), flips: make(map[string]flip),
 	}
+	h.disk.before = h.beforeOperation
 	if number == c.conditions.slow {
 		h.sync = c.conditions.slowSync
 	}
@@ -107,20 +114,10 @@ func (h *host) start() {
 	h.disk.failed = len(h.flips) > 0 // it may refuse to start
 	p := &process{host: h, busy: c.now, waiting: make(map[uint64]request)}
 	p.synced = p.inputOf(p.finishSync)
-	var members []replica.Member
-	if h.member.ID <= uint64(len(c.first)) {
-		members = c.first
-	}
+	config := h.replicaConfig()
+	config.Trace = true
 	h.guard(func() (err error) {
-		p.disk, p.groups, err = persist.OpenGroups(disk.Options{
-			FS: h.disk, Dir: dataDir, Cluster: "simulation", Node: h.member.ID, SegmentBytes: c.conditions.segment,
-			AllocateBytes: c.conditions.allocate, Groups: c.options.Groups.Count,
-		}, replica.Config{
-			ID: h.member.ID, Members: members, ElectionTick: c.conditions.election, HeartbeatTick: heartbeatTicks,
-			Seed:            c.options.Seed,
-			SnapshotEntries: c.conditions.snapshot, KeepEntries: c.conditions.keep, MessageBytes: c.conditions.message,
-			Limits: c.conditions.limits, Trace: true,
-		})
+		p.disk, p.groups, err = persist.OpenGroups(h.diskOptions(h.disk), config)
 		return err
 	})
 	if p.groups == nil {
@@ -129,8 +126,30 @@ func (h *host) start() {
 	p.replica, p.saving = p.groups.Replica(0), make([]*replica.Snapshot, p.groups.Len())
 	h.log.open(h.member, p.disk.Incarnation())
 	h.process = p
+	h.opened = p.disk
 	clear(h.flips)
 	h.tick(0)
+}
+
+func (h *host) diskOptions(fs files.FS) disk.Options {
+	c := h.cluster
+	return disk.Options{
+		FS: fs, Dir: dataDir, Cluster: "simulation", Node: h.member.ID, SegmentBytes: c.conditions.segment,
+		AllocateBytes: c.conditions.allocate, Groups: c.options.Groups.Count,
+	}
+}
+
+func (h *host) replicaConfig() replica.Config {
+	c := h.cluster
+	config := replica.Config{
+		ID: h.member.ID, ElectionTick: c.conditions.election, HeartbeatTick: heartbeatTicks, Seed: c.options.Seed,
+		SnapshotEntries: c.conditions.snapshot, KeepEntries: c.conditions.keep, MessageBytes: c.conditions.message,
+		Limits: c.conditions.limits,
+	}
+	if h.member.ID <= uint64(len(c.first)) {
+		config.Members = c.first
+	}
+	return config
 }
 
 // guard performs a step of a node. After an error that a fault of the disk explains the process exits; after

@@ -258,6 +258,7 @@ func (h *host) forget() {
 	h.wanted, h.paused = wanted, paused
 	delete(h.cluster.byMember, h.member.ID)
 	h.place.lost, h.member.ID = h.member.ID, 0
+	h.opened = nil
 	h.disk.FS = crashfs.New(h.cluster.random.Uint64())
 }
 

@@ -115,10 +115,13 @@ const maxStall = time.Second
 const storm = 3 * time.Second
 
 func (c *cluster) isStormy() bool {
-	if c.now < 0 {
+	switch {
+	case c.now < 0:
 		return c.now < c.calm
+	case c.walking:
+		return c.now < c.roughUntil
 	}
-	return c.now < c.options.TimeLimit && c.now/storm%2 == 0
+	return c.now < c.roughUntil && c.now/storm%2 == 0
 }
 
 // inDuel reports whether leaders reach only the node with the slow disk now.
@@ -186,6 +189,13 @@ func (h *host) send(m *raft.Message) {
 			panic(err) // the node's guard reports it
 		}
 		m = &decoded
+	}
+	if c.isLate(m.Type) {
+		late := c.delivery(h.process, to, m)
+		to.sendLate(func() { c.transmit(w, late.arrive) })
+		if c.walking && c.chance(2) {
+			return // only the late copy arrives, which would slow down the elections of other tests
+		}
 	}
 	for range c.copies(m) {
 		c.transmit(w, c.delivery(h.process, to, m).arrive)

@@ -20,6 +20,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/run/phases"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/raftnode/replica"
+	"github.com/capsize-raft/capsize/raftnode/trace"
 	"github.com/capsize-raft/capsize/simulation/faults"
 )
 
@@ -31,6 +32,7 @@ type cluster struct {
 	now        time.Duration // since the start of the clients; before it, negative
 	calm       time.Duration // the end of the disturbances before the start of the clients
 	clientsEnd time.Duration // the latest end of the clients, after which the schedule does not continue
+	roughUntil time.Duration // the end of the disturbances of the conditions, which no fault explains
 	timeline   timeline
 	hosts      []*host
 	first      []replica.Member
@@ -45,6 +47,11 @@ type cluster struct {
 	broken     string // the first failure of a node that no fault explains
 	operating  bool   // the members change
 	wants      int    // how often the nemesis has wanted a change of the members
+
+	happened   [trace.PreVoteSend + 1]occurrences
+	recoveries recoveries
+	refuted    bool // a demand was not met
+	walking    bool // the history has no statuses, because it would not explain the members that lose their data
 
 	interrupted context.Context // ends the simulation early
 	history     *phases.Memory
@@ -86,6 +93,7 @@ type conditions struct {
 	breaks         int           // one of that number of messages between nodes breaks its connection; 0: none
 	forgets        bool          // connections do not send again what a partition has stopped
 	impatient      bool          // the operator asks for changes of the members without waiting for earlier ones
+	sessionless    bool          // the clients of the workload write without sessions, and so never repeat a request
 	limits         replica.Limits
 }
 
@@ -172,11 +180,16 @@ func newCluster(o Options) *cluster {
 		byMember: make(map[uint64]*host), clientsEnd: o.TimeLimit + o.Overtime,
 		observer: newObserver(&o), invariants: invariants.New(invariants.Options{OneClock: true}), calm: -settle,
 	}
+	c.roughUntil = o.TimeLimit
+	c.recoveries = newRecoveries(o.Seed, recoveryBudget)
 	c.interrupted = context.Background()
 	c.history = phases.NewMemory(timelineClock{c})
 	c.history.BeginAt(0)
 	c.statuses = phases.NewObserver(c.history, o.Groups.Main)
 	c.conditions.encodes = o.Seed%4 == 1
+	// Without a session, a proposal that the network duplicates takes effect twice.
+	isPacketFault := func(s schedule.Step) bool { return s.Fault == "packet" }
+	c.conditions.sessionless = o.Seed%5 == 3 && !slices.ContainsFunc(o.Schedule.Steps, isPacketFault)
 	if o.Seed%2 == 0 && slices.Contains(o.ProbeFaults, faultspec.ProbeLimits) {
 		c.conditions.limits.Sessions = max(fewSessions, sessionsPerClient*o.Clients)
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers/invariants"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/run/phases"
+	"github.com/capsize-raft/capsize/internal/run/rules"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/raftnode/replica"
 	"github.com/capsize-raft/capsize/workloads"
@@ -86,6 +87,9 @@ func (c *cluster) test(config phases.Config) Result {
 	simulated, cancel := timelineClock{c}.WithCancel(context.Background())
 	defer cancel()
 	_ = phases.New(config).Test(simulated) // neither these clients nor this cluster can fail
+	if script := c.options.Schedule.Script; script != nil && script.Rule == rules.Walk.Name {
+		c.walk()
+	}
 	return Result{
 		Events: c.history.Events(), Broken: c.broken, Invariants: c.invariants.Finish(), Traced: c.traced,
 		Lasted: max(c.now, 0),
@@ -117,6 +121,9 @@ func (c *cluster) stop() {
 
 // poll passes the status of each node to the observer, as often as a real run asks for it.
 func (c *cluster) poll() {
+	if c.walking {
+		return
+	}
 	for _, h := range c.hosts {
 		h.status = histories.Status{}
 		if p := h.process; p != nil && !h.paused {

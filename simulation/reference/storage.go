@@ -17,7 +17,7 @@ import (
 func (p *process) write() error {
 	for !p.writing && len(p.queue) > 0 {
 		now := len(p.queue)
-		if c := p.host.cluster; c.conditions.split && c.now < c.options.TimeLimit {
+		if c := p.host.cluster; c.conditions.split && c.now < c.roughUntil {
 			now = 1 + c.random.IntN(now)
 			if c.inDuel() {
 				now = 1 // the disk falls behind by several terms
@@ -53,6 +53,14 @@ func (p *process) finishSync() error {
 	}
 	p.writing, p.durable = false, p.written
 	return p.write()
+}
+
+// isInstalling reports whether a snapshot that replaces the log is not durable yet.
+func (p *process) isInstalling() bool {
+	if p.writing && p.installed {
+		return true
+	}
+	return slices.ContainsFunc(p.queue, func(job persist.Job) bool { return job.Snapshot != nil })
 }
 
 // finishWrites reports durable writes to the replica.
@@ -121,7 +129,7 @@ func (p *process) sendSnapshot(group int, m raft.Message) {
 		return
 	}
 	data := raft.EncodeMessage(nil, m)
-	c.after(c.around(c.conditions.latency)+to.streamTime(len(content)), func() {
+	arrive := func(sent func(arrived bool)) {
 		receiver := to.process
 		broken := c.conditions.breaks > 0 && c.chance(3) // also without a storm: the next attempt follows soon
 		if receiver == nil || receiver.receiving != nil || broken || !c.reachable(from.name, to.name) {
@@ -130,7 +138,11 @@ func (p *process) sendSnapshot(group int, m raft.Message) {
 		}
 		receiver.receiving = sent
 		receiver.input(func() error { return receiver.receiveSnapshot(group, data, content) })
-	})
+	}
+	c.after(c.around(c.conditions.latency)+to.streamTime(len(content)), func() { arrive(sent) })
+	if c.isLate(m.Type) {
+		to.sendLate(func() { arrive(func(bool) {}) })
+	}
 }
 
 // receiveSnapshot saves a snapshot whose stream has ended, and passes it to the replica.

@@ -145,6 +145,11 @@ func (s *Stage) NeedRoles() {
 	s.require(s.cluster.Status != nil, "`status` or `leader-line` in the system file")
 }
 
+// NeedReferenceNodes ends a script unless it runs in the simulation of reference nodes.
+func (s *Stage) NeedReferenceNodes() {
+	s.require(s.cluster.IsReference, "`checker simulate` without a system")
+}
+
 // NeedTerms ends a script unless the nodes report their terms.
 func (s *Stage) NeedTerms() {
 	reports := func(node string) bool {

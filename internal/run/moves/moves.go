@@ -39,6 +39,7 @@ type Cluster struct {
 	Record   func(histories.Event) // of the observer
 
 	OnlyLeaderWrites bool          // followers refuse writes
+	IsReference      bool          // it is the simulation of reference nodes
 	Resets           bool          // connections can be reset; see [Stage.ConnectAndReset]
 	Election         time.Duration // about how long it takes to replace a leader; 0: a second
 	OpTimeout        time.Duration

@@ -24,7 +24,7 @@ type scriptedCluster interface {
 	Perform(step schedule.Step, listen func(histories.Event)) (end func())
 }
 
-// transparentCluster is a [Cluster] that knows the statuses of its nodes without a request.
+// transparentCluster is the [Cluster] of reference nodes, which knows their statuses without a request.
 type transparentCluster interface {
 	Status(node string) histories.Status
 }
@@ -93,6 +93,7 @@ func (r *Run) forScript(cluster scriptedCluster, callers *clientloop.Callers) mo
 	}
 	if transparent, is := r.Cluster.(transparentCluster); is {
 		c.Status = func(_ context.Context, node string) histories.Status { return transparent.Status(node) }
+		c.IsReference = true
 	} else if r.status.ask != nil || r.ReadsLogs() {
 		c.Status = r.latestStatus
 	}

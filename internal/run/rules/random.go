@@ -10,6 +10,13 @@ var Random = []Rule{
 	randomRule("random-moves-with-power-loss", moves.Kill, moves.PowerLoss),
 }
 
+// Walk is a script that only the simulation of reference nodes can continue. That sees the logs and the members of its
+// nodes, so it can change them at random and still knows which quorums must serve.
+var Walk = Rule{
+	Name: "random-walk", Statement: "Any nodes that can elect a leader serve", Nodes: 5,
+	Script: func(s *moves.Stage) { s.NeedReferenceNodes() },
+}
+
 // A random script has several rounds, because starting a cluster costs more than a round. Each has a number of turns
 // with another quorum.
 const randomRounds, randomTurns = 4, 8

@@ -53,9 +53,9 @@ func about(topic string, rules []Rule) []Rule {
 	})
 }
 
-// Named returns the rule of [All] or [Random] with a name.
+// Named returns the rule with a name: one of [All] or [Random], or [Walk].
 func Named(name string) (Rule, bool) {
-	for _, r := range slices.Concat(All, Random) {
+	for _, r := range slices.Concat(All, Random, []Rule{Walk}) {
 		if r.Name == name {
 			return r, true
 		}
