@@ -111,6 +111,7 @@ mutants:
 - {name: stopping-node-denies-writes, rules: [failed-sync]}
 - {name: further/pre-vote-of-lower-term-unanswered, rules: [candidate-learns-term]}
 - {name: snapshot-file-not-synced, rules: [snapshot-is-durable]}
+- {name: rules/unreferenced-snapshot-blocks-start, rules: [crash-during-snapshot]}
 - {name: rules/new-member-skips-old-entries, rules: [new-member-catches-up]}
 - {name: rules/restart-forgets-removal, rules: [members-survive-restart]}
 - {name: rules/removed-node-reads-locally, rules: [removed-leader-retires]}

@@ -107,25 +107,36 @@ func (s *Stage) Inject(kind Kind, nodes ...string) *Fault {
 
 // InjectAtWrite is [Stage.Inject] for a fault of a disk, which takes effect only while the leader gets writes.
 func (s *Stage) InjectAtWrite(kind Kind, node, leader string) *Fault {
-	f := s.beginWithWrites(kind, node, leader)
+	f := s.begin(kind, []string{node})
+	s.writeUntilDecided(f, leader)
 	s.awaitEffect(f)
 	return f
 }
 
-// beginWithWrites begins a fault, and writes at the leader until the fault has taken effect or has missed.
-func (s *Stage) beginWithWrites(kind Kind, node, leader string) *Fault {
+// InjectAtConnect is [Stage.InjectAtWrite] for a node that is isolated. It connects all nodes when the fault has begun,
+// so that the fault meets the node while it catches up.
+func (s *Stage) InjectAtConnect(kind Kind, node, leader string) *Fault {
 	f := s.begin(kind, []string{node})
+	s.Wait(0.1)
+	s.Connect(s.cluster.Nodes...)
+	s.writeUntilDecided(f, leader)
+	s.awaitEffect(f)
+	return f
+}
+
+// writeUntilDecided writes at the leader until a fault has taken effect or has missed.
+func (s *Stage) writeUntilDecided(f *Fault, leader string) {
 	end := s.now() + s.faultLimit()
 	for s.isActive() && s.now() < end && !s.await(min(s.timeOf(0.1), 100*time.Millisecond), f.isDecided) {
 		s.sendAll(write, leader, s.newKeys(window))
 	}
-	return f
 }
 
 // SlowDown makes the fsyncs of a node so slow that a power failure fits between an early answer and the fsync.
 // The script also continues if the node calls no fsync, because any answer is early then.
 func (s *Stage) SlowDown(node, leader string) *Fault {
-	f := s.beginWithWrites(SlowSync.With("delay", min(s.timeOf(0.15), 200*time.Millisecond)), node, leader)
+	f := s.begin(SlowSync.With("delay", min(s.timeOf(0.15), 200*time.Millisecond)), []string{node})
+	s.writeUntilDecided(f, leader)
 	if s.await(0, func() bool { return f.effective }) {
 		s.tell(f.kind.begins, node)
 	} else {

@@ -26,6 +26,11 @@ var snapshots = []Rule{
 		Statement: "A snapshot survives a power failure",
 		faults:    []moves.Kind{moves.Kill, moves.PowerLoss},
 	},
+	{
+		Name: "crash-during-snapshot", Section: "dissertation 5.1", Script: crashDuringSnapshot, Snapshots: true,
+		Statement: "A node recovers from a crash during a snapshot",
+		faults:    []moves.Kind{moves.Kill, moves.PowerLossAtSync},
+	},
 }
 
 // needSnapshot lets a node miss more entries than the leader keeps. The node is down meanwhile, because a link that is
@@ -77,5 +82,24 @@ func snapshotIsDurable(s *moves.Stage) {
 	s.Connect()
 	s.Restart(moves.PowerLoss, a, b, c)
 	s.Elect(c, b)
+	s.Read(c)
+}
+
+// C is about to receive a snapshot when its fsyncs begin to count, and each crash comes at a later one: usually those
+// of the file, of its directory and of the log. B leads afterwards, because A may have backed off for many seconds.
+func crashDuringSnapshot(s *moves.Stage) {
+	a, b, c := three(s)
+	down := s.Inject(moves.Kill, c)
+	s.Write(a, backlog)
+	for fsyncs := 1; fsyncs <= 3; fsyncs++ {
+		s.ConnectAndReset(a, b)
+		s.Write(a, longTail)
+		restartAndAwait(s, down, c)
+		down = s.InjectAtConnect(moves.PowerLossAtSync.With("fsyncs", fsyncs), c, a)
+	}
+	s.Connect(b, c)
+	s.End(down)
+	s.Serve(b, c)
+	s.Elect(c, a)
 	s.Read(c)
 }
