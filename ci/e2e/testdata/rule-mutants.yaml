@@ -36,6 +36,11 @@ mutants:
 - name: conflicts-kept
   rules: [late-append]
   edits: [[" or self.log.entries[i][0] != entry[0]", ""]]
+- name: append-always-truncates
+  rules: [overtaken-append]
+  edits:
+    - ["        for i, entry in enumerate(entries, index + 1):\n", "        self.log.put(index + 1, [])\n        for i, entry in enumerate(entries, index + 1):\n"]
+    - ["*map(node.send, peers, peers.values())", "*map(node.send, 3 * [*peers], 3 * [*peers.values()])"]
 - name: reset-ends-replication
   rules: [lost-append]
   edits: [["except (OSError, ValueError):\n", "except ConnectionResetError:\n                return\n            except (OSError, ValueError):\n"]]

@@ -30,6 +30,10 @@ var (
 		fault: "packet", params: schedule.Params{"kind": "reset", "share": "0.6", "direction": "in"},
 		begins: "connections to %s break in the middle of their data", ends: "the connections to %s work again",
 	}
+	LosePackets = Kind{
+		fault: "packet", params: schedule.Params{"kind": "loss", "share": "0.2", "direction": "in"},
+		begins: "some packets to %s are lost, and are sent again later", ends: "the late packets to %s arrive",
+	}
 	Pause     = Kind{fault: "pause", begins: "%s is paused", ends: "%s continues"}
 	Kill      = Kind{fault: "kill", begins: "a crash ends %s", ends: "a restart of %s begins"}
 	Stop      = Kind{fault: "term", begins: "%s is asked to stop, and exits", ends: Kill.ends}

@@ -23,6 +23,11 @@ var replication = []Rule{
 		Statement: "A late append changes nothing",
 	},
 	{
+		Name: "overtaken-append", Section: "paper, figure 2", Script: overtakenAppend, Rounds: 2,
+		Statement: "An append that was overtaken removes nothing",
+		faults:    []moves.Kind{moves.LosePackets, moves.Pause},
+	},
+	{
 		Name: "lost-append", Section: "paper 5.5", Script: lostAppend,
 		Early:     true,
 		Statement: "An append that is lost is sent again",
@@ -62,6 +67,20 @@ func lateAppend(s *moves.Stage) {
 	s.Connect(a, b)
 	s.Serve(b, a)
 	s.Elect(a, c)
+	s.Elect(c, b)
+	s.Read(c)
+}
+
+// A lost packet delays only its own connection, so appends on other ones overtake it. The pause keeps A from repairing
+// what the late ones do to C, which alone has the last writes.
+func overtakenAppend(s *moves.Stage) {
+	a, b, c := three(s)
+	s.Connect(a, c)
+	losing := s.Inject(moves.LosePackets, c)
+	s.Write(a, longTail)
+	s.Inject(moves.Pause, a)
+	s.End(losing)
+	s.AwaitHealed(losing)
 	s.Elect(c, b)
 	s.Read(c)
 }
