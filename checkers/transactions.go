@@ -10,7 +10,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/capsize-raft/capsize/checkers/internal/compact"
 	"github.com/capsize-raft/capsize/checkers/transactions"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/memory"
@@ -83,33 +82,25 @@ func (t *Transactions) judge(ctx context.Context, run *Run, of func(context.Cont
 		Time: t.Limits.Timeout, Elapsed: time.Since(started), Interrupted: ctx.Done(),
 		Memory: int64(t.Limits.Memory), Used: int64(t.Limits.Memory) - loaded.Room(),
 	}})
-	operations, err := operationsOf(of(ctx), read.txns, checked.Anomalies)
+	operations, err := operationsOf(of(ctx), &read.txns, checked.Anomalies)
 	if err != nil {
 		return Result{}, err
 	}
 	return t.result(run, operations, read.hasRead, checked), nil
 }
 
-// compactHistory has the methods of the result of [compact.NewHistory].
-type compactHistory interface {
-	Add(transactions.Txn)
-	SortByID()
-	ID(position int) int
-	Check(transactions.Options) transactions.Result
-}
-
 // transactionHistory is what a history has of transactions.
 type transactionHistory struct {
-	txns    compactHistory // in order of invoke
-	hasRead bool           // one of them has the result of a read
-	invalid string         // describes the first invalid one; empty: there is none
+	txns    transactions.History // in order of invoke
+	hasRead bool                 // one of them has the result of a read
+	invalid string               // describes the first invalid one; empty: there is none
 }
 
 // transactionsOf reads the transactions of a history. It calls mayContinue regularly, and ignores the remaining
 // operations once that returns false.
 func transactionsOf(history source, mayContinue func() bool) (*transactionHistory, error) {
 	const look = 1 << 12 // transactions between two calls of mayContinue
-	read := &transactionHistory{txns: compact.NewHistory().(compactHistory)}
+	read := new(transactionHistory)
 	first := math.MaxInt // the invoke of the first invalid one
 	count := 0
 	var buffer []transactions.Micro
@@ -133,7 +124,7 @@ func transactionsOf(history source, mayContinue func() bool) (*transactionHistor
 
 // operationsOf returns the operations of anomalies by their position in txns.
 func operationsOf(
-	history source, txns compactHistory, anomalies []transactions.Anomaly,
+	history source, txns *transactions.History, anomalies []transactions.Anomaly,
 ) (map[int]histories.Operation, error) {
 	if len(anomalies) == 0 {
 		return nil, nil

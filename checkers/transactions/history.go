@@ -5,16 +5,12 @@ import (
 	"fmt"
 	"slices"
 	"unsafe"
-
-	"github.com/capsize-raft/capsize/checkers/internal/compact"
 )
 
-func init() { compact.NewHistory = func() any { return new(compactHistory) } }
-
-// compactHistory collects transactions for a check. It needs less than half the memory of a slice of [Txn], and gives
-// the garbage collector almost nothing to trace, so package checkers reads long histories into one. The zero value is
-// empty. It must not be changed while another goroutine uses it.
-type compactHistory struct {
+// History collects transactions for a check. It needs less than half the memory of a slice of [Txn], and gives the
+// garbage collector almost nothing to trace, so it suits a caller that reads a long history from a file. The zero
+// History is empty. It must not be changed while another goroutine uses it.
+type History struct {
 	txns    []storedTxn
 	micros  []storedMicro
 	keys    []storedKey
@@ -23,7 +19,7 @@ type compactHistory struct {
 	invalid string           // describes the first invalid transaction; empty: there is none
 }
 
-// storedTxn is a Txn whose micro-operations are compactHistory.micros[first:end].
+// storedTxn is a Txn whose micro-operations are History.micros[first:end].
 type storedTxn struct {
 	ID, Process  int
 	Call, Return int64
@@ -34,8 +30,8 @@ type storedTxn struct {
 // storedMicro is a Micro without pointers.
 type storedMicro struct {
 	value  int64
-	key    int32 // position in compactHistory.keys
-	list   int32 // position in compactHistory.lists; none: it read no list
+	key    int32 // position in History.keys
+	list   int32 // position in History.lists; none: it read no list
 	length int32 // of the list that it read
 	f      function
 	isNil  bool
@@ -52,12 +48,12 @@ const (
 
 type storedKey struct {
 	name    string
-	longest int32 // the position of its longest read in compactHistory.lists; none: it was not read as a list
+	longest int32 // the position of its longest read in History.lists; none: it was not read as a list
 }
 
 // Add appends a copy of a transaction, so the caller may reuse its slices. If the transaction is invalid, the verdict
 // of a check is Unknown with the reason.
-func (h *compactHistory) Add(txn Txn) {
+func (h *History) Add(txn Txn) {
 	if txn.Type > Info {
 		h.reject("T%d is of type %d: want OK, Fail or Info", txn.ID, txn.Type)
 	}
@@ -76,21 +72,21 @@ func (h *compactHistory) Add(txn Txn) {
 }
 
 // SortByID orders the transactions by their IDs. Otherwise they keep the order in which they were added.
-func (h *compactHistory) SortByID() {
+func (h *History) SortByID() {
 	slices.SortFunc(h.txns, func(a, b storedTxn) int { return cmp.Compare(a.ID, b.ID) })
 }
 
 // ID returns the ID of the transaction at a position, such as one of [Anomaly.Txns].
-func (h *compactHistory) ID(position int) int { return h.txns[position].ID }
+func (h *History) ID(position int) int { return h.txns[position].ID }
 
-func (h *compactHistory) reject(format string, args ...any) {
+func (h *History) reject(format string, args ...any) {
 	if h.invalid == "" {
 		h.invalid = fmt.Sprintf(format, args...)
 	}
 }
 
 // store converts a micro-operation of the transaction with an ID.
-func (h *compactHistory) store(id int, m *Micro) storedMicro {
+func (h *History) store(id int, m *Micro) storedMicro {
 	stored := storedMicro{value: m.Value, key: h.number(m.Key), list: none, isNil: m.Nil}
 	switch m.F {
 	case "r":
@@ -110,7 +106,7 @@ func (h *compactHistory) store(id int, m *Micro) storedMicro {
 }
 
 // number returns the position of a key, which it adds if it is new.
-func (h *compactHistory) number(name string) int32 {
+func (h *History) number(name string) int32 {
 	if k, known := h.numbers[name]; known {
 		return k
 	}
@@ -125,7 +121,7 @@ func (h *compactHistory) number(name string) int32 {
 
 // share returns the position of a stored list that begins with the result of a read. The reads of a correct system are
 // prefixes of the longest one, so they need no memory of their own.
-func (h *compactHistory) share(key *storedKey, read []int64) int32 {
+func (h *History) share(key *storedKey, read []int64) int32 {
 	var longest []int64
 	if key.longest != none {
 		longest = h.lists[key.longest]
@@ -144,7 +140,7 @@ func (h *compactHistory) share(key *storedKey, read []int64) int32 {
 }
 
 // elements returns the list that a micro-operation read.
-func (h *compactHistory) elements(m *storedMicro) []int64 {
+func (h *History) elements(m *storedMicro) []int64 {
 	if m.list == none {
 		return nil
 	}
@@ -152,7 +148,7 @@ func (h *compactHistory) elements(m *storedMicro) []int64 {
 }
 
 // bytes estimates the size of the history.
-func (h *compactHistory) bytes() int64 {
+func (h *History) bytes() int64 {
 	size := len(h.txns)*int(unsafe.Sizeof(storedTxn{})) + len(h.micros)*int(unsafe.Sizeof(storedMicro{}))
 	for _, list := range h.lists {
 		size += int(unsafe.Sizeof(list)) + 8*cap(list)

@@ -9,7 +9,7 @@ import (
 
 func TestListsThatShareMemoryKeepTheirElements(t *testing.T) {
 	lists := [][]int64{{}, {1, 2}, {1}, {1, 2, 3}, {1, 4}, {2, 1, 3, 4}, {2, 1, 3, 4, 5}, {1, 2, 3}}
-	var history compactHistory
+	var history History
 	for _, list := range lists {
 		borrowed := slices.Clone(list)
 		history.Add(Txn{Micros: []Micro{{F: "r", Key: "k", List: borrowed}}})
@@ -33,7 +33,7 @@ func TestASortedHistoryHasTheResultOfItsTransactionsInOrder(t *testing.T) {
 			discipline: readCommitted, registers: seed%2 == 0, txns: 30, clients: 4, keys: 4, microsMost: 4,
 			infos: 0.05, fails: 0.05,
 		}, rng)
-		var history compactHistory
+		var history History
 		for _, i := range rng.Perm(len(txns)) {
 			history.Add(txns[i])
 		}

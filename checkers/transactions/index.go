@@ -11,7 +11,7 @@ import (
 // none is the index of no micro-operation, write or transaction.
 const none = int32(-1)
 
-// numbering indexes a history: transactions and micro-operations by their positions in it, keys and writes by their
+// numbering indexes a History: transactions and micro-operations by their positions in it, keys and writes by their
 // first occurrence in the order of the transactions.
 type numbering struct {
 	of       []int32 // by micro-operation: its transaction
@@ -107,7 +107,7 @@ func (c *check) allocateIndex() {
 // touch is the number of a key, and the last access of the current transaction to it.
 type touch struct{ key, txn, own, seen int32 }
 
-// indexTxn numbers a transaction. Touched has the keys in the order of the history.
+// indexTxn numbers a transaction. Touched has the keys in the order of the History.
 func (c *check) indexTxn(t int32, touched []touch) {
 	txn := &c.txns[t]
 	c.happened[t] = txn.Type == OK

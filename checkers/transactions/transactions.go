@@ -193,7 +193,7 @@ type Step struct {
 // such as one with a key that is a list and a register, is Unknown with the reason.
 func Check(txns []Txn, options Options) Result {
 	started := time.Now()
-	var history compactHistory
+	var history History
 	for _, txn := range txns {
 		history.Add(txn)
 	}
@@ -204,7 +204,7 @@ func Check(txns []Txn, options Options) Result {
 
 // Check is the function [Check] for the transactions of h, which it does not change. Positions in the result are those
 // in h.
-func (h *compactHistory) Check(options Options) Result {
+func (h *History) Check(options Options) Result {
 	options.Model = cmp.Or(options.Model, StrictSerializable)
 	if int(options.Model) >= len(models) {
 		return Result{Reason: fmt.Sprintf("the model asked for is %v: want one of %v", options.Model, byStrength)}
@@ -242,7 +242,7 @@ type check struct {
 	numbering
 	budget
 	graph
-	history  *compactHistory
+	history  *History
 	txns     []storedTxn // of the history
 	options  Options
 	found    Result
