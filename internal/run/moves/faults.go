@@ -95,8 +95,9 @@ type Fault struct {
 
 func (f *Fault) isDecided() bool { return f.effective || f.over }
 
-// linkDelay is the delay of [Stage.Delay], in elections. A cut fits into it, and elections still succeed.
-const linkDelay = 0.08
+// linkDelay returns the usual delay of [Stage.Delay]. A cut fits into it, and elections still succeed. It has an upper
+// bound, because a system with slow elections may have other timeouts of a second, which a round trip must not exceed.
+func (s *Stage) linkDelay() time.Duration { return min(s.timeOf(0.08), 200*time.Millisecond) }
 
 // delayFactors change the delay after each attempt that has missed. The measured election includes more than one
 // timeout in some systems, whose leaders then lose their lease under the usual delay.
@@ -151,8 +152,8 @@ func (s *Stage) SlowDown(node, leader string) *Fault {
 
 // Delay delays all messages between nodes, so that a later move fits between two of them.
 func (s *Stage) Delay() *Fault {
-	by := s.timeOf(linkDelay * delayFactors[s.misses]).Round(time.Millisecond)
-	by = min(max(by, time.Millisecond), time.Second)
+	by := time.Duration(float64(s.linkDelay()) * delayFactors[s.misses]).Round(time.Millisecond)
+	by = max(by, time.Millisecond)
 	f := s.Inject(Delay.With("by", by).With("pairs", pairList(schedule.AllPairs(s.cluster.Nodes))), s.cluster.Nodes...)
 	s.tell("all messages take %s longer", by)
 	return f

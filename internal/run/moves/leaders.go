@@ -7,15 +7,12 @@ import (
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/run/clock"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
-const (
-	// statusInterval is the time between two looks at the statuses, in elections. It is well below [linkDelay].
-	statusInterval = linkDelay / 4
-	// winLimit is how long a script waits for an election that it must see happen, in elections.
-	winLimit = 10
-)
+// winLimit is how long a script waits for an election that it must see happen, in elections.
+const winLimit = 10
 
 // Begin waits until the whole cluster follows one leader. It returns the leader, and then the other nodes in a random
 // order.
@@ -157,15 +154,16 @@ func (s *Stage) NeedTerms() {
 		return status.Term > 0 && !status.AppliedTerm
 	}
 	s.require(slices.ContainsFunc(s.cluster.Nodes, reports),
-		"a `status` with the current `term`, from a request or a client program, because a command is too slow")
+		"`status` with the current `term` in the system file, as a request or with `program: true`")
 }
 
 // Watch waits for a condition on the statuses, for the time of some elections at most, and reports whether it holds.
 func (s *Stage) Watch(elections float64, holds func() bool) bool {
-	for end := s.now() + s.timeOf(elections); s.isActive() && s.now() < end; s.Wait(statusInterval) {
+	for end := s.now() + s.timeOf(elections); s.isActive() && s.now() < end; {
 		if holds() {
 			return true
 		}
+		clock.Sleep(s.ctx, s.cluster.Clock, s.linkDelay()/4) // so that a move still fits before the next message
 	}
 	return false
 }

@@ -90,7 +90,7 @@ func (s *Stage) drain(node string) {
 func (s *Stage) Glance(node string) {
 	s.tell("the keys are read at %s", node)
 	requests := s.sendAll(read, node, s.keys[s.attempt.firstKey:])
-	s.await(s.timeOf(3*linkDelay), func() bool { return !slices.ContainsFunc(requests, (*request).isOpen) })
+	s.await(3*s.linkDelay(), func() bool { return !slices.ContainsFunc(requests, (*request).isOpen) })
 }
 
 // OpenClients opens the clients for a long [Stage.Tail] at a leader that still has its quorum. Client programs could
