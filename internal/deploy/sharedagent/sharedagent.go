@@ -70,7 +70,8 @@ func (a *Agent) Attach() (io.ReadWriteCloser, error) {
 	return next.attach()
 }
 
-// start starts a process. Its own group keeps Ctrl-C from it, because the checker then instructs it.
+// start starts a process. Its own session keeps Ctrl-C from it, because the checker then instructs it. Linux also
+// divides processor time among sessions, so the relayed messages do not wait while the checker judges a test.
 func (a *Agent) start() (*process, error) {
 	program, err := os.Executable()
 	if err != nil {
@@ -86,7 +87,7 @@ func (a *Agent) start() (*process, error) {
 	command.Stdin = theirs
 	command.Stderr = &p.stderr
 	command.WaitDelay = clusters.KillLimit
-	command.SysProcAttr = platform.OwnGroup()
+	command.SysProcAttr = platform.OwnSession()
 	if err := command.Start(); err != nil {
 		sender.Close()
 		return nil, err
