@@ -31,13 +31,21 @@ func (f *faultView) Whom() string {
 	switch {
 	case nodes == "":
 		return f.Target
-	case f.Target == "" || strings.ReplaceAll(f.Target, ",", " ") == nodes:
+	case f.Target == "" || f.namesItsNodes():
 		return nodes
 	case f.Target == "leader" || f.Target == "follower":
 		return f.Target + " " + nodes + ofGroup(f.Group)
 	default:
 		return f.Target + " " + nodes
 	}
+}
+
+// namesItsNodes reports whether the target is a list of the nodes, in any order.
+func (f *faultView) namesItsNodes() bool {
+	named := strings.Split(f.Target, ",")
+	return len(named) == len(f.Nodes) && !slices.ContainsFunc(f.Nodes, func(node string) bool {
+		return !slices.Contains(named, node)
+	})
 }
 
 // inWords names the fault in a sentence.
