@@ -14,6 +14,7 @@ func TestTheSummarySaysWhatAFaultHasHit(t *testing.T) {
 		{"partition", "all", "n1 n2 n3", "n1>n2 n1>n3", "partition its detail"},
 		{"partition", "leader", "n1", "n1>n2 n2>n1", "partition leader n1"},
 		{"kill", "n1,n2", "n1 n2", "", "kill n1 n2"},
+		{"kill", "n2,n1", "n1 n2", "", "kill n1 n2"},
 	} {
 		fault := faultView{evidence.Fault{
 			Name: c.name, Target: c.target, Nodes: strings.Fields(c.nodes), Cut: strings.Fields(c.cut), Detail: "its detail",
