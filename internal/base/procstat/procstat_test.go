@@ -47,6 +47,7 @@ func FuzzParseStat(f *testing.F) {
 	want, _ := Parse(whole)
 	f.Fuzz(func(t *testing.T, text string) {
 		_, _ = Parse(text) // must not panic
+		want.Name = text
 		if s, err := Parse(strings.Replace(whole, "a) b", text, 1)); err != nil || s != want {
 			t.Errorf("with the name %q: %+v, %v", text, s, err)
 		}
