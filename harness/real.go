@@ -46,6 +46,7 @@ func (realTime) execute(ctx context.Context, r *run, planned nemesis.Schedule) e
 func (r *run) deploy(ctx context.Context, d *deploy.Deployment, planned nemesis.Schedule) error {
 	survey, err := d.Install(ctx, deploy.Needs{
 		Disks: planned.Needs(agent.Disks), Probes: r.plan.needsProbes(planned), Names: planned.Needs(schedule.NewAddresses),
+		OnlyNodeLinks: planned.Script != nil,
 	})
 	if err != nil {
 		return err

@@ -33,6 +33,8 @@ type Options struct {
 	Namespaces bool
 	// Names makes a cluster with namespaces a [clusters.Readdresser].
 	Names bool
+	// DirectClients leaves out the proxies of the clients, which then cannot be cut off.
+	DirectClients bool
 }
 
 // Cluster is a cluster on this machine.
@@ -143,7 +145,8 @@ func (c *Cluster) assignPorts() (err error) {
 				senders = append(senders, c.nodes...)
 			}
 			for _, from := range senders {
-				if from == to {
+				isDirect := from == clusters.Client && c.options.DirectClients
+				if from == to || isDirect {
 					continue
 				}
 				requests = append(requests, portRequest{what: fmt.Sprintf("the link from %s to %s", from, to), udp: true,

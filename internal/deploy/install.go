@@ -29,6 +29,8 @@ type Needs struct {
 	Disks  bool // containers have the rights that disk faults need
 	Probes bool // the agents reach each other at the probe port
 	Names  bool // the nodes have host names, and their addresses can change
+	// OnlyNodeLinks: no fault affects the links of the clients, so these need no proxies.
+	OnlyNodeLinks bool
 	// AllFaults: the user wants to know about every fault that the hosts lack, not only about those of the plan.
 	AllFaults bool
 }
@@ -120,7 +122,7 @@ func (d *Deployment) makeCluster(ctx context.Context, need Needs) (clusters.Clus
 	default:
 		return local.New(local.Options{
 			Run: d.record.ID, Dir: d.record.Dir.Cluster(), Nodes: len(d.plan.Nodes), Ports: system.Ports(),
-			BasePort: d.plan.BasePort, Keep: d.plan.KeepData, Names: need.Names,
+			BasePort: d.plan.BasePort, Keep: d.plan.KeepData, Names: need.Names, DirectClients: need.OnlyNodeLinks,
 			Namespaces: d.plan.Cluster == "netns" || systems.CapabilitiesOf(system).OneAddress,
 		})
 	}
