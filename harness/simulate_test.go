@@ -17,6 +17,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
 func virtualPlan(t *testing.T, workload string) Plan {
@@ -102,6 +103,37 @@ func TestASweepFindsTheLowestSeedWithAViolation(t *testing.T) {
 	judgement, _ := simulate(t, plan)
 	if judgement.Status != StatusInvalid || judgement.Headline != first.Findings[0].Headline {
 		t.Errorf("with a run directory: %s, want %s", judgement.Headline, first.Findings[0].Headline)
+	}
+}
+
+// A correct node discards a damaged last record of its log, so a test with such damage could not be decided.
+func TestASimulationFlipsBitsThatTheNodeMustDetect(t *testing.T) {
+	plan := virtualPlan(t, "register")
+	plan.Nodes = 3
+	plan.TimeLimit = time.Minute
+	plan.Rate = 10
+	var faults schedule.Schedule
+	for at := time.Second; at < plan.TimeLimit; at += 3 * time.Second {
+		faults.Steps = append(faults.Steps, schedule.Step{
+			At: at, Duration: time.Millisecond, Fault: "file", Target: "one", Params: schedule.Params{"kind": "flip"},
+		})
+	}
+	simulation, err := RunOptions{Faults: &faults}.NewSimulation(plan)
+	if err != nil {
+		t.Fatal(err)
+	}
+	flips := 0
+	for _, e := range simulation.judge(t.Context()).history {
+		if e.Fault == nil || e.Fault.Phase != histories.TookEffect {
+			continue
+		}
+		flips++
+		if e.Fault.LosesData {
+			t.Errorf("this can look like an interrupted write: %s", e.Fault.Proof)
+		}
+	}
+	if flips < len(faults.Steps)/2 {
+		t.Errorf("only %d of %d bits were flipped", flips, len(faults.Steps))
 	}
 }
 

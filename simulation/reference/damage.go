@@ -12,6 +12,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/adapters/refclient"
 	"github.com/capsize-raft/capsize/internal/base/damage"
 	"github.com/capsize-raft/capsize/internal/base/faultspec"
+	"github.com/capsize-raft/capsize/internal/run/phases"
 )
 
 // flip is a bit that was flipped in a file.
@@ -29,8 +30,7 @@ func (h *host) damage(request damage.Request) (damage.Reply, error) {
 	if err != nil {
 		return damage.Reply{}, err
 	}
-	random := h.cluster.random
-	name := written.Choose(random)
+	name, at := h.chooseByte(written)
 	if name == "" {
 		return damage.Reply{}, errors.New("there is nothing to damage")
 	}
@@ -38,22 +38,45 @@ func (h *host) damage(request damage.Request) (damage.Reply, error) {
 	if f.before, err = h.disk.FS.ReadFile(f.name); err != nil {
 		return damage.Reply{}, err
 	}
-	at := written.ChooseByte(random, name)
-	bit := random.IntN(8)
+	bit := h.cluster.random.IntN(8)
 	f.damaged = bytes.Clone(f.before)
 	f.damaged[at] ^= 1 << bit
 	h.disk.WriteFile(f.name, f.damaged)
 	h.disk.corrupted = true
 	h.flips[request.Mark] = f
-	reply := damage.Reply{
+	return damage.Reply{
 		What:      fmt.Sprintf("bit %d of byte %d of %s is flipped", bit, at, name),
-		Following: written.Following(name, at, refclient.WALFiles),
-	}
-	if last := h.disk.lastWrite; last.name == f.name && at < last.synced {
-		reply.Following = math.MaxInt32 // a later write shows that the byte was durable
-	}
-	return reply, nil
+		Following: h.following(written, name, at),
+	}, nil
 }
+
+// chooseByte returns the byte to damage; no name if there is none. It avoids the bytes whose damage can look like an
+// interrupted write. A correct node then loses an entry, which would leave the test undecided and its sweep unknown.
+func (h *host) chooseByte(written damage.Written) (name string, at int64) {
+	const maxDraws = 32
+	for range maxDraws {
+		name = written.Choose(h.cluster.random)
+		if name == "" {
+			break
+		}
+		at = written.ChooseByte(h.cluster.random, name)
+		if h.following(written, name, at) >= h.cluster.writeSize() {
+			break
+		}
+	}
+	return name, at
+}
+
+// following returns [damage.Reply].Following for a byte.
+func (h *host) following(written damage.Written, name string, at int64) int64 {
+	if last := h.disk.lastWrite; last.name == filepath.Join(dataDir, name) && at < last.synced {
+		return math.MaxInt32 // a later write shows that the byte was durable
+	}
+	return written.Following(name, at, refclient.WALFiles)
+}
+
+// writeSize returns how many bytes at the end of a log a correct node can take for an interrupted write.
+func (c *cluster) writeSize() int64 { return phases.WriteSize(c.options.Clients, c.options.ValueSize) }
 
 // restoreFile undoes a flip, unless the node has changed the file since.
 func (h *host) restoreFile(mark string) damage.Reply {

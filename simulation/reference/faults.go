@@ -11,7 +11,6 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/damage"
 	"github.com/capsize-raft/capsize/internal/base/faultspec"
-	"github.com/capsize-raft/capsize/internal/run/phases"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/raftnode/replica"
 	"github.com/capsize-raft/capsize/raftnode/trace"
@@ -45,7 +44,7 @@ func (c *cluster) faults() faults.Cluster {
 	if slices.ContainsFunc(c.options.Schedule.Steps, func(s schedule.Step) bool { return s.Fault == "file" }) {
 		cluster.Runs = func(node string) bool { return c.host(node).process != nil }
 		cluster.Damage = func(node string, r damage.Request) (damage.Reply, error) { return c.host(node).damage(r) }
-		cluster.WriteSize = phases.WriteSize(c.options.Clients, c.options.ValueSize)
+		cluster.WriteSize = c.writeSize()
 	}
 	if !c.options.Groups.several() {
 		cluster.Want, cluster.Member = c.want, c.isMember
