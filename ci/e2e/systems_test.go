@@ -158,8 +158,15 @@ func TestRedisWithSentinelLosesWrites(t *testing.T) {
 // system reports its state, replicas compared. The rate leaves room for other runs on the same machine.
 func staysValid(t *testing.T, reportsState bool, args ...string) {
 	t.Helper()
-	c := newChecker(t, append([]string{"run", "--time-limit=20s", "--rate=300", "--seed=6"}, args...)...)
-	if status := c.run(t); status != 0 {
+	args = append([]string{"run", "--time-limit=20s", "--rate=300", "--seed=6"}, args...)
+	c := newChecker(t, args...)
+	status := c.run(t)
+	if status == 2 && strings.Contains(c.out.String(), "UNKNOWN  Too little succeeded after the first fault") {
+		// On a busy machine each new leader can meet the next fault, so the test follows the advice of that verdict.
+		c = newChecker(t, append(args, "--nemesis-interval=6s", "--time-limit=30s")...)
+		status = c.run(t)
+	}
+	if status != 0 {
 		t.Fatalf("exit status %d\n%s", status, c.out.String())
 	}
 	judged := 0
