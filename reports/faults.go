@@ -3,6 +3,7 @@ package reports
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -42,10 +43,7 @@ func (f *faultView) Whom() string {
 
 // namesItsNodes reports whether the target is a list of the nodes, in any order.
 func (f *faultView) namesItsNodes() bool {
-	named := strings.Split(f.Target, ",")
-	return len(named) == len(f.Nodes) && !slices.ContainsFunc(f.Nodes, func(node string) bool {
-		return !slices.Contains(named, node)
-	})
+	return maps.Equal(lists.Set(strings.Split(f.Target, ",")), lists.Set(f.Nodes))
 }
 
 // inWords names the fault in a sentence.
