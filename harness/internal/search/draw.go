@@ -5,6 +5,7 @@ import (
 	"math"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/capsize-raft/capsize/harness"
@@ -60,9 +61,13 @@ func (s *search) drawSeed(seed uint64, outside time.Duration) test {
 	shortest := min(max(7*outside/2, minLength), left)
 	longest := min(max(shortest, s.Budget/4, 6*system.Election), left)
 	plan, faults := s.drawPlan(seed, system)
-	if s.next%basicEvery == 1 && !slices.ContainsFunc(faultKeys, s.IsSet) {
-		plan, faults = s.basic(seed, system.Throughput, min(max(20*system.ElectionOf(seed), shortest), longest))
-	} else if plan.TimeLimit < shortest || plan.TimeLimit > longest {
+	basicLength := min(max(20*system.ElectionOf(seed), shortest), longest)
+	switch {
+	case s.isDue(basicAt):
+		plan, faults = s.basic(seed, system.Throughput, basicLength)
+	case s.isDue(groupsAt) && system.MaxGroups > 1 && !s.IsSet("groups"):
+		plan, faults = s.basicWithGroups(seed, system.Throughput, basicLength)
+	case plan.TimeLimit < shortest || plan.TimeLimit > longest:
 		system.Length = min(max(plan.TimeLimit, shortest), max(shortest, 2*longest/3))
 		plan, faults = s.drawPlan(seed, system)
 	}
@@ -103,6 +108,18 @@ const (
 // basicEvery says how many tests there are for each basic one, which comes first.
 const basicEvery = 8
 
+// The positions of the tests with fixed faults among each [basicEvery] tests.
+const (
+	basicAt         = 1
+	powerFailuresAt = 2
+	groupsAt        = 3
+)
+
+// isDue reports whether the next test has a position, and the user has left its faults to the search.
+func (s *search) isDue(position uint64) bool {
+	return s.next%basicEvery == position && !slices.ContainsFunc(faultKeys, s.IsSet)
+}
+
 // faultKeys are the keys of a plan with which a user chooses the faults.
 var faultKeys = []string{"nemesis", "schedule", "nemesis-interval", "nemesis-overlap", "swarm"}
 
@@ -111,8 +128,7 @@ const powerFailure = "power-failure"
 // hasOnlyPowerFailures reports whether the next test has no other fault. Such a test follows each basic one.
 func (s *search) hasOnlyPowerFailures() bool {
 	fault, _ := schedule.Named(powerFailure)
-	isDue := s.timing.testsPowerAlone && s.next%basicEvery == 2 && !slices.ContainsFunc(faultKeys, s.IsSet)
-	return isDue && s.system.Works(fault, fault.About().WithDefaults(nil))
+	return s.timing.testsPowerAlone && s.isDue(powerFailuresAt) && s.system.Works(fault, fault.About().WithDefaults(nil))
 }
 
 // drawPlan draws the plan and the faults of the next test, unless that is a basic one.
@@ -156,6 +172,24 @@ func (s *search) basic(seed uint64, rate float64, length time.Duration) (harness
 		plan.OpTimeout = min(max(election/4, 10*s.system.Latency), plan.OpTimeout).Round(time.Millisecond)
 	}
 	return plan.Draw(seed, s.system, func(key string) bool { return key != "min-ok" || s.IsSet(key) })
+}
+
+// basicWithGroups is like [search.basic], but has several Raft groups that often take snapshots. The scripts have one
+// group, so without this test a short search would seldom see the groups share their files and connections.
+func (s *search) basicWithGroups(seed uint64, rate float64, length time.Duration) (harness.Plan, schedule.Schedule) {
+	groups := min(s.system.MaxGroups, fewGroups)
+	plan, faults := s.basic(seed, min(rate*float64(groups), s.system.Throughput), length)
+	plan.Groups = groups
+	plan.ExtraClients = s.Plan.ExtraClients
+	for _, setting := range s.system.Settings {
+		if low := lowThreshold(setting.Values); low != "" && snapshotSetting.MatchString(setting.Name) {
+			drawn := slices.IndexFunc(plan.Settings, func(entry string) bool {
+				return strings.HasPrefix(entry, setting.Name+"=")
+			})
+			plan.Settings[drawn] = setting.Name + "=" + low
+		}
+	}
+	return plan, faults
 }
 
 // nextSeed returns the seed of the next test of this shard. The seeds of a search are consecutive, and begin at a

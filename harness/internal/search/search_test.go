@@ -349,6 +349,28 @@ func TestTestsWithManyGroupsGetOnlyAPartOfASearchInVirtualTime(t *testing.T) {
 	}
 }
 
+func TestTheThirdTestHasSeveralGroupsWithFrequentSnapshots(t *testing.T) {
+	third := func(plan harness.Plan, maxGroups int) harness.Plan {
+		s := calibrated(t, plan)
+		s.system.MaxGroups = maxGroups
+		s.system.Settings = []explore.Setting{{Name: "snapshot-entries", Values: []string{"1000", "200", "8", "1"}}}
+		s.next = groupsAt - 1
+		return s.drawSeed(s.nextSeed(), 0).plan
+	}
+	plan := third(harness.DefaultPlan(), 6)
+	if plan.Groups != 6 || plan.ExtraClients || !slices.Equal(plan.Settings, []string{"snapshot-entries=8"}) {
+		t.Errorf("%+v", plan)
+	}
+	if groups := third(harness.DefaultPlan(), 0).Groups; groups != 0 {
+		t.Errorf("a system with a fixed number of groups gets %d", groups)
+	}
+	chosen := harness.DefaultPlan()
+	chosen.Groups = 2
+	if groups := third(chosen, 6).Groups; groups != 2 {
+		t.Errorf("%d groups instead of the 2 that the user has chosen", groups)
+	}
+}
+
 func TestShardsShareNoTest(t *testing.T) {
 	seen := make(map[uint64]bool)
 	for shard := 1; shard <= 3; shard++ {
