@@ -65,7 +65,7 @@ docs/simulate.md.
 A search writes its page to <runs>/explore/<time>/index.html.
 
 Exit status: 0 valid, 1 invalid, 2 unknown, 3 harness failed, 64 wrong usage.
-Several seeds are valid if more than half are, and the others are undecided.`,
+Several seeds are decided like any search, which docs/explore.md describes.`,
 		Example: `  # Search your own Go program for a minute
   checker simulate --system mine.yaml
 

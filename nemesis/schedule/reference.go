@@ -199,6 +199,9 @@ func (a About) assumptionRows(property func(Params) Assumption) []assumptionRow 
 			continue
 		}
 		name := code(nameWithKind(a.Name, v.params))
+		if v.params["kind"] == "" && breaks != optional(property, a.WithDefaults(nil)) {
+			name += " with " + code(v.with)
+		}
 		if at := slices.IndexFunc(rows, func(r assumptionRow) bool { return r.Assumption == breaks }); at < 0 {
 			rows = append(rows, assumptionRow{name, breaks})
 		} else if !strings.Contains(rows[at].Faults, name) {
