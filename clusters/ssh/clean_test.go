@@ -20,8 +20,10 @@ func TestCleanRemovesWhatADeadRunLeftAndNothingOfALiveOne(t *testing.T) {
 	testenv.Slow(t)
 	_, dead := newServer(t)
 	live, kept := dead, dead
-	live.Dir, kept.Dir, kept.Keep = filepath.Join(filepath.Dir(dead.Dir), "live"), filepath.Join(filepath.Dir(dead.Dir), "kept"), true
-	foreign := filepath.Join(filepath.Dir(dead.Dir), "foreign")
+	live.Dir = filepath.Join(filepath.Dir(dead.Dir), runName("live"))
+	kept.Dir = filepath.Join(filepath.Dir(dead.Dir), runName("kept"))
+	kept.Keep = true
+	foreign := filepath.Join(filepath.Dir(dead.Dir), runName("foreign"))
 
 	killed := connect(t, dead)
 	if err := killed.Host("n1").Put(t.Context(), write(t, "a program"), "raftnode", 0o700); err != nil {
@@ -66,11 +68,10 @@ func TestTheNextRunRemovesWhatADeadOneLeft(t *testing.T) {
 	connect(t, dead)
 	s.drop()
 	next := dead
-	next.Dir = filepath.Join(filepath.Dir(dead.Dir), "next")
 	said := ""
 	next.Preflight.Say = func(format string, args ...any) { said += fmt.Sprintf(format, args...) }
 	waitUntil(t, "the next run removes the dead one", func() bool {
-		next.Dir += "1"
+		next.Dir = filepath.Join(filepath.Dir(dead.Dir), runName("next"))
 		connect(t, next)
 		return strings.Contains(said, "removed the remains of killed runs: "+dead.Dir+" on ")
 	})

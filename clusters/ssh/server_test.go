@@ -300,6 +300,10 @@ func line(s *server, key ssh.PublicKey) string {
 	return knownhosts.Line([]string{knownhosts.Normalize(s.listener.Addr().String())}, key)
 }
 
+// runName returns a name that no other run on this machine has or begins with. Clean takes the name of a directory for
+// that of its run, and removes the cgroups and tables of that name from the whole machine, on which other tests run.
+func runName(word string) string { return rand.Text() + "-" + word }
+
 // newServer starts a server, and returns options to connect to it.
 func newServer(t *testing.T) (*server, Options) {
 	t.Helper()
@@ -307,8 +311,10 @@ func newServer(t *testing.T) (*server, Options) {
 	hostKey, _ := newSigner(t, ssh.KeyAlgoED25519)
 	s := serve(t, client.PublicKey(), hostKey)
 	f := userFiles(t, private, line(s, hostKey.PublicKey()))
+	run := runName("test")
 	return s, Options{
-		Run: "test", Hosts: []string{s.host()}, Key: f.key, KnownHosts: f.knownHosts, Dir: filepath.Join(t.TempDir(), "runs", "test"),
+		Run: run, Hosts: []string{s.host()}, Key: f.key, KnownHosts: f.knownHosts,
+		Dir:   filepath.Join(t.TempDir(), "runs", run),
 		Ports: []clusters.Port{{Name: "peer", Number: 7070, Peer: true}},
 	}
 }
