@@ -21,6 +21,7 @@ import (
 	"golang.org/x/crypto/ssh"
 	"golang.org/x/crypto/ssh/knownhosts"
 
+	"github.com/capsize-raft/capsize/ci/proctest"
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
 )
@@ -254,19 +255,13 @@ func TestAHostWithSeveralKeysIsKnownByAnyOfThem(t *testing.T) {
 func TestAMachineThatIsStillStartingIsWaitedForAndOthersAreNot(t *testing.T) {
 	client, _ := newSigner(t, ssh.KeyAlgoED25519)
 	hostKey, _ := newSigner(t, ssh.KeyAlgoED25519)
-	nobody, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	nobody := proctest.Address(t, "127.0.0.1")
 	o := ConnectOptions{
 		Run: "test", Kind: "ssh", Key: client, Dir: filepath.Join(t.TempDir(), "d", "test"),
-		Machines: []Machine{machineAt(t, nobody.Addr().String(), Pinned(hostKey.PublicKey()))},
+		Machines: []Machine{machineAt(t, nobody, Pinned(hostKey.PublicKey()))},
 	}
-	if err := nobody.Close(); err != nil {
-		t.Fatal(err)
-	}
-	_, err = Connect(t.Context(), o)
-	mentions(t, "nobody answers", err, "n1", nobody.Addr().String())
+	_, err := Connect(t.Context(), o)
+	mentions(t, "nobody answers", err, "n1", nobody)
 
 	o.Patience = 10 * time.Second
 	connected := make(chan error, 1)
@@ -278,7 +273,7 @@ func TestAMachineThatIsStillStartingIsWaitedForAndOthersAreNot(t *testing.T) {
 		connected <- err
 	}()
 	late := serve(t, client.PublicKey(), hostKey)
-	forward(t, nobody.Addr().String(), late.listener.Addr().String())
+	forward(t, nobody, late.listener.Addr().String())
 	if err := <-connected; err != nil {
 		t.Errorf("a machine that came late: %v", err)
 	}
@@ -289,7 +284,7 @@ func forward(t *testing.T, from, to string) {
 	t.Helper()
 	l, err := net.Listen("tcp", from)
 	if err != nil {
-		t.Skipf("somebody took %s meanwhile: %v", from, err)
+		t.Fatal(err)
 	}
 	done := make(chan struct{})
 	go func() {

@@ -520,20 +520,9 @@ func TestOnExpiryLocalProcessesEnd(t *testing.T) {
 	s.awaitEnd()
 }
 
-// freeAddress finds a loopback address whose TCP and UDP ports are free.
-func freeAddress(t *testing.T) string {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer func() { _ = l.Close() }()
-	return l.Addr().String()
-}
-
 func TestABlockThatConcernsALinkNotServedIsRefusedAsAWhole(t *testing.T) {
 	s := newSession(t)
-	listen := freeAddress(t)
+	listen := proctest.Address(t, "127.0.0.1")
 	mechanism := s.hello(func(h *Hello) {
 		h.Peers = map[string]Peer{"n1": {}, "n2": {Probe: listen}, "n3": {}}
 		h.Links = []clusters.Link{{From: "n2", To: "n1", Listen: listen, Target: "127.0.0.1:1"}}

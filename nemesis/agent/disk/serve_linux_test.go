@@ -120,15 +120,11 @@ func TestTheUndoLogHasABound(t *testing.T) {
 
 func TestSupportedLeavesNothingBehind(t *testing.T) {
 	t.Setenv("TMPDIR", t.TempDir())
-	before, err := os.ReadFile("/proc/self/mountinfo")
-	if err != nil {
-		t.Fatal(err)
-	}
 	if _, err := Supported(); err != nil {
 		t.Skip(err)
 	}
-	after, err := os.ReadFile("/proc/self/mountinfo")
-	if err != nil || strings.Count(string(after), "capsize") > strings.Count(string(before), "capsize") {
+	mounts, err := os.ReadFile("/proc/self/mountinfo") // has the layers of other packages' tests too
+	if err != nil || strings.Contains(string(mounts), os.Getenv("TMPDIR")) {
 		t.Errorf("it left a mount: %v", err)
 	}
 	if entries, err := os.ReadDir(os.Getenv("TMPDIR")); err != nil || len(entries) != 0 {

@@ -3,7 +3,6 @@ package release
 import (
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"os"
 	"os/exec"
@@ -13,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/capsize-raft/capsize/ci/proctest"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
 )
 
@@ -55,14 +55,7 @@ func TestAProgramIsBuiltWithItsFailpoints(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	address := listener.Addr().String()
-	if err := listener.Close(); err != nil {
-		t.Fatal(err)
-	}
+	address := proctest.Address(t, "127.0.0.1")
 	running := exec.CommandContext(t.Context(), program)
 	running.Env = append(os.Environ(), "GOFAIL_HTTP="+address)
 	if err := running.Start(); err != nil {
