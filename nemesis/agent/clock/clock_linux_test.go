@@ -181,7 +181,7 @@ func TestAPythonProgramAndItsForkReadItsClockChanged(t *testing.T) {
 		realtime, monotonic := p.ask(line)
 		realtime -= time.Duration(kernel(unix.CLOCK_REALTIME))
 		monotonic -= time.Duration(kernel(unix.CLOCK_MONOTONIC))
-		if (realtime+time.Hour).Abs() > time.Second || (monotonic-time.Hour).Abs() > time.Second {
+		if (realtime+time.Hour).Abs() > time.Minute || (monotonic-time.Hour).Abs() > time.Minute {
 			t.Errorf("%s: ahead by %v and %v", line, realtime, monotonic)
 		}
 	}

@@ -28,9 +28,23 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
+// readTogether reads the program's clock and the kernel's at nearly the same moment. It reads again if the thread was
+// preempted in between, because that delay would count as an offset of the clock.
+func readTogether() (own time.Time, realtime, monotonic int64) {
+	for {
+		before := kernel(unix.CLOCK_MONOTONIC)
+		own = time.Now()
+		realtime = kernel(unix.CLOCK_REALTIME)
+		monotonic = kernel(unix.CLOCK_MONOTONIC)
+		if time.Duration(monotonic-before) < 500*time.Microsecond {
+			return own, realtime, monotonic
+		}
+	}
+}
+
 // serveTarget is the Go program whose clocks are changed: a line in, a line out.
 func serveTarget() {
-	start, startKernel := time.Now(), kernel(unix.CLOCK_MONOTONIC)
+	start, _, startKernel := readTogether()
 	var back atomic.Int64
 	lines := bufio.NewScanner(os.Stdin)
 	for lines.Scan() {
@@ -38,9 +52,8 @@ func serveTarget() {
 		before := kernel(unix.CLOCK_MONOTONIC)
 		switch verb {
 		case "read": // how far REALTIME and MONOTONIC are ahead of the kernel
-			now := time.Now()
-			fmt.Println(now.UnixNano()-kernel(unix.CLOCK_REALTIME),
-				int64(now.Sub(start))-(kernel(unix.CLOCK_MONOTONIC)-startKernel))
+			now, realtime, monotonic := readTogether()
+			fmt.Println(now.UnixNano()-realtime, int64(now.Sub(start))-(monotonic-startKernel))
 		case "sleep": // how long a timer takes by the kernel's clock
 			d, _ := time.ParseDuration(argument)
 			<-time.After(d)
@@ -165,6 +178,13 @@ const programC = `
 #include <unistd.h>
 static long long own(int id) { struct timespec t; clock_gettime(id, &t); return t.tv_sec * 1000000000LL + t.tv_nsec; }
 static long long kern(int id) { struct timespec t; syscall(SYS_clock_gettime, id, &t); return t.tv_sec * 1000000000LL + t.tv_nsec; }
+static long long ahead(int id) { // reads again after a preemption, like readTogether
+	for (;;) {
+		long long before = kern(1);
+		long long by = own(id) - kern(id);
+		if (kern(1) - before < 500000) return by;
+	}
+}
 static atomic_int spinning;
 static void *spin(void *p) {
 	long long last = own(1);
@@ -188,7 +208,7 @@ int main(int argc, char **argv) {
 			printf("%lld %lld\n", tv.tv_sec * 1000000000LL + tv.tv_usec * 1000 - now, time(0) * 1000000000LL - now / 1000000000 * 1000000000);
 		} else {
 			sscanf(line, "read %d %d", &a, &b);
-			printf("%lld %lld\n", own(a) - kern(a), own(b) - kern(b));
+			printf("%lld %lld\n", ahead(a), ahead(b));
 		}
 		fflush(stdout);
 	}
