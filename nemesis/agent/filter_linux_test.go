@@ -59,8 +59,9 @@ func helloWith(self, peer string) *Hello {
 	return &Hello{Run: "test run/1", Node: "n1", Peers: map[string]Peer{"n1": {Address: self}, "n2": {Address: peer}, "n3": {}}}
 }
 
-// datagrams sends from one address to another and says how many arrive.
-func datagrams(t *testing.T, from, to string, n int) (arrived int) {
+// datagrams sends n datagrams from one address to another and says how many arrive. It waits patiently for as many as
+// are due, and briefly for more.
+func datagrams(t *testing.T, from, to string, n, due int) (arrived int) {
 	t.Helper()
 	receiver, err := net.ListenPacket("udp", net.JoinHostPort(to, "0"))
 	if err != nil {
@@ -77,9 +78,12 @@ func datagrams(t *testing.T, from, to string, n int) (arrived int) {
 			t.Fatal(err)
 		}
 	}
-	// On loopback a datagram is in the receiver's buffer when the send returns.
-	_ = receiver.SetReadDeadline(time.Now().Add(50 * time.Millisecond))
 	for buffer := make([]byte, 10); ; arrived++ {
+		within := 50 * time.Millisecond
+		if arrived < due {
+			within = patience
+		}
+		_ = receiver.SetReadDeadline(time.Now().Add(within))
 		if _, _, err := receiver.ReadFrom(buffer); err != nil {
 			return arrived
 		}
@@ -113,19 +117,19 @@ func TestTheFilterDropsWhatComesFromACutPeerAndNothingElse(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if got := datagrams(t, a.peer, a.self, 5); got != 5 {
+			if got := datagrams(t, a.peer, a.self, 5, 5); got != 5 {
 				t.Fatalf("%d of 5 arrive on an open network", got)
 			}
 			if _, err := f.block([]Pair{{From: "n2", To: "n1"}, {From: "n1", To: "n2"}}); err != nil {
 				t.Fatal(err)
 			}
-			if got := datagrams(t, a.peer, a.self, 5); got != 0 {
+			if got := datagrams(t, a.peer, a.self, 5, 0); got != 0 {
 				t.Errorf("%d datagrams of the cut peer arrived", got)
 			}
-			if got := datagrams(t, a.other, a.self, 5); got != 5 {
+			if got := datagrams(t, a.other, a.self, 5, 5); got != 5 {
 				t.Errorf("%d of 5 arrive from an address that is not cut", got)
 			}
-			if got := datagrams(t, a.self, a.peer, 5); got != 5 {
+			if got := datagrams(t, a.self, a.peer, 5, 5); got != 5 {
 				t.Errorf("%d of 5 arrive at the peer: the other direction is the peer's to cut", got)
 			}
 			if dropped, err := f.dropped(); err != nil || amount(dropped, "n2", "n1") != 5 {
@@ -135,7 +139,7 @@ func TestTheFilterDropsWhatComesFromACutPeerAndNothingElse(t *testing.T) {
 			if err != nil || amount(dropped, "n2", "n1") != 5 || len(dropped) != 1 {
 				t.Errorf("the heal reports %v, %v", dropped, err)
 			}
-			if got := datagrams(t, a.peer, a.self, 5); got != 5 {
+			if got := datagrams(t, a.peer, a.self, 5, 5); got != 5 {
 				t.Errorf("%d of 5 arrive after the heal", got)
 			}
 			if _, err := f.block([]Pair{{From: "n3", To: "n1"}}); err == nil || !strings.Contains(err.Error(), "address of n3") {
@@ -173,7 +177,8 @@ func TestTheFilterReplacesWhatItCuts(t *testing.T) {
 		if _, err := f.block(step.cut); err != nil {
 			t.Fatal(err)
 		}
-		n2, n3 := datagrams(t, "127.0.0.2", "127.0.0.1", 1), datagrams(t, "127.0.0.3", "127.0.0.1", 1)
+		n2 := datagrams(t, "127.0.0.2", "127.0.0.1", 1, step.n2)
+		n3 := datagrams(t, "127.0.0.3", "127.0.0.1", 1, step.n3)
 		if n2 != step.n2 || n3 != step.n3 {
 			t.Errorf("cut %v: %d of n2 and %d of n3 arrive", step.cut, n2, n3)
 		}
@@ -239,22 +244,25 @@ func TestProbesOfACutPeerDoNotArriveThroughTheKernel(t *testing.T) {
 					t.Fatalf("mechanism %q", got)
 				}
 			}
-			round := func(nonce uint64) (at1, at2 bool) {
+			arrived := func(s *session, nonce uint64) bool { return len(must(s, Arrived{Nonce: nonce}).From) == 1 }
+			round := func(nonce uint64, open ...*session) (at1, at2 bool) {
 				must(n1, Probe{Nonce: nonce})
 				must(n2, Probe{Nonce: nonce})
-				for end := time.Now().Add(100 * time.Millisecond); time.Now().Before(end) && (!at1 || !at2); {
-					at1 = len(must(n1, Arrived{Nonce: nonce}).From) == 1
-					at2 = len(must(n2, Arrived{Nonce: nonce}).From) == 1
+				for _, s := range open {
+					eventually(t, "a probe arrives over an open pair", func() bool { return arrived(s, nonce) })
 				}
-				return at1, at2
+				if len(open) < len(peers) {
+					time.Sleep(100 * time.Millisecond) // in which no probe may arrive over the cut pair
+				}
+				return arrived(n1, nonce), arrived(n2, nonce)
 			}
-			if at1, at2 := round(1); !at1 || !at2 {
+			if at1, at2 := round(1, n1, n2); !at1 || !at2 {
 				t.Fatalf("open: %v %v", at1, at2)
 			}
 			one := Block{Pairs: []Pair{{From: "n2", To: "n1"}}}
 			must(n1, one)
 			must(n2, one)
-			if at1, at2 := round(2); at1 || !at2 {
+			if at1, at2 := round(2, n2); at1 || !at2 {
 				t.Errorf("n2 to n1 is cut, n1 to n2 is not: arrived %v %v", at1, at2)
 			}
 			if dropped := must(n1, Arrived{Nonce: 2}).Dropped; amount(dropped, "n2", "n1") != ProbeCopies {
@@ -262,7 +270,7 @@ func TestProbesOfACutPeerDoNotArriveThroughTheKernel(t *testing.T) {
 			}
 			must(n1, Block{})
 			must(n2, Block{})
-			if at1, at2 := round(3); !at1 || !at2 {
+			if at1, at2 := round(3, n1, n2); !at1 || !at2 {
 				t.Errorf("healed: %v %v", at1, at2)
 			}
 		})

@@ -29,23 +29,27 @@ func TestAnAgentShapesWhatItsPeersSendAndHealsIt(t *testing.T) {
 			all := packets.Shape{Loss: 1}
 			lossy := Shape{Pairs: []ShapedPair{{Pair: Pair{From: "n2", To: "n1"}, Shape: all}, {Pair: Pair{From: "n1", To: "n2"}, Shape: all}}}
 			must(s, lossy)
-			if got := datagrams(t, a.peer, a.self, 5); got != 0 {
+			if got := datagrams(t, a.peer, a.self, 5, 0); got != 0 {
 				t.Errorf("%d datagrams arrived of a peer whose packets are all lost", got)
 			}
-			if got := datagrams(t, a.self, a.peer, 5); got != 5 {
+			if got := datagrams(t, a.self, a.peer, 5, 5); got != 5 {
 				t.Errorf("%d of 5 arrive at the peer: that direction is the peer's to shape", got)
 			}
+			eventually(t, "the agent has read the datagrams", func() bool {
+				counts := must(s, lossy).Counts
+				return len(counts) > 0 && counts[0].Count.Seen >= 5
+			})
 			if got := must(s, lossy).Counts; len(got) != 1 || got[0] != (ShapedCount{Pair{From: "n2", To: "n1"}, packets.Count{Seen: 5, Lost: 5}}) {
 				t.Errorf("counts %+v", got)
 			}
 			// A partition over it, and its heal, leave the shape in force.
 			must(s, Block{Pairs: []Pair{{From: "n2", To: "n1"}}})
 			must(s, Block{})
-			if got := datagrams(t, a.peer, a.self, 5); got != 0 {
+			if got := datagrams(t, a.peer, a.self, 5, 0); got != 0 {
 				t.Errorf("%d datagrams arrived after the heal of a partition", got)
 			}
 			must(s, Shape{})
-			if got := datagrams(t, a.peer, a.self, 5); got != 5 {
+			if got := datagrams(t, a.peer, a.self, 5, 5); got != 5 {
 				t.Errorf("%d of 5 arrive after the heal", got)
 			}
 			if r := s.call(Shape{Pairs: []ShapedPair{{Pair: Pair{From: "n9", To: "n1"}, Shape: all}}}); !strings.Contains(r.Error, `unknown node "n9"`) {

@@ -289,9 +289,8 @@ func TestASpinnerIsSlowedAndGoesOn(t *testing.T) {
 			l := limiter(t, p, cgroups)
 			apply(t, l, Limit{CPU: 0.1})
 			apply(t, l, Limit{CPU: 0.02})
-			if used := p.cores(time.Second); used > 0.05 {
-				t.Errorf("it uses %.2f cores, want about 0.02", used)
-			}
+			// Without a cgroup the program runs freely while the limiter waits for a processor.
+			eventually(t, "it uses about 0.02 cores for a second", func() bool { return p.cores(time.Second) <= 0.05 })
 			if s := seen(t, l); s.Throttled == 0 || s.HeldBack == 0 || !strings.Contains(s.How[CPU], how) {
 				t.Errorf("seen of it: %+v", s)
 			}

@@ -18,13 +18,14 @@ var (
 // newDoor is a link of clients to n1, without a server behind it.
 func newDoor(t *testing.T) *fixture {
 	t.Helper()
-	server, err := net.Listen("tcp", "127.0.0.1:0")
+	server, err := net.Listen("tcp", ownAddress)
 	if err != nil {
 		t.Fatal(err)
 	}
 	_ = server.Close() // only the port was wanted
 	f := &fixture{server: server, probes: make(chan string, 16)}
-	f.proxy, err = Listen([]clusters.Link{{From: clusters.Client, To: "n1", Listen: "127.0.0.1:0", Target: server.Addr().String()}}, 1,
+	link := clusters.Link{From: clusters.Client, To: "n1", Listen: ownAddress, Target: server.Addr().String()}
+	f.proxy, err = Listen([]clusters.Link{link}, 1,
 		func(from string, payload []byte) { f.probes <- from + " " + string(payload) })
 	if err != nil {
 		t.Fatal(err)

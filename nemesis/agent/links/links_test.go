@@ -36,9 +36,11 @@ type fixture struct {
 	probes chan string
 }
 
-// newFixture listens at an address that no other test uses. A client of another test, which tries to reach a server
-// that has ended, would count as held bytes if its port were used again here.
-func newFixture(t testing.TB) *fixture { return newFixtureAt(t, "127.0.0.4:0") }
+// ownAddress is a loopback address that no other package uses. On a shared address, a client of another test that tries
+// to reach a server that has ended would count as held bytes, and another test could take a port while it is closed.
+const ownAddress = "127.0.0.4:0"
+
+func newFixture(t testing.TB) *fixture { return newFixtureAt(t, ownAddress) }
 
 func newFixtureAt(t testing.TB, address string) *fixture {
 	t.Helper()
@@ -221,6 +223,7 @@ func TestACutDirectionHoldsBytesWhileTheOtherFlows(t *testing.T) {
 				t.Errorf("held before anything was cut: %v", held)
 			}
 			write(t, sender, "held 1 ")
+			eventually(t, "the write is held", func() bool { return f.held()[cut.from] > 0 })
 			expectSilence(t, receiver)
 			write(t, sender, "held 2 ")
 			write(t, receiver, "the other direction")
@@ -291,9 +294,7 @@ func TestNoBytePassesOnceBlockHasReturned(t *testing.T) {
 		}
 	}
 	expectSilence(t, target)
-	if held := f.held()["n1"]; held == 0 {
-		t.Error("nothing counted as held, though a sender went on")
-	}
+	eventually(t, "what the sender still writes is held", func() bool { return f.held()["n1"] > 0 })
 	f.block()
 	_ = client.SetWriteDeadline(longAgo)
 	writing.Wait()
@@ -317,9 +318,7 @@ func TestAConnectionOpenedDuringACutWaitsForTheHeal(t *testing.T) {
 				_ = c.Close()
 				t.Fatal("the target was reached though the handshake cannot complete")
 			}
-			if f.held()[cut.from] == 0 {
-				t.Errorf("held %v: the handshake was not counted", f.held())
-			}
+			eventually(t, "the handshake is counted", func() bool { return f.held()[cut.from] > 0 })
 			f.block()
 			expect(t, f.accept(t), "hello")
 		})

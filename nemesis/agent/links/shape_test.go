@@ -245,6 +245,7 @@ func TestDatagramsAreLateOrLost(t *testing.T) {
 	}
 	f.shape(out, packets.Shape{Loss: 1})
 	send("lost")
+	eventually(t, "the datagram is counted", func() bool { return f.count(out).Lost > 0 })
 	select {
 	case got := <-f.probes:
 		t.Errorf("%q arrived, though all are lost", got)

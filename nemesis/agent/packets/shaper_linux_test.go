@@ -84,8 +84,12 @@ type arrival struct {
 	after  time.Duration // the first was sent
 }
 
-// send sends n numbered datagrams, and returns what arrives until nothing does for silence.
-func send(t *testing.T, from, to string, n int, silence time.Duration) []arrival {
+// exactly is a number of due datagrams that is known before they are sent.
+func exactly(n int) func() int { return func() int { return n } }
+
+// send sends n numbered datagrams, and returns what arrives. It waits patiently for as many as due returns after the
+// last was sent, and then until nothing arrives for silence.
+func send(t *testing.T, from, to string, n int, due func() int, silence time.Duration) []arrival {
 	t.Helper()
 	receiver, err := net.ListenPacket("udp", net.JoinHostPort(to, "0"))
 	if err != nil {
@@ -105,9 +109,14 @@ func send(t *testing.T, from, to string, n int, silence time.Duration) []arrival
 			t.Fatal(err)
 		}
 	}
+	least := due()
 	var arrived []arrival
 	for buffer := make([]byte, 1000); ; {
-		_ = receiver.SetReadDeadline(time.Now().Add(silence))
+		within := silence
+		if len(arrived) < least {
+			within = patience
+		}
+		_ = receiver.SetReadDeadline(time.Now().Add(within))
 		size, _, err := receiver.ReadFrom(buffer)
 		if err != nil {
 			return arrived
@@ -160,19 +169,26 @@ func TestEachEffectIsSeenByTheReceiverAndOnlyThere(t *testing.T) {
 			t.Run(name+" "+effect.name, func(t *testing.T) {
 				s := newShaper(t)
 				set(t, s, a.peer, effect.shape)
-				arrived := send(t, a.peer, a.self, n, silence)
-				count := s.Counts()[netip.MustParseAddr(a.peer)]
+				counted := func() Count { return s.Counts()[netip.MustParseAddr(a.peer)] }
+				passed := func() int {
+					proctest.Eventually(t, "the packets are read", func() bool { return counted().Seen >= n })
+					c := counted()
+					return int(n + c.Duplicated - c.Lost - c.Corrupted)
+				}
+				arrived := send(t, a.peer, a.self, n, passed, silence)
+				count := counted()
 				if len(arrived) == 0 || count.Seen != n || !effect.check(arrived, count) {
 					t.Errorf("%d arrived of %d by %s: %+v", len(arrived), n, s.How(), count)
 				}
-				if other := send(t, a.other, a.self, 100, silence); len(other) != 100 || len(s.Counts()) != 1 {
+				other := send(t, a.other, a.self, 100, exactly(100), silence)
+				if len(other) != 100 || len(s.Counts()) != 1 {
 					t.Errorf("%d of 100 arrived from an address that is not shaped", len(other))
 				}
 				if err := s.Set(nil); err != nil {
 					t.Fatal(err)
 				}
-				healed := send(t, a.peer, a.self, 100, silence)
-				if len(healed) != 100 || s.Counts()[netip.MustParseAddr(a.peer)] != count {
+				healed := send(t, a.peer, a.self, 100, exactly(100), silence)
+				if len(healed) != 100 || counted() != count {
 					t.Errorf("%d of 100 arrive after the heal, %+v", len(healed), s.Counts())
 				}
 			})
@@ -194,7 +210,7 @@ func TestAHealLetsGoAtOnceWhatIsHeld(t *testing.T) {
 		}
 		healed <- s.Set(nil)
 	}()
-	if arrived := send(t, "127.0.0.2", "127.0.0.1", 10, time.Second); len(arrived) != 10 {
+	if arrived := send(t, "127.0.0.2", "127.0.0.1", 10, exactly(10), time.Second); len(arrived) != 10 {
 		t.Errorf("%d of 10 arrived", len(arrived))
 	}
 	if err := <-healed; err != nil {
@@ -225,12 +241,12 @@ func TestAnAgentThatIsKilledLeavesNothingBehind(t *testing.T) {
 	if n, err := out.Read(said); err != nil || string(said[:n]) != "set <nil>\n" {
 		t.Errorf("the agent says %q, %v", said[:n], err)
 	}
-	if arrived := send(t, "127.0.0.2", "127.0.0.1", 5, 100*time.Millisecond); len(arrived) != 0 {
+	if arrived := send(t, "127.0.0.2", "127.0.0.1", 5, exactly(0), 100*time.Millisecond); len(arrived) != 0 {
 		t.Errorf("%d datagrams arrived within 100 ms", len(arrived))
 	}
 	_ = agent.Process.Kill()
 	_ = agent.Wait()
-	if arrived := send(t, "127.0.0.2", "127.0.0.1", 5, 500*time.Millisecond); len(arrived) != 5 {
+	if arrived := send(t, "127.0.0.2", "127.0.0.1", 5, exactly(5), 500*time.Millisecond); len(arrived) != 5 {
 		t.Errorf("%d of 5 datagrams arrive after the agent was killed", len(arrived))
 	}
 }
@@ -257,11 +273,11 @@ func TestADelayIsOverWhenAnotherShapeOfItsSourceStays(t *testing.T) {
 	}
 	s := newShaper(t)
 	set(t, s, "127.0.0.2", Shape{Delay: 3 * time.Second, Loss: 0.01})
-	if arrived := send(t, "127.0.0.2", "127.0.0.1", 20, 100*time.Millisecond); len(arrived) > 0 {
+	if arrived := send(t, "127.0.0.2", "127.0.0.1", 20, exactly(0), 100*time.Millisecond); len(arrived) > 0 {
 		t.Fatalf("%d arrived, though all are held", len(arrived))
 	}
 	set(t, s, "127.0.0.2", Shape{Loss: 0.01})
-	arrived := send(t, "127.0.0.2", "127.0.0.1", 20, time.Second)
+	arrived := send(t, "127.0.0.2", "127.0.0.1", 20, exactly(0), time.Second)
 	if len(arrived) < 15 {
 		t.Errorf("%d of 20 arrived within a second after the delay was over", len(arrived))
 	}
@@ -356,7 +372,7 @@ func TestPacketsAreShapedInAUserNamespace(t *testing.T) {
 	expect := func(s *Shaper, shape Shape, want int) {
 		t.Helper()
 		set(t, s, "127.0.0.2", shape)
-		if got := len(send(t, "127.0.0.2", "127.0.0.1", 10, 500*time.Millisecond)); got != want {
+		if got := len(send(t, "127.0.0.2", "127.0.0.1", 10, exactly(want), 500*time.Millisecond)); got != want {
 			t.Errorf("%+v: %d arrived, want %d", shape, got, want)
 		}
 	}
