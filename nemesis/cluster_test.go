@@ -429,6 +429,17 @@ func (f *fixture) pid(node string) int {
 	return reply.Pid
 }
 
+// awaitLog waits until the log has everything that a running node has printed so far. Its keeper copies the output, so
+// a line can reach the log long after the node has answered.
+func (f *fixture) awaitLog(node string) {
+	f.t.Helper()
+	mark := fmt.Sprint("mark ", rand.Uint64())
+	if f.ask(node, mark) != nil {
+		return // it has ended
+	}
+	eventually(f.t, "the log of "+node+" is complete", func() bool { return strings.Contains(f.log(node), mark) })
+}
+
 // killWorker kills a node's agent, and leaves its guardian.
 func (f *fixture) killWorker(node string) {
 	f.t.Helper()

@@ -131,9 +131,11 @@ func (c *testCluster) keeps(node string) string {
 }
 
 // found returns how many blocks each life of a node has found, in order.
-func (c *testCluster) found(node string) []int {
+func (f *fixture) found(node string) []int {
+	f.t.Helper()
+	f.awaitLog(node)
 	var found []int
-	for _, match := range regexp.MustCompile(`found (\d+) blocks`).FindAllStringSubmatch(c.log(node), -1) {
+	for _, match := range regexp.MustCompile(`found (\d+) blocks`).FindAllStringSubmatch(f.log(node), -1) {
 		n, _ := strconv.Atoi(match[1])
 		found = append(found, n)
 	}

@@ -252,11 +252,16 @@ func TestAChangeThatTheMembersDoNotShowHasMissed(t *testing.T) {
 			ctx, cancel := t.Context(), context.CancelFunc(func() {})
 			if wrong {
 				system.ignored = c.ignored
-				ctx, cancel = context.WithTimeout(ctx, 2*short)
+				ctx, cancel = context.WithTimeout(ctx, patience)
+				system.lost = func() bool { // the time begins at the change, because its preparation can take long
+					time.AfterFunc(short, cancel)
+					return false
+				}
 			}
 			_, err := c.fault.Inject(ctx, e, planned(2, c.fault))
 			cancel()
 			system.ignored = ""
+			system.lost = nil
 			if name := c.fault.About().Name; (err != nil) != wrong || wrong && !strings.Contains(err.Error(), "no majority of the voters lists n5") {
 				t.Errorf("%s, wrong %v: %v", name, wrong, err)
 			}

@@ -114,6 +114,7 @@ func TestAnAgentThatDoesNotAnswerAtTheEndIsLost(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = agent.Signal(syscall.SIGCONT) }) // before the fixture waits for it
+	eventually(t, "the agent is stopped", func() bool { return state(agent.Pid) == 'T' })
 	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 	defer cancel()
 	_ = f.controller.Close(ctx) // that its session does not end is an error; what counts is below

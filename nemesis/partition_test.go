@@ -105,6 +105,7 @@ func TestClientsAreCutFromANodeWhileNodesReachEachOther(t *testing.T) {
 				if client.hears("cut "+c.direction, window) {
 					t.Error("a client was answered")
 				}
+				f.awaitLog("n2")
 				if got := strings.Count(f.log("n2"), "cut "+c.direction) - before; got != want {
 					t.Errorf("n2 received %d of the 2 lines, want %d", got, want)
 				}
@@ -158,6 +159,10 @@ func TestAPartitionThatFlapsOpensAndIsCutAgain(t *testing.T) {
 	testenv.Slow(t)
 	f := newFixture(t, 2)
 	link := dialTest(t, f.Dial("n1", "n2", "peer"))
+	isCut := func() bool { // the counters begin anew whenever the partition opens
+		found, err := f.controller.Probe(t.Context(), nil, nil, 0)
+		return err == nil && found.Dropped[agent.Pair{From: "n1", To: "n2"}] > 0
+	}
 	f.during(Step{Fault: "partition", Duration: time.Minute, Params: catalog.KindAnd(halves, "period", "1s")}, func() {
 		for _, text := range []string{"first", "second"} {
 			link.say(text)
@@ -168,7 +173,16 @@ func TestAPartitionThatFlapsOpensAndIsCutAgain(t *testing.T) {
 			t.Logf("%s: open after %s", text, time.Since(began))
 			eventually(t, "it is cut again", func() bool {
 				link.say("again")
-				return !link.hears("again", window)
+				if link.hears("again", window) {
+					return false
+				}
+				if isCut() {
+					return true
+				}
+				if !link.hears("again", patience) { // the answer is only late
+					t.Fatal("the open link does not answer")
+				}
+				return false
 			})
 			if !link.hears("again", patience) {
 				t.Fatal("it does not open again")
@@ -269,7 +283,9 @@ func TestAPartitionDeliversOrLosesWhatItHasHeld(t *testing.T) {
 		}
 		params := catalog.KindAnd(catalog.GivenLinks, "pairs", "n1-n2", "connections", connections)
 		f.during(Step{Fault: "partition", Duration: time.Minute, Params: params}, func() { stream.say(connections) })
-		if stream.hears(connections, patience) != arrives || strings.Contains(f.log("n2"), "received "+connections) != arrives {
+		answered := stream.hears(connections, patience)
+		f.awaitLog("n2")
+		if answered != arrives || strings.Contains(f.log("n2"), "received "+connections) != arrives {
 			t.Errorf("%s: n2 has logged %q", connections, f.log("n2"))
 		}
 	}

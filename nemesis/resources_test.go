@@ -3,7 +3,6 @@
 package nemesis
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -12,7 +11,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime"
-	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -160,7 +158,7 @@ func strain(what string) {
 		}
 	case "io":
 		for range 4 {
-			if file, err := os.Create(filepath.Join(os.TempDir(), "strained")); err == nil {
+			if file, err := os.Create("strained"); err == nil {
 				_, _ = file.Write(make([]byte, mebibyte/4))
 				_ = errors.Join(file.Sync(), file.Close())
 			}
@@ -198,26 +196,20 @@ func TestAStarvedProcessThatIsKilledIsStarvedAgain(t *testing.T) {
 	testenv.Slow(t)
 	f := newFixture(t, 1)
 	before := openFiles(t, f.pid("n1"))
-	n := f.nemesis(
-		Step{Duration: time.Minute, Fault: "cpu", Target: "n1", Params: cpuTo("0.05")},
-		Step{Duration: time.Minute, Fault: "files", Target: "n1"},
-		Step{At: short, Duration: short, Fault: "kill", Target: "n1"},
+	run := f.runManually(t,
+		Step{Fault: "cpu", Target: "n1", Params: cpuTo("0.05")},
+		Step{Fault: "files", Target: "n1"},
+		Step{Fault: "kill", Target: "n1"},
 	)
-	ctx, stop := context.WithCancel(t.Context())
-	defer stop()
-	over := make(chan error, 1)
-	go func() { over <- n.Run(ctx) }()
-	eventually(t, "it runs again", func() bool { return slices.Contains(f.recorded.phases(3), histories.Healed) })
+	run.begin(1, 2, 3)
+	run.end(3)
 	f.tell("n1", "spin")
 	pid := f.pid("n1")
 	expectCores(t, pid, 0, 0.1)
 	if now := openFiles(t, pid); now != before {
 		t.Errorf("its next life may open %d files, want %d as before: it holds none yet", now, before)
 	}
-	stop()
-	if err := <-over; err != nil {
-		t.Fatal(err)
-	}
+	run.end(1, 2)
 	expectPhases(t, f.recorded, 1, injectedAndHealed...)
 	expectPhases(t, f.recorded, 2, withoutEffect...) // the kill ended it
 	expectPhases(t, f.recorded, 3, injectedAndHealed...)
