@@ -157,7 +157,7 @@ func (g *guarded) killLives() {
 
 func (g *guarded) signal(name string) agent.Reply {
 	g.t.Helper()
-	return g.call(agent.Signal{Process: "db", Signal: name, Limit: time.Second})
+	return g.call(agent.Signal{Process: "db", Signal: name})
 }
 
 func (g *guarded) mustSignal(name string) {
@@ -342,7 +342,8 @@ func TestADeafProcessIsStartedAgain(t *testing.T) {
 			t.Parallel()
 			g := newGuarded(t, agent.Hello{})
 			first, _ := g.startShell("trap '' TERM; sleep 1000 & echo $$ $! >> lives; while :; do wait; done")
-			if reply := g.signal("term"); !strings.Contains(reply.Error, "still runs") {
+			reply := g.call(agent.Signal{Process: "db", Signal: "term", Limit: time.Second})
+			if !strings.Contains(reply.Error, "still runs") {
 				t.Fatalf("term: %+v", reply)
 			}
 			lose(g)

@@ -53,9 +53,9 @@ func TestStepsFormACluster(t *testing.T) {
 }
 
 func TestAStepThatNeverSucceedsIsReported(t *testing.T) {
+	s := &System{spec: loaded(t, forming)}
 	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer cancel()
-	s := &System{spec: loaded(t, forming)}
 	err := s.form(ctx, pair{}, func(context.Context, string, []string) error { return errors.New("no such file") })
 	if err == nil || !strings.Contains(err.Error(), "step 1 of form, for n1: no such file") || !errors.Is(err, context.DeadlineExceeded) {
 		t.Error(err)
