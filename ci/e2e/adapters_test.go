@@ -49,7 +49,8 @@ func TestSystemsAreComparedUnderTheSameFaults(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()
 	needProgram(t, python)
-	c := newChecker(t, "compare", "raftnode", "example="+lines(t), "--nodes=3", "--time-limit=10s", "--rate=200", "--seed=4")
+	c := newChecker(t, "compare", "raftnode", "example="+lines(t), "--nodes=3", "--time-limit=10s", "--rate=100",
+		"--min-ok=20", "--seed=4", untilServed)
 	if status := c.run(t); status != 0 {
 		t.Fatalf("exit status %d\n%s", status, c.out.String())
 	}

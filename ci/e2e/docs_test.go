@@ -115,7 +115,11 @@ var (
 	shBlock    = regexp.MustCompile("(?ms)^( *<!-- not run(?:: ([\\d ]+))? -->\n)?( *)```sh\n(.*?)^ *```")
 	exitStatus = regexp.MustCompile(`^(.*\S)\s+# exit status (\d+)`)
 	comment    = regexp.MustCompile(`\s+# .*`)
+	realRun    = regexp.MustCompile(`^(checker|go .*run \S+) run\b`)
 )
+
+// lightRun precedes a real run that must be valid, for the reasons of [newLightRun] and [untilServed].
+const lightRun = "CAPSIZE_RATE=100 CAPSIZE_MIN_OK=5 CAPSIZE_OVERTIME=30s "
 
 func scriptOf(t *testing.T, path string) script {
 	var s script
@@ -133,6 +137,8 @@ func scriptOf(t *testing.T, path string) script {
 				}
 				fmt.Fprintf(&run, "for seed in %s; do status=0; CAPSIZE_SEED=$seed %s || status=$?; [ $status != %s ] || break; done; [ $status = %[3]s ]\n",
 					attempts, expected[1], expected[2])
+			} else if realRun.MatchString(line) {
+				run.WriteString(lightRun + line + "\n")
 			} else {
 				run.WriteString(line + "\n")
 			}

@@ -19,7 +19,7 @@ func TestARaftWhoseFollowersRefuseIsValidUnderFaults(t *testing.T) {
 	for _, workload := range []string{"register", "list-transactions"} {
 		t.Run(workload, func(t *testing.T) {
 			t.Parallel()
-			c := newChecker(t, "run", "--system=command", "--system-file="+absolute(t, "../../docs/examples/raft/raft.yaml"),
+			c := newLightRun(t, "--system=command", "--system-file="+absolute(t, "../../docs/examples/raft/raft.yaml"),
 				"--workload="+workload, "--nodes=3", "--time-limit=15s", "--seed=1")
 			if status := c.run(t); status != 0 {
 				t.Fatalf("exit status %d\n%s", status, c.out.String())

@@ -17,7 +17,7 @@ import (
 func TestANodeThatDiesEndsTheRun(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()
-	c := newChecker(t, "run", "--time-limit=1h", "--nemesis=none", "--nodes=3")
+	c := newChecker(t, "run", "--time-limit=1h", "--nemesis=none", "--nodes=3", "--rate=200")
 	if err := c.Start(); err != nil {
 		t.Fatal(err)
 	}

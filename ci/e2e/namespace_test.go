@@ -29,7 +29,8 @@ func TestNodesWithAddressesNeedNoRoot(t *testing.T) {
 	if err := os.Chmod(dir, 0o777); err != nil {
 		t.Fatal(err)
 	}
-	c := newChecker(t, "run", "--system=command", "--system-file="+filepath.Join(dir, "etcd.yaml"), "--nodes=3", "--time-limit=5s")
+	c := newLightRun(t, "--system=command", "--system-file="+filepath.Join(dir, "etcd.yaml"),
+		"--nodes=3", "--time-limit=5s")
 	command(t, "", nil, "cp", c.Path, absolute(t, "../../docs/examples/etcd.yaml"), dir)
 	c.Path, c.Dir, c.Env = filepath.Join(dir, "checker"), dir, append(os.Environ(), "HOME="+dir)
 	c.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: nobodyID, Gid: nobodyID}}

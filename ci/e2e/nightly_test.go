@@ -20,7 +20,7 @@ import (
 // tinyMatrix has a valid test and one that must fail, since any log line makes it invalid.
 const tinyMatrix = `
 repeat: 1
-plan: {time-limit: 2s, nodes: 3}
+plan: {time-limit: 2s, nodes: 3, rate: 100, min-ok: 5}
 tests:
 - {systems: [raftnode], faults: [none]}
 - {name: talks, systems: [raftnode], faults: [none], plan: {log-pattern: .}}

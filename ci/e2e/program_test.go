@@ -10,7 +10,8 @@ import (
 func TestAClientInAnotherLanguage(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()
-	c := newChecker(t, "run", "--system=command", "--system-file="+absolute(t, "../../docs/examples/lines/lines.yaml"), "--nodes=3", "--time-limit=12s", "--seed=3")
+	c := newLightRun(t, "--system=command", "--system-file="+absolute(t, "../../docs/examples/lines/lines.yaml"),
+		"--nodes=3", "--time-limit=12s", "--seed=3")
 	if status := c.run(t); status != 0 {
 		t.Errorf("exit status %d\n%s", status, c.out.String())
 	}

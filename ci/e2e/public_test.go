@@ -23,8 +23,9 @@ func TestARaftThatForgetsItsTermsIsInvalidAfterRestarts(t *testing.T) {
 	} {
 		t.Run(faults[2:9], func(t *testing.T) {
 			t.Parallel()
+			limit := map[int]string{0: "--time-limit=6s", 1: "--time-limit=16s"}[want]
 			c := newChecker(t, "run", "--system=command", "--system-file="+absolute(t, example+"pysyncobj.yaml"),
-				"--nodes=3", "--time-limit=16s", "--rate=100", "--ready-limit=60s", "--recovery-limit=30s", faults)
+				"--nodes=3", limit, "--rate=100", "--min-ok=20", "--ready-limit=60s", "--recovery-limit=30s", faults)
 			status := c.run(t)
 			if status != want || want == 1 && !strings.Contains(c.out.String(), "term never falls") {
 				t.Errorf("exit status %d, want %d\n%s", status, want, c.out.String())

@@ -85,7 +85,7 @@ func TestTheLibrarysTraceOfEtcdRaftIsValidUnderKills(t *testing.T) {
 	t.Parallel()
 	node := t.TempDir() + "/node"
 	command(t, repository+"/systems/etcdraft/node", nil, "go", "build", "-trimpath", "-tags=with_tla", "-o", node, ".")
-	c := newChecker(t, "run", "--system=etcd-raft", "--node-binary="+node, "--nodes=3", "--nemesis=kill",
+	c := newLightRun(t, "--system=etcd-raft", "--node-binary="+node, "--nodes=3", "--nemesis=kill",
 		"--nemesis-interval=3s", "--time-limit=8s", "--rate=50", "--seed=1")
 	if status := c.run(t); status != 0 {
 		t.Fatalf("exit status %d\n%s", status, c.out.String())
@@ -126,14 +126,15 @@ steps:
 func TestRedisWithSentinelLosesWrites(t *testing.T) {
 	testenv.Long(t)
 	needInstalled(t, "redis-server")
+	calm := []string{"--nemesis=none", "--time-limit=5s", "--rate=100", "--min-ok=20"}
 	for name, c := range map[string]struct {
 		args   []string
 		status int
 		says   string
 	}{
-		"without faults":                {[]string{"--nemesis=none", "--time-limit=5s"}, 0, "No violation found"},
+		"without faults":                {calm, 0, "No violation found"},
 		"partitioned":                   {[]string{"--nemesis=partition"}, 1, "these operations are not linearizable"},
-		"without faults, in containers": {[]string{"--nemesis=none", "--time-limit=5s", "--cluster=docker"}, 0, "No violation found"},
+		"without faults, in containers": {append([]string{"--cluster=docker"}, calm...), 0, "No violation found"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -158,7 +159,7 @@ func TestRedisWithSentinelLosesWrites(t *testing.T) {
 // system reports its state, replicas compared. The rate leaves room for other runs on the same machine.
 func staysValid(t *testing.T, reportsState bool, args ...string) {
 	t.Helper()
-	args = append([]string{"run", "--time-limit=20s", "--rate=300", "--seed=6"}, args...)
+	args = append([]string{"run", "--time-limit=20s", "--rate=300", "--seed=6", untilServed}, args...)
 	c := newChecker(t, args...)
 	status := c.run(t)
 	if status == 2 && strings.Contains(c.out.String(), "UNKNOWN  Too little succeeded after the first fault") {
@@ -195,8 +196,9 @@ func TestASystemWithSplitBrainIsInvalidUnderPartitions(t *testing.T) {
 	for nemesis, want := range map[string]int{"none": 0, "partition": 1} {
 		t.Run(nemesis, func(t *testing.T) {
 			t.Parallel()
+			limit := map[int]string{0: "--time-limit=6s", 1: "--time-limit=20s"}[want]
 			c := newChecker(t, "run", "--system=command", "--system-file="+absolute(t, "../../docs/examples/bully/bully.yaml"),
-				"--nemesis="+nemesis, "--time-limit=20s", "--rate=100", "--seed=8")
+				"--nemesis="+nemesis, limit, "--rate=100", "--min-ok=20", "--seed=8")
 			if status := c.run(t); status != want {
 				t.Errorf("exit status %d, want %d\n%s", status, want, c.out.String())
 			}
@@ -216,7 +218,9 @@ func TestMaelstromNodes(t *testing.T) {
 		want int
 		says string
 	}{
-		{"raft", []string{"--node-binary=" + absolute(t, "../../docs/examples/maelstrom/raft.py"), "--time-limit=15s"}, 0, "are linearizable"},
+		{"raft", []string{
+			"--node-binary=" + absolute(t, "../../docs/examples/maelstrom/raft.py"), "--time-limit=15s", untilServed,
+		}, 0, "are linearizable"},
 		{"each alone", []string{"--node-binary=" + absolute(t, "../../docs/examples/maelstrom/alone.py"), "--time-limit=15s", "--nemesis=none"}, 1, "these operations are not linearizable"},
 		{"another workload", []string{"--node-binary=" + absolute(t, "../../docs/examples/maelstrom/alone.py"), "--workload=unique-ids", "--nemesis=none"}, 3, "does not support a request of the workload unique-ids"},
 	} {
@@ -240,7 +244,8 @@ func TestAStaticNodeOfMaelstromRunsInContainers(t *testing.T) {
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
-	c := newChecker(t, "run", "--system=maelstrom", "--node-binary="+node, "--cluster=docker", "--nodes=3", "--nemesis=partition,pause", "--time-limit=12s", "--seed=3")
+	c := newLightRun(t, "--system=maelstrom", "--node-binary="+node, "--cluster=docker", "--nodes=3",
+		"--nemesis=partition,pause", "--time-limit=12s", "--seed=3")
 	if status := c.run(t); status != 0 {
 		t.Errorf("exit status %d\n%s", status, c.out.String())
 	}
