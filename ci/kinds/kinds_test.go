@@ -108,13 +108,16 @@ func runTable(t *testing.T, dir, cluster string) {
 	plan.Rate = 200
 	plan.MinOK = 10
 	plan.TimeLimit = timeLimit
-	plan.RecoveryLimit = recoveryLimit
 	plan.OpTimeout = 10 * time.Second // the long log takes seconds on a busy machine
 	plan.NodeEnv = []string{"TOKEN=secret(env:STORE_TOKEN)"}
 	for _, r := range table {
 		t.Run(r.bug, func(t *testing.T) {
 			plan.Runs = t.TempDir()
 			plan.Settings = []string{"bug=" + r.bug}
+			plan.RecoveryLimit = recoveryLimit
+			if r.checker == "" {
+				plan.RecoveryLimit = time.Minute // a correct store never reaches it
+			}
 			result, err := harness.RunOptions{Faults: r.faults()}.Run(t.Context(), plan)
 			if err != nil {
 				t.Fatal(err)

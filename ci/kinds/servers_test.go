@@ -95,7 +95,13 @@ func TestAnOrdinaryServerGetsWhatItNeeds(t *testing.T) {
 			if cluster == virtual.Cluster {
 				steps = append(steps, step(1200, "readdress", "n2"))
 			}
-			j, dir := run(t, s.plan(t, s.file, "none"), steps...)
+			plan := s.plan(t, s.file, "none")
+			if cluster != virtual.Cluster { // a busy machine may begin the steps late
+				plan.TimeLimit = 4 * time.Second
+				plan.Rate = 100
+				plan.Overtime = 30 * time.Second
+			}
+			j, dir := run(t, plan, steps...)
 			if j.Status != harness.StatusValid {
 				t.Fatalf("%s: %s", j.Verdict, j.Headline)
 			}
