@@ -199,7 +199,11 @@ type adapter struct {
 	store *store
 }
 
+// openTime slows down the tests that open a client for each write, which would make thousands of connections otherwise.
+const openTime = 50 * time.Millisecond
+
 func (a *adapter) Open(c clusters.Cluster, node string) (systems.KV, error) {
+	time.Sleep(openTime)
 	kv, err := a.System.Open(c, node)
 	return &faulty{KV: kv, bug: a.bug, store: a.store, connected: a.store.killed()}, err
 }
@@ -317,6 +321,7 @@ func TestEachBugBreaksItsGuarantee(t *testing.T) {
 	testenv.Slow(t)
 	const writes = "fail-is-final paused-leader isolated-leader"
 	byChance := map[string]string{"calls everything a failure": writes, "sends again": writes, "own memory": writes}
+	var running sync.WaitGroup // the cases mostly wait, and t.Parallel would run only one on each processor
 	for bug, want := range map[string]struct{ promises, says string }{
 		"":                                  {"", ""},
 		"(asks first)":                      {"", ""}, // these three are right
@@ -335,8 +340,7 @@ func TestEachBugBreaksItsGuarantee(t *testing.T) {
 		"has no rule for a missing key":     {"nothing-is-nil", "no answer rule matches: 404"},
 		"stays locked":                      {"restart", "after a restart of n1 the cluster does not serve"},
 	} {
-		t.Run(strings.ReplaceAll(bug, " ", "-"), func(t *testing.T) {
-			t.Parallel()
+		test := func(t *testing.T) {
 			said := ""
 			for name, f := range check(t, bug) {
 				t.Logf("%-8s  %s: %s", f.Outcome, name, f.Seen)
@@ -351,8 +355,10 @@ func TestEachBugBreaksItsGuarantee(t *testing.T) {
 			if !strings.Contains(said, want.says) {
 				t.Errorf("want %q in:\n%s", want.says, said)
 			}
-		})
+		}
+		running.Go(func() { t.Run(strings.ReplaceAll(bug, " ", "-"), test) })
 	}
+	running.Wait()
 }
 
 func TestAnElectionBeforeTheLeaderIsKilledIsAwaited(t *testing.T) {
