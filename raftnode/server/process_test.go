@@ -164,7 +164,12 @@ func TestAClusterOfProcessesKeepsItsDataUnderKillsAndPauses(t *testing.T) {
 			p.put(i, "x", value)
 			p.wantValue((i+value)%3, "x", value)
 		}
-		got := call(t, "POST", p.url(i, "x/cas"), fmt.Sprintf(`{"expected":{"value":"%d"},"value":"%d"}`, value, value+1))
+		swap := fmt.Sprintf(`{"expected":{"value":"%d"},"value":"%d"}`, value, value+1)
+		var got reply
+		eventually(t, "an answer to a compare-and-swap", func() bool { // with a session, it can be repeated
+			got = call(t, "POST", p.url(i, "x/cas"), swap, HeaderSession, "s", HeaderSequence, fmt.Sprint(i+1))
+			return got.code != 0 && got.code < 500
+		})
 		if value++; got.code != 200 {
 			t.Errorf("compare-and-swap through n%d: %+v", i+1, got)
 		}

@@ -233,17 +233,19 @@ func TestAReceiverThatStallsIsGivenUpAndASlowOneIsNot(t *testing.T) {
 			if _, err := io.ReadFull(content, b); err != nil {
 				return nil
 			}
-			time.Sleep(50 * time.Millisecond) // a slow disk, on purpose
+			time.Sleep(150 * time.Millisecond) // a slow disk, on purpose
 		}
 	}, nil)
-	sender.stall = 300 * time.Millisecond
-	if err := send(t, sender, bytes.NewReader(noise(16<<20))); err != nil {
+	// Even without what the sockets buffer, the receiver needs longer for the whole content than it may stall.
+	const size = 32 << 20
+	sender.stall = 3 * time.Second
+	if err := send(t, sender, io.LimitReader(endless{}, size)); err != nil {
 		t.Errorf("slow: %v", err)
 	}
 	slow = false
 	defer close(release)
 	testenv.Returns(t, "a stalled transfer", func() {
-		if err := send(t, sender, bytes.NewReader(noise(32<<20))); err == nil {
+		if err := send(t, sender, io.LimitReader(endless{}, size)); err == nil {
 			t.Error("a stalled transfer succeeded")
 		}
 	})
