@@ -427,14 +427,14 @@ func TestALostAgentIsReportedByName(t *testing.T) {
 
 func TestAnAgentThatStandsStillIsLost(t *testing.T) {
 	testenv.Slow(t)
-	f := newFixture(t, 1, func(c *testCluster) { c.lease = time.Second })
+	f := newFixture(t, 1, func(c *testCluster) { c.lease = 3 * time.Second })
 	process := f.agents["n1"].Process
 	if err := process.Signal(syscall.SIGSTOP); err != nil {
 		t.Fatal(err)
 	}
 	select {
 	case lost := <-f.lost:
-		if !strings.Contains(lost, "did not answer for 1s") {
+		if !strings.Contains(lost, "did not answer for 3s") {
 			t.Errorf("lost %q", lost)
 		}
 	case <-time.After(patience):
@@ -472,7 +472,9 @@ func controllerMain() {
 		panic(err)
 	}
 	ctx := context.Background()
-	c, err := control.Connect(ctx, cluster, control.Options{Argv: func(string) []string { return []string{os.Args[0]} }, Lease: time.Second, Ping: 200 * time.Millisecond})
+	c, err := control.Connect(ctx, cluster, control.Options{
+		Argv: func(string) []string { return []string{os.Args[0]} }, Lease: 3 * time.Second, Ping: 200 * time.Millisecond,
+	})
 	if err != nil {
 		panic(err)
 	}
