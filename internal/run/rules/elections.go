@@ -18,7 +18,7 @@ var elections = []Rule{
 		faults:    []moves.Kind{moves.Delay},
 	},
 	{
-		Name: "late-vote", Section: "paper 5.1", Script: lateVote, Timed: true,
+		Name: "late-vote", Section: "paper 5.1", Script: lateVote, Rounds: 3, Timed: true,
 		Statement: "A vote of an old term does not count",
 		faults:    []moves.Kind{moves.Delay},
 	},

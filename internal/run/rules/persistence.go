@@ -16,12 +16,12 @@ var persistence = []Rule{
 		faults:    []moves.Kind{moves.PowerLoss},
 	},
 	{
-		Name: "follower-syncs-first", Section: "paper, figure 2", Script: followerSyncsFirst,
+		Name: "follower-syncs-first", Section: "paper, figure 2", Script: followerSyncsFirst, Rounds: 2,
 		Statement: "A follower syncs before it acknowledges",
 		faults:    []moves.Kind{moves.SlowSync, moves.PowerLoss},
 	},
 	{
-		Name: "leader-syncs-first", Section: "dissertation 10.2.1", Script: leaderSyncsFirst,
+		Name: "leader-syncs-first", Section: "dissertation 10.2.1", Script: leaderSyncsFirst, Rounds: 2,
 		Statement: "A leader counts itself only after its sync",
 		faults:    []moves.Kind{moves.SlowSync, moves.PowerLoss},
 	},
@@ -86,6 +86,7 @@ func leaderSyncsFirst(s *moves.Stage) {
 func onlyCopyLosesPower(s *moves.Stage, leader, holder, absent string) {
 	slow := s.SlowDown(holder, leader)
 	s.Connect(s.Others(absent)...)
+	s.Wait(0.5) // or an earlier fsync, which is still delayed, would make the next write durable too
 	s.Write(leader, 1)
 	failure := s.Inject(moves.PowerLoss, holder)
 	s.Connect(holder, absent)

@@ -24,7 +24,7 @@ var reads = []Rule{
 		faults:    []moves.Kind{moves.Delay},
 	},
 	{
-		Name: "restarted-node-read", Section: "paper 8", Script: restartedNodeRead, Reads: true,
+		Name: "restarted-node-read", Section: "paper 8", Script: restartedNodeRead, Rounds: 3, Reads: true,
 		Statement: "A node reads only after it has replayed its log",
 		faults:    []moves.Kind{moves.Delay, moves.Kill},
 	},

@@ -10,13 +10,13 @@ var snapshots = []Rule{
 		faults:    []moves.Kind{moves.Kill},
 	},
 	{
-		Name: "snapshot-replaces-log", Section: "paper 7", Script: snapshotReplacesLog, Rounds: 2, Snapshots: true,
+		Name: "snapshot-replaces-log", Section: "paper 7", Script: snapshotReplacesLog, Rounds: 3, Snapshots: true,
 		Early:     true,
 		Statement: "A snapshot replaces a conflicting log",
 		faults:    []moves.Kind{moves.Kill},
 	},
 	{
-		Name: "snapshot-is-sent-again", Section: "paper 7", Script: snapshotIsSentAgain, Rounds: 2, Snapshots: true,
+		Name: "snapshot-is-sent-again", Section: "paper 7", Script: snapshotIsSentAgain, Rounds: 4, Snapshots: true,
 		Statement: "A snapshot arrives although connections break",
 		faults:    []moves.Kind{moves.Kill, moves.BreakConnections},
 	},
@@ -47,11 +47,11 @@ func snapshotIsComplete(s *moves.Stage) {
 	s.Inspect(c, a)
 }
 
-// In the second round A's tail goes past the snapshot, if the threshold is low enough. The restart shows whether
+// After the first round A's tail goes past the snapshot, if the threshold is low enough. The restart shows whether
 // the conflicting entries are gone from the disk too.
 func snapshotReplacesLog(s *moves.Stage) {
 	a, b, c := diverge(s, 2*longTail, s.Connect)
-	needSnapshot(s, b, a, []int{backlog, longTail}[s.Round])
+	needSnapshot(s, b, a, []int{backlog, longTail, longTail}[s.Round])
 	s.Connect(a, b)
 	s.Serve(b, a)
 	s.Connect()
@@ -60,7 +60,8 @@ func snapshotReplacesLog(s *moves.Stage) {
 	s.Read(a)
 }
 
-// A cannot finish a transfer to C for a while, and then needs C for its quorum.
+// A cannot finish a transfer to C for a while, and then needs C for its quorum. It has several rounds, because chance
+// decides whether a connection breaks in the middle of the snapshot.
 func snapshotIsSentAgain(s *moves.Stage) {
 	a, _, c := three(s)
 	breaking := s.Inject(moves.BreakConnections, c)
