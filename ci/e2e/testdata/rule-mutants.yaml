@@ -13,6 +13,9 @@ mutants:
 - name: old-answer-counts
   rules: [late-vote]
   edits: [['if self.log.term == message["term"]:', 'if len(answer) > 1:'], ["PATIENCE = 0.5", "PATIENCE = 20"]]
+- name: votes-are-kept
+  rules: [votes-do-not-add-up]
+  edits: [['"candidate", None, {self.name}', '"candidate", None, self.support if self.role == "candidate" else {self.name}']]
 - name: vote-by-term-only
   rules: [vote-for-complete-log]
   edits: [['message["last"] >= newest', 'message["last"][0] >= newest[0]']]
@@ -117,6 +120,7 @@ mutants:
 - {name: further/pre-vote-of-lower-term-unanswered, rules: [candidate-learns-term]}
 - {name: snapshot-file-not-synced, rules: [snapshot-is-durable]}
 - {name: rules/unreferenced-snapshot-blocks-start, rules: [crash-during-snapshot]}
+- {name: rules/installed-snapshot-keeps-members, rules: [snapshot-has-members]}
 - {name: rules/new-member-skips-old-entries, rules: [new-member-catches-up]}
 - {name: rules/restart-forgets-removal, rules: [members-survive-restart]}
 - {name: rules/removed-node-reads-locally, rules: [removed-leader-retires]}

@@ -84,7 +84,9 @@ func oldEntriesNotCounted(s *moves.Stage) {
 	s.Watch(2, func() bool { return !s.Leads(a) })
 	s.Expect(s.AwaitVictory(a, c) == a, "an entry of %s reached %s before the cut", b, c)
 	s.Watch(replicationTimes[s.Round], func() bool { return s.Status(a).Commit > committed })
-	s.Glance(a)
+	if s.Round == 0 { // a read that goes through the log is an entry of A's term, which A would commit in the long round
+		s.Glance(a)
+	}
 	s.Connect(b, c)
 	s.End(delay)
 	s.Read(s.Serve(b, c))

@@ -23,6 +23,10 @@ var elections = []Rule{
 		faults:    []moves.Kind{moves.Delay},
 	},
 	{
+		Name: "votes-do-not-add-up", Section: "paper 5.2", Script: votesDoNotAddUp, Nodes: 5, Rounds: 2,
+		Statement: "Votes of different terms make no majority",
+	},
+	{
 		Name: "vote-for-complete-log", Section: "paper 5.4.1", Script: voteForCompleteLog, Rounds: 3,
 		Statement: "A node that lacks a committed entry gets no vote",
 	},
@@ -98,6 +102,21 @@ func lateVote(s *moves.Stage) {
 	s.Watch(2, func() bool { return s.Term(candidate) >= s.Term(voter) }) // with PreVote its term stays
 	s.Connect(candidate, voter)
 	s.Read(s.Serve(voter, candidate))
+}
+
+// B and E each get a vote in one term, and the other's vote in a later one. Neither has the last write, so it would be
+// lost if one of them led.
+func votesDoNotAddUp(s *moves.Stage) {
+	n := s.Begin()
+	a, b, c, d, e := n[0], n[1], n[2], n[3], n[4]
+	s.Split([]string{b, c}, []string{d, e})
+	s.Wait(3)
+	s.Split([]string{a, c, d})
+	s.Serve(a, c, d)
+	s.Split([]string{a, c, d}, []string{b, e})
+	s.Watch(3, func() bool { return s.Leads(b) || s.Leads(e) })
+	s.Connect(b, c, e)
+	s.Read(s.Serve(b, c, e))
 }
 
 // The node that lags has been waiting for longer, so it usually asks first.

@@ -31,6 +31,11 @@ var snapshots = []Rule{
 		Statement: "A node recovers from a crash during a snapshot",
 		faults:    []moves.Kind{moves.Kill, moves.PowerLossAtSync},
 	},
+	{
+		Name: "snapshot-has-members", Section: "paper 7", Script: snapshotHasMembers, Snapshots: true, Nodes: 5,
+		Statement: "A snapshot brings the current members",
+		faults:    []moves.Kind{moves.Kill, moves.Demote},
+	},
 }
 
 // needSnapshot lets a node miss more entries than the leader keeps. The node is down meanwhile, because a link that is
@@ -103,4 +108,27 @@ func crashDuringSnapshot(s *moves.Stage) {
 	s.Serve(b, c)
 	s.Elect(c, a)
 	s.Read(c)
+}
+
+// C learns of two promotions only from a snapshot. If it kept its members, B's vote would be a majority of three.
+func snapshotHasMembers(s *moves.Stage) {
+	n := s.Begin()
+	a, b, c, d, e := n[0], n[1], n[2], n[3], n[4]
+	demotions := []*moves.Fault{s.Inject(moves.Demote, d), s.Inject(moves.Demote, e)}
+	s.Write(a, 1)
+	s.Wait(0.5)
+	down := s.Inject(moves.Kill, c)
+	for _, demotion := range demotions {
+		s.End(demotion)
+		s.AwaitHealed(demotion)
+	}
+	s.Write(s.Serve(a, b, d, e), backlog)
+	s.End(down)
+	s.Connect(a, b, c)
+	s.Serve(a, b, c)
+	s.Split([]string{a, d, e}, []string{b, c})
+	s.Serve(a, d, e)
+	s.Wait(3)
+	s.Offer(b, c)
+	s.Wait(0.5)
 }
