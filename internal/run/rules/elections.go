@@ -104,17 +104,21 @@ func lateVote(s *moves.Stage) {
 	s.Read(s.Serve(voter, candidate))
 }
 
-// B and E each get a vote in one term, and the other's vote in a later one. Neither has the last write, so it would be
-// lost if one of them led.
+// B gets C's vote in one term, and E's in a later one. It lacks the last write, which would be lost if it led. B first
+// campaigns alone, so that its term stays ahead and no other candidate makes it a follower.
 func votesDoNotAddUp(s *moves.Stage) {
 	n := s.Begin()
 	a, b, c, d, e := n[0], n[1], n[2], n[3], n[4]
-	s.Split([]string{b, c}, []string{d, e})
+	first := s.Term(a)
+	s.Connect(a, c, d, e)
 	s.Wait(3)
-	s.Split([]string{a, c, d})
+	s.Split([]string{b, c}, []string{a, c, d, e}) // C still hears A, so B asks first
+	s.Watch(2, func() bool { return s.Term(c) > first })
+	s.Wait(0.1)
+	s.Connect(a, c, d)
 	s.Serve(a, c, d)
-	s.Split([]string{a, c, d}, []string{b, e})
-	s.Watch(3, func() bool { return s.Leads(b) || s.Leads(e) })
+	s.Split([]string{b, e}, []string{a, c, d})
+	s.Watch(2, func() bool { return s.Leads(b) })
 	s.Connect(b, c, e)
 	s.Read(s.Serve(b, c, e))
 }
