@@ -50,7 +50,11 @@ func (s *search) state() string {
 	defer s.mu.Unlock()
 	r := &s.result
 	c := s.coverage
-	line := fmt.Sprintf("%s of %s  ", time.Since(s.started).Truncate(time.Second), s.limit())
+	elapsed := time.Since(s.started).Truncate(time.Second)
+	line := fmt.Sprintf("%s of %s  ", elapsed, s.Budget)
+	if s.only != nil || s.Tests > 0 { // a number ends the search, and not its budget
+		line = fmt.Sprintf("%s  ", elapsed)
+	}
 	if s.left() < 0 {
 		return line + "waiting for the last tests"
 	}
