@@ -28,6 +28,8 @@ type Cause struct {
 	Checker string // whose evidence shows the cause; empty: the first violation does
 	At      time.Duration
 	Finding string // the part of Text that is a checker's own explanation; empty: Text has none
+	// Mechanism is the same for all failures of one bug; empty: the evidence fits several.
+	Mechanism evidence.Mechanism
 }
 
 // The layers of an implementation, as mutants declare them.
