@@ -79,7 +79,7 @@ func (c *StatusChanges) Of(polled Status) (record Status, changed bool) {
 }
 
 func (s Status) withoutIndexes() Status {
-	s.Commit, s.Applied = 0, 0
+	s.Commit, s.Applied, s.Last, s.Snapshot = 0, 0, 0, 0
 	return s
 }
 

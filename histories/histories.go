@@ -249,7 +249,7 @@ func (x *Exit) String() string {
 }
 
 // Status is the response of one node to a poll. An observer event is recorded if any field other than
-// Commit and Applied changes.
+// the indexes changes.
 type Status struct {
 	Up      bool   `json:"up"` // false: no response
 	ID      uint64 `json:"id,omitempty"`
@@ -258,6 +258,10 @@ type Status struct {
 	Leader  string `json:"leader,omitempty"` // the leader according to this node; empty: none
 	Commit  uint64 `json:"commit,omitempty"`
 	Applied uint64 `json:"applied,omitempty"`
+	// Last is the index of the last entry of the log, and Snapshot that of the last entry which a snapshot covers. Like
+	// the other indexes, they are 0 if the node does not report them.
+	Last     uint64 `json:"last,omitempty"`
+	Snapshot uint64 `json:"snapshot,omitempty"`
 	// Loose reports that role and term may be from different times, so that they do not prove the
 	// leadership of a term.
 	Loose bool `json:"loose,omitempty"`

@@ -26,6 +26,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/startup"
 	"github.com/capsize-raft/capsize/internal/run/clientloop"
 	"github.com/capsize-raft/capsize/internal/run/clock"
+	"github.com/capsize-raft/capsize/internal/run/follow"
 	"github.com/capsize-raft/capsize/internal/run/marks"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/systems"
@@ -135,6 +136,8 @@ type Hooks struct {
 	// ReadFile and WriteFile access a file below the directory of a node's host.
 	ReadFile  func(ctx context.Context, node, name string) ([]byte, error)
 	WriteFile func(ctx context.Context, node, name string, content []byte) error
+	// FollowKeys is [Run.Follow].
+	FollowKeys func(ctx context.Context) *follow.Record
 	// EndTraces keeps the traces as they are while all nodes are down, so that the checkers get nothing later.
 	EndTraces func(ctx context.Context) error
 	// AwaitRelease waits while a fault holds the requests to a node.

@@ -15,6 +15,7 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/histories/messages"
 	"github.com/capsize-raft/capsize/internal/base/self"
+	"github.com/capsize-raft/capsize/internal/run/follow"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
@@ -25,6 +26,7 @@ type Run struct {
 	Facts    Facts
 	History  *histories.History
 	Schedule schedule.Schedule // empty if the run ended before its schedule was made
+	Keys     *follow.Record    // nil if the run has no script, or if its keys were not followed
 
 	// The paths of the files that nodes left, by node. A node without such a file is absent.
 	Traces, Logs, Messages, Fsyncs map[string]string
@@ -48,6 +50,7 @@ func Load(dir Directory) (r *Run, err error) {
 	if r.Schedule, err = schedule.Load(dir.Schedule()); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}
+	r.Keys = LoadKeys(dir)
 	r.Assertions = AssertionFiles(dir, r.Facts.Nodes)
 	for _, node := range r.Facts.Nodes {
 		if trace := tracefile.Find(dir.Node(node)); trace != "" {
@@ -86,6 +89,9 @@ func (r *Run) Save(files map[string][]string) error {
 	if err := r.saveHistory(); err != nil {
 		return err
 	}
+	if err := SaveKeys(r.Dir, r.Keys); err != nil {
+		return err
+	}
 	for path, lines := range files {
 		if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
 			return fmt.Errorf("write %s: %w", path, err)
@@ -113,6 +119,25 @@ func (r *Run) saveHistory() error {
 		return fmt.Errorf("write %s: %w", r.Dir.History(), err)
 	}
 	return nil
+}
+
+const keysFile = "keys.json"
+
+// SaveKeys writes the record of the keys of a script, unless it is nil.
+func SaveKeys(dir Directory, record *follow.Record) error {
+	if record == nil {
+		return nil
+	}
+	return WriteJSON(filepath.Join(string(dir), keysFile), record)
+}
+
+// LoadKeys reads the record of the keys of a script. No verdict depends on it, so one that is missing or damaged is nil.
+func LoadKeys(dir Directory) *follow.Record {
+	record := new(follow.Record)
+	if err := readJSON(filepath.Join(string(dir), keysFile), record); err != nil {
+		return nil
+	}
+	return record
 }
 
 // The comments at the top of a saved plan. They are no keys, because earlier versions would reject the file.
