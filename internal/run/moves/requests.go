@@ -12,6 +12,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/run/clientloop"
+	"github.com/capsize-raft/capsize/internal/run/follow"
 	"github.com/capsize-raft/capsize/workloads"
 )
 
@@ -157,7 +158,7 @@ func (s *Stage) FinalReads() []workloads.Op {
 	defer s.mu.Unlock()
 	keys := s.keys
 	if len(keys) == 0 || s.cluster.Marks.SharesKey() { // the reads also show whether the nodes have recovered
-		keys = []int64{1}
+		keys = []int64{int64(follow.NthKey(1))}
 	}
 	return lists.Map(keys, func(key int64) workloads.Op {
 		op := s.opOf(read, key)
@@ -178,7 +179,7 @@ func (s *Stage) opOf(f string, key int64) workloads.Op {
 
 func (s *Stage) newKey() int64 {
 	s.written++
-	return s.written
+	return int64(follow.NthKey(s.written))
 }
 
 // newKeys returns unused keys, and keeps a sample of them for the later reads.
