@@ -142,6 +142,16 @@ func flags(t *testing.T) (lines []string) {
 	return append(lines, declaredFlags(t)...)
 }
 
+// ruleNames returns the topics and the rules, which command lines and the scripts of saved schedules name.
+func ruleNames(t *testing.T) (names []string) {
+	list, _ := execute(t, nil, "checker", "rules", "--list")
+	for line := range strings.Lines(list) {
+		name, _, _ := strings.Cut(strings.TrimSpace(line), " ")
+		names = append(names, name)
+	}
+	return names
+}
+
 // variables returns the environment variables that set the keys of a plan, and those that the source names.
 func variables(t *testing.T) (lines []string) {
 	var settings []string

@@ -12,7 +12,7 @@ import (
 // surfaces are what users rely on besides the Go API. Each function returns the lines of one golden file.
 var surfaces = map[string]func(*testing.T) []string{
 	"flags": flags, "variables": variables, "keys": configurationKeys, "routes": routes, "statuses": exitStatuses,
-	"fields": jsonFields, "defaults": defaults, "simulation": simulationDefaults,
+	"fields": jsonFields, "defaults": defaults, "simulation": simulationDefaults, "rules": ruleNames,
 }
 
 func TestEverythingThatWasReleasedStillExists(t *testing.T) {

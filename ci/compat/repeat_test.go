@@ -15,7 +15,7 @@ import (
 )
 
 func TestAnOldSearchKeepsItsValuesAndItsFailures(t *testing.T) {
-	eachSample(t, "search.zip", func(t *testing.T, name string) {
+	eachSample(t, "search*.zip", func(t *testing.T, name string) {
 		runs := unpack(t, name)
 		records, _ := filepath.Glob(filepath.Join(runs, "explore", "*", rundir.SearchRecord))
 		if len(records) != 1 {
@@ -32,6 +32,11 @@ func TestAnOldSearchKeepsItsValuesAndItsFailures(t *testing.T) {
 		if !strings.Contains(page.String(), failure.Title) {
 			t.Errorf("the page lacks %q", failure.Title)
 		}
+		for _, rule := range search.Rules {
+			if !strings.Contains(page.String(), rule.Name) {
+				t.Errorf("the page lacks the rule %s", rule.Name)
+			}
+		}
 		run := filepath.Join(runs, strings.TrimPrefix(filepath.Dir(failure.Report), "search/"))
 		judgement, _, err := harness.Judge(t.Context(), harness.Directory(run))
 		must(t, err)
@@ -43,7 +48,7 @@ func TestAnOldSearchKeepsItsValuesAndItsFailures(t *testing.T) {
 
 func TestAnOldRegressionTestStillFindsItsFailure(t *testing.T) {
 	testenv.Slow(t)
-	eachSample(t, "regress.zip", func(t *testing.T, name string) {
+	eachSample(t, "regress*.zip", func(t *testing.T, name string) {
 		tests, err := regress.LoadSaved(unpack(t, name), nil)
 		if err != nil || len(tests) != 1 {
 			t.Fatalf("%d tests: %v", len(tests), err)

@@ -1,0 +1,60 @@
+# The resolved configuration of a run. To repeat it: checker run --config runs/raftnode-register/20261230T012705Z/plan.yaml
+# capsize-version: f84bbd8f0175
+name: raftnode-register
+seed: 1
+time-limit: 8s
+runs: runs
+cluster: local
+nodes: 3
+base-port: 0
+image: capsize-node:1
+hosts: []
+ssh-key: ""
+ssh-known-hosts: ""
+ssh-config: ""
+probe-port: 47983
+keep-data: false
+link-delay: 0s
+system: raftnode
+system-version: ""
+system-file: ""
+node-binary: ""
+node-args: []
+node-env: []
+settings: []
+agent-binary: ""
+ready-limit: 20s
+workload: register
+concurrency: 3
+rate: 20
+load: steady
+keys: 5
+ops-per-key: 120
+op-timeout: 2s
+consistency: ""
+key-distribution: ""
+value-size: 0B
+deletes: false
+idle: 0s
+nemesis:
+    - kill
+    - power-failure
+    - partition
+nemesis-interval: 3s
+nemesis-overlap: 2
+swarm: false
+outage-limit: 0s
+schedule: ""
+upgrade-to: ""
+strict-names: false
+stop-on-violation: true
+hold: 0s
+recovery-limit: 10s
+probe-each-node: false
+serve-within: ""
+min-ok: 5
+log-pattern: ""
+log-ignore: ""
+check-timeout: 1m0s
+check-memory: 2GiB
+require-complete: false
