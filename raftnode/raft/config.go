@@ -51,7 +51,9 @@ type Config struct {
 	// leader, so that the proposer knows that they had no effect.
 	DisableProposalForwarding bool
 	// DisableConfChangeValidation makes a leader append membership changes that are not possible at
-	// the time. ApplyConfChange then returns an error.
+	// the time. ApplyConfChange then returns an error. It must be the same on all nodes. With it,
+	// the Entries and the HardState of a Ready must be written at once, because a log no longer
+	// proves which of its changes are committed.
 	DisableConfChangeValidation bool
 	// StepDownOnRemoval makes a leader step down when it applies a change after which it is no
 	// voter. Otherwise it leads until the others elect a new leader.

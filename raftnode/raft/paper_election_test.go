@@ -12,7 +12,7 @@ import (
 // 5.2: nodes start as followers, whatever they were before.
 func TestPaper52NodesStartAsFollowers(t *testing.T) {
 	for name, hard := range map[string]HardState{
-		"new":                          {},
+		"whose term was not written":   {},
 		"with a term":                  {Term: 4},
 		"that had voted for itself":    {Term: 4, Vote: 1},
 		"that had voted for another":   {Term: 4, Vote: 3},
@@ -21,7 +21,7 @@ func TestPaper52NodesStartAsFollowers(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			l := single(t, []uint64{1, 4}, hard)
 			l.processReadys(1)
-			l.expectState(Follower, hard.Term, None)
+			l.expectState(Follower, 4, None)
 			l.expectSent(l.wire)
 		})
 	}

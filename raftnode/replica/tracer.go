@@ -35,7 +35,7 @@ type (
 // request is sent when it is durable, and the term may have changed several times by then.
 const candidacyTerms = 16
 
-// boot traces the start of the node. The term and the vote are those that the core took up: if it
+// boot traces the start of the node. The hard state is the one that the core took up: if it
 // loses what the disk has, a checker must see that. The core has no events before the first input.
 func (t *tracer) boot(r *Replica) error {
 	t.replica = r
@@ -59,7 +59,7 @@ func (t *tracer) boot(r *Replica) error {
 	}
 	core := r.node.BasicStatus()
 	boot := trace.Event{
-		Kind: trace.Boot, T: core.Term, Node: core.Vote, Commit: t.hard.Commit, Applied: t.base,
+		Kind: trace.Boot, T: core.Term, Node: core.Vote, Commit: core.Commit, Applied: t.base,
 		Snap: t.base, SnapTerm: term, Conf: conf(r.state.conf),
 	}
 	t.last = raft.Entry{Index: t.base, Term: term}
