@@ -3,7 +3,6 @@ package disk
 import (
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -20,7 +19,7 @@ import (
 func watchSyncs(t *testing.T, dir string) {
 	t.Helper()
 	runtime.LockOSThread()
-	if err := syncs.Watch(dir, io.Discard); err != nil {
+	if err := syncs.Watch(dir); err != nil {
 		t.Fatal(err)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"os/signal"
+	"path/filepath"
 	"sync"
 	"syscall"
 	"time"
@@ -78,12 +79,20 @@ func (s *server) mount(o Options) error {
 	if err := syscall.Fstat(root, &st); err != nil {
 		return err
 	}
+	mountpoint, err := filepath.Abs(o.Mountpoint)
+	if err == nil {
+		mountpoint, err = filepath.EvalSymlinks(mountpoint)
+	}
+	if err != nil {
+		return err
+	}
 	log, err := newUndoLog(root, o)
 	if err != nil {
 		return err
 	}
 	// The descriptor leads below a mount over the same directory.
 	s.layer = &layer{root: fmt.Sprintf("/proc/self/fd/%d", root), noSync: o.noSync, log: log}
+	s.layer.renames.Mountpoint = mountpoint
 	if err := s.layer.record.open(o.Fsyncs); err != nil {
 		_ = os.Remove(log.trash.dir) // it is empty
 		return err

@@ -25,6 +25,8 @@ type layer struct {
 	log    *undoLog
 	record fsyncRecord
 
+	renames syncs.RenameWatch
+
 	writes, bytes, fsyncs atomic.Int64
 	syncsUnseen           atomic.Bool // see [Loss]
 }

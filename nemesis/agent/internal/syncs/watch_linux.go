@@ -3,13 +3,11 @@ package syncs
 import (
 	"errors"
 	"fmt"
-	"io"
-	"maps"
 	"os"
 	"path/filepath"
 	"runtime"
-	"slices"
 	"strings"
+	"sync/atomic"
 	"unsafe"
 
 	"golang.org/x/sys/unix"
@@ -17,9 +15,8 @@ import (
 
 // Watch reports the calls to the layer at a mountpoint. It watches the calling thread, which must be locked, and every
 // process that this thread starts, for as long as this process lives. If the kernel does not allow that, it reports
-// [Unseen]. The first rename into or out of the mount is reported to log, because a program may copy the file instead
-// without saying so, and then loses what it would have kept without the mount.
-func Watch(mountpoint string, log io.Writer) error {
+// [Unseen].
+func Watch(mountpoint string) error {
 	mountpoint, err := filepath.EvalSymlinks(mountpoint)
 	if err != nil {
 		return err
@@ -28,14 +25,15 @@ func Watch(mountpoint string, log io.Writer) error {
 	if err != nil {
 		return unix.Setxattr(mountpoint, Unseen, nil, 0)
 	}
-	go answerCalls(listener, mountpoint, log)
+	go answerCalls(listener, mountpoint)
 	return nil
 }
 
 // auditArchitectures has the number by which seccomp names an architecture.
 var auditArchitectures = map[string]uint32{"amd64": unix.AUDIT_ARCH_X86_64, "arm64": unix.AUDIT_ARCH_AARCH64}
 
-// interceptCalls lets the calls wait for an answer on the descriptor that it returns (see seccomp_unotify(2)).
+// interceptCalls lets the calls wait for an answer on the descriptor that it returns (see seccomp_unotify(2)). A
+// signal can fail such a call with EINTR, so it intercepts only what the layer cannot learn in another way.
 func interceptCalls() (listener int, err error) {
 	const (
 		load, jumpIfEqual, finish = unix.BPF_LD | unix.BPF_ABS, unix.BPF_JMP | unix.BPF_JEQ, unix.BPF_RET
@@ -48,9 +46,6 @@ func interceptCalls() (listener int, err error) {
 		return 0, errors.ErrUnsupported
 	}
 	calls := []uint32{unix.SYS_SYNC, unix.SYS_SYNCFS}
-	if canContinueCalls() {
-		calls = slices.AppendSeq(calls, maps.Keys(renameCalls))
-	}
 	filter := []unix.SockFilter{
 		{Code: load, K: archOffset},
 		{Code: jumpIfEqual, K: architecture, Jf: uint8(len(calls) + 1)},
@@ -63,33 +58,25 @@ func interceptCalls() (listener int, err error) {
 		unix.SockFilter{Code: finish, K: unix.SECCOMP_RET_ALLOW},
 		unix.SockFilter{Code: finish, K: unix.SECCOMP_RET_USER_NOTIF})
 	program := unix.SockFprog{Len: uint16(len(filter)), Filter: &filter[0]}
-	fd, _, failure := unix.Syscall(unix.SYS_SECCOMP, unix.SECCOMP_SET_MODE_FILTER, flags,
-		uintptr(unsafe.Pointer(&program)))
+	install := func(flags uintptr) (uintptr, uintptr, unix.Errno) {
+		return unix.Syscall(unix.SYS_SECCOMP, unix.SECCOMP_SET_MODE_FILTER, flags, uintptr(unsafe.Pointer(&program)))
+	}
+	// With this flag of Linux 5.19, a signal no longer interrupts a call that has been received.
+	fd, _, failure := install(flags | unix.SECCOMP_FILTER_FLAG_WAIT_KILLABLE_RECV)
+	if failure == unix.EINVAL {
+		fd, _, failure = install(flags)
+	}
 	if failure != 0 {
 		return 0, failure
 	}
 	return int(fd), nil
 }
 
-// canContinueCalls reports whether an intercepted call can still be executed, which needs Linux 5.5.
-func canContinueCalls() bool {
-	var system unix.Utsname
-	if err := unix.Uname(&system); err != nil {
-		return false
-	}
-	var major, minor int
-	_, _ = fmt.Sscanf(unix.ByteSliceToString(system.Release[:]), "%d.%d", &major, &minor) // otherwise they stay 0
-	return slices.Compare([]int{major, minor}, []int{5, 5}) >= 0
-}
-
 // interceptedCall is struct seccomp_notif.
 type interceptedCall struct {
-	id        uint64
-	pid       uint32
-	_         uint32
-	number    uint32
-	_         [12]byte
-	arguments [6]uint64
+	id  uint64
+	pid uint32
+	_   [68]byte
 }
 
 // callAnswer is struct seccomp_notif_resp, for a call that succeeds.
@@ -99,30 +86,48 @@ type callAnswer struct {
 	flags uint32
 }
 
-// answerCalls answers the intercepted calls, until no thread is left that could make one. A syncfs counts whichever
-// file it names, because without the layer that file may be on the file system of the data.
-func answerCalls(listener int, mountpoint string, log io.Writer) {
+// answerCalls answers the intercepted calls, until no thread is left that could make one.
+func answerCalls(listener int, mountpoint string) {
 	defer func() { _ = unix.Close(listener) }() // nothing was written through it
-	renames := renameWatch{mountpoint: mountpoint, log: log}
+	var isOver atomic.Bool
+	thread := make(chan int)
+	go func() {
+		defer close(thread)
+		runtime.LockOSThread()
+		defer runtime.UnlockOSThread()
+		thread <- unix.Gettid()
+		receiveCalls(listener, mountpoint, &isOver)
+	}()
+	receiver := <-thread
+	for !isUnused(listener, -1) {
+	}
+	// Before Linux 6.11 the receiver would wait forever. A signal restarts its call, which then fails on the other file.
+	isOver.Store(true)
+	_ = unix.Dup3(unix.Stderr, listener, unix.O_CLOEXEC)
+	_ = unix.Tgkill(os.Getpid(), receiver, unix.SIGURG) // Go's runtime expects this signal at any time
+	<-thread
+}
+
+// isUnused reports whether no thread is left that could make a call. It waits for that as long as poll(2) does.
+func isUnused(listener, milliseconds int) bool {
+	ready := []unix.PollFd{{Fd: int32(listener)}}
+	_, _ = unix.Poll(ready, milliseconds) // after an interruption nothing is ready
+	return ready[0].Revents&unix.POLLHUP != 0
+}
+
+// receiveCalls reports each call to the layer. A syncfs counts whichever file it names, because without the layer that
+// file may be on the file system of the data.
+func receiveCalls(listener int, mountpoint string, isOver *atomic.Bool) {
 	for {
-		ready := []unix.PollFd{{Fd: int32(listener), Events: unix.POLLIN}}
-		_, _ = unix.Poll(ready, -1) // after an interruption nothing is ready
-		if ready[0].Revents&unix.POLLHUP != 0 {
+		// If a signal interrupts a call before it is received, this fails, whereas poll(2) would show nothing. Such a
+		// call counts too, because sync(2) returns no error, so the program relies on it.
+		var call interceptedCall
+		_ = ioctl(listener, unix.SECCOMP_IOCTL_NOTIF_RECV, &call)
+		if isUnused(listener, 0) || isOver.Load() {
 			return
 		}
-		if ready[0].Revents&unix.POLLIN == 0 {
-			continue
-		}
-		var call interceptedCall
-		if err := ioctl(listener, unix.SECCOMP_IOCTL_NOTIF_RECV, &call); err != nil {
-			continue // a signal has interrupted the call
-		}
-		if _, isRename := renameCalls[call.number]; isRename {
-			renames.inspect(&call)
-		} else {
-			flushMappings(call.pid, mountpoint)
-			_ = unix.Setxattr(mountpoint, Called, nil, 0) // a layer that has ended undoes nothing
-		}
+		flushMappings(call.pid, mountpoint)
+		_ = unix.Setxattr(mountpoint, Called, nil, 0) // a layer that has ended undoes nothing
 		proceed := callAnswer{id: call.id, flags: unix.SECCOMP_USER_NOTIF_FLAG_CONTINUE}
 		err := ioctl(listener, unix.SECCOMP_IOCTL_NOTIF_SEND, &proceed)
 		if errors.Is(err, unix.EINVAL) { // before Linux 5.5 the call can only be skipped

@@ -85,7 +85,7 @@ func keepProgram(input context.Context, spec Spec, send func(report)) error {
 	if len(spec.Secrets) > 0 { // only then are incomplete lines held back
 		to.to = hiding
 	}
-	first, output, err := startFirst(spec, to)
+	first, output, err := startFirst(spec)
 	if err != nil {
 		return err
 	}
@@ -95,7 +95,12 @@ func keepProgram(input context.Context, spec Spec, send func(report)) error {
 		defer context.AfterFunc(input, killDescendants)()
 	}
 	finish := copyOutput(to, output)
+	stopReporting := func() {}
+	if spec.Disk != "" {
+		stopReporting = syncs.ReportRename(spec.Disk, to)
+	}
 	reapAll(send)
+	stopReporting()
 	finish()
 	_ = hiding.Flush() // the log never fails
 	cut := log.Finish()
@@ -133,7 +138,7 @@ func (w *lockedWriter) Write(p []byte) (int, error) {
 
 // startFirst makes this process a keeper, and starts the program's first process. That gets a session of its own, so
 // that a script which signals its whole group does not reach the keeper.
-func startFirst(spec Spec, log io.Writer) (first Process, output *os.File, err error) {
+func startFirst(spec Spec) (first Process, output *os.File, err error) {
 	if err := unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0); err != nil {
 		return first, nil, fmt.Errorf("adopt the orphans of the program: %w", err)
 	}
@@ -141,7 +146,7 @@ func startFirst(spec Spec, log io.Writer) (first Process, output *os.File, err e
 		return first, nil, fmt.Errorf("name the keeper: %w", err)
 	}
 	if spec.Disk != "" {
-		if err := syncs.Watch(spec.Disk, log); err != nil {
+		if err := syncs.Watch(spec.Disk); err != nil {
 			return first, nil, fmt.Errorf("watch the syncs of %s: %w", spec.Disk, err)
 		}
 	}
