@@ -25,6 +25,7 @@ import (
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/platform"
+	"github.com/capsize-raft/capsize/internal/base/yamlfile"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/nemesis"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
@@ -397,7 +398,7 @@ func readConfig(flags *pflag.FlagSet, v *viper.Viper, keys map[string]bool) (str
 			}
 		}
 	}
-	data, err := os.ReadFile(path)
+	data, err := yamlfile.Read(path)
 	if err != nil {
 		return "", harness.InvalidValue("--config", path, "a readable YAML file: "+err.Error())
 	}
@@ -420,7 +421,7 @@ func readConfig(flags *pflag.FlagSet, v *viper.Viper, keys map[string]bool) (str
 func oneDocument(data []byte) (map[string]any, error) {
 	var document, second map[string]any
 	decoder := yaml.NewDecoder(bytes.NewReader(data))
-	if err := decoder.Decode(&document); err != nil && !errors.Is(err, io.EOF) {
+	if err := yamlfile.Decode(decoder, &document); err != nil && !errors.Is(err, io.EOF) {
 		return nil, err
 	}
 	err := decoder.Decode(&second)

@@ -21,6 +21,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/self"
+	"github.com/capsize-raft/capsize/internal/base/yamlfile"
 )
 
 //go:embed templates/*.tmpl
@@ -139,7 +140,7 @@ func repositoryRoot() string {
 // testStage returns a stage that the project's pipeline has, because a job in any other one breaks the whole pipeline.
 func testStage(pipeline string) string {
 	var project struct{ Stages []string }
-	text, _ := os.ReadFile(pipeline)
+	text, _ := yamlfile.Read(pipeline)
 	for documents := yaml.NewDecoder(bytes.NewReader(text)); documents.Decode(&project) == nil; {
 		continue // a header with inputs may precede the pipeline
 	}

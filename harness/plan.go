@@ -7,7 +7,6 @@ import (
 	"crypto/rand"
 	"encoding/binary"
 	"fmt"
-	"os"
 	"path/filepath"
 	"reflect"
 	"slices"
@@ -16,6 +15,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/capsize-raft/capsize/internal/base/yamlfile"
 	"github.com/capsize-raft/capsize/internal/publish"
 	"github.com/capsize-raft/capsize/internal/run/load"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
@@ -214,14 +214,13 @@ func (p *Plan) Save(path string) error {
 
 // LoadPlan reads a plan that Save wrote. Keys that were added since have their defaults.
 func LoadPlan(path string) (Plan, error) {
-	data, err := os.ReadFile(path)
+	data, err := yamlfile.Read(path)
 	if err != nil {
 		return Plan{}, fmt.Errorf("read plan: %w", err)
 	}
 	plan := DefaultPlan()
 	dec := yaml.NewDecoder(strings.NewReader(string(data)))
-	dec.KnownFields(true)
-	if err := dec.Decode(&plan); err != nil {
+	if err := yamlfile.Decode(dec, &plan); err != nil {
 		return Plan{}, fmt.Errorf("read plan %s: %w", path, mistakes.InYAML(err, reflect.TypeFor[Plan]()))
 	}
 	if rundir.PredatesRequiredFaults(path) {

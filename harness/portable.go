@@ -13,6 +13,7 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/self"
+	"github.com/capsize-raft/capsize/internal/base/yamlfile"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -30,7 +31,7 @@ func (r *recorded) addInputs(report *reports.Run) {
 		report.Elsewhere = "checker simulate --config plan.yaml"
 	}
 	for _, path := range []string{r.Dir.Plan(), r.Dir.Schedule(), r.Dir.System()} {
-		text, err := os.ReadFile(path)
+		text, err := yamlfile.Read(path)
 		if err != nil {
 			continue
 		}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
+	"github.com/capsize-raft/capsize/internal/base/yamlfile"
 )
 
 // resolveSecrets reads the secrets that the plan and its system file name. Validate does not, because a run can be
@@ -42,7 +43,7 @@ func (p *Plan) resolveSecrets() error {
 func (p *Plan) learnObviousSecrets() {
 	flags, _ := yaml.Marshal([][]string{p.NodeEnv, p.NodeArgs}) // only strings
 	mask.Learn(string(flags))
-	if text, err := os.ReadFile(p.SystemFile); err == nil { // not every plan has one
+	if text, err := yamlfile.Read(p.SystemFile); err == nil { // not every plan has one
 		mask.Learn(string(text))
 	}
 }
@@ -50,7 +51,7 @@ func (p *Plan) learnObviousSecrets() {
 // noteClearSecrets warns of obvious secrets in the saved plan and system file.
 func (r *run) noteClearSecrets() {
 	for _, path := range []string{r.Dir.Plan(), r.Dir.System()} {
-		text, _ := os.ReadFile(path) // not every run has a system file
+		text, _ := yamlfile.Read(path) // not every run has a system file
 		if _, names := new(mask.Mask).YAML(string(text)); len(names) > 0 {
 			r.Note("%s in the run directory has secrets in clear text (%s). Reports mask them, but the saved files do not. "+
 				"Write secret(env:NAME) or secret(file:PATH) in their place, and they are never saved",

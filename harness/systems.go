@@ -4,13 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"strings"
 	"sync"
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/base/lazy"
+	"github.com/capsize-raft/capsize/internal/base/yamlfile"
 	"github.com/capsize-raft/capsize/internal/deploy/build"
 	"github.com/capsize-raft/capsize/nemesis"
 	"github.com/capsize-raft/capsize/programs"
@@ -295,7 +295,7 @@ func (p *Plan) systemSpec() (*command.Spec, error) {
 	if p.SystemFile == "" {
 		return nil, &UsageError{"system-file", "", "want a YAML file that describes the system (docs/your-own-raft.md)"}
 	}
-	text, _ := os.ReadFile(p.SystemFile) // Load reports an error
+	text, _ := yamlfile.Read(p.SystemFile) // Load reports an error
 	path, _ := filepath.Abs(p.SystemFile)
 	key := fmt.Sprintf("%q %d %d %q %s", path, p.Nodes, p.Groups, p.Settings, text)
 	specs.Lock()

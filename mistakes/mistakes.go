@@ -40,9 +40,30 @@ func InYAML(err error, decoded reflect.Type) error {
 		}
 		if m := wrongValue.FindStringSubmatch(text); m != nil {
 			texts[i] = fmt.Sprintf("%s%s, want %s", m[1], describeValue(m[2], m[3]), describeType(m[4], types))
+			if m[2] == "str" && fitsWithoutQuotes(m[3], m[4]) {
+				texts[i] += " without quotes"
+			}
 		}
 	}
 	return errors.New(strings.Join(texts, "; "))
+}
+
+// fitsWithoutQuotes reports whether a text would be a value of a Go type if it had no quotes. The decoder shortens a
+// long text, and ends it with three dots.
+func fitsWithoutQuotes(text, goType string) bool {
+	var value any
+	if yaml.Unmarshal([]byte(strings.TrimSuffix(text, "...")), &value) != nil {
+		return false
+	}
+	switch value.(type) {
+	case bool:
+		return goType == "bool"
+	case int:
+		return strings.HasPrefix(goType, "int") || strings.HasPrefix(goType, "uint") || strings.HasPrefix(goType, "float")
+	case float64:
+		return strings.HasPrefix(goType, "float")
+	}
+	return false
 }
 
 // collectTypes collects the struct types that a type contains, by the names that errors use.

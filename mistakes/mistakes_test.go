@@ -61,6 +61,18 @@ func TestAMistakeInAFileIsExplainedWithoutGoTypes(t *testing.T) {
 	}
 }
 
+func TestQuotesAreBlamedOnlyIfTheyAreTheMistake(t *testing.T) {
+	for text, want := range map[string]bool{
+		`nodes: "3"`: true, `most: '123456789012345'`: true, `share: "0.5"`: true, `share: "1"`: true, `keep: "true"`: true,
+		`nodes: "many"`: false, `nodes: "1.5"`: false, `most: -1`: false, `keep: "7"`: false, `steps: [{at: "5"}]`: false,
+	} {
+		err := InYAML(yaml.Unmarshal([]byte(text), new(file)), reflect.TypeFor[file]())
+		if strings.HasSuffix(err.Error(), " without quotes") != want {
+			t.Errorf("%s: %v", text, err)
+		}
+	}
+}
+
 func TestTheNearestNameIsCloseOrNone(t *testing.T) {
 	known := []string{"time-limit", "run", "rate"}
 	for name, want := range map[string]string{"time-limt": "time-limit", "rn": "run", "Rate": "rate", "zebra": "", "": "",

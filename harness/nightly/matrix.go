@@ -9,7 +9,6 @@ import (
 	"encoding"
 	"errors"
 	"fmt"
-	"os"
 	"path"
 	"path/filepath"
 	"reflect"
@@ -21,6 +20,7 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/yamlfile"
 	"github.com/capsize-raft/capsize/mistakes"
 	"github.com/capsize-raft/capsize/reports"
 )
@@ -110,7 +110,7 @@ func (q *quarantined) UnmarshalYAML(node *yaml.Node) error {
 
 // Load reads a matrix. An invalid one is a [harness.UsageError] with the line.
 func Load(file string) (*Matrix, error) {
-	data, err := os.ReadFile(file)
+	data, err := yamlfile.Read(file)
 	if err != nil {
 		return nil, harness.InvalidValue("MATRIX", file, "a readable YAML file: "+err.Error())
 	}
@@ -126,6 +126,9 @@ func Parse(file string, data []byte) (*Matrix, error) {
 	}
 	if len(document.Content) == 0 {
 		return nil, m.syntaxError(errors.New("the file is empty; docs/nightly.md describes it"))
+	}
+	if err := yamlfile.Expand(document.Content[0]); err != nil {
+		return nil, m.syntaxError(err)
 	}
 	if err := m.checkKeys("matrix", document.Content[0], reflect.TypeFor[Matrix]()); err != nil {
 		return nil, err
@@ -187,9 +190,6 @@ func (m *Matrix) syntaxError(err error) error {
 // checkKeys rejects unknown keys, so that a typing mistake cannot silently change the tests. It also rejects values of
 // the wrong type, in the terms of YAML instead of Go.
 func (m *Matrix) checkKeys(of string, node *yaml.Node, kind reflect.Type) error {
-	for node.Kind == yaml.AliasNode {
-		node = node.Alias
-	}
 	if want := wantedType(node, kind); want != "" {
 		return m.invalid(node.Line, of, node.Value, want)
 	}

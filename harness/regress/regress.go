@@ -13,7 +13,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"path/filepath"
 	"reflect"
 	"runtime"
@@ -26,6 +25,7 @@ import (
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/harness/hunt"
 	"github.com/capsize-raft/capsize/harness/internal/corpus"
+	"github.com/capsize-raft/capsize/internal/base/yamlfile"
 	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/mistakes"
 )
@@ -67,7 +67,7 @@ func Load(dir string, names []string) ([]Case, error) {
 }
 
 func read(path string) (Case, error) {
-	data, err := os.ReadFile(path)
+	data, err := yamlfile.Read(path)
 	if err != nil {
 		return Case{}, fmt.Errorf("load regression: %w", err)
 	}
@@ -82,8 +82,7 @@ func read(path string) (Case, error) {
 func parse(name, dir string, data []byte) (Case, error) {
 	c := Case{Name: name, Plan: harness.DefaultPlan()}
 	decoder := yaml.NewDecoder(strings.NewReader(string(data)))
-	decoder.KnownFields(true)
-	if err := decoder.Decode(&c); err != nil {
+	if err := yamlfile.Decode(decoder, &c); err != nil {
 		return c, mistakes.InYAML(err, reflect.TypeFor[Case]())
 	}
 	if c.About == "" || c.Link == "" || len(c.By) == 0 || c.Budget <= 0 {

@@ -16,6 +16,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
+	"github.com/capsize-raft/capsize/internal/base/yamlfile"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/systems/command"
 )
@@ -144,7 +145,7 @@ func (p place) systemFile(origin *command.Origin) (string, error) {
 	if inner, err := filepath.Rel(origin.Checkout, path); err == nil && !isBelow(path, p.checkout) {
 		path = filepath.Join(p.checkout, inner)
 	}
-	text, err := os.ReadFile(path)
+	text, err := yamlfile.Read(path)
 	if err != nil || !isBelow(path, p.checkout) {
 		return "", &harness.UsageError{Reason: fmt.Sprintf("the system file of the run, %s, is not in %s: save the test "+
 			"in the repository of that file", origin.File, p.checkout)}
@@ -205,7 +206,7 @@ func write(dir, title string, plan harness.Plan, run harness.Directory) (err err
 		}
 	}()
 	if !plan.Faultless() { // the random faults of a seed depend on the machine, so the test has its steps
-		steps, err := os.ReadFile(run.Schedule())
+		steps, err := yamlfile.Read(run.Schedule())
 		if err != nil {
 			return err
 		}

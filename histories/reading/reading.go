@@ -4,6 +4,7 @@
 package reading
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -14,6 +15,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/capsize-raft/capsize/internal/base/yamlfile"
 	"github.com/capsize-raft/capsize/mistakes"
 )
 
@@ -73,14 +75,13 @@ func (m Mapping) Sections() []Section {
 	}
 }
 
-// maxMapping bounds the file of a mapping, in bytes.
-const maxMapping = 1 << 20
-
 // ParseMapping reads a mapping in YAML or JSON.
 func ParseMapping(r io.Reader) (m Mapping, err error) {
-	source := yaml.NewDecoder(io.LimitReader(r, maxMapping))
-	source.KnownFields(true)
-	err = source.Decode(&m)
+	text, err := yamlfile.ReadAll(r)
+	if err != nil {
+		return m, err
+	}
+	err = yamlfile.Decode(yaml.NewDecoder(bytes.NewReader(text)), &m)
 	if err != nil && !errors.Is(err, io.EOF) {
 		return m, fmt.Errorf("want the sections operations, input, output and outcomes: %w",
 			mistakes.InYAML(err, reflect.TypeFor[Mapping]()))

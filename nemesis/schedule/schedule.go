@@ -17,7 +17,6 @@ import (
 	"io"
 	"maps"
 	"math/rand/v2"
-	"os"
 	"reflect"
 	"slices"
 	"strings"
@@ -26,6 +25,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/capsize-raft/capsize/internal/base/files"
+	"github.com/capsize-raft/capsize/internal/base/yamlfile"
 	"github.com/capsize-raft/capsize/mistakes"
 )
 
@@ -93,7 +93,7 @@ func (e *Error) Error() string {
 
 // Load reads a schedule from a YAML file, without validating it.
 func Load(path string) (Schedule, error) {
-	data, err := os.ReadFile(path)
+	data, err := yamlfile.Read(path)
 	if err != nil {
 		return Schedule{}, fmt.Errorf("read schedule: %w", err)
 	}
@@ -108,8 +108,7 @@ func Load(path string) (Schedule, error) {
 func Parse(data []byte) (Schedule, error) {
 	var s Schedule
 	decoder := yaml.NewDecoder(bytes.NewReader(data))
-	decoder.KnownFields(true)
-	if err := decoder.Decode(&s); err != nil && !errors.Is(err, io.EOF) {
+	if err := yamlfile.Decode(decoder, &s); err != nil && !errors.Is(err, io.EOF) {
 		return Schedule{}, mistakes.InYAML(err, reflect.TypeFor[Schedule]())
 	}
 	if err := decoder.Decode(new(any)); !errors.Is(err, io.EOF) {

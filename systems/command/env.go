@@ -5,6 +5,8 @@ import (
 	"strings"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/capsize-raft/capsize/internal/base/yamlfile"
 )
 
 // document decodes a file, in which env may be a map although the field of [Spec] is a list, and in which the
@@ -13,7 +15,7 @@ type document struct{ spec *Spec }
 
 // UnmarshalYAML has the signature with a function, because only that one keeps rejecting unknown keys.
 func (d document) UnmarshalYAML(decode func(any) error) error {
-	var root rootNode
+	var root yamlfile.Root
 	if err := decode(&root); err != nil {
 		return err
 	}
@@ -37,14 +39,6 @@ func (d document) UnmarshalYAML(decode func(any) error) error {
 	return decode(d.spec)
 }
 
-// rootNode refers to the decoder's own tree, so that a change of it is decoded with the lines of the file.
-type rootNode struct{ *yaml.Node }
-
-func (r *rootNode) UnmarshalYAML(node *yaml.Node) error {
-	r.Node = node
-	return nil
-}
-
 // valueOf returns the value of a key of a map, or nil.
 func valueOf(node *yaml.Node, key string) *yaml.Node {
 	for i := 0; node.Kind == yaml.MappingNode && i+1 < len(node.Content); i += 2 {
@@ -60,9 +54,6 @@ func replaceByList(env *yaml.Node) error {
 	list := yaml.Node{Kind: yaml.SequenceNode, Line: env.Line}
 	for pairs := env.Content; len(pairs) >= 2; pairs = pairs[2:] {
 		name, value := pairs[0], pairs[1]
-		if value.Alias != nil {
-			value = value.Alias
-		}
 		if name.Value == "" || strings.Contains(name.Value, "=") || value.Kind != yaml.ScalarNode {
 			return fmt.Errorf("line %d: env: %q: want a name with a single value; a value that begins with {{ needs quotes",
 				name.Line, name.Value)

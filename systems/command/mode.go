@@ -13,9 +13,6 @@ import (
 func readModes(files *yaml.Node, isCopy bool) error {
 	for _, file := range files.Content {
 		mode := valueOf(file, "mode")
-		if mode != nil && mode.Alias != nil {
-			*mode = *mode.Alias
-		}
 		if mode == nil || mode.Tag == "!!null" {
 			continue
 		}

@@ -9,6 +9,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/capsize-raft/capsize/internal/base/files"
+	"github.com/capsize-raft/capsize/internal/base/yamlfile"
 )
 
 // Origin is the user's file from which a run has made its copy.
@@ -32,7 +33,7 @@ func digestOf(text []byte) string { return fmt.Sprintf("%x", sha256.Sum256(text)
 
 // HasChanged reports whether the file exists with another text than when it was copied.
 func (o *Origin) HasChanged() bool {
-	text, err := os.ReadFile(o.File)
+	text, err := yamlfile.Read(o.File)
 	return err == nil && digestOf(text) != o.SHA256
 }
 

@@ -33,9 +33,6 @@ func (s *Spec) lineOf(text string) (line int) {
 
 // descend follows the first key or index of a path. It returns the value, its line and the rest of the path, or nil.
 func descend(node *yaml.Node, path string) (value *yaml.Node, line int, rest string) {
-	if node.Alias != nil {
-		node = node.Alias
-	}
 	if node.Kind == yaml.SequenceNode {
 		digits, rest, _ := strings.Cut(strings.TrimPrefix(path, "["), "]")
 		i, err := strconv.Atoi(digits)

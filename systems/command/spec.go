@@ -7,7 +7,6 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
-	"os"
 	"path/filepath"
 	"reflect"
 	"regexp"
@@ -17,6 +16,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/capsize-raft/capsize/internal/base/yamlfile"
 	"github.com/capsize-raft/capsize/mistakes"
 )
 
@@ -335,7 +335,7 @@ const (
 
 // Load reads and validates a file.
 func Load(path string) (*Spec, error) {
-	data, err := os.ReadFile(path)
+	data, err := yamlfile.Read(path)
 	if err != nil {
 		return nil, err
 	}
@@ -352,8 +352,7 @@ func Load(path string) (*Spec, error) {
 func Parse(path string, data []byte, directory string) (*Spec, error) {
 	s := new(Spec)
 	decoder := yaml.NewDecoder(strings.NewReader(string(data)))
-	decoder.KnownFields(true)
-	if err := decoder.Decode(&document{s}); err != nil {
+	if err := yamlfile.Decode(decoder, &document{s}); err != nil {
 		explained := cmp.Or(mistakes.UnquotedTemplate(data), mistakes.InYAML(err, reflect.TypeFor[Spec]()))
 		return nil, fmt.Errorf("%s: %w", path, explained)
 	}

@@ -13,6 +13,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/capsize-raft/capsize/internal/base/yamlfile"
 	"github.com/capsize-raft/capsize/internal/deploy/build"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
@@ -121,7 +122,7 @@ func (t *Task) environment(root string, translate func(string) string) map[strin
 
 // rewriteYAML replaces values in a file, except for the paths of HTTP requests.
 func rewriteYAML(path string, replace func(string) string) error {
-	text, err := os.ReadFile(path)
+	text, err := yamlfile.Read(path)
 	if err != nil {
 		return fmt.Errorf("translate paths: %w", err)
 	}

@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/capsize-raft/capsize/internal/base/yamlfile"
 )
 
 // Schema is the part of JSON Schema, draft 7, that Capsize uses. Editors support that draft best.
@@ -31,6 +33,7 @@ type Schema struct {
 	Items       *Schema  `json:"items,omitempty"`
 
 	Properties           map[string]*Schema `json:"properties,omitempty"`
+	PatternProperties    map[string]*Schema `json:"patternProperties,omitempty"`
 	AdditionalProperties any                `json:"additionalProperties,omitempty"` // false or a *Schema
 	Required             []string           `json:"required,omitempty"`
 
@@ -76,6 +79,7 @@ func For(file reflect.Type, title string, refine Refinements) *Schema {
 	root := g.object(file)
 	root.Draft = "http://json-schema.org/draft-07/schema#"
 	root.Title = title
+	root.PatternProperties = map[string]*Schema{"^" + yamlfile.Extension: {}}
 	root.Definitions = g.definitions
 	return root
 }

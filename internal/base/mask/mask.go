@@ -9,7 +9,6 @@
 package mask
 
 import (
-	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -18,6 +17,7 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
+	"github.com/capsize-raft/capsize/internal/base/yamlfile"
 )
 
 // Mask masks the texts of one run. The zero value, and nil, know only what the process has learnt.
@@ -29,7 +29,7 @@ type Mask struct {
 func Of(paths ...string) *Mask {
 	m := new(Mask)
 	for _, path := range paths {
-		if text, err := os.ReadFile(path); err == nil {
+		if text, err := yamlfile.Read(path); err == nil {
 			m.YAML(string(text))
 		}
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters/remains"
 	"github.com/capsize-raft/capsize/clusters/scratch"
+	"github.com/capsize-raft/capsize/internal/base/yamlfile"
 	"github.com/capsize-raft/capsize/internal/deploy/build"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
@@ -65,7 +66,7 @@ func clean(ctx context.Context, d rundir.Directory, force bool) (bool, error) {
 	var plan struct {
 		KeepData bool `yaml:"keep-data"`
 	}
-	text, err := os.ReadFile(d.Plan())
+	text, err := yamlfile.Read(d.Plan())
 	if err == nil {
 		err = yaml.Unmarshal(text, &plan)
 	}

@@ -1,16 +1,16 @@
 package rundir
 
 import (
-	"os"
-
 	"go.yaml.in/yaml/v3"
+
+	"github.com/capsize-raft/capsize/internal/base/yamlfile"
 )
 
 // PredatesRequiredFaults reports whether a plan was saved by a release that left out the faults that could not happen,
 // so that the plan may name such faults. A saved plan has every key of its release, including some that a person rarely
 // writes, and the key require-complete came with the first release that required the faults.
 func PredatesRequiredFaults(path string) bool {
-	data, err := os.ReadFile(path)
+	data, err := yamlfile.Read(path)
 	if err != nil {
 		return false
 	}

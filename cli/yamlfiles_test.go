@@ -1,0 +1,78 @@
+package cli
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/spf13/cobra"
+
+	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/harness/nightly"
+	"github.com/capsize-raft/capsize/harness/regress"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
+	"github.com/capsize-raft/capsize/systems/command"
+)
+
+// Each file is right only if its anchors take effect.
+func TestEveryKindOfYAMLFileHasAnchorsAndALimit(t *testing.T) {
+	system, err := os.ReadFile("../docs/examples/raft/raft.yaml")
+	if err != nil {
+		t.Fatal(err)
+	}
+	const plan = "x-small: &small {nodes: 1}\n<<: *small\n"
+	validate := validators(t)
+	for _, c := range []struct {
+		kind, text string
+		load       func(path string) (right bool, err error)
+	}{
+		{"plan", plan, func(path string) (bool, error) {
+			p, err := harness.LoadPlan(path)
+			return p.Nodes == 1, err
+		}},
+		{"plan", plan, func(path string) (bool, error) {
+			cmd := new(cobra.Command)
+			addPlanFlags(cmd)
+			if err := cmd.ParseFlags([]string{"--config", path}); err != nil {
+				return false, err
+			}
+			p, _, err := configure(cmd)
+			return p.Nodes == 1, err
+		}},
+		{"system", "x-env: &env {A: 1}\nenv: {<<: *env, B: 2}\n" + string(system), func(path string) (bool, error) {
+			spec, err := command.Load(path)
+			return err == nil && slices.Equal(spec.Env, []string{"B=2", "A=1"}), err
+		}},
+		{"schedule", "x-kill: &kill {fault: kill}\nsteps: [{<<: *kill, at: 1s}]", func(path string) (bool, error) {
+			s, err := schedule.Load(path)
+			return err == nil && s.Steps[0].Fault == "kill", err
+		}},
+		{"matrix", "x-all: &all {systems: [raftnode]}\ntests: [{<<: *all}]", func(path string) (bool, error) {
+			m, err := nightly.Load(path)
+			return err == nil && len(m.Tests[0].Systems) == 1, err
+		}},
+		{"known-bug", "x-a: &a text\nabout: *a\nlink: *a\nby: [*a]\nbudget: 1s", func(path string) (bool, error) {
+			cases, err := regress.Load(filepath.Dir(path), nil)
+			return err == nil && cases[0].About == "text", err
+		}},
+	} {
+		path := filepath.Join(t.TempDir(), "file.yaml")
+		if err := os.WriteFile(path, []byte(c.text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if right, err := c.load(path); !right || err != nil {
+			t.Errorf("%s: the anchor took effect: %t, %v", c.kind, right, err)
+		}
+		if err := validate(c.kind, []byte(c.text)); err != nil {
+			t.Errorf("schema of %s: %v", c.kind, err)
+		}
+		if err := os.Truncate(path, 64<<20); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := c.load(path); err == nil || !strings.Contains(err.Error(), "larger than 16 MiB") {
+			t.Errorf("a large %s: %v", c.kind, err)
+		}
+	}
+}

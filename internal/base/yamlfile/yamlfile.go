@@ -1,0 +1,183 @@
+// Package yamlfile reads the YAML files of users, such as plans, system files, schedules and matrices, so that the same
+// limits and conventions apply to all of them.
+//
+// [Read] returns the text of a file, and [Decode] decodes a document of it. Top-level keys that begin with "x-" are
+// ignored, as in Compose, so they can hold anchors.
+package yamlfile
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
+)
+
+// maxBytes is the size of the largest file. The longest one that Capsize writes is a schedule with 10,000 steps, which
+// has a few MiB.
+const maxBytes = 16 << 20
+
+// maxCopies bounds the values that the aliases of a document stand for, because nested aliases multiply.
+const maxCopies = 1 << 20
+
+// Extension begins the top-level keys that are ignored.
+const Extension = "x-"
+
+var (
+	errTooLarge   = fmt.Errorf("the file is larger than %d MiB, which is the limit for YAML", maxBytes>>20)
+	errCompressed = errors.New("the file is compressed: decompress it first")
+)
+
+// Read is like [os.ReadFile], but refuses what [ReadAll] refuses.
+func Read(path string) ([]byte, error) {
+	file, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = file.Close() }() // only read
+	text, err := ReadAll(file)
+	if errors.Is(err, errTooLarge) || errors.Is(err, errCompressed) {
+		err = &fs.PathError{Op: "read", Path: path, Err: err}
+	}
+	return text, err
+}
+
+// ReadAll returns a text, unless it is compressed or too large. It stops at the limit, so a pipe need not end.
+func ReadAll(r io.Reader) ([]byte, error) {
+	const gzip, zstd = "\x1f\x8b", "\x28\xb5\x2f\xfd"
+	text, err := io.ReadAll(io.LimitReader(r, maxBytes+1))
+	switch {
+	case err != nil:
+		return nil, err
+	case bytes.HasPrefix(text, []byte(gzip)), bytes.HasPrefix(text, []byte(zstd)):
+		return nil, errCompressed
+	case len(text) > maxBytes:
+		return nil, errTooLarge
+	}
+	return text, nil
+}
+
+// Decode decodes the next document after [Expand]. A key that the target does not have is an error.
+func Decode(decoder *yaml.Decoder, target any) error {
+	decoder.KnownFields(true)
+	return decoder.Decode(&document{target})
+}
+
+type document struct{ target any }
+
+// UnmarshalYAML has the signature with a function, because only that one keeps rejecting unknown keys.
+func (d document) UnmarshalYAML(decode func(any) error) error {
+	var root Root
+	if err := decode(&root); err != nil {
+		return err
+	}
+	if err := Expand(root.Node); err != nil {
+		return err
+	}
+	return decode(d.target)
+}
+
+// Root refers to the decoder's own tree, so that a change of it is decoded with the lines of the file.
+type Root struct{ *yaml.Node }
+
+// UnmarshalYAML keeps the node.
+func (r *Root) UnmarshalYAML(node *yaml.Node) error {
+	r.Node = node
+	return nil
+}
+
+// Expand replaces each alias and each merge key below the root of a document by a copy of what it stands for, and
+// removes the keys that begin with [Extension]. Code that looks at the tree then needs to know none of them.
+func Expand(root *yaml.Node) error {
+	e := expansion{open: make(map[*yaml.Node]bool)}
+	expanded, err := e.copyOf(root)
+	if err != nil {
+		return err
+	}
+	if expanded.Kind == yaml.MappingNode {
+		var kept []*yaml.Node
+		for pairs := expanded.Content; len(pairs) >= 2; pairs = pairs[2:] {
+			if !strings.HasPrefix(pairs[0].Value, Extension) {
+				kept = append(kept, pairs[:2]...)
+			}
+		}
+		expanded.Content = kept
+	}
+	*root = *expanded
+	return nil
+}
+
+// expansion is one call of [Expand].
+type expansion struct {
+	open   map[*yaml.Node]bool // the anchors that are being copied
+	copies int                 // of nodes within anchors
+}
+
+// copyOf returns a node without aliases and merge keys.
+func (e *expansion) copyOf(node *yaml.Node) (*yaml.Node, error) {
+	if node.Kind == yaml.AliasNode {
+		if e.open[node.Alias] {
+			return nil, fmt.Errorf("line %d: the anchor %s contains itself", node.Line, node.Value)
+		}
+		e.open[node.Alias] = true
+		defer delete(e.open, node.Alias)
+		return e.copyOf(node.Alias)
+	}
+	if len(e.open) > 0 {
+		e.copies++
+	} else if len(node.Content) == 0 {
+		return node, nil // its copy would only double the memory
+	}
+	if e.copies > maxCopies {
+		return nil, fmt.Errorf("the aliases stand for more than %d values, which is the limit", maxCopies)
+	}
+	copied := *node
+	copied.Content = make([]*yaml.Node, len(node.Content))
+	for i, child := range node.Content {
+		var err error
+		if copied.Content[i], err = e.copyOf(child); err != nil {
+			return nil, err
+		}
+	}
+	if copied.Kind != yaml.MappingNode {
+		return &copied, nil
+	}
+	return &copied, merge(&copied)
+}
+
+// merge replaces the merge key of a mapping by the entries that it adds. The mapping's own keys win, and then those of
+// the first mapping in a list (yaml.org/type/merge.html).
+func merge(mapping *yaml.Node) error {
+	var entries, sources []*yaml.Node
+	for pairs := mapping.Content; len(pairs) >= 2; pairs = pairs[2:] {
+		switch key, value := pairs[0], pairs[1]; {
+		case key.Tag != "!!merge":
+			entries = append(entries, key, value)
+		case value.Kind == yaml.SequenceNode:
+			sources = append(sources, value.Content...)
+		default:
+			sources = append(sources, value)
+		}
+	}
+	has := make(map[string]bool)
+	for i := 0; len(sources) > 0 && i < len(entries); i += 2 {
+		has[entries[i].Value] = true
+	}
+	for _, source := range sources {
+		if source.Kind != yaml.MappingNode {
+			return fmt.Errorf("line %d: << needs keys with values, or a list of them", source.Line)
+		}
+		for pairs := source.Content; len(pairs) >= 2; pairs = pairs[2:] {
+			if !has[pairs[0].Value] {
+				has[pairs[0].Value] = true
+				entries = append(entries, pairs[:2]...)
+			}
+		}
+	}
+	mapping.Content = entries
+	return nil
+}
