@@ -143,11 +143,31 @@ func (n *Nemesis) verifyHealed(ctx context.Context) error {
 	if err := n.proveVoters(ctx); err != nil {
 		problems = append(problems, fmt.Errorf("not every node may be a voter: %w", err))
 	}
+	problems = append(problems, n.proveRestarted())
 	if n.config.Schedule.Uses("pause") {
 		if err := control.Parallel(n.config.Nodes, func(node string) error {
 			return n.injector.processes.ProveRunning(ctx, node)
 		}); err != nil {
 			problems = append(problems, fmt.Errorf("not every process may run: %w", err))
+		}
+	}
+	return errors.Join(problems...)
+}
+
+// proveRestarted records each step that counts as healed although it keeps a process down, because the final reads
+// would otherwise accuse a node that nobody has started.
+func (n *Nemesis) proveRestarted() error {
+	var problems []error
+	for _, node := range n.config.Nodes {
+		step := n.injector.processes.DownBy(node)
+		n.mu.Lock()
+		planned, began := n.began[step]
+		_, isActive := n.active[step]
+		n.mu.Unlock()
+		if began && !isActive {
+			err := &control.StallError{Pending: []string{node}, Err: fmt.Errorf("step %d has left %s stopped", step, node)}
+			n.notHealed(planned, err)
+			problems = append(problems, err)
 		}
 	}
 	return errors.Join(problems...)

@@ -95,6 +95,8 @@ type node struct {
 	// to join, and must not run while the cluster lists it as that member: it would vote again in terms in which it has
 	// voted.
 	forgotten uint64
+	// forgottenBy is the step that has put the data aside, and keeps the process down until the node is listed again.
+	forgottenBy int
 	// joining: it was started without data to ask the cluster to add it, and has not been removed since.
 	joining bool
 	claims  []claim
@@ -210,7 +212,10 @@ func (m *Members) forget(ctx context.Context, name string, step int) error {
 		return err
 	}
 	return m.processes.PutAside(ctx, name, func() {
-		m.node(name, func(n *node) { n.forgotten = cmp.Or(n.id, unknownMember) })
+		m.node(name, func(n *node) {
+			n.forgotten = cmp.Or(n.id, unknownMember)
+			n.forgottenBy = step
+		})
 	})
 }
 

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/internal/base/stall"
 )
 
 var fiveNodes = []string{"n1", "n2", "n3", "n4", "n5"}
@@ -214,3 +215,24 @@ func TestANewLearnerThatExitsIsStartedAgain(t *testing.T) {
 		})
 	}
 }
+
+func TestANodeThatAStepHasLeftStoppedIsPending(t *testing.T) {
+	three := voters("n1", "n2", "n3")
+	for want, down := range map[string]map[string]int{"": nil, "n2": {"n2": 7}} {
+		ready := func(context.Context, string) error { return nil }
+		m := New(views{"n1": three, "n2": three, "n3": three}, fiveNodes[:3], leftDown{new(stubs), down}, ready)
+		m.changed = true
+		pending, _ := stall.Is(m.ProveVoters(t.Context()))
+		if got := strings.Join(pending, " "); got != want {
+			t.Errorf("%q are pending, want %q", got, want)
+		}
+	}
+}
+
+// leftDown are processes of which some are kept down by steps that have ended.
+type leftDown struct {
+	*stubs
+	by map[string]int
+}
+
+func (l leftDown) DownBy(node string) int { return l.by[node] }

@@ -98,6 +98,9 @@ func (m *Members) reconcileOnce(ctx context.Context, name string, r Request, o *
 	if err != nil {
 		return false, err
 	}
+	if err := m.startOthers(ctx, name, list); err != nil {
+		return false, err
+	}
 	state := m.note(name, list)
 	if o.after, _ = memberOf(list, name); o.list == nil {
 		o.before = o.after
@@ -121,6 +124,24 @@ func (m *Members) reconcileOnce(ctx context.Context, name string, r Request, o *
 		}
 		return false, m.changeVote(ctx, action == runAndVote, r, o)
 	}
+}
+
+// startOthers starts the new members that wait for the next turn of their own steps. The caller has the turn. If it
+// made a further change without them, no majority of the voters might run, and no step could list the members again.
+func (m *Members) startOthers(ctx context.Context, name string, list []clusters.Member) error {
+	for _, other := range m.names {
+		step := m.stateOf(other).forgottenBy
+		if other == name || step == 0 || m.processes.DownBy(other) != step {
+			continue
+		}
+		if state := m.note(other, list); state.listed == Removed || state.id == state.forgotten {
+			continue
+		}
+		if err := m.processes.Restart(ctx, other, step); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // adoptLearner lets a step restart a new learner that has exited, because many systems promote only one that has caught

@@ -160,6 +160,9 @@ func (m *Members) forgetVoter(ctx context.Context, name string, step int) (uint6
 	if err != nil {
 		return 0, err
 	}
+	if err := m.startOthers(ctx, name, list); err != nil {
+		return 0, err
+	}
 	state := m.note(name, list)
 	if want, by := state.wanted(); state.listed != Voter || want != Voter {
 		return 0, fmt.Errorf("replace %s: it is %s, and should be %s by step %d", name, state.listed, want, by)
@@ -189,18 +192,17 @@ func (m *Members) IsFree(name string) bool {
 	return by == 0 && m.processes.DownBy(name) == 0
 }
 
-// IsClaimed reports whether a step decides what a node should be.
+// IsClaimed reports whether a step wants a node to be something, even if a later step decides what it should be.
 func (m *Members) IsClaimed(name string, step int) bool {
-	state := m.stateOf(name)
-	_, by := state.wanted()
-	return by == step
+	return slices.ContainsFunc(m.stateOf(name).claims, func(c claim) bool { return c.step == step })
 }
 
-// NeedsRelease reports whether anything of what a step did to a node is left, as far as is known.
+// NeedsRelease reports whether anything of what a step did to a node is left, as far as is known. That includes a claim
+// which a later step overrides, because it would decide again when that step has ended.
 func (m *Members) NeedsRelease(name string, step int) bool {
 	state := m.stateOf(name)
-	want, by := state.wanted()
-	return by == step || state.listed != want || m.processes.DownBy(name) == step
+	want, _ := state.wanted()
+	return m.IsClaimed(name, step) || state.listed != want || m.processes.DownBy(name) == step
 }
 
 // Refresh asks the cluster for its members, and returns them for people.
@@ -226,6 +228,7 @@ func (m *Members) Refresh(ctx context.Context) (string, error) {
 const afterAll = -1
 
 // ProveVoters makes every node a voter when all steps have ended: a change without an answer may have been made since.
+// The error names a node that stays removed or stopped as pending, so that no checker demands an answer of it.
 func (m *Members) ProveVoters(ctx context.Context) error {
 	if err := m.turn.take(ctx); err != nil {
 		return err
@@ -236,11 +239,17 @@ func (m *Members) ProveVoters(ctx context.Context) error {
 	if !changed {
 		return nil
 	}
-	return each.Do(m.names, func(name string) error {
-		_, err := m.Release(ctx, name, Request{Step: afterAll})
-		if !m.NeedsRelease(name, afterAll) {
-			return stalled(err) // the node was a voter when its last step was healed
-		}
+	return each.Do(m.names, func(name string) error { return m.proveVoter(ctx, name) })
+}
+
+func (m *Members) proveVoter(ctx context.Context, name string) error {
+	m.node(name, func(n *node) { n.claims = nil })
+	_, err := m.Release(ctx, name, Request{Step: afterAll})
+	if m.NeedsRelease(name, afterAll) {
 		return err
-	})
+	}
+	if by := m.processes.DownBy(name); by != 0 {
+		return stalled(fmt.Errorf("step %d has left %s stopped", by, name), name)
+	}
+	return stalled(err) // the node was a voter when its last step was healed
 }
