@@ -37,6 +37,7 @@ type System struct {
 
 	failure       firstError // of a template for a command, a file or a call
 	unreadLearner firstError // of members.list.learner, for a member that was made a learner
+	omitted       omissions
 }
 
 // New reads the secrets that the file names, runs its install command, and returns the system.
@@ -262,7 +263,7 @@ func (s *System) newProgram(c clusters.Cluster, node string) *programClient {
 	argv, argvErr := fillAll(s.spec.Client.program, view)
 	return &programClient{
 		spec: s.spec, node: node, cluster: c, argv: argv, nodeAt: s.nodeAt(c),
-		ready: s.readyAt(c, node), tlsDir: view.tlsDir, unusable: cmp.Or(err, argvErr),
+		ready: s.readyAt(c, node), tlsDir: view.tlsDir, unusable: cmp.Or(err, argvErr), omitted: &s.omitted,
 	}
 }
 

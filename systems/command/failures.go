@@ -157,6 +157,7 @@ func (s *System) mistake() error {
 	spec, c := s.spec, &s.spec.Client
 	found := []error{
 		s.failure.get(), c.Get.mistake(), c.GetStale.mistake(), c.Put.mistake(), c.CAS.mistake(), c.Delete.mistake(),
+		s.omitted.mistake(),
 	}
 	for _, requests := range c.Operations {
 		for _, r := range requests {

@@ -100,6 +100,7 @@ type programClient struct {
 	ready    func(context.Context) error // as in a [client]
 	tlsDir   string                      // has the files of .TLS until Close; empty: there are none
 	unusable error                       // why the program cannot be started
+	omitted  *omissions                  // of all clients of the system
 	process  *clientProcess
 	tokens   map[string]int64 // of the locks that the client has acquired
 	asked    int
@@ -275,6 +276,7 @@ func (c *programClient) read(r request, line []byte) (histories.Reply, error) {
 	}
 	switch said := (answers.Error{Text: a.Error}); a.Type {
 	case meansOK:
+		c.omitted.note(r, a, line)
 		return histories.Reply{Value: value, Revision: a.Revision}, nil
 	case meansFail:
 		return histories.Reply{}, histories.Definite(said)

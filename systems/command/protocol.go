@@ -121,10 +121,7 @@ func answerValue(r request, text json.RawMessage) (value histories.Value, err er
 // resultOf returns the result of an operation that has succeeded. A value of the wrong type is a mistake of the
 // program, for which the checkers would accuse the system.
 func resultOf(r request, value histories.Value) (histories.Value, error) {
-	returns, known := operations[r.Workload][r.F]
-	if !known {
-		returns, known = programResults[r.Workload][r.F]
-	}
+	returns, known := resultKind(r)
 	_, isNumber := value.Int()
 	_, isList := value.Elements()
 	_, hasSteps := value.Micros()
@@ -140,4 +137,13 @@ func resultOf(r request, value histories.Value) (histories.Value, error) {
 		return value, errors.New("want a list of [name, key, value] as the value")
 	}
 	return value, nil
+}
+
+// resultKind returns what an operation returns, if that is known.
+func resultKind(r request) (returns result, known bool) {
+	returns, known = operations[r.Workload][r.F]
+	if !known {
+		returns, known = programResults[r.Workload][r.F]
+	}
+	return returns, known
 }
