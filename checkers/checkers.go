@@ -56,6 +56,10 @@ type Run struct {
 	// has one, and [Finding.KnownText]. Nil: none is known.
 	Known  func(kind, text string) bool
 	Groups int // the number of Raft groups that the system has declared; 0: one, or unknown
+	// LinksUnused: no node connected to another over the links that partitions cut.
+	LinksUnused bool
+	// SetupFailed: every node that was started exited in the same way before the cluster had served.
+	SetupFailed bool
 }
 
 // Limits bound the resources of a checker, and name the directory of its pictures.

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/answers"
 	"github.com/capsize-raft/capsize/internal/base/faultspec"
 	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/lists"
@@ -44,9 +45,7 @@ func (*Errors) Name() string { return "errors" }
 
 const maxErrorKinds = 50
 
-// lost matches the errors of Go's network packages, and of most programs, for lost connections and time-outs.
-var lost = lazy.Compile(`(?i)context (deadline exceeded|canceled)|time(d )?-?out|deadline exceeded|connection (refused|reset|aborted|closed|is shut)|broken pipe|\bEOF\b` +
-	`|no route to host|(network|host) is (unreachable|down)|use of closed network connection|server closed idle connection|transport is closing`)
+var lost = answers.Lost
 
 // Check groups the errors.
 func (c *Errors) Check(_ context.Context, run *Run) Result {

@@ -70,7 +70,7 @@ var excuseRules = []excuseRule{
 	},
 	{
 		name: "wrong-setup", classes: onlyCrash, verdict: Valid, reason: (*excuser).wrongSetup,
-		what:  "A log shows that a process has rejected its arguments or its environment.",
+		what:  "A log shows that a process has rejected its arguments or its environment, or all exit in the same way.",
 		nodes: "one that did not start", when: "before the first operation",
 	},
 	{
@@ -112,6 +112,11 @@ var excuseRules = []excuseRule{
 		name: "unhealed-fault", classes: onlyLiveness, verdict: Unknown, reason: (*excuser).unhealedFault,
 		what:  "A fault [could not be healed](#a-system-that-does-not-recover).",
 		nodes: "any, unless it is left on a minority", when: "from its injection on",
+	},
+	{
+		name: "bypassed-cut", classes: onlyLiveness, verdict: Unknown, reason: (*excuser).bypassedCut,
+		what:  "A partition had no effect, because the nodes do not connect to their `.Dial` addresses.",
+		nodes: "any", when: "until it is healed",
 	},
 	{
 		name: RuleOverload, classes: onlyLiveness, verdict: Unknown, reason: (*excuser).overload,

@@ -46,6 +46,7 @@ type excusingCase struct {
 	events []histories.Event
 	damage []BrokenAssumption
 	crash  stop
+	setup  func(*Run) // may be nil
 	// These have an x for each finding that the rule covers: before, during and after on n1, and then on n2.
 	ofSafety, ofLiveness, ofCrash string
 }
@@ -75,6 +76,9 @@ func excusingCases() []excusingCase {
 	}
 	const always, fromThen, ownFromThen, ownDuring = "xxx xxx", "-xx -xx", "-xx ---", "-x- ---"
 	killed := &histories.Exit{Signal: "SIGKILL"}
+	oddPanic := stop{line: &LogLine{Number: 1, Text: "panic: no way", Ended: "exit status 2"}}
+	cut := stepOf("partition")
+	cut[0].Fault.Cut = []string{"n1>n2"}
 	return []excusingCase{
 		{rule: "log-ignore", crash: stop{ignored: true}, ofSafety: always, ofCrash: always},
 		{rule: "injected-error", events: stepOf("disk"), crash: says("panic: EIO"), ofCrash: ownDuring},
@@ -85,6 +89,11 @@ func excusingCases() []excusingCase {
 		{rule: "join-error", events: append(stepOf("remove"), statusEvent(21, true)), crash: says("stale members"), ofCrash: ownDuring},
 		{rule: "lost-connection", crash: stop{line: &LogLine{Number: 1, Text: "thread 'a' panicked at BrokenPipe"}}, ofCrash: always},
 		{rule: "wrong-setup", crash: stop{line: &LogLine{Number: 1, Text: "panic: bad -lisen", Ended: "exit status 2"}}, ofCrash: always},
+		{rule: "wrong-setup", crash: oddPanic, setup: func(r *Run) { r.SetupFailed = true }, ofCrash: always},
+		{rule: "wrong-setup", crash: oddPanic},
+		{rule: "bypassed-cut", events: cut, setup: func(r *Run) { r.LinksUnused = true }, ofLiveness: "-x- -x-"},
+		{rule: "bypassed-cut", events: cut},
+		{rule: "bypassed-cut", events: stepOf("pause"), setup: func(r *Run) { r.LinksUnused = true }},
 		{rule: "not-ready", crash: stop{inSetup: true}, ofCrash: always},
 		{rule: "machine", crash: stop{exit: killed}, ofCrash: always},
 		{rule: "lost-host", events: events{observedEvent(10, histories.Event{F: histories.Lost})}, ofLiveness: fromThen, ofCrash: ownFromThen},
@@ -122,6 +131,9 @@ func TestEveryClassOfFindingAgainstEveryExcuse(t *testing.T) {
 	}
 	for i, c := range cases {
 		run := runWith(c.damage, c.events...)
+		if c.setup != nil {
+			c.setup(run)
+		}
 		for class, want := range map[Class]string{ClassSafety: c.ofSafety, ClassLiveness: c.ofLiveness, ClassCrash: c.ofCrash} {
 			got := lists.Join([]string{"n1", "n2"}, " ", func(node string) string {
 				return lists.Join([]float64{5, 15, 25}, "", func(at float64) string {

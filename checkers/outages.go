@@ -15,6 +15,7 @@ type demandScope struct {
 	duringFaults   bool // the demand has allowed for the faults that were active
 	needsEveryNode bool // it stops other nodes, or asks all of them
 	ofMembers      bool // it is about the change of the members for which healing waits
+	mayCut         bool // it may cut links, which the history does not record
 }
 
 func (x *excuser) lostHost(f *Finding) string {
@@ -33,6 +34,19 @@ func (x *excuser) overload(f *Finding) string {
 		if e.F == histories.Probed && e.Key == histories.Overloaded && e.Since <= f.From && f.From <= e.Time {
 			return "the machine was overloaded"
 		}
+	}
+	return ""
+}
+
+// bypassedCut covers a demand that relies on a partition. If the old leader still reaches its followers, they are right
+// to elect no other.
+func (x *excuser) bypassedCut(f *Finding) string {
+	isRelied := func(step histories.FaultInterval) bool {
+		cuts := slices.ContainsFunc(step.Events, func(e histories.FaultEvent) bool { return len(e.Fault.Cut) > 0 })
+		return cuts && step.Events[0].Time <= f.To && f.From < step.First(histories.Healed).Time
+	}
+	if x.run.LinksUnused && (f.demand.mayCut || slices.ContainsFunc(x.faults, isRelied)) {
+		return "the nodes have bypassed the partition, because they do not connect to their .Dial addresses"
 	}
 	return ""
 }

@@ -165,6 +165,7 @@ func probeFinding(run *Run, e *histories.Event) Finding {
 			duringFaults:   isHealing || kind.checker == emergencyChecker,
 			needsEveryNode: !isHealing,
 			ofMembers:      e.Key == histories.LearnerCatchUp,
+			mayCut:         e.Key == histories.WriteAbsent || e.Key == histories.WriteNeeding,
 		},
 		mayHideOthers: true,
 	}

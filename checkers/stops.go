@@ -206,8 +206,11 @@ func (*excuser) lostConnection(f *Finding) string {
 	return ""
 }
 
-func (*excuser) wrongSetup(f *Finding) string {
+func (x *excuser) wrongSetup(f *Finding) string {
 	line := f.stop.line
+	if line != nil && x.run.SetupFailed {
+		return "every node exited in the same way before the cluster served"
+	}
 	if line == nil || line.Ended == "" || line.Number == 0 {
 		return ""
 	}

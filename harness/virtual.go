@@ -188,7 +188,10 @@ func (virtualTime) execute(ctx context.Context, r *run, planned nemesis.Schedule
 	facts.Virtual = result.Virtual
 	facts.Observed = result.Observed
 	facts.Limits = append(facts.Limits, result.Limits...)
-	r.Update(func(f *Facts) { f.Notes = slices.Concat(f.Notes, result.Notes, facts.Limits) })
+	r.Update(func(f *Facts) {
+		f.Notes = slices.Concat(f.Notes, result.Notes, facts.Limits)
+		f.SetupFailed = result.SetupFailed
+	})
 	if result.Stacks != "" {
 		const name = "goroutines.txt"
 		r.Note("the cluster did not recover: %s has the stacks of all nodes", name)

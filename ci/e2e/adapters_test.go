@@ -50,7 +50,7 @@ func TestSystemsAreComparedUnderTheSameFaults(t *testing.T) {
 	t.Parallel()
 	needProgram(t, python)
 	c := newChecker(t, "compare", "raftnode", "example="+lines(t), "--nodes=3", "--time-limit=10s", "--rate=100",
-		"--min-ok=20", "--seed=4", untilServed)
+		"--min-ok=20", "--seed=4")
 	if status := c.run(t); status != 0 {
 		t.Fatalf("exit status %d\n%s", status, c.out.String())
 	}

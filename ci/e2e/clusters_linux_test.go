@@ -19,7 +19,7 @@ const threeFaults = `steps:
 func TestOneRunOnEachKindOfCluster(t *testing.T) {
 	testenv.Slow(t)
 	t.Parallel()
-	const limits = "--time-limit 6s --rate 100 --min-ok 20 --ready-limit 1m --recovery-limit 1m " + untilServed
+	const limits = "--time-limit 6s --rate 100 --min-ok 20 --ready-limit 1m --recovery-limit 1m"
 	for _, cluster := range []string{"local", "netns", "docker"} {
 		t.Run(cluster, func(t *testing.T) {
 			t.Parallel()

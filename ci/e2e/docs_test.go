@@ -118,8 +118,9 @@ var (
 	realRun    = regexp.MustCompile(`^(checker|go .*run \S+) run\b`)
 )
 
-// lightRun precedes a real run that must be valid, for the reasons of [newLightRun] and [untilServed].
-const lightRun = "CAPSIZE_RATE=100 CAPSIZE_MIN_OK=5 CAPSIZE_OVERTIME=30s "
+// lightRun precedes a real run that must be valid, for the reason of [newLightRun]. A run that is shortened to a few
+// seconds at this rate has fewer operations than the default minimum.
+const lightRun = "CAPSIZE_RATE=100 CAPSIZE_MIN_OK=5 "
 
 func scriptOf(t *testing.T, path string) script {
 	var s script

@@ -80,15 +80,11 @@ func newChecker(t *testing.T, args ...string) *checker {
 	return c
 }
 
-// untilServed is a flag for a run that must be valid under faults. On a busy machine each new leader can meet the next
-// fault, and a run in which no write has succeeded since the first fault is unknown.
-const untilServed = "--overtime=30s"
-
 // newLightRun returns a run of a correct system for a test that needs only some hundred operations. The default rate
 // would keep a processor busy.
 func newLightRun(t *testing.T, args ...string) *checker {
 	t.Helper()
-	return newChecker(t, append([]string{"run", "--rate=100", "--min-ok=20", untilServed}, args...)...)
+	return newChecker(t, append([]string{"run", "--rate=100", "--min-ok=20"}, args...)...)
 }
 
 // status waits for the end and returns the exit status.
@@ -177,7 +173,7 @@ func TestTheReferenceNodeIsValidUnderFaults(t *testing.T) {
 			if cluster == "docker" {
 				needDocker(t)
 			}
-			c := newChecker(t, "run", "--cluster="+cluster, "--time-limit=20s", "--seed=20", untilServed)
+			c := newChecker(t, "run", "--cluster="+cluster, "--time-limit=20s", "--seed=20")
 			if status := c.run(t); status != 0 {
 				t.Fatalf("exit status %d\n%s", status, c.out.String())
 			}

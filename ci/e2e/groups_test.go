@@ -47,7 +47,7 @@ func TestEachGroupOfASystemFileIsJudged(t *testing.T) {
 			args := []string{"run", "--system=" + twoEtcds(t, c.replacements...), "--schedule=" + schedule, "--nodes=3",
 				"--time-limit=4s", "--rate=50", "--min-ok=5", "--ready-limit=60s", "--seed=1"}
 			if c.checker == "" {
-				args = append(args, "--recovery-limit=60s", untilServed)
+				args = append(args, "--recovery-limit=60s")
 			}
 			run := newChecker(t, args...)
 			status, found := run.run(t), c.checker == ""

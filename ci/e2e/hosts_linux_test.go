@@ -15,8 +15,7 @@ const throughTunnels = `steps:
   - {at: 3500ms, duration: 1s, fault: kill, target: n2}
 `
 
-const shortRun = " --schedule $SITE/schedule --time-limit 6s --rate 100 --min-ok 20 --ready-limit 1m " +
-	"--recovery-limit 1m " + untilServed
+const shortRun = " --schedule $SITE/schedule --time-limit 6s --rate 100 --min-ok 20 --ready-limit 1m --recovery-limit 1m"
 
 // killRun starts a run with the flags in $flags, and kills its checker when the nodes serve.
 const killRun = `checker run $flags --nemesis none --rate 10 --ready-limit 1m >killed.log 2>&1 &

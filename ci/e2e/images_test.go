@@ -82,9 +82,6 @@ func primaryFile(t *testing.T, keys string) string {
 func runSteps(t *testing.T, want int, steps []string, args ...string) *checker {
 	t.Helper()
 	schedule := textFile(t, "steps.yaml", "steps:\n  - {"+strings.Join(steps, "}\n  - {")+"}\n")
-	if want == 0 {
-		args = append([]string{untilServed}, args...)
-	}
 	c := newChecker(t, append([]string{"run", "--nodes=3", "--rate=50", "--min-ok=5", "--seed=1", "--schedule=" + schedule}, args...)...)
 	if status := c.run(t); status != want {
 		t.Fatalf("exit status %d, want %d\n%s", status, want, c.out.String())

@@ -159,15 +159,9 @@ func TestRedisWithSentinelLosesWrites(t *testing.T) {
 // system reports its state, replicas compared. The rate leaves room for other runs on the same machine.
 func staysValid(t *testing.T, reportsState bool, args ...string) {
 	t.Helper()
-	args = append([]string{"run", "--time-limit=20s", "--rate=300", "--seed=6", untilServed}, args...)
+	args = append([]string{"run", "--time-limit=20s", "--rate=300", "--seed=6"}, args...)
 	c := newChecker(t, args...)
-	status := c.run(t)
-	if status == 2 && strings.Contains(c.out.String(), "UNKNOWN  Too little succeeded after the first fault") {
-		// On a busy machine each new leader can meet the next fault, so the test follows the advice of that verdict.
-		c = newChecker(t, append(args, "--nemesis-interval=6s", "--time-limit=30s")...)
-		status = c.run(t)
-	}
-	if status != 0 {
+	if status := c.run(t); status != 0 {
 		t.Fatalf("exit status %d\n%s", status, c.out.String())
 	}
 	judged := 0
@@ -219,7 +213,7 @@ func TestMaelstromNodes(t *testing.T) {
 		says string
 	}{
 		{"raft", []string{
-			"--node-binary=" + absolute(t, "../../docs/examples/maelstrom/raft.py"), "--time-limit=15s", untilServed,
+			"--node-binary=" + absolute(t, "../../docs/examples/maelstrom/raft.py"), "--time-limit=15s",
 		}, 0, "are linearizable"},
 		{"each alone", []string{"--node-binary=" + absolute(t, "../../docs/examples/maelstrom/alone.py"), "--time-limit=15s", "--nemesis=none"}, 1, "these operations are not linearizable"},
 		{"another workload", []string{"--node-binary=" + absolute(t, "../../docs/examples/maelstrom/alone.py"), "--workload=unique-ids", "--nemesis=none"}, 3, "does not support a request of the workload unique-ids"},

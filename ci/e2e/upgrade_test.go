@@ -50,7 +50,7 @@ func TestACorrectSystemIsValidWhileItIsUpgraded(t *testing.T) {
 				t.Fatal(err)
 			}
 			// The loader ignores what follows the program, so this is another build.
-			status, run := upgradeRun(t, read(t, program)+"another", "--system="+system, untilServed)
+			status, run := upgradeRun(t, read(t, program)+"another", "--system="+system)
 			if status != 0 {
 				t.Fatalf("exit status %d:\n%s", status, run.out.String())
 			}

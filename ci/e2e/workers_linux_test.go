@@ -295,7 +295,7 @@ func TestKubernetesWorkersExploreASystemFile(t *testing.T) { exploresASystemFile
 func runsAMatrix(u workerUser) {
 	u.writeStore("")
 	u.write("ci/pause.yaml", "steps: [{at: 500ms, fault: pause, target: n1, duration: 500ms}]\n")
-	u.write("ci/matrix.yaml", `plan: {time-limit: 5s, overtime: 30s, nodes: 3, rate: 50, min-ok: 5, recovery-limit: 1m}
+	u.write("ci/matrix.yaml", `plan: {time-limit: 5s, nodes: 3, rate: 50, min-ok: 5, recovery-limit: 1m}
 tests:
 - {systems: [../store/store.yaml], plan: {schedule: pause.yaml}}
 - {systems: [raftnode], faults: [partition], plan: {nemesis-interval: 1s}}

@@ -99,7 +99,6 @@ func TestAnOrdinaryServerGetsWhatItNeeds(t *testing.T) {
 			if cluster != virtual.Cluster { // a busy machine may begin the steps late
 				plan.TimeLimit = 4 * time.Second
 				plan.Rate = 100
-				plan.Overtime = 30 * time.Second
 			}
 			j, dir := run(t, plan, steps...)
 			if j.Status != harness.StatusValid {

@@ -191,6 +191,8 @@ func (d *Deployment) exited(node string, exit agent.Exited) {
 		d.record.Note("%s", event.Error)
 		return
 	}
+	cause, _ := checkers.CauseOf(exit.Tail)
+	d.Phases.EarlyExits.Add(exit.Status, cause)
 	select {
 	case d.died <- nodeExit{node, exit}: // startNodes reports it
 	default: // the channel has room for one exit of each node

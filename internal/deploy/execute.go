@@ -85,7 +85,7 @@ func (d phasesCluster) IsLost(node string) bool { return d.isLost(node) }
 // Inject runs the clients and the nemesis. Both stop at the time limit, at an interruption, if one of them fails, or at
 // an alarm of the live check.
 func (d phasesCluster) Inject(ctx context.Context, work func(context.Context) error) error {
-	working, cancel := context.WithTimeout(ctx, d.plan.End)
+	working, cancel := context.WithTimeout(ctx, d.plan.End+d.plan.Extension)
 	defer cancel()
 	go func() {
 		select {

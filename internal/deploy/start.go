@@ -24,6 +24,7 @@ const askTimeout = 5 * time.Second
 func (d *Deployment) Start(ctx context.Context, complete nemesis.Schedule) error {
 	d.schedule = complete
 	d.plan.Disturbed = complete.HasFaults()
+	d.plan.Extension = d.plan.RecoveryLimit
 	if err := d.installReleases(ctx); err != nil {
 		return err
 	}
@@ -87,6 +88,8 @@ func (d *Deployment) startNodes(ctx context.Context) error {
 	case <-returned:
 		return err
 	case exit := <-d.died:
+		alike := d.Phases.EarlyExits.AwaitAlike(ctx, d.interruption.Clock)
+		d.record.Update(func(f *rundir.Facts) { f.SetupFailed = alike })
 		cancel()
 		<-returned
 		// The line is only for the verdict, because the progress masks no passwords.

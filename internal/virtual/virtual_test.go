@@ -204,8 +204,9 @@ func TestTheExampleIsValidOnlyIfItSyncs(t *testing.T) {
 	plan.Nodes, plan.Rate, plan.TimeLimit, plan.MinOK = 3, 50, 30*time.Second, 10
 	plan.Nemesis, plan.RecoveryLimit = []string{"partition", "packet", "pause", "kill", "power-failure"}, time.Minute
 	plan.ServeWithin = "none"
+	plan.Seed = 1
 	judgement, _, err := harness.Run(t.Context(), plan, io.Discard, false)
-	if err != nil || judgement.Status == harness.StatusInvalid || judgement.Status == harness.StatusFailed {
+	if err != nil || judgement.Status != harness.StatusValid {
 		t.Fatalf("%+v, %v", judgement, err)
 	}
 

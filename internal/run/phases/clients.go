@@ -38,14 +38,38 @@ func (r *Run) completed(op histories.Operation) {
 	}
 	if op.Type == histories.OK && (update || !r.hasUpdates.Load()) {
 		r.Cluster.Observe(schedule.Event{Node: op.Node, State: schedule.Acknowledged})
+		// An update that has only waited for the end of a fault does not count for the verdict.
+		if r.Extension > 0 && op.Call >= r.Observer.lastFault() {
+			r.hasServed.Store(true)
+		}
 	}
 }
 
 // runClients runs the clients until their time is over or working ends, and then waits for their last operations.
 func (r *Run) runClients(ctx, working context.Context, loop *clientloop.Loop) error {
-	working, cancel := r.Clock.WithTimeout(working, r.End-r.History.Elapsed())
+	working, cancel := r.Clock.WithTimeout(working, r.End+r.Extension-r.History.Elapsed())
 	defer cancel()
+	if r.Extension > 0 {
+		ending := clock.Start(working, r.Clock, func(ctx context.Context) error {
+			r.awaitEnd(ctx)
+			cancel()
+			return nil
+		})
+		defer ending.Stop()
+	}
 	return r.awaitClients(ctx, working, loop.Start(working))
+}
+
+// awaitEnd waits until the time of the clients is over, and then until an update has succeeded since the first fault.
+// On a busy machine each new leader can meet the next fault, and the run would be unknown for that reason alone.
+func (r *Run) awaitEnd(ctx context.Context) {
+	isOver := func() bool { return r.Observer.lastFault() == histories.Forever || r.hasServed.Load() }
+	if !clock.Sleep(ctx, r.Clock, r.End-r.History.Elapsed()) || isOver() {
+		return
+	}
+	r.Note("the faults have left no time for an update, so the clients continue for up to %s", r.Extension)
+	for !isOver() && clock.Sleep(ctx, r.Clock, probePause) {
+	}
 }
 
 // awaitClients waits until the clients have returned, or until working has ended and their last operations are overdue.

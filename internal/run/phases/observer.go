@@ -19,8 +19,9 @@ type Observer struct {
 	Leaders schedule.Leadership
 
 	history  History
-	inferred leaders.Inferred // the leader, if the nodes have no status
-	crashes  atomic.Int64     // see [load.ExtraClients]
+	inferred leaders.Inferred              // the leader, if the nodes have no status
+	crashes  atomic.Int64                  // see [load.ExtraClients]
+	faultAt  atomic.Pointer[time.Duration] // see [Observer.lastFault]
 
 	mu      sync.Mutex
 	notify  func(schedule.Event) // nil until the test begins
@@ -89,7 +90,19 @@ func (o *Observer) pass(e schedule.Event) {
 // Record adds an event of the nemesis to the history, and notes it.
 func (o *Observer) Record(e histories.Event) histories.Event {
 	o.NoteFault(e.Fault)
-	return o.history.Record(e)
+	e = o.history.Record(e)
+	if e.Fault != nil && (e.Fault.Phase == histories.TookEffect || e.Fault.Phase == histories.Heal) {
+		o.faultAt.Store(new(e.Time))
+	}
+	return e
+}
+
+// lastFault returns when a fault of [Observer.Record] last began or ended; [histories.Forever] if none has.
+func (o *Observer) lastFault() time.Duration {
+	if at := o.faultAt.Load(); at != nil {
+		return *at
+	}
+	return histories.Forever
 }
 
 // NoteFault lets the clients know that a process has ended, or is about to start again.

@@ -36,6 +36,7 @@ import (
 // Run is a run that goes through its phases.
 type Run struct {
 	Config
+	EarlyExits EarlyExits
 
 	loop        *clientloop.Loop // of the clients; it has no threads before [Run.Test]
 	marks       marks.Marks      // are the requests outside of the workload
@@ -48,6 +49,7 @@ type Run struct {
 	starts      startup.Meter // of the client programs for which a request waits
 	reached     sync.Map      // the nodes to which a request could be sent while they started
 	hasUpdates  atomic.Bool   // an operation of the workload was an update
+	hasServed   atomic.Bool   // an update that began after the first fault has succeeded
 	counts      struct{ ok, fail, refused, info atomic.Int64 }
 
 	initialLearners []string // the nodes that did not become voters during the start
@@ -74,6 +76,8 @@ type Plan struct {
 	ExtraClients bool
 	// End is the time of the history at which the clients end at the latest.
 	End time.Duration
+	// Extension is how long they continue after End while no update has succeeded since the first fault.
+	Extension time.Duration
 	// Disturbed is true if the cluster has faults, so that it must show afterwards that it accepts writes.
 	Disturbed bool
 

@@ -63,8 +63,12 @@ func (r *Run) Start(ctx context.Context, launcher Launcher) error {
 
 // launch starts all nodes at once, or in order if the system needs that.
 func (r *Run) launch(ctx context.Context, launcher Launcher) error {
+	launch := func(ctx context.Context, node string) error {
+		r.EarlyExits.noteLaunch()
+		return launcher.Launch(ctx, node)
+	}
 	if r.Can.StartAfter == "" {
-		return clock.Each(ctx, r.Clock, r.Nodes, launcher.Launch)
+		return clock.Each(ctx, r.Clock, r.Nodes, launch)
 	}
 	for i, node := range r.Nodes {
 		if i > 0 {
@@ -72,7 +76,7 @@ func (r *Run) launch(ctx context.Context, launcher Launcher) error {
 				return err
 			}
 		}
-		if err := launcher.Launch(ctx, node); err != nil {
+		if err := launch(ctx, node); err != nil {
 			return err
 		}
 	}

@@ -34,6 +34,8 @@ type Facts struct {
 	SharedClock bool `json:"sharedClock,omitempty"`
 	// LinksUnused: no node connected to another through a link, so partitions had no effect.
 	LinksUnused bool `json:"unlinked,omitempty"`
+	// SetupFailed: every node that was started exited in the same way before the cluster had served.
+	SetupFailed bool `json:"setupFailed,omitempty"`
 	// DirectClients: each answer in the history comes from the node that its event names.
 	DirectClients bool `json:"directClients,omitempty"`
 	// LeaderUnreported: no status, trace or log says which node leads a term.

@@ -100,7 +100,8 @@ func input(run *rundir.Run, o Options) *checkers.Run {
 		Nodes: run.Facts.Nodes, History: run.History.Events, Traces: run.Traces, Logs: run.Logs, Messages: run.Messages,
 		Assertions: run.Assertions, Started: run.History.Header.Started, Unfinished: run.Facts.Ended.IsZero(),
 		JoinErrors: o.JoinErrors, Damaged: run.Damaged, HistoryCut: run.HistoryCut(), Checksums: run.Facts.Checksums,
-		Groups: run.Facts.Groups, Known: o.Known.Has,
+		Groups: run.Facts.Groups, Known: o.Known.Has, LinksUnused: run.Facts.LinksUnused,
+		SetupFailed: run.Facts.SetupFailed,
 	})
 }
 

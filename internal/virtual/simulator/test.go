@@ -239,6 +239,7 @@ func (t *test) startNodes() error {
 	outside(func() { t.shape(nil) })
 	err := t.phases.Start(ctx, t)
 	if exit := context.Cause(ctx); exit != nil {
+		t.result.SetupFailed = t.phases.EarlyExits.AwaitAlike(context.Background(), t.phases.Clock)
 		return exit
 	}
 	return err
@@ -267,6 +268,9 @@ func (t *test) exited(n *node, code int, refused string) {
 		return
 	}
 	if !t.history.HasBegun() {
+		if !t.phases.EarlyExits.Add(exit.String(), cause) {
+			return
+		}
 		if _, crash := checkers.CauseOf(exit.Tail); crash && refused == "" && t.System != "" && t.system.Can.Ready == nil {
 			t.note("%s", phases.ReadyAdvice)
 		}
