@@ -78,7 +78,7 @@ func (r *Run) failedWrite() Cause {
 			checkers.NodeOf(write), value),
 		Certainty: "proven by the history: no other operation wrote that value",
 		LookAt:    "where the node, or its client, takes an error for proof that a request had no effect", At: v.At,
-		Layers: [2]string{server},
+		Layers: [2]string{server}, Mechanism: evidence.DeniedWrite,
 	}
 	switch redirects := r.redirectsOf(write); {
 	case len(redirects) > 0:
@@ -115,6 +115,7 @@ func (r *Run) writtenTwice() Cause {
 	}
 	return Cause{
 		Text: "a request was executed twice.", Certainty: "proven by the answers", At: r.Violations[0].At,
+		Mechanism: evidence.RepeatedWrite,
 	}.in(part(retries, sessions))
 }
 
@@ -127,14 +128,14 @@ func (r *Run) minorityWrite() Cause {
 	if len(r.Violations) == 0 || r.changesMembers() {
 		return Cause{}
 	}
-	v, cuts := r.Violations[0], r.cuts()
+	v := r.Violations[0]
 	wrong, _ := evidence.Subject(v)
-	alone := r.isolated(cuts, wrong)
+	alone := r.isolated(wrong)
 	inMinority := func(op histories.Operation) bool {
-		return op.Type == histories.OK && op.Return <= v.At && slices.Contains(updates, op.F) && r.isolated(cuts, op)
+		return op.Type == histories.OK && op.Return <= v.At && slices.Contains(updates, op.F) && r.isolated(op)
 	}
 	inProof := lists.Filter(v.Core, inMinority)
-	for i, op := range slices.Concat(inProof, r.completed(inMinority)) {
+	for i, op := range slices.Concat(inProof, r.cluster().Completed(inMinority)) {
 		role := r.nodesAt(op.Call)[op.Node].Role
 		mayLeadInProof := i < len(inProof) && role != "follower"
 		gaveWrongAnswer := alone && op.Node == wrong.Node
@@ -147,28 +148,11 @@ func (r *Run) minorityWrite() Cause {
 				Text: fmt.Sprintf("%s acknowledged a write without a majority: it was cut off from most nodes when it "+
 					"answered the %s at %s%s.", op.Node, op.F, checkers.Clock(op.Return), outside),
 				Certainty: "likely: the partition was active for the whole operation", At: op.Return,
+				Mechanism: evidence.CommitWithoutMajority,
 			}.in(part(majorityFirst, server, replication))
 		}
 	}
 	return Cause{}
-}
-
-// completed returns the completed operations that match, in the order of their completions. Unlike
-// histories.Operations, it needs no memory for the others, of which a long run has millions.
-func (r *Run) completed(matches func(histories.Operation) bool) []histories.Operation {
-	var found []histories.Operation
-	var pairs histories.Pairing
-	for i := range r.History {
-		e := &r.History[i]
-		invoke := pairs.Add(e)
-		if invoke == nil {
-			continue
-		}
-		if op := histories.OperationOf(*invoke, *e); matches(op) {
-			found = append(found, op)
-		}
-	}
-	return found
 }
 
 // staleRead returns the operation of the first violation that observed an overwritten value.
@@ -180,7 +164,7 @@ func (r *Run) staleRead() (op histories.Operation, is bool) {
 	op, is = evidence.Subject(v)
 	unreported := v.Anomaly == "" && v.Kind == "" && op.Refused // it does not say what it found
 	if unreported {
-		return op, is && r.isolated(r.cuts(), op)
+		return op, is && r.isolated(op)
 	}
 	return op, is && v.Anomaly == checkers.StaleRead
 }
@@ -204,7 +188,12 @@ func (r *Run) unconfirmedRead(op histories.Operation) Cause {
 	if op.F != "read" && !op.Refused {
 		return Cause{}
 	}
-	c := Cause{At: op.Return}.in(part("whether a node confirms a read with a majority before it answers", reads))
+	c := Cause{At: op.Return, Mechanism: evidence.UnconfirmedRead}
+	c = c.in(part("whether a node confirms a read with a majority before it answers", reads))
+	if r.cluster().HasClockFault(op.Node, op.Call) {
+		c.Mechanism = evidence.ClockLease
+		c.LookAt += ", and, since its clock was changed, whether a lease uses a monotonic clock"
+	}
 	own, nodes := r.nodesAt(op.Call)[op.Node], r.nodesAt(op.Return)
 	for _, name := range slices.Sorted(maps.Keys(nodes)) {
 		if other := nodes[name]; name != op.Node && own.Role == "leader" && !own.restarted && other.Role == "leader" &&
@@ -215,7 +204,7 @@ func (r *Run) unconfirmedRead(op histories.Operation) Cause {
 			return c
 		}
 	}
-	if r.isolated(r.cuts(), op) && !r.changesMembers() {
+	if r.isolated(op) && !r.changesMembers() {
 		c.Text = op.Node + " answered a read from its own state while it was cut off from most nodes."
 		c.Certainty = "likely: the partition was active for the whole operation"
 	}
@@ -234,10 +223,17 @@ func (r *Run) oldValue() Cause {
 	}
 	nodes := strings.Join(evidence.NodesOf(evidence.Suspects(r.Violations[0])), " or ")
 	who := cmp.Or(nodes, checkers.NodeOf(op))
-	return Cause{
+	c := Cause{
 		Text:      who + " answered before it had applied a write that another client had seen complete.",
-		Certainty: "likely: nothing suggests that the write was lost", At: op.Return,
-	}.in(part("whether a read waits until its node has applied every acknowledged write, and whether a write is "+
+		Certainty: "likely: nothing suggests that the write was lost", At: op.Return, Mechanism: evidence.EarlyRead,
+	}
+	for _, e := range r.cluster().ElectionsIn(op.Call-time.Second, op.Return) {
+		if e.Node == who && r.cluster().StatusAt(who, op.Return).Role == "leader" {
+			c.Text += " It had just been elected" + histories.InTerm(" in term %d", e.Term) + "."
+			return c.in(part("whether a new leader commits an entry of its own term before it answers a read", reads, server))
+		}
+	}
+	return c.in(part("whether a read waits until its node has applied every acknowledged write, and whether a write is "+
 		"acknowledged before its commit", reads, server))
 }
 

@@ -16,6 +16,8 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/known"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
+	"github.com/capsize-raft/capsize/internal/run/follow"
+	"github.com/capsize-raft/capsize/internal/run/story"
 )
 
 // Cause is the likely cause of a run's violations.
@@ -68,17 +70,33 @@ type Run struct {
 	Faults     histories.FaultEffects
 	// TimeOf returns when an invariant was violated, or Untimed.
 	TimeOf func(invariants.Violation) time.Duration
+	Keys   *follow.Record // where the keys of a script were stored; may be nil
+
+	read *story.Cluster // see [Run.cluster]
+}
+
+// cluster returns the links, the roles and the files of the nodes over time.
+func (r *Run) cluster() *story.Cluster {
+	if r.read == nil {
+		r.read = story.NewCluster(r.History, r.Nodes, r.Faults, r.Keys)
+	}
+	return r.read
 }
 
 // Likely returns the likely cause.
 func (r *Run) Likely() Cause {
+	own := *r // which remembers what it has read
+	return own.likely()
+}
+
+func (r *Run) likely() Cause {
 	first := r.firstFinding()
 	late := first.At != Untimed && first.At > r.noticed()
 	if first.Text != "" && !late && !r.isSymptomOfLoss(first) {
 		return first
 	}
 	for _, pattern := range []func() Cause{
-		r.failedWrite, r.writtenTwice, r.minorityWrite, r.deposedLeader, r.deposedWriter, r.unsynced,
+		r.failedWrite, r.writtenTwice, r.followedWrite, r.minorityWrite, r.deposedLeader, r.deposedWriter, r.unsynced,
 	} {
 		if c := pattern(); c.Text != "" {
 			return c
@@ -89,8 +107,8 @@ func (r *Run) Likely() Cause {
 		return first
 	}
 	for _, pattern := range []func() Cause{
-		r.differentStatesOfOneLog, r.diverged, r.oldValue, r.wrongResult, r.lostInElection, r.differentStates, r.oneNode,
-		r.stall, r.neededFollower,
+		r.differentStatesOfOneLog, r.diverged, r.oldValue, r.wrongResult, r.unfollowedWrite, r.lostInElection,
+		r.differentStates, r.oneNode, r.stall, r.neededFollower,
 	} {
 		if c := pattern(); c.Text != "" {
 			return c
@@ -169,7 +187,7 @@ func (r *Run) findings(result checkers.Result) (found []Cause) {
 			found = append(found, Cause{
 				Text:      fmt.Sprintf("Raft's invariant %s, %s, is violated: %s", v.Invariant, v.Name, v.Explanation),
 				Certainty: "proven by the nodes' " + source + ", and the earliest finding about a node",
-				At:        r.TimeOf(v), Finding: v.Explanation,
+				At:        r.TimeOf(v), Finding: v.Explanation, Mechanism: r.mechanismOf(v),
 			}.in(r.placeOf(v)))
 		}
 	case *checkers.LeadersEvidence:
@@ -214,7 +232,38 @@ func (r *Run) twoLeaders(conflict checkers.LeaderConflict) Cause {
 			}
 		}
 	}
-	return c
+	return r.withVotes(c, conflict)
+}
+
+// withVotes completes the cause of two leaders by whether a voter can have forgotten its vote. That takes a restart
+// after the first election began.
+func (r *Run) withVotes(c Cause, conflict checkers.LeaderConflict) Cause {
+	claims := lists.Filter(r.cluster().Elections, func(e story.Election) bool { return e.Term == conflict.Term })
+	if len(claims) < 2 || r.changesMembers() {
+		return c
+	}
+	for _, crash := range slices.Backward(r.cluster().Crashes(claims[0].At-story.PollDelay, claims[1].At)) {
+		c.Mechanism = evidence.ForgottenVote
+		c.Text += fmt.Sprintf(" Between their elections, %s restarted after its %s at %s.", crash.Node, crashName(crash),
+			checkers.Clock(crash.At))
+		return c.in(part("whether the vote and the term are synced before a node answers, and restored at a start",
+			consensus, storage))
+	}
+	c.Mechanism = evidence.TwoLeaders
+	c.Text += " No node restarted between their elections."
+	return c.in(part("whether a candidate counts only votes of its current term, and a node votes once in a term",
+		consensus))
+}
+
+// mechanismOf returns the mechanism of a violated invariant, if it has only one.
+func (r *Run) mechanismOf(v invariants.Violation) evidence.Mechanism {
+	switch {
+	case v.Invariant == invariants.TermMonotone && !r.fellWhileRunning(v):
+		return evidence.ForgottenTerm
+	case v.Invariant == invariants.UpToDateVotes:
+		return evidence.OutdatedLeader
+	}
+	return ""
 }
 
 // exit names a process with the line of its log that explains the exit: the very last line is often a stack frame.
@@ -228,10 +277,14 @@ func (r *Run) exit(end checkers.ProcessEnd) Cause {
 	if !strings.HasPrefix(text, end.Node) {
 		text = end.Node + ": " + text
 	}
-	return Cause{
+	c := Cause{
 		Text: "at " + checkers.Clock(end.Time) + " " + text, At: end.Time,
 		Certainty: "likely: the first exit that no fault explains",
-	}.in(r.placeOfExit(end, text))
+	}
+	if stop := evidence.StoppedBy(r.History, r.Faults, end.Node, end.Time); stop != nil && evidence.Damages(stop) {
+		c.Mechanism = evidence.FailedStart
+	}
+	return c.in(r.placeOfExit(end, text))
 }
 
 // violated returns the evidence of a type, and its checker, if the checker's verdict is invalid.

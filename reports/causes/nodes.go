@@ -1,6 +1,7 @@
 package causes
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -11,6 +12,7 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
+	"github.com/capsize-raft/capsize/internal/run/story"
 )
 
 // node is the last status that a node reported; Up is that of the last poll.
@@ -51,37 +53,10 @@ func (r *Run) changesMembers() bool {
 	})
 }
 
-// cut is the time in which a partition was certainly active.
-type cut struct {
-	links    []string
-	from, to time.Duration
-}
-
-func (r *Run) cuts() (all []cut) {
-	for _, step := range histories.FaultIntervals(r.History) {
-		began := step.First(histories.TookEffect)
-		if began.Happened() && len(began.Fault.Cut) > 0 {
-			all = append(all, cut{began.Fault.Cut, began.Time, step.After(began).Time})
-		}
-	}
-	return all
-}
-
 // isolated reports whether the node of an operation was in a minority from its start to its return. A request that was
 // sent again may have gone to another node.
-func (r *Run) isolated(cuts []cut, op histories.Operation) bool {
-	return op.Attempts <= 1 && r.isolatedDuring(cuts, op.Node, op.Call, op.Return)
-}
-
-// isolatedDuring reports whether a node was in a minority for all of a period.
-func (r *Run) isolatedDuring(cuts []cut, node string, from, to time.Duration) bool {
-	var links []string
-	for _, c := range cuts {
-		if c.from <= from && to <= c.to {
-			links = append(links, c.links...)
-		}
-	}
-	return len(links) > 0 && evidence.Isolates(links, r.Nodes, node)
+func (r *Run) isolated(op histories.Operation) bool {
+	return op.Attempts <= 1 && r.cluster().IsIsolated(op.Node, op.Call, op.Return)
 }
 
 // differentStatesOfOneLog: nodes differ although their logs cannot, so the bug is in what they make of the entries.
@@ -149,9 +124,15 @@ func (r *Run) stall() Cause {
 	if len(after) == 0 || slices.ContainsFunc(slices.Collect(maps.Values(after)), node.hasGroups) {
 		return Cause{}
 	}
-	text, p := r.leadership(from, c.At, silent)
+	text, p, mechanism := r.leadership(from, c.At, silent)
 	c = c.in(p)
+	c.Mechanism = mechanism
 	c.Text = fmt.Sprintf("from %s to %s %s.", checkers.Clock(from), checkers.Clock(c.At), text)
+	if lacking := r.cluster().Unreplicated(silent, from, c.At); len(lacking) > 0 && mechanism != evidence.StalledElection {
+		c.Text += " None of its new entries reached the files of " + lists.And(lacking) + "."
+		c.Mechanism = evidence.StalledReplication
+		c = c.in(part(catchUp, replication, snapshot))
+	}
 	c.Text += r.lastSuccesses(silent, c.At)
 	if text := r.commonError(silent, from, c.At); text != "" {
 		c.Text += " The most frequent error: " + text
@@ -159,14 +140,22 @@ func (r *Run) stall() Cause {
 	return c
 }
 
-// leadership compares the nodes at the beginning and the end of a stall.
-func (r *Run) leadership(from, to time.Duration, silent []string) (string, place) {
+// leadership compares the connected nodes at the beginning and the end of a stall. A node that is cut off raises its
+// term without any effect on them.
+func (r *Run) leadership(from, to time.Duration, silent []string) (string, place, evidence.Mechanism) {
 	before, after := r.nodesAt(from), r.nodesAt(to)
 	var first, last uint64
-	var leader string
+	var leader, outsider string
 	var roles []string
 	for _, name := range slices.Sorted(maps.Keys(after)) {
 		n := after[name]
+		reaches := func(other string) bool { return r.cluster().Reaches(name, other, from, to) }
+		if !slices.ContainsFunc(silent, reaches) {
+			if n.Up && n.Role == "leader" {
+				outsider = name
+			}
+			continue
+		}
 		first, last = max(first, before[name].Term), max(last, n.Term)
 		if n.Up && n.Role == "leader" && n.Term >= after[leader].Term {
 			leader = name
@@ -180,21 +169,32 @@ func (r *Run) leadership(from, to time.Duration, silent []string) (string, place
 		}
 	}
 	who := " (" + strings.Join(roles, ", ") + ")"
+	elected := lists.Filter(r.cluster().ElectionsIn(from, to), func(e story.Election) bool {
+		return slices.Contains(silent, e.Node)
+	})
+	leader = cmp.Or(leader, outsider)
 	const usualElections = 3
 	switch {
+	case len(elected) > usualElections:
+		return fmt.Sprintf("a leader was elected %d times, but none lasted", len(elected)) + who,
+			part("what makes a leader step down or a follower campaign, and " + catchUp), ""
 	case last > first+usualElections:
 		return fmt.Sprintf("no leader lasted: the term rose from %d to %d", first, last) + who,
-			part("why votes are rejected, and what makes a leader step down or a follower campaign", consensus)
+			part("why votes are rejected, and what makes a leader step down or a follower campaign", consensus),
+			evidence.StalledElection
 	case leader == "":
-		return "the nodes ended without a leader" + who, part("why nodes do not campaign, or reject votes")
-	case !r.changesMembers() && r.isolatedDuring(r.cuts(), leader, from, to):
+		return "the nodes ended without a leader" + who, part("why nodes do not campaign, or reject votes"),
+			evidence.StalledElection
+	case !r.changesMembers() && r.cluster().IsIsolated(leader, from, to):
 		return leader + " remained the leader while it was cut off from most nodes, and they elected no other" + who,
-			part("whether a leader steps down when no quorum answers it, and why the others do not replace it", consensus)
+			part("whether a leader steps down when no quorum answers it, and why the others do not replace it", consensus),
+			evidence.StalledElection
 	}
-	return leader + " was the leader, but nodes did not serve" + who, r.placeOfSilence(leader, silent)
+	return leader + " was the leader, but nodes did not serve" + who, r.placeOfSilence(leader, silent),
+		evidence.StalledReplication
 }
 
-const catchUp = "how a follower that is behind catches up: probes, snapshots and their connections"
+const catchUp = "how the log of a follower is repaired and catches up: nextIndex, snapshots and their connections"
 
 // lastApplied returns how much each node of a single group had applied when it last reported its state.
 func (r *Run) lastApplied() map[string]uint64 {

@@ -10,12 +10,12 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
+	"github.com/capsize-raft/capsize/internal/run/story"
 )
 
 const majorityFirst = "whether a write waits for a majority before it is acknowledged"
 
-// pollDelay is how much later than the clients a poll may notice a new leader.
-const pollDelay = 200 * time.Millisecond
+const syncFirst = "whether the log, and the directory of a new file, are synced before a node acknowledges an entry"
 
 // acknowledgedWrites returns the updates of the first proof that have succeeded.
 func (r *Run) acknowledgedWrites() (writes []histories.Operation) {
@@ -58,7 +58,7 @@ func (r *Run) lostInElection() Cause {
 	for _, write := range r.acknowledgedWrites() {
 		wrong := r.lastAnswer()
 		before := r.leaderDuring(write)
-		after := r.nodesAt(wrong.Return + pollDelay)[wrong.Node]
+		after := r.nodesAt(wrong.Return + story.PollDelay)[wrong.Node]
 		if before.Role == "leader" && after.Role == "leader" && wrong.Node != write.Node && after.Term > before.Term &&
 			r.hasVanished(write, wrong.Call) {
 			return Cause{
@@ -74,7 +74,7 @@ func (r *Run) lostInElection() Cause {
 // leaderDuring returns the status of the node that has answered an operation, if that was the leader. A node may answer
 // as the leader before a poll shows that it leads.
 func (r *Run) leaderDuring(op histories.Operation) node {
-	for _, at := range []time.Duration{op.Call, op.Return, op.Return + pollDelay} {
+	for _, at := range []time.Duration{op.Call, op.Return, op.Return + story.PollDelay} {
 		if status := r.nodesAt(at)[op.Node]; status.Role == "leader" {
 			return status
 		}
@@ -136,9 +136,9 @@ func (r *Run) unsynced() Cause {
 	}
 	if 2*len(nodes) > len(r.Nodes) {
 		c.Certainty = "likely: a power failure discards only what was not synced"
+		c.Mechanism = evidence.Unsynced
 	}
-	return c.in(part("whether the log, and the directory of a new file, are synced before a node acknowledges an entry",
-		storage))
+	return c.in(part(syncFirst, storage))
 }
 
 // lossesOfData returns the power failures between an acknowledged write and the answer that shows its loss.

@@ -19,6 +19,7 @@ type Fault struct {
 	HasEffect, HasHeal, HasEnded     bool // HasEnded: Healed is known
 	InjectTook, HealTook             time.Duration
 	Canceled                         bool // the clients ended before it could take effect
+	LosesPower                       bool // see [IsPowerFailure]
 	Proof                            []string
 	Trouble                          string // why it did not take effect, or was not healed
 }
@@ -30,7 +31,7 @@ func Faults(events []histories.Event) []Fault {
 		first := step.Events[0]
 		fault := Fault{
 			ID: first.Fault.ID, Kind: first.Fault.Name, Name: histories.FaultTitle(first.Fault.Name),
-			Target: first.Fault.Target, Inject: first.Time,
+			Target: first.Fault.Target, Inject: first.Time, LosesPower: IsPowerFailure(first.Fault),
 		}
 		for _, e := range step.Events {
 			fault.note(e)

@@ -9,19 +9,23 @@ type Mechanism string
 const (
 	// CommitWithoutMajority: a leader acknowledged a write that no majority had.
 	CommitWithoutMajority Mechanism = "commit-without-majority"
-	// StaleMatchIndex is like CommitWithoutMajority, but the leader had led an earlier term too, and a follower of that
-	// term would have completed the majority.
+	// StaleMatchIndex is like CommitWithoutMajority, but the leader had sent uncommitted entries in an earlier term of its
+	// own, whose acknowledgements it may have counted.
 	StaleMatchIndex Mechanism = "stale-match-index"
 	// OverwrittenRequest: a node acknowledged an uncommitted write after it had heard from a later leader.
 	OverwrittenRequest Mechanism = "overwritten-request"
 	// OldEntryCounted: an entry reached a majority only in a later term, and was replaced after it had been committed.
 	OldEntryCounted Mechanism = "old-entry-counted"
+	// OldLeaderAccepted: a majority stored the write of a leader after another one had won a later term.
+	OldLeaderAccepted Mechanism = "old-leader-accepted"
 	// OutdatedLeader: a node was elected without a write that a majority had.
 	OutdatedLeader Mechanism = "outdated-leader"
 	// EntryRemoved: a running follower removed an acknowledged write before another leader was elected.
 	EntryRemoved Mechanism = "entry-removed"
 	// Unsynced: a power failure took an acknowledged write from a node that had been counted.
 	Unsynced Mechanism = "unsynced"
+	// UnsyncedSnapshot is like Unsynced, but the node had synced the write before it moved it into another file.
+	UnsyncedSnapshot Mechanism = "unsynced-snapshot"
 	// LostAtRestart: a node lacked an acknowledged write after a restart without a power failure.
 	LostAtRestart Mechanism = "lost-at-restart"
 	// NotApplied: a node has stored a committed write, but its state never has it.
@@ -32,6 +36,8 @@ const (
 const (
 	// UnconfirmedRead: a node answered a read that no majority can have confirmed.
 	UnconfirmedRead Mechanism = "unconfirmed-read"
+	// ClockLease is like UnconfirmedRead, while a fault had changed the clock of that node.
+	ClockLease Mechanism = "clock-lease"
 	// EarlyRead: a node answered a read before it had applied a committed write.
 	EarlyRead Mechanism = "early-read"
 	// DeniedWrite: a write took effect although it had definitely failed.
@@ -50,7 +56,7 @@ const (
 	ForgottenTerm Mechanism = "forgotten-term"
 	// FailedStart: a node did not start from the files that a crash had left.
 	FailedStart Mechanism = "failed-start"
-	// StalledReplication: a connected quorum had a lasting leader, but committed nothing.
+	// StalledReplication: a connected quorum had a lasting leader, but did not serve.
 	StalledReplication Mechanism = "stalled-replication"
 	// StalledElection: a connected quorum had no lasting leader.
 	StalledElection Mechanism = "stalled-election"

@@ -1,0 +1,246 @@
+package story
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/run/evidence"
+	"github.com/capsize-raft/capsize/internal/run/follow"
+)
+
+// wrongAnswers are the mechanisms in which the write should not have been acknowledged or returned.
+var wrongAnswers = []evidence.Mechanism{
+	evidence.CommitWithoutMajority, evidence.StaleMatchIndex, evidence.OverwrittenRequest, evidence.OldEntryCounted,
+	evidence.OldLeaderAccepted,
+}
+
+// events returns what happened to a write, without the elections and the faults. The last event is the wrong answer.
+func (w *Write) events(m evidence.Mechanism) (events []event) {
+	c := w.c
+	add := func(at time.Duration, node, text string, i importance, isWrong bool) {
+		e := event{at: at, text: node + " " + text, nodes: []string{node}, importance: i, isWrong: isWrong}
+		events = append(events, e)
+	}
+	if tail, has := c.TailOf(w.tailOwner(m), w.Op.Call); has {
+		events = append(events, tail.event())
+	}
+	name := w.Name()
+	if _, waits := w.Rival(); waits || !w.IsAcknowledged() {
+		at, verb := w.Op.Call, "receives "
+		if stores := w.Stores(w.Shown.Return); len(stores) > 0 && stores[0].Node == w.Leader {
+			at, verb = stores[0].At, "stores "
+		}
+		add(at, w.Leader, verb+name+histories.InTerm(" in term %d", w.Term), essential, false)
+		name = "the write"
+	}
+	add(w.Shown.Return, w.Shown.Node, w.showing(name), essential, slices.Contains(wrongAnswers, m))
+	for _, store := range w.Stores(w.Missed.Call) {
+		if store.Node == w.Missed.Node && store.At > w.Shown.Return {
+			add(store.At, store.Node, "stores the write", relevant, false)
+		}
+	}
+	for _, loss := range w.Losses() {
+		if loss.Crash == nil && m == evidence.EntryRemoved && loss.Node == w.Missed.Node {
+			add(loss.At, loss.Node, "removes the write from its files", essential, true)
+		}
+	}
+	missing := "answers a " + w.Missed.F + " without the write"
+	if w.IsOn(w.Missed.Node, w.Missed.Call) == follow.Yes {
+		missing += ", although it has stored it"
+	}
+	add(w.Missed.Return, w.Missed.Node, missing, essential, true)
+	return events
+}
+
+// tailOwner returns the node whose uncommitted entries matter to a mechanism; "" if there is none.
+func (w *Write) tailOwner(m evidence.Mechanism) string {
+	switch m {
+	case evidence.StaleMatchIndex:
+		return w.Leader
+	case evidence.NotApplied:
+		return w.Missed.Node
+	case evidence.OutdatedLeader:
+		successor, _ := w.Successor()
+		return successor.Node
+	}
+	return ""
+}
+
+// showing describes the answer that showed the write, and who had stored it by then.
+func (w *Write) showing(name string) string {
+	text := "returns " + name + " to a read"
+	if w.IsAcknowledged() {
+		text = "acknowledges " + name
+	}
+	holders := NodesOf(w.Stores(w.Shown.Return))
+	switch {
+	case !w.IsFollowed:
+		return text
+	case len(holders) == 0:
+		return text + ", which no node has stored"
+	case len(holders) == len(w.c.Nodes):
+		return text + ", which all nodes have stored"
+	case w.c.IsMajority(holders):
+		return text + ", which " + lists.And(holders) + " have stored"
+	}
+	return text + ", which only " + lists.And(holders) + " ever stored"
+}
+
+func count(n int, noun string) string {
+	if n == 1 {
+		return "1 " + noun
+	}
+	return fmt.Sprintf("%d %ss", n, noun)
+}
+
+// ending returns the last events of a failure that is not about one write. A run without a script has them only for a
+// stall or two leaders, because nothing selects the faults that matter to another failure.
+func (c *Cluster) ending(f Failure) []event {
+	last := event{at: min(f.At, c.history[len(c.history)-1].Time), text: f.Title, importance: essential, isWrong: true}
+	switch e := f.Result.Evidence.(type) {
+	case *checkers.ServingEvidence:
+		for _, s := range e.Silent {
+			what := "operation"
+			if s.Updates {
+				what = "write"
+			}
+			last.at, last.nodes = s.From+(s.To-s.From)/2, s.Quorum
+			last.text = fmt.Sprintf("No %s succeeds at %s from %s to %s", what, lists.And(s.Quorum), checkers.Clock(s.From),
+				checkers.Clock(s.To))
+			return append(c.tails(s.Quorum, s.From), last)
+		}
+	case *checkers.LivenessEvidence:
+		last.at, last.nodes = min(e.HealedAt+e.Bound, c.history[len(c.history)-1].Time), e.Silent
+		last.text = fmt.Sprintf("No operation succeeds at %s within %s of the last fault", lists.And(e.Silent), e.Bound)
+		return append(c.tails(e.Silent, e.HealedAt), last)
+	case *checkers.LeadersEvidence:
+		for _, conflict := range e.Conflicts {
+			claims := lists.Filter(c.Elections, func(e Election) bool { return e.Term == conflict.Term })
+			if len(claims) > 1 {
+				first, second := claims[0].event(essential), claims[1].event(essential)
+				second.text += " too"
+				second.isWrong = true
+				return []event{first, second}
+			}
+		}
+	}
+	if _, isScript := c.beginning(last.at); !isScript {
+		return nil
+	}
+	return []event{last}
+}
+
+// tails returns the events at which some nodes got uncommitted entries, which a leader must replace before it serves.
+func (c *Cluster) tails(nodes []string, before time.Duration) (events []event) {
+	for _, node := range nodes {
+		if tail, has := c.TailOf(node, before); has {
+			events = append(events, tail.event())
+		}
+	}
+	return events
+}
+
+func (t Tail) event() event {
+	text := fmt.Sprintf("%s accepts %s%s that it cannot commit", t.Node, count(t.Writes, "write"),
+		histories.InTerm(" in term %d", t.Term))
+	return event{at: t.At, text: text, nodes: []string{t.Node}, importance: relevant}
+}
+
+func (e Election) event(i importance) event {
+	text := e.Node + " is elected" + histories.InTerm(" in term %d", e.Term)
+	return event{at: e.At, text: text, nodes: []string{e.Node}, importance: i, isChange: true}
+}
+
+// background returns the elections and the faults around some events, of which the last one is the failure. w may be
+// nil.
+func (c *Cluster) background(events []event, w *Write, m evidence.Mechanism) (more []event) {
+	first := slices.MinFunc(events, func(a, b event) int { return int(a.at - b.at) }).at
+	last := events[len(events)-1]
+	since, _ := c.beginning(first)
+	importanceAt := func(at time.Duration) importance {
+		if at < first {
+			return earlier
+		}
+		return between
+	}
+	for _, election := range c.ElectionsIn(since, last.at) {
+		e := election.event(importanceAt(election.At))
+		if w != nil {
+			e = w.aboutElection(e, election, m)
+		}
+		if !slices.ContainsFunc(events, func(told event) bool { return told.isChange && told.at == e.at }) {
+			more = append(more, e)
+		}
+	}
+	for i := range c.faults {
+		f := &c.faults[i]
+		e := event{at: f.TookEffect, text: c.describeFault(f), nodes: f.Nodes, isChange: true}
+		e.importance = importanceAt(e.at)
+		if slices.ContainsFunc(f.Nodes, func(node string) bool { return slices.Contains(last.nodes, node) }) {
+			e.importance++
+		}
+		if w != nil {
+			e = w.aboutFault(e, m)
+		}
+		if e.text != "" && since <= e.at && e.at <= last.at {
+			more = append(more, e)
+		}
+	}
+	return more
+}
+
+// aboutElection adds to the event of an election what it means for the write.
+func (w *Write) aboutElection(e event, election Election, m evidence.Mechanism) event {
+	if election.At < w.Op.Call || election.Node == w.Leader && election.Term == w.Term {
+		return e
+	}
+	if w.IsOn(election.Node, election.At) == follow.No {
+		e.text += " without the write"
+	}
+	successor, _ := w.Successor()
+	rival, _ := w.Rival()
+	if election == successor || election == rival || election.At <= w.Shown.Return {
+		e.importance = relevant
+	}
+	if election == successor && m == evidence.OutdatedLeader {
+		e.importance = essential
+		e.isWrong = true
+	}
+	return e
+}
+
+// aboutFault adds to the event of a fault which nodes have lost the write at it.
+func (w *Write) aboutFault(e event, m evidence.Mechanism) event {
+	losses := lists.Filter(w.Losses(), func(loss Change) bool { return loss.Crash != nil && loss.Crash.At == e.at })
+	if len(losses) == 0 {
+		return e
+	}
+	e.text += ", and the write disappears from " + lists.And(NodesOf(losses))
+	e.filesAt = losses[len(losses)-1].At
+	e.importance = relevant
+	if m == evidence.Unsynced || m == evidence.UnsyncedSnapshot || m == evidence.LostAtRestart {
+		e.importance = essential
+		e.isWrong = true
+	}
+	return e
+}
+
+// describeFault returns the sentence of a fault; "" for one of the links, which every step shows anyway.
+func (c *Cluster) describeFault(f *evidence.Fault) string {
+	nodes := lists.And(f.Nodes)
+	switch effect := c.effects.Of(f.Kind); {
+	case effect.Links || len(f.Cut) > 0 || len(f.Nodes) == 0:
+		return ""
+	case f.LosesPower:
+		return "The power of " + nodes + " fails"
+	case effect.Process == histories.ProcessPaused:
+		return "A pause stops " + nodes
+	case f.Kind == "kill":
+		return "A crash ends " + nodes
+	}
+	return "The " + f.Name + " fault begins on " + nodes
+}

@@ -1,0 +1,225 @@
+// Package story reconstructs how a cluster came to fail. [Cluster] answers what was true of the nodes at a time,
+// [Write] follows the write that a wrong answer has missed, and [Cluster.Tell] selects the few steps that matter.
+//
+// All of it is evidence from polls, and none of it decides a verdict.
+package story
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/run/evidence"
+	"github.com/capsize-raft/capsize/internal/run/follow"
+)
+
+// Story is the steps that lead to a failure, like the panels of figure 8 in the Raft paper.
+type Story struct {
+	Steps []Step
+	// Write names the write that the steps follow; empty if there is none, or if the files do not show where it was.
+	Write string
+}
+
+// Step is one event, with the state of the cluster right after it.
+type Step struct {
+	At      time.Duration
+	Text    string   // one or two sentences
+	IsWrong bool     // a correct cluster would not have taken it
+	Nodes   []Node   // in the order of the cluster
+	Cut     []string // as in [histories.Fault]
+}
+
+// Node is the state of a node in a [Step].
+type Node struct {
+	Name string
+	Role string // that of its status, "down" or "paused"; empty: unknown
+	Term uint64 // 0: unknown
+	Acts bool   // the step is about it
+	Copy Copy
+}
+
+// Copy is what a node has of the write that a story follows.
+type Copy int
+
+// The states of a copy.
+const (
+	Absent   Copy = iota // or unknown
+	Stored               // and synced, if fsyncs are observed
+	Unsynced             // it is in a file, but no fsync has covered it
+	Lost                 // it was there before
+)
+
+// Failure is what a story leads to.
+type Failure struct {
+	Result    checkers.Result // that has the violation
+	Title     string
+	Mechanism evidence.Mechanism
+	At        time.Duration // of its cause, or [evidence.Untimed]
+}
+
+// Tell returns the story of a failure. It has no steps if no election or fault has led to it.
+func (c *Cluster) Tell(f Failure) Story {
+	if len(c.history) == 0 || len(c.Nodes) == 0 {
+		return Story{}
+	}
+	var w *Write
+	var events []event
+	if all := evidence.Violations([]checkers.Result{f.Result}); len(all) > 0 {
+		w, _ = c.DecisiveWrite(all[0])
+		f.At = all[0].At
+	}
+	if w != nil {
+		events = w.events(f.Mechanism)
+	} else {
+		events = c.ending(f)
+	}
+	if len(events) == 0 {
+		return Story{}
+	}
+	events = mostImportant(append(events, c.background(events, w, f.Mechanism)...))
+	isEventful := slices.ContainsFunc(events, func(e event) bool { return e.isChange || len(c.cutAt(e.at)) > 0 })
+	if len(events) < 2 || !isEventful {
+		return Story{}
+	}
+	s := Story{Steps: c.steps(events, w)}
+	if w != nil && w.IsFollowed {
+		s.Write = w.Name()
+	}
+	return s
+}
+
+// importance decides which events a story has room for. Each value is the greatest number of steps that a story with
+// such an event may have.
+type importance int
+
+const (
+	earlier   importance = 4 // it came before the write
+	between   importance = 5
+	relevant  importance = 6
+	essential importance = 100
+)
+
+// event is a candidate for a step.
+type event struct {
+	at         time.Duration
+	text       string
+	nodes      []string
+	importance importance
+	isWrong    bool
+	isChange   bool          // it is an election or a fault
+	filesAt    time.Duration // when its effect on the files was seen, if that was later
+}
+
+// mostImportant sorts events by their times, and drops the least important ones, of those the earliest first.
+func mostImportant(events []event) []event {
+	slices.SortStableFunc(events, func(a, b event) int { return cmp.Compare(a.at, b.at) })
+	for {
+		least := slices.MinFunc(events, func(a, b event) int { return cmp.Compare(a.importance, b.importance) })
+		if len(events) <= int(least.importance) {
+			return events
+		}
+		at := slices.IndexFunc(events, func(e event) bool { return e.importance == least.importance })
+		events = slices.Delete(events, at, at+1)
+	}
+}
+
+// steps adds the state of the cluster to each event, and says how the links have changed since the one before.
+func (c *Cluster) steps(events []event, w *Write) (steps []Step) {
+	links := c.describeLinks(nil)
+	for i, e := range events {
+		step := Step{At: e.at, Text: e.text + ".", IsWrong: e.isWrong, Cut: c.cutAt(e.at)}
+		if now := c.describeLinks(step.Cut); now != links {
+			links = now
+			step.Text = now + ". " + step.Text
+		}
+		polled := e.at + PollDelay/2 // by then each node has been polled again
+		if i+1 < len(events) {
+			polled = max(e.at, min(polled, events[i+1].at-1))
+		}
+		for _, name := range c.Nodes {
+			node := c.nodeAt(name, e.at, polled)
+			node.Acts = slices.Contains(e.nodes, name)
+			if w != nil && w.IsFollowed {
+				node.Copy = w.copyOn(name, max(e.at, e.filesAt))
+			}
+			step.Nodes = append(step.Nodes, node)
+		}
+		steps = append(steps, step)
+	}
+	return steps
+}
+
+// nodeAt returns the role of a node at a time. A follower or candidate has that of a poll a moment later, because an
+// election changes the voters before any poll can show it.
+func (c *Cluster) nodeAt(name string, at, polled time.Duration) Node {
+	status := c.StatusAt(name, at)
+	if later := c.StatusAt(name, polled); later.Up && !leads(later) && !leads(status) {
+		status = later
+	}
+	node := Node{Name: name, Role: status.Role, Term: status.Term}
+	for i := range c.faults {
+		f := &c.faults[i]
+		if !isActive(f, at) || !slices.Contains(f.Nodes, name) {
+			continue
+		}
+		switch effect := c.effects.Of(f.Kind); {
+		case effect.Process == histories.ProcessPaused:
+			node.Role = "paused"
+		case effect.Process == histories.ProcessEnded && effect.Silences:
+			node = Node{Name: name, Role: "down"}
+		}
+	}
+	return node
+}
+
+// copyOn returns what a node had of the write at a time.
+func (w *Write) copyOn(node string, at time.Duration) Copy {
+	isOwn := func(c Change) bool { return c.Node == node && c.At <= at }
+	switch {
+	case !slices.ContainsFunc(w.Stores(at+1), isOwn):
+		return Absent
+	case slices.ContainsFunc(w.Losses(), isOwn) && w.IsOn(node, at) != follow.Yes:
+		return Lost
+	case w.c.keys.SeesSyncs(node) && w.c.keys.IsSynced(node, w.key, at) == follow.No:
+		return Unsynced
+	}
+	return Stored
+}
+
+// describeLinks says in a sentence who cannot reach whom.
+func (c *Cluster) describeLinks(cut []string) string {
+	isCut := func(from, to string) bool { return slices.Contains(cut, from+">"+to) }
+	var groups [][]string // of nodes that reach the same nodes
+	var oneWay []string
+	for _, node := range c.Nodes {
+		reached := lists.Filter(c.Nodes, func(other string) bool { return !isCut(node, other) })
+		if !slices.ContainsFunc(groups, func(group []string) bool { return slices.Equal(group, reached) }) {
+			groups = append(groups, reached)
+		}
+		if unreached := lists.Filter(c.Nodes, func(other string) bool { return isCut(node, other) }); len(unreached) > 0 {
+			oneWay = append(oneWay, node+" cannot reach "+strings.Join(unreached, " or "))
+		}
+	}
+	alone := slices.Concat(lists.Filter(groups, func(group []string) bool { return len(group) == 1 })...)
+	joined := lists.Filter(groups, func(group []string) bool { return len(group) > 1 })
+	switch isSplit := len(slices.Concat(groups...)) == len(c.Nodes); {
+	case len(oneWay) == 0:
+		return "All nodes are connected"
+	case !isSplit && len(oneWay) <= 2:
+		return strings.Join(oneWay, ", and ")
+	case !isSplit:
+		return "Some links are cut"
+	case len(joined) == 0:
+		return "All links are cut"
+	case len(joined) == 1 && len(alone) == 1:
+		return alone[0] + " is cut off"
+	case len(joined) == 2 && len(alone) == 0:
+		return fmt.Sprintf("%s are cut off from %s", lists.And(joined[0]), lists.And(joined[1]))
+	}
+	return "Only " + lists.Join(joined, ", and ", lists.And) + " are connected"
+}

@@ -1,0 +1,296 @@
+package causes
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/run/evidence"
+	"github.com/capsize-raft/capsize/internal/run/follow"
+	"github.com/capsize-raft/capsize/internal/run/story"
+)
+
+// mechanismPlaces has the part of Raft that prevents each way of losing a write.
+var mechanismPlaces = map[evidence.Mechanism]place{
+	evidence.CommitWithoutMajority: part(majorityFirst, server, replication),
+	evidence.StaleMatchIndex: part("whether a new leader resets matchIndex, and ignores acknowledgements of earlier terms",
+		replication),
+	evidence.OverwrittenRequest: part("whether a waiting request checks the term of the entry that is applied at its index",
+		server),
+	evidence.OldEntryCounted: part("whether a leader commits an entry of an earlier term by counting replicas (figure 8)",
+		replication),
+	evidence.OldLeaderAccepted: part("whether a follower keeps its term, and rejects the appends of an earlier one",
+		consensus, storage),
+	evidence.OutdatedLeader: part("how voters compare logs (last term, then length), and which votes a candidate counts",
+		consensus),
+	evidence.EntryRemoved: part("whether a follower truncates its log only at a conflict, also for a late append or snapshot",
+		replication, snapshot),
+	evidence.Unsynced: part(syncFirst, storage),
+	evidence.UnsyncedSnapshot: part("whether a snapshot or a new log file, and its directory, are synced before the old "+
+		"log is removed", storage, snapshot),
+	evidence.LostAtRestart: part("what a node writes before it acknowledges an entry, and what a start restores", storage),
+	evidence.NotApplied: part("whether a follower commits only entries that match the leader's, and which it truncates "+
+		"or skips", replication, snapshot),
+}
+
+// followedWrite is [Run.lostWrite] if the files of the nodes show where the write was.
+func (r *Run) followedWrite() Cause {
+	if r.Keys == nil {
+		return Cause{}
+	}
+	return r.lostWrite(true)
+}
+
+// unfollowedWrite is [Run.lostWrite] if only the links and the roles are known.
+func (r *Run) unfollowedWrite() Cause { return r.lostWrite(false) }
+
+// lostWrite follows a write that a node has missed for good: who stored it, who acknowledged it, and who was elected
+// without it.
+func (r *Run) lostWrite(isFollowed bool) Cause {
+	if len(r.Violations) == 0 || r.changesMembers() {
+		return Cause{}
+	}
+	v := r.Violations[0]
+	w, found := r.cluster().DecisiveWrite(v)
+	if !found || w.IsFollowed != isFollowed || slices.Contains(w.ReturnedLater(), w.Missed.Node) {
+		return Cause{}
+	}
+	mayOnlyLag := v.Anomaly == checkers.StaleRead && !w.IsSkipped()
+	if mayOnlyLag || !w.IsFollowed && w.Op.Attempts > 1 {
+		return Cause{}
+	}
+	c := r.prematureAnswer(w)
+	if c.Text == "" && w.IsFollowed {
+		c = r.lossAfterCommit(w)
+	}
+	if c.Text == "" {
+		return Cause{}
+	}
+	c.Certainty = "possible: the links and the polled roles suggest it, but the nodes' files were not observed"
+	if w.IsFollowed {
+		c.Text = describeStores(w) + " " + c.Text
+		c.Certainty = "likely: the nodes' files were searched for the key, and their roles were polled"
+	}
+	return c.in(mechanismPlaces[c.Mechanism])
+}
+
+// describeStores says who stored a write and when. Nodes that did so together share the time of the last one.
+func describeStores(w *story.Write) string {
+	const together = 50 * time.Millisecond
+	stores := w.Stores(w.Missed.Call)
+	if len(stores) == 0 {
+		return "No node was seen to store " + w.Name() + "."
+	}
+	var parts []string
+	for len(stores) > 0 {
+		group := lists.Filter(stores, func(s story.Change) bool { return s.At <= stores[0].At+together })
+		verb := ""
+		if len(parts) == 0 {
+			verb = " stored " + w.Name()
+		}
+		parts = append(parts, lists.And(story.NodesOf(group))+verb+" at "+checkers.Clock(group[len(group)-1].At))
+		stores = stores[len(group):]
+	}
+	return strings.Join(parts, ", and ") + "."
+}
+
+// describeAnswer says who showed in which term that a write had taken effect. It is the beginning of a sentence.
+func (r *Run) describeAnswer(w *story.Write) string {
+	name := w.Name()
+	if w.IsFollowed { // an earlier sentence names it
+		name = "it"
+	}
+	did := " returned " + name + " to a read"
+	if w.IsAcknowledged() {
+		did = " acknowledged " + name
+	}
+	term := ""
+	if status := r.cluster().StatusAt(w.Shown.Node, w.Shown.Return); status.Role == "leader" {
+		term = histories.InTerm(" in term %d", status.Term)
+	}
+	return w.Shown.Node + did + term + " at " + checkers.Clock(w.Shown.Return)
+}
+
+func describeElection(e story.Election) string {
+	return e.Node + " was elected" + histories.InTerm(" in term %d", e.Term)
+}
+
+// prematureAnswer: the write was not committed when a node acknowledged or returned it.
+func (r *Run) prematureAnswer(w *story.Write) Cause {
+	cluster := r.cluster()
+	answer := r.describeAnswer(w)
+	hadMajority := w.IsFollowed && cluster.IsMajority(story.NodesOf(w.Stores(w.Shown.Return)))
+	if cluster.IsIsolated(w.Leader, w.Op.Call, w.Shown.Return) && !hadMajority {
+		return r.withoutMajority(w, answer+", although it could reach no majority.")
+	}
+	rival, hasRival := w.Rival()
+	if !hasRival {
+		return Cause{}
+	}
+	took := rival.Node + " took over" + histories.InTerm(" in term %d", rival.Term) + " while " + w.Leader +
+		" was cut off with it"
+	own := lists.Filter(cluster.ElectionsIn(rival.At, w.Shown.Return), func(e story.Election) bool {
+		return w.IsOn(e.Node, e.At) == follow.Yes || !w.IsFollowed && e.Node == w.Leader
+	})
+	switch {
+	case w.IsFollowed && !hadMajority, !w.IsFollowed && len(own) == 0:
+		if !w.IsAcknowledged() { // a read cannot get the answer of another request
+			return Cause{Mechanism: evidence.NotApplied, At: w.Shown.Return, Text: took + ". " + answer + " nevertheless."}
+		}
+		return Cause{
+			Mechanism: evidence.OverwrittenRequest, At: w.Shown.Return,
+			Text: took + ". " + answer + ", after the new leader could replace the entry.",
+		}
+	case len(own) == 0 || cluster.HasCommitted(own[len(own)-1]):
+		return Cause{}
+	}
+	text := fmt.Sprintf("%s, although the entry is from an earlier term.", answer)
+	if successor, found := w.Successor(); found {
+		text += " " + describeElection(successor) + " without it."
+	}
+	return Cause{Mechanism: evidence.OldEntryCounted, At: w.Shown.Return, Text: text}
+}
+
+// withoutMajority is the cause for a leader that has counted too few nodes, or the wrong ones.
+func (r *Run) withoutMajority(w *story.Write, text string) Cause {
+	c := Cause{Mechanism: evidence.CommitWithoutMajority, At: w.Shown.Return, Text: text}
+	tail, hasTail := r.cluster().TailOf(w.Leader, w.Op.Call)
+	restarted := slices.ContainsFunc(r.cluster().Crashes(tail.At, w.Op.Call), func(crash story.Crash) bool {
+		return crash.Node == w.Leader
+	})
+	if hasTail && tail.Term < w.Term && !restarted {
+		c.Mechanism = evidence.StaleMatchIndex
+		c.Text += fmt.Sprintf(" It had also led term %d, in which it sent entries that were not committed.", tail.Term)
+	}
+	return c
+}
+
+// lossAfterCommit explains by the files how a write got lost that a majority could have had.
+func (r *Run) lossAfterCommit(w *story.Write) Cause {
+	cluster := r.cluster()
+	answer := r.describeAnswer(w)
+	successor, hasSuccessor := w.Successor()
+	until := w.Missed.Call
+	if hasSuccessor {
+		until = successor.At
+	}
+	holders := story.NodesOf(w.Stores(until))
+	if !cluster.IsMajority(holders) {
+		return r.neverStored(w, holders)
+	}
+	for _, loss := range w.Losses() {
+		// A running node drops the entry rightly if the new leader lacks it, and a poll may show that leader late.
+		isOwnLoss := loss.Crash != nil && loss.Crash.At <= until || loss.At <= until && loss.Node == w.Missed.Node
+		holders = lists.Filter(holders, func(node string) bool { return !isOwnLoss || node != loss.Node })
+		if isOwnLoss && (!cluster.IsMajority(holders) || loss.Node == w.Missed.Node) {
+			c := describeLoss(loss)
+			c.Text = answer + ". " + c.Text
+			return c
+		}
+	}
+	if hasSuccessor {
+		text := answer + ". " + describeElection(successor) + " without it, although a majority had it."
+		if tail, hasTail := cluster.TailOf(successor.Node, successor.At); hasTail && tail.Term < w.Term {
+			text += fmt.Sprintf(" The log of %s ended with uncommitted writes of term %d.", tail.Node, tail.Term)
+		}
+		return r.unlessOvertaken(w, Cause{Mechanism: evidence.OutdatedLeader, At: successor.At, Text: text})
+	}
+	if w.IsOn(w.Missed.Node, w.Missed.Call) != follow.Yes {
+		c := Cause{Mechanism: evidence.NotApplied, At: w.Missed.Return}
+		if len(cluster.Elections) == 0 { // nothing reports roles, and a follower gets its entries from a leader
+			c.Mechanism = evidence.OutdatedLeader
+		}
+		c.Text = fmt.Sprintf("%s. %s did not store it, and went on without it.", answer, w.Missed.Node)
+		return r.unlessOvertaken(w, c)
+	}
+	return r.notApplied(w)
+}
+
+// unlessOvertaken returns a cause, unless another node had won a later term before a majority stored the write. Some
+// voter of that node has then accepted an append of the earlier term.
+func (r *Run) unlessOvertaken(w *story.Write, c Cause) Cause {
+	for _, e := range r.cluster().ElectionsIn(0, w.Op.Call) {
+		if w.Term > 0 && e.Term > w.Term && e.Node != w.Leader {
+			text := fmt.Sprintf("%s, although %s had already won term %d.", r.describeAnswer(w), e.Node, e.Term)
+			return Cause{Mechanism: evidence.OldLeaderAccepted, At: w.Shown.Return, Text: text}
+		}
+	}
+	return c
+}
+
+// neverStored explains a write that never was in the files of a majority. A follower that crashed may have had it in a
+// buffer.
+func (r *Run) neverStored(w *story.Write, holders []string) Cause {
+	answer := r.describeAnswer(w)
+	for _, crash := range r.cluster().Crashes(w.Op.Call, w.Missed.Call) {
+		if slices.Contains(holders, crash.Node) || !r.cluster().Reaches(w.Leader, crash.Node, w.Op.Call, w.Shown.Return) {
+			continue
+		}
+		c := Cause{Mechanism: evidence.LostAtRestart, At: crash.At}
+		if crash.LosesPower {
+			c.Mechanism = evidence.Unsynced
+		}
+		c.Text = fmt.Sprintf("%s. %s could have received it, but was not seen to store it before its %s at %s.", answer,
+			crash.Node, crashName(crash), checkers.Clock(crash.At))
+		return c
+	}
+	return r.withoutMajority(w, answer+", although no majority had stored it.")
+}
+
+func crashName(crash story.Crash) string {
+	if crash.LosesPower {
+		return "power failure"
+	}
+	return "crash"
+}
+
+// describeLoss returns the cause for a node that had a committed write, and no longer has it.
+func describeLoss(loss story.Change) Cause {
+	if loss.Crash == nil {
+		text := fmt.Sprintf("%s removed it from its files at %s, while it was running.", loss.Node, checkers.Clock(loss.At))
+		return Cause{Mechanism: evidence.EntryRemoved, At: loss.At, Text: text}
+	}
+	c := Cause{Mechanism: evidence.LostAtRestart, At: loss.Crash.At}
+	c.Text = fmt.Sprintf("%s lost it in the %s at %s", loss.Node, crashName(*loss.Crash), checkers.Clock(c.At))
+	switch {
+	case !loss.Crash.LosesPower:
+	case loss.WasSynced:
+		c.Mechanism = evidence.UnsyncedSnapshot
+		c.Text += ", although it had synced it once"
+	default:
+		c.Mechanism = evidence.Unsynced
+		c.Text += ", which discards what was not synced"
+	}
+	c.Text += "."
+	return c
+}
+
+// notApplied: the node that missed a write has it in its files. It may have skipped the entry, or have replaced it in a
+// log that is only appended to.
+func (r *Run) notApplied(w *story.Write) Cause {
+	node := w.Missed.Node
+	c := Cause{Mechanism: evidence.NotApplied, At: w.Missed.Return}
+	c.Text = fmt.Sprintf("%s. %s has it in its files, but answered without it.", r.describeAnswer(w), node)
+	var stored time.Duration
+	for _, store := range w.Stores(w.Missed.Call) {
+		if store.Node == node {
+			stored = store.At
+		}
+	}
+	for _, crash := range r.cluster().Crashes(stored, w.Missed.Call) {
+		if crash.Node == node {
+			c.Mechanism = evidence.LostAtRestart
+			c.Text += fmt.Sprintf(" It had restarted after its %s at %s.", crashName(crash), checkers.Clock(crash.At))
+			return c
+		}
+	}
+	if tail, hasTail := r.cluster().TailOf(node, stored); hasTail {
+		c.Text += fmt.Sprintf(" It had uncommitted writes%s, which it may have applied instead.",
+			histories.InTerm(" of term %d", tail.Term))
+	}
+	return c
+}
