@@ -16,6 +16,10 @@ type Known struct {
 	Match string `yaml:"match,omitempty"`
 	// Note is shown with the count, such as the number of an issue.
 	Note string `yaml:"note,omitempty"`
+	// Rule restricts the entry to the script of one rule of Raft, such as vote-for-newer-log.
+	Rule string `yaml:"rule,omitempty"`
+	// Fault restricts the entry to runs in which this fault takes effect, or with "none" to runs without faults.
+	Fault string `yaml:"fault,omitempty"`
 }
 
 func (s *Spec) checkKnown() error {
@@ -23,7 +27,7 @@ func (s *Spec) checkKnown() error {
 		if err := known.Entry(entry).Validate(); err != nil {
 			return fmt.Errorf("known[%d].%w", i, err)
 		}
-		isSame := func(other Known) bool { return other.Kind == entry.Kind && other.Match == entry.Match }
+		isSame := func(other Known) bool { return known.Entry(other).String() == known.Entry(entry).String() }
 		if first := slices.IndexFunc(s.Known, isSame); first < i {
 			return fmt.Errorf("known[%d]: it repeats known[%d]", i, first)
 		}

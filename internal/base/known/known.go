@@ -14,7 +14,13 @@ type Entry struct {
 	Kind  string `json:"kind" mask:"-"`
 	Match string `json:"match,omitempty"` // a regular expression for a part of the text; empty: any text
 	Note  string `json:"note,omitempty"`  // for people, such as the number of an issue
+	// Rule and Fault restrict the entry to some runs: see [List.In].
+	Rule  string `json:"rule,omitempty" mask:"-"`
+	Fault string `json:"fault,omitempty" mask:"-"`
 }
+
+// NoFault is the Fault of an entry for runs in which no fault takes effect.
+const NoFault = "none"
 
 // Crash is the kind of an unexpected exit.
 const Crash = "crash"
@@ -43,6 +49,9 @@ func (e Entry) Validate() error {
 	if e.Match == "" && isOfProcess(e.Kind) {
 		return fmt.Errorf("match: want a pattern for the node's output, because every %s would be known otherwise", e.Kind)
 	}
+	if isOfProcess(e.Kind) && e.Rule+e.Fault != "" { // a run restarts such a process before it knows its later faults
+		return fmt.Errorf("kind: a %s is known by its match alone, without rule or fault", e.Kind)
+	}
 	pattern, err := regexp.Compile(e.Match)
 	if err != nil {
 		return fmt.Errorf("match: %w", err)
@@ -64,14 +73,32 @@ func (e Entry) Matches(kind, text string) bool {
 
 // String returns the entry in YAML, without its note.
 func (e Entry) String() string {
-	if e.Match == "" {
-		return "{kind: " + e.Kind + "}"
+	text := "{kind: " + e.Kind
+	if e.Rule != "" {
+		text += ", rule: " + e.Rule
 	}
-	return fmt.Sprintf("{kind: %s, match: '%s'}", e.Kind, strings.ReplaceAll(e.Match, "'", "''"))
+	if e.Fault != "" {
+		text += ", fault: " + e.Fault
+	}
+	if e.Match != "" {
+		text += ", match: '" + strings.ReplaceAll(e.Match, "'", "''") + "'"
+	}
+	return text + "}"
 }
 
 // List is all entries of a system.
 type List []Entry
+
+// In returns the entries that apply to a run. It has played the script of a rule, or none if that is empty, and faults
+// names those that have taken effect.
+func (l List) In(rule string, faults []string) List {
+	if len(faults) == 0 {
+		faults = []string{NoFault}
+	}
+	return slices.DeleteFunc(slices.Clone(l), func(e Entry) bool {
+		return e.Rule != "" && e.Rule != rule || e.Fault != "" && !slices.Contains(faults, e.Fault)
+	})
+}
 
 // Find returns the position of the first entry that matches a finding, or -1.
 func (l List) Find(kind, text string) int {

@@ -14,14 +14,24 @@ import (
 // maxPatternRunes is how much of a line a suggested pattern describes.
 const maxPatternRunes = 240
 
+const (
+	// dateWord matches the name of a month or of a day.
+	dateWord = `(?i:(?:jan(?:uary)?|feb(?:ruary)?|mar(?:ch)?|apr(?:il)?|may|june?|july?|aug(?:ust)?|sep(?:t|tember)?` +
+		`|oct(?:ober)?|(?:nov|dec)(?:ember)?|(?:mon|tues?|wed(?:nes)?|thu(?:rs)?|fri|sat(?:ur)?|sun)(?:day)?)\b)`
+	// timestamp matches a time of day with the date and the zone around it, in any order.
+	timestamp = `\b(?:(?:` + dateWord + `|\d{1,4})[ ,./:T-]{1,2}){0,5}\d{1,2}:\d\d:\d\d(?:[.,]\d+)?` +
+		`(?:Z| ?[+-]\d\d:?\d\d| (?:[AP]M|UTC|GMT|CES?T|[ECMP][SD]T|\d{4})\b)*`
+)
+
 var (
 	// varying matches what differs between two occurrences of one bug. Its groups are an absolute path with the
-	// character before it, an address or an identifier, and a number.
-	varying = lazy.Compile(`([\s="']/[^\s:"']+)|\b(0x[0-9a-f]+|[0-9a-f]{8,})\b|(\d+(?:\.\d+)*(?:[nµm]?s\b)?)`)
+	// character before it, a timestamp, an address or an identifier, and a number.
+	varying = lazy.Compile(`([\s="']/[^\s:"']+)|(` + timestamp + `)|\b(0x[0-9a-f]+|[0-9a-f]{8,})\b` +
+		`|(\d+(?:\.\d+)*(?:[nµm]?s\b)?)`)
 	// sourceFile matches the text before the number of a line in the source, which tells two bugs with one message apart.
 	sourceFile = lazy.Compile(`\.(c|cc|cpp|h|rs|go|zig):$`)
 	// timePrefix matches the time with which a logger begins a line.
-	timePrefix = lazy.Compile(`^[\[\d][\d\s/:.,+TZ\[\]-]*\s`)
+	timePrefix = lazy.Compile(`^(\[?` + timestamp + `\]?|[\[\d][\d\s/:.,+TZ\[\]-]*)\s`)
 	// hidden matches a word with a masked secret, which the real text has in its place.
 	hidden = lazy.Compile(`\S*` + secrets.Redacted + `\S*`)
 	// goFrame matches a function in a stack trace of Go.
@@ -31,8 +41,8 @@ var (
 		`|^fatal error: `)
 )
 
-// Suggest returns the entry for findings like one of a kind that line describes. Numbers and paths may differ in them.
-// after are the lines that follow it, of which a stack trace may name the function that has failed.
+// Suggest returns the entry for findings like one of a kind that line describes. Numbers, times and paths may differ in
+// them. after are the lines that follow it, of which a stack trace may name the function that has failed.
 func Suggest(kind, line string, after []string) Entry {
 	pattern := patternOf(line)
 	if function := failedFunction(after); function != "" && ofRuntime.MatchString(line) {
@@ -60,7 +70,7 @@ func patternOf(line string) string {
 		}
 	}
 	for _, at := range varying.FindAllStringSubmatchIndex(line, -1) {
-		isPath, isNumber := at[2] >= 0, at[6] >= 0
+		isPath, isTime, isNumber := at[2] >= 0, at[4] >= 0, at[8] >= 0
 		end := at[0]
 		if isPath {
 			end++
@@ -69,6 +79,9 @@ func patternOf(line string) string {
 		written = at[1]
 		switch {
 		case runes >= maxPatternRunes:
+		case isTime && at[0] == 0: // a pattern of only a timestamp would match every line
+		case isTime:
+			pattern.WriteString(`.+`)
 		case isNumber && sourceFile.MatchString(line[:at[0]]):
 			literal(line[at[0]:at[1]])
 		case isNumber && strings.Trim(line[at[0]:at[1]], "0123456789") == "":
@@ -78,7 +91,7 @@ func patternOf(line string) string {
 		}
 	}
 	literal(line[written:])
-	return pattern.String()
+	return strings.TrimSpace(pattern.String())
 }
 
 // failedFunction returns the first function in a stack trace of Go that is not the runtime's, without the directory of

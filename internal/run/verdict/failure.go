@@ -271,6 +271,9 @@ func failedStart(r *checkers.Run, f failure) string {
 	if f.kind != known.Crash || len(f.nodes) != 1 {
 		return ""
 	}
+	if when := outsideCluster(r, f.nodes[0], f.to); when != "" {
+		return when
+	}
 	switch stop := evidence.StoppedBy(r.History, r.Faults, f.nodes[0], f.to); {
 	case stop == nil:
 		return ""
@@ -278,8 +281,33 @@ func failedStart(r *checkers.Run, f failure) string {
 		return afterPowerFailure
 	case evidence.Damages(stop) || r.Faults.Of(stop.Name).Process != histories.ProcessEnded:
 		return " after its " + histories.FaultTitle(stop.Name) + " fault"
+	case !slices.ContainsFunc(evidence.Faults(r.History), func(step evidence.Fault) bool {
+		return step.ID == stop.ID && isHealing(&step, f.to)
+	}):
+		return " while it was being stopped"
 	}
 	return " after its restart"
+}
+
+// isHealing reports whether the nemesis had begun to heal a fault at a time.
+func isHealing(fault *evidence.Fault, at time.Duration) bool {
+	return fault.HasHeal && fault.Heal <= at || fault.End(histories.Forever) <= at
+}
+
+// outsideCluster says that a node was leaving or joining the cluster at a time; "" if it was an ordinary member.
+func outsideCluster(r *checkers.Run, node string, at time.Duration) string {
+	for _, fault := range slices.Backward(evidence.Faults(r.History)) {
+		effect := r.Faults[fault.Kind] // nothing is assumed of an unknown fault
+		isActive := fault.Inject <= at && at <= fault.End(histories.Forever) && (fault.HasEffect || fault.Trouble == "")
+		switch {
+		case !effect.Rejoins || !isActive || !slices.Contains(fault.Nodes, node):
+		case isHealing(&fault, at) || effect.Process != histories.ProcessEnded:
+			return " while it joined the cluster"
+		default:
+			return " after its removal"
+		}
+	}
+	return ""
 }
 
 // targetOf returns the words by which a title refers to the node of a failure that a fault acts on; "" for none.

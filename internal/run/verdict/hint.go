@@ -1,45 +1,132 @@
 package verdict
 
 import (
+	"fmt"
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/known"
 	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/internal/run/story"
 )
 
 // hintFor says what to add to the system file so that the finding of an invalid run is none any more. Its lines of YAML
-// can be pasted as they are.
-func hintFor(j *rundir.Judgement, o Options) string {
+// can be pasted as they are. listed are the entries that the file has.
+func hintFor(j *rundir.Judgement, run *checkers.Run, rule string, o Options, listed known.List) string {
 	result := evidence.Deciding(j.Verdict, j.Results)
 	if j.Status != rundir.StatusInvalid || result == nil {
 		return ""
 	}
-	entry := entryFor(*result, entryKind(j.Kind))
-	purpose := "To go past this finding"
-	if entry.Kind == string(checkers.StaleRead) { // every weaker consistency model would give up more than reads
-		purpose = "If the system does not promise linearizable reads, allow stale reads and nothing else. To do so"
+	if hint := removalHint(*result, run, o); hint != "" {
+		return hint
 	}
+	isAdded := slices.ContainsFunc(o.Registered, func(c checkers.Checker) bool { return c.Name() == result.Checker })
+	entry := entryFor(*result, entryKind(j.Kind), isAdded)
+	purpose := "To go past this finding"
 	switch {
 	case entry.Kind == known.Crash && entry.Match == "":
-		return "No line of the node's output reads like the reason for its exit. To go past this finding, add an entry " +
-			"of the kind crash to the list known in the system file, with a match for the line that is."
+		return "No line of the node's output reads like the reason for its exit. To go past this finding,\n" +
+			"add an entry of the kind crash to the list known in the system file, with a match for the line that is."
 	case entry.Validate() != nil:
 		return ""
-	case len(o.Known) == 0:
+	case entry.Match != "":
+	case entry.Kind == string(checkers.StaleRead) && isNothingLost(j.Results, run):
+		// Every weaker consistency model would give up more than reads.
+		purpose = "If the system does not promise linearizable reads, allow stale reads and nothing else.\nTo do so"
+	case rule != "":
+		entry.Rule = rule
+	default:
+		entry.Fault = faultBefore(run, failureOf(result, evidence.NewWallClock(run.Started, run.History, j.Results)))
+	}
+	if _, isStall := result.Evidence.(*checkers.ServingEvidence); isStall {
+		purpose = "If a quorum may take longer, raise serve-within in the system file, or set it to none.\n" + purpose
+	}
+	if len(listed) == 0 {
 		return purpose + ", add to the system file:\nknown:\n  - " + entry.String()
 	}
 	return purpose + ", add to the list known in the system file:\n  - " + entry.String()
 }
 
-// entryFor returns the entry for the first finding of a result that counts. kind is that of the run.
-func entryFor(result checkers.Result, kind string) known.Entry {
+// removalHint names members.exits for a node that has exited without a crash while it was no member; otherwise "".
+func removalHint(result checkers.Result, run *checkers.Run, o Options) string {
+	exits, isExit := result.Evidence.(*checkers.ExitsEvidence)
+	if !isExit {
+		return ""
+	}
+	at := slices.IndexFunc(exits.Ends, func(end checkers.ProcessEnd) bool { return end.Excused == "" })
+	if at < 0 || exits.Ends[at].Exit == nil || outsideCluster(run, exits.Ends[at].Node, exits.Ends[at].Time) == "" {
+		return ""
+	}
+	exit := exits.Ends[at].Exit
+	line, isCrash := checkers.CauseOf(exit.Tail)
+	if isCrash || exit.Signal != "" {
+		return ""
+	}
+	const purpose = "If a node may exit when it is no member, "
+	pattern := known.Suggest(known.Crash, new(mask.Mask).Text(line), nil).Match
+	quoted := "'" + strings.ReplaceAll(pattern, "'", "''") + "'"
+	switch {
+	case pattern == "":
+		return purpose + "let it log a line for members.exits in the system file, or exit with status 0."
+	case o.JoinErrors != nil:
+		return purpose + "let members.exits in the system file also match " + quoted + "."
+	}
+	return purpose + "set members.exits in the system file, by adding to members:\n  exits: " + quoted
+}
+
+// isNothingLost reports whether the evidence shows that the first violation is only a late answer, and whether no other
+// one shows a loss or a wrong state.
+func isNothingLost(results []checkers.Result, run *checkers.Run) bool {
+	violations := evidence.Violations(results)
+	showsLoss := func(v checkers.Violation) bool {
+		return v.Anomaly == checkers.DivergedReplica || slices.Contains(lossKinds, operationsFailure(v).kind)
+	}
+	isAboutNodes := func(r checkers.Result) bool {
+		return r.Verdict == checkers.Invalid && len(evidence.Violations([]checkers.Result{r})) == 0
+	}
+	if len(violations) == 0 || slices.ContainsFunc(violations, showsLoss) || slices.ContainsFunc(results, isAboutNodes) {
+		return false
+	}
+	write, found := story.NewCluster(run.History, run.Nodes, run.Faults, nil).DecisiveWrite(violations[0])
+	return found && write.IsKept()
+}
+
+// faultBefore returns the fault to which an entry restricts a failure. Of those that took effect before it, that is one
+// which damages files, or else one which acts on a process, because these are rarer than faults of links.
+func faultBefore(run *checkers.Run, f failure) string {
+	const recently = 5 * time.Second
+	name, best := known.NoFault, -1
+	for _, fault := range evidence.Faults(run.History) {
+		rank := 0
+		switch {
+		case !fault.HasEffect:
+			continue
+		case f.to > 0 && (fault.TookEffect > f.to || fault.End(histories.Forever) < f.from-recently):
+		case fault.LosesPower || fault.Kind == "disk":
+			rank = 3
+		case !run.Faults.Of(fault.Kind).Links && len(fault.Cut) == 0:
+			rank = 2
+		default:
+			rank = 1
+		}
+		if rank >= best {
+			name, best = fault.Kind, rank
+		}
+	}
+	return name
+}
+
+// entryFor returns the entry for the first finding of a result that counts. kind is that of the run. A checker that
+// the user has added has no other kinds, so the message must tell its findings apart.
+func entryFor(result checkers.Result, kind string, isAdded bool) known.Entry {
 	at := slices.IndexFunc(result.Findings(), func(f checkers.Finding) bool { return f.Excuse == nil })
 	if at < 0 {
 		return known.Entry{Kind: kind}
@@ -54,8 +141,25 @@ func entryFor(result checkers.Result, kind string) known.Entry {
 	}
 	if violations := evidence.Violations([]checkers.Result{result}); len(violations) > 0 {
 		kind = kindOfConflict(kind, violations[0])
+	} else if isAdded && f.Signature == "" {
+		return entryForMessage(kind, lines[len(lines)-1])
 	}
 	return known.Entry{Kind: kind, Match: regexp.QuoteMeta(f.Signature)}
+}
+
+// entryForMessage returns the entry for a line. It covers no longer line, if its pattern describes all of this one.
+func entryForMessage(kind, line string) known.Entry {
+	entry := known.Suggest(kind, line, nil)
+	if entry.Match == "" {
+		return entry
+	}
+	for _, format := range []string{"^%s$", "%s$", "^%s"} {
+		anchored := known.Entry{Kind: kind, Match: fmt.Sprintf(format, entry.Match)}
+		if anchored.Matches(kind, line) {
+			return anchored
+		}
+	}
+	return entry
 }
 
 // lastWords matches the line with which a program ends on purpose. Its stack may follow, or older lines that it had

@@ -9,6 +9,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/internal/base/known"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
@@ -22,6 +23,25 @@ type knownFindings struct {
 	counts []known.Count // of each entry
 	// keepsDown is true if known exits have kept the cluster from recovering.
 	keepsDown bool
+}
+
+// knownIn returns the entries that apply to a run.
+func knownIn(run *rundir.Run, listed known.List) known.List {
+	var faults []string
+	for _, fault := range evidence.Faults(run.History.Events) {
+		if fault.HasEffect {
+			faults = append(faults, fault.Kind)
+		}
+	}
+	return listed.In(ruleOf(run), faults)
+}
+
+// ruleOf returns the rule whose script a run has played; "" if it has none.
+func ruleOf(run *rundir.Run) string {
+	if run.Schedule.Script == nil {
+		return ""
+	}
+	return run.Schedule.Script.Rule
 }
 
 // separateKnown changes results, which begin with those of the workload's checkers, so that only new findings are

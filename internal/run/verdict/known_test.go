@@ -143,7 +143,7 @@ func hinted(t *testing.T, s *script, checker checkers.Checker) known.List {
 	j := &rundir.Judgement{Results: checkers.JudgeAll(t.Context(), &s.Run, []checkers.Checker{checker})}
 	Conclude(j)
 	SetTitle(j, &s.Run)
-	_, lines, _ := strings.Cut(hintFor(j, Options{}), "\n")
+	_, lines, _ := strings.Cut(hintFor(j, &s.Run, "", Options{}, nil), "file:\n")
 	var file map[string]known.List
 	if err := yaml.Unmarshal([]byte(lines), &file); err != nil || len(file) > 1 {
 		t.Fatalf("%s: %v", lines, err)

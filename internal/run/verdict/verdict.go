@@ -19,6 +19,8 @@ import (
 func Judge(ctx context.Context, run *rundir.Run, o Options) *rundir.Judgement {
 	facts := &run.Facts
 	events := run.History.Events
+	listed := o.Known
+	o.Known = knownIn(run, listed)
 	evidence := input(run, o)
 	j := &rundir.Judgement{Results: checkers.JudgeAll(ctx, evidence, Checkers(run, o))}
 	familiar := separateKnown(ctx, j.Results, evidence, o)
@@ -55,7 +57,7 @@ func Judge(ctx context.Context, run *rundir.Run, o Options) *rundir.Judgement {
 	j.Advice = unmatched(run, o)
 	j.Notes = append(j.Notes, j.Advice...)
 	if o.HasSystemFile {
-		j.Hint = hintFor(j, o)
+		j.Hint = hintFor(j, evidence, ruleOf(run), o, listed)
 	}
 	switch {
 	case j.Status == rundir.StatusUnknown && facts.Refusal != "":
