@@ -20,7 +20,7 @@ func (r *Run) Cause() causes.Cause {
 	r = r.inGroup(r.shownGroup(r.deciding()))
 	c := (&causes.Run{
 		Results: r.Results, Violations: evidence.Violations(r.Results), History: r.History, Faults: r.Faults,
-		Nodes: r.Nodes, TimeOf: newWallClock(r).OfViolation,
+		Nodes: r.Nodes, TimeOf: newWallClock(r).OfViolation, Keys: r.Keys,
 	}).Likely()
 	at := slices.IndexFunc(r.Results, func(result checkers.Result) bool { return result.Checker == c.Checker })
 	if at < 0 {
@@ -32,17 +32,23 @@ func (r *Run) Cause() causes.Cause {
 	return c
 }
 
-// furtherCause returns the likely cause on one line, with what to look at. It does not repeat the headline.
-func (r *Run) furtherCause() string {
+// causeBelowHeadline returns the likely cause with a text that is on one line, and does not repeat the headline.
+func (r *Run) causeBelowHeadline() causes.Cause {
 	c := r.Cause()
+	if c.Text != "" && strings.Contains(oneLine(r.Headline), oneLine(cmp.Or(c.Finding, c.Text))) {
+		c.Text = "the finding above"
+	}
+	c.Text = strings.TrimSuffix(oneLine(c.Text), ".") // the certainty may follow
+	return c
+}
+
+// furtherCause returns the likely cause on one line, with what to look at.
+func (r *Run) furtherCause() string {
+	c := r.causeBelowHeadline()
 	if c.Text == "" {
 		return ""
 	}
-	if strings.Contains(oneLine(r.Headline), oneLine(cmp.Or(c.Finding, c.Text))) {
-		c.Text = "the finding above"
-	}
-	text := strings.TrimSuffix(oneLine(c.Text), ".") // the certainty belongs to its last sentence
-	return strings.TrimSpace(short(text, 500) + " (" + c.Certainty + "). " + c.Advice())
+	return strings.TrimSpace(short(c.Text, 500) + " (" + c.Certainty + "). " + c.Advice())
 }
 
 // causeView is the likely cause on the page.
@@ -78,6 +84,8 @@ func (d *pageData) explain(files *nodeFiles) {
 		}
 	}
 	d.Conditions = d.conditions()
+	d.Story = viewStory(d.failureStory())
+	d.Setup = d.setupProblems()
 	for i := range d.Broken {
 		if d.isDeciding(d.Broken[i].result) {
 			d.Broken[i].BelowCrash = d.Crash != nil

@@ -11,8 +11,7 @@ import (
 )
 
 // conditions returns the link delay and the settings of an invalid run, which its history does not show: those that
-// shrinking has found to be needed, and those that nothing has tried to leave out. The rule and the story of a
-// script follow.
+// shrinking has found to be needed, and those that nothing has tried to leave out. The rule of a script follows.
 func (r *Run) conditions() (fields []Field) {
 	if r.Verdict != string(checkers.Invalid) {
 		return nil
@@ -31,14 +30,27 @@ func (r *Run) conditions() (fields []Field) {
 	if len(untried) > 0 {
 		fields = append(fields, Field{"with", strings.Join(untried, ", ")})
 	}
-	if story := r.story(); len(story) > 0 {
-		fields = append(fields, r.testedRule()...)
-		fields = append(fields, Field{"story", strings.Join(story, storySeparator)})
-	}
-	return fields
+	return append(fields, r.testedRule()...)
 }
 
-const storySeparator = ";\n"
+// setupProblems returns what the run has shown to be wrong with the system file. A failure may only follow from that,
+// so it comes before the evidence.
+func (r *Run) setupProblems() (problems []string) {
+	if r.Verdict == string(checkers.Valid) {
+		return nil
+	}
+	for _, result := range r.Results {
+		faults, isOfFaults := result.Evidence.(*checkers.FaultsEvidence)
+		switch {
+		case r.isDeciding(result):
+		case result.Checker == rundir.NeedSystemFile && result.Verdict == checkers.Unknown:
+			problems = append(problems, result.Summary)
+		case isOfFaults && faults.Bypassed > 0 && len(faults.Problems) > 0:
+			problems = append(problems, faults.Problems[len(faults.Problems)-1])
+		}
+	}
+	return append(problems, r.Advice...)
+}
 
 // testedRule returns the rule of Raft that the script of a run tests, as its checker states it.
 func (r *Run) testedRule() []Field {

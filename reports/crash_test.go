@@ -8,7 +8,6 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/internal/run/verdict"
 	"github.com/capsize-raft/capsize/reports/pictures"
 )
@@ -62,7 +61,7 @@ func TestACrashIsShownAsItWasWrittenWithTheOwnFrameFirst(t *testing.T) {
 func TestACrashAfterAWrongAnswerLeavesThatItsProof(t *testing.T) {
 	r := crashedRun(t, false)
 	text := written(t, plainText, r)
-	wants(t, text, "not linearizable (key", "context canceled")
+	wants(t, text, "not linearizable (key", "also     exits: ")
 	lacks(t, text, "Traceback", "Its last log lines")
 	wants(t, written(t, WriteHTML, r), "<mark>  File")
 }
@@ -186,11 +185,10 @@ func TestACrashNamesNoFilesIfItsNodeHasLostNothing(t *testing.T) {
 	lacks(t, written(t, WriteHTML, r)+written(t, plainText, r), "In the power failure")
 }
 
-func TestAViolatedRuleIsStatedAboveItsStory(t *testing.T) {
+func TestAViolatedRuleIsStated(t *testing.T) {
 	r := invalidRun(100)
 	lacks(t, written(t, WriteHTML, r), "The rule under test")
 	r.Results = append(r.Results, checkers.Result{Checker: "script", Verdict: checkers.Valid, Evidence: &checkers.Table{Text: "A node votes once"}})
-	r.History[0] = histories.Event{Process: histories.Observer, F: evidence.ScriptEvent, Key: evidence.ScriptMoved, Error: "n1 leads"}
-	wants(t, written(t, WriteHTML, r), "The rule under test:</strong> A node votes once.", `<ol class="story"><li>n1 leads</li>`)
+	wants(t, written(t, WriteHTML, r), "The rule under test:</strong> A node votes once.")
 	wants(t, written(t, plainText, r), "rule     A node votes once")
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"io"
-	"slices"
 	"strings"
 	"time"
 
@@ -303,23 +302,7 @@ func (e *Exploration) WriteText(w io.Writer, colour bool) error {
 	items(e.covered())
 	t.line("\n%s  %s", t.paint(colourOf(e.Verdict), strings.ToUpper(e.Verdict)), printable(e.Headline))
 	for i, f := range e.distinctFailures() {
-		t.line("\n%d. %s", i+1, t.paint(red, printable(oneLine(f.Title))))
-		what := f.Headline
-		var ofRun []Field
-		if f.Run != nil {
-			run := f.Run.masked()
-			if cause := run.furtherCause(); cause != "" {
-				ofRun = append(ofRun, Field{"cause", cause})
-			}
-			ofRun = append(ofRun, run.conditions()...)
-			if c := run.decidingCrash(); c != nil {
-				t.line("\n%s\n", c.text())
-				what = c.withoutQuote(what)
-			}
-		}
-		items(slices.Concat([]Field{{"what", what}}, ofRun, f.details()))
-		items([]Field{{"report", f.Report}, {"rerun", f.Command}})
-		t.hint(f.Hint)
+		t.failure(i+1, f)
 	}
 	t.line("")
 	t.item("page", e.Page())

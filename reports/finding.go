@@ -132,13 +132,22 @@ func (p precedence) Reason() string {
 
 // proofOf lists the conflicting operations of the first violation that has few enough; nothing where there is none.
 func proofOf(results []checkers.Result) string {
+	t := &terminal{}
+	if situation := t.operations(results); situation != nil {
+		t.list("active faults", situation.Faults)
+		t.list("leaders", situation.Leaders)
+	}
+	return strings.TrimRight(t.String(), "\n")
+}
+
+// operations writes [proofOf] without the faults and the leaders, which it returns. They may be nil.
+func (t *terminal) operations(results []checkers.Result) *checkers.Situation {
 	all := evidence.Violations(results)
 	at := slices.IndexFunc(all, func(v checkers.Violation) bool { return len(v.Core) > 0 && len(v.Core) <= maxCoreText })
 	if at < 0 {
-		return ""
+		return nil
 	}
 	v := all[at]
-	t := &terminal{}
 	what := cmp.Or(printable(oneLine(v.Kind)), "these operations are not linearizable")
 	if v.Key != "" {
 		what += " (key " + printable(oneLine(v.Key)) + ")"
@@ -157,9 +166,5 @@ func proofOf(results []checkers.Result) string {
 			printable(oneLine(op.Node)), printable(oneLine(did)))
 	}
 	t.list("why", reasons(v))
-	if v.Situation != nil {
-		t.list("active faults", v.Situation.Faults)
-		t.list("leaders", v.Situation.Leaders)
-	}
-	return strings.TrimRight(t.String(), "\n")
+	return v.Situation
 }

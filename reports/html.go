@@ -33,7 +33,7 @@ func pageFile(name string) string {
 
 func pageStyle() string {
 	return pageFile("report.css") + pageFile("timeline.css") + pageFile("proof.css") + pageFile("night.css") +
-		pageFile("comparison.css") + pageFile("search.css")
+		pageFile("comparison.css") + pageFile("search.css") + pageFile("story.css")
 }
 
 func pageScript() string {
@@ -54,7 +54,6 @@ var page = sync.OnceValue(func() *template.Template {
 		"picture":  safePicture,
 		"lines":    func(s string) []string { return strings.Split(strings.TrimSpace(s), "\n") },
 		"first":    firstLine,
-		"steps":    func(story string) []string { return strings.Split(story, storySeparator) },
 		"outcome":  outcome,
 		"plural":   plural,
 		"brief":    func(s string) string { return short(oneLine(s), 500) },
@@ -65,7 +64,7 @@ var page = sync.OnceValue(func() *template.Template {
 		"wall":     new(Run).wall, // replaced for each page
 		"upper":    strings.ToUpper,
 	}).Parse(pageFile("report.html.tmpl") + pageFile("pictures.html.tmpl") + pageFile("timeline.html.tmpl") +
-		pageFile("proof.html.tmpl")))
+		pageFile("proof.html.tmpl") + pageFile("story.html.tmpl")))
 })
 
 // pageData is what the template sees.
@@ -81,6 +80,8 @@ type pageData struct {
 	Crash      *crash   // that the title is about
 	Notes      []string // those of the run, without the output of that crash
 	Conditions []Field
+	Setup      []string // the mistakes of the system file
+	Story      *storyView
 	Facts      []fact
 	Contents   []Field // headings and their anchors
 	Timeline   *timeline

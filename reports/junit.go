@@ -84,10 +84,8 @@ func WriteJUnit(w io.Writer, r *Run) error {
 		suite.addResult(r, checkers.Result{Checker: "verdict", Verdict: checkers.Verdict(r.Verdict), Summary: r.Headline})
 	}
 	suite.Time = xmlSeconds(took)
-	var out strings.Builder
-	if err := WriteText(&out, r, false); err != nil {
-		return err
-	}
+	out := new(terminal)
+	out.everything(r)
 	suite.Out = xmlText(out.String())
 	return writeSuites(w, []testsuite{suite})
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/mask"
+	"github.com/capsize-raft/capsize/internal/run/follow"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
@@ -42,6 +43,7 @@ type Run struct {
 	Headline    string      // one sentence
 	Harness     []string    // what failed in the harness itself
 	Notes       []string    // warnings for the reader
+	Advice      []string    // those of Notes that say what to correct in the system file
 	Conditions  []Condition // of the plan, without which shrinking has tried the test
 	Hint        string      // how to go past the violation; it has several lines
 	HasKnown    bool        // the run has met a known finding of its system file
@@ -52,6 +54,7 @@ type Run struct {
 	Traces      map[string]string      // node to the path of its trace, below Dir; nodes without a trace are absent
 	Logs        map[string]string      // node to the path of its log, likewise
 	Messages    map[string]string      // node to the path of the record of its messages, likewise
+	Keys        *follow.Record         // where the keys of a script were stored; may be nil
 
 	mask *mask.Mask // for the lines of those files; nil until the run is masked
 }

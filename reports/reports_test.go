@@ -201,7 +201,10 @@ func TestTheTextEndsWithTheVerdict(t *testing.T) {
 	for i := range checkers.Find[*checkers.LinearizabilityEvidence](run.Results[0]).Violations {
 		checkers.Find[*checkers.LinearizabilityEvidence](run.Results[0]).Violations[i].Situation = &checkers.Situation{Faults: []string{"pause n3 (from 12.1 s on)"}, Leaders: []string{"n3 in term 2", "n4 in term 3 from 13.0 s"}}
 	}
-	text := written(t, plainText, run)
+	lacks(t, written(t, plainText, run), "✓ valid")
+	complete := new(terminal)
+	complete.everything(run.masked())
+	text := complete.String()
 	wants(t, text, "active faults: pause n3 (from 12.1 s on)\n", "leaders: n3 in term 2; n4 in term 3 from 13.0 s\n")
 	order := []int{
 		strings.Index(text, "✓ valid    one-leader-a-term, exits, liveness, faults\n"), strings.Index(text, "✓ valid    statistics"),

@@ -31,6 +31,12 @@ func WriteSummary(w io.Writer, r *Run) error {
 		b.WriteString("\n")
 		writeList(&b, conditions, 500)
 	}
+	for i, step := range r.failureStory().Steps {
+		if i == 0 {
+			b.WriteString("\nWhat happened:\n\n")
+		}
+		fmt.Fprintf(&b, "%d. At %s: %s\n", i+1, clock(step.At), markdown(step.Text, 500))
+	}
 	if since := r.Past.since(); since != "" {
 		fmt.Fprintf(&b, "\nThe test is %s.\n", since)
 	}

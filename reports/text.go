@@ -7,9 +7,13 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"unicode"
 
 	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/internal/base/lazy"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
+	"github.com/capsize-raft/capsize/internal/run/story"
 )
 
 // Colours of the terminal.
@@ -33,35 +37,74 @@ func colourOf(verdict string) string {
 }
 
 // WriteText writes the verdict for a terminal, what matters most last, where a reader looks: the checkers that found
-// nothing, the others, the title of the failure, its proof, the path of the report and the command that repeats the
-// run.
+// nothing, the others, the title, the path of the report and the command that repeats the run. A violation fits on one
+// screen, so it has only its proof, its cause and its story, and leaves the other checkers and the notes to the report.
 func WriteText(w io.Writer, r *Run, colour bool) error {
 	r = r.masked()
 	t := &terminal{colour: colour}
+	if r.Verdict == string(checkers.Invalid) && r.Dir != "" {
+		t.violation(r)
+	} else {
+		t.everything(r)
+	}
+	_, err := io.WriteString(w, t.String())
+	return err
+}
+
+// violation writes an invalid run that has a report.
+func (t *terminal) violation(r *Run) {
+	t.verdict(r.Verdict, r.heading())
+	t.line("")
+	t.setup(r)
+	steps := r.failureStory().Steps
+	if len(steps) > 0 && r.decidingCrash() == nil { // the story has the faults and the leaders
+		before := t.Len()
+		t.operations(r.provingResults())
+		if t.Len() > before {
+			t.line("")
+		}
+	} else if proof := r.proof(); proof != "" {
+		t.line("%s\n", proof)
+	}
+	t.sentences("reason", r.explanationBelowProof())
+	t.explanation(r, steps)
+	others := lists.Filter(r.Results, func(result checkers.Result) bool {
+		return result.Verdict == checkers.Invalid && !r.isDeciding(result)
+	})
+	for _, result := range others[:min(len(others), maxSentences)] {
+		t.item("also", safeLine(result.Checker+": "+r.summaryOf(result), maxLine))
+	}
+	t.ending(r, nil)
+}
+
+// everything writes a run with all of its checkers and notes.
+func (t *terminal) everything(r *Run) {
 	if len(r.Harness) == 0 || len(r.History) > 0 { // else there is nothing to check
 		t.checkers(r)
 		t.line("")
 	}
 	t.verdict(r.Verdict, r.heading())
 	t.line("")
+	t.setup(r)
 	if proof := r.proof(); proof != "" {
 		t.line("%s\n", proof)
 	}
 	if explanation := r.explanationBelowProof(); explanation != "" {
 		t.item("reason", explanation)
 	}
-	if cause := r.furtherCause(); cause != "" {
-		t.item("cause", cause)
-	}
-	for _, condition := range r.conditions() {
-		t.item(condition.Key, condition.Value)
-	}
+	t.explanation(r, r.failureStory().Steps)
+	shown := r.setupProblems()
+	t.ending(r, lists.Filter(r.furtherNotes(), func(note string) bool { return !slices.Contains(shown, note) }))
+}
+
+// ending writes the problems of the harness, some notes, and how to go on.
+func (t *terminal) ending(r *Run, notes []string) {
 	for _, problem := range r.Harness {
 		if !strings.Contains(r.Headline, problem) {
 			t.item("harness", problem)
 		}
 	}
-	for _, note := range r.furtherNotes() {
+	for _, note := range notes {
 		t.item("note", note)
 	}
 	if all := evidence.Violations(r.provingResults()); len(all) > 0 && r.wall(0) != "" {
@@ -72,9 +115,106 @@ func WriteText(w io.Writer, r *Run, colour bool) error {
 	}
 	t.hint(r.Hint)
 	t.reproduction(r)
-	_, err := io.WriteString(w, t.String())
-	return err
 }
+
+// failure writes one of the failures of a search.
+func (t *terminal) failure(number int, f Failure) {
+	t.line("\n%d. %s", number, t.paint(red, printable(oneLine(f.Title))))
+	run := new(Run)
+	if f.Run != nil {
+		run = f.Run.masked()
+	}
+	t.setup(run)
+	crash := run.decidingCrash()
+	if crash != nil {
+		t.line("\n%s\n", crash.text())
+	}
+	steps := run.failureStory().Steps
+	if len(steps) == 0 || len(evidence.Violations(run.provingResults())) == 0 { // else the story says the same
+		t.sentences("what", crash.withoutQuote(f.Headline))
+	}
+	t.explanation(run, steps)
+	for _, field := range append(f.details(), Field{"report", f.Report}, Field{"rerun", f.Command}) {
+		t.item(field.Key, field.Value)
+	}
+	t.hint(f.Hint)
+}
+
+// setup writes the mistakes of the system file that a run has shown.
+func (t *terminal) setup(r *Run) {
+	problems := r.setupProblems()
+	for _, problem := range problems {
+		t.item("setup", strings.Join(breakLines(problem), "\n"))
+	}
+	if len(problems) > 0 {
+		t.line("")
+	}
+}
+
+// explanation writes the likely cause of a violation, its conditions and its story.
+func (t *terminal) explanation(r *Run, steps []story.Step) {
+	if c := r.causeBelowHeadline(); c.Text != "" {
+		degree := strings.FieldsFunc(c.Certainty, func(r rune) bool { return !unicode.IsLetter(r) })[0]
+		t.sentences("cause", degree+": "+c.Text)
+		t.sentences("look at", strings.TrimSuffix(strings.TrimPrefix(c.Advice(), "Look at "), "."))
+	}
+	for _, condition := range r.conditions() {
+		t.item(condition.Key, condition.Value)
+	}
+	if len(steps) == 0 {
+		return
+	}
+	width := len(clock(steps[len(steps)-1].At))
+	t.item("story", lists.Join(steps, "\n", func(step story.Step) string {
+		mark := " "
+		if step.IsWrong {
+			mark = "✗"
+		}
+		return fmt.Sprintf("%*s %s %s", width, clock(step.At), mark, safeLine(step.Text, maxLine))
+	}))
+}
+
+const (
+	maxLine      = 130 // characters of a sentence in a failure
+	maxSentences = 4
+)
+
+// sentences writes an item with the first sentences of a text, each on a line. The report has the rest.
+func (t *terminal) sentences(name, text string) {
+	lines := breakLines(text)
+	if len(lines) > maxSentences {
+		lines = lines[:maxSentences]
+		lines[maxSentences-1] += " …"
+	}
+	if len(lines) > 0 {
+		t.item(name, strings.Join(lines, "\n"))
+	}
+}
+
+// breakLines begins a line at each sentence. It breaks one that is longer than maxLine after a clause, or else a word.
+func breakLines(text string) (lines []string) {
+	for text = strings.TrimSpace(text); text != ""; text = strings.TrimSpace(text) {
+		head := text
+		if runes := []rune(text); len(runes) > maxLine {
+			head = string(runes[:maxLine])
+		}
+		end := len(head)
+		if first := sentenceEnd.FindStringIndex(head); first != nil {
+			end = first[0] + 1
+		} else if head != text {
+			for _, separator := range []string{" ", ", ", ": ", "; "} { // the last one that leaves no short line
+				if at := strings.LastIndex(head, separator); at > len(head)/3 {
+					end = at + 1
+				}
+			}
+		}
+		lines = append(lines, strings.TrimSpace(text[:end]))
+		text = text[end:]
+	}
+	return lines
+}
+
+var sentenceEnd = lazy.Compile(`\. |\S\n`)
 
 func (r *Run) reportFile() string { return filepath.Join(r.Dir, "report.html") }
 
@@ -139,9 +279,20 @@ func badnessOf(result checkers.Result) int {
 	return slices.Index([]checkers.Verdict{checkers.Valid, checkers.Unknown, checkers.Invalid}, result.Verdict)
 }
 
-// list writes a list that is not empty.
+// list writes a list that is not empty, on as many lines as it needs.
 func (t *terminal) list(what string, list []string) {
-	if len(list) > 0 {
-		t.line("      %s: %s", what, printable(oneLine(strings.Join(list, "; "))))
+	label := "      " + what + ": "
+	text := ""
+	for _, entry := range list {
+		entry = printable(oneLine(entry))
+		if text != "" && len(text)+len(entry) > maxLine-len(label) {
+			t.line("%s%s;", label, text)
+			label = strings.Repeat(" ", len(label))
+			text = ""
+		}
+		text = strings.TrimPrefix(text+"; "+entry, "; ")
+	}
+	if text != "" {
+		t.line("%s%s", label, text)
 	}
 }
