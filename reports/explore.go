@@ -56,6 +56,8 @@ type Exploration struct {
 	Named    map[string]bool `json:"named,omitempty"`
 	Obstacle Obstacle        `json:"obstacle,omitzero"`
 	Job      Job             `json:"job,omitzero" mask:"-"`
+	// Features counts the tests in which each part of the system file has worked, or was in doubt.
+	Features rundir.Features `json:"features,omitempty"`
 }
 
 // Obstacle is why an exploration cannot be valid, however many tests pass: an error, for example, or an interruption.

@@ -71,6 +71,11 @@ type Judgement struct {
 	// Caveats repeats those of Notes that weaken the verdict, without the details of this run, so that a search can show
 	// each of them once.
 	Caveats []string `json:"caveats,omitempty"`
+	// Mistake says what the run has shown to be wrong with the setup, such as the system file or a client program. The
+	// run then has no violation, because the clients and the faults may have misunderstood the system.
+	Mistake string `json:"mistake,omitempty"`
+	// Features has the parts of the system file that have worked in the run, or are in doubt.
+	Features Features `json:"features,omitempty"`
 	// Reading says how a history in a file was read; nil for a run.
 	Reading *reading.Report `json:"reading,omitempty"`
 }
@@ -86,6 +91,16 @@ const (
 	NeedErrorRules  = "error-rules"
 	NeedSystemFile  = "system-file"
 )
+
+// Features says what runs have shown of the parts of a system file, by their keys or by [NeedAnswerRules].
+type Features map[string]Feature
+
+// Feature counts the runs in which a part of a system file has worked, and those in which it seemed not to.
+type Feature struct {
+	Worked  int    `json:"worked,omitempty"`
+	Doubted int    `json:"doubted,omitempty"`
+	Doubt   string `json:"doubt,omitempty"` // the reason in one of these runs
+}
 
 // SaveJudgement writes verdict.json.
 func SaveJudgement(dir Directory, j *Judgement) error { return WriteJSON(dir.Verdict(), j) }

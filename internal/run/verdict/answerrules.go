@@ -44,14 +44,8 @@ func (t *trial) countUnmatched() unmatchedAnswers {
 	if len(u.byStatus) == 0 {
 		return u
 	}
-	succeeds := make(map[string]bool) // by the name of the operation
-	for i := range t.operations {
-		if op := &t.operations[i]; op.Type == histories.OK {
-			succeeds[op.F] = true
-		}
-	}
 	for _, period := range t.calmPeriods() {
-		u.addPeriod(period, succeeds, t.options.Documented)
+		u.addPeriod(period, t.options.Documented)
 	}
 	return u
 }
@@ -73,9 +67,9 @@ func (t *trial) calmPeriods() (periods [][]histories.Event) {
 }
 
 // addPeriod counts the answers in a part of the history without faults. documented may be nil.
-func (u *unmatchedAnswers) addPeriod(events []histories.Event, succeeds map[string]bool, documented func(string) bool) {
+func (u *unmatchedAnswers) addPeriod(events []histories.Event, documented func(string) bool) {
 	serves := make(map[string]bool)
-	outages := make(map[string]time.Duration) // since when no operation with a name has succeeded
+	var streak []*histories.Event // the unmatched errors since the cluster last served
 	var pairs histories.Pairing
 	for i := range events {
 		e := &events[i]
@@ -84,23 +78,36 @@ func (u *unmatchedAnswers) addPeriod(events []histories.Event, succeeds map[stri
 			continue
 		}
 		u.calm++
-		_, inOutage := outages[e.F]
 		switch {
 		case e.Type == histories.OK:
 			serves[e.Node] = true
-			// Any success ends the outage of an operation that never succeeds, because no election explains that.
-			maps.DeleteFunc(outages, func(f string, since time.Duration) bool {
-				return invoke.Time >= since && (f == e.F || !succeeds[f])
-			})
+			// A stale read needs no leader, and an operation that began earlier may have met the former one.
+			if len(streak) > 0 && !invoke.Stale && invoke.Time >= streak[0].Time {
+				u.addStreak(streak, e.Time)
+				streak = nil
+			}
 		case e.Unmatched == 0 || !serves[e.Node]:
 		case documented != nil && documented(e.Error):
 		case isResult(e.Unmatched):
 			u.results = append(u.results, e)
-		case !inOutage:
-			outages[e.F] = e.Time
-			u.errors = append(u.errors, e)
+		default:
+			streak = append(streak, e)
 		}
 	}
+	if len(streak) > 0 {
+		u.addStreak(streak, histories.Forever)
+	}
+}
+
+// minOutage is how long no request must succeed for an outage. A shorter pause is only the time between two requests.
+const minOutage = 100 * time.Millisecond
+
+// addStreak counts errors between which no request succeeded, until one did at end. Those of an outage count as one.
+func (u *unmatchedAnswers) addStreak(streak []*histories.Event, end time.Duration) {
+	if end-streak[0].Time >= minOutage {
+		streak = streak[:1]
+	}
+	u.errors = append(u.errors, streak...)
 }
 
 // unmatchedResults implements [rundir.NeedAnswerRules].

@@ -21,12 +21,9 @@ func putEarlierCrashFirst(results []checkers.Result, run *checkers.Run) {
 		return
 	}
 	wall := evidence.NewWallClock(run.Started, run.History, results)
-	exit := results[at]
-	if failureOf(&exit, wall).to >= noticedAt(first, wall) {
-		return
+	if failureOf(&results[at], wall).to < noticedAt(first, wall) {
+		moveToFront(results, at)
 	}
-	copy(results[1:], results[:at])
-	results[0] = exit
 }
 
 // noticedAt returns when a violation became visible, or 0 if it may have been at any time.

@@ -2,8 +2,11 @@ package verdict
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/answers"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
@@ -22,46 +25,95 @@ type Declared struct {
 // minSample is the number of operations from which none with some property is no accident.
 const minSample = 20
 
-// unmet returns what a run lacks although its system file declares it; "" if nothing.
-func (d Declared) unmet(run *rundir.Run) string {
-	if !d.Revisions && !d.Trace && !d.Swaps {
-		return ""
+// judge returns what a run has shown of the declared features. One that the run has not tried enough is absent.
+func (d Declared) judge(operations []histories.Operation, hasTraces bool) rundir.Features {
+	var n usage
+	for i := range operations {
+		n.add(&operations[i])
 	}
-	var ok, writes, revisions, swaps, swapped, refused, refusedInVain int
-	for _, op := range histories.Operations(run.History.Events) {
-		if op.Type == histories.OK {
-			ok++
-		}
+	features := make(rundir.Features)
+	add := func(name string, declared, worked bool, doubt string) {
 		switch {
-		case op.F == "write" && op.Type == histories.OK:
-			writes++
-			if op.Revision != 0 {
-				revisions++
-			}
-		case op.F == "cas":
-			swaps++
-			if op.Type == histories.OK {
-				swapped++
-			}
-			if op.Refused {
-				refused++
-			}
-			if pair, _ := op.Input.Ints(); op.Refused && len(pair) == 2 && op.Output.Equal(histories.Int(pair[0])) {
-				refusedInVain++
-			}
+		case !declared:
+		case worked:
+			features[name] = rundir.Feature{Worked: 1}
+		case doubt != "":
+			features[name] = rundir.Feature{Doubted: 1, Doubt: doubt}
 		}
+	}
+	add("revision", d.Revisions, n.revisions > 0, n.doubtOfRevisions())
+	add("trace", d.Trace, hasTraces, n.doubtOfTrace())
+	add("cas", d.Swaps, n.swapped > 0, n.doubtOfSwaps())
+	return features
+}
+
+// usage counts the operations that got an answer. The others say nothing about the system file, because faults can keep
+// any request from its answer.
+type usage struct {
+	ok, writes, revisions                  int
+	swaps, swapped, refused, refusedInVain int
+}
+
+func (n *usage) add(op *histories.Operation) {
+	switch {
+	case op.Type == histories.OK:
+		n.ok++
+	case op.Refused:
+	case op.Returned < 0 || answers.Lost.MatchString(op.Error):
+		return
 	}
 	switch {
-	case d.Revisions && writes >= minSample && revisions == 0:
-		return fmt.Sprintf("`revision` selected nothing in the answers to %d writes, so no revision was checked", writes)
-	case d.Trace && ok >= minSample && len(run.Traces) == 0:
-		return "no node wrote the file that `trace` names, so Raft's invariants were not checked"
-	case d.Swaps && swapped == 0 && refusedInVain > 0:
+	case op.F == "write" && op.Type == histories.OK:
+		n.writes++
+		if op.Revision != 0 {
+			n.revisions++
+		}
+	case op.F == "cas":
+		n.swaps++
+		if op.Type == histories.OK {
+			n.swapped++
+		}
+		if op.Refused {
+			n.refused++
+		}
+		if pair, _ := op.Input.Ints(); op.Refused && len(pair) == 2 && op.Output.Equal(histories.Int(pair[0])) {
+			n.refusedInVain++
+		}
+	}
+}
+
+func (n *usage) doubtOfRevisions() string {
+	if n.writes < minSample {
+		return ""
+	}
+	return fmt.Sprintf("`revision` selected nothing in the answers to %d writes, so no revision was checked", n.writes)
+}
+
+func (n *usage) doubtOfTrace() string {
+	if n.ok < minSample {
+		return ""
+	}
+	return "no node wrote the file that `trace` names, so Raft's invariants were not checked"
+}
+
+func (n *usage) doubtOfSwaps() string {
+	switch {
+	case n.refusedInVain > 0:
 		return fmt.Sprintf("no compare-and-swap succeeded, and %d were refused although they found the expected value: "+
-			"does `cas` send .Expected as the system wants it?", refusedInVain)
-	case d.Swaps && swapped+refused == 0 && min(swaps, writes) >= minSample && swaps >= writes/2:
+			"does `cas` send .Expected as the system wants it?", n.refusedInVain)
+	case n.refused == 0 && min(n.swaps, n.writes) >= minSample && n.swaps >= n.writes/2:
 		return fmt.Sprintf("none of %d compare-and-swaps succeeded or was refused, while %d writes succeeded: correct "+
-			"the request or the rules of `cas`", swaps, writes)
+			"the request or the rules of `cas`", n.swaps, n.writes)
+	}
+	return ""
+}
+
+// doubtIn returns the first doubt about a feature; "" if there is none.
+func doubtIn(features rundir.Features) string {
+	for _, name := range slices.Sorted(maps.Keys(features)) {
+		if doubt := features[name].Doubt; doubt != "" {
+			return doubt
+		}
 	}
 	return ""
 }

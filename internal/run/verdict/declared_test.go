@@ -5,7 +5,6 @@ import (
 	"testing"
 
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
 func TestADeclaredCheckMustGetItsInput(t *testing.T) {
@@ -22,7 +21,8 @@ func TestADeclaredCheckMustGetItsInput(t *testing.T) {
 		"nothing is declared": {Declared{}, 0, nil, histories.Event{Type: histories.Info}, ""},
 		"no revision":         {Declared{Revisions: true}, 0, nil, swapped, "`revision` selected nothing"},
 		"no trace":            {all, 7, nil, swapped, "`trace`"},
-		"no swap is answered": {Declared{Swaps: true}, 0, nil, histories.Event{Type: histories.Info}, "none of 30"},
+		"swaps are rejected":  {Declared{Swaps: true}, 0, nil, histories.Event{Type: histories.Info, Error: "400 Bad Request"}, "none of 30"},
+		"no swap is answered": {Declared{Swaps: true}, 0, nil, histories.Event{Type: histories.Info, Error: "connection reset"}, ""},
 		"others are faster": {
 			Declared{Swaps: true}, 0, nil, histories.Event{Type: histories.Fail, Refused: true, Value: histories.Int(9)}, "",
 		},
@@ -42,7 +42,7 @@ func TestADeclaredCheckMustGetItsInput(t *testing.T) {
 		for i := range events {
 			events[i].Index = i
 		}
-		got := c.declared.unmet(&rundir.Run{History: &histories.History{Events: events}, Traces: c.traces})
+		got := doubtIn(c.declared.judge(histories.Operations(events), len(c.traces) > 0))
 		if (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
 			t.Errorf("%s: %q, want %q", name, got, c.want)
 		}

@@ -9,18 +9,61 @@ import (
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
-func TestAMistakeOfTheSystemFileLeavesNoVerdictOnTheSystem(t *testing.T) {
-	events := []histories.Event{{Process: histories.Observer, Type: histories.Info, F: histories.Mistaken, Error: "env[0]"}}
-	for _, verdict := range []checkers.Verdict{checkers.Valid, checkers.Invalid} {
-		j := &rundir.Judgement{Results: []checkers.Result{{Checker: "membership", Verdict: verdict}}}
-		applyMistake(j, nil)
-		if got := checkers.Overall(j.Results); got != verdict {
-			t.Errorf("%s became %s without a mistake", verdict, got)
+func TestAWrongSetupLeavesNoVerdictOnTheSystem(t *testing.T) {
+	type events = []histories.Event
+	status := func(node, role string, term uint64) histories.Event {
+		return histories.Event{Process: histories.Observer, Node: node, Status: &histories.Status{Up: true, Role: role, Term: term}}
+	}
+	leading := func(term uint64) events {
+		return events{status("n1", "leader", term), status("n2", "leader", term), status("n3", "leader", term)}
+	}
+	logged := func(first, shared uint64) checkers.Evidence {
+		claims := []checkers.Leadership{{Node: "n1", Term: shared}, {Node: "n2", Term: shared}, {Node: "n3", Term: shared}}
+		return &checkers.LeadersEvidence{
+			Terms: []checkers.Leadership{{Node: "n1", Term: first}}, Conflicts: []checkers.LeaderConflict{{Term: shared, Claims: claims}},
 		}
-		applyMistake(j, events)
-		results := j.Results
-		if checkers.Overall(results) != checkers.Unknown || !strings.Contains(Headline("unknown", results), "env[0]") {
-			t.Errorf("%s: %+v", verdict, results)
+	}
+	template := events{{Process: histories.Observer, F: histories.Mistaken, Error: "env[0]"}}
+	fault := events{{Process: histories.Nemesis, Fault: &histories.Fault{ID: 1, Phase: histories.Inject}}}
+	for name, c := range map[string]struct {
+		events   events
+		verdict  checkers.Verdict
+		evidence checkers.Evidence
+		want     string
+	}{
+		"no mistake":                   {nil, checkers.Invalid, nil, ""},
+		"a template fails":             {template, checkers.Valid, nil, "env[0]"},
+		"the same with a violation":    {template, checkers.Invalid, nil, "env[0]"},
+		"all nodes lead":               {leading(1), checkers.Invalid, nil, "n1, n2 and n3 all lead term 1"},
+		"all lead after a fault":       {append(fault, leading(1)...), checkers.Invalid, nil, ""},
+		"two of three lead":            {append(events{status("n3", "follower", 1)}, leading(1)...), checkers.Invalid, nil, ""},
+		"all lead without terms":       {leading(0), checkers.Invalid, nil, "all lead at once"},
+		"the same without a violation": {leading(0), checkers.Valid, nil, ""},
+		"all log the first term":       {nil, checkers.Invalid, logged(1, 1), "all lead term 1"},
+		"all log a later term":         {nil, checkers.Invalid, logged(1, 4), ""},
+	} {
+		run := &rundir.Run{Facts: rundir.Facts{Nodes: []string{"n1", "n2", "n3"}}, History: &histories.History{Events: c.events}}
+		j := &rundir.Judgement{Results: []checkers.Result{{Checker: "any", Verdict: c.verdict, Evidence: c.evidence}}}
+		newTrial(run, Options{HasSystemFile: true}).mistake(j.Results).apply(j)
+		got := checkers.Overall(j.Results)
+		if c.want == "" && (got != c.verdict || j.Mistake != "") {
+			t.Errorf("%s: %s: %s", name, got, j.Mistake)
+		}
+		if c.want != "" && (got != checkers.Unknown || !strings.Contains(Headline("unknown", j.Results), c.want)) {
+			t.Errorf("%s: %+v", name, j.Results)
+		}
+	}
+}
+
+func TestBypassedLinksNameAnUndecidedRun(t *testing.T) {
+	for bypassed, want := range []string{"silence", "links"} {
+		results := []checkers.Result{
+			{Verdict: checkers.Unknown, Summary: "silence"},
+			{Verdict: checkers.Unknown, Summary: "links", Evidence: &checkers.FaultsEvidence{Bypassed: bypassed}},
+		}
+		putBypassFirst(results)
+		if got := Headline("unknown", results); got != want {
+			t.Errorf("with %d bypassed faults: %s", bypassed, got)
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package verdict
 
 import (
+	"maps"
 	"slices"
 
 	"github.com/capsize-raft/capsize/checkers"
@@ -41,7 +42,8 @@ var needs = []need{
 	{
 		name: rundir.NeedAfterFault,
 		demand: "An update and a read succeeded after the first fault began. If the clients had less than 3 s left, the " +
-			"write after healing counts too, and a note says so.",
+			"write after healing counts too. A real run that still lacks the update at its time limit continues until it has " +
+			"one, for at most `--recovery-limit`.",
 		lack: (*trial).untestedFaults, title: "Too little succeeded after the first fault",
 	},
 	{
@@ -57,14 +59,15 @@ var needs = []need{
 	{
 		name: rundir.NeedErrorRules,
 		demand: "Without an active fault, at most ten other answers, or 1 % of all, matched no rule. The errors of one " +
-			"outage, such as an election, count as one.",
+			"outage, in which no request succeeds for 0.1 s or more, count as one.",
 		lack: (*trial).unmatchedErrors, title: "Errors match no rule of the system file",
 	},
 	{
-		name:   rundir.NeedSystemFile,
-		demand: "The revisions, traces and compare-and-swaps that the system file declares have appeared.",
-		lack:   func(t *trial) string { return t.options.Declared.unmet(t.Run) },
-		title:  "The system file tests less than it says",
+		name: rundir.NeedSystemFile,
+		demand: "The revisions, traces and compare-and-swaps that the system file declares have appeared. Requests without " +
+			"an answer do not count.",
+		lack:  func(t *trial) string { return doubtIn(t.declared) },
+		title: "The system file tests less than it says",
 	},
 }
 
@@ -76,6 +79,7 @@ type trial struct {
 	operations []histories.Operation
 	faults     []histories.FaultInterval
 	unmatched  unmatchedAnswers
+	declared   rundir.Features
 }
 
 func newTrial(run *rundir.Run, o Options) *trial {
@@ -84,6 +88,7 @@ func newTrial(run *rundir.Run, o Options) *trial {
 		Run: run, options: o, events: events, operations: histories.Operations(events),
 		faults: histories.FaultIntervals(events),
 	}
+	t.declared = o.Declared.judge(t.operations, len(run.Traces) > 0)
 	if o.HasSystemFile {
 		t.unmatched = t.countUnmatched()
 	}
@@ -96,6 +101,7 @@ func (t *trial) addMissing(j *rundir.Judgement) {
 	if checkers.Overall(j.Results) == checkers.Invalid {
 		return
 	}
+	j.Features = t.features()
 	for _, n := range needs {
 		isUndecided := func(r checkers.Result) bool { return r.Checker == n.checker && r.Verdict != checkers.Valid }
 		if slices.ContainsFunc(j.Results, isUndecided) {
@@ -110,6 +116,18 @@ func (t *trial) addMissing(j *rundir.Judgement) {
 			j.Results = append(j.Results, checkers.Result{Checker: n.name, Verdict: checkers.Unknown, Summary: lack})
 		}
 	}
+}
+
+// features returns what the run has shown of its system file, so that a search can weigh it against its other tests.
+func (t *trial) features() rundir.Features {
+	features := maps.Clone(t.declared)
+	switch doubt := t.unmatchedResults(); {
+	case doubt != "":
+		features[rundir.NeedAnswerRules] = rundir.Feature{Doubted: 1, Doubt: doubt}
+	case t.options.HasSystemFile && len(t.unmatched.results) == 0:
+		features[rundir.NeedAnswerRules] = rundir.Feature{Worked: 1}
+	}
+	return features
 }
 
 func (t *trial) unformed() string {

@@ -96,6 +96,7 @@ func TestTheVerdictNamesWhatIsMissing(t *testing.T) {
 		"the same before the node serves":     {"w()444wf", "", "3 with the status 404"},
 		"the errors of an election":           {"wr" + many("5") + "rf", "", "20 with the status 503"},
 		"errors while the cluster serves":     {"w" + many("r5") + "f", "error-rules", "20 with the status 503"},
+		"errors while other requests succeed": {"r" + many("w5") + "rf", "error-rules", "20 with the status 503"},
 		"an operation that never has a match": {many("w5"), "error-rules", "20 with the status 503"},
 	} {
 		run := &rundir.Run{Facts: rundir.Facts{Nodes: []string{"n1", "n2"}}, History: &histories.History{Events: spelled(c.history)}}

@@ -24,6 +24,7 @@ func Judge(ctx context.Context, run *rundir.Run, o Options) *rundir.Judgement {
 	evidence := input(run, o)
 	j := &rundir.Judgement{Results: checkers.JudgeAll(ctx, evidence, Checkers(run, o))}
 	familiar := separateKnown(ctx, j.Results, evidence, o)
+	putBypassFirst(j.Results)
 	putEarlierCrashFirst(j.Results, evidence)
 	addAnsweringLeaders(j.Results, events)
 	j.Notes = notes(run, j.Results)
@@ -49,7 +50,8 @@ func Judge(ctx context.Context, run *rundir.Run, o Options) *rundir.Judgement {
 	allowForMount(j, run, evidence)
 	tried := newTrial(run, o)
 	tried.addMissing(j)
-	applyMistake(j, events)
+	wrong := tried.mistake(j.Results)
+	wrong.apply(j)
 	Conclude(j)
 	tried.addCaveats(j)
 	SetTitle(j, evidence)
@@ -66,6 +68,8 @@ func Judge(ctx context.Context, run *rundir.Run, o Options) *rundir.Judgement {
 	case j.Status == rundir.StatusUnknown && facts.Interrupted:
 		j.Headline = "Stopped early: " + j.Headline
 		j.Title, j.Kind = "Stopped early: the run is too incomplete for a verdict", "interrupted"
+	case j.Status == rundir.StatusUnknown && j.Mistake != "":
+		j.Title = wrong.title
 	case j.Status == rundir.StatusFailed && len(losses) > 0:
 		j.Headline = "The harness lost " + joinLosses(losses) + ", so there is no verdict on the system"
 	}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
@@ -15,12 +16,14 @@ type Test struct {
 	Obstacle Verdict
 	// Caveats say how the test was weaker than it seems.
 	Caveats []string
+	// Features are judged for the whole search.
+	Features rundir.Features
 }
 
 // Classify is how every search classifies a test. waived names the needs of a valid run that the search does not have
 // for each test, because it checks them for all tests together.
 func Classify(j *rundir.Judgement, waived ...string) Test {
-	test := Test{Outcome: Passed, Obstacle: obstacleOf(j), Caveats: j.Caveats}
+	test := Test{Outcome: Passed, Obstacle: obstacleOf(j), Caveats: j.Caveats, Features: j.Features}
 	switch {
 	case checkers.Overall(j.Results) == checkers.Invalid:
 		test.Outcome = Violation
@@ -62,6 +65,9 @@ func obstacleOf(j *rundir.Judgement) Verdict {
 			return Verdict{rundir.StatusFailed, "A checker has a bug, which may have hidden a violation"}
 		}
 	}
+	if j.Mistake != "" {
+		return Verdict{rundir.StatusUnknown, words.Capitalized(j.Mistake)}
+	}
 	for _, result := range j.Results {
 		if doubt := doubtOf(result); doubt != "" {
 			return Verdict{rundir.StatusUnknown, doubt}
@@ -79,8 +85,6 @@ func doubtOf(result checkers.Result) string {
 		return ""
 	case mayBeViolation(result):
 		return "A test has a violation of " + result.Checker + " that a fault or the machine may explain"
-	case result.Checker == rundir.NeedSystemFile || result.Checker == rundir.NeedAnswerRules:
-		return "The system file tests less than it says: " + result.Summary
 	case faults != nil && faults.Escaped > 0:
 		return "A node has answered while it was supposed to be down or paused, so these faults miss its server: start " +
 			"the server directly instead of through a service manager or a container engine"
@@ -110,11 +114,12 @@ func mayBeViolation(result checkers.Result) bool {
 	return slices.ContainsFunc(undecided, isUnusual)
 }
 
-// Heed records the obstacle and the caveats of a test. Its outcome is added separately, because a search may first
-// repeat the test.
+// Heed records the obstacle, the caveats and the features of a test. Its outcome is added separately, because a search
+// may first repeat the test.
 func (t *Tally) Heed(test Test) {
 	t.Obstruct(test.Obstacle.Status, test.Obstacle.Reason)
 	t.caveats = lists.Union(t.caveats, test.Caveats)
+	t.addFeatures(test.Features)
 }
 
 // Caveats returns those of all tests, each once.

@@ -2,6 +2,7 @@ package tally
 
 import (
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/capsize-raft/capsize/checkers"
@@ -23,6 +24,8 @@ func TestWhichTestsOthersCanOutvote(t *testing.T) {
 	}
 	outage := unknown(rundir.NeedAfterFault, nil)
 	outage.Missing = []string{rundir.NeedAfterFault}
+	mistaken := unknown(rundir.NeedSystemFile, nil)
+	mistaken.Mistake = "a template fails"
 	for name, c := range map[string]struct {
 		rundir.Judgement
 		outcome Outcome
@@ -34,7 +37,7 @@ func TestWhichTestsOthersCanOutvote(t *testing.T) {
 		"a timeout under load":       {excused(checkers.RuleOverload), Undecided, rundir.StatusValid},
 		"a step that did not begin":  {unknown(rundir.NeedFaults, new(checkers.FaultsEvidence)), Passed, rundir.StatusValid},
 		"a killed node that answers": {unknown(rundir.NeedFaults, &checkers.FaultsEvidence{Escaped: 1}), Undecided, rundir.StatusUnknown},
-		"a missing rule":             {unknown(rundir.NeedAnswerRules, nil), Undecided, rundir.StatusUnknown},
+		"a wrong setup":              {mistaken, Undecided, rundir.StatusUnknown},
 		"a test that was too short":  {outage, Calm, rundir.StatusValid},
 		"a checker that gave up":     {unknown("linearizability", nil), Undecided, rundir.StatusValid},
 		"a node that did not start":  {failed(rundir.NodeFailed), Undecided, rundir.StatusValid},
@@ -59,5 +62,35 @@ func TestASearchShowsEachCaveatOfItsTestsOnce(t *testing.T) {
 	all.Conclude(&e)
 	if !slices.Equal(e.Notes, []string{"a", "b"}) {
 		t.Errorf("%q", e.Notes)
+	}
+}
+
+func TestADoubtAboutTheSystemFileIsJudgedOnTheWholeSearch(t *testing.T) {
+	for _, c := range []struct {
+		feature         string
+		worked, doubted int
+		want            rundir.Status
+	}{
+		{"cas", 1000, 1, rundir.StatusValid},
+		{"cas", 2, 1, rundir.StatusValid},
+		{"cas", 0, 1, rundir.StatusUnknown},
+		{"cas", 5, 20, rundir.StatusUnknown},
+		{rundir.NeedAnswerRules, 1000, 1, rundir.StatusValid},
+		{rundir.NeedAnswerRules, 1000, 20, rundir.StatusUnknown},
+	} {
+		var working, doubting Tally
+		working.Add(Passed, 1000)
+		for range c.worked {
+			working.Heed(Classify(&rundir.Judgement{Features: rundir.Features{c.feature: {Worked: 1}}}))
+		}
+		for range c.doubted {
+			doubting.Heed(Classify(&rundir.Judgement{Features: rundir.Features{c.feature: {Doubted: 1, Doubt: "why"}}}))
+			doubting.Add(Undecided, 1)
+		}
+		all := throughJSON(t, doubting) // as from a worker that has seen nothing else
+		all.Merge(throughJSON(t, working))
+		if got := all.Verdict(); got.Status != c.want || strings.HasSuffix(got.Reason, "why") == (c.want == rundir.StatusValid) {
+			t.Errorf("%+v: %+v", c, got)
+		}
 	}
 }

@@ -15,6 +15,7 @@ func (t *Tally) Conclude(e *reports.Exploration) {
 	e.Obstacle = reports.Obstacle{Status: int(t.obstacle.Status), Reason: reports.Lines(t.obstacle.Reason)}
 	e.LeftOut = t.leftOut
 	e.Named = t.named
+	e.Features = t.features
 	e.Known = t.known
 	e.KnownTests = t.knownTests
 	e.Notes = append(e.Notes, lists.Map(t.caveats, reports.Lines)...)
@@ -52,6 +53,7 @@ func Of(e *reports.Exploration) Tally {
 	t.Add(Failed, e.Failed)
 	t.Obstruct(rundir.Status(e.Obstacle.Status), e.Obstacle.Reason)
 	t.LeaveOut(e.LeftOut...)
+	t.addFeatures(e.Features)
 	t.addKnown(e.KnownTests, e.Known)
 	for name, tookEffect := range e.Named {
 		t.AddNamed(name, tookEffect)

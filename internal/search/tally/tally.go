@@ -57,6 +57,7 @@ type Tally struct {
 	leftOut  []string        // sorted
 	caveats  []string        // sorted
 	named    map[string]bool // for each fault or group that the user has named: whether it took effect
+	features rundir.Features
 
 	known      []known.Count // the tests of each known finding
 	knownTests int           // that have met any of them
@@ -95,7 +96,7 @@ func (t *Tally) Merge(other Tally) {
 	for outcome, tests := range other.counts {
 		t.Add(Outcome(outcome), tests)
 	}
-	t.Heed(Test{Obstacle: other.obstacle, Caveats: other.caveats})
+	t.Heed(Test{Obstacle: other.obstacle, Caveats: other.caveats, Features: other.features})
 	t.LeaveOut(other.leftOut...)
 	t.addKnown(other.knownTests, other.known)
 	for name, tookEffect := range other.named {
@@ -127,6 +128,8 @@ func (t *Tally) decide() Verdict {
 			"hidden a violation", t.counts[Failed], tests)}
 	case t.obstacle.Status != rundir.StatusValid:
 		return t.obstacle
+	case t.doubt() != "":
+		return Verdict{rundir.StatusUnknown, "The system file tests less than it says: " + t.doubt()}
 	case 2*t.decided() <= t.Tests():
 		return Verdict{rundir.StatusUnknown, fmt.Sprintf("Too few tests were decided: %d of %d", t.decided(), t.Tests())}
 	case t.counts[Passed] == 0:
