@@ -1,0 +1,133 @@
+package plankey
+
+// The table of the keys, in the order of the help. Each has a field in harness.Plan.
+var (
+	TimeLimit = add("time-limit", RunGroup, everywhere|ExcludesScripts|AlwaysSaved,
+		"how long the clients run")
+	Overtime = add("overtime", RunGroup, everywhere,
+		"how long the clients continue after the time limit while no write succeeds")
+	Seed = add("seed", RunGroup, everywhere, "random seed; 0 chooses one")
+	Name = add("name", RunGroup, everywhere,
+		"name of the test, and of its directory in --runs (default <system>-<workload>)")
+	Runs     = add("runs", RunGroup, everywhere, "directory for the results")
+	KeepData = add("keep-data", RunGroup, onlyReal, "keep the data directories of the nodes")
+
+	System = add("system", SystemGroup, InProgram,
+		"system to test: a system file, such as mine.yaml, or a name that checker systems lists")
+	SystemVersion = add("system-version", SystemGroup, InProgram,
+		"release of the system, such as v3.5.2, to download or build (default: the installed one)")
+	SystemFile = add("system-file", SystemGroup, InProgram, "system file; the same as --system FILE")
+	Settings   = add("settings", SystemGroup, InProgram,
+		"values for the system's own settings, NAME=VALUE, separated by commas (vary in a system file)")
+	NodeBinary = add("node-binary", SystemGroup, onlyReal,
+		"program of the nodes (default: the installed one, or Capsize's reference node)")
+	NodeArgs = add("node-args", SystemGroup, InProgram,
+		"further arguments for the nodes, separated by commas, such as --snapshot-count=100 for etcd")
+	NodeEnv = add("node-env", SystemGroup, InProgram,
+		"environment variables for the nodes, NAME=VALUE, separated by commas; write a secret here or in --node-args as "+
+			"secret(env:NAME) or secret(file:PATH), so that it is not saved")
+	RaftGroups = add("groups", SystemGroup, everywhere|ExcludesScripts,
+		"number of Raft groups on each node, for systems that can have several; 0 for the system's default")
+
+	Cluster = add("cluster", ClusterGroup, onlyReal,
+		"where the nodes run: local (processes), netns (network namespaces), docker, ssh or kubernetes")
+	Nodes = add("nodes", ClusterGroup, everywhere|AlwaysSaved,
+		"number of nodes; with ssh the number of hosts")
+	BasePort = add("base-port", ClusterGroup, onlyReal,
+		"local: first port of the nodes; 0 chooses free ports")
+	Image = add("image", ClusterGroup, onlyReal,
+		"docker, kubernetes: image of the nodes; Docker builds the default when it is first needed")
+	Hosts = add("hosts", ClusterGroup, onlyReal,
+		"ssh: [user@]host[:port][=address to bind] of each node, separated by commas")
+	SSHKey = add("ssh-key", ClusterGroup, onlyReal,
+		"ssh: private key file; default: the keys of the configuration and of ssh-agent")
+	SSHKnownHosts = add("ssh-known-hosts", ClusterGroup, onlyReal,
+		"ssh: known_hosts file with the keys of the hosts; default: ~/.ssh/known_hosts")
+	SSHConfig = add("ssh-config", ClusterGroup, onlyReal,
+		"ssh: configuration file of OpenSSH, or none; default: ~/.ssh/config")
+	ProbePort = add("probe-port", ClusterGroup, onlyReal,
+		"all but local: port of the probes between the nodes: UDP, or TCP where UDP is blocked")
+	KubeContext = add("kube-context", ClusterGroup, onlyReal,
+		"kubernetes: context of kubectl (default: the current one)")
+	KubeNamespace = add("kube-namespace", ClusterGroup, onlyReal,
+		"kubernetes: namespace (default: that of the context)")
+	KubePrivileges = add("kube-privileges", ClusterGroup, onlyReal,
+		"kubernetes: the most that pods ask for: restricted, network or privileged (default: network, and privileged for"+
+			" disk faults)")
+	KubeStorageClass = add("kube-storage-class", ClusterGroup, onlyReal,
+		"kubernetes: storage class of the nodes' volumes (default: an emptyDir)")
+	AgentBinary = add("agent-binary", ClusterGroup, onlyReal,
+		"program of the agents (default: the checker itself)")
+	ReadyLimit = add("ready-limit", ClusterGroup, InProgram,
+		"maximum time until a started node serves requests")
+	LinkDelay = add("link-delay", ClusterGroup, InProgram,
+		"delay of every packet between nodes, up to 25ms, from the first operation to the last final read")
+
+	Workload = add("workload", ClientGroup, everywhere|ExcludesScripts|AlwaysSaved,
+		"operations of the clients: a name that checker workloads lists")
+	Concurrency = add("concurrency", ClientGroup, everywhere|AlwaysSaved, "number of clients")
+	Rate        = add("rate", ClientGroup, everywhere|AlwaysSaved,
+		"operations per second of all clients; 0 for no limit")
+	Load = add("load", ClientGroup, everywhere,
+		"load profile: steady, ramp (10% to 100% of --rate) or bursts (1s on, 1s off)")
+	Keys      = add("keys", ClientGroup, everywhere|AlwaysSaved, "number of keys in use at the same time")
+	OpsPerKey = add("ops-per-key", ClientGroup, everywhere,
+		"operations on a key before a new key replaces it")
+	OpTimeout = add("op-timeout", ClientGroup, everywhere|AlwaysSaved,
+		"timeout of an operation; its result is then indeterminate. A final read has at least 1s")
+	Consistency = add("consistency", ClientGroup, everywhere,
+		"consistency model that the system promises, such as read-committed (default: the strictest of the workload)")
+	KeyDistribution = add("key-distribution", ClientGroup, everywhere,
+		"how operations are spread over the keys: uniform (the default) or zipfian")
+	ValueSize = add("value-size", ClientGroup, everywhere,
+		"register workloads: size of the largest values, such as 64KiB; 0B for small integers")
+	Deletes = add("deletes", ClientGroup, everywhere, "register workloads: delete keys too")
+	Idle    = add("idle", ClientGroup, everywhere,
+		"all clients pause from time to time, for at most this long; 0 for no pauses")
+	ExtraClients = add("extra-clients", ClientGroup, everywhere,
+		"register workloads: add clients that go on while others wait (default without --concurrency)")
+
+	Nemesis = add("nemesis", FaultGroup, everywhere|ChoosesFaults|ExcludesScripts,
+		"fault groups, faults or scenarios to inject, separated by commas (see checker faults), or none")
+	NemesisInterval = add("nemesis-interval", FaultGroup, everywhere|ChoosesFaults|ExcludesScripts,
+		"average time between the starts of two faults")
+	NemesisOverlap = add("nemesis-overlap", FaultGroup, everywhere|ChoosesFaults|ExcludesScripts,
+		"maximum number of active faults")
+	Swarm = add("swarm", FaultGroup, everywhere|ChoosesFaults|ExcludesScripts|AlwaysSaved,
+		"use only a random subset of the faults, parameters and targets, at a random interval")
+	OutageLimit = add("outage-limit", FaultGroup, everywhere,
+		"maximum time without a quorum before the newest faults are healed early; 0 for no limit")
+	Schedule = add("schedule", FaultGroup, everywhere|ChoosesFaults|ExcludesScripts,
+		"YAML file with the faults to inject, instead of random ones")
+	OptionalFaults = add("optional-faults", FaultGroup, everywhere,
+		"entries of --nemesis that are left out if they cannot happen; otherwise the run does not start")
+	UpgradeTo = add("upgrade-to", FaultGroup, ExcludesScripts,
+		"release, or path of a program, to which the fault upgrade moves the nodes one after the other; adds that fault "+
+			"to --nemesis")
+	StrictNames = add("strict-names", FaultGroup, InProgram,
+		"a power failure also undoes file names whose directory was not synced, as POSIX allows; by default it loses "+
+			"only what ext4 can lose")
+
+	StopOnViolation = add("stop-on-violation", CheckGroup, onlyReal,
+		"stop the run at the first violation that is detected while it runs")
+	Hold = add("hold", CheckGroup, onlyReal,
+		"keep the cluster and its faults for this long after a violation; Ctrl-C continues")
+	RecoveryLimit = add("recovery-limit", CheckGroup, everywhere,
+		"maximum time until every node serves requests after all faults are healed")
+	ServeWithin = add("serve-within", CheckGroup, everywhere,
+		"maximum time until an operation succeeds while faults leave a connected quorum; none turns the check off "+
+			"(default: the system's)")
+	MinOK = add("min-ok", CheckGroup, everywhere,
+		"minimum number of successful operations; with fewer the verdict is unknown")
+	LogPattern = add("log-pattern", CheckGroup, InProgram,
+		"regular expression of log lines that make a run invalid, in addition to panics")
+	LogIgnore     = add("log-ignore", CheckGroup, InProgram, "regular expression of log lines to ignore")
+	ProbeEachNode = add("probe-each-node", CheckGroup, onlyReal,
+		"after healing, demand a write while each node in turn leads or is stopped")
+	ProbeFaults = add("probe-faults", CheckGroup, everywhere,
+		"after healing, look for latent damage with these faults: pause, kill, partition, transfer, demote and limits")
+	CheckTimeout    = add("check-timeout", CheckGroup, everywhere, "time limit of the checkers")
+	CheckMemory     = add("check-memory", CheckGroup, everywhere, "memory limit of the checkers")
+	RequireComplete = add("require-complete", CheckGroup, everywhere,
+		"make the verdict unknown if no anomaly was found in transactions, but their model is not proven")
+)
