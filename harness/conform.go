@@ -19,7 +19,11 @@ func Conform(
 	ctx context.Context, plan Plan, out io.Writer, report func(conform.Finding),
 ) (findings []conform.Finding, err error) {
 	plan.Nemesis, plan.Schedule = []string{"none"}, ""
-	err = RunOptions{Out: out}.withDeployment(ctx, plan, func(r *run, d *deploy.Deployment) (err error) {
+	resolved, err := plan.resolveToRun()
+	if err != nil {
+		return nil, err
+	}
+	err = RunOptions{Out: out}.withDeployment(ctx, *resolved, func(r *run, d *deploy.Deployment) (err error) {
 		if err := r.deploy(ctx, d, nemesis.Schedule{Seed: r.plan.Seed}); err != nil {
 			return err
 		}
@@ -29,7 +33,7 @@ func Conform(
 	if err != nil {
 		return findings, err
 	}
-	ofChecks, err := plan.conformChecks(ctx, report)
+	ofChecks, err := resolved.conformChecks(ctx, report)
 	return append(findings, ofChecks...), err
 }
 
@@ -43,12 +47,8 @@ func (r *run) conform(
 	if err != nil {
 		return nil, err
 	}
-	groups, err := r.plan.groups()
-	if err != nil {
-		return nil, err
-	}
 	var storage func(context.Context, string) (histories.Storage, error)
-	if process := d.Process(d.Cluster.Nodes()[0]); process.Data != "" && r.plan.System != "maelstrom" {
+	if process := d.Process(d.Cluster.Nodes()[0]); process.Data != "" && !r.plan.system.isExercise {
 		storage = func(ctx context.Context, node string) (histories.Storage, error) {
 			return nemesis.Storage(ctx, d.Controller, node, process.Name)
 		}
@@ -61,8 +61,8 @@ func (r *run) conform(
 		Model:  model,
 		System: d.System, Cluster: d.Cluster, Serves: d.Phases.Serves, Status: status, Linked: d.Controller.Linked,
 		Limit:     r.plan.ReadyLimit,
-		Workloads: described, Deletes: r.plan.canDelete(), Groups: groups, Storage: storage, Try: d.Try,
-		Described: r.plan.SystemFile != "",
+		Workloads: described, Deletes: r.plan.canDelete(), Groups: r.plan.system.groups, Storage: storage, Try: d.Try,
+		Described: r.plan.hasSystemFile(),
 		Log:       func(ctx context.Context, node string, each func(string)) { d.LogReader(node)(ctx, each) },
 		Block: func(ctx context.Context, pairs []agent.Pair) error {
 			_, err := d.Controller.Block(ctx, pairs)

@@ -21,10 +21,10 @@ func checkModels(names []string) error {
 
 // modelFor returns the name of the model for which a workload is checked: that of the plan, or else the first one of
 // the system file that the workload has. It is empty for the strictest.
-func (p *Plan) modelFor(workload string) (string, error) {
-	spec, err := p.systemSpec()
-	if p.Consistency != "" || err != nil || len(spec.Consistency) == 0 {
-		return p.Consistency, nil // another check reports an error in the file
+func (p *resolvedPlan) modelFor(workload string) (string, error) {
+	spec := p.system.file
+	if p.Consistency != "" || len(spec.Consistency) == 0 {
+		return p.Consistency, nil
 	}
 	for _, name := range spec.Consistency {
 		model, err := consistency.Parse(name)
@@ -44,7 +44,7 @@ func (p *Plan) modelFor(workload string) (string, error) {
 }
 
 // canCheck reports whether a workload has a model. It asks a new instance, because a promise changes it.
-func (p *Plan) canCheck(name string, model consistency.Model) bool {
+func (p *resolvedPlan) canCheck(name string, model consistency.Model) bool {
 	create, known := workloadsByName.find(name)
 	if !known {
 		return false
@@ -57,7 +57,7 @@ func (p *Plan) canCheck(name string, model consistency.Model) bool {
 }
 
 // model returns the model for which the workload of a valid plan is checked; empty for the strictest.
-func (p *Plan) model() consistency.Model {
+func (p *resolvedPlan) model() consistency.Model {
 	name, _ := p.modelFor(p.Workload)
 	model, _ := consistency.Parse(name)
 	return model

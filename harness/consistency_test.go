@@ -35,8 +35,8 @@ func TestEachWorkloadIsCheckedForTheFirstPromisedModelThatItHas(t *testing.T) {
 		{"[pl-si, linearizable]", "register", "", ""},
 	} {
 		plan := planWith(c.models, c.workload, c.flag)
-		if err := plan.Validate(); err != nil || plan.model() != c.want {
-			t.Errorf("%+v: %q, %v", c, plan.model(), err)
+		if err := plan.Validate(); err != nil || mustResolve(t, plan).model() != c.want {
+			t.Errorf("%+v: %q, %v", c, mustResolve(t, plan).model(), err)
 		}
 	}
 	misspelt := planWith("[regular, sequental]", "register", "")

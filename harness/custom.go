@@ -24,9 +24,9 @@ import (
 
 // withCustomNames names a fault of the system file in each step of the fault custom, so that the history and every
 // repetition have that one. The steps without a name take the faults in turn, from one that the seed chooses.
-func (p *Plan) withCustomNames(planned nemesis.Schedule) (nemesis.Schedule, error) {
-	spec, err := p.systemSpec()
-	if err != nil || len(spec.Faults) == 0 {
+func (p *resolvedPlan) withCustomNames(planned nemesis.Schedule) (nemesis.Schedule, error) {
+	spec := p.system.file
+	if len(spec.Faults) == 0 {
 		return planned, nil // the fault is then reported as not supported
 	}
 	names := slices.Sorted(maps.Keys(spec.Faults))
@@ -53,9 +53,9 @@ func (p *Plan) withCustomNames(planned nemesis.Schedule) (nemesis.Schedule, erro
 // runChecks runs the checks of the system file, if the clients of the run have begun. It takes them from the file that
 // the user has named for this run, and nothing else ever executes them.
 func (r *run) runChecks(ctx context.Context) error {
-	spec, err := r.plan.systemSpec()
-	if err != nil || len(spec.Checks) == 0 {
-		return nil // there is none, since the plan is valid
+	spec := r.plan.system.file
+	if len(spec.Checks) == 0 {
+		return nil
 	}
 	if !hasOperation(r.Dir) { // the files of a cluster that has not started would give findings that mean nothing
 		return nil
@@ -80,17 +80,13 @@ func hasOperation(dir Directory) bool {
 }
 
 // addedCheckers returns the registered checkers, and those of the system file's checks.
-func (p *Plan) addedCheckers(dir Directory) []checkers.Checker {
-	all := registeredCheckers(p)
-	if spec, err := p.systemSpec(); err == nil {
-		all = append(all, ownchecks.Checkers(spec, dir)...)
-	}
-	return all
+func (p *resolvedPlan) addedCheckers(dir Directory) []checkers.Checker {
+	return append(registeredCheckers(&p.Plan), ownchecks.Checkers(p.system.file, dir)...)
 }
 
 // conformChecks tests the checks of the system file on a short run without faults.
-func (p Plan) conformChecks(ctx context.Context, report func(conform.Finding)) (findings []conform.Finding, err error) {
-	if spec, err := p.systemSpec(); err != nil || len(spec.Checks) == 0 {
+func (p resolvedPlan) conformChecks(ctx context.Context, report func(conform.Finding)) ([]conform.Finding, error) {
+	if len(p.system.file.Checks) == 0 {
 		return nil, nil
 	}
 	dir, err := scratch.New(os.TempDir(), cleanup.TemporaryRunPrefix)
@@ -100,10 +96,11 @@ func (p Plan) conformChecks(ctx context.Context, report func(conform.Finding)) (
 	defer func() { _ = dir.Remove() }() // checker clean removes what remains
 	p.Runs = dir.Path
 	p.TimeLimit = 2 * time.Second
-	run, err := RunOptions{Installed: true, OmitReports: true}.Run(ctx, p)
+	run, err := RunOptions{Installed: true, OmitReports: true}.Run(ctx, p.Plan)
 	if err != nil {
 		return nil, err
 	}
+	var findings []conform.Finding
 	for _, result := range run.Judgement.Results {
 		if !strings.HasPrefix(result.Checker, ownchecks.Prefix) {
 			continue

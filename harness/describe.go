@@ -34,11 +34,15 @@ func Describe(ctx context.Context, plan Plan) (Description, error) {
 
 // Describe is like the function [Describe]. It announces a build for virtual time on Out.
 func (o RunOptions) Describe(ctx context.Context, plan Plan) (Description, error) {
-	if err := plan.resolveSecrets(); err != nil {
+	p, err := plan.resolveToRun()
+	if err != nil {
 		return Description{}, err
 	}
-	described, err := plan.runner().describe(ctx, &plan, o)
-	described.LatestReads = plan.promises().ReadsAreLatest()
+	if err := p.resolveSecrets(); err != nil {
+		return Description{}, err
+	}
+	described, err := p.runner().describe(ctx, p, o)
+	described.LatestReads = p.system.promises.ReadsAreLatest()
 	return described, err
 }
 
@@ -57,7 +61,11 @@ func TraitsOf(ctx context.Context, p *Plan) (Traits, error) { return RunOptions{
 
 // TraitsOf is like the function [TraitsOf].
 func (o RunOptions) TraitsOf(ctx context.Context, p *Plan) (Traits, error) {
-	system, err := p.makeSystem(ctx, o.Installed)
+	resolved, err := p.resolve()
+	if err != nil {
+		return Traits{}, err
+	}
+	system, err := resolved.makeSystem(ctx, o.Installed)
 	if err != nil {
 		return Traits{}, err
 	}

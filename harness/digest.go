@@ -1,6 +1,7 @@
 package harness
 
 import (
+	"cmp"
 	"errors"
 	"io/fs"
 	"path/filepath"
@@ -29,7 +30,11 @@ func LoadDigest(d Directory) (reports.Digest, error) {
 		facts = Facts{ID: filepath.Base(string(d))}
 		facts.Started, _ = DirectoryTime(facts.ID) // zero: the list shows the run last
 	}
-	digest = facts.Summarize(plan.digest())
+	title := plan.System
+	if plan.hasSystemFile() {
+		title = cmp.Or(plan.fileDefaults().Name, title) // a list of runs also shows one whose file is damaged
+	}
+	digest = facts.Summarize(plan.digest(title))
 	digest.Damaged = damaged
 	judgement, err := rundir.LoadJudgement(d)
 	if err != nil {
@@ -40,9 +45,9 @@ func LoadDigest(d Directory) (reports.Digest, error) {
 }
 
 // digest returns the part of a run's digest that its plan determines.
-func (p *Plan) digest() reports.Digest {
+func (p *Plan) digest(system string) reports.Digest {
 	return reports.Digest{
-		Name: p.Name, System: p.systemTitle(), Release: p.SystemVersion, Cluster: p.Cluster, Workload: p.Workload,
+		Name: p.Name, System: system, Release: p.SystemVersion, Cluster: p.Cluster, Workload: p.Workload,
 		Nemesis: p.Nemesis, Seed: p.Seed,
 	}
 }

@@ -15,10 +15,11 @@ const doctorContainers = 3 // enough to find out which faults containers support
 // Doctor starts the cluster of a plan, asks the agents which faults they support, starts the system until it serves
 // requests, and removes the cluster again. If only the system does not start, it returns both the survey and an error.
 func Doctor(ctx context.Context, plan Plan, out io.Writer) (survey schedule.Survey, err error) {
-	if err := plan.Validate(); err != nil {
+	resolved, err := RunOptions{}.validate(plan)
+	if err != nil {
 		return nil, err
 	}
-	planned, err := plan.faults()
+	planned, err := resolved.faults()
 	if err != nil {
 		return nil, err
 	}
@@ -26,7 +27,11 @@ func Doctor(ctx context.Context, plan Plan, out io.Writer) (survey schedule.Surv
 	if plan.Cluster == "docker" || plan.Cluster == "kubernetes" {
 		plan.Nodes = min(plan.Nodes, doctorContainers)
 	}
-	err = RunOptions{Out: out}.withDeployment(ctx, plan, func(_ *run, d *deploy.Deployment) (err error) {
+	resolved, err = plan.resolve()
+	if err != nil {
+		return nil, err
+	}
+	err = RunOptions{Out: out}.withDeployment(ctx, *resolved, func(_ *run, d *deploy.Deployment) (err error) {
 		survey, err = d.Install(ctx, deploy.Needs{
 			AllFaults: true, Disks: true, Names: true, Probes: plan.needsProbes(planned),
 		})
@@ -48,7 +53,11 @@ type Fit struct {
 // Fit compares the plan with the survey of its cluster. An error names a step of the schedule that is not supported: a
 // run would not start.
 func (p *Plan) Fit(survey schedule.Survey) (Fit, error) {
-	planned, err := p.faults()
+	resolved, err := p.resolve()
+	if err != nil {
+		return Fit{}, err
+	}
+	planned, err := resolved.faults()
 	if err != nil {
 		return Fit{}, err
 	}

@@ -1,49 +1,17 @@
 package harness
 
 import (
-	"cmp"
 	"maps"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/plankey"
 	"github.com/capsize-raft/capsize/internal/search/explore"
-	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
-	"github.com/capsize-raft/capsize/raftnode/kv"
-	"github.com/capsize-raft/capsize/systems/etcd"
 	"github.com/capsize-raft/capsize/workloads"
 	"github.com/capsize-raft/capsize/workloads/register"
-)
-
-// The settings of the systems that no file describes. Each is a flag of the nodes, and its first value is the default.
-// A value that is listed twice is drawn twice as often.
-var (
-	referenceSettings = map[string][]string{
-		"tick":              {"25ms", "10ms", "5ms", "5ms", "5ms"},
-		"snapshot-entries":  {"1000", "200", "20", "8", "2", "1"},
-		"keep-entries":      {"500", "100", "10", "3", "1", "1"},
-		"snapshot-bytes":    {"0", "0", "0", "262144"},
-		"message-bytes":     {"0", "256", "4096"},
-		"inflight-messages": {"0", "16"},
-		"apply-bytes":       {"0", "1", "1024"},
-		"uncommitted-bytes": {"0", "0", "0", "262144"},
-	}
-	etcdSettings = map[string][]string{
-		"election-timeout": {"1000", "500", "200", "200", "200"}, "snapshot-count": {"100000", "100", "10"},
-	}
-	// etcd36Settings are further ones of etcd since 3.6. With the default of the first, a node gets a snapshot only after
-	// it has missed 5,000 entries.
-	etcd36Settings = map[string][]string{
-		"snapshot-catchup-entries":       {"5000", "100", "10", "1"},
-		"compaction-batch-limit":         {"1000", "10", "2"},
-		"backend-batch-interval":         {"100ms", "100ms", "5ms", "2s"},
-		"strict-reconfig-check":          {"true", "false"}, // true refuses changes for 5 s after a node was absent
-		"watch-progress-notify-interval": {"10m", "100ms"},
-		// The assertions take a third of the time, and end a node before its clients see what a bug does.
-		etcd.VerifySetting: {"all", "assert", "none", "none"},
-	}
 )
 
 // paceNames begin the names of settings to which the time of an election is proportional, the likeliest first.
@@ -78,89 +46,33 @@ func ratios(values []string) (ratios []float64) {
 	return ratios
 }
 
-// varyFlags returns the System.Vary of settings that are flags. It omits those that the user passes to the nodes.
-func varyFlags(settings map[string][]string) func(*Plan) (map[string][]string, error) {
-	return func(p *Plan) (map[string][]string, error) {
-		left := maps.Clone(settings)
-		for _, argument := range p.NodeArgs {
-			name, _, _ := strings.Cut(strings.TrimLeft(argument, "-"), "=")
-			delete(left, name)
-		}
-		return left, nil
-	}
-}
-
-// varyEtcd is the System.Vary of etcd.
-func varyEtcd(p *Plan) (map[string][]string, error) {
-	settings := maps.Clone(etcdSettings)
-	if p.NodeBinary == "" && etcd.IsAtLeast(p.etcdVersion(), 6) {
-		maps.Copy(settings, etcd36Settings)
-	}
-	return varyFlags(settings)(p)
-}
-
-// etcdVersion returns the release of etcd; "" for the one that is installed.
-func (p *Plan) etcdVersion() string {
-	if p.Cluster == virtual.Cluster {
-		return cmp.Or(p.SystemVersion, etcd.Release)
-	}
-	return p.SystemVersion
-}
-
-// flags returns the arguments of nodes whose settings are flags.
-func (p *Plan) flags() []string {
-	return append(lists.Map(p.Settings, func(setting string) string { return "--" + setting }), p.NodeArgs...)
-}
-
-// maxValueSize returns the size of the largest value that the system stores; 0 if its clients write only integers.
-func (p *Plan) maxValueSize() int64 {
-	if spec, err := p.systemSpec(); err == nil {
-		return spec.MaxValueSize
-	}
-	// A request to etcd has at most 1.5 MiB, and a compare-and-swap has two values.
-	return map[string]int64{"raftnode": kv.MaxValueBytes, "etcd": 700 << 10}[p.System]
-}
-
 // Space returns what a search can vary in the tests of a valid plan, as far as that is known without a run.
 func (p *Plan) Space() (explore.System, error) {
-	s := explore.System{MaxValueSize: p.maxValueSize(), MaxLinkDelay: maxLinkDelay, Deletes: p.canDelete()}
-	s.ExtraClients = true
-	settings, err := p.vary()
+	resolved, err := p.resolve()
 	if err != nil {
-		return s, err
+		return explore.System{}, err
 	}
-	setsHeartbeat := func(argument string) bool { return strings.Contains(argument, "-heartbeat-interval") }
-	if p.System == "etcd" && slices.ContainsFunc(p.NodeArgs, setsHeartbeat) {
-		delete(settings, "election-timeout") // etcd rejects one of less than five heartbeats
+	return resolved.space()
+}
+
+func (p *resolvedPlan) space() (explore.System, error) {
+	s := explore.System{
+		MaxValueSize: p.system.maxValueSize, MaxLinkDelay: maxLinkDelay, Deletes: p.canDelete(), ExtraClients: true,
+		Settings: p.drawnSettings(), Groups: p.groupsToAimAt, Workloads: []string{p.Workload},
 	}
-	for _, name := range slices.Sorted(maps.Keys(settings)) {
-		given := slices.ContainsFunc(p.Settings, func(setting string) bool { return strings.HasPrefix(setting, name+"=") })
-		if !given && p.UpgradeTo == "" { // another release may not have the setting
-			s.Settings = append(s.Settings, explore.Setting{Name: name, Values: settings[name]})
-		}
-	}
-	addPace(s.Settings)
-	groups, err := p.groups()
-	if err != nil {
-		return s, err
-	}
-	s.Groups = p.groupsToAimAt
 	if p.UpgradeTo == "" && p.Schedule == "" { // its steps may name groups
-		s.MaxGroups = groups.Max
+		s.MaxGroups = p.system.groups.Max
 	}
 	if p.Cluster == "ssh" {
 		s.MinNodes, s.MaxNodes = p.Nodes, p.Nodes
-	} else if spec, err := p.systemSpec(); err == nil {
-		s.Sizes = slices.Compact(slices.Sorted(slices.Values(spec.ClusterSizes)))
 	} else {
-		s.Sizes = systemsByName.get(p.System).sizes
+		s.Sizes = p.system.sizes
 	}
-	client, err := systemsByName.get(p.System).Client(p)
+	client, err := p.client()
 	if err != nil {
 		return s, err
 	}
-	s.Workloads = []string{p.Workload}
-	if p.System != "maelstrom" && p.Consistency == "" { // a Maelstrom program and a model are for one workload
+	if !p.system.isExercise && p.Consistency == "" { // a model is for one workload too
 		s.Workloads = lists.Map(p.fitting(func(w workloads.Workload) bool {
 			_, unpromised := p.modelFor(w.Name())
 			demandsMore := unpromised != nil || w.Name() == register.LocalReads
@@ -170,46 +82,75 @@ func (p *Plan) Space() (explore.System, error) {
 	return s, nil
 }
 
+// drawnSettings returns the settings of the system that the plan leaves to a search.
+func (p *resolvedPlan) drawnSettings() (drawn []explore.Setting) {
+	if p.UpgradeTo != "" { // another release may not have them
+		return nil
+	}
+	var fixed []string
+	if p.system.fixedSettings != nil {
+		fixed = p.system.fixedSettings(&p.Plan)
+	}
+	for _, setting := range p.Settings {
+		name, _, _ := strings.Cut(setting, "=")
+		fixed = append(fixed, name)
+	}
+	for _, name := range schedule.Without(slices.Sorted(maps.Keys(p.system.settings)), fixed) {
+		drawn = append(drawn, explore.Setting{Name: name, Values: p.system.settings[name]})
+	}
+	addPace(drawn)
+	return drawn
+}
+
 // minDrawnOK replaces the default of min-ok, since some drawn tests have few operations or many faults.
 const minDrawnOK = 5
 
 // Draw returns the test of a seed: the plan with drawn values for the keys that the user has not set, and its faults.
 // The schedule has no steps if the plan itself determines the faults. A nil isSet means that no key is set.
 func (p Plan) Draw(seed uint64, s explore.System, isSet func(key string) bool) (Plan, schedule.Schedule) {
-	if isSet == nil {
-		isSet = func(string) bool { return false }
+	resolved, err := p.resolve()
+	if err != nil {
+		return p, schedule.Schedule{} // its run reports the error
 	}
-	ownFaults := p.hasOwnFaults(isSet) // they are meant for the plan's nodes and time
+	return resolved.draw(seed, s, plankey.SetOf(isSet))
+}
+
+func (p resolvedPlan) draw(seed uint64, s explore.System, set plankey.Set) (Plan, schedule.Schedule) {
+	ownFaults := p.hasOwnFaults(set) // they are meant for the plan's nodes and time
 	var t explore.Test
 	valueSize := int64(p.ValueSize)
-	keys := map[string]drawnKey{
-		"nodes": keyOf(&p.Nodes, &t.Nodes), "time-limit": keyOf(&p.TimeLimit, &t.TimeLimit),
-		"workload": keyOf(&p.Workload, &t.Workload), "concurrency": keyOf(&p.Concurrency, &t.Clients),
-		"rate": keyOf(&p.Rate, &t.Rate), "keys": keyOf(&p.Keys, &t.Keys), "idle": keyOf(&p.Idle, &t.Idle),
-		"key-distribution": keyOf(&p.KeyDistribution, &t.KeyDistribution), "value-size": keyOf(&valueSize, &t.ValueSize),
-		"link-delay": keyOf(&p.LinkDelay, &t.LinkDelay), "op-timeout": keyOf(&p.OpTimeout, &t.OpTimeout),
-		"groups": keyOf(&p.Groups, &t.Groups), "overtime": keyOf(&p.Overtime, &t.Overtime),
+	keys := map[*plankey.Key]drawnKey{
+		plankey.Nodes: keyOf(&p.Nodes, &t.Nodes), plankey.TimeLimit: keyOf(&p.TimeLimit, &t.TimeLimit),
+		plankey.Workload: keyOf(&p.Workload, &t.Workload), plankey.Concurrency: keyOf(&p.Concurrency, &t.Clients),
+		plankey.Rate: keyOf(&p.Rate, &t.Rate), plankey.Keys: keyOf(&p.Keys, &t.Keys), plankey.Idle: keyOf(&p.Idle, &t.Idle),
+		plankey.KeyDistribution: keyOf(&p.KeyDistribution, &t.KeyDistribution),
+		plankey.ValueSize:       keyOf(&valueSize, &t.ValueSize), plankey.LinkDelay: keyOf(&p.LinkDelay, &t.LinkDelay),
+		plankey.OpTimeout: keyOf(&p.OpTimeout, &t.OpTimeout), plankey.RaftGroups: keyOf(&p.Groups, &t.Groups),
+		plankey.Overtime: keyOf(&p.Overtime, &t.Overtime),
 	}
-	for name, key := range keys {
-		scheduleNeeds := ownFaults && slices.Contains([]string{"nodes", "time-limit", "overtime"}, name)
-		if isSet(name) || scheduleNeeds {
-			key.fix()
-			delete(keys, name)
+	fixed := set
+	if ownFaults {
+		fixed = set.With(plankey.Nodes, plankey.TimeLimit, plankey.Overtime)
+	}
+	for key, value := range keys {
+		if fixed[key] {
+			value.fix()
+			delete(keys, key)
 		}
 	}
-	if isSet("deletes") {
+	if set[plankey.Deletes] {
 		s.Deletes = false // it is not drawn
 	}
-	if isSet("groups") {
+	if set[plankey.RaftGroups] {
 		s.MaxGroups = 0
 	}
-	if isSet("nemesis") {
+	if set[plankey.Nemesis] {
 		t.Nemesis = p.randomFaults()
 	}
-	if !isSet("recovery-limit") {
+	if !set[plankey.RecoveryLimit] {
 		p.RecoveryLimit = max(p.RecoveryLimit, 10*s.Election.Round(time.Second/10))
 	}
-	if promises := p.promises(); !isSet("overtime") || p.Overtime > 0 {
+	if promises := p.system.promises; !set[plankey.Overtime] || p.Overtime > 0 {
 		s.ServeWithin, s.AnyQuorum = promises.ServeWithin, promises.AnyQuorum
 	}
 	works := s.Works
@@ -221,37 +162,43 @@ func (p Plan) Draw(seed uint64, s explore.System, isSet func(key string) bool) (
 		key.take()
 	}
 	p.Seed = seed
+	if withGroups, err := p.resolve(); err == nil { // otherwise the run reports why the drawn values do not suit
+		p = *withGroups
+	}
 	p.ValueSize = Bytes(valueSize)
-	p.Deletes = p.Deletes || t.Deletes && p.hasRegisters()
-	if !isSet("extra-clients") && !isSet("concurrency") {
-		p.ExtraClients = p.ExtraClients || t.ExtraClients && p.suitsExtraClients()
+	if t.Deletes && p.hasRegisters() {
+		p.Deletes = true
+	}
+	drawsClients := !set[plankey.ExtraClients] && !set[plankey.Concurrency]
+	if drawsClients && t.ExtraClients && p.suitsExtraClients() {
+		p.ExtraClients = true
 	}
 	p.Settings = slices.Concat(p.Settings, t.Settings)
-	if !isSet("probe-each-node") {
+	if !set[plankey.ProbeEachNode] {
 		p.ProbeEachNode = t.ProbeEachNode
 	}
-	if !isSet("min-ok") {
+	if !set[plankey.MinOK] {
 		p.MinOK = min(p.MinOK, minDrawnOK)
 	}
-	if !isSet("strict-names") && p.System == "raftnode" { // it promises to work on any POSIX file system
+	if !set[plankey.StrictNames] && p.system.isReference {
 		p.StrictNames = true
 	}
 	if ownFaults {
-		return p, schedule.Schedule{}
+		return p.Plan, schedule.Schedule{}
 	}
-	if !isSet("probe-faults") && len(t.ProbeFaults) > 0 {
+	if !set[plankey.ProbeFaults] && len(t.ProbeFaults) > 0 {
 		p.ProbeFaults = t.ProbeFaults
 	}
-	if len(t.Schedule.Steps) == 0 && !isSet("nemesis") {
+	if len(t.Schedule.Steps) == 0 && !set[plankey.Nemesis] {
 		p.Nemesis = []string{"none"}
 	}
 	t.Schedule.OutageLimit = p.OutageLimit
-	return p, t.Schedule
+	return p.Plan, t.Schedule
 }
 
 // hasOwnFaults reports whether the user has set when faults happen.
-func (p *Plan) hasOwnFaults(isSet func(key string) bool) bool {
-	return p.Schedule != "" || slices.ContainsFunc([]string{"nemesis-interval", "nemesis-overlap", "swarm"}, isSet)
+func (p *Plan) hasOwnFaults(set plankey.Set) bool {
+	return p.Schedule != "" || set[plankey.NemesisInterval] || set[plankey.NemesisOverlap] || set[plankey.Swarm]
 }
 
 // drawnKey copies a value from a plan to a test before it is drawn, or back afterwards.

@@ -37,7 +37,7 @@ func TestWithItsOwnHeartbeatTheElectionTimeoutOfEtcdCanBeSetButIsNotDrawn(t *tes
 		t.Errorf("%v, %v", space.Settings, err)
 	}
 	plan.Settings = []string{"election-timeout=2000"}
-	if err := plan.validateSettings(); err != nil {
+	if err := mustResolve(t, plan).validateSettings(); err != nil {
 		t.Error(err)
 	}
 }
@@ -78,7 +78,7 @@ func TestEtcdVariesOnlyTheSettingsThatItsReleaseHas(t *testing.T) {
 		{"local", "", false}, {"local", "v3.5.17", false}, {"local", "v3.6.0", true},
 		{"virtual", "", true}, {"virtual", "v3.5.17", false},
 	} {
-		settings, err := varyEtcd(&Plan{System: "etcd", Cluster: c.cluster, SystemVersion: c.version})
+		settings, err := systemsByName.get("etcd").Vary(&Plan{System: "etcd", Cluster: c.cluster, SystemVersion: c.version})
 		if err != nil || (settings["snapshot-catchup-entries"] != nil) != c.has || settings["snapshot-count"] == nil {
 			t.Errorf("%+v: %v, %v", c, settings, err)
 		}

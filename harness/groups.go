@@ -8,27 +8,16 @@ import (
 	"github.com/capsize-raft/capsize/internal/run/load"
 	"github.com/capsize-raft/capsize/internal/search/explore"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
-	"github.com/capsize-raft/capsize/systems"
 )
 
-// groups returns the Raft groups of the plan's system.
-func (p *Plan) groups() (systems.Groups, error) {
-	system, _ := systemsByName.find(p.System) // a run that another program has made can be judged without them
-	if system.Groups == nil {
-		return systems.Groups{}, nil
-	}
-	return system.Groups(p)
-}
-
 // placement returns where the keys of a valid plan are; nil if the system has one group, or does not say.
-func (p *Plan) placement() *load.Placement {
-	groups, _ := p.groups()
-	return load.NewPlacement(groups, p.Seed, p.Workload, p.Keys)
+func (p *resolvedPlan) placement() *load.Placement {
+	return load.NewPlacement(p.system.groups, p.Seed, p.Workload, p.Keys)
 }
 
 // checkStepGroups rejects a step that names a group which the system is known not to have.
-func (p *Plan) checkStepGroups(planned schedule.Schedule) error {
-	groups, _ := p.groups()
+func (p *resolvedPlan) checkStepGroups(planned schedule.Schedule) error {
+	groups := p.system.groups
 	for i, step := range planned.Steps {
 		if step.Group == "" || slices.Contains(groups.Names, step.Group) {
 			continue
@@ -50,39 +39,36 @@ func (p *Plan) checkStepGroups(planned schedule.Schedule) error {
 // groupsToAimAt is [explore.System].Groups. A group without keys, such as one that places the others, is of its own
 // kind, so it is listed more often.
 func (p Plan) groupsToAimAt(count int, workload string) explore.Groups {
-	var names []string
 	p.Groups = count
 	p.Workload = workload
-	groups, err := p.groups()
-	placed := p.placement()
+	resolved, err := p.resolve()
+	if err != nil {
+		return explore.Groups{Refused: true}
+	}
+	groups := resolved.system.groups
+	placed := resolved.placement()
+	var names []string
 	for _, name := range groups.Names {
 		names = append(names, name)
 		if placed != nil && placed.Keys[name] == "" {
 			names = append(names, slices.Repeat([]string{name}, len(placed.Keys)/2)...)
 		}
 	}
-	return explore.Groups{Names: names, Refused: err != nil || placed.Check() != nil, FixedMembers: groups.FixedMembers}
+	return explore.Groups{Names: names, Refused: placed.Check() != nil, FixedMembers: groups.FixedMembers}
 }
 
-const maxGroups = 10_000
-
-func (p *Plan) validateGroups() error {
-	if p.Groups < 0 || p.Groups > maxGroups {
-		return InvalidValue("groups", p.Groups, fmt.Sprintf("1 to %d Raft groups, or 0 for the system's default", maxGroups))
-	}
-	groups, err := p.groups()
+func (p *resolvedPlan) validateGroups() error {
+	groups := p.system.groups
 	switch {
-	case err != nil:
-		return err
 	case p.Groups > 0 && groups.Max == 0:
 		return InvalidValue("groups", p.Groups,
-			"none: "+p.systemTitle()+" has a fixed number of Raft groups (docs/groups.md)")
+			"none: "+p.system.title+" has a fixed number of Raft groups (docs/groups.md)")
 	case p.Groups > groups.Max:
-		return InvalidValue("groups", p.Groups, fmt.Sprintf("at most %d for %s", groups.Max, p.systemTitle()))
+		return InvalidValue("groups", p.Groups, fmt.Sprintf("at most %d for %s", groups.Max, p.system.title))
 	}
 	if i := slices.IndexFunc(p.Nemesis, explore.AsksForMembers); i >= 0 && groups.FixedMembers {
 		return InvalidValue("nemesis", p.Nemesis[i],
-			"faults that do not change the members: those of "+p.systemTitle()+" are fixed with several Raft groups")
+			"faults that do not change the members: those of "+p.system.title+" are fixed with several Raft groups")
 	}
 	return nil
 }

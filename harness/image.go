@@ -2,24 +2,16 @@ package harness
 
 import "slices"
 
-// systemImage returns the image that the system file names; "" if there is none. Validate reports an invalid file.
-func (p *Plan) systemImage() string {
-	if spec, err := p.systemSpec(); err == nil {
-		return spec.Image
-	}
-	return ""
-}
-
 // DefaultCluster returns the cluster for a user who has chosen none: "docker" if the system is an image.
 func (p *Plan) DefaultCluster() string {
-	if p.systemImage() != "" {
+	if p.fileDefaults().Image != "" {
 		return "docker"
 	}
 	return DefaultPlan().Cluster
 }
 
-func (p *Plan) validateImage() error {
-	switch image := p.systemImage(); {
+func (p *resolvedPlan) validateImage() error {
+	switch image := p.system.file.Image; {
 	case image == "":
 	case slices.Contains([]string{"local", "netns", "ssh"}, p.Cluster):
 		return InvalidValue("cluster", p.Cluster, "docker or kubernetes, because the system file names the image "+image)

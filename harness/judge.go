@@ -39,7 +39,7 @@ func Redraw(dir Directory) (*Judgement, *reports.Run, error) {
 // recorded is a finished run with its plan.
 type recorded struct {
 	*rundir.Run
-	plan    Plan
+	plan    *resolvedPlan
 	options verdict.Options
 }
 
@@ -49,8 +49,13 @@ func loadRun(dir Directory) (r *recorded, err error) {
 	if r.Run, err = rundir.Load(dir); err != nil {
 		return nil, err
 	}
-	if r.plan, err = planOf(dir); err != nil {
+	plan, err := planOf(dir)
+	if err != nil {
 		return nil, err
+	}
+	r.plan, err = plan.resolve()
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", dir.Plan(), err)
 	}
 	if r.options, err = r.plan.judgeOptions(dir, &r.Facts); err != nil {
 		return nil, fmt.Errorf("%s: %w", dir.Plan(), err)
@@ -74,21 +79,16 @@ func loadRun(dir Directory) (r *recorded, err error) {
 // planOf reads the plan of a run, and lets it name the copy of the system file.
 func planOf(dir Directory) (Plan, error) {
 	plan, err := LoadPlan(dir.Plan())
-	if plan.SystemFile != "" {
+	if plan.hasSystemFile() {
 		plan.SystemFile = dir.System()
 	}
 	return plan, err
 }
 
 // judgeOptions returns what the plan and its system promise. The checkers write their pictures to dir.
-func (p *Plan) judgeOptions(dir Directory, facts *Facts) (o verdict.Options, err error) {
+func (p *resolvedPlan) judgeOptions(dir Directory, facts *Facts) (o verdict.Options, err error) {
 	if err := p.validateChecks(); err != nil {
 		return o, err
-	}
-	if p.SystemFile != "" {
-		if _, err := p.systemSpec(); err != nil {
-			return o, err
-		}
 	}
 	workload, err := p.makeWorkload()
 	if err != nil {
@@ -96,10 +96,10 @@ func (p *Plan) judgeOptions(dir Directory, facts *Facts) (o verdict.Options, err
 	}
 	promises := p.promisesOf(facts)
 	o = verdict.Options{
-		Workload: workload.Checkers(limitsOf(p, dir)), Registered: p.addedCheckers(dir),
+		Workload: workload.Checkers(limitsOf(&p.Plan, dir)), Registered: p.addedCheckers(dir),
 		QuorumServes: promises.QuorumServes(), AppliedTerms: promises.AppliedTerms,
 		Documented: p.documentedErrors(), RecoveryLimit: p.RecoveryLimit, MinOK: p.MinOK,
-		Declared: p.declared(), Known: p.knownFindings(), HasSystemFile: p.SystemFile != "",
+		Declared: p.declared(), Known: p.knownFindings(), HasSystemFile: p.hasSystemFile(),
 	}
 	o.RecoveryLimit += p.startAllowance()
 	if o.QuorumServes.Bound > 0 {
@@ -127,10 +127,10 @@ func (r *recorded) saveJudgement(ctx context.Context) (*Judgement, error) {
 func (r *recorded) writeReports(j *Judgement) (*Judgement, *reports.Run, error) {
 	report := publish.Report(r.Run, j)
 	report.Name, report.System, report.Seed = r.plan.Name, r.plan.systemName(), r.plan.Seed
-	report.Plan, report.Limits = publish.PlanFields(r.plan), limitsOf(&r.plan, r.Dir)
+	report.Plan, report.Limits = publish.PlanFields(r.plan.Plan), limitsOf(&r.plan.Plan, r.Dir)
 	r.addInputs(report)
 	if j.Status == StatusInvalid {
 		report.Past = publish.Past(r.Dir, r.plan.Name, r.Facts.Started, LoadDigest)
 	}
-	return j, report, publish.Run(r.Run, report, r.plan.digest())
+	return j, report, publish.Run(r.Run, report, r.plan.digest(r.plan.system.title))
 }

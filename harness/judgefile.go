@@ -79,15 +79,15 @@ func (o FileOptions) JudgeRun(ctx context.Context, dir Directory) (*Judgement, *
 	if err != nil {
 		return nil, nil, err
 	}
-	if plan := run.plan; o != (FileOptions{}) {
-		if err := o.withLimits(&plan); err != nil {
+	if plan := *run.plan; o != (FileOptions{}) {
+		if err := o.withLimits(&plan.Plan); err != nil {
 			return nil, nil, err
 		}
 		workload, err := plan.makeWorkload()
 		if err != nil {
 			return nil, nil, err
 		}
-		run.options.Workload = workload.Checkers(limitsOf(&plan, dir))
+		run.options.Workload = workload.Checkers(limitsOf(&plan.Plan, dir))
 	}
 	judgement, err := run.saveJudgement(ctx)
 	if err != nil {
@@ -116,7 +116,11 @@ func (o FileOptions) open(ctx context.Context, path string, maxEvents int) (*his
 		Promise: func(workload any, name string) error { return promise(workload, name, o.Consistency) },
 		Checkers: func(workload string) ([]checkers.Checker, error) {
 			plan.Workload, plan.Consistency = workload, o.Consistency
-			w, err := plan.makeWorkload()
+			resolved, err := plan.resolve()
+			if err != nil {
+				return nil, err
+			}
+			w, err := resolved.makeWorkload()
 			if err != nil {
 				return nil, err
 			}

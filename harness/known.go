@@ -16,17 +16,13 @@ import (
 )
 
 // knownFindings returns those of the system file.
-func (p *Plan) knownFindings() known.List {
-	spec, err := p.systemSpec()
-	if err != nil {
-		return nil // there is none, or another check reports the error
-	}
-	return lists.Map(spec.Known, func(entry command.Known) known.Entry { return known.Entry(entry) })
+func (p *resolvedPlan) knownFindings() known.List {
+	return lists.Map(p.system.file.Known, func(entry command.Known) known.Entry { return known.Entry(entry) })
 }
 
 // checkKnownKinds rejects a known finding of a kind that no checker reports, or of a rule or a fault that does not
 // exist.
-func (p *Plan) checkKnownKinds() error {
+func (p *resolvedPlan) checkKnownKinds() error {
 	for i, entry := range p.knownFindings() {
 		for _, field := range []struct {
 			key, value, problem, advice string

@@ -19,16 +19,16 @@ func Loads() []string { return slices.Clone(loads) }
 const zipfian = "zipfian"
 
 // validateLoad validates the distribution of the operations over keys and time, and the size of their values.
-func (p *Plan) validateLoad() error {
+func (p *resolvedPlan) validateLoad() error {
 	if p.Idle < 0 || p.Idle > time.Hour {
 		return InvalidValue("idle", p.Idle, "a duration up to 1h, or 0 for no pauses")
 	}
 	if p.Overtime < 0 || p.Overtime > time.Hour {
 		return InvalidValue("overtime", p.Overtime, "a duration up to 1h, or 0 to end at the time limit")
 	}
-	if p.ValueSize > 0 && p.ValueSize > Bytes(p.maxValueSize()) {
-		return InvalidValue("value-size", p.ValueSize, "at most "+Bytes(p.maxValueSize()).String()+
-			", the largest value of "+p.systemTitle()+" (max-value-size in a system file)")
+	if p.ValueSize > 0 && p.ValueSize > Bytes(p.system.maxValueSize) {
+		return InvalidValue("value-size", p.ValueSize, "at most "+Bytes(p.system.maxValueSize).String()+
+			", the largest value of "+p.system.title+" (max-value-size in a system file)")
 	}
 	return oneOf("key-distribution", cmp.Or(p.KeyDistribution, "uniform"), []string{"uniform", zipfian})
 }
@@ -43,13 +43,13 @@ func (p *Plan) pace() load.Pace {
 func (p *Plan) paced(of workloads.Generator) workloads.Generator { return p.pace().Of(of) }
 
 // canDelete reports whether the clients of the system delete keys.
-func (p *Plan) canDelete() bool {
-	client, err := systemsByName.get(p.System).Client(p)
+func (p *resolvedPlan) canDelete() bool {
+	client, err := p.client()
 	return err == nil && register.CanDelete(client) // Validate reports an error
 }
 
 // hasRegisters reports whether the workload is one of the register workloads.
-func (p *Plan) hasRegisters() bool {
+func (p *resolvedPlan) hasRegisters() bool {
 	workload, _ := p.makeWorkload() // Validate reports an error
 	_, is := workload.(*register.Workload)
 	return is

@@ -15,6 +15,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/capsize-raft/capsize/internal/base/plankey"
 	"github.com/capsize-raft/capsize/internal/base/yamlfile"
 	"github.com/capsize-raft/capsize/internal/publish"
 	"github.com/capsize-raft/capsize/internal/run/load"
@@ -153,7 +154,7 @@ func (p *Plan) ResolveSystem(dir string) {
 		path = filepath.Join(dir, path)
 	}
 	if p.SystemFile == "" || p.SystemFile == path { // Validate rejects two different files
-		p.System, p.SystemFile = "command", path
+		p.System, p.SystemFile = plankey.SystemOfFile, path
 	}
 }
 
@@ -166,12 +167,12 @@ func isSystemFile(system string) bool {
 }
 
 // applyDefaults sets the values that differ from run to run, the seed and the name, if the plan has none.
-func (p *Plan) applyDefaults() {
+func (p *resolvedPlan) applyDefaults() {
 	if p.Seed == 0 {
 		p.Seed = NewSeed()
 	}
 	if p.Cluster == virtual.Cluster && p.SystemVersion == "" { // so that real processes run the same release
-		p.SystemVersion = systemsByName.get(p.System).simulatedVersion
+		p.SystemVersion = p.system.simulatedVersion
 	}
 	if p.Name == "" {
 		p.Name = p.systemName() + "-" + p.Workload
@@ -193,13 +194,12 @@ var clusterKinds = []string{"local", "netns", "docker", "ssh", "kubernetes"}
 // nodeNames returns n1 to nN.
 func (p *Plan) nodeNames() []string { return explore.NodeNames(p.Nodes) }
 
-func (p *Plan) hasExtraClients() bool { return p.ExtraClients && p.suitsExtraClients() }
+func (p *resolvedPlan) hasExtraClients() bool { return p.ExtraClients && p.suitsExtraClients() }
 
 // suitsExtraClients reports whether the plan can have extra clients. They use many keys, which would fill the disks
 // with large values, and wake the Raft groups that are to stay idle.
-func (p *Plan) suitsExtraClients() bool {
-	groups, _ := p.groups() // Validate reports an error
-	return p.hasRegisters() && p.ValueSize == 0 && len(groups.Names) <= 1
+func (p *resolvedPlan) suitsExtraClients() bool {
+	return p.hasRegisters() && p.ValueSize == 0 && len(p.system.groups.Names) <= 1
 }
 
 // Faultless reports whether the plan injects no faults.

@@ -103,15 +103,11 @@ func installCommand(version string) string {
 
 const gitTimeout = 2 * time.Second
 
-// systemCommit returns the commit of the Git repository with the files of a system file; "" if there is none.
-func (p *Plan) systemCommit() string {
-	spec, err := p.systemSpec()
-	if err != nil {
-		return ""
-	}
+// systemCommit returns the commit of the Git repository with the files of the plan's system file; "" if there is none.
+func (p *resolvedPlan) systemCommit() string {
 	ctx, cancel := context.WithTimeout(context.Background(), gitTimeout)
 	defer cancel()
-	return commitOf(ctx, spec.Directory)
+	return commitOf(ctx, p.system.file.Directory)
 }
 
 // commitOf returns the commit of the Git repository with a directory; "" if there is none, or if ctx ends first.

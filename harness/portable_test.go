@@ -10,7 +10,7 @@ import (
 )
 
 func TestTheFilesInAReportHaveNoPathOfThisMachine(t *testing.T) {
-	r := &recorded{Run: &rundir.Run{Dir: Directory(t.TempDir())}, plan: DefaultPlan()}
+	r := &recorded{Run: &rundir.Run{Dir: Directory(t.TempDir())}, plan: mustResolve(t, DefaultPlan())}
 	r.plan.Runs, r.plan.NodeBinary, r.plan.UpgradeTo, r.plan.Seed = "/ci/runs", "/ci/bin/node", "v2", 7
 	if err := errors.Join(r.plan.Save(r.Dir.Plan()), WriteFile(r.Dir.System(), []byte("name: mine\ndirectory: /ci\n"))); err != nil {
 		t.Fatal(err)

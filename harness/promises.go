@@ -7,31 +7,29 @@ import (
 	"github.com/capsize-raft/capsize/systems"
 )
 
-// promises returns what the system of a valid plan promises. The plan overrides the system file, and that overrides the
-// adapter.
-func (p *Plan) promises() rundir.Promises {
-	system, _ := systemsByName.find(p.System) // one that another program has registered promises nothing here
-	return p.override(rundir.Promises{
-		ServeWithin: system.ServeWithin, AnyQuorum: system.AnyQuorum, Copies: system.Copies,
-		AppliedTerms: system.AppliedTerm, StableLeader: system.StableLeader != nil && system.StableLeader(p),
-	})
+// adapterPromises returns what the adapter of a system promises.
+func (s *System) adapterPromises(p *Plan) rundir.Promises {
+	return rundir.Promises{
+		ServeWithin: s.ServeWithin, AnyQuorum: s.AnyQuorum, Copies: s.Copies,
+		AppliedTerms: s.AppliedTerm, StableLeader: s.StableLeader != nil && s.StableLeader(p),
+	}
 }
 
 // promisesOf returns the promises by which a recorded run is judged. They are those that were saved, because the
 // adapter may have changed since, or be part of another program. A user can still edit the files of the run.
-func (p *Plan) promisesOf(facts *Facts) rundir.Promises {
+func (p *resolvedPlan) promisesOf(facts *Facts) rundir.Promises {
 	if facts.Promises == nil {
-		return p.promises()
+		return p.system.promises
 	}
 	return p.override(*facts.Promises)
 }
 
-// override replaces the promises about which the plan or its system file says something.
-func (p *Plan) override(promises rundir.Promises) rundir.Promises {
+// override replaces the promises about which the plan or its system file says something. The plan has the last word.
+func (p *resolvedPlan) override(promises rundir.Promises) rundir.Promises {
 	promises.Consistency = p.model()
-	limit := p.ServeWithin
-	if spec, err := p.systemSpec(); err == nil {
-		limit = cmp.Or(limit, spec.ServeWithin)
+	spec := p.system.file
+	limit := cmp.Or(p.ServeWithin, spec.ServeWithin)
+	if p.hasSystemFile() {
 		promises.AnyQuorum = spec.AnyQuorum
 		promises.StableLeader = spec.StableLeader
 		promises.AppliedTerms = spec.Status != nil && spec.Status.AppliedTerm

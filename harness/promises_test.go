@@ -16,8 +16,8 @@ func TestAdaptersAndFilesCanPromiseAStableLeader(t *testing.T) {
 		describedPlan(t, systemFile):                                                       false,
 		describedPlan(t, systemFile+"stable-leader: true\n"):                               true,
 	} {
-		if got := plan.phasesPlan().StableLeader; got != want {
-			t.Errorf("%s %s: %t", plan.systemName(), plan.NodeArgs, got)
+		if got := mustResolve(t, *plan).phasesPlan().StableLeader; got != want {
+			t.Errorf("%s %s: %t", mustResolve(t, *plan).systemName(), plan.NodeArgs, got)
 		}
 	}
 }
@@ -25,7 +25,7 @@ func TestAdaptersAndFilesCanPromiseAStableLeader(t *testing.T) {
 func TestARunIsJudgedByThePromisesThatItHasSaved(t *testing.T) {
 	plan := DefaultPlan()
 	plan.System, plan.Name, plan.Runs = "etcd", "saved", t.TempDir()
-	r, err := RunOptions{}.open(plan)
+	r, err := RunOptions{}.open(mustResolve(t, plan))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -35,7 +35,7 @@ func TestARunIsJudgedByThePromisesThatItHasSaved(t *testing.T) {
 	}
 	facts, err := LoadFacts(r.Dir)
 	plan.System = "of another program"
-	got := plan.promisesOf(&facts)
+	got := mustResolve(t, plan).promisesOf(&facts)
 	got.Consistency = ""
 	if want := (rundir.Promises{ServeWithin: 15 * time.Second, AppliedTerms: true}); err != nil || got != want {
 		t.Errorf("%+v, %v", got, err)

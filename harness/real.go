@@ -20,13 +20,13 @@ import (
 // realTime is the [runner] of real processes.
 type realTime struct{}
 
-func (realTime) validate(p *Plan) error { return oneOf("cluster", p.Cluster, clusterKinds) }
+func (realTime) validate(p *resolvedPlan) error { return oneOf("cluster", p.Cluster, clusterKinds) }
 
 func (realTime) command(path string) string { return rundir.PlanCommand(path, false) }
 
 // execute deploys the system, tests it and removes the cluster.
 func (realTime) execute(ctx context.Context, r *run, planned nemesis.Schedule) error {
-	if r.plan.SystemFile != "" && r.Facts().Job.Commit == "" {
+	if r.plan.hasSystemFile() && r.Facts().Job.Commit == "" {
 		commit := r.plan.systemCommit()
 		r.Update(func(f *Facts) { f.Job.Commit = commit })
 	}
@@ -64,13 +64,9 @@ func (r *run) deploy(ctx context.Context, d *deploy.Deployment, planned nemesis.
 
 // newDeployment returns the deployment of the run's plan.
 func (r *run) newDeployment() (*deploy.Deployment, error) {
-	p := &r.plan
+	p := r.plan
 	installed := r.options.Installed
 	workload, err := p.makeWorkload()
-	if err != nil {
-		return nil, err
-	}
-	groups, err := p.groups()
 	if err != nil {
 		return nil, err
 	}
@@ -78,14 +74,14 @@ func (r *run) newDeployment() (*deploy.Deployment, error) {
 		Plan: p.phasesPlan(),
 		System: phases.System{
 			Workload: workload, Generator: p.paced(workload.NewGenerator(p.Seed, p.Concurrency)),
-			Groups: phases.GroupsOf(groups, p.placement()),
+			Groups: phases.GroupsOf(p.system.groups, p.placement()),
 		},
 		MakeSystem: func(ctx context.Context) (systems.System, error) { return p.makeSystem(ctx, installed) },
 		Upgrades:   p.UpgradeTo != "",
 		MakeRelease: func(ctx context.Context, release string) (systems.System, error) {
 			return p.makeRelease(ctx, release, installed)
 		},
-		Module: systemsByName.get(p.System).Module, OrderedTraces: p.System == "raftnode" && p.SystemFile == "",
+		Module: p.system.Module, OrderedTraces: p.system.isReference,
 		Hosts: deploy.Hosts{
 			Cluster: p.Cluster, BasePort: p.BasePort, ProbePort: p.ProbePort, Image: p.Image, KeepData: p.KeepData,
 			SSHHosts: p.Hosts, SSHKey: p.SSHKey, SSHKnownHosts: p.SSHKnownHosts, SSHConfig: p.SSHConfig,
@@ -93,19 +89,17 @@ func (r *run) newDeployment() (*deploy.Deployment, error) {
 			KubeStorageClass: p.KubeStorageClass,
 		},
 		Runs: p.Runs, AgentBinary: p.AgentBinary, Seed: p.Seed, TimeLimit: p.TimeLimit, LinkDelay: p.LinkDelay,
-		ValueSize: int64(p.ValueSize), StrictNames: p.StrictNames, Checkers: workload.Checkers(limitsOf(p, r.Dir)),
+		ValueSize: int64(p.ValueSize), StrictNames: p.StrictNames, Checkers: workload.Checkers(limitsOf(&p.Plan, r.Dir)),
 		StopOnViolation: p.StopOnViolation, Hold: p.Hold, StopQuickly: r.options.OmitReports,
 	}
-	if p.SystemFile != "" {
-		if plan.Spec, err = p.systemSpec(); err != nil {
-			return nil, err
-		}
+	if p.hasSystemFile() {
+		plan.Spec = new(*p.system.file)
 	}
 	return deploy.New(plan, r.Active, r.progress, r.interruption), nil
 }
 
 // describe creates the cluster, asks the agents which faults they support, and removes the cluster again.
-func (realTime) describe(ctx context.Context, p *Plan, o RunOptions) (described Description, err error) {
+func (realTime) describe(ctx context.Context, p *resolvedPlan, o RunOptions) (described Description, err error) {
 	o.Out = nil // the runs that follow say the same
 	err = o.withDeployment(ctx, *p, func(_ *run, d *deploy.Deployment) error {
 		survey, err := d.Install(ctx, deploy.Needs{Disks: true, Names: true, Probes: !p.Faultless()})
@@ -119,8 +113,7 @@ func (realTime) describe(ctx context.Context, p *Plan, o RunOptions) (described 
 		}
 		described = Description{
 			Traits: traitsOf(d.Can), Name: p.systemName(), Survey: survey, Checksums: d.Can.Checksums,
-			// Every node of Maelstrom has a working directory, but Maelstrom never ends a node, so its programs claim nothing.
-			Durable: p.System != "maelstrom" && d.System.Process(d.Cluster, d.Cluster.Nodes()[0]).Data != "",
+			Durable: !p.system.isExercise && d.System.Process(d.Cluster, d.Cluster.Nodes()[0]).Data != "",
 		}
 		return nil
 	})
@@ -128,8 +121,10 @@ func (realTime) describe(ctx context.Context, p *Plan, o RunOptions) (described 
 }
 
 // withDeployment calls use with a run in a temporary directory and its deployment, and removes both afterwards.
-func (o RunOptions) withDeployment(ctx context.Context, plan Plan, use func(*run, *deploy.Deployment) error) error {
-	if err := plan.Validate(); err != nil {
+func (o RunOptions) withDeployment(
+	ctx context.Context, plan resolvedPlan, use func(*run, *deploy.Deployment) error,
+) error {
+	if err := (RunOptions{}).validateResolved(&plan); err != nil {
 		return err
 	}
 	dir, err := scratch.New(os.TempDir(), cleanup.TemporaryRunPrefix)
@@ -139,7 +134,7 @@ func (o RunOptions) withDeployment(ctx context.Context, plan Plan, use func(*run
 	defer func() { _ = dir.Remove() }() // checker clean removes what remains
 	plan.Runs = dir.Path
 	plan.applyDefaults()
-	r, err := o.open(plan)
+	r, err := o.open(&plan)
 	if err != nil {
 		return err
 	}

@@ -50,6 +50,16 @@ type System struct {
 
 	// sizes are the only numbers of nodes that a search draws. Nil: it draws any.
 	sizes []int
+	// maxValueSize is the size of the largest value that the system stores. 0: its clients write only integers.
+	maxValueSize int64
+	// fixedSettings returns the settings that a search must not draw. It may be nil.
+	fixedSettings func(p *Plan) []string
+	// isReference is true for Capsize's own node. It can be simulated without its program, its releases are Git
+	// revisions, its traces have one order, and it promises to work on any POSIX file system.
+	isReference bool
+	// isExercise is true for a program that Maelstrom runs. It implements one workload, may need no quorum, and claims
+	// nothing about its working directory, because Maelstrom never ends a node.
+	isExercise bool
 	// simulatedVersion is the default release in virtual time, if that of real runs is an installed program.
 	simulatedVersion string
 	// reuse is like New, but uses what an earlier call has built. Nil: New builds nothing twice.
@@ -74,7 +84,7 @@ func RegisterSystem(name string, system System) { systemsByName.add(name, system
 
 // RegisterWorkload adds a value for Plan.Workload. It panics if the name is taken.
 func RegisterWorkload(name string, make func(p *Plan) (workloads.Workload, error)) {
-	workloadsByName.add(name, make)
+	workloadsByName.add(name, func(p *resolvedPlan) (workloads.Workload, error) { return make(&p.Plan) })
 }
 
 // addedCheckers has the constructors that were passed to RegisterChecker.

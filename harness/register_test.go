@@ -32,7 +32,9 @@ func TestRegisteredSystemsWorkloadsAndCheckersAreUsed(t *testing.T) {
 		addedCheckers.make = nil
 	}()
 	RegisterSystem("mine", Adapter(new(raftnode.System), raftnode.Client()))
-	RegisterWorkload("my-clients", workloadsByName.get(register.Usual))
+	RegisterWorkload("my-clients", func(p *Plan) (workloads.Workload, error) {
+		return workloadsByName.get(register.Usual)(mustResolve(t, *p))
+	})
 	RegisterChecker(func(p *Plan) checkers.Checker {
 		if p.System != "mine" {
 			return nil

@@ -59,10 +59,10 @@ type RunResult struct {
 // runner is a way to run a plan: with real processes, or as a program in virtual time.
 type runner interface {
 	// validate returns a [UsageError] for what a plan cannot have in this way.
-	validate(*Plan) error
+	validate(*resolvedPlan) error
 	// command returns the command line that repeats a saved plan.
 	command(path string) string
-	describe(context.Context, *Plan, RunOptions) (Description, error)
+	describe(context.Context, *resolvedPlan, RunOptions) (Description, error)
 	// execute runs the plan of a run, and records it.
 	execute(ctx context.Context, r *run, planned nemesis.Schedule) error
 }
@@ -75,9 +75,13 @@ func (p *Plan) runner() runner {
 }
 
 // Run is like the function [Run]. If the run was judged but could not be saved, the result comes with the error.
-func (o RunOptions) Run(ctx context.Context, plan Plan) (RunResult, error) {
+func (o RunOptions) Run(ctx context.Context, given Plan) (RunResult, error) {
+	plan, err := given.resolveToRun()
+	if err != nil {
+		return RunResult{}, err
+	}
 	plan.applyDefaults()
-	planned, err := o.validate(&plan)
+	planned, err := o.validateHere(plan)
 	if err != nil {
 		return RunResult{}, err
 	}
@@ -111,28 +115,17 @@ func (o RunOptions) Run(ctx context.Context, plan Plan) (RunResult, error) {
 // judgeLimit is for all checkers together. Each has its own budget.
 const judgeLimit = 24 * time.Hour
 
-// Validate is like [Plan.Validate], with the faults of these options.
-func (o RunOptions) Validate(plan Plan) error {
-	if o.Faults == nil {
-		return plan.Validate()
-	}
-	return plan.validateWith(func() error {
-		_, err := o.faults(&plan)
-		return err
-	})
-}
-
 // faults returns the faults of a plan with these options.
-func (o RunOptions) faults(plan *Plan) (nemesis.Schedule, error) {
+func (o RunOptions) faults(plan *resolvedPlan) (nemesis.Schedule, error) {
 	if o.Faults == nil {
 		return plan.faults()
 	}
 	return plan.givenFaults(*o.Faults)
 }
 
-// validate validates a plan for a run on this machine, and returns its faults.
-func (o RunOptions) validate(plan *Plan) (planned nemesis.Schedule, err error) {
-	if err := o.Validate(*plan); err != nil {
+// validateHere validates a plan for a run on this machine, and returns its faults.
+func (o RunOptions) validateHere(plan *resolvedPlan) (planned nemesis.Schedule, err error) {
+	if err := o.validateResolved(plan); err != nil {
 		return planned, err
 	}
 	planned, err = o.faults(plan)
@@ -164,7 +157,7 @@ func (o RunOptions) judge(ctx context.Context, dir Directory) (RunResult, error)
 // run is an active run.
 type run struct {
 	*rundir.Active
-	plan         Plan
+	plan         *resolvedPlan
 	options      RunOptions
 	progress     *runProgress
 	interruption *phases.Interruption
@@ -173,7 +166,7 @@ type run struct {
 }
 
 // open creates the directory of a run, with an empty history. The caller must call release.
-func (o RunOptions) open(plan Plan) (*run, error) {
+func (o RunOptions) open(plan *resolvedPlan) (*run, error) {
 	now := time.Now()
 	dir, err := rundir.Create(plan.Runs, plan.Name, now)
 	if err != nil {
@@ -197,11 +190,11 @@ func (o RunOptions) open(plan Plan) (*run, error) {
 
 // saveInputs writes the plan and the first facts, and creates the history, whose clock starts with the clients.
 func (r *run) saveInputs() (err error) {
-	saved := r.plan
+	saved := *r.plan
 	if saved.Schedule != "" || r.options.Faults != nil {
 		saved.Schedule = filepath.Base(r.Dir.Schedule()) // the copy in the run directory
 	}
-	if saved.SystemFile != "" {
+	if saved.hasSystemFile() {
 		if err := saved.copySystemFile(r.Dir); err != nil {
 			return err
 		}
@@ -213,12 +206,12 @@ func (r *run) saveInputs() (err error) {
 	for _, note := range r.plan.notesOnCopy() {
 		r.Note("%s", note)
 	}
-	r.Update(func(f *Facts) { f.Promises = new(r.plan.promises()) })
+	r.Update(func(f *Facts) { f.Promises = new(r.plan.system.promises) })
 	facts := r.Facts()
 	if err := facts.Save(r.Dir); err != nil {
 		return err
 	}
-	if err := rundir.SaveDigest(r.Dir, facts.Summarize(r.plan.digest())); err != nil {
+	if err := rundir.SaveDigest(r.Dir, facts.Summarize(r.plan.digest(r.plan.system.title))); err != nil {
 		return err
 	}
 	r.Recorder, err = histories.Create(r.Dir.History(), histories.Header{Run: r.ID})
@@ -226,13 +219,9 @@ func (r *run) saveInputs() (err error) {
 }
 
 // copySystemFile copies the system file to the run directory, and lets the plan name the copy.
-func (p *Plan) copySystemFile(dir Directory) error {
-	spec, err := p.systemSpec()
-	if err != nil {
-		return err
-	}
+func (p *resolvedPlan) copySystemFile(dir Directory) error {
 	p.SystemFile = filepath.Base(dir.System())
-	return spec.Save(dir.System())
+	return p.system.file.Save(dir.System())
 }
 
 // recordEnd records why a run has ended early, if it has. err is the error of its runner.
@@ -278,8 +267,8 @@ func (r *run) reportProblem(err error) {
 }
 
 // phasesPlan returns the values of the plan that the phases of a run need.
-func (p *Plan) phasesPlan() phases.Plan {
-	promises := p.promises()
+func (p *resolvedPlan) phasesPlan() phases.Plan {
+	promises := p.system.promises
 	plan := phases.Plan{
 		Nodes: p.nodeNames(), Clients: p.Concurrency, ExtraClients: p.hasExtraClients(), End: p.pace().End(),
 		OpTimeout: p.OpTimeout, MinFinalTimeout: minFinalTimeout, Backoff: clientloop.DefaultBackoff,

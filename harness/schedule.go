@@ -16,7 +16,7 @@ import (
 )
 
 // faults returns the schedule that the plan asks for: the steps of a file, or random steps to generate.
-func (p *Plan) faults() (nemesis.Schedule, error) {
+func (p *resolvedPlan) faults() (nemesis.Schedule, error) {
 	var asked nemesis.Schedule
 	if p.Schedule != "" {
 		loaded, err := nemesis.LoadSchedule(p.Schedule)
@@ -40,7 +40,7 @@ func (p *Plan) faults() (nemesis.Schedule, error) {
 }
 
 // givenFaults is like faults, for a schedule that replaces those of the plan.
-func (p *Plan) givenFaults(given nemesis.Schedule) (nemesis.Schedule, error) {
+func (p *resolvedPlan) givenFaults(given nemesis.Schedule) (nemesis.Schedule, error) {
 	planned, err := p.completeFaults(given)
 	if _, explains := errors.AsType[*UsageError](err); err != nil && !explains {
 		return planned, &UsageError{Reason: "invalid schedule: " + err.Error()}
@@ -49,7 +49,7 @@ func (p *Plan) givenFaults(given nemesis.Schedule) (nemesis.Schedule, error) {
 }
 
 // completeFaults adds the values of the plan that a schedule lacks, and validates the result.
-func (p *Plan) completeFaults(planned nemesis.Schedule) (nemesis.Schedule, error) {
+func (p *resolvedPlan) completeFaults(planned nemesis.Schedule) (nemesis.Schedule, error) {
 	planned.Seed = cmp.Or(planned.Seed, p.Seed)
 	planned.OutageLimit = cmp.Or(planned.OutageLimit, p.OutageLimit)
 	planned, err := p.withUpgrades(planned)
@@ -143,7 +143,11 @@ func (p *Plan) circumstances(works func(schedule.Fault, schedule.Params) bool) s
 // CheckFaults returns a [*schedule.Refusal] if the plan names a fault of which works accepts no step. The survey has
 // the reasons; it is nil for a simulation.
 func (p *Plan) CheckFaults(works func(schedule.Fault, schedule.Params) bool, survey schedule.Survey) error {
-	planned, err := p.faults()
+	resolved, err := p.resolve()
+	if err != nil {
+		return err
+	}
+	planned, err := resolved.faults()
 	if err != nil {
 		return err
 	}

@@ -10,12 +10,12 @@ import (
 )
 
 // completeScript returns a script with the faults of its rule, if the plan suits that. The script may be nil.
-func (p *Plan) completeScript(script *schedule.Script) (*schedule.Script, error) {
+func (p *resolvedPlan) completeScript(script *schedule.Script) (*schedule.Script, error) {
 	if script == nil {
 		return nil, nil
 	}
 	rule, known := rules.Named(script.Rule)
-	written := marks.In(p.Workload, p.queues())
+	written := marks.In(p.Workload, p.system.file.Queues())
 	switch {
 	case !known:
 		return nil, &schedule.Error{Key: "script.rule", Value: script.Rule, Allowed: "a rule of checker rules --list"}

@@ -19,20 +19,14 @@ import (
 
 // resolveSecrets reads the secrets that the plan and its system file name. Validate does not, because a run can be
 // judged and listed without them.
-func (p *Plan) resolveSecrets() error {
+func (p *resolvedPlan) resolveSecrets() error {
 	p.NodeEnv = secrets.Rewrite(p.NodeEnv, secrets.WithAbsolutePaths) // the saved plan is repeated in any directory
 	p.NodeArgs = secrets.Rewrite(p.NodeArgs, secrets.WithAbsolutePaths)
 	p.learnObviousSecrets()
 	if err := secrets.Resolve("", [][]string{p.NodeEnv, p.NodeArgs}); err != nil {
 		return &UsageError{Reason: err.Error()}
 	}
-	if p.SystemFile == "" {
-		return nil
-	}
-	spec, err := p.systemSpec()
-	if err != nil {
-		return err
-	}
+	spec := p.system.file
 	if err := secrets.Resolve(spec.Directory, spec); err != nil {
 		return &UsageError{Reason: p.SystemFile + ": " + err.Error()}
 	}

@@ -38,7 +38,7 @@ func TestTheTimeLimitOfAQuorumIsThePlansOrTheSystems(t *testing.T) {
 		{system: "command", file: file("serve-within: 5s"), limit: "8s", want: 8 * time.Second},
 	} {
 		p := Plan{System: c.system, SystemFile: c.file, ServeWithin: c.limit, RecoveryLimit: c.recovery, Nodes: 3}
-		if got := p.promises().QuorumServes(); got.Bound != c.want || got.Partial != c.anyQuorum {
+		if got := mustResolve(t, p).system.promises.QuorumServes(); got.Bound != c.want || got.Partial != c.anyQuorum {
 			t.Errorf("%+v: %+v", c, got)
 		}
 	}

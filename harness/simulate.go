@@ -13,6 +13,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/faultspec"
+	"github.com/capsize-raft/capsize/internal/base/plankey"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/run/verdict"
 	"github.com/capsize-raft/capsize/internal/search/explore"
@@ -26,7 +27,7 @@ import (
 
 // Simulation is a plan for reference nodes in virtual time. Its seed determines the run completely.
 type Simulation struct {
-	plan     Plan
+	plan     *resolvedPlan
 	workload workloads.Workload
 	schedule nemesis.Schedule
 	options  verdict.Options
@@ -45,9 +46,13 @@ const minVirtualOpTimeout = 500 * time.Millisecond
 func NewSimulation(plan Plan) (*Simulation, error) { return RunOptions{}.NewSimulation(plan) }
 
 // NewSimulation is like the function [NewSimulation]. Of the options it uses only the faults.
-func (o RunOptions) NewSimulation(plan Plan) (*Simulation, error) {
+func (o RunOptions) NewSimulation(given Plan) (*Simulation, error) {
+	plan, err := given.resolve()
+	if err != nil {
+		return nil, err
+	}
 	plan.applyDefaults()
-	if plan.System != "raftnode" || plan.NodeBinary != "" || len(plan.NodeArgs) > 0 {
+	if !plan.system.isReference || plan.NodeBinary != "" || len(plan.NodeArgs) > 0 {
 		return nil, InvalidValue("system", plan.System,
 			"raftnode, the reference node of this program: only it can be simulated")
 	}
@@ -59,14 +64,13 @@ func (o RunOptions) NewSimulation(plan Plan) (*Simulation, error) {
 	if placed := plan.placement(); placed != nil {
 		s.groups = reference.Groups{Count: plan.Groups, Main: placed.Main, Of: placed.GroupOf, Keys: placed.Keys}
 	}
-	var err error
 	if s.workload, err = plan.makeWorkload(); err != nil {
 		return nil, err
 	}
 	if s.options, err = plan.judgeOptions("", new(Facts)); err != nil {
 		return nil, err
 	}
-	planned, err := o.faults(&plan)
+	planned, err := o.faults(plan)
 	if err != nil {
 		return nil, err
 	}
@@ -94,12 +98,12 @@ func (o RunOptions) NewSimulation(plan Plan) (*Simulation, error) {
 const drawnRecoveryLimit = time.Minute
 
 // drawSimulation returns the simulation of a seed, with drawn values for the keys of the plan that are not set.
-func drawSimulation(plan Plan, space explore.System, isSet func(key string) bool) (*Simulation, error) {
-	if !isSet("recovery-limit") {
+func drawSimulation(plan Plan, space explore.System, set plankey.Set) (*Simulation, error) {
+	if !set[plankey.RecoveryLimit] {
 		plan.RecoveryLimit = drawnRecoveryLimit
 	}
 	space.Checksums = slices.Contains(plan.ProbeFaults, faultspec.ProbeLimits)
-	plan, faults := plan.Draw(plan.Seed, space, isSet)
+	plan, faults := plan.Draw(plan.Seed, space, set.HasNamed)
 	plan.ProbeEachNode, plan.StrictNames = false, false // only real runs use them
 	nemesis := plan.Nemesis
 	if len(faults.Steps) > 0 {
@@ -150,7 +154,7 @@ func (s *Simulation) checkStep(step schedule.Step) error {
 
 // run simulates the plan. trace is as in [reference.Options].
 func (s *Simulation) run(ctx context.Context, trace func(node string) io.WriteCloser) reference.Result {
-	p := &s.plan
+	p := s.plan
 	return reference.Run(ctx, reference.Options{
 		Seed: p.Seed, Nodes: p.nodeNames(), Workload: s.workload, Clients: p.Concurrency,
 		Generator: p.paced(s.workload.NewGenerator(p.Seed, p.Concurrency)),
@@ -206,8 +210,8 @@ func (s *Simulation) Run(ctx context.Context) (*Judgement, *reports.Run, error) 
 	}
 	defer dir.Lock()() // without the lock, checker clean finds no cluster to remove
 	facts := rundir.NewFacts(dir, fmt.Sprintf("simulation-%d", s.plan.Seed), now, nil)
-	facts.Promises = new(s.plan.promises())
-	saved := s.plan
+	facts.Promises = new(s.plan.system.promises)
+	saved := s.plan.Plan
 	if saved.Schedule != "" || s.drawn {
 		saved.Schedule = filepath.Base(dir.Schedule()) // the copy in the run directory
 	}

@@ -16,6 +16,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/plankey"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
@@ -229,7 +230,7 @@ func TestEachSeedOfASweepIsAnotherTestThatItsDirectoryRepeats(t *testing.T) {
 	var simulation *Simulation
 	for seed := range uint64(30) {
 		sweep.Plan.Seed = seed + 1
-		if simulation, err = drawSimulation(sweep.Plan, *space, sweep.IsSet); err != nil {
+		if simulation, err = drawSimulation(sweep.Plan, *space, sweep.set()); err != nil {
 			t.Fatal(err)
 		}
 		plan := simulation.plan
@@ -273,7 +274,7 @@ func TestAnUndecidedDrawnTestIsReplacedByThePlan(t *testing.T) {
 	})
 	plan.Rate = 49.5 // which is never drawn
 	drawsRate := func(key string) bool { return key != "rate" }
-	saved := func(key string) bool { return slices.Contains(savedKeys, key) }
+	saved := func(key string) bool { return plankey.Named(key).Is(plankey.AlwaysSaved) }
 	for _, c := range []struct {
 		isSet           func(string) bool
 		seeds, replaced uint64

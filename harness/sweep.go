@@ -13,6 +13,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/plankey"
 	"github.com/capsize-raft/capsize/internal/search/coverage"
 	"github.com/capsize-raft/capsize/internal/search/explore"
 	"github.com/capsize-raft/capsize/internal/search/tally"
@@ -209,7 +210,7 @@ func (s *sweeping) stop() {
 }
 
 func (s *sweeping) add(j judged) {
-	plan := &j.simulation.plan
+	plan := j.simulation.plan
 	reached := coverage.Test{Results: j.Results, ListedTest: reports.ListedTest{
 		Seed: plan.Seed, Verdict: j.Verdict, Title: reports.Lines(j.Title), Workload: plan.Workload, Nodes: plan.Nodes,
 		Rule: j.simulation.rule(),
@@ -259,25 +260,31 @@ func (s *Sweep) scope(space *explore.System) coverage.Scope {
 	if space != nil {
 		scope.Workloads = space.Workloads
 	}
-	if space == nil || s.IsSet("workload") {
+	set := s.set()
+	if space == nil || set[plankey.Workload] {
 		scope.Workload = s.Plan.Workload
 	}
-	if space == nil || s.IsSet("nemesis") || s.Plan.hasOwnFaults(s.IsSet) {
+	if space == nil || set[plankey.Nemesis] || s.Plan.hasOwnFaults(set) {
 		scope.Nemesis = s.Plan.Nemesis
 	}
 	return scope
 }
 
-// savedKeys are the drawn keys that every release has saved in the plan of a run. Such a plan must repeat its run, so
-// the keys that it lacks are not drawn either.
-var savedKeys = []string{"nodes", "time-limit", "workload", "concurrency", "rate", "keys", "op-timeout", "swarm"}
+// set returns the keys that are the same for all seeds.
+func (s *Sweep) set() plankey.Set {
+	if s.IsSet == nil {
+		return plankey.Set{}.With(plankey.All...)
+	}
+	return plankey.SetOf(s.IsSet)
+}
 
 // prepare rejects a plan that cannot be simulated, and chooses the first seed if the plan has none. It returns what the
 // seeds draw from, or nil if they draw nothing.
 func (s *Sweep) prepare() (*explore.System, error) {
 	s.Plan.Seed = cmp.Or(s.Plan.Seed, NewSeed())
 	_, err := NewSimulation(s.Plan)
-	if err != nil || s.IsSet == nil || !slices.ContainsFunc(savedKeys, func(key string) bool { return !s.IsSet(key) }) {
+	// The saved plan of a run must repeat that run, so the keys that its release did not have are not drawn either.
+	if err != nil || s.set().HasAll(plankey.AlwaysSaved) {
 		return nil, err
 	}
 	space, err := simulatedSpace(&s.Plan)
@@ -316,7 +323,7 @@ func (s *Sweep) judgeDrawn(ctx context.Context, space *explore.System, seed uint
 	plan.Seed = seed
 	var drawn tally.Test
 	if space != nil {
-		simulation, err := drawSimulation(s.withProbes(plan), *space, s.IsSet)
+		simulation, err := drawSimulation(s.withProbes(plan), *space, s.set())
 		if err != nil {
 			return judged{}, err
 		}

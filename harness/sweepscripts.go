@@ -1,10 +1,10 @@
 package harness
 
 import (
-	"slices"
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/base/faultspec"
+	"github.com/capsize-raft/capsize/internal/base/plankey"
 	"github.com/capsize-raft/capsize/internal/run/rules"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
@@ -17,14 +17,13 @@ const (
 
 // choosesTests reports whether the user has left it to the sweep what its tests do.
 func (s *Sweep) choosesTests() bool {
-	keys := []string{"workload", "nemesis", "time-limit", "groups"}
-	return s.IsSet != nil && !slices.ContainsFunc(keys, s.IsSet) && !s.Plan.hasOwnFaults(s.IsSet)
+	return s.Plan.Schedule == "" && !s.set().HasAny(plankey.ExcludesScripts)
 }
 
 // withProbes returns the plan of a seed that searches the healed cluster for latent damage, unless the user has chosen
 // its tests or its probes. Few seeds probe the limits, because that takes ten times as long as the rest.
 func (s *Sweep) withProbes(plan Plan) Plan {
-	if !s.choosesTests() || s.IsSet("probe-faults") {
+	if !s.choosesTests() || s.set()[plankey.ProbeFaults] {
 		return plan
 	}
 	plan.ProbeFaults = faultspec.ProbeFaults()
@@ -51,7 +50,7 @@ func (s *Sweep) scriptsBefore(seed uint64) (scripts []*Simulation) {
 		chosen = append(chosen, rules.Random[seed/4%uint64(len(rules.Random))])
 	}
 	for _, rule := range append(chosen, rules.Walk) {
-		if s.IsSet("nodes") && s.Plan.Nodes != rule.Size() {
+		if s.set()[plankey.Nodes] && s.Plan.Nodes != rule.Size() {
 			continue
 		}
 		if simulation, err := s.scripted(rule, seed); err == nil { // a few rules need a fault that the simulator lacks
@@ -68,7 +67,7 @@ func (s *Sweep) scripted(rule rules.Rule, seed uint64) (*Simulation, error) {
 	plan.Nodes = rule.Size()
 	plan.TimeLimit = scriptTimeLimit
 	plan.MinOK = 1
-	if s.IsSet == nil || !s.IsSet("recovery-limit") {
+	if s.IsSet == nil || !s.set()[plankey.RecoveryLimit] {
 		plan.RecoveryLimit = drawnRecoveryLimit
 	}
 	script := &schedule.Script{Rule: rule.Name, Election: simulatedElection, Resets: true}

@@ -10,15 +10,14 @@ import (
 	"github.com/capsize-raft/capsize/internal/run/verdict"
 	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/reports"
-	"github.com/capsize-raft/capsize/systems/command"
 )
 
 // validateSystemFile rejects a system file that would test less than it says.
-func (p *Plan) validateSystemFile() error {
-	spec, err := p.systemSpec()
-	if err != nil {
-		return nil // there is none, or another check reports the error
+func (p *resolvedPlan) validateSystemFile() error {
+	if !p.hasSystemFile() {
+		return nil
 	}
+	spec := p.system.file
 	if err := cmp.Or(spec.Check(Workloads()), checkModels(spec.Consistency), p.checkKnownKinds()); err != nil {
 		return &UsageError{"system-file", p.SystemFile, err.Error()}
 	}
@@ -27,19 +26,16 @@ func (p *Plan) validateSystemFile() error {
 
 // Warnings describes the parts of the plan's system file that have no effect.
 func (p *Plan) Warnings() []string {
-	spec, err := p.systemSpec()
-	if err != nil {
-		return nil
+	resolved, err := p.resolve()
+	if err != nil || !p.hasSystemFile() {
+		return nil // Validate reports the error
 	}
-	return spec.Warnings()
+	return resolved.system.file.Warnings()
 }
 
 // declared returns the optional checks that the system file asks for.
-func (p *Plan) declared() verdict.Declared {
-	spec, err := p.systemSpec()
-	if err != nil {
-		return verdict.Declared{}
-	}
+func (p *resolvedPlan) declared() verdict.Declared {
+	spec := p.system.file
 	declared := verdict.Declared{
 		Revisions: spec.HasRevisions(), Trace: spec.Trace != "", Swaps: spec.Swaps(), LeaderLine: spec.LeaderLine != "",
 	}
@@ -52,10 +48,10 @@ func (p *Plan) declared() verdict.Declared {
 
 // validateCopy rejects the system file of a run that somebody has moved into another checkout, where it would still
 // test the program of the first.
-func (p *Plan) validateCopy() error {
-	spec, err := p.systemSpec()
-	if err != nil || spec.CopyOf == nil || spec.CopyOf.Checkout == "" {
-		return nil // another check reports an error in the file
+func (p *resolvedPlan) validateCopy() error {
+	spec := p.system.file
+	if spec.CopyOf == nil || spec.CopyOf.Checkout == "" {
+		return nil
 	}
 	dir, err := filepath.Abs(filepath.Dir(p.SystemFile))
 	if err != nil {
@@ -72,9 +68,9 @@ func (p *Plan) validateCopy() error {
 }
 
 // notesOnCopy returns what a user must know who repeats a run with its copy of the system file.
-func (p *Plan) notesOnCopy() (notes []string) {
-	spec, err := p.systemSpec()
-	if err != nil || spec.CopyOf == nil {
+func (p *resolvedPlan) notesOnCopy() (notes []string) {
+	spec := p.system.file
+	if spec.CopyOf == nil {
 		return nil
 	}
 	if spec.CopyOf.HasChanged() {
@@ -90,26 +86,19 @@ func (p *Plan) notesOnCopy() (notes []string) {
 }
 
 // SystemReadyLimit returns the ready-limit of the plan's system file; 0 if it has none, or cannot be read.
-func (p *Plan) SystemReadyLimit() time.Duration {
-	spec, err := command.Load(p.SystemFile)
-	if err != nil {
-		return 0
-	}
-	return spec.ReadyLimit
-}
+func (p *Plan) SystemReadyLimit() time.Duration { return p.fileDefaults().ReadyLimit }
 
 // takeReadyLimit replaces the default of ReadyLimit by that of the system file.
 func (p *Plan) takeReadyLimit() {
-	if p.SystemFile != "" && p.ReadyLimit == DefaultPlan().ReadyLimit {
+	if p.hasSystemFile() && p.ReadyLimit == DefaultPlan().ReadyLimit {
 		p.ReadyLimit = cmp.Or(p.SystemReadyLimit(), p.ReadyLimit)
 	}
 }
 
 // startAllowance returns what is added to the limits for serving after a fault, for a system file with ready-limit. A
 // real restart is healed once the node serves, but a simulated one once its process runs, which may be long before.
-func (p *Plan) startAllowance() time.Duration {
-	spec, err := p.systemSpec()
-	if err != nil || spec.ReadyLimit == 0 || p.Cluster != virtual.Cluster {
+func (p *resolvedPlan) startAllowance() time.Duration {
+	if p.system.file.ReadyLimit == 0 || p.Cluster != virtual.Cluster {
 		return 0
 	}
 	return p.ReadyLimit

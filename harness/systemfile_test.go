@@ -19,18 +19,18 @@ func TestARepetitionSaysThatTheSystemFileHasChanged(t *testing.T) {
 	plan.SystemFile = original
 	for range 2 { // the copy of a copy knows the original too
 		run := Directory(t.TempDir())
-		if err := plan.copySystemFile(run); err != nil {
+		if err := mustResolve(t, plan).copySystemFile(run); err != nil {
 			t.Fatal(err)
 		}
 		plan.SystemFile = run.System()
 	}
-	if notes := plan.notesOnCopy(); len(notes) > 0 {
+	if notes := mustResolve(t, plan).notesOnCopy(); len(notes) > 0 {
 		t.Errorf("before the change: %q", notes)
 	}
 	if err := os.WriteFile(original, []byte(text+"checksums: true\n"), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	if notes := plan.notesOnCopy(); len(notes) != 1 || !strings.Contains(notes[0], original+" has changed") {
+	if notes := mustResolve(t, plan).notesOnCopy(); len(notes) != 1 || !strings.Contains(notes[0], original+" has changed") {
 		t.Errorf("after the change: %q", notes)
 	}
 }

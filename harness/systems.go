@@ -1,20 +1,24 @@
 package harness
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/base/lazy"
-	"github.com/capsize-raft/capsize/internal/base/yamlfile"
+	"github.com/capsize-raft/capsize/internal/base/plankey"
 	"github.com/capsize-raft/capsize/internal/deploy/build"
+	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/nemesis"
 	"github.com/capsize-raft/capsize/programs"
 	node "github.com/capsize-raft/capsize/programs/raftnode"
+	"github.com/capsize-raft/capsize/raftnode/kv"
 	"github.com/capsize-raft/capsize/systems"
 	"github.com/capsize-raft/capsize/systems/command"
 	"github.com/capsize-raft/capsize/systems/dragonboat"
@@ -41,15 +45,18 @@ const slowElection = 30 * time.Second
 var systemsByName = newRegistry("system", map[string]System{
 	"raftnode": {
 		Client: referenceClient, New: referenceNode, Arguments: true, ServeWithin: 15 * time.Second, AnyQuorum: true,
-		Vary: varyFlags(referenceSettings), StableLeader: hasOwnProgram,
+		Vary: varyReference, StableLeader: hasOwnProgram, maxValueSize: kv.MaxValueBytes, isReference: true,
 		Groups: func(p *Plan) (systems.Groups, error) { return raftnode.Groups(p.Groups), nil },
 	},
 
 	// Databases.
 	"etcd": {
 		Client: always(etcd.Client()), Version: etcd.ValidVersion, New: makeEtcd, Arguments: true, AppliedTerm: true,
-		ServeWithin: 15 * time.Second, Vary: varyEtcd, StableLeader: etcdHasPreVote,
-		Source: etcd.Source, Simulated: etcd.Simulated, simulatedVersion: etcd.Release,
+		ServeWithin: 15 * time.Second, Source: etcd.Source, Simulated: etcd.Simulated, simulatedVersion: etcd.Release,
+		Vary:          func(p *Plan) (map[string][]string, error) { return p.withoutArguments(etcdOptions(p).Vary()), nil },
+		StableLeader:  func(p *Plan) bool { return etcdOptions(p).HasPreVote() },
+		fixedSettings: func(p *Plan) []string { return etcdOptions(p).FixedSettings() },
+		maxValueSize:  700 << 10, // a request has at most 1.5 MiB, and a compare-and-swap has two values
 	},
 	"nats": {
 		Client: always(nats.Client()), Version: anyVersion, New: makeNATS, ServeWithin: slowElection,
@@ -76,26 +83,22 @@ var systemsByName = newRegistry("system", map[string]System{
 	"hashicorp-raft": librarySystem(hashicorp.Library, hashicorp.Simulated),
 
 	// Systems of the user.
-	"command": {
-		Client: specClient, New: makeFromSpec(false), reuse: makeFromSpec(true), Vary: varyOfFile,
-		ServeWithin: slowElection, Groups: groupsOfFile,
-	},
-	"example":   {Client: exampleClient, New: makeExample},
-	"maelstrom": {Client: maelstromClient, New: makeMaelstrom, Arguments: true},
+	plankey.SystemOfFile: {}, // see [systemOfFile]
+	"example":            {Client: exampleClient, New: makeExample},
+	"maelstrom":          {Client: maelstromClient, New: makeMaelstrom, Arguments: true, isExercise: true},
 })
 
 // makeSystem returns the system of the plan. It may build its program, unless that is installed.
-func (p *Plan) makeSystem(ctx context.Context, installed bool) (systems.System, error) {
-	resolved := *p // hosts of several platforms make the system concurrently
-	if err := resolved.resolveSecrets(); err != nil {
+func (p *resolvedPlan) makeSystem(ctx context.Context, installed bool) (systems.System, error) {
+	copied := *p // hosts of several platforms make the system concurrently
+	if err := copied.resolveSecrets(); err != nil {
 		return nil, err
 	}
-	registered := systemsByName.get(p.System)
-	create := registered.New
-	if registered.reuse != nil && (installed || build.IsInstalled()) {
-		create = registered.reuse
+	create := p.system.New
+	if p.system.reuse != nil && (installed || build.IsInstalled()) {
+		create = p.system.reuse
 	}
-	system, err := create(ctx, p)
+	system, err := create(ctx, &p.Plan)
 	return system, build.ExplainMissingGo(err)
 }
 
@@ -114,8 +117,6 @@ func clientOfSpec(read func() (*command.Spec, error)) func(*Plan) (systems.KV, e
 		return command.Client(spec), nil
 	}
 }
-
-func specClient(p *Plan) (systems.KV, error) { return clientOfSpec(p.systemSpec)(p) }
 
 // referenceClient rejects flags that the reference node would reject. Another program may have others.
 func referenceClient(p *Plan) (systems.KV, error) {
@@ -141,7 +142,7 @@ func referenceNode(_ context.Context, p *Plan) (systems.System, error) {
 }
 
 func makeEtcd(ctx context.Context, p *Plan) (systems.System, error) {
-	options := etcd.Options{Binary: p.NodeBinary, Version: p.SystemVersion, Settings: p.Settings, Arguments: p.NodeArgs}
+	options := etcdOptions(p)
 	if p.Schedule != "" {
 		planned, err := nemesis.LoadSchedule(p.Schedule)
 		if err != nil {
@@ -152,10 +153,12 @@ func makeEtcd(ctx context.Context, p *Plan) (systems.System, error) {
 	return etcd.New(ctx, options)
 }
 
-// etcdHasPreVote reports whether the release is known to be 3.5 or later, and no flag may turn its default off.
-func etcdHasPreVote(p *Plan) bool {
-	return hasOwnProgram(p) && etcd.IsAtLeast(p.etcdVersion(), 5) &&
-		!strings.Contains(strings.Join(p.NodeArgs, " "), "pre-vote")
+func etcdOptions(p *Plan) etcd.Options {
+	options := etcd.Options{Binary: p.NodeBinary, Version: p.SystemVersion, Settings: p.Settings, Arguments: p.NodeArgs}
+	if p.Cluster == virtual.Cluster { // otherwise no version means the one that is installed
+		options.Version = cmp.Or(p.SystemVersion, etcd.Release)
+	}
+	return options
 }
 
 // hasOwnProgram reports whether the nodes run the program that the adapter knows.
@@ -237,14 +240,6 @@ func makeLibrary(l library.Library, installed bool) func(context.Context, *Plan)
 	}
 }
 
-func groupsOfFile(p *Plan) (systems.Groups, error) {
-	spec, err := p.systemSpec()
-	if err != nil {
-		return systems.Groups{}, err
-	}
-	return spec.Layout(), nil
-}
-
 // anyVersion accepts releases of Go modules.
 func anyVersion(version string) error {
 	if !semver.MatchString(version) {
@@ -255,22 +250,22 @@ func anyVersion(version string) error {
 
 var semver = lazy.Compile(`^v\d+\.\d+\.\d+(-[0-9A-Za-z.-]+)?$`)
 
-func makeFromSpec(installed bool) func(context.Context, *Plan) (systems.System, error) {
-	return func(ctx context.Context, p *Plan) (systems.System, error) {
-		spec, err := p.systemSpec()
-		if err != nil {
-			return nil, err
+// systemOfFile returns the system that a file describes.
+func systemOfFile(spec *command.Spec) System {
+	create := func(install []string) func(context.Context, *Plan) (systems.System, error) {
+		return func(ctx context.Context, _ *Plan) (systems.System, error) {
+			own := *spec
+			own.Install = install
+			return command.New(ctx, &own)
 		}
-		return newCommandSystem(ctx, spec, installed)
 	}
-}
-
-// newCommandSystem returns the system of a file, after its install command unless that has run before.
-func newCommandSystem(ctx context.Context, spec *command.Spec, installed bool) (systems.System, error) {
-	if installed || build.IsInstalled() {
-		spec.Install = nil
+	return System{
+		Client: func(*Plan) (systems.KV, error) { return command.Client(spec), nil },
+		New:    create(spec.Install), reuse: create(nil), ServeWithin: slowElection,
+		Vary:   func(*Plan) (map[string][]string, error) { return spec.Vary, nil },
+		Groups: func(*Plan) (systems.Groups, error) { return spec.Layout(), nil },
+		sizes:  slices.Compact(slices.Sorted(slices.Values(spec.ClusterSizes))), maxValueSize: spec.MaxValueSize,
 	}
-	return command.New(ctx, spec)
 }
 
 func maelstromClient(p *Plan) (systems.KV, error) {
@@ -290,93 +285,13 @@ func makeMaelstrom(_ context.Context, p *Plan) (systems.System, error) {
 	})
 }
 
-// systemSpec reads the system file of the plan.
-func (p *Plan) systemSpec() (*command.Spec, error) {
-	if p.SystemFile == "" {
-		return nil, &UsageError{"system-file", "", "want a YAML file that describes the system (docs/your-own-raft.md)"}
-	}
-	text, _ := yamlfile.Read(p.SystemFile) // Load reports an error
-	path, _ := filepath.Abs(p.SystemFile)
-	key := fmt.Sprintf("%q %d %d %q %s", path, p.Nodes, p.Groups, p.Settings, text)
-	specs.Lock()
-	defer specs.Unlock()
-	spec := specs.parsed[key]
-	if spec == nil {
-		var err error
-		if spec, err = p.loadSpec(); err != nil {
-			return nil, err
-		}
-		if len(specs.parsed) >= maxSpecs {
-			clear(specs.parsed)
-		}
-		specs.parsed[key] = spec
-	}
-	return new(*spec), nil // callers change its fields
-}
-
-// specs has the system files that were read last. A run asks dozens of times for its file, and parsing it each time
-// would take as long as a simulation.
-var specs = struct {
-	sync.Mutex
-	parsed map[string]*command.Spec
-}{parsed: make(map[string]*command.Spec)}
-
-const maxSpecs = 64
-
-func (p *Plan) loadSpec() (*command.Spec, error) {
-	spec, err := command.Load(p.SystemFile)
-	if err != nil {
-		return nil, &UsageError{"system-file", p.SystemFile, err.Error()}
-	}
-	if err := spec.Set(p.Settings); err != nil {
-		return nil, &UsageError{"settings", strings.Join(p.Settings, ","), err.Error()}
-	}
-	if p.Groups > 0 && p.Groups <= spec.MaxGroups { // validateGroups rejects any other number
-		if err := spec.SetGroups(p.Groups); err != nil {
-			return nil, &UsageError{"system-file", p.SystemFile, fmt.Sprintf("with %d groups: %v", p.Groups, err)}
-		}
-	}
-	if err := spec.Try(p.Nodes); err != nil {
-		return nil, &UsageError{"system-file", p.SystemFile, fmt.Sprintf("with %d nodes: %v", p.Nodes, err)}
-	}
-	return spec, nil
-}
-
-// lacksCAS reports whether the system file has no compare-and-swap.
-func (p *Plan) lacksCAS() bool {
-	if p.SystemFile == "" {
-		return false
-	}
-	spec, err := p.systemSpec()
-	return err == nil && !spec.Swaps() // Validate reports an invalid file
-}
-
-// systemName returns the name of the system, with its release if the plan has one.
-func (p *Plan) systemName() string {
-	if p.SystemVersion != "" {
-		return p.systemTitle() + "-" + p.SystemVersion
-	}
-	return p.systemTitle()
-}
-
-// systemTitle returns the name of the system without its release.
-func (p *Plan) systemTitle() string {
-	if p.SystemFile != "" {
-		if spec, err := p.systemSpec(); err == nil {
-			return spec.Name
-		}
-	}
-	return p.System
-}
-
 // documentedErrors returns a function that recognizes the errors which the system's documentation
 // lists; nil if the adapter has no list.
-func (p *Plan) documentedErrors() func(text string) bool {
-	system, known := systemsByName.find(p.System)
-	if !known { // registered in another program, whose run is judged here
+func (p *resolvedPlan) documentedErrors() func(text string) bool {
+	if p.system.Client == nil { // registered in another program, whose run is judged here
 		return nil
 	}
-	client, err := system.Client(p)
+	client, err := p.client()
 	if err != nil {
 		return nil
 	}

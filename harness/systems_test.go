@@ -48,7 +48,7 @@ func TestClientsUseCompareAndSwapOnlyIfTheSystemFileHasIt(t *testing.T) {
 	const swap = `  cas: {method: POST, path: "/{{.Key}}", answers: [{status: 200, means: ok}]}` + "\n"
 	for file, swaps := range map[string]bool{systemFile: false, systemFile + swap: true} {
 		plan := describedPlan(t, file)
-		workload, err := workloadsByName.get(plan.Workload)(plan)
+		workload, err := workloadsByName.get(plan.Workload)(mustResolve(t, *plan))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -92,7 +92,7 @@ func TestAMissingGoIsExplained(t *testing.T) {
 	plan := DefaultPlan()
 	plan.System, plan.SystemVersion = "etcd", "v3.5.2"
 	t.Setenv("XDG_CACHE_HOME", t.TempDir())
-	if _, err := plan.makeSystem(t.Context(), false); err == nil || !strings.Contains(err.Error(), "install Go") {
+	if _, err := mustResolve(t, plan).makeSystem(t.Context(), false); err == nil || !strings.Contains(err.Error(), "install Go") {
 		t.Errorf("without Go: %v", err)
 	}
 	if err := build.ExplainMissingGo(fs.ErrNotExist); err != fs.ErrNotExist {

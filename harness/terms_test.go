@@ -17,7 +17,7 @@ func TestWhichSystemsReportTheAppliedTerm(t *testing.T) {
 		"etcd":                                {&Plan{System: "etcd"}, true},
 		"a library":                           {&Plan{System: "hashicorp-raft"}, false},
 	} {
-		if got := c.plan.promises().AppliedTerms; got != c.want {
+		if got := mustResolve(t, *c.plan).system.promises.AppliedTerms; got != c.want {
 			t.Errorf("%s: %t", name, got)
 		}
 	}

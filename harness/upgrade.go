@@ -20,7 +20,7 @@ import (
 
 // withUpgrades adds the plan's release to upgrades without one. It returns an error if there is none, or if the system
 // has no such release.
-func (p *Plan) withUpgrades(planned nemesis.Schedule) (nemesis.Schedule, error) {
+func (p *resolvedPlan) withUpgrades(planned nemesis.Schedule) (nemesis.Schedule, error) {
 	planned.Steps = slices.Clone(planned.Steps)
 	for i, step := range planned.Steps {
 		if step.Fault != deploy.UpgradeFault {
@@ -52,7 +52,7 @@ func (p *Plan) randomFaults() []string {
 }
 
 // validateUpgrade returns an error if the plan upgrades to an unknown release, or upgrades to none.
-func (p *Plan) validateUpgrade() error {
+func (p *resolvedPlan) validateUpgrade() error {
 	if p.UpgradeTo == "" {
 		if p.Schedule == "" && slices.Contains(p.Nemesis, deploy.UpgradeFault) {
 			return InvalidValue("nemesis", strings.Join(p.Nemesis, ","), "--upgrade-to with the fault upgrade")
@@ -74,23 +74,20 @@ func isPath(release string) bool { return strings.Contains(release, "/") }
 var revisionForm = lazy.Compile(`^[0-9A-Za-z][0-9A-Za-z._~^-]*$`)
 
 // validateRelease returns what the system accepts as a release, if it does not accept this one.
-func (p *Plan) validateRelease(release string) error {
-	system := systemsByName.get(p.System)
+func (p *resolvedPlan) validateRelease(release string) error {
+	system := p.system
 	switch {
 	case release == "":
 		return errors.New("a release to upgrade to")
-	case p.System == "command":
-		spec, err := p.systemSpec()
-		if err == nil {
-			_, err = spec.InRelease(release)
-		}
+	case p.hasSystemFile():
+		_, err := system.file.InRelease(release)
 		return err
 	case isPath(release):
 		if info, err := os.Stat(release); err != nil || info.IsDir() {
 			return errors.New("the path of an existing program")
 		}
 		return nil
-	case p.System == "raftnode":
+	case system.isReference:
 		if !revisionForm.MatchString(release) {
 			return errors.New("a git revision, or the path of a program")
 		}
@@ -103,9 +100,13 @@ func (p *Plan) validateRelease(release string) error {
 
 // BuildForNamespace reports whether each node of a plan needs its own address on this machine. If so, it builds every
 // release that the run may start, because without root such a run takes place in a namespace that has no network.
-func BuildForNamespace(ctx context.Context, p *Plan) (needsAddresses bool, err error) {
+func BuildForNamespace(ctx context.Context, plan *Plan) (needsAddresses bool, err error) {
+	p, err := plan.resolve()
+	if err != nil {
+		return plan.Cluster == "netns", err
+	}
 	system, err := p.makeSystem(ctx, false)
-	needsAddresses = p.Cluster == "netns" || err == nil && systems.CapabilitiesOf(system).OneAddress
+	needsAddresses = p.Cluster == "netns" || (err == nil && systems.CapabilitiesOf(system).OneAddress)
 	if err != nil || !needsAddresses {
 		return needsAddresses, err
 	}
@@ -132,22 +133,20 @@ func BuildForNamespace(ctx context.Context, p *Plan) (needsAddresses bool, err e
 }
 
 // makeRelease returns the system in another release: the plan's, except for its program. It may build that.
-func (p *Plan) makeRelease(ctx context.Context, release string, installed bool) (systems.System, error) {
-	if p.System == "command" {
-		spec, err := p.systemSpec()
+func (p *resolvedPlan) makeRelease(ctx context.Context, release string, installed bool) (systems.System, error) {
+	other := *p
+	if p.hasSystemFile() {
+		spec, err := p.system.file.InRelease(release)
 		if err != nil {
 			return nil, err
 		}
-		if spec, err = spec.InRelease(release); err != nil {
-			return nil, err
-		}
-		return newCommandSystem(ctx, spec, installed)
+		other.system = &resolvedSystem{System: systemOfFile(spec), file: spec}
+		return other.makeSystem(ctx, installed)
 	}
-	other := *p
 	other.NodeBinary, other.SystemVersion = "", release
 	if isPath(release) {
 		other.NodeBinary, other.SystemVersion = release, ""
-	} else if p.System == "raftnode" {
+	} else if p.system.isReference {
 		var err error
 		if other.NodeBinary, err = build.Revision(ctx, programs.Raftnode, release); err != nil {
 			return nil, err

@@ -59,12 +59,12 @@ func TestRandomSchedulesUpgradeOnlyToANamedRelease(t *testing.T) {
 	}{{"kill", "HEAD", true}, {"all", "HEAD", true}, {"kill", "", false}} {
 		plan := DefaultPlan()
 		plan.Nemesis, plan.UpgradeTo, plan.Seed = []string{c.nemesis}, c.to, 1
-		planned, err := plan.faults()
+		planned, err := mustResolve(t, plan).faults()
 		if err != nil {
 			t.Fatal(err)
 		}
 		planned = planned.Expand(schedule.Circumstances{Nodes: plan.nodeNames(), TimeLimit: 10 * plan.TimeLimit})
-		if planned, err = plan.withUpgrades(planned); err != nil {
+		if planned, err = mustResolve(t, plan).withUpgrades(planned); err != nil {
 			t.Fatal(err)
 		}
 		at := slices.IndexFunc(planned.Steps, func(s schedule.Step) bool { return s.Fault == deploy.UpgradeFault })

@@ -1,6 +1,7 @@
 package harness
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"regexp"
@@ -13,6 +14,7 @@ import (
 	"github.com/capsize-raft/capsize/clusters/ssh/openssh"
 	"github.com/capsize-raft/capsize/internal/base/faultspec"
 	"github.com/capsize-raft/capsize/internal/base/files"
+	"github.com/capsize-raft/capsize/internal/base/plankey"
 	"github.com/capsize-raft/capsize/internal/base/platform"
 	"github.com/capsize-raft/capsize/internal/deploy"
 	"github.com/capsize-raft/capsize/internal/run/load"
@@ -23,14 +25,43 @@ import (
 )
 
 // Validate returns a [UsageError] for the first value of the plan that no run can use.
-func (p *Plan) Validate() error { return p.validateWith(p.validateNemesis) }
+func (p *Plan) Validate() error { return RunOptions{}.Validate(*p) }
 
-// validateWith is Validate with another check of the faults, because a run can be given other ones.
-func (p *Plan) validateWith(validateFaults func() error) error {
+// Validate is like [Plan.Validate], with the faults of these options.
+func (o RunOptions) Validate(plan Plan) error {
+	_, err := o.validate(plan)
+	return err
+}
+
+// validate resolves a plan, and validates it with the faults of these options.
+func (o RunOptions) validate(plan Plan) (*resolvedPlan, error) {
+	p, err := plan.resolveToRun()
+	if err != nil {
+		return nil, err
+	}
+	return p, o.validateResolved(p)
+}
+
+// resolveToRun is [Plan.resolve] for a plan whose system must be known, and whose nodes must be possible.
+func (p *Plan) resolveToRun() (*resolvedPlan, error) {
+	if err := cmp.Or(p.validateSystemName(), p.validateCluster()); err != nil {
+		return nil, err
+	}
+	return p.resolve()
+}
+
+func (o RunOptions) validateResolved(p *resolvedPlan) error {
+	validateFaults := p.validateNemesis
+	if o.Faults != nil {
+		validateFaults = func() error {
+			_, err := o.faults(p)
+			return err
+		}
+	}
 	for _, validate := range []func() error{
-		p.validateSystem, p.validateCluster, p.validateRunner, p.validateSettings, p.validateGroups,
-		p.validateClients, validateFaults, p.validateLimits, p.validateChecks, p.validateLoad, p.validateImage,
-		p.validateSystemFile, p.validateCopy,
+		p.validateName, p.validateSystem, p.validateRunner, p.validateSettings, p.validateGroups, p.validateClients,
+		validateFaults, p.validateLimits, p.validateChecks, p.validateLoad, p.validateImage, p.validateSystemFile,
+		p.validateCopy,
 	} {
 		if err := validate(); err != nil {
 			return err
@@ -47,21 +78,27 @@ func (p *Plan) checkPlatform() error {
 	return nil
 }
 
-func (p *Plan) validateSystem() error {
-	system, known := systemsByName.find(p.System)
+func (p *Plan) validateSystemName() error {
+	_, known := systemsByName.find(p.System)
 	switch {
-	case p.SystemFile != "" && p.System != "command":
+	case p.hasSystemFile() && p.System != plankey.SystemOfFile:
 		return InvalidValue("system-file", p.SystemFile, "one system, but "+p.System+" is selected too")
 	case !known:
 		return InvalidValue("system", p.System,
 			"a system file, such as mine.yaml, or one of "+choices(p.System, Systems()))
+	}
+	return nil
+}
+
+func (p *resolvedPlan) validateSystem() error {
+	switch system := p.system; {
 	case len(p.NodeArgs) > 0 && !system.Arguments:
 		return InvalidValue("node-args", strings.Join(p.NodeArgs, ","),
-			"none: "+p.systemTitle()+" takes no further arguments")
+			"none: "+p.system.title+" takes no further arguments")
 	case p.SystemVersion != "" && p.NodeBinary != "":
 		return InvalidValue("system-version", p.SystemVersion, "either a version or --node-binary")
 	case p.SystemVersion != "" && system.Version == nil:
-		return InvalidValue("system-version", p.SystemVersion, "none: "+p.systemTitle()+" has no versions")
+		return InvalidValue("system-version", p.SystemVersion, "none: "+p.system.title+" has no versions")
 	case p.SystemVersion != "":
 		if err := system.Version(p.SystemVersion); err != nil {
 			return &UsageError{"system-version", p.SystemVersion, err.Error()}
@@ -77,13 +114,17 @@ func (p *Plan) validateSystem() error {
 
 const maxNodes = 25
 
-func (p *Plan) validateRunner() error { return p.runner().validate(p) }
+func (p *resolvedPlan) validateRunner() error { return p.runner().validate(p) }
 
-func (p *Plan) validateCluster() error {
+func (p *Plan) validateName() error {
 	if p.Name != "" && !validName(p.Name) {
 		return InvalidValue("name", p.Name,
 			"letters, digits, dots, dashes and underscores, without a dot at the start (it becomes a directory)")
 	}
+	return nil
+}
+
+func (p *Plan) validateCluster() error {
 	if p.Nodes < 1 || p.Nodes > maxNodes {
 		return InvalidValue("nodes", p.Nodes, fmt.Sprintf("1 to %d", maxNodes))
 	}
@@ -111,7 +152,7 @@ func (p *Plan) validateCluster() error {
 		"node-binary": p.NodeBinary, "agent-binary": p.AgentBinary, "schedule": p.Schedule, "ssh-key": p.SSHKey,
 		"ssh-known-hosts": p.SSHKnownHosts, "ssh-config": p.SSHConfig,
 	} {
-		if path == "" || key == "ssh-config" && path == openssh.NoConfig {
+		if path == "" || (key == "ssh-config" && path == openssh.NoConfig) {
 			continue
 		}
 		if info, err := os.Stat(path); err != nil || info.IsDir() {
@@ -121,7 +162,7 @@ func (p *Plan) validateCluster() error {
 	return nil
 }
 
-func (p *Plan) validateClients() error {
+func (p *resolvedPlan) validateClients() error {
 	if err := oneOf("workload", p.Workload, Workloads()); err != nil {
 		return err
 	}
@@ -147,12 +188,12 @@ func (p *Plan) validateClients() error {
 	if err != nil {
 		return err
 	}
-	client, err := systemsByName.get(p.System).Client(p)
+	client, err := p.client()
 	if err != nil {
 		return err
 	}
 	if p.Deletes && !p.canDelete() {
-		return InvalidValue("deletes", p.Deletes, "false, because the clients of "+p.systemTitle()+
+		return InvalidValue("deletes", p.Deletes, "false, because the clients of "+p.system.title+
 			" do not delete keys (client.delete in a system file)")
 	}
 	if err := workloads.Fits(workload, client); err != nil {
@@ -162,7 +203,7 @@ func (p *Plan) validateClients() error {
 		duration{"time-limit", p.TimeLimit, 24 * time.Hour})
 }
 
-func (p *Plan) validateNemesis() error {
+func (p *resolvedPlan) validateNemesis() error {
 	if len(p.Nemesis) > 1 && slices.Contains(p.Nemesis, "none") {
 		return InvalidValue("nemesis", strings.Join(p.Nemesis, ","), `"none" alone, or faults`)
 	}
@@ -183,7 +224,7 @@ func (p *Plan) validateNemesis() error {
 		}
 	}
 	least := 3
-	if p.System == "maelstrom" {
+	if p.system.isExercise {
 		least = 2 // such nodes may need no quorum
 	}
 	if p.Nodes < least && slices.Contains(p.Nemesis, "partition") {

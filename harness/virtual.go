@@ -31,9 +31,9 @@ func (virtualTime) command(path string) string { return rundir.PlanCommand(path,
 var wrappers = []string{"sh", "bash", "env", "go", "nice", "taskset"}
 
 // validate rejects what a program cannot do in virtual time.
-func (virtualTime) validate(p *Plan) error {
+func (virtualTime) validate(p *resolvedPlan) error {
 	validateSource := p.validateVirtualAdapter
-	if p.SystemFile != "" {
+	if p.hasSystemFile() {
 		validateSource = p.validateVirtualFile
 	}
 	if err := validateSource(); err != nil {
@@ -67,11 +67,8 @@ func (p *Plan) HasGoSource() bool {
 	return system.Source != nil && system.Simulated != nil
 }
 
-func (p *Plan) validateVirtualFile() error {
-	spec, err := p.systemSpec()
-	if err != nil {
-		return err
-	}
+func (p *resolvedPlan) validateVirtualFile() error {
+	spec := p.system.file
 	commands := spec.RequiredCommands()
 	lacking := lists.Filter(slices.Sorted(maps.Keys(commands)), func(key string) bool {
 		return !virtual.HasPackage(spec, commands[key])
@@ -100,11 +97,11 @@ func (p *Plan) setup() systems.Setup {
 }
 
 // buildVirtual returns the system of a valid plan in virtual time, and builds its program.
-func (p *Plan) buildVirtual(ctx context.Context, progress io.Writer) (*virtual.System, *virtual.Program, error) {
-	if p.SystemFile != "" {
-		return p.buildVirtualFile(ctx, progress)
+func (p *resolvedPlan) buildVirtual(ctx context.Context, out io.Writer) (*virtual.System, *virtual.Program, error) {
+	if p.hasSystemFile() {
+		return p.buildVirtualFile(ctx, out)
 	}
-	registered := systemsByName.get(p.System)
+	registered := p.system
 	setup := p.setup()
 	setup.Version = cmp.Or(setup.Version, registered.simulatedVersion)
 	system, err := virtual.NewSystem(registered.Simulated, setup, p.nodeNames())
@@ -115,24 +112,21 @@ func (p *Plan) buildVirtual(ctx context.Context, progress io.Writer) (*virtual.S
 		Name: p.System + " " + setup.Version, Adapter: registered.Simulated,
 		Source: func(ctx context.Context) (systems.Source, error) { return registered.Source(ctx, setup.Version) },
 	}
-	built, err := virtual.Build(ctx, input, progress)
+	built, err := virtual.Build(ctx, input, out)
 	if err != nil {
 		return nil, nil, fmt.Errorf("build %s for virtual time: %w", p.systemName(), err)
 	}
 	return system, built, nil
 }
 
-func (p *Plan) buildVirtualFile(ctx context.Context, progress io.Writer) (*virtual.System, *virtual.Program, error) {
-	spec, err := p.systemSpec()
-	if err != nil {
-		return nil, nil, err
-	}
+func (p *resolvedPlan) buildVirtualFile(ctx context.Context, out io.Writer) (*virtual.System, *virtual.Program, error) {
+	spec := new(*p.system.file)
 	input := virtual.InputOfFile(spec)
 	system, err := virtual.NewSystemOfFile(ctx, spec, p.nodeNames())
 	if err != nil {
 		return nil, nil, err
 	}
-	built, err := virtual.Build(ctx, input, progress)
+	built, err := virtual.Build(ctx, input, out)
 	if err != nil && ctx.Err() == nil {
 		err = &UsageError{"system-file", p.SystemFile, fmt.Sprintf("package %s: %v", spec.Package, err)}
 	}
@@ -142,14 +136,18 @@ func (p *Plan) buildVirtualFile(ctx context.Context, progress io.Writer) (*virtu
 // BuildSimulator builds the program that runs a valid plan in virtual time, for machines without a compiler. It returns
 // the file, and what the build has left out.
 func (o RunOptions) BuildSimulator(ctx context.Context, plan Plan) (path string, limits []string, err error) {
-	_, built, err := plan.buildVirtual(ctx, o.Out)
+	resolved, err := plan.resolve()
+	if err != nil {
+		return "", nil, err
+	}
+	_, built, err := resolved.buildVirtual(ctx, o.Out)
 	if err != nil {
 		return "", nil, err
 	}
 	return built.Path(), built.Limits, nil
 }
 
-func (virtualTime) describe(ctx context.Context, p *Plan, o RunOptions) (Description, error) {
+func (virtualTime) describe(ctx context.Context, p *resolvedPlan, o RunOptions) (Description, error) {
 	system, _, err := p.buildVirtual(ctx, o.Out)
 	if err != nil {
 		return Description{}, err
@@ -163,7 +161,7 @@ func (virtualTime) describe(ctx context.Context, p *Plan, o RunOptions) (Descrip
 
 // execute lets a simulator run the plan. It asks Git for no commit, which would take longer than some simulations.
 func (virtualTime) execute(ctx context.Context, r *run, planned nemesis.Schedule) error {
-	p := &r.plan
+	p := r.plan
 	system, built, err := p.buildVirtual(ctx, r.options.Out)
 	if err != nil {
 		return err
@@ -208,13 +206,13 @@ func (virtualTime) execute(ctx context.Context, r *run, planned nemesis.Schedule
 
 // virtualJob returns the job of a run whose schedule has no random parts.
 func (r *run) virtualJob(complete nemesis.Schedule) virtual.Job {
-	p := &r.plan
+	p := r.plan
 	job := virtual.Job{
 		Plan: p.phasesPlan(), Setup: p.setup(), SecretFiles: secrets.Files(),
 		Schedule: complete, LinkDelay: p.LinkDelay, Workload: p.Workload, Load: p.loadOptions(), Pace: p.pace(),
 		History: r.Dir.History(), NodeDir: make(map[string]string), StrictNames: p.StrictNames,
 	}
-	if p.SystemFile != "" {
+	if p.hasSystemFile() {
 		job.System = r.Dir.System()
 	}
 	job.RecoveryLimit += p.startAllowance()

@@ -17,46 +17,33 @@ import (
 // workloadsByName has the values of Plan.Workload: those of package load, and those of [RegisterWorkload].
 var workloadsByName = newRegistry("workload", builtInWorkloads())
 
-func builtInWorkloads() map[string]func(*Plan) (workloads.Workload, error) {
-	byName := make(map[string]func(*Plan) (workloads.Workload, error))
+func builtInWorkloads() map[string]func(*resolvedPlan) (workloads.Workload, error) {
+	byName := make(map[string]func(*resolvedPlan) (workloads.Workload, error))
 	for name, create := range load.Workloads {
-		byName[name] = func(p *Plan) (workloads.Workload, error) { return create(p.loadOptions()) }
+		byName[name] = func(p *resolvedPlan) (workloads.Workload, error) { return create(p.loadOptions()) }
 	}
 	return byName
 }
 
-func (p *Plan) loadOptions() load.Options {
-	queues := p.queues()
+func (p *resolvedPlan) loadOptions() load.Options {
+	queues := p.system.file.Queues()
 	return load.Options{
 		Nodes: p.nodeNames(), Keys: p.Keys, OpsPerKey: p.OpsPerKey, Zipfian: p.KeyDistribution == zipfian,
-		Swapless: p.lacksCAS(), ValueSize: int64(p.ValueSize), Placement: p.placement(),
+		Swapless: p.hasSystemFile() && !p.system.file.Swaps(), ValueSize: int64(p.ValueSize), Placement: p.placement(),
 		Deletes: p.Deletes, Watch: p.watchOptions(), Queue: queue.Options{Drained: queues.Drained, Keys: queues.Keys},
 	}
 }
 
 // DefaultWorkload returns the workload for a user who has chosen none: "register", unless the system has no registers.
 func (p *Plan) DefaultWorkload() string {
-	spec, err := p.systemSpec()
-	if err != nil {
-		return register.Usual // there is no file, or Validate reports the error
-	}
-	return cmp.Or(spec.MainWorkload(), register.Usual)
-}
-
-// queues returns what the queues of the system cannot do.
-func (p *Plan) queues() systems.Queues {
-	spec, err := p.systemSpec()
-	if err != nil {
-		return systems.Queues{} // there is no file, or Validate reports the error
-	}
-	return spec.Queues()
+	return cmp.Or(p.fileDefaults().MainWorkload(), register.Usual)
 }
 
 // watchOptions adapts the workload watch to the system. The reference node gets no watches of the future, because they
 // would change the events of its simulations.
-func (p *Plan) watchOptions() ranges.WatchOptions {
-	options := ranges.WatchOptions{Future: p.System != "raftnode", Within: p.RecoveryLimit}
-	if spec, err := p.systemSpec(); err == nil && spec.Watches() {
+func (p *resolvedPlan) watchOptions() ranges.WatchOptions {
+	options := ranges.WatchOptions{Future: !p.system.isReference, Within: p.RecoveryLimit}
+	if spec := p.system.file; spec.Watches() {
 		options.SingleItems = true
 		options.NoDeletes = !spec.Deletes()
 	}
@@ -64,7 +51,7 @@ func (p *Plan) watchOptions() ranges.WatchOptions {
 }
 
 // makeWorkload returns the workload of the plan, with the consistency that the system promises.
-func (p *Plan) makeWorkload() (workloads.Workload, error) {
+func (p *resolvedPlan) makeWorkload() (workloads.Workload, error) {
 	make, known := workloadsByName.find(p.Workload)
 	if !known {
 		return nil, fmt.Errorf("this version of Capsize does not have the workload %q", p.Workload)
@@ -107,7 +94,7 @@ var _ register.Store = systems.KV(nil)
 
 // unsupported explains why the system's clients cannot perform the workload. For a system file it
 // names the workloads that they can perform.
-func (p *Plan) unsupported(client systems.KV, err error) string {
+func (p *resolvedPlan) unsupported(client systems.KV, err error) string {
 	if p.SystemFile == "" {
 		return fmt.Sprintf("the system %s does not support it: %v", p.System, err)
 	}
@@ -120,15 +107,15 @@ func (p *Plan) unsupported(client systems.KV, err error) string {
 }
 
 // describedWorkloads returns the workloads whose operations the system file describes.
-func (p *Plan) describedWorkloads() ([]workloads.Workload, error) {
-	client, err := systemsByName.get(p.System).Client(p)
+func (p *resolvedPlan) describedWorkloads() ([]workloads.Workload, error) {
+	client, err := p.client()
 	if err != nil {
 		return nil, err
 	}
 	return p.fitting(func(w workloads.Workload) bool { return workloads.FitsByName(w, client) }), nil
 }
 
-func (p *Plan) fitting(fits func(workloads.Workload) bool) (found []workloads.Workload) {
+func (p *resolvedPlan) fitting(fits func(workloads.Workload) bool) (found []workloads.Workload) {
 	for _, name := range Workloads() {
 		other := *p
 		other.Workload = name

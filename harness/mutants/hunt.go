@@ -11,6 +11,7 @@ import (
 	"github.com/capsize-raft/capsize/harness/hunt"
 	"github.com/capsize-raft/capsize/harness/internal/search"
 	"github.com/capsize-raft/capsize/internal/base/faultspec"
+	"github.com/capsize-raft/capsize/internal/base/plankey"
 )
 
 // Hunt is the result of searching for one mutant.
@@ -48,8 +49,7 @@ func (m *Mutant) search(ctx context.Context, e hunt.Exploration) (hunt.Found, er
 		if m.needsLimits() {
 			e.Plan.ProbeFaults = []string{faultspec.ProbeLimits}
 		}
-		changed := search.ChangedKeys(e.Plan)
-		e.IsSet = func(key string) bool { return key == "workload" || key == "nemesis" || changed(key) }
+		e.IsSet = search.ChangedKeys(e.Plan).With(plankey.Workload, plankey.Nemesis).HasNamed
 	}
 	e.Plan.Name = "mutant-" + m.Name
 	return hunt.Blind(ctx, e)

@@ -15,6 +15,7 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/harness/regress"
+	"github.com/capsize-raft/capsize/internal/base/plankey"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -87,7 +88,7 @@ func (m *Matrix) expand(e *entry) (tests []Test, leftOut int, err error) {
 		return nil, 0, err
 	}
 	if base.SystemFile != "" {
-		base.System = "command"
+		base.System = plankey.SystemOfFile
 	}
 	lists := [5][]yaml.Node{
 		values(e.Systems, base.System), values(e.Versions, installed), values(e.Workloads, base.Workload),

@@ -10,9 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"reflect"
 	"slices"
-	"strings"
 	"time"
 
 	"go.yaml.in/yaml/v3"
@@ -20,6 +18,8 @@ import (
 	"github.com/capsize-raft/capsize/clusters/scratch"
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/child"
+	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/plankey"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/reports"
 )
@@ -29,16 +29,13 @@ const minExplore = 10 * time.Second
 
 // fixedKeys returns the keys of the plan that an entry with explore sets, so that its search does not vary them.
 func (m *Matrix) fixedKeys(e *entry) []string {
-	keys := []string{"name", "seed", "runs", "system", "system-version", "system-file", "cluster"}
-	for field := range reflect.TypeFor[harness.Plan]().Fields() {
-		key, _, _ := strings.Cut(field.Tag.Get("yaml"), ",")
-		// The budget is the only time limit: a test of the usual length would take most of it.
-		if key != "time-limit" && (hasKey(&m.Plan, key) || hasKey(&e.Plan, key)) ||
-			key == "workload" && len(e.Workloads) > 0 || key == "nemesis" && len(e.Faults) > 0 {
-			keys = append(keys, key)
-		}
-	}
-	return keys
+	fixed := plankey.SetOf(func(key string) bool { return hasKey(&m.Plan, key) || hasKey(&e.Plan, key) }).With(
+		plankey.Name, plankey.Seed, plankey.Runs, plankey.System, plankey.SystemVersion, plankey.SystemFile, plankey.Cluster)
+	// The budget is the only time limit: a test of the usual length would take most of it.
+	fixed[plankey.TimeLimit] = false
+	fixed[plankey.Workload] = fixed[plankey.Workload] || len(e.Workloads) > 0
+	fixed[plankey.Nemesis] = fixed[plankey.Nemesis] || len(e.Faults) > 0
+	return lists.Filter(plankey.Names(plankey.All...), fixed.HasNamed)
 }
 
 // explore runs a test of an entry with explore. The search repeats its failures itself.

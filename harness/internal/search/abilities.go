@@ -3,6 +3,7 @@ package search
 import (
 	"slices"
 
+	"github.com/capsize-raft/capsize/internal/base/plankey"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
@@ -41,5 +42,5 @@ func missingAbility(works func(schedule.Fault, schedule.Params) bool, performs f
 
 // performs reports whether the system has a workload, or the search cannot tell because it is restricted to one.
 func (s *search) performs(workload string) bool {
-	return s.IsSet("workload") || s.Plan.Consistency != "" || slices.Contains(s.system.Workloads, workload)
+	return s.set[plankey.Workload] || s.Plan.Consistency != "" || slices.Contains(s.system.Workloads, workload)
 }

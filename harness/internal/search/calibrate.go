@@ -8,6 +8,7 @@ import (
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/plankey"
 	"github.com/capsize-raft/capsize/internal/search/coverage"
 	"github.com/capsize-raft/capsize/internal/search/explore"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
@@ -75,7 +76,7 @@ func (s *search) calibrate(ctx context.Context, serves func(start time.Duration)
 	}
 	serves(measured.Start)
 	plan.OpTimeout = min(max(5*operations.P99, 200*time.Millisecond), plan.OpTimeout)
-	if !s.IsSet("rate") {
+	if !s.set[plankey.Rate] {
 		plan.Rate = max(1, min(measured.Throughput/2, modestRate))
 	}
 	if measured.Election, err = s.measureElection(ctx, plan, measured.Start); err != nil || ctx.Err() != nil {
@@ -112,10 +113,10 @@ func (s *search) calibrationPlan() harness.Plan {
 	plan.Load = harness.DefaultPlan().Load
 	plan.Idle = 0
 	plan.MinOK = 1
-	if !s.IsSet("rate") {
+	if !s.set[plankey.Rate] {
 		plan.Rate = s.timing.calibrationRate
 	}
-	if !s.IsSet("concurrency") {
+	if !s.set[plankey.Concurrency] {
 		plan.Concurrency = calibrationClients
 	}
 	small := plan
@@ -126,7 +127,7 @@ func (s *search) calibrationPlan() harness.Plan {
 			break
 		}
 	}
-	if !s.IsSet("nodes") && plan.Cluster != "ssh" && small.Validate() == nil {
+	if !s.set[plankey.Nodes] && plan.Cluster != "ssh" && small.Validate() == nil {
 		return small
 	}
 	return plan
@@ -210,10 +211,10 @@ func (s *search) apply(measured reports.Calibration) {
 	s.system.Throughput = min(max(share, min(measured.Throughput, modestRate)), maxRate)
 	limit := max(minLimit, 20*election, 50*measured.LatencyP99, 3*measured.Start).Round(time.Second)
 	limit *= s.timing.patience
-	if !s.IsSet("recovery-limit") {
+	if !s.set[plankey.RecoveryLimit] {
 		s.Plan.RecoveryLimit = limit
 	}
-	if !s.IsSet("ready-limit") {
+	if !s.set[plankey.ReadyLimit] {
 		s.Plan.ReadyLimit = limit
 	}
 	s.say("calibrated: %s", measured)
@@ -224,9 +225,11 @@ func (s *search) apply(measured reports.Calibration) {
 func (s *search) scaleLimits(plan *harness.Plan, seed uint64) {
 	const leastFactor = 0.4
 	factor := max(float64(s.system.ElectionOf(seed))/float64(s.system.Election), leastFactor)
-	limits := map[string]*time.Duration{"recovery-limit": &plan.RecoveryLimit, "ready-limit": &plan.ReadyLimit}
+	limits := map[*plankey.Key]*time.Duration{
+		plankey.RecoveryLimit: &plan.RecoveryLimit, plankey.ReadyLimit: &plan.ReadyLimit,
+	}
 	for key, limit := range limits {
-		if !s.IsSet(key) && s.timing.wallClock {
+		if !s.set[key] && s.timing.wallClock {
 			*limit = max(minLimit, time.Duration(factor*float64(*limit))).Round(time.Second)
 		}
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/capsize-raft/capsize/harness/shrink"
 	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/plankey"
 	"github.com/capsize-raft/capsize/internal/base/wait"
 	"github.com/capsize-raft/capsize/internal/publish"
 	"github.com/capsize-raft/capsize/internal/search/tally"
@@ -123,7 +124,7 @@ func (s *search) advice() (advice []string) {
 		"settings to `vary` in the system file, such as a low snapshot threshold or a short election timeout")
 	add(len(s.system.Settings) > 0 && r.Coverage.Snapshots == 0 && described,
 		"a lower snapshot threshold in `vary`, because no node logged a snapshot")
-	add(described && !s.IsSet("workload") && len(lists.Filter(s.system.Workloads, isTransactional)) == 0,
+	add(described && !s.set[plankey.Workload] && len(lists.Filter(s.system.Workloads, isTransactional)) == 0,
 		"`operations`, or `workloads` for a client program, to test lists, queues and transactions")
 	for _, need := range slices.Sorted(maps.Keys(s.coverage.needs)) {
 		// A search itself lets a fault last for as long as the system does not serve.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/faultspec"
+	"github.com/capsize-raft/capsize/internal/base/plankey"
 	"github.com/capsize-raft/capsize/internal/search/explore"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
@@ -65,14 +66,14 @@ func (s *search) drawSeed(seed uint64, outside time.Duration) test {
 	switch {
 	case s.isDue(basicAt):
 		plan, faults = s.basic(seed, system.Throughput, basicLength)
-	case s.isDue(groupsAt) && system.MaxGroups > 1 && !s.IsSet("groups"):
+	case s.isDue(groupsAt) && system.MaxGroups > 1 && !s.set[plankey.RaftGroups]:
 		plan, faults = s.basicWithGroups(seed, system.Throughput, basicLength)
 	case plan.TimeLimit < shortest || plan.TimeLimit > longest:
 		system.Length = min(max(plan.TimeLimit, shortest), max(shortest, 2*longest/3))
 		plan, faults = s.drawPlan(seed, system)
 	}
 	s.scaleLimits(&plan, seed)
-	if !s.IsSet("check-timeout") { // one history must not take the rest of the budget, or exceed it by much
+	if !s.set[plankey.CheckTimeout] { // one history must not take the rest of the budget, or exceed it by much
 		plan.CheckTimeout = min(plan.CheckTimeout, max(minCheck, s.left()/8).Round(time.Second))
 	}
 	if len(faults.Steps) == 0 && plan.Schedule == "" && !s.described.Durable { // the run draws the faults itself
@@ -117,11 +118,8 @@ const (
 
 // isDue reports whether the next test has a position, and the user has left its faults to the search.
 func (s *search) isDue(position uint64) bool {
-	return s.next%basicEvery == position && !slices.ContainsFunc(faultKeys, s.IsSet)
+	return s.next%basicEvery == position && !s.set.HasAny(plankey.ChoosesFaults)
 }
-
-// faultKeys are the keys of a plan with which a user chooses the faults.
-var faultKeys = []string{"nemesis", "schedule", "nemesis-interval", "nemesis-overlap", "swarm"}
 
 const powerFailure = "power-failure"
 
@@ -134,11 +132,11 @@ func (s *search) hasOnlyPowerFailures() bool {
 // drawPlan draws the plan and the faults of the next test, unless that is a basic one.
 func (s *search) drawPlan(seed uint64, system explore.System) (harness.Plan, schedule.Schedule) {
 	if !s.hasOnlyPowerFailures() {
-		return s.Plan.Draw(seed, system, s.IsSet)
+		return s.Plan.Draw(seed, system, s.set.HasNamed)
 	}
 	plan := s.Plan
 	plan.Nemesis = []string{powerFailure}
-	plan, faults := plan.Draw(seed, system, func(key string) bool { return key == "nemesis" || s.IsSet(key) })
+	plan, faults := plan.Draw(seed, system, s.set.With(plankey.Nemesis).HasNamed)
 	// A file that a node writes only at its first start is durable after its first power failure. So that one hits all
 	// nodes, and loses pages, which leaves such a file empty on some nodes and full of zeros on others.
 	first := slices.IndexFunc(faults.Steps, func(step schedule.Step) bool { return step.When == nil })
@@ -156,22 +154,24 @@ func (s *search) basic(seed uint64, rate float64, length time.Duration) (harness
 	plan := s.Plan
 	plan.NemesisInterval = 3 * election
 	plan.NemesisOverlap = 1
-	if !s.IsSet("nodes") {
+	if !s.set[plankey.Nodes] {
 		plan.Nodes = s.calibrationPlan().Nodes
 	}
-	if !s.IsSet("time-limit") {
+	if !s.set[plankey.TimeLimit] {
 		plan.TimeLimit = length.Round(time.Millisecond)
 	}
-	if !s.IsSet("rate") {
+	if !s.set[plankey.Rate] {
 		plan.Rate = max(1, math.Round(rate))
 	}
-	if !s.IsSet("extra-clients") {
-		plan.ExtraClients = !s.IsSet("concurrency")
+	if !s.set[plankey.ExtraClients] {
+		plan.ExtraClients = !s.set[plankey.Concurrency]
 	}
-	if !s.IsSet("op-timeout") { // clients must not wait for a deposed leader until it has noticed
+	if !s.set[plankey.OpTimeout] { // clients must not wait for a deposed leader until it has noticed
 		plan.OpTimeout = min(max(election/4, 10*s.system.Latency), plan.OpTimeout).Round(time.Millisecond)
 	}
-	return plan.Draw(seed, s.system, func(key string) bool { return key != "min-ok" || s.IsSet(key) })
+	fixed := s.set.With(plankey.All...)
+	fixed[plankey.MinOK] = s.set[plankey.MinOK]
+	return plan.Draw(seed, s.system, fixed.HasNamed)
 }
 
 // basicWithGroups is like [search.basic], but has several Raft groups that often take snapshots. The scripts have one

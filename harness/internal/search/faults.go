@@ -6,6 +6,7 @@ import (
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/plankey"
 	"github.com/capsize-raft/capsize/internal/search/coverage"
 	"github.com/capsize-raft/capsize/internal/search/explore"
 	"github.com/capsize-raft/capsize/nemesis/agent"
@@ -14,7 +15,7 @@ import (
 
 // namedFaults returns the faults, groups and scenarios that the user has asked for.
 func (s *search) namedFaults() []string {
-	if !s.IsSet("nemesis") || s.Plan.Schedule != "" {
+	if !s.set[plankey.Nemesis] || s.Plan.Schedule != "" {
 		return nil
 	}
 	return schedule.Without(s.Plan.Nemesis, []string{schedule.AllGroups, "none"})
@@ -23,7 +24,7 @@ func (s *search) namedFaults() []string {
 // checkFaults refuses a search in which a fault that the user has named could never happen.
 func (s *search) checkFaults() error {
 	plan := s.Plan
-	if s.IsSet("nemesis") {
+	if s.set[plankey.Nemesis] {
 		plan.RequireFaults()
 	}
 	if plan.Schedule != "" { // its faults are asked for, whatever the system claims
@@ -55,10 +56,10 @@ func (s *search) works(fault schedule.Fault, params schedule.Params) bool {
 // scope returns what the tests could have tested.
 func (s *search) scope() coverage.Scope {
 	scope := coverage.Scope{Workloads: s.system.Workloads, Scheduled: s.Plan.Schedule != "", Obstacle: s.obstacleTo}
-	if s.IsSet("workload") {
+	if s.set[plankey.Workload] {
 		scope.Workload = s.Plan.Workload
 	}
-	if s.IsSet("nemesis") {
+	if s.set[plankey.Nemesis] {
 		scope.Nemesis = s.Plan.Nemesis
 	}
 	return scope
@@ -94,7 +95,7 @@ func (s *search) claims(about *schedule.About, params schedule.Params) bool {
 	mayEnd := about.MayEnd != nil && about.MayEnd(params)
 	hitsDisk := slices.Contains(about.Abilities(), agent.Disks) || slices.Contains(about.Abilities(), agent.LimitIO)
 	ends := about.Effect.Process == histories.ProcessEnded || mayEnd || hitsDisk
-	asked := s.IsSet("nemesis") && slices.ContainsFunc(s.Plan.Nemesis, func(entry string) bool {
+	asked := s.set[plankey.Nemesis] && slices.ContainsFunc(s.Plan.Nemesis, func(entry string) bool {
 		return entry != schedule.AllGroups && slices.Contains(schedule.FaultsIn(entry), about.Name)
 	})
 	return s.described.Durable || !ends || asked

@@ -10,6 +10,7 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/plankey"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -76,7 +77,7 @@ func (s *search) withNodes(nodes int) *harness.Plan {
 // useDeclaredSizes rejects a declared size that cannot be run. A number of nodes that the user has set, or for which
 // the user has chosen the faults, replaces the declared ones.
 func (s *search) useDeclaredSizes() error {
-	if s.IsSet("nodes") || s.Plan.Schedule != "" {
+	if s.set[plankey.Nodes] || s.Plan.Schedule != "" {
 		s.system.Sizes = nil
 	}
 	for _, size := range s.system.Sizes {
@@ -139,7 +140,7 @@ func (s *search) testStart(ctx context.Context, plan harness.Plan) (starts bool,
 		return starts, nil
 	}
 	first := test{plan: plan, role: startTest}
-	if !s.IsSet("ready-limit") {
+	if !s.set[plankey.ReadyLimit] {
 		first.plan.ReadyLimit *= startPatience
 	}
 	o, err := s.runWithRetry(ctx, first)
@@ -168,11 +169,11 @@ func (s *search) narrow(o *outcome) bool {
 		return false
 	}
 	plan := &o.plan
-	open := !s.IsSet("nodes") && len(s.system.Sizes) == 0 && !s.reach.worksWith(plan.Nodes)
+	open := !s.set[plankey.Nodes] && len(s.system.Sizes) == 0 && !s.reach.worksWith(plan.Nodes)
 	switch {
 	case o.began():
 		return !o.missesData() && s.narrowValueSize(plan.ValueSize)
-	case plan.Groups > max(1, s.reach.groups) && !s.IsSet("groups") && (!open || plan.Nodes >= calibrationNodes):
+	case plan.Groups > max(1, s.reach.groups) && !s.set[plankey.RaftGroups] && (!open || plan.Nodes >= calibrationNodes):
 		s.system.MaxGroups = min(s.system.MaxGroups, plan.Groups-1)
 		s.tally.LeaveOut(fmt.Sprintf("%d or more Raft groups, which did not start", plan.Groups))
 	case open && plan.Nodes < calibrationNodes:
@@ -196,7 +197,7 @@ func (s *search) sizesAbove(nodes int) []int {
 
 // narrowValueSize lowers the size of values after an undecided test that had larger ones than any decided test.
 func (s *search) narrowValueSize(size harness.Bytes) bool {
-	if size <= s.reach.valueSize || s.IsSet("value-size") {
+	if size <= s.reach.valueSize || s.set[plankey.ValueSize] {
 		return false
 	}
 	s.system.MaxValueSize = min(s.system.MaxValueSize, int64(max(size/4, s.reach.valueSize)))

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -11,6 +12,7 @@ import (
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/known"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/plankey"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/internal/run/rules"
 	"github.com/capsize-raft/capsize/internal/search/tally"
@@ -26,11 +28,11 @@ func Rules(ctx context.Context, o Options, names []string) (*reports.Exploration
 	if err != nil {
 		return nil, err
 	}
-	isSet := o.IsSet
-	if isSet == nil {
-		isSet = ChangedKeys(o.Plan)
-	}
-	o.IsSet = func(key string) bool { return key != "nodes" && !slices.Contains(scriptKeys, key) && isSet(key) }
+	set := o.userSet()
+	maps.DeleteFunc(set, func(key *plankey.Key, _ bool) bool {
+		return key == plankey.Nodes || key.Is(plankey.ExcludesScripts)
+	})
+	o.IsSet = set.HasNamed
 	o.Plan.Nemesis = harness.DefaultPlan().Nemesis
 	o.Plan.Workload = o.Plan.DefaultWorkload()
 	o.Plan.Schedule = ""
@@ -61,15 +63,12 @@ func selectRules(names []string) ([]rules.Rule, error) {
 	}), nil
 }
 
-// scriptKeys are the keys of a plan that a script replaces, so a search in which the user has set one has no scripts.
-var scriptKeys = append([]string{"workload", "upgrade-to", "time-limit", "groups"}, faultKeys...)
-
 // minBudgetForRules is the budget from which a search has the time for both scripts and drawn tests.
 const minBudgetForRules = 45 * time.Second
 
 // allowsScripts reports whether the options leave it to a search to run scripts beside its drawn tests.
 func (s *search) allowsScripts() bool {
-	return s.Budget >= minBudgetForRules && s.Tests == 0 && !slices.ContainsFunc(scriptKeys, s.IsSet)
+	return s.Budget >= minBudgetForRules && s.Tests == 0 && !s.set.HasAny(plankey.ExcludesScripts)
 }
 
 // hasScripts reports whether a calibrated search runs scripts. They need a system that replaces its leader.

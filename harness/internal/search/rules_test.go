@@ -8,6 +8,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/base/plankey"
 	"github.com/capsize-raft/capsize/internal/run/rules"
 	"github.com/capsize-raft/capsize/internal/search/explore"
 	"github.com/capsize-raft/capsize/internal/search/tally"
@@ -34,7 +35,7 @@ func TestASearchHasTheRulesUnlessTheUserHasChosenItsTests(t *testing.T) {
 		t.Errorf("the shards have %d of %d rules", shared, len(rules.All))
 	}
 	for _, set := range []string{"workload", "nemesis", "schedule"} {
-		s.IsSet = func(key string) bool { return key == set }
+		s.set = plankey.SetOf(func(key string) bool { return key == set })
 		if len(s.ownRules()) > 0 {
 			t.Errorf("a search with --%s has rules", set)
 		}

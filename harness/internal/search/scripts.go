@@ -9,6 +9,7 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/plankey"
 	"github.com/capsize-raft/capsize/internal/run/moves"
 	"github.com/capsize-raft/capsize/internal/run/rules"
 	"github.com/capsize-raft/capsize/internal/search/explore"
@@ -63,7 +64,7 @@ func (s *search) lackFor(rule rules.Rule) string {
 	switch {
 	case s.Plan.Cluster == "ssh" && size > len(s.Plan.Hosts):
 		return fmt.Sprintf("it needs %d hosts", size)
-	case s.IsSet("nodes") && size != s.Plan.Nodes:
+	case s.set[plankey.Nodes] && size != s.Plan.Nodes:
 		return fmt.Sprintf("it needs %s, so leave out --nodes", clustersOf(size))
 	case len(s.system.Sizes) > 0 && !slices.Contains(s.system.Sizes, size):
 		return fmt.Sprintf("it needs %s, which the system's `cluster-sizes` do not include", clustersOf(size))

@@ -15,11 +15,11 @@ import (
 	"reflect"
 	"runtime/debug"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/base/plankey"
 	"github.com/capsize-raft/capsize/internal/base/progress"
 	"github.com/capsize-raft/capsize/internal/deploy/sharedagent"
 	"github.com/capsize-raft/capsize/internal/run/clock"
@@ -61,7 +61,8 @@ type Options struct {
 // search is a search in progress.
 type search struct {
 	Options
-	followsLoad bool // more than [Options].Parallel tests run while the machine has room
+	set         plankey.Set // the keys that have the same value in every test
+	followsLoad bool        // more than [Options].Parallel tests run while the machine has room
 	testers     *testers
 	timing      timing
 	described   harness.Description
@@ -137,16 +138,14 @@ const judgedPerProcessor = 4
 
 // newSearch returns a search whose options have their defaults.
 func newSearch(o Options) *search {
-	if o.IsSet == nil {
-		o.IsSet = ChangedKeys(o.Plan)
-	}
-	if isSet := o.IsSet; o.Plan.SystemReadyLimit() > 0 { // the calibration must not replace it
-		o.IsSet = func(key string) bool { return key == "ready-limit" || isSet(key) }
+	set := o.userSet()
+	if o.Plan.SystemReadyLimit() > 0 { // the calibration must not replace it
+		set = set.With(plankey.ReadyLimit)
 	}
 	o.Plan.Seed = cmp.Or(o.Plan.Seed, harness.NewSeed())
 	o.Shard, o.Shards = max(1, o.Shard), max(1, o.Shards)
 	s := &search{
-		Options: o, timing: timingOf(o.Plan.Cluster), coverage: newReached(), reach: newReach(),
+		Options: o, set: set, timing: timingOf(o.Plan.Cluster), coverage: newReached(), reach: newReach(),
 		stalls:  &clock.StallMeter{Clock: clock.Goroutines{Origin: time.Now()}},
 		storage: make(storage),
 		timed:   make(map[string]bool),
@@ -157,7 +156,7 @@ func newSearch(o Options) *search {
 	if s.followsLoad {
 		judged = concurrentTests(judgedPerProcessor)
 	}
-	if !s.IsSet("check-memory") { // the limit is that of the whole process
+	if !s.set[plankey.CheckMemory] { // the limit is that of the whole process
 		s.Plan.CheckMemory = max(s.Plan.CheckMemory, harness.Bytes(judged)*memoryPerTest/2)
 	}
 	return s
@@ -206,16 +205,23 @@ func open(ctx context.Context, o Options) (s *search, err error) {
 	return s, nil
 }
 
-// ChangedKeys returns a function that reports whether a key of the plan has another value than by default.
-func ChangedKeys(plan harness.Plan) func(key string) bool {
-	changed := make(map[string]bool)
+// userSet returns the keys that the caller has set.
+func (o *Options) userSet() plankey.Set {
+	if o.IsSet == nil {
+		return ChangedKeys(o.Plan)
+	}
+	return plankey.SetOf(o.IsSet)
+}
+
+// ChangedKeys returns the keys of a plan that have another value than by default.
+func ChangedKeys(plan harness.Plan) plankey.Set {
+	changed := make(plankey.Set)
 	usual := reflect.ValueOf(harness.DefaultPlan())
 	for field, value := range reflect.ValueOf(plan).Fields() {
-		key, _, _ := strings.Cut(field.Tag.Get("yaml"), ",")
-		changed[key] = fmt.Sprint(value) != fmt.Sprint(usual.FieldByIndex(field.Index))
+		changed[plankey.OfField(field)] = fmt.Sprint(value) != fmt.Sprint(usual.FieldByIndex(field.Index))
 	}
-	changed["workload"] = plan.Workload != plan.DefaultWorkload()
-	return func(key string) bool { return changed[key] }
+	changed[plankey.Workload] = plan.Workload != plan.DefaultWorkload()
+	return changed
 }
 
 // search calibrates, and runs tests until the budget is used up. A test that is active then ends early, and is judged.
