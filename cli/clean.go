@@ -13,6 +13,7 @@ import (
 	"github.com/capsize-raft/capsize/clusters/ssh"
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/harness/nightly"
+	"github.com/capsize-raft/capsize/internal/base/plankey"
 	"github.com/capsize-raft/capsize/internal/deploy/kubernetes"
 	"github.com/capsize-raft/capsize/internal/deploy/kubernetes/kubectl"
 )
@@ -59,7 +60,8 @@ A run with a file called "keep" in its directory remains complete.`,
 		},
 	}
 	addPlanFlags(cmd)
-	showOnly(cmd, "runs", "cluster", "hosts", "ssh-key", "ssh-known-hosts", "ssh-config", "kube-context", "kube-namespace")
+	showOnly(cmd, plankey.Runs, plankey.Cluster, plankey.Hosts, plankey.SSHKey, plankey.SSHKnownHosts,
+		plankey.SSHConfig, plankey.KubeContext, plankey.KubeNamespace)
 	cmd.Flags().BoolVar(&force, "force", false, "also remove active runs, and data that --keep-data kept on --hosts")
 	cmd.Flags().StringVar(&maxSize, "max-size", "", "maximum size of all results, such as 2GiB")
 	return cmd

@@ -11,6 +11,7 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/harness/compare"
+	"github.com/capsize-raft/capsize/internal/base/plankey"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -65,7 +66,7 @@ Exit status: that of the worst run, in the order 1, 3, 2, 0.`,
 	addJSONFlag(cmd, "print as JSON")
 	addQuietFlag(cmd)
 	addPlanFlags(cmd)
-	hideFlags(cmd, "name", "system-version", "system-file", "node-binary")
+	hideFlags(cmd, plankey.Name, plankey.SystemVersion, plankey.SystemFile, plankey.NodeBinary)
 	system := cmd.Flags().Lookup("system")
 	system.Usage, system.DefValue = "first SYSTEM, before those of the arguments", ""
 	return cmd

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"os"
 	"path/filepath"
 	"reflect"
@@ -24,6 +23,7 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/plankey"
 	"github.com/capsize-raft/capsize/internal/base/platform"
 	"github.com/capsize-raft/capsize/internal/base/yamlfile"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
@@ -39,81 +39,6 @@ var testVariables = []string{
 	"CAPSIZE_REQUIRE_DOCKER", "CAPSIZE_SOAK", "CAPSIZE_PICTURES", "CAPSIZE_TEST_LEVEL", "CAPSIZE_TEST_KUBERNETES",
 }
 
-// usageOf has the description of each key of the plan.
-var usageOf = map[string]string{
-	"name":            "name of the test, and of its directory in --runs (default <system>-<workload>)",
-	"seed":            "random seed; 0 chooses one",
-	"time-limit":      "how long the clients run",
-	"overtime":        "how long the clients continue after the time limit while no write succeeds",
-	"runs":            "directory for the results",
-	"cluster":         "where the nodes run: local (processes), netns (network namespaces), docker, ssh or kubernetes",
-	"nodes":           "number of nodes; with ssh the number of hosts",
-	"base-port":       "local: first port of the nodes; 0 chooses free ports",
-	"image":           "docker, kubernetes: image of the nodes; Docker builds the default when it is first needed",
-	"hosts":           "ssh: [user@]host[:port][=address to bind] of each node, separated by commas",
-	"ssh-key":         "ssh: private key file; default: the keys of the configuration and of ssh-agent",
-	"ssh-known-hosts": "ssh: known_hosts file with the keys of the hosts; default: ~/.ssh/known_hosts",
-	"ssh-config":      "ssh: configuration file of OpenSSH, or none; default: ~/.ssh/config",
-	"kube-context":    "kubernetes: context of kubectl (default: the current one)",
-	"kube-namespace":  "kubernetes: namespace (default: that of the context)",
-	"kube-privileges": "kubernetes: the most that pods ask for: restricted, network or privileged (default: " +
-		"network, and privileged for disk faults)",
-	"kube-storage-class": "kubernetes: storage class of the nodes' volumes (default: an emptyDir)",
-	"probe-port":         "all but local: port of the probes between the nodes: UDP, or TCP where UDP is blocked",
-	"keep-data":          "keep the data directories of the nodes",
-	"system":             "system to test: a system file, such as mine.yaml, or a name that checker systems lists",
-	"system-version":     "release of the system, such as v3.5.2, to download or build (default: the installed one)",
-	"system-file":        "system file; the same as --system FILE",
-	"node-binary":        "program of the nodes (default: the installed one, or Capsize's reference node)",
-	"node-args":          "further arguments for the nodes, separated by commas, such as --snapshot-count=100 for etcd",
-	"node-env": "environment variables for the nodes, NAME=VALUE, separated by commas; write a secret here or in " +
-		"--node-args as secret(env:NAME) or secret(file:PATH), so that it is not saved",
-	"settings":     "values for the system's own settings, NAME=VALUE, separated by commas (vary in a system file)",
-	"groups":       "number of Raft groups on each node, for systems that can have several; 0 for the system's default",
-	"agent-binary": "program of the agents (default: the checker itself)",
-	"ready-limit":  "maximum time until a started node serves requests",
-	"workload":     "operations of the clients: a name that checker workloads lists",
-	"concurrency":  "number of clients",
-	"rate":         "operations per second of all clients; 0 for no limit",
-	"load":         "load profile: steady, ramp (10% to 100% of --rate) or bursts (1s on, 1s off)",
-	"keys":         "number of keys in use at the same time",
-	"ops-per-key":  "operations on a key before a new key replaces it",
-	"op-timeout":   "timeout of an operation; its result is then indeterminate. A final read has at least 1s",
-	"consistency": "consistency model that the system promises, such as read-committed (default: the strictest " +
-		"of the workload)",
-	"key-distribution": "how operations are spread over the keys: uniform (the default) or zipfian",
-	"value-size":       "register workloads: size of the largest values, such as 64KiB; 0B for small integers",
-	"deletes":          "register workloads: delete keys too",
-	"idle":             "all clients pause from time to time, for at most this long; 0 for no pauses",
-	"extra-clients":    "register workloads: add clients that go on while others wait (default without --concurrency)",
-	"link-delay":       "delay of every packet between nodes, up to 25ms, from the first operation to the last final read",
-	"nemesis":          "fault groups, faults or scenarios to inject, separated by commas (see checker faults), or none",
-	"nemesis-interval": "average time between the starts of two faults",
-	"nemesis-overlap":  "maximum number of active faults",
-	"swarm":            "use only a random subset of the faults, parameters and targets, at a random interval",
-	"optional-faults":  "entries of --nemesis that are left out if they cannot happen; otherwise the run does not start",
-	"outage-limit":     "maximum time without a quorum before the newest faults are healed early; 0 for no limit",
-	"schedule":         "YAML file with the faults to inject, instead of random ones",
-	"upgrade-to": "release, or path of a program, to which the fault upgrade moves the nodes one after the other; adds " +
-		"that fault to --nemesis",
-	"strict-names": "a power failure also undoes file names whose directory was not synced, as POSIX allows; by " +
-		"default it loses only what ext4 can lose",
-	"stop-on-violation": "stop the run at the first violation that is detected while it runs",
-	"hold":              "keep the cluster and its faults for this long after a violation; Ctrl-C continues",
-	"probe-each-node":   "after healing, demand a write while each node in turn leads or is stopped",
-	"probe-faults": "after healing, look for latent damage with these faults: pause, kill, partition, transfer, " +
-		"demote and limits",
-	"recovery-limit": "maximum time until every node serves requests after all faults are healed",
-	"serve-within": "maximum time until an operation succeeds while faults leave a connected quorum; none turns the " +
-		"check off (default: the system's)",
-	"min-ok":           "minimum number of successful operations; with fewer the verdict is unknown",
-	"log-pattern":      "regular expression of log lines that make a run invalid, in addition to panics",
-	"log-ignore":       "regular expression of log lines to ignore",
-	"check-timeout":    "time limit of the checkers",
-	"check-memory":     "memory limit of the checkers",
-	"require-complete": "make the verdict unknown if no anomaly was found in transactions, but their model is not proven",
-}
-
 // addPlanFlags adds a flag for every key of the plan, with its default. A command accepts all of them, so that the
 // flags of a run can be repeated; [showOnly] and [hideFlags] limit its help to those that it uses.
 func addPlanFlags(cmd *cobra.Command) {
@@ -122,28 +47,28 @@ func addPlanFlags(cmd *cobra.Command) {
 	defer completeValues(cmd)
 	flags.StringP("config", "c", "", "configuration file (default capsize.yaml or capsize.yml, if it exists)")
 	for _, field := range planFields(harness.DefaultPlan()) {
-		usage := usageOf[field.key]
+		name, usage := field.key.Name, field.key.Help
 		switch value := field.value.(type) {
 		case time.Duration:
-			flags.Duration(field.key, value, usage)
+			flags.Duration(name, value, usage)
 		case int:
-			flags.Int(field.key, value, usage)
+			flags.Int(name, value, usage)
 		case uint64:
-			flags.Uint64(field.key, value, usage)
+			flags.Uint64(name, value, usage)
 		case float64:
-			flags.Float64(field.key, value, usage)
+			flags.Float64(name, value, usage)
 		case bool:
-			flags.Bool(field.key, value, usage)
+			flags.Bool(name, value, usage)
 		case []string:
-			flags.StringSlice(field.key, value, usage)
+			flags.StringSlice(name, value, usage)
 		default:
-			flags.String(field.key, fmt.Sprint(value), usage)
+			flags.String(name, fmt.Sprint(value), usage)
 		}
 	}
 }
 
 type planField struct {
-	key   string
+	key   *plankey.Key
 	value any
 }
 
@@ -151,8 +76,7 @@ func planFields(plan harness.Plan) []planField {
 	v := reflect.ValueOf(plan)
 	fields := make([]planField, 0, v.NumField())
 	for i := range v.NumField() {
-		key, _, _ := strings.Cut(v.Type().Field(i).Tag.Get("yaml"), ",")
-		fields = append(fields, planField{key, v.Field(i).Interface()})
+		fields = append(fields, planField{plankey.OfField(v.Type().Field(i)), v.Field(i).Interface()})
 	}
 	return fields
 }
@@ -160,12 +84,18 @@ func planFields(plan harness.Plan) []planField {
 // resolve returns a valid plan. Flags override environment variables, which override the
 // configuration file, which overrides the defaults.
 func resolve(cmd *cobra.Command) (harness.Plan, error) {
+	plan, _, err := resolveWithKeys(cmd)
+	return plan, err
+}
+
+// resolveWithKeys is like resolve, and also returns the keys that the user has set.
+func resolveWithKeys(cmd *cobra.Command) (harness.Plan, plankey.Set, error) {
 	plan, from, err := configure(cmd)
 	if err != nil {
-		return harness.Plan{}, err
+		return harness.Plan{}, nil, err
 	}
 	isForMaelstrom := cmd.Root().Annotations[forMaelstrom] != "" && cmd.Name() != "explore" // which Maelstrom lacks
-	namesFaults := from.origin("nemesis") != byDefault || plan.Schedule != "" || plan.UpgradeTo != ""
+	namesFaults := from.set[plankey.Nemesis] || plan.Schedule != "" || plan.UpgradeTo != ""
 	if isForMaelstrom && !namesFaults {
 		plan.Nemesis = []string{"none"}
 		if fromParent() == nil { // otherwise the parent has said it
@@ -174,18 +104,18 @@ func resolve(cmd *cobra.Command) (harness.Plan, error) {
 		}
 	}
 	if err := plan.Validate(); err != nil {
-		return harness.Plan{}, from.withOrigin(err)
+		return harness.Plan{}, nil, from.withOrigin(err)
 	}
 	printWarnings(cmd, &plan)
 	// A file may be a saved plan, which lists the default faults although nobody has asked for them.
-	if from.origin("nemesis") > byFile && cmd.Annotations[requiresFaults] != "" {
+	if from.origin(plankey.Nemesis) > byFile && cmd.Annotations[requiresFaults] != "" {
 		plan.RequireFaults()
 	}
-	startsNodesHere := !cmd.Flags().Lookup("cluster").Hidden && cmd.Name() != "config" && !hasWorkers(cmd)
+	startsNodesHere := !cmd.Flags().Lookup(plankey.Cluster.Name).Hidden && cmd.Name() != "config" && !hasWorkers(cmd)
 	if startsNodesHere {
-		return plan, checkPlatform(cmd, plan.Cluster)
+		return plan, from.set, checkPlatform(cmd, plan.Cluster)
 	}
-	return plan, nil
+	return plan, from.set, nil
 }
 
 // printWarnings prints the warnings about a plan, unless the parent of this process has done so.
@@ -232,57 +162,56 @@ func configure(cmd *cobra.Command) (harness.Plan, *sources, error) {
 	v.SetEnvPrefix(envPrefix)
 	v.SetEnvKeyReplacer(strings.NewReplacer("-", "_"))
 	v.AutomaticEnv()
-	keys := make(map[string]bool)
-	for _, field := range planFields(harness.DefaultPlan()) {
-		keys[field.key] = true
-		if err := v.BindPFlag(field.key, cmd.Flags().Lookup(field.key)); err != nil {
-			return harness.Plan{}, nil, fmt.Errorf("bind flag %s: %w", field.key, err)
+	for _, key := range plankey.All {
+		if err := v.BindPFlag(key.Name, cmd.Flags().Lookup(key.Name)); err != nil {
+			return harness.Plan{}, nil, fmt.Errorf("bind flag %s: %w", key.Name, err)
 		}
 	}
-	if err := checkEnvironment(keys); err != nil {
+	if err := checkEnvironment(); err != nil {
 		return harness.Plan{}, nil, err
 	}
-	file, err := readConfig(cmd.Flags(), v, keys)
+	file, err := readConfig(cmd.Flags(), v)
 	if err != nil {
 		return harness.Plan{}, nil, err
 	}
-	from := &sources{flags: cmd.Flags(), values: v, file: file}
+	from := &sources{flags: cmd.Flags(), values: v, file: file, set: plankey.SetOf(v.IsSet)}
 	plan, err := decode(v)
 	if err != nil {
 		return harness.Plan{}, nil, from.withOrigin(err)
 	}
-	for key, path := range map[string]*string{"schedule": &plan.Schedule, "system-file": &plan.SystemFile} {
+	paths := map[*plankey.Key]*string{plankey.Schedule: &plan.Schedule, plankey.SystemFile: &plan.SystemFile}
+	for key, path := range paths {
 		if dir := from.dir(key); dir != "" && *path != "" && !filepath.IsAbs(*path) {
 			*path = filepath.Join(dir, *path)
 		}
 	}
 	// Both keys name the system, so the one with the stronger origin wins. Validate rejects a tie.
-	switch system, systemFile := from.origin("system"), from.origin("system-file"); {
+	switch system, systemFile := from.origin(plankey.System), from.origin(plankey.SystemFile); {
 	case systemFile > system && plan.SystemFile != "":
-		plan.System = "command"
-	case system > systemFile && plan.System != "command":
+		plan.System = plankey.SystemOfFile
+	case system > systemFile && plan.System != plankey.SystemOfFile:
 		plan.SystemFile = ""
 	}
 	named := plan.System
 	readyLimit := plan.ReadyLimit
-	plan.ResolveSystem(from.dir("system"))
-	if from.origin("ready-limit") != byDefault { // it overrides the system file, even if it equals the default
+	plan.ResolveSystem(from.dir(plankey.System))
+	if from.set[plankey.ReadyLimit] { // it overrides the system file, even if it equals the default
 		plan.ReadyLimit = readyLimit
 	}
 	from.systemIsFile = plan.System != named
-	if from.origin("cluster") == byDefault && plan.Cluster == harness.DefaultPlan().Cluster {
+	if !from.set[plankey.Cluster] && plan.Cluster == harness.DefaultPlan().Cluster {
 		plan.Cluster = plan.DefaultCluster()
 	}
-	if from.origin("workload") == byDefault && plan.Workload == harness.DefaultPlan().Workload {
+	if !from.set[plankey.Workload] && plan.Workload == harness.DefaultPlan().Workload {
 		plan.Workload = plan.DefaultWorkload()
 	}
 	if plan.Cluster == "ssh" && len(plan.Hosts) > 0 {
 		plan.Nodes = len(plan.Hosts)
 	}
-	if from.origin("nemesis") == byFile && rundir.PredatesRequiredFaults(file) {
+	if from.origin(plankey.Nemesis) == byFile && rundir.PredatesRequiredFaults(file) {
 		plan.OptionalFaults = slices.Clone(plan.Nemesis)
 	}
-	if from.origin("nemesis") == byFlag {
+	if from.origin(plankey.Nemesis) == byFlag {
 		return plan, from, checkScheduleHas(&plan)
 	}
 	return plan, from, nil
@@ -298,8 +227,9 @@ const requiresFaults = "requires-faults"
 type sources struct {
 	flags        *pflag.FlagSet
 	values       *viper.Viper
-	file         string // the configuration file
-	systemIsFile bool   // the key system named the system file
+	set          plankey.Set // the keys that any of them has
+	file         string      // the configuration file
+	systemIsFile bool        // the key system named the system file
 }
 
 // origin is where a value was set. A greater one overrides a lesser one.
@@ -312,20 +242,20 @@ const (
 	byFlag
 )
 
-func (s *sources) origin(key string) origin {
+func (s *sources) origin(key *plankey.Key) origin {
 	switch {
-	case s.flags.Changed(key):
+	case s.flags.Changed(key.Name):
 		return byFlag
-	case os.Getenv(variableOf(key)) != "":
+	case os.Getenv(variableOf(key.Name)) != "":
 		return byVariable
-	case s.values.InConfig(key):
+	case s.values.InConfig(key.Name):
 		return byFile
 	}
 	return byDefault
 }
 
 // dir returns the directory to which the path of a key is relative; "" for the working directory.
-func (s *sources) dir(key string) string {
+func (s *sources) dir(key *plankey.Key) string {
 	if s.origin(key) != byFile {
 		return ""
 	}
@@ -346,7 +276,11 @@ func (s *sources) withOrigin(err error) error {
 	if named.Key == "system-file" && s.systemIsFile {
 		named.Key = "system"
 	}
-	switch s.origin(named.Key) {
+	from := byFlag
+	if key := plankey.Named(named.Key); key != nil {
+		from = s.origin(key)
+	}
+	switch from {
 	case byVariable:
 		named.Key = variableOf(named.Key)
 	case byFile:
@@ -379,7 +313,7 @@ var configFiles = []string{"capsize.yaml", "capsize.yml"}
 
 // readConfig reads the configuration file into v and returns its path: that of --config, of
 // CAPSIZE_CONFIG, or one of configFiles.
-func readConfig(flags *pflag.FlagSet, v *viper.Viper, keys map[string]bool) (string, error) {
+func readConfig(flags *pflag.FlagSet, v *viper.Viper) (string, error) {
 	path, _ := flags.GetString("config")
 	path = cmp.Or(path, os.Getenv(envPrefix+"_CONFIG"))
 	if path == "" {
@@ -407,8 +341,8 @@ func readConfig(flags *pflag.FlagSet, v *viper.Viper, keys map[string]bool) (str
 		return "", harness.InvalidValue("--config", path, "a YAML file with a value for each key: "+err.Error())
 	}
 	for key := range raw {
-		if !keys[key] {
-			return "", unknown(fmt.Sprintf("%s: unknown key %q", path, key), key, slices.Sorted(maps.Keys(keys)))
+		if plankey.Named(key) == nil {
+			return "", unknown(fmt.Sprintf("%s: unknown key %q", path, key), key, sortedKeys())
 		}
 	}
 	if err := v.MergeConfigMap(raw); err != nil {
@@ -436,7 +370,7 @@ func oneDocument(data []byte) (map[string]any, error) {
 
 // checkEnvironment rejects unknown variables that begin with CAPSIZE_, so that a typing mistake
 // cannot silently change the test.
-func checkEnvironment(keys map[string]bool) error {
+func checkEnvironment() error {
 	for _, entry := range os.Environ() {
 		name, _, _ := strings.Cut(entry, "=")
 		rest, found := strings.CutPrefix(name, envPrefix+"_")
@@ -444,9 +378,9 @@ func checkEnvironment(keys map[string]bool) error {
 			continue
 		}
 		key := strings.ReplaceAll(strings.ToLower(rest), "_", "-")
-		if !keys[key] {
+		if plankey.Named(key) == nil {
 			variables := []string{variableOf("config")}
-			for _, known := range slices.Sorted(maps.Keys(keys)) {
+			for _, known := range sortedKeys() {
 				variables = append(variables, variableOf(known))
 			}
 			return unknown("unknown environment variable "+name, name, variables)
@@ -454,6 +388,8 @@ func checkEnvironment(keys map[string]bool) error {
 	}
 	return nil
 }
+
+func sortedKeys() []string { return slices.Sorted(slices.Values(plankey.Names(plankey.All...))) }
 
 // unknown adds to a message the name that was probably meant, or all names.
 func unknown(message, name string, known []string) error {
@@ -467,7 +403,7 @@ func decode(v *viper.Viper) (harness.Plan, error) {
 	plan := harness.DefaultPlan()
 	target := reflect.ValueOf(&plan).Elem()
 	for i := range target.NumField() {
-		key, _, _ := strings.Cut(target.Type().Field(i).Tag.Get("yaml"), ",")
+		key := plankey.OfField(target.Type().Field(i)).Name
 		raw := v.Get(key)
 		if err := parse(raw, target.Field(i).Addr().Interface()); err != nil {
 			return plan, harness.InvalidValue(key, raw, wanted(target.Field(i).Interface()))

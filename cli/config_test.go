@@ -207,14 +207,6 @@ func TestASystemFileIsNamedInEveryWay(t *testing.T) {
 	}
 }
 
-func TestEveryKeyOfThePlanHasADescription(t *testing.T) {
-	for _, field := range planFields(harness.DefaultPlan()) {
-		if usageOf[field.key] == "" {
-			t.Errorf("key %q has no explanation", field.key)
-		}
-	}
-}
-
 func TestASavedPlanIsAConfigurationThatResolvesToItself(t *testing.T) {
 	plan, err := resolved(t, "", nil, "--seed=7", "--keys=3", "--nemesis=kill")
 	if err != nil {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/harness/conform"
+	"github.com/capsize-raft/capsize/internal/base/plankey"
 )
 
 func newConform(status *harness.Status) *cobra.Command {
@@ -57,8 +58,8 @@ be tested, 64 wrong usage.`,
 	addJSONFlag(cmd, "print as JSON")
 	addQuietFlag(cmd)
 	addPlanFlags(cmd)
-	showOnly(cmd, systemFlags, clusterFlags, "workload")
-	hideFlags(cmd, "link-delay")
+	showOnly(cmd, append(plankey.In(plankey.SystemGroup, plankey.ClusterGroup), plankey.Workload, plankey.Consistency)...)
+	hideFlags(cmd, plankey.LinkDelay)
 	return cmd
 }
 

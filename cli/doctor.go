@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/base/plankey"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
@@ -60,7 +61,8 @@ one that the flags name, 3 it does not work; the last line has the reason.`,
 	addJSONFlag(cmd, "print as JSON")
 	addQuietFlag(cmd)
 	addPlanFlags(cmd)
-	showOnly(cmd, systemFlags, clusterFlags, "workload", "nemesis", "schedule", "upgrade-to")
+	groups := plankey.In(plankey.SystemGroup, plankey.ClusterGroup, plankey.FaultGroup)
+	showOnly(cmd, append(groups, plankey.Workload, plankey.TimeLimit)...)
 	return cmd
 }
 

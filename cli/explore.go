@@ -71,8 +71,6 @@ wrong usage.`,
 	addQuietFlag(cmd)
 	addNotifyFlag(cmd)
 	addPlanFlags(cmd)
-	showOnly(cmd, systemFlags, clusterFlags, "seed", "name", "runs", "workload", "consistency", "rate", "nemesis",
-		"upgrade-to", "recovery-limit", "serve-within", "log-pattern", "log-ignore")
 	addWorkerFlags(cmd, workers)
 	return cmd
 }
@@ -149,11 +147,10 @@ func completeExploration(cmd *cobra.Command, workers *workerOptions, o *hunt.Exp
 		o.Shrink = min(o.Budget, maxShrink)
 	}
 	o.Shard, o.Shards = shard.Nth, shard.Of
-	if o.Plan, err = resolve(cmd); err != nil {
-		return err
-	}
-	o.IsSet = userSet(cmd)
-	return nil
+	plan, set, err := resolveWithKeys(cmd)
+	o.Plan = plan
+	o.IsSet = set.HasNamed
+	return err
 }
 
 func validateExploration(o *hunt.Exploration) error {

@@ -12,64 +12,28 @@ import (
 	"github.com/capsize-raft/capsize/checkers/consistency"
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/faultspec"
+	"github.com/capsize-raft/capsize/internal/base/plankey"
 	"github.com/capsize-raft/capsize/mistakes"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/systems/maelstrom"
 )
 
-// The headings of the flags of a plan.
-const (
-	runFlags     = "Run"
-	systemFlags  = "System under test"
-	clusterFlags = "Cluster"
-	clientFlags  = "Clients"
-	faultFlags   = "Faults"
-	checkFlags   = "Checks"
-)
-
-// flagGroups are the headings of the help, with their flags.
-var flagGroups = []struct {
-	heading string
-	keys    []string
-}{
-	{runFlags, []string{"time-limit", "overtime", "seed", "name", "runs", "keep-data", "config"}},
-	{systemFlags, []string{"system", "system-version", "system-file", "settings", "node-binary", "node-args", "node-env",
-		"groups"}},
-	{
-		clusterFlags, []string{
-			"cluster", "nodes", "base-port", "image", "hosts", "ssh-key", "ssh-known-hosts", "ssh-config", "probe-port",
-			"kube-context", "kube-namespace", "kube-privileges", "kube-storage-class", "agent-binary", "ready-limit",
-			"link-delay",
-		},
-	},
-	{clientFlags, []string{"workload", "concurrency", "rate", "load", "keys", "ops-per-key", "op-timeout", "consistency",
-		"key-distribution", "value-size", "deletes", "idle", "extra-clients"}},
-	{faultFlags, []string{"nemesis", "nemesis-interval", "nemesis-overlap", "swarm", "outage-limit", "schedule",
-		"optional-faults", "upgrade-to", "strict-names"}},
-	{
-		checkFlags, []string{
-			"stop-on-violation", "hold", "recovery-limit", "serve-within", "min-ok", "log-pattern", "log-ignore",
-			"probe-each-node", "probe-faults", "check-timeout", "check-memory", "require-complete",
-		},
-	},
-}
-
 // values returns the values that a flag accepts; nil if they cannot be listed.
-func values(key string) []string {
+func values(key *plankey.Key) []string {
 	switch key {
-	case "system":
+	case plankey.System:
 		return harness.Systems()
-	case "workload":
+	case plankey.Workload:
 		return harness.Workloads()
-	case "cluster":
+	case plankey.Cluster:
 		return harness.Clusters()
-	case "load":
+	case plankey.Load:
 		return harness.Loads()
-	case "consistency":
+	case plankey.Consistency:
 		return consistency.Names()
-	case "probe-faults":
+	case plankey.ProbeFaults:
 		return faultspec.ProbeFaults()
-	case "nemesis":
+	case plankey.Nemesis:
 		return slices.Concat(schedule.Groups(), schedule.ScenarioNames(), []string{"none"})
 	}
 	return nil
@@ -83,38 +47,26 @@ func completeValues(cmd *cobra.Command) {
 			continue
 		}
 		directive := cobra.ShellCompDirectiveNoFileComp
-		if field.key == "system" {
+		if field.key == plankey.System {
 			directive = cobra.ShellCompDirectiveDefault // files, if no name fits
 		}
 		// It only fails for an unknown flag.
-		_ = cmd.RegisterFlagCompletionFunc(field.key, completeWords(words, field.value, directive))
+		_ = cmd.RegisterFlagCompletionFunc(field.key.Name, completeWords(words, field.value, directive))
 	}
 }
 
-// showOnly hides the flags of a plan except --config and the named ones. A heading stands for its flags.
-func showOnly(cmd *cobra.Command, names ...string) {
-	shown := keysOf(names)
-	for _, field := range planFields(harness.DefaultPlan()) {
-		cmd.Flags().Lookup(field.key).Hidden = !slices.Contains(shown, field.key)
+// showOnly hides the flags of a plan except --config and these.
+func showOnly(cmd *cobra.Command, shown ...*plankey.Key) {
+	for _, key := range plankey.All {
+		cmd.Flags().Lookup(key.Name).Hidden = !slices.Contains(shown, key)
 	}
 }
 
-// hideFlags hides the named flags, which the command still accepts. A heading stands for its flags.
-func hideFlags(cmd *cobra.Command, names ...string) {
-	for _, key := range keysOf(names) {
-		cmd.Flags().Lookup(key).Hidden = true
+// hideFlags hides flags that have no effect on a command, which still accepts them.
+func hideFlags(cmd *cobra.Command, keys ...*plankey.Key) {
+	for _, key := range keys {
+		cmd.Flags().Lookup(key.Name).Hidden = true
 	}
-}
-
-// keysOf replaces each heading among names by its flags.
-func keysOf(names []string) []string {
-	keys := slices.Clone(names)
-	for _, group := range flagGroups {
-		if i := slices.Index(keys, group.heading); i >= 0 {
-			keys = slices.Replace(keys, i, i+1, group.keys...)
-		}
-	}
-	return keys
 }
 
 // addQuietFlag shows --quiet in the help of a command that prints its progress through [progressTo].

@@ -9,23 +9,31 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/base/plankey"
 )
 
-func TestEveryKeyOfThePlanHasOneHeading(t *testing.T) {
-	seen := map[string]int{"config": -1} // a flag without a key
-	for _, group := range flagGroups {
-		for _, key := range group.keys {
-			seen[key]++
+func TestTheTableHasOneRowForEachFieldOfThePlan(t *testing.T) {
+	fields := planFields(harness.DefaultPlan())
+	if len(fields) != len(plankey.All) {
+		t.Errorf("the plan has %d fields, and the table %d rows", len(fields), len(plankey.All))
+	}
+	for _, field := range fields {
+		if field.key == nil || field.key.Help == "" {
+			t.Errorf("the field with the default %v has the row %+v", field.value, field.key)
 		}
 	}
-	for _, field := range planFields(harness.DefaultPlan()) {
-		if seen[field.key]--; seen[field.key] != 0 {
-			t.Errorf("%s has %d headings", field.key, seen[field.key]+1)
+}
+
+func TestTheFullHelpOfASearchHasEveryFlagThatWorks(t *testing.T) {
+	status := new(harness.Status)
+	explore, simulate := newExplore(nil, status), newSimulate(nil, status)
+	for _, key := range plankey.All {
+		if explore.Flags().Lookup(key.Name).Hidden {
+			t.Errorf("explore hides --%s", key.Name)
 		}
-	}
-	for key, left := range seen {
-		if left != 0 {
-			t.Errorf("%s is no key of the plan", key)
+		works := key.Is(plankey.InProgram|plankey.InReference) || slices.Contains(clusterKeys, key.Name)
+		if simulate.Flags().Lookup(key.Name).Hidden == works {
+			t.Errorf("--%s works for simulate: %t, but its help says the opposite", key.Name, works)
 		}
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/term"
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/plankey"
 )
 
 // maxHelpFlags is the number of flags that --help lists at most. A command with more lists only the commonFlags.
@@ -18,7 +19,7 @@ const maxHelpFlags = 20
 
 // commonFlags are those that most people need.
 var commonFlags = []string{
-	"system", "settings", "cluster", "nodes", "hosts", "workload", "concurrency", "rate", "nemesis", "schedule",
+	"system", "settings", "cluster", "nodes", "hosts", "workload", "rate", "nemesis", "schedule",
 	"time-limit", "seed", "config", "budget", "seeds", "collect", "shrink", "parallel", "repeat", "only", "list",
 	"resume", "json", "quiet", "help", helpAll,
 }
@@ -68,7 +69,7 @@ func usageText(cmd *cobra.Command, width int) string {
 	own, groups := groupFlags(cmd, shown)
 	section("Flags", own.FlagUsagesWrapped(width))
 	for i, group := range groups {
-		section(flagGroups[i].heading, group.FlagUsagesWrapped(width))
+		section(string(plankey.Groups[i]), group.FlagUsagesWrapped(width))
 	}
 	if more := len(flags) - len(shown); more > 0 {
 		fmt.Fprintf(&text, "\n%s --%s lists %d more flags.\n", cmd.CommandPath(), helpAll, more)
@@ -86,7 +87,7 @@ func usedFlags(cmd *cobra.Command) (used []*pflag.Flag) {
 	return used
 }
 
-// groupFlags divides flags into the command's own, and those of a plan for each of flagGroups. A few flags of a plan
+// groupFlags divides flags into the command's own, and those of a plan for each of its groups. A few flags of a plan
 // need no headings, and count as its own.
 func groupFlags(cmd *cobra.Command, flags []*pflag.Flag) (own *pflag.FlagSet, groups []*pflag.FlagSet) {
 	const few = 12
@@ -97,9 +98,13 @@ func groupFlags(cmd *cobra.Command, flags []*pflag.Flag) (own *pflag.FlagSet, gr
 		return set
 	}
 	if cmd.Flags().Lookup("config") != nil && len(shown) > few {
-		for _, group := range flagGroups {
+		for _, group := range plankey.Groups {
 			set := newSet()
-			for _, key := range group.keys {
+			names := plankey.Names(plankey.In(group)...)
+			if group == plankey.RunGroup {
+				names = append(names, "config")
+			}
+			for _, key := range names {
 				if i := slices.Index(shown, cmd.Flags().Lookup(key)); i >= 0 {
 					set.AddFlag(shown[i])
 					shown = slices.Delete(shown, i, i+1)

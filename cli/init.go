@@ -14,6 +14,7 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/files"
+	"github.com/capsize-raft/capsize/internal/base/plankey"
 	"github.com/capsize-raft/capsize/reports"
 	"github.com/capsize-raft/capsize/systems/command"
 )
@@ -81,7 +82,7 @@ file interprets each answer.`,
 	f.StringVar(&ci.Ref, "ref", "", "with --ci: tag, branch or commit of Capsize (default that of this program)")
 	f.StringVar(&system, "system", "", "the same as FILE")
 	f.StringVar(&system, "system-file", "", "")
-	hideFlags(cmd, "system-file")
+	hideFlags(cmd, plankey.SystemFile)
 	// It only fails for an unknown flag.
 	_ = cmd.RegisterFlagCompletionFunc("client",
 		cobra.FixedCompletions([]string{"python", "go"}, cobra.ShellCompDirectiveNoFileComp))

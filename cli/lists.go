@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/base/plankey"
 )
 
 // aboutSystems describes the built-in systems. One that another program has registered is listed by its name alone.
@@ -75,7 +76,7 @@ func newWorkloads() *cobra.Command {
 				return err
 			}
 			names := harness.Workloads()
-			if from.origin("system") == byFlag || from.origin("system-file") == byFlag {
+			if from.origin(plankey.System) == byFlag || from.origin(plankey.SystemFile) == byFlag {
 				names = slices.DeleteFunc(names, func(name string) bool {
 					plan.Workload = name
 					plan.Consistency = ""
@@ -94,8 +95,8 @@ func newWorkloads() *cobra.Command {
 		},
 	}
 	addPlanFlags(cmd)
-	showOnly(cmd, "system")
-	hideFlags(cmd, "config")
+	showOnly(cmd, plankey.System)
+	cmd.Flags().Lookup("config").Hidden = true
 	cmd.Flags().Lookup("system").DefValue = ""
 	return cmd
 }

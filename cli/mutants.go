@@ -6,6 +6,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/base/plankey"
 )
 
 // newMutants returns the real runs of power, with the flags of a run.
@@ -39,7 +40,7 @@ no verdict, 3 the harness failed.`,
 	cmd.Flags().DurationVar(&flags.budget, "budget", 5*time.Minute, "maximum time for one mutant")
 	cmd.Flags().BoolVarP(&flags.detail, "verbose", "v", false, "print the progress of each run")
 	addPlanFlags(cmd)
-	hideFlags(cmd, "name", "system", "system-version", "system-file", "node-binary", "workload", "nemesis", "schedule",
-		"upgrade-to")
+	hideFlags(cmd, plankey.Name, plankey.System, plankey.SystemVersion, plankey.SystemFile, plankey.NodeBinary,
+		plankey.Workload, plankey.Nemesis, plankey.Schedule, plankey.UpgradeTo)
 	return cmd
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/harness/nightly"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/plankey"
 	"github.com/capsize-raft/capsize/reports"
 	"github.com/capsize-raft/capsize/workloads/register"
 )
@@ -90,7 +91,7 @@ are ignored.`,
 	f.StringVar(&flags.system, "system", "",
 		"instead of a MATRIX, test this system file or system with each of its workloads, under partitions, pauses and kills")
 	f.StringVar(&flags.system, "system-file", "", "")
-	hideFlags(cmd, "system-file")
+	hideFlags(cmd, plankey.SystemFile)
 	f.DurationVar(&flags.budget, "budget", 0, "time limit for all runs (default that of the matrix)")
 	f.StringSliceVar(&flags.only, "only", nil, "run only the tests that match these patterns, such as 'etcd-*'")
 	f.IntVar(&flags.parallel, "parallel", 0, "number of concurrent runs; 0 for as many as processors and memory allow")

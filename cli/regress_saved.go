@@ -18,6 +18,7 @@ import (
 	"github.com/capsize-raft/capsize/harness/regress"
 	"github.com/capsize-raft/capsize/internal/base/child"
 	"github.com/capsize-raft/capsize/internal/base/files"
+	"github.com/capsize-raft/capsize/internal/base/plankey"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/search/tally"
 	"github.com/capsize-raft/capsize/internal/virtual"
@@ -159,11 +160,12 @@ func runInChild(cmd *cobra.Command, plan harness.Plan, verbose bool) (harness.St
 }
 
 // machineKeys are the keys of a plan that say how a machine reaches its cluster. A saved test does not have them.
-var machineKeys = []string{"agent-binary", "ssh-key", "ssh-known-hosts", "ssh-config", "kube-context", "keep-data"}
+var machineKeys = plankey.Names(
+	plankey.AgentBinary, plankey.SSHKey, plankey.SSHKnownHosts, plankey.SSHConfig, plankey.KubeContext, plankey.KeepData)
 
 // changesPlan reports whether an entry of the environment sets a key of a test.
 func changesPlan(entry string) bool {
-	return slices.ContainsFunc(planFields(harness.DefaultPlan()), func(field planField) bool {
-		return strings.HasPrefix(entry, variableOf(field.key)+"=") && !slices.Contains(machineKeys, field.key)
+	return slices.ContainsFunc(plankey.All, func(key *plankey.Key) bool {
+		return strings.HasPrefix(entry, variableOf(key.Name)+"=") && !slices.Contains(machineKeys, key.Name)
 	})
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/harness/hunt"
+	"github.com/capsize-raft/capsize/internal/base/plankey"
 	"github.com/capsize-raft/capsize/internal/run/rules"
 )
 
@@ -62,18 +63,19 @@ Exit status: 0 valid, 1 invalid, 2 too few rules were reached, 3 harness failed,
 	cmd.MarkFlagsMutuallyExclusive("list", "json")
 	addQuietFlag(cmd)
 	addPlanFlags(cmd)
-	showOnly(cmd, systemFlags, clusterFlags, "seed", "name", "runs", "consistency", "recovery-limit", "serve-within",
-		"log-pattern", "log-ignore")
 	hideFlags(cmd, chosenByScripts...)
+	hideFlags(cmd, plankey.NemesisInterval, plankey.NemesisOverlap, plankey.Swarm, plankey.OptionalFaults, plankey.MinOK)
 	return cmd
 }
 
 // chosenByScripts are the flags that have no effect on the rules. capsize.yaml may have them for other commands.
-var chosenByScripts = []string{"nodes", "workload", "nemesis", "schedule", "time-limit", "upgrade-to"}
+var chosenByScripts = []*plankey.Key{
+	plankey.Nodes, plankey.Workload, plankey.Nemesis, plankey.Schedule, plankey.TimeLimit, plankey.UpgradeTo,
+}
 
 // completeRules validates the flags of rules, and adds the plan to the options.
-func completeRules(cmd *cobra.Command, o *hunt.Exploration) (err error) {
-	for _, name := range chosenByScripts {
+func completeRules(cmd *cobra.Command, o *hunt.Exploration) error {
+	for _, name := range plankey.Names(chosenByScripts...) {
 		if cmd.Flags().Changed(name) {
 			return &harness.UsageError{Reason: "--" + name + " has no effect, because the script of each rule chooses that"}
 		}
@@ -81,8 +83,9 @@ func completeRules(cmd *cobra.Command, o *hunt.Exploration) (err error) {
 	if err := validateParallel(o.Parallel); err != nil {
 		return err
 	}
-	o.Plan, err = resolve(cmd)
-	o.IsSet = userSet(cmd)
+	plan, set, err := resolveWithKeys(cmd)
+	o.Plan = plan
+	o.IsSet = set.HasNamed
 	return err
 }
 

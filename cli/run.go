@@ -17,6 +17,7 @@ import (
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/histories/files"
 	"github.com/capsize-raft/capsize/internal/base/mask"
+	"github.com/capsize-raft/capsize/internal/base/plankey"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -46,13 +47,13 @@ Exit status: 0 valid, 1 invalid, 2 unknown, 3 harness failed, 64 wrong usage.`,
   checker run --config runs/latest/plan.yaml`,
 		Args: cobra.NoArgs, Annotations: map[string]string{requiresFaults: "true"},
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			plan, err := resolve(cmd)
+			plan, set, err := resolveWithKeys(cmd)
 			if err != nil {
 				return err
 			}
 			// Every saved plan has the number of its clients, so one of an earlier release keeps its meaning.
-			if isSet := userSet(cmd); !isSet("extra-clients") {
-				plan.ExtraClients = !isSet("concurrency")
+			if !set[plankey.ExtraClients] {
+				plan.ExtraClients = !set[plankey.Concurrency]
 			}
 			to, err := webhook(cmd)
 			if err != nil {
@@ -126,7 +127,7 @@ back with --mapping.`,
 		"time limit of the checkers (default: that of the run, or 1m)")
 	cmd.Flags().StringVar(&memory, "check-memory", "",
 		"memory limit of the checkers, and of a history FILE (default: that of the run, or 2GiB)")
-	cmd.Flags().BoolVar(&options.RequireComplete, "require-complete", false, usageOf["require-complete"])
+	cmd.Flags().BoolVar(&options.RequireComplete, "require-complete", false, plankey.RequireComplete.Help)
 	return cmd
 }
 

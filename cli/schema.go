@@ -14,6 +14,7 @@ import (
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/harness/nightly"
 	"github.com/capsize-raft/capsize/harness/regress"
+	"github.com/capsize-raft/capsize/internal/base/plankey"
 	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/systems/command"
@@ -79,12 +80,12 @@ func schemaOf(kind string) []byte {
 func valueOf(key string) *schema.Schema {
 	switch key {
 	case "cluster": // the plan of a simulated program has a cluster that no flag needs to name
-		return schema.Text(slices.Concat(values(key), []string{virtual.Cluster})...)
+		return schema.Text(slices.Concat(values(plankey.Named(key)), []string{virtual.Cluster})...)
 	case "workload", "load":
-		return schema.Text(values(key)...)
+		return schema.Text(values(plankey.Named(key))...)
 	}
 	s := schema.Text()
-	s.Examples = values(key)
+	s.Examples = values(plankey.Named(key))
 	return s
 }
 
@@ -97,10 +98,10 @@ func refinePlan(s *schema.Schema, _ func(reflect.Type) *schema.Schema) {
 	for key, value := range s.Properties {
 		if value.Items != nil && value.Items.Ref == "" {
 			*value = *listOf(valueOf(key))
-		} else if values(key) != nil {
+		} else if values(plankey.Named(key)) != nil {
 			*value = *valueOf(key)
 		}
-		value.Description = usageOf[key]
+		value.Description = plankey.Named(key).Help
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/base/plankey"
 	"github.com/capsize-raft/capsize/systems/command"
 )
 
@@ -147,7 +148,7 @@ func TestASchemaRejectsMistakes(t *testing.T) {
 			t.Errorf("the schema of a %s accepts %q instead of %q", c.kind, c.wrong, c.right)
 		}
 	}
-	for kind, description := range map[string]string{"system": `"description": "start is `, "plan": usageOf["nodes"]} {
+	for kind, description := range map[string]string{"system": `"description": "start is `, "plan": plankey.Nodes.Help} {
 		if !bytes.Contains(schemaOf(kind), []byte(description)) {
 			t.Errorf("the schema of a %s lacks %q", kind, description)
 		}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"io"
-	"os"
 	"runtime/debug"
 	"slices"
 	"strings"
@@ -12,22 +11,13 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
-	"github.com/spf13/viper"
 
 	"github.com/capsize-raft/capsize/cli/internal/jobs"
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/base/plankey"
 	"github.com/capsize-raft/capsize/internal/base/progress"
 	"github.com/capsize-raft/capsize/reports"
 )
-
-// realOnly are the keys of a plan that a simulation does not use. A configuration file may have them.
-var realOnly = []string{
-	"keep-data", "system", "system-version", "system-file", "node-binary", "node-args", "node-env", "cluster",
-	"base-port", "image", "hosts",
-	"ssh-key", "ssh-known-hosts", "probe-port", "agent-binary", "ready-limit", "stop-on-violation", "hold", "log-pattern",
-	"log-ignore", "upgrade-to", "link-delay", "strict-names", "probe-each-node", "settings", "kube-context",
-	"kube-namespace", "kube-privileges", "kube-storage-class",
-}
 
 // simulateFlags are the flags of simulate that are no keys of a plan.
 type simulateFlags struct {
@@ -101,7 +91,7 @@ Several seeds are decided like any search, which docs/explore.md describes.`,
 		"simulate only a part of the seeds, such as 3/10 for every tenth from the third on")
 	addPlanFlags(cmd)
 	addQuietFlag(cmd)
-	hideFlags(cmd, append([]string{"ssh-config"}, realOnly...)...)
+	hideFlags(cmd, plankey.Lacking(plankey.InProgram|plankey.InReference)...)
 	flags.addForProgram(cmd)
 	addWorkerFlags(cmd, &flags.workers)
 	for key, value := range map[string]string{"rate": "100", "nemesis-interval": "2s", "nemesis-overlap": "1"} {
@@ -121,17 +111,17 @@ func namesProgram(cmd *cobra.Command, plan *harness.Plan) bool {
 
 // simulateReference simulates the reference node.
 func (f *simulateFlags) simulateReference(cmd *cobra.Command, status *harness.Status) error {
-	if err := rejectUnused(cmd, slices.Concat(realOnly, []string{"budget", "shrink", "parallel", "debug"})); err != nil {
+	if err := rejectUnused(cmd, plankey.InReference, "budget", "shrink", "parallel", "debug"); err != nil {
 		return err
 	}
 	if f.seeds == 0 {
 		return harness.InvalidValue("seeds", f.seeds, "1 or more")
 	}
-	plan, err := resolve(cmd)
+	plan, set, err := resolveWithKeys(cmd)
 	if err != nil {
 		return err
 	}
-	all := &harness.Sweep{Plan: plan, Seeds: f.seeds, Collect: f.collect, Rule: f.rule, IsSet: userSet(cmd)}
+	all := &harness.Sweep{Plan: plan, Seeds: f.seeds, Collect: f.collect, Rule: f.rule, IsSet: set.HasNamed}
 	if f.seeds == 1 && !wantsJSON(cmd) && f.workers.count == 0 && f.workers.shard == "" {
 		return simulateOne(cmd, all, status)
 	}
@@ -142,10 +132,15 @@ func (f *simulateFlags) simulateReference(cmd *cobra.Command, status *harness.St
 	return sweep(cmd, all, &f.workers, status)
 }
 
-// rejectUnused returns an error if the user has passed one of these flags, unless it is for the pods of workers.
-func rejectUnused(cmd *cobra.Command, names []string) error {
-	for _, name := range names {
-		if cmd.Flags().Changed(name) && !(hasWorkers(cmd) && slices.Contains(clusterKeys, name)) {
+// rejectUnused returns an error if the user has passed one of these flags, or the flag of a key that does not apply to
+// this kind of simulation.
+func rejectUnused(cmd *cobra.Command, kind plankey.Trait, flags ...string) error {
+	tolerated := []string{plankey.SSHConfig.Name} // every release has accepted it
+	if hasWorkers(cmd) {
+		tolerated = append(tolerated, clusterKeys...)
+	}
+	for _, name := range append(plankey.Names(plankey.Lacking(kind)...), flags...) {
+		if cmd.Flags().Changed(name) && !slices.Contains(tolerated, name) {
 			return &harness.UsageError{Reason: "--" + name + " has no effect in a simulation: omit it"}
 		}
 	}
@@ -378,19 +373,4 @@ func saveSeed(cmd *cobra.Command, out io.Writer, s *harness.Sweep, seed uint64) 
 	}
 	fmt.Fprintf(out, "  report: %s\n", harness.Directory(report.Dir).Report())
 	return report, nil
-}
-
-// userSet returns whether the user has set a key of the plan by a flag, a variable or the configuration file. resolve
-// has accepted all of them.
-func userSet(cmd *cobra.Command) func(key string) bool {
-	v := viper.New()
-	keys := make(map[string]bool)
-	for _, field := range planFields(harness.DefaultPlan()) {
-		keys[field.key] = true
-	}
-	_, _ = readConfig(cmd.Flags(), v, keys)
-	for key := range keys {
-		keys[key] = cmd.Flags().Changed(key) || os.Getenv(variableOf(key)) != "" || v.InConfig(key)
-	}
-	return func(key string) bool { return keys[key] }
 }

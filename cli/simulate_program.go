@@ -11,19 +11,13 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/harness/hunt"
-	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/plankey"
 	"github.com/capsize-raft/capsize/internal/base/self"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/search/replay"
 	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/reports"
 )
-
-// programKeys are the keys among [realOnly] that the simulation of a Go program uses.
-var programKeys = []string{
-	"system", "system-version", "system-file", "node-args", "node-env", "ready-limit", "log-pattern", "log-ignore",
-	"link-delay", "settings", "strict-names",
-}
 
 // addForProgram adds the flags that only the simulation of a Go program has.
 func (f *simulateFlags) addForProgram(cmd *cobra.Command) {
@@ -34,8 +28,6 @@ func (f *simulateFlags) addForProgram(cmd *cobra.Command) {
 		"with --system: real time for shrinking a failure after that; 0 for none")
 	all.IntVar(&f.parallel, "parallel", 0, "with --system: number of concurrent tests; 0 for one for each processor")
 	all.BoolVar(&f.debug, "debug", false, "with the --config of a program's run: repeat it under the debugger Delve")
-	all.Lookup("system").Hidden = false
-	all.Lookup("system-version").Hidden = false
 }
 
 // noBudget is the budget of a search that only --seeds ends.
@@ -43,8 +35,7 @@ const noBudget = 1000 * time.Hour
 
 // simulateProgram searches a Go program in virtual time, or repeats a run of it.
 func (f *simulateFlags) simulateProgram(cmd *cobra.Command, status *harness.Status) error {
-	unused := lists.Filter(realOnly, func(key string) bool { return !slices.Contains(programKeys, key) })
-	if err := rejectUnused(cmd, unused); err != nil {
+	if err := rejectUnused(cmd, plankey.InProgram); err != nil {
 		return err
 	}
 	plan, from, err := configure(cmd)
@@ -55,9 +46,9 @@ func (f *simulateFlags) simulateProgram(cmd *cobra.Command, status *harness.Stat
 	if err != nil {
 		return err
 	}
-	isSet := cmd.Flags().Changed
+	hasFlag := cmd.Flags().Changed
 	repeats := plan.Cluster == virtual.Cluster && plan.Seed != 0 &&
-		!slices.ContainsFunc([]string{"seeds", "budget", "shard", "workers"}, isSet)
+		!slices.ContainsFunc([]string{"seeds", "budget", "shard", "workers"}, hasFlag)
 	// capsize.yaml may have the cluster of real runs.
 	plan.Cluster = virtual.Cluster
 	plan.Hosts = nil
@@ -67,7 +58,7 @@ func (f *simulateFlags) simulateProgram(cmd *cobra.Command, status *harness.Stat
 	}
 	printWarnings(cmd, &plan)
 	o := hunt.Exploration{
-		Plan: plan, IsSet: userSet(cmd), Shard: shard.Nth, Shards: shard.Of, Budget: f.budget, Shrink: f.shrink,
+		Plan: plan, IsSet: from.set.HasNamed, Shard: shard.Nth, Shards: shard.Of, Budget: f.budget, Shrink: f.shrink,
 		Parallel: f.parallel, Collect: f.collect,
 	}
 	switch {
@@ -79,11 +70,11 @@ func (f *simulateFlags) simulateProgram(cmd *cobra.Command, status *harness.Stat
 		return repeatProgram(cmd, plan, status)
 	case f.seeds == 0 || f.seeds > math.MaxInt32:
 		return harness.InvalidValue("seeds", f.seeds, "1 or more")
-	case isSet("seeds") && int(f.seeds) < shard.Nth:
+	case hasFlag("seeds") && int(f.seeds) < shard.Nth:
 		return harness.InvalidValue("seeds", f.seeds, "at least one for each part of --shard")
-	case isSet("seeds"):
+	case hasFlag("seeds"):
 		o.Tests = (int(f.seeds)-shard.Nth)/shard.Of + 1
-		if !isSet("budget") {
+		if !hasFlag("budget") {
 			o.Budget = noBudget
 		}
 	}

@@ -20,13 +20,14 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/plankey"
 	"github.com/capsize-raft/capsize/internal/deploy/kubernetes/kubectl"
 	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/reports"
 )
 
 // clusterKeys are the keys of a plan that say where the workers run.
-var clusterKeys = []string{"image", "kube-context", "kube-namespace"}
+var clusterKeys = plankey.Names(plankey.Image, plankey.KubeContext, plankey.KubeNamespace)
 
 // workerKeys are the flags that divide a command among machines, and change none of its tests.
 var workerKeys = append([]string{"workers", "worker-cpus", "dry-run", "cron", "shard"}, clusterKeys...)
@@ -60,7 +61,7 @@ func addWorkerFlags(cmd *cobra.Command, o *workerOptions) {
 		if ofPlan := f.Lookup(key); ofPlan != nil {
 			ofPlan.Hidden = false
 		} else {
-			o.cluster[key] = f.String(key, "", usageOf[key])
+			o.cluster[key] = f.String(key, "", plankey.Named(key).Help)
 		}
 	}
 	cmd.PreRunE = func(*cobra.Command, []string) error { return o.validate(f.Changed) }
@@ -191,7 +192,7 @@ func newJob(cmd *cobra.Command, o *workerOptions, d division) (*jobs.Job, error)
 		if d.plans[0].Cluster == "kubernetes" { // a pod has no contexts, and knows its namespace
 			task.Args = append(task.Args, "--image="+plan.Image, "--kube-context=", "--kube-namespace=")
 		}
-		config = forwardConfiguration(&task, plan, from)
+		config = forwardConfiguration(&task, from)
 	}
 	if mutant := os.Getenv(reports.MutantVariable); mutant != "" {
 		task.Env[reports.MutantVariable] = mutant
@@ -237,10 +238,10 @@ func (o *workerOptions) withPlanFlags(cmd *cobra.Command, d division) *cobra.Com
 
 // forwardConfiguration gives a task the variables and the configuration file of a plan. It returns the path of that
 // file; "" if there is none.
-func forwardConfiguration(task *jobs.Task, plan harness.Plan, from *sources) (config string) {
-	for _, field := range planFields(plan) {
-		if from.origin(field.key) == byVariable && !slices.Contains(workerKeys, field.key) {
-			task.Env[variableOf(field.key)] = os.Getenv(variableOf(field.key))
+func forwardConfiguration(task *jobs.Task, from *sources) (config string) {
+	for _, key := range plankey.All {
+		if from.origin(key) == byVariable && !slices.Contains(workerKeys, key.Name) {
+			task.Env[variableOf(key.Name)] = os.Getenv(variableOf(key.Name))
 		}
 	}
 	if !files.Exists(from.file) {

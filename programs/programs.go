@@ -25,6 +25,9 @@ var byName = map[string]func(args []string) int{
 	Agent: agent.Main, Raftnode: raftnode.Main, Bridge: bridge.Main, namespace.Name: namespace.Main,
 }
 
+// Has reports whether the checker contains the program with a name.
+func Has(name string) bool { return byName[name] != nil }
+
 // init runs before main, so that a test binary or a user's own main needs no code for it.
 func init() {
 	name, args := self.Program()

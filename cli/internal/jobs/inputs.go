@@ -21,6 +21,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/internal/deploy/build"
 	"github.com/capsize-raft/capsize/internal/virtual"
+	"github.com/capsize-raft/capsize/programs"
 	"github.com/capsize-raft/capsize/systems/command"
 )
 
@@ -177,7 +178,7 @@ func (j *Job) addSimulator(ctx context.Context, plan *harness.Plan) error {
 
 // usesInstalledProgram reports whether a built-in system, such as etcd, would run a program from the local $PATH.
 func usesInstalledProgram(plan *harness.Plan) bool {
-	if plan.System == "raftnode" || runtime.GOOS != "linux" || plan.NodeBinary != "" || plan.SystemVersion != "" {
+	if programs.Has(plan.System) || runtime.GOOS != "linux" || plan.NodeBinary != "" || plan.SystemVersion != "" {
 		return false
 	}
 	_, err := exec.LookPath(plan.System)
