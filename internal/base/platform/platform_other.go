@@ -5,6 +5,7 @@ package platform
 import (
 	"errors"
 	"os"
+	"os/exec"
 	"syscall"
 )
 
@@ -24,6 +25,9 @@ func OwnSession() *syscall.SysProcAttr { return nil }
 
 // Kill returns an error: there are no signals.
 func Kill(int, syscall.Signal) error { return errors.ErrUnsupported }
+
+// RunLeashed only runs a command: there are no process groups.
+func RunLeashed(command *exec.Cmd) error { return command.Run() }
 
 // TryLock returns an error, as on a file system without locks.
 func TryLock(*os.File) error { return errors.ErrUnsupported }

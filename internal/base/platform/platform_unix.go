@@ -4,6 +4,7 @@ package platform
 
 import (
 	"os"
+	"os/exec"
 	"syscall"
 
 	"golang.org/x/sys/unix"
@@ -25,6 +26,29 @@ func OwnSession() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setsid: tru
 
 // Kill sends a signal to a process, or to the process group -pid.
 func Kill(pid int, signal syscall.Signal) error { return syscall.Kill(pid, signal) }
+
+// RunLeashed runs a command in a process group of its own. That group is killed when the command has ended, or when
+// this process ends, even by SIGKILL. For that a shell in the group waits for the end of a pipe, because Linux's signal
+// at the death of a parent would not reach the children of the command.
+func RunLeashed(command *exec.Cmd) error {
+	command.SysProcAttr = OwnGroup()
+	leader := exec.Command("/bin/sh", "-c", "trap '' HUP INT TERM; read line; kill -s KILL 0")
+	leader.SysProcAttr = OwnGroup()
+	if _, err := leader.StdinPipe(); err != nil {
+		return err
+	}
+	if err := leader.Start(); err != nil {
+		leader = command // an image may have no shell
+	} else {
+		command.SysProcAttr.Pgid = leader.Process.Pid
+		defer func() { _ = leader.Wait() }() // it was killed
+	}
+	err := command.Run()
+	if leader.Process != nil {
+		_ = Kill(-leader.Process.Pid, syscall.SIGKILL) // the group may be empty
+	}
+	return err
+}
 
 // TryLock locks a file until it is closed. It returns [syscall.EWOULDBLOCK] if the file is locked.
 func TryLock(file *os.File) error {

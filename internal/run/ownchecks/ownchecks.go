@@ -17,7 +17,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"syscall"
 	"time"
 	"unicode/utf8"
 
@@ -79,12 +78,8 @@ func run(ctx context.Context, name string, check command.Check, workingDir, runD
 	process.Dir = workingDir
 	process.Stdout = &printed
 	process.Stderr = &complained
-	process.SysProcAttr = platform.OwnGroup()
 	process.WaitDelay = outputDelay
-	err := process.Run()
-	if process.Process != nil {
-		_ = platform.Kill(-process.Process.Pid, syscall.SIGKILL) // what it has left behind, if anything
-	}
+	err := platform.RunLeashed(process)
 	o := outcome{Name: name, Findings: linesOf(printed.kept), Cut: printed.cut}
 	if len(o.Findings) > maxFindings {
 		o.Findings = o.Findings[:maxFindings]

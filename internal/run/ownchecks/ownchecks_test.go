@@ -3,13 +3,18 @@
 package ownchecks
 
 import (
+	"bufio"
+	"io"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/internal/base/testenv"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/systems/command"
 )
@@ -53,6 +58,33 @@ func TestOnlyACheckThatCompletesWithoutOutputIsValid(t *testing.T) {
 			}
 		})
 	}
+}
+
+// The test runs itself as the checker. The child of the check holds a named pipe open, which shows when it ends.
+func TestACheckAndItsChildrenEndWithAKilledChecker(t *testing.T) {
+	if pipe := os.Getenv("PIPE_OF_THE_CHECK"); pipe != "" {
+		const script = `exec >"$0"; sleep 600 & echo started; wait`
+		run(t.Context(), "slow", command.Check{Command: []string{"sh", "-c", script}, Timeout: time.Hour}, "", pipe)
+		return
+	}
+	pipe := filepath.Join(t.TempDir(), "pipe")
+	if err := syscall.Mkfifo(pipe, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	checker := exec.Command(os.Args[0], "-test.run=^"+t.Name()+"$")
+	checker.Env = append(os.Environ(), "PIPE_OF_THE_CHECK="+pipe)
+	if err := checker.Start(); err != nil {
+		t.Fatal(err)
+	}
+	output, err := os.Open(pipe)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = output.Close() }()
+	testenv.Returns(t, "the start of the check", func() { _, _ = bufio.NewReader(output).ReadString('\n') })
+	_ = checker.Process.Kill()
+	_ = checker.Wait()
+	testenv.Returns(t, "the check of a killed checker", func() { _, _ = io.Copy(io.Discard, output) })
 }
 
 func FuzzSavedOutcomes(f *testing.F) {
