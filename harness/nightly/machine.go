@@ -38,7 +38,7 @@ func parallelism(tests []Test) (int, string) {
 	}
 	processors := runtime.GOMAXPROCS(0)
 	n, why := processors/processorsPerRun, fmt.Sprintf("%d processors, %d per run", processors, processorsPerRun)
-	if free := memory.OfMachine("MemAvailable"); free > 0 && int(free/memoryPerRun) < n {
+	if free := memory.Available(); free > 0 && int(free/memoryPerRun) < n {
 		n, why = int(free/memoryPerRun), fmt.Sprintf("%s of free memory, %s per run", harness.Bytes(free>>30<<30),
 			harness.Bytes(memoryPerRun))
 	}

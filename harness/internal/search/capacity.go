@@ -9,6 +9,7 @@ import (
 
 	"github.com/prometheus/procfs"
 
+	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/base/memory"
 )
@@ -17,7 +18,18 @@ import (
 const memoryPerTest = 1 << 30
 
 // availableMemory returns the bytes that further processes can use; 0 if that is unknown.
-func availableMemory() int64 { return memory.OfMachine("MemAvailable") }
+func availableMemory() int64 { return memory.Available() }
+
+// checkMemory returns the limit for the checkers of some concurrent tests. It is the usual one or more, unless the
+// container has less: then half of its memory remains for the nodes.
+func checkMemory(usual harness.Bytes, tests int) harness.Bytes {
+	const least = 256 << 20
+	limit := max(usual, harness.Bytes(tests)*memoryPerTest/2)
+	if free := memory.InCgroup(); free > 0 {
+		limit = min(limit, harness.Bytes(max(least, free/2)))
+	}
+	return limit
+}
 
 // concurrentTests returns how many tests this machine has the memory for, up to a number for each processor.
 func concurrentTests(perProcessor int) int {

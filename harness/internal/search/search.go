@@ -157,7 +157,7 @@ func newSearch(o Options) *search {
 		judged = concurrentTests(judgedPerProcessor)
 	}
 	if !s.set[plankey.CheckMemory] { // the limit is that of the whole process
-		s.Plan.CheckMemory = max(s.Plan.CheckMemory, harness.Bytes(judged)*memoryPerTest/2)
+		s.Plan.CheckMemory = checkMemory(s.Plan.CheckMemory, judged)
 	}
 	return s
 }
