@@ -30,7 +30,7 @@ jobs:
     steps:
     - uses: actions/checkout@v6
     - uses: actions/setup-go@v6
-      with: {go-version-file: go.mod}
+      with: {go-version: 1.26.8}
     - name: Install the systems under test
       run: |
         sudo apt-get update -qq
@@ -58,6 +58,7 @@ jobs:
         path: |
           runs
           !runs/latest
+          !runs/**/cluster
         retention-days: 1
 
   report:
@@ -68,7 +69,7 @@ jobs:
     steps:
     - uses: actions/checkout@v6
     - uses: actions/setup-go@v6
-      with: {go-version-file: go.mod}
+      with: {go-version: 1.26.8}
     - uses: actions/cache/restore@v5
       with:
         path: runs/nightly/*/nightly.json
@@ -95,6 +96,7 @@ jobs:
         path: |
           runs
           !runs/latest
+          !runs/**/cluster
         retention-days: 14
 
   # Correct systems must not be invalid.
@@ -104,7 +106,7 @@ jobs:
     steps:
     - uses: actions/checkout@v6
     - uses: actions/setup-go@v6
-      with: {go-version-file: go.mod}
+      with: {go-version: 1.26.8}
     - name: Install etcd
       run: |
         sudo apt-get update -qq
@@ -126,7 +128,7 @@ jobs:
     steps:
     - uses: actions/checkout@v6
     - uses: actions/setup-go@v6
-      with: {go-version-file: go.mod}
+      with: {go-version: 1.26.8}
     - uses: actions/cache/restore@v5
       with:
         path: runs/power/*/power.json
@@ -148,17 +150,25 @@ jobs:
         path: |
           runs
           !runs/latest
+          !runs/**/cluster
           !runs/power/programs
         retention-days: 14
 
-  # The tests that do not fit into CI.
+  # The tests that do not fit into CI, with each release of Go that the hooks for virtual time support.
   tests:
     runs-on: ubuntu-24.04
     timeout-minutes: 355
+    strategy:
+      fail-fast: false
+      matrix:
+        go: [1.26.8, 1.27.5]
     steps:
     - uses: actions/checkout@v6
+      with: {fetch-depth: 0} # some tests build earlier commits
     - uses: actions/setup-go@v6
-      with: {go-version-file: go.mod}
+      with: {go-version: "${{ matrix.go }}", cache: false} # the tests run as root
+    - name: Allow user namespaces, which some tests need and Ubuntu restricts
+      run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
     - name: The nightly level of the tests
       run: sudo --preserve-env="$KEEP" env "PATH=$PATH" "HOME=$HOME" ci/test --require-docker nightly
 
@@ -168,7 +178,7 @@ jobs:
     steps:
     - uses: actions/checkout@v6
     - uses: actions/setup-go@v6
-      with: {go-version-file: go.mod}
+      with: {go-version: 1.26.8}
     - uses: actions/cache@v5
       with:
         path: ~/.cache/capsize-kubernetes/hyperkube-*
@@ -182,7 +192,7 @@ jobs:
     steps:
     - uses: actions/checkout@v6
     - uses: actions/setup-go@v6
-      with: {go-version-file: go.mod}
+      with: {go-version: 1.26.8}
     - name: Every fuzz target of every module
       run: ci/fuzz -time 2m -keep fuzz-failures
     # Unpack the artifact in a checkout, and go test repeats each failure.

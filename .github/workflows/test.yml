@@ -18,7 +18,9 @@ jobs:
     - uses: actions/checkout@v6
       with: {persist-credentials: false, fetch-depth: 0} # some tests build earlier commits
     - uses: actions/setup-go@v6
-      with: {go-version-file: go.mod, cache: false} # the tests run as root, with the caches of root
+      with: {go-version: 1.26.8, cache: false} # the tests run as root, with the caches of root
+    - name: Allow user namespaces, which some tests need and Ubuntu restricts
+      run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
     - name: Tests and linters
       run: sudo env "PATH=$PATH" CI=true .ci/run
 
