@@ -99,6 +99,7 @@ runs:
       # The variables are named because sudo-rs ignores -E.
       sudo --preserve-env="$(compgen -e | paste -s -d , -)" env "PATH=$PATH" "HOME=$HOME" "${checker[@]}"
 
+  # Without the directories of the nodes, which have secrets in clear text if the checker was killed.
   - uses: actions/upload-artifact@v6
     if: always()
     with:
@@ -106,4 +107,5 @@ runs:
       path: |
         capsize-runs
         !capsize-runs/latest
+        !capsize-runs/*/*/cluster
       retention-days: 14

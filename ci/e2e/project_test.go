@@ -215,16 +215,18 @@ func (p *project) gitLabJob(name string) (status int, junit string) {
 		Before    []string `yaml:"before_script"`
 		Script    []string
 		After     []string `yaml:"after_script"`
-		Artifacts struct{ Reports struct{ Junit string } }
+		Artifacts struct{ Reports struct{ Junit []string } }
 	}
 	p.decode(".gitlab-ci.yml", &jobs)
 	job := jobs[name]
 	base := jobs[job.Extends]
 	status = p.shell(strings.Join(append(base.Before, job.Script...), "\n"), base.Variables)
 	p.shell(strings.Join(base.After, "\n"), base.Variables)
-	reports, _ := filepath.Glob(filepath.Join(p.dir, job.Artifacts.Reports.Junit))
-	for _, report := range reports {
-		junit += read(p.t, report)
+	for _, pattern := range job.Artifacts.Reports.Junit {
+		reports, _ := filepath.Glob(filepath.Join(p.dir, pattern))
+		for _, report := range reports {
+			junit += read(p.t, report)
+		}
 	}
 	return status, junit
 }
