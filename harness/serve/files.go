@@ -2,6 +2,7 @@ package serve
 
 import (
 	"bufio"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -12,6 +13,7 @@ import (
 	"strconv"
 	"strings"
 	"syscall"
+	"time"
 
 	"github.com/capsize-raft/capsize/checkers/tracefile"
 	"github.com/capsize-raft/capsize/internal/base/files"
@@ -62,7 +64,7 @@ func isLocal(name string) bool {
 
 // open opens a regular file of the store for reading. No symbolic link can lead it outside.
 func (s *Server) open(name string) (*os.File, fs.FileInfo, error) {
-	if !isLocal(name) {
+	if !isLocal(name) || s.mayHaveSecrets(name) {
 		return nil, nil, fs.ErrNotExist
 	}
 	file, err := s.root.OpenFile(name, os.O_RDONLY|syscall.O_NONBLOCK, 0) // opening a named pipe would block
@@ -77,6 +79,18 @@ func (s *Server) open(name string) (*os.File, fs.FileInfo, error) {
 		return nil, nil, errors.Join(err, file.Close())
 	}
 	return file, info, nil
+}
+
+// mayHaveSecrets reports whether a file of the store is in the nodes' directories of a run that has not ended. Only its
+// end removes the secrets from those files.
+func (s *Server) mayHaveSecrets(name string) bool {
+	parts := strings.SplitN(name, "/", 4)
+	if len(parts) < 4 || !strings.EqualFold(parts[2], "cluster") {
+		return false
+	}
+	var facts struct{ Ended time.Time }
+	err := json.Unmarshal(s.read(path.Join(parts[0], parts[1], "run.json")), &facts)
+	return err != nil || facts.Ended.IsZero()
 }
 
 const maxReadBytes = 4 << 20

@@ -4,6 +4,7 @@ import (
 	"archive/tar"
 	"compress/gzip"
 	"io"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -43,4 +44,25 @@ func TestNoPageOrDownloadShowsAnObviousSecret(t *testing.T) {
 		}
 	}
 	check("the archive", all.String())
+}
+
+func TestTheFilesOfTheNodesAreServedOnlyAfterTheirRunHasEnded(t *testing.T) {
+	root, run, get := serving(t)
+	dir := filepath.Join(root, run)
+	if err := os.MkdirAll(filepath.Join(dir, "cluster", "n1"), 0o755); err != nil {
+		t.Fatal(err)
+	}
+	for facts, isServed := range map[string]bool{`{"id": "1"}`: false, `{`: false, `{"ended": "2026-12-01T01:01:00Z"}`: true} {
+		for name, text := range map[string]string{"run.json": facts, "cluster/n1/a.conf": "join = open-sesame"} {
+			if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o644); err != nil {
+				t.Fatal(err)
+			}
+		}
+		for _, accept := range []string{"*/*", byBrowser} {
+			answer := get("/runs/"+run+"/cluster/n1/a.conf", "Accept", accept)
+			if strings.Contains(answer.Body.String(), "open-sesame") != isServed {
+				t.Errorf("with the facts %s the answer to %s is %d", facts, accept, answer.Code)
+			}
+		}
+	}
 }

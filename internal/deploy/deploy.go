@@ -16,6 +16,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/clusters/scratch"
 	"github.com/capsize-raft/capsize/internal/deploy/build"
 	"github.com/capsize-raft/capsize/internal/run/clock"
 	"github.com/capsize-raft/capsize/internal/run/phases"
@@ -91,6 +92,7 @@ type Deployment struct {
 	files     []clusters.File  // for every host
 	installer *build.Installer // of the files
 	agentArgs []string
+	private   *scratch.Dir // nil unless the hosts are outside the run directory
 	survey    schedule.Survey
 
 	schedule  nemesis.Schedule // complete, with its random steps

@@ -120,8 +120,12 @@ func (d *Deployment) makeCluster(ctx context.Context, need Needs) (clusters.Clus
 			},
 		})
 	default:
+		dir, err := d.makeHostsDir()
+		if err != nil {
+			return nil, fmt.Errorf("make a directory for the nodes, whose files have secrets: %w", err)
+		}
 		return local.New(local.Options{
-			Run: d.record.ID, Dir: d.record.Dir.Cluster(), Nodes: len(d.plan.Nodes), Ports: system.Ports(),
+			Run: d.record.ID, Dir: dir, Nodes: len(d.plan.Nodes), Ports: system.Ports(),
 			BasePort: d.plan.BasePort, Keep: d.plan.KeepData, Names: need.Names, DirectClients: need.OnlyNodeLinks,
 			Namespaces: d.plan.Cluster == "netns" || systems.CapabilitiesOf(system).OneAddress,
 		})

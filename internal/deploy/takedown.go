@@ -12,6 +12,7 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories/messages"
+	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/internal/run/phases"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
@@ -44,6 +45,7 @@ func (d *Deployment) TakeDown(ctx context.Context) error {
 		defer cancel()
 		problems = append(problems, d.Cluster.Close(ctx))
 	}
+	d.removeHostsDir()
 	d.record.Update(func(f *rundir.Facts) { f.SharedClock = f.SharedClock && d.clock.steady() })
 	problems = append(problems, d.noteRemainingNodes())
 	return errors.Join(problems...)
@@ -106,6 +108,12 @@ func (d *Deployment) collectFrom(ctx context.Context, node string) error {
 	}
 	if err := d.collectFiles(ctx, node, artifacts); err != nil {
 		return err
+	}
+	if secrets.InUse() { // the node may have logged a token before it was kept, and the run may yet be killed
+		err := secrets.HideInFile(filepath.Join(d.record.Dir.Node(node), logName))
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return fmt.Errorf("remove the secrets from the log of %s: %w", node, err)
+		}
 	}
 	return collectAssertions(ctx, host, process, d.record.Dir.Node(node))
 }

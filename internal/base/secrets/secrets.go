@@ -31,7 +31,8 @@ var resolved = struct {
 	sync.RWMutex
 	values map[string]string // by reference
 	files  map[string]string // by absolute path; a pipe can be read only once
-	hidden Values
+	kept   keptValues
+	hidden Values // of values and kept
 }{values: make(map[string]string), files: make(map[string]string)}
 
 // Resolve reads the secrets that the strings in data name. A relative path begins at dir. The error names the first
@@ -61,35 +62,6 @@ func Add(name, value string) {
 	defer resolved.Unlock()
 	if resolved.values[name] != value {
 		resolved.values[name] = value
-		resolved.hidden.Add(value)
-	}
-}
-
-// keptPrefix begins the names of the values of [AddKept].
-const keptPrefix = "kept "
-
-// AddKept hides a value that a system has given out, such as a token.
-func AddKept(value string) { Add(keptPrefix+value, value) }
-
-// HasKept reports whether a value of [AddKept] is hidden.
-func HasKept() bool {
-	resolved.RLock()
-	defer resolved.RUnlock()
-	return slices.ContainsFunc(slices.Collect(maps.Keys(resolved.values)), isKept)
-}
-
-func isKept(name string) bool { return strings.HasPrefix(name, keptPrefix) }
-
-// ForgetKept no longer hides the values of [AddKept]. It is for a process that tests one system after the other.
-func ForgetKept() {
-	if !HasKept() {
-		return
-	}
-	resolved.Lock()
-	defer resolved.Unlock()
-	maps.DeleteFunc(resolved.values, func(name, _ string) bool { return isKept(name) })
-	resolved.hidden = Values{}
-	for _, value := range slices.Sorted(maps.Values(resolved.values)) {
 		resolved.hidden.Add(value)
 	}
 }
@@ -214,14 +186,15 @@ func Hide(text string) string {
 	return resolved.hidden.Hide(text)
 }
 
-// InUse reports whether a secret was resolved.
+// InUse reports whether a secret was resolved or kept, or is expected.
 func InUse() bool {
 	resolved.RLock()
 	defer resolved.RUnlock()
-	return len(resolved.values) > 0
+	return len(resolved.values) > 0 || resolved.kept.areExpected
 }
 
-// All returns the values of all resolved secrets, sorted, for an agent that keeps them out of a log.
+// All returns the values of all resolved secrets, sorted, for an agent that keeps them out of a log. It omits those of
+// [AddKept], which concern only the nodes of one run.
 func All() []string {
 	resolved.RLock()
 	defer resolved.RUnlock()
