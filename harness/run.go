@@ -14,6 +14,7 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/announce"
 	"github.com/capsize-raft/capsize/internal/base/progress"
+	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/internal/base/statements"
 	"github.com/capsize-raft/capsize/internal/publish"
 	"github.com/capsize-raft/capsize/internal/run/clientloop"
@@ -88,6 +89,7 @@ func (o RunOptions) Run(ctx context.Context, given Plan) (RunResult, error) {
 	if err := plan.resolveSecrets(); err != nil {
 		return RunResult{}, err
 	}
+	defer secrets.BeginRun()()
 	r, err := o.open(plan)
 	if err != nil {
 		return RunResult{}, err

@@ -33,6 +33,7 @@ type System struct {
 	roster        *roster
 	runCommand    atomic.Pointer[systems.RunCommand]
 	kept          *keptStore
+	makesData     bool        // see [Spec.needsMissingData]
 	formed        atomic.Bool // the steps of form have succeeded
 
 	failure       firstError // of a template for a command, a file or a call
@@ -67,6 +68,7 @@ func newSystem(spec *Spec) (s *System, err error) {
 		}
 	}
 	s = &System{spec: spec, templates: &templates, readiness: new(readiness), roster: new(roster), kept: newKeptStore()}
+	s.makesData = spec.needsMissingData()
 	s.tls, err = newClientTLS(spec)
 	s.web = web.NewTLS(s.tls.config)
 	return s, err
@@ -146,7 +148,7 @@ func (s *System) Process(c clusters.Cluster, node string) clusters.Process {
 // process returns a process without arguments, which cannot be started, if one of its templates fails.
 func (s *System) process(c clusters.Cluster, view *nodeView) clusters.Process {
 	dir := view.Dir
-	process := clusters.Process{Name: "db", Dir: dir, Log: path.Join(dir, "db.log")}
+	process := clusters.Process{Name: "db", Dir: dir, Log: path.Join(dir, "db.log"), Secrets: s.kept.latestSecrets()}
 	var startErr, envErr, filesErr, stopErr error
 	process.Argv, startErr = s.commandLine(s.spec.start, view, dir)
 	process.Env, envErr = fillAll(s.spec.env, view)
@@ -172,7 +174,7 @@ func (s *System) process(c clusters.Cluster, view *nodeView) clusters.Process {
 	if s.spec.Data != "" {
 		process.Data = path.Join(dir, s.spec.Data)
 		process.WAL = s.spec.WALFiles
-		process.MakesData = s.spec.needsMissingData()
+		process.MakesData = s.makesData
 	}
 	if s.spec.Trace != "" {
 		process.Trace = path.Join(dir, s.spec.Trace)

@@ -79,13 +79,13 @@ const maxKeptSecrets = 256
 type keptStore struct {
 	mu      sync.Mutex                   // is never held while time passes
 	byNode  map[string]map[string]string // the key everyNode has those of the whole cluster
-	secrets map[string]bool
+	secrets []string                     // the oldest first
 }
 
 const everyNode = ""
 
 func newKeptStore() *keptStore {
-	return &keptStore{byNode: make(map[string]map[string]string), secrets: make(map[string]bool)}
+	return &keptStore{byNode: make(map[string]map[string]string)}
 }
 
 // of returns a copy of the values for the whole cluster, or for a node, whose own ones replace them.
@@ -123,19 +123,41 @@ func (k *keptStore) set(node string, values map[string]string) {
 	}
 }
 
-// hide makes a value a secret of this process.
+// hide makes a value a secret until the run ends.
 func (k *keptStore) hide(value string) error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if value == "" || k.secrets[value] {
+	if value == "" || slices.Contains(k.secrets, value) {
 		return nil
 	}
 	if len(k.secrets) == maxKeptSecrets {
 		return fmt.Errorf("a run can hide %d secrets: keep this one once, in form or after-restart", maxKeptSecrets)
 	}
-	k.secrets[value] = true
+	k.secrets = append(k.secrets, value)
 	secrets.AddKept(value)
 	return nil
+}
+
+// maxSentSecretBytes bounds the kept secrets in the request that starts a node, of which an agent accepts 1 MiB.
+const maxSentSecretBytes = 128 << 10
+
+// latestSecrets returns the secrets that an agent keeps out of a node's log. The others are removed when the log is
+// collected.
+func (k *keptStore) latestSecrets() (latest []string) {
+	if k == nil {
+		return nil
+	}
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	size := 0
+	for _, value := range slices.Backward(k.secrets) {
+		size += len(value)
+		if size > maxSentSecretBytes {
+			break
+		}
+		latest = append(latest, value)
+	}
+	return latest
 }
 
 // keptName matches the use of a kept value in a template.

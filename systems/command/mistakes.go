@@ -51,7 +51,7 @@ func (s *Spec) Warnings() []string {
 	}
 	warnings := s.warningsOfSequences()
 	if s.needsMissingData() {
-		warnings = append(warnings, "data: the command line expects that this directory is missing at the first start. "+
+		warnings = append(warnings, "data: a start script expects that this directory is missing at the first start. "+
 			"Capsize leaves it so, except with disk faults, which need it: use {{if .Restart}} to tell a first start")
 	}
 	for _, name := range slices.Sorted(maps.Keys(s.Vary)) {

@@ -4,13 +4,9 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"path"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/capsize-raft/capsize/clusters"
-	"github.com/capsize-raft/capsize/internal/base/lazy"
 )
 
 // This file has what happens around the starts and the stops of a node's process.
@@ -109,22 +105,3 @@ func (v nodeView) atRestart() *nodeView {
 	v.Restart = true
 	return &v
 }
-
-// needsMissingData reports whether a script in the command line tests for the data directory, or creates it with a
-// mkdir that fails if it exists. Before there was .Restart, that was the way to tell a first start.
-func (s *Spec) needsMissingData() bool {
-	if s.Data == "" {
-		return false
-	}
-	data := path.Clean(s.Data)
-	for _, found := range directoryTest.FindAllStringSubmatch(strings.Join(slices.Concat(s.Start, s.Args), " "), -1) {
-		if path.Clean(found[1]) == data {
-			return true
-		}
-	}
-	return false
-}
-
-// directoryTest matches test -d, [ -e and mkdir without options. Its group is a path in the node's directory.
-var directoryTest = lazy.Compile(
-	`(?:(?:\btest|\[) +(?:! +)?-[de]|\bmkdir) +["']?(?:\{\{ *\.Dir *\}\}["']?/)?([\w./-]+)`)

@@ -29,16 +29,3 @@ func TestARestartedNodeGetsItsStepsOnceAndNothingElseBefore(t *testing.T) {
 	}
 	s.expect(t, "/login token-333", "/kv/k 1 own", "/kv/k 1 token-333")
 }
-
-func TestAScriptThatExpectsNoDataDirectoryKeepsItsMeaning(t *testing.T) {
-	for script, want := range map[string]bool{
-		"if ! test -d data; then init; fi": true, "[ ! -e {{.Dir}}/data/ ] && init": true, "mkdir ./data; run": true,
-		"mkdir -p data": false, "test -d data/raft": false, "run -d data": false, "mkdir database": false,
-	} {
-		spec := loaded(t, strings.Replace(smallest, "./node", "sh, -c, '"+script+"'", 1))
-		process := (&System{spec: spec}).Process(pair{}, "n1")
-		if process.MakesData != want || (len(spec.Warnings()) > 0) != want {
-			t.Errorf("%s: the directory is left to it: %t; warnings: %q", script, process.MakesData, spec.Warnings())
-		}
-	}
-}

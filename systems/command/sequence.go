@@ -91,6 +91,7 @@ func (step *SequenceStep) compileKeep(where string) (err error) {
 		if path, last, _ := cutEncoding(text); last == "secret" {
 			text = path
 			k.secret = true
+			secrets.ExpectKept()
 		}
 		path, coding, coded := cutEncoding(text)
 		isUnknownCoding := coded && coding != "base64"
