@@ -172,6 +172,7 @@ func (s *Simulation) record(dir Directory, facts Facts, result *reference.Result
 	header := histories.Header{Run: facts.ID, Started: reference.Epoch}
 	return &rundir.Run{
 		Dir: dir, Facts: facts, Schedule: s.schedule, History: &histories.History{Header: header, Events: result.Events},
+		Keys: result.Keys,
 	}
 }
 

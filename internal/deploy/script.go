@@ -1,7 +1,16 @@
 package deploy
 
 import (
+	"context"
+	"sync"
+	"time"
+
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/keyscan"
+	"github.com/capsize-raft/capsize/internal/run/phases"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/nemesis/agent"
+	"github.com/capsize-raft/capsize/nemesis/control"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
@@ -9,4 +18,44 @@ func (d phasesCluster) Script() *schedule.Script { return d.schedule.Script }
 
 func (d phasesCluster) Perform(step schedule.Step, listen func(histories.Event)) (end func()) {
 	return d.injector.Perform(step, listen)
+}
+
+// lookTimeout is how long a script waits for an agent to look at the files of its node.
+const lookTimeout = time.Second
+
+func (d phasesCluster) LookAtKeys(ctx context.Context, skipped map[string]int) map[string]keyscan.Report {
+	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
+	defer cancel()
+	var mu sync.Mutex
+	reports := make(map[string]keyscan.Report)
+	// An agent of an earlier release does not know the request, and the loss of an agent is reported elsewhere.
+	_ = control.Parallel(d.Cluster.Nodes(), func(node string) error {
+		request := d.keyRequestOf(node)
+		request.Skipped = skipped[node]
+		report, err := control.Call(ctx, d.Controller, node, request)
+		if err != nil {
+			return err
+		}
+		mu.Lock()
+		defer mu.Unlock()
+		reports[node] = report
+		return nil
+	})
+	return reports
+}
+
+// keyRequestOf returns the request for the keys in the files of a node.
+func (d *Deployment) keyRequestOf(node string) agent.Keys {
+	process := d.Process(node)
+	return agent.Keys{Process: process.Name, Files: phases.FilesWithKeys(d.Cluster.Host(node), process, &d.Can)}
+}
+
+// saveKeys saves what was observed of the keys of a script. No verdict depends on it.
+func (d *Deployment) saveKeys() {
+	if d.Phases == nil {
+		return
+	}
+	if err := rundir.SaveKeys(d.record.Dir, d.Phases.Followed()); err != nil {
+		d.record.Note("%v", err)
+	}
 }

@@ -35,6 +35,7 @@ func (d *Deployment) TakeDown(ctx context.Context) error {
 	ctx, cancel := d.interruption.Phase(ctx, phases.StopDeadline, takeDownLimit)
 	defer cancel()
 	defer d.clearLeftovers() // an error names what remains
+	d.saveKeys()
 	var problems []error
 	if d.Controller != nil {
 		d.stop(ctx)

@@ -116,6 +116,7 @@ type agent struct {
 	hostClock  *hostClockTool
 	trackers   trackers
 	deposits   deposits
+	keys       keySource
 	tools      []tool
 	packets    *packetTool // one of tools
 	journal    *journal

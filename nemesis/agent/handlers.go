@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/internal/base/keyscan"
 	"github.com/capsize-raft/capsize/internal/base/logfile"
 	"github.com/capsize-raft/capsize/nemesis/agent/limits"
 )
@@ -23,6 +24,7 @@ var kinds = byName(
 	kind[Block, BlockReply]{}, kind[Shape, ShapeReply]{}, kind[Linked, LinkedReply]{}, kind[Reset, ResetReply]{},
 	kind[Probe, struct{}]{}, kind[Arrived, ArrivedReply]{}, kind[Addresses, AddressesReply]{},
 	kind[Moved, struct{}]{}, kind[Resolve, ResolveReply]{}, kind[Deposit, struct{}]{},
+	kind[Keys, keyscan.Report]{},
 )
 
 func byName(kinds ...decoder) map[string]decoder {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/base/diskrules"
 	"github.com/capsize-raft/capsize/internal/base/faultspec"
+	"github.com/capsize-raft/capsize/internal/base/keyscan"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/raftnode/files"
 	"github.com/capsize-raft/capsize/raftnode/files/crashfs"
@@ -35,6 +36,9 @@ type badDisk struct {
 
 	before    func(diskrules.Operation) // is called before each operation; it may be nil
 	corrupted bool                      // a fault has changed or lost data that a node may take for durable
+
+	keys   *keyscan.Watcher // nil unless a script runs
+	inodes inodes
 }
 
 // logWrite is a complete write to a segment of the log.
@@ -174,6 +178,7 @@ func (d *badDisk) Create(name string) (files.File, error) {
 		return nil, err
 	}
 	file, err := d.FS.Create(name)
+	defer d.keys.NamesChanged()
 	return d.opened(file, name), err
 }
 
@@ -187,7 +192,7 @@ func (d *badDisk) opened(file files.File, name string) *badFile {
 	if filepath.Ext(name) == ".wal" {
 		d.log = name
 	}
-	return &badFile{File: file, disk: d, name: name}
+	return &badFile{File: file, disk: d, name: name, inode: d.inodes.of(name)}
 }
 
 // Remove implements files.FS.
@@ -195,6 +200,8 @@ func (d *badDisk) Remove(name string) error {
 	if err := d.fail(faultspec.OnCreate, name); err != nil {
 		return err
 	}
+	defer d.keys.NamesChanged()
+	delete(d.inodes.byName, name)
 	return d.FS.Remove(name)
 }
 
@@ -203,6 +210,9 @@ func (d *badDisk) Rename(from, to string) error {
 	if err := d.fail(faultspec.OnCreate, to); err != nil {
 		return err
 	}
+	defer d.keys.NamesChanged()
+	d.inodes.set(to, d.inodes.of(from))
+	delete(d.inodes.byName, from)
 	return d.FS.Rename(from, to)
 }
 
@@ -216,8 +226,9 @@ func (d *badDisk) SyncDir(dir string) error {
 
 type badFile struct {
 	files.File
-	disk *badDisk
-	name string
+	disk  *badDisk
+	name  string
+	inode uint64
 
 	isSynced bool // nothing was written since the last sync
 }
@@ -246,6 +257,7 @@ func (f *badFile) writeOnce(p []byte, offset int64) (int, error) {
 		p = p[:verdict.Keep]
 	}
 	n, err := f.File.WriteAt(p, offset)
+	f.noteKeys(offset, offset+int64(len(p)))
 	if err == nil && verdict.Torn {
 		return n, fmt.Errorf("write %s: %s", f.name, errnoTexts[syscall.EIO])
 	}
@@ -254,8 +266,10 @@ func (f *badFile) writeOnce(p []byte, offset int64) (int, error) {
 
 func (f *badFile) Sync() error {
 	verdict, err := f.disk.meet(diskrules.Operation{On: faultspec.OnFsync, File: f.name})
+	keys := f.disk.keys.BeginSync(f.inode)
 	switch {
 	case verdict.Lose:
+		keys.Lose()
 		f.disk.FailSync(err)
 		defer f.disk.FailSync(nil)
 	case err != nil:
@@ -263,5 +277,8 @@ func (f *badFile) Sync() error {
 	}
 	err = f.File.Sync()
 	f.isSynced = err == nil
+	if err == nil {
+		keys.Finish()
+	}
 	return err
 }

@@ -260,6 +260,7 @@ func (h *host) forget() {
 	h.place.lost, h.member.ID = h.member.ID, 0
 	h.opened = nil
 	h.disk.FS = crashfs.New(h.cluster.random.Uint64())
+	h.disk.keys.NamesChanged()
 }
 
 func describe(list []replica.MemberStatus) string {

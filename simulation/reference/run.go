@@ -9,6 +9,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers/invariants"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/run/follow"
 	"github.com/capsize-raft/capsize/internal/run/phases"
 	"github.com/capsize-raft/capsize/internal/run/rules"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
@@ -51,9 +52,10 @@ type Result struct {
 	Broken string
 	// Invariants is the judgement of Raft's invariants, with the order of events on all nodes.
 	Invariants invariants.Report
-	Traced     uint64        // number of protocol events
-	Lasted     time.Duration // from the start of the clients
-	WarmUp     []string      // Deprecated: it is empty, because all faults are steps of the schedule.
+	Keys       *follow.Record // where the keys of a script were stored; nil without one
+	Traced     uint64         // number of protocol events
+	Lasted     time.Duration  // from the start of the clients
+	WarmUp     []string       // Deprecated: it is empty, because all faults are steps of the schedule.
 }
 
 // settle is the time before the clients start, in which the nodes elect a leader.
@@ -86,13 +88,17 @@ func (c *cluster) warmUp() {
 func (c *cluster) test(config phases.Config) Result {
 	simulated, cancel := timelineClock{c}.WithCancel(context.Background())
 	defer cancel()
-	_ = phases.New(config).Test(simulated) // neither these clients nor this cluster can fail
+	run := phases.New(config)
+	_ = run.Test(simulated) // neither these clients nor this cluster can fail
+	for _, h := range c.hosts {
+		h.disk.keys = nil // a walk writes no key of a script
+	}
 	if script := c.options.Schedule.Script; script != nil && script.Rule == rules.Walk.Name {
 		c.walk()
 	}
 	return Result{
 		Events: c.history.Events(), Broken: c.broken, Invariants: c.invariants.Finish(), Traced: c.traced,
-		Lasted: max(c.now, 0),
+		Lasted: max(c.now, 0), Keys: run.Followed(),
 	}
 }
 

@@ -1,6 +1,7 @@
 package keyscan
 
 import (
+	"cmp"
 	"iter"
 	"slices"
 	"strconv"
@@ -11,10 +12,11 @@ import (
 // do not occur in a file by chance, and none is the beginning of another. They fit into a float32 and an int32.
 type Key int64
 
-// The keys are above the values of all workloads and marks, and below the keys of the extra clients.
+// The keys are above the values of all workloads and marks, and below the keys of the extra clients. A script
+// that writes more is followed only up to LastKey.
 const (
 	FirstKey Key = 7_000_001
-	LastKey  Key = 7_099_999
+	LastKey  Key = 7_009_999
 )
 
 // String returns the name of the key in an operation.
@@ -41,7 +43,18 @@ func KeysOf(keys ...Key) (set Keys) {
 
 // Has reports whether a key is in the set.
 func (s Keys) Has(key Key) bool {
-	return slices.ContainsFunc(s, func(run [2]Key) bool { return run[0] <= key && key <= run[1] })
+	i, _ := slices.BinarySearchFunc(s, key, func(run [2]Key, key Key) int { return cmp.Compare(run[1], key) })
+	return i < len(s) && s[i][0] <= key
+}
+
+// UpTo returns the part of the set that is not above a key.
+func (s Keys) UpTo(last Key) (part Keys) {
+	for _, run := range s {
+		if run[0] <= last {
+			part = append(part, [2]Key{run[0], min(run[1], last)})
+		}
+	}
+	return part
 }
 
 // All returns the valid keys of the set in ascending order, each once, even if the set comes from a damaged file.
@@ -66,8 +79,7 @@ const (
 	Stored Kind = "stored" // the file has the keys
 	Synced Kind = "synced" // an fsync has covered them, although the name of the file may still be lost
 	Gone   Kind = "gone"   // the file was truncated, overwritten or removed
-	// Replaced means that another file has taken the name of one that had keys. The change lists no keys, because those
-	// that differ follow as Stored and Gone. The others keep their state.
+	// Replaced means that another file has taken the name of one that had keys. These follow as Gone.
 	Replaced Kind = "replaced"
 )
 
@@ -75,8 +87,10 @@ const (
 type Change struct {
 	Kind Kind `json:"kind" mask:"-"`
 	Keys Keys `json:"keys,omitempty"`
-	// File numbers the names of a node's files, in the order in which keys were first seen in them.
+	// File numbers the files of a node, in the order in which keys were first seen in them.
 	File int `json:"file"`
+	// Old is true if the file existed before the observation began.
+	Old bool `json:"old,omitempty"`
 	// The change happened between After and By. These are equal in virtual time.
 	After time.Duration `json:"after"`
 	By    time.Duration `json:"by"`

@@ -16,38 +16,55 @@ type Copy struct {
 	After, By time.Duration
 }
 
+// copyTime is the time within which the first keys of a file count as one write, unless it is synced before.
+const copyTime = 10 * time.Millisecond
+
+// birth is the first content of a file.
+type birth struct {
+	after, by time.Duration
+	fresh     []Key
+	repeats   bool // it has keys that are not fresh
+	isOver    bool
+}
+
 // Copies returns the copies on a node in the order of their appearance. It returns none for a node that has never added
 // a key to an existing file, because each write of such a node makes a copy.
 func (r *Record) Copies(node string) (copies []Copy) {
+	var births []*birth
 	ever := make(map[Key]bool)
-	counts := make(map[int]int)             // of the keys in each file
-	replaced := make(map[int]time.Duration) // when each file was last replaced
+	counts := make(map[int]int) // of the keys in each file
+	latest := make(map[int]*birth)
 	appends := false
 	for _, c := range r.node(node).Changes {
-		switch c.Kind {
-		case Replaced:
-			replaced[c.File] = c.By
-			copies = append(copies, Copy{After: c.After, By: c.By})
-		case Gone:
-			for range c.Keys.All() {
-				counts[c.File]--
+		if c.Kind == Stored && counts[c.File] <= 0 {
+			b := &birth{after: c.After, by: c.By}
+			if !c.Old || latest[c.File] != nil { // the file of a state machine gets its first keys after the log
+				births = append(births, b)
 			}
-		case Stored:
-			fresh, count := addAll(ever, c.Keys)
-			at, wasReplaced := replaced[c.File]
-			switch {
-			case wasReplaced && at == c.By:
-				copies[len(copies)-1].Fresh = keyscan.KeysOf(fresh...)
-			case counts[c.File] > 0:
-				appends = true
-			case len(fresh) < count:
-				copies = append(copies, Copy{Fresh: keyscan.KeysOf(fresh...), After: c.After, By: c.By})
-			}
+			latest[c.File] = b
+		}
+		b := latest[c.File]
+		if b == nil {
+			continue
+		}
+		b.isOver = b.isOver || c.Kind != Stored || c.By > b.by+copyTime
+		fresh, count := addAll(ever, c.Keys)
+		switch {
+		case c.Kind == Gone:
+			counts[c.File] -= count
+		case c.Kind == Stored && b.isOver:
 			counts[c.File] += count
+			appends = appends || len(fresh) > 0
+		case c.Kind == Stored:
+			counts[c.File] += count
+			b.fresh = append(b.fresh, fresh...)
+			b.repeats = b.repeats || len(fresh) < count
 		}
 	}
-	if !appends {
-		return nil
+	for _, b := range births {
+		if b.repeats && appends {
+			copies = append(copies, Copy{Fresh: keyscan.KeysOf(b.fresh...), After: b.after, By: b.by})
+		}
 	}
 	return copies
 }

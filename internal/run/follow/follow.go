@@ -33,6 +33,8 @@ type Node struct {
 	SeesSyncs bool `json:"seesSyncs,omitempty"`
 	// Partial is true if some file could not be read completely, so that a key may be there although it was not found.
 	Partial bool `json:"partial,omitempty"`
+	// Stale is true if the last look has not succeeded, so that nothing is known about [Latest].
+	Stale bool `json:"stale,omitempty"`
 }
 
 // The observations are those of package keyscan, which also runs in the agent.
@@ -114,7 +116,8 @@ func (r *Record) IsSynced(node string, key Key, at time.Duration) Answer {
 // wasBetween reports whether a time is after a step of one kind, and before the key is gone again.
 func (r *Record) wasBetween(node string, key Key, at time.Duration, begins keyscan.Kind) Answer {
 	n := r.node(node)
-	if !r.Visible(node) || at > n.Until && at != Latest {
+	isObserved := at <= n.Until || at == Latest && !n.Stale
+	if !r.Visible(node) || !isObserved || !key.IsValid() {
 		return Unknown
 	}
 	answer := No

@@ -93,25 +93,30 @@ func TestThePathOfAKeyJoinsTheFilesOfEachNode(t *testing.T) {
 }
 
 func TestACopyHasKeysThatTheNodeHadBefore(t *testing.T) {
-	log := []follow.Change{change(follow.Stored, 1, 10, a), change(follow.Stored, 1, 20, b)}
+	log := []follow.Change{
+		change(follow.Stored, 1, 10, a), change(follow.Synced, 1, 15, a), change(follow.Stored, 1, 20, b),
+	}
 	for name, test := range map[string]struct {
 		changes []follow.Change
 		want    []follow.Copy
 	}{
-		"a new segment": {append(log[:2:2], change(follow.Stored, 2, 30, c, d)), nil},
+		"a new segment": {append(log[:3:3], change(follow.Stored, 2, 30, c, d)), nil},
+		"the file of the state machine": {
+			append(log[:3:3], follow.Change{Kind: follow.Stored, File: 2, Old: true, Keys: keyscan.KeysOf(a, b)}), nil,
+		},
 		"its own snapshot": {
-			append(log[:2:2], change(follow.Stored, 2, 30, a, b)), []follow.Copy{{After: 28, By: 30}},
+			append(log[:3:3], change(follow.Stored, 2, 30, a, b)), []follow.Copy{{After: 28, By: 30}},
 		},
 		"a received snapshot": {
-			append(log[:2:2], change(follow.Stored, 2, 30, a, b, c, d)),
+			append(log[:3:3], change(follow.Stored, 2, 30, a, b, c, d)),
 			[]follow.Copy{{Fresh: keyscan.KeysOf(c, d), After: 28, By: 30}},
 		},
-		"a replaced file": {
-			append(log[:2:2], change(follow.Replaced, 1, 30), change(follow.Stored, 1, 30, c)),
+		"a snapshot in two writes": {
+			append(log[:3:3], change(follow.Stored, 2, 30, c), change(follow.Stored, 2, 31, a)),
 			[]follow.Copy{{Fresh: keyscan.KeysOf(c), After: 28, By: 30}},
 		},
 		"a node that never appends": {
-			append(log[:1:1], change(follow.Replaced, 1, 30), change(follow.Stored, 1, 30, b, c)), nil,
+			append(log[:1:1], change(follow.Stored, 2, 30, a, b, c), change(follow.Gone, 1, 30, a)), nil,
 		},
 	} {
 		r := &follow.Record{Nodes: map[string]follow.Node{"n1": {Changes: test.changes}}}

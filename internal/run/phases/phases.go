@@ -53,6 +53,8 @@ type Run struct {
 	counts      struct{ ok, fail, refused, info atomic.Int64 }
 
 	initialLearners []string // the nodes that did not become voters during the start
+
+	keys *follow.Collector // nil unless the keys of a script are followed
 }
 
 // Config is what a run consists of.
@@ -140,8 +142,6 @@ type Hooks struct {
 	// ReadFile and WriteFile access a file below the directory of a node's host.
 	ReadFile  func(ctx context.Context, node, name string) ([]byte, error)
 	WriteFile func(ctx context.Context, node, name string, content []byte) error
-	// FollowKeys is [Run.Follow].
-	FollowKeys func(ctx context.Context) *follow.Record
 	// EndTraces keeps the traces as they are while all nodes are down, so that the checkers get nothing later.
 	EndTraces func(ctx context.Context) error
 	// AwaitRelease waits while a fault holds the requests to a node.
@@ -226,6 +226,8 @@ func (r *Run) Test(ctx context.Context) error {
 	defer r.recordMistake()
 	loop := r.newLoop()
 	r.loop = loop
+	stopFollowing := r.followKeys(ctx, loop)
+	defer stopFollowing()
 	err := r.Cluster.Inject(ctx, func(working context.Context) error { return r.work(ctx, working, loop) })
 	if errors.Is(err, ErrNotHealed) {
 		return err

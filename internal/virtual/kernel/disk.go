@@ -39,6 +39,7 @@ type disk struct {
 	rules        diskrules.Set
 	rulesChanged event
 	usage        usage
+	keys         keyWatch
 }
 
 // change is a write to a file or a change of its size, with what it replaced.
@@ -161,6 +162,8 @@ func (p *Process) syncRange(node *inode, how journal.Call, from, to int64, realP
 	}
 	began := syncPoint{serial: d.serial, size: node.size, from: from, to: to}
 	sync := d.journal.Begin(node, how)
+	d.keys.readMapped()
+	keys := d.keys.BeginSync(node.real)
 	var verdict diskrules.Verdict
 	var err error
 	if realPath != nil {
@@ -168,6 +171,7 @@ func (p *Process) syncRange(node *inode, how journal.Call, from, to int64, realP
 	}
 	if verdict.Lose {
 		node.dropUnsynced(began)
+		keys.Lose()
 	}
 	if err != nil {
 		return err
@@ -176,6 +180,7 @@ func (p *Process) syncRange(node *inode, how journal.Call, from, to int64, realP
 		return err
 	}
 	node.save(began)
+	keys.Finish()
 	d.journal.Finish(sync, len(node.unsynced) == 0)
 	switch {
 	case d.strictNames && how == journal.Directory:
@@ -208,6 +213,7 @@ func (p *Process) syncAll() error {
 		node.save(point)
 	}
 	d.commit(serial)
+	d.keys.SyncedAll()
 	return nil
 }
 

@@ -70,7 +70,8 @@ func (p *Process) openFile(path string, flags int, mode uint32) (f *file, create
 	// The kernel has followed the links, and simulates the other flags.
 	realFlags := flags&(unix.O_ACCMODE|unix.O_CREAT|unix.O_EXCL|unix.O_DIRECTORY|unix.O_PATH) |
 		unix.O_NOFOLLOW | unix.O_CLOEXEC
-	if f.isRecorded() && flags&unix.O_ACCMODE == unix.O_WRONLY {
+	isRead := f.isRecorded() || f.private && h.disk.keys.isExpected
+	if isRead && flags&unix.O_ACCMODE == unix.O_WRONLY {
 		realFlags = realFlags&^unix.O_WRONLY | unix.O_RDWR // the disk reads what a write replaces
 	}
 	open := func(realPath string) (err error) {
@@ -337,6 +338,7 @@ func (f *file) change(c change, from, to int64, apply func() error) error {
 		return err
 	}
 	f.inode.touch(f.process.now())
+	f.noteKeys(c, from, to)
 	return f.inode.view.refresh(from, to)
 }
 

@@ -19,7 +19,7 @@ import (
 // inode has what the host knows of a real file: the attributes that would differ between two runs, and what is needed
 // to undo its changes.
 type inode struct {
-	number                      uint64
+	number, real                uint64 // that the processes see, and that of the real file
 	accessed, modified, changed time.Time
 	size                        int64    // valid while the file is open
 	writer                      *Process // the first one, if the file is outside of the data
@@ -49,7 +49,7 @@ func (n *inode) touch(now time.Time) {
 // newInode returns the inode of a file that a process has created.
 func (d *disk) newInode(stat *unix.Stat_t) *inode {
 	const firstNumber = 100
-	node := &inode{number: firstNumber + d.created}
+	node := &inode{number: firstNumber + d.created, real: stat.Ino}
 	d.created++
 	d.inodes[identityOf(stat)] = node
 	return node
@@ -60,7 +60,7 @@ func (d *disk) newInode(stat *unix.Stat_t) *inode {
 func (d *disk) inodeOf(stat *unix.Stat_t, path string) *inode {
 	node := d.inodes[identityOf(stat)]
 	if node == nil {
-		node = &inode{number: hash(path) >> 16}
+		node = &inode{number: hash(path) >> 16, real: stat.Ino}
 		node.touch(bootTime)
 		d.inodes[identityOf(stat)] = node
 	}

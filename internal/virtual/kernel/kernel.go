@@ -114,6 +114,7 @@ func (h *Host) Kill(lost string) error {
 	if lost == "" || h.disk.data == "" {
 		return nil
 	}
+	defer h.disk.keys.AllChanged()
 	return h.disk.losePower(lost, h.random)
 }
 

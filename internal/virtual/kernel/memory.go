@@ -125,6 +125,7 @@ func (p *Process) mmap(c *call) (int, error) {
 	if m.shared == nil || c.int(2)&unix.PROT_WRITE == 0 {
 		return address, nil
 	}
+	p.host.disk.keys.isMapped = true
 	m.shared.noteWritten(int64(m.length))
 	return address, m.view().watch()
 }

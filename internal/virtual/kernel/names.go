@@ -156,6 +156,7 @@ func (p *Process) create(path, realPath string, create func(realPath string) err
 		d.journal.Resized(node, 0)
 	}
 	d.journal.Touched(node)
+	d.keys.NamesChanged()
 	p.touchParent(path)
 	if d.covers(realPath) {
 		d.usage.dataBytes += int64(len(filepath.Base(path)))
@@ -240,6 +241,7 @@ func (p *Process) remove(dir int, name string, flags int) error {
 	if h.disk.covers(realPath) {
 		h.disk.recordRemoval(realPath, removed)
 	}
+	h.disk.keys.NamesChanged()
 	h.hide(path)
 	p.touchParent(path)
 	return nil
@@ -286,6 +288,7 @@ func (p *Process) rename(c *call, flags int) error {
 	}
 	h.disk.recordRename(from, to, replaced)
 	p.noteNewName(from, to)
+	h.disk.keys.NamesChanged()
 	h.hide(fromPath)
 	h.hide(toPath)
 	p.touchParent(fromPath)

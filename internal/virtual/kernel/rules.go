@@ -44,6 +44,7 @@ func (h *Host) Damage(request damage.Request) (damage.Reply, error) {
 		h.disk.saveAll()
 		clear(h.disk.inodes)
 	}
+	defer h.disk.keys.AllChanged()
 	request.Process = h.name
 	request.Dir = h.disk.data
 	request.Seed = h.random.Uint64()
@@ -63,6 +64,7 @@ func (h *Host) RemoveData() error {
 	}
 	h.disk.saveAll()
 	clear(h.disk.inodes)
+	defer h.disk.keys.NamesChanged()
 	return os.RemoveAll(h.disk.data)
 }
 

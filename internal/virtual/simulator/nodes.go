@@ -21,6 +21,7 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/faultspec"
 	"github.com/capsize-raft/capsize/internal/base/hooks"
+	"github.com/capsize-raft/capsize/internal/base/keyscan"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/logfile"
 	"github.com/capsize-raft/capsize/internal/run/phases"
@@ -40,6 +41,7 @@ type node struct {
 	argv          []string            // of its latest process
 	env           []string            // of its latest process; commands get it too
 	files         []clusters.TextFile // that were written for that process
+	keyFiles      keyscan.Directory   // in which that process may store keys
 
 	mu       sync.Mutex    // guards the rest
 	tail     []string      // the last lines of the present process
@@ -167,6 +169,9 @@ func (t *test) addNode(name, data string) error {
 		return err
 	}
 	host.SetStrictNames(t.StrictNames)
+	if t.Schedule.Script != nil {
+		host.ExpectKeys()
+	}
 	n := &node{name: name, host: host, results: t.NodeDir[name]}
 	t.hosts.nodes[name] = n
 	return n.openLog()
@@ -191,6 +196,7 @@ func (t *test) install() error {
 // start starts a process on a node.
 func (t *test) start(name string, process clusters.Process) {
 	n := t.hosts.nodes[name]
+	n.keyFiles = phases.FilesWithKeys(n, process, &t.system.Can)
 	n.argv = process.Argv
 	process = t.Prepare(process, &t.system.Can, t.Schedule.Steps)
 	process.Generation = t.phases.Generation()

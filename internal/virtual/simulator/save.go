@@ -29,6 +29,7 @@ func (t *test) save() error {
 	if err := t.saveObserved(); err != nil {
 		problems = append(problems, fmt.Errorf("save what the Raft library has done: %w", err))
 	}
+	t.saveKeys()
 	if err := files.Replace(t.History, 0o644, t.writeHistory); err != nil {
 		problems = append(problems, fmt.Errorf("save the history: %w", err))
 	}

@@ -6,12 +6,14 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/capsize-raft/capsize/internal/base/journal"
+	"github.com/capsize-raft/capsize/internal/base/keyscan"
 )
 
 // syncPoint is an fsync that has begun. It covers the changes up to the sequence number mark.
 type syncPoint struct {
 	journal.Sync[inode]
 	mark uint64
+	keys keyscan.Sync
 }
 
 // begin is called before an fsync.
@@ -25,7 +27,7 @@ func (l *undoLog) begin(fd int, call journal.Call) (syncPoint, error) {
 	if f := l.files[key]; f != nil {
 		f.sealed = true
 	}
-	return syncPoint{l.journal.Begin(key, call), l.next}, nil
+	return syncPoint{l.journal.Begin(key, call), l.next, l.keys.BeginSync(key.number)}, nil
 }
 
 // synced is called after an fsync of a file or directory that succeeded.
@@ -35,6 +37,7 @@ func (l *undoLog) synced(point syncPoint) {
 	if f := l.files[point.File]; f != nil {
 		l.saveContent(f, point.mark)
 	}
+	point.keys.Finish()
 	l.journal.Finish(point.Sync, l.files[point.File] == nil)
 	switch {
 	case l.strict:
@@ -51,6 +54,7 @@ func (l *undoLog) syncedAll() {
 	for _, f := range l.files {
 		l.saveContent(f, l.next)
 	}
+	l.keys.SyncedAll()
 	l.keepNames(nil)
 	l.journal = journal.Journal[inode]{}
 }

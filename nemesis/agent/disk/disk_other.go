@@ -6,6 +6,8 @@ import (
 	"context"
 	"fmt"
 	"io"
+
+	"github.com/capsize-raft/capsize/internal/base/keyscan"
 )
 
 var errOnlyLinux = fmt.Errorf("%w: only on Linux", ErrUnsupported)
@@ -33,6 +35,11 @@ func (*Disk) PowerFail(context.Context, string, uint64) (Loss, error) { return L
 
 // Stats is only on Linux.
 func (*Disk) Stats(context.Context) (Stats, error) { return Stats{}, errOnlyLinux }
+
+// Keys is only on Linux.
+func (*Disk) Keys(context.Context, []string, int) (keyscan.Report, error) {
+	return keyscan.Report{}, errOnlyLinux
+}
 
 // Tripped never receives.
 func (*Disk) Tripped() <-chan struct{} { return nil }

@@ -131,6 +131,7 @@ func (l *undoLog) places(do func(at []place) (*nameChange, error), paths ...stri
 	if err != nil || c == nil {
 		return err
 	}
+	l.keys.NamesChanged()
 	l.next++
 	c.seq = l.next
 	l.journal.Touched(c.what)

@@ -50,6 +50,7 @@ func (l *undoLog) fail(mode string, seed uint64) Loss {
 	// What survived is on the disk, as after a real power failure, and what was undone is gone.
 	l.forget()
 	l.trash.empty()
+	l.keys.AllChanged()
 	return p.loss
 }
 

@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+
+	"github.com/capsize-raft/capsize/internal/base/keyscan"
 )
 
 const (
@@ -12,6 +14,7 @@ const (
 	doSet   = "set"
 	doFail  = "fail"
 	doStats = "stats"
+	doKeys  = "keys"
 	doClose = "close"
 
 	eventMounted = "mounted"
@@ -25,15 +28,18 @@ type request struct {
 	Setting *Setting `json:"setting,omitempty"` // of set
 	Mode    string   `json:"mode,omitempty"`    // of fail
 	Seed    uint64   `json:"seed,omitempty"`
+	Ignored []string `json:"ignored,omitempty"` // of keys
+	Skipped int      `json:"skipped,omitempty"`
 }
 
 type answer struct {
-	ID    uint64 `json:"id,omitempty"`
-	Event string `json:"event,omitempty"`
-	Error string `json:"error,omitempty"`
-	Busy  bool   `json:"busy,omitempty"` // the error is that something uses the disk
-	Stats *Stats `json:"stats,omitempty"`
-	Loss  *Loss  `json:"loss,omitempty"`
+	ID    uint64         `json:"id,omitempty"`
+	Event string         `json:"event,omitempty"`
+	Error string         `json:"error,omitempty"`
+	Busy  bool           `json:"busy,omitempty"` // the error is that something uses the disk
+	Stats *Stats         `json:"stats,omitempty"`
+	Loss  *Loss          `json:"loss,omitempty"`
+	Keys  keyscan.Report `json:"keys,omitzero"`
 }
 
 func encode(message any) ([]byte, error) {
@@ -59,7 +65,7 @@ func decodeRequest(line []byte) (request, error) {
 		if q.Mode != PowerAll && q.Mode != PowerPrefix && q.Mode != PowerPages {
 			return q, fmt.Errorf("%w: power failure %q: it is all, prefix or pages", ErrInvalid, q.Mode)
 		}
-	case doStats, doClose:
+	case doStats, doKeys, doClose:
 	default:
 		return q, fmt.Errorf("%w: request %q", ErrInvalid, q.Do)
 	}

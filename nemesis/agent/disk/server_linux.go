@@ -196,6 +196,8 @@ func (s *server) handle(q request, a *answer) error {
 		a.Stats = &Stats{Writes: s.layer.writes.Load(), Bytes: s.layer.bytes.Load(), Fsyncs: s.layer.fsyncs.Load()}
 		s.layer.rules.count(a.Stats)
 		s.layer.log.count(a.Stats)
+	case doKeys:
+		a.Keys = s.layer.log.reportKeys(q)
 	case doClose:
 		s.heal(false)
 		return s.unmount()

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/capsize-raft/capsize/internal/base/journal"
+	"github.com/capsize-raft/capsize/internal/base/keyscan"
 )
 
 // The bounds of the undo log. Before it exceeds one, everything is synced and a new log begins. If that fails, the
@@ -41,6 +42,7 @@ type undoLog struct {
 	held     int64 // bytes of old content
 	unsynced int64 // bytes that were changed
 	forced   int64
+	keys     *keyscan.Watcher // nil until it is asked for
 }
 
 type inode struct{ device, number uint64 }
@@ -118,6 +120,7 @@ func (l *undoLog) record(fd int, shape func(size int64) change, do func() (int, 
 	if destroyed > maxUndoBytes {
 		// Too much to remember: it becomes durable now.
 		done, err := do()
+		l.keys.Wrote(key.number, keyscan.Descriptor(fd), c.off, keyscan.End)
 		if err == nil {
 			err = l.force()
 		}
@@ -146,8 +149,10 @@ func (l *undoLog) record(fd int, shape func(size int64) change, do func() (int, 
 	}
 	if c.resize {
 		l.journal.Resized(key, c.off)
+		l.keys.Wrote(key.number, keyscan.Descriptor(fd), c.off, keyscan.End)
 	} else {
 		l.journal.Wrote(key, c.off, c.off+c.n, size)
+		l.keys.Wrote(key.number, keyscan.Descriptor(fd), c.off, c.off+c.n)
 	}
 	changesSize := c.resize && c.to != size
 	if c.n > 0 || changesSize {
@@ -207,6 +212,7 @@ func (l *undoLog) force() error {
 		}
 	}
 	l.forced++
+	l.keys.SyncedAll()
 	l.forget()
 	return nil
 }
@@ -267,6 +273,7 @@ func (l *undoLog) keep(f *file, left []*change) {
 func (l *undoLog) lose(mark uint64, key inode) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	l.keys.BeginSync(key.number).Lose()
 	f := l.files[key]
 	if f == nil {
 		return

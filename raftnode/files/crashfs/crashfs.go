@@ -356,6 +356,13 @@ func (h *handle) WriteAt(p []byte, offset int64) (int, error) {
 	return len(p), nil
 }
 
+// ReadAt implements io.ReaderAt for an observer, so it is no operation of the machine.
+func (h *handle) ReadAt(p []byte, offset int64) (int, error) {
+	h.fs.mu.Lock()
+	defer h.fs.mu.Unlock()
+	return bytes.NewReader(h.file.data).ReadAt(p, offset)
+}
+
 func (h *handle) Truncate(size int64) error {
 	return h.do(func() { h.file.resize(size) })
 }

@@ -1,0 +1,152 @@
+package keyscan
+
+import (
+	"bytes"
+	"encoding/base64"
+	"encoding/binary"
+	"encoding/hex"
+	"strconv"
+)
+
+// An encoding is a way in which programs commonly store a key, its number, or a command that has one of them.
+type encoding struct {
+	anchor string // two bytes that all keys share, or a range of them
+	before int    // the bytes before the anchor that decode needs
+	decode func(data []byte) Key
+}
+
+const (
+	digits = 7
+	// maxReach is the distance from its anchor within which the bytes decide a match.
+	maxReach = 32
+)
+
+var encodings = []encoding{
+	{"70", 1, fromText},
+	{"37", 2, fromHex},
+	{"55", 0, fromByteList},
+	// The first digit is the first, the second or the third byte of a group of base64.
+	{"Nz", 4, func(data []byte) Key { return fromBase64(data, 2) }},
+	{"cw", 2, func(data []byte) Key { return fromBase64(data, 0) }},
+	{"3M", 3, func(data []byte) Key { return fromBase64(data, 1) }},
+
+	// Integers of 32 or 64 bits, the varints of Protocol Buffers without and with a sign, and the integers of gob.
+	{"\x6a\x00", 2, fromFixed(binary.LittleEndian)},
+	{"\x00\x6a", 0, fromFixed(binary.BigEndian)},
+	{"\xab\x03", 2, fromUvarint},
+	{"\xd6\x06", 2, fromVarint},
+	{"\xd7\x06", 2, fromVarint},
+	{"\xfd\xd5", 0, fromGob},
+}
+
+// encodingAt has the position in [encodings], from 1, of the one with each anchor.
+var encodingAt [1 << 16]uint8
+
+func init() {
+	for i, e := range encodings {
+		encodingAt[uint16(e.anchor[0])<<8|uint16(e.anchor[1])] = uint8(i + 1)
+	}
+}
+
+// find calls a function for each key in some bytes, with the position of its anchor.
+func find(data []byte, found func(at int, key Key)) {
+	var pair uint16
+	for i, b := range data {
+		pair = pair<<8 | uint16(b)
+		if encodingAt[pair] == 0 || i == 0 {
+			continue
+		}
+		e, at := &encodings[encodingAt[pair]-1], i-1
+		window := data[max(0, at-e.before):min(len(data), at+maxReach)]
+		if at < e.before { // at the beginning of a file; "A" is neutral in every encoding of text
+			window = append(bytes.Repeat([]byte{'A'}, e.before-at), window...)
+		}
+		if key := e.decode(window); key.IsValid() {
+			found(at, key)
+		}
+	}
+}
+
+func isDigit(b byte) bool { return '0' <= b && b <= '9' }
+
+// fromText decodes the digits that follow the first byte. Unless that is the "k" of a name, they must not be a part of
+// a longer number, such as a timestamp.
+func fromText(text []byte) (key Key) {
+	if len(text) < 1+digits {
+		return 0
+	}
+	continues := len(text) > 1+digits && isDigit(text[1+digits])
+	if text[0] != 'k' && (isDigit(text[0]) || text[0] == '.' || continues) {
+		return 0
+	}
+	for _, digit := range text[1 : 1+digits] {
+		if !isDigit(digit) {
+			return 0
+		}
+		key = 10*key + Key(digit-'0')
+	}
+	return key
+}
+
+func fromHex(data []byte) Key {
+	var text [2 + digits]byte
+	n, _ := hex.Decode(text[:], data[:min(len(data), 2*len(text))]) // the bytes before an error count
+	return fromText(text[:n])
+}
+
+// fromBase64 decodes the text that begins after some bytes of the first group.
+func fromBase64(data []byte, skipped int) Key {
+	var text [12]byte
+	data = data[:min(len(data), 16)]
+	if end := bytes.IndexFunc(data, isNotBase64); end >= 0 {
+		data = data[:end]
+	}
+	n, _ := base64.RawStdEncoding.Decode(text[:], data) // the bytes before an error count
+	return fromText(text[min(skipped, n):n])
+}
+
+func isNotBase64(r rune) bool {
+	return !('a' <= r && r <= 'z' || 'A' <= r && r <= 'Z' || '0' <= r && r <= '9' || r == '+' || r == '/')
+}
+
+// fromByteList decodes text that is a list of bytes in JSON, such as [55,48,48].
+func fromByteList(data []byte) Key {
+	const width = len("55,")
+	if len(data) < digits*width-1 || !bytes.HasPrefix(data, []byte("55,48,")) {
+		return 0
+	}
+	text := []byte{'k'}
+	for i := range digits {
+		digit, _ := strconv.ParseUint(string(data[i*width:i*width+2]), 10, 8) // 0 is no digit
+		text = append(text, byte(digit))
+	}
+	return fromText(text)
+}
+
+func fromFixed(order binary.ByteOrder) func([]byte) Key {
+	return func(data []byte) Key {
+		if len(data) < 4 {
+			return 0
+		}
+		return Key(order.Uint32(data))
+	}
+}
+
+func fromUvarint(data []byte) Key {
+	n, _ := binary.Uvarint(data) // 0 after an error
+	return Key(n)
+}
+
+func fromVarint(data []byte) Key {
+	n, _ := binary.Varint(data) // 0 after an error
+	return Key(n)
+}
+
+// fromGob decodes a count of three bytes, and an integer whose last bit is its sign.
+func fromGob(data []byte) Key {
+	n := fromFixed(binary.BigEndian)(data) & (1<<24 - 1)
+	if n%2 != 0 {
+		return 0
+	}
+	return n / 2
+}
