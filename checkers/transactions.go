@@ -161,7 +161,8 @@ func (t *Transactions) result(
 			core = append(core, operations[at])
 		}
 		found.AddOrder(string(a.Kind), core, orderOf(a),
-			fmt.Sprintf("%s, which %s forbids: %s", a.Kind, a.RulesOut, strings.TrimPrefix(a.Text, string(a.Kind)+": ")))
+			fmt.Sprintf("%s, which %s forbids: %s", a.Kind, forbidder(a, model),
+				strings.TrimPrefix(a.Text, string(a.Kind)+": ")))
 	}
 	result := found.Result()
 	evidence := Find[*FindingsEvidence](result)
@@ -211,6 +212,16 @@ func (t *Transactions) result(
 	return result
 }
 
+// forbidder returns the model that the explanation of an anomaly names, which is the weakest that forbids it. Those
+// between read committed and snapshot isolation are little known, so they are named only to a user who requires one.
+func forbidder(a transactions.Anomaly, required transactions.Model) transactions.Model {
+	const snapshots = transactions.SnapshotIsolation
+	if required.Implies(snapshots) && snapshots.Implies(a.RulesOut) && a.RulesOut.Implies(transactions.ReadAtomic) {
+		return snapshots
+	}
+	return a.RulesOut
+}
+
 // soughtFor lists the anomalies that the cycle search looks for to refute a model.
 func soughtFor(model transactions.Model) string {
 	var kinds []string
@@ -220,7 +231,8 @@ func soughtFor(model transactions.Model) string {
 	}{
 		{transactions.ReadUncommitted, "values that were never written, G0"},
 		{transactions.ReadCommitted, "G1a, G1b, G1c"},
-		{transactions.SnapshotIsolation, "lost updates, G-single, G-nonadjacent"},
+		{transactions.ConsistentView, "lost updates, G-single"},
+		{transactions.SnapshotIsolation, "G-nonadjacent"},
 		{transactions.Serializable, "G2-item"},
 	} {
 		if model.Implies(class.forbiddenBy) {

@@ -2,7 +2,8 @@
 // history satisfies is decided by the checker of its objects.
 //
 // Sources: Adya, "Weak Consistency: A Generalized Theory" (1999); Bailis et al., "Highly Available Transactions"
-// (VLDB 2013); Daudjee and Salem, "Lazy Database Replication with Snapshot Isolation" (VLDB 2006); Lamport, "On
+// (VLDB 2013); Cerone, Bernardi and Gotsman, "A Framework for Transactional Consistency Models with Atomic Visibility"
+// (CONCUR 2015); Daudjee and Salem, "Lazy Database Replication with Snapshot Isolation" (VLDB 2006); Lamport, "On
 // Interprocess Communication" (1986).
 package consistency
 
@@ -24,6 +25,12 @@ const (
 	ReadUncommitted                Model = "read-uncommitted"
 	ReadCommitted                  Model = "read-committed"
 	MonotonicAtomicView            Model = "monotonic-atomic-view"
+	ReadAtomic                     Model = "read-atomic"
+	CausalCerone                   Model = "causal-cerone"
+	Causal                         Model = "causal" // CausalCerone in the order of each process
+	Prefix                         Model = "prefix"
+	ParallelSnapshotIsolation      Model = "parallel-snapshot-isolation"
+	ConsistentView                 Model = "consistent-view"
 	RepeatableRead                 Model = "repeatable-read"
 	SnapshotIsolation              Model = "snapshot-isolation"
 	Serializable                   Model = "serializable"
@@ -55,12 +62,18 @@ var implied = map[Model][]Model{
 	ReadUncommitted:                nil,
 	ReadCommitted:                  {ReadUncommitted},
 	MonotonicAtomicView:            {ReadCommitted},
+	ReadAtomic:                     {MonotonicAtomicView},
+	CausalCerone:                   {ReadAtomic},
+	Causal:                         {CausalCerone, StrongSessionReadCommitted},
+	Prefix:                         {CausalCerone},
+	ParallelSnapshotIsolation:      {CausalCerone},
+	ConsistentView:                 {ReadCommitted},
 	RepeatableRead:                 {MonotonicAtomicView},
-	SnapshotIsolation:              {MonotonicAtomicView},
+	SnapshotIsolation:              {Prefix, ParallelSnapshotIsolation, ConsistentView},
 	Serializable:                   {RepeatableRead, SnapshotIsolation},
 	StrongSessionReadUncommitted:   {ReadUncommitted},
 	StrongSessionReadCommitted:     {ReadCommitted, StrongSessionReadUncommitted},
-	StrongSessionSnapshotIsolation: {SnapshotIsolation, StrongSessionReadCommitted},
+	StrongSessionSnapshotIsolation: {SnapshotIsolation, Causal},
 	StrongSessionSerializable:      {Serializable, StrongSessionSnapshotIsolation},
 	StrongSnapshotIsolation:        {StrongSessionSnapshotIsolation},
 	StrictSerializable:             {StrongSessionSerializable, StrongSnapshotIsolation},
@@ -74,7 +87,7 @@ var implied = map[Model][]Model{
 // synonyms are other names of the models, by Elle and in the literature.
 var synonyms = map[string]Model{
 	"pl-1": ReadUncommitted, "pl-2": ReadCommitted, "pl-2.99": RepeatableRead, "pl-si": SnapshotIsolation,
-	"pl-3": Serializable, "conflict-serializable": Serializable,
+	"pl-2+": ConsistentView, "pl-3": Serializable, "conflict-serializable": Serializable,
 	"pl-ss": StrictSerializable, "strong-serializable": StrictSerializable,
 	"strong-session-pl-1": StrongSessionReadUncommitted, "strong-session-pl-2": StrongSessionReadCommitted,
 	"sequential-consistency": Sequential, "linearizability": Linearizable,

@@ -297,7 +297,7 @@ func TestEachModelForbidsItsOwnCycles(t *testing.T) {
 	const skew = "1: r x [], append y 1\n 2: r y [], append x 1\n"
 	for _, c := range []struct {
 		text   string
-		allows []Model // all others are violated
+		allows []Model // with those that they imply; all others are violated
 	}{
 		{skew, []Model{
 			ReadUncommitted, ReadCommitted, MonotonicAtomicView, SnapshotIsolation,
@@ -313,7 +313,7 @@ func TestEachModelForbidsItsOwnCycles(t *testing.T) {
 		}},
 	} {
 		for _, m := range byStrength {
-			want := map[bool]Verdict{true: Valid, false: Invalid}[slices.Contains(c.allows, m)]
+			want := map[bool]Verdict{true: Valid, false: Invalid}[slices.ContainsFunc(c.allows, func(a Model) bool { return a.Implies(m) })]
 			result := Check(parse(t, c.text), Options{Model: m})
 			if result.Verdict != want || slices.Contains(result.Violated, m) != (want == Invalid) {
 				t.Errorf("%s\n%v: %v, violated %v", c.text, m, result.Verdict, result.Violated)

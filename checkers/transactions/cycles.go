@@ -96,11 +96,18 @@ var shapes = []struct {
 // processEdges adds the edges between the transactions of each process: from each completed one to the
 // next ones, up to the next completed one.
 func (c *check) processEdges(calls []int32) {
+	c.eachInProcess(calls, func(before, t int32) {
+		c.connect(edge{from: before, to: t, kind: process, key: none, why: none})
+	})
+}
+
+// eachInProcess visits each transaction that follows a completed one in its process, with the last such one.
+func (c *check) eachInProcess(calls []int32, visit func(before, t int32)) {
 	last := make(map[int]int32)
 	for _, t := range calls {
 		p := c.txns[t].Process
 		if before, any := last[p]; any && c.returned(before) < c.txns[t].Call {
-			c.connect(edge{from: before, to: t, kind: process, key: none, why: none})
+			visit(before, t)
 		}
 		if c.txns[t].Type == OK {
 			last[p] = t
@@ -302,7 +309,26 @@ func (c *check) reportCycle(g *csr, nodes []int32, w walk, k, suffix Kind, rules
 	if rulesOut.shape == writeCycle && !c.certain(steps) {
 		rulesOut.shape = readCycle
 	}
+	switch withoutOrder := rulesOut.order == byDependency; {
+	case withoutOrder && k == GSingle:
+		rulesOut.shape = singleCycle
+	case withoutOrder && k == GNonadjacent && isFork(steps):
+		rulesOut.shape = forkCycle
+	}
 	c.report(k+suffix, rulesOut.weakest(), func() Anomaly { return c.explainCycle(k+suffix, steps) })
+}
+
+// isFork reports whether each rw edge of a cycle follows a wr edge. Its reader then saw one commit and not another, so
+// that the cycle is one of commits.
+func isFork(steps []step) bool {
+	previous := steps[len(steps)-1]
+	for _, s := range steps {
+		if s.kind == rw && previous.kind != wr {
+			return false
+		}
+		previous = s
+	}
+	return true
 }
 
 // certain reports whether a cycle of writes rests only on committed transactions and on the order of

@@ -259,7 +259,7 @@ func (c *check) lostUpdates(k int32, read []reading) {
 			n++
 		}
 		if of := read[:n]; n > 1 {
-			c.report(LostUpdate, SnapshotIsolation, func() Anomaly { return c.explainLostUpdate(k, of) })
+			c.report(LostUpdate, ConsistentView, func() Anomaly { return c.explainLostUpdate(k, of) })
 		}
 		read = read[n:]
 	}

@@ -15,7 +15,7 @@ import (
 // decide, because its order leaves fewer choices.
 var searched = [...]Model{
 	StrictSerializable, StrongSnapshotIsolation, StrongSessionSerializable, StrongSessionSnapshotIsolation,
-	Serializable, SnapshotIsolation, StrongSessionReadCommitted, ReadCommitted,
+	Serializable, SnapshotIsolation, Prefix, StrongSessionReadCommitted, ReadCommitted,
 }
 
 // The limits of the search for each model.
@@ -60,10 +60,14 @@ func (c *check) decide() {
 	history, positions := c.polygraph()
 	complete := !slices.ContainsFunc(c.keys, func(k keyIndex) bool { return k.list && k.excluded != "" })
 	var weakest Model // that is refuted
-	var refutation polygraph.Result
+	var explain func() Anomaly
 	for _, m := range searched {
 		if c.violated(m) || c.proved(m) || !m.Implies(model) && !model.Implies(m) {
 			continue
+		}
+		history, positions := history, positions
+		if m == Prefix {
+			history, positions = readsApart(history, positions)
 		}
 		switch result := polygraph.CheckParts(history, c.searchOptions(m)); {
 		case result.Outcome == polygraph.Legal && complete:
@@ -71,7 +75,8 @@ func (c *check) decide() {
 		case result.Outcome == polygraph.Illegal:
 			c.ruleOut(models[m].forbids)
 			if model.Implies(m) {
-				weakest, refutation = m, result
+				weakest = m
+				explain = func() Anomaly { return c.explainNoOrder(result, positions) }
 			}
 		}
 		if c.proved(model) {
@@ -82,7 +87,7 @@ func (c *check) decide() {
 		c.pollInterruption()
 	}
 	if weakest != 0 {
-		c.report(NoOrder, weakest, func() Anomaly { return c.explainNoOrder(refutation, positions) })
+		c.report(NoOrder, weakest, explain)
 	}
 }
 
@@ -103,7 +108,7 @@ func (c *check) proveByCycles() {
 // proved reports whether a proven model implies m.
 func (c *check) proved(m Model) bool {
 	if m == MonotonicAtomicView { // it forbids more than the anomalies that this package looks for
-		m = SnapshotIsolation
+		m = ReadAtomic
 	}
 	return slices.ContainsFunc(c.proven, func(stronger Model) bool { return stronger.Implies(m) })
 }
@@ -115,7 +120,8 @@ func (c *check) searchOptions(m Model) polygraph.Options {
 	forbids := models[m].forbids
 	options := polygraph.Options{
 		Isolation: map[uint8]polygraph.Isolation{
-			readCycle: polygraph.Committed, snapshotCycle: polygraph.Snapshot, anyCycle: polygraph.Serial,
+			readCycle: polygraph.Committed, forkCycle: polygraph.Serial,
+			snapshotCycle: polygraph.Snapshot, anyCycle: polygraph.Serial,
 		}[forbids.shape],
 		Order: map[uint8]polygraph.Order{
 			byDependency: polygraph.AnyOrder, byProcess: polygraph.ProcessOrder, byRealtime: polygraph.RealTime,
@@ -186,6 +192,25 @@ func (c *check) polygraph() (history *polygraph.History, positions []int32) {
 	return history, positions
 }
 
+// readsApart makes two transactions of each: one with its reads, and a later one with its writes. A history satisfies
+// [Prefix] if and only if the result is serializable (Biswas and Enea, OOPSLA 2019).
+func readsApart(whole *polygraph.History, wholePositions []int32) (history *polygraph.History, positions []int32) {
+	history = &polygraph.History{Keys: whole.Keys, Txns: make([]polygraph.Txn, 0, 2*len(whole.Txns))}
+	for i, txn := range whole.Txns {
+		if start := int32(2 * i); len(txn.Reads) > 0 && len(txn.Writes) > 0 {
+			history.Known = append(history.Known, polygraph.Pair{First: start, Second: start + 1, Key: txn.Writes[0].Key})
+		}
+		reads := polygraph.Txn{Process: txn.Process, Call: txn.Call, Return: txn.Call, Reads: txn.Reads}
+		txn.Reads = nil
+		history.Txns = append(history.Txns, reads, txn)
+		positions = append(positions, wholePositions[i], wholePositions[i])
+	}
+	for _, p := range whole.Known {
+		history.Known = append(history.Known, polygraph.Pair{First: 2*p.First + 1, Second: 2*p.Second + 1, Key: p.Key})
+	}
+	return history, positions
+}
+
 func (c *check) countReads(txn *storedTxn) (n int32) {
 	for at := txn.first; at < txn.end; at++ {
 		if c.micro(at).f == opRead {
@@ -248,11 +273,14 @@ func (c *check) explainNoOrder(refutation polygraph.Result, positions []int32) A
 			}
 		},
 		Known: func(p polygraph.Pair) string {
+			if positions[p.First] == positions[p.Second] {
+				return name(p.First) + " reads before it writes"
+			}
 			return fmt.Sprintf("the reads of %s show that %s appended before %s", c.keys[p.Key].name, name(p.First),
 				name(p.Second))
 		},
 	})
-	txns := refutation.Txns()
+	txns := slices.CompactFunc(refutation.Txns(), func(a, b int32) bool { return positions[a] == positions[b] })
 	a := Anomaly{Text: fmt.Sprintf("%s: no order of %d transactions meets all of these conditions:\n  %s",
 		NoOrder, len(txns), strings.Join(clauses, ";\n  "))}
 	for _, t := range txns[:min(len(txns), maxCore)] {

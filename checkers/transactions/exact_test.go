@@ -56,7 +56,7 @@ func repeat(txns []Txn, values int64) {
 }
 
 // The brute force has no definition of the three models that are not always proven. Each of them must be valid if the
-// next stronger one holds, and may be proven only then.
+// next stronger one holds, and may be proven only then, or for MonotonicAtomicView if ReadAtomic holds.
 var nextStronger = map[Model]Model{
 	ReadUncommitted: ReadCommitted, StrongSessionReadUncommitted: StrongSessionReadCommitted,
 	MonotonicAtomicView: SnapshotIsolation,
@@ -77,12 +77,21 @@ func TestEveryModelIsDecidedAsByBruteForce(t *testing.T) {
 		holds[RepeatableRead] = holds[Serializable]
 		holds[ReadCommitted] = readsCommitted(txns, anyOrder)
 		holds[StrongSessionReadCommitted] = readsCommitted(txns, sessionOrder)
+		for _, m := range byVisibility {
+			holds[m] = holds[StrongSessionSnapshotIsolation] || visible(txns, m)
+		}
 		for _, m := range Models() {
 			result := Check(txns, Options{Model: m})
 			ok := result.Proven == holds[m] && (result.Verdict == Invalid) != holds[m]
+			if slices.Contains(byVisibility, m) && result.Verdict != Invalid && !result.Proven {
+				ok = len(result.Unchecked) > 0 || m.Implies(ParallelSnapshotIsolation) // which is not always decided
+			}
 			if stronger, is := nextStronger[m]; is {
 				holds[m] = holds[stronger]
 				ok = result.Proven == holds[m] && (!holds[m] || result.Verdict == Valid)
+			}
+			if m == MonotonicAtomicView && result.Proven {
+				ok = holds[ReadAtomic]
 			}
 			explained := slices.ContainsFunc(result.Anomalies, func(a Anomaly) bool { return m.Implies(a.RulesOut) })
 			if !ok || explained != (result.Verdict == Invalid) {

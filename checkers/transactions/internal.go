@@ -7,7 +7,7 @@ import (
 
 // checkInternal checks each committed transaction by itself: whether it reads its own writes, and
 // whether repeated reads agree. Adya (4.2) requires of every history that a transaction which wrote an
-// object reads its own last write of it; repeatable reads are required from snapshot isolation on.
+// object reads its own last write of it; repeatable reads are required from read atomic on.
 func (c *check) checkInternal() {
 	for k := range c.keys {
 		key := &c.keys[k]
@@ -76,7 +76,7 @@ func (c *check) reportInternal(at int32, when string) {
 }
 
 func (c *check) reportNonRepeatable(at, before int32) {
-	c.report(NonRepeatableRead, SnapshotIsolation, func() Anomaly {
+	c.report(NonRepeatableRead, ReadAtomic, func() Anomaly {
 		t := c.of[at]
 		return Anomaly{
 			Key: c.keyOf(at), Txns: []int{int(t)}, Text: fmt.Sprintf("%s %s, and then %s", c.name(t),

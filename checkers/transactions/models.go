@@ -38,18 +38,35 @@ const (
 	StrongSessionSnapshotIsolation
 	// StrongSnapshotIsolation: the snapshot of a transaction has all that was committed before its call.
 	StrongSnapshotIsolation
+	// ReadAtomic: a transaction sees all writes of another one, or none.
+	ReadAtomic
+	// CausalCerone: ReadAtomic, and a transaction that sees another one also sees all that this one saw.
+	CausalCerone
+	// Causal: CausalCerone, and a transaction sees the earlier ones of its process.
+	Causal
+	// Prefix: a transaction sees a prefix of one order of all commits. It is SnapshotIsolation with lost updates.
+	Prefix
+	// ParallelSnapshotIsolation: CausalCerone, and of two transactions that write the same key, one sees the other. It is
+	// SnapshotIsolation with long forks.
+	ParallelSnapshotIsolation
+	// ConsistentView, Adya's PL-2+, forbids G-single. Without reads by a predicate that is ParallelSnapshotIsolation.
+	ConsistentView
 )
 
 // strength is what a model forbids: cycles up to a shape, which may use the order of processes or of real time.
 type strength struct{ shape, order uint8 }
 
 // The shapes of cycles, by the weakest model that forbids them without an order. Anomalies that are no cycles count as
-// the worst cycle that the same models forbid.
+// the worst cycle that the same models forbid. A shape has a bit of its own, and those of the worse shapes.
 const (
-	writeCycle    uint8 = 1 + iota // ReadUncommitted
-	readCycle                      // ReadCommitted
-	snapshotCycle                  // SnapshotIsolation
-	anyCycle                       // Serializable
+	writeCycle     uint8 = 1                              // ReadUncommitted
+	readCycle            = 1<<1 | writeCycle              // ReadCommitted
+	fracturedCycle       = 1<<2 | readCycle               // ReadAtomic
+	causalCycle          = 1<<3 | fracturedCycle          // CausalCerone
+	forkCycle            = 1<<4 | causalCycle             // Prefix
+	singleCycle          = 1<<5 | causalCycle             // ConsistentView
+	snapshotCycle        = 1<<6 | forkCycle | singleCycle // SnapshotIsolation
+	anyCycle             = 1<<7 | snapshotCycle           // Serializable
 )
 
 // The orders that a cycle may use.
@@ -76,13 +93,20 @@ var models = [...]struct {
 	StrongSessionReadCommitted:     {"strong-session-read-committed", strength{readCycle, byProcess}},
 	StrongSessionSnapshotIsolation: {"strong-session-snapshot-isolation", strength{snapshotCycle, byProcess}},
 	StrongSnapshotIsolation:        {"strong-snapshot-isolation", strength{snapshotCycle, byRealtime}},
+	ReadAtomic:                     {"read-atomic", strength{fracturedCycle, byDependency}},
+	CausalCerone:                   {"causal-cerone", strength{causalCycle, byDependency}},
+	Causal:                         {"causal", strength{causalCycle, byProcess}},
+	Prefix:                         {"prefix", strength{forkCycle, byDependency}},
+	ParallelSnapshotIsolation:      {"parallel-snapshot-isolation", strength{singleCycle, byDependency}},
+	ConsistentView:                 {"consistent-view", strength{singleCycle, byDependency}},
 }
 
 // byStrength lists the models, each after those that it implies.
 var byStrength = [...]Model{
-	ReadUncommitted, ReadCommitted, MonotonicAtomicView, SnapshotIsolation, RepeatableRead, Serializable,
-	StrongSessionReadUncommitted, StrongSessionReadCommitted, StrongSessionSnapshotIsolation, StrongSessionSerializable,
-	StrongSnapshotIsolation, StrictSerializable,
+	ReadUncommitted, ReadCommitted, MonotonicAtomicView, ReadAtomic, CausalCerone, Prefix, ConsistentView,
+	ParallelSnapshotIsolation, SnapshotIsolation, RepeatableRead, Serializable,
+	StrongSessionReadUncommitted, StrongSessionReadCommitted, Causal, StrongSessionSnapshotIsolation,
+	StrongSessionSerializable, StrongSnapshotIsolation, StrictSerializable,
 }
 
 // Models returns all models, each after those that it implies.
@@ -90,7 +114,7 @@ func Models() []Model { return slices.Clone(byStrength[:]) }
 
 // forbids reports whether a model with the strength s forbids what one with the strength other forbids.
 func (s strength) forbids(other strength) bool {
-	return s.shape >= other.shape && s.order >= other.order
+	return s.shape&other.shape == other.shape && s.order >= other.order
 }
 
 // Implies reports whether m forbids every anomaly of this package that weaker forbids.
@@ -168,6 +192,10 @@ const (
 	DirtyUpdate Kind = "dirty-update"
 	// LostUpdate: two transactions read the same version of a key and both wrote the key.
 	LostUpdate Kind = "lost-update"
+	// FracturedRead: a transaction read a write of another one, and missed another of its writes.
+	FracturedRead Kind = "fractured-read"
+	// CausalityViolation: a transaction missed a write that precedes it through a chain of reads, or in its process.
+	CausalityViolation Kind = "causality-violation"
 	// G0 is a cycle of write dependencies (ww).
 	G0 Kind = "G0"
 	// G1c is a cycle of write and read dependencies (ww, wr).

@@ -233,6 +233,7 @@ func (h *History) Check(options Options) Result {
 	c.cycles()
 	c.graph = graph{} // the search for an order can use its memory
 	c.used = withoutGraph
+	c.checkVisibility()
 	c.decide()
 	return c.finish()
 }
