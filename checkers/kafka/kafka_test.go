@@ -73,7 +73,7 @@ func TestEachViolationIsFoundBesideWhatIsAllowed(t *testing.T) {
 			2 poll ok [["poll","",null]] [["poll","k",[0,5]]]
 			3 poll ok [["poll","",null]] [["poll","k",[3,6]]]
 			2 poll ok [["poll","",null]] [["poll","k",[5,7]]]
-			2 txn ok [["poll","",null],["poll","",null]] [["poll","k",[5,7]],["poll","k",[0,5]]]`, ""},
+			2 txn ok [["poll","",null],["poll","",null]] [["poll","k",[5,7]],["poll","k",[0,5]],["rebalance","k",null]]`, ""},
 		{two + `2 subscribe ok [["subscribe","k",null]] []
 			2 poll ok [["poll","",null]] [["poll","k",[3,6]],["poll","k",[0,5]]]`, "nonmonotonic poll"},
 		{two + `2 assign ok [["assign","k",null]] []
@@ -113,6 +113,10 @@ func TestEachViolationIsFoundBesideWhatIsAllowed(t *testing.T) {
 		if (result.Verdict == checkers.Valid) != (c.kind == "") || c.kind != "" && evidence.Counts[c.kind] == 0 {
 			t.Errorf("%s\nwant %q: %s: %s", c.text, c.kind, result.Verdict, result.Summary)
 		}
+	}
+	unpolled := &checkers.Run{History: historyOf(t, two+"*2 poll ok "+end)}
+	if result := (Checker{Limits: checkers.Limits{RequireComplete: true}}).Check(t.Context(), unpolled); result.Verdict != checkers.Unknown {
+		t.Errorf("of a message that may be lost, if the check must be complete: %s", result.Verdict)
 	}
 	if result := (Checker{}).Check(t.Context(), &checkers.Run{}); result.Verdict != checkers.Unknown {
 		t.Errorf("of nothing: %s", result.Verdict)

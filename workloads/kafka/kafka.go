@@ -64,8 +64,8 @@ func (w *Workload) Fits(client any) error {
 }
 
 // Checkers returns the checker of the logs.
-func (w *Workload) Checkers(checkers.Limits) []checkers.Checker {
-	return []checkers.Checker{kafka.Checker{}}
+func (w *Workload) Checkers(limits checkers.Limits) []checkers.Checker {
+	return []checkers.Checker{kafka.Checker{Limits: limits}}
 }
 
 // Perform performs one operation once. A final poll takes as many requests as the node needs for all messages.

@@ -1,0 +1,68 @@
+package kafka
+
+import (
+	"slices"
+
+	"github.com/capsize-raft/capsize/histories"
+)
+
+// endings is the number of final polls of a node or a process that must find the end of a log without an acknowledged
+// message before it counts as unseen. A single one proves little, because a consumer fetches in the background.
+const endings = 5
+
+// rereading is a consumer that has assigned itself logs from their beginning.
+type rereading struct {
+	keys  []string
+	empty []*histories.Operation // its successful polls since it last got a message
+}
+
+// findFinalPolls notes which logs were polled to their end. Capsize marks its final polls. Jepsen does not, but its
+// consumers assign themselves all logs from the beginning, and poll until they have every message or their time ends.
+// So a log counts as drained if the last polls of such a consumer returned nothing.
+func (c *check) findFinalPolls(ops []histories.Operation) {
+	consumers := make(map[int]*rereading) // by process
+	var all []*rereading
+	for i := range ops {
+		op := &ops[i]
+		returned, _ := op.Output.Micros()
+		for _, m := range returned {
+			if m.F == Poll && op.Final && op.Type == histories.OK && m.Value.IsNil() {
+				c.log(m.Key).ended[op.Node]++
+			}
+		}
+		asked, _ := op.Input.Micros()
+		switch r := consumers[op.Process]; {
+		case op.F == Assign && op.Type == histories.OK:
+			consumers[op.Process] = &rereading{keys: rewound(asked)}
+			all = append(all, consumers[op.Process])
+		case op.F == Assign || op.F == Subscribe:
+			delete(consumers, op.Process)
+		case r == nil || len(r.keys) == 0:
+		case len(entries(op.Output, Poll)) > 0:
+			r.empty = nil
+		case op.Type == histories.OK && slices.ContainsFunc(asked, func(m histories.Micro) bool { return m.F == Poll }):
+			r.empty = append(r.empty, op)
+		}
+	}
+	for _, r := range all {
+		if len(r.empty) < endings {
+			continue
+		}
+		first := r.empty[len(r.empty)-endings]
+		for _, key := range r.keys {
+			if l := c.log(key); l.drained == nil || first.Invoked > l.drained.Invoked {
+				l.drained = first
+			}
+		}
+	}
+}
+
+// rewound returns the keys that an assignment polls from the beginning.
+func rewound(assigned []histories.Micro) (keys []string) {
+	for _, m := range assigned {
+		if m.Value.Equal(histories.Int(0)) {
+			keys = append(keys, m.Key)
+		}
+	}
+	return keys
+}
