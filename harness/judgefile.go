@@ -105,7 +105,7 @@ func (o FileOptions) withLimits(plan *Plan) error {
 }
 
 // open validates the options and reads the history. The caller must close it.
-func (o FileOptions) open(ctx context.Context, path string, maxEvents int) (*historyfile.History, error) {
+func (o FileOptions) open(ctx context.Context, path string, maxEvents int) (*historyfile.File, error) {
 	plan := DefaultPlan()
 	if err := o.withLimits(&plan); err != nil {
 		return nil, err
@@ -230,6 +230,9 @@ func (o FileOptions) evidence(ctx context.Context, path string) ([]checkers.Chec
 		return nil, nil, err
 	}
 	defer h.Close()
+	if h.Tests() > 1 {
+		return nil, nil, InvalidValue("FILE", path, "the log of a single test with --orders")
+	}
 	return h.Checkers(), &checkers.Run{History: h.Events()}, nil
 }
 

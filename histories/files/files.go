@@ -32,6 +32,8 @@ func Scan(path string, yield func(*histories.Event) error) (truncated string, er
 type Reader struct {
 	Mapping reading.Mapping
 	Sorted  bool // as in [jepsen.Reader]
+	// NextTest is as in [jepsen.Reader].
+	NextTest func(ended reading.Report) error
 	// Progress is called after every few MiB of text. An error ends the scan. Nil: none.
 	Progress func() error
 }
@@ -77,7 +79,7 @@ func (r Reader) Scan(path string, yield func(*histories.Event) error) (report re
 	case jepsenJSON:
 		return jepsen.Reader{Syntax: jepsen.JSON, Mapping: r.Mapping, Sorted: r.Sorted}.Scan(watched, yield)
 	case jepsenLog:
-		return jepsen.Reader{Syntax: jepsen.Log, Mapping: r.Mapping}.Scan(watched, yield)
+		return jepsen.Reader{Syntax: jepsen.Log, Mapping: r.Mapping, NextTest: r.NextTest}.Scan(watched, yield)
 	}
 	return jepsen.Reader{Mapping: r.Mapping, Sorted: r.Sorted}.Scan(watched, yield)
 }
@@ -200,6 +202,8 @@ func formatOf(head []byte) format {
 		return jepsenJSON
 	case inner != "" && strings.ContainsAny(inner[:1], "0123456789:"), bytes.Contains(head, []byte("INFO")),
 		bytes.Contains(head, []byte("\t:invoke\t")):
+		return jepsenLog
+	case len(head) == peeked && inner != "" && !strings.ContainsAny(inner[:1], "(#;,"): // a build tool may print much first
 		return jepsenLog
 	}
 	return jepsenEDN

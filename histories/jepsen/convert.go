@@ -33,6 +33,10 @@ type converter struct {
 	microKeys forms.Keys // within transactions
 	order     orderWatch
 	uninvoked bool // the history has only completions
+
+	skippedLines int    // of a log, before the text of this test
+	unordered    string // see [reading.Report]
+	hasSet       bool   // the value of the current operation has a set with several elements
 }
 
 // invocation is an open operation.
@@ -88,6 +92,7 @@ func (c *converter) add(o *op) error {
 		if err := c.operation(o, e); err != nil {
 			return fmt.Errorf("read a Jepsen history: line %d: %w", o.line, err)
 		}
+		c.watchSets(o, e)
 	}
 	c.count, c.last = c.count+1, e.Time
 	return c.yield(e)
@@ -101,6 +106,16 @@ func (c *converter) watchOrder(o *op) {
 		}
 	}
 	c.order.add(o)
+}
+
+// watchSets notes the first set that stands where a checker may take the order of a list for a fact.
+func (c *converter) watchSets(o *op, e *histories.Event) {
+	isResult := e.Type == histories.OK && (e.F == "read" || e.F == checkTxn)
+	isArgument := e.Type == histories.Invoke && (e.F == "cas" || e.F == "transfer")
+	if c.hasSet && c.unordered == "" && (isResult || isArgument) {
+		c.unordered = fmt.Sprintf("the value %.100s in line %d", &o.value, o.line)
+	}
+	c.hasSet = false
 }
 
 func (c *converter) operation(o *op, e *histories.Event) error {
@@ -123,6 +138,9 @@ func (c *converter) operation(o *op, e *histories.Event) error {
 		}
 		e.F = begun.f
 		return err
+	}
+	if err == nil && begun.f == checkTxn && hasOffsets(e.Value) {
+		return nil // what a transaction on logs has seen is evidence, whether or not it has committed
 	}
 	// The value may repeat the argument, be the reason, or be anything.
 	repeatsArgument := err == nil && e.F == begun.f && e.Key == begun.key && e.Value.Equal(begun.value)
@@ -227,13 +245,16 @@ func (c *converter) convert(o *op, e *histories.Event, begun *invocation) (err e
 		return err
 	}
 	if o.F == "assign" || o.F == "subscribe" {
-		e.Value = assigned(o.F, value, &o.offsets)
+		e.Value = assigned(o, value)
 		return nil
 	}
 	if transaction(o.F, value) {
 		e.F = checkTxn
 		if e.Value, err = c.transaction(value.Items, e.Key); o.offsets.Kind == edn.Map {
 			e.Value = pollsFrom(&o.offsets)
+		}
+		if begun != nil {
+			e.Value = withRebalances(e.Value, o, value)
 		}
 		e.Key = ""
 		return err
@@ -294,6 +315,7 @@ const checkTxn = "txn"
 // value converts any value. Lists and sets have the integers of their elements.
 func (c *converter) value(v *edn.Value) histories.Value {
 	if v.Sequence() || v.Kind == edn.Set {
+		c.hasSet = c.hasSet || v.Kind == edn.Set && len(v.Items) > 1
 		return forms.List(v)
 	}
 	return c.single(v)

@@ -52,6 +52,9 @@ type Reader struct {
 	// Sorted orders the operations by :index, or by :time if some have no index, instead of by their lines. That needs
 	// all of them in memory.
 	Sorted bool
+	// NextTest is called between two tests of a log, with the report on the one that has ended. The events of the next
+	// one are a history of their own. Nil: a second test is an error.
+	NextTest func(ended reading.Report) error
 }
 
 func (h Reader) all(r io.Reader) ([]histories.Event, error) {
@@ -64,6 +67,9 @@ func (h Reader) all(r io.Reader) ([]histories.Event, error) {
 
 // Scan is like the function [Scan], and also reports how it read the history.
 func (h Reader) Scan(r io.Reader, yield func(*histories.Event) error) (reading.Report, error) {
+	if h.Syntax == Log {
+		return h.scanLog(r, yield)
+	}
 	c := newConverter(h, yield)
 	if err := c.scan(r); err != nil {
 		return reading.Report{}, err
@@ -91,14 +97,16 @@ type op struct {
 	histories.Event
 	value       edn.Value
 	offsets     edn.Value
-	anonymous   bool   // it has no :process
-	logged      bool   // it is from a log, which may begin in the middle
-	name        string // its :f in the file
-	processName string // of a process that is no client
-	errorKind   string // the first element of its error, as in [:timeout "n1"]
-	index       int64  // its :index in the file
-	timed       bool   // it has a :time
-	mismatch    bool   // the mapping says that it is a compare-and-swap that found another value
+	rebalanced  []string // the keys in its :rebalance-log
+	rewinds     bool     // it has :seek-to-beginning?
+	anonymous   bool     // it has no :process
+	logged      bool     // it is from a log, which may begin in the middle
+	name        string   // its :f in the file
+	processName string   // of a process that is no client
+	errorKind   string   // the first element of its error, as in [:timeout "n1"]
+	index       int64    // its :index in the file
+	timed       bool     // it has a :time
+	mismatch    bool     // the mapping says that it is a compare-and-swap that found another value
 	line        int
 	size        int // forms within it
 }
@@ -154,6 +162,10 @@ func (c *converter) fill(o *op, form *edn.Value) (err error) {
 			o.value = *value
 		case "offsets": // see logsOf
 			o.offsets = *value
+		case "seek-to-beginning?":
+			o.rewinds = value.Kind == edn.Bool && value.Int == 1
+		case "rebalance-log":
+			o.rebalanced = rebalancedIn(value)
 		}
 		if err != nil {
 			return err

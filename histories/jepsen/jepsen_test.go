@@ -330,7 +330,18 @@ func FuzzRead(f *testing.F) {
 	})
 }
 
+func TestTheHistoriesOfTwoTestsAreNotJoined(t *testing.T) {
+	const test = "Running test:\n0 :invoke :read nil\n"
+	if events, err := ReadLog(strings.NewReader(test + "Running test:\n")); err != nil || len(events) != 1 {
+		t.Errorf("one test: %v, %v", events, err)
+	}
+	if _, err := ReadLog(strings.NewReader(test + test)); err == nil || !strings.Contains(err.Error(), "line 4 belongs to a second test") {
+		t.Errorf("two tests: %v", err)
+	}
+}
+
 func FuzzReadLog(f *testing.F) {
+	f.Add([]byte("jepsen.util 0 :invoke :read nil\nRun complete, writing\n0 :ok :read 1\nRunning test:\n"))
 	f.Add([]byte("INFO  jepsen.util - 4\t:invoke\t:cas\t[1 2]\n4\t:fail\t:cas\t[1 2]\tno (such] key\n"))
 	f.Fuzz(func(t *testing.T, data []byte) {
 		if events, err := ReadLog(bytes.NewReader(data)); err == nil && histories.Validate(events) != nil {

@@ -10,6 +10,18 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 )
 
+func TestWhatAFailedPollHasSeenIsReadAndWritten(t *testing.T) {
+	const seen = `:value [[:poll {"a" [[3 7]]}]]`
+	events, err := Read(strings.NewReader("{:type :invoke, :process 0, :value [[:poll]]} {:type :fail, :process 0, " + seen + "}"))
+	var text bytes.Buffer
+	if err == nil {
+		err = Write(&text, events)
+	}
+	if err != nil || !strings.Contains(text.String(), seen) {
+		t.Errorf("%s, %v", &text, err)
+	}
+}
+
 func TestLogsAreWrittenAsJepsenDoes(t *testing.T) {
 	micro := func(f, key string, value histories.Value) histories.Micro {
 		return histories.Micro{F: f, Key: key, Value: value}

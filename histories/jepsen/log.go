@@ -13,22 +13,23 @@ import (
 	"github.com/capsize-raft/capsize/histories/jepsen/edn"
 )
 
-// ReadLog reads the operations in a console log of Jepsen, or in its history.txt. It ignores other lines and
-// completions without an invoke. Each line counts as a millisecond.
+// ReadLog reads the operations in a console log of Jepsen, or in its history.txt. It ignores other lines, the
+// analysis after the history, and completions without an invoke. Each line counts as a millisecond. A log of several
+// tests needs [Reader.NextTest].
 func ReadLog(r io.Reader) ([]histories.Event, error) { return Reader{Syntax: Log}.all(r) }
 
 const maxLine = 16 << 20
 
-// logReader reads the operations in a console log of any age ("INFO  jepsen.util - 4 :invoke :cas [1 2]"), in
-// jepsen.log, and in history.txt: process, type, function, then value and error in EDN.
+// logReader reads the operations that a [console] has found in a log of any age ("INFO  jepsen.util - 4 :invoke :cas
+// [1 2]"), or in history.txt: process, type, function, then value and error in EDN.
 type logReader struct {
 	lines  *bufio.Scanner
 	forms  *edn.Reader
 	number int // of the last line
 }
 
-func newLogReader(r io.Reader, forms *edn.Reader) *logReader {
-	l := &logReader{lines: bufio.NewScanner(r), forms: forms}
+func newLogReader(r io.Reader, forms *edn.Reader, skippedLines int) *logReader {
+	l := &logReader{lines: bufio.NewScanner(r), forms: forms, number: skippedLines}
 	l.lines.Buffer(make([]byte, 1<<16), maxLine)
 	return l
 }
@@ -37,7 +38,7 @@ func newLogReader(r io.Reader, forms *edn.Reader) *logReader {
 func (l *logReader) next(o *op) error {
 	for l.lines.Scan() {
 		l.number++
-		if line := operationIn(l.lines.Bytes()); line != nil && l.lines.Err() == nil {
+		if line := l.lines.Bytes(); len(line) > 0 && l.lines.Err() == nil {
 			*o = op{logged: true, line: l.number, index: noIndex}
 			o.Time = time.Duration(l.number) * time.Millisecond
 			return l.fill(o, line)

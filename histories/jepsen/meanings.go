@@ -131,7 +131,8 @@ func (m *meanings) noteOperation(name, meaning string) error {
 var fieldMeanings = map[string]string{
 	"type": "outcome", "f": "operation", "process": "process", "time": "time", "error": "error", "node": "node",
 	"key": "key", "stale": "stale", "final": "final", "final?": "final", "refused": "refused", "revision": "revision",
-	"value": "value", "offsets": "offsets", "index": "index",
+	"value": "value", "offsets": "offsets", "index": "index", "seek-to-beginning?": "seek-to-beginning?",
+	"rebalance-log": "rebalance-log",
 }
 
 // field returns the meaning of a field at a position in its operation.
@@ -182,7 +183,7 @@ func (c *converter) report() reading.Report {
 	r := reading.Report{
 		Format:   [...]string{EDN: "Jepsen's EDN", JSON: "Jepsen's JSON", Log: "Jepsen's log"}[c.reader.Syntax],
 		Mapping:  reading.Mapping{Operations: c.operations, Input: c.fields, Output: c.output, Outcomes: c.outcomes},
-		Disorder: c.order.disorder, Jepsen: true, Uninvoked: c.uninvoked,
+		Disorder: c.order.disorder, Unordered: c.unordered, Jepsen: true, Uninvoked: c.uninvoked,
 	}
 	if c.reader.Syntax == Log {
 		r.Notes = append(r.Notes, "an operation is a line that ends with process, type, function, value and error")

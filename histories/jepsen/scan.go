@@ -46,7 +46,7 @@ func (c *converter) each(r io.Reader, visit func(*op) error) error {
 	source.ByValue = true
 	next := func(o *op) error { return c.next(source, o) }
 	if c.reader.Syntax == Log {
-		next = newLogReader(r, source).next
+		next = newLogReader(r, source, c.skippedLines).next
 	} else if _, err := source.Enter(); err != nil {
 		return fmt.Errorf("read a Jepsen history: %w", err)
 	}
@@ -208,7 +208,8 @@ func invocationFor(completion *op) op {
 			Process: completion.Process, F: completion.F, Key: completion.Key, Node: completion.Node,
 			Stale: completion.Stale, Final: completion.Final,
 		},
-		value: completion.value, offsets: completion.offsets, line: completion.line, index: noIndex,
+		value: completion.value, offsets: completion.offsets, rewinds: completion.rewinds,
+		line: completion.line, index: noIndex,
 	}
 }
 

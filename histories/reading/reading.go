@@ -30,6 +30,10 @@ type Report struct {
 	Truncated string `json:"truncated,omitempty"`
 	// Disorder describes the first operation whose index or time contradicts the order of the lines, which was used.
 	Disorder string `json:"disorder,omitempty"`
+	// Unordered describes the first set that stands for a list, such as the result of a read. Its elements were sorted.
+	Unordered string `json:"-"`
+	// Line is the number of the line with the first operation of a test in a log.
+	Line int `json:"-"`
 	// Uninvoked is set if the file has only completions, so that it does not show when operations began.
 	Uninvoked bool `json:"uninvoked,omitempty"`
 	// Jepsen is set for all of Jepsen's formats, which Maelstrom writes as well.

@@ -2,6 +2,7 @@
 package forms
 
 import (
+	"slices"
 	"strconv"
 
 	"github.com/capsize-raft/capsize/histories"
@@ -19,11 +20,14 @@ func Integer(v *edn.Value) int64 {
 	return histories.Word(v.Canonical().String())
 }
 
-// List returns the elements of a list or a set.
+// List returns the elements of a list, or those of a set in ascending order, whichever order it was printed in.
 func List(v *edn.Value) histories.Value {
 	list := make([]int64, len(v.Items))
 	for i := range v.Items {
 		list[i] = Integer(&v.Items[i])
+	}
+	if v.Kind == edn.Set {
+		slices.Sort(list)
 	}
 	return histories.Ints(list...)
 }

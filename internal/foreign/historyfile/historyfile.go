@@ -1,15 +1,12 @@
 // Package historyfile judges a history that is in a file instead of a run directory, and may be of another tool.
 //
 // [Open] reads the file once, and chooses the workload from all of its operations. If the verdict would depend on a
-// guess, it returns a [Refusal] that says what the user must state. [History.Judge] runs the checkers of the workload,
-// and reports how the file was read.
+// guess, it returns a [Refusal] that says what the user must state. [File.Judge] runs the checkers of the workload,
+// and reports how the file was read. Each test of a console log is a history of its own.
 package historyfile
 
 import (
-	"context"
-	"errors"
 	"fmt"
-	"maps"
 	"os"
 	"runtime"
 	"slices"
@@ -23,7 +20,6 @@ import (
 	"github.com/capsize-raft/capsize/histories/files"
 	"github.com/capsize-raft/capsize/histories/jepsen"
 	"github.com/capsize-raft/capsize/histories/reading"
-	"github.com/capsize-raft/capsize/internal/base/memory"
 	"github.com/capsize-raft/capsize/internal/foreign/stores"
 	"github.com/capsize-raft/capsize/workloads/bank"
 	"github.com/capsize-raft/capsize/workloads/eventual"
@@ -74,49 +70,40 @@ type History struct {
 	content     *content
 	completions completions
 	checkers    []checkers.Checker
-	sorted      bool // its operations are in the order of their indices or times, not of their lines
 }
 
 // largeFile is the size from which a history moves to the temporary file at once, because it would do so anyway.
 const largeFile = 8 << 20
 
-// Open reads the history in a file, or in the directory of a test by Jepsen or etcd. The caller must close it.
-func Open(ctx context.Context, path string, o Options) (*History, error) {
-	if o.Workload != "" && !slices.Contains(o.Workloads, o.Workload) && !slices.Contains(imported, o.Workload) {
-		return nil, invalid("workload", o.Workload, "one of "+o.workloads())
-	}
-	collector := memory.Begin(o.Limits.Memory) // so that garbage does not double what reading needs
-	defer collector.End()
-	return open(ctx, &History{source: path, options: o})
-}
-
-// open reads a history that has only its source and its options.
-func open(ctx context.Context, h *History) (*History, error) {
-	h.max = h.options.MaxEvents
-	h.content = newContent()
-	if info, err := os.Stat(h.source); err == nil && info.Size() > largeFile {
+// newHistory returns an empty history, and the function that adds its events. [History.finish] must follow the last.
+func newHistory(path string, o Options) (*History, func(*histories.Event) error) {
+	h := &History{source: path, options: o, content: newContent()}
+	h.max = o.MaxEvents
+	if info, err := os.Stat(path); err == nil && info.Size() > largeFile {
 		h.max = min(h.max, keptEvents)
 	}
-	limit := newMemoryLimit(ctx, h.options.Limits.Memory)
-	err := h.read(limit)
-	if err == nil {
-		err = h.chooseWorkload()
+	keep := h.add
+	if o.Initial != "" {
+		keep = histories.Beginning(valueOf(o.Initial), keep)
 	}
-	if err == nil {
-		err = h.prepare(limit)
+	return h, func(e *histories.Event) error {
+		if e.Process >= 0 {
+			if err := h.content.add(e); err != nil {
+				return err
+			}
+			h.completions.add(e)
+		}
+		return keep(e)
 	}
-	if err != nil {
-		h.Close()
-		return nil, err
-	}
-	return h, nil
 }
 
-// Close removes the temporary file.
-func (h *History) Close() { h.remove() }
-
-// Workload returns the workload. It is empty if the history has only the terms of nodes.
-func (h *History) Workload() string { return h.report.Workload }
+// finish takes the report on how the events were read.
+func (h *History) finish(report reading.Report) error {
+	h.report = report
+	h.content.written = nil
+	h.foreign = report.Format != files.OwnFormat
+	return h.end()
+}
 
 // Events returns the events, or the first ones of a history that is checked from a file.
 func (h *History) Events() []histories.Event { return h.events }
@@ -125,47 +112,6 @@ func (h *History) Events() []histories.Event { return h.events }
 func (h *History) Checkers() []checkers.Checker { return h.checkers }
 
 func (h *History) note(text string) { h.report.Notes = append(h.report.Notes, text) }
-
-func (h *History) read(limit *memoryLimit) (err error) {
-	keep := h.add
-	reader := files.Reader{Mapping: h.options.Mapping, Sorted: h.sorted, Progress: limit.check}
-	if initial := h.options.Initial; initial != "" {
-		keep = histories.Beginning(valueOf(initial), keep)
-		reader.Mapping.Outcomes = map[string]string{reading.ZeroRead: "ok"} // the user has said what 0 is
-		maps.Copy(reader.Mapping.Outcomes, h.options.Mapping.Outcomes)
-	}
-	h.report, err = reader.Scan(h.source, func(e *histories.Event) error {
-		if e.Process >= 0 {
-			if err := h.content.add(e); err != nil {
-				return err
-			}
-			h.completions.add(e)
-		}
-		return keep(e)
-	})
-	h.content.written = nil
-	h.foreign = h.report.Format != files.OwnFormat
-	if err == nil {
-		err = h.end()
-	}
-	switch {
-	case err == nil:
-		return h.checkMapping()
-	case errors.Is(err, errTemporary) || limit.ctx.Err() != nil:
-		return err
-	}
-	return &Refusal{Reason: fmt.Sprintf("%s: %v", h.source, err)}
-}
-
-// checkMapping refuses a mapping with an entry that had no effect, because the user expects one.
-func (h *History) checkMapping() error {
-	unmatched := h.options.Mapping.Unmatched(h.report.Mapping)
-	if len(unmatched) == 0 {
-		return nil
-	}
-	return &Refusal{Reason: fmt.Sprintf("%s: nothing in the history matches %s of the mapping: correct or remove that",
-		h.source, strings.Join(unmatched, ", "))}
-}
 
 // valueOf returns the value that a user means: an integer, or a text.
 func valueOf(text string) int64 {
@@ -210,8 +156,11 @@ const bytesPerEvent = 20
 // madeFromEvents are the workloads whose checkers are made from all events.
 var madeFromEvents = []string{accounts, etcd, mutex, reentrantMutex}
 
-// prepare selects the checkers, and gives the events the form that these need.
+// prepare selects the workload and its checkers, and gives the events the form that these need.
 func (h *History) prepare(limit *memoryLimit) (err error) {
+	if err := h.chooseWorkload(); err != nil {
+		return err
+	}
 	workload := h.report.Workload
 	if h.options.Initial != "" {
 		h.note("registers begin with " + h.options.Initial)
@@ -284,6 +233,10 @@ func (h *History) checkersOf(workload string) ([]checkers.Checker, error) {
 	case eventual.Broadcast, eventual.GSet:
 		if h.foreign {
 			return eventual.ImportedCheckers(), o.Promise(nil, workload)
+		}
+	case "kafka":
+		if h.foreign {
+			return []checkers.Checker{wholeLogs{}}, o.Promise(nil, workload)
 		}
 	case multiRegister:
 		if o.Consistency == "" || o.Consistency == string(consistency.StrictSerializable) {

@@ -16,16 +16,14 @@ import (
 	"github.com/capsize-raft/capsize/checkers/transactions"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/histories/reading"
-	"github.com/capsize-raft/capsize/internal/base/memory"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/run/verdict"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
+	"github.com/capsize-raft/capsize/workloads/eventual"
 )
 
-// Judge runs the checkers. It returns a [Refusal] if the verdict turns out to depend on a guess.
-func (h *History) Judge(ctx context.Context) (*rundir.Judgement, error) {
-	collector := memory.Begin(h.options.Limits.Memory) // some checkers have no limits of their own
-	defer collector.End()
+// decide runs the checkers. It returns a [Refusal] if the verdict turns out to depend on a guess.
+func (h *History) decide(ctx context.Context) (*rundir.Judgement, error) {
 	j, err := h.judge(ctx)
 	if err != nil {
 		return nil, err
@@ -54,7 +52,7 @@ func (h *History) refuseIfOrderMatters(ctx context.Context, byLines rundir.Statu
 	if info, err := os.Stat(h.source); err != nil || !info.IsDir() && !info.Mode().IsRegular() {
 		return refusal("it cannot be read a second time to compare both orders")
 	}
-	sorted, err := open(ctx, &History{source: h.source, options: h.options, sorted: true})
+	sorted, err := open(ctx, h.source, h.options, true)
 	if errors.As(err, new(*Refusal)) {
 		return refusal(fmt.Sprintf("the sorted operations cannot be checked (%v)", err))
 	}
@@ -109,6 +107,9 @@ func (h *History) judge(ctx context.Context) (*rundir.Judgement, error) {
 	return j, nil
 }
 
+// withoutOrder are the workloads whose reads return sets.
+var withoutOrder = []string{"set", eventual.GSet, eventual.Broadcast}
+
 // applicable returns the checkers that can judge the history.
 func (h *History) applicable() []checkers.Checker {
 	all := slices.Clone(h.checkers)
@@ -116,6 +117,13 @@ func (h *History) applicable() []checkers.Checker {
 		all = []checkers.Checker{undecidable{
 			name: "operations",
 			why:  "the workload does not know the operation " + strings.Join(names, ", ") + "; --mapping gives it a meaning",
+		}}
+	}
+	if h.report.Unordered != "" && !slices.Contains(withoutOrder, h.report.Workload) {
+		all = []checkers.Checker{undecidable{
+			name: "sets",
+			why: fmt.Sprintf("%s has a set, but the workload %s needs the order of a list, which a set does not have",
+				h.report.Unordered, h.report.Workload),
 		}}
 	}
 	if h.report.Uninvoked && slices.ContainsFunc(all, needsRealTime) {
