@@ -7,7 +7,6 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
@@ -38,8 +37,8 @@ func (t *trial) mistake(results []checkers.Result) mistake {
 	}
 	return mistake{
 		title: "The nodes are probably no cluster, or `status` is wrong",
-		text: fmt.Sprintf("%s all lead %s without any fault, so they are probably no cluster, or their roles are read "+
-			"wrongly: check the peers in `start`, `status.leader` and `leader-line`", lists.And(t.Facts.Nodes), when),
+		text: fmt.Sprintf("all %d nodes lead %s without any fault, so they are probably no cluster, or their roles are "+
+			"read wrongly: check the peers in `start`, `status.leader` and `leader-line`", len(t.Facts.Nodes), when),
 	}
 }
 

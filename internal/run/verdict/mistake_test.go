@@ -34,12 +34,12 @@ func TestAWrongSetupLeavesNoVerdictOnTheSystem(t *testing.T) {
 		"no mistake":                   {nil, checkers.Invalid, nil, ""},
 		"a template fails":             {template, checkers.Valid, nil, "env[0]"},
 		"the same with a violation":    {template, checkers.Invalid, nil, "env[0]"},
-		"all nodes lead":               {leading(1), checkers.Invalid, nil, "n1, n2 and n3 all lead term 1"},
+		"all nodes lead":               {leading(1), checkers.Invalid, nil, "all 3 nodes lead term 1"},
 		"all lead after a fault":       {append(fault, leading(1)...), checkers.Invalid, nil, ""},
 		"two of three lead":            {append(events{status("n3", "follower", 1)}, leading(1)...), checkers.Invalid, nil, ""},
-		"all lead without terms":       {leading(0), checkers.Invalid, nil, "all lead at once"},
+		"all lead without terms":       {leading(0), checkers.Invalid, nil, "lead at once"},
 		"the same without a violation": {leading(0), checkers.Valid, nil, ""},
-		"all log the first term":       {nil, checkers.Invalid, logged(1, 1), "all lead term 1"},
+		"all log the first term":       {nil, checkers.Invalid, logged(1, 1), "lead term 1"},
 		"all log a later term":         {nil, checkers.Invalid, logged(1, 4), ""},
 	} {
 		run := &rundir.Run{Facts: rundir.Facts{Nodes: []string{"n1", "n2", "n3"}}, History: &histories.History{Events: c.events}}
