@@ -151,7 +151,7 @@ func TestInvalidInputIsReportedWithKeyValueAndRemedy(t *testing.T) {
 		"no such file of a system":     {args: []string{"--system=command", "--system-file=nowhere.yaml"}, want: []string{"system-file", "nowhere.yaml"}},
 		"no such release":              {args: []string{"--system=etcd", "--system-version=latest"}, want: []string{"system-version", "latest", "v3.5.2"}},
 		"a release of ours":            {args: []string{"--system-version=v1.0.0"}, want: []string{"system-version", "raftnode has no versions"}},
-		"no such consistency":          {args: []string{"--workload=register-transactions", "--consistency=causal"}, want: []string{"causal", "read-committed"}},
+		"no such consistency":          {args: []string{"--workload=register-transactions", "--consistency=casual"}, want: []string{"casual", "read-committed"}},
 		"a consistency of others":      {args: []string{"--workload=lock", "--consistency=read-committed"}, want: []string{"consistency", "read-committed", "lock"}},
 		"memory without unit":          {file: "check-memory: lots", want: []string{"check-memory", "lots", "MiB"}},
 	} {
