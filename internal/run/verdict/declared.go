@@ -26,11 +26,7 @@ type Declared struct {
 const minSample = 20
 
 // judge returns what a run has shown of the declared features. One that the run has not tried enough is absent.
-func (d Declared) judge(operations []histories.Operation, hasTraces bool) rundir.Features {
-	var n usage
-	for i := range operations {
-		n.add(&operations[i])
-	}
+func (d Declared) judge(n usage, hasTraces bool) rundir.Features {
 	features := make(rundir.Features)
 	add := func(name string, declared, worked bool, doubt string) {
 		switch {
@@ -52,6 +48,14 @@ func (d Declared) judge(operations []histories.Operation, hasTraces bool) rundir
 type usage struct {
 	ok, writes, revisions                  int
 	swaps, swapped, refused, refusedInVain int
+	unansweredSwaps                        int
+}
+
+func usageOf(operations []histories.Operation) (n usage) {
+	for i := range operations {
+		n.add(&operations[i])
+	}
+	return n
 }
 
 func (n *usage) add(op *histories.Operation) {
@@ -60,6 +64,9 @@ func (n *usage) add(op *histories.Operation) {
 		n.ok++
 	case op.Refused:
 	case op.Returned < 0 || answers.Lost.MatchString(op.Error):
+		if op.F == "cas" {
+			n.unansweredSwaps++
+		}
 		return
 	}
 	switch {
@@ -106,6 +113,18 @@ func (n *usage) doubtOfSwaps() string {
 			"the request or the rules of `cas`", n.swaps, n.writes)
 	}
 	return ""
+}
+
+// noteUnansweredSwaps says so if no compare-and-swap was tested. A search repeats that only if no fault explains it.
+func (t *trial) noteUnansweredSwaps(j *rundir.Judgement) {
+	const caveat = "no compare-and-swap got an answer, so none was checked"
+	if t.usage.swaps > 0 || t.usage.unansweredSwaps == 0 {
+		return
+	}
+	j.Notes = append(j.Notes, caveat)
+	if len(t.faults) == 0 {
+		j.Caveats = append(j.Caveats, caveat)
+	}
 }
 
 // doubtIn returns the first doubt about a feature; "" if there is none.

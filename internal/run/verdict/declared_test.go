@@ -42,7 +42,7 @@ func TestADeclaredCheckMustGetItsInput(t *testing.T) {
 		for i := range events {
 			events[i].Index = i
 		}
-		got := doubtIn(c.declared.judge(histories.Operations(events), len(c.traces) > 0))
+		got := doubtIn(c.declared.judge(usageOf(histories.Operations(events)), len(c.traces) > 0))
 		if (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
 			t.Errorf("%s: %q, want %q", name, got, c.want)
 		}

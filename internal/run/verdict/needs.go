@@ -79,6 +79,7 @@ type trial struct {
 	operations []histories.Operation
 	faults     []histories.FaultInterval
 	unmatched  unmatchedAnswers
+	usage      usage
 	declared   rundir.Features
 }
 
@@ -88,7 +89,8 @@ func newTrial(run *rundir.Run, o Options) *trial {
 		Run: run, options: o, events: events, operations: histories.Operations(events),
 		faults: histories.FaultIntervals(events),
 	}
-	t.declared = o.Declared.judge(t.operations, len(run.Traces) > 0)
+	t.usage = usageOf(t.operations)
+	t.declared = o.Declared.judge(t.usage, len(run.Traces) > 0)
 	if o.HasSystemFile {
 		t.unmatched = t.countUnmatched()
 	}
@@ -124,7 +126,7 @@ func (t *trial) features() rundir.Features {
 	switch doubt := t.unmatchedResults(); {
 	case doubt != "":
 		features[rundir.NeedAnswerRules] = rundir.Feature{Doubted: 1, Doubt: doubt}
-	case t.options.HasSystemFile && len(t.unmatched.results) == 0:
+	case t.options.HasSystemFile && !slices.ContainsFunc(slices.Collect(maps.Keys(t.unmatched.byStatus)), isResult):
 		features[rundir.NeedAnswerRules] = rundir.Feature{Worked: 1}
 	}
 	return features
@@ -153,5 +155,6 @@ func (t *trial) addCaveats(j *rundir.Judgement) {
 	if j.Status == rundir.StatusValid {
 		t.noteLateFault(j)
 		t.notePassedOn(j)
+		t.noteUnansweredSwaps(j)
 	}
 }

@@ -40,7 +40,7 @@ func TestTheDocsHaveTheTableOfNeeds(t *testing.T) {
 //
 //	r w  a read or write succeeds     R W  it fails             f  a final read succeeds
 //	4 5  a read gets 404 or 503       < >  a write begins, ends p  the write after healing succeeds
-//	( )  a fault begins, ends         o    a write on n2 succeeds
+//	( )  a fault begins, ends         o    a write on n2 succeeds    c  a compare-and-swap times out
 func spelled(letters string) (events []histories.Event) {
 	add := func(e histories.Event) {
 		e.Index = len(events)
@@ -52,6 +52,7 @@ func spelled(letters string) (events []histories.Event) {
 		'w': {F: "write", Node: "n1", Type: histories.OK}, 'W': {F: "write", Node: "n1", Type: histories.Fail},
 		'f': {F: "read", Node: "n1", Type: histories.OK, Final: true}, 'o': {F: "write", Node: "n2", Type: histories.OK},
 		'4': {F: "read", Node: "n1", Type: histories.Info, Unmatched: 404},
+		'c': {F: "cas", Node: "n1", Type: histories.Info, Error: "timeout"},
 		'5': {F: "read", Node: "n1", Type: histories.Info, Unmatched: 503},
 	}
 	phases := map[rune][]histories.Phase{'(': {histories.Inject, histories.TookEffect}, ')': {histories.Heal, histories.Healed}}
@@ -90,6 +91,7 @@ func TestTheVerdictNamesWhatIsMissing(t *testing.T) {
 		"a workload without updates":          {"r(R)rf", "", ""},
 		"a node stays read-only":              {"w()" + many("rWo") + "f", "recovery", ""},
 		"a node is read-only for a while":     {"w()" + many("rWo") + "wf", "", ""},
+		"no swap gets an answer":              {many("wc") + "f", "", "no compare-and-swap got an answer"},
 		"a stray result without a rule":       {"w4r4f", "", "2 with the status 404"},
 		"results without a rule":              {"w444f", "answer-rules", "3 with the status 404"},
 		"the same under a fault":              {"w(w444)wf", "", "3 with the status 404"},
