@@ -54,6 +54,7 @@ status:
   path: /v3/maintenance/status
   body: '{}'
   term: raftTerm
+  commit: raftIndex
   applied-term: true # term of the last applied entry, not the node's current term
   leader: '{{eq .Answer.leader .Answer.header.member_id}}'
 leader-line: 'became leader at term (\d+)'

@@ -57,7 +57,15 @@ client:
       - {status: 410, means: compacted, revision: since}
       - *definite
     change: {key: key, value: value, revision: revision, deleted: '{{not .Change.value}}'}
-status: {method: GET, path: /v1/status, term: term, leader: '{{eq .Answer.role "leader"}}', consistent: true}
+status:
+  method: GET
+  path: /v1/status
+  term: term
+  leader: '{{eq .Answer.role "leader"}}'
+  consistent: true
+  last: last
+  commit: commit
+  snapshot: snapshot
 state: {method: GET, path: /v1/state, at: applied, parts: {log: log, digest: digest, content: content}}
 members:
   list:

@@ -83,6 +83,9 @@ status:
   method: GET
   path: /v1/status
   term: term
+  last: last
+  commit: commit
+  snapshot: snapshot
   leader: '{{eq .Answer.role "leader"}}'
   consistent: true
 members:

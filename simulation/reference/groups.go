@@ -55,7 +55,7 @@ func (p *process) status() histories.Status {
 	of := func(group int) histories.Status {
 		s := p.groups.Status(group)
 		return histories.Status{Up: true, ID: s.ID, Term: s.Term, Role: s.Role.String(),
-			Leader: p.host.cluster.nameOf(s.Leader), Commit: s.Commit, Applied: s.Applied}
+			Leader: p.host.cluster.nameOf(s.Leader), Last: s.Last, Commit: s.Commit, Applied: s.Applied, Snapshot: s.Snapshot}
 	}
 	if p.groups.Len() == 1 {
 		return of(0)

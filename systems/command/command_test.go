@@ -441,3 +441,17 @@ func FuzzSelector(f *testing.F) {
 		}
 	})
 }
+
+func TestAStatusHasTheIndexesThatItsAnswerHas(t *testing.T) {
+	spec := loaded(t, smallest+"status: {command: [ctl], last: log.last, commit: commit, snapshot: snap}\n").Status
+	answer := httpAnswer{data: []byte(`{"log": {"last": 9}, "commit": "7", "snap": null}`)}
+	if got, _ := spec.read(answer, "n1"); got.Last != 9 || got.Commit != 7 || got.Snapshot != 0 {
+		t.Errorf("the status is %+v", got)
+	}
+	if got, want := spec.describeIndexes(answer), ", last 9, commit 7, no snapshot index at snap"; got != want {
+		t.Errorf("the description is %q, want %q", got, want)
+	}
+	if got, _ := spec.read(httpAnswer{data: []byte(`{"commit": -1, "snap": 3}`)}, "n1"); got.Commit != 0 || got.Snapshot != 3 {
+		t.Errorf("the status is %+v", got)
+	}
+}

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/systems"
 )
@@ -193,7 +194,8 @@ const etcdStatus = "/v3/maintenance/status"
 
 func (s *Status) compile(spec *Spec) (err error) {
 	if s.Program {
-		if len(s.Command) > 0 || s.Method+s.Path+s.Body+s.Match+s.Leader+s.Term+s.Members+s.Incarnation != "" || s.isSet() {
+		selectors := s.Match + s.Leader + s.Term + s.Last + s.Commit + s.Snapshot + s.Members + s.Incarnation
+		if len(s.Command) > 0 || s.Method+s.Path+s.Body+selectors != "" || s.isSet() {
 			return errors.New("status: want no request, command or selector with program: true")
 		}
 		return nil
@@ -226,6 +228,11 @@ func (s *Status) compile(spec *Spec) (err error) {
 	}
 	if s.term, err = parseSelector("status.term", s.Term); err != nil {
 		return err
+	}
+	for _, index := range s.indexes(new(histories.Status)) {
+		if *index.selector, err = parseSelector("status."+index.key, index.text); err != nil {
+			return err
+		}
 	}
 	return s.ByGroup.compile("status", s.Match)
 }

@@ -293,6 +293,11 @@ type Status struct {
 	Match   string `yaml:"match"`  // a regular expression of the answer, for groups in Term
 	Leader  string `yaml:"leader"` // template over the answer; the node leads if the result is "true"
 	Term    string `yaml:"term"`   // selects the term in the answer
+	// Last, Commit and Snapshot select the indexes of the last entry in the log, of the last committed one, and of the
+	// last one that a snapshot covers. They are evidence for the scripts of rules, and no verdict depends on them.
+	Last     string `yaml:"last,omitempty"`
+	Commit   string `yaml:"commit,omitempty"`
+	Snapshot string `yaml:"snapshot,omitempty"`
 	// Members selects the voters of a group, by their names or addresses. Empty: the nodes that report the group.
 	Members string `yaml:"members,omitempty"`
 	// AppliedTerm is true if the term is that of the last change that the node applied, which may decrease at
@@ -302,10 +307,11 @@ type Status struct {
 	// violation.
 	Consistent bool `yaml:"consistent"`
 
-	call          Call
-	match         *regexp.Regexp
-	leader        *condition
-	term, members selector
+	call                   Call
+	match                  *regexp.Regexp
+	leader                 *condition
+	term, members          selector
+	last, commit, snapshot selector
 }
 
 // State is how a node reports a digest of what it has applied, to compare replicas.

@@ -210,7 +210,7 @@ func (t *trying) reports(s *System, c clusters.Cluster) {
 		for i := 0; err == nil && i < len(answers); i++ {
 			var status histories.Status
 			status, err = spec.read(answers[i], "node")
-			roles = append(roles, status.Role+histories.InTerm(" in term %d", status.Term))
+			roles = append(roles, status.Role+histories.InTerm(" in term %d", status.Term)+spec.describeIndexes(answers[i]))
 		}
 		t.report("status", excerpt([]byte(strings.Join(roles, ", "))), err)
 	}

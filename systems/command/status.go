@@ -233,6 +233,9 @@ func (s *Status) read(answer httpAnswer, node string) (histories.Status, error) 
 		status.Role = "leader"
 		status.Leader = node
 	}
+	for _, index := range s.indexes(&status) {
+		*index.value, _ = index.in(answer) // a node may omit an index that it does not have yet
+	}
 	if s.term.steps != nil {
 		term, err := s.term.integer(answer)
 		if err != nil {
@@ -241,6 +244,45 @@ func (s *Status) read(answer httpAnswer, node string) (histories.Status, error) 
 		status.Term = uint64(max(term, 0))
 	}
 	return status, problem
+}
+
+// statusIndex is an index that a status may have.
+type statusIndex struct {
+	key, text string // in the system file
+	selector  *selector
+	value     *uint64
+}
+
+// indexes returns the indexes, with their fields in a status.
+func (s *Status) indexes(of *histories.Status) []statusIndex {
+	return []statusIndex{
+		{"last", s.Last, &s.last, &of.Last}, {"commit", s.Commit, &s.commit, &of.Commit},
+		{"snapshot", s.Snapshot, &s.snapshot, &of.Snapshot},
+	}
+}
+
+// in returns the index in an answer. A log that counts from 0 may report -1 for none.
+func (i statusIndex) in(answer httpAnswer) (index uint64, found bool) {
+	if i.text == "" {
+		return 0, false
+	}
+	number, err := i.selector.integer(answer)
+	if err != nil {
+		return 0, false
+	}
+	return uint64(max(number, 0)), true
+}
+
+// describeIndexes returns what an answer has at each index that the system file selects, such as ", commit 7".
+func (s *Status) describeIndexes(answer httpAnswer) (text string) {
+	for _, index := range s.indexes(new(histories.Status)) {
+		if value, found := index.in(answer.matching(s.match)); found {
+			text += fmt.Sprintf(", %s %d", index.key, value)
+		} else if index.text != "" {
+			text += fmt.Sprintf(", no %s index at %s", index.key, index.text)
+		}
+	}
+	return text
 }
 
 // leads reports whether the answer means that the node leads. The template's data is the decoded answer, as

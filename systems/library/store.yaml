@@ -35,6 +35,9 @@ status:
   method: GET
   path: /status
   term: term
+  last: last
+  commit: commit
+  snapshot: snapshot
   leader: '{{.Answer.leads}}'
 state:
   method: GET

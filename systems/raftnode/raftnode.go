@@ -150,7 +150,7 @@ func (s *System) Status(ctx context.Context, c clusters.Cluster, node string) (h
 	of := func(group statusAnswer) histories.Status {
 		return histories.Status{
 			Up: true, ID: status.ID, Term: group.Term, Role: group.Role, Leader: group.Leader,
-			Commit: group.Commit, Applied: group.Applied,
+			Last: group.Last, Commit: group.Commit, Applied: group.Applied, Snapshot: group.Snapshot,
 		}
 	}
 	if status.Groups == nil {
@@ -206,14 +206,16 @@ func (a stateAnswer) state() histories.State {
 
 // statusAnswer is a node's status in its own format.
 type statusAnswer struct {
-	ID      uint64         `json:"id"`
-	Term    uint64         `json:"term"`
-	Role    string         `json:"role"`
-	Leader  string         `json:"leader"`
-	Commit  uint64         `json:"commit"`
-	Applied uint64         `json:"applied"`
-	Time    time.Time      `json:"time"`
-	Groups  []statusAnswer `json:"groups"`
+	ID       uint64         `json:"id"`
+	Term     uint64         `json:"term"`
+	Role     string         `json:"role"`
+	Leader   string         `json:"leader"`
+	Commit   uint64         `json:"commit"`
+	Applied  uint64         `json:"applied"`
+	Last     uint64         `json:"last"`
+	Snapshot uint64         `json:"snapshot"`
+	Time     time.Time      `json:"time"`
+	Groups   []statusAnswer `json:"groups"`
 }
 
 func (s *System) ask(ctx context.Context, c clusters.Cluster, node string) (statusAnswer, error) {

@@ -393,7 +393,8 @@ func (n *node) Status() store.Status {
 	if err != nil {
 		return store.Status{}
 	}
-	s := store.Status{Leads: status.RaftState == raft.StateLeader, Term: valuesOf(status.HardState).term}
+	hard := valuesOf(status.HardState)
+	s := store.Status{Leads: status.RaftState == raft.StateLeader, Term: hard.term, Commit: hard.commit}
 	if status.Lead != 0 {
 		s.Leader = strconv.FormatUint(status.Lead, 10)
 	}

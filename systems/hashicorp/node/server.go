@@ -94,8 +94,15 @@ func (s *server) forward(ctx context.Context, encoded []byte) (result store.Resu
 
 // Status returns what the library reports.
 func (s *server) Status() store.Status {
-	term, _ := strconv.ParseUint(s.raft.Stats()["term"], 10, 64) // a number; releases before v1.7 report it only here
-	status := store.Status{Leads: s.raft.State() == raft.Leader, Term: term}
+	stats := s.raft.Stats() // releases before v1.7 report the term only here
+	number := func(name string) uint64 {
+		n, _ := strconv.ParseUint(stats[name], 10, 64) // it is one
+		return n
+	}
+	status := store.Status{
+		Leads: s.raft.State() == raft.Leader, Term: number("term"),
+		Last: number("last_log_index"), Commit: number("commit_index"), Snapshot: number("last_snapshot_index"),
+	}
 	if leader := s.leader(); leader != 0 {
 		status.Leader = string(idOf(leader))
 	}

@@ -21,6 +21,10 @@ type Status struct {
 	Leads  bool   `json:"leads"`
 	Leader string `json:"leader"` // empty: unknown
 	Term   uint64 `json:"term"`
+	// The indexes are 0 if the library does not report them.
+	Last     uint64 `json:"last"`
+	Commit   uint64 `json:"commit"`
+	Snapshot uint64 `json:"snapshot"`
 }
 
 // Refusal is the answer to a command that was not executed, or whose outcome is indeterminate.
