@@ -307,8 +307,8 @@ func showFindings(
 	for _, finding := range findings {
 		f := savedFinding{Finding: finding, command: repeatCommand(cmd, workers, finding)}
 		seen[f.Status]++
-		many := seen[f.Status] > maxDirectories && kinds[f.Kind]
-		kinds[f.Kind] = true
+		many := seen[f.Status] > maxDirectories && kinds[f.Kind+" "+f.Cause]
+		kinds[f.Kind+" "+f.Cause] = true
 		if !many || f.Status != harness.StatusUnknown || s.Collect { // the others are only counted
 			showFinding(out, f)
 		}

@@ -9,6 +9,7 @@ import (
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/publish"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/internal/search/tally"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -56,11 +57,7 @@ func searchOf(
 		if i := slices.IndexFunc(e.Coverage.Listed, hasSeed); i >= 0 {
 			e.Coverage.Listed[i].Report = f.report()
 		}
-		if f.Status == harness.StatusInvalid {
-			e.Failures = withFailure(e.Failures, f)
-		} else {
-			e.Undecided = withUndecided(e.Undecided, f)
-		}
+		collect(e, f)
 	}
 	if listed := countFailed(e.Failures); listed < int(r.Judged[harness.StatusInvalid]) {
 		e.Notes = append(e.Notes, "only the lowest invalid seed is shown, although later ones ran at the same time and "+
@@ -79,27 +76,23 @@ func countFailed(failures []reports.Failure) (tests int) {
 	return tests
 }
 
-func withFailure(failures []reports.Failure, f savedFinding) []reports.Failure {
-	kind := cmp.Or(f.Kind, f.Checker)
-	if i := slices.IndexFunc(failures, func(known reports.Failure) bool { return known.Kind == kind }); i >= 0 {
-		failures[i].Tests++
-		return failures
+// collect adds a seed to the failures or to the undecided tests of its search.
+func collect(e *reports.Exploration, f savedFinding) {
+	headline := reports.Lines(f.Headline)
+	if f.Status != harness.StatusInvalid {
+		tally.CollectUndecided(e, reports.Undecided{
+			Reason: cmp.Or(f.Cause, f.Status.String()), Tests: 1, Example: fmt.Sprintf("Seed %d: %s", f.Seed, headline),
+			Report: f.report(),
+		})
+		return
 	}
-	run := cmp.Or(f.run, new(reports.Run))
-	return append(failures, reports.Failure{
-		Kind: kind, Checker: f.Checker, Title: f.Title, Headline: reports.Lines(f.Headline), Tests: 1, Rule: f.Rule,
-		First: f.report(), Report: f.report(), Command: f.command, LookAt: run.Cause().Advice(), Run: run,
+	added := tally.CollectFailure(e, reports.Failure{
+		Kind: cmp.Or(f.Kind, f.Checker), Cause: f.Cause, Checker: f.Checker, Title: f.Title, Headline: headline, Tests: 1,
+		Rule: f.Rule, First: f.report(), Report: f.report(), Command: f.command, Run: cmp.Or(f.run, new(reports.Run)),
 	})
-}
-
-func withUndecided(groups []reports.Undecided, f savedFinding) []reports.Undecided {
-	reason := f.Status.String()
-	if i := slices.IndexFunc(groups, func(u reports.Undecided) bool { return u.Reason == reason }); i >= 0 {
-		groups[i].Tests++
-		return groups
+	if added != nil {
+		added.LookAt = added.Run.Cause().Advice()
 	}
-	example := fmt.Sprintf("Seed %d: %s", f.Seed, reports.Lines(f.Headline))
-	return append(groups, reports.Undecided{Reason: reason, Tests: 1, Example: example, Report: f.report()})
 }
 
 // saveSearch writes the files of a sweep to a new directory.

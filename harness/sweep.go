@@ -11,7 +11,6 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/plankey"
 	"github.com/capsize-raft/capsize/internal/search/coverage"
@@ -70,6 +69,9 @@ type Finding struct {
 	Rule     string `json:"rule,omitempty" mask:"-"` // whose script was the test
 	Title    string `json:"title,omitempty"`
 	Headline string `json:"headline"`
+	// Cause tells failures of one kind apart, as in [reports.Failure]. For a seed that is not invalid it is the reason of
+	// [reports.Undecided].
+	Cause string `json:"cause,omitempty"`
 	// Obstacle says why no other seed makes up for this one. It is empty if others can.
 	Obstacle string `json:"obstacle,omitempty"`
 }
@@ -360,11 +362,10 @@ func (r *SweepResult) add(j judged) {
 			Seed: j.simulation.plan.Seed, Status: j.Status, Kind: j.Kind, Title: j.Title, Headline: j.Headline,
 			Obstacle: test.Obstacle.Reason, Rule: j.simulation.rule(),
 		}
-		for _, result := range j.Results {
-			if result.EffectiveVerdict() == checkers.Invalid {
-				finding.Checker = result.Checker
-				break
-			}
+		finding.Cause = tally.UndecidedOf(j.Judgement).Reason
+		if violation := tally.ViolationOf(j.Judgement, nil); violation != nil {
+			finding.Checker = violation.Checker
+			finding.Cause = tally.FailureOf(j.Judgement, violation).Cause
 		}
 		r.Findings = append(r.Findings, finding)
 	}

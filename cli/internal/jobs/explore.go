@@ -103,33 +103,30 @@ func addExploration(all, one *reports.Exploration) {
 func (r *Results) addRuns(all, one *reports.Exploration, p *part) error {
 	var uncopied error
 	for _, f := range one.Failures {
-		same := func(known reports.Failure) bool { return known.Kind == f.Kind && known.Cause == f.Cause }
-		if i := slices.IndexFunc(all.Failures, same); i >= 0 {
-			all.Failures[i].Tests += f.Tests
+		added := tally.CollectFailure(all, f)
+		if added == nil {
 			continue
 		}
-		if err := r.adoptFailure(p, &f); err != nil { // the violation counts without its run
+		if err := r.adoptFailure(p, added); err != nil { // the violation counts without its run
 			uncopied = err
-			f.Run = new(reports.Run)
-			f.First, f.Report = "", ""
+			added.Run = new(reports.Run)
+			added.First, added.Report = "", ""
 		}
-		all.Failures = append(all.Failures, f)
 	}
 	if uncopied != nil {
 		return uncopied
 	}
 	for _, u := range one.Undecided {
-		same := func(known reports.Undecided) bool { return known.Reason == u.Reason }
-		if i := slices.IndexFunc(all.Undecided, same); i >= 0 {
-			all.Undecided[i].Tests += u.Tests
+		added := tally.CollectUndecided(all, u)
+		if added == nil {
 			continue
 		}
+		added.Report = "" // unless its run can be copied
 		run, err := r.adopt(p, path.Dir(u.Report))
 		if err != nil {
 			return err
 		}
-		u.Report = harness.Directory(run.Dir).Report()
-		all.Undecided = append(all.Undecided, u)
+		added.Report = harness.Directory(run.Dir).Report()
 	}
 	if all.Latest == "" && one.Latest != "" {
 		run, err := r.adopt(p, one.Latest)

@@ -176,32 +176,13 @@ func (o *outcome) waived() []string {
 
 func (o *outcome) classify() tally.Test { return tally.Classify(o.judgement, o.waived()...) }
 
-// obstacle returns the first checker that could not decide.
-func (o *outcome) obstacle() *checkers.Result {
-	return tally.FirstUndecided(o.judgement, o.waived()...)
-}
-
 // decided reports whether the test has shown the absence of a violation.
 func (o *outcome) decided() bool {
 	outcome := o.classify().Outcome
 	return outcome == tally.Passed || outcome == tally.Calm
 }
 
-// violation returns a violation that one of these checkers found, or any. It prefers one that does not depend on time,
-// and returns nil if there is none.
-func (o *outcome) violation(by []string) (found *checkers.Result) {
-	for i, result := range o.judgement.Results {
-		counts := len(by) == 0 || slices.Contains(by, result.Checker)
-		if !counts || result.EffectiveVerdict() != checkers.Invalid {
-			continue
-		}
-		replacesTimed := found != nil && found.Timed && !result.Timed
-		if found == nil || replacesTimed {
-			found = &o.judgement.Results[i]
-		}
-	}
-	return found
-}
+func (o *outcome) violation(by []string) *checkers.Result { return tally.ViolationOf(o.judgement, by) }
 
 // violationOf returns a violation of a test that counts in this search, or nil.
 func (s *search) violationOf(o *outcome) *checkers.Result {

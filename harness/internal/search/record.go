@@ -1,7 +1,6 @@
 package search
 
 import (
-	"cmp"
 	"os"
 	"path/filepath"
 	"slices"
@@ -116,25 +115,18 @@ func (s *search) addPassed(o *outcome) bool {
 func (s *search) addFailure(o *outcome, violation *checkers.Result) bool {
 	s.tally.Add(tally.Violation, 1)
 	s.timed[violation.Checker] = violation.Timed
-	failures := s.result.Failures
-	failure := reports.Failure{
-		Kind: cmp.Or(o.judgement.Kind, violation.Checker), Cause: tally.ExitCause(o.judgement.Results),
-		Checker: violation.Checker, Tests: 1,
-		After: time.Since(s.started), First: o.report(), Rule: o.rule(),
-	}
-	same := func(f reports.Failure) bool {
-		sharesRun := s.only == nil || f.Rule == failure.Rule // each line of a checklist has a report
-		return sharesRun && f.Kind == failure.Kind && f.Cause == failure.Cause
-	}
-	if i := slices.IndexFunc(failures, same); i >= 0 {
-		failures[i].Tests++
+	failure := tally.FailureOf(o.judgement, violation)
+	failure.After = time.Since(s.started)
+	failure.First = o.report()
+	failure.Rule = o.rule()
+	added := tally.CollectFailure(&s.result, failure)
+	if added == nil {
 		return false
 	}
 	s.keep(o)
-	describe(&failure, o)
-	s.result.Failures = append(failures, failure)
+	describe(added, o)
 	s.reportProgress() // other workers can stop now
-	s.say("found after %s: %s", reports.Duration(failure.After), failure.Title)
+	s.say("found after %s: %s", reports.Duration(added.After), added.Title)
 	if !s.Collect || len(s.result.Failures) >= maxKept+len(s.only) {
 		s.stop()
 	}
@@ -174,17 +166,8 @@ func (s *search) addUndecided(o *outcome) bool {
 	} else {
 		s.tally.Add(tally.Undecided, 1)
 	}
-	group := reports.Undecided{Tests: 1, Report: o.report()}
-	if failures := o.judgement.Failures; len(failures) > 0 {
-		group.Reason, group.Example = "harness: "+string(failures[0].Kind), reports.Lines(failures[0].Text)
-	} else {
-		group.Reason, group.Example = o.obstacle().Checker, reports.Lines(o.obstacle().Summary)
-	}
-	groups := s.result.Undecided
-	if i := slices.IndexFunc(groups, func(u reports.Undecided) bool { return u.Reason == group.Reason }); i >= 0 {
-		groups[i].Tests++
-		return false
-	}
-	s.result.Undecided = append(groups, group)
-	return len(groups) < maxKept
+	group := tally.UndecidedOf(o.judgement, o.waived()...)
+	group.Report = o.report()
+	isNew := tally.CollectUndecided(&s.result, group) != nil
+	return isNew && len(s.result.Undecided) <= maxKept
 }

@@ -1,0 +1,74 @@
+package tally
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/reports"
+)
+
+// This file groups the tests that are not valid. Real searches, simulations and the results of workers all use it, so
+// that the same tests give the same groups.
+
+// ViolationOf returns a violation that one of these checkers found, or any. It prefers one that does not depend on
+// time, and returns nil if there is none.
+func ViolationOf(j *rundir.Judgement, by []string) (found *checkers.Result) {
+	for i, result := range j.Results {
+		counts := len(by) == 0 || slices.Contains(by, result.Checker)
+		if !counts || result.EffectiveVerdict() != checkers.Invalid {
+			continue
+		}
+		replacesTimed := found != nil && found.Timed && !result.Timed
+		if found == nil || replacesTimed {
+			found = &j.Results[i]
+		}
+	}
+	return found
+}
+
+// FailureOf returns the failure of one test in which a checker has found a violation. The caller adds its run.
+func FailureOf(j *rundir.Judgement, violation *checkers.Result) reports.Failure {
+	return reports.Failure{
+		Kind: cmp.Or(j.Kind, violation.Checker), Cause: ExitCause(j.Results), Checker: violation.Checker, Tests: 1,
+	}
+}
+
+// UndecidedOf returns the group of one test without a result. waived is as for [Classify].
+func UndecidedOf(j *rundir.Judgement, waived ...string) reports.Undecided {
+	if len(j.Failures) > 0 {
+		first := j.Failures[0]
+		return reports.Undecided{Reason: "harness: " + string(first.Kind), Tests: 1, Example: reports.Lines(first.Text)}
+	}
+	if result := FirstUndecided(j, waived...); result != nil {
+		return reports.Undecided{Reason: result.Checker, Tests: 1, Example: reports.Lines(result.Summary)}
+	}
+	return reports.Undecided{Reason: j.Verdict, Tests: 1, Example: reports.Lines(j.Headline)}
+}
+
+// CollectFailure adds the tests of a failure to the one with the same kind and cause, and returns nil. If there is
+// none, it adds the failure and returns its entry, which the caller completes before it collects another.
+func CollectFailure(e *reports.Exploration, f reports.Failure) *reports.Failure {
+	i := slices.IndexFunc(e.Failures, func(other reports.Failure) bool {
+		sharesRun := !e.OnlyRules || other.Rule == f.Rule // each line of a checklist has a report
+		return sharesRun && other.Kind == f.Kind && other.Cause == f.Cause
+	})
+	if i >= 0 {
+		e.Failures[i].Tests += f.Tests
+		return nil
+	}
+	e.Failures = append(e.Failures, f)
+	return &e.Failures[len(e.Failures)-1]
+}
+
+// CollectUndecided is like [CollectFailure], for undecided tests with the same reason.
+func CollectUndecided(e *reports.Exploration, u reports.Undecided) *reports.Undecided {
+	i := slices.IndexFunc(e.Undecided, func(other reports.Undecided) bool { return other.Reason == u.Reason })
+	if i >= 0 {
+		e.Undecided[i].Tests += u.Tests
+		return nil
+	}
+	e.Undecided = append(e.Undecided, u)
+	return &e.Undecided[len(e.Undecided)-1]
+}
