@@ -89,7 +89,7 @@ func writeSupport(out io.Writer, cluster string, faults []schedule.FaultSupport)
 	for _, f := range faults {
 		answer, how := "yes", cmp.Or(f.How, "signals of the parent process")
 		if !f.Works {
-			answer, how = "no", f.Why
+			answer, how = "no", string(f.Lack)+": "+f.Why
 		} else {
 			supported++
 		}

@@ -17,13 +17,11 @@ type Description struct {
 	Checksums bool // it promises to detect changed bits
 	// LatestReads reports whether it promises that every read shows all earlier writes.
 	LatestReads bool
-
-	simulates func(schedule.Fault, schedule.Params) bool // nil for a real cluster
 }
 
 // Works reports whether the system has a fault with these parameters on its cluster.
 func (d *Description) Works(fault schedule.Fault, params schedule.Params) bool {
-	return d.Survey.Works(fault, params) && (d.simulates == nil || d.simulates(fault, params))
+	return d.Survey.Works(fault, params)
 }
 
 // Describe builds the system of a plan, creates its cluster, asks the agents which faults they support, and removes

@@ -90,7 +90,7 @@ func TestFactsOfEarlierVersionsKeepTheirMeaning(t *testing.T) {
 		isNew := field.Name == "Virtual" || field.Name == "Command" || field.Name == "Job" || field.Name == "SharedClock" ||
 			field.Name == "Failures" || field.Name == "GoTest" || field.Name == "JoinErrors" || field.Name == "DirectClients" ||
 			slices.Contains([]string{
-				"RoleLine", "VoteLine", "ApplyLine", "VoteLineAfterSync", "Groups", "Checksums", "Program", "Refusal", "Conditions",
+				"RoleLine", "VoteLine", "ApplyLine", "VoteLineAfterSync", "Groups", "Checksums", "Program", "Refusal", "Conditions", "SetupFailed",
 				"Promises",
 			}, field.Name)
 		if value.IsZero() != isNew {

@@ -141,7 +141,7 @@ func (p *Plan) circumstances(works func(schedule.Fault, schedule.Params) bool) s
 }
 
 // CheckFaults returns a [*schedule.Refusal] if the plan names a fault of which works accepts no step. The survey has
-// the reasons; it is nil for a simulation.
+// the reasons.
 func (p *Plan) CheckFaults(works func(schedule.Fault, schedule.Params) bool, survey schedule.Survey) error {
 	resolved, err := p.resolve()
 	if err != nil {

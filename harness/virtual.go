@@ -154,7 +154,7 @@ func (virtualTime) describe(ctx context.Context, p *resolvedPlan, o RunOptions) 
 	}
 	traits := Traits{ReportsLeader: system.Can.ReportsLeader()}
 	return Description{
-		Traits: traits, Name: p.systemName(), Durable: system.Data != "", simulates: virtual.FaultsOf(system),
+		Traits: traits, Name: p.systemName(), Durable: system.Data != "", Survey: system.Survey(),
 		Checksums: system.Can.Checksums,
 	}, nil
 }
@@ -172,7 +172,7 @@ func (virtualTime) execute(ctx context.Context, r *run, planned nemesis.Schedule
 		f.Virtual = true
 		f.Program = facts
 	})
-	complete, err := r.planVirtualFaults(planned, virtual.FaultsOf(system))
+	complete, err := r.planVirtualFaults(planned, system.Survey())
 	if err != nil {
 		return err
 	}
@@ -228,10 +228,10 @@ func (r *run) virtualJob(complete nemesis.Schedule) virtual.Job {
 }
 
 // planVirtualFaults generates the random steps of a simulated program, and saves the result.
-func (r *run) planVirtualFaults(
-	planned nemesis.Schedule, works func(schedule.Fault, schedule.Params) bool,
-) (nemesis.Schedule, error) {
-	complete, err := planned.ExpandNamed(r.plan.circumstances(works))
+func (r *run) planVirtualFaults(planned nemesis.Schedule, survey schedule.Survey) (nemesis.Schedule, error) {
+	c := r.plan.circumstances(survey.Works)
+	c.Survey = survey
+	complete, err := planned.ExpandNamed(c)
 	if err != nil {
 		return complete, err
 	}
@@ -240,9 +240,9 @@ func (r *run) planVirtualFaults(
 		return complete, err
 	}
 	for i, step := range complete.PossibleSteps() {
-		if fault, _ := schedule.Named(step.Fault); !works(fault, fault.About().WithDefaults(step.Params)) {
-			return complete, fmt.Errorf("step %d: the fault %s cannot be simulated with these parameters and this "+
-				"system file: use checker run", i+1, cmp.Or(step.Entry, step.Fault))
+		about := schedule.Planned{Fault: step.Fault}.About()
+		if support := survey.Support(about, about.WithDefaults(step.Params)); !support.Works {
+			return complete, fmt.Errorf("step %d: the fault %s: %s", i+1, cmp.Or(step.Entry, step.Fault), support.Why)
 		}
 	}
 	r.Update(func(f *Facts) { f.Planned = len(complete.Steps) })

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/internal/base/faultspec"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
@@ -26,6 +27,8 @@ type Rule struct {
 	Story     []string      `json:"story,omitempty"`           // if it held: what the script did and observed
 	Took      time.Duration `json:"took,omitempty"`            // 0: its script did not run
 	Report    string        `json:"report,omitempty" mask:"-"` // if its run was kept
+	// Lack says who lacks something for a rule that is not applicable: "system", "machine" or "cluster".
+	Lack faultspec.Lack `json:"lack,omitempty" mask:"-"`
 }
 
 // RuleResult is what the test of a rule has shown.

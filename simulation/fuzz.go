@@ -66,13 +66,15 @@ const (
 
 // templatesOf returns the faults that the plan chooses from, without their times.
 func templatesOf(plan *Plan) (templates []schedule.Step) {
-	every := faultspec.Simulated{ShapesPackets: true, ChangesClockRate: true, Transfers: true}
+	every := schedule.Survey{faultspec.VirtualNode: faultspec.Simulated(append([]string{
+		faultspec.Stops, faultspec.TimeoutClock, schedule.Transfers,
+	}, faultspec.PacketShapes...)...)}
 	for _, group := range plan.Nemesis {
 		for _, name := range schedule.FaultsIn(group) {
 			fault, _ := schedule.Named(name)
 			about := fault.About()
 			for _, template := range about.Cards {
-				if template.Least <= plan.Nodes && every.Supports(name, about.WithDefaults(template.Params)) {
+				if template.Least <= plan.Nodes && every.Works(fault, about.WithDefaults(template.Params)) {
 					templates = append(templates, schedule.Step{Fault: name, Target: template.Target, Params: template.Params})
 				}
 			}

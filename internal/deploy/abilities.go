@@ -1,6 +1,7 @@
 package deploy
 
 import (
+	"maps"
 	"slices"
 
 	"github.com/capsize-raft/capsize/clusters"
@@ -33,20 +34,15 @@ func (m members) Joining(node, through string) clusters.Process {
 
 // addMembership adds the faults that use an interface of the system to what the agents support.
 func (d *Deployment) addMembership(survey schedule.Survey) {
-	own := phases.Abilities(d.System.Name(), &d.Can)
-	failpoints := agent.Ability{Name: schedule.Failpoints, How: "the system's own interface"}
-	if d.Can.Failpoints == nil {
-		failpoints.How, failpoints.Why = "", d.System.Name()+" has no failpoints here"
-	}
-	upgrades := agent.Ability{Name: schedule.Upgrades, How: "another program"}
-	addresses := agent.Ability{Name: schedule.NewAddresses, How: "host names"}
-	if !d.Can.PeersByName {
-		addresses.How, addresses.Why = "", d.System.Name()+" does not find its peers by name (peers-by-name)"
-	} else if clusters.HostName(d.Cluster, d.Cluster.Nodes()[0]) == "" {
-		addresses.How, addresses.Why = "", "addresses cannot change here: use --cluster netns, docker or kubernetes"
-	}
+	own := append(phases.Abilities(d.System.Name(), &d.Can),
+		phases.SystemAbility(schedule.Failpoints, d.Can.Failpoints != nil, d.System.Name()+" has no failpoints here"),
+		agent.Ability{Name: schedule.Upgrades, How: "another program"})
 	for node := range survey {
-		survey[node] = append(slices.Concat(survey[node], own), failpoints, upgrades, addresses)
+		survey[node] = slices.Concat(survey[node], own)
+	}
+	if clusters.HostName(d.Cluster, d.Cluster.Nodes()[0]) == "" {
+		const why = "addresses cannot change here: use --cluster netns, docker or kubernetes"
+		maps.Copy(survey, survey.Without(schedule.NewAddresses, why))
 	}
 }
 

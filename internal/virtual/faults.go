@@ -4,50 +4,39 @@ import (
 	"slices"
 
 	"github.com/capsize-raft/capsize/internal/base/faultspec"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/run/phases"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
-	"github.com/capsize-raft/capsize/simulation/faults"
 )
 
-// abilities are those of the cluster of package simulator.
-var abilities = faultspec.Simulated{
-	ResetsConnections: true, ShapesPackets: true, GarblesPackets: true, HoldsMessages: true, ChangesAddresses: true,
-	ChangesClockRate: true, ShiftsWallClock: true, LimitsCores: true,
-	FailsDisks: true, ReportsDiskRules: true, DamagesFiles: true,
-}
+// abilities are those that the cluster of package simulator has with every system.
+var abilities = faultspec.Simulated(append([]string{
+	faultspec.CutResets, faultspec.PacketGarble, faultspec.Holds, faultspec.WallClock, faultspec.TimeoutClock,
+	faultspec.LimitCPU, faultspec.Disks, faultspec.KillPoints, faultspec.DataFiles, faultspec.BitFlips,
+}, faultspec.PacketShapes...)...)
 
 // Simulates reports whether a fault exists in virtual time, for a system that has what it needs.
 func Simulates(fault schedule.Fault, params schedule.Params) bool {
-	return isProcedure(fault.About()) || abilities.Supports(fault.About().Name, params)
+	names := lists.Map(new(System).abilities(""), func(ability faultspec.Ability) string { return ability.Name })
+	complete := schedule.Survey{faultspec.VirtualNode: slices.Concat(abilities, faultspec.Simulated(names...))}
+	return complete.Works(fault, params)
 }
 
-// isProcedure reports whether package simulator performs a fault with requests to the system.
-func isProcedure(about schedule.About) bool {
-	return about.ChangesMembers() || about.IsEmergency() || slices.Contains(about.Abilities(), schedule.Maintenance) ||
-		about.Name == phases.CustomFault
+// Survey returns the abilities of the system and its cluster.
+func (s *System) Survey() schedule.Survey {
+	return schedule.Survey{faultspec.VirtualNode: slices.Concat(abilities, s.abilities(s.Adapter.Name()))}
 }
 
-// FaultsOf returns the function that reports whether a system has a fault in virtual time.
-func FaultsOf(s *System) func(schedule.Fault, schedule.Params) bool {
-	canStop := len(s.Stop) == 0 || s.HasPackage(s.Stop)
-	own := schedule.Survey{"": phases.Abilities(s.Adapter.Name(), &s.Can)}
-	return func(fault schedule.Fault, params schedule.Params) bool {
-		about := fault.About()
-		name := about.Name
-		replacesData := about.Effect.Rejoins || about.IsEmergency()
-		stopsProcess := name == "term" || params.Is("signal", "term")
-		switch {
-		case isProcedure(about) && replacesData && s.Data == "":
-			return false
-		case isProcedure(about):
-			return own.Support(about, params).Works
-		case name == "readdress" && !s.Can.PeersByName:
-			return false
-		case stopsProcess && !canStop:
-			return false
-		case s.Data == "" && name != "power-failure" && faults.NeedsData(name, params):
-			return false // a power failure affects the whole directory of the node then
+// abilities returns those that depend on the system.
+func (s *System) abilities(name string) []faultspec.Ability {
+	const needsPackage = "needs a command whose Go package is not in `packages`"
+	own := phases.Abilities(name, &s.Can)
+	for i := range own {
+		if own[i].Why != "" && len(s.Limits) > 0 {
+			own[i].Why += ", or it " + needsPackage
 		}
-		return abilities.Supports(name, params)
 	}
+	return append(own,
+		phases.SystemAbility(faultspec.Stops, len(s.Stop) == 0 || s.HasPackage(s.Stop), "`stop` "+needsPackage),
+		phases.SystemAbility(faultspec.DataDirectory, s.Data != "", name+" "+phases.LacksData))
 }

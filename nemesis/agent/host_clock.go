@@ -152,6 +152,9 @@ func newHostClockTool(h *Hello, journal *journal) *hostClockTool {
 }
 
 func (t *hostClockTool) survey(context.Context) []Ability {
+	if errors.Is(t.why, errHostClockElsewhere) {
+		return []Ability{{Name: HostClock, Why: t.why.Error(), Lack: faultspec.ClusterLacks}}
+	}
 	if t.why != nil {
 		return []Ability{{Name: HostClock, Why: t.why.Error()}}
 	}

@@ -84,14 +84,18 @@ func tableName(run, node string) string {
 
 // onStreams has the abilities on links, or why they are missing.
 var onStreams = map[string]Ability{
-	PacketDelay:     {How: "link proxies"},
-	PacketRate:      {How: "link proxies"},
-	PacketReset:     {How: "link proxies"},
-	PacketLoss:      {How: "link proxies: lost data of a stream arrives as late as after a retransmission by TCP"},
-	PacketCorrupt:   {How: "link proxies: corrupted data of a stream fails its checksum, and arrives late like lost data"},
-	PacketDuplicate: {Why: "links transport streams, which have no duplicates: use a cluster of containers or hosts"},
+	PacketDelay:   {How: "link proxies"},
+	PacketRate:    {How: "link proxies"},
+	PacketReset:   {How: "link proxies"},
+	PacketLoss:    {How: "link proxies: lost data of a stream arrives as late as after a retransmission by TCP"},
+	PacketCorrupt: {How: "link proxies: corrupted data of a stream fails its checksum, and arrives late like lost data"},
+	PacketDuplicate: {
+		Why:  "links transport streams, which have no duplicates: use a cluster of containers or hosts",
+		Lack: faultspec.ClusterLacks,
+	},
 	PacketReorder: {
-		Why: "links transport streams, which keep their order: use jitter, or a cluster of containers or hosts",
+		Why:  "links transport streams, which keep their order: use jitter, or a cluster of containers or hosts",
+		Lack: faultspec.ClusterLacks,
 	},
 	faultspec.PacketGarble: {How: "link proxies"},
 }
@@ -108,8 +112,10 @@ func (p *packetTool) survey(context.Context) []Ability {
 			ability = onStreams[name]
 		case name == PacketReset:
 			ability.Why = "only link proxies reset connections: use a local cluster, and no one-address"
+			ability.Lack = faultspec.ClusterLacks
 		case name == faultspec.PacketGarble:
 			ability.Why = "only link proxies change the data of a stream: use a local cluster, and no one-address"
+			ability.Lack = faultspec.ClusterLacks
 		case p.shaper != nil && name == PacketDuplicate && p.shaper.CheckDuplicates() != nil:
 			ability.Why = p.shaper.CheckDuplicates().Error()
 		case p.shaper != nil:

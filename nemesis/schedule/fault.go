@@ -34,6 +34,10 @@ type About struct {
 	// Needs returns the abilities that a step takes, all of them: of the agents (see [faultspec.Ability]), or of the
 	// system under test, such as [Membership]. Nil: the fault works everywhere.
 	Needs func(Params) []string
+	// NeedsInVirtualTime replaces Needs for a cluster in virtual time. Nil: the fault exists only for real processes.
+	NeedsInVirtualTime func(Params) []string
+	// NeedsProcess is true if the fault has no effect on a node whose process is down.
+	NeedsProcess bool
 
 	// Effect is what checkers and reports must know of the fault.
 	Effect histories.FaultEffect

@@ -119,7 +119,7 @@ func (c Circumstances) whyUnsupported(name string, given map[string]string) stri
 		return ""
 	}
 	if c.Survey == nil {
-		return "it cannot be simulated: use checker run"
+		return notSimulated
 	}
 	return cmp.Or(c.Survey.Support(about, params).Why, "this kind of test does not support it")
 }

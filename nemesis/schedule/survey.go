@@ -1,6 +1,7 @@
 package schedule
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -18,7 +19,7 @@ func (s Survey) Without(name, why string) Survey {
 	for node, abilities := range s {
 		for _, ability := range abilities {
 			if ability.Name == name && ability.How != "" {
-				ability.How, ability.Why = "", why
+				ability = faultspec.Ability{Name: name, Why: why, Lack: faultspec.ClusterLacks}
 			}
 			lacking[node] = append(lacking[node], ability)
 		}
@@ -29,25 +30,39 @@ func (s Survey) Without(name, why string) Survey {
 // Support is whether the surveyed nodes support a fault.
 type Support struct {
 	Works bool
-	How   string // the mechanisms; empty if the fault needs none
-	Why   string // it does not work, and on which nodes
+	How   string         // the mechanisms; empty if the fault needs none
+	Why   string         // it does not work, on which nodes, and what to do about it
+	Lack  faultspec.Lack // the kind of that reason
 }
 
-// Support returns whether all nodes support a step of a fault, and how.
+// notSimulated is the reason for what a cluster in virtual time cannot do with any system.
+const notSimulated = "it cannot be simulated: use checker run"
+
+// Support returns whether all nodes support a step of a fault, and how. It is the only comparison of the needs of a
+// fault with the abilities of a cluster and its system.
 func (s Survey) Support(about About, params Params) Support {
+	needs := about.Needs
+	if _, isVirtual := s[faultspec.VirtualNode]; isVirtual {
+		needs = about.NeedsInVirtualTime
+		if needs == nil {
+			return Support{Why: notSimulated, Lack: faultspec.ClusterLacks}
+		}
+	}
 	var how, why []string
-	for _, need := range optional(about.Needs, params) {
+	var lack faultspec.Lack
+	for _, need := range optional(needs, params) {
 		mechanisms := make(map[string]bool)
 		for _, node := range slices.Sorted(maps.Keys(s)) {
-			ability := find(s[node], need)
+			ability := s.find(node, need)
 			if ability.How == "" {
 				why = append(why, fmt.Sprintf("%s: %s", node, ability.Why))
+				lack = cmp.Or(lack, ability.Lack, faultspec.MachineLacks)
 			} else {
 				mechanisms[ability.How] = true
 			}
 		}
 		if len(why) > 0 { // the first reason suffices, and the others often follow from it
-			return Support{Why: abridge(why)}
+			return Support{Why: abridge(why), Lack: lack}
 		}
 		for _, mechanism := range slices.Sorted(maps.Keys(mechanisms)) {
 			if !slices.Contains(how, mechanism) {
@@ -72,14 +87,17 @@ func abridge(why []string) string {
 // partOf has the abilities that a survey need not list, each with the one that then includes it.
 var partOf = map[string]string{Removal: Membership, Learners: Membership, Transfers: Membership, Promotion: Demotion}
 
-func find(abilities []faultspec.Ability, name string) faultspec.Ability {
-	for _, ability := range abilities {
+func (s Survey) find(node, name string) faultspec.Ability {
+	for _, ability := range s[node] {
 		if ability.Name == name {
 			return ability
 		}
 	}
 	if whole, isPart := partOf[name]; isPart {
-		return find(abilities, whole)
+		return s.find(node, whole)
+	}
+	if node == faultspec.VirtualNode {
+		return faultspec.Ability{Name: name, Why: notSimulated, Lack: faultspec.ClusterLacks}
 	}
 	return faultspec.Ability{Name: name, Why: fmt.Sprintf("its agent does not know the ability %q", name)}
 }
@@ -125,6 +143,8 @@ type FaultSupport struct {
 	Works bool   `json:"works"`
 	How   string `json:"how,omitempty"`
 	Why   string `json:"why,omitempty"`
+	// Lack says who lacks something for a fault that does not work: "system", "machine" or "cluster".
+	Lack faultspec.Lack `json:"lack,omitempty"`
 }
 
 // All returns the support for every fault. A choice of a parameter has a line of its own if it needs other abilities.
@@ -142,6 +162,7 @@ func (s Survey) All() []FaultSupport {
 			support := s.Support(about, variant.params)
 			all = append(all, FaultSupport{
 				Fault: about.Name, With: variant.with, Works: support.Works, How: support.How, Why: support.Why,
+				Lack: support.Lack,
 			})
 		}
 	}

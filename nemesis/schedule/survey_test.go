@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/capsize-raft/capsize/internal/base/faultspec"
 	"github.com/capsize-raft/capsize/nemesis/agent"
 	. "github.com/capsize-raft/capsize/nemesis/schedule"
 )
@@ -18,9 +19,9 @@ func TestASurveyTellsWhatWorksAndWhyNot(t *testing.T) {
 		want   Support
 	}{
 		"all can":     {Survey{"n1": {can}, "n2": {can}}, Support{Works: true, How: "nftables"}},
-		"one cannot":  {Survey{"n1": {can}, "n2": {cannot}}, Support{Why: "it takes CAP_NET_ADMIN"}},
-		"an old one":  {Survey{"n1": {}}, Support{Why: `its agent does not know the ability "partitions"`}},
-		"two reasons": {Survey{"n1": {cannot}, "n2": {{Name: agent.Partitions, Why: "no kernel"}}}, Support{Why: "n1: it takes CAP_NET_ADMIN; n2: no kernel"}},
+		"one cannot":  {Survey{"n1": {can}, "n2": {cannot}}, Support{Lack: faultspec.MachineLacks, Why: "it takes CAP_NET_ADMIN"}},
+		"an old one":  {Survey{"n1": {}}, Support{Lack: faultspec.MachineLacks, Why: `its agent does not know the ability "partitions"`}},
+		"two reasons": {Survey{"n1": {cannot}, "n2": {{Name: agent.Partitions, Why: "no kernel"}}}, Support{Lack: faultspec.MachineLacks, Why: "n1: it takes CAP_NET_ADMIN; n2: no kernel"}},
 	} {
 		if got := c.survey.Support(partition, partition.WithDefaults(nil)); got != c.want {
 			t.Errorf("%s: %+v", name, got)

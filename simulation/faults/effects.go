@@ -228,6 +228,8 @@ func (n *Nemesis) healed(s *step, proof []string) {
 
 // NeedsData reports whether a fault acts on the data directories of its nodes.
 func NeedsData(fault string, params schedule.Params) bool {
-	return slices.Contains([]string{"disk", "power-failure", "kill-at"}, fault) ||
-		damageOf(schedule.Planned{Fault: fault, Params: params}) != ""
+	planned := schedule.Planned{Fault: fault, Params: params}
+	abilities := planned.About().Abilities()
+	return slices.Contains(abilities, faultspec.Disks) || slices.Contains(abilities, faultspec.DataFiles) ||
+		damageOf(planned) != ""
 }

@@ -78,6 +78,8 @@ type Cluster struct {
 	Want func(node string, want Member)
 	// Member returns the evidence that a node is what it must be; nothing as long as it is not.
 	Member func(node string) string
+	// Lacks names the abilities that the cluster does not have, although it has the functions for them.
+	Lacks []string
 	// Procedures take precedence over Transfer, Want and Member.
 	Procedures Procedures
 	// AwaitRecovery returns when every node serves and has caught up, or when ctx ends. Procedures.Go calls it. Nil:
@@ -229,7 +231,7 @@ func (n *Nemesis) check(p schedule.Planned) error {
 		return fmt.Errorf("the fault %s does not exist in virtual time", p)
 	}
 	for _, node := range p.Nodes {
-		if n.isDown(node) && needsProcess(p) {
+		if n.isDown(node) && p.About().NeedsProcess {
 			return fmt.Errorf("%s is down", node)
 		}
 	}

@@ -153,28 +153,46 @@ func changeAfter(p schedule.Planned, elapsed time.Duration) time.Duration {
 	return math.MaxInt64
 }
 
-// needsProcess reports whether a fault has no effect on a node whose process is down.
-func needsProcess(p schedule.Planned) bool {
-	return slices.Contains([]string{"pause", "clock", "cpu", "disk", "kill-at", "transfer"}, p.Fault)
-}
-
 // Supports reports whether a fault with these parameters exists in the cluster. It is the filter of
 // [schedule.Circumstances].
 func (c Cluster) Supports(fault string, params schedule.Params) bool {
 	if _, has := c.Procedures.ByFault[fault]; has {
 		return true
 	}
-	if changesMembers(fault) {
-		return c.Want != nil
+	described, known := schedule.Named(fault)
+	if !known {
+		return false
 	}
-	abilities := faultspec.Simulated{
-		ResetsConnections: c.Reset != nil, ShapesPackets: c.Shape != nil, GarblesPackets: c.Garbles,
-		HoldsMessages: c.Hold != nil, ChangesAddresses: c.Readdress != nil,
-		ChangesClockRate: c.Rate != nil, ShiftsWallClock: c.Wall != nil, LimitsCores: c.Cores != nil,
-		FailsDisks: c.Disk != nil, ReportsDiskRules: c.Affected != nil, DamagesFiles: c.Damage != nil,
-		Transfers: c.Transfer != nil,
+	about := described.About()
+	return c.survey().Support(about, about.WithDefaults(params)).Works
+}
+
+// survey returns the abilities of the cluster, which follow from the functions that it has.
+func (c Cluster) survey() schedule.Survey {
+	names := []string{faultspec.Stops, faultspec.DataDirectory}
+	add := func(has bool, abilities ...string) {
+		if has {
+			names = append(names, abilities...)
+		}
 	}
-	return abilities.Supports(fault, params)
+	add(c.Reset != nil, faultspec.CutResets)
+	add(c.Shape != nil, faultspec.PacketShapes...)
+	add(c.Shape != nil && c.Garbles, faultspec.PacketGarble)
+	add(c.Hold != nil, faultspec.Holds)
+	add(c.Readdress != nil, schedule.NewAddresses)
+	add(c.Rate != nil, faultspec.TimeoutClock)
+	add(c.Wall != nil, faultspec.WallClock)
+	add(c.Cores != nil, faultspec.LimitCPU)
+	add(c.Disk != nil, faultspec.Disks)
+	add(c.Affected != nil, faultspec.KillPoints)
+	add(c.Damage != nil, faultspec.DataFiles, faultspec.BitFlips)
+	add(c.Transfer != nil, schedule.Transfers)
+	add(c.Want != nil, schedule.Membership, schedule.JointMembership, schedule.Demotion)
+	abilities := faultspec.Simulated(schedule.Without(names, c.Lacks)...)
+	if c.Transfer == nil { // a survey would otherwise take it for a part of the membership changes
+		abilities = append(abilities, faultspec.Ability{Name: schedule.Transfers})
+	}
+	return schedule.Survey{faultspec.VirtualNode: abilities}
 }
 
 // state is what the nemesis has made of the cluster.

@@ -23,7 +23,9 @@ func (c *cluster) faults() faults.Cluster {
 	cluster := faults.Cluster{
 		Nodes: c.options.Nodes, Leader: c.leader, Cut: c.cut, Shape: c.shape, Transfer: c.transfer,
 		Groups: c.polled, Reset: c.reset,
-		Kill: func(node, lost string) { c.host(node).kill(lost) },
+		// A node cannot stop within a write, and its files have no older versions.
+		Lacks: []string{faultspec.KillPoints, faultspec.DataFiles},
+		Kill:  func(node, lost string) { c.host(node).kill(lost) },
 		Start: func(node string) {
 			h := c.host(node)
 			h.wanted = true

@@ -5,7 +5,6 @@ import (
 	"strconv"
 
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/base/faultspec"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/raftnode/replica"
 	"github.com/capsize-raft/capsize/workloads"
@@ -23,14 +22,9 @@ func (g Groups) several() bool { return g.Count > 1 }
 
 // Works reports whether a fault with these parameters can be simulated. The members of several groups cannot change.
 func (g Groups) Works(fault schedule.Fault, params schedule.Params) bool {
-	switch fault.About().Name {
-	case "kill-at":
-		return false // a node cannot stop within a write
-	case "file":
-		return params.Is("kind", faultspec.DamageFlip)
-	}
-	c := &cluster{options: Options{Groups: g}}
-	return c.faults().Supports(fault.About().Name, params)
+	name := fault.About().Name
+	c := &cluster{options: Options{Groups: g, Schedule: schedule.Schedule{Steps: []schedule.Step{{Fault: name}}}}}
+	return c.faults().Supports(name, params)
 }
 
 // sendPacket sends the messages of several groups to a member.

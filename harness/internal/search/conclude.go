@@ -12,6 +12,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/harness/shrink"
+	"github.com/capsize-raft/capsize/internal/base/faultspec"
 	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/plankey"
@@ -38,7 +39,7 @@ func (s *search) confirm(ctx context.Context) error {
 			continue
 		}
 		s.tally.Add(tally.Undecided, 1)
-		s.result.Undecided = append(s.result.Undecided, reports.Undecided{
+		tally.CollectUndecided(&s.result, reports.Undecided{
 			Reason: "overloaded machine", Tests: 1, Example: suspect.title(), Report: suspect.report(),
 		})
 		if again != tally.Passed {
@@ -134,7 +135,8 @@ func (s *search) advice() (advice []string) {
 	for _, group := range []string{"clock", "disk"} { // the others work on every cluster, or depend on the system
 		fault, _ := schedule.Named(group)
 		support := s.described.Survey.Support(fault.About(), fault.About().WithDefaults(nil))
-		add(!support.Works, fmt.Sprintf("a cluster with %s faults (checker doctor): %s", group, support.Why))
+		add(support.Lack == faultspec.MachineLacks,
+			fmt.Sprintf("a cluster with %s faults (checker doctor): %s", group, support.Why))
 	}
 	return advice
 }

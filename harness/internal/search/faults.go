@@ -5,8 +5,10 @@ import (
 	"slices"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/faultspec"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/plankey"
+	"github.com/capsize-raft/capsize/internal/run/phases"
 	"github.com/capsize-raft/capsize/internal/search/coverage"
 	"github.com/capsize-raft/capsize/internal/search/explore"
 	"github.com/capsize-raft/capsize/nemesis/agent"
@@ -28,7 +30,7 @@ func (s *search) checkFaults() error {
 		plan.RequireFaults()
 	}
 	if plan.Schedule != "" { // its faults are asked for, whatever the system claims
-		return plan.CheckFaults(s.supports, s.described.Survey)
+		return plan.CheckFaults(s.described.Works, s.described.Survey)
 	}
 	return plan.CheckFaults(s.works, s.survey())
 }
@@ -42,20 +44,25 @@ func (s *search) survey() schedule.Survey {
 	return survey
 }
 
-// supports reports whether the cluster has a fault.
-func (s *search) supports(fault schedule.Fault, params schedule.Params) bool {
-	return s.described.Works(fault, params)
-}
-
 // works reports whether drawn tests can have a fault, and the system claims to survive it.
 func (s *search) works(fault schedule.Fault, params schedule.Params) bool {
+	return s.support(fault, params).Works
+}
+
+// support is like [search.works], with the reason.
+func (s *search) support(fault schedule.Fault, params schedule.Params) schedule.Support {
 	about := fault.About()
-	return s.survey().Works(fault, params) && s.supports(fault, params) && s.claims(&about, params)
+	support := s.survey().Support(about, params)
+	if support.Lack != faultspec.SystemLacks && !s.claims(&about, params) {
+		return schedule.Support{Lack: faultspec.SystemLacks, Why: "the system " + phases.LacksData}
+	}
+	return support
 }
 
 // scope returns what the tests could have tested.
 func (s *search) scope() coverage.Scope {
-	scope := coverage.Scope{Workloads: s.system.Workloads, Scheduled: s.Plan.Schedule != "", Obstacle: s.obstacleTo}
+	scope := coverage.Scope{Workloads: s.system.Workloads, Scheduled: s.Plan.Schedule != ""}
+	scope.Obstacle = func(fault schedule.Fault, params schedule.Params) string { return s.support(fault, params).Why }
 	if s.set[plankey.Workload] {
 		scope.Workload = s.Plan.Workload
 	}
@@ -63,19 +70,6 @@ func (s *search) scope() coverage.Scope {
 		scope.Nemesis = s.Plan.Nemesis
 	}
 	return scope
-}
-
-// obstacleTo returns why [search.works] is false for a fault, or "".
-func (s *search) obstacleTo(fault schedule.Fault, params schedule.Params) string {
-	switch support := s.survey().Support(fault.About(), params); {
-	case s.works(fault, params):
-		return ""
-	case !support.Works:
-		return support.Why
-	case !s.supports(fault, params):
-		return "not possible with this system in virtual time"
-	}
-	return "the system does not claim to keep its data when a process ends (`data` in a system file)"
 }
 
 // worksOnce is works with answers that it keeps, because each draw asks about hundreds of steps.
@@ -117,7 +111,7 @@ func (s *search) survivable(entries []string) []string {
 	}
 	return lists.Filter(entries, func(entry string) bool {
 		alone := schedule.Schedule{Random: []schedule.RandomSteps{{From: []string{entry}}}}
-		lacking := alone.CheckNamed(schedule.Circumstances{Nodes: explore.NodeNames(s.Plan.Nodes), Works: s.supports})
+		lacking := alone.CheckNamed(schedule.Circumstances{Nodes: explore.NodeNames(s.Plan.Nodes), Works: s.described.Works})
 		needsRelease := slices.Contains(schedule.FaultsIn(entry), "upgrade") && s.Plan.UpgradeTo == ""
 		return lacking == nil && !needsRelease && !slices.ContainsFunc(schedule.FaultsIn(entry), unclaimed)
 	})

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/base/faultspec"
 	"github.com/capsize-raft/capsize/internal/base/known"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/plankey"
@@ -189,12 +190,13 @@ func (s *search) testOf(it item) (t test, applies bool) {
 	position := slices.IndexFunc(rules.All, func(other rules.Rule) bool { return other.Name == it.Name })
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	t, lack := s.scriptTest(it.Rule, s.Plan.Seed+firstRuleSeed+uint64(position))
-	if lack != "" {
+	t, support := s.scriptTest(it.Rule, s.Plan.Seed+firstRuleSeed+uint64(position))
+	if !support.Works {
 		it.line.Result = reports.RuleNotApplicable
-		it.line.Why = lack
+		it.line.Why = support.Why
+		it.line.Lack = support.Lack
 	}
-	return t, lack == ""
+	return t, support.Works
 }
 
 // testRuleEarly runs the script of a rule before the calibration has ended. Its limits may be too short for the system,
@@ -330,6 +332,7 @@ const heldPerUnreached = 3
 func (s *search) summarizeRules() {
 	r := &s.result
 	if s.only == nil {
+		r.Headline += r.Rules.Omissions(faultspec.MachineLacks)
 		return
 	}
 	r.Budget = 0
@@ -340,4 +343,5 @@ func (s *search) summarizeRules() {
 	} else {
 		r.Headline += "; " + r.Rules.String()
 	}
+	r.Headline += r.Rules.Omissions(faultspec.MachineLacks, faultspec.ClusterLacks, faultspec.SystemLacks)
 }

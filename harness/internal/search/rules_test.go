@@ -60,7 +60,7 @@ func TestARuleSaysWhatTheSystemLacks(t *testing.T) {
 		"follower-read": "linearizable reads",
 	} {
 		rule, _ := rules.Named(name)
-		if _, lack := s.scriptTest(rule, 1); !strings.Contains(lack, want) || (lack == "") != (want == "") {
+		if _, lack := s.scriptTest(rule, 1); !strings.Contains(lack.Why, want) || lack.Works != (want == "") {
 			t.Errorf("%s: %q, want %q", name, lack, want)
 		}
 	}
@@ -105,6 +105,7 @@ func TestFewReachedRulesAreUnknown(t *testing.T) {
 	for held, want := range map[int]harness.Status{2: harness.StatusUnknown, 3: harness.StatusValid} {
 		s := calibratedWith(t, harness.DefaultPlan(), true)
 		s.only = rules.All
+		s.result.OnlyRules = true
 		s.tally.Add(tally.Passed, held)
 		s.result.Rules = append(slices.Repeat(reports.Checklist{{Result: reports.RuleHeld}}, held),
 			reports.Rule{Result: reports.RuleNotReached}, reports.Rule{Result: reports.RuleNotApplicable})

@@ -2,14 +2,13 @@ package search
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"strconv"
 	"time"
 
+	"github.com/capsize-raft/capsize/internal/base/faultspec"
 	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/internal/base/plankey"
 	"github.com/capsize-raft/capsize/internal/run/moves"
 	"github.com/capsize-raft/capsize/internal/run/rules"
 	"github.com/capsize-raft/capsize/internal/search/explore"
@@ -33,10 +32,11 @@ var (
 	batchSetting    = lazy.Compile(`(?i)batch|message|append`)
 )
 
-// scriptTest returns the test of a rule, or else what the system lacks for it. The caller holds s.mu.
-func (s *search) scriptTest(rule rules.Rule, seed uint64) (t test, lack string) {
-	if lack := s.lackFor(rule); lack != "" {
-		return t, lack
+// scriptTest returns the test of a rule, or else who lacks what for it. The caller holds s.mu.
+func (s *search) scriptTest(rule rules.Rule, seed uint64) (t test, support schedule.Support) {
+	support = s.supportOfRule(rule)
+	if !support.Works {
+		return t, support
 	}
 	settings, election := scriptSettings(rule, s.system)
 	plan := s.Plan
@@ -53,66 +53,9 @@ func (s *search) scriptTest(rule rules.Rule, seed uint64) (t test, lack string) 
 	resets := s.works(partition, partition.About().WithDefaults(reset.Params))
 	t.faults.Script = &schedule.Script{Rule: rule.Name, Election: election, Resets: resets}
 	if err := t.options().Validate(plan); err != nil {
-		return t, err.Error()
+		return t, schedule.Support{Lack: faultspec.SystemLacks, Why: err.Error()}
 	}
-	return t, ""
-}
-
-// lackFor returns why the script of a rule cannot run, or "".
-func (s *search) lackFor(rule rules.Rule) string {
-	size := rule.Size()
-	switch {
-	case s.Plan.Cluster == "ssh" && size > len(s.Plan.Hosts):
-		return fmt.Sprintf("it needs %d hosts", size)
-	case s.set[plankey.Nodes] && size != s.Plan.Nodes:
-		return fmt.Sprintf("it needs %s, so leave out --nodes", clustersOf(size))
-	case len(s.system.Sizes) > 0 && !slices.Contains(s.system.Sizes, size):
-		return fmt.Sprintf("it needs %s, which the system's `cluster-sizes` do not include", clustersOf(size))
-	case rule.Reads && !s.described.LatestReads:
-		return "the system does not promise linearizable reads"
-	}
-	for _, step := range rule.Faults() {
-		fault, _ := schedule.Named(step.Fault)
-		params := fault.About().WithDefaults(step.Params)
-		why := s.obstacleTo(fault, params)
-		if why == "" {
-			continue
-		}
-		if key := s.missingKey(fault.About(), params); key != "" {
-			return "it needs " + key
-		}
-		return fmt.Sprintf("it needs the fault %s, which is not available: %s", step.Fault, why)
-	}
-	return ""
-}
-
-// keyOfAbility describes the keys of a system file that give a system an ability.
-var keyOfAbility = map[string]string{
-	schedule.Removal:        keysOfRemoval,
-	schedule.Demotion:       "`members` with `demote` and `promote` in the system file, which say how to make a learner",
-	schedule.Transfers:      "`transfer` in the system file, which says how to transfer the leadership",
-	schedule.RunningRemoved: keysOfRemoval,
-}
-
-const keysOfRemoval = "`members` with `list` and `remove` in the system file, which say how to remove a member"
-
-// missingKey describes what the system file lacks for a fault; "" if the fault is impossible for another reason.
-func (s *search) missingKey(about schedule.About, params schedule.Params) string {
-	if s.Plan.SystemFile == "" {
-		return ""
-	}
-	if about.Needs != nil {
-		for _, need := range about.Needs(params) {
-			alone := schedule.About{Needs: schedule.Always([]string{need})}
-			if keyOfAbility[need] != "" && !s.survey().Support(alone, nil).Works {
-				return keyOfAbility[need]
-			}
-		}
-	}
-	if !s.claims(&about, params) {
-		return "`data` in the system file, which names the directory that a node keeps across a restart"
-	}
-	return ""
+	return t, support
 }
 
 // scriptSettings returns the settings that suit a script, and the time of an election with them.
@@ -180,7 +123,7 @@ func (s *search) randomMoves(seed uint64) (t test, due bool) {
 	kinds := uint64(len(rules.Random))
 	for _, rule := range slices.Backward(rules.Random[:kinds-turn%kinds]) { // crashes can hide what partitions cause
 		rule.Snapshots = turn%2 == 1 // for its settings
-		if t, lack := s.scriptTest(rule, seed); lack == "" {
+		if t, support := s.scriptTest(rule, seed); support.Works {
 			return t, true
 		}
 	}

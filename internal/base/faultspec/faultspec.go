@@ -41,7 +41,18 @@ type Ability struct {
 	Name string `json:"name"`
 	How  string `json:"how,omitempty"` // the mechanism: "nftables", "vDSO hook"; empty if there is none
 	Why  string `json:"why,omitempty"` // there is none, and what to do about it
+	// Lack says who would have to provide the ability. If an agent leaves it empty, that is its machine.
+	Lack Lack `json:"lack,omitempty"`
 }
+
+// Lack is the kind of reason why an ability is missing.
+type Lack string
+
+const (
+	SystemLacks  Lack = "system"  // its file lacks a key, or its adapter an interface
+	MachineLacks Lack = "machine" // the machine or the user lacks a privilege or a device
+	ClusterLacks Lack = "cluster" // this kind of cluster cannot do it on any machine
+)
 
 // Pair is one direction between two nodes, or between a node and [clusters.Client]: what From sends to To.
 type Pair struct {

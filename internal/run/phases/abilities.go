@@ -10,41 +10,47 @@ import (
 	"github.com/capsize-raft/capsize/systems"
 )
 
+// LacksData is the reason for a fault that needs the data directory of a system without one.
+const LacksData = "does not say where a node keeps its data across a restart (`data` in a system file)"
+
+// SystemAbility returns an ability of a system, or else the reason why it is missing.
+func SystemAbility(name string, has bool, why string) faultspec.Ability {
+	if has {
+		return faultspec.Ability{Name: name, How: "the system's own interface"}
+	}
+	return faultspec.Ability{Name: name, Why: why, Lack: faultspec.SystemLacks}
+}
+
 // Abilities returns what faults can ask of a system through its own interface, in real runs and in virtual time.
 func Abilities(system string, can *systems.Capabilities) []faultspec.Ability {
 	members := can.Membership != nil
 	limits := can.MemberLimits
 	demotes := members && (!can.SingleChanges || can.Demotes) && !limits.NoDemotion
 	removes := members && !limits.NoRemoval
-	ability := func(name string, has bool, lack string) faultspec.Ability {
-		if has {
-			return faultspec.Ability{Name: name, How: "the system's own interface"}
-		}
-		return faultspec.Ability{Name: name, Why: system + " " + lack}
-	}
-	ofMembers := func(name string, has bool, lack string) faultspec.Ability {
-		if !members {
-			return ability(name, false, "has no interface for membership changes")
-		}
-		return ability(name, has, lack)
+	addsLearners := removes && !limits.NoLearners
+	ability := func(name string, has bool, lack, keys string) faultspec.Ability {
+		return SystemAbility(name, has, system+" "+lack+" ("+keys+" in a system file)")
 	}
 	emergency := func(name string) faultspec.Ability {
 		lack := whyNoEmergency(name, can)
-		return ability(name, lack == "", lack)
+		return SystemAbility(name, lack == "", system+" "+lack)
 	}
 	return []faultspec.Ability{
 		emergency(schedule.Restores), emergency(schedule.Rebuilds),
-		ability(schedule.AppliedStates, can.State != nil, "does not report its state (state in a system file)"),
-		ofMembers(schedule.Membership, true, ""),
-		ofMembers(schedule.JointMembership, !can.SingleChanges, "changes one member at a time"),
-		ofMembers(schedule.Demotion, demotes, "cannot demote a voter"),
-		ofMembers(schedule.Removal, removes, "has no interface to remove a member"),
-		ofMembers(schedule.RunningRemoved, removes && can.RemovedMayRun, "needs a removed node to be stopped"),
-		ofMembers(schedule.Learners, removes && !limits.NoLearners, "cannot add a learner"),
-		ofMembers(schedule.Promotion, demotes || removes && !limits.NoLearners, "has no learners"),
-		ability(schedule.Transfers, members && !limits.NoTransfer, "has no interface to transfer its leadership"),
-		ability(schedule.Maintenance, can.Maintain != nil || len(can.Maintenance) > 0, "has no interface for maintenance"),
-		ability(schedule.CustomFaults, len(can.Faults) > 0, "describes no faults of its own (faults in a system file)"),
+		ability(schedule.AppliedStates, can.State != nil, "does not report its state", "`state`"),
+		ability(schedule.Membership, members, "has no interface for membership changes", "`members`"),
+		SystemAbility(schedule.JointMembership, members && !can.SingleChanges, system+" changes one member at a time"),
+		ability(schedule.Demotion, demotes, "cannot demote a voter", "`members` with `demote` and `promote`"),
+		ability(schedule.Removal, removes, "has no interface to remove a member", "`members` with `list` and `remove`"),
+		SystemAbility(schedule.RunningRemoved, removes && can.RemovedMayRun, system+" needs a removed node to be stopped"),
+		ability(schedule.Learners, addsLearners, "cannot add a learner", "`members.add-learner`"),
+		ability(schedule.Promotion, demotes || addsLearners, "has no learners", "`members.promote`"),
+		ability(schedule.Transfers, members && !limits.NoTransfer, "has no interface to transfer its leadership",
+			"`transfer`"),
+		ability(schedule.Maintenance, can.Maintain != nil || len(can.Maintenance) > 0, "has no interface for maintenance",
+			"`maintenance`"),
+		ability(schedule.CustomFaults, len(can.Faults) > 0, "describes no faults of its own", "`faults`"),
+		ability(schedule.NewAddresses, can.PeersByName, "does not find its peers by name", "`peers-by-name`"),
 	}
 }
 

@@ -276,7 +276,8 @@ func (d *Disk) Kill() { _ = d.cmd.Process.Kill() } // it may have ended
 func Supported() (string, error) {
 	device, err := os.OpenFile("/dev/fuse", os.O_RDWR, 0)
 	if err != nil {
-		return "", fmt.Errorf("%w: %w: a container needs --device /dev/fuse --cap-add SYS_ADMIN", ErrUnsupported, err)
+		return "", fmt.Errorf("%w: %w: run the checker as root, and a container with --device /dev/fuse "+
+			"--cap-add SYS_ADMIN", ErrUnsupported, err)
 	}
 	defer func() { _ = device.Close() }()
 	dir, err := os.MkdirTemp("", "capsize-disk-")
@@ -289,8 +290,8 @@ func Supported() (string, error) {
 	defer func() { _ = os.Remove(dir) }()
 	data := fmt.Sprintf("fd=%d,rootmode=40000,user_id=%d,group_id=%d,allow_other", device.Fd(), os.Geteuid(), os.Getegid())
 	if err := unix.Mount("capsize", dir, "fuse.capsize", unix.MS_NOSUID|unix.MS_NODEV, data); err != nil {
-		return "", fmt.Errorf("%w: mount: %w: it takes CAP_SYS_ADMIN, and in a container --device /dev/fuse and, where "+
-			"AppArmor is on, apparmor=unconfined", ErrUnsupported, err)
+		return "", fmt.Errorf("%w: mount: %w: it takes root (CAP_SYS_ADMIN), so run the checker with sudo, and a "+
+			"container with --device /dev/fuse and, where AppArmor is on, apparmor=unconfined", ErrUnsupported, err)
 	}
 	if err := unix.Unmount(dir, unix.MNT_DETACH); err != nil {
 		return "", fmt.Errorf("unmount %s: %w", dir, err)

@@ -1,6 +1,9 @@
 package catalog
 
-import "github.com/capsize-raft/capsize/nemesis/schedule"
+import (
+	"github.com/capsize-raft/capsize/internal/base/faultspec"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
+)
 
 // ReaddressName is the name of [Readdress].
 const ReaddressName = "readdress"
@@ -23,6 +26,12 @@ func (Readdress) About() About {
 			Meaning: "how long peers may cache the former address, as Java does; healing waits up to that long for all " +
 				"nodes to serve",
 		}},
+		NeedsInVirtualTime: func(p Params) []string {
+			if LosesVolume(p) {
+				return []string{schedule.NewAddresses, faultspec.DataFiles, faultspec.DataDirectory}
+			}
+			return []string{schedule.NewAddresses}
+		},
 		Target: schedule.Always(One), Needs: schedule.Always([]string{schedule.NewAddresses}),
 		MayEnd: LosesVolume,
 		Beyond: func(p Params) schedule.Assumption {

@@ -3,7 +3,12 @@
 // into real clusters. Package nemesis adds the injection, and documents each fault.
 package catalog
 
-import "github.com/capsize-raft/capsize/nemesis/schedule"
+import (
+	"slices"
+
+	"github.com/capsize-raft/capsize/internal/base/faultspec"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
+)
 
 // The vocabulary of descriptions.
 type (
@@ -57,4 +62,12 @@ func init() {
 // template returns a step for random schedules: see [schedule.StepTemplate].
 func template(target string, params map[string]string, round, least int) schedule.StepTemplate {
 	return schedule.StepTemplate{Target: target, Params: params, Round: round, Least: least}
+}
+
+// needs returns the field of a description for abilities that do not depend on the parameters.
+func needs(abilities ...string) func(Params) []string { return schedule.Always(abilities) }
+
+// withData adds the data directory to the needs of a fault that replaces its files.
+func withData(others func(Params) []string) func(Params) []string {
+	return func(p Params) []string { return slices.Concat(others(p), []string{faultspec.DataDirectory}) }
 }

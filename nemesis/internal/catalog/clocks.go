@@ -64,6 +64,7 @@ func (ChangeClock) About() About {
 				Meaning: "for strobe: there, and back again",
 			},
 		},
+		NeedsInVirtualTime: simulatedClockNeeds, NeedsProcess: true,
 		Target: schedule.Always(One), Needs: schedule.Always([]string{faultspec.Clocks}),
 		Cards: []schedule.StepTemplate{
 			template(Leader, of(jump, realtime, "by", "1h"), 1, 1),
@@ -77,6 +78,18 @@ func (ChangeClock) About() About {
 			template(Majority, of(freezeClock, Monotonic), 3, 3),
 		},
 	}
+}
+
+// simulatedClockNeeds asks for the clocks of real processes where no simulation can make the change.
+func simulatedClockNeeds(p Params) []string {
+	changesRate := p.Is("kind", ClockRate) || p.Is("kind", freezeClock)
+	switch {
+	case p.Is("clock", realtime) && !p.Is("kind", ClockStrobe):
+		return []string{faultspec.WallClock}
+	case changesRate:
+		return []string{faultspec.TimeoutClock}
+	}
+	return []string{faultspec.Clocks}
 }
 
 func (ChangeClock) Plan(scene Scene) (Planned, error) {

@@ -19,9 +19,12 @@ func (customFault) About() About {
 		Params: []schedule.Param{{
 			Name: "name", Kind: Text, Meaning: "the name of the fault in the system file. Default: the seed chooses one",
 		}},
-		Target: schedule.Always(One),
-		Needs:  schedule.Always([]string{schedule.CustomFaults}),
-		Cards:  []schedule.StepTemplate{template(Leader, nil, 1, 1), template(One, nil, 3, 1), template(Minority, nil, 3, 3)},
+		NeedsInVirtualTime: needs(schedule.CustomFaults),
+		Target:             schedule.Always(One),
+		Needs:              schedule.Always([]string{schedule.CustomFaults}),
+		Cards: []schedule.StepTemplate{
+			template(Leader, nil, 1, 1), template(One, nil, 3, 1), template(Minority, nil, 3, 3),
+		},
 	}
 }
 

@@ -89,7 +89,8 @@ func (FailDisk) About() About {
 		Name: "disk", Group: disks, Effect: histories.FaultEffect{SlowsStorage: true},
 		Meaning: "makes the disk with the data of the process fail, or slow. Healing restarts a process that exits " +
 			"because of it",
-		Params: diskParams,
+		Params:             diskParams,
+		NeedsInVirtualTime: needs(faultspec.Disks, faultspec.DataDirectory), NeedsProcess: true,
 		Target: schedule.Always(One), Needs: schedule.Always([]string{faultspec.Disks}),
 		MayEnd: func(p Params) bool { return slices.Contains(exitKinds, p["kind"]) },
 		Beyond: func(p Params) schedule.Assumption {
@@ -209,7 +210,8 @@ func (FailPower) About() About {
 				Meaning: lostMeaning,
 			},
 		},
-		Target: schedule.Always(All), Needs: schedule.Always([]string{faultspec.Disks}),
+		NeedsInVirtualTime: needs(), // without a data directory it affects the whole directory of the node
+		Target:             schedule.Always(All), Needs: schedule.Always([]string{faultspec.Disks}),
 		LosesUnsynced: schedule.Always(true),
 		Cards: []schedule.StepTemplate{
 			template(All, lose(faultspec.PowerAll), 1, 1), template(Minority, lose(faultspec.PowerPages), 2, 3),
@@ -249,6 +251,7 @@ func (KillAtWrite) About() About {
 				Meaning: "how long to wait for that fsync or write; without it the fault did not take effect",
 			},
 		},
+		NeedsInVirtualTime: needs(faultspec.Disks, faultspec.KillPoints, faultspec.DataDirectory), NeedsProcess: true,
 		Target: schedule.Always(Leader), Needs: schedule.Always([]string{faultspec.Disks}),
 		LosesUnsynced: func(p Params) bool { return !p.Is(LostWrites, NoneLost) },
 		Cards: []schedule.StepTemplate{
@@ -299,6 +302,12 @@ func (DamageFiles) About() About {
 				Meaning: "names of files, or paths below the data directory, with * and ?; default: all",
 			},
 		},
+		NeedsInVirtualTime: func(p Params) []string {
+			if p.Is("kind", faultspec.DamageFlip) {
+				return []string{faultspec.BitFlips, faultspec.DataDirectory}
+			}
+			return []string{faultspec.DataFiles, faultspec.DataDirectory}
+		},
 		Target: schedule.Always(One), Needs: schedule.Always([]string{faultspec.DataFiles}),
 		MayEnd: schedule.Always(true),
 		Beyond: func(p Params) schedule.Assumption {
@@ -325,7 +334,8 @@ func (Amnesia) About() About {
 		Meaning: "kills the process and restarts it with an empty disk, under its old name: a machine that was replaced " +
 			"without a change of the members. " +
 			"A process that refuses to run gets its files back at the end, and is restarted",
-		Target: schedule.Always(One), Needs: schedule.Always([]string{faultspec.DataFiles}),
+		NeedsInVirtualTime: needs(faultspec.DataFiles, faultspec.DataDirectory),
+		Target:             schedule.Always(One), Needs: schedule.Always([]string{faultspec.DataFiles}),
 		MayEnd: schedule.Always(true),
 		Beyond: schedule.Always(schedule.Assumption{Why: "a node that comes back under its old name remembers its " +
 			"votes and its log (Raft paper, figure 2: persistent state); " +

@@ -7,6 +7,12 @@ import (
 
 // emergency describes a fault of the group emergency. source is what the parameter from chooses.
 func emergency(name, ability, source string) About {
+	ofSource := func(p Params) []string {
+		if p.Is("from", Follower) {
+			return []string{ability, schedule.AppliedStates}
+		}
+		return []string{ability}
+	}
 	return About{
 		Name: name, Group: schedule.EmergencyGroup,
 		Effect: histories.FaultEffect{Process: histories.ProcessEnded, TakesLeader: true},
@@ -15,12 +21,7 @@ func emergency(name, ability, source string) About {
 			Meaning: source + ". Only the states of the nodes can show that a follower has every write",
 		}},
 		Target: schedule.Always(All),
-		Needs: func(p Params) []string {
-			if p.Is("from", Follower) {
-				return []string{ability, schedule.AppliedStates}
-			}
-			return []string{ability}
-		},
+		Needs:  ofSource, NeedsInVirtualTime: withData(ofSource),
 		Cards: []schedule.StepTemplate{template(All, nil, 1, 1), template(All, map[string]string{"from": Follower}, 3, 2)},
 	}
 }

@@ -40,6 +40,7 @@ func (Hold) About() About {
 				Meaning: "the time from the end of the step to the release, in which a new leader can commit writes",
 			},
 		},
+		NeedsInVirtualTime: needs(faultspec.Holds),
 		Target: func(params Params) string {
 			if params["pairs"] != "" {
 				return All

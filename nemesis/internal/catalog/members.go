@@ -11,10 +11,12 @@ import (
 const members = "membership" // the group
 
 var (
-	needsRemoval = schedule.Always([]string{schedule.Membership, schedule.Removal})
-	needsJoint   = schedule.Always([]string{schedule.Membership, schedule.JointMembership})
-	needsDemoted = schedule.Always([]string{schedule.Membership, schedule.Demotion})
-	minVoters    = schedule.Param{
+	needsRemoval  = needs(schedule.Membership, schedule.Removal)
+	needsRunning  = needs(schedule.Membership, schedule.RunningRemoved)
+	needsJoint    = needs(schedule.Membership, schedule.JointMembership)
+	needsDemoted  = needs(schedule.Membership, schedule.Demotion)
+	needsPromoted = needs(schedule.Membership, schedule.Promotion)
+	minVoters     = schedule.Param{
 		Name: "voters", Kind: Count, Default: "3", Least: "1", Most: "25",
 		Meaning: "how many voters must be left; with fewer the step does not take effect",
 	}
@@ -43,8 +45,8 @@ func (removeMember) About() About {
 			"as a learner if the system has them, and becomes a voter again",
 		Params: []schedule.Param{minVoters},
 		Target: schedule.Always(Spare),
-		Needs:  needsRemoval,
-		Cards:  []schedule.StepTemplate{template(Spare, nil, 1, 4), template(Leader, nil, 3, 4)},
+		Needs:  needsRemoval, NeedsInVirtualTime: withData(needsRemoval),
+		Cards: []schedule.StepTemplate{template(Spare, nil, 1, 4), template(Leader, nil, 3, 4)},
 	}
 }
 
@@ -67,8 +69,8 @@ func (removeRunning) About() About {
 			"gets requests and sends messages. At the end it is killed, and joins as after the fault remove",
 		Params: []schedule.Param{minVoters},
 		Target: schedule.Always(Spare),
-		Needs:  schedule.Always([]string{schedule.Membership, schedule.RunningRemoved}),
-		Cards:  []schedule.StepTemplate{template(Spare, nil, 3, 4), template(Leader, nil, 3, 4)},
+		Needs:  needsRunning, NeedsInVirtualTime: withData(needsRunning),
+		Cards: []schedule.StepTemplate{template(Spare, nil, 3, 4), template(Leader, nil, 3, 4)},
 	}
 }
 
@@ -93,13 +95,15 @@ func (addMember) About() About {
 			minVoters,
 		},
 		Target: schedule.Always(Removed),
-		Needs: func(p schedule.Params) []string {
-			if p["as"] == asLearner {
-				return []string{schedule.Membership, schedule.Learners}
-			}
-			return needsRemoval(p)
-		},
+		Needs:  needsToAdd, NeedsInVirtualTime: withData(needsToAdd),
 	}
+}
+
+func needsToAdd(p schedule.Params) []string {
+	if p["as"] == asLearner {
+		return []string{schedule.Membership, schedule.Learners}
+	}
+	return needsRemoval(p)
 }
 
 func (addMember) Plan(scene Scene) (Planned, error) {
@@ -118,8 +122,8 @@ func (demoteMember) About() About {
 		Meaning: "takes the vote of the node, which stays a learner. At the end it is promoted",
 		Params:  []schedule.Param{minVoters},
 		Target:  schedule.Always(Spare),
-		Needs:   needsDemoted,
-		Cards:   []schedule.StepTemplate{template(Spare, nil, 3, 4), template(Leader, nil, 3, 4)},
+		Needs:   needsDemoted, NeedsInVirtualTime: needsDemoted,
+		Cards: []schedule.StepTemplate{template(Spare, nil, 3, 4), template(Leader, nil, 3, 4)},
 	}
 }
 
@@ -139,7 +143,7 @@ func (promoteMember) About() About {
 			"the end it is a learner again, or stays a voter if that step has ended before",
 		Params: []schedule.Param{minVoters},
 		Target: schedule.Always(Learner),
-		Needs:  schedule.Always([]string{schedule.Membership, schedule.Promotion}),
+		Needs:  needsPromoted, NeedsInVirtualTime: needsPromoted,
 	}
 }
 
@@ -157,8 +161,8 @@ func (replaceMember) About() About {
 			"change: a machine that was replaced correctly",
 		Params: []schedule.Param{minVoters},
 		Target: schedule.Always(Spare),
-		Needs:  needsJoint,
-		Cards:  []schedule.StepTemplate{template(Spare, nil, 3, 4), template(Leader, nil, 3, 4)},
+		Needs:  needsJoint, NeedsInVirtualTime: withData(needsJoint),
+		Cards: []schedule.StepTemplate{template(Spare, nil, 3, 4), template(Leader, nil, 3, 4)},
 	}
 }
 
@@ -174,10 +178,11 @@ type transferLeadership struct{}
 func (transferLeadership) About() About {
 	return About{
 		Name: "transfer", Group: members,
-		Meaning: "transfers leadership to the target, through the system's own interface",
-		Target:  schedule.Always(Follower),
-		Needs:   schedule.Always([]string{schedule.Membership, schedule.Transfers}),
-		Cards:   []schedule.StepTemplate{template(Follower, nil, 3, 2)},
+		Meaning:            "transfers leadership to the target, through the system's own interface",
+		NeedsInVirtualTime: needs(schedule.Transfers), NeedsProcess: true,
+		Target: schedule.Always(Follower),
+		Needs:  needs(schedule.Transfers, schedule.Membership),
+		Cards:  []schedule.StepTemplate{template(Follower, nil, 3, 2)},
 	}
 }
 
@@ -200,8 +205,8 @@ func (churnMembers) About() About {
 			Meaning: "how long each node stays removed",
 		}},
 		Target: schedule.Always(All),
-		Needs:  needsRemoval,
-		Cards:  []schedule.StepTemplate{template(All, nil, 3, 4)},
+		Needs:  needsRemoval, NeedsInVirtualTime: withData(needsRemoval),
+		Cards: []schedule.StepTemplate{template(All, nil, 3, 4)},
 	}
 }
 
@@ -272,9 +277,10 @@ func (maintainNodes) About() About {
 			Name: "action", Kind: Text,
 			Meaning: "the name of an action under maintenance in the system file. Default: all of them, in turn",
 		}},
-		Target: schedule.Always(All),
-		Needs:  schedule.Always([]string{schedule.Maintenance}),
-		Cards:  []schedule.StepTemplate{template(All, nil, 1, 1), template(Leader, nil, 3, 1)},
+		NeedsInVirtualTime: needs(schedule.Maintenance),
+		Target:             schedule.Always(All),
+		Needs:              schedule.Always([]string{schedule.Maintenance}),
+		Cards:              []schedule.StepTemplate{template(All, nil, 1, 1), template(Leader, nil, 3, 1)},
 	}
 }
 

@@ -116,7 +116,7 @@ func (BadNetwork) About() About {
 			}
 			return One
 		},
-		Needs: func(params Params) []string { return []string{PacketKindOf(params).needs} },
+		Needs: packetNeeds, NeedsInVirtualTime: packetNeeds,
 		Beyond: func(params Params) schedule.Assumption {
 			if !params.Is("kind", garbleStreams) {
 				return schedule.Assumption{}
@@ -140,6 +140,8 @@ func (BadNetwork) About() About {
 		},
 	}
 }
+
+func packetNeeds(params Params) []string { return []string{PacketKindOf(params).needs} }
 
 func PacketKindOf(params Params) packetKind {
 	at := slices.IndexFunc(PacketKinds, func(kind packetKind) bool { return kind.Name == params["kind"] })

@@ -125,6 +125,12 @@ func (Partition) About() About {
 			}
 			return needs
 		},
+		NeedsInVirtualTime: func(params Params) []string {
+			if params.Is("connections", "reset") {
+				return []string{faultspec.CutResets}
+			}
+			return nil
+		},
 		Cards: partitionTemplates,
 	}
 }

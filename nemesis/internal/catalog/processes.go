@@ -26,8 +26,9 @@ type Kill struct{}
 func (Kill) About() About {
 	return About{
 		Name: "kill", Group: "kill", Effect: staysDown,
-		Meaning: "kills the process (SIGKILL) and restarts it at the end: what it had not written is lost",
-		Target:  schedule.Always(One),
+		Meaning:            "kills the process (SIGKILL) and restarts it at the end: what it had not written is lost",
+		NeedsInVirtualTime: needs(),
+		Target:             schedule.Always(One),
 		Cards: []schedule.StepTemplate{
 			template(Minority, nil, 1, 3), template(Leader, nil, 1, 1),
 			template(One, nil, 3, 1), template(Majority, nil, 3, 3), template(All, nil, 3, 1),
@@ -48,8 +49,9 @@ func (Term) About() About {
 			Name: "patience", Kind: Duration, Default: "5s", Least: "100ms", Most: "30s",
 			Meaning: "how long the process may take to exit; after that it is killed, and the fault did not take effect",
 		}},
-		Target: schedule.Always(One),
-		Cards:  []schedule.StepTemplate{template(Leader, nil, 3, 1), template(Minority, nil, 3, 3)},
+		NeedsInVirtualTime: needs(faultspec.Stops),
+		Target:             schedule.Always(One),
+		Cards:              []schedule.StepTemplate{template(Leader, nil, 3, 1), template(Minority, nil, 3, 3)},
 	}
 }
 
@@ -69,7 +71,8 @@ func (CrashLoop) About() About {
 			},
 			{Name: "down", Kind: Duration, Default: "100ms", Least: "0s", Most: "10m", Meaning: "how long it stays down"},
 		},
-		Target: schedule.Always(One),
+		NeedsInVirtualTime: needs(),
+		Target:             schedule.Always(One),
 		Cards: []schedule.StepTemplate{
 			template(One, nil, 2, 3), template(Leader, nil, 3, 3),
 			template(Minority, map[string]string{"up": "1.5s"}, 3, 3),
@@ -93,6 +96,12 @@ func (RollingRestart) About() About {
 				Name: "down", Kind: Duration, Default: "100ms", Least: "0s", Most: "10m",
 				Meaning: "how long each of them stays down",
 			},
+		},
+		NeedsInVirtualTime: func(p Params) []string {
+			if p.Is("signal", "term") {
+				return []string{faultspec.Stops}
+			}
+			return nil
 		},
 		Target: schedule.Always(All),
 		Cards:  []schedule.StepTemplate{template(All, nil, 3, 3), template(All, map[string]string{"signal": "kill"}, 3, 3)},
@@ -151,6 +160,7 @@ var LimitCPU = ResourceLimit{
 			Name: "cores", Kind: Number, Default: "0.1", Least: "0.01", Most: "64",
 			Meaning: "CPU seconds per second: 0.1 is a tenth of a core",
 		}, tightenParam},
+		NeedsInVirtualTime: needs(faultspec.LimitCPU), NeedsProcess: true,
 		Target: schedule.Always(One), Needs: schedule.Always([]string{faultspec.LimitCPU}),
 		Cards: []schedule.StepTemplate{
 			template(Leader, tightened, 3, 1), template(Minority, tightened, 3, 3),
@@ -249,6 +259,7 @@ func (Pause) About() About {
 		Effect: histories.FaultEffect{Process: histories.ProcessPaused, TakesLeader: true, Silences: true},
 		Meaning: "stops every thread of the process (SIGSTOP) and resumes it later, like a long garbage collection or a " +
 			"frozen machine",
+		NeedsInVirtualTime: needs(), NeedsProcess: true,
 		Target: schedule.Always(One),
 		Cards: []schedule.StepTemplate{
 			template(Leader, nil, 1, 1), template(Minority, nil, 3, 3), template(One, nil, 3, 1), template(Majority, nil, 3, 3),

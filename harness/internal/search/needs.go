@@ -1,0 +1,67 @@
+package search
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/capsize-raft/capsize/internal/base/faultspec"
+	"github.com/capsize-raft/capsize/internal/base/plankey"
+	"github.com/capsize-raft/capsize/internal/run/rules"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
+)
+
+// supportOfRule returns whether the script of a rule can run, or else who lacks what for it.
+func (s *search) supportOfRule(rule rules.Rule) schedule.Support {
+	if support := s.supportOfSize(rule.Size()); !support.Works {
+		return support
+	}
+	if rule.Reads && !s.described.LatestReads {
+		return schedule.Support{Lack: faultspec.SystemLacks, Why: "the system does not promise linearizable reads"}
+	}
+	// What the system lacks comes first, because another machine or cluster would not help then.
+	first := schedule.Support{Works: true}
+	for _, step := range rule.Faults() {
+		fault, _ := schedule.Named(step.Fault)
+		support := s.support(fault, fault.About().WithDefaults(step.Params))
+		switch {
+		case support.Works:
+		case support.Lack == faultspec.SystemLacks:
+			return support
+		case first.Works:
+			first = support
+			first.Why = fmt.Sprintf("it needs the fault %s: %s", s.lackingKind(fault, step.Params), support.Why)
+		}
+	}
+	return first
+}
+
+func (s *search) supportOfSize(size int) schedule.Support {
+	switch {
+	case s.Plan.Cluster == "ssh" && size > len(s.Plan.Hosts):
+		return schedule.Support{Lack: faultspec.ClusterLacks, Why: fmt.Sprintf("it needs %d hosts", size)}
+	case s.set[plankey.Nodes] && size != s.Plan.Nodes:
+		return schedule.Support{Lack: faultspec.ClusterLacks, Why: "it needs " + clustersOf(size) + ", so leave out --nodes"}
+	case len(s.system.Sizes) > 0 && !slices.Contains(s.system.Sizes, size):
+		return schedule.Support{
+			Lack: faultspec.SystemLacks,
+			Why:  "it needs " + clustersOf(size) + ", which the system's `cluster-sizes` do not include",
+		}
+	}
+	return schedule.Support{Works: true}
+}
+
+// lackingKind names a fault that does not work with some parameters. If it works with others, the name has the
+// parameter that makes the difference.
+func (s *search) lackingKind(fault schedule.Fault, params map[string]string) string {
+	about := fault.About()
+	if !s.works(fault, about.WithDefaults(nil)) {
+		return about.Name
+	}
+	for _, name := range slices.Sorted(maps.Keys(params)) {
+		if !s.works(fault, about.WithDefaults(map[string]string{name: params[name]})) {
+			return about.Name + " with " + name + "=" + params[name]
+		}
+	}
+	return about.Name
+}
