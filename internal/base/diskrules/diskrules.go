@@ -88,6 +88,10 @@ func (s Set) Judge(o Operation, now time.Time, random *rand.Rand) Verdict {
 		}
 	}
 	for _, a := range met {
+		if a.Final && a.Fired > 0 {
+			v.Errno = syscall.EIO
+			return v
+		}
 		fails := a.Effect == faultspec.EffectError || a.Effect == faultspec.EffectLose
 		if fails && a.fires(o, random) {
 			v.Errno = faultspec.Errnos[a.Errno]

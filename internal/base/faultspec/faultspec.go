@@ -119,6 +119,8 @@ type Rule struct {
 	Count      int64         `json:"count,omitempty"` // zero is without end
 	Delay      time.Duration `json:"delay,omitempty"`
 	Rate       int64         `json:"rate,omitempty"` // bytes in a second
+	// Final makes every matching operation fail with EIO after the rule has fired once.
+	Final bool `json:"final,omitempty"`
 }
 
 // MatchesFile reports whether a valid pattern is empty, or matches the path or the name of a file.

@@ -21,6 +21,7 @@ const (
 	fsyncgate  = "fsyncgate"
 	diskFull   = "full"
 	tornWrite  = "torn"
+	tornLast   = "torn-last"
 	shortWrite = "short"
 	flippedBit = "flip"
 	slowDisk   = "slow"
@@ -30,16 +31,17 @@ const (
 )
 
 // exitKinds are the kinds under which many correct programs exit, since it would be worse to continue.
-var exitKinds = []string{diskError, fsyncgate, diskFull, tornWrite, shortWrite, flippedBit}
+var exitKinds = []string{diskError, fsyncgate, diskFull, tornWrite, tornLast, shortWrite, flippedBit}
 
 var diskParams = []schedule.Param{
 	{
 		Name: "kind", Default: diskError, Allowed: []string{
-			diskError, fsyncgate, diskFull, tornWrite, shortWrite, flippedBit, slowDisk, stallDisk,
+			diskError, fsyncgate, diskFull, tornWrite, tornLast, shortWrite, flippedBit, slowDisk, stallDisk,
 		},
 		Meaning: "error: operations fail and change nothing; fsyncgate: an fsync fails, and its data is never made " +
 			"durable though later ones succeed; " +
 			"full: nothing can be written or created (ENOSPC); torn: a write fails after a prefix that ends at a sector; " +
+			"torn-last: all writes after a torn one fail, so it stays as a crash would leave it; " +
 			"short: a write takes only a part of its bytes and reports that, as POSIX allows; " +
 			"flip: reads return one wrong bit; slow: operations take longer; stall: operations block until the fault " +
 			"is healed",
@@ -160,9 +162,10 @@ func diskRules(id int, p Params) []faultspec.Rule {
 	case diskFull:
 		ons = []string{faultspec.OnWrite, faultspec.OnCreate}
 		rule.Errno = "ENOSPC"
-	case tornWrite:
+	case tornWrite, tornLast:
 		ons = []string{faultspec.OnWrite}
 		rule.Effect = faultspec.EffectTorn
+		rule.Final = p.Is("kind", tornLast)
 	case shortWrite:
 		ons = []string{faultspec.OnWrite}
 		rule.Effect = faultspec.EffectShort
